@@ -252,6 +252,19 @@ struct capture_healing {
 	bool is_restore; /* TXN_RESTORE instead of TXN_HEAL */
 };
 
+/* Rows that a capture is to look up. */
+struct capture_probe {
+	uint32_t table_id;
+	const struct bytes *keys;
+	size_t n;
+	/* The table is healed with them (n may be 0), and the position says so
+	 * from then on. */
+	bool is_last;
+	/* What others have of them counts, whatever the table's state: they
+	 * are given as TXN_RESTORE. */
+	bool are_lost;
+};
+
 /* What becomes of a CHANGE_SPAN that a target has not written. */
 enum span_state {
 	SPAN_OFFERED,
@@ -497,12 +510,9 @@ struct connector {
 	/* Look these rows up, of a table that heals or is whole, and give them
 	 * with polls to come: each as of one point of the stream, so that what
 	 * the stream brings before and behind agrees with it. Copies the keys.
-	 * ERR_BUSY: LIMIT_PROBE_BYTES of them wait, poll first. is_last: the
-	 * table is healed with them (n may be 0), and the position says so from
-	 * then on. */
-	int (*capture_probe)(struct capture_handle *h, uint32_t table_id,
-			     const struct bytes *keys, size_t n, bool is_last,
-			     struct err *e);
+	 * ERR_BUSY: LIMIT_PROBE_BYTES of them wait, poll first. */
+	int (*capture_probe)(struct capture_handle *h,
+			     const struct capture_probe *probe, struct err *e);
 	/* Had all rows of the table been given, or were never to be, when a
 	 * capture stood there? Reads nothing but the position. Any thread. */
 	bool (*capture_has_loaded)(struct bytes position, uint32_t table_id);

@@ -136,9 +136,8 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct err *e);
 size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
-int my_capture_probe(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e);
+int my_capture_probe(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e);
 bool my_capture_has_loaded(struct bytes position, uint32_t table_id);
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void my_capture_interrupt(struct capture_handle *h);

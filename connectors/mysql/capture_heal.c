@@ -215,28 +215,31 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 
 /* -- rows that are looked up -----------------------------------------------
  */
-int my_capture_probe(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e)
+int my_capture_probe(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *at = my_position_find(&h->at, table_id);
-	size_t i = my_capture_place(h, table_id);
+	const struct position_table *at =
+		my_position_find(&h->at, probe->table_id);
+	size_t i = my_capture_place(h, probe->table_id);
 
 	if (h->probe.is_open)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
 	if (at && at->state == POSITION_LOADING)
 		return err_set(e, ERR_BUSY, "the table is being loaded");
+	if (at && at->is_missed && probe->are_lost)
+		return err_set(e, ERR_BUSY, "the table is about to heal");
 	if (i == h->setup.n_tables || !at ||
-	    (is_last && !my_position_heals(at)))
+	    (probe->is_last && !my_position_heals(at)))
 		return err_set(e, ERR_INVALID, "table %u does not heal",
-			       table_id);
-	const struct probe_want want = {.table = &h->setup.tables[i],
-					.schema = &h->schemas[i],
-					.keys = keys,
-					.n = n,
-					.is_last = is_last,
-					.is_restore = at->state ==
-						      POSITION_RESTORING};
+			       probe->table_id);
+	const struct probe_want want = {
+		.table = &h->setup.tables[i],
+		.schema = &h->schemas[i],
+		.keys = probe->keys,
+		.n = probe->n,
+		.is_last = probe->is_last,
+		.is_restore =
+			probe->are_lost || at->state == POSITION_RESTORING};
 	my_probe_put(&h->probe, &want);
 	return 0;
 }

@@ -96,9 +96,8 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct err *e);
 size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
-int pg_capture_probe(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e);
+int pg_capture_probe(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e);
 int pg_capture_arrived(struct capture_handle *h, struct bytes position,
 		       struct err *e);
 void pg_capture_withdraw(struct capture_handle *h, uint32_t table_id);

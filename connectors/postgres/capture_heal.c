@@ -145,31 +145,35 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 
 /* -- rows that are looked up -----------------------------------------------
  */
-int pg_capture_probe(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e)
+int pg_capture_probe(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *at = pg_position_find(&h->at, table_id);
-	size_t place = pg_capture_place(h, table_id), bytes = 0;
+	const struct position_table *at =
+		pg_position_find(&h->at, probe->table_id);
+	size_t place = pg_capture_place(h, probe->table_id), bytes = 0;
 
 	if (h->probe.fetch.table)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
 	if (at && at->state == POSITION_LOADING)
 		return err_set(e, ERR_BUSY, "the table is being loaded");
 	if (place == h->setup.n_tables || !at ||
-	    (is_last && at->heal == POSITION_WHOLE))
+	    (probe->is_last && at->heal == POSITION_WHOLE))
 		return err_set(e, ERR_INVALID, "table %u does not heal",
-			       table_id);
-	for (size_t i = 0; i < n; i++)
-		bytes += keys[i].len;
-	CHECK(n <= 1 || bytes <= LIMIT_PROBE_BYTES);
+			       probe->table_id);
+	for (size_t i = 0; i < probe->n; i++)
+		bytes += probe->keys[i].len;
+	CHECK(probe->n <= 1 || bytes <= LIMIT_PROBE_BYTES);
 	const struct probe_want want = {
 		.fetch = {&h->setup.tables[place], &h->schemas[place]},
-		.keys = keys,
-		.n = n,
-		.is_last = is_last,
-		.is_restore = at->heal == POSITION_RESTORING};
+		.keys = probe->keys,
+		.n = probe->n,
+		.is_last = probe->is_last,
+		.is_restore =
+			probe->are_lost || at->heal == POSITION_RESTORING};
 	pg_probe_put(&h->probe, &want);
+	/* What went with a partition a moment ago is not lost. */
+	if (probe->are_lost)
+		h->looked_ms = 0;
 	return 0;
 }
 

@@ -156,9 +156,8 @@ int sqlite_gap_leave(struct capture_handle *h, struct bytes position,
 size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
 bool sqlite_gap_has_loaded(struct bytes position, uint32_t table_id);
-int sqlite_probe_add(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e);
+int sqlite_probe_add(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e);
 int sqlite_capture_confirm(struct capture_handle *h, struct bytes position,
 			   struct err *e);
 void sqlite_capture_figures(struct capture_handle *h,

@@ -3,20 +3,19 @@
  * those records: what comes behind them in the stream is newer. */
 #include "connectors/sqlite/capture.h"
 
-/* In h->probes: varint table id, u8 is_last, and the key, empty when there is
- * none. */
+/* In h->probes: varint table id, is_last and is_lost, and the key, empty when
+ * there is none. */
 struct asked {
 	uint32_t table_id;
-	bool is_last;
+	bool is_last, is_lost;
 	struct bytes key;
 };
 
 static void put(struct capture_handle *h, const struct asked *a)
 {
-	uint8_t is_last = a->is_last;
-
 	value_buf_varint(&h->probes, a->table_id);
-	value_buf_put(&h->probes, &is_last, 1);
+	value_buf_varint(&h->probes, a->is_last);
+	value_buf_varint(&h->probes, a->is_lost);
 	value_buf_bytes(&h->probes, a->key);
 }
 
@@ -24,7 +23,8 @@ static struct asked get(struct value_reader *r)
 {
 	struct asked a = {.table_id = (uint32_t)value_read_varint(r)};
 
-	a.is_last = *r->at++ != 0;
+	a.is_last = value_read_varint(r);
+	a.is_lost = value_read_varint(r);
 	a.key = value_read_bytes(r);
 	return a;
 }
@@ -40,15 +40,16 @@ void sqlite_probe_clear(struct capture_handle *h)
 	h->probe_at = h->probe_next = 0;
 }
 
-int sqlite_probe_add(struct capture_handle *h, uint32_t table_id,
-		     const struct bytes *keys, size_t n, bool is_last,
-		     struct err *e)
+int sqlite_probe_add(struct capture_handle *h,
+		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *p = sqlite_position_find(&h->at, table_id);
+	const struct position_table *p =
+		sqlite_position_find(&h->at, probe->table_id);
 
-	if (!h->is_started || !p || (is_last && p->heal == POSITION_WHOLE))
+	if (!h->is_started || !p ||
+	    (probe->is_last && p->heal == POSITION_WHOLE))
 		return err_set(e, ERR_INVALID, "table %u does not heal",
-			       table_id);
+			       probe->table_id);
 	if (h->probe_at == h->probes.len)
 		sqlite_probe_clear(h);
 	if (h->probes.len - h->probe_at >= LIMIT_PROBE_BYTES)
@@ -56,10 +57,13 @@ int sqlite_probe_add(struct capture_handle *h, uint32_t table_id,
 	/* What is missing now may just not be loaded yet. */
 	if (!p->is_loaded)
 		return err_set(e, ERR_BUSY, "the table is being loaded");
-	for (size_t i = 0; i < n; i++)
-		put(h, &(struct asked){.table_id = table_id, .key = keys[i]});
-	if (is_last)
-		put(h, &(struct asked){.table_id = table_id, .is_last = true});
+	for (size_t i = 0; i < probe->n; i++)
+		put(h, &(struct asked){.table_id = probe->table_id,
+				       .is_lost = probe->are_lost,
+				       .key = probe->keys[i]});
+	if (probe->is_last)
+		put(h, &(struct asked){.table_id = probe->table_id,
+				       .is_last = true});
 	return 0;
 }
 
@@ -72,16 +76,14 @@ struct probing {
 	struct value_buf key;
 };
 
-static void open_txn(struct probing *x, const struct position_table *p)
+static void open_txn(struct probing *x, uint32_t table_id, enum txn_kind kind)
 {
-	if (x->w->is_open && x->table_id == p->table_id)
+	if (x->w->is_open && x->table_id == table_id && x->w->kind == kind)
 		return;
 	if (x->w->is_open)
 		change_end(x->w);
-	x->table_id = p->table_id;
-	change_begin(x->w,
-		     p->heal == POSITION_RESTORING ? TXN_RESTORE : TXN_HEAL,
-		     sqlite_db_wall_us());
+	x->table_id = table_id;
+	change_begin(x->w, kind, sqlite_db_wall_us());
 }
 
 /* The row that was found, into the values. 1: it takes part. */
@@ -139,7 +141,8 @@ static int answer(struct probing *x, const struct asked *a, struct err *e)
 		return 0;
 	}
 	p->n_probed++;
-	open_txn(x, p);
+	bool is_restore = a->is_lost || p->heal == POSITION_RESTORING;
+	open_txn(x, a->table_id, is_restore ? TXN_RESTORE : TXN_HEAL);
 	return probe(x, t, a->key, e);
 }
 

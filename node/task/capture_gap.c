@@ -225,9 +225,10 @@ static void all_healed(struct capture *c)
 static int end_table(struct capture *c, struct err *e)
 {
 	struct capture_gap *g = c->gap;
+	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
+					    .is_last = true};
 
-	int rc = c->spec->connector->capture_probe(
-		c->handle, g->list[g->at].table_id, NULL, 0, true, e);
+	int rc = c->spec->connector->capture_probe(c->handle, &probe, e);
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
 	heal_end(g->heal);
@@ -242,10 +243,11 @@ static int end_table(struct capture *c, struct err *e)
 static int give(struct capture *c, const struct heal_look *look, struct err *e)
 {
 	struct capture_gap *g = c->gap;
+	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
+					    .keys = look->keys,
+					    .n = look->n};
 
-	int rc = c->spec->connector->capture_probe(
-		c->handle, g->list[g->at].table_id, look->keys, look->n, false,
-		e);
+	int rc = c->spec->connector->capture_probe(c->handle, &probe, e);
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
 	g->n_given += look->n;

@@ -71,9 +71,10 @@ int capture_retell_step(struct capture *c, struct err *e)
 	struct asking a = {.arena = &arena,
 			   .table_id = c->tables.list[r->table].table->id};
 	c->ports->stranded(c->ports->ctx, r->upto, take, &a);
+	const struct capture_probe probe = {
+		.table_id = a.table_id, .keys = a.keys, .n = a.n};
 	if (a.n)
-		rc = k->capture_probe(c->handle, a.table_id, a.keys, a.n, false,
-				      e);
+		rc = k->capture_probe(c->handle, &probe, e);
 	arena_free(&arena);
 	if (rc == ERR_BUSY || rc == ERR_INVALID)
 		r->due_us = capture_now(c) + RETELL_US;

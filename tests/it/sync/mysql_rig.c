@@ -492,9 +492,9 @@ void mysql_rig_probe(struct mysql_rig *r, uint32_t table_id, const int64_t *ids,
 		change_key(&bufs[i], &id, 1);
 		keys[i] = (struct bytes){bufs[i].data, bufs[i].len};
 	}
-	must(connector_mariadb.capture_probe(r->capture, table_id, keys, n,
-					     is_last, &e),
-	     &e);
+	const struct capture_probe probe = {
+		.table_id = table_id, .keys = keys, .n = n, .is_last = is_last};
+	must(connector_mariadb.capture_probe(r->capture, &probe, &e), &e);
 	for (size_t i = 0; i < n; i++)
 		value_buf_free(&bufs[i]);
 }

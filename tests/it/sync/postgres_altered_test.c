@@ -65,9 +65,8 @@ static void heal(void)
 {
 	struct err e;
 
-	must(connector_postgres.capture_probe(rig.capture, 1, NULL, 0, true,
-					      &e),
-	     &e);
+	const struct capture_probe probe = {.table_id = 1, .is_last = true};
+	must(connector_postgres.capture_probe(rig.capture, &probe, &e), &e);
 	while (n_healing())
 		assert_true(postgres_rig_poll(&rig, 1 << 18, 20, &e) >= 0);
 	settle();

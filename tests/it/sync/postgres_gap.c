@@ -149,8 +149,10 @@ int gap_probe(uint32_t table, const int64_t *ids, size_t n, bool is_last,
 		change_key(&buf[i], &id, 1);
 		keys[i] = (struct bytes){buf[i].data, buf[i].len};
 	}
-	int error = connector_postgres.capture_probe(gap_rig.capture, table,
-						     keys, n, is_last, e);
+	const struct capture_probe probe = {
+		.table_id = table, .keys = keys, .n = n, .is_last = is_last};
+	int error =
+		connector_postgres.capture_probe(gap_rig.capture, &probe, e);
 	for (size_t i = 0; i < n; i++)
 		value_buf_free(&buf[i]);
 	return error;

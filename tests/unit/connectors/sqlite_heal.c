@@ -90,8 +90,11 @@ int heal_ask(struct capture_handle *h, uint32_t table_id, int64_t key,
 
 	change_key(&buf, &v, 1);
 	struct bytes list[1] = {heal_span(&buf)};
-	int rc = connector_sqlite.capture_probe(h, table_id, list, key ? 1 : 0,
-						is_last, &e);
+	const struct capture_probe probe = {.table_id = table_id,
+					    .keys = list,
+					    .n = key ? 1 : 0,
+					    .is_last = is_last};
+	int rc = connector_sqlite.capture_probe(h, &probe, &e);
 	value_buf_free(&buf);
 	return rc;
 }

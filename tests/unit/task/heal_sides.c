@@ -198,26 +198,25 @@ static size_t source_healing(struct capture_handle *h,
 	return 1;
 }
 
-static int source_probe(struct capture_handle *h, uint32_t table_id,
-			const struct bytes *keys, size_t n, bool is_last,
-			struct err *e)
+static int source_probe(struct capture_handle *h,
+			const struct capture_probe *probe, struct err *e)
 {
 	struct sides *s = h->sides;
 
-	assert_int_equal(table_id, 1);
+	assert_int_equal(probe->table_id, 1);
 	assert_int_equal(s->at, SIDES_HEALING);
 	if (s->n_busy) {
 		s->n_busy--;
 		return err_set(e, ERR_BUSY, "poll first");
 	}
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < probe->n; i++) {
 		struct value v;
 
 		assert_true(s->n_asked < SIDES_ROWS);
-		assert_int_equal(change_key_values(keys[i], &v, 1), 1);
+		assert_int_equal(change_key_values(probe->keys[i], &v, 1), 1);
 		s->asked[s->n_asked++] = v.i64;
 	}
-	s->is_last |= is_last;
+	s->is_last |= probe->is_last;
 	return 0;
 }
 
