@@ -46,12 +46,16 @@ static void read_replay(const struct kv *kv, void *ctx)
 	ledger_replay(kv, r->place, r->changes);
 }
 
-static void read_state(struct runner_task *t, struct parking_read *r,
-		       void (*read)(const struct kv *, void *))
+static uint64_t
+port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
 {
+	struct runner_task *t = ctx;
+	uint64_t upto = decided_saved(&t->node->machine.decided);
+
 	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read, r);
+	state_read(t->node->state, read, arg);
 	pthread_rwlock_unlock(&t->node->runner.stores);
+	return upto;
 }
 
 struct seen_read {
@@ -71,9 +75,7 @@ static uint64_t port_seen(void *ctx)
 	struct runner_task *t = ctx;
 	struct seen_read r = {.task_id = t->id};
 
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read_seen, &r);
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	port_state(t, read_seen, &r);
 	return r.index;
 }
 
@@ -89,7 +91,7 @@ static enum ledger_parking port_parking(void *ctx, const struct ledger_place *p)
 	/* The state shows what is durable: letters of just now are not. */
 	if (changed_at && !decided_wait(d, changed_at, PARKED_WAIT_US))
 		return PARKING_WAITS;
-	read_state(t, &r, read_parking);
+	port_state(t, read_parking, &r);
 	return r.parking;
 }
 
@@ -99,7 +101,7 @@ static void port_replay(void *ctx, const struct ledger_place *p,
 {
 	struct parking_read r = {.place = p, .changes = changes};
 
-	read_state(ctx, &r, read_replay);
+	port_state(ctx, read_replay, &r);
 }
 
 enum {
@@ -231,9 +233,7 @@ port_waiting(void *ctx, uint64_t from_id,
 	/* As for parking: letters of just now count, too. */
 	if (changed_at)
 		(void)decided_wait(d, changed_at, PARKED_WAIT_US);
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read_waiting, &r);
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	port_state(t, read_waiting, &r);
 	value_buf_free(&r.changes);
 	return r.from_id;
 }
@@ -310,9 +310,7 @@ port_stranded(void *ctx, uint64_t from_id,
 
 	if (atomic_load(&t->node->machine.decided.n_letters) == 0)
 		return;
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read_stranded, &r);
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	port_state(t, read_stranded, &r);
 }
 
 struct overtaken_read {
@@ -331,14 +329,9 @@ static void read_overtaken(const struct kv *kv, void *ctx)
 static uint64_t port_overtaken(void *ctx, const struct ledger_place *places,
 			       size_t n, bool *out)
 {
-	struct runner_task *t = ctx;
 	struct overtaken_read r = {places, n, out};
-	uint64_t upto = decided_saved(&t->node->machine.decided);
 
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read_overtaken, &r);
-	pthread_rwlock_unlock(&t->node->runner.stores);
-	return upto;
+	return port_state(ctx, read_overtaken, &r);
 }
 
 static bool port_is_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
@@ -437,6 +430,27 @@ static bool port_is_hindered(void *ctx, uint32_t sync_id)
 	}
 	view_unref(view);
 	return is_hindered;
+}
+
+static bool port_is_heard(void *ctx, uint32_t sync_id)
+{
+	struct runner_task *t = ctx;
+	const Synod__Definition__Sync *sync =
+		catalog_sync(t->spec.catalog, sync_id);
+	struct view *view = decided_view(&t->node->machine.decided);
+	bool is_heard = view && sync;
+
+	for (size_t i = 0; is_heard && i < sync->n_connection_ids; i++) {
+		const struct task *task = tasks_find(
+			&view->tasks, task_capture_id(sync->connection_ids[i]));
+		is_heard =
+			!task ||
+			(task->code == 0 &&
+			 task->state ==
+				 SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING);
+	}
+	view_unref(view);
+	return is_heard;
 }
 
 /* -- what it says -----------------------------------------------------------
@@ -652,6 +666,8 @@ struct task_ports runner_ports(struct runner_task *t)
 		.position = port_position,
 		.parking = port_parking,
 		.seen = port_seen,
+		.state = port_state,
+		.is_heard = port_is_heard,
 		.replay = port_replay,
 		.waiting = port_waiting,
 		.stranded = port_stranded,

@@ -16,7 +16,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 21}},
+	{COMMAND(command), {19, 20, 22}},
 	{COMMAND(append), {1, 1, 1}},
 	{COMMAND(event), {8, 8, 14}},
 	{COMMAND(member), {4, 4, 4}},
@@ -38,6 +38,7 @@ static const struct highest table[] = {
 	{COMMAND(tidy), {0, 0, 0}},
 	{COMMAND(level), {-1, 2, 2}},
 	{COMMAND(cargo), {-1, -1, 6}},
+	{COMMAND(review), {-1, -1, 5}},
 	{DEFINITION(definition), {4, 5, 6}},
 	{DEFINITION(copy), {-1, -1, 5}},
 	{DEFINITION(option), {2, 2, 2}},

@@ -60,7 +60,9 @@ enum {
 	/* A table goes on under another name (Side.former). */
 	LEVEL_MOVED = 3,
 	LEVEL_NUMBERS = 3,
-	LEVEL_COPIES = 3
+	LEVEL_COPIES = 3,
+	/* The state says where changes crossed rows that went. */
+	LEVEL_REVIEW = 3
 };
 
 /* What this program does not know at all. */

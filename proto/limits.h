@@ -196,6 +196,9 @@ enum {
 	/* How long one may hold what it has locked in the target. Beyond: the
 	 * next one is smaller. */
 	LIMIT_APPLY_GROUP_MS = 200,
+	/* A capture that has compared tables for what foreign keys took along
+	 * rests so many times as long as it has read. */
+	LIMIT_REVIEW_SHARE = 50,
 	/* Of a table that was emptied elsewhere, and has to be emptied row by
 	 * row for others refer to some of it. Beyond: a person has to see to
 	 * that. */

@@ -22,6 +22,7 @@ synod_room(synod_core
     ledger_chain.c
     ledger_clash.c
     ledger_difference.c
+    ledger_doubt.c
     ledger_emptied.c
     ledger_hold.c
     ledger_image.c

@@ -110,6 +110,9 @@ static void take_work(struct control_turn *t, const Synod__Command__Command *in)
 	case SYNOD__COMMAND__COMMAND__BODY_TIDY:
 		control_take_tidy(t);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_REVIEW:
+		control_take_review(t, in->review);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_CARGO:
 		control_take_cargo(t, in->cargo);
 		break;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/core/control_internal.h"
+#include "cluster/core/ledger_doubt.h"
 #include "proto/level.h"
 
 struct ledger_world control_world(const struct control_turn *t)
@@ -230,6 +231,16 @@ void control_take_letters(struct control_turn *t,
 	    !is_quiet)
 		control_say(t, &note, "%zu%s%s", in->n_ids,
 			    in->author[0] ? " by " : "", in->author);
+}
+
+void control_take_review(struct control_turn *t,
+			 const Synod__Command__Review *in)
+{
+	struct ledger_world world = control_world(t);
+
+	if (!ledger_review(&world, in))
+		control_refuse(t, ERR_CHANGED,
+			       "another epoch, or no such sync");
 }
 
 void control_take_tidy(struct control_turn *t)

@@ -164,6 +164,7 @@ void ledger_follow(struct ledger *l, const struct ledger_world *w)
 	follow_rows(l, w);
 	follow_touched(w);
 	base_forget(w);
+	doubt_forget(w);
 	replay_forget(l, w);
 	unread_forget(l, w);
 	emptied_forget(l, w);

@@ -43,7 +43,8 @@
  *
  * Keys: see docs/STATE.md. "l" rows, "y" which rows wait for whom, "v" seen
  * and positions, "j" journal, "q" dead letters, "k" parked keys, "U" rows not
- * told, "g" differences that wait, "x" outcomes, "i" the ledger's figures.
+ * told, "g" differences that wait, "x" outcomes, "S" and "T" doubts, "i" the
+ * ledger's figures.
  *
  * Owner: the thread that applies. */
 #ifndef CLUSTER_CORE_LEDGER_H

@@ -69,6 +69,16 @@ struct ledger_memory {
 	uint32_t extra_ordinal;
 };
 
+/* What ledger_doubt.c has written or read for this entry already, of the sync
+ * and the table that it met last. */
+struct doubt_notes {
+	uint32_t sync_id, table_id, maker;
+	unsigned slots;                  /* of the table */
+	uint64_t sent_to, gone_to;       /* connections */
+	uint64_t sent_index, gone_index; /* of what went to the maker */
+	bool is_silent;                  /* it does not tell its cascades */
+};
+
 /* A change on its way through the ledger. */
 struct ledger_turn {
 	struct ledger *l;
@@ -81,6 +91,7 @@ struct ledger_turn {
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
 	struct bytes kept; /* of the batch: proto/kept.h */
+	struct doubt_notes notes;
 };
 
 /* A version that wants to become the head. */
@@ -203,6 +214,17 @@ bool hold_keeps(const struct ledger_turn *t, const struct row *r);
 /* Heads of tables that go on, about n_max and not too much for one entry. Gives
  * how many rows were looked at. */
 uint64_t hold_release(struct ledger_turn *t, uint64_t n_max);
+
+/* -- ledger_doubt.c: what foreign keys may have made of it ----------------- */
+/* A connection tells this. */
+void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c);
+/* The row's head goes to the mask. */
+void doubt_deliver(struct ledger_turn *t, const struct row *r, uint64_t mask,
+		   bool is_read);
+/* A row of the turn's table is sent out of its turn. */
+void doubt_cross(struct ledger_turn *t);
+/* Tables or tasks are gone. */
+void doubt_forget(const struct ledger_world *w);
 
 /* -- ledger_kept.c --------------------------------------------------------- */
 /* In front of an echo of this task, at this entry: rows that its transaction

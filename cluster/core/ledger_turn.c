@@ -78,6 +78,8 @@ void turn_end(struct ledger *l, const struct ledger_world *w)
 void turn_emit(struct ledger_turn *t, uint64_t mask, struct bytes change)
 {
 	outcome_add(&t->l->outcome, t->ordinal, mask, change);
+	if (change.len)
+		doubt_cross(t);
 	if (t->w->has_cargo)
 		t->l->outcome.cargo_bytes += ledger_cargo_bytes(change);
 	t->m->has_extra = true;

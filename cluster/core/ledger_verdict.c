@@ -73,6 +73,7 @@ static void deliver(struct ledger_turn *t, struct row *r, uint64_t mask,
 				 image_is_delete(r->image) && !t->is_emptied};
 
 	row_deliver_all(r, mask & peers(t), &d);
+	doubt_deliver(t, r, mask & peers(t), is_read);
 	r->sent |= mask;
 }
 
@@ -445,6 +446,7 @@ static bool proves_row(const struct ledger_turn *t,
 void verdict_claim(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
 {
+	doubt_claim(t, c);
 	/* Of columns that the head lacks it says what is there all the same. */
 	if (is_parked_here(t, c) && !(c->is_read && is_short(t, r, c))) {
 		claim_parked(t, r, c);

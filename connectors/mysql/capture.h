@@ -57,8 +57,6 @@ struct capture_event {
 	struct binlog_cell *before, *after;
 };
 
-enum { CAPTURE_LOST = 1024 };
-
 /* What is known of a table's columns, for the next ALTER of it. */
 struct capture_columns {
 	const struct my_schema_table *schema;
@@ -116,9 +114,6 @@ struct capture_handle {
 	uint64_t echoes_place;
 	struct value_buf mark; /* of the echo at hand: proto/kept.h */
 	int64_t echoed_ms;     /* when the last echo was read */
-	/* Names of parents that were deleted here lately; a ring. */
-	uint64_t lost[CAPTURE_LOST];
-	size_t n_lost;
 	struct capture_figures figures;
 };
 
@@ -200,14 +195,10 @@ int my_capture_find_file(struct capture_handle *h, struct position *at,
 void my_capture_miss(struct capture_handle *h);
 /* Likewise, of table i of the setup alone; why: one of these. */
 extern const char my_missed_told[], my_missed_altered[], my_missed_moved[],
-	my_missed_another[], my_missed_cascaded[], my_missed_alone[];
+	my_missed_another[], my_missed_cascaded[];
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why);
 /* A row of table i went, or got another key: others may with it. */
 void my_capture_cascade(struct capture_handle *h, size_t i);
-/* The row was deleted here by its users; our apply task made it anew, and what
- * went with it may be missing. */
-void my_capture_lose(struct capture_handle *h, size_t i, struct bytes key);
-void my_capture_regain(struct capture_handle *h, size_t i, struct bytes key);
 /* Table i is to get what the other sides have. */
 void my_capture_let_others_win(struct capture_handle *h, size_t i);
 /* Others still may, behind a load: tables that heal for that wait for it. */

@@ -4,11 +4,12 @@
  * and brings back what went. So the tables that this may concern are compared
  * with the other sides, all at once, some time after the last row was read.
  * That begins when all that was on its way has arrived (node/task/compare.h).
+ * Two-way tables are reviewed instead (docs/why/review.md).
  */
 #include <string.h>
 
-#include "base/digest.h"
 #include "connectors/mysql/capture.h"
+#include "proto/level.h"
 
 enum {
 	/* Rows may be on their way so long after the last one was given. */
@@ -31,7 +32,10 @@ static void follow(struct capture_handle *h, size_t i, bool *is_seen)
 		size_t child = (size_t)(r->child - h->setup.tables);
 		struct position_table *t =
 			my_position_find(&h->at, r->child->table->id);
-		if (t && !t->is_missed && is_late(h->columns[child].read_ms)) {
+		bool is_reviewed =
+			r->child->is_two_way && h->setup.level >= LEVEL_REVIEW;
+		if (t && !t->is_missed && !is_reviewed &&
+		    is_late(h->columns[child].read_ms)) {
 			t->is_missed = true;
 			h->columns[child].missed = my_missed_cascaded;
 			h->is_news = true;
@@ -54,58 +58,4 @@ void my_capture_cascade(struct capture_handle *h, size_t i)
 	bool *is_seen = arena_alloc(&h->arena, h->setup.n_tables);
 	memset(is_seen, 0, h->setup.n_tables);
 	follow(h, i, is_seen);
-}
-
-/* -- a parent that comes back ----------------------------------------------
- * Somebody deleted it here, and others with it. Another side could not follow,
- * for something there refers to it: so it comes back here, alone. The others
- * still have what went with it. */
-static uint64_t name_of(const struct capture_handle *h, size_t i,
-			struct bytes key)
-{
-	return digest64_seed(key.data, key.len, h->setup.tables[i].table->id);
-}
-
-static bool takes_along(const struct capture_handle *h, size_t i)
-{
-	for (size_t j = 0; j < h->references.n; j++)
-		if (h->references.list[j].parent == &h->setup.tables[i] &&
-		    h->references.list[j].on_delete)
-			return true;
-	return false;
-}
-
-void my_capture_lose(struct capture_handle *h, size_t i, struct bytes key)
-{
-	if (h->setup.tables[i].is_two_way && takes_along(h, i))
-		h->lost[h->n_lost++ % CAPTURE_LOST] = name_of(h, i, key);
-}
-
-static void miss_children(struct capture_handle *h, size_t i, bool *is_seen)
-{
-	is_seen[i] = true;
-	for (size_t j = 0; j < h->references.n; j++) {
-		const struct reference *r = &h->references.list[j];
-		size_t child = (size_t)(r->child - h->setup.tables);
-		if (r->parent != &h->setup.tables[i] || !r->on_delete ||
-		    is_seen[child])
-			continue;
-		my_capture_let_others_win(h, child);
-		my_capture_miss_one(h, child, my_missed_alone);
-		miss_children(h, child, is_seen);
-	}
-}
-
-void my_capture_regain(struct capture_handle *h, size_t i, struct bytes key)
-{
-	uint64_t name = name_of(h, i, key);
-
-	for (size_t j = 0; j < CAPTURE_LOST && j < h->n_lost; j++) {
-		if (h->lost[j] != name)
-			continue;
-		bool *is_seen = arena_alloc(&h->arena, h->setup.n_tables);
-		memset(is_seen, 0, h->setup.n_tables);
-		h->lost[j] = 0;
-		miss_children(h, i, is_seen);
-	}
 }

@@ -22,8 +22,6 @@ const char my_missed_altered[] =
 const char my_missed_moved[] =
 	"rows came or went with a partition or a table space";
 const char my_missed_another[] = "another table has got its name";
-const char my_missed_alone[] =
-	"rows that it refers to were deleted and came back";
 const char my_missed_cascaded[] =
 	"rows of it went with others that they refer to, while it was loaded";
 

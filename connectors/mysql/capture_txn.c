@@ -370,10 +370,6 @@ static int take_row(struct capture_handle *h, const struct load_room *room,
 			my_capture_note(h, t->table->id, out.old_key);
 		if (is_moved || cells.op == BINLOG_DELETE)
 			my_capture_cascade(h, table->uses[i].table);
-		if (cells.op == BINLOG_DELETE && !h->txn.is_echo)
-			my_capture_lose(h, table->uses[i].table, out.old_key);
-		else if (cells.op == BINLOG_WRITE && h->txn.is_echo)
-			my_capture_regain(h, table->uses[i].table, out.new_key);
 		for (size_t j = 0; j < out.n; j++)
 			list[n++] = out.list[j];
 	}

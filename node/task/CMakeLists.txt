@@ -23,12 +23,14 @@ synod_room(synod_task
     capture_hold.c
     capture_pause.c
     capture_retell.c
+    capture_review.c
     capture_span.c
     compare.c
     compare_row.c
     compare_sides.c
     condition.c
     convert.c
+    family.c
     quality.c
     heal.c
     spool.c

@@ -29,6 +29,7 @@ static void close_handle(struct capture *c)
 	struct capture_handle *h = c->handle;
 
 	capture_gap_end(c);
+	capture_review_end(c);
 	pthread_mutex_lock(&c->lock);
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
@@ -326,6 +327,7 @@ static int64_t start(struct capture *c)
 		return failed(c, &e);
 	}
 	capture_gap_end(c);
+	capture_review_end(c);
 	c->n_spans = 0;
 	if (c->spec->connector->capture_start(c->handle, capture_span(&c->tail),
 					      &e))
@@ -481,7 +483,7 @@ static int64_t run(struct capture *c, int wait_ms)
 	if (!window_has_room(&c->window) || may_gather(c))
 		return CAPTURE_POLL_MS * 1000;
 	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
-	    capture_spans_step(c, &e))
+	    capture_review_step(c, &e) || capture_spans_step(c, &e))
 		return failed(c, &e);
 	return poll(c, wait_ms);
 }

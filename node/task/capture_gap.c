@@ -150,9 +150,7 @@ static void put_off(struct capture *c, const struct err *e)
 	report(c, &told);
 }
 
-/* What a side had before the sync, and has not told yet, would be taken for
- * rows that were deleted here. */
-static bool is_loaded(const struct capture *c, const struct connector_table *t)
+bool capture_is_loaded(const struct capture *c, const struct connector_table *t)
 {
 	uint64_t index;
 
@@ -172,8 +170,9 @@ static bool are_all_loaded(const struct capture *c)
 	const struct capture_gap *g = c->gap;
 
 	for (size_t i = g->at; i < g->n; i++)
-		if (!is_loaded(c, task_tables_find(&c->tables,
-						   g->list[i].table_id)))
+		if (!capture_is_loaded(
+			    c,
+			    task_tables_find(&c->tables, g->list[i].table_id)))
 			return false;
 	return true;
 }
@@ -186,15 +185,15 @@ static void begin_table(struct capture *c)
 
 	if (capture_now(c) < g->due_us)
 		return;
-	if (!is_loaded(c, t)) {
+	if (!capture_is_loaded(c, t)) {
 		g->due_us = capture_now(c) + GAP_LOOK_US;
 		return;
 	}
 	g->settles_all = g->is_settled || are_all_loaded(c);
-	const struct heal_plan plan = {.spec = c->spec,
-				       .ports = c->ports,
-				       .table = t,
-				       .is_settled = g->is_settled};
+	const struct heal_plan plan = {
+		.spec = c->spec,
+		.ports = c->ports,
+		.first = {.table = t, .is_settled = g->is_settled}};
 	if (heal_begin(&plan, &g->heal, &e)) {
 		put_off(c, &e);
 		return;

@@ -43,6 +43,16 @@ struct capture_retell {
 	int64_t due_us, rest_us;
 };
 
+/* Rows that foreign keys took along here alone: capture_review.c. */
+struct capture_review {
+	struct review *at_hand; /* NULL: it rests */
+	struct family *family;  /* the review's own, as long as there is one */
+	int64_t family_us;      /* when that was read */
+	int64_t due_us;
+	size_t next_sync; /* place in the definition */
+	bool is_told;     /* that it cannot be done */
+};
+
 enum {
 	CAPTURE_SPANS = 8,
 	/* A stamp further ahead of our clock is set back to it. */
@@ -98,6 +108,7 @@ struct capture {
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
 	struct capture_retell retell;
+	struct capture_review review;
 };
 
 static inline struct bytes capture_span(const struct value_buf *b)
@@ -143,6 +154,10 @@ int capture_gap_leave(struct capture *c, struct err *e);
 /* It has started: go on with what heals, if anything does. */
 void capture_gap_begin(struct capture *c);
 void capture_gap_end(struct capture *c);
+/* Have all sides told the rows that they had before the sync? Until then a
+ * comparison would take them for rows that went here. */
+bool capture_is_loaded(const struct capture *c,
+		       const struct connector_table *t);
 /* Between two polls: give the source the rows that differ. */
 int capture_gap_step(struct capture *c, struct err *e);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
@@ -160,6 +175,12 @@ void capture_hold_forget(struct capture *c);
 /* -- capture_retell.c: rows that wait elsewhere ---------------------------- */
 /* Between two polls. */
 int capture_retell_step(struct capture *c, struct err *e);
+
+/* -- capture_review.c: rows that went here alone --------------------------- */
+/* Between two polls. */
+int capture_review_step(struct capture *c, struct err *e);
+/* The source is closed, or begun anew: what it was asked for is void. */
+void capture_review_end(struct capture *c);
 
 /* -- capture_span.c: rows that targets read from the source ---------------- */
 /* The ledger has taken this batch. */

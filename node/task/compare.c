@@ -190,6 +190,8 @@ static uint64_t digest_of(struct compare *c, size_t side,
 
 	if (c->plan.alike)
 		c->plan.alike(c->plan.ctx, side, &alike);
+	if (c->plan.refers)
+		return compare_digest_refs(&alike, c->plan.refers, &c->row_buf);
 	return compare_digest(c->plan.sides[side].table->table, &alike,
 			      &c->row_buf);
 }
@@ -294,6 +296,15 @@ static struct compare_cell *cells_of(const struct compare *c, size_t i)
 	return &c->cells[i * c->plan.n_sides];
 }
 
+static bool differs(const struct compare *c, const struct compare_cell *cells)
+{
+	const struct compare_plan *p = &c->plan;
+
+	return p->refers ? compare_is_lost(cells, p->n_sides)
+			 : compare_differs(cells, p->n_sides,
+					   p->sides[0].table->side->keeps_left);
+}
+
 static void grow(struct compare *c)
 {
 	size_t n_sides = c->plan.n_sides;
@@ -331,8 +342,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 		};
 	}
 	free(attempts);
-	if (!compare_differs(cells, n_sides,
-			     c->plan.sides[0].table->side->keeps_left))
+	if (!differs(c, cells))
 		return;
 	c->list[c->n++] = (struct candidate){
 		.key_at = c->keys.len, .key_len = list[0].len - RECORD_HEAD};
@@ -481,7 +491,6 @@ static unsigned rounds_of(const struct compare *c)
 static void sift(struct compare *c, bool has_arrived)
 {
 	size_t n_sides = c->plan.n_sides, n = 0;
-	bool keeps_left = c->plan.sides[0].table->side->keeps_left;
 	bool is_last = c->round + 1 >= rounds_of(c);
 	bool is_still = !c->plan.still_us || has_arrived;
 
@@ -491,7 +500,7 @@ static void sift(struct compare *c, bool has_arrived)
 		struct candidate k = c->list[i];
 
 		bool is_given = k.is_real && !c->plan.still_us;
-		if (!is_given && !compare_differs(now, n_sides, keeps_left)) {
+		if (!is_given && !differs(c, now)) {
 			c->figures.n_differing--;
 			continue;
 		}

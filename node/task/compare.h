@@ -58,6 +58,10 @@ struct compare_plan {
 	/* All that was on its way when the changes were missed has arrived:
 	 * another table of the same side waited for it. */
 	bool is_settled;
+	/* NULL: any difference counts. Else one a field: it refers to another
+	 * row. Then only what the first side has lost counts (compare_is_lost).
+	 */
+	const bool *refers;
 };
 
 struct compare_figures {

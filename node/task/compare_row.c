@@ -99,6 +99,37 @@ bool compare_differs(const struct compare_cell *cells, size_t n,
 	return false;
 }
 
+uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
+			     struct value_buf *buf)
+{
+	enum { COUNT_BITS = 11 };
+	_Static_assert(CHANGE_VALUES_MAX < 1 << COUNT_BITS, "room to count");
+	uint64_t n_set = 0;
+
+	buf->len = 0;
+	for (uint32_t i = 0; i < row->n_values; i++) {
+		if (!refers[i])
+			continue;
+		n_set += row->values[i].state != VALUE_NULL;
+		put(buf, &row->values[i]);
+	}
+	return n_set << (64 - COUNT_BITS) |
+	       digest64(buf->data, buf->len) >> COUNT_BITS;
+}
+
+bool compare_is_lost(const struct compare_cell *cells, size_t n)
+{
+	const struct compare_cell *first = &cells[0];
+
+	if (first->is_there && !first->is_in)
+		return false;
+	for (size_t i = 1; i < n; i++)
+		if (cells[i].is_there && cells[i].is_in &&
+		    (!first->is_there || cells[i].digest > first->digest))
+			return true;
+	return false;
+}
+
 bool compare_same_cells(const struct compare_cell *a,
 			const struct compare_cell *b, size_t n)
 {

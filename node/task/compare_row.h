@@ -26,6 +26,14 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
  * the others (keeps_left), it says nothing. */
 bool compare_differs(const struct compare_cell *cells, size_t n,
 		     bool keeps_left);
+/* Of the fields alone that refer to other rows; the more of them are not NULL,
+ * the higher it is. */
+uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
+			     struct value_buf *buf);
+/* By such digests: has another side a row that the first lacks, or one that
+ * refers to more? Of two that refer to as many, and to different ones, just one
+ * is lost. */
+bool compare_is_lost(const struct compare_cell *cells, size_t n);
 bool compare_same_cells(const struct compare_cell *a,
 			const struct compare_cell *b, size_t n);
 

@@ -15,9 +15,9 @@ enum { HEAL_END_US = 50 * 1000 };
 struct heal {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
+	struct heal_plan plan;
 	uint32_t sync_id;
 	struct compare_sides sides;
-	struct compare *compare;
 	struct task_retry retry;
 	int64_t due_us;
 	struct thread thread;
@@ -25,7 +25,11 @@ struct heal {
 	struct bytes *lent;
 
 	pthread_mutex_t lock;
-	pthread_cond_t wake; /* the box was emptied, or it is over */
+	pthread_cond_t wake;     /* the box was emptied, or it is over */
+	struct compare *compare; /* NULL: between two tables */
+	uint32_t table_id;
+	int64_t worked_us;
+	uint64_t n_moving;
 	bool is_stopping, is_done, is_over;
 	struct value_buf box; /* keys, each behind its length */
 	size_t n_box;
@@ -46,6 +50,8 @@ static bool plan_has_arrived(void *ctx, uint64_t mark)
 {
 	struct heal *h = ctx;
 
+	if (h->plan.has_arrived)
+		return h->plan.has_arrived(h->plan.ctx, mark);
 	return h->ports->arrived(h->ports->ctx, h->sync_id) >= mark;
 }
 
@@ -61,6 +67,67 @@ static void plan_alike(void *ctx, size_t side, struct reader_row *row)
 	struct heal *h = ctx;
 
 	alike_row(h->sides.alike, side, row);
+}
+
+static void end_table(struct heal *h)
+{
+	struct compare *compare = h->compare;
+
+	pthread_mutex_lock(&h->lock);
+	h->n_moving += compare ? h->figures.n_moving : 0;
+	h->compare = NULL;
+	pthread_mutex_unlock(&h->lock);
+	compare_free(compare);
+	compare_sides_close(&h->sides);
+}
+
+static int begin_table(struct heal *h, const struct heal_table *t,
+		       struct err *e)
+{
+	const struct catalog_table *known =
+		catalog_table(h->spec->catalog, t->table->table->id);
+
+	CHECK(known != NULL);
+	h->sync_id = known->sync->id;
+	if (compare_sides_open(&h->sides, h->spec, h->ports, t->table, e)) {
+		compare_sides_close(&h->sides);
+		return ERR_INVALID;
+	}
+	const struct compare_plan plan = {
+		.sides = h->sides.list,
+		.n_sides = h->sides.n,
+		.folder = h->spec->scratch,
+		.ctx = h,
+		.mark = plan_mark,
+		.has_arrived = plan_has_arrived,
+		.now_us = plan_now_us,
+		.alike = h->sides.alike ? plan_alike : NULL,
+		.still_us = t->still_us,
+		.is_settled = t->is_settled,
+		.refers = t->refers,
+	};
+	struct compare *compare = compare_new(&plan);
+	pthread_mutex_lock(&h->lock);
+	h->compare = compare;
+	h->table_id = known->table->id;
+	pthread_mutex_unlock(&h->lock);
+	return 0;
+}
+
+/* As compare_step, of one table after the other. */
+static int work(struct heal *h, int64_t *wait_us, struct err *e)
+{
+	struct heal_table next;
+	int rc = h->compare ? compare_step(h->compare, wait_us, e) : 0;
+
+	if (rc || !h->plan.next)
+		return rc;
+	end_table(h);
+	rc = h->plan.next(h->plan.ctx, &next, e);
+	if (rc <= 0)
+		return rc;
+	rc = begin_table(h, &next, e);
+	return rc ? rc : 1;
 }
 
 /* -- its thread -------------------------------------------------------------
@@ -104,7 +171,7 @@ static int64_t step(struct heal *h)
 
 	if (now_us < h->due_us)
 		return h->due_us - now_us;
-	int rc = compare_step(h->compare, &wait_us, &e);
+	int rc = work(h, &wait_us, &e);
 	if (rc < 0) {
 		task_retry_failed(&h->retry, rc, now_us);
 		h->due_us = h->retry.due_us;
@@ -112,13 +179,16 @@ static int64_t step(struct heal *h)
 	} else {
 		task_retry_succeeded(&h->retry);
 	}
-	size_t n = compare_take(h->compare, &keys, HEAL_BOX_BYTES);
+	size_t n = h->compare ? compare_take(h->compare, &keys, HEAL_BOX_BYTES)
+			      : 0;
 	pthread_mutex_lock(&h->lock);
 	if (n)
 		fill_box(h, keys, n);
 	h->is_done = rc == 0;
 	h->problem = rc < 0 ? e : (struct err){0};
-	compare_figures_of(h->compare, &h->figures);
+	h->worked_us += plan_now_us(h) - now_us;
+	if (h->compare)
+		compare_figures_of(h->compare, &h->figures);
 	pthread_mutex_unlock(&h->lock);
 	return wait_us;
 }
@@ -160,8 +230,7 @@ static void init_sync(struct heal *h)
 
 static void free_all(struct heal *h)
 {
-	compare_free(h->compare);
-	compare_sides_close(&h->sides);
+	end_table(h);
 	value_buf_free(&h->box);
 	free(h->lent);
 	pthread_cond_destroy(&h->wake);
@@ -171,35 +240,16 @@ static void free_all(struct heal *h)
 
 int heal_begin(const struct heal_plan *p, struct heal **out, struct err *e)
 {
-	const struct catalog_table *t =
-		catalog_table(p->spec->catalog, p->table->table->id);
 	struct heal *h = mem_zero(1, sizeof *h);
-	int rc = 0;
 
-	CHECK(t != NULL);
 	h->spec = p->spec;
 	h->ports = p->ports;
-	h->sync_id = t->sync->id;
+	h->plan = *p;
 	init_sync(h);
 	task_retry_init(&h->retry, p->spec->seed);
-	if (compare_sides_open(&h->sides, p->spec, p->ports, p->table, e)) {
-		free_all(h);
-		return ERR_INVALID;
-	}
-	const struct compare_plan plan = {
-		.sides = h->sides.list,
-		.n_sides = h->sides.n,
-		.folder = p->spec->scratch,
-		.ctx = h,
-		.mark = plan_mark,
-		.has_arrived = plan_has_arrived,
-		.now_us = plan_now_us,
-		.alike = h->sides.alike ? plan_alike : NULL,
-		.is_settled = p->is_settled,
-	};
-	h->compare = compare_new(&plan);
+	int rc = p->first.table ? begin_table(h, &p->first, e) : 0;
 	h->has_thread = !p->spec->is_inline;
-	if (h->has_thread)
+	if (rc == 0 && h->has_thread)
 		rc = thread_start(&h->thread, "heal", heal_main, h, e);
 	if (rc)
 		free_all(h);
@@ -215,12 +265,11 @@ static void end_thread(struct heal *h)
 	h->is_stopping = true;
 	while (!h->is_over) {
 		pthread_cond_signal(&h->wake);
-		pthread_mutex_unlock(&h->lock);
-		compare_interrupt(h->compare);
-		pthread_mutex_lock(&h->lock);
+		/* Under the lock, or it might be freed meanwhile. */
+		if (h->compare)
+			compare_interrupt(h->compare);
 		struct timespec until = in_us(HEAL_END_US);
-		if (!h->is_over)
-			pthread_cond_timedwait(&h->wake, &h->lock, &until);
+		pthread_cond_timedwait(&h->wake, &h->lock, &until);
 	}
 	pthread_mutex_unlock(&h->lock);
 	thread_join(&h->thread);
@@ -244,6 +293,9 @@ void heal_look(struct heal *h, struct heal_look *out)
 	pthread_mutex_lock(&h->lock);
 	*out = (struct heal_look){
 		.n = h->n_box,
+		.table_id = h->table_id,
+		.worked_us = h->worked_us,
+		.n_moving = h->n_moving,
 		.is_done = h->is_done,
 		.figures = h->figures,
 		.problem = h->problem,

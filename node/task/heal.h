@@ -1,8 +1,8 @@
-/* Heal: the comparison of one table of a capture that lost its place in its
- * source (compare.h), on a thread of its own, since the other sides' systems
- * may hang and the capture must not. What it finds waits in a box until the
- * capture takes it. An error of a side is tried again for as long as it takes,
- * slower and slower; it is told meanwhile.
+/* Heal: the comparison of tables of a capture that lost its place in its
+ * source, or may have lost rows (compare.h), on a thread of its own, since the
+ * other sides' systems may hang and the capture must not. What it finds waits
+ * in a box until the capture takes it. An error of a side is tried again for as
+ * long as it takes, slower and slower; it is told meanwhile.
  *
  * The capture's thread calls everything here. A simulation has no threads:
  * without one (spec->is_inline) heal_look does a step itself. */
@@ -17,12 +17,24 @@ enum { HEAL_BOX_BYTES = 256 * 1024 };
 
 struct heal;
 
+/* A table of the capture's connection; the rest as in compare.h. */
+struct heal_table {
+	const struct connector_table *table;
+	bool is_settled;
+	int64_t still_us;
+	const bool *refers;
+};
 /* Borrowed as long as the comparison lives. */
 struct heal_plan {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
-	const struct connector_table *table; /* of the capture's connection */
-	bool is_settled;                     /* as in compare.h */
+	struct heal_table first; /* may have no table */
+	/* These are called on its thread, and may be NULL. */
+	void *ctx;
+	/* 1: one more table; 0: that was all. */
+	int (*next)(void *ctx, struct heal_table *out, struct err *e);
+	/* In place of ports->arrived. */
+	bool (*has_arrived)(void *ctx, uint64_t mark);
 };
 /* ERR_INVALID: there is nobody to compare with; ERR_SYSTEM. */
 int heal_begin(const struct heal_plan *plan, struct heal **out, struct err *e);
@@ -32,9 +44,12 @@ void heal_end(struct heal *h);
 struct heal_look {
 	const struct bytes *keys; /* lent until heal_taken or heal_end */
 	size_t n;
-	bool is_done; /* nothing will come behind these */
-	struct compare_figures figures;
-	struct err problem; /* code 0: none */
+	uint32_t table_id;              /* of these */
+	bool is_done;                   /* nothing will come behind these */
+	struct compare_figures figures; /* of the table at hand */
+	int64_t worked_us;              /* on all of them, without its waits */
+	uint64_t n_moving;              /* of those that are done */
+	struct err problem;             /* code 0: none */
 };
 void heal_look(struct heal *h, struct heal_look *out);
 /* The keys that were lent are in good hands. */

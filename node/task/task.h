@@ -170,6 +170,14 @@ struct task_ports {
 	/* An apply task's target had all up to here, as its capture has told.
 	 * NULL: nobody can tell. */
 	uint64_t (*seen)(void *ctx);
+	/* The state, lent for the call. It may be a moment old: the entry up to
+	 * which it knows all. Any thread. NULL: nobody can tell. */
+	uint64_t (*state)(void *ctx,
+			  void (*read)(const struct kv *kv, void *arg),
+			  void *arg);
+	/* Do the captures of all sides of the sync run, and has none a gap?
+	 * There with `state`. */
+	bool (*is_heard)(void *ctx, uint32_t sync_id);
 	/* Is the sync (or this table of it) paused? Table 0: the sync alone. */
 	bool (*is_paused)(void *ctx, uint32_t sync_id, uint32_t table_id);
 	/* Is this table paused by itself, and what the task's connection does

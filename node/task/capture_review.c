@@ -1,0 +1,383 @@
+/* Review: rows that a foreign key took along here, or whose reference it took
+ * away, while the other sides still have them (docs/why/review.md). The ledger
+ * says where that may be. Those tables are compared; what is lost here is
+ * looked up at one point of our own stream, and what the others have of it
+ * wins. So a row that our users have just deleted never comes back for it.
+ *
+ *   rests ─due─▶ settles ─all has arrived─▶ compares ─▶ says so, and rests
+ *                   ▲── once: it has found rows ──┘
+ *
+ * Nothing is kept but the entry at its end: another owner begins anew. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/core/command.h"
+#include "node/task/capture_inner.h"
+#include "node/task/family.h"
+#include "node/task/heal.h"
+#include "proto/level.h"
+
+enum {
+	REVIEW_REST_US = 3 * 1000 * 1000,   /* at least, between two */
+	REVIEW_RETRY_US = 30 * 1000 * 1000, /* a side could not be read */
+	REVIEW_SETTLE_US =
+		10 * 1000 * 1000, /* then other syncs get their turn */
+	REVIEW_STILL_US = 300 * 1000,
+	REVIEW_FAMILY_US = 60 * 1000 * 1000, /* foreign keys are believed */
+};
+
+/* Of one sync. While there is a heal, its thread has the middle part. */
+struct review {
+	struct capture *c;
+	const Synod__Definition__Sync *sync;
+	struct ledger_review last, now;
+	struct ledger_doubt *doubts; /* one a table of the capture */
+
+	bool *is_doubted; /* likewise */
+	size_t next;
+
+	uint64_t mark; /* what has to arrive first */
+	int64_t mark_us, worked_us;
+	struct heal *heal;
+	bool is_again;
+	uint64_t n_lost;
+	uint32_t told_id; /* the table that an event named last */
+};
+
+static bool is_of_sync(const struct review *r, const struct connector_table *t)
+{
+	return t->is_two_way && t->side->is_target &&
+	       catalog_table(r->c->spec->catalog, t->table->id)->sync->id ==
+		       r->sync->id;
+}
+
+/* -- on the thread of the comparison --------------------------------------- */
+struct arrival {
+	const Synod__Definition__Sync *sync;
+	uint64_t mark;
+	bool is_there;
+};
+
+static void read_arrival(const struct kv *kv, void *arg)
+{
+	struct arrival *a = arg;
+
+	a->is_there = ledger_has_arrived(kv, a->sync, a->mark);
+}
+
+static bool has_arrived(void *ctx, uint64_t mark)
+{
+	const struct review *r = ctx;
+	const struct task_ports *p = r->c->ports;
+	struct arrival a = {.sync = r->sync, .mark = mark};
+
+	return p->state(p->ctx, read_arrival, &a) >= mark && a.is_there;
+}
+
+static int next_table(void *ctx, struct heal_table *out, struct err *e)
+{
+	struct review *r = ctx;
+	struct capture *c = r->c;
+	const struct task_ports *p = c->ports;
+
+	if (!c->review.family) {
+		int rc = family_open(c->spec, &c->tables, &c->review.family, e);
+		if (rc)
+			return rc;
+		c->review.family_us = capture_now(c);
+	}
+	if (r->next == 0)
+		family_doubt(c->review.family, r->doubts, &r->last,
+			     r->is_doubted);
+	for (; r->next < c->tables.n; r->next++) {
+		const struct connector_table *t = &c->tables.list[r->next];
+		/* What was begun without a load may differ on purpose. */
+		if (!r->is_doubted[r->next] || !is_of_sync(r, t) ||
+		    !t->wants_load)
+			continue;
+		/* What it missed crosses these rows when it goes on. */
+		if (p->is_paused(p->ctx, r->sync->id, t->table->id)) {
+			r->now.gone = r->last.gone;
+			continue;
+		}
+		*out = (struct heal_table){
+			.table = t,
+			.still_us = REVIEW_STILL_US,
+			.refers = family_refers(c->review.family, r->next++)};
+		return 1;
+	}
+	return 0;
+}
+
+/* -- its beginning and its end --------------------------------------------- */
+static void read_doubts(const struct kv *kv, void *arg)
+{
+	struct review *r = arg;
+	const struct task_tables *t = &r->c->tables;
+
+	r->last = ledger_reviewed(kv, r->sync->id,
+				  task_connection(r->c->spec->id));
+	if (!ledger_review_is_due(kv, r->sync, &r->last, &r->now))
+		return;
+	r->doubts = mem_zero(t->n + 1, sizeof *r->doubts);
+	for (size_t i = 0; i < t->n; i++)
+		r->doubts[i] = ledger_doubt_of(kv, t->list[i].table->id);
+}
+
+static bool is_ours(const struct capture *c,
+		    const Synod__Definition__Sync *sync)
+{
+	for (size_t i = 0; sync->is_two_way && i < sync->n_connection_ids; i++)
+		if (sync->connection_ids[i] == task_connection(c->spec->id))
+			return true;
+	return false;
+}
+
+/* Else rows are missing for reasons of their own. */
+static bool is_whole(const struct review *r)
+{
+	const struct task_ports *p = r->c->ports;
+
+	return !r->c->gap && p->is_heard(p->ctx, r->sync->id) &&
+	       !p->is_paused(p->ctx, r->sync->id, 0);
+}
+
+static bool is_loaded(const struct review *r)
+{
+	const struct task_tables *t = &r->c->tables;
+
+	for (size_t i = 0; i < t->n; i++)
+		if (is_of_sync(r, &t->list[i]) && !t->list[i].is_load_put_off &&
+		    !capture_is_loaded(r->c, &t->list[i]))
+			return false;
+	return true;
+}
+
+static void settle(struct review *r)
+{
+	r->mark = r->c->ports->decided(r->c->ports->ctx);
+	r->mark_us = capture_now(r->c);
+	r->next = 0;
+}
+
+static void begin(struct capture *c, const Synod__Definition__Sync *sync)
+{
+	struct review r = {.c = c, .sync = sync};
+
+	c->ports->state(c->ports->ctx, read_doubts, &r);
+	if (!r.doubts || !is_whole(&r) || !is_loaded(&r)) {
+		free(r.doubts);
+		return;
+	}
+	if (capture_now(c) - c->review.family_us > REVIEW_FAMILY_US)
+		capture_review_end(c);
+	r.is_doubted = mem_zero(c->tables.n + 1, sizeof *r.is_doubted);
+	settle(&r);
+	c->review.at_hand = mem_alloc(sizeof r);
+	*c->review.at_hand = r;
+}
+
+static void look_for_work(struct capture *c)
+{
+	const Synod__Definition__Definition *d =
+		catalog_definition(c->spec->catalog);
+	struct capture_review *x = &c->review;
+
+	for (size_t i = 0; i < d->n_syncs && !x->at_hand; i++) {
+		const Synod__Definition__Sync *sync =
+			d->syncs[x->next_sync++ % d->n_syncs];
+		if (is_ours(c, sync))
+			begin(c, sync);
+	}
+	x->due_us = capture_now(c) + CAPTURE_LOOK_US;
+}
+
+static void end_pass(struct review *r)
+{
+	struct heal_look look;
+
+	if (!r->heal)
+		return;
+	heal_look(r->heal, &look);
+	r->worked_us += look.worked_us;
+	heal_end(r->heal);
+	r->heal = NULL;
+}
+
+static void rest(struct review *r, int64_t least_us)
+{
+	struct capture *c = r->c;
+
+	end_pass(r);
+	int64_t rest_us = r->worked_us * LIMIT_REVIEW_SHARE;
+	c->review.due_us =
+		capture_now(c) + (rest_us > least_us ? rest_us : least_us);
+	c->review.at_hand = NULL;
+	free(r->doubts);
+	free(r->is_doubted);
+	free(r);
+}
+
+void capture_review_end(struct capture *c)
+{
+	if (c->review.at_hand)
+		rest(c->review.at_hand, 0);
+	family_close(c->review.family);
+	c->review.family = NULL;
+}
+
+/* If it is lost on its way, the review is made once more. */
+static void say_done(const struct review *r)
+{
+	struct capture *c = r->c;
+	Synod__Command__Review body = SYNOD__COMMAND__REVIEW__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+
+	body.task_id = c->spec->id;
+	body.epoch = c->spec->epoch;
+	body.sync_id = r->sync->id;
+	body.crossed = r->now.crossed;
+	body.gone = r->now.gone;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVIEW;
+	command.review = &body;
+	struct blob *sealed = command_seal(&command);
+	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
+	blob_unref(sealed);
+	c->review.is_told = false;
+}
+
+static void put_off(struct review *r, const struct err *why)
+{
+	struct capture *c = r->c;
+	char text[TASK_TEXT_MAX];
+
+	snprintf(text, sizeof text,
+		 "foreign keys may have taken rows along on %.40s alone; "
+		 "synodctl sync compare %.40s tells. To look failed: %.60s",
+		 c->spec->target.connection->name, r->sync->name, why->text);
+	if (!c->review.is_told)
+		c->ports->event(c->ports->ctx, "review_put_off", text, NULL);
+	c->review.is_told = true;
+	rest(r, REVIEW_RETRY_US);
+}
+
+/* -- what it finds --------------------------------------------------------- */
+/* Sides differ in such a row, and its letter says so. */
+static bool is_parked(const struct review *r, uint32_t table_id,
+		      struct bytes key)
+{
+	const struct task_ports *p = r->c->ports;
+	struct ledger_place end = {
+		.table_id = table_id, .key = key, .index = UINT64_MAX};
+
+	for (size_t i = 0; i < r->sync->n_connection_ids; i++) {
+		end.connection_id = r->sync->connection_ids[i];
+		if (p->parking(p->ctx, &end) == PARKING_WAITS)
+			return true;
+	}
+	return false;
+}
+
+static void tell_lost(struct review *r, const struct capture_probe *probe)
+{
+	const struct capture *c = r->c;
+	const char *table =
+		task_tables_find(&c->tables, probe->table_id)->side->table;
+	struct err_subject about = {.n_rows = probe->n};
+	char text[TASK_TEXT_MAX];
+
+	r->n_lost += probe->n;
+	c->ports->count(
+		c->ports->ctx,
+		&(struct task_count){.kind = TASK_COUNT_HEALED, .n = probe->n});
+	if (r->told_id == probe->table_id)
+		return;
+	r->told_id = probe->table_id;
+	snprintf(about.table, sizeof about.table, "%s", table);
+	snprintf(text, sizeof text,
+		 "%.63s: rows of %.63s went or changed with others that they "
+		 "refer to, and did not elsewhere: they come back",
+		 c->spec->target.connection->name, table);
+	c->ports->event(c->ports->ctx, "rows_regained", text, &about);
+}
+
+static int give(struct review *r, const struct heal_look *look, struct err *e)
+{
+	struct capture *c = r->c;
+	struct bytes *keys = mem_zero(look->n, sizeof *keys);
+	struct capture_probe probe = {
+		.table_id = look->table_id, .keys = keys, .are_lost = true};
+	int rc = 0;
+
+	for (size_t i = 0; i < look->n; i++)
+		if (!is_parked(r, look->table_id, look->keys[i]))
+			keys[probe.n++] = look->keys[i];
+	if (probe.n)
+		rc = c->spec->connector->capture_probe(c->handle, &probe, e);
+	if (rc == 0 && probe.n)
+		tell_lost(r, &probe);
+	if (rc == 0)
+		heal_taken(r->heal);
+	free(keys);
+	return rc == ERR_BUSY ? 0 : rc;
+}
+
+/* -- step by step ---------------------------------------------------------- */
+static void step_settling(struct review *r)
+{
+	const struct heal_plan plan = {.spec = r->c->spec,
+				       .ports = r->c->ports,
+				       .ctx = r,
+				       .next = next_table,
+				       .has_arrived = has_arrived};
+	struct err e = {0};
+
+	if (!has_arrived(r, r->mark)) {
+		if (capture_now(r->c) - r->mark_us > REVIEW_SETTLE_US)
+			rest(r, 0);
+	} else if (heal_begin(&plan, &r->heal, &e)) {
+		put_off(r, &e);
+	}
+}
+
+static int step_comparing(struct review *r, struct err *e)
+{
+	struct heal_look look;
+
+	heal_look(r->heal, &look);
+	if (look.n)
+		return give(r, &look, e);
+	if (look.problem.code) {
+		put_off(r, &look.problem);
+	} else if (look.is_done && r->n_lost && !r->is_again) {
+		/* What was found is not in the log yet, and may be lost with
+		 * us. */
+		end_pass(r);
+		settle(r);
+		r->is_again = true;
+	} else if (look.is_done) {
+		/* Of rows that did not stand still nothing is known. */
+		if (look.n_moving == 0)
+			say_done(r);
+		rest(r, REVIEW_REST_US);
+	}
+	return 0;
+}
+
+int capture_review_step(struct capture *c, struct err *e)
+{
+	struct review *r = c->review.at_hand;
+
+	if (c->spec->level < LEVEL_REVIEW || !c->ports->state ||
+	    !capture_gap_heals(c))
+		return 0;
+	if (!r && capture_now(c) >= c->review.due_us)
+		look_for_work(c);
+	else if (r && !is_whole(r))
+		rest(r, 0);
+	else if (r && !r->heal)
+		step_settling(r);
+	else if (r)
+		return step_comparing(r, e);
+	return 0;
+}

@@ -1,0 +1,27 @@
+/* Family: which of a capture's two-way tables refer to which, by the foreign
+ * keys of its own system, and so which of them may have lost something when
+ * changes crossed (cluster/core/ledger_doubt.h).
+ *
+ * One thread at a time; borrows the tables. */
+#ifndef NODE_TASK_FAMILY_H
+#define NODE_TASK_FAMILY_H
+
+#include "cluster/core/ledger_doubt.h"
+#include "node/task/task.h"
+
+struct family;
+
+/* Asks the system, and blocks as a connector's call may. */
+int family_open(const struct task_spec *spec, const struct task_tables *tables,
+		struct family **out, struct err *e);
+void family_close(struct family *f); /* NULL is allowed */
+
+/* Of the table at this place, one a field: it refers to another row. */
+const bool *family_refers(const struct family *f, size_t table);
+/* doubts and out: one a table. It is in doubt where, since the last review, a
+ * row went that takes rows of it along, also by way of others, and changes
+ * crossed in it or in a table on that way. */
+void family_doubt(const struct family *f, const struct ledger_doubt *doubts,
+		  const struct ledger_review *last, bool *out);
+
+#endif
