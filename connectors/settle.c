@@ -5,20 +5,44 @@
 #include "base/check.h"
 #include "connectors/bonds.h"
 
+struct settled {
+	bool wants_value; /* as it was tried last */
+	bool has_yielded; /* and nothing of its row was written since */
+};
+
 struct settling {
 	const struct settle *s;
 	struct bonds *bonds;
 	size_t *waiting, n;
+	struct settled *rows; /* one a row of the group */
+	bool has_yielded;
 };
 
-/* 1: it has to wait. */
+static bool is_same_row(const struct settling *x, size_t a, size_t b)
+{
+	const struct change *c = &x->s->g->rows[a].change;
+	const struct change *d = &x->s->g->rows[b].change;
+
+	return c->table_id == d->table_id && bytes_compare(c->key, d->key) == 0;
+}
+
+static void done(struct settling *x, size_t row)
+{
+	bonds_done(x->bonds, row);
+	for (size_t i = 0; x->has_yielded && i < x->n; i++)
+		if (is_same_row(x, row, x->waiting[i]))
+			x->rows[x->waiting[i]].has_yielded = false;
+}
+
+/* Above 0: it has to wait. */
 static int write(struct settling *x, size_t row, bool is_last, struct err *e)
 {
 	if (!is_last && bonds_hold(x->bonds, row))
-		return 1;
+		return SETTLE_WAITS;
 	int rc = x->s->write(x->s->ctx, row, is_last, e);
+	x->rows[row].wants_value = rc == SETTLE_WANTS_VALUE;
 	if (rc == 0)
-		bonds_done(x->bonds, row);
+		done(x, row);
 	return rc;
 }
 
@@ -119,7 +143,7 @@ static int join(struct settling *x, struct err *e)
 	if (n > 1)
 		rc = x->s->join(x->s->ctx, rows, n, e);
 	for (size_t i = 0; i < n && rc == 1; i++)
-		bonds_done(x->bonds, rows[i]);
+		done(x, rows[i]);
 	for (size_t i = 0, at = 0; i < x->n && rc == 1; i++)
 		if (at < n && x->waiting[i] == rows[at])
 			at++;
@@ -143,32 +167,69 @@ static int all_passes(struct settling *x, struct err *e)
 	return rc < 0 ? rc : 0;
 }
 
+static bool is_wanted(const struct settling *x, uint32_t table_id)
+{
+	for (size_t i = 0; i < x->n; i++)
+		if (x->rows[x->waiting[i]].wants_value &&
+		    x->s->g->rows[x->waiting[i]].change.table_id == table_id)
+			return true;
+	return false;
+}
+
+/* 1: some rows have let go of values that others may want. */
+static int yield(struct settling *x, struct err *e)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < x->n; i++) {
+		size_t row = x->waiting[i];
+		if (x->rows[row].has_yielded ||
+		    !is_wanted(x, x->s->g->rows[row].change.table_id))
+			continue;
+		int rc = x->s->yield(x->s->ctx, row, e);
+		if (rc)
+			return rc;
+		x->rows[row].has_yielded = x->has_yielded = has_any = true;
+	}
+	return has_any;
+}
+
+/* Bonds give way last: out of its order a row may take others along. What is
+ * written behind one exchange may stand in the way of the next. */
+static int untie(struct settling *x, struct err *e)
+{
+	for (int n_loose = 0;;) {
+		int rc = all_passes(x, e);
+		if (rc || x->n == 0 || is_enough(x))
+			return rc;
+		rc = yield(x, e);
+		if (rc < 0 || (rc == 0 && n_loose++ == BONDS_LOOSE))
+			return rc;
+		if (rc == 0)
+			bonds_loosen(x->bonds);
+	}
+}
+
 int settle_rows(const struct settle *s, struct err *e)
 {
 	struct settling x = {.s = s,
 			     .bonds = bonds_new(s->g, s->keys, s->n_keys),
 			     .waiting =
-				     mem_zero(s->g->n + 1, sizeof *x.waiting)};
+				     mem_zero(s->g->n + 1, sizeof *x.waiting),
+			     .rows = mem_zero(s->g->n + 1, sizeof *x.rows)};
 	int rc = first_pass(&x, e);
 
 	if (rc == 0)
-		rc = all_passes(&x, e);
-	for (int i = 0; i < BONDS_LOOSE && rc == 0; i++) {
-		bonds_loosen(x.bonds);
-		rc = all_passes(&x, e);
-	}
+		rc = untie(&x, e);
 	if (is_enough(&x))
 		x.n = 0;
-	for (size_t i = 0; rc == 0 && i < x.n; i++)
-		rc = s->yield(s->ctx, x.waiting[i], e);
-	if (rc == 0)
-		rc = all_passes(&x, e);
 	if (x.n > 1 && x.waiting[0] > x.waiting[1])
 		turn_round(&x);
 	for (size_t i = 0; rc == 0 && i < x.n; i++)
 		rc = write(&x, x.waiting[i], true, e);
 	bonds_free(x.bonds);
 	free(x.waiting);
+	free(x.rows);
 	return rc < 0 ? rc : 0;
 }
 

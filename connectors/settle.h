@@ -10,12 +10,18 @@
 
 #include "connectors/refs.h"
 
+/* What stops a row for now. */
+enum settle_stop {
+	SETTLE_WAITS = 1,  /* a foreign key */
+	SETTLE_WANTS_VALUE /* that another row has */
+};
+
 struct settle {
 	void *ctx;
 	const struct apply_group *g;
 	const struct refs_key *keys;
 	size_t n_keys;
-	/* Write row i. 1: a constraint between rows stops it (never when
+	/* Write row i. enum settle_stop: another row stops it (never when
 	 * is_last); 0: it is written, or the caller has noted why not. */
 	int (*write)(void *ctx, size_t i, bool is_last, struct err *e);
 	/* Write *n rows from this one on at once, as far as nothing stops one:

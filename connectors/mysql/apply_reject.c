@@ -93,13 +93,21 @@ static int judge(struct my_apply_writing *one, int error, char *text,
 }
 
 /* Another row may let it pass: something that it refers to is not there,
- * something refers to it, or has the value that it wants. */
-static bool is_between_rows(const char *text)
+ * something refers to it, or has the value that it wants. enum settle_stop; 0:
+ * no. */
+static int stop_of(const char *text)
 {
-	unsigned number = number_of(text);
-
-	return number == 1452 || number == 1216 || number == 1451 ||
-	       number == 1217 || number == 1062;
+	switch (number_of(text)) {
+	case 1062:
+		return SETTLE_WANTS_VALUE;
+	case 1216:
+	case 1217:
+	case 1451:
+	case 1452:
+		return SETTLE_WAITS;
+	default:
+		return 0;
+	}
 }
 
 /* Another row has a value that it wants: which one? Or others refer to it. */
@@ -143,8 +151,8 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 		apply_rejects_clear(&differs);
 		return error;
 	}
-	bool has_to_wait = error && !is_last && is_between_rows(reject.text);
-	bool is_refused = error && !has_to_wait;
+	int stop = error && !is_last ? stop_of(reject.text) : 0;
+	bool is_refused = error && !stop;
 	reject.is_remembered = one.failure.is_unsent;
 	for (size_t j = 0; j < differs.n && !error; j++) {
 		differs.list[j].row = i;
@@ -161,7 +169,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 		error = find_rival(w, &reject, e);
 	if (is_refused)
 		my_apply_reject_add(w->rejects, &reject);
-	return error ? error : has_to_wait;
+	return error ? error : stop;
 }
 
 static int write_row(void *ctx, size_t i, bool is_last, struct err *e)

@@ -122,10 +122,12 @@ static bool is_unique(const PGresult *r)
 }
 
 /* Another row may let it pass: that one, or something that it refers to is not
- * there, or something refers to it. */
-static bool is_between_rows(const PGresult *r)
+ * there, or something refers to it. enum settle_stop; 0: no. */
+static int stop_of(const PGresult *r)
 {
-	return is_unique(r) || has_state(r, "23503");
+	if (is_unique(r))
+		return SETTLE_WANTS_VALUE;
+	return has_state(r, "23503") ? SETTLE_WAITS : 0;
 }
 
 static const char *text_of(const struct err *why, const PGresult *r,
@@ -183,7 +185,7 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 	if (error)
 		return error;
 	error = pg_apply_run(&s, &r, &why);
-	bool has_to_wait = !is_last && error == ERR_DATA && is_between_rows(r);
+	int stop = !is_last && error == ERR_DATA ? stop_of(r) : 0;
 	if (error == 0 && pg_apply_met(&s, r))
 		error = pg_apply_compare(h, row, &reject.existing, &why);
 	if (error == 1) {
@@ -200,18 +202,18 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 	}
 	int undone = pg_session_run(
 		&h->session, error ? "rollback to synod" : "release synod", e);
-	if (!undone && reject.code == ERR_EXISTS && !has_to_wait)
+	if (!undone && reject.code == ERR_EXISTS && !stop)
 		undone = pg_apply_rival(h, row, &reject.existing, e);
-	if (!undone && reject.code == ERR_BUSY && !has_to_wait)
+	if (!undone && reject.code == ERR_BUSY && !stop)
 		undone = pg_apply_compare(h, row, &reject.existing, e);
 	undone = undone > 0 ? 0 : undone;
 	if (!undone && reject.existing.len == 0 && reject.code != ERR_NOTFOUND)
 		reject.code = ERR_DATA;
-	if (error && !has_to_wait)
+	if (error && !stop)
 		pg_apply_reject_add(t->rejects, &reject);
 	if (!error)
 		t->order[t->n_order++] = i;
-	return undone ? undone : has_to_wait;
+	return undone ? undone : stop;
 }
 
 /* The first row that a READ or ABSENT met: it has to be compared. */
