@@ -302,7 +302,7 @@ static int write_rows(struct my_apply_writing *w, struct err *e)
 	/* Which rows it is, or none when they are written one by one: in
 	 * another order than that of a list, say. */
 	if (error == ERR_DATA && w->failure.code == ERR_DATA &&
-	    w->failure.step == MY_STEP_ROWS)
+	    w->failure.step == MY_STEP_ROWS && !w->g->is_arranged)
 		error = my_apply_try(w, e);
 	if (error)
 		return explain(w, error, e);

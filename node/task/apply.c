@@ -514,7 +514,7 @@ static int64_t write_group(struct apply *a)
 	letters_clear(&a->letters);
 	keep_look(a);
 	fill_sent(a, &group);
-	arrange(a, group.n);
+	group.is_arranged = arrange(a, group.n);
 	int rc = large_refuse(a, group.n, &rejects);
 	if (rc == 0)
 		rc = sent_ask(a, group.n, &rejects, &e);
@@ -536,8 +536,10 @@ static int64_t write_group(struct apply *a)
 	else if (rc == 0)
 		written(a, group.n, from_us);
 	rejects_convert(a, &rejects);
-	if (rc == ERR_DATA &&
-	    (keep_again(a, &rejects) || opens_again(a, &rejects)))
+	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
+		a->group.keeps_order = true;
+	else if (rc == ERR_DATA &&
+		 (keep_again(a, &rejects) || opens_again(a, &rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
 		 !group_may_grow(a, &rejects))

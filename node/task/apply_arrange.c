@@ -4,7 +4,8 @@
  * mostly the application.
  *
  * Only updates change places, and those of one row never: all else may be what
- * another row needs. */
+ * another row needs. So may an update, for it gives up a unique value: a group
+ * that is refused goes again as it came. */
 #include <stdlib.h>
 
 #include "node/task/apply_inner.h"
@@ -45,7 +46,8 @@ static int by_key(const void *a, const void *b)
 	return order ? order : (x->at > y->at) - (x->at < y->at);
 }
 
-static void sort(struct apply *a, size_t from, size_t n)
+/* False: they are in order. */
+static bool sort(struct apply *a, size_t from, size_t n)
 {
 	struct arena *arena = &a->group.arena;
 	struct place *places = arena_alloc(arena, n * sizeof *places);
@@ -60,23 +62,29 @@ static void sort(struct apply *a, size_t from, size_t n)
 			.key = c->key, .table_id = c->table_id, .at = i};
 	}
 	qsort(places, n, sizeof *places, by_key);
+	bool has_moved = false;
 	for (size_t i = 0; i < n; i++) {
+		has_moved |= places[i].at != i;
 		a->sent[from + i] = rows[places[i].at];
 		a->sent_row[from + i] = numbers[places[i].at];
 	}
+	return has_moved;
 }
 
-void arrange(struct apply *a, size_t n)
+bool arrange(struct apply *a, size_t n)
 {
+	bool has_moved = false;
 	size_t from = 0;
 
-	if (!a->spec->connector->locks_in_order || a->large.is_on)
-		return;
+	if (!a->spec->connector->locks_in_order || a->large.is_on ||
+	    a->group.keeps_order)
+		return false;
 	for (size_t i = 0; i <= n; i++) {
 		if (i < n && may_move(&a->sent[i]))
 			continue;
 		if (i > from + 1)
-			sort(a, from, i - from);
+			has_moved |= sort(a, from, i - from);
 		from = i + 1;
 	}
+	return has_moved;
 }

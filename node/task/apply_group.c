@@ -295,10 +295,10 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects)
 	if (!has_orphan || a->large.is_on || g->is_expanded ||
 	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
-	    g->orphans_at == g->whole_index ||
+	    g->orphans_at == g->n_whole ||
 	    a->ports->decided(a->ports->ctx) <= g->whole_index)
 		return false;
-	g->orphans_at = g->whole_index;
+	g->orphans_at = g->n_whole;
 	if (g->most < 2 * g->n)
 		g->most = 2 * g->n;
 	g->kept = NULL; /* all is written */

@@ -38,9 +38,9 @@ struct group {
 	int64_t stamp_us;     /* of the newest of these rows */
 	uint32_t span_source; /* it is a span of this connection; 0: rows */
 	bool is_prepared;     /* parked keys have been looked for */
+	bool keeps_order;     /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
-	uint64_t orphans_at;  /* whole_index when a row lacked what it refers to
-			       */
+	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
 };
 
 /* -- apply_large.c: one that is too large to be held ------------------------
@@ -373,8 +373,9 @@ void latch_begin(struct apply *a, size_t n, int64_t from_us);
 int latch_step(struct apply *a, int64_t *wait_us, struct err *e);
 
 /* -- apply_arrange.c -------------------------------------------------------
- * The n rows that are to be written, where the target locks them in order. */
-void arrange(struct apply *a, size_t n);
+ * The n rows that are to be written, where the target locks them in order.
+ * False: none has changed its place. */
+bool arrange(struct apply *a, size_t n);
 
 /* -- apply_emptied.c --------------------------------------------------------
  * The target refuses to empty a table. 1: each of its rows is to be deleted for
