@@ -325,6 +325,14 @@ struct apply_row {
 	 * not hold one of its own. */
 	bool lacks_value, is_unfit;
 };
+/* Was it read elsewhere, and do the target's users change its table? Where they
+ * have just deleted it, a connector that can tell calls it APPLY_NEWER, also in
+ * a group that writes over all. */
+static inline bool apply_row_may_be_past(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_READ && !row->is_authority &&
+	       row->table->is_two_way && row->table->side->is_source;
+}
 enum apply_verdict {
 	APPLY_REFUSED,
 	APPLY_DIFFERS,

@@ -87,11 +87,15 @@ static bool read_key(struct apply_handle *h, const struct applied *t,
 	return true;
 }
 
-static bool is_asked(const struct apply_row *row)
+static bool is_asked(const struct apply_group *g, const struct apply_row *row)
 {
 	enum change_op op = row->change.op;
 
-	return row->table->is_two_way && row->table->side->is_source &&
+	/* With a condition, not each record becomes a change. */
+	if (apply_row_may_be_past(row))
+		return row->table->side->n_where == 0;
+	return !g->writes_over && row->table->is_two_way &&
+	       row->table->side->is_source &&
 	       (op == CHANGE_PUT || op == CHANGE_PATCH || op == CHANGE_DELETE);
 }
 
@@ -108,7 +112,7 @@ static void compare(const struct apply_group *g, uint32_t table_id,
 		reject.row = i;
 		if (c->table_id != table_id || c->key.len != key->len ||
 		    memcmp(c->key.data, key->data, key->len) != 0 ||
-		    !is_asked(&g->rows[i]))
+		    !is_asked(g, &g->rows[i]))
 			continue;
 		/* One for each row, however often it was changed. */
 		for (size_t k = 0; k < rejects->n; k++)
@@ -149,8 +153,8 @@ int sqlite_newer_find(struct apply_handle *h, const struct apply_group *g,
 {
 	int rc = find_capture(h, e);
 
-	if (rc || g->writes_over || g->has_begun || g->goes_on ||
-	    !h->capture.id || h->known_of != h->capture.incarnation)
+	if (rc || g->has_begun || g->goes_on || !h->capture.id ||
+	    h->known_of != h->capture.incarnation)
 		return rc;
 	rc = look(h, g, rejects, e);
 	if (rc == 0 && rejects->n)

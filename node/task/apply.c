@@ -512,6 +512,7 @@ static int64_t write_group(struct apply *a)
 	if (!a->large.is_on)
 		a->converted_us = 0; /* of an attempt that failed */
 	letters_clear(&a->letters);
+	past_look(a);
 	keep_look(a);
 	fill_sent(a, &group);
 	group.is_arranged = arrange(a, group.n);
@@ -539,7 +540,8 @@ static int64_t write_group(struct apply *a)
 	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
 		a->group.keeps_order = true;
 	else if (rc == ERR_DATA &&
-		 (keep_again(a, &rejects) || opens_again(a, &rejects)))
+		 (past_take(a, &rejects) || keep_again(a, &rejects) ||
+		  opens_again(a, &rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
 		 !group_may_grow(a, &rejects))

@@ -364,6 +364,12 @@ bool keep_may(const struct apply *a, const struct apply_row *row);
  * (apply_row.is_there)? */
 void keep_expect(const struct apply *a, struct apply_row *rows, size_t n);
 
+/* -- apply_past.c ---------------------------------------------------------- */
+/* Before the group is written: read rows that the log knows to be past. */
+void past_look(struct apply *a);
+/* True: the target knows of more, and the group goes again without them. */
+bool past_take(struct apply *a, const struct apply_rejects *rejects);
+
 /* -- apply_latch.c ----------------------------------------------------------
  * Is the group to be written and not yet committed? */
 bool latch_wants(const struct apply *a);

@@ -199,16 +199,6 @@ static bool is_behind(const struct apply *a)
 		       a->group.whole_index + (is_late ? 0 : KEEP_BEHIND);
 }
 
-/* A row that was read elsewhere, and that the target has made another one of
- * since. Is it there, the read one writes over nothing. Is it not, it may have
- * gone with one that it referred to, and the target does not tell that. */
-static bool may_be_past(const struct apply *a, const struct apply_row *row)
-{
-	return row->change.op == CHANGE_READ && !row->is_authority &&
-	       row->table->is_two_way && row->table->side->is_source &&
-	       !catalog_tells_cascades(a->spec->catalog, apply_connection(a));
-}
-
 void keep_look(struct apply *a)
 {
 	struct group *g = &a->group;
@@ -225,16 +215,13 @@ void keep_look(struct apply *a)
 	bool *is_newer = arena_alloc(&g->arena, g->n_whole);
 	for (size_t i = 0; i < g->n_whole; i++) {
 		const struct apply_row *row = &g->rows[i];
-		bool was_read = may_be_past(a, row);
 		/* What refers to a row that moves goes along, and would not
 		 * come back with it. */
-		bool is_asked = was_read || (keep_may(a, row) &&
-					     (is_late || row->may_stay));
+		bool is_asked = keep_may(a, row) && (is_late || row->may_stay);
 		if (g->is_out[i] || !is_asked)
 			continue;
 		places[n] = apply_place(a, row, row->change.key);
-		if (!was_read)
-			places[n].index = g->whole_index;
+		places[n].index = g->whole_index;
 		is_newer[n] = false;
 		rows[n++] = i;
 	}
@@ -243,13 +230,9 @@ void keep_look(struct apply *a)
 	uint64_t looked =
 		a->ports->overtaken(a->ports->ctx, places, n, is_newer);
 	a->latch.looked = is_late ? looked : 0;
-	for (size_t i = 0; i < n; i++) {
-		const struct apply_row *row = &g->rows[rows[i]];
-		if (is_newer[i] && row->change.op == CHANGE_READ)
-			g->is_out[rows[i]] = true;
-		else if (is_newer[i] && !g->is_out[rows[i]])
-			keep_row(a, row);
-	}
+	for (size_t i = 0; i < n; i++)
+		if (is_newer[i] && !g->is_out[rows[i]])
+			keep_row(a, &g->rows[rows[i]]);
 }
 
 /* -- what the target knows ------------------------------------------------- */
