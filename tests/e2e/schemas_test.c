@@ -1,7 +1,9 @@
 /* Ordinary tables that nobody here wrote, drawn from a seed, between each two
  * kinds of databases: they are loaded while applications write on both sides
  * and a node is killed. All sides end equal, no letter is left, and no
- * statement of an application is refused.
+ * statement of an application is refused. With each seventh seed they are
+ * rivals (schema/rival.h): they begin behind the load, and fight over the same
+ * rows.
  *
  *   test_e2e_schemas SECONDS    as many seeds as begin within them, from 1 on
  *   SYNOD_SEED=N                this one and no other
@@ -21,9 +23,10 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/schema/house.h"
 #include "tests/e2e/schema/judge.h"
+#include "tests/e2e/schema/rival.h"
 #include "tests/e2e/schema/writer.h"
 
-enum { WRITERS = 4, FILLED = 60 };
+enum { WRITERS = 4, FILLED = 60, RIVALS_EACH = 7 };
 
 static const enum side_kind pairs[][2] = {
 	{SIDE_POSTGRES, SIDE_POSTGRES}, {SIDE_MARIADB, SIDE_POSTGRES},
@@ -38,6 +41,7 @@ static uint64_t last_seed; /* that was begun */
 struct trial {
 	struct stage *stage;
 	uint64_t seed;
+	bool has_rivals;
 	const enum side_kind *kinds;
 	struct schema schema;
 	struct side sides[2];
@@ -84,9 +88,10 @@ static void announce(const struct trial *t)
 		if (t->schema.has[i])
 			n += (size_t)snprintf(forms + n, sizeof forms - n,
 					      " %s", schema_form_name(i));
-	print_message("SYNOD_SEED=%" PRIu64 ": %s, %s, %u tables:%s\n", t->seed,
-		      kind_names[t->kinds[0]], kind_names[t->kinds[1]],
-		      t->schema.n_tables, forms);
+	print_message("SYNOD_SEED=%" PRIu64 ": %s, %s, %s%u tables:%s\n",
+		      t->seed, kind_names[t->kinds[0]], kind_names[t->kinds[1]],
+		      t->has_rivals ? "rivals, " : "", t->schema.n_tables,
+		      forms);
 }
 
 /* What the definition before this one named goes. */
@@ -112,6 +117,14 @@ static void lose_a_node(struct trial *t)
 	fleet_kill(fleet, i);
 	if (fleet_start(fleet, i, &e))
 		stage_fail(t->stage, "%s", e.text);
+}
+
+static void start_writers(struct trial *t)
+{
+	for (int i = 0; i < WRITERS; i++) {
+		t->writers[i].is_rival = t->has_rivals;
+		writer_start(&t->writers[i], &t->sides[i % 2]);
+	}
 }
 
 static void stop_writers(struct trial *t)
@@ -146,6 +159,7 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 {
 	struct trial t = {.stage = stage,
 			  .seed = seed,
+			  .has_rivals = seed % RIVALS_EACH == 0,
 			  .kinds = pairs[seed % (sizeof pairs / sizeof *pairs)],
 			  .writers = calloc(WRITERS, sizeof *t.writers)};
 	const char *without = getenv("SYNOD_WITHOUT");
@@ -154,7 +168,8 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 	assert_non_null(t.writers);
 	last_seed = seed;
 	schema_draw(&t.schema, seed, t.kinds,
-		    schema_forms_of(without ? without : ""));
+		    schema_forms_of(without ? without : "") |
+			    (t.has_rivals ? RIVAL_WITHOUT : 0));
 	announce(&t);
 	for (int i = 0; i < 2; i++)
 		house_add(house, i, t.kinds[i], seed, &t.sides[i]);
@@ -163,15 +178,20 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 			    seed, i);
 	for (int i = 0; i < 2; i++)
 		fill_side(&t, i);
-	for (int i = 0; i < WRITERS; i++)
-		writer_start(&t.writers[i], &t.sides[i % 2]);
-	define(&t);
+	if (t.has_rivals) {
+		define(&t);
+		stage_wait_running(stage);
+		start_writers(&t);
+	} else {
+		start_writers(&t);
+		define(&t);
+	}
 	lose_a_node(&t);
 	stage_wait_running(stage);
 	stop_writers(&t);
 	house_sweep(house);
 	count_rows(&t, n_rows);
-	judge_end(stage, &t.schema, t.sides, n_rows);
+	judge_end(stage, &t.schema, t.sides, t.has_rivals ? NULL : n_rows);
 	free(t.writers);
 }
 

@@ -25,7 +25,7 @@ static const struct schema_table *table_of(const struct author *a, unsigned t)
 	return &a->schema->tables[t];
 }
 
-static void begin(enum side_kind kind, FILE *out)
+void author_print_begin(enum side_kind kind, FILE *out)
 {
 	fputs(kind == SIDE_SQLITE ? "BEGIN IMMEDIATE;\n" : "BEGIN;\n", out);
 }
@@ -100,8 +100,7 @@ static bool child_next(struct author *a, unsigned to, uint64_t number,
 }
 
 /* -- inserts --------------------------------------------------------------- */
-/* The statement; any: what its values are made from. */
-static void print_insert(const struct schema *s, const struct schema_table *t,
+void author_print_insert(const struct schema *s, const struct schema_table *t,
 			 const struct author_row *r, uint64_t any, FILE *out)
 {
 	char prefix[16];
@@ -133,7 +132,7 @@ static void print_insert(const struct schema *s, const struct schema_table *t,
 /* What the database would not take yet is NULL in a shared row. */
 void author_share(const struct schema *s, enum side_kind kind, FILE *out)
 {
-	begin(kind, out);
+	author_print_begin(kind, out);
 	for (unsigned t = 0; t < s->n_tables; t++)
 		for (uint64_t n = 1; n <= SCHEMA_SHARED; n++) {
 			struct author_row r = {.number = n, .mark = n};
@@ -141,7 +140,7 @@ void author_share(const struct schema *s, enum side_kind kind, FILE *out)
 				if (s->tables[t].refs[i].to < t ||
 				    !s->tables[t].refs[i].is_nullable)
 					r.refs[i] = n;
-			print_insert(s, &s->tables[t], &r, n * 11, out);
+			author_print_insert(s, &s->tables[t], &r, n * 11, out);
 		}
 	fputs("COMMIT;\n", out);
 }
@@ -196,8 +195,8 @@ static uint64_t insert(struct author *a, unsigned t, FILE *out)
 		made.number = a->next++;
 		made.mark = table->is_unique ? mark_of_new(a, t) : 0;
 		*place = made;
-		print_insert(a->schema, table, &made,
-			     rng_below(&a->rng, 1 << 20), out);
+		author_print_insert(a->schema, table, &made,
+				    rng_below(&a->rng, 1 << 20), out);
 	}
 	fclose(later);
 	fputs(text, out);
@@ -405,7 +404,7 @@ void author_write(struct author *a, FILE *out)
 {
 	unsigned n = 1 + (unsigned)rng_below(&a->rng, STEPS_MAX);
 
-	begin(a->kind, out);
+	author_print_begin(a->kind, out);
 	for (unsigned i = 0; i < n; i++)
 		write_step(a, out);
 	fputs("COMMIT;\n", out);

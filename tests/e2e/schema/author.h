@@ -42,4 +42,9 @@ void author_write(struct author *a, FILE *out);
 /* Its rows in a table. */
 unsigned author_count(const struct author *a, unsigned table);
 
+/* Single statements; any: what the row's values are made from. */
+void author_print_begin(enum side_kind kind, FILE *out);
+void author_print_insert(const struct schema *s, const struct schema_table *t,
+			 const struct author_row *r, uint64_t any, FILE *out);
+
 #endif

@@ -62,8 +62,9 @@ static int differs(const struct side_rows rows[2], const char **row)
 	return side;
 }
 
-static void wait_equal(struct stage *stage, const char *sql, size_t n_rows,
-		       const struct side sides[2], struct side_link *links[2])
+static void wait_equal(struct stage *stage, const char *sql,
+		       const size_t *n_rows, const struct side sides[2],
+		       struct side_link *links[2])
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	struct side_rows rows[2];
@@ -81,9 +82,9 @@ static void wait_equal(struct stage *stage, const char *sql, size_t n_rows,
 		size_t n = rows[0].n;
 		side_rows_free(&rows[0]);
 		side_rows_free(&rows[1]);
-		if (side < 0 && n != n_rows)
+		if (side < 0 && n_rows && n != *n_rows)
 			stage_fail(stage, "%s: %zu rows, and there are %zu",
-				   sql, n, n_rows);
+				   sql, n, *n_rows);
 		if (side < 0)
 			return;
 		stage_nap_ms(20);
@@ -141,7 +142,8 @@ void judge_end(struct stage *stage, const struct schema *s,
 		FILE *out = open_memstream(&sql, &len);
 		schema_print_content(s, &s->tables[t], out);
 		fclose(out);
-		wait_equal(stage, sql, n_rows[t], sides, links);
+		wait_equal(stage, sql, n_rows ? &n_rows[t] : NULL, sides,
+			   links);
 		free(sql);
 		for (int i = 0; i < 2 && s->tables[t].is_logged; i++)
 			check_log(stage, s->tables[t].name, &sides[i],

@@ -12,7 +12,7 @@
 
 /* The writers have stopped, and the sync of these two is in force. n_rows: of
  * each table, as the applications know them: each row is one application's own,
- * so none is lost and none comes back. */
+ * so none is lost and none comes back. NULL: nobody knows. */
 void judge_end(struct stage *stage, const struct schema *s,
 	       const struct side sides[2], const size_t *n_rows);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "tests/e2e/schema/rival.h"
 #include "tests/e2e/stage.h"
 
 enum { PAUSE_MS = 3 };
@@ -27,9 +28,10 @@ static bool write_one(struct writer *w, struct side_link *link)
 	size_t len = 0;
 	FILE *out = open_memstream(&w->refused, &len);
 
-	author_write(&w->author, out);
+	(w->is_rival ? rival_write : author_write)(&w->author, out);
 	fclose(out);
-	if (writer_run(link, w->refused, &w->n_again, &e)) {
+	int rc = writer_run(link, w->refused, &w->n_again, &e);
+	if (rc && !(w->is_rival && rc == ERR_DATA)) {
 		snprintf(w->problem, sizeof w->problem, "%s", e.text);
 		return false;
 	}
@@ -42,6 +44,7 @@ static bool write_one(struct writer *w, struct side_link *link)
 static void *run(void *ctx)
 {
 	struct writer *w = ctx;
+	unsigned least = w->is_rival ? WRITER_RIVAL_LEAST : WRITER_LEAST;
 	struct side_link *link = NULL;
 	struct err e = {0};
 
@@ -50,7 +53,7 @@ static void *run(void *ctx)
 	     side_run(link, "PRAGMA foreign_keys = ON", &e)))
 		snprintf(w->problem, sizeof w->problem, "%s", e.text);
 	else
-		while ((!atomic_load(&w->must_stop) || w->n < WRITER_LEAST) &&
+		while ((!atomic_load(&w->must_stop) || w->n < least) &&
 		       write_one(w, link))
 			stage_nap_ms(PAUSE_MS);
 	side_hang_up(link);

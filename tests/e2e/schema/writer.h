@@ -10,10 +10,12 @@
 
 #include "tests/e2e/schema/author.h"
 
-enum { WRITER_LEAST = 40 }; /* transactions, before it stops */
+/* Transactions, before it stops. */
+enum { WRITER_LEAST = 40, WRITER_RIVAL_LEAST = 200 };
 
 struct writer {
 	struct author author;
+	bool is_rival; /* rival.h: constraints may refuse what it says */
 	const struct side *side;
 	pthread_t thread;
 	atomic_bool must_stop;
