@@ -51,6 +51,9 @@ static int on_busy(void *ctx, int n_calls)
 	if (atomic_load(&db->is_interrupted) ||
 	    sqlite_db_now_us() >= db->busy_end_us)
 		return 0;
+	/* Nobody shall wait behind us while we wait ourselves. */
+	if (db->gate.is_shut)
+		return 0;
 	(void)poll(&p, 1, ms);
 	return 1;
 }

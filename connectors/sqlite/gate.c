@@ -3,7 +3,8 @@
 #include "connectors/sqlite/db.h"
 
 enum {
-	/* The locks for readers among those of the wal-index. */
+	/* Locks of the wal-index: that of the writer, those for readers. */
+	WRITE_LOCK = 0,
 	READ_LOCK = 3,
 	N_READ_LOCKS = SQLITE_SHM_NLOCK - READ_LOCK,
 	LATE_US = 250 * 1000,
@@ -40,6 +41,19 @@ void sqlite_gate_init(struct gate *g, sqlite3 *conn)
 	g->file = file;
 }
 
+static bool lock(const struct gate *g, int at, int n)
+{
+	return g->real->xShmLock(g->file, at, n,
+				 SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE) ==
+	       SQLITE_OK;
+}
+
+static void unlock(const struct gate *g, int at, int n)
+{
+	(void)g->real->xShmLock(g->file, at, n,
+				SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
+}
+
 bool sqlite_gate_take(struct gate *g)
 {
 	int64_t now_us = sqlite_db_now_us();
@@ -48,10 +62,15 @@ bool sqlite_gate_take(struct gate *g)
 		return true;
 	if (now_us - g->given_us < (g->given_us - g->shut_us) / TURN_PART)
 		return false;
-	if (g->real->xShmLock(g->file, READ_LOCK, N_READ_LOCKS,
-			      SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE) !=
-	    SQLITE_OK)
+	if (!lock(g, READ_LOCK, N_READ_LOCKS))
 		return false;
+	/* A writer that begins the WAL anew is without a reader's lock for a
+	 * moment (walRestartLog): it would wait for ours, and we for it. */
+	if (!lock(g, WRITE_LOCK, 1)) {
+		unlock(g, READ_LOCK, N_READ_LOCKS);
+		return false;
+	}
+	unlock(g, WRITE_LOCK, 1);
 	g->shut_us = now_us;
 	g->is_shut = true;
 	return true;
@@ -73,8 +92,7 @@ void sqlite_gate_give(struct gate *g)
 	if (sqlite3_get_autocommit(g->conn))
 		end_reading(g->conn);
 	g->is_shut = false;
-	(void)g->real->xShmLock(g->file, READ_LOCK, N_READ_LOCKS,
-				SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
+	unlock(g, READ_LOCK, N_READ_LOCKS);
 	g->given_us = sqlite_db_now_us();
 }
 

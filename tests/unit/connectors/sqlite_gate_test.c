@@ -130,6 +130,26 @@ static void test_gate_lets_in_before_the_end(void **state)
 	close_db(&f, &db);
 }
 
+/* Shut in front of a writer that holds no lock for readers, it would keep all
+ * others out for as long as that one writes, or for ever if it needs one. */
+static void test_gate_stays_open_beside_a_writer(void **state)
+{
+	struct fixture f;
+	struct db db, writer;
+	struct err e = {0};
+
+	open_db(&f, &db);
+	assert_int_equal(sqlite_db_open(&writer, &f.target, DB_WRITE, &e), 0);
+	assert_int_equal(sqlite_db_begin(&writer, &e), 0);
+	sqlite_db_let_in(&writer);
+	assert_false(sqlite_gate_take(&db.gate));
+	assert_int_equal(fixture_number(&f, "SELECT n FROM a"), 0);
+	assert_int_equal(sqlite_db_commit(&writer, &e), 0);
+	assert_true(sqlite_gate_take(&db.gate));
+	sqlite_db_close(&writer);
+	close_db(&f, &db);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +158,7 @@ int main(void)
 		cmocka_unit_test(test_gate_lets_no_transaction_fail),
 		cmocka_unit_test(test_gate_waits_for_nobody_for_ever),
 		cmocka_unit_test(test_gate_lets_in_before_the_end),
+		cmocka_unit_test(test_gate_stays_open_beside_a_writer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
