@@ -128,8 +128,10 @@ static void take_setup(struct capture_handle *h,
 	h->before = mem_zero(h->n_before_max + 1, sizeof(*h->before));
 	h->tables = mem_zero(setup->n_tables + 1, sizeof(*h->tables));
 	h->n_tables = setup->n_tables;
-	for (size_t i = 0; i < setup->n_tables; i++)
+	for (size_t i = 0; i < setup->n_tables; i++) {
 		h->tables[i].ct = setup->tables[i];
+		h->is_two_way |= setup->tables[i].is_two_way;
+	}
 	h->schema_version = -1;
 	h->purged = -1;
 	h->wake.fd = -1;
@@ -141,11 +143,13 @@ int sqlite_capture_open(const struct capture_setup *setup,
 	struct capture_handle *h = mem_zero(1, sizeof(*h));
 
 	take_setup(h, setup);
-	int rc = sqlite_db_open(&h->db, &setup->target, DB_WRITE, e);
+	int rc = sqlite_db_open(&h->db, &setup->target,
+				h->is_two_way ? DB_WRITE : DB_FOLLOW, e);
 	if (rc)
 		goto fail;
 	/* What is lost with a power cut was set up behind what is kept. */
-	rc = sqlite_db_exec(&h->db, "PRAGMA synchronous=NORMAL", e);
+	if (h->db.gate.is_wal)
+		rc = sqlite_db_exec(&h->db, "PRAGMA synchronous=NORMAL", e);
 	if (rc == 0)
 		rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
@@ -358,6 +362,8 @@ static int look(struct capture_handle *h, size_t bytes_max,
 	rc = read_new(h, bytes_max, w, e);
 	/* Nothing was written: this cannot fail in a way that matters. */
 	sqlite_db_rollback(&h->db);
+	if (change_writer_bytes(w) < bytes_max / 2)
+		h->caught_up_us = sqlite_db_now_us();
 	if (h->is_renewed) {
 		h->is_renewed = false;
 		return 0;
@@ -369,6 +375,18 @@ static int look(struct capture_handle *h, size_t bytes_max,
 			return sync;
 	}
 	return rc;
+}
+
+/* Without a WAL nobody commits while we read, and one who never waits is
+ * refused. So we read when the writers pause, or have not for long. */
+static bool may_look(struct capture_handle *h)
+{
+	enum { PAUSE_US = 20 * 1000, PATIENCE_US = 500 * 1000 };
+	int64_t now_us = sqlite_db_now_us();
+
+	return h->db.gate.is_wal ||
+	       now_us - sqlite_wake_written_us(&h->wake) > PAUSE_US ||
+	       now_us - h->caught_up_us > PATIENCE_US;
 }
 
 static void tell(struct capture_handle *h, struct change_writer *w,
@@ -393,7 +411,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	/* Once, even where nobody tells that it was moved. */
 	h->wake.is_moved = true;
 	for (;;) {
-		int rc = look(h, bytes_max, w, e);
+		int rc = may_look(h) ? look(h, bytes_max, w, e) : 0;
 
 		if (rc < 0)
 			return rc;

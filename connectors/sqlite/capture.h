@@ -78,6 +78,8 @@ struct capture_handle {
 	/* What was confirmed two looks ago, one look ago, and the next look. */
 	int64_t settled, settling, settle_us;
 	struct wake wake;
+	int64_t caught_up_us; /* the last look that left nothing to read */
+	bool is_two_way;      /* some table is */
 };
 
 /* By table id; NULL: it is not captured (any more). */

@@ -98,6 +98,35 @@ static void check_rights(struct checking *x, const char *path)
 	connector_find_mark(x->out, FINDING_BY_HAND);
 }
 
+/* A file that is only read stays as its application has it. */
+static void check_mode(struct checking *x, const char *mode)
+{
+	static const char repair[] = "PRAGMA journal_mode=WAL;";
+	bool is_written = x->place.n == 0;
+
+	for (size_t i = 0; i < x->place.n; i++)
+		is_written |= x->place.tables[i].side->is_target;
+	if (is_written)
+		connector_find(
+			x->out, false, NULL, repair,
+			"journal_mode is %s: it will be set to WAL, so that "
+			"readers and writers do not block each other; an "
+			"application that sets it back when it starts, or sets "
+			"locking_mode to EXCLUSIVE, will be told that the "
+			"database is locked: take that out of it, or have it "
+			"set WAL; copy the file with .backup, not with cp",
+			mode);
+	else
+		connector_find(
+			x->out, false, NULL, repair,
+			"journal_mode is %s, and stays so: changes are read "
+			"when the writers pause, and a commit of that moment "
+			"waits, so the application needs a busy_timeout; with "
+			"WAL it never waits, but may not set another mode",
+			mode);
+	connector_find_mark(x->out, is_written ? 0 : FINDING_CHOICE);
+}
+
 static int check_file(struct checking *x, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
@@ -112,17 +141,7 @@ static int check_file(struct checking *x, struct err *e)
 		const char *mode = (const char *)sqlite3_column_text(stmt, 0);
 
 		if (mode && strcmp(mode, "wal") != 0)
-			connector_find(x->out, false, NULL,
-				       "PRAGMA journal_mode=WAL;",
-				       "journal_mode is %s: it will be set to "
-				       "WAL, so that readers and writers do "
-				       "not block each other; an application "
-				       "that sets it back when it starts, or "
-				       "sets locking_mode to EXCLUSIVE, will "
-				       "be told that the database is locked: "
-				       "take that out of it, or have it set "
-				       "WAL",
-				       mode);
+			check_mode(x, mode);
 	}
 	sqlite3_finalize(stmt);
 	return rc < 0 ? rc : 0;

@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,20 +86,11 @@ static int on_commit(void *ctx, sqlite3 *conn, const char *name, int n_pages)
 	return SQLITE_OK;
 }
 
-static int set_up(struct db *db, enum db_mode mode, struct err *e)
+static int set_wal(struct db *db, struct err *e)
 {
-	static const char common[] = "PRAGMA cell_size_check=ON;"
-				     "PRAGMA temp_store=MEMORY";
-
-	if (sqlite3_busy_handler(db->conn, on_busy, db) != SQLITE_OK)
-		return err_set(e, ERR_SYSTEM, "no busy handler");
-	sqlite3_progress_handler(db->conn, PROGRESS_OPS, on_progress, db);
-	(void)sqlite3_extended_result_codes(db->conn, 1);
-	int rc = sqlite_db_exec(db, common, e);
-	if (rc || mode == DB_LOOK)
-		return rc;
 	sqlite3_stmt *stmt = NULL;
-	rc = sqlite_db_prepare(db, "PRAGMA journal_mode=WAL", &stmt, e);
+	int rc = sqlite_db_prepare(db, "PRAGMA journal_mode=WAL", &stmt, e);
+
 	if (rc)
 		return rc;
 	rc = sqlite_db_step(db, stmt, e);
@@ -111,12 +104,28 @@ static int set_up(struct db *db, enum db_mode mode, struct err *e)
 				       db->options.path);
 	}
 	sqlite3_finalize(stmt);
+	return rc;
+}
+
+static int set_up(struct db *db, enum db_mode mode, struct err *e)
+{
+	static const char common[] = "PRAGMA cell_size_check=ON;"
+				     "PRAGMA temp_store=MEMORY";
+
+	if (sqlite3_busy_handler(db->conn, on_busy, db) != SQLITE_OK)
+		return err_set(e, ERR_SYSTEM, "no busy handler");
+	sqlite3_progress_handler(db->conn, PROGRESS_OPS, on_progress, db);
+	(void)sqlite3_extended_result_codes(db->conn, 1);
+	int rc = sqlite_db_exec(db, common, e);
+	if (rc || mode == DB_LOOK)
+		return rc;
+	sqlite_gate_init(&db->gate, db->conn);
+	if (mode == DB_WRITE)
+		rc = set_wal(db, e);
 	int64_t unused;
 	if (rc == 0)
 		rc = sqlite_db_number(db, "SELECT 1 FROM sqlite_schema", 0,
 				      &unused, e);
-	if (rc == 0)
-		sqlite_gate_init(&db->gate, db->conn);
 	(void)sqlite3_wal_hook(db->conn, on_commit, db);
 	return rc;
 }
@@ -372,11 +381,8 @@ void sqlite_db_rollback(struct db *db)
 	sqlite_gate_give(&db->gate);
 }
 
-/* Closing a descriptor of the database itself would drop SQLite's locks on it;
- * nobody locks the -wal file. */
-int sqlite_db_sync(struct db *db, struct err *e)
+static int sync_path(const char *path, struct err *e)
 {
-	const char *path = sqlite3_filename_wal(db->file);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 && errno == ENOENT)
 		return 0;
@@ -387,4 +393,21 @@ int sqlite_db_sync(struct db *db, struct err *e)
 			       : 0;
 	close(fd);
 	return rc;
+}
+
+/* Closing a descriptor of the database itself would drop SQLite's locks on it;
+ * nobody locks the -wal file. A rollback journal is committed by its removal.
+ */
+int sqlite_db_sync(struct db *db, struct err *e)
+{
+	const struct gate *g = &db->gate;
+	char folder[PATH_MAX];
+
+	if (g->is_wal || !g->file)
+		return sync_path(sqlite3_filename_wal(db->file), e);
+	if (g->real->xSync(g->file, SQLITE_SYNC_NORMAL) != SQLITE_OK)
+		return err_set(e, ERR_IO, "%s: fsync failed", db->file);
+	(void)snprintf(folder, sizeof folder, "%s", db->file);
+	int rc = sync_path(sqlite3_filename_journal(db->file), e);
+	return rc ? rc : sync_path(dirname(folder), e);
 }

@@ -25,7 +25,7 @@ struct db {
 	struct options options;
 	int64_t busy_end_us; /* of the call under way */
 	int64_t long_us;     /* from then on the call may be interrupted */
-	struct gate gate;    /* DB_WRITE */
+	struct gate gate;    /* none with DB_LOOK */
 	bool is_crowded;     /* nobody could be waited for, the last time */
 	int n_wal;           /* pages that wait in the WAL */
 	int wake_fd;         /* eventfd: interrupted */
@@ -33,10 +33,11 @@ struct db {
 	uint64_t device, inode; /* of the file that was opened */
 };
 
-enum db_mode { DB_LOOK, DB_WRITE };
+enum db_mode { DB_LOOK, DB_FOLLOW, DB_WRITE };
 
-/* DB_WRITE brings the file to WAL mode. The file has to be there: it is never
- * created. ERR_NETWORK when it cannot be opened. Accepts e = NULL. */
+/* DB_WRITE brings the file to WAL mode; DB_FOLLOW writes seldom, and leaves it
+ * in the one that it has. The file has to be there: it is never created.
+ * ERR_NETWORK when it cannot be opened. Accepts e = NULL. */
 int sqlite_db_open(struct db *db, const struct connector_target *t,
 		   enum db_mode mode, struct err *e);
 /* Is it still the file that has the name? What is written to one that was

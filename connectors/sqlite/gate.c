@@ -13,15 +13,28 @@ enum {
 	TURN_PART = 4,
 };
 
+/* methods is its first member. */
+static struct gate *gate_of(const sqlite3_file *file)
+{
+	return (struct gate *)(uintptr_t)file->pMethods;
+}
+
 static int take_lock(sqlite3_file *file, int at, int n, int flags)
 {
-	/* methods is its first member. */
-	const struct gate *g =
-		(const struct gate *)(const void *)file->pMethods;
+	struct gate *g = gate_of(file);
 
+	/* And so it stays for as long as we have it open. */
+	g->is_wal = true;
 	if (g->is_shut && at >= READ_LOCK)
 		return SQLITE_OK;
 	return g->real->xShmLock(file, at, n, flags);
+}
+
+static int lock_file(sqlite3_file *file, int level)
+{
+	return gate_of(file)->real->xLock(file, level == SQLITE_LOCK_RESERVED
+							? SQLITE_LOCK_EXCLUSIVE
+							: level);
 }
 
 void sqlite_gate_init(struct gate *g, sqlite3 *conn)
@@ -37,6 +50,7 @@ void sqlite_gate_init(struct gate *g, sqlite3 *conn)
 	g->real = file->pMethods;
 	g->methods = *file->pMethods;
 	g->methods.xShmLock = take_lock;
+	g->methods.xLock = lock_file;
 	file->pMethods = &g->methods;
 	g->file = file;
 }
@@ -58,7 +72,7 @@ bool sqlite_gate_take(struct gate *g)
 {
 	int64_t now_us = sqlite_db_now_us();
 
-	if (!g->file || g->is_shut)
+	if (!g->is_wal || g->is_shut)
 		return true;
 	if (now_us - g->given_us < (g->given_us - g->shut_us) / TURN_PART)
 		return false;

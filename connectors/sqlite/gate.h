@@ -11,6 +11,10 @@
  * reads meanwhile is covered by the same locks.
  * (sqlite.org/walformat.html, 2.3; walTryBeginRead in wal.c.)
  *
+ * With a rollback journal it is the RESERVED lock that refuses them. Our
+ * connection takes the EXCLUSIVE one in its place, which it only gets while
+ * nobody reads, and for which others wait.
+ *
  * Of one connection, and its thread. */
 #ifndef CONNECTORS_SQLITE_GATE_H
 #define CONNECTORS_SQLITE_GATE_H
@@ -24,11 +28,12 @@ struct gate {
 	const sqlite3_io_methods *real;
 	sqlite3_file *file; /* NULL: there is no gate */
 	sqlite3 *conn;
+	bool is_wal; /* as of the last time that the connection read */
 	bool is_shut;
 	int64_t shut_us, given_us;
 };
 
-/* The connection has read in WAL mode. It is closed before g goes. */
+/* The connection is closed before g goes. */
 void sqlite_gate_init(struct gate *g, sqlite3 *conn);
 /* Shut it if nobody is in a transaction; the caller is in none. True where
  * there is no gate. */

@@ -71,11 +71,7 @@ static int find_first(struct capture_handle *h, struct err *e)
 
 static int64_t find_last(struct capture_handle *h, int64_t now_us)
 {
-	bool is_target = false;
-
-	for (size_t i = 0; i < h->n_tables; i++)
-		is_target |= h->tables[i].ct.is_two_way;
-	if (!is_target)
+	if (!h->is_two_way)
 		return h->confirmed - 1;
 	if (now_us >= h->settle_us) {
 		h->settled = h->settling;
@@ -93,8 +89,10 @@ int sqlite_purge_some(struct capture_handle *h, struct err *e)
 	if (h->purged < 0)
 		rc = find_first(h, e);
 	int64_t last = find_last(h, now_us);
+	/* Without a WAL our commit keeps readers out, too. */
+	bool is_time = h->db.gate.is_wal && now_us >= h->purge_us;
 	if (rc || last <= h->purged ||
-	    (last - h->purged < DUE_RECORDS && now_us < h->purge_us))
+	    (last - h->purged < DUE_RECORDS && !is_time))
 		return rc;
 	h->purge_us = now_us + DUE_US;
 	for (int i = 0; rc == 0 && i < STEPS && h->purged < last; i++) {

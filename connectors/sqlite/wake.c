@@ -9,6 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "connectors/sqlite/db.h"
+
 enum {
 	STEP_MIN_US = 50,
 	FLOOR_US = 100000,
@@ -65,6 +67,7 @@ static void take_event(struct wake *w, const struct inotify_event *event)
 		sqlite_wake_hot(w);
 	if (event->len == 0 || strncmp(event->name, w->name, n) != 0)
 		return;
+	w->written_us = sqlite_db_now_us();
 	if (strcmp(event->name + n, "-wal") == 0)
 		sqlite_wake_hot(w);
 	if (event->name[n] == '\0') {
@@ -88,6 +91,13 @@ static void take_events(struct wake *w)
 			at += (ssize_t)(sizeof(*event) + event->len);
 		}
 	}
+}
+
+int64_t sqlite_wake_written_us(struct wake *w)
+{
+	if (w->fd >= 0)
+		take_events(w);
+	return w->written_us;
 }
 
 void sqlite_wake_wait(struct wake *w, int other_fd, int64_t max_us)

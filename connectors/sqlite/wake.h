@@ -16,7 +16,8 @@ struct wake {
 	int fd;          /* inotify; -1: none */
 	char name[256];  /* of the file, without its directory */
 	int64_t step_us; /* of the next wait */
-	bool is_moved;   /* another file may have taken its name */
+	int64_t written_us;
+	bool is_moved; /* another file may have taken its name */
 };
 
 /* Never fails: without inotify it looks more often. */
@@ -24,6 +25,8 @@ void sqlite_wake_open(struct wake *w, const char *path);
 void sqlite_wake_close(struct wake *w);
 /* Something was found: look often for a while. */
 void sqlite_wake_hot(struct wake *w);
+/* When the file or its journal was last seen to be written; 0: never. */
+int64_t sqlite_wake_written_us(struct wake *w);
 /* Wait until it is time to look, or for max_us, or until other_fd is readable.
  */
 void sqlite_wake_wait(struct wake *w, int other_fd, int64_t max_us);

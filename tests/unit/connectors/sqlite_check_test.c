@@ -112,7 +112,8 @@ static void test_check_finds_what_stands_in_the_way(void **state)
 {
 	struct fixture f;
 
-	fixture_open(&f, "CREATE TABLE n(id TEXT COLLATE NOCASE PRIMARY KEY);"
+	fixture_open(&f, "PRAGMA journal_mode=DELETE;"
+			 "CREATE TABLE n(id TEXT COLLATE NOCASE PRIMARY KEY);"
 			 "CREATE TABLE k(id INTEGER PRIMARY KEY, a TEXT);"
 			 "CREATE UNIQUE INDEX x ON k(lower(a));"
 			 "CREATE TABLE z(id INTEGER, a TEXT);"
@@ -160,7 +161,8 @@ static void test_check_repairs_repair(void **state)
 {
 	struct fixture f;
 
-	fixture_open(&f, "CREATE TABLE \"z \"\"q\"(id INTEGER, a TEXT);"
+	fixture_open(&f, "PRAGMA journal_mode=DELETE;"
+			 "CREATE TABLE \"z \"\"q\"(id INTEGER, a TEXT);"
 			 "CREATE TABLE k(id INTEGER PRIMARY KEY, a TEXT);"
 			 "CREATE UNIQUE INDEX \"x \"\"i\" ON k(lower(a));"
 			 "CREATE TABLE l(id INTEGER);"

@@ -22,7 +22,7 @@ void fixture_open(struct fixture *f, const char *sql)
 	(void)snprintf(f->path, sizeof(f->path), "%s/a.db", f->dir);
 	assert_int_equal(sqlite3_open(f->path, &f->db), SQLITE_OK);
 	(void)sqlite3_busy_timeout(f->db, 5000);
-	fixture_exec(f, "PRAGMA foreign_keys=ON");
+	fixture_exec(f, "PRAGMA foreign_keys=ON; PRAGMA journal_mode=WAL");
 	fixture_exec(f, sql);
 	arena_init(&f->arena, 4096);
 	change_writer_init(&f->writer);

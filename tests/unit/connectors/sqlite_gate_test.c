@@ -150,6 +150,49 @@ static void test_gate_stays_open_beside_a_writer(void **state)
 	close_db(&f, &db);
 }
 
+/* -- with a rollback journal ----------------------------------------------- */
+static const char journaled[] = "PRAGMA journal_mode=DELETE;"
+				"CREATE TABLE a(id INTEGER PRIMARY KEY, n INT)";
+
+static void test_gate_reserves_nothing_beside_a_reader(void **state)
+{
+	struct fixture f;
+	struct db db;
+	struct err e = {0};
+
+	fixture_open(&f, journaled);
+	assert_int_equal(sqlite_db_open(&db, &f.target, DB_FOLLOW, &e), 0);
+	fixture_exec(&f, "BEGIN; SELECT n FROM a");
+	sqlite_db_call(&db, 20);
+	assert_int_equal(sqlite_db_begin(&db, &e), ERR_BUSY);
+	fixture_exec(&f, "INSERT INTO a VALUES (1, 0); COMMIT");
+	assert_int_equal(sqlite_db_begin(&db, &e), 0);
+	assert_int_equal(sqlite_db_exec(&db, "UPDATE a SET n = 7", &e), 0);
+	assert_int_equal(sqlite_db_commit(&db, &e), 0);
+	assert_int_equal(fixture_number(&f, "SELECT n FROM a"), 7);
+	close_db(&f, &db);
+}
+
+static void test_a_file_that_is_only_read_keeps_its_mode(void **state)
+{
+	struct fixture f;
+
+	fixture_open(&f, journaled);
+	fixture_table(&f, 1, "a");
+	struct capture_handle *h = fixture_capture(&f, 1, NULL);
+	fixture_poll(&f, h, 0);
+	assert_string_equal(fixture_query(&f, "PRAGMA journal_mode"), "delete");
+	fixture_exec(
+		&f,
+		"PRAGMA journal_mode=TRUNCATE; INSERT INTO a VALUES (1, 1)");
+	assert_string_equal(fixture_poll(&f, h, 60000), "[put 1 (1, 1)]");
+	fixture_exec(&f,
+		     "PRAGMA journal_mode=WAL; INSERT INTO a VALUES (2, 2)");
+	assert_string_equal(fixture_poll(&f, h, 60000), "[put 1 (2, 2)]");
+	connector_sqlite.capture_close(h);
+	fixture_close(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -159,6 +202,8 @@ int main(void)
 		cmocka_unit_test(test_gate_waits_for_nobody_for_ever),
 		cmocka_unit_test(test_gate_lets_in_before_the_end),
 		cmocka_unit_test(test_gate_stays_open_beside_a_writer),
+		cmocka_unit_test(test_gate_reserves_nothing_beside_a_reader),
+		cmocka_unit_test(test_a_file_that_is_only_read_keeps_its_mode),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

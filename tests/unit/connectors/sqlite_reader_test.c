@@ -185,7 +185,8 @@ static void test_reader_can_be_interrupted(void **state)
 	pthread_t thread;
 
 	fixture_open(&f, "CREATE TABLE p(id INTEGER PRIMARY KEY, v TEXT);"
-			 "INSERT INTO p VALUES (1, 'a')");
+			 "INSERT INTO p VALUES (1, 'a');"
+			 "PRAGMA journal_mode=DELETE");
 	fixture_table(&f, 1, "p");
 	struct reader_handle *h = open_reader(&f);
 	f.busy_option.value = f.options[1]->value;
