@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "connectors/postgres/foreign.h"
+#include "connectors/postgres/identity.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/slot.h"
 
@@ -239,6 +240,8 @@ static int look_around(struct capture_handle *h, struct err *e)
 		return 0;
 	}
 	h->figures.retained_bytes = slot.retained_bytes;
+	pg_identity_give(&h->side, h->setup.tables, h->schemas,
+			 h->setup.n_tables);
 	pg_partition_follow(&h->side, h->schemas, h->setup.n_tables);
 	int error = pg_capture_look_published(h, e);
 	return error ? error : pg_capture_look_altered(h, e);

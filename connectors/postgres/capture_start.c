@@ -5,6 +5,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"
+#include "connectors/postgres/identity.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -303,6 +304,9 @@ static int prepare(struct capture_handle *h, struct bytes position,
 		error = pg_slot_free(&h->side, &h->options, h->setup.epoch, e);
 	if (!error)
 		error = pg_capture_schemas(h, &h->at, e);
+	if (!error)
+		pg_identity_give(&h->side, h->setup.tables, h->schemas,
+				 h->setup.n_tables);
 	if (!error)
 		error = pg_checkpoint_ensure(&h->side, &h->options, e);
 	if (!error)

@@ -10,6 +10,7 @@
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/foreign.h"
+#include "connectors/postgres/identity.h"
 #include "connectors/postgres/own_type.h"
 #include "connectors/postgres/preflight.h"
 #include "connectors/postgres/publication.h"
@@ -103,9 +104,12 @@ static int describe(struct session *s, struct connector_look *l,
 		error = pg_foreign_describe(s, table.oid, arena, out, e);
 	if (error)
 		return error;
+	int is_ours = pg_identity_is_ours(s, &table, e);
+	if (is_ours < 0)
+		return is_ours;
 	out->table = table.path;
 	out->n = table.n;
-	out->tells_before = table.identity == 'f';
+	out->tells_before = table.identity == 'f' || is_ours;
 	out->is_unlogged = !table.is_logged;
 	out->columns = arena_alloc(arena, (table.n + 1) * sizeof *out->columns);
 	for (size_t i = 0; i < table.n; i++) {

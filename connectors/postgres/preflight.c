@@ -5,6 +5,7 @@
 
 #include "connectors/contract.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/identity.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
@@ -443,6 +444,25 @@ static int check_objects(const struct preflight *p,
 	return 0;
 }
 
+/* What the capture is going to give it, the table has for all other checks. */
+static int promise_identity(const struct preflight *p, struct schema_table *t,
+			    const struct connector_table *planned,
+			    struct err *e)
+{
+	int rc = planned->side->is_source && planned->side->tells_before
+			 ? pg_identity_is_ours(p->session, t, e)
+			 : 0;
+
+	if (rc <= 0)
+		return rc;
+	connector_find(
+		p->findings, false, t->path, alter_identity(p, t),
+		"a two-way sync needs whole rows: it gets REPLICA IDENTITY "
+		"FULL when the sync begins, and its updates take more WAL");
+	t->identity = 'f';
+	return 0;
+}
+
 static int check_table(const struct preflight *p, size_t i,
 		       struct schema_table *t, bool *is_there, struct err *e)
 {
@@ -457,6 +477,9 @@ static int check_table(const struct preflight *p, size_t i,
 					   e);
 	if (error)
 		return err_set(e, error, "%s", why.text);
+	error = promise_identity(p, t, planned, e);
+	if (error)
+		return error;
 	check_columns(p, t, planned);
 	if (planned->side->is_source) {
 		check_source(p, t, planned);

@@ -607,6 +607,32 @@ static int tear_down(void **state)
 	return 0;
 }
 
+/* Not where another publication would then refuse the application's UPDATE. */
+static void test_own_tables_get_their_identity_from_us(void **state)
+{
+	postgres_rig_open(&rig, "given");
+	postgres_rig_run(&rig, "create table t(id int primary key, big text); "
+			       "create table s(id int primary key, big text); "
+			       "create publication theirs for table s (id)");
+	for (uint32_t id = 1; id <= 2; id++) {
+		struct connector_table *t =
+			postgres_rig_plan(&rig, id, id == 1 ? "t" : "s", false);
+		t->is_two_way = true;
+		((Synod__Definition__Side *)(uintptr_t)t->side)->tells_before =
+			true;
+	}
+	assert_int_equal(check(), 1);
+	assert_string_equal(find("when the sync begins")->table, "public.t");
+	postgres_rig_start(&rig, 10);
+	assert_string_equal(
+		postgres_rig_text(
+			&rig,
+			"select string_agg(relname, ',') from pg_class where "
+			"relreplident = 'f' and relname in ('s', 't')"),
+		"t");
+	postgres_rig_close(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -633,6 +659,7 @@ int main(void)
 		cmocka_unit_test(test_preflight_names_what_is_missing),
 		cmocka_unit_test(test_preflight_says_who_is_not_let_in),
 		cmocka_unit_test(test_tables_and_names_as_people_write_them),
+		cmocka_unit_test(test_own_tables_get_their_identity_from_us),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

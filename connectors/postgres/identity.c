@@ -1,0 +1,57 @@
+#include "connectors/postgres/identity.h"
+
+#include <stdio.h>
+
+#include "connectors/postgres/sql.h"
+
+/* The server refuses each UPDATE of a table whose identity has a column that
+ * some publication lacks: one with a list of columns (15), a generated one
+ * (18).
+ */
+int pg_identity_is_ours(struct session *s, const struct schema_table *t,
+			struct err *e)
+{
+	char oid[16];
+	const struct session_call call = {
+		"select from pg_publication_rel r where prrelid = $1::oid and "
+		"to_jsonb(r) ->> 'prattrs' is not null",
+		1,
+		{oid}};
+	bool has_large = false, has_generated = false;
+	PGresult *r = NULL;
+
+	for (size_t i = 0; i < t->n; i++) {
+		has_large |= t->columns[i].is_extended;
+		has_generated |= t->columns[i].is_generated;
+	}
+	if (!has_large || has_generated || !t->is_owned || t->kind != 'r' ||
+	    t->identity != 'd' || !t->identity_has_key)
+		return 0;
+	snprintf(oid, sizeof oid, "%u", t->oid);
+	int error = pg_session_call_kept(s, &call, &r, e);
+	if (error)
+		return error;
+	bool is_listed = PQntuples(r) > 0;
+	PQclear(r);
+	return !is_listed;
+}
+
+void pg_identity_give(struct session *s, const struct connector_table *tables,
+		      struct schema_table *schemas, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct schema_table *t = &schemas[i];
+		struct sql sql;
+
+		if (!tables[i].side->tells_before ||
+		    pg_identity_is_ours(s, t, NULL) != 1)
+			continue;
+		pg_sql_init(&sql);
+		pg_sql_add(&sql, "set local lock_timeout = 100; alter table ");
+		pg_sql_table(&sql, t->schema, t->name);
+		pg_sql_add(&sql, " replica identity full");
+		if (pg_session_run(s, sql.text, NULL) == 0)
+			t->identity = 'f';
+		pg_sql_free(&sql);
+	}
+}

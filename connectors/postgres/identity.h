@@ -1,0 +1,20 @@
+/* Identity: an update leaves out large values that it did not change, unless
+ * its table has REPLICA IDENTITY FULL, and a two-way sync needs whole rows.
+ * Where the table is our role's own, and that cannot harm the application,
+ * nobody is asked for it: so a table that a migration brings joins by itself.
+ * One thread. */
+#ifndef CONNECTORS_POSTGRES_IDENTITY_H
+#define CONNECTORS_POSTGRES_IDENTITY_H
+
+#include "connectors/postgres/schema.h"
+
+/* 1: the table has large values, lacks it, and may get it from us; 0: no. */
+int pg_identity_is_ours(struct session *s, const struct schema_table *t,
+			struct err *e);
+/* Give it to those whose definition counts on it (Side.tells_before). Who holds
+ * one is not waited for: that is left for the next call. schemas: one a table.
+ */
+void pg_identity_give(struct session *s, const struct connector_table *tables,
+		      struct schema_table *schemas, size_t n);
+
+#endif
