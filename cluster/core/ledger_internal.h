@@ -302,6 +302,9 @@ void unread_forget(struct ledger *l, const struct ledger_world *w);
  * The target cannot delete this row, and tells what it has. */
 void refuge_take(struct ledger *l, const struct ledger_world *w,
 		 const Synod__Command__DeadLetter *c);
+/* Into the journal: the claim wins, for a foreign key does not let the head. */
+void refuge_write_down(struct ledger_turn *t, const struct row *r,
+		       const struct ledger_claim *c, const char *reason);
 
 /* -- ledger_clash.c: rows of different keys that want one value -------------
  */

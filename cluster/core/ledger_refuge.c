@@ -9,17 +9,18 @@
 #include "cluster/core/ledger_internal.h"
 #include "proto/level.h"
 
-static void write_down(struct ledger_turn *t, const struct row *r,
-		       const struct ledger_claim *c)
+void refuge_write_down(struct ledger_turn *t, const struct row *r,
+		       const struct ledger_claim *c, const char *reason)
 {
 	struct policy_verdict v = {.rule = "reference"};
 	struct vvec vector = {.n = 0};
 
 	vvec_raise(&vector, c->maker, t->w->index);
-	snprintf(v.reason, sizeof v.reason,
-		 "other rows refer to it there, so it stays");
+	snprintf(v.reason, sizeof v.reason, "%s", reason);
 	journal_add(t, r, c,
-		    &(struct journal_verdict){.kind = "delete_update",
+		    &(struct journal_verdict){.kind = image_is_delete(r->image)
+							      ? "delete_update"
+							      : NULL,
 					      .verdict = &v,
 					      .vector = &vector});
 }
@@ -52,7 +53,9 @@ void refuge_take(struct ledger *l, const struct ledger_world *w,
 	/* Else somebody has made it anew: that comes behind the delete. */
 	if (!r->is_known || image_is_delete(r->image)) {
 		if (r->is_known)
-			write_down(&t, r, &claim);
+			refuge_write_down(
+				&t, r, &claim,
+				"other rows refer to it there, so it stays");
 		verdict_crown(&t, r, &claim, t.others);
 		turn_save(&t, r);
 		t.ordinal++;

@@ -388,41 +388,59 @@ static bool is_parked_here(const struct ledger_turn *t,
 				change.key) != 0;
 }
 
-/* Its head is a row that every side refuses, for what it refers to is gone, and
- * none of them has any other of it: whoever won it, it is nowhere. */
+/* Does the head wait on every side? for_parent: for what it refers to. */
+static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
+			      bool for_parent)
+{
+	struct ledger_letter letter;
+	struct change head;
+
+	CHECK(!change_decode(r->image, &head));
+	for (uint64_t rest = t->table->targets | t->table->sources; rest;
+	     rest &= rest - 1) {
+		uint64_t id =
+			ledger_parked(t->w->kv, (uint32_t)__builtin_ctzll(rest),
+				      head.table_id, head.key);
+		if (id == 0)
+			return false;
+		letter_get(t->w->kv, id, &letter);
+		if (for_parent && letter.code != ERR_NOTFOUND)
+			return false;
+	}
+	return true;
+}
+
+/* Its head is a row that every side refuses, for what it refers to is gone:
+ * whoever won it, it is nowhere. What a side has instead takes its place; and
+ * when none has anything, it is gone. */
 static bool is_nowhere(struct ledger_turn *t, struct row *r,
 		       const struct ledger_claim *c)
 {
-	uint64_t rest = t->table->targets | t->table->sources;
-	struct change head;
-
 	if (t->w->level < LEVEL_WAITS || !r->is_known || r->is_read ||
-	    image_is_delete(r->image) || !image_is_delete(c->image))
+	    image_is_delete(r->image))
 		return false;
+	if (!image_is_delete(c->image))
+		return is_refused_by_all(t, r, true);
 	r->judged |= bit_of(c->maker);
 	turn_save(t, r);
-	if (rest & ~r->judged)
-		return false;
-	CHECK(!change_decode(r->image, &head));
-	for (; rest; rest &= rest - 1)
-		if (!letter_parked_at(t->w->kv, (uint32_t)__builtin_ctzll(rest),
-				      t->table->table->id, head.key))
-			return false;
-	return true;
+	return !((t->table->targets | t->table->sources) & ~r->judged) &&
+	       is_refused_by_all(t, r, false);
 }
 
 static void claim_parked(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
-	struct ledger_claim gone = *c;
+	struct ledger_claim there = *c;
 
 	t->l->figures.n_reads_dropped++;
 	if (!is_nowhere(t, r, c)) {
 		withhold(t, c);
 		return;
 	}
-	gone.is_read = gone.is_own = false;
-	verdict_crown(t, r, &gone, t->table->targets);
+	there.is_read = there.is_own = false;
+	refuge_write_down(t, r, &there,
+			  "what the other version refers to is gone");
+	verdict_crown(t, r, &there, t->table->targets);
 	turn_save(t, r);
 }
 

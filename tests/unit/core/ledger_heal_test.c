@@ -402,6 +402,21 @@ static void test_heal_is_decided_after_a_restart_alike(void **state)
 	assert_int_equal(uid, 7);
 }
 
+static void test_what_a_side_has_replaces_a_head_that_all_refuse(void **state)
+{
+	struct rig *r = *state;
+	uint64_t i = put(r, EAST, 8);
+	int64_t uid;
+
+	refuse(r, WEST, i);
+	assert_int_equal(sent(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
+	refuse(r, EAST, i);
+	assert_int_equal(sent(r, found(r, TXN_HEAL, 3), EAST, &uid),
+			 CHANGE_PUT);
+	assert_int_equal(uid, 3);
+	assert_journal(r, "update_update", "reference");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -422,6 +437,7 @@ int main(void)
 		TEST(test_a_row_that_is_there_wins_over_none),
 		TEST(test_two_that_healed_are_decided_by_order),
 		TEST(test_heal_is_decided_after_a_restart_alike),
+		TEST(test_what_a_side_has_replaces_a_head_that_all_refuse),
 	};
 #undef TEST
 	return cmocka_run_group_tests(tests, NULL, NULL);
