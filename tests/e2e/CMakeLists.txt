@@ -17,6 +17,7 @@ foreach(test
     apart
     backfill
     bank
+    cascade
     clash
     clocks
     copying

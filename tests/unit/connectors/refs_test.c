@@ -137,7 +137,9 @@ static int write_row(void *ctx, size_t i, bool is_last, struct err *e)
 	t->is_there[i] = !is_stopped;
 	t->order[i] = t->n_writes;
 	t->is_refused[i] = is_stopped && is_last;
-	return is_stopped && !is_last;
+	if (!is_stopped || is_last)
+		return 0;
+	return t->may_yield ? SETTLE_WANTS_VALUE : SETTLE_WAITS;
 }
 
 static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)

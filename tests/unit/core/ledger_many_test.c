@@ -9,7 +9,7 @@
 #include "cluster/core/ledger_row.h"
 #include "ledger_pair.h"
 
-enum { ROWS = 20000, IN_BATCH = 1000, WRITES_MAX = 8, TIDIES_MAX = 64 };
+enum { ROWS = 20000, IN_BATCH = 1000, WRITES_MAX = 16, TIDIES_MAX = 64 };
 
 /* -- a kv that counts ------------------------------------------------------ */
 static struct kv inner;

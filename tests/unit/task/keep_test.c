@@ -169,17 +169,20 @@ static void test_row_that_the_group_deletes_is_not_expected(void **state)
 	assert_true(r->are_there[1]);
 }
 
-static void test_rows_of_a_load_are_written(void **state)
+/* It would bring back a row that was deleted there. The ledger sends nothing
+ * for it, so there is no mark. */
+static void test_a_loaded_row_that_is_past_is_left_out(void **state)
 {
 	struct rig *r = *state;
-	const int64_t key = 2;
+	const int64_t keys[] = {1, 2};
 
 	r->newer_key = 2;
 	rig_txn(r,
 		&(struct rig_txn){
-			.index = 3, .keys = &key, .n = 1, .op = CHANGE_READ});
+			.index = 3, .keys = keys, .n = 2, .op = CHANGE_READ});
 	rig_steps(r, 5);
 	assert_int_equal(r->n_keys, 1);
+	assert_int_equal(r->keys[0], 1);
 	assert_kept(r, 3, 0);
 }
 
@@ -283,8 +286,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			test_row_that_the_group_deletes_is_not_expected, setup,
 			teardown),
-		cmocka_unit_test_setup_teardown(test_rows_of_a_load_are_written,
-						setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			test_a_loaded_row_that_is_past_is_left_out, setup,
+			teardown),
 		cmocka_unit_test_setup_teardown(
 			test_row_that_changes_all_the_time_is_written_at_last,
 			setup, teardown),

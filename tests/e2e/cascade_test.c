@@ -1,0 +1,108 @@
+/* A parent goes on one side while the other one works on its children: what the
+ * foreign keys of either make of that, both end with the same. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/e2e/acts.h"
+#include "tests/e2e/rig.h"
+
+static const char ALL[] =
+	"SELECT 1, id, n FROM shop UNION ALL SELECT 2, id, shop FROM orders "
+	"UNION ALL SELECT 3, id, orders FROM line UNION ALL SELECT 4, id, "
+	"orders FROM note ORDER BY 1, 2";
+
+static void begin(struct rig *r, enum side_kind a, enum side_kind b)
+{
+	rig_open(r, a, b);
+	rig_run_both(
+		r,
+		"CREATE TABLE shop(id INTEGER PRIMARY KEY, n INTEGER);"
+		"CREATE TABLE orders(id INTEGER PRIMARY KEY, shop INTEGER, "
+		"FOREIGN KEY (shop) REFERENCES shop(id) ON DELETE CASCADE);"
+		"CREATE TABLE line(id INTEGER PRIMARY KEY, orders INTEGER, "
+		"FOREIGN KEY (orders) REFERENCES orders(id) ON DELETE CASCADE);"
+		"CREATE TABLE note(id INTEGER PRIMARY KEY, orders INTEGER, "
+		"FOREIGN KEY (orders) REFERENCES orders(id) ON DELETE SET "
+		"NULL)");
+	link_once(&r->a, "INSERT INTO shop VALUES (1, 0), (2, 0);"
+			 "INSERT INTO orders VALUES (1, 1);"
+			 "INSERT INTO line VALUES (1, 1);"
+			 "INSERT INTO note VALUES (1, 1)");
+	stage_define_pair(&r->stage, &r->a, &r->b,
+			  "    between: [a, b]\n    tables: all\n");
+	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
+	stage_wait_running(&r->stage);
+	acts_pause(&r->stage, "pair", "", true);
+	acts_wait_view(&r->stage,
+		       &(struct acts_view){"pair", "paused", "", ""});
+}
+
+/* Both sides have this line and the note of its number, and no others. */
+static void end_with(struct rig *r, int64_t id)
+{
+	const struct side *sides[] = {&r->a, &r->b};
+
+	acts_pause(&r->stage, "pair", "", false);
+	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
+	for (int i = 0; i < 2; i++) {
+		acts_wait_number(&r->stage, sides[i],
+				 "SELECT coalesce(sum(id), 0) FROM line", id);
+		acts_wait_number(&r->stage, sides[i],
+				 "SELECT coalesce(sum(id), 0) FROM note WHERE "
+				 "orders = 1",
+				 id);
+	}
+	acts_wait_letters(&r->stage, 0);
+	rig_check(r);
+	rig_close(r);
+}
+
+/* Our own DELETE takes the new children along, and their stream says nothing.
+ */
+static void replace_parent(enum side_kind kind)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, kind);
+	link_once(&r.a, "REPLACE INTO orders VALUES (1, 2)");
+	link_once(&r.b, "INSERT INTO line VALUES (2, 1); INSERT INTO note "
+			"VALUES (2, 1)");
+	end_with(&r, 2);
+}
+
+static void test_children_outlive_a_replace_in_postgres(void **state)
+{
+	replace_parent(SIDE_POSTGRES);
+}
+
+static void test_children_outlive_a_replace_in_sqlite(void **state)
+{
+	replace_parent(SIDE_SQLITE);
+}
+
+/* No change ever names the line or the note. */
+static void test_children_come_back_with_a_parent_that_moved_out(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, SIDE_SQLITE);
+	link_once(&r.a, "DELETE FROM shop WHERE id = 1");
+	link_once(&r.b, "UPDATE orders SET shop = 2");
+	end_with(&r, 1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_children_outlive_a_replace_in_postgres),
+		cmocka_unit_test(test_children_outlive_a_replace_in_sqlite),
+		cmocka_unit_test(
+			test_children_come_back_with_a_parent_that_moved_out),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,131 @@
+/* When a review is due, and when it is not. */
+#include "cluster/core/ledger_doubt.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "ledger_pair.h"
+#include "proto/level.h"
+
+static bool is_due(struct rig *r, uint32_t id, struct ledger_review *now)
+{
+	const struct ledger_review last = ledger_reviewed(&r->kv, RIG_PAIR, id);
+
+	return ledger_review_is_due(&r->kv, r->pair, &last, now);
+}
+
+static bool say_done(struct rig *r, uint32_t id, uint64_t epoch,
+		     const struct ledger_review *now)
+{
+	Synod__Command__Review c = SYNOD__COMMAND__REVIEW__INIT;
+	struct ledger_world world = rig_world(r);
+
+	c.task_id = task_capture_id(id);
+	c.epoch = epoch;
+	c.sync_id = RIG_PAIR;
+	c.crossed = now->crossed;
+	c.gone = now->gone;
+	world.index++;
+	return ledger_review(&world, &c);
+}
+
+static uint64_t put_another(struct rig *r, uint32_t id)
+{
+	const struct rig_row other = {.is_there = true, .key = 2, .uid = 2};
+
+	assert_true(rig_write(r, id, CHANGE_PUT, &other, 1));
+	return r->index;
+}
+
+static void test_sides_that_take_turns_need_no_review(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_review now;
+
+	echo(r, EAST, erase(r, WEST, 1));
+	echo(r, WEST, put_another(r, EAST));
+	erase(r, WEST, 2);
+	put(r, WEST, 1, 3);
+	assert_false(is_due(r, WEST, &now));
+}
+
+static void test_conflicts_without_a_delete_need_no_review(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_review now;
+
+	put(r, WEST, 1, 2);
+	put(r, EAST, 2, 1);
+	assert_false(is_due(r, WEST, &now));
+}
+
+static void test_a_delete_crosses_what_its_maker_has_not_seen(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_review now;
+	uint64_t made = put_another(r, EAST), gone = erase(r, WEST, 1);
+
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).crossed, gone);
+	echo(r, WEST, made);
+	assert_false(ledger_has_arrived(&r->kv, r->pair, r->index));
+	echo(r, EAST, gone);
+	assert_true(ledger_has_arrived(&r->kv, r->pair, r->index));
+
+	rig_reload(r);
+	assert_true(is_due(r, WEST, &now));
+	assert_false(say_done(r, WEST, rig_epoch(r, WEST) + 1, &now));
+	assert_true(say_done(r, WEST, rig_epoch(r, WEST), &now));
+	assert_false(is_due(r, WEST, &now));
+	assert_true(is_due(r, EAST, &now));
+}
+
+static void test_a_delete_is_not_done_with_before_it_is_seen(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_review now;
+
+	erase(r, WEST, 1);
+	put_another(r, EAST);
+	assert_true(is_due(r, WEST, &now));
+	assert_true(say_done(r, WEST, rig_epoch(r, WEST), &now));
+	assert_false(is_due(r, WEST, &now));
+	put_another(r, EAST);
+	assert_true(is_due(r, WEST, &now));
+}
+
+/* A node of the release would not have these records. */
+static void test_nothing_is_noted_before_its_level(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_REVIEW - 1;
+	erase(r, WEST, 1);
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_sides_that_take_turns_need_no_review, pair_setup,
+			pair_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_conflicts_without_a_delete_need_no_review,
+			pair_setup, pair_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_a_delete_crosses_what_its_maker_has_not_seen,
+			pair_setup, pair_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_a_delete_is_not_done_with_before_it_is_seen,
+			pair_setup, pair_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_nothing_is_noted_before_its_level, pair_setup,
+			pair_teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
