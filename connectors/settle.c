@@ -46,9 +46,13 @@ static int write(struct settling *x, size_t row, bool is_last, struct err *e)
 	return rc;
 }
 
+/* A few rows are looked at to their end, however slow the target is. */
 static bool is_enough(const struct settling *x)
 {
-	return x->s->is_enough && x->s->is_enough(x->s->ctx);
+	enum { FEW_ROWS = 32 };
+
+	return x->s->g->n > FEW_ROWS && x->s->is_enough &&
+	       x->s->is_enough(x->s->ctx);
 }
 
 /* Rows that nothing in front of them holds back, from i on: how many are

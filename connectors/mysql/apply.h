@@ -124,6 +124,8 @@ struct my_apply_writing {
 	struct apply_rejects *rejects;
 	struct my_apply_failure failure;
 	bool has_yielded; /* some row; synod_whole is in front of that */
+	size_t n_run;     /* rows that are tried at once */
+	int64_t tried_us; /* since when refused ones are looked for */
 };
 
 int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,

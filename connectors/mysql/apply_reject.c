@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/settle.h"
+#include "proto/limits.h"
 
 /* -- what the server says --------------------------------------------------
  */
@@ -131,6 +133,23 @@ static int find_rival(struct my_apply_writing *w, struct apply_reject *reject,
 	return error;
 }
 
+static int run_undoable(struct my_apply_writing *w, struct err *e)
+{
+	int error = my_session_run(&w->h->session, "SAVEPOINT synod_row", e);
+
+	if (!error)
+		error = my_apply_run(w, e);
+	my_sql_clear(&w->h->packet);
+	w->h->n_sent = 0;
+	return error;
+}
+
+static int undo(struct apply_handle *h, struct err *e)
+{
+	return my_session_run(&h->session, "ROLLBACK TO SAVEPOINT synod_row",
+			      e);
+}
+
 int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 		     struct err *e)
 {
@@ -140,12 +159,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	struct apply_reject reject = {
 		.row = i, .verdict = APPLY_REFUSED, .code = ERR_DATA};
 
-	int error = my_session_run(&w->h->session, "SAVEPOINT synod_row", e);
-	if (error)
-		return error;
-	error = my_apply_run(&one, e);
-	my_sql_clear(&w->h->packet);
-	w->h->n_sent = 0;
+	int error = run_undoable(&one, e);
 	error = judge(&one, error, reject.text, sizeof reject.text, e);
 	if (error < 0) {
 		apply_rejects_clear(&differs);
@@ -163,8 +177,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	apply_rejects_clear(&differs);
 	if (is_written)
 		return 0;
-	error = my_session_run(&w->h->session,
-			       "ROLLBACK TO SAVEPOINT synod_row", e);
+	error = undo(w->h, e);
 	if (!error && is_refused)
 		error = find_rival(w, &reject, e);
 	if (is_refused)
@@ -175,6 +188,44 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 static int write_row(void *ctx, size_t i, bool is_last, struct err *e)
 {
 	return my_apply_try_row(ctx, i, is_last, e);
+}
+
+/* As settle.run. One by one, thousands of rows would be locked for seconds.
+ * Where many are refused, few are tried at once. */
+static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
+{
+	enum { RUN_LEAST = 4 };
+	struct my_apply_writing *w = ctx;
+	size_t most = w->n_run > RUN_LEAST ? w->n_run : RUN_LEAST;
+	const struct apply_group g = {.rows = &w->g->rows[first],
+				      .n = *n < most ? *n : most};
+	struct apply_rejects differs = {0};
+	struct my_apply_writing some = {
+		.h = w->h, .g = &g, .rejects = &differs};
+
+	int error = run_undoable(&some, e);
+	bool is_written = !error && differs.n == 0;
+	apply_rejects_clear(&differs);
+	if (error && some.failure.code != ERR_DATA)
+		return error;
+	*n = is_written ? g.n : 0;
+	w->n_run = is_written ? 2 * g.n : g.n / 4;
+	return is_written ? 0 : undo(w->h, e);
+}
+
+static int64_t now_us(void)
+{
+	const struct clock clock = clock_system();
+
+	return clock_mono_us(&clock);
+}
+
+static bool is_enough(void *ctx)
+{
+	const struct my_apply_writing *w = ctx;
+
+	return w->rejects->n > 0 &&
+	       now_us() - w->tried_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
 }
 
 static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)
@@ -207,6 +258,7 @@ int my_apply_try(struct my_apply_writing *w, struct err *e)
 {
 	apply_rejects_clear(w->rejects);
 	w->has_yielded = false;
+	w->tried_us = now_us();
 	w->failure = (struct my_apply_failure){0};
 	int error = my_apply_run_begin(w, e);
 	if (!error)
@@ -219,6 +271,8 @@ int my_apply_try(struct my_apply_writing *w, struct err *e)
 				      .keys = w->h->refs,
 				      .n_keys = w->h->n_refs,
 				      .write = write_row,
+				      .run = run_rows,
+				      .is_enough = is_enough,
 				      .join = join_rows,
 				      .yield = yield_row};
 	if (!error && w->rejects->n == 0)
