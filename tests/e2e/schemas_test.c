@@ -26,7 +26,7 @@
 #include "tests/e2e/schema/rival.h"
 #include "tests/e2e/schema/writer.h"
 
-enum { WRITERS = 4, FILLED = 60, RIVALS_EACH = 7 };
+enum { WRITERS = 4, FILLED = 60, RIVALS_EACH = 7, ONE_WAY = 3 };
 
 static const enum side_kind pairs[][2] = {
 	{SIDE_POSTGRES, SIDE_POSTGRES}, {SIDE_MARIADB, SIDE_POSTGRES},
@@ -41,7 +41,7 @@ static uint64_t last_seed; /* that was begun */
 struct trial {
 	struct stage *stage;
 	uint64_t seed;
-	bool has_rivals;
+	bool has_rivals, is_one_way;
 	const enum side_kind *kinds;
 	struct schema schema;
 	struct side sides[2];
@@ -49,6 +49,11 @@ struct trial {
 };
 
 /* -- one seed -------------------------------------------------------------- */
+static int side_of(const struct trial *t, int writer)
+{
+	return t->is_one_way ? 0 : writer % 2;
+}
+
 /* The tables, what all sides have, and what only this one has before it meets
  * the other: parents and children that a load has to bring over. */
 static void fill_side(struct trial *t, int i)
@@ -69,8 +74,8 @@ static void fill_side(struct trial *t, int i)
 	schema_print(&t->schema, kind, out);
 	schema_print_triggers(&t->schema, kind, out);
 	author_share(&t->schema, kind, out);
-	for (int w = i; w < WRITERS; w += 2)
-		for (int n = 0; n < FILLED; n++)
+	for (int w = 0; w < WRITERS; w++)
+		for (int n = 0; n < FILLED && side_of(t, w) == i; n++)
 			author_write(&t->writers[w].author, out);
 	fclose(out);
 	if (writer_run(link, text, &n_again, &e))
@@ -90,21 +95,26 @@ static void announce(const struct trial *t)
 					      " %s", schema_form_name(i));
 	print_message("SYNOD_SEED=%" PRIu64 ": %s, %s, %s%u tables:%s\n",
 		      t->seed, kind_names[t->kinds[0]], kind_names[t->kinds[1]],
-		      t->has_rivals ? "rivals, " : "", t->schema.n_tables,
-		      forms);
+		      t->has_rivals   ? "rivals, "
+		      : t->is_one_way ? "one way, "
+				      : "",
+		      t->schema.n_tables, forms);
 }
 
 /* What the definition before this one named goes. */
 static void define(struct trial *t)
 {
 	const struct side *a = &t->sides[0], *b = &t->sides[1];
-	char text[4096];
+	char way[256], text[4096];
 
+	snprintf(way, sizeof way,
+		 t->is_one_way ? "from: %s\n    to: %s" : "between: [%s, %s]",
+		 a->name, b->name);
 	snprintf(text, sizeof text,
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  s%" PRIu64 ":\n"
-		 "    between: [%s, %s]\n    tables: all\n"
+		 "    %s\n    tables: all\n"
 		 "    except: ['log_*']\n",
-		 a->yaml, b->yaml, t->seed, a->name, b->name);
+		 a->yaml, b->yaml, t->seed, way);
 	acts_define_all(t->stage, text);
 }
 
@@ -123,7 +133,7 @@ static void start_writers(struct trial *t)
 {
 	for (int i = 0; i < WRITERS; i++) {
 		t->writers[i].is_rival = t->has_rivals;
-		writer_start(&t->writers[i], &t->sides[i % 2]);
+		writer_start(&t->writers[i], &t->sides[side_of(t, i)]);
 	}
 }
 
@@ -159,6 +169,7 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 {
 	struct trial t = {.stage = stage,
 			  .seed = seed,
+			  .is_one_way = seed % RIVALS_EACH == ONE_WAY,
 			  .has_rivals = seed % RIVALS_EACH == 0,
 			  .kinds = pairs[seed % (sizeof pairs / sizeof *pairs)],
 			  .writers = calloc(WRITERS, sizeof *t.writers)};
@@ -174,8 +185,8 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 	for (int i = 0; i < 2; i++)
 		house_add(house, i, t.kinds[i], seed, &t.sides[i]);
 	for (unsigned i = 0; i < WRITERS; i++)
-		author_init(&t.writers[i].author, &t.schema, t.kinds[i % 2],
-			    seed, i);
+		author_init(&t.writers[i].author, &t.schema,
+			    t.kinds[side_of(&t, (int)i)], seed, i);
 	for (int i = 0; i < 2; i++)
 		fill_side(&t, i);
 	if (t.has_rivals) {
@@ -191,6 +202,7 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 	stop_writers(&t);
 	house_sweep(house);
 	count_rows(&t, n_rows);
+	judge_settle(stage, t.sides, t.is_one_way ? 1 : 2);
 	judge_end(stage, &t.schema, t.sides, t.has_rivals ? NULL : n_rows);
 	free(t.writers);
 }

@@ -9,13 +9,14 @@
 /* Sides may be equal for a moment while a change that was written over is still
  * on its way. A row from each side, and when both have arrived a second one:
  * what the first pair brought about is applied before the second arrives. */
-static void settle(struct stage *stage, const struct side sides[2])
+void judge_settle(struct stage *stage, const struct side sides[2],
+		  int n_sources)
 {
 	enum { ROUNDS = 2 };
 	char sql[96];
 
 	for (int round = 0; round < ROUNDS; round++) {
-		for (int i = 0; i < 2; i++) {
+		for (int i = 0; i < n_sources; i++) {
 			snprintf(sql, sizeof sql,
 				 "INSERT INTO herald VALUES (%d)",
 				 2 * round + i);
@@ -24,7 +25,7 @@ static void settle(struct stage *stage, const struct side sides[2])
 		for (int i = 0; i < 2; i++)
 			acts_wait_number(stage, &sides[i],
 					 "SELECT count(*) FROM herald",
-					 2 * round + 2);
+					 (round + 1) * n_sources);
 	}
 }
 
@@ -134,7 +135,6 @@ void judge_end(struct stage *stage, const struct schema *s,
 	struct side_link *links[2] = {link_dial(&sides[0]),
 				      link_dial(&sides[1])};
 
-	settle(stage, sides);
 	wait_for_letters(stage);
 	for (unsigned t = 0; t < s->n_tables; t++) {
 		char *sql = NULL;

@@ -10,7 +10,11 @@
 /* In each database beside the schema: what the judge itself sends around. */
 #define JUDGE_TABLE "CREATE TABLE herald (id INTEGER PRIMARY KEY);\n"
 
-/* The writers have stopped, and the sync of these two is in force. n_rows: of
+/* The writers have stopped, and the sync of these two is in force: wait for
+ * what the first n_sources have sent. */
+void judge_settle(struct stage *stage, const struct side sides[2],
+		  int n_sources);
+/* Behind that. n_rows: of
  * each table, as the applications know them: each row is one application's own,
  * so none is lost and none comes back. NULL: nobody knows. */
 void judge_end(struct stage *stage, const struct schema *s,
