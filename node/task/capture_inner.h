@@ -48,9 +48,11 @@ struct capture_review {
 	struct review *at_hand; /* NULL: it rests */
 	struct family *family;  /* the review's own, as long as there is one */
 	int64_t family_us;      /* when that was read */
-	int64_t due_us;
-	size_t next_sync; /* place in the definition */
-	bool is_told;     /* that it cannot be done */
+	int64_t due_us;         /* the next look for work */
+	uint64_t looked_index;  /* what was decided at the last one */
+	int64_t rested_us;      /* by then it has made up for its reading */
+	size_t next_sync;       /* place in the definition */
+	bool is_told;           /* that it cannot be done */
 };
 
 enum {

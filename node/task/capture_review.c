@@ -22,6 +22,9 @@ enum {
 	REVIEW_RETRY_US = 30 * 1000 * 1000, /* a side could not be read */
 	REVIEW_SETTLE_US =
 		10 * 1000 * 1000, /* then other syncs get their turn */
+	/* When nothing crosses any more, so much of its rest may be left for
+	   later. */
+	REVIEW_DEBT_US = 600 * 1000 * 1000,
 	REVIEW_STILL_US = 300 * 1000,
 	REVIEW_FAMILY_US = 60 * 1000 * 1000, /* foreign keys are believed */
 };
@@ -153,6 +156,15 @@ static bool is_loaded(const struct review *r)
 	return true;
 }
 
+static bool has_rested(const struct review *r)
+{
+	const struct capture_review *x = &r->c->review;
+	bool is_calm = r->now.crossed <= x->looked_index;
+
+	return capture_now(r->c) + (is_calm ? REVIEW_DEBT_US : 0) >=
+	       x->rested_us;
+}
+
 static void settle(struct review *r)
 {
 	r->mark = r->c->ports->decided(r->c->ports->ctx);
@@ -165,7 +177,7 @@ static void begin(struct capture *c, const Synod__Definition__Sync *sync)
 	struct review r = {.c = c, .sync = sync};
 
 	c->ports->state(c->ports->ctx, read_doubts, &r);
-	if (!r.doubts || !is_whole(&r) || !is_loaded(&r)) {
+	if (!r.doubts || !has_rested(&r) || !is_whole(&r) || !is_loaded(&r)) {
 		free(r.doubts);
 		return;
 	}
@@ -189,6 +201,7 @@ static void look_for_work(struct capture *c)
 		if (is_ours(c, sync))
 			begin(c, sync);
 	}
+	x->looked_index = c->ports->decided(c->ports->ctx);
 	x->due_us = capture_now(c) + CAPTURE_LOOK_US;
 }
 
@@ -209,9 +222,10 @@ static void rest(struct review *r, int64_t least_us)
 	struct capture *c = r->c;
 
 	end_pass(r);
-	int64_t rest_us = r->worked_us * LIMIT_REVIEW_SHARE;
-	c->review.due_us =
-		capture_now(c) + (rest_us > least_us ? rest_us : least_us);
+	if (c->review.rested_us < capture_now(c))
+		c->review.rested_us = capture_now(c);
+	c->review.rested_us += r->worked_us * LIMIT_REVIEW_SHARE;
+	c->review.due_us = capture_now(c) + least_us;
 	c->review.at_hand = NULL;
 	free(r->doubts);
 	free(r->is_doubted);
