@@ -16,6 +16,7 @@ struct settling {
 	size_t *waiting, n;
 	struct settled *rows; /* one a row of the group */
 	bool has_yielded;
+	size_t n_tries;
 };
 
 static bool is_same_row(const struct settling *x, size_t a, size_t b)
@@ -39,6 +40,7 @@ static int write(struct settling *x, size_t row, bool is_last, struct err *e)
 {
 	if (!is_last && bonds_hold(x->bonds, row))
 		return SETTLE_WAITS;
+	x->n_tries++;
 	int rc = x->s->write(x->s->ctx, row, is_last, e);
 	x->rows[row].wants_value = rc == SETTLE_WANTS_VALUE;
 	if (rc == 0)
@@ -159,11 +161,21 @@ static int join(struct settling *x, struct err *e)
 	return rc;
 }
 
+/* Each pass may free a single row, and tries all that are stopped. What is left
+ * then is written in its order, or waits as a letter. */
+static bool is_over(const struct settling *x)
+{
+	enum { TRIES_A_ROW = 4, TRIES_LEAST = 256 };
+
+	return x->n == 0 || is_enough(x) ||
+	       x->n_tries > TRIES_A_ROW * x->s->g->n + TRIES_LEAST;
+}
+
 static int all_passes(struct settling *x, struct err *e)
 {
 	int rc = 1;
 
-	while (rc > 0 && x->n && !is_enough(x)) {
+	while (rc > 0 && !is_over(x)) {
 		rc = next_pass(x, e);
 		if (rc == 0)
 			rc = join(x, e);
@@ -204,7 +216,7 @@ static int untie(struct settling *x, struct err *e)
 {
 	for (int n_loose = 0;;) {
 		int rc = all_passes(x, e);
-		if (rc || x->n == 0 || is_enough(x))
+		if (rc || is_over(x))
 			return rc;
 		rc = yield(x, e);
 		if (rc < 0 || (rc == 0 && n_loose++ == BONDS_LOOSE))

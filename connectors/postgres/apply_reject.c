@@ -200,8 +200,10 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 		err_set(e, why.code, "%s", why.text);
 		return error;
 	}
-	int undone = pg_session_run(
-		&h->session, error ? "rollback to synod" : "release synod", e);
+	int undone = pg_session_run(&h->session,
+				    error ? "rollback to synod; release synod"
+					  : "release synod",
+				    e);
 	if (!undone && reject.code == ERR_EXISTS && !stop)
 		undone = pg_apply_rival(h, row, &reject.existing, e);
 	if (!undone && reject.code == ERR_BUSY && !stop)

@@ -117,7 +117,9 @@ static int let_go(struct apply_handle *h, const struct apply_row *row, size_t i,
 		return err_set(e, error, "%s", why.text);
 	/* Who cannot let go is refused as ever. */
 	return pg_session_run(&h->session,
-			      error ? "rollback to yield" : "release yield", e);
+			      error ? "rollback to yield; release yield"
+				    : "release yield",
+			      e);
 }
 
 int pg_apply_yield(struct apply_handle *h, const struct apply_row *row,

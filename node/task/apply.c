@@ -544,7 +544,7 @@ static int64_t write_group(struct apply *a)
 		  opens_again(a, &rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
-		 !group_may_grow(a, &rejects))
+		 !group_may_grow(a, &rejects, now(a) - from_us))
 		wait_us = refused(a, &rejects, now(a) - from_us, &e);
 	else if (rc && rc != ERR_DATA)
 		wait_us = failed(a, &e);

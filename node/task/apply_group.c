@@ -285,14 +285,16 @@ bool group_is_full(const struct group *g)
 	       group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES;
 }
 
-bool group_may_grow(struct apply *a, const struct apply_rejects *rejects)
+bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
+		    int64_t took_us)
 {
 	struct group *g = &a->group;
 	bool has_orphan = false;
 
 	for (size_t i = 0; i < rejects->n; i++)
 		has_orphan |= rejects->list[i].code == ERR_NOTFOUND;
-	if (!has_orphan || a->large.is_on || g->is_expanded ||
+	if (!has_orphan || took_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000 ||
+	    a->large.is_on || g->is_expanded ||
 	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
 	    g->orphans_at == g->n_whole ||

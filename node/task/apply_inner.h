@@ -247,8 +247,9 @@ void group_make_room(struct group *g, size_t at, size_t n);
 /* Rows of one more entry: as many as are ours; ERR_CORRUPT. */
 int group_take(struct apply *a, const struct task_entry *entry, struct err *e);
 /* A row lacks what it refers to: does the log go on, where that may be? Then
- * the group takes more of it first. */
-bool group_may_grow(struct apply *a, const struct apply_rejects *rejects);
+ * the group takes more of it first, unless it took too long as it is. */
+bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
+		    int64_t took_us);
 /* Enough for one call to the target? */
 bool group_is_full(const struct group *g);
 /* So long one of n rows took: applications wait for what it has locked, and the
