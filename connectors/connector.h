@@ -527,6 +527,10 @@ struct connector {
 	/* Had all rows of the table been given, or were never to be, when a
 	 * capture stood there? Reads nothing but the position. Any thread. */
 	bool (*capture_has_loaded)(struct bytes position, uint32_t table_id);
+	/* Likewise: has it yet to heal the table, or to learn of this
+	 * Side.load? */
+	bool (*capture_owes)(struct bytes position, uint32_t table_id,
+			     uint32_t load);
 	/* -- spans; all of these, or NULL -- */
 	/* Every target has written the spans up to this position. */
 	int (*capture_arrived)(struct capture_handle *h, struct bytes position,

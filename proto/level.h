@@ -62,7 +62,9 @@ enum {
 	LEVEL_NUMBERS = 3,
 	LEVEL_COPIES = 3,
 	/* The state says where changes crossed rows that went. */
-	LEVEL_REVIEW = 3
+	LEVEL_REVIEW = 3,
+	/* And which side of a table heals first. */
+	LEVEL_ELDER = 3
 };
 
 /* What this program does not know at all. */

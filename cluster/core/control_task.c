@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/ledger_elder.h"
 #include "cluster/core/revision.h"
 
 static const char *connection_name(const struct control_turn *t, uint32_t id)
@@ -44,12 +45,14 @@ static void move_floor(struct control_turn *t)
 void control_reload(struct control_turn *t)
 {
 	struct control *c = t->c;
+	struct catalog *before = c->catalog;
 
-	catalog_free(c->catalog);
 	c->catalog = catalog_load(t->kv);
 	c->n_old_tables = catalog_old_tables(c->catalog);
 	struct ledger_world world = control_world(t);
 	ledger_follow(&c->ledger, &world);
+	ledger_elder_follow(&world, before);
+	catalog_free(before);
 	t->changed |= CONTROL_CHANGED_LEDGER;
 }
 
@@ -270,6 +273,9 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	if (in->table_id) {
 		struct ledger_world world = control_world(t);
 		ledger_hold(&t->c->ledger, &world, in->table_id, in->is_paused);
+		if (in->is_paused)
+			ledger_elder_pause(&world, in->table_id,
+					   in->connection_id);
 	}
 	struct control_note note = {.type = in->is_paused ? "sync_paused"
 							  : "sync_resumed",

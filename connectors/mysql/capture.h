@@ -133,6 +133,7 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
 int my_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e);
+bool my_capture_owes(struct bytes position, uint32_t table_id, uint32_t load);
 bool my_capture_has_loaded(struct bytes position, uint32_t table_id);
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void my_capture_interrupt(struct capture_handle *h);

@@ -201,6 +201,19 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 	return n;
 }
 
+bool my_capture_owes(struct bytes position, uint32_t table_id, uint32_t load)
+{
+	struct position p = {0};
+
+	if (position.len == 0 || my_position_read(&p, position, NULL))
+		return false;
+	const struct position_table *t = my_position_find(&p, table_id);
+	bool owes =
+		t && (my_position_heals(t) || t->is_missed || t->load != load);
+	my_position_free(&p);
+	return owes;
+}
+
 bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 {
 	struct position p = {0};

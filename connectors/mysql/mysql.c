@@ -280,6 +280,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture_close = my_capture_close,                             \
 		.capture_leave_gap = my_capture_leave_gap,                     \
 		.capture_healing = my_capture_healing,                         \
+		.capture_owes = my_capture_owes,                               \
 		.capture_has_loaded = my_capture_has_loaded,                   \
 		.capture_probe = my_capture_probe,                             \
 		.reader_open = my_reader_open, .reader_turn = my_reader_turn,  \

@@ -103,6 +103,7 @@ int pg_capture_arrived(struct capture_handle *h, struct bytes position,
 void pg_capture_withdraw(struct capture_handle *h, uint32_t table_id);
 enum span_state pg_capture_span(struct bytes position, uint32_t table_id,
 				struct bytes span);
+bool pg_capture_owes(struct bytes position, uint32_t table_id, uint32_t load);
 bool pg_capture_has_loaded(struct bytes position, uint32_t table_id);
 void pg_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void pg_capture_interrupt(struct capture_handle *h);

@@ -131,6 +131,18 @@ size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 	return n;
 }
 
+bool pg_capture_owes(struct bytes position, uint32_t table_id, uint32_t load)
+{
+	struct position p = {0};
+
+	if (position.len == 0 || pg_position_read(&p, position, NULL))
+		return false;
+	const struct position_table *t = pg_position_find(&p, table_id);
+	bool owes = t && (t->heal != POSITION_WHOLE || t->load != load);
+	pg_position_free(&p);
+	return owes;
+}
+
 bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 {
 	struct position p = {0};

@@ -304,6 +304,7 @@ const struct connector connector_postgres = {
 	.capture_confirm = pg_capture_confirm,
 	.capture_leave_gap = pg_capture_leave_gap,
 	.capture_healing = pg_capture_healing,
+	.capture_owes = pg_capture_owes,
 	.capture_has_loaded = pg_capture_has_loaded,
 	.capture_probe = pg_capture_probe,
 	.capture_arrived = pg_capture_arrived,

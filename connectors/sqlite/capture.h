@@ -157,6 +157,7 @@ int sqlite_gap_leave(struct capture_handle *h, struct bytes position,
 		     struct value_buf *out, bool *is_restore, struct err *e);
 size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
+bool sqlite_gap_owes(struct bytes position, uint32_t table_id, uint32_t load);
 bool sqlite_gap_has_loaded(struct bytes position, uint32_t table_id);
 int sqlite_probe_add(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e);

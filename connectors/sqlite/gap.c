@@ -156,6 +156,18 @@ size_t sqlite_gap_healing(struct capture_handle *h, struct capture_healing *out,
 	return n;
 }
 
+bool sqlite_gap_owes(struct bytes position, uint32_t table_id, uint32_t load)
+{
+	struct position p = {0};
+
+	if (position.len == 0 || sqlite_position_read(&p, position, NULL))
+		return false;
+	const struct position_table *t = sqlite_position_find(&p, table_id);
+	bool owes = t && (t->heal != POSITION_WHOLE || t->load != load);
+	sqlite_position_free(&p);
+	return owes;
+}
+
 bool sqlite_gap_has_loaded(struct bytes position, uint32_t table_id)
 {
 	struct position p = {0};

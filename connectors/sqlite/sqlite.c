@@ -260,6 +260,7 @@ const struct connector connector_sqlite = {
 	.capture_confirm = sqlite_capture_confirm,
 	.capture_leave_gap = sqlite_gap_leave,
 	.capture_healing = sqlite_gap_healing,
+	.capture_owes = sqlite_gap_owes,
 	.capture_has_loaded = sqlite_gap_has_loaded,
 	.capture_probe = sqlite_probe_add,
 	.capture_figures = sqlite_capture_figures,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/ledger_elder.h"
 #include "node/task/capture_inner.h"
 #include "node/task/heal.h"
 
@@ -17,6 +18,7 @@ struct capture_gap {
 	struct heal *heal; /* of the one at hand; NULL: not begun */
 	struct compare_figures figures;
 	uint64_t n_given; /* rows of all tables */
+	uint64_t begun_index;
 	int64_t begun_us, due_us;
 	bool is_told; /* what stands in its way */
 	/* What was on its way to any of the tables has arrived, or will have
@@ -108,8 +110,11 @@ void capture_gap_begin(struct capture *c)
 		return;
 	}
 	c->gap = mem_zero(1, sizeof *c->gap);
-	*c->gap = (struct capture_gap){
-		.list = list, .n = n, .begun_us = capture_now(c)};
+	*c->gap = (struct capture_gap){.list = list,
+				       .n = n,
+				       .begun_index =
+					       c->ports->decided(c->ports->ctx),
+				       .begun_us = capture_now(c)};
 }
 
 void capture_gap_end(struct capture *c)
@@ -177,6 +182,55 @@ static bool are_all_loaded(const struct capture *c)
 	return true;
 }
 
+struct elder {
+	uint32_t table_id, connection_id;
+};
+
+static void read_elder(const struct kv *kv, void *arg)
+{
+	struct elder *x = arg;
+
+	x->connection_id = ledger_elder_of(kv, x->table_id);
+}
+
+/* Has another side to heal it first (ledger_elder.h)? */
+static bool has_elder(struct capture *c, uint32_t table_id)
+{
+	const struct task_ports *p = c->ports;
+	const struct catalog *catalog = c->spec->catalog;
+	struct elder x = {.table_id = table_id};
+	struct value_buf position = {0};
+
+	/* The state may not know yet. */
+	if (p->state && p->state(p->ctx, read_elder, &x) < c->gap->begun_index)
+		return true;
+	const Synod__Definition__Side *side =
+		catalog_side(catalog_table(catalog, table_id), x.connection_id);
+	if (!side || x.connection_id == task_connection(c->spec->id))
+		return false;
+	c->gap->is_settled = false; /* what it tells has to arrive */
+	const struct connector *k = p->connector(
+		p->ctx, catalog_connection(catalog, x.connection_id)->type);
+	p->position(p->ctx, task_capture_id(x.connection_id), &position);
+	bool owes =
+		k && k->capture_owes &&
+		k->capture_owes(capture_span(&position), table_id, side->load);
+	value_buf_free(&position);
+	return owes;
+}
+
+/* It goes behind the others, for one of which its elder may wait in turn. */
+static void give_way(struct capture *c)
+{
+	struct capture_gap *g = c->gap;
+	const struct capture_healing table = g->list[g->at];
+
+	memmove(&g->list[g->at], &g->list[g->at + 1],
+		(g->n - g->at - 1) * sizeof table);
+	g->list[g->n - 1] = table;
+	g->due_us = capture_now(c) + GAP_LOOK_US;
+}
+
 static void begin_table(struct capture *c)
 {
 	struct capture_gap *g = c->gap;
@@ -187,6 +241,10 @@ static void begin_table(struct capture *c)
 		return;
 	if (!capture_is_loaded(c, t)) {
 		g->due_us = capture_now(c) + GAP_LOOK_US;
+		return;
+	}
+	if (has_elder(c, t->table->id)) {
+		give_way(c);
 		return;
 	}
 	g->settles_all = g->is_settled || are_all_loaded(c);

@@ -388,6 +388,38 @@ static void test_a_person_rejects(void **state)
 	rejected(SIDE_POSTGRES, SIDE_SQLITE);
 }
 
+/* As Rails renames a column. */
+static void test_sqlite_rebuilt_on_each_side(void **state)
+{
+	static const char rebuild[] =
+		"BEGIN IMMEDIATE; CREATE TABLE new (id BIGINT PRIMARY KEY, "
+		"name TEXT); INSERT INTO new SELECT * FROM post; DROP TABLE "
+		"post; "
+		"ALTER TABLE new RENAME TO post; COMMIT";
+	struct altered p;
+
+	open_pair(&p, SIDE_SQLITE, SIDE_SQLITE);
+	struct rig *r = &p.rig;
+	for (int i = 0; i < 2; i++)
+		link_once(i ? &r->b : &r->a, "CREATE TABLE post (id BIGINT "
+					     "PRIMARY KEY, title TEXT)");
+	link_once(&r->a, "INSERT INTO post VALUES (1,'old'), (2,'old')");
+	stage_define_pair(&r->stage, &r->a, &r->b,
+			  "    between: [a, b]\n    tables: [post, calm]\n");
+	stage_wait_running(&r->stage);
+	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM post", 2);
+	link_once(&r->a, rebuild);
+	acts_wait_pending(&r->stage, "post");
+	link_once(&r->a, "DELETE FROM post WHERE id = 2; UPDATE post SET name "
+			 "= 'new'; INSERT INTO post VALUES (4,'new')");
+	link_once(&r->b, rebuild);
+	stage_wait_equal(&r->stage, &r->a, &r->b,
+			 "SELECT * FROM post ORDER BY id");
+	acts_wait_number(&r->stage, &r->b,
+			 "SELECT sum(id) FROM post WHERE name = 'new'", 5);
+	altered_close(&p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest every[] = {
@@ -407,6 +439,7 @@ int main(void)
 		cmocka_unit_test(test_migrations_come_later_elsewhere),
 		cmocka_unit_test(test_a_person_decides),
 		cmocka_unit_test(test_a_person_rejects),
+		cmocka_unit_test(test_sqlite_rebuilt_on_each_side),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
