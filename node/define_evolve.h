@@ -51,7 +51,9 @@ struct evolution {
 	Synod__Definition__Definition *definition;
 	bool is_another; /* the table gets a new id, all of it is loaded */
 	bool is_partial; /* EVOLVE_FOLLOW: not all sides could be asked */
-	size_t n_joined; /* EVOLVE_JOIN: tables */
+	/* Columns are gone, and none that has not just got another name. */
+	bool is_renamed;
+	size_t n_joined;                       /* EVOLVE_JOIN: tables */
 	char message[LIMIT_MESSAGE_BYTES + 1]; /* of the revision */
 };
 

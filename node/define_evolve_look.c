@@ -145,6 +145,24 @@ static void look_for_losses(struct evolve *v, const struct evolve_side *s)
 	}
 }
 
+/* For each column that is gone, a new one stands between those that were there;
+ * one that was added would stand behind them. */
+static bool has_other_names(const struct evolve *v, const struct evolve_side *s)
+{
+	size_t n_gone = 0, n_new = 0, n_between = 0;
+
+	for (size_t i = 0; i < v->was->n_fields; i++)
+		n_gone += find_loss(v, s, i) != NULL;
+	for (size_t i = 0; i < s->schema.n; i++) {
+		const struct connector_column *c = &s->schema.columns[i];
+		if (is_known(s, c->name))
+			n_between = n_new;
+		else
+			n_new += !c->is_generated;
+	}
+	return n_between == n_gone;
+}
+
 /* By this node, now. */
 static bool is_out_of_reach(int code)
 {
@@ -179,6 +197,9 @@ int evolve_look(struct evolve *v, struct err *e)
 		if (!v->sides[i].is_down)
 			look_for_losses(v, &v->sides[i]);
 	look_at_both(v);
+	v->out->is_renamed = v->is_gone && v->n_down == 0;
+	for (size_t i = 0; i < v->n_sides && v->out->is_renamed; i++)
+		v->out->is_renamed = has_other_names(v, &v->sides[i]);
 	v->out->is_partial = v->n_down > 0;
 	return 0;
 }

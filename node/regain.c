@@ -28,6 +28,12 @@ struct regain_try {
 	int64_t due_us;
 };
 
+struct regain_seen {
+	uint32_t table_id;
+	bool is_whole;
+	bool is_renamed; /* a column of it, when it was not whole last */
+};
+
 struct item {
 	struct evolve_work *work;
 	uint32_t sync_id; /* of a table that is paused; else 0 */
@@ -69,12 +75,12 @@ static bool is_whole(const struct evolve_work *w)
 	       !v->is_partial;
 }
 
-static bool was_whole(const struct regainer *r, uint32_t table_id)
+static struct regain_seen last_seen(const struct regainer *r, uint32_t table_id)
 {
-	for (size_t i = 0; i < r->n_whole; i++)
-		if (r->whole[i] == table_id)
-			return true;
-	return false;
+	for (size_t i = 0; i < r->n_seen; i++)
+		if (r->seen[i].table_id == table_id)
+			return r->seen[i];
+	return (struct regain_seen){.table_id = table_id};
 }
 
 /* The column that it lacked is there again, and no revision says that all sides
@@ -181,34 +187,51 @@ static void revise(struct item *item)
 		revised(w->node, w, e.code, 0);
 }
 
+/* It goes on when it is whole at two looks in a row. */
+static struct regain_seen judge_paused(struct node *n, const struct item *item)
+{
+	const struct evolve_work *w = item->work;
+	struct regain_seen seen = last_seen(&n->regainer, w->ask.table_id);
+
+	if (w->evolution.is_renamed && !seen.is_renamed)
+		log_event(LOG_INFO, "column_renamed", "table_id=%u",
+			  seen.table_id);
+	if (!is_whole(w))
+		return (struct regain_seen){.table_id = seen.table_id,
+					    .is_renamed =
+						    w->evolution.is_renamed};
+	if (!seen.is_renamed && is_made_anew(n, item))
+		return (struct regain_seen){0};
+	if (seen.is_whole) {
+		resume(n, item->sync_id, seen.table_id);
+		return (struct regain_seen){0};
+	}
+	seen.is_whole = true;
+	return seen;
+}
+
 static void looked(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
 	struct regainer *r = &l->node->regainer;
-	uint32_t *whole = mem_zero(l->n + 1, sizeof *whole);
+	struct regain_seen *seen = mem_zero(l->n + 1, sizeof *seen);
 	size_t n = 0;
 	bool is_revised = false;
 
 	for (size_t i = 0; i < l->n; i++) {
 		struct item *item = &l->items[i];
-		const uint32_t id = item->work->ask.table_id;
 		/* One revision follows the other. */
 		if (item->work->evolution.definition && !item->work->code) {
 			if (!is_revised)
 				revise(item);
 			is_revised = true;
-		} else if (!item->sync_id || !is_whole(item->work) ||
-			   is_made_anew(l->node, item)) {
-			continue;
-		} else if (was_whole(r, id)) {
-			resume(l->node, item->sync_id, id);
-		} else {
-			whole[n++] = id;
+		} else if (item->sync_id) {
+			seen[n++] = judge_paused(l->node, item);
 		}
 	}
-	free(r->whole);
-	r->whole = whole;
-	r->n_whole = n;
+	free(r->seen);
+	r->seen = seen;
+	r->n_seen = n;
 	r->is_running = false;
 	r->due_us = node_now_us(l->node) + LOOK_US;
 	free_looking(l);
@@ -352,7 +375,7 @@ void regainer_turn(struct node *n)
 
 void regainer_close(struct regainer *r)
 {
-	free(r->whole);
+	free(r->seen);
 	free(r->tries);
 	*r = (struct regainer){0};
 }

@@ -16,9 +16,9 @@ struct regain_try;
 struct regainer {
 	int64_t due_us;
 	bool is_running;
-	/* Ids of tables that were whole at the last look. */
-	uint32_t *whole;
-	size_t n_whole;
+	/* What the last look found of tables that are paused. */
+	struct regain_seen *seen;
+	size_t n_seen;
 	/* Those that went on by themselves: one that pauses again and again is
 	 * tried less often. */
 	struct regain_try *tries;

@@ -87,19 +87,6 @@ static struct seen look(struct stage *s, unsigned i)
 	return out;
 }
 
-static bool log_says(struct stage *s, unsigned i, const char *text)
-{
-	FILE *in = fopen(fleet_log(s->fleet, i), "r");
-	char line[2000];
-	bool found = false;
-
-	assert_non_null(in);
-	while (!found && fgets(line, sizeof(line), in))
-		found = strstr(line, text) != NULL;
-	fclose(in);
-	return found;
-}
-
 static void wait_forgotten(struct stage *s)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
@@ -119,7 +106,7 @@ static bool is_rebuilt(struct stage *s, unsigned i)
 	struct seen seen = look(s, i);
 
 	return seen.is_member && seen.log_missing == 0 &&
-	       log_says(s, i, "event=log_backfilled ");
+	       stage_log_says(s, i, "event=log_backfilled ");
 }
 
 static void lose_disk(struct stage *s, unsigned i)
@@ -140,7 +127,7 @@ static void lose_disk(struct stage *s, unsigned i)
 			stage_fail(s, "the log of node %u stays short", i);
 		stage_nap_ms(20);
 	}
-	assert_true(log_says(s, i, "event=image_install "));
+	assert_true(stage_log_says(s, i, "event=image_install "));
 }
 
 static void test_the_log_outlives_every_disk(void **state)

@@ -420,6 +420,24 @@ static void test_sqlite_rebuilt_on_each_side(void **state)
 	altered_close(&p);
 }
 
+static void test_mariadb_takes_a_name_back(void **state)
+{
+	struct altered p;
+
+	open_pair(&p, SIDE_MARIADB, SIDE_SQLITE);
+	struct rig *r = &p.rig;
+	stage_define_pair(&r->stage, &r->a, &r->b,
+			  "    between: [a, b]\n    tables: [item, calm]\n");
+	stage_wait_running(&r->stage);
+	link_once(&r->a, "ALTER TABLE item RENAME COLUMN uid TO name");
+	link_once(&r->a, "INSERT INTO item (id,name,n) VALUES (1,'one',1)");
+	stage_wait_logged(&r->stage, "event=column_renamed ");
+	link_once(&r->a, "ALTER TABLE item RENAME COLUMN name TO uid");
+	acts_wait_number(&r->stage, &r->b,
+			 "SELECT id FROM item WHERE uid = 'one'", 1);
+	altered_close(&p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest every[] = {
@@ -440,6 +458,7 @@ int main(void)
 		cmocka_unit_test(test_a_person_decides),
 		cmocka_unit_test(test_a_person_rejects),
 		cmocka_unit_test(test_sqlite_rebuilt_on_each_side),
+		cmocka_unit_test(test_mariadb_takes_a_name_back),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

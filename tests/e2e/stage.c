@@ -223,3 +223,27 @@ size_t stage_gap_rows(struct stage *s, const char *connection)
 	} while (body.from_index);
 	return n;
 }
+
+bool stage_log_says(struct stage *s, unsigned node, const char *text)
+{
+	FILE *in = fopen(fleet_log(s->fleet, node), "re");
+	char line[2000];
+	bool found = false;
+
+	assert_non_null(in);
+	while (!found && fgets(line, sizeof(line), in))
+		found = strstr(line, text) != NULL;
+	fclose(in);
+	return found;
+}
+
+void stage_wait_logged(struct stage *s, const char *text)
+{
+	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+
+	for (unsigned i = 0; !stage_log_says(s, i % STAGE_NODES, text); i++) {
+		if (stage_now_ms() > until)
+			stage_fail(s, "no node says %s", text);
+		stage_nap_ms(20);
+	}
+}

@@ -48,6 +48,10 @@ unsigned stage_owner(struct stage *s, const char *task);
 /* The leader's place. */
 unsigned stage_leader(struct stage *s);
 
+/* Has the log of this node a line with the text; wait until some node's has. */
+bool stage_log_says(struct stage *s, unsigned node, const char *text);
+void stage_wait_logged(struct stage *s, const char *text);
+
 /* Does the query give the same rows on both? Else why has the first ones that
  * differ. */
 bool stage_is_equal(struct side_link *a, struct side_link *b, const char *sql,
