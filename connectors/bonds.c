@@ -27,6 +27,9 @@ struct bonds {
 	size_t n, cap;
 	size_t *places; /* in list, of each row behind the one before */
 	size_t *first;  /* in places, one a row and the end */
+	/* One a touch: where the neighbours begin that have its name and bond.
+	 */
+	size_t *alike;
 	bool *is_done;
 	struct value *values; /* of the row at hand */
 };
@@ -254,6 +257,16 @@ static void index_rows(struct bonds *b)
 		b->places[b->first[b->list[i].row + 1]++] = i;
 }
 
+static void index_alike(struct bonds *b)
+{
+	b->alike = mem_zero(b->n + 1, sizeof *b->alike);
+	for (size_t i = 1; i < b->n; i++) {
+		const struct touch *t = &b->list[i];
+		bool is_alike = t->name == t[-1].name && t->bond == t[-1].bond;
+		b->alike[i] = is_alike ? b->alike[i - 1] : i;
+	}
+}
+
 struct bonds *bonds_new(const struct apply_group *g,
 			const struct refs_key *keys, size_t n_keys)
 {
@@ -277,6 +290,7 @@ struct bonds *bonds_new(const struct apply_group *g,
 	if (b->n)
 		qsort(b->list, b->n, sizeof *b->list, by_name);
 	index_rows(b);
+	index_alike(b);
 	return b;
 }
 
@@ -287,6 +301,7 @@ void bonds_free(struct bonds *b)
 	free(b->list);
 	free(b->places);
 	free(b->first);
+	free(b->alike);
 	free(b->is_done);
 	free(b->values);
 	free(b);
@@ -300,10 +315,11 @@ static bool holds(const struct bonds *b, size_t place)
 		return false;
 	while (place-- > 0 && b->list[place].name == t->name) {
 		const struct touch *before = &b->list[place];
-		if (t->heir && t->heir == before->heir)
-			continue;
-		if (before->row != t->row && !b->is_done[before->row] &&
-		    (t->bond == BOND_ALONE || before->bond != t->bond))
+		if (t->bond != BOND_ALONE && before->bond == t->bond)
+			place = b->alike[place]; /* a parent may have thousands
+						  */
+		else if (before->row != t->row && !b->is_done[before->row] &&
+			 (!t->heir || t->heir != before->heir))
 			return true;
 	}
 	return false;

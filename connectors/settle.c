@@ -17,6 +17,7 @@ struct settling {
 	struct settled *rows; /* one a row of the group */
 	bool has_yielded;
 	size_t n_tries;
+	size_t free_end; /* of the first pass: nothing holds rows up to here */
 };
 
 static bool is_same_row(const struct settling *x, size_t a, size_t b)
@@ -61,11 +62,11 @@ static bool is_enough(const struct settling *x)
  * written. */
 static int run(struct settling *x, size_t i, size_t *n, struct err *e)
 {
-	size_t last = i;
-
-	while (last < x->s->g->n && !bonds_hold(x->bonds, last))
-		last++;
-	*n = last - i;
+	if (x->free_end < i)
+		x->free_end = i;
+	while (x->free_end < x->s->g->n && !bonds_hold(x->bonds, x->free_end))
+		x->free_end++;
+	*n = x->free_end - i;
 	if (*n < 2 || !x->s->run) {
 		*n = 0;
 		return 0;
@@ -74,24 +75,6 @@ static int run(struct settling *x, size_t i, size_t *n, struct err *e)
 	for (size_t j = i; j < i + *n && !rc; j++)
 		bonds_done(x->bonds, j);
 	return rc;
-}
-
-static int first_pass(struct settling *x, struct err *e)
-{
-	size_t i = 0, n;
-	int rc = 0;
-
-	while (i < x->s->g->n && rc >= 0 && !is_enough(x)) {
-		rc = run(x, i, &n, e);
-		i += rc ? 0 : n;
-		if (rc || i == x->s->g->n)
-			break;
-		rc = write(x, i, false, e);
-		if (rc > 0)
-			x->waiting[x->n++] = i;
-		i++;
-	}
-	return rc < 0 ? rc : 0;
 }
 
 static void turn_round(struct settling *x)
@@ -159,6 +142,31 @@ static int join(struct settling *x, struct err *e)
 		x->n = left;
 	free(rows);
 	return rc;
+}
+
+/* All that is below a circle would be stopped by it, row by row: it is looked
+ * for whenever twice as many wait. */
+static int first_pass(struct settling *x, struct err *e)
+{
+	enum { CROWD = 32 };
+	size_t i = 0, n, crowd = CROWD;
+	int rc = 0;
+
+	while (i < x->s->g->n && rc >= 0 && !is_enough(x)) {
+		rc = run(x, i, &n, e);
+		i += rc ? 0 : n;
+		if (rc || i == x->s->g->n)
+			break;
+		rc = write(x, i, false, e);
+		if (rc > 0)
+			x->waiting[x->n++] = i;
+		i++;
+		if (rc > 0 && x->n == crowd) {
+			crowd *= 2;
+			rc = join(x, e);
+		}
+	}
+	return rc < 0 ? rc : 0;
 }
 
 /* Each pass may free a single row, and tries all that are stopped. What is left
