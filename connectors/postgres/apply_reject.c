@@ -121,6 +121,14 @@ static bool is_unique(const PGresult *r)
 	return has_state(r, "23505");
 }
 
+/* It has the state of a CHECK, and names none. */
+static bool lacks_partition(const PGresult *r)
+{
+	return has_state(r, "23514") &&
+	       PQresultErrorField(r, PG_DIAG_TABLE_NAME) &&
+	       !PQresultErrorField(r, PG_DIAG_CONSTRAINT_NAME);
+}
+
 /* Another row may let it pass: that one, or something that it refers to is not
  * there, or something refers to it. enum settle_stop; 0: no. */
 static int stop_of(const PGresult *r)
@@ -155,7 +163,7 @@ static void explain(const struct apply_sending *s, const struct err *why,
 	else if (has_state(r, "23503"))
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
-		out->code = ERR_DATA;
+		out->code = lacks_partition(r) ? ERR_UNFIT : ERR_DATA;
 	snprintf(out->text, sizeof out->text, "%s", text_of(why, r, s->op));
 }
 
@@ -209,7 +217,8 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 	if (!undone && reject.code == ERR_BUSY && !stop)
 		undone = pg_apply_compare(h, row, &reject.existing, e);
 	undone = undone > 0 ? 0 : undone;
-	if (!undone && reject.existing.len == 0 && reject.code != ERR_NOTFOUND)
+	if (!undone && reject.existing.len == 0 &&
+	    (reject.code == ERR_EXISTS || reject.code == ERR_BUSY))
 		reject.code = ERR_DATA;
 	if (error && !stop)
 		pg_apply_reject_add(t->rejects, &reject);
