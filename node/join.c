@@ -19,6 +19,23 @@ static bool has_away(const struct node *n, const Synod__Definition__Sync *s)
 	return false;
 }
 
+static bool is_looked_at(const struct node *n, const Synod__Definition__Sync *s)
+{
+	return s->n_tables > 0 && (s->takes_tables || has_away(n, s));
+}
+
+/* Each sync has its turn within LIMIT_JOIN_MS. */
+static int64_t rest_us(struct node *n)
+{
+	const Synod__Definition__Definition *d =
+		catalog_definition(node_catalog(n));
+	int64_t n_syncs = 0;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		n_syncs += is_looked_at(n, d->syncs[i]);
+	return (int64_t)LIMIT_JOIN_MS * 1000 / (n_syncs ? n_syncs : 1);
+}
+
 /* The one behind the last that was looked at; NULL: there is nothing to look
  * for. */
 static const Synod__Definition__Sync *
@@ -29,7 +46,7 @@ next_sync(const struct node *n, const Synod__Definition__Definition *d,
 
 	for (size_t i = 0; i < d->n_syncs; i++) {
 		const Synod__Definition__Sync *s = d->syncs[i];
-		if ((!s->takes_tables && !has_away(n, s)) || s->n_tables == 0)
+		if (!is_looked_at(n, s))
 			continue;
 		if (s->id > last)
 			return s;
@@ -49,8 +66,7 @@ static void end(struct node *n, bool is_failed)
 	j->n_failed = !is_failed                 ? 0
 		      : j->n_failed < FAILED_MAX ? j->n_failed + 1
 						 : FAILED_MAX;
-	j->due_us =
-		node_now_us(n) + ((int64_t)LIMIT_JOIN_MS * 1000 << j->n_failed);
+	j->due_us = node_now_us(n) + (rest_us(n) << j->n_failed);
 }
 
 static void failed(struct evolve_work *w, const struct err *e)
