@@ -38,7 +38,12 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 		{.max = 8388607, .block = 10000, .top = 1000000},
 		{.max = INT16_MAX, .block = 100, .top = 10000},
 	};
-	size_t i = t->table->n_fields && t->table->fields[0]->is_long ? 0 : 1;
+	const Synod__Definition__Field *key =
+		t->table->n_fields ? t->table->fields[0] : NULL;
+	size_t i = key && key->is_long ? 0 : 1;
+
+	if (key && key->short_max && key->short_max < max)
+		max = key->short_max;
 
 	while (i < sizeof sizes / sizeof sizes[0] && sizes[i].max > max)
 		i++;

@@ -487,35 +487,43 @@ static void find_collation(const struct table_work *w,
 	out->collation = arena_strdup(w->c->arena, first);
 }
 
-/* SQLite holds them whatever is declared. */
-bool table_holds_long(enum native_kind kind, const char *native)
+/* 0: it is not known. SQLite holds all, whatever is declared. */
+static int64_t largest_in(enum native_kind kind, const char *native)
 {
 	const struct native n = native_parse(kind, native);
 	struct limit limit;
 	const char *why;
 
-	return limit_of(&n, VALUE_INT64, true, &limit, &why) &&
-	       (!limit.is_declared || limit.max == INT64_MAX);
+	if (!limit_of(&n, VALUE_INT64, true, &limit, &why))
+		return 0;
+	return limit.is_declared ? limit.max : INT64_MAX;
+}
+
+bool table_holds_long(enum native_kind kind, const char *native)
+{
+	return largest_in(kind, native) == INT64_MAX;
 }
 
 static void find_numbers(const struct table_work *w,
 			 const struct table_field *f,
 			 Synod__Definition__Field *out)
 {
-	bool is_long = true;
+	int64_t max = INT64_MAX;
 	size_t n = 0; /* sides that number rows */
 
 	if (w->c->env->level < LEVEL_NUMBERS || !w->sync->is_two_way ||
 	    (out->type != VALUE_INT64 && out->type != VALUE_UINT64))
 		return;
 	for (size_t i = 0; i < w->n_sides; i++) {
-		is_long &= table_holds_long(
-			w->sides[i].connection->connector->kind,
-			f->columns[i]->native);
+		int64_t own =
+			largest_in(w->sides[i].connection->connector->kind,
+				   f->columns[i]->native);
+		max = own < max ? own : max;
 		n += f->columns[i]->is_counted;
 	}
 	out->is_counted = n > 1;
-	out->is_long = is_long;
+	out->is_long = max == INT64_MAX;
+	out->short_max = n > 0 && max < INT32_MAX ? (uint32_t)max : 0;
 }
 
 bool table_is_mapped(const struct table_work *w, const struct table_field *f,

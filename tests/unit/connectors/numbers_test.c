@@ -18,14 +18,15 @@ struct made {
 
 /* Of this side, of a table on three connections. */
 static struct numbers of(const uint32_t ids[SIDES], size_t side, uint64_t max,
-			 bool is_long)
+			 uint64_t max_of_all)
 {
 	struct made m;
 	struct numbers out;
 
 	synod__definition__field__init(&m.field);
 	synod__definition__table__init(&m.table);
-	m.field.is_long = is_long;
+	m.field.is_long = max_of_all == INT64_MAX;
+	m.field.short_max = max_of_all < INT32_MAX ? (uint32_t)max_of_all : 0;
 	m.fields[0] = &m.field;
 	for (size_t i = 0; i < SIDES; i++) {
 		synod__definition__side__init(&m.sides[i]);
@@ -54,7 +55,7 @@ static void test_numbers_of_two_sides_never_meet(void **state)
 			const uint32_t *ids = k ? many : few;
 			struct numbers n[SIDES];
 			for (size_t i = 0; i < SIDES; i++)
-				n[i] = of(ids, i, sizes[s], true);
+				n[i] = of(ids, i, sizes[s], INT64_MAX);
 			for (size_t i = 0; i < SIDES; i++)
 				for (size_t j = 0; j < SIDES; j++) {
 					uint64_t at = numbers_range(&n[i], 0);
@@ -69,17 +70,18 @@ static void test_numbers_of_two_sides_never_meet(void **state)
 /* A side may hold only 32 bits. */
 static void test_numbers_fit_the_narrowest_side(void **state)
 {
-	struct numbers n = of(few, 1, INT64_MAX, false);
+	struct numbers n = of(few, 1, INT64_MAX, INT32_MAX);
 
 	assert_true(n.max == INT32_MAX);
+	assert_true(of(few, 1, INT32_MAX, UINT16_MAX).max <= UINT16_MAX);
 	assert_true(numbers_high(&n) < INT32_MAX);
-	assert_true(of(few, 1, INT64_MAX, true).max > INT32_MAX);
-	assert_true(of(few, 1, INT32_MAX, true).max == INT32_MAX);
+	assert_true(of(few, 1, INT64_MAX, INT64_MAX).max > INT32_MAX);
+	assert_true(of(few, 1, INT32_MAX, INT64_MAX).max == INT32_MAX);
 }
 
 static void test_numbers_of_before_are_nobodys(void **state)
 {
-	struct numbers n = of(few, 2, INT32_MAX, false);
+	struct numbers n = of(few, 2, INT32_MAX, INT32_MAX);
 
 	assert_false(numbers_is_own(&n, 0));
 	assert_false(numbers_is_own(&n, 4711));
@@ -90,7 +92,7 @@ static void test_numbers_of_before_are_nobodys(void **state)
 /* What is nearly used up is no place to go on. */
 static void test_numbers_move_on_before_a_range_ends(void **state)
 {
-	struct numbers n = of(few, 0, INT32_MAX, false);
+	struct numbers n = of(few, 0, INT32_MAX, INT32_MAX);
 	uint64_t first = numbers_range(&n, 0), second = numbers_range(&n, 1);
 
 	assert_true(numbers_is_own(&n, first + n.block / 2));
@@ -103,8 +105,8 @@ static void test_numbers_move_on_before_a_range_ends(void **state)
  * again, and neither ever gives a number that the other one may be at. */
 static void test_numbers_pass_over_those_of_others(void **state)
 {
-	struct numbers a = of(few, 0, INT32_MAX, false);
-	struct numbers b = of(few, 1, INT32_MAX, false);
+	struct numbers a = of(few, 0, INT32_MAX, INT32_MAX);
+	struct numbers b = of(few, 1, INT32_MAX, INT32_MAX);
 	uint64_t at_a = numbers_high(&a), at_b = numbers_above(&b, at_a, 1);
 
 	for (int i = 0; i < 1000; i++) {
