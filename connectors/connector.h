@@ -187,7 +187,10 @@ enum finding_mark {
 	/* No SQL: a line of the server's file, or a command of a shell. */
 	FINDING_BY_HAND = 4,
 	/* Behind all others that come before the load. */
-	FINDING_LAST = 8
+	FINDING_LAST = 8,
+	/* There is none: the table cannot take part as it is made, and a
+	 * pattern leaves it out. */
+	FINDING_UNFIT = 16
 };
 struct connector_findings {
 	struct arena *arena; /* the caller's: every text lives there */

@@ -1,6 +1,7 @@
 /* Tables that a pattern means, and whose source changes them by a foreign key
  * from one that takes no part: nobody would tell what it changes. They are left
- * out like that one, and the others are synced. */
+ * out like that one, as is what a system cannot take (FINDING_UNFIT), and the
+ * others are synced. */
 #include <string.h>
 
 #include "connectors/references.h"
@@ -26,19 +27,24 @@ static bool goes(const struct orphans *o, uint32_t id)
 }
 
 /* False: it went before, or a person has named it, or has it in force. */
-static bool let_go(struct orphans *o, uint32_t id, const char *parent,
+static bool let_go(struct orphans *o, uint32_t id, const char *why)
+{
+	if (!is_meant(o, id) || goes(o, id))
+		return false;
+	o->why[id - o->c->first_meant] = arena_strdup(o->c->arena, why);
+	return true;
+}
+
+static bool orphan(struct orphans *o, uint32_t id, const char *parent,
 		   const struct compile_connection *source)
 {
 	struct line l = {0};
 
-	if (!is_meant(o, id) || goes(o, id))
-		return false;
 	line_put(&l,
 		 "a foreign key to '%s', which takes no part, changes rows of "
 		 "it, and '%s' does not tell which: sync that one, too",
 		 parent, source->definition->name);
-	o->why[id - o->c->first_meant] = arena_strdup(o->c->arena, l.text);
-	return true;
+	return let_go(o, id, l.text);
 }
 
 static const struct connector_table *
@@ -55,16 +61,17 @@ static bool follow(struct orphans *o, const struct compile_connection *k,
 {
 	struct reference_fact fact;
 
-	if (f->lacks) {
+	if (f->lacks || (f->marks & FINDING_UNFIT)) {
 		const struct connector_table *t = table_called(k, f->table);
-		return t && let_go(o, t->table->id, f->lacks, k);
+		return t && (f->lacks ? orphan(o, t->table->id, f->lacks, k)
+				      : let_go(o, t->table->id, f->text));
 	}
 	if (!f->needs_fact || !reference_fact_read(f->fact, &fact) ||
 	    !goes(o, fact.parent_id))
 		return false;
 	const struct connector_table *parent =
 		compile_table_of(k, fact.parent_id);
-	return parent && let_go(o, fact.child_id, parent->side->table, k);
+	return parent && orphan(o, fact.child_id, parent->side->table, k);
 }
 
 /* Who refers to one that goes does so, too. */

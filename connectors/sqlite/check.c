@@ -170,7 +170,9 @@ static void check_key(struct checking *x, const struct connector_table *ct,
 	if (is_folded)
 		connector_find(x->out, true, t->name, NULL,
 			       "the key does not compare as BINARY: two keys "
-			       "that differ elsewhere would be one here");
+			       "that differ elsewhere would be one here; make "
+			       "the table anew without COLLATE at its key, and "
+			       "with a unique index that has it");
 }
 
 /* SQLite takes the number behind the largest one that is there, which may be
@@ -356,6 +358,14 @@ static int check_foreign(struct checking *x, const struct connector_table *ct,
 	return rc;
 }
 
+/* What no statement repairs takes a table that is made anew. */
+static void mark_unfit(struct connector_findings *out, size_t from)
+{
+	for (size_t i = from; i < out->n; i++)
+		if (out->list[i].is_fatal && !out->list[i].repair)
+			out->list[i].marks |= FINDING_UNFIT;
+}
+
 /* INSERT ... ON CONFLICT of another program fires triggers, and needs no
  * warning. A switched off trigger cannot be seen. */
 static int check_table(struct checking *x, const struct connector_table *ct,
@@ -371,6 +381,7 @@ static int check_table(struct checking *x, const struct connector_table *ct,
 	}
 	if (rc)
 		return rc;
+	size_t from = x->out->n;
 	check_key(x, ct, &t);
 	rc = check_numbers(x, ct, &t, e);
 	if (rc)
@@ -378,10 +389,12 @@ static int check_table(struct checking *x, const struct connector_table *ct,
 	check_columns(x, ct, &t);
 	check_indexes(x, ct, &t);
 	check_rest(x, ct, &t);
+	if (ct->side->is_target)
+		check_writes(x, &t);
+	mark_unfit(x->out, from);
 	rc = check_foreign(x, ct, e);
 	if (rc || !ct->side->is_target)
 		return rc;
-	check_writes(x, &t);
 	sqlite_check_triggers(&x->place, ct);
 	return 0;
 }

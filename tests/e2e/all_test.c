@@ -67,10 +67,26 @@ static void test_all_tables_and_those_that_come(void **state)
 	rig_close(&r);
 }
 
+static void test_all_leaves_out_what_sqlite_cannot_take(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r,
+		     "CREATE TABLE book (id INT PRIMARY KEY);"
+		     "CREATE TABLE tag (name TEXT COLLATE NOCASE PRIMARY KEY)");
+	link_once(&r.a, "INSERT INTO book VALUES (1)");
+	stage_define_pair(&r.stage, &r.a, &r.b,
+			  "    between: [a, b]\n    tables: all\n");
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM book", 1);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_tables_and_those_that_come),
+		cmocka_unit_test(test_all_leaves_out_what_sqlite_cannot_take),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
