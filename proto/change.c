@@ -63,6 +63,7 @@ void change_writer_replace(struct change_writer *w, struct change_writer *by)
 	by->apart_min = w->apart_min;
 	by->kept = w->kept;
 	by->writers = w->writers;
+	by->is_unchecked = w->is_unchecked;
 	by->n_left_out = w->n_left_out;
 	by->n_unread += w->n_unread;
 	w->kept = w->writers = (struct value_buf){0};

@@ -142,6 +142,7 @@ struct change_writer {
 	size_t n_cargo_before, cargo_bytes_before;
 	/* What the source tells beside its changes: Batch.kept and writers. */
 	struct value_buf kept, writers;
+	bool is_unchecked;   /* a row went while foreign keys rested */
 	uint64_t n_left_out; /* changes that are for no other side (`where`) */
 	/* May the log hold UNREAD? Stays when it is cleared. Where it may not,
 	 * such a row is not written, and what it was stands in refused. */

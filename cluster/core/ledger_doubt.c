@@ -135,6 +135,7 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 	}
 	/* A load does not learn what became of the rows that it is reading. */
 	if (seen < (is_gone ? n->sent_index : n->gone_index) ||
+	    (is_gone && t->is_unchecked) ||
 	    (c->is_read && c->origin == ORIGIN_LOAD && n->is_silent))
 		note_table(t, CROSSED);
 }

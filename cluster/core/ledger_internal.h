@@ -90,6 +90,7 @@ struct ledger_turn {
 	int64_t time_us;
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
+	bool is_unchecked; /* its deletes took nothing along at their source */
 	struct bytes kept; /* of the batch: proto/kept.h */
 	struct doubt_notes notes;
 };

@@ -390,7 +390,7 @@ static int read_rows(struct binlog_cursor *c, struct arena *arena,
 			out->rows.op = (enum binlog_op)rows_place(out->type,
 								  firsts[i]);
 	out->rows.table_id = binlog_take_number(c, 6);
-	take_u16(c); /* flags */
+	out->rows.is_unchecked = take_u16(c) & BINLOG_ROWS_UNCHECKED;
 	if (is_v2) {
 		uint16_t len = take_u16(c);
 		if (len < 2 || !binlog_take(c, len - 2u))

@@ -35,6 +35,7 @@ enum {
 	BINLOG_HEADER_BYTES = 19,
 	BINLOG_CHECKSUM_BYTES = 4,
 	/* Flags of an event. */
+	BINLOG_ROWS_UNCHECKED = 0x02,
 	BINLOG_FLAG_ARTIFICIAL = 0x20,
 	BINLOG_FLAG_IGNORABLE = 0x80,
 	BINLOG_FLAG_SKIP_REPLICATION = 0x8000,
@@ -110,6 +111,7 @@ struct binlog_event {
 		} map;
 		struct {
 			enum binlog_op op;
+			bool is_unchecked; /* foreign_key_checks = 0 */
 			uint64_t table_id;
 			uint32_t n_columns;
 			/* A bit a column: is it told? Of a write the second,

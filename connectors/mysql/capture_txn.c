@@ -380,6 +380,8 @@ static int take_row(struct capture_handle *h, const struct load_room *room,
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		change_add(room->w, &list[i]);
+	room->w->is_unchecked |=
+		h->in.event.rows.is_unchecked && cells.op == BINLOG_DELETE;
 	return 1;
 }
 

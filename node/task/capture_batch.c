@@ -59,6 +59,8 @@ static struct blob *seal(struct capture *c, struct bytes to,
 	batch.changes = lend(changes);
 	batch.time_us = c->ports->wall_us(c->ports->ctx);
 	batch.is_clock_off = c->writer.n_changes && capture_clock_is_off(c);
+	batch.is_unchecked =
+		c->writer.is_unchecked && c->spec->level >= LEVEL_REVIEW;
 	/* Marks are only where every node can read them. */
 	batch.kept = lend(capture_span(&c->writer.kept));
 	if (c->spec->level >= LEVEL_KEPT)

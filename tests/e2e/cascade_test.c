@@ -95,6 +95,19 @@ static void test_children_come_back_with_a_parent_that_moved_out(void **state)
 	end_with(&r, 1);
 }
 
+/* As fixtures are loaded. */
+static void test_children_outlive_a_delete_without_checks(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_MARIADB, SIDE_SQLITE);
+	acts_pause(&r.stage, "pair", "", false);
+	link_once(&r.a, "SET foreign_key_checks = 0; DELETE FROM orders");
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM orders", 0);
+	link_once(&r.a, "INSERT INTO orders VALUES (1, 1)");
+	end_with(&r, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -102,6 +115,7 @@ int main(void)
 		cmocka_unit_test(test_children_outlive_a_replace_in_sqlite),
 		cmocka_unit_test(
 			test_children_come_back_with_a_parent_that_moved_out),
+		cmocka_unit_test(test_children_outlive_a_delete_without_checks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
