@@ -8,8 +8,8 @@
 /* -- records --------------------------------------------------------------- */
 /* All of them are entries that only rise. "T" and a table has the first three,
  * and so has "S" and the apply task of connection 0, of the whole sync. "S" and
- * a real one has GONE and SENT of what went to its connection, and the last
- * two. */
+ * a real one has GONE and SENT of what went to its connection, MOVED of what
+ * that did without telling what went along, and the last two. */
 enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
 
 static struct key table_key(uint32_t table_id)
@@ -128,10 +128,13 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 	bool is_gone = !c->is_read && image_is_delete(c->image);
 
 	/* Though it may lose, and go to nobody: it went where it was made. */
-	if (is_gone) {
+	if (is_gone)
 		note_table(t, GONE);
-		if (c->told && c->told->is_key_changed)
-			note_table(t, MOVED);
+	if (is_gone && c->told && c->told->is_key_changed) {
+		note_table(t, MOVED);
+		if (n->is_silent)
+			raise_slot(t->w->kv, side_key(n->sync_id, c->maker),
+				   MOVED, t->w->index);
 	}
 	/* A load does not learn what became of the rows that it is reading. */
 	if (seen < (is_gone ? n->sent_index : n->gone_index) ||
@@ -192,6 +195,14 @@ struct ledger_review ledger_reviewed(const struct kv *kv, uint32_t sync_id,
 	return (struct ledger_review){.crossed =
 					      read_slot(kv, key, DONE_CROSSED),
 				      .gone = read_slot(kv, key, DONE_GONE)};
+}
+
+bool ledger_has_moved_silently(const struct kv *kv, uint32_t sync_id,
+			       uint32_t connection_id)
+{
+	struct key key = side_key(sync_id, connection_id);
+
+	return read_slot(kv, key, MOVED) > read_slot(kv, key, DONE_GONE);
 }
 
 bool ledger_review_is_due(const struct kv *kv,

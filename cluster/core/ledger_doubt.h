@@ -28,6 +28,9 @@ struct ledger_review {
 };
 struct ledger_review ledger_reviewed(const struct kv *kv, uint32_t sync_id,
 				     uint32_t connection_id);
+/* Since then, has it changed a key and not told what went along? */
+bool ledger_has_moved_silently(const struct kv *kv, uint32_t sync_id,
+			       uint32_t connection_id);
 /* Has there been both in the sync since then? *out: what a review that begins
  * now is done with. */
 bool ledger_review_is_due(const struct kv *kv,

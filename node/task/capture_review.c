@@ -34,9 +34,10 @@ struct review {
 	struct capture *c;
 	const Synod__Definition__Sync *sync;
 	struct ledger_review last, now;
+	bool has_moved_silently;
 	struct ledger_doubt *doubts; /* one a table of the capture */
 
-	bool *is_doubted; /* likewise */
+	enum family_doubt *verdicts; /* likewise */
 	size_t next;
 
 	uint64_t mark; /* what has to arrive first */
@@ -91,11 +92,11 @@ static int next_table(void *ctx, struct heal_table *out, struct err *e)
 	}
 	if (r->next == 0)
 		family_doubt(c->review.family, r->doubts, &r->last,
-			     r->is_doubted);
+			     r->verdicts);
 	for (; r->next < c->tables.n; r->next++) {
 		const struct connector_table *t = &c->tables.list[r->next];
 		/* What was begun without a load may differ on purpose. */
-		if (!r->is_doubted[r->next] || !is_of_sync(r, t) ||
+		if (r->verdicts[r->next] == FAMILY_SOUND || !is_of_sync(r, t) ||
 		    !t->wants_load)
 			continue;
 		/* What it missed crosses these rows when it goes on. */
@@ -106,7 +107,12 @@ static int next_table(void *ctx, struct heal_table *out, struct err *e)
 		*out = (struct heal_table){
 			.table = t,
 			.still_us = REVIEW_STILL_US,
-			.refers = family_refers(c->review.family, r->next++)};
+			.refers = family_refers(c->review.family, r->next),
+			/* What others wrote under the old keys has met no row
+			   here. */
+			.lacks_values = r->has_moved_silently &&
+					r->verdicts[r->next] == FAMILY_REKEYED};
+		r->next++;
 		return 1;
 	}
 	return 0;
@@ -122,6 +128,8 @@ static void read_doubts(const struct kv *kv, void *arg)
 				  task_connection(r->c->spec->id));
 	if (!ledger_review_is_due(kv, r->sync, &r->last, &r->now))
 		return;
+	r->has_moved_silently = ledger_has_moved_silently(
+		kv, r->sync->id, task_connection(r->c->spec->id));
 	r->doubts = mem_zero(t->n + 1, sizeof *r->doubts);
 	for (size_t i = 0; i < t->n; i++)
 		r->doubts[i] = ledger_doubt_of(kv, t->list[i].table->id);
@@ -183,7 +191,7 @@ static void begin(struct capture *c, const Synod__Definition__Sync *sync)
 	}
 	if (capture_now(c) - c->review.family_us > REVIEW_FAMILY_US)
 		capture_review_end(c);
-	r.is_doubted = mem_zero(c->tables.n + 1, sizeof *r.is_doubted);
+	r.verdicts = mem_zero(c->tables.n + 1, sizeof *r.verdicts);
 	settle(&r);
 	c->review.at_hand = mem_alloc(sizeof r);
 	*c->review.at_hand = r;
@@ -228,7 +236,7 @@ static void rest(struct review *r, int64_t least_us)
 	c->review.due_us = capture_now(c) + least_us;
 	c->review.at_hand = NULL;
 	free(r->doubts);
-	free(r->is_doubted);
+	free(r->verdicts);
 	free(r);
 }
 

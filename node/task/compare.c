@@ -190,7 +190,7 @@ static uint64_t digest_of(struct compare *c, size_t side,
 
 	if (c->plan.alike)
 		c->plan.alike(c->plan.ctx, side, &alike);
-	if (c->plan.refers)
+	if (c->plan.refers && !c->plan.lacks_values)
 		return compare_digest_refs(&alike, c->plan.refers, &c->row_buf);
 	return compare_digest(c->plan.sides[side].table->table, &alike,
 			      &c->row_buf);
@@ -300,7 +300,7 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
 	const struct compare_plan *p = &c->plan;
 
-	return p->refers ? compare_is_lost(cells, p->n_sides)
+	return p->refers ? compare_is_lost(cells, p->n_sides, p->lacks_values)
 			 : compare_differs(cells, p->n_sides,
 					   p->sides[0].table->side->keeps_left);
 }

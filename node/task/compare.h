@@ -62,6 +62,7 @@ struct compare_plan {
 	 * row. Then only what the first side has lost counts (compare_is_lost).
 	 */
 	const bool *refers;
+	bool lacks_values; /* with refers: any other value is a loss, too */
 };
 
 struct compare_figures {

@@ -117,7 +117,8 @@ uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
 	       digest64(buf->data, buf->len) >> COUNT_BITS;
 }
 
-bool compare_is_lost(const struct compare_cell *cells, size_t n)
+bool compare_is_lost(const struct compare_cell *cells, size_t n,
+		     bool is_any_better)
 {
 	const struct compare_cell *first = &cells[0];
 
@@ -125,7 +126,8 @@ bool compare_is_lost(const struct compare_cell *cells, size_t n)
 		return false;
 	for (size_t i = 1; i < n; i++)
 		if (cells[i].is_there && cells[i].is_in &&
-		    (!first->is_there || cells[i].digest > first->digest))
+		    (!first->is_there || cells[i].digest > first->digest ||
+		     (is_any_better && cells[i].digest != first->digest)))
 			return true;
 	return false;
 }

@@ -32,8 +32,10 @@ uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
 			     struct value_buf *buf);
 /* By such digests: has another side a row that the first lacks, or one that
  * refers to more? Of two that refer to as many, and to different ones, just one
- * is lost. */
-bool compare_is_lost(const struct compare_cell *cells, size_t n);
+ * is lost. is_any_better: than what the first has, whatever the digests are of.
+ */
+bool compare_is_lost(const struct compare_cell *cells, size_t n,
+		     bool is_any_better);
 bool compare_same_cells(const struct compare_cell *a,
 			const struct compare_cell *b, size_t n);
 

@@ -107,7 +107,7 @@ const bool *family_refers(const struct family *f, size_t table)
 }
 
 /* -- what follows from it -------------------------------------------------- */
-enum { CROSSED = 1, GONE = 2, MOVED = 4, TOUCHED = 8 };
+enum { CROSSED = 1, GONE = 2, MOVED = 4, TOUCHED = 8, REKEYED = 16 };
 
 /* What refers to a row follows it to its new key whatever the foreign key says:
  * where the system does not see to that, we do. */
@@ -119,12 +119,12 @@ static unsigned hand_down(const struct tie *tie, unsigned parent)
 		child |= tie->on_delete == REFERENCE_CASCADE ? TOUCHED | GONE
 							     : TOUCHED;
 	if (parent & MOVED)
-		child |= tie->is_in_key ? TOUCHED | MOVED : TOUCHED;
+		child |= tie->is_in_key ? TOUCHED | MOVED | REKEYED : TOUCHED;
 	return child ? child | (parent & CROSSED) : 0;
 }
 
 void family_doubt(const struct family *f, const struct ledger_doubt *doubts,
-		  const struct ledger_review *last, bool *out)
+		  const struct ledger_review *last, enum family_doubt *out)
 {
 	size_t n = f->tables->n;
 	unsigned *facts = mem_zero(n + 1, sizeof *facts);
@@ -144,6 +144,9 @@ void family_doubt(const struct family *f, const struct ledger_doubt *doubts,
 		}
 	}
 	for (size_t i = 0; i < n; i++)
-		out[i] = (facts[i] & TOUCHED) && (facts[i] & CROSSED);
+		out[i] = !(facts[i] & TOUCHED) || !(facts[i] & CROSSED)
+				 ? FAMILY_SOUND
+			 : facts[i] & REKEYED ? FAMILY_REKEYED
+					      : FAMILY_DOUBTED;
 	free(facts);
 }

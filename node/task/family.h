@@ -18,10 +18,15 @@ void family_close(struct family *f); /* NULL is allowed */
 
 /* Of the table at this place, one a field: it refers to another row. */
 const bool *family_refers(const struct family *f, size_t table);
+enum family_doubt {
+	FAMILY_SOUND,
+	FAMILY_DOUBTED,
+	FAMILY_REKEYED /* and its rows may have got other keys that way */
+};
 /* doubts and out: one a table. It is in doubt where, since the last review, a
  * row went that takes rows of it along, also by way of others, and changes
  * crossed in it or in a table on that way. */
 void family_doubt(const struct family *f, const struct ledger_doubt *doubts,
-		  const struct ledger_review *last, bool *out);
+		  const struct ledger_review *last, enum family_doubt *out);
 
 #endif

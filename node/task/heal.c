@@ -105,6 +105,7 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		.still_us = t->still_us,
 		.is_settled = t->is_settled,
 		.refers = t->refers,
+		.lacks_values = t->lacks_values,
 	};
 	struct compare *compare = compare_new(&plan);
 	pthread_mutex_lock(&h->lock);

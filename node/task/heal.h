@@ -23,6 +23,7 @@ struct heal_table {
 	bool is_settled;
 	int64_t still_us;
 	const bool *refers;
+	bool lacks_values;
 };
 /* Borrowed as long as the comparison lives. */
 struct heal_plan {

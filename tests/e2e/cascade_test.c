@@ -15,6 +15,17 @@ static const char ALL[] =
 	"UNION ALL SELECT 3, id, orders FROM line UNION ALL SELECT 4, id, "
 	"orders FROM note ORDER BY 1, 2";
 
+static void load_and_pause(struct rig *r, const char *rows)
+{
+	stage_define_pair(&r->stage, &r->a, &r->b,
+			  "    between: [a, b]\n    tables: all\n");
+	stage_wait_equal(&r->stage, &r->a, &r->b, rows);
+	stage_wait_running(&r->stage);
+	acts_pause(&r->stage, "pair", "", true);
+	acts_wait_view(&r->stage,
+		       &(struct acts_view){"pair", "paused", "", ""});
+}
+
 static void begin(struct rig *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(r, a, b);
@@ -32,13 +43,7 @@ static void begin(struct rig *r, enum side_kind a, enum side_kind b)
 			 "INSERT INTO orders VALUES (1, 1);"
 			 "INSERT INTO line VALUES (1, 1);"
 			 "INSERT INTO note VALUES (1, 1)");
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: all\n");
-	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
-	stage_wait_running(&r->stage);
-	acts_pause(&r->stage, "pair", "", true);
-	acts_wait_view(&r->stage,
-		       &(struct acts_view){"pair", "paused", "", ""});
+	load_and_pause(r, ALL);
 }
 
 /* Both sides have this line and the note of its number, and no others. */
@@ -108,6 +113,28 @@ static void test_children_outlive_a_delete_without_checks(void **state)
 	end_with(&r, 1);
 }
 
+static void test_an_edit_follows_a_key_that_went_along(void **state)
+{
+	static const char lines[] = "SELECT * FROM line";
+	struct rig r;
+
+	rig_open(&r, SIDE_MARIADB, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE orders(id INTEGER PRIMARY KEY);"
+			 "CREATE TABLE line(orders INTEGER, n INTEGER, qty "
+			 "INTEGER, PRIMARY KEY (orders, n), FOREIGN KEY "
+			 "(orders) REFERENCES orders(id) ON UPDATE CASCADE)");
+	link_once(&r.a, "INSERT INTO orders VALUES (1); INSERT INTO line "
+			"VALUES (1, 1, 0)");
+	load_and_pause(&r, lines);
+	link_once(&r.a, "UPDATE orders SET id = 2");
+	link_once(&r.b, "UPDATE line SET qty = 7");
+	acts_pause(&r.stage, "pair", "", false);
+	acts_wait_number(&r.stage, &r.a,
+			 "SELECT qty FROM line WHERE orders = 2", 7);
+	stage_wait_equal(&r.stage, &r.a, &r.b, lines);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -116,6 +143,7 @@ int main(void)
 		cmocka_unit_test(
 			test_children_come_back_with_a_parent_that_moved_out),
 		cmocka_unit_test(test_children_outlive_a_delete_without_checks),
+		cmocka_unit_test(test_an_edit_follows_a_key_that_went_along),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
