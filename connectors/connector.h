@@ -534,6 +534,8 @@ struct connector {
 	 * Side.load? */
 	bool (*capture_owes)(struct bytes position, uint32_t table_id,
 			     uint32_t load);
+	/* So long a table may have a gap before a position says so. */
+	int gap_unnoticed_ms;
 	/* -- spans; all of these, or NULL -- */
 	/* Every target has written the spans up to this position. */
 	int (*capture_arrived)(struct capture_handle *h, struct bytes position,

@@ -25,6 +25,8 @@
 enum {
 	/* Rows that could not be judged are read again. */
 	CAPTURE_LOAD_RETRY_MS = 50,
+	/* What the source keeps for us. */
+	CAPTURE_LOOK_MS = 5000,
 };
 
 /* The source transaction that the stream is in. */

@@ -17,8 +17,6 @@ enum {
 	 * the server is asked how far it is, and made to write. */
 	CAPTURE_LOAD_LOOK_MS = 5,
 	CAPTURE_NUDGE_MS = 300,
-	/* What the source keeps for us. */
-	CAPTURE_LOOK_MS = 5000,
 	/* Longest time that changes wait for others; and between two looks. */
 	CAPTURE_GATHER_MS = 20,
 	/* Longest wait without a look at what is due. */

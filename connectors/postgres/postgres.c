@@ -305,6 +305,7 @@ const struct connector connector_postgres = {
 	.capture_leave_gap = pg_capture_leave_gap,
 	.capture_healing = pg_capture_healing,
 	.capture_owes = pg_capture_owes,
+	.gap_unnoticed_ms = CAPTURE_LOOK_MS * 3 / 2,
 	.capture_has_loaded = pg_capture_has_loaded,
 	.capture_probe = pg_capture_probe,
 	.capture_arrived = pg_capture_arrived,

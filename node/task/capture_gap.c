@@ -20,7 +20,8 @@ struct capture_gap {
 	uint64_t n_given; /* rows of all tables */
 	uint64_t begun_index;
 	int64_t begun_us, due_us;
-	bool is_told; /* what stands in its way */
+	bool is_elder; /* of the one at hand */
+	bool is_told;  /* what stands in its way */
 	/* What was on its way to any of the tables has arrived, or will have
 	 * when the one at hand is healed. */
 	bool is_settled, settles_all;
@@ -193,30 +194,48 @@ static void read_elder(const struct kv *kv, void *arg)
 	x->connection_id = ledger_elder_of(kv, x->table_id);
 }
 
+static const struct connector *connector_of(const struct capture *c,
+					    const Synod__Definition__Side *side)
+{
+	return c->ports->connector(
+		c->ports->ctx,
+		catalog_connection(c->spec->catalog, side->connection_id)
+			->type);
+}
+
+/* Is it another side than ours, which has yet to heal the table? */
+static bool owes(const struct capture *c, uint32_t table_id,
+		 const Synod__Definition__Side *side)
+{
+	const struct connector *k = connector_of(c, side);
+	uint32_t task_id = task_capture_id(side->connection_id);
+	struct value_buf position = {0};
+
+	if (task_id == c->spec->id || !k || !k->capture_owes)
+		return false;
+	c->ports->position(c->ports->ctx, task_id, &position);
+	bool is_owed =
+		k->capture_owes(capture_span(&position), table_id, side->load);
+	value_buf_free(&position);
+	return is_owed;
+}
+
 /* Has another side to heal it first (ledger_elder.h)? */
 static bool has_elder(struct capture *c, uint32_t table_id)
 {
 	const struct task_ports *p = c->ports;
-	const struct catalog *catalog = c->spec->catalog;
 	struct elder x = {.table_id = table_id};
-	struct value_buf position = {0};
 
 	/* The state may not know yet. */
 	if (p->state && p->state(p->ctx, read_elder, &x) < c->gap->begun_index)
 		return true;
-	const Synod__Definition__Side *side =
-		catalog_side(catalog_table(catalog, table_id), x.connection_id);
-	if (!side || x.connection_id == task_connection(c->spec->id))
+	const Synod__Definition__Side *side = catalog_side(
+		catalog_table(c->spec->catalog, table_id), x.connection_id);
+	c->gap->is_elder = x.connection_id == task_connection(c->spec->id);
+	if (!side || c->gap->is_elder)
 		return false;
 	c->gap->is_settled = false; /* what it tells has to arrive */
-	const struct connector *k = p->connector(
-		p->ctx, catalog_connection(catalog, x.connection_id)->type);
-	p->position(p->ctx, task_capture_id(x.connection_id), &position);
-	bool owes =
-		k && k->capture_owes &&
-		k->capture_owes(capture_span(&position), table_id, side->load);
-	value_buf_free(&position);
-	return owes;
+	return owes(c, table_id, side);
 }
 
 /* It goes behind the others, for one of which its elder may wait in turn. */
@@ -251,7 +270,10 @@ static void begin_table(struct capture *c)
 	const struct heal_plan plan = {
 		.spec = c->spec,
 		.ports = c->ports,
-		.first = {.table = t, .is_settled = g->is_settled}};
+		.first = {.table = t,
+			  .is_settled = g->is_settled,
+			  .is_parted = t->is_two_way && !g->is_elder &&
+				       !g->list[g->at].is_restore}};
 	if (heal_begin(&plan, &g->heal, &e)) {
 		put_off(c, &e);
 		return;
@@ -313,6 +335,28 @@ static int give(struct capture *c, const struct heal_look *look, struct err *e)
 	return 0;
 }
 
+/* Rows that are missing here were deleted in our gap, unless another side has
+ * a gap, too: they may have come in that one, and it will tell them. */
+static int give_missing(struct capture *c, const struct heal_look *look,
+			struct err *e)
+{
+	const Synod__Definition__Table *t = table_at_hand(c)->table;
+	int64_t waited_ms = (capture_now(c) - c->gap->begun_us) / 1000;
+	bool is_known = true;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const struct connector *k = connector_of(c, t->sides[i]);
+		if (owes(c, t->id, t->sides[i])) {
+			heal_taken(c->gap->heal);
+			return 0;
+		}
+		if (k &&
+		    t->sides[i]->connection_id != task_connection(c->spec->id))
+			is_known &= waited_ms >= k->gap_unnoticed_ms;
+	}
+	return is_known ? give(c, look, e) : 0;
+}
+
 int capture_gap_step(struct capture *c, struct err *e)
 {
 	struct capture_gap *g = c->gap;
@@ -329,7 +373,8 @@ int capture_gap_step(struct capture *c, struct err *e)
 	if (look.problem.code && !g->is_told)
 		put_off(c, &look.problem);
 	if (look.n)
-		return give(c, &look, e);
+		return look.are_missing ? give_missing(c, &look, e)
+					: give(c, &look, e);
 	return look.is_done ? end_table(c, e) : 0;
 }
 

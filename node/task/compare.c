@@ -59,6 +59,7 @@ struct compare {
 	struct candidate *list;
 	struct compare_cell *cells, *found;
 	size_t n, cap, next;
+	bool gives_missing; /* first; then the others */
 	unsigned round;
 	uint64_t mark;
 	int64_t mark_us;
@@ -544,6 +545,7 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 	c->round++;
 	if (are_all_real(c)) {
 		c->next = 0;
+		c->gives_missing = c->plan.is_parted;
 		c->phase = GIVE;
 	} else {
 		mark(c);
@@ -553,21 +555,40 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 
 /* -- giving -----------------------------------------------------------------
  */
-size_t compare_take(struct compare *c, const struct bytes **keys,
-		    size_t bytes_max)
+static size_t take_some(struct compare *c, size_t bytes_max)
 {
 	size_t n = 0, bytes = 0;
 
-	if (c->phase != GIVE)
-		return 0;
-	while (c->next < c->n && (n == 0 || bytes < bytes_max)) {
-		const struct candidate *k = &c->list[c->next++];
+	for (; c->next < c->n && (n == 0 || bytes < bytes_max); c->next++) {
+		const struct candidate *k = &c->list[c->next];
 
+		if (c->plan.is_parted &&
+		    cells_of(c, c->next)->is_there == c->gives_missing)
+			continue;
 		n += give_key(c, 0, k, n);
 		bytes += k->key_len;
 	}
+	return n;
+}
+
+size_t compare_take(struct compare *c, const struct bytes **keys,
+		    size_t bytes_max)
+{
+	if (c->phase != GIVE)
+		return 0;
+	size_t n = take_some(c, bytes_max);
+	if (n == 0 && c->gives_missing) {
+		c->gives_missing = false;
+		c->next = 0;
+		n = take_some(c, bytes_max);
+	}
 	*keys = c->given;
 	return n;
+}
+
+bool compare_were_missing(const struct compare *c)
+{
+	return c->gives_missing;
 }
 
 int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
@@ -583,7 +604,7 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 	case AGAIN:
 		return again(c, wait_us, e);
 	case GIVE:
-		if (c->next < c->n)
+		if (c->next < c->n || c->gives_missing)
 			return 1; /* nobody has taken them */
 		c->n = c->keys.len = 0;
 		c->phase = c->part < c->n_parts ? JOIN : DONE;

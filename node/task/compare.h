@@ -58,6 +58,8 @@ struct compare_plan {
 	/* All that was on its way when the changes were missed has arrived:
 	 * another table of the same side waited for it. */
 	bool is_settled;
+	/* Rows that the first side lacks are given apart from the others. */
+	bool is_parted;
 	/* NULL: any difference counts. Else one a field: it refers to another
 	 * row. Then only what the first side has lost counts (compare_is_lost).
 	 */
@@ -85,6 +87,8 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e);
  * of them. 0: none now; step. */
 size_t compare_take(struct compare *c, const struct bytes **keys,
 		    size_t bytes_max);
+/* With is_parted: the first side lacks those that were taken last. */
+bool compare_were_missing(const struct compare *c);
 void compare_figures_of(const struct compare *c, struct compare_figures *out);
 /* Rows of a side that take part, as they were read one after the other. */
 uint64_t compare_rows(const struct compare *c, size_t side);

@@ -33,6 +33,7 @@ struct heal {
 	bool is_stopping, is_done, is_over;
 	struct value_buf box; /* keys, each behind its length */
 	size_t n_box;
+	bool are_missing;
 	struct compare_figures figures;
 	struct err problem;
 };
@@ -104,6 +105,7 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		.alike = h->sides.alike ? plan_alike : NULL,
 		.still_us = t->still_us,
 		.is_settled = t->is_settled,
+		.is_parted = t->is_parted,
 		.refers = t->refers,
 		.lacks_values = t->lacks_values,
 	};
@@ -160,6 +162,7 @@ static void fill_box(struct heal *h, const struct bytes *keys, size_t n)
 	for (size_t i = 0; i < n; i++)
 		value_buf_bytes(&h->box, keys[i]);
 	h->n_box = n;
+	h->are_missing = compare_were_missing(h->compare);
 }
 
 /* One step; keys that it found go into the box, which is empty. Gives how long
@@ -295,6 +298,7 @@ void heal_look(struct heal *h, struct heal_look *out)
 	*out = (struct heal_look){
 		.n = h->n_box,
 		.table_id = h->table_id,
+		.are_missing = h->are_missing,
 		.worked_us = h->worked_us,
 		.n_moving = h->n_moving,
 		.is_done = h->is_done,

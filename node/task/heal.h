@@ -20,7 +20,7 @@ struct heal;
 /* A table of the capture's connection; the rest as in compare.h. */
 struct heal_table {
 	const struct connector_table *table;
-	bool is_settled;
+	bool is_settled, is_parted;
 	int64_t still_us;
 	const bool *refers;
 	bool lacks_values;
@@ -46,6 +46,7 @@ struct heal_look {
 	const struct bytes *keys; /* lent until heal_taken or heal_end */
 	size_t n;
 	uint32_t table_id;              /* of these */
+	bool are_missing;               /* here; only with is_parted */
 	bool is_done;                   /* nothing will come behind these */
 	struct compare_figures figures; /* of the table at hand */
 	int64_t worked_us;              /* on all of them, without its waits */

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "bench/pg_server.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/gap.h"
 
 static void server_must(struct gap_round *r, const char *sql)
@@ -188,6 +189,32 @@ static void test_nightly_postgres_heals_when_its_owner_dies(void **state)
 	gap_heals_without_its_owner(&slot_dropped);
 }
 
+/* Both have a gap then; and the partition comes later on one of them. */
+static void test_rows_of_an_attached_partition_stay(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	rig_run_both(
+		&r,
+		"CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id);"
+		"CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1)");
+	link_once(&r.a, "INSERT INTO t VALUES (1); CREATE TABLE t2 (id int "
+			"PRIMARY KEY); INSERT INTO t2 VALUES (2)");
+	stage_define_pair(&r.stage, &r.a, &r.b,
+			  "    between: [a, b]\n    tables: [t]\n");
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
+	stage_wait_running(&r.stage);
+	link_once(&r.b, "DROP TABLE t1");
+	link_once(&r.a, "DROP TABLE t1; ALTER TABLE t ATTACH PARTITION t2 FOR "
+			"VALUES IN (2)");
+	acts_wait_letters(&r.stage, 1);
+	link_once(&r.b, "CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2)");
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -200,6 +227,7 @@ int main(void)
 			test_nightly_postgres_heals_behind_a_promotion),
 		cmocka_unit_test(
 			test_nightly_postgres_heals_when_its_owner_dies),
+		cmocka_unit_test(test_rows_of_an_attached_partition_stay),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
