@@ -3,7 +3,8 @@ synod_room(synod_sqlite
   SOURCES sqlite.c options.c db.c gate.c sql.c table.c key.c types.c marks.c triggers.c
           triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c start.c gap.c probe.c
-          verify.c remade.c reader.c alter.c purge.c apply.c applied.c applied_sql.c
-          rival.c newer.c numbers.c foreign.c orphans.c
+          verify.c remade.c reader.c alter.c purge.c apply.c applied.c
+          applied_form.c applied_sql.c
+          rival.c moment.c newer.c numbers.c foreign.c orphans.c
           statement.c heir.c group.c check.c check_trigger.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::SQLITE3)

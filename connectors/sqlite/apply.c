@@ -93,6 +93,7 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 	if (rc)
 		return rc;
 	t->name = table.name;
+	t->has_rowid = table.has_rowid;
 	t->gives_numbers =
 		sqlite_numbers_of(&h->db, t->ct, &table, &t->numbers);
 	t->n = (uint32_t)def->n_fields;
@@ -350,8 +351,10 @@ int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
 	sqlite_db_call(&h->db, 0);
 	if (!g->has_begun)
 		rc = begin_group(h, g, rejects, e);
-	if (rc == 0)
+	if (rc == 0) {
+		sqlite_applied_learn(h, g);
 		rc = sqlite_numbers_pass(h, g, e);
+	}
 	if (rc == 0)
 		rc = sqlite_group_write(h, g, rejects, e);
 	if (rc == 0 && g->goes_on) {

@@ -40,6 +40,8 @@ struct applied {
 	bool *is_nullable;
 	uint32_t n, n_key;
 	const char *name;
+	bool has_rowid;
+	int64_t learn_us; /* the next look for forms */
 	/* See numbers.h. passed: within a call, it gives none below any more.
 	 */
 	bool gives_numbers;
@@ -87,6 +89,8 @@ enum applied_fate {
 
 /* By its place in the definition; NULL: none. */
 struct applied *sqlite_applied_table(struct apply_handle *h, uint32_t table_id);
+/* Before its rows are written: applied_form.c. */
+void sqlite_applied_learn(struct apply_handle *h, const struct apply_group *g);
 /* Write one row within the transaction. An error is one of the connection, of
  * the schema, or the end of the transaction; else *fate says it, why the text
  * and existing (APPLIED_DIFFERS) the row that is there. */

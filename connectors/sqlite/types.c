@@ -61,6 +61,12 @@ const char *sqlite_types_refuse(const char *column_native, enum value_type type,
 	return contract_refuses(NATIVE_SQLITE, &c, type, native);
 }
 
+/* A key has one form: its row must be found again. */
+static bool has_forms(enum value_type type, bool is_key)
+{
+	return !is_key && (type == VALUE_DATETIME || type == VALUE_TIMESTAMP);
+}
+
 struct types_field sqlite_types_field(const struct table_column *c,
 				      enum value_type type, const char *native,
 				      bool is_key)
@@ -74,6 +80,7 @@ struct types_field sqlite_types_field(const struct table_column *c,
 		.type = type,
 		.affinity = c->affinity,
 		.is_key = is_key,
+		.lacks_form = has_forms(type, is_key),
 		.is_hex = type == VALUE_UUID && bracket &&
 			  strtol(bracket + 1, NULL, 10) == UUID_DIGITS,
 		.scale = scale > 0 && scale <= SCALE_MAX ? (int)scale : 0,
@@ -127,6 +134,33 @@ static struct bytes row_blob(sqlite3_stmt *row, int place)
 	int n = sqlite3_column_bytes(row, place);
 
 	return (struct bytes){data ? data : "", (size_t)n};
+}
+
+static bool is_millis(sqlite3_stmt *row, int place)
+{
+	return sqlite3_column_type(row, place) == SQLITE_INTEGER &&
+	       moment_is_millis(sqlite3_column_int64(row, place));
+}
+
+void sqlite_types_learn(struct types_field *f, sqlite3_stmt *row)
+{
+	struct moment_form form = {.is_millis = is_millis(row, 0)};
+
+	if (form.is_millis || (sqlite3_column_type(row, 0) == SQLITE_TEXT &&
+			       moment_form_of(row_text(row, 0), &form))) {
+		f->form = form;
+		f->lacks_form = false;
+	}
+}
+
+/* Of a moment in UTC, where the other side has a type without zones. */
+static struct bytes without_zone(struct bytes text)
+{
+	struct moment_form form;
+
+	if (moment_form_of(text, &form) && form.zone)
+		text.len -= strlen(form.zone);
+	return text;
 }
 
 /* NATIVE of ours: a letter for the storage class, then its content. */
@@ -191,6 +225,8 @@ static int write_text(const struct types_field *f, const struct value *v,
 		value_buf_put(buf, ":00", 3);
 	else if (has_offset)
 		buf->len -= 3;
+	if (rc == 0 && has_forms(f->type, f->is_key))
+		moment_reform(&f->form, buf);
 	if (rc == 0 && f->is_hex)
 		take_dashes(buf);
 	return rc;
@@ -230,6 +266,8 @@ static int read_text(const struct types_cell *cell, struct arena *arena,
 		v.bytes = text;
 		break;
 	default:
+		if (f->type == VALUE_DATETIME && !f->is_key)
+			text = without_zone(text);
 		if (text_to_value(f->type, text, arena, &v, NULL) ||
 		    (f->is_key && !is_our_text(f, &v, text)))
 			return misfit(row, place, f, e);
@@ -416,6 +454,13 @@ static int read_value(const struct types_cell *cell, struct arena *arena,
 	    (class == SQLITE_INTEGER || class == SQLITE_FLOAT) &&
 	    (f->type == VALUE_DECIMAL || f->type == VALUE_JSON))
 		return read_digits(cell, class, arena, out);
+	if (has_forms(f->type, f->is_key) && is_millis(row, place)) {
+		*out = (struct value){.state = VALUE_SET,
+				      .type = f->type,
+				      .i64 = sqlite3_column_int64(row, place) *
+					     1000};
+		return 0;
+	}
 	/* What such a column leaves as a text is no number to SQLite. */
 	if (is_binary(f) && f->type == VALUE_DECIMAL)
 		return misfit(row, place, f, e);
@@ -612,6 +657,9 @@ static int bind_set(sqlite3_stmt *stmt, int place, const struct types_field *f,
 		return bind_dynamic(stmt, place, v->bytes, e);
 	if (is_binary(f) && (f->type == VALUE_DECIMAL || f->type == VALUE_JSON))
 		return bind_digits(stmt, place, f, v, e);
+	if (f->form.is_millis && v->i64 % 1000 == 0 &&
+	    moment_is_millis(v->i64 / 1000))
+		return bound(sqlite3_bind_int64(stmt, place, v->i64 / 1000), e);
 	switch (f->type) {
 	case VALUE_BOOL:
 		return bound(sqlite3_bind_int(stmt, place, v->boolean), e);

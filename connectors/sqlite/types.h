@@ -18,9 +18,9 @@
  *   NATIVE "sqlite:numeric", "sqlite:none"   whatever is there: the same
  *
  * TIMESTAMP is written as CURRENT_TIMESTAMP writes it, in UTC without an
- * offset; in a key with "+00:00", as it always was. Readers take every form of
- * connectors/text.h, but for a key only the one that we write: a row must be
- * found again by it.
+ * offset, or as the column has it (moment.h); in a key with "+00:00", as it
+ * always was. Readers take every form of connectors/text.h, but for a key only
+ * the one that we write: a row must be found again by it.
  *
  * A value that is none of its type is read as an odd one (odd.h), where that
  * may be. One that its column cannot give back as it was is refused, one by
@@ -28,6 +28,7 @@
 #ifndef CONNECTORS_SQLITE_TYPES_H
 #define CONNECTORS_SQLITE_TYPES_H
 
+#include "connectors/sqlite/moment.h"
 #include "connectors/sqlite/table.h"
 
 struct types_field {
@@ -38,6 +39,8 @@ struct types_field {
 	bool is_hex;     /* UUID: 32 digits, as the column is long */
 	int scale;       /* DECIMAL: digits behind the point, at least */
 	bool may_odd;    /* as connector_table has it */
+	bool lacks_form; /* a moment, and no value has told how it is written */
+	struct moment_form form;
 };
 
 /* What a column is when nobody says otherwise. native lives in arena. */
@@ -48,6 +51,8 @@ const char *sqlite_types_refuse(const char *column_native, enum value_type type,
 struct types_field sqlite_types_field(const struct table_column *c,
 				      enum value_type type, const char *native,
 				      bool is_key);
+/* The first value of this row may tell the form that it lacks. */
+void sqlite_types_learn(struct types_field *f, sqlite3_stmt *row);
 /* A place in a row that was read. */
 struct types_cell {
 	sqlite3_stmt *row;

@@ -26,6 +26,7 @@ foreach(test
     documents
     findings
     forget
+    habits
     keys
     large
     leave
