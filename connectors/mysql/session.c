@@ -46,6 +46,8 @@ static const char settings[] =
 	"div_precision_increment = 4, group_concat_max_len = 1048576, "
 	"innodb_lock_wait_timeout = 5, lock_wait_timeout = 5, "
 	"wait_timeout = 28800, net_read_timeout = 60, net_write_timeout = 60, "
+	"completion_type = 'NO_CHAIN', max_join_size = 18446744073709551615, "
+	"sql_big_selects = 1, "
 	"sql_quote_show_create = 1, lc_time_names = 'en_US'";
 
 int my_session_bell_open(struct my_session_bell *b, struct err *e)
