@@ -388,12 +388,14 @@ static bool is_parked_here(const struct ledger_turn *t,
 				change.key) != 0;
 }
 
-/* Does the head wait on every side? for_parent: for what it refers to. */
+/* Does the head wait on every side? for_parent: for what it refers to; on some,
+ * behind a delete that others refer to. */
 static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
 			      bool for_parent)
 {
 	struct ledger_letter letter;
 	struct change head;
+	bool lacks_parent = false;
 
 	CHECK(!change_decode(r->image, &head));
 	for (uint64_t rest = t->table->targets | t->table->sources; rest;
@@ -404,10 +406,12 @@ static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
 		if (id == 0)
 			return false;
 		letter_get(t->w->kv, id, &letter);
-		if (for_parent && letter.code != ERR_NOTFOUND)
+		if (for_parent && letter.code != ERR_NOTFOUND &&
+		    letter.code != ERR_BUSY)
 			return false;
+		lacks_parent |= letter.code == ERR_NOTFOUND;
 	}
-	return true;
+	return lacks_parent || !for_parent;
 }
 
 /* Its head is a row that every side refuses, for what it refers to is gone:
