@@ -122,6 +122,8 @@ struct connector_column {
 	bool is_generated; /* cannot be written */
 	bool is_large;     /* may be left out of a change (TOAST) */
 	bool is_counted;   /* new rows get a number that this system gives */
+	uint32_t tie; /* the same for those that belong together (ties.h); or 0
+		       */
 	/* What a row gets that does not name it, as the system writes it: an
 	 * expression; NULL: nothing but NULL. */
 	const char *preset;

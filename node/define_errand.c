@@ -67,6 +67,7 @@ static struct connector_column take_column(struct arena *arena,
 		.is_generated = c->is_generated,
 		.is_large = c->is_large,
 		.is_counted = c->is_counted,
+		.tie = c->tie,
 		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
 		.declared = c->declared[0] ? arena_strdup(arena, c->declared)
 					   : NULL,
@@ -325,6 +326,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 		to->is_generated = c->is_generated;
 		to->is_large = c->is_large;
 		to->is_counted = c->is_counted;
+		to->tie = c->tie;
 		to->has_preset = c->preset != NULL;
 		to->preset = lend(c->preset);
 		to->declared = lend(c->declared);

@@ -56,6 +56,8 @@ static void put_field(struct line *l, const Synod__Definition__Definition *d,
 		line_put(l, "authority %s", compare_name(d, f->authority_id));
 	else if (f->policy)
 		put_rule(l, d, f->policy);
+	else if (f->tie[0])
+		line_put(l, "as one with all that a CHECK ties to %s", f->tie);
 	else
 		line_put(l, "as default");
 }
@@ -164,6 +166,7 @@ static Synod__Definition__Field bare_field(const Synod__Definition__Field *f)
 
 	out.policy = NULL;
 	out.authority_id = 0;
+	out.tie = (char *)(uintptr_t) "";
 	return out;
 }
 

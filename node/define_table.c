@@ -5,6 +5,7 @@
 
 #include "node/config_nearest.h"
 #include "node/define_table_inner.h"
+#include "proto/level.h"
 #include "proto/limits.h"
 
 void table_report(struct table_work *w, struct config_place place,
@@ -234,6 +235,41 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	return out;
 }
 
+static bool are_tied(const struct table_work *w, size_t a, size_t b)
+{
+	for (size_t i = 0; i < w->n_sides; i++) {
+		uint32_t tie = w->fields[a].columns[i]->tie;
+		if (tie && tie == w->fields[b].columns[i]->tie)
+			return true;
+	}
+	return false;
+}
+
+static void tie(Synod__Definition__Table *t, Synod__Definition__Field *a,
+		Synod__Definition__Field *b)
+{
+	const char *was = b->tie;
+
+	/* A rule that somebody wrote goes first. */
+	if (a->policy || a->authority_id || b->policy || b->authority_id)
+		return;
+	b->tie = a->tie = a->tie[0] ? a->tie : a->name;
+	for (size_t i = 0; was[0] && i < t->n_fields; i++)
+		if (t->fields[i]->tie == was)
+			t->fields[i]->tie = a->tie;
+}
+
+/* What belongs together on any side does on all. */
+static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
+{
+	if (!w->sync->is_two_way || w->c->env->level < LEVEL_TIES)
+		return;
+	for (size_t i = 0; i < t->n_fields; i++)
+		for (size_t j = 0; j < i; j++)
+			if (are_tied(w, j, i))
+				tie(t, t->fields[j], t->fields[i]);
+}
+
 static Synod__Definition__Table *make_table(struct table_work *w)
 {
 	struct arena *arena = w->c->arena;
@@ -257,6 +293,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))
 		w->is_bad = true;
+	take_ties(w, t);
 	return t;
 }
 

@@ -64,7 +64,9 @@ enum {
 	/* The state says where changes crossed rows that went. */
 	LEVEL_REVIEW = 3,
 	/* And which side of a table heals first. */
-	LEVEL_ELDER = 3
+	LEVEL_ELDER = 3,
+	/* Fields that a CHECK ties are merged as one. */
+	LEVEL_TIES = 3
 };
 
 /* What this program does not know at all. */

@@ -200,7 +200,57 @@ static void decide_based(struct merge *m, uint32_t i)
 	m->is_b_all &= value_equal(&m->out[i], b);
 }
 
-/* It is not. */
+static const char *tie_of(const struct merge *m, uint32_t i)
+{
+	const Synod__Definition__Table *t = m->in->table->table;
+
+	return i < t->n_fields && !t->fields[i]->is_retired &&
+			       value_is_told(&m->a_values[i]) &&
+			       value_is_told(&m->b_values[i])
+		       ? t->fields[i]->tie
+		       : "";
+}
+
+/* Have both changed some of what belongs together with this field? *of_a: one
+ * that a has. */
+static bool is_torn(const struct merge *m, uint32_t field, uint32_t *of_a)
+{
+	const char *tie = tie_of(m, field);
+	bool by_a = false, by_b = false;
+
+	for (uint32_t i = 0; tie[0] && i < m->n; i++) {
+		const struct value *a = &m->a_values[i], *b = &m->b_values[i];
+		const struct value *was =
+			value_is_told(&m->was[i]) ? &m->was[i] : b;
+		if (strcmp(tie_of(m, i), tie) != 0 || value_equal(a, b))
+			continue;
+		by_b |= !value_equal(b, was);
+		if (!value_equal(a, was)) {
+			by_a = true;
+			*of_a = i;
+		}
+	}
+	return by_a && by_b;
+}
+
+/* False: it is decided for itself. */
+static bool decide_tied(struct merge *m, uint32_t i)
+{
+	const struct value *a = &m->a_values[i], *b = &m->b_values[i];
+	struct policy_verdict v = m->row;
+	uint32_t of_a = i;
+
+	if (!is_torn(m, i, &of_a) || value_equal(a, b))
+		return false;
+	choose(m, policy_of(m->in->table), of_a, &v);
+	m->out[i] = v.is_a_winner ? *a : *b;
+	note(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
+	m->is_a_all &= v.is_a_winner;
+	m->is_b_all &= !v.is_a_winner;
+	return true;
+}
+
+/* It is not known what b changed. */
 static void decide_bare(struct merge *m, uint32_t i)
 {
 	const struct value *a = &m->a_values[i], *b = &m->b_values[i];
@@ -259,10 +309,10 @@ static void decide_fields(struct merge *m, struct merge_outcome *out)
 	open_rows(m);
 	choose(m, policy_of(m->in->table), UINT32_MAX, &m->row);
 	for (uint32_t i = 0; i < m->n; i++) {
-		if (m->is_based)
-			decide_based(m, i);
-		else
+		if (!m->is_based)
 			decide_bare(m, i);
+		else if (!decide_tied(m, i))
+			decide_based(m, i);
 	}
 	out->is_contested = m->is_contested;
 	out->is_of_both = !m->is_a_all && !m->is_b_all;

@@ -15,6 +15,7 @@
 #include "connectors/mysql/reader.h"
 #include "connectors/mysql/schema.h"
 #include "connectors/mysql/sql.h"
+#include "connectors/ties.h"
 
 enum {
 	/* Task ids up to here are connections: captures. */
@@ -94,6 +95,17 @@ static const char *mysql_account(const struct connector_target *t,
 	return text;
 }
 
+/* Who has rights on columns alone is not shown them. */
+static void describe_ties(struct my_session *s, const struct my_schema_table *t,
+			  struct connector_schema *out)
+{
+	struct value_buf made_by = {0};
+
+	if (my_schema_statement(s, t, &made_by, NULL) == 0)
+		ties_read(out, (const char *)made_by.data);
+	value_buf_free(&made_by);
+}
+
 static int describe(struct my_session *s, struct connector_look *l,
 		    struct arena *arena, struct err *e)
 {
@@ -126,6 +138,7 @@ static int describe(struct my_session *s, struct connector_look *l,
 			.preset = c->preset,
 		};
 	}
+	describe_ties(s, &table, out);
 	return 0;
 }
 

@@ -18,6 +18,7 @@
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/types.h"
+#include "connectors/ties.h"
 
 enum {
 	/* Task ids up to here are connections: captures. */
@@ -93,6 +94,28 @@ static const char *postgres_account(const struct connector_target *t,
 	return text;
 }
 
+static int describe_ties(struct session *s, uint32_t table,
+			 struct connector_schema *out, struct err *e)
+{
+	char oid[16];
+	const struct session_call call = {
+		"select pg_get_constraintdef(oid) from pg_constraint where "
+		"contype = 'c' and conrelid = $1::oid and cardinality(conkey) "
+		"> 1",
+		1,
+		{oid}};
+	PGresult *r;
+
+	snprintf(oid, sizeof oid, "%u", table);
+	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return error;
+	for (int i = 0; i < PQntuples(r); i++)
+		ties_read(out, PQgetvalue(r, i, 0));
+	PQclear(r);
+	return 0;
+}
+
 static int describe(struct session *s, struct connector_look *l,
 		    struct arena *arena, struct err *e)
 {
@@ -126,8 +149,9 @@ static int describe(struct session *s, struct connector_look *l,
 			.is_counted = c->is_counted,
 		};
 	}
-	return l->wants_keys ? pg_own_type_read(s, table.oid, arena, out, e)
-			     : 0;
+	if (l->wants_keys)
+		error = pg_own_type_read(s, table.oid, arena, out, e);
+	return error ? error : describe_ties(s, table.oid, out, e);
 }
 
 static int postgres_describe(const struct connector_target *t, const char *name,

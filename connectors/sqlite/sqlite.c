@@ -11,6 +11,7 @@
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
+#include "connectors/ties.h"
 
 static int test(const struct connector_target *t, char *text, size_t cap,
 		struct err *e)
@@ -55,6 +56,24 @@ static void describe_column(const struct table_column *c,
 		.preset = c->preset};
 }
 
+static int describe_ties(struct db *db, struct connector_schema *out,
+			 struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare(db,
+				   "SELECT sql FROM sqlite_schema WHERE type = "
+				   "'table' AND name = ?1",
+				   &stmt, e);
+
+	if (rc)
+		return rc;
+	(void)sqlite3_bind_text(stmt, 1, out->table, -1, SQLITE_STATIC);
+	while ((rc = sqlite_db_step(db, stmt, e)) == 1)
+		ties_read(out, (const char *)sqlite3_column_text(stmt, 0));
+	sqlite3_finalize(stmt);
+	return rc;
+}
+
 static int describe_in(struct db *db, struct connector_look *l,
 		       struct arena *arena, struct err *e)
 {
@@ -74,7 +93,8 @@ static int describe_in(struct db *db, struct connector_look *l,
 		schema.columns[i].is_counted = schema.columns[i].is_key &&
 					       sqlite_numbers_are(db, &table);
 	}
-	if (l->wants_keys)
+	rc = describe_ties(db, &schema, e);
+	if (rc == 0 && l->wants_keys)
 		rc = sqlite_foreign_describe(db, &table, arena, &schema, e);
 	l->schema = schema;
 	return rc;

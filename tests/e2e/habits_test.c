@@ -20,6 +20,16 @@ static void load(struct rig *r, const char *lines)
 	stage_wait_running(&r->stage);
 }
 
+static void write_apart(struct rig *r, const char *at_a, const char *at_b)
+{
+	acts_pause(&r->stage, "pair", "", true);
+	acts_wait_view(&r->stage,
+		       &(struct acts_view){"pair", "paused", "", ""});
+	link_once(&r->a, at_a);
+	link_once(&r->b, at_b);
+	acts_pause(&r->stage, "pair", "", false);
+}
+
 static void test_moments_keep_the_form_of_their_column(void **state)
 {
 	struct rig r;
@@ -47,10 +57,35 @@ static void test_moments_keep_the_form_of_their_column(void **state)
 	rig_close(&r);
 }
 
+static void test_columns_of_a_check_are_merged_as_one(void **state)
+{
+	static const enum side_kind kinds[] = {SIDE_SQLITE, SIDE_POSTGRES,
+					       SIDE_MARIADB};
+	struct rig r;
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+		rig_open(&r, kinds[i], SIDE_SQLITE);
+		link_once(&r.a, "CREATE TABLE t (id INT PRIMARY KEY, net INT, "
+				"tax INT, gross INT, note INT CHECK (note > "
+				"0), CHECK (net + tax = gross)); INSERT INTO t "
+				"VALUES (1, 100, 19, 119, 1)");
+		link_once(&r.b, "CREATE TABLE t (id INT PRIMARY KEY, net INT, "
+				"tax INT, gross INT, note INT)");
+		load(&r, ALL);
+		write_apart(&r, "UPDATE t SET net = 200, gross = 219, note = 2",
+			    "UPDATE t SET tax = 7, gross = 107");
+		stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+		acts_wait_number(&r.stage, &r.b, "SELECT note FROM t", 2);
+		rig_check(&r);
+		rig_close(&r);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_moments_keep_the_form_of_their_column),
+		cmocka_unit_test(test_columns_of_a_check_are_merged_as_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
