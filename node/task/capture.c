@@ -130,6 +130,7 @@ static int64_t fail_gap(struct capture *c, const struct err *e)
 	if (!heals)
 		capture_pause_all(c, e);
 	c->is_gap = true;
+	c->n_gap_tables = c->tables.n;
 	int64_t wait_us =
 		fail(c, e,
 		     heals ? "its tables are compared with the other sides and "
@@ -303,7 +304,9 @@ static int64_t leave_gap(struct capture *c)
 	} else {
 		if (!c->handle && open_handle(c, &e))
 			return failed(c, &e);
-		if (capture_gap_leave(c, &e))
+		/* It may have been the gap of a table that has paused since:
+		 * the next start finds what is left of it. */
+		if (c->tables.n == c->n_gap_tables && capture_gap_leave(c, &e))
 			return failed(c, &e);
 	}
 	c->is_gap = false;

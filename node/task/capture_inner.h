@@ -97,6 +97,7 @@ struct capture {
 	unsigned n_torn; /* in a row */
 	int64_t torn_due_us, look_us;
 	bool is_gap;             /* the position in the ledger leads nowhere */
+	size_t n_gap_tables;     /* that were captured when it was found */
 	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */

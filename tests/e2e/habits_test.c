@@ -81,11 +81,31 @@ static void test_columns_of_a_check_are_merged_as_one(void **state)
 	}
 }
 
+/* Its gap goes with its pause. Were it left all the same, nothing would explain
+ * it but an older server, whose rows lose. */
+static void test_a_rebuilt_table_costs_the_others_nothing(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, n INT); CREATE "
+			 "TABLE other (id INT PRIMARY KEY)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, 0)");
+	load(&r, ALL);
+	link_once(&r.a, "DROP TABLE other; CREATE TABLE public.other (id INT "
+			"PRIMARY KEY)");
+	stage_wait_logged(&r.stage, "event=gap_found ");
+	link_once(&r.a, "UPDATE t SET n = 1");
+	acts_wait_number(&r.stage, &r.b, "SELECT n FROM t", 1);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_moments_keep_the_form_of_their_column),
 		cmocka_unit_test(test_columns_of_a_check_are_merged_as_one),
+		cmocka_unit_test(test_a_rebuilt_table_costs_the_others_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
