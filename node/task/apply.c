@@ -197,6 +197,9 @@ static const char *hint_of(int code)
 static int64_t failed_with(struct apply *a, const struct err *e,
 			   const char *hint)
 {
+	bool is_held_up = e->code == ERR_BUSY && a->handle && a->group.n_whole;
+
+	a->held_up = is_held_up ? *e : (struct err){0};
 	close_handle(a);
 	if (e->code == ERR_CLOSED) {
 		a->state = TASK_STARTING;
@@ -263,6 +266,10 @@ static const char slow_hint[] =
 	"where a column that refers to them has no index, which synodctl "
 	"config plan names";
 
+static const char held_hint[] =
+	"all tables of the sync wait there; they go on by themselves when "
+	"whoever holds the lock is done";
+
 static void is_slow(void *ctx, const char *table)
 {
 	struct apply *a = ctx;
@@ -313,7 +320,13 @@ static int64_t start(struct apply *a)
 	waits_begin(&a->waits);
 	a->numbers = (struct numbers_look){0};
 	a->state = TASK_RUNNING;
-	a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
+	/* To be let in says nothing of a lock: it is told until rows are
+	 * written. */
+	a->is_slow = a->held_up.code != 0;
+	a->ports->report(a->ports->ctx, TASK_RUNNING,
+			 a->is_slow ? &a->held_up : NULL,
+			 a->is_slow ? held_hint : NULL);
+	a->held_up.code = 0;
 	return 0;
 }
 

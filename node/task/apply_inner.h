@@ -218,7 +218,8 @@ struct apply {
 	uint64_t cut_upto;
 	struct waits waits;
 	struct numbers_look numbers;
-	bool is_slow; /* and it was said */
+	bool is_slow;       /* and it was said */
+	struct err held_up; /* why the last group could not be written yet */
 	uint64_t last_ticket;
 	int64_t large_us; /* the last write since there was a large one; or 0 */
 };

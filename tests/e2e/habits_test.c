@@ -100,12 +100,30 @@ static void test_a_rebuilt_table_costs_the_others_nothing(void **state)
 	rig_close(&r);
 }
 
+static void test_a_locked_table_is_named(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_POSTGRES);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY)");
+	load(&r, ALL);
+	struct side_link *holder = link_dial(&r.b);
+	link_must(holder, "BEGIN; LOCK t IN SHARE MODE");
+	link_once(&r.a, "INSERT INTO t VALUES (1)");
+	stage_wait_logged(&r.stage,
+			  "state=running code=busy why=\"table public.t");
+	side_hang_up(holder);
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_moments_keep_the_form_of_their_column),
 		cmocka_unit_test(test_columns_of_a_check_are_merged_as_one),
 		cmocka_unit_test(test_a_rebuilt_table_costs_the_others_nothing),
+		cmocka_unit_test(test_a_locked_table_is_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
