@@ -66,7 +66,8 @@ static void tell(const struct check_place *x, const struct connector_table *ct,
 
 	const struct trigger_place place = {
 		.table = ct, .tables = x->tables, .n_tables = x->n};
-	const struct trigger_look look = trigger_look(&place, at.begin.at);
+	const struct trigger_look look =
+		trigger_look(&place, at.when.len ? at.when.at : at.begin.at);
 	trigger_text(&look, does);
 	if (look.kind == TRIGGER_SYNCED)
 		connector_find(x->out, false, table, guard(x, name, text, &at),
@@ -80,6 +81,14 @@ static void tell(const struct check_place *x, const struct connector_table *ct,
 			"trigger \"%s\" %s: make two of it, and give the "
 			"one that does the former WHEN %s",
 			name, does, MARKS_CONDITION);
+	if (look.kind != TRIGGER_GUARD)
+		return;
+	connector_find(
+		x->out, false, table, guard(x, name, text, &at),
+		"trigger \"%s\" %s; the repair has it pass over rows that "
+		"arrive; leave it where this side is to refuse them",
+		name, does);
+	connector_find_mark(x->out, FINDING_CHOICE);
 }
 
 struct check_trigger {
