@@ -5,9 +5,11 @@
 #include <strings.h>
 
 #include "cluster/core/definition.h"
+#include "cluster/core/merge.h"
 #include "cluster/core/policy.h"
 #include "node/config_nearest.h"
 #include "node/define_compile.h"
+#include "proto/level.h"
 
 /* -- one rule -------------------------------------------------------------- */
 
@@ -152,6 +154,10 @@ static void check_rule(struct work *w, const struct define_rule *r,
 	const char *why = definition_rule_refused(p, w->table, f);
 	const struct yaml_node *by = by_node(r);
 
+	if (f && p->rule == SYNOD__DEFINITION__POLICY__RULE__UNION &&
+	    strcmp(f->native, MERGE_TAGGED) == 0 &&
+	    w->c->env->level < LEVEL_OBJECTS)
+		why = "not before all nodes run this version";
 	if (!why)
 		return;
 	if (by && p->by[0] && !find_field(w->table, p->by)) {
@@ -344,6 +350,10 @@ void compile_check_rules(struct compile *c, const struct define_sync *s,
 		if (near.best)
 			config_problem_note(c->problems, "did you mean '%s'?",
 					    near.best);
+		else if (out->n_left_out > 0)
+			config_problem_note(
+				c->problems, "%.64s is left out: %.200s",
+				out->left_out[0]->table, out->left_out[0]->why);
 		else
 			config_problem_note(c->problems,
 					    "a field is called as its column "

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
+#include "cluster/core/merge.h"
 #include "proto/value.h"
 
 #define TYPE(name) (UINT32_C(1) << VALUE_##name)
@@ -31,6 +32,7 @@ static bool is_list(const Synod__Definition__Field *f)
 	if (f->type != VALUE_NATIVE)
 		return is_of(f, TYPE(JSON) | TYPE(TEXT));
 	return strncmp(f->native, "set(", 4) == 0 ||
+	       strcmp(f->native, MERGE_TAGGED) == 0 ||
 	       (len > 2 && strcmp(f->native + len - 2, "[]") == 0);
 }
 

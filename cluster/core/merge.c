@@ -136,9 +136,12 @@ static void note(struct merge *m, uint32_t i, enum ledger_side from,
 static bool is_combined(struct merge *m, uint32_t i,
 			const Synod__Definition__Policy *p)
 {
-	const struct merge_values v = {m->was ? &m->was[i] : &absent,
-				       &m->a_values[i], &m->b_values[i],
-				       m->in->level >= LEVEL_OBJECTS};
+	const Synod__Definition__Table *t = m->in->table->table;
+	const struct merge_values v = {
+		m->was ? &m->was[i] : &absent, &m->a_values[i], &m->b_values[i],
+		m->in->level >= LEVEL_OBJECTS,
+		i < t->n_fields &&
+			strcmp(t->fields[i]->native, MERGE_TAGGED) == 0};
 	struct policy_verdict verdict = {.rule = policy_rule_name(p->rule)};
 
 	if (!merge_value(p->rule, &v, m->arena, &m->out[i]))

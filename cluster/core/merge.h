@@ -72,6 +72,8 @@ void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 
 /* -- merge_value.c: a value of two -------------------------------------------
  */
+/* Field.native of a column that all sides, SQLite files, declare as JSON. */
+#define MERGE_TAGGED "sqlite:numeric"
 /* What each of them made of was; false: there is no such value, for a NULL, a
  * type that the rule does not know, a number that is too large. New bytes live
  * in the arena. was: ABSENT when it is not known; then only MIN, MAX and
@@ -79,6 +81,7 @@ void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 struct merge_values {
 	const struct value *was, *a, *b;
 	bool has_objects; /* UNION unites objects of JSON, too */
+	bool is_tagged;   /* of SQLite: a letter says what a value is */
 };
 bool merge_value(Synod__Definition__Policy__Rule rule,
 		 const struct merge_values *v, struct arena *arena,

@@ -235,6 +235,36 @@ static bool unite(const struct merge_values *v, struct arena *arena,
 	return out->state == VALUE_SET;
 }
 
+/* False: it is no text. */
+static bool untag(struct value *v)
+{
+	if (v->state != VALUE_SET)
+		return true;
+	if (v->type != VALUE_NATIVE || v->bytes.len == 0 ||
+	    v->bytes.data[0] != 't')
+		return false;
+	v->type = VALUE_JSON;
+	v->bytes = (struct bytes){v->bytes.data + 1, v->bytes.len - 1};
+	return true;
+}
+
+static bool unite_tagged(const struct merge_values *v, struct arena *arena,
+			 struct value *out)
+{
+	struct value was = *v->was, a = *v->a, b = *v->b;
+	const struct merge_values json = {&was, &a, &b, .has_objects = true};
+
+	if (!untag(&was) || !untag(&a) || !untag(&b) ||
+	    !unite(&json, arena, out))
+		return false;
+	uint8_t *text = arena_alloc(arena, out->bytes.len + 1);
+	text[0] = 't';
+	memcpy(text + 1, out->bytes.data, out->bytes.len);
+	out->type = VALUE_NATIVE;
+	out->bytes = (struct bytes){text, out->bytes.len + 1};
+	return true;
+}
+
 /* -- one of the two -------------------------------------------------------- */
 static size_t n_characters(struct bytes utf8)
 {
@@ -295,7 +325,9 @@ bool merge_value(Synod__Definition__Policy__Rule rule,
 	case SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS:
 		return add_deltas(v, arena, out);
 	case SYNOD__DEFINITION__POLICY__RULE__UNION:
-		return unite(v, arena, out);
+		return v->is_tagged && v->has_objects
+			       ? unite_tagged(v, arena, out)
+			       : unite(v, arena, out);
 	case SYNOD__DEFINITION__POLICY__RULE__LONGEST:
 		return is_text(v->a) && is_text(v->b) && choose(rule, v, out);
 	case SYNOD__DEFINITION__POLICY__RULE__MIN:

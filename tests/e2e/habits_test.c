@@ -117,6 +117,22 @@ static void test_a_locked_table_is_named(void **state)
 	rig_close(&r);
 }
 
+static void test_json_of_two_sqlite_files_is_united(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, names JSON)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, json_object('en', 1))");
+	load(&r, ALL "    conflicts: {fields: {names: {merge: union}}}\n");
+	write_apart(&r, "UPDATE t SET names = json_set(names, '$.de', 2)",
+		    "UPDATE t SET names = json_set(names, '$.fr', 4)");
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	acts_wait_number(&r.stage, &r.b,
+			 "SELECT sum(value) FROM t, json_each(names)", 7);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -124,6 +140,7 @@ int main(void)
 		cmocka_unit_test(test_columns_of_a_check_are_merged_as_one),
 		cmocka_unit_test(test_a_rebuilt_table_costs_the_others_nothing),
 		cmocka_unit_test(test_a_locked_table_is_named),
+		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
