@@ -5,7 +5,9 @@ enum {
 	STEPS = 4,    /* a call */
 	BUSY_MS = 20, /* it can wait, others should not; but for: */
 	MANY_RECORDS = 50000,
-	DUE_US = 1000000, /* or when there are so many: */
+	DUE_US = 1000000,
+	DUE_ONE_WAY_US = 600000000, /* nothing else of ours writes there */
+	/* Or when there are so many. */
 	DUE_RECORDS = 4000,
 	/* Where others' changes are written, too, what is confirmed stays for
 	 * one to two of these: an apply task that has not read the log so far
@@ -94,7 +96,7 @@ int sqlite_purge_some(struct capture_handle *h, struct err *e)
 	if (rc || last <= h->purged ||
 	    (last - h->purged < DUE_RECORDS && !is_time))
 		return rc;
-	h->purge_us = now_us + DUE_US;
+	h->purge_us = now_us + (h->is_two_way ? DUE_US : DUE_ONE_WAY_US);
 	for (int i = 0; rc == 0 && i < STEPS && h->purged < last; i++) {
 		int64_t upto = h->purged + STEP_RECORDS;
 
