@@ -328,8 +328,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 {
 	struct config_problems *problems = c->problems, aside;
 	size_t n_changes = c->plan->n_changes;
-	const char *single =
-		w->text->is_two_way ? compile_single(t->called[0].text) : NULL;
+	const char *single = compile_single(c, w->text, t);
 
 	if (single) {
 		compile_leave_out(c, w->out, t->called[0].text, single);

@@ -378,10 +378,11 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 }
 
 /* Who names it wants it, and has to know. */
-static void tell_single(struct compile *c, const struct sync_work *w)
+static void tell_single(struct compile *c, const struct sync_work *w,
+			const struct define_table *text)
 {
 	const char *table = w->out->tables[w->out->n_tables - 1]->name;
-	const char *why = w->text->is_two_way ? compile_single(table) : NULL;
+	const char *why = compile_single(c, w->text, text);
 
 	if (!why)
 		return;
@@ -398,7 +399,7 @@ static void take_written(struct compile *c, struct sync_work *w,
 	compile_widen(c, w, w->text->n_tables);
 	for (size_t i = 0; i < w->text->n_tables; i++)
 		if (!tables[i]->is_pattern && compile_take(c, w, tables[i]))
-			tell_single(c, w);
+			tell_single(c, w, tables[i]);
 }
 
 static void end_sync(struct compile *c, struct sync_work *w)

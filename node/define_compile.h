@@ -78,8 +78,9 @@ struct sync_work {
 };
 /* Room for n more tables in out. */
 void compile_widen(struct compile *c, struct sync_work *w, size_t n);
-/* Why a table of this name should not be synced both ways; NULL: it may. */
-const char *compile_single(const char *table);
+/* Why a table of this name and form should not be in the sync; NULL: it may. */
+const char *compile_single(struct compile *c, const struct define_sync *s,
+			   const struct define_table *t);
 /* One more of them. False: problems say why not, or a connection is down. */
 bool compile_take(struct compile *c, struct sync_work *w,
 		  const struct define_table *text);

@@ -513,6 +513,12 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 		KEY("p", "public.item", "id"),
 		KEY("p", "public.django_migrations", "id"),
 		KEY("p", "public.QRTZ_LOCKS", "id"),
+		KEY("p", "public.migrations", "id"),
+		KEY("p", "public.id_gen", "sequence_name"),
+		KEY("p", "public.id_gen", "next_val"),
+		KEY("a", "migrations", "id"),
+		KEY("a", "id_gen", "sequence_name"),
+		KEY("a", "id_gen", "next_val"),
 		KEY("a", "item", "id"),
 		KEY("a", "django_migrations", "id"),
 		KEY("a", "QRTZ_LOCKS", "id"),
@@ -521,7 +527,8 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = own;
-	expect(TEXT("all"), "public.item=item(id)");
+	expect(TEXT("all"),
+	       "public.item=item(id) public.migrations=migrations(id)");
 	/* Who names one wants it, and hears of it. */
 	fake_plan(&p,
 		  TEXT("[{ p: public.django_migrations, a: "
