@@ -286,9 +286,10 @@ static int explain(const struct my_apply_writing *w, int error, struct err *e)
 			       "epoch's than %" PRIu64 ", or not at %" PRIu64,
 			       h->setup.task_id, h->setup.epoch,
 			       w->g->from_index);
-	if (f->code == ERR_SCHEMA && f->step == MY_STEP_ROWS)
+	if ((f->code == ERR_SCHEMA || f->code == ERR_BUSY) &&
+	    f->step == MY_STEP_ROWS)
 		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s: %s",
+				 err_set(e, f->code, "table %s: %s",
 					 w->g->rows[f->row].table->side->table,
 					 f->why.text),
 				 w->g->rows[f->row].table->side->table, NULL);

@@ -125,12 +125,14 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 			       "epoch's than %" PRIu64 ", or not at %" PRIu64,
 			       h->setup.task_id, h->setup.epoch,
 			       w->g->from_index);
-	if (w->code == ERR_SCHEMA && step == STEP_ROW && w->failed.row)
+	const struct apply_row *row = step == STEP_ROW ? w->failed.row : NULL;
+	if (w->code == ERR_BUSY && step == STEP_SET)
+		row = w->failed.set->first->row;
+	if (row && (w->code == ERR_SCHEMA || w->code == ERR_BUSY))
 		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s: %s",
-					 w->failed.row->table->side->table,
-					 w->why.text),
-				 w->failed.row->table->side->table, NULL);
+				 err_set(e, w->code, "table %s: %s",
+					 row->table->side->table, w->why.text),
+				 row->table->side->table, NULL);
 	return err_set(e, w->code, "%s", w->why.text);
 }
 

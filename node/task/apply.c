@@ -197,9 +197,11 @@ static const char *hint_of(int code)
 static int64_t failed_with(struct apply *a, const struct err *e,
 			   const char *hint)
 {
-	bool is_held_up = e->code == ERR_BUSY && a->handle && a->group.n_whole;
+	bool is_held_up = e->code == ERR_BUSY && a->handle &&
+			  a->group.n_whole && e->about.table[0];
 
-	a->held_up = is_held_up ? *e : (struct err){0};
+	a->held_up = *e;
+	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
 	close_handle(a);
 	if (e->code == ERR_CLOSED) {
 		a->state = TASK_STARTING;

@@ -111,7 +111,7 @@ static void test_a_locked_table_is_named(void **state)
 	link_must(holder, "BEGIN; LOCK t IN SHARE MODE");
 	link_once(&r.a, "INSERT INTO t VALUES (1)");
 	stage_wait_logged(&r.stage,
-			  "state=running code=busy why=\"table public.t");
+			  "state=running code=locked why=\"table public.t");
 	side_hang_up(holder);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
 	rig_close(&r);
