@@ -3,9 +3,10 @@
  * and a node is killed. All sides end equal, no letter is left, and no
  * statement of an application is refused. With each seventh seed they are
  * rivals (schema/rival.h): they begin behind the load, and fight over the same
- * rows.
+ * rows. With another seventh the sync goes one way.
  *
- *   test_e2e_schemas SECONDS    as many seeds as begin within them, from 1 on
+ *   test_e2e_schemas SECONDS    as many seeds as begin within them: those
+ *                               that are kept, then from 1 on
  *   SYNOD_SEED=N                this one and no other
  *   SYNOD_FIRST=N               from this one on
  *   SYNOD_WITHOUT=carry,self    these forms are left out: which one is it? */
@@ -34,6 +35,10 @@ static const enum side_kind pairs[][2] = {
 	{SIDE_SQLITE, SIDE_SQLITE},
 };
 static const char *const kind_names[] = {"sqlite", "postgres", "mariadb"};
+
+/* Each has shown a fault, at some moment of its writers. */
+static const uint64_t kept[] = {10007, 10011, 13016, 15027, 17021,
+				20007, 52050, 54040, 73101};
 
 static int64_t limit_ms = 150000;
 static uint64_t last_seed; /* that was begun */
@@ -228,6 +233,9 @@ static void test_ordinary_tables_end_equal(void **state)
 	house_open(&house, fleet_dir(stage.fleet));
 	if (only)
 		try_seed(&stage, &house, only);
+	for (size_t i = 0; !only && !seed && i < sizeof kept / sizeof *kept;
+	     i++)
+		try_seed(&stage, &house, kept[i]);
 	for (seed = seed ? seed : 1; !only && stage_now_ms() < until; seed++)
 		try_seed(&stage, &house, seed);
 	if (fleet_check_alive(stage.fleet, &e))
