@@ -60,7 +60,7 @@ static void check_value(Synod__Definition__Policy__Rule rule,
 {
 	const struct value was = text(type, texts[0]);
 	const struct value a = text(type, texts[1]), b = text(type, texts[2]);
-	const struct merge_values v = {&was, &a, &b, true};
+	const struct merge_values v = {&was, &a, &b, .has_objects = true};
 	struct arena arena;
 	struct value out;
 
@@ -145,7 +145,7 @@ static void test_merge_numbers_add_up_or_are_refused(void **state)
 {
 	struct value was = {.state = VALUE_SET, .type = VALUE_INT64, .i64 = 5};
 	struct value a = was, b = was, out;
-	const struct merge_values v = {&was, &a, &b, false};
+	const struct merge_values v = {&was, &a, &b, .has_objects = false};
 
 	a.i64 = 8;
 	b.i64 = 4;
