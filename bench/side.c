@@ -197,7 +197,8 @@ static int pg_error(struct side_link *l, PGresult *r, struct err *e)
 
 static int my_error(struct side_link *l, struct err *e)
 {
-	static const unsigned constraints[] = {1048, 1062, 1451, 1452, 4025};
+	static const unsigned constraints[] = {1048, 1062, 1451, 1452,
+					       1761, 1762, 4025};
 	unsigned number = mysql_errno(l->my);
 	int code = ERR_INVALID;
 
