@@ -415,6 +415,41 @@ static void test_what_a_trigger_asks_comes_behind(void **state)
 	arena_free(&arena);
 }
 
+struct circle {
+	bool is_written;
+	size_t n_stopped;
+};
+
+static int write_below(void *ctx, size_t i, bool is_last, struct err *e)
+{
+	struct circle *c = ctx;
+
+	c->n_stopped += !c->is_written;
+	return c->is_written ? 0 : SETTLE_WAITS;
+}
+
+static int join_circle(void *ctx, const size_t *rows, size_t n, struct err *e)
+{
+	((struct circle *)ctx)->is_written = true;
+	return 1;
+}
+
+static void test_rows_below_a_circle_are_not_all_stopped(void **state)
+{
+	enum { N = 16000 };
+	struct apply_row *rows = mem_zero(N, sizeof *rows);
+	const struct apply_group g = {.rows = rows, .n = N};
+	struct circle c = {0};
+	const struct settle s = {
+		.ctx = &c, .g = &g, .write = write_below, .join = join_circle};
+
+	for (size_t i = 0; i < N; i++)
+		rows[i].change.op = CHANGE_READ;
+	assert_int_equal(settle_rows(&s, NULL), 0);
+	assert_in_range(c.n_stopped, 2, 100);
+	free(rows);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -435,6 +470,7 @@ int main(void)
 		cmocka_unit_test(test_rows_that_exchange_values_let_go_of_them),
 		cmocka_unit_test(test_rows_wait_for_none_of_another_table),
 		cmocka_unit_test(test_fact_is_read_as_it_was_written),
+		cmocka_unit_test(test_rows_below_a_circle_are_not_all_stopped),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -392,6 +392,22 @@ static void test_check_interrupt_of_another_thread(void **state)
 	fixture_close(&f);
 }
 
+static void test_check_names_a_guard_of_closed_months(void **state)
+{
+	struct fixture f;
+
+	fixture_open(
+		&f,
+		"PRAGMA journal_mode=WAL;"
+		"CREATE TABLE k(id INTEGER PRIMARY KEY, month INT);"
+		"CREATE TABLE closed(month INT);"
+		"CREATE TRIGGER g BEFORE INSERT ON k WHEN new.month IN (SELECT "
+		"month FROM closed) BEGIN SELECT raise(ABORT, 'closed'); END");
+	fixture_table(&f, 1, "k");
+	assert_repairs(&f, "refuses rows by what else is there (closed)");
+	fixture_close(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -409,6 +425,7 @@ int main(void)
 			test_check_tells_of_functions_of_the_application),
 		cmocka_unit_test(test_check_options_are_checked),
 		cmocka_unit_test(test_check_interrupt_of_another_thread),
+		cmocka_unit_test(test_check_names_a_guard_of_closed_months),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
