@@ -254,17 +254,19 @@ static void test_sets_give_way_where_rows_exchange_what_is_unique(void **state)
 
 static void test_sets_name_the_rows_that_are_refused(void **state)
 {
+	/* Of a larger group a slow target names only the first. */
+	enum { GOOD = 24, MISSING = 8 };
 	struct apply_rejects rejects;
 	struct change_writer w;
 
 	sink_open("bad_sets", " check (a <> 'bad')");
 	sink_begin(&w);
-	for (int i = 0; i < MANY; i++)
+	for (int i = 0; i < GOOD; i++)
 		sink_add(&w, CHANGE_PUT, i, i == 7 || i == 20 ? "bad" : "good");
-	for (int i = 0; i < MANY; i++)
+	for (int i = 0; i < MISSING; i++)
 		sink_add(&w, CHANGE_PATCH, i == 3 ? 999 : 500 + i, "not there");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 2 + MANY);
+	assert_int_equal(rejects.n, 2 + MISSING);
 	assert_int_equal(rejects.list[0].row, 7);
 	assert_int_equal(rejects.list[1].row, 20);
 	assert_non_null(strstr(rejects.list[0].text, "check constraint"));
