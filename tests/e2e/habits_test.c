@@ -9,6 +9,7 @@
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
+#include "tests/it/sync/my_server.h"
 
 #define ALL "    between: [a, b]\n    tables: all\n"
 
@@ -133,6 +134,23 @@ static void test_json_of_two_sqlite_files_is_united(void **state)
 	rig_close(&r);
 }
 
+static void test_global_settings_of_mariadb_do_no_harm(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_MARIADB, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY)");
+	link_once(&r.a, "INSERT INTO t SELECT seq FROM seq_1_to_5000");
+	assert_int_equal(my_server_run(r.my_servers[0], NULL,
+				       "SET GLOBAL completion_type = 1, GLOBAL "
+				       "max_join_size = 1000",
+				       NULL),
+			 0);
+	stage_define_pair(&r.stage, &r.a, &r.b, ALL);
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 5000);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -141,6 +159,7 @@ int main(void)
 		cmocka_unit_test(test_a_rebuilt_table_costs_the_others_nothing),
 		cmocka_unit_test(test_a_locked_table_is_named),
 		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
+		cmocka_unit_test(test_global_settings_of_mariadb_do_no_harm),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
