@@ -146,6 +146,10 @@ struct spanned {
 /* -- apply_wait.c: rows that wait for rows that they refer to ---------------
  */
 struct waits {
+	/* Letters of ERR_UNFIT: how many waited at their last replay, the rest
+	 * behind it, and its end. */
+	size_t n_unfit;
+	int64_t unfit_rest_us, unfit_due_us;
 	bool is_on; /* there may be some */
 	int64_t due_us, patience_us;
 	uint64_t applied; /* the checkpoint when it was looked last */

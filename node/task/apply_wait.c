@@ -26,11 +26,18 @@ enum {
 	WAIT_US_BUSY = 1000 * 1000,
 	/* The look takes at most such a part of the task's time. */
 	WAIT_SHARE = 10,
+	UNFIT_US_MIN = 2 * 1000 * 1000,
+	UNFIT_US_MAX = 120 * 1000 * 1000,
 };
 
 /* A letter that waits for others of its rule. */
 struct broken {
 	uint64_t rule, index, id;
+};
+
+struct waiter {
+	uint64_t id;
+	bool is_unfit;
 };
 
 /* A look at all that wait, some at a time. */
@@ -40,11 +47,12 @@ struct looking {
 	struct arena arena; /* lends to its rows */
 	struct apply_row *rows;
 	size_t n, cap;
-	uint64_t *ids; /* one a row, of all */
-	size_t n_ids, cap_ids;
+	struct waiter *waiters; /* one a row, of all */
+	size_t n_waiters, cap_waiters;
 	struct broken *broken;
 	size_t n_broken, cap_broken;
-	bool has_early;
+	size_t n_unfit;
+	bool has_early, do_unfit_rest;
 };
 
 void waits_begin(struct waits *w)
@@ -112,12 +120,14 @@ static void take(void *arg, const struct task_waiting *w)
 	struct apply_row row;
 	struct change change;
 
-	l->has_early |= w->is_early;
+	bool is_early = w->is_early || (w->is_unfit && l->do_unfit_rest);
+	l->has_early |= is_early;
+	l->n_unfit += w->is_unfit;
 	if (w->rule) {
 		note_broken(l, w);
 		return;
 	}
-	if (w->is_early || !last_of(w->changes, &change))
+	if (is_early || !last_of(w->changes, &change))
 		return;
 	const struct connector_table *t =
 		task_tables_find(&a->tables, change.table_id);
@@ -138,11 +148,12 @@ static void take(void *arg, const struct task_waiting *w)
 	row.lacks_value = w->lacks_value;
 	row.is_unfit = w->is_unfit;
 	l->rows[l->n++] = row;
-	if (l->n_ids == l->cap_ids) {
-		l->cap_ids = l->cap_ids ? 2 * l->cap_ids : 64;
-		l->ids = mem_grow(l->ids, l->cap_ids * sizeof *l->ids);
+	if (l->n_waiters == l->cap_waiters) {
+		l->cap_waiters = l->cap_waiters ? 2 * l->cap_waiters : 64;
+		l->waiters = mem_grow(l->waiters,
+				      l->cap_waiters * sizeof *l->waiters);
 	}
-	l->ids[l->n_ids++] = w->id;
+	l->waiters[l->n_waiters++] = (struct waiter){w->id, w->is_unfit};
 }
 
 static int look(struct looking *l, struct err *e)
@@ -255,14 +266,33 @@ static size_t find_broken(struct looking *l, uint64_t *ids)
 	return n;
 }
 
+/* Only a try tells whether a partition has come: while they get no fewer, they
+ * are tried more and more seldom. */
+static void rest_unfit(const struct looking *l)
+{
+	struct waits *w = &l->a->waits;
+	bool was_in_vain = w->n_unfit > 0 && l->n_unfit >= w->n_unfit;
+	int64_t us = was_in_vain ? 2 * w->unfit_rest_us + UNFIT_US_MIN : 0;
+
+	w->unfit_rest_us = us < UNFIT_US_MAX ? us : UNFIT_US_MAX;
+	w->unfit_due_us =
+		l->a->ports->now_us(l->a->ports->ctx) + w->unfit_rest_us;
+	w->n_unfit = l->n_unfit;
+}
+
 static int send_ready(struct looking *l)
 {
-	size_t *places = mem_zero(l->n_ids + 1, sizeof *places);
-	uint64_t *ids = mem_zero(l->n_ids + l->n_broken + 1, sizeof *ids);
+	size_t *places = mem_zero(l->n_waiters + 1, sizeof *places);
+	uint64_t *ids = mem_zero(l->n_waiters + l->n_broken + 1, sizeof *ids);
 	size_t n = refs_ready(l->refs, places);
+	bool has_unfit = false;
 
-	for (size_t i = 0; i < n; i++)
-		ids[i] = l->ids[places[i]];
+	for (size_t i = 0; i < n; i++) {
+		ids[i] = l->waiters[places[i]].id;
+		has_unfit |= l->waiters[places[i]].is_unfit;
+	}
+	if (has_unfit || l->n_unfit == 0)
+		rest_unfit(l);
 	if (n == 0)
 		n = find_broken(l, ids);
 	if (n)
@@ -294,17 +324,19 @@ int waits_step(struct apply *a, struct err *e)
 	}
 	if (w->due_us > from_us)
 		return 0;
-	struct looking l = {.a = a, .refs = refs_new()};
+	struct looking l = {.a = a,
+			    .refs = refs_new(),
+			    .do_unfit_rest = from_us < w->unfit_due_us};
 	arena_init(&l.arena, 4096);
 	w->state = LETTER_WANTED;
 	int rc = look(&l, e);
-	w->is_on = l.n_ids > 0 || l.n_broken > 0 || l.has_early;
+	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
 	if (rc == 0 && !send_ready(&l))
 		rest(a, a->ports->now_us(a->ports->ctx) - from_us);
 	arena_free(&l.arena);
 	refs_free(l.refs);
 	free(l.rows);
-	free(l.ids);
+	free(l.waiters);
 	free(l.broken);
 	return rc;
 }
