@@ -434,7 +434,7 @@ static void test_mariadb_takes_a_name_back(void **state)
 	stage_wait_logged(&r->stage, "event=column_renamed ");
 	link_once(&r->a, "ALTER TABLE item RENAME COLUMN name TO uid");
 	acts_wait_number(&r->stage, &r->b,
-			 "SELECT id FROM item WHERE uid = 'one'", 1);
+			 "SELECT count(*) FROM item WHERE uid = 'one'", 1);
 	altered_close(&p);
 }
 
