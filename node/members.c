@@ -352,6 +352,8 @@ void members_read_state(struct node *n)
 		take_member(n, &copy->list[i]);
 	if (copy->has_cluster)
 		take_cluster(n, &copy->cluster);
+	if (copy->level > n->members.level)
+		log_event(LOG_INFO, "cluster_level", "speaks=%u", copy->level);
 	n->members.level = copy->level;
 	consider_level(n, copy->level);
 	free(copy);
