@@ -5,7 +5,7 @@
  * takes b's value; one that b left alone stays a's. Only a field that both made
  * another value is fought over, by the rule of the field, or else of the table
  * or the sync. Some rules make a value of both: what each added to a number, or
- * put into and took out of a set, counts.
+ * put into and took out of a set, counts. Fields of one tie count as one.
  *
  * Where that is not known, every field that differs is fought over, and those
  * without a rule of their own go together: b's other values may be old ones. A
