@@ -1,12 +1,12 @@
 /* Rows that wait for rows that they refer to: dead letters of their own kind
  * (ERR_NOTFOUND), which nobody has to look after. Likewise one that wants a
  * value which another row has (ERR_EXISTS): that one may give it up. One that a
- * column did not hold (ERR_UNFIT), a new label, say: a migration may come here,
- * too. And a row that was refused and is another one since: whoever repaired it
- * need not say so. The task asks the target now and then which of them have all
- * that they need by now, and has the ledger replay these: those that refer to
- * each other at once, for they go into one transaction. While nothing comes in,
- * it asks more and more seldom.
+ * column did not hold (ERR_UNFIT), a new label, say, or that has no partition:
+ * a migration may come here, too. And a row that was refused and is another one
+ * since: whoever repaired it need not say so. The task asks the target now and
+ * then which of them have all that they need by now, and has the ledger replay
+ * these: those that refer to each other at once, for they go into one
+ * transaction. While nothing comes in, it asks more and more seldom.
  *
  * Rows that broke a rule about several of them (ERR_RULE) are tried together,
  * all that the target said the same of, when one more has come or one of them
