@@ -272,7 +272,8 @@ static void begin_table(struct capture *c)
 		.ports = c->ports,
 		.first = {.table = t,
 			  .is_settled = g->is_settled,
-			  .is_parted = t->is_two_way && !g->is_elder &&
+			  .is_parted = t->is_two_way &&
+				       (!g->is_elder || c->was_whole) &&
 				       !g->list[g->at].is_restore}};
 	if (heal_begin(&plan, &g->heal, &e)) {
 		put_off(c, &e);
@@ -362,6 +363,7 @@ int capture_gap_step(struct capture *c, struct err *e)
 	struct capture_gap *g = c->gap;
 	struct heal_look look;
 
+	c->was_whole |= !g;
 	if (!g)
 		return 0;
 	if (!g->heal) {

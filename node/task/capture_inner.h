@@ -96,8 +96,11 @@ struct capture {
 	bool is_torn;    /* a batch did not count: begin at the ledger's */
 	unsigned n_torn; /* in a row */
 	int64_t torn_due_us, look_us;
-	bool is_gap;             /* the position in the ledger leads nowhere */
-	size_t n_gap_tables;     /* that were captured when it was found */
+	bool is_gap;         /* the position in the ledger leads nowhere */
+	size_t n_gap_tables; /* that were captured when it was found */
+	/* Nothing had to heal at some time of its life, which a resume or a
+	 * revision ends: a gap is a new one then, whoever is the elder. */
+	bool was_whole;
 	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */
