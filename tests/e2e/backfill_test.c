@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "bench/pg_server.h"
+#include "proto/limits.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
 #include "tests/e2e/load.h"
@@ -23,9 +24,12 @@ enum {
 	ROWS = 60,
 	BYTES = 50000,
 	/* More than half of the log: it forgets its beginning. */
-	ROUNDS_BEFORE = 5,
+	ROUNDS_BEFORE = 6,
 	ROUNDS_DURING = 2,
 };
+/* Or a leader still has all entries in memory, and sends no image. */
+_Static_assert(LIMIT_RAFT_CACHE_BYTES / 2 / ROWS / BYTES < ROUNDS_BEFORE,
+	       "Raft has let go of the first entries");
 
 static const char BALLAST[] = "SELECT id,length(body) FROM ballast ORDER BY id";
 static const char ITEMS[] = "SELECT id,uid FROM item ORDER BY id";
