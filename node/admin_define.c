@@ -86,13 +86,14 @@ static void read_cluster(const struct kv *kv, void *ctx)
 
 	if (!control_cluster(kv, &cluster))
 		return;
+	j->level = control_level(kv);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x", cluster.id[i]);
 }
 
 /* What we leave in a database carries the id of the cluster. A new cluster gets
- * one within moments of its first leader: an operator must not have to guess
- * when. */
+ * one, and its level, within moments of its first leader: an operator must not
+ * have to guess when. */
 static int find_cluster(struct plan_job *j)
 {
 	const struct clock *clock = &j->node->clock;
@@ -140,12 +141,12 @@ static void run_plan(struct job *job)
 				 .current = j->current,
 				 .prune = j->wanted->prune,
 				 .creates = j->wanted->create,
-				 .level = j->level,
 				 .others = &others};
 
 	j->code = find_cluster(j);
 	if (j->code)
 		return;
+	env.level = j->level;
 	config_problems_init(&j->problems);
 	struct define_text *d =
 		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
@@ -337,6 +338,9 @@ static void apply(struct node *n, struct plan_job *j)
 	const char *hash = j->wanted->plan_hash;
 	const char *why = NULL;
 
+	/* The state has it, and its word of that is still on its way. */
+	if (j->level > n->members.level)
+		members_read_state(n);
 	if (catalog_revision(node_catalog(n)) != j->base_revision)
 		why = "another revision came into force meanwhile";
 	else if (!j->is_made && hash[0] && strcmp(hash, j->plan.hash) != 0)
@@ -466,7 +470,6 @@ void admin_define(struct node *n, struct door_request *request,
 	j->request = request;
 	j->wanted = copy_message(&body->base);
 	j->base_revision = catalog_revision(c);
-	j->level = n->members.level;
 	if (j->base_revision > 0)
 		j->current = copy_message(&catalog_definition(c)->base);
 	if (take_text(n, j))

@@ -144,15 +144,17 @@ size_t admission_proposals(const struct admission_leader *leader,
 	 * be deposed without knowing: what it proposes would only wait. */
 	if (!leader->is_settled)
 		return 0;
-	if (!leader->has_cluster && !leader->is_cluster_proposed)
-		out[k++].kind = ADMISSION_CLUSTER;
-	if (!leader->is_election_told)
-		out[k++].kind = ADMISSION_ELECTED;
+	/* In front of the id, for which plans wait: the first definition of a
+	 * new cluster is not planned for an old one. */
 	uint32_t level = admission_level(members, n);
 	if (level > leader->level) {
 		out[k].kind = ADMISSION_LEVEL;
 		out[k++].level = level;
 	}
+	if (!leader->has_cluster && !leader->is_cluster_proposed)
+		out[k++].kind = ADMISSION_CLUSTER;
+	if (!leader->is_election_told)
+		out[k++].kind = ADMISSION_ELECTED;
 	for (size_t i = 0; i < n; i++) {
 		if (!needs_record(&members[i]))
 			continue;

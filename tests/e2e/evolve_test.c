@@ -404,7 +404,6 @@ static void test_sqlite_rebuilt_on_each_side(void **state)
 		link_once(i ? &r->b : &r->a, "CREATE TABLE post (id BIGINT "
 					     "PRIMARY KEY, title TEXT)");
 	link_once(&r->a, "INSERT INTO post VALUES (1,'old'), (2,'old')");
-	stage_wait_level(&r->stage);
 	stage_define_pair(&r->stage, &r->a, &r->b,
 			  "    between: [a, b]\n    tables: [post, calm]\n");
 	stage_wait_running(&r->stage);

@@ -15,7 +15,6 @@
 
 static void load(struct rig *r, const char *lines)
 {
-	stage_wait_level(&r->stage);
 	stage_define_pair(&r->stage, &r->a, &r->b, lines);
 	stage_wait_equal(&r->stage, &r->a, &r->b,
 			 "SELECT id FROM t ORDER BY id");

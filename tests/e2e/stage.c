@@ -247,17 +247,3 @@ void stage_wait_logged(struct stage *s, const char *text)
 		stage_nap_ms(20);
 	}
 }
-
-void stage_wait_level(struct stage *s)
-{
-	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-
-	for (unsigned i = 0; i < STAGE_NODES;) {
-		if (stage_log_says(s, i, "event=cluster_level "))
-			i++;
-		else if (stage_now_ms() > until)
-			stage_fail(s, "node %u stays at the first level", i);
-		else
-			stage_nap_ms(20);
-	}
-}

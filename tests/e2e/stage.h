@@ -51,8 +51,6 @@ unsigned stage_leader(struct stage *s);
 /* Has the log of this node a line with the text; wait until some node's has. */
 bool stage_log_says(struct stage *s, unsigned node, const char *text);
 void stage_wait_logged(struct stage *s, const char *text);
-/* A new cluster plans as an old one until its nodes know their level. */
-void stage_wait_level(struct stage *s);
 
 /* Does the query give the same rows on both? Else why has the first ones that
  * differ. */

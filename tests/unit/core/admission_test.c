@@ -388,6 +388,20 @@ static void test_leader_raises_the_level_that_all_speak(void **state)
 	assert_int_equal(propose(&leader, &s, p), 0);
 }
 
+static void test_a_new_cluster_has_its_level_before_its_id(void **state)
+{
+	struct admission_proposal p[ADMISSION_PROPOSALS];
+	const struct admission_leader first = {
+		.is_settled = true, .is_election_told = true, .level = 1};
+	struct scene s = steady();
+
+	s.m[0].level = s.m[1].level = s.m[2].level = 3;
+
+	assert_int_equal(propose(&first, &s, p), 2);
+	assert_int_equal(p[0].kind, ADMISSION_LEVEL);
+	assert_int_equal(p[1].kind, ADMISSION_CLUSTER);
+}
+
 static void test_level_waits_for_who_is_away(void **state)
 {
 	struct scene s = steady();
@@ -437,6 +451,8 @@ int main(void)
 		cmocka_unit_test(test_leader_waits_for_an_unheard_member),
 		cmocka_unit_test(test_leader_records_what_is_only_pinned),
 		cmocka_unit_test(test_leader_raises_the_level_that_all_speak),
+		cmocka_unit_test(
+			test_a_new_cluster_has_its_level_before_its_id),
 		cmocka_unit_test(test_level_waits_for_who_is_away),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
