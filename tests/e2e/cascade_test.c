@@ -15,12 +15,17 @@ static const char ALL[] =
 	"UNION ALL SELECT 3, id, orders FROM line UNION ALL SELECT 4, id, "
 	"orders FROM note ORDER BY 1, 2";
 
+/* What b's load has read comes back to a, and would bring rows there that a has
+ * deleted by then: a row from b is waited for, which comes behind it. */
 static void load_and_pause(struct rig *r, const char *rows)
 {
+	rig_run_both(r, "CREATE TABLE last(id INTEGER PRIMARY KEY)");
 	stage_define_pair(&r->stage, &r->a, &r->b,
 			  "    between: [a, b]\n    tables: all\n");
 	stage_wait_equal(&r->stage, &r->a, &r->b, rows);
 	stage_wait_running(&r->stage);
+	link_once(&r->b, "INSERT INTO last VALUES (1)");
+	acts_wait_number(&r->stage, &r->a, "SELECT count(*) FROM last", 1);
 	acts_pause(&r->stage, "pair", "", true);
 	acts_wait_view(&r->stage,
 		       &(struct acts_view){"pair", "paused", "", ""});
