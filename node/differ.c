@@ -7,14 +7,11 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
-#include "connectors/mapping.h"
 #include "connectors/native.h"
 #include "connectors/odd.h"
 #include "node/admin_cells.h"
 #include "node/task/compare_row.h"
 #include "node/task/compare_sides.h"
-#include "node/task/condition.h"
-#include "proto/level.h"
 #include "proto/limits.h"
 
 enum {
@@ -34,9 +31,6 @@ struct seen {
 
 struct differ {
 	struct differ_plan plan;
-	struct task_spec spec;
-	struct arena tables; /* of first */
-	struct connector_table first;
 	struct compare_sides sides;
 	struct compare *compare;
 	/* Given by the comparison, and not looked at yet. */
@@ -84,51 +78,16 @@ static void plan_alike(void *ctx, size_t side, struct reader_row *row)
 }
 
 /* -- life ------------------------------------------------------------------ */
-static const Synod__Definition__Side *source_of(const struct catalog_table *t)
-{
-	for (size_t i = 0; i < t->table->n_sides; i++)
-		if (t->table->sides[i]->is_source)
-			return t->table->sides[i];
-	return NULL;
-}
-
-static int open_first(struct differ *d, struct err *e)
-{
-	const struct catalog_table *t = d->plan.table;
-	const struct task_ports *p = d->plan.ports;
-	const Synod__Definition__Side *side = source_of(t);
-	const Synod__Definition__Connection *c =
-		side ? catalog_connection(d->spec.catalog, side->connection_id)
-		     : NULL;
-
-	d->spec.connector = c ? p->connector(p->ctx, c->type) : NULL;
-	d->spec.target.connection = c;
-	if (!d->spec.connector || !d->spec.connector->reader_open)
-		return err_set(e, ERR_INVALID, "%s cannot be compared",
-			       c ? c->name : "a table without a source");
-	d->first = (struct connector_table){
-		.table = mapping_table(t->table, side, &d->tables),
-		.side = side,
-		.is_two_way = t->sync->is_two_way,
-		.may_odd = d->spec.level >= LEVEL_ODD};
-	condition_open(&d->first, d->spec.scripts);
-	return 0;
-}
-
 int differ_new(const struct differ_plan *plan, struct differ **out,
 	       struct err *e)
 {
 	struct differ *d = mem_zero(1, sizeof *d);
 
 	d->plan = *plan;
-	d->spec = *plan->spec;
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
-	arena_init(&d->tables, 4096);
 	arena_init(&d->arena, 65536);
-	int rc = open_first(d, e);
-	if (rc == 0)
-		rc = compare_sides_open(&d->sides, &d->spec, plan->ports,
-					&d->first, e);
+	int rc = compare_sides_open_table(&d->sides, plan->spec, plan->ports,
+					  plan->table, e);
 	if (rc) {
 		differ_free(d);
 		return rc;
@@ -136,7 +95,7 @@ int differ_new(const struct differ_plan *plan, struct differ **out,
 	const struct compare_plan to = {
 		.sides = d->sides.list,
 		.n_sides = d->sides.n,
-		.folder = d->spec.scratch,
+		.folder = plan->spec->scratch,
 		.ctx = d,
 		.mark = plan_mark,
 		.has_arrived = plan_has_arrived,
@@ -156,9 +115,7 @@ void differ_free(struct differ *d)
 		return;
 	compare_free(d->compare);
 	compare_sides_close(&d->sides);
-	condition_close(&d->first);
 	value_buf_free(&d->buf);
-	arena_free(&d->tables);
 	arena_free(&d->arena);
 	pthread_mutex_destroy(&d->lock);
 	free(d->seen);
@@ -332,7 +289,7 @@ static size_t room_of(const struct differ_report *r)
 
 static void judge(struct differ *d)
 {
-	bool keeps_left = d->first.side->keeps_left;
+	bool keeps_left = d->sides.tables[0].side->keeps_left;
 	struct compare_cell *cells =
 		arena_alloc(&d->arena, d->sides.n * sizeof *cells);
 

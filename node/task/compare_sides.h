@@ -11,7 +11,8 @@ struct compare_sides {
 	struct compare_side *list;      /* [0]: the one in question */
 	size_t n;
 	struct alike *alike; /* NULL: rows are compared as they are */
-	struct arena arena;  /* tables as their sides have them */
+	bool owns_first;
+	struct arena arena; /* tables as their sides have them */
 };
 
 /* first: the table as spec's own connection has it, borrowed with its condition
@@ -21,6 +22,12 @@ struct compare_sides {
 int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		       const struct task_ports *ports,
 		       const struct connector_table *first, struct err *e);
+/* Likewise for whoever is no task: spec has no connection, and the first side
+ * is the table's first source. */
+int compare_sides_open_table(struct compare_sides *s,
+			     const struct task_spec *spec,
+			     const struct task_ports *ports,
+			     const struct catalog_table *t, struct err *e);
 void compare_sides_close(struct compare_sides *s);
 
 #endif
