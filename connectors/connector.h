@@ -450,6 +450,7 @@ struct connector_option {
 	int64_t max;  /* of a number, which is at least 1 then; 0: any */
 	bool is_path; /* of a file; relative to base_dir */
 	const char *const *words; /* allowed values; NULL: any */
+	uint32_t level; /* of a cluster whose nodes all know it; 0: any */
 };
 
 struct connector {

@@ -66,7 +66,9 @@ enum {
 	/* And which side of a table heals first. */
 	LEVEL_ELDER = 3,
 	/* Fields that a CHECK ties are merged as one. */
-	LEVEL_TIES = 3
+	LEVEL_TIES = 3,
+	/* Our table in MariaDB may stand in another database. */
+	LEVEL_SCHEMA_APART = 3
 };
 
 /* What this program does not know at all. */

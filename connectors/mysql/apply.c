@@ -238,7 +238,7 @@ static void move_checkpoint(struct apply_handle *h, const struct apply_group *g)
 	struct my_sql *sql = &h->packet;
 
 	my_sql_add(sql, "UPDATE ");
-	my_sql_table(sql, h->options.database, MY_CHECKPOINT_TABLE);
+	my_sql_table(sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
 	my_sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
 	if (g->mark.len) {
 		my_sql_add(sql, ", mark = ");

@@ -151,6 +151,10 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 		     struct err *e);
 int my_capture_query(struct capture_handle *h, const struct load_room *room,
 		     struct err *e);
+/* Does a statement mean the table, in a session that uses this database? */
+bool my_capture_is_named(const struct table_name *table,
+			 const struct statement_name *name,
+			 struct bytes database);
 /* The transaction that is open ends here. */
 void my_capture_commit(struct capture_handle *h, struct change_writer *w);
 /* What changes a row of the planned table has to be seen by its load. */

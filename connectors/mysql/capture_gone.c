@@ -1,12 +1,21 @@
 /* A table that is dropped, or gets another name, is often back at once: a
  * migration puts a copy into its place, a dump is read back. What rows that one
  * brought along nobody is told, so it heals. */
+#include <inttypes.h>
+#include <string.h>
+
 #include "connectors/mysql/capture.h"
+#include "connectors/mysql/sql.h"
 
 enum {
 	/* The stream stands in front of it for so long. */
 	GONE_WAIT_MS = 3000,
 	GONE_LOOK_MS = 20,
+	/* Behind a DROP, among which what became of the name is looked for. */
+	GONE_EVENTS = 10000,
+	/* Of SHOW BINLOG EVENTS. */
+	COLUMN_TYPE = 2,
+	COLUMN_INFO = 5,
 };
 
 int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
@@ -41,22 +50,81 @@ void my_capture_let_others_win(struct capture_handle *h, size_t i)
 	h->is_news = true;
 }
 
+/* The server shows a statement as "use `database`; text". */
+static struct bytes split_shown(const char *shown, struct bytes *database)
+{
+	static const char use[] = "use `", behind[] = "`; ";
+	const char *end = strncmp(shown, use, sizeof use - 1) == 0
+				  ? strstr(shown, behind)
+				  : NULL;
+	const char *text = end ? end + sizeof behind - 1 : shown;
+
+	*database = (struct bytes){0};
+	if (end)
+		*database = (struct bytes){
+			(const uint8_t *)shown + sizeof use - 1,
+			(size_t)(end - shown) - (sizeof use - 1)};
+	return (struct bytes){(const uint8_t *)text, strlen(text)};
+}
+
+enum coming { COMES_LATER, COMES_RENAMED, COMES_ANEW };
+
+static enum coming coming_of(const struct table_name *table, const char *shown)
+{
+	struct bytes database;
+	const struct bytes text = split_shown(shown, &database);
+	const struct statement s = my_statement_read(text);
+	struct bytes at = s.names;
+	struct statement_renamed r;
+
+	while (my_statement_next_renamed(&s, &at, &r))
+		if (my_capture_is_named(table, &r.to, database))
+			return COMES_RENAMED;
+	return my_statement_mentions(text, "create") &&
+			       my_statement_mentions(text, table->name)
+		       ? COMES_ANEW
+		       : COMES_LATER;
+}
+
+/* Has another table been given its name? That one was complete by then, which a
+ * table that a dump makes is not. In doubt: no. */
+static bool is_replaced(struct capture_handle *h, size_t i)
+{
+	enum coming coming = COMES_LATER;
+	struct my_sql sql;
+	MYSQL_RES *rows;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SHOW BINLOG EVENTS IN ");
+	my_sql_text(&sql, h->now.file);
+	my_sql_add(&sql, " FROM %" PRIu64 " LIMIT %d", h->now.pos, GONE_EVENTS);
+	int error = my_session_query(&h->side, sql.text, &rows, NULL);
+	my_sql_free(&sql);
+	if (error)
+		return false;
+	for (MYSQL_ROW row;
+	     coming == COMES_LATER && (row = mysql_fetch_row(rows));)
+		if (row[COLUMN_TYPE] && row[COLUMN_INFO] &&
+		    strcmp(row[COLUMN_TYPE], "Query") == 0)
+			coming = coming_of(&h->names[i], row[COLUMN_INFO]);
+	mysql_free_result(rows);
+	return coming == COMES_RENAMED;
+}
+
 int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 		    struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
-	bool is_for_person = is_dropped && t->is_two_way;
 	struct my_schema_table now;
 
 	int error = my_capture_side(h, e);
 	if (!error)
-		error = my_capture_await(h, i, is_for_person ? 0 : GONE_WAIT_MS,
-					 &now, e);
+		error = my_capture_await(h, i, GONE_WAIT_MS, &now, e);
 	if (error && error != ERR_NOTFOUND)
 		return error;
 	/* While its rows are still being read back, ours would be in the way:
 	 * a person knows when that is done. */
-	if (is_for_person) {
+	if (is_dropped && t->is_two_way && (error || !is_replaced(h, i))) {
 		my_capture_let_others_win(h, i);
 		return err_about(
 			e,

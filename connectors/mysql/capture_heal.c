@@ -315,7 +315,7 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 		return 0;
 	my_sql_init(&sql);
 	my_sql_add(&sql, "SELECT task, applied_index FROM ");
-	my_sql_table(&sql, h->options.database, MY_CHECKPOINT_TABLE);
+	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
 	my_sql_add(&sql, " WHERE cluster = ");
 	my_sql_text(&sql, h->setup.target.cluster);
 	error = my_fetch_at(&h->side, sql.text, &rows, e);

@@ -10,17 +10,20 @@ static bool is_text(struct bytes b, const char *text)
 		b, (struct bytes){(const uint8_t *)text, strlen(text)});
 }
 
-static struct bytes database_of(const struct capture_handle *h,
-				const struct statement_name *name)
+bool my_capture_is_named(const struct table_name *table,
+			 const struct statement_name *name,
+			 struct bytes database)
 {
-	return name->database.len ? name->database : h->in.event.query.database;
+	return is_text(name->name, table->name) &&
+	       is_text(name->database.len ? name->database : database,
+		       table->database);
 }
 
 static bool is_table(const struct capture_handle *h, size_t i,
 		     const struct statement_name *name)
 {
-	return is_text(name->name, h->names[i].name) &&
-	       is_text(database_of(h, name), h->names[i].database);
+	return my_capture_is_named(&h->names[i], name,
+				   h->in.event.query.database);
 }
 
 /* 1: given, or not to be given; 0: no room. */

@@ -128,7 +128,8 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 		.names = h->names,
 		.schemas = h->schemas,
 		.n = n,
-		.checkpoint = {h->options.database, MY_CHECKPOINT_TABLE, NULL},
+		.checkpoint = {my_options_schema(&h->options),
+			       MY_CHECKPOINT_TABLE, NULL},
 		.charsets = &h->charsets,
 		.widths = widths};
 	return 0;

@@ -8,6 +8,7 @@
 #include "connectors/mysql/capture.h"
 #include "proto/kept.h"
 #include "proto/level.h"
+#include "proto/limits.h"
 
 enum {
 	/* A source's clock may be ahead of ours by so much; beyond, its stamps
@@ -260,6 +261,9 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 	    memcmp(cluster->data.data, mine, cluster->data.len) != 0 ||
 	    !number_at(&row[t->task_at], &task_id) ||
 	    !number_at(&row[t->applied_at], &index))
+		return;
+	if (t->is_elsewhere &&
+	    task_id % (LIMIT_CONNECTIONS + 1) != h->setup.task_id)
 		return;
 	if (w->is_open)
 		change_abort(w);

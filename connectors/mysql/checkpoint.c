@@ -3,11 +3,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "connectors/mysql/sql.h"
 
-int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
-			 bool *out, struct err *e)
+static int exists(struct my_session *s, const char *database, bool *out,
+		  struct err *e)
 {
 	struct my_sql sql;
 	char text[8];
@@ -15,7 +16,7 @@ int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 	my_sql_init(&sql);
 	my_sql_add(&sql, "SELECT COUNT(*) FROM information_schema.tables WHERE "
 			 "table_schema = ");
-	my_sql_text(&sql, o->database);
+	my_sql_text(&sql, database);
 	my_sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE "'");
 	int error = my_session_text(s, sql.text, text, sizeof text, e);
 	my_sql_free(&sql);
@@ -24,9 +25,21 @@ int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 	return error;
 }
 
+int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
+			 bool *out, struct err *e)
+{
+	return exists(s, my_options_schema(o), out, e);
+}
+
 static void table(struct my_sql *sql, const struct my_options *o)
 {
-	my_sql_table(sql, o->database, MY_CHECKPOINT_TABLE);
+	my_sql_table(sql, my_options_schema(o), MY_CHECKPOINT_TABLE);
+}
+
+static void create_database(struct my_sql *sql, const struct my_options *o)
+{
+	my_sql_add(sql, "CREATE DATABASE IF NOT EXISTS ");
+	my_sql_name(sql, o->schema);
 }
 
 static void create_table(struct my_sql *sql, const struct my_options *o)
@@ -48,6 +61,10 @@ const char *my_checkpoint_repair(const struct my_options *o,
 	struct my_sql sql;
 
 	my_sql_init(&sql);
+	if (o->schema[0]) {
+		create_database(&sql, o);
+		my_sql_add(&sql, "; ");
+	}
 	create_table(&sql, o);
 	my_sql_add(&sql, "; GRANT SELECT, INSERT, UPDATE, DELETE ON ");
 	table(&sql, o);
@@ -70,6 +87,12 @@ int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
 	if (error || is_there)
 		return error;
 	my_sql_init(&sql);
+	if (o->schema[0]) {
+		/* Its owner may have made it, and given us the table alone. */
+		create_database(&sql, o);
+		(void)my_session_run(s, sql.text, NULL);
+		my_sql_clear(&sql);
+	}
 	create_table(&sql, o);
 	error = my_session_run(s, sql.text, e);
 	my_sql_free(&sql);
@@ -93,7 +116,7 @@ static int has_marks(struct my_session *s, const struct my_options *o,
 	my_sql_init(&sql);
 	my_sql_add(&sql, "SELECT COUNT(*) FROM information_schema.columns "
 			 "WHERE table_schema = ");
-	my_sql_text(&sql, o->database);
+	my_sql_text(&sql, my_options_schema(o));
 	my_sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE
 			 "' AND column_name = 'mark'");
 	int error = my_session_text(s, sql.text, text, sizeof text, e);
@@ -139,17 +162,23 @@ struct row {
 	uint64_t epoch, applied, session;
 };
 
+/* A task's row in the table of one database. */
+struct place {
+	const char *database;
+	const struct my_checkpoint_task *task;
+};
+
 /* how: "" or " FOR UPDATE". */
-static int read_row(struct my_session *s, const struct my_checkpoint_task *t,
+static int read_row(struct my_session *s, const struct place *p,
 		    const char *how, struct row *out, struct err *e)
 {
 	struct my_sql sql;
 	MYSQL_RES *rows;
 
 	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT epoch, applied_index, session "
-			 "FROM " MY_CHECKPOINT_TABLE);
-	where(&sql, t);
+	my_sql_add(&sql, "SELECT epoch, applied_index, session FROM ");
+	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
+	where(&sql, p->task);
 	my_sql_add(&sql, "%s", how);
 	int error = my_session_query(s, sql.text, &rows, e);
 	my_sql_free(&sql);
@@ -174,49 +203,87 @@ static int fenced(const struct my_checkpoint_task *t, struct err *e)
 		       t->task, t->epoch);
 }
 
-static int write_row(struct my_session *s, const struct my_options *o,
-		     const struct my_checkpoint_task *t, bool is_there,
-		     struct err *e)
+static int write_row(struct my_session *s, const struct place *p,
+		     const struct row *row, struct err *e)
 {
+	const struct my_checkpoint_task *t = p->task;
 	struct my_sql sql;
 
 	my_sql_init(&sql);
-	if (is_there) {
-		my_sql_add(&sql, "UPDATE ");
-		table(&sql, o);
+	my_sql_add(&sql, "%s", row->is_there ? "UPDATE " : "INSERT INTO ");
+	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
+	if (row->is_there) {
 		my_sql_add(&sql,
 			   " SET epoch = %" PRIu64
 			   ", session = CONNECTION_ID()",
 			   t->epoch);
 		where(&sql, t);
 	} else {
-		my_sql_add(&sql, "INSERT INTO ");
-		table(&sql, o);
 		my_sql_add(&sql, " (cluster, task, epoch, applied_index, "
 				 "session) VALUES (");
 		my_sql_text(&sql, t->cluster);
 		my_sql_add(&sql,
-			   ", %" PRIu32 ", %" PRIu64 ", 0, CONNECTION_ID())",
-			   t->task, t->epoch);
+			   ", %" PRIu32 ", %" PRIu64 ", %" PRIu64
+			   ", CONNECTION_ID())",
+			   t->task, t->epoch, row->applied);
 	}
 	int error = my_session_run(s, sql.text, e);
 	my_sql_free(&sql);
 	return error;
 }
 
-static int take(struct my_session *s, const struct my_options *o,
-		const struct my_checkpoint_task *t, uint64_t *applied,
-		struct err *e)
+static int delete_row(struct my_session *s, const struct place *p,
+		      struct err *e)
+{
+	struct my_sql sql;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "DELETE FROM ");
+	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
+	where(&sql, p->task);
+	int error = my_session_run(s, sql.text, e);
+	my_sql_free(&sql);
+	return error;
+}
+
+static int lock_row(struct my_session *s, const struct place *p,
+		    struct row *out, struct err *e)
+{
+	int error = read_row(s, p, " FOR UPDATE", out, e);
+
+	return !error && out->is_there && out->epoch > p->task->epoch
+		       ? fenced(p->task, e)
+		       : error;
+}
+
+/* An owner that still writes by the former row finds none, and is fenced. One
+ * that a dump has brought back says nothing. */
+static int bring_along(struct my_session *s, const struct place *former,
+		       struct row *row, struct err *e)
+{
+	struct row old;
+
+	int error = lock_row(s, former, &old, e);
+	if (error || !old.is_there)
+		return error;
+	if (!row->is_there)
+		row->applied = old.applied;
+	return delete_row(s, former, e);
+}
+
+/* former: NULL, or where the row may stand instead. */
+static int take(struct my_session *s, const struct place *p,
+		const struct place *former, uint64_t *applied, struct err *e)
 {
 	struct row row;
 
 	int error = my_session_run(s, "START TRANSACTION", e);
 	if (!error)
-		error = read_row(s, t, " FOR UPDATE", &row, e);
-	if (!error && row.is_there && row.epoch > t->epoch)
-		error = fenced(t, e);
+		error = lock_row(s, p, &row, e);
+	if (!error && former)
+		error = bring_along(s, former, &row, e);
 	if (!error)
-		error = write_row(s, o, t, row.is_there, e);
+		error = write_row(s, p, &row, e);
 	/* Two that begin at once both found no row: the other one was first. */
 	if (error == ERR_DATA)
 		error = err_set(e, ERR_BUSY, "the row was made just now");
@@ -232,13 +299,13 @@ static int take(struct my_session *s, const struct my_options *o,
 /* What an older epoch has open there holds the row that we are about to take:
  * a frozen process would hold it until the server gives up on it. Connections
  * of our own account need no privilege to be ended. */
-static int end_older(struct my_session *s, const struct my_checkpoint_task *t,
-		     struct err *e)
+static int end_older(struct my_session *s, const struct place *p, struct err *e)
 {
+	const struct my_checkpoint_task *t = p->task;
 	char sql[64];
 	struct row row;
 
-	int error = read_row(s, t, "", &row, e);
+	int error = read_row(s, p, "", &row, e);
 	if (error || !row.is_there)
 		return error;
 	if (row.epoch > t->epoch)
@@ -249,44 +316,75 @@ static int end_older(struct my_session *s, const struct my_checkpoint_task *t,
 	return s->is_broken ? error : 0;
 }
 
+/* Is there another table of ours in the connection's own database? */
+static int has_former(struct my_session *s, const struct my_options *o,
+		      bool *out, struct err *e)
+{
+	*out = false;
+	if (strcasecmp(my_options_schema(o), o->database) == 0)
+		return 0;
+	return exists(s, o->database, out, e);
+}
+
+/* With the row of the last task, if we may. */
+static void drop_former(struct my_session *s, const struct my_options *o)
+{
+	struct my_sql sql;
+	char text[8];
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SELECT 1 FROM ");
+	my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
+	if (my_session_text(s, sql.text, text, sizeof text, NULL) ==
+	    ERR_NOTFOUND) {
+		my_sql_clear(&sql);
+		my_sql_add(&sql, "DROP TABLE IF EXISTS ");
+		my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
+		(void)my_session_run(s, sql.text, NULL);
+	}
+	my_sql_free(&sql);
+}
+
 int my_checkpoint_take(struct my_session *s, const struct my_options *o,
 		       const struct my_checkpoint_task *t, uint64_t *applied,
 		       struct err *e)
 {
-	int error = my_session_run(
-		s, "SET SESSION innodb_lock_wait_timeout = 1", e);
+	static const char briefly[] =
+		"SET SESSION innodb_lock_wait_timeout = 1";
+	static const char as_ever[] =
+		"SET SESSION innodb_lock_wait_timeout = 5";
+	const struct place now = {my_options_schema(o), t};
+	const struct place own = {o->database, t};
+	bool is_moved;
+
+	int error = has_former(s, o, &is_moved, e);
+	if (!error)
+		error = my_session_run(s, briefly, e);
 	if (error)
 		return error;
-	error = take(s, o, t, applied, e);
+	const struct place *former = is_moved ? &own : NULL;
+	error = take(s, &now, former, applied, e);
 	if (error == ERR_BUSY) { /* somebody holds the row */
-		error = end_older(s, t, e);
+		error = end_older(s, &now, e);
+		if (!error && former)
+			error = end_older(s, former, e);
 		if (!error)
-			error = my_session_run(
-				s, "SET SESSION innodb_lock_wait_timeout = 5",
-				e);
+			error = my_session_run(s, as_ever, e);
 		if (!error)
-			error = take(s, o, t, applied, e);
+			error = take(s, &now, former, applied, e);
 	}
-	return error ? error
-		     : my_session_run(
-			       s, "SET SESSION innodb_lock_wait_timeout = 5",
-			       e);
+	if (!error && former)
+		drop_former(s, o);
+	return error ? error : my_session_run(s, as_ever, e);
 }
 
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
 			 const struct my_checkpoint_task *t, struct err *e)
 {
 	bool is_there = false;
-	struct my_sql sql;
 
 	int error = my_checkpoint_exists(s, o, &is_there, e);
 	if (error || !is_there)
 		return error;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "DELETE FROM ");
-	table(&sql, o);
-	where(&sql, t);
-	error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
-	return error;
+	return delete_row(s, &(struct place){my_options_schema(o), t}, e);
 }

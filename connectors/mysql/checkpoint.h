@@ -8,9 +8,9 @@
 
 #include "connectors/mysql/session.h"
 
-/* In the database of the connection. Its columns, in this order: cluster
- * (char(32) ascii), task, epoch, applied_index, session (bigint unsigned), mark
- * (blob). */
+/* In the database that my_options_schema names. Its columns, in this order:
+ * cluster (char(32) ascii), task, epoch, applied_index, session (bigint
+ * unsigned), mark (blob). */
 #define MY_CHECKPOINT_TABLE "_synod_checkpoint"
 
 /* Create the table where it is missing. ERR_PERMISSION says what has to be run.
@@ -27,7 +27,8 @@ const char *my_checkpoint_repair(const struct my_options *o,
 int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 			 bool *out, struct err *e);
 
-/* The fence: our epoch into the task's row, which is made when it is not there.
+/* The fence: our epoch into the task's row, which is made when it is not there,
+ * or brought from the connection's own database where the table has left that.
  * Ends what an older owner has open. ERR_FENCED: a newer epoch is there. */
 struct my_checkpoint_task {
 	const char *cluster;

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "proto/level.h"
 #include "proto/limits.h"
 
 static const char *const tls_words[] = {"disable", "prefer", "require",
@@ -31,6 +32,11 @@ const struct connector_option my_options_list[] = {
 	{.name = "server_id",
 	 .doc = "As which replica the binlog is read; default: one of ours.",
 	 .is_number = true},
+	{.name = "schema",
+	 .doc = "Database for our own table, where tools that compare the "
+		"application's with its models do not see it; default: the "
+		"same.",
+	 .level = LEVEL_SCHEMA_APART},
 	{.name = NULL},
 };
 
@@ -137,6 +143,8 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	if (!error)
 		error = copy(o->database, sizeof o->database, t, "database", e);
 	if (!error)
+		error = copy(o->schema, sizeof o->schema, t, "schema", e);
+	if (!error)
 		error = copy(o->user, sizeof o->user, t, "user", e);
 	if (!error)
 		error = copy(o->ca, sizeof o->ca, t, "ca", e);
@@ -155,6 +163,11 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	}
 	o->port = port;
 	return 0;
+}
+
+const char *my_options_schema(const struct my_options *o)
+{
+	return o->schema[0] ? o->schema : o->database;
 }
 
 void my_options_clear(struct my_options *o)

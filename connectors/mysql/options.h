@@ -30,7 +30,8 @@ struct my_options {
 	char host[MY_OPTIONS_TEXT_MAX]; /* begins with '/': a unix socket */
 	unsigned port;
 	char database[MY_OPTIONS_NAME_MAX], user[MY_OPTIONS_NAME_MAX];
-	char *password; /* or NULL; wiped by clear */
+	char schema[MY_OPTIONS_NAME_MAX]; /* "": see my_options_schema */
+	char *password;                   /* or NULL; wiped by clear */
 	enum my_tls tls;
 	char ca[MY_OPTIONS_TEXT_MAX];
 	uint32_t server_id; /* as which the capture reads the binlog */
@@ -40,6 +41,8 @@ struct my_options {
 /* ERR_INVALID names the option; ERR_NOTFOUND the secret. */
 int my_options_read(struct my_options *o, const struct connector_target *t,
 		    struct err *e);
+/* The database in which our own table stands. */
+const char *my_options_schema(const struct my_options *o);
 void my_options_clear(struct my_options *o);
 
 #endif

@@ -83,7 +83,7 @@ static const char *needed(const struct connector_table *t)
 /* The least that our account needs: a script. */
 static void grant_all(const struct my_preflight *p, struct my_sql *out)
 {
-	struct my_schema_table t = {.database = p->options->database,
+	struct my_schema_table t = {.database = my_options_schema(p->options),
 				    .name = MY_CHECKPOINT_TABLE};
 	char what[64];
 
@@ -91,6 +91,12 @@ static void grant_all(const struct my_preflight *p, struct my_sql *out)
 		 my_flavour_monitor(&p->session->flavour));
 	if (my_preflight_is_source(p))
 		grant(p, what, NULL, out);
+	if (my_preflight_is_target(p) && p->options->schema[0]) {
+		my_sql_add(out, "%sCREATE DATABASE IF NOT EXISTS ",
+			   out->len ? " " : "");
+		my_sql_name(out, p->options->schema);
+		my_sql_add(out, ";");
+	}
 	if (my_preflight_is_target(p))
 		grant(p, "CREATE, SELECT, INSERT, UPDATE, DELETE", &t, out);
 	for (size_t i = 0; i < p->n; i++) {
@@ -130,7 +136,7 @@ static int note_missing(const struct my_preflight *p, const char *list,
 static int note_all(const struct my_preflight *p, struct my_sql *missing,
 		    struct err *e)
 {
-	struct my_schema_table t = {.database = p->options->database,
+	struct my_schema_table t = {.database = my_options_schema(p->options),
 				    .name = MY_CHECKPOINT_TABLE};
 	char what[64];
 	bool is_there = false;

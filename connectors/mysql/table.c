@@ -252,6 +252,21 @@ static int match_use(struct table *t, const struct table_plan *plan,
 	return look_for_width(plan, use, e);
 }
 
+static bool is_of(const struct binlog_map *m, const struct table_name *name)
+{
+	return is_name(m->database, name->database) &&
+	       (is_name(m->table, name->name) ||
+		(name->former && is_name(m->table, name->former)));
+}
+
+/* In whatever database: an apply task may have been told another one before we
+ * are. */
+static bool is_checkpoint(const struct binlog_map *m,
+			  const struct table_plan *plan)
+{
+	return is_name(m->table, plan->checkpoint.name);
+}
+
 static int match_checkpoint(struct table *t, const struct table_plan *plan,
 			    struct err *e)
 {
@@ -261,7 +276,8 @@ static int match_checkpoint(struct table *t, const struct table_plan *plan,
 		find_column(&t->map, "cluster", &t->cluster_at) &&
 		find_column(&t->map, "task", &t->task_at) &&
 		find_column(&t->map, "applied_index", &t->applied_at);
-	return t->is_checkpoint
+	t->is_elsewhere = !is_of(&t->map, &plan->checkpoint);
+	return t->is_checkpoint || t->is_elsewhere
 		       ? 0
 		       : err_set(e, ERR_SCHEMA,
 				 "table %s.%s is not as we made it, or "
@@ -270,16 +286,9 @@ static int match_checkpoint(struct table *t, const struct table_plan *plan,
 				 plan->checkpoint.name);
 }
 
-static bool is_of(const struct binlog_map *m, const struct table_name *name)
-{
-	return is_name(m->database, name->database) &&
-	       (is_name(m->table, name->name) ||
-		(name->former && is_name(m->table, name->former)));
-}
-
 static bool is_ours(const struct binlog_map *m, const struct table_plan *plan)
 {
-	bool is = is_of(m, &plan->checkpoint);
+	bool is = is_checkpoint(m, plan);
 
 	for (size_t i = 0; i < plan->n && !is; i++)
 		is = is_of(m, &plan->names[i]);
@@ -288,7 +297,7 @@ static bool is_ours(const struct binlog_map *m, const struct table_plan *plan)
 
 static int match(struct table *t, const struct table_plan *plan, struct err *e)
 {
-	if (is_of(&t->map, &plan->checkpoint))
+	if (is_checkpoint(&t->map, plan))
 		return match_checkpoint(t, plan, e);
 	t->uses = arena_alloc(&t->arena, (plan->n + 1) * sizeof *t->uses);
 	for (size_t i = 0; i < plan->n; i++) {

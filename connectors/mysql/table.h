@@ -30,6 +30,7 @@ struct table {
 	size_t n_uses;
 	/* Our own checkpoint table: places of its columns. */
 	bool is_checkpoint;
+	bool is_elsewhere; /* it may be that of another connection */
 	uint32_t cluster_at, task_at, applied_at;
 	uint32_t mark_at; /* TABLE_NOT_YET: an older one */
 };

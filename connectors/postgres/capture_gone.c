@@ -2,12 +2,15 @@
  * publication holds tables by what they are: one that is still in it was
  * renamed, and often comes back. One that is not was dropped. What somebody
  * makes in its place is empty at first, and that its rows are missing there
- * says nothing: the other sides must not lose theirs for it. */
+ * says nothing: the other sides must not lose theirs for it. A copy that was
+ * filled under another name is complete, and heals like any that is swapped in.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/publication.h"
+#include "connectors/postgres/sql.h"
 
 /* 1: the publication still has what it was, or we took it out. */
 static int is_kept(struct capture_handle *h, uint32_t member, struct err *e)
@@ -54,6 +57,34 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 		t->side->table);
 }
 
+/* 1: it had rows before it got its name. RENAME writes the table's row in
+ * pg_type anew; so does another owner, whom a dump names before the rows. */
+static int is_renamed_copy(struct capture_handle *h,
+			   const struct schema_table *t, struct err *e)
+{
+	struct sql sql;
+	PGresult *r;
+
+	if (!t->can_select)
+		return 0;
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "select from (select xmin, cmin from ");
+	pg_sql_table(&sql, t->schema, t->name);
+	pg_sql_add(&sql,
+		   " limit 1000) r, pg_type y where y.typrelid = %" PRIu32
+		   " and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
+		   "r.cmin::text::bigint) limit 1",
+		   t->oid);
+	const struct session_call call = {.sql = sql.text};
+	int error = pg_session_call(&h->side, &call, &r, e);
+	pg_sql_free(&sql);
+	if (error)
+		return error;
+	int n = PQntuples(r);
+	PQclear(r);
+	return n;
+}
+
 int pg_capture_check_another(struct capture_handle *h, size_t i,
 			     const struct position_table *was, struct err *e)
 {
@@ -72,11 +103,14 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 		return rc;
 	const struct position_shape shape =
 		pg_altered_shape(now, t, was->shape.n);
-	/* Else it was only taken out of the publication. */
-	return shape.definition != was->shape.definition &&
-			       shape.files != was->shape.files
-		       ? dropped(t, e)
-		       : 0;
+	/* It was only taken out of the publication. */
+	if (shape.definition == was->shape.definition ||
+	    shape.files == was->shape.files)
+		return 0;
+	rc = is_renamed_copy(h, &h->schemas[i], e);
+	if (rc)
+		return rc < 0 ? rc : 0;
+	return dropped(t, e);
 }
 
 /* Before the publication forgets what is paused. */

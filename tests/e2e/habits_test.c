@@ -4,6 +4,9 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -101,6 +104,35 @@ static void test_a_rebuilt_table_costs_the_others_nothing(void **state)
 	rig_close(&r);
 }
 
+/* Nobody is asked, and what the application does right behind it counts. */
+static void rebuild_by_copy(enum side_kind kind, const char *make_copy)
+{
+	static const char rows[] = "SELECT * FROM t ORDER BY id";
+	struct rig r;
+
+	rig_open(&r, kind, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, 1), (2, 2), (3, 4)");
+	load(&r, ALL);
+
+	link_once(&r.a, make_copy);
+	link_once(&r.a, "INSERT INTO fresh SELECT * FROM t WHERE id > 1; DROP "
+			"TABLE t; ALTER TABLE fresh RENAME TO t");
+	link_once(&r.a, "UPDATE t SET n = 8 WHERE id = 2");
+	link_once(&r.b, "INSERT INTO t VALUES (4, 16)");
+
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 28);
+	stage_wait_equal(&r.stage, &r.a, &r.b, rows);
+	rig_close(&r);
+}
+
+static void test_a_table_that_is_rebuilt_by_a_copy_goes_on(void **state)
+{
+	rebuild_by_copy(SIDE_POSTGRES,
+			"CREATE TABLE public.fresh (LIKE t INCLUDING ALL)");
+	rebuild_by_copy(SIDE_MARIADB, "CREATE TABLE fresh LIKE t");
+}
+
 static void test_a_locked_table_is_named(void **state)
 {
 	struct rig r;
@@ -151,16 +183,57 @@ static void test_global_settings_of_mariadb_do_no_harm(void **state)
 	rig_close(&r);
 }
 
+/* Rows that arrived would be counted again if its checkpoint were lost on the
+ * way, and come back as changes if it were not known for ours. */
+static void test_our_table_leaves_the_database_of_mariadb(void **state)
+{
+	static const char lines[] =
+		ALL "    conflicts: {fields: {n: {merge: add-deltas}}}\n";
+	static const char ours[] =
+		"SELECT count(*) FROM information_schema.tables WHERE "
+		"table_schema = DATABASE() AND table_name <> 't'";
+	struct rig r;
+
+	rig_open(&r, SIDE_MARIADB, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+	link_once(&r.b, "INSERT INTO t VALUES (1, 0)");
+	load(&r, lines);
+	acts_wait_number(&r.stage, &r.a, ours, 1);
+	assert_int_equal(my_server_run(r.my_servers[0], NULL,
+				       "GRANT ALL ON apart.* TO synod", NULL),
+			 0);
+	char *end = strrchr(r.a.yaml, '}');
+	(void)snprintf(end, (size_t)(r.a.yaml + sizeof r.a.yaml - end),
+		       ", schema: apart }\n");
+
+	for (int i = 0; i < 40; i++) {
+		rig_run_both(&r, "UPDATE t SET n = n + 1");
+		if (i == 20)
+			stage_define_pair(&r.stage, &r.a, &r.b, lines);
+	}
+
+	acts_wait_number(&r.stage, &r.a, ours, 0);
+	link_once(&r.b, "INSERT INTO t VALUES (2, 1000)");
+	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM t", 1080);
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
+	rig_check(&r);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_moments_keep_the_form_of_their_column),
 		cmocka_unit_test(test_columns_of_a_check_are_merged_as_one),
 		cmocka_unit_test(test_a_rebuilt_table_costs_the_others_nothing),
+		cmocka_unit_test(
+			test_a_table_that_is_rebuilt_by_a_copy_goes_on),
+		cmocka_unit_test(test_our_table_leaves_the_database_of_mariadb),
 		cmocka_unit_test(test_a_locked_table_is_named),
 		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
 		cmocka_unit_test(test_global_settings_of_mariadb_do_no_harm),
 	};
 
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
