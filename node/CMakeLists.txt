@@ -144,6 +144,7 @@ synod_room(synod_node
     stats_ledger.c
     stats_limits.c
     stats_task.c
+    stocktaking.c
     stop.c
     view.c
     worker.c

@@ -10,6 +10,7 @@
 #include "cluster/core/revision.h"
 #include "node/define.h"
 #include "node/node.h"
+#include "node/stocktaking.h"
 
 /* Until a new cluster has an id. */
 enum { CLUSTER_WAIT_US = 3000 * 1000, CLUSTER_LOOK_MS = 10 };
@@ -34,7 +35,8 @@ struct plan_job {
 	struct err e;
 	bool is_same_text; /* as the one in force */
 	bool is_made;      /* tables were, by the plan that the hash is of */
-	struct admin_test *test; /* of its rules; NULL: not asked for */
+	struct admin_test *test;         /* of its rules; NULL: not asked for */
+	struct stocktaking *stocktaking; /* NULL: it has not come so far */
 };
 
 static void free_job(struct plan_job *j)
@@ -45,6 +47,7 @@ static void free_job(struct plan_job *j)
 		protobuf_c_message_free_unpacked(&j->current->base, NULL);
 	define_plan_clear(&j->plan);
 	admin_test_free(j->test);
+	stocktaking_free(j->stocktaking);
 	config_problems_clear(&j->problems);
 	free(j->shown);
 	free(j);
@@ -110,15 +113,22 @@ static int find_cluster(struct plan_job *j)
 	}
 }
 
+/* Is it to be put in force, and nothing stands in the way? */
+static bool is_wanted(const struct plan_job *j)
+{
+	const char *hash = j->wanted->plan_hash;
+
+	return j->wanted->action ==
+		       SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY &&
+	       j->plan.n_failed == 0 && j->problems.n == 0 &&
+	       (j->is_made || !hash[0] || strcmp(hash, j->plan.hash) == 0);
+}
+
 /* Sides get the tables that they lack, and are looked at again. */
 static void create(struct plan_job *j, const struct define_text *d,
 		   struct define_env *env)
 {
-	const char *hash = j->wanted->plan_hash;
-
-	if (j->wanted->action != SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY ||
-	    j->plan.n_creates == 0 || j->plan.n_failed > 0 ||
-	    j->problems.n > 0 || (hash[0] && strcmp(hash, j->plan.hash) != 0))
+	if (j->plan.n_creates == 0 || !is_wanted(j))
 		return;
 	define_create(env, &j->plan);
 	if (j->plan.n_failed > 0)
@@ -146,6 +156,10 @@ static void run_plan(struct job *job)
 	j->code = find_cluster(j);
 	if (j->code)
 		return;
+	j->stocktaking = stocktaking_new(j->node, j->cluster, j->level);
+	const struct define_inventories inventories =
+		stocktaking_port(j->stocktaking);
+	env.inventories = &inventories;
 	env.level = j->level;
 	config_problems_init(&j->problems);
 	struct define_text *d =
@@ -157,6 +171,9 @@ static void run_plan(struct job *job)
 		create(j, d, &env);
 	define_text_free(d);
 	show_problems(j);
+	if (j->current && j->plan.definition && is_wanted(j))
+		stocktaking_take(j->stocktaking, j->current,
+				 j->plan.definition);
 	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST &&
 	    j->plan.definition)
 		j->test = admin_test_run(j->node->state, j->plan.definition);
@@ -325,6 +342,25 @@ static void propose(struct node *n, struct plan_job *j)
 	free(packed);
 }
 
+/* The next piece of an inventory; behind the last one, the revision. */
+static void propose_piece(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct plan_job *j = ctx;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__Inventory piece;
+
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_INVENTORY;
+	command.inventory = &piece;
+	if (code == 0 && stocktaking_next(j->stocktaking, &piece)) {
+		code = admin_propose(n, &command, propose_piece, j, NULL);
+		if (code == 0)
+			return;
+	}
+	if (code)
+		stocktaking_give_up(j->stocktaking, j->plan.definition);
+	propose(n, j);
+}
+
 static bool has_changes(const struct define_plan *p)
 {
 	for (size_t i = 0; i < p->n_changes; i++)
@@ -354,7 +390,7 @@ static void apply(struct node *n, struct plan_job *j)
 	} else if (!has_changes(&j->plan) && j->is_same_text) {
 		answer(j, j->base_revision, 0);
 	} else {
-		propose(n, j);
+		propose_piece(n, j, 0, 0);
 	}
 }
 

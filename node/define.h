@@ -45,6 +45,14 @@ char *define_absolute(const struct define_text *d, struct bytes text,
  */
 struct define_others; /* define_errand.h */
 
+/* A two-way table of a definition that is planned names an inventory. 0: its
+ * sides may be held against that; else e says why not, for people. */
+struct define_inventories {
+	void *ctx;
+	int (*fit)(void *ctx, const struct catalog *catalog, uint32_t table_id,
+		   struct err *e);
+};
+
 struct define_env {
 	define_connector connector;
 	const struct connector_secrets *secrets;
@@ -57,6 +65,7 @@ struct define_env {
 	uint32_t level; /* of the cluster: what the definition may say */
 	/* Ask for what this node does not reach; NULL: nobody does. */
 	const struct define_others *others;
+	const struct define_inventories *inventories; /* NULL: none is used */
 };
 
 struct define_change {

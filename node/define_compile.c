@@ -61,6 +61,12 @@ static void take_options(struct compile *c, const struct define_connection *k,
 				is_written = true;
 		if (!value || !is_written)
 			continue;
+		if (o->level > c->env->level)
+			config_problem_add(
+				c->problems, k->key->place, PROBLEM_CONFLICT,
+				"connection '%.64s': '%s' needs a "
+				"cluster whose nodes are all upgraded",
+				k->name, o->name);
 		Synod__Definition__Option *option =
 			arena_alloc(c->arena, sizeof *option);
 		synod__definition__option__init(option);
@@ -606,6 +612,7 @@ static int compile(struct compile *c, struct err *e)
 	int rc = settle(c, e);
 	if (rc)
 		return rc;
+	compile_put_back(c);
 	c->plan->definition = c->out;
 	define_compare(c);
 	return 0;

@@ -142,6 +142,9 @@ define_table_of(const struct define_sync *s,
  * Which copies no sync keeps any more; those that one keeps again are compared.
  */
 void compile_copies(struct compile *c);
+/* The definition is whole: two-way tables among them are made up for, where
+ * their inventories fit. */
+void compile_put_back(struct compile *c);
 
 /* -- define_apart.c --------------------------------------------------------
  * A table of the sync was taken: its sides may have to be held against each

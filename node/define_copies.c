@@ -2,11 +2,13 @@
  * deletes: what is there may be somebody else's. But a copy that is put back
  * had only what its source gave it, and what was deleted meanwhile would stay
  * in it for good. So it is compared with its source behind the load, as behind
- * a gap.
+ * a gap. Of two ways that takes an inventory (docs/why/inventory.md).
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/definition.h"
 #include "node/define_compile.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -15,6 +17,9 @@ static const char put_back[] =
 	"it was synced before, and is a copy of its source again: what the "
 	"source does not have is deleted there";
 /* Of two ways. */
+static const char made_up[] =
+	"it was synced before: what a side has inserted, changed and deleted "
+	"since then goes to the others";
 static const char come_back[] =
 	"it was synced before: a row that was deleted on one side since then "
 	"comes back from the other one";
@@ -24,21 +29,31 @@ struct copies {
 	size_t n;
 };
 
+static bool is_end(uint32_t id, const char *table, uint32_t other_id,
+		   const char *other)
+{
+	return id == other_id && strcmp(table, other) == 0;
+}
+
 static bool is_same(const Synod__Definition__Copy *a,
 		    const Synod__Definition__Copy *b)
 {
-	return a->is_two_way == b->is_two_way && a->source_id == b->source_id &&
-	       a->target_id == b->target_id &&
-	       strcmp(a->source, b->source) == 0 &&
-	       strcmp(a->target, b->target) == 0;
+	if (a->is_two_way != b->is_two_way)
+		return false;
+	if (is_end(a->source_id, a->source, b->source_id, b->source))
+		return is_end(a->target_id, a->target, b->target_id, b->target);
+	return a->is_two_way &&
+	       is_end(a->source_id, a->source, b->target_id, b->target) &&
+	       is_end(a->target_id, a->target, b->source_id, b->source);
 }
 
-static bool has(const struct copies *c, const Synod__Definition__Copy *copy)
+static const Synod__Definition__Copy *find(const struct copies *c,
+					   const Synod__Definition__Copy *copy)
 {
 	for (size_t i = 0; i < c->n; i++)
 		if (is_same(c->list[i], copy))
-			return true;
-	return false;
+			return c->list[i];
+	return NULL;
 }
 
 static const Synod__Definition__Side *
@@ -91,12 +106,32 @@ static struct copies kept_by(struct compile *c,
 	return out;
 }
 
-static bool is_connection(const Synod__Definition__Definition *d, uint32_t id)
+static const Synod__Definition__Connection *
+connection_of(const Synod__Definition__Definition *d, uint32_t id)
 {
 	for (size_t i = 0; i < d->n_connections; i++)
 		if (d->connections[i]->id == id)
-			return true;
-	return false;
+			return d->connections[i];
+	return NULL;
+}
+
+/* Under another address it may be another database. */
+static bool stays(const struct compile *c, uint32_t connection_id)
+{
+	const Synod__Definition__Connection *old =
+		connection_of(c->env->current, connection_id);
+	const Synod__Definition__Connection *now =
+		connection_of(c->out, connection_id);
+
+	return old && now && definition_same(&old->base, &now->base);
+}
+
+static uint32_t inventory_of(const struct compile *c,
+			     const Synod__Definition__Copy *copy)
+{
+	return stays(c, copy->source_id) && stays(c, copy->target_id)
+		       ? copy->inventory_id
+		       : 0;
 }
 
 static void add_gone(struct compile *c, Synod__Definition__Copy *const *list,
@@ -104,28 +139,39 @@ static void add_gone(struct compile *c, Synod__Definition__Copy *const *list,
 {
 	Synod__Definition__Definition *out = c->out;
 
-	for (size_t i = 0; i < n; i++)
-		if (!has(now, list[i]) &&
-		    is_connection(out, list[i]->source_id) &&
-		    is_connection(out, list[i]->target_id))
-			out->copies[out->n_copies++] = list[i];
+	for (size_t i = 0; i < n; i++) {
+		if (find(now, list[i]) ||
+		    !connection_of(out, list[i]->source_id) ||
+		    !connection_of(out, list[i]->target_id))
+			continue;
+		Synod__Definition__Copy copy = *list[i];
+		copy.inventory_id = inventory_of(c, &copy);
+		copy.n_rows = copy.inventory_id ? copy.n_rows : 0;
+		out->copies[out->n_copies++] =
+			arena_copy(c->arena, &copy, sizeof copy);
+	}
 }
 
 /* Is every copy of it one that is put back? Another one may have rows of its
- * own. */
-static bool is_put_back(const Synod__Definition__Table *t,
-			const struct copies *before)
+ * own. *inventory_id: the one that all of them have, or 0. */
+static bool is_put_back(const struct compile *c,
+			const Synod__Definition__Table *t,
+			const struct copies *before, uint32_t *inventory_id)
 {
 	const Synod__Definition__Side *from = source_of(t);
-	bool is = from != NULL;
+	size_t n = 0;
 
-	for (size_t i = 0; is && i < t->n_sides; i++) {
+	for (size_t i = 0; from && i < t->n_sides; i++) {
 		if (!t->sides[i]->is_target || t->sides[i] == from)
 			continue;
 		const Synod__Definition__Copy copy = copy_of(from, t->sides[i]);
-		is = has(before, &copy);
+		const Synod__Definition__Copy *was = find(before, &copy);
+		if (!was)
+			return false;
+		uint32_t id = inventory_of(c, was);
+		*inventory_id = n++ == 0 || id == *inventory_id ? id : 0;
 	}
-	return is;
+	return n > 0;
 }
 
 static void tell(struct compile *c, const Synod__Definition__Sync *s,
@@ -139,25 +185,46 @@ static void tell(struct compile *c, const Synod__Definition__Sync *s,
 	change->shape = text;
 }
 
-static void take_back(struct compile *c, const Synod__Definition__Sync *s,
-		      Synod__Definition__Table *t)
+/* why: a sentence of its own. */
+static void tell_loaded(struct compile *c, const Synod__Definition__Sync *s,
+			const Synod__Definition__Table *t, const char *why)
 {
-	tell(c, s, t, s->is_two_way ? come_back : put_back);
-	for (size_t i = 0; i < t->n_sides && !s->is_two_way; i++)
+	char text[sizeof come_back + CONNECTOR_TEXT_MAX];
+
+	(void)snprintf(text, sizeof text, "%s (%.400s)", come_back, why);
+	tell(c, s, t, arena_strdup(c->arena, text));
+}
+
+static void have_compared(Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
 		if (t->sides[i]->is_source)
 			t->sides[i]->load += CONNECTOR_COMPARE;
 }
 
+static void take_back(struct compile *c, const Synod__Definition__Sync *s,
+		      Synod__Definition__Table *t, uint32_t inventory_id)
+{
+	if (!s->is_two_way) {
+		tell(c, s, t, put_back);
+		have_compared(t);
+	} else if (inventory_id && c->env->inventories) {
+		t->inventory_id = inventory_id;
+	} else {
+		tell_loaded(c, s, t, "what its sides had then is not known");
+	}
+}
+
 static void find_put_back(struct compile *c, const struct copies *before)
 {
-	uint32_t first_new = c->env->current->next_table_id;
+	uint32_t first_new = c->env->current->next_table_id, inventory_id = 0;
 
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		const Synod__Definition__Sync *s = c->out->syncs[i];
 		for (size_t j = 0; j < s->n_tables && !s->initial->is_off; j++)
 			if (s->tables[j]->id >= first_new &&
-			    is_put_back(s->tables[j], before))
-				take_back(c, s, s->tables[j]);
+			    is_put_back(c, s->tables[j], before, &inventory_id))
+				take_back(c, s, s->tables[j], inventory_id);
 	}
 }
 
@@ -181,4 +248,35 @@ void compile_copies(struct compile *c)
 	find_put_back(c, &before);
 	free(was.list);
 	free(now.list);
+}
+
+static void make_up(struct compile *c, const struct catalog *catalog,
+		    const Synod__Definition__Sync *s,
+		    Synod__Definition__Table *t)
+{
+	const struct define_inventories *port = c->env->inventories;
+	struct err e = {0};
+
+	if (port->fit(port->ctx, catalog, t->id, &e)) {
+		t->inventory_id = 0;
+		tell_loaded(c, s, t, e.text);
+		return;
+	}
+	tell(c, s, t, made_up);
+	have_compared(t);
+}
+
+void compile_put_back(struct compile *c)
+{
+	if (!c->env->current || !c->env->inventories)
+		return;
+	struct catalog *catalog = catalog_of(c->out);
+	for (size_t i = 0; i < c->out->n_syncs; i++) {
+		const Synod__Definition__Sync *s = c->out->syncs[i];
+		for (size_t j = 0; j < s->n_tables; j++)
+			if (s->tables[j]->inventory_id &&
+			    s->tables[j]->id >= c->env->current->next_table_id)
+				make_up(c, catalog, s, s->tables[j]);
+	}
+	catalog_free(catalog);
 }

@@ -70,6 +70,14 @@ void worker_resume(struct worker *w)
 	pthread_mutex_unlock(&w->busy);
 }
 
+bool worker_is_closing(struct worker *w)
+{
+	pthread_mutex_lock(&w->lock);
+	bool is_closing = w->is_closing;
+	pthread_mutex_unlock(&w->lock);
+	return is_closing;
+}
+
 void worker_close(struct worker *w)
 {
 	if (!w->is_open)

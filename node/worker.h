@@ -41,6 +41,8 @@ void worker_give(struct worker *w, struct job *job);
 /* No job runs until worker_resume. Waits for the one that does. */
 void worker_pause(struct worker *w);
 void worker_resume(struct worker *w);
+/* For a job that is long: should it come to an end? Any thread. */
+bool worker_is_closing(struct worker *w);
 /* Finishes the job that runs, drops the rest. */
 void worker_close(struct worker *w);
 

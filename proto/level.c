@@ -16,7 +16,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 22}},
+	{COMMAND(command), {19, 20, 24}},
 	{COMMAND(append), {1, 1, 1}},
 	{COMMAND(event), {8, 8, 14}},
 	{COMMAND(member), {4, 4, 4}},
@@ -39,8 +39,10 @@ static const struct highest table[] = {
 	{COMMAND(level), {-1, 2, 2}},
 	{COMMAND(cargo), {-1, -1, 6}},
 	{COMMAND(review), {-1, -1, 5}},
+	{COMMAND(inventory), {-1, -1, 3}},
+	{COMMAND(healed), {-1, -1, 4}},
 	{DEFINITION(definition), {4, 5, 6}},
-	{DEFINITION(copy), {-1, -1, 5}},
+	{DEFINITION(copy), {-1, -1, 7}},
 	{DEFINITION(option), {2, 2, 2}},
 	{DEFINITION(connection), {4, 4, 4}},
 	{DEFINITION(field), {7, 10, 17}},
@@ -48,7 +50,7 @@ static const struct highest table[] = {
 	{DEFINITION(comparison__op), {7, 8, 8}},
 	{DEFINITION(side), {9, 12, 13}},
 	{DEFINITION(mapping), {-1, 5, 5}},
-	{DEFINITION(table), {4, 6, 6}},
+	{DEFINITION(table), {4, 6, 7}},
 	{DEFINITION(quality), {-1, 4, 4}},
 	{DEFINITION(quality__on_fail), {-1, 2, 2}},
 	{DEFINITION(policy), {3, 7, 7}},

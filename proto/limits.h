@@ -154,6 +154,16 @@ enum {
 /* A packed definition, and its text. Refused beyond. */
 #define LIMIT_DEFINITION_BYTES ((size_t)1 << 20)
 
+/* -- inventories of two-way tables that were taken out --------------------- */
+enum {
+	/* Of all of them, 8 bytes each. Beyond, the oldest go; a table without
+	 * one is loaded when it is put back, and the plan says so. */
+	LIMIT_INVENTORY_ROWS = 8 << 20,
+	LIMIT_INVENTORY_PIECE_ROWS = 32768, /* an entry; refused beyond */
+	/* One plan reads tables for so long. Those behind go without. */
+	LIMIT_INVENTORY_MS = 60000,
+};
+
 /* -- scripts --------------------------------------------------------------- */
 /* What one call of an expression may take. Beyond: ERR_LIMIT, the row becomes a
  * dead letter or the table stops, and the next call begins anew. */

@@ -27,6 +27,7 @@ synod_room(synod_core
     ledger_emptied.c
     ledger_hold.c
     ledger_image.c
+    ledger_inventory.c
     ledger_journal.c
     ledger_kept.c
     ledger_letter.c

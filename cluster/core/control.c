@@ -113,6 +113,12 @@ static void take_work(struct control_turn *t, const Synod__Command__Command *in)
 	case SYNOD__COMMAND__COMMAND__BODY_REVIEW:
 		control_take_review(t, in->review);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_INVENTORY:
+		control_take_inventory(t, in->inventory);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_HEALED:
+		control_take_healed(t, in->healed);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_CARGO:
 		control_take_cargo(t, in->cargo);
 		break;

@@ -81,6 +81,10 @@ void control_take_letters(struct control_turn *t,
 			  const Synod__Command__Letters *in);
 void control_take_review(struct control_turn *t,
 			 const Synod__Command__Review *in);
+void control_take_inventory(struct control_turn *t,
+			    const Synod__Command__Inventory *in);
+void control_take_healed(struct control_turn *t,
+			 const Synod__Command__Healed *in);
 void control_take_tidy(struct control_turn *t);
 void control_take_cargo(struct control_turn *t,
 			const Synod__Command__Cargo *in);

@@ -6,6 +6,8 @@
 
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger_doubt.h"
+#include "cluster/core/ledger_elder.h"
+#include "cluster/core/ledger_inventory.h"
 #include "proto/level.h"
 
 struct ledger_world control_world(const struct control_turn *t)
@@ -241,6 +243,46 @@ void control_take_review(struct control_turn *t,
 	if (!ledger_review(&world, in))
 		control_refuse(t, ERR_CHANGED,
 			       "another epoch, or no such sync");
+}
+
+void control_take_inventory(struct control_turn *t,
+			    const Synod__Command__Inventory *in)
+{
+	struct ledger_world world = control_world(t);
+
+	if (!ledger_inventory_take(&world, in))
+		control_refuse(t, ERR_CHANGED,
+			       "no such table, or no piece of an inventory");
+}
+
+/* Its task knew what the table has come to owe since? */
+static bool is_healed(const struct control *c, const Synod__Command__Healed *in)
+{
+	const struct task *task = tasks_find(&c->tasks, in->task_id);
+	const struct catalog_table *table =
+		catalog_table(c->catalog, in->table_id);
+	const Synod__Definition__Side *side =
+		table ? catalog_side(table, task_connection(in->task_id))
+		      : NULL;
+
+	return task_kind(in->task_id) == TASK_CAPTURE && task && task->epoch &&
+	       task->epoch == in->epoch && side && side->load == in->load &&
+	       !tasks_pause_of(&c->tasks, table->sync->id, in->table_id);
+}
+
+void control_take_healed(struct control_turn *t,
+			 const Synod__Command__Healed *in)
+{
+	struct ledger_world world = control_world(t);
+
+	if (!is_healed(t->c, in)) {
+		control_refuse(t, ERR_CHANGED,
+			       "another epoch, or the table has gone on");
+		return;
+	}
+	ledger_elder_end(&world, in->table_id, task_connection(in->task_id));
+	ledger_inventory_end(&world, in->table_id,
+			     task_connection(in->task_id));
 }
 
 void control_take_tidy(struct control_turn *t)

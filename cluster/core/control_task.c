@@ -7,6 +7,7 @@
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger_elder.h"
+#include "cluster/core/ledger_inventory.h"
 #include "cluster/core/revision.h"
 
 static const char *connection_name(const struct control_turn *t, uint32_t id)
@@ -52,6 +53,8 @@ void control_reload(struct control_turn *t)
 	struct ledger_world world = control_world(t);
 	ledger_follow(&c->ledger, &world);
 	ledger_elder_follow(&world, before);
+	if (catalog_revision(before) != catalog_revision(c->catalog))
+		ledger_inventory_follow(&world, before);
 	catalog_free(before);
 	t->changed |= CONTROL_CHANGED_LEDGER;
 }

@@ -6,6 +6,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_inventory.h"
 #include "proto/kept.h"
 
 /* What the first walk found. */
@@ -164,6 +165,18 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 	turn_emit_own(t);
 }
 
+/* Its load would bring back what the others have deleted: the heal behind it
+ * tells what this side did. */
+static bool is_loaded_in_vain(const struct ledger_turn *t, uint32_t source_id,
+			      const struct change *c,
+			      const struct change_txn *txn)
+{
+	return txn->kind == TXN_LOAD && c->op == CHANGE_READ &&
+	       t->table->is_two_way &&
+	       (ledger_put_back_of(t->w->kv, c->table_id).owing &
+		catalog_bit(source_id));
+}
+
 static void take_change(struct ledger_turn *t, uint32_t source_id,
 			const struct change *c, const struct change_txn *txn)
 {
@@ -171,7 +184,7 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		return;
 	t->others = t->table->targets & ~catalog_bit(source_id);
 	if (!(t->table->sources & catalog_bit(source_id)) ||
-	    !t->table->is_current)
+	    !t->table->is_current || is_loaded_in_vain(t, source_id, c, txn))
 		/* It is no source of it; or the table in its place is loaded
 		 * behind this, and an older row would be written over that. */
 		turn_emit(t, 0, (struct bytes){0});

@@ -4,14 +4,20 @@
 #include "cluster/core/key.h"
 #include "proto/level.h"
 
+static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
+{
+	struct key key = key_of_u32('F', table_id);
+	const uint8_t v[] = {(uint8_t)x.connection_id, x.has_healed};
+
+	kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+}
+
 static void put(const struct ledger_world *w, const struct catalog_table *t,
 		uint32_t connection_id)
 {
-	struct key key = key_of_u32('F', t->table->id);
-	const uint8_t id = (uint8_t)connection_id;
-
-	if (w->level >= LEVEL_ELDER && t->is_two_way && id)
-		w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){&id, 1});
+	if (w->level >= LEVEL_ELDER && t->is_two_way && connection_id)
+		save(w->kv, t->table->id,
+		     (struct ledger_elder){.connection_id = connection_id});
 }
 
 void ledger_elder_pause(const struct ledger_world *w, uint32_t table_id,
@@ -56,13 +62,21 @@ void ledger_elder_follow(const struct ledger_world *w,
 	}
 }
 
-uint32_t ledger_elder_of(const struct kv *kv, uint32_t table_id)
+void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
+		      uint32_t connection_id)
+{
+	if (ledger_elder_of(w->kv, table_id).connection_id == connection_id)
+		save(w->kv, table_id,
+		     (struct ledger_elder){connection_id, .has_healed = true});
+}
+
+struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id)
 {
 	struct key key = key_of_u32('F', table_id);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
-		return 0;
-	CHECK(v.len == 1);
-	return v.data[0];
+		return (struct ledger_elder){0};
+	CHECK(v.len == 2);
+	return (struct ledger_elder){v.data[0], v.data[1] != 0};
 }

@@ -15,7 +15,15 @@ void ledger_elder_pause(const struct ledger_world *w, uint32_t table_id,
 /* Another catalog is in force: who had a column before the others. */
 void ledger_elder_follow(const struct ledger_world *w,
 			 const struct catalog *before);
-/* A connection, also when it has healed since; 0: there never was one. */
-uint32_t ledger_elder_of(const struct kv *kv, uint32_t table_id);
+/* This side has healed the table: if it is the elder, that counts for no later
+ * gap. */
+void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
+		      uint32_t connection_id);
+
+struct ledger_elder {
+	uint32_t connection_id; /* 0: there never was one */
+	bool has_healed;
+};
+struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id);
 
 #endif

@@ -21,11 +21,13 @@ synod_room(synod_task
     capture_clock.c
     capture_full.c
     capture_gap.c
+    capture_healed.c
     capture_hold.c
     capture_pause.c
     capture_retell.c
     capture_review.c
     capture_span.c
+    capture_turn.c
     compare.c
     compare_row.c
     compare_sides.c
@@ -34,6 +36,7 @@ synod_room(synod_task
     family.c
     quality.c
     heal.c
+    inventory.c
     spool.c
     task.c
     task_hint.c

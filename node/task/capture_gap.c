@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/ledger_elder.h"
 #include "node/task/capture_inner.h"
+#include "node/task/family.h"
 #include "node/task/heal.h"
 
 struct capture_gap {
@@ -20,8 +20,12 @@ struct capture_gap {
 	uint64_t n_given; /* rows of all tables */
 	uint64_t begun_index;
 	int64_t begun_us, due_us;
-	bool is_elder; /* of the one at hand */
-	bool is_told;  /* what stands in its way */
+	struct capture_turn turn; /* of the one at hand */
+	/* Read when the first rows are missing. Then one a table of the
+	 * capture: its deletes were kept back, and it is compared again. */
+	struct family *family;
+	bool *is_kept_back;
+	bool is_told; /* what stands in its way */
 	/* What was on its way to any of the tables has arrived, or will have
 	 * when the one at hand is healed. */
 	bool is_settled, settles_all;
@@ -111,11 +115,12 @@ void capture_gap_begin(struct capture *c)
 		return;
 	}
 	c->gap = mem_zero(1, sizeof *c->gap);
-	*c->gap = (struct capture_gap){.list = list,
-				       .n = n,
-				       .begun_index =
-					       c->ports->decided(c->ports->ctx),
-				       .begun_us = capture_now(c)};
+	*c->gap = (struct capture_gap){
+		.list = list,
+		.n = n,
+		.is_kept_back = mem_zero(max + 1, sizeof(bool)),
+		.begun_index = c->ports->decided(c->ports->ctx),
+		.begun_us = capture_now(c)};
 }
 
 void capture_gap_end(struct capture *c)
@@ -123,6 +128,9 @@ void capture_gap_end(struct capture *c)
 	if (!c->gap)
 		return;
 	heal_end(c->gap->heal);
+	inventory_clear(&c->gap->turn.inventory);
+	family_close(c->gap->family);
+	free(c->gap->is_kept_back);
 	free(c->gap->list);
 	free(c->gap);
 	c->gap = NULL;
@@ -183,62 +191,28 @@ static bool are_all_loaded(const struct capture *c)
 	return true;
 }
 
-struct elder {
-	uint32_t table_id, connection_id;
-};
-
-static void read_elder(const struct kv *kv, void *arg)
+static size_t place_of(const struct capture *c, size_t at)
 {
-	struct elder *x = arg;
-
-	x->connection_id = ledger_elder_of(kv, x->table_id);
+	return (size_t)(task_tables_find(&c->tables,
+					 c->gap->list[at].table_id) -
+			c->tables.list);
 }
 
-static const struct connector *connector_of(const struct capture *c,
-					    const Synod__Definition__Side *side)
+/* Has a table still to heal that refers to the one at hand? A row that was
+ * deleted with its children would be refused while they are there, and come
+ * back. */
+static bool has_children(const struct capture *c)
 {
-	return c->ports->connector(
-		c->ports->ctx,
-		catalog_connection(c->spec->catalog, side->connection_id)
-			->type);
+	const struct capture_gap *g = c->gap;
+
+	for (size_t i = g->at + 1; g->family && i < g->n; i++)
+		if (family_goes_before(g->family, place_of(c, i),
+				       place_of(c, g->at)))
+			return true;
+	return false;
 }
 
-/* Is it another side than ours, which has yet to heal the table? */
-static bool owes(const struct capture *c, uint32_t table_id,
-		 const Synod__Definition__Side *side)
-{
-	const struct connector *k = connector_of(c, side);
-	uint32_t task_id = task_capture_id(side->connection_id);
-	struct value_buf position = {0};
-
-	if (task_id == c->spec->id || !k || !k->capture_owes)
-		return false;
-	c->ports->position(c->ports->ctx, task_id, &position);
-	bool is_owed =
-		k->capture_owes(capture_span(&position), table_id, side->load);
-	value_buf_free(&position);
-	return is_owed;
-}
-
-/* Has another side to heal it first (ledger_elder.h)? */
-static bool has_elder(struct capture *c, uint32_t table_id)
-{
-	const struct task_ports *p = c->ports;
-	struct elder x = {.table_id = table_id};
-
-	/* The state may not know yet. */
-	if (p->state && p->state(p->ctx, read_elder, &x) < c->gap->begun_index)
-		return true;
-	const Synod__Definition__Side *side = catalog_side(
-		catalog_table(c->spec->catalog, table_id), x.connection_id);
-	c->gap->is_elder = x.connection_id == task_connection(c->spec->id);
-	if (!side || c->gap->is_elder)
-		return false;
-	c->gap->is_settled = false; /* what it tells has to arrive */
-	return owes(c, table_id, side);
-}
-
-/* It goes behind the others, for one of which its elder may wait in turn. */
+/* It goes behind the others, for one of which another side may wait in turn. */
 static void give_way(struct capture *c)
 {
 	struct capture_gap *g = c->gap;
@@ -262,19 +236,25 @@ static void begin_table(struct capture *c)
 		g->due_us = capture_now(c) + GAP_LOOK_US;
 		return;
 	}
-	if (has_elder(c, t->table->id)) {
+	bool *is_kept_back = &g->is_kept_back[place_of(c, g->at)];
+	if ((*is_kept_back && has_children(c)) ||
+	    !capture_turn_take(c, &g->list[g->at], g->begun_index, &g->turn)) {
 		give_way(c);
 		return;
 	}
+	*is_kept_back = false;
+	g->is_settled &= !g->turn.is_behind;
 	g->settles_all = g->is_settled || are_all_loaded(c);
+	const struct inventory *inventory = &g->turn.inventory;
 	const struct heal_plan plan = {
 		.spec = c->spec,
 		.ports = c->ports,
 		.first = {.table = t,
 			  .is_settled = g->is_settled,
-			  .is_parted = t->is_two_way &&
-				       (!g->is_elder || c->was_whole) &&
-				       !g->list[g->at].is_restore}};
+			  .is_parted =
+				  t->is_two_way && !g->list[g->at].is_restore,
+			  .inventory = inventory_count(inventory) ? inventory
+								  : NULL}};
 	if (heal_begin(&plan, &g->heal, &e)) {
 		put_off(c, &e);
 		return;
@@ -308,14 +288,19 @@ static int end_table(struct capture *c, struct err *e)
 	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
 					    .is_last = true};
 
-	int rc = c->spec->connector->capture_probe(c->handle, &probe, e);
+	bool is_healed = !g->is_kept_back[place_of(c, g->at)];
+	int rc = is_healed ? c->spec->connector->capture_probe(c->handle,
+							       &probe, e)
+			   : 0;
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
 	heal_end(g->heal);
 	g->heal = NULL;
 	g->is_settled = g->settles_all;
 	g->figures = (struct compare_figures){0};
-	if (++g->at == g->n)
+	if (!is_healed)
+		give_way(c);
+	else if (++g->at == g->n)
 		all_healed(c);
 	return 0;
 }
@@ -336,26 +321,27 @@ static int give(struct capture *c, const struct heal_look *look, struct err *e)
 	return 0;
 }
 
-/* Rows that are missing here were deleted in our gap, unless another side has
- * a gap, too: they may have come in that one, and it will tell them. */
 static int give_missing(struct capture *c, const struct heal_look *look,
 			struct err *e)
 {
-	const Synod__Definition__Table *t = table_at_hand(c)->table;
-	int64_t waited_ms = (capture_now(c) - c->gap->begun_us) / 1000;
-	bool is_known = true;
+	struct capture_gap *g = c->gap;
+	const enum capture_missing missing =
+		capture_turn_missing(c, &g->turn, table_at_hand(c)->table,
+				     (capture_now(c) - g->begun_us) / 1000);
 
-	for (size_t i = 0; i < t->n_sides; i++) {
-		const struct connector *k = connector_of(c, t->sides[i]);
-		if (owes(c, t->id, t->sides[i])) {
-			heal_taken(c->gap->heal);
-			return 0;
-		}
-		if (k &&
-		    t->sides[i]->connection_id != task_connection(c->spec->id))
-			is_known &= waited_ms >= k->gap_unnoticed_ms;
+	if (missing == MISSING_EARLY)
+		return 0;
+	if (missing == MISSING_DELETED) {
+		if (!g->family && g->at + 1 < g->n &&
+		    c->spec->connector->describe_all &&
+		    family_open(c->spec, &c->tables, &g->family, e))
+			return e->code;
+		if (!has_children(c))
+			return give(c, look, e);
+		g->is_kept_back[place_of(c, g->at)] = true;
 	}
-	return is_known ? give(c, look, e) : 0;
+	heal_taken(g->heal);
+	return 0;
 }
 
 int capture_gap_step(struct capture *c, struct err *e)
@@ -363,7 +349,6 @@ int capture_gap_step(struct capture *c, struct err *e)
 	struct capture_gap *g = c->gap;
 	struct heal_look look;
 
-	c->was_whole |= !g;
 	if (!g)
 		return 0;
 	if (!g->heal) {

@@ -6,6 +6,7 @@
 
 #include "node/task/capture.h"
 #include "node/task/convert.h"
+#include "node/task/inventory.h"
 #include "node/task/window.h"
 
 /* A pause that the task wants and that is not in the state yet. */
@@ -96,12 +97,10 @@ struct capture {
 	bool is_torn;    /* a batch did not count: begin at the ledger's */
 	unsigned n_torn; /* in a row */
 	int64_t torn_due_us, look_us;
-	bool is_gap;         /* the position in the ledger leads nowhere */
-	size_t n_gap_tables; /* that were captured when it was found */
-	/* Nothing had to heal at some time of its life, which a resume or a
-	 * revision ends: a gap is a new one then, whoever is the elder. */
-	bool was_whole;
+	bool is_gap;             /* the position in the ledger leads nowhere */
+	size_t n_gap_tables;     /* that were captured when it was found */
 	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
+	int64_t healed_us;       /* the next look for what is healed */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */
 	bool is_full;
@@ -167,6 +166,41 @@ bool capture_is_loaded(const struct capture *c,
 /* Between two polls: give the source the rows that differ. */
 int capture_gap_step(struct capture *c, struct err *e);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
+
+/* -- capture_turn.c: several sides heal one table ---------------------------
+ */
+struct capture_turn {
+	bool is_first;  /* it is the elder */
+	bool is_behind; /* others have just told their rows */
+	/* Not empty: only what this side did since then counts. The caller
+	 * clears it. */
+	struct inventory inventory;
+};
+/* False: another side has to heal it first. index: the gap was known there. */
+bool capture_turn_take(const struct capture *c,
+		       const struct capture_healing *table, uint64_t index,
+		       struct capture_turn *out);
+/* What it means that rows of a two-way table are missing here, so long behind
+ * the gap. */
+enum capture_missing {
+	MISSING_DELETED,
+	/* Another side has a gap, too: they may have come in that one, and it
+	 * will tell them. */
+	MISSING_UNSAID,
+	MISSING_EARLY /* it may have one, and not know yet */
+};
+enum capture_missing capture_turn_missing(const struct capture *c,
+					  const struct capture_turn *turn,
+					  const Synod__Definition__Table *t,
+					  int64_t waited_ms);
+/* Has this side of the table still to heal it, as the ledger knows? */
+bool capture_owes(const struct capture *c, uint32_t table_id,
+		  const Synod__Definition__Side *side);
+
+/* -- capture_healed.c: the state hears of it --------------------------------
+ */
+/* Between two polls. */
+void capture_healed_step(struct capture *c);
 
 /* -- capture_hold.c: a table has something new ----------------------------- */
 /* Behind ERR_SCHEMA. True: the stream waits for the other sides to get it;

@@ -8,6 +8,7 @@
 #include "base/endian.h"
 #include "connectors/odd.h"
 #include "node/task/compare_row.h"
+#include "node/task/inventory.h"
 #include "node/task/spool.h"
 
 enum {
@@ -301,6 +302,9 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
 	const struct compare_plan *p = &c->plan;
 
+	if (p->inventory &&
+	    !inventory_blames_first(p->inventory, cells, p->n_sides))
+		return false;
 	return p->refers ? compare_is_lost(cells, p->n_sides, p->lacks_values)
 			 : compare_differs(cells, p->n_sides,
 					   p->sides[0].table->side->keeps_left);

@@ -31,6 +31,8 @@ enum {
 	COMPARE_ROWS = 1000        /* read at once */
 };
 
+struct inventory;
+
 struct compare_side {
 	const struct connector *connector;
 	struct connector_target target;
@@ -65,6 +67,8 @@ struct compare_plan {
 	 */
 	const bool *refers;
 	bool lacks_values; /* with refers: any other value is a loss, too */
+	/* Not NULL: only what the first side has done since then counts. */
+	const struct inventory *inventory;
 };
 
 struct compare_figures {

@@ -1,6 +1,7 @@
 #include "node/task/family.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "connectors/references.h"
 
@@ -15,7 +16,9 @@ struct family {
 	const struct task_tables *tables;
 	struct tie *ties;
 	size_t n;
-	bool **refers; /* one a table */
+	/* One a table: */
+	bool **refers;
+	bool *has_circle; /* it is in one, or tables that refer to it are */
 };
 
 /* -- what the system says -------------------------------------------------- */
@@ -69,6 +72,28 @@ static int read_ties(struct family *f, const struct task_spec *spec,
 	return rc;
 }
 
+/* What is left when tables to which nothing refers are taken away, again and
+ * again. A tree within one table is no circle. */
+static void find_circles(struct family *f)
+{
+	const size_t n = f->tables->n;
+	bool *is_referred = mem_zero(n + 1, sizeof *is_referred);
+	bool has_news = true;
+
+	memset(f->has_circle, true, n);
+	while (has_news) {
+		memset(is_referred, false, n);
+		for (size_t i = 0; i < f->n; i++) {
+			const struct tie *t = &f->ties[i];
+			is_referred[t->parent] |= t->child != t->parent &&
+						  f->has_circle[t->child];
+		}
+		has_news = memcmp(f->has_circle, is_referred, n) != 0;
+		memcpy(f->has_circle, is_referred, n);
+	}
+	free(is_referred);
+}
+
 int family_open(const struct task_spec *spec, const struct task_tables *tables,
 		struct family **out, struct err *e)
 {
@@ -80,9 +105,11 @@ int family_open(const struct task_spec *spec, const struct task_tables *tables,
 	for (size_t i = 0; i < tables->n; i++)
 		f->refers[i] =
 			mem_zero(tables->list[i].table->n_fields, sizeof(bool));
+	f->has_circle = mem_zero(tables->n + 1, sizeof *f->has_circle);
 	arena_init(&arena, 16 << 10);
 	int rc = read_ties(f, spec, &arena, e);
 	arena_free(&arena);
+	find_circles(f);
 	if (rc)
 		family_close(f);
 	else
@@ -97,6 +124,7 @@ void family_close(struct family *f)
 	for (size_t i = 0; f->refers[i]; i++)
 		free(f->refers[i]);
 	free(f->refers);
+	free(f->has_circle);
 	free(f->ties);
 	free(f);
 }
@@ -104,6 +132,14 @@ void family_close(struct family *f)
 const bool *family_refers(const struct family *f, size_t table)
 {
 	return f->refers[table];
+}
+
+bool family_goes_before(const struct family *f, size_t child, size_t parent)
+{
+	for (size_t i = 0; i < f->n && !f->has_circle[child]; i++)
+		if (f->ties[i].child == child && f->ties[i].parent == parent)
+			return child != parent;
+	return false;
 }
 
 /* -- what follows from it -------------------------------------------------- */

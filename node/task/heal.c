@@ -108,6 +108,7 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		.is_parted = t->is_parted,
 		.refers = t->refers,
 		.lacks_values = t->lacks_values,
+		.inventory = t->inventory,
 	};
 	struct compare *compare = compare_new(&plan);
 	pthread_mutex_lock(&h->lock);

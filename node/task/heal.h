@@ -24,6 +24,7 @@ struct heal_table {
 	int64_t still_us;
 	const bool *refers;
 	bool lacks_values;
+	const struct inventory *inventory;
 };
 /* Borrowed as long as the comparison lives. */
 struct heal_plan {

@@ -1,0 +1,342 @@
+#include "node/stocktaking.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "cluster/core/ledger_inventory.h"
+#include "node/node.h"
+#include "node/task/compare_sides.h"
+#include "node/task/inventory.h"
+
+/* A side that has lost half of its rows, and more than these, was emptied or is
+ * half restored, as likely as not. */
+enum { LOST_ROWS = 100 };
+
+struct taken {
+	uint32_t table_id;
+	struct inventory inventory;
+};
+
+struct stocktaking {
+	struct node *node;
+	struct task_spec spec;
+	struct task_ports ports;
+	int64_t until_us; /* 0: nothing was read yet */
+	uint64_t silent;  /* connections that did not answer: asked once */
+	struct taken *taken;
+	size_t n_taken, n_rows;
+	size_t next; /* of them, and its piece: what goes into the log */
+	uint32_t next_piece;
+};
+
+static const struct connector *port_connector(void *ctx, const char *type)
+{
+	return connectors_find(type);
+}
+
+struct stocktaking *stocktaking_new(struct node *n, const char *cluster,
+				    uint32_t level)
+{
+	struct stocktaking *s = mem_zero(1, sizeof *s);
+
+	s->node = n;
+	s->spec = (struct task_spec){
+		.target = {.cluster = cluster,
+			   .secrets = &n->runner.secrets_port,
+			   .base_dir = node_base_dir(n)},
+		.level = level,
+		.scripts = &n->stats.scripts,
+	};
+	s->ports.connector = port_connector;
+	return s;
+}
+
+void stocktaking_free(struct stocktaking *s)
+{
+	if (!s)
+		return;
+	for (size_t i = 0; i < s->n_taken; i++)
+		inventory_clear(&s->taken[i].inventory);
+	free(s->taken);
+	free(s);
+}
+
+/* -- one side of a table --------------------------------------------------- */
+struct count {
+	const struct compare_sides *sides;
+	size_t side;
+	const struct inventory *among; /* only rows of this one; NULL: all */
+	struct inventory found;
+	uint64_t n_rows; /* that take part */
+	struct value_buf buf;
+};
+
+static void count_row(void *ctx, const struct reader_row *row)
+{
+	struct count *c = ctx;
+	struct reader_row alike = *row;
+
+	if (!row->is_in)
+		return;
+	if (c->sides->alike)
+		alike_row(c->sides->alike, c->side, &alike);
+	uint64_t digest = compare_digest(c->sides->list[c->side].table->table,
+					 &alike, &c->buf);
+	c->n_rows++;
+	if (!c->among || inventory_has(c->among, digest))
+		inventory_add(&c->found, digest);
+}
+
+static int may_go_on(struct stocktaking *s, const struct count *c,
+		     struct err *e)
+{
+	int64_t now_us = clock_mono_us(&s->node->clock);
+
+	if (s->until_us == 0)
+		s->until_us = now_us + (int64_t)LIMIT_INVENTORY_MS * 1000;
+	if (now_us > s->until_us || worker_is_closing(&s->node->definer))
+		return err_set(e, ERR_LIMIT, "there was no time to read it");
+	if (s->n_rows + inventory_count(&c->found) > LIMIT_INVENTORY_ROWS)
+		return err_set(e, ERR_LIMIT, "more than %d rows",
+			       LIMIT_INVENTORY_ROWS);
+	return 0;
+}
+
+static int read_side(struct stocktaking *s, struct count *c, struct err *e)
+{
+	const struct compare_side *side = &c->sides->list[c->side];
+	const struct reader_sink sink = {.ctx = c, .row = count_row};
+	struct reader_handle *h = NULL;
+
+	int rc = may_go_on(s, c, e);
+	if (!rc)
+		rc = side->connector->reader_open(&side->target, side->table,
+						  &h, e);
+	for (int more = 1; !rc && more;) {
+		more = side->connector->reader_next(h, COMPARE_ROWS, &sink, e);
+		rc = more < 0 ? more : may_go_on(s, c, e);
+	}
+	side->connector->reader_close(h);
+	return rc;
+}
+
+/* The caller clears what was found, in any case. */
+static int count_side(struct stocktaking *s, struct count *c, struct err *e)
+{
+	const Synod__Definition__Connection *k =
+		c->sides->list[c->side].target.connection;
+
+	if (s->silent & catalog_bit(k->id))
+		return err_set(e, ERR_NETWORK, "%s does not answer", k->name);
+	int rc = read_side(s, c, e);
+	value_buf_free(&c->buf);
+	if (rc == ERR_NETWORK || rc == ERR_TIMEOUT)
+		s->silent |= catalog_bit(k->id);
+	return rc ? err_wrap(e, k->name) : 0;
+}
+
+/* -- tables that are put back ---------------------------------------------- */
+struct wanted {
+	uint32_t id;
+	struct inventory inventory;
+};
+
+static void read_wanted(const struct kv *kv, void *ctx)
+{
+	struct wanted *w = ctx;
+
+	inventory_read(&w->inventory, kv, w->id);
+}
+
+/* Whoever took a table out to empty it, or to make it anew, does not want it
+ * emptied on the other sides. */
+static int judge(struct stocktaking *s, const struct compare_sides *sides,
+		 const struct inventory *inventory, struct err *e)
+{
+	const uint64_t n_then = inventory_count(inventory);
+	bool is_known = false;
+
+	for (size_t i = 0; i < sides->n; i++) {
+		struct count c = {sides, i, .among = inventory};
+		int rc = count_side(s, &c, e);
+		is_known |= inventory_count(&c.found) > 0;
+		inventory_clear(&c.found);
+		if (rc)
+			return rc;
+		if (c.n_rows == 0 ||
+		    (c.n_rows < n_then / 2 && c.n_rows + LOST_ROWS < n_then))
+			return err_set(e, ERR_CHANGED,
+				       "%s has lost %s of its rows: they are "
+				       "taken for missing, not for deleted",
+				       sides->list[i].target.connection->name,
+				       c.n_rows ? "most" : "all");
+	}
+	return is_known ? 0
+			: err_set(e, ERR_CHANGED,
+				  "no row is as it was then: it may have "
+				  "other columns");
+}
+
+static int fit(void *ctx, const struct catalog *catalog, uint32_t table_id,
+	       struct err *e)
+{
+	struct stocktaking *s = ctx;
+	const struct catalog_table *t = catalog_table(catalog, table_id);
+	struct wanted w = {.id = t->table->inventory_id};
+	struct compare_sides sides;
+
+	state_read(s->node->state, read_wanted, &w);
+	if (inventory_count(&w.inventory) == 0)
+		return err_set(e, ERR_NOTFOUND,
+			       "what its sides had then is not known");
+	inventory_sort(&w.inventory);
+	s->spec.catalog = catalog;
+	int rc = compare_sides_open_table(&sides, &s->spec, &s->ports, t, e);
+	if (!rc)
+		rc = judge(s, &sides, &w.inventory, e);
+	compare_sides_close(&sides);
+	inventory_clear(&w.inventory);
+	return rc;
+}
+
+struct define_inventories stocktaking_port(struct stocktaking *s)
+{
+	return (struct define_inventories){.ctx = s, .fit = fit};
+}
+
+/* -- tables that are taken out --------------------------------------------- */
+/* Only what all sides have: a row that is still on its way would look deleted
+ * where it has not arrived. */
+static int find_common(struct stocktaking *s, const struct catalog_table *t,
+		       struct inventory *out, struct err *e)
+{
+	struct compare_sides sides;
+
+	int rc = compare_sides_open_table(&sides, &s->spec, &s->ports, t, e);
+	for (size_t i = 0; !rc && i < sides.n; i++) {
+		struct count c = {&sides, i, .among = i ? out : NULL};
+		rc = count_side(s, &c, e);
+		inventory_clear(out);
+		*out = c.found;
+		inventory_sort(out);
+	}
+	compare_sides_close(&sides);
+	return rc;
+}
+
+static bool is_side(const struct catalog_table *t, uint32_t connection_id,
+		    const char *name)
+{
+	const Synod__Definition__Side *side = catalog_side(t, connection_id);
+
+	return side && strcmp(side->table, name) == 0;
+}
+
+static bool is_copy_of(const Synod__Definition__Copy *copy,
+		       const struct catalog_table *t)
+{
+	return copy->is_two_way && is_side(t, copy->source_id, copy->source) &&
+	       is_side(t, copy->target_id, copy->target);
+}
+
+static bool has_copy(const Synod__Definition__Definition *d,
+		     const struct catalog_table *t)
+{
+	for (size_t i = 0; i < d->n_copies; i++)
+		if (is_copy_of(d->copies[i], t))
+			return true;
+	return false;
+}
+
+static void take_table(struct stocktaking *s, const struct catalog_table *t,
+		       Synod__Definition__Definition *next)
+{
+	struct taken taken = {.table_id = t->table->id};
+	struct err e = {0};
+
+	if (find_common(s, t, &taken.inventory, &e))
+		log_event(LOG_WARN, "inventory_not_taken", "table=%s why=%s",
+			  LOG_Q(t->table->name), LOG_Q(e.text));
+	size_t n_rows = inventory_count(&taken.inventory);
+	if (e.code || n_rows == 0) {
+		inventory_clear(&taken.inventory);
+		return;
+	}
+	for (size_t i = 0; i < next->n_copies; i++) {
+		if (!is_copy_of(next->copies[i], t))
+			continue;
+		next->copies[i]->inventory_id = taken.table_id;
+		next->copies[i]->n_rows = n_rows;
+	}
+	s->taken = mem_grow(s->taken, (s->n_taken + 1) * sizeof *s->taken);
+	s->taken[s->n_taken++] = taken;
+	s->n_rows += n_rows;
+}
+
+/* Copies stand in the order of their age, those of one table together. */
+static void forget_oldest(Synod__Definition__Definition *d)
+{
+	uint64_t n_rows = 0;
+	uint32_t last_id = 0;
+
+	for (size_t i = d->n_copies; i-- > 0;) {
+		Synod__Definition__Copy *copy = d->copies[i];
+		n_rows += copy->inventory_id != last_id ? copy->n_rows : 0;
+		last_id = copy->inventory_id;
+		if (n_rows > LIMIT_INVENTORY_ROWS)
+			copy->n_rows = copy->inventory_id = 0;
+	}
+}
+
+void stocktaking_take(struct stocktaking *s,
+		      const Synod__Definition__Definition *current,
+		      Synod__Definition__Definition *next)
+{
+	struct catalog *before = catalog_of(current), *after = catalog_of(next);
+	const struct catalog_table *t;
+
+	s->spec.catalog = before;
+	for (size_t i = 0; (t = catalog_at(before, i)); i++)
+		if (t->is_two_way && !catalog_table(after, t->table->id) &&
+		    has_copy(next, t))
+			take_table(s, t, next);
+	forget_oldest(next);
+	catalog_free(after);
+	catalog_free(before);
+}
+
+bool stocktaking_next(struct stocktaking *s, Synod__Command__Inventory *out)
+{
+	const size_t piece_bytes =
+		(size_t)LIMIT_INVENTORY_PIECE_ROWS * INVENTORY_DIGEST_BYTES;
+
+	if (s->next == s->n_taken)
+		return false;
+	const struct taken *t = &s->taken[s->next];
+	size_t at = s->next_piece * piece_bytes;
+	size_t left = t->inventory.digests.len - at;
+
+	synod__command__inventory__init(out);
+	out->table_id = t->table_id;
+	out->piece = s->next_piece++;
+	out->digests.data = t->inventory.digests.data + at;
+	out->digests.len = left < piece_bytes ? left : piece_bytes;
+	if (left <= piece_bytes) {
+		s->next++;
+		s->next_piece = 0;
+	}
+	return true;
+}
+
+void stocktaking_give_up(struct stocktaking *s,
+			 Synod__Definition__Definition *next)
+{
+	for (size_t i = 0; i < s->n_taken; i++)
+		for (size_t j = 0; j < next->n_copies; j++) {
+			Synod__Definition__Copy *copy = next->copies[j];
+			if (copy->inventory_id == s->taken[i].table_id)
+				copy->n_rows = copy->inventory_id = 0;
+		}
+	s->next = s->n_taken;
+}

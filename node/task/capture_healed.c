@@ -1,0 +1,79 @@
+/* A side that had to heal a table first (ledger_elder.h), or by an inventory
+ * (ledger_inventory.h), says when it has: neither counts for a later gap.
+ * Positions tell it, but the ledger cannot read them. What is lost on its way
+ * is said again. */
+#include "cluster/core/command.h"
+#include "cluster/core/ledger_elder.h"
+#include "cluster/core/ledger_inventory.h"
+#include "node/task/capture_inner.h"
+#include "proto/level.h"
+
+enum { HEALED_TABLES = 64 }; /* at one look */
+
+struct awaited {
+	const struct capture *c;
+	const struct connector_table *list[HEALED_TABLES];
+	size_t n;
+};
+
+static bool is_awaited(const struct kv *kv, const struct connector_table *t)
+{
+	const uint32_t id = t->side->connection_id;
+	const struct ledger_elder elder = ledger_elder_of(kv, t->table->id);
+
+	return (elder.connection_id == id && !elder.has_healed) ||
+	       (ledger_put_back_of(kv, t->table->id).owing & catalog_bit(id));
+}
+
+static void find_awaited(const struct kv *kv, void *arg)
+{
+	struct awaited *a = arg;
+	const struct task_tables *tables = &a->c->tables;
+
+	for (size_t i = 0; i < tables->n && a->n < HEALED_TABLES; i++)
+		if (tables->list[i].is_two_way &&
+		    is_awaited(kv, &tables->list[i]))
+			a->list[a->n++] = &tables->list[i];
+}
+
+static bool is_healed(const struct capture *c, const struct connector_table *t)
+{
+	const struct catalog_table *known =
+		catalog_table(c->spec->catalog, t->table->id);
+	uint64_t index;
+
+	return !c->ports->is_paused(c->ports->ctx, known->sync->id,
+				    t->table->id) &&
+	       task_has_loaded(c->spec, c->ports, t->side->connection_id,
+			       t->table->id, &index) &&
+	       !capture_owes(c, t->table->id, t->side);
+}
+
+static void say(struct capture *c, const struct connector_table *t)
+{
+	Synod__Command__Healed body = SYNOD__COMMAND__HEALED__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+
+	body.task_id = c->spec->id;
+	body.epoch = c->spec->epoch;
+	body.table_id = t->table->id;
+	body.load = t->side->load;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_HEALED;
+	command.healed = &body;
+	struct blob *sealed = command_seal(&command);
+	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
+	blob_unref(sealed);
+}
+
+void capture_healed_step(struct capture *c)
+{
+	if (c->gap || c->spec->level < LEVEL_ELDER || !c->ports->state ||
+	    !capture_gap_heals(c) || capture_now(c) < c->healed_us)
+		return;
+	struct awaited a = {.c = c};
+	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
+	c->ports->state(c->ports->ctx, find_awaited, &a);
+	for (size_t i = 0; i < a.n; i++)
+		if (is_healed(c, a.list[i]))
+			say(c, a.list[i]);
+}

@@ -1,0 +1,116 @@
+/* Two-way tables are taken out of the definition and put back: what each side
+ * did meanwhile is made up for. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "tests/e2e/acts.h"
+#include "tests/e2e/rig.h"
+
+static const char WITH[] = "    between: [a, b]\n    tables: all\n";
+static const char WITHOUT[] = "    between: [a, b]\n    tables: [calm]\n";
+static const char ROWS[] = "SELECT 1, id, n FROM bill UNION ALL SELECT 2, id, "
+			   "bill FROM line ORDER BY 1, 2";
+/* A digit for each of the bills 1 to 9: its n. */
+static const char DIGITS[] = "SELECT coalesce(sum(n * weight), 0) FROM bill";
+
+static void take_out(struct rig *r, enum side_kind a, enum side_kind b)
+{
+	rig_open(r, a, b);
+	rig_run_both(r, "CREATE TABLE calm(id INTEGER PRIMARY KEY);"
+			"CREATE TABLE bill(id INTEGER PRIMARY KEY, weight "
+			"INTEGER, n INTEGER);"
+			"CREATE TABLE line(id INTEGER PRIMARY KEY, bill "
+			"INTEGER, FOREIGN KEY (bill) REFERENCES bill(id))");
+	link_once(&r->a, "INSERT INTO bill VALUES (1, 100000000, 1), (2, "
+			 "10000000, 1), (3, 1000000, 1), (4, 100000, 1), (5, "
+			 "10000, 1), (6, 1000, 1), (7, 100, 1);"
+			 "INSERT INTO line VALUES (1, 1), (2, 2), (7, 7)");
+	stage_define_pair(&r->stage, &r->a, &r->b, WITH);
+	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM line", 3);
+	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
+	stage_wait_running(&r->stage);
+	stage_define_pair(&r->stage, &r->a, &r->b, WITHOUT);
+	/* Their tasks have begun anew. */
+	link_once(&r->a, "INSERT INTO calm VALUES (1)");
+	link_once(&r->b, "INSERT INTO calm VALUES (2)");
+	stage_wait_equal(&r->stage, &r->a, &r->b,
+			 "SELECT id FROM calm ORDER BY id");
+}
+
+static void end_with(struct rig *r, int64_t digits, int64_t lines)
+{
+	acts_wait_number(&r->stage, &r->a, DIGITS, digits);
+	acts_wait_number(&r->stage, &r->a, "SELECT sum(id) FROM line", lines);
+	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
+	acts_wait_letters(&r->stage, 0);
+	rig_check(r);
+	rig_close(r);
+}
+
+static void work_apart(enum side_kind a, enum side_kind b)
+{
+	struct rig r;
+
+	take_out(&r, a, b);
+	link_once(&r.a, "DELETE FROM line WHERE id = 1;"
+			"DELETE FROM bill WHERE id IN (1, 5);"
+			"UPDATE bill SET n = 2 WHERE id IN (3, 6, 7);"
+			"INSERT INTO bill VALUES (8, 10, 2);"
+			"INSERT INTO line VALUES (80, 8)");
+	link_once(&r.b, "DELETE FROM line WHERE id = 2;"
+			"DELETE FROM bill WHERE id IN (2, 6);"
+			"UPDATE bill SET n = 3 WHERE id IN (4, 5, 7);"
+			"INSERT INTO bill VALUES (9, 1, 3);"
+			"INSERT INTO line VALUES (900, 9)");
+
+	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+
+	/* A change outlives a delete; of two changes the first side's counts.
+	 */
+	end_with(&r, 2332223, 987);
+}
+
+static void test_postgres_and_mariadb_make_up_for_it(void **state)
+{
+	work_apart(SIDE_POSTGRES, SIDE_MARIADB);
+}
+
+static void test_mariadb_and_sqlite_make_up_for_it(void **state)
+{
+	work_apart(SIDE_MARIADB, SIDE_SQLITE);
+}
+
+static void test_sqlite_and_postgres_make_up_for_it(void **state)
+{
+	work_apart(SIDE_SQLITE, SIDE_POSTGRES);
+}
+
+static void test_a_side_that_was_emptied_is_filled_again(void **state)
+{
+	struct rig r;
+
+	take_out(&r, SIDE_SQLITE, SIDE_SQLITE);
+	link_once(&r.a, "DELETE FROM line; DELETE FROM bill");
+
+	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+
+	end_with(&r, 111111100, 10);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_postgres_and_mariadb_make_up_for_it),
+		cmocka_unit_test(test_mariadb_and_sqlite_make_up_for_it),
+		cmocka_unit_test(test_sqlite_and_postgres_make_up_for_it),
+		cmocka_unit_test(test_a_side_that_was_emptied_is_filled_again),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
