@@ -68,7 +68,9 @@ enum {
 	/* Fields that a CHECK ties are merged as one. */
 	LEVEL_TIES = 3,
 	/* Our table in MariaDB may stand in another database. */
-	LEVEL_SCHEMA_APART = 3
+	LEVEL_SCHEMA_APART = 3,
+	/* Its positions say where XA transactions were prepared. */
+	LEVEL_PREPARED = 3
 };
 
 /* What this program does not know at all. */

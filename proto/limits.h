@@ -164,6 +164,14 @@ enum {
 	LIMIT_INVENTORY_MS = 60000,
 };
 
+/* -- XA transactions of MariaDB and MySQL ---------------------------------- */
+/* Rows of those that are prepared and not committed, of one connection. The
+ * tables are compared behind the commit of one that goes beyond. */
+#define LIMIT_PREPARED_BYTES ((size_t)256 << 20)
+/* Binlog files in which one is looked for that was prepared before the stream
+ * began. Beyond: likewise. */
+#define LIMIT_PREPARED_FILES 8
+
 /* -- scripts --------------------------------------------------------------- */
 /* What one call of an expression may take. Beyond: ERR_LIMIT, the row becomes a
  * dead letter or the table stops, and the next call begins anew. */

@@ -491,6 +491,9 @@ static int read_body(struct binlog_cursor *c, struct arena *arena,
 		return read_map(c, out);
 	case BINLOG_ROWS:
 		return read_rows(c, arena, out);
+	case BINLOG_XA_PREPARE:
+		out->is_one_phase = take_u8(c) != 0;
+		return 0;
 	case BINLOG_HEARTBEAT:
 		out->heartbeat.file = binlog_take_rest(c);
 		return 0;

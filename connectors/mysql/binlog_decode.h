@@ -101,6 +101,7 @@ struct binlog_event {
 			 * The database is in UTF-8. */
 			uint16_t client;
 		} query;
+		bool is_one_phase; /* XA_PREPARE: it is committed with that */
 		struct {
 			struct bytes file;
 		} heartbeat;

@@ -108,6 +108,7 @@ void my_capture_close(struct capture_handle *h)
 	my_session_close(&h->side);
 	my_session_bell_close(&h->bell);
 	my_table_free_all(&h->tables);
+	my_capture_xa_clear(h);
 	my_charset_numbers_free(&h->charsets);
 	my_load_free(&h->load);
 	my_probe_free(&h->probe);

@@ -10,6 +10,7 @@
  *   capture_gone.c   a table that went, and is perhaps back
  *   capture_txn.c    events of the stream to transactions of the writer
  *   capture_query.c  those that are texts: statements, DDL, ends
+ *   capture_xa.c     transactions in two phases
  *   capture_poll.c   the loop over stream, load and clock
  *   capture_heal.c   behind a gap: go on from now, look rows up
  *
@@ -17,6 +18,7 @@
 #ifndef CONNECTORS_MYSQL_CAPTURE_H
 #define CONNECTORS_MYSQL_CAPTURE_H
 
+#include "connectors/mysql/prepared.h"
 #include "connectors/mysql/probe.h"
 #include "connectors/mysql/statement.h"
 #include "connectors/mysql/stream.h"
@@ -33,7 +35,7 @@ struct capture_txn {
 	bool is_given; /* some of it stands in the writer or was given */
 	bool is_echo;
 	bool is_alone; /* one QUERY is all of it */
-	bool is_xa;    /* prepared: its fate comes later */
+	bool is_xa;    /* its rows stand where it was prepared */
 	bool is_known; /* it was read from another server already */
 	struct binlog_gtid gtid;
 	uint64_t place; /* where it begins, as one number */
@@ -55,6 +57,15 @@ struct capture_event {
 	struct bytes rows; /* what is left */
 	uint64_t n_rows;   /* what was taken */
 	struct binlog_cell *before, *after;
+};
+
+struct capture_xa {
+	struct prepared prepared;
+	uint64_t group_pos; /* where the transaction at hand begins */
+	bool is_searched;   /* the file that we stand in */
+	/* The one whose events are taken instead of the stream's; or NULL. */
+	struct prepared_txn *committed;
+	struct value_reader rest;
 };
 
 /* What is known of a table's columns, for the next ALTER of it. */
@@ -104,6 +115,7 @@ struct capture_handle {
 	int64_t given_ms, looked_ms, heard_ms, begun_ms;
 	unsigned n_events; /* since the last look at the bell */
 	struct capture_txn txn;
+	struct capture_xa xa;
 	/* Why the stream cannot go on, for when what is before was given; code
 	 * 0: it can. */
 	struct err stop;
@@ -151,6 +163,24 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 		     struct err *e);
 int my_capture_query(struct capture_handle *h, const struct load_room *room,
 		     struct err *e);
+/* The event at hand, which is decoded. */
+int my_capture_take_event(struct capture_handle *h,
+			  const struct load_room *room, struct err *e);
+/* At a start: read those that the position says to be prepared. */
+int my_capture_xa_start(struct capture_handle *h, struct err *e);
+void my_capture_xa_clear(struct capture_handle *h);
+/* Before a position is given. */
+void my_capture_xa_mark(struct capture_handle *h);
+/* The transaction that is open is one; and an event of it. */
+void my_capture_xa_begin(struct capture_handle *h);
+void my_capture_xa_take(struct capture_handle *h, struct bytes bytes,
+			struct change_writer *w);
+/* XA COMMIT or XA ROLLBACK. */
+int my_capture_xa_end(struct capture_handle *h, const struct statement *s,
+		      struct err *e);
+/* While one is committed, in place of my_capture_take. */
+int my_capture_xa_step(struct capture_handle *h, const struct load_room *room,
+		       struct err *e);
 /* Does a statement mean the table, in a session that uses this database? */
 bool my_capture_is_named(const struct table_name *table,
 			 const struct statement_name *name,
@@ -200,7 +230,7 @@ int my_capture_find_file(struct capture_handle *h, struct position *at,
 void my_capture_miss(struct capture_handle *h);
 /* Likewise, of table i of the setup alone; why: one of these. */
 extern const char my_missed_told[], my_missed_altered[], my_missed_moved[],
-	my_missed_another[], my_missed_cascaded[];
+	my_missed_another[], my_missed_prepared[], my_missed_cascaded[];
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why);
 /* A row of table i went, or got another key: others may with it. */
 void my_capture_cascade(struct capture_handle *h, size_t i);

@@ -21,6 +21,9 @@ const char my_missed_altered[] =
 	"an ALTER may have given its rows other values";
 const char my_missed_moved[] =
 	"rows came or went with a partition or a table space";
+const char my_missed_prepared[] =
+	"an XA transaction was committed whose rows cannot be had: it was "
+	"prepared long ago, is very large, or wrote statements";
 const char my_missed_another[] = "another table has got its name";
 const char my_missed_cascaded[] =
 	"rows of it went with others that they refer to, while it was loaded";

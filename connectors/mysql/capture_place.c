@@ -318,7 +318,7 @@ static int take_over(struct capture_handle *h, struct position *at,
 	at->server_id = server_id;
 	at->started_s = 0;
 	at->file[0] = 0;
-	at->pos = 0;
+	at->pos = at->prepared_pos = 0;
 	at->file_time_s = 0;
 	return 0;
 }

@@ -90,6 +90,8 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 			return 1;
 		if (h->in.is_held) {
 			n = my_capture_go_on(h, room, e);
+		} else if (h->xa.committed) {
+			n = my_capture_xa_step(h, room, e);
 		} else {
 			n = next_event(h, &event, e);
 			if (n <= 0)
@@ -294,6 +296,7 @@ static bool is_idle_due(const struct capture_handle *h)
 
 static void give_position(struct capture_handle *h, struct value_buf *position)
 {
+	my_capture_xa_mark(h);
 	my_position_write(&h->at, position);
 	h->is_news = false;
 	h->given_ms = my_capture_now_ms();

@@ -195,9 +195,11 @@ static int take_statement(struct capture_handle *h, const struct statement *s,
 		h->txn.is_alone = false;
 		return 0;
 	case STATEMENT_XA_BEGIN:
-		h->txn.is_alone = false;
-		h->txn.is_xa = true;
+		my_capture_xa_begin(h);
 		return 0;
+	case STATEMENT_XA_COMMIT:
+	case STATEMENT_XA_ROLLBACK:
+		return my_capture_xa_end(h, s, e);
 	case STATEMENT_COMMIT:
 		my_capture_commit(h, room->w);
 		return 0;
@@ -209,6 +211,7 @@ static int take_statement(struct capture_handle *h, const struct statement *s,
 					       h->in.event.query.database))
 			my_capture_miss(h);
 		return 0;
+	case STATEMENT_XA_END:
 	case STATEMENT_OTHER:
 		return 0;
 	default:

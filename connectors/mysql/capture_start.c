@@ -253,6 +253,7 @@ static void forget_run(struct capture_handle *h)
 	my_table_free_all(&h->tables);
 	my_position_free(&h->at);
 	my_position_free(&h->now);
+	my_capture_xa_clear(h);
 	h->txn = (struct capture_txn){0};
 	h->in = (struct capture_event){0};
 	h->next = (struct binlog_gtid){0};
@@ -297,6 +298,8 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = position.len ? my_capture_find_place(h, &h->at, e)
 				     : my_capture_begin_first(h, &h->at, e);
+	if (!error)
+		error = my_capture_xa_start(h, e);
 	if (!error)
 		error = open_stream(h, e);
 	if (error) {

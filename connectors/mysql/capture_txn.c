@@ -158,7 +158,6 @@ static int begin(struct capture_handle *h, const struct binlog_gtid *gtid,
 		.is_open = true,
 		.is_alone = flags &
 			    (BINLOG_GTID_STANDALONE | BINLOG_GTID_XA_COMPLETED),
-		.is_xa = flags & BINLOG_GTID_XA_PREPARED,
 		.is_given = at->cut_pos != 0,
 		.gtid = *gtid,
 		.place = order_of(&h->now),
@@ -167,6 +166,8 @@ static int begin(struct capture_handle *h, const struct binlog_gtid *gtid,
 		.skip_pos = at->cut_pos,
 		.n_skip = at->n_cut,
 	};
+	if (flags & BINLOG_GTID_XA_PREPARED)
+		my_capture_xa_begin(h);
 	return 0;
 }
 
@@ -286,9 +287,13 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 	struct position_table *t = my_position_find(&h->at, table_id);
 
 	/* Without a key it would be the whole table. */
-	if (key.len && t &&
-	    (t->state == POSITION_LOADING || my_position_heals(t) ||
-	     h->probe.is_open))
+	if (!key.len || !t)
+		return;
+	if (t->state == POSITION_LOADING && h->txn.is_xa)
+		my_history_note_late(&h->load.history, table_id, key,
+				     h->txn.place);
+	else if (t->state == POSITION_LOADING || my_position_heals(t) ||
+		 h->probe.is_open)
 		my_history_note(&h->load.history, table_id, key, h->txn.place);
 }
 
@@ -327,22 +332,6 @@ static size_t size_of(const struct change_row *list, size_t n)
 			change_size(list[i].values, list[i].n_values) +
 			before_size(&list[i]);
 	return size;
-}
-
-/* Rows whose fate is not known yet: committed or rolled back with a statement
- * of its own, by any session, in an hour or a month. */
-static int refuse_xa(const struct capture_handle *h, struct err *e)
-{
-	const struct connector_table *t =
-		&h->setup.tables[h->in.table->uses[0].table];
-
-	return err_about(
-		e,
-		err_set(e, ERR_SCHEMA,
-			"table %s: an XA transaction changed it, and those "
-			"cannot be followed",
-			t->side->table),
-		t->side->table, NULL);
 }
 
 static int take_row(struct capture_handle *h, const struct load_room *room,
@@ -447,8 +436,6 @@ static int take_rows(struct capture_handle *h, const struct load_room *room,
 					 in->event.rows.table_id);
 	if (in->table->n_uses == 0 && !in->table->is_checkpoint)
 		return 1;
-	if (h->txn.is_xa && in->table->n_uses)
-		return refuse_xa(h, e);
 	size_t n = in->table->map.n;
 	in->before = arena_alloc(&h->event_arena, n * sizeof *in->before);
 	in->after = arena_alloc(&h->event_arena, n * sizeof *in->after);
@@ -495,8 +482,8 @@ static int take_unreadable(struct capture_handle *h,
 
 /* -- events ----------------------------------------------------------------
  */
-static int take_event(struct capture_handle *h, const struct load_room *room,
-		      struct err *e)
+int my_capture_take_event(struct capture_handle *h,
+			  const struct load_room *room, struct err *e)
 {
 	const struct binlog_event *event = &h->in.event;
 
@@ -516,7 +503,6 @@ static int take_event(struct capture_handle *h, const struct load_room *room,
 	case BINLOG_QUERY:
 		return my_capture_query(h, room, e);
 	case BINLOG_XID:
-	case BINLOG_XA_PREPARE:
 		my_capture_commit(h, room->w);
 		return 0;
 	case BINLOG_TABLE_MAP:
@@ -558,6 +544,16 @@ static bool is_opened_by_query(const struct capture_handle *h)
 	       !h->txn.is_open;
 }
 
+/* A binlog that a crash has ended within it is found out as ever. */
+static bool is_of_prepared(const struct capture_handle *h)
+{
+	const enum binlog_kind kind = h->in.event.kind;
+
+	return h->xa.prepared.is_open && kind != BINLOG_ROTATE &&
+	       kind != BINLOG_FORMAT && kind != BINLOG_GTID &&
+	       kind != BINLOG_INCIDENT;
+}
+
 int my_capture_take(struct capture_handle *h, struct bytes bytes,
 		    const struct load_room *room, struct err *e)
 {
@@ -573,6 +569,9 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 	uint64_t place = order_of(&h->now);
 	pass(h, &h->in.event);
 	pass_rows(h, bytes.len);
+	if (h->in.event.kind == BINLOG_GTID ||
+	    h->in.event.kind == BINLOG_UUID_GTID)
+		h->xa.group_pos = h->now.pos - bytes.len;
 	if (is_opened_by_query(h)) {
 		error = begin(h, &h->next, BINLOG_GTID_STANDALONE, e);
 		/* In front of it, as that of a GTID is. */
@@ -581,8 +580,10 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 		h->next = (struct binlog_gtid){0};
 		h->next_us = 0;
 	}
-	if (!error)
-		error = take_event(h, room, e);
+	if (!error && is_of_prepared(h))
+		my_capture_xa_take(h, bytes, room->w);
+	else if (!error)
+		error = my_capture_take_event(h, room, e);
 	if (error < 0)
 		return error;
 	if (h->in.is_held)

@@ -43,8 +43,8 @@ static uint64_t place_of(struct bytes value)
 	return place;
 }
 
-void my_history_note(struct history *h, uint32_t table_id, struct bytes key,
-		     uint64_t place)
+static void note(struct history *h, uint32_t table_id, struct bytes key,
+		 uint64_t place, uint64_t until)
 {
 	struct row_key k;
 
@@ -56,8 +56,20 @@ void my_history_note(struct history *h, uint32_t table_id, struct bytes key,
 	if (place > h->newest)
 		h->newest = place;
 	row_key(&k, table_id, key);
-	map_put(h->rows, k.bytes, (struct bytes){(void *)&place, sizeof place});
+	map_put(h->rows, k.bytes, (struct bytes){(void *)&until, sizeof until});
 	free(k.heap);
+}
+
+void my_history_note(struct history *h, uint32_t table_id, struct bytes key,
+		     uint64_t place)
+{
+	note(h, table_id, key, place, place);
+}
+
+void my_history_note_late(struct history *h, uint32_t table_id,
+			  struct bytes key, uint64_t place)
+{
+	note(h, table_id, key, place, place + HISTORY_LATE_BYTES);
 }
 
 void my_history_prune(struct history *h, uint64_t place)

@@ -12,6 +12,7 @@ enum {
 	/* Rows remembered. Beyond: all are forgotten, and chunks older than
 	 * the newest of them are read again. */
 	HISTORY_ROWS_MAX = 65536,
+	HISTORY_LATE_BYTES = 4 << 20, /* of the binlog */
 };
 
 struct history {
@@ -24,6 +25,10 @@ void my_history_free(struct history *h);
 /* An empty key stands for all rows of the table (TRUNCATE). */
 void my_history_note(struct history *h, uint32_t table_id, struct bytes key,
 		     uint64_t place);
+/* Of an XA transaction, which stands in the binlog a moment before a snapshot
+ * of that place shows it: it counts for chunks a little behind it, too. */
+void my_history_note_late(struct history *h, uint32_t table_id,
+			  struct bytes key, uint64_t place);
 /* Forget what every chunk from now on has seen. */
 void my_history_prune(struct history *h, uint64_t place);
 /* May rows read there be judged at all? If not, read them again. */

@@ -7,6 +7,7 @@
 
 enum {
 	POSITION_VERSION = 3,
+	POSITION_VERSION_PREPARED = 4, /* only where there is one */
 	/* Bits of the offset: a file may be larger than max_binlog_size by one
 	 * transaction. */
 	POSITION_OFFSET_BITS = 38,
@@ -94,8 +95,11 @@ int my_position_read(struct position *out, struct bytes b, struct err *e)
 {
 	struct value_reader r = value_reader(b);
 	struct position p = {0};
+	uint64_t version = value_read_varint(&r);
 
-	if (value_read_varint(&r) != POSITION_VERSION)
+	if (version == POSITION_VERSION_PREPARED)
+		p.prepared_pos = value_read_varint(&r);
+	else if (version != POSITION_VERSION)
 		return err_set(e, ERR_FORMAT,
 			       "the position has a version that is not known");
 	if (read_body(&r, &p)) {
@@ -108,7 +112,10 @@ int my_position_read(struct position *out, struct bytes b, struct err *e)
 
 void my_position_write(const struct position *p, struct value_buf *buf)
 {
-	value_buf_varint(buf, POSITION_VERSION);
+	value_buf_varint(buf, p->prepared_pos ? POSITION_VERSION_PREPARED
+					      : POSITION_VERSION);
+	if (p->prepared_pos)
+		value_buf_varint(buf, p->prepared_pos);
 	value_buf_varint(buf, p->server_id);
 	value_buf_varint(buf, p->started_s);
 	value_buf_bytes(

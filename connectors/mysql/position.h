@@ -50,6 +50,9 @@ struct position {
 	 * were given; 0: none was. */
 	struct binlog_gtid cut;
 	uint64_t cut_pos, n_cut;
+	/* In that file: where the oldest XA transaction begins that was
+	 * prepared and has not ended; 0: there is none. */
+	uint64_t prepared_pos;
 	struct position_table *tables;
 	size_t n;
 };

@@ -356,22 +356,32 @@ static struct statement read_rollback(struct bytes at)
 						  : STATEMENT_ROLLBACK};
 }
 
-/* Only MySQL tells it as text; MariaDB by the GTID of the transaction. */
-static bool is_xa_begin(const struct token *t, struct bytes behind)
+/* Only MySQL tells its beginning as text; MariaDB by its GTID. */
+static struct statement read_xa(struct bytes at)
 {
-	return is_key_word(t, "xa") &&
-	       (accept(&behind, "start") || accept(&behind, "begin"));
+	enum statement_kind kind = STATEMENT_OTHER;
+
+	if (accept(&at, "start") || accept(&at, "begin"))
+		kind = STATEMENT_XA_BEGIN;
+	else if (accept(&at, "end"))
+		kind = STATEMENT_XA_END;
+	else if (accept(&at, "commit"))
+		kind = STATEMENT_XA_COMMIT;
+	else if (accept(&at, "rollback"))
+		kind = STATEMENT_XA_ROLLBACK;
+	skip_blanks(&at);
+	return (struct statement){.kind = kind, .names = at};
 }
 
 /* Words with which a statement begins that changes no row. */
 static bool is_harmless(const struct token *t, struct bytes behind)
 {
 	static const char *const words[] = {
-		"grant",    "revoke",  "savepoint", "release", "xa",
-		"flush",    "reset",   "purge",     "change",  "start",
-		"optimize", "repair",  "check",     "install", "uninstall",
-		"lock",     "unlock",  "use",       "kill",    "cache",
-		"signal",   "prepare", "deallocate"};
+		"grant",   "revoke",    "savepoint", "release",   "flush",
+		"reset",   "purge",     "change",    "start",     "optimize",
+		"repair",  "check",     "install",   "uninstall", "lock",
+		"unlock",  "use",       "kill",      "cache",     "signal",
+		"prepare", "deallocate"};
 
 	if (is_key_word(t, "analyze")) /* ANALYZE UPDATE does it, too */
 		return accept(&behind, "table") || accept(&behind, "tables") ||
@@ -411,8 +421,8 @@ struct statement my_statement_read(struct bytes text)
 		return read_alter(at);
 	if (is_key_word(&t, "rename"))
 		return read_rename(at);
-	if (is_xa_begin(&t, at))
-		return (struct statement){.kind = STATEMENT_XA_BEGIN};
+	if (is_key_word(&t, "xa"))
+		return read_xa(at);
 	if (is_harmless(&t, at))
 		return nothing;
 	return (struct statement){.kind = STATEMENT_CHANGE};

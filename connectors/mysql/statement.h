@@ -15,6 +15,10 @@ enum statement_kind {
 	STATEMENT_OTHER,    /* it changes no row of any table */
 	STATEMENT_BEGIN,    /* rows follow, and a commit */
 	STATEMENT_XA_BEGIN, /* likewise, and then its fate is open */
+	/* names: its xid, as the server writes it in each of them. */
+	STATEMENT_XA_END,
+	STATEMENT_XA_COMMIT,
+	STATEMENT_XA_ROLLBACK,
 	STATEMENT_COMMIT,
 	STATEMENT_ROLLBACK,
 	STATEMENT_ROLLBACK_TO, /* a savepoint */

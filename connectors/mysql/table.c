@@ -295,6 +295,14 @@ static bool is_ours(const struct binlog_map *m, const struct table_plan *plan)
 	return is;
 }
 
+bool my_table_is_ours(const struct table_plan *plan,
+		      const struct binlog_event *map)
+{
+	struct binlog_map names = {0};
+
+	return binlog_map_read_names(map, &names) || is_ours(&names, plan);
+}
+
 static int match(struct table *t, const struct table_plan *plan, struct err *e)
 {
 	if (is_checkpoint(&t->map, plan))

@@ -68,6 +68,9 @@ void my_table_free_all(struct table_set *set);
  * planned, and the column. */
 int my_table_take(struct table_set *set, const struct table_plan *plan,
 		  const struct binlog_event *map, struct err *e);
+/* Is a TABLE_MAP of a table of the plan? So it is when that cannot be told. */
+bool my_table_is_ours(const struct table_plan *plan,
+		      const struct binlog_event *map);
 /* NULL: the stream has not described it. */
 const struct table *my_table_find(struct table_set *set, uint64_t id);
 

@@ -14,7 +14,7 @@ target_link_libraries(synod_mysql_rig
   PRIVATE synod_strict)
 
 foreach(noun altered apply before capture differential evolve load missed names owners preflight roundtrip
-        takeover told values)
+        takeover told values xa)
   synod_test(sync.mysql_${noun} LABELS it TIMEOUT 300
     SOURCES mysql_${noun}_test.c NEEDS synod_mysql_rig)
 endforeach()
@@ -45,7 +45,7 @@ function(synod_test_mysql name target)
   endif()
 endfunction()
 
-foreach(noun capture load values)
+foreach(noun capture load values xa)
   synod_test_mysql(sync.mysql8_${noun} test_sync_mysql_${noun} LABELS it)
 endforeach()
 synod_test_mysql(sync.mysql8_preflight test_sync_mysql_preflight LABELS it
@@ -59,6 +59,8 @@ endforeach()
 # MariaDB from 11.4 on writes another binlog: tests/mariadb.sh.
 synod_test_mysql(sync.mariadb11_cuts test_sync_mysql_capture LABELS it
   FILTER "test_capture_cuts*" SERVER mariadb11/bin/mariadbd)
+synod_test_mysql(sync.mariadb11_xa test_sync_mysql_xa LABELS it
+  SERVER mariadb11/bin/mariadbd)
 foreach(noun altered apply capture evolve load missed takeover values)
   synod_test_mysql(sync.mariadb11_${noun}_nightly test_sync_mysql_${noun}
     LABELS it nightly SERVER mariadb11/bin/mariadbd)

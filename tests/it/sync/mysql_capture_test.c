@@ -208,10 +208,6 @@ static void test_capture_names_tables_that_it_cannot_follow(void **state)
 	begin_odd("images");
 	expect_schema("set binlog_row_image = minimal; update t set a = 3",
 		      "table t: a session with binlog_row_image");
-	begin_odd("xa");
-	expect_schema("xa start 'x'; update t set a = 3; xa end 'x'; xa "
-		      "prepare 'x'; xa commit 'x'",
-		      "table t: an XA transaction");
 	begin_odd("renamed");
 	expect_schema("rename table other to o, t to u", "table t: it was "
 							 "renamed");

@@ -246,7 +246,8 @@ int mysql_rig_try_start(struct mysql_rig *r, uint64_t epoch, struct err *e)
 					    .tables = r->tables,
 					    .n_tables = r->n_tables,
 					    .task_id = 1,
-					    .epoch = epoch};
+					    .epoch = epoch,
+					    .level = r->level};
 	struct bytes position = {r->position.data, r->position.len};
 
 	mysql_rig_stop(r);

@@ -28,6 +28,7 @@ struct mysql_rig {
 	size_t n_tables;
 
 	/* The capture, and what it gave. */
+	uint32_t level; /* of its cluster; 0: the oldest */
 	struct capture_handle *capture;
 	struct value_buf position;
 	char *lines; /* one transaction a line */
