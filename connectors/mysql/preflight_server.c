@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/managed.h"
 #include "connectors/mysql/checkpoint.h"
 
 enum {
@@ -34,12 +35,31 @@ static int setting(const struct my_preflight *p, const char *name, char *buf,
 	return 0;
 }
 
+static enum managed provider_of(const struct my_preflight *p)
+{
+	const char *version = mysql_get_server_info(p->session->conn);
+	char text[64] = "";
+
+	if (strstr(version, "-google"))
+		return MANAGED_GOOGLE;
+	if (strstr(version, "-azure"))
+		return MANAGED_AZURE;
+	if (my_session_text(p->session,
+			    "SELECT COUNT(*) FROM mysql.rds_configuration",
+			    text, sizeof text, NULL) == 0)
+		return MANAGED_AMAZON;
+	(void)my_session_text(p->session, "SELECT @@basedir", text, sizeof text,
+			      NULL);
+	return strstr(text, "/rdsdbbin") ? MANAGED_AMAZON : MANAGED_NOT;
+}
+
 /* One that has to have one value, or must not have another one. */
 struct wanted {
 	const char *name, *is, *is_not; /* one of them; NULL */
 	bool is_fatal;
 	const char *text, *repair;
-	unsigned marks; /* of the repair */
+	const char *instead; /* of is_not, for a managed server */
+	unsigned marks;      /* of the repair */
 };
 
 static const struct wanted of_source[] = {
@@ -80,6 +100,7 @@ static const struct wanted of_source[] = {
 	 .repair = "SET GLOBAL binlog_transaction_compression = OFF;"},
 	{.name = "binlog_row_value_options",
 	 .is_not = "PARTIAL_JSON",
+	 .instead = "",
 	 .is_fatal = true,
 	 .text = "binlog_row_value_options is PARTIAL_JSON: changes lack the "
 		 "most of a JSON value; sessions that are open keep it",
@@ -91,6 +112,7 @@ static const struct wanted of_source[] = {
 	 .repair = "SET GLOBAL server_id = 1;"},
 	{.name = "binlog_checksum",
 	 .is_not = "NONE",
+	 .instead = "CRC32",
 	 .text = "binlog_checksum is NONE: a damaged event would not be "
 		 "noticed",
 	 .repair = "SET GLOBAL binlog_checksum = 'CRC32';"},
@@ -98,6 +120,7 @@ static const struct wanted of_source[] = {
 static const struct wanted of_target[] = {
 	{.name = "binlog_format",
 	 .is_not = "STATEMENT",
+	 .instead = "ROW",
 	 .is_fatal = true,
 	 .text = "binlog_format is STATEMENT: rows cannot be written at READ "
 		 "COMMITTED",
@@ -127,6 +150,9 @@ static int want(const struct my_preflight *p, const struct wanted *w, size_t n,
 		connector_find(p->findings, w[i].is_fatal, NULL, w[i].repair,
 			       "%s", w[i].text);
 		connector_find_mark(p->findings, w[i].marks);
+		if (w[i].is || w[i].instead)
+			managed_repair(p->findings, provider_of(p), w[i].name,
+				       w[i].is ? w[i].is : w[i].instead);
 	}
 	return error;
 }
@@ -144,13 +170,16 @@ static int check_keeping(const struct my_preflight *p, struct err *e)
 	if (error)
 		return error;
 	double keep_s = strtod(seconds, NULL);
-	if (seconds[0] && keep_s > 0 && keep_s < PREFLIGHT_KEEP_S)
+	if (seconds[0] && keep_s > 0 && keep_s < PREFLIGHT_KEEP_S) {
 		connector_find(
 			p->findings, false, NULL,
 			"SET GLOBAL binlog_expire_logs_seconds = 604800;",
 			"the binlog is kept for %.0f s only: a longer "
 			"stop leaves a gap",
 			keep_s);
+		managed_repair(p->findings, provider_of(p),
+			       "binlog_expire_logs_seconds", "604800");
+	}
 	if (strcmp(slave, "OFF") == 0 && strcmp(read_only, "ON") == 0) {
 		connector_find(p->findings, false, NULL,
 			       "[mysqld]\nlog_slave_updates = ON",
@@ -168,17 +197,15 @@ static int check_keeping(const struct my_preflight *p, struct err *e)
 static void check_managed(const struct my_preflight *p)
 {
 	enum { KEEP_HOURS = 24 };
-	char base[64] = "", hours[32] = "";
+	char hours[32] = "";
 
+	if (provider_of(p) != MANAGED_AMAZON)
+		return;
 	int error = my_session_text(p->session,
 				    "SELECT value FROM mysql.rds_configuration "
 				    "WHERE name = 'binlog retention hours'",
 				    hours, sizeof hours, NULL);
-	if (error && my_session_text(p->session, "SELECT @@basedir", base,
-				     sizeof base, NULL))
-		return;
-	if (error ? !strstr(base, "/rdsdbbin")
-		  : strtol(hours, NULL, 10) >= KEEP_HOURS)
+	if (!error && strtol(hours, NULL, 10) >= KEEP_HOURS)
 		return;
 	connector_find(
 		p->findings, false, NULL,
@@ -205,7 +232,7 @@ static bool is_listed(const char *list, const char *database)
 	return false;
 }
 
-static void check_filters(const struct my_preflight *p)
+static void check_filters(const struct my_preflight *p, const char *database)
 {
 	MYSQL_RES *rows;
 
@@ -214,7 +241,6 @@ static void check_filters(const struct my_preflight *p)
 			     &rows, NULL))
 		return;
 	MYSQL_ROW row = mysql_fetch_row(rows);
-	const char *database = p->options->database;
 	if (row && mysql_num_fields(rows) >= 4 &&
 	    ((row[2] && *row[2] && !is_listed(row[2], database)) ||
 	     (row[3] && is_listed(row[3], database)))) {
@@ -307,7 +333,10 @@ int my_preflight_server(const struct my_preflight *p, struct err *e)
 	if (!error && my_preflight_is_source(p))
 		check_managed(p);
 	if (!error && my_preflight_is_source(p))
-		check_filters(p);
+		check_filters(p, p->options->database);
+	/* Or we would take what we wrote for the application's. */
+	if (!error && my_preflight_is_source(p) && p->options->schema[0])
+		check_filters(p, p->options->schema);
 	if (!error && my_preflight_is_target(p))
 		error = want(p, of_target, sizeof of_target / sizeof *of_target,
 			     e);

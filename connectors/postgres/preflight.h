@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_PREFLIGHT_H
 #define CONNECTORS_POSTGRES_PREFLIGHT_H
 
+#include "connectors/managed.h"
 #include "connectors/postgres/schema.h"
 
 struct preflight {
@@ -28,7 +29,7 @@ const char *pg_preflight_finish(struct sql *s, struct arena *arena);
 struct preflight_server {
 	bool is_standby, is_logical, is_replicator, can_create;
 	bool has_free_slot, has_sender;
-	bool is_rds;    /* Amazon's: a role of its own may replicate */
+	enum managed provider;
 	bool is_frozen; /* it takes no writes, save from who says so */
 	long version, slots, senders; /* how many there should be */
 };

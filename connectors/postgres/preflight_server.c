@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,6 +9,16 @@ enum { PREFLIGHT_VERSION_MIN = 130000 };
 
 /* -- the server ------------------------------------------------------------
  */
+/* Each has a role of its own for what a superuser does elsewhere. */
+static enum managed provider_of(const char *role)
+{
+	if (strcmp(role, "rds_replication") == 0)
+		return MANAGED_AMAZON;
+	if (strcmp(role, "cloudsqlsuperuser") == 0)
+		return MANAGED_GOOGLE;
+	return role[0] ? MANAGED_AZURE : MANAGED_NOT;
+}
+
 static int look_at_server(const struct preflight *p,
 			  struct preflight_server *out, struct err *e)
 {
@@ -26,8 +37,8 @@ static int look_at_server(const struct preflight *p,
 		"current_setting('server_version_num'), "
 		"current_setting('max_replication_slots')::int + 4, "
 		"current_setting('max_wal_senders')::int + 4, "
-		"exists (select from pg_roles where rolname = "
-		"'rds_replication'), "
+		"(select min(rolname) from pg_roles where rolname in "
+		"('rds_replication', 'cloudsqlsuperuser', 'azure_pg_admin')), "
 		"current_setting('default_transaction_read_only')",
 		1,
 		{p->options->slot}};
@@ -49,7 +60,7 @@ static int look_at_server(const struct preflight *p,
 		.version = strtol(PQgetvalue(r, 0, 6), NULL, 10),
 		.slots = strtol(PQgetvalue(r, 0, 7), NULL, 10),
 		.senders = strtol(PQgetvalue(r, 0, 8), NULL, 10),
-		.is_rds = PQgetvalue(r, 0, 9)[0] == 't',
+		.provider = provider_of(PQgetvalue(r, 0, 9)),
 		.is_frozen = strcmp(PQgetvalue(r, 0, 10), "on") == 0,
 	};
 	PQclear(r);
@@ -59,55 +70,57 @@ static int look_at_server(const struct preflight *p,
 static const char *grant_replication(const struct preflight *p,
 				     const struct preflight_server *server)
 {
+	const bool is_rds = server->provider == MANAGED_AMAZON;
 	struct sql s;
 
 	pg_sql_init(&s);
-	pg_sql_add(&s, server->is_rds ? "GRANT rds_replication TO "
-				      : "ALTER ROLE ");
+	pg_sql_add(&s, is_rds ? "GRANT rds_replication TO " : "ALTER ROLE ");
 	pg_sql_name(&s, p->options->user);
-	pg_sql_add(&s, server->is_rds ? ";" : " REPLICATION;");
+	pg_sql_add(&s, is_rds ? ";" : " REPLICATION;");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
-static const char *set_number(const struct preflight *p, const char *name,
-			      long number)
+/* A setting that counts from the next start of the server on. */
+static void ask_for(const struct preflight *p, const struct preflight_server *s,
+		    const char *name, const char *value, const char *why)
 {
-	struct sql s;
+	struct sql sql;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "ALTER SYSTEM SET %s = %ld;", name, number);
-	return pg_preflight_finish(&s, p->findings->arena);
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "ALTER SYSTEM SET %s = %s;", name, value);
+	connector_find(p->findings, true, NULL,
+		       pg_preflight_finish(&sql, p->findings->arena),
+		       "%s; the server has to be restarted behind the repair",
+		       why);
+	managed_repair(p->findings, s->provider, name, value);
 }
 
 static void check_source_server(const struct preflight *p,
 				const struct preflight_server *s)
 {
-	struct connector_findings *f = p->findings;
+	char number[24];
 
 	if (!s->is_logical)
-		connector_find(f, true, NULL,
-			       "ALTER SYSTEM SET wal_level = 'logical';",
-			       "wal_level is not logical; the server has to be "
-			       "restarted behind the repair");
+		ask_for(p, s, "wal_level", "'logical'",
+			"wal_level is not logical");
 	if (!s->is_replicator)
-		connector_find(f, true, NULL, grant_replication(p, s),
+		connector_find(p->findings, true, NULL, grant_replication(p, s),
 			       "role %s may not replicate", p->options->user);
+	(void)snprintf(number, sizeof number, "%ld", s->slots);
 	if (!s->has_free_slot)
-		connector_find(f, true, NULL,
-			       set_number(p, "max_replication_slots", s->slots),
-			       "no replication slot is free; the server has to "
-			       "be restarted behind the repair");
+		ask_for(p, s, "max_replication_slots", number,
+			"no replication slot is free");
+	(void)snprintf(number, sizeof number, "%ld", s->senders);
 	if (!s->has_sender)
-		connector_find(f, true, NULL,
-			       set_number(p, "max_wal_senders", s->senders),
-			       "no WAL sender is free; the server has to be "
-			       "restarted behind the repair");
+		ask_for(p, s, "max_wal_senders", number,
+			"no WAL sender is free");
 }
 
 /* -- what will hurt --------------------------------------------------------
  */
 /* A slot that is not read for a while must survive it. */
-static int check_keeping(const struct preflight *p, struct err *e)
+static int check_keeping(const struct preflight *p, enum managed provider,
+			 struct err *e)
 {
 	struct session_call call = {
 		"select pg_size_bytes(current_setting('max_slot_wal_keep_size')"
@@ -120,7 +133,7 @@ static int check_keeping(const struct preflight *p, struct err *e)
 	int error = pg_session_call(p->session, &call, &r, e);
 	if (error)
 		return error;
-	if (PQgetvalue(r, 0, 0)[0] == 't')
+	if (PQgetvalue(r, 0, 0)[0] == 't') {
 		connector_find(p->findings, false, NULL,
 			       "ALTER SYSTEM SET max_slot_wal_keep_size = "
 			       "'16GB';\nSELECT pg_reload_conf();",
@@ -128,6 +141,9 @@ static int check_keeping(const struct preflight *p, struct err *e)
 			       "not read for a while is lost, and its tables "
 			       "have to be compared",
 			       PQgetvalue(r, 0, 1));
+		managed_repair(p->findings, provider, "max_slot_wal_keep_size",
+			       "16384 (MB)");
+	}
 	PQclear(r);
 	return 0;
 }
@@ -186,10 +202,10 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 			       "default_transaction_read_only is on for this "
 			       "database or role: what others changed waits "
 			       "until it is off");
-	if (!is_source)
+	if (!is_source || out->version < PREFLIGHT_VERSION_MIN)
 		return 0;
 	check_source_server(p, out);
-	error = check_keeping(p, e);
+	error = check_keeping(p, out->provider, e);
 	return error ? error : check_synchronous(p, e);
 }
 

@@ -144,6 +144,11 @@ static void test_preflight_sees_how_long_rds_keeps_the_binlog(void **state)
 		      "update mysql.rds_configuration set value = v where name "
 		      "= n");
 	assert_repairs("for no hours", false);
+	mysql_rig_run(&rig, "set global binlog_row_image = minimal");
+	check();
+	mysql_rig_run(&rig, "set global binlog_row_image = full");
+	assert_non_null(strstr(find("binlog_row_image")->repair,
+			       "to FULL in the parameter group of the RDS"));
 	mysql_rig_run(&rig, "drop table mysql.rds_configuration; drop "
 			    "procedure mysql.rds_set_configuration");
 	mysql_rig_close(&rig);

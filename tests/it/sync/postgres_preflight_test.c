@@ -421,6 +421,20 @@ static void test_preflight_knows_the_role_of_a_managed_server(void **state)
 	check();
 	for (size_t i = 0; i < findings.n; i++)
 		assert_null(strstr(findings.list[i].text, "may not replicate"));
+	postgres_rig_super(&rig, "alter system set max_slot_wal_keep_size = 1");
+	postgres_rig_super(&rig, "select pg_reload_conf()");
+	for (int i = 0;
+	     i < POSTGRES_RIG_WAIT_MS &&
+	     strcmp(postgres_rig_text(&rig, "select current_setting('max_slot_"
+					    "wal_keep_size'), pg_sleep(0.001)"),
+		    "1MB") != 0;)
+		i++;
+	check();
+	f = find("max_slot_wal_keep_size is");
+	assert_non_null(strstr(f->repair, "in the parameter group of the RDS"));
+	assert_true(f->marks & FINDING_BY_HAND);
+	postgres_rig_super(&rig, "alter system reset max_slot_wal_keep_size");
+	postgres_rig_super(&rig, "select pg_reload_conf()");
 	postgres_rig_super(&rig, "drop role rds_replication");
 	postgres_rig_close(&rig);
 }
@@ -452,7 +466,7 @@ static void test_preflight_says_who_is_not_let_in(void **state)
 	assert_int_equal(
 		connector_postgres.test(&rig.target, text, sizeof text, &why),
 		0);
-	assert_non_null(strstr(text, "PostgreSQL 15"));
+	assert_non_null(strstr(text, "PostgreSQL 1"));
 	assert_non_null(strstr(text, "role role_login"));
 	rig.options[3].value = arena_strdup(&rig.arena, "nobody_here");
 	assert_int_equal(
@@ -611,6 +625,12 @@ static int tear_down(void **state)
 static void test_own_tables_get_their_identity_from_us(void **state)
 {
 	postgres_rig_open(&rig, "given");
+	/* Older servers publish all columns. */
+	if (strcmp(postgres_rig_text(&rig, "show server_version_num"),
+		   "150000") < 0) {
+		postgres_rig_close(&rig);
+		skip();
+	}
 	postgres_rig_run(&rig, "create table t(id int primary key, big text); "
 			       "create table s(id int primary key, big text); "
 			       "create publication theirs for table s (id)");
