@@ -266,12 +266,12 @@ static int look_clock(struct capture_handle *h)
 	return rc;
 }
 
-static void look_around(struct capture_handle *h)
+static int look_around(struct capture_handle *h, struct err *e)
 {
 	int64_t ms = my_capture_now_ms();
 
 	if (ms - h->looked_ms < CAPTURE_LOOK_MS)
-		return;
+		return 0;
 	h->looked_ms = ms;
 	if (my_capture_side(h, NULL) || look_clock(h) ||
 	    sum_binlogs(h, &h->figures.retained_bytes)) {
@@ -279,6 +279,10 @@ static void look_around(struct capture_handle *h)
 		if (h->side.is_broken)
 			my_session_close(&h->side);
 	}
+	/* One that was set aside may go on answering, and tell nothing more. */
+	return h->options.is_chosen && my_session_is_open(&h->side)
+		       ? my_session_check_primary(&h->side, h->options.host, e)
+		       : 0;
 }
 
 static bool is_waited_for(const struct capture_handle *h)
@@ -361,8 +365,9 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	int n = my_capture_missed(h, e);
 	if (n < 0)
 		return n;
-	look_around(h);
-	n = run(h, &room, my_capture_now_ms() + wait_ms, e);
+	n = look_around(h, e);
+	if (!n)
+		n = run(h, &room, my_capture_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		my_session_close(&h->side);

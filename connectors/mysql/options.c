@@ -14,7 +14,8 @@ static const char *const tls_words[] = {"disable", "prefer", "require",
 
 const struct connector_option my_options_list[] = {
 	{.name = "host",
-	 .doc = "Name, address, or path of the unix socket.",
+	 .doc = "Name, address, or path of the unix socket. Or several, "
+		"'db1,db2:3307': the first that is not read_only counts.",
 	 .preset = "127.0.0.1"},
 	{.name = "port",
 	 .doc = "TCP port.",
@@ -163,6 +164,29 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	}
 	o->port = port;
 	return 0;
+}
+
+bool my_options_host(const struct my_options *o, size_t i,
+		     struct my_options *out)
+{
+	const char *at = o->host + strspn(o->host, ", ");
+
+	for (; i > 0 && *at; i--) {
+		at += strcspn(at, ", ");
+		at += strspn(at, ", ");
+	}
+	if (!*at)
+		return false;
+	*out = *o;
+	snprintf(out->host, sizeof out->host, "%.*s", (int)strcspn(at, ", "),
+		 at);
+	/* An address of IPv6 has more of them. */
+	char *colon = strchr(out->host, ':');
+	if (colon && !strchr(colon + 1, ':')) {
+		*colon = 0;
+		out->port = (unsigned)strtoul(colon + 1, NULL, 10);
+	}
+	return true;
 }
 
 const char *my_options_schema(const struct my_options *o)

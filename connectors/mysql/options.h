@@ -27,7 +27,9 @@ enum my_tls {
 };
 
 struct my_options {
-	char host[MY_OPTIONS_TEXT_MAX]; /* begins with '/': a unix socket */
+	/* Begins with '/': a unix socket. With commas: several. */
+	char host[MY_OPTIONS_TEXT_MAX];
+	bool is_chosen; /* among several, for it was the primary */
 	unsigned port;
 	char database[MY_OPTIONS_NAME_MAX], user[MY_OPTIONS_NAME_MAX];
 	char schema[MY_OPTIONS_NAME_MAX]; /* "": see my_options_schema */
@@ -41,6 +43,10 @@ struct my_options {
 /* ERR_INVALID names the option; ERR_NOTFOUND the secret. */
 int my_options_read(struct my_options *o, const struct connector_target *t,
 		    struct err *e);
+/* The same with host i of several alone; borrows the password. False: there
+ * are not so many. */
+bool my_options_host(const struct my_options *o, size_t i,
+		     struct my_options *out);
 /* The database in which our own table stands. */
 const char *my_options_schema(const struct my_options *o);
 void my_options_clear(struct my_options *o);

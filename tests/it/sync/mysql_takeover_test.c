@@ -306,6 +306,35 @@ static void test_takeover_names_a_replica_with_our_id(void **state)
 	mysql_rig_close(&rig);
 }
 
+/* The replica is named first. A primary that is set aside is left. */
+static void test_of_several_hosts_the_primary_is_read(void **state)
+{
+	char hosts[64];
+	struct err e = {0};
+	int n = 0;
+
+	mysql_rig_open(&rig, "hosts");
+	mysql_rig_run(&rig, "create table t(id int primary key)");
+	mysql_rig_plan(&rig, 7, "t", false);
+	await_copy(1);
+	on(servers[1], "set global read_only = 1");
+	snprintf(hosts, sizeof hosts, "127.0.0.1:%u, 127.0.0.1",
+		 my_server_port(servers[1]));
+	rig.options[0].value = hosts;
+
+	mysql_rig_start(&rig, 10);
+	on(servers[0], "set global read_only = 1");
+	for (int i = 0; n >= 0 && i < MYSQL_RIG_WAIT_MS / 100; i++)
+		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 100, &e);
+
+	assert_int_equal(n, ERR_NETWORK);
+	assert_int_equal(mysql_rig_try_start(&rig, 11, &e), ERR_NETWORK);
+	assert_non_null(strstr(e.text, "no host is the primary"));
+	for (int i = 0; i < 2; i++)
+		on(servers[i], "set global read_only = 0");
+	mysql_rig_close(&rig);
+}
+
 static int end_servers(void **state)
 {
 	my_server_close(servers[1]);
@@ -316,6 +345,7 @@ static int end_servers(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_of_several_hosts_the_primary_is_read),
 		cmocka_unit_test(test_takeover_goes_on_where_it_was),
 		cmocka_unit_test(test_takeover_of_an_idle_server),
 		cmocka_unit_test(test_takeover_names_a_replica_with_our_id),
