@@ -152,6 +152,10 @@ static void start(struct session *s, const struct session_plan *plan)
 	CHECK(s->conn);
 }
 
+static const char pooler_way[] =
+	"this is a connection pooler (PgBouncer), and we need sessions of our "
+	"own: name the host and port of the server itself";
+
 /* What the text of a failed log in means: it has no SQLSTATE. The first part
  * that it holds decides. way: what to do about it, or NULL. */
 static const struct failed_login {
@@ -188,6 +192,7 @@ static const struct failed_login {
 	{"FATAL:  role \"", ERR_PERMISSION, NULL},
 	{"FATAL:  database \"", ERR_INVALID, NULL},
 	{"sslmode", ERR_INVALID, NULL},
+	{"unsupported startup parameter", ERR_INVALID, pooler_way},
 };
 
 static int fail_open(struct session *s, const char *host, struct err *e)
@@ -249,6 +254,23 @@ static int set_newer(struct session *s, struct err *e)
 		e);
 }
 
+/* A pooler that is told to ignore `options` lets us in without our settings,
+ * and hands what we set later to its other clients. */
+static int check_own(struct session *s, const char *host, struct err *e)
+{
+	const struct session_call call = {
+		.sql = "select where pg_catalog.current_setting('search_path') "
+		       "operator(pg_catalog.=) ''"};
+	PGresult *r;
+
+	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return error;
+	int n = PQntuples(r);
+	PQclear(r);
+	return n ? 0 : err_set(e, ERR_INVALID, "%s: %s", host, pooler_way);
+}
+
 /* A server without an encoding would look for UTF-8 in what was never said to
  * be any, and end the session at the first text that is none. */
 static int set_encoding(struct session *s, struct err *e)
@@ -277,6 +299,8 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 				  PQerrorMessage(s->conn), e);
 	if (!error)
 		PQsetNoticeReceiver(s->conn, ignore_notice, NULL);
+	if (!error && plan->kind != SESSION_REPLICATION)
+		error = check_own(s, plan->options->host, e);
 	if (!error)
 		error = set_encoding(s, e);
 	if (!error)
