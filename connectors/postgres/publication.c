@@ -23,6 +23,7 @@ struct found {
 	bool is_there;
 	bool is_whole;     /* its settings are those that we give it */
 	bool can_generate; /* it may tell generated columns: 18 */
+	bool misses_added; /* see add_locked */
 	bool is_all;       /* FOR ALL TABLES, or of whole schemas */
 	PGresult *tables;  /* schema, name, membership, is it cut? */
 	char *comment;     /* or NULL */
@@ -40,6 +41,17 @@ static void found_clear(struct found *f)
 	*f = (struct found){0};
 }
 
+/* Mended by the releases of May 2025. */
+static bool misses_added(int version)
+{
+	static const int mended[] = {130021, 140018, 150013, 160009, 170005};
+
+	for (size_t i = 0; i < sizeof mended / sizeof *mended; i++)
+		if (version / 10000 == mended[i] / 10000)
+			return version < mended[i];
+	return false;
+}
+
 static int look(struct session *s, const struct options *o, struct found *f,
 		struct err *e)
 {
@@ -51,7 +63,9 @@ static int look(struct session *s, const struct options *o, struct found *f,
 		{o->publication}};
 	PGresult *r;
 
-	*f = (struct found){.can_generate = PQserverVersion(s->conn) >= 180000};
+	*f = (struct found){.can_generate = PQserverVersion(s->conn) >= 180000,
+			    .misses_added =
+				    misses_added(PQserverVersion(s->conn))};
 	int error = pg_session_call(s, &call, &r, e);
 	if (error)
 		return error;
@@ -164,6 +178,28 @@ static void alter(const struct publication_plan *p, struct sql *sql)
 	pg_sql_name(sql, p->options->publication);
 }
 
+/* Such a server goes on taking a table for not published when a transaction
+ * that wrote to it before the ALTER commits behind that. So none may be open:
+ * one table at a time, and writers wait for a moment at most. */
+static void add_locked(const struct publication_plan *p, const struct found *f,
+		       struct sql *sql)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		const struct schema_table *t = &p->tables[i];
+		if (has(f, t->schema, t->name) || is_repeated(p, i))
+			continue;
+		pg_sql_add(sql,
+			   "%sbegin; set local lock_timeout = 300; lock table ",
+			   sql->len ? "; " : "");
+		pg_schema_rows(t, sql);
+		pg_sql_add(sql, " in share row exclusive mode");
+		alter(p, sql);
+		pg_sql_add(sql, " add table ");
+		pg_schema_rows(t, sql);
+		pg_sql_add(sql, "; commit");
+	}
+}
+
 /* What brings what is missing; false: nothing is. */
 static bool repair(const struct publication_plan *p, const struct found *f,
 		   struct sql *sql)
@@ -178,6 +214,9 @@ static bool repair(const struct publication_plan *p, const struct found *f,
 		pg_sql_name(sql, p->options->publication);
 		pg_sql_add(sql, " for table %s with (%s)", list.text,
 			   settings_of(f));
+	} else if (f->misses_added &&
+		   has(f, p->options->schema, CHECKPOINT_TABLE)) {
+		add_locked(p, f, sql);
 	} else if (n) {
 		alter(p, sql);
 		pg_sql_add(sql, " add table %s", list.text);
@@ -368,6 +407,14 @@ int pg_publication_ensure(struct session *s, const struct publication_plan *p,
 					p->options->publication,
 					p->options->user, sql.text),
 				first_missing(p, &f), NULL);
+		else if (error == ERR_BUSY && f.misses_added)
+			error = err_set(
+				e, ERR_BUSY,
+				"a table can be added to publication %s "
+				"when no transaction that writes it is "
+				"open; the server's newest minor release "
+				"needs no such wait",
+				p->options->publication);
 	}
 	if (!error && f.is_there && !f.is_all && p->options->is_own_publication)
 		error = drop_surplus(s, p, &f, e);

@@ -8,7 +8,7 @@ add_library(synod_postgres_rig STATIC
 target_link_libraries(synod_postgres_rig
   PUBLIC synod_pg_server synod_postgres test_told PkgConfig::CMOCKA m
   PRIVATE synod_strict)
-foreach(noun altered apply before capture copy differential follow gap load
+foreach(noun adding altered apply before capture copy differential follow gap load
     halves newer news pieces pooler preflight probe reader repair sets
     spans watch yield)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
