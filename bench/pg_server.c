@@ -21,8 +21,13 @@ struct pg_server {
 /* Where Debian puts it; the newest that is there. */
 static int find_programs(struct pg_server *s, struct err *e)
 {
+	const char *named = getenv(PG_SERVER_PROGRAMS);
 	glob_t found = {0};
 
+	if (named) {
+		snprintf(s->bin, sizeof s->bin, "%s", named);
+		return 0;
+	}
 	if (glob("/usr/lib/postgresql/*/bin/postgres", 0, NULL, &found) != 0 ||
 	    found.gl_pathc == 0) {
 		globfree(&found);
@@ -42,19 +47,12 @@ static int make_cluster(struct pg_server *s, struct err *e)
 	char program[300];
 
 	snprintf(program, sizeof program, "%s/initdb", s->bin);
-	const char *const argv[] = {program,
-				    "-D",
-				    s->service.data,
-				    "-A",
-				    "trust",
-				    "-U",
-				    PG_SERVER_USER,
-				    "-E",
-				    "UTF8",
-				    "--locale=C.UTF-8",
-				    "--no-sync",
-				    "--no-instructions",
-				    NULL};
+	const char *const argv[] = {program,         "-D",
+				    s->service.data, "-A",
+				    "trust",         "-U",
+				    PG_SERVER_USER,  "-E",
+				    "UTF8",          "--locale=C.UTF-8",
+				    "--no-sync",     NULL};
 	return service_finish(&s->service, argv, "initdb failed", e);
 }
 
@@ -182,6 +180,33 @@ int pg_server_promote(struct pg_server *s, struct err *e)
 		error = pg_server_text(s, "postgres", "select pg_promote()",
 				       text, e);
 	return error;
+}
+
+int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e)
+{
+	/* It writes where it stands. Checksums are on by default from 18 on. */
+	static const char script[] =
+		"cd \"$1/..\" && mv \"$1\" old && \"$3/initdb\" -D \"$1\" -A "
+		"trust "
+		"-U postgres -E UTF8 --locale=C.UTF-8 --no-sync "
+		"--no-data-checksums && cp old/postgresql.conf \"$1\" && "
+		"\"$3/pg_upgrade\" -U postgres --no-sync -d old -D \"$1\" -b "
+		"\"$2\" "
+		"-B \"$3\" -p \"$4\" -P \"$4\" && rm -r old";
+	char port[8];
+
+	snprintf(port, sizeof port, "%u", s->service.port);
+	const char *const argv[] = {
+		"sh",   "-c",     script, "sh", s->service.data,
+		s->bin, programs, port,   NULL};
+	int error = pg_server_stop(s, e);
+	if (!error)
+		error = service_finish(&s->service, argv, "pg_upgrade failed",
+				       e);
+	if (error)
+		return error;
+	snprintf(s->bin, sizeof s->bin, "%s", programs);
+	return pg_server_start(s, e);
 }
 
 static bool answers(void *ctx)

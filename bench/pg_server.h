@@ -21,6 +21,10 @@ enum {
 /* The superuser; it needs no password. */
 #define PG_SERVER_USER "postgres"
 
+/* Set in the environment, it names the folder with the programs of another
+ * version than the one that is installed. */
+#define PG_SERVER_PROGRAMS "SYNOD_POSTGRES"
+
 /* Make a cluster, start it and wait until it answers. conf: more lines of
  * postgresql.conf (they win), or NULL. ERR_NOTFOUND when PostgreSQL is not
  * installed; ERR_TIMEOUT and ERR_CLOSED with the end of its log. */
@@ -49,6 +53,9 @@ int pg_server_backup(struct pg_server *s, struct err *e);
 int pg_server_restore(struct pg_server *s, struct err *e);
 /* The next timeline, as after the loss of a primary. */
 int pg_server_promote(struct pg_server *s, struct err *e);
+/* By pg_upgrade to the version in that folder, 18 or later; on the same port.
+ */
+int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e);
 
 /* Statements of the superuser in one call: one transaction, unless a statement
  * like CREATE DATABASE stands alone. */

@@ -13,6 +13,7 @@ cd "$(dirname "$0")/.."
 . tests/packages.sh
 . tests/mysql.sh
 . tests/mariadb.sh
+. tests/postgres.sh
 
 say() { printf '\n== %s\n' "$*"; }
 
@@ -78,8 +79,14 @@ say "packages"
 packages_install build test
 mkdir -p build
 if [ "$*" != unit ]; then
-	mysql_install
+	mysql_install 8.4 mysql
 	mariadb_install
+	postgres_install 13 18
+fi
+if [ "$*" = nightly ]; then
+	mysql_install 8.0 mysql80
+	mysql_install 9 mysql9
+	postgres_install 14 16 17 17.4
 fi
 
 jobs=$(nproc)

@@ -8,12 +8,37 @@ add_library(synod_postgres_rig STATIC
 target_link_libraries(synod_postgres_rig
   PUBLIC synod_pg_server synod_postgres test_told PkgConfig::CMOCKA m
   PRIVATE synod_strict)
-foreach(noun adding altered apply before capture copy differential follow gap load
-    halves newer news pieces pooler preflight probe reader repair sets
-    spans watch yield)
+set(nouns adding altered apply before capture copy differential follow gap load
+  halves newer news pieces preflight probe reader repair sets spans watch yield)
+foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)
 endforeach()
+
+# synod_test_postgres(NAME TARGET VARIABLE VERSION LABEL...): a program with the
+# PostgreSQL that tests/postgres.sh gets. Skipped where there is none.
+function(synod_test_postgres name target variable version)
+  add_test(NAME ${name} COMMAND
+    sh ${PROJECT_SOURCE_DIR}/tests/it/sync/with_postgres.sh ${variable}
+    ${PROJECT_SOURCE_DIR}/build/postgres${version}/bin $<TARGET_FILE:${target}>)
+  set_tests_properties(${name} PROPERTIES LABELS "${ARGN}" TIMEOUT 900
+    SKIP_RETURN_CODE 77)
+endfunction()
+
+# In each push, of the oldest and the newest, what reads streams and catalogs.
+foreach(version 13 14 16 17 18)
+  foreach(noun ${nouns})
+    set(labels it nightly)
+    if("${version}_${noun}" MATCHES "^(13_capture|18_capture|18_preflight)$")
+      set(labels it)
+    endif()
+    synod_test_postgres(sync.postgres${version}_${noun}
+      test_sync_postgres_${noun} SYNOD_POSTGRES ${version} ${labels})
+  endforeach()
+endforeach()
+# The last release that lost changes of a table which was added.
+synod_test_postgres(sync.postgres17_4_adding test_sync_postgres_adding
+  SYNOD_POSTGRES 17.4 it nightly)
 
 synod_test(sync.postgres_tls LABELS it TIMEOUT 300
   SOURCES postgres_tls_test.c ${PROJECT_SOURCE_DIR}/tests/unit/wire/certs.c

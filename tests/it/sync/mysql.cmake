@@ -56,6 +56,14 @@ foreach(noun altered apply before charsets evolve missed owners preflight roundt
     LABELS it nightly)
 endforeach()
 
+foreach(version 80 9)
+  foreach(noun altered apply before capture evolve load missed owners preflight
+          roundtrip takeover values xa)
+    synod_test_mysql(sync.mysql${version}_${noun}_nightly test_sync_mysql_${noun}
+      LABELS it nightly SERVER mysql${version}/bin/mysqld)
+  endforeach()
+endforeach()
+
 # MariaDB from 11.4 on writes another binlog: tests/mariadb.sh.
 synod_test_mysql(sync.mariadb11_cuts test_sync_mysql_capture LABELS it
   FILTER "test_capture_cuts*" SERVER mariadb11/bin/mariadbd)

@@ -1,0 +1,12 @@
+#!/bin/sh
+# sh with_postgres.sh VARIABLE FOLDER PROGRAM: tests with the PostgreSQL whose
+# programs are in the folder, which the variable names to them. Ends with 77,
+# which ctest calls skipped, where there is none that a server could run from.
+set -eu
+as=
+[ "$(id -u)" -ne 0 ] || as="setpriv --reuid=postgres --regid=postgres --clear-groups"
+if ! $as "$2/postgres" --version; then
+	echo "skipped: no $2/postgres that is not root's alone; sh tests/run.sh gets one where it can be had"
+	exit 77
+fi
+exec env "$1=$2" "$3"
