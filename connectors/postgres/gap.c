@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "connectors/postgres/upgrade.h"
+
 /* Is the server on our timeline, or did it go on from there with all that it
  * had told us? A standby that took over goes on from the point where it left
  * the timeline of the old one. What stands behind our last transaction there
@@ -132,8 +134,20 @@ int pg_gap_look_publication(struct session *s, const struct gap_plan *p,
 
 int pg_gap_look(struct session *s, const struct gap_plan *p, struct err *e)
 {
-	int kind = look_identity(p, e);
+	int kind = p->at->system_id == p->now->system_id
+			   ? 0
+			   : pg_upgrade_is_behind(s, p, e);
 
+	if (kind < 0)
+		return kind;
+	if (kind) {
+		err_set(e, ERR_GAP,
+			"%s was upgraded and has all that was told; what was "
+			"changed since then is looked for",
+			p->publication->options->host);
+		return GAP_SLOT;
+	}
+	kind = look_identity(p, e);
 	if (kind == GAP_NONE)
 		kind = look_slot(s, p, e);
 	if (kind == GAP_NONE)

@@ -13,7 +13,7 @@
 enum gap_kind {
 	GAP_NONE,
 	GAP_OTHER, /* another system, another history, an older state */
-	GAP_SLOT,  /* gone, lost, not ours, made anew */
+	GAP_SLOT,  /* gone, lost, not ours, made anew; of an upgraded server */
 	GAP_PUBLICATION,
 	GAP_TABLES, /* some were not in the publication for a while */
 };

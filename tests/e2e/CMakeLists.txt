@@ -77,6 +77,9 @@ foreach(kind postgres mariadb)
     LABELS "it;nightly" TIMEOUT 900 RUN_SERIAL ON
     ENVIRONMENT "SYNOD_TEST=test_nightly*")
 endforeach()
+synod_test_postgres(e2e.upgrade test_e2e_gap_postgres SYNOD_UPGRADE 18 it)
+set_tests_properties(e2e.upgrade PROPERTIES
+  ENVIRONMENT "SYNOD_TEST=test_upgrade*")
 synod_test_mysql(e2e.gap_mysql8 test_e2e_gap_mariadb LABELS it nightly
   FILTER "test_mariadb*" TIMEOUT 900)
 # Three systems, two-way, and many kills.

@@ -118,9 +118,15 @@ static void must_progress(struct gap_round *r, bool at_b)
 }
 
 /* -- nodes and links ------------------------------------------------------- */
+/* Nobody writes to a side that becomes an older one. */
+static uint64_t confirmed_at_a(const struct gap_round *r)
+{
+	return r->writers[0] ? load_confirmed(r->writers[0]) : 0;
+}
+
 void gap_nodes_down(struct gap_round *r)
 {
-	r->a_unseen = load_confirmed(r->writers[0]);
+	r->a_unseen = confirmed_at_a(r);
 	for (unsigned i = 0; i < STAGE_NODES; i++)
 		fleet_kill(r->rig.stage.fleet, i);
 }
@@ -133,7 +139,7 @@ void gap_nodes_up(struct gap_round *r)
 	if (fleet_start_all(r->rig.stage.fleet, &e) ||
 	    fleet_wait_ready(r->rig.stage.fleet, STAGE_WAIT_MS, &leader, &e))
 		stage_fail(&r->rig.stage, "%s", e.text);
-	r->a_unseen = load_confirmed(r->writers[0]) - r->a_unseen;
+	r->a_unseen = confirmed_at_a(r) - r->a_unseen;
 }
 
 void gap_dial_again(struct gap_round *r)

@@ -119,6 +119,31 @@ static void postgres_promotes(struct gap_round *r)
 	gap_dial_again(r);
 }
 
+/* Its application is back before we are. */
+static void postgres_upgrades(struct gap_round *r)
+{
+	struct err e = {0};
+
+	gap_nodes_down(r);
+	if (pg_server_upgrade(r->rig.servers[0], getenv("SYNOD_UPGRADE"), &e))
+		stage_fail(&r->rig.stage, "%s", e.text);
+	gap_dial_again(r);
+	gap_change(r);
+	gap_nodes_up(r);
+}
+
+static void postgres_upgrades_backup(struct gap_round *r)
+{
+	struct err e = {0};
+
+	gap_nodes_down(r);
+	if (pg_server_restore(r->rig.servers[0], &e) ||
+	    pg_server_upgrade(r->rig.servers[0], getenv("SYNOD_UPGRADE"), &e))
+		stage_fail(&r->rig.stage, "%s", e.text);
+	gap_dial_again(r);
+	gap_nodes_up(r);
+}
+
 /* -- which ----------------------------------------------------------------- */
 static const struct gap slot_dropped = {
 	.name = "PostgreSQL, slot dropped",
@@ -159,6 +184,37 @@ static const struct gap standby_promoted = {
 	.happen = postgres_promotes,
 };
 
+static const struct gap upgraded = {
+	.name = "PostgreSQL, upgraded",
+	.a = SIDE_POSTGRES,
+	.b = SIDE_SQLITE,
+	.happen = postgres_upgrades,
+};
+
+static const struct gap backup_upgraded = {
+	.name = "PostgreSQL, an older state upgraded",
+	.a = SIDE_POSTGRES,
+	.b = SIDE_SQLITE,
+	.is_restore = true,
+	.before = postgres_backs_up,
+	.happen = postgres_upgrades_backup,
+};
+
+/* SYNOD_UPGRADE names the programs of the next version. */
+static void test_upgrade_keeps_what_was_written_behind_it(void **state)
+{
+	if (!getenv("SYNOD_UPGRADE"))
+		skip();
+	gap_heals(&upgraded);
+}
+
+static void test_upgrade_of_an_older_state_is_one(void **state)
+{
+	if (!getenv("SYNOD_UPGRADE"))
+		skip();
+	gap_heals(&backup_upgraded);
+}
+
 static void test_postgres_heals_behind_a_dropped_slot(void **state)
 {
 	gap_heals(&slot_dropped);
@@ -190,7 +246,7 @@ static void test_nightly_postgres_heals_when_its_owner_dies(void **state)
 }
 
 /* Both have a gap then; and the partition comes later on one of them. */
-static void test_rows_of_an_attached_partition_stay(void **state)
+static void test_postgres_keeps_rows_of_an_attached_partition(void **state)
 {
 	struct rig r;
 
@@ -227,7 +283,10 @@ int main(void)
 			test_nightly_postgres_heals_behind_a_promotion),
 		cmocka_unit_test(
 			test_nightly_postgres_heals_when_its_owner_dies),
-		cmocka_unit_test(test_rows_of_an_attached_partition_stay),
+		cmocka_unit_test(test_upgrade_keeps_what_was_written_behind_it),
+		cmocka_unit_test(test_upgrade_of_an_older_state_is_one),
+		cmocka_unit_test(
+			test_postgres_keeps_rows_of_an_attached_partition),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

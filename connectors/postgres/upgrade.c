@@ -1,0 +1,48 @@
+/* pg_upgrade carries on the WAL's positions and the numbers of transactions.
+ * Within its first few transactions it updates each row of pg_class in the new
+ * cluster (set_frozenxids, src/bin/pg_upgrade/pg_upgrade.c), also those that
+ * keep the number 1 of initdb for ever elsewhere. So they tell where the old
+ * cluster had ended. */
+#include "connectors/postgres/upgrade.h"
+
+#include <inttypes.h>
+
+#include "connectors/postgres/sql.h"
+
+/* Among which one is looked for that has a row from before. */
+enum { UPGRADE_TABLES = 16, UPGRADE_ROWS = 1000 };
+
+int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
+			 struct err *e)
+{
+	const struct publication_plan *plan = p->publication;
+	struct sql sql;
+	PGresult *r;
+
+	if (p->now->lsn < p->at->lsn)
+		return 0;
+	pg_sql_init(&sql);
+	pg_sql_add(&sql,
+		   "select from (select max(age(xmin)) as age from pg_class "
+		   "where relkind = 't' and oid < 10000) u where u.age < "
+		   "age('%" PRIu32 "'::xid) and (false",
+		   p->at->anchor.xid);
+	/* Rows of a dump are younger than the cluster that it was read into. */
+	for (size_t i = 0; i < plan->n && i < UPGRADE_TABLES; i++) {
+		if (!plan->tables[i].can_select)
+			continue;
+		pg_sql_add(&sql, " or exists (select from (select xmin from ");
+		pg_schema_rows(&plan->tables[i], &sql);
+		pg_sql_add(&sql, " limit %d) r where age(r.xmin) > u.age)",
+			   UPGRADE_ROWS);
+	}
+	pg_sql_add(&sql, ")");
+	const struct session_call call = {.sql = sql.text};
+	int error = pg_session_call(s, &call, &r, e);
+	pg_sql_free(&sql);
+	if (error)
+		return error;
+	int n = PQntuples(r);
+	PQclear(r);
+	return n;
+}
