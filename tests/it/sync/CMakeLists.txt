@@ -28,6 +28,10 @@ endfunction()
 # In each push, of the oldest and the newest, what reads streams and catalogs.
 foreach(version 13 14 16 17 18)
   foreach(noun ${nouns})
+    # These use types, settings and figures that came with 14.
+    if("${version}_${noun}" MATCHES "^13_(differential|follow|pieces|spans)$")
+      continue()
+    endif()
     set(labels it nightly)
     if("${version}_${noun}" MATCHES "^(13_capture|18_capture|18_preflight)$")
       set(labels it)
