@@ -219,6 +219,7 @@ struct capture_setup {
 	 * position keeps that they heal when they are among the tables again.
 	 */
 	const uint32_t *paused;
+	const char *const *paused_names; /* on this side; NULL: not said */
 	size_t n_paused;
 	uint32_t task_id;
 	uint64_t epoch;

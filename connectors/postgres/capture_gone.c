@@ -113,6 +113,26 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 	return dropped(t, e);
 }
 
+/* 1: such a copy stands in the place of a paused table, as after a migration
+ * that the other sides have yet to run. */
+static int is_rebuilt(struct capture_handle *h, uint32_t table_id,
+		      struct err *e)
+{
+	const struct capture_setup *s = &h->setup;
+	struct schema_table t;
+	size_t i = 0;
+
+	if (!s->paused_names)
+		return 0;
+	while (s->paused[i] != table_id)
+		i++;
+	int error = pg_schema_read(&h->side, s->paused_names[i],
+				   &h->schema_arena, &t, e);
+	if (!error)
+		return is_renamed_copy(h, &t, e);
+	return error == ERR_NOTFOUND || error == ERR_SCHEMA ? 0 : error;
+}
+
 /* Before the publication forgets what is paused. */
 int pg_capture_note_dropped(struct capture_handle *h, struct err *e)
 {
@@ -124,6 +144,8 @@ int pg_capture_note_dropped(struct capture_handle *h, struct err *e)
 		    !capture_is_paused(&h->setup, at->id))
 			continue;
 		rc = is_kept(h, at->member, e);
+		if (rc == 0)
+			rc = is_rebuilt(h, at->id, e);
 		if (rc == 0)
 			at->heal = POSITION_RESTORING;
 	}

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/text.h"
 #include "node/task/apply_inner.h"
 
 enum {
@@ -83,12 +84,64 @@ static int fetch(struct apply *a, struct value *v, struct err *e)
 	return rc;
 }
 
+/* Of the first n fields the last one with the name of field i; n: none. */
+static size_t forerunner_of(const Synod__Definition__Table *t, size_t i,
+			    size_t n)
+{
+	for (size_t j = n; j-- > 0;)
+		if (t->fields[j]->is_retired &&
+		    strcmp(t->fields[j]->name, t->fields[i]->name) == 0)
+			return j;
+	return n;
+}
+
+/* As a cast by way of text would. What has no such form is not told. */
+static void retype(struct arena *arena, const struct value *was,
+		   enum value_type type, struct value *out)
+{
+	struct value_buf buf = {0};
+	struct value v;
+
+	if (was->state == VALUE_NULL)
+		*out = (struct value){.state = VALUE_NULL, .type = type};
+	if (was->state == VALUE_SET && !value_to_text(was, &buf, NULL)) {
+		const struct bytes text = {arena_copy(arena, buf.data, buf.len),
+					   buf.len};
+		if (!text_to_value(type, text, arena, &v, NULL))
+			*out = v;
+	}
+	value_buf_free(&buf);
+}
+
+/* A column that got another type is a new field. What was written into it on a
+ * side that had still the old type stands in the field that has retired. */
+static int inherit(struct apply *a, const Synod__Definition__Table *t,
+		   struct change *c, struct value *values, struct err *e)
+{
+	const size_t n_told = c->n_values;
+
+	for (size_t i = n_told; i < t->n_fields; i++) {
+		size_t j = forerunner_of(t, i, n_told);
+
+		values[i] = (struct value){.state = VALUE_ABSENT};
+		if (j == n_told || t->fields[i]->is_retired ||
+		    t->fields[j]->type == t->fields[i]->type)
+			continue;
+		int rc = fetch(a, &values[j], e);
+		if (rc)
+			return rc;
+		retype(&a->group.arena, &values[j],
+		       (enum value_type)t->fields[i]->type, &values[i]);
+		c->n_values = (uint32_t)i + 1;
+	}
+	return 0;
+}
+
 int group_row(struct apply *a, const struct connector_table *table,
 	      const struct change *change, struct apply_row *out, struct err *e)
 {
 	struct group *g = &a->group;
 	struct change c = *change;
-	int rc = 0;
 
 	if (c.n_values > table->table->n_fields)
 		return ERR_CORRUPT;
@@ -98,8 +151,9 @@ int group_row(struct apply *a, const struct connector_table *table,
 		&g->arena, (table->table->n_fields + 1) * sizeof *values);
 	if (change_values(&c, values))
 		return ERR_CORRUPT;
-	for (size_t i = 0; i < table->table->n_fields && rc == 0; i++)
-		if (i >= c.n_values || table->table->fields[i]->is_retired)
+	int rc = inherit(a, table->table, &c, values, e);
+	for (size_t i = 0; i < c.n_values && rc == 0; i++)
+		if (table->table->fields[i]->is_retired)
 			values[i] = (struct value){.state = VALUE_ABSENT};
 		else
 			rc = fetch(a, &values[i], e);

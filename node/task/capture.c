@@ -261,6 +261,7 @@ static int open_handle(struct capture *c, struct err *e)
 		.tables = c->tables.list,
 		.n_tables = c->tables.n,
 		.paused = c->tables.paused,
+		.paused_names = c->tables.paused_names,
 		.n_paused = c->tables.n_paused,
 		.task_id = c->spec->id,
 		.epoch = c->spec->epoch,

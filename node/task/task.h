@@ -298,6 +298,7 @@ struct task_tables {
 	size_t n_paused;
 	/* Apply: those left out that are in force stand behind the n others. */
 	size_t n_behind;
+	const char **paused_names;
 };
 void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 		      const struct task_ports *ports);

@@ -148,10 +148,15 @@ static void add_behind(struct task_tables *t, const struct task_spec *spec,
 	t->n = n;
 }
 
-static void rest(struct task_tables *t, uint32_t table_id)
+static void rest(struct task_tables *t, const struct task_spec *spec,
+		 const struct catalog_table *table)
 {
 	t->paused = mem_grow(t->paused, (t->n_paused + 1) * sizeof *t->paused);
-	t->paused[t->n_paused++] = table_id;
+	t->paused_names = mem_grow(t->paused_names,
+				   (t->n_paused + 1) * sizeof *t->paused_names);
+	t->paused_names[t->n_paused] =
+		catalog_side(table, task_connection(spec->id))->table;
+	t->paused[t->n_paused++] = table->table->id;
 }
 
 void task_tables_read(struct task_tables *t, const struct task_spec *spec,
@@ -168,7 +173,7 @@ void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 		if (is_wanted(t, spec, ports, table))
 			add(t, spec, ports, table);
 		else if (is_resting(t, spec, ports, table))
-			rest(t, table->table->id);
+			rest(t, spec, table);
 	}
 	if (task_kind(spec->id) == TASK_APPLY)
 		add_behind(t, spec, ports);
@@ -207,6 +212,7 @@ void task_tables_free(struct task_tables *t)
 	free(t->left_out);
 	arena_free(&t->arena);
 	free(t->paused);
+	free(t->paused_names);
 	*t = (struct task_tables){0};
 }
 

@@ -133,6 +133,37 @@ static void test_a_table_that_is_rebuilt_by_a_copy_goes_on(void **state)
 	rebuild_by_copy(SIDE_MARIADB, "CREATE TABLE fresh LIKE t");
 }
 
+/* Users go on writing on the side that migrates later. */
+static void retype(const char *migration)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, 0), (2, 0)");
+	load(&r, ALL);
+
+	link_once(&r.a, migration);
+	link_once(&r.a, "UPDATE t SET n = 1 WHERE id = 1");
+	acts_wait_pending(&r.stage, "public.t");
+	link_once(
+		&r.b,
+		"UPDATE t SET n = 2 WHERE id = 2; INSERT INTO t VALUES (3, 4)");
+	link_once(&r.b, migration);
+
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n)::int FROM t", 7);
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
+	rig_close(&r);
+}
+
+static void test_a_column_that_gets_another_type_loses_nothing(void **state)
+{
+	retype("ALTER TABLE t ALTER n TYPE numeric(12,2)");
+	retype("CREATE TABLE public.fresh (id INT PRIMARY KEY, n "
+	       "numeric(12,2)); INSERT INTO fresh SELECT * FROM t; DROP TABLE "
+	       "t; ALTER TABLE fresh RENAME TO t");
+}
+
 static void test_a_locked_table_is_named(void **state)
 {
 	struct rig r;
@@ -229,6 +260,8 @@ int main(void)
 		cmocka_unit_test(
 			test_a_table_that_is_rebuilt_by_a_copy_goes_on),
 		cmocka_unit_test(test_our_table_leaves_the_database_of_mariadb),
+		cmocka_unit_test(
+			test_a_column_that_gets_another_type_loses_nothing),
 		cmocka_unit_test(test_a_locked_table_is_named),
 		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
 		cmocka_unit_test(test_global_settings_of_mariadb_do_no_harm),
