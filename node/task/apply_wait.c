@@ -53,6 +53,7 @@ struct looking {
 	size_t n_broken, cap_broken;
 	size_t n_unfit;
 	bool has_early, do_unfit_rest;
+	bool is_asked, do_others_heal;
 };
 
 void waits_begin(struct waits *w)
@@ -113,6 +114,33 @@ static void note_broken(struct looking *l, const struct task_waiting *w)
 	l->broken[l->n_broken++] = (struct broken){w->rule, w->index, w->id};
 }
 
+static bool do_others_heal(const struct apply *a)
+{
+	for (size_t i = 0; a->ports->connector && i < a->tables.n; i++) {
+		const Synod__Definition__Table *t = a->tables.list[i].table;
+		for (size_t j = 0; j < t->n_sides; j++)
+			if (t->sides[j]->is_source &&
+			    t->sides[j]->connection_id != apply_connection(a) &&
+			    task_owes(a->spec, a->ports, t->id, t->sides[j]))
+				return true;
+	}
+	return false;
+}
+
+/* A delete that is refused a second time is taken back. That what refers to the
+ * row is gone, too, another side may have yet to tell. */
+static bool is_premature(struct looking *l, const struct connector_table *t,
+			 const struct change *c)
+{
+	if (c->op != CHANGE_DELETE || !t->is_two_way)
+		return false;
+	if (!l->is_asked)
+		l->do_others_heal = do_others_heal(l->a);
+	l->is_asked = true;
+	l->has_early |= l->do_others_heal;
+	return l->do_others_heal;
+}
+
 static void take(void *arg, const struct task_waiting *w)
 {
 	struct looking *l = arg;
@@ -131,7 +159,7 @@ static void take(void *arg, const struct task_waiting *w)
 		return;
 	const struct connector_table *t =
 		task_tables_find(&a->tables, change.table_id);
-	if (!t || !read_row(l, t, &change, &row))
+	if (!t || is_premature(l, t, &change) || !read_row(l, t, &change, &row))
 		return;
 	const struct convert_row from = {.table_id = change.table_id,
 					 .values = row.values,

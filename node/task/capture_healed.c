@@ -46,7 +46,7 @@ static bool is_healed(const struct capture *c, const struct connector_table *t)
 				    t->table->id) &&
 	       task_has_loaded(c->spec, c->ports, t->side->connection_id,
 			       t->table->id, &index) &&
-	       !capture_owes(c, t->table->id, t->side);
+	       !task_owes(c->spec, c->ports, t->table->id, t->side);
 }
 
 static void say(struct capture *c, const struct connector_table *t)

@@ -193,9 +193,6 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 					  const struct capture_turn *turn,
 					  const Synod__Definition__Table *t,
 					  int64_t waited_ms);
-/* Has this side of the table still to heal it, as the ledger knows? */
-bool capture_owes(const struct capture *c, uint32_t table_id,
-		  const Synod__Definition__Side *side);
 
 /* -- capture_healed.c: the state hears of it --------------------------------
  */

@@ -13,29 +13,13 @@ static const struct connector *connector_of(const struct capture *c,
 			->type);
 }
 
-bool capture_owes(const struct capture *c, uint32_t table_id,
-		  const Synod__Definition__Side *side)
-{
-	const struct connector *k = connector_of(c, side);
-	struct value_buf position = {0};
-
-	if (!k || !k->capture_owes)
-		return false;
-	c->ports->position(c->ports->ctx, task_capture_id(side->connection_id),
-			   &position);
-	bool is_owed =
-		k->capture_owes(capture_span(&position), table_id, side->load);
-	value_buf_free(&position);
-	return is_owed;
-}
-
 /* Has one of these connections yet to heal the table? */
 static bool any_owes(const struct capture *c, const Synod__Definition__Table *t,
 		     uint64_t mask)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
 		if ((mask & catalog_bit(t->sides[i]->connection_id)) &&
-		    capture_owes(c, t->id, t->sides[i]))
+		    task_owes(c->spec, c->ports, t->id, t->sides[i]))
 			return true;
 	return false;
 }

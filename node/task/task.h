@@ -255,6 +255,9 @@ enum task_state task_retry_failed(struct task_retry *r, int code,
 bool task_has_loaded(const struct task_spec *spec,
 		     const struct task_ports *ports, uint32_t connection_id,
 		     uint32_t table_id, uint64_t *index);
+/* Has this side of the table still to heal it, as the ledger knows? */
+bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
+	       uint32_t table_id, const Synod__Definition__Side *side);
 /* So long a command may wait for large values that go in front of it, beside
  * what it waits for anyway. */
 int64_t task_cargo_us(size_t bytes);
@@ -295,10 +298,10 @@ struct task_tables {
 	uint32_t *left_out;   /* ids: paused by the task itself */
 	size_t n_left_out;
 	uint32_t *paused; /* capture: ids of those that are not in the list */
+	const char **paused_names;
 	size_t n_paused;
 	/* Apply: those left out that are in force stand behind the n others. */
 	size_t n_behind;
-	const char **paused_names;
 };
 void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 		      const struct task_ports *ports);

@@ -283,3 +283,22 @@ bool task_has_loaded(const struct task_spec *spec,
 	value_buf_free(&position);
 	return has;
 }
+
+bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
+	       uint32_t table_id, const Synod__Definition__Side *side)
+{
+	const struct connector *k = ports->connector(
+		ports->ctx,
+		catalog_connection(spec->catalog, side->connection_id)->type);
+	struct value_buf position = {0};
+
+	if (!k || !k->capture_owes)
+		return false;
+	ports->position(ports->ctx, task_capture_id(side->connection_id),
+			&position);
+	bool is_owed =
+		k->capture_owes((struct bytes){position.data, position.len},
+				table_id, side->load);
+	value_buf_free(&position);
+	return is_owed;
+}
