@@ -22,7 +22,8 @@ static const char made_up[] =
 	"since then goes to the others";
 static const char come_back[] =
 	"it was synced before: a row that was deleted on one side since then "
-	"comes back from the other one";
+	"comes back from the other one, and of rows that differ the "
+	"authority's or the first side's counts";
 
 struct copies {
 	Synod__Definition__Copy **list;

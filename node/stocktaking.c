@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/core/definition.h"
 #include "cluster/core/ledger_inventory.h"
 #include "node/node.h"
 #include "node/task/compare_sides.h"
@@ -75,17 +76,24 @@ struct count {
 static void count_row(void *ctx, const struct reader_row *row)
 {
 	struct count *c = ctx;
+	const Synod__Definition__Table *t =
+		c->sides->list[c->side].table->table;
+	const bool is_numbered = definition_is_numbered(t);
 	struct reader_row alike = *row;
 
 	if (!row->is_in)
 		return;
 	if (c->sides->alike)
 		alike_row(c->sides->alike, c->side, &alike);
-	uint64_t digest = compare_digest(c->sides->list[c->side].table->table,
-					 &alike, &c->buf);
+	uint64_t digest = compare_digest(t, &alike, &c->buf);
+	uint64_t number = ledger_inventory_number(row->key);
 	c->n_rows++;
-	if (!c->among || inventory_has(c->among, digest))
-		inventory_add(&c->found, digest);
+	if (c->among && (!inventory_has(c->among, digest) ||
+			 (is_numbered && !inventory_has(c->among, number))))
+		return;
+	inventory_add(&c->found, digest);
+	if (is_numbered)
+		inventory_add(&c->found, number);
 }
 
 static int may_go_on(struct stocktaking *s, const struct count *c,
@@ -154,7 +162,9 @@ static void read_wanted(const struct kv *kv, void *ctx)
 static int judge(struct stocktaking *s, const struct compare_sides *sides,
 		 const struct inventory *inventory, struct err *e)
 {
-	const uint64_t n_then = inventory_count(inventory);
+	const uint64_t n_then =
+		inventory_count(inventory) /
+		(definition_is_numbered(sides->list[0].table->table) ? 2 : 1);
 	bool is_known = false;
 
 	for (size_t i = 0; i < sides->n; i++) {
@@ -249,6 +259,23 @@ static bool has_copy(const Synod__Definition__Definition *d,
 	return false;
 }
 
+struct unhealed {
+	uint32_t table_id;
+	struct inventory *inventory;
+};
+
+/* Taken out again before its sides have healed: what they had alike the time
+ * before still tells who did what. */
+static void add_unhealed(const struct kv *kv, void *ctx)
+{
+	const struct unhealed *u = ctx;
+	const struct ledger_put_back p = ledger_put_back_of(kv, u->table_id);
+
+	if (p.owing)
+		ledger_inventory_read(kv, p.inventory_id,
+				      &u->inventory->digests);
+}
+
 static void take_table(struct stocktaking *s, const struct catalog_table *t,
 		       Synod__Definition__Definition *next)
 {
@@ -258,8 +285,12 @@ static void take_table(struct stocktaking *s, const struct catalog_table *t,
 	if (find_common(s, t, &taken.inventory, &e))
 		log_event(LOG_WARN, "inventory_not_taken", "table=%s why=%s",
 			  LOG_Q(t->table->name), LOG_Q(e.text));
+	state_read(s->node->state, add_unhealed,
+		   &(struct unhealed){taken.table_id, &taken.inventory});
+	inventory_sort(&taken.inventory);
 	size_t n_rows = inventory_count(&taken.inventory);
-	if (e.code || n_rows == 0) {
+	if (e.code || n_rows == 0 ||
+	    s->n_rows + n_rows > LIMIT_INVENTORY_ROWS) {
 		inventory_clear(&taken.inventory);
 		return;
 	}

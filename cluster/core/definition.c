@@ -471,3 +471,9 @@ char *definition_summary(const struct catalog *before,
 	catalog_free(after);
 	return buf;
 }
+
+bool definition_is_numbered(const Synod__Definition__Table *t)
+{
+	return t->n_fields > 0 && t->fields[0]->is_counted &&
+	       (t->n_fields < 2 || !t->fields[1]->is_key);
+}

@@ -60,4 +60,7 @@ bool definition_knows_columns(const Synod__Definition__Sync *s,
 /* Equal in every field, as they are packed. */
 bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b);
 
+/* Its key is one number, which servers give to new rows. */
+bool definition_is_numbered(const Synod__Definition__Table *t);
+
 #endif

@@ -2,8 +2,13 @@
  * and who owes. */
 #include "cluster/core/ledger_inventory.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/check.h"
+#include "base/digest.h"
 #include "base/map.h"
+#include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "proto/limits.h"
 
@@ -67,6 +72,35 @@ struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 		return (struct ledger_put_back){0};
 	CHECK(v.len == PUT_BACK_BYTES);
 	return (struct ledger_put_back){get_u32(v.data), get_u64(v.data + 4)};
+}
+
+uint64_t ledger_inventory_number(struct bytes key)
+{
+	return digest64_seed(key.data, key.len, 'N');
+}
+
+int ledger_inventory_order(const void *a, const void *b)
+{
+	return memcmp(a, b, INVENTORY_DIGEST_BYTES);
+}
+
+bool ledger_inventory_is_new_number(const struct kv *kv,
+				    const Synod__Definition__Table *t,
+				    struct bytes key)
+{
+	const uint32_t id = ledger_put_back_of(kv, t->id).inventory_id;
+	struct key at = key_of_u32('N', id);
+	uint8_t number[INVENTORY_DIGEST_BYTES];
+	struct bytes digests;
+
+	if (!id || !definition_is_numbered(t))
+		return false;
+	put_u64(number, ledger_inventory_number(key));
+	while (next_piece(kv, &at, id, &digests))
+		if (bsearch(number, digests.data, digests.len / sizeof number,
+			    sizeof number, ledger_inventory_order))
+			return false;
+	return true;
 }
 
 static void save(const struct kv *kv, uint32_t table_id,

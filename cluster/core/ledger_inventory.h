@@ -14,6 +14,9 @@
 
 enum { INVENTORY_DIGEST_BYTES = 8 };
 
+/* In which the digests of a piece stand; as qsort wants it. */
+int ledger_inventory_order(const void *a, const void *b);
+
 /* The command. False: refused. */
 bool ledger_inventory_take(const struct ledger_world *w,
 			   const Synod__Command__Inventory *c);
@@ -27,6 +30,14 @@ void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
 /* Appends the digests of an inventory to out. */
 void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 			   struct value_buf *out);
+
+/* Of a table whose rows servers number it has a digest of each key, too. */
+uint64_t ledger_inventory_number(struct bytes key);
+/* Is it such a table that is put back, and was the key given while it was out?
+ */
+bool ledger_inventory_is_new_number(const struct kv *kv,
+				    const Synod__Definition__Table *t,
+				    struct bytes key);
 
 struct ledger_put_back {
 	uint32_t inventory_id; /* 0: the table is none that is put back */

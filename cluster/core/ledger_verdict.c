@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_inventory.h"
 #include "proto/level.h"
 
 static uint64_t bit_of(uint32_t maker)
@@ -308,6 +309,18 @@ static bool is_fuller(const struct ledger_turn *t, const struct row *r,
 			: image_is_filled(r->image, c->image));
 }
 
+/* While the table was out, the servers of both gave it to a new row. */
+static bool is_one_number(const struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *c)
+{
+	struct change there;
+
+	return !image_is_delete(r->image) && !image_is_delete(c->image) &&
+	       !change_decode(c->image, &there) &&
+	       ledger_inventory_is_new_number(t->w->kv, t->table->table,
+					      there.key);
+}
+
 bool verdict_initial(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c)
 {
@@ -321,6 +334,9 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 	struct vvec vector = {.n = 0};
 
 	policy_initial(t->w->catalog, t->table->sync, &head, &read, &v);
+	if (r->origin == ORIGIN_HEAL && is_one_number(t, r, c))
+		policy_queue(&v, policy_one_number);
+	r->n_open += v.is_open;
 	vvec_raise(&vector, c->maker, t->w->index);
 	r->judged |= bit_of(c->maker) | bit_of(r->maker);
 	if (!v.is_silent)

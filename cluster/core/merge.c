@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/definition.h"
 #include "cluster/core/ledger_image.h"
 #include "proto/level.h"
 
@@ -360,17 +361,14 @@ static bool is_row(struct bytes image)
  * row: whatever rule chose one would have the other one lost. */
 static bool is_one_number(const struct merge_input *in)
 {
-	const Synod__Definition__Table *t = in->table->table;
-	bool is_alone = t->n_fields < 2 || !t->fields[1]->is_key;
-
-	return in->is_insert && !in->b.is_key_changed && is_alone &&
-	       t->n_fields > 0 && t->fields[0]->is_counted &&
+	return in->is_insert && !in->b.is_key_changed &&
+	       definition_is_numbered(in->table->table) &&
 	       !image_is_delete(in->a.image) && !image_is_delete(in->b.image);
 }
 
 static void leave_open(const struct merge_input *in, struct merge_outcome *out)
 {
-	policy_queue(&out->verdict, "two new rows got one number");
+	policy_queue(&out->verdict, policy_one_number);
 	out->verdict.a_stamp_us = in->a.stamp_us;
 	out->is_contested = true;
 	out->result = in->a.image;

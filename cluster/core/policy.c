@@ -148,6 +148,8 @@ static void prefer(const struct policy_case *k, const struct policy_side *a,
 		 name_of(k->catalog, id));
 }
 
+const char policy_one_number[] = "two new rows got one number";
+
 void policy_queue(struct policy_verdict *out, const char *why)
 {
 	out->rule = rules[SYNOD__DEFINITION__POLICY__RULE__QUEUE];

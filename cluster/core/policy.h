@@ -55,6 +55,7 @@ void policy_decide(const struct catalog *catalog, const struct catalog_table *t,
 
 /* What the log had first stays until a person decides; why: or "". */
 void policy_queue(struct policy_verdict *out, const char *why);
+extern const char policy_one_number[]; /* such a why */
 
 /* One rule, for what both of them changed. */
 struct policy_case {

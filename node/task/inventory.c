@@ -6,11 +6,6 @@
 #include "base/endian.h"
 #include "cluster/core/ledger_inventory.h"
 
-static int by_bytes(const void *a, const void *b)
-{
-	return memcmp(a, b, INVENTORY_DIGEST_BYTES);
-}
-
 void inventory_read(struct inventory *v, const struct kv *kv, uint32_t id)
 {
 	inventory_clear(v);
@@ -27,9 +22,16 @@ void inventory_add(struct inventory *v, uint64_t digest)
 
 void inventory_sort(struct inventory *v)
 {
-	if (v->digests.len)
-		qsort(v->digests.data, inventory_count(v),
-		      INVENTORY_DIGEST_BYTES, by_bytes);
+	uint8_t(*list)[INVENTORY_DIGEST_BYTES] = (void *)v->digests.data;
+	size_t n = 1;
+
+	if (v->digests.len == 0)
+		return;
+	qsort(list, inventory_count(v), sizeof *list, ledger_inventory_order);
+	for (size_t i = 1; i < inventory_count(v); i++)
+		if (ledger_inventory_order(list[i], list[n - 1]) != 0)
+			memmove(list[n++], list[i], sizeof *list);
+	v->digests.len = n * sizeof *list;
 }
 
 void inventory_clear(struct inventory *v)
@@ -50,7 +52,7 @@ bool inventory_has(const struct inventory *v, uint64_t digest)
 	put_u64(bytes, digest);
 	return v->digests.len &&
 	       bsearch(bytes, v->digests.data, inventory_count(v),
-		       INVENTORY_DIGEST_BYTES, by_bytes);
+		       INVENTORY_DIGEST_BYTES, ledger_inventory_order);
 }
 
 bool inventory_blames_first(const struct inventory *v,

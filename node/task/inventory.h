@@ -11,8 +11,9 @@ struct inventory {
 	struct value_buf digests; /* compare_digest of each, as in the log */
 };
 
-/* Rows come in any order, from the state or one by one; then it is sorted, and
- * may be asked. One that the state does not have is empty. */
+/* Rows come in any order, from the state or one by one; then it is sorted,
+ * which leaves each once, and may be asked. One that the state does not have is
+ * empty. */
 void inventory_read(struct inventory *v, const struct kv *kv, uint32_t id);
 void inventory_add(struct inventory *v, uint64_t digest);
 void inventory_sort(struct inventory *v);

@@ -18,6 +18,15 @@ static const char ROWS[] = "SELECT 1, id, n FROM bill UNION ALL SELECT 2, id, "
 /* A digit for each of the bills 1 to 9: its n. */
 static const char DIGITS[] = "SELECT coalesce(sum(n * weight), 0) FROM bill";
 
+/* The tasks of both have begun anew. */
+static void wait_begun(struct rig *r)
+{
+	link_once(&r->a, "INSERT INTO calm VALUES (1)");
+	link_once(&r->b, "INSERT INTO calm VALUES (2)");
+	stage_wait_equal(&r->stage, &r->a, &r->b,
+			 "SELECT id FROM calm ORDER BY id");
+}
+
 static void take_out(struct rig *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(r, a, b);
@@ -35,11 +44,7 @@ static void take_out(struct rig *r, enum side_kind a, enum side_kind b)
 	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
 	stage_wait_running(&r->stage);
 	stage_define_pair(&r->stage, &r->a, &r->b, WITHOUT);
-	/* Their tasks have begun anew. */
-	link_once(&r->a, "INSERT INTO calm VALUES (1)");
-	link_once(&r->b, "INSERT INTO calm VALUES (2)");
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT id FROM calm ORDER BY id");
+	wait_begun(r);
 }
 
 static void end_with(struct rig *r, int64_t digits, int64_t lines)
@@ -102,6 +107,68 @@ static void test_a_side_that_was_emptied_is_filled_again(void **state)
 	end_with(&r, 111111100, 10);
 }
 
+/* The row is told at once; that its child went before, when b has its turn. */
+static void test_a_row_may_be_deleted_before_its_child_is_healed(void **state)
+{
+	struct rig r;
+
+	take_out(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	link_once(&r.b, "DELETE FROM line WHERE id = 1");
+	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	link_once(&r.b, "UPDATE bill SET n = 2 WHERE id = 7");
+	acts_wait_number(&r.stage, &r.a, DIGITS, 111111200);
+
+	link_once(&r.b, "DELETE FROM bill WHERE id = 1");
+
+	end_with(&r, 11111200, 9);
+}
+
+static void test_it_may_be_taken_out_again_before_it_has_healed(void **state)
+{
+	struct rig r;
+
+	take_out(&r, SIDE_POSTGRES, SIDE_SQLITE);
+	link_once(&r.b, "DELETE FROM bill WHERE id = 3; UPDATE bill SET n = 2 "
+			"WHERE id = 4");
+	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	stage_define_pair(&r.stage, &r.a, &r.b, WITHOUT);
+
+	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+
+	end_with(&r, 110211100, 10);
+}
+
+static void test_two_new_rows_of_one_number_are_left_to_a_person(void **state)
+{
+	static const char with[] = "    between: [a, b]\n    tables: all\n    "
+				   "initial: {authority: a}\n";
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	rig_run_both(
+		&r,
+		"CREATE TABLE calm(id INTEGER PRIMARY KEY); CREATE TABLE t(id "
+		"serial PRIMARY KEY, n INTEGER); INSERT INTO t(n) VALUES (0)");
+	link_once(&r.a, "UPDATE t SET n = 1");
+	stage_define_pair(&r.stage, &r.a, &r.b, with);
+	acts_wait_number(&r.stage, &r.b, "SELECT n FROM t", 1);
+	stage_wait_running(&r.stage);
+	stage_define_pair(&r.stage, &r.a, &r.b, WITHOUT);
+	wait_begun(&r);
+	link_once(&r.a, "UPDATE t SET n = 2; INSERT INTO t(n) VALUES (10)");
+	link_once(&r.b, "INSERT INTO t(n) VALUES (20)");
+
+	stage_define_pair(&r.stage, &r.a, &r.b, with);
+
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 12);
+	Synod__Admin__Response *open = acts_wait_conflicts(&r.stage, 1);
+	acts_resolve(&r.stage, open->conflicts->conflicts[0]->id, "b");
+	answer_free(open);
+	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM t", 22);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 22);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -109,6 +176,12 @@ int main(void)
 		cmocka_unit_test(test_mariadb_and_sqlite_make_up_for_it),
 		cmocka_unit_test(test_sqlite_and_postgres_make_up_for_it),
 		cmocka_unit_test(test_a_side_that_was_emptied_is_filled_again),
+		cmocka_unit_test(
+			test_a_row_may_be_deleted_before_its_child_is_healed),
+		cmocka_unit_test(
+			test_it_may_be_taken_out_again_before_it_has_healed),
+		cmocka_unit_test(
+			test_two_new_rows_of_one_number_are_left_to_a_person),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
