@@ -130,10 +130,8 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 			e,
 			err_set(e, ERR_SCHEMA,
 				"table %s: it was dropped%s; when it is "
-				"complete, resume it: rows that it lacks come "
-				"back from the other sides, and where both "
-				"have "
-				"one, theirs wins",
+				"complete, resume it: it gets what the other "
+				"sides have",
 				t->side->table, error ? "" : " and made anew"),
 			t->side->table, NULL);
 	}
