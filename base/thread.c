@@ -50,6 +50,13 @@ void thread_join(struct thread *t)
 	t->is_running = false;
 }
 
+void thread_leave(struct thread *t)
+{
+	CHECK(t->is_running);
+	CHECK(pthread_detach(t->id) == 0);
+	t->is_running = false;
+}
+
 void thread_own(struct thread_owner *o)
 {
 	o->id = pthread_self();

@@ -19,14 +19,16 @@ struct thread {
  * in the new thread: they belong to the loop. */
 int thread_start(struct thread *t, const char *name, void *(*fn)(void *),
 		 void *ctx, struct err *e);
-/* Wait for its end; nothing to do for one that never started. */
 /* What keeps nodes together needs little time, but soon: a loop that waits a
  * second for its turn loses its leader. So a process may ask to come first
  * (where it may not, nothing happens), and those of its threads that do the
  * work step back to where everybody is. */
 void thread_be_first(void);
 void thread_be_patient(void);
+/* Wait for its end; nothing to do for one that never started. */
 void thread_join(struct thread *t);
+/* Instead, for one that runs: nobody will wait for it. */
+void thread_leave(struct thread *t);
 
 struct thread_owner {
 	pthread_t id;

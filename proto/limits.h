@@ -300,6 +300,9 @@ enum {
 	LIMIT_SEND_MS = 10000,
 	/* An attempt to connect to a peer. Beyond: given up, tried anew. */
 	LIMIT_DIAL_MS = 5000,
+	/* A look-up of its name before it. Beyond: the look-up goes on, and the
+	 * address that is known is dialed. */
+	LIMIT_LOOK_UP_MS = 25,
 	/* Nothing sent to a peer: the hello is said again. */
 	LIMIT_PROBE_MS = 1000,
 	/* Not heard of a peer: its process may be dead (another boot of it may

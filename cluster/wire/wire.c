@@ -214,11 +214,16 @@ static int open_sockets(struct wire *w, struct err *e)
 	for (int c = 0; c < WIRE__CHANNELS; c++)
 		if (wire_port_open(&w->ports[c], tls ? tls[0] : NULL, e))
 			return e->code;
-	for (size_t i = 0; i < w->n_links; i++)
+	for (size_t i = 0; i < w->n_links; i++) {
+		struct wire_link *link = &w->links[i];
+
 		for (int c = 0; c < WIRE__CHANNELS; c++)
-			if (wire_out_open(&w->links[i].out[c],
+			if (wire_out_open(&link->out[c],
 					  tls ? tls[1 + i] : NULL, e))
 				return e->code;
+		if (wire_name_open(&link->name, link->peer.host, e))
+			return e->code;
+	}
 	return 0;
 }
 
@@ -280,9 +285,11 @@ void wire_close(struct wire *w)
 		for (int c = 0; c < WIRE__CHANNELS; c++)
 			wire_out_stop(&w->links[i].out[c]);
 	wire_reaper_stop(&w->reaper);
-	for (size_t i = 0; i < w->n_links; i++)
+	for (size_t i = 0; i < w->n_links; i++) {
 		for (int c = 0; c < WIRE__CHANNELS; c++)
 			wire_out_close(&w->links[i].out[c]);
+		wire_name_close(w->links[i].name);
+	}
 	destroy(w);
 }
 
@@ -379,7 +386,7 @@ int wire_reload_tls(struct wire *w, const struct wire_tls *tls, struct err *e)
 		rv = wire_listener_set_tls(&w->ports[c].listener, new[0]);
 	for (size_t i = 0; i < w->n_links; i++)
 		for (int c = 0; c < WIRE__CHANNELS && !rv; c++)
-			rv = wire_out_set_tls(&w->links[i].out[c], new[1 + i]);
+			wire_out_set_tls(&w->links[i].out[c], new[1 + i]);
 	if (rv)
 		return err_set(e, ERR_TLS, "take the new certificates: %s",
 			       nng_strerror(rv));

@@ -14,6 +14,7 @@
  *   "<node name>.<cluster name>.synod"; the listener demands a certificate of
  *   the same CA and a token that it sent over the connection it dialed itself:
  *   so a node cannot pose as another one.
+ * - A peer's name is looked up before each dial, and holds up no other peer.
  * - A connection that breaks is reported at once: fail-over waits for it. One
  *   that is idle repeats its hello, so that a silent peer is known as dead.
  *

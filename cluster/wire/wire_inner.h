@@ -2,6 +2,8 @@
  *
  *   wire.c          open, close, and the owner's questions
  *   wire_out.c      what we dial: one connection per peer and channel
+ *   wire_dialer.c   nng's dialer for it, made anew when it is worn
+ *   wire_name.c     the threads that look up names
  *   wire_in.c       what is dialed to us: one listener per channel
  *   wire_hello.c    the hello: packing, reading, judging (pure)
  *   wire_accept.c   what a hello that was read does to connections
@@ -30,8 +32,10 @@
 #include "base/thread.h"
 #include "cluster/wire/wire.h"
 #include "cluster/wire/wire_address.h"
+#include "cluster/wire/wire_dialer.h"
 #include "cluster/wire/wire_hello.h"
 #include "cluster/wire/wire_listener.h"
+#include "cluster/wire/wire_name.h"
 #include "cluster/wire/wire_reaper.h"
 #include "cluster/wire/wire_stream.h"
 #include "proto/codec.h"
@@ -49,13 +53,14 @@ struct wire_out {
 	struct wire *wire;
 	size_t peer; /* index in wire.peers */
 	enum wire_channel channel;
-	nng_stream_dialer *dialer;
 	nng_aio *dial_aio;
 	bool has_lock;
 
 	pthread_mutex_t lock; /* guards what follows */
+	struct wire_dialer dialer;
 	bool is_dialing;
-	int64_t redial_us;          /* not before */
+	int64_t asked_us;  /* for the address of this dial; 0: not yet */
+	int64_t redial_us; /* not before */
 	struct wire_stream *stream; /* the connection, NULL: none */
 	bool is_ready;              /* its greetings are through */
 	bool is_busy;               /* a frame is on its way to the kernel */
@@ -73,6 +78,7 @@ struct wire_out {
 /* Under wire.lock, except for what never changes and for out. */
 struct wire_link {
 	struct wire_peer peer;
+	struct wire_name *name; /* of its host */
 	struct wire_out out[WIRE__CHANNELS];
 	uint8_t token[WIRE_TOKEN_BYTES]; /* ours for this peer, this boot */
 	uint8_t echo[WIRE_TOKEN_BYTES];  /* theirs for us */
@@ -175,7 +181,9 @@ void wire_out_close(struct wire_out *o);
 /* When it should be dialed; INT64_MAX: it is connected or being dialed. */
 int64_t wire_out_dial_us(struct wire_out *o);
 void wire_out_dial(struct wire_out *o);
-int wire_out_set_tls(struct wire_out *o, nng_tls_config *tls);
+/* Free what dialing has left over. The watch, with no lock held. */
+void wire_out_sweep(struct wire_out *o);
+void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls);
 bool wire_out_send(struct wire_out *o, struct blob *frame); /* takes frame */
 size_t wire_out_queued(struct wire_out *o);
 bool wire_out_is_up(struct wire_out *o);

@@ -19,6 +19,8 @@
 /* A connection that lived shorter than this was no good (refused, wrong
  * certificate): the wait grows as if it had never been. */
 enum { SHORT_LIFE_US = 1000 * WIRE_US_PER_MS };
+/* So often a dial looks whether its name has been looked up. */
+enum { LOOK_AGAIN_US = 2 * WIRE_US_PER_MS };
 
 static void lock(struct wire_out *o)
 {
@@ -208,9 +210,10 @@ static const struct wire_stream_events events = {
 
 /* -- dialing --------------------------------------------------------------- */
 
-static void dial_failed(struct wire_out *o)
+static void dial_failed(struct wire_out *o, int rv)
 {
 	lock(o);
+	wire_dialer_failed(&o->dialer, rv);
 	o->is_dialing = false;
 	o->redial_us = wire_now_us(o->wire) + wait_us(o);
 	unlock(o);
@@ -227,9 +230,10 @@ static void dial_done(void *arg)
 		.peer_role = WIRE_ROLE_PULL,
 		.len_max = WIRE_HELLO_BYTES_MAX,
 	};
+	int rv = nng_aio_result(o->dial_aio);
 
-	if (nng_aio_result(o->dial_aio)) {
-		dial_failed(o);
+	if (rv) {
+		dial_failed(o, rv);
 		return;
 	}
 	struct wire_stream *s =
@@ -251,14 +255,46 @@ int64_t wire_out_dial_us(struct wire_out *o)
 	return at_us;
 }
 
+/* A host may have moved, so its name is asked for before each dial. */
+static bool awaits_name(struct wire_out *o, int64_t now_us)
+{
+	struct wire_name *name = link_of(o)->name;
+
+	if (!o->asked_us) {
+		o->asked_us = now_us;
+		wire_name_ask(name);
+	}
+	if (wire_name_is_asking(name) &&
+	    now_us - o->asked_us < (int64_t)LIMIT_LOOK_UP_MS * WIRE_US_PER_MS)
+		return true;
+	o->asked_us = 0;
+	return false;
+}
+
+static void dial(struct wire_out *o, int64_t now_us)
+{
+	char address[WIRE_ADDRESS_MAX];
+
+	if (awaits_name(o, now_us))
+		o->redial_us = now_us + LOOK_AGAIN_US;
+	else if (wire_name_address(link_of(o)->name, address) &&
+		 wire_dialer_dial(&o->dialer, address, o->dial_aio))
+		o->is_dialing = true;
+	else
+		o->redial_us = now_us + wait_us(o);
+}
+
 void wire_out_dial(struct wire_out *o)
 {
 	lock(o);
-	if (!o->stream && !o->is_dialing) {
-		o->is_dialing = true;
-		nng_stream_dialer_dial(o->dialer, o->dial_aio);
-	}
+	if (!o->stream && !o->is_dialing)
+		dial(o, wire_now_us(o->wire));
 	unlock(o);
+}
+
+void wire_out_sweep(struct wire_out *o)
+{
+	wire_dialer_sweep(&o->dialer);
 }
 
 /* -- the rest of the wire -------------------------------------------------- */
@@ -346,27 +382,6 @@ bool wire_out_is_up(struct wire_out *o)
 
 /* -- opening and closing --------------------------------------------------- */
 
-static int open_dialer(struct wire_out *o, const char *url, nng_tls_config *tls)
-{
-	int rv = nng_stream_dialer_alloc(&o->dialer, url);
-
-	if (rv == 0)
-		rv = nng_stream_dialer_set_bool(o->dialer, NNG_OPT_TCP_NODELAY,
-						true);
-	if (rv == 0)
-		rv = nng_stream_dialer_set_bool(o->dialer,
-						NNG_OPT_TCP_KEEPALIVE, true);
-	if (rv == 0 && tls)
-		rv = wire_out_set_tls(o, tls);
-	if (rv == 0)
-		rv = nng_aio_alloc(&o->dial_aio, dial_done, o);
-	/* The kernel would try for two minutes with growing pauses, long after
-	 * the network has healed. */
-	if (rv == 0)
-		nng_aio_set_timeout(o->dial_aio, LIMIT_DIAL_MS);
-	return rv;
-}
-
 int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e)
 {
 	const struct wire_peer *peer = &link_of(o)->peer;
@@ -376,24 +391,29 @@ int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e)
 	o->backoff_ms = LIMIT_RECONNECT_MS_MIN;
 	CHECK(pthread_mutex_init(&o->lock, NULL) == 0);
 	o->has_lock = true;
+	wire_dialer_init(&o->dialer, peer->port + o->channel, tls);
 	if (wire_url(url, tls != NULL, peer->host, peer->port + o->channel, e))
 		return e->code;
-	int rv = open_dialer(o, url, tls);
+	int rv = nng_aio_alloc(&o->dial_aio, dial_done, o);
 	if (rv)
 		return err_set(e, ERR_NETWORK, "dial %s at %s: %s", peer->name,
 			       url, nng_strerror(rv));
+	/* The kernel would try for two minutes with growing pauses, long after
+	 * the network has healed. */
+	nng_aio_set_timeout(o->dial_aio, LIMIT_DIAL_MS);
 	return 0;
 }
 
-int wire_out_set_tls(struct wire_out *o, nng_tls_config *tls)
+void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls)
 {
-	return nng_stream_dialer_set_ptr(o->dialer, NNG_OPT_TLS_CONFIG, tls);
+	lock(o);
+	wire_dialer_set_tls(&o->dialer, tls);
+	unlock(o);
 }
 
 void wire_out_stop(struct wire_out *o)
 {
-	if (o->dialer)
-		nng_stream_dialer_close(o->dialer);
+	wire_dialer_stop(&o->dialer);
 	if (o->dial_aio)
 		nng_aio_stop(o->dial_aio);
 	if (!o->has_lock)
@@ -407,8 +427,7 @@ void wire_out_stop(struct wire_out *o)
 void wire_out_close(struct wire_out *o)
 {
 	nng_aio_free(o->dial_aio);
-	if (o->dialer)
-		nng_stream_dialer_free(o->dialer);
+	wire_dialer_clear(&o->dialer);
 	if (o->has_lock)
 		CHECK(pthread_mutex_destroy(&o->lock) == 0);
 }

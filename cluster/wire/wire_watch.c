@@ -89,14 +89,24 @@ static int64_t dial(struct wire *w, int64_t now_us)
 	for (size_t i = 0; i < w->n_links; i++)
 		for (int c = 0; c < WIRE__CHANNELS; c++) {
 			struct wire_out *o = &w->links[i].out[c];
-			int64_t at_us = wire_out_dial_us(o);
 
-			if (at_us <= now_us)
+			if (wire_out_dial_us(o) <= now_us)
 				wire_out_dial(o);
-			else if (at_us < next_us)
+			int64_t at_us = wire_out_dial_us(o);
+			if (at_us < next_us)
 				next_us = at_us;
 		}
 	return next_us;
+}
+
+/* It waits for nng's threads, and they may wait for our lock. */
+static void sweep(struct wire *w)
+{
+	wire_unlock(w);
+	for (size_t i = 0; i < w->n_links; i++)
+		for (int c = 0; c < WIRE__CHANNELS; c++)
+			wire_out_sweep(&w->links[i].out[c]);
+	wire_lock(w);
 }
 
 void *wire_watch_main(void *arg)
@@ -118,6 +128,7 @@ void *wire_watch_main(void *arg)
 		if (next_us > looked_us + WATCH_US)
 			next_us = looked_us + WATCH_US;
 		sleep_until(w, next_us);
+		sweep(w);
 	}
 	wire_unlock(w);
 	return NULL;

@@ -1,0 +1,87 @@
+#include "cluster/wire/wire_dialer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/wire/wire_address.h"
+
+void wire_dialer_init(struct wire_dialer *d, unsigned port, nng_tls_config *tls)
+{
+	*d = (struct wire_dialer){.port = port, .tls = tls};
+}
+
+void wire_dialer_set_tls(struct wire_dialer *d, nng_tls_config *tls)
+{
+	d->tls = tls;
+	d->address[0] = '\0';
+}
+
+static int set_options(nng_stream_dialer *sd, nng_tls_config *tls)
+{
+	int rv = nng_stream_dialer_set_bool(sd, NNG_OPT_TCP_NODELAY, true);
+
+	if (rv == 0)
+		rv = nng_stream_dialer_set_bool(sd, NNG_OPT_TCP_KEEPALIVE,
+						true);
+	if (rv == 0 && tls)
+		rv = nng_stream_dialer_set_ptr(sd, NNG_OPT_TLS_CONFIG, tls);
+	return rv;
+}
+
+static bool replace(struct wire_dialer *d, const char *address)
+{
+	char url[WIRE_URL_MAX];
+	nng_stream_dialer *fresh;
+
+	CHECK(!d->worn);
+	if (wire_url(url, d->tls != NULL, address, d->port, NULL) ||
+	    nng_stream_dialer_alloc(&fresh, url))
+		return false;
+	if (set_options(fresh, d->tls)) {
+		d->worn = fresh;
+		return false;
+	}
+	d->worn = d->current;
+	d->current = fresh;
+	snprintf(d->address, sizeof d->address, "%s", address);
+	return true;
+}
+
+bool wire_dialer_dial(struct wire_dialer *d, const char *address, nng_aio *aio)
+{
+	CHECK(address[0]);
+	if (strcmp(d->address, address) != 0 && !replace(d, address))
+		return false;
+	nng_stream_dialer_dial(d->current, aio);
+	return true;
+}
+
+void wire_dialer_failed(struct wire_dialer *d, int rv)
+{
+	if (rv == NNG_ETIMEDOUT)
+		d->address[0] = '\0';
+}
+
+void wire_dialer_sweep(struct wire_dialer *d)
+{
+	if (!d->worn)
+		return;
+	nng_stream_dialer_close(d->worn);
+	nng_stream_dialer_free(d->worn);
+	d->worn = NULL;
+}
+
+void wire_dialer_stop(struct wire_dialer *d)
+{
+	if (d->current)
+		nng_stream_dialer_close(d->current);
+}
+
+void wire_dialer_clear(struct wire_dialer *d)
+{
+	wire_dialer_sweep(d);
+	if (d->current)
+		nng_stream_dialer_free(d->current);
+	*d = (struct wire_dialer){0};
+}

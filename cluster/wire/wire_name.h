@@ -1,0 +1,37 @@
+/* The name of a peer's host, looked up by a thread of its own.
+ *
+ * nng has four threads for all look-ups of a process, and addresses wait in the
+ * same queue as names: a name server that is silent would keep us from every
+ * peer. So nng gets addresses only, and a name holds up nobody but itself.
+ *
+ * While the name server gives no answer, the last one stays good. A host that
+ * is an address has no thread. Any thread; only wire_name_look_up waits. */
+#ifndef CLUSTER_WIRE_WIRE_NAME_H
+#define CLUSTER_WIRE_WIRE_NAME_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+/* An IPv6 address with its zone. */
+enum { WIRE_ADDRESS_MAX = 64 };
+
+struct wire_name;
+
+/* host is copied. ERR_SYSTEM: no thread. */
+int wire_name_open(struct wire_name **out, const char *host, struct err *e);
+/* Does not wait for a look-up that is under way. NULL is allowed. */
+void wire_name_close(struct wire_name *n);
+
+/* Begin a look-up, unless one is under way. */
+void wire_name_ask(struct wire_name *n);
+bool wire_name_is_asking(struct wire_name *n);
+/* What is known now; false: nothing. */
+bool wire_name_address(struct wire_name *n, char address[WIRE_ADDRESS_MAX]);
+
+/* The first address of a host, for as long as the name server takes.
+ * ERR_NOTFOUND: it has none; ERR_NETWORK: nobody says. */
+int wire_name_look_up(const char *host, char address[WIRE_ADDRESS_MAX],
+		      struct err *e);
+
+#endif
