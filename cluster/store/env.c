@@ -8,12 +8,12 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/log.h"
+#include "cluster/store/disk.h"
 #include "cluster/store/file.h"
 
 /* Full sync, no WRITEMAP: a stray pointer must not be able to write into the
@@ -286,17 +286,6 @@ void env_measure(struct env *v, MDB_txn *txn)
 	v->used_bytes = pages * v->page_bytes;
 }
 
-/* Filesystems without fallocate: at least look whether there is room. */
-static int room_on_disk(int fd, size_t step)
-{
-	struct statvfs st;
-	if (fstatvfs(fd, &st))
-		return errno;
-	if (st.f_frsize * (uint64_t)st.f_bavail < (uint64_t)step * 2)
-		return ENOSPC;
-	return 0;
-}
-
 void env_reserve(struct env *v, int64_t now_us)
 {
 	MDB_envinfo info;
@@ -316,11 +305,10 @@ void env_reserve(struct env *v, int64_t now_us)
 	size_t step = v->step_bytes;
 	if (step > v->map_bytes - v->reserved_bytes)
 		step = v->map_bytes - v->reserved_bytes;
-	int rc = 0;
-	if (fallocate(fd, 0, (off_t)v->reserved_bytes, (off_t)step))
-		rc = errno;
+	int rc = disk_reserve(fd, v->reserved_bytes, step);
+	/* Without fallocate: at least look whether there is room. */
 	if (rc == EOPNOTSUPP)
-		rc = room_on_disk(fd, step);
+		rc = disk_lacks(fd, 2 * step) ? ENOSPC : 0;
 	else if (!rc)
 		v->reserved_bytes += step;
 	if (rc && !v->is_short)
