@@ -15,6 +15,7 @@ int thread_start(struct thread *t, const char *name, void *(*fn)(void *),
 	/* The new thread inherits the mask: set here, there is no moment in
 	 * which a signal could reach it. */
 	sigfillset(&all);
+	sigdelset(&all, SIGBUS); /* blocked, it would kill without a word */
 	CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
 	int rc = pthread_create(&t->id, NULL, fn, ctx);
 	CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);

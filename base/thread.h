@@ -15,8 +15,8 @@ struct thread {
 	bool is_running;
 };
 
-/* Start fn(ctx) under a name of at most 15 characters. All signals are blocked
- * in the new thread: they belong to the loop. */
+/* Start fn(ctx) under a name of at most 15 characters. Signals are blocked in
+ * the new thread: they belong to the loop, except for that of fault.h. */
 int thread_start(struct thread *t, const char *name, void *(*fn)(void *),
 		 void *ctx, struct err *e);
 /* What keeps nodes together needs little time, but soon: a loop that waits a

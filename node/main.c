@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "node/node.h"
 
@@ -66,6 +67,7 @@ static int run(const char *path)
 	struct err e = {0};
 	int code;
 
+	fault_watch();
 	thread_be_first();
 	if (node_open(n, path, &e)) {
 		code = node_exit_code(e.code);
