@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/store/disk.h"
+#include "cluster/store/env_file.h"
 #include "cluster/store/file.h"
 
 /* Full sync, no WRITEMAP: a stray pointer must not be able to write into the
@@ -77,7 +78,10 @@ static int mdb_start(MDB_env **out, const struct env_config *cfg,
 		     const char *path, struct err *e)
 {
 	MDB_env *mdb;
-	int rc = mdb_env_create(&mdb);
+	int rc = env_file_reserve_lock(path, e);
+	if (rc)
+		return rc;
+	rc = mdb_env_create(&mdb);
 	if (rc)
 		return env_error(e, rc, "LMDB");
 	rc = mdb_env_set_mapsize(mdb, map_bytes(cfg));
@@ -151,6 +155,22 @@ static int env_create(const struct env_config *cfg, struct err *e)
 	if (rename(tmp, cfg->path))
 		return file_error(e, "rename", tmp);
 	return file_sync_dir(parent, e);
+}
+
+/* LMDB calls a write that got half of its room an I/O error. */
+static int blame_disk(int rc, const char *path, struct err *e)
+{
+	char parent[FILE_PATH_MAX];
+	if ((rc != ERR_IO && rc != ERR_CORRUPT) ||
+	    file_parent(parent, path, NULL))
+		return rc;
+	int fd = open(parent, O_PATH | O_CLOEXEC);
+	if (fd < 0)
+		return rc;
+	bool is_full = disk_lacks(fd, ENV_STEP_BYTES_MIN);
+	close(fd);
+	errno = ENOSPC;
+	return is_full ? file_error(e, "create", path) : rc;
 }
 
 static int measure_file(struct env *v, struct err *e)
@@ -237,9 +257,11 @@ int env_open(struct env *v, const struct env_config *cfg, struct err *e)
 	char data[FILE_PATH_MAX];
 	int rc = file_path(data, cfg->path, "data.mdb", e);
 	if (!rc && !file_exists(data))
-		rc = env_create(cfg, e);
+		rc = blame_disk(env_create(cfg, e), cfg->path, e);
 	if (!rc)
 		rc = mdb_start(&v->mdb, cfg, cfg->path, e);
+	if (!rc)
+		rc = env_file_check_length(v->mdb, cfg->path, e);
 	if (rc)
 		goto fail;
 	/* A process that was killed between a write and its sync leaves pages

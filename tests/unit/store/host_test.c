@@ -17,6 +17,7 @@ enum { MIB = 1 << 20, QUOTA_BYTES = 64 * MIB, PATH_BYTES = 1024 };
 static struct trouble {
 	size_t free_bytes; /* that the disk tells of; 0: plenty */
 	bool has_quota;    /* an allocation gets half and fails, as on ext4 */
+	bool is_write_short;
 	off_t asked_bytes; /* the largest allocation */
 } host;
 
@@ -47,7 +48,7 @@ static int setup(void **state)
 
 static int create_nothing(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
 {
-	return 0;
+	return host.is_write_short ? env_error(e, EIO, "commit") : 0;
 }
 
 static int open_env(struct env *v, const struct fixture *f, size_t quota_bytes,
@@ -102,6 +103,90 @@ static void test_a_reserve_that_fails_gives_all_back(void **state)
 	env_close(&v);
 }
 
+static void test_the_table_of_readers_has_its_room(void **state)
+{
+	struct env v;
+
+	assert_int_equal(open_env(&v, *state, 0, NULL), 0);
+
+	struct stat st = stat_of(*state, "lock.mdb");
+	assert_true(st.st_blocks * 512 >= st.st_size);
+	env_close(&v);
+}
+
+static void test_a_first_start_without_room_says_so(void **state)
+{
+	struct env v;
+
+	host = (struct trouble){.has_quota = true};
+	assert_int_equal(open_env(&v, *state, 0, NULL), ERR_FULL);
+	host = (struct trouble){.is_write_short = true, .free_bytes = 1};
+	assert_int_equal(open_env(&v, *state, 0, NULL), ERR_FULL);
+	host = (struct trouble){.is_write_short = true};
+	assert_int_equal(open_env(&v, *state, 0, NULL), ERR_IO);
+}
+
+/* One transaction. */
+static void put(struct env *v, char name, size_t len, bool is_kept)
+{
+	MDB_val key = {1, &name}, value = {.mv_size = len};
+	MDB_txn *txn;
+
+	assert_int_equal(mdb_txn_begin(v->mdb, NULL, 0, &txn), 0);
+	assert_int_equal(mdb_put(txn, v->dbi[0], &key, &value, MDB_RESERVE), 0);
+	memset(value.mv_data, name, len);
+	if (!is_kept)
+		assert_int_equal(mdb_del(txn, v->dbi[0], &key, NULL), 0);
+	assert_int_equal(mdb_txn_commit(txn), 0);
+}
+
+/* With free pages at its front, and a large value behind them. */
+static void fill(struct env *v, const struct fixture *f, bool is_kept)
+{
+	assert_int_equal(open_env(v, f, 0, NULL), 0);
+	assert_int_equal(mdb_env_set_mapsize(v->mdb, QUOTA_BYTES), 0);
+	put(v, 'a', 100000, true);
+	for (int i = 0; i < 4; i++)
+		put(v, 'a', 10, true);
+	put(v, 'b', MIB / 2, is_kept);
+}
+
+static void test_a_file_that_is_cut_short_is_refused(void **state)
+{
+	struct fixture *f = *state;
+	char path[PATH_BYTES];
+	struct err e;
+	struct env v;
+
+	fill(&v, f, true);
+	env_close(&v);
+	snprintf(path, sizeof(path), "%s/data.mdb", f->log_path);
+	off_t page = (off_t)v.page_bytes;
+
+	for (off_t len = stat_of(f, "data.mdb").st_size - page / 2;
+	     len >= 2 * page; len -= page / 2) {
+		assert_int_equal(truncate(path, len), 0);
+		assert_int_equal(open_env(&v, f, QUOTA_BYTES, &e), ERR_CORRUPT);
+		assert_non_null(strstr(e.text, "data.mdb is cut short"));
+	}
+}
+
+static void test_a_file_may_end_before_its_free_pages(void **state)
+{
+	MDB_envinfo info;
+	struct env v;
+
+	fill(&v, *state, false);
+	assert_int_equal(mdb_env_info(v.mdb, &info), 0);
+	env_close(&v);
+	assert_true((size_t)stat_of(*state, "data.mdb").st_size <=
+		    info.me_last_pgno * v.page_bytes);
+
+	assert_int_equal(open_env(&v, *state, QUOTA_BYTES, NULL), 0);
+
+	env_close(&v);
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
 
 int main(void)
@@ -109,6 +194,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		T(test_a_reserve_that_does_not_fit_is_not_begun),
 		T(test_a_reserve_that_fails_gives_all_back),
+		T(test_the_table_of_readers_has_its_room),
+		T(test_a_first_start_without_room_says_so),
+		T(test_a_file_that_is_cut_short_is_refused),
+		T(test_a_file_may_end_before_its_free_pages),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
