@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "base/thread.h"
+#include "cluster/store/disk.h"
 #include "cluster/store/file.h"
 #include "cluster/store/identity.h"
 
@@ -64,10 +65,12 @@ static int take_lock(struct store_dir *d, struct err *e)
 			       "this node a directory of its own",
 			       d->path, n > 0 ? text : "(unknown)");
 	}
-	/* The pid is for people; the lock is what counts. */
+	/* The pid is for people; the lock is what counts. So it is written over
+	 * the old one, and a disk without room for it keeps nobody out. */
 	int len = snprintf(text, sizeof(text), "%ld\n", (long)getpid());
-	if (ftruncate(d->lock_fd, 0) ||
-	    pwrite(d->lock_fd, text, (size_t)len, 0) != len)
+	if ((pwrite(d->lock_fd, text, (size_t)len, 0) < 0 ||
+	     ftruncate(d->lock_fd, len)) &&
+	    errno != ENOSPC && errno != EDQUOT)
 		return file_error(e, "write", path);
 	return 0;
 }
@@ -178,8 +181,10 @@ int store_dir_open(struct store_dir **out, const char *path,
 		goto fail;
 	}
 	snprintf(d->path, sizeof(d->path), "%s", path);
-	if ((rc = make_dir(path, e)) || (rc = take_lock(d, e)) ||
-	    (rc = load(d, want, e)))
+	if ((rc = make_dir(path, e)))
+		goto fail;
+	disk_write_in_place(path, !has(d, "identity"));
+	if ((rc = take_lock(d, e)) || (rc = load(d, want, e)))
 		goto fail;
 	*out = d;
 	return 0;

@@ -15,4 +15,9 @@ int disk_reserve(int fd, size_t offset, size_t len);
 /* Does the disk of this file say that it has less room than len? */
 bool disk_lacks(int fd, size_t len);
 
+/* Where a file system writes each change to a new block, room that was reserved
+ * holds for one write only. Have the files of a new directory written in place
+ * where that can be asked for (btrfs); where they are not, warn in the log. */
+void disk_write_in_place(const char *dir, bool is_new);
+
 #endif

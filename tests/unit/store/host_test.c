@@ -2,13 +2,19 @@
  * through are this program's own, so nothing needs root or a mount. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "cluster/store/dir.h"
 #include "cluster/store/env.h"
 #include "fixture.h"
 
@@ -19,6 +25,9 @@ static struct trouble {
 	bool has_quota;    /* an allocation gets half and fails, as on ext4 */
 	bool is_write_short;
 	off_t asked_bytes; /* the largest allocation */
+	bool is_btrfs, has_no_block;
+	int flags; /* of the data directory */
+	bool had_file_before_flags;
 } host;
 
 int fstatvfs(int fd, struct statvfs *st)
@@ -38,6 +47,37 @@ int fallocate(int fd, int mode, off_t offset, off_t len)
 		return (int)rc;
 	errno = EDQUOT;
 	return -1;
+}
+
+int fstatfs(int fd, struct statfs *st)
+{
+	*st = (struct statfs){0};
+	st->f_type = host.is_btrfs ? BTRFS_SUPER_MAGIC : EXT4_SUPER_MAGIC;
+	return 0;
+}
+
+int ioctl(int fd, unsigned long request, ...)
+{
+	va_list args;
+
+	va_start(args, request);
+	int *flags = va_arg(args, int *);
+	va_end(args);
+	if (request == FS_IOC_GETFLAGS) {
+		*flags = host.flags;
+		return 0;
+	}
+	assert_int_equal(request, FS_IOC_SETFLAGS);
+	host.flags = *flags;
+	host.had_file_before_flags = faccessat(fd, "lock", F_OK, 0) == 0;
+	return 0;
+}
+
+ssize_t pwrite(int fd, const void *buf, size_t len, off_t offset)
+{
+	errno = ENOSPC;
+	return host.has_no_block ? -1
+				 : syscall(SYS_pwrite64, fd, buf, len, offset);
 }
 
 static int setup(void **state)
@@ -187,6 +227,63 @@ static void test_a_file_may_end_before_its_free_pages(void **state)
 	env_close(&v);
 }
 
+/* Open the data directory, and say how it went on stderr. */
+static void visit(void *ctx)
+{
+	static const struct store_identity n1 = {
+		.node_id = 1, .node_name = "n1", .cluster_name = "demo"};
+	struct store_dir *d = NULL;
+	struct err e = {0};
+	int rc = store_dir_open(&d, ctx, &n1, &e);
+
+	fprintf(stderr, "%s\n", rc ? e.text : "open");
+	store_dir_close(d);
+}
+
+static void expect_visit(char *path, const char *words)
+{
+	char text[2048];
+
+	assert_int_equal(fixture_child(visit, path, text, sizeof(text)), 0);
+	if (!strstr(text, words))
+		fail_msg("\"%s\" is not in \"%s\"", words, text);
+}
+
+static void test_btrfs_writes_a_new_directory_in_place(void **state)
+{
+	struct fixture *f = *state;
+
+	host.is_btrfs = true;
+
+	visit(f->dir);
+
+	assert_int_equal(host.flags, FS_NOCOW_FL);
+	assert_false(host.had_file_before_flags);
+}
+
+static void test_an_old_directory_on_btrfs_is_warned_of(void **state)
+{
+	struct fixture *f = *state;
+
+	visit(f->dir);
+	assert_int_equal(host.flags, 0);
+
+	host.is_btrfs = true;
+
+	expect_visit(f->dir, "event=disk_copies_on_write");
+}
+
+static void test_the_lock_needs_no_room(void **state)
+{
+	struct fixture *f = *state;
+
+	visit(f->dir);
+
+	host.has_no_block = true;
+
+	expect_visit(f->dir, "open\n");
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
 
 int main(void)
@@ -198,6 +295,9 @@ int main(void)
 		T(test_a_first_start_without_room_says_so),
 		T(test_a_file_that_is_cut_short_is_refused),
 		T(test_a_file_may_end_before_its_free_pages),
+		T(test_btrfs_writes_a_new_directory_in_place),
+		T(test_an_old_directory_on_btrfs_is_warned_of),
+		T(test_the_lock_needs_no_room),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
