@@ -39,12 +39,18 @@ static int make_dir(const char *path, struct err *e)
 	return 0;
 }
 
-/* The names above the directory must be as durable as what is in it. */
-static int sync_parent(const char *path, struct err *e)
+/* The names above the directory must be as durable as what is in it. A folder
+ * that only lets pass cannot be opened: then its whole disk is synced. */
+static int sync_parent(const struct store_dir *d, struct err *e)
 {
 	char parent[FILE_PATH_MAX];
-	int rc = file_path(parent, path, "..", e);
-	return rc ? rc : file_sync_dir(parent, e);
+	struct err why = {0};
+	int rc = file_path(parent, d->path, "..", &why);
+	if (!rc)
+		rc = file_sync_dir(parent, &why);
+	if (rc == ERR_PERMISSION)
+		return syncfs(d->lock_fd) ? file_error(e, "sync", d->path) : 0;
+	return rc ? err_set(e, rc, "%s", why.text) : 0;
 }
 
 static int take_lock(struct store_dir *d, struct err *e)
@@ -57,6 +63,11 @@ static int take_lock(struct store_dir *d, struct err *e)
 	if (d->lock_fd < 0)
 		return file_error(e, "open", path);
 	if (flock(d->lock_fd, LOCK_EX | LOCK_NB)) {
+		if (errno != EWOULDBLOCK)
+			return err_set(e, ERR_SYSTEM,
+				       "cannot lock %s: %s; the data directory "
+				       "needs a file system with locks",
+				       path, strerror(errno));
 		ssize_t n = pread(d->lock_fd, text, sizeof(text) - 1, 0);
 		text[n > 0 ? n : 0] = '\0';
 		text[strcspn(text, "\n")] = '\0';
@@ -147,7 +158,7 @@ static int load(struct store_dir *d, const struct store_identity *want,
 	 * the disk yet: nothing may be built on them before they are. */
 	int rc = file_sync_dir(d->path, e);
 	if (!rc)
-		rc = sync_parent(d->path, e);
+		rc = sync_parent(d, e);
 	if (rc)
 		return rc;
 	rc = identity_read(d->path, &d->id, &why);

@@ -40,7 +40,8 @@ struct store_dir;
 
 /* Create or open, lock, check. want: node id and the two names (the rest is
  * ignored). ERR_LOCKED names the pid that holds it; ERR_IDENTITY says what
- * differs and what to do; ERR_FORMAT; ERR_PERMISSION; ERR_IO. */
+ * differs and what to do; ERR_FORMAT; ERR_PERMISSION; ERR_IO; ERR_FULL;
+ * ERR_SYSTEM when the file system has no locks. */
 int store_dir_open(struct store_dir **out, const char *path,
 		   const struct store_identity *want, struct err *e);
 const char *store_dir_path(const struct store_dir *d);

@@ -317,6 +317,21 @@ static void test_missing_permission_says_what_to_do(void **state)
 	assert_non_null(strstr(text, path));
 }
 
+static void test_the_folder_above_need_only_let_pass(void **state)
+{
+	struct fixture *f = *state;
+	char path[FIXTURE_PATH_MAX + 32], text[1024];
+	data_dir(path, f);
+	assert_int_equal(mkdir(path, 0700), 0);
+	assert_int_equal(chmod(path, 0777), 0);
+	assert_int_equal(chmod(f->dir, 0111), 0);
+
+	fixture_child(open_as_nobody, path, text, sizeof(text));
+
+	assert_int_equal(chmod(f->dir, 0700), 0);
+	assert_string_equal(text, "0 ");
+}
+
 static void test_a_file_is_no_directory(void **state)
 {
 	struct fixture *f = *state;
@@ -346,6 +361,7 @@ int main(void)
 		T(test_a_voter_without_its_memory_is_refused),
 		T(test_a_second_process_is_refused),
 		T(test_missing_permission_says_what_to_do),
+		T(test_the_folder_above_need_only_let_pass),
 		T(test_a_file_is_no_directory),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

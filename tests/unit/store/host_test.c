@@ -25,7 +25,7 @@ static struct trouble {
 	bool has_quota;    /* an allocation gets half and fails, as on ext4 */
 	bool is_write_short;
 	off_t asked_bytes; /* the largest allocation */
-	bool is_btrfs, has_no_block;
+	bool is_btrfs, has_no_block, has_no_locks;
 	int flags; /* of the data directory */
 	bool had_file_before_flags;
 } host;
@@ -78,6 +78,12 @@ ssize_t pwrite(int fd, const void *buf, size_t len, off_t offset)
 	errno = ENOSPC;
 	return host.has_no_block ? -1
 				 : syscall(SYS_pwrite64, fd, buf, len, offset);
+}
+
+int flock(int fd, int operation)
+{
+	errno = ENOLCK;
+	return host.has_no_locks ? -1 : (int)syscall(SYS_flock, fd, operation);
 }
 
 static int setup(void **state)
@@ -284,6 +290,15 @@ static void test_the_lock_needs_no_room(void **state)
 	expect_visit(f->dir, "open\n");
 }
 
+static void test_a_disk_without_locks_blames_no_process(void **state)
+{
+	struct fixture *f = *state;
+
+	host.has_no_locks = true;
+
+	expect_visit(f->dir, "needs a file system with locks");
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
 
 int main(void)
@@ -298,6 +313,7 @@ int main(void)
 		T(test_btrfs_writes_a_new_directory_in_place),
 		T(test_an_old_directory_on_btrfs_is_warned_of),
 		T(test_the_lock_needs_no_room),
+		T(test_a_disk_without_locks_blames_no_process),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
