@@ -1,7 +1,9 @@
 #include "base/log.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -41,6 +43,9 @@ static pthread_mutex_t node_lock = PTHREAD_MUTEX_INITIALIZER;
 static char node_name[LOG_NODE_MAX]; /* node_lock */
 static pthread_once_t journal_once = PTHREAD_ONCE_INIT;
 static bool is_journal; /* journal_once */
+/* From the look for room to the write: nobody else may take that room. */
+static pthread_mutex_t write_lock = PTHREAD_MUTEX_INITIALIZER;
+static uint64_t n_lost; /* write_lock; since the last line that was taken */
 
 void log_set_level(enum log_level level)
 {
@@ -133,16 +138,53 @@ static void line_begin(struct line *l, enum log_level level, const char *event)
 	line_add(l, " event=%s", event);
 }
 
-/* One write; a line that the system does not take is lost, not waited for. */
-static void line_write(struct line *l)
+/* O_NONBLOCK would hold for every process that shares the terminal. */
+static bool has_room(int wait_ms)
 {
+	struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
+	int n = poll(&out, 1, wait_ms);
+
+	/* Interrupted: a look without a wait is not. */
+	return (n < 0 ? poll(&out, 1, 0) : n) != 0;
+}
+
+/* One write. */
+static bool line_write(struct line *l, int wait_ms)
+{
+	ssize_t n;
+
 	/* An argument that was not quoted must not begin a second line. */
 	for (size_t i = 0; i < l->len; i++)
 		if ((unsigned char)l->text[i] < ' ')
 			l->text[i] = ' ';
 	l->text[l->len++] = '\n';
-	while (write(STDERR_FILENO, l->text, l->len) < 0 && errno == EINTR)
-		continue;
+	if (!has_room(wait_ms))
+		return false;
+	do
+		n = write(STDERR_FILENO, l->text, l->len);
+	while (n < 0 && errno == EINTR);
+	return n > 0;
+}
+
+/* A reader that has let us wait once is not waited for until it reads. */
+static bool tell_lost(void)
+{
+	struct line l;
+
+	line_begin(&l, LOG_WARN, "log_lost");
+	line_add(&l, " lines=%" PRIu64, n_lost);
+	if (!line_write(&l, 0))
+		return false;
+	n_lost = 0;
+	return true;
+}
+
+static void line_give(struct line *l)
+{
+	CHECK(pthread_mutex_lock(&write_lock) == 0);
+	if ((n_lost && !tell_lost()) || !line_write(l, LOG_WAIT_MS))
+		n_lost++;
+	CHECK(pthread_mutex_unlock(&write_lock) == 0);
 }
 
 void log_event(enum log_level level, const char *event, const char *fmt, ...)
@@ -162,6 +204,6 @@ void log_event(enum log_level level, const char *event, const char *fmt, ...)
 		line_add_args(&l, fmt, args);
 		va_end(args);
 	}
-	line_write(&l);
+	line_give(&l);
 	errno = errno_before;
 }

@@ -4,13 +4,19 @@
  * term=14
  *
  * Stable keys, no secrets, no row values. Under systemd (JOURNAL_STREAM set) a
- * line begins with its <priority>. Any thread; a line is one write. */
+ * line begins with its <priority>. Any thread; a line is one write.
+ *
+ * Whoever does not read stops nobody: lines for which stderr has no room are
+ * lost, and event=log_lost counts them when it has room again. */
 #ifndef BASE_LOG_H
 #define BASE_LOG_H
 
 #include <stdbool.h>
 
 enum log_level { LOG_DEBUG, LOG_INFO, LOG_WARN, LOG_ERROR, LOG__N };
+
+/* Repeats LIMIT_LOG_WAIT_MS of proto/limits.h. */
+enum { LOG_WAIT_MS = 100 };
 
 void log_set_level(enum log_level level);
 void log_set_node(const char *name); /* the node= of each line; copied */

@@ -298,6 +298,9 @@ enum {
 	/* A connection that takes no frame, a client that takes no answer:
 	 * closed. */
 	LIMIT_SEND_MS = 10000,
+	/* A reader of stderr that takes no line. Beyond: lines are lost and
+	 * counted, without a wait, until it reads again. */
+	LIMIT_LOG_WAIT_MS = 100,
 	/* An attempt to connect to a peer. Beyond: given up, tried anew. */
 	LIMIT_DIAL_MS = 5000,
 	/* A look-up of its name before it. Beyond: the look-up goes on, and the

@@ -2,9 +2,11 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,6 +20,9 @@
 
 #include "base/thread.h"
 #include "death.h"
+#include "proto/limits.h"
+
+_Static_assert((int)LOG_WAIT_MS == (int)LIMIT_LOG_WAIT_MS, "it repeats it");
 
 static void test_log_quotes_only_what_needs_it(void **state)
 {
@@ -240,6 +245,87 @@ static void test_log_lines_of_threads_never_mix(void **state)
 	assert_int_equal(n_lines, 3 * N_LINES);
 }
 
+enum { N_UNREAD = 5000, DEADLINE_S = 60 };
+
+/* More lines than fit, into ends[1]. */
+static void log_unread(const int ends[2])
+{
+	alarm(DEADLINE_S);
+	dup2(ends[1], STDERR_FILENO);
+	for (int i = 0; i < N_UNREAD; i++)
+		log_event(LOG_INFO, "unread", "text=%0100d", i);
+}
+
+static void log_for_a_late_reader(void *ctx)
+{
+	static char text[1 << 20];
+	const int *ends = ctx;
+	int told = dup(STDERR_FILENO), n_read = 0;
+	ssize_t len;
+
+	log_unread(ends);
+	fcntl(ends[0], F_SETFL, O_NONBLOCK);
+	while ((len = read(ends[0], text, sizeof text)) > 0)
+		for (ssize_t i = 0; i < len; i++)
+			n_read += text[i] == '\n';
+	log_event(LOG_INFO, "read", "n=1");
+	len = read(ends[0], text, sizeof text);
+	dprintf(told, "%d %.*s", N_UNREAD - n_read, (int)len, text);
+}
+
+static void expect_lines_counted(int ends[2])
+{
+	char text[4096], words[64];
+
+	int status = death_run(log_for_a_late_reader, ends, text, sizeof text);
+
+	assert_int_equal(status, 0);
+	snprintf(words, sizeof words, "event=log_lost lines=%ld\n",
+		 strtol(text, NULL, 10));
+	assert_non_null(strstr(text, words));
+	assert_non_null(strstr(text, "event=read"));
+	close(ends[0]);
+	close(ends[1]);
+}
+
+static void test_log_that_nobody_reads_loses_and_counts(void **state)
+{
+	int ends[2];
+
+	assert_int_equal(pipe(ends), 0);
+	expect_lines_counted(ends);
+	/* As the journal. */
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+	expect_lines_counted(ends);
+}
+
+static void fail_unread(void *ctx)
+{
+	const int *ends = ctx;
+
+	alarm(DEADLINE_S);
+	dup2(ends[1], STDERR_FILENO);
+	CHECK(ends[1] < 0);
+}
+
+static void test_check_ends_though_nobody_reads(void **state)
+{
+	char text[4096] = "";
+	int ends[2];
+
+	assert_int_equal(pipe2(ends, O_NONBLOCK), 0);
+	while (write(ends[1], text, sizeof text) > 0)
+		continue;
+	assert_int_equal(fcntl(ends[1], F_SETFL, 0), 0);
+
+	int status = death_run(fail_unread, ends, text, sizeof text);
+
+	assert_true(WIFSIGNALED(status));
+	assert_int_equal(WTERMSIG(status), SIGABRT);
+	close(ends[0]);
+	close(ends[1]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -251,6 +337,8 @@ int main(void)
 		cmocka_unit_test(test_log_cuts_a_long_line),
 		cmocka_unit_test(test_log_has_priorities_for_the_journal),
 		cmocka_unit_test(test_log_lines_of_threads_never_mix),
+		cmocka_unit_test(test_log_that_nobody_reads_loses_and_counts),
+		cmocka_unit_test(test_check_ends_though_nobody_reads),
 	};
 
 	unsetenv("JOURNAL_STREAM");
