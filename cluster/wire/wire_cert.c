@@ -51,10 +51,10 @@ static struct blob *base64_decode(const char *s, const char *end)
 	return exact;
 }
 
-struct blob *wire_pem_decode(const char *pem, const char *label)
+struct blob *wire_pem_next(const char **pem, const char *label)
 {
 	static const char begin[] = "-----BEGIN ";
-	const char *at = pem;
+	const char *at = *pem;
 	size_t label_len = strlen(label);
 
 	while ((at = strstr(at, begin)) != NULL) {
@@ -66,12 +66,18 @@ struct blob *wire_pem_decode(const char *pem, const char *label)
 		const char *end = strstr(body, "-----END ");
 		if (!end)
 			return NULL;
+		*pem = end;
 		if ((size_t)(dashes - at) >= label_len &&
 		    memcmp(dashes - label_len, label, label_len) == 0)
 			return base64_decode(body, end);
 		at = end;
 	}
 	return NULL;
+}
+
+struct blob *wire_pem_decode(const char *pem, const char *label)
+{
+	return wire_pem_next(&pem, label);
 }
 
 /* Take one element from *in: its tag and content. */
@@ -199,12 +205,13 @@ bool wire_cert_read(struct bytes der, struct wire_cert *out)
 	    !der_expect(&cert, DER_SEQUENCE, &tbs))
 		return false;
 	(void)der_expect(&tbs, DER_VERSION, &part);
-	/* serial, signature algorithm, issuer */
-	if (!der_skip(&tbs, 3) || !der_expect(&tbs, DER_SEQUENCE, &part))
+	/* serial, signature algorithm */
+	if (!der_skip(&tbs, 2) || !der_expect(&tbs, DER_SEQUENCE, &c.issuer) ||
+	    !der_expect(&tbs, DER_SEQUENCE, &part))
 		return false;
 	read_validity(part, &c);
-	/* subject */
-	if (!der_skip(&tbs, 1) || !der_expect(&tbs, DER_SEQUENCE, &part))
+	if (!der_expect(&tbs, DER_SEQUENCE, &c.subject) ||
+	    !der_expect(&tbs, DER_SEQUENCE, &part))
 		return false;
 	c.public_key = read_public_key(part);
 	*out = c;

@@ -14,12 +14,15 @@
 struct wire_cert {
 	int64_t not_before_s, not_after_s; /* since 1970; 0: not understood */
 	struct bytes der;                  /* the certificate, borrowed */
+	struct bytes issuer, subject;      /* inside der */
 	struct bytes public_key; /* inside der; empty: not understood */
 };
 
 /* The first PEM block whose label ends with label ("CERTIFICATE", "PRIVATE
  * KEY"). Gives a blob with its DER bytes, or NULL. */
 struct blob *wire_pem_decode(const char *pem, const char *label);
+/* The same, and *pem moves behind that block. */
+struct blob *wire_pem_next(const char **pem, const char *label);
 
 /* False when it is not a certificate; *out is untouched then. */
 bool wire_cert_read(struct bytes der, struct wire_cert *out);

@@ -79,15 +79,48 @@ static int read_cert(const char *pem, const char *path, struct blob **der,
 	return check_dates(cert, path, e);
 }
 
-static int check_ca(struct wire_pem *pem, struct err *e)
-{
-	struct wire_cert cert = {0};
-	struct blob *der = NULL;
-	int rc = read_cert(pem->ca, pem->ca_file, &der, &cert, e);
+/* What the certificates of a CA file say together. */
+struct authorities {
+	size_t n, n_good;
+	int64_t until_s;        /* the last end of all */
+	int64_t issuer_until_s; /* and of those that issued our own */
+	struct err why;         /* the last one is not good now */
+};
 
-	pem->ca_until_s = cert.not_after_s;
-	blob_unref(der);
-	return rc;
+static void weigh_ca(struct authorities *all, const struct wire_cert *ca,
+		     struct bytes issuer, const char *path)
+{
+	all->n++;
+	all->n_good += check_dates(ca, path, &all->why) == 0;
+	if (ca->not_after_s > all->until_s)
+		all->until_s = ca->not_after_s;
+	if (ca->not_after_s > all->issuer_until_s && issuer.len &&
+	    bytes_compare(ca->subject, issuer) == 0)
+		all->issuer_until_s = ca->not_after_s;
+}
+
+/* While a CA is renewed the file holds the old and the new one, in any order,
+ * and mbedTLS tries each. issuer: of our own certificate, or empty. */
+static int check_ca(struct wire_pem *pem, struct bytes issuer, struct err *e)
+{
+	struct authorities all = {0};
+	const char *rest = pem->ca;
+	struct blob *der;
+
+	while ((der = wire_pem_next(&rest, "CERTIFICATE")) != NULL) {
+		struct wire_cert ca;
+
+		if (wire_cert_read(blob_bytes(der), &ca))
+			weigh_ca(&all, &ca, issuer, pem->ca_file);
+		blob_unref(der);
+	}
+	if (all.n == 0)
+		return err_set(e, ERR_TLS, "%s holds no certificate in PEM",
+			       pem->ca_file);
+	if (all.n_good == 0)
+		return err_set(e, ERR_TLS, "%s", all.why.text);
+	pem->ca_until_s = all.issuer_until_s ? all.issuer_until_s : all.until_s;
+	return 0;
 }
 
 static int check_key(const struct wire_cert *cert, const struct wire_pem *pem,
@@ -128,6 +161,8 @@ static int check_own(struct wire_pem *pem, const struct wire_tls *tls,
 			     "%s is not for %s: peers would refuse it; issue "
 			     "it with that name as subjectAltName",
 			     tls->cert_file, own_name);
+	if (rc == 0)
+		rc = check_ca(pem, cert.issuer, e);
 	blob_unref(der);
 	return rc;
 }
@@ -142,10 +177,10 @@ static int load(struct wire_pem *pem, const struct wire_tls *tls,
 			       "TLS needs a certificate and its key");
 	pem->ca_file = tls->ca_file;
 	pem->cert_file = tls->cert_file;
-	if (read_pem(tls->ca_file, &pem->ca, e) || check_ca(pem, e))
+	if (read_pem(tls->ca_file, &pem->ca, e))
 		return e->code;
 	if (!tls->cert_file)
-		return 0;
+		return check_ca(pem, (struct bytes){0}, e);
 	if (read_pem(tls->cert_file, &pem->cert, e) ||
 	    read_pem(tls->key_file, &pem->key, e))
 		return e->code;

@@ -17,7 +17,7 @@ struct wire_pem {
 		*key; /* NUL-terminated PEM; cert and key may be NULL */
 	const char *ca_file, *cert_file; /* borrowed, for messages */
 	/* Until when they are good, since 1970; 0: there is none, or it does
-	 * not say. */
+	 * not say. Of several CAs: the one that issued cert, else the last. */
 	int64_t ca_until_s, cert_until_s;
 };
 

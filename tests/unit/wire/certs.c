@@ -45,6 +45,19 @@ static void make_ca(const struct certs *c, const char *name)
 				     "-days", "30", "-subj", subject, NULL});
 }
 
+void certs_end_ca(const struct certs *c, const char *name, const char *ca,
+		  int days)
+{
+	char key[80], from[80], pem[80], n[16];
+
+	snprintf(key, sizeof key, "%s.key", ca);
+	snprintf(from, sizeof from, "%s.pem", ca);
+	snprintf(pem, sizeof pem, "%s.pem", name);
+	snprintf(n, sizeof n, "%d", days);
+	run(c, (const char *const[]){"openssl", "x509", "-in", from, "-signkey",
+				     key, "-days", n, "-out", pem, NULL});
+}
+
 void certs_make(struct certs *c)
 {
 	snprintf(c->dir, sizeof c->dir, "/tmp/synod-certs-XXXXXX");

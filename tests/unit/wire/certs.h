@@ -10,6 +10,9 @@ struct certs {
 
 /* An empty directory with two CAs: "ca" and "foreign". */
 void certs_make(struct certs *c);
+/* NAME.pem: that CA once more, ending in so many days. */
+void certs_end_ca(const struct certs *c, const char *name, const char *ca,
+		  int days);
 /* A certificate NAME.pem and key NAME.key for dns_name, signed by ca. days < 0:
  * expired already. algorithm: "EC" or "RSA". */
 void certs_issue(const struct certs *c, const char *name, const char *dns_name,

@@ -332,6 +332,60 @@ static void test_files_are_checked_with_clear_words(void **state)
 	expect_bad(tls, NULL, "directory");
 }
 
+/* both.pem: two files, one behind the other. */
+static void join_files(const char *first, const char *second)
+{
+	const char *const names[] = {first, second};
+	char text[8192];
+	size_t len = 0;
+
+	for (size_t i = 0; i < 2; i++) {
+		FILE *f = fopen(certs_path(&certs, names[i]), "re");
+
+		assert_non_null(f);
+		len += fread(text + len, 1, sizeof text - 1 - len, f);
+		fclose(f);
+	}
+	text[len] = '\0';
+	write_file(certs_path(&certs, "both.pem"), text);
+}
+
+static int64_t ca_until_s(const char *ca)
+{
+	struct wire_tls tls = certs_tls(&certs, ca, "n1");
+	struct wire_pem pem;
+	struct err e;
+
+	if (wire_pem_load(&pem, &tls, NULL, &e))
+		fail_msg("%s", e.text);
+	int64_t until_s = pem.ca_until_s;
+	wire_pem_clear(&pem);
+	return until_s;
+}
+
+static void test_every_ca_of_the_file_counts(void **state)
+{
+	struct rig_node n[2];
+
+	certs_end_ca(&certs, "ended", "foreign", -1);
+	certs_end_ca(&certs, "lasting", "foreign", 300);
+
+	join_files("ended.pem", "ended.pem");
+	expect_bad(certs_tls(&certs, "both", "n1"), NULL, "both.pem expired");
+	/* A new one does not help who still depends on the old one. */
+	join_files("lasting.pem", "ca.pem");
+	assert_int_equal(ca_until_s("both"), ca_until_s("ca"));
+	join_files("ended.pem", "ca.pem");
+	assert_int_equal(ca_until_s("both"), ca_until_s("ca"));
+
+	make_tls(n, 2);
+	n[0].cfg.tls = certs_tls(&certs, "both", "n1");
+	rig_open(&n[0]);
+	rig_open(&n[1]);
+	rig_join(&n[0], &n[1]);
+	free_all(n, 2);
+}
+
 static void test_damaged_certificates_harm_nobody(void **state)
 {
 	struct wire_tls tls = certs_tls(&certs, "ca", "n1");
@@ -366,6 +420,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files_are_checked_with_clear_words),
+		cmocka_unit_test(test_every_ca_of_the_file_counts),
 		cmocka_unit_test(test_damaged_certificates_harm_nobody),
 		cmocka_unit_test(test_nodes_with_certificates_meet),
 		cmocka_unit_test(test_large_frames_pass_tls),
