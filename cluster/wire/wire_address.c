@@ -8,13 +8,15 @@
 
 #include "cluster/wire/wire.h"
 
-/* Characters that mean something in a url have no place in a host. */
+/* Characters that mean something in a url have no place in a host, except for
+ * the zone of an IPv6 address: fe80::1%eth0. */
 static bool is_host(const char *host)
 {
 	size_t len = strlen(host);
 
 	return len > 0 && len <= LIMIT_ADDRESS_BYTES &&
-	       strpbrk(host, "/@?#[]% \t\r\n\\\"") == NULL;
+	       strpbrk(host, "/@?#[] \t\r\n\\\"") == NULL &&
+	       (!strchr(host, '%') || strchr(host, ':'));
 }
 
 int wire_url(char url[WIRE_URL_MAX], bool is_tls, const char *host,

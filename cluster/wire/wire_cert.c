@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 /* ASN.1 DER, as far as needed: X.690 section 8. */
 enum {
@@ -219,20 +220,19 @@ bool wire_cert_read(struct bytes der, struct wire_cert *out)
 }
 
 /* Names stand in the DER as tag, length, text: dNSName, or the UTF-8 and
- * printable strings of a CN. */
+ * printable strings of a CN. Their case does not count, as for mbedTLS. */
 static bool has_text(const struct wire_cert *c, const char *text)
 {
-	static const uint8_t tags[] = {0x82, 0x0c, 0x13};
-	uint8_t needle[130];
 	size_t len = strlen(text);
 
 	if (len == 0 || len > 127) /* beyond it the length takes more bytes */
 		return false;
-	for (size_t i = 0; i < sizeof tags; i++) {
-		needle[0] = tags[i];
-		needle[1] = (uint8_t)len;
-		memcpy(needle + 2, text, len);
-		if (memmem(c->der.data, c->der.len, needle, len + 2))
+	for (size_t i = 0; i + 2 + len <= c->der.len; i++) {
+		const uint8_t *at = c->der.data + i;
+
+		if ((at[0] == 0x82 || at[0] == 0x0c || at[0] == 0x13) &&
+		    at[1] == len &&
+		    strncasecmp((const char *)at + 2, text, len) == 0)
 			return true;
 	}
 	return false;

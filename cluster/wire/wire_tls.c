@@ -215,7 +215,10 @@ static int fill(nng_tls_config *cfg, const struct wire_pem *pem, struct err *e)
 	int rv = nng_tls_config_ca_chain(cfg, pem->ca, NULL);
 
 	if (rv)
-		return err_set(e, ERR_TLS, "%s cannot be used as CA: %s",
+		return err_set(e, ERR_TLS,
+			       "%s cannot be used as CA: %s (mbedTLS refuses a "
+			       "critical extension that it does not know, such "
+			       "as nameConstraints)",
 			       pem->ca_file, nng_strerror(rv));
 	rv = nng_tls_config_version(cfg, NNG_TLS_1_2, NNG_TLS_1_3);
 	if (rv == 0)

@@ -58,6 +58,14 @@ void certs_end_ca(const struct certs *c, const char *name, const char *ca,
 				     key, "-days", n, "-out", pem, NULL});
 }
 
+void certs_make_constrained_ca(const struct certs *c, const char *file)
+{
+	run(c, (const char *const[]){
+		       "openssl", "req", "-x509", "-key", "ca.key", "-out",
+		       file, "-subj", "/CN=narrow", "-addext",
+		       "nameConstraints=critical,permitted;DNS:synod", NULL});
+}
+
 void certs_make(struct certs *c)
 {
 	snprintf(c->dir, sizeof c->dir, "/tmp/synod-certs-XXXXXX");

@@ -10,6 +10,8 @@ struct certs {
 
 /* An empty directory with two CAs: "ca" and "foreign". */
 void certs_make(struct certs *c);
+/* A CA with an extension that mbedTLS does not know and must not pass over. */
+void certs_make_constrained_ca(const struct certs *c, const char *file);
 /* NAME.pem: that CA once more, ending in so many days. */
 void certs_end_ca(const struct certs *c, const char *name, const char *ca,
 		  int days);

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "base/check.h"
+#include "cluster/wire/wire_address.h"
 #include "cluster/wire/wire_dialer.h"
 #include "rig.h"
 
@@ -140,6 +140,15 @@ static void test_name_that_moves_is_followed(void **state)
 	rig_free(&n[1]);
 }
 
+static void test_address_may_have_a_zone(void **state)
+{
+	char url[WIRE_URL_MAX];
+
+	assert_int_equal(wire_url(url, false, "fe80::1%lo", 7, NULL), 0);
+	assert_string_equal(url, "tcp://[fe80::1%lo]:7");
+	assert_int_equal(wire_url(url, false, "a%41", 7, NULL), ERR_INVALID);
+}
+
 static void test_dialer_that_timed_out_never_dials_again(void **state)
 {
 	struct wire_dialer d;
@@ -174,6 +183,7 @@ int main(void)
 		TEST(test_silent_names_hold_up_neither_peer_nor_close),
 		TEST(test_last_address_serves_without_a_name_server),
 		TEST(test_name_that_moves_is_followed),
+		TEST(test_address_may_have_a_zone),
 		TEST(test_dialer_that_timed_out_never_dials_again),
 	};
 

@@ -305,6 +305,7 @@ static void test_files_are_checked_with_clear_words(void **state)
 	expect_good(tls, "n1.demo.synod");
 	expect_good(certs_tls(&certs, "ca", "any"), "n7.demo.synod");
 	expect_good(certs_tls(&certs, "ca", "rsa"), "n1.demo.synod");
+	expect_good(tls, "N1.Demo.synod");
 	expect_bad(tls, "n2.demo.synod", "is not for n2.demo.synod");
 	expect_bad(certs_tls(&certs, "ca", "any"), "n7.other.synod",
 		   "is not for n7.other.synod");
@@ -386,6 +387,22 @@ static void test_every_ca_of_the_file_counts(void **state)
 	free_all(n, 2);
 }
 
+static void test_ca_that_mbedtls_refuses_is_explained(void **state)
+{
+	struct wire_tls tls = certs_tls(&certs, "narrow", "n1");
+	nng_tls_config *cfg;
+	struct wire_pem pem;
+	struct err e;
+
+	certs_make_constrained_ca(&certs, "narrow.pem");
+	assert_int_equal(wire_pem_load(&pem, &tls, NULL, &e), 0);
+
+	assert_int_equal(wire_pem_server(&pem, &cfg, &e), ERR_TLS);
+
+	assert_non_null(strstr(e.text, "nameConstraints"));
+	wire_pem_clear(&pem);
+}
+
 static void test_damaged_certificates_harm_nobody(void **state)
 {
 	struct wire_tls tls = certs_tls(&certs, "ca", "n1");
@@ -421,6 +438,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_files_are_checked_with_clear_words),
 		cmocka_unit_test(test_every_ca_of_the_file_counts),
+		cmocka_unit_test(test_ca_that_mbedtls_refuses_is_explained),
 		cmocka_unit_test(test_damaged_certificates_harm_nobody),
 		cmocka_unit_test(test_nodes_with_certificates_meet),
 		cmocka_unit_test(test_large_frames_pass_tls),
