@@ -207,6 +207,40 @@ static struct wire *make(const struct wire_config *cfg)
 	return w;
 }
 
+static bool has_peer_elsewhere(const struct wire *w)
+{
+	for (size_t i = 0; i < w->n_links; i++)
+		if (!wire_is_loopback(w->links[i].peer.host))
+			return true;
+	return false;
+}
+
+/* Debian's installer gives a host's own name the address 127.0.1.1. Listening
+ * elsewhere unasked would open a port that nobody has chosen. */
+static int find_address(struct wire *w, struct err *e)
+{
+	const char *host = w->self.host;
+	char url[WIRE_URL_MAX];
+	struct err why;
+
+	if (wire_url(url, w->is_tls, host, w->self.port, e))
+		return e->code;
+	if (wire_name_look_up(host, w->address, &why))
+		return err_set(e, ERR_NETWORK, "listen at %s: %s", url,
+			       why.text);
+	if (strcmp(host, w->address) != 0)
+		log_event(LOG_INFO, "listen", "host=%s address=%s", LOG_Q(host),
+			  w->address);
+	if (wire_is_loopback(w->address) && !wire_is_loopback(host) &&
+	    has_peer_elsewhere(w))
+		log_event(LOG_WARN, "listen_on_loopback",
+			  "host=%s address=%s why=%s", LOG_Q(host), w->address,
+			  LOG_Q("no other host can reach this node: set "
+				"`listen` in the node file, or correct "
+				"/etc/hosts"));
+	return 0;
+}
+
 static int open_sockets(struct wire *w, struct err *e)
 {
 	nng_tls_config **tls = w->tls_configs;
@@ -240,6 +274,8 @@ int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e)
 		rc = make_configs(w, &cfg->tls, e);
 	if (rc == 0)
 		rc = wire_reaper_start(&w->reaper, e);
+	if (rc == 0)
+		rc = find_address(w, e);
 	if (rc == 0)
 		rc = open_sockets(w, e);
 	if (rc == 0)

@@ -204,7 +204,8 @@ int wire_port_open(struct wire_port *p, nng_tls_config *tls, struct err *e)
 		.ctx = p,
 	};
 
-	if (wire_url(url, tls != NULL, self->host, self->port + p->channel, e))
+	if (wire_url(url, tls != NULL, p->wire->address,
+		     self->port + p->channel, e))
 		return e->code;
 	int rv = wire_listener_open(&p->listener, &cfg);
 	if (rv)

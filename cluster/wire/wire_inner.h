@@ -117,6 +117,7 @@ struct wire_counters {
 
 struct wire {
 	struct wire_peer self;
+	char address[WIRE_ADDRESS_MAX]; /* of its host: where we listen */
 	char cluster_name[LIMIT_NAME_BYTES + 1];
 	bool is_tls;
 	struct mailbox *owner;

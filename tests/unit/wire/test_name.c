@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -140,6 +141,40 @@ static void test_name_that_moves_is_followed(void **state)
 	rig_free(&n[1]);
 }
 
+/* Does the node say that while it opens? */
+static bool opens_with(struct rig_node *n, const char *words)
+{
+	int log = memfd_create("log", MFD_CLOEXEC), was = dup(STDERR_FILENO);
+	char text[4096] = "";
+
+	dup2(log, STDERR_FILENO);
+	rig_open(n);
+	rig_close(n);
+	dup2(was, STDERR_FILENO);
+	assert_true(pread(log, text, sizeof text - 1, 0) >= 0);
+	close(was);
+	close(log);
+	return strstr(text, words) != NULL;
+}
+
+static void test_own_name_on_loopback_is_warned_of(void **state)
+{
+	static const char words[] =
+		"event=listen_on_loopback host=n1.test address=127.0.0.1";
+	struct rig_node n[2];
+
+	rig_make(n, 2);
+	n[0].cfg.is_insecure = true;
+	snprintf(n[0].self.host, sizeof n[0].self.host, "n1.test");
+	assert_false(opens_with(&n[0], words));
+
+	name_peer(&n[0], 0);
+
+	assert_true(opens_with(&n[0], words));
+	rig_free(&n[0]);
+	rig_free(&n[1]);
+}
+
 static void test_address_may_have_a_zone(void **state)
 {
 	char url[WIRE_URL_MAX];
@@ -183,6 +218,7 @@ int main(void)
 		TEST(test_silent_names_hold_up_neither_peer_nor_close),
 		TEST(test_last_address_serves_without_a_name_server),
 		TEST(test_name_that_moves_is_followed),
+		TEST(test_own_name_on_loopback_is_warned_of),
 		TEST(test_address_may_have_a_zone),
 		TEST(test_dialer_that_timed_out_never_dials_again),
 	};
