@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -15,12 +16,20 @@
 
 enum { SNAPSHOT_US = 1000 * 1000 };
 
+/* A connection. libmicrohttpd's thread. */
+struct seat {
+	bool is_taken;
+	int fd;
+	int64_t served_us; /* when it came, or last made a whole request */
+};
+
 struct http {
 	struct MHD_Daemon *daemon;
 	struct clock clock;
 	int64_t due_us; /* loop */
 	pthread_mutex_t lock;
 	struct http_snapshot *newest; /* NULL until the first */
+	struct seat seats[LIMIT_HTTP_CONNECTIONS];
 };
 
 /* -- snapshots --------------------------------------------------------------
@@ -137,6 +146,55 @@ void http_turn(struct node *n)
 	release(h, old);
 }
 
+/* -- connections: libmicrohttpd's thread ----------------------------------- */
+/* At its limit libmicrohttpd lets new clients wait, and a byte now and then
+ * keeps a connection for ever. So who takes the last seat sends away the one
+ * that was served longest ago. */
+static struct seat *take_seat(struct http *h, int fd)
+{
+	struct seat *mine = NULL, *oldest = NULL;
+	size_t n_free = 0;
+
+	for (size_t i = 0; i < LIMIT_HTTP_CONNECTIONS; i++) {
+		struct seat *s = &h->seats[i];
+		if (!s->is_taken) {
+			mine = s;
+			n_free++;
+		} else if (!oldest || s->served_us < oldest->served_us) {
+			oldest = s;
+		}
+	}
+	if (n_free <= 1 && oldest)
+		shutdown(oldest->fd, SHUT_RDWR);
+	if (mine)
+		*mine = (struct seat){true, fd, clock_mono_us(&h->clock)};
+	return mine;
+}
+
+/* The end is told before the descriptor is closed. */
+static void on_connection(void *ctx, struct MHD_Connection *c, void **seat,
+			  enum MHD_ConnectionNotificationCode what)
+{
+	if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
+		if (*seat)
+			((struct seat *)*seat)->is_taken = false;
+		return;
+	}
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD);
+	*seat = info ? take_seat(ctx, info->connect_fd) : NULL;
+}
+
+static void note_served(struct http *h, struct MHD_Connection *c)
+{
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(c, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
+	struct seat *s = info ? info->socket_context : NULL;
+
+	if (s)
+		s->served_us = clock_mono_us(&h->clock);
+}
+
 /* -- requests: libmicrohttpd's thread ----------------------------------------
  */
 static enum MHD_Result reply(struct MHD_Connection *c, unsigned status,
@@ -175,6 +233,7 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 		*upload_size = 0;
 		return MHD_YES;
 	}
+	note_served(h, c);
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
 		return reply(c, MHD_HTTP_METHOD_NOT_ALLOWED, type,
 			     (struct bytes){(const uint8_t *)what,
@@ -227,7 +286,7 @@ static struct MHD_Daemon *start(struct http *h, const struct addrinfo *at)
 		(unsigned)LIMIT_HTTP_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
 		(unsigned)LIMIT_HTTP_TIMEOUT_S,
 		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)16384,
-		MHD_OPTION_END);
+		MHD_OPTION_NOTIFY_CONNECTION, on_connection, h, MHD_OPTION_END);
 }
 
 int http_open(struct http **out, struct node *n, struct err *e)

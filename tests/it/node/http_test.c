@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "bench/ports.h"
+#include "proto/limits.h"
 
 enum { ANSWER_MAX = 256 << 10 };
 
@@ -123,11 +124,32 @@ static void test_only_reading_is_allowed(void **state)
 	fleet_close(w->fleet);
 }
 
+static void test_slow_clients_shut_nobody_out(void **state)
+{
+	enum { N_SLOW = 3 * LIMIT_HTTP_CONNECTIONS };
+	struct web *w = web_open();
+	int slow[N_SLOW];
+
+	wait_status(w, "/livez", 200);
+
+	for (size_t i = 0; i < N_SLOW; i++) {
+		slow[i] = dial(w->port);
+		assert_true(slow[i] >= 0);
+		send(slow[i], "GET /li", 7, MSG_NOSIGNAL);
+	}
+
+	wait_status(w, "/livez", 200);
+	for (size_t i = 0; i < N_SLOW; i++)
+		close(slow[i]);
+	fleet_close(w->fleet);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_health_and_metrics_are_served),
 		cmocka_unit_test(test_only_reading_is_allowed),
+		cmocka_unit_test(test_slow_clients_shut_nobody_out),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
