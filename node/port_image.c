@@ -209,6 +209,13 @@ void images_read(void *ctx, uint64_t image_id, uint64_t offset, uint64_t peer)
 }
 
 /* -- write ----------------------------------------------------------------- */
+/* Gigabytes that wait for one sync would hold up every other on that disk. The
+ * first chunk is synced too: a disk that fails says so at once. */
+static bool is_sync_due(const struct image_job *j)
+{
+	return j->offset % LIMIT_IMAGE_UNSYNCED_BYTES < j->data->len;
+}
+
 static void write_run(struct job *job)
 {
 	struct image_job *j = (struct image_job *)job;
@@ -224,7 +231,7 @@ static void write_run(struct job *job)
 		if (put > 0)
 			at += (size_t)put;
 	}
-	if (fd < 0 || at < j->data->len)
+	if (fd < 0 || at < j->data->len || (is_sync_due(j) && fdatasync(fd)))
 		err_set(&j->e, ERR_IO, "write %s: %s", j->path,
 			strerror(errno));
 	if (fd >= 0)
@@ -255,7 +262,8 @@ void images_write(void *ctx, uint64_t offset, struct blob *data)
 }
 
 /* -- install --------------------------------------------------------------- */
-/* Size and digest, before anything is replaced. */
+/* All that takes as long as the image is large, before anything is replaced and
+ * while the loop turns: the watchdog would end a loop that waited for it. */
 static void check_run(struct job *job)
 {
 	struct image_job *j = (struct image_job *)job;
@@ -263,18 +271,21 @@ static void check_run(struct job *job)
 
 	j->is_good = !state_image_digest(j->path, &size, &digest, &j->e) &&
 		     size == j->image.size && digest == j->image.digest;
+	if (j->is_good)
+		state_image_check(j->path, j->image.index, j->image.term,
+				  &j->e);
 }
 
 /* Nothing else may touch the stores: their threads are idle (ports.h), the
- * helpers are made to wait. The loop blocks for as long as it takes: this node
- * is of no use to anybody before it is done. */
+ * helpers are made to wait. The loop blocks for a few renames and syncs: this
+ * node is of no use to anybody before they are done. */
 static int install(struct node *n, const struct image_job *j, struct err *e)
 {
 	worker_pause(&n->reader);
 	worker_pause(&n->imager);
 	runner_pause(n);
-	int rc = state_image_install(n->state, j->path, j->image.index,
-				     j->image.term, e);
+	int rc = state_image_adopt(n->state, j->path, j->image.index,
+				   j->image.term, e);
 	if (!rc)
 		machine_replaced(&n->machine, n->state);
 	runner_resume(n);
@@ -285,11 +296,9 @@ static int install(struct node *n, const struct image_job *j, struct err *e)
 
 static void finish_install(struct node *n, struct image_job *j)
 {
-	struct err e = {0};
-
-	if (j->is_good && install(n, j, &e)) {
+	if (j->is_good && (j->e.code || install(n, j, &j->e))) {
 		/* Half an install is finished at the next start. */
-		node_fatal(n, node_exit_code(e.code), "%s", e.text);
+		node_fatal(n, node_exit_code(j->e.code), "%s", j->e.text);
 	} else {
 		if (j->is_good) {
 			n->state_wanted = n->state_done = j->image.index;

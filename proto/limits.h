@@ -72,6 +72,9 @@ enum {
 #define LIMIT_INBOX_BYTES ((size_t)64 << 20)
 /* One chunk of a state image. */
 #define LIMIT_CHUNK_BYTES ((size_t)1 << 20)
+/* Of an image that arrives, written and not synced. Beyond: the next chunk
+ * waits for the disk. */
+#define LIMIT_IMAGE_UNSYNCED_BYTES ((size_t)16 << 20)
 /* Connections to a node's two ports. Beyond: the stranger that has said no
  * hello for the longest time goes. */
 #define LIMIT_WIRE_CONNECTIONS 64

@@ -128,6 +128,12 @@ int state_image_digest(const char *path, uint64_t *size, uint64_t *digest,
  * thread. Blocks: before loop start or with Raft stopped. */
 int state_image_install(struct state_store *s, const char *path, uint64_t index,
 			uint64_t term, struct err *e);
+/* Its two halves. The first takes as long as the image is large, changes
+ * nothing and may run on any thread; the second believes it. */
+int state_image_check(const char *path, uint64_t index, uint64_t term,
+		      struct err *e);
+int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
+		      uint64_t term, struct err *e);
 int store_install_finish(const char *dir, struct err *e);
 
 #endif

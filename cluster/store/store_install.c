@@ -43,9 +43,6 @@ int install_prepare(const char *dir, const char *image, struct err *e)
 	int rc = paths_of(&p, dir, e);
 	if (!rc)
 		rc = file_remove_dir(p.fresh, e);
-	/* The caller may have written it without a sync. */
-	if (!rc)
-		rc = file_sync(image, e);
 	if (rc)
 		return rc;
 	if (mkdir(p.fresh, 0700))
@@ -235,8 +232,16 @@ static int replace_state(struct state_store *s, const char *dir, struct err *e)
 	return rc;
 }
 
-int state_image_install(struct state_store *s, const char *path, uint64_t index,
-			uint64_t term, struct err *e)
+int state_image_check(const char *path, uint64_t index, uint64_t term,
+		      struct err *e)
+{
+	int rc = check_image(path, index, term, e);
+	/* The caller may have written it without a sync. */
+	return rc ? rc : file_sync(path, e);
+}
+
+int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
+		      uint64_t term, struct err *e)
 {
 	char dir[FILE_PATH_MAX];
 	struct err local = {0};
@@ -250,8 +255,6 @@ int state_image_install(struct state_store *s, const char *path, uint64_t index,
 	s->is_short = false;
 	pthread_mutex_unlock(&s->lock);
 	int rc = dir_of_state(dir, s, e);
-	if (!rc)
-		rc = check_image(path, index, term, e);
 	if (!rc)
 		rc = install_prepare(dir, path, e);
 	if (rc)
@@ -269,4 +272,11 @@ int state_image_install(struct state_store *s, const char *path, uint64_t index,
 		env_stop("install_failed", "%s; it goes on at the next start",
 			 e->text);
 	return 0;
+}
+
+int state_image_install(struct state_store *s, const char *path, uint64_t index,
+			uint64_t term, struct err *e)
+{
+	int rc = state_image_check(path, index, term, e);
+	return rc ? rc : state_image_adopt(s, path, index, term, e);
 }

@@ -22,7 +22,7 @@
 
 #include "base/err.h"
 
-/* The image is moved. ERR_IO when it is on another disk. */
+/* The image, which is synced, is moved. ERR_IO when it is on another disk. */
 int install_prepare(const char *dir, const char *image, struct err *e);
 int install_mark(const char *dir, uint64_t index, uint64_t term, struct err *e);
 /* The environment of the state must be closed. */

@@ -8,6 +8,15 @@ foreach(test cluster http rebuild refuse signals)
   add_dependencies(test_it_${test} synodd)
 endforeach()
 
+# Preloaded into a node: like the shim of tests/it/powercut.
+add_library(image_shim SHARED image_shim.c)
+target_compile_definitions(image_shim PRIVATE _GNU_SOURCE)
+target_compile_options(image_shim PRIVATE -Wall -Wextra -Werror)
+target_link_libraries(image_shim PRIVATE ${CMAKE_DL_LIBS})
+target_compile_definitions(test_it_rebuild PRIVATE
+  IMAGE_SHIM="$<TARGET_FILE:image_shim>")
+add_dependencies(test_it_rebuild image_shim)
+
 synod_test(it.define LABELS it threads TIMEOUT 300
   SOURCES define_test.c ${support} NEEDS synod_fleet PkgConfig::SQLITE3)
 target_compile_definitions(test_it_define

@@ -4,6 +4,7 @@
 #include "tests/it/node/support.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -69,11 +70,19 @@ static void test_empty_disk_is_rebuilt_by_an_image(void **state)
 	append_values(f, leader, (struct values){0, 48 * 16, 32 << 10});
 	lose_disk(f, lost);
 	append_values(f, leader, (struct values){768, 48 * 16, 32 << 10});
-	must(fleet_start(f, lost, &e), &e);
+	setenv("LD_PRELOAD", IMAGE_SHIM, 1);
+	int rc = fleet_start(f, lost, &e);
+	unsetenv("LD_PRELOAD");
+	must(rc, &e);
 	must(fleet_wait_ready(f, WAIT_MS, &leader, &e), &e);
 	fleet_equal(f);
 	wait_state(f, lost, "follower");
 	assert_true(file_says(fleet_log(f, lost), "event=image_install"));
+	/* However large it is, the loop turns and the watchdog hears of it. */
+	assert_true(file_says(fleet_log(f, lost), "shim: helper syncs a part"));
+	assert_true(file_says(fleet_log(f, lost), "shim: helper syncs all"));
+	assert_true(file_says(fleet_log(f, lost), "shim: helper reads all"));
+	assert_false(file_says(fleet_log(f, lost), "shim: loop"));
 	Synod__Admin__Response *answer = status_of(f, lost);
 	assert_true(answer->status->self->first_index > 1000);
 	answer_free(answer);
