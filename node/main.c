@@ -27,8 +27,8 @@ static const char usage[] =
 	"\n"
 	"Exit codes: 0 stopped as asked, 64 usage, 69 address or directory in "
 	"use,\n"
-	"70 internal, 71 system, 74 disk, 77 permission, 78 node file or data\n"
-	"directory does not fit.\n";
+	"70 internal, 71 system, 74 disk, 75 no room to start, 77 permission,\n"
+	"78 node file or data directory does not fit.\n";
 
 enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT };
 
@@ -70,7 +70,10 @@ static int run(const char *path)
 	fault_watch();
 	thread_be_first();
 	if (node_open(n, path, &e)) {
-		code = node_exit_code(e.code);
+		/* Nothing was promised yet, so there is nothing to look at: the
+		 * start may be repeated until there is room. */
+		code = e.code == ERR_FULL ? EX_TEMPFAIL
+					  : node_exit_code(e.code);
 		log_event(LOG_ERROR, "start_failed", "code=%s why=%s exit=%d",
 			  err_name(e.code), LOG_Q(e.text), code);
 	} else {

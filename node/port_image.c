@@ -23,10 +23,12 @@ static void path_of(const struct node *n, uint64_t id, char *out, size_t size)
 
 static int make_folder(const char *path, struct err *e)
 {
-	if (mkdir(path, 0700) && errno != EEXIST)
-		return err_set(e, errno == EACCES ? ERR_PERMISSION : ERR_IO,
-			       "create %s: %s", path, strerror(errno));
-	return 0;
+	if (mkdir(path, 0700) == 0 || errno == EEXIST)
+		return 0;
+	bool is_full = errno == ENOSPC || errno == EDQUOT;
+	int code = errno == EACCES ? ERR_PERMISSION : ERR_IO;
+	return err_set(e, is_full ? ERR_FULL : code, "create %s: %s", path,
+		       strerror(errno));
 }
 
 static void empty_folder(const char *path)

@@ -8,6 +8,9 @@ foreach(test cluster http rebuild refuse signals)
   add_dependencies(test_it_${test} synodd)
 endforeach()
 
+target_compile_definitions(test_it_refuse PRIVATE
+  SYNODD_UNIT="${PROJECT_SOURCE_DIR}/node/synodd.service.in")
+
 # Preloaded into a node: like the shim of tests/it/powercut.
 add_library(image_shim SHARED image_shim.c)
 target_compile_definitions(image_shim PRIVATE _GNU_SOURCE)

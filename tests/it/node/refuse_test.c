@@ -247,6 +247,36 @@ static void test_directory_cannot_be_made(void **state)
 	assert_true(file_says(p->log, "start_failed"));
 }
 
+/* /dev/full is a disk without room that needs no mount. */
+static void test_start_without_room_may_be_repeated(void **state)
+{
+	struct place *p = *state;
+	char path[300];
+
+	assert_int_equal(mkdir(p->data, 0700), 0);
+	join(path, sizeof(path), p->data, "/identity.new");
+	assert_int_equal(symlink("/dev/full", path), 0);
+
+	expect_refused(p, EX_TEMPFAIL, "free space on that disk");
+
+	assert_true(file_says(SYNODD_UNIT, "ExitStatus=64 74 77 78\n"));
+	unlink(path);
+	run_once(p);
+}
+
+static void test_data_file_cut_short(void **state)
+{
+	struct place *p = *state;
+	char path[300];
+
+	run_once(p);
+	join(path, sizeof(path), p->data, "/state/data.mdb");
+
+	assert_int_equal(truncate(path, 2 * sysconf(_SC_PAGESIZE)), 0);
+
+	expect_refused(p, EX_IOERR, "data.mdb is cut short");
+}
+
 /* Root may write anywhere, so this says nothing about root. */
 static void test_missing_permission(void **state)
 {
@@ -273,6 +303,8 @@ int main(void)
 		TEST(test_directory_in_use),
 		TEST(test_address_in_use),
 		TEST(test_directory_cannot_be_made),
+		TEST(test_start_without_room_may_be_repeated),
+		TEST(test_data_file_cut_short),
 		TEST(test_missing_permission),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
