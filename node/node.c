@@ -379,6 +379,7 @@ void node_close(struct node *n)
 {
 	signal(SIGALRM, give_up);
 	alarm(LIMIT_STOP_MS / 1000);
+	n->is_closing = true;
 	http_close(n->http);
 	admin_close(n);
 	door_close(n->door);

@@ -158,6 +158,7 @@ struct node {
 	struct mapped mapped;
 	int64_t watchdog_us, watchdog_next_us; /* 0: no watchdog */
 	bool has_config, has_mailbox;
+	bool is_closing;     /* node_close has begun */
 	bool is_full;        /* as the replica was told */
 	bool has_new_events; /* in the state, since the last look */
 };

@@ -100,6 +100,10 @@ static void on_fate(void *ctx, uint64_t tag, int code, uint64_t index)
 	struct node *n = ctx;
 
 	stats_fate(&n->stats, code);
+	/* The replica closes last and tells of what was left. Only the runner
+	 * still holds something for that; all who asked have their answers. */
+	if (n->is_closing && !(tag & NODE_TAG_TASK))
+		return;
 	if (tag & NODE_TAG_OWN)
 		lead_fate(n, tag, code);
 	else if (tag & NODE_TAG_TASK)
