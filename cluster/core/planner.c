@@ -19,6 +19,8 @@ struct plan {
 	size_t n_moves;
 };
 
+static const char disk_full[] = "disk_full";
+
 /* How well a node reaches a connection. */
 enum reach { REACH_NO, REACH_RETRY, REACH_YES };
 
@@ -83,6 +85,8 @@ static bool is_better(const struct seat *a, const struct seat *b,
 {
 	if (!b)
 		return true;
+	if (a->node->is_full != b->node->is_full)
+		return b->node->is_full;
 	if (a->n_tasks != b->n_tasks)
 		return a->n_tasks < b->n_tasks;
 	return (a->connections & connection) && !(b->connections & connection);
@@ -136,7 +140,7 @@ static const char *reason_to_leave(const struct plan *p, const struct task *t)
 		return "drain";
 	if (reach_of(p->in, t->node_id, task_connection(t->id)) == REACH_NO)
 		return "unreachable";
-	return NULL;
+	return s->node->is_full ? disk_full : NULL;
 }
 
 static void place(struct plan *p, const struct task *t)
@@ -148,6 +152,8 @@ static void place(struct plan *p, const struct task *t)
 	if (!reason)
 		return;
 	struct seat *to = seat_find(p, connection, REACH_YES);
+	if (reason == disk_full && (!to || to->node->is_full))
+		return;
 	if (!to)
 		to = seat_find(p, connection, REACH_RETRY);
 	/* Nobody reaches it. Somebody who lives must go on trying. */
@@ -173,7 +179,7 @@ task_to_give(const struct plan *p, const struct seat *from, struct seat **to)
 		if (t->node_id != from->node->id || best_is_warm)
 			continue;
 		struct seat *s = seat_find(p, connection, REACH_YES);
-		if (!s || s->n_tasks + 2 > from->n_tasks)
+		if (!s || s->node->is_full || s->n_tasks + 2 > from->n_tasks)
 			continue;
 		bool is_warm = s->connections & catalog_bit(connection);
 		if (best && !is_warm)
@@ -249,6 +255,8 @@ const char *planner_refuse_move(const struct planner_input *in,
 		return "the node is a spare: spares run no tasks";
 	if (!node->is_well)
 		return "the node is not well";
+	if (node->is_full)
+		return "the disk of the node is full";
 	if (tasks_is_drained(in->tasks, node_id))
 		return "the node is drained";
 	if (reach_of(in, node_id, task_connection(task_id)) == REACH_NO)

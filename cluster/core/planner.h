@@ -7,6 +7,8 @@
  * - Tasks of a lost node, of a drained one, of one that cannot reach the
  *   connection, and those of nobody are given away at once, each to the node
  *   that is well, not drained, reaches the connection, and has the fewest.
+ * - A node whose disk is full gives away what another one surely reaches, and
+ *   gets only what no other one does.
  * - Balance: one task at a time, only when a node has two more than another,
  *   and not within PLANNER_CALM_US of the last assignment.
  * - Tasks of one connection may share a node; a tie is broken towards the node
@@ -29,6 +31,7 @@ struct planner_node {
 	uint64_t id;
 	bool is_well; /* the leader hears it (itself: always) */
 	bool has_log; /* voter or standby: spares run nothing */
+	bool is_full; /* its disk, while others have room */
 };
 
 struct planner_input {

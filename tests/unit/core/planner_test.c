@@ -19,7 +19,7 @@ enum { NODES = 4, TASKS = 8, REACHES = 6 };
 struct row {
 	const char *what;
 	/* One letter a node, from node 1: W well, L lost, S spare, D drained,
-	 * - not a member. */
+	 * F its disk is full, - not a member. */
 	const char *nodes;
 	/* One digit a task: its owner, 0 nobody. Task i is the capture of
 	 * connection i + 1. */
@@ -82,6 +82,13 @@ static const struct row rows[] = {
 	 "2 1 o", true, "121", "balance"},
 	{"balance cannot help", "WW", "11", "2 1 f 2 2 f", true, "11", NULL},
 	{"the fullest gives", "WWW", "112222", "", true, "113222", "balance"},
+	{"a full disk gives its tasks away", "WFW", "122", "", false, "131",
+	 "disk_full"},
+	{"a full disk gets nothing new", "WF", "110", "", false, "111", "new"},
+	{"nor for the balance", "WF", "111", "", true, "111", NULL},
+	{"it keeps what no other surely reaches", "WF", "2", "1 1 o", false,
+	 "2", NULL},
+	{"and gets that back", "WF", "1", "1 1 f", false, "2", "unreachable"},
 	{"nothing to do", "WWW", "", "", true, "", NULL},
 	{"nobody to do it", "LLL", "10", "", true, "10", NULL},
 };
@@ -102,7 +109,8 @@ static void world_nodes(struct world *w, const char *nodes)
 		w->nodes[w->in.n_nodes++] =
 			(struct planner_node){.id = id,
 					      .is_well = nodes[i] != 'L',
-					      .has_log = nodes[i] != 'S'};
+					      .has_log = nodes[i] != 'S',
+					      .is_full = nodes[i] == 'F'};
 		if (nodes[i] == 'D')
 			w->tasks.drained[w->tasks.n_drained++] = id;
 	}
