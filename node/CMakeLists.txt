@@ -107,6 +107,7 @@ synod_room(synod_node
     evolve_work.c
     figures.c
     figures_clock.c
+    fitness.c
     goal.c
     http.c
     http_answer.c

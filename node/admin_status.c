@@ -32,7 +32,23 @@ static const char *role_of(struct node *n, uint64_t id)
 		if (list[i].id == id)
 			return role_name(list[i].role);
 	}
-	return "voter"; /* not running yet: what the file says */
+	return count ? "none" : "voter"; /* not running yet: as the file says */
+}
+
+static void fill_fitness(struct node *n, const struct member *m,
+			 Synod__Admin__NodeStatus *s)
+{
+	const Synod__Peer__Fitness *c = fitness_of(n, m);
+
+	if (!c)
+		return;
+	s->data = c->data;
+	s->disk_free_bytes = c->disk_free_bytes;
+	s->is_disk_low = c->is_disk_low;
+	s->is_disk_full = c->is_disk_full;
+	s->file_adds = c->file_adds;
+	s->file_lacks = c->file_lacks;
+	s->refuses_certificates = c->refuses_certificates;
 }
 
 static const char *self_state(struct node *n)
@@ -115,6 +131,7 @@ static void fill_self(struct node *n, Synod__Admin__NodeStatus *s)
 	s->state = command_text(self_state(n));
 	fill_log(n, s);
 	fill_process(n, s);
+	fill_fitness(n, self, s);
 	s->tls_until_us = tls_until_us(n);
 	for (size_t i = 0; i < n->members.n; i++)
 		s->peers_connected +=
@@ -131,8 +148,9 @@ static void fill_other(struct node *n, struct member *m,
 	s->address = m->address;
 	s->role = command_text(role_of(n, s->id));
 	s->leader_id = n->view.leader_id;
+	fill_fitness(n, m, s);
 	const char *state = "follower";
-	if (!m->is_connected)
+	if (!plan_is_heard(n, m))
 		state = "unreachable";
 	else if (m->facts.id == n->view.leader_id)
 		state = "leader";
@@ -147,6 +165,28 @@ static void fill_other(struct node *n, struct member *m,
 		if (match && match < n->view.last_index)
 			s->behind = n->view.last_index - match;
 	}
+}
+
+/* Members that the node file does not name count all the same. Returns how
+ * many; their names are borrowed from list. */
+static size_t fill_unnamed(struct node *n, struct replica_member *list,
+			   Synod__Admin__NodeStatus *out)
+{
+	size_t count =
+		n->replica ? replica_members(n->replica, list, LIMIT_NODES) : 0;
+	size_t n_out = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (members_find(&n->members, list[i].id))
+			continue;
+		Synod__Admin__NodeStatus *s = &out[n_out++];
+		synod__admin__node_status__init(s);
+		s->id = list[i].id;
+		s->name = list[i].name;
+		s->role = command_text(role_name(list[i].role));
+		s->state = command_text("unreachable");
+	}
+	return n_out;
 }
 
 static int by_id(const void *a, const void *b)
@@ -170,7 +210,8 @@ static void hex(const uint8_t *in, size_t n, char *out)
 void admin_status(struct node *n, struct door_request *request,
 		  const Synod__Admin__StatusRequest *in)
 {
-	Synod__Admin__NodeStatus nodes[LIMIT_NODES], *list[LIMIT_NODES];
+	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
+	struct replica_member in_force[LIMIT_NODES];
 	Synod__Admin__StatusResponse body;
 	Synod__Admin__Response response;
 	char cluster_id[2 * CONTROL_ID_BYTES + 1] = "";
@@ -183,7 +224,6 @@ void admin_status(struct node *n, struct door_request *request,
 	body.cluster = command_text(n->config.cluster);
 	body.cluster_id = cluster_id;
 	for (size_t i = 0; i < m->n; i++) {
-		list[i] = &nodes[i];
 		if (i == m->self)
 			fill_self(n, &nodes[i]);
 		else
@@ -191,8 +231,10 @@ void admin_status(struct node *n, struct door_request *request,
 	}
 	body.self = &nodes[m->self];
 	if (in->with_nodes) {
-		qsort(list, m->n, sizeof(list[0]), by_id);
-		body.n_nodes = m->n;
+		body.n_nodes = m->n + fill_unnamed(n, in_force, &nodes[m->n]);
+		for (size_t i = 0; i < body.n_nodes; i++)
+			list[i] = &nodes[i];
+		qsort(list, body.n_nodes, sizeof(list[0]), by_id);
 		body.nodes = list;
 	}
 	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_STATUS;

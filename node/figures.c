@@ -91,6 +91,7 @@ static struct blob *all_of_ours(struct node *n)
 	synod__peer__figures__init(&body);
 	body.n_tasks = at;
 	body.tasks = list;
+	body.fitness = &n->fitness.told;
 	body.wall_us = clock_wall_us(&n->clock);
 	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
 	free(list);
@@ -237,6 +238,17 @@ static const Synod__Peer__Figures *said_by(struct node *n, uint64_t peer)
 		if (f->list[i].peer == peer && f->list[i].said &&
 		    f->list[i].heard_us >= old_us)
 			return f->list[i].said;
+	}
+	return NULL;
+}
+
+const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer)
+{
+	const struct figures *f = &n->figures;
+
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		if (f->list[i].peer == peer && f->list[i].said)
+			return f->list[i].said->fitness;
 	}
 	return NULL;
 }

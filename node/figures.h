@@ -1,8 +1,8 @@
 /* Figures: how far tasks are and how fast is known to the node that runs them.
  * It tells the others once a second, and sooner that a table is loaded, in a
- * frame of its own, so that any node can answer for all. Nothing depends on
- * them: what is lost is not missed, and what is old, or of an earlier owner, is
- * not shown. Loop thread. */
+ * frame of its own, so that any node can answer for all; its fitness.h goes
+ * along. No decision of the log depends on them: what is lost is not missed,
+ * and what is old, or of an earlier owner, is not shown. Loop thread. */
 #ifndef NODE_FIGURES_H
 #define NODE_FIGURES_H
 
@@ -51,6 +51,8 @@ void figures_clock_turn(struct node *n, int64_t now_us);
 void figures_turn(struct node *n, int64_t now_us);
 /* A frame of a peer: true if it is one of these. */
 bool figures_take(struct node *n, uint64_t peer, const struct blob *frame);
+/* What a peer said of itself last, however long ago. NULL: nothing. */
+const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer);
 /* Of a task as its owner has or tells them. False: not known. */
 bool figures_of(struct node *n, const struct task *t,
 		struct runner_figures *out);

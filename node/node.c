@@ -87,6 +87,7 @@ static void housekeeping(struct node *n)
 	n->housekeeping_us = now_us + NODE_HOUSEKEEPING_US;
 	start_consider(n);
 	watchdog_turn(n, now_us);
+	fitness_turn(n, now_us);
 	if (n->replica)
 		images_turn(n);
 	comparisons_turn(n, now_us);
@@ -338,6 +339,7 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 		return e->code;
 	log_set_level((enum log_level)n->config.log_level);
 	log_set_node(n->config.name);
+	fitness_open(n);
 	log_event(LOG_INFO, "start", "version=%s config=%s data=%s pid=%d",
 		  SYNOD_VERSION, LOG_Q(config_path), LOG_Q(n->config.data),
 		  (int)getpid());

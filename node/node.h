@@ -10,6 +10,7 @@
  *   stop.c       leaving: hand over, then stop
  *   plan.c       who shall run which task   pulse.c  who lives
  *   figures.c    how far tasks of other nodes are   rate.c  how fast
+ *   fitness.c    its disk, its node file, certificates that are refused
  *   runner*.c    the tasks that run here    goal.c   those that shall
  *   decided.c    what is decided, for all threads   view.c   who runs what
  *   http.c       metrics and health by HTTP
@@ -42,6 +43,7 @@
 #include "node/errands.h"
 #include "node/evolve.h"
 #include "node/figures.h"
+#include "node/fitness.h"
 #include "node/http.h"
 #include "node/join.h"
 #include "node/loop.h"
@@ -135,6 +137,7 @@ struct node {
 	struct plan plan;
 	struct runner runner;
 	struct figures figures;
+	struct fitness fitness;
 	struct forget *forgets; /* runner_forget.c */
 	struct http *http;      /* NULL: off */
 	struct admin admin;

@@ -77,6 +77,7 @@ struct planner_input plan_input(struct node *n, struct planner_node *nodes)
 			.id = m->list[i].facts.id,
 			.is_well = is_well(n, &m->list[i]),
 			.has_log = has_log(n, m->list[i].facts.id),
+			.is_full = fitness_is_relieved(n, &m->list[i]),
 		};
 	}
 	qsort(nodes, m->n, sizeof(nodes[0]), by_id);
@@ -314,6 +315,17 @@ static void note_stall(struct node *n, int64_t now_us)
 		p->since_us = now_us;
 	}
 	p->turn_us = now_us;
+}
+
+bool plan_is_heard(struct node *n, const struct member *m)
+{
+	int64_t now_us = node_now_us(n);
+
+	if (m == members_self(&n->members) || !m->is_connected || !n->replica ||
+	    m->facts.is_blank)
+		return m->is_connected;
+	note_stall(n, now_us); /* it may be the first thing after one */
+	return !pulse_is_lost(&m->pulse, n->plan.since_us, now_us);
 }
 
 /* When somebody's silence is long enough. */

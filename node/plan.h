@@ -11,6 +11,7 @@
 #include "cluster/core/planner.h"
 #include "proto/limits.h"
 
+struct member;
 struct node;
 struct metric;
 
@@ -52,6 +53,9 @@ int64_t plan_turn(struct node *n, unsigned changed);
 void plan_hurry(struct node *n);
 /* The fate of a proposal with NODE_TAG_PLAN. */
 void plan_fate(struct node *n, uint64_t tag, int code);
+/* Is it connected, and was it heard within LIMIT_SILENT_MS? One that does not
+ * run yet says nothing, and need not. This node itself always is. */
+bool plan_is_heard(struct node *n, const struct member *m);
 /* What the planner is asked with; nodes: room for LIMIT_NODES. */
 struct planner_input plan_input(struct node *n, struct planner_node *nodes);
 /* Leaving: are tasks of this node on their way to others, or is it worth

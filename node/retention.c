@@ -75,10 +75,44 @@ bool retention_is_vital(struct bytes command)
 
 static void say_full(struct node *n, bool is_full)
 {
+	const char *why = "captures wait: an apply task is far behind, or "
+			  "limits.log is too small (synodctl status)";
+
+	if (n->fitness.told.is_disk_full)
+		why = "its disk is full: make room there (synodctl status)";
 	runner_say(n, is_full ? "store_full" : "store_has_room",
-		   is_full ? "captures wait: an apply task is far behind, or "
-			     "limits.log is too small (synodctl status)"
-			   : "captures go on");
+		   is_full ? why : "captures go on");
+}
+
+static bool is_within_quota(size_t used, size_t max)
+{
+	return used < max / 100 * LIMIT_LOG_FULL_PERCENT;
+}
+
+static bool log_is_within_quota(struct node *n)
+{
+	struct log_bounds bounds;
+
+	log_bounds(n->log, &bounds);
+	return is_within_quota(bounds.bytes_used, bounds.bytes_max);
+}
+
+static bool state_is_within_quota(struct node *n)
+{
+	size_t used = 0, max = 0;
+
+	state_bytes(n->state, &used, &max);
+	return is_within_quota(used, max);
+}
+
+/* A store that is full within its quota lacks disk. It commits meanwhile, so
+ * the quota is looked at before and after. */
+static bool is_disk_full(struct node *n)
+{
+	return (log_is_within_quota(n) && log_is_full(n->log) &&
+		log_is_within_quota(n)) ||
+	       (state_is_within_quota(n) && state_is_full(n->state) &&
+		state_is_within_quota(n));
 }
 
 /* Every apply task has looked through the log up to here. */
@@ -111,6 +145,7 @@ void retention_turn(struct node *n)
 	n->retention_us = now_us + RETENTION_US;
 	log_bounds(n->log, &bounds);
 	bool is_full = log_is_full(n->log) || state_is_full(n->state);
+	fitness_set_disk_full(n, is_full && is_disk_full(n));
 	if (is_full != n->is_full)
 		log_event(is_full ? LOG_WARN : LOG_INFO,
 			  is_full ? "store_full" : "store_has_room",

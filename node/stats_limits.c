@@ -1,4 +1,5 @@
-/* Metrics of what has a limit: queues, and views of the stores. */
+/* Metrics of what has a limit: queues, views of the stores, the disk; and
+ * of the members. */
 #include "node/node.h"
 
 enum { SECOND_US = 1000 * 1000 };
@@ -48,6 +49,31 @@ static void show_readers(struct stats *s, const char *label,
 	     label, r->behind_us / SECOND_US);
 }
 
+static void show_fitness(struct node *n)
+{
+	const Synod__Peer__Fitness *c = &n->fitness.told;
+	struct stats *s = &n->stats;
+	int64_t n_silent = 0;
+
+	for (size_t i = 0; i < n->members.n; i++)
+		n_silent += !plan_is_heard(n, &n->members.list[i]);
+	show(s, "synod_store_disk_free_bytes",
+	     "Free on the disk of the data directory.", "",
+	     (int64_t)c->disk_free_bytes);
+	show(s, "synod_store_disk_low",
+	     "1 if the disk has no room for what is reserved next.", "",
+	     c->is_disk_low);
+	show(s, "synod_store_disk_full",
+	     "1 if changes are refused here because the disk is full.", "",
+	     c->is_disk_full);
+	show(s, "synod_members_silent",
+	     "Other members that are not connected, or silent for 2 s.", "",
+	     n_silent);
+	show(s, "synod_members_differ",
+	     "1 if the node file names other members than are in force.", "",
+	     c->file_adds[0] || c->file_lacks[0]);
+}
+
 void stats_refresh_limits(struct node *n)
 {
 	struct stats *s = &n->stats;
@@ -59,6 +85,7 @@ void stats_refresh_limits(struct node *n)
 		   LIMIT_APPLY_LAG_BYTES);
 	show_queue(s, "queue=\"peer\"", fullest_peer(n),
 		   LIMIT_PEER_QUEUE_BYTES);
+	show_fitness(n);
 	readers_of_log(&s->log_readers, n->log, now_us);
 	readers_of_state(&s->state_readers, n->state, now_us);
 	show_readers(s, "store=\"log\"", &s->log_readers);

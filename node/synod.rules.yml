@@ -25,6 +25,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reaches {{ $value }} other nodes only"
           runbook: synodctl doctor
+      - alert: SynodMembersDiffer
+        expr: synod_members_differ == 1
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            the node file of {{ $labels.instance }} names other members than
+            the cluster has
+          runbook: synodctl status
       - alert: SynodLeaderFlapping
         expr: increase(synod_raft_leader_changes_total[10m]) > 5
         labels: { severity: warning }
@@ -57,6 +65,19 @@ groups:
           summary: >-
             the state of {{ $labels.instance }} is
             {{ $value | humanizePercentage }} full; at 90% changes are refused
+          runbook: synodctl status
+      - alert: SynodDiskNearlyFull
+        expr: synod_store_disk_low == 1 unless synod_store_disk_full == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is nearly full"
+          runbook: synodctl status
+      - alert: SynodDiskFull
+        expr: synod_store_disk_full == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is full: it refuses changes"
           runbook: synodctl status
       - alert: SynodStaleReader
         expr: synod_store_oldest_reader_txn_age_seconds > 60

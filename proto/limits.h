@@ -81,6 +81,10 @@ enum {
 /* A certificate, key or CA file. Refused beyond. */
 #define LIMIT_TLS_FILE_BYTES ((size_t)1 << 20)
 
+/* Free on the disk of a data directory: what log and state reserve next. Below:
+ * status warns, and the node is given no work of one whose disk is full. */
+#define LIMIT_DISK_LOW_BYTES ((uint64_t)128 << 20)
+
 /* -- the door (synodctl, synod-bench) ------------------------------------- */
 /* Requests a node works on at once; more wait inside nng. */
 #define LIMIT_DOOR_REQUESTS 64

@@ -5,6 +5,26 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: synod_store_disk_low{instance="n1"}
+        values: 0 1x5
+      - series: synod_store_disk_full{instance="n1"}
+        values: 0 0 0 0 1 1
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SynodDiskFull
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: SynodDiskNearlyFull
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: SynodDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "the disk of n1 is full: it refuses changes"
+              runbook: synodctl status
+  - interval: 1m
+    input_series:
       - series: synod_tls_cert_expiry_timestamp_seconds{role="node"}
         values: 2500000x3
       - series: synod_tls_cert_expiry_timestamp_seconds{role="ca"}
