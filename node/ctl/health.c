@@ -84,7 +84,8 @@ static void list_lost(const struct view *v, char *buf, size_t len)
 	size_t used = 0;
 	buf[0] = '\0';
 	for (size_t i = 0; i < v->n_nodes; i++) {
-		if (view_is_reachable(&v->nodes[i]))
+		if (view_is_reachable(&v->nodes[i]) ||
+		    !view_is_member(&v->nodes[i]))
 			continue;
 		int n = snprintf(buf + used, len - used, "%s%s",
 				 used > 0 ? ", " : "",
@@ -130,7 +131,16 @@ static void judge_reach(struct health *h, const struct view_node *n)
 {
 	const Synod__Admin__NodeStatus *s = n->status;
 	char next[HEALTH_TEXT_MAX];
-	if (!view_is_reachable(n)) {
+	if (!view_is_member(n))
+		return; /* the files that name it are the problem */
+	if (n->is_cut_off) {
+		snprintf(next, sizeof next,
+			 "journalctl -u synodd   (on %.100s); is the way to "
+			 "%.150s open?",
+			 s->name, s->address);
+		health_add(h, HEALTH_WARN, next,
+			   "%s runs, but is cut off from its peers", s->name);
+	} else if (!view_is_reachable(n) && s->address[0]) {
 		snprintf(next, sizeof next,
 			 "systemctl status synodd   (on %.100s, %.150s)",
 			 s->name, s->address);
@@ -149,6 +159,73 @@ static void judge_reach(struct health *h, const struct view_node *n)
 		health_add(h, HEALTH_WARN, "synodctl status --watch",
 			   "%s is %" PRIu64 " entries behind the leader",
 			   s->name, n->behind);
+}
+
+/* Of one that is not reached it is what it said last, and may be why. */
+static void judge_disk(struct health *h, const struct view_node *n)
+{
+	const Synod__Admin__NodeStatus *s = n->status;
+	char next[HEALTH_TEXT_MAX];
+	char left[OUTPUT_TEXT_MAX];
+	output_put_bytes(s->disk_free_bytes, left);
+	snprintf(next, sizeof next,
+		 "df -h %.250s   (on %.100s); make room there", s->data,
+		 s->name);
+	if (s->is_disk_full && !n->is_own && !view_is_reachable(n))
+		health_add(h, HEALTH_WARN, next,
+			   "the disk of %s was full when it was last heard",
+			   s->name);
+	else if (s->is_disk_full)
+		health_add(
+			h, HEALTH_CRITICAL, next,
+			"the disk of %s is full (%s free): it refuses changes",
+			s->name, left);
+	else if (s->is_disk_low && view_is_reachable(n))
+		health_add(h, HEALTH_WARN, next,
+			   "the disk of %s is nearly full: %s free", s->name,
+			   left);
+}
+
+static void judge_file(struct health *h, const struct view_node *n)
+{
+	const Synod__Admin__NodeStatus *s = n->status;
+	const char *next = "put `members` of that file back to those that the "
+			   "cluster was founded with, and restart the node";
+	if (!n->is_own && !view_is_reachable(n))
+		return;
+	if (s->file_adds[0])
+		health_add(h, HEALTH_WARN, next,
+			   "the node file of %s names %.200s: no member of the "
+			   "cluster, with no vote and no copy of the log",
+			   s->name, s->file_adds);
+	if (s->file_lacks[0])
+		health_add(h, HEALTH_WARN, next,
+			   "the node file of %s lacks %.200s: still a member, "
+			   "and counted for the quorum",
+			   s->name, s->file_lacks);
+	if (n->is_own && !view_is_member(n))
+		health_add(h, HEALTH_WARN, "systemctl stop synodd   (there)",
+			   "%s runs, but is no member of the cluster", s->name);
+}
+
+/* Strangers knock at any port: it matters while a member is missing. */
+static void judge_handshakes(struct health *h, const struct view *v)
+{
+	char lost[HEALTH_TEXT_MAX / 2];
+	list_lost(v, lost, sizeof lost);
+	for (size_t i = 0; lost[0] && i < v->n_nodes; i++) {
+		const struct view_node *n = &v->nodes[i];
+		if (!n->status->refuses_certificates ||
+		    (!n->is_own && !view_is_reachable(n)))
+			continue;
+		health_add(h, HEALTH_WARN,
+			   "openssl verify -CAfile CA CERT   (tls.cert of each "
+			   "node, with tls.ca of the others)",
+			   "handshakes with %s fail because a certificate is "
+			   "not believed; missing: %s",
+			   n->status->name, lost);
+		return;
+	}
 }
 
 static void judge_quota(struct health *h, const Synod__Admin__NodeStatus *s,
@@ -262,12 +339,15 @@ void health_judge(struct health *h, const struct view *v)
 			   "only '%s' "
 			   "is shown",
 			   v->cluster);
+	judge_handshakes(h, v);
 	judge_leader(h, v);
 	health_about(h, "digests");
 	judge_digests(h, v);
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		health_about(h, "node %s", v->nodes[i].status->name);
 		judge_reach(h, &v->nodes[i]);
+		judge_disk(h, &v->nodes[i]);
+		judge_file(h, &v->nodes[i]);
 		if (!v->nodes[i].is_own)
 			continue;
 		judge_log(h, v->nodes[i].status);

@@ -31,6 +31,7 @@ static void add_node(struct view *v, const Synod__Admin__NodeStatus *status,
 	}
 	n->status = status;
 	n->state = status->state;
+	n->role = status->role;
 	n->is_own = is_own;
 }
 
@@ -52,6 +53,33 @@ static bool is_leading(const Synod__Admin__NodeStatus *status)
 	return status && strcmp(status->state, "leader") == 0;
 }
 
+static bool hears_quorum(const Synod__Admin__StatusResponse *answer)
+{
+	size_t n_voters = 0, n_heard = 0;
+	for (size_t i = 0; i < answer->n_nodes; i++) {
+		const Synod__Admin__NodeStatus *s = answer->nodes[i];
+		if (strcmp(s->role, "voter") != 0)
+			continue;
+		n_voters++;
+		n_heard += strcmp(s->state, "unreachable") != 0;
+	}
+	return n_heard * 2 > n_voters;
+}
+
+/* What the answer says of its node's place among the others. */
+static void take_standing(struct view *v,
+			  const Synod__Admin__StatusResponse *answer)
+{
+	struct view_node *n = find(v, answer->self->name);
+	if (!n || answer->n_nodes == 0)
+		return;
+	n->is_cut_off = !hears_quorum(answer);
+	v->has_quorum |= !n->is_cut_off;
+	if (!v->newest ||
+	    answer->self->commit_index > v->newest->self->commit_index)
+		v->newest = answer;
+}
+
 void view_add(struct view *v, const Synod__Admin__StatusResponse *answer)
 {
 	if (!v->cluster) {
@@ -71,6 +99,8 @@ void view_add(struct view *v, const Synod__Admin__StatusResponse *answer)
 		add_node(v, answer->nodes[i],
 			 answer->self &&
 				 answer->nodes[i]->id == answer->self->id);
+	if (answer->self)
+		take_standing(v, answer);
 	if (is_leading(answer->self))
 		take_lags(v, answer);
 }
@@ -82,6 +112,24 @@ static int compare(const void *a, const void *b)
 	return strcmp(x->status->name, y->status->name);
 }
 
+/* A node that was only written into the files believes its own. */
+static const char *role_in_force(const struct view *v,
+				 const struct view_node *n)
+{
+	if (!v->newest || v->newest->self->commit_index == 0)
+		return n->role;
+	for (size_t i = 0; i < v->newest->n_nodes; i++)
+		if (strcmp(v->newest->nodes[i]->name, n->status->name) == 0)
+			return v->newest->nodes[i]->role;
+	return "none";
+}
+
+/* Who stands for election all alone has terms that mean nothing. */
+static bool knows_the_term(const struct view_node *n)
+{
+	return n->is_own && !n->is_cut_off && view_is_member(n);
+}
+
 static const struct view_node *find_leader(const struct view *v)
 {
 	const struct view_node *best = NULL;
@@ -89,7 +137,7 @@ static const struct view_node *find_leader(const struct view *v)
 	 * was cut off may still believe in itself. */
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		const struct view_node *n = &v->nodes[i];
-		if (n->is_own && is_leading(n->status) &&
+		if (knows_the_term(n) && is_leading(n->status) &&
 		    n->status->term == v->term)
 			best = n;
 	}
@@ -97,7 +145,8 @@ static const struct view_node *find_leader(const struct view *v)
 		return best;
 	uint64_t id = 0;
 	for (size_t i = 0; i < v->n_nodes; i++)
-		if (v->nodes[i].is_own && v->nodes[i].status->term == v->term)
+		if (knows_the_term(&v->nodes[i]) &&
+		    v->nodes[i].status->term == v->term)
 			id = v->nodes[i].status->leader_id
 				     ? v->nodes[i].status->leader_id
 				     : id;
@@ -111,23 +160,37 @@ static const struct view_node *find_leader(const struct view *v)
 void view_finish(struct view *v)
 {
 	qsort(v->nodes, v->n_nodes, sizeof v->nodes[0], compare);
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		struct view_node *n = &v->nodes[i];
+		n->role = role_in_force(v, n);
+		n->is_cut_off = n->is_cut_off && v->has_quorum &&
+				strcmp(n->state, "starting") != 0;
+		if (n->is_cut_off)
+			n->state = "unreachable";
+	}
 	v->term = 0;
 	for (size_t i = 0; i < v->n_nodes; i++)
-		if (v->nodes[i].is_own && v->nodes[i].status->term > v->term)
+		if (knows_the_term(&v->nodes[i]) &&
+		    v->nodes[i].status->term > v->term)
 			v->term = v->nodes[i].status->term;
 	v->leader = find_leader(v);
 }
 
 bool view_is_reachable(const struct view_node *n)
 {
-	return n->is_own || strcmp(n->state, "unreachable") != 0;
+	return strcmp(n->state, "unreachable") != 0;
+}
+
+bool view_is_member(const struct view_node *n)
+{
+	return strcmp(n->role, "none") != 0;
 }
 
 size_t view_count_voters(const struct view *v, bool is_reachable_only)
 {
 	size_t n = 0;
 	for (size_t i = 0; i < v->n_nodes; i++)
-		if (strcmp(v->nodes[i].status->role, "voter") == 0 &&
+		if (strcmp(v->nodes[i].role, "voter") == 0 &&
 		    (!is_reachable_only || view_is_reachable(&v->nodes[i])))
 			n++;
 	return n;
@@ -165,6 +228,7 @@ const struct column view_columns[] = {
 	{"digest_index", "AT", COLUMN_NUMBER, COLUMN_IS_WIDE},
 	{"state_bytes", NULL, COLUMN_BYTES, COLUMN_IS_HIDDEN},
 	{"state_limit_bytes", NULL, COLUMN_BYTES, COLUMN_IS_HIDDEN},
+	{"disk_free_bytes", NULL, COLUMN_BYTES, COLUMN_IS_HIDDEN},
 	{"tls_until", NULL, COLUMN_TIME, COLUMN_IS_HIDDEN},
 	{"id", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
 	{"told_by", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
@@ -185,7 +249,7 @@ static void row(const struct view_node *n, struct output *o)
 	/* Order of view_columns. */
 	struct cell cells[] = {
 		cell_text(s->name),
-		cell_filled(s->role),
+		cell_filled(n->role),
 		cell_filled(n->state),
 		n->has_tasks ? cell_number(n->n_tasks) : cell_none(),
 		n->has_tasks ? cell_bool(n->is_drained) : cell_none(),
@@ -213,6 +277,7 @@ static void row(const struct view_node *n, struct output *o)
 		has_digest ? cell_number(s->digest_index) : cell_none(),
 		known(n, s->state_bytes),
 		known(n, s->state_limit_bytes),
+		s->data[0] ? cell_number(s->disk_free_bytes) : cell_none(),
 		s->tls_until_us ? cell_time(s->tls_until_us) : cell_none(),
 		cell_number(s->id),
 		cell_text(n->is_own ? "itself" : "a peer"),

@@ -18,6 +18,9 @@ struct view_node {
 	const Synod__Admin__NodeStatus *status; /* borrowed from an answer */
 	bool is_own;                            /* it said so itself */
 	const char *state;                      /* of status, or better known */
+	const char *role;                       /* likewise */
+	/* It answers, but hears no quorum, and others have one without it. */
+	bool is_cut_off;
 	bool has_behind;
 	uint64_t behind;
 	/* From the overview, when there is one. */
@@ -30,6 +33,9 @@ struct view {
 	bool is_mixed;                    /* answers of more than one cluster */
 	struct view_node nodes[VIEW_NODES_MAX]; /* by name */
 	size_t n_nodes;
+	/* The answer of who has committed most: it knows the members. */
+	const Synod__Admin__StatusResponse *newest;
+	bool has_quorum;                /* somebody who answered hears one */
 	const struct view_node *leader; /* NULL: none */
 	uint64_t term;                  /* highest seen */
 };
@@ -40,6 +46,8 @@ void view_add(struct view *v, const Synod__Admin__StatusResponse *answer);
 void view_finish(struct view *v);
 
 bool view_is_reachable(const struct view_node *n);
+/* False: only a node file names it. */
+bool view_is_member(const struct view_node *n);
 size_t view_count_voters(const struct view *v, bool is_reachable_only);
 
 extern const struct column view_columns[];
