@@ -61,6 +61,8 @@ struct door_client_config {
 	const char *server_name;
 	unsigned n_parallel;
 	int timeout_ms;
+	/* A closed port or a certificate that is refused ends the wait. */
+	bool takes_no;
 };
 int door_dial(struct door_client **out, const struct door_client_config *cfg,
 	      struct err *e);

@@ -207,6 +207,7 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 	wire_reaper_give(&c->reaper, c->stream);
 	c->stream = NULL;
 	c->is_busy = false;
+	c->failure = rv;
 	c->redial_us = door_next_dial_us(c);
 	door_wake(c);
 	door_unlock(c);

@@ -31,6 +31,8 @@ static void dial_done(void *arg)
 	door_lock(c);
 	c->is_dialing = false;
 	c->stream = s;
+	if (rv)
+		c->failure = rv;
 	if (s)
 		wire_stream_start(s);
 	else
@@ -141,21 +143,6 @@ static int open_dialer(struct door_client *c, const char *url, struct err *e)
 	return 0;
 }
 
-static int not_connected(const struct door_client_config *cfg, struct err *e)
-{
-	const char *check = "is synodd running there, and may this machine "
-			    "reach it?";
-
-	if (has_scheme(cfg->url, ipc_scheme))
-		check = "is synodd running, and may this user open the socket "
-			"(mode 0660)?";
-	else if (cfg->tls.ca_file)
-		check = "is synodd running there, and do CA, certificate and "
-			"server name fit?";
-	return err_set(e, ERR_NETWORK, "no connection to %s within %d ms: %s",
-		       cfg->url, cfg->timeout_ms, check);
-}
-
 static int wait_connected(struct door_client *c,
 			  const struct door_client_config *cfg, struct err *e)
 {
@@ -168,11 +155,13 @@ static int wait_connected(struct door_client *c,
 	int rc = 0;
 
 	door_lock(c);
-	while (!c->was_connected && rc == 0)
+	while (!c->was_connected && rc == 0 &&
+	       !(cfg->takes_no && door_is_no(c, cfg, c->failure)))
 		rc = pthread_cond_timedwait(&c->changed, &c->lock, &until);
 	bool was_connected = c->was_connected;
+	int rv = c->failure;
 	door_unlock(c);
-	return was_connected ? 0 : not_connected(cfg, e);
+	return was_connected ? 0 : door_why(c, cfg, rv, e);
 }
 
 static struct door_client *make(const struct door_client_config *cfg)

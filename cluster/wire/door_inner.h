@@ -46,6 +46,7 @@ struct door_client {
 	bool is_ready, is_busy;
 	int64_t redial_us, wake_us; /* when the thread wakes next */
 	int backoff_ms;
+	int failure; /* of the last try, as nng says it; 0: none has ended */
 	struct door_call *calls;
 	unsigned n_calls, n_running; /* done of it has not returned yet */
 	struct door_call *free;
@@ -76,5 +77,13 @@ void door_end_late(struct door_client *c);
 int64_t door_first_deadline_us(const struct door_client *c);
 /* When to dial after a failure; the wait grows. Under lock. */
 int64_t door_next_dial_us(struct door_client *c);
+
+/* door_why.c. rv: how the last try ended, as nng says it. */
+/* Would another one end the same way? */
+bool door_is_no(const struct door_client *c,
+		const struct door_client_config *cfg, int rv);
+/* The error of a dial. May take two more handshakes; no lock held. */
+int door_why(const struct door_client *c, const struct door_client_config *cfg,
+	     int rv, struct err *e);
 
 #endif

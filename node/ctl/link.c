@@ -239,6 +239,7 @@ static int dial_anew(struct link *l, struct link_end *end, int timeout_ms,
 		.server_name = end->server_name[0] ? end->server_name : NULL,
 		.n_parallel = 1,
 		.timeout_ms = timeout_ms,
+		.takes_no = !is_ipc(end->url),
 	};
 	struct clock clock = clock_system();
 	end->failed_us = 0;

@@ -167,6 +167,56 @@ static uint64_t wait_auth_failures(struct host *h, uint64_t wanted)
 	return 0;
 }
 
+static void expect_no(const char *url, struct wire_tls tls, const char *name,
+		      const char *says)
+{
+	/* Longer than the test may take: no is not waited out. */
+	struct door_client_config cfg = {.url = url,
+					 .tls = tls,
+					 .server_name = name,
+					 .n_parallel = 1,
+					 .timeout_ms = 3600 * 1000,
+					 .takes_no = true};
+	struct door_client *c = NULL;
+	struct err e;
+
+	assert_int_equal(door_dial(&c, &cfg, &e), ERR_NETWORK);
+	if (!strstr(e.text, says))
+		fail_msg("\"%s\" does not say \"%s\"", e.text, says);
+}
+
+static void test_dial_names_why_it_is_refused(void **state)
+{
+	struct certs certs;
+	struct host h;
+	char url[64];
+	uint16_t port = rig_free_ports();
+
+	certs_make(&certs);
+	certs_issue(&certs, "n1", "n1.demo.synod", "ca", 30);
+	certs_issue(&certs, "alien", "ops.demo.synod", "foreign", 30);
+	struct wire_tls good = certs_tls(&certs, "ca", "n1");
+	snprintf(url, sizeof url, "tls+tcp://127.0.0.1:%u", port);
+	expect_no(url, good, "n1.demo.synod", "nobody listens");
+	host_prepare(&h);
+	host_open(&h, (struct door_config){.ipc_path = h.path,
+					   .remote_host = "127.0.0.1",
+					   .remote_port = port,
+					   .tls = good});
+
+	expect_no(url, good, "n2.demo.synod", "server name n2.demo.synod");
+	expect_no(url, certs_tls(&certs, "foreign", "n1"), "n1.demo.synod",
+		  "not signed by an authority in");
+	expect_no(url, certs_tls(&certs, "ca", "alien"), "n1.demo.synod",
+		  "does not accept the certificate");
+	expect_no(url, (struct wire_tls){.ca_file = good.ca_file},
+		  "n1.demo.synod", "none was given");
+
+	assert_int_equal(atomic_load(&h.n_seen), 0);
+	host_stop(&h);
+	certs_free(&certs);
+}
+
 static void test_remote_door_knows_its_clients(void **state)
 {
 	struct certs certs;
@@ -208,6 +258,7 @@ int main(void)
 		cmocka_unit_test(test_remote_call_is_not_local),
 		cmocka_unit_test(test_open_door_needs_tls),
 		cmocka_unit_test(test_dial_says_what_to_check),
+		cmocka_unit_test(test_dial_names_why_it_is_refused),
 		cmocka_unit_test(test_remote_door_knows_its_clients),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,143 @@
+/* Why a client has no connection, in words that say what to change. */
+#include "cluster/wire/door_inner.h"
+#include "proto/limits.h"
+
+/* -- certificates ---------------------------------------------------------- */
+/* nng has one word for all that goes wrong in a handshake. So we shake hands
+ * again and ask less of the other side; nothing is ever sent behind that. */
+
+/* A door speaks first, as soon as it believes us. */
+static bool is_greeted(nng_stream *s, nng_aio *aio)
+{
+	uint8_t byte;
+	nng_iov iov = {.iov_buf = &byte, .iov_len = 1};
+
+	if (nng_aio_set_iov(aio, 1, &iov))
+		return false;
+	nng_stream_recv(s, aio);
+	nng_aio_wait(aio);
+	return nng_aio_result(aio) == 0;
+}
+
+static bool shakes_hands(const struct door_client_config *cfg,
+			 nng_tls_config *tls)
+{
+	nng_stream_dialer *dialer = NULL;
+	nng_stream *s = NULL;
+	nng_aio *aio = NULL;
+
+	if (nng_aio_alloc(&aio, NULL, NULL) == 0 &&
+	    nng_stream_dialer_alloc(&dialer, cfg->url) == 0 &&
+	    nng_stream_dialer_set_ptr(dialer, NNG_OPT_TLS_CONFIG, tls) == 0) {
+		nng_aio_set_timeout(aio, cfg->timeout_ms);
+		nng_stream_dialer_dial(dialer, aio);
+		nng_aio_wait(aio);
+		if (nng_aio_result(aio) == 0)
+			s = nng_aio_get_output(aio, 0);
+	}
+	bool is_good = s && is_greeted(s, aio);
+	if (s) {
+		nng_stream_close(s);
+		nng_stream_free(s);
+	}
+	if (dialer) {
+		nng_stream_dialer_close(dialer);
+		nng_stream_dialer_free(dialer);
+	}
+	nng_aio_free(aio);
+	return is_good;
+}
+
+/* With no name asked for; mode says whether the authority is. */
+static bool passes(const struct door_client_config *cfg,
+		   const struct wire_pem *pem, nng_tls_auth_mode mode)
+{
+	nng_tls_config *tls;
+
+	if (nng_tls_config_alloc(&tls, NNG_TLS_MODE_CLIENT))
+		return false;
+	bool is_good =
+		nng_tls_config_ca_chain(tls, pem->ca, NULL) == 0 &&
+		nng_tls_config_auth_mode(tls, mode) == 0 &&
+		nng_tls_config_own_cert(tls, pem->cert, pem->key, NULL) == 0 &&
+		shakes_hands(cfg, tls);
+	nng_tls_config_free(tls);
+	return is_good;
+}
+
+static int why_not_believed(const struct door_client_config *cfg, struct err *e)
+{
+	struct wire_pem pem;
+	int rc = wire_pem_load(&pem, &cfg->tls, NULL, e);
+
+	if (rc)
+		return rc;
+	if (passes(cfg, &pem, NNG_TLS_AUTH_MODE_REQUIRED))
+		rc = err_set(
+			e, ERR_NETWORK,
+			"%s: its certificate is not for the server name %s",
+			cfg->url, cfg->server_name);
+	else if (passes(cfg, &pem, NNG_TLS_AUTH_MODE_NONE))
+		rc = err_set(
+			e, ERR_NETWORK,
+			"%s: its certificate is not signed by an authority "
+			"in %s, or has ended",
+			cfg->url, cfg->tls.ca_file);
+	else
+		rc = err_set(e, ERR_NETWORK,
+			     "%s does not accept the certificate %s: it is of "
+			     "another authority than its tls.ca, or no TLS is "
+			     "spoken there",
+			     cfg->url, cfg->tls.cert_file);
+	wire_pem_clear(&pem);
+	return rc;
+}
+
+/* -- all reasons ----------------------------------------------------------- */
+static bool is_hung_up(int rv)
+{
+	return rv == NNG_ECONNSHUT || rv == NNG_ECONNRESET || rv == NNG_ECLOSED;
+}
+
+bool door_is_no(const struct door_client *c,
+		const struct door_client_config *cfg, int rv)
+{
+	return rv == NNG_ECONNREFUSED || wire_tls_is_refusal(rv) ||
+	       (c->tls && !cfg->tls.cert_file && is_hung_up(rv));
+}
+
+int door_why(const struct door_client *c, const struct door_client_config *cfg,
+	     int rv, struct err *e)
+{
+	const char *check = "is synodd running there, and may this machine "
+			    "reach it?";
+
+	if (c->is_ipc)
+		check = "is synodd running, and may this user open the socket "
+			"(mode 0660)?";
+	else if (rv == NNG_ECONNREFUSED)
+		return err_set(e, ERR_NETWORK,
+			       "%s: connection refused: nobody listens there",
+			       cfg->url);
+	else if (rv == NNG_EADDRINVAL)
+		check = "the name of its host is not known";
+	else if (c->tls && !cfg->tls.cert_file && door_is_no(c, cfg, rv))
+		return err_set(
+			e, ERR_NETWORK,
+			"%s: a door wants the certificate of its client, "
+			"and none was given",
+			cfg->url);
+	else if (c->tls && wire_tls_is_refusal(rv))
+		return why_not_believed(cfg, e);
+	if (is_hung_up(rv))
+		return err_set(
+			e, ERR_NETWORK,
+			"%s closes each connection without a word: it has "
+			"%d clients, the most it takes%s",
+			cfg->url, LIMIT_DOOR_CLIENTS,
+			c->is_ipc ? ", or it stops"
+			: c->tls  ? ", or speaks no TLS"
+				  : ", or wants tls+tcp://");
+	return err_set(e, ERR_NETWORK, "no connection to %s within %d ms: %s",
+		       cfg->url, cfg->timeout_ms, check);
+}
