@@ -2,7 +2,10 @@
 
 #include <stdio.h>
 
-int ask_status(struct ctl *c, struct ask *a)
+/* For an endpoint whose node the others have lost already. */
+enum { SHORT_MS = 1000 };
+
+static void ask_all(struct ctl *c, int timeout_ms, struct ask *a)
 {
 	*a = (struct ask){0};
 	Synod__Admin__StatusRequest status;
@@ -13,9 +16,7 @@ int ask_status(struct ctl *c, struct ask *a)
 	request.body_case = SYNOD__ADMIN__REQUEST__BODY_STATUS;
 	request.status = &status;
 	a->n_answers = c->link.n_ends;
-	link_call_all(&c->link, &request, (int)c->options.timeout_ms,
-		      a->answers);
-	const struct link_answer *failed = NULL;
+	link_call_all(&c->link, &request, timeout_ms, a->answers);
 	for (size_t i = 0; i < a->n_answers; i++) {
 		struct link_answer *answer = &a->answers[i];
 		ctl_detail(c, "%s: %s", c->link.ends[i].url,
@@ -31,12 +32,37 @@ int ask_status(struct ctl *c, struct ask *a)
 			err_set(&answer->e, ERR_FORMAT,
 				"%s: the answer is not a status",
 				c->link.ends[i].url);
-		failed = answer;
 	}
-	if (a->n_good == 0)
-		return ctl_fail(c, &failed->e, failed->hint);
 	view_finish(&a->view);
-	return 0;
+}
+
+/* No more endpoints are silent than nodes are known to be lost. */
+static bool is_whole(const struct ask *a)
+{
+	size_t n = a->n_good;
+	for (size_t i = 0; i < a->view.n_nodes; i++)
+		n += !a->view.nodes[i].is_own &&
+		     !view_is_reachable(&a->view.nodes[i]);
+	return n >= a->n_answers;
+}
+
+int ask_status(struct ctl *c, struct ask *a)
+{
+	int timeout_ms = (int)c->options.timeout_ms;
+	bool is_short = c->link.n_ends > 1 && timeout_ms > 2 * SHORT_MS;
+	ask_all(c, is_short ? SHORT_MS : timeout_ms, a);
+	if (is_short && !is_whole(a)) {
+		ask_clear(a);
+		link_forgive(&c->link);
+		ask_all(c, timeout_ms - SHORT_MS, a);
+	}
+	if (a->n_good > 0)
+		return 0;
+	const struct link_answer *last = &a->answers[a->n_answers - 1];
+	for (const struct link_answer *other = a->answers; other < last;
+	     other++)
+		ctl_note(c, "%s", other->e.text);
+	return ctl_fail(c, &last->e, last->hint);
 }
 
 void ask_clear(struct ask *a)

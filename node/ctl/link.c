@@ -230,6 +230,12 @@ static bool is_dead(const struct link_end *end)
 	       clock_mono_us(&clock) - end->failed_us < REDIAL_US;
 }
 
+void link_forgive(struct link *l)
+{
+	for (size_t i = 0; i < l->n_ends; i++)
+		l->ends[i].failed_us = 0;
+}
+
 static int dial_anew(struct link *l, struct link_end *end, int timeout_ms,
 		     struct err *e)
 {
@@ -243,11 +249,13 @@ static int dial_anew(struct link *l, struct link_end *end, int timeout_ms,
 	};
 	struct clock clock = clock_system();
 	end->failed_us = 0;
-	int rc = l->ops->dial(l->ops_ctx, &cfg, &end->connection, e);
+	/* Not into e: a dial may succeed after a try that failed. */
+	int rc =
+		l->ops->dial(l->ops_ctx, &cfg, &end->connection, &end->failure);
 	if (rc == 0)
 		return 0;
 	end->failed_us = clock_mono_us(&clock);
-	end->failure = *e;
+	*e = end->failure;
 	return rc;
 }
 
@@ -351,8 +359,13 @@ int link_call_any(struct link *l, const Synod__Admin__Request *request,
 		  int timeout_ms, struct link_answer *out)
 {
 	size_t first = l->current;
+	char others[sizeof out->e.text / 2] = "";
 	int rc = 0;
 	for (size_t i = 0; i < l->n_ends; i++) {
+		size_t len = strlen(others);
+		if (i > 0)
+			snprintf(others + len, sizeof others - len, "; %.200s",
+				 out->e.text);
 		l->current = (first + i) % l->n_ends;
 		if (i > 0)
 			link_answer_clear(out);
@@ -363,9 +376,10 @@ int link_call_any(struct link *l, const Synod__Admin__Request *request,
 	if (l->n_ends > 1) {
 		char text[sizeof out->e.text];
 		snprintf(text, sizeof text, "%s", out->e.text);
-		rc = err_set(&out->e, rc,
-			     "none of %zu endpoints answers; the last: %.400s",
-			     l->n_ends, text);
+		rc = err_set(
+			&out->e, rc,
+			"none of %zu endpoints answers; the last: %.400s%s",
+			l->n_ends, text, others);
 	}
 	return rc;
 }

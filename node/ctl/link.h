@@ -74,6 +74,8 @@ void link_call_all(struct link *l, const Synod__Admin__Request *request,
 		   int timeout_ms, struct link_answer *out);
 /* A code of a node: one that this build does not know is still an error. */
 int link_code(int code);
+/* An endpoint that just failed is left alone for a moment; not after this. */
+void link_forgive(struct link *l);
 void link_answer_clear(struct link_answer *a);
 
 #endif

@@ -26,9 +26,13 @@ static int dial(void *ctx, const struct door_client_config *cfg,
 	struct wire *w = NULL;
 
 	f->n_dials++;
-	if (f->down && strstr(cfg->url, f->down))
+	if (f->down && strstr(cfg->url, f->down)) {
+		f->down_wait_ms = cfg->timeout_ms;
 		return err_set(e, f->down_code ? f->down_code : ERR_NETWORK,
 			       "%s: connection refused", cfg->url);
+	}
+	if (f->is_busy)
+		err_set(e, ERR_NETWORK, "no connection at the first try");
 	w = mem_zero(1, sizeof *w);
 	w->fake = f;
 	snprintf(w->url, sizeof w->url, "%s", cfg->url);

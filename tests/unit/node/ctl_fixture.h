@@ -22,6 +22,9 @@ struct fake {
 	/* Endpoints whose URL holds this text cannot be dialed. */
 	const char *down;
 	int down_code;
+	atomic_int down_wait_ms; /* that the last of them was given */
+	/* Dials succeed at the second try, as with a node that is busy. */
+	bool is_busy;
 	/* The call itself fails with this code; 0: it does not. */
 	int call_code;
 	/* Answer with bytes that are no response. */

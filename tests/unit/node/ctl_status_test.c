@@ -136,6 +136,71 @@ static void test_a_healthy_cluster_is_one_calm_screen(void **state)
 	fake_clear(&f);
 }
 
+static void test_a_node_that_is_busy_for_a_moment_is_there(void **state)
+{
+	struct cluster c;
+	struct fake f;
+
+	start(&f, &c);
+	f.is_busy = true;
+	assert_int_equal(fake_run(&f, ALL "status --exit-code"), EXIT_DONE);
+	assert_err(&f, "");
+	fake_clear(&f);
+}
+
+static void test_each_endpoint_that_fails_is_named(void **state)
+{
+	struct cluster c;
+	struct fake f;
+
+	start(&f, &c);
+	f.down = "ipc";
+	assert_int_equal(fake_run(&f, ALL "status"), EXIT_ENVIRONMENT);
+	assert_non_null(strstr(f.err, "ipc:///n1: connection refused"));
+	assert_int_equal(fake_run(&f, ALL "dlq list"), EXIT_ENVIRONMENT);
+	assert_non_null(strstr(f.err, "ipc:///n1: connection refused"));
+	assert_non_null(strstr(f.err, "ipc:///n3: connection refused"));
+	fake_clear(&f);
+}
+
+static void test_only_who_may_be_there_is_waited_for(void **state)
+{
+	struct cluster c;
+	struct fake f;
+
+	start(&f, &c);
+	f.down = "n3";
+	assert_int_equal(fake_run(&f, ALL "status --timeout 9s"), EXIT_DONE);
+	assert_int_equal(f.down_wait_ms, 9000 - 1000);
+	cluster_lose(&c, 2);
+	assert_int_equal(fake_run(&f, ALL "status --timeout 9s"), EXIT_DONE);
+	assert_int_equal(f.down_wait_ms, 1000);
+	fake_clear(&f);
+}
+
+static void test_a_node_that_is_cut_off_deposes_nobody(void **state)
+{
+	struct cluster c;
+	struct fake f;
+
+	/* n3 answers us, hears nobody and stands for election. */
+	start(&f, &c);
+	cluster_lose(&c, 2);
+	text(&c.seen[2][0].state, "unreachable");
+	text(&c.seen[2][1].state, "unreachable");
+	text(&c.own[2].state, "candidate");
+	c.own[2].term = 20;
+	c.own[2].leader_id = 0;
+
+	assert_int_equal(fake_run(&f, ALL "status --exit-code"),
+			 EXIT_UNHEALTHY);
+
+	assert_non_null(strstr(f.out, "leader n2 (term 14)"));
+	assert_non_null(
+		strstr(f.out, "n3 runs, but is cut off from its peers"));
+	fake_clear(&f);
+}
+
 static void test_one_node_alone_knows_little_of_the_others(void **state)
 {
 	struct cluster c;
@@ -408,6 +473,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_healthy_cluster_is_one_calm_screen),
+		cmocka_unit_test(
+			test_a_node_that_is_busy_for_a_moment_is_there),
+		cmocka_unit_test(test_each_endpoint_that_fails_is_named),
+		cmocka_unit_test(test_only_who_may_be_there_is_waited_for),
+		cmocka_unit_test(test_a_node_that_is_cut_off_deposes_nobody),
 		cmocka_unit_test(test_a_log_that_is_short_is_a_warning),
 		cmocka_unit_test(
 			test_one_node_alone_knows_little_of_the_others),

@@ -270,8 +270,9 @@ static void test_a_dead_host_is_waited_for_once(void **state)
 	start(&f, &w);
 	f.down = "n3";
 	assert_int_equal(fake_run(&f, ALL "status"), EXIT_DONE);
-	assert_int_equal(f.n_dials, 3);
-	assert_int_equal(f.n_calls, 4);
+	/* One wait in two parts, and none for the second question. */
+	assert_int_equal(f.n_dials, 3 + 1);
+	assert_int_equal(f.n_calls, 4 + 2);
 	end(&f, &w);
 }
 
