@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -301,6 +302,16 @@ static void begin(struct node *n, struct waiting_call call, uint32_t wait_ms)
 	call.deadline_us = node_now_us(n) + (int64_t)wait_ms * 1000;
 	if (try_call(n, &call, wait_ms == 0))
 		return;
+	if (!door_set_aside(call.request)) {
+		char text[96];
+		snprintf(text, sizeof(text),
+			 "%d clients follow this node already, the most it "
+			 "takes",
+			 LIMIT_DOOR_WAITING);
+		admin_refuse(call.request, ERR_BUSY, text,
+			     "end one of them, or ask another node");
+		return;
+	}
 	struct waiting_call *kept = mem_alloc(sizeof(*kept));
 	*kept = call;
 	kept->next = n->admin.waiting;

@@ -3,7 +3,8 @@
  * other and come back as notes in the owner's mailbox.
  *
  * The queue is bounded by who fills it: one fetch or image step a peer, one
- * read a request at the door (LIMIT_NODES, LIMIT_DOOR_REQUESTS). */
+ * read a request at the door (LIMIT_NODES, LIMIT_DOOR_REQUESTS,
+ * LIMIT_DOOR_WAITING). */
 #ifndef NODE_WORKER_H
 #define NODE_WORKER_H
 

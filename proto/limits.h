@@ -90,6 +90,9 @@ enum {
 #define LIMIT_DOOR_REQUESTS 64
 /* Clients connected to a door. Beyond: the new one is closed. */
 #define LIMIT_DOOR_CLIENTS 256
+/* Requests that wait for news (--follow), beside those that are worked on.
+ * Fewer than clients, so that others still get in. Beyond: refused. */
+#define LIMIT_DOOR_WAITING 224
 /* Values in one append request. Refused beyond. */
 #define LIMIT_APPEND_VALUES 1024
 /* Entries in one answer of `log tail` or `events`. Clamped. */

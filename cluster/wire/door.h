@@ -43,6 +43,9 @@ int door_open(struct door **out, const struct door_config *cfg, struct err *e);
  * the node stops. Owner's thread. After door_close the answer is dropped; each
  * request must come here all the same, it holds memory of the door. */
 void door_reply(struct door_request *rq, struct blob *response);
+/* The request waits for news, and takes the place of no other one meanwhile.
+ * False: LIMIT_DOOR_WAITING do so already. Once a request; owner's thread. */
+bool door_set_aside(struct door_request *rq);
 void door_close(struct door *d); /* NULL is allowed */
 /* Clients that ended before they could ask, because certificates were not
  * believed. Any thread. */

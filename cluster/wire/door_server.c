@@ -6,7 +6,8 @@
  * A client that has vanished leaves its slots: at once those that send, with
  * their answer those that work. When all slots are taken a connection is read
  * no further: its next request is parked until one is free, and what comes
- * behind it waits in the kernel. */
+ * behind it waits in the kernel. A request that is set aside keeps its slot,
+ * and a spare one is free in its place until it is answered. */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -25,13 +26,14 @@
  * the REQ protocol its highest bit is set: without it a frame would be one that
  * passed a device, and there are none here. */
 enum { ID_BYTES = 4, ID_MARK = 0x80 };
-enum { DOOR_MODE = 0660 };
+enum { DOOR_MODE = 0660, SLOTS = LIMIT_DOOR_REQUESTS + LIMIT_DOOR_WAITING };
 
 enum slot_state { SLOT_FREE, SLOT_WORKING, SLOT_SENDING };
 
 struct door_slot {
 	struct door *door; /* never changes */
 	enum slot_state state;
+	bool is_aside;
 	struct door_conn *conn; /* NULL: the client has gone */
 	uint8_t id[ID_BYTES];
 	struct blob *response;  /* until the stream takes it */
@@ -66,8 +68,8 @@ struct door {
 
 	pthread_mutex_t lock; /* guards what follows */
 	bool is_closed;
-	struct door_slot slots[LIMIT_DOOR_REQUESTS];
-	struct door_slot *free;
+	struct door_slot slots[SLOTS];
+	struct door_slot *free, *spare;
 	struct door_conn conns[LIMIT_DOOR_CLIENTS];
 	struct door_conn *parked, **parked_tail;
 	uint64_t n_auth_failures;
@@ -139,6 +141,11 @@ static void free_slot(struct door_slot *s)
 
 	s->state = SLOT_FREE;
 	s->conn = NULL;
+	if (s->is_aside) {
+		s->next = d->spare;
+		d->spare = s;
+		return;
+	}
 	while (d->parked && !d->is_closed) {
 		struct door_conn *c = unpark(d);
 		struct blob *frame = c->parked;
@@ -194,7 +201,7 @@ static void lose(struct door_conn *c)
 	c->stream = NULL;
 	c->is_ready = false;
 	c->sending = c->head = NULL;
-	for (size_t i = 0; i < LIMIT_DOOR_REQUESTS; i++) {
+	for (size_t i = 0; i < SLOTS; i++) {
 		struct door_slot *s = &d->slots[i];
 
 		if (s->conn != c)
@@ -370,6 +377,24 @@ void door_reply(struct door_request *rq, struct blob *response)
 	release(d);
 }
 
+bool door_set_aside(struct door_request *rq)
+{
+	struct door_slot *s = rq->slot;
+	struct door *d = s->door;
+
+	lock(d);
+	CHECK(s->state == SLOT_WORKING && !s->is_aside);
+	struct door_slot *spare = d->spare;
+	if (spare) {
+		d->spare = spare->next;
+		s->is_aside = true;
+		spare->is_aside = false;
+		free_slot(spare);
+	}
+	unlock(d);
+	return spare != NULL;
+}
+
 uint64_t door_auth_failures(struct door *d)
 {
 	lock(d);
@@ -462,8 +487,9 @@ static struct door *make(struct mailbox *owner)
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
 	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
 		d->conns[i].door = d;
-	for (size_t i = 0; i < LIMIT_DOOR_REQUESTS; i++) {
+	for (size_t i = 0; i < SLOTS; i++) {
 		d->slots[i].door = d;
+		d->slots[i].is_aside = i >= LIMIT_DOOR_REQUESTS;
 		free_slot(&d->slots[i]);
 	}
 	return d;
