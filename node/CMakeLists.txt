@@ -83,6 +83,7 @@ synod_room(synod_node
     admin_define.c
     admin_gap.c
     admin_letters.c
+    admin_newest.c
     admin_overview.c
     admin_overview_connection.c
     admin_overview_sync.c

@@ -4,6 +4,7 @@
 
 #include "cluster/core/command.h"
 #include "node/admin_cells.h"
+#include "node/admin_newest.h"
 #include "node/node.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000 };
@@ -18,6 +19,7 @@ struct conflicts_read {
 	Synod__Admin__ConflictInfo **list;
 	size_t n;
 	uint64_t next_id;
+	const struct kv *kv; /* while it lends */
 };
 
 static const char *side_name(const struct catalog *c, uint32_t id)
@@ -167,12 +169,27 @@ static bool is_wanted(const struct conflicts_read *r,
 	       (!in->key[0] || admin_key_is(r->arena, t, c->key, in->key));
 }
 
+static uint64_t next_conflict(void *ctx, uint64_t from, bool *is_asked)
+{
+	struct conflicts_read *r = ctx;
+	struct ledger_conflict c;
+
+	if (!ledger_next_conflict(r->kv, from, &c))
+		return 0;
+	*is_asked = is_wanted(r, &c);
+	return c.id;
+}
+
 static void read_conflicts(const struct kv *kv, void *ctx)
 {
 	struct conflicts_read *r = ctx;
 	struct ledger_conflict *c = arena_alloc(r->arena, sizeof(*c));
 	uint64_t from = r->in->id ? r->in->id : r->in->from_id;
 
+	r->kv = kv;
+	if (!from && r->in->newest)
+		from = admin_newest_from(&(struct admin_list){r, next_conflict},
+					 r->in->newest, SCAN_MAX);
 	for (int i = 0; i < SCAN_MAX && ledger_next_conflict(kv, from, c);
 	     i++) {
 		if (r->in->id && c->id != r->in->id)

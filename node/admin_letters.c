@@ -4,6 +4,7 @@
 
 #include "cluster/core/command.h"
 #include "node/admin_cells.h"
+#include "node/admin_newest.h"
 #include "node/node.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000, ACT_MAX = 1000 };
@@ -13,12 +14,15 @@ struct letters_read {
 	struct arena *arena;
 	const char *sync; /* "": all */
 	uint64_t from_id, id;
+	uint64_t newest;  /* a list: so many are asked for; 0: all */
+	uint64_t upto_id; /* an act: the last one it is about */
 	uint32_t max;
 	bool is_replay; /* only what can be */
 	Synod__Admin__LetterInfo **list;
 	uint64_t *ids; /* instead of list: what an act is about */
 	size_t n;
 	uint64_t next_id;
+	const struct kv *kv; /* while it lends */
 };
 
 static Synod__Admin__LetterInfo *info_of(struct letters_read *r,
@@ -68,14 +72,32 @@ static bool is_wanted(const struct letters_read *r, const struct kv *kv,
 	       (table && strcmp(table->sync->name, r->sync) == 0);
 }
 
+static uint64_t next_letter(void *ctx, uint64_t from, bool *is_asked)
+{
+	struct letters_read *r = ctx;
+	struct ledger_letter l;
+
+	if (!ledger_next_letter(r->kv, from, &l))
+		return 0;
+	*is_asked = is_wanted(r, r->kv, &l);
+	return l.id;
+}
+
 static void read_letters(const struct kv *kv, void *ctx)
 {
 	struct letters_read *r = ctx;
 	struct ledger_letter *l = arena_alloc(r->arena, sizeof(*l));
 	uint64_t from = r->id ? r->id : r->from_id;
+	const struct admin_list all = {r, next_letter};
 
+	r->kv = kv;
+	if (!from && r->newest)
+		from = admin_newest_from(&all, r->newest, SCAN_MAX);
+	/* What is refused again comes behind, and is not tried for ever. */
+	if (r->ids && !r->upto_id)
+		r->upto_id = admin_newest_id(&all);
 	for (int i = 0; i < SCAN_MAX && ledger_next_letter(kv, from, l); i++) {
-		if (r->id && l->id != r->id)
+		if ((r->id && l->id != r->id) || (r->ids && l->id > r->upto_id))
 			return;
 		if (r->n == r->max || r->arena->used_bytes > LIMIT_TAIL_BYTES) {
 			r->next_id = l->id;
@@ -111,6 +133,7 @@ void admin_letters(struct node *n, struct door_request *request,
 		.sync = in->sync,
 		.from_id = in->from_id,
 		.id = in->id,
+		.newest = in->newest,
 		.max = in->count && in->count < LIST_MAX ? in->count : LIST_MAX,
 	};
 	Synod__Admin__LettersResponse body;
@@ -138,14 +161,135 @@ void admin_letters(struct node *n, struct door_request *request,
 
 /* -- replay, discard ---------------------------------------------------------
  */
+/* One round of --all: as many letters as one command takes. */
+struct round {
+	struct door_request *request;
+	bool is_replay, is_first;
+	uint64_t index; /* of its entry */
+	uint64_t next_id, upto_id;
+	size_t n;
+	uint64_t ids[ACT_MAX];
+};
+
+static const char list_hint[] = "synodctl dlq list";
+
+static const char *deed_of(bool is_replay)
+{
+	return is_replay ? "replayed" : "discarded";
+}
+
+static bool is_left(const struct kv *kv, uint64_t id, uint64_t index)
+{
+	struct ledger_letter l;
+
+	if (!ledger_next_letter(kv, id, &l) || l.id != id)
+		return false;
+	struct ledger_place place = {.connection_id = l.connection_id,
+				     .table_id = l.table_id,
+				     .key = l.key,
+				     .index = index};
+	return ledger_parking(kv, &place) == PARKING_WAITS;
+}
+
+/* The ledger stops at LIMIT_REPLAY_BYTES: the next round begins there. It
+ * always looks at the first one, so each round gets further. */
+static void find_rest(const struct kv *kv, void *ctx)
+{
+	struct round *r = ctx;
+	size_t n = 1;
+
+	while (n < r->n && !is_left(kv, r->ids[n], r->index))
+		n++;
+	if (n < r->n)
+		r->next_id = r->ids[n];
+	r->n = n;
+}
+
+static void answer_round(const struct round *r)
+{
+	Synod__Admin__DoneResponse body;
+	Synod__Admin__Response response;
+	char text[128];
+
+	snprintf(text, sizeof(text), "%zu %s%s", r->n, deed_of(r->is_replay),
+		 r->next_id ? "; there are more: repeat it" : "");
+	synod__admin__done_response__init(&body);
+	synod__admin__response__init(&response);
+	body.index = response.index = r->index;
+	body.text = text;
+	body.n_done = r->n;
+	body.next_id = r->next_id;
+	body.upto_id = r->upto_id;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response.done = &body;
+	admin_reply(r->request, &response);
+}
+
+/* One round of several may find that all its letters have gone with others. */
+static void round_done(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct round *r = ctx;
+	const char *why = admin_refusal(n);
+	bool is_only = r->is_first && !r->next_id;
+
+	if (code && (is_only || !index || code == ERR_UNKNOWN_FATE)) {
+		admin_refuse(r->request, code,
+			     why[0] ? why : err_sentence(code), list_hint);
+		free(r);
+		return;
+	}
+	r->index = index;
+	if (code)
+		r->n = 0;
+	else
+		state_read(n->state, find_rest, r);
+	answer_round(r);
+	free(r);
+}
+
+/* command: all of it but the ids. */
+static void act_on_all(struct node *n, struct door_request *request,
+		       const Synod__Admin__LettersActRequest *in,
+		       Synod__Command__Command *command)
+{
+	struct round *r = mem_zero(1, sizeof(*r));
+	struct letters_read found = {.catalog = node_catalog(n),
+				     .arena = &n->admin.arena,
+				     .sync = in->sync,
+				     .from_id = in->from_id,
+				     .upto_id = in->upto_id,
+				     .is_replay = in->is_replay != 0,
+				     .ids = r->ids,
+				     .max = ACT_MAX};
+	struct err e = {0};
+
+	state_read(n->state, read_letters, &found);
+	r->request = request;
+	r->is_replay = in->is_replay;
+	r->is_first = !in->from_id;
+	r->next_id = found.next_id;
+	r->upto_id = found.upto_id;
+	command->letters->ids = r->ids;
+	command->letters->n_ids = r->n = found.n;
+	if (!r->n && r->is_first && !r->next_id)
+		admin_refuse(request, ERR_NOTFOUND,
+			     in->is_replay ? "there are no dead letters that "
+					     "can be replayed"
+					   : "there are no dead letters",
+			     list_hint);
+	else if (!r->n)
+		answer_round(r);
+	else if (admin_propose(n, command, round_done, r, &e))
+		admin_refuse(request, e.code, e.text,
+			     node_propose_hint(e.code));
+	else
+		return; /* round_done has it */
+	free(r);
+}
+
 void admin_letters_act(struct node *n, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *in)
 {
-	struct letters_read r = {.catalog = node_catalog(n),
-				 .arena = &n->admin.arena,
-				 .sync = in->sync,
-				 .is_replay = in->is_replay != 0,
-				 .max = ACT_MAX};
 	Synod__Command__Letters body;
 	Synod__Command__Command command;
 	char text[128];
@@ -154,32 +298,23 @@ void admin_letters_act(struct node *n, struct door_request *request,
 		return;
 	synod__command__letters__init(&body);
 	synod__command__command__init(&command);
-	body.ids = in->ids;
-	body.n_ids = in->n_ids;
-	if (in->all) {
-		r.ids = arena_alloc(r.arena, ACT_MAX * sizeof(r.ids[0]));
-		state_read(n->state, read_letters, &r);
-		body.ids = r.ids;
-		body.n_ids = r.n;
-	}
-	if (body.n_ids == 0 || body.n_ids > ACT_MAX) {
-		admin_refuse(request, in->all ? ERR_NOTFOUND : ERR_LIMIT,
-			     in->all ? in->is_replay
-					       ? "there are no dead letters "
-						 "that can be replayed"
-					       : "there are no dead letters"
-				     : "1 to 1000 dead letters at a time",
-			     "synodctl dlq list");
-		return;
-	}
 	body.is_replay = in->is_replay;
 	body.author = in->author;
 	body.time_us = clock_wall_us(&n->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
 	command.letters = &body;
-	snprintf(text, sizeof(text), "%zu %s%s", body.n_ids,
-		 in->is_replay ? "replayed" : "discarded",
-		 r.next_id ? "; there are more: repeat it" : "");
-	admin_do(n, request, &command,
-		 &(struct admin_deed){text, "synodctl dlq list"});
+	if (in->all) {
+		act_on_all(n, request, in, &command);
+		return;
+	}
+	if (in->n_ids == 0 || in->n_ids > ACT_MAX) {
+		admin_refuse(request, ERR_LIMIT,
+			     "1 to 1000 dead letters at a time", list_hint);
+		return;
+	}
+	body.ids = in->ids;
+	body.n_ids = in->n_ids;
+	snprintf(text, sizeof(text), "%zu %s", body.n_ids,
+		 deed_of(in->is_replay));
+	admin_do(n, request, &command, &(struct admin_deed){text, list_hint});
 }

@@ -22,20 +22,22 @@ int act_ask(struct ctl *c, const Synod__Admin__Request *request,
 	return 0;
 }
 
+void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
+	      const char *name, const char *action)
+{
+	struct cell cells[] = {cell_text(name), cell_text(action),
+			       cell_some(done->index), cell_filled(done->text)};
+	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_row(&c->output, cells);
+}
+
 int act_run(struct ctl *c, const Synod__Admin__Request *request,
 	    const char *name, const char *action)
 {
 	struct link_answer answer;
 	int rc = act_ask(c, request, &answer);
-	if (rc == 0) {
-		const Synod__Admin__DoneResponse *done = answer.response->done;
-		struct cell cells[] = {cell_text(name), cell_text(action),
-				       cell_some(done->index),
-				       cell_filled(done->text)};
-		output_begin(&c->output, columns,
-			     sizeof(columns) / sizeof(columns[0]));
-		output_row(&c->output, cells);
-	}
+	if (rc == 0)
+		act_show(c, answer.response->done, name, action);
 	link_answer_clear(&answer);
 	return rc;
 }

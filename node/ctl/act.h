@@ -8,7 +8,10 @@
  * any case. */
 int act_ask(struct ctl *c, const Synod__Admin__Request *request,
 	    struct link_answer *answer);
-/* The same, shown as a row: what it was done to, what was done. */
+/* As a row: what it was done to, what was done. */
+void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
+	      const char *name, const char *action);
+/* Both. */
 int act_run(struct ctl *c, const Synod__Admin__Request *request,
 	    const char *name, const char *action);
 

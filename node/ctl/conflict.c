@@ -63,6 +63,7 @@ static void ask_list(struct ctl *c, uint64_t from,
 	static Synod__Admin__ConflictsRequest body;
 	synod__admin__conflicts_request__init(&body);
 	body.from_id = from;
+	body.newest = pages_count(c);
 	body.sync = ctl_text(c->n_args > 0 ? c->args[0] : c->options.sync);
 	body.only_open = c->options.is_open;
 	body.kind = ctl_text(c->options.kind);

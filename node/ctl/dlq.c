@@ -52,6 +52,7 @@ static void ask_list(struct ctl *c, uint64_t from,
 	static Synod__Admin__LettersRequest body;
 	synod__admin__letters_request__init(&body);
 	body.from_id = from;
+	body.newest = pages_count(c);
 	body.sync = ctl_text(c->n_args > 0 ? c->args[0] : NULL);
 	request->body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS;
 	request->letters = &body;
@@ -292,6 +293,46 @@ static int confirm(struct ctl *c, const uint64_t *ids)
 	return rc;
 }
 
+/* A node does some at a time, and says where to go on. One of an earlier
+ * version does not: then its own words are shown. */
+static int act_on_all(struct ctl *c, const Synod__Admin__Request *request,
+		      const char *action)
+{
+	Synod__Admin__LettersActRequest *body = request->letters_act;
+	Synod__Admin__DoneResponse all;
+	char text[128];
+	int rc = 0;
+	synod__admin__done_response__init(&all);
+	all.text = text;
+	do {
+		struct link_answer answer;
+		rc = act_ask(c, request, &answer);
+		if (rc == 0) {
+			const Synod__Admin__DoneResponse *done =
+				answer.response->done;
+			all.n_done += done->n_done;
+			all.index = done->index ? done->index : all.index;
+			if (done->upto_id)
+				snprintf(text, sizeof text, "%" PRIu64 " %s",
+					 all.n_done, action);
+			else
+				snprintf(text, sizeof text, "%s", done->text);
+			/* A node that does not move on would be asked for ever.
+			 */
+			body->from_id = done->next_id > body->from_id
+						? done->next_id
+						: 0;
+			body->upto_id = done->upto_id;
+		}
+		link_answer_clear(&answer);
+	} while (rc == 0 && body->from_id);
+	if (rc == 0)
+		act_show(c, &all, "all", action);
+	else if (all.n_done)
+		ctl_note(c, "%s before that", text);
+	return rc;
+}
+
 static int act(struct ctl *c, uint64_t *ids)
 {
 	bool is_replay = c->command->risk != RISK_DESTRUCTIVE;
@@ -309,13 +350,14 @@ static int act(struct ctl *c, uint64_t *ids)
 	body.author = ctl_text(ctl_author(who, sizeof who));
 	request.body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT;
 	request.letters_act = &body;
+	const char *action = is_replay ? "replayed" : "discarded";
 	if (c->options.is_all)
-		snprintf(name, sizeof name, "all");
-	else if (c->n_args == 1)
+		return act_on_all(c, &request, action);
+	if (c->n_args == 1)
 		snprintf(name, sizeof name, "%" PRIu64, ids[0]);
 	else
 		snprintf(name, sizeof name, "%d letters", c->n_args);
-	return act_run(c, &request, name, is_replay ? "replayed" : "discarded");
+	return act_run(c, &request, name, action);
 }
 
 static int run_act(struct ctl *c)

@@ -94,13 +94,18 @@ static void clear(struct pages *p)
 	*p = (struct pages){0};
 }
 
+uint64_t pages_count(const struct ctl *c)
+{
+	if (c->options.is_all)
+		return 0;
+	return c->options.count ? c->options.count : COUNT_DEFAULT;
+}
+
 int pages_list(struct ctl *c, pages_question question, pages_show show,
 	       const char *none)
 {
 	struct pages p;
-	uint64_t count = c->options.is_all  ? 0
-			 : c->options.count ? c->options.count
-					    : COUNT_DEFAULT;
+	uint64_t count = pages_count(c);
 	int rc = read_pages(c, question, count, &p);
 	if (rc == 0)
 		show(c, &p);

@@ -24,6 +24,9 @@ typedef void (*pages_show)(struct ctl *c, const struct pages *p);
 int pages_list(struct ctl *c, pages_question question, pages_show show,
 	       const char *none);
 
+/* How many of the newest the command line asks for; 0: all. */
+uint64_t pages_count(const struct ctl *c);
+
 /* Ask for one. 0, or the exit code. Clear the answer in any case. */
 int pages_one(struct ctl *c, const Synod__Admin__Request *request,
 	      struct link_answer *answer);
