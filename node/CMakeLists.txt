@@ -6,6 +6,7 @@ synod_room(synod_config
     config_derive.c
     config_field.c
     config_man.c
+    config_merge.c
     config_nearest.c
     config_print.c
     config_problem.c

@@ -2,8 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/config_merge.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"
+#include "node/ctl/overview.h"
 
 enum { COUNT_DEFAULT = 20 };
 
@@ -175,10 +177,110 @@ const struct ctl_command command_config_history = {
 	.run = run_history,
 };
 
+/* All that are kept, from this one back. 0, or the exit code. */
+static int read_texts(struct ctl *c, uint32_t newest, struct config_merge *m)
+{
+	Synod__Admin__RevisionsRequest body;
+	bool is_kept = true;
+	int rc = 0;
+	synod__admin__revisions_request__init(&body);
+	body.count = 1;
+	body.with_text = true;
+	for (body.revision = newest; is_kept && body.revision;
+	     body.revision--) {
+		struct link_answer answer = {0};
+		rc = ask(c, &body, &answer);
+		is_kept =
+			rc == 0 && answer.response->revisions->n_revisions > 0;
+		if (is_kept)
+			config_merge_add(
+				m,
+				answer.response->revisions->revisions[0]->text);
+		link_answer_clear(&answer);
+	}
+	return rc;
+}
+
+/* 0, or the exit code: a part of it would be taken for the whole. */
+static int take(struct ctl *c, struct config_merge *m, const char *section,
+		const char *name)
+{
+	struct err e;
+	if (config_merge_take(m, section, name))
+		return 0;
+	err_set(&e, ERR_NOTFOUND,
+		"%s.%s is in force, but its text is older than the %d "
+		"revisions "
+		"that are kept",
+		section, name, LIMIT_REVISIONS);
+	return ctl_fail(c, &e, "apply the text that names it once more");
+}
+
+static int show_merged(struct ctl *c, uint32_t revision, struct config_merge *m)
+{
+	static const struct column columns[] = {
+		{"revision", "REV", COLUMN_NUMBER, 0},
+		{"text", "TEXT", COLUMN_TEXT, 0},
+	};
+	char *text = NULL;
+	size_t len = 0;
+	struct err e;
+	FILE *out = open_memstream(&text, &len);
+	if (!out) {
+		err_set(&e, ERR_NOMEM, "no memory for the text");
+		return ctl_fail(c, &e, NULL);
+	}
+	config_merge_print(m, out);
+	fclose(out);
+	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
+		fputs(text, c->world->out);
+		output_finish(&c->output);
+	} else {
+		struct cell cells[] = {cell_number(revision), cell_text(text)};
+		output_begin(&c->output, columns, N_OF(columns));
+		output_row(&c->output, cells);
+	}
+	free(text);
+	return 0;
+}
+
+static int export_all(struct ctl *c, const Synod__Admin__OverviewResponse *all)
+{
+	struct err e;
+	if (all->revision == 0) {
+		err_set(&e, ERR_NOTFOUND, "nothing was ever declared");
+		return ctl_fail(c, &e, "synodctl config history");
+	}
+	struct config_merge *m = config_merge_new();
+	int rc = read_texts(c, all->revision, m);
+	for (size_t i = 0; rc == 0 && i < all->n_connections; i++)
+		rc = take(c, m, "connections", all->connections[i]->name);
+	for (size_t i = 0; rc == 0 && i < all->n_syncs; i++)
+		rc = take(c, m, "syncs", all->syncs[i]->name);
+	if (rc == 0)
+		rc = show_merged(c, all->revision, m);
+	config_merge_free(m);
+	return rc;
+}
+
+static int run_export_all(struct ctl *c)
+{
+	struct overview o;
+	if (c->n_args > 0)
+		return ctl_usage(c, "--all is of now, not of a revision");
+	int rc = overview_ask(c, NULL, &o);
+	if (rc == 0)
+		rc = export_all(c, o.all);
+	overview_clear(&o);
+	return rc;
+}
+
 static int run_export(struct ctl *c)
 {
 	Synod__Admin__RevisionsRequest body;
 	struct link_answer answer = {0};
+	if (c->options.is_all)
+		return run_export_all(c);
 	synod__admin__revisions_request__init(&body);
 	if (c->n_args > 0 && !read_number(c->args[0], &body.revision))
 		return ctl_usage(c, "'%.32s' is no number of a revision",
@@ -207,8 +309,16 @@ static int run_export(struct ctl *c)
 	return rc;
 }
 
+static const struct ctl_flag export_flags[] = {
+	{.name = "all",
+	 .kind = FLAG_SWITCH,
+	 .doc = "all that is in force, as one text without comments",
+	 .offset = offsetof(struct ctl_options, is_all)},
+	{0},
+};
+
 static const char *const export_examples[] = {
-	"synodctl config export > cluster.yaml",
+	"synodctl config export --all > cluster.yaml",
 	"synodctl config export 35",
 	NULL,
 };
@@ -220,7 +330,8 @@ const struct ctl_command command_config_export = {
 	.summary = "the text of a revision as it was written",
 	.detail = "Without a number that of the newest one. A revision that "
 		  "was applied without --prune may have left more in force "
-		  "than its text names: see config plan.",
+		  "than its text names: --all has that, too.",
+	.flags = export_flags,
 	.examples = export_examples,
 	.risk = RISK_READ,
 	.args_max = 1,

@@ -42,6 +42,10 @@ endforeach()
 foreach(test figures goal http pulse rate retention stats)
   synod_test(node.${test} LABELS unit SOURCES ${test}_test.c NEEDS synod_node)
 endforeach()
+synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
+  NEEDS synod_node)
+synod_test(node.config_merge LABELS unit SOURCES config_merge_test.c
+  NEEDS synod_config)
 synod_test(node.differ LABELS unit
   SOURCES differ_test.c ${PROJECT_SOURCE_DIR}/tests/unit/task/heal_sides.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
