@@ -64,3 +64,15 @@ synod_test(it.upgrade LABELS it TIMEOUT 300
 target_compile_definitions(test_it_upgrade
   PRIVATE SYNODD="$<TARGET_FILE:synodd>")
 add_dependencies(test_it_upgrade synodd)
+
+# What an operator is told, by the real synodctl.
+foreach(test status commands)
+  synod_test(it.${test} LABELS it TIMEOUT 600
+    SOURCES ${test}_test.c operator.c operator.h ${support}
+    NEEDS synod_fleet wire_rig PkgConfig::SQLITE3)
+  target_compile_definitions(test_it_${test}
+    PRIVATE SYNODD="$<TARGET_FILE:synodd>" SYNODCTL="$<TARGET_FILE:synodctl>")
+  add_dependencies(test_it_${test} synodd synodctl)
+  set_tests_properties(it.${test} PROPERTIES ENVIRONMENT
+    "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
+endforeach()
