@@ -422,7 +422,16 @@ static void test_random_worlds_settle(void **state)
 			/* Another leader, asked at the same time, says the
 			 * same; one that comes later moves nothing back. */
 			assert_int_equal(planner_plan(&w.in, again), n);
-			assert_memory_equal(moves, again, n * sizeof(*moves));
+			for (size_t k = 0; k < n; k++) {
+				assert_int_equal(moves[k].task_id,
+						 again[k].task_id);
+				assert_int_equal(moves[k].node_id,
+						 again[k].node_id);
+				assert_int_equal(moves[k].expected_epoch,
+						 again[k].expected_epoch);
+				assert_string_equal(moves[k].reason,
+						    again[k].reason);
+			}
 			take(&w, moves, n);
 			if (rounds++ == 0)
 				check_settled(&w);
