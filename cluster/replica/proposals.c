@@ -38,8 +38,8 @@ static int check_room(struct replica *r, struct bytes payload, struct err *e)
 			       LIMIT_ENTRY_BYTES);
 	if (ps->is_full && !(r->cfg.is_vital && r->cfg.is_vital(payload)))
 		return err_set(e, ERR_FULL,
-			       "the log's quota is nearly used up; raise "
-			       "limits.log or let retention free some");
+			       "the log's quota is nearly used up, or its disk "
+			       "is full; synodctl status says which");
 	if (ps->n_owned >= LIMIT_PROPOSALS_COUNT ||
 	    ps->owned_bytes + bytes > LIMIT_PROPOSALS_BYTES)
 		return err_set(e, ERR_BUSY, "too many proposals are under way");
