@@ -316,9 +316,8 @@ static int end_older(struct my_session *s, const struct place *p, struct err *e)
 	return s->is_broken ? error : 0;
 }
 
-/* Is there another table of ours in the connection's own database? */
-static int has_former(struct my_session *s, const struct my_options *o,
-		      bool *out, struct err *e)
+int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
+			     bool *out, struct err *e)
 {
 	*out = false;
 	if (strcasecmp(my_options_schema(o), o->database) == 0)
@@ -357,7 +356,7 @@ int my_checkpoint_take(struct my_session *s, const struct my_options *o,
 	const struct place own = {o->database, t};
 	bool is_moved;
 
-	int error = has_former(s, o, &is_moved, e);
+	int error = my_checkpoint_has_former(s, o, &is_moved, e);
 	if (!error)
 		error = my_session_run(s, briefly, e);
 	if (error)

@@ -26,6 +26,9 @@ const char *my_checkpoint_repair(const struct my_options *o,
 				 struct arena *arena);
 int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 			 bool *out, struct err *e);
+/* Is there another table of ours in the connection's own database? */
+int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
+			     bool *out, struct err *e);
 
 /* The fence: our epoch into the task's row, which is made when it is not there,
  * or brought from the connection's own database where the table has left that.

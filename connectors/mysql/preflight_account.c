@@ -181,6 +181,33 @@ static int check_grants(const struct my_preflight *p, struct err *e)
 	return error;
 }
 
+static int check_former(const struct my_preflight *p, struct err *e)
+{
+	const struct my_schema_table t = {.database = p->options->database,
+					  .name = MY_CHECKPOINT_TABLE};
+	struct my_sql missing, script;
+	bool is_there;
+
+	int error =
+		my_checkpoint_has_former(p->session, p->options, &is_there, e);
+	if (error || !is_there)
+		return error;
+	my_sql_init(&missing);
+	error = note_missing(p, "DROP", &t, &missing, e);
+	if (!error && missing.len) {
+		my_sql_init(&script);
+		grant(p, "DROP", &t, &script);
+		connector_find(p->findings, false, NULL,
+			       my_preflight_finish(p, &script),
+			       "our table moves to %s, and account %s may not "
+			       "drop the one that is left in %s",
+			       p->options->schema, p->options->user,
+			       t.database);
+	}
+	my_sql_free(&missing);
+	return error;
+}
+
 /* -- as a replica -----------------------------------------------------------
  */
 static void say_same_id(const struct my_preflight *p, const char *who)
@@ -228,5 +255,7 @@ int my_preflight_account(const struct my_preflight *p, struct err *e)
 
 	if (!error && my_preflight_is_source(p))
 		error = check_id(p, e);
+	if (!error && my_preflight_is_target(p))
+		error = check_former(p, e);
 	return error ? error : check_grants(p, e);
 }

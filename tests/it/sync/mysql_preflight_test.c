@@ -453,6 +453,18 @@ static void test_preflight_knows_json_by_the_least_account(void **state)
 	mysql_rig_close(&rig);
 }
 
+static void test_preflight_lets_our_former_table_be_dropped(void **state)
+{
+	open_with("former",
+		  "create table t(id int primary key, a int); create table "
+		  "_synod_checkpoint(task int); revoke drop on former.* from "
+		  "u_former; grant all on apart.* to u_former");
+	assert_clean();
+	mysql_rig_option(&rig, "schema", "apart");
+	assert_repairs("may not drop the one that is left in former", false);
+	mysql_rig_close(&rig);
+}
+
 static void test_preflight_counts_what_roles_may(void **state)
 {
 	open_with("roles", "create table t(id int primary key, a int)");
@@ -600,6 +612,8 @@ int main(void)
 		cmocka_unit_test(test_preflight_opens_the_database),
 		cmocka_unit_test(
 			test_preflight_knows_json_by_the_least_account),
+		cmocka_unit_test(
+			test_preflight_lets_our_former_table_be_dropped),
 		cmocka_unit_test(test_preflight_counts_what_roles_may),
 		cmocka_unit_test(
 			test_login_is_encrypted_where_that_is_asked_for),

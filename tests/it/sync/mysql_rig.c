@@ -38,7 +38,7 @@ void mysql_rig_end(void)
 	shared = NULL;
 }
 
-static void set_option(struct mysql_rig *r, const char *name, const char *value)
+void mysql_rig_option(struct mysql_rig *r, const char *name, const char *value)
 {
 	size_t n = r->connection.n_options++;
 
@@ -172,11 +172,11 @@ void mysql_rig_open(struct mysql_rig *r, const char *database)
 	r->connection.type = arena_strdup(
 		&r->arena, my_server_is_mysql() ? "mysql" : "mariadb");
 	r->connection.options = r->option_list;
-	set_option(r, "host", my_server_host(r->server));
-	set_option(r, "port", r->port);
-	set_option(r, "database", r->database);
-	set_option(r, "user", r->user);
-	set_option(r, "password", "secret");
+	mysql_rig_option(r, "host", my_server_host(r->server));
+	mysql_rig_option(r, "port", r->port);
+	mysql_rig_option(r, "database", r->database);
+	mysql_rig_option(r, "user", r->user);
+	mysql_rig_option(r, "password", "secret");
 	r->target = (struct connector_target){.connection = &r->connection,
 					      .cluster = cluster};
 }

@@ -46,6 +46,8 @@ void mysql_rig_end(void);
  * binlog. */
 void mysql_rig_open(struct mysql_rig *r, const char *database);
 void mysql_rig_close(struct mysql_rig *r);
+/* One more of its connection. */
+void mysql_rig_option(struct mysql_rig *r, const char *name, const char *value);
 /* As the administrator. */
 void mysql_rig_run(struct mysql_rig *r, const char *sql);
 /* The first value of the answer, until the next call. */
