@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "base/arena.h"
@@ -187,6 +188,23 @@ void capture_figures_clock(struct capture_figures *f, int64_t asked_us,
 		return;
 	f->has_clock = true;
 	f->clock_ahead_us = source_us - (asked_us + took_us / 2);
+}
+
+bool connector_is_lock_name(const char *name)
+{
+	static const char *const names[] = {"version", "lockversion",
+					    "rowversion", "optlock"};
+	char plain[16];
+	size_t n = 0;
+
+	for (; *name && n + 1 < sizeof plain; name++)
+		if (*name != '_')
+			plain[n++] = *name;
+	plain[n] = '\0';
+	for (size_t i = 0; i < sizeof names / sizeof *names && !*name; i++)
+		if (strcasecmp(plain, names[i]) == 0)
+			return true;
+	return false;
 }
 
 bool capture_is_paused(const struct capture_setup *s, uint32_t table_id)

@@ -207,6 +207,10 @@ void connector_find_mark(struct connector_findings *f, unsigned marks);
 
 struct capture_handle;
 struct apply_handle;
+/* As frameworks call the number by which an application knows that nobody has
+ * changed a row since it was read: "lock_version", "lockVersion". */
+bool connector_is_lock_name(const char *name);
+
 struct refs;
 
 /* -- capture -----------------------------------------------------------------

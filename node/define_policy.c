@@ -2,7 +2,6 @@
  * else, and of single fields. */
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "cluster/core/definition.h"
 #include "cluster/core/merge.h"
@@ -248,25 +247,6 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 }
 
 /* -- optimistic locks ------------------------------------------------------ */
-/* As frameworks call the number by which an application knows that nobody has
- * changed a row since it was read: "lock_version", "lockVersion". */
-static bool is_lock_name(const char *name)
-{
-	static const char *const names[] = {"version", "lockversion",
-					    "rowversion", "optlock"};
-	char plain[16];
-	size_t n = 0;
-
-	for (; *name && n + 1 < sizeof plain; name++)
-		if (*name != '_')
-			plain[n++] = *name;
-	plain[n] = '\0';
-	for (size_t i = 0; i < sizeof names / sizeof *names && !*name; i++)
-		if (strcasecmp(plain, names[i]) == 0)
-			return true;
-	return false;
-}
-
 /* It has to be known what each side counted from. */
 static bool is_counted(const struct work *w)
 {
@@ -290,7 +270,7 @@ static void count_locks(struct work *w)
 		Synod__Definition__Field *f = w->table->fields[i];
 
 		if (f->policy || f->authority_id || f->is_retired ||
-		    !is_lock_name(f->name) ||
+		    !connector_is_lock_name(f->name) ||
 		    definition_rule_refused(&rule, w->table, f))
 			continue;
 		f->policy = make_policy(w->c);

@@ -17,14 +17,15 @@ int pg_identity_is_ours(struct session *s, const struct schema_table *t,
 		"to_jsonb(r) ->> 'prattrs' is not null",
 		1,
 		{oid}};
-	bool has_large = false, has_generated = false;
+	bool is_wanted = false, has_generated = false;
 	PGresult *r = NULL;
 
 	for (size_t i = 0; i < t->n; i++) {
-		has_large |= t->columns[i].is_extended;
+		is_wanted |= t->columns[i].is_extended ||
+			     connector_is_lock_name(t->columns[i].name);
 		has_generated |= t->columns[i].is_generated;
 	}
-	if (!has_large || has_generated || !t->is_owned || t->kind != 'r' ||
+	if (!is_wanted || has_generated || !t->is_owned || t->kind != 'r' ||
 	    t->identity != 'd' || !t->identity_has_key)
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);

@@ -1,14 +1,15 @@
 /* Identity: an update leaves out large values that it did not change, unless
- * its table has REPLICA IDENTITY FULL, and a two-way sync needs whole rows.
- * Where the table is our role's own, and that cannot harm the application,
- * nobody is asked for it: so a table that a migration brings joins by itself.
- * One thread. */
+ * its table has REPLICA IDENTITY FULL, and a two-way sync needs whole rows. An
+ * optimistic lock needs what it counted from. Where the table is our role's
+ * own, and that cannot harm the application, nobody is asked for it: so a table
+ * that a migration brings joins by itself. One thread. */
 #ifndef CONNECTORS_POSTGRES_IDENTITY_H
 #define CONNECTORS_POSTGRES_IDENTITY_H
 
 #include "connectors/postgres/schema.h"
 
-/* 1: the table has large values, lacks it, and may get it from us; 0: no. */
+/* 1: the table has large values or such a lock, lacks it, and may get it from
+ * us; 0: no. */
 int pg_identity_is_ours(struct session *s, const struct schema_table *t,
 			struct err *e);
 /* Give it to those whose definition counts on it (Side.tells_before). Who holds

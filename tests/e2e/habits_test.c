@@ -181,6 +181,23 @@ static void test_a_locked_table_is_named(void **state)
 	rig_close(&r);
 }
 
+/* Nothing else in it asks for old values. */
+static void test_the_lock_of_a_narrow_table_counts_both(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
+	rig_run_both(&r,
+		     "CREATE TABLE t (id INT PRIMARY KEY, lock_version INT)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, 0)");
+	load(&r, ALL);
+	write_apart(&r, "UPDATE t SET lock_version = 1",
+		    "UPDATE t SET lock_version = 2");
+	acts_wait_number(&r.stage, &r.a, "SELECT lock_version FROM t", 3);
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	rig_close(&r);
+}
+
 static void test_json_of_two_sqlite_files_is_united(void **state)
 {
 	struct rig r;
@@ -263,6 +280,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_column_that_gets_another_type_loses_nothing),
 		cmocka_unit_test(test_a_locked_table_is_named),
+		cmocka_unit_test(test_the_lock_of_a_narrow_table_counts_both),
 		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
 		cmocka_unit_test(test_global_settings_of_mariadb_do_no_harm),
 	};
