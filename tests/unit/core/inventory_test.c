@@ -16,10 +16,11 @@ enum { WEST = 1, EAST = 2, OLD = 1, CALM = 2, BACK = 3 };
 
 static void revise(struct machine *m, uint32_t table_id, uint32_t inventory_id)
 {
-	Synod__Definition__Copy copy = SYNOD__DEFINITION__COPY__INIT;
+	Synod__Definition__Copy copy;
 	Synod__Definition__Copy *copies[] = {&copy};
 	struct declare d;
 
+	synod__definition__copy__init(&copy);
 	declare_init(&d);
 	declare_connection(&d, WEST, "west");
 	declare_connection(&d, EAST, "east");
@@ -136,9 +137,10 @@ static void test_a_first_piece_ends_what_an_earlier_try_left(void **state)
 
 static void pause_blind(struct machine *m, uint32_t id)
 {
-	Synod__Command__Pause body = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause body;
 	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
+	synod__command__pause__init(&body);
 	body.sync_id = 1;
 	body.table_id = OLD;
 	body.is_paused = true;
