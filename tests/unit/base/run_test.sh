@@ -11,6 +11,7 @@ cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
 echo 'mysql_install() { :; }' >"$dir/tests/mysql.sh"
 echo 'mariadb_install() { :; }' >"$dir/tests/mariadb.sh"
+echo 'postgres_install() { :; }' >"$dir/tests/postgres.sh"
 cat >"$dir/CMakePresets.json" <<'END'
 { "version": 6,
   "configurePresets": [ { "name": "release", "generator": "Ninja",
