@@ -127,6 +127,25 @@ int my_apply_columns(const struct apply_handle *h, struct my_apply_target *t,
 	return error;
 }
 
+/* Newer ones do; since when is not told, so it is tried. */
+static int ask_doubles(struct apply_handle *h, struct my_apply_target *t,
+		       struct err *e)
+{
+	char text[8];
+	bool has_json = false;
+
+	for (size_t i = 0; i < t->table->table->n_fields; i++)
+		has_json |= t->limits[i].is_in_doubles;
+	if (!has_json)
+		return 0;
+	int error = my_session_text(&h->session,
+				    "SELECT CAST('0.14961525485815041' AS "
+				    "JSON) + 0e0 = 0.14961525485815041e0",
+				    text, sizeof text, e);
+	t->reads_doubles = !error && strcmp(text, "1") == 0;
+	return error;
+}
+
 static int read_target(struct apply_handle *h, size_t i, struct err *e)
 {
 	struct my_apply_target *t = &h->targets[i];
@@ -149,6 +168,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	if (error)
 		return error;
 	error = my_apply_columns(h, t, arena, e);
+	if (!error)
+		error = ask_doubles(h, t, e);
 	t->gives_numbers = my_numbers_of(t->table, &t->schema, &t->numbers);
 	if (error || !t->table->is_two_way)
 		return error;

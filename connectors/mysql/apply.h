@@ -52,8 +52,9 @@ struct my_apply_target {
 		*columns;     /* one a field; NULL: retired */
 	struct limit *limits; /* what each of them holds */
 	size_t n_keys;
-	bool has_folds; /* a key in which different texts may be one */
-	bool is_lossy;  /* some field may be rounded */
+	bool has_folds;     /* a key in which different texts may be one */
+	bool is_lossy;      /* some field may be rounded */
+	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	struct my_apply_heirs heirs;
 	const char *
 		*spares;    /* one a field, apply_yield.c; NULL: not read yet */

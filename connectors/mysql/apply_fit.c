@@ -12,6 +12,7 @@ static int read_table(struct apply_handle *h, const struct my_apply_target *t,
 		      struct err *e)
 {
 	out->table = t->table;
+	out->reads_doubles = t->reads_doubles;
 	int error = my_schema_read(&h->session, t->table->side->table, arena,
 				   &out->schema, e);
 	if (!error)

@@ -71,7 +71,8 @@ static int literal(const struct my_apply_target *t, size_t i,
 	const char *native = t->columns[i]->native;
 	struct value_buf buf = {0};
 
-	if (!t->limits[i].is_in_doubles || v->state != VALUE_SET)
+	if (!t->limits[i].is_in_doubles || t->reads_doubles ||
+	    v->state != VALUE_SET)
 		return my_types_literal(sql, native, v, e);
 	int error = my_json_spell(v->bytes, &buf, e);
 	const struct value spelled = {.state = VALUE_SET,
