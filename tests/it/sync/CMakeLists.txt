@@ -28,8 +28,10 @@ endfunction()
 # In each push, of the oldest and the newest, what reads streams and catalogs.
 foreach(version 13 14 16 17 18)
   foreach(noun ${nouns})
-    # These use types, settings and figures that came with 14.
-    if("${version}_${noun}" MATCHES "^13_(differential|follow|pieces|spans)$")
+    # These use types, settings and figures that came with 14; and the
+    # other decoder leaves out empty transactions, as ours does from 15 on.
+    if("${version}_${noun}" MATCHES
+       "^(13_(follow|pieces|spans)|1[34]_differential)$")
       continue()
     endif()
     set(labels it nightly)

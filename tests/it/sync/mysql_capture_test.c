@@ -517,7 +517,7 @@ static void test_capture_passes_a_purge_of_what_it_had(void **state)
 /* MySQL, from 8.3 on: a kind of event that the client library does not know. */
 static void test_capture_passes_gtids_with_tags(void **state)
 {
-	if (!my_server_is_mysql())
+	if (mysql_rig_mysql(mysql_rig_server(NULL)) < 80300)
 		skip();
 	mysql_rig_open(&rig, "tagged");
 	mysql_rig_run(&rig, "create table t(id int primary key, a int)");

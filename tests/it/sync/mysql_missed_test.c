@@ -190,6 +190,8 @@ static void test_missed_changes_heal_behind_a_load(void **state)
  * may be on their way to where that is there again. */
 static void test_rows_that_go_behind_a_load_are_missed(void **state)
 {
+	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
+		skip();
 	mysql_rig_open(&rig, "cascades");
 	mysql_rig_run(
 		&rig,

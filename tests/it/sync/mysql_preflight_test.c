@@ -141,8 +141,7 @@ static void test_preflight_sees_how_long_rds_keeps_the_binlog(void **state)
 		      "('binlog retention hours', null); grant select on "
 		      "mysql.rds_configuration to u_managed; create procedure "
 		      "mysql.rds_set_configuration(n varchar(60), v int) "
-		      "update mysql.rds_configuration set value = v where name "
-		      "= n");
+		      "update mysql.rds_configuration set value = v");
 	assert_repairs("for no hours", false);
 	mysql_rig_run(&rig, "set global binlog_row_image = minimal");
 	check();
@@ -175,6 +174,10 @@ static void test_preflight_repairs_tables(void **state)
 		char name[16];
 		if (my_server_is_mysql() &&
 		    strstr(cases[i].table, "versioning"))
+			continue;
+		if (mysql_rig_mysql(mysql_rig_server(NULL)) >=
+			    MYSQL_RIG_TELLS_CASCADES &&
+		    strstr(cases[i].table, "cascade"))
 			continue;
 		snprintf(name, sizeof name, "tables%zu", i);
 		open_with(name, cases[i].table);

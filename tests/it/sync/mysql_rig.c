@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "connectors/mysql/flavour.h"
 #include "tests/unit/proto/told.h"
 
 static struct my_server *shared;
@@ -66,16 +67,18 @@ static const struct {
 	{"reset master", "reset binary logs and gtids", false},
 };
 
-static bool is_renaming(struct mysql_rig *r)
+unsigned mysql_rig_mysql(struct my_server *server)
 {
 	static char version[MY_SERVER_TEXT_MAX];
 	struct err e;
 
-	if (my_server_is_mysql() && !version[0])
-		must(my_server_text(r->server, NULL, "select version()",
-				    version, &e),
+	if (!my_server_is_mysql())
+		return 0;
+	if (!version[0])
+		must(my_server_text(server, NULL, "select version()", version,
+				    &e),
 		     &e);
-	return my_server_is_mysql() && strncmp(version, "8.0", 3) != 0;
+	return my_flavour_of(version).version;
 }
 
 /* One word or phrase of MariaDB in MySQL's; how long it was, or 0. */
@@ -105,7 +108,7 @@ static int translate_one(const char *sql, bool is_new, FILE *out)
 /* The tests speak MariaDB. Free it. */
 static char *translate(struct mysql_rig *r, const char *sql)
 {
-	bool is_new = is_renaming(r);
+	bool is_new = mysql_rig_mysql(r->server) >= 80100;
 	char *text = NULL;
 	size_t len;
 

@@ -41,6 +41,10 @@ struct mysql_rig {
 /* Made by the first rig of the program; closed by mysql_rig_end. */
 struct my_server *mysql_rig_server(const char *conf);
 void mysql_rig_end(void);
+/* Its version, 80406; 0: it is a MariaDB. */
+unsigned mysql_rig_mysql(struct my_server *server);
+/* From here on the binlog has what foreign keys do. */
+enum { MYSQL_RIG_TELLS_CASCADES = 90600 };
 
 /* A database of its own, and a plain account that may do all in it and read the
  * binlog. */
