@@ -126,11 +126,11 @@ static int is_rebuilt(struct capture_handle *h, uint32_t table_id,
 		return 0;
 	while (s->paused[i] != table_id)
 		i++;
-	int error = pg_schema_read(&h->side, s->paused_names[i],
-				   &h->schema_arena, &t, e);
-	if (!error)
-		return is_renamed_copy(h, &t, e);
-	return error == ERR_NOTFOUND || error == ERR_SCHEMA ? 0 : error;
+	int rc = pg_schema_read(&h->side, s->paused_names[i], &h->schema_arena,
+				&t, e);
+	if (!rc)
+		rc = is_renamed_copy(h, &t, e);
+	return rc == ERR_NOTFOUND || rc == ERR_PERMISSION ? 0 : rc;
 }
 
 /* Before the publication forgets what is paused. */
