@@ -323,6 +323,8 @@ static void test_of_several_hosts_the_primary_is_read(void **state)
 	rig.options[0].value = hosts;
 
 	mysql_rig_start(&rig, 10);
+	mysql_rig_run(&rig, "insert into t values (1)");
+	mysql_rig_expect(&rig, "local put 7 1\n");
 	on(servers[0], "set global read_only = 1");
 	for (int i = 0; n >= 0 && i < MYSQL_RIG_WAIT_MS / 100; i++)
 		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 100, &e);
