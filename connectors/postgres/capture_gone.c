@@ -63,7 +63,6 @@ static int is_renamed_copy(struct capture_handle *h,
 			   const struct schema_table *t, struct err *e)
 {
 	struct sql sql;
-	PGresult *r;
 
 	if (!t->can_select)
 		return 0;
@@ -75,13 +74,8 @@ static int is_renamed_copy(struct capture_handle *h,
 		   " and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
 		   "r.cmin::text::bigint) limit 1",
 		   t->oid);
-	const struct session_call call = {.sql = sql.text};
-	int error = pg_session_call(&h->side, &call, &r, e);
+	int n = pg_session_count(&h->side, sql.text, e);
 	pg_sql_free(&sql);
-	if (error)
-		return error;
-	int n = PQntuples(r);
-	PQclear(r);
 	return n;
 }
 

@@ -258,16 +258,14 @@ static int set_newer(struct session *s, struct err *e)
  * and hands what we set later to its other clients. */
 static int check_own(struct session *s, const char *host, struct err *e)
 {
-	const struct session_call call = {
-		.sql = "select where pg_catalog.current_setting('search_path') "
-		       "operator(pg_catalog.=) ''"};
-	PGresult *r;
+	int n = pg_session_count(
+		s,
+		"select where pg_catalog.current_setting('search_path') "
+		"operator(pg_catalog.=) ''",
+		e);
 
-	int error = pg_session_call(s, &call, &r, e);
-	if (error)
-		return error;
-	int n = PQntuples(r);
-	PQclear(r);
+	if (n < 0)
+		return n;
 	return n ? 0 : err_set(e, ERR_INVALID, "%s: %s", host, pooler_way);
 }
 
@@ -554,4 +552,17 @@ int pg_session_run(struct session *s, const char *sql, struct err *e)
 	if (!PQsendQuery(s->conn, sql))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
 	return collect(s, what, NULL, e);
+}
+
+int pg_session_count(struct session *s, const char *sql, struct err *e)
+{
+	const struct session_call call = {.sql = sql};
+	PGresult *r = NULL;
+
+	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return error;
+	int n = PQntuples(r);
+	PQclear(r);
+	return n;
 }

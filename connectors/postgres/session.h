@@ -81,6 +81,8 @@ static inline void pg_session_forget_kept(struct session *s)
 }
 /* Several statements in one, without parameters. */
 int pg_session_run(struct session *s, const char *sql, struct err *e);
+/* How many rows a query gives, or an error. */
+int pg_session_count(struct session *s, const char *sql, struct err *e);
 
 /* -- for those that drive libpq themselves (stream, pipeline) ---------------
  */

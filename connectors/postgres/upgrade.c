@@ -17,7 +17,6 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 {
 	const struct publication_plan *plan = p->publication;
 	struct sql sql;
-	PGresult *r;
 
 	if (p->now->lsn < p->at->lsn)
 		return 0;
@@ -37,12 +36,7 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 			   UPGRADE_ROWS);
 	}
 	pg_sql_add(&sql, ")");
-	const struct session_call call = {.sql = sql.text};
-	int error = pg_session_call(s, &call, &r, e);
+	int n = pg_session_count(s, sql.text, e);
 	pg_sql_free(&sql);
-	if (error)
-		return error;
-	int n = PQntuples(r);
-	PQclear(r);
 	return n;
 }
