@@ -8,7 +8,7 @@
 #include "node/task/compare_row.h"
 
 struct inventory {
-	struct value_buf digests; /* compare_digest of each, as in the log */
+	struct value_buf digests; /* as in the log */
 };
 
 /* Rows come in any order, from the state or one by one; then it is sorted,
