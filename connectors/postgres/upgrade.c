@@ -2,7 +2,8 @@
  * Within its first few transactions it updates each row of pg_class in the new
  * cluster (set_frozenxids, src/bin/pg_upgrade/pg_upgrade.c), also those that
  * keep the number 1 of initdb for ever elsewhere. So they tell where the old
- * cluster had ended. */
+ * cluster had ended, but for a few transactions. To the very one it is told
+ * by template0, which is frozen up to there until it is vacuumed. */
 #include "connectors/postgres/upgrade.h"
 
 #include <inttypes.h>
@@ -21,11 +22,15 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 	if (p->now->lsn < p->at->lsn)
 		return 0;
 	pg_sql_init(&sql);
-	pg_sql_add(&sql,
-		   "select from (select max(age(xmin)) as age from pg_class "
-		   "where relkind = 't' and oid < 10000) u where u.age < "
-		   "age('%" PRIu32 "'::xid) and (false",
-		   p->at->anchor.xid);
+	pg_sql_add(
+		&sql,
+		"select from (select max(age(xmin)) as age from pg_class "
+		"where relkind = 't' and oid < 10000) u where u.age < "
+		"age('%" PRIu32
+		"'::xid) and not exists (select from pg_database where datname "
+		"= 'template0' and age(datfrozenxid) >= age('%" PRIu32
+		"'::xid)) and (false",
+		p->at->anchor.xid, p->at->anchor.xid);
 	/* Rows of a dump are younger than the cluster that it was read into. */
 	for (size_t i = 0; i < plan->n && i < UPGRADE_TABLES; i++) {
 		if (!plan->tables[i].can_select)
