@@ -238,6 +238,7 @@ struct capture_loading {
 enum { CAPTURE_LOADING_MAX = 16 };
 struct capture_figures {
 	bool is_connected;
+	bool is_promoted;        /* it began at a server that took over */
 	int64_t position_us;     /* commit time of the newest change read */
 	uint64_t retained_bytes; /* what the source keeps for us */
 	/* The source's clock, that its commits are stamped by, minus this
@@ -260,6 +261,22 @@ struct capture_figures {
 struct capture_healing {
 	uint32_t table_id;
 	bool is_restore; /* TXN_RESTORE instead of TXN_HEAL */
+	bool lacks_tail; /* see capture_leave_tail */
+};
+
+/* What a capture has told, for a source that may lack the end of it. */
+struct capture_past {
+	void *ctx;
+	/* Shows its batches, the newest first, until the source has one. False:
+	 * the log does not reach back so far, or that is too much. */
+	bool (*look_back)(void *ctx,
+			  bool (*has)(void *arg, struct bytes position,
+				      struct bytes writers),
+			  void *arg);
+	/* The connector's answers. Writers behind this one came when the source
+	 * had taken over; 0: its rows do not say who wrote them. */
+	uint64_t writer;
+	bool is_again; /* a table still lacked an earlier tail */
 };
 
 /* Rows that a capture is to look up. */
@@ -273,6 +290,8 @@ struct capture_probe {
 	/* What others have of them counts, whatever the table's state: they
 	 * are given as TXN_RESTORE. */
 	bool are_lost;
+	/* Not 0, capture_past.writer: those are that nobody wrote behind it. */
+	uint64_t writer;
 };
 
 /* What becomes of a CHANGE_SPAN that a target has not written. */
@@ -525,6 +544,14 @@ struct connector {
 	int (*capture_leave_gap)(struct capture_handle *h,
 				 struct bytes position, struct value_buf *out,
 				 bool *is_restore, struct err *e);
+	/* In front of that. 1: the source is a standby that took over without
+	 * the end of what was told; out is where to go on, at best where it
+	 * left the other one, and its tables heal and lack a tail. 0: it is
+	 * none. NULL: this kind has no standbys. */
+	int (*capture_leave_tail)(struct capture_handle *h,
+				  struct bytes position,
+				  struct capture_past *past,
+				  struct value_buf *out, struct err *e);
 	/* Tables that heal, as the position says; at most max. Between start
 	 * and close. */
 	size_t (*capture_healing)(struct capture_handle *h,

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/outcome.h"
 #include "node/runner_task.h"
 
 enum {
@@ -14,7 +15,7 @@ enum {
 struct runner_entry {
 	uint64_t index;
 	uint32_t source_id;
-	bool is_batch, is_replay;
+	bool is_batch, is_replay, is_own_gap;
 	size_t changes_at, changes_len, outcome_at, outcome_len;
 	size_t writers_at, writers_len;
 };
@@ -122,9 +123,11 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		entry.source_id = task_connection(v.batch.task_id);
 	bool is_wanted = entry.outcome_len ||
 			 (entry.is_batch && is_of_our_sync(t, entry.source_id));
-	bool is_told = entry.is_batch && v.batch.writers.len &&
+	bool is_told = entry.is_batch &&
+		       (v.batch.writers.len || v.batch.is_behind_gap) &&
 		       entry.source_id == task_connection(t->id);
 	if (is_told) {
+		entry.is_own_gap = v.batch.is_behind_gap;
 		entry.writers_at = keep(w, (struct bytes){v.batch.writers.data,
 							  v.batch.writers.len});
 		entry.writers_len = v.batch.writers.len;
@@ -189,6 +192,7 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 		.index = entry->index,
 		.is_batch = entry->is_batch,
 		.is_replay = entry->is_replay,
+		.is_own_gap = entry->is_own_gap,
 		.source_id = entry->source_id,
 		.changes = slice(w, entry->changes_at, entry->changes_len),
 		.outcome = slice(w, entry->outcome_at, entry->outcome_len),
@@ -235,4 +239,58 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		return 1;
 	*upto = w->to;
 	return 0;
+}
+
+/* -- batches, for a capture -------------------------------------------------
+ */
+static bool has_counted(struct runner_task *t, uint64_t index)
+{
+	struct runner_entry entry = {.index = index};
+	struct delivery_reader r;
+
+	t->window.len = 0;
+	find_outcome(t, &entry);
+	const struct delivery_source source = {
+		.outcome =
+			slice(&t->window, entry.outcome_at, entry.outcome_len)};
+	return delivery_begin(&r, t->spec.catalog, &source) == 0 && !r.is_void;
+}
+
+static void lend_batch(struct runner_task *t, const struct log_entry *entry,
+		       void (*take)(void *arg, const Synod__Command__Batch *b),
+		       void *arg)
+{
+	struct command_view v;
+
+	if (entry->type != LOG_COMMAND ||
+	    command_view_open(&v, (struct bytes){entry->data, entry->len},
+			      NULL))
+		return;
+	if (v.kind == COMMAND_BATCH && has_counted(t, entry->index))
+		take(arg, &v.batch);
+	command_view_clear(&v);
+}
+
+int runner_batch(void *ctx, uint64_t index,
+		 void (*take)(void *arg, const Synod__Command__Batch *b),
+		 void *arg)
+{
+	struct runner_task *t = ctx;
+	struct log_reader reader;
+	struct log_entry entry;
+
+	if (index <= atomic_load(&t->node->machine.decided.floor))
+		return ERR_NOTFOUND;
+	pthread_rwlock_rdlock(&t->node->runner.stores);
+	int rc = log_read_begin(t->node->log, &reader, NULL);
+	if (rc == 0) {
+		rc = log_read(&reader, index, &entry, NULL);
+		if (rc == 0)
+			lend_batch(t, &entry, take, arg);
+		log_read_end(&reader);
+	}
+	pthread_rwlock_unlock(&t->node->runner.stores);
+	if (index % WINDOW_ENTRIES == 0)
+		mapped_look(t->node);
+	return rc;
 }

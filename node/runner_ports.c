@@ -673,6 +673,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.stranded = port_stranded,
 		.overtaken = port_overtaken,
 		.told = runner_told,
+		.batch = runner_batch,
 		.is_paused = port_is_paused,
 		.is_blind = port_is_blind,
 		.may_load = port_may_load,

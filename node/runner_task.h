@@ -146,6 +146,9 @@ int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
 uint64_t runner_decided(void *ctx);
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		      uint64_t *upto, struct err *e);
+int runner_batch(void *ctx, uint64_t index,
+		 void (*take)(void *arg, const Synod__Command__Batch *b),
+		 void *arg);
 void runner_window_free(struct runner_window *w);
 
 /* -- runner_report.c: what the cluster hears of it ---------------------------

@@ -87,6 +87,15 @@ void change_begin(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
 	w->cargo_bytes_before = w->cargo.bytes;
 }
 
+void change_turn(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
+{
+	if (w->is_open && w->kind == kind)
+		return;
+	if (w->is_open)
+		change_end(w);
+	change_begin(w, kind, stamp_us);
+}
+
 static bool is_whole(enum change_op op)
 {
 	return op == CHANGE_PUT || op == CHANGE_READ;

@@ -162,6 +162,8 @@ void change_writer_replace(struct change_writer *w, struct change_writer *by);
  * RESTORE. */
 void change_begin(struct change_writer *w, enum txn_kind kind,
 		  int64_t stamp_us);
+/* Likewise, unless one of this kind is open; one of another kind ends. */
+void change_turn(struct change_writer *w, enum txn_kind kind, int64_t stamp_us);
 /* Within a transaction. A row that has a value of VALUE_UNREAD, or takes more
  * than change_row_max, becomes UNREAD: the one place where that is decided.
  */

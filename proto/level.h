@@ -70,7 +70,9 @@ enum {
 	/* Our table in MariaDB may stand in another database. */
 	LEVEL_SCHEMA_APART = 3,
 	/* Its positions say where XA transactions were prepared. */
-	LEVEL_PREPARED = 3
+	LEVEL_PREPARED = 3,
+	/* A batch says that it leaves a gap, and what a standby lacks. */
+	LEVEL_TAIL = 3
 };
 
 /* What this program does not know at all. */

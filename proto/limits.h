@@ -268,6 +268,15 @@ enum {
 /* Keys of rows that a capture shall look up. Beyond: ERR_BUSY. */
 #define LIMIT_PROBE_BYTES ((size_t)1 << 20)
 
+enum {
+	/* Changes that a promoted standby lacks, and gets back one by one.
+	 * Beyond, it counts as an older copy. */
+	LIMIT_TAIL_CHANGES = 1000000,
+	/* Deletes among them are repeated there if the first one is no older.
+	 * Else it may be a backup that somebody chose for these rows. */
+	LIMIT_TAIL_DELETES_S = 600,
+};
+
 /* -- the ledger ------------------------------------------------------------ */
 enum {
 	/* Decided conflicts and discarded letters kept; open ones always. */

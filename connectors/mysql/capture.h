@@ -141,6 +141,9 @@ int my_capture_confirm(struct capture_handle *h, struct bytes position,
 int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);
+int my_capture_leave_tail(struct capture_handle *h, struct bytes position,
+			  struct capture_past *past, struct value_buf *out,
+			  struct err *e);
 size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
 int my_capture_probe(struct capture_handle *h,
@@ -201,6 +204,16 @@ int my_capture_look_at_place(struct capture_handle *h, uint64_t *out,
  * one of that server. ERR_GAP. */
 int my_capture_find_place(struct capture_handle *h, struct position *at,
 			  struct err *e);
+/* Is it another server than that of the position? */
+int my_capture_is_another(struct capture_handle *h, const struct position *at,
+			  bool *out, struct err *e);
+/* All its tables heal so, unless the others win more as it is. ERR_SCHEMA. */
+int my_capture_heal_all(const struct capture_handle *h, struct position *p,
+			enum position_state how, struct err *e);
+/* What the server's history has of each server that wrote: free it with
+ * my_gtid_free. */
+int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
+			    struct err *e);
 /* Is everything before the position in the history of this server, wherever? */
 int my_capture_holds(struct capture_handle *h, const struct position *at,
 		     bool *out, struct err *e);

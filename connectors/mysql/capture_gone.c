@@ -42,8 +42,8 @@ void my_capture_let_others_win(struct capture_handle *h, size_t i)
 	struct position_table *at =
 		my_position_find(&h->at, h->setup.tables[i].table->id);
 
-	if (!at ||
-	    (at->state != POSITION_LOADED && at->state != POSITION_HEALING))
+	if (!at || at->state == POSITION_RESTORING ||
+	    (at->state != POSITION_LOADED && !my_position_heals(at)))
 		return;
 	at->state = POSITION_RESTORING;
 	my_position_reach(at, (struct bytes){0});

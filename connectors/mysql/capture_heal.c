@@ -82,7 +82,7 @@ static int judge(struct capture_handle *h, const struct position *was,
  * table heals behind it. What was begun without a load may differ on purpose: a
  * person decides. */
 static int make_heal(const struct capture_handle *h, struct position_table *t,
-		     bool is_restore, struct err *e)
+		     enum position_state how, struct err *e)
 {
 	size_t place = my_capture_place(h, t->id);
 	bool is_paused = place == h->setup.n_tables;
@@ -103,10 +103,20 @@ static int make_heal(const struct capture_handle *h, struct position_table *t,
 	if (t->is_missed)
 		return 0;
 	/* Once the others win, they do until it is healed. */
-	t->state = is_restore || t->state == POSITION_RESTORING
-			   ? POSITION_RESTORING
-			   : POSITION_HEALING;
+	if (t->state != POSITION_RESTORING &&
+	    (t->state != POSITION_REGAINING || how == POSITION_RESTORING))
+		t->state = how;
 	return 0;
+}
+
+int my_capture_heal_all(const struct capture_handle *h, struct position *p,
+			enum position_state how, struct err *e)
+{
+	int error = 0;
+
+	for (size_t i = 0; i < p->n && !error; i++)
+		error = make_heal(h, &p->tables[i], how, e);
+	return error;
 }
 
 /* The stream is whole; what was missed is that it did not tell. */
@@ -118,7 +128,8 @@ static int leave_missed(struct capture_handle *h, struct position *p,
 	for (size_t i = 0; i < p->n && !error; i++)
 		if (p->tables[i].is_missed &&
 		    p->tables[i].state != POSITION_LOADING)
-			error = make_heal(h, &p->tables[i], false, e);
+			error = make_heal(h, &p->tables[i], POSITION_HEALING,
+					  e);
 	return error;
 }
 
@@ -130,8 +141,10 @@ static int leave_all(struct capture_handle *h, struct position *p,
 	int error = my_capture_begin_first(h, &now, e);
 	if (!error)
 		error = judge(h, p, &now, is_restore, e);
-	for (size_t i = 0; i < p->n && !error; i++)
-		error = make_heal(h, &p->tables[i], *is_restore, e);
+	if (!error)
+		error = my_capture_heal_all(
+			h, p,
+			*is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
 	if (!error) {
 		now.tables = p->tables;
 		now.n = p->n;
@@ -196,7 +209,8 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 		    my_capture_place(h, t->id) < h->setup.n_tables)
 			out[n++] = (struct capture_healing){
 				.table_id = t->id,
-				.is_restore = t->state == POSITION_RESTORING};
+				.is_restore = t->state == POSITION_RESTORING,
+				.lacks_tail = t->state == POSITION_REGAINING};
 	}
 	return n;
 }

@@ -262,33 +262,31 @@ int my_capture_check_history(struct capture_handle *h,
 
 /* -- another server ---------------------------------------------------------
  */
-static int holds_uuids(struct capture_handle *h, const struct position *at,
-		       bool *out, struct err *e)
+int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
+			    struct err *e)
 {
-	struct gtid_set there = {0};
+	struct value_buf state = {0};
 
-	int error = my_capture_read_gtids(h, &there, e);
-	*out = at->gtids.n > 0 && my_gtid_reaches(&there, &at->gtids);
-	my_gtid_free(&there);
+	*out = (struct gtid_set){0};
+	if (!my_flavour_has_places(&h->side.flavour))
+		return my_capture_read_gtids(h, out, e);
+	int error =
+		ask_gtids(h, "SELECT @@GLOBAL.gtid_binlog_state", &state, e);
+	if (!error)
+		my_gtid_parse_state(out, (const char *)state.data);
+	value_buf_free(&state);
 	return error;
 }
 
 int my_capture_holds(struct capture_handle *h, const struct position *at,
 		     bool *out, struct err *e)
 {
-	MYSQL_RES *r;
+	struct gtid_set there;
 
-	*out = false;
-	if (!my_flavour_has_places(&h->side.flavour))
-		return holds_uuids(h, at, out, e);
-	int error = my_session_query(
-		&h->side, "SELECT @@GLOBAL.gtid_binlog_state", &r, e);
-	if (error)
-		return error;
-	MYSQL_ROW row = mysql_fetch_row(r);
-	*out = row && row[0] && my_gtid_holds(row[0], &at->gtids);
-	mysql_free_result(r);
-	return 0;
+	int error = my_capture_read_history(h, &there, e);
+	*out = at->gtids.n > 0 && my_gtid_reaches(&there, &at->gtids);
+	my_gtid_free(&there);
+	return error;
 }
 
 /* A replica took over. What we read is in its binlog, at another place; the
@@ -315,11 +313,9 @@ static int take_over(struct capture_handle *h, struct position *at,
 			       "%s took over in the middle of a large "
 			       "transaction",
 			       h->options.host);
+	h->figures.is_promoted = at->server_id != server_id;
 	at->server_id = server_id;
-	at->started_s = 0;
-	at->file[0] = 0;
-	at->pos = at->prepared_pos = 0;
-	at->file_time_s = 0;
+	my_position_unplace(at);
 	return 0;
 }
 
@@ -330,6 +326,16 @@ static bool is_same_binlog(struct capture_handle *h, const struct position *at)
 	return at->file[0] && at->file_time_s &&
 	       my_capture_check_history(h, at, NULL) == 0 &&
 	       my_capture_check_head(h, at, NULL) == 0;
+}
+
+int my_capture_is_another(struct capture_handle *h, const struct position *at,
+			  bool *out, struct err *e)
+{
+	uint32_t server_id = 0;
+
+	int error = read_server_id(h, &server_id, e);
+	*out = !error && at->server_id != server_id && !is_same_binlog(h, at);
+	return error;
 }
 
 int my_capture_find_place(struct capture_handle *h, struct position *at,

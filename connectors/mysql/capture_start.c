@@ -264,6 +264,7 @@ static void forget_run(struct capture_handle *h)
 	h->is_streaming = false;
 	h->is_other_file = false;
 	h->started_s = 0;
+	h->figures.is_promoted = false;
 }
 
 /* What a first event will be compared with. */

@@ -104,22 +104,50 @@ int my_gtid_parse(struct gtid_set *out, const char *text)
 	return 0;
 }
 
-static bool has_reached(const char *state, const struct binlog_gtid *g)
+void my_gtid_parse_state(struct gtid_set *out, const char *text)
 {
-	struct binlog_gtid last;
+	struct binlog_gtid g;
 
-	while (*state && read_gtid(&state, &last))
-		if (last.domain == g->domain && last.server == g->server)
-			return last.seq >= g->seq;
-	return false;
+	*out = (struct gtid_set){0};
+	while (*text && read_gtid(&text, &g)) {
+		out->list = mem_grow(out->list, (out->n + 1) * sizeof g);
+		out->list[out->n++] = g;
+	}
 }
 
-bool my_gtid_holds(const char *state, const struct gtid_set *s)
+/* A number of another server says nothing: two can count on from one place. */
+static const struct binlog_gtid *last_of(const struct gtid_set *history,
+					 const struct binlog_gtid *g)
 {
-	for (size_t i = 0; i < s->n; i++)
-		if (!has_reached(state, &s->list[i]))
+	for (size_t i = 0; i < history->n; i++)
+		if (history->list[i].domain == g->domain &&
+		    history->list[i].server == g->server)
+			return &history->list[i];
+	return NULL;
+}
+
+bool my_gtid_reaches(const struct gtid_set *history, const struct gtid_set *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		const struct binlog_gtid *last = last_of(history, &s->list[i]);
+		if (!last || last->seq < s->list[i].seq)
 			return false;
-	return s->n > 0;
+	}
+	return true;
+}
+
+void my_gtid_advance(struct gtid_set *s, const struct gtid_set *to,
+		     const struct gtid_set *history)
+{
+	for (size_t i = 0; i < to->n; i++) {
+		const struct binlog_gtid *g = &to->list[i];
+		const struct binlog_gtid *last = last_of(history, g);
+		const struct binlog_gtid *was = find(s, g->domain);
+		if (last && last->seq >= g->seq)
+			my_gtid_put(s, g);
+		else if (last && (!was || was->seq < last->seq))
+			my_gtid_put(s, last);
+	}
 }
 
 /* -- MySQL -----------------------------------------------------------------
@@ -183,21 +211,6 @@ int my_gtid_parse_uuids(struct gtid_set *out, const char *text)
 	}
 	*out = s;
 	return 0;
-}
-
-bool my_gtid_reaches(const struct gtid_set *there, const struct gtid_set *s)
-{
-	for (size_t i = 0; i < s->n; i++) {
-		size_t j = 0;
-		while (j < there->n &&
-		       there->list[j].domain != s->list[i].domain)
-			j++;
-		if (j == there->n ||
-		    there->list[j].server != s->list[i].server ||
-		    there->list[j].seq < s->list[i].seq)
-			return false;
-	}
-	return true;
 }
 
 void my_gtid_text(const struct gtid_set *s, struct value_buf *buf)

@@ -291,6 +291,7 @@ static int mysql_run(const struct connector_target *t,
 		.capture_figures = my_capture_figures,                         \
 		.capture_interrupt = my_capture_interrupt,                     \
 		.capture_close = my_capture_close,                             \
+		.capture_leave_tail = my_capture_leave_tail,                   \
 		.capture_leave_gap = my_capture_leave_gap,                     \
 		.capture_healing = my_capture_healing,                         \
 		.capture_owes = my_capture_owes,                               \

@@ -172,7 +172,8 @@ struct position_table *my_position_put(struct position *p, uint32_t id,
 
 bool my_position_heals(const struct position_table *t)
 {
-	return t->state == POSITION_HEALING || t->state == POSITION_RESTORING;
+	return t->state == POSITION_HEALING || t->state == POSITION_RESTORING ||
+	       t->state == POSITION_REGAINING;
 }
 
 void my_position_reach(struct position_table *t, struct bytes key)
@@ -184,6 +185,14 @@ void my_position_reach(struct position_table *t, struct bytes key)
 		t->key = mem_alloc(key.len);
 		memcpy(t->key, key.data, key.len);
 	}
+}
+
+void my_position_unplace(struct position *p)
+{
+	p->started_s = p->file_time_s = 0;
+	p->file[0] = 0;
+	p->pos = p->prepared_pos = p->cut_pos = p->n_cut = 0;
+	p->cut = (struct binlog_gtid){0};
 }
 
 void my_position_drop(struct position *p, size_t i)

@@ -13,6 +13,7 @@ enum position_state {
 	POSITION_LOADED,
 	POSITION_HEALING, /* behind a gap: rows that may differ are looked up */
 	POSITION_RESTORING, /* likewise, and what others have is newer */
+	POSITION_REGAINING, /* where it lacks the tail; from level 3 on */
 	POSITION__N
 };
 
@@ -20,7 +21,7 @@ struct position_table {
 	uint32_t id;
 	enum position_state state;
 	/* LOADING: encoded, of key_len bytes; NULL: from the beginning.
-	 * HEALING, RESTORING: a number of what was looked up. */
+	 * One that heals: a number of what was looked up. */
 	uint8_t *key;
 	size_t key_len;
 	uint32_t load; /* of the side: another one there, and it is loaded */
@@ -70,6 +71,8 @@ struct position_table *my_position_put(struct position *p, uint32_t id,
 bool my_position_heals(const struct position_table *t);
 /* Copies key; nothing of it stays borrowed. */
 void my_position_reach(struct position_table *t, struct bytes key);
+/* It is one of another server: only its GTIDs stay, of whole transactions. */
+void my_position_unplace(struct position *p);
 void my_position_drop(struct position *p, size_t i);
 
 /* A place in the binlog as one number that grows with it: the number at the end

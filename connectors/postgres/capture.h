@@ -96,6 +96,9 @@ int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 			 struct value_buf *out, bool *is_restore,
 			 struct err *e);
+int pg_capture_leave_tail(struct capture_handle *h, struct bytes position,
+			  struct capture_past *past, struct value_buf *out,
+			  struct err *e);
 size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max);
 int pg_capture_probe(struct capture_handle *h,
@@ -163,5 +166,11 @@ void pg_capture_push(struct capture_handle *h, int64_t *since_ms);
 /* One step of looking rows up, between transactions. */
 int pg_capture_probe_step(struct capture_handle *h,
 			  const struct load_room *room, struct err *e);
+/* Which server answers now, as seen from the position; no stream stays. */
+int pg_capture_identify(struct capture_handle *h, struct position *p,
+			struct stream_identity *now, struct err *e);
+/* Its tables heal so, unless the others win more as it is. ERR_SCHEMA. */
+int pg_capture_heal_all(const struct capture_handle *h, struct position *p,
+			enum position_heal how, struct err *e);
 
 #endif

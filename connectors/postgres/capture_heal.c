@@ -11,7 +11,7 @@
  * went out before may be gone since, so it heals, too. What was begun without a
  * load may differ on purpose: a person decides. */
 static int make_heal(const struct capture_handle *h, struct position_table *t,
-		     bool is_restore, struct err *e)
+		     enum position_heal how, struct err *e)
 {
 	size_t place = pg_capture_place(h, t->id);
 
@@ -30,9 +30,9 @@ static int make_heal(const struct capture_handle *h, struct position_table *t,
 			h->schemas[place].path, NULL);
 	pg_position_renew(t);
 	t->member = 0;
-	t->heal = is_restore || t->heal == POSITION_RESTORING
-			  ? POSITION_RESTORING
-			  : POSITION_HEALING;
+	if (t->heal != POSITION_RESTORING &&
+	    (t->heal != POSITION_REGAINING || how == POSITION_RESTORING))
+		t->heal = how;
 	return 0;
 }
 
@@ -54,23 +54,30 @@ static int leave_tables(struct capture_handle *h, struct position *p,
 			continue;
 		error = pg_capture_check_another(h, i, t, e);
 		if (!error)
-			error = make_heal(h, t, false, e);
+			error = make_heal(h, t, POSITION_HEALING, e);
 	}
 	return error;
 }
 
-static int leave_all(const struct capture_handle *h, struct position *p,
-		     bool is_restore, struct err *e)
+int pg_capture_heal_all(const struct capture_handle *h, struct position *p,
+			enum position_heal how, struct err *e)
 {
-	for (size_t i = 0; i < p->n; i++) {
-		int error = make_heal(h, &p->tables[i], is_restore, e);
-		if (error)
-			return error;
-	}
-	p->lsn = p->cut_lsn = p->n_cut = 0;
-	p->anchor = (struct position_anchor){0};
-	p->publication = 0;
-	return 0;
+	int error = 0;
+
+	for (size_t i = 0; i < p->n && !error; i++)
+		error = make_heal(h, &p->tables[i], how, e);
+	return error;
+}
+
+int pg_capture_identify(struct capture_handle *h, struct position *p,
+			struct stream_identity *now, struct err *e)
+{
+	int error = pg_capture_schemas(h, p, e);
+
+	if (!error)
+		error = pg_capture_stream(h, p, now, e);
+	pg_stream_close(&h->stream);
+	return error;
 }
 
 /* Where nothing can be told from outside, the stream itself was another one
@@ -81,10 +88,7 @@ static int leave(struct capture_handle *h, struct position *p, bool *is_restore,
 	struct stream_identity now;
 	struct err why;
 
-	int error = pg_capture_schemas(h, p, e);
-	if (!error)
-		error = pg_capture_stream(h, p, &now, e);
-	pg_stream_close(&h->stream);
+	int error = pg_capture_identify(h, p, &now, e);
 	if (error)
 		return error;
 	int kind = pg_capture_look_gap(h, p, &now, &why);
@@ -93,7 +97,9 @@ static int leave(struct capture_handle *h, struct position *p, bool *is_restore,
 	*is_restore = kind == GAP_OTHER || kind == GAP_NONE;
 	if (kind == GAP_TABLES)
 		return leave_tables(h, p, e);
-	return leave_all(h, p, *is_restore, e);
+	pg_position_rewind(p, 0);
+	return pg_capture_heal_all(
+		h, p, *is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
 }
 
 int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
@@ -126,7 +132,8 @@ size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 		    pg_capture_place(h, t->id) < h->setup.n_tables)
 			out[n++] = (struct capture_healing){
 				.table_id = t->id,
-				.is_restore = t->heal == POSITION_RESTORING};
+				.is_restore = t->heal == POSITION_RESTORING,
+				.lacks_tail = t->heal == POSITION_REGAINING};
 	}
 	return n;
 }
@@ -177,6 +184,7 @@ int pg_capture_probe(struct capture_handle *h,
 	CHECK(probe->n <= 1 || bytes <= LIMIT_PROBE_BYTES);
 	const struct probe_want want = {
 		.fetch = {&h->setup.tables[place], &h->schemas[place]},
+		.writer = (uint32_t)probe->writer,
 		.keys = probe->keys,
 		.n = probe->n,
 		.is_last = probe->is_last,

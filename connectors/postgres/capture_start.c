@@ -324,6 +324,8 @@ static int begin_stream(struct capture_handle *h,
 	uint64_t from = 0;
 	int error = 0;
 
+	h->figures.is_promoted = h->at.system_id == now->system_id &&
+				 h->at.timeline != now->timeline;
 	/* A slot begins behind its publication, or the stream would end with
 	 * an error where the publication does not exist yet. */
 	if (!is_first)

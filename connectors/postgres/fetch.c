@@ -45,11 +45,13 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 }
 
 /* An answer without a row names its snapshot, too. */
-static void add_select(const struct fetch *f, struct sql *sql)
+static void add_select(const struct fetch *f, bool wants_writer,
+		       struct sql *sql)
 {
 	pg_sql_add(sql,
 		   "select s.x, t.* from (select pg_current_snapshot()::text "
-		   "as x) s left join lateral (select true");
+		   "as x) s left join lateral (select %s",
+		   wants_writer ? "r.xmin" : "true");
 	add_fields(f, sql);
 }
 
@@ -75,12 +77,12 @@ static void add_behind(const struct fetch *f, int n_keys, uint32_t limit,
 }
 
 /* The texts are cast as the table has its columns: then its index serves. */
-static int these_sql(const struct fetch *f, struct sql *sql)
+static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	int n = 0;
 
-	add_select(f, sql);
+	add_select(f, wants_writer, sql);
 	pg_sql_add(sql, " where (");
 	add_keys(f, sql);
 	pg_sql_add(sql, ") in (select ");
@@ -301,7 +303,7 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	}
 	PQclear(r);
 	pg_sql_init(&sql);
-	add_select(f, &sql);
+	add_select(f, false, &sql);
 	add_behind(f, call.n, from->limit, &sql);
 	pg_sql_add(&sql, ") t on true");
 	call.sql = sql.text;
@@ -319,7 +321,7 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	CHECK(keys->n > 0);
 	pg_sql_init(&sql);
 	struct fetch_texts texts = {.n = 0};
-	int n = these_sql(f, &sql);
+	int n = these_sql(f, keys->wants_writer, &sql);
 	int error = pg_fetch_key_arrays(keys, (size_t)n, &texts, e);
 	call.sql = sql.text;
 	take_params(&texts, &call);
@@ -396,6 +398,11 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 int pg_fetch_count(const PGresult *r)
 {
 	return PQgetisnull(r, 0, FETCH_IS_ROW) ? 0 : PQntuples(r);
+}
+
+uint32_t pg_fetch_writer(const PGresult *r, int row)
+{
+	return (uint32_t)strtoul(PQgetvalue(r, row, FETCH_IS_ROW), NULL, 10);
 }
 
 size_t pg_fetch_bytes(const PGresult *r)

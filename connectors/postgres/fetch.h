@@ -31,6 +31,7 @@ struct fetch_keys {
 	const struct bytes *list;
 	size_t n;
 	struct arena *arena;
+	bool wants_writer; /* for pg_fetch_writer */
 };
 int pg_fetch_these(const struct fetch *f, struct session *s,
 		   const struct fetch_keys *keys, PGresult **out,
@@ -68,6 +69,9 @@ struct fetch_row {
 };
 void pg_fetch_row(const struct fetch *f, const struct fetch_row *from,
 		  struct value **values);
+
+/* The transaction that wrote it, 32 bits of its id. */
+uint32_t pg_fetch_writer(const PGresult *r, int row);
 
 /* What a stream has to know of an answer before its rows are given. */
 struct fetch_point {

@@ -4,11 +4,9 @@
 
 #include "connectors/postgres/upgrade.h"
 
-/* Is the server on our timeline, or did it go on from there with all that it
- * had told us? A standby that took over goes on from the point where it left
- * the timeline of the old one. What stands behind our last transaction there
- * was none of ours. */
-static bool has_all(const struct position *at,
+/* What stands behind our last transaction on the old timeline was none of ours.
+ */
+bool pg_gap_has_all(const struct position *at,
 		    const struct stream_identity *now)
 {
 	uint64_t given = at->anchor.lsn ? at->anchor.lsn : at->lsn;
@@ -30,7 +28,7 @@ static int look_identity(const struct gap_plan *p, struct err *e)
 			"captured so far (system %" PRIu64 ", it was %" PRIu64
 			")",
 			host, now->system_id, p->at->system_id);
-	else if (!has_all(p->at, now))
+	else if (!pg_gap_has_all(p->at, now))
 		err_set(e, ERR_GAP,
 			"%s was promoted or restored without the last changes "
 			"that it had told: it is on timeline %" PRIu32

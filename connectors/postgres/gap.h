@@ -29,6 +29,11 @@ struct gap_plan {
  * GAP_NONE: as far as it can be told before the stream is read. */
 int pg_gap_look(struct session *s, const struct gap_plan *p, struct err *e);
 
+/* Is the server on our timeline, or did it leave that behind all that it had
+ * told us? */
+bool pg_gap_has_all(const struct position *at,
+		    const struct stream_identity *now);
+
 /* The part of it that may happen while the stream flows: GAP_PUBLICATION,
  * GAP_TABLES or none. */
 int pg_gap_look_publication(struct session *s, const struct gap_plan *p,

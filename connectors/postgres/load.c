@@ -107,7 +107,8 @@ static int read_again(struct load *l, struct session *s, struct err *e)
 	struct value_reader in =
 		value_reader((struct bytes){l->again.data, l->again.len});
 	struct bytes *list = arena_alloc(&l->arena, l->n_again * sizeof *list);
-	const struct fetch_keys keys = {list, l->n_again, &l->arena};
+	const struct fetch_keys keys = {
+		.list = list, .n = l->n_again, .arena = &l->arena};
 
 	for (size_t i = 0; i < l->n_again; i++)
 		list[i] = value_read_bytes(&in);

@@ -172,6 +172,15 @@ void pg_position_renew(struct position_table *t)
 	t->n_renewed = t->n_told;
 }
 
+void pg_position_rewind(struct position *p, uint64_t lsn)
+{
+	p->lsn = lsn;
+	p->cut_lsn = p->n_cut = 0;
+	p->anchor = (struct position_anchor){0};
+	if (!lsn)
+		p->publication = 0;
+}
+
 void pg_position_drop(struct position *p, size_t i)
 {
 	free(p->tables[i].key);

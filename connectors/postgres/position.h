@@ -19,6 +19,7 @@ enum position_heal {
 	POSITION_WHOLE,
 	POSITION_HEALING,   /* compared with the others */
 	POSITION_RESTORING, /* likewise, and the others win */
+	POSITION_REGAINING, /* they win where it lacks the tail: level 3 */
 	POSITION_HEAL__N
 };
 
@@ -92,6 +93,8 @@ struct position_table *pg_position_put(struct position *p, uint32_t id,
 void pg_position_reach(struct position_table *t, struct bytes key);
 /* All rows are told, or compared, from the first one on. */
 void pg_position_renew(struct position_table *t);
+/* It goes on at an earlier place; 0: from now, with what is there then. */
+void pg_position_rewind(struct position *p, uint64_t lsn);
 void pg_position_drop(struct position *p, size_t i);
 
 #endif

@@ -327,6 +327,7 @@ const struct connector connector_postgres = {
 	.capture_poll = pg_capture_poll,
 	.capture_confirm = pg_capture_confirm,
 	.capture_leave_gap = pg_capture_leave_gap,
+	.capture_leave_tail = pg_capture_leave_tail,
 	.capture_healing = pg_capture_healing,
 	.capture_owes = pg_capture_owes,
 	.gap_unnoticed_ms = CAPTURE_LOOK_MS * 3 / 2,

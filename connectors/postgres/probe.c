@@ -51,6 +51,7 @@ void pg_probe_put(struct probe *p, const struct probe_want *want)
 	p->fetch = want->fetch;
 	p->is_last = want->is_last;
 	p->is_restore = want->is_restore;
+	p->writer = want->writer;
 	p->n = want->n;
 	p->limit = PROBE_KEYS_FIRST;
 	p->keys = arena_alloc(&p->key_arena, (p->n + 1) * sizeof *p->keys);
@@ -99,8 +100,10 @@ int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 	struct clock clock = clock_system();
 	size_t left = p->n - p->given;
 	size_t n = left < p->limit ? left : p->limit;
-	const struct fetch_keys keys = {
-		.list = p->keys + p->given, .n = n, .arena = &p->arena};
+	const struct fetch_keys keys = {.list = p->keys + p->given,
+					.n = n,
+					.arena = &p->arena,
+					.wants_writer = p->writer != 0};
 
 	drop_answer(p);
 	p->read_at_ms = clock_mono_us(&clock) / 1000;
@@ -128,17 +131,40 @@ bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn)
  * others. */
 enum told { TOLD_ABSENT, TOLD_ROW, TOLD_NOTHING };
 
+/* In the answer; -1: it is not there. */
+static int place_of(const struct probe *p, struct bytes key)
+{
+	struct bytes value;
+	int row = -1;
+
+	if (map_get(p->found, key, &value))
+		memcpy(&row, value.data, sizeof row);
+	return row;
+}
+
+/* An id that is still to come is one of long ago. */
+static enum txn_kind kind_of(const struct probe *p, struct bytes key)
+{
+	const uint64_t next = p->point.snapshot.xmax;
+	const int row = p->writer ? place_of(p, key) : -1;
+
+	if (row < 0)
+		return p->is_restore ? TXN_RESTORE : TXN_HEAL;
+	uint64_t id = pg_history_full_xid(pg_fetch_writer(p->rows, row), next);
+	return id > pg_history_full_xid(p->writer, next) && id < next
+		       ? TXN_HEAL
+		       : TXN_RESTORE;
+}
+
 /* One of them, or an error. */
 static int row_of(struct probe *p, struct bytes key, struct value **values,
 		  struct err *e)
 {
 	const struct connector_table *t = p->fetch.table;
-	struct bytes value;
-	int row;
+	const int row = place_of(p, key);
 
-	if (!map_get(p->found, key, &value))
+	if (row < 0)
 		return TOLD_ABSENT;
-	memcpy(&row, value.data, sizeof row);
 	const struct fetch_row from = {p->rows, row, &p->arena};
 	pg_fetch_row(&p->fetch, &from, values);
 	int where = where_holds(t, *values, (uint32_t)t->table->n_fields, e);
@@ -189,9 +215,10 @@ int pg_probe_give(struct probe *p, const struct history *h,
 	struct clock clock = clock_system();
 	int result = 1;
 
-	change_begin(room->w, p->is_restore ? TXN_RESTORE : TXN_HEAL,
-		     clock_wall_us(&clock));
+	change_begin(room->w, TXN_HEAL, clock_wall_us(&clock));
 	while (p->given < p->next && result > 0) {
+		change_turn(room->w, kind_of(p, p->keys[p->given]),
+			    room->w->stamp_us);
 		result = give_next(p, h, room, e);
 		if (result > 0)
 			p->given++;

@@ -17,6 +17,7 @@ struct probe {
 	struct fetch fetch; /* of no table: nothing is looked up */
 	bool is_last;       /* the table is healed behind them */
 	bool is_restore;
+	uint32_t writer;    /* capture_probe; 0: none */
 	struct bytes *keys; /* in key_arena */
 	size_t n, next;     /* next: not looked up yet */
 	size_t limit;
@@ -39,6 +40,7 @@ struct probe_want {
 	const struct bytes *keys; /* copied */
 	size_t n;
 	bool is_last, is_restore;
+	uint32_t writer;
 };
 /* Nothing waits. */
 void pg_probe_put(struct probe *p, const struct probe_want *want);

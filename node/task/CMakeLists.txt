@@ -38,6 +38,8 @@ synod_room(synod_task
     heal.c
     inventory.c
     spool.c
+    tail.c
+    tail_find.c
     task.c
     task_hint.c
     task_tables.c

@@ -309,6 +309,7 @@ static int64_t start(struct apply *a)
 			&e) ||
 	    quality_new(a->spec, a->tables.list, a->tables.n, &a->quality, &e))
 		return failed(a, &e);
+	a->opened = a->ports->decided(a->ports->ctx);
 	if (a->spec->connector->apply_open(&setup, &h, &applied, &e))
 		return failed(a, &e);
 	pthread_mutex_lock(&a->lock);

@@ -301,7 +301,7 @@ static int64_t leave_gap(struct capture *c)
 		return 0;
 	}
 	if (!capture_gap_heals(c)) {
-		capture_batch_reset(c, &nowhere);
+		capture_batch_reset(c, &nowhere, (struct bytes){0});
 	} else {
 		if (!c->handle && open_handle(c, &e))
 			return failed(c, &e);
@@ -430,6 +430,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 	}
 	if (has_moved && convert(c)) {
 		capture_hold_forget(c);
+		capture_gap_judge(c);
 		capture_batch_propose(c);
 	}
 	return 0;

@@ -45,8 +45,9 @@ static ProtobufCBinaryData lend(struct bytes b)
 				     .data = (uint8_t *)(uintptr_t)b.data};
 }
 
+/* tail: NULL, unless it leaves a gap. */
 static struct blob *seal(struct capture *c, struct bytes to,
-			 struct bytes changes)
+			 const struct bytes *tail)
 {
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
 	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
@@ -56,7 +57,11 @@ static struct blob *seal(struct capture *c, struct bytes to,
 	batch.epoch = c->spec->epoch;
 	batch.from = lend(capture_span(&c->tail));
 	batch.to = lend(to);
-	batch.changes = lend(changes);
+	batch.changes = lend(capture_span(&c->writer.buf));
+	if (tail && c->spec->level >= LEVEL_TAIL) {
+		batch.is_behind_gap = true;
+		batch.tail = lend(*tail);
+	}
 	batch.time_us = c->ports->wall_us(c->ports->ctx);
 	batch.is_clock_off = c->writer.n_changes && capture_clock_is_off(c);
 	batch.is_unchecked =
@@ -78,14 +83,15 @@ static struct blob *seal(struct capture *c, struct bytes to,
 
 /* The batch stands in the window from now on; to is its position. */
 static void launch(struct capture *c, const struct value_buf *to,
-		   struct bytes changes)
+		   const struct bytes *tail)
 {
+	const struct bytes changes = capture_span(&c->writer.buf);
 	struct change span;
 
 	CHECK(!c->unsent);
 	struct flight *f = window_push(&c->window);
 	cargo_list_join(&c->cargo, &c->writer.cargo);
-	c->unsent = seal(c, capture_span(to), changes);
+	c->unsent = seal(c, capture_span(to), tail);
 	f->ticket = ++c->last_ticket;
 	f->bytes = c->unsent->len + c->cargo.bytes;
 	if (c->large_us || f->bytes > TASK_LARGE_BYTES)
@@ -125,13 +131,14 @@ void capture_batch_propose(struct capture *c)
 	measure(c);
 	if (c->writer.latest_us > limit_us)
 		clamp_stamps(&c->writer, limit_us);
-	launch(c, &c->position, capture_span(&c->writer.buf));
+	launch(c, &c->position, NULL);
 }
 
-void capture_batch_reset(struct capture *c, const struct value_buf *to)
+void capture_batch_reset(struct capture *c, const struct value_buf *to,
+			 struct bytes tail)
 {
 	change_writer_clear(&c->writer);
-	launch(c, to, (struct bytes){0});
+	launch(c, to, &tail);
 }
 
 /* What the batch names goes in front of it. */

@@ -11,11 +11,14 @@
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"
+#include "node/task/tail.h"
+#include "proto/level.h"
 
 struct capture_gap {
 	struct capture_healing *list; /* tables that are left */
 	size_t n, at;
 	struct heal *heal; /* of the one at hand; NULL: not begun */
+	struct tail *tail; /* NULL: no table lacks one */
 	struct compare_figures figures;
 	uint64_t n_given; /* rows of all tables */
 	uint64_t begun_index;
@@ -32,6 +35,10 @@ struct capture_gap {
 };
 
 enum { GAP_RETRY_US = 5 * 1000 * 1000, GAP_LOOK_US = 50 * 1000 };
+
+#define GAP_GOES_ON                                                    \
+	"it goes on from now; its tables are compared with the other " \
+	"sides, and where they differ "
 
 bool capture_gap_heals(const struct capture *c)
 {
@@ -73,29 +80,90 @@ void capture_gap_met(struct capture *c, const struct err *e)
 	count(c, TASK_COUNT_GAP, 1);
 }
 
+static void tell_left(const struct capture *c, const char *how)
+{
+	char text[TASK_TEXT_MAX];
+
+	snprintf(text, sizeof text, "%s: %s", name_of(c), how);
+	tell(c, "gap_left", text, 0);
+}
+
+/* 1: it was a standby, and lacks no more than the log can name. */
+static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
+{
+	struct value_buf told = {0};
+	char how[TASK_TEXT_MAX - 80];
+	uint64_t n = 0;
+
+	if (!c->spec->connector->capture_leave_tail || !c->ports->batch ||
+	    c->spec->level < LEVEL_TAIL)
+		return 0;
+	const struct tail_question question = {.spec = c->spec,
+					       .ports = c->ports,
+					       .handle = c->handle,
+					       .position =
+						       capture_span(&c->tail)};
+	const struct tail_answer answer = {
+		.position = to, .tail = &told, .n_changes = &n};
+	int rc = tail_find(&question, &answer, e);
+	if (rc > 0) {
+		capture_batch_reset(c, to, capture_span(&told));
+		snprintf(how, sizeof how,
+			 "a standby took over without the last %" PRIu64
+			 " changes that were read there; in two-way tables it "
+			 "gets them back from the other sides, and what was "
+			 "written there since stays",
+			 n);
+		tell_left(c, how);
+	}
+	value_buf_free(&told);
+	return rc;
+}
+
+static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
+{
+	bool is_restore = false;
+
+	int rc = c->spec->connector->capture_leave_gap(
+		c->handle, capture_span(&c->tail), to, &is_restore, e);
+	if (rc)
+		return rc;
+	capture_batch_reset(c, to, (struct bytes){0});
+	tell_left(c, is_restore ? GAP_GOES_ON
+			     "the others win: it is an older or "
+			     "another system than before"
+				: GAP_GOES_ON
+			     "it wins over what nobody changed since");
+	return 0;
+}
+
 int capture_gap_leave(struct capture *c, struct err *e)
 {
 	struct value_buf to = {0};
-	bool is_restore = false;
+
+	int rc = leave_tail(c, &to, e);
+	if (rc == 0)
+		rc = leave_all(c, &to, e);
+	value_buf_free(&to);
+	return rc < 0 ? rc : 0;
+}
+
+/* Nobody knows what the former one did behind the last that we read. */
+static void tell_promoted(const struct capture *c)
+{
+	struct capture_figures figures = {0};
 	char text[TASK_TEXT_MAX];
 
-	int rc = c->spec->connector->capture_leave_gap(
-		c->handle, capture_span(&c->tail), &to, &is_restore, e);
-	if (rc == 0) {
-		capture_batch_reset(c, &to);
-		snprintf(
-			text, sizeof text,
-			"%s: it goes on from now; its tables are compared with "
-			"the other sides, and %s",
-			name_of(c),
-			is_restore ? "where they differ the others win: it is "
-				     "an older or another system than before"
-				   : "where they differ it wins over what "
-				     "nobody changed since");
-		tell(c, "gap_left", text, 0);
-	}
-	value_buf_free(&to);
-	return rc;
+	if (c->spec->connector->capture_leave_tail)
+		c->spec->connector->capture_figures(c->handle, &figures);
+	if (!figures.is_promoted)
+		return;
+	snprintf(text, sizeof text,
+		 "%s: another server took over; unless it was a synchronous "
+		 "standby, or the switch was planned, the last transactions of "
+		 "the former one may be missing on all sides",
+		 name_of(c));
+	tell(c, "source_promoted", text, 0);
 }
 
 /* -- tables, one after the other --------------------------------------------
@@ -106,6 +174,7 @@ void capture_gap_begin(struct capture *c)
 	size_t max = c->tables.n;
 
 	capture_gap_end(c);
+	tell_promoted(c);
 	if (!k->capture_healing || !capture_gap_heals(c))
 		return;
 	struct capture_healing *list = mem_zero(max + 1, sizeof *list);
@@ -121,6 +190,7 @@ void capture_gap_begin(struct capture *c)
 		.is_kept_back = mem_zero(max + 1, sizeof(bool)),
 		.begun_index = c->ports->decided(c->ports->ctx),
 		.begun_us = capture_now(c)};
+	c->gap->tail = tail_read(c->spec, c->ports, list, n);
 }
 
 void capture_gap_end(struct capture *c)
@@ -128,6 +198,7 @@ void capture_gap_end(struct capture *c)
 	if (!c->gap)
 		return;
 	heal_end(c->gap->heal);
+	tail_free(c->gap->tail);
 	inventory_clear(&c->gap->turn.inventory);
 	family_close(c->gap->family);
 	free(c->gap->is_kept_back);
@@ -308,9 +379,12 @@ static int end_table(struct capture *c, struct err *e)
 static int give(struct capture *c, const struct heal_look *look, struct err *e)
 {
 	struct capture_gap *g = c->gap;
-	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
-					    .keys = look->keys,
-					    .n = look->n};
+	const struct capture_healing *table = &g->list[g->at];
+	const struct capture_probe probe = {
+		.table_id = table->table_id,
+		.keys = look->keys,
+		.n = look->n,
+		.writer = table->lacks_tail ? tail_writer(g->tail) : 0};
 
 	int rc = c->spec->connector->capture_probe(c->handle, &probe, e);
 	if (rc)
@@ -363,6 +437,12 @@ int capture_gap_step(struct capture *c, struct err *e)
 		return look.are_missing ? give_missing(c, &look, e)
 					: give(c, &look, e);
 	return look.is_done ? end_table(c, e) : 0;
+}
+
+void capture_gap_judge(struct capture *c)
+{
+	if (c->gap && c->gap->tail)
+		tail_judge(c->gap->tail, &c->writer);
 }
 
 void capture_gap_figures(const struct capture *c, struct capture_figures *out)

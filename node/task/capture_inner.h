@@ -127,8 +127,9 @@ int64_t capture_now(const struct capture *c);
 /* Seal what stands in writer and position behind tail, and propose it. */
 void capture_batch_propose(struct capture *c);
 /* From the ledger's position to this one: where to begin anew, empty: nowhere.
- */
-void capture_batch_reset(struct capture *c, const struct value_buf *to);
+ * tail: Batch.tail. */
+void capture_batch_reset(struct capture *c, const struct value_buf *to,
+			 struct bytes tail);
 /* Again what a full queue refused. False: still full. */
 bool capture_batch_send(struct capture *c);
 /* Forget what was never sent. */
@@ -165,6 +166,8 @@ bool capture_is_loaded(const struct capture *c,
 		       const struct connector_table *t);
 /* Between two polls: give the source the rows that differ. */
 int capture_gap_step(struct capture *c, struct err *e);
+/* Behind a poll: whose rows win, where the source lacks a tail. */
+void capture_gap_judge(struct capture *c);
 void capture_gap_figures(const struct capture *c, struct capture_figures *out);
 
 /* -- capture_turn.c: several sides heal one table ---------------------------

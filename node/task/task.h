@@ -59,6 +59,7 @@ struct task_entry {
 	struct bytes outcome; /* likewise */
 	/* Of a batch of the task's own connection: Batch.writers. */
 	struct bytes writers;
+	bool is_own_gap; /* likewise Batch.is_behind_gap */
 };
 
 enum task_count_kind {
@@ -167,6 +168,12 @@ struct task_ports {
 	 * nobody can tell. */
 	void (*told)(void *ctx, uint64_t after, uint64_t upto,
 		     void (*take)(void *arg, struct bytes changes), void *arg);
+	/* The decided entry of this index, if it is a batch that counted; lent
+	 * for the call. ERR_NOTFOUND: the log no longer has it. NULL: nobody
+	 * can tell. */
+	int (*batch)(void *ctx, uint64_t index,
+		     void (*take)(void *arg, const Synod__Command__Batch *b),
+		     void *arg);
 	/* An apply task's target had all up to here, as its capture has told.
 	 * NULL: nobody can tell. */
 	uint64_t (*seen)(void *ctx);

@@ -78,7 +78,10 @@ static int port_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			out->changes =
 				(struct bytes){x->view.batch.changes.data,
 					       x->view.batch.changes.len};
-			if (out->source_id == task_connection(r->spec.id))
+			bool is_own =
+				out->source_id == task_connection(r->spec.id);
+			out->is_own_gap = is_own && x->view.batch.is_behind_gap;
+			if (is_own)
 				out->writers = (struct bytes){
 					x->view.batch.writers.data,
 					x->view.batch.writers.len};

@@ -505,18 +505,47 @@ static void test_position_is_read_as_it_was_written(void **state)
 	assert_false(my_position_order("binlog.x", 4, &two));
 }
 
+static bool holds(const char *state, const struct gtid_set *ours)
+{
+	struct gtid_set history;
+
+	my_gtid_parse_state(&history, state);
+	const bool does = my_gtid_reaches(&history, ours);
+	my_gtid_free(&history);
+	return does;
+}
+
+/* Server 1 had been the primary before, in domain 7. */
+static void test_gtids_advance_as_far_as_a_history_has_them(void **state)
+{
+	struct gtid_set shared, told, history;
+	struct value_buf text = {0};
+
+	assert_int_equal(my_gtid_parse(&shared, "0-1-5,3-1-1,7-2-9"), 0);
+	assert_int_equal(my_gtid_parse(&told, "0-1-9,3-1-2,7-1-12,8-1-1"), 0);
+	my_gtid_parse_state(&history, "0-1-7,0-2-30,3-1-4,7-1-4,7-2-9");
+
+	my_gtid_advance(&shared, &told, &history);
+
+	my_gtid_text(&shared, &text);
+	assert_string_equal((const char *)text.data, "0-1-7,3-1-2,7-2-9");
+	value_buf_free(&text);
+	my_gtid_free(&shared);
+	my_gtid_free(&told);
+	my_gtid_free(&history);
+}
+
 static void test_gtids_are_found_in_another_history(void **state)
 {
 	struct gtid_set ours = {0};
 
-	assert_false(my_gtid_holds("0-1-5", &ours)); /* it says nothing */
 	assert_int_equal(my_gtid_parse(&ours, "0-1-5,7-2-3"), 0);
-	assert_true(my_gtid_holds("0-3-9,0-1-5,7-2-4", &ours));
-	assert_false(my_gtid_holds("0-3-9,0-1-4,7-2-4", &ours));
-	assert_false(my_gtid_holds("0-3-9,7-2-4", &ours));
-	assert_false(my_gtid_holds("0-1-5", &ours));
-	assert_false(my_gtid_holds("", &ours));
-	assert_false(my_gtid_holds("0-1-5,x", &ours));
+	assert_true(holds("0-3-9,0-1-5,7-2-4", &ours));
+	assert_false(holds("0-3-9,0-1-4,7-2-4", &ours));
+	assert_false(holds("0-3-9,7-2-4", &ours));
+	assert_false(holds("0-1-5", &ours));
+	assert_false(holds("", &ours));
+	assert_false(holds("0-1-5,x", &ours));
 	my_gtid_free(&ours);
 }
 
@@ -626,6 +655,8 @@ int main(void)
 		cmocka_unit_test(test_statement_says_which_columns_it_changes),
 		cmocka_unit_test(test_position_is_read_as_it_was_written),
 		cmocka_unit_test(test_gtids_are_found_in_another_history),
+		cmocka_unit_test(
+			test_gtids_advance_as_far_as_a_history_has_them),
 		cmocka_unit_test(test_history_knows_what_is_newer),
 		cmocka_unit_test(test_charset_knows_what_iconv_does_not),
 		cmocka_unit_test(test_charset_is_what_the_server_means),

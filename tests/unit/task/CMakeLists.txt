@@ -12,6 +12,9 @@ synod_test(task.hold LABELS unit
   SOURCES hold_test.c ports.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
+synod_test(task.tail LABELS unit
+  SOURCES tail_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
+  NEEDS synod_task)
 synod_test(task.hint LABELS unit
   SOURCES hint_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
