@@ -14,6 +14,7 @@
 
 struct pg_server {
 	struct service service;
+	const char *host;
 	char bin[256];
 	char conninfo[512];
 };
@@ -65,12 +66,13 @@ static int write_conf(struct pg_server *s, const char *conf, struct err *e)
 	if (!f)
 		return err_set(e, ERR_IO, "open %s: %s", path, strerror(errno));
 	fprintf(f,
-		"\nlisten_addresses = '127.0.0.1'\nport = %u\n"
+		"\nlisten_addresses = '%s'\nport = %u\n"
 		"unix_socket_directories = '%s'\nwal_level = logical\n"
 		"max_replication_slots = 20\nmax_wal_senders = 20\n"
 		"max_connections = 60\nshared_buffers = 16MB\njit = off\n"
 		"log_line_prefix = '%%m [%%p] %%a '\n%s\n",
-		s->service.port, s->service.scratch.path, conf ? conf : "");
+		s->host, s->service.port, s->service.scratch.path,
+		conf ? conf : "");
 	if (fclose(f) != 0)
 		return err_set(e, ERR_IO, "write %s: %s", path,
 			       strerror(errno));
@@ -84,6 +86,7 @@ int pg_server_open(struct pg_server **out, const char *conf, struct err *e)
 
 	if (!e)
 		e = &mine;
+	s->host = "127.0.0.1";
 	if (find_programs(s, e) ||
 	    service_open(&s->service, "postgres", "QUIT", e) ||
 	    make_cluster(s, e) || write_conf(s, conf, e) ||
@@ -106,7 +109,7 @@ void pg_server_close(struct pg_server *s)
 
 const char *pg_server_host(const struct pg_server *s)
 {
-	return "127.0.0.1";
+	return s->host;
 }
 
 uint16_t pg_server_port(const struct pg_server *s)
@@ -180,6 +183,35 @@ int pg_server_promote(struct pg_server *s, struct err *e)
 		error = pg_server_text(s, "postgres", "select pg_promote()",
 				       text, e);
 	return error;
+}
+
+int pg_server_follow(struct pg_server *s, struct pg_server *primary,
+		     const char *conf, struct err *e)
+{
+	static const char script[] =
+		"rm -rf \"$1\" && \"$2/pg_basebackup\" -D \"$1\" -d \"$3\" "
+		"--no-sync --checkpoint=fast --write-recovery-conf "
+		"--create-slot --slot=standby";
+	const char *const argv[] = {"sh",
+				    "-c",
+				    script,
+				    "sh",
+				    s->service.data,
+				    primary->bin,
+				    pg_server_conninfo(primary, "postgres"),
+				    NULL};
+
+	int error = pg_server_crash(s, e);
+	if (!error)
+		error = service_finish(&s->service, argv,
+				       "pg_basebackup failed", e);
+	if (error)
+		return error;
+	s->service.port = primary->service.port;
+	s->host =
+		strcmp(primary->host, "127.0.0.1") ? "127.0.0.1" : "127.0.0.2";
+	error = write_conf(s, conf, e);
+	return error ? error : pg_server_start(s, e);
 }
 
 int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e)

@@ -32,7 +32,7 @@ int pg_server_open(struct pg_server **out, const char *conf, struct err *e);
 /* End it at once and delete it. NULL is allowed. */
 void pg_server_close(struct pg_server *s);
 
-const char *pg_server_host(const struct pg_server *s); /* "127.0.0.1" */
+const char *pg_server_host(const struct pg_server *s); /* of loopback */
 uint16_t pg_server_port(const struct pg_server *s);
 const char *pg_server_dir(const struct pg_server *s); /* of its socket */
 /* CPU seconds that all of its processes have used until now. */
@@ -53,6 +53,10 @@ int pg_server_backup(struct pg_server *s, struct err *e);
 int pg_server_restore(struct pg_server *s, struct err *e);
 /* The next timeline, as after the loss of a primary. */
 int pg_server_promote(struct pg_server *s, struct err *e);
+/* It loses what it had, and becomes the one standby of another one, with the
+ * slot "standby": at the same port of another address of loopback. */
+int pg_server_follow(struct pg_server *s, struct pg_server *primary,
+		     const char *conf, struct err *e);
 /* By pg_upgrade to the version in that folder, 18 or later; on the same port.
  */
 int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e);

@@ -1,6 +1,7 @@
 # The whole: three real nodes, real databases, applications that write.
 add_library(e2e_rig STATIC
-  acts.c altered.c audit.c gap.c links.c load.c oracle.c rig.c stage.c watch.c)
+  acts.c altered.c audit.c gap.c links.c load.c oracle.c rig.c scribe.c
+  stage.c twins.c watch.c)
 target_link_libraries(e2e_rig
   PUBLIC synod_fleet synod_sides synod_core synod_pg_server
     synod_my_server synod_kinds
@@ -111,6 +112,7 @@ function(e2e_at_once noun label)
 endfunction()
 e2e_at_once(kill chaos "test_sqlite*" "test_postgres*")
 e2e_at_once(flip it "test_postgres*" "test_sqlite*" "test_mariadb*")
+e2e_at_once(switch it "test_postgres*" "test_mariadb*")
 e2e_at_once(back it "test_postgres*" "test_mariadb*" "test_sqlite*" "test_a_*"
   "test_it_*" "test_two_*")
 e2e_at_once(paused it "test_from*" "test_*_and_*")
@@ -169,6 +171,17 @@ add_executable(test_e2e_schemas
 target_link_libraries(test_e2e_schemas
   PRIVATE e2e_schema e2e_rig synod_strict)
 synod_runs("it;nightly" test_e2e_schemas)
+# Fifty of each kind; with 18 the standby keeps our slot.
+add_test(NAME e2e.switch_nightly COMMAND test_e2e_switch)
+synod_test_postgres(e2e.switch_postgres18 test_e2e_switch SYNOD_POSTGRES 18)
+synod_test_postgres(e2e.switch_upgraded test_e2e_switch SYNOD_UPGRADE 18)
+synod_test_mysql(e2e.switch_mysql8 test_e2e_switch)
+foreach(run "nightly;*" "postgres18;test_postgres*" "upgraded;test_upgraded"
+    "mysql8;test_mariadb*")
+  list(POP_FRONT run name filter)
+  set_tests_properties(e2e.switch_${name} PROPERTIES LABELS "it;nightly"
+    TIMEOUT 7200 ENVIRONMENT "SYNOD_SWITCHES=50;SYNOD_TEST=${filter}")
+endforeach()
 # As many as begin within two minutes.
 add_test(NAME e2e.schemas COMMAND test_e2e_schemas 120)
 set_tests_properties(e2e.schemas PROPERTIES LABELS it TIMEOUT 1800)

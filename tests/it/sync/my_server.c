@@ -332,3 +332,22 @@ int my_server_restore(struct my_server *s, struct err *e)
 {
 	return copy(s, true, e);
 }
+
+/* The other one stands still meanwhile: the copy is what a crash would leave.
+ */
+int my_server_clone(struct my_server *s, struct my_server *of, struct err *e)
+{
+	static const char script[] =
+		"rm -rf \"$1\" && kill -STOP \"$3\" && { cp -a \"$2\" \"$1\"; "
+		"rc=$?; kill -CONT \"$3\"; rm -f \"$1/auto.cnf\"; exit $rc; }";
+	char pid[16];
+
+	(void)snprintf(pid, sizeof pid, "%d", (int)of->service.process.pid);
+	const char *const argv[] = {
+		"sh", "-c", script, "sh", s->service.data, of->service.data,
+		pid,  NULL};
+	int error = my_server_crash(s, e);
+	if (!error)
+		error = service_finish(&s->service, argv, "cp failed", e);
+	return error ? error : my_server_start(s, NULL, e);
+}

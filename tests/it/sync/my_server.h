@@ -54,6 +54,8 @@ int my_server_start(struct my_server *s, const char *conf, struct err *e);
  * it, on the same port: what came since is lost, and nothing tells. */
 int my_server_backup(struct my_server *s, struct err *e);
 int my_server_restore(struct my_server *s, struct err *e);
+/* It loses what it had, and starts with the data of another one that runs. */
+int my_server_clone(struct my_server *s, struct my_server *of, struct err *e);
 
 /* One or several statements of the administrator. */
 int my_server_run(struct my_server *s, const char *database, const char *sql,

@@ -1,0 +1,370 @@
+/* Side a of a two-way sync moves to another server, again and again, while the
+ * applications of both sides write: planned, by a fail-over to a standby that
+ * is behind, by pg_upgrade. No write is lost or taken back that the new server
+ * or our log had. SYNOD_SWITCHES: how many of each kind. */
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/rng.h"
+#include "bench/pg_server.h"
+#include "tests/e2e/acts.h"
+#include "tests/e2e/scribe.h"
+#include "tests/e2e/twins.h"
+
+#define ALL_ROWS "SELECT id, n FROM book ORDER BY id"
+
+enum { OWN_ROWS = SCRIBE_SIDES * SCRIBE_KEYS };
+
+enum switch_kind { PLANNED, KILLED, UPGRADED };
+
+struct writes {
+	const struct scribe_write *list;
+	size_t n;
+};
+
+struct campaign {
+	struct rig rig;
+	struct twins twins;
+	enum switch_kind kind;
+	struct rng rng;
+	int64_t rows[OWN_ROWS]; /* in front of the switch at hand; 0: none */
+	/* Of the switch at hand: what a's application wrote on the former
+	 * server and on the new one, and b's. */
+	struct writes before, behind, other;
+	int64_t tally_id;
+	int64_t n_there, n_logged; /* of `before`, at the least */
+	size_t n_tail, n_rivals;   /* of all switches */
+};
+
+static void begin(struct campaign *c, enum side_kind a, enum side_kind b)
+{
+	rig_open(&c->rig, a, b);
+	rng_init(&c->rng, rig_seed());
+	if (c->kind != UPGRADED)
+		twins_open(&c->twins, &c->rig);
+	rig_run_both(&c->rig,
+		     "CREATE TABLE book (id bigint PRIMARY KEY, n bigint)");
+	stage_define_pair(
+		&c->rig.stage, c->kind == UPGRADED ? &c->rig.a : &c->twins.both,
+		&c->rig.b, "    between: [a, b]\n    tables: [book]\n");
+	stage_wait_running(&c->rig.stage);
+}
+
+static void end(struct campaign *c)
+{
+	if (c->kind != UPGRADED)
+		stage_wait_logged(&c->rig.stage, "source_promoted");
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		if (stage_log_says(&c->rig.stage, i, "the others win"))
+			stage_fail(&c->rig.stage, "it was taken for a backup");
+	rig_check(&c->rig);
+	twins_close(&c->twins);
+	rig_close(&c->rig);
+}
+
+/* -- what has to be there -------------------------------------------------- */
+static int64_t tally_at(const struct campaign *c, const struct side *side)
+{
+	struct side_link *link = link_dial(side);
+	char sql[96];
+
+	(void)snprintf(
+		sql, sizeof sql,
+		"SELECT coalesce(max(n), -1) FROM book WHERE id = %" PRId64,
+		c->tally_id);
+	const int64_t n = link_number(link, sql);
+	side_hang_up(link);
+	return n;
+}
+
+static void read_rows(const struct side *side, int64_t rows[OWN_ROWS])
+{
+	struct side_link *link = link_dial(side);
+	struct side_rows found;
+	struct err e = {0};
+
+	if (side_query(link, ALL_ROWS, &found, &e))
+		fail_msg("%s", e.text);
+	memset(rows, 0, OWN_ROWS * sizeof *rows);
+	for (size_t i = 0; i < found.n; i++) {
+		char *rest;
+		const long id = strtol(found.rows[i], &rest, 10);
+		if (id < OWN_ROWS)
+			rows[id] = strtoll(rest + 1, NULL, 10);
+	}
+	side_rows_free(&found);
+	side_hang_up(link);
+}
+
+/* *n becomes what the last of these made of the row. False: none wrote it. */
+static bool lay_over(struct writes w, unsigned id, int64_t *n)
+{
+	while (w.n-- > 0)
+		if (w.list[w.n].id == id) {
+			*n = w.list[w.n].n;
+			return true;
+		}
+	return false;
+}
+
+/* Who writes a row on the new server has not seen what the tail made of it:
+ * these two are rivals, and either may win. */
+static bool is_right(const struct campaign *c, const int64_t rows[OWN_ROWS],
+		     char why[128], size_t *n_rivals)
+{
+	const int64_t n_kept = tally_at(c, &c->rig.a);
+
+	(void)snprintf(why, 128, "only %" PRId64 " transactions are left",
+		       n_kept);
+	if (n_kept < c->n_there || n_kept < c->n_logged)
+		return false;
+	const struct writes kept = {c->before.list, (size_t)n_kept};
+	const struct writes tail = {kept.list + c->n_there,
+				    (size_t)(n_kept - c->n_there)};
+	*n_rivals = 0;
+	for (unsigned id = 0; id < OWN_ROWS; id++) {
+		int64_t n = c->rows[id], rival;
+
+		lay_over(kept, id, &n);
+		lay_over(c->behind, id, &n);
+		lay_over(c->other, id, &n);
+		if (rows[id] == n)
+			continue;
+		(void)snprintf(why, 128, "row %u has %" PRId64 ", not %" PRId64,
+			       id, rows[id], n);
+		if (!lay_over(tail, id, &rival) || rows[id] != rival)
+			return false;
+		++*n_rivals;
+	}
+	return true;
+}
+
+static bool is_healing(struct campaign *c)
+{
+	return acts_metric(&c->rig.stage,
+			   "synod_capture_healing_tables{side=\"a\"}") > 0;
+}
+
+static void await_right(struct campaign *c, unsigned nth)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+	int64_t rows[OWN_ROWS];
+	size_t n_rivals = 0;
+	char why[128];
+
+	for (;; stage_nap_ms(50)) {
+		const bool is_at_rest = !is_healing(c);
+		stage_wait_equal(&c->rig.stage, &c->rig.a, &c->rig.b, ALL_ROWS);
+		read_rows(&c->rig.a, rows);
+		if (is_right(c, rows, why, &n_rivals) && is_at_rest)
+			break;
+		if (stage_now_ms() > until)
+			stage_fail(&c->rig.stage, "switch %u: %s", nth, why);
+	}
+	memcpy(c->rows, rows, sizeof rows);
+	c->n_rivals += n_rivals;
+	if (c->n_logged > c->n_there)
+		c->n_tail += (size_t)(c->n_logged - c->n_there);
+}
+
+/* -- one switch ------------------------------------------------------------ */
+static struct scribe *start(struct campaign *c, unsigned nth, int64_t tally_id)
+{
+	return scribe_start(
+		&(struct scribe_plan){.side = nth ? &c->rig.b : &c->rig.a,
+				      .nth = nth,
+				      .tally_id = tally_id,
+				      .seed = rng_u64(&c->rng)});
+}
+
+static void add_tally(struct campaign *c, unsigned nth)
+{
+	char sql[96];
+
+	c->tally_id = SCRIBE_ROWS + nth;
+	(void)snprintf(sql, sizeof sql,
+		       "INSERT INTO book VALUES (%" PRId64 ", 0)", c->tally_id);
+	link_once(&c->rig.a, sql);
+	(void)snprintf(sql, sizeof sql,
+		       "SELECT count(*) FROM book WHERE id = %" PRId64,
+		       c->tally_id);
+	acts_wait_number(&c->rig.stage, &c->rig.b, sql, 1);
+	if (c->kind != UPGRADED)
+		acts_wait_number(&c->rig.stage, &c->twins.standby, sql, 1);
+}
+
+static void upgrade(struct campaign *c)
+{
+	struct err e = {0};
+
+	if (pg_server_upgrade(c->rig.servers[0], getenv("SYNOD_UPGRADE"), &e))
+		stage_fail(&c->rig.stage, "%s", e.text);
+}
+
+/* One standby in four is left to itself, and mostly has everything. */
+static void leave_primary(struct campaign *c, struct scribe *writer)
+{
+	if (c->kind == KILLED && rng_below(&c->rng, 4)) {
+		twins_cut(&c->twins);
+		scribe_await(writer, rng_below(&c->rng, 60));
+	}
+	if (c->kind == KILLED)
+		twins_kill(&c->twins);
+	else if (c->kind == PLANNED)
+		twins_retire(&c->twins);
+	else
+		upgrade(c);
+}
+
+static void switch_once(struct campaign *c, unsigned nth)
+{
+	add_tally(c, nth);
+	struct scribe *other = start(c, 1, 0),
+		      *before = start(c, 0, c->tally_id);
+	scribe_await(before, 20 + rng_below(&c->rng, 40));
+	leave_primary(c, before);
+	c->before.list = scribe_stop(before, &c->before.n);
+	c->n_logged = tally_at(c, &c->rig.b);
+	if (c->kind != UPGRADED) {
+		c->n_there = tally_at(c, &c->twins.standby);
+		twins_promote(&c->twins);
+	}
+	if (c->kind != KILLED) {
+		c->n_there = tally_at(c, &c->rig.a);
+		assert_true((size_t)c->n_there + 1 >= c->before.n);
+	}
+	struct scribe *behind = start(c, 0, 0);
+	scribe_await(behind, 10 + rng_below(&c->rng, 200));
+	c->behind.list = scribe_stop(behind, &c->behind.n);
+	c->other.list = scribe_stop(other, &c->other.n);
+	await_right(c, nth);
+	scribe_free(before);
+	scribe_free(behind);
+	scribe_free(other);
+	if (c->kind != UPGRADED)
+		twins_rejoin(&c->twins);
+}
+
+static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
+{
+	const char *wanted = getenv("SYNOD_SWITCHES");
+	const unsigned n = wanted ? (unsigned)strtoul(wanted, NULL, 10) : 2;
+	struct campaign c = {.kind = kind};
+
+	begin(&c, a, b);
+	for (unsigned nth = 1; nth <= n; nth++)
+		switch_once(&c, nth);
+	print_message("%u switches; standbys got %zu transactions back; %zu "
+		      "rows of these won against a later rival\n",
+		      n, c.n_tail, c.n_rivals);
+	end(&c);
+}
+
+/* -- row by row ------------------------------------------------------------ */
+/* The application is on the new server before we are. */
+static void tail_comes_back(enum side_kind a)
+{
+	struct campaign c = {.kind = KILLED};
+	struct stage *s = &c.rig.stage;
+	struct err e = {0};
+
+	begin(&c, a, SIDE_SQLITE);
+	link_once(&c.rig.a,
+		  "INSERT INTO book VALUES (1, 0), (2, 0), (3, 0), (4, "
+		  "0), (5, 0), (6, 0), (7, 0), (8, 0), (9, 0)");
+	acts_wait_number(s, &c.twins.standby, "SELECT count(*) FROM book", 9);
+	twins_cut(&c.twins);
+	link_once(&c.rig.a,
+		  "BEGIN; UPDATE book SET n = 1 WHERE id IN (1, 3, 4);"
+		  "DELETE FROM book WHERE id = 2; INSERT INTO book "
+		  "VALUES (11, 1); COMMIT");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	link_once(&c.rig.b,
+		  "UPDATE book SET n = 2 WHERE id IN (5, 9); DELETE FROM "
+		  "book WHERE id = 6; INSERT INTO book VALUES (12, 2)");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	link_once(&c.rig.a, "UPDATE book SET n = 3 WHERE id = 9");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	twins_kill(&c.twins);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(s->fleet, i);
+	twins_promote(&c.twins);
+	link_once(&c.rig.a,
+		  "UPDATE book SET n = 4 WHERE id IN (3, 7); DELETE FROM "
+		  "book WHERE id IN (4, 8); INSERT INTO book VALUES "
+		  "(13, 4)");
+	assert_int_equal(fleet_start_all(s->fleet, &e), 0);
+
+	stage_wait_logged(s, "a standby took over without the last 6 changes");
+	stage_wait_logged(s, "gap_healed");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	read_rows(&c.rig.a, c.rows);
+	const int64_t wanted[OWN_ROWS] = {
+		[1] = 1, [3] = 4,  [5] = 2,  [7] = 4,
+		[9] = 3, [11] = 1, [12] = 2, [13] = 4};
+	assert_memory_equal(c.rows, wanted, sizeof wanted);
+	acts_wait_number(s, &c.rig.a, "SELECT count(*) FROM book", 8);
+	end(&c);
+}
+
+static void test_postgres_tail_comes_back(void **state)
+{
+	tail_comes_back(SIDE_POSTGRES);
+}
+
+static void test_postgres_planned(void **state)
+{
+	campaign(PLANNED, SIDE_POSTGRES, SIDE_SQLITE);
+}
+
+static void test_postgres_killed(void **state)
+{
+	campaign(KILLED, SIDE_POSTGRES, SIDE_POSTGRES);
+}
+
+/* SYNOD_UPGRADE names the programs of the next version. */
+static void test_upgraded(void **state)
+{
+	if (!getenv("SYNOD_UPGRADE"))
+		skip();
+	campaign(UPGRADED, SIDE_POSTGRES, SIDE_SQLITE);
+}
+
+static void test_mariadb_tail_comes_back(void **state)
+{
+	tail_comes_back(SIDE_MARIADB);
+}
+
+static void test_mariadb_planned(void **state)
+{
+	campaign(PLANNED, SIDE_MARIADB, SIDE_POSTGRES);
+}
+
+static void test_mariadb_killed(void **state)
+{
+	campaign(KILLED, SIDE_MARIADB, SIDE_SQLITE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_postgres_tail_comes_back),
+		cmocka_unit_test(test_postgres_planned),
+		cmocka_unit_test(test_postgres_killed),
+		cmocka_unit_test(test_upgraded),
+		cmocka_unit_test(test_mariadb_tail_comes_back),
+		cmocka_unit_test(test_mariadb_planned),
+		cmocka_unit_test(test_mariadb_killed),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests_name("e2e.switch", tests, NULL, NULL);
+}
