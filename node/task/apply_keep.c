@@ -84,8 +84,8 @@ static void note_gone(struct gone *g, const struct apply_row *row)
 	g->words[at / 64] |= (uint64_t)1 << at % 64;
 }
 
-/* What the group itself deletes before is not there, and nobody else deleted
- * it. In doubt a row is written. */
+/* What the group itself deletes or brings before is not there, and nobody else
+ * deleted it. In doubt a row is written. */
 void keep_expect(const struct apply *a, struct apply_row *rows, size_t n)
 {
 	struct gone gone = {0};
@@ -100,7 +100,8 @@ void keep_expect(const struct apply *a, struct apply_row *rows, size_t n)
 		row->is_there &= may_keep;
 		if (row->is_there)
 			row->is_there = !is_gone(&gone, row);
-		if (op == CHANGE_DELETE || op == CHANGE_ABSENT)
+		if (op == CHANGE_DELETE || op == CHANGE_ABSENT ||
+		    (op == CHANGE_PUT && may_keep && !row->is_there))
 			note_gone(&gone, row);
 		if (op == CHANGE_TRUNCATE)
 			memset(&gone, 0xff, sizeof gone);

@@ -605,7 +605,8 @@ void rig_txn(struct rig *r, const struct rig_txn *t)
 				       .table_id = table,
 				       .key = {key.data, is_row ? key.len : 0},
 				       .values = values,
-				       .n_values = has_values ? 2 : 0});
+				       .n_values = has_values ? 2 : 0,
+				       .is_insert = t->is_insert});
 		value_buf_free(&key);
 	}
 	if (t->is_part)

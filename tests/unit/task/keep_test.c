@@ -169,6 +169,24 @@ static void test_row_that_the_group_deletes_is_not_expected(void **state)
 	assert_true(r->are_there[1]);
 }
 
+/* A target may write the last version alone. */
+static void test_row_that_the_group_inserts_is_not_expected(void **state)
+{
+	struct rig *r = *state;
+	const int64_t key = 2;
+
+	rig_txn(r, &(struct rig_txn){.index = 3,
+				     .keys = &key,
+				     .n = 1,
+				     .op = CHANGE_PUT,
+				     .is_insert = true});
+	RIG_TXN(r, 4, 2, 3);
+	rig_steps(r, 5);
+	assert_int_equal(r->n_keys, 3);
+	assert_false(r->are_there[1]);
+	assert_true(r->are_there[2]);
+}
+
 /* It would bring back a row that was deleted there. The ledger sends nothing
  * for it, so there is no mark. */
 static void test_a_loaded_row_that_is_past_is_left_out(void **state)
@@ -285,6 +303,9 @@ int main(void)
 			teardown),
 		cmocka_unit_test_setup_teardown(
 			test_row_that_the_group_deletes_is_not_expected, setup,
+			teardown),
+		cmocka_unit_test_setup_teardown(
+			test_row_that_the_group_inserts_is_not_expected, setup,
 			teardown),
 		cmocka_unit_test_setup_teardown(
 			test_a_loaded_row_that_is_past_is_left_out, setup,
