@@ -1,6 +1,7 @@
 #include "connectors/postgres/gap.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "connectors/postgres/upgrade.h"
 
@@ -44,6 +45,17 @@ static int look_identity(const struct gap_plan *p, struct err *e)
 	return GAP_OTHER;
 }
 
+static const char *why_lost(const struct slot_state *slot)
+{
+	if (strcmp(slot->lost_for, "idle_timeout") == 0)
+		return "nobody read it for too long "
+		       "(idle_replication_slot_timeout)";
+	if (slot->lost_for[0] && strcmp(slot->lost_for, "wal_removed") != 0)
+		return slot->lost_for;
+	return "the server kept less WAL than we were behind "
+	       "(max_slot_wal_keep_size)";
+}
+
 /* The server would go on behind what it has forgotten without a word. */
 static int look_slot(struct session *s, const struct gap_plan *p, struct err *e)
 {
@@ -68,10 +80,8 @@ static int look_slot(struct session *s, const struct gap_plan *p, struct err *e)
 			"slot %s is not ours: another plugin or database",
 			o->slot);
 	else if (slot.is_lost)
-		err_set(e, ERR_GAP,
-			"slot %s is lost: the server kept less WAL than we "
-			"were behind (max_slot_wal_keep_size)",
-			o->slot);
+		err_set(e, ERR_GAP, "slot %s is lost: %s", o->slot,
+			why_lost(&slot));
 	else if (slot.confirmed_lsn > p->at->lsn)
 		err_set(e, ERR_GAP,
 			"slot %s was moved or made anew: it begins at "

@@ -34,7 +34,8 @@ int pg_slot_look(struct session *s, const struct options *o,
 		"coalesce(confirmed_flush_lsn::text, '0/0'), case when "
 		"pg_is_in_recovery() then 0 else coalesce(greatest(0, "
 		"pg_wal_lsn_diff(pg_current_wal_insert_lsn(), restart_lsn)), "
-		"0) end from pg_replication_slots where slot_name = $1",
+		"0) end, to_jsonb(s) ->> 'invalidation_reason' from "
+		"pg_replication_slots s where slot_name = $1",
 		1,
 		{o->slot}};
 	PGresult *r;
@@ -46,6 +47,8 @@ int pg_slot_look(struct session *s, const struct options *o,
 	if (PQntuples(r) > 0) {
 		out->is_there = true;
 		out->is_lost = PQgetvalue(r, 0, 0)[0] == 't';
+		snprintf(out->lost_for, sizeof out->lost_for, "%s",
+			 PQgetvalue(r, 0, 4));
 		out->is_foreign = PQgetvalue(r, 0, 1)[0] == 't';
 		out->confirmed_lsn = pg_slot_lsn(PQgetvalue(r, 0, 2));
 		out->retained_bytes = strtoull(PQgetvalue(r, 0, 3), NULL, 10);

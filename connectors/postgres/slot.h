@@ -12,7 +12,8 @@ enum {
 
 struct slot_state {
 	bool is_there, is_lost;
-	bool is_foreign; /* another plugin or database */
+	char lost_for[32]; /* as the server says it from 17 on; else "" */
+	bool is_foreign;   /* another plugin or database */
 	uint64_t confirmed_lsn;
 	uint64_t retained_bytes; /* WAL that is kept because of it */
 };

@@ -87,6 +87,33 @@ static void test_a_slot_that_lost_its_wal_heals(void **state)
 	postgres_rig_close(&gap_rig);
 }
 
+static void test_a_slot_that_was_idle_names_the_setting(void **state)
+{
+	gap_open("idle");
+	if (strcmp(postgres_rig_text(&gap_rig, "show server_version_num"),
+		   "180000") < 0) {
+		postgres_rig_close(&gap_rig);
+		skip();
+	}
+	postgres_rig_stop(&gap_rig);
+	postgres_rig_super(
+		&gap_rig, "alter system set idle_replication_slot_timeout = 1");
+	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
+	postgres_rig_super(
+		&gap_rig,
+		"do $$ begin for i in 1..600 loop exit when exists (select "
+		"from "
+		"pg_replication_slots where slot_name like '%_idle' and "
+		"inactive_since < clock_timestamp() - interval '1 s'); perform "
+		"pg_sleep(0.1); end loop; end $$");
+	postgres_rig_super(&gap_rig, "checkpoint");
+	postgres_rig_super(&gap_rig,
+			   "alter system reset idle_replication_slot_timeout");
+	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
+	gap_expect("idle_replication_slot_timeout");
+	postgres_rig_close(&gap_rig);
+}
+
 /* While it is read: whoever drops it ends us first. */
 static void test_a_slot_dropped_between_polls_is_a_gap(void **state)
 {
@@ -435,6 +462,7 @@ int main(void)
 		cmocka_unit_test(test_a_slot_that_is_gone_heals),
 		cmocka_unit_test(test_a_slot_made_anew_heals),
 		cmocka_unit_test(test_a_slot_that_lost_its_wal_heals),
+		cmocka_unit_test(test_a_slot_that_was_idle_names_the_setting),
 		cmocka_unit_test(test_a_slot_dropped_between_polls_is_a_gap),
 		cmocka_unit_test(
 			test_a_table_left_out_of_the_publication_heals),
