@@ -216,15 +216,16 @@ int pg_server_follow(struct pg_server *s, struct pg_server *primary,
 
 int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e)
 {
-	/* It writes where it stands. Checksums are on by default from 18 on. */
+	/* It writes where it stands. Checksums are on by default from 18 on.
+	 * From 17 on it refuses slots that were not read to the end. */
 	static const char script[] =
-		"cd \"$1/..\" && mv \"$1\" old && \"$3/initdb\" -D \"$1\" -A "
-		"trust "
-		"-U postgres -E UTF8 --locale=C.UTF-8 --no-sync "
+		"cd \"$1/..\" && mv \"$1\" old && \"$3/initdb\" -D \"$1\" "
+		"-A trust -U postgres -E UTF8 --locale=C.UTF-8 --no-sync "
 		"--no-data-checksums && cp old/postgresql.conf \"$1\" && "
-		"\"$3/pg_upgrade\" -U postgres --no-sync -d old -D \"$1\" -b "
-		"\"$2\" "
-		"-B \"$3\" -p \"$4\" -P \"$4\" && rm -r old";
+		"set -- \"$3/pg_upgrade\" -U postgres --no-sync -d old "
+		"-D \"$1\" -b \"$2\" -B \"$3\" -p \"$4\" -P \"$4\" && "
+		"{ \"$@\" || { rm -r old/pg_replslot/* && \"$@\"; }; } && "
+		"rm -r old";
 	char port[8];
 
 	snprintf(port, sizeof port, "%u", s->service.port);
