@@ -105,27 +105,27 @@ static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 {
 	char text[WORK_PROGRESS_MAX];
 	Synod__Admin__TableProgress p;
+	const char *next = t->hint[0] ? t->hint : "synodctl gap list";
 	if (work_loading(t, &p)) {
 		work_put_progress(&p, text);
 		health_add(h, HEALTH_OK, "synodctl status --watch",
 			   "%.100s loads: %s", t->name, text);
 	}
 	if (strcmp(t->state, "gap") == 0) {
-		health_add(h, HEALTH_WARN,
-			   t->hint[0] ? t->hint : "synodctl gap list",
+		health_add(h, HEALTH_WARN, next,
 			   "%.63s did not tell all changes and cannot "
 			   "heal%s%.180s",
 			   t->connection, t->problem[0] ? ": " : "",
 			   t->problem);
 	} else if (work_healing(t, &p)) {
 		work_put_progress(&p, text);
-		health_add(h, HEALTH_WARN, "synodctl gap list",
+		health_add(h, HEALTH_WARN, next,
 			   "%.63s did not tell all changes and heals: table "
 			   "%.80s: "
 			   "%.100s",
 			   t->connection, t->table_healing, text);
 	} else if (strcmp(t->state, "healing") == 0) {
-		health_add(h, HEALTH_WARN, "synodctl gap list",
+		health_add(h, HEALTH_WARN, next,
 			   "%.63s did not tell all changes and heals",
 			   t->connection);
 	}

@@ -287,6 +287,28 @@ static void is_slow(void *ctx, const char *table)
 	a->ports->report(a->ports->ctx, TASK_RUNNING, &e, slow_hint);
 }
 
+/* Before anything is written there. */
+static void tell_older(struct apply *a, uint64_t applied)
+{
+	const Synod__Definition__Connection *target =
+		catalog_connection(a->spec->catalog, apply_connection(a));
+	uint64_t had = a->spec->hint_applied;
+	char text[TASK_TEXT_MAX];
+
+	had = a->settled > had ? a->settled : had;
+	had = a->lost > had ? a->lost : had;
+	if (applied >= had || a->older_than == had || !a->ports->event)
+		return;
+	a->older_than = had;
+	snprintf(text, sizeof text,
+		 "%s is an older state than it was: it had all up to entry "
+		 "%llu of the log, and has it up to %llu; the rest is written "
+		 "again",
+		 target->name, (unsigned long long)had,
+		 (unsigned long long)applied);
+	a->ports->event(a->ports->ctx, "target_older", text, NULL);
+}
+
 static int64_t start(struct apply *a)
 {
 	struct err e = {0};
@@ -318,6 +340,7 @@ static int64_t start(struct apply *a)
 	begin_at(a, applied);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
+	tell_older(a, applied);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
 	waits_begin(&a->waits);

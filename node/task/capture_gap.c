@@ -207,10 +207,21 @@ void capture_gap_end(struct capture *c)
 	c->gap = NULL;
 }
 
+static const char *hint_of(const struct capture_healing *table)
+{
+	if (table->is_restore)
+		return "it is an older copy, or another system: where it "
+		       "differs the others win; synodctl gap list";
+	if (table->lacks_tail)
+		return "a standby took over, and gets back what it lacks; "
+		       "synodctl gap list";
+	return "synodctl gap list";
+}
+
 static void report(struct capture *c, const struct err *e)
 {
 	c->ports->report(c->ports->ctx, TASK_RUNNING, e,
-			 e ? "synodctl sync show tells how far it is" : NULL);
+			 e ? hint_of(&c->gap->list[c->gap->at]) : NULL);
 }
 
 static const struct connector_table *table_at_hand(const struct capture *c)

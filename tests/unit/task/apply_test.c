@@ -369,6 +369,26 @@ static void test_apply_a_paused_two_way_table_loses_nothing(void **state)
 	assert_int_equal(r->n_keys, 0);
 }
 
+static void test_an_older_target_is_named_before_it_is_written(void **state)
+{
+	struct rig *r = *state;
+
+	RIG_TXN(r, 3, 1);
+	rig_steps(r, 3);
+	r->seen = r->applied;
+	rig_restart(r);
+	rig_steps(r, 3);
+	assert_string_equal(r->event, "");
+
+	r->applied = 0;
+	rig_restart(r);
+	rig_step(r);
+	assert_string_equal(r->event, "target_older");
+	assert_int_equal(r->n_writes, 1);
+	rig_steps(r, 3);
+	assert_int_equal(r->n_writes, 2);
+}
+
 /* Which rows it would have deleted is not known any more. */
 static void test_apply_tells_of_a_truncate_that_it_passes_over(void **state)
 {
@@ -425,6 +445,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
 		TEST(test_apply_gathers_what_is_there),
+		TEST(test_an_older_target_is_named_before_it_is_written),
 		TEST(test_apply_takes_more_before_a_row_waits),
 		TEST(test_apply_a_row_waits_when_there_is_no_more),
 		TEST(test_apply_a_cut_transaction_waits_for_its_end),
