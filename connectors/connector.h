@@ -310,6 +310,8 @@ struct apply_setup {
 	uint32_t task_id;
 	uint64_t epoch;
 	bool may_mark; /* every node can read marks: proto/kept.h */
+	/* Its capture had one: it may get rows back that it had numbered. */
+	bool is_behind_gap;
 	/* One statement takes long; table: on which one, or NULL. Within a
 	 * call, on its thread. NULL: nobody wants to know. */
 	void (*is_slow)(void *ctx, const char *table);

@@ -524,8 +524,10 @@ int pg_apply_numbers(struct apply_handle *h, struct err *e)
 			.table = h->targets[i].table,
 			.oid = h->targets[i].schema.oid,
 			.path = h->targets[i].schema.path};
-	struct pg_numbers found = {
-		.arena = &arena, .user = h->options.user, .is_watch = true};
+	struct pg_numbers found = {.arena = &arena,
+				   .user = h->options.user,
+				   .is_watch = true,
+				   .may_pass = h->setup.is_behind_gap};
 	int rc = pg_numbers_read(&h->session, places, n, &found, e);
 	if (!rc && found.n)
 		rc = numbers_tell(places[found.list[0].place].path,

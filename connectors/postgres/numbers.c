@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "connectors/postgres/sql.h"
+#include "proto/limits.h"
 
 /* A key that is one number, and refers to nothing: k. Its sequence is that of
  * its column. Where the column has no default at all, the application asks
@@ -111,26 +112,45 @@ static int next_of(struct session *s, const struct found *f, uint64_t *out,
 	return error;
 }
 
-/* Did somebody else take numbers that this side would give next? Then its own
- * new rows are refused. */
+/* The last of the numbers that this side would give next which a row has; 0:
+ * none. Else its own new rows are refused. */
 static int look_ahead(struct session *s, const struct found *f, uint64_t next,
-		      bool *is_taken, struct err *e)
+		      uint64_t *taken, struct err *e)
 {
-	uint64_t last = next - next % f->own.block + f->own.block - 1, n = 0;
+	uint64_t last = next - next % f->own.block + f->own.block - 1;
 	struct sql sql;
 
-	*is_taken = false;
+	*taken = 0;
 	if (!f->can_read)
 		return 0;
 	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select 1 from %s where ", f->place->path);
+	pg_sql_add(&sql, "select max(");
 	pg_sql_name(&sql, f->column);
-	pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64 " limit 1", next,
-		   last);
-	int error = ask_number(s, sql.text, &n, e);
+	pg_sql_add(&sql, ") from %s where ", f->place->path);
+	pg_sql_name(&sql, f->column);
+	pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64, next, last);
+	int error = ask_number(s, sql.text, taken, e);
 	pg_sql_free(&sql);
-	*is_taken = n > 0;
 	return error;
+}
+
+/* By taking them: setval could set it back behind what the application takes
+ * meanwhile. 1: it is done; 0: we may not, or they are too many. */
+static int pass(struct session *s, const struct found *f, uint64_t n_numbers,
+		struct err *e)
+{
+	const uint64_t n = n_numbers / f->by + 1;
+	struct sql sql;
+
+	if (n > LIMIT_TAIL_CHANGES)
+		return 0;
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "select count(nextval(");
+	pg_sql_text(&sql, f->name);
+	pg_sql_add(&sql, ")) from generate_series(1, %" PRIu64 ")", n);
+	int rc = pg_session_count(s, sql.text, e);
+	pg_sql_free(&sql);
+	return rc == ERR_PERMISSION ? 0 : rc;
 }
 
 /* The first range of this side that has room: rows of before may stand in it.
@@ -211,10 +231,13 @@ static int judge(struct session *s, const struct found *f,
 		error = next_of(s, f, &next, e);
 	if (!error && f->own.max && f->is_seen &&
 	    numbers_is_own(&f->own, next)) {
-		bool is_taken;
-		error = look_ahead(s, f, next, &is_taken, e);
-		if (error || !is_taken)
+		uint64_t taken;
+		error = look_ahead(s, f, next, &taken, e);
+		if (error || !taken)
 			return error;
+		error = out->may_pass ? pass(s, f, taken - next, e) : 0;
+		if (error)
+			return error < 0 ? error : 0;
 	}
 	if (!error && ++out->n > 1 && out->is_watch)
 		return 0;

@@ -26,6 +26,8 @@ struct pg_numbers {
 	/* An apply task looks again and again, and tells of the first alone:
 	 * the others only count. */
 	bool is_watch;
+	/* Rows came back that it had numbered: a sequence passes them. */
+	bool may_pass;
 	struct pg_number *list;
 	size_t n;
 };

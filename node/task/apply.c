@@ -324,6 +324,7 @@ static int64_t start(struct apply *a)
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,
 		.may_mark = a->spec->level >= LEVEL_KEPT,
+		.is_behind_gap = a->gap_index != 0,
 		.is_slow = is_slow,
 		.ctx = a,
 	};
@@ -331,7 +332,6 @@ static int64_t start(struct apply *a)
 			&e) ||
 	    quality_new(a->spec, a->tables.list, a->tables.n, &a->quality, &e))
 		return failed(a, &e);
-	a->opened = a->ports->decided(a->ports->ctx);
 	if (a->spec->connector->apply_open(&setup, &h, &applied, &e))
 		return failed(a, &e);
 	pthread_mutex_lock(&a->lock);

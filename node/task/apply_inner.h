@@ -203,7 +203,8 @@ struct apply {
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
 	uint64_t older_than;       /* it was said that the target is */
-	uint64_t opened;           /* what was decided when it was opened */
+	uint64_t gap_index; /* it was opened behind this gap of its capture */
+	int64_t gap_us;
 	uint64_t settled; /* up to there it survives a crash of the target */
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */

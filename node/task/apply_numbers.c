@@ -12,6 +12,9 @@ enum {
 	NUMBERS_ENTRIES = 16, /* so many that wait are none */
 	/* The look takes at most such a part of the task's time. */
 	NUMBERS_SHARE = 50,
+	/* So often for so long behind a gap, while rows come back. */
+	NUMBERS_GAP_US = 100 * 1000,
+	NUMBERS_HEAL_US = 60 * 1000 * 1000,
 };
 
 static const char hint[] = "synodctl connection setup NAME --sql";
@@ -23,15 +26,18 @@ int numbers_step(struct apply *a, struct err *e)
 	int64_t from_us = a->ports->now_us(a->ports->ctx);
 	struct err why = {0};
 
-	bool is_behind =
-		a->ports->decided(a->ports->ctx) > a->upto + NUMBERS_ENTRIES;
+	const bool heals =
+		a->gap_index && from_us - a->gap_us < NUMBERS_HEAL_US;
+	const int64_t least_us = heals ? NUMBERS_GAP_US : NUMBERS_US;
+	bool is_behind = !heals && a->ports->decided(a->ports->ctx) >
+					   a->upto + NUMBERS_ENTRIES;
 	if (!c->apply_numbers ||
 	    from_us < l->due_us + (is_behind ? NUMBERS_BUSY_US : 0))
 		return 0;
 	int n = c->apply_numbers(a->handle, &why);
 	int64_t now_us = a->ports->now_us(a->ports->ctx);
 	int64_t rest_us = (now_us - from_us) * NUMBERS_SHARE;
-	l->due_us = now_us + (rest_us > NUMBERS_US ? rest_us : NUMBERS_US);
+	l->due_us = now_us + (rest_us > least_us ? rest_us : least_us);
 	if (n < 0) {
 		*e = why;
 		return n;
