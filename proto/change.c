@@ -60,8 +60,8 @@ void change_writer_replace(struct change_writer *w, struct change_writer *by)
 void change_begin(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
 {
 	CHECK(!w->is_open);
-	CHECK(kind == TXN_LOCAL || kind == TXN_LOAD || kind == TXN_HEAL ||
-	      kind == TXN_RESTORE);
+	CHECK(kind >= TXN_LOCAL && kind < TXN__N && kind != TXN_ECHO &&
+	      kind != TXN_PART);
 	CHECK(w->kind != TXN_PART); /* nothing may stand behind a part */
 	w->is_open = true;
 	w->kind = kind;

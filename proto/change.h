@@ -59,7 +59,9 @@ enum change_op {
 /* LOAD, HEAL and RESTORE hold rows as they were read (READ, ABSENT), not as
  * they were changed: HEAL behind a gap in the stream of a source that goes on,
  * so what it has and nobody changed since is newer; RESTORE behind a gap in
- * which the source became an older one or another, so what others have is. */
+ * which the source became an older one or another, so what others have is.
+ * LOST (LEVEL_TAIL) holds PUTs that the source told before, and lacks now: all
+ * others have these versions, and the source has not seen them. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,
@@ -67,6 +69,7 @@ enum txn_kind {
 	TXN_PART,
 	TXN_HEAL,
 	TXN_RESTORE,
+	TXN_LOST,
 	TXN__N
 };
 
@@ -158,8 +161,8 @@ void change_writer_clear(struct change_writer *w);
 /* The same changes in another form take their place; what is told beside them
  * stays. Takes by. */
 void change_writer_replace(struct change_writer *w, struct change_writer *by);
-/* stamp_us: when the source committed, wall clock. LOCAL, LOAD, HEAL or
- * RESTORE. */
+/* stamp_us: when the source committed, wall clock. Any kind but ECHO and PART.
+ */
 void change_begin(struct change_writer *w, enum txn_kind kind,
 		  int64_t stamp_us);
 /* Likewise, unless one of this kind is open; one of another kind ends. */

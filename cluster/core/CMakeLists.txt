@@ -31,6 +31,7 @@ synod_room(synod_core
     ledger_journal.c
     ledger_kept.c
     ledger_letter.c
+    ledger_lost.c
     ledger_memory.c
     ledger_merge.c
     ledger_refuge.c ledger_replay.c

@@ -188,6 +188,8 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		/* It is no source of it; or the table in its place is loaded
 		 * behind this, and an older row would be written over that. */
 		turn_emit(t, 0, (struct bytes){0});
+	else if (txn->kind == TXN_LOST)
+		lost_take(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)
 		unread_take(t, source_id, c);
 	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||

@@ -91,6 +91,7 @@ struct ledger_turn {
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
 	bool is_unchecked; /* its deletes took nothing along at their source */
+	bool has_lost;     /* TXN_LOST came in this entry */
 	struct bytes kept; /* of the batch: proto/kept.h */
 	struct doubt_notes notes;
 };
@@ -107,6 +108,10 @@ struct ledger_claim {
 	const struct change *told; /* the change as its source told it; NULL */
 	bool is_judged;            /* authorities of its fields were heard */
 };
+
+/* -- ledger_lost.c: a change of TXN_LOST ----------------------------------- */
+void lost_take(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c);
 
 /* -- ledger_memory.c ------------------------------------------------------- */
 void memory_load(struct ledger *l, const struct kv *kv);

@@ -358,11 +358,14 @@ static bool is_row(struct bytes image)
 }
 
 /* Where servers number new rows, two of one number are not two versions of a
- * row: whatever rule chose one would have the other one lost. */
+ * row: whatever rule chose one would have the other one lost. A standby gives
+ * the numbers of the tail once more. */
 static bool is_one_number(const struct merge_input *in)
 {
 	return in->is_insert && !in->b.is_key_changed &&
-	       definition_is_numbered(in->table->table) &&
+	       (definition_is_numbered(in->table->table) ||
+		(in->is_lost &&
+		 definition_is_keyed_by_number(in->table->table))) &&
 	       !image_is_delete(in->a.image) && !image_is_delete(in->b.image);
 }
 

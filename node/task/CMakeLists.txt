@@ -40,6 +40,7 @@ synod_room(synod_task
     spool.c
     tail.c
     tail_find.c
+    tail_judge.c
     task.c
     task_hint.c
     task_tables.c

@@ -47,8 +47,11 @@ struct tail *tail_read(const struct task_spec *spec,
 		       const struct capture_healing *tables, size_t n);
 void tail_free(struct tail *t); /* NULL is allowed */
 uint64_t tail_writer(const struct tail *t);
-/* What a poll gave, each one: rows that were looked up become TXN_RESTORE where
- * they are lost, else TXN_HEAL. */
+
+/* -- tail_judge.c ---------------------------------------------------------- */
+/* What a poll gave, each one. Rows that were looked up become TXN_RESTORE where
+ * they are lost, else TXN_HEAL; in front of a change of a row that is lost goes
+ * the version that it has not seen, as TXN_LOST. */
 void tail_judge(struct tail *t, struct change_writer *w);
 
 #endif

@@ -44,18 +44,28 @@ struct campaign {
 	size_t n_tail, n_rivals;   /* of all switches */
 };
 
-static void begin(struct campaign *c, enum side_kind a, enum side_kind b)
+static void open_sides(struct campaign *c, enum side_kind a, enum side_kind b)
 {
 	rig_open(&c->rig, a, b);
 	rng_init(&c->rng, rig_seed());
 	if (c->kind != UPGRADED)
 		twins_open(&c->twins, &c->rig);
-	rig_run_both(&c->rig,
-		     "CREATE TABLE book (id bigint PRIMARY KEY, n bigint)");
+}
+
+static void define(struct campaign *c)
+{
 	stage_define_pair(
 		&c->rig.stage, c->kind == UPGRADED ? &c->rig.a : &c->twins.both,
 		&c->rig.b, "    between: [a, b]\n    tables: [book]\n");
 	stage_wait_running(&c->rig.stage);
+}
+
+static void begin(struct campaign *c, enum side_kind a, enum side_kind b)
+{
+	open_sides(c, a, b);
+	rig_run_both(&c->rig,
+		     "CREATE TABLE book (id bigint PRIMARY KEY, n bigint)");
+	define(c);
 }
 
 static void end(struct campaign *c)
@@ -115,8 +125,16 @@ static bool lay_over(struct writes w, unsigned id, int64_t *n)
 	return false;
 }
 
+static bool has_made(struct writes w, unsigned id, int64_t n)
+{
+	while (w.n-- > 0)
+		if (w.list[w.n].id == id && w.list[w.n].n == n)
+			return true;
+	return false;
+}
+
 /* Who writes a row on the new server has not seen what the tail made of it:
- * these two are rivals, and either may win. */
+ * these two are rivals, and the rules of conflicts decide. */
 static bool is_right(const struct campaign *c, const int64_t rows[OWN_ROWS],
 		     char why[128], size_t *n_rivals)
 {
@@ -140,7 +158,8 @@ static bool is_right(const struct campaign *c, const int64_t rows[OWN_ROWS],
 			continue;
 		(void)snprintf(why, 128, "row %u has %" PRId64 ", not %" PRId64,
 			       id, rows[id], n);
-		if (!lay_over(tail, id, &rival) || rows[id] != rival)
+		if (!lay_over(tail, id, &rival) ||
+		    (rows[id] != rival && !has_made(c->behind, id, rows[id])))
 			return false;
 		++*n_rivals;
 	}
@@ -270,11 +289,23 @@ static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 
 /* -- row by row ------------------------------------------------------------ */
 /* The application is on the new server before we are. */
+static void fail_over(struct campaign *c, const char *sql)
+{
+	struct fleet *fleet = c->rig.stage.fleet;
+	struct err e = {0};
+
+	twins_kill(&c->twins);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(fleet, i);
+	twins_promote(&c->twins);
+	link_once(&c->rig.a, sql);
+	assert_int_equal(fleet_start_all(fleet, &e), 0);
+}
+
 static void tail_comes_back(enum side_kind a)
 {
 	struct campaign c = {.kind = KILLED};
 	struct stage *s = &c.rig.stage;
-	struct err e = {0};
 
 	begin(&c, a, SIDE_SQLITE);
 	link_once(&c.rig.a,
@@ -293,15 +324,9 @@ static void tail_comes_back(enum side_kind a)
 	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
 	link_once(&c.rig.a, "UPDATE book SET n = 3 WHERE id = 9");
 	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
-	twins_kill(&c.twins);
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(s->fleet, i);
-	twins_promote(&c.twins);
-	link_once(&c.rig.a,
-		  "UPDATE book SET n = 4 WHERE id IN (3, 7); DELETE FROM "
-		  "book WHERE id IN (4, 8); INSERT INTO book VALUES "
-		  "(13, 4)");
-	assert_int_equal(fleet_start_all(s->fleet, &e), 0);
+	fail_over(&c,
+		  "UPDATE book SET n = 4 WHERE id IN (3, 7); DELETE FROM book "
+		  "WHERE id IN (4, 8); INSERT INTO book VALUES (13, 4)");
 
 	stage_wait_logged(s, "a standby took over without the last 6 changes");
 	stage_wait_logged(s, "gap_healed");
@@ -313,6 +338,55 @@ static void tail_comes_back(enum side_kind a)
 	assert_memory_equal(c.rows, wanted, sizeof wanted);
 	acts_wait_number(s, &c.rig.a, "SELECT count(*) FROM book", 8);
 	end(&c);
+}
+
+/* The tail had given three numbers, and the standby gives the first again. */
+static void numbers_clash(enum side_kind a, const char *table)
+{
+	struct campaign c = {.kind = KILLED};
+	struct stage *s = &c.rig.stage;
+
+	open_sides(&c, a, SIDE_SQLITE);
+	link_once(&c.rig.a, table);
+	link_once(&c.rig.b,
+		  "CREATE TABLE book (id bigint PRIMARY KEY, n bigint)");
+	define(&c);
+	link_once(&c.rig.b, "INSERT INTO book VALUES (1, 0)");
+	acts_wait_number(s, &c.twins.standby, "SELECT count(*) FROM book", 1);
+	twins_cut(&c.twins);
+	link_once(&c.rig.a, "INSERT INTO book (n) VALUES (1), (2), (3)");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	fail_over(&c, "INSERT INTO book (n) VALUES (4)");
+
+	Synod__Admin__Response *open = acts_wait_conflicts(s, 1);
+	assert_non_null(strstr(open->conflicts->conflicts[0]->reason,
+			       "two new rows got one number"));
+	acts_resolve(s, open->conflicts->conflicts[0]->id, "a");
+	answer_free(open);
+	acts_wait_number(s, &c.rig.a, "SELECT sum(n) FROM book", 4 + 2 + 3);
+	if (a == SIDE_POSTGRES)
+		acts_wait_number(
+			s, &c.rig.a,
+			"SELECT last_value - (SELECT max(id) FROM book) "
+			"FROM book_id_seq",
+			0);
+	link_once(&c.rig.a, "INSERT INTO book (n) VALUES (5)");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	end(&c);
+}
+
+static void test_postgres_numbers_clash(void **state)
+{
+	numbers_clash(SIDE_POSTGRES,
+		      "CREATE TABLE book (id bigint GENERATED BY DEFAULT AS "
+		      "IDENTITY (START 1000000001) PRIMARY KEY, n bigint)");
+}
+
+static void test_mariadb_numbers_clash(void **state)
+{
+	numbers_clash(SIDE_MARIADB,
+		      "CREATE TABLE book (id bigint AUTO_INCREMENT "
+		      "PRIMARY KEY, n bigint)");
 }
 
 static void test_postgres_tail_comes_back(void **state)
@@ -357,10 +431,12 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_postgres_tail_comes_back),
+		cmocka_unit_test(test_postgres_numbers_clash),
 		cmocka_unit_test(test_postgres_planned),
 		cmocka_unit_test(test_postgres_killed),
 		cmocka_unit_test(test_upgraded),
 		cmocka_unit_test(test_mariadb_tail_comes_back),
+		cmocka_unit_test(test_mariadb_numbers_clash),
 		cmocka_unit_test(test_mariadb_planned),
 		cmocka_unit_test(test_mariadb_killed),
 	};

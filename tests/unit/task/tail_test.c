@@ -186,8 +186,16 @@ static int promote(struct world *w)
 	return rc;
 }
 
+static char letter_of(const struct change_txn *txn, const struct change *c)
+{
+	if (txn->kind == TXN_LOST || txn->kind == TXN_LOCAL)
+		return txn->kind == TXN_LOST ? 'r' : 'c';
+	return (c->op == CHANGE_ABSENT ? "SO" : "so")[txn->kind == TXN_RESTORE];
+}
+
 /* The source gives rows so. Of each change that is made of them a letter: the
- * standby wins, or the others do; in capitals where it is absent. */
+ * standby wins, or the others do, in capitals where it is absent; a rival of
+ * the tail; a change. */
 static void expect(struct world *w, enum txn_kind kind, const char *rows,
 		   const char *verdicts)
 {
@@ -208,9 +216,7 @@ static void expect(struct world *w, enum txn_kind kind, const char *rows,
 	change_reader_init(&r, (struct bytes){out.buf.data, out.buf.len});
 	while (change_next_txn(&r, &txn) > 0)
 		while (change_next(&r, &c) > 0)
-			found[n++] = (c.op == CHANGE_ABSENT
-					      ? "SO"
-					      : "so")[txn.kind == TXN_RESTORE];
+			found[n++] = letter_of(&txn, &c);
 	assert_string_equal(found, verdicts);
 	change_writer_free(&out);
 	tail_free(t);
@@ -239,6 +245,17 @@ static void test_a_row_that_was_written_since_is_not(void **state)
 	told(w, OWN, "u3");
 	expect(w, TXN_HEAL, "r1r2", "ss");
 	expect(w, TXN_RESTORE, "r3", "s");
+}
+
+static void test_a_change_meets_the_version_that_it_has_not_seen(void **state)
+{
+	struct world *w = *state;
+
+	told(w, OWN, "u1u2d3u4");
+	assert_int_equal(promote(w), 1);
+	told(w, OTHER, "u4");
+	expect(w, TXN_LOCAL, "u1u1", "rcc");
+	expect(w, TXN_LOCAL, "d2i2i3u4u5", "ccccc");
 }
 
 /* Row 1 was there before the standby's checkpoint; 2 to 4 are written again. */
@@ -319,6 +336,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_only_rows_of_the_tail_are_lost),
 		TEST(test_a_row_that_was_written_since_is_not),
+		TEST(test_a_change_meets_the_version_that_it_has_not_seen),
 		TEST(test_our_own_write_makes_no_row_newer),
 		TEST(test_half_a_transaction_is_not_brought_back),
 		TEST(test_a_truncate_takes_all_rows),

@@ -1,0 +1,35 @@
+/* A version that its source told, and that the standby in its place never got.
+ * It is under way there again, as if another side had made it: so what the
+ * standby's users make of the row without it is a conflict like any other. */
+#include "cluster/core/ledger_image.h"
+#include "cluster/core/ledger_internal.h"
+
+void lost_take(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c)
+{
+	const uint64_t bit = catalog_bit(source_id);
+	const uint64_t holders = t->others & t->table->sources;
+
+	if (!holders || !(t->table->targets & bit) || c->op != CHANGE_PUT ||
+	    hold_is_on(t)) {
+		turn_emit(t, 0, (struct bytes){0});
+		return;
+	}
+	t->has_lost = true;
+	t->m->image.len = 0;
+	const struct ledger_claim claim = {
+		.maker = (uint32_t)__builtin_ctzll(holders),
+		.ordinal = t->ordinal,
+		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
+		.image = image_of(&t->m->image, c)};
+	struct row *r = verdict_load(t, c->key);
+	if (r->is_known) { /* that one is the head, or one behind it */
+		r->has &= ~bit;
+		verdict_resend(t, r, bit);
+	} else {
+		verdict_crown(t, r, &claim, bit);
+		r->has = t->others;
+		r->sent = t->table->targets;
+	}
+	turn_save(t, r);
+}
