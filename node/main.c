@@ -1,8 +1,11 @@
 /* synodd: one node of a cluster. Options, and the codes of sysexits. */
+#include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "base/fault.h"
 #include "base/log.h"
@@ -14,7 +17,7 @@ static const char usage[] =
 	"Runs one node of a Synod cluster in the foreground.\n"
 	"\n"
 	"  -c, --config FILE   the node file (YAML)\n"
-	"      --check-config  read and check the node file, then stop\n"
+	"      --check-config  check node file and certificates, then stop\n"
 	"      --print-config  print every setting in effect and its origin\n"
 	"  -V, --version       print the versions of synodd and its libraries\n"
 	"  -h, --help          print this\n"
@@ -43,6 +46,39 @@ static const struct option options[] = {
 	{NULL, 0, NULL, 0},
 };
 
+/* The service may read what whoever checks cannot: as another user, or as a
+ * credential that systemd lays out only while it runs. */
+static bool is_hidden(const char *path, const char *file)
+{
+	static const char credentials[] = "/run/credentials/";
+
+	if (access(file, R_OK) == 0)
+		return false;
+	int cause = errno;
+	if (cause != EACCES &&
+	    strncmp(file, credentials, sizeof(credentials) - 1) != 0)
+		return false;
+	fprintf(stderr, "%s: note: %s is not checked: %s\n", path, file,
+		strerror(cause));
+	return true;
+}
+
+static int check_tls(const char *path, const struct node_config *cfg)
+{
+	struct wire_tls tls = {cfg->tls.ca, cfg->tls.cert, cfg->tls.key};
+	struct err e = {0};
+
+	if (!tls.ca_file || is_hidden(path, tls.ca_file) ||
+	    is_hidden(path, tls.cert_file))
+		return 0;
+	if (is_hidden(path, tls.key_file))
+		tls.key_file = NULL;
+	int rc = wire_check_tls(&tls, cfg->name, cfg->cluster, &e);
+	if (rc)
+		fprintf(stderr, "%s: error: %s\n", path, e.text);
+	return rc;
+}
+
 static int check_config(const char *path, enum action action)
 {
 	struct config_problems problems;
@@ -54,7 +90,7 @@ static int check_config(const char *path, enum action action)
 		config_problems_print(&problems, stderr);
 	else if (action == ACTION_PRINT)
 		node_config_print(&cfg, stdout);
-	else
+	else if ((rc = check_tls(path, &cfg)) == 0)
 		printf("%s: no problems\n", path);
 	node_config_clear(&cfg);
 	config_problems_clear(&problems);

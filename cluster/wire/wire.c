@@ -120,10 +120,22 @@ static int check_config(const struct wire_config *cfg, struct err *e)
 	return 0;
 }
 
-static void server_name(const struct wire *w, const struct wire_peer *p,
-			char *buf, size_t len)
+enum { SERVER_NAME_BYTES = 2 * LIMIT_NAME_BYTES + 16 };
+
+static void server_name(char name[SERVER_NAME_BYTES], const char *node,
+			const char *cluster)
 {
-	snprintf(buf, len, "%s.%s.synod", p->name, w->cluster_name);
+	snprintf(name, SERVER_NAME_BYTES, "%s.%s.synod", node, cluster);
+}
+
+int wire_check_tls(const struct wire_tls *tls, const char *node,
+		   const char *cluster, struct err *e)
+{
+	char name[SERVER_NAME_BYTES];
+	struct err local;
+
+	server_name(name, node, cluster);
+	return wire_pem_check(tls, name, e ? e : &local);
 }
 
 static void keep_config(struct wire *w, nng_tls_config *cfg)
@@ -139,19 +151,24 @@ static void keep_config(struct wire *w, nng_tls_config *cfg)
 static int make_configs(struct wire *w, const struct wire_tls *tls,
 			struct err *e)
 {
-	char name[2 * LIMIT_NAME_BYTES + 16];
+	char name[SERVER_NAME_BYTES];
+	struct err why;
 	struct wire_pem pem;
 	nng_tls_config *cfg;
 
-	server_name(w, &w->self, name, sizeof name);
+	server_name(name, w->self.name, w->cluster_name);
 	int rc = wire_pem_load(&pem, tls, name, e);
 	if (rc)
 		return rc;
+	/* No reason to stay down: the peers may have other CA files. */
+	if (wire_pem_check_issuer(&pem, &why))
+		log_event(LOG_WARN, "certificate_foreign", "why=%s",
+			  LOG_Q(why.text));
 	rc = wire_pem_server(&pem, &cfg, e);
 	if (rc == 0)
 		keep_config(w, cfg);
 	for (size_t i = 0; i < w->n_links && rc == 0; i++) {
-		server_name(w, &w->links[i].peer, name, sizeof name);
+		server_name(name, w->links[i].peer.name, w->cluster_name);
 		rc = wire_pem_client(&pem, name, &cfg, e);
 		if (rc == 0)
 			keep_config(w, cfg);

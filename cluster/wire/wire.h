@@ -95,6 +95,10 @@ struct wire;
  * ERR_INVALID (no TLS, not loopback, not insecure). */
 int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e);
 void wire_close(struct wire *w); /* NULL is allowed */
+/* ERR_TLS: wire_open would refuse these files for that node, or peers with the
+ * same CA file would. The key may be left out. Opens no socket; any thread. */
+int wire_check_tls(const struct wire_tls *tls, const char *node,
+		   const char *cluster, struct err *e);
 
 /* Takes the frame. False: no connection or queue full; it was dropped. */
 bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,

@@ -1,5 +1,6 @@
 #include "cluster/wire/wire_cert.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -7,11 +8,20 @@
 /* ASN.1 DER, as far as needed: X.690 section 8. */
 enum {
 	DER_BIT_STRING = 0x03,
+	DER_OCTET_STRING = 0x04,
+	DER_OID = 0x06,
+	DER_UTF8_STRING = 0x0c,
+	DER_PRINTABLE_STRING = 0x13,
 	DER_UTC_TIME = 0x17,
 	DER_GENERALIZED_TIME = 0x18,
 	DER_SEQUENCE = 0x30,
-	DER_VERSION = 0xa0, /* [0] EXPLICIT of a TBSCertificate */
+	DER_KEY_ID = 0x80,     /* [0] of an AuthorityKeyIdentifier */
+	DER_VERSION = 0xa0,    /* [0] EXPLICIT of a TBSCertificate */
+	DER_EXTENSIONS = 0xa3, /* [3] */
 };
+
+/* Extensions, behind 2.5.29: RFC 5280, 4.2.1. */
+enum { OID_KEY_ID = 14, OID_ISSUER_KEY_ID = 35 };
 
 /* A point of P-521, not compressed; an RSA key is longer. */
 enum { CURVE_POINT_MAX = 133 };
@@ -197,6 +207,35 @@ static struct bytes read_public_key(struct bytes spki)
 	return bits;
 }
 
+static void read_extension(struct bytes in, struct wire_cert *c)
+{
+	struct bytes oid, value, list, id;
+
+	/* The two that we read are never critical. */
+	if (!der_expect(&in, DER_OID, &oid) || oid.len != 3 ||
+	    memcmp(oid.data, "\x55\x1d", 2) != 0 ||
+	    !der_expect(&in, DER_OCTET_STRING, &value))
+		return;
+	if (oid.data[2] == OID_KEY_ID &&
+	    der_expect(&value, DER_OCTET_STRING, &id))
+		c->key_id = id;
+	if (oid.data[2] == OID_ISSUER_KEY_ID &&
+	    der_expect(&value, DER_SEQUENCE, &list) &&
+	    der_expect(&list, DER_KEY_ID, &id))
+		c->issuer_key_id = id;
+}
+
+static void read_extensions(struct bytes in, struct wire_cert *c)
+{
+	struct bytes all, list, one;
+
+	if (!der_expect(&in, DER_EXTENSIONS, &all) ||
+	    !der_expect(&all, DER_SEQUENCE, &list))
+		return;
+	while (der_expect(&list, DER_SEQUENCE, &one))
+		read_extension(one, c);
+}
+
 bool wire_cert_read(struct bytes der, struct wire_cert *out)
 {
 	struct wire_cert c = {.der = der};
@@ -215,6 +254,7 @@ bool wire_cert_read(struct bytes der, struct wire_cert *out)
 	    !der_expect(&tbs, DER_SEQUENCE, &part))
 		return false;
 	c.public_key = read_public_key(part);
+	read_extensions(tbs, &c);
 	*out = c;
 	return true;
 }
@@ -230,7 +270,8 @@ static bool has_text(const struct wire_cert *c, const char *text)
 	for (size_t i = 0; i + 2 + len <= c->der.len; i++) {
 		const uint8_t *at = c->der.data + i;
 
-		if ((at[0] == 0x82 || at[0] == 0x0c || at[0] == 0x13) &&
+		if ((at[0] == 0x82 || at[0] == DER_UTF8_STRING ||
+		     at[0] == DER_PRINTABLE_STRING) &&
 		    at[1] == len &&
 		    strncasecmp((const char *)at + 2, text, len) == 0)
 			return true;
@@ -249,6 +290,23 @@ bool wire_cert_has_name(const struct wire_cert *c, const char *name)
 		return false;
 	snprintf(wildcard, sizeof wildcard, "*%s", dot);
 	return has_text(c, wildcard);
+}
+
+/* mbedTLS minds neither the case of a name nor which of two strings it is. */
+static int fold(uint8_t byte)
+{
+	return byte == DER_PRINTABLE_STRING ? DER_UTF8_STRING : tolower(byte);
+}
+
+bool wire_cert_may_be_of(const struct wire_cert *c, const struct wire_cert *ca)
+{
+	if (c->issuer.len != ca->subject.len)
+		return false;
+	for (size_t i = 0; i < c->issuer.len; i++)
+		if (fold(c->issuer.data[i]) != fold(ca->subject.data[i]))
+			return false;
+	return !c->issuer_key_id.len || !ca->key_id.len ||
+	       bytes_compare(c->issuer_key_id, ca->key_id) == 0;
 }
 
 bool wire_cert_fits_key(const struct wire_cert *c, struct bytes key_der)

@@ -16,6 +16,8 @@ struct wire_cert {
 	struct bytes der;                  /* the certificate, borrowed */
 	struct bytes issuer, subject;      /* inside der */
 	struct bytes public_key; /* inside der; empty: not understood */
+	/* Of its own key and of its issuer's; likewise, or it does not say. */
+	struct bytes key_id, issuer_key_id;
 };
 
 /* The first PEM block whose label ends with label ("CERTIFICATE", "PRIVATE
@@ -29,6 +31,10 @@ bool wire_cert_read(struct bytes der, struct wire_cert *out);
 
 /* Does it carry this DNS name (or CN), or a wildcard over its first label? */
 bool wire_cert_has_name(const struct wire_cert *c, const char *name);
+
+/* False only when ca surely has not signed c: by their names, and by the ids
+ * of keys, which tell two authorities of one name apart. */
+bool wire_cert_may_be_of(const struct wire_cert *c, const struct wire_cert *ca);
 
 /* False only when the key surely belongs to another certificate. */
 bool wire_cert_fits_key(const struct wire_cert *c, struct bytes key_der);

@@ -154,7 +154,7 @@ static int check_own(struct wire_pem *pem, const struct wire_tls *tls,
 	int rc = read_cert(pem->cert, tls->cert_file, &der, &cert, e);
 
 	pem->cert_until_s = cert.not_after_s;
-	if (rc == 0)
+	if (rc == 0 && pem->key)
 		rc = check_key(&cert, pem, tls->key_file, e);
 	if (rc == 0 && own_name && !wire_cert_has_name(&cert, own_name))
 		rc = err_set(e, ERR_TLS,
@@ -172,9 +172,6 @@ static int load(struct wire_pem *pem, const struct wire_tls *tls,
 {
 	if (!tls->ca_file)
 		return err_set(e, ERR_TLS, "TLS needs a CA file");
-	if (!tls->cert_file != !tls->key_file)
-		return err_set(e, ERR_TLS,
-			       "TLS needs a certificate and its key");
 	pem->ca_file = tls->ca_file;
 	pem->cert_file = tls->cert_file;
 	if (read_pem(tls->ca_file, &pem->ca, e))
@@ -182,7 +179,7 @@ static int load(struct wire_pem *pem, const struct wire_tls *tls,
 	if (!tls->cert_file)
 		return check_ca(pem, (struct bytes){0}, e);
 	if (read_pem(tls->cert_file, &pem->cert, e) ||
-	    read_pem(tls->key_file, &pem->key, e))
+	    (tls->key_file && read_pem(tls->key_file, &pem->key, e)))
 		return e->code;
 	return check_own(pem, tls, own_name, e);
 }
@@ -194,9 +191,71 @@ int wire_pem_load(struct wire_pem *pem, const struct wire_tls *tls,
 
 	e = e ? e : &local; /* the code is read back */
 	*pem = (struct wire_pem){0};
+	if (tls->ca_file && !tls->cert_file != !tls->key_file)
+		return err_set(e, ERR_TLS,
+			       "TLS needs a certificate and its key");
 	int rc = load(pem, tls, own_name, e);
 	if (rc)
 		wire_pem_clear(pem);
+	return rc;
+}
+
+static bool has_issuer(const char *authorities, const struct wire_cert *cert)
+{
+	struct blob *der;
+	bool is_found = false;
+
+	while (!is_found &&
+	       (der = wire_pem_next(&authorities, "CERTIFICATE"))) {
+		struct wire_cert ca;
+
+		is_found = !wire_cert_read(blob_bytes(der), &ca) ||
+			   wire_cert_may_be_of(cert, &ca);
+		blob_unref(der);
+	}
+	return is_found;
+}
+
+/* Authorities in between stand behind our own certificate, in its file. One
+ * that has signed itself is known to the others as it is. */
+int wire_pem_check_issuer(const struct wire_pem *pem, struct err *e)
+{
+	const char *rest = pem->cert;
+	struct blob *der;
+	bool is_found = false;
+
+	for (bool is_own = true;
+	     !is_found && (der = wire_pem_next(&rest, "CERTIFICATE"));
+	     is_own = false) {
+		struct wire_cert c;
+
+		is_found = !wire_cert_read(blob_bytes(der), &c) ||
+			   has_issuer(pem->ca, &c) ||
+			   (is_own && wire_cert_may_be_of(&c, &c));
+		blob_unref(der);
+	}
+	if (is_found)
+		return 0;
+	return err_set(e, ERR_TLS,
+		       "%s is of another authority than those in %s: peers "
+		       "with that file would refuse it",
+		       pem->cert_file, pem->ca_file);
+}
+
+int wire_pem_check(const struct wire_tls *tls, const char *own_name,
+		   struct err *e)
+{
+	struct wire_pem pem = {0};
+	nng_tls_config *cfg = NULL;
+	int rc = load(&pem, tls, own_name, e);
+
+	if (rc == 0)
+		rc = wire_pem_check_issuer(&pem, e);
+	if (rc == 0 && pem.key)
+		rc = wire_pem_server(&pem, &cfg, e);
+	if (cfg)
+		nng_tls_config_free(cfg);
+	wire_pem_clear(&pem);
 	return rc;
 }
 

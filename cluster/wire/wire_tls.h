@@ -26,6 +26,12 @@ struct wire_pem {
 int wire_pem_load(struct wire_pem *pem, const struct wire_tls *tls,
 		  const char *own_name, struct err *e);
 void wire_pem_clear(struct wire_pem *pem);
+/* ERR_TLS: its certificate surely leads to none of its CAs. */
+int wire_pem_check_issuer(const struct wire_pem *pem, struct err *e);
+/* Both checks and that of mbedTLS, and nothing is kept. The key may be left
+ * out; e is not NULL. */
+int wire_pem_check(const struct wire_tls *tls, const char *own_name,
+		   struct err *e);
 
 /* A server demands a client certificate of the CA. */
 int wire_pem_server(const struct wire_pem *pem, nng_tls_config **out,

@@ -8,6 +8,7 @@ foreach(test cluster http rebuild refuse signals)
   add_dependencies(test_it_${test} synodd)
 endforeach()
 
+target_link_libraries(test_it_refuse PRIVATE wire_rig)
 target_compile_definitions(test_it_refuse PRIVATE
   SYNODD_UNIT="${PROJECT_SOURCE_DIR}/node/synodd.service.in")
 

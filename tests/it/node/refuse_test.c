@@ -14,6 +14,7 @@
 
 #include "bench/ports.h"
 #include "bench/scratch.h"
+#include "tests/unit/wire/certs.h"
 
 /* A place for one node, and its ports. */
 struct place {
@@ -161,6 +162,45 @@ static void test_plain_tcp_beyond_loopback(void **state)
 	expect_refused(p, EX_CONFIG, "insecure: true");
 }
 
+static void expect_checked(struct place *p, struct wire_tls tls, int code,
+			   const char *says)
+{
+	char line[1024], option[300];
+
+	snprintf(line, sizeof(line), "tls: { ca: %s, cert: %s, key: %s }",
+		 tls.ca_file, tls.cert_file, tls.key_file);
+	write_file(p, "n1", "demo", line);
+	join(option, sizeof(option), "--config=", p->file);
+	assert_int_equal(exit_code(p, option, "--check-config"), code);
+	if (!file_says(p->log, says))
+		fail_msg("the check does not say \"%s\"", says);
+}
+
+static void test_the_check_reads_the_certificates(void **state)
+{
+	struct place *p = *state;
+	struct certs c, twin; /* authorities of the same names */
+
+	certs_make(&c);
+	certs_make(&twin);
+	certs_issue(&c, "n1", "n1.demo.synod", "ca", 9);
+	certs_issue(&c, "n2", "n2.demo.synod", "ca", 9);
+	struct wire_tls tls = certs_tls(&c, "ca", "n1");
+
+	expect_checked(p, tls, EX_OK, "no problems");
+	expect_checked(p, certs_tls(&c, "ca", "none"), EX_CONFIG, "none.pem");
+	expect_checked(p, certs_tls(&c, "ca", "n2"), EX_CONFIG,
+		       "is not for n1.demo.synod");
+	expect_checked(p, certs_tls(&c, "foreign", "n1"), EX_CONFIG,
+		       "of another authority");
+	tls.key_file = "/run/credentials/synod-test.service/key";
+	expect_checked(p, tls, EX_OK, "key is not checked");
+	tls.ca_file = certs_path(&twin, "ca.pem");
+	expect_checked(p, tls, EX_CONFIG, "of another authority");
+	certs_free(&c);
+	certs_free(&twin);
+}
+
 /* -- data directory -------------------------------------------------------- */
 static void test_foreign_directory(void **state)
 {
@@ -297,6 +337,7 @@ int main(void)
 		TEST(test_missing_node_file),
 		TEST(test_wrong_node_file),
 		TEST(test_plain_tcp_beyond_loopback),
+		TEST(test_the_check_reads_the_certificates),
 		TEST(test_foreign_directory),
 		TEST(test_cloned_directory),
 		TEST(test_unknown_format),
