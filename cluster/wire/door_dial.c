@@ -1,5 +1,6 @@
 /* The life of a client's connection: dialing, again after a break, hanging up.
  * A thread of the client's own does it, and watches the deadlines of calls. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -33,6 +34,7 @@ static void dial_done(void *arg)
 	c->stream = s;
 	if (rv)
 		c->failure = rv;
+	wire_dialer_failed(&c->dialer, rv);
 	if (s)
 		wire_stream_start(s);
 	else
@@ -56,6 +58,17 @@ static void wait_until(struct door_client *c, int64_t at_us)
 	c->wake_us = 0;
 }
 
+/* Lets go of the lock for a moment. */
+static void dial(struct door_client *c)
+{
+	c->is_dialing = wire_dialer_dial(&c->dialer, c->url, c->dial_aio);
+	if (!c->is_dialing)
+		c->redial_us = door_next_dial_us(c);
+	door_unlock(c);
+	wire_dialer_sweep(&c->dialer);
+	door_lock(c);
+}
+
 static void *client_main(void *arg)
 {
 	struct door_client *c = arg;
@@ -73,11 +86,11 @@ static void *client_main(void *arg)
 			continue;
 		}
 		if (may_dial && c->redial_us <= now_us) {
-			c->is_dialing = true;
-			nng_stream_dialer_dial(c->dialer, c->dial_aio);
-		} else if (may_dial && c->redial_us < at_us) {
-			at_us = c->redial_us;
+			dial(c);
+			continue;
 		}
+		if (may_dial && c->redial_us < at_us)
+			at_us = c->redial_us;
 		wait_until(c, at_us);
 	}
 	door_unlock(c);
@@ -126,14 +139,9 @@ static int make_tls(struct door_client *c, const struct door_client_config *cfg,
 
 static int open_dialer(struct door_client *c, const char *url, struct err *e)
 {
-	int rv = nng_stream_dialer_alloc(&c->dialer, url);
-
-	if (rv == 0 && !c->is_ipc)
-		rv = nng_stream_dialer_set_bool(c->dialer, NNG_OPT_TCP_NODELAY,
-						true);
-	if (rv == 0 && c->tls)
-		rv = nng_stream_dialer_set_ptr(c->dialer, NNG_OPT_TLS_CONFIG,
-					       c->tls);
+	snprintf(c->url, sizeof c->url, "%s", url);
+	wire_dialer_init(&c->dialer, c->tls);
+	int rv = wire_dialer_aim(&c->dialer, url);
 	if (rv == 0)
 		rv = nng_aio_alloc(&c->dial_aio, dial_done, c);
 	if (rv)
@@ -224,8 +232,7 @@ static void stop(struct door_client *c)
 	door_wake(c);
 	door_unlock(c);
 	thread_join(&c->thread);
-	if (c->dialer)
-		nng_stream_dialer_close(c->dialer);
+	wire_dialer_stop(&c->dialer);
 	if (c->dial_aio)
 		nng_aio_stop(c->dial_aio);
 	door_lock(c);
@@ -241,8 +248,7 @@ void door_hang_up(struct door_client *c)
 		return;
 	stop(c);
 	nng_aio_free(c->dial_aio);
-	if (c->dialer)
-		nng_stream_dialer_free(c->dialer);
+	wire_dialer_clear(&c->dialer);
 	if (c->tls)
 		nng_tls_config_free(c->tls);
 	CHECK(pthread_cond_destroy(&c->changed) == 0);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "cluster/wire/door.h"
+#include "cluster/wire/wire_dialer.h"
 #include "cluster/wire/wire_reaper.h"
 #include "cluster/wire/wire_stream.h"
 #include "cluster/wire/wire_tls.h"
@@ -31,7 +32,7 @@ struct door_call {
 };
 
 struct door_client {
-	nng_stream_dialer *dialer;
+	char url[WIRE_URL_MAX];
 	nng_aio *dial_aio;
 	nng_tls_config *tls;
 	struct clock clock;
@@ -41,6 +42,7 @@ struct door_client {
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t changed;
+	struct wire_dialer dialer;
 	bool is_closing, is_dialing, was_connected;
 	struct wire_stream *stream;
 	bool is_ready, is_busy;

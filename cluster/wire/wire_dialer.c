@@ -4,17 +4,16 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/wire/wire_address.h"
 
-void wire_dialer_init(struct wire_dialer *d, unsigned port, nng_tls_config *tls)
+void wire_dialer_init(struct wire_dialer *d, nng_tls_config *tls)
 {
-	*d = (struct wire_dialer){.port = port, .tls = tls};
+	*d = (struct wire_dialer){.tls = tls};
 }
 
 void wire_dialer_set_tls(struct wire_dialer *d, nng_tls_config *tls)
 {
 	d->tls = tls;
-	d->address[0] = '\0';
+	d->url[0] = '\0';
 }
 
 static int set_options(nng_stream_dialer *sd, nng_tls_config *tls)
@@ -29,29 +28,30 @@ static int set_options(nng_stream_dialer *sd, nng_tls_config *tls)
 	return rv;
 }
 
-static bool replace(struct wire_dialer *d, const char *address)
+int wire_dialer_aim(struct wire_dialer *d, const char *url)
 {
-	char url[WIRE_URL_MAX];
 	nng_stream_dialer *fresh;
 
+	CHECK(url[0]);
+	if (strcmp(d->url, url) == 0)
+		return 0;
 	CHECK(!d->worn);
-	if (wire_url(url, d->tls != NULL, address, d->port, NULL) ||
-	    nng_stream_dialer_alloc(&fresh, url))
-		return false;
-	if (set_options(fresh, d->tls)) {
+	int rv = nng_stream_dialer_alloc(&fresh, url);
+	if (rv)
+		return rv;
+	if (strncmp(url, "ipc:", 4) != 0 && (rv = set_options(fresh, d->tls))) {
 		d->worn = fresh;
-		return false;
+		return rv;
 	}
 	d->worn = d->current;
 	d->current = fresh;
-	snprintf(d->address, sizeof d->address, "%s", address);
-	return true;
+	snprintf(d->url, sizeof d->url, "%s", url);
+	return 0;
 }
 
-bool wire_dialer_dial(struct wire_dialer *d, const char *address, nng_aio *aio)
+bool wire_dialer_dial(struct wire_dialer *d, const char *url, nng_aio *aio)
 {
-	CHECK(address[0]);
-	if (strcmp(d->address, address) != 0 && !replace(d, address))
+	if (wire_dialer_aim(d, url))
 		return false;
 	nng_stream_dialer_dial(d->current, aio);
 	return true;
@@ -60,7 +60,7 @@ bool wire_dialer_dial(struct wire_dialer *d, const char *address, nng_aio *aio)
 void wire_dialer_failed(struct wire_dialer *d, int rv)
 {
 	if (rv == NNG_ETIMEDOUT)
-		d->address[0] = '\0';
+		d->url[0] = '\0';
 }
 
 void wire_dialer_sweep(struct wire_dialer *d)

@@ -1,4 +1,4 @@
-/* nng's dialer for one port of a peer, at the address that the peer has now.
+/* nng's dialer for a peer or a door, at the url that it has now.
  *
  * nng 1.5.2 says that a dial has timed out before it has ended its own part of
  * it, and aborts the process when the same dialer dials in between. So a dialer
@@ -12,23 +12,23 @@
 #include <nng/supplemental/tls/tls.h>
 #include <stdbool.h>
 
-#include "cluster/wire/wire_name.h"
+#include "cluster/wire/wire_address.h"
 
 struct wire_dialer {
-	unsigned port;
 	nng_tls_config *tls; /* borrowed; NULL: none */
 	/* What the current one is for; empty: it must not dial. */
-	char address[WIRE_ADDRESS_MAX];
+	char url[WIRE_URL_MAX];
 	nng_stream_dialer *current, *worn; /* of the thread that dials */
 };
 
-void wire_dialer_init(struct wire_dialer *d, unsigned port,
-		      nng_tls_config *tls);
+void wire_dialer_init(struct wire_dialer *d, nng_tls_config *tls);
 /* For the dials that begin from now on. */
 void wire_dialer_set_tls(struct wire_dialer *d, nng_tls_config *tls);
 
+/* Get ready for this url, as a dial does by itself. 0, or a code of nng. */
+int wire_dialer_aim(struct wire_dialer *d, const char *url);
 /* One at a time, and a sweep between two. False: aio has not begun. */
-bool wire_dialer_dial(struct wire_dialer *d, const char *address, nng_aio *aio);
+bool wire_dialer_dial(struct wire_dialer *d, const char *url, nng_aio *aio);
 /* The dial has ended with this code of nng. */
 void wire_dialer_failed(struct wire_dialer *d, int rv);
 /* Free the one that was replaced. The thread that dials, with no lock held: it

@@ -273,12 +273,14 @@ static bool awaits_name(struct wire_out *o, int64_t now_us)
 
 static void dial(struct wire_out *o, int64_t now_us)
 {
-	char address[WIRE_ADDRESS_MAX];
+	char address[WIRE_ADDRESS_MAX], url[WIRE_URL_MAX];
 
 	if (awaits_name(o, now_us))
 		o->redial_us = now_us + LOOK_AGAIN_US;
 	else if (wire_name_address(link_of(o)->name, address) &&
-		 wire_dialer_dial(&o->dialer, address, o->dial_aio))
+		 !wire_url(url, o->wire->is_tls, address,
+			   link_of(o)->peer.port + o->channel, NULL) &&
+		 wire_dialer_dial(&o->dialer, url, o->dial_aio))
 		o->is_dialing = true;
 	else
 		o->redial_us = now_us + wait_us(o);
@@ -391,7 +393,7 @@ int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e)
 	o->backoff_ms = LIMIT_RECONNECT_MS_MIN;
 	CHECK(pthread_mutex_init(&o->lock, NULL) == 0);
 	o->has_lock = true;
-	wire_dialer_init(&o->dialer, peer->port + o->channel, tls);
+	wire_dialer_init(&o->dialer, tls);
 	if (wire_url(url, tls != NULL, peer->host, peer->port + o->channel, e))
 		return e->code;
 	int rv = nng_aio_alloc(&o->dial_aio, dial_done, o);

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/wire/door.h"
 #include "cluster/wire/wire_address.h"
 #include "cluster/wire/wire_dialer.h"
 #include "rig.h"
@@ -24,6 +25,8 @@ static atomic_int server;
 static atomic_int n_waiting, n_failed;
 /* As if the threads that look up for nng got no processor. */
 static atomic_bool is_starved;
+/* They get one again when so many more dialers were made; 0: never. */
+static atomic_int n_dialers_due;
 
 static void nap(void)
 {
@@ -52,6 +55,16 @@ getaddrinfo(const char *host, const char *service, const struct addrinfo *hints,
 	numeric.ai_flags = AI_NUMERICHOST;
 	*(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
 	return real(host, service, &numeric, out);
+}
+
+int nng_stream_dialer_alloc(nng_stream_dialer **out, const char *url)
+{
+	int (*real)(nng_stream_dialer **, const char *);
+
+	if (n_dialers_due > 0 && --n_dialers_due == 0)
+		is_starved = false;
+	*(void **)&real = dlsym(RTLD_NEXT, "nng_stream_dialer_alloc");
+	return real(out, url);
 }
 
 static void wait_count(atomic_int *count, int min, int max)
@@ -187,9 +200,11 @@ static void test_address_may_have_a_zone(void **state)
 static void test_dialer_that_timed_out_never_dials_again(void **state)
 {
 	struct wire_dialer d;
+	char url[WIRE_URL_MAX];
 	nng_aio *aio;
 
-	wire_dialer_init(&d, rig_free_ports(), NULL);
+	snprintf(url, sizeof url, "tcp://127.0.0.1:%u", rig_free_ports());
+	wire_dialer_init(&d, NULL);
 	assert_int_equal(nng_aio_alloc(&aio, NULL, NULL), 0);
 	nng_aio_set_timeout(aio, 1);
 	is_starved = true;
@@ -197,7 +212,7 @@ static void test_dialer_that_timed_out_never_dials_again(void **state)
 	for (int i = 0; i < 50; i++) {
 		const nng_stream_dialer *before = d.current;
 
-		assert_true(wire_dialer_dial(&d, "127.0.0.1", aio));
+		assert_true(wire_dialer_dial(&d, url, aio));
 		assert_ptr_not_equal(d.current, before);
 		wire_dialer_sweep(&d);
 		nng_aio_wait(aio);
@@ -208,6 +223,26 @@ static void test_dialer_that_timed_out_never_dials_again(void **state)
 	wire_dialer_stop(&d);
 	nng_aio_free(aio);
 	wire_dialer_clear(&d);
+}
+
+static void test_door_is_dialed_anew_behind_a_time_out(void **state)
+{
+	char url[WIRE_URL_MAX];
+	const struct door_client_config cfg = {.url = url,
+					       .n_parallel = 1,
+					       .timeout_ms = LIMIT_DIAL_MS +
+							     RIG_WAIT_MS,
+					       .takes_no = true};
+	struct door_client *c;
+	struct err e = {0};
+
+	snprintf(url, sizeof url, "tcp://127.0.0.1:%u", rig_free_ports());
+	is_starved = true;
+	n_dialers_due = 2;
+
+	assert_int_equal(door_dial(&c, &cfg, &e), ERR_NETWORK);
+
+	assert_non_null(strstr(e.text, "nobody listens there"));
 }
 
 #define TEST(fn) cmocka_unit_test_teardown(fn, heal)
@@ -221,6 +256,7 @@ int main(void)
 		TEST(test_own_name_on_loopback_is_warned_of),
 		TEST(test_address_may_have_a_zone),
 		TEST(test_dialer_that_timed_out_never_dials_again),
+		TEST(test_door_is_dialed_anew_behind_a_time_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
