@@ -207,3 +207,23 @@ void log_event(enum log_level level, const char *event, const char *fmt, ...)
 	line_give(&l);
 	errno = errno_before;
 }
+
+void log_lines(const char *text)
+{
+	while (*text) {
+		size_t len = strcspn(text, "\n");
+		struct line l = {0};
+
+		line_add(&l, "%.*s", (int)len, text);
+		line_give(&l);
+		text += len + (text[len] == '\n');
+	}
+}
+
+void log_last_words(const char *text)
+{
+	if (!has_room(LOG_WAIT_MS))
+		return;
+	ssize_t written = write(STDERR_FILENO, text, strlen(text));
+	(void)written;
+}

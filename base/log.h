@@ -27,6 +27,12 @@ const char *log_level_name(enum log_level level);
 __attribute__((format(printf, 3, 4))) void
 log_event(enum log_level level, const char *event, const char *fmt, ...);
 
+/* Lines for a person, as they are, on the same terms as events. */
+void log_lines(const char *text);
+/* Of a process that ends. One write, and neither stdio nor a lock: those may be
+ * what is broken. A handler of a signal may call it. */
+void log_last_words(const char *text);
+
 /* A text as a logfmt value: quoted and escaped when it needs to be. The result
  * lives in a per-thread buffer and stays for the next 7 calls. */
 const char *log_quote(const char *text);

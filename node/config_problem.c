@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "proto/limits.h"
 
 enum {
@@ -231,6 +232,19 @@ void config_problems_print(struct config_problems *p, FILE *out)
 	if (p->n_hidden > 0)
 		fprintf(out, ", the first %zu are shown", p->n);
 	fputc('\n', out);
+}
+
+void config_problems_log(struct config_problems *p)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+
+	CHECK(out);
+	config_problems_print(p, out);
+	CHECK(fclose(out) == 0);
+	log_lines(text);
+	free(text);
 }
 
 static const struct {

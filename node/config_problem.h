@@ -103,6 +103,8 @@ void config_problems_hide(struct config_problems *p, struct config_place from,
 			  struct config_place to);
 /* All of them in the order of the file, and the line with their number. */
 void config_problems_print(struct config_problems *p, FILE *out);
+/* The same into the log, which waits for no reader. */
+void config_problems_log(struct config_problems *p);
 
 /* "config.bad_value", and the sentence of the list. */
 const char *config_problem_name(enum problem_code code);

@@ -316,7 +316,7 @@ static int load_config(struct node *n, const char *path, struct err *e)
 	rc = node_config_load(path, &n->config, &problems);
 	n->has_config = true;
 	if (rc) {
-		config_problems_print(&problems, stderr);
+		config_problems_log(&problems);
 		err_set(e, rc == ERR_NOTFOUND ? ERR_INVALID : rc,
 			"%s: the node file cannot be used", path);
 	}
@@ -368,10 +368,7 @@ int node_run(struct node *n)
 /* A thread or a socket that does not end must not keep the process. */
 static void give_up(int signum)
 {
-	static const char text[] = "synodd: closing took too long\n";
-
-	if (write(STDERR_FILENO, text, sizeof(text) - 1) < 0)
-		_exit(EX_IOERR);
+	log_last_words("synodd: closing took too long\n");
 	_exit(EX_SOFTWARE);
 }
 

@@ -96,7 +96,7 @@ void reload_config(struct node *n)
 	notify_reloading();
 	config_problems_init(&problems);
 	if (node_config_load(n->config_path, &new, &problems)) {
-		config_problems_print(&problems, stderr);
+		config_problems_log(&problems);
 		log_event(LOG_ERROR, "reload_failed",
 			  "why=\"the node file is wrong: nothing changed\"");
 	} else {

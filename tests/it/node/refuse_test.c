@@ -154,6 +154,30 @@ static void test_wrong_node_file(void **state)
 	assert_true(file_says(p->log, "2 problems"));
 }
 
+static void test_wrong_node_file_and_a_log_that_nobody_reads(void **state)
+{
+	static const char page[4096];
+	struct place *p = *state;
+	struct process process = {0};
+	const char *const argv[] = {SYNODD, "--config", p->file, NULL};
+	struct process_plan plan = {.argv = argv, .log_path = p->log};
+	struct err e = {0};
+	int status = -1;
+
+	write_file(p, "n1", "demo", "insecure: maybe");
+	assert_int_equal(mkfifo(p->log, 0600), 0);
+	int fd = open(p->log, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	while (write(fd, page, sizeof(page)) > 0)
+		;
+
+	must(process_start(&process, &plan, &e), &e);
+
+	if (process_wait(&process, WAIT_MS, &status))
+		process_kill(&process);
+	close(fd);
+	assert_true(WIFEXITED(status) && WEXITSTATUS(status) == EX_CONFIG);
+}
+
 static void test_plain_tcp_beyond_loopback(void **state)
 {
 	struct place *p = *state;
@@ -336,6 +360,7 @@ int main(void)
 		TEST(test_usage),
 		TEST(test_missing_node_file),
 		TEST(test_wrong_node_file),
+		TEST(test_wrong_node_file_and_a_log_that_nobody_reads),
 		TEST(test_plain_tcp_beyond_loopback),
 		TEST(test_the_check_reads_the_certificates),
 		TEST(test_foreign_directory),
