@@ -30,7 +30,7 @@ static const char usage[] =
 	"\n"
 	"Exit codes: 0 stopped as asked, 64 usage, 69 address or directory in "
 	"use,\n"
-	"70 internal, 71 system, 74 disk, 75 no room to start, 77 permission,\n"
+	"70 internal, 71 system, 74 disk, 75 disk full, 77 permission,\n"
 	"78 node file or data directory does not fit.\n";
 
 enum action { ACTION_RUN, ACTION_CHECK, ACTION_PRINT };
@@ -106,10 +106,7 @@ static int run(const char *path)
 	fault_watch();
 	thread_be_first();
 	if (node_open(n, path, &e)) {
-		/* Nothing was promised yet, so there is nothing to look at: the
-		 * start may be repeated until there is room. */
-		code = e.code == ERR_FULL ? EX_TEMPFAIL
-					  : node_exit_code(e.code);
+		code = node_exit_code(e.code);
 		log_event(LOG_ERROR, "start_failed", "code=%s why=%s exit=%d",
 			  err_name(e.code), LOG_Q(e.text), code);
 	} else {

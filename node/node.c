@@ -36,8 +36,9 @@ int node_exit_code(int err)
 		return EX_CONFIG;
 	case ERR_IO:
 	case ERR_CORRUPT:
-	case ERR_FULL:
 		return EX_IOERR;
+	case ERR_FULL: /* it may start again until there is room */
+		return EX_TEMPFAIL;
 	case ERR_LOCKED:
 	case ERR_NETWORK:
 	case ERR_TIMEOUT:

@@ -67,7 +67,7 @@ static void disk_set_hard_state(void *ctx, uint64_t term, uint64_t vote)
 	/* Whatever was promised may not be on disk: not one more message may
 	 * leave this process. */
 	log_event(LOG_ERROR, "hard_state_failed", "why=%s", LOG_Q(e.text));
-	_Exit(EX_IOERR);
+	_Exit(e.code == ERR_FULL ? EX_TEMPFAIL : EX_IOERR);
 }
 
 /* -- the ordered queue ----------------------------------------------------- */

@@ -39,6 +39,12 @@ int env_error(struct err *e, int rc, const char *what)
 	return err_set(e, code, "%s: %s", what, mdb_strerror(rc));
 }
 
+_Noreturn static void stop(const char *event, const char *text, int code)
+{
+	log_event(LOG_ERROR, event, "reason=%s exit=%d", LOG_Q(text), code);
+	_exit(code);
+}
+
 void env_stop(const char *event, const char *fmt, ...)
 {
 	char text[ERR_TEXT_MAX];
@@ -46,8 +52,12 @@ void env_stop(const char *event, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	log_event(LOG_ERROR, event, "reason=%s exit=%d", LOG_Q(text), EX_IOERR);
-	_exit(EX_IOERR);
+	stop(event, text, EX_IOERR);
+}
+
+void env_stop_err(const char *event, const struct err *e)
+{
+	stop(event, e->text, e->code == ERR_FULL ? EX_TEMPFAIL : EX_IOERR);
 }
 
 void env_stop_rc(const char *event, int rc, const char *what)
@@ -57,12 +67,23 @@ void env_stop_rc(const char *event, int rc, const char *what)
 			 "%s: the quota is used up; raise it in the "
 			 "node file and start again",
 			 what);
-	if (rc == ENOSPC || rc == EDQUOT)
-		env_stop(event,
-			 "%s: the disk is full; free space and start "
-			 "again",
-			 what);
-	env_stop(event, "%s: %s", what, mdb_strerror(rc));
+	if (rc != ENOSPC && rc != EDQUOT)
+		env_stop(event, "%s: %s", what, mdb_strerror(rc));
+	struct err e;
+	err_set(&e, ERR_FULL, "%s: the disk is full; free space", what);
+	env_stop_err(event, &e);
+}
+
+/* LMDB calls a write that got half of its room an I/O error. */
+void env_commit(struct env *v, MDB_txn *txn, const char *event)
+{
+	int rc = mdb_txn_commit(txn), fd;
+
+	if (rc == EIO && mdb_env_get_fd(v->mdb, &fd) == 0 &&
+	    disk_lacks(fd, ENV_STEP_BYTES_MIN))
+		rc = ENOSPC;
+	if (rc)
+		env_stop_rc(event, rc, "commit");
 }
 
 static size_t map_bytes(const struct env_config *cfg)
@@ -157,7 +178,7 @@ static int env_create(const struct env_config *cfg, struct err *e)
 	return file_sync_dir(parent, e);
 }
 
-/* LMDB calls a write that got half of its room an I/O error. */
+/* As in env_commit. */
 static int blame_disk(int rc, const char *path, struct err *e)
 {
 	char parent[FILE_PATH_MAX];

@@ -59,6 +59,8 @@ int env_open(struct env *v, const struct env_config *cfg, struct err *e);
 void env_close(struct env *v);
 /* Count the used pages as txn sees them. */
 void env_measure(struct env *v, MDB_txn *txn);
+/* Commit, or stop with this event. */
+void env_commit(struct env *v, MDB_txn *txn, const char *event);
 /* Reserve the next step when it is time. Between transactions. */
 void env_reserve(struct env *v, int64_t now_us);
 bool env_is_full(const struct env *v);
@@ -69,9 +71,12 @@ void env_let_go(const struct env *v);
 /* rc of LMDB as an error of ours; "what: text". */
 int env_error(struct err *e, int rc, const char *what);
 /* The disk cannot be trusted or is full beyond all warnings: memory and disk
- * must never disagree, so the process ends (EX_IOERR), and says why. */
+ * must never disagree, so the process ends, and says why. EX_IOERR, or
+ * EX_TEMPFAIL for a disk without room: a start may follow without a look. */
 __attribute__((noreturn, format(printf, 2, 3))) void
 env_stop(const char *event, const char *fmt, ...);
+__attribute__((noreturn)) void env_stop_err(const char *event,
+					    const struct err *e);
 __attribute__((noreturn)) void env_stop_rc(const char *event, int rc,
 					   const char *what);
 

@@ -131,6 +131,18 @@ static int open_to_write(int *fd, const char *path, struct err *e)
 	return *fd < 0 ? file_error(e, "open", path) : 0;
 }
 
+/* A write that failed may stand in the page cache and not on the disk: a start
+ * must not take it for durable. */
+static void forget_cache(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return; /* the read says why */
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	close(fd);
+}
+
 int intake_open(struct intake *in, const char *dir, uint64_t generation,
 		struct err *e)
 {
@@ -142,6 +154,7 @@ int intake_open(struct intake *in, const char *dir, uint64_t generation,
 	if (rc)
 		return rc;
 	in->runs = runs_new(generation);
+	forget_cache(path);
 	rc = file_read(path, in->runs->bytes, INTAKE_BYTES, &len, e);
 	if (rc == ERR_NOTFOUND || (!rc && len != INTAKE_BYTES))
 		rc = err_set(

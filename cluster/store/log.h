@@ -7,7 +7,7 @@
  * shares one fsync (group commit). A few small entries go into the intake
  * instead, which is faster, and from there to LMDB with others. Readers see no
  * difference. Completions are notes in the owner's mailbox, in order. A write
- * error stops the process (exit code EX_IOERR, the reason in the log): memory
+ * error stops the process (env_stop, the reason in the log): memory
  * and disk must never disagree.
  *
  * Records carry a checksum over header, index and payload, verified at every

@@ -344,9 +344,7 @@ static void commit_end(struct log_store *s, struct commit *c)
 	}
 	mdb_cursor_close(c->cursor);
 	env_measure(&s->env, c->txn);
-	rc = mdb_txn_commit(c->txn);
-	if (rc)
-		env_stop_rc(LOG_WRITE_FAILED, rc, "commit");
+	env_commit(&s->env, c->txn, LOG_WRITE_FAILED);
 	s->meta = c->meta;
 	s->last_index = c->last_index;
 	s->forget_index = c->forget_index;

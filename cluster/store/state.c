@@ -159,9 +159,7 @@ static void batch_commit(struct state_store *s)
 	if (rc)
 		env_stop_rc(EVENT, rc, "write point");
 	env_measure(&s->env, b->txn);
-	rc = mdb_txn_commit(b->txn);
-	if (rc)
-		env_stop_rc(EVENT, rc, "commit");
+	env_commit(&s->env, b->txn, EVENT);
 	env_reserve(&s->env, now_us());
 	struct state_point point = b->point;
 	*b = (struct state_batch){0};

@@ -10,7 +10,7 @@
  * waits for it before answering a proposal; after a restart it goes on behind
  * its applied index. Its lag is the caller's to bound. Each value carries a
  * checksum that binds it to its key, verified at each get and seek. A write
- * error, a corrupt value and a corrupt log record stop the process (EX_IOERR,
+ * error, a corrupt value and a corrupt log record stop the process (env_stop,
  * the reason in the log).
  *
  * dbi "kv":   key of the state machine (1..511 bytes); value: u64 checksum,

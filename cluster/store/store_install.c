@@ -268,10 +268,11 @@ int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 		log_reset_wait(s->cfg.log, index, term);
 		rc = install_finish(dir, e);
 	}
-	if (rc)
-		env_stop("install_failed", "%s; it goes on at the next start",
-			 e->text);
-	return 0;
+	if (!rc)
+		return 0;
+	struct err why;
+	err_set(&why, rc, "%s; it goes on at the next start", e->text);
+	env_stop_err("install_failed", &why);
 }
 
 int state_image_install(struct state_store *s, const char *path, uint64_t index,

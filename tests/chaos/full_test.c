@@ -256,7 +256,7 @@ static void test_follower_with_full_disk_harms_nobody(void **state)
 		rig_fail(f, &e);
 	if (fleet_wait_end(f, VICTIM, 0, &status) == 0)
 		assert_true(WIFEXITED(status) &&
-			    WEXITSTATUS(status) == EX_IOERR);
+			    WEXITSTATUS(status) == EX_TEMPFAIL);
 	balloon_drop(data);
 	if (fleet_pid(f, VICTIM) == 0 && fleet_start(f, VICTIM, &e))
 		rig_fail(f, &e);

@@ -8,10 +8,13 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "cluster/store/dir.h"
@@ -299,6 +302,59 @@ static void test_a_disk_without_locks_blames_no_process(void **state)
 	expect_visit(f->dir, "needs a file system with locks");
 }
 
+static void append_without_a_block(void *ctx)
+{
+	fixture_open_log(ctx);
+	fixture_append(ctx, 1, 3, 1, 100);
+	host.has_no_block = true;
+	fixture_append(ctx, 4, 4, 1, 100);
+}
+
+static void test_a_write_without_room_asks_for_another_start(void **state)
+{
+	char text[1024];
+
+	int status = fixture_child(append_without_a_block, *state, text,
+				   sizeof(text));
+
+	assert_true(WIFEXITED(status));
+	assert_int_equal(WEXITSTATUS(status), EX_TEMPFAIL);
+	assert_non_null(strstr(text, "the disk is full"));
+	fixture_open_log(*state);
+	fixture_check_log(*state, 1, 3, 1);
+	fixture_append(*state, 4, 4, 1, 100);
+}
+
+static void commit_half(void *ctx)
+{
+	char byte = 'k';
+	static char large[MIB / 16];
+	MDB_val key = {1, &byte}, value = {sizeof(large), large};
+	struct env v;
+	MDB_txn *txn;
+
+	if (open_env(&v, ctx, 0, NULL) || mdb_txn_begin(v.mdb, NULL, 0, &txn) ||
+	    mdb_put(txn, v.dbi[0], &key, &value, 0))
+		return;
+	/* A write that crosses this limit is cut short, too. */
+	rlim_t end = (rlim_t)stat_of(ctx, "data.mdb").st_size + 100;
+	if (setrlimit(RLIMIT_FSIZE, &(struct rlimit){end, end}))
+		return;
+	env_commit(&v, txn, "write_failed");
+}
+
+static void test_half_a_write_is_a_full_disk_only_without_room(void **state)
+{
+	char text[1024];
+
+	assert_true(died_of_ioerr(
+		fixture_child(commit_half, *state, text, sizeof(text))));
+	host.free_bytes = 1;
+	int status = fixture_child(commit_half, *state, text, sizeof(text));
+	assert_true(WIFEXITED(status));
+	assert_int_equal(WEXITSTATUS(status), EX_TEMPFAIL);
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, fixture_teardown)
 
 int main(void)
@@ -314,6 +370,8 @@ int main(void)
 		T(test_an_old_directory_on_btrfs_is_warned_of),
 		T(test_the_lock_needs_no_room),
 		T(test_a_disk_without_locks_blames_no_process),
+		T(test_a_write_without_room_asks_for_another_start),
+		T(test_half_a_write_is_a_full_disk_only_without_room),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
