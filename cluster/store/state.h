@@ -117,21 +117,18 @@ int state_image_write(struct state_store *s, const char *path,
  * one checks. Blocks. */
 int state_image_digest(const char *path, uint64_t *size, uint64_t *digest,
 		       struct err *e);
-/* Replace state and log by an image: afterwards the state stands at its point
- * and the log is empty behind it; the image file is gone (it became the state).
- * ERR_CORRUPT and ERR_INVALID (another index or term than said) leave
- * everything as it was. Crash-safe: a marker file names what is under way, and
- * store_install_finish (called before the environments are opened) completes
- * it. The image must lie on the disk of the data directory. Both threads must
- * be idle, the state's with nothing applied that is not durable; nobody may be
- * reading the log. Readers of the state are waited for, and wait. Owner's
- * thread. Blocks: before loop start or with Raft stopped. */
-int state_image_install(struct state_store *s, const char *path, uint64_t index,
-			uint64_t term, struct err *e);
-/* Its two halves. The first takes as long as the image is large, changes
- * nothing and may run on any thread; the second believes it. */
+/* Verify an image and sync it: ERR_CORRUPT, ERR_INVALID (another index or term
+ * than said). Takes as long as it is large, changes nothing; any thread. */
 int state_image_check(const char *path, uint64_t index, uint64_t term,
 		      struct err *e);
+/* Replace state and log by an image that has passed that check: afterwards the
+ * state stands at its point and the log is empty behind it; the image file is
+ * gone (it became the state). Crash-safe: a marker file names what is under
+ * way, and store_install_finish (called before the environments are opened)
+ * completes it. The image must lie on the disk of the data directory. Both
+ * threads must be idle, the state's with nothing applied that is not durable;
+ * nobody may be reading the log. Readers of the state are waited for, and wait.
+ * Owner's thread. Blocks: before loop start or with Raft stopped. */
 int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 		      uint64_t term, struct err *e);
 int store_install_finish(const char *dir, struct err *e);

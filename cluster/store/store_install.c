@@ -274,10 +274,3 @@ int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 	err_set(&why, rc, "%s; it goes on at the next start", e->text);
 	env_stop_err("install_failed", &why);
 }
-
-int state_image_install(struct state_store *s, const char *path, uint64_t index,
-			uint64_t term, struct err *e)
-{
-	int rc = state_image_check(path, index, term, e);
-	return rc ? rc : state_image_adopt(s, path, index, term, e);
-}

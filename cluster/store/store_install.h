@@ -13,7 +13,7 @@
  * bytes 8..), "SYNODIN" and a zero, u32 format 1, u32 zero, u64 index, u64
  * term.
  *
- * Used by state_image_install and store_install_finish. */
+ * Used by state_image_adopt and store_install_finish. */
 #ifndef CLUSTER_STORE_STORE_INSTALL_H
 #define CLUSTER_STORE_STORE_INSTALL_H
 

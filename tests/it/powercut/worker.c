@@ -250,7 +250,8 @@ static void install(struct worker *w)
 	blob_unref(p.conf);
 	CHECK(p.index == w->donor_last);
 	say((struct mark){MARK_INSTALL, .b = p.index, .c = p.term});
-	must(state_image_install(w->s.state, path, p.index, p.term, &e), &e);
+	must(state_image_check(path, p.index, p.term, &e), &e);
+	must(state_image_adopt(w->s.state, path, p.index, p.term, &e), &e);
 	say((struct mark){.kind = MARK_INSTALL_OK});
 	w->last = w->commit = w->applied = p.index;
 }

@@ -139,6 +139,13 @@ static void go_on(struct fixture *f)
 	check_stands_at(f, SOURCE_LAST + 50, 8, 500);
 }
 
+static int install(struct fixture *f, const char *path, uint64_t index,
+		   uint64_t term, struct err *e)
+{
+	int rc = state_image_check(path, index, term, e);
+	return rc ? rc : state_image_adopt(f->state, path, index, term, e);
+}
+
 static void test_an_image_replaces_state_and_log(void **state)
 {
 	struct fixture *f = *state;
@@ -147,7 +154,7 @@ static void test_an_image_replaces_state_and_log(void **state)
 	make_image(f);
 	feed(f, OWN_LAST, 2);
 	path_in(path, f, "image");
-	if (state_image_install(f->state, path, SOURCE_LAST, 7, &e))
+	if (install(f, path, SOURCE_LAST, 7, &e))
 		fail_msg("%s", e.text);
 	check_installed(f);
 	assert_false(exists(f, "image"));
@@ -164,9 +171,7 @@ static void test_an_image_can_be_made_of_an_image(void **state)
 	feed(f, OWN_LAST, 2);
 	path_in(path, f, "image");
 	for (int i = 0; i < 3; i++) {
-		assert_int_equal(
-			state_image_install(f->state, path, SOURCE_LAST, 7, &e),
-			0);
+		assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), 0);
 		check_installed(f);
 		assert_int_equal(state_image_write(f->state, path, &p, &e), 0);
 		blob_unref(p.conf);
@@ -182,27 +187,17 @@ static void test_a_wrong_image_changes_nothing(void **state)
 	make_image(f);
 	feed(f, OWN_LAST, 2);
 	path_in(path, f, "image");
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST + 1, 7, &e),
-		ERR_INVALID);
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST, 8, &e),
-		ERR_INVALID);
+	assert_int_equal(install(f, path, SOURCE_LAST + 1, 7, &e), ERR_INVALID);
+	assert_int_equal(install(f, path, SOURCE_LAST, 8, &e), ERR_INVALID);
 	check_untouched(f);
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(truncate(path, st.st_size - 4096), 0);
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST, 7, &e),
-		ERR_CORRUPT);
+	assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), ERR_CORRUPT);
 	assert_int_equal(truncate(path, 20), 0);
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST, 7, &e),
-		ERR_CORRUPT);
+	assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), ERR_CORRUPT);
 	check_untouched(f);
 	path_in(path, f, "none");
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST, 7, &e),
-		ERR_IO);
+	assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), ERR_IO);
 	check_untouched(f);
 }
 
@@ -234,9 +229,7 @@ static void test_a_damaged_image_changes_nothing(void **state)
 	entry_free(&last);
 	entry_free(&row);
 	assert_true(is_found);
-	assert_int_equal(
-		state_image_install(f->state, path, SOURCE_LAST, 7, &e),
-		ERR_CORRUPT);
+	assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), ERR_CORRUPT);
 	assert_non_null(strstr(e.text, "fails its checksum"));
 	check_untouched(f);
 }
@@ -302,7 +295,7 @@ static void die_in_install(void *ctx)
 	path_in(path, f, "state.old/d");
 	assert_int_equal(mkdir(path, 0700), 0);
 	path_in(path, f, "image");
-	state_image_install(f->state, path, SOURCE_LAST, 7, NULL);
+	install(f, path, SOURCE_LAST, 7, NULL);
 }
 
 static void test_a_failure_behind_the_marker_stops_the_node(void **state)

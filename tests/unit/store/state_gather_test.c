@@ -325,7 +325,8 @@ static void test_an_install_waits_for_readers_and_they_for_it(void **state)
 	state_commit(f->state, 40);
 	fixture_wait_applied(f, 40);
 	readers_start(readers, f, &is_done);
-	if (state_image_install(f->state, path, 300, 7, &e))
+	if (state_image_check(path, 300, 7, &e) ||
+	    state_image_adopt(f->state, path, 300, 7, &e))
 		fail_msg("%s", e.text);
 	state_read(f->state, pair_read, &seen);
 	assert_int_equal(seen.a, 300);
