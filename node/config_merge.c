@@ -77,16 +77,37 @@ bool config_merge_take(struct config_merge *m, const char *section,
 	return true;
 }
 
-/* As deep as yaml_tree_read lets a tree be. */
-static void take_scripts(struct config_merge *m, const struct yaml_node *node)
+/* As deep as yaml_tree_read lets a tree be. depth: of its keys below
+ * `conflicts`, 0: elsewhere. At 2 stand columns, and one may be called
+ * "script". Gives the name of one that is missing, or NULL. */
+static const char *take_scripts(struct config_merge *m,
+				const struct yaml_node *node, unsigned depth)
 {
-	for (const struct yaml_node *n = node->first; n; n = n->next) {
+	const char *missing = NULL;
+
+	for (const struct yaml_node *n = node->first; n && !missing;
+	     n = n->next) {
 		const struct yaml_node *v = n->value ? n->value : n;
+		const char *key = n->value ? n->text : "";
 		if (v->kind != TREE_TEXT)
-			take_scripts(m, v);
-		else if (n->value && strcmp(n->text, "script") == 0)
-			config_merge_take(m, "scripts", v->text);
+			missing = take_scripts(
+				m, v,
+				depth ? depth + 1
+				      : strcmp(key, "conflicts") == 0);
+		else if (depth && depth != 2 && strcmp(key, "script") == 0 &&
+			 !config_merge_take(m, "scripts", v->text))
+			missing = v->text;
 	}
+	return missing;
+}
+
+const char *config_merge_take_scripts(struct config_merge *m)
+{
+	const char *missing = NULL;
+
+	for (size_t i = 0; i < m->n_taken && !missing; i++)
+		missing = take_scripts(m, m->taken[i].key->value, 0);
+	return missing;
 }
 
 /* -- printing -------------------------------------------------------------- */
@@ -205,8 +226,6 @@ static void put_section(const struct config_merge *m, const char *section,
 
 void config_merge_print(struct config_merge *m, FILE *out)
 {
-	for (size_t i = 0; i < m->n_taken; i++)
-		take_scripts(m, m->taken[i].key->value);
 	fputs("synod: 1\n", out);
 	put_section(m, "connections", out);
 	put_section(m, "syncs", out);

@@ -17,7 +17,10 @@ void config_merge_add(struct config_merge *m, const char *text);
  * names it. */
 bool config_merge_take(struct config_merge *m, const char *section,
 		       const char *name);
-/* What was taken, with the scripts that it names. */
+/* So shall the scripts be that are named by what was taken. Gives the name of
+ * one that no text has, borrowed; NULL: none. */
+const char *config_merge_take_scripts(struct config_merge *m);
+/* What was taken. */
 void config_merge_print(struct config_merge *m, FILE *out);
 
 #endif

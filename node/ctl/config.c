@@ -202,18 +202,21 @@ static int read_texts(struct ctl *c, uint32_t newest, struct config_merge *m)
 }
 
 /* 0, or the exit code: a part of it would be taken for the whole. */
-static int take(struct ctl *c, struct config_merge *m, const char *section,
-		const char *name)
+static int lack(struct ctl *c, const char *section, const char *name)
 {
 	struct err e;
-	if (config_merge_take(m, section, name))
-		return 0;
 	err_set(&e, ERR_NOTFOUND,
 		"%s.%s is in force, but its text is older than the %d "
 		"revisions "
 		"that are kept",
 		section, name, LIMIT_REVISIONS);
 	return ctl_fail(c, &e, "apply the text that names it once more");
+}
+
+static int take(struct ctl *c, struct config_merge *m, const char *section,
+		const char *name)
+{
+	return config_merge_take(m, section, name) ? 0 : lack(c, section, name);
 }
 
 static int show_merged(struct ctl *c, uint32_t revision, struct config_merge *m)
@@ -257,6 +260,9 @@ static int export_all(struct ctl *c, const Synod__Admin__OverviewResponse *all)
 		rc = take(c, m, "connections", all->connections[i]->name);
 	for (size_t i = 0; rc == 0 && i < all->n_syncs; i++)
 		rc = take(c, m, "syncs", all->syncs[i]->name);
+	const char *script = rc ? NULL : config_merge_take_scripts(m);
+	if (script)
+		rc = lack(c, "scripts", script);
 	if (rc == 0)
 		rc = show_merged(c, all->revision, m);
 	config_merge_free(m);

@@ -16,6 +16,7 @@ static void assert_prints(struct config_merge *m, const char *expected)
 	FILE *out = open_memstream(&text, &len);
 
 	assert_non_null(out);
+	assert_null(config_merge_take_scripts(m));
 	config_merge_print(m, out);
 	fclose(out);
 	assert_string_equal(text, expected);
@@ -81,11 +82,29 @@ static void test_values_come_back_as_they_were(void **state)
 	}
 }
 
+static void test_a_script_that_no_text_has_is_named(void **state)
+{
+	struct config_merge *m = config_merge_new();
+
+	config_merge_add(
+		m,
+		"syncs:\n"
+		"  column: { conflicts: { fields: { script: queue } } }\n"
+		"  rule: { conflicts: { fields: { n: { script: sum } } } }\n");
+
+	assert_true(config_merge_take(m, "syncs", "column"));
+	assert_null(config_merge_take_scripts(m));
+	assert_true(config_merge_take(m, "syncs", "rule"));
+	assert_string_equal(config_merge_take_scripts(m), "sum");
+	config_merge_free(m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_is_of_the_newest_text_that_names_it),
 		cmocka_unit_test(test_values_come_back_as_they_were),
+		cmocka_unit_test(test_a_script_that_no_text_has_is_named),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
