@@ -124,6 +124,11 @@ void define_create(const struct define_env *env, struct define_plan *p);
  * path. */
 bool define_explain(const char *path, define_connector find, FILE *out);
 
+/* -- define_single.c ------------------------------------------------------- */
+/* Does this reason for a table that is left out end by saying that it belongs
+ * to one installation? Then there is nothing to repair. */
+bool define_is_single(const char *why);
+
 /* -- define_man.c ---------------------------------------------------------- */
 /* The sections of the manual about settings of definitions and of these kinds
  * of systems (NULL ends them), as config_man.h writes. */

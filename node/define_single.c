@@ -117,3 +117,15 @@ const char *compile_single(struct compile *c, const struct define_sync *s,
 			return singles[i].why;
 	return NULL;
 }
+
+bool define_is_single(const char *why)
+{
+	size_t len = strlen(why);
+
+	for (size_t i = 0; i < sizeof singles / sizeof singles[0]; i++) {
+		size_t n = strlen(singles[i].why);
+		if (n <= len && strcmp(why + len - n, singles[i].why) == 0)
+			return true;
+	}
+	return false;
+}

@@ -5,6 +5,7 @@
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/work.h"
+#include "node/define.h"
 
 /* "n1, n3" */
 static void list_names(char *const *names, size_t n, char *buf, size_t cap)
@@ -242,17 +243,23 @@ static bool is_told(const Synod__Admin__SyncInfo *s)
 	return s->letters > 0 || s->conflicts_open > 0;
 }
 
-/* Nobody has to do anything about them; but nobody shall think they are there.
- */
+/* Nobody shall think they are there. One that a person could bring in is named
+ * rather than one that shall stay out. */
 static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 {
+	size_t at = 0;
+
 	if (s->n_left_out == 0)
 		return;
+	while (at < s->n_left_out && define_is_single(s->left_out[at]))
+		at++;
+	if (at == s->n_left_out)
+		at = 0;
 	health_add(h, HEALTH_OK,
 		   "synodctl config export | synodctl config plan -f -",
 		   "%.63s leaves %zu table%s out: %.300s%s", s->name,
-		   s->n_left_out, s->n_left_out == 1 ? "" : "s", s->left_out[0],
-		   s->n_left_out > 1 ? "; ..." : "");
+		   s->n_left_out, s->n_left_out == 1 ? "" : "s",
+		   s->left_out[at], s->n_left_out > 1 ? "; ..." : "");
 }
 
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)

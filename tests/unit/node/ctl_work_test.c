@@ -588,6 +588,24 @@ static void test_doctor_compares_clocks(void **state)
 	end(&f, &w);
 }
 
+static void test_a_left_out_table_with_a_repair_is_named_first(void **state)
+{
+	char *list[2];
+	struct work w;
+
+	work_init(&w);
+	work_text(&list[0], "hibernate_sequence: it gives out numbers of one "
+			    "installation: both sides would get the same ones; "
+			    "leave it out");
+	work_text(&list[1], "visit: it has no primary key");
+	w.sync.left_out = list;
+
+	w.sync.n_left_out = 2;
+	assert_problem(&w, "health   OK\n", "leaves 2 tables out: visit: ");
+	w.sync.n_left_out = 1;
+	assert_problem(&w, "health   OK\n", "leaves 1 table out: hibernate_");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -615,6 +633,8 @@ int main(void)
 		cmocka_unit_test(test_doctor_names_what_waits_for_the_owner),
 		cmocka_unit_test(test_doctor_finds_what_status_finds),
 		cmocka_unit_test(test_doctor_compares_clocks),
+		cmocka_unit_test(
+			test_a_left_out_table_with_a_repair_is_named_first),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
