@@ -88,10 +88,13 @@ void script_pattern_clear(struct script *s)
 _Noreturn static void fail(lua_State *L, const char *what, int rc)
 {
 	char text[160];
-	if (rc == PCRE2_ERROR_MATCHLIMIT || rc == PCRE2_ERROR_DEPTHLIMIT ||
-	    rc == PCRE2_ERROR_HEAPLIMIT || rc == PCRE2_ERROR_NOMEMORY ||
-	    rc == PCRE2_ERROR_HEAP_FAILED)
+	if (rc == PCRE2_ERROR_MATCHLIMIT || rc == PCRE2_ERROR_DEPTHLIMIT)
 		script_over(L, "its pattern takes too many steps");
+	if (rc == PCRE2_ERROR_HEAPLIMIT || rc == PCRE2_ERROR_NOMEMORY ||
+	    rc == PCRE2_ERROR_HEAP_FAILED) {
+		script_of(L)->is_full = true;
+		script_over(L, "its pattern takes too much memory");
+	}
 	pcre2_get_error_message(rc, (PCRE2_UCHAR *)text, sizeof text);
 	script_fail(L, "%s: %s", what, text);
 }
@@ -231,8 +234,10 @@ static void replace(lua_State *L, const struct replace *r)
 			lua_pushlstring(L, (const char *)out, len);
 			return;
 		}
-		/* It says how much it needs, if it is that. */
-		if (n != PCRE2_ERROR_NOMEMORY || len <= room)
+		/* It says how much it needs, if it is that. A match without
+		 * memory has the same code, and no length. */
+		if (n != PCRE2_ERROR_NOMEMORY || len == PCRE2_UNSET ||
+		    len <= room)
 			fail(L, "re.replace", n);
 		room = len;
 		lua_pop(L, 1);

@@ -257,6 +257,20 @@ static void test_limit_some_calls_are_timed(void **state)
 	assert_int_equal(atomic_load(&f->meters.took_us->n), 2);
 }
 
+/* ERR_DATA would mean, in a condition, that the row is not to go. */
+static void test_limit_a_match_without_memory_is_a_limit(void **state)
+{
+	static char text[20001];
+	struct fixture *f = *state;
+
+	memset(text, 'x', sizeof text - 1);
+	struct value v = value_of_text(VALUE_TEXT, text);
+
+	assert_fails(f, "re.replace(v, '(x|y)+$', '')", &v, VALUE_TEXT,
+		     ERR_LIMIT, "too much memory");
+	assert_int_equal(metric_get(f->meters.failed[SCRIPT_MEMORY]), 1);
+}
+
 int main(void)
 {
 #define TEST(name) \
@@ -273,6 +287,7 @@ int main(void)
 		TEST(test_limit_failures_are_counted),
 		TEST(test_limit_a_value_that_is_not_told_is_no_failure),
 		TEST(test_limit_some_calls_are_timed),
+		TEST(test_limit_a_match_without_memory_is_a_limit),
 	};
 #undef TEST
 	return cmocka_run_group_tests(tests, NULL, NULL);
