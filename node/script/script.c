@@ -208,6 +208,7 @@ int script_protect(struct script *s, lua_CFunction run, void *ctx,
 	/* What Lua does from here on gives memory back. */
 	s->n_refused = 0;
 	s->churn_bytes = 0;
+	script_pattern_shrink(s);
 	return rc;
 }
 

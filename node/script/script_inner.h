@@ -48,6 +48,7 @@ struct script {
 		pcre2_match_data *data;
 		pcre2_code *all; /* any text, as a whole */
 		unsigned n;      /* kept */
+		bool has_grown;  /* data may hold many frames */
 	} patterns;
 };
 
@@ -100,6 +101,9 @@ void script_value_take(lua_State *L, const struct script_call *call,
 
 /* -- script_pattern.c ------------------------------------------------------ */
 void script_pattern_init(struct script *s);
+/* Between two calls: PCRE2 keeps the frames of its deepest match, and they
+ * would count against the next call. */
+void script_pattern_shrink(struct script *s);
 void script_pattern_clear(struct script *s);
 void script_pattern_open(lua_State *L); /* leaves the table re on the stack */
 /* Pushes the text in lower or upper case. */

@@ -20,6 +20,9 @@ static const char cache_key;
 
 /* -- memory ---------------------------------------------------------------- */
 
+/* More than PCRE2 begins a match with. */
+enum { FRAMES_BYTES = 32 << 10 };
+
 /* PCRE2 does not say how long what it gives back was. */
 struct block {
 	size_t len;
@@ -28,9 +31,14 @@ struct block {
 
 static void *take_memory(size_t len, void *ctx)
 {
-	struct block *b = script_alloc(ctx, NULL, 0, sizeof *b + len);
+	struct script *s = ctx;
+	/* Lua collects only when its own wish is refused. */
+	if (s->lua && s->used_bytes + sizeof(struct block) + len > s->max_bytes)
+		lua_gc(s->lua, LUA_GCCOLLECT);
+	struct block *b = script_alloc(s, NULL, 0, sizeof *b + len);
 	if (!b)
 		return NULL;
+	s->patterns.has_grown |= len > FRAMES_BYTES;
 	b->len = sizeof *b + len;
 	return b->data;
 }
@@ -73,6 +81,17 @@ void script_pattern_init(struct script *s)
 	p->all = pcre2_compile((PCRE2_SPTR) "(?s).+", PCRE2_ZERO_TERMINATED,
 			       PCRE2_UTF, &error, &at, p->compile);
 	CHECK(p->all);
+}
+
+void script_pattern_shrink(struct script *s)
+{
+	struct script_patterns *p = &s->patterns;
+	if (!p->has_grown)
+		return;
+	p->has_grown = false;
+	pcre2_match_data_free(p->data);
+	p->data = pcre2_match_data_create(GROUPS_MAX + 1, p->memory);
+	CHECK(p->data); /* it has the room of the old one */
 }
 
 void script_pattern_clear(struct script *s)

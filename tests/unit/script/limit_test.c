@@ -271,6 +271,41 @@ static void test_limit_a_match_without_memory_is_a_limit(void **state)
 	assert_int_equal(metric_get(f->meters.failed[SCRIPT_MEMORY]), 1);
 }
 
+static void test_limit_patterns_and_lua_leave_each_other_room(void **state)
+{
+	static const char *const texts[] = {
+		"return re.match(v, '^(?:x|-)+$')",
+		"local a, b, c = v .. 'a', v .. 'b', v .. 'c' return 'x'",
+	};
+	static char text[150001];
+	struct fixture *f = *state;
+	struct script_call calls[2];
+	struct value out;
+
+	memset(text, 'x', sizeof text - 1);
+	struct value v = value_of_text(VALUE_TEXT, text);
+	struct value code =
+		value_of_text(VALUE_TEXT, text + sizeof text - 2001);
+	for (size_t i = 0; i < 2; i++) {
+		const struct script_source source = {.name = "x",
+						     .text = texts[i],
+						     .parameters = "v",
+						     .is_body = true};
+		calls[i] = (struct script_call){
+			.arguments = {{.value = i ? &v : &code}},
+			.n = 1,
+			.type = VALUE_TEXT};
+		assert_int_equal(script_compile(f->script, &source,
+						&calls[i].function, NULL,
+						&f->e),
+				 0);
+	}
+
+	for (int i = 0; i < 20; i++)
+		if (script_run(f->script, &calls[i % 2], &out, &f->e))
+			fail_msg("%d: %s", i, f->e.text);
+}
+
 int main(void)
 {
 #define TEST(name) \
@@ -288,6 +323,7 @@ int main(void)
 		TEST(test_limit_a_value_that_is_not_told_is_no_failure),
 		TEST(test_limit_some_calls_are_timed),
 		TEST(test_limit_a_match_without_memory_is_a_limit),
+		TEST(test_limit_patterns_and_lua_leave_each_other_room),
 	};
 #undef TEST
 	return cmocka_run_group_tests(tests, NULL, NULL);
