@@ -251,6 +251,15 @@ static struct config_place place_of_byte(struct bytes text, size_t offset)
 	return place;
 }
 
+/* A mark counts characters. */
+static bool is_tab_at(struct bytes text, size_t index)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if ((text.data[i] & 0xc0) != 0x80 && index-- == 0)
+			return text.data[i] == '\t';
+	return false;
+}
+
 static void on_syntax_error(struct reader *r, struct bytes text)
 {
 	const yaml_parser_t *p = &r->parser;
@@ -266,8 +275,7 @@ static void on_syntax_error(struct reader *r, struct bytes text)
 	}
 	config_problem_add(r->problems, place_of(p->problem_mark),
 			   PROBLEM_SYNTAX, "%s", what);
-	size_t at = p->problem_mark.index;
-	if (at < text.len && text.data[at] == '\t')
+	if (is_tab_at(text, p->problem_mark.index))
 		config_problem_note(r->problems,
 				    "indent with spaces; YAML knows no tabs");
 	else if (p->context)

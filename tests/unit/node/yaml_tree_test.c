@@ -132,7 +132,7 @@ static void test_a_tab_is_explained(void **state)
 {
 	struct read r;
 
-	read_text(&r, "a:\n\tb: 1\n");
+	read_text(&r, "# gr\xc3\xbcn\na:\n\tb: 1\n");
 	assert_int_equal(r.problems.n, 1);
 	assert_string_equal(r.problems.items[0].note,
 			    "indent with spaces; YAML knows no tabs");
