@@ -333,9 +333,10 @@ static void check_writes(struct checking *x, const struct table *t)
 		int rc = sqlite_db_prepare(x->db, list[i], &stmt, &why);
 
 		sqlite3_finalize(stmt);
-		if (!rc || !strstr(why.text, "no such ") ||
-		    (!strstr(why.text, "function") &&
-		     !strstr(why.text, "collation")))
+		/* The second is said of checks, indexes, generated columns. */
+		if (!rc || (!strstr(why.text, "no such function") &&
+			    !strstr(why.text, "unknown function") &&
+			    !strstr(why.text, "no such collation")))
 			continue;
 		connector_find(x->out, true, t->name, NULL,
 			       "only the application can write rows, with what "

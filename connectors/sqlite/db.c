@@ -270,6 +270,11 @@ int sqlite_db_error(struct db *db, int rc, struct err *e)
 	if ((rc & 0xff) == SQLITE_CANTOPEN)
 		return err_set(e, ERR_NETWORK, "%s: %s", db->options.path,
 			       text);
+	if (strstr(text, "malformed database schema"))
+		return err_set(
+			e, class_of(rc),
+			"%s; did a newer SQLite than this node's %s write it?",
+			text, sqlite3_libversion());
 	return err_set(e, class_of(rc), "%s (sqlite %d)", text, rc);
 }
 

@@ -257,7 +257,7 @@ static int read_text(const struct types_cell *cell, struct arena *arena,
 		return misfit(row, place, f, e);
 	struct bytes text = row_text(row, place);
 	if (!text_is_utf8(text))
-		return misfit(row, place, f, e);
+		return err_set(e, ERR_DATA, "a text is not in UTF-8");
 	switch (f->type) {
 	case VALUE_TEXT:
 	case VALUE_JSON:

@@ -404,6 +404,28 @@ static void test_capture_writers_notice_little(void **state)
 	end(&f, h);
 }
 
+static void test_capture_names_a_text_that_is_not_utf8(void **state)
+{
+	struct fixture f;
+	struct capture_handle *h = begin(
+		&f, "CREATE TABLE n(id INTEGER PRIMARY KEY, v TEXT)", "n");
+	struct change_reader r;
+	struct change_txn txn;
+	struct change_unread why;
+	struct change c;
+
+	fixture_exec(&f, "INSERT INTO n VALUES (7, CAST(x'47fc' AS TEXT))");
+	(void)fixture_poll(&f, h, 1000);
+	change_reader_init(&r,
+			   (struct bytes){f.writer.buf.data, f.writer.buf.len});
+	assert_int_equal(change_next_txn(&r, &txn), 1);
+	assert_int_equal(change_next(&r, &c), 1);
+	assert_int_equal(change_why_unread(&c, &why), 0);
+	assert_int_equal(why.field, 1);
+	assert_non_null(memmem(why.why.data, why.why.len, "UTF-8", 5));
+	end(&f, h);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -424,6 +446,7 @@ int main(void)
 		cmocka_unit_test(test_capture_certain_boundaries_are_kept),
 		cmocka_unit_test(test_capture_endless_group_is_cut),
 		cmocka_unit_test(test_capture_writers_notice_little),
+		cmocka_unit_test(test_capture_names_a_text_that_is_not_utf8),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* What a SQLite file looks like, and what stands in the way. */
 #include "sqlite_fixture.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -408,6 +409,48 @@ static void test_check_names_a_guard_of_closed_months(void **state)
 	fixture_close(&f);
 }
 
+/* As another program has left it. */
+static void open_with_schema(struct fixture *f, const char *columns)
+{
+	char sql[256];
+
+	fixture_open(f, "CREATE TABLE t(id INTEGER PRIMARY KEY, v TEXT)");
+	fixture_table(f, 1, "t");
+	snprintf(
+		sql, sizeof(sql),
+		"PRAGMA writable_schema = ON; UPDATE sqlite_master SET sql = "
+		"'CREATE TABLE t(id INTEGER PRIMARY KEY, %s)' WHERE name = 't'",
+		columns);
+	fixture_exec(f, sql);
+}
+
+static void test_check_tells_of_a_function_in_a_check(void **state)
+{
+	struct fixture f;
+
+	open_with_schema(&f, "v TEXT CHECK (is_iban(v))");
+
+	struct connector_findings found = check(&f);
+
+	assert_true(has(&found, true, "only the application"));
+	fixture_close(&f);
+}
+
+static void test_check_suspects_a_newer_sqlite(void **state)
+{
+	struct fixture f;
+	struct err e = {0};
+
+	open_with_schema(&f, "v TEXT CHECK (v IS WHAT COMES LATER)");
+	struct connector_findings found = {.arena = &f.arena};
+
+	connector_sqlite.check(&f.target, f.tables, f.n_tables, &found, &e);
+
+	assert_true(strstr(e.text, "a newer SQLite") ||
+		    has(&found, true, "a newer SQLite"));
+	fixture_close(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -426,6 +469,8 @@ int main(void)
 		cmocka_unit_test(test_check_options_are_checked),
 		cmocka_unit_test(test_check_interrupt_of_another_thread),
 		cmocka_unit_test(test_check_names_a_guard_of_closed_months),
+		cmocka_unit_test(test_check_tells_of_a_function_in_a_check),
+		cmocka_unit_test(test_check_suspects_a_newer_sqlite),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
