@@ -96,6 +96,22 @@ static void list_lost(const struct view *v, char *buf, size_t len)
 	}
 }
 
+static bool is_empty(const struct view_node *n)
+{
+	return strcmp(n->role, "voter") == 0 &&
+	       strcmp(n->state, "rebuilding") == 0;
+}
+
+/* Only a quorum of the others lets a node without data vote again: so many
+ * cannot be rebuilt, whoever else comes back. */
+static bool is_past_repair(const struct view *v)
+{
+	size_t all = view_count_voters(v, false), n_empty = 0;
+	for (size_t i = 0; i < v->n_nodes; i++)
+		n_empty += is_empty(&v->nodes[i]);
+	return !v->leader && n_empty > 0 && n_empty < all && n_empty * 2 >= all;
+}
+
 static void judge_leader(struct health *h, const struct view *v)
 {
 	size_t all = view_count_voters(v, false);
@@ -104,6 +120,15 @@ static void judge_leader(struct health *h, const struct view *v)
 	char next[HEALTH_TEXT_MAX];
 	list_lost(v, lost, sizeof lost);
 	snprintf(next, sizeof next, "systemctl start synodd   (on %s)", lost);
+	if (is_past_repair(v)) {
+		health_add(h, HEALTH_CRITICAL,
+			   "bring back a lost data directory; else synodctl "
+			   "config export --all   (on a node that has its "
+			   "data), and found the cluster anew",
+			   "no leader can be elected: half of the voters or "
+			   "more have lost their data");
+		return;
+	}
 	if (all > 0 && here * 2 <= all) {
 		health_add(
 			h, HEALTH_CRITICAL, next,
@@ -127,7 +152,8 @@ static void judge_leader(struct health *h, const struct view *v)
 			here, all);
 }
 
-static void judge_reach(struct health *h, const struct view_node *n)
+static void judge_reach(struct health *h, const struct view *v,
+			const struct view_node *n)
 {
 	const Synod__Admin__NodeStatus *s = n->status;
 	char next[HEALTH_TEXT_MAX];
@@ -147,7 +173,12 @@ static void judge_reach(struct health *h, const struct view_node *n)
 		health_add(h, HEALTH_WARN, next,
 			   "%s is not reached by its peers", s->name);
 	}
-	if (strcmp(n->state, "rebuilding") == 0)
+	if (is_empty(n) && is_past_repair(v))
+		health_add(h, HEALTH_WARN,
+			   "put its data directory back, if it is still there",
+			   "%s has lost its data, and no quorum can rebuild it",
+			   s->name);
+	else if (strcmp(n->state, "rebuilding") == 0)
 		health_add(h, HEALTH_WARN, "synodctl status --watch",
 			   "%s is being rebuilt from its peers and does not "
 			   "vote yet",
@@ -345,7 +376,7 @@ void health_judge(struct health *h, const struct view *v)
 	judge_digests(h, v);
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		health_about(h, "node %s", v->nodes[i].status->name);
-		judge_reach(h, &v->nodes[i]);
+		judge_reach(h, v, &v->nodes[i]);
 		judge_disk(h, &v->nodes[i]);
 		judge_file(h, &v->nodes[i]);
 		if (!v->nodes[i].is_own)

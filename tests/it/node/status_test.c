@@ -216,6 +216,28 @@ static void test_a_full_disk_is_named_and_its_work_moves(void **state)
 	fleet_close(f);
 }
 
+static void test_a_majority_without_data_is_promised_nothing(void **state)
+{
+	struct fleet *f = fleet_of(3, NULL);
+	struct err e = {0};
+
+	fleet_up(f);
+	for (unsigned i = 1; i < 3; i++)
+		wait_event(f, 0, "member_joined", fleet_name(f, i));
+	for (unsigned i = 1; i < 3; i++) {
+		fleet_kill(f, i);
+		remove_tree(fleet_data(f, i));
+	}
+
+	for (unsigned i = 1; i < 3; i++)
+		must(fleet_start(f, i, &e), &e);
+
+	operator_wait(f, 0, status, "no leader can be elected");
+	operator_expect("n3 has lost its data");
+	assert_null(strstr(operator_seen(), "is being rebuilt"));
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -226,6 +248,8 @@ int main(void)
 			test_voters_are_those_in_force_not_those_of_a_file),
 		cmocka_unit_test(
 			test_a_certificate_of_another_authority_is_named),
+		cmocka_unit_test(
+			test_a_majority_without_data_is_promised_nothing),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
