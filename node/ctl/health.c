@@ -295,10 +295,17 @@ static void judge_log(struct health *h, const Synod__Admin__NodeStatus *s)
 static void judge_tls(struct health *h, const Synod__Admin__NodeStatus *s)
 {
 	const int64_t day_us = INT64_C(86400) * 1000000;
-	const char *next = "new certificates, then systemctl reload synodd";
+	const char *next = "new certificates, then systemctl reload synodd   "
+			   "(restart, if it has admin.listen)";
+	char left[OUTPUT_TEXT_MAX];
 	int64_t days = (s->tls_until_us - s->time_us) / day_us;
 	if (!s->tls_until_us || !s->time_us || days >= TLS_WARN_DAYS)
 		return;
+	if (days >= 2)
+		snprintf(left, sizeof left, "%" PRId64 " days", days);
+	else
+		output_put_duration((uint64_t)(s->tls_until_us - s->time_us),
+				    left);
 	if (s->tls_until_us <= s->time_us)
 		health_add(h, HEALTH_CRITICAL, next,
 			   "a certificate of %s has ended: who has to connect "
@@ -306,8 +313,7 @@ static void judge_tls(struct health *h, const Synod__Admin__NodeStatus *s)
 			   s->name);
 	else
 		health_add(h, HEALTH_WARN, next,
-			   "a certificate of %s ends in %" PRId64 " day%s",
-			   s->name, days, days == 1 ? "" : "s");
+			   "a certificate of %s ends in %s", s->name, left);
 }
 
 static void judge_speed(struct health *h, const Synod__Admin__NodeStatus *s)

@@ -405,6 +405,9 @@ static void test_each_sickness_has_its_sentence(void **state)
 	c.own[1].tls_until_us = INT64_C(86400000000) * 12 + 5;
 	assert_critical(&c, line,
 			"problem  a certificate of n2 ends in 12 days\n");
+	c.own[1].time_us = c.own[1].tls_until_us - INT64_C(60000000) * 310;
+	assert_critical(&c, line,
+			"problem  a certificate of n2 ends in 5h10m\n");
 	c.own[1].time_us = c.own[1].tls_until_us;
 	assert_critical(&c, line, "problem  a certificate of n2 has ended");
 	cluster_init(&c);
