@@ -156,7 +156,26 @@ static void look_at_members(struct node *n)
 			  LOG_Q(c->file_adds), LOG_Q(c->file_lacks));
 }
 
-/* -- certificates ---------------------------------------------------------- */
+/* -- peers ----------------------------------------------------------------- */
+static void look_at_peers(struct node *n)
+{
+	struct fitness *c = &n->fitness;
+	bool was_said = c->shunned_by[0];
+
+	c->shunned_by[0] = '\0';
+	for (size_t i = 0; i < n->members.n; i++) {
+		const struct member *m = &n->members.list[i];
+		if (wire_is_shunned(n->wire, m->facts.id))
+			add_name(c->shunned_by, m->name);
+	}
+	if (!was_said && c->shunned_by[0])
+		log_event(
+			LOG_WARN, "peers_do_not_speak", "members=%s why=%s",
+			LOG_Q(c->shunned_by),
+			LOG_Q("they run, and refuse this node or do not reach "
+			      "it: look for wire_refused in their logs"));
+}
+
 static void look_at_handshakes(struct node *n, int64_t now_us)
 {
 	struct fitness *c = &n->fitness;
@@ -183,6 +202,7 @@ void fitness_turn(struct node *n, int64_t now_us)
 	n->fitness.look_us = now_us + LOOK_US;
 	look_at_disk(n);
 	look_at_handshakes(n, now_us);
+	look_at_peers(n);
 	if (!n->replica)
 		return;
 	look_at_members(n);

@@ -1,5 +1,6 @@
 /* Fitness: what is wrong with this node that only it can know: its disk, its
- * node file against the members in force, certificates that are not believed.
+ * node file against the members in force, certificates that are not believed,
+ * peers that refuse it.
  * It travels with the figures, so that every node can say it of all. A node
  * whose disk is full gives its tasks and the lead to those that have room.
  * Loop thread. */
@@ -21,10 +22,11 @@ struct fitness {
 	Synod__Peer__Fitness told; /* its texts are borrowed */
 	char file_adds[FITNESS_NAMES_BYTES];
 	char file_lacks[FITNESS_NAMES_BYTES];
-	uint64_t n_auth_failures; /* at the last look */
-	int64_t auth_failed_us;   /* when they last grew; 0: never */
-	int64_t look_us;          /* not before */
-	int64_t hand_over_us;     /* likewise */
+	char shunned_by[FITNESS_NAMES_BYTES]; /* does not travel */
+	uint64_t n_auth_failures;             /* at the last look */
+	int64_t auth_failed_us; /* when they last grew; 0: never */
+	int64_t look_us;        /* not before */
+	int64_t hand_over_us;   /* likewise */
 };
 
 /* Once the node file is read. */

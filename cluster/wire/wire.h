@@ -106,6 +106,10 @@ bool wire_send(struct wire *w, uint64_t peer, enum wire_channel channel,
 /* Bytes queued and in flight to a peer on a channel. */
 size_t wire_queued(struct wire *w, uint64_t peer, enum wire_channel channel);
 bool wire_is_up(struct wire *w, uint64_t peer);
+/* For some seconds a node has taken our connections at that peer's address, and
+ * none of its own is accepted here: a refusal has no words, this is its sign.
+ */
+bool wire_is_shunned(struct wire *w, uint64_t peer);
 /* Later hellos say this (term, cluster id, no longer blank). */
 void wire_set_hello(struct wire *w, const struct wire_hello *hello);
 /* Later hellos to this peer say which incarnation of it is on record here. */

@@ -72,6 +72,7 @@ struct wire_out {
 	struct wire_queued *head, **tail;
 	size_t queued_bytes, sending_bytes;
 	int64_t added_us, sent_us; /* connected; last frame went */
+	int64_t ready_us;          /* when the last one that was ready ended */
 	int backoff_ms;
 };
 
@@ -85,6 +86,7 @@ struct wire_link {
 	bool has_echo;
 	uint64_t boot;    /* of the last accepted hello, 0: none yet */
 	int64_t heard_us; /* last frame of that boot */
+	int64_t mute_us;  /* since when it answers and does not speak; 0: no */
 	int64_t clone_first_us, clone_last_us; /* two boots claimed this peer */
 	struct wire_hello hello;
 	uint64_t recorded; /* its incarnation, as the owner has it */
@@ -188,6 +190,8 @@ void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls);
 bool wire_out_send(struct wire_out *o, struct blob *frame); /* takes frame */
 size_t wire_out_queued(struct wire_out *o);
 bool wire_out_is_up(struct wire_out *o);
+/* Has a node been at the other end since then, whatever it made of us? */
+bool wire_out_was_answered(struct wire_out *o, int64_t since_us);
 /* Say hello (again), before anything that is queued. Under wire.lock. */
 void wire_out_say_hello(struct wire_out *o);
 /* The same, when nothing was sent for a while: keeps the other side sure that

@@ -180,6 +180,8 @@ static void lose(struct wire_out *o)
 		wire_count(&w->counters.frames_dropped, 1);
 	wire_reaper_give(&w->reaper, o->stream);
 	o->stream = NULL;
+	if (o->is_ready)
+		o->ready_us = now_us;
 	o->is_ready = o->is_busy = o->is_up = false;
 	o->sending_bytes = 0;
 	blob_unref(o->hello);
@@ -372,6 +374,14 @@ size_t wire_out_queued(struct wire_out *o)
 	size_t bytes = o->queued_bytes + o->sending_bytes;
 	unlock(o);
 	return bytes;
+}
+
+bool wire_out_was_answered(struct wire_out *o, int64_t since_us)
+{
+	lock(o);
+	bool was = o->is_ready || (o->ready_us && o->ready_us > since_us);
+	unlock(o);
+	return was;
 }
 
 bool wire_out_is_up(struct wire_out *o)

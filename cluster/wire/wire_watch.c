@@ -13,6 +13,10 @@ enum {
 	WATCH_US = 250 * WIRE_US_PER_MS,
 	/* Slept so long: the process was stopped, not the peers. */
 	OVERSLEPT_US = 4 * WATCH_US,
+	/* Who is refused has dialed again within this time. */
+	ANSWERED_US = 2 * LIMIT_RECONNECT_MS_MAX * WIRE_US_PER_MS,
+	/* Longer, so that a peer which has just ended is not taken for one. */
+	SHUNS_US = 2 * ANSWERED_US,
 };
 
 static bool is_over(int64_t since_us, int64_t now_us, int64_t limit_ms)
@@ -25,11 +29,12 @@ static void refuse_stranger(struct wire *w, struct wire_in *in)
 	struct wire_verdict v;
 
 	if (in->awaits_proof)
-		wire_verdict_set(&v, WIRE_REFUSED_PROOF,
-				 "%s never showed the token that we sent to "
-				 "it: can this node reach it, and is it who it "
-				 "says?",
-				 in->link->peer.name);
+		wire_verdict_set(
+			&v, WIRE_REFUSED_PROOF,
+			"%s never showed the token that we sent to "
+			"it: is it at %.100s:%u, as this node's file says?",
+			in->link->peer.name, in->link->peer.host,
+			in->link->peer.port);
 	else
 		wire_verdict_set(&v, WIRE_REFUSED_SILENT,
 				 "a connection said no hello within %d ms",
@@ -52,14 +57,43 @@ static void look_at_in(struct wire *w, struct wire_in *in, int64_t now_us)
 	wire_in_lose(in, false);
 }
 
+static bool speaks(const struct wire *w, const struct wire_link *link)
+{
+	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
+		if (w->ins[i].is_accepted && w->ins[i].link == link)
+			return true;
+	return false;
+}
+
+static void look_at_link(struct wire *w, struct wire_link *link, int64_t now_us)
+{
+	if (speaks(w, link) ||
+	    !wire_out_was_answered(&link->out[WIRE_RAFT], now_us - ANSWERED_US))
+		link->mute_us = 0;
+	else if (!link->mute_us)
+		link->mute_us = now_us;
+	for (int c = 0; c < WIRE__CHANNELS; c++)
+		wire_out_probe(&link->out[c], now_us);
+}
+
+bool wire_is_shunned(struct wire *w, uint64_t peer)
+{
+	const struct wire_link *link = wire_link_find(w, peer);
+
+	wire_lock(w);
+	bool is = link && link->mute_us &&
+		  wire_now_us(w) - link->mute_us > SHUNS_US;
+	wire_unlock(w);
+	return is;
+}
+
 static void look(struct wire *w, int64_t now_us)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
 			look_at_in(w, &w->ins[i], now_us);
 	for (size_t i = 0; i < w->n_links; i++)
-		for (int c = 0; c < WIRE__CHANNELS; c++)
-			wire_out_probe(&w->links[i].out[c], now_us);
+		look_at_link(w, &w->links[i], now_us);
 }
 
 /* Frames that came while we were stopped are still unread. */

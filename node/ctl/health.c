@@ -78,6 +78,45 @@ size_t health_count(const struct health *h)
 	return n;
 }
 
+static const char ask_the_refuser[] =
+	"journalctl -u synodd -g wire_refused   (on each of them); compare "
+	"`members` in the node files";
+
+/* Does some node say that this one runs, though it does not speak to it? */
+static bool is_shunning(const struct view *v, const char *name)
+{
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		const char *at = v->nodes[i].status->shunned_by;
+		while (*at) {
+			size_t len = strcspn(at, ",");
+			if (len == strlen(name) && memcmp(at, name, len) == 0)
+				return true;
+			at += len + strspn(at + len, ", ");
+		}
+	}
+	return false;
+}
+
+static bool is_any_down(const struct view *v)
+{
+	for (size_t i = 0; i < v->n_nodes; i++) {
+		const struct view_node *n = &v->nodes[i];
+		if (view_is_member(n) && !view_is_reachable(n) &&
+		    !is_shunning(v, n->status->name))
+			return true;
+	}
+	return false;
+}
+
+static void judge_shunned(struct health *h, const Synod__Admin__NodeStatus *s)
+{
+	if (s->shunned_by[0])
+		health_add(h, HEALTH_WARN, ask_the_refuser,
+			   "%s is refused by nodes that run, or they do not "
+			   "reach it at %.100s: %.200s",
+			   s->name, s->address, s->shunned_by);
+}
+
 /* "n1, n3": the voters nobody reaches. */
 static void list_lost(const struct view *v, char *buf, size_t len)
 {
@@ -119,7 +158,11 @@ static void judge_leader(struct health *h, const struct view *v)
 	char lost[HEALTH_TEXT_MAX / 2];
 	char next[HEALTH_TEXT_MAX];
 	list_lost(v, lost, sizeof lost);
-	snprintf(next, sizeof next, "systemctl start synodd   (on %s)", lost);
+	if (is_any_down(v))
+		snprintf(next, sizeof next, "systemctl start synodd   (on %s)",
+			 lost);
+	else
+		snprintf(next, sizeof next, "%s", ask_the_refuser);
 	if (is_past_repair(v)) {
 		health_add(h, HEALTH_CRITICAL,
 			   "bring back a lost data directory; else synodctl "
@@ -166,7 +209,8 @@ static void judge_reach(struct health *h, const struct view *v,
 			 s->name, s->address);
 		health_add(h, HEALTH_WARN, next,
 			   "%s runs, but is cut off from its peers", s->name);
-	} else if (!view_is_reachable(n) && s->address[0]) {
+	} else if (!view_is_reachable(n) && s->address[0] &&
+		   !is_shunning(v, s->name)) {
 		snprintf(next, sizeof next,
 			 "systemctl status synodd   (on %.100s, %.150s)",
 			 s->name, s->address);
@@ -382,6 +426,7 @@ void health_judge(struct health *h, const struct view *v)
 	judge_digests(h, v);
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		health_about(h, "node %s", v->nodes[i].status->name);
+		judge_shunned(h, v->nodes[i].status);
 		judge_reach(h, v, &v->nodes[i]);
 		judge_disk(h, &v->nodes[i]);
 		judge_file(h, &v->nodes[i]);

@@ -238,6 +238,26 @@ static void test_a_majority_without_data_is_promised_nothing(void **state)
 	fleet_close(f);
 }
 
+static void test_who_is_refused_says_where_to_look(void **state)
+{
+	struct fleet *f = fleet_of(2, NULL);
+	struct err e = {0};
+
+	operator_edit(f, 0, "  n2:", "  #2:");
+
+	must(fleet_start_all(f, &e), &e);
+
+	operator_wait(f, 1, status, "n2 is refused by nodes that run");
+	operator_expect("wire_refused");
+	assert_null(strstr(operator_seen(), "systemctl start"));
+	assert_true(
+		file_says(fleet_log(f, 1), "peers_do_not_speak members=n1"));
+	assert_true(file_says(fleet_log(f, 0), "event=wire_refused"));
+	fleet_kill(f, 0);
+	operator_wait(f, 1, status, "systemctl start synodd   (on n1)");
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -250,6 +270,7 @@ int main(void)
 			test_a_certificate_of_another_authority_is_named),
 		cmocka_unit_test(
 			test_a_majority_without_data_is_promised_nothing),
+		cmocka_unit_test(test_who_is_refused_says_where_to_look),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
