@@ -254,7 +254,11 @@ void lead_changed(struct node *n, const struct replica_view *before)
 	notify_status("%s, term %llu, leader %s", state_name(now->state),
 		      (unsigned long long)now->term,
 		      members_name(&n->members, now->leader_id));
-	log_event(LOG_INFO, "raft_state", "state=%s term=%llu leader=%s",
-		  state_name(now->state), (unsigned long long)now->term,
+	/* Without a quorum it stands again and again: that is one fact. */
+	bool is_again = now->state == REPLICA_CANDIDATE &&
+			before->state == REPLICA_CANDIDATE;
+	log_event(is_again ? LOG_DEBUG : LOG_INFO, "raft_state",
+		  "state=%s term=%llu leader=%s", state_name(now->state),
+		  (unsigned long long)now->term,
 		  members_name(&n->members, now->leader_id));
 }

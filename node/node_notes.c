@@ -30,8 +30,11 @@ static void take_wire(struct node *n, struct wire_note *w)
 		members_heard(n, &w->hello);
 		break;
 	default:
-		log_event(LOG_WARN, "hello_refused", "peer=%s why=%s",
-			  members_name(&n->members, w->peer), LOG_Q(w->text));
+		log_event(LOG_WARN, "wire_refused", "peer=%s reason=%s text=%s",
+			  members_find(&n->members, w->peer)
+				  ? members_name(&n->members, w->peer)
+				  : "?",
+			  w->reason, LOG_Q(w->text));
 		break;
 	}
 	wire_note_free(w);

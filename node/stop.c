@@ -41,6 +41,7 @@ static void hand_over(struct node *n)
 	n->has_drained = true;
 	/* Fails when there is nobody to take over: then it is an election. */
 	n->is_handing_over = n->view.state == REPLICA_LEADER &&
+			     n->members.n > 1 &&
 			     replica_transfer(n->replica, 0, &e) == 0;
 }
 

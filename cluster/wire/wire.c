@@ -70,11 +70,9 @@ void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 	if (*last_us && now_us - *last_us < 1000 * WIRE_US_PER_MS)
 		return; /* somebody dials in a loop: one line a second */
 	*last_us = now_us;
-	log_event(LOG_WARN, "wire_refused", "peer=%s reason=%s text=%s",
-		  LOG_Q(link ? link->peer.name : "?"),
-		  wire_refused_name(verdict->reason), LOG_Q(verdict->text));
 	struct wire_note *n = mem_zero(1, sizeof *n);
 	n->note.kind = NOTE_WIRE_REFUSED;
+	n->reason = wire_refused_name(verdict->reason);
 	n->peer = link ? link->peer.id : id;
 	n->channel = channel;
 	snprintf(n->text, sizeof n->text, "%s", verdict->text);

@@ -9,7 +9,7 @@
  *   connection drops the queue.
  * - The first frame of a connection is a Hello. Wrong cluster, wrong node,
  *   unknown protocol, an incarnation that is not admitted: refused, with one
- *   log line and one note a second, and the connection is closed.
+ *   note a second, and the connection is closed.
  * - Under TLS the dialer checks the listener's certificate against
  *   "<node name>.<cluster name>.synod"; the listener demands a certificate of
  *   the same CA and a token that it sent over the connection it dialed itself:
@@ -59,6 +59,7 @@ struct wire_note {
 	enum wire_channel channel;
 	struct blob *frame; /* NOTE_WIRE_FRAME: the whole sealed frame */
 	struct wire_hello hello;
+	const char *reason; /* NOTE_WIRE_REFUSED: one word, a constant */
 	char text[256];
 };
 void wire_note_free(struct wire_note *n);

@@ -119,6 +119,7 @@ static void run_once(struct place *p)
 	process_signal(&process, SIGTERM);
 	assert_int_equal(process_wait(&process, WAIT_MS, &status), 0);
 	assert_int_equal(status, 0);
+	assert_false(file_says(p->log, "handed_over")); /* it is alone */
 }
 
 /* -- usage and node file --------------------------------------------------- */

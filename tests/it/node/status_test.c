@@ -9,6 +9,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tests/unit/wire/certs.h"
@@ -253,8 +254,40 @@ static void test_who_is_refused_says_where_to_look(void **state)
 	assert_true(
 		file_says(fleet_log(f, 1), "peers_do_not_speak members=n1"));
 	assert_true(file_says(fleet_log(f, 0), "event=wire_refused"));
+	assert_false(file_says(fleet_log(f, 0), "event=hello_refused"));
 	fleet_kill(f, 0);
 	operator_wait(f, 1, status, "systemctl start synodd   (on n1)");
+	fleet_close(f);
+}
+
+static uint64_t term_of(struct fleet *f, unsigned i)
+{
+	Synod__Admin__Response *r = status_of(f, i);
+	uint64_t term = r->status->self->term;
+
+	answer_free(r);
+	return term;
+}
+
+static void test_a_node_without_a_quorum_logs_it_once(void **state)
+{
+	struct fleet *f = fleet_of(3, NULL);
+	unsigned alone = fleet_up(f);
+	char text[64];
+
+	fleet_kill(f, (alone + 1) % 3);
+	fleet_kill(f, (alone + 2) % 3);
+	wait_state(f, alone, "candidate");
+	uint64_t term = term_of(f, alone) + 1;
+
+	for (int i = 0; term_of(f, alone) < term; i++) {
+		assert_true(i < WAIT_MS / 10);
+		nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+	}
+
+	snprintf(text, sizeof(text), "state=candidate term=%llu ",
+		 (unsigned long long)term);
+	assert_false(file_says(fleet_log(f, alone), text));
 	fleet_close(f);
 }
 
@@ -271,6 +304,7 @@ int main(void)
 		cmocka_unit_test(
 			test_a_majority_without_data_is_promised_nothing),
 		cmocka_unit_test(test_who_is_refused_says_where_to_look),
+		cmocka_unit_test(test_a_node_without_a_quorum_logs_it_once),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
