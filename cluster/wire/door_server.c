@@ -470,10 +470,7 @@ static int open_remote(struct door *d, const struct door_config *cfg,
 					    .accepted = on_accepted,
 					    .ctx = &d->remote,
 				    });
-	if (rv)
-		return err_set(e, ERR_NETWORK, "listen at %s: %s", url,
-			       nng_strerror(rv));
-	return 0;
+	return rv ? wire_listener_why(url, rv, e) : 0;
 }
 
 static struct door *make(struct mailbox *owner)

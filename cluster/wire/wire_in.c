@@ -208,13 +208,7 @@ int wire_port_open(struct wire_port *p, nng_tls_config *tls, struct err *e)
 		     self->port + p->channel, e))
 		return e->code;
 	int rv = wire_listener_open(&p->listener, &cfg);
-	if (rv)
-		return err_set(e, ERR_NETWORK, "listen at %s: %s%s", url,
-			       nng_strerror(rv),
-			       rv == NNG_EADDRINUSE
-				       ? ": another process has the port"
-				       : "");
-	return 0;
+	return rv ? wire_listener_why(url, rv, e) : 0;
 }
 
 void wire_port_close(struct wire_port *p)

@@ -98,3 +98,14 @@ int wire_listener_check_path(const char *path, struct err *e)
 		       "%s exists and is not a socket: choose another path",
 		       path);
 }
+
+int wire_listener_why(const char *url, int rv, struct err *e)
+{
+	const char *cause =
+		rv == NNG_EADDRINUSE   ? ": another process has the port"
+		: rv == NNG_EADDRINVAL ? ": it is not an address of this host"
+				       : "";
+
+	return err_set(e, ERR_NETWORK, "listen at %s: %s%s", url,
+		       nng_strerror(rv), cause);
+}

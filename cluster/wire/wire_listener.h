@@ -38,5 +38,7 @@ int wire_listener_open(struct wire_listener *l,
 int wire_listener_set_tls(struct wire_listener *l, nng_tls_config *tls);
 /* accepted does not run any more. A zeroed one is allowed. */
 void wire_listener_close(struct wire_listener *l);
+/* ERR_NETWORK: why a port did not open, of that code of nng. */
+int wire_listener_why(const char *url, int rv, struct err *e);
 
 #endif

@@ -367,6 +367,22 @@ static void test_taken_port_is_said(void **state)
 	free_all(nodes, 2);
 }
 
+/* A bind sends nothing. The address is one for documents (RFC 5737). */
+static void test_address_of_another_host_is_said(void **state)
+{
+	struct rig_node node;
+	char text[512];
+
+	rig_make(&node, 1);
+	node.cfg.is_insecure = true;
+	snprintf(node.self.host, sizeof node.self.host, "203.0.113.7");
+
+	assert_int_equal(open_code(&node, text, sizeof text), ERR_NETWORK);
+
+	assert_non_null(strstr(text, "not an address of this host"));
+	rig_free(&node);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -384,6 +400,7 @@ int main(void)
 		cmocka_unit_test(test_plain_tcp_stays_on_the_machine),
 		cmocka_unit_test(test_loopback_is_known),
 		cmocka_unit_test(test_taken_port_is_said),
+		cmocka_unit_test(test_address_of_another_host_is_said),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
