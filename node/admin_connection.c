@@ -253,6 +253,9 @@ static void asked(struct job *job)
 {
 	struct connection_job *j = (struct connection_job *)job;
 
+	if (!j->code &&
+	    j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
+		runner_reached(j->node, j->connection->id);
 	if (j->code)
 		admin_refuse(j->request, j->code, j->e.text, hint_of(j));
 	else

@@ -92,6 +92,9 @@ void runner_fate(struct node *n, uint64_t tag, int code, uint64_t index);
 int runner_tell(struct node *n, const Synod__Command__Command *command);
 /* The same for an event of this node. */
 void runner_say(struct node *n, const char *type, const char *text);
+/* This node has logged in there: if the cluster believes that it cannot, say
+ * so. Its tasks have gone elsewhere, and would not. */
+void runner_reached(struct node *n, uint32_t connection_id);
 
 /* Nobody of ours reads log or state between the two. */
 void runner_pause(struct node *n);

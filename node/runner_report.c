@@ -282,6 +282,13 @@ static void propose_reach(struct node *n, uint32_t connection_id,
 	runner_tell(n, &command);
 }
 
+void runner_reached(struct node *n, uint32_t connection_id)
+{
+	if (n->replica && !tasks_is_reachable(&n->runner.view->tasks,
+					      n->config.id, connection_id))
+		propose_reach(n, connection_id, true);
+}
+
 static bool is_out_of_reach(const struct said *said)
 {
 	return said->state == TASK_RETRYING &&

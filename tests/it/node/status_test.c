@@ -291,6 +291,38 @@ static void test_a_node_without_a_quorum_logs_it_once(void **state)
 	fleet_close(f);
 }
 
+static void test_a_test_that_logs_in_ends_what_was_believed(void **state)
+{
+	static const char table[] = "CREATE TABLE t(id INTEGER PRIMARY KEY)";
+	struct fleet *f = fleet_of(1, NULL);
+	char here[PATH_SIZE], away[PATH_SIZE];
+	struct err e = {0};
+
+	join(here, sizeof(here), fleet_dir(f), "/b.db");
+	join(away, sizeof(away), here, ".away");
+	operator_sql(f, "a", table);
+	operator_sql(f, "b", table);
+	fleet_up(f);
+	operator_apply(f, "synod: 1\n"
+			  "connections:\n"
+			  "  a: { type: sqlite, path: a.db }\n"
+			  "  b: { type: sqlite, path: b.db }\n"
+			  "syncs: { s: { from: a, to: b, tables: [t] } }\n");
+	fleet_kill(f, 0);
+	assert_int_equal(rename(here, away), 0);
+	must(fleet_start(f, 0, &e), &e);
+	wait_event(f, 0, "connection_unreachable", NULL);
+	/* No task is left that would notice. */
+	assert_int_equal(operator_run(f, 0, "sync pause s -y"), 0);
+	operator_wait(f, 0, "sync list", "paused");
+	assert_int_equal(rename(away, here), 0);
+
+	assert_int_equal(operator_run(f, 0, "connection test b"), 0);
+
+	wait_event(f, 0, "connection_reachable", NULL);
+	fleet_close(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -305,6 +337,8 @@ int main(void)
 			test_a_majority_without_data_is_promised_nothing),
 		cmocka_unit_test(test_who_is_refused_says_where_to_look),
 		cmocka_unit_test(test_a_node_without_a_quorum_logs_it_once),
+		cmocka_unit_test(
+			test_a_test_that_logs_in_ends_what_was_believed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
