@@ -108,6 +108,9 @@ void config_settings_print(const struct config_settings *s, const char *file,
 		if (depth < sizeof(open) / sizeof(open[0]))
 			open[depth++] = i->path;
 	}
+	for (const struct config_setting *i = s->first; i; i = i->next)
+		if (!i->value && !is_header(i))
+			fprintf(out, "# not set: %s\n", i->path);
 }
 
 static void explain_limits(const struct config_field *field, FILE *out)

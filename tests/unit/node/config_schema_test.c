@@ -325,7 +325,8 @@ static void test_settings_are_printed_with_their_origin(void **state)
 		      "    sides:\n"
 		      "      a: 1                              # s.yaml:8\n"
 		      "note: \"it's: on #1\"                     # s.yaml:9\n"
-		      "live: true                              # default\n");
+		      "live: true                              # default\n"
+		      "# not set: syncs.stock.retry.max\n");
 	free(text);
 	clear(&s);
 }

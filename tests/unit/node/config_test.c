@@ -382,7 +382,13 @@ static void test_the_origin_of_each_value_is_printed(void **state)
 		"raft:\n"
 		"  election: 400ms                       # default\n"
 		"  heartbeat: 60ms                       # default\n"
-		"durability: fsync                       # default\n");
+		"durability: fsync                       # default\n"
+		"# not set: admin.listen\n"
+		"# not set: http.listen\n"
+		"# not set: secrets\n"
+		"# not set: tls.ca\n"
+		"# not set: tls.cert\n"
+		"# not set: tls.key\n");
 	free(text);
 	clear(&s);
 }
