@@ -164,7 +164,15 @@ target_compile_definitions(synodd PRIVATE "SYNOD_LIBRARIES=\
 libuv ${UV_VERSION}, protobuf-c ${PROTOBUFC_VERSION}, \
 libyaml ${YAML_VERSION}, xxhash ${XXHASH_VERSION}\"")
 install(TARGETS synodd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
-configure_file(synodd.service.in synodd.service @ONLY)
+# Written when it is installed: `cmake --install --prefix` moves the programs.
+install(CODE "
+  set(SYNODD_DIR \"${CMAKE_INSTALL_SBINDIR}\")
+  if(NOT IS_ABSOLUTE \"\${SYNODD_DIR}\")
+    get_filename_component(SYNODD_DIR
+      \"\${CMAKE_INSTALL_PREFIX}/\${SYNODD_DIR}\" ABSOLUTE)
+  endif()
+  configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/synodd.service.in\"
+    \"${CMAKE_CURRENT_BINARY_DIR}/synodd.service\" @ONLY)")
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/synodd.service
   DESTINATION lib/systemd/system)
 install(FILES synod.rules.yml

@@ -12,6 +12,10 @@ target_link_libraries(test_it_refuse PRIVATE wire_rig)
 target_compile_definitions(test_it_refuse PRIVATE
   SYNODD_UNIT="${PROJECT_SOURCE_DIR}/node/synodd.service.in")
 
+add_test(NAME it.unit COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/unit_test.sh
+  ${CMAKE_COMMAND} ${PROJECT_BINARY_DIR}/node)
+set_tests_properties(it.unit PROPERTIES LABELS it TIMEOUT 60)
+
 # Preloaded into a node: like the shim of tests/it/powercut.
 add_library(image_shim SHARED image_shim.c)
 target_compile_definitions(image_shim PRIVATE _GNU_SOURCE)
