@@ -1,5 +1,6 @@
 #include "bench/args.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "bench/args_option.h"
@@ -118,6 +119,40 @@ static void args_defaults(struct args *a)
 	a->n_concurrency = 3;
 }
 
+/* The cluster is named as for synodctl, whose variables count here, too. */
+static int read_environment(struct args *a, struct err *e)
+{
+	static const char *const names[][2] = {
+		{"SYNODCTL_ENDPOINT", "--endpoint"},
+		{"SYNODCTL_CA", "--ca"},
+		{"SYNODCTL_CERT", "--cert"},
+		{"SYNODCTL_KEY", "--key"},
+		{"SYNODCTL_SERVER_NAME", "--server-name"},
+	};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		const char *value = getenv(names[i][0]);
+		const struct option *o = option_find(a->scenario, names[i][1],
+						     strlen(names[i][1]));
+		if (value && value[0] && o->set(a, value, e))
+			return err_wrap(e, names[i][0]);
+	}
+	return 0;
+}
+
+void args_server_name(const struct args *a, unsigned i,
+		      char name[LIMIT_ADDRESS_BYTES + 1])
+{
+	const char *at = a->server_name ? a->server_name : "";
+
+	for (bool is_list = strchr(at, ','); is_list && i > 0; i--) {
+		at += strcspn(at, ",");
+		at += *at == ',';
+	}
+	snprintf(name, LIMIT_ADDRESS_BYTES + 1, "%.*s", (int)strcspn(at, ","),
+		 at);
+}
+
 /* What fits no single option. */
 static int args_check(const struct args *a, struct err *e)
 {
@@ -178,6 +213,8 @@ int args_parse(struct args *a, int argc, char **argv, struct err *e)
 			       "no scenario %s; see synod-bench --help",
 			       argv[1]);
 	args_defaults(a);
+	if (a->scenario == SCENARIO_LOAD && read_environment(a, e))
+		return ERR_INVALID;
 	for (int i = 2; i < argc; i++) {
 		int rc = option_read(a, argc, argv, &i, e);
 		if (rc)

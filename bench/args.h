@@ -112,5 +112,8 @@ const char *fail_kind_name(enum fail_kind k);
 
 /* "128", "128B", "4KiB", "1MiB", "2GiB": false when it is none of these. */
 bool args_size(const char *text, uint64_t *bytes);
+/* Of endpoint i; one name serves all. Empty: none was given. */
+void args_server_name(const struct args *a, unsigned i,
+		      char name[LIMIT_ADDRESS_BYTES + 1]);
 
 #endif

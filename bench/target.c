@@ -23,9 +23,13 @@ static int fleet_up(struct target *t, struct err *e)
 int target_dial(const struct args *a, unsigned i, struct door_client **out,
 		struct err *e)
 {
+	char name[LIMIT_ADDRESS_BYTES + 1];
+
+	args_server_name(a, i, name);
 	const struct door_client_config cfg = {.url = a->endpoints[i],
 					       .tls = a->tls,
-					       .server_name = a->server_name,
+					       .server_name =
+						       name[0] ? name : NULL,
 					       .n_parallel = 1,
 					       .timeout_ms = FLEET_ASK_MS};
 

@@ -192,6 +192,26 @@ static void test_args_help_names_every_option_of_a_scenario(void **state)
 	assert_true(a.wants_version);
 }
 
+static void test_args_of_load_name_the_cluster_as_synodctl(void **state)
+{
+	char name[LIMIT_ADDRESS_BYTES + 1];
+
+	setenv("SYNODCTL_ENDPOINT", "ipc:///a,ipc:///b", 1);
+	setenv("SYNODCTL_SERVER_NAME", "n1.c.synod,n2.c.synod", 1);
+	setenv("SYNODCTL_CA", "old", 1);
+
+	assert_int_equal(
+		parse("load --sync s --postgres a --postgres b --ca new"), 0);
+
+	assert_string_equal(a.endpoints[1], "ipc:///b");
+	assert_string_equal(a.tls.ca_file, "new");
+	args_server_name(&a, 1, name);
+	assert_string_equal(name, "n2.c.synod");
+	/* What fills a log is never sent to a cluster by a variable. */
+	assert_int_equal(parse("log"), 0);
+	assert_int_equal(a.n_endpoints, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -200,6 +220,8 @@ int main(void)
 		cmocka_unit_test(test_args_refuse_what_they_do_not_know),
 		cmocka_unit_test(
 			test_args_help_names_every_option_of_a_scenario),
+		cmocka_unit_test(
+			test_args_of_load_name_the_cluster_as_synodctl),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
