@@ -102,11 +102,14 @@ static void ignore_notice(void *ctx, const char *text)
 {
 }
 
-static PGconn *open_pg(const struct side *s)
+static PGconn *open_pg(const struct side *s, struct err *why)
 {
 	PGconn *pg = PQconnectdb(s->where);
 
 	if (PQstatus(pg) != CONNECTION_OK) {
+		const char *text = PQerrorMessage(pg);
+		err_set(why, ERR_NETWORK, ": %.*s", (int)strcspn(text, "\n"),
+			text);
 		PQfinish(pg);
 		return NULL;
 	}
@@ -134,16 +137,17 @@ static MYSQL *open_my(const struct side *s)
 int side_open(const struct side *s, struct side_link **out, struct err *e)
 {
 	struct side_link l = {.kind = s->kind};
+	struct err why = {0};
 
 	if (s->kind == SIDE_SQLITE)
 		l.lite = open_lite(s);
 	else if (s->kind == SIDE_MARIADB)
 		l.my = open_my(s);
 	else
-		l.pg = open_pg(s);
+		l.pg = open_pg(s, &why);
 	if (!l.lite && !l.pg && !l.my)
-		return err_set(e, ERR_NETWORK, "cannot open %s (%s)", s->name,
-			       s->where);
+		return err_set(e, ERR_NETWORK, "cannot open %s (%s)%s", s->name,
+			       s->where, why.text);
 	*out = mem_alloc(sizeof(**out));
 	**out = l;
 	return 0;

@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include <cmocka.h>
@@ -120,12 +121,31 @@ static void test_a_table_with_rows_is_not_touched(void **state)
 	assert_int_equal(count(&rig.a), 1);
 }
 
+static void test_a_refused_log_in_is_told_in_the_servers_words(void **state)
+{
+	struct side_link *link;
+	struct side s;
+	struct err e = {0};
+	char place[64];
+
+	snprintf(place, sizeof(place), "%s:%u/app/nobody",
+		 pg_server_host(rig.servers[0]),
+		 pg_server_port(rig.servers[0]));
+	side_postgres_at(&s, "it", place);
+
+	assert_int_not_equal(side_open(&s, &link, &e), 0);
+
+	assert_non_null(strstr(e.text, "FATAL"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_load_takes_its_rows_away),
 		cmocka_unit_test(test_a_load_that_is_interrupted_does_so_too),
 		cmocka_unit_test(test_a_table_with_rows_is_not_touched),
+		cmocka_unit_test(
+			test_a_refused_log_in_is_told_in_the_servers_words),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
