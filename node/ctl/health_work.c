@@ -292,13 +292,13 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 		snprintf(next, sizeof next, "synodctl sync resume %.63s",
 			 s->name);
 		health_add(h, HEALTH_WARN, next,
-			   "%.63s is %.160s; its changes wait in the log",
+			   "%.63s is %.360s; its changes wait in the log",
 			   s->name, s->problem[0] ? s->problem : "paused");
 	} else if (s->problem[0] && !is_told(s)) {
 		snprintf(next, sizeof next, "synodctl sync show %.63s",
 			 s->name);
 		health_add(h, HEALTH_WARN, s->hint[0] ? s->hint : next,
-			   "%.63s: %.200s", s->name, s->problem);
+			   "%.63s: %.400s", s->name, s->problem);
 	}
 	judge_tables(h, s);
 	note_lossy(h, s);

@@ -606,6 +606,19 @@ static void test_a_left_out_table_with_a_repair_is_named_first(void **state)
 	assert_problem(&w, "health   OK\n", "leaves 1 table out: hibernate_");
 }
 
+static void test_the_reason_of_a_paused_sync_is_told_whole(void **state)
+{
+	char problem[264];
+	struct work w;
+
+	work_init(&w);
+	snprintf(problem, sizeof problem, "paused: %255s", "until Monday");
+	work_text(&w.sync.state, "paused");
+	w.sync.problem = problem;
+
+	assert_problem(&w, "health   WARN", "until Monday; its changes wait");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -635,6 +648,8 @@ int main(void)
 		cmocka_unit_test(test_doctor_compares_clocks),
 		cmocka_unit_test(
 			test_a_left_out_table_with_a_repair_is_named_first),
+		cmocka_unit_test(
+			test_the_reason_of_a_paused_sync_is_told_whole),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
