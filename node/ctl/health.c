@@ -141,13 +141,19 @@ static bool is_empty(const struct view_node *n)
 	       strcmp(n->state, "rebuilding") == 0;
 }
 
+static size_t count_empty(const struct view *v)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < v->n_nodes; i++)
+		n += is_empty(&v->nodes[i]);
+	return n;
+}
+
 /* Only a quorum of the others lets a node without data vote again: so many
  * cannot be rebuilt, whoever else comes back. */
 static bool is_past_repair(const struct view *v)
 {
-	size_t all = view_count_voters(v, false), n_empty = 0;
-	for (size_t i = 0; i < v->n_nodes; i++)
-		n_empty += is_empty(&v->nodes[i]);
+	size_t all = view_count_voters(v, false), n_empty = count_empty(v);
 	return !v->leader && n_empty > 0 && n_empty < all && n_empty * 2 >= all;
 }
 
@@ -180,12 +186,16 @@ static void judge_leader(struct health *h, const struct view *v)
 			here, all, all / 2 + 1, lost);
 		return;
 	}
+	/* A node without data has no vote, and knows of no other such one. */
+	const char *wait = count_empty(v) == 0
+				   ? "synodctl status --watch   (an election "
+				     "takes less than a second)"
+			   : here < all ? next
+					: "synodctl status --watch   (ask a "
+					  "node that has its data)";
 	if (!v->leader)
 		health_add(
-			h, HEALTH_CRITICAL,
-			"synodctl status --watch   (an election takes less "
-			"than a "
-			"second)",
+			h, HEALTH_CRITICAL, wait,
 			"no leader: nothing is accepted until one is elected");
 	if (here < all && (here - 1) * 2 <= all)
 		health_add(

@@ -301,6 +301,13 @@ static void test_no_leader_is_critical(void **state)
 			 EXIT_UNHEALTHY);
 	assert_non_null(strstr(f.out, "no leader (term 14)\nhealth   CRIT"));
 	assert_non_null(strstr(f.out, "problem  no leader: "));
+	/* One has no vote and one is down: to wait is of no use. */
+	text(&c.seen[0][2].state, "rebuilding");
+	cluster_lose(&c, 1);
+	fake_run(&f, ONE "-o table status");
+	assert_non_null(strstr(
+		f.out,
+		"is elected\nnext     systemctl start synodd   (on n2)"));
 	fake_clear(&f);
 }
 
