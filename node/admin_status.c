@@ -133,6 +133,8 @@ static void fill_self(struct node *n, Synod__Admin__NodeStatus *s)
 	fill_process(n, s);
 	fill_fitness(n, self, s);
 	s->shunned_by = n->fitness.shunned_by;
+	s->unresolved = n->fitness.unresolved;
+	s->is_hidden = wire_is_hidden(n->wire);
 	s->tls_until_us = tls_until_us(n);
 	for (size_t i = 0; i < n->members.n; i++)
 		s->peers_connected +=

@@ -162,11 +162,13 @@ static void look_at_peers(struct node *n)
 	struct fitness *c = &n->fitness;
 	bool was_said = c->shunned_by[0];
 
-	c->shunned_by[0] = '\0';
+	c->shunned_by[0] = c->unresolved[0] = '\0';
 	for (size_t i = 0; i < n->members.n; i++) {
 		const struct member *m = &n->members.list[i];
 		if (wire_is_shunned(n->wire, m->facts.id))
 			add_name(c->shunned_by, m->name);
+		if (!wire_has_address(n->wire, m->facts.id))
+			add_name(c->unresolved, m->name);
 	}
 	if (!was_said && c->shunned_by[0])
 		log_event(

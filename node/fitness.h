@@ -1,6 +1,6 @@
 /* Fitness: what is wrong with this node that only it can know: its disk, its
  * node file against the members in force, certificates that are not believed,
- * peers that refuse it.
+ * peers that refuse it or have no address.
  * It travels with the figures, so that every node can say it of all. A node
  * whose disk is full gives its tasks and the lead to those that have room.
  * Loop thread. */
@@ -23,6 +23,7 @@ struct fitness {
 	char file_adds[FITNESS_NAMES_BYTES];
 	char file_lacks[FITNESS_NAMES_BYTES];
 	char shunned_by[FITNESS_NAMES_BYTES]; /* does not travel */
+	char unresolved[FITNESS_NAMES_BYTES]; /* nor does this */
 	uint64_t n_auth_failures;             /* at the last look */
 	int64_t auth_failed_us; /* when they last grew; 0: never */
 	int64_t look_us;        /* not before */

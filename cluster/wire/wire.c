@@ -230,6 +230,12 @@ static bool has_peer_elsewhere(const struct wire *w)
 	return false;
 }
 
+bool wire_is_hidden(const struct wire *w)
+{
+	return wire_is_loopback(w->address) &&
+	       !wire_is_loopback(w->self.host) && has_peer_elsewhere(w);
+}
+
 /* Debian's installer gives a host's own name the address 127.0.1.1. Listening
  * elsewhere unasked would open a port that nobody has chosen. */
 static int find_address(struct wire *w, struct err *e)
@@ -246,8 +252,7 @@ static int find_address(struct wire *w, struct err *e)
 	if (strcmp(host, w->address) != 0)
 		log_event(LOG_INFO, "listen", "host=%s address=%s", LOG_Q(host),
 			  w->address);
-	if (wire_is_loopback(w->address) && !wire_is_loopback(host) &&
-	    has_peer_elsewhere(w))
+	if (wire_is_hidden(w))
 		log_event(LOG_WARN, "listen_on_loopback",
 			  "host=%s address=%s why=%s", LOG_Q(host), w->address,
 			  LOG_Q("no other host can reach this node: set "
@@ -364,6 +369,14 @@ size_t wire_queued(struct wire *w, uint64_t peer, enum wire_channel channel)
 	struct wire_link *link = wire_link_find(w, peer);
 
 	return link ? wire_out_queued(&link->out[channel]) : 0;
+}
+
+bool wire_has_address(struct wire *w, uint64_t peer)
+{
+	struct wire_link *link = wire_link_find(w, peer);
+	char address[WIRE_ADDRESS_MAX];
+
+	return !link || wire_name_address(link->name, address);
 }
 
 bool wire_is_up(struct wire *w, uint64_t peer)

@@ -111,6 +111,10 @@ bool wire_is_up(struct wire *w, uint64_t peer);
  * none of its own is accepted here: a refusal has no words, this is its sign.
  */
 bool wire_is_shunned(struct wire *w, uint64_t peer);
+/* False while no name server has given one for that peer's name. */
+bool wire_has_address(struct wire *w, uint64_t peer);
+/* Our own name has a loopback address, and a peer is on another host. */
+bool wire_is_hidden(const struct wire *w);
 /* Later hellos say this (term, cluster id, no longer blank). */
 void wire_set_hello(struct wire *w, const struct wire_hello *hello);
 /* Later hellos to this peer say which incarnation of it is on record here. */

@@ -135,6 +135,31 @@ static void list_lost(const struct view *v, char *buf, size_t len)
 	}
 }
 
+/* Both are harmless while everybody is reached: a cluster on one host, a
+ * look-up that has just begun. */
+static void judge_names(struct health *h, const struct view *v,
+			const Synod__Admin__NodeStatus *s)
+{
+	char next[HEALTH_TEXT_MAX];
+	if (view_count_voters(v, true) == view_count_voters(v, false))
+		return;
+	snprintf(next, sizeof next,
+		 "getent hosts HOST   (on %.100s, for the hosts in `members`)",
+		 s->name);
+	if (s->unresolved[0])
+		health_add(h, HEALTH_WARN, next,
+			   "%s has no address for %.200s: its name server is "
+			   "silent, or does not know the host",
+			   s->name, s->unresolved);
+	if (s->is_hidden)
+		health_add(h, HEALTH_WARN,
+			   "set `listen` in its node file, or correct "
+			   "/etc/hosts there; restart it",
+			   "the name of %s has a loopback address on its own "
+			   "host: no other host reaches it",
+			   s->name);
+}
+
 static bool is_empty(const struct view_node *n)
 {
 	return strcmp(n->role, "voter") == 0 &&
@@ -437,6 +462,7 @@ void health_judge(struct health *h, const struct view *v)
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		health_about(h, "node %s", v->nodes[i].status->name);
 		judge_shunned(h, v->nodes[i].status);
+		judge_names(h, v, v->nodes[i].status);
 		judge_reach(h, v, &v->nodes[i]);
 		judge_disk(h, &v->nodes[i]);
 		judge_file(h, &v->nodes[i]);

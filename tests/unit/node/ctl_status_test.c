@@ -479,6 +479,20 @@ static void test_jsonl_carries_the_health(void **state)
 	fake_clear(&f);
 }
 
+static void test_names_that_keep_a_member_away_are_the_cause(void **state)
+{
+	struct cluster c;
+	const char *line = ONE "-o table status --exit-code";
+
+	cluster_init(&c);
+	cluster_lose(&c, 2);
+
+	text(&c.own[0].unresolved, "n3");
+	assert_critical(&c, line, "problem  n1 has no address for n3: ");
+	c.own[0].is_hidden = true;
+	assert_critical(&c, line, "the name of n1 has a loopback address");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -505,6 +519,8 @@ int main(void)
 			test_different_digests_at_different_places_are_fine),
 		cmocka_unit_test(test_an_answer_that_is_no_answer_is_refused),
 		cmocka_unit_test(test_jsonl_carries_the_health),
+		cmocka_unit_test(
+			test_names_that_keep_a_member_away_are_the_cause),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,6 +107,8 @@ static void test_silent_names_hold_up_neither_peer_nor_close(void **state)
 	rig_open(&n[1]);
 
 	rig_join(&n[0], &n[1]);
+	assert_true(wire_has_address(n[0].wire, 2));
+	assert_false(wire_has_address(n[0].wire, 3));
 	for (size_t i = 0; i < 3; i++)
 		rig_free(&n[i]);
 }
