@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/mysql/primary.h"
 
 enum { APPLY_NAME_BYTES = 64 };
 
@@ -66,7 +67,7 @@ static int dial(struct apply_handle *h, struct err *e)
 					     .bell = &h->bell,
 					     .name = name,
 					     .is_marked = true};
-	int error = my_session_open(&h->session, &plan, e);
+	int error = my_primary_open(&h->session, &plan, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	if (!error)

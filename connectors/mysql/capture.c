@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "connectors/mysql/primary.h"
 
 enum { CAPTURE_NAME_BYTES = 64 };
 
@@ -25,9 +26,9 @@ int my_capture_side(struct capture_handle *h, struct err *e)
 		 (unsigned long long)h->setup.epoch);
 	const struct my_session_plan plan = {
 		.options = &h->options, .bell = &h->bell, .name = name};
-	int error = my_session_open(&h->side, &plan, e);
+	int error = my_primary_open(&h->side, &plan, e);
 	if (!error)
-		error = my_session_settle(&h->side, &h->options, e);
+		error = my_primary_settle(&h->side, &h->options, e);
 	if (error)
 		my_session_close(&h->side);
 	return error;

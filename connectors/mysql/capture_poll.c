@@ -4,6 +4,7 @@
 
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"
+#include "connectors/mysql/primary.h"
 
 enum {
 	/* A position without changes is given after so long, if the server has
@@ -281,7 +282,7 @@ static int look_around(struct capture_handle *h, struct err *e)
 	}
 	/* One that was set aside may go on answering, and tell nothing more. */
 	return h->options.is_chosen && my_session_is_open(&h->side)
-		       ? my_session_check_primary(&h->side, h->options.host, e)
+		       ? my_primary_check(&h->side, h->options.host, e)
 		       : 0;
 }
 

@@ -12,6 +12,7 @@
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/preflight.h"
+#include "connectors/mysql/primary.h"
 #include "connectors/mysql/reader.h"
 #include "connectors/mysql/schema.h"
 #include "connectors/mysql/sql.h"
@@ -30,9 +31,9 @@ static int dial(const struct connector_target *t, struct my_options *o,
 	if (error)
 		return error;
 	const struct my_session_plan plan = {.options = o, .name = "synod"};
-	error = my_session_open(s, &plan, e);
+	error = my_primary_open(s, &plan, e);
 	if (!error)
-		error = my_session_settle(s, o, e);
+		error = my_primary_settle(s, o, e);
 	if (error) {
 		my_session_close(s);
 		my_options_clear(o);

@@ -7,6 +7,7 @@
 
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
+#include "connectors/mysql/primary.h"
 #include "connectors/where.h"
 
 enum {
@@ -64,7 +65,7 @@ int my_reader_open(const struct connector_target *t,
 	if (!error)
 		error = my_session_bell_open(&h->bell, e);
 	if (!error)
-		error = my_session_open(&h->session, &plan, e);
+		error = my_primary_open(&h->session, &plan, e);
 	if (!error)
 		error = my_reader_turn(h, table, e);
 	if (error) {

@@ -45,18 +45,10 @@ struct my_session_plan {
 	bool is_marked;
 };
 /* Affected rows are those that were found, not those that changed; several
- * statements may stand in one text; READ COMMITTED; strict; UTC. Of several
- * hosts it is with the first that is not read only. */
+ * statements may stand in one text; READ COMMITTED; strict; UTC. The options
+ * name one host: see primary.h. */
 int my_session_open(struct my_session *s, const struct my_session_plan *plan,
 		    struct err *e);
-/* The database as the server calls it from now on. Where its names have no case
- * (lower_case_table_names) a person may write another one. And of several
- * hosts this one alone: places of one binlog say nothing of another. */
-int my_session_settle(struct my_session *s, struct my_options *o,
-		      struct err *e);
-/* ERR_NETWORK: it is not, or not any more. */
-int my_session_check_primary(struct my_session *s, const char *host,
-			     struct err *e);
 void my_session_close(struct my_session *s); /* zeroed: nothing to do */
 bool my_session_is_open(const struct my_session *s);
 

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "connectors/mysql/primary.h"
 #include "connectors/mysql/sql.h"
 
 enum {
@@ -21,7 +22,7 @@ int my_stream_open(struct stream *s, const struct my_session_plan *plan,
 		   struct err *e)
 {
 	*s = (struct stream){0};
-	return my_session_open(&s->session, plan, e);
+	return my_primary_open(&s->session, plan, e);
 }
 
 void my_stream_close(struct stream *s)

@@ -1,0 +1,70 @@
+#include "connectors/mysql/primary.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "connectors/mysql/sql.h"
+
+int my_primary_check(struct my_session *s, const char *host, struct err *e)
+{
+	char text[8];
+
+	int error = my_session_text(s, "SELECT @@GLOBAL.read_only", text,
+				    sizeof text, e);
+	if (error || strcmp(text, "0") == 0 || strcmp(text, "OFF") == 0)
+		return error;
+	return err_set(e, ERR_NETWORK, "%s is read only, as a replica is",
+		       host);
+}
+
+static int open_among(struct my_session *s, const struct my_session_plan *plan,
+		      struct err *e)
+{
+	struct my_options one;
+	struct my_session_plan of_one = *plan;
+	struct my_sql whys;
+	int error = ERR_NETWORK;
+
+	of_one.options = &one;
+	my_sql_init(&whys);
+	for (size_t i = 0; error && error != ERR_CLOSED &&
+			   my_options_host(plan->options, i, &one);
+	     i++) {
+		struct err why = {0};
+		error = my_session_open(s, &of_one, &why);
+		if (!error)
+			error = my_primary_check(s, one.host, &why);
+		if (error)
+			my_session_close(s);
+		else
+			s->host_place = i;
+		my_sql_add(&whys, "%s%s", i ? "; " : "", why.text);
+	}
+	if (error)
+		err_set(e, error, "no host is the primary: %.400s", whys.text);
+	my_sql_free(&whys);
+	return error;
+}
+
+int my_primary_open(struct my_session *s, const struct my_session_plan *plan,
+		    struct err *e)
+{
+	return strchr(plan->options->host, ',') ? open_among(s, plan, e)
+						: my_session_open(s, plan, e);
+}
+
+int my_primary_settle(struct my_session *s, struct my_options *o, struct err *e)
+{
+	char name[sizeof o->database];
+	struct my_options one;
+
+	if (strchr(o->host, ',') && my_options_host(o, s->host_place, &one)) {
+		*o = one;
+		o->is_chosen = true;
+	}
+	int error =
+		my_session_text(s, "SELECT DATABASE()", name, sizeof name, e);
+	if (!error && name[0])
+		snprintf(o->database, sizeof o->database, "%s", name);
+	return error;
+}
