@@ -11,9 +11,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 . tests/packages.sh
-. tests/mysql.sh
-. tests/mariadb.sh
-. tests/postgres.sh
+. tests/servers.sh
 
 say() { printf '\n== %s\n' "$*"; }
 

@@ -16,7 +16,7 @@ foreach(noun ${nouns} pooler)
 endforeach()
 
 # synod_test_postgres(NAME TARGET VARIABLE VERSION LABEL...): a program with the
-# PostgreSQL that tests/postgres.sh gets. Skipped where there is none.
+# PostgreSQL that tests/servers.sh gets. Skipped where there is none.
 function(synod_test_postgres name target variable version)
   add_test(NAME ${name} COMMAND
     sh ${PROJECT_SOURCE_DIR}/tests/it/sync/with_postgres.sh ${variable}

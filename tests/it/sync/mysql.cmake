@@ -24,7 +24,7 @@ synod_test(sync.mysql_charsets LABELS it nightly TIMEOUT 300
 
 # synod_test_mysql(NAME TARGET [SERVER s] [FILTER f] LABELS l ... [TIMEOUT s]): a
 # program of MariaDB's tests against another server below build: a real MySQL, as
-# tests/mysql.sh gets it, or the one that is named. Skipped where there is none.
+# tests/servers.sh gets it, or the one that is named. Skipped where there is none.
 function(synod_test_mysql name target)
   cmake_parse_arguments(TEST "" "SERVER;FILTER;TIMEOUT" "LABELS" ${ARGN})
   if(NOT TEST_TIMEOUT)
@@ -64,7 +64,7 @@ foreach(version 80 9)
   endforeach()
 endforeach()
 
-# MariaDB from 11.4 on writes another binlog: tests/mariadb.sh.
+# MariaDB from 11.4 on writes another binlog: tests/servers.sh.
 synod_test_mysql(sync.mariadb11_cuts test_sync_mysql_capture LABELS it
   FILTER "test_capture_cuts*" SERVER mariadb11/bin/mariadbd)
 synod_test_mysql(sync.mariadb11_xa test_sync_mysql_xa LABELS it

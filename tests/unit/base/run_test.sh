@@ -9,9 +9,7 @@ trap 'rm -rf "$dir"' EXIT
 mkdir -p "$dir/tests"
 cp "$top/tests/run.sh" "$dir/tests"
 echo 'packages_install() { :; }' >"$dir/tests/packages.sh"
-echo 'mysql_install() { :; }' >"$dir/tests/mysql.sh"
-echo 'mariadb_install() { :; }' >"$dir/tests/mariadb.sh"
-echo 'postgres_install() { :; }' >"$dir/tests/postgres.sh"
+printf '%s_install() { :; }\n' mysql mariadb postgres >"$dir/tests/servers.sh"
 cat >"$dir/CMakePresets.json" <<'END'
 { "version": 6,
   "configurePresets": [ { "name": "release", "generator": "Ninja",
