@@ -72,6 +72,14 @@ static const struct wanted of_source[] = {
 	 .repair = "[mysqld]\nlog_bin = binlog\nserver_id = 1\nbinlog_format "
 		   "= ROW\nbinlog_row_image = FULL\nbinlog_row_metadata = FULL",
 	 .marks = FINDING_BY_HAND},
+	{.name = "binlog_storage_engine", /* from MariaDB 12.3 on */
+	 .is_not = "innodb",
+	 .is_fatal = true,
+	 .text = "binlog_storage_engine is innodb: such a binlog has no places "
+		 "that we could go on from; the server has to be restarted "
+		 "behind the repair",
+	 .repair = "remove binlog_storage_engine from my.cnf",
+	 .marks = FINDING_BY_HAND},
 	{.name = "binlog_format",
 	 .is = "ROW",
 	 .is_fatal = true,
@@ -325,6 +333,12 @@ int my_preflight_server(const struct my_preflight *p, struct err *e)
 	int error = 0;
 
 	check_flavour(p);
+	if (p->session->is_proxied)
+		connector_find(p->findings, false, NULL, NULL,
+			       "a proxy answers for the server: it has to keep "
+			       "each session on one connection to the primary, "
+			       "and share that with nobody; better name the "
+			       "host and port of the server itself");
 	if (my_preflight_is_source(p))
 		error = want(p, of_source, sizeof of_source / sizeof *of_source,
 			     e);

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/greeting.h"
+#include "connectors/mysql/proxy.h"
 #include "connectors/mysql/sql.h"
 
 enum {
@@ -372,9 +373,9 @@ static int open_with(struct my_session *s, const struct my_session_plan *plan,
 	if (!error) {
 		keep_alive(s);
 		set_blocking(s, false);
-		error = set_up(s, plan, e);
+		error = my_proxy_check(s, plan->options->host, e);
 	}
-	return error;
+	return error ? error : set_up(s, plan, e);
 }
 
 int my_session_open(struct my_session *s, const struct my_session_plan *plan,

@@ -34,6 +34,7 @@ struct my_session {
 	size_t host_place; /* of several: which one it is with */
 	bool is_broken;    /* a call did not come to its end */
 	bool lacks_tls;    /* the server, where TLS was asked for */
+	bool is_proxied;   /* see proxy.h */
 };
 
 /* name: what the server shows as program_name. */

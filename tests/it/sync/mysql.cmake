@@ -14,7 +14,7 @@ target_link_libraries(synod_mysql_rig
   PRIVATE synod_strict)
 
 foreach(noun altered apply before capture differential evolve load missed names owners preflight roundtrip
-        takeover told values xa)
+        played takeover told values xa)
   synod_test(sync.mysql_${noun} LABELS it TIMEOUT 300
     SOURCES mysql_${noun}_test.c NEEDS synod_mysql_rig)
 endforeach()
