@@ -76,6 +76,13 @@ static int dump(struct stream *s, const struct position *at, uint32_t server_id,
 	const char *file = is_sought ? "" : at->file;
 	uint64_t pos = is_sought ? STREAM_FILE_BEGIN : at->pos;
 
+	/* The server would begin at what is left of it, anywhere. The next file
+	 * is no way out: others may have been committed with that one. */
+	if (pos > UINT32_MAX)
+		return err_set(e, ERR_GAP,
+			       "we stand behind the first 4 GiB of %.200s, and "
+			       "no server can be asked for such a place",
+			       file);
 	my_session_block(&s->session);
 	s->rpl = mariadb_rpl_init(s->session.conn);
 	if (!s->rpl)

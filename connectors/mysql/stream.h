@@ -21,7 +21,7 @@ int my_stream_open(struct stream *s, const struct my_session_plan *plan,
 		   struct err *e);
 void my_stream_close(struct stream *s); /* zeroed: nothing to do */
 /* Begin behind the position. Whether the server still has it is told with the
- * first event. */
+ * first event. ERR_GAP: it cannot be asked for. */
 int my_stream_start(struct stream *s, const struct position *at,
 		    uint32_t server_id, struct err *e);
 /* Has the server sent something that was not given? May be silent about it for

@@ -1,5 +1,5 @@
 /* What cannot be installed here is played by a relay in front of a real server:
- * proxies, and the settings of MariaDB 12. */
+ * proxies, and the settings of MariaDB 12. Nor is a binlog of 4 GiB written. */
 #include "tests/it/sync/mysql_rig.h"
 
 #include <arpa/inet.h>
@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "base/thread.h"
+#include "connectors/mysql/stream.h"
 
 enum { HEAD_BYTES = 4, PACKET_BYTES = 1 << 16, COMMAND_QUERY = 3 };
 
@@ -208,6 +209,26 @@ static void test_a_binlog_within_innodb_is_refused(void **state)
 	mysql_rig_close(&rig);
 }
 
+static void test_a_place_behind_4_gib_is_a_gap(void **state)
+{
+	const struct position at = {.file = "binlog.000001",
+				    .pos = (UINT64_C(1) << 32) + 4};
+	struct my_options options;
+	const struct my_session_plan plan = {.options = &options,
+					     .name = "far"};
+	struct stream stream;
+
+	mysql_rig_open(&rig, "far");
+	assert_int_equal(my_options_read(&options, &rig.target, &why), 0);
+	assert_int_equal(my_stream_open(&stream, &plan, &why), 0);
+
+	assert_int_equal(my_stream_start(&stream, &at, 7, &why), ERR_GAP);
+
+	my_stream_close(&stream);
+	my_options_clear(&options);
+	mysql_rig_close(&rig);
+}
+
 static int tear_down(void **state)
 {
 	mysql_rig_end();
@@ -223,6 +244,7 @@ int main(void)
 			test_one_that_lets_a_replica_answer_is_refused),
 		cmocka_unit_test(test_another_proxy_is_warned_of),
 		cmocka_unit_test(test_a_binlog_within_innodb_is_refused),
+		cmocka_unit_test(test_a_place_behind_4_gib_is_a_gap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, tear_down);
