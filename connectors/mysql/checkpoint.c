@@ -146,7 +146,7 @@ int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 	my_sql_free(&sql);
 	if (error == ERR_NETWORK || error == ERR_TIMEOUT || error == ERR_CLOSED)
 		return error;
-	error = my_session_run(s, "SET SESSION lock_wait_timeout = DEFAULT", e);
+	error = my_session_run(s, "SET SESSION lock_wait_timeout = 5", e);
 	return error ? error : has_marks(s, o, out, e);
 }
 
