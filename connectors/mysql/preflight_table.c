@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "connectors/limit.h"
+#include "connectors/mysql/charset.h"
 #include "connectors/mysql/foreign.h"
 #include "connectors/mysql/numbers.h"
 
@@ -115,6 +116,13 @@ static void check_mapped(const struct my_preflight *p,
 			       "column %s is generated and cannot be written; "
 			       "leave it out",
 			       c->name);
+	if (planned->side->is_source && c->charset[0] &&
+	    strcmp(c->charset, "binary") != 0 && !my_charset_find(c->charset))
+		connector_find(p->findings, false, t->path, NULL,
+			       "column %s: we cannot read changes in charset "
+			       "%s, and the first one pauses the table; give "
+			       "it utf8mb4",
+			       c->name, c->charset);
 	if (planned->table->fields[i]->type == VALUE_TIMESTAMP &&
 	    c->type == VALUE_DATETIME &&
 	    !my_session_text(p->session,

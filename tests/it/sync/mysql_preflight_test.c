@@ -102,7 +102,7 @@ static void test_preflight_repairs_settings(void **state)
 		{"set global binlog_row_image = 'MINIMAL'", "binlog_row_image",
 		 true},
 		{"set global binlog_row_metadata = 'MINIMAL'",
-		 "binlog_row_metadata", true},
+		 "columns; write it into my.cnf", true},
 		{"set global binlog_checksum = 'NONE'", "binlog_checksum",
 		 false},
 		{"set global binlog_expire_logs_seconds = 3600",
@@ -456,6 +456,35 @@ static void test_preflight_knows_json_by_the_least_account(void **state)
 	mysql_rig_close(&rig);
 }
 
+/* MariaDB's information_schema shows such an account no foreign key. */
+static void test_preflight_sees_cascades_by_the_least_account(void **state)
+{
+	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
+		skip();
+	open_with("leastc",
+		  "create table p(id int primary key); create table t(id int "
+		  "primary key, a int, constraint kin foreign key (a) "
+		  "references p (id) on delete cascade); revoke all "
+		  "privileges, grant option from u_leastc; grant select on "
+		  "leastc.t to u_leastc");
+
+	check();
+
+	assert_true(find("foreign key kin cascades")->is_fatal);
+	mysql_rig_close(&rig);
+}
+
+static void test_preflight_names_a_charset_that_is_not_read(void **state)
+{
+	open_with("kamenicky", "create table t(id int primary key, a "
+			       "varchar(9) character set keybcs2)");
+
+	check();
+
+	assert_false(find("changes in charset keybcs2")->is_fatal);
+	mysql_rig_close(&rig);
+}
+
 static void test_preflight_lets_our_former_table_be_dropped(void **state)
 {
 	open_with("former",
@@ -490,19 +519,21 @@ static void test_preflight_counts_what_roles_may(void **state)
 /* MariaDB's server here has no TLS, MySQL's has: encrypted, or not at all. */
 static void test_login_is_encrypted_where_that_is_asked_for(void **state)
 {
-	static char name[] = "tls", value[] = "require";
-	Synod__Definition__Option *option;
 	char text[256];
 
 	mysql_rig_open(&rig, "encrypted");
-	option = &rig.options[rig.connection.n_options];
-	synod__definition__option__init(option);
-	option->name = name;
-	option->value = value;
-	rig.option_list[rig.connection.n_options++] = option;
+	/* A first try with TLS that failed leaves no trace. */
+	why = (struct err){0};
+	assert_int_equal(
+		connector_mariadb.test(&rig.target, text, sizeof text, &why),
+		0);
+	assert_int_equal(why.code, 0);
+	mysql_rig_option(&rig, "tls", "require");
 	int error =
 		connector_mariadb.test(&rig.target, text, sizeof text, &why);
-	if (my_server_is_mysql()) {
+	/* MariaDB makes itself a certificate from 11.4 on. */
+	if (my_server_is_mysql() ||
+	    strcmp(mysql_rig_text(&rig, "select @@have_ssl"), "YES") == 0) {
 		assert_int_equal(error, 0);
 		assert_non_null(strstr(text, ", TLS"));
 	} else {
@@ -617,6 +648,10 @@ int main(void)
 			test_preflight_knows_json_by_the_least_account),
 		cmocka_unit_test(
 			test_preflight_lets_our_former_table_be_dropped),
+		cmocka_unit_test(
+			test_preflight_sees_cascades_by_the_least_account),
+		cmocka_unit_test(
+			test_preflight_names_a_charset_that_is_not_read),
 		cmocka_unit_test(test_preflight_counts_what_roles_may),
 		cmocka_unit_test(
 			test_login_is_encrypted_where_that_is_asked_for),
