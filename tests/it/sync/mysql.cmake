@@ -69,10 +69,8 @@ synod_test_mysql(sync.mariadb11_cuts test_sync_mysql_capture LABELS it
   FILTER "test_capture_cuts*" SERVER mariadb11/bin/mariadbd)
 synod_test_mysql(sync.mariadb11_xa test_sync_mysql_xa LABELS it
   SERVER mariadb11/bin/mariadbd)
-foreach(noun altered apply capture evolve load missed takeover values)
+foreach(noun altered apply before capture charsets differential evolve load missed
+        names owners preflight roundtrip takeover told values)
   synod_test_mysql(sync.mariadb11_${noun}_nightly test_sync_mysql_${noun}
     LABELS it nightly SERVER mariadb11/bin/mariadbd)
 endforeach()
-# It has TLS without being told to.
-synod_test_mysql(sync.mariadb11_preflight_nightly test_sync_mysql_preflight
-  LABELS it nightly FILTER "test_preflight*" SERVER mariadb11/bin/mariadbd)

@@ -16,6 +16,8 @@
 
 #include <cmocka.h>
 
+#include "connectors/mysql/flavour.h"
+
 static struct mysql_rig source, target;
 static struct apply_handle *apply;
 static uint64_t applied;
@@ -255,6 +257,52 @@ static void test_roundtrip_json(void **state)
 	close_pair();
 }
 
+static bool is_as_new_as(unsigned mariadb, unsigned mysql)
+{
+	char text[MY_SERVER_TEXT_MAX];
+
+	must(my_server_text(mysql_rig_server(NULL), NULL, "select version()",
+			    text, &why));
+	struct my_flavour f = my_flavour_of(text);
+	return f.version >= (f.is_mariadb ? mariadb : mysql);
+}
+
+/* The first row by the load, the second one by the stream. */
+static void carry_two(const char *first, const char *second)
+{
+	mysql_rig_run(&source, first);
+	mysql_rig_start(&source, 1);
+	carry(1);
+	mysql_rig_run(&source, second);
+	carry(1);
+}
+
+static void test_roundtrip_vectors(void **state)
+{
+	if (!is_as_new_as(110700, 90000))
+		skip();
+	open_pair("vectors", "create table t(id int primary key, v vector(2))");
+
+	carry_two("insert into t values (1, x'0000803f000020c1')",
+		  "insert into t values (2, x'5c27803f00000000')");
+
+	assert_same("id, hex(v)");
+	close_pair();
+}
+
+static void test_roundtrip_moments_behind_2038(void **state)
+{
+	if (!is_as_new_as(110500, UINT32_MAX))
+		skip();
+	open_pair("late", "create table t(id int primary key, a timestamp(6))");
+
+	carry_two("insert into t values (1, '2040-01-01 00:00:00.5')",
+		  "insert into t values (2, from_unixtime(4294967295))");
+
+	assert_same("id, a");
+	close_pair();
+}
+
 /* Rows are changed and deleted by keys of each type. */
 static void test_roundtrip_keys(void **state)
 {
@@ -336,6 +384,8 @@ int main(void)
 		cmocka_unit_test(test_roundtrip_times),
 		cmocka_unit_test(test_roundtrip_texts_and_bytes),
 		cmocka_unit_test(test_roundtrip_json),
+		cmocka_unit_test(test_roundtrip_vectors),
+		cmocka_unit_test(test_roundtrip_moments_behind_2038),
 		cmocka_unit_test(test_roundtrip_keys),
 	};
 
