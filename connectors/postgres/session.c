@@ -237,21 +237,26 @@ static int connect_wait(struct session *s, const char *host, struct err *e)
 	return fail_open(s, host, e);
 }
 
-/* The server shall look whether we are still there while it works, which only
- * some systems can, and not end a session that has nothing to do, or a stream
- * in the middle of a large transaction; not in `options`, because older servers
- * do not know these settings. */
+/* The server shall look whether we are still there while it works, which
+ * Windows and some others refuse, and not end a session that has nothing to do,
+ * or a stream in the middle of a large transaction; not in `options`, because
+ * older servers do not know these settings. */
 static int set_newer(struct session *s, struct err *e)
 {
-	return pg_session_run(
-		s,
-		"select pg_catalog.set_config(name, case when name <> "
-		"'client_connection_check_interval' or pg_catalog.version() "
-		"~* 'visual|msvc|mingw|windows' then '0' else '1000' end, "
-		"false) from pg_catalog.pg_settings where name in "
-		"('client_connection_check_interval', 'idle_session_timeout', "
-		"'transaction_timeout')",
-		e);
+#define SET_NEWER(check_ms)                                             \
+	"select pg_catalog.set_config(name, case name when "            \
+	"'client_connection_check_interval' then '" check_ms            \
+	"' else '0' end, "                                              \
+	"false) from pg_catalog.pg_settings where name in "             \
+	"('client_connection_check_interval', 'idle_session_timeout', " \
+	"'transaction_timeout')"
+	struct err why = {0};
+
+	int error = pg_session_run(s, SET_NEWER("1000"), &why);
+	if (error == ERR_DATA)
+		return pg_session_run(s, SET_NEWER("0"), e);
+	return error ? err_set(e, error, "%s", why.text) : 0;
+#undef SET_NEWER
 }
 
 /* A pooler that is told to ignore `options` lets us in without our settings,
