@@ -150,14 +150,17 @@ static void start(struct session *s, const struct session_plan *plan)
 #undef PUT
 	s->conn = PQconnectStartParams(keys, values, 0);
 	CHECK(s->conn);
+	/* Only so a failed log in tells its SQLSTATE. */
+	(void)PQsetErrorVerbosity(s->conn, PQERRORS_VERBOSE);
 }
 
 static const char pooler_way[] =
 	"this is a connection pooler (PgBouncer), and we need sessions of our "
 	"own: name the host and port of the server itself";
 
-/* What the text of a failed log in means: it has no SQLSTATE. The first part
- * that it holds decides. way: what to do about it, or NULL. */
+/* What the text of a failed log in means; a server that speaks another language
+ * is known by the SQLSTATE. The first part that it holds decides. way: what to
+ * do about it, or NULL. */
 static const struct failed_login {
 	const char *part;
 	int code;
@@ -180,7 +183,7 @@ static const struct failed_login {
 	 "tls to verify-full, and ca"},
 	{"certificate", ERR_TLS, NULL},
 	{"SSL error", ERR_TLS, NULL},
-	{"password authentication failed", ERR_PERMISSION,
+	{" 28P01: ", ERR_PERMISSION,
 	 "the secret of password must hold what the server knows"},
 	{"no password supplied", ERR_PERMISSION,
 	 "set password to secret://NAME"},
@@ -189,19 +192,31 @@ static const struct failed_login {
 	 "pg_hba.conf of the server must let this node in"},
 	{"permission denied", ERR_PERMISSION, NULL},
 	{"must be superuser or replication role", ERR_PERMISSION, NULL},
-	{"FATAL:  role \"", ERR_PERMISSION, NULL},
-	{"FATAL:  database \"", ERR_INVALID, NULL},
+	{" 28000: ", ERR_PERMISSION, NULL},
+	{" 42501: ", ERR_PERMISSION, NULL},
+	{" 3D000: ", ERR_INVALID, NULL},
+	{" 55000: database \"", ERR_INVALID, NULL},
 	{"sslmode", ERR_INVALID, NULL},
 	{"unsupported startup parameter", ERR_INVALID, pooler_way},
 };
 
+/* Where in its source the server failed is nothing to an operator. */
+static void drop_locations(char *text)
+{
+	for (char *at; (at = strstr(text, "\nLOCATION:  "));) {
+		const char *end = at + 1 + strcspn(at + 1, "\n");
+		memmove(at, end, strlen(end) + 1);
+	}
+}
+
 static int fail_open(struct session *s, const char *host, struct err *e)
 {
 	enum { N = sizeof failed_logins / sizeof *failed_logins };
-	const char *text = PQerrorMessage(s->conn);
-	char whole[ERR_TEXT_MAX];
+	char text[4 * ERR_TEXT_MAX], whole[5 * ERR_TEXT_MAX];
 	size_t i = 0;
 
+	(void)snprintf(text, sizeof text, "%s", PQerrorMessage(s->conn));
+	drop_locations(text);
 	while (i < N && !strstr(text, failed_logins[i].part))
 		i++;
 	if (i == N)
@@ -297,6 +312,7 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 			      .silent_ms = CONNECTOR_CALL_MS};
 	start(s, plan);
 	int error = connect_wait(s, plan->options->host, e);
+	(void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
 	if (!error && PQsetnonblocking(s->conn, 1) != 0)
 		error = fail_text(ERR_SYSTEM, "non-blocking",
 				  PQerrorMessage(s->conn), e);
