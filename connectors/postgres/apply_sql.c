@@ -74,6 +74,11 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 	}
 }
 
+/* A frozen row keeps the id that it had, and when ids have gone round that
+ * looks like one to come. So many transactions do not begin while we write a
+ * group. */
+#define AGE_MIN "-1048576"
+
 /* Fails, as the root of a negative number, where the row's writer is not known
  * (writers.h). Without a horizon everybody is. The settings are read once for a
  * statement, and only when it meets a row. */
@@ -83,8 +88,9 @@ static void known_writer(const struct apply_target *t, const char *begin,
 	if (t->tells_writers)
 		pg_sql_add(
 			out,
-			"%s sqrt((case when coalesce(age(%sxmin) not between "
-			"-1073741824 and (select age(nullif(current_setting("
+			"%s sqrt((case when coalesce(age(%sxmin) not "
+			"between " AGE_MIN
+			" and (select age(nullif(current_setting("
 			"'synod.horizon', true), '')::xid)), true) or %sxmin "
 			"= any ((select nullif("
 			"current_setting('synod.known', true), ''))::xid[]) "
@@ -369,7 +375,8 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		pg_sql_add(out, " for update");
 		break;
 	case APPLY_WRITER:
-		pg_sql_add(out, "select xmin from ");
+		pg_sql_add(out, "select case when age(xmin) < " AGE_MIN
+				" then '2' else xmin end from ");
 		rows(t, out);
 		where_key(t, 0, out);
 		break;

@@ -8,10 +8,6 @@
 /* Smaller ones are no transactions. */
 enum { FIRST_ID = 3 };
 
-/* A row that nobody has written for long keeps the id that it had, and that may
- * look like one to come. So far ahead of the horizon none is. */
-#define AHEAD_MAX ((uint64_t)1 << 30)
-
 void pg_writers_begin(struct writers *w, uint64_t horizon)
 {
 	*w = (struct writers){.horizon = horizon};
@@ -100,8 +96,7 @@ bool pg_writers_know(const struct writers *w, uint32_t id)
 {
 	uint64_t whole = whole_id(w, id);
 
-	if (id < FIRST_ID || whole < w->horizon ||
-	    whole - w->horizon > AHEAD_MAX)
+	if (id < FIRST_ID || whole < w->horizon)
 		return true;
 	for (size_t i = 0; i < w->n; i++)
 		if (w->known[i] == whole)

@@ -8,6 +8,9 @@
  * subtransactions: ours are noted, and what somebody else wrote behind a
  * savepoint may count as new until a transaction of ours comes back.
  *
+ * A row that is so old that its id looks like one to come is asked for as a
+ * frozen one (2): apply_sql.c.
+ *
  * Ids are those of txid_current(), 64 bits; the stream and the rows have the
  * lower 32. Pure; one thread. */
 #ifndef CONNECTORS_POSTGRES_WRITERS_H

@@ -147,6 +147,32 @@ static void test_whoever_was_before_us_is_known_when_we_come_back(void **state)
 	close_watching();
 }
 
+/* A frozen row keeps its writer's number for ever, and the numbers go round.
+ * Its page is written back with one that is yet to come. */
+static void test_rows_of_long_ago_are_written(void **state)
+{
+	open_watching("ancient");
+	postgres_rig_run(&sink.target, "truncate t; insert into t values (7, "
+				       "'old')");
+	postgres_rig_run(&sink.target, "vacuum freeze t");
+	postgres_rig_super(
+		&sink.target,
+		"checkpoint; set ignore_checksum_failure = on; set "
+		"client_min_messages = error; select lo_from_bytea(1, "
+		"set_byte(page, get_byte(page, 24) + get_byte(page, 25) % 128 "
+		"* 256 + 3, 1)) from pg_read_binary_file("
+		"pg_relation_filepath('t')) page; truncate t; select "
+		"lo_export(1, pg_relation_filepath('t')); reindex table t");
+	sink_expect("select age(xmin) < -16000000 from t", "t");
+
+	postgres_rig_run(&sink.target, "insert into t values (8, 'mine')");
+	expect_newer(CHANGE_PUT, 7, 2, 1);
+	expect_written(CHANGE_PUT, 7, 1);
+
+	sink_expect("select a from t where id = 7", "new");
+	close_watching();
+}
+
 static void test_marks_come_with_the_echo(void **state)
 {
 	struct value_buf mark = {0};
@@ -199,6 +225,7 @@ int main(void)
 		cmocka_unit_test(test_rows_that_the_log_has_are_written),
 		cmocka_unit_test(
 			test_whoever_was_before_us_is_known_when_we_come_back),
+		cmocka_unit_test(test_rows_of_long_ago_are_written),
 		cmocka_unit_test(test_marks_come_with_the_echo),
 		cmocka_unit_test(test_an_older_checkpoint_gets_marks),
 	};

@@ -44,15 +44,13 @@ static void test_numbers_go_round(void **state)
 	assert_true(pg_writers_know(&w, (uint32_t)(3 * round - 11)));
 }
 
-/* It looks as if it were one of the next two thousand million. */
 static void test_who_wrote_long_ago_is_known(void **state)
 {
 	struct writers w;
 
 	pg_writers_begin(&w, 0x90000000);
 	assert_true(pg_writers_know(&w, 0x90000000 - 0x7fffffff));
-	assert_true(pg_writers_know(&w, 1000));
-	assert_true(pg_writers_know(&w, 0xf0000000));
+	assert_true(pg_writers_know(&w, 2));
 }
 
 int main(void)
