@@ -76,10 +76,16 @@ static int look(struct session *s, const struct options *o, struct found *f,
 		f->comment = mem_strdup(PQgetvalue(r, 0, 2));
 	}
 	PQclear(r);
+	/* As it will have them once it tells partitions by their root. */
 	call.sql =
 		"select n.nspname, c.relname, r.oid, " IS_CUT
-		" from pg_publication p "
-		"cross join pg_get_publication_tables(p.pubname) t join "
+		" from pg_publication p cross join lateral (select case when "
+		"p.pubviaroot or not relispartition then relid when "
+		"p.puballtables then pg_partition_root(relid)::oid end as "
+		"relid "
+		"from pg_get_publication_tables(p.pubname) join pg_class l on "
+		"l.oid = relid union select prrelid from pg_publication_rel "
+		"where prpubid = p.oid and not p.pubviaroot) t join "
 		"pg_class c on c.oid = t.relid join pg_namespace n on n.oid "
 		"= c.relnamespace left join pg_publication_rel r on "
 		"r.prpubid = p.oid and r.prrelid = t.relid where p.pubname = "
