@@ -578,7 +578,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		if (!error && is_there && p->tables[i].side->is_source)
 			sources[plan.n++] = t;
 	}
-	if (!error && p->n && has_source(p))
+	if (!error && p->n && has_source(p) && !server.is_too_old)
 		error = check_publication(p, &server, &plan, e);
 	free(sources);
 	return error;

@@ -28,6 +28,7 @@ const char *pg_preflight_finish(struct sql *s, struct arena *arena);
  */
 struct preflight_server {
 	bool is_standby, is_logical, is_replicator, can_create;
+	bool is_too_old; /* for what is asked of a source */
 	bool has_free_slot, has_sender;
 	enum managed provider;
 	bool is_frozen; /* it takes no writes, save from who says so */

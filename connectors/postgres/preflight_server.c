@@ -148,6 +148,34 @@ static int check_keeping(const struct preflight *p, enum managed provider,
 	return 0;
 }
 
+/* From 18 on the server may give up a slot for its idleness alone. */
+static int check_resting(const struct preflight *p, enum managed provider,
+			 struct err *e)
+{
+	static const struct session_call call = {
+		.sql = "select t from current_setting("
+		       "'idle_replication_slot_timeout', true) t where "
+		       "t::interval between '1 s' and '23:59:59'"};
+	PGresult *r;
+
+	int error = pg_session_call(p->session, &call, &r, e);
+	if (error)
+		return error;
+	if (PQntuples(r) > 0) {
+		connector_find(p->findings, false, NULL,
+			       "ALTER SYSTEM SET idle_replication_slot_timeout "
+			       "= '7d';\nSELECT pg_reload_conf();",
+			       "idle_replication_slot_timeout is %s: behind a "
+			       "longer stop the slot is lost, and its tables "
+			       "have to be compared",
+			       PQgetvalue(r, 0, 0));
+		managed_repair(p->findings, provider,
+			       "idle_replication_slot_timeout", "604800 (s)");
+	}
+	PQclear(r);
+	return 0;
+}
+
 /* Commits of the application that wait for us stand still when we do; and ours
  * would wait for ourselves. The names of the others, as SQL has them. */
 static int check_synchronous(const struct preflight *p, struct err *e)
@@ -191,7 +219,8 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 
 	if (error)
 		return error;
-	if (out->version < PREFLIGHT_VERSION_MIN)
+	out->is_too_old = out->version < PREFLIGHT_VERSION_MIN;
+	if (out->is_too_old)
 		connector_find(p->findings, true, NULL, NULL,
 			       "PostgreSQL 13 is the oldest that can be used");
 	if (out->is_standby)
@@ -202,10 +231,12 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 			       "default_transaction_read_only is on for this "
 			       "database or role: what others changed waits "
 			       "until it is off");
-	if (!is_source || out->version < PREFLIGHT_VERSION_MIN)
+	if (!is_source || out->is_too_old)
 		return 0;
 	check_source_server(p, out);
 	error = check_keeping(p, out->provider, e);
+	if (!error)
+		error = check_resting(p, out->provider, e);
 	return error ? error : check_synchronous(p, e);
 }
 
