@@ -278,6 +278,9 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 			return err_set(e, ERR_TIMEOUT,
 				       "the stream stands still in the middle "
 				       "of a transaction");
+		/* A server that hears from us says nothing unasked. */
+		if (silent_ms > CONNECTOR_CALL_MS)
+			pg_stream_ask(&h->stream);
 		wait_ms = CAPTURE_TURN_MS;
 	}
 	if ((h->load.fetch.table || h->probe.fetch.table) &&

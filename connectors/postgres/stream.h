@@ -7,7 +7,7 @@
 #include "connectors/postgres/session.h"
 
 /* In the middle of a transaction the server may pass over what is not published
- * for long, and says nothing until half of wal_sender_timeout is over. */
+ * for long, and answers only when half of wal_sender_timeout is over. */
 enum { STREAM_SILENT_MS = 45000 };
 
 struct stream {
