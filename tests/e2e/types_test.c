@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -295,6 +296,35 @@ static void test_odd_values_cost_their_own_row(void **state)
 	rig_close(&r);
 }
 
+/* Two sides write one key in two spellings, and neither knows of the other. */
+static void test_a_citext_key_is_one_in_any_spelling(void **state)
+{
+	static const char table[] = "CREATE EXTENSION citext; CREATE TABLE t "
+				    "(k citext PRIMARY KEY, n int)";
+	static const char all[] = "SELECT lower(k), n FROM t ORDER BY 1";
+	struct rig r;
+
+	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
+	struct side_link *a = link_dial(&r.a), *b = link_dial(&r.b);
+	link_must(a, table);
+	link_must(b, table);
+	stage_define_pair(&r.stage, &r.a, &r.b,
+			  "    between: [a, b]\n    tables: [t]\n");
+	stage_wait_running(&r.stage);
+
+	link_must(a, "BEGIN; INSERT INTO t VALUES ('kim', 1), ('a', 0)");
+	link_must(b, "BEGIN; INSERT INTO t VALUES ('KIM', 2), ('b', 0)");
+	link_must(a, "COMMIT");
+	link_must(b, "COMMIT");
+
+	wait_number(&r.stage, a, "SELECT count(*) FROM t", 3);
+	wait_number(&r.stage, b, "SELECT count(*) FROM t", 3);
+	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	side_hang_up(a);
+	side_hang_up(b);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,7 +333,10 @@ int main(void)
 		cmocka_unit_test(test_a_pair_that_loses_is_refused),
 		cmocka_unit_test(
 			test_equal_tables_of_mariadb_hold_equal_values),
+		cmocka_unit_test(test_a_citext_key_is_one_in_any_spelling),
 		cmocka_unit_test(test_odd_values_cost_their_own_row),
 	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests_name("e2e.types", tests, NULL, NULL);
 }

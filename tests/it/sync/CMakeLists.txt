@@ -9,11 +9,15 @@ target_link_libraries(synod_postgres_rig
   PUBLIC synod_pg_server synod_postgres test_told PkgConfig::CMOCKA m
   PRIVATE synod_strict)
 set(nouns adding altered apply before capture copy differential follow gap load
-  halves newer news pieces preflight probe reader repair sets spans watch yield)
+  halves newer news pieces preflight probe reader repair servers sets spans watch yield)
 foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)
 endforeach()
+synod_test(sync.postgres_quiet LABELS it nightly TIMEOUT 900
+  SOURCES postgres_quiet_test.c NEEDS synod_postgres_rig)
+# The newest runs all of it in each push.
+set_tests_properties(sync.postgres_servers PROPERTIES LABELS "it;nightly")
 
 # synod_test_postgres(NAME TARGET VARIABLE VERSION LABEL...): a program with the
 # PostgreSQL that tests/servers.sh gets. Skipped where there is none.
@@ -35,7 +39,7 @@ foreach(version 13 14 16 17 18)
       continue()
     endif()
     set(labels it nightly)
-    if("${version}_${noun}" MATCHES "^(13_capture|18_capture|18_preflight)$")
+    if("${version}_${noun}" MATCHES "^(13_capture|18_capture|18_preflight|18_servers)$")
       set(labels it)
     endif()
     synod_test_postgres(sync.postgres${version}_${noun}
