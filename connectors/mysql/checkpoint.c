@@ -296,6 +296,20 @@ static int take(struct my_session *s, const struct place *p,
 	return error;
 }
 
+/* A server that was restarted gives its numbers anew, and our account may be
+ * one that can end anybody. */
+static bool is_stranger(struct my_session *s, uint64_t session)
+{
+	char sql[256], text[8];
+
+	snprintf(sql, sizeof sql,
+		 "SELECT 1 FROM information_schema.processlist a, "
+		 "information_schema.processlist b WHERE a.id = %" PRIu64
+		 " AND b.id = CONNECTION_ID() AND a.user <> b.user",
+		 session);
+	return my_session_text(s, sql, text, sizeof text, NULL) == 0;
+}
+
 /* What an older epoch has open there holds the row that we are about to take:
  * a frozen process would hold it until the server gives up on it. Connections
  * of our own account need no privilege to be ended. */
@@ -310,6 +324,8 @@ static int end_older(struct my_session *s, const struct place *p, struct err *e)
 		return error;
 	if (row.epoch > t->epoch)
 		return fenced(t, e);
+	if (is_stranger(s, row.session))
+		return 0;
 	snprintf(sql, sizeof sql, "KILL CONNECTION %" PRIu64, row.session);
 	/* It may be gone by now; if it may not be ended, the wait says so. */
 	error = my_session_run(s, sql, e);

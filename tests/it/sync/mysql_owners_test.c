@@ -81,6 +81,40 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 	sink_close();
 }
 
+/* Its number stands in the checkpoint, as it may behind a restart. */
+static void test_apply_ends_nobody_of_another_account(void **state)
+{
+	static const char let_go[] = "do sleep(2); commit";
+	struct apply_handle *newer = NULL;
+	MYSQL *other = mysql_init(NULL);
+
+	sink_open("stranger", "");
+	mysql_rig_run(&sink.target,
+		      "grant super, process on *.* to u_stranger");
+	assert_non_null(mysql_real_connect(
+		other, NULL, MY_SERVER_USER, "", "stranger", 0,
+		my_server_socket(sink.target.server), CLIENT_MULTI_STATEMENTS));
+	assert_int_equal(mysql_query(other, "update _synod_checkpoint set "
+					    "session = connection_id()"),
+			 0);
+	assert_int_equal(mysql_query(other, "begin"), 0);
+	assert_int_equal(
+		mysql_query(other,
+			    "update _synod_checkpoint set epoch = epoch"),
+		0);
+	assert_int_equal(mysql_send_query(other, let_go, sizeof let_go - 1), 0);
+
+	int error = sink_open_apply(11, &newer);
+
+	assert_true(error == 0 || error == ERR_BUSY);
+	assert_int_equal(mysql_read_query_result(other), 0);
+	assert_int_equal(mysql_next_result(other), 0);
+	mysql_close(other);
+	if (newer)
+		connector_mariadb.apply_close(newer);
+	sink_close();
+}
+
 static void test_apply_says_when_the_table_changed(void **state)
 {
 	struct apply_rejects rejects;
@@ -245,6 +279,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_apply_fences_an_older_epoch),
 		cmocka_unit_test(test_apply_ends_an_owner_that_stands_still),
+		cmocka_unit_test(test_apply_ends_nobody_of_another_account),
 		cmocka_unit_test(test_apply_says_when_the_table_changed),
 		cmocka_unit_test(test_apply_can_be_interrupted),
 		cmocka_unit_test(test_apply_tasks_may_begin_together),
