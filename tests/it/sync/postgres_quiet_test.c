@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <time.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,6 +28,8 @@ struct brake {
 static void *slow_down(void *ctx)
 {
 	const struct brake *b = ctx;
+	const struct timespec moment = {.tv_nsec = 10000000};
+	const struct timespec rest = {.tv_nsec = 990000000};
 	pid_t sender = 0;
 
 	for (int i = 0; !sender && i < POSTGRES_RIG_WAIT_MS / 10; i++) {
@@ -35,14 +37,14 @@ static void *slow_down(void *ctx)
 		if (PQntuples(r) > 0)
 			sender = (pid_t)strtol(PQgetvalue(r, 0, 0), NULL, 10);
 		PQclear(r);
-		usleep(10000);
+		nanosleep(&moment, NULL);
 	}
 	CHECK(sender > 0);
 	for (int i = 0; i < SLOW_S; i++) {
 		(void)kill(sender, SIGSTOP);
-		usleep(990000);
+		nanosleep(&rest, NULL);
 		(void)kill(sender, SIGCONT);
-		usleep(10000);
+		nanosleep(&moment, NULL);
 	}
 	return NULL;
 }

@@ -208,8 +208,9 @@ static void test_a_slot_that_may_not_rest_is_warned_of(void **state)
 	const struct connector_finding *f =
 		find("idle_replication_slot_timeout is 2h");
 	assert_false(f->is_fatal);
-	postgres_rig_super(rig,
-			   strtok(arena_strdup(&rig->arena, f->repair), "\n"));
+	char *first = arena_strdup(&rig->arena, f->repair);
+	first[strcspn(first, "\n")] = 0;
+	postgres_rig_super(rig, first);
 	restart();
 
 	assert_null(said("idle_replication_slot_timeout"));
@@ -271,7 +272,7 @@ static void test_a_server_that_is_too_old_is_called_so(void **state)
 		"create function pg_catalog.current_setting(text) returns text "
 		"language sql as $$ select case $1 when 'server_version_num' "
 		"then '120020' else true_setting(replace($1, 'max_slot', "
-		"'no')) end $$; set allow_system_table_mods = on; revoke "
+		"'no')) end $$; revoke "
 		"select on pg_publication from public");
 
 	assert_true(find("PostgreSQL 13 is the oldest")->is_fatal);
@@ -416,6 +417,12 @@ static void test_large_objects_are_said_to_stay(void **state)
 static void test_a_key_that_ignores_case_is_warned_of(void **state)
 {
 	postgres_rig_open(rig, "anycase");
+	if (strcmp(postgres_rig_text(rig, "select bool_or(collname = "
+					  "'und-x-icu') from pg_collation"),
+		   "t") != 0) {
+		postgres_rig_close(rig);
+		skip(); /* built without ICU */
+	}
 	postgres_rig_run(rig, "create collation loose (provider = icu, locale "
 			      "= 'und-u-ks-level2', deterministic = false); "
 			      "create table t(id text collate loose primary "
@@ -486,6 +493,7 @@ int main(void)
 		cmocka_unit_test(test_a_standby_is_no_target_and_no_choice),
 	};
 
+	postgres_rig_server("fsync = off"); /* nothing crashes here */
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests(tests, NULL, sink_tear_down);
 }
