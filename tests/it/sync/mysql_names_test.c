@@ -33,6 +33,23 @@ static void test_own_writes_are_known_whatever_the_case(void **state)
 	mysql_rig_close(&rig);
 }
 
+static void test_grants_are_known_whatever_the_case(void **state)
+{
+	struct err e = {0};
+
+	mysql_rig_open(&rig, "Depot");
+	mysql_rig_run(&rig, "create table Items(id int primary key)");
+	mysql_rig_plan(&rig, 7, "Items", false);
+	struct connector_findings findings = {.arena = &rig.arena};
+
+	assert_int_equal(connector_mariadb.check(&rig.target, rig.tables, 1,
+						 &findings, &e),
+			 0);
+
+	assert_int_equal(findings.n, 0);
+	mysql_rig_close(&rig);
+}
+
 static void test_ddl_is_known_in_any_charset_and_case(void **state)
 {
 	static const char *const list[] = {
@@ -64,6 +81,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_own_writes_are_known_whatever_the_case),
+		cmocka_unit_test(test_grants_are_known_whatever_the_case),
 		cmocka_unit_test(test_ddl_is_known_in_any_charset_and_case),
 	};
 

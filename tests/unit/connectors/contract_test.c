@@ -107,6 +107,21 @@ static void test_contract_judges_the_digits_of_a_float(void **state)
 	}
 }
 
+static void test_contract_lets_labels_into_a_text(void **state)
+{
+	const struct connector_column from = {.native = "enum('s','l')"};
+	const struct connector_column into = {.native = "text"};
+	const struct contract_pair pair = {.from = {NATIVE_MARIADB, &from},
+					   .into = {NATIVE_POSTGRES, &into},
+					   .type = VALUE_TEXT};
+	struct contract_answer answer;
+
+	contract_judge(&pair, &answer);
+
+	assert_true(answer.verdict == CONTRACT_LOSSLESS ||
+		    answer.verdict == CONTRACT_CONDITION);
+}
+
 static int write_page(const char *path)
 {
 	FILE *out = fopen(path, "we");
@@ -123,6 +138,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(test_contract_has_each_type_of_each_kind),
 		cmocka_unit_test(test_contract_page_is_the_table),
 		cmocka_unit_test(test_contract_judges_the_digits_of_a_float),
+		cmocka_unit_test(test_contract_lets_labels_into_a_text),
 	};
 
 	program = argv[0];
