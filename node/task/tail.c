@@ -1,4 +1,5 @@
-/* Which rows are in a tail, as the log tells it. */
+#include "node/task/tail.h"
+
 #include <stdlib.h>
 #include <string.h>
 
