@@ -176,6 +176,42 @@ static int check_resting(const struct preflight *p, enum managed provider,
 	return 0;
 }
 
+/* A cluster that was founded anew has another name, and nobody removes what the
+ * one before left. But it may also be a living one that rests. */
+static int check_orphans(const struct preflight *p, struct err *e)
+{
+	const struct session_call call = {
+		"select slot_name, pg_size_pretty(pg_current_wal_lsn() - "
+		"restart_lsn) from pg_replication_slots where not active and "
+		"database = current_database() and restart_lsn is not null and "
+		"slot_name ~ '^synod_[0-9a-f]{8}_' and substr(slot_name, 7, 8) "
+		"<> $1 and slot_name <> $2 and not pg_is_in_recovery()",
+		2,
+		{p->options->cluster, p->options->slot}};
+	PGresult *r;
+
+	int error = pg_session_call(p->session, &call, &r, e);
+	if (error)
+		return error;
+	for (int i = 0; i < PQntuples(r); i++) {
+		struct sql repair;
+
+		pg_sql_init(&repair);
+		pg_sql_add(&repair, "SELECT pg_drop_replication_slot(");
+		pg_sql_text(&repair, PQgetvalue(r, i, 0));
+		pg_sql_add(&repair, ");");
+		connector_find(p->findings, false, NULL,
+			       pg_preflight_finish(&repair, p->findings->arena),
+			       "nobody reads slot %s of another cluster, and "
+			       "it holds %s of WAL; drop it if that cluster is "
+			       "gone",
+			       PQgetvalue(r, i, 0), PQgetvalue(r, i, 1));
+		connector_find_mark(p->findings, FINDING_CHOICE);
+	}
+	PQclear(r);
+	return 0;
+}
+
 /* Commits of the application that wait for us stand still when we do; and ours
  * would wait for ourselves. The names of the others, as SQL has them. */
 static int check_synchronous(const struct preflight *p, struct err *e)
@@ -237,6 +273,8 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 	error = check_keeping(p, out->provider, e);
 	if (!error)
 		error = check_resting(p, out->provider, e);
+	if (!error)
+		error = check_orphans(p, e);
 	return error ? error : check_synchronous(p, e);
 }
 
