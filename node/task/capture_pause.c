@@ -39,11 +39,15 @@ static void add(struct capture *c, uint32_t table_id, const struct err *e)
 
 	memcpy(p.column, e->about.column, sizeof p.column);
 
+	/* The way out is not what gets cut. */
+	const int room =
+		TASK_TEXT_MAX -
+		(int)(strlen(connection_name(c)) +
+		      sizeof "schema: : ; synodctl schema show 4294967295");
 	if (e->code == ERR_SCHEMA)
 		snprintf(p.reason, sizeof p.reason,
 			 "%s: %s: %.*s; synodctl schema show %u",
-			 err_name(e->code), connection_name(c),
-			 TASK_TEXT_MAX - 64 - LIMIT_NAME_BYTES, e->text,
+			 err_name(e->code), connection_name(c), room, e->text,
 			 table_id);
 	else
 		snprintf(p.reason, sizeof p.reason, "%s: %.*s",
