@@ -241,7 +241,10 @@ static int look_around(struct capture_handle *h, struct err *e)
 	pg_identity_give(&h->side, h->setup.tables, h->schemas,
 			 h->setup.n_tables);
 	pg_partition_follow(&h->side, h->schemas, h->setup.n_tables);
-	int error = pg_capture_look_published(h, e);
+	int error =
+		pg_identity_look(&h->side, h->schemas, h->setup.n_tables, e);
+	if (!error)
+		error = pg_capture_look_published(h, e);
 	return error ? error : pg_capture_look_altered(h, e);
 }
 

@@ -305,6 +305,9 @@ static int prepare(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = pg_capture_schemas(h, &h->at, e);
 	if (!error)
+		error = pg_identity_look(&h->side, h->schemas,
+					 h->setup.n_tables, e);
+	if (!error)
 		pg_identity_give(&h->side, h->setup.tables, h->schemas,
 				 h->setup.n_tables);
 	if (!error)

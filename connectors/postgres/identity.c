@@ -1,6 +1,7 @@
 #include "connectors/postgres/identity.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "connectors/postgres/sql.h"
 
@@ -55,4 +56,38 @@ void pg_identity_give(struct session *s, const struct connector_table *tables,
 			t->identity = 'f';
 		pg_sql_free(&sql);
 	}
+}
+
+int pg_identity_look(struct session *s, const struct schema_table *schemas,
+		     size_t n, struct err *e)
+{
+	enum { VIRTUAL_FROM = 180000 };
+	static const struct session_call call = {
+		.sql = "select c.oid, a.attname from pg_class c join "
+		       "pg_attribute a on a.attrelid = c.oid where "
+		       "c.relreplident = 'f' and a.attgenerated = 'v' and not "
+		       "a.attisdropped"};
+	PGresult *r;
+	int error = 0;
+
+	if (PQserverVersion(s->conn) < VIRTUAL_FROM ||
+	    pg_session_call(s, &call, &r, NULL))
+		return 0;
+	for (int i = 0; i < PQntuples(r) && !error; i++)
+		for (size_t j = 0; j < n && !error; j++) {
+			const char *column = PQgetvalue(r, i, 1);
+			if (schemas[j].oid !=
+			    strtoul(PQgetvalue(r, i, 0), NULL, 10))
+				continue;
+			error = err_about(
+				e,
+				err_set(e, ERR_SCHEMA,
+					"table %s: make its generated column "
+					"%s a STORED one; as it is, UPDATE "
+					"fails while the table is synced",
+					schemas[j].path, column),
+				schemas[j].path, NULL);
+		}
+	PQclear(r);
+	return error;
 }

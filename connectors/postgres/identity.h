@@ -17,5 +17,9 @@ int pg_identity_is_ours(struct session *s, const struct schema_table *t,
  */
 void pg_identity_give(struct session *s, const struct connector_table *tables,
 		      struct schema_table *schemas, size_t n);
+/* ERR_SCHEMA: one of them has it and a virtual column, so the server refuses
+ * the application's updates as long as it is published. */
+int pg_identity_look(struct session *s, const struct schema_table *schemas,
+		     size_t n, struct err *e);
 
 #endif

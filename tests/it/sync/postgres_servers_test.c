@@ -142,6 +142,45 @@ static void test_a_virtual_column_is_a_generated_one(void **state)
 	sink_close();
 }
 
+static void test_a_virtual_column_that_comes_later_pauses(void **state)
+{
+	struct err e = {0};
+	int n = 0;
+
+	needs_version(18);
+	open_with("later", "create table t(id int primary key, a int); alter "
+			   "table t replica identity full");
+	postgres_rig_start(rig, 1);
+	postgres_rig_run(rig,
+			 "alter table t add b int generated always as (a)");
+	for (int i = 0; n >= 0 && i < 1200; i++)
+		n = postgres_rig_poll(rig, 1 << 16, 100, &e);
+
+	assert_int_equal(n, ERR_SCHEMA);
+	assert_string_equal(e.about.table, "public.t");
+	assert_non_null(strstr(e.text, "column b a STORED one"));
+	postgres_rig_close(rig);
+}
+
+static void test_a_slot_of_another_cluster_is_named(void **state)
+{
+	open_with("orphan", "create table t(id int primary key)");
+	postgres_rig_start(rig, 1);
+	postgres_rig_stop(rig);
+	assert_null(said("of another cluster"));
+	postgres_rig_super(rig, "select pg_create_logical_replication_slot("
+				"'synod_0badc0de_crm', 'pgoutput')");
+
+	const struct connector_finding *f =
+		find("slot synod_0badc0de_crm of another cluster");
+	assert_false(f->is_fatal);
+	assert_true(f->marks & FINDING_CHOICE);
+	postgres_rig_super(rig, f->repair);
+
+	assert_null(said("of another cluster"));
+	postgres_rig_close(rig);
+}
+
 static void test_a_temporal_key_is_none(void **state)
 {
 	needs_version(18);
@@ -474,6 +513,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_stored_column_stops_no_application),
 		cmocka_unit_test(test_a_virtual_column_is_a_generated_one),
+		cmocka_unit_test(test_a_virtual_column_that_comes_later_pauses),
+		cmocka_unit_test(test_a_slot_of_another_cluster_is_named),
 		cmocka_unit_test(test_a_temporal_key_is_none),
 		cmocka_unit_test(test_an_infinite_interval_stops_nothing),
 		cmocka_unit_test(test_no_session_has_the_role_s_time_limit),
