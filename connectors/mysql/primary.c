@@ -17,6 +17,47 @@ int my_primary_check(struct my_session *s, const char *host, struct err *e)
 		       host);
 }
 
+static int read_id(struct my_session *s, char id[16], struct err *e)
+{
+	return my_session_text(s, "SELECT @@GLOBAL.server_id", id, 16, e);
+}
+
+/* A former primary that is started again may take writes, too. Nothing says
+ * which of the two the applications use. */
+static int check_alone(struct my_session *s, const struct my_session_plan *plan,
+		       struct err *e)
+{
+	struct my_options first, one;
+	const struct my_session_plan quick = {.options = &one,
+					      .bell = plan->bell,
+					      .name = plan->name,
+					      .is_quick = true};
+	char id[16], other_id[16];
+
+	(void)my_options_host(plan->options, s->host_place, &first);
+	int error = read_id(s, id, e);
+	for (size_t i = s->host_place + 1;
+	     !error && my_options_host(plan->options, i, &one); i++) {
+		struct my_session other;
+		int rc = my_session_open(&other, &quick, NULL);
+		if (rc == ERR_CLOSED)
+			error = err_set(e, rc, "interrupted");
+		if (!rc && !my_primary_check(&other, one.host, NULL) &&
+		    !read_id(&other, other_id, NULL) &&
+		    strcmp(id, other_id) != 0)
+			error = err_set(
+				e, ERR_NETWORK,
+				"%.100s:%u and %.100s:%u both take writes; SET "
+				"GLOBAL read_only = 1 on the one that is not "
+				"the primary, or name one host alone",
+				first.host, first.port, one.host, one.port);
+		my_session_close(&other);
+	}
+	if (error)
+		my_session_close(s);
+	return error;
+}
+
 static int open_among(struct my_session *s, const struct my_session_plan *plan,
 		      struct err *e)
 {
@@ -43,7 +84,7 @@ static int open_among(struct my_session *s, const struct my_session_plan *plan,
 	if (error)
 		err_set(e, error, "no host is the primary: %.400s", whys.text);
 	my_sql_free(&whys);
-	return error;
+	return error ? error : check_alone(s, plan, e);
 }
 
 int my_primary_open(struct my_session *s, const struct my_session_plan *plan,

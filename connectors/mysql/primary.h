@@ -1,4 +1,4 @@
-/* Primary: the host of a connection that counts. Of several it is the first
+/* Primary: the host of a connection that counts. Of several it is the one
  * that is not read only; a single one is, whatever it says. Keeps nothing; on
  * the thread of the session. */
 #ifndef CONNECTORS_MYSQL_PRIMARY_H

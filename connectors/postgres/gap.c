@@ -18,10 +18,10 @@ bool pg_gap_has_all(const struct position *at,
 	       (now->branch_lsn && given <= now->branch_lsn);
 }
 
-static int look_identity(const struct gap_plan *p, struct err *e)
+static int look_identity(const char *host, const struct gap_plan *p,
+			 struct err *e)
 {
 	const struct stream_identity *now = p->now;
-	const char *host = p->publication->options->host;
 
 	if (p->at->system_id != now->system_id)
 		err_set(e, ERR_GAP,
@@ -70,7 +70,7 @@ static int look_slot(struct session *s, const struct gap_plan *p, struct err *e)
 			"%s was promoted and has all that was told; slot %s "
 			"did not come along, so what was changed since then is "
 			"looked for",
-			o->host, o->slot);
+			PQhost(s->conn), o->slot);
 	else if (!slot.is_there)
 		err_set(e, ERR_GAP,
 			"slot %s is gone: changes since then are lost",
@@ -152,10 +152,10 @@ int pg_gap_look(struct session *s, const struct gap_plan *p, struct err *e)
 		err_set(e, ERR_GAP,
 			"%s was upgraded and has all that was told; what was "
 			"changed since then is looked for",
-			p->publication->options->host);
+			PQhost(s->conn));
 		return GAP_SLOT;
 	}
-	kind = look_identity(p, e);
+	kind = look_identity(PQhost(s->conn), p, e);
 	if (kind == GAP_NONE)
 		kind = look_slot(s, p, e);
 	if (kind == GAP_NONE)

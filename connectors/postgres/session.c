@@ -107,7 +107,8 @@ int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,
 
 /* -- opening ---------------------------------------------------------------
  */
-static void start(struct session *s, const struct session_plan *plan)
+static void start(struct session *s, const struct session_plan *plan,
+		  const char *host)
 {
 	const struct options *o = plan->options;
 	const char *commit = strcmp(o->synchronous_commit, "auto") == 0
@@ -124,7 +125,7 @@ static void start(struct session *s, const struct session_plan *plan)
 		 settings, plan->keeps_zone ? "" : " -c timezone=UTC",
 		 plan->is_local ? " -c default_transaction_read_only=off" : "",
 		 plan->is_local ? "local" : commit);
-	PUT("host", o->host);
+	PUT("host", host);
 	PUT("port", o->port);
 	PUT("dbname", o->database);
 	PUT("user", o->user);
@@ -230,7 +231,7 @@ static int fail_open(struct session *s, const char *host, struct err *e)
 
 static int connect_wait(struct session *s, const char *host, struct err *e)
 {
-	int64_t end_ms = now_ms() + CONNECTOR_CALL_MS;
+	int64_t end_ms = now_ms() + s->silent_ms;
 	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
 
 	while (PQstatus(s->conn) != CONNECTION_BAD) {
@@ -242,7 +243,7 @@ static int connect_wait(struct session *s, const char *host, struct err *e)
 		if (n == 0)
 			return err_set(e, ERR_TIMEOUT,
 				       "%s does not answer within %d s", host,
-				       CONNECTOR_CALL_MS / 1000);
+				       (int)(s->silent_ms / 1000));
 		want = PQconnectPoll(s->conn);
 		if (want == PGRES_POLLING_OK)
 			return 0;
@@ -305,13 +306,13 @@ static void ignore_notice(void *ctx, const PGresult *r)
 {
 }
 
-int pg_session_open(struct session *s, const struct session_plan *plan,
-		    struct err *e)
+int pg_session_open_at(struct session *s, const struct session_plan *plan,
+		       const struct session_host *at, struct err *e)
 {
-	*s = (struct session){.bell = plan->bell,
-			      .silent_ms = CONNECTOR_CALL_MS};
-	start(s, plan);
-	int error = connect_wait(s, plan->options->host, e);
+	*s = (struct session){.bell = plan->bell, .silent_ms = at->wait_ms};
+	start(s, plan, at->name);
+	int error = connect_wait(s, at->name, e);
+	s->silent_ms = CONNECTOR_CALL_MS;
 	(void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
 	if (!error && PQsetnonblocking(s->conn, 1) != 0)
 		error = fail_text(ERR_SYSTEM, "non-blocking",
@@ -319,7 +320,7 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 	if (!error)
 		PQsetNoticeReceiver(s->conn, ignore_notice, NULL);
 	if (!error && plan->kind != SESSION_REPLICATION)
-		error = check_own(s, plan->options->host, e);
+		error = check_own(s, at->name, e);
 	if (!error)
 		error = set_encoding(s, e);
 	if (!error)

@@ -55,8 +55,16 @@ struct session_plan {
 	 * not UTC: for who asks for just that. */
 	bool keeps_zone;
 };
+/* With the primary, where the options name several hosts: primary.c. */
 int pg_session_open(struct session *s, const struct session_plan *plan,
 		    struct err *e);
+/* With one of them, which has so long to let us in. */
+struct session_host {
+	const char *name;
+	int64_t wait_ms;
+};
+int pg_session_open_at(struct session *s, const struct session_plan *plan,
+		       const struct session_host *at, struct err *e);
 void pg_session_close(struct session *s); /* zeroed: nothing to do */
 bool pg_session_is_open(const struct session *s);
 

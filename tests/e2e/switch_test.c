@@ -288,18 +288,42 @@ static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 }
 
 /* -- row by row ------------------------------------------------------------ */
+static void nodes_down(struct campaign *c)
+{
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(c->rig.stage.fleet, i);
+}
+
+static void nodes_up(struct campaign *c)
+{
+	struct err e = {0};
+
+	assert_int_equal(fleet_start_all(c->rig.stage.fleet, &e), 0);
+}
+
 /* The application is on the new server before we are. */
 static void fail_over(struct campaign *c, const char *sql)
 {
-	struct fleet *fleet = c->rig.stage.fleet;
-	struct err e = {0};
-
 	twins_kill(&c->twins);
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(fleet, i);
+	nodes_down(c);
 	twins_promote(&c->twins);
 	link_once(&c->rig.a, sql);
-	assert_int_equal(fleet_start_all(fleet, &e), 0);
+	nodes_up(c);
+}
+
+/* It is named first, and takes writes. */
+static void former_primary_returns(struct campaign *c)
+{
+	nodes_down(c);
+	twins_revive(&c->twins);
+	link_once(&c->rig.a, "INSERT INTO book VALUES (14, 5)");
+	nodes_up(c);
+	if (c->twins.my) {
+		stage_wait_logged(&c->rig.stage, "both take writes");
+		twins_rejoin(&c->twins);
+	}
+	acts_wait_number(&c->rig.stage, &c->rig.b,
+			 "SELECT count(*) FROM book WHERE id = 14", 1);
 }
 
 static void tail_comes_back(enum side_kind a)
@@ -337,6 +361,7 @@ static void tail_comes_back(enum side_kind a)
 		[9] = 3, [11] = 1, [12] = 2, [13] = 4};
 	assert_memory_equal(c.rows, wanted, sizeof wanted);
 	acts_wait_number(s, &c.rig.a, "SELECT count(*) FROM book", 8);
+	former_primary_returns(&c);
 	end(&c);
 }
 

@@ -230,6 +230,18 @@ void twins_promote(struct twins *t)
 	r->a = was.standby;
 }
 
+void twins_revive(struct twins *t)
+{
+	struct err e = {0};
+
+	must(t,
+	     t->pg ? pg_server_start(t->pg, &e)
+		   : my_server_start(t->my, NULL, &e),
+	     &e);
+	if (t->my)
+		my_must(t, t->my, "SET GLOBAL read_only = 0");
+}
+
 void twins_rejoin(struct twins *t)
 {
 	if (t->pg)

@@ -28,7 +28,9 @@ void twins_kill(struct twins *t);
 void twins_retire(struct twins *t);
 /* Behind one of these: they change places. */
 void twins_promote(struct twins *t);
-/* Behind that: the former primary becomes a copy of the new one. */
+/* Behind a kill and that: the former primary is started as it was. */
+void twins_revive(struct twins *t);
+/* Behind a promotion: the former primary becomes a copy of the new one. */
 void twins_rejoin(struct twins *t);
 
 #endif

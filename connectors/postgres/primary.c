@@ -1,0 +1,106 @@
+/* Which of several hosts counts: of those that are no standby, the one on the
+ * newest timeline. A former primary that is started again takes writes, too.
+ * libpq would take the first, and wait for a silent one until our time is up.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "connectors/postgres/session.h"
+#include "connectors/postgres/sql.h"
+
+/* For each host, as long as another one lets us in by then. */
+enum { PRIMARY_QUICK_MS = 2000 };
+
+struct choice {
+	struct session session; /* a plain one */
+	char host[OPTIONS_TEXT_MAX];
+	unsigned long timeline; /* 0: there is none yet */
+	struct sql whys;
+	int error;
+	bool was_silent;
+};
+
+static int read_timeline(struct session *s, unsigned long *out, struct err *e)
+{
+	static const struct session_call call = {
+		.sql = "select left(pg_walfile_name("
+		       "pg_current_wal_insert_lsn()), 8)"};
+	PGresult *r;
+
+	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return error;
+	*out = strtoul(PQgetvalue(r, 0, 0), NULL, 16);
+	PQclear(r);
+	return 0;
+}
+
+static void try_host(struct choice *c, const struct session_plan *plan,
+		     const struct session_host *at)
+{
+	unsigned long timeline = 0;
+	struct err why = {0};
+	struct session s;
+
+	int error = pg_session_open_at(&s, plan, at, &why);
+	if (!error)
+		error = read_timeline(&s, &timeline, &why);
+	if (error) {
+		pg_sql_add(&c->whys, "%s%s", c->error ? "; " : "", why.text);
+		c->was_silent |= error == ERR_TIMEOUT;
+		/* A wrong password says more than a host that is down. */
+		if (!c->error || c->error == ERR_NETWORK || error == ERR_CLOSED)
+			c->error = error;
+	}
+	if (timeline <= c->timeline) {
+		pg_session_close(&s);
+		return;
+	}
+	pg_session_close(&c->session);
+	c->session = s;
+	c->timeline = timeline;
+	(void)snprintf(c->host, sizeof c->host, "%s", at->name);
+}
+
+static void choose(struct choice *c, struct session_plan plan, int64_t wait_ms)
+{
+	char list[OPTIONS_TEXT_MAX], *rest = NULL;
+
+	plan.kind = SESSION_PLAIN;
+	c->error = 0;
+	pg_sql_clear(&c->whys);
+	(void)snprintf(list, sizeof list, "%s", plan.options->host);
+	for (char *name = strtok_r(list, ",", &rest);
+	     name && c->error != ERR_CLOSED; name = strtok_r(NULL, ",", &rest))
+		try_host(c, &plan,
+			 &(struct session_host){name + strspn(name, " "),
+						c->timeline ? PRIMARY_QUICK_MS
+							    : wait_ms});
+}
+
+int pg_session_open(struct session *s, const struct session_plan *plan,
+		    struct err *e)
+{
+	struct session_host at = {plan->options->host, CONNECTOR_CALL_MS};
+	struct choice c = {0};
+
+	if (!strchr(at.name, ','))
+		return pg_session_open_at(s, plan, &at, e);
+	pg_sql_init(&c.whys);
+	choose(&c, *plan, PRIMARY_QUICK_MS);
+	if (!c.timeline && c.was_silent && c.error != ERR_CLOSED)
+		choose(&c, *plan, CONNECTOR_CALL_MS);
+	int error = c.timeline && c.error != ERR_CLOSED
+			    ? 0
+			    : err_set(e, c.error ? c.error : ERR_INVALID,
+				      "no host is the primary: %.400s",
+				      c.whys.text);
+	pg_sql_free(&c.whys);
+	*s = c.session;
+	if (!error && plan->kind == SESSION_PLAIN)
+		return 0;
+	pg_session_close(s);
+	at.name = c.host;
+	return error ? error : pg_session_open_at(s, plan, &at, e);
+}
