@@ -50,7 +50,7 @@ static int leave(struct capture_handle *h, struct position *p,
 	if (error)
 		return error;
 	if (!p->lsn || p->system_id != now.system_id || !now.branch_lsn ||
-	    pg_gap_has_all(p, &now) ||
+	    now.is_recovered || pg_gap_has_all(p, &now) ||
 	    !past->look_back(past->ctx, has_batch, &branch))
 		return 0;
 	past->writer = branch.xid;

@@ -71,16 +71,25 @@ static int identify(struct stream *s, struct stream_identity *out,
 }
 
 /* Lines of a timeline, where it was left, and why. */
-static uint64_t find_branch(const char *history, uint32_t timeline)
+static void find_branch(const char *history, uint32_t timeline,
+			struct stream_identity *out)
 {
+	static const char promoted[] = "no recovery target";
+
 	for (const char *line = history; line; line = strchr(line, '\n')) {
 		char *end;
 		line += strspn(line, " \t\r\n");
 		unsigned long of = strtoul(line, &end, 10);
-		if (end != line && of == timeline)
-			return pg_slot_lsn(end + strspn(end, " \t"));
+		if (end == line || of != timeline)
+			continue;
+		end += strspn(end, " \t");
+		out->branch_lsn = pg_slot_lsn(end);
+		end += strcspn(end, "\t\n");
+		out->is_recovered =
+			*end == '\t' &&
+			strncmp(end + 1, promoted, strlen(promoted)) != 0;
+		return;
 	}
-	return 0;
 }
 
 int pg_stream_branch(struct stream *s, uint32_t timeline,
@@ -96,7 +105,7 @@ int pg_stream_branch(struct stream *s, uint32_t timeline,
 		 out->timeline);
 	int error = ask(s, command, &r, e);
 	if (!error)
-		out->branch_lsn = find_branch(PQgetvalue(r, 0, 1), timeline);
+		find_branch(PQgetvalue(r, 0, 1), timeline, out);
 	PQclear(r);
 	/* Somebody removed its file: nobody knows. */
 	return error == ERR_NETWORK || error == ERR_TIMEOUT ||

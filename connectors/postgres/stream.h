@@ -28,6 +28,7 @@ struct stream_identity {
 	/* Where its history left the timeline that was asked about; 0: it has
 	 * not, or it never was on it. */
 	uint64_t branch_lsn;
+	bool is_recovered; /* somebody chose that point */
 };
 
 /* Connect; says who the server is. */
