@@ -26,9 +26,9 @@ static bool has_batch(void *arg, struct bytes position, struct bytes writers)
 	if (pg_position_read(&p, position, NULL))
 		return false;
 	const uint32_t last = p.anchor.xid;
-	const bool has =
-		p.lsn && p.system_id == b->at->system_id &&
-		(p.timeline < b->at->timeline || pg_gap_has_all(&p, b->now));
+	const bool has = p.system_id == b->at->system_id &&
+			 (p.timeline < b->at->timeline ||
+			  (p.lsn && pg_gap_has_all(&p, b->now)));
 	pg_position_free(&p);
 	b->xid = has ? later(b->xid, last) : last - (last != 0);
 	while (in.at != in.end && !in.is_bad) {

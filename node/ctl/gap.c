@@ -86,6 +86,10 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 		last->healed = event;
 		last->n_rows = event->connection[0] ? event->n_rows
 						    : rows_before(event->text);
+		/* With it those that it came upon. */
+		for (struct gap *x = g->list; x < last; x++)
+			if (!x->healed && strcmp(x->name, now.name) == 0)
+				x->healed = event;
 	}
 }
 

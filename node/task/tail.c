@@ -197,5 +197,8 @@ void tail_free(struct tail *t)
 
 uint64_t tail_writer(const struct tail *t)
 {
-	return t && t->is_known ? t->places[0].writer : 0;
+	for (size_t i = 0; t && t->is_known && i < t->n; i++)
+		if (t->places[i].writer)
+			return t->places[i].writer;
+	return 0;
 }

@@ -90,6 +90,7 @@ static void take_batch(void *arg, const Synod__Command__Batch *b)
 	    s->has(s->arg, (struct bytes){b->to.data, b->to.len},
 		   (struct bytes){b->writers.data, b->writers.len})) {
 		s->is_found = true;
+		s->place.is_again = b->tail.len > 0;
 		s->place.lost_after = s->place.redone_after = s->index;
 	}
 	take_changes(s, b);
@@ -139,7 +140,7 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	if (rc <= 0)
 		return rc;
 	s.place.writer = past.writer;
-	s.place.is_again = past.is_again;
+	s.place.is_again |= past.is_again;
 	s.place.is_old = q->ports->wall_us(q->ports->ctx) - s.first_us >
 			 (int64_t)LIMIT_TAIL_DELETES_S * 1000 * 1000;
 	place_write(&s.place, out->tail);

@@ -400,6 +400,37 @@ static void numbers_clash(enum side_kind a, const char *table)
 	end(&c);
 }
 
+/* The second standby was cut off before we had come to the first. */
+static void test_postgres_fails_over_twice(void **state)
+{
+	struct campaign c = {.kind = KILLED};
+	struct stage *s = &c.rig.stage;
+
+	begin(&c, SIDE_POSTGRES, SIDE_SQLITE);
+	link_once(&c.rig.a,
+		  "INSERT INTO book VALUES (1, 0), (2, 0), (3, 0), (4, 0)");
+	acts_wait_number(s, &c.twins.standby, "SELECT count(*) FROM book", 4);
+	twins_cut(&c.twins);
+	link_once(&c.rig.a, "UPDATE book SET n = 1 WHERE id = 1; DELETE FROM "
+			    "book WHERE id = 2");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	twins_kill(&c.twins);
+	nodes_down(&c);
+	twins_promote(&c.twins);
+	link_once(&c.rig.a, "UPDATE book SET n = 2 WHERE id = 3; DELETE FROM "
+			    "book WHERE id = 4");
+	twins_rejoin(&c.twins);
+	twins_cut(&c.twins);
+	nodes_up(&c);
+	stage_wait_logged(s, "is compared with the other sides");
+	fail_over(&c, "INSERT INTO book VALUES (5, 4)");
+
+	acts_wait_number(s, &c.rig.b, "SELECT sum(n) FROM book", 1 + 2 + 4);
+	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 3);
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	end(&c);
+}
+
 static void test_postgres_numbers_clash(void **state)
 {
 	numbers_clash(SIDE_POSTGRES,
@@ -457,6 +488,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_postgres_tail_comes_back),
 		cmocka_unit_test(test_postgres_numbers_clash),
+		cmocka_unit_test(test_postgres_fails_over_twice),
 		cmocka_unit_test(test_postgres_planned),
 		cmocka_unit_test(test_postgres_killed),
 		cmocka_unit_test(test_upgraded),
