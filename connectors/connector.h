@@ -312,6 +312,8 @@ struct apply_setup {
 	bool may_mark; /* every node can read marks: proto/kept.h */
 	/* Its capture had one: it may get rows back that it had numbered. */
 	bool is_behind_gap;
+	/* Not 0, capture_past.writer: who wrote behind it did so just now. */
+	uint64_t writer;
 	/* One statement takes long; table: on which one, or NULL. Within a
 	 * call, on its thread. NULL: nobody wants to know. */
 	void (*is_slow)(void *ctx, const char *table);

@@ -10,6 +10,7 @@
 #include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
+#include "connectors/postgres/history.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 
@@ -325,7 +326,11 @@ static int watch_writers(struct apply_handle *h, struct err *e)
 	error = pg_session_call(&h->session, &call, &r, e);
 	if (error)
 		return error;
-	pg_writers_begin(&h->writers, strtoull(PQgetvalue(r, 0, 0), NULL, 10));
+	const uint64_t next = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+	const uint64_t promoted =
+		pg_history_full_xid((uint32_t)h->setup.writer, next) + 1;
+	pg_writers_begin(&h->writers,
+			 h->setup.writer && promoted < next ? promoted : next);
 	PQclear(r);
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		h->targets[i].tells_writers =

@@ -13,6 +13,7 @@ synod_room(synod_task
     apply_latch.c
     apply_letter.c
     apply_numbers.c
+    apply_older.c
     apply_past.c
     apply_replay.c
     apply_span.c apply_wait.c apply_whole.c

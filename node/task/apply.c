@@ -287,28 +287,6 @@ static void is_slow(void *ctx, const char *table)
 	a->ports->report(a->ports->ctx, TASK_RUNNING, &e, slow_hint);
 }
 
-/* Before anything is written there. */
-static void tell_older(struct apply *a, uint64_t applied)
-{
-	const Synod__Definition__Connection *target =
-		catalog_connection(a->spec->catalog, apply_connection(a));
-	uint64_t had = a->spec->hint_applied;
-	char text[TASK_TEXT_MAX];
-
-	had = a->settled > had ? a->settled : had;
-	had = a->lost > had ? a->lost : had;
-	if (applied >= had || a->older_than == had || !a->ports->event)
-		return;
-	a->older_than = had;
-	snprintf(text, sizeof text,
-		 "%s is an older state than it was: it had all up to entry "
-		 "%llu of the log, and has it up to %llu; the rest is written "
-		 "again",
-		 target->name, (unsigned long long)had,
-		 (unsigned long long)applied);
-	a->ports->event(a->ports->ctx, "target_older", text, NULL);
-}
-
 static int64_t start(struct apply *a)
 {
 	struct err e = {0};
@@ -324,7 +302,8 @@ static int64_t start(struct apply *a)
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,
 		.may_mark = a->spec->level >= LEVEL_KEPT,
-		.is_behind_gap = a->gap_index != 0,
+		.is_behind_gap = a->older.gap_index != 0,
+		.writer = a->older.writer,
 		.is_slow = is_slow,
 		.ctx = a,
 	};
@@ -337,10 +316,10 @@ static int64_t start(struct apply *a)
 	pthread_mutex_lock(&a->lock);
 	a->handle = h;
 	pthread_mutex_unlock(&a->lock);
-	begin_at(a, applied);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
-	tell_older(a, applied);
+	older_begin(a, applied);
+	begin_at(a, applied);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
 	waits_begin(&a->waits);
@@ -650,6 +629,9 @@ static int64_t run(struct apply *a)
 	}
 	if (!claim_step(a))
 		return APPLY_WAIT_US;
+	rc = older_step(a, &e);
+	if (rc)
+		return rc < 0 ? failed(a, &e) : APPLY_WAIT_US;
 	if (a->letters.n > a->letters.n_done && !letters_step(a))
 		return await_letters(a);
 	if (a->large.is_undone)

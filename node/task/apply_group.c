@@ -369,14 +369,11 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 	const struct connector *c = a->spec->connector;
 	bool is_span = span_is(entry);
 
-	/* It may be another server by now, with an older checkpoint. What it
-	 * lacks is written before anybody compares it with the others. */
-	if (entry->is_own_gap && entry->index > a->gap_index) {
-		a->gap_index = entry->index;
-		a->gap_us = a->ports->now_us(a->ports->ctx);
-		return err_set(e, ERR_CLOSED, "the target had a gap");
-	}
-	if (entry->writers.len && c->apply_learn)
+	if (older_take(a, entry, e))
+		return e->code;
+	/* Behind a gap others may have got the numbers of these writers. */
+	if (entry->writers.len && c->apply_learn &&
+	    entry->index > a->older.gap_index)
 		c->apply_learn(a->handle, entry->writers);
 	int n = group_take(a, entry, e);
 

@@ -166,6 +166,24 @@ struct numbers_look {
 	char table[ERR_TABLE_MAX]; /* the first of them */
 };
 
+/* -- apply_older.c: the target is not the server that it was ----------------
+ */
+struct older {
+	uint64_t than;      /* it was said that it lacks this entry */
+	uint64_t gap_index; /* it was opened behind this gap of its capture */
+	int64_t gap_us;
+	uint64_t writer; /* apply_setup.writer, for the next time */
+	/* Until then its capture may find out what it is; 0: it has. */
+	int64_t until_us;
+	uint64_t looked; /* for that, in the log */
+};
+/* It was opened, and has this checkpoint. */
+void older_begin(struct apply *a, uint64_t applied);
+/* 1: nothing is written yet; ERR_CLOSED: open it anew. */
+int older_step(struct apply *a, struct err *e);
+/* Likewise, of an entry that is read. */
+int older_take(struct apply *a, const struct task_entry *entry, struct err *e);
+
 /* -- apply_latch.c: written, and not committed yet --------------------------
  */
 struct latch {
@@ -202,9 +220,7 @@ struct apply {
 	struct quality *quality;   /* likewise */
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
-	uint64_t older_than;       /* it was said that the target is */
-	uint64_t gap_index; /* it was opened behind this gap of its capture */
-	int64_t gap_us;
+	struct older older;
 	uint64_t settled; /* up to there it survives a crash of the target */
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */

@@ -26,8 +26,8 @@ int numbers_step(struct apply *a, struct err *e)
 	int64_t from_us = a->ports->now_us(a->ports->ctx);
 	struct err why = {0};
 
-	const bool heals =
-		a->gap_index && from_us - a->gap_us < NUMBERS_HEAL_US;
+	const bool heals = a->older.gap_index &&
+			   from_us - a->older.gap_us < NUMBERS_HEAL_US;
 	const int64_t least_us = heals ? NUMBERS_GAP_US : NUMBERS_US;
 	bool is_behind = !heals && a->ports->decided(a->ports->ctx) >
 					   a->upto + NUMBERS_ENTRIES;

@@ -70,6 +70,8 @@ enum verdict {
 static bool is_lost(const struct tail *t, const struct change *c,
 		    enum txn_kind kind, unsigned marks)
 {
+	if (c->op == CHANGE_READ && kind == TXN_RESTORE && (marks & ROW_REDONE))
+		return true;    /* it was kept, and nobody had written it */
 	if (marks & ROW_REDONE) /* we wrote it last, maybe over what is newer */
 		return marks & (ROW_LOST | ROW_TOLD);
 	if (!(marks & ROW_LOST) || (marks & ROW_TOLD))

@@ -343,7 +343,7 @@ static void tail_comes_back(enum side_kind a)
 		  "VALUES (11, 1); COMMIT");
 	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
 	link_once(&c.rig.b,
-		  "UPDATE book SET n = 2 WHERE id IN (5, 9); DELETE FROM "
+		  "UPDATE book SET n = 2 WHERE id IN (5, 7, 9); DELETE FROM "
 		  "book WHERE id = 6; INSERT INTO book VALUES (12, 2)");
 	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
 	link_once(&c.rig.a, "UPDATE book SET n = 3 WHERE id = 9");

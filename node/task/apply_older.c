@@ -1,0 +1,90 @@
+/* A target that was restored, or a standby in its place, gets again what it
+ * lacks: from its own checkpoint on, and before anybody compares it with the
+ * other sides. What the users of a standby have written since is kept. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "node/task/apply_inner.h"
+#include "node/task/tail.h"
+#include "proto/level.h"
+
+enum { OLDER_WAIT_US = 30 * 1000 * 1000 }; /* for the target's capture */
+
+static uint64_t max_of(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* What was not flushed may go with any crash. */
+static void tell(struct apply *a, uint64_t applied)
+{
+	const uint64_t had = max_of(
+		max_of(a->lost, a->spec->hint_applied),
+		a->spec->connector->apply_flush ? a->settled : a->applied);
+	char text[TASK_TEXT_MAX];
+
+	if (applied >= had || a->older.than == had || !a->ports->event)
+		return;
+	a->older.than = had;
+	(void)snprintf(
+		text, sizeof text,
+		"%s is an older state than it was: it had all up to entry "
+		"%" PRIu64 " of the log, and has it up to %" PRIu64
+		"; the rest is written again",
+		catalog_connection(a->spec->catalog, apply_connection(a))->name,
+		had, applied);
+	a->ports->event(a->ports->ctx, "target_older", text, NULL);
+}
+
+void older_begin(struct apply *a, uint64_t applied)
+{
+	struct older *o = &a->older;
+	const bool is_older = applied < a->lost;
+
+	tell(a, applied);
+	o->writer = 0; /* it says nothing of the next server */
+	o->until_us = 0;
+	o->looked = a->lost;
+	if (is_older && o->gap_index < a->lost && a->ports->batch &&
+	    a->spec->connector->apply_learn && a->spec->level >= LEVEL_TAIL)
+		o->until_us = a->ports->now_us(a->ports->ctx) + OLDER_WAIT_US;
+}
+
+static int open_behind(struct apply *a, uint64_t gap_index, struct err *e)
+{
+	a->older.gap_index = gap_index;
+	a->older.gap_us = a->ports->now_us(a->ports->ctx);
+	return err_set(e, ERR_CLOSED, "the target had a gap");
+}
+
+static void take_gap(void *arg, const Synod__Command__Batch *b)
+{
+	struct apply *a = arg;
+	struct tail_place place;
+
+	if (!b->is_behind_gap ||
+	    b->task_id != task_capture_id(apply_connection(a)))
+		return;
+	a->older.until_us = 0;
+	if (tail_place_read((struct bytes){b->tail.data, b->tail.len}, &place))
+		a->older.writer = place.writer;
+}
+
+int older_step(struct apply *a, struct err *e)
+{
+	const struct task_ports *p = a->ports;
+	struct older *o = &a->older;
+
+	if (!o->until_us || p->now_us(p->ctx) > o->until_us)
+		return 0;
+	while (o->until_us && o->looked < p->decided(p->ctx))
+		(void)p->batch(p->ctx, ++o->looked, take_gap, a);
+	return o->until_us ? 1 : open_behind(a, o->looked, e);
+}
+
+int older_take(struct apply *a, const struct task_entry *entry, struct err *e)
+{
+	return entry->is_own_gap && entry->index > a->older.gap_index
+		       ? open_behind(a, entry->index, e)
+		       : 0;
+}
