@@ -277,6 +277,7 @@ struct capture_past {
 	 * had taken over; 0: its rows do not say who wrote them. */
 	uint64_t writer;
 	bool is_again; /* a table still lacked an earlier tail */
+	bool is_told;  /* its stream tells all that was written there since */
 };
 
 /* Rows that a capture is to look up. */

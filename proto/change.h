@@ -60,8 +60,8 @@ enum change_op {
  * they were changed: HEAL behind a gap in the stream of a source that goes on,
  * so what it has and nobody changed since is newer; RESTORE behind a gap in
  * which the source became an older one or another, so what others have is.
- * LOST (LEVEL_TAIL) holds PUTs that the source told before, and lacks now: all
- * others have these versions, and the source has not seen them. */
+ * LOST (LEVEL_TAIL) holds changes that the source told before, and lacks now:
+ * all others have these versions, and the source has not seen them. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,

@@ -276,6 +276,8 @@ enum {
 	 * Else it may be a backup that somebody chose for these rows. */
 	LIMIT_TAIL_DELETES_S = 600,
 };
+/* Of a tail, told once more in one batch. Beyond: it is found by comparing. */
+#define LIMIT_LOST_BYTES (LIMIT_ENTRY_BYTES / 2)
 
 /* -- the ledger ------------------------------------------------------------ */
 enum {

@@ -10,8 +10,8 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 	const uint64_t bit = catalog_bit(source_id);
 	const uint64_t holders = t->others & t->table->sources;
 
-	if (!holders || !(t->table->targets & bit) || c->op != CHANGE_PUT ||
-	    hold_is_on(t)) {
+	if (!holders || !(t->table->targets & bit) ||
+	    (c->op != CHANGE_PUT && c->op != CHANGE_DELETE) || hold_is_on(t)) {
 		turn_emit(t, 0, (struct bytes){0});
 		return;
 	}
@@ -23,7 +23,9 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
 		.image = image_of(&t->m->image, c)};
 	struct row *r = verdict_load(t, c->key);
-	if (r->is_known) { /* that one is the head, or one behind it */
+	/* That one is the head, or one behind it; not where the version before
+	 * stands in this entry, too. */
+	if (r->is_known && r->index != t->w->index) {
 		r->has &= ~bit;
 		verdict_resend(t, r, bit);
 	} else {

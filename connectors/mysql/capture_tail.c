@@ -37,6 +37,7 @@ static int leave(struct capture_handle *h, struct position *p,
 		return error;
 	for (size_t i = 0; i < p->n; i++)
 		past->is_again |= p->tables[i].state == POSITION_REGAINING;
+	past->is_told = true;
 	my_gtid_advance(&b->shared, &p->gtids, &b->history);
 	my_gtid_copy(&p->gtids, &b->shared);
 	my_position_unplace(p);

@@ -53,7 +53,6 @@ static int leave(struct capture_handle *h, struct position *p,
 	    now.is_recovered || pg_gap_has_all(p, &now) ||
 	    !past->look_back(past->ctx, has_batch, &branch))
 		return 0;
-	past->writer = branch.xid;
 	for (size_t i = 0; i < p->n; i++)
 		past->is_again |= p->tables[i].heal == POSITION_REGAINING;
 	/* A slot that came along tells all that was written there since. */
@@ -61,8 +60,11 @@ static int leave(struct capture_handle *h, struct position *p,
 	int kind = pg_capture_look_gap(h, p, &now, &why);
 	if (kind < 0)
 		return err_set(e, kind, "%s", why.text);
-	if (kind != GAP_NONE)
+	past->is_told = kind == GAP_NONE;
+	if (!past->is_told) {
 		pg_position_rewind(p, 0);
+		past->writer = branch.xid;
+	}
 	error = pg_capture_heal_all(h, p, POSITION_REGAINING, e);
 	return error ? error : 1;
 }

@@ -40,6 +40,7 @@ synod_room(synod_task
     inventory.c
     spool.c
     tail.c
+    tail_again.c
     tail_find.c
     tail_judge.c
     task.c

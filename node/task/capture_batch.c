@@ -137,7 +137,8 @@ void capture_batch_propose(struct capture *c)
 void capture_batch_reset(struct capture *c, const struct value_buf *to,
 			 struct bytes tail)
 {
-	change_writer_clear(&c->writer);
+	if (tail.len == 0)
+		change_writer_clear(&c->writer);
 	launch(c, to, &tail);
 }
 

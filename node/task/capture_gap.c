@@ -103,8 +103,10 @@ static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
 					       .handle = c->handle,
 					       .position =
 						       capture_span(&c->tail)};
-	const struct tail_answer answer = {
-		.position = to, .tail = &told, .n_changes = &n};
+	const struct tail_answer answer = {.position = to,
+					   .tail = &told,
+					   .changes = &c->writer,
+					   .n_changes = &n};
 	int rc = tail_find(&question, &answer, e);
 	if (rc > 0) {
 		capture_batch_reset(c, to, capture_span(&told));
@@ -141,6 +143,7 @@ int capture_gap_leave(struct capture *c, struct err *e)
 {
 	struct value_buf to = {0};
 
+	change_writer_clear(&c->writer);
 	int rc = leave_tail(c, &to, e);
 	if (rc == 0)
 		rc = leave_all(c, &to, e);

@@ -127,7 +127,7 @@ int64_t capture_now(const struct capture *c);
 /* Seal what stands in writer and position behind tail, and propose it. */
 void capture_batch_propose(struct capture *c);
 /* From the ledger's position to this one: where to begin anew, empty: nowhere.
- * tail: Batch.tail. */
+ * tail: Batch.tail; with one, what stands in writer goes along. */
 void capture_batch_reset(struct capture *c, const struct value_buf *to,
 			 struct bytes tail);
 /* Again what a full queue refused. False: still full. */

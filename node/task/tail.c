@@ -69,6 +69,14 @@ void tail_note(struct tail *t, const struct change *c, unsigned what)
 	put_row(t, c, &(struct tail_row){.marks = marks | what});
 }
 
+void tail_note_echo(struct tail *t, const struct change_txn *txn)
+{
+	t->is_seen |=
+		t->is_sent && txn->kind == TXN_ECHO &&
+		task_connection(txn->task_id) == task_connection(t->spec->id) &&
+		txn->applied_index >= t->ends[0];
+}
+
 static void note_version(struct tail *t, const struct change *c,
 			 uint32_t ordinal)
 {
@@ -87,6 +95,7 @@ static void take_place(void *arg, const Synod__Command__Batch *b)
 	if (b->task_id != t->spec->id ||
 	    !tail_place_read((struct bytes){b->tail.data, b->tail.len}, place))
 		return;
+	t->is_sent |= t->n == 0 && b->changes.len;
 	t->ends[t->n++] = t->index;
 	t->is_known = !place->is_again;
 }
@@ -126,6 +135,7 @@ static void take_rows(void *arg, const Synod__Command__Batch *b)
 	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
 	while (change_next_txn(&r, &txn) > 0) {
 		const int what = meaning(t, is_own, txn.kind);
+		tail_note_echo(t, &txn);
 		t->is_cut |= is_own && txn.kind == TXN_PART;
 		while (what >= 0 && change_next(&r, &c) > 0) {
 			tail_note(t, &c, (unsigned)what);

@@ -30,12 +30,19 @@ struct tail_question {
 };
 struct tail_answer {
 	struct value_buf *position,
-		*tail;       /* of the batch that leaves the gap */
-	uint64_t *n_changes; /* that the source lacks */
+		*tail;                 /* of the batch that leaves the gap */
+	struct change_writer *changes; /* likewise; empty before */
+	uint64_t *n_changes;           /* that the source lacks */
 };
 /* As capture_leave_tail. */
 int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	      struct err *e);
+
+/* -- tail_again.c ---------------------------------------------------------- */
+/* The tail's changes as TXN_LOST, in their order, as far as they can be told
+ * once more; none where one batch does not hold them. */
+void tail_again(const struct tail_question *q, const struct tail_place *place,
+		struct change_writer *out);
 
 /* -- tail.c: which rows are in it ------------------------------------------ */
 struct tail;

@@ -144,6 +144,8 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	s.place.is_old = q->ports->wall_us(q->ports->ctx) - s.first_us >
 			 (int64_t)LIMIT_TAIL_DELETES_S * 1000 * 1000;
 	place_write(&s.place, out->tail);
+	if (past.is_told && !s.place.is_old)
+		tail_again(q, &s.place, out->changes);
 	*out->n_changes = s.n_changes;
 	return 1;
 }

@@ -35,6 +35,8 @@ struct tail {
 	uint64_t index; /* of the entry that was read last */
 	bool is_known;  /* else all rows count as lost */
 	bool is_polled; /* its own batches are known without the log */
+	bool is_sent;   /* the newest is told once more: tail_again */
+	bool is_seen;   /* and the source has it: no row has a rival */
 	bool is_cut;    /* the last of them ends within a transaction */
 };
 
@@ -43,6 +45,7 @@ struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 unsigned tail_table_marks(const struct tail *t, uint32_t table_id);
 /* what: ROW_LOST, ROW_REDONE, ROW_TOLD; 0: it gets to the source otherwise. */
 void tail_note(struct tail *t, const struct change *c, unsigned what);
+void tail_note_echo(struct tail *t, const struct change_txn *txn);
 /* What the other sides did since the log was read. */
 void tail_follow(struct tail *t);
 

@@ -42,7 +42,7 @@ static void add_rival(struct telling *x, const struct change *c)
 	const struct task_ports *p = x->tail->ports;
 
 	x->rival = tail_row_of(x->tail, c->table_id, c->key);
-	if (x->rival.index)
+	if (x->rival.index && !x->tail->is_seen)
 		(void)p->batch(p->ctx, x->rival.index, take_rival, x);
 }
 
@@ -173,7 +173,7 @@ static void take_txn(struct telling *x, struct change_reader *r,
 
 void tail_judge(struct tail *t, struct change_writer *w)
 {
-	const size_t most = LIMIT_ENTRY_BYTES / 2;
+	const size_t most = LIMIT_LOST_BYTES;
 	struct telling x = {.tail = t,
 			    .room = w->buf.len < most ? most - w->buf.len : 0};
 	struct change_reader r;
@@ -183,6 +183,7 @@ void tail_judge(struct tail *t, struct change_writer *w)
 	change_writer_init(&x.out);
 	change_reader_init(&r, (struct bytes){w->buf.data, w->buf.len});
 	while (change_next_txn(&r, &txn) > 0) {
+		tail_note_echo(t, &txn);
 		if (txn.kind == TXN_ECHO)
 			change_echo(&x.out, txn.task_id, txn.applied_index);
 		else

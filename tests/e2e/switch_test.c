@@ -438,6 +438,40 @@ static void test_postgres_numbers_clash(void **state)
 		      "IDENTITY (START 1000000001) PRIMARY KEY, n bigint)");
 }
 
+/* No row of these can be brought back alone. */
+static void test_mariadb_gets_its_tail_as_it_was_made(void **state)
+{
+	static const char tables[] =
+		"CREATE TABLE book (id bigint PRIMARY KEY, n bigint UNIQUE)";
+	struct campaign c = {.kind = KILLED};
+	struct stage *s = &c.rig.stage;
+
+	open_sides(&c, SIDE_MARIADB, SIDE_SQLITE);
+	rig_run_both(&c.rig, tables);
+	link_once(&c.rig.a,
+		  "CREATE TABLE page (book bigint, FOREIGN KEY (book) "
+		  "REFERENCES book (id) ON UPDATE CASCADE)");
+	define(&c);
+	link_once(&c.rig.a, "INSERT INTO book VALUES (1, 1), (2, 2), (3, 3); "
+			    "INSERT INTO page VALUES (3)");
+	acts_wait_number(s, &c.twins.standby, "SELECT count(*) FROM page", 1);
+	twins_cut(&c.twins);
+	link_once(&c.rig.a,
+		  "BEGIN; UPDATE book SET n = 9 WHERE id = 1; UPDATE "
+		  "book SET n = 1 WHERE id = 2; UPDATE book SET n = 2 "
+		  "WHERE id = 1; COMMIT; UPDATE book SET id = 7 WHERE "
+		  "id = 3");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	fail_over(&c, "INSERT INTO book VALUES (4, 4)");
+
+	stage_wait_logged(s, "gap_healed");
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	acts_wait_number(s, &c.rig.a, "SELECT sum(id * n) FROM book",
+			 1 * 2 + 2 * 1 + 7 * 3 + 4 * 4);
+	acts_wait_number(s, &c.rig.a, "SELECT book FROM page", 7);
+	end(&c);
+}
+
 static void test_mariadb_numbers_clash(void **state)
 {
 	numbers_clash(SIDE_MARIADB,
@@ -494,6 +528,7 @@ int main(void)
 		cmocka_unit_test(test_upgraded),
 		cmocka_unit_test(test_mariadb_tail_comes_back),
 		cmocka_unit_test(test_mariadb_numbers_clash),
+		cmocka_unit_test(test_mariadb_gets_its_tail_as_it_was_made),
 		cmocka_unit_test(test_mariadb_planned),
 		cmocka_unit_test(test_mariadb_killed),
 	};
