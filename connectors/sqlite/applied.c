@@ -131,7 +131,7 @@ static bool is_of_row(int rc, const char *text)
 static int run(struct writing *x, sqlite3_stmt *stmt, struct err *e)
 {
 	int rc = sqlite3_step(stmt);
-	const char *text = sqlite3_errmsg(x->h->db.conn);
+	const char *text = sqlite3_errmsg(x->h->db->conn);
 
 	if (rc == SQLITE_DONE || rc == SQLITE_ROW) {
 		(void)sqlite3_reset(stmt);
@@ -146,7 +146,7 @@ static int run(struct writing *x, sqlite3_stmt *stmt, struct err *e)
 		return 0;
 	}
 	struct err why = {0};
-	rc = sqlite_db_error(&x->h->db, rc, &why);
+	rc = sqlite_db_error(x->h->db, rc, &why);
 	(void)sqlite3_reset(stmt);
 	(void)err_copy(e, &why);
 	return rc == ERR_SCHEMA ? schema_error(x, e) : rc;
@@ -169,7 +169,7 @@ static int write_values(struct writing *x, enum statement_kind kind,
 		return 0;
 	rc = run(x, stmt, e);
 	if (rc == 0 && x->fate == APPLIED_DONE && kind != STATEMENT_PUT &&
-	    !c->is_early && sqlite3_changes(x->h->db.conn) == 0)
+	    !c->is_early && sqlite3_changes(x->h->db->conn) == 0)
 		refuse(x, APPLIED_BAD, "the row is not there");
 	return rc;
 }
@@ -272,7 +272,7 @@ static int look_up(struct writing *x, enum existing *out, struct err *e)
 	*out = EXISTING_ODD;
 	if (rc || bind_key(x, stmt, x->row->change.key, x->t->n + 1))
 		return rc;
-	rc = sqlite_db_step(&x->h->db, stmt, e);
+	rc = sqlite_db_step(x->h->db, stmt, e);
 	if (rc < 0)
 		return rc;
 	arena_clear(&x->h->row);

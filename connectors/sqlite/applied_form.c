@@ -23,8 +23,8 @@ static void learn(struct apply_handle *h, struct applied *t, uint32_t field)
 	struct sql s = {0};
 
 	sample_sql(t, field, &s);
-	if (sqlite_db_prepare(&h->db, s.text, &stmt, NULL) == 0)
-		while (f->lacks_form && sqlite_db_step(&h->db, stmt, NULL) == 1)
+	if (sqlite_db_prepare(h->db, s.text, &stmt, NULL) == 0)
+		while (f->lacks_form && sqlite_db_step(h->db, stmt, NULL) == 1)
 			sqlite_types_learn(f, stmt);
 	sqlite3_finalize(stmt);
 	sqlite_sql_free(&s);

@@ -81,8 +81,8 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 {
 	struct table table;
 	const Synod__Definition__Table *def = t->ct->table;
-	int rc = sqlite_table_read(&h->db, t->ct->side->table, &h->arena,
-				   &table, e);
+	int rc = sqlite_table_read(h->db, t->ct->side->table, &h->arena, &table,
+				   e);
 
 	if (rc == ERR_NOTFOUND)
 		return err_about(e,
@@ -94,8 +94,7 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 		return rc;
 	t->name = table.name;
 	t->has_rowid = table.has_rowid;
-	t->gives_numbers =
-		sqlite_numbers_of(&h->db, t->ct, &table, &t->numbers);
+	t->gives_numbers = sqlite_numbers_of(h->db, t->ct, &table, &t->numbers);
 	t->n = (uint32_t)def->n_fields;
 	t->fields = arena_alloc(&h->arena, t->n * sizeof(*t->fields));
 	t->is_unique = arena_alloc(&h->arena, t->n * sizeof(bool));
@@ -131,7 +130,7 @@ static int fenced(const struct apply_handle *h, struct err *e)
 	return err_set(e, ERR_FENCED,
 		       "%s: the checkpoint of task %u is another one than that "
 		       "of epoch %llu",
-		       h->db.options.path, h->task_id,
+		       h->db->options.path, h->task_id,
 		       (unsigned long long)h->epoch);
 }
 
@@ -141,7 +140,7 @@ static int take_checkpoint(struct apply_handle *h, uint64_t *applied_index,
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare(
-		&h->db,
+		h->db,
 		"INSERT INTO \"_synod_checkpoint\" VALUES (?1, ?2,"
 		" ?3, 0) ON CONFLICT(cluster, task) DO UPDATE"
 		" SET epoch = ?3 WHERE epoch <= ?3"
@@ -151,7 +150,7 @@ static int take_checkpoint(struct apply_handle *h, uint64_t *applied_index,
 	if (rc)
 		return rc;
 	(void)bind_task(h, stmt);
-	rc = sqlite_db_step(&h->db, stmt, e);
+	rc = sqlite_db_step(h->db, stmt, e);
 	if (rc == 1)
 		*applied_index = (uint64_t)sqlite3_column_int64(stmt, 0);
 	sqlite3_finalize(stmt);
@@ -168,7 +167,7 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 {
 	sqlite3_stmt *stmt = NULL;
 	bool is_older = true;
-	int rc = sqlite_db_prepare(&h->db,
+	int rc = sqlite_db_prepare(h->db,
 				   "SELECT epoch, applied_index FROM"
 				   " \"_synod_checkpoint\" WHERE cluster = ?1"
 				   " AND task = ?2",
@@ -178,7 +177,7 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 		return rc;
 	(void)sqlite3_bind_text(stmt, 1, h->target.cluster, -1, SQLITE_STATIC);
 	(void)sqlite3_bind_int64(stmt, 2, h->task_id);
-	rc = sqlite_db_step(&h->db, stmt, e);
+	rc = sqlite_db_step(h->db, stmt, e);
 	if (rc == 1) {
 		uint64_t epoch = (uint64_t)sqlite3_column_int64(stmt, 0);
 		uint64_t index = (uint64_t)sqlite3_column_int64(stmt, 1);
@@ -191,7 +190,7 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 		return rc;
 	return is_older ? err_set(e, ERR_NETWORK,
 				  "%s: an older copy was put back",
-				  h->db.options.path)
+				  h->db->options.path)
 			: fenced(h, e);
 }
 
@@ -203,16 +202,16 @@ static int move_checkpoint(struct apply_handle *h, const struct apply_group *g,
 	(void)bind_task(h, h->checkpoint);
 	(void)sqlite3_bind_int64(h->checkpoint, 4, (int64_t)g->from_index);
 	(void)sqlite3_bind_int64(h->checkpoint, 5, (int64_t)g->to_index);
-	int rc = sqlite_db_step(&h->db, h->checkpoint, e);
+	int rc = sqlite_db_step(h->db, h->checkpoint, e);
 	if (rc)
 		return rc;
-	return sqlite3_changes(h->db.conn) == 1 ? 0 : another(h, g, e);
+	return sqlite3_changes(h->db->conn) == 1 ? 0 : another(h, g, e);
 }
 
 static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 {
 	(void)sqlite3_bind_text(h->set_mark, 1, mark, -1, SQLITE_STATIC);
-	return sqlite_db_step(&h->db, h->set_mark, e);
+	return sqlite_db_step(h->db, h->set_mark, e);
 }
 
 /* -- opening ---------------------------------------------------------------
@@ -220,25 +219,25 @@ static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 static int set_up(struct apply_handle *h, uint64_t *applied_index,
 		  struct err *e)
 {
-	int rc = sqlite_db_begin(&h->db, e);
+	int rc = sqlite_db_begin(h->db, e);
 
 	if (rc == 0)
-		rc = sqlite_marks_create(&h->db, e);
+		rc = sqlite_marks_create(h->db, e);
 	if (rc == 0)
 		rc = take_checkpoint(h, applied_index, e);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
 		rc = open_table(h, &h->tables[i], e);
 	if (rc == 0)
-		rc = sqlite_db_commit(&h->db, e);
+		rc = sqlite_db_commit(h->db, e);
 	if (rc)
-		sqlite_db_rollback(&h->db);
+		sqlite_db_rollback(h->db);
 	return rc;
 }
 
 static int prepare_all(struct apply_handle *h, struct err *e)
 {
 	int rc = sqlite_db_prepare(
-		&h->db,
+		h->db,
 		"UPDATE \"_synod_checkpoint\" SET applied_index ="
 		" ?5 WHERE cluster = ?1 AND task = ?2 AND"
 		" epoch = ?3 AND applied_index IN (0, ?4)",
@@ -246,7 +245,7 @@ static int prepare_all(struct apply_handle *h, struct err *e)
 
 	if (rc == 0)
 		rc = sqlite_db_prepare(
-			&h->db, "UPDATE \"_synod_state\" SET applying = ?1",
+			h->db, "UPDATE \"_synod_state\" SET applying = ?1",
 			&h->set_mark, e);
 	return rc;
 }
@@ -272,19 +271,13 @@ int sqlite_apply_open(const struct apply_setup *setup,
 	h->keys = mem_zero(CHANGE_VALUES_MAX, sizeof(*h->keys));
 	h->statements = map_new();
 	sqlite_marks_name(&h->target, h->mark);
-	int rc = sqlite_db_open(&h->db, &setup->target, DB_WRITE, e);
-	if (rc == 0)
-		rc = sqlite_db_exec(&h->db,
-				    h->db.options.has_foreign_keys
-					    ? "PRAGMA synchronous=NORMAL;"
-					      "PRAGMA foreign_keys=ON"
-					    : "PRAGMA synchronous=NORMAL;"
-					      "PRAGMA foreign_keys=OFF",
-				    e);
+	int rc = sqlite_writer_join(&setup->target, &h->seat, &h->db, e);
 	if (rc == 0)
 		rc = set_up(h, &index, e);
 	if (rc == 0)
 		rc = prepare_all(h, e);
+	if (h->seat)
+		(void)sqlite_writer_give(h->seat, rc);
 	if (rc) {
 		sqlite_apply_close(h);
 		return rc;
@@ -298,13 +291,14 @@ void sqlite_apply_close(struct apply_handle *h)
 {
 	if (!h)
 		return;
-	if (h->statements)
+	if (h->seat) {
 		sqlite_statement_clear(h);
+		sqlite_writer_discard(h->seat, h->checkpoint);
+		sqlite_writer_discard(h->seat, h->set_mark);
+		sqlite_writer_discard(h->seat, h->newer);
+	}
+	sqlite_writer_leave(h->seat);
 	map_free(h->statements);
-	sqlite3_finalize(h->checkpoint);
-	sqlite3_finalize(h->set_mark);
-	sqlite3_finalize(h->newer);
-	sqlite_db_close(&h->db);
 	arena_free(&h->arena);
 	arena_free(&h->row);
 	free(h->tables);
@@ -315,7 +309,7 @@ void sqlite_apply_close(struct apply_handle *h)
 
 void sqlite_apply_interrupt(struct apply_handle *h)
 {
-	sqlite_db_interrupt(&h->db);
+	sqlite_writer_interrupt(h->seat);
 }
 
 /* -- writing ---------------------------------------------------------------
@@ -323,7 +317,7 @@ void sqlite_apply_interrupt(struct apply_handle *h)
 static int begin_group(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e)
 {
-	int rc = sqlite_db_begin(&h->db, e);
+	int rc = sqlite_db_begin(h->db, e);
 
 	if (rc == 0)
 		rc = move_checkpoint(h, g, e);
@@ -333,22 +327,20 @@ static int begin_group(struct apply_handle *h, const struct apply_group *g,
 		rc = sqlite_newer_mark(h, g, e);
 	if (rc == 0)
 		rc = set_mark(h, h->mark, e);
-	if (rc == 0 && h->db.options.has_foreign_keys)
-		rc = sqlite_db_exec(&h->db, "PRAGMA defer_foreign_keys=ON", e);
+	if (rc == 0 && h->db->options.has_foreign_keys)
+		rc = sqlite_db_exec(h->db, "PRAGMA defer_foreign_keys=ON", e);
 	return rc;
 }
 
-int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
-		       struct apply_rejects *rejects, struct err *e)
+static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
+			 struct apply_rejects *rejects, struct err *e)
 {
 	int rc = 0;
+	bool is_open = !sqlite3_get_autocommit(h->db->conn);
 
-	*rejects = (struct apply_rejects){0};
-	bool is_open = !sqlite3_get_autocommit(h->db.conn);
 	CHECK(is_open || !g->has_begun);
 	if (is_open && !g->has_begun) /* given up by the caller */
-		sqlite_db_rollback(&h->db);
-	sqlite_db_call(&h->db, 0);
+		sqlite_db_rollback(h->db);
 	if (!g->has_begun)
 		rc = begin_group(h, g, rejects, e);
 	if (rc == 0) {
@@ -358,20 +350,32 @@ int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (rc == 0)
 		rc = sqlite_group_write(h, g, rejects, e);
 	if (rc == 0 && g->goes_on) {
-		sqlite_db_let_in(&h->db);
+		sqlite_db_let_in(h->db);
 		return 0;
 	}
 	if (rc == 0)
 		rc = set_mark(h, "", e);
 	if (rc == 0)
-		rc = sqlite_db_commit(&h->db, e);
-	/* Others are let in before the disk has it. */
+		rc = sqlite_db_commit(h->db, e);
+	if (rc)
+		sqlite_db_rollback(h->db);
+	return rc;
+}
+
+int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
+		       struct apply_rejects *rejects, struct err *e)
+{
+	*rejects = (struct apply_rejects){0};
+	int rc = sqlite_writer_take(h->seat, 0, e);
 	if (rc == 0)
-		rc = sqlite_db_sync(&h->db, e);
+		rc = sqlite_writer_give(h->seat,
+					write_in_turn(h, g, rejects, e));
+	if (rc || g->goes_on)
+		return rc;
+	/* Others are let in before the disk has it. */
+	rc = sqlite_db_sync(h->db, e);
 	/* What was written to a file that lost its name is lost. */
 	if (rc == 0)
-		rc = sqlite_db_check(&h->db, e);
-	if (rc)
-		sqlite_db_rollback(&h->db);
-	return rc;
+		rc = sqlite_db_check(h->db, e);
+	return rc ? sqlite_writer_give(h->seat, rc) : 0;
 }

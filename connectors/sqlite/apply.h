@@ -12,9 +12,9 @@
  * each gives up its old ones for a moment (NULL, or a value that nobody has).
  * What then still fails is a reject, and everything is rolled back.
  *
- * A group of several calls keeps the transaction open between them. Rows are
- * tried again within their call only; foreign keys are looked at with the last
- * one, and the text alone says which is broken. */
+ * A group of several calls keeps the transaction, and its turn (writer.h),
+ * between them. Rows are tried again within their call only; foreign keys are
+ * looked at with the last one, and the text alone says which is broken. */
 #ifndef CONNECTORS_SQLITE_APPLY_H
 #define CONNECTORS_SQLITE_APPLY_H
 
@@ -23,6 +23,7 @@
 #include "connectors/refs.h"
 #include "connectors/sqlite/marks.h"
 #include "connectors/sqlite/types.h"
+#include "connectors/sqlite/writer.h"
 
 /* A foreign key that refers to a table by its key, or a part of it. */
 struct applied_reference {
@@ -54,7 +55,8 @@ struct applied {
 };
 
 struct apply_handle {
-	struct db db;
+	struct writer_seat *seat;
+	struct db *db; /* within a turn of the seat */
 	struct connector_target target;
 	char mark[MARKS_NAME_MAX];
 	uint32_t task_id;
@@ -77,6 +79,9 @@ struct apply_handle {
 	int64_t known, known_of;
 	bool may_mark;
 	sqlite3_stmt *newer;
+	/* What the last look at the numbers found: numbers.c. */
+	const struct applied *misnumbered;
+	int n_misnumbered;
 };
 
 /* What became of a row that was tried. */

@@ -23,8 +23,10 @@ static int take_lock(sqlite3_file *file, int at, int n, int flags)
 {
 	struct gate *g = gate_of(file);
 
-	/* And so it stays for as long as we have it open. */
-	g->is_wal = true;
+	/* And so it stays for as long as we have it open. Written once: who
+	 * syncs the file reads it outside of his turn (writer.h). */
+	if (!g->is_wal)
+		g->is_wal = true;
 	if (g->is_shut && at >= READ_LOCK)
 		return SQLITE_OK;
 	return g->real->xShmLock(file, at, n, flags);

@@ -61,7 +61,7 @@ static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
 	if (rc)
 		return rc;
 	/* A trigger of the target may end the whole transaction. */
-	bool is_over = sqlite3_get_autocommit(x->h->db.conn);
+	bool is_over = sqlite3_get_autocommit(x->h->db->conn);
 	if (fate == APPLIED_DONE) {
 		note(x, row, false);
 		bonds_done(x->bonds, row);
@@ -129,14 +129,14 @@ static int tell_again(struct group *x, const char *savepoint, struct err *e)
 	char sql[40];
 
 	snprintf(sql, sizeof sql, "ROLLBACK TO \"%s\"", savepoint);
-	int rc = sqlite_db_exec(&x->h->db, sql, e);
+	int rc = sqlite_db_exec(x->h->db, sql, e);
 	return rc ? rc : settle_tell_again(x->g, x->rejects, tell_row, x->h, e);
 }
 
 /* Rows that others stop, once those have let go of their unique values. */
 static int settle_yielding(struct group *x, struct err *e)
 {
-	int rc = sqlite_db_exec(&x->h->db, "SAVEPOINT \"whole\"", e);
+	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"whole\"", e);
 
 	for (size_t i = 0; rc == 0 && i < x->n_waiting; i++) {
 		rc = sqlite_applied_yield(x->h, &x->g->rows[x->waiting[i]], e);
@@ -150,7 +150,7 @@ static int settle_yielding(struct group *x, struct err *e)
 		rc = next_pass(x, true, e);
 	if (rc >= 0 && x->rejects->n)
 		return tell_again(x, "whole", e);
-	return rc < 0 ? rc : sqlite_db_exec(&x->h->db, "RELEASE \"whole\"", e);
+	return rc < 0 ? rc : sqlite_db_exec(x->h->db, "RELEASE \"whole\"", e);
 }
 
 static int settle(struct group *x, struct err *e)
@@ -169,7 +169,7 @@ static bool is_clean(struct group *x)
 {
 	int is_open = 0, unused = 0;
 
-	(void)sqlite3_db_status(x->h->db.conn, SQLITE_DBSTATUS_DEFERRED_FKS,
+	(void)sqlite3_db_status(x->h->db->conn, SQLITE_DBSTATUS_DEFERRED_FKS,
 				&is_open, &unused, 0);
 	return !is_open;
 }
@@ -195,7 +195,7 @@ static int replay(struct group *x, const struct step *s, struct err *e)
  * 1: clean; 0: it never becomes so, and nothing is done. */
 static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 {
-	int rc = sqlite_db_exec(&x->h->db, "SAVEPOINT \"one\"", e);
+	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"one\"", e);
 	size_t i = first;
 	bool is_done = false;
 
@@ -212,9 +212,9 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 	if (rc)
 		return rc;
 	if (!is_done)
-		rc = sqlite_db_exec(&x->h->db, "ROLLBACK TO \"one\"", e);
+		rc = sqlite_db_exec(x->h->db, "ROLLBACK TO \"one\"", e);
 	if (rc == 0)
-		rc = sqlite_db_exec(&x->h->db, "RELEASE \"one\"", e);
+		rc = sqlite_db_exec(x->h->db, "RELEASE \"one\"", e);
 	*end = i;
 	return rc ? rc : is_done;
 }
@@ -225,7 +225,7 @@ static int hunt(struct group *x, struct err *e)
 {
 	int64_t end_us = sqlite_db_now_us() + HUNT_US;
 	size_t n_bad = 0, end = 0;
-	int rc = sqlite_db_exec(&x->h->db, "ROLLBACK TO \"rows\"", e);
+	int rc = sqlite_db_exec(x->h->db, "ROLLBACK TO \"rows\"", e);
 
 	for (size_t i = 0; rc == 0 && i < x->n_steps; i = end) {
 		rc = replay_run(x, i, &end, e);
@@ -285,7 +285,7 @@ static int find_orphans(struct group *x, struct err *e)
 		.code = ERR_DATA,
 		.text = "FOREIGN KEY constraint failed: the row that it refers "
 			"to is not there, or others still refer to it"};
-	int rc = sqlite_db_exec(&x->h->db, "ROLLBACK TO \"rows\"", e);
+	int rc = sqlite_db_exec(x->h->db, "ROLLBACK TO \"rows\"", e);
 
 	if (rc == 0)
 		rc = sqlite_orphans_find(x->h, x->g, x->rejects, e);
@@ -311,14 +311,14 @@ static int find_orphans(struct group *x, struct err *e)
 static int name_orphan(struct group *x, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(&x->h->db,
+	int rc = sqlite_db_prepare(x->h->db,
 				   "SELECT \"table\", rowid, parent"
 				   " FROM pragma_foreign_key_check LIMIT 1",
 				   &stmt, e);
 
 	if (rc)
 		return rc;
-	rc = sqlite_db_step(&x->h->db, stmt, e);
+	rc = sqlite_db_step(x->h->db, stmt, e);
 	if (rc > 0)
 		rc = err_set(
 			e, ERR_DATA,
@@ -341,7 +341,7 @@ static int write_piece(struct group *x, struct err *e)
 {
 	int rc = 0;
 
-	if (x->g->is_checked && x->h->db.options.has_foreign_keys)
+	if (x->g->is_checked && x->h->db->options.has_foreign_keys)
 		rc = sqlite_orphans_find(x->h, x->g, x->rejects, e);
 	if (rc || x->rejects->n)
 		return rc;
@@ -355,7 +355,7 @@ static int write_piece(struct group *x, struct err *e)
 
 static int write_all(struct group *x, struct err *e)
 {
-	int rc = sqlite_db_exec(&x->h->db, "SAVEPOINT \"rows\"", e);
+	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"rows\"", e);
 
 	if (rc == 0)
 		rc = first_pass(x, e);
@@ -364,7 +364,7 @@ static int write_all(struct group *x, struct err *e)
 	if (rc == 0 && x->rejects->n == 0 && !is_clean(x))
 		rc = find_orphans(x, e);
 	if (rc == 0)
-		rc = sqlite_db_exec(&x->h->db, "RELEASE \"rows\"", e);
+		rc = sqlite_db_exec(x->h->db, "RELEASE \"rows\"", e);
 	return rc;
 }
 

@@ -66,7 +66,7 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 		return 0;
 	/* Without a name it refers to the primary key, in its order. */
 	rc = sqlite_db_prepare(
-		&h->db,
+		h->db,
 		"SELECT m.name, f.seq, f.\"from\", coalesce(f.\"to\", (SELECT "
 		"name FROM pragma_table_info(?1) WHERE pk = f.seq + 1)), "
 		"count(*) OVER () FROM sqlite_schema m, "
@@ -76,7 +76,7 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 	if (rc)
 		return rc;
 	sqlite3_bind_text(stmt, 1, t->ct->side->table, -1, SQLITE_STATIC);
-	while ((rc = sqlite_db_step(&h->db, stmt, e)) == 1)
+	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
 		take_column(h, t, stmt);
 	sqlite3_finalize(stmt);
 	if (rc < 0)

@@ -21,7 +21,7 @@ static int find_capture(struct apply_handle *h, struct err *e)
 
 	if (h->capture.id || !h->may_mark)
 		return 0;
-	int rc = sqlite_marks_find(&h->db, &h->target, &h->capture, &none);
+	int rc = sqlite_marks_find(h->db, &h->target, &h->capture, &none);
 	return rc == ERR_NOTFOUND || rc == 0 ? 0
 					     : err_set(e, rc, "%s", none.text);
 }
@@ -63,7 +63,7 @@ static int prepare(struct apply_handle *h, struct err *e)
 		       "%d NOT IN (%d, %d)",
 		       (long long)h->capture.id, TRIGGERS_OPS, TRIGGERS_ECHO,
 		       TRIGGERS_MARK);
-	int rc = sqlite_db_prepare(&h->db, s.text, &h->newer, e);
+	int rc = sqlite_db_prepare(h->db, s.text, &h->newer, e);
 	sqlite_sql_free(&s);
 	return rc;
 }
@@ -131,7 +131,7 @@ static int look(struct apply_handle *h, const struct apply_group *g,
 	if (rc)
 		return rc;
 	(void)sqlite3_bind_int64(h->newer, 1, h->known);
-	for (int n = 0; (rc = sqlite_db_step(&h->db, h->newer, e)) == 1; n++) {
+	for (int n = 0; (rc = sqlite_db_step(h->db, h->newer, e)) == 1; n++) {
 		uint32_t id = (uint32_t)sqlite3_column_int64(h->newer, 0);
 		const struct applied *t = sqlite_applied_table(h, id);
 
@@ -178,17 +178,17 @@ int sqlite_newer_mark(struct apply_handle *h, const struct apply_group *g,
 		       "%d AND tab = %u",
 		       (long long)h->capture.id, (long long)h->capture.id,
 		       TRIGGERS_ECHO, h->task_id);
-	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
+	int rc = sqlite_db_prepare(h->db, s.text, &stmt, e);
 	sqlite_sql_free(&s);
 	if (rc)
 		return rc;
 	(void)sqlite3_bind_blob(stmt, 1, g->mark.data, (int)g->mark.len,
 				SQLITE_STATIC);
-	rc = sqlite_db_step(&h->db, stmt, e);
+	rc = sqlite_db_step(h->db, stmt, e);
 	sqlite3_finalize(stmt);
-	if (rc == 0 && sqlite3_changes(h->db.conn) != 1)
+	if (rc == 0 && sqlite3_changes(h->db->conn) != 1)
 		rc = err_set(e, ERR_BUSY,
 			     "%s: our checkpoint left no record of itself",
-			     h->db.options.path);
+			     h->db->options.path);
 	return rc;
 }

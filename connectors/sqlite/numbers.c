@@ -80,14 +80,14 @@ static int pass(struct apply_handle *h, struct applied *t, uint64_t number,
 {
 	struct sql sql = {0};
 	int64_t last = 0;
-	int rc = last_of(&h->db, t->name, &last, e);
+	int rc = last_of(h->db, t->name, &last, e);
 
 	t->passed = (uint64_t)last + 1;
 	if (rc || number < t->passed)
 		return rc;
 	t->passed = next;
 	move_on(&sql, t->name, next - 1);
-	rc = sqlite_db_exec(&h->db, sql.text, e);
+	rc = sqlite_db_exec(h->db, sql.text, e);
 	sqlite_sql_free(&sql);
 	return rc;
 }
@@ -114,21 +114,41 @@ int sqlite_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 	return rc;
 }
 
-int sqlite_apply_numbers(struct apply_handle *h, struct err *e)
+static int look_at_all(struct apply_handle *h, struct err *e)
 {
-	const struct applied *first = NULL;
-	int n = 0;
-
+	h->n_misnumbered = 0;
 	for (size_t i = 0; i < h->n_tables; i++) {
 		const struct applied *t = &h->tables[i];
 		int rc = t->gives_numbers
-				 ? sqlite_numbers_look(&h->db, &t->numbers,
+				 ? sqlite_numbers_look(h->db, &t->numbers,
 						       t->name, NULL, e)
 				 : 0;
 		if (rc < 0)
 			return rc;
-		if (rc > 0 && n++ == 0)
-			first = t;
+		if (rc > 0 && h->n_misnumbered++ == 0)
+			h->misnumbered = t;
 	}
-	return first ? numbers_tell(first->name, NUMBERS_TEXT, n, e) : 0;
+	return 0;
+}
+
+/* A task that has nothing to write does not fail for the long transaction of
+ * another one: what it found last holds until it can look again. */
+int sqlite_apply_numbers(struct apply_handle *h, struct err *e)
+{
+	enum { TURN_MS = 100 };
+	struct err why = {0};
+	bool gives_any = false;
+
+	for (size_t i = 0; i < h->n_tables; i++)
+		gives_any |= h->tables[i].gives_numbers;
+	if (!gives_any)
+		return 0;
+	int rc = sqlite_writer_take(h->seat, TURN_MS, &why);
+	if (rc == ERR_CLOSED)
+		return err_set(e, rc, "%s", why.text);
+	rc = rc ? 0 : sqlite_writer_give(h->seat, look_at_all(h, e));
+	if (rc || h->n_misnumbered == 0)
+		return rc;
+	return numbers_tell(h->misnumbered->name, NUMBERS_TEXT,
+			    h->n_misnumbered, e);
 }

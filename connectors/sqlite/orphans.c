@@ -9,12 +9,12 @@
 static int read_table(struct apply_handle *h, const struct connector_table *of,
 		      struct references *out, struct err *e)
 {
-	const struct foreign_plan plan = {&h->db, h->setup_tables, h->n_tables};
+	const struct foreign_plan plan = {h->db, h->setup_tables, h->n_tables};
 	struct table table;
 	int rc = sqlite_foreign_read(&plan, of, out, e);
 
 	if (rc == 0)
-		rc = sqlite_table_read(&h->db, of->side->table, &h->arena,
+		rc = sqlite_table_read(h->db, of->side->table, &h->arena,
 				       &table, e);
 	if (rc == 0)
 		sqlite_foreign_unique(&table, of, out);
@@ -54,7 +54,7 @@ static int prepare(struct apply_handle *h, const struct refs_key *key,
 		sqlite_sql_name(&s, key->columns[i]);
 		sqlite_sql_add(&s, " = ?%zu", i + 1);
 	}
-	int rc = sqlite_db_prepare(&h->db, s.text, out, e);
+	int rc = sqlite_db_prepare(h->db, s.text, out, e);
 	sqlite_sql_free(&s);
 	return rc;
 }
@@ -82,7 +82,7 @@ static int find(void *ctx, const struct refs_key *key, struct refs_parent *list,
 					stmt, (int)j + 1, &t->fields[field],
 					&list[i].row->values[field], &why) != 0;
 		}
-		rc = sqlite_db_step(&h->db, stmt, e);
+		rc = sqlite_db_step(h->db, stmt, e);
 		list[i].is_there |= rc == 1;
 		(void)sqlite3_reset(stmt);
 	}
@@ -103,8 +103,8 @@ static int is_there(void *ctx, const struct apply_row *row, struct err *e)
 	return rc ? rc : is_there;
 }
 
-int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
-		       size_t n, struct refs *r, struct err *e)
+static int refer(struct apply_handle *h, const struct apply_row *rows, size_t n,
+		 struct refs *r, struct err *e)
 {
 	int rc = sqlite_orphans_read(h, e);
 	const struct refs_ask ask = {
@@ -113,12 +113,20 @@ int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 	return rc ? rc : refs_look(r, &ask, rows, n, e);
 }
 
-int sqlite_apply_is_referred(struct apply_handle *h,
-			     const struct connector_table *t, struct err *e)
+int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
+		       size_t n, struct refs *r, struct err *e)
+{
+	int rc = sqlite_writer_take(h->seat, 0, e);
+
+	return rc ? rc : sqlite_writer_give(h->seat, refer(h, rows, n, r, e));
+}
+
+static int is_referred(struct apply_handle *h, const struct connector_table *t,
+		       struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare(
-		&h->db,
+		h->db,
 		"SELECT 1 FROM sqlite_master m, "
 		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
 		"f.\"table\" = ?1 COLLATE NOCASE LIMIT 1",
@@ -127,9 +135,17 @@ int sqlite_apply_is_referred(struct apply_handle *h,
 	if (rc)
 		return rc;
 	(void)sqlite3_bind_text(stmt, 1, t->side->table, -1, SQLITE_STATIC);
-	rc = sqlite_db_step(&h->db, stmt, e);
+	rc = sqlite_db_step(h->db, stmt, e);
 	sqlite3_finalize(stmt);
 	return rc;
+}
+
+int sqlite_apply_is_referred(struct apply_handle *h,
+			     const struct connector_table *t, struct err *e)
+{
+	int rc = sqlite_writer_take(h->seat, 0, e);
+
+	return rc ? rc : sqlite_writer_give(h->seat, is_referred(h, t, e));
 }
 
 int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
@@ -137,7 +153,7 @@ int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
 {
 	size_t *order = mem_zero(g->n + 1, sizeof(*order));
 	struct refs *r = refs_new();
-	int rc = sqlite_apply_refer(h, g->rows, g->n, r, e);
+	int rc = refer(h, g->rows, g->n, r, e);
 	bool has_all = rc || refs_ready(r, order) == g->n;
 
 	for (size_t i = 0; i < g->n && !has_all; i++) {

@@ -74,12 +74,12 @@ int sqlite_find_rival(void *ctx, const struct refs_key *key,
 	    !refs_name(key, key->fields, row->values, row->change.n_values))
 		return 0;
 	build(&s, t, key);
-	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
+	int rc = sqlite_db_prepare(h->db, s.text, &stmt, e);
 	sqlite_sql_free(&s);
 	if (rc)
 		return rc;
 	if (bind(stmt, t, key, row) == 0)
-		rc = sqlite_db_step(&h->db, stmt, e);
+		rc = sqlite_db_step(h->db, stmt, e);
 	if (rc == 1)
 		keep(h, t, stmt, out);
 	sqlite3_finalize(stmt);

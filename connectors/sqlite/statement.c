@@ -22,7 +22,7 @@ int sqlite_statement_get(struct apply_handle *h, struct bytes key,
 
 	if (map_count(h->statements) >= STATEMENTS_MAX)
 		sqlite_statement_clear(h);
-	int rc = sqlite_db_prepare(&h->db, sql, &stmt, e);
+	int rc = sqlite_db_prepare(h->db, sql, &stmt, e);
 	if (rc)
 		return rc;
 	map_put(h->statements, key,
@@ -40,7 +40,7 @@ void sqlite_statement_clear(struct apply_handle *h)
 		sqlite3_stmt *stmt = NULL;
 
 		memcpy(&stmt, value.data, sizeof(stmt));
-		sqlite3_finalize(stmt);
+		sqlite_writer_discard(h->seat, stmt);
 		map_delete(h->statements, key);
 	}
 }

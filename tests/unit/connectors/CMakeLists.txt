@@ -20,6 +20,8 @@ synod_test(connectors.sqlite_check LABELS unit threads
   SOURCES sqlite_check_test.c NEEDS test_sqlite_fixture)
 synod_test(connectors.sqlite_gate LABELS unit threads
   SOURCES sqlite_gate_test.c NEEDS test_sqlite_fixture)
+synod_test(connectors.sqlite_writer LABELS unit threads
+  SOURCES sqlite_writer_test.c NEEDS test_sqlite_fixture)
 
 # MariaDB, MySQL and PostgreSQL: what needs no server.
 synod_test(connectors.binlog LABELS unit
