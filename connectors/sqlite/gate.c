@@ -11,6 +11,9 @@ enum {
 	/* Whoever waited gets his turn: so much of the time that it was shut it
 	 * stays open. */
 	TURN_PART = 4,
+	/* Two looks that find it shut by another within this time have seen one
+	 * transaction. */
+	SEEN_US = 20 * 1000,
 };
 
 /* methods is its first member. */
@@ -70,16 +73,44 @@ static void unlock(const struct gate *g, int at, int n)
 				SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
 }
 
+/* Only a gate keeps the last of them from being shared for more than a moment.
+ * The pause behind that one is the application's, too. */
+static void note_other(struct gate *g, int64_t now_us)
+{
+	const int at = READ_LOCK + N_READ_LOCKS - 1;
+
+	if (g->real->xShmLock(g->file, at, 1,
+			      SQLITE_SHM_LOCK | SQLITE_SHM_SHARED) ==
+	    SQLITE_OK) {
+		(void)g->real->xShmLock(g->file, at, 1,
+					SQLITE_SHM_UNLOCK | SQLITE_SHM_SHARED);
+		return;
+	}
+	if (now_us - g->other_us > SEEN_US)
+		g->other_from_us = now_us;
+	if (now_us - g->other_from_us > LATE_US)
+		g->other_from_us = now_us - LATE_US;
+	g->other_us = now_us;
+}
+
+static bool is_pause(int64_t shut_us, int64_t given_us, int64_t now_us)
+{
+	return now_us - given_us < (given_us - shut_us) / TURN_PART;
+}
+
 bool sqlite_gate_take(struct gate *g)
 {
 	int64_t now_us = sqlite_db_now_us();
 
 	if (!g->is_wal || g->is_shut)
 		return true;
-	if (now_us - g->given_us < (g->given_us - g->shut_us) / TURN_PART)
+	if (is_pause(g->shut_us, g->given_us, now_us))
 		return false;
-	if (!lock(g, READ_LOCK, N_READ_LOCKS))
+	if (is_pause(g->other_from_us, g->other_us, now_us) ||
+	    !lock(g, READ_LOCK, N_READ_LOCKS)) {
+		note_other(g, now_us);
 		return false;
+	}
 	/* A writer that begins the WAL anew is without a reader's lock for a
 	 * moment (walRestartLog): it would wait for ours, and we for it. */
 	if (!lock(g, WRITE_LOCK, 1)) {

@@ -11,6 +11,9 @@
  * reads meanwhile is covered by the same locks.
  * (sqlite.org/walformat.html, 2.3; walTryBeginRead in wal.c.)
  *
+ * Behind a transaction it stays open for a part of the time that it was shut,
+ * whichever of our connections and processes had shut it.
+ *
  * With a rollback journal it is the RESERVED lock that refuses them. Our
  * connection takes the EXCLUSIVE one in its place, which it only gets while
  * nobody reads, and for which others wait.
@@ -31,6 +34,8 @@ struct gate {
 	bool is_wal; /* as of the last time that the connection read */
 	bool is_shut;
 	int64_t shut_us, given_us;
+	/* Another connection of ours was seen to have it shut: since, last. */
+	int64_t other_from_us, other_us;
 };
 
 /* The connection is closed before g goes. */

@@ -150,6 +150,31 @@ static void test_gate_stays_open_beside_a_writer(void **state)
 	close_db(&f, &db);
 }
 
+/* Else our processes would hand it to each other, and nobody else got in. */
+static void test_gate_stays_open_behind_another_one_of_ours(void **state)
+{
+	struct fixture f;
+	struct db db, other;
+	struct err e = {0};
+
+	open_db(&f, &db);
+	assert_int_equal(sqlite_db_open(&other, &f.target, DB_WRITE, &e), 0);
+	fixture_exec(&f, "BEGIN; SELECT n FROM a");
+	assert_false(sqlite_gate_take(&db.gate));
+	assert_int_equal(db.gate.other_us, 0);
+	fixture_exec(&f, "COMMIT");
+
+	assert_true(sqlite_gate_take(&other.gate));
+	assert_false(sqlite_gate_take(&db.gate));
+	db.gate.other_from_us -= INT64_C(3600) * 1000 * 1000; /* for an hour */
+	sqlite_gate_give(&other.gate);
+
+	assert_false(sqlite_gate_take(&db.gate));
+	fixture_exec(&f, "UPDATE a SET n = 1");
+	sqlite_db_close(&other);
+	close_db(&f, &db);
+}
+
 /* -- with a rollback journal ----------------------------------------------- */
 static const char journaled[] = "PRAGMA journal_mode=DELETE;"
 				"CREATE TABLE a(id INTEGER PRIMARY KEY, n INT)";
@@ -202,6 +227,8 @@ int main(void)
 		cmocka_unit_test(test_gate_waits_for_nobody_for_ever),
 		cmocka_unit_test(test_gate_lets_in_before_the_end),
 		cmocka_unit_test(test_gate_stays_open_beside_a_writer),
+		cmocka_unit_test(
+			test_gate_stays_open_behind_another_one_of_ours),
 		cmocka_unit_test(test_gate_reserves_nothing_beside_a_reader),
 		cmocka_unit_test(test_a_file_that_is_only_read_keeps_its_mode),
 	};
