@@ -154,6 +154,7 @@ int sqlite_capture_open(const struct capture_setup *setup,
 		rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
 		rc = set_up(h, e);
+	sqlite_listing_clear(&h->triggers.listing);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	if (rc)

@@ -9,6 +9,7 @@
 #include "connectors/sqlite/capture.h"
 #include "connectors/sqlite/check.h"
 #include "connectors/sqlite/foreign.h"
+#include "connectors/sqlite/listing.h"
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/reader.h"
 #include "connectors/ties.h"
@@ -56,26 +57,23 @@ static void describe_column(const struct table_column *c,
 		.preset = c->preset};
 }
 
-static int describe_ties(struct db *db, struct connector_schema *out,
-			 struct err *e)
+/* One that is not listed is newer than the listing. */
+static int describe_ties(struct db *db, struct listing *tables,
+			 struct connector_schema *out, struct err *e)
 {
-	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(db,
-				   "SELECT sql FROM sqlite_schema WHERE type = "
-				   "'table' AND name = ?1",
-				   &stmt, e);
+	struct listed table;
 
-	if (rc)
-		return rc;
-	(void)sqlite3_bind_text(stmt, 1, out->table, -1, SQLITE_STATIC);
-	while ((rc = sqlite_db_step(db, stmt, e)) == 1)
-		ties_read(out, (const char *)sqlite3_column_text(stmt, 0));
-	sqlite3_finalize(stmt);
+	if (!sqlite_listing_find(tables, out->table, &table))
+		sqlite_listing_clear(tables);
+	int rc = sqlite_listing_read(tables, db, "table", e);
+	if (rc == 0 && sqlite_listing_find(tables, out->table, &table))
+		ties_read(out, table.sql);
 	return rc;
 }
 
-static int describe_in(struct db *db, struct connector_look *l,
-		       struct arena *arena, struct err *e)
+static int describe_in(struct db *db, struct listing *tables,
+		       struct connector_look *l, struct arena *arena,
+		       struct err *e)
 {
 	struct table table;
 	int rc = sqlite_table_read(db, l->name, arena, &table, e);
@@ -93,7 +91,7 @@ static int describe_in(struct db *db, struct connector_look *l,
 		schema.columns[i].is_counted = schema.columns[i].is_key &&
 					       sqlite_numbers_are(db, &table);
 	}
-	rc = describe_ties(db, &schema, e);
+	rc = describe_ties(db, tables, &schema, e);
 	if (rc == 0 && l->wants_keys)
 		rc = sqlite_foreign_describe(db, &table, arena, &schema, e);
 	l->schema = schema;
@@ -110,7 +108,9 @@ static int describe(const struct connector_target *t, const char *name,
 	if (rc)
 		return rc;
 	struct connector_look look = {.name = name};
-	rc = describe_in(&db, &look, arena, e);
+	struct listing listing = {0};
+	rc = describe_in(&db, &listing, &look, arena, e);
+	sqlite_listing_clear(&listing);
 	if (rc == 0)
 		*out = look.schema;
 	sqlite_db_close(&db);
@@ -126,14 +126,16 @@ static int describe_all(const struct connector_target *t,
 
 	if (rc)
 		return rc;
+	struct listing listing = {0};
 	for (size_t i = 0; i < n && !rc; i++) {
 		struct err why = {0};
 		sqlite_db_call(&db, 0);
-		describe_in(&db, &looks[i], arena, &why);
+		describe_in(&db, &listing, &looks[i], arena, &why);
 		rc = connector_looked(&looks[i], arena, &why);
 		if (rc)
 			*e = why;
 	}
+	sqlite_listing_clear(&listing);
 	sqlite_db_close(&db);
 	return rc;
 }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "connectors/sqlite/triggers_text.h"
 
@@ -136,39 +137,17 @@ static size_t count_events(const struct triggers_text *x)
 	return n;
 }
 
-/* Triggers of ours on this table whose names end like this. */
-static int count(const struct triggers *g, const struct connector_table *ct,
-		 const struct table *table, const char *end, int64_t *out)
-{
-	struct sql s = {0};
-	char glob[NAME_MAX_BYTES];
-
-	(void)snprintf(glob, sizeof(glob), "_synod_%lld_t%u_%s",
-		       (long long)g->id, ct->table->id, end);
-	sqlite_sql_add(
-		&s, "SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'"
-		    " AND name GLOB ");
-	sqlite_sql_literal(&s, glob);
-	sqlite_sql_add(&s, " AND tbl_name = ");
-	sqlite_sql_literal(&s, table->name);
-	sqlite_sql_add(&s, " COLLATE NOCASE");
-	int rc = number(g, &s, out, NULL);
-	sqlite_sql_free(&s);
-	return rc;
-}
-
 /* Does each trigger say what we made it say? SQLite writes a column's new name
  * into it: of two that changed names it would record the one for the other. */
-static int count_same(const struct triggers *g,
-		      const struct connector_table *ct,
-		      const struct triggers_text *x, int64_t *out)
+static bool are_same(const struct triggers *g, const struct connector_table *ct,
+		     const struct triggers_text *x)
 {
-	struct sql s = {0}, text = {0};
+	struct sql text = {0};
+	struct listed found;
 	char name[NAME_MAX_BYTES];
+	bool are = true;
 
-	sqlite_sql_add(&s, "SELECT count(*) FROM sqlite_schema WHERE type = "
-			   "'trigger' AND sql IN (''");
-	for (size_t i = 0; i < TRIGGERS_EVENT__N; i++) {
+	for (size_t i = 0; are && i < TRIGGERS_EVENT__N; i++) {
 		if (!x->event[i].len)
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
@@ -176,42 +155,47 @@ static int count_same(const struct triggers *g,
 		sqlite_sql_add(&text, "CREATE TRIGGER ");
 		sqlite_sql_name(&text, name);
 		sqlite_sql_add(&text, "%s", x->event[i].text);
-		sqlite_sql_add(&s, ", ");
-		sqlite_sql_literal(&s, text.text);
+		are = sqlite_listing_find(&g->listing, name, &found) &&
+		      strcmp(found.sql, text.text) == 0;
 	}
-	sqlite_sql_add(&s, ")");
-	int rc = number(g, &s, out, NULL);
 	sqlite_sql_free(&text);
-	sqlite_sql_free(&s);
-	return rc;
+	return are;
 }
 
-static int look(const struct triggers *g, const struct connector_table *ct,
-		const struct table *table, const struct triggers_text *x,
-		enum triggers_state *state)
+static bool is_after(struct bytes name)
 {
-	int64_t n_whole = 0, n_all = 0, n_after = 0, n_same = 0;
-	char end[16];
+	const uint8_t *end = name.data + name.len - 3;
 
-	(void)snprintf(end, sizeof(end), "%08x_*", x->hash);
-	int rc = count(g, ct, table, end, &n_whole);
-	if (rc == 0)
-		rc = count(g, ct, table, "*", &n_all);
-	if (rc == 0)
-		rc = count(g, ct, table, "*_a[iud]", &n_after);
-	if (rc == 0)
-		rc = count_same(g, ct, x, &n_same);
-	if (rc)
-		return rc;
-	if ((size_t)n_whole == count_events(x) && n_all == n_whole)
-		*state = n_same == n_whole ? TRIGGERS_WHOLE : TRIGGERS_LOST;
-	else
-		*state = n_after == 3 ? TRIGGERS_OLDER : TRIGGERS_LOST;
-	return 0;
+	return memcmp(end, "_a", 2) == 0 && strchr("iud", end[2]);
 }
 
-int sqlite_triggers_look(const struct triggers *g,
-			 const struct connector_table *ct,
+static enum triggers_state look(const struct triggers *g,
+				const struct connector_table *ct,
+				const struct table *table,
+				const struct triggers_text *x)
+{
+	size_t n_whole = 0, n_all = 0, n_after = 0;
+	char begin[NAME_MAX_BYTES], hash[16];
+	struct listed at = {0};
+
+	size_t len = (size_t)snprintf(begin, sizeof(begin), "_synod_%lld_t%u_",
+				      (long long)g->id, ct->table->id);
+	size_t hash_len =
+		(size_t)snprintf(hash, sizeof(hash), "%08x_", x->hash);
+	while (sqlite_listing_next(&g->listing, begin, &at)) {
+		if (strcasecmp(at.table, table->name) != 0)
+			continue;
+		n_all++;
+		n_after += is_after(at.name);
+		n_whole += at.name.len >= len + hash_len &&
+			   memcmp(at.name.data + len, hash, hash_len) == 0;
+	}
+	if (n_whole == count_events(x) && n_all == n_whole)
+		return are_same(g, ct, x) ? TRIGGERS_WHOLE : TRIGGERS_LOST;
+	return n_after == 3 ? TRIGGERS_OLDER : TRIGGERS_LOST;
+}
+
+int sqlite_triggers_look(struct triggers *g, const struct connector_table *ct,
 			 const struct table *table, enum triggers_state *state,
 			 struct err *e)
 {
@@ -225,12 +209,13 @@ int sqlite_triggers_look(const struct triggers *g,
 		*state = TRIGGERS_ABSENT;
 		return 0;
 	}
+	rc = sqlite_listing_read(&g->listing, g->db, "trigger", e);
+	if (rc)
+		return rc;
 	sqlite_triggers_text(&x, g, ct, table);
-	rc = look(g, ct, table, &x, state);
+	*state = look(g, ct, table, &x);
 	sqlite_triggers_text_free(&x);
-	return rc ? err_set(e, rc, "cannot read the triggers of \"%.128s\"",
-			    table->name)
-		  : 0;
+	return 0;
 }
 
 /* DROP TRIGGER for those that a query names. */

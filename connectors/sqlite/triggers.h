@@ -35,6 +35,7 @@
 #ifndef CONNECTORS_SQLITE_TRIGGERS_H
 #define CONNECTORS_SQLITE_TRIGGERS_H
 
+#include "connectors/sqlite/listing.h"
 #include "connectors/sqlite/marks.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/table.h"
@@ -62,6 +63,9 @@ struct triggers {
 	struct db *db;
 	const struct connector_target *target;
 	int64_t id; /* of the capture */
+	/* Those of the file, as the first look found them. The caller clears it
+	 * where others may have changed them, and at the end. */
+	struct listing listing;
 };
 
 enum triggers_state {
@@ -78,8 +82,7 @@ bool sqlite_triggers_tell(const struct connector_table *ct);
  * what n_before of them were. */
 int sqlite_triggers_prepare(const struct triggers *g, size_t n_fields,
 			    size_t n_before, struct err *e);
-int sqlite_triggers_look(const struct triggers *g,
-			 const struct connector_table *ct,
+int sqlite_triggers_look(struct triggers *g, const struct connector_table *ct,
 			 const struct table *table, enum triggers_state *state,
 			 struct err *e);
 /* Install those of one table in place of any others that it has. is_gap: writes

@@ -175,6 +175,7 @@ int sqlite_verify_all(struct capture_handle *h, struct err *e)
 
 		rc = rc ? rc : remade;
 	}
+	sqlite_listing_clear(&h->triggers.listing);
 	arena_free(&arena);
 	return rc;
 }
