@@ -10,6 +10,9 @@ enum {
 	 * is waited for. */
 	TORN_REST_US = 1000 * 1000,
 	TORN_MOST_US = 10 * 1000 * 1000,
+	/* One transaction of the set-up: the application waits for it. */
+	SLICE_US = 150 * 1000,
+	SLICE_TABLES = 128,
 };
 
 struct captured *sqlite_capture_table(struct capture_handle *h,
@@ -48,10 +51,79 @@ static void find_widest(struct capture_handle *h,
 	}
 }
 
+/* Of a set-up in several transactions. */
+struct slices {
+	int64_t version;   /* of the schema, when the one at hand began */
+	int64_t n_altered; /* by others in between, as struct remade counts */
+};
+
+static int read_version(struct capture_handle *h, int64_t *out, struct err *e)
+{
+	return sqlite_db_number(&h->db, "PRAGMA schema_version", 0, out, e);
+}
+
+/* Commit, and begin again behind those who have waited. */
+static int let_others_in(struct capture_handle *h, struct slices *s,
+			 struct err *e)
+{
+	int64_t was = 0, before = 0, behind = 0;
+	struct marks_capture mark = {0};
+	int rc = read_version(h, &was, e);
+
+	if (rc == 0)
+		rc = sqlite_remade_count(h, &before, e);
+	if (rc == 0)
+		rc = sqlite_db_commit(&h->db, e);
+	if (rc == 0 && was != s->version)
+		sqlite_db_stand_back(&h->db);
+	sqlite_db_call(&h->db, 0);
+	if (rc == 0)
+		rc = sqlite_db_begin(&h->db, e);
+	if (rc == 0)
+		rc = sqlite_marks_take(&h->db, &h->target, h->epoch, &mark, e);
+	if (rc == 0 && mark.incarnation != h->mark.incarnation)
+		rc = err_set(e, ERR_NETWORK, "%s: our set-up was removed",
+			     h->db.options.path);
+	if (rc == 0)
+		rc = read_version(h, &s->version, e);
+	if (rc || s->version == was)
+		return rc;
+	sqlite_listing_clear(&h->triggers.listing);
+	rc = sqlite_remade_count(h, &behind, e);
+	s->n_altered += behind - before;
+	return rc;
+}
+
+/* SQLite goes through all of its schema for each trigger that it makes, so
+ * thousands of tables take minutes. No table depends on another one's
+ * triggers, and what happens to those that are done, the first poll finds. */
+static int open_tables(struct capture_handle *h, struct slices *s,
+		       struct err *e)
+{
+	int64_t end_us = sqlite_db_now_us() + SLICE_US;
+	size_t from = 0;
+	int rc = read_version(h, &s->version, e);
+
+	/* All of the schema, for that time: else each trigger reads it anew. */
+	if (rc == 0)
+		rc = sqlite_db_exec(&h->db, "PRAGMA cache_size=-65536", e);
+	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
+		if (i - from == SLICE_TABLES || sqlite_db_now_us() > end_us) {
+			rc = let_others_in(h, s, e);
+			end_us = sqlite_db_now_us() + SLICE_US;
+			from = i;
+		}
+		if (rc == 0)
+			rc = sqlite_verify_open(h, &h->tables[i], e);
+	}
+	return rc ? rc : sqlite_db_exec(&h->db, "PRAGMA cache_size=-2000", e);
+}
+
 /* Under the write lock, so that no older owner can be at it. */
 static int set_up(struct capture_handle *h, struct err *e)
 {
 	struct connector_table *list = mem_zero(h->n_tables + 1, sizeof(*list));
+	struct slices slices = {0};
 	int64_t n = 0;
 	int rc = sqlite_remade_count(h, &n, e);
 
@@ -71,10 +143,11 @@ static int set_up(struct capture_handle *h, struct err *e)
 		rc = sqlite_remade_open(h, n, e);
 	if (rc == 0)
 		rc = sqlite_triggers_keep(&h->triggers, list, h->n_tables, e);
-	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
-		rc = sqlite_verify_open(h, &h->tables[i], e);
+	if (rc == 0)
+		rc = open_tables(h, &slices, e);
 	if (rc == 0)
 		rc = sqlite_remade_count(h, &h->remade.n, e);
+	h->remade.n -= slices.n_altered;
 	if (rc == 0)
 		rc = sqlite_remade_keep(h, e);
 	h->remade.is_due = false;

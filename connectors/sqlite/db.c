@@ -25,6 +25,9 @@ enum {
 	GATE_MS = 1000,
 	CROWDED_MS = 50,
 	GATE_STEP_US = 200,
+	/* For who waited to wake up, and to go on behind the schema. */
+	BACK_MS = 50,
+	BACK_MOST_MS = 5000,
 	/* As SQLite has it, which would do it while others wait. */
 	WAL_PAGES = 1000,
 };
@@ -372,6 +375,18 @@ int sqlite_db_commit(struct db *db, struct err *e)
 						SQLITE_CHECKPOINT_PASSIVE, NULL,
 						NULL);
 	return 0;
+}
+
+void sqlite_db_stand_back(struct db *db)
+{
+	int64_t end_us = sqlite_db_now_us() + (int64_t)BACK_MOST_MS * 1000;
+
+	do
+		(void)poll(NULL, 0, BACK_MS);
+	while (!sqlite_gate_take(&db->gate) && sqlite_db_now_us() < end_us);
+	sqlite_gate_give(&db->gate);
+	(void)poll(NULL, 0, BACK_MS);
+	db->is_crowded = false;
 }
 
 void sqlite_db_let_in(struct db *db)

@@ -67,6 +67,11 @@ int sqlite_db_error(struct db *db, int rc, struct err *e);
  * begins one meanwhile waits until the commit, or until it is let in. */
 int sqlite_db_begin(struct db *db, struct err *e);
 int sqlite_db_commit(struct db *db, struct err *e);
+/* Between two transactions that change the schema. Whoever comes reads all of
+ * it again, finds it changed once more if we are quicker than his statement,
+ * and fails after 50 such rounds: wait until he is through, some seconds at
+ * most. */
+void sqlite_db_stand_back(struct db *db);
 /* Before a transaction of ours is left open. */
 void sqlite_db_let_in(struct db *db);
 /* Nothing to do when no transaction is open. */

@@ -9,8 +9,8 @@ target_include_directories(test_sqlite_fixture
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_sqlite_fixture
   PUBLIC synod_sqlite test_told PkgConfig::CMOCKA m PRIVATE synod_strict)
-foreach(noun apply before capture drop grow heal heir history link load newer probe
-    restore types)
+foreach(noun apply before capture drop grow heal heir history link load many newer
+    probe restore types)
   synod_test(connectors.sqlite_${noun} LABELS unit
     SOURCES sqlite_${noun}_test.c NEEDS test_sqlite_fixture)
 endforeach()
