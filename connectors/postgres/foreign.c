@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 
 /* 0 oid, 1 and 2 the table that refers, 3 and 4 the one that is meant, 5 name,
@@ -34,12 +35,12 @@ static const char keys_sql[] =
 	"cross join lateral (select case when exists (select from pg_attribute "
 	"z where z.attrelid = c.conrelid and z.attnum = any (c.conkey) and "
 	"z.attnotnull) then 'n' else '' end) as s (refused) "
-	"where c.contype = 'f' and $1::oid in (c.conrelid, case when $2 = 't' "
-	"then c.confrelid end) and ($3 = 't' or has_table_privilege("
-	"c.confrelid, 'select')) "
-	"and not exists (select from pg_constraint q where q.oid = "
-	"c.conparentid and (q.conrelid = c.conrelid or q.confrelid = "
-	"c.confrelid)) order by c.oid, k.place";
+	"where c.oid = any(array(" SCHEMA_DEPENDENTS
+	"= $1::oid)) and c.contype = 'f' and $1::oid in (c.conrelid, case when "
+	"$2 = 't' then c.confrelid end) and ($3 = 't' or "
+	"has_table_privilege(c.confrelid, 'select')) and not exists (select "
+	"from pg_constraint q where q.oid = c.conparentid and (q.conrelid = "
+	"c.conrelid or q.confrelid = c.confrelid)) order by c.oid, k.place";
 
 static enum reference_action action_of(char letter)
 {

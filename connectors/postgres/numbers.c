@@ -33,10 +33,12 @@ static const char find_sql[] =
 	"c.oid and d.deptype in ('a', 'i', 'e')) and not exists (select from "
 	"pg_depend d where d.refclassid = 'pg_class'::regclass and d.refobjid "
 	"= c.oid and d.classid = 'pg_attrdef'::regclass)), called as (select "
-	"k.ord, l.id from k join loose l on not k.is_filled and "
-	"l.relnamespace = k.relnamespace and l.name in (lower(k.relname) || "
+	"k.ord, l.id from k cross join unnest(array[lower(k.relname) || "
 	"'_seq', lower(k.relname) || '_' || lower(k.attname) || '_seq', "
-	"lower(k.relname) || '_sequence', 'seq_' || lower(k.relname))), any_of "
+	"lower(k.relname) || '_sequence', 'seq_' || lower(k.relname)]) w "
+	"(name) "
+	"join loose l on not k.is_filled and l.relnamespace = k.relnamespace "
+	"and l.name = w.name), any_of "
 	"as (select k.ord, l.id from k join loose l on not k.is_filled and "
 	"l.relnamespace = k.relnamespace where not exists (select from called "
 	"where ord = k.ord) and l.name in ('hibernate_sequence', "
@@ -262,8 +264,7 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 			   places[i].table->is_two_way ? places[i].oid : 0);
 	pg_sql_add(&oids, n ? "}" : "{}");
 	const struct session_call call = {find_sql, 1, {oids.text}};
-	int error = out->is_watch ? pg_session_call(s, &call, &r, e)
-				  : pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call(s, &call, &r, e);
 	pg_sql_free(&oids);
 	if (error)
 		return error;

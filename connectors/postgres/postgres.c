@@ -107,7 +107,7 @@ static int describe_ties(struct session *s, uint32_t table,
 	PGresult *r;
 
 	snprintf(oid, sizeof oid, "%u", table);
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_call_kept(s, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

@@ -6,6 +6,7 @@
 #include "connectors/contract.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
 #include "connectors/postgres/slot.h"
@@ -562,6 +563,9 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 	struct schema_table *sources = mem_zero(p->n + 1, sizeof *sources);
 	struct publication_plan plan = {.options = p->options,
 					.tables = sources};
+	struct pg_numbers_place *numbered =
+		mem_zero(p->n + 1, sizeof *numbered);
+	size_t n_numbered = 0;
 	struct preflight_server server;
 
 	int error = pg_preflight_server(p, has_source(p), &server, e);
@@ -577,9 +581,18 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		 * which comes first. */
 		if (!error && is_there && p->tables[i].side->is_source)
 			sources[plan.n++] = t;
+		if (!error && is_there && p->tables[i].side->is_target &&
+		    p->tables[i].is_two_way)
+			numbered[n_numbered++] = (struct pg_numbers_place){
+				.table = &p->tables[i],
+				.oid = t.oid,
+				.path = t.path};
 	}
+	if (!error)
+		error = pg_preflight_numbers(p, numbered, n_numbered, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
 		error = check_publication(p, &server, &plan, e);
 	free(sources);
+	free(numbered);
 	return error;
 }

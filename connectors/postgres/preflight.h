@@ -53,6 +53,12 @@ const char *pg_preflight_key_name(const struct preflight *p,
 int pg_preflight_catalog(const struct preflight *p,
 			 const struct schema_table *t,
 			 const struct connector_table *planned, struct err *e);
+/* Sides that number rows for themselves give one number twice. All tables at
+ * once: each look goes through all sequences. */
+struct pg_numbers_place;
+int pg_preflight_numbers(const struct preflight *p,
+			 const struct pg_numbers_place *places, size_t n,
+			 struct err *e);
 
 /* -- preflight_right.c: what its triggers and defaults need ---------------- */
 int pg_preflight_rights(const struct preflight *p, const struct schema_table *t,

@@ -218,19 +218,17 @@ static void tell_watcher(const struct preflight *p,
 	}
 }
 
-/* Sides that number rows for themselves give one number twice. */
-static int check_numbers(const struct preflight *p,
-			 const struct schema_table *t,
-			 const struct connector_table *planned, struct err *e)
+int pg_preflight_numbers(const struct preflight *p,
+			 const struct pg_numbers_place *places, size_t n,
+			 struct err *e)
 {
-	const struct pg_numbers_place place = {
-		.table = planned, .oid = t->oid, .path = t->path};
 	struct pg_numbers found = {.arena = p->findings->arena,
 				   .user = p->options->user};
 
-	int error = pg_numbers_read(p->session, &place, 1, &found, e);
+	int error = n ? pg_numbers_read(p->session, places, n, &found, e) : 0;
 	for (size_t i = 0; !error && i < found.n; i++) {
-		connector_find(p->findings, false, t->path,
+		connector_find(p->findings, false,
+			       places[found.list[i].place].path,
 			       found.list[i].repair, "%s", found.list[i].text);
 		connector_find_mark(p->findings, FINDING_NUMBERS);
 	}
@@ -353,7 +351,5 @@ int pg_preflight_catalog(const struct preflight *p,
 			tell_watcher(p, t, &watch.list[i]);
 	if (!error)
 		error = pg_preflight_rights(p, t, planned, e);
-	if (!error && planned->is_two_way)
-		error = check_numbers(p, t, planned, e);
 	return error ? error : check_unmapped(p, &watch, &place, e);
 }

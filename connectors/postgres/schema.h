@@ -5,6 +5,14 @@
 
 #include "connectors/postgres/session.h"
 
+/* SQL for the ids of the constraints that depend on a table: "= its oid" has to
+ * follow. No index leads from a table to the foreign keys that mean it, but one
+ * of pg_depend does. */
+#define SCHEMA_DEPENDENTS                                                      \
+	"select objid from pg_depend where classid = "                         \
+	"'pg_constraint'::regclass and refclassid = 'pg_class'::regclass and " \
+	"refobjid "
+
 struct schema_column {
 	const char *name;
 	enum value_type type;

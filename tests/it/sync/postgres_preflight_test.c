@@ -653,6 +653,86 @@ static void test_own_tables_get_their_identity_from_us(void **state)
 	postgres_rig_close(&rig);
 }
 
+/* Rows of the catalog that were read: by sessions that have told it so far. */
+static long scanned(void)
+{
+	return strtol(postgres_rig_text(
+			      &rig, "select sum(seq_tup_read + idx_tup_fetch) "
+				    "from pg_stat_sys_tables "
+				    "where relname in ('pg_class', "
+				    "'pg_constraint', 'pg_sequence')"),
+		      NULL, 10);
+}
+
+static void test_preflight_scans_no_catalog_for_each_table(void **state)
+{
+	enum { N = 200 };
+	static struct connector_table tables[N];
+	static struct connector_look looks[N];
+	char name[32];
+
+	postgres_rig_open(&rig, "many");
+	postgres_rig_run(
+		&rig,
+		"do $$ begin for i in 0..199 loop execute format('create table "
+		"bin%s(id %s primary key, up int references bin%s); create "
+		"sequence "
+		"bin%s_seq', i, case i % 2 when 0 then 'serial' else 'int' "
+		"end, i / 2, i); end loop; end $$");
+	/* As the server plans where the catalog is large. */
+	postgres_rig_super(&rig,
+			   "alter database many set enable_seqscan = off; "
+			   "alter database many set jit = off");
+	for (unsigned i = 0; i < N; i++) {
+		snprintf(name, sizeof name, "public.bin%u", i);
+		looks[i] = (struct connector_look){
+			.name = arena_strdup(&arena, name)};
+	}
+	const struct connector_table *first =
+		postgres_rig_plan(&rig, 1, "bin0", false);
+	for (unsigned i = 0; i < N; i++) {
+		Synod__Definition__Side *side =
+			arena_copy(&arena, first->side, sizeof *side);
+		side->table = arena_strdup(&arena, looks[i].name);
+		tables[i] = (struct connector_table){.table = first->table,
+						     .side = side,
+						     .is_two_way = true};
+	}
+	long before = scanned();
+
+	assert_int_equal(connector_postgres.describe_all(&rig.target, looks, N,
+							 &arena, &why),
+			 0);
+	findings = (struct connector_findings){.arena = &arena};
+	assert_int_equal(connector_postgres.check(&rig.target, tables, N,
+						  &findings, &why),
+			 0);
+
+	assert_in_range(scanned() - before, 0, 300 * N);
+	assert_true(looks[N - 1].schema.columns[0].is_counted);
+	postgres_rig_close(&rig);
+}
+
+static void test_a_sequence_is_found_by_its_name_in_any_case(void **state)
+{
+	struct connector_schema s;
+
+	postgres_rig_open(&rig, "called");
+	postgres_rig_run(&rig, "create table orderline(id bigint primary key); "
+			       "create table other(id bigint primary key); "
+			       "create sequence \"OrderLine_SEQ\"");
+
+	assert_int_equal(connector_postgres.describe(&rig.target, "orderline",
+						     &arena, &s, &why),
+			 0);
+	assert_true(s.columns[0].is_counted);
+	assert_int_equal(connector_postgres.describe(&rig.target, "other",
+						     &arena, &s, &why),
+			 0);
+	assert_false(s.columns[0].is_counted);
+	postgres_rig_close(&rig);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -680,6 +760,10 @@ int main(void)
 		cmocka_unit_test(test_preflight_says_who_is_not_let_in),
 		cmocka_unit_test(test_tables_and_names_as_people_write_them),
 		cmocka_unit_test(test_own_tables_get_their_identity_from_us),
+		cmocka_unit_test(
+			test_preflight_scans_no_catalog_for_each_table),
+		cmocka_unit_test(
+			test_a_sequence_is_found_by_its_name_in_any_case),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);
