@@ -292,16 +292,17 @@ static int find_command(struct ctl *c, const char *noun, const char *verb)
 				 near ? "; did you mean '" : "",
 				 near ? near : "", near ? "'?" : "");
 	}
+	char hint[COMMAND_NAME_MAX + 32];
+	snprintf(hint, sizeof hint, "synodctl help %s", noun);
 	if (!verb)
-		return ctl_usage_hint(c, "synodctl help", "'%s' needs a verb",
-				      noun);
+		return ctl_usage_hint(c, hint, "'%s' needs a verb", noun);
 	c->command = command_find(noun, verb);
 	if (c->command)
 		return 0;
 	const char *near = command_nearest(noun, verb);
-	return ctl_usage(c, "'%s' has no verb '%.40s'%s%s%s", noun, verb,
-			 near ? "; did you mean '" : "", near ? near : "",
-			 near ? "'?" : "");
+	return ctl_usage_hint(c, hint, "'%s' has no verb '%.40s'%s%s%s", noun,
+			      verb, near ? "; did you mean '" : "",
+			      near ? near : "", near ? "'?" : "");
 }
 
 static bool is_flag(const char *word)

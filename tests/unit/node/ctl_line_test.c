@@ -37,10 +37,10 @@ static void test_a_wrong_line_says_what_was_meant(void **state)
 		   "hint: synodctl help\n");
 	assert_run("node", EXIT_USAGE,
 		   "synodctl: error: 'node' needs a verb  [usage]\n"
-		   "hint: synodctl help\n");
+		   "hint: synodctl help node\n");
 	assert_run("log tial", EXIT_USAGE,
 		   "synodctl: error: 'log' has no verb 'tial'; did you mean "
-		   "'tail'?  [usage]\nhint: synodctl help\n");
+		   "'tail'?  [usage]\nhint: synodctl help log\n");
 	assert_run("status --exit-cod3", EXIT_USAGE,
 		   "synodctl: error: unknown flag '--exit-cod3'; did you mean "
 		   "'--exit-code'?  [usage]\nhint: synodctl help status\n");
