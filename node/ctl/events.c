@@ -1,6 +1,7 @@
 /* synodctl events: what happened to the cluster itself. */
 #include "node/ctl/events.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,15 +33,25 @@ static const struct column columns[] = {
 	{"rows", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
 };
 
+/* As people type it: Leader-Elected is leader_elected. */
+static bool is_type(const char *word, size_t len, const char *type)
+{
+	for (size_t i = 0; i < len; i++) {
+		int c = word[i] == '-' ? '_' : tolower((unsigned char)word[i]);
+		if (c != type[i])
+			return false;
+	}
+	return type[len] == '\0';
+}
+
 /* Is the type one of "a,b"? */
 static bool is_wanted(const struct ctl *c, const char *type)
 {
 	const char *at = c->options.types;
-	size_t len = strlen(type);
 	if (!at)
 		return true;
 	for (; *at; at += strcspn(at, ","), at += *at == ',')
-		if (strcspn(at, ",") == len && strncmp(at, type, len) == 0)
+		if (is_type(at, strcspn(at, ","), type))
 			return true;
 	return false;
 }

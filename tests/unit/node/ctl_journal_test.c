@@ -472,6 +472,9 @@ static void test_events_can_be_chosen_by_type(void **state)
 			 EXIT_DONE);
 	assert_out(&f, "801\t2026-11-21T05:30:00.000000Z\ttask_working\tn2\t"
 		       "0.021033\t0.004000\t0.002500\t0.061000\t\n");
+	assert_int_equal(fake_run(&f, ONE "events --type Task-Working"),
+			 EXIT_DONE);
+	assert_int_equal(count_lines(f.out), 1);
 	assert_int_equal(fake_run(&f, ONE "events --type task,leader_elected "
 					  "-o table"),
 			 EXIT_DONE);
