@@ -38,13 +38,13 @@ int pages_one(struct ctl *c, const Synod__Admin__Request *request,
 }
 
 /* Only the last pages are wanted: the first ones go as soon as those behind
- * them hold enough. */
+ * them hold more than enough. */
 static void drop_first(struct pages *p, uint64_t count)
 {
 	size_t n = 0;
 	uint64_t next = 0;
 	while (p->n > 0 && look(&p->list[0], &n, &next) &&
-	       p->n_items - n >= count) {
+	       p->n_items - n > count) {
 		link_answer_clear(&p->list[0]);
 		p->n--;
 		p->n_items -= n;
@@ -94,24 +94,30 @@ static void clear(struct pages *p)
 	*p = (struct pages){0};
 }
 
-uint64_t pages_count(const struct ctl *c)
+static uint64_t count_shown(const struct ctl *c)
 {
 	if (c->options.is_all)
 		return 0;
 	return c->options.count ? c->options.count : COUNT_DEFAULT;
 }
 
+uint64_t pages_count(const struct ctl *c)
+{
+	uint64_t count = count_shown(c);
+	return count && count < UINT64_MAX ? count + 1 : count;
+}
+
 int pages_list(struct ctl *c, pages_question question, pages_show show,
 	       const char *none)
 {
 	struct pages p;
-	uint64_t count = pages_count(c);
+	uint64_t count = count_shown(c);
 	int rc = read_pages(c, question, count, &p);
 	if (rc == 0)
 		show(c, &p);
 	if (rc == 0 && p.n_items == 0)
 		ctl_note(c, "%s", none);
-	else if (rc == 0 && count && p.n_items >= count)
+	else if (rc == 0 && p.n_skip > 0)
 		ctl_note(c, "the newest %" PRIu64 "; --all shows all", count);
 	clear(&p);
 	return rc;

@@ -24,7 +24,8 @@ typedef void (*pages_show)(struct ctl *c, const struct pages *p);
 int pages_list(struct ctl *c, pages_question question, pages_show show,
 	       const char *none);
 
-/* How many of the newest the command line asks for; 0: all. */
+/* How many of the newest to ask for: one more than the command line wants,
+ * which tells whether there are others. 0: all. */
 uint64_t pages_count(const struct ctl *c);
 
 /* Ask for one. 0, or the exit code. Clear the answer in any case. */

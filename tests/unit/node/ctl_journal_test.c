@@ -77,6 +77,13 @@ static void test_the_newest_are_shown_whatever_the_page(void **state)
 			 EXIT_DONE);
 	assert_out(&f, "42\n43\n44\n");
 	assert_non_null(strstr(f.err, "the newest 3; --all shows all"));
+	assert_int_equal(fake_run(&f, ONE "conflict list --all -o name"),
+			 EXIT_DONE);
+	char all[64];
+	snprintf(all, sizeof all, ONE "conflict list -n %d",
+		 (int)count_lines(f.out));
+	assert_int_equal(fake_run(&f, all), EXIT_DONE);
+	assert_null(strstr(f.err, "--all shows all"));
 	assert_int_equal(fake_run(&f, ONE "conflict list -n 2 -o name"),
 			 EXIT_DONE);
 	assert_out(&f, "43\n44\n");
