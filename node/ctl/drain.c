@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/config_nearest.h"
 #include "node/ctl/act.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
@@ -131,6 +132,26 @@ static int check_takers(struct ctl *c, const struct overview *o,
 	return ctl_fail(c, &e, "synodctl node undrain NAME");
 }
 
+/* Else whoever mistypes a name is told that it owns no task. */
+static int check_member(struct ctl *c, const char *node)
+{
+	struct config_nearest near = config_nearest_init(node);
+	struct ask a;
+	struct err e;
+	bool is_member = false;
+	int rc = ask_status(c, &a);
+	for (size_t i = 0; rc == 0 && i < a.view.n_nodes; i++) {
+		const char *name = a.view.nodes[i].status->name;
+		is_member |= strcmp(name, node) == 0;
+		config_nearest_try(&near, name);
+	}
+	err_set(&e, ERR_NOTFOUND, "no member has this name%s%s%s",
+		near.best ? "; did you mean '" : "", near.best ? near.best : "",
+		near.best ? "'?" : "");
+	ask_clear(&a);
+	return rc || is_member ? rc : ctl_fail(c, &e, "synodctl node list");
+}
+
 static int run_drain(struct ctl *c)
 {
 	struct moves m;
@@ -143,7 +164,8 @@ static int run_drain(struct ctl *c)
 		rc = overview_ask(c, NULL, &o);
 	if (rc == 0) {
 		moves_take_node(&m, &o, node);
-		rc = m.n > 0 ? check_takers(c, &o, node) : 0;
+		rc = m.n > 0 ? check_takers(c, &o, node)
+			     : check_member(c, node);
 	}
 	if (rc == 0)
 		rc = confirm(c, &m, node);

@@ -474,6 +474,8 @@ static void test_a_drain_tells_its_effect_first(void **state)
 	assert_non_null(strstr(f.err, "n1 owns 2 tasks (berlin/capture, "
 				      "stock/paris/apply). They move"));
 	assert_int_equal(w.n_acts, 0);
+	assert_int_not_equal(fake_run(&f, ONE "node drain N1"), EXIT_DONE);
+	assert_non_null(strstr(f.err, "this name; did you mean 'n1'?"));
 	/* Nobody is left to take them. */
 	work_text(&w.nodes[1].state, "unreachable");
 	work_text(&w.drained[0], "n3");
