@@ -192,6 +192,13 @@ static void print_source(const struct config_problems *p,
 		from > 1 ? "   " : "", pad);
 }
 
+/* It looks like a space and is none; web pages and chats are full of them. */
+static bool has_no_break_space(const struct config_problems *p, unsigned line)
+{
+	struct bytes text = source_line(p->source, line);
+	return text.data && memmem(text.data, text.len, "\xc2\xa0", 2);
+}
+
 static void print_one(const struct config_problems *p,
 		      const struct config_problem *problem, FILE *out)
 {
@@ -205,6 +212,11 @@ static void print_one(const struct config_problems *p,
 		print_source(p, problem->place, out);
 	if (problem->note)
 		fprintf(out, "      = %s\n", problem->note);
+	if (problem->place.line > 0 &&
+	    has_no_break_space(p, problem->place.line))
+		fputs("      = this line has a no-break space (U+00A0): type a "
+		      "plain one in its place\n",
+		      out);
 }
 
 /* By place; the text decides between two at one place. */

@@ -132,6 +132,21 @@ static void test_the_terminal_gets_no_commands(void **state)
 			   "demo.yaml: 1 problem\n");
 }
 
+static void test_a_no_break_space_is_named(void **state)
+{
+	struct config_problems p;
+
+	about(&p, "a:\xc2\xa0x\n");
+	config_problem_add(&p, (struct config_place){1, 1}, PROBLEM_BAD_VALUE,
+			   "no");
+	assert_printed(&p, "demo.yaml:1:1: error: no [config.bad_value]\n"
+			   "    1 | a:\xc2\xa0x\n"
+			   "      | ^\n"
+			   "      = this line has a no-break space (U+00A0): "
+			   "type a plain one in its place\n"
+			   "demo.yaml: 1 problem\n");
+}
+
 static void test_a_place_behind_the_end_shows_no_line(void **state)
 {
 	struct config_problems p;
@@ -226,6 +241,7 @@ int main(void)
 		cmocka_unit_test(
 			test_the_caret_counts_characters_and_keeps_tabs),
 		cmocka_unit_test(test_a_long_line_is_cut_around_the_caret),
+		cmocka_unit_test(test_a_no_break_space_is_named),
 		cmocka_unit_test(test_the_terminal_gets_no_commands),
 		cmocka_unit_test(test_a_place_behind_the_end_shows_no_line),
 		cmocka_unit_test(test_problems_beyond_the_limit_are_counted),
