@@ -323,12 +323,14 @@ int script_compile(struct script *s, const struct script_source *source,
 	CHECK(head < sizeof l.head);
 	if (place)
 		*place = none;
-	if (strlen(source->text) > LIMIT_SCRIPT_TEXT_BYTES ||
-	    s->n_functions == LIMIT_SCRIPT_FUNCTIONS) {
+	if (strlen(source->text) > LIMIT_SCRIPT_TEXT_BYTES)
 		return err_set(e, ERR_LIMIT,
-			       "%s: the text is too long, or one too many",
-			       source->name);
-	}
+			       "%s: %zu bytes are too many: at most %d",
+			       source->name, strlen(source->text),
+			       LIMIT_SCRIPT_TEXT_BYTES);
+	if (s->n_functions == LIMIT_SCRIPT_FUNCTIONS)
+		return err_set(e, ERR_LIMIT, "%s: more than %d expressions",
+			       source->name, LIMIT_SCRIPT_FUNCTIONS);
 	snprintf(l.head, sizeof l.head, "local %s = ... %s", source->parameters,
 		 source->is_body ? "" : "return ");
 	struct err why;

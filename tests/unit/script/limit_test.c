@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "proto/limits.h"
 #include "script_fixture.h"
 
 /* Processor time of this thread: another one may have the machine. */
@@ -306,6 +307,15 @@ static void test_limit_patterns_and_lua_leave_each_other_room(void **state)
 			fail_msg("%d: %s", i, f->e.text);
 }
 
+static void test_limit_a_long_text_is_told_by_its_size(void **state)
+{
+	static char text[LIMIT_SCRIPT_TEXT_BYTES + 2];
+
+	memset(text, '1', sizeof text - 1);
+	assert_fails((struct fixture *)*state, text, NULL, VALUE_TEXT,
+		     ERR_LIMIT, "16385 bytes are too many: at most 16384");
+}
+
 int main(void)
 {
 #define TEST(name) \
@@ -314,6 +324,7 @@ int main(void)
 		TEST(test_limit_loops_without_end),
 		TEST(test_limit_memory),
 		TEST(test_limit_depth),
+		TEST(test_limit_a_long_text_is_told_by_its_size),
 		TEST(test_limit_patterns),
 		TEST(test_limit_results),
 		TEST(test_limit_there_is_no_way_out),
