@@ -613,25 +613,12 @@ static bool wants_to_shrink(const struct apply *a)
 }
 
 /* Nothing is written that is behind a parked row of the same key. */
-static int64_t run(struct apply *a)
+static int64_t work(struct apply *a)
 {
 	struct err e = {0};
 	int64_t wait_us;
 	int rc = 0;
 
-	if (a->latch.is_on)
-		return latched(a);
-	if (wants_to_shrink(a)) {
-		a->large_us = 0;
-		close_handle(a);
-		a->state = TASK_STARTING;
-		return 0;
-	}
-	if (!claim_step(a))
-		return APPLY_WAIT_US;
-	rc = older_step(a, &e);
-	if (rc)
-		return rc < 0 ? failed(a, &e) : APPLY_WAIT_US;
 	if (a->letters.n > a->letters.n_done && !letters_step(a))
 		return await_letters(a);
 	if (a->large.is_undone)
@@ -653,13 +640,35 @@ static int64_t run(struct apply *a)
 	return a->group.is_prepared ? await_letters(a) : wait_us;
 }
 
+/* Rows that wait are only looked at behind the claim: until then, that they are
+ * due is no reason to come back at once. */
+static int64_t run(struct apply *a)
+{
+	struct err e = {0};
+
+	if (a->latch.is_on)
+		return latched(a);
+	if (wants_to_shrink(a)) {
+		a->large_us = 0;
+		close_handle(a);
+		a->state = TASK_STARTING;
+		return 0;
+	}
+	if (!claim_step(a))
+		return APPLY_WAIT_US;
+	int rc = older_step(a, &e);
+	if (rc)
+		return rc < 0 ? failed(a, &e) : APPLY_WAIT_US;
+	return waits_due_us(a, work(a));
+}
+
 int64_t apply_step(struct apply *a, int wait_ms)
 {
 	switch (a->state) {
 	case TASK_STARTING:
 		return start(a);
 	case TASK_RUNNING:
-		return waits_due_us(a, run(a));
+		return run(a);
 	case TASK_RETRYING:
 	case TASK_BLOCKED:
 		if (now(a) < a->retry.due_us)
