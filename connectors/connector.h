@@ -260,8 +260,9 @@ struct capture_figures {
  * (capture_probe) and given as READ or ABSENT. */
 struct capture_healing {
 	uint32_t table_id;
-	bool is_restore; /* TXN_RESTORE instead of TXN_HEAL */
-	bool lacks_tail; /* see capture_leave_tail */
+	bool is_restore;  /* TXN_RESTORE instead of TXN_HEAL */
+	bool lacks_tail;  /* see capture_leave_tail */
+	bool is_numbered; /* the source counts the first field of new rows */
 };
 
 /* What a capture has told, for a source that may lack the end of it. */

@@ -61,7 +61,8 @@ enum change_op {
  * so what it has and nobody changed since is newer; RESTORE behind a gap in
  * which the source became an older one or another, so what others have is.
  * LOST (LEVEL_TAIL) holds changes that the source told before, and lacks now:
- * all others have these versions, and the source has not seen them. */
+ * all others have these versions, and the source has not seen them. In front of
+ * a change of the row, is_insert says that the source numbers such rows. */
 enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,

@@ -472,14 +472,6 @@ char *definition_summary(const struct catalog *before,
 	return buf;
 }
 
-bool definition_is_keyed_by_number(const Synod__Definition__Table *t)
-{
-	return t->n_fields > 0 &&
-	       (t->fields[0]->type == VALUE_INT64 ||
-		t->fields[0]->type == VALUE_UINT64) &&
-	       (t->n_fields < 2 || !t->fields[1]->is_key);
-}
-
 bool definition_is_numbered(const Synod__Definition__Table *t)
 {
 	return t->n_fields > 0 && t->fields[0]->is_counted &&

@@ -62,7 +62,5 @@ bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b);
 
 /* Its key is one number, which servers give to new rows. */
 bool definition_is_numbered(const Synod__Definition__Table *t);
-/* Its key is one whole number, whoever gives it. */
-bool definition_is_keyed_by_number(const Synod__Definition__Table *t);
 
 #endif

@@ -33,5 +33,6 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 		r->has = t->others;
 		r->sent = t->table->targets;
 	}
+	r->is_insert = c->is_insert;
 	turn_save(t, r);
 }

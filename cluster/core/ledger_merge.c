@@ -374,7 +374,8 @@ static void decide(struct ledger_turn *t, struct row *r,
 		.base = base,
 		.level = t->w->level,
 		.is_insert = is_insert(t, c),
-		.is_lost = t->has_lost && row_last(r, c->maker) == t->w->index,
+		.is_lost = t->has_lost && r->is_insert &&
+			   row_last(r, c->maker) == t->w->index,
 	};
 	struct marks marks;
 

@@ -363,9 +363,7 @@ static bool is_row(struct bytes image)
 static bool is_one_number(const struct merge_input *in)
 {
 	return in->is_insert && !in->b.is_key_changed &&
-	       (definition_is_numbered(in->table->table) ||
-		(in->is_lost &&
-		 definition_is_keyed_by_number(in->table->table))) &&
+	       (in->is_lost || definition_is_numbered(in->table->table)) &&
 	       !image_is_delete(in->a.image) && !image_is_delete(in->b.image);
 }
 

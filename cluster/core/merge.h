@@ -47,7 +47,8 @@ struct merge_input {
 	size_t n_marks;
 	uint32_t level; /* what all nodes know: proto/level.h */
 	bool is_insert; /* b's maker had no row of this key */
-	bool is_lost;   /* it had a before, and is a standby without it now */
+	bool is_lost; /* it had given a this number, and is a standby without it
+		       */
 };
 
 struct merge_outcome {

@@ -197,6 +197,15 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
+static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
+{
+	const size_t i = my_capture_place(h, table_id);
+	const struct my_schema_column *c = my_schema_find(
+		&h->schemas[i], h->setup.tables[i].side->columns[0]);
+
+	return c && c->is_auto;
+}
+
 size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max)
 {
@@ -210,7 +219,8 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			out[n++] = (struct capture_healing){
 				.table_id = t->id,
 				.is_restore = t->state == POSITION_RESTORING,
-				.lacks_tail = t->state == POSITION_REGAINING};
+				.lacks_tail = t->state == POSITION_REGAINING,
+				.is_numbered = is_numbered(h, t->id)};
 	}
 	return n;
 }

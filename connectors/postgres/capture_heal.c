@@ -121,6 +121,15 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
+static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
+{
+	const size_t i = pg_capture_place(h, table_id);
+	const struct schema_column *c = pg_schema_find(
+		&h->schemas[i], h->setup.tables[i].side->columns[0]);
+
+	return c && c->is_counted;
+}
+
 size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max)
 {
@@ -133,7 +142,8 @@ size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			out[n++] = (struct capture_healing){
 				.table_id = t->id,
 				.is_restore = t->heal == POSITION_RESTORING,
-				.lacks_tail = t->heal == POSITION_REGAINING};
+				.lacks_tail = t->heal == POSITION_REGAINING,
+				.is_numbered = is_numbered(h, t->id)};
 	}
 	return n;
 }

@@ -56,7 +56,8 @@ void tail_note(struct tail *t, const struct change *c, unsigned what)
 	if (!(table & TABLE_LACKS))
 		return;
 	unsigned marks = tail_row_of(t, c->table_id, c->key).marks;
-	if (!is_news && (c->key.len == 0 || (!marks && table == TABLE_LACKS)))
+	if (!is_news &&
+	    (c->key.len == 0 || (!marks && !(table & (ROW_LOST | ROW_REDONE)))))
 		return;
 	if (what == ROW_LOST && !(marks & ROW_LOST) && finds_row(c))
 		marks |= ROW_WAS_THERE;
@@ -188,7 +189,12 @@ struct tail *tail_read(const struct task_spec *spec,
 			put_row(t,
 				&(struct change){.table_id =
 							 tables[i].table_id},
-				&(struct tail_row){.marks = TABLE_LACKS});
+				&(struct tail_row){
+					.marks =
+						tables[i].is_numbered
+							? TABLE_LACKS |
+								  TABLE_NUMBERED
+							: TABLE_LACKS});
 	if (map_count(t->rows) == 0) {
 		tail_free(t);
 		return NULL;

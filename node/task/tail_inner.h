@@ -12,7 +12,8 @@ enum {
 	ROW_REDONE = 4, /* an older change of another side is written again */
 	ROW_TOLD = 8,   /* the source has changed it since, and said so */
 	ROW_GONE = 16,  /* the last change deleted it */
-	TABLE_LACKS = 32
+	TABLE_LACKS = 32,
+	TABLE_NUMBERED = 64 /* capture_healing */
 };
 struct tail_row {
 	uint32_t marks;

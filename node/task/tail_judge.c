@@ -3,7 +3,6 @@
  */
 #include <stdlib.h>
 
-#include "cluster/core/definition.h"
 #include "node/task/tail_inner.h"
 #include "proto/limits.h"
 
@@ -13,6 +12,21 @@ struct telling {
 	size_t room; /* for rows of the tail */
 	struct tail_row rival;
 };
+
+static void add_put(struct change_writer *out, const struct change *c,
+		    bool is_insert)
+{
+	struct value *values = mem_zero(c->n_values + 1, sizeof *values);
+
+	if (change_values(c, values) == 0)
+		change_add(out, &(struct change_row){.op = CHANGE_PUT,
+						     .table_id = c->table_id,
+						     .key = c->key,
+						     .values = values,
+						     .n_values = c->n_values,
+						     .is_insert = is_insert});
+	free(values);
+}
 
 /* -- rivals ---------------------------------------------------------------- */
 static void take_rival(void *arg, const Synod__Command__Batch *b)
@@ -30,7 +44,9 @@ static void take_rival(void *arg, const Synod__Command__Batch *b)
 				continue;
 			x->room -= c.whole.len;
 			change_turn(&x->out, TXN_LOST, c.stamp_us);
-			change_add_again(&x->out, &c);
+			add_put(&x->out, &c,
+				tail_table_marks(x->tail, c.table_id) &
+					TABLE_NUMBERED);
 			change_end(&x->out);
 			return;
 		}
@@ -97,26 +113,9 @@ static enum verdict judge(const struct tail *t, const struct change *c,
 			       ? IS_DELETED
 			       : IS_LOST;
 	return is_there && row.index && !(marks & ROW_WAS_THERE) &&
-			       definition_is_keyed_by_number(
-				       catalog_table(t->spec->catalog,
-						     c->table_id)
-					       ->table)
+			       (table & TABLE_NUMBERED)
 		       ? IS_ANOTHER
 		       : IS_NEWER;
-}
-
-static void add_insert(struct change_writer *out, const struct change *c)
-{
-	struct value *values = mem_zero(c->n_values + 1, sizeof *values);
-
-	if (change_values(c, values) == 0)
-		change_add(out, &(struct change_row){.op = CHANGE_PUT,
-						     .table_id = c->table_id,
-						     .key = c->key,
-						     .values = values,
-						     .n_values = c->n_values,
-						     .is_insert = true});
-	free(values);
 }
 
 /* A lost row that only its source has would go to the others. So it is called
@@ -131,7 +130,7 @@ static void add_judged(struct telling *x, const struct change_txn *txn,
 	if (verdict == IS_ANOTHER) {
 		add_rival(x, c);
 		change_turn(out, TXN_LOCAL, txn->stamp_us);
-		add_insert(out, c);
+		add_put(out, c, true);
 	} else {
 		change_turn(out, verdict == IS_NEWER ? TXN_HEAL : TXN_RESTORE,
 			    txn->stamp_us);

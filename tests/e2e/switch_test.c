@@ -281,6 +281,7 @@ static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 	begin(&c, a, b);
 	for (unsigned nth = 1; nth <= n; nth++)
 		switch_once(&c, nth);
+	answer_free(acts_wait_conflicts(&c.rig.stage, 0));
 	print_message("%u switches; standbys got %zu transactions back; %zu "
 		      "rows of these won against a later rival\n",
 		      n, c.n_tail, c.n_rivals);
