@@ -151,6 +151,7 @@ enum {
 	EVENT_ROWS_V1 = 23, /* write, update, delete */
 	EVENT_INCIDENT = 26,
 	EVENT_HEARTBEAT = 27,
+	EVENT_PARTS_OF_ROWS = 39,
 	EVENT_ROWS_V2 = 30,
 	EVENT_UUID_GTID = 33,
 	EVENT_ANONYMOUS = 34,
@@ -461,6 +462,8 @@ static enum binlog_kind kind_of(uint8_t type, uint16_t flags)
 		return BINLOG_XA_PREPARE;
 	case EVENT_INCIDENT:
 		return BINLOG_INCIDENT;
+	case EVENT_PARTS_OF_ROWS:
+		return BINLOG_PARTS;
 	default:
 		return is_harmless(type) || (flags & BINLOG_FLAG_IGNORABLE)
 			       ? BINLOG_OTHER
@@ -491,6 +494,9 @@ static int read_body(struct binlog_cursor *c, struct arena *arena,
 		return read_map(c, out);
 	case BINLOG_ROWS:
 		return read_rows(c, arena, out);
+	case BINLOG_PARTS:
+		out->rows.table_id = binlog_take_number(c, 6);
+		return 0;
 	case BINLOG_XA_PREPARE:
 		out->is_one_phase = take_u8(c) != 0;
 		return 0;

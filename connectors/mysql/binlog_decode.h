@@ -28,6 +28,7 @@ enum binlog_kind {
 	BINLOG_HEARTBEAT,
 	BINLOG_XA_PREPARE,
 	BINLOG_INCIDENT,
+	BINLOG_PARTS, /* rows with parts of JSON values: rows.table_id alone */
 	BINLOG_UNREADABLE, /* it carries changes in a form that is not known */
 };
 

@@ -464,7 +464,16 @@ static int take_map(struct capture_handle *h, const struct binlog_event *event,
 	return error;
 }
 
-/* MySQL: a packed transaction is all of it; parts of rows stand within one. */
+static void take_parts(struct capture_handle *h)
+{
+	const struct table *t =
+		my_table_find(&h->tables, h->in.event.rows.table_id);
+
+	for (size_t i = 0; t && i < t->n_uses; i++)
+		my_capture_miss_one(h, t->uses[i].table, my_missed_told);
+}
+
+/* MySQL: a packed transaction is all of it; others stand within one. */
 static int take_unreadable(struct capture_handle *h,
 			   const struct load_room *room, struct err *e)
 {
@@ -514,6 +523,9 @@ int my_capture_take_event(struct capture_handle *h,
 	case BINLOG_INCIDENT:
 		return err_set(e, ERR_GAP,
 			       "the server says that its binlog lacks events");
+	case BINLOG_PARTS:
+		take_parts(h);
+		return 0;
 	case BINLOG_UNREADABLE:
 		return take_unreadable(h, room, e);
 	default:

@@ -96,7 +96,8 @@ void my_prepared_take(struct prepared *p, const struct table_plan *plan,
 		take_query(&p->open, event);
 		return;
 	default:
-		p->open.is_untold |= event->kind == BINLOG_UNREADABLE;
+		p->open.is_untold |= event->kind == BINLOG_UNREADABLE ||
+				     event->kind == BINLOG_PARTS;
 	}
 }
 

@@ -111,15 +111,22 @@ static void test_unreadable_changes_heal(void **state)
 	heals("packed",
 	      "set binlog_transaction_compression = on; update t set a = 3",
 	      "2,3");
-	begin("parts");
-	mysql_rig_run(&rig, "create table j(id int primary key, d json); "
-			    "insert into j values (1, json_object('a', "
-			    "repeat('x', 1000), 'b', 1)); set "
-			    "binlog_row_value_options = partial_json; update "
-			    "j set d = json_set(d, '$.b', 2)");
-	mysql_rig_await_gap(&rig, "binlog_row_value_options");
+	mysql_rig_open(&rig, "parts");
+	mysql_rig_run(&rig,
+		      "create table j(id int primary key, d json); insert into "
+		      "j values (1, json_object('a', repeat('x', 1000), 'b', "
+		      "1)); create table other like j; insert into other "
+		      "select * from j; create table t(id int primary key)");
+	mysql_rig_plan(&rig, 7, "t", true);
+	mysql_rig_plan(&rig, 8, "j", true);
+	mysql_rig_start(&rig, 10);
+	mysql_rig_await_loaded(&rig);
+	mysql_rig_run(&rig, "set binlog_row_value_options = partial_json; "
+			    "update other set d = json_set(d, '$.b', 2); "
+			    "update j set d = json_set(d, '$.b', 2)");
+	mysql_rig_await_gap(&rig, "all changes of j");
 	assert_false(mysql_rig_leave_gap(&rig, 11));
-	assert_int_equal(mysql_rig_healing(&rig), 2);
+	assert_int_equal(mysql_rig_healing(&rig), 1);
 	mysql_rig_close(&rig);
 }
 
