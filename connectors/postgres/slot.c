@@ -72,11 +72,13 @@ int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
 	PGresult *r;
 
 	int error = pg_session_call(s, &call, &r, e);
-	if (error == ERR_TIMEOUT)
-		return err_set(e, ERR_TIMEOUT,
-			       "slot %s waits for transactions that are open "
-			       "on the server",
-			       o->slot);
+	if (error == ERR_TIMEOUT || error == ERR_BUSY)
+		return err_set(
+			e, error,
+			"slot %s waits for transactions that are open or "
+			"prepared in any database of the server "
+			"(pg_stat_activity, pg_prepared_xacts)",
+			o->slot);
 	if (error)
 		return error;
 	*lsn = pg_slot_lsn(PQgetvalue(r, 0, 0));

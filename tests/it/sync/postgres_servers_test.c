@@ -162,6 +162,24 @@ static void test_a_virtual_column_that_comes_later_pauses(void **state)
 	postgres_rig_close(rig);
 }
 
+static void test_a_slot_says_what_it_waits_for(void **state)
+{
+	struct err e = {0};
+
+	open_with("waits", "create table t(id int primary key)");
+	postgres_rig_super(rig,
+			   "alter system set max_prepared_transactions = 1");
+	restart();
+	postgres_rig_super(
+		rig, "begin; select txid_current(); prepare transaction 'p'");
+
+	int error = postgres_rig_try_start(rig, 1, &e);
+	postgres_rig_super(rig, "commit prepared 'p'");
+	assert_true(error < 0);
+	assert_non_null(strstr(e.text, "pg_prepared_xacts"));
+	postgres_rig_close(rig);
+}
+
 static void test_a_slot_of_another_cluster_is_named(void **state)
 {
 	open_with("orphan", "create table t(id int primary key)");
@@ -515,6 +533,7 @@ int main(void)
 		cmocka_unit_test(test_a_virtual_column_is_a_generated_one),
 		cmocka_unit_test(test_a_virtual_column_that_comes_later_pauses),
 		cmocka_unit_test(test_a_slot_of_another_cluster_is_named),
+		cmocka_unit_test(test_a_slot_says_what_it_waits_for),
 		cmocka_unit_test(test_a_temporal_key_is_none),
 		cmocka_unit_test(test_an_infinite_interval_stops_nothing),
 		cmocka_unit_test(test_no_session_has_the_role_s_time_limit),
