@@ -7,6 +7,7 @@
 
 /* ASN.1 DER, as far as needed: X.690 section 8. */
 enum {
+	DER_BOOLEAN = 0x01,
 	DER_BIT_STRING = 0x03,
 	DER_OCTET_STRING = 0x04,
 	DER_OID = 0x06,
@@ -21,7 +22,7 @@ enum {
 };
 
 /* Extensions, behind 2.5.29: RFC 5280, 4.2.1. */
-enum { OID_KEY_ID = 14, OID_ISSUER_KEY_ID = 35 };
+enum { OID_KEY_ID = 14, OID_ISSUER_KEY_ID = 35, OID_USES = 37 };
 
 /* A point of P-521, not compressed; an RSA key is longer. */
 enum { CURVE_POINT_MAX = 133 };
@@ -207,15 +208,38 @@ static struct bytes read_public_key(struct bytes spki)
 	return bits;
 }
 
+static bool is_oid(struct bytes oid, const char *text, size_t len)
+{
+	return oid.len == len && memcmp(oid.data, text, len) == 0;
+}
+
+/* serverAuth and clientAuth, or anyExtendedKeyUsage. */
+static bool has_both_uses(struct bytes list)
+{
+	bool is_server = false, is_client = false, is_any = false;
+	struct bytes oid;
+
+	while (der_expect(&list, DER_OID, &oid)) {
+		is_server |= is_oid(oid, "\x2b\x06\x01\x05\x05\x07\x03\x01", 8);
+		is_client |= is_oid(oid, "\x2b\x06\x01\x05\x05\x07\x03\x02", 8);
+		is_any |= is_oid(oid, "\x55\x1d\x25\x00", 4);
+	}
+	return is_any || (is_server && is_client);
+}
+
 static void read_extension(struct bytes in, struct wire_cert *c)
 {
-	struct bytes oid, value, list, id;
+	struct bytes oid, is_critical, value, list, id;
 
-	/* The two that we read are never critical. */
 	if (!der_expect(&in, DER_OID, &oid) || oid.len != 3 ||
-	    memcmp(oid.data, "\x55\x1d", 2) != 0 ||
-	    !der_expect(&in, DER_OCTET_STRING, &value))
+	    memcmp(oid.data, "\x55\x1d", 2) != 0)
 		return;
+	if (in.len && in.data[0] == DER_BOOLEAN)
+		(void)der_expect(&in, DER_BOOLEAN, &is_critical);
+	if (!der_expect(&in, DER_OCTET_STRING, &value))
+		return;
+	if (oid.data[2] == OID_USES && der_expect(&value, DER_SEQUENCE, &list))
+		c->is_one_sided = !has_both_uses(list);
 	if (oid.data[2] == OID_KEY_ID &&
 	    der_expect(&value, DER_OCTET_STRING, &id))
 		c->key_id = id;

@@ -18,6 +18,7 @@ struct wire_cert {
 	struct bytes public_key; /* inside der; empty: not understood */
 	/* Of its own key and of its issuer's; likewise, or it does not say. */
 	struct bytes key_id, issuer_key_id;
+	bool is_one_sided; /* not for both a server and a client */
 };
 
 /* The first PEM block whose label ends with label ("CERTIFICATE", "PRIVATE

@@ -242,6 +242,23 @@ int wire_pem_check_issuer(const struct wire_pem *pem, struct err *e)
 		       pem->cert_file, pem->ca_file);
 }
 
+/* A node listens and dials with one certificate. */
+static int check_uses(const struct wire_pem *pem, struct err *e)
+{
+	const char *rest = pem->cert;
+	struct blob *der = wire_pem_next(&rest, "CERTIFICATE");
+	struct wire_cert c;
+	const bool is_one_sided =
+		der && wire_cert_read(blob_bytes(der), &c) && c.is_one_sided;
+
+	blob_unref(der);
+	return is_one_sided ? err_set(e, ERR_TLS,
+				      "%s lacks serverAuth or clientAuth in "
+				      "its extendedKeyUsage: peers want both",
+				      pem->cert_file)
+			    : 0;
+}
+
 int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 		   struct err *e)
 {
@@ -251,6 +268,8 @@ int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 
 	if (rc == 0)
 		rc = wire_pem_check_issuer(&pem, e);
+	if (rc == 0)
+		rc = check_uses(&pem, e);
 	if (rc == 0 && pem.key)
 		rc = wire_pem_server(&pem, &cfg, e);
 	if (cfg)

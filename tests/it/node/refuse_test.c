@@ -218,6 +218,14 @@ static void test_the_check_reads_the_certificates(void **state)
 		       "is not for n1.demo.synod");
 	expect_checked(p, certs_tls(&c, "foreign", "n1"), EX_CONFIG,
 		       "of another authority");
+	certs_issue(&c, "half",
+		    "n1.demo.synod\nextendedKeyUsage=critical,serverAuth", "ca",
+		    9);
+	expect_checked(p, certs_tls(&c, "ca", "half"), EX_CONFIG, "clientAuth");
+	certs_issue(&c, "n1",
+		    "n1.demo.synod\nextendedKeyUsage=clientAuth,serverAuth",
+		    "ca", 9);
+	tls = certs_tls(&c, "ca", "n1");
 	tls.key_file = "/run/credentials/synod-test.service/key";
 	expect_checked(p, tls, EX_OK, "key is not checked");
 	tls.ca_file = certs_path(&twin, "ca.pem");
