@@ -249,6 +249,8 @@ struct capture_figures {
 	uint64_t n_loaded, n_to_load; /* rows; an estimate */
 	uint32_t n_tables_loading;
 	uint32_t table_loading; /* id of the one at hand; 0: none */
+	/* So long it has waited for rows that somebody is writing. */
+	int64_t load_held_ms;
 	/* The first of those that are not loaded yet. */
 	struct capture_loading loading[CAPTURE_LOADING_MAX];
 	/* What heals; filled in by the task. Rows of the table at hand. */

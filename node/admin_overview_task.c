@@ -8,10 +8,10 @@
 /* -- tasks -------------------------------------------------------------------
  */
 /* A capture that reads and has a problem has lost its place: its tables are
- * compared, or something stands in the way of that. */
+ * compared, or something stands in the way of that. Or its load waits. */
 static const char *running_word(struct node *n, const struct task *t)
 {
-	if (task_kind(t->id) != TASK_CAPTURE)
+	if (task_kind(t->id) != TASK_CAPTURE || t->code == ERR_LOCKED)
 		return "running";
 	if (!t->code)
 		return figures_is_starting(n, t) ? "starting" : "running";

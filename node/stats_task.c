@@ -363,8 +363,8 @@ static void refresh_capture(struct node *n, struct runner_task *t)
 	show_load(s, &f, label);
 	show_heal(s, &f, label);
 	pthread_mutex_lock(&t->lock);
-	bool is_stuck =
-		t->state == TASK_RUNNING && t->code && t->code != ERR_GAP;
+	bool is_stuck = t->state == TASK_RUNNING && t->code &&
+			t->code != ERR_GAP && t->code != ERR_LOCKED;
 	pthread_mutex_unlock(&t->lock);
 	show(s, GAUGE_STUCK, label, is_stuck);
 }

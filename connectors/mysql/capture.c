@@ -161,6 +161,10 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
 	h->figures.n_loaded = h->load.n_loaded;
 	h->figures.n_to_load = h->load.n_to_load;
+	h->figures.load_held_ms =
+		h->load.table && h->load.held_ms
+			? my_capture_now_ms() - h->load.held_ms
+			: 0;
 	h->figures.n_tables_loading = 0;
 	for (size_t i = 0; i < h->at.n; i++) {
 		const struct position_table *t = &h->at.tables[i];

@@ -62,7 +62,7 @@ void my_load_choose(struct load *l, const struct connector_table *t,
 	l->limit = t->load_chunk && t->load_chunk < LOAD_CHUNK_FIRST
 			   ? t->load_chunk
 			   : LOAD_CHUNK_FIRST;
-	l->tried_ms = 0;
+	l->tried_ms = l->held_ms = 0;
 	arena_clear(&l->table_arena);
 	my_fetch_init(&l->fetch, t, schema, &l->table_arena);
 }
@@ -171,6 +171,8 @@ bool my_load_is_settled(struct load *l)
 {
 	int n = my_doubt_settle(&l->doubt, &l->history, l->table->table->id);
 
+	if (n == 1 || !l->held_ms)
+		l->held_ms = n == 1 ? 0 : now_ms();
 	if (n == ERR_BUSY) {
 		l->limit = l->limit > 1 ? l->limit / 2 : 1;
 		drop_chunk(l);

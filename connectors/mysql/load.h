@@ -29,6 +29,7 @@ struct load {
 	 * behind `passed`. */
 	uint64_t place, passed;
 	int64_t tried_ms; /* the last try that could not be judged */
+	int64_t held_ms;  /* since when rows are in doubt; 0: none is */
 	uint32_t limit;
 	uint64_t n_loaded, n_to_load;
 	uint64_t n_begun; /* n_loaded, when the table was chosen */

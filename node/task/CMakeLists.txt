@@ -28,6 +28,7 @@ synod_room(synod_task
     capture_retell.c
     capture_review.c
     capture_span.c
+    capture_stall.c
     capture_turn.c
     compare.c
     compare_row.c

@@ -342,8 +342,9 @@ static int64_t start(struct capture *c)
 	c->is_full = false;
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
-	if (c->state != TASK_RUNNING)
+	if (c->state != TASK_RUNNING || c->is_stalled)
 		c->ports->report(c->ports->ctx, TASK_RUNNING, NULL, NULL);
+	c->is_stalled = false;
 	c->state = TASK_RUNNING;
 	return 0;
 }
@@ -489,6 +490,7 @@ static int64_t run(struct capture *c, int wait_ms)
 	if (!window_has_room(&c->window) || may_gather(c))
 		return CAPTURE_POLL_MS * 1000;
 	capture_healed_step(c);
+	capture_stall_step(c);
 	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
 	    capture_review_step(c, &e) || capture_spans_step(c, &e))
 		return failed(c, &e);

@@ -109,6 +109,8 @@ struct capture {
 	size_t n_pauses;
 	bool is_clock_off;     /* the source's times say nothing */
 	int64_t clock_look_us; /* not before */
+	bool is_stalled;       /* it was said of a load */
+	int64_t stall_look_us; /* not before */
 	struct capture_hold hold;
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
@@ -201,6 +203,10 @@ enum capture_missing capture_turn_missing(const struct capture *c,
  */
 /* Between two polls. */
 void capture_healed_step(struct capture *c);
+
+/* -- capture_stall.c: a load waits for the application --------------------- */
+/* Between two polls. */
+void capture_stall_step(struct capture *c);
 
 /* -- capture_hold.c: a table has something new ----------------------------- */
 /* Behind ERR_SCHEMA. True: the stream waits for the other sides to get it;

@@ -1,5 +1,5 @@
 /* A stream in front of a change that the definition does not know: it waits for
- * the other sides, and does not wait for ever. */
+ * the other sides, and does not wait for ever. A load that waits says so. */
 #include "node/task/capture.h"
 
 #include <setjmp.h>
@@ -27,6 +27,7 @@ struct rig {
 	bool has_news; /* the source stops there */
 	size_t n_opened, n_closed, n_tables, n_polled;
 	bool stops_at_news;
+	int64_t load_held_ms;
 	/* the node */
 	int answer; /* of evolve */
 	size_t n_asked;
@@ -35,6 +36,7 @@ struct rig {
 	char reason[TASK_TEXT_MAX]; /* of the pause that was proposed */
 	uint32_t paused_id;
 	size_t n_pauses;
+	int reported_code;
 	int64_t now_us;
 };
 
@@ -76,6 +78,12 @@ static int fake_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	return 0;
 }
 
+static void fake_figures(struct capture_handle *h, struct capture_figures *out)
+{
+	*out = (struct capture_figures){.table_loading = 1,
+					.load_held_ms = h->rig->load_held_ms};
+}
+
 static void fake_close(struct capture_handle *h)
 {
 	h->rig->n_closed++;
@@ -87,6 +95,7 @@ static const struct connector fake = {
 	.capture_open = fake_open,
 	.capture_start = fake_start,
 	.capture_poll = fake_poll,
+	.capture_figures = fake_figures,
 	.capture_close = fake_close,
 };
 
@@ -135,6 +144,12 @@ static int fake_evolve(void *ctx, uint32_t table_id, const char *column,
 	return r->answer;
 }
 
+static void fake_report(void *ctx, enum task_state state, const struct err *e,
+			const char *hint)
+{
+	((struct rig *)ctx)->reported_code = e ? e->code : 0;
+}
+
 static int64_t fake_now(void *ctx)
 {
 	return ((struct rig *)ctx)->now_us;
@@ -166,6 +181,7 @@ static struct rig *rig_new(Synod__Definition__Sync__Schema schema)
 	r->ports.decided = fake_decided;
 	r->ports.position = fake_position;
 	r->ports.evolve = fake_evolve;
+	r->ports.report = fake_report;
 	r->ports.now_us = fake_now;
 	r->ports.wall_us = fake_now;
 	r->capture = capture_new(&r->spec, &r->ports);
@@ -341,9 +357,24 @@ static void test_hold_is_none_where_nobody_can_do_it(void **state)
 	rig_free(r);
 }
 
+static void test_a_load_says_what_it_waits_for(void **state)
+{
+	struct rig *r = rig_new(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
+	const int64_t held_ms[] = {500, 5000, 0};
+	const int codes[] = {0, ERR_LOCKED, 0};
+
+	for (size_t i = 0; i < 3; i++) {
+		r->load_held_ms = held_ms[i];
+		pass(r, 2000L * STEP_US);
+		assert_int_equal(r->reported_code, codes[i]);
+	}
+	rig_free(r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_load_says_what_it_waits_for),
 		cmocka_unit_test(test_hold_waits_with_the_source_open),
 		cmocka_unit_test(
 			test_hold_opens_anew_when_nothing_is_in_the_way),
