@@ -317,6 +317,18 @@ void gap_heals(const struct gap *gap)
 	finish(&r);
 }
 
+void gap_heals_behind_a_tail(const struct gap *gap)
+{
+	struct gap_round r;
+
+	setup(&r, gap);
+	make_gap(&r);
+	wait_told(&r, "source_promoted");
+	wait_healed(&r);
+	check_rows(&r);
+	finish(&r);
+}
+
 void gap_heals_without_its_owner(const struct gap *gap)
 {
 	struct gap_round r;

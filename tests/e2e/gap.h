@@ -36,6 +36,9 @@ struct gap_round {
 
 /* Make the gap, and look at what is written above. */
 void gap_heals(const struct gap *gap);
+/* The gap is a promotion of a standby that lacks what was changed since
+ * `before`. It gets that back, the deletes too. */
+void gap_heals_behind_a_tail(const struct gap *gap);
 /* The owner dies as soon as it has left the gap: another one compares anew. */
 void gap_heals_without_its_owner(const struct gap *gap);
 

@@ -179,7 +179,6 @@ static const struct gap standby_promoted = {
 	.name = "PostgreSQL, a standby promoted",
 	.a = SIDE_POSTGRES,
 	.b = SIDE_POSTGRES,
-	.is_restore = true,
 	.before = postgres_backs_up,
 	.happen = postgres_promotes,
 };
@@ -237,7 +236,7 @@ static void test_nightly_postgres_heals_behind_lost_wal(void **state)
 
 static void test_nightly_postgres_heals_behind_a_promotion(void **state)
 {
-	gap_heals(&standby_promoted);
+	gap_heals_behind_a_tail(&standby_promoted);
 }
 
 static void test_nightly_postgres_heals_when_its_owner_dies(void **state)
