@@ -35,6 +35,8 @@ struct reference;
 enum {
 	CONNECTOR_CALL_MS =
 		10000, /* one call to the system, connect included */
+	/* A log-in at one of several hosts, as long as another one answers. */
+	CONNECTOR_QUICK_MS = 2000,
 	/* One that takes as long as a table or a transaction is large. */
 	CONNECTOR_LONG_CALL_MS = 3600 * 1000,
 	CONNECTOR_TEXT_MAX = 512,

@@ -58,8 +58,8 @@ static int check_alone(struct my_session *s, const struct my_session_plan *plan,
 	return error;
 }
 
-static int open_among(struct my_session *s, const struct my_session_plan *plan,
-		      struct err *e)
+static int open_first(struct my_session *s, const struct my_session_plan *plan,
+		      bool *was_silent, struct err *e)
 {
 	struct my_options one;
 	struct my_session_plan of_one = *plan;
@@ -73,6 +73,7 @@ static int open_among(struct my_session *s, const struct my_session_plan *plan,
 	     i++) {
 		struct err why = {0};
 		error = my_session_open(s, &of_one, &why);
+		*was_silent |= error == ERR_TIMEOUT;
 		if (!error)
 			error = my_primary_check(s, one.host, &why);
 		if (error)
@@ -84,7 +85,23 @@ static int open_among(struct my_session *s, const struct my_session_plan *plan,
 	if (error)
 		err_set(e, error, "no host is the primary: %.400s", whys.text);
 	my_sql_free(&whys);
-	return error ? error : check_alone(s, plan, e);
+	return error;
+}
+
+/* A silent host is waited for only where no other one is the primary. */
+static int open_among(struct my_session *s, const struct my_session_plan *plan,
+		      struct err *e)
+{
+	struct my_session_plan quick = *plan;
+	struct err why = {0};
+	bool was_silent = false;
+
+	quick.is_quick = true;
+	int error = open_first(s, &quick, &was_silent, &why);
+	if (error && error != ERR_CLOSED && was_silent)
+		error = open_first(s, plan, &was_silent, &why);
+	return error ? err_set(e, error, "%s", why.text)
+		     : check_alone(s, plan, e);
 }
 
 int my_primary_open(struct my_session *s, const struct my_session_plan *plan,

@@ -202,9 +202,7 @@ static void set_tls(MYSQL *conn, const struct my_options *o, enum my_tls tls)
 static MYSQL *prepare(const struct my_session_plan *plan, enum my_tls tls)
 {
 	const struct my_options *o = plan->options;
-	enum { QUICK_S = 2 };
 	unsigned wait_s = CONNECTOR_CALL_MS / 1000, no = 0;
-	unsigned connect_s = plan->is_quick ? QUICK_S : wait_s;
 	size_t stack = SESSION_STACK_BYTES, packet = SESSION_PACKET_BYTES;
 	int protocol =
 		o->host[0] == '/' ? MYSQL_PROTOCOL_SOCKET : MYSQL_PROTOCOL_TCP;
@@ -214,7 +212,7 @@ static MYSQL *prepare(const struct my_session_plan *plan, enum my_tls tls)
 	mysql_optionsv(conn, MYSQL_OPT_NONBLOCK, &stack);
 	mysql_optionsv(conn, MYSQL_OPT_PROTOCOL, &protocol);
 	mysql_optionsv(conn, MYSQL_SET_CHARSET_NAME, "utf8mb4");
-	mysql_optionsv(conn, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
+	mysql_optionsv(conn, MYSQL_OPT_CONNECT_TIMEOUT, &wait_s);
 	/* For what has no other form than a blocking one. */
 	mysql_optionsv(conn, MYSQL_OPT_READ_TIMEOUT, &wait_s);
 	mysql_optionsv(conn, MYSQL_OPT_WRITE_TIMEOUT, &wait_s);
@@ -369,9 +367,12 @@ static int open_with(struct my_session *s, const struct my_session_plan *plan,
 		     enum my_tls tls, struct err *e)
 {
 	*s = (struct my_session){.bell = plan->bell,
-				 .silent_ms = CONNECTOR_CALL_MS};
+				 .silent_ms = plan->is_quick
+						      ? CONNECTOR_QUICK_MS
+						      : CONNECTOR_CALL_MS};
 	s->conn = prepare(plan, tls);
 	int error = connect_wait(s, plan->options, tls, e);
+	s->silent_ms = CONNECTOR_CALL_MS;
 	if (!error) {
 		keep_alive(s);
 		set_blocking(s, false);

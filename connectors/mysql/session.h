@@ -44,7 +44,7 @@ struct my_session_plan {
 	const char *name;
 	/* What it writes has the mark of my_flavour_mark. */
 	bool is_marked;
-	bool is_quick; /* a host that is slow to let us in is given up */
+	bool is_quick; /* the host has CONNECTOR_QUICK_MS to let us in */
 };
 /* Affected rows are those that were found, not those that changed; several
  * statements may stand in one text; READ COMMITTED; strict; UTC. The options

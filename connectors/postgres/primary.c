@@ -9,9 +9,6 @@
 #include "connectors/postgres/session.h"
 #include "connectors/postgres/sql.h"
 
-/* For each host, as long as another one lets us in by then. */
-enum { PRIMARY_QUICK_MS = 2000 };
-
 struct choice {
 	struct session session; /* a plain one */
 	char host[OPTIONS_TEXT_MAX];
@@ -75,7 +72,7 @@ static void choose(struct choice *c, struct session_plan plan, int64_t wait_ms)
 	     name && c->error != ERR_CLOSED; name = strtok_r(NULL, ",", &rest))
 		try_host(c, &plan,
 			 &(struct session_host){name + strspn(name, " "),
-						c->timeline ? PRIMARY_QUICK_MS
+						c->timeline ? CONNECTOR_QUICK_MS
 							    : wait_ms});
 }
 
@@ -88,7 +85,7 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 	if (!strchr(at.name, ','))
 		return pg_session_open_at(s, plan, &at, e);
 	pg_sql_init(&c.whys);
-	choose(&c, *plan, PRIMARY_QUICK_MS);
+	choose(&c, *plan, CONNECTOR_QUICK_MS);
 	if (!c.timeline && c.was_silent && c.error != ERR_CLOSED)
 		choose(&c, *plan, CONNECTOR_CALL_MS);
 	int error = c.timeline && c.error != ERR_CLOSED

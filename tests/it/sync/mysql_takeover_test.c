@@ -2,6 +2,7 @@
  * and what it lacks is a gap. */
 #include "tests/it/sync/mysql_rig.h"
 
+#include <arpa/inet.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,9 +12,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <cmocka.h>
+
+#include "connectors/mysql/session.h"
 
 static struct mysql_rig rig;
 /* The second is made here, the first is the rig's. */
@@ -337,6 +342,49 @@ static void test_of_several_hosts_the_primary_is_read(void **state)
 	mysql_rig_close(&rig);
 }
 
+static void expect_given_up(uint16_t port)
+{
+	struct my_options options;
+	const struct my_session_plan plan = {
+		.options = &options, .name = "quick", .is_quick = true};
+	struct my_session s;
+	struct err e = {0};
+
+	assert_int_equal(my_options_read(&options, &rig.target, &e), 0);
+	options.port = port;
+	assert_int_equal(my_session_open(&s, &plan, &e), ERR_TIMEOUT);
+	assert_non_null(strstr(e.text, "within 2 s"));
+	my_options_clear(&options);
+}
+
+/* As a frozen one: its port is open, and nobody greets. */
+static void test_a_silent_host_is_passed_over(void **state)
+{
+	struct sockaddr_in at = {.sin_family = AF_INET,
+				 .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof at;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	char hosts[64];
+
+	assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
+	assert_int_equal(listen(fd, 16), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
+	mysql_rig_open(&rig, "silent");
+	mysql_rig_run(&rig, "create table t(id int primary key)");
+	mysql_rig_plan(&rig, 7, "t", false);
+	expect_given_up(ntohs(at.sin_port));
+	snprintf(hosts, sizeof hosts, "127.0.0.1:%u, 127.0.0.1",
+		 ntohs(at.sin_port));
+	rig.options[0].value = hosts;
+
+	mysql_rig_start(&rig, 10);
+
+	mysql_rig_run(&rig, "insert into t values (1)");
+	mysql_rig_expect(&rig, "local put 7 1\n");
+	mysql_rig_close(&rig);
+	close(fd);
+}
+
 static int end_servers(void **state)
 {
 	my_server_close(servers[1]);
@@ -348,6 +396,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_of_several_hosts_the_primary_is_read),
+		cmocka_unit_test(test_a_silent_host_is_passed_over),
 		cmocka_unit_test(test_takeover_goes_on_where_it_was),
 		cmocka_unit_test(test_takeover_of_an_idle_server),
 		cmocka_unit_test(test_takeover_names_a_replica_with_our_id),
