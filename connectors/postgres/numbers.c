@@ -83,20 +83,6 @@ static void take(const PGresult *r, int i, const struct pg_numbers_place *at,
 	(void)numbers_of(at->table, max, &out->own);
 }
 
-static int ask_number(struct session *s, const char *sql, uint64_t *out,
-		      struct err *e)
-{
-	const struct session_call call = {.sql = sql};
-	PGresult *r;
-
-	int error = pg_session_call(s, &call, &r, e);
-	if (error)
-		return error;
-	*out = PQntuples(r) ? strtoull(PQgetvalue(r, 0, 0), NULL, 10) : 0;
-	PQclear(r);
-	return 0;
-}
-
 /* Who takes several numbers at once (by) may use those in front of what it got,
  * or those behind. */
 static int next_of(struct session *s, const struct found *f, uint64_t *out,
@@ -109,7 +95,7 @@ static int next_of(struct session *s, const struct found *f, uint64_t *out,
 		   "select greatest(last_value + case when is_called then "
 		   "%" PRIu64 " else 0 end, 0) from %s",
 		   f->by, f->name);
-	int error = ask_number(s, sql.text, out, e);
+	int error = pg_session_number(s, sql.text, out, e);
 	pg_sql_free(&sql);
 	return error;
 }
@@ -131,7 +117,7 @@ static int look_ahead(struct session *s, const struct found *f, uint64_t next,
 	pg_sql_add(&sql, ") from %s where ", f->place->path);
 	pg_sql_name(&sql, f->column);
 	pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64, next, last);
-	int error = ask_number(s, sql.text, taken, e);
+	int error = pg_session_number(s, sql.text, taken, e);
 	pg_sql_free(&sql);
 	return error;
 }
@@ -178,7 +164,7 @@ static int find_range(struct session *s, const struct found *f, uint64_t *out,
 		pg_sql_name(&sql, f->column);
 		pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64, from,
 			   from + f->own.block - 1);
-		error = ask_number(s, sql.text, &last, e);
+		error = pg_session_number(s, sql.text, &last, e);
 		if (!error && numbers_is_own(&f->own, last + f->by))
 			*out = from;
 	}

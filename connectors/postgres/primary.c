@@ -3,7 +3,6 @@
  * libpq would take the first, and wait for a silent one until our time is up.
  */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/postgres/session.h"
@@ -12,37 +11,26 @@
 struct choice {
 	struct session session; /* a plain one */
 	char host[OPTIONS_TEXT_MAX];
-	unsigned long timeline; /* 0: there is none yet */
+	uint64_t timeline; /* 0: there is none yet */
 	struct sql whys;
 	int error;
 	bool was_silent;
 };
 
-static int read_timeline(struct session *s, unsigned long *out, struct err *e)
-{
-	static const struct session_call call = {
-		.sql = "select left(pg_walfile_name("
-		       "pg_current_wal_insert_lsn()), 8)"};
-	PGresult *r;
-
-	int error = pg_session_call(s, &call, &r, e);
-	if (error)
-		return error;
-	*out = strtoul(PQgetvalue(r, 0, 0), NULL, 16);
-	PQclear(r);
-	return 0;
-}
+static const char timeline_sql[] =
+	"select ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), "
+	"8))::bit(32)::bigint";
 
 static void try_host(struct choice *c, const struct session_plan *plan,
 		     const struct session_host *at)
 {
-	unsigned long timeline = 0;
+	uint64_t timeline = 0;
 	struct err why = {0};
 	struct session s;
 
 	int error = pg_session_open_at(&s, plan, at, &why);
 	if (!error)
-		error = read_timeline(&s, &timeline, &why);
+		error = pg_session_number(&s, timeline_sql, &timeline, &why);
 	if (error) {
 		pg_sql_add(&c->whys, "%s%s", c->error ? "; " : "", why.text);
 		c->was_silent |= error == ERR_TIMEOUT;

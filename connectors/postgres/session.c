@@ -588,3 +588,17 @@ int pg_session_count(struct session *s, const char *sql, struct err *e)
 	PQclear(r);
 	return n;
 }
+
+int pg_session_number(struct session *s, const char *sql, uint64_t *out,
+		      struct err *e)
+{
+	const struct session_call call = {.sql = sql};
+	PGresult *r = NULL;
+
+	int error = pg_session_call(s, &call, &r, e);
+	if (error)
+		return error;
+	*out = PQntuples(r) ? strtoull(PQgetvalue(r, 0, 0), NULL, 10) : 0;
+	PQclear(r);
+	return 0;
+}

@@ -91,6 +91,9 @@ static inline void pg_session_forget_kept(struct session *s)
 int pg_session_run(struct session *s, const char *sql, struct err *e);
 /* How many rows a query gives, or an error. */
 int pg_session_count(struct session *s, const char *sql, struct err *e);
+/* The first value that it gives; 0: none, or NULL. */
+int pg_session_number(struct session *s, const char *sql, uint64_t *out,
+		      struct err *e);
 
 /* -- for those that drive libpq themselves (stream, pipeline) ---------------
  */
