@@ -49,7 +49,7 @@ void capture_free(struct capture *c)
 	cargo_list_free(&c->cargo);
 	window_free(&c->window);
 	task_tables_free(&c->tables);
-	value_buf_free(&c->tail);
+	value_buf_free(&c->proposed);
 	value_buf_free(&c->position);
 	value_buf_free(&c->ledger);
 	for (size_t i = 0; i < CAPTURE_SPANS; i++)
@@ -155,7 +155,7 @@ static int64_t failed(struct capture *c, const struct err *e)
 		c->state = TASK_STARTING;
 		return 0;
 	}
-	if (e->code == ERR_GAP && c->tail.len)
+	if (e->code == ERR_GAP && c->proposed.len)
 		return fail_gap(c, e);
 	return fail(c, e, NULL);
 }
@@ -246,7 +246,7 @@ static bool is_ledger_ready(struct capture *c, int64_t *wait_us)
 		return false;
 	}
 	window_clear(&c->window);
-	capture_buf_copy(&c->tail, &c->ledger);
+	capture_buf_copy(&c->proposed, &c->ledger);
 	return true;
 }
 
@@ -267,7 +267,7 @@ static int open_handle(struct capture *c, struct err *e)
 		.epoch = c->spec->epoch,
 		.level = c->spec->level,
 	};
-	if (c->tables.n == 0 && c->tail.len == 0)
+	if (c->tables.n == 0 && c->proposed.len == 0)
 		return err_set(e, ERR_INVALID,
 			       "no table to begin with: all are paused");
 	CHECK(!c->convert);
@@ -296,7 +296,7 @@ static int64_t leave_gap(struct capture *c)
 
 	if (!capture_pause_step(c))
 		return CAPTURE_POLL_MS * 1000;
-	if (c->tail.len == 0) {
+	if (c->proposed.len == 0) {
 		c->is_gap = false;
 		return 0;
 	}
@@ -333,8 +333,8 @@ static int64_t start(struct capture *c)
 	capture_gap_end(c);
 	capture_review_end(c);
 	c->n_spans = 0;
-	if (c->spec->connector->capture_start(c->handle, capture_span(&c->tail),
-					      &e))
+	if (c->spec->connector->capture_start(c->handle,
+					      capture_span(&c->proposed), &e))
 		return failed(c, &e);
 	capture_gap_begin(c);
 	c->retell = (struct capture_retell){0};
@@ -421,9 +421,9 @@ static int64_t poll(struct capture *c, int wait_ms)
 	/* A source that is opened only to find the log full is no success. */
 	if (!c->full_since_us)
 		task_retry_succeeded(&c->retry);
-	bool has_moved =
-		c->position.len && bytes_compare(capture_span(&c->position),
-						 capture_span(&c->tail)) != 0;
+	bool has_moved = c->position.len &&
+			 bytes_compare(capture_span(&c->position),
+				       capture_span(&c->proposed)) != 0;
 	/* The ledger could not tell them from those that it has. */
 	if (c->writer.buf.len && !has_moved) {
 		err_set(&e, ERR_SYSTEM, "changes without a new position");

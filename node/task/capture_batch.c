@@ -55,7 +55,7 @@ static struct blob *seal(struct capture *c, struct bytes to,
 
 	batch.task_id = c->spec->id;
 	batch.epoch = c->spec->epoch;
-	batch.from = lend(capture_span(&c->tail));
+	batch.from = lend(capture_span(&c->proposed));
 	batch.to = lend(to);
 	batch.changes = lend(capture_span(&c->writer.buf));
 	if (tail && c->spec->level >= LEVEL_TAIL) {
@@ -104,7 +104,7 @@ static void launch(struct capture *c, const struct value_buf *to,
 	capture_buf_copy(&f->to, to);
 	c->window.bytes += f->bytes;
 	c->window.n_changes += f->n_changes;
-	capture_buf_copy(&c->tail, to);
+	capture_buf_copy(&c->proposed, to);
 	capture_batch_send(c);
 }
 

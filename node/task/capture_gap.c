@@ -98,11 +98,11 @@ static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
 	if (!c->spec->connector->capture_leave_tail || !c->ports->batch ||
 	    c->spec->level < LEVEL_TAIL)
 		return 0;
-	const struct tail_question question = {.spec = c->spec,
-					       .ports = c->ports,
-					       .handle = c->handle,
-					       .position =
-						       capture_span(&c->tail)};
+	const struct tail_question question = {
+		.spec = c->spec,
+		.ports = c->ports,
+		.handle = c->handle,
+		.position = capture_span(&c->proposed)};
 	const struct tail_answer answer = {.position = to,
 					   .tail = &told,
 					   .changes = &c->writer,
@@ -127,7 +127,7 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 	bool is_restore = false;
 
 	int rc = c->spec->connector->capture_leave_gap(
-		c->handle, capture_span(&c->tail), to, &is_restore, e);
+		c->handle, capture_span(&c->proposed), to, &is_restore, e);
 	if (rc)
 		return rc;
 	capture_batch_reset(c, to, (struct bytes){0});

@@ -84,7 +84,7 @@ struct capture {
 	struct task_tables tables; /* lent to the handle while it is open */
 	struct convert *convert;   /* likewise of these tables */
 	struct window window;
-	struct value_buf tail; /* where the youngest batch ends */
+	struct value_buf proposed; /* where the youngest batch ends */
 	struct value_buf position, ledger;
 	struct change_writer writer;
 	size_t batch_bytes;  /* where the next one closes */
@@ -126,7 +126,7 @@ void capture_buf_copy(struct value_buf *to, const struct value_buf *from);
 int64_t capture_now(const struct capture *c);
 
 /* -- capture_batch.c: what was read becomes a proposal --------------------- */
-/* Seal what stands in writer and position behind tail, and propose it. */
+/* Seal what stands in writer and position behind proposed, and propose it. */
 void capture_batch_propose(struct capture *c);
 /* From the ledger's position to this one: where to begin anew, empty: nowhere.
  * tail: Batch.tail; with one, what stands in writer goes along. */
