@@ -48,7 +48,7 @@ static const struct option options[] = {
 
 /* The service may read what whoever checks cannot: as another user, or as a
  * credential that systemd lays out only while it runs. */
-static bool is_hidden(const char *path, const char *file)
+static bool is_unreadable(const char *path, const char *file)
 {
 	static const char credentials[] = "/run/credentials/";
 
@@ -68,10 +68,10 @@ static int check_tls(const char *path, const struct node_config *cfg)
 	struct wire_tls tls = {cfg->tls.ca, cfg->tls.cert, cfg->tls.key};
 	struct err e = {0};
 
-	if (!tls.ca_file || is_hidden(path, tls.ca_file) ||
-	    is_hidden(path, tls.cert_file))
+	if (!tls.ca_file || is_unreadable(path, tls.ca_file) ||
+	    is_unreadable(path, tls.cert_file))
 		return 0;
-	if (is_hidden(path, tls.key_file))
+	if (is_unreadable(path, tls.key_file))
 		tls.key_file = NULL;
 	int rc = wire_check_tls(&tls, cfg->name, cfg->cluster, &e);
 	if (rc)
