@@ -253,6 +253,7 @@ struct capture_figures {
 	uint32_t table_loading; /* id of the one at hand; 0: none */
 	/* So long it has waited for rows that somebody is writing. */
 	int64_t load_held_ms;
+	const char *load_held_hint; /* where to find him; a constant */
 	/* The first of those that are not loaded yet. */
 	struct capture_loading loading[CAPTURE_LOADING_MAX];
 	/* What heals; filled in by the task. Rows of the table at hand. */

@@ -165,6 +165,8 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 		h->load.table && h->load.held_ms
 			? my_capture_now_ms() - h->load.held_ms
 			: 0;
+	h->figures.load_held_hint = "it goes on when that one ends; XA RECOVER "
+				    "lists those that are prepared";
 	h->figures.n_tables_loading = 0;
 	for (size_t i = 0; i < h->at.n; i++) {
 		const struct position_table *t = &h->at.tables[i];

@@ -26,7 +26,5 @@ void capture_stall_step(struct capture *c)
 			"has changed and not committed",
 			t->side->table);
 	c->ports->report(c->ports->ctx, TASK_RUNNING, t ? &e : NULL,
-			 t ? "it goes on when that one ends; XA RECOVER lists "
-			     "those that are prepared"
-			   : NULL);
+			 t ? figures.load_held_hint : NULL);
 }
