@@ -262,6 +262,7 @@ static void switch_once(struct campaign *c, unsigned nth)
 	}
 	struct scribe *behind = start(c, 0, 0);
 	scribe_await(behind, 10 + rng_below(&c->rng, 200));
+	scribe_await(other, 1); /* it has not ended on the way */
 	c->behind.list = scribe_stop(behind, &c->behind.n);
 	c->other.list = scribe_stop(other, &c->other.n);
 	await_right(c, nth);

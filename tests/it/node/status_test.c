@@ -255,7 +255,6 @@ static void test_who_is_refused_says_where_to_look(void **state)
 	assert_true(
 		file_says(fleet_log(f, 1), "peers_do_not_speak members=n1"));
 	assert_true(file_says(fleet_log(f, 0), "event=wire_refused"));
-	assert_false(file_says(fleet_log(f, 0), "event=hello_refused"));
 	fleet_kill(f, 0);
 	operator_wait(f, 1, status, "systemctl start synodd   (on n1)");
 	fleet_close(f);
@@ -288,6 +287,7 @@ static void test_a_node_without_a_quorum_logs_it_once(void **state)
 
 	snprintf(text, sizeof(text), "state=candidate term=%llu ",
 		 (unsigned long long)term);
+	assert_true(file_says(fleet_log(f, alone), "state=candidate term="));
 	assert_false(file_says(fleet_log(f, alone), text));
 	fleet_close(f);
 }

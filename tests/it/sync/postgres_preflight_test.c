@@ -653,9 +653,15 @@ static void test_own_tables_get_their_identity_from_us(void **state)
 	postgres_rig_close(&rig);
 }
 
-/* Rows of the catalog that were read: by sessions that have told it so far. */
+/* Rows of the catalog that were read: a session tells it when it ends. */
 static long scanned(void)
 {
+	postgres_rig_run(
+		&rig,
+		"do $$ begin for i in 1..6000 loop perform "
+		"pg_stat_clear_snapshot(); exit when not exists (select from "
+		"pg_stat_activity where usename = current_user and pid <> "
+		"pg_backend_pid()); perform pg_sleep(0.01); end loop; end $$");
 	return strtol(postgres_rig_text(
 			      &rig, "select sum(seq_tup_read + idx_tup_fetch) "
 				    "from pg_stat_sys_tables "

@@ -439,6 +439,7 @@ static void test_a_function_in_an_index_finds_its_names(void **state)
 
 	sink_must(put(1, "x"));
 
+	sink_expect("select id from t where outer_f(a) = 'X'", "1");
 	sink_close();
 }
 
