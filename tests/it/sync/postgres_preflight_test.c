@@ -714,7 +714,7 @@ static void test_preflight_scans_no_catalog_for_each_table(void **state)
 						  &findings, &why),
 			 0);
 
-	assert_in_range(scanned() - before, 0, 300 * N);
+	assert_in_range(scanned() - before, N, 300 * N);
 	assert_true(looks[N - 1].schema.columns[0].is_counted);
 	postgres_rig_close(&rig);
 }
