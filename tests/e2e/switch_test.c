@@ -433,6 +433,28 @@ static void test_postgres_fails_over_twice(void **state)
 	end(&c);
 }
 
+/* Somebody chose that point for the rows that were deleted behind it. */
+static void test_postgres_recovered_to_a_point_is_an_older_copy(void **state)
+{
+	struct campaign c = {.kind = KILLED};
+	struct stage *s = &c.rig.stage;
+
+	begin(&c, SIDE_POSTGRES, SIDE_SQLITE);
+	link_once(&c.rig.a, "INSERT INTO book VALUES (1, 0), (2, 0)");
+	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 2);
+	twins_stop_at_point(&c.twins);
+	link_once(&c.rig.a, "DELETE FROM book WHERE id = 2");
+	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 1);
+
+	fail_over(&c, "SELECT 1");
+
+	stage_wait_logged(s, "the others win");
+	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 2);
+	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	twins_close(&c.twins);
+	rig_close(&c.rig);
+}
+
 static void test_postgres_numbers_clash(void **state)
 {
 	numbers_clash(SIDE_POSTGRES,
@@ -525,6 +547,8 @@ int main(void)
 		cmocka_unit_test(test_postgres_tail_comes_back),
 		cmocka_unit_test(test_postgres_numbers_clash),
 		cmocka_unit_test(test_postgres_fails_over_twice),
+		cmocka_unit_test(
+			test_postgres_recovered_to_a_point_is_an_older_copy),
 		cmocka_unit_test(test_postgres_planned),
 		cmocka_unit_test(test_postgres_killed),
 		cmocka_unit_test(test_upgraded),

@@ -184,6 +184,20 @@ void twins_cut(struct twins *t)
 		my_must(t, t->my, my_word("STOP SLAVE", "STOP REPLICA"));
 }
 
+void twins_stop_at_point(struct twins *t)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+	struct err e = {0};
+
+	pg_must(t, t->pg, "ALTER SYSTEM SET recovery_target_name = 'now'");
+	must(t, pg_server_stop(t->pg, &e) || pg_server_start(t->pg, &e), &e);
+	pg_must(t, t->rig->servers[0], "SELECT pg_create_restore_point('now')");
+	pg_must(t, t->rig->servers[0], "CHECKPOINT");
+	while (!pg_holds(t, t->pg, "SELECT pg_is_wal_replay_paused()"))
+		if (stage_now_ms() > until)
+			stage_fail(&t->rig->stage, "the standby goes on");
+}
+
 void twins_kill(struct twins *t)
 {
 	struct err e = {0};

@@ -22,6 +22,8 @@ void twins_close(struct twins *t);
 
 /* The standby gets nothing more. */
 void twins_cut(struct twins *t);
+/* PostgreSQL: it is recovered up to now, as to a point that a person names. */
+void twins_stop_at_point(struct twins *t);
 /* The primary dies. */
 void twins_kill(struct twins *t);
 /* The primary takes no more writes, and the standby gets all that it had. */
