@@ -5,7 +5,8 @@
 set -eu
 as=
 [ "$(id -u)" -ne 0 ] || as="setpriv --reuid=postgres --regid=postgres --clear-groups"
-if ! $as "$2/postgres" --version; then
+# By env: setpriv itself still finds what only root may reach.
+if ! $as env "$2/postgres" --version; then
 	echo "skipped: no $2/postgres that is not root's alone; sh tests/run.sh gets one where it can be had"
 	exit 77
 fi
