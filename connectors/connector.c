@@ -123,6 +123,16 @@ int connector_table_takes(const struct connector_table *t,
 		       "same release");
 }
 
+size_t connector_forerunner(const Synod__Definition__Table *t, size_t i,
+			    size_t n)
+{
+	for (size_t j = n; j-- > 0;)
+		if (t->fields[j]->is_retired &&
+		    strcmp(t->fields[j]->name, t->fields[i]->name) == 0)
+			return j;
+	return n;
+}
+
 /* What is deleted is looked for in all that refers to it, and takes along what
  * cascades. */
 static bool may_take_long(const struct apply_row *row)

@@ -111,6 +111,11 @@ static inline bool connector_is_compared(uint32_t was, uint32_t now)
 int connector_table_takes(const struct connector_table *t,
 			  const struct value *v, struct err *e);
 
+/* A column that gets another type is a new field. Of the first n fields the
+ * last retired one with the name of field i; n: none. */
+size_t connector_forerunner(const Synod__Definition__Table *t, size_t i,
+			    size_t n);
+
 /* -- what a system looks like -----------------------------------------------
  */
 struct connector_column {

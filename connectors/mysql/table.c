@@ -53,6 +53,18 @@ static void set_scale(const struct table_plan *plan,
 	cell->has_scale = cell->scale >= 0;
 }
 
+/* Rows of before an ALTER that the definition has followed are read as a cast
+ * by way of text would have them. */
+static bool was_type(const Synod__Definition__Table *t, size_t field,
+		     struct cell_plan cell)
+{
+	const size_t was = connector_forerunner(t, field, field);
+
+	cell.type = (enum value_type)t->fields[was]->type;
+	cell.native = t->fields[was]->native;
+	return was < field && !my_cell_refuses(&cell);
+}
+
 static int match_field(struct table *t, const struct table_plan *plan,
 		       struct table_use *use, size_t field, struct err *e)
 {
@@ -89,6 +101,8 @@ static int match_field(struct table *t, const struct table_plan *plan,
 	cell->charset_name = number ? number->name : NULL;
 	set_scale(plan, use, field);
 	const char *why = my_cell_refuses(cell);
+	if (why && plan->is_old && was_type(planned->table, field, *cell))
+		return 0;
 	return why ? err_about(e,
 			       err_set(e, ERR_SCHEMA, "table %s: column %s: %s",
 				       path, name, why),

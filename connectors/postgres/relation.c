@@ -52,6 +52,26 @@ static bool is_type(const struct schema_table *now, const char *name,
 	       (uint32_t)pg_types_of(oid, 'b') == planned;
 }
 
+/* Rows of before an ALTER that the definition has followed are read as a cast
+ * by way of text would have them. */
+static bool was_type(const Synod__Definition__Table *t, size_t i, uint32_t oid)
+{
+	const size_t j = connector_forerunner(t, i, i);
+
+	return j < i && (t->fields[j]->type == VALUE_NATIVE ||
+			 (uint32_t)pg_types_of(oid, 'b') == t->fields[j]->type);
+}
+
+static int is_another_type(const char *path, const char *name, struct err *e)
+{
+	return err_about(e,
+			 err_set(e, ERR_SCHEMA,
+				 "table %s: column %s has another type than it "
+				 "was planned with",
+				 path, name),
+			 path, name);
+}
+
 static bool is_listed(char *const *names, size_t n, const char *name)
 {
 	for (size_t i = 0; i < n; i++)
@@ -131,14 +151,11 @@ static int match_field(const struct pgoutput_message *m,
 			       : 0;
 	}
 	use->n_told = (uint32_t)i + 1;
-	if (!is_type(now, name, c.type_oid, field->type))
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: column %s has another type than it "
-				"was planned with",
-				now->path, name),
-			now->path, name);
+	if (!is_type(now, name, c.type_oid, field->type)) {
+		if (!was_type(t->table, i, c.type_oid))
+			return is_another_type(now->path, name, e);
+		use->is_retyped = use->is_doubtful = true;
+	}
 	const struct schema_column *was = pg_schema_find(now, name);
 	use->is_doubtful |= stops_at_width(t) && was && is_wider(was, &c);
 	use->is_in_key[i] = c.is_key;
@@ -197,6 +214,23 @@ static int settle_fields(const struct relation_use *use,
 					 "table %s: column %s is gone",
 					 was->path, name),
 				 was->path, name);
+	}
+	return 0;
+}
+
+/* The former type is one of the past, unless a column has got it back. */
+static int settle_types(const struct relation_use *use,
+			const struct relation_plan *plan,
+			const struct schema_table *now, struct err *e)
+{
+	const struct connector_table *t = &plan->tables[use->table];
+
+	for (size_t i = 0; i < t->table->n_fields && use->is_retyped; i++) {
+		const char *name = t->side->columns[i];
+		const struct schema_column *c = pg_schema_find(now, name);
+		if (c && !pg_schema_carries(
+				 c, (enum value_type)t->table->fields[i]->type))
+			return is_another_type(now->path, name, e);
 	}
 	return 0;
 }
@@ -280,6 +314,8 @@ void pg_relation_settle(struct relation *r, struct relation_use *use,
 	struct err why;
 
 	int error = settle_fields(use, plan, now, &why);
+	if (!error)
+		error = settle_types(use, plan, now, &why);
 	if (!error)
 		error = settle_news(use, plan, m, now, &why);
 	if (!error)

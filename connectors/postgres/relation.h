@@ -20,6 +20,7 @@ struct relation_use {
 	/* It tells a column that nobody knows and that is not there any more:
 	 * it went again, or got the name of one that is synced by now. */
 	bool has_lost;
+	bool is_retyped; /* a column has the type that it had before */
 	/* It is not as it was when the capture began: what it is now decides
 	 * (pg_relation_settle). */
 	bool is_doubtful;

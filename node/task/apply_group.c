@@ -84,17 +84,6 @@ static int fetch(struct apply *a, struct value *v, struct err *e)
 	return rc;
 }
 
-/* Of the first n fields the last one with the name of field i; n: none. */
-static size_t forerunner_of(const Synod__Definition__Table *t, size_t i,
-			    size_t n)
-{
-	for (size_t j = n; j-- > 0;)
-		if (t->fields[j]->is_retired &&
-		    strcmp(t->fields[j]->name, t->fields[i]->name) == 0)
-			return j;
-	return n;
-}
-
 /* As a cast by way of text would. What has no such form is not told. */
 static void retype(struct arena *arena, const struct value *was,
 		   enum value_type type, struct value *out)
@@ -121,7 +110,7 @@ static int inherit(struct apply *a, const Synod__Definition__Table *t,
 	const size_t n_told = c->n_values;
 
 	for (size_t i = n_told; i < t->n_fields; i++) {
-		size_t j = forerunner_of(t, i, n_told);
+		size_t j = connector_forerunner(t, i, n_told);
 
 		values[i] = (struct value){.state = VALUE_ABSENT};
 		if (j == n_told || t->fields[i]->is_retired ||

@@ -133,6 +133,12 @@ static void test_a_table_that_is_rebuilt_by_a_copy_goes_on(void **state)
 	rebuild_by_copy(SIDE_MARIADB, "CREATE TABLE fresh LIKE t");
 }
 
+static const char in_place[] = "ALTER TABLE t ALTER n TYPE numeric(12,2)";
+static const char by_a_copy[] =
+	"CREATE TABLE public.fresh (id INT PRIMARY KEY, n numeric(12,2)); "
+	"INSERT INTO fresh SELECT * FROM t; DROP TABLE t; ALTER TABLE fresh "
+	"RENAME TO t";
+
 /* Users go on writing on the side that migrates later. */
 static void retype(const char *migration)
 {
@@ -156,12 +162,48 @@ static void retype(const char *migration)
 	rig_close(&r);
 }
 
+/* The stream of the later side has not come to its writes when it migrates. */
+static void retype_unread(enum side_kind kind, const char *migration)
+{
+	struct err e = {0};
+	struct rig r;
+
+	rig_open(&r, kind, kind);
+	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+	link_once(&r.a, "INSERT INTO t VALUES (1, 0), (2, 0)");
+	load(&r, ALL);
+	link_once(&r.a, migration);
+	link_once(&r.a, "UPDATE t SET n = 1 WHERE id = 1");
+	acts_wait_pending(&r.stage, kind == SIDE_POSTGRES ? "public.t" : "t");
+
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(r.stage.fleet, i);
+	link_once(
+		&r.b,
+		"UPDATE t SET n = 2 WHERE id = 2; INSERT INTO t VALUES (3, 4)");
+	link_once(&r.b, migration);
+	assert_int_equal(fleet_start_all(r.stage.fleet, &e), 0);
+
+	acts_wait_number(&r.stage, &r.a, "SELECT floor(sum(n)) FROM t", 7);
+	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
+	rig_close(&r);
+}
+
+static void test_postgres_is_read_in_the_type_that_it_had(void **state)
+{
+	retype_unread(SIDE_POSTGRES, in_place);
+	retype_unread(SIDE_POSTGRES, by_a_copy);
+}
+
+static void test_mariadb_is_read_in_the_type_that_it_had(void **state)
+{
+	retype_unread(SIDE_MARIADB, "ALTER TABLE t MODIFY n decimal(12,2)");
+}
+
 static void test_a_column_that_gets_another_type_loses_nothing(void **state)
 {
-	retype("ALTER TABLE t ALTER n TYPE numeric(12,2)");
-	retype("CREATE TABLE public.fresh (id INT PRIMARY KEY, n "
-	       "numeric(12,2)); INSERT INTO fresh SELECT * FROM t; DROP TABLE "
-	       "t; ALTER TABLE fresh RENAME TO t");
+	retype(in_place);
+	retype(by_a_copy);
 }
 
 static void test_a_locked_table_is_named(void **state)
@@ -279,6 +321,8 @@ int main(void)
 		cmocka_unit_test(test_our_table_leaves_the_database_of_mariadb),
 		cmocka_unit_test(
 			test_a_column_that_gets_another_type_loses_nothing),
+		cmocka_unit_test(test_postgres_is_read_in_the_type_that_it_had),
+		cmocka_unit_test(test_mariadb_is_read_in_the_type_that_it_had),
 		cmocka_unit_test(test_a_locked_table_is_named),
 		cmocka_unit_test(test_the_lock_of_a_narrow_table_counts_both),
 		cmocka_unit_test(test_json_of_two_sqlite_files_is_united),
