@@ -72,7 +72,10 @@ enum {
 	/* Its positions say where XA transactions were prepared. */
 	LEVEL_PREPARED = 3,
 	/* A batch says that it leaves a gap, and what a standby lacks. */
-	LEVEL_TAIL = 3
+	LEVEL_TAIL = 3,
+	/* Sides that hold a part, more than 63 connections, and what a decision
+	 * between three of them closes. */
+	LEVEL_SITES = 3
 };
 
 /* What this program does not know at all. */
