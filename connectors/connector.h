@@ -27,7 +27,7 @@
 #include "base/arena.h"
 #include "connectors/native.h"
 #include "proto/change.h"
-#include "proto/definition.pb-c.h"
+#include "proto/ids.h"
 
 struct connector_statement;
 struct reference;

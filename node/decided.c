@@ -112,11 +112,11 @@ void decided_set_position(struct decided *d, uint32_t task_id, uint64_t index,
 	struct blob *fresh =
 		position.data ? blob_copy(position.data, position.len) : NULL;
 
-	CHECK(task_id <= CATALOG_CONNECTIONS);
+	const uint32_t id = task_connection(task_id);
 	pthread_mutex_lock(&d->lock);
-	struct blob *old = d->positions[task_id];
-	d->positions[task_id] = fresh;
-	d->positions_at[task_id] = index;
+	struct blob *old = d->positions[id];
+	d->positions[id] = fresh;
+	d->positions_at[id] = index;
 	pthread_mutex_unlock(&d->lock);
 	blob_unref(old);
 }
@@ -197,14 +197,14 @@ bool decided_outcome(struct decided *d, uint64_t index, struct blob **out)
 struct blob *decided_position(struct decided *d, uint32_t task_id,
 			      uint64_t *index)
 {
-	CHECK(task_id <= CATALOG_CONNECTIONS);
+	const uint32_t id = task_connection(task_id);
 	pthread_mutex_lock(&d->lock);
 	/* What was published has set its position before; what has set one and
 	 * was not published yet counts, too. */
 	*index = atomic_load(&d->index);
-	if (*index < d->positions_at[task_id])
-		*index = d->positions_at[task_id];
-	struct blob *position = d->positions[task_id];
+	if (*index < d->positions_at[id])
+		*index = d->positions_at[id];
+	struct blob *position = d->positions[id];
 	if (position)
 		blob_ref(position);
 	pthread_mutex_unlock(&d->lock);

@@ -33,7 +33,7 @@ static uint32_t free_id(const struct compile *c)
 {
 	const Synod__Definition__Definition *lists[] = {c->env->current,
 							c->out};
-	uint64_t taken = 0;
+	connection_set taken = 0;
 	for (size_t i = 0; i < 2; i++)
 		for (size_t j = 0; lists[i] && j < lists[i]->n_connections; j++)
 			taken |= catalog_bit(lists[i]->connections[j]->id);

@@ -199,7 +199,7 @@ compile_find_column(const struct connector_schema *schema, const char *name);
 struct grow_plan {
 	/* Connections that have something of the new fields to tell; 0: all.
 	 */
-	uint64_t givers;
+	connection_set givers;
 	uint32_t authority_id; /* of the initial load; 0: nobody */
 	bool is_load_off;
 	bool is_told; /* values of new fields come with the stream: no load */

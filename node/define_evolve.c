@@ -294,10 +294,10 @@ static bool take_new_fields(const struct evolve *v, Synod__Definition__Table *t)
 }
 
 /* Who had a new field before we brought it to the others. */
-static uint64_t find_givers(const struct evolve *v,
-			    const Synod__Definition__Table *t)
+static connection_set find_givers(const struct evolve *v,
+				  const Synod__Definition__Table *t)
 {
-	uint64_t mask = 0;
+	connection_set mask = 0;
 
 	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++)
 		for (size_t j = 0; j < t->n_fields; j++)

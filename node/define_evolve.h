@@ -139,8 +139,8 @@ int evolve_follow(struct evolve *v, struct err *e);
 void evolve_find_renamed(const struct evolve *v, Synod__Definition__Table *t);
 /* What has to be brought over for the new fields of t: of those sides whose
  * applications had them before the others; 0: nothing, the stream tells it. */
-uint64_t evolve_elders(const struct evolve *v,
-		       const Synod__Definition__Table *t);
+connection_set evolve_elders(const struct evolve *v,
+			     const Synod__Definition__Table *t);
 
 /* -- define_evolve_look.c -------------------------------------------------- */
 /* Ask the sides, and write down what is otherwise: lines, news. */

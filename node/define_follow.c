@@ -34,15 +34,16 @@ static bool has_values(const struct evolve_side *s, const char *column)
 	return c && (preset_is(c) || !c->is_nullable);
 }
 
-uint64_t evolve_elders(const struct evolve *v,
-		       const Synod__Definition__Table *t)
+connection_set evolve_elders(const struct evolve *v,
+			     const Synod__Definition__Table *t)
 {
-	uint64_t elders = 0, first = 0;
+	connection_set elders = 0, first = 0;
 	bool is_told = true;
 
 	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
-		uint64_t bit = s->is_source ? catalog_bit(s->connection_id) : 0;
+		connection_set bit =
+			s->is_source ? catalog_bit(s->connection_id) : 0;
 		first = first ? first : bit;
 		for (size_t j = 0; j < t->n_fields; j++) {
 			if (!is_new(v, t->fields[j]))

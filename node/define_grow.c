@@ -138,9 +138,10 @@ static void keep_forms(const Synod__Definition__Table *was,
 		t->fields[i]->collation = old->collation;
 		if (!t->fields[i]->former[0])
 			t->fields[i]->former = old->former;
-		if (t->fields[i]->padded_ids == old->padded_ids)
+		if (connection_set_padded(t->fields[i]) ==
+		    connection_set_padded(old))
 			continue;
-		t->fields[i]->padded_ids = old->padded_ids;
+		connection_set_pad(t->fields[i], connection_set_padded(old));
 		t->fields[i]->is_lossy |= old->is_lossy;
 	}
 }
@@ -189,7 +190,8 @@ static void raise_loads(const Synod__Definition__Table *was,
 			const struct grow_plan *plan)
 {
 	bool has_fields = t->n_fields > was->n_fields && !plan->is_told;
-	uint64_t givers = plan->givers ? plan->givers : UINT64_MAX;
+	connection_set givers =
+		plan->givers ? plan->givers : ~(connection_set)0;
 	uint32_t giver_id =
 		has_new_target(was, t) ? giver(was, t, plan->authority_id) : 0;
 

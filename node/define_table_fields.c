@@ -463,10 +463,12 @@ static void find_padded(const struct table_work *w, const struct table_field *f,
 			    strcmp(native, first->native) == 0;
 		if (out->type == VALUE_TEXT &&
 		    contract_pads(k->connector->kind, native))
-			out->padded_ids |= catalog_bit(k->definition->id);
+			connection_set_pad(
+				out, connection_set_padded(out) |
+					     catalog_bit(k->definition->id));
 	}
 	if (is_alike)
-		out->padded_ids = 0;
+		connection_set_pad(out, 0);
 }
 
 /* Where all sides take the same keys for equal, so does the log. */

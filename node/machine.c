@@ -19,7 +19,8 @@ static void show_batch(struct machine *m, uint64_t index,
 	struct bytes to = {batch->to.data, batch->to.len};
 
 	/* Refused: the position is what it was. */
-	if (m->control.refusal.code || batch->task_id > CATALOG_CONNECTIONS)
+	if (m->control.refusal.code ||
+	    task_kind(batch->task_id) != TASK_CAPTURE)
 		return;
 	decided_set_position(&m->decided, batch->task_id, index, to);
 	if (m->control.ledger.letters_at == index)
@@ -77,8 +78,8 @@ static void drop_positions(struct machine *m, uint64_t index)
 {
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
 		if (!tasks_find(&m->control.tasks, task_capture_id(id)))
-			decided_set_position(&m->decided, id, index,
-					     (struct bytes){0});
+			decided_set_position(&m->decided, task_capture_id(id),
+					     index, (struct bytes){0});
 	}
 }
 
@@ -223,7 +224,7 @@ static void load(const struct kv *kv, void *ctx)
 	decided_reset(d, index, view_new(index, m->catalog, &tasks));
 	tasks_clear(&tasks);
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
-		decided_set_position(d, id, index,
+		decided_set_position(d, task_capture_id(id), index,
 				     ledger_position(kv, task_capture_id(id)));
 	atomic_store(&d->floor, control_floor(kv));
 	show_letters(d, &figures);

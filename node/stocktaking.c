@@ -23,8 +23,8 @@ struct stocktaking {
 	struct node *node;
 	struct task_spec spec;
 	struct task_ports ports;
-	int64_t until_us; /* 0: nothing was read yet */
-	uint64_t silent;  /* connections that did not answer: asked once */
+	int64_t until_us;      /* 0: nothing was read yet */
+	connection_set silent; /* connections that did not answer: asked once */
 	struct taken *taken;
 	size_t n_taken, n_rows;
 	size_t next; /* of them, and its piece: what goes into the log */

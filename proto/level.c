@@ -45,7 +45,7 @@ static const struct highest table[] = {
 	{DEFINITION(copy), {-1, -1, 7}},
 	{DEFINITION(option), {2, 2, 2}},
 	{DEFINITION(connection), {4, 4, 4}},
-	{DEFINITION(field), {7, 10, 17}},
+	{DEFINITION(field), {7, 10, 19}},
 	{DEFINITION(comparison), {3, 3, 3}},
 	{DEFINITION(comparison__op), {7, 8, 8}},
 	{DEFINITION(side), {9, 12, 13}},

@@ -146,7 +146,7 @@ enum {
 /* -- definitions ----------------------------------------------------------- */
 enum {
 	/* Refused beyond, when a definition is planned. */
-	LIMIT_CONNECTIONS = 63,
+	LIMIT_CONNECTIONS = 127,
 	LIMIT_SYNCS = 256,
 	LIMIT_TASKS = 1024,
 	LIMIT_TABLES = 4096, /* of all syncs */

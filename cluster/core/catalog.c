@@ -28,7 +28,7 @@ static struct catalog_table *table_add(struct catalog *c,
 	*t = (struct catalog_table){.table = table, .sync = sync};
 	for (size_t i = 0; i < table->n_sides; i++) {
 		const Synod__Definition__Side *side = table->sides[i];
-		uint64_t bit = catalog_bit(side->connection_id);
+		connection_set bit = catalog_bit(side->connection_id);
 
 		t->members |= bit;
 		if (side->is_source)

@@ -6,17 +6,19 @@
 #define CLUSTER_CORE_CATALOG_H
 
 #include "base/kv.h"
-#include "proto/definition.pb-c.h"
+#include "proto/ids.h"
+#include "proto/limits.h"
 
-/* Ids are 1..CATALOG_CONNECTIONS: a set of connections is a u64, bit id. */
-enum { CATALOG_CONNECTIONS = 63 };
+/* Ids are 1..CATALOG_CONNECTIONS. */
+enum { CATALOG_CONNECTIONS = LIMIT_CONNECTIONS };
 
 struct catalog_table {
 	const Synod__Definition__Table *table;
 	const Synod__Definition__Sync *sync;
-	uint64_t members; /* connections that take part */
-	uint64_t sources, targets;
-	uint64_t silent;     /* sources whose changes do not tell old values */
+	connection_set members; /* connections that take part */
+	connection_set sources, targets;
+	connection_set
+		silent;      /* sources whose changes do not tell old values */
 	bool is_two_way;     /* versions are kept: more than one source */
 	bool is_current;     /* false: only the log still names it */
 	uint64_t order_at;   /* index of the revision that brought it */
@@ -58,9 +60,9 @@ const struct catalog_table *catalog_at(const struct catalog *c, size_t i);
 /* How many of them are not in force. */
 size_t catalog_old_tables(const struct catalog *c);
 
-static inline uint64_t catalog_bit(uint32_t connection_id)
+static inline connection_set catalog_bit(uint32_t connection_id)
 {
-	return (uint64_t)1 << connection_id;
+	return (connection_set)1 << connection_id;
 }
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
+#include "proto/ids.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 
@@ -303,6 +304,14 @@ void command_view_clear(struct command_view *v)
 }
 
 /* -- levels ---------------------------------------------------------------- */
+static bool has_high_id(const Synod__Definition__Definition *d)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (d->connections[i]->id >= TASK_LOW)
+			return true;
+	return false;
+}
+
 static uint32_t definition_level(ProtobufCBinaryData packed)
 {
 	ProtobufCMessage *d =
@@ -311,6 +320,8 @@ static uint32_t definition_level(ProtobufCBinaryData packed)
 	/* No definition at all is refused by every program alike. */
 	uint32_t level = d ? level_of(d) : LEVEL_FIRST;
 
+	if (d && level < LEVEL_SITES && has_high_id((const void *)d))
+		level = LEVEL_SITES;
 	if (d)
 		protobuf_c_message_free_unpacked(d, NULL);
 	return level;

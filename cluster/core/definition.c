@@ -10,7 +10,7 @@
 #include "proto/value.h"
 
 /* A task's id is its sync's times 64, and a connection's. */
-#define SYNC_ID_MAX (UINT32_MAX / 64 - 1)
+#define SYNC_ID_MAX ((uint32_t)TASK_SYNC_MAX)
 
 static struct bytes packed(const ProtobufCMessage *m, uint8_t **buf)
 {
@@ -43,7 +43,7 @@ bool definition_knows_columns(const Synod__Definition__Sync *s,
 struct check {
 	const struct catalog *before;
 	const Synod__Definition__Definition *d;
-	uint64_t connections; /* those that exist */
+	connection_set connections; /* those that exist */
 	uint32_t sync_from, table_from;
 	size_t n_tables, n_tasks;
 	struct err *e;
@@ -177,9 +177,9 @@ static int check_side(const struct check *k, const Synod__Definition__Table *t,
 }
 
 static int check_sides(const struct check *k, const Synod__Definition__Table *t,
-		       uint64_t members)
+		       connection_set members)
 {
-	uint64_t seen = 0;
+	connection_set seen = 0;
 	bool has_source = false, has_target = false;
 	int rc = 0;
 
@@ -227,7 +227,8 @@ static int check_table_id(const struct check *k,
 }
 
 static int check_settings(const struct check *k,
-			  const Synod__Definition__Sync *s, uint64_t members)
+			  const Synod__Definition__Sync *s,
+			  connection_set members)
 {
 	uint32_t authority = s->initial ? s->initial->authority_id : 0;
 
@@ -244,7 +245,8 @@ static int check_settings(const struct check *k,
 }
 
 static int check_members(const struct check *k,
-			 const Synod__Definition__Sync *s, uint64_t *members)
+			 const Synod__Definition__Sync *s,
+			 connection_set *members)
 {
 	*members = 0;
 	for (size_t i = 0; i < s->n_connection_ids; i++) {
@@ -290,7 +292,7 @@ static int check_sync_id(const struct check *k,
 
 static int check_sync(struct check *k, const Synod__Definition__Sync *s)
 {
-	uint64_t members;
+	connection_set members;
 	int rc = check_sync_id(k, s);
 
 	if (!rc)

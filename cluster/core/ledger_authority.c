@@ -128,8 +128,8 @@ static void write_down(struct put_back *p, struct bytes image)
 /* Nothing of the change is left: its maker alone gets the row as it was. */
 static void refuse(struct put_back *p, struct row *r, struct bytes image)
 {
-	uint64_t bit = catalog_bit(p->c->maker);
-	uint64_t peers = p->t->table->sources & p->t->table->targets;
+	connection_set bit = catalog_bit(p->c->maker);
+	connection_set peers = p->t->table->sources & p->t->table->targets;
 	struct ledger_claim claim = {.ordinal = p->c->ordinal,
 				     .stamp_us = p->c->stamp_us,
 				     .image = image};
@@ -148,7 +148,7 @@ static void refuse(struct put_back *p, struct row *r, struct bytes image)
 /* What is left goes its way, and its maker gets the outcome, too. */
 static void pass_on(struct put_back *p, struct row *r, struct bytes image)
 {
-	uint64_t bit = catalog_bit(p->c->maker);
+	connection_set bit = catalog_bit(p->c->maker);
 	struct ledger_claim rest = *p->c;
 
 	rest.is_own = false;

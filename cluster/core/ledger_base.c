@@ -33,7 +33,7 @@ void base_keep(struct ledger_turn *t, const struct row *r)
 	}
 	buf->len = 0;
 	value_buf_varint(buf, t->w->index);
-	value_buf_varint(buf, r->has);
+	connection_set_write(buf, r->has);
 	value_buf_put(buf, r->image.data, r->image.len);
 	kv->put(kv->ctx, key, (struct bytes){buf->data, buf->len});
 }
@@ -43,7 +43,7 @@ void base_images(struct bytes record, image_visit visit, void *ctx)
 	struct value_reader in = value_reader(record);
 
 	value_read_varint(&in);
-	value_read_varint(&in);
+	connection_set_read(&in);
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
 }
 
@@ -60,7 +60,7 @@ void base_load(struct ledger_turn *t, struct row *r)
 	struct value_reader in =
 		value_reader((struct bytes){r->buf.data, r->buf.len});
 	uint64_t index = value_read_varint(&in);
-	uint64_t mask = value_read_varint(&in);
+	connection_set mask = connection_set_read(&in);
 	CHECK(!in.is_bad && in.at != in.end);
 	/* What was there before the table was emptied is no base of anything.
 	 */

@@ -25,7 +25,7 @@ static const struct catalog_table *table_of(const struct catalog *catalog,
 	return catalog_table(catalog, table_id);
 }
 
-static bool is_plain(const struct catalog_table *table, uint64_t source)
+static bool is_plain(const struct catalog_table *table, connection_set source)
 {
 	return !table || (!table->is_two_way && (table->sources & source));
 }
@@ -35,7 +35,7 @@ static bool is_read(const struct change *c)
 	return c->op == CHANGE_READ || c->op == CHANGE_ABSENT;
 }
 
-static int survey_txn(const struct catalog *catalog, uint64_t source,
+static int survey_txn(const struct catalog *catalog, connection_set source,
 		      struct change_reader *r, struct survey *s)
 {
 	const struct catalog_table *table = NULL;
@@ -53,7 +53,7 @@ static int survey_txn(const struct catalog *catalog, uint64_t source,
 }
 
 /* False: not whole. */
-static bool survey_batch(const struct catalog *catalog, uint64_t source,
+static bool survey_batch(const struct catalog *catalog, connection_set source,
 			 struct bytes changes, struct survey *s)
 {
 	struct change_reader r;

@@ -260,7 +260,7 @@ static bool has_moved(struct ledger_turn *t, uint64_t index, struct bytes key)
 static void let_go(struct ledger_turn *t, struct bytes key, bool is_held)
 {
 	struct row *r = verdict_load(t, key);
-	uint64_t mask = 0;
+	connection_set mask = 0;
 
 	if (!r->is_known)
 		return;

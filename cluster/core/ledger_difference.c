@@ -58,7 +58,7 @@ static void revive(struct ledger_turn *t, struct row *r, uint32_t target_id,
 static void decide(struct ledger_turn *t, uint32_t target_id,
 		   const struct difference *d)
 {
-	uint64_t bit = catalog_bit(target_id);
+	connection_set bit = catalog_bit(target_id);
 	struct ledger_claim claim = {.maker = target_id,
 				     .ordinal = t->ordinal,
 				     .is_read = true,

@@ -76,11 +76,11 @@ static void note_table(struct ledger_turn *t, enum slot slot)
 	raise_slot(t->w->kv, side_key(n->sync_id, 0), slot, t->w->index);
 }
 
-static void note_sides(struct ledger_turn *t, enum slot slot, uint64_t mask,
-		       uint64_t *noted)
+static void note_sides(struct ledger_turn *t, enum slot slot,
+		       connection_set mask, connection_set *noted)
 {
-	for (uint64_t rest = mask & ~*noted; rest; rest &= rest - 1) {
-		uint32_t id = (uint32_t)__builtin_ctzll(rest);
+	for (connection_set rest = mask & ~*noted; rest; rest &= rest - 1) {
+		uint32_t id = connection_first(rest);
 		raise_slot(t->w->kv, side_key(t->notes.sync_id, id), slot,
 			   t->w->index);
 	}
@@ -92,8 +92,8 @@ void doubt_cross(struct ledger_turn *t)
 	note_table(t, CROSSED);
 }
 
-void doubt_deliver(struct ledger_turn *t, const struct row *r, uint64_t mask,
-		   bool is_read)
+void doubt_deliver(struct ledger_turn *t, const struct row *r,
+		   connection_set mask, bool is_read)
 {
 	struct doubt_notes *n = notes_of(t);
 

@@ -11,24 +11,29 @@
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
 
-enum { EMPTIED_BYTES = 32, EARLIER_BYTES = 20 };
+/* At the most. */
+enum {
+	EMPTIED_BYTES = 24 + CONNECTION_SET_BYTES,
+	EARLIER_BYTES = 12 + CONNECTION_SET_BYTES
+};
 
 /* -- where the table was emptied ------------------------------------------- */
 static void read_emptied(struct ledger_emptied *out, struct bytes v)
 {
-	const uint8_t *at = v.data + EMPTIED_BYTES;
+	const uint8_t *at = v.data + 16;
 
-	CHECK(v.len >= EMPTIED_BYTES);
 	out->index = get_u64(v.data);
 	out->stamp_us = (int64_t)get_u64(v.data + 8);
-	out->mask = get_u64(v.data + 16);
-	out->ordinal = get_u32(v.data + 24);
-	out->maker = get_u32(v.data + 28);
-	out->n_earlier = (uint32_t)(v.len - EMPTIED_BYTES) / EARLIER_BYTES;
-	CHECK(out->n_earlier <= EARLIER_MAX);
-	for (uint32_t i = 0; i < out->n_earlier; i++, at += EARLIER_BYTES)
-		out->earlier[i] = (struct ledger_emptying){
-			get_u64(at), get_u64(at + 8), get_u32(at + 16)};
+	at += connection_set_get(at, &out->mask);
+	out->ordinal = get_u32(at);
+	out->maker = get_u32(at + 4);
+	for (at += 8; at < v.data + v.len; at += 4) {
+		CHECK(out->n_earlier < EARLIER_MAX);
+		struct ledger_emptying *e = &out->earlier[out->n_earlier++];
+		e->index = get_u64(at);
+		at += 8 + connection_set_get(at + 8, &e->mask);
+		e->ordinal = get_u32(at);
+	}
 }
 
 static const struct ledger_emptied *emptied_of(struct ledger_turn *t)
@@ -53,10 +58,10 @@ uint64_t emptied_index(struct ledger_turn *t)
 
 /* Somebody was sent it and is not seen behind it. */
 static bool is_under_way(const struct ledger_turn *t, uint64_t index,
-			 uint64_t mask)
+			 connection_set mask)
 {
 	for (mask &= t->table->sources; mask; mask &= mask - 1) {
-		uint32_t id = (uint32_t)__builtin_ctzll(mask);
+		uint32_t id = connection_first(mask);
 		if (memory_seen(t->m, task_apply_id(t->table->sync->id, id)) <
 		    index)
 			return true;
@@ -78,7 +83,7 @@ static uint32_t list_earlier(struct ledger_turn *t, uint32_t maker,
 			out[n++] = e->earlier[i];
 	if (is_under_way(t, e->index, e->mask))
 		out[n++] =
-			(struct ledger_emptying){e->index, e->mask, e->ordinal};
+			(struct ledger_emptying){e->mask, e->index, e->ordinal};
 	return n;
 }
 
@@ -87,20 +92,20 @@ static void note(struct ledger_turn *t, const struct ledger_claim *c)
 	struct key key = key_of_u32('b', t->table->table->id);
 	struct ledger_emptying earlier[EARLIER_MAX + 1];
 	uint8_t buf[EMPTIED_BYTES + EARLIER_MAX * EARLIER_BYTES];
-	uint8_t *at = buf + EMPTIED_BYTES;
+	uint8_t *at = buf + 16;
 	uint32_t n = list_earlier(t, c->maker, earlier);
 
 	put_u64(buf, t->w->index);
 	put_u64(buf + 8, (uint64_t)c->stamp_us);
-	put_u64(buf + 16, t->others);
-	put_u32(buf + 24, c->ordinal);
-	put_u32(buf + 28, c->maker);
+	at += connection_set_put(at, t->others);
+	put_u32(at, c->ordinal);
+	put_u32(at + 4, c->maker);
+	at += 8;
 	/* With more of them no record has stayed as it was. */
-	for (uint32_t i = 0; n <= EARLIER_MAX && i < n;
-	     i++, at += EARLIER_BYTES) {
+	for (uint32_t i = 0; n <= EARLIER_MAX && i < n; i++, at += 4) {
 		put_u64(at, earlier[i].index);
-		put_u64(at + 8, earlier[i].mask);
-		put_u32(at + 16, earlier[i].ordinal);
+		at += 8 + connection_set_put(at + 8, earlier[i].mask);
+		put_u32(at, earlier[i].ordinal);
 	}
 	t->w->kv->put(t->w->kv->ctx, key_bytes(&key),
 		      (struct bytes){buf, (size_t)(at - buf)});
@@ -113,7 +118,7 @@ static bool is_older(const struct row *r, const struct ledger_emptied *e)
 	       r->saved_index < e->index;
 }
 
-static void deliver(struct row *r, uint64_t mask,
+static void deliver(struct row *r, connection_set mask,
 		    const struct ledger_emptying *e)
 {
 	const struct row_delivery d = {.index = e->index,
@@ -128,7 +133,7 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 {
 	const struct ledger_emptied *e = emptied_of(t);
 	struct value_buf *key = &t->m->emptied_key;
-	uint64_t peers = t->table->sources & t->table->targets;
+	connection_set peers = t->table->sources & t->table->targets;
 	struct change image;
 
 	if (!is_older(r, e))
@@ -154,7 +159,7 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 		if (e->earlier[i].index > r->saved_index)
 			deliver(r, e->earlier[i].mask & peers, &e->earlier[i]);
 	deliver(r, e->mask & peers,
-		&(struct ledger_emptying){e->index, e->mask, e->ordinal});
+		&(struct ledger_emptying){e->mask, e->index, e->ordinal});
 }
 
 void emptied_forget(struct ledger *l, const struct ledger_world *w)
@@ -171,12 +176,12 @@ void emptied_forget(struct ledger *l, const struct ledger_world *w)
 /* -- rows in flight -------------------------------------------------------- */
 static bool is_parked(const struct ledger_turn *t, struct bytes key)
 {
-	uint64_t mask = t->table->targets;
+	connection_set mask = t->table->targets;
 
 	if (t->l->figures.n_parked_keys == 0)
 		return false;
 	for (; mask; mask &= mask - 1)
-		if (letter_parked_at(t->w->kv, (uint32_t)__builtin_ctzll(mask),
+		if (letter_parked_at(t->w->kv, connection_first(mask),
 				     t->table->table->id, key))
 			return true;
 	return false;

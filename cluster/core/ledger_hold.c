@@ -125,13 +125,14 @@ static bool ends_with_head(const struct row *r, uint32_t id)
 
 /* To whom the head has still to be sent. Of a mere target only what was sent is
  * known. */
-static uint64_t lacking(const struct catalog_table *table, const struct row *r)
+static connection_set lacking(const struct catalog_table *table,
+			      const struct row *r)
 {
-	uint64_t mask = table->targets & ~r->sent;
+	connection_set mask = table->targets & ~r->sent;
 
-	for (uint64_t left = table->targets & table->sources; left;
+	for (connection_set left = table->targets & table->sources; left;
 	     left &= left - 1)
-		if (!ends_with_head(r, (uint32_t)__builtin_ctzll(left)))
+		if (!ends_with_head(r, connection_first(left)))
 			mask |= left & -left;
 	return mask;
 }
@@ -163,9 +164,9 @@ static void release_row(struct ledger_turn *t, const struct row_key *name)
 	emptied_catch_up(t, r);
 	CHECK(!change_decode(r->image, &c));
 	turn_consume(t, r, c.key);
-	uint64_t mask = t->table->is_current && is_waiting(r)
-				? lacking(t->table, r)
-				: 0;
+	connection_set mask = t->table->is_current && is_waiting(r)
+				      ? lacking(t->table, r)
+				      : 0;
 	if (mask) {
 		verdict_resend(t, r, mask);
 		t->ordinal++;

@@ -19,10 +19,11 @@ struct ledger_emptied {
 	uint32_t ordinal, maker;
 	uint64_t index; /* 0: there was none */
 	int64_t stamp_us;
-	uint64_t mask; /* who was sent it */
+	connection_set mask; /* who was sent it */
 	/* Earlier times by the same maker that are still on their way. */
 	struct ledger_emptying {
-		uint64_t index, mask;
+		connection_set mask;
+		uint64_t index;
 		uint32_t ordinal;
 	} earlier[EARLIER_MAX];
 	uint32_t n_earlier;
@@ -74,7 +75,7 @@ struct ledger_memory {
 struct doubt_notes {
 	uint32_t sync_id, table_id, maker;
 	unsigned slots;                  /* of the table */
-	uint64_t sent_to, gone_to;       /* connections */
+	connection_set sent_to, gone_to; /* connections */
 	uint64_t sent_index, gone_index; /* of what went to the maker */
 	bool is_silent;                  /* it does not tell its cascades */
 };
@@ -85,8 +86,8 @@ struct ledger_turn {
 	struct ledger_memory *m;
 	const struct ledger_world *w;
 	const struct catalog_table *table;
-	uint64_t others;  /* where a change goes by default */
-	uint32_t ordinal; /* where its deliveries stand in the outcome */
+	connection_set others; /* where a change goes by default */
+	uint32_t ordinal;      /* where its deliveries stand in the outcome */
 	int64_t time_us;
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
@@ -127,7 +128,7 @@ void turn_begin(struct ledger *l, const struct ledger_world *w);
 /* Writes the outcome and which rows wait. */
 void turn_end(struct ledger *l, const struct ledger_world *w);
 /* A delivery; change: empty for the entry's own one. */
-void turn_emit(struct ledger_turn *t, uint64_t mask, struct bytes change);
+void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change);
 /* The entry's own change goes where it goes by default. */
 void turn_emit_own(struct ledger_turn *t);
 /* Save the row, and look at it again when what is under way to somebody has
@@ -151,9 +152,9 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
 /* The claim is the head from now on and goes to the mask. */
 void verdict_crown(struct ledger_turn *t, struct row *r,
-		   const struct ledger_claim *c, uint64_t mask);
+		   const struct ledger_claim *c, connection_set mask);
 /* The head goes to the mask once more. */
-void verdict_resend(struct ledger_turn *t, struct row *r, uint64_t mask);
+void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask);
 /* Two initial rows: true when the head stays. */
 bool verdict_initial(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c);
@@ -164,8 +165,9 @@ int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c);
 void verdict_keep(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
 /* Who gets a claim that becomes the head. */
-uint64_t verdict_audience(const struct ledger_turn *t, const struct row *r,
-			  const struct ledger_claim *c);
+connection_set verdict_audience(const struct ledger_turn *t,
+				const struct row *r,
+				const struct ledger_claim *c);
 
 /* -- ledger_merge.c: two versions that had not seen each other ---------------
  */
@@ -225,8 +227,8 @@ uint64_t hold_release(struct ledger_turn *t, uint64_t n_max);
 /* A connection tells this. */
 void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c);
 /* The row's head goes to the mask. */
-void doubt_deliver(struct ledger_turn *t, const struct row *r, uint64_t mask,
-		   bool is_read);
+void doubt_deliver(struct ledger_turn *t, const struct row *r,
+		   connection_set mask, bool is_read);
 /* A row of the turn's table is sent out of its turn. */
 void doubt_cross(struct ledger_turn *t);
 /* Tables or tasks are gone. */

@@ -12,7 +12,11 @@
 #include "cluster/core/key.h"
 #include "proto/limits.h"
 
-enum { TABLE_KEY = 5, PIECE_KEY = 9, PUT_BACK_BYTES = 12 };
+enum {
+	TABLE_KEY = 5,
+	PIECE_KEY = 9,
+	PUT_BACK_BYTES = 4 + CONNECTION_SET_BYTES
+};
 
 /* -- pieces ---------------------------------------------------------------- */
 /* at: the key of the inventory to begin with, then that of the piece before. */
@@ -66,12 +70,14 @@ struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 					  uint32_t table_id)
 {
 	struct key key = key_of_u32('I', table_id);
+	struct ledger_put_back p = {0};
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
-		return (struct ledger_put_back){0};
-	CHECK(v.len == PUT_BACK_BYTES);
-	return (struct ledger_put_back){get_u32(v.data), get_u64(v.data + 4)};
+		return p;
+	p.inventory_id = get_u32(v.data);
+	CHECK(v.len == 4 + connection_set_get(v.data + 4, &p.owing));
+	return p;
 }
 
 uint64_t ledger_inventory_number(struct bytes key)
@@ -110,9 +116,9 @@ static void save(const struct kv *kv, uint32_t table_id,
 	uint8_t v[PUT_BACK_BYTES];
 
 	put_u32(v, p->inventory_id);
-	put_u64(v + 4, p->owing);
+	size_t len = 4 + connection_set_put(v + 4, p->owing);
 	if (p->owing)
-		kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+		kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, len});
 	else
 		kv->del(kv->ctx, key_bytes(&key));
 }

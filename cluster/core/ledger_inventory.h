@@ -41,7 +41,7 @@ bool ledger_inventory_is_new_number(const struct kv *kv,
 
 struct ledger_put_back {
 	uint32_t inventory_id; /* 0: the table is none that is put back */
-	uint64_t owing;        /* connections that are not done with it */
+	connection_set owing;  /* connections that are not done with it */
 };
 struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 					  uint32_t table_id);

@@ -12,7 +12,7 @@
 static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 		     struct bytes key)
 {
-	uint64_t bit = catalog_bit(id);
+	connection_set bit = catalog_bit(id);
 	struct row *r = verdict_load(t, key);
 
 	/* From there on it waits in a letter. */

@@ -7,8 +7,8 @@
 void lost_take(struct ledger_turn *t, uint32_t source_id,
 	       const struct change *c)
 {
-	const uint64_t bit = catalog_bit(source_id);
-	const uint64_t holders = t->others & t->table->sources;
+	const connection_set bit = catalog_bit(source_id);
+	const connection_set holders = t->others & t->table->sources;
 
 	if (!holders || !(t->table->targets & bit) ||
 	    (c->op != CHANGE_PUT && c->op != CHANGE_DELETE) || hold_is_on(t)) {
@@ -18,7 +18,7 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 	t->has_lost = true;
 	t->m->image.len = 0;
 	const struct ledger_claim claim = {
-		.maker = (uint32_t)__builtin_ctzll(holders),
+		.maker = connection_first(holders),
 		.ordinal = t->ordinal,
 		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
 		.image = image_of(&t->m->image, c)};

@@ -18,7 +18,7 @@
 #include "cluster/core/merge.h"
 #include "proto/level.h"
 
-static uint64_t bit_of(uint32_t maker)
+static connection_set bit_of(uint32_t maker)
 {
 	return maker ? catalog_bit(maker) : 0;
 }
@@ -57,7 +57,7 @@ static struct bytes told_base(struct ledger_turn *t, const struct change *c)
 static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 			    const struct ledger_claim *c)
 {
-	uint64_t bit = bit_of(c->maker);
+	connection_set bit = bit_of(c->maker);
 
 	if (!c->told || c->is_read || c->told->is_insert ||
 	    image_is_delete(c->image))
@@ -190,8 +190,8 @@ static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
 void merge_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
-	uint64_t bit = bit_of(c->maker);
-	uint64_t others = r->has & t->table->silent & ~bit;
+	connection_set bit = bit_of(c->maker);
+	connection_set others = r->has & t->table->silent & ~bit;
 
 	if (!is_merging(t))
 		return;
@@ -207,7 +207,7 @@ void merge_follow(struct ledger_turn *t, struct row *r,
 static void remember_claim(struct ledger_turn *t, struct row *r,
 			   const struct ledger_claim *c, struct bytes base)
 {
-	uint64_t bit = bit_of(c->maker);
+	connection_set bit = bit_of(c->maker);
 	struct value_buf buf = {0};
 	struct bytes image = c->image;
 

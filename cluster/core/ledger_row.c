@@ -90,7 +90,7 @@ void row_remember(struct row *r, const struct row_old *old)
 	r->olds[r->n_olds++] = *old;
 }
 
-void row_recall(struct row *r, uint64_t bit, uint64_t index)
+void row_recall(struct row *r, connection_set bit, uint64_t index)
 {
 	row_remember(r, &(struct row_old){.mask = bit});
 	for (size_t i = r->n_olds; i-- > 0;)
@@ -154,7 +154,7 @@ static void read_olds(struct value_reader *in, struct row *r)
 	CHECK(r->n_olds <= ROW_OLDS);
 	for (size_t i = 0; i < r->n_olds; i++) {
 		r->olds[i].index = value_read_varint(in);
-		r->olds[i].mask = value_read_varint(in);
+		r->olds[i].mask = connection_set_read(in);
 		r->olds[i].image = value_read_bytes(in);
 	}
 }
@@ -179,10 +179,10 @@ static void read_record(struct row *r, struct bytes value)
 	r->wait_id = (uint32_t)value_read_varint(&in);
 	r->wait_index = value_read_varint(&in);
 	r->n_open = (uint32_t)value_read_varint(&in);
-	r->has = value_read_varint(&in);
-	r->spared = value_read_varint(&in);
-	r->sent = value_read_varint(&in);
-	r->judged = value_read_varint(&in);
+	r->has = connection_set_read(&in);
+	r->spared = connection_set_read(&in);
+	r->sent = connection_set_read(&in);
+	r->judged = connection_set_read(&in);
 	CHECK(vvec_read(&in, &r->vector));
 	r->n_sides = (size_t)value_read_varint(&in);
 	CHECK(r->n_sides <= VVEC_MAX);
@@ -202,19 +202,22 @@ static void skip(struct value_reader *in, unsigned n)
 
 void row_images(struct bytes record, image_visit visit, void *ctx)
 {
-	enum { NUMBERS = 12, SIDE_NUMBERS = 5 };
+	enum { NUMBERS = 8, SETS = 4, SIDE_NUMBERS = 5 };
 	struct value_reader in = value_reader(record);
 	struct vvec vector;
 
 	in.at++; /* flags */
 	skip(&in, NUMBERS);
+	for (int i = 0; i < SETS; i++)
+		connection_set_read(&in);
 	CHECK(vvec_read(&in, &vector));
 	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
 		skip(&in, SIDE_NUMBERS);
 		skip(&in, 2 * (unsigned)value_read_varint(&in));
 	}
 	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
-		skip(&in, 2);
+		skip(&in, 1);
+		connection_set_read(&in);
 		visit(ctx, value_read_bytes(&in));
 	}
 	value_read_bytes(&in); /* marks */
@@ -299,7 +302,7 @@ static void write_olds(struct value_buf *buf, const struct row *r)
 	value_buf_varint(buf, r->n_olds);
 	for (size_t i = 0; i < r->n_olds; i++) {
 		value_buf_varint(buf, r->olds[i].index);
-		value_buf_varint(buf, r->olds[i].mask);
+		connection_set_write(buf, r->olds[i].mask);
 		value_buf_bytes(buf, r->olds[i].image);
 	}
 }
@@ -320,10 +323,10 @@ void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
 	value_buf_varint(buf, r->wait_id);
 	value_buf_varint(buf, r->wait_index);
 	value_buf_varint(buf, r->n_open);
-	value_buf_varint(buf, r->has);
-	value_buf_varint(buf, r->spared);
-	value_buf_varint(buf, r->sent);
-	value_buf_varint(buf, r->judged);
+	connection_set_write(buf, r->has);
+	connection_set_write(buf, r->spared);
+	connection_set_write(buf, r->sent);
+	connection_set_write(buf, r->judged);
 	vvec_write(buf, &r->vector);
 	value_buf_varint(buf, r->n_sides);
 	for (size_t i = 0; i < r->n_sides; i++)

@@ -21,6 +21,7 @@
 #include "cluster/core/policy.h"
 #include "cluster/core/vvec.h"
 #include "proto/change.h"
+#include "proto/ids.h"
 #include "proto/limits.h"
 
 /* "l", u32 table id, how the key follows, and the key or its digest. Keys that
@@ -57,9 +58,9 @@ struct row_side {
 /* An earlier version, for those that have it or are about to get it: the base
  * of their next change, where their changes do not say it themselves. */
 struct row_old {
-	uint64_t index;     /* the head from there on; ROW_OWN: never */
-	uint64_t mask;      /* connections that have it */
-	struct bytes image; /* whole */
+	uint64_t index;      /* the head from there on; ROW_OWN: never */
+	connection_set mask; /* connections that have it */
+	struct bytes image;  /* whole */
 };
 #define ROW_OWN UINT64_MAX
 /* Beyond it one is forgotten, the oldest of those that nobody has yet: a merge
@@ -80,11 +81,12 @@ struct row {
 	/* It is looked at again when this connection is seen there; 0: not. */
 	uint32_t wait_id;
 	uint64_t wait_index;
-	uint32_t n_open; /* conflicts that wait for a person */
-	uint64_t has;    /* connections whose row is the head */
-	uint64_t spared; /* whose row was, and is if our delete missed it */
-	uint64_t sent;   /* that made the head or were sent it */
-	uint64_t judged; /* whose initial row was held against the head */
+	uint32_t n_open;    /* conflicts that wait for a person */
+	connection_set has; /* connections whose row is the head */
+	connection_set
+		spared;      /* whose row was, and is if our delete missed it */
+	connection_set sent; /* that made the head or were sent it */
+	connection_set judged; /* whose initial row was held against the head */
 	struct vvec vector;
 	struct row_side sides[VVEC_MAX]; /* only the first n_sides hold */
 	size_t n_sides;
@@ -122,7 +124,7 @@ void row_remember(struct row *r, const struct row_old *old);
  * was written there, it found no row, and the connection kept what it had. */
 void row_outlived(struct row *r, uint32_t connection_id);
 /* A delivery of this entry was written there: it carried the head of then. */
-void row_recall(struct row *r, uint64_t bit, uint64_t index);
+void row_recall(struct row *r, connection_set bit, uint64_t index);
 /* The first step at or behind this entry; n: there is none. */
 uint32_t row_step_from(const struct row_side *s, uint64_t index);
 /* Something is under way to it, beyond what was consumed: the last of it. 0:
@@ -142,7 +144,7 @@ bool row_ends_deleted(const struct row *r, uint32_t connection_id);
 void row_deliver(struct row *r, uint32_t connection_id,
 		 const struct row_delivery *d);
 /* To all of the mask. */
-void row_deliver_all(struct row *r, uint64_t mask,
+void row_deliver_all(struct row *r, connection_set mask,
 		     const struct row_delivery *d);
 /* What this entry delivered was not applied and never will be (save the part of
  * it that is). */

@@ -50,7 +50,7 @@ static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
 /* The first n were applied: does the connection have the head now? */
 static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 {
-	uint64_t bit = catalog_bit(s->connection_id);
+	connection_set bit = catalog_bit(s->connection_id);
 	uint64_t last = s->list[n - 1].index;
 	bool is_head = last != s->part_at && last >= r->index;
 
@@ -71,7 +71,7 @@ static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
 {
 	struct row_side *s = side_of(r, connection_id);
-	uint64_t bit = catalog_bit(connection_id);
+	connection_set bit = catalog_bit(connection_id);
 	uint32_t n = s ? row_step_from(s, seen + 1) : 0;
 
 	if (n > 0) {
@@ -111,7 +111,7 @@ uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
 
 void row_outlived(struct row *r, uint32_t connection_id)
 {
-	uint64_t bit = catalog_bit(connection_id);
+	connection_set bit = catalog_bit(connection_id);
 
 	if (r->spared & bit)
 		r->has |= bit;
@@ -200,10 +200,11 @@ void row_deliver(struct row *r, uint32_t connection_id,
 	}
 }
 
-void row_deliver_all(struct row *r, uint64_t mask, const struct row_delivery *d)
+void row_deliver_all(struct row *r, connection_set mask,
+		     const struct row_delivery *d)
 {
 	for (; mask; mask &= mask - 1)
-		row_deliver(r, (uint32_t)__builtin_ctzll(mask), d);
+		row_deliver(r, connection_first(mask), d);
 }
 
 void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)

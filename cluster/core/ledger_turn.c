@@ -75,7 +75,7 @@ void turn_end(struct ledger *l, const struct ledger_world *w)
 }
 
 /* -- deliveries ------------------------------------------------------------ */
-void turn_emit(struct ledger_turn *t, uint64_t mask, struct bytes change)
+void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change)
 {
 	outcome_add(&t->l->outcome, t->ordinal, mask, change);
 	if (change.len)

@@ -8,13 +8,13 @@
 #include "cluster/core/ledger_inventory.h"
 #include "proto/level.h"
 
-static uint64_t bit_of(uint32_t maker)
+static connection_set bit_of(uint32_t maker)
 {
 	return maker ? catalog_bit(maker) : 0;
 }
 
 /* Connections of which we hear what was applied there. */
-static uint64_t peers(const struct ledger_turn *t)
+static connection_set peers(const struct ledger_turn *t)
 {
 	return t->table->sources & t->table->targets;
 }
@@ -67,7 +67,7 @@ struct row *verdict_load(struct ledger_turn *t, struct bytes key)
 }
 
 /* -- what happens to the head ---------------------------------------------- */
-static void deliver(struct ledger_turn *t, struct row *r, uint64_t mask,
+static void deliver(struct ledger_turn *t, struct row *r, connection_set mask,
 		    bool is_read)
 {
 	struct row_delivery d = {t->w->index, t->ordinal, is_read,
@@ -81,7 +81,7 @@ static void deliver(struct ledger_turn *t, struct row *r, uint64_t mask,
 /* An emptied table was sent as such: only who is not sent it needs the row's
  * own delete. */
 static void emit_claim(struct ledger_turn *t, const struct ledger_claim *c,
-		       struct bytes image, uint64_t mask)
+		       struct bytes image, connection_set mask)
 {
 	bool is_own = c->is_own && image.data == c->image.data;
 
@@ -105,10 +105,10 @@ int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c)
 }
 
 void verdict_crown(struct ledger_turn *t, struct row *r,
-		   const struct ledger_claim *c, uint64_t mask)
+		   const struct ledger_claim *c, connection_set mask)
 {
 	struct bytes image = c->image;
-	uint64_t bit = bit_of(c->maker);
+	connection_set bit = bit_of(c->maker);
 
 	merge_follow(t, r, c);
 	if (r->is_known)
@@ -146,7 +146,7 @@ static void withhold(struct ledger_turn *t, const struct ledger_claim *c)
 		turn_emit(t, 0, (struct bytes){0});
 }
 
-void verdict_resend(struct ledger_turn *t, struct row *r, uint64_t mask)
+void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
 {
 	turn_emit(t, mask, r->image);
 	deliver(t, r, mask, false);
@@ -172,10 +172,11 @@ static bool is_overwritten(const struct ledger_turn *t, const struct row *r,
 
 /* Everybody whose row becomes another one by this entry: all others, and the
  * maker where something older is under way to it. */
-uint64_t verdict_audience(const struct ledger_turn *t, const struct row *r,
-			  const struct ledger_claim *c)
+connection_set verdict_audience(const struct ledger_turn *t,
+				const struct row *r,
+				const struct ledger_claim *c)
 {
-	uint64_t mask = t->table->targets & ~bit_of(c->maker);
+	connection_set mask = t->table->targets & ~bit_of(c->maker);
 
 	if (is_target(t, c->maker) && is_overwritten(t, r, c))
 		mask |= bit_of(c->maker);
@@ -191,10 +192,10 @@ static bool may_outlive(const struct row *r, const struct ledger_claim *c)
 
 /* The maker of a claim that is not the head needs the head; mostly it is under
  * way to it already: the last of what is under way always carries the head. */
-static uint64_t lacking(const struct ledger_turn *t, const struct row *r,
-			const struct ledger_claim *c)
+static connection_set lacking(const struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c)
 {
-	uint64_t mask = t->table->targets & ~r->sent;
+	connection_set mask = t->table->targets & ~r->sent;
 
 	if (is_target(t, c->maker) && !(r->has & bit_of(c->maker)) &&
 	    (may_outlive(r, c) || !row_last(r, c->maker)))
@@ -218,7 +219,7 @@ static bool complete_head(struct ledger_turn *t, struct row *r,
 void verdict_keep(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
-	uint64_t mask;
+	connection_set mask;
 
 	r->has &= ~bit_of(c->maker);
 	if (t->is_emptied || complete_head(t, r, c)) {
@@ -281,7 +282,7 @@ static bool is_short(const struct ledger_turn *t, const struct row *r,
 static void drop_read(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c)
 {
-	uint64_t mask = lacking(t, r, c);
+	connection_set mask = lacking(t, r, c);
 
 	if (!r->is_read && is_target(t, c->maker) && !is_head(t, r, c))
 		mask |= bit_of(c->maker);
@@ -360,7 +361,7 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 static void claim_read(struct ledger_turn *t, struct row *r,
 		       const struct ledger_claim *c)
 {
-	uint64_t bit = bit_of(c->maker);
+	connection_set bit = bit_of(c->maker);
 	struct ledger_claim winner = *c;
 
 	if (c->origin == ORIGIN_RESTORE)
@@ -414,11 +415,10 @@ static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
 	bool lacks_parent = false;
 
 	CHECK(!change_decode(r->image, &head));
-	for (uint64_t rest = t->table->targets | t->table->sources; rest;
+	for (connection_set rest = t->table->targets | t->table->sources; rest;
 	     rest &= rest - 1) {
-		uint64_t id =
-			ledger_parked(t->w->kv, (uint32_t)__builtin_ctzll(rest),
-				      head.table_id, head.key);
+		uint64_t id = ledger_parked(t->w->kv, connection_first(rest),
+					    head.table_id, head.key);
 		if (id == 0)
 			return false;
 		letter_get(t->w->kv, id, &letter);

@@ -20,12 +20,12 @@ void outcome_void(struct outcome_writer *w)
 	w->is_void = true;
 }
 
-void outcome_add(struct outcome_writer *w, uint32_t ordinal, uint64_t mask,
-		 struct bytes change)
+void outcome_add(struct outcome_writer *w, uint32_t ordinal,
+		 connection_set mask, struct bytes change)
 {
 	reserve_head(w);
 	value_buf_varint(&w->items, ordinal);
-	value_buf_varint(&w->items, mask);
+	connection_set_write(&w->items, mask);
 	value_buf_bytes(&w->items, change);
 	w->n++;
 }
@@ -75,7 +75,7 @@ void outcome_images(struct bytes outcome,
 	in.at++; /* flags */
 	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
 		value_read_varint(&in);
-		value_read_varint(&in);
+		connection_set_read(&in);
 		visit(ctx, value_read_bytes(&in));
 	}
 	CHECK(!in.is_bad);
@@ -101,7 +101,7 @@ static int load_exception(struct delivery_reader *r)
 		return r->exceptions.at == r->exceptions.end ? 0 : ERR_CORRUPT;
 	r->n_exceptions--;
 	r->next_ordinal = read_u32(&r->exceptions);
-	r->next_mask = value_read_varint(&r->exceptions);
+	r->next_mask = connection_set_read(&r->exceptions);
 	r->next_change = value_read_bytes(&r->exceptions);
 	if (r->exceptions.is_bad || r->next_ordinal < before)
 		return ERR_CORRUPT;
@@ -202,7 +202,7 @@ static int deliver_own(struct delivery_reader *r, struct delivery *out)
 	if (r->connection_id == r->source_id ||
 	    deliver(r, r->changes.ordinal - 1, &r->own, out) == 0)
 		return 0;
-	uint64_t bit = catalog_bit(r->connection_id);
+	connection_set bit = catalog_bit(r->connection_id);
 	return (out->table->targets & bit) != 0;
 }
 

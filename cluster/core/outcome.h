@@ -26,8 +26,8 @@ struct outcome_writer {
 };
 void outcome_void(struct outcome_writer *w);
 /* change: empty for the entry's own. Ordinals ascend. */
-void outcome_add(struct outcome_writer *w, uint32_t ordinal, uint64_t mask,
-		 struct bytes change);
+void outcome_add(struct outcome_writer *w, uint32_t ordinal,
+		 connection_set mask, struct bytes change);
 /* Empty when there is no exception. Valid until the writer is used again. */
 struct bytes outcome_bytes(struct outcome_writer *w);
 void outcome_writer_clear(struct outcome_writer *w);
@@ -62,7 +62,7 @@ struct delivery_reader {
 	uint32_t source_id, txn, n_exceptions;
 	bool is_void, has_next;
 	uint32_t next_ordinal;
-	uint64_t next_mask;
+	connection_set next_mask;
 	struct bytes next_change;
 	struct change own;
 	bool has_own;

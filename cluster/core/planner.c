@@ -7,9 +7,9 @@
 /* A node as this plan sees it: with what the plan has given and taken. */
 struct seat {
 	const struct planner_node *node;
-	bool is_open;         /* may be given tasks */
-	size_t n_tasks;       /* its own, with those of this plan */
-	uint64_t connections; /* of its tasks */
+	bool is_open;               /* may be given tasks */
+	size_t n_tasks;             /* its own, with those of this plan */
+	connection_set connections; /* of its tasks */
 };
 
 struct plan {
@@ -81,7 +81,7 @@ static void seats_init(struct plan *p)
 /* Is a the better one for a task of this connection? The lowest id comes first
  * in the list, so a tie stays with the one found before. */
 static bool is_better(const struct seat *a, const struct seat *b,
-		      uint64_t connection)
+		      connection_set connection)
 {
 	if (!b)
 		return true;
@@ -97,7 +97,7 @@ static bool is_better(const struct seat *a, const struct seat *b,
 static struct seat *seat_find(const struct plan *p, uint32_t connection_id,
 			      enum reach at_least)
 {
-	uint64_t bit = catalog_bit(connection_id);
+	connection_set bit = catalog_bit(connection_id);
 	struct seat *best = NULL;
 
 	for (size_t i = 0; i < p->in->n_nodes; i++) {

@@ -3,10 +3,9 @@
  * which syncs are paused. Part of the control state: changed by committed
  * entries only, the same on every node.
  *
- * A capture task exists for every connection that is a source: its id is the
- * connection's. An apply task exists for every target of every sync: its id is
- * sync id * 64 + connection id. Apply tasks of a paused sync have an owner and
- * do not run.
+ * A capture task exists for every connection that is a source, an apply task
+ * for every target of every sync; their ids: proto/ids.h. Apply tasks of a
+ * paused sync have an owner and do not run.
  *
  * Keys: "t" u32 task, "h" u64 node u32 connection (Reach), "n" u64 node
  * (Drain), "z" u32 sync u32 table (Pause), values: tasks.c, tasks_obstacle.c.
@@ -20,31 +19,9 @@
 #include "proto/command.pb-c.h"
 #include "proto/limits.h"
 
-enum task_kind { TASK_CAPTURE, TASK_APPLY };
 /* LIMIT_TASKS of proto/limits.h. */
 enum { TASK_TEXT_MAX = 256 };
 
-static inline uint32_t task_capture_id(uint32_t connection_id)
-{
-	return connection_id;
-}
-static inline uint32_t task_apply_id(uint32_t sync_id, uint32_t connection_id)
-{
-	return sync_id * 64 + connection_id;
-}
-static inline uint32_t task_connection(uint32_t id)
-{
-	return id % 64;
-}
-/* 0: a capture task. */
-static inline uint32_t task_sync(uint32_t id)
-{
-	return id / 64;
-}
-static inline enum task_kind task_kind(uint32_t id)
-{
-	return id < 64 ? TASK_CAPTURE : TASK_APPLY;
-}
 /* "capture", "apply". */
 const char *task_kind_name(enum task_kind kind);
 
@@ -86,7 +63,7 @@ struct tasks_pause {
 	int64_t time_us;
 	/* Connections that cannot be captured: what they do meanwhile is found
 	 * by comparing. The others of a two-way table are listened to. */
-	uint64_t blind;
+	connection_set blind;
 	/* What the task met that asked for it: ERR_SCHEMA, a person or the
 	 * other sides have to follow; ERR_PERMISSION, a right is missing. 0:
 	 * not said. */

@@ -11,7 +11,8 @@
  *   "n"  i64 time_us
  *   "z"  i64 time_us, reason */
 enum { REACH_KEY = 13, DRAIN_KEY = 9, PAUSE_KEY = 9, TIME_BYTES = 8 };
-enum { PAUSE_HEAD = 2 * 8 }; /* time and blind, then the reason */
+/* Time and blind at the most, then the reason. */
+enum { PAUSE_HEAD = TIME_BYTES + CONNECTION_SET_BYTES };
 /* Behind that, if it is said: NUL, code, connection, column. */
 enum { PAUSE_CODE = 1 + 4 + 4, PAUSE_SUBJECT = PAUSE_CODE + ERR_COLUMN_MAX };
 
@@ -197,11 +198,12 @@ static void pause_put(const struct kv *kv, const struct tasks_pause *p)
 {
 	uint8_t buf[PAUSE_HEAD + TASK_TEXT_MAX + PAUSE_SUBJECT];
 	struct key key = pause_key(p->sync_id, p->table_id);
-	size_t len = PAUSE_HEAD + strlen(p->reason);
+	size_t head =
+		TIME_BYTES + connection_set_put(buf + TIME_BYTES, p->blind);
+	size_t len = head + strlen(p->reason);
 
 	put_u64(buf, (uint64_t)p->time_us);
-	put_u64(buf + TIME_BYTES, p->blind);
-	memcpy(buf + PAUSE_HEAD, p->reason, len - PAUSE_HEAD);
+	memcpy(buf + head, p->reason, len - head);
 	if (p->code) {
 		buf[len] = 0;
 		put_u32(buf + len + 1, (uint32_t)p->code);
@@ -343,10 +345,10 @@ static void load_pauses(struct tasks *t, const struct kv *kv)
 			.table_id = key_get_u32(key_bytes(&at), 5),
 			.time_us = time_read(v)};
 
-		CHECK(v.len >= PAUSE_HEAD);
-		p.blind = get_u64(v.data + TIME_BYTES);
-		pause_read(&p, (struct bytes){v.data + PAUSE_HEAD,
-					      v.len - PAUSE_HEAD});
+		size_t head = TIME_BYTES +
+			      connection_set_get(v.data + TIME_BYTES, &p.blind);
+		CHECK(v.len >= head);
+		pause_read(&p, (struct bytes){v.data + head, v.len - head});
 		pause_add(t, &p);
 	}
 }

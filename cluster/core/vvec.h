@@ -7,10 +7,11 @@
 #ifndef CLUSTER_CORE_VVEC_H
 #define CLUSTER_CORE_VVEC_H
 
+#include "proto/limits.h"
 #include "proto/value.h"
 
 /* As many as there are connections. */
-enum { VVEC_MAX = 63 };
+enum { VVEC_MAX = LIMIT_CONNECTIONS };
 
 enum vvec_order { VVEC_EQUAL, VVEC_BEFORE, VVEC_AFTER, VVEC_CONCURRENT };
 

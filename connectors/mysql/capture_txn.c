@@ -263,8 +263,8 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 	    !number_at(&row[t->task_at], &task_id) ||
 	    !number_at(&row[t->applied_at], &index))
 		return;
-	if (t->is_elsewhere &&
-	    task_id % (LIMIT_CONNECTIONS + 1) != h->setup.task_id)
+	if (t->is_elsewhere && task_connection((uint32_t)task_id) !=
+				       task_connection(h->setup.task_id))
 		return;
 	if (w->is_open)
 		change_abort(w);

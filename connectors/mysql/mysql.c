@@ -18,11 +18,6 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/ties.h"
 
-enum {
-	/* Task ids up to here are connections: captures. */
-	MYSQL_CAPTURE_IDS = 63,
-};
-
 /* A session for one call. */
 static int dial(const struct connector_target *t, struct my_options *o,
 		struct my_session *s, struct err *e)
@@ -232,7 +227,7 @@ static int mysql_forget(const struct connector_target *t, uint32_t task_id,
 	struct my_session s;
 
 	/* A capture leaves nothing behind: the binlog is the server's. */
-	if (task_id <= MYSQL_CAPTURE_IDS)
+	if (task_kind(task_id) == TASK_CAPTURE)
 		return 0;
 	int error = dial(t, &o, &s, e);
 	if (error)

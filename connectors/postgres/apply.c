@@ -131,9 +131,11 @@ int pg_apply_limit(struct apply_target *t, size_t i, struct err *e)
 	if (limit_of(&native, (enum value_type)field->type, field->is_key,
 		     &t->limits[i], &why)) {
 		struct limit *l = &t->limits[i];
-		uint64_t bit = UINT64_C(1) << t->table->side->connection_id;
+		connection_set bit = (connection_set)1
+				     << t->table->side->connection_id;
 		/* The blanks that it fills up with are part of the text. */
-		if (field->type == VALUE_TEXT && !(field->padded_ids & bit) &&
+		if (field->type == VALUE_TEXT &&
+		    !(connection_set_padded(field) & bit) &&
 		    contract_pads(NATIVE_POSTGRES, c->native)) {
 			l->is_exact = true;
 			l->loses_blanks = false;

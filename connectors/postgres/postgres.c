@@ -20,11 +20,6 @@
 #include "connectors/postgres/types.h"
 #include "connectors/ties.h"
 
-enum {
-	/* Task ids up to here are connections: captures. */
-	POSTGRES_CAPTURE_IDS = 63,
-};
-
 /* A session for one call. */
 static int dial(const struct connector_target *t, struct options *o,
 		struct session *s, struct err *e)
@@ -260,7 +255,7 @@ static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 	int error = dial(t, &o, &s, e);
 	if (error)
 		return error;
-	if (task_id > POSTGRES_CAPTURE_IDS) {
+	if (task_kind(task_id) == TASK_APPLY) {
 		error = forget_checkpoint(&s, &o, t->cluster, task_id, e);
 	} else {
 		error = pg_slot_free(&s, &o, UINT64_MAX, e);

@@ -91,7 +91,8 @@ static bool is_text(const struct value *v)
 
 static bool is_padded(const struct types_from *from)
 {
-	uint64_t ids = from->table->table->fields[from->field]->padded_ids;
+	connection_set ids =
+		connection_set_padded(from->table->table->fields[from->field]);
 
 	return ids >> from->table->side->connection_id & 1;
 }

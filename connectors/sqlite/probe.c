@@ -184,7 +184,7 @@ int sqlite_probe_echoes(struct capture_handle *h, struct change_writer *w,
 		       "SELECT task, applied_index FROM \"_synod_checkpoint\""
 		       " WHERE applied_index > 0 AND task %% 64 = %u"
 		       " AND cluster = ",
-		       h->target.connection->id);
+		       h->target.connection->id % TASK_LOW);
 	sqlite_sql_literal(&s, h->target.cluster);
 	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
 	sqlite_sql_free(&s);

@@ -252,7 +252,7 @@ static int forget(const struct connector_target *t, uint32_t task_id,
 	if (rc == 0)
 		rc = sqlite_marks_exist(&db, &exist, e);
 	if (rc == 0 && exist) {
-		rc = task_id == t->connection->id
+		rc = task_kind(task_id) == TASK_CAPTURE
 			     ? forget_capture(&db, t, e)
 			     : forget_checkpoint(&db, t, task_id, e);
 		if (rc == 0)

@@ -71,7 +71,7 @@ static void create_echo(const struct triggers *g, struct sql *s)
 		" INSERT INTO \"_synod_%lld_change\"(op, tab, at, total, c0)"
 		" VALUES (%d, NEW.task, %s, total_changes(),"
 		" NEW.applied_index); END;",
-		g->target->connection->id, id, (int)TRIGGERS_ECHO,
+		g->target->connection->id % TASK_LOW, id, (int)TRIGGERS_ECHO,
 		sqlite_triggers_at);
 }
 

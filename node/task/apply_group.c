@@ -244,7 +244,7 @@ static int take_row(struct apply *a, const struct task_entry *entry,
 static void follow_part(struct group *g, const struct task_entry *entry,
 			const struct delivery_reader *r, bool has_rows)
 {
-	uint64_t bit = catalog_bit(entry->source_id);
+	connection_set bit = catalog_bit(entry->source_id);
 	bool was_open = g->open & bit;
 
 	if (!entry->is_batch || r->is_void)

@@ -25,7 +25,7 @@ struct group {
 	size_t n_replayed;     /* rows of letters among those that are sent */
 	bool writes_over;      /* and keeps none */
 	uint64_t at;           /* the last entry that was looked at */
-	uint64_t open;         /* connections whose transaction goes on */
+	connection_set open;   /* connections whose transaction goes on */
 	/* apply_row.txn: the last that was given, and that of each source. */
 	uint32_t n_txns, txns[CATALOG_CONNECTIONS + 1];
 	/* Where the last one stands: its entry, and its number there. */

@@ -18,7 +18,7 @@ void large_clear(struct large *l)
 void large_begin(struct apply *a)
 {
 	struct group *g = &a->group;
-	uint64_t open = g->open;
+	connection_set open = g->open;
 
 	a->large.is_on = true;
 	group_begin(g, g->at);
@@ -177,7 +177,7 @@ int large_written(struct apply *a, size_t n, struct err *e)
 	if (g->at > l->looked)
 		l->looked = g->at;
 	tell(a);
-	uint64_t open = g->open;
+	connection_set open = g->open;
 	group_begin(g, g->at);
 	g->open = open;
 	return 0;

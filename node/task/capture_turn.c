@@ -15,7 +15,7 @@ static const struct connector *connector_of(const struct capture *c,
 
 /* Has one of these connections yet to heal the table? */
 static bool any_owes(const struct capture *c, const Synod__Definition__Table *t,
-		     uint64_t mask)
+		     connection_set mask)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
 		if ((mask & catalog_bit(t->sides[i]->connection_id)) &&
@@ -49,11 +49,11 @@ static void read_inventory(const struct kv *kv, void *arg)
 
 /* Of a table that is put back. Where several changed a row, the first one wins:
  * the authority, then as they are declared. */
-static uint64_t sides_before(const struct catalog_table *t, uint32_t id)
+static connection_set sides_before(const struct catalog_table *t, uint32_t id)
 {
 	const Synod__Definition__Sync *sync = t->sync;
 	uint32_t authority = sync->initial ? sync->initial->authority_id : 0;
-	uint64_t mask = authority ? catalog_bit(authority) : 0;
+	connection_set mask = authority ? catalog_bit(authority) : 0;
 
 	if (id == authority)
 		return 0;
@@ -81,8 +81,9 @@ bool capture_turn_take(const struct capture *c,
 	/* The state may not know yet. */
 	if (p->state && p->state(p->ctx, read_turns, &x) < index)
 		return false;
-	uint64_t before = x.put_back.owing ? sides_before(t, id)
-					   : catalog_bit(x.elder.connection_id);
+	connection_set before = x.put_back.owing
+					? sides_before(t, id)
+					: catalog_bit(x.elder.connection_id);
 	before &= t->sources & ~catalog_bit(id);
 	if (any_owes(c, t->table, before))
 		return false;

@@ -19,7 +19,7 @@ static void test_masks_say_who_takes_part(void **state)
 	declare_connection(&a, 1, "berlin");
 	declare_connection(&a, 2, "paris");
 	declare_connection(&a, 63, "rome");
-	uint64_t all = catalog_bit(1) | catalog_bit(2) | catalog_bit(63);
+	connection_set all = catalog_bit(1) | catalog_bit(2) | catalog_bit(63);
 	declare_table(&a, declare_sync(&a, 1, "both", all, true), 1, "items");
 	declare_table(&a, declare_sync(&a, 2, "out", all, false), 2, "orders");
 	struct catalog *c = catalog_of(&a.d);

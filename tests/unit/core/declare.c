@@ -45,7 +45,7 @@ Synod__Definition__Connection *declare_connection(struct declare *a,
 }
 
 Synod__Definition__Sync *declare_sync(struct declare *a, uint32_t id,
-				      const char *name, uint64_t mask,
+				      const char *name, connection_set mask,
 				      bool is_two_way)
 {
 	Synod__Definition__Sync *s = arena_alloc(&a->arena, sizeof(*s));

@@ -20,7 +20,7 @@ declare_connection(struct declare *a, uint32_t id, const char *name);
 /* Of the connections in the mask, ascending. Two-way: all are sources and
  * targets; else the first is the source. next_sync_id follows. */
 Synod__Definition__Sync *declare_sync(struct declare *a, uint32_t id,
-				      const char *name, uint64_t mask,
+				      const char *name, connection_set mask,
 				      bool is_two_way);
 /* Fields id (key) and name; a side for each connection of the sync.
  * next_table_id follows. */

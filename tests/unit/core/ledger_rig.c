@@ -28,7 +28,7 @@ void rig_writer(struct change_writer *w)
 void rig_init(struct rig *r, unsigned n_connections)
 {
 	static const char *const names[] = {"west", "east", "north", "south"};
-	uint64_t mask = 0;
+	connection_set mask = 0;
 
 	*r = (struct rig){.n_connections = n_connections,
 			  .level = LEVEL_NOW,

@@ -351,7 +351,7 @@ static void test_what_is_not_reachable_is_known(void **state)
 	check_mirror(w);
 	assert_false(reach(w, 0, PARIS, false, 1));
 	assert_false(reach(w, 4, 0, false, 1));
-	assert_false(reach(w, 4, 64, false, 1));
+	assert_false(reach(w, 4, LIMIT_CONNECTIONS + 1, false, 1));
 	tasks_forget_reach(&w->tasks, &w->kv, PARIS);
 	assert_true(tasks_is_reachable(&w->tasks, 5, PARIS));
 	assert_false(tasks_is_reachable(&w->tasks, 5, BERLIN));

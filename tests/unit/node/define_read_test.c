@@ -172,7 +172,7 @@ static void test_who_takes_part_must_be_clear(void **state)
 		"sync 's' does not say between which connections", NULL};
 	static const char *const twice[] = {"'a' takes part twice", NULL};
 	static const char *const few[] = {"'between' has 1 entry",
-					  "allowed: 2 to 63", NULL};
+					  "allowed: 2 to 127", NULL};
 
 	assert_says(HEAD "    between: [a, b]\n    from: a\n    tables: [t]\n",
 		    both);
