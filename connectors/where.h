@@ -1,20 +1,12 @@
 /* Where: does a row belong to a side (Side.where, Side.condition)? All
- * comparisons have to hold, and the expression. A NULL makes a comparison
- * false, as in SQL, except IS_NULL and NOT_NULL. Texts are compared by their
- * bytes, numbers by size, NaN is the largest number and equal to itself.
+ * comparisons have to hold (proto/comparison.h), and the expression.
  *
  * Any thread. */
 #ifndef CONNECTORS_WHERE_H
 #define CONNECTORS_WHERE_H
 
 #include "connectors/connector.h"
-
-enum where_verdict {
-	WHERE_FALSE = 0,
-	WHERE_TRUE = 1,
-	/* It depends on a value that is absent or unchanged. */
-	WHERE_UNKNOWN = 2,
-};
+#include "proto/comparison.h"
 
 /* values: n of them, in the order of the table's fields. A where_verdict, or
  * ERR_SCHEMA, with the table's name: a comparison names no field, is none, or

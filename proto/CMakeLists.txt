@@ -18,6 +18,6 @@ target_include_directories(synod_proto_generated SYSTEM PUBLIC
   ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR})
 
 synod_room(synod_proto
-  SOURCES codec.c value.c value_compare.c value_print.c change.c change_read.c change_room.c change_times.c
+  SOURCES codec.c comparison.c value.c value_compare.c value_print.c change.c change_read.c change_room.c change_times.c
           cargo.c decimal.c calendar.c level.c ids.c kept.c
   NEEDS synod_base synod_proto_generated)
