@@ -34,8 +34,12 @@ synod_room(synod_core
     ledger_lost.c
     ledger_memory.c
     ledger_merge.c
-    ledger_refuge.c ledger_replay.c
+    ledger_part.c
+    ledger_refuge.c
+    ledger_register.c
+    ledger_replay.c
     ledger_resolve.c
+    ledger_rival.c
     ledger_row.c
     ledger_row_key.c
     ledger_row_sides.c

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cluster/core/revision.h"
+#include "proto/comparison.h"
 
 struct catalog {
 	const Synod__Definition__Definition *d; /* NULL: nothing is declared */
@@ -38,6 +39,7 @@ static struct catalog_table *table_add(struct catalog *c,
 		if (side->is_source && !side->tells_before)
 			t->silent |= bit;
 	}
+	t->parts = comparison_parts(table);
 	t->is_two_way = (t->sources & (t->sources - 1)) != 0;
 	return t;
 }

@@ -18,11 +18,12 @@ struct catalog_table {
 	connection_set members; /* connections that take part */
 	connection_set sources, targets;
 	connection_set
-		silent;      /* sources whose changes do not tell old values */
-	bool is_two_way;     /* versions are kept: more than one source */
-	bool is_current;     /* false: only the log still names it */
-	uint64_t order_at;   /* index of the revision that brought it */
-	uint64_t dropped_at; /* likewise, that dropped it; 0: is_current */
+		silent;       /* sources whose changes do not tell old values */
+	connection_set parts; /* sides that hold only some of its rows */
+	bool is_two_way;      /* versions are kept: more than one source */
+	bool is_current;      /* false: only the log still names it */
+	uint64_t order_at;    /* index of the revision that brought it */
+	uint64_t dropped_at;  /* likewise, that dropped it; 0: is_current */
 };
 
 struct catalog;

@@ -143,6 +143,18 @@ static int check_quality(const struct check *k,
 	return 0;
 }
 
+static bool are_comparisons(const Synod__Definition__Table *t,
+			    Synod__Definition__Comparison *const *list,
+			    size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (list[i]->field >= t->n_fields ||
+		    (unsigned)list[i]->op >
+			    SYNOD__DEFINITION__COMPARISON__OP__IN)
+			return false;
+	return true;
+}
+
 static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		      const Synod__Definition__Side *s)
 {
@@ -152,7 +164,7 @@ static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		return bad_table(k, t, "a side is neither source nor target");
 	if (s->n_columns != t->n_fields)
 		return bad_table(k, t, "a side has not one column a field");
-	if (s->n_where > LIMIT_COMPARISONS)
+	if (s->n_where > LIMIT_COMPARISONS || s->n_holds > LIMIT_COMPARISONS)
 		return bad_table(k, t, "a side has too many conditions");
 	for (size_t i = 0; i < s->n_mappings; i++) {
 		const Synod__Definition__Mapping *m = s->mappings[i];
@@ -166,13 +178,9 @@ static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		if (has_column == (t->fields[i]->is_retired != 0))
 			return bad_table(k, t, "a column has no name");
 	}
-	for (size_t i = 0; i < s->n_where; i++) {
-		const Synod__Definition__Comparison *w = s->where[i];
-
-		if (w->field >= t->n_fields ||
-		    (unsigned)w->op > SYNOD__DEFINITION__COMPARISON__OP__ASKED)
-			return bad_table(k, t, "a condition is none");
-	}
+	if (!are_comparisons(t, s->where, s->n_where) ||
+	    !are_comparisons(t, s->holds, s->n_holds))
+		return bad_table(k, t, "a condition is none");
 	return 0;
 }
 

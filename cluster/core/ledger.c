@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_part.h"
 
 /* Outcomes that one call forgets. */
 enum { FORGET_MAX = 256 };
@@ -164,6 +165,7 @@ void ledger_follow(struct ledger *l, const struct ledger_world *w)
 	follow_rows(l, w);
 	follow_touched(w);
 	base_forget(w);
+	register_forget(w);
 	doubt_forget(w);
 	replay_forget(l, w);
 	unread_forget(l, w);

@@ -7,6 +7,7 @@
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_part.h"
 #include "proto/kept.h"
 
 /* What the first walk found. */
@@ -27,7 +28,8 @@ static const struct catalog_table *table_of(const struct catalog *catalog,
 
 static bool is_plain(const struct catalog_table *table, connection_set source)
 {
-	return !table || (!table->is_two_way && (table->sources & source));
+	return !table || (!table->is_two_way && !table->parts &&
+			  (table->sources & source));
 }
 
 static bool is_read(const struct change *c)
@@ -79,9 +81,8 @@ static enum policy_origin origin_of(enum txn_kind kind)
 				     : ORIGIN_LOAD;
 }
 
-/* Of a table that is paused the head is kept, and goes to nobody. */
-static void claim_row(struct ledger_turn *t, struct row *r,
-		      const struct ledger_claim *c)
+void batch_claim(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c)
 {
 	const struct catalog_table *table = t->table;
 
@@ -108,7 +109,13 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		.told = c,
 	};
 
+	if (c->op == CHANGE_TRUNCATE &&
+	    (t->table->parts & catalog_bit(source_id))) {
+		rival_empty(t, &claim);
+		return;
+	}
 	if (c->op == CHANGE_TRUNCATE) {
+		register_clear(t);
 		emptied_take(t, &claim);
 		return;
 	}
@@ -123,7 +130,10 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 		       unread_end(t, source_id, c->table_id, c->key);
 	if (is_told)
 		replay_withdraw(t, r, source_id, c->key);
-	claim_row(t, r, &claim);
+	if (t->table->parts)
+		rival_claim(t, r, &claim);
+	else
+		batch_claim(t, r, &claim);
 	if (is_told)
 		replay_end(t, source_id, c->key);
 }
@@ -144,12 +154,12 @@ static void emit_early(struct ledger_turn *t, const struct change *c)
 	CHECK(!change_values(c, values));
 	t->m->image.len = 0;
 	change_encode(&t->m->image, &row);
-	turn_emit(t, t->others,
+	turn_emit(t, part_holders(t, c->key) & t->others,
 		  (struct bytes){t->m->image.data, t->m->image.len});
 }
 
 static void take_plain(struct ledger_turn *t, uint32_t source_id,
-		       const struct change *c)
+		       const struct change *c, const struct change_txn *txn)
 {
 	if (c->op == CHANGE_TRUNCATE)
 		replay_emptied(t);
@@ -162,7 +172,10 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		unread_end(t, source_id, c->table_id, c->key);
 	if (c->op == CHANGE_MOVE)
 		unread_end(t, source_id, c->table_id, c->old_key);
-	turn_emit_own(t);
+	if (t->table->parts)
+		part_pass(t, c, txn->kind);
+	else
+		turn_emit_own(t);
 }
 
 /* Its load would bring back what the others have deleted: the heal behind it
@@ -194,7 +207,7 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		unread_take(t, source_id, c);
 	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||
 		 (c->key.len == 0 && c->op != CHANGE_TRUNCATE))
-		take_plain(t, source_id, c);
+		take_plain(t, source_id, c, txn);
 	else
 		take_versioned(t, source_id, c, txn);
 	if (c->op == CHANGE_TRUNCATE)

@@ -12,6 +12,7 @@
 #include "cluster/core/ledger_cargo.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_part.h"
 
 static struct key waiting_key(uint32_t task_id, uint64_t index,
 			      uint32_t ordinal)
@@ -73,6 +74,10 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 		return;
 	if (image_is_same(r->image, d->existing))
 		return;
+	if (rival_refute(t, r, &claim)) {
+		turn_save(t, r);
+		return;
+	}
 	if (verdict_initial(t, r, &claim)) {
 		r->has &= ~bit;
 		verdict_resend(t, r, bit);

@@ -110,6 +110,12 @@ struct ledger_claim {
 	bool is_judged;            /* authorities of its fields were heard */
 };
 
+/* -- ledger_batch.c -------------------------------------------------------- */
+/* As verdict_claim; of a table that is paused the head is kept, and goes to
+ * nobody. */
+void batch_claim(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c);
+
 /* -- ledger_lost.c: a change of TXN_LOST ----------------------------------- */
 void lost_take(struct ledger_turn *t, uint32_t source_id,
 	       const struct change *c);
@@ -129,6 +135,11 @@ void turn_begin(struct ledger *l, const struct ledger_world *w);
 void turn_end(struct ledger *l, const struct ledger_world *w);
 /* A delivery; change: empty for the entry's own one. */
 void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change);
+/* One that stands for the change itself, and crosses nothing. */
+void turn_emit_aside(struct ledger_turn *t, connection_set mask,
+		     struct bytes change);
+/* Another delivery follows one that went by default: that is said openly. */
+void turn_speak_own(struct ledger_turn *t);
 /* The entry's own change goes where it goes by default. */
 void turn_emit_own(struct ledger_turn *t);
 /* Save the row, and look at it again when what is under way to somebody has
@@ -153,7 +164,8 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 /* The claim is the head from now on and goes to the mask. */
 void verdict_crown(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c, connection_set mask);
-/* The head goes to the mask once more. */
+/* The head goes to the mask; once more. */
+void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask);
 void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask);
 /* Two initial rows: true when the head stays. */
 bool verdict_initial(struct ledger_turn *t, struct row *r,
@@ -178,6 +190,8 @@ void merge_fight(struct ledger_turn *t, struct row *r,
  * Before anything of the row changes. */
 void merge_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
+/* Had the claim's maker no such row before? */
+bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c);
 /* Equal rows are not the same where both added to a number. */
 bool merge_is_sum(struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c);

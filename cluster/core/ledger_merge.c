@@ -347,9 +347,9 @@ static struct merge_mark rival_of(const struct ledger_turn *t,
 	return head;
 }
 
-/* Had its maker no such row before? SQLite tells an insert as any other write;
+/* SQLite tells an insert as any other write;
  * but where updates say what the row was, this is none (or a REPLACE). */
-static bool is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
+bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
 {
 	const struct change *told = c->told;
 
@@ -373,7 +373,7 @@ static void decide(struct ledger_turn *t, struct row *r,
 		      c->told && c->told->is_key_changed},
 		.base = base,
 		.level = t->w->level,
-		.is_insert = is_insert(t, c),
+		.is_insert = merge_is_insert(t, c),
 		.is_lost = t->has_lost && r->is_insert &&
 			   row_last(r, c->maker) == t->w->index,
 	};

@@ -14,6 +14,7 @@
 #include "cluster/core/ledger_cargo.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_part.h"
 
 enum { QUEUE_KEY = 1 + 4 + 4, WAITERS_KEY = QUEUE_KEY + 8 + 8 + 4 };
 
@@ -75,21 +76,38 @@ void turn_end(struct ledger *l, const struct ledger_world *w)
 }
 
 /* -- deliveries ------------------------------------------------------------ */
-void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change)
+void turn_emit_aside(struct ledger_turn *t, connection_set mask,
+		     struct bytes change)
 {
 	outcome_add(&t->l->outcome, t->ordinal, mask, change);
-	if (change.len)
-		doubt_cross(t);
 	if (t->w->has_cargo)
 		t->l->outcome.cargo_bytes += ledger_cargo_bytes(change);
 	t->m->has_extra = true;
 	t->m->extra_ordinal = t->ordinal;
 }
 
+void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change)
+{
+	turn_emit_aside(t, mask, change);
+	if (change.len && (mask || !t->table->parts))
+		doubt_cross(t);
+}
+
+static bool has_exception(const struct ledger_turn *t)
+{
+	return t->m->has_extra && t->m->extra_ordinal == t->ordinal;
+}
+
+void turn_speak_own(struct ledger_turn *t)
+{
+	if (!has_exception(t))
+		turn_emit(t, t->others, (struct bytes){0});
+}
+
 /* An exception at this place speaks for the change itself, too. */
 void turn_emit_own(struct ledger_turn *t)
 {
-	if (t->m->has_extra && t->m->extra_ordinal == t->ordinal)
+	if (has_exception(t))
 		turn_emit(t, t->others, (struct bytes){0});
 }
 
@@ -179,6 +197,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 	t->m->n_saved++;
 	if (r->n_sides == 0 && r->n_open == 0 && !hold_keeps(t, r)) {
 		base_keep(t, r);
+		part_rest(t, r);
 		drop_row(t->l, t->w->kv, r);
 		return;
 	}

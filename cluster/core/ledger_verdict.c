@@ -6,6 +6,7 @@
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_part.h"
 #include "proto/level.h"
 
 static connection_set bit_of(uint32_t maker)
@@ -118,7 +119,10 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	bool is_lacking =
 		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
 		row_last(r, c->maker) == t->w->index;
-	emit_claim(t, c, image, mask);
+	const struct part_ways ways =
+		part_send(t, image, mask,
+			  c->is_read && c->is_own && c->origin != ORIGIN_HEAL);
+	emit_claim(t, c, image, ways.in);
 	r->stamp_us = verdict_stamp(r, c);
 	r->judged = r->is_known && r->is_read && c->is_read ? r->judged : 0;
 	r->is_known = true;
@@ -136,7 +140,8 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->table->targets == 0)
 		row_withhold(r);
-	deliver(t, r, mask, c->is_read && c->is_own);
+	deliver(t, r, ways.in, c->is_read && c->is_own);
+	part_deliver(t, r, &ways);
 }
 
 /* The claim goes to nobody. */
@@ -146,10 +151,19 @@ static void withhold(struct ledger_turn *t, const struct ledger_claim *c)
 		turn_emit(t, 0, (struct bytes){0});
 }
 
+void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
+{
+	const struct part_ways ways =
+		part_send(t, r->image, rival_offer(t, r, mask), false);
+
+	turn_emit(t, ways.in, r->image);
+	deliver(t, r, ways.in, false);
+	part_deliver(t, r, &ways);
+}
+
 void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
 {
-	turn_emit(t, mask, r->image);
-	deliver(t, r, mask, false);
+	verdict_send(t, r, mask);
 	t->l->figures.n_resent++;
 }
 

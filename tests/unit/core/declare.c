@@ -126,6 +126,26 @@ Synod__Definition__Table *declare_table(struct declare *a,
 	return t;
 }
 
+void declare_holds(struct declare *a, Synod__Definition__Side *side,
+		   const int64_t *numbers, size_t n)
+{
+	Synod__Definition__Comparison *c = arena_alloc(&a->arena, sizeof(*c));
+	struct value_buf buf = {0};
+
+	for (size_t i = 0; i < n; i++)
+		value_write(&buf, &(struct value){.state = VALUE_SET,
+						  .type = VALUE_INT64,
+						  .i64 = numbers[i]});
+	synod__definition__comparison__init(c);
+	c->field = 1;
+	c->op = SYNOD__DEFINITION__COMPARISON__OP__IN;
+	c->value.data = arena_copy(&a->arena, buf.data, buf.len);
+	c->value.len = buf.len;
+	side->n_holds = 0;
+	ADD(a, side->holds, side->n_holds, c);
+	value_buf_free(&buf);
+}
+
 struct blob *declare_pack(const struct declare *a)
 {
 	struct blob *b =

@@ -31,6 +31,9 @@ Synod__Definition__Table *declare_table(struct declare *a,
  * side. */
 Synod__Definition__Field *
 declare_field(struct declare *a, Synod__Definition__Table *t, const char *name);
+/* The side holds the rows whose second value is one of these. */
+void declare_holds(struct declare *a, Synod__Definition__Side *side,
+		   const int64_t *numbers, size_t n);
 /* Packed; a blob of its own. */
 struct blob *declare_pack(const struct declare *a);
 

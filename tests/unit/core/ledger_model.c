@@ -201,6 +201,31 @@ static void capture(struct model *m, unsigned id, size_t n_max)
 }
 
 /* -- a run ----------------------------------------------------------------- */
+bool model_belongs(const struct model *m, unsigned id,
+		   const struct rig_row *row)
+{
+	const unsigned home = (unsigned)row->uid / 4 % 5;
+
+	return row->is_there &&
+	       (!m->flavour.parts || id == 1 || home == id || home == 0);
+}
+
+static void declare_parts(struct model *m)
+{
+	for (unsigned id = 2; id <= m->rig.n_connections; id++) {
+		int64_t uids[WRITES_MAX];
+		size_t n = 0;
+
+		for (int64_t uid = 1; uid < WRITES_MAX; uid++)
+			if (model_belongs(m, id,
+					  &(struct rig_row){.is_there = true,
+							    .uid = uid}))
+				uids[n++] = uid;
+		declare_holds(&m->rig.declare,
+			      m->rig.pair->tables[0]->sides[id - 1], uids, n);
+	}
+}
+
 void model_init(struct model *m, uint64_t seed, struct flavour flavour)
 {
 	*m = (struct model){.flavour = flavour, .seed = seed};
@@ -220,6 +245,8 @@ void model_init(struct model *m, uint64_t seed, struct flavour flavour)
 	for (unsigned i = 0; flavour.slips && i < m->rig.n_connections; i++)
 		m->rig.declare.d.connections[i]->type =
 			command_text("postgresql");
+	if (flavour.parts)
+		declare_parts(m);
 	rig_start(&m->rig);
 	for (unsigned id = 1; id <= m->rig.n_connections; id++) {
 		m->sides[id].events =

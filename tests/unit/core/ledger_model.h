@@ -20,6 +20,7 @@ struct flavour {
 	bool slips; /* inserts get in front of our deletes' commit */
 	bool keeps; /* rows that changed stay as they are */
 	bool cargo; /* notes are too large to stand in their change */
+	bool parts; /* all sides but the first hold some rows: model_belongs */
 	/* The journal may hold more than what nobody knew of. */
 	bool is_rough;
 	int rule, delete_rule; /* of the definition; -1: drawn */
@@ -85,6 +86,10 @@ struct model {
 
 void model_init(struct model *m, uint64_t seed, struct flavour flavour);
 void model_free(struct model *m);
+/* Is the row there, and one that the connection holds? Each write decides anew.
+ */
+bool model_belongs(const struct model *m, unsigned id,
+		   const struct rig_row *row);
 bool model_draw(struct model *m, unsigned percent);
 /* All of it, until nothing is under way; letters are replayed. */
 void model_run(struct model *m);

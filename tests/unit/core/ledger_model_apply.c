@@ -92,7 +92,10 @@ static void write_delivery(struct model *m, unsigned id, uint64_t index,
 		return;
 	}
 	struct rig_row *old = &s->rows[row.key];
-	if (d->change.op == CHANGE_READ && old->is_there) {
+	if (d->change.op == CHANGE_ABSENT && !old->is_there)
+		return;
+	if ((d->change.op == CHANGE_READ || d->change.op == CHANGE_ABSENT) &&
+	    old->is_there) {
 		if (old->uid != row.uid || old->note != row.note)
 			tell_difference(m, id, index, d);
 		return;
@@ -176,7 +179,8 @@ static void look_at_delivery(struct model *m, unsigned id, uint64_t index,
 	s->due |= 1U << key_of(d);
 	if (op == CHANGE_TRUNCATE)
 		s->kept = 0;
-	else if (op == CHANGE_READ || is_parked(m, id, &d->change))
+	else if (op == CHANGE_READ || op == CHANGE_ABSENT ||
+		 is_parked(m, id, &d->change))
 		s->kept &= ~(1U << key_of(d));
 }
 

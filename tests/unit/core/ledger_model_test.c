@@ -17,11 +17,11 @@ static void check_equal(struct model *m)
 		const struct rig_row *a = &m->sides[1].rows[key];
 		for (unsigned id = 2; id <= m->rig.n_connections; id++) {
 			const struct rig_row *b = &m->sides[id].rows[key];
-			assert_int_equal(a->is_there, b->is_there);
-			if (!a->is_there)
-				continue;
-			assert_int_equal(a->uid, b->uid);
-			assert_int_equal(a->note, b->note);
+			if (model_belongs(m, id, a) != b->is_there ||
+			    (b->is_there &&
+			     (a->uid != b->uid || a->note != b->note)))
+				fail_msg("seed %lu: row %ld differs on side %u",
+					 (unsigned long)m->seed, (long)key, id);
 		}
 	}
 }
@@ -361,6 +361,22 @@ static void test_large_values_are_merged_by_their_names(void **state)
 				   .delete_rule = DRAWN});
 }
 
+static void test_each_side_ends_with_its_part(void **state)
+{
+	struct flavour f = {.parts = true,
+			    .is_rough = true,
+			    .rule = DRAWN,
+			    .delete_rule = DRAWN};
+	bool *const more[] = {&f.reloads, &f.deletes, &f.keeps,  &f.slips,
+			      &f.loads,   &f.letters, &f.pauses, &f.truncates};
+
+	for (unsigned i = 0; i < sizeof more / sizeof more[0]; i++) {
+		f.loads = f.letters = f.pauses = f.slips = false;
+		*more[i] = true;
+		run_seeds(300000 + 10000 * i, SEEDS / 4, f);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -382,6 +398,7 @@ int main(void)
 		cmocka_unit_test(test_kept_rows_meet_letters),
 		cmocka_unit_test(test_kept_rows_meet_pauses),
 		cmocka_unit_test(test_kept_rows_meet_patches),
+		cmocka_unit_test(test_each_side_ends_with_its_part),
 		cmocka_unit_test(test_queues_wait_for_a_person),
 		cmocka_unit_test(test_large_values_are_merged_by_their_names),
 	};

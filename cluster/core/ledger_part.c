@@ -1,0 +1,162 @@
+#include "cluster/core/ledger_part.h"
+
+#include "base/check.h"
+
+static bool has_values(const struct change *c)
+{
+	return c->op == CHANGE_PUT || c->op == CHANGE_READ ||
+	       c->op == CHANGE_PATCH || c->op == CHANGE_MOVE;
+}
+
+struct comparison_homes part_homes(struct ledger_turn *t,
+				   const struct change *c)
+{
+	if (!has_values(c))
+		return (struct comparison_homes){0};
+	struct value *values =
+		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
+
+	CHECK(!change_values(c, values));
+	return comparison_homes(t->table->table,
+				&(struct comparison_row){values, c->n_values});
+}
+
+connection_set part_holders(const struct ledger_turn *t, struct bytes key)
+{
+	if (!t->table->parts)
+		return t->table->members;
+	const struct holding h = register_get(t, key);
+
+	return h.holders | h.leavers | ~t->table->parts;
+}
+
+/* Of the mask, who is sent the change as it is, and who a delete. What does not
+ * say where the row belongs goes to those that may have it. */
+static struct part_ways divide(struct ledger_turn *t, const struct change *c,
+			       connection_set mask, connection_set having)
+{
+	const struct comparison_homes homes = part_homes(t, c);
+	const connection_set asked = has_values(c) ? homes.unknown : mask;
+	struct part_ways ways = {
+		.in = mask & (homes.in | ~t->table->parts | (asked & having))};
+
+	ways.left = mask & ~ways.in & having;
+	ways.spared = mask & ~ways.in & ~having;
+	return ways;
+}
+
+static void emit_delete(struct ledger_turn *t, connection_set mask,
+			struct bytes key)
+{
+	struct value_buf buf = {0};
+
+	if (mask)
+		turn_emit_aside(t, mask,
+				image_delete(&buf, t->table->table->id, key));
+	value_buf_free(&buf);
+}
+
+/* -- two ways -------------------------------------------------------------- */
+struct part_ways part_send(struct ledger_turn *t, struct bytes image,
+			   connection_set mask, bool is_offer)
+{
+	struct change c;
+
+	/* A TRUNCATE goes to all. */
+	if (!t->table->parts || (t->is_emptied && image_is_delete(image)))
+		return (struct part_ways){.in = mask};
+	CHECK(!change_decode(image, &c));
+	struct holding h = register_get(t, c.key);
+	struct part_ways ways = divide(t, &c, mask, h.holders | h.leavers);
+	const connection_set staying = has_values(&c) ? ways.in : 0;
+
+	/* It may be an old copy, of a row that has changed hands since. */
+	if (is_offer)
+		ways.left = ways.spared = 0;
+	/* As its source told it, it would be taken for a row that somebody has
+	 * just deleted there. */
+	if (!is_offer)
+		ways.joined = staying & t->table->parts & ~h.holders;
+	const connection_set leaving = ways.left | (ways.in & ~staying);
+	h.holders = (h.holders & ~leaving) | staying;
+	h.leavers |= leaving;
+	register_put(t, c.key, &h);
+
+	ways.in &= ~ways.joined;
+	if (ways.joined)
+		turn_emit_aside(t, ways.joined, image);
+	emit_delete(t, ways.left, c.key);
+	return ways;
+}
+
+void part_deliver(struct ledger_turn *t, struct row *r,
+		  const struct part_ways *ways)
+{
+	const connection_set sent = ways->joined | ways->left;
+	struct row_delivery d = {.index = t->w->index, .ordinal = t->ordinal};
+
+	if (!t->table->parts)
+		return;
+	row_deliver_all(r, ways->joined, &d);
+	d.is_delete = true;
+	row_deliver_all(r, ways->left, &d);
+	doubt_deliver(t, r, sent, true);
+	r->sent |= sent | ways->spared;
+	r->has = (r->has & ~ways->joined) | ways->spared;
+}
+
+void part_rest(struct ledger_turn *t, const struct row *r)
+{
+	struct change c;
+
+	if (!t->table->parts || !r->is_known || r->key.len == ROW_KEY_HEAD)
+		return;
+	CHECK(!change_decode(r->image, &c));
+	const struct holding h = register_get(t, c.key);
+
+	if (!has_values(&c))
+		register_drop(t, c.key);
+	else if (h.leavers || h.rivals)
+		register_put(t, c.key, &(struct holding){.holders = h.holders});
+}
+
+/* -- one way --------------------------------------------------------------- */
+/* Who may have the row. What a comparison found may be anywhere. */
+static connection_set find_having(const struct ledger_turn *t,
+				  const struct change *c, enum txn_kind kind,
+				  struct bytes key)
+{
+	const Synod__Definition__Initial *initial = t->table->sync->initial;
+	const struct holding h = register_get(t, key);
+	const bool has_passed = !initial || !initial->is_off;
+
+	if (kind == TXN_HEAL || kind == TXN_RESTORE)
+		return t->table->members;
+	if (!h.is_known && (c->op == CHANGE_PUT || c->op == CHANGE_READ) &&
+	    (c->is_insert || has_passed))
+		return 0;
+	return h.holders;
+}
+
+void part_pass(struct ledger_turn *t, const struct change *c,
+	       enum txn_kind kind)
+{
+	const struct bytes was = c->op == CHANGE_MOVE ? c->old_key : c->key;
+
+	if (c->op == CHANGE_TRUNCATE)
+		register_clear(t);
+	if (was.len == 0) {
+		turn_emit_own(t);
+		return;
+	}
+	arena_clear(&t->m->arena);
+	const struct part_ways ways =
+		divide(t, c, t->others, find_having(t, c, kind, was));
+
+	if (c->op == CHANGE_MOVE || !has_values(c))
+		register_drop(t, was);
+	if (has_values(c))
+		register_put(t, c->key, &(struct holding){.holders = ways.in});
+	emit_delete(t, ways.left, was);
+	turn_emit(t, ways.in, (struct bytes){0});
+}
