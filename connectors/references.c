@@ -337,6 +337,22 @@ static void check_parent(const struct reference *r,
 		       columns_of(r, columns, sizeof columns), r->parent_name);
 }
 
+static void check_part(const struct reference *r,
+		       struct connector_findings *out)
+{
+	char columns[256];
+
+	if (!r->parent || r->parent->side->n_holds == 0 ||
+	    r->child->side->n_holds || !r->child->side->is_target)
+		return;
+	connector_find(
+		out, false, r->child->side->table, NULL,
+		"%s refers to %.128s, of which this side holds a part: rows "
+		"that refer to the rest become dead letters; give this table a "
+		"`holds`, too, on a column that says whose row it is",
+		columns_of(r, columns, sizeof columns), r->parent_name);
+}
+
 static void check_index(const struct reference *r,
 			struct connector_findings *out)
 {
@@ -386,6 +402,7 @@ void references_check(const struct references *r, bool is_hidden,
 		}
 		check_actions(one, is_hidden, out);
 		check_parent(one, out);
+		check_part(one, out);
 		check_index(one, out);
 	}
 }

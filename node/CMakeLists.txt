@@ -34,7 +34,7 @@ synod_room(synod_define
     define_evolve_ddl.c
     define_evolve_look.c
     define_follow.c
-    define_grow.c
+    define_grow.c define_holds.c
     define_join.c
     define_look.c
     define_man.c

@@ -269,6 +269,8 @@ static void check_table(struct check *c, const struct define_sync *s,
 	for (size_t i = 0; i < t->n_keys; i++)
 		check_field(c, s, &t->keys[i]);
 	check_where(c, s, &t->where);
+	check_where(c, s, &t->holds);
+	define_check_holds(c->problems, s, &t->holds);
 }
 
 static void check_script(struct check *c, const struct define_script *s)

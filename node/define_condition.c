@@ -15,6 +15,9 @@ struct work {
 	const struct define_condition *from;
 	const Synod__Definition__Table *table;
 	Synod__Definition__Side *side;
+	/* The table in the form that is compared: the side's own, or the log's.
+	 */
+	const Synod__Definition__Table *form;
 	bool is_bad;
 };
 
@@ -52,7 +55,7 @@ static const char *literal_kind(enum where_literal kind)
 
 static void encode_literal(struct work *w, const struct where *from,
 			   const Synod__Definition__Field *field,
-			   Synod__Definition__Comparison *out)
+			   struct value_buf *buf)
 {
 	struct compile *c = w->c;
 	struct config_place place =
@@ -61,7 +64,6 @@ static void encode_literal(struct work *w, const struct where *from,
 	struct bytes text = {(const uint8_t *)from->literal,
 			     strlen(from->literal)};
 	struct value value = {0};
-	struct value_buf buf = {0};
 	struct err e = {0};
 	if (!is_literal_of(from, type)) {
 		config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
@@ -81,8 +83,17 @@ static void encode_literal(struct work *w, const struct where *from,
 		w->is_bad = true;
 		return;
 	}
-	value_write(&buf, &value);
-	out->value.data = arena_copy(c->arena, buf.data, buf.len);
+	value_write(buf, &value);
+}
+
+static void encode_literals(struct work *w, const struct where *from,
+			    Synod__Definition__Comparison *out)
+{
+	struct value_buf buf = {0};
+
+	for (; from && !w->is_bad; from = from->more)
+		encode_literal(w, from, w->form->fields[out->field], &buf);
+	out->value.data = arena_copy(w->c->arena, buf.data, buf.len);
 	out->value.len = buf.len;
 	value_buf_free(&buf);
 }
@@ -111,15 +122,13 @@ static void compile_comparison(struct work *w, const struct where *from,
 {
 	synod__definition__comparison__init(out);
 	out->op = from->op;
+	out->is_or = from->is_or;
 	for (size_t i = 0; i < w->side->n_columns; i++) {
 		if (strcasecmp(w->side->columns[i], from->column) != 0)
 			continue;
 		out->field = (uint32_t)i;
-		/* The side's own type: it is compared there. */
-		const Synod__Definition__Table *t =
-			mapping_table(w->table, w->side, w->c->arena);
 		if (from->kind != WHERE_NONE)
-			encode_literal(w, from, t->fields[i], out);
+			encode_literals(w, from, out);
 		return;
 	}
 	report_column(w, from->column, from->column_at);
@@ -171,30 +180,80 @@ static void compile_script(struct work *w)
 	(void)script_asks(text, take_asked, w, NULL, NULL);
 }
 
-static void compile_condition(struct work *w, bool keeps_left)
+static Synod__Definition__Comparison **compile_comparisons(struct work *w)
 {
 	const struct define_condition *k = w->from;
+	Synod__Definition__Comparison **list =
+		arena_alloc(w->c->arena, k->n * sizeof(list[0]));
+
+	for (size_t i = 0; i < k->n; i++) {
+		list[i] = arena_alloc(w->c->arena, sizeof(*list[i]));
+		compile_comparison(w, &k->list[i], list[i]);
+	}
+	return list;
+}
+
+static void compile_condition(struct work *w, bool keeps_left)
+{
 	w->side->keeps_left = keeps_left;
-	if (k->is_script) {
+	if (w->from->is_script) {
 		compile_script(w);
 		return;
 	}
-	Synod__Definition__Comparison *list =
-		arena_alloc(w->c->arena, k->n * sizeof(list[0]));
-	w->side->where =
-		arena_alloc(w->c->arena, k->n * sizeof(w->side->where[0]));
-	w->side->n_where = k->n;
-	for (size_t i = 0; i < k->n; i++) {
-		compile_comparison(w, &k->list[i], &list[i]);
-		w->side->where[i] = &list[i];
+	w->form = mapping_table(w->table, w->side, w->c->arena);
+	w->side->where = compile_comparisons(w);
+	w->side->n_where = w->from->n;
+}
+
+static bool compile_holds(struct compile *c, const struct define_sync *s,
+			  const struct define_where *holds,
+			  Synod__Definition__Table *t)
+{
+	bool is_good = true;
+
+	for (size_t i = 0; i < holds->n_conditions; i++) {
+		struct work w = {.c = c,
+				 .from = &holds->conditions[i],
+				 .table = t,
+				 .form = t};
+
+		w.side = side_of(t, s, w.from->connection);
+		if (!w.side)
+			continue;
+		w.side->holds = compile_comparisons(&w);
+		w.side->n_holds = w.from->n;
+		is_good &= !w.is_bad;
 	}
+	return is_good;
+}
+
+/* Who writes a `where` for each of several sides mostly means their own rows.
+ */
+static void warn_of_where(struct compile *c, const struct define_sync *s,
+			  const struct define_table *text,
+			  const Synod__Definition__Table *t)
+{
+	if (!s->is_two_way || s->n_members < 3 ||
+	    text->where.n_conditions < 2 || text->holds.n_conditions)
+		return;
+	struct define_change *change = define_change_add(
+		c->plan, '!', "warning",
+		"`where` says which rows leave a side: each side still "
+		"receives all rows%s; for sides that have only their own rows "
+		"write `holds` in its place",
+		text->where.on_leave == LEAVE_KEEP
+			? ""
+			: ", and one that ceases to meet it is deleted on all "
+			  "others");
+	define_change_what(c->plan, change, "table %s/%.300s", s->name,
+			   t->name);
 }
 
 bool compile_where(struct compile *c, const struct define_sync *s,
 		   const struct define_table *text, Synod__Definition__Table *t)
 {
 	const struct define_where *where = &text->where;
-	bool is_good = true;
+	bool is_good = compile_holds(c, s, &text->holds, t);
 	for (size_t i = 0; i < where->n_conditions; i++) {
 		struct work w = {
 			.c = c, .from = &where->conditions[i], .table = t};
@@ -203,5 +262,6 @@ bool compile_where(struct compile *c, const struct define_sync *s,
 			compile_condition(&w, where->on_leave == LEAVE_KEEP);
 		is_good &= !w.is_bad;
 	}
+	warn_of_where(c, s, text, t);
 	return is_good;
 }

@@ -122,6 +122,8 @@ static void reorder(struct arena *arena, Synod__Definition__Table *t,
 		s->columns = columns;
 		for (size_t i = 0; i < s->n_where; i++)
 			s->where[i]->field = (uint32_t)to[s->where[i]->field];
+		for (size_t i = 0; i < s->n_holds; i++)
+			s->holds[i]->field = (uint32_t)to[s->holds[i]->field];
 		reorder_mappings(s, to);
 	}
 }

@@ -76,6 +76,17 @@ static const struct config_field field_fields[] = {
 	{0},
 };
 
+static const struct config_field holds_fields[] = {
+	{.name = "CONNECTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "Which rows it has: comparisons of a column with a value, "
+		"joined by 'and' and 'or', such as till = 7 or till is null. A "
+		"row that begins to meet them arrives there; one that ceases "
+		"to leaves that side, and no other.",
+	 .offset = offsetof(struct define_where, sides)},
+	{0},
+};
+
 static const struct config_field where_fields[] = {
 	{.name = "on_leave",
 	 .kind = FIELD_WORD,
@@ -86,7 +97,8 @@ static const struct config_field where_fields[] = {
 	{.name = "CONNECTION",
 	 .kind = FIELD_OTHERS,
 	 .doc = "Which of its rows take part: comparisons of a column with a "
-		"value, joined by 'and', such as country = 'DE' and total >= "
+		"value, joined by 'and' and 'or', such as country = 'DE' and "
+		"total >= "
 		"100; or an expression of the row, such as row.country == 'DE' "
 		"or row.total > 100.",
 	 .offset = offsetof(struct define_where, sides)},
@@ -257,10 +269,16 @@ static const struct config_field table_fields[] = {
 	 .item_key_offset = offsetof(struct define_field, node)},
 	{.name = "where",
 	 .kind = FIELD_BLOCK,
-	 .doc = "Which rows take part, for each connection; default: all.",
+	 .doc = "Which rows leave a connection for the others; default: all.",
 	 .offset = offsetof(struct define_table, where),
 	 .key_offset = offsetof(struct define_table, where.key),
 	 .fields = where_fields},
+	{.name = "holds",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Which rows a connection receives and keeps; default: all.",
+	 .offset = offsetof(struct define_table, holds),
+	 .key_offset = offsetof(struct define_table, holds.key),
+	 .fields = holds_fields},
 	{.name = "conflicts",
 	 .kind = FIELD_BLOCK,
 	 .doc = "Rules of this table; what is not written here is as the sync "

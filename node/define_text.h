@@ -109,7 +109,7 @@ struct define_table {
 	struct define_field *fields, *keys;
 	size_t n_fields, n_keys;
 	const struct yaml_node *fields_key, *keys_key;
-	struct define_where where;
+	struct define_where where, holds;
 	struct define_conflicts conflicts;
 	int lossy;
 	int names;                  /* enum define_names */
@@ -199,6 +199,10 @@ void define_check_rules(struct define_text *d, struct define_sync *s,
 void define_check_member(struct config_problems *problems,
 			 const struct define_sync *s, const char *name,
 			 struct config_place place);
+/* -- define_holds.c: and of `holds`, whose conditions were read ------------ */
+void define_check_holds(struct config_problems *problems,
+			const struct define_sync *s,
+			const struct define_where *holds);
 /* -- define_quality.c: the same of `quality` ------------------------------- */
 void define_check_quality(struct define_sync *s,
 			  struct config_problems *problems);

@@ -150,6 +150,31 @@ static int take_literal(struct scan *s, struct where *w)
 	return take_number(s, w);
 }
 
+static bool take_sign(struct scan *s, char sign)
+{
+	skip(s);
+	if (*s->at != sign)
+		return false;
+	s->at++;
+	return true;
+}
+
+static int take_list(struct scan *s, struct where *w)
+{
+	w->op = SYNOD__DEFINITION__COMPARISON__OP__IN;
+	if (!take_sign(s, '('))
+		return expected(s, "a list in brackets");
+	int rc = take_literal(s, w);
+	while (!rc && take_sign(s, ',')) {
+		struct where *next = arena_copy(s->arena, w, sizeof *w);
+
+		w->more = next;
+		w = next;
+		rc = take_literal(s, w);
+	}
+	return rc || take_sign(s, ')') ? rc : expected(s, "',' or ')'");
+}
+
 static int take_comparison(struct scan *s, struct where *w)
 {
 	*w = (struct where){0};
@@ -163,8 +188,10 @@ static int take_comparison(struct scan *s, struct where *w)
 		w->literal_at = (size_t)(s->at - s->text);
 		return take_word(s, "null") ? 0 : expected(s, "null");
 	}
+	if (take_word(s, "in"))
+		return take_list(s, w);
 	if (!take_op(s, &w->op))
-		return expected(s, "one of = != < <= > >= is");
+		return expected(s, "one of = != < <= > >= is in");
 	return take_literal(s, w);
 }
 
@@ -172,6 +199,7 @@ int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		struct err *e)
 {
 	struct scan s = {.text = text, .at = text, .arena = arena, .e = e};
+	bool is_or = false;
 	int rc = 0;
 
 	*out = (struct where_text){0};
@@ -184,16 +212,13 @@ int where_parse(const char *text, struct arena *arena, struct where_text *out,
 			break;
 		}
 		rc = take_comparison(&s, &out->list[out->n]);
-		out->n++;
-		goes_on = !rc && take_word(&s, "and");
+		out->list[out->n++].is_or = is_or;
+		is_or = !rc && take_word(&s, "or");
+		goes_on = is_or || (!rc && take_word(&s, "and"));
 	}
 	skip(&s);
 	out->end = (size_t)(s.at - text);
 	if (rc || !*s.at)
 		return rc;
-	if (take_word(&s, "or"))
-		return err_set(e, ERR_INVALID,
-			       "'or' is not built yet: comparisons are joined "
-			       "by 'and'");
-	return expected(&s, "'and' or the end");
+	return expected(&s, "'and', 'or' or the end");
 }

@@ -1,9 +1,10 @@
-/* Where: the text that says which rows of a side take part, comparisons of a
- * column with a literal joined by `and`:
+/* Where: the text that says which rows of a side take part, or which it holds:
+ * comparisons of a column with a literal, joined by `and`, and by `or`, which
+ * binds less:
  *
- *   country = 'DE' and total >= 100 and closed_at is null
+ *   country in ('DE', 'AT') and total >= 100 or closed_at is null
  *
- * Operators: = != <> < <= > >=, is null, is not null. Literals: numbers,
+ * Operators: = != <> < <= > >=, in, is null, is not null. Literals: numbers,
  * 'texts' (a quote is doubled), true, false. A column with other characters
  * than letters, digits and '_' stands in double quotes. Pure. */
 #ifndef NODE_DEFINE_WHERE_H
@@ -21,6 +22,8 @@ struct where {
 	enum where_literal kind;
 	const char *literal;          /* without its quotes */
 	size_t column_at, literal_at; /* bytes from the start of the text */
+	bool is_or;                   /* that word stands in front of it */
+	const struct where *more;     /* in: the next literal; or NULL */
 };
 
 struct where_text {

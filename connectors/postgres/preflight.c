@@ -1,4 +1,5 @@
 #include "connectors/postgres/preflight.h"
+#include "proto/comparison.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -207,7 +208,8 @@ static void check_zone(const struct preflight *p, const struct schema_table *t,
 static bool needs_whole_rows(const struct connector_table *planned)
 {
 	return planned->side->is_source &&
-	       (planned->is_two_way || planned->side->n_where > 0);
+	       (planned->is_two_way || planned->side->n_where > 0 ||
+		comparison_parts(planned->table));
 }
 
 static void check_columns(const struct preflight *p,

@@ -353,16 +353,17 @@ static void test_where_says_what_is_wrong(void **state)
 			   "a number, a 'text', true or false is due at '= "
 			   "1'");
 	assert_where_fails("a like 'x'", 2,
-			   "one of = != < <= > >= is is due at 'like 'x''");
-	assert_where_fails("a = 1 or b = 2", 6,
-			   "'or' is not built yet: comparisons are joined by "
-			   "'and'");
+			   "one of = != < <= > >= is in is due at 'like 'x''");
+	assert_where_fails("a in 1", 5, "a list in brackets is due at '1'");
+	assert_where_fails("a in (1 2)", 8, "',' or ')' is due at '2)'");
+	assert_where_fails("a = 1 or", 8,
+			   "the name of a column is missing at the end");
 	assert_where_fails("a = 'x", 4, "the quote at ''x' is never closed");
 	assert_where_fails("a = null", 8,
 			   "nothing equals NULL; write 'a is null' or 'is not "
 			   "null'");
 	assert_where_fails("a = 1 b = 2", 6,
-			   "'and' or the end is due at 'b = 2'");
+			   "'and', 'or' or the end is due at 'b = 2'");
 }
 
 static void test_where_problem_points_into_the_text(void **state)
