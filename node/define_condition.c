@@ -205,6 +205,35 @@ static void compile_condition(struct work *w, bool keeps_left)
 	w->side->n_where = w->from->n;
 }
 
+static bool is_mapped(const Synod__Definition__Table *t, uint32_t field)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_mappings; j++)
+			if (t->sides[i]->mappings[j]->field == field)
+				return true;
+	return false;
+}
+
+/* Each side's rows are asked where they belong, as they stand there. */
+static void check_unmapped(struct work *w)
+{
+	for (size_t i = 0; i < w->side->n_holds && !w->is_bad; i++) {
+		const struct where *from = &w->from->list[i];
+
+		if (!is_mapped(w->table, w->side->holds[i]->field))
+			continue;
+		config_problem_add(w->c->problems,
+				   define_place(w->from->node, from->column_at),
+				   PROBLEM_CONFLICT,
+				   "an expression gives '%.64s' another form",
+				   from->column);
+		config_problem_note(
+			w->c->problems,
+			"`holds` is on columns that are the same on all sides");
+		w->is_bad = true;
+	}
+}
+
 static bool compile_holds(struct compile *c, const struct define_sync *s,
 			  const struct define_where *holds,
 			  Synod__Definition__Table *t)
@@ -222,6 +251,7 @@ static bool compile_holds(struct compile *c, const struct define_sync *s,
 			continue;
 		w.side->holds = compile_comparisons(&w);
 		w.side->n_holds = w.from->n;
+		check_unmapped(&w);
 		is_good &= !w.is_bad;
 	}
 	return is_good;

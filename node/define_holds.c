@@ -7,6 +7,9 @@ static void check_one(struct config_problems *problems,
 		      const struct define_sync *s,
 		      const struct define_condition *k)
 {
+	const bool is_first =
+		s->n_members && strcmp(k->connection, s->members[0].text) == 0;
+
 	if (k->is_script) {
 		config_problem_add(
 			problems, k->node->place, PROBLEM_BAD_VALUE,
@@ -14,8 +17,16 @@ static void check_one(struct config_problems *problems,
 		config_problem_note(
 			problems,
 			"write it as till = 7 or region in ('north', 'east')");
-	} else if (!s->is_two_way && s->n_members &&
-		   strcmp(k->connection, s->members[0].text) == 0) {
+	} else if (is_first && s->is_two_way) {
+		config_problem_add(problems, k->node->place, PROBLEM_CONFLICT,
+				   "'%.64s' is the first connection of the "
+				   "sync, which has all rows",
+				   k->connection);
+		config_problem_note(
+			problems,
+			"name the one without `holds` first in `between`: a "
+			"row that belongs to no side would be lost");
+	} else if (is_first) {
 		config_problem_add(
 			problems, k->node->place, PROBLEM_CONFLICT,
 			"'%.64s' is the source, and receives nothing",
@@ -32,14 +43,4 @@ void define_check_holds(struct config_problems *problems,
 {
 	for (size_t i = 0; i < holds->n_conditions; i++)
 		check_one(problems, s, &holds->conditions[i]);
-	if (!s->is_two_way || holds->n_conditions == 0 ||
-	    holds->n_conditions < s->n_members)
-		return;
-	config_problem_add(problems, holds->key->place, PROBLEM_CONFLICT,
-			   "every side holds a part: a row that belongs to "
-			   "none would be lost");
-	config_problem_note(
-		problems,
-		"leave out the connection that has all rows, such as '%.64s'",
-		s->members[0].text);
 }

@@ -10,7 +10,7 @@
 #include "connectors/native.h"
 #include "connectors/odd.h"
 #include "node/admin_cells.h"
-#include "node/task/compare_row.h"
+#include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"
 #include "proto/limits.h"
 
@@ -176,6 +176,7 @@ static void take_row(void *ctx, const struct reader_row *row)
 		alike_row(d->sides.alike, d->side, &alike);
 	struct seen *out = &d->seen[i * d->sides.n + d->side];
 	out->cell = (struct compare_cell){
+		.foreign = compare_foreign(&d->sides.list[d->side], row),
 		.digest = compare_digest(d->sides.tables[d->side].table, &alike,
 					 &d->buf),
 		.is_there = true,
@@ -259,23 +260,50 @@ static void tell_field(struct differ *d, const struct seen *row, size_t field,
 	out->fields[out->n_fields++] = f;
 }
 
+/* Sides that have a row which is not theirs. */
+static void tell_strays(struct differ *d, const struct seen *row,
+			Synod__Admin__CompareRow *out)
+{
+	struct arena *arena = &d->plan.report->arena;
+	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
+	char text[LIMIT_NAME_BYTES + 32];
+
+	synod__admin__compare_field__init(f);
+	f->name = command_text("holds");
+	f->values = list_of(d, d->sides.n);
+	for (size_t i = 0; i < d->sides.n; i++) {
+		if (!compare_is_stray(&row[i].cell, &d->sides.list[i]))
+			continue;
+		snprintf(text, sizeof text, "%s: not its row", name_of(d, i));
+		f->values[f->n_values++] = arena_strdup(arena, text);
+	}
+	if (f->n_values)
+		out->fields[out->n_fields++] = f;
+}
+
 static void tell(struct differ *d, struct bytes key, const struct seen *row)
 {
 	struct differ_report *r = d->plan.report;
 	const struct catalog_table *t = d->plan.table;
 	Synod__Admin__CompareRow *out = arena_alloc(&r->arena, sizeof *out);
+	connection_set foreign = 0;
 
 	synod__admin__compare_row__init(out);
 	out->table = arena_strdup(&r->arena, t->table->name);
 	out->key = admin_key(&r->arena, t, key);
 	out->lacking = list_of(d, d->sides.n);
-	out->fields = list_of(d, t->table->n_fields);
+	out->fields = list_of(d, t->table->n_fields + 1);
 	for (size_t i = 0; i < d->sides.n; i++)
-		if (!has(row, i))
+		foreign |= row[i].cell.foreign;
+	for (size_t i = 0; i < d->sides.n; i++)
+		if (!has(row, i) &&
+		    !(foreign &
+		      catalog_bit(d->sides.list[i].table->side->connection_id)))
 			out->lacking[out->n_lacking++] =
 				arena_strdup(&r->arena, name_of(d, i));
 	for (size_t i = 0; i < t->table->n_fields; i++)
 		tell_field(d, row, i, out);
+	tell_strays(d, row, out);
 	r->rows[r->n++] = (struct differ_row){
 		.table_id = t->table->id,
 		.key = {arena_copy(&r->arena, key.data, key.len), key.len},
@@ -298,6 +326,7 @@ static void judge(struct differ *d)
 
 		for (size_t k = 0; k < d->sides.n; k++)
 			cells[k] = row[k].cell;
+		compare_parts(cells, d->sides.list, d->sides.n);
 		if (!compare_differs(cells, d->sides.n, keeps_left))
 			d->n_equal++;
 		else if (room_of(d->plan.report))

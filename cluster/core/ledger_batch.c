@@ -190,6 +190,13 @@ static bool is_loaded_in_vain(const struct ledger_turn *t, uint32_t source_id,
 		catalog_bit(source_id));
 }
 
+static void take_in_vain(struct ledger_turn *t, uint32_t source_id,
+			 const struct change *c)
+{
+	part_find(t, source_id, c);
+	turn_emit(t, 0, (struct bytes){0});
+}
+
 static void take_change(struct ledger_turn *t, uint32_t source_id,
 			const struct change *c, const struct change_txn *txn)
 {
@@ -197,10 +204,12 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		return;
 	t->others = t->table->targets & ~catalog_bit(source_id);
 	if (!(t->table->sources & catalog_bit(source_id)) ||
-	    !t->table->is_current || is_loaded_in_vain(t, source_id, c, txn))
+	    !t->table->is_current)
 		/* It is no source of it; or the table in its place is loaded
 		 * behind this, and an older row would be written over that. */
 		turn_emit(t, 0, (struct bytes){0});
+	else if (is_loaded_in_vain(t, source_id, c, txn))
+		take_in_vain(t, source_id, c);
 	else if (txn->kind == TXN_LOST)
 		lost_take(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)

@@ -105,6 +105,19 @@ void part_deliver(struct ledger_turn *t, struct row *r,
 	r->has = (r->has & ~ways->joined) | ways->spared;
 }
 
+void part_find(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c)
+{
+	if (!t->table->parts)
+		return;
+	struct holding h = register_get(t, c->key);
+
+	arena_clear(&t->m->arena);
+	h.holders = (h.is_known ? h.holders : 0) | catalog_bit(source_id) |
+		    part_homes(t, c).in;
+	register_put(t, c->key, &h);
+}
+
 void part_rest(struct ledger_turn *t, const struct row *r)
 {
 	struct change c;

@@ -52,6 +52,9 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 			   connection_set mask, bool is_offer);
 void part_deliver(struct ledger_turn *t, struct row *r,
 		  const struct part_ways *ways);
+/* A row was read, and goes to nobody: it is taken to be where it belongs. */
+void part_find(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c);
 /* Nothing of the row is in flight any more. */
 void part_rest(struct ledger_turn *t, const struct row *r);
 /* A change that has no verdict: of a one-way table. */

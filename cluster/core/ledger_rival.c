@@ -166,6 +166,8 @@ static void note_maker(struct hearing *h, bool is_a_rival)
 		h->holding.holders |= h->bit;
 	if (is_a_rival)
 		h->holding.rivals |= h->bit;
+	else if (!c->is_read)
+		h->holding.rivals &= ~h->bit;
 	register_put(h->t, c->told->key, &h->holding);
 }
 
@@ -258,8 +260,7 @@ void rival_empty(struct ledger_turn *t, const struct ledger_claim *c)
 		t->m->image.len = 0;
 		gone.image =
 			image_delete(&t->m->image, t->table->table->id, name);
-		if (!is_offered(r) &&
-		    !(register_get(t, name).rivals & catalog_bit(c->maker)))
+		if (!is_offered(r))
 			batch_claim(t, r, &gone);
 	}
 	value_buf_free(&key);

@@ -31,7 +31,7 @@ synod_room(synod_task
     capture_stall.c
     capture_turn.c
     compare.c
-    compare_row.c
+    compare_part.c compare_row.c
     compare_sides.c
     condition.c
     convert.c

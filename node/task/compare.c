@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/endian.h"
 #include "connectors/odd.h"
-#include "node/task/compare_row.h"
+#include "node/task/compare_part.h"
 #include "node/task/inventory.h"
 #include "node/task/spool.h"
 
@@ -27,7 +27,7 @@ enum {
 enum phase { SETTLE, SCAN, JOIN, AGAIN, GIVE, DONE };
 
 /* A record of the spool: side, attempt, is_in, digest of the key, digest of the
- * values, key. */
+ * values, compare_cell.foreign, key. */
 enum { RECORD_HEAD = 1 + 4 + 1 + COMPARE_KEY_BYTES + 8 };
 
 /* One that was joined. */
@@ -214,6 +214,8 @@ static void spool_row(void *ctx, const struct reader_row *row)
 	put_u64(head + 6 + COMPARE_KEY_BYTES, digest_of(c, c->side, row));
 	record->len = 0;
 	value_buf_put(record, head, sizeof head);
+	connection_set_write(record,
+			     compare_foreign(&c->plan.sides[c->side], row));
 	value_buf_put(record, row->key.data, row->key.len);
 	if (!c->error)
 		c->error = spool_put(c->spool, part_of(c, head + 6),
@@ -288,6 +290,15 @@ static const uint8_t *key_digest_of(const struct entry *e)
 	return e->record + 6;
 }
 
+static struct bytes key_of(const struct entry *e, connection_set *foreign)
+{
+	struct value_reader in = value_reader(
+		(struct bytes){e->record + RECORD_HEAD, e->len - RECORD_HEAD});
+
+	*foreign = connection_set_read(&in);
+	return (struct bytes){in.at, (size_t)(in.end - in.at)};
+}
+
 static int by_key(const void *a, const void *b)
 {
 	return memcmp(key_digest_of(a), key_digest_of(b), COMPARE_KEY_BYTES);
@@ -329,6 +340,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 {
 	size_t n_sides = c->plan.n_sides;
 	uint32_t *attempts = mem_zero(n_sides, sizeof *attempts);
+	struct bytes key = {0};
 
 	grow(c);
 	struct compare_cell *cells = cells_of(c, c->n);
@@ -345,14 +357,15 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 			.is_there = true,
 			.is_in = r[5],
 		};
+		key = key_of(&list[i], &cells[r[0]].foreign);
 	}
 	free(attempts);
+	compare_parts(cells, c->plan.sides, n_sides);
 	if (!differs(c, cells))
 		return;
-	c->list[c->n++] = (struct candidate){
-		.key_at = c->keys.len, .key_len = list[0].len - RECORD_HEAD};
-	value_buf_put(&c->keys, list[0].record + RECORD_HEAD,
-		      list[0].len - RECORD_HEAD);
+	c->list[c->n++] =
+		(struct candidate){.key_at = c->keys.len, .key_len = key.len};
+	value_buf_put(&c->keys, key.data, key.len);
 }
 
 static struct entry *read_part(struct compare *c, size_t *n)
@@ -441,6 +454,8 @@ static void take_found(void *ctx, const struct reader_row *row)
 		if (compare_keys(c, &c->list[i], row->key) != 0)
 			continue;
 		c->found[i * c->plan.n_sides + a->side] = (struct compare_cell){
+			.foreign =
+				compare_foreign(&c->plan.sides[a->side], row),
 			.digest = digest_of(c, a->side, row),
 			.is_there = true,
 			.is_in = row->is_in,
@@ -500,10 +515,11 @@ static void sift(struct compare *c, bool has_arrived)
 	bool is_still = !c->plan.still_us || has_arrived;
 
 	for (size_t i = 0; i < c->n; i++) {
-		const struct compare_cell *now = &c->found[i * n_sides];
+		struct compare_cell *now = &c->found[i * n_sides];
 		struct compare_cell *was = cells_of(c, i);
 		struct candidate k = c->list[i];
 
+		compare_parts(now, c->plan.sides, n_sides);
 		bool is_given = k.is_real && !c->plan.still_us;
 		if (!is_given && !differs(c, now)) {
 			c->figures.n_differing--;

@@ -7,7 +7,8 @@
 
 /* A row on one side. */
 struct compare_cell {
-	uint64_t digest; /* of its values */
+	connection_set foreign; /* sides that are not to have it */
+	uint64_t digest;        /* of its values */
 	bool is_there, is_in;
 };
 
