@@ -7,6 +7,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger_inventory.h"
 #include "node/node.h"
+#include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"
 #include "node/task/inventory.h"
 
@@ -68,10 +69,34 @@ struct count {
 	const struct compare_sides *sides;
 	size_t side;
 	const struct inventory *among; /* only rows of this one; NULL: all */
+	/* Of the first side, where others hold parts; or NULL. One a side: only
+	 * rows that each has which should; how many that were found it should.
+	 */
+	const struct inventory *parts;
+	uint64_t *n_due;
 	struct inventory found;
 	uint64_t n_rows; /* that take part */
 	struct value_buf buf;
 };
+
+/* False: a side lacks the row that should have it. */
+static bool count_parts(struct count *c, const struct reader_row *row,
+			uint64_t digest)
+{
+	const struct compare_side *list = c->sides->list;
+	const struct compare_cell cell = {
+		.foreign = compare_foreign(&list[0], row), .is_there = true};
+
+	for (size_t i = 0; i < c->sides->n; i++) {
+		if (compare_is_stray(&cell, &list[i]))
+			continue;
+		if (c->parts && i && !inventory_has(&c->parts[i], digest))
+			return false;
+		if (c->n_due)
+			c->n_due[i]++;
+	}
+	return true;
+}
 
 static void count_row(void *ctx, const struct reader_row *row)
 {
@@ -90,6 +115,8 @@ static void count_row(void *ctx, const struct reader_row *row)
 	c->n_rows++;
 	if (c->among && (!inventory_has(c->among, digest) ||
 			 (is_numbered && !inventory_has(c->among, number))))
+		return;
+	if ((c->parts || c->n_due) && !count_parts(c, row, digest))
 		return;
 	inventory_add(&c->found, digest);
 	if (is_numbered)
@@ -162,19 +189,23 @@ static void read_wanted(const struct kv *kv, void *ctx)
 static int judge(struct stocktaking *s, const struct compare_sides *sides,
 		 const struct inventory *inventory, struct err *e)
 {
-	const uint64_t n_then =
+	const uint64_t n_all =
 		inventory_count(inventory) /
 		(definition_is_numbered(sides->list[0].table->table) ? 2 : 1);
+	uint64_t n_due[LIMIT_CONNECTIONS] = {0};
 	bool is_known = false;
 
 	for (size_t i = 0; i < sides->n; i++) {
-		struct count c = {sides, i, .among = inventory};
+		struct count c = {sides, i, .among = inventory,
+				  .n_due = i ? NULL : n_due};
+		const uint64_t n_then =
+			sides->list[i].table->side->n_holds ? n_due[i] : n_all;
 		int rc = count_side(s, &c, e);
 		is_known |= inventory_count(&c.found) > 0;
 		inventory_clear(&c.found);
 		if (rc)
 			return rc;
-		if (c.n_rows == 0 ||
+		if ((c.n_rows == 0 && n_then) ||
 		    (c.n_rows < n_then / 2 && c.n_rows + LOST_ROWS < n_then))
 			return err_set(e, ERR_CHANGED,
 				       "%s has lost %s of its rows: they are "
@@ -216,6 +247,26 @@ struct define_inventories stocktaking_port(struct stocktaking *s)
 }
 
 /* -- tables that are taken out --------------------------------------------- */
+static int find_common_parts(struct stocktaking *s,
+			     const struct compare_sides *sides,
+			     struct inventory *out, struct err *e)
+{
+	struct inventory parts[LIMIT_CONNECTIONS] = {0};
+	int rc = 0;
+
+	for (size_t i = sides->n; !rc && i-- > 0;) {
+		struct count c = {sides, i, .parts = i ? NULL : parts};
+
+		rc = count_side(s, &c, e);
+		parts[i] = c.found;
+		inventory_sort(&parts[i]);
+	}
+	*out = parts[0];
+	for (size_t i = 1; i < sides->n; i++)
+		inventory_clear(&parts[i]);
+	return rc;
+}
+
 /* Only what all sides have: a row that is still on its way would look deleted
  * where it has not arrived. */
 static int find_common(struct stocktaking *s, const struct catalog_table *t,
@@ -224,7 +275,9 @@ static int find_common(struct stocktaking *s, const struct catalog_table *t,
 	struct compare_sides sides;
 
 	int rc = compare_sides_open_table(&sides, &s->spec, &s->ports, t, e);
-	for (size_t i = 0; !rc && i < sides.n; i++) {
+	if (!rc && t->parts)
+		rc = find_common_parts(s, &sides, out, e);
+	for (size_t i = 0; !rc && !t->parts && i < sides.n; i++) {
 		struct count c = {&sides, i, .among = i ? out : NULL};
 		rc = count_side(s, &c, e);
 		inventory_clear(out);
