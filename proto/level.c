@@ -30,7 +30,7 @@ static const struct highest table[] = {
 	{COMMAND(reach), {4, 4, 4}},
 	{COMMAND(drain), {3, 3, 3}},
 	{COMMAND(pause), {5, 6, 8}},
-	{COMMAND(resolve), {5, 9, 9}},
+	{COMMAND(resolve), {5, 9, 10}},
 	{COMMAND(dead_letter), {9, 10, 10}},
 	{COMMAND(difference), {8, 8, 8}},
 	{COMMAND(difference__origin), {2, 2, 2}},
