@@ -5,58 +5,112 @@
  *
  * Of the two, b is the row that was refused, and the conflict is under its key;
  * a is the one that is there. Mostly each side refuses the other's row: that is
- * one clash. */
+ * one clash. What a person decides: ledger_clash_resolve.c. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_open.h"
+#include "cluster/core/ledger_question.h"
 #include "proto/level.h"
 
 static const char kind[] = "unique";
 
-/* Conflicts that are looked through for the same two rows. The other side tells
- * of it soon; were it missed, the clash would stand there twice. */
+/* Below LEVEL_SITES: conflicts that are looked through for those of a row. The
+ * other side tells soon; were it missed, the clash would stand there twice. */
 enum { CLASH_LOOK = 256 };
+/* A row that nobody has changed for so long is not one that changes all the
+ * time. */
+enum { CLASH_REST_US = 2 * 1000 * 1000 };
 
 bool clash_is(const struct ledger_conflict *c)
 {
 	return strcmp(c->kind, kind) == 0;
 }
 
-static struct bytes key_of(struct bytes image)
+struct bytes clash_rival(const struct ledger_conflict *c)
 {
-	struct change c;
+	struct change a;
 
-	CHECK(!change_decode(image, &c));
-	return c.key;
+	CHECK(!change_decode(c->a.change, &a));
+	return a.key;
 }
 
-/* -- a target tells of it -------------------------------------------------- */
-static bool is_pair(const struct ledger_conflict *c, uint32_t table_id,
-		    struct bytes x, struct bytes y)
+/* -- those of a row -------------------------------------------------------- */
+bool clash_has(const struct ledger_conflict *c, struct bytes key)
 {
-	if (!clash_is(c) || !conflict_is_open(c->state) ||
-	    c->table_id != table_id)
+	return bytes_compare(c->key, key) == 0 ||
+	       bytes_compare(clash_rival(c), key) == 0;
+}
+
+bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
+		struct ledger_conflict *c)
+{
+	uint64_t last = t->m->counts.last_conflict_id;
+
+	if (t->w->level >= LEVEL_SITES) {
+		while (open_next(t->w->kv, walk, c))
+			if (clash_is(c))
+				return true;
 		return false;
-	struct bytes a = key_of(c->a.change);
-	return (bytes_compare(a, x) == 0 && bytes_compare(c->key, y) == 0) ||
-	       (bytes_compare(a, y) == 0 && bytes_compare(c->key, x) == 0);
+	}
+	if (walk->id == 0 && last > CLASH_LOOK)
+		walk->id = last - CLASH_LOOK;
+	while (ledger_next_conflict(t->w->kv, walk->id + 1, c)) {
+		walk->id = c->id;
+		if (clash_is(c) && conflict_is_open(c->state) &&
+		    c->table_id == walk->table_id && clash_has(c, walk->key))
+			return true;
+	}
+	return false;
 }
 
 static bool is_known(struct ledger_turn *t, struct bytes x, struct bytes y)
 {
-	uint64_t last = t->m->counts.last_conflict_id;
+	struct open_walk walk = {.table_id = t->table->table->id, .key = x};
 	struct ledger_conflict c;
 
-	c.id = last > CLASH_LOOK ? last - CLASH_LOOK : 0;
-	while (ledger_next_conflict(t->w->kv, c.id + 1, &c))
-		if (is_pair(&c, t->table->table->id, x, y))
+	while (clash_next(t, &walk, &c))
+		if (clash_has(&c, y))
 			return true;
 	return false;
 }
 
+bool clash_spares(const struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c)
+{
+	struct ledger_conflict found;
+	struct change absent;
+
+	if (t->w->level < LEVEL_SITES || !r->n_open ||
+	    !image_is_delete(c->image))
+		return false;
+	CHECK(!change_decode(c->image, &absent));
+	struct open_walk walk = {.table_id = absent.table_id,
+				 .key = absent.key};
+	return clash_next(t, &walk, &found);
+}
+
+/* One that was on its way to the log then has only arrived. */
+static bool has_moved(struct ledger_turn *t, const struct ledger_version *v,
+		      struct bytes key)
+{
+	const struct row *r = verdict_load(t, key);
+
+	return r->is_known && r->index != v->index &&
+	       (t->w->level < LEVEL_SITES ||
+		!image_is_same(r->image, v->change));
+}
+
+bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	return has_moved(t, &c->a, clash_rival(c)) ||
+	       has_moved(t, &c->b, c->key);
+}
+
+/* -- a target tells of it -------------------------------------------------- */
 static void take_vector(struct ledger_version *v, const struct row *r)
 {
 	for (size_t i = 0; i < r->vector.n; i++)
@@ -79,10 +133,6 @@ static void take_maker(struct ledger_version *v, const struct row *r)
 static void write_down(struct ledger_turn *t, struct journal_record *j,
 		       const Synod__Command__DeadLetter *c)
 {
-	j->c.id = ++t->m->counts.last_conflict_id;
-	j->c.index = t->w->index;
-	j->c.sync_id = t->table->sync->id;
-	j->c.table_id = t->table->table->id;
 	j->c.state = CONFLICT_OPEN;
 	j->c.time_us = c->time_us;
 	snprintf(j->c.kind, sizeof j->c.kind, "%s", kind);
@@ -93,9 +143,7 @@ static void write_down(struct ledger_turn *t, struct journal_record *j,
 		 t->w->level < LEVEL_SUBJECTS ? (int)strcspn(c->text, ";")
 					      : LEDGER_TEXT_MAX - 1,
 		 c->text);
-	journal_rewrite(t->l, t->w->kv, j);
-	t->l->figures.n_conflicts++;
-	t->l->figures.n_conflicts_open++;
+	journal_insert(t, j);
 }
 
 /* As long as it is open it is known whether the row goes on. */
@@ -115,12 +163,77 @@ static void release_row(struct ledger_turn *t, struct bytes key)
 	turn_save(t, r);
 }
 
+/* A row as the target met it at that entry. Where it has gone on since, perhaps
+ * to another value, a decision must not take the two for one. */
+static void take_row(struct ledger_turn *t, const struct row *r, uint64_t index,
+		     struct ledger_version *v)
+{
+	take_maker(v, r);
+	if (t->w->level >= LEVEL_SITES && v->index > index &&
+	    !image_is_same(r->image, v->change))
+		v->index = index;
+}
+
+/* A target that is behind meets rows as they were. What a person has made of
+ * one since, or anybody some time ago, is under way to it. Not so of a row that
+ * changes all the time: no target would ever meet its newest version. */
+static bool is_outdated(struct ledger_turn *t, const struct change *met,
+			const Synod__Command__DeadLetter *c)
+{
+	const struct row *r = verdict_load(t, met->key);
+	uint32_t target_id = task_connection(c->task_id);
+
+	if (!r->is_known || r->index <= c->index ||
+	    row_last(r, target_id) <= c->index || image_is_delete(r->image))
+		return false;
+	t->m->image.len = 0;
+	return !question_is_there(r->image, image_of(&t->m->image, met)) &&
+	       (r->maker == 0 || (r->stamp_us != POLICY_NO_STAMP &&
+				  r->stamp_us < c->time_us - CLASH_REST_US));
+}
+
+static void open_clash(struct ledger_turn *t,
+		       const Synod__Command__DeadLetter *c,
+		       const struct change *came, const struct change *rival)
+{
+	struct journal_record j = {0};
+	struct value_buf there = {0};
+
+	j.c.a.change = image_of(&there, rival);
+	struct row *r = verdict_load(t, rival->key);
+	/* Its delete is on the way: a replay of the letter will do. */
+	bool is_over = r->is_known && image_is_delete(r->image);
+	take_row(t, r, c->index, &j.c.a);
+	r = verdict_load(t, came->key);
+	if (!is_over && r->is_known && r->is_stored &&
+	    !image_is_delete(r->image)) {
+		j.c.b.change = r->image;
+		t->m->image.len = 0;
+		if (t->w->level >= LEVEL_SITES && r->index > c->index)
+			j.c.b.change =
+				image_overlay(&t->m->merged, r->image,
+					      image_of(&t->m->image, came));
+		take_row(t, r, c->index, &j.c.b);
+		/* One side may have made both, and another one keeps values
+		 * unique: a person names the rows by two sides. */
+		if (!j.c.a.connection_id ||
+		    j.c.a.connection_id == j.c.b.connection_id)
+			j.c.a.connection_id = task_connection(c->task_id);
+		j.b_ordinal = r->ordinal;
+		j.c.key = came->key;
+		write_down(t, &j, c);
+		hold_row(t, r);
+		r = verdict_load(t, rival->key);
+		if (r->is_known)
+			hold_row(t, r);
+	}
+	value_buf_free(&there);
+}
+
 void clash_take(struct ledger *l, const struct ledger_world *w,
 		const Synod__Command__DeadLetter *c)
 {
 	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
-	struct journal_record j = {0};
-	struct value_buf there = {0};
 	struct change came, rival;
 
 	if (change_decode((struct bytes){c->change.data, c->change.len},
@@ -132,218 +245,74 @@ void clash_take(struct ledger *l, const struct ledger_world *w,
 	if (!t.table->is_two_way || !t.table->is_current ||
 	    rival.op != CHANGE_READ || rival.table_id != came.table_id ||
 	    bytes_compare(rival.key, came.key) == 0 ||
-	    is_known(&t, came.key, rival.key))
+	    is_known(&t, came.key, rival.key) ||
+	    clash_carry_out(&t, c, &came, &rival))
 		return;
-	j.c.a.change = image_of(&there, &rival);
-	struct row *r = verdict_load(&t, rival.key);
-	/* Its delete is on the way: a replay of the letter will do. */
-	bool is_over = r->is_known && image_is_delete(r->image);
-	take_maker(&j.c.a, r);
-	r = verdict_load(&t, came.key);
-	if (!is_over && r->is_known && r->is_stored &&
-	    !image_is_delete(r->image)) {
-		take_maker(&j.c.b, r);
-		/* One side may have made both, and another one keeps values
-		 * unique: a person names the rows by two sides. */
-		if (!j.c.a.connection_id ||
-		    j.c.a.connection_id == j.c.b.connection_id)
-			j.c.a.connection_id = task_connection(c->task_id);
-		j.b_ordinal = r->ordinal;
-		j.c.b.change = r->image;
-		j.c.key = came.key;
-		write_down(&t, &j, c);
-		hold_row(&t, r);
-		r = verdict_load(&t, rival.key);
-		if (r->is_known)
-			hold_row(&t, r);
-	}
-	value_buf_free(&there);
+	/* The refused one comes once more, behind all that is under way. */
+	if (w->level >= LEVEL_SITES &&
+	    (is_outdated(&t, &came, c) || is_outdated(&t, &rival, c)))
+		replay_row_to(&t, task_connection(c->task_id), came.table_id,
+			      came.key);
+	else
+		open_clash(&t, c, &came, &rival);
 }
 
 /* -- or it is over --------------------------------------------------------- */
+void clash_release(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	if (c->a.index)
+		release_row(t, clash_rival(c));
+	release_row(t, c->key);
+}
+
+/* One side has room for the row, a file that was made anew, say; but both rows
+ * are what they were, and another side still refuses one of them. */
+static bool goes_on(struct ledger_turn *t, const struct ledger_conflict *c,
+		    uint32_t connection_id)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	bool is_refused = false;
+
+	for (size_t i = 0; i < table->n_sides && !is_refused; i++) {
+		uint32_t id = table->sides[i]->connection_id;
+		is_refused =
+			id != connection_id &&
+			(ledger_parked(t->w->kv, id, c->table_id, c->key) ||
+			 ledger_parked(t->w->kv, id, c->table_id,
+				       clash_rival(c)));
+	}
+	return t->w->level >= LEVEL_SITES && is_refused &&
+	       !clash_has_moved(t, c);
+}
+
 static void end_one(struct ledger_turn *t, uint64_t id, const char *reason)
 {
-	struct value_buf a = {0}, b = {0};
 	struct journal_record j;
+	struct arena arena;
 
 	CHECK(journal_read(t->w->kv, id, &j));
-	/* The record is lent until something is written. */
-	struct bytes key = key_of(j.c.a.change);
-	value_buf_put(&a, key.data, key.len);
-	value_buf_put(&b, j.c.key.data, j.c.key.len);
-	bool is_held = j.c.a.index != 0;
+	arena_init(&arena, 4096);
+	journal_own(&j, &arena);
 	snprintf(j.c.reason, sizeof j.c.reason, "%s", reason);
 	journal_close(t->l, t->w->kv, &j,
 		      &(struct journal_end){.state = CONFLICT_RESOLVED,
 					    .author = "",
 					    .time_us = t->time_us});
-	if (is_held)
-		release_row(t, (struct bytes){a.data, a.len});
-	release_row(t, (struct bytes){b.data, b.len});
-	value_buf_free(&a);
-	value_buf_free(&b);
+	clash_release(t, &j.c);
+	arena_free(&arena);
 }
 
 void clash_end(struct ledger_turn *t, const struct ledger_letter *letter,
 	       const char *reason)
 {
-	uint32_t table_id = letter->table_id;
-	struct bytes key = letter->key;
-	uint64_t last = t->m->counts.last_conflict_id;
+	struct open_walk walk = {.table_id = letter->table_id,
+				 .key = letter->key};
 	struct ledger_conflict c;
 
-	t->table = catalog_table(t->w->catalog, table_id);
+	t->table = catalog_table(t->w->catalog, letter->table_id);
 	if (!t->table || !t->table->is_two_way || !t->table->is_current)
 		return;
-	c.id = last > CLASH_LOOK ? last - CLASH_LOOK : 0;
-	while (ledger_next_conflict(t->w->kv, c.id + 1, &c))
-		if (clash_is(&c) && conflict_is_open(c.state) &&
-		    c.table_id == table_id &&
-		    (bytes_compare(c.key, key) == 0 ||
-		     bytes_compare(key_of(c.a.change), key) == 0))
+	while (clash_next(t, &walk, &c))
+		if (!goes_on(t, &c, letter->connection_id))
 			end_one(t, c.id, reason);
-}
-
-/* -- a person decides ------------------------------------------------------ */
-/* The row becomes this, everywhere. */
-static void crown(struct ledger_turn *t, struct bytes key, struct bytes image,
-		  int64_t time_us)
-{
-	const struct ledger_claim claim = {.stamp_us = time_us, .image = image};
-
-	verdict_crown(t, verdict_load(t, key), &claim, t->table->targets);
-	turn_save(t, &t->m->row);
-	t->ordinal++;
-}
-
-static void crown_delete(struct ledger_turn *t, struct bytes key,
-			 int64_t time_us)
-{
-	struct value_buf buf = {0};
-
-	crown(t, key, image_delete(&buf, t->table->table->id, key), time_us);
-	value_buf_free(&buf);
-}
-
-/* Of a row that is gone there is nothing to change. */
-static void give_values(struct ledger_turn *t, struct bytes key,
-			const Synod__Command__Resolve *c)
-{
-	const struct bytes image = {c->change.data, c->change.len};
-	const struct row *r = verdict_load(t, key);
-	bool is_gone = r->is_known && image_is_delete(r->image);
-
-	if (!is_gone || image_op(image) != CHANGE_PATCH)
-		crown(t, key, image, c->time_us);
-}
-
-/* Other values for b, the row that was refused. */
-static bool is_of_row(const struct change *c, const struct ledger_conflict *of)
-{
-	return (c->op == CHANGE_PUT || c->op == CHANGE_PATCH ||
-		c->op == CHANGE_DELETE) &&
-	       c->table_id == of->table_id &&
-	       bytes_compare(c->key, of->key) == 0;
-}
-
-/* Somebody has changed it since: what was decided is about a row that is no
- * more. */
-static bool has_moved(struct ledger_turn *t, uint64_t index, struct bytes key)
-{
-	const struct row *r = verdict_load(t, key);
-
-	return r->is_known && r->index != index;
-}
-
-/* A letter that was discarded left a side without the row, which gets it now;
- * and it is held no more, if it was. */
-static void let_go(struct ledger_turn *t, struct bytes key, bool is_held)
-{
-	struct row *r = verdict_load(t, key);
-	uint64_t mask = 0;
-
-	if (!r->is_known)
-		return;
-	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
-		if ((t->table->targets & ~r->has & catalog_bit(id)) &&
-		    !row_last(r, id))
-			mask |= catalog_bit(id);
-	if (mask) {
-		verdict_resend(t, r, mask);
-		t->ordinal++;
-	}
-	r->n_open -= is_held && r->n_open > 0;
-	turn_save(t, r);
-}
-
-static void close_it(struct ledger_turn *t, struct bytes image, bool is_a,
-		     const Synod__Command__Resolve *c)
-{
-	struct value_buf buf = {0};
-	struct journal_record j;
-
-	CHECK(journal_read(t->w->kv, c->conflict_id, &j));
-	j.c.is_a_winner = is_a;
-	if (image.len)
-		j.c.result = image_overlay(&buf, j.c.b.change, image);
-	if (c->reason[0])
-		snprintf(j.c.reason, sizeof j.c.reason, "%s", c->reason);
-	journal_close(t->l, t->w->kv, &j,
-		      &(struct journal_end){.state = CONFLICT_RESOLVED,
-					    .author = c->author,
-					    .time_us = c->time_us});
-	value_buf_free(&buf);
-}
-
-/* What was decided, and then what waited for the value: where the two still
- * want the same one, the target tells again. */
-static void decide(struct ledger_turn *t, const struct journal_record *j,
-		   bool is_a, const Synod__Command__Resolve *c)
-{
-	const struct ledger_conflict *of = &j->c;
-	struct value_buf a = {0}, b = {0};
-	struct bytes key_a = key_of(of->a.change);
-
-	/* The record is lent until something is written. */
-	value_buf_put(&a, key_a.data, key_a.len);
-	value_buf_put(&b, of->key.data, of->key.len);
-	key_a = (struct bytes){a.data, a.len};
-	const struct bytes key_b = {b.data, b.len};
-	bool is_void = has_moved(t, of->a.index, key_a) ||
-		       has_moved(t, of->b.index, key_b);
-	if (c->change.len)
-		give_values(t, key_b, c);
-	else if (!is_void)
-		crown_delete(t, is_a ? key_b : key_a, c->time_us);
-	uint32_t table_id = t->table->table->id;
-	replay_row(t, table_id, key_a);
-	replay_row(t, table_id, key_b);
-	t->table = catalog_table(t->w->catalog, table_id);
-	let_go(t, key_a, of->a.index != 0);
-	let_go(t, key_b, true);
-	value_buf_free(&a);
-	value_buf_free(&b);
-}
-
-bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
-		   const Synod__Command__Resolve *c)
-{
-	const struct bytes image = {c->change.data, c->change.len};
-	bool is_a = image.len == 0 && c->connection_id != j->c.b.connection_id;
-	struct change change;
-
-	if (is_a && c->connection_id != j->c.a.connection_id)
-		return false;
-	if (image.len &&
-	    (change_decode(image, &change) || !is_of_row(&change, &j->c)))
-		return false;
-	t->table = catalog_table(t->w->catalog, j->c.table_id);
-	/* The other row was at rest when it was met: whether it went on since
-	 * nobody knows, and it would be deleted. */
-	if (image.len == 0 && !is_a && !j->c.a.index && !c->is_forced)
-		return false;
-	if (t->table && t->table->is_current)
-		decide(t, j, is_a, c);
-	close_it(t, image, is_a, c);
-	return true;
 }

@@ -276,6 +276,25 @@ void journal_close(struct ledger *l, const struct kv *kv,
 		   struct journal_record *j, const struct journal_end *end);
 /* Tables are gone. */
 void journal_forget(struct ledger *l, const struct ledger_world *w);
+/* One more, which gets its id here. */
+void journal_insert(struct ledger_turn *t, struct journal_record *j);
+/* What the kv lends of it becomes a copy in the arena. */
+void journal_own(struct journal_record *j, struct arena *arena);
+/* The row is still as the verdict left it. */
+bool journal_is_head(const struct journal_record *j, const struct row *r);
+
+/* -- ledger_settle.c: what a decision closes besides ----------------------- */
+struct question;
+struct settle {
+	uint64_t id;            /* of the conflict that was decided; closed */
+	uint32_t connection_id; /* who was picked; 0: nobody */
+	struct bytes key;       /* of the row, saved; not lent by the kv */
+	const struct question *question; /* what was answered */
+	struct journal_end end;
+};
+void settle_row(struct ledger_turn *t, const struct settle *in);
+/* It was closed so. */
+bool settle_was(const struct ledger_conflict *c);
 
 /* -- ledger_letter.c ------------------------------------------------------- */
 /* The first entry of the chain of a parked row; 0: it is not parked. */
@@ -322,7 +341,33 @@ void clash_take(struct ledger *l, const struct ledger_world *w,
 void clash_end(struct ledger_turn *t, const struct ledger_letter *letter,
 	       const char *reason);
 bool clash_is(const struct ledger_conflict *c);
-/* What a person decided about it. False: it cannot be. */
+/* The key of the row that was there; lent as c is. */
+struct bytes clash_rival(const struct ledger_conflict *c);
+/* It is one of its two rows. */
+bool clash_has(const struct ledger_conflict *c, struct bytes key);
+/* The next open one of a row. */
+struct open_walk;
+bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
+		struct ledger_conflict *c);
+/* The claim only says that the row is missing, and it is one of an open clash:
+ * the others refuse it, so it may have gone with the one file that had it. */
+bool clash_spares(const struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c);
+/* One of its rows is no longer as it has them. */
+bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c);
+/* It is over, and holds its rows no more. c: not lent by the kv. */
+void clash_release(struct ledger_turn *t, const struct ledger_conflict *c);
+
+/* -- ledger_clash_resolve.c: a person decides one -------------------------- */
+/* A target has refused the one for the other. True: a person had picked one of
+ * them, and that is done now. */
+bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,
+		     const struct change *came, const struct change *rival);
+/* A decision has deleted the row: it wants no value any more. */
+void clash_settle(struct ledger_turn *t, const struct settle *in,
+		  const char *reason);
+/* What a person decided about it; j: not lent by the kv. False: it cannot be.
+ */
 bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
 		   const Synod__Command__Resolve *c);
 
@@ -338,6 +383,8 @@ void replay_end(struct ledger_turn *t, uint32_t connection_id,
 		struct bytes key);
 /* What is parked of the row, for whomever, goes out once more. */
 void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key);
+void replay_row_to(struct ledger_turn *t, uint32_t connection_id,
+		   uint32_t table_id, struct bytes key);
 /* What a target could not take of a table while that was paused goes to it once
  * more. False: there is more of it than one entry holds. */
 bool replay_table(struct ledger_turn *t, uint32_t table_id);

@@ -10,6 +10,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_open.h"
 #include "cluster/core/merge.h"
 #include "proto/level.h"
 
@@ -197,6 +198,44 @@ bool ledger_next_conflict(const struct kv *kv, uint64_t from,
 	return true;
 }
 
+static void own(struct arena *arena, struct bytes *b)
+{
+	b->data = b->len ? arena_copy(arena, b->data, b->len) : NULL;
+}
+
+void journal_own(struct journal_record *j, struct arena *arena)
+{
+	own(arena, &j->c.key);
+	own(arena, &j->c.a.change);
+	own(arena, &j->c.b.change);
+	own(arena, &j->c.base);
+	own(arena, &j->c.result);
+	own(arena, &j->c.choices);
+}
+
+bool journal_is_head(const struct journal_record *j, const struct row *r)
+{
+	const struct ledger_version *winner =
+		j->c.is_a_winner ? &j->c.a : &j->c.b;
+	uint32_t ordinal = j->c.is_a_winner ? j->a_ordinal : j->b_ordinal;
+
+	if (!r->is_known)
+		return false;
+	if (j->c.result.len)
+		return r->index == j->c.index && r->ordinal == j->b_ordinal;
+	return r->index == winner->index && r->ordinal == ordinal &&
+	       r->maker == winner->connection_id;
+}
+
+static void remove_record(const struct kv *kv, const struct ledger_conflict *c)
+{
+	const struct open_place place = open_place_of(c);
+	struct key key = key_of_u64('j', c->id);
+
+	open_remove(kv, &place);
+	kv->del(kv->ctx, key_bytes(&key));
+}
+
 /* -- the limit ------------------------------------------------------------- */
 /* The oldest that is not open goes. What is below low_conflict_id is open: it
  * is not looked at again. */
@@ -206,11 +245,10 @@ static void drop_oldest(struct ledger *l, const struct kv *kv)
 	struct ledger_conflict c;
 
 	while (ledger_next_conflict(kv, m->counts.low_conflict_id, &c)) {
-		struct key key = key_of_u64('j', c.id);
 		m->counts.low_conflict_id = c.id + 1;
 		if (conflict_is_open(c.state))
 			continue;
-		kv->del(kv->ctx, key_bytes(&key));
+		remove_record(kv, &c);
 		m->counts.n_decided--;
 		return;
 	}
@@ -225,10 +263,9 @@ void ledger_forget_large(struct ledger *l, const struct kv *kv)
 	memory_load(l, kv);
 	for (int i = 0; i < LOOK_MAX && depot_next_conflict(kv, id, &id);
 	     i++, id++) {
-		struct key key = key_of_u64('j', id);
 		if (!journal_read(kv, id, &j) || conflict_is_open(j.c.state))
 			continue;
-		kv->del(kv->ctx, key_bytes(&key));
+		remove_record(kv, &j.c);
 		l->memory->counts.n_decided--;
 		l->is_dirty = true;
 	}
@@ -253,7 +290,6 @@ void journal_forget(struct ledger *l, const struct ledger_world *w)
 
 	while (w->level >= LEVEL_OVER &&
 	       ledger_next_conflict(w->kv, from, &c)) {
-		struct key key = key_of_u64('j', c.id);
 		from = c.id + 1;
 		if (!is_over(w, &c))
 			continue;
@@ -261,7 +297,7 @@ void journal_forget(struct ledger *l, const struct ledger_world *w)
 			l->figures.n_conflicts_open--;
 		else
 			l->memory->counts.n_decided--;
-		w->kv->del(w->kv->ctx, key_bytes(&key));
+		remove_record(w->kv, &c);
 	}
 }
 
@@ -346,21 +382,34 @@ static enum conflict_state state_of(const struct policy_verdict *v)
 	return v->is_script ? CONFLICT_SCRIPT : CONFLICT_OPEN;
 }
 
+void journal_insert(struct ledger_turn *t, struct journal_record *j)
+{
+	j->c.id = ++t->m->counts.last_conflict_id;
+	j->c.index = t->w->index;
+	j->c.sync_id = t->table->sync->id;
+	j->c.table_id = t->table->table->id;
+	const struct open_place place = open_place_of(&j->c);
+	put_record(t->w->kv, &t->m->record, j);
+	t->l->figures.n_conflicts++;
+	if (!conflict_is_open(j->c.state)) {
+		count_decided(t->l, t->w->kv);
+		return;
+	}
+	t->l->figures.n_conflicts_open++;
+	if (t->w->level >= LEVEL_SITES)
+		open_put(t->w->kv, &place, 0);
+}
+
 void journal_add(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c,
 		 const struct journal_verdict *verdict)
 {
 	const struct policy_verdict *v = verdict->verdict;
-	struct ledger_memory *m = t->m;
 	struct value_buf choices = {0};
 	struct journal_record j = {.a_ordinal = r->ordinal,
 				   .b_ordinal = c->ordinal};
 
-	j.c.id = ++m->counts.last_conflict_id;
-	j.c.index = t->w->index;
 	j.c.ordinal = t->ordinal;
-	j.c.sync_id = t->table->sync->id;
-	j.c.table_id = t->table->table->id;
 	j.c.state = state_of(v);
 	j.c.is_a_winner = v->is_a_winner;
 	j.c.key = key_of_image(c->image);
@@ -387,13 +436,8 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 		snprintf(j.c.reason, LEDGER_TEXT_MAX, "%s", v->reason);
 	else
 		tell_reason(t, r, c, v, j.c.reason);
-	put_record(t->w->kv, &m->record, &j);
+	journal_insert(t, &j);
 	value_buf_free(&choices);
-	t->l->figures.n_conflicts++;
-	if (v->is_open)
-		t->l->figures.n_conflicts_open++;
-	else
-		count_decided(t->l, t->w->kv);
 }
 
 void journal_rewrite(struct ledger *l, const struct kv *kv,
@@ -405,6 +449,7 @@ void journal_rewrite(struct ledger *l, const struct kv *kv,
 void journal_close(struct ledger *l, const struct kv *kv,
 		   struct journal_record *j, const struct journal_end *end)
 {
+	const struct open_place place = open_place_of(&j->c);
 	bool was_open = conflict_is_open(j->c.state);
 
 	j->c.state = end->state;
@@ -413,6 +458,7 @@ void journal_close(struct ledger *l, const struct kv *kv,
 	put_record(kv, &l->memory->record, j);
 	if (!was_open)
 		return;
+	open_remove(kv, &place);
 	l->figures.n_conflicts_open--;
 	if (j->c.id < l->memory->counts.low_conflict_id)
 		l->memory->counts.low_conflict_id = j->c.id;

@@ -7,14 +7,13 @@
  * is written down only if something was fought over, or if he had not seen all
  * that the row was made of.
  *
- * Who made a field what it is: marks, "rest" for all fields that are not
- * listed. Without any, all of it is the head's own. A row that is made of both
- * has others besides, PART: when each of them last changed it. */
+ * Who made a field what it is: ledger_marks.h. */
 #include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_marks.h"
 #include "cluster/core/merge.h"
 #include "proto/level.h"
 
@@ -75,54 +74,6 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 }
 
 /* -- marks ----------------------------------------------------------------- */
-#define PART UINT32_MAX /* in place of a field */
-
-struct marks {
-	struct merge_mark rest, *list;
-	size_t n;
-};
-
-/* With room for `more`. */
-static void read_marks(struct ledger_turn *t, const struct row *r, size_t more,
-		       struct marks *out)
-{
-	struct value_reader in = value_reader(r->marks);
-
-	/* Nobody made what is in flight no other than it was. */
-	*out = (struct marks){.rest = {0, 0, POLICY_NO_STAMP}};
-	if (r->is_known && !r->is_read)
-		out->rest = (struct merge_mark){0, r->maker, r->stamp_us};
-	if (r->marks.len) {
-		out->rest.connection_id = (uint32_t)value_read_varint(&in);
-		out->rest.stamp_us = value_read_zigzag(&in);
-		out->n = (size_t)value_read_varint(&in);
-	}
-	CHECK(out->n <= CHANGE_VALUES_MAX + VVEC_MAX + 1);
-	out->list = arena_alloc(&t->m->arena,
-				(out->n + more + 1) * sizeof out->list[0]);
-	for (size_t i = 0; i < out->n; i++) {
-		out->list[i].field = (uint32_t)value_read_varint(&in);
-		out->list[i].connection_id = (uint32_t)value_read_varint(&in);
-		out->list[i].stamp_us = value_read_zigzag(&in);
-	}
-	CHECK(!in.is_bad);
-}
-
-static struct bytes write_marks(struct ledger_turn *t, const struct marks *m)
-{
-	struct value_buf buf = {0};
-
-	value_buf_varint(&buf, m->rest.connection_id);
-	value_buf_zigzag(&buf, m->rest.stamp_us);
-	value_buf_varint(&buf, m->n);
-	for (size_t i = 0; i < m->n; i++) {
-		value_buf_varint(&buf, m->list[i].field);
-		value_buf_varint(&buf, m->list[i].connection_id);
-		value_buf_zigzag(&buf, m->list[i].stamp_us);
-	}
-	return keep_in(&t->m->arena, &buf);
-}
-
 static struct merge_mark *find_mark(struct marks *m, uint32_t field)
 {
 	for (size_t i = 0; i < m->n; i++)
@@ -153,7 +104,7 @@ static void drop_parts(struct marks *m)
 	size_t n = 0;
 
 	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field != PART)
+		if (m->list[i].field != MARK_PART)
 			m->list[n++] = m->list[i];
 	m->n = n;
 }
@@ -170,7 +121,7 @@ static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
 	uint32_t n = now.n_values < was.n_values ? now.n_values : was.n_values;
 	struct value_reader a = value_reader(was.values);
 	struct value_reader b = value_reader(now.values);
-	read_marks(t, r, n, &m);
+	marks_read(t, r, n, &m);
 	drop_parts(&m);
 	for (uint32_t i = 0; i < n; i++) {
 		const uint8_t *a_at = a.at, *b_at = b.at;
@@ -183,7 +134,7 @@ static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
 			continue;
 		set_mark(&m, i, c, is_descendant);
 	}
-	return write_marks(t, &m);
+	return marks_write(t, &m);
 }
 
 /* -- the head changes ------------------------------------------------------ */
@@ -196,7 +147,10 @@ void merge_follow(struct ledger_turn *t, struct row *r,
 	if (!is_merging(t))
 		return;
 	struct bytes base = base_of(t, r, c);
-	r->marks = base.len ? mark_claim(t, r, c, base) : (struct bytes){0};
+	struct bytes marks = {0};
+	if (base.len && !stranger_is(t, r, c, base))
+		marks = mark_claim(t, r, c, base);
+	r->marks = stranger_carry(t, r, c, marks);
 	if (r->is_known && t->table->silent && !image_is_delete(r->image) &&
 	    image_is_whole(r->image))
 		row_remember(r, &(struct row_old){r->index, others, r->image});
@@ -225,24 +179,6 @@ static void remember_claim(struct ledger_turn *t, struct row *r,
 	row_remember(r, &(struct row_old){ROW_OWN, bit, image});
 }
 
-static struct merge_mark *find_part(struct marks *m, uint32_t maker)
-{
-	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field == PART &&
-		    m->list[i].connection_id == maker)
-			return &m->list[i];
-	return NULL;
-}
-
-static void set_part(struct marks *m, uint32_t maker, int64_t stamp_us)
-{
-	struct merge_mark *part = find_part(m, maker);
-
-	if (!part)
-		part = &m->list[m->n++];
-	*part = (struct merge_mark){PART, maker, stamp_us};
-}
-
 /* Each field is whose it came from. */
 static struct bytes mark_both(struct ledger_turn *t, const struct row *r,
 			      const struct ledger_claim *c,
@@ -250,18 +186,20 @@ static struct bytes mark_both(struct ledger_turn *t, const struct row *r,
 {
 	struct marks m;
 
-	read_marks(t, r, out->n_choices + 2, &m);
+	marks_read(t, r, out->n_choices + 2, &m);
 	for (size_t i = 0; i < out->n_choices; i++) {
 		const struct ledger_choice *choice = &out->choices[i];
 		if (choice->from != LEDGER_A)
 			set_mark(&m, choice->field, c, false);
 	}
 	if (t->w->level >= LEVEL_PARTS) {
-		if (!find_mark(&m, PART))
-			set_part(&m, r->maker, r->stamp_us);
-		set_part(&m, c->maker, c->stamp_us);
+		if (!find_mark(&m, MARK_PART))
+			marks_set(&m, &(struct merge_mark){MARK_PART, r->maker,
+							   r->stamp_us});
+		marks_set(&m, &(struct merge_mark){MARK_PART, c->maker,
+						   c->stamp_us});
 	}
-	return write_marks(t, &m);
+	return marks_write(t, &m);
 }
 
 /* It is made of both, and nobody has it. */
@@ -273,7 +211,8 @@ static void crown_both(struct ledger_turn *t, struct row *r,
 				    .stamp_us = c->stamp_us,
 				    .image = out->result};
 	uint32_t maker = out->verdict.is_a_winner ? r->maker : c->maker;
-	struct bytes marks = mark_both(t, r, c, out);
+	struct bytes marks =
+		stranger_carry(t, r, &both, mark_both(t, r, c, out));
 	struct vvec vector;
 
 	vvec_copy(&vector, &r->vector);
@@ -331,12 +270,12 @@ static struct merge_mark rival_of(const struct ledger_turn *t,
 				  const struct row *r, const struct marks *m,
 				  const struct ledger_claim *c)
 {
-	struct merge_mark head = {PART, r->maker, r->stamp_us};
+	struct merge_mark head = {MARK_PART, r->maker, r->stamp_us};
 	const struct merge_mark *rival = NULL;
 
 	for (size_t i = 0; i < m->n; i++) {
 		const struct merge_mark *part = &m->list[i];
-		if (part->field != PART || part->connection_id == c->maker)
+		if (part->field != MARK_PART || part->connection_id == c->maker)
 			continue;
 		if (!rival || is_stronger(t, part, rival))
 			rival = part;
@@ -361,8 +300,54 @@ static bool is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
 	       !catalog_tells_inserts(t->w->catalog, c->maker);
 }
 
+/* What is known of the row that the claim was made from. */
+struct descent {
+	struct bytes base; /* empty: nothing, or it was not this one */
+	bool is_insert;    /* there was none, or a stranger */
+	bool is_unmet;     /* and so it is decided as one */
+};
+
+static struct descent descent_of(struct ledger_turn *t, const struct row *r,
+				 const struct ledger_claim *c)
+{
+	struct descent d = {.is_insert = is_insert(t, c)};
+
+	if (!is_merging(t))
+		return d;
+	d.base = base_of(t, r, c);
+	if (d.base.len && stranger_is(t, r, c, d.base))
+		d = (struct descent){.is_insert = true};
+	d.is_unmet = d.is_insert && t->w->level >= LEVEL_SITES;
+	return d;
+}
+
+/* A person has deleted the row that the claim tells of only now. */
+static bool is_dismissed(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c,
+			 struct merge_outcome *out)
+{
+	uint32_t task_id = task_apply_id(t->table->sync->id, c->maker);
+	struct marks m;
+
+	if (!r->marks.len || !image_is_delete(r->image))
+		return false;
+	marks_read(t, r, 0, &m);
+	const struct merge_mark *mark =
+		marks_find(&m, MARK_DISMISSED, c->maker);
+	if (!mark || memory_seen(t->m, task_id) >= (uint64_t)mark->stamp_us)
+		return false;
+	*out = (struct merge_outcome){
+		.verdict = {.is_a_winner = true,
+			    .a_stamp_us = r->stamp_us,
+			    .rule = "delete-wins",
+			    .reason = "a person gave its value to another row"},
+		.is_contested = true,
+		.result = r->image};
+	return true;
+}
+
 static void decide(struct ledger_turn *t, struct row *r,
-		   const struct ledger_claim *c, struct bytes base,
+		   const struct ledger_claim *c, const struct descent *d,
 		   struct merge_outcome *out)
 {
 	struct merge_input in = {
@@ -371,15 +356,16 @@ static void decide(struct ledger_turn *t, struct row *r,
 		.a = {r->maker, r->stamp_us, r->image, r->is_key_changed},
 		.b = {c->maker, c->stamp_us, c->image,
 		      c->told && c->told->is_key_changed},
-		.base = base,
+		.base = d->base,
 		.level = t->w->level,
-		.is_insert = is_insert(t, c),
+		.is_insert = d->is_insert,
+		.is_unmet = d->is_unmet,
 		.is_lost = t->has_lost && r->is_insert &&
 			   row_last(r, c->maker) == t->w->index,
 	};
 	struct marks marks;
 
-	read_marks(t, r, 0, &marks);
+	marks_read(t, r, 0, &marks);
 	if (t->w->level >= LEVEL_PARTS) {
 		struct merge_mark rival = rival_of(t, r, &marks, c);
 		in.a.connection_id = rival.connection_id;
@@ -399,12 +385,13 @@ static void decide(struct ledger_turn *t, struct row *r,
 void merge_fight(struct ledger_turn *t, struct row *r,
 		 const struct ledger_claim *c)
 {
-	struct bytes base =
-		is_merging(t) ? base_of(t, r, c) : (struct bytes){0};
+	const struct descent d = descent_of(t, r, c);
+	const struct bytes base = d.base;
 	struct merge_outcome out;
 	struct vvec vector;
 
-	decide(t, r, c, base, &out);
+	if (!is_dismissed(t, r, c, &out))
+		decide(t, r, c, &d, &out);
 	claim_vector(t, r, c, &vector);
 	if (out.is_contested ||
 	    vvec_compare(&r->vector, &vector) == VVEC_CONCURRENT)
@@ -415,6 +402,10 @@ void merge_fight(struct ledger_turn *t, struct row *r,
 						      .merge = &out});
 	vvec_join(&r->vector, &vector);
 	r->n_open += out.verdict.is_open;
+	if (d.is_unmet && out.verdict.is_a_winner)
+		stranger_lose(t, r, c);
+	else if (d.is_unmet)
+		stranger_depose(t, r);
 	if (out.is_of_both)
 		crown_both(t, r, c, &out);
 	else if (out.verdict.is_a_winner)
@@ -437,5 +428,5 @@ bool merge_is_sum(struct ledger_turn *t, const struct row *r,
 			p &&
 			p->rule == SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
 	}
-	return has_sums && is_merging(t) && base_of(t, r, c).len > 0;
+	return has_sums && descent_of(t, r, c).base.len > 0;
 }

@@ -379,18 +379,22 @@ bool ledger_letters(struct ledger *l, const struct ledger_world *w,
 	return is_taken;
 }
 
-void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key)
+void replay_row_to(struct ledger_turn *t, uint32_t connection_id,
+		   uint32_t table_id, struct bytes key)
 {
+	uint64_t first = ledger_parked(t->w->kv, connection_id, table_id, key);
 	struct ledger_letter letter;
 	struct value_buf buf = {0};
 
-	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
-		uint64_t first = ledger_parked(t->w->kv, id, table_id, key);
-
-		if (first && letter_find(t->w->kv, first, &buf, &letter))
-			release(t, &letter, true);
-	}
+	if (first && letter_find(t->w->kv, first, &buf, &letter))
+		release(t, &letter, true);
 	value_buf_free(&buf);
+}
+
+void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key)
+{
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		replay_row_to(t, id, table_id, key);
 }
 
 bool replay_table(struct ledger_turn *t, uint32_t table_id)

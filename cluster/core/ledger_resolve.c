@@ -3,75 +3,33 @@
  * else becomes a head that no connection has made, and goes to all.
  *
  * Of a row that was merged only the fields that are open are decided: the
- * others had no second opinion, and may have gone on. */
+ * others had no second opinion, and may have gone on. To keep the row as it is
+ * by now is a decision like any other. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger_marks.h"
+#include "cluster/core/ledger_question.h"
 #include "proto/level.h"
 
 struct resolution {
 	struct ledger_turn turn;
 	const Synod__Command__Resolve *command;
 	struct journal_record j;
+	struct arena arena; /* lends to j and the image */
 	bool is_a;          /* whose version was chosen */
-	struct bytes image; /* what the row shall be, or some fields of it */
+	/* What the row shall be, or some fields of it; empty: what it is. */
+	struct bytes image;
+	uint64_t from_id; /* the conflict that has it */
 };
 
 /* -- what was chosen ------------------------------------------------------- */
-/* Whose version is it? b, when both are of one connection: its latest. */
-static bool choose(const struct ledger_conflict *c, uint32_t connection_id,
-		   bool *is_a)
-{
-	if (c->b.connection_id == connection_id)
-		*is_a = false;
-	else if (c->a.connection_id == connection_id)
-		*is_a = true;
-	else
-		return false;
-	return true;
-}
-
-static bool is_open_field(struct bytes choices, uint32_t field)
-{
-	struct ledger_choice c;
-
-	while (ledger_next_choice(&choices, &c))
-		if (c.field == field)
-			return c.is_open;
-	return false;
-}
-
-/* The open fields of that version alone. */
-static struct bytes cut(struct resolution *r, struct bytes image)
-{
-	struct arena *arena = &r->turn.m->arena;
-	struct value_buf buf = {0};
-	struct change c;
-
-	CHECK(!change_decode(image, &c));
-	struct value *values =
-		arena_alloc(arena, (c.n_values + 1) * sizeof *values);
-	CHECK(!change_values(&c, values));
-	for (uint32_t i = 0; i < c.n_values; i++)
-		if (!is_open_field(r->j.c.choices, i))
-			values[i] = (struct value){.state = VALUE_ABSENT};
-	change_encode(&buf, &(struct change_row){.op = CHANGE_PATCH,
-						 .table_id = c.table_id,
-						 .key = c.key,
-						 .values = values,
-						 .n_values = c.n_values});
-	struct bytes out = {arena_copy(arena, buf.data, buf.len), buf.len};
-	value_buf_free(&buf);
-	return out;
-}
-
 static struct bytes copy(struct resolution *r, struct bytes b)
 {
-	return (struct bytes){arena_copy(&r->turn.m->arena, b.data, b.len),
-			      b.len};
+	return (struct bytes){arena_copy(&r->arena, b.data, b.len), b.len};
 }
 
 /* The row was made of both, and waits for some of its fields. */
@@ -80,11 +38,20 @@ static bool is_merged(const struct ledger_conflict *c)
 	return c->choices.len > 0;
 }
 
-static void take_version(struct resolution *r)
+/* A third side that is picked leaves the winner what it was. */
+static bool take_version(struct resolution *r)
 {
-	const struct ledger_version *v = r->is_a ? &r->j.c.a : &r->j.c.b;
+	const struct ledger_conflict *c = &r->j.c;
+	uint32_t id = r->command->connection_id;
+	struct question_pick p;
 
-	r->image = is_merged(&r->j.c) ? cut(r, v->change) : copy(r, v->change);
+	if (!question_pick(r->turn.w->kv, c, id, &r->arena, &p))
+		return false;
+	r->image = p.image;
+	r->from_id = p.id;
+	if (id == c->a.connection_id || id == c->b.connection_id)
+		r->is_a = id != c->b.connection_id;
+	return true;
 }
 
 /* A change of this very row that says what it shall be. */
@@ -106,36 +73,22 @@ static bool take_change(struct resolution *r)
 }
 
 /* -- the row --------------------------------------------------------------- */
-/* It is still as the verdict left it. */
-static bool is_head(const struct row *r, const struct journal_record *j)
+/* It is still as the verdict left it. A version of a conflict that is settled
+ * with a merged one is held against its own verdict. */
+static bool is_still(const struct resolution *r, const struct row *row)
 {
-	const struct ledger_version *winner =
-		j->c.is_a_winner ? &j->c.a : &j->c.b;
-	uint32_t ordinal = j->c.is_a_winner ? j->a_ordinal : j->b_ordinal;
+	struct journal_record from;
 
-	if (!r->is_known)
-		return false;
-	if (j->c.result.len)
-		return r->index == j->c.index && r->ordinal == j->b_ordinal;
-	return r->index == winner->index && r->ordinal == ordinal &&
-	       r->maker == winner->connection_id;
+	if (!is_merged(&r->j.c) || r->from_id == r->j.c.id)
+		return journal_is_head(&r->j, row);
+	CHECK(journal_read(r->turn.w->kv, r->from_id, &from));
+	return journal_is_head(&from, row);
 }
 
 /* The row has these values already. */
 static bool is_there(const struct row *r, struct bytes image)
 {
-	struct value_buf buf = {0};
-
-	if (!r->is_known)
-		return false;
-	if (image_op(image) != CHANGE_PATCH)
-		return image_is_same(r->image, image);
-	if (image_is_delete(r->image))
-		return false;
-	struct bytes laid = image_overlay(&buf, r->image, image);
-	bool is_same = image_is_same(laid, r->image);
-	value_buf_free(&buf);
-	return is_same;
+	return r->is_known && question_is_there(r->image, image);
 }
 
 /* Fields that somebody chose of a row that was deleted meanwhile: laid over
@@ -154,7 +107,9 @@ static void enthrone(struct resolution *r, struct row *row)
 
 	if (is_there(row, r->image) || is_too_late(r, row))
 		return;
+	stranger_choose(&r->turn, row, r->image);
 	verdict_crown(&r->turn, row, &claim, r->turn.table->targets);
+	r->turn.ordinal++;
 }
 
 /* -- the journal ----------------------------------------------------------- */
@@ -163,9 +118,7 @@ static void enthrone(struct resolution *r, struct row *row)
 static struct bytes result_of(const struct ledger_conflict *c,
 			      struct bytes image, struct value_buf *buf)
 {
-	struct bytes was = c->result.len    ? c->result
-			   : c->is_a_winner ? c->a.change
-					    : c->b.change;
+	struct bytes was = question_outcome(c);
 
 	if (image_op(image) != CHANGE_PATCH)
 		return image;
@@ -173,28 +126,47 @@ static struct bytes result_of(const struct ledger_conflict *c,
 				    : image_overlay(buf, was, image);
 }
 
-/* Read again: what was written since took what it lent. */
+static struct journal_end end_of(const Synod__Command__Resolve *c)
+{
+	return (struct journal_end){.state = c->is_undo ? CONFLICT_UNDONE
+							: CONFLICT_RESOLVED,
+				    .author = c->author,
+				    .time_us = c->time_us};
+}
+
 static void close_it(struct resolution *r)
 {
 	const Synod__Command__Resolve *c = r->command;
-	const struct kv *kv = r->turn.w->kv;
+	const struct journal_end end = end_of(c);
 	struct value_buf buf = {0};
-	struct journal_record j;
+	struct journal_record j = r->j;
 
-	CHECK(journal_read(kv, c->conflict_id, &j));
-	if (c->change.len == 0)
-		j.c.is_a_winner = r->is_a;
+	j.c.is_a_winner = r->is_a;
 	if (r->image.len)
 		j.c.result = result_of(&j.c, r->image, &buf);
-	if (c->reason[0])
-		snprintf(j.c.reason, sizeof(j.c.reason), "%s", c->reason);
-	journal_close(
-		r->turn.l, kv, &j,
-		&(struct journal_end){.state = c->is_undo ? CONFLICT_UNDONE
-							  : CONFLICT_RESOLVED,
-				      .author = c->author,
-				      .time_us = c->time_us});
+	if (c->reason[0] || c->is_kept)
+		snprintf(j.c.reason, sizeof(j.c.reason), "%s",
+			 c->is_kept ? "the row was left as it is" : c->reason);
+	journal_close(r->turn.l, r->turn.w->kv, &j, &end);
 	value_buf_free(&buf);
+}
+
+/* A script speaks of the two versions that it was shown, and of no others. */
+static void settle_others(struct resolution *r)
+{
+	struct question q;
+
+	if (r->j.c.state != CONFLICT_OPEN)
+		return;
+	question_of(&r->j.c, &q);
+	if (!r->command->is_kept)
+		question_widen(&q, r->image);
+	settle_row(&r->turn,
+		   &(struct settle){.id = r->j.c.id,
+				    .connection_id = r->command->connection_id,
+				    .key = r->j.c.key,
+				    .question = &q,
+				    .end = end_of(r->command)});
 }
 
 /* The script has no answer: a person decides. */
@@ -210,75 +182,116 @@ static bool give_up(struct resolution *r)
 }
 
 /* -- the command ----------------------------------------------------------- */
-/* What the row shall be. False: that cannot be said. */
-static bool pick(struct resolution *r, const struct row *row)
+/* Can the row become what was chosen? */
+static bool is_possible(struct resolution *r, const struct row *row)
 {
 	bool is_gone = row->is_known && image_is_delete(row->image);
 
 	if (r->command->change.len)
 		return take_change(r) &&
 		       !(is_gone && image_op(r->image) == CHANGE_PATCH);
-	take_version(r);
 	/* A part of a row is no row, where it is not laid over a merged one. */
 	return is_merged(&r->j.c) || image_is_whole(r->image) ||
-	       is_there(row, r->image);
+	       is_there(row, r->image) || (r->from_id != r->j.c.id && !is_gone);
+}
+
+/* False: nothing was done. */
+static bool write_row(struct resolution *r, struct row *row)
+{
+	if (r->command->is_kept) {
+		if (row->is_known)
+			r->image = copy(r, row->image);
+		return true;
+	}
+	if (!is_possible(r, row))
+		return false;
+	/* Who names fields means these, whatever the others are by now. */
+	if (conflict_is_open(r->j.c.state) && !is_still(r, row) &&
+	    !r->command->is_forced && image_op(r->image) != CHANGE_PATCH)
+		return false;
+	enthrone(r, row);
+	return true;
 }
 
 static bool decide(struct resolution *r)
 {
 	struct row *row = verdict_load(&r->turn, r->j.c.key);
-	bool is_open = conflict_is_open(r->j.c.state);
-	bool is_still = is_head(row, &r->j);
 
-	if (!pick(r, row))
+	if (!write_row(r, row))
 		return false;
-	/* Who names fields means these, whatever the others are by now. */
-	if (is_open && !is_still && !r->command->is_forced &&
-	    image_op(r->image) != CHANGE_PATCH)
-		return false;
-	if (is_open && row->n_open)
+	if (conflict_is_open(r->j.c.state) && row->n_open)
 		row->n_open--;
-	enthrone(r, row);
 	if (row->is_known)
 		turn_save(&r->turn, row);
 	close_it(r);
+	settle_others(r);
 	return true;
 }
 
-static bool resolve(struct ledger *l, const struct ledger_world *w,
-		    const Synod__Command__Resolve *c)
+/* Who answers all that he has listed meets those that his first answer closed.
+ * The same answer again is no mistake. */
+static bool is_repeated(struct resolution *r)
 {
-	struct resolution r = {
-		.turn = {.l = l, .m = l->memory, .w = w, .time_us = c->time_us},
-		.command = c};
+	const Synod__Command__Resolve *c = r->command;
+	const struct ledger_conflict *of = &r->j.c;
 
-	if (!journal_read(w->kv, c->conflict_id, &r.j))
+	if (!settle_was(of) || c->change.len)
 		return false;
+	if (c->is_kept ||
+	    (c->connection_id == of->b.connection_id && !of->is_a_winner))
+		return true;
+	if (clash_is(of))
+		return c->connection_id == of->a.connection_id &&
+		       of->is_a_winner;
+	return take_version(r) &&
+	       question_is_there(question_outcome(of), r->image);
+}
+
+static bool resolve(struct resolution *r)
+{
+	const Synod__Command__Resolve *c = r->command;
+	bool is_open = conflict_is_open(r->j.c.state);
+
 	if (c->is_given_up)
-		return give_up(&r);
-	bool is_open = conflict_is_open(r.j.c.state);
-	if (c->is_undo ? is_open || r.j.c.state == CONFLICT_UNDONE ||
-				 c->change.len == 0
-		       : !is_open)
+		return give_up(r);
+	if (c->is_kept && (c->is_undo || c->change.len || c->connection_id))
 		return false;
-	if (clash_is(&r.j.c))
-		return !c->is_undo && clash_resolve(&r.turn, &r.j, c);
-	if (c->change.len == 0 && !choose(&r.j.c, c->connection_id, &r.is_a))
+	if (!c->is_undo && !is_open)
+		return is_repeated(r);
+	if (c->is_undo &&
+	    (is_open || r->j.c.state == CONFLICT_UNDONE || c->change.len == 0))
 		return false;
-	r.turn.table = catalog_table(w->catalog, r.j.c.table_id);
-	if (r.turn.table && r.turn.table->is_current)
-		return decide(&r);
+	if (clash_is(&r->j.c))
+		return !c->is_undo && clash_resolve(&r->turn, &r->j, c);
+	if (c->change.len == 0 && !c->is_kept && !take_version(r))
+		return false;
+	r->turn.table = catalog_table(r->turn.w->catalog, r->j.c.table_id);
+	if (r->turn.table && r->turn.table->is_current)
+		return decide(r);
 	/* The table is gone: there is no row to decide about. */
+	r->image = (struct bytes){0};
 	if (!c->is_undo)
-		close_it(&r);
+		close_it(r);
 	return !c->is_undo;
 }
 
 bool ledger_resolve(struct ledger *l, const struct ledger_world *w,
 		    const Synod__Command__Resolve *c)
 {
+	bool is_taken = false;
+
 	turn_begin(l, w);
-	bool is_taken = resolve(l, w, c);
+	struct resolution r = {
+		.turn = {.l = l, .m = l->memory, .w = w, .time_us = c->time_us},
+		.command = c,
+		.from_id = c->conflict_id};
+	arena_init(&r.arena, 4096);
+	if (journal_read(w->kv, c->conflict_id, &r.j)) {
+		journal_own(&r.j, &r.arena);
+		r.is_a = r.j.c.is_a_winner;
+		is_taken = resolve(&r);
+	}
+	arena_free(&r.arena);
 	turn_end(l, w);
 	return is_taken;
 }

@@ -357,6 +357,38 @@ static bool is_row(struct bytes image)
 	return !image_is_delete(image) && image_is_whole(image);
 }
 
+/* Of the fields that differ, one that belongs to either side takes its row
+ * along; else one that a person decides about has him decide about the row. */
+static void decide_unmet(struct merge *m, struct merge_outcome *out)
+{
+	const struct merge_input *in = m->in;
+	const Synod__Definition__Table *t = in->table->table;
+	bool for_a = false, for_b = false, is_asked = false;
+
+	open_rows(m);
+	for (uint32_t i = 0; i < m->n && i < t->n_fields; i++) {
+		const Synod__Definition__Policy *p = field_policy(m, i);
+		uint32_t id = t->fields[i]->authority_id;
+		if (value_equal(&m->a_values[i], &m->b_values[i]))
+			continue;
+		for_a |= id && id == in->a.connection_id;
+		for_b |= id && id == in->b.connection_id;
+		is_asked |=
+			p && p->rule == SYNOD__DEFINITION__POLICY__RULE__QUEUE;
+	}
+	choose(m, policy_of(in->table), UINT32_MAX, &out->verdict);
+	if (for_a != for_b)
+		out->verdict = (struct policy_verdict){
+			.is_a_winner = for_a,
+			.a_stamp_us = in->a.stamp_us,
+			.rule = "authority",
+			.reason = "two new rows: that of a field's authority"};
+	else if (is_asked)
+		policy_queue(&out->verdict, "two new rows");
+	out->is_contested = true;
+	out->result = out->verdict.is_a_winner ? in->a.image : in->b.image;
+}
+
 /* Where servers number new rows, two of one number are not two versions of a
  * row: whatever rule chose one would have the other one lost. A standby gives
  * the numbers of the tail once more. */
@@ -386,8 +418,23 @@ void merge_decide(const struct merge_input *in, struct arena *arena,
 	else if (policy_of(in->table)->is_whole || !is_row(in->a.image) ||
 		 !is_row(in->b.image))
 		decide_whole(in, out);
+	else if (in->is_unmet)
+		decide_unmet(&m, out);
 	else
 		decide_fields(&m, out);
+}
+
+/* An update of a side that tells old values has a base. */
+bool merge_was_unmet(const struct catalog_table *t,
+		     const struct ledger_conflict *c)
+{
+	const Synod__Definition__Side *side =
+		catalog_side(t, c->b.connection_id);
+
+	if (strcmp(c->kind, "insert_insert") == 0)
+		return true;
+	return strcmp(c->kind, "update_update") == 0 && c->base.len == 0 &&
+	       side && side->tells_before && !policy_of(t)->is_whole;
 }
 
 void merge_again(const struct catalog *catalog, const struct catalog_table *t,
@@ -404,6 +451,7 @@ void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 		.base = c->base,
 		.level = LEVEL_NOW,
 		.is_insert = strcmp(c->kind, "insert_insert") == 0,
+		.is_unmet = merge_was_unmet(t, c),
 	};
 
 	merge_decide(&in, arena, out);

@@ -10,6 +10,8 @@
  * Where that is not known, every field that differs is fought over, and those
  * without a rule of their own go together: b's other values may be old ones. A
  * delete, and an update of which not every value is known, is decided whole.
+ * So are two rows that never met, such as two inserts, whatever rules their
+ * fields have: of both there would be a row that nobody wrote.
  *
  * The ledger decides by this, and so does whoever wants to know what other
  * rules would have decided. Pure; any thread. */
@@ -47,6 +49,7 @@ struct merge_input {
 	size_t n_marks;
 	uint32_t level; /* what all nodes know: proto/level.h */
 	bool is_insert; /* b's maker had no row of this key */
+	bool is_unmet;  /* b is another row than a: they are decided as one */
 	bool is_lost; /* it had given a this number, and is a standby without it
 		       */
 };
@@ -71,6 +74,9 @@ void merge_decide(const struct merge_input *in, struct arena *arena,
 void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 		 const struct ledger_conflict *c, struct arena *arena,
 		 struct merge_outcome *out);
+/* Was it between two rows that never met? */
+bool merge_was_unmet(const struct catalog_table *t,
+		     const struct ledger_conflict *c);
 
 /* -- merge_value.c: a value of two -------------------------------------------
  */

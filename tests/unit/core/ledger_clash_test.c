@@ -13,6 +13,8 @@
 static const struct rig_row ones = {.is_there = true, .key = 1, .uid = 7};
 static const struct rig_row twos = {.is_there = true, .key = 2, .uid = 7};
 
+static int64_t refused_us;
+
 /* The connection refuses a row of that entry, for it has the other one. */
 static void refuse(struct rig *r, uint32_t id, uint64_t index,
 		   const struct rig_row *row, const struct rig_row *there)
@@ -34,6 +36,7 @@ static void refuse(struct rig *r, uint32_t id, uint64_t index,
 	c.existing.data = existing.data;
 	c.existing.len = existing.len;
 	c.code = ERR_EXISTS;
+	c.time_us = refused_us;
 	c.text = text;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
 	command.dead_letter = &c;
@@ -52,6 +55,9 @@ static void clash(struct rig *r)
 	refuse(r, WEST, two, &twos, &ones);
 }
 
+static bool is_forced;
+
+/* Neither a side nor values: both rows are kept. */
 static bool resolve(struct rig *r, uint32_t connection_id,
 		    const struct rig_row *values)
 {
@@ -63,6 +69,8 @@ static bool resolve(struct rig *r, uint32_t connection_id,
 	synod__command__command__init(&command);
 	c.conflict_id = 1;
 	c.connection_id = connection_id;
+	c.is_kept = !connection_id && !values;
+	c.is_forced = is_forced;
 	c.time_us = 1000;
 	if (values)
 		rig_encode(&change, CHANGE_PUT, 1, values);
@@ -183,8 +191,8 @@ static void test_clash_of_rows_that_went_on_deletes_nothing(void **state)
 	assert_int_equal(figures(r).n_conflicts_open, 0);
 }
 
-/* What a person does with both letters. */
-static void release(struct rig *r, bool is_replay)
+/* What a person does with the first n of the two letters. */
+static void release_some(struct rig *r, size_t n, bool is_replay)
 {
 	static char author[] = "ann";
 	uint64_t ids[] = {1, 2};
@@ -194,13 +202,18 @@ static void release(struct rig *r, bool is_replay)
 	synod__command__command__init(&command);
 	synod__command__letters__init(&c);
 	c.ids = ids;
-	c.n_ids = 2;
+	c.n_ids = n;
 	c.is_replay = is_replay;
 	c.author = author;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
 	command.letters = &c;
 	assert_true(rig_take(r, &command));
-	assert_int_equal(figures(r).n_letters, 0);
+	assert_int_equal(figures(r).n_letters, 2 - n);
+}
+
+static void release(struct rig *r, bool is_replay)
+{
+	release_some(r, 2, is_replay);
 }
 
 /* The index is gone: both rows may have the value. */
@@ -244,6 +257,168 @@ static void test_clash_with_a_row_at_rest_is_deleted_by_force(void **state)
 	assert_int_equal(got(r, EAST, 1), -1);
 }
 
+/* East has made row 2, and the log has not heard of it. */
+static void clash_on_its_way(struct rig *r)
+{
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &ones, 100));
+	refuse(r, EAST, r->index, &ones, &twos);
+}
+
+static void test_clash_a_row_that_has_only_arrived_is_picked(void **state)
+{
+	struct rig *r = *state;
+
+	clash_on_its_way(r);
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &twos, 200));
+	refuse(r, WEST, r->index, &twos, &ones);
+	assert_true(resolve(r, EAST, NULL));
+	assert_int_equal(got(r, WEST, 1), 0);
+	assert_int_equal(got(r, WEST, 2), 7);
+	assert_int_equal(figures(r).n_conflicts, 1);
+}
+
+static void test_clash_a_row_that_has_arrived_goes_without_force(void **state)
+{
+	struct rig *r = *state;
+
+	clash_on_its_way(r);
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &twos, 200));
+	assert_true(resolve(r, WEST, NULL));
+	assert_int_equal(got(r, EAST, 2), 0);
+}
+
+static void test_clash_a_row_that_arrives_too_late_stays_deleted(void **state)
+{
+	struct rig *r = *state;
+
+	r->pair->policy->rule = SYNOD__DEFINITION__POLICY__RULE__QUEUE;
+	clash_on_its_way(r);
+	is_forced = true;
+	bool is_taken = resolve(r, WEST, NULL);
+	is_forced = false;
+	assert_true(is_taken);
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &twos, 200));
+	assert_int_equal(got(r, WEST, 2), -1);
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+}
+
+static void test_clash_of_rows_that_still_want_it_is_decided(void **state)
+{
+	struct rig *r = *state;
+	struct rig_row other = twos;
+
+	clash(r);
+	other.note = 9;
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &other, 300));
+	assert_true(resolve(r, WEST, NULL));
+	uint64_t decided = r->index;
+	assert_int_equal(got(r, EAST, 2), -1);
+	refuse(r, EAST, decided, &ones, &other);
+	assert_int_equal(got(r, EAST, 2), 0);
+	assert_int_equal(got(r, EAST, 1), 7);
+	refuse(r, WEST, decided, &other, &ones);
+	assert_int_equal(figures(r).n_conflicts, 1);
+}
+
+/* The pick was about the value that they wanted then. */
+static void test_clash_of_the_same_rows_later_is_a_new_one(void **state)
+{
+	struct rig *r = *state;
+	struct rig_row other = twos;
+
+	clash(r);
+	other.uid = 9;
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &other, 300));
+	assert_true(resolve(r, WEST, NULL));
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &twos, 400));
+	refuse(r, WEST, r->index, &twos, &ones);
+	assert_int_equal(got(r, EAST, 2), -1);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_clash_that_is_kept_leaves_its_letters(void **state)
+{
+	struct rig *r = *state;
+
+	clash(r);
+	assert_true(resolve(r, 0, NULL));
+	assert_int_equal(got(r, EAST, 1), -1);
+	assert_int_equal(got(r, EAST, 2), -1);
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+	assert_int_equal(figures(r).n_letters, 2);
+}
+
+static void test_clash_of_a_row_that_was_deleted_is_over(void **state)
+{
+	static const struct rig_row threes = {
+		.is_there = true, .key = 3, .uid = 7};
+	struct rig *r = *state;
+
+	clash(r);
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &threes, 300));
+	refuse(r, EAST, r->index, &threes, &twos);
+	assert_int_equal(figures(r).n_conflicts_open, 2);
+	assert_true(resolve(r, WEST, NULL));
+	assert_int_equal(got(r, EAST, 3), 7);
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+	echo(r, EAST, r->index);
+	echo(r, WEST, r->index);
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+static void test_clash_goes_on_while_another_side_refuses(void **state)
+{
+	struct rig *r = *state;
+
+	clash(r);
+	release_some(r, 1, true);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+/* West gives row 1 another value; east refuses the old one, then. */
+static void refuse_the_old_one(struct rig *r, int64_t time_us)
+{
+	struct rig_row other = ones;
+
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &ones, 100));
+	uint64_t one = r->index;
+	other.uid = 8;
+	assert_true(rig_write(r, WEST, CHANGE_PUT, &other, 200));
+	refused_us = time_us;
+	refuse(r, EAST, one, &ones, &twos);
+	refused_us = 0;
+}
+
+static void test_clash_that_was_over_long_ago_asks_nobody(void **state)
+{
+	struct rig *r = *state;
+
+	refuse_the_old_one(r, 60 * 1000 * 1000);
+	assert_int_equal(got(r, EAST, 1), 8);
+	assert_int_equal(figures(r).n_conflicts, 0);
+	assert_int_equal(figures(r).n_letters, 0);
+}
+
+static void test_clash_of_an_old_version_deletes_no_newer_one(void **state)
+{
+	struct rig *r = *state;
+
+	refuse_the_old_one(r, 300);
+	assert_true(resolve(r, EAST, NULL));
+	assert_int_equal(got(r, EAST, 1), 8);
+	assert_int_equal(got(r, WEST, 1), -1);
+}
+
+static void test_clash_a_row_that_went_with_its_file_comes_back(void **state)
+{
+	struct rig *r = *state;
+
+	clash(r);
+	assert_true(rig_read(r, EAST, TXN_HEAL, &(struct rig_row){.key = 2}));
+	assert_int_equal(got(r, EAST, 2), 7);
+	assert_int_equal(got(r, WEST, 2), -1);
+}
+
 static void test_clash_goes_with_its_sync(void **state)
 {
 	struct rig *r = *state;
@@ -271,6 +446,19 @@ int main(void)
 		CLASH_TEST(test_clash_is_over_when_the_row_is_replayed),
 		CLASH_TEST(test_clash_a_discarded_row_is_sent),
 		CLASH_TEST(test_clash_with_a_row_at_rest_is_deleted_by_force),
+		CLASH_TEST(test_clash_a_row_that_has_only_arrived_is_picked),
+		CLASH_TEST(
+			test_clash_a_row_that_has_arrived_goes_without_force),
+		CLASH_TEST(
+			test_clash_a_row_that_arrives_too_late_stays_deleted),
+		CLASH_TEST(test_clash_of_rows_that_still_want_it_is_decided),
+		CLASH_TEST(test_clash_of_the_same_rows_later_is_a_new_one),
+		CLASH_TEST(test_clash_that_is_kept_leaves_its_letters),
+		CLASH_TEST(test_clash_of_a_row_that_was_deleted_is_over),
+		CLASH_TEST(test_clash_goes_on_while_another_side_refuses),
+		CLASH_TEST(test_clash_that_was_over_long_ago_asks_nobody),
+		CLASH_TEST(test_clash_of_an_old_version_deletes_no_newer_one),
+		CLASH_TEST(test_clash_a_row_that_went_with_its_file_comes_back),
 		CLASH_TEST(test_clash_goes_with_its_sync),
 	};
 

@@ -1,0 +1,436 @@
+/* Four sides change one row, and a person decides once; and rows of one key
+ * that never met. A row is its uid and its note. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "cluster/core/ledger_open.h"
+#include "cluster/core/ledger_question.h"
+#include "ledger_pair.h"
+#include "proto/level.h"
+
+enum { NORTH = 3, SOUTH = 4, KEEP = 0 };
+
+static Synod__Definition__Policy *rule(struct rig *r,
+				       Synod__Definition__Policy__Rule rule)
+{
+	Synod__Definition__Policy *p =
+		arena_alloc(&r->declare.arena, sizeof *p);
+
+	synod__definition__policy__init(p);
+	p->rule = rule;
+	return p;
+}
+
+static int setup(void **state)
+{
+	struct rig *r = calloc(1, sizeof *r);
+
+	rig_init(r, 4);
+	r->pair->policy = rule(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	for (size_t i = 0; i < 4; i++)
+		r->pair->tables[0]->sides[i]->tells_before = true;
+	rig_start(r);
+	*state = r;
+	return 0;
+}
+
+/* -- what sides do --------------------------------------------------------- */
+struct pair {
+	int64_t uid, note;
+};
+#define ROW(uid, note) ((struct pair){uid, note})
+
+static struct value number(int64_t i)
+{
+	return (struct value){
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
+}
+
+/* Each one is later than the one before. was NULL: an insert, as SQLite tells
+ * it. */
+static void change(struct rig *r, uint32_t id, const struct pair *was,
+		   struct pair now)
+{
+	const struct value before[] = {number(1), number(was ? was->uid : 0),
+				       number(was ? was->note : 0)};
+	const struct value values[] = {number(1), number(now.uid),
+				       number(now.note)};
+	struct value_buf key = {0};
+	struct change_writer w;
+
+	change_key(&key, values, 1);
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, (int64_t)r->index);
+	change_add(&w, &(struct change_row){.op = CHANGE_PUT,
+					    .table_id = 1,
+					    .key = {key.data, key.len},
+					    .values = values,
+					    .before = was ? before : NULL,
+					    .n_values = 3});
+	change_end(&w);
+	assert_true(rig_batch(r, id, &w));
+	change_writer_free(&w);
+	value_buf_free(&key);
+}
+
+static void insert(struct rig *r, uint32_t id, struct pair now)
+{
+	change(r, id, NULL, now);
+}
+
+static void update(struct rig *r, uint32_t id, struct pair was, struct pair now)
+{
+	change(r, id, &was, now);
+}
+
+static void all_echo(struct rig *r)
+{
+	uint64_t index = r->index;
+
+	for (uint32_t id = WEST; id <= SOUTH; id++)
+		echo(r, id, index);
+}
+
+static bool resolve(struct rig *r, uint64_t id, uint32_t pick)
+{
+	Synod__Command__Resolve c = SYNOD__COMMAND__RESOLVE__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+
+	c.conflict_id = id;
+	c.connection_id = pick;
+	c.is_kept = pick == KEEP;
+	c.time_us = (int64_t)r->index;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
+	command.resolve = &c;
+	return rig_take(r, &command);
+}
+
+/* -- what comes of it ------------------------------------------------------ */
+/* The last that south is sent, which writes only where a test says so; 0/0: a
+ * delete. */
+static void assert_row(struct rig *r, struct pair wanted)
+{
+	struct rig_row got;
+	struct change c;
+	bool has_note;
+	uint64_t index = r->index;
+
+	while (rig_delivered(r, index, SOUTH, 1, &c) == 0)
+		assert_true(index-- > r->first_index);
+	rig_decode(&c, &got, &has_note);
+	assert_int_equal(got.is_there ? got.uid : 0, wanted.uid);
+	assert_int_equal(got.is_there ? got.note : 0, wanted.note);
+}
+
+static uint64_t n_open(struct rig *r)
+{
+	return figures(r).n_conflicts_open;
+}
+
+/* Nothing is left of the row, nor of what was open. */
+static void assert_at_rest(struct rig *r)
+{
+	struct bytes key, value;
+
+	all_echo(r);
+	assert_int_equal(n_open(r), 0);
+	assert_int_equal(figures(r).n_rows, 0);
+	assert_false(r->kv.seek(r->kv.ctx, (struct bytes){(const void *)"O", 1},
+				false, &key, &value) &&
+		     key.data[0] == 'O');
+}
+
+/* -- one decision ---------------------------------------------------------- */
+static void three_change_the_uid(struct rig *r)
+{
+	update(r, WEST, ROW(1, 1), ROW(10, 1));
+	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	assert_int_equal(n_open(r), 2);
+}
+
+static void test_a_pick_closes_the_others_of_its_field(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_conflict c;
+
+	three_change_the_uid(r);
+	assert_true(resolve(r, 2, NORTH));
+	assert_true(ledger_next_conflict(&r->kv, 1, &c));
+	assert_string_equal(c.reason, "settled with conflict 2");
+	assert_false(resolve(r, 1, WEST));
+	assert_false(resolve(r, 1, EAST));
+	assert_row(r, ROW(30, 1));
+	assert_at_rest(r);
+}
+
+static void test_the_same_answer_again_is_no_mistake(void **state)
+{
+	struct rig *r = *state;
+
+	three_change_the_uid(r);
+	assert_true(resolve(r, 1, WEST));
+	assert_true(resolve(r, 2, WEST));
+	assert_false(resolve(r, 2, NORTH));
+	assert_row(r, ROW(10, 1));
+	assert_at_rest(r);
+}
+
+static void test_a_third_side_can_be_picked(void **state)
+{
+	struct rig *r = *state;
+
+	three_change_the_uid(r);
+	assert_false(resolve(r, 1, SOUTH));
+	assert_true(resolve(r, 1, NORTH));
+	assert_row(r, ROW(30, 1));
+	assert_at_rest(r);
+}
+
+static void test_a_pick_is_the_newest_of_that_side(void **state)
+{
+	struct rig *r = *state;
+
+	update(r, WEST, ROW(1, 1), ROW(10, 1));
+	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	update(r, EAST, ROW(20, 1), ROW(21, 1));
+	assert_true(resolve(r, 1, EAST));
+	assert_row(r, ROW(21, 1));
+	assert_at_rest(r);
+}
+
+static void test_another_field_is_another_question(void **state)
+{
+	struct rig *r = *state;
+
+	update(r, WEST, ROW(1, 1), ROW(10, 11));
+	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	update(r, NORTH, ROW(1, 1), ROW(1, 31));
+	assert_false(resolve(r, 1, NORTH));
+	assert_true(resolve(r, 1, EAST));
+	assert_int_equal(n_open(r), 1);
+	assert_false(question_has_moved(&r->kv, 2));
+	assert_true(resolve(r, 2, NORTH));
+	assert_row(r, ROW(20, 31));
+	assert_at_rest(r);
+}
+
+static void test_what_is_partly_settled_asks_for_the_rest(void **state)
+{
+	struct rig *r = *state;
+
+	update(r, WEST, ROW(1, 1), ROW(10, 11));
+	update(r, EAST, ROW(1, 1), ROW(20, 21));
+	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	assert_true(resolve(r, 2, NORTH));
+	assert_int_equal(n_open(r), 1);
+	assert_true(resolve(r, 1, EAST));
+	assert_row(r, ROW(30, 21));
+	assert_at_rest(r);
+}
+
+static void test_a_row_that_is_brought_back_stays(void **state)
+{
+	struct rig *r = *state;
+
+	erase(r, WEST, 1);
+	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	assert_true(resolve(r, 2, NORTH));
+	assert_row(r, ROW(30, 1));
+	assert_at_rest(r);
+}
+
+static void two_change_and_one_deletes(struct rig *r)
+{
+	update(r, WEST, ROW(1, 1), ROW(10, 1));
+	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	erase(r, NORTH, 1);
+	assert_int_equal(n_open(r), 2);
+}
+
+static void test_who_picks_a_value_wants_the_row(void **state)
+{
+	struct rig *r = *state;
+
+	two_change_and_one_deletes(r);
+	assert_true(resolve(r, 1, EAST));
+	assert_row(r, ROW(20, 1));
+	assert_at_rest(r);
+}
+
+static void test_who_picks_the_delete_is_asked_for_no_value(void **state)
+{
+	struct rig *r = *state;
+
+	two_change_and_one_deletes(r);
+	assert_true(resolve(r, 1, NORTH));
+	assert_row(r, ROW(0, 0));
+	assert_at_rest(r);
+}
+
+static void test_a_row_that_went_on_is_kept(void **state)
+{
+	struct rig *r = *state;
+
+	two_change_and_one_deletes(r);
+	assert_false(question_has_moved(&r->kv, 1));
+	update(r, WEST, ROW(10, 1), ROW(11, 1));
+	assert_true(question_has_moved(&r->kv, 1));
+	assert_true(question_has_moved(&r->kv, 2));
+	assert_false(resolve(r, 2, NORTH));
+	assert_true(resolve(r, 2, KEEP));
+	assert_int_equal(sent(r, r->index, SOUTH), -1);
+	assert_row(r, ROW(11, 1));
+	assert_at_rest(r);
+}
+
+static void test_a_script_settles_nothing(void **state)
+{
+	struct rig *r = *state;
+
+	r->pair->policy->rule = SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
+	three_change_the_uid(r);
+	assert_true(resolve(r, 1, EAST));
+	assert_int_equal(n_open(r), 1);
+}
+
+static void test_conflicts_of_an_older_level_are_settled_later(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_SITES - 1;
+	three_change_the_uid(r);
+	update(r, SOUTH, ROW(1, 1), ROW(40, 1));
+	assert_true(resolve(r, 3, WEST));
+	assert_int_equal(n_open(r), 2);
+	r->level = LEVEL_SITES;
+	open_put_all(&r->kv);
+	assert_true(resolve(r, 2, NORTH));
+	assert_at_rest(r);
+}
+
+/* -- rows that never met --------------------------------------------------- */
+/* The uid is a counter. West makes 3/1, east 400/2. */
+static void two_insert(struct rig *r, Synod__Definition__Policy__Rule by)
+{
+	r->pair->policy->rule = by;
+	r->pair->tables[0]->fields[1]->policy =
+		rule(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
+	insert(r, WEST, ROW(3, 1));
+	insert(r, EAST, ROW(400, 2));
+}
+
+static void test_two_inserts_are_decided_as_one(void **state)
+{
+	struct rig *r = *state;
+
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	assert_row(r, ROW(3, 1));
+	assert_true(resolve(r, 1, EAST));
+	assert_row(r, ROW(400, 2));
+	assert_at_rest(r);
+}
+
+static void test_what_is_sold_of_the_row_that_lost_does_not_count(void **state)
+{
+	struct rig *r = *state;
+
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	update(r, EAST, ROW(400, 2), ROW(399, 2));
+	update(r, EAST, ROW(399, 2), ROW(398, 2));
+	assert_row(r, ROW(3, 1));
+	assert_true(resolve(r, 1, EAST));
+	assert_row(r, ROW(398, 2));
+	/* Nor of the one that lost to the pick. */
+	update(r, WEST, ROW(3, 1), ROW(2, 1));
+	assert_row(r, ROW(398, 2));
+	assert_true(resolve(r, 4, KEEP));
+	assert_at_rest(r);
+}
+
+static void test_a_third_side_that_got_the_other_row(void **state)
+{
+	struct rig *r = *state;
+
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
+	assert_row(r, ROW(400, 2));
+	echo(r, NORTH, r->index - 1);
+	update(r, NORTH, ROW(3, 1), ROW(2, 1));
+	assert_row(r, ROW(2, 1));
+}
+
+static void test_sides_that_have_met_add_up_again(void **state)
+{
+	struct rig *r = *state;
+
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	all_echo(r);
+	update(r, WEST, ROW(3, 1), ROW(5, 1));
+	update(r, EAST, ROW(3, 1), ROW(7, 1));
+	assert_row(r, ROW(9, 1));
+}
+
+static void test_a_field_that_asks_has_a_person_decide_the_row(void **state)
+{
+	struct rig *r = *state;
+
+	r->pair->policy->rule =
+		SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS;
+	r->pair->tables[0]->fields[1]->policy =
+		rule(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	insert(r, WEST, ROW(3, 1));
+	insert(r, EAST, ROW(400, 2));
+	assert_int_equal(n_open(r), 1);
+	assert_row(r, ROW(3, 1));
+}
+
+static void test_the_authority_of_a_field_takes_its_row_along(void **state)
+{
+	struct rig *r = *state;
+
+	r->pair->tables[0]->fields[1]->authority_id = WEST;
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
+	assert_row(r, ROW(3, 1));
+}
+
+static void test_inserts_of_an_older_level_are_decided_as_ever(void **state)
+{
+	struct rig *r = *state;
+
+	r->level = LEVEL_SITES - 1;
+	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	assert_row(r, ROW(400, 1));
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, pair_teardown)
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_a_pick_closes_the_others_of_its_field),
+		TEST(test_the_same_answer_again_is_no_mistake),
+		TEST(test_a_third_side_can_be_picked),
+		TEST(test_a_pick_is_the_newest_of_that_side),
+		TEST(test_another_field_is_another_question),
+		TEST(test_what_is_partly_settled_asks_for_the_rest),
+		TEST(test_a_row_that_is_brought_back_stays),
+		TEST(test_who_picks_a_value_wants_the_row),
+		TEST(test_who_picks_the_delete_is_asked_for_no_value),
+		TEST(test_a_row_that_went_on_is_kept),
+		TEST(test_a_script_settles_nothing),
+		TEST(test_conflicts_of_an_older_level_are_settled_later),
+		TEST(test_two_inserts_are_decided_as_one),
+		TEST(test_what_is_sold_of_the_row_that_lost_does_not_count),
+		TEST(test_a_third_side_that_got_the_other_row),
+		TEST(test_sides_that_have_met_add_up_again),
+		TEST(test_a_field_that_asks_has_a_person_decide_the_row),
+		TEST(test_the_authority_of_a_field_takes_its_row_along),
+		TEST(test_inserts_of_an_older_level_are_decided_as_ever),
+	};
+
+	return cmocka_run_group_tests_name("ledger_settle", tests, NULL, NULL);
+}
