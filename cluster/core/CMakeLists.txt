@@ -21,6 +21,7 @@ synod_room(synod_core
     ledger_cargo.c
     ledger_chain.c
     ledger_clash.c
+    ledger_clash_resolve.c
     ledger_difference.c
     ledger_doubt.c
     ledger_elder.c
@@ -32,13 +33,18 @@ synod_room(synod_core
     ledger_kept.c
     ledger_letter.c
     ledger_lost.c
+    ledger_marks.c
     ledger_memory.c
     ledger_merge.c
+    ledger_open.c
+    ledger_question.c
     ledger_refuge.c ledger_replay.c
     ledger_resolve.c
     ledger_row.c
     ledger_row_key.c
     ledger_row_sides.c
+    ledger_settle.c
+    ledger_stranger.c
     ledger_tidy.c
     ledger_turn.c
     ledger_unread.c

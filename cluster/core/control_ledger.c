@@ -158,6 +158,7 @@ void control_take_resolve(struct control_turn *t,
 		catalog_connection(t->c->catalog, in->connection_id);
 	const char *what = in->is_given_up  ? "its script has no answer"
 			   : in->is_undo    ? "taken back"
+			   : in->is_kept    ? "the row stays as it is"
 			   : in->change.len ? "a row of its own"
 			   : c              ? c->name
 					    : "?";

@@ -3,6 +3,8 @@
 
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
+#include "cluster/core/ledger_open.h"
+#include "proto/level.h"
 
 static const struct bytes cluster_key = {(const uint8_t *)"c", 1};
 
@@ -135,6 +137,8 @@ void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 
 	if (in->level <= t->c->level)
 		return; /* proposed twice: the first one counts */
+	if (t->c->level < LEVEL_SITES && in->level >= LEVEL_SITES)
+		open_put_all(t->kv);
 	t->c->level = in->level;
 	put_u32(buf, in->level);
 	put_u64(buf + 4, t->index);

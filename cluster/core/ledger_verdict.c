@@ -353,7 +353,7 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 				const struct ledger_claim *c)
 {
 	return (r->has & bit_of(c->maker)) && image_is_whole(r->image) &&
-	       !is_head(t, r, c);
+	       !is_head(t, r, c) && !clash_spares(t, r, c);
 }
 
 /* A row that was there before, against whatever is in flight. */
