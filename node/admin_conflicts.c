@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/ledger_open.h"
+#include "cluster/core/ledger_question.h"
 #include "node/admin_cells.h"
 #include "node/admin_newest.h"
 #include "node/node.h"
@@ -111,6 +113,53 @@ static void add_choices(struct conflicts_read *r,
 	}
 }
 
+/* -- what can be done about an open one ------------------------------------ */
+static void add_pick(struct conflicts_read *r, const struct ledger_conflict *c,
+		     uint32_t connection_id, Synod__Admin__ConflictInfo *out)
+{
+	const struct catalog_table *table =
+		catalog_table(r->catalog, c->table_id);
+	const char *name = side_name(r->catalog, connection_id);
+	struct ledger_version v = {.connection_id = connection_id};
+	struct question_pick pick;
+
+	for (size_t i = 0; i < out->n_picks; i++)
+		if (strcmp(out->picks[i]->connection, name) == 0)
+			return;
+	if (out->n_picks == LIST_MAX ||
+	    !catalog_connection(r->catalog, connection_id) ||
+	    !question_pick(r->kv, c, connection_id, r->arena, &pick))
+		return;
+	v.change = pick.image;
+	out->picks[out->n_picks++] = version_of(r, table, &v);
+}
+
+static void add_advice(struct conflicts_read *r,
+		       const struct ledger_conflict *c,
+		       Synod__Admin__ConflictInfo *out)
+{
+	struct open_walk walk = {.table_id = c->table_id, .key = c->key};
+	struct ledger_conflict *other = arena_alloc(r->arena, sizeof(*other));
+	struct question q;
+
+	out->has_moved = question_has_moved(r->kv, c->id);
+	out->picks = arena_alloc(r->arena, LIST_MAX * sizeof(*out->picks));
+	out->settles = arena_alloc(r->arena, LIST_MAX * sizeof(*out->settles));
+	add_pick(r, c, c->a.connection_id, out);
+	add_pick(r, c, c->b.connection_id, out);
+	question_of(c, &q);
+	while (strcmp(c->kind, "unique") != 0 &&
+	       open_next(r->kv, &walk, other)) {
+		enum question_share share = question_share(&q, other);
+		if (other->id == c->id || share == QUESTION_NONE)
+			continue;
+		add_pick(r, c, other->b.connection_id, out);
+		if (share == QUESTION_ALL && out->n_settles < LIST_MAX)
+			out->settles[out->n_settles++] = other->id;
+	}
+}
+
+/* -- the answer ------------------------------------------------------------ */
 static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 					   const struct ledger_conflict *c)
 {
@@ -142,6 +191,8 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 	out->n_made_from = cells_of(r, table, c->base, &out->made_from);
 	out->n_result = cells_of(r, table, c->result, &out->result);
 	add_choices(r, table, c, out);
+	if (r->in->id && conflict_is_open(c->state))
+		add_advice(r, c, out);
 	return out;
 }
 

@@ -1,11 +1,13 @@
 /* A person decides conflicts: takes the version of a side, gives fields other
- * values, or both. What is taken back is admin_undo.c. */
+ * values, or both; or leaves the row as it is. What is taken back is
+ * admin_undo.c. */
 #include "node/admin_resolve.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/ledger_image.h"
 #include "node/node.h"
 
 enum { RESOLVE_MAX = 1000, VALUE_TEXT_MAX = 256 };
@@ -72,10 +74,10 @@ static void resolve_end(struct node *n, struct resolve_call *call)
 	char text[320];
 
 	if (!call->n_done) {
-		admin_refuse(call->request, call->code,
-			     call->why[0] ? call->why
-					  : err_sentence(call->code),
-			     "synodctl conflict list shows which are open");
+		admin_refuse(
+			call->request, call->code,
+			call->why[0] ? call->why : err_sentence(call->code),
+			"synodctl conflict show ID says what is left to do");
 		return;
 	}
 	synod__admin__done_response__init(&body);
@@ -131,20 +133,46 @@ struct resolve_amend {
 	struct err *e;
 };
 
-static bool is_of(const struct ledger_version *v, uint32_t connection_id)
-{
-	return v->connection_id == connection_id;
-}
-
 /* Whose row the values are put into. Empty: that side has none. */
 static struct bytes version_of(const struct ledger_conflict *c,
 			       uint32_t connection_id)
 {
 	if (!connection_id)
-		return amend_outcome(c);
-	if (is_of(&c->b, connection_id))
+		return question_outcome(c);
+	if (c->b.connection_id == connection_id)
 		return c->b.change;
-	return is_of(&c->a, connection_id) ? c->a.change : (struct bytes){0};
+	return c->a.connection_id == connection_id ? c->a.change
+						   : (struct bytes){0};
+}
+
+/* The row that gets the values. The journal's may be older than what a third
+ * side or another decision has made of other fields: these are not written
+ * then. Gives those that are; NULL: all. */
+static const struct question *find_row(const struct kv *kv,
+				       const struct resolve_amend *r,
+				       const struct ledger_conflict *c,
+				       struct bytes *out)
+{
+	static const struct question none = {0};
+	struct arena *arena = &r->n->admin.arena;
+	struct question *q = arena_alloc(arena, sizeof(*q));
+	struct question_pick pick;
+
+	question_of(c, q);
+	*out = version_of(c, r->connection_id);
+	if (r->connection_id == 0) {
+		bool is_part =
+			strcmp(c->kind, "unique") == 0 ||
+			question_is_narrowed(c) ||
+			(!q->is_of_row && !question_has_moved(kv, c->id));
+		return is_part ? &none : NULL;
+	}
+	if (!question_pick(kv, c, r->connection_id, arena, &pick) ||
+	    (pick.id == c->id && !question_is_narrowed(c)))
+		return NULL;
+	*out = pick.image;
+	question_widen(q, pick.image);
+	return image_is_whole(pick.image) ? NULL : q;
 }
 
 static void read_amend(const struct kv *kv, void *ctx)
@@ -162,8 +190,10 @@ static void read_amend(const struct kv *kv, void *ctx)
 		return;
 	}
 	r->table = catalog_table(node_catalog(r->n), c->table_id);
-	struct bytes from = version_of(c, r->connection_id);
-	if (!r->table || from.len == 0) {
+	struct amend_set set = {
+		.table = r->table, .list = list, .n = in->n_values};
+	const struct question *only = find_row(kv, r, c, &set.from);
+	if (!r->table || set.from.len == 0) {
 		r->code = err_set(r->e, ERR_INVALID,
 				  r->table ? "that connection has no version "
 					     "in this conflict"
@@ -171,13 +201,12 @@ static void read_amend(const struct kv *kv, void *ctx)
 		return;
 	}
 	/* Effects lend from it, and the kv does not wait for them. */
-	from.data = arena_copy(arena, from.data, from.len);
+	set.from.data = arena_copy(arena, set.from.data, set.from.len);
 	for (size_t i = 0; i < in->n_values; i++)
 		list[i] = (struct amend_value){
 			in->values[i]->field,
 			in->values[i]->is_null ? NULL : in->values[i]->value};
-	const struct amend_set set = {r->table, from, list, in->n_values};
-	r->code = amend_set(&set, arena, &r->result, r->e);
+	r->code = amend_set_some(&set, only, arena, &r->result, r->e);
 }
 
 static int propose_one(struct node *n, const struct resolve_amend *r,
@@ -190,6 +219,7 @@ static int propose_one(struct node *n, const struct resolve_amend *r,
 	synod__command__command__init(&command);
 	body.conflict_id = r->id;
 	body.is_forced = r->in->is_forced;
+	body.is_kept = r->in->is_kept;
 	body.author = r->in->author;
 	body.time_us = clock_wall_us(&n->clock);
 	if (r->in->n_values == 0)
@@ -216,7 +246,9 @@ static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
 {
 	if (in->connection[0] && !c)
 		return "there is no connection of this name";
-	if (!in->connection[0] && in->n_values == 0)
+	if (in->is_kept && (in->connection[0] || in->n_values > 0))
+		return "a row that is kept gets no version and no values";
+	if (!in->is_kept && !in->connection[0] && in->n_values == 0)
 		return "whose version, or which values?";
 	if (in->n_ids == 0 || in->n_ids > RESOLVE_MAX)
 		return "1 to 1000 conflicts at a time";

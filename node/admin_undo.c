@@ -243,7 +243,8 @@ void admin_undo(struct node *n, struct door_request *request,
 	const Synod__Definition__Connection *c =
 		catalog_connection_named(node_catalog(n), in->connection);
 
-	if (in->n_ids != 1 || in->n_values > 0 || (in->connection[0] && !c)) {
+	if (in->n_ids != 1 || in->n_values > 0 || in->is_kept ||
+	    (in->connection[0] && !c)) {
 		admin_refuse(request, ERR_INVALID,
 			     in->connection[0] && !c
 				     ? "there is no connection of this name"

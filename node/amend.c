@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger_image.h"
+#include "cluster/core/merge.h"
 #include "connectors/text.h"
 #include "connectors/worth.h"
 
@@ -77,13 +78,6 @@ static void open_result(const struct catalog_table *table, struct arena *arena,
 						  sizeof out->effects[0]);
 }
 
-struct bytes amend_outcome(const struct ledger_conflict *c)
-{
-	if (c->result.len > 0)
-		return c->result;
-	return c->is_a_winner ? c->a.change : c->b.change;
-}
-
 /* -- other values ---------------------------------------------------------- */
 static size_t find_field(const struct catalog_table *table, const char *name)
 {
@@ -139,6 +133,12 @@ static bool is_listed(const struct amend_set *in, size_t field)
 int amend_set(const struct amend_set *in, struct arena *arena,
 	      struct amend_result *out, struct err *e)
 {
+	return amend_set_some(in, NULL, arena, out, e);
+}
+
+int amend_set_some(const struct amend_set *in, const struct question *only,
+		   struct arena *arena, struct amend_result *out, struct err *e)
+{
 	const Synod__Definition__Table *t = in->table->table;
 	struct change c;
 	const struct value *was = open_row(in->table, in->from, arena);
@@ -154,11 +154,12 @@ int amend_set(const struct amend_set *in, struct arena *arena,
 		if (rc)
 			return rc;
 	}
-	bool is_put = is_whole(in->table, values);
+	bool is_put = !only && is_whole(in->table, values);
 	for (uint32_t i = 0; i < t->n_fields; i++) {
 		if (is_listed(in, i))
 			note(out, i, &was[i], &values[i], NULL);
-		else if (!is_put && !t->fields[i]->is_key)
+		else if (!is_put && !t->fields[i]->is_key &&
+			 !(only && only->fields[i]))
 			values[i] = absent;
 	}
 	const struct place place = {in->table, c.key};
@@ -290,6 +291,11 @@ static int take_back(struct undo *u, struct err *e)
 
 	if (!is_there(u))
 		return err_set(e, ERR_CHANGED, "the row was deleted since");
+	if (!u->in->is_forced && !is_untouched(u) &&
+	    merge_was_unmet(u->in->table, u->in->conflict))
+		return err_set(e, ERR_CHANGED,
+			       "the row was changed since, and the other one "
+			       "comes back as a whole or not at all");
 	for (uint32_t i = 0; i < t->n_fields; i++) {
 		const struct value *then =
 			t->fields[i]->is_key ? NULL : wanted(u, i);
@@ -324,12 +330,12 @@ int amend_undo(const struct amend_undo *in, struct arena *arena,
 	open_result(in->table, arena, out);
 	if (rc)
 		return rc;
-	u.left = open_row(in->table, amend_outcome(c), arena);
+	u.left = open_row(in->table, question_outcome(c), arena);
 	u.a = open_row(in->table, c->a.change, arena);
 	u.b = open_row(in->table, c->b.change, arena);
 	u.now = open_row(in->table, in->now, arena);
 	if (image_is_delete(u.target))
 		return delete_again(&u, e);
-	return image_is_delete(amend_outcome(c)) ? put_back(&u, e)
-						 : take_back(&u, e);
+	return image_is_delete(question_outcome(c)) ? put_back(&u, e)
+						    : take_back(&u, e);
 }

@@ -9,7 +9,7 @@
 
 #include "base/arena.h"
 #include "cluster/core/catalog.h"
-#include "cluster/core/ledger.h"
+#include "cluster/core/ledger_question.h"
 
 /* What becomes of a field. */
 struct amend_effect {
@@ -25,9 +25,6 @@ struct amend_result {
 	size_t n_effects;
 };
 
-/* The row as the journal has it now: of both, or of who won. */
-struct bytes amend_outcome(const struct ledger_conflict *c);
-
 /* -- other values ---------------------------------------------------------- */
 struct amend_value {
 	const char *field;
@@ -40,10 +37,16 @@ struct amend_set {
 	size_t n;
 };
 /* A PUT of the whole row, or a PATCH of these fields where not all of it is
- * known. ERR_INVALID, ERR_DATA: a field that is not there, or of the key; a
- * text that is no such value; a deleted row. Effects lend from what came in. */
+ * known. ERR_INVALID, ERR_DATA: a field that is not there, or of the
+ * key; a text that is no such value; a deleted row. Effects lend from what came
+ * in. */
 int amend_set(const struct amend_set *in, struct arena *arena,
 	      struct amend_result *out, struct err *e);
+/* The same, but a PATCH in any case: of the row only these fields count beside
+ * those that are listed. NULL: as amend_set. */
+int amend_set_some(const struct amend_set *in, const struct question *only,
+		   struct arena *arena, struct amend_result *out,
+		   struct err *e);
 
 /* -- back ------------------------------------------------------------------ */
 struct amend_undo {
@@ -58,7 +61,8 @@ struct amend_undo {
 };
 /* A PATCH of the fields that the verdict made other than the version that lost
  * and that are still so; a PUT where it had deleted the row; a DELETE where it
- * had kept one. ERR_CHANGED: the row as a whole is another one by now.
+ * had kept one. ERR_CHANGED: the row as a whole is another one by now; of two
+ * that never met, any field of it.
  * ERR_INVALID: there is no such version, or not all of it is known. */
 int amend_undo(const struct amend_undo *in, struct arena *arena,
 	       struct amend_result *out, struct err *e);

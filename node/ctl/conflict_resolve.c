@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"
+#include "node/ctl/conflict_advice.h"
 #include "node/ctl/pages.h"
 
 #define AT(member) offsetof(struct ctl_options, member)
@@ -50,43 +51,77 @@ static void tell_deletion(const Synod__Admin__Version *stays,
 	fputs(" stays.\n", out);
 }
 
-/* One of two sides at most has the version that is picked. */
-static int check_pick(struct ctl *c, const Synod__Admin__ConflictInfo *k)
+/* What a pick of this side writes; NULL: it has no version. An older node tells
+ * only of the two. */
+static const Synod__Admin__Version *
+find_pick(const Synod__Admin__ConflictInfo *k, const char *pick)
+{
+	for (size_t i = 0; i < k->n_picks; i++)
+		if (strcmp(k->picks[i]->connection, pick) == 0)
+			return k->picks[i];
+	if (strcmp(k->b->connection, pick) == 0)
+		return k->b;
+	return strcmp(k->a->connection, pick) == 0 ? k->a : NULL;
+}
+
+static int refuse_pick(struct ctl *c, const Synod__Admin__ConflictInfo *k)
 {
 	struct err e;
-	char hint[64];
-	const char *pick = c->options.pick;
-	const Synod__Admin__Version *a = k->a, *b = k->b;
-	if ((a && strcmp(a->connection, pick) == 0) ||
-	    (b && strcmp(b->connection, pick) == 0))
-		return 0;
+	char hint[64], sides[CONFLICT_SIDES_TEXT];
+	conflict_sides(k, " or ", sides);
 	err_set(&e, ERR_INVALID,
-		"'%.64s' has no version in conflict %" PRIu64 ": pick %s%s%s",
-		pick, k->id, a ? a->connection : "", a && b ? " or " : "",
-		b ? b->connection : "");
+		"'%.64s' has no version in conflict %" PRIu64 ": pick %s",
+		c->options.pick, k->id, sides);
 	snprintf(hint, sizeof hint, "synodctl conflict show %" PRIu64, k->id);
 	return ctl_fail(c, &e, hint);
 }
 
-/* One line: what would be written. */
-static void tell_effect(struct ctl *c, const Synod__Admin__ConflictInfo *k,
-			FILE *out)
+/* Some version has another value in this field. */
+static bool is_contested(const Synod__Admin__ConflictInfo *k,
+			 const Synod__Admin__Version *v, size_t i)
 {
-	const Synod__Admin__Version *v = k->a;
-	if (v && strcmp(v->connection, c->options.pick) != 0)
-		v = k->b;
-	fprintf(out, "%" PRIu64 " %s/%s %s:", k->id, k->sync, k->table, k->key);
-	if (k->a && k->b && strcmp(k->kind, "unique") == 0) {
-		tell_deletion(v, v == k->a ? k->b : k->a, out);
-		return;
-	}
-	if (v && v->is_delete)
+	const char *value = v->cells[i]->value;
+	if (v->cells[i]->is_key || v->cells[i]->is_absent)
+		return false;
+	return v->cells[i]->differs || i >= k->a->n_cells ||
+	       i >= k->b->n_cells ||
+	       strcmp(k->a->cells[i]->value, value) != 0 ||
+	       strcmp(k->b->cells[i]->value, value) != 0;
+}
+
+static void tell_version(const Synod__Admin__ConflictInfo *k,
+			 const Synod__Admin__Version *v, FILE *out)
+{
+	if (v->is_delete)
 		fputs(" the row is deleted", out);
-	for (size_t i = 0; v && !v->is_delete && i < v->n_cells; i++)
-		if (v->cells[i]->differs)
+	for (size_t i = 0; !v->is_delete && i < v->n_cells; i++)
+		if (is_contested(k, v, i))
 			fprintf(out, " %s = %.60s", v->cells[i]->name,
 				v->cells[i]->value);
 	fputs(".\n", out);
+}
+
+/* What would be written; v NULL: nothing. */
+static void tell_effect(const Synod__Admin__ConflictInfo *k,
+			const Synod__Admin__Version *v, FILE *out)
+{
+	bool is_clash = strcmp(k->kind, "unique") == 0;
+	fprintf(out, "%" PRIu64 " %s/%s %s:", k->id, k->sync, k->table, k->key);
+	if (!v && is_clash)
+		fputs(" each side keeps its row, and the other one as a dead "
+		      "letter.\n",
+		      out);
+	else if (!v)
+		fputs(" the row stays as it is.\n", out);
+	else if (is_clash)
+		tell_deletion(v,
+			      strcmp(v->connection, k->b->connection) == 0
+				      ? k->a
+				      : k->b,
+			      out);
+	else
+		tell_version(k, v, out);
+	conflict_put_settled(k, "  it also closes ", out);
 }
 
 /* -- the request ----------------------------------------------------------- */
@@ -119,6 +154,7 @@ static int open_decision(struct ctl *c, uint64_t *ids, struct decision *d)
 	d->body.n_ids = (size_t)c->n_args;
 	d->body.connection = ctl_text(o->pick);
 	d->body.is_forced = o->is_force;
+	d->body.is_kept = o->is_keep;
 	d->body.author = ctl_text(ctl_author(d->who, sizeof d->who));
 	d->body.values = d->list;
 	for (size_t i = 0; i < o->values.n; i++) {
@@ -182,10 +218,15 @@ static int ask_version(struct ctl *c, uint64_t id, FILE *out)
 	const Synod__Admin__ConflictInfo *k = NULL;
 	if (rc == 0 && answer.response->conflicts->n_conflicts > 0)
 		k = answer.response->conflicts->conflicts[0];
-	if (k)
-		rc = check_pick(c, k);
-	if (k && rc == 0)
-		tell_effect(c, k, out);
+	if (k && k->a && k->b) {
+		const char *pick = c->options.pick;
+		const Synod__Admin__Version *v =
+			pick ? find_pick(k, pick) : NULL;
+		if (pick && !v)
+			rc = refuse_pick(c, k);
+		else
+			tell_effect(k, v, out);
+	}
 	link_answer_clear(&answer);
 	return rc;
 }
@@ -206,6 +247,8 @@ static int confirm(struct ctl *c, const struct decision *d)
 			     : ask_version(c, d->body.ids[i], out);
 	if (d->body.n_values > 0 || d->body.is_undo)
 		fputs("This is written to all sides.", out);
+	else if (d->body.is_kept)
+		fputs("Nothing is written.", out);
 	else
 		fprintf(out, "The version of %s is written to all sides.",
 			c->options.pick);
@@ -236,9 +279,13 @@ static int run_resolve(struct ctl *c)
 	const struct ctl_options *o = &c->options;
 	if (c->n_args == 0)
 		return ctl_usage(c, "which conflicts?");
-	if (!o->pick && o->values.n + o->nulls.n == 0)
+	bool has_version = o->pick || o->values.n + o->nulls.n > 0;
+	if (!has_version && !o->is_keep)
 		return ctl_usage(c, "whose version? --pick CONNECTION, or "
-				    "--set FIELD=VALUE");
+				    "--set FIELD=VALUE, or --keep");
+	if (has_version && o->is_keep)
+		return ctl_usage(c, "--keep writes nothing: it goes without "
+				    "--pick, --set and --null");
 	uint64_t *ids = mem_zero((size_t)c->n_args, sizeof *ids);
 	int rc = act_ids(c, 'c', ids);
 	if (rc == 0)
@@ -276,6 +323,10 @@ static const struct ctl_flag resolve_flags[] = {
 	 .value = "FIELD",
 	 .doc = "the same, and the value is NULL",
 	 .offset = AT(nulls)},
+	{.name = "keep",
+	 .kind = FLAG_SWITCH,
+	 .doc = "leave the row as it is by now, also when it was changed since",
+	 .offset = AT(is_keep)},
 	FLAG_FORCE,
 	{0},
 };
@@ -284,6 +335,7 @@ static const char *const resolve_examples[] = {
 	"synodctl conflict resolve 41 --pick paris",
 	"synodctl conflict resolve 41 42 43 --pick paris --yes",
 	"synodctl conflict resolve 41 --set qty=9 --set name=Anvil",
+	"synodctl conflict resolve 41 --keep",
 	NULL,
 };
 
@@ -294,7 +346,9 @@ const struct ctl_command command_conflict_resolve = {
 	.summary = "decide open conflicts",
 	.detail = "The version that is picked, or the row with the values that "
 		  "are set, becomes the row's newest and is written to all "
-		  "sides. Both versions stay in the journal. It is refused "
+		  "sides. Other conflicts of the row that this settles are "
+		  "closed with it; all versions stay in the journal. It is "
+		  "refused "
 		  "when the row was changed since; --yes is no --force.",
 	.flags = resolve_flags,
 	.examples = resolve_examples,

@@ -5,6 +5,7 @@
 
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"
+#include "node/ctl/conflict_advice.h"
 #include "node/ctl/pages.h"
 
 enum { VECTOR_TEXT_MAX = 512 };
@@ -149,21 +150,8 @@ static void put_verdict(FILE *out, const Synod__Admin__ConflictInfo *k)
 			"state     open: its script is asked; until then all "
 			"sides keep the version of %s\n",
 			k->winner);
-	else if (strcmp(k->state, "open") == 0 && is_of_two_rows(k))
-		fprintf(out,
-			"state     open: each side keeps what it has until a "
-			"person decides\n"
-			"next      synodctl conflict resolve %" PRIu64
-			" --pick %s|%s\n",
-			k->id, k->a->connection, k->b->connection);
 	else if (strcmp(k->state, "open") == 0)
-		fprintf(out,
-			"state     open: all sides keep the version of %s "
-			"until "
-			"a person decides\n"
-			"next      synodctl conflict resolve %" PRIu64
-			" --pick %s|%s\n",
-			k->winner, k->id, k->a->connection, k->b->connection);
+		conflict_put_open(k, out);
 	else if (k->n_result > 0)
 		fprintf(out, "state     %s: the row %s\n", k->state,
 			strcmp(k->rule, "merge") == 0 ? "was made of both"
@@ -230,6 +218,7 @@ static void summarise(struct output *o, const Synod__Admin__ConflictInfo *k)
 	output_summary(o, "index", json_integer((json_int_t)k->index));
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		output_summary(o, texts[i].key, json_string(texts[i].text));
+	conflict_summarise(k, o);
 	output_put_raw(COLUMN_TIME, (uint64_t)k->time_us, when);
 	output_summary(o, "detected", json_string(when));
 	output_put_raw(COLUMN_TIME, (uint64_t)k->resolved_us, when);

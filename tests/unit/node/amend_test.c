@@ -104,6 +104,21 @@ static void test_only_what_is_still_so_is_taken_back(void **state)
 	rig_close(&r);
 }
 
+static void test_rows_that_never_met_come_back_as_one(void **state)
+{
+	struct amend_result out;
+	struct conflict_rig r;
+
+	rig_open(&r);
+	rig_fight(&r, rig_row(&r, "a", 7), rig_row(&r, "b", 9));
+	snprintf(r.c.kind, sizeof r.c.kind, "insert_insert");
+	assert_int_equal(undo(&r, rig_row(&r, "b", 8), 0, false, &out),
+			 ERR_CHANGED);
+	assert_int_equal(undo(&r, rig_row(&r, "b", 8), 0, true, &out), 0);
+	rig_assert_change(out.change, "PATCH name=\"a\" qty=7");
+	rig_close(&r);
+}
+
 static void test_a_row_that_the_verdict_deleted_is_put_back(void **state)
 {
 	struct amend_result out;
@@ -192,6 +207,7 @@ int main(void)
 		cmocka_unit_test(test_a_whole_row_is_put_with_its_new_values),
 		cmocka_unit_test(test_values_that_cannot_be),
 		cmocka_unit_test(test_only_what_is_still_so_is_taken_back),
+		cmocka_unit_test(test_rows_that_never_met_come_back_as_one),
 		cmocka_unit_test(
 			test_a_row_that_the_verdict_deleted_is_put_back),
 		cmocka_unit_test(test_of_a_merge_only_what_was_fought_over),

@@ -225,6 +225,35 @@ static void test_a_decision_shows_what_it_writes(void **state)
 	end(&f, &w);
 }
 
+static void test_a_row_that_went_on_is_best_kept(void **state)
+{
+	uint64_t others[] = {45, 46};
+	struct work w;
+	struct fake f;
+
+	start(&f, &w);
+	w.conflicts[4].has_moved = true;
+	w.conflicts[4].settles = others;
+	w.conflicts[4].n_settles = 2;
+	assert_int_equal(fake_run(&f, ONE "conflict show 44 -o table"),
+			 EXIT_DONE);
+	assert_non_null(strstr(f.out,
+			       "next      synodctl conflict resolve 44 --keep\n"
+			       "closes    also conflicts 45 46 of this row\n"));
+	assert_int_equal(fake_run(&f, ONE "conflict resolve 44 --keep --pick "
+					  "paris -y"),
+			 EXIT_USAGE);
+	assert_int_equal(
+		run_with_answer(&f, ONE "conflict resolve 44 --keep", "y\n"),
+		EXIT_DONE);
+	assert_non_null(strstr(f.err, "the row stays as it is.\n  it also "
+				      "closes conflicts 45 46"));
+	Synod__Admin__Request *asked = work_asked(&w);
+	assert_true(asked->resolve->is_kept);
+	synod__admin__request__free_unpacked(asked, NULL);
+	end(&f, &w);
+}
+
 static void test_yes_is_no_force(void **state)
 {
 	struct work w;
@@ -502,6 +531,7 @@ int main(void)
 		cmocka_unit_test(test_a_side_without_a_version),
 		cmocka_unit_test(test_a_conflict_that_is_not_there),
 		cmocka_unit_test(test_a_decision_shows_what_it_writes),
+		cmocka_unit_test(test_a_row_that_went_on_is_best_kept),
 		cmocka_unit_test(test_yes_is_no_force),
 		cmocka_unit_test(test_the_list_is_narrowed),
 		cmocka_unit_test(test_a_merge_says_what_became_of_each_field),

@@ -1,0 +1,77 @@
+#include "node/ctl/conflict_advice.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+void conflict_sides(const Synod__Admin__ConflictInfo *k, const char *between,
+		    char out[CONFLICT_SIDES_TEXT])
+{
+	size_t used = 0;
+	/* An older node does not tell them. */
+	snprintf(out, CONFLICT_SIDES_TEXT, "%s%s%s", k->a->connection, between,
+		 k->b->connection);
+	for (size_t i = 0; i < k->n_picks; i++) {
+		const char *name = k->picks[i]->connection;
+		if (used + strlen(between) + strlen(name) >=
+		    CONFLICT_SIDES_TEXT)
+			return;
+		used += (size_t)snprintf(out + used, CONFLICT_SIDES_TEXT - used,
+					 "%s%s", i > 0 ? between : "", name);
+	}
+}
+
+void conflict_put_settled(const Synod__Admin__ConflictInfo *k, const char *head,
+			  FILE *out)
+{
+	if (k->n_settles == 0)
+		return;
+	fprintf(out, "%sconflict%s", head, k->n_settles > 1 ? "s" : "");
+	for (size_t i = 0; i < k->n_settles; i++)
+		fprintf(out, " %" PRIu64, k->settles[i]);
+	fputs(" of this row\n", out);
+}
+
+void conflict_put_open(const Synod__Admin__ConflictInfo *k, FILE *out)
+{
+	char sides[CONFLICT_SIDES_TEXT];
+	bool is_clash = strcmp(k->kind, "unique") == 0;
+	conflict_sides(k, "|", sides);
+	if (is_clash)
+		fputs("state     open: each side keeps what it has until a "
+		      "person decides\n",
+		      out);
+	else if (k->has_moved)
+		fprintf(out,
+			"state     open: the row was changed since; --pick %s "
+			"--force would write over that\n",
+			sides);
+	else
+		fprintf(out,
+			"state     open: all sides keep the version of %s "
+			"until a person decides\n",
+			k->winner);
+	fprintf(out, "next      synodctl conflict resolve %" PRIu64, k->id);
+	if (k->has_moved)
+		fputs(" --keep\n", out);
+	else
+		fprintf(out, " --pick %s\n", sides);
+	if (!k->has_moved && !is_clash)
+		fputs("          or --keep: the row stays as it is\n", out);
+	conflict_put_settled(k, "closes    also ", out);
+}
+
+void conflict_summarise(const Synod__Admin__ConflictInfo *k, struct output *o)
+{
+	if (k->n_picks == 0)
+		return;
+	json_t *picks = json_array(), *settles = json_array();
+	for (size_t i = 0; i < k->n_picks; i++)
+		json_array_append_new(picks,
+				      json_string(k->picks[i]->connection));
+	for (size_t i = 0; i < k->n_settles; i++)
+		json_array_append_new(settles,
+				      json_integer((json_int_t)k->settles[i]));
+	output_summary(o, "changed_since", json_boolean(k->has_moved));
+	output_summary(o, "picks", picks);
+	output_summary(o, "closes", settles);
+}
