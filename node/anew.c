@@ -34,7 +34,7 @@ static void tell(const struct catalog *catalog, const struct outcome *o,
 static struct outcome outcome_was(const struct ledger_conflict *c)
 {
 	return (struct outcome){
-		.image = amend_outcome(c),
+		.image = question_outcome(c),
 		.is_open = conflict_is_open(c->state),
 		.is_of_both = c->result.len > 0,
 		.winner_id = c->is_a_winner ? c->a.connection_id

@@ -38,6 +38,7 @@ foreach(test
     people
     referee
     refs
+    settle
     stopped
     types
     unread)
