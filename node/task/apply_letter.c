@@ -140,7 +140,8 @@ static void look(struct apply *a, size_t i, bool is_replayed)
 
 	if (where == PARKING_TAKEN ||
 	    (is_lost(a, row) &&
-	     (where == PARKING_WAITS || is_from_parked(a, row))))
+	     (where == PARKING_WAITS || is_from_parked(a, row) ||
+	      is_passed_over(a, row))))
 		a->group.is_out[i] = true;
 	else if (is_passed_over(a, row))
 		pass_over(a, i);
