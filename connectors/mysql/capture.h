@@ -111,7 +111,10 @@ struct capture_handle {
 	struct position opened;  /* as it was at the start */
 	struct binlog_gtid next; /* MySQL: of the transaction that comes */
 	int64_t next_us;         /* likewise, when it was committed; or 0 */
-	bool is_news;            /* at was changed since it was given */
+	/* When the stream was last known to be at the binlog's end, by our
+	 * clock: what comes behind was committed later. 0: never. */
+	int64_t live_us;
+	bool is_news; /* at was changed since it was given */
 	int64_t given_ms, looked_ms, heard_ms, begun_ms;
 	unsigned n_events; /* since the last look at the bell */
 	struct capture_txn txn;

@@ -74,6 +74,13 @@ static bool has_rows_due(const struct capture_handle *h)
 	       (p->n_items && !p->doubt.keys && order >= p->passed);
 }
 
+/* The last that the server said, and not long ago, is that it has no more. */
+static bool is_at_end(const struct capture_handle *h)
+{
+	return h->in.event.kind == BINLOG_HEARTBEAT &&
+	       my_capture_now_ms() - h->heard_ms <= STREAM_HEARTBEAT_MS;
+}
+
 /* 1: no more for now; 0: there is no room for more. */
 static int drain(struct capture_handle *h, const struct load_room *room,
 		 struct err *e)
@@ -95,6 +102,8 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 			n = my_capture_xa_step(h, room, e);
 		} else {
 			n = next_event(h, &event, e);
+			if (n == 0 && is_at_end(h))
+				h->live_us = connector_wall_us();
 			if (n <= 0)
 				return n < 0 ? n : 1;
 			n = my_capture_take(h, event, room, e);

@@ -120,9 +120,13 @@ static int take_format(struct capture_handle *h,
 /* MariaDB tells whole seconds. While we follow closely it is the moment of our
  * own clock, within or shortly behind that second; of the past it is the
  * middle. MySQL tells the moment beside the number of a transaction: the time
- * in its events is that of its first statement. */
-static int64_t stamp_of(uint32_t time_s, int64_t commit_us)
+ * in its events is that of its first statement.
+ *
+ * A session of MariaDB may claim any time (SET TIMESTAMP: a job for a past day,
+ * a binlog that is played again). It is no older than what we had seen. */
+static int64_t stamp_of(struct capture_handle *h, uint32_t time_s)
 {
+	const int64_t commit_us = h->next_us, close_us = 2 * CAPTURE_SECOND_US;
 	struct clock clock = clock_system();
 	int64_t now_us = clock_wall_us(&clock);
 	int64_t from_us =
@@ -132,8 +136,12 @@ static int64_t stamp_of(uint32_t time_s, int64_t commit_us)
 		return now_us + CAPTURE_AHEAD_US;
 	if (commit_us)
 		return commit_us;
-	if (now_us - from_us < 2 * CAPTURE_SECOND_US)
+	if (now_us - from_us < close_us) {
+		h->live_us = now_us;
 		return now_us > from_us ? now_us : from_us;
+	}
+	if (h->live_us - from_us >= close_us)
+		return now_us - h->live_us < close_us ? now_us : h->live_us;
 	return from_us + CAPTURE_SECOND_US / 2;
 }
 
@@ -162,7 +170,7 @@ static int begin(struct capture_handle *h, const struct binlog_gtid *gtid,
 		.gtid = *gtid,
 		.place = order_of(&h->now),
 		.pos = h->now.pos,
-		.stamp_us = stamp_of(event->time_s, h->next_us),
+		.stamp_us = stamp_of(h, event->time_s),
 		.skip_pos = at->cut_pos,
 		.n_skip = at->n_cut,
 	};

@@ -40,6 +40,49 @@ static void test_capture_gives_transactions_in_order(void **state)
 	mysql_rig_close(&rig);
 }
 
+static int64_t next_stamp(void)
+{
+	struct value_buf position = {0};
+	struct change_writer w;
+	struct change_reader r;
+	struct change_txn txn;
+
+	change_writer_init(&w);
+	for (int i = 0; w.buf.len == 0; i++) {
+		assert_true(i < MYSQL_RIG_WAIT_MS / 100);
+		assert_int_equal(connector_mariadb.capture_poll(
+					 rig.capture, MYSQL_RIG_BATCH, 100, &w,
+					 &position, NULL),
+				 0);
+	}
+	change_reader_init(&r, (struct bytes){w.buf.data, w.buf.len});
+	assert_int_equal(change_next_txn(&r, &txn), 1);
+	change_writer_free(&w);
+	value_buf_free(&position);
+	return txn.stamp_us;
+}
+
+static void test_capture_believes_no_session_that_it_is_yesterday(void **state)
+{
+	const int64_t hour_us = (int64_t)3600 * 1000 * 1000;
+
+	mysql_rig_open(&rig, "past");
+	mysql_rig_run(&rig, "create table t(id int primary key)");
+	mysql_rig_plan(&rig, 7, "t", false);
+	mysql_rig_start(&rig, 10);
+	mysql_rig_run(&rig, "insert into t values (1)");
+	int64_t first_us = next_stamp();
+	/* Two heartbeats: the first one may have come late. */
+	assert_int_equal(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 1000, NULL), 0);
+
+	mysql_rig_run(&rig,
+		      "set timestamp = unix_timestamp() - 36000; "
+		      "insert into t values (2); set timestamp = default");
+
+	assert_true(next_stamp() > first_us - hour_us);
+	mysql_rig_close(&rig);
+}
+
 static void test_capture_resumes_behind_the_position(void **state)
 {
 	mysql_rig_open(&rig, "resume");
@@ -571,6 +614,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_capture_gives_transactions_in_order),
+		cmocka_unit_test(
+			test_capture_believes_no_session_that_it_is_yesterday),
 		cmocka_unit_test(test_capture_resumes_behind_the_position),
 		cmocka_unit_test(
 			test_capture_cuts_and_resumes_within_a_transaction),
