@@ -163,6 +163,8 @@ enum {
 };
 /* A packed definition, and its text. Refused beyond. */
 #define LIMIT_DEFINITION_BYTES ((size_t)1 << 20)
+/* A text in memory, with all of its sites written out. Refused beyond. */
+#define LIMIT_SITES_BYTES ((size_t)64 << 20)
 
 /* -- inventories of two-way tables that were taken out --------------------- */
 enum {
