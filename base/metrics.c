@@ -5,10 +5,11 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/digest.h"
 
 void metrics_init(struct metrics *m)
 {
-	m->head = NULL;
+	*m = (struct metrics){0};
 	m->tail = &m->head;
 }
 
@@ -30,6 +31,24 @@ static bool is_name(const char *name)
 	return strncmp(name, "synod_", 6) == 0 &&
 	       name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] ==
 		       '\0';
+}
+
+static size_t slot_of(const char *name, const char *label)
+{
+	uint64_t seed = digest64(name, strlen(name));
+
+	return digest64_seed(label, strlen(label), seed) % METRICS_SLOTS;
+}
+
+struct metric *metrics_find(const struct metrics *m, const char *name,
+			    const char *label)
+{
+	struct metric *found = m->slots[slot_of(name, label)];
+
+	while (found && (strcmp(found->label, label) != 0 ||
+			 strcmp(found->name, name) != 0))
+		found = found->next_in_slot;
+	return found;
 }
 
 /* A series that stands twice, or one name of two kinds, would make the whole
@@ -70,6 +89,9 @@ static struct metric *add(struct metrics *m, enum metric_kind kind,
 		memcpy(fresh->label, label, strlen(label) + 1);
 	}
 	check_is_new(m, fresh);
+	struct metric **slot = &m->slots[slot_of(name, fresh->label)];
+	fresh->next_in_slot = *slot;
+	*slot = fresh;
 	struct metric **at = place_for(m, name);
 	fresh->next = *at;
 	*at = fresh;

@@ -23,11 +23,14 @@ struct metric {
 	bool is_hidden; /* see metric_hide */
 	atomic_int_fast64_t value;
 	struct histogram *histogram; /* METRIC_HISTOGRAM only */
-	struct metric *next;
+	struct metric *next, *next_in_slot;
 };
+
+enum { METRICS_SLOTS = 512 };
 
 struct metrics {
 	struct metric *head, **tail;
+	struct metric *slots[METRICS_SLOTS]; /* by name and label */
 };
 
 void metrics_init(struct metrics *m);
@@ -42,6 +45,9 @@ struct metric *metrics_gauge(struct metrics *m, const char *name,
 /* Values in microseconds; exposition prints seconds. */
 struct metric *metrics_histogram(struct metrics *m, const char *name,
 				 const char *help, const char *label);
+/* label: "" for none. NULL: there is no such series. */
+struct metric *metrics_find(const struct metrics *m, const char *name,
+			    const char *label);
 
 void metric_add(struct metric *m, int64_t n);
 void metric_set(struct metric *m, int64_t value);

@@ -150,27 +150,18 @@ static void add_series(struct text *t, const struct metric *m)
 	text_add(t, "\n");
 }
 
-static bool is_first_of_name(const struct metrics *m, const struct metric *one)
-{
-	for (const struct metric *i = m->head; i != one; i = i->next)
-		if (strcmp(i->name, one->name) == 0)
-			return false;
-	return true;
-}
-
 char *metrics_expose(const struct metrics *m, size_t *len)
 {
 	struct text t = {mem_alloc(4096), 0, 4096};
+	const char *name = "";
 
 	t.data[0] = '\0';
 	for (const struct metric *i = m->head; i; i = i->next) {
 		/* All series of a name stand together, under one head. */
-		if (!is_first_of_name(m, i))
-			continue;
-		add_head(&t, i);
-		for (const struct metric *j = i; j; j = j->next)
-			if (strcmp(i->name, j->name) == 0)
-				add_series(&t, j);
+		if (strcmp(i->name, name) != 0)
+			add_head(&t, i);
+		name = i->name;
+		add_series(&t, i);
 	}
 	if (len)
 		*len = t.len;

@@ -6,21 +6,11 @@
 #include "node/node.h"
 #include "node/runner_task.h"
 
-static struct metric *find(const struct stats *s, const char *name,
-			   const char *label)
-{
-	for (struct metric *m = s->registry.head; m; m = m->next) {
-		if (strcmp(m->name, name) == 0 && strcmp(m->label, label) == 0)
-			return m;
-	}
-	return NULL;
-}
-
 struct metric *stats_series(struct stats *s, enum metric_kind kind,
 			    const char *name, const char *help,
 			    const char *label)
 {
-	struct metric *m = find(s, name, label);
+	struct metric *m = metrics_find(&s->registry, name, label);
 
 	if (m)
 		return m;
