@@ -1,6 +1,6 @@
 # One room: SQLite.
 synod_room(synod_sqlite
-  SOURCES sqlite.c options.c db.c gate.c writer.c
+  SOURCES sqlite.c options.c db.c ear.c gate.c writer.c
           sql.c listing.c table.c key.c types.c marks.c triggers.c
           triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c start.c gap.c probe.c

@@ -207,7 +207,6 @@ static void take_setup(struct capture_handle *h,
 	}
 	h->schema_version = -1;
 	h->purged = -1;
-	h->wake.fd = -1;
 }
 
 int sqlite_capture_open(const struct capture_setup *setup,
@@ -235,7 +234,8 @@ int sqlite_capture_open(const struct capture_setup *setup,
 	rc = prepare_all(h, e);
 	if (rc)
 		goto fail;
-	sqlite_wake_open(&h->wake, h->db.file);
+	sqlite_wake_open(&h->wake, h->db.file,
+			 setup->target.connection->list[0]);
 	*out = h;
 	return 0;
 fail:
@@ -507,9 +507,9 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		if (sqlite_db_take_interrupt(&h->db))
 			return err_set(e, ERR_CLOSED, "interrupted");
 		int64_t left_us = end_us - sqlite_db_now_us();
-		if (left_us <= 0)
+		if (left_us <= 0 ||
+		    !sqlite_wake_wait(&h->wake, h->db.wake_fd, left_us))
 			return 0;
-		sqlite_wake_wait(&h->wake, h->db.wake_fd, left_us);
 	}
 }
 

@@ -178,6 +178,10 @@ int sqlite_db_open(struct db *db, const struct connector_target *t,
 		rc = sqlite_db_error(db, code, e);
 		goto fail;
 	}
+	/* A hundred of them shall not each keep a store of small blocks. */
+	if (t->connection->list[0])
+		(void)sqlite3_db_config(db->conn, SQLITE_DBCONFIG_LOOKASIDE,
+					NULL, 0, 0);
 	db->file = sqlite3_db_filename(db->conn, "main");
 	rc = set_up(db, mode, e);
 	if (rc == 0)

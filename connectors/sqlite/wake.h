@@ -10,25 +10,23 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/err.h"
-
 struct wake {
-	int fd;          /* inotify; -1: none */
-	char name[256];  /* of the file, without its directory */
+	struct ear *ear; /* NULL: none */
 	int64_t step_us; /* of the next wait */
-	int64_t written_us;
+	int64_t floor_us;
 	bool is_moved; /* another file may have taken its name */
 };
 
-/* Never fails: without inotify it looks more often. */
-void sqlite_wake_open(struct wake *w, const char *path);
+/* Never fails: without inotify it looks more often. One that is all zero may
+ * be closed. */
+void sqlite_wake_open(struct wake *w, const char *path, bool is_site);
 void sqlite_wake_close(struct wake *w);
 /* Something was found: look often for a while. */
 void sqlite_wake_hot(struct wake *w);
 /* When the file or its journal was last seen to be written; 0: never. */
 int64_t sqlite_wake_written_us(struct wake *w);
 /* Wait until it is time to look, or for max_us, or until other_fd is readable.
- */
-void sqlite_wake_wait(struct wake *w, int other_fd, int64_t max_us);
+ * False: all of a long wait has passed in silence, the next call may look. */
+bool sqlite_wake_wait(struct wake *w, int other_fd, int64_t max_us);
 
 #endif
