@@ -2,10 +2,13 @@
 
 #include <stdio.h>
 
+#include "proto/limits.h"
+
 enum {
 	RANGES = 100, /* between what was before and the top */
 	FEW = 10,
-	MANY = 64, /* connections that there may be */
+	MANY = 64,
+	ALL = LIMIT_CONNECTIONS + 1,
 	/* The last part of a range is no room any more. */
 	ROOM = 10,
 	KEPT = 4, /* a part of what is above the top */
@@ -13,17 +16,36 @@ enum {
 	SMALL_LONG = 100000,
 	SMALL = 10,
 	SMALL_MAX = 1000,
+	GRID = 1000000,
 };
 
-/* Few ranges in turn last longer; ids that would share one need more. */
-static uint32_t step_of(const Synod__Definition__Table *t)
+static bool is_shared(const Synod__Definition__Table *t, uint32_t step)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
 		for (size_t j = 0; j < i; j++)
-			if (t->sides[i]->connection_id % FEW ==
-			    t->sides[j]->connection_id % FEW)
-				return MANY;
-	return FEW;
+			if (t->sides[i]->connection_id % step ==
+			    t->sides[j]->connection_id % step)
+				return true;
+	return false;
+}
+
+static bool has_sites(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->is_site)
+			return true;
+	return false;
+}
+
+/* Few ranges in turn last longer; ids that would share one need more. Sites
+ * have all from the start: one that comes must not move the others. */
+static uint32_t step_of(const Synod__Definition__Table *t)
+{
+	if (has_sites(t))
+		return ALL;
+	if (!is_shared(t, FEW))
+		return FEW;
+	return is_shared(t, MANY) ? ALL : MANY;
 }
 
 bool numbers_of(const struct connector_table *t, uint64_t max,
@@ -50,6 +72,7 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 	if (i == sizeof sizes / sizeof sizes[0])
 		return false;
 	*out = sizes[i];
+	out->has_sites = has_sites(t->table);
 	out->step = step_of(t->table);
 	out->first = t->side->connection_id % out->step;
 	if (out->first == 0) /* what was before is nobody's */
@@ -60,8 +83,10 @@ bool numbers_of(const struct connector_table *t, uint64_t max,
 uint64_t numbers_range(const struct numbers *n, uint32_t i)
 {
 	uint64_t at = (uint64_t)n->first + (uint64_t)i * n->step;
+	/* Keys of 64 bits have room for more, and so many sides need it. */
+	uint64_t n_ranges = n->step > MANY ? n->top / n->block : RANGES;
 
-	return at < RANGES ? at * n->block : 0;
+	return at < n_ranges ? at * n->block : 0;
 }
 
 bool numbers_is_own(const struct numbers *n, uint64_t next)
@@ -73,20 +98,53 @@ bool numbers_is_own(const struct numbers *n, uint64_t next)
 	       next % n->block < n->block - n->block / ROOM;
 }
 
-uint64_t numbers_high(const struct numbers *n)
-{
-	return n->top + n->first % n->step * n->block + 1;
-}
-
 /* What is never passed over: it is for the application alone. */
 static uint64_t kept(const struct numbers *n)
 {
 	return n->max - (n->max - n->top) / KEPT;
 }
 
+static bool has_grid(const struct numbers *n)
+{
+	return n->has_sites && n->max > INT32_MAX;
+}
+
+/* Of its first range of this size, from that one on; 0: there is none. */
+static uint64_t own_from(const struct numbers *n, uint64_t range, uint64_t size)
+{
+	while (range % n->step != n->first % n->step)
+		range++;
+	return range * size < kept(n) ? range * size + 1 : 0;
+}
+
+uint64_t numbers_high(const struct numbers *n)
+{
+	uint64_t block = n->block;
+
+	if (has_grid(n))
+		return own_from(n, n->top / GRID, GRID);
+	/* Half of what is up there stays for passing over. */
+	if (n->step > MANY && n->step * block > (kept(n) - n->top) / 2)
+		block = (kept(n) - n->top) / 2 / n->step;
+	return n->top + n->first % n->step * block + 1;
+}
+
 bool numbers_is_high(const struct numbers *n, uint64_t next)
 {
 	return next >= n->top && next < kept(n);
+}
+
+/* Half of a range is for the time in which nobody can look. */
+uint64_t numbers_renew(const struct numbers *n, uint64_t next)
+{
+	if (!n->has_sites)
+		return 0;
+	if (next < n->top)
+		return numbers_high(n);
+	if (!has_grid(n) || (next / GRID % n->step == n->first % n->step &&
+			     next % GRID < GRID / 2))
+		return 0;
+	return own_from(n, next / GRID + 1, GRID);
 }
 
 /* Ranges of their own again, small ones: each time that two sides hear of each
@@ -100,13 +158,12 @@ uint64_t numbers_above(const struct numbers *n, uint64_t number, size_t n_rows)
 		return 0;
 	if (number < n->top)
 		return numbers_high(n);
+	if (has_grid(n))
+		size = GRID;
 	while (size < SMALL_MAX && size < n_rows)
 		size *= 10;
 	/* Not the next one: who is at the end of its own goes on into it. */
-	uint64_t range = number / size + 2;
-	while (range % n->step != n->first % n->step)
-		range++;
-	return range * size < kept(n) ? range * size + 1 : 0;
+	return own_from(n, number / size + 2, size);
 }
 
 uint64_t numbers_in(const struct apply_row *row)

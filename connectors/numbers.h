@@ -11,6 +11,10 @@
  *               the others; before that an apply task has the target pass over
  *               the numbers that its makers may be at (numbers_above)
  *
+ * Sites do not hear of all rows of the others, so there a side has to keep to
+ * its own by itself: with keys of 64 bits all above the top is a grid of equal
+ * ranges, dealt out in turn (numbers_renew).
+ *
  * The same on all sides, whoever joins or leaves. Pure; any thread. */
 #ifndef CONNECTORS_NUMBERS_H
 #define CONNECTORS_NUMBERS_H
@@ -22,6 +26,7 @@ struct numbers {
 	uint64_t block, top;
 	/* Of the ranges, each step-th one, from this one on. */
 	uint32_t first, step;
+	bool has_sites;
 };
 
 /* max: the largest number that the key's column takes. False: too few to part.
@@ -36,6 +41,9 @@ bool numbers_is_own(const struct numbers *n, uint64_t next);
  * that it gives so good? */
 uint64_t numbers_high(const struct numbers *n);
 bool numbers_is_high(const struct numbers *n, uint64_t next);
+/* Of a table with sites: where such a server goes on instead of at next, which
+ * is not its own or has little room behind it. 0: it stays there. */
+uint64_t numbers_renew(const struct numbers *n, uint64_t next);
 /* A row with this number comes from another side, one of n_rows, to a target
  * that would go on behind it: where it goes on instead. 0: there, for what all
  * had before is nobody's, and where too few numbers are left none is passed

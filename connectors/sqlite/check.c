@@ -196,7 +196,9 @@ static int check_numbers(struct checking *x, const struct connector_table *ct,
 		return 0;
 	}
 	int rc = sqlite_numbers_look(x->db, &own, t->name, &repair, e);
-	if (rc > 0) {
+	if (repair.text && own.has_sites) {
+		sqlite_sql_free(&repair); /* its apply task does that */
+	} else if (rc > 0) {
 		connector_find(x->out, false, t->name,
 			       repair.text ? finish(x, &repair) : NULL,
 			       NUMBERS_TEXT);

@@ -114,15 +114,37 @@ int sqlite_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 	return rc;
 }
 
+/* Nobody runs a script on each of a hundred files. */
+static int renew(struct apply_handle *h, const struct applied *t, struct err *e)
+{
+	struct sql sql = {0};
+	int64_t last = 0;
+	int rc = last_of(h->db, t->name, &last, e);
+	uint64_t next = rc ? 0 : numbers_renew(&t->numbers, (uint64_t)last + 1);
+
+	if (next == 0)
+		return rc;
+	move_on(&sql, t->name, next - 1);
+	rc = sqlite_db_exec(h->db, sql.text, e);
+	sqlite_sql_free(&sql);
+	return rc;
+}
+
+static int look_at(struct apply_handle *h, const struct applied *t,
+		   struct err *e)
+{
+	int rc = t->numbers.has_sites ? renew(h, t, e) : 0;
+
+	return rc ? rc
+		  : sqlite_numbers_look(h->db, &t->numbers, t->name, NULL, e);
+}
+
 static int look_at_all(struct apply_handle *h, struct err *e)
 {
 	h->n_misnumbered = 0;
 	for (size_t i = 0; i < h->n_tables; i++) {
 		const struct applied *t = &h->tables[i];
-		int rc = t->gives_numbers
-				 ? sqlite_numbers_look(h->db, &t->numbers,
-						       t->name, NULL, e)
-				 : 0;
+		int rc = t->gives_numbers ? look_at(h, t, e) : 0;
 		if (rc < 0)
 			return rc;
 		if (rc > 0 && h->n_misnumbered++ == 0)

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "proto/limits.h"
+
 enum { SIDES = 3 };
 
 struct made {
@@ -122,9 +124,81 @@ static void test_numbers_pass_over_those_of_others(void **state)
 	assert_false(numbers_is_high(&a, a.max - 10));
 }
 
+/* Of a hub with id 1 and sites up to this id. */
+static struct numbers of_site(uint32_t id, uint32_t last, uint64_t max)
+{
+	Synod__Definition__Field field = SYNOD__DEFINITION__FIELD__INIT;
+	Synod__Definition__Table table = SYNOD__DEFINITION__TABLE__INIT;
+	Synod__Definition__Side sides[LIMIT_CONNECTIONS];
+	Synod__Definition__Side *list[LIMIT_CONNECTIONS];
+	Synod__Definition__Field *fields[] = {&field};
+	struct numbers out;
+
+	field.is_long = max == INT64_MAX;
+	for (uint32_t i = 0; i < last; i++) {
+		synod__definition__side__init(&sides[i]);
+		sides[i].connection_id = i + 1;
+		sides[i].is_site = i > 0;
+		list[i] = &sides[i];
+	}
+	table.fields = fields;
+	table.n_fields = 1;
+	table.sides = list;
+	table.n_sides = last;
+	const struct connector_table t = {.table = &table,
+					  .side = &sides[id - 1]};
+	assert_true(numbers_of(&t, max, &out));
+	return out;
+}
+
+static void test_each_site_has_numbers_whoever_comes(void **state)
+{
+	static const uint64_t sizes[] = {INT32_MAX, INT64_MAX};
+
+	for (size_t s = 0; s < 2; s++) {
+		for (uint32_t id = 2; id <= LIMIT_CONNECTIONS; id++) {
+			struct numbers first = of_site(id, id, sizes[s]);
+			struct numbers n =
+				of_site(id, LIMIT_CONNECTIONS, sizes[s]);
+			uint64_t high = numbers_high(&n);
+
+			assert_int_equal(high, numbers_high(&first));
+			assert_true(numbers_is_high(&n, high));
+			assert_int_equal(numbers_renew(&n, 1), high);
+			assert_int_equal(numbers_renew(&n, high), 0);
+			for (uint32_t other = 1; other < id; other++) {
+				n.first = other;
+				uint64_t at = numbers_high(&n);
+				assert_true((at > high ? at - high
+						       : high - at) >= 1000000);
+			}
+			n.first = id;
+			assert_true(numbers_above(&n, high, 1) > high);
+			assert_int_equal(numbers_range(&n, 0),
+					 s == 1 || id < 100 ? id * n.block : 0);
+		}
+	}
+}
+
+/* It does not hear of the rows of who has the next range. */
+static void test_a_site_keeps_to_its_own_ranges(void **state)
+{
+	const struct numbers a = of_site(3, 9, INT64_MAX);
+	const struct numbers b = of_site(7, 9, INT64_MAX);
+	uint64_t passed = numbers_above(&a, numbers_high(&b) + 5, 1);
+
+	assert_true(passed > numbers_high(&b));
+	assert_int_equal(numbers_renew(&a, passed), 0);
+	assert_true(numbers_renew(&b, passed) > passed);
+	assert_int_equal(numbers_renew(&a, passed + 600000),
+			 passed + 128000000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_site_keeps_to_its_own_ranges),
+		cmocka_unit_test(test_each_site_has_numbers_whoever_comes),
 		cmocka_unit_test(test_numbers_of_two_sides_never_meet),
 		cmocka_unit_test(test_numbers_fit_the_narrowest_side),
 		cmocka_unit_test(test_numbers_of_before_are_nobodys),
