@@ -33,6 +33,7 @@ synod_room(synod_core
     ledger_letter.c
     ledger_lost.c
     ledger_memory.c
+    ledger_parting.c
     ledger_merge.c
     ledger_refuge.c ledger_replay.c
     ledger_resolve.c

@@ -52,6 +52,7 @@ void control_reload(struct control_turn *t)
 	c->n_old_tables = catalog_old_tables(c->catalog);
 	struct ledger_world world = control_world(t);
 	ledger_follow(&c->ledger, &world);
+	ledger_part(&c->ledger, &world, before);
 	ledger_elder_follow(&world, before);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);

@@ -28,9 +28,9 @@ int definition_check(const struct catalog *before,
 /* May t take the place of the table `was` under its id? NULL: yes; else why
  * not. Fields stay what they are, get another name or retire, and new ones come
  * behind them and may be NULL, so that a change that knows fewer of them still
- * means the same. Columns may have other names. Sides may come; each keeps
- * table (whatever it is called), direction and conditions, and its load may
- * rise. */
+ * means the same. Columns may have other names. Sides may come, and sites go;
+ * each keeps table (whatever it is called), direction and conditions, and its
+ * load may rise. */
 const char *definition_grow_refused(const Synod__Definition__Table *was,
 				    const Synod__Definition__Table *t);
 

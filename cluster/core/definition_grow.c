@@ -88,7 +88,7 @@ static const char *check_side(const Synod__Definition__Side *was,
 	return NULL;
 }
 
-/* What is under way to a side would be waited for for ever if it went. */
+/* A site alone may go: the ledger stops waiting for it (ledger_part). */
 static const char *check_sides(const Synod__Definition__Table *was,
 			       const Synod__Definition__Table *t)
 {
@@ -96,8 +96,10 @@ static const char *check_sides(const Synod__Definition__Table *was,
 		const Synod__Definition__Side *old = was->sides[i];
 		const Synod__Definition__Side *s =
 			find_side(t, old->connection_id);
-		const char *why = s ? check_side(old, s) : "a side is gone";
 
+		if (!s && old->is_site)
+			continue;
+		const char *why = s ? check_side(old, s) : "a side is gone";
 		if (why)
 			return why;
 	}

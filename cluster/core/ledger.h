@@ -128,6 +128,9 @@ void ledger_tidy(struct ledger *l, const struct ledger_world *w);
 bool ledger_is_behind(const struct ledger *l);
 /* Connections or tables are gone: so is what was kept of them. */
 void ledger_follow(struct ledger *l, const struct ledger_world *w);
+/* Behind it: rows no longer wait for sites that have left their tables. */
+void ledger_part(struct ledger *l, const struct ledger_world *w,
+		 const struct catalog *before);
 /* Empty: no exceptions. Valid until the next entry. */
 struct bytes ledger_outcome(struct ledger *l);
 /* Outcomes up to index are needed no more: every target is beyond. A few a
