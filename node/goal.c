@@ -48,31 +48,111 @@ static void add_loads(struct digest *d, const struct view *view,
 	}
 }
 
-uint64_t goal_concern(const struct view *view, uint32_t task_id)
+/* What all sites of a table have in common. */
+static void add_common(struct digest *d, const Synod__Definition__Table *t)
+{
+	Synod__Definition__Table bare = *t;
+
+	bare.n_sides = 0;
+	add_message(d, &bare.base);
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side side = *t->sides[i];
+		side.load = 0;
+		if (!side.is_site)
+			add_message(d, &side.base);
+	}
+}
+
+/* Of a sync, made once for all of its tasks. */
+struct summary {
+	bool is_made;
+	uint64_t whole, common;
+};
+
+static struct summary summarize(const Synod__Definition__Sync *sync)
+{
+	struct summary out = {.is_made = true};
+	Synod__Definition__Sync bare = *sync;
+	struct digest *d = digest_new();
+
+	bare.n_tables = bare.n_connection_ids = 0;
+	add_message(d, &bare.base);
+	for (size_t i = 0; sync->has_sites && i < sync->n_tables; i++)
+		add_common(d, sync->tables[i]);
+	out.common = digest_value(d);
+	digest_free(d);
+	d = digest_new();
+	add_message(d, &sync->base);
+	out.whole = digest_value(d);
+	digest_free(d);
+	return out;
+}
+
+static void add_own(struct digest *d, const Synod__Definition__Sync *sync,
+		    uint32_t connection_id)
+{
+	for (size_t i = 0; i < sync->n_tables; i++) {
+		const Synod__Definition__Table *t = sync->tables[i];
+		for (size_t j = 0; j < t->n_sides; j++)
+			if (t->sides[j]->connection_id == connection_id)
+				add_message(d, &t->sides[j]->base);
+	}
+}
+
+static struct summary *summaries_new(const struct view *view)
+{
+	const Synod__Definition__Definition *all =
+		catalog_definition(view->catalog);
+
+	return mem_zero(all ? all->n_syncs + 1 : 1, sizeof(struct summary));
+}
+
+static struct goal goal_of(const struct view *view, uint32_t task_id,
+			   struct summary *summaries)
 {
 	const Synod__Definition__Definition *all =
 		catalog_definition(view->catalog);
 	uint32_t connection_id = task_connection(task_id);
 	const Synod__Definition__Connection *connection =
 		catalog_connection(view->catalog, connection_id);
+	bool is_site = connection && connection->list[0];
+	struct goal goal = {.task_id = task_id};
 	struct digest *d = digest_new();
 
 	if (connection)
 		add_message(d, &connection->base);
 	for (size_t i = 0; all && i < all->n_syncs; i++) {
 		const Synod__Definition__Sync *sync = all->syncs[i];
+		struct summary *s = &summaries[i];
 		if (task_kind(task_id) == TASK_APPLY
 			    ? sync->id != task_sync(task_id)
 			    : !takes_part(sync, connection_id))
 			continue;
-		add_message(d, &sync->base);
+		if (!s->is_made)
+			*s = summarize(sync);
+		goal.company ^= s->whole;
+		if (is_site && sync->has_sites) {
+			digest_add(d, &s->common, sizeof s->common);
+			add_own(d, sync, connection_id);
+		} else {
+			digest_add(d, &s->whole, sizeof s->whole);
+		}
 		add_pauses(d, view, sync->id);
 		if (task_kind(task_id) == TASK_CAPTURE)
 			add_loads(d, view, sync);
 	}
-	uint64_t value = digest_value(d);
+	goal.concern = digest_value(d);
 	digest_free(d);
-	return value;
+	return goal;
+}
+
+uint64_t goal_concern(const struct view *view, uint32_t task_id)
+{
+	struct summary *summaries = summaries_new(view);
+	struct goal goal = goal_of(view, task_id, summaries);
+
+	free(summaries);
+	return goal.concern;
 }
 
 static bool shall_run(const struct view *view, const struct task *t)
@@ -89,18 +169,17 @@ static bool shall_run(const struct view *view, const struct task *t)
 
 size_t goal_list(const struct view *view, uint64_t node_id, struct goal *out)
 {
+	struct summary *summaries = summaries_new(view);
 	size_t n = 0;
 
 	for (size_t i = 0; i < view->tasks.n; i++) {
 		const struct task *t = &view->tasks.list[i];
 		if (t->node_id != node_id || !shall_run(view, t))
 			continue;
-		out[n++] = (struct goal){
-			.task_id = t->id,
-			.epoch = t->epoch,
-			.concern = goal_concern(view, t->id),
-		};
+		out[n] = goal_of(view, t->id, summaries);
+		out[n++].epoch = t->epoch;
 	}
+	free(summaries);
 	return n;
 }
 

@@ -13,6 +13,10 @@ struct goal {
 	 * to do with, their tables, which of them are paused. Another one: it
 	 * is started anew. */
 	uint64_t concern;
+	/* A site's concern leaves out the other sites, and how often the other
+	 * sides were loaded; this has them, too. Another one: it goes on for as
+	 * long as it has nothing to ask of them. */
+	uint64_t company;
 };
 
 /* The tasks of a node that shall run, by id: its own by the view, without the
@@ -36,7 +40,7 @@ enum goal_state {
 /* One that was started. */
 struct goal_running {
 	enum goal_state state;
-	uint64_t epoch, concern;
+	uint64_t epoch, concern, company;
 	bool was_told; /* to stop: else it ended by itself, fenced */
 	int64_t told_us, ended_us;
 };

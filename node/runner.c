@@ -225,7 +225,8 @@ static void start_task(struct node *n, const struct view *before,
 	t->id = goal->task_id;
 	t->is = (struct goal_running){.state = GOAL_RUNNING,
 				      .epoch = goal->epoch,
-				      .concern = goal->concern};
+				      .concern = goal->concern,
+				      .company = goal->company};
 	t->is_takeover = is_takeover(n, before, goal);
 	t->view = view_ref(r->view);
 	t->good = view_catalog_ref(r->view->shared);
@@ -272,13 +273,15 @@ static void stop_task(struct runner_task *t, int64_t now_us)
 }
 
 /* A newer catalog of which nothing concerns the task: it may read on. */
-static void renew_good(struct runner *r, struct runner_task *t)
+static void renew_good(struct runner *r, struct runner_task *t,
+		       const struct goal *wanted)
 {
 	if (t->good == r->view->shared)
 		return;
 	pthread_mutex_lock(&t->lock);
 	struct view_catalog *old = t->good;
 	t->good = view_catalog_ref(r->view->shared);
+	t->is_outdated |= wanted->company != t->is.company;
 	pthread_mutex_unlock(&t->lock);
 	view_catalog_unref(old);
 	runner_task_wake(t);
@@ -292,8 +295,8 @@ static bool judge(struct node *n, struct runner_task **at,
 
 	switch (goal_judge(&t->is, t->is_abandoned ? NULL : wanted, now_us)) {
 	case GOAL_KEEP:
-		if (t->is.state == GOAL_RUNNING)
-			renew_good(&n->runner, t);
+		if (wanted && t->is.state == GOAL_RUNNING)
+			renew_good(&n->runner, t, wanted);
 		return true;
 	case GOAL_STOP:
 		stop_task(t, now_us);
@@ -332,29 +335,47 @@ static size_t stop_others(struct node *n, const struct goal *goals,
 	return stopping;
 }
 
+static void forget_goals(struct runner *r)
+{
+	free(r->goals);
+	r->goals = NULL;
+}
+
+static void list_goals(struct node *n)
+{
+	struct runner *r = &n->runner;
+
+	if (r->goals && r->goals_level == n->members.level)
+		return;
+	forget_goals(r);
+	r->goals = mem_zero(r->view->tasks.n + 1, sizeof(*r->goals));
+	r->n_goals = goal_list(r->view, n->config.id, r->goals);
+	r->goals_level = n->members.level;
+	/* What a task may say, and what it may leave as it is, is decided when
+	 * it starts: at a higher level it starts anew. */
+	for (size_t i = 0; i < r->n_goals; i++)
+		r->goals[i].concern ^= (uint64_t)r->goals_level << 56;
+}
+
 static size_t converge(struct node *n, const struct view *before,
 		       int64_t now_us)
 {
 	struct runner *r = &n->runner;
-	struct goal *goals = NULL;
 	size_t n_goals = 0;
 
+	if (before != r->view)
+		forget_goals(r);
 	if (may_run(n, now_us)) {
-		goals = mem_zero(r->view->tasks.n + 1, sizeof(*goals));
-		n_goals = goal_list(r->view, n->config.id, goals);
-		/* What a task may say, and what it may leave as it is, is
-		 * decided when it starts: at a higher level it starts anew. */
-		for (size_t i = 0; i < n_goals; i++)
-			goals[i].concern ^= (uint64_t)n->members.level << 56;
+		list_goals(n);
+		n_goals = r->n_goals;
 		if (!r->cluster[0])
 			hex_of(n, r->cluster);
 	}
-	size_t stopping = stop_others(n, goals, n_goals, now_us);
+	size_t stopping = stop_others(n, r->goals, n_goals, now_us);
 	for (size_t i = 0; i < n_goals; i++) {
-		if (!find_by_id(r, goals[i].task_id))
-			start_task(n, before, &goals[i]);
+		if (!find_by_id(r, r->goals[i].task_id))
+			start_task(n, before, &r->goals[i]);
 	}
-	free(goals);
 	return stopping;
 }
 
@@ -413,6 +434,8 @@ static void take_ended(struct node *n, struct runner_ended *note)
 	if (!t)
 		return;
 	t->is.state = GOAL_ENDED;
+	/* It was not fenced: no need to wait for who has taken over. */
+	t->is.was_told |= t->is_outdated && t->state != TASK_ENDED;
 	t->is.ended_us = node_now_us(n);
 	log_event(LOG_INFO, "task_ended", "task=%s epoch=%llu", t->name,
 		  (unsigned long long)t->is.epoch);
@@ -490,6 +513,7 @@ void runner_close(struct node *n)
 	if (!r->is_open)
 		return;
 	runner_propose_close(r);
+	forget_goals(r);
 	view_unref(r->view);
 	pthread_rwlock_destroy(&r->stores);
 	pthread_mutex_destroy(&r->lock);

@@ -32,6 +32,10 @@ struct runner_proposal;
 
 struct runner {
 	struct view *view; /* as of the last look; NULL before the first */
+	/* What shall run by it, at this level; NULL: not worked out yet. */
+	struct goal *goals;
+	size_t n_goals;
+	uint32_t goals_level;
 	struct secrets secrets;
 	struct connector_secrets secrets_port;
 	char cluster[33]; /* hex */

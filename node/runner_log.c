@@ -97,6 +97,9 @@ static bool is_of_our_sync(const struct runner_task *t, uint32_t source_id)
 
 	if (source_id == task_connection(t->id))
 		return false;
+	/* Of a site that came behind our catalog, or has gone before it. */
+	if (sync && sync->is_two_way && sync->has_sites)
+		return true;
 	for (size_t i = 0; sync && i < sync->n_connection_ids; i++) {
 		if (sync->connection_ids[i] == source_id)
 			return true;

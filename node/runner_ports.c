@@ -394,6 +394,7 @@ static int port_evolve(void *ctx, uint32_t table_id, const char *column,
 
 static const struct connector *port_connector(void *ctx, const char *type)
 {
+	runner_task_asks(ctx);
 	return connectors_find(type);
 }
 
@@ -438,7 +439,7 @@ static bool port_is_heard(void *ctx, uint32_t sync_id)
 	const Synod__Definition__Sync *sync =
 		catalog_sync(t->spec.catalog, sync_id);
 	struct view *view = decided_view(&t->node->machine.decided);
-	bool is_heard = view && sync;
+	bool is_heard = !runner_task_asks(t) && view && sync;
 
 	for (size_t i = 0; is_heard && i < sync->n_connection_ids; i++) {
 		const struct task *task = tasks_find(

@@ -46,6 +46,15 @@ void runner_task_fate(struct runner_task *t, const struct task_fate *fate)
 	pthread_mutex_unlock(&t->lock);
 }
 
+bool runner_task_asks(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool is_outdated = t->is_outdated;
+	t->is_curious |= is_outdated;
+	pthread_mutex_unlock(&t->lock);
+	return is_outdated;
+}
+
 bool runner_task_is_over(struct runner_task *t)
 {
 	pthread_mutex_lock(&t->lock);
@@ -135,7 +144,10 @@ void runner_task_keep_figures(struct runner_task *t)
 static int64_t work(struct runner_task *t)
 {
 	if (t->capture) {
-		int64_t wait_us = capture_step(t->capture, RUNNER_POLL_MS);
+		bool is_site = t->spec.target.connection->list[0];
+		int64_t wait_us =
+			capture_step(t->capture, is_site ? RUNNER_SITE_POLL_MS
+							 : RUNNER_POLL_MS);
 		runner_task_keep_figures(t);
 		return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
 	}
@@ -172,11 +184,24 @@ static int take_place(struct runner_task *t, int64_t *until_us)
 	return -1;
 }
 
+/* Rows flow without a thought of other sites. Whatever else a task does (it
+ * opens, heals, waits for somebody) it does by the catalog in force. */
+static bool must_begin_anew(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool must = t->is_outdated &&
+		    (t->is_curious || t->code || state_of(t) != TASK_RUNNING);
+	pthread_mutex_unlock(&t->lock);
+	return must;
+}
+
 /* Returns the microseconds until the next step; -1: that was the last one. */
 static int64_t step(struct runner_task *t)
 {
 	int64_t until_us;
 
+	if (must_begin_anew(t))
+		return -1;
 	if (state_of(t) == TASK_RUNNING)
 		return work(t);
 	int place = take_place(t, &until_us);

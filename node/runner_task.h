@@ -14,6 +14,8 @@ enum {
 	/* How long a capture may wait in its connector: what the node has for
 	 * it (fates) waits as long at the most. */
 	RUNNER_POLL_MS = 200,
+	/* Of a site: there may be a hundred of them. */
+	RUNNER_SITE_POLL_MS = 1000,
 	RUNNER_LAGS = 256
 };
 
@@ -88,6 +90,9 @@ struct runner_task {
 	/* The newest catalog that is as good as ours for this task: how far it
 	 * may read is known by it. */
 	struct view_catalog *good;
+	/* Other sites have come or gone since spec.catalog (goal.company); and
+	 * it has asked about other connections since. Then it starts anew. */
+	bool is_outdated, is_curious;
 	/* What it said last, and whether the cluster knows. */
 	enum task_state state;
 	int code;
@@ -126,6 +131,9 @@ void runner_task_stop(struct runner_task *t);
 void runner_task_keep_figures(struct runner_task *t);
 /* Something for it: decided entries, or a fate. Any thread. */
 void runner_task_wake(struct runner_task *t);
+/* It asks about other connections. True: it is outdated, and has not to rely on
+ * what it knows of them. Any thread. */
+bool runner_task_asks(struct runner_task *t);
 /* Takes the fate. */
 void runner_task_fate(struct runner_task *t, const struct task_fate *fate);
 /* Its thread has left everything but the struct. Any thread. */
