@@ -21,6 +21,7 @@ synod_room(synod_define
   SOURCES
     define_all.c
     define_single.c
+    define_lists.c define_sites.c define_sites_compile.c define_sites_plan.c
     define_alone.c
     define_apart.c
     define_ask.c

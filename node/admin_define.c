@@ -162,9 +162,9 @@ static void run_plan(struct job *job)
 	env.inventories = &inventories;
 	env.level = j->level;
 	config_problems_init(&j->problems);
-	struct define_text *d =
-		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
-			    j->wanted->file, connectors_find, &j->problems);
+	struct define_text *d = define_read_for(
+		j->current, (struct bytes){(const uint8_t *)text, strlen(text)},
+		j->wanted->file, connectors_find, &j->problems);
 	if (d)
 		j->code = define_plan(d, &env, &j->plan, &j->problems, &j->e);
 	if (d && j->code == 0)
@@ -207,6 +207,8 @@ static void fill_change(const struct define_change *from, char mark[2],
 	if (!is_told(from))
 		out->shape = command_text(from->shape ? from->shape : "");
 	out->marks = from->marks;
+	out->likewise = command_text(from->likewise ? from->likewise : "");
+	out->is_repeated = from->is_repeated;
 }
 
 static void fill_problems(struct plan_job *j,

@@ -61,10 +61,27 @@ keep(struct config_problems *p, const char *fmt, va_list args)
 	return arena_strdup(&p->arena, text);
 }
 
+static bool fold(struct config_problems *p, struct config_place place,
+		 enum problem_code code)
+{
+	for (size_t i = 0; p->folds && place.line > 0 && i < p->n; i++) {
+		struct config_problem *first = &p->items[i];
+		if (first->code != code || first->place.line != place.line ||
+		    first->place.column != place.column)
+			continue;
+		first->n_alike++;
+		return true;
+	}
+	return false;
+}
+
 void config_problem_add(struct config_problems *p, struct config_place place,
 			enum problem_code code, const char *fmt, ...)
 {
 	CHECK(code < PROBLEM__N);
+	p->was_folded = fold(p, place, code);
+	if (p->was_folded)
+		return;
 	if (config_problems_full(p)) {
 		p->n_hidden++;
 		return;
@@ -82,7 +99,7 @@ void config_problem_add(struct config_problems *p, struct config_place place,
 void config_problem_note(struct config_problems *p, const char *fmt, ...)
 {
 	CHECK(p->n > 0);
-	if (p->n_hidden > 0)
+	if (p->n_hidden > 0 || p->was_folded)
 		return; /* the problem it belongs to was not kept */
 	va_list args;
 	va_start(args, fmt);
@@ -212,6 +229,9 @@ static void print_one(const struct config_problems *p,
 		print_source(p, problem->place, out);
 	if (problem->note)
 		fprintf(out, "      = %s\n", problem->note);
+	if (problem->n_alike > 0)
+		fprintf(out, "      = and %zu more like it, at this place\n",
+			problem->n_alike);
 	if (problem->place.line > 0 &&
 	    has_no_break_space(p, problem->place.line))
 		fputs("      = this line has a no-break space (U+00A0): type a "

@@ -73,6 +73,7 @@ struct config_problem {
 	enum problem_code code;
 	const char *text;
 	const char *note; /* NULL: none */
+	size_t n_alike;   /* that it stands for, beside itself */
 };
 
 struct config_problems {
@@ -81,6 +82,9 @@ struct config_problems {
 	struct config_problem *items; /* in the order they were found */
 	size_t n;                     /* kept in items */
 	size_t n_hidden;              /* found beyond the limit */
+	/* A place stands for many: of one kind of problem the first is kept. */
+	bool folds;
+	bool was_folded; /* the last one */
 	struct arena arena;
 };
 

@@ -2,7 +2,8 @@
  * steps, each of which says all that is wrong at once:
  *
  *   read     the text, by the schema table; offline
- *            (define_schema.c, define_text.c, define_check.c, define_where.c)
+ *            (define_schema.c, define_text.c, define_check.c, define_where.c;
+ *            first of all, lists of sites are written out: define_sites.c)
  *   compile  against the databases: tables, fields, types, ids
  *            (define_compile.c, define_table.c, define_table_fields.c)
  *   compare  with the definition in force: the plan, its classes and its hash
@@ -29,6 +30,12 @@ struct define_text; /* a definition as read: names, no ids */
 struct define_text *define_read(struct bytes text, const char *file,
 				define_connector find,
 				struct config_problems *problems);
+/* The same where the definition in force is known (NULL: there is none): a text
+ * without connections means its sites, too. define_read has to guess them. */
+struct define_text *
+define_read_for(const Synod__Definition__Definition *current, struct bytes text,
+		const char *file, define_connector find,
+		struct config_problems *problems);
 void define_text_free(struct define_text *d); /* NULL is allowed */
 
 /* How much there is of each. */
@@ -75,6 +82,10 @@ struct define_change {
 	 * can be told as one. NULL: there are no others. */
 	const char *table, *shape;
 	unsigned marks; /* of the repair: enum finding_mark */
+	/* The same is said of other sites: which ones, or NULL; of those: it
+	 * was said already. */
+	const char *likewise;
+	bool is_repeated;
 };
 
 /* A table that a pattern means, and that not all sides have: what `apply` could

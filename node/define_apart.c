@@ -42,13 +42,25 @@ struct sample {
 
 /* -- which tables ---------------------------------------------------------- */
 
+static bool has_sides_of(const Synod__Definition__Table *was,
+			 const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < was->n_sides; j++)
+			n += was->sides[j]->connection_id ==
+			     t->sides[i]->connection_id;
+	return n == t->n_sides;
+}
+
 /* Also one that gets a side. */
 static bool is_in_force(const Synod__Definition__Sync *old,
 			const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (old->tables[i]->id == t->id)
-			return old->tables[i]->n_sides >= t->n_sides;
+			return has_sides_of(old->tables[i], t);
 	return false;
 }
 
@@ -284,7 +296,7 @@ static int look(struct compile *c, const struct compile_meeting *m,
 	for (size_t i = 0; i < c->out->n_connections && !rc; i++) {
 		struct compile_connection *k = &c->connections[i];
 		size_t n_both, n_before = s->n;
-		if (!compile_table_of(k, m->table->id))
+		if (k->stand_in || !compile_table_of(k, m->table->id))
 			continue;
 		memset(s->there, 0, sizeof s->there);
 		rc = read_side(c, k, m->table, s);

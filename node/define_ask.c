@@ -8,6 +8,8 @@
 struct connector_target compile_target(const struct compile *c,
 				       const struct compile_connection *k)
 {
+	if (k->stand_in)
+		k = k->stand_in;
 	return (struct connector_target){.connection = k->definition,
 					 .cluster = c->env->cluster,
 					 .secrets = c->env->secrets,
@@ -76,10 +78,15 @@ void compile_test(struct compile *c)
 				"this node has no connector of type %s",
 				k->definition->type);
 			compile_down(c, k, &e);
-		} else if (reach(c, k, &e)) {
+		} else if (reach(c, k, &e) == 0) {
+			continue;
+		} else if (compile_may_be_away(c, k, e.code)) {
+			k->away = arena_copy(c->arena, &e, sizeof e);
+		} else {
 			compile_down(c, k, &e);
 		}
 	}
+	compile_stand_in(c);
 }
 
 int compile_describe(struct compile *c, const struct compile_connection *k,
@@ -164,7 +171,7 @@ static void check_all(struct compile *c, struct connector_findings *found)
 		struct compile_connection *k = &c->connections[i];
 		struct err e = {0};
 		found[i] = (struct connector_findings){.arena = c->arena};
-		if (k->n_tables == 0 || k->is_down ||
+		if (k->n_tables == 0 || k->is_down || k->stand_in ||
 		    !check(c, k, &found[i], &e))
 			continue;
 		compile_down(c, k, &e);

@@ -45,6 +45,17 @@ bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
 			const Synod__Definition__Table *b);
 void compare_scripts(struct compare *k);
 
+/* -- define_sites_plan.c --------------------------------------------------- */
+/* What the connection at that place of the sync is called: all sites of a list
+ * are that list, and NULL behind the first. */
+const char *compare_member(const Synod__Definition__Definition *d,
+			   const Synod__Definition__Sync *s, size_t at);
+/* "+ 2 sites, - 1 site" */
+void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
+		       const Synod__Definition__Table *t);
+/* Of a plan that is whole: define_change.likewise. */
+void compare_fold_sites(const struct compile *c);
+
 /* -- define_plan_table.c --------------------------------------------------- */
 /* Of a sync that was there before. */
 void compare_tables(struct compare *k, const Synod__Definition__Sync *was,

@@ -1,5 +1,6 @@
 #include "node/define_compile.h"
 #include "node/define_before.h"
+#include "node/define_compare.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,7 +90,8 @@ static void add_connection(struct compile *c,
 }
 
 static void take_connection(struct compile *c,
-			    const struct define_connection *k)
+			    const struct define_connection *k,
+			    const struct define_list *list)
 {
 	Synod__Definition__Connection *out = arena_alloc(c->arena, sizeof *out);
 	const Synod__Definition__Connection *old =
@@ -98,7 +100,12 @@ static void take_connection(struct compile *c,
 	out->name = text(k->name);
 	out->type = text(k->type);
 	take_options(c, k, out);
-	out->id = old && strcmp(old->type, k->type) == 0 ? old->id : free_id(c);
+	if (list)
+		out->list = text(list->name);
+	if (old && strcmp(old->type, k->type) == 0)
+		out->id = old->id;
+	else
+		out->id = list ? compile_site_id(c) : free_id(c);
 	if (out->id == 0) {
 		config_problem_add(c->problems, k->key->place, PROBLEM_LIMIT,
 				   "no place for connection '%.64s': at most "
@@ -117,12 +124,19 @@ static void take_connections(struct compile *c)
 	c->out->connections =
 		arena_alloc(c->arena, n * sizeof(c->out->connections[0]));
 	c->connections = arena_alloc(c->arena, n * sizeof(c->connections[0]));
-	for (size_t i = 0; i < d->n_connections; i++)
-		take_connection(c, &d->connections[i]);
+	/* Sites last: low ids have the better numbers to give. */
+	for (int are_sites = 0; are_sites < 2; are_sites++)
+		for (size_t i = 0; i < d->n_connections; i++) {
+			const struct define_list *list =
+				define_list_of(d, d->connections[i].name);
+			if ((list != NULL) == are_sites)
+				take_connection(c, &d->connections[i], list);
+		}
 	/* A text without connections means those in force. */
 	bool is_pruned = c->env->prune && d->connections_key;
 	for (size_t i = 0; old && i < old->n_connections && !is_pruned; i++)
-		if (!find_connection(c->out, old->connections[i]->name))
+		if (!find_connection(c->out, old->connections[i]->name) &&
+		    !compile_is_off_list(c, old->connections[i]))
 			add_connection(c, old->connections[i],
 				       (struct config_place){0});
 	if (c->out->n_connections > LIMIT_CONNECTIONS)
@@ -353,6 +367,7 @@ bool compile_take(struct compile *c, struct sync_work *w,
 	if (!t)
 		return false;
 	give_id(c, w->old, w->out, t);
+	compile_take_sites(c, w, t);
 	remember_table(c, w->text, w->out, t);
 	compile_meet(c, w, t);
 	w->out->tables[w->out->n_tables++] = t;
@@ -373,9 +388,14 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 	out->n_connection_ids = s->n_members;
 	out->connection_ids =
 		arena_alloc(c->arena, s->n_members * sizeof(uint32_t));
-	for (size_t i = 0; i < s->n_members; i++)
-		out->connection_ids[i] =
-			known_connection(c, s->members[i].text)->definition->id;
+	out->share_of = text(compile_share_of(s));
+	out->has_sites = old && old->has_sites;
+	for (size_t i = 0; i < s->n_members; i++) {
+		const Synod__Definition__Connection *k =
+			known_connection(c, s->members[i].text)->definition;
+		out->connection_ids[i] = k->id;
+		out->has_sites |= k->list[0] != '\0';
+	}
 	out->policy = compile_policy(c, &s->conflicts, NULL);
 	out->initial = make_initial(c, s);
 	out->schema = (Synod__Definition__Sync__Schema)s->schema;
@@ -425,6 +445,7 @@ static void keep_sync(struct compile *c, Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Definition *old = c->env->current;
 
+	compile_check_kept_sites(c, s);
 	for (size_t i = 0; i < s->n_tables; i++)
 		for (size_t j = 0; j < s->tables[i]->n_sides; j++) {
 			const Synod__Definition__Side *side =
@@ -479,7 +500,8 @@ static void take_syncs(struct compile *c)
 
 	c->out->syncs = arena_alloc(c->arena, n * sizeof(c->out->syncs[0]));
 	for (size_t i = 0; old && i < old->n_syncs && !c->env->prune; i++)
-		if (!is_in_text(d, old->syncs[i]->name))
+		if (!is_in_text(d, old->syncs[i]->name) &&
+		    !compile_is_spent_share(c, old->syncs[i]))
 			keep_sync(c, old->syncs[i]);
 	for (size_t i = 0; i < d->n_syncs; i++) {
 		begin_sync(c, &d->syncs[i], &work[i]);
@@ -583,6 +605,7 @@ static void prepare(struct compile *c)
 	synod__definition__definition__init(c->out);
 	c->out->next_sync_id = old ? old->next_sync_id : 1;
 	c->out->next_table_id = old ? old->next_table_id : 1;
+	c->out->last_site_id = old ? old->last_site_id : 0;
 	c->n_problems = c->problems->n;
 }
 
@@ -594,6 +617,7 @@ static bool has_problems(const struct compile *c)
 static int compile(struct compile *c, struct err *e)
 {
 	prepare(c);
+	compile_check_level(c);
 	take_connections(c);
 	mark_used(c);
 	if (has_problems(c))
@@ -602,7 +626,8 @@ static int compile(struct compile *c, struct err *e)
 	take_syncs(c);
 	compile_scripts(c);
 	compile_copies(c);
-	check_kept(c);
+	if (!has_problems(c))
+		check_kept(c);
 	if (has_problems(c))
 		return 0;
 	compile_create(c);
@@ -634,5 +659,6 @@ int define_plan(const struct define_text *d, const struct define_env *env,
 	compile_forget(&c);
 	map_free(c.uses);
 	define_order(out);
+	compare_fold_sites(&c);
 	return rc;
 }

@@ -15,6 +15,9 @@ struct compile_connection {
 	struct config_place place;
 	bool is_used; /* by a sync of the text */
 	bool is_down; /* nothing can be asked there */
+	/* Of a site that is away: why, and who answers for it. Else NULL. */
+	const struct err *away;
+	const struct compile_connection *stand_in;
 	uint64_t
 		node; /* that is asked, because this one does not reach it; 0 */
 	struct connector_table *tables;
@@ -84,6 +87,34 @@ const char *compile_single(struct compile *c, const struct define_sync *s,
 /* One more of them. False: problems say why not, or a connection is down. */
 bool compile_take(struct compile *c, struct sync_work *w,
 		  const struct define_table *text);
+
+/* -- define_sites_compile.c ------------------------------------------------ */
+/* Of a new site; 0: there is none. The numbers that a side gives to its rows go
+ * by its id, so that of one that has left is given again as late as can be. */
+uint32_t compile_site_id(struct compile *c);
+/* Of what is in force and not in the text: does it go all the same? A site
+ * whose list has it no more, and the share that it had of a sync. */
+bool compile_is_off_list(const struct compile *c,
+			 const Synod__Definition__Connection *k);
+bool compile_is_spent_share(const struct compile *c,
+			    const Synod__Definition__Sync *s);
+/* Sync.share_of. */
+const char *compile_share_of(const struct define_sync *s);
+/* Problems: a sync stays as it is while its sites change; the cluster does not
+ * know of sites. */
+void compile_check_kept_sites(struct compile *c,
+			      const Synod__Definition__Sync *s);
+void compile_check_level(struct compile *c);
+/* It was not reached, with this error: may the plan do without it? */
+bool compile_may_be_away(const struct compile *c,
+			 const struct compile_connection *k, int code);
+/* Another site of its list is asked for each that is away; without one it is
+ * down. */
+void compile_stand_in(struct compile *c);
+/* A table has got its id: what its sites keep, and what is to be said of them.
+ */
+void compile_take_sites(struct compile *c, const struct sync_work *w,
+			Synod__Definition__Table *t);
 
 /* -- define_ask.c ---------------------------------------------------------- */
 struct connector_target compile_target(const struct compile *c,

@@ -260,8 +260,11 @@ static void check_twins(struct check *c, const struct define_connection *a,
 	config_problem_add(c->problems, b->key->place, PROBLEM_CONFLICT,
 			   "'%.64s' and '%.64s' are the same database", a->name,
 			   b->name);
-	config_problem_note(c->problems, "one connection may be part of many "
-					 "syncs");
+	bool are_sites = a->key->origin && a->key->origin == b->key->origin;
+	config_problem_note(
+		c->problems,
+		are_sites ? "write $site where the sites differ"
+			  : "one connection may be part of many syncs");
 }
 
 void define_check_connections(struct define_text *d, define_connector find,

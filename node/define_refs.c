@@ -124,7 +124,7 @@ bool compile_refer(struct compile *c, size_t source,
 		const struct connector_table *child =
 			compile_table_of(k, wanted.child_id);
 		const char *replace = NULL;
-		if (i == source || k->is_down || !child ||
+		if (i == source || k->is_down || k->stand_in || !child ||
 		    !child->side->is_target)
 			continue;
 		if (!find_key(&found[i], &wanted, &there, &replace) ||

@@ -7,30 +7,62 @@
 #include "node/define_names.h"
 #include "proto/limits.h"
 
-struct define_text *define_read(struct bytes text, const char *file,
-				define_connector find,
-				struct config_problems *problems)
+/* The schema begins with an empty target. */
+static void read_settings(struct define_text *d,
+			  struct config_problems *problems)
+{
+	struct define_text kept = *d;
+
+	config_schema_read(define_fields(), &kept.tree, d, &kept.settings,
+			   problems);
+	d->tree = kept.tree;
+	d->settings = kept.settings;
+	d->lists = kept.lists;
+	d->n_lists = kept.n_lists;
+}
+
+/* current NULL: it is not known. */
+static struct define_text *
+read_text(const Synod__Definition__Definition *current, struct bytes text,
+	  const char *file, define_connector find,
+	  struct config_problems *problems)
 {
 	struct define_text *d = mem_zero(1, sizeof *d);
 	size_t before = problems->n;
 
 	config_problems_about(problems, file, text);
-	struct yaml_tree tree;
-	struct config_settings settings;
-	config_settings_init(&settings);
-	settings.is_brief = true;
-	yaml_tree_read(&tree, text, problems);
-	if (tree.root)
-		config_schema_read(define_fields(), &tree, d, &settings,
-				   problems);
-	d->tree = tree;
-	d->settings = settings;
-	if (tree.root)
+	config_settings_init(&d->settings);
+	d->settings.is_brief = true;
+	yaml_tree_read(&d->tree, text, problems);
+	if (d->tree.root) {
+		define_lists_read(d, current, problems);
+		problems->folds = d->n_lists > 0;
+		define_sites_write_out(d, problems);
+		read_settings(d, problems);
 		define_check(d, find, problems);
+	}
 	if (problems->n == before)
 		return d;
 	define_text_free(d);
 	return NULL;
+}
+
+struct define_text *define_read(struct bytes text, const char *file,
+				define_connector find,
+				struct config_problems *problems)
+{
+	return read_text(NULL, text, file, find, problems);
+}
+
+struct define_text *
+define_read_for(const Synod__Definition__Definition *current, struct bytes text,
+		const char *file, define_connector find,
+		struct config_problems *problems)
+{
+	static const Synod__Definition__Definition none =
+		SYNOD__DEFINITION__DEFINITION__INIT;
+
+	return read_text(current ? current : &none, text, file, find, problems);
 }
 
 void define_text_free(struct define_text *d)
@@ -253,7 +285,9 @@ static const struct yaml_node *relative_path(const struct define_connection *c)
 	const struct yaml_node *key =
 		o && o->name ? find_key(&c->options, o->name) : NULL;
 	const char *text = text_of(key);
-	return text && text[0] != '/' ? key->value : NULL;
+	if (!text || text[0] == '/')
+		return NULL;
+	return key->value->origin ? key->value->origin : key->value;
 }
 
 static int by_place(const void *a, const void *b)
@@ -271,7 +305,8 @@ char *define_absolute(const struct define_text *d, struct bytes text,
 	for (size_t i = 0; i < d->n_connections; i++) {
 		const struct yaml_node *node =
 			relative_path(&d->connections[i]);
-		if (node)
+		/* The sites of a list follow each other, and have one. */
+		if (node && (count == 0 || list[count - 1] != node))
 			list[count++] = node;
 	}
 	if (count > 1)

@@ -21,11 +21,23 @@ struct define_named {
 	const struct yaml_node *key;
 };
 
+/* A connection with `sites`: it stands for one of each. */
+struct define_list {
+	const char *name;
+	const char **sites;
+	const char **connections; /* of each site: NAME-SITE */
+	size_t n;
+	bool has_words; /* not all of them are numbers */
+};
+
 struct define_connection {
 	const char *name;
 	const struct yaml_node *key, *type_key;
 	const char *type;
 	struct config_others options;
+	/* For the schema alone: they are written out before it reads. */
+	struct define_name *sites;
+	size_t n_sites;
 	const struct connector *connector; /* NULL: unknown, reported */
 };
 
@@ -176,6 +188,8 @@ struct define_text {
 	struct define_connection *connections;
 	size_t n_connections;
 	const struct yaml_node *connections_key;
+	struct define_list *lists; /* without connections: those in force */
+	size_t n_lists;
 	struct define_sync *syncs;
 	size_t n_syncs;
 	struct define_script *scripts;
@@ -187,6 +201,24 @@ struct define_text {
 
 /* -- define_schema.c ------------------------------------------------------- */
 const struct config_field *define_fields(void);
+
+/* -- define_lists.c: which sites there are --------------------------------- */
+/* Into d->lists, from its tree. Where that has no connections: those in force;
+ * current NULL: what its syncs seem to take for one. */
+void define_lists_read(struct define_text *d,
+		       const Synod__Definition__Definition *current,
+		       struct config_problems *problems);
+/* NULL: there is none of that name. */
+const struct define_list *define_list_named(const struct define_text *d,
+					    const char *name);
+/* The one that has this connection; NULL: it is no site. */
+const struct define_list *define_list_of(const struct define_text *d,
+					 const char *connection);
+/* -- define_sites.c -------------------------------------------------------- */
+/* Make d's tree what it would be if each site of its lists was written out.
+ * What is made stands at the place of what it is made from. */
+void define_sites_write_out(struct define_text *d,
+			    struct config_problems *problems);
 
 /* -- define_check.c: what no single setting can show ----------------------- */
 void define_check(struct define_text *d, define_connector find,

@@ -35,14 +35,14 @@ static char *text_of(struct evolve_work *w, uint32_t revision)
 	return r.text;
 }
 
-static struct define_text *parse(const char *text)
+static struct define_text *parse(const struct evolve_work *w, const char *text)
 {
 	struct config_problems problems;
 	struct bytes bytes = {(const uint8_t *)text, strlen(text)};
 
 	config_problems_init(&problems);
-	struct define_text *d =
-		define_read(bytes, "revision", connectors_find, &problems);
+	struct define_text *d = define_read_for(w->current, bytes, "revision",
+						connectors_find, &problems);
 	config_problems_clear(&problems);
 	return d;
 }
@@ -68,7 +68,7 @@ static struct define_text *find_text(struct evolve_work *w)
 	w->text = text_of(w, w->base_revision);
 	for (uint32_t i = w->base_revision; i > oldest; i--) {
 		char *text = i == w->base_revision ? w->text : text_of(w, i);
-		struct define_text *d = text ? parse(text) : NULL;
+		struct define_text *d = text ? parse(w, text) : NULL;
 		if (text != w->text)
 			free(text);
 		if (d && define_has_sync(d, sync))

@@ -35,6 +35,8 @@ struct yaml_node {
 	struct yaml_node *next;  /* among its brothers */
 	struct yaml_node *value; /* of a key; NULL after a syntax error */
 	size_t n;                /* brothers below */
+	/* Of a copy that somebody made: as it stands in the text. Else NULL. */
+	const struct yaml_node *origin;
 };
 
 struct yaml_tree {

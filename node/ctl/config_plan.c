@@ -132,17 +132,29 @@ static bool is_alike(const Synod__Admin__DefineChange *a,
 		     const Synod__Admin__DefineChange *b)
 {
 	return strcmp(a->class_name, b->class_name) == 0 &&
-	       (is_kept(a) || (a->table[0] && b->table[0] &&
-			       strcmp(a->what, b->what) == 0)) &&
+	       (is_kept(a) ||
+		(a->table[0] && b->table[0] && strcmp(a->what, b->what) == 0 &&
+		 strcmp(a->likewise, b->likewise) == 0)) &&
 	       strcmp(finding_of(a), finding_of(b)) == 0;
+}
+
+/* Programs get an item for each table and each site. */
+static bool is_each(const struct ctl *c)
+{
+	return c->output.format == OUTPUT_JSON ||
+	       c->output.format == OUTPUT_JSONL;
 }
 
 static void put_one(struct ctl *c, const Synod__Admin__DefineChange *d,
 		    const char *text, const char *repair)
 {
-	struct cell cells[] = {cell_text(d->mark),       cell_text(d->what),
-			       cell_text(d->class_name), cell_text(text),
-			       cell_filled(repair),      cell_filled(d->table)};
+	bool is_of_all = d->likewise[0] && !is_each(c);
+	struct cell cells[] = {cell_text(d->mark),
+			       cell_text(is_of_all ? d->likewise : d->what),
+			       cell_text(d->class_name),
+			       cell_text(text),
+			       cell_filled(repair),
+			       cell_filled(d->table)};
 
 	output_row(&c->output, cells);
 }
@@ -326,7 +338,7 @@ static void put_kept(struct ctl *c, const struct group *g)
 		fprintf(out, " and %zu more", g->n - n);
 	fclose(out);
 	snprintf(what, sizeof what, "%zu others", g->n);
-	others.what = what;
+	others.what = others.likewise = what;
 	put_one(c, &others, text, "");
 	free(text);
 }
@@ -338,6 +350,9 @@ static void put_groups(struct ctl *c, const struct config_wanted *w,
 	struct group g = {
 		.list = mem_zero(r->n_changes + 1, sizeof(g.list[0]))};
 
+	for (size_t i = 0; i < r->n_changes; i++)
+		is_done[i] =
+			r->changes[i]->is_repeated && !is_kept(r->changes[i]);
 	for (size_t i = 0; i < r->n_changes; i++) {
 		if (is_done[i])
 			continue;
@@ -373,7 +388,7 @@ static void note_scripts(struct ctl *c, const struct config_wanted *w,
 {
 	for (size_t i = 0; i < r->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = r->changes[i];
-		bool is_told = !has_repair(d);
+		bool is_told = !has_repair(d) || d->is_repeated;
 		char text[512] = "";
 		for (size_t j = 0; j < i && !is_told; j++)
 			is_told = has_repair(r->changes[j]) &&
@@ -390,6 +405,11 @@ static void note_scripts(struct ctl *c, const struct config_wanted *w,
 				 : "numbers of its own for %s, before several "
 				   "sides are written to: %s",
 			 d->what + 11, text);
+		if (d->likewise[0])
+			ctl_note(c,
+				 "likewise for each of %s: each has a script "
+				 "of its own",
+				 d->likewise + 11);
 	}
 }
 
@@ -400,7 +420,7 @@ void config_plan_show(struct ctl *c, const struct config_wanted *w,
 
 	output_begin(&c->output, is_plain ? plain_columns : columns,
 		     is_plain ? N_OF(plain_columns) : N_OF(columns));
-	if (c->output.format == OUTPUT_JSON || c->output.format == OUTPUT_JSONL)
+	if (is_each(c))
 		for (size_t i = 0; i < r->n_changes; i++)
 			put_single(c, r->changes[i]);
 	else
