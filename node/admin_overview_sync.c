@@ -20,6 +20,24 @@ static bool is_source(const Synod__Definition__Sync *sync, uint32_t id)
 	return false;
 }
 
+/* How many sites of one list stand together, from that place on. */
+static size_t count_sites(const struct catalog *catalog,
+			  const Synod__Definition__Sync *sync, size_t at)
+{
+	const char *list = NULL;
+	size_t n = 0;
+
+	for (; at + n < sync->n_connection_ids; n++) {
+		const Synod__Definition__Connection *c = catalog_connection(
+			catalog, sync->connection_ids[at + n]);
+		if (!c || !c->list[0] || (list && strcmp(list, c->list) != 0) ||
+		    (at + n == 0 && !sync->is_two_way))
+			break;
+		list = c->list;
+	}
+	return n;
+}
+
 static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
 {
 	char buf[1024] = "";
@@ -31,9 +49,16 @@ static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
 		const char *arrow = sync->is_two_way ? " <-> "
 				    : i == 1         ? " -> "
 						     : ", ";
-		int n = snprintf(buf + used, sizeof(buf) - used, "%s%s (%s)",
-				 i ? arrow : "", c ? c->name : "?",
-				 c ? c->type : "?");
+		size_t n_sites = count_sites(o->view->catalog, sync, i);
+		int n = c && n_sites > 1
+				? snprintf(buf + used, sizeof(buf) - used,
+					   "%s%s (%zu %s)", i ? arrow : "",
+					   c->list, n_sites, c->type)
+				: snprintf(buf + used, sizeof(buf) - used,
+					   "%s%s (%s)", i ? arrow : "",
+					   c ? c->name : "?",
+					   c ? c->type : "?");
+		i += n_sites > 1 ? n_sites - 1 : 0;
 		if (n < 0 || (size_t)n >= sizeof(buf) - used)
 			break;
 		used += (size_t)n;

@@ -167,11 +167,12 @@ static bool has_new_target(const Synod__Definition__Table *was,
 	return false;
 }
 
-/* The one whose rows a new side gets: the authority, else the first. */
+/* The one whose rows a new side gets: the authority, else the first; a site,
+ * which may hold a part or be away, only where all are sites. */
 static uint32_t giver(const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t, uint32_t authority_id)
 {
-	uint32_t first = 0;
+	const Synod__Definition__Side *first = NULL;
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
@@ -179,10 +180,10 @@ static uint32_t giver(const Synod__Definition__Table *was,
 			continue;
 		if (s->connection_id == authority_id)
 			return authority_id;
-		if (!first)
-			first = s->connection_id;
+		if (!first || (first->is_site && !s->is_site))
+			first = s;
 	}
-	return first;
+	return first ? first->connection_id : 0;
 }
 
 static void raise_loads(const Synod__Definition__Table *was,

@@ -86,12 +86,13 @@ static void put_members(struct line *l, const Synod__Definition__Definition *d,
 			const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_connection_ids; i++)
-		line_put(l, "%s%s",
-			 i == 0          ? ""
-			 : s->is_two_way ? " <-> "
-			 : i == 1        ? " -> "
-					 : ", ",
-			 compare_name(d, s->connection_ids[i]));
+		if (compare_member(d, s, i))
+			line_put(l, "%s%s",
+				 i == 0          ? ""
+				 : s->is_two_way ? " <-> "
+				 : i == 1        ? " -> "
+						 : ", ",
+				 compare_member(d, s, i));
 }
 
 static void put_option(struct line *l, const Synod__Definition__Option *o)
@@ -166,6 +167,9 @@ static void compare_connection(struct compare *k,
 		compare_add(k, '~', "destructive", what, &l);
 	} else if (!definition_same(&was->base, &c->base)) {
 		put_options(&l, was, c);
+		if (l.len == 0)
+			line_put(&l, c->list[0] ? "it is a site now"
+						: "it is no site any more");
 		compare_add(k, '~', "restart", what, &l);
 	}
 }

@@ -83,9 +83,11 @@ static void put_table(struct line *l, const Synod__Definition__Table *a,
 			line_put(l, "%s- %s", l->len > 0 ? ", " : "",
 				 a->fields[i]->name);
 	for (size_t i = 0; i < b->n_sides; i++)
-		if (!find_side(a, b->sides[i]->connection_id))
+		if (!b->sides[i]->is_site &&
+		    !find_side(a, b->sides[i]->connection_id))
 			line_put(l, "%s+ side %s", l->len > 0 ? ", " : "",
 				 b->sides[i]->table);
+	compare_put_sites(l, a, b);
 }
 
 static bool is_loaded(const Synod__Definition__Table *a,

@@ -23,6 +23,14 @@ static const char *const fails[] = {"dlq", "stop", "null", NULL};
 static const char *const names[] = {"same", "alike", NULL};
 static const char *const schemas[] = {"follow", "evolve", "pause", NULL};
 
+static const struct config_field site_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "A name, or numbers from one to another: 1..100, 001..100.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
 static const struct config_field connection_fields[] = {
 	{.name = "type",
 	 .kind = FIELD_NAME,
@@ -31,6 +39,17 @@ static const struct config_field connection_fields[] = {
 	 .is_required = true,
 	 .offset = offsetof(struct define_connection, type),
 	 .key_offset = offsetof(struct define_connection, type_key)},
+	{.name = "sites",
+	 .kind = FIELD_LIST,
+	 .doc = "It stands for many connections, NAME-SITE, one of each site: "
+		"$site in its settings is the site. In a sync its name means "
+		"all of them; a sync from it is one of each site.",
+	 .offset = offsetof(struct define_connection, sites),
+	 .min = 1,
+	 .max = LIMIT_CONNECTIONS,
+	 .fields = site_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_connection, n_sites)},
 	{.name = "OPTION",
 	 .kind = FIELD_OTHERS,
 	 .doc = "A setting of that kind, as by `synodctl explain "

@@ -221,6 +221,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	Synod__Definition__Side *out = arena_alloc(arena, sizeof *out);
 	synod__definition__side__init(out);
 	out->connection_id = s->connection->definition->id;
+	out->is_site = s->connection->definition->list[0] != '\0';
 	out->table = (char *)(uintptr_t)s->schema.table;
 	out->is_source = w->sync->is_two_way || i == 0;
 	out->is_target = w->sync->is_two_way || i > 0;
