@@ -38,6 +38,7 @@ foreach(test
     people
     referee
     refs
+    sites
     stopped
     types
     unread)

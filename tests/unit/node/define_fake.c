@@ -459,9 +459,9 @@ void fake_plan(struct fake_plan *p, const char *text,
 
 	*p = (struct fake_plan){0};
 	config_problems_init(&p->problems);
-	struct define_text *d =
-		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
-			    "t.yaml", fake_connector, &p->problems);
+	struct define_text *d = define_read_for(
+		current, (struct bytes){(const uint8_t *)text, strlen(text)},
+		"t.yaml", fake_connector, &p->problems);
 	if (d)
 		p->code = define_plan(d, &env, &p->plan, &p->problems, &p->e);
 	if (d && fake_world.makes)
