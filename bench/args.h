@@ -93,6 +93,8 @@ struct args {
 	unsigned n_sizes_of_fleet;
 	uint64_t syncs[ARGS_LIST_MAX];
 	unsigned n_syncs;
+	uint64_t sites[ARGS_LIST_MAX];
+	unsigned n_sites;
 	uint64_t seed; /* 0: not given */
 	bool keep_files;
 	const char *input; /* NULL: stdin; borrowed */

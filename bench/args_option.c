@@ -270,6 +270,18 @@ static int set_syncs(struct args *a, const char *value, struct err *e)
 		       value, LIMIT_SYNCS);
 }
 
+static int set_sites(struct args *a, const char *value, struct err *e)
+{
+	const struct list l = {count_read, 1, LIMIT_CONNECTIONS - 1, a->sites,
+			       &a->n_sites};
+
+	if (list_read(&l, value))
+		return 0;
+	return err_set(e, ERR_INVALID,
+		       "--sites %s: numbers such as 10,100, each at most %d",
+		       value, LIMIT_CONNECTIONS - 1);
+}
+
 static int set_seed(struct args *a, const char *value, struct err *e)
 {
 	if (count_read(value, &a->seed) && a->seed > 0)
@@ -380,6 +392,8 @@ const struct option args_options[] = {
 	 "sizes of the cluster (3,5)"},
 	{"--syncs", "LIST", IN(SCENARIO_SCALE), set_syncs,
 	 "how many there are (1,10,100)"},
+	{"--sites", "LIST", IN(SCENARIO_SCALE), set_sites,
+	 "also a hub with so many SQLite files (none)"},
 	{"--seconds", "S", IN(SCENARIO_SCALE), set_seconds,
 	 "for which a case is watched (10)"},
 	{"--seconds", "S", IN(SCENARIO_SOAK), set_seconds,

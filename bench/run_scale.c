@@ -1,5 +1,5 @@
 /* synod-bench scale: what nodes use while nothing happens, with few syncs and
- * with many. */
+ * with many, and with many sites behind a hub. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -9,6 +9,7 @@
 #include "bench/figures.h"
 #include "bench/result.h"
 #include "bench/run.h"
+#include "bench/scratch.h"
 #include "bench/spread.h"
 #include "bench/work.h"
 
@@ -30,6 +31,8 @@ struct scale {
 	const struct args *args;
 	struct pg_server *server;
 	unsigned n_nodes, n_syncs, round;
+	unsigned n_sites;   /* 0: a case of syncs */
+	struct scratch dir; /* of their files */
 	struct fleet *fleet;
 	struct side sides[SCALE_CONNECTIONS];
 	double start_s; /* from the definition until all tasks run */
@@ -65,11 +68,46 @@ static int make_tables(struct scale *s, unsigned c, struct err *e)
 	return rc;
 }
 
+static int make_shop(const struct side *side, struct err *e)
+{
+	struct side_link *link = NULL;
+	int rc = side_open(side, &link, e);
+
+	if (rc == 0)
+		rc = side_run(
+			link,
+			"CREATE TABLE sale (id bigint PRIMARY KEY, n bigint);"
+			"CREATE TABLE price (id bigint PRIMARY KEY, n bigint)",
+			e);
+	side_hang_up(link);
+	return rc;
+}
+
+static int make_sites(struct scale *s, struct err *e)
+{
+	char name[32];
+
+	snprintf(name, sizeof(name), "r%u_hub", s->round);
+	int rc = database_make(s->server, name, "hub", &s->sides[0], e);
+	if (rc == 0)
+		rc = make_shop(&s->sides[0], e);
+	if (rc == 0)
+		rc = scratch_make(&s->dir, e);
+	for (unsigned i = 1; i <= s->n_sites && rc == 0; i++) {
+		snprintf(name, sizeof(name), "%u", i);
+		side_sqlite(&s->sides[1], name, s->dir.path);
+		rc = make_shop(&s->sides[1], e);
+	}
+	return rc;
+}
+
 static int make_databases(struct scale *s, struct err *e)
 {
 	int rc = 0;
 
 	s->round++;
+	if (s->n_sites)
+		return make_sites(s, e);
 	for (unsigned c = 0; c < SCALE_CONNECTIONS && rc == 0; c++) {
 		char database[32], name[16];
 		snprintf(database, sizeof(database), "r%u_c%u", s->round, c);
@@ -81,6 +119,28 @@ static int make_databases(struct scale *s, struct err *e)
 	return rc;
 }
 
+static void put_syncs(const struct scale *s, FILE *out)
+{
+	for (unsigned c = 0; c < SCALE_CONNECTIONS; c++)
+		fprintf(out, "%s", s->sides[c].yaml);
+	fprintf(out, "syncs:\n");
+	for (unsigned i = 0; i < s->n_syncs; i++)
+		fprintf(out,
+			"  s%u:\n    between: [c%u, c%u]\n    tables: [t%u]\n",
+			i, i % SCALE_CONNECTIONS, (i + 1) % SCALE_CONNECTIONS,
+			i);
+}
+
+static void put_sites(const struct scale *s, FILE *out)
+{
+	fprintf(out,
+		"%s  tills: { type: sqlite, path: %s/$site.db, sites: 1..%u }\n"
+		"syncs:\n"
+		"  sales: { between: [hub, tills], tables: [sale] }\n"
+		"  prices: { from: hub, to: tills, tables: [price] }\n",
+		s->sides[0].yaml, s->dir.path, s->n_sites);
+}
+
 static int define(struct scale *s, struct err *e)
 {
 	char *text = NULL;
@@ -90,14 +150,10 @@ static int define(struct scale *s, struct err *e)
 	if (!out)
 		return err_set(e, ERR_NOMEM, "no memory for a definition");
 	fprintf(out, "synod: 1\nconnections:\n");
-	for (unsigned c = 0; c < SCALE_CONNECTIONS; c++)
-		fprintf(out, "%s", s->sides[c].yaml);
-	fprintf(out, "syncs:\n");
-	for (unsigned i = 0; i < s->n_syncs; i++)
-		fprintf(out,
-			"  s%u:\n    between: [c%u, c%u]\n    tables: [t%u]\n",
-			i, i % SCALE_CONNECTIONS, (i + 1) % SCALE_CONNECTIONS,
-			i);
+	if (s->n_sites)
+		put_sites(s, out);
+	else
+		put_syncs(s, out);
 	fclose(out);
 	int rc = work_define(s->fleet, text, e);
 	free(text);
@@ -157,6 +213,7 @@ static int run_case(struct scale *s, struct err *e)
 		rc = measure(s, e);
 	fleet_close(s->fleet);
 	s->fleet = NULL;
+	scratch_remove(&s->dir);
 	return rc;
 }
 
@@ -165,15 +222,18 @@ static void report(const struct scale *s, FILE *out, json_t *cases)
 	struct spread cpu = spread_of(s->cpu, s->n_nodes);
 	struct spread rss = spread_of(s->rss, s->n_nodes);
 
-	fprintf(out, "%5u %5u   %6.2f (%.2f-%.2f)   %6.1f (%.1f-%.1f) %8.1f\n",
-		s->n_nodes, s->n_syncs, cpu.median, cpu.min, cpu.max,
-		rss.median, rss.min, rss.max, s->start_s);
+	fprintf(out,
+		"%5u %5u %5u   %6.2f (%.2f-%.2f)   %6.1f (%.1f-%.1f) %8.1f\n",
+		s->n_nodes, s->n_syncs, s->n_sites, cpu.median, cpu.min,
+		cpu.max, rss.median, rss.min, rss.max, s->start_s);
 	fflush(out);
 	json_array_append_new(
 		cases,
-		json_pack("{s:s, s:i, s:i, s:i, s:{s:o, s:o, s:o}}", "scenario",
-			  "scale", "nodes", (int)s->n_nodes, "syncs",
-			  (int)s->n_syncs, "connections", SCALE_CONNECTIONS,
+		json_pack("{s:s, s:i, s:i, s:i, s:i, s:{s:o, s:o, s:o}}",
+			  "scenario", "scale", "nodes", (int)s->n_nodes,
+			  "syncs", (int)s->n_syncs, "sites", (int)s->n_sites,
+			  "connections",
+			  s->n_sites ? (int)s->n_sites + 1 : SCALE_CONNECTIONS,
 			  "synod", "idle_cpu_percent", spread_json(&cpu),
 			  "rss_mib", spread_json(&rss), "start_s",
 			  result_value(s->start_s)));
@@ -191,16 +251,23 @@ int run_scale(const struct args *a)
 	s.args = a;
 	fprintf(out,
 		"Two-way syncs of a table each, on %d databases, in which "
-		"nothing happens.\nPercent of a core and RssAnon + RssShmem of "
+		"nothing happens.\nSITES: SQLite files behind one PostgreSQL, "
+		"with a two-way and a one-way sync.\nPercent of a core and "
+		"RssAnon + RssShmem of "
 		"a node: median (least-most) of the nodes.\nSTART: from the "
-		"definition until all tasks run.\n\n%5s %5s   %-19s %-19s "
+		"definition until all tasks run.\n\n%5s %5s %5s   %-19s %-19s "
 		"%8s\n",
-		SCALE_CONNECTIONS, "NODES", "SYNCS", "IDLE CPU %", "MIB",
-		"START s");
+		SCALE_CONNECTIONS, "NODES", "SYNCS", "SITES", "IDLE CPU %",
+		"MIB", "START s");
 	for (unsigned n = 0; n < a->n_sizes_of_fleet; n++)
-		for (unsigned i = 0; i < a->n_syncs && rc == 0; i++) {
+		for (unsigned i = 0; i < a->n_syncs + a->n_sites && rc == 0;
+		     i++) {
+			bool has_sites = i >= a->n_syncs;
 			s.n_nodes = (unsigned)a->sizes_of_fleet[n];
-			s.n_syncs = (unsigned)a->syncs[i];
+			s.n_syncs = has_sites ? 2 : (unsigned)a->syncs[i];
+			s.n_sites = has_sites
+					    ? (unsigned)a->sites[i - a->n_syncs]
+					    : 0;
 			rc = run_case(&s, &e);
 			if (rc == 0)
 				report(&s, out, cases);
