@@ -5,6 +5,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -157,9 +158,19 @@ int sqlite_db_check(struct db *db, struct err *e)
 	return rc;
 }
 
+/* Else each connection takes twenty pages at once, whatever it reads. Refused,
+ * and no harm, in a process that has used SQLite before. */
+static void take_pages_singly(void)
+{
+	(void)sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0);
+}
+
 int sqlite_db_open(struct db *db, const struct connector_target *t,
 		   enum db_mode mode, struct err *e)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, take_pages_singly);
 	*db = (struct db){.wake_fd = -1};
 	int rc = sqlite_options_read(&db->options, t, e);
 	if (rc)
