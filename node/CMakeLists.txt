@@ -142,6 +142,7 @@ synod_room(synod_node
     runner_propose.c
     runner_report.c
     runner_told.c
+    runner_wake.c
     runner_task.c
     start.c
     stats.c

@@ -54,6 +54,24 @@ static void show_command(struct machine *m, uint64_t index,
 			       refusal->text);
 }
 
+static void tell(struct machine *m, const struct command_view *v,
+		 struct bytes outcome)
+{
+	if (v->kind == COMMAND_BATCH)
+		m->hear(m->wake_ctx,
+			&(struct delivery_source){
+				.source_id = task_connection(v->batch.task_id),
+				.changes = {v->batch.changes.data,
+					    v->batch.changes.len},
+				.outcome = outcome});
+	else if (v->kind == COMMAND_OTHER &&
+		 v->tree->body_case !=
+			 SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT &&
+		 v->tree->body_case !=
+			 SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT)
+		m->hear(m->wake_ctx, NULL);
+}
+
 static void show_entry(struct machine *m, const struct log_entry *entry)
 {
 	struct bytes outcome = control_outcome(&m->control);
@@ -69,6 +87,8 @@ static void show_entry(struct machine *m, const struct log_entry *entry)
 		show_batch(m, entry->index, &v.batch);
 	else if (v.kind == COMMAND_OTHER)
 		show_command(m, entry->index, v.tree);
+	if (m->hear)
+		tell(m, &v, outcome);
 	command_view_clear(&v);
 }
 

@@ -23,6 +23,9 @@ struct machine {
 	atomic_ulong n_tidied;
 	/* Something was decided, bits of enum control_change. State thread. */
 	void (*wake)(void *ctx, unsigned changed);
+	/* Before that, of each command: the batch that it is, or NULL. Not of
+	 * what tasks say of themselves. NULL: nobody listens. */
+	void (*hear)(void *ctx, const struct delivery_source *batch);
 	void *wake_ctx;
 };
 

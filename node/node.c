@@ -104,6 +104,11 @@ const char *node_base_dir(const struct node *n)
 	return n->config.data;
 }
 
+static void on_command(void *ctx, const struct delivery_source *batch)
+{
+	runner_hear(ctx, batch);
+}
+
 /* The state thread has decided something. */
 static void on_decided(void *ctx, unsigned changed)
 {
@@ -229,6 +234,7 @@ static int open_stores(struct node *n, struct err *e)
 		return e->code;
 	snprintf(path, sizeof(path), "%s/state", cfg->data);
 	machine_init(&n->machine, on_decided, n);
+	n->machine.hear = on_command;
 	n->machine.control.speaks = n->level;
 	struct state_config state = {.path = path,
 				     .bytes_max =

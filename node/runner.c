@@ -1,5 +1,6 @@
 #include "node/runner.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +14,9 @@
 enum {
 	LOOK_US = 1000 * 1000,
 	/* While a task is on its way out: told again, looked after. */
-	HURRY_US = 100 * 1000
+	HURRY_US = 100 * 1000,
+	/* Behind the last task that began or said something. */
+	CALM_US = 2000 * 1000
 };
 
 int runner_open(struct node *n, struct err *e)
@@ -90,18 +93,6 @@ size_t runner_count(const struct runner *r)
 	for (const struct runner_task *t = r->list; t; t = t->next)
 		count += t->is.state != GOAL_ENDED;
 	return count;
-}
-
-void runner_wake(struct node *n, unsigned changed)
-{
-	struct runner *r = &n->runner;
-
-	if (!(changed & (CONTROL_CHANGED_LEDGER | CONTROL_CHANGED_DEFINITION)))
-		return;
-	pthread_mutex_lock(&r->lock);
-	for (struct runner_task *t = r->list; t; t = t->next)
-		runner_task_wake(t);
-	pthread_mutex_unlock(&r->lock);
 }
 
 /* -- what shall be, what is -------------------------------------------------
@@ -379,6 +370,18 @@ static size_t converge(struct node *n, const struct view *before,
 	return stopping;
 }
 
+/* To plan and to open hundreds of tasks takes more memory than to run them,
+ * and what is freed in between others stays the process's. */
+static void give_back(struct runner *r, unsigned changed, int64_t now_us)
+{
+	if (changed & (CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS))
+		r->calm_us = now_us + CALM_US;
+	if (!r->calm_us || now_us < r->calm_us)
+		return;
+	r->calm_us = 0;
+	(void)malloc_trim(0);
+}
+
 /* The decided view, and what follows from it. */
 static void look(struct node *n, unsigned changed, int64_t now_us)
 {
@@ -391,6 +394,7 @@ static void look(struct node *n, unsigned changed, int64_t now_us)
 	size_t stopping = converge(n, before, now_us);
 	view_unref(before);
 	runner_forget_turn(n, now_us);
+	give_back(r, changed, now_us);
 	/* What is under way here must not wait, nor must the lease. */
 	bool is_settled = !stopping && n->view.leader_id &&
 			  (r->gate == GATE_OPEN || r->gate == GATE_CLOSED);

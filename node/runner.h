@@ -26,6 +26,7 @@
 enum { NOTE_TASK_PROPOSAL = 500, NOTE_TASK_ENDED };
 enum { RUNNER_HANDED = 64 };
 
+struct delivery_source;
 struct node;
 struct runner_task;
 struct runner_proposal;
@@ -62,6 +63,7 @@ struct runner {
 	_Atomic int64_t opening_us[LIMIT_TASKS_OPENING];
 	/* When a task was last handed on, by the remainder of its id. */
 	int64_t handed_us[RUNNER_HANDED];
+	int64_t calm_us;   /* memory is given back then; 0: it was */
 	int64_t look_us;   /* not before, unless something changed */
 	int64_t quorum_us; /* see members_quorum_us: the lease runs from there
 			    */
@@ -84,7 +86,9 @@ void runner_close(struct node *n);
 /* Look at everything; changed: bits of enum control_change. Returns the
  * microseconds until it wants to look again. */
 int64_t runner_turn(struct node *n, unsigned changed);
-/* Something was decided: tell the apply tasks. State thread. */
+/* Of each command that is decided: the batch that it is, or NULL. Then, for all
+ * of them: tell the tasks that they concern. State thread. */
+void runner_hear(struct node *n, const struct delivery_source *batch);
 void runner_wake(struct node *n, unsigned changed);
 /* A note of kind NOTE_TASK_*; takes it. */
 void runner_note(struct node *n, struct note *note);

@@ -106,6 +106,10 @@ struct runner_task {
 	uint64_t applied, upto;              /* as by apply_progress */
 	int64_t started_us, first_change_us; /* 0: none yet */
 
+	/* -- state thread: runner_wake.c -- */
+	bool is_concerned;
+	connection_set fed_by; /* whose last batch was for it */
+
 	/* -- loop -- */
 	int64_t report_due_us; /* not before */
 	int64_t failing_us;    /* cannot reach its connection since; 0: can */
