@@ -140,6 +140,11 @@ bool define_explain(const char *path, define_connector find, FILE *out);
  * to one installation? Then there is nothing to repair. */
 bool define_is_single(const char *why);
 
+/* -- define_sites_plan.c --------------------------------------------------- */
+/* Are two texts equal, save where each has its own site? */
+bool define_is_like(const char *a, struct bytes site_a, const char *b,
+		    struct bytes site_b);
+
 /* -- define_man.c ---------------------------------------------------------- */
 /* The sections of the manual about settings of definitions and of these kinds
  * of systems (NULL ends them), as config_man.h writes. */

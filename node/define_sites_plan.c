@@ -66,6 +66,27 @@ void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
 
 /* -- lines that are alike -------------------------------------------------- */
 
+static bool is_at(const char *text, struct bytes site)
+{
+	return site.len > 0 &&
+	       strncmp(text, (const char *)site.data, site.len) == 0 &&
+	       !isalnum((unsigned char)text[site.len]);
+}
+
+bool define_is_like(const char *a, struct bytes site_a, const char *b,
+		    struct bytes site_b)
+{
+	while (*a || *b) {
+		if (is_at(a, site_a) && is_at(b, site_b)) {
+			a += site_a.len;
+			b += site_b.len;
+		} else if (*a++ != *b++) {
+			return false;
+		}
+	}
+	return true;
+}
+
 /* The site that a line is about, within its `what`. */
 struct about {
 	const char *site; /* NULL: none */
@@ -104,25 +125,12 @@ static struct about about_of(const struct compile *c, const char *what)
 	return (struct about){name + prefix + 1, len - prefix - 1};
 }
 
-static bool is_at(const char *text, struct about s)
-{
-	return strncmp(text, s.site, s.len) == 0 &&
-	       !isalnum((unsigned char)text[s.len]);
-}
-
-/* Equal, save where each has its own site. */
 static bool is_like(const char *a, struct about x, const char *b,
 		    struct about y)
 {
-	while (*a || *b) {
-		if (is_at(a, x) && is_at(b, y)) {
-			a += x.len;
-			b += y.len;
-		} else if (*a++ != *b++) {
-			return false;
-		}
-	}
-	return true;
+	return define_is_like(a, (struct bytes){(const uint8_t *)x.site, x.len},
+			      b,
+			      (struct bytes){(const uint8_t *)y.site, y.len});
 }
 
 static bool is_alike(const struct define_change *a, struct about x,

@@ -1,6 +1,7 @@
 /* synodctl status: one screen that says what is wrong and what to type next. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
@@ -8,6 +9,7 @@
 #include "node/ctl/overview.h"
 #include "node/ctl/watch.h"
 #include "node/ctl/work.h"
+#include "node/define.h"
 
 struct screen {
 	struct ask ask;
@@ -59,13 +61,56 @@ static void put_head(struct ctl *c, const struct screen *s)
 	fputs("\n\n", out);
 }
 
+/* "7" of "connection tills-7"; empty: it is about no site. */
+static struct bytes site_of(const struct health_problem *p)
+{
+	const char *dash = strrchr(p->subject, '-');
+
+	if (!dash || strncmp(p->subject, "connection ", 11) != 0)
+		return (struct bytes){0};
+	return (struct bytes){(const uint8_t *)dash + 1, strlen(dash + 1)};
+}
+
+static bool is_likewise(const struct health_problem *a,
+			const struct health_problem *b)
+{
+	return site_of(a).len && a->level == b->level &&
+	       strcmp(a->subject, b->subject) != 0 &&
+	       define_is_like(a->subject, site_of(a), b->subject, site_of(b)) &&
+	       define_is_like(a->text, site_of(a), b->text, site_of(b));
+}
+
+/* What many sites have is said once. */
+static void put_likewise(FILE *out, const struct health *h, size_t first,
+			 bool *is_said)
+{
+	size_t n = 0;
+
+	for (size_t i = first + 1; i < h->n_problems; i++) {
+		if (is_said[i] ||
+		    !is_likewise(&h->problems[first], &h->problems[i]))
+			continue;
+		is_said[i] = true;
+		fprintf(out, "%s%s", n++ ? ", " : "likewise ",
+			h->problems[i].subject + 11);
+	}
+	if (n > 0)
+		fputc('\n', out);
+}
+
 static void put_problems(FILE *out, const struct health *h)
 {
-	for (size_t i = 0; i < h->n_problems; i++)
+	bool is_said[HEALTH_PROBLEMS_MAX] = {0};
+
+	for (size_t i = 0; i < h->n_problems; i++) {
+		if (is_said[i])
+			continue;
 		fprintf(out, "\n%s  %s\nnext     %s\n",
 			h->problems[i].level == HEALTH_OK ? "note   "
 							  : "problem",
 			h->problems[i].text, h->problems[i].next);
+		put_likewise(out, h, i, is_said);
+	}
 	if (h->n_dropped > 0)
 		fprintf(out,
 			"\nproblem  and %zu more\nnext     synodctl "
