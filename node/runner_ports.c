@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "base/log.h"
 #include "cluster/core/command.h"
+#include "cluster/core/definition.h"
 #include "node/runner_task.h"
 
 /* The state's disk stands still: better a row in the letters than one written
@@ -398,6 +399,16 @@ static const struct connector *port_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
+/* An apply task of the sync that ours has to do with. */
+static bool is_heeded(const struct runner_task *t, const struct view *view,
+		      uint32_t sync_id, const struct task *other)
+{
+	return task_kind(other->id) == TASK_APPLY &&
+	       task_sync(other->id) == sync_id &&
+	       definition_heeds(view->catalog, sync_id, task_connection(t->id),
+				task_connection(other->id));
+}
+
 static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
@@ -406,8 +417,7 @@ static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
 		const struct task *task = &view->tasks.list[i];
-		if (task_kind(task->id) == TASK_APPLY &&
-		    task_sync(task->id) == sync_id && task->upto < low)
+		if (task->upto < low && is_heeded(t, view, sync_id, task))
 			low = task->upto;
 	}
 	view_unref(view);
@@ -423,8 +433,7 @@ static bool port_is_hindered(void *ctx, uint32_t sync_id)
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
 		const struct task *task = &view->tasks.list[i];
 		is_hindered |=
-			task_kind(task->id) == TASK_APPLY &&
-			task_sync(task->id) == sync_id && task->code &&
+			task->code && is_heeded(t, view, sync_id, task) &&
 			task->code != ERR_EXISTS && /* numbers */
 			task->state ==
 				SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING;
@@ -446,6 +455,9 @@ static bool port_is_heard(void *ctx, uint32_t sync_id)
 			&view->tasks, task_capture_id(sync->connection_ids[i]));
 		is_heard =
 			!task ||
+			!definition_heeds(view->catalog, sync_id,
+					  task_connection(t->id),
+					  sync->connection_ids[i]) ||
 			(task->code == 0 &&
 			 task->state ==
 				 SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING);

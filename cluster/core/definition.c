@@ -479,3 +479,35 @@ bool definition_is_numbered(const Synod__Definition__Table *t)
 	return t->n_fields > 0 && t->fields[0]->is_counted &&
 	       (t->n_fields < 2 || !t->fields[1]->is_key);
 }
+
+static bool is_site(const struct catalog *c, uint32_t id)
+{
+	const Synod__Definition__Connection *k = catalog_connection(c, id);
+
+	return k && k->list[0];
+}
+
+static bool has_hub(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *s = t->sides[i];
+
+		if (!s->is_site && s->n_where == 0 && !s->condition[0])
+			return true;
+	}
+	return false;
+}
+
+bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
+		      uint32_t other_id)
+{
+	if (id == other_id || !is_site(c, id) || !is_site(c, other_id))
+		return true;
+	const Synod__Definition__Sync *s = catalog_sync(c, sync_id);
+	if (!s || !s->is_two_way)
+		return true;
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (!has_hub(s->tables[i]))
+			return true;
+	return false;
+}

@@ -60,6 +60,12 @@ bool definition_knows_columns(const Synod__Definition__Sync *s,
 /* Equal in every field, as they are packed. */
 bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b);
 
+/* Does the one connection need the other one to heal or review what it has of
+ * the sync? A site does not need other sites, which may be away, where a hub
+ * has all rows. */
+bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
+		      uint32_t other_id);
+
 /* Its key is one number, which servers give to new rows. */
 bool definition_is_numbered(const Synod__Definition__Table *t);
 

@@ -155,6 +155,32 @@ static void test_a_site_comes_while_another_is_away(void **state)
 	assert_int_equal(captured(1), told);
 }
 
+static void test_a_site_heals_while_another_is_away(void **state)
+{
+	char now[FLEET_PATH_MAX + 32], old[FLEET_PATH_MAX + 32];
+	char gone[FLEET_PATH_MAX + 32], sql[FLEET_PATH_MAX + 64];
+
+	folder_of(2, "", now, sizeof now);
+	folder_of(2, ".old", old, sizeof old);
+	folder_of(2, ".gone", gone, sizeof gone);
+	wait_equal(2);
+	assert_int_equal(mkdir(old, 0700), 0);
+	snprintf(sql, sizeof sql, "VACUUM INTO '%s/till.db'", old);
+	link_once(&tills[2], sql);
+	link_once(&tills[2], "INSERT INTO sale VALUES (20, 2)");
+	link_once(&rig.a, "INSERT INTO sale VALUES (2, 0)");
+	acts_wait_number(&rig.stage, &rig.a,
+			 "SELECT count(*) FROM sale WHERE id = 20", 1);
+	wait_equal(2);
+
+	assert_int_equal(rename(now, gone), 0);
+	assert_int_equal(rename(old, now), 0);
+
+	acts_wait_number(&rig.stage, &tills[2],
+			 "SELECT count(*) FROM sale WHERE id IN (2, 20)", 2);
+	wait_equal(2);
+}
+
 static void test_nothing_waits_for_a_site_that_is_gone(void **state)
 {
 	const unsigned starts = count_starts();
@@ -237,6 +263,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_site_comes_while_another_is_away),
+		cmocka_unit_test(test_a_site_heals_while_another_is_away),
 		cmocka_unit_test(test_nothing_waits_for_a_site_that_is_gone),
 		cmocka_unit_test(test_sites_have_numbers_of_their_own_unasked),
 		cmocka_unit_test(
