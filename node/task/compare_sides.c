@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/core/definition.h"
 #include "connectors/mapping.h"
 #include "node/task/condition.h"
 #include "proto/level.h"
@@ -45,6 +46,18 @@ static int add(struct compare_sides *s, const struct asker *a,
 	return 0;
 }
 
+/* A comparison that a person asks for is of all sides. */
+static bool is_heeded(const struct compare_sides *s, const struct asker *a,
+		      const Synod__Definition__Side *side)
+{
+	const struct catalog *c = a->spec->catalog;
+
+	return s->owns_first ||
+	       definition_heeds(c, catalog_table(c, a->table->id)->sync->id,
+				s->tables[0].side->connection_id,
+				side->connection_id);
+}
+
 static int add_others(struct compare_sides *s, const struct asker *a,
 		      struct err *e)
 {
@@ -52,7 +65,8 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 	int rc = 0;
 
 	for (size_t i = 0; i < t->n_sides && rc == 0; i++)
-		if (t->sides[i] != s->tables[0].side && t->sides[i]->is_target)
+		if (t->sides[i] != s->tables[0].side &&
+		    t->sides[i]->is_target && is_heeded(s, a, t->sides[i]))
 			rc = add(s, a, t->sides[i], e);
 	if (rc)
 		return rc;
