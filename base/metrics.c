@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -19,7 +20,8 @@ void metrics_clear(struct metrics *m)
 
 	while (metric) {
 		struct metric *next = metric->next;
-		free(metric->histogram);
+		if (metric->histogram)
+			munmap(metric->histogram, sizeof *metric->histogram);
 		free(metric);
 		metric = next;
 	}
@@ -126,7 +128,12 @@ struct metric *metrics_histogram(struct metrics *m, const char *name,
 {
 	struct metric *metric = add(m, METRIC_HISTOGRAM, name, help, label);
 
-	metric->histogram = mem_zero(1, sizeof *metric->histogram);
+	/* Pages of its own cost nothing until something is counted there, and
+	 * an idle task has five. */
+	metric->histogram =
+		mmap(NULL, sizeof *metric->histogram, PROT_READ | PROT_WRITE,
+		     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	CHECK(metric->histogram != MAP_FAILED);
 	return metric;
 }
 
