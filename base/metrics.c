@@ -2,13 +2,15 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/digest.h"
 
 void metrics_init(struct metrics *m)
 {
-	m->head = NULL;
+	*m = (struct metrics){0};
 	m->tail = &m->head;
 }
 
@@ -18,7 +20,8 @@ void metrics_clear(struct metrics *m)
 
 	while (metric) {
 		struct metric *next = metric->next;
-		free(metric->histogram);
+		if (metric->histogram)
+			munmap(metric->histogram, sizeof *metric->histogram);
 		free(metric);
 		metric = next;
 	}
@@ -30,6 +33,24 @@ static bool is_name(const char *name)
 	return strncmp(name, "synod_", 6) == 0 &&
 	       name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] ==
 		       '\0';
+}
+
+static size_t slot_of(const char *name, const char *label)
+{
+	uint64_t seed = digest64(name, strlen(name));
+
+	return digest64_seed(label, strlen(label), seed) % METRICS_SLOTS;
+}
+
+struct metric *metrics_find(const struct metrics *m, const char *name,
+			    const char *label)
+{
+	struct metric *found = m->slots[slot_of(name, label)];
+
+	while (found && (strcmp(found->label, label) != 0 ||
+			 strcmp(found->name, name) != 0))
+		found = found->next_in_slot;
+	return found;
 }
 
 /* A series that stands twice, or one name of two kinds, would make the whole
@@ -70,6 +91,9 @@ static struct metric *add(struct metrics *m, enum metric_kind kind,
 		memcpy(fresh->label, label, strlen(label) + 1);
 	}
 	check_is_new(m, fresh);
+	struct metric **slot = &m->slots[slot_of(name, fresh->label)];
+	fresh->next_in_slot = *slot;
+	*slot = fresh;
 	struct metric **at = place_for(m, name);
 	fresh->next = *at;
 	*at = fresh;
@@ -104,7 +128,12 @@ struct metric *metrics_histogram(struct metrics *m, const char *name,
 {
 	struct metric *metric = add(m, METRIC_HISTOGRAM, name, help, label);
 
-	metric->histogram = mem_zero(1, sizeof *metric->histogram);
+	/* Pages of its own cost nothing until something is counted there, and
+	 * an idle task has five. */
+	metric->histogram =
+		mmap(NULL, sizeof *metric->histogram, PROT_READ | PROT_WRITE,
+		     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	CHECK(metric->histogram != MAP_FAILED);
 	return metric;
 }
 

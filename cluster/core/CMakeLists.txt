@@ -35,6 +35,7 @@ synod_room(synod_core
     ledger_lost.c
     ledger_marks.c
     ledger_memory.c
+    ledger_parting.c
     ledger_merge.c
     ledger_open.c
     ledger_part.c

@@ -28,9 +28,9 @@ int definition_check(const struct catalog *before,
 /* May t take the place of the table `was` under its id? NULL: yes; else why
  * not. Fields stay what they are, get another name or retire, and new ones come
  * behind them and may be NULL, so that a change that knows fewer of them still
- * means the same. Columns may have other names. Sides may come; each keeps
- * table (whatever it is called), direction and conditions, and its load may
- * rise. */
+ * means the same. Columns may have other names. Sides may come, and sites go;
+ * each keeps table (whatever it is called), direction and conditions, and its
+ * load may rise. */
 const char *definition_grow_refused(const Synod__Definition__Table *was,
 				    const Synod__Definition__Table *t);
 
@@ -59,6 +59,12 @@ bool definition_knows_columns(const Synod__Definition__Sync *s,
 
 /* Equal in every field, as they are packed. */
 bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b);
+
+/* Does the one connection need the other one to heal or review what it has of
+ * the sync? A site does not need other sites, which may be away, where a hub
+ * has all rows. */
+bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
+		      uint32_t other_id);
 
 /* Its key is one number, which servers give to new rows. */
 bool definition_is_numbered(const Synod__Definition__Table *t);

@@ -39,6 +39,7 @@ foreach(test
     referee
     refs
     settle
+    sites
     stopped
     types
     unread)
