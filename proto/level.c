@@ -16,7 +16,7 @@ struct highest {
 #define DEFINITION(name) &synod__definition__##name##__descriptor
 
 static const struct highest table[] = {
-	{COMMAND(command), {19, 20, 24}},
+	{COMMAND(command), {19, 20, 26}},
 	{COMMAND(append), {1, 1, 1}},
 	{COMMAND(event), {8, 8, 14}},
 	{COMMAND(member), {4, 4, 4}},
@@ -41,6 +41,9 @@ static const struct highest table[] = {
 	{COMMAND(review), {-1, -1, 5}},
 	{COMMAND(inventory), {-1, -1, 3}},
 	{COMMAND(healed), {-1, -1, 4}},
+	{COMMAND(sight), {-1, -1, 5}},
+	{COMMAND(sights), {-1, -1, 4}},
+	{COMMAND(mended), {-1, -1, 5}},
 	{DEFINITION(definition), {4, 5, 6}},
 	{DEFINITION(copy), {-1, -1, 7}},
 	{DEFINITION(option), {2, 2, 2}},
@@ -48,9 +51,9 @@ static const struct highest table[] = {
 	{DEFINITION(field), {7, 10, 17}},
 	{DEFINITION(comparison), {3, 3, 3}},
 	{DEFINITION(comparison__op), {7, 8, 8}},
-	{DEFINITION(side), {9, 12, 13}},
+	{DEFINITION(side), {9, 12, 19}},
 	{DEFINITION(mapping), {-1, 5, 5}},
-	{DEFINITION(table), {4, 6, 7}},
+	{DEFINITION(table), {4, 6, 9}},
 	{DEFINITION(quality), {-1, 4, 4}},
 	{DEFINITION(quality__on_fail), {-1, 2, 2}},
 	{DEFINITION(policy), {3, 7, 7}},

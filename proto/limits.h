@@ -227,6 +227,14 @@ enum {
 	/* A capture that has compared tables for what foreign keys took along
 	 * rests so many times as long as it has read. */
 	LIMIT_REVIEW_SHARE = 50,
+	/* An apply task looks so often whether its copies are what it left, for
+	 * so long at once, and rests so many times as long as it has looked. */
+	LIMIT_SIGHT_MS = 3000,
+	LIMIT_SIGHT_TURN_MS = 50,
+	LIMIT_SIGHT_SHARE = 20,
+	/* A copy that loses rows again and again is compared less and less
+	 * often, down to once in so long. */
+	LIMIT_SIGHT_CALM_MS = 600 * 1000,
 	/* Of a table that was emptied elsewhere, and has to be emptied row by
 	 * row for others refer to some of it. Beyond: a person has to see to
 	 * that. */
