@@ -119,6 +119,12 @@ static void take_work(struct control_turn *t, const Synod__Command__Command *in)
 	case SYNOD__COMMAND__COMMAND__BODY_HEALED:
 		control_take_healed(t, in->healed);
 		break;
+	case SYNOD__COMMAND__COMMAND__BODY_SIGHTS:
+		control_take_sights(t, in->sights);
+		break;
+	case SYNOD__COMMAND__COMMAND__BODY_MENDED:
+		control_take_mended(t, in->mended);
+		break;
 	case SYNOD__COMMAND__COMMAND__BODY_CARGO:
 		control_take_cargo(t, in->cargo);
 		break;

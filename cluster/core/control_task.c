@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/ledger_copy.h"
 #include "cluster/core/ledger_elder.h"
 #include "cluster/core/ledger_inventory.h"
 #include "cluster/core/revision.h"
@@ -53,6 +54,7 @@ void control_reload(struct control_turn *t)
 	struct ledger_world world = control_world(t);
 	ledger_follow(&c->ledger, &world);
 	ledger_elder_follow(&world, before);
+	ledger_copy_follow(&world, before);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

@@ -1,0 +1,52 @@
+/* Commands about copies: the ledger keeps them, and people are told of a loss.
+ */
+#include "cluster/core/control_internal.h"
+#include "cluster/core/ledger_copy.h"
+
+/* One event for all of them: it names the first. */
+static void say_lost(struct control_turn *t, const Synod__Command__Sights *in)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(t->c->catalog, task_connection(in->task_id));
+	struct control_note note = {.type = "copy_lost",
+				    .time_us = in->time_us};
+	const char *loss = NULL;
+
+	for (size_t i = 0; c && i < in->n_list; i++) {
+		const struct catalog_table *table =
+			catalog_table(t->c->catalog, in->list[i]->table_id);
+		if (!table || !in->list[i]->loss[0] || note.about.n_rows++)
+			continue;
+		loss = in->list[i]->loss;
+		note.about.connection = c->name;
+		note.about.sync = table->sync->name;
+		note.about.table = table->table->name;
+	}
+	if (loss)
+		control_say(t, &note,
+			    "%s: table %s%s: %s; compared with the source, and "
+			    "made right",
+			    c->name, note.about.table,
+			    note.about.n_rows > 1 ? " and others" : "", loss);
+}
+
+void control_take_sights(struct control_turn *t,
+			 const Synod__Command__Sights *in)
+{
+	const struct ledger_world world = control_world(t);
+
+	if (ledger_copy_take_sights(&world, in))
+		say_lost(t, in);
+	else
+		control_refuse(t, ERR_CHANGED, "another epoch");
+}
+
+void control_take_mended(struct control_turn *t,
+			 const Synod__Command__Mended *in)
+{
+	const struct ledger_world world = control_world(t);
+
+	if (!ledger_copy_take_mended(&world, in))
+		control_refuse(t, ERR_CHANGED,
+			       "another epoch, or it was asked for again");
+}
