@@ -107,6 +107,14 @@ static inline bool connector_is_compared(uint32_t was, uint32_t now)
 	return was != now && was % CONNECTOR_COMPARE == now % CONNECTOR_COMPARE;
 }
 
+/* Of a table that no position names yet: its copies have their rows from
+ * before. It counts as loaded, and the task compares them with it. */
+static inline bool connector_is_put_back(const struct connector_table *t)
+{
+	return !t->is_two_way && t->wants_load &&
+	       connector_is_compared(0, t->side->load);
+}
+
 /* ERR_DATA: what was read there is one, and the log may not have it yet. */
 int connector_table_takes(const struct connector_table *t,
 			  const struct value *v, struct err *e);
@@ -447,6 +455,15 @@ void apply_rejects_clear(struct apply_rejects *r);
  * Who gave up on it would begin it anew, and never come to an end. */
 int64_t apply_group_silent_ms(const struct apply_group *g);
 
+/* What a glance at a table of the target shows. */
+struct apply_sight {
+	/* Another one behind DROP and CREATE, and where the system tells it
+	 * behind a TRUNCATE; it may be behind a rebuild that lost nothing. */
+	uint64_t stamp;
+	/* Digests of the first and the last key; 0: there is no row. */
+	uint64_t first, last;
+};
+
 /* -- reading ------------------------------------------------------------------
  * A table as it stands, for a comparison. */
 struct reader_handle;
@@ -575,7 +592,8 @@ struct connector {
 	/* Look these rows up, of a table that heals or is whole, and give them
 	 * with polls to come: each as of one point of the stream, so that what
 	 * the stream brings before and behind agrees with it. Copies the keys.
-	 * ERR_BUSY: LIMIT_PROBE_BYTES of them wait, poll first. */
+	 * ERR_BUSY: LIMIT_PROBE_BYTES of them wait, poll first; for a probe of
+	 * nothing, any do. */
 	int (*capture_probe)(struct capture_handle *h,
 			     const struct capture_probe *probe, struct err *e);
 	/* Had all rows of the table been given, or were never to be, when a
@@ -645,6 +663,18 @@ struct connector {
 	 * (connectors/numbers.h); else one whose new partitions would refuse
 	 * the application. Between two groups. NULL: nobody can tell. */
 	int (*apply_numbers)(struct apply_handle *h, struct err *e);
+	/* -- of copies; between two groups; all of these, or NULL -- */
+	/* The checkpoint as the target has it now; 0: none. */
+	int (*apply_checkpoint)(struct apply_handle *h, uint64_t *out,
+				struct err *e);
+	/* The table at this place of the setup, at the cost of two rows.
+	 * ERR_SCHEMA: it is not there as it was; ERR_BUSY: somebody holds it.
+	 * The handle goes on behind these. */
+	int (*apply_look)(struct apply_handle *h, size_t table,
+			  struct apply_sight *out, struct err *e);
+	/* A statement of ours, however long it takes. */
+	int (*apply_run)(struct apply_handle *h, const char *sql,
+			 struct err *e);
 	/* Does the checkpoint of this handle take marks, which a capture of the
 	 * connection finds there and adds to the writer's `kept`? NULL: no. */
 	bool (*apply_has_marks)(const struct apply_handle *h);

@@ -373,3 +373,37 @@ const char *create_nullable(const struct connector *into, const char *table,
 	fputc(';', out);
 	return keep(out, &text, arena);
 }
+
+const char *create_emptying(const struct connector *into, const char *table,
+			    const char *column, struct arena *arena)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+
+	CHECK(out);
+	fputs("UPDATE ", out);
+	put_table(out, into, table);
+	fputs(" SET ", out);
+	put_name(out, into, column);
+	fputs(" = NULL WHERE ", out);
+	put_name(out, into, column);
+	fputs(" IS NOT NULL;", out);
+	return keep(out, &text, arena);
+}
+
+const char *create_dropping(const struct connector *into, const char *table,
+			    const char *column, struct arena *arena)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+
+	CHECK(out);
+	fputs("ALTER TABLE ", out);
+	put_table(out, into, table);
+	fputs(" DROP COLUMN ", out);
+	put_name(out, into, column);
+	fputc(';', out);
+	return keep(out, &text, arena);
+}

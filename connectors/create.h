@@ -35,4 +35,10 @@ const char *create_nullable(const struct connector *into, const char *table,
 			    const struct connector_column *c,
 			    struct arena *arena);
 
+/* Sets a column of a table that is there to NULL in all rows; takes it away. */
+const char *create_emptying(const struct connector *into, const char *table,
+			    const char *column, struct arena *arena);
+const char *create_dropping(const struct connector *into, const char *table,
+			    const char *column, struct arena *arena);
+
 #endif

@@ -244,6 +244,12 @@ int my_apply_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 /* As connector.h says. */
 int my_apply_numbers(struct apply_handle *h, struct err *e);
 
+/* -- look.c: as connector.h says ------------------------------------------- */
+int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
+int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
+		  struct err *e);
+int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e);
+
 /* -- apply_fit.c -----------------------------------------------------------
  * As refs_ask.fit; ctx is the handle. */
 int my_apply_fit(void *ctx, const struct apply_row *rows, size_t n,

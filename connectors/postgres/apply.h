@@ -153,6 +153,10 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 		   struct apply_rejects *rejects, struct err *e);
 int pg_apply_flush(struct apply_handle *h, struct err *e);
 int pg_apply_numbers(struct apply_handle *h, struct err *e);
+int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
+int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
+		  struct err *e);
+int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e);
 bool pg_apply_has_marks(const struct apply_handle *h);
 void pg_apply_learn(struct apply_handle *h, struct bytes writers);
 void pg_apply_interrupt(struct apply_handle *h);

@@ -172,6 +172,11 @@ int sqlite_apply_open(const struct apply_setup *setup,
 		      struct err *e);
 int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e);
+int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
+			    struct err *e);
+int sqlite_apply_look(struct apply_handle *h, size_t table,
+		      struct apply_sight *out, struct err *e);
+int sqlite_apply_run(struct apply_handle *h, const char *sql, struct err *e);
 void sqlite_apply_interrupt(struct apply_handle *h);
 void sqlite_apply_close(struct apply_handle *h);
 

@@ -52,7 +52,8 @@ int sqlite_probe_add(struct capture_handle *h,
 			       probe->table_id);
 	if (h->probe_at == h->probes.len)
 		sqlite_probe_clear(h);
-	if (h->probes.len - h->probe_at >= LIMIT_PROBE_BYTES)
+	if (h->probes.len - h->probe_at >=
+	    (probe->n || probe->is_last ? LIMIT_PROBE_BYTES : 1))
 		return err_set(e, ERR_BUSY, "rows wait to be looked up");
 	/* What is missing now may just not be loaded yet. */
 	if (!p->is_loaded)

@@ -1,0 +1,113 @@
+/* Look: is a copy still what its apply task left? Plain statements between two
+ * groups, which read two ends of an index. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/digest.h"
+#include "connectors/mysql/apply.h"
+
+/* Whoever holds a table shall not hold up the others for long. */
+static int ask(struct apply_handle *h, const struct my_sql *sql,
+	       MYSQL_RES **out, struct err *e)
+{
+	struct my_session *s = &h->session;
+	struct err why = {0};
+
+	int error = my_session_run(s, "SET SESSION lock_wait_timeout = 1", e);
+	if (error)
+		return error;
+	error = my_session_query(s, sql->text, out, e);
+	if (s->is_broken ||
+	    !my_session_run(s, "SET SESSION lock_wait_timeout = 5", &why))
+		return error;
+	if (!error)
+		mysql_free_result(*out);
+	*e = why;
+	return why.code;
+}
+
+int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
+{
+	struct my_sql sql;
+	char text[32];
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SELECT max(applied_index) FROM ");
+	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
+	my_sql_add(&sql, " WHERE task = %" PRIu32 " AND cluster = ",
+		   h->setup.task_id);
+	my_sql_text(&sql, h->setup.target.cluster);
+	int error =
+		my_session_text(&h->session, sql.text, text, sizeof text, e);
+	my_sql_free(&sql);
+	if (!error)
+		*out = strtoull(text, NULL, 10);
+	return error;
+}
+
+static void put_keys(struct my_sql *s, const struct my_apply_target *t,
+		     const char *before, const char *behind)
+{
+	for (size_t i = 0; i < t->n_keys; i++) {
+		my_sql_comma(s, i);
+		my_sql_add(s, "%s", before);
+		my_sql_name(s, t->table->side->columns[i]);
+		my_sql_add(s, "%s", behind);
+	}
+}
+
+static void put_end(struct my_sql *s, const struct my_apply_target *t,
+		    const char *order)
+{
+	my_sql_add(s, ", (SELECT CONCAT_WS(' ', ");
+	put_keys(s, t, "CAST(", " AS BINARY)");
+	my_sql_add(s, ") FROM ");
+	my_sql_table(s, t->schema.database, t->schema.name);
+	my_sql_add(s, " ORDER BY ");
+	put_keys(s, t, "", order);
+	my_sql_add(s, " LIMIT 1)");
+}
+
+static uint64_t digest_of(MYSQL_RES *r, MYSQL_ROW row, size_t column)
+{
+	if (!row || !row[column])
+		return 0;
+	return digest64(row[column], mysql_fetch_lengths(r)[column]) | 1;
+}
+
+/* The time at which it was made has seconds, and an ALTER moves it, too. */
+int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
+		  struct err *e)
+{
+	const struct my_apply_target *t = &h->targets[table];
+	struct my_sql sql;
+	MYSQL_RES *r;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SELECT (SELECT max(create_time) FROM "
+			 "information_schema.tables WHERE table_schema = ");
+	my_sql_text(&sql, t->schema.database);
+	my_sql_add(&sql, " AND table_name = ");
+	my_sql_text(&sql, t->schema.name);
+	my_sql_add(&sql, ")");
+	put_end(&sql, t, "");
+	put_end(&sql, t, " DESC");
+	int error = ask(h, &sql, &r, e);
+	my_sql_free(&sql);
+	if (error)
+		return error;
+	MYSQL_ROW row = mysql_fetch_row(r);
+	*out = (struct apply_sight){digest_of(r, row, 0), digest_of(r, row, 1),
+				    digest_of(r, row, 2)};
+	mysql_free_result(r);
+	/* That is what it says of a table which somebody held just then. */
+	return out->stamp ? 0 : err_set(e, ERR_BUSY, "the table is held");
+}
+
+int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e)
+{
+	h->session.silent_ms = CONNECTOR_LONG_CALL_MS;
+	int error = my_session_run(&h->session, sql, e);
+	h->session.silent_ms = CONNECTOR_CALL_MS;
+	return error;
+}

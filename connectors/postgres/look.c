@@ -1,0 +1,90 @@
+/* Look: is a copy still what its apply task left? Plain statements between two
+ * groups, which read two ends of an index. */
+#include <inttypes.h>
+
+#include "base/digest.h"
+#include "connectors/postgres/apply.h"
+#include "connectors/postgres/checkpoint.h"
+
+int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
+{
+	struct sql sql;
+
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "select applied_index from ");
+	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
+	pg_sql_add(&sql, " where task = %" PRIu32 " and cluster = ",
+		   h->setup.task_id);
+	pg_sql_text(&sql, h->setup.target.cluster);
+	int error = pg_session_number(&h->session, sql.text, out, e);
+	pg_sql_free(&sql);
+	return error;
+}
+
+static void put_keys(struct sql *s, const struct connector_table *t,
+		     const char *order)
+{
+	for (size_t i = 0; i < t->table->n_fields; i++) {
+		if (!t->table->fields[i]->is_key)
+			break;
+		pg_sql_comma(s, i);
+		pg_sql_name(s, t->side->columns[i]);
+		pg_sql_add(s, "%s", order);
+	}
+}
+
+static void put_end(struct sql *s, const struct apply_target *t,
+		    const char *order)
+{
+	pg_sql_add(s, ", (select row(");
+	put_keys(s, t->table, "");
+	pg_sql_add(s, ")::text from ");
+	pg_schema_rows(&t->schema, s);
+	pg_sql_add(s, " order by ");
+	put_keys(s, t->table, order);
+	pg_sql_add(s, " limit 1)");
+}
+
+static uint64_t digest_of(const PGresult *r, int column)
+{
+	if (PQgetisnull(r, 0, column))
+		return 0;
+	return digest64(PQgetvalue(r, 0, column),
+			(size_t)PQgetlength(r, 0, column)) |
+	       1;
+}
+
+/* TRUNCATE gives a table another file; so does VACUUM FULL. */
+int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
+		  struct err *e)
+{
+	const struct apply_target *t = &h->targets[table];
+	struct sql sql, name;
+	PGresult *r;
+
+	pg_sql_init(&name);
+	pg_sql_table(&name, t->schema.schema, t->schema.name);
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "select concat($1::regclass::oid, ' ', "
+			 "pg_relation_filenode($1::regclass))");
+	put_end(&sql, t, "");
+	put_end(&sql, t, " desc");
+	const struct session_call call = {sql.text, 1, {name.text}};
+	int error = pg_session_call(&h->session, &call, &r, e);
+	pg_sql_free(&sql);
+	pg_sql_free(&name);
+	if (error)
+		return error;
+	*out = (struct apply_sight){digest_of(r, 0), digest_of(r, 1),
+				    digest_of(r, 2)};
+	PQclear(r);
+	return 0;
+}
+
+int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e)
+{
+	h->session.silent_ms = CONNECTOR_LONG_CALL_MS;
+	int error = pg_session_run(&h->session, sql, e);
+	h->session.silent_ms = CONNECTOR_CALL_MS;
+	return error ? error : pg_apply_flush(h, e);
+}

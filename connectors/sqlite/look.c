@@ -1,0 +1,130 @@
+/* Look: is a copy still what its apply task left? It reads two ends of an
+ * index, in a turn of the writer, and takes no lock that anybody waits for. */
+#include <inttypes.h>
+
+#include "base/digest.h"
+#include "connectors/sqlite/apply.h"
+#include "connectors/sqlite/sql.h"
+
+enum { TURN_MS = 100, COLUMNS = 3 };
+
+/* The one row of a query: its first number, and a digest of each column. */
+struct answer {
+	uint64_t number;
+	uint64_t digests[COLUMNS]; /* 0: NULL */
+};
+
+static int read_answer(struct db *db, const char *sql, struct answer *out,
+		       struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_check(db, e);
+
+	*out = (struct answer){0};
+	if (rc == 0)
+		rc = sqlite_db_prepare(db, sql, &stmt, e);
+	if (rc == 0)
+		rc = sqlite_db_step(db, stmt, e);
+	if (rc == 1)
+		out->number = (uint64_t)sqlite3_column_int64(stmt, 0);
+	for (int i = 0; rc == 1 && i < sqlite3_column_count(stmt); i++) {
+		const unsigned char *text = sqlite3_column_text(stmt, i);
+		size_t len = (size_t)sqlite3_column_bytes(stmt, i);
+		out->digests[i] = text ? digest64(text, len) | 1 : 0;
+	}
+	sqlite3_finalize(stmt);
+	return rc < 0 ? rc : 0;
+}
+
+static int ask(struct apply_handle *h, struct sql *sql, struct answer *out,
+	       struct err *e)
+{
+	int rc = sqlite_writer_take(h->seat, TURN_MS, e);
+
+	if (rc == 0)
+		rc = sqlite_writer_give(h->seat,
+					read_answer(h->db, sql->text, out, e));
+	sqlite_sql_free(sql);
+	return rc;
+}
+
+int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
+			    struct err *e)
+{
+	struct sql sql = {0};
+	struct answer answer;
+
+	sqlite_sql_add(&sql,
+		       "SELECT applied_index FROM \"_synod_checkpoint\""
+		       " WHERE task = %" PRIu32 " AND cluster = ",
+		       h->task_id);
+	sqlite_sql_literal(&sql, h->target.cluster);
+	int rc = ask(h, &sql, &answer, e);
+	if (rc == 0)
+		*out = answer.number;
+	return rc;
+}
+
+static void put_end(struct sql *s, const struct applied *t, const char *order)
+{
+	sqlite_sql_add(s, ", (SELECT ''");
+	for (uint32_t i = 0; i < t->n_key; i++) {
+		sqlite_sql_add(s, " || ' ' || quote(t.");
+		sqlite_sql_name(s, t->ct->side->columns[i]);
+		sqlite_sql_add(s, ")");
+	}
+	sqlite_sql_add(s, " FROM ");
+	sqlite_sql_name(s, t->name);
+	sqlite_sql_add(s, " AS t ORDER BY ");
+	for (uint32_t i = 0; i < t->n_key; i++) {
+		sqlite_sql_add(s, "%st.", i ? ", " : "");
+		sqlite_sql_name(s, t->ct->side->columns[i]);
+		sqlite_sql_add(s, "%s", order);
+	}
+	sqlite_sql_add(s, " LIMIT 1)");
+}
+
+/* A table that is made anew stands behind all others in the schema, and mostly
+ * has another root. VACUUM may change both, too. */
+int sqlite_apply_look(struct apply_handle *h, size_t table,
+		      struct apply_sight *out, struct err *e)
+{
+	const struct applied *t = &h->tables[table];
+	struct sql sql = {0};
+	struct answer answer;
+
+	sqlite_sql_add(&sql, "SELECT (SELECT rowid || ' ' || rootpage FROM"
+			     " sqlite_schema WHERE type = 'table' AND name = ");
+	sqlite_sql_literal(&sql, t->name);
+	sqlite_sql_add(&sql, " COLLATE NOCASE)");
+	put_end(&sql, t, "");
+	put_end(&sql, t, " DESC");
+	int rc = ask(h, &sql, &answer, e);
+	if (rc == 0)
+		*out = (struct apply_sight){answer.digests[0],
+					    answer.digests[1],
+					    answer.digests[2]};
+	return rc;
+}
+
+static int run(struct db *db, const char *sql, struct err *e)
+{
+	int rc = sqlite_db_begin(db, e);
+
+	if (rc == 0)
+		rc = sqlite_db_exec(db, sql, e);
+	if (rc == 0)
+		rc = sqlite_db_commit(db, e);
+	if (rc)
+		sqlite_db_rollback(db);
+	return rc;
+}
+
+int sqlite_apply_run(struct apply_handle *h, const char *sql, struct err *e)
+{
+	int rc = sqlite_writer_take(h->seat, 0, e);
+
+	if (rc == 0)
+		rc = sqlite_writer_give(h->seat, run(h->db, sql, e));
+	return rc ? rc : sqlite_db_sync(h->db, e);
+}
