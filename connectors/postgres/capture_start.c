@@ -114,6 +114,10 @@ static void align_table(struct capture_handle *h,
 {
 	struct position_table *at = pg_position_find(&h->at, t->table->id);
 
+	if (!at && connector_is_put_back(t)) {
+		at = pg_position_put(&h->at, t->table->id, POSITION_LOADED);
+		at->load = t->side->load;
+	}
 	if (at && at->load == t->side->load)
 		return;
 	if (at && at->state == POSITION_LOADED &&

@@ -147,7 +147,10 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 		new->heal = old->heal;
 		new->n_probed = old->n_probed;
 	}
-	if (!old && t->ct.wants_load && connector_is_compared(0, new->load))
+	if (!old && connector_is_put_back(&t->ct))
+		new->is_loaded = true;
+	else if (!old && t->ct.wants_load &&
+		 connector_is_compared(0, new->load))
 		new->heal = POSITION_HEALING; /* behind its load */
 	if (!is_known)
 		return 0;
