@@ -291,6 +291,7 @@ static void check_sync(struct check *c, struct define_sync *s)
 	check_except(c, s);
 	define_check_rules(c->d, s, c->problems);
 	define_check_quality(s, c->problems);
+	define_check_deletes(s, c->problems);
 	if (s->initial.authority)
 		define_check_member(c->problems, s, s->initial.authority,
 				    s->initial.authority_key->value->place);

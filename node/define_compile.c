@@ -282,6 +282,8 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 	const struct grow_plan plan = {
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
+		.may_mend =
+			!new->initial->is_off && c->env->level >= LEVEL_SITES,
 	};
 
 	for (size_t i = 0; old && i < old->n_tables; i++)
@@ -602,6 +604,7 @@ static int compile(struct compile *c, struct err *e)
 	take_syncs(c);
 	compile_scripts(c);
 	compile_copies(c);
+	compile_cleared(c);
 	check_kept(c);
 	if (has_problems(c))
 		return 0;

@@ -146,6 +146,15 @@ void compile_copies(struct compile *c);
  * their inventories fit. */
 void compile_put_back(struct compile *c);
 
+/* -- define_cleared.c ------------------------------------------------------
+ * Columns that were taken out of one-way tables: their values leave the copies,
+ * or the plan says that they stay. */
+void compile_cleared(struct compile *c);
+/* t goes on under the id of was: what was to be cleared still is. */
+void compile_keep_cleared(struct arena *arena,
+			  const Synod__Definition__Table *was,
+			  Synod__Definition__Table *t);
+
 /* -- define_apart.c --------------------------------------------------------
  * A table of the sync was taken: its sides may have to be held against each
  * other. */
@@ -205,6 +214,7 @@ struct grow_plan {
 	bool is_told; /* values of new fields come with the stream: no load */
 	/* The givers are compared with the others, instead of told again. */
 	bool is_compared;
+	bool may_mend;   /* a copy may be compared by itself: ledger_copy.h */
 	bool may_retire; /* fields that it has no more; else it is another one
 			  */
 };

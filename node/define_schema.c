@@ -16,6 +16,7 @@ static const char *const deletes[] = {"as-default", "update-wins",
 				      "delete-wins", "queue", NULL};
 static const char *const rekeys[] = {"as-delete", "update-wins", "delete-wins",
 				     "queue", NULL};
+static const char *const fates[] = {"follow", "keep", NULL};
 static const char *const loads[] = {"merge", "none", NULL};
 static const char *const losses[] = {"refuse", "allow", NULL};
 static const char *const modes[] = {"live", "shadow", NULL};
@@ -268,6 +269,13 @@ static const struct config_field table_fields[] = {
 	 .offset = offsetof(struct define_table, conflicts),
 	 .key_offset = offsetof(struct define_table, conflicts.key),
 	 .fields = conflict_fields},
+	{.name = "deletes",
+	 .kind = FIELD_WORD,
+	 .doc = "As that of its sync, for this table alone.",
+	 .preset = "follow",
+	 .offset = offsetof(struct define_table, deletes),
+	 .key_offset = offsetof(struct define_table, deletes_key),
+	 .words = fates},
 	{.name = "lossy",
 	 .kind = FIELD_WORD,
 	 .doc = "The same for all fields of the table.",
@@ -482,6 +490,14 @@ static const struct config_field sync_fields[] = {
 	 .preset = "follow",
 	 .offset = offsetof(struct define_sync, schema),
 	 .words = schemas},
+	{.name = "deletes",
+	 .kind = FIELD_WORD,
+	 .doc = "Of a one-way sync: rows that the source deletes or truncates "
+		"leave the copies (follow), or stay there (keep).",
+	 .preset = "follow",
+	 .offset = offsetof(struct define_sync, deletes),
+	 .key_offset = offsetof(struct define_sync, deletes_key),
+	 .words = fates},
 	{.name = "lossy",
 	 .kind = FIELD_WORD,
 	 .doc = "The same for all fields of all its tables.",

@@ -333,5 +333,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 		return NULL;
 	table_sort_fields(&w);
 	Synod__Definition__Table *out = make_table(&w);
-	return w.is_bad ? NULL : out;
+	if (w.is_bad)
+		return NULL;
+	out->keeps_deleted = define_keeps_deleted(s, t);
+	return out;
 }

@@ -95,6 +95,7 @@ struct define_conflicts {
 		*key_vs_update_key;
 };
 
+enum define_deletes { DELETES_FOLLOW, DELETES_KEEP };
 enum define_names { NAMES_SAME, NAMES_ALIKE };
 
 struct define_table {
@@ -112,6 +113,8 @@ struct define_table {
 	struct define_where where;
 	struct define_conflicts conflicts;
 	int lossy;
+	int deletes; /* enum define_deletes; counts where it is written */
+	const struct yaml_node *deletes_key;
 	int names;                  /* enum define_names */
 	struct define_name *except; /* columns */
 	size_t n_except;
@@ -160,7 +163,9 @@ struct define_sync {
 	const struct yaml_node *except_key;
 	int names; /* enum define_names */
 	struct define_conflicts conflicts;
-	int base; /* enum define_base */
+	int base;    /* enum define_base */
+	int deletes; /* enum define_deletes */
+	const struct yaml_node *deletes_key;
 	struct define_quality *quality;
 	size_t n_quality;
 	struct define_initial initial;
@@ -253,5 +258,11 @@ bool define_leaves_out(const struct define_table *t, const char *column);
 /* As define_side, for the column of a field; NULL: it is not there. */
 const char *define_column(const struct define_field *f, const char *connection,
 			  const struct yaml_node **node);
+
+/* -- define_deletes.c ------------------------------------------------------ */
+void define_check_deletes(const struct define_sync *s,
+			  struct config_problems *problems);
+bool define_keeps_deleted(const struct define_sync *s,
+			  const struct define_table *t);
 
 #endif
