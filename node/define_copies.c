@@ -1,9 +1,9 @@
 /* Copies that a one-way sync kept and no sync does any more. A load never
  * deletes: what is there may be somebody else's. But a copy that is put back
  * had only what its source gave it, and what was deleted meanwhile would stay
- * in it for good. So it is compared with its source behind the load, as behind
- * a gap. Of two ways that takes an inventory (docs/why/inventory.md).
- */
+ * in it for good. So it is compared with its source in place of a load; and so
+ * is one whose table becomes another one. Of two ways that takes an inventory
+ * (docs/why/inventory.md). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +16,9 @@
 static const char put_back[] =
 	"it was synced before, and is a copy of its source again: what the "
 	"source does not have is deleted there";
+static const char put_back_keeping[] =
+	"it was synced before, and is a copy of its source again: what differs "
+	"is written, and what the source does not have stays";
 /* Of two ways. */
 static const char made_up[] =
 	"it was synced before: what a side has inserted, changed and deleted "
@@ -206,26 +209,59 @@ static void have_compared(Synod__Definition__Table *t)
 static void take_back(struct compile *c, const Synod__Definition__Sync *s,
 		      Synod__Definition__Table *t, uint32_t inventory_id)
 {
-	if (!s->is_two_way) {
-		tell(c, s, t, put_back);
-		have_compared(t);
-	} else if (inventory_id && c->env->inventories) {
+	if (inventory_id && c->env->inventories)
 		t->inventory_id = inventory_id;
-	} else {
+	else
 		tell_loaded(c, s, t, "what its sides had then is not known");
-	}
 }
 
-static void find_put_back(struct compile *c, const struct copies *before)
+/* Copies that were kept until now, or earlier. */
+struct former {
+	struct copies kept, gone;
+};
+
+/* Of one way, each for itself: one that is new may have rows of its own, and
+ * needs the load. */
+static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
+			Synod__Definition__Table *t, const struct former *f)
+{
+	const Synod__Definition__Side *from = source_of(t);
+	bool is_any_new = false, is_any_back = false;
+
+	for (size_t i = 0; from && i < t->n_sides; i++) {
+		if (t->sides[i] == from)
+			continue;
+		const Synod__Definition__Copy copy = copy_of(from, t->sides[i]);
+		bool is_back = find(&f->gone, &copy) != NULL;
+
+		is_any_back |= is_back;
+		if (is_back || find(&f->kept, &copy))
+			t->sides[i]->load += CONNECTOR_COMPARE;
+		else
+			is_any_new = true;
+	}
+	if (is_any_back)
+		tell(c, s, t, t->keeps_deleted ? put_back_keeping : put_back);
+	if (!is_any_new)
+		have_compared(t);
+}
+
+static void find_put_back(struct compile *c, const struct former *f)
 {
 	uint32_t first_new = c->env->current->next_table_id, inventory_id = 0;
 
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		const Synod__Definition__Sync *s = c->out->syncs[i];
-		for (size_t j = 0; j < s->n_tables && !s->initial->is_off; j++)
-			if (s->tables[j]->id >= first_new &&
-			    is_put_back(c, s->tables[j], before, &inventory_id))
-				take_back(c, s, s->tables[j], inventory_id);
+		for (size_t j = 0; j < s->n_tables && !s->initial->is_off;
+		     j++) {
+			Synod__Definition__Table *t = s->tables[j];
+			if (t->id < first_new)
+				continue;
+			if (!s->is_two_way)
+				have_mended(c, s, t, f);
+			else if (is_put_back(c, t, &f->gone, &inventory_id))
+				take_back(c, s, t, inventory_id);
+		}
 	}
 }
 
@@ -246,7 +282,7 @@ void compile_copies(struct compile *c)
 		c->out->copies += c->out->n_copies - LIMIT_COPIES;
 		c->out->n_copies = LIMIT_COPIES;
 	}
-	find_put_back(c, &before);
+	find_put_back(c, &(struct former){.kept = was, .gone = before});
 	free(was.list);
 	free(now.list);
 }

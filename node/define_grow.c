@@ -184,6 +184,23 @@ static uint32_t giver(const Synod__Definition__Table *was,
 	return first;
 }
 
+/* Is a side that stays to hold something else than it did, under the same id?
+ * Its column may be another one, or only be called otherwise: in doubt it is
+ * compared. Another `where` or expression is another table (define_copies.c).
+ */
+static bool holds_otherwise(const Synod__Definition__Table *was,
+			    const Synod__Definition__Table *t,
+			    const Synod__Definition__Side *s)
+{
+	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+
+	for (size_t i = 0; i < old->n_columns; i++)
+		if (s->columns[i][0] && !t->fields[i]->former[0] &&
+		    strcmp(old->columns[i], s->columns[i]) != 0)
+			return true;
+	return was->keeps_deleted && !t->keeps_deleted;
+}
+
 static void raise_loads(const Synod__Definition__Table *was,
 			Synod__Definition__Table *t,
 			const struct grow_plan *plan)
@@ -200,6 +217,9 @@ static void raise_loads(const Synod__Definition__Table *was,
 		if (!old)
 			continue;
 		s->load = old->load;
+		if (plan->may_mend && !s->is_source &&
+		    holds_otherwise(was, t, s))
+			s->load += CONNECTOR_COMPARE;
 		if (plan->is_load_off || !s->is_source)
 			continue;
 		bool has_more =
@@ -253,6 +273,7 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 		return false;
 	}
 	keep_forms(was, t);
+	compile_keep_cleared(arena, was, t);
 	t->id = was->id;
 	return true;
 }

@@ -88,13 +88,15 @@ static void put_table(struct line *l, const Synod__Definition__Table *a,
 				 b->sides[i]->table);
 }
 
+/* Of its sources, or of its copies. */
 static bool is_loaded(const Synod__Definition__Table *a,
-		      const Synod__Definition__Table *b)
+		      const Synod__Definition__Table *b, bool is_source)
 {
 	for (size_t i = 0; i < b->n_sides; i++) {
 		const Synod__Definition__Side *was =
 			find_side(a, b->sides[i]->connection_id);
-		if (was && was->load != b->sides[i]->load)
+		if (was && !was->is_source == !is_source &&
+		    was->load != b->sides[i]->load)
 			return true;
 	}
 	return false;
@@ -143,6 +145,61 @@ static void put_moved(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
+static void put_compared(struct line *l, const Synod__Definition__Table *t)
+{
+	line_put(l, "; its copies are compared with it: what differs is "
+		    "written, ");
+	if (t->keeps_deleted)
+		line_put(l, "all other rows stay (deletes: keep)");
+	else if (t->sides[0]->keeps_left)
+		line_put(l, "rows that no longer take part stay (on_leave: "
+			    "keep), those that the source lacks are deleted");
+	else
+		line_put(l, "rows that take no part are deleted there");
+}
+
+static bool has_where(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->n_where || t->sides[i]->condition[0])
+			return true;
+	return false;
+}
+
+static bool lacks_field(const Synod__Definition__Table *was,
+			const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < was->n_fields; i++)
+		if (!was->fields[i]->is_retired &&
+		    !find_field(t, was->fields[i]->name))
+			return true;
+	return false;
+}
+
+/* What becomes of the rows of a table that is another one now. */
+static void put_fate(struct line *l, const Synod__Definition__Sync *s,
+		     const Synod__Definition__Table *was,
+		     const Synod__Definition__Table *t)
+{
+	bool is_compared = false;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		is_compared |= !t->sides[i]->is_source && t->sides[i]->load;
+	if (is_compared) {
+		put_compared(l, t);
+		return;
+	}
+	if (s->initial && s->initial->is_off)
+		line_put(l, "; rows that are there stay as they are");
+	else
+		line_put(l, "; its rows are brought over again%s",
+			 has_where(t) ? ", and those that take no part stay "
+					"where they are"
+				      : "");
+	if (s->is_two_way && lacks_field(was, t))
+		line_put(l, "; values of columns that go stay on each side");
+}
+
 /* It is the same table, and more. */
 static void compare_grown(struct compare *k, const char *what,
 			  const Synod__Definition__Table *was,
@@ -155,17 +212,22 @@ static void compare_grown(struct compare *k, const char *what,
 	put_table(&l, was, t);
 	put_before(&l, was, t);
 	put_moved(&l, was, t);
+	if (was->keeps_deleted != t->keeps_deleted)
+		line_put(&l, "%sdeletes  %s", l.len > 0 ? ", " : "",
+			 t->keeps_deleted ? "follow  ->  keep"
+					  : "keep  ->  follow");
 	if (l.len == 0)
 		line_put(&l, "%s",
 			 has_other_names(was, t)
 				 ? "columns have other names"
 				 : "other columns stand beside it");
-	if (!is_loaded(was, t)) {
-		compare_add(k, '~', "live", what, &l);
-		return;
-	}
-	line_put(&l, "; what is new of it is brought over");
-	compare_add(k, '~', "load", what, &l);
+	const bool is_read = is_loaded(was, t, true);
+	const bool is_compared = is_loaded(was, t, false);
+	if (is_read)
+		line_put(&l, "; what is new of it is brought over");
+	if (is_compared)
+		put_compared(&l, t);
+	compare_add(k, '~', is_read || is_compared ? "load" : "live", what, &l);
 }
 
 static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
@@ -184,7 +246,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 		put_table(&l, former, t);
 		if (l.len == 0)
 			line_put(&l, "sides or conditions differ");
-		line_put(&l, "; its rows are brought over again");
+		put_fate(&l, s, former, t);
 	} else {
 		put_fields(&l, t);
 	}

@@ -125,7 +125,8 @@ static void test_other_fields_make_another_table(void **state)
 		  false);
 
 	assert_lines(&b, "~ table stock/items | reload | - name; its rows are "
-			 "brought over again\n");
+			 "brought over again; values of columns that go stay "
+			 "on each side\n");
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 2);
 	assert_int_equal(b.plan.definition->syncs[0]->id, 1);
 	assert_int_equal(b.plan.definition->next_table_id, 3);

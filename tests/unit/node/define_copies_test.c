@@ -18,6 +18,12 @@ static const struct fake_column columns[] = {
 	{"b", "ev", "id", "INTEGER", VALUE_INT64, .is_key = true,
 	 .is_counted = true},
 	{"c", "ev", "id", "INTEGER", VALUE_INT64, .is_key = true},
+	{"a", "p", "id", "INTEGER", VALUE_INT64, .is_key = true},
+	{"a", "p", "mail", "TEXT", VALUE_TEXT, .is_nullable = true},
+	{"a", "p", "born", "TEXT", VALUE_TEXT, .is_nullable = false},
+	{"b", "p", "id", "INTEGER", VALUE_INT64, .is_key = true},
+	{"b", "p", "mail", "TEXT", VALUE_TEXT, .is_nullable = true},
+	{"b", "p", "born", "TEXT", VALUE_TEXT, .is_nullable = false},
 	{.table = NULL},
 };
 
@@ -93,6 +99,83 @@ static void test_of_two_ways_the_plan_says_what_comes_back(void **state)
 	fake_plan_clear(&made);
 }
 
+#define PEOPLE(sync, table)                                                  \
+	THREE "syncs: { rep: { " sync ", tables: [{ table: p" table " }] } " \
+	      "}\n"
+#define ONE_WAY "from: a, to: b"
+
+static const Synod__Definition__Table *table_of(const struct fake_plan *p)
+{
+	return p->plan.definition->syncs[0]->tables[0];
+}
+
+static void assert_says(struct fake_plan *p, const char *text)
+{
+	char *lines = fake_lines(p);
+
+	if (!strstr(lines, text))
+		fail_msg("%s", lines);
+	free(lines);
+}
+
+static void test_another_filter_is_compared_in_place_of_a_load(void **state)
+{
+	struct fake_plan made, less, left;
+
+	(void)next(&made, PEOPLE(ONE_WAY, ""), NULL);
+	(void)next(&less, PEOPLE(ONE_WAY, ", where: { a: id > 5 }"), &made);
+	(void)next(&left,
+		   PEOPLE(ONE_WAY, ", where: { a: id > 5, on_leave: keep }"),
+		   &made);
+
+	assert_true(connector_is_compared(0, table_of(&less)->sides[0]->load));
+	assert_true(connector_is_compared(0, table_of(&less)->sides[1]->load));
+	assert_says(&less, "rows that take no part are deleted there");
+	assert_says(&left, "rows that no longer take part stay");
+	fake_plan_clear(&left);
+	fake_plan_clear(&less);
+	fake_plan_clear(&made);
+}
+
+static void test_a_column_that_goes_is_cleared_or_said_to_stay(void **state)
+{
+	static const char text[] = PEOPLE(ONE_WAY, ", fields: [id]");
+	struct fake_plan made, less, again;
+
+	(void)next(&made, PEOPLE(ONE_WAY, ""), NULL);
+	(void)next(&less, text, &made);
+	(void)next(&again, text, &less);
+
+	assert_says(&less, "column mail is no longer synced; its values leave");
+	assert_says(&less, "the values of column born stay in b");
+	assert_says(&less, "ALTER TABLE \"p\" DROP COLUMN \"born\";");
+	assert_int_equal(table_of(&again)->id, table_of(&less)->id);
+	assert_int_equal(table_of(&again)->sides[1]->n_cleared, 1);
+	assert_string_equal(table_of(&again)->sides[1]->cleared[0], "mail");
+	fake_plan_clear(&again);
+	fake_plan_clear(&less);
+	fake_plan_clear(&made);
+}
+
+static void test_deletes_are_kept_by_copies_alone(void **state)
+{
+	struct fake_plan all, but, both;
+
+	(void)next(&all, PEOPLE(ONE_WAY ", deletes: keep", ""), NULL);
+	(void)next(&but, PEOPLE(ONE_WAY ", deletes: keep", ", deletes: follow"),
+		   &all);
+	fake_plan(&both, PEOPLE("between: [a, b]", ", deletes: keep"), NULL,
+		  true);
+
+	assert_true(table_of(&all)->keeps_deleted);
+	assert_false(table_of(&but)->keeps_deleted);
+	assert_says(&but, "keep  ->  follow; its copies are compared");
+	assert_non_null(strstr(both.shown, "of one-way syncs only"));
+	fake_plan_clear(&both);
+	fake_plan_clear(&but);
+	fake_plan_clear(&all);
+}
+
 static const Synod__Definition__Field *key(struct fake_plan *p,
 					   const char *sides)
 {
@@ -125,6 +208,14 @@ int main(void)
 				       setup),
 		cmocka_unit_test_setup(
 			test_of_two_ways_the_plan_says_what_comes_back, setup),
+		cmocka_unit_test_setup(
+			test_another_filter_is_compared_in_place_of_a_load,
+			setup),
+		cmocka_unit_test_setup(
+			test_a_column_that_goes_is_cleared_or_said_to_stay,
+			setup),
+		cmocka_unit_test_setup(test_deletes_are_kept_by_copies_alone,
+				       setup),
 		cmocka_unit_test_setup(
 			test_keys_are_numbered_where_two_servers_do, setup),
 	};
