@@ -413,6 +413,21 @@ static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 	return low;
 }
 
+static uint64_t port_reached(void *ctx, uint32_t task_id)
+{
+	struct runner_task *t = ctx;
+	struct view *view = decided_view(&t->node->machine.decided);
+	const struct task *task =
+		view ? tasks_find(&view->tasks, task_id) : NULL;
+	uint64_t upto = 0;
+
+	if (task && task->node_id &&
+	    task->state == SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING)
+		upto = task->upto ? task->upto : 1;
+	view_unref(view);
+	return upto;
+}
+
 static bool port_is_hindered(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
@@ -682,6 +697,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.event = port_event,
 		.connector = port_connector,
 		.arrived = port_arrived,
+		.reached = port_reached,
 		.is_hindered = port_is_hindered,
 		.count = port_count,
 		.now_us = port_now_us,

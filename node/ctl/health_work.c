@@ -112,7 +112,11 @@ static void judge_progress(struct health *h, const Synod__Admin__TaskInfo *t)
 		health_add(h, HEALTH_OK, "synodctl status --watch",
 			   "%.100s loads: %s", t->name, text);
 	}
-	if (strcmp(t->state, "gap") == 0) {
+	/* Behind its code; the source itself has missed nothing then. */
+	const char *text_of_copy = strchr(t->problem, ' ');
+	if (text_of_copy && strncmp(text_of_copy, " copy ", 6) == 0) {
+		health_add(h, HEALTH_WARN, next, "%.300s", text_of_copy + 1);
+	} else if (strcmp(t->state, "gap") == 0) {
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s did not tell all changes and cannot "
 			   "heal%s%.180s",

@@ -6,6 +6,7 @@ synod_room(synod_task
     apply_arrange.c
     apply_claim.c
     apply_convert.c
+    apply_copy.c
     apply_emptied.c
     apply_group.c
     apply_keep.c apply_pair.c
@@ -24,6 +25,7 @@ synod_room(synod_task
     capture_gap.c
     capture_healed.c
     capture_hold.c
+    capture_mend.c
     capture_pause.c
     capture_retell.c
     capture_review.c
@@ -48,4 +50,5 @@ synod_room(synod_task
     task_hint.c
     task_tables.c
     window.c
+    witness.c
   NEEDS synod_base synod_proto synod_core synod_connectors synod_script)

@@ -272,7 +272,7 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
-		if (!table_of(a, &d))
+		if (!table_of(a, &d) || copy_keeps(d.table->table, &d.change))
 			continue;
 		n++;
 		if (is_kept)

@@ -184,6 +184,34 @@ int older_step(struct apply *a, struct err *e);
 /* Likewise, of an entry that is read. */
 int older_take(struct apply *a, const struct task_entry *entry, struct err *e);
 
+/* -- apply_copy.c: is a one-way target what it was left as? ----------------
+ */
+struct copy {
+	bool is_on, is_compared;   /* it is one; it may be compared */
+	struct copy_table *tables; /* one a table of the task */
+	size_t n, next;
+	bool is_fresh; /* it was opened, and not looked at */
+	bool has_loss; /* that the ledger does not have yet */
+	/* Then it goes on behind this entry, from that checkpoint; 0: no. */
+	uint64_t skip_to, applied;
+	int64_t due_us, tell_us;
+	struct err problem, told; /* of this round, and of the last */
+};
+void copy_free(struct copy *x);
+/* It was opened, and has this checkpoint. True: that is not where it goes on.
+ */
+bool copy_begin(struct apply *a, uint64_t applied);
+/* 1: nothing is written yet; ERR_CLOSED: open it anew. */
+int copy_step(struct apply *a, struct err *e);
+/* The log has no more what comes next. True: it is compared instead. */
+bool copy_gives_up(struct apply *a);
+/* These rows are about to be written; all of the group, so many, are. */
+void copy_send(struct apply *a, const struct apply_group *g);
+void copy_written(struct apply *a, size_t n_rows);
+/* `deletes: keep`: is it nothing for the copies? A row that gets another key
+ * is not deleted. */
+bool copy_keeps(const Synod__Definition__Table *t, const struct change *c);
+
 /* -- apply_latch.c: written, and not committed yet --------------------------
  */
 struct latch {
@@ -221,6 +249,7 @@ struct apply {
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
 	struct older older;
+	struct copy copy;
 	uint64_t settled; /* up to there it survives a crash of the target */
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */

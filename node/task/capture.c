@@ -30,6 +30,7 @@ static void close_handle(struct capture *c)
 
 	capture_gap_end(c);
 	capture_review_end(c);
+	capture_mend_end(c);
 	pthread_mutex_lock(&c->lock);
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
@@ -332,6 +333,7 @@ static int64_t start(struct capture *c)
 	}
 	capture_gap_end(c);
 	capture_review_end(c);
+	capture_mend_end(c);
 	c->n_spans = 0;
 	if (c->spec->connector->capture_start(c->handle,
 					      capture_span(&c->proposed), &e))
@@ -492,7 +494,8 @@ static int64_t run(struct capture *c, int wait_ms)
 	capture_healed_step(c);
 	capture_stall_step(c);
 	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
-	    capture_review_step(c, &e) || capture_spans_step(c, &e))
+	    capture_review_step(c, &e) || capture_spans_step(c, &e) ||
+	    capture_mend_step(c, &e))
 		return failed(c, &e);
 	return poll(c, wait_ms);
 }

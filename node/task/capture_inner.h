@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "cluster/core/ledger_copy.h"
 #include "node/task/capture.h"
 #include "node/task/convert.h"
 #include "node/task/inventory.h"
@@ -54,6 +55,22 @@ struct capture_review {
 	int64_t rested_us;      /* by then it has made up for its reading */
 	size_t next_sync;       /* place in the definition */
 	bool is_told;           /* that it cannot be done */
+};
+
+/* Copies that are compared with their source: capture_mend.c. */
+struct capture_mend {
+	struct mend *at_hand;    /* NULL: it rests */
+	struct ledger_copy last; /* whose turn it was */
+	int64_t due_us;
+	bool is_told;          /* that one is */
+	bool is_left;          /* one of this round is still to be */
+	struct family *family; /* as long as any is */
+	/* Copies that have all rows, and some that wait to be deleted. */
+	struct ledger_copy *filled;
+	size_t n_filled;
+	/* All up to this entry has arrived at that apply task. */
+	uint32_t settled_id;
+	uint64_t settled;
 };
 
 enum {
@@ -116,6 +133,7 @@ struct capture {
 	size_t n_spans;
 	struct capture_retell retell;
 	struct capture_review review;
+	struct capture_mend mend;
 };
 
 static inline struct bytes capture_span(const struct value_buf *b)
@@ -227,6 +245,11 @@ int capture_retell_step(struct capture *c, struct err *e);
 int capture_review_step(struct capture *c, struct err *e);
 /* The source is closed, or begun anew: what it was asked for is void. */
 void capture_review_end(struct capture *c);
+
+/* -- capture_mend.c: copies that are not what they should be --------------- */
+/* Likewise. */
+int capture_mend_step(struct capture *c, struct err *e);
+void capture_mend_end(struct capture *c);
 
 /* -- capture_span.c: rows that targets read from the source ---------------- */
 /* The ledger has taken this batch. */

@@ -85,7 +85,8 @@ static int next_table(void *ctx, struct heal_table *out, struct err *e)
 	const struct task_ports *p = c->ports;
 
 	if (!c->review.family) {
-		int rc = family_open(c->spec, &c->tables, &c->review.family, e);
+		int rc = family_open(c->spec, &c->tables, true,
+				     &c->review.family, e);
 		if (rc)
 			return rc;
 		c->review.family_us = capture_now(c);

@@ -14,6 +14,7 @@ struct tie {
 
 struct family {
 	const struct task_tables *tables;
+	bool is_two_way; /* which of them */
 	struct tie *ties;
 	size_t n;
 	/* One a table: */
@@ -57,7 +58,7 @@ static int read_ties(struct family *f, const struct task_spec *spec,
 
 	for (size_t i = 0; i < t->n; i++) {
 		places[n] = i;
-		if (t->list[i].is_two_way)
+		if (t->list[i].is_two_way == f->is_two_way)
 			looks[n++] = (struct connector_look){
 				.name = t->list[i].side->table,
 				.wants_keys = true};
@@ -95,12 +96,13 @@ static void find_circles(struct family *f)
 }
 
 int family_open(const struct task_spec *spec, const struct task_tables *tables,
-		struct family **out, struct err *e)
+		bool is_two_way, struct family **out, struct err *e)
 {
 	struct family *f = mem_zero(1, sizeof *f);
 	struct arena arena;
 
 	f->tables = tables;
+	f->is_two_way = is_two_way;
 	f->refers = mem_zero(tables->n + 1, sizeof *f->refers);
 	for (size_t i = 0; i < tables->n; i++)
 		f->refers[i] =

@@ -1,6 +1,6 @@
-/* Family: which of a capture's two-way tables refer to which, by the foreign
- * keys of its own system, and so which of them may have lost something when
- * changes crossed (cluster/core/ledger_doubt.h).
+/* Family: which of a capture's two-way tables, or of its others, refer to
+ * which, by the foreign keys of its own system, and so which of them may have
+ * lost something when changes crossed (cluster/core/ledger_doubt.h).
  *
  * One thread at a time; borrows the tables. */
 #ifndef NODE_TASK_FAMILY_H
@@ -13,7 +13,7 @@ struct family;
 
 /* Asks the system, and blocks as a connector's call may. */
 int family_open(const struct task_spec *spec, const struct task_tables *tables,
-		struct family **out, struct err *e);
+		bool is_two_way, struct family **out, struct err *e);
 void family_close(struct family *f); /* NULL is allowed */
 
 /* Of the table at this place, one a field: it refers to another row. */

@@ -207,6 +207,9 @@ struct task_ports {
 	/* Up to here every apply task of the sync has looked through the log,
 	 * as far as the cluster knows. Any thread. */
 	uint64_t (*arrived)(void *ctx, uint32_t sync_id);
+	/* The same of one apply task; 0: it does not run. NULL: nobody can
+	 * tell. */
+	uint64_t (*reached)(void *ctx, uint32_t task_id);
 	/* Does an apply task of the sync run, and say that something is in its
 	 * way? */
 	bool (*is_hindered)(void *ctx, uint32_t sync_id);
