@@ -289,7 +289,6 @@ static size_t room_of(const struct differ_report *r)
 
 static void judge(struct differ *d)
 {
-	bool keeps_left = d->sides.tables[0].side->keeps_left;
 	struct compare_cell *cells =
 		arena_alloc(&d->arena, d->sides.n * sizeof *cells);
 
@@ -298,7 +297,7 @@ static void judge(struct differ *d)
 
 		for (size_t k = 0; k < d->sides.n; k++)
 			cells[k] = row[k].cell;
-		if (!compare_differs(cells, d->sides.n, keeps_left))
+		if (!compare_differs(cells, d->sides.n, &d->sides.tables[0]))
 			d->n_equal++;
 		else if (room_of(d->plan.report))
 			tell(d, d->keys[d->at + i], row);

@@ -49,6 +49,7 @@ void apply_free(struct apply *a)
 		return;
 	close_handle(a);
 	letters_free(&a->letters);
+	copy_free(&a->copy);
 	large_free(&a->large);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
@@ -318,8 +319,10 @@ static int64_t start(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (a->ports->seen)
 		a->lost = a->ports->seen(a->ports->ctx);
+	const bool skips = copy_begin(a, applied);
 	older_begin(a, applied);
-	begin_at(a, applied);
+	if (!skips)
+		begin_at(a, applied);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
 	waits_begin(&a->waits);
@@ -464,6 +467,7 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 		a->numbers = (struct numbers_look){0};
 	a->is_slow = false;
 	whole_written(a);
+	copy_written(a, n);
 	if (a->large_us || a->group.arena.used_bytes > TASK_LARGE_BYTES)
 		a->large_us = now(a);
 	a->applied = a->upto = a->group.whole_index;
@@ -497,6 +501,8 @@ static int64_t write_span(struct apply *a)
 	uint64_t n = 0;
 	int rc = span_write(a, &n, &wait_us, &e);
 
+	if (rc == ERR_GAP && copy_gives_up(a))
+		return 0;
 	if (rc < 0)
 		return failed(a, &e);
 	if (rc > 0)
@@ -543,6 +549,8 @@ static int64_t write_group(struct apply *a)
 		rc = sent_convert(a, group.n, &rejects, &e);
 	a->converted_us += now(a) - from_us;
 	group.n = rc ? group.n : pairs_join(a, group.n);
+	if (rc == 0)
+		copy_send(a, &group);
 	if (rc == 0)
 		rc = a->spec->connector->apply_write(a->handle, &group,
 						     &rejects, &e);
@@ -631,6 +639,8 @@ static int64_t work(struct apply *a)
 		rc = prepare(a, &wait_us, &e);
 	if (rc > 0)
 		rc = expand(a, &e);
+	if (rc == ERR_NOTFOUND && copy_gives_up(a))
+		return 0;
 	if (rc < 0)
 		return failed(a, &e);
 	if (rc > 0 && a->group.span_source && !a->group.is_out[0])
@@ -657,6 +667,8 @@ static int64_t run(struct apply *a)
 	if (!claim_step(a))
 		return APPLY_WAIT_US;
 	int rc = older_step(a, &e);
+	if (rc == 0)
+		rc = copy_step(a, &e);
 	if (rc)
 		return rc < 0 ? failed(a, &e) : APPLY_WAIT_US;
 	return waits_due_us(a, work(a));

@@ -23,7 +23,9 @@ static void tell(struct apply *a, uint64_t applied)
 		a->spec->connector->apply_flush ? a->settled : a->applied);
 	char text[TASK_TEXT_MAX];
 
-	if (applied >= had || a->older.than == had || !a->ports->event)
+	/* A copy that was made anew is compared, and says so itself. */
+	if (applied >= had || a->older.than == had || !a->ports->event ||
+	    (applied == 0 && a->copy.is_compared))
 		return;
 	a->older.than = had;
 	(void)snprintf(

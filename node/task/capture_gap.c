@@ -422,7 +422,7 @@ static int give_missing(struct capture *c, const struct heal_look *look,
 	if (missing == MISSING_DELETED) {
 		if (!g->family && g->at + 1 < g->n &&
 		    c->spec->connector->describe_all &&
-		    family_open(c->spec, &c->tables, &g->family, e))
+		    family_open(c->spec, &c->tables, true, &g->family, e))
 			return e->code;
 		if (!has_children(c))
 			return give(c, look, e);

@@ -305,9 +305,9 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 	if (p->inventory &&
 	    !inventory_blames_first(p->inventory, cells, p->n_sides))
 		return false;
-	return p->refers ? compare_is_lost(cells, p->n_sides, p->lacks_values)
-			 : compare_differs(cells, p->n_sides,
-					   p->sides[0].table->side->keeps_left);
+	return p->refers
+		       ? compare_is_lost(cells, p->n_sides, p->lacks_values)
+		       : compare_differs(cells, p->n_sides, p->sides[0].table);
 }
 
 static void grow(struct compare *c)
@@ -559,6 +559,15 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 
 /* -- giving -----------------------------------------------------------------
  */
+/* Of one way a row that takes no part is as good as none. */
+static bool is_missing(const struct compare *c, size_t i)
+{
+	const struct compare_cell *first = cells_of(c, i);
+
+	return !first->is_there ||
+	       (!first->is_in && !c->plan.sides[0].table->is_two_way);
+}
+
 static size_t take_some(struct compare *c, size_t bytes_max)
 {
 	size_t n = 0, bytes = 0;
@@ -567,7 +576,7 @@ static size_t take_some(struct compare *c, size_t bytes_max)
 		const struct candidate *k = &c->list[c->next];
 
 		if (c->plan.is_parted &&
-		    cells_of(c, c->next)->is_there == c->gives_missing)
+		    is_missing(c, c->next) != c->gives_missing)
 			continue;
 		n += give_key(c, 0, k, n);
 		bytes += k->key_len;

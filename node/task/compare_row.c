@@ -81,9 +81,11 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
 }
 
 bool compare_differs(const struct compare_cell *cells, size_t n,
-		     bool keeps_left)
+		     const struct connector_table *t)
 {
 	const struct compare_cell *first = &cells[0];
+	const bool may_stay = t->table->keeps_deleted ||
+			      (first->is_there && t->side->keeps_left);
 
 	for (size_t i = 1; i < n; i++) {
 		const struct compare_cell *c = &cells[i];
@@ -92,7 +94,7 @@ bool compare_differs(const struct compare_cell *cells, size_t n,
 		if (first->is_there && first->is_in) {
 			if (!c->is_there || c->digest != first->digest)
 				return true;
-		} else if (is_row && !(first->is_there && keeps_left)) {
+		} else if (is_row && !may_stay) {
 			return true;
 		}
 	}

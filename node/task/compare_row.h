@@ -23,9 +23,10 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
 			      const struct value *v, struct value_buf *buf);
 /* Has any of the other sides ([1..n]) the row otherwise than the first? A row
  * that is there and does not take part is none; where rows that left stay on
- * the others (keeps_left), it says nothing. */
+ * the others, it says nothing, and where deleted ones do, nor does one that is
+ * not there. t: as the first side has it. */
 bool compare_differs(const struct compare_cell *cells, size_t n,
-		     bool keeps_left);
+		     const struct connector_table *t);
 /* Of the fields alone that refer to other rows; the more of them are not NULL,
  * the higher it is. */
 uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,

@@ -11,6 +11,7 @@ struct asker {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
 	const Synod__Definition__Table *table;
+	uint32_t only_id;
 };
 
 static void init(struct compare_sides *s, const Synod__Definition__Table *t)
@@ -52,7 +53,9 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 	int rc = 0;
 
 	for (size_t i = 0; i < t->n_sides && rc == 0; i++)
-		if (t->sides[i] != s->tables[0].side && t->sides[i]->is_target)
+		if (t->sides[i] != s->tables[0].side &&
+		    t->sides[i]->is_target &&
+		    (!a->only_id || a->only_id == t->sides[i]->connection_id))
 			rc = add(s, a, t->sides[i], e);
 	if (rc)
 		return rc;
@@ -65,11 +68,13 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 
 int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		       const struct task_ports *ports,
-		       const struct connector_table *first, struct err *e)
+		       const struct compare_first *of, struct err *e)
 {
+	const struct connector_table *first = of->table;
 	const struct asker a = {
 		spec, ports,
-		catalog_table(spec->catalog, first->table->id)->table};
+		catalog_table(spec->catalog, first->table->id)->table,
+		of->only_id};
 
 	init(s, a.table);
 	s->tables[0] = *first;
@@ -84,7 +89,7 @@ int compare_sides_open_table(struct compare_sides *s,
 			     const struct task_ports *ports,
 			     const struct catalog_table *t, struct err *e)
 {
-	const struct asker a = {spec, ports, t->table};
+	const struct asker a = {spec, ports, t->table, 0};
 	size_t i = 0;
 
 	init(s, a.table);

@@ -15,13 +15,17 @@ struct compare_sides {
 	struct arena arena; /* tables as their sides have them */
 };
 
-/* first: the table as spec's own connection has it, borrowed with its condition
+struct compare_first {
+	const struct connector_table *table;
+	uint32_t only_id; /* the one connection to compare with; 0: all */
+};
+/* The table as spec's own connection has it, borrowed with its condition
  * as spec and ports are. The others are those that its changes go to, and in a
  * two-way sync theirs to it. ERR_INVALID: there is nobody to compare with, or a
  * mapping does not compile. Close it in any case. */
 int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		       const struct task_ports *ports,
-		       const struct connector_table *first, struct err *e);
+		       const struct compare_first *of, struct err *e);
 /* Likewise for whoever is no task: spec has no connection, and the first side
  * is the table's first source. */
 int compare_sides_open_table(struct compare_sides *s,

@@ -87,10 +87,11 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 {
 	const struct catalog_table *known =
 		catalog_table(h->spec->catalog, t->table->table->id);
+	const struct compare_first first = {t->table, t->only_id};
 
 	CHECK(known != NULL);
 	h->sync_id = known->sync->id;
-	if (compare_sides_open(&h->sides, h->spec, h->ports, t->table, e)) {
+	if (compare_sides_open(&h->sides, h->spec, h->ports, &first, e)) {
 		compare_sides_close(&h->sides);
 		return ERR_INVALID;
 	}

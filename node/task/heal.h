@@ -20,6 +20,7 @@ struct heal;
 /* A table of the capture's connection; the rest as in compare.h. */
 struct heal_table {
 	const struct connector_table *table;
+	uint32_t only_id; /* as in compare_sides.h */
 	bool is_settled, is_parted;
 	int64_t still_us;
 	const bool *refers;

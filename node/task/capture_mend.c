@@ -1,0 +1,386 @@
+/* Mend: a copy that is not what its definition says (ledger_copy.h) is compared
+ * with its source, alone: the other copies are not read, and may be away. What
+ * differs is looked up at one point of our stream, as behind a gap.
+ *
+ *   rests ─asked─▶ compares ─▶ all is given ─▶ in the log ─▶ arrived ─▶ says so
+ *
+ * Rows that are referred to come first, and go last: such a table is compared
+ * once more behind the others, if it has rows to lose.
+ *
+ * Nothing is kept but the entry at its end: another owner begins anew. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/core/command.h"
+#include "cluster/core/ledger_copy.h"
+#include "node/task/capture_inner.h"
+#include "node/task/family.h"
+#include "node/task/heal.h"
+#include "proto/level.h"
+
+enum { MEND_RETRY_US = 5 * 1000 * 1000 };
+
+enum mend_phase { MEND_COMPARES, MEND_GIVES, MEND_TELLS, MEND_ARRIVES };
+
+struct mend {
+	struct capture *c;
+	const struct connector_table *table;
+	struct ledger_copy copy;
+	uint32_t task_id; /* that writes it */
+	uint64_t asked;   /* by this entry */
+	enum mend_phase phase;
+	struct heal *heal;
+	bool has_children; /* that are still to be compared */
+	bool keeps_back;   /* rows for them */
+	uint64_t begun;    /* what was decided then */
+	uint64_t n_given;
+	uint64_t ticket, mark; /* the last batch with its rows, and its entry */
+};
+
+static const char hint[] =
+	"nothing has to be done: what differs from the source is written again";
+
+/* -- who is next ----------------------------------------------------------- */
+static uint32_t writer_of(const struct capture *c, struct ledger_copy copy)
+{
+	return task_apply_id(
+		catalog_table(c->spec->catalog, copy.table_id)->sync->id,
+		copy.connection_id);
+}
+
+static bool is_written(const struct capture *c, struct ledger_copy copy)
+{
+	const struct task_ports *p = c->ports;
+	const uint32_t task_id = writer_of(c, copy);
+
+	return p->reached(p->ctx, task_id) &&
+	       !p->is_paused(p->ctx, task_sync(task_id), 0) &&
+	       !p->is_paused(p->ctx, task_sync(task_id), copy.table_id);
+}
+
+/* Copies of our tables for which a comparison is due, in their order. */
+struct due {
+	const struct capture *c;
+	struct due_copy {
+		struct ledger_copy copy;
+		uint64_t asked;
+		size_t place; /* of its table */
+	} * list;
+	size_t n;
+};
+
+static void read_due(const struct kv *kv, void *arg)
+{
+	struct due *d = arg;
+	const struct task_tables *tables = &d->c->tables;
+	struct ledger_copy copy = {0};
+	uint64_t asked;
+
+	while ((asked = ledger_copy_next(kv, &copy))) {
+		const struct connector_table *t =
+			task_tables_find(tables, copy.table_id);
+		if (!t)
+			continue;
+		d->list = mem_grow(d->list, (d->n + 1) * sizeof *d->list);
+		d->list[d->n++] = (struct due_copy){copy, asked,
+						    (size_t)(t - tables->list)};
+	}
+}
+
+static bool is_behind(struct ledger_copy a, struct ledger_copy b)
+{
+	return a.table_id != b.table_id ? a.table_id > b.table_id
+					: a.connection_id > b.connection_id;
+}
+
+static bool is_filled(const struct capture_mend *x, struct ledger_copy copy)
+{
+	for (size_t i = 0; i < x->n_filled; i++)
+		if (x->filled[i].table_id == copy.table_id &&
+		    x->filled[i].connection_id == copy.connection_id)
+			return true;
+	return false;
+}
+
+/* False: a relative of it comes first. */
+static bool take_turn(struct mend *m, const struct due *d,
+		      const struct due_copy *it)
+{
+	const struct capture_mend *x = &m->c->mend;
+
+	m->has_children = false;
+	for (size_t i = 0; x->family && i < d->n; i++) {
+		const struct due_copy *other = &d->list[i];
+		if (other == it ||
+		    other->copy.connection_id != it->copy.connection_id)
+			continue;
+		bool is_parent =
+			family_goes_before(x->family, it->place, other->place);
+		bool is_child =
+			family_goes_before(x->family, other->place, it->place);
+		if ((!is_parent && !is_child) || !is_written(m->c, other->copy))
+			continue;
+		if (is_parent && !is_filled(x, other->copy))
+			return false;
+		m->has_children |= is_child;
+	}
+	return !m->has_children || !is_filled(x, it->copy);
+}
+
+/* In turns, so that one which cannot be read holds up no other. Where the
+ * foreign keys cannot be had, rows wait for each other as letters. */
+static bool choose(struct capture *c, struct mend *m)
+{
+	struct capture_mend *x = &c->mend;
+	struct due d = {.c = c};
+	struct err e = {0};
+
+	*m = (struct mend){.c = c};
+	c->ports->state(c->ports->ctx, read_due, &d);
+	for (size_t i = 0; i < d.n && !m->asked; i++) {
+		const struct due_copy *it = &d.list[i];
+		m->table = &c->tables.list[it->place];
+		if (!is_behind(it->copy, x->last) || !is_written(c, it->copy) ||
+		    !capture_is_loaded(c, m->table))
+			continue;
+		if (!x->family && d.n > 1 && c->spec->connector->describe_all)
+			(void)family_open(c->spec, &c->tables, false,
+					  &x->family, &e);
+		if (take_turn(m, &d, it)) {
+			m->copy = it->copy;
+			m->asked = it->asked;
+		} else {
+			x->is_left = true;
+		}
+	}
+	free(d.list);
+	x->last = m->copy;
+	return m->asked != 0;
+}
+
+/* -- what people hear ------------------------------------------------------ */
+static const char *name_of(const struct mend *m)
+{
+	const Synod__Definition__Connection *k =
+		catalog_connection(m->c->spec->catalog, m->copy.connection_id);
+
+	return k ? k->name : "";
+}
+
+/* why: what stands in the way; NULL: nothing. */
+static void report(const struct mend *m, const struct err *why)
+{
+	const struct task_ports *p = m->c->ports;
+	struct err e = {0};
+
+	err_set(&e, why ? why->code : ERR_GAP,
+		"copy %s: table %s may not be what its source says, and %s%.*s",
+		name_of(m), m->table->table->name,
+		why ? "cannot be compared yet: " : "is compared with it",
+		TASK_TEXT_MAX / 2, why ? why->text : "");
+	p->report(p->ctx, TASK_RUNNING, &e, why ? task_hint(why->code) : hint);
+	m->c->mend.is_told = true;
+}
+
+/* If it is lost on its way, the copy is compared once more. */
+static void say_done(const struct mend *m)
+{
+	struct capture *c = m->c;
+	Synod__Command__Mended body = SYNOD__COMMAND__MENDED__INIT;
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	struct err_subject about = {.n_rows = m->n_given};
+	char text[TASK_TEXT_MAX];
+
+	body.task_id = c->spec->id;
+	body.epoch = c->spec->epoch;
+	body.table_id = m->copy.table_id;
+	body.connection_id = m->copy.connection_id;
+	body.index = m->asked;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_MENDED;
+	command.mended = &body;
+	struct blob *sealed = command_seal(&command);
+	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
+	blob_unref(sealed);
+	snprintf(about.table, sizeof about.table, "%s", m->table->side->table);
+	snprintf(text, sizeof text,
+		 "%.63s: table %.128s agrees with its source; %" PRIu64
+		 " rows were told again",
+		 name_of(m), m->table->table->name, m->n_given);
+	c->ports->event(c->ports->ctx, "copy_mended", text, &about);
+}
+
+/* -- its beginning and its end --------------------------------------------- */
+/* On the thread of the comparison, too. */
+static bool has_arrived(void *ctx, uint64_t mark)
+{
+	const struct mend *m = ctx;
+
+	return m->c->ports->reached(m->c->ports->ctx, m->task_id) >= mark;
+}
+
+static void rest(struct capture *c, int64_t rest_us)
+{
+	if (c->mend.at_hand)
+		heal_end(c->mend.at_hand->heal);
+	free(c->mend.at_hand);
+	c->mend.at_hand = NULL;
+	c->mend.due_us = capture_now(c) + rest_us;
+}
+
+void capture_mend_end(struct capture *c)
+{
+	struct capture_mend *x = &c->mend;
+
+	rest(c, 0);
+	family_close(x->family);
+	free(x->filled);
+	*x = (struct capture_mend){.is_told = x->is_told};
+}
+
+static void put_off(struct mend *m, const struct err *why)
+{
+	report(m, why);
+	m->c->mend.is_left = true;
+	rest(m->c, MEND_RETRY_US);
+}
+
+/* All have had their turn. */
+static void end_round(struct capture *c)
+{
+	struct capture_mend *x = &c->mend;
+
+	if (x->is_told && !x->is_left) {
+		c->ports->report(c->ports->ctx, TASK_RUNNING, NULL, NULL);
+		x->is_told = false;
+		capture_mend_end(c);
+	}
+	x->is_left = false;
+	rest(c, CAPTURE_LOOK_US);
+}
+
+static void begin(struct capture *c)
+{
+	struct mend next;
+	struct err e = {0};
+
+	if (!choose(c, &next)) {
+		end_round(c);
+		return;
+	}
+	struct mend *m = c->mend.at_hand = mem_alloc(sizeof *m);
+	*m = next;
+	m->task_id = writer_of(c, m->copy);
+	m->begun = c->ports->decided(c->ports->ctx);
+	const struct heal_plan plan = {
+		.spec = c->spec,
+		.ports = c->ports,
+		.first = {.table = m->table,
+			  .only_id = m->copy.connection_id,
+			  .is_parted = m->has_children,
+			  .is_settled = c->mend.settled_id == m->task_id &&
+					c->mend.settled >= m->asked},
+		.ctx = m,
+		.has_arrived = has_arrived};
+	if (heal_begin(&plan, &m->heal, &e))
+		put_off(m, &e);
+	else
+		report(m, NULL);
+}
+
+/* -- step by step ---------------------------------------------------------- */
+/* 1: the source has taken them; 0: not yet. */
+static int give(struct mend *m, const struct bytes *keys, size_t n,
+		struct err *e)
+{
+	const struct capture_probe probe = {
+		.table_id = m->copy.table_id, .keys = keys, .n = n};
+	int rc = m->c->spec->connector->capture_probe(m->c->handle, &probe, e);
+
+	return rc == ERR_BUSY ? 0 : rc ? rc : 1;
+}
+
+static int step_comparing(struct mend *m, struct err *e)
+{
+	const struct task_ports *p = m->c->ports;
+	struct heal_look look;
+
+	heal_look(m->heal, &look);
+	if (look.n == 0 && look.problem.code)
+		put_off(m, &look.problem);
+	else if (look.n == 0 && look.is_done)
+		m->phase = MEND_GIVES;
+	if (look.n && look.are_missing) {
+		m->keeps_back = true;
+		heal_taken(m->heal);
+		return 0;
+	}
+	int rc = look.n ? give(m, look.keys, look.n, e) : 0;
+	if (rc <= 0)
+		return rc;
+	m->n_given += look.n;
+	p->count(p->ctx,
+		 &(struct task_count){.kind = TASK_COUNT_HEALED, .n = look.n});
+	heal_taken(m->heal);
+	return 0;
+}
+
+static void end_table(struct mend *m)
+{
+	struct capture_mend *x = &m->c->mend;
+
+	if (x->settled_id != m->task_id || x->settled < m->asked)
+		x->settled = m->begun;
+	x->settled_id = m->task_id;
+	if (m->keeps_back) {
+		x->filled = mem_grow(x->filled,
+				     (x->n_filled + 1) * sizeof *x->filled);
+		x->filled[x->n_filled++] = m->copy;
+		x->is_left = true;
+	} else {
+		say_done(m);
+	}
+	rest(m->c, 0);
+}
+
+/* A batch that does not count begins the source anew, and this with it. */
+static int step_ending(struct mend *m, struct err *e)
+{
+	struct capture *c = m->c;
+
+	if (m->phase == MEND_GIVES) {
+		int rc = give(m, NULL, 0, e);
+		if (rc <= 0)
+			return rc;
+		m->ticket = c->last_ticket;
+		m->phase = MEND_TELLS;
+	}
+	if (m->phase == MEND_TELLS) {
+		if (c->window.n &&
+		    window_at(&c->window, 0)->ticket <= m->ticket)
+			return 0;
+		m->mark = m->n_given ? c->ports->decided(c->ports->ctx) : 0;
+		m->phase = MEND_ARRIVES;
+	}
+	if (has_arrived(m, m->mark))
+		end_table(m);
+	return 0;
+}
+
+int capture_mend_step(struct capture *c, struct err *e)
+{
+	struct mend *m = c->mend.at_hand;
+
+	if (c->spec->level < LEVEL_SITES || !c->ports->state ||
+	    !c->ports->reached || !capture_gap_heals(c) || c->gap)
+		return 0;
+	if (!m && capture_now(c) >= c->mend.due_us)
+		begin(c);
+	else if (m && !is_written(c, m->copy))
+		rest(c, 0);
+	else if (m && m->phase == MEND_COMPARES)
+		return step_comparing(m, e);
+	else if (m)
+		return step_ending(m, e);
+	return 0;
+}

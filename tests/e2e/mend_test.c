@@ -1,0 +1,279 @@
+/* A one-way copy holds what its definition says: whatever its owner does to it,
+ * and whatever the definition becomes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "tests/e2e/acts.h"
+#include "tests/e2e/rig.h"
+
+#define CUST                                                         \
+	"CREATE TABLE cust(id INTEGER PRIMARY KEY, n INTEGER, mail " \
+	"VARCHAR(40))"
+#define CALM "CREATE TABLE calm(id INTEGER PRIMARY KEY)"
+#define ONE_WAY "    from: a\n    to: b\n"
+
+static const char PLAIN[] = ONE_WAY "    tables: [cust, calm]\n";
+static const char ROWS[] = "SELECT id, n, mail FROM cust ORDER BY id";
+static const char LETTERS[] = "synod_dlq_total{sync=\"pair\",side=\"b\"}";
+static const char COUNT[] = "SELECT count(*) FROM cust";
+
+/* Rows 1 to 20, n as their id. */
+static void begin(struct rig *r, enum side_kind a, enum side_kind b,
+		  const char *lines)
+{
+	char sql[100];
+
+	rig_open(r, a, b);
+	rig_run_both(r, CUST ";" CALM);
+	link_once(&r->b,
+		  "CREATE TABLE older(id INTEGER PRIMARY KEY, n INTEGER, "
+		  "mail VARCHAR(40))");
+	struct side_link *l = link_dial(&r->a);
+	for (int i = 1; i <= 20; i++) {
+		snprintf(sql, sizeof sql,
+			 "INSERT INTO cust VALUES (%d, %d, 'a@b')", i, i);
+		link_must(l, sql);
+	}
+	side_hang_up(l);
+	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+	acts_wait_number(&r->stage, &r->b, COUNT, 20);
+	stage_wait_running(&r->stage);
+}
+
+static void wait_equal(struct rig *r)
+{
+	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
+}
+
+static bool was_told(struct rig *r, const char *type)
+{
+	Synod__Admin__EventsRequest body = SYNOD__ADMIN__EVENTS_REQUEST__INIT;
+	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
+	bool was = false;
+
+	body.count = 1000;
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
+	question.events = &body;
+	Synod__Admin__Response *answer = stage_ask(&r->stage, &question);
+	for (size_t i = 0; i < answer->events->n_events; i++)
+		was |= strcmp(answer->events->events[i]->type, type) == 0;
+	answer_free(answer);
+	return was;
+}
+
+static void wait_event(struct rig *r, const char *type)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+
+	while (!was_told(r, type)) {
+		if (stage_now_ms() > until)
+			stage_fail(&r->stage, "no event %s", type);
+		stage_nap_ms(50);
+	}
+}
+
+static void end(struct rig *r)
+{
+	rig_check(r);
+	rig_close(r);
+}
+
+/* -- what its owner does --------------------------------------------------- */
+/* It is emptied, and a new row hides that; then an older table takes its place
+ * while nothing is written. */
+static void lose_rows(enum side_kind a, enum side_kind b)
+{
+	struct rig r;
+
+	begin(&r, a, b, PLAIN);
+
+	link_once(&r.b, "DELETE FROM cust");
+	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
+	wait_equal(&r);
+	wait_event(&r, "copy_lost");
+	wait_event(&r, "copy_mended");
+	assert_int_equal(stage_gap_rows(&r.stage, "a"), 20);
+
+	link_once(&r.b, "INSERT INTO older SELECT * FROM cust;"
+			"UPDATE older SET n = 0 WHERE id = 7;"
+			"UPDATE older SET id = 0 - 5 WHERE id = 8;"
+			"DROP TABLE cust; ALTER TABLE older RENAME TO cust");
+	wait_equal(&r);
+	assert_int_equal(stage_gap_rows(&r.stage, "a"), 23);
+	end(&r);
+}
+
+static void test_lost_rows_of_postgres_come_back(void **state)
+{
+	lose_rows(SIDE_SQLITE, SIDE_POSTGRES);
+}
+
+static void test_lost_rows_of_mariadb_come_back(void **state)
+{
+	lose_rows(SIDE_SQLITE, SIDE_MARIADB);
+}
+
+static void test_lost_rows_of_sqlite_come_back(void **state)
+{
+	lose_rows(SIDE_SQLITE, SIDE_SQLITE);
+}
+
+static void remove_file(const struct side *s)
+{
+	static const char *const ends[] = {"", "-wal", "-shm"};
+	char path[sizeof s->where + 8];
+
+	for (size_t i = 0; i < 3; i++) {
+		snprintf(path, sizeof path, "%s%s", s->where, ends[i]);
+		unlink(path);
+	}
+}
+
+static void test_anew_file_is_filled_while_nothing_is_written(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_SQLITE, SIDE_SQLITE, PLAIN);
+
+	remove_file(&r.b);
+	link_once(&r.b, CUST ";" CALM);
+
+	wait_equal(&r);
+	wait_event(&r, "copy_lost");
+	link_once(&r.a, "DELETE FROM cust WHERE id = 3");
+	wait_equal(&r);
+	end(&r);
+}
+
+static void test_anew_table_is_noticed_by_the_next_owner(void **state)
+{
+	struct rig r;
+	struct err e = {0};
+
+	begin(&r, SIDE_SQLITE, SIDE_SQLITE, PLAIN);
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(r.stage.fleet, i);
+
+	link_once(&r.b, "DROP TABLE cust;" CUST);
+	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
+	assert_int_equal(fleet_start_all(r.stage.fleet, &e), 0);
+
+	wait_equal(&r);
+	end(&r);
+}
+
+/* The table that refers is declared first. No row has to wait as a letter. */
+static void test_related_rows_come_and_go_in_their_order(void **state)
+{
+	static const char all[] = "SELECT 1, id FROM bill UNION ALL SELECT 2, "
+				  "id FROM line ORDER BY 1, 2";
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r, "CREATE TABLE bill(id INTEGER PRIMARY KEY);"
+			 "CREATE TABLE line(id INTEGER PRIMARY KEY, bill "
+			 "INTEGER REFERENCES bill(id))");
+	stage_define_pair(&r.stage, &r.a, &r.b,
+			  ONE_WAY "    tables: [line, bill]\n");
+	stage_wait_running(&r.stage);
+	link_once(&r.a, "INSERT INTO bill VALUES (1);"
+			"INSERT INTO line VALUES (1, 1)");
+	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+
+	link_once(&r.b, "BEGIN IMMEDIATE; DELETE FROM line; DELETE FROM bill;"
+			"INSERT INTO bill VALUES (2);"
+			"INSERT INTO line VALUES (2, 2); COMMIT");
+
+	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	assert_int_equal(acts_metric(&r.stage, LETTERS), 0);
+	end(&r);
+}
+
+/* -- what the definition becomes ------------------------------------------- */
+static void define_cust(struct rig *r, const char *settings)
+{
+	char lines[512];
+
+	snprintf(lines, sizeof lines,
+		 ONE_WAY "    tables: [calm, { table: cust, %s }]\n", settings);
+	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+}
+
+static void test_filter_moves_only_the_rows_that_it_concerns(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_POSTGRES, SIDE_SQLITE, PLAIN);
+	link_once(&r.a, "ALTER TABLE cust REPLICA IDENTITY FULL");
+
+	define_cust(&r, "where: { a: n > 5 }");
+	acts_wait_number(&r.stage, &r.b, "SELECT min(id) FROM cust", 6);
+	define_cust(&r, "where: { a: n > 3 and n < 20 }");
+
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 184);
+	assert_int_equal(stage_gap_rows(&r.stage, "a"), 5 + 2 + 1);
+	end(&r);
+}
+
+static void test_column_that_is_taken_out_leaves_the_copy(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_SQLITE, SIDE_SQLITE, PLAIN);
+
+	define_cust(&r,
+		    "fields: [id, { column: n, to_b: v * 2, from_b: v // 2 }]");
+
+	acts_wait_number(&r.stage, &r.b, "SELECT count(mail) FROM cust", 0);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 420);
+	end(&r);
+}
+
+static void test_deletes_stay_as_long_as_they_are_kept(void **state)
+{
+	struct rig r;
+
+	begin(&r, SIDE_POSTGRES, SIDE_SQLITE,
+	      ONE_WAY "    deletes: keep\n    tables: [cust, calm]\n");
+
+	link_once(&r.a, "DELETE FROM cust WHERE id = 1;"
+			"UPDATE cust SET id = 102 WHERE id = 2");
+	link_once(&r.a, "TRUNCATE cust;"
+			"INSERT INTO cust VALUES (200, 0, NULL)");
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
+	link_once(&r.b, "DELETE FROM cust WHERE id = 200; VACUUM");
+	wait_event(&r, "copy_mended");
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
+
+	stage_define_pair(&r.stage, &r.a, &r.b, PLAIN);
+	wait_equal(&r);
+	end(&r);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_lost_rows_of_postgres_come_back),
+		cmocka_unit_test(test_lost_rows_of_mariadb_come_back),
+		cmocka_unit_test(test_lost_rows_of_sqlite_come_back),
+		cmocka_unit_test(
+			test_anew_file_is_filled_while_nothing_is_written),
+		cmocka_unit_test(test_anew_table_is_noticed_by_the_next_owner),
+		cmocka_unit_test(
+			test_filter_moves_only_the_rows_that_it_concerns),
+		cmocka_unit_test(test_related_rows_come_and_go_in_their_order),
+		cmocka_unit_test(test_column_that_is_taken_out_leaves_the_copy),
+		cmocka_unit_test(test_deletes_stay_as_long_as_they_are_kept),
+	};
+
+	cmocka_set_test_filter(getenv("SYNOD_TEST"));
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
