@@ -246,7 +246,7 @@ static void test_load_of_a_table_that_grows(void **state)
 	rig_close(&r);
 }
 
-/* It comes to a span that nobody tells again. */
+/* It comes to a span that nobody tells again, and is compared instead. */
 static void test_load_of_a_target_that_came_back_from_a_backup(void **state)
 {
 	struct rig r;
@@ -257,22 +257,11 @@ static void test_load_of_a_target_that_came_back_from_a_backup(void **state)
 	link_once(&r.b,
 		  "DELETE FROM part WHERE id % 20 = 0; UPDATE "
 		  "synod.checkpoint SET "
-		  "applied_index = 0; SELECT pg_terminate_backend(pid) FROM "
+		  "applied_index = 1; SELECT pg_terminate_backend(pid) FROM "
 		  "pg_stat_activity WHERE pid <> pg_backend_pid() AND "
 		  "usename = current_user");
 	link_once(&r.a, CHANGE_PARTS);
-	acts_wait_view(&r.stage,
-		       &(struct acts_view){.sync = "pair",
-					   .state = "",
-					   .problem = "older state",
-					   .hint = "sync pause pair"});
-	acts_pause(&r.stage, "pair", "public.part", true);
-	/* The capture has heard of it, and the target goes on. */
-	acts_wait_number(&r.stage, &r.b,
-			 "SELECT count(*) FROM synod.checkpoint WHERE "
-			 "applied_index > 0",
-			 1);
-	acts_pause(&r.stage, "pair", "public.part", false);
+	stage_wait_logged(&r.stage, "copy_mended");
 	stage_wait_running(&r.stage);
 	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
 	rig_check(&r);
