@@ -14,9 +14,8 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
-#define CUST                                                         \
-	"CREATE TABLE cust(id INTEGER PRIMARY KEY, n INTEGER, mail " \
-	"VARCHAR(40))"
+#define COLUMNS "(id INTEGER PRIMARY KEY, n INTEGER, mail VARCHAR(40))"
+#define CUST "CREATE TABLE cust" COLUMNS
 #define CALM "CREATE TABLE calm(id INTEGER PRIMARY KEY)"
 #define ONE_WAY "    from: a\n    to: b\n"
 
@@ -33,9 +32,6 @@ static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 
 	rig_open(r, a, b);
 	rig_run_both(r, CUST ";" CALM);
-	link_once(&r->b,
-		  "CREATE TABLE older(id INTEGER PRIMARY KEY, n INTEGER, "
-		  "mail VARCHAR(40))");
 	struct side_link *l = link_dial(&r->a);
 	for (int i = 1; i <= 20; i++) {
 		snprintf(sql, sizeof sql,
@@ -102,6 +98,8 @@ static void lose_rows(enum side_kind a, enum side_kind b)
 	wait_event(&r, "copy_mended");
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 20);
 
+	link_once(&r.b, b == SIDE_POSTGRES ? "CREATE TABLE public.older" COLUMNS
+					   : "CREATE TABLE older" COLUMNS);
 	link_once(&r.b, "INSERT INTO older SELECT * FROM cust;"
 			"UPDATE older SET n = 0 WHERE id = 7;"
 			"UPDATE older SET id = 0 - 5 WHERE id = 8;"
