@@ -500,7 +500,8 @@ static bool has_hub(const Synod__Definition__Table *t)
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
 
-		if (!s->is_site && s->n_where == 0 && !s->condition[0])
+		if (!s->is_site && s->n_holds == 0 && s->n_where == 0 &&
+		    !s->condition[0])
 			return true;
 	}
 	return false;

@@ -12,6 +12,7 @@ struct asker {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
 	const Synod__Definition__Table *table;
+	uint32_t only_id;
 };
 
 static void init(struct compare_sides *s, const Synod__Definition__Table *t)
@@ -52,6 +53,8 @@ static bool is_heeded(const struct compare_sides *s, const struct asker *a,
 {
 	const struct catalog *c = a->spec->catalog;
 
+	if (a->only_id)
+		return a->only_id == side->connection_id;
 	return s->owns_first ||
 	       definition_heeds(c, catalog_table(c, a->table->id)->sync->id,
 				s->tables[0].side->connection_id,
@@ -79,11 +82,13 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 
 int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		       const struct task_ports *ports,
-		       const struct connector_table *first, struct err *e)
+		       const struct compare_first *of, struct err *e)
 {
+	const struct connector_table *first = of->table;
 	const struct asker a = {
 		spec, ports,
-		catalog_table(spec->catalog, first->table->id)->table};
+		catalog_table(spec->catalog, first->table->id)->table,
+		of->only_id};
 
 	init(s, a.table);
 	s->tables[0] = *first;
@@ -98,7 +103,7 @@ int compare_sides_open_table(struct compare_sides *s,
 			     const struct task_ports *ports,
 			     const struct catalog_table *t, struct err *e)
 {
-	const struct asker a = {spec, ports, t->table};
+	const struct asker a = {spec, ports, t->table, 0};
 	size_t i = 0;
 
 	init(s, a.table);
