@@ -200,6 +200,21 @@ static Synod__Definition__Initial *make_initial(struct compile *c,
 	return out;
 }
 
+/* None where all is as by default: older nodes do not know of it. */
+static Synod__Definition__Refill *make_refill(struct compile *c,
+					      const struct define_refill *r)
+{
+	if (r->wait_ms == LIMIT_REFILL_WAIT_MS &&
+	    r->pause_ms == LIMIT_REFILL_PAUSE_MS && !r->is_for_all)
+		return NULL;
+	Synod__Definition__Refill *out = arena_alloc(c->arena, sizeof(*out));
+	synod__definition__refill__init(out);
+	out->wait_ms = (uint32_t)r->wait_ms;
+	out->pause_ms = (uint32_t)r->pause_ms;
+	out->is_for_all = r->is_for_all;
+	return out;
+}
+
 /* "Sales"."Order" is "Order". */
 static const char *last_name(const char *table)
 {
@@ -378,6 +393,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 			known_connection(c, s->members[i].text)->definition->id;
 	out->policy = compile_policy(c, &s->conflicts, NULL);
 	out->initial = make_initial(c, s);
+	out->refill = s->is_two_way ? NULL : make_refill(c, &s->refill);
 	out->schema = (Synod__Definition__Sync__Schema)s->schema;
 	out->keeps_base = s->base == BASE_KEEP;
 	*w = (struct sync_work){.text = s, .old = old, .out = out};

@@ -203,6 +203,16 @@ static void put_initial(struct line *l, const Synod__Definition__Definition *d,
 			 i->chunk);
 }
 
+static void put_refill(struct line *l, const Synod__Definition__Refill *r)
+{
+	if (r)
+		line_put(l, "wait %g s, pause %g s, %s tables",
+			 r->wait_ms / 1e3, r->pause_ms / 1e3,
+			 r->is_for_all ? "all" : "referred");
+	else
+		line_put(l, "as by default");
+}
+
 static const char *schema_rule(Synod__Definition__Sync__Schema rule)
 {
 	static const char *const names[] = {"follow", "evolve", "pause"};
@@ -224,6 +234,10 @@ static void compare_settings(struct compare *k,
 	put_initial(&a, k->old, was->initial);
 	put_initial(&b, k->new, s->initial);
 	compare_setting(k, what, "initial", &a, &b);
+	a = b = (struct line){0};
+	put_refill(&a, was->refill);
+	put_refill(&b, s->refill);
+	compare_setting(k, what, "refill", &a, &b);
 	a = b = (struct line){0};
 	line_put(&a, "%s", schema_rule(was->schema));
 	line_put(&b, "%s", schema_rule(s->schema));

@@ -355,6 +355,32 @@ static const struct config_field initial_fields[] = {
 	{0},
 };
 
+static const char *const refilled[] = {"referred", "all", NULL};
+
+static const struct config_field refill_fields[] = {
+	{.name = "wait",
+	 .kind = FIELD_DURATION,
+	 .doc = "So long its rows stay at most; 0s: they go at once.",
+	 .preset = "5m",
+	 .offset = offsetof(struct define_refill, wait_ms),
+	 .max = LIMIT_REFILL_MS_MAX},
+	{.name = "pause",
+	 .kind = FIELD_DURATION,
+	 .doc = "It is filled when half as many rows have come as it had, and "
+		"then none for so long.",
+	 .preset = "5s",
+	 .offset = offsetof(struct define_refill, pause_ms),
+	 .max = LIMIT_REFILL_MS_MAX},
+	{.name = "tables",
+	 .kind = FIELD_WORD,
+	 .doc = "Those that a table of the copy's own refers to (referred), or "
+		"all.",
+	 .preset = "referred",
+	 .offset = offsetof(struct define_refill, is_for_all),
+	 .words = refilled},
+	{0},
+};
+
 #define LATER(key, sentence)                                          \
 	{                                                             \
 		.name = (key), .kind = FIELD_LATER, .doc = (sentence) \
@@ -472,6 +498,12 @@ static const struct config_field sync_fields[] = {
 	 .doc = "What becomes of the rows that are there before.",
 	 .offset = offsetof(struct define_sync, initial),
 	 .fields = initial_fields},
+	{.name = "refill",
+	 .kind = FIELD_BLOCK,
+	 .doc = "One-way: how a copy waits for a table that was emptied to be "
+		"filled again.",
+	 .offset = offsetof(struct define_sync, refill),
+	 .fields = refill_fields},
 	{.name = "schema",
 	 .kind = FIELD_WORD,
 	 .doc = "What becomes of a column that comes to a table, or is made "

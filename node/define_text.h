@@ -140,6 +140,10 @@ struct define_initial {
 	const struct yaml_node *authority_key;
 	int64_t chunk;
 };
+struct define_refill {
+	int64_t wait_ms, pause_ms;
+	int is_for_all;
+};
 enum define_load { LOAD_MERGE, LOAD_NONE };
 enum define_base { BASE_IN_FLIGHT, BASE_KEEP };
 
@@ -164,6 +168,7 @@ struct define_sync {
 	struct define_quality *quality;
 	size_t n_quality;
 	struct define_initial initial;
+	struct define_refill refill;
 	int lossy;
 	/* Who takes part, as declared: between, or from and then to. */
 	struct define_name *members;

@@ -59,7 +59,8 @@ static const struct highest table[] = {
 	{DEFINITION(script), {-1, 2, 2}},
 	{DEFINITION(initial), {3, 3, 3}},
 	{DEFINITION(left_out), {-1, -1, 2}},
-	{DEFINITION(sync), {8, 9, 11}},
+	{DEFINITION(refill), {-1, -1, 3}},
+	{DEFINITION(sync), {8, 9, 14}},
 	{DEFINITION(sync__schema), {2, 2, 2}},
 };
 

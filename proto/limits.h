@@ -231,6 +231,17 @@ enum {
 	 * row for others refer to some of it. Beyond: a person has to see to
 	 * that. */
 	LIMIT_EMPTIED_ROWS = 1000000,
+	/* A copy waits so long for the rows of an emptied table to come again,
+	 * and so long for more of them, unless its sync says `refill`. Beyond:
+	 * the others go. */
+	LIMIT_REFILL_WAIT_MS = 5 * 60 * 1000,
+	LIMIT_REFILL_PAUSE_MS = 5000,
+	LIMIT_REFILL_MS_MAX = 24 * 3600 * 1000,
+	/* Fewer deletes, one after the other, are not waited for. */
+	LIMIT_REFILL_ROWS_MIN = 10,
+	/* Rows of a rebuilt table that want the unique value of another one.
+	 * Beyond: its keys mean nothing, and it is emptied. */
+	LIMIT_REFILL_RIVALS = 100,
 	/* Between two hints of how far an apply task is. */
 	LIMIT_CHECKPOINT_MS = 1000,
 	/* Between two looks whether all sides of a sync have got a table that
