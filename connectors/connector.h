@@ -436,6 +436,13 @@ struct apply_span {
 	struct bytes span;             /* the value of CHANGE_SPAN */
 	uint64_t from_index, to_index; /* as of a group */
 };
+/* Is told of foreign keys: the two tables as sides name them, lent for the
+ * call, and whether rows change or go with the row that they refer to. */
+struct apply_referrers {
+	void *ctx;
+	void (*take)(void *ctx, const char *child, const char *parent,
+		     bool is_taken_along);
+};
 /* Rows that stopped the group; the caller frees each existing and the list. */
 struct apply_rejects {
 	struct apply_reject *list;
@@ -640,6 +647,10 @@ struct connector {
 	int (*apply_is_referred)(struct apply_handle *h,
 				 const struct connector_table *t,
 				 struct err *e);
+	/* Every foreign key that may refer to one of its tables, of whatever
+	 * table, as they are declared by now. NULL: there are none. */
+	int (*apply_referrers)(struct apply_handle *h,
+			       const struct apply_referrers *to, struct err *e);
 	/* Tables whose keys sides number for themselves, and which do not give
 	 * this side's own numbers: how many, and e says which the first is
 	 * (connectors/numbers.h); else one whose new partitions would refuse
@@ -705,6 +716,8 @@ struct connector {
 
 	/* Rows of a group are written, and locked, one after the other. */
 	bool locks_in_order;
+	/* Its capture may tell several transactions as one. */
+	bool merges_txns;
 	/* Whose types it has: its rows in the table of contract.h. NATIVE_NONE:
 	 * none; refuses alone says what its columns hold. */
 	enum native_kind kind;

@@ -358,13 +358,17 @@ static void check_stranger(const struct reference *r,
 	if (!r->parent->side->is_target)
 		return;
 	if (r->on_delete)
-		connector_find(out, false, r->parent->side->table, NULL,
-			       "%.128s is not synced and refers to it, ON "
-			       "DELETE %s: what it has about a row changes "
-			       "when the row is deleted elsewhere, also where "
-			       "it comes again at once (a table that is "
-			       "emptied and filled anew)",
-			       r->child_name, actions[r->on_delete]);
+		connector_find(
+			out, false, r->parent->side->table, NULL,
+			"%.128s is not synced and refers to it, ON "
+			"DELETE %s: what it has about a row changes "
+			"when the row is deleted elsewhere, %s",
+			r->child_name, actions[r->on_delete],
+			r->parent->is_two_way
+				? "also where it comes again at once (a "
+				  "table that is emptied and filled anew)"
+				: "unless its table is emptied and it "
+				  "comes again in time (refill)");
 	else
 		connector_find(
 			out, false, r->parent->side->table, NULL,

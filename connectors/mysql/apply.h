@@ -272,6 +272,8 @@ int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e);
  * As connector.h says. */
 int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e);
+int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
+		       struct err *e);
 int my_apply_is_referred(struct apply_handle *h,
 			 const struct connector_table *t, struct err *e);
 /* Rows whose parent is neither there nor among them are added to the rejects.

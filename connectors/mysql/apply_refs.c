@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/foreign.h"
@@ -147,6 +148,48 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 				     my_apply_fit};
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
+}
+
+static void add_path(const struct apply_handle *h, struct my_sql *path,
+		     const char *database, const char *name)
+{
+	bool is_home = strcasecmp(database, h->options.database) == 0;
+
+	my_sql_init(path);
+	my_sql_path_add(path, is_home ? NULL : database, name);
+}
+
+/* An account that may only read and write rows sees that a key is there, and
+ * not what it does: then it may do anything. */
+int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
+		       struct err *e)
+{
+	MYSQL_RES *rows;
+	int error = my_session_query(
+		&h->session,
+		"SELECT k.table_schema, k.table_name, "
+		"k.referenced_table_schema, k.referenced_table_name, "
+		"COALESCE(r.delete_rule, '') NOT IN ('NO ACTION', 'RESTRICT') "
+		"FROM information_schema.key_column_usage k LEFT JOIN "
+		"information_schema.referential_constraints r ON "
+		"r.constraint_schema = k.constraint_schema AND r.table_name = "
+		"k.table_name AND r.constraint_name = k.constraint_name WHERE "
+		"k.referenced_table_name IS NOT NULL",
+		&rows, e);
+
+	if (error)
+		return error;
+	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
+		struct my_sql child, parent;
+
+		add_path(h, &child, row[0], row[1]);
+		add_path(h, &parent, row[2], row[3]);
+		to->take(to->ctx, child.text, parent.text, row[4][0] == '1');
+		my_sql_free(&child);
+		my_sql_free(&parent);
+	}
+	mysql_free_result(rows);
+	return 0;
 }
 
 int my_apply_is_referred(struct apply_handle *h,

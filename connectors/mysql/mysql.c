@@ -305,7 +305,8 @@ static int mysql_run(const struct connector_target *t,
 		.reader_close = my_reader_close, .apply_open = my_apply_open,  \
 		.apply_write = my_apply_write, .apply_refer = my_apply_refer,  \
 		.apply_is_referred = my_apply_is_referred,                     \
-		.locks_in_order = true, .apply_has_marks = my_apply_has_marks, \
+		.apply_referrers = my_apply_referrers, .locks_in_order = true, \
+		.apply_has_marks = my_apply_has_marks,                         \
 		.apply_is_told = my_apply_is_told,                             \
 		.apply_numbers = my_apply_numbers,                             \
 		.apply_commit = my_apply_commit,                               \

@@ -185,7 +185,9 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	}
 	if (error)
 		return error;
-	t->can_truncate = t->schema.can_truncate && !t->schema.is_referenced;
+	/* TRUNCATE waits for all who read, and lets none in: not in a copy. */
+	t->can_truncate = t->table->is_two_way && t->schema.can_truncate &&
+			  !t->schema.is_referenced;
 	h->has_deferrable |= t->schema.has_deferrable;
 	pg_apply_plan_target(t);
 	while (h->n_arrays < n) {

@@ -336,6 +336,8 @@ void pg_apply_close_source(struct apply_handle *h); /* if there is one */
  * As connector.h says; outside of a pipeline. */
 int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		   size_t n, struct refs *r, struct err *e);
+int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
+		       struct err *e);
 int pg_apply_is_referred(struct apply_handle *h,
 			 const struct connector_table *t, struct err *e);
 /* Foreign keys of the tables, and what is unique, into h->refs. */

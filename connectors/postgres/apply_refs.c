@@ -177,6 +177,43 @@ int pg_apply_is_referred(struct apply_handle *h,
 	return error ? error : target->schema.is_referenced;
 }
 
+int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
+		       struct err *e)
+{
+	/* What partitions have of their table's key is passed over. */
+	const struct session_call call = {
+		"select m.nspname, t.relname, n.nspname, p.relname, "
+		"c.confdeltype not in ('a', 'r') from pg_constraint c "
+		"join pg_class t on t.oid = c.conrelid "
+		"join pg_namespace m on m.oid = t.relnamespace "
+		"join pg_class p on p.oid = c.confrelid "
+		"join pg_namespace n on n.oid = p.relnamespace "
+		"where c.contype = 'f' and c.conparentid = 0",
+		0,
+		{0}};
+	PGresult *r;
+
+	int error = pg_session_call(&h->session, &call, &r, e);
+	if (error)
+		return error;
+	for (int i = 0; i < PQntuples(r); i++) {
+		struct sql child, parent;
+
+		pg_sql_init(&child);
+		pg_sql_init(&parent);
+		pg_sql_path_add(&child, PQgetvalue(r, i, 0),
+				PQgetvalue(r, i, 1));
+		pg_sql_path_add(&parent, PQgetvalue(r, i, 2),
+				PQgetvalue(r, i, 3));
+		to->take(to->ctx, child.text, parent.text,
+			 PQgetvalue(r, i, 4)[0] == 't');
+		pg_sql_free(&child);
+		pg_sql_free(&parent);
+	}
+	PQclear(r);
+	return 0;
+}
+
 /* -- a group that was refused for it --------------------------------------- */
 static void reject(const struct refs_key *key, const struct apply_row *row,
 		   size_t i, struct apply_rejects *rejects)

@@ -344,6 +344,7 @@ const struct connector connector_postgres = {
 	.apply_write = pg_apply_write,
 	.apply_refer = pg_apply_refer,
 	.apply_is_referred = pg_apply_is_referred,
+	.apply_referrers = pg_apply_referrers,
 	.apply_numbers = pg_apply_numbers,
 	.locks_in_order = true,
 	.apply_has_marks = pg_apply_has_marks,

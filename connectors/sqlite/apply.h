@@ -141,6 +141,8 @@ int sqlite_orphans_read(struct apply_handle *h, struct err *e);
 /* As connector.h says. */
 int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		       size_t n, struct refs *r, struct err *e);
+int sqlite_apply_referrers(struct apply_handle *h,
+			   const struct apply_referrers *to, struct err *e);
 int sqlite_apply_is_referred(struct apply_handle *h,
 			     const struct connector_table *t, struct err *e);
 /* Rows whose parent is neither there nor among them are added to the rejects.

@@ -148,6 +148,46 @@ int sqlite_apply_is_referred(struct apply_handle *h,
 	return rc ? rc : sqlite_writer_give(h->seat, is_referred(h, t, e));
 }
 
+/* SQLite knows a name in any case. */
+static const char *name_of(const struct apply_handle *h, sqlite3_stmt *stmt,
+			   int column)
+{
+	const char *name = (const char *)sqlite3_column_text(stmt, column);
+
+	for (size_t i = 0; name && i < h->n_tables; i++)
+		if (sqlite3_stricmp(h->setup_tables[i].side->table, name) == 0)
+			return h->setup_tables[i].side->table;
+	return name ? name : "";
+}
+
+static int referrers(struct apply_handle *h, const struct apply_referrers *to,
+		     struct err *e)
+{
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare(
+		h->db,
+		"SELECT m.name, f.\"table\", f.on_delete NOT IN ('NO ACTION', "
+		"'RESTRICT') FROM sqlite_master m, "
+		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table'",
+		&stmt, e);
+
+	if (rc)
+		return rc;
+	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
+		to->take(to->ctx, name_of(h, stmt, 0), name_of(h, stmt, 1),
+			 sqlite3_column_int(stmt, 2));
+	sqlite3_finalize(stmt);
+	return rc;
+}
+
+int sqlite_apply_referrers(struct apply_handle *h,
+			   const struct apply_referrers *to, struct err *e)
+{
+	int rc = sqlite_writer_take(h->seat, 0, e);
+
+	return rc ? rc : sqlite_writer_give(h->seat, referrers(h, to, e));
+}
+
 int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e)
 {
