@@ -15,6 +15,7 @@ synod_room(synod_task
     apply_numbers.c
     apply_older.c
     apply_past.c
+    apply_rebuild.c apply_refill.c apply_kin.c apply_scout.c apply_sweep.c
     apply_replay.c
     apply_span.c apply_wait.c apply_whole.c
     capture.c
@@ -40,6 +41,7 @@ synod_room(synod_task
     heal.c
     inventory.c
     spool.c
+    sweep.c
     tail.c
     tail_again.c
     tail_find.c

@@ -52,7 +52,7 @@ static void reserve(struct group *g, size_t n)
 	g->is_out = mem_grow(g->is_out, g->cap * sizeof *g->is_out);
 }
 
-static struct apply_row *row_push(struct group *g)
+struct apply_row *group_push(struct group *g)
 {
 	reserve(g, 1);
 	g->is_out[g->n] = false;
@@ -232,7 +232,7 @@ static int take_row(struct apply *a, const struct task_entry *entry,
 	row.tells_rest =
 		entry->is_batch && !d->is_decided &&
 		catalog_tells_cascades(a->spec->catalog, entry->source_id);
-	*row_push(g) = row;
+	*group_push(g) = row;
 	g->n_changes += row.change.op != CHANGE_READ;
 	if (d->stamp_us > g->stamp_us)
 		g->stamp_us = d->stamp_us;
@@ -254,6 +254,19 @@ static void follow_part(struct group *g, const struct task_entry *entry,
 		g->open |= bit;
 }
 
+int group_deliveries(const struct apply *a, const struct task_entry *entry,
+		     struct delivery_reader *out)
+{
+	const struct delivery_source source = {
+		.connection_id = apply_connection(a),
+		.source_id = entry->source_id,
+		.changes = entry->changes,
+		.outcome = entry->outcome,
+	};
+
+	return delivery_begin(out, a->spec->catalog, &source);
+}
+
 static int take_entry(struct apply *a, const struct task_entry *entry,
 		      struct err *e)
 {
@@ -262,19 +275,14 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 	struct delivery_reader r;
 	struct delivery d;
 	int n = 0;
-	struct delivery_source source = {
-		.connection_id = apply_connection(a),
-		.source_id = entry->source_id,
-		.changes = entry->changes,
-		.outcome = entry->outcome,
-	};
-	int rc = delivery_begin(&r, a->spec->catalog, &source);
+	int rc = group_deliveries(a, entry, &r);
 
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
 		if (!table_of(a, &d))
 			continue;
 		n++;
+		rebuild_see(a, &d.change);
 		if (is_kept)
 			rc = take_row(a, entry, &d, e);
 	}
@@ -337,7 +345,7 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 	for (size_t i = 0; i < rejects->n; i++)
 		has_orphan |= rejects->list[i].code == ERR_NOTFOUND;
 	if (!has_orphan || took_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000 ||
-	    a->large.is_on || g->is_expanded ||
+	    a->large.is_on || a->rebuild.n_open || g->is_expanded ||
 	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
 	    g->orphans_at == g->n_whole ||
@@ -386,7 +394,7 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
  * with it. */
 static bool is_done(const struct apply *a)
 {
-	return a->large.end || a->group.span_source ||
+	return a->large.end || a->group.span_source || rebuild_is_busy(a) ||
 	       (a->group.n_whole && group_is_full(&a->group));
 }
 
@@ -408,6 +416,14 @@ static void end_load(struct apply *a, uint64_t upto)
 		g->n_whole = g->n;
 		g->whole_index = g->last;
 	}
+}
+
+/* Of what is going to be written; it may be nothing. */
+static uint64_t end_of(const struct apply *a)
+{
+	if (a->large.end)
+		return a->large.end;
+	return a->group.n_whole ? a->group.whole_index : a->upto;
 }
 
 int group_gather(struct apply *a, bool *has_more, struct err *e)
@@ -437,13 +453,17 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 		if (rc < 0 || (rc = gather_entry(a, &entry, e)))
 			return rc;
 	}
-	if (a->large.end)
-		return large_piece(a, e);
-	if (g->n_whole == 0)
+	if (!a->large.end && g->n_whole == 0 && (g->n || a->large.is_on))
 		return 0;
-	/* The rest is read again behind it. */
-	g->n = g->n_whole;
-	g->at = g->whole_index;
-	g->open = 0;
-	return 1;
+	if (!a->large.end && g->n_whole) {
+		/* The rest is read again behind it. */
+		g->n = g->n_whole;
+		g->at = g->whole_index;
+		g->open = 0;
+	}
+	rc = rebuild_step(a, end_of(a), e);
+	*has_more |= rc == 0;
+	if (rc <= 0)
+		return rc;
+	return a->large.end ? large_piece(a, e) : g->n_whole > 0;
 }

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "cluster/core/outcome.h"
 #include "node/task/apply.h"
+#include "node/task/apply_rebuild.h"
 #include "node/task/quality.h"
 
 /* -- apply_group.c: what is going to be one target transaction --------------
@@ -236,6 +237,7 @@ struct apply {
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;
 	struct whole whole;
+	struct rebuild rebuild;
 	/* Up to here a transaction that is too large to become letters is
 	 * written in pieces, each for itself. */
 	uint64_t cut_upto;
@@ -266,6 +268,11 @@ int group_gather(struct apply *a, bool *has_more, struct err *e);
 int group_row(struct apply *a, const struct connector_table *table,
 	      const struct change *change, struct apply_row *out,
 	      struct err *e);
+/* One more row at its end; not yet set. */
+struct apply_row *group_push(struct group *g);
+/* What the target gets of the entry. ERR_CORRUPT. */
+int group_deliveries(const struct apply *a, const struct task_entry *entry,
+		     struct delivery_reader *out);
 /* Room for n rows behind the first `at` ones; not yet set. */
 void group_make_room(struct group *g, size_t at, size_t n);
 /* Rows of one more entry: as many as are ours; ERR_CORRUPT. */
@@ -287,6 +294,8 @@ void large_clear(struct large *l);
 void large_begin(struct apply *a);
 /* Its end was found: write it. */
 void large_found(struct apply *a, uint64_t end);
+/* What reaches to this entry is written as one, however small it is. */
+void large_force(struct apply *a, uint64_t end);
 /* The next piece becomes the group: 1, or ERR_NOTFOUND, ERR_CORRUPT. */
 int large_piece(struct apply *a, struct err *e);
 /* Does the piece that is the group have one behind it? */

@@ -28,6 +28,13 @@ void large_begin(struct apply *a)
 void large_found(struct apply *a, uint64_t end)
 {
 	CHECK(a->large.is_on && end > a->upto);
+	large_force(a, end);
+}
+
+void large_force(struct apply *a, uint64_t end)
+{
+	sweeps_rewind(&a->rebuild);
+	a->large.is_on = true;
 	a->large.end = end;
 	a->large.from_us = a->ports->now_us(a->ports->ctx);
 	a->converted_us = 0;
@@ -72,7 +79,8 @@ static bool out_add(struct large *l, const struct large_out *row)
 static struct large_out place_of(const struct group *g, size_t row,
 				 const struct large_out *before)
 {
-	uint64_t index = g->rows[row].index;
+	const struct apply_row *r = &g->rows[row];
+	uint64_t index = r->ordinal == SWEPT_ORDINAL ? 0 : r->index;
 	bool is_next = row > 0 && before->index == index;
 
 	return (struct large_out){index, is_next ? before->nth + 1 : 0};
@@ -121,7 +129,10 @@ int large_piece(struct apply *a, struct err *e)
 	struct task_entry entry;
 	uint64_t upto;
 
-	while (g->at < a->large.end && !group_is_full(g)) {
+	if (sweeps_first(a, e))
+		return e->code;
+	while (g->at < a->large.end && !group_is_full(g) &&
+	       !sweeps_are_first(&a->rebuild)) {
 		int rc = a->ports->next_entry(a->ports->ctx, g->at, &entry,
 					      &upto, e);
 
@@ -133,6 +144,9 @@ int large_piece(struct apply *a, struct err *e)
 		if (rc < 0 || (rc = group_take(a, &entry, e)) < 0)
 			return rc;
 	}
+	if (g->at >= a->large.end && !sweeps_are_first(&a->rebuild) &&
+	    sweeps_last(a, e))
+		return e->code;
 	g->n_whole = g->n;
 	g->whole_index = a->large.end;
 	leave_out(a);
@@ -141,7 +155,8 @@ int large_piece(struct apply *a, struct err *e)
 
 bool large_goes_on(const struct apply *a)
 {
-	return a->large.end && a->group.at < a->large.end;
+	return a->large.end &&
+	       (a->group.at < a->large.end || sweeps_go_on(&a->rebuild));
 }
 
 /* So that who looks sees that it moves. */
@@ -168,7 +183,11 @@ int large_written(struct apply *a, size_t n, struct err *e)
 
 	if (rc)
 		return rc;
-	l->has_begun = true;
+	l->has_begun = !sweeps_are_apart(&a->rebuild);
+	if (!l->has_begun) {
+		a->applied = l->end;
+		a->rebuild.n_done = a->rebuild.n_last;
+	}
 	l->n_rows += n;
 	l->n_replayed += g->n_replayed;
 	l->n_bytes += g->arena.used_bytes;
@@ -246,6 +265,7 @@ int large_again(struct apply *a, struct err *e)
 	l->is_undone = false;
 	l->n_rows = l->n_replayed = l->n_bytes = 0;
 	letters_clear(&a->letters);
+	sweeps_rewind(&a->rebuild);
 	group_begin(&a->group, a->upto);
 	return 0;
 }

@@ -14,7 +14,8 @@
  * A row that is deleted and there again in the same target transaction is a
  * pair of one key: only what it is now is written. What refers to it there, and
  * what its source did not know of, stays. Where a source does not tell what it
- * lost with the row, the target has to delete it, too, to lose the same. */
+ * lost with the row, the target has to delete it, too, to lose the same; a copy
+ * only where that is anything. */
 #include <string.h>
 
 #include "base/digest.h"
@@ -178,13 +179,17 @@ static bool is_again(struct puts *x, size_t at, size_t n)
 	const struct apply_row *row = &x->a->sent[at];
 	const struct change *c = &row->change;
 
-	if (c->op != CHANGE_DELETE || !row->tells_rest)
+	if (c->op != CHANGE_DELETE ||
+	    (!row->tells_rest &&
+	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
 	if (x->n == 0)
 		index_puts(x, n);
 	size_t last = *find_put(x, c->table_id, c->key);
-	return last > at + 1 && !(c->is_key_changed &&
-				  x->a->sent[last - 1].change.is_key_changed);
+	return last > at + 1 &&
+	       !(c->is_key_changed &&
+		 x->a->sent[last - 1].change.is_key_changed) &&
+	       (row->tells_rest || kin_is_alone(x->a, row->table));
 }
 
 /* As far as its new key tells them: it may refer to others. */

@@ -1,0 +1,123 @@
+/* Kin: which tables of a copy refer to which. A table that the sync does not
+ * write holds the copy's own notes, and may be made at any time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/task/apply_inner.h"
+
+enum { KIN_FRESH_US = 2 * 1000 * 1000 };
+
+void kin_free(struct kin *k)
+{
+	free(k->edges);
+	free(k->is_noted);
+	free(k->takes_along);
+	*k = (struct kin){0};
+}
+
+static bool is_called(const struct apply *a, size_t place, const char *name)
+{
+	return strcmp(a->tables.list[place].side->table, name) == 0;
+}
+
+/* By any sync. */
+static bool is_synced(const struct apply *a, const char *name)
+{
+	const struct catalog_table *t;
+
+	for (size_t i = 0; (t = catalog_at(a->spec->catalog, i)); i++) {
+		const Synod__Definition__Side *side =
+			catalog_side(t, apply_connection(a));
+		if (side && side->is_target && strcmp(side->table, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* False: the child is none of ours. */
+static bool add_edges(struct apply *a, const char *child, size_t parent)
+{
+	struct kin *k = &a->rebuild.kin;
+	const size_t n = k->n_edges;
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		if (!is_called(a, i, child))
+			continue;
+		if (k->n_edges == k->cap) {
+			k->cap = k->cap ? 2 * k->cap : 16;
+			k->edges =
+				mem_grow(k->edges, k->cap * sizeof *k->edges);
+		}
+		k->edges[k->n_edges++] = (struct kin_edge){i, parent};
+	}
+	return k->n_edges > n;
+}
+
+static void take(void *ctx, const char *child, const char *parent,
+		 bool is_taken_along)
+{
+	struct apply *a = ctx;
+	struct kin *k = &a->rebuild.kin;
+
+	for (size_t i = 0; i < a->tables.n; i++) {
+		if (!is_called(a, i, parent))
+			continue;
+		k->is_noted[i] |= !add_edges(a, child, i);
+		k->takes_along[i] |= is_taken_along && is_synced(a, child);
+	}
+}
+
+int kin_read(struct apply *a, bool is_urgent, struct err *e)
+{
+	const struct connector *c = a->spec->connector;
+	const struct apply_referrers to = {a, take};
+	struct kin *k = &a->rebuild.kin;
+
+	if (!is_urgent && k->read_us &&
+	    a->ports->now_us(a->ports->ctx) - k->read_us < KIN_FRESH_US)
+		return 0;
+	kin_free(k);
+	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));
+	k->takes_along = mem_zero(a->tables.n + 1, sizeof(bool));
+	int rc = c->apply_referrers ? c->apply_referrers(a->handle, &to, e) : 0;
+	if (rc)
+		return rc;
+	kin_spread_up(k, k->is_noted);
+	k->read_us = a->ports->now_us(a->ports->ctx);
+	return 0;
+}
+
+static void spread(const struct kin *k, bool is_up, bool *marks)
+{
+	for (bool has_more = true; has_more;) {
+		has_more = false;
+		for (size_t i = 0; i < k->n_edges; i++) {
+			const struct kin_edge *x = &k->edges[i];
+			size_t from = is_up ? x->child : x->parent;
+			size_t to = is_up ? x->parent : x->child;
+
+			has_more |= marks[from] && !marks[to];
+			marks[to] |= marks[from];
+		}
+	}
+}
+
+void kin_spread_up(const struct kin *k, bool *marks)
+{
+	spread(k, true, marks);
+}
+
+void kin_spread_down(const struct kin *k, bool *marks)
+{
+	spread(k, false, marks);
+}
+
+/* What stands in the way of asking stops the write behind it, too. */
+bool kin_is_alone(struct apply *a, const struct connector_table *t)
+{
+	struct err e = {0};
+
+	return a->rebuild.tables && kin_read(a, false, &e) == 0 &&
+	       !a->rebuild.kin.takes_along[t - a->tables.list];
+}

@@ -1,0 +1,124 @@
+/* Which rows a sweep lets go. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/endian.h"
+#include "node/task/sweep.h"
+
+/* Of one key, by letters: there, written, patched, removed, left; the table is
+ * emptied, its keys are complete, the mark. */
+static struct sweep *told(const char *story)
+{
+	static const char notes[] = "twprl";
+	const struct bytes key = {(const uint8_t *)"k", 1};
+	struct sweep *s;
+
+	assert_int_equal(sweep_open(&s, "/tmp", NULL), 0);
+	for (; *story; story++) {
+		const char *note = strchr(notes, *story);
+
+		if (note)
+			assert_int_equal(
+				sweep_note(s, (enum sweep_note)(note - notes),
+					   key, NULL),
+				0);
+		else if (*story == 'E')
+			sweep_empty(s);
+		else if (*story == 'C')
+			sweep_complete(s);
+		else
+			sweep_mark(s);
+	}
+	return s;
+}
+
+struct gone {
+	size_t n, n_needed;
+	uint64_t sum;
+};
+
+static void take(void *ctx, struct bytes key, bool is_needed)
+{
+	struct gone *g = ctx;
+
+	g->n++;
+	g->n_needed += is_needed;
+	g->sum += key.len == 8 ? get_u64(key.data) : 0;
+}
+
+static struct gone gone_of(struct sweep *s)
+{
+	struct gone g = {0};
+	const struct sweep_sink sink = {&g, take};
+	struct sweep_counts counts;
+
+	for (size_t i = 0; i < SWEEP_PARTS; i++)
+		assert_int_equal(sweep_part(s, i, &sink, NULL), 0);
+	assert_int_equal(sweep_count(s, &counts, NULL), 0);
+	assert_int_equal(counts.n_going, g.n);
+	sweep_close(s);
+	return g;
+}
+
+static void test_sweep_lets_go_what_did_not_come_again(void **state)
+{
+	static const char *const go[] = {"tCE",   "tCr", "tCEwr", "CwE", "tCEp",
+					 "tCEwE", "r",   "tClE",  "ECt"};
+	static const char *const stay[] = {"tC",  "tCEw", "tCrw", "Cr", "CEr",
+					   "tCl", "CEp",  "EwCt", "rwp"};
+
+	for (size_t i = 0; i < sizeof go / sizeof *go; i++)
+		if (gone_of(told(go[i])).n != 1)
+			fail_msg("%s stays", go[i]);
+	for (size_t i = 0; i < sizeof stay / sizeof *stay; i++)
+		if (gone_of(told(stay[i])).n != 0)
+			fail_msg("%s goes", stay[i]);
+}
+
+static void test_sweep_knows_what_changes_still_need(void **state)
+{
+	assert_int_equal(gone_of(told("tCpr")).n_needed, 1);
+	assert_int_equal(gone_of(told("tCwE")).n_needed, 1);
+	assert_int_equal(gone_of(told("tCwMr")).n_needed, 0);
+	assert_int_equal(gone_of(told("tCE")).n_needed, 0);
+}
+
+/* So many that they stand in the file, which is read backwards. */
+static void test_sweep_keeps_the_order_of_many(void **state)
+{
+	enum { N = 100000 };
+	static const enum sweep_note notes[] = {SWEEP_THERE, SWEEP_REMOVED,
+						SWEEP_WRITTEN};
+	struct sweep *s = told("C");
+	uint8_t key[8];
+
+	for (size_t k = 0; k < 3; k++)
+		for (uint64_t i = k == 2 ? 100 : 0; i < N; i++) {
+			put_u64(key, i);
+			assert_int_equal(sweep_note(s, notes[k],
+						    (struct bytes){key, 8},
+						    NULL),
+					 0);
+		}
+
+	const struct gone g = gone_of(s);
+
+	assert_int_equal(g.n, 100);
+	assert_int_equal(g.sum, 99 * 100 / 2);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_sweep_lets_go_what_did_not_come_again),
+		cmocka_unit_test(test_sweep_knows_what_changes_still_need),
+		cmocka_unit_test(test_sweep_keeps_the_order_of_many),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
