@@ -22,6 +22,7 @@ struct apply *apply_new(const struct task_spec *spec,
 	group_init(&a->group);
 	a->applied = spec->hint_applied;
 	a->upto = spec->hint_upto;
+	rebuild_init(a);
 	return a;
 }
 
@@ -34,6 +35,7 @@ static void close_handle(struct apply *a)
 	pthread_mutex_unlock(&a->lock);
 	if (h)
 		a->spec->connector->apply_close(h);
+	rebuild_end(a);
 	convert_free(a->convert);
 	a->convert = NULL;
 	quality_free(a->quality);
@@ -88,8 +90,10 @@ bool apply_settle(struct apply *a)
 
 void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto)
 {
-	*applied = a->applied;
-	*upto = a->upto;
+	const struct rebuild *r = &a->rebuild;
+
+	*applied = r->has_floor ? r->floor_applied : a->applied;
+	*upto = r->has_floor ? r->floor : a->upto;
 }
 
 void apply_fate(struct apply *a, const struct task_fate *fate)
@@ -320,6 +324,7 @@ static int64_t start(struct apply *a)
 		a->lost = a->ports->seen(a->ports->ctx);
 	older_begin(a, applied);
 	begin_at(a, applied);
+	rebuild_begin(a);
 	a->spanned.refused = 0; /* nobody knows of it any more */
 	a->whole = (struct whole){0};
 	waits_begin(&a->waits);
@@ -351,7 +356,7 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		.from_index = a->applied,
 		.to_index = g->whole_index,
 		.has_begun = a->large.has_begun,
-		.goes_on = large_goes_on(a),
+		.goes_on = large_goes_on(a) && !sweeps_are_apart(&a->rebuild),
 		.is_checked = a->large.is_checked,
 		.mark = {g->mark.data, g->mark.len},
 		.writes_over = g->writes_over || a->large.is_on,
@@ -359,7 +364,7 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 	};
 	g->n_replayed = 0;
 	for (size_t i = 0; i < g->n_whole; i++) {
-		if (g->is_out[i])
+		if (g->is_out[i] || rebuild_defers(a, &g->rows[i]))
 			continue;
 		g->n_replayed += g->rows[i].is_replay;
 		a->sent_row[out->n] = i;
@@ -418,6 +423,8 @@ static int64_t refused(struct apply *a, const struct apply_rejects *rejects,
 {
 	for (size_t i = 0; i < rejects->n; i++)
 		CHECK(rejects->list[i].row < a->group.n_whole);
+	if (rebuild_refused(a, rejects) || rebuild_parts(a, rejects))
+		return 0;
 	if (rejects->n == 0 && (whole_is_in_vain(a) || large_may_check(a) ||
 				large_is_refused(a, e)))
 		return 0;
@@ -462,6 +469,7 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 		a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
 	if (l->told_us || a->is_slow)
 		a->numbers = (struct numbers_look){0};
+	rebuild_written(a, l->told_us || a->is_slow);
 	a->is_slow = false;
 	whole_written(a);
 	if (a->large_us || a->group.arena.used_bytes > TASK_LARGE_BYTES)
@@ -543,6 +551,7 @@ static int64_t write_group(struct apply *a)
 		rc = sent_convert(a, group.n, &rejects, &e);
 	a->converted_us += now(a) - from_us;
 	group.n = rc ? group.n : pairs_join(a, group.n);
+	rebuild_spare(a, group.n);
 	if (rc == 0)
 		rc = a->spec->connector->apply_write(a->handle, &group,
 						     &rejects, &e);
@@ -550,7 +559,7 @@ static int64_t write_group(struct apply *a)
 		latch_begin(a, group.n, from_us);
 		return latched(a);
 	}
-	if (rc == 0 && group.goes_on)
+	if (rc == 0 && large_goes_on(a))
 		rc = large_written(a, group.n, &e);
 	else if (rc == 0)
 		written(a, group.n, from_us);
@@ -609,6 +618,7 @@ static int expand(struct apply *a, struct err *e)
 static bool wants_to_shrink(const struct apply *a)
 {
 	return a->large_us && a->group.n == 0 && !a->large.is_on &&
+	       !a->rebuild.has_floor &&
 	       now(a) - a->large_us > (int64_t)TASK_LARGE_MS * 1000;
 }
 
