@@ -116,6 +116,12 @@ e2e_at_once(switch it "test_postgres*" "test_mariadb*")
 e2e_at_once(back it "test_postgres*" "test_mariadb*" "test_sqlite*" "test_a_*"
   "test_it_*" "test_two_*")
 e2e_at_once(paused it "test_from*" "test_*_and_*")
+e2e_at_once(rebuild it "test_postgres*" "test_mariadb*" "test_sqlite*"
+  "test_a_*" "test_what_*")
+add_test(NAME e2e.rebuild_nightly COMMAND test_e2e_rebuild)
+set_tests_properties(e2e.rebuild_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON
+  ENVIRONMENT "SYNOD_TEST=test_nightly*")
 e2e_at_once(lifecycle it "test_a_*" "test_al*" "test_t*")
 add_test(NAME e2e.kill_nightly COMMAND test_e2e_kill)
 set_tests_properties(e2e.kill_nightly PROPERTIES
