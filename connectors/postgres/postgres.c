@@ -339,6 +339,7 @@ const struct connector connector_postgres = {
 	.apply_write = pg_apply_write,
 	.apply_refer = pg_apply_refer,
 	.apply_is_referred = pg_apply_is_referred,
+	.apply_referrers = pg_apply_referrers,
 	.apply_numbers = pg_apply_numbers,
 	.apply_checkpoint = pg_apply_checkpoint,
 	.apply_look = pg_apply_look,
