@@ -64,3 +64,61 @@ bool unique_is_planned(const struct unique *u,
 	}
 	return n_found == n_key && u->n == n_key;
 }
+
+/* -- a one-way copy -------------------------------------------------------- */
+bool unique_is_of_copy(const struct connector_table *planned)
+{
+	return planned->side->is_target && !planned->side->is_source;
+}
+
+static const Synod__Definition__Field *
+field_of(const struct connector_table *planned, const char *column)
+{
+	for (size_t i = 0; column[0] && i < planned->table->n_fields; i++)
+		if (strcasecmp(planned->side->columns[i], column) == 0)
+			return planned->table->fields[i];
+	return NULL;
+}
+
+bool unique_is_key(const struct connector_table *planned, const char *column)
+{
+	const Synod__Definition__Field *f = field_of(planned, column);
+
+	return f && f->is_key;
+}
+
+bool unique_is_wider(const struct unique *u,
+		     const struct connector_table *planned)
+{
+	size_t n_key = 0, n_found = 0;
+
+	for (size_t i = 0; i < planned->table->n_fields; i++)
+		n_key += planned->table->fields[i]->is_key != 0;
+	for (size_t i = 0; i < u->n; i++) {
+		if (!field_of(planned, u->columns[i]))
+			return false;
+		n_found += unique_is_key(planned, u->columns[i]);
+	}
+	return n_found == n_key && u->n > n_key;
+}
+
+void unique_tell_none(struct connector_findings *f, const char *table,
+		      const char *repair)
+{
+	connector_find(f, true, table, repair,
+		       "rows are found by the key of their source, and %s",
+		       repair ? "those columns have no unique index of their "
+				"own here"
+			      : "no unique index has those columns here: make "
+				"one of them and of what the table is "
+				"partitioned by, and sync that, too");
+	connector_find_mark(f, FINDING_UNFIT);
+}
+
+void unique_tell_slow(struct connector_findings *f, const char *table,
+		      const char *repair)
+{
+	connector_find(f, false, table, repair,
+		       "rows are found by the key of their source, and no "
+		       "index begins with it: each change reads the table");
+}

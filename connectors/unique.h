@@ -17,8 +17,9 @@ struct unique {
 	const char **columns;
 	size_t n;
 	bool is_primary;
-	bool is_whole; /* of all rows: none has a NULL there, none is left out
-			*/
+	bool is_whole;   /* of all rows: none has a NULL there, none is left out
+			  */
+	bool has_prefix; /* it takes only the beginning of a column */
 };
 
 /* The key; NULL: there is none. Sorts the columns of each. */
@@ -28,5 +29,21 @@ bool unique_is_planned(const struct unique *u,
 		       const struct connector_table *planned);
 /* None of the table is: ERR_SCHEMA, until one is there again. */
 int unique_is_gone(const char *table, struct err *e);
+
+/* -- a one-way copy: any of them that holds the planned key will do -------- */
+bool unique_is_of_copy(const struct connector_table *planned);
+/* Was the column planned as one of the key? */
+bool unique_is_key(const struct connector_table *planned, const char *column);
+/* Are these the planned key and other columns that are synced? A partitioned
+ * table has nothing better. With a column that nobody writes, it may hold rows
+ * of others under our keys. */
+bool unique_is_wider(const struct unique *u,
+		     const struct connector_table *planned);
+/* The copy has none. repair: NULL for a partitioned one. */
+void unique_tell_none(struct connector_findings *f, const char *table,
+		      const char *repair);
+/* It has a wider one, and no index that begins with the key. */
+void unique_tell_slow(struct connector_findings *f, const char *table,
+		      const char *repair);
 
 #endif

@@ -84,17 +84,36 @@ static int add_literal(const struct fetch *f, const struct key *key, size_t i,
 				&key->values[i], e);
 }
 
+/* A row of a copy that has a NULL for its key is none of ours. */
+static const char *add_keyed(const struct fetch *f, struct my_sql *sql)
+{
+	const Synod__Definition__Table *t = f->table->table;
+	const char *begin = " WHERE ";
+
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (!t->fields[i]->is_key || !f->columns[i]->is_nullable)
+			continue;
+		my_sql_add(sql, "%s", begin);
+		my_sql_name(sql, f->table->side->columns[i]);
+		my_sql_add(sql, " IS NOT NULL");
+		begin = " AND ";
+	}
+	return begin;
+}
+
 /* (a > 1) or (a = 1 and b > 2) ...: what an index can be used for. */
 int my_fetch_behind(const struct fetch *f, struct bytes encoded,
 		    struct my_sql *sql, struct err *e)
 {
+	const char *begin = add_keyed(f, sql);
 	struct key key;
 
 	if (encoded.len == 0)
 		return 0;
 	int error = read_key(f, encoded, &key, e);
+	my_sql_add(sql, "%s(", begin);
 	for (size_t i = 0; i < key.n && !error; i++) {
-		my_sql_add(sql, "%s(", i ? " OR " : " WHERE ");
+		my_sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < i && !error; j++) {
 			add_ordered(f, key.fields[j], sql);
 			my_sql_add(sql, " = ");
@@ -107,6 +126,7 @@ int my_fetch_behind(const struct fetch *f, struct bytes encoded,
 			error = add_literal(f, &key, i, sql, e);
 		my_sql_add(sql, ")");
 	}
+	my_sql_add(sql, ")");
 	return error;
 }
 

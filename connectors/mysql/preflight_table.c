@@ -6,6 +6,7 @@
 #include "connectors/limit.h"
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/foreign.h"
+#include "connectors/mysql/key.h"
 #include "connectors/mysql/numbers.h"
 
 /* "ALTER TABLE t " of a repair. */
@@ -242,10 +243,13 @@ int my_preflight_table(const struct my_preflight *p,
 	if (my_schema_match(&t, planned, &why))
 		connector_find(p->findings, true, t.path, NULL, "%s", why.text);
 	check_kind(p, &t, planned);
-	check_key(p, &t, planned);
+	if (my_key_is_other(&t, planned))
+		error = my_key_check(p, &t, planned, e);
+	else
+		check_key(p, &t, planned);
 	for (size_t i = 0; i < planned->side->n_columns; i++)
 		check_mapped(p, &t, planned, i);
-	if (planned->side->is_target)
+	if (!error && planned->side->is_target)
 		error = my_preflight_triggers(p, planned, &t, e);
 	if (!error && planned->side->is_target)
 		check_unmapped(p, &t, planned);

@@ -45,7 +45,8 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 	my_sql_init(&sql);
 	my_sql_add(&sql, "SELECT table_schema, table_name, engine, "
 			 "table_type <> 'BASE TABLE', table_schema = "
-			 "DATABASE() FROM information_schema.tables WHERE "
+			 "DATABASE(), create_options LIKE '%%partitioned%%' "
+			 "FROM information_schema.tables WHERE "
 			 "table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
 			 "table_schema = ");
 	if (path.database)
@@ -65,6 +66,7 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		t->name = keep(arena, row[1]);
 		t->engine = keep(arena, row[2]);
 		t->is_versioned = is_yes(row[3]);
+		t->is_partitioned = is_yes(row[5]);
 		my_sql_clear(&sql);
 		my_sql_path_add(&sql, is_yes(row[4]) ? NULL : t->database,
 				t->name);
@@ -91,6 +93,7 @@ static void index_column(struct my_schema_table *t, struct arena *arena,
 	if (u->n++ == 0)
 		u->columns = column;
 	u->is_whole &= row[1] && !is_yes(row[2]) && !is_part;
+	u->has_prefix |= is_part;
 	t->has_prefix_key |= u->is_primary && is_part;
 }
 

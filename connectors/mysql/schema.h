@@ -29,7 +29,8 @@ struct my_schema_table {
 	const char *path; /* canonical; the database only where it is not that
 			     of the connection */
 	const char *engine;
-	bool is_versioned;      /* WITH SYSTEM VERSIONING */
+	bool is_versioned; /* WITH SYSTEM VERSIONING */
+	bool is_partitioned;
 	struct unique *uniques; /* each unique index */
 	size_t n_uniques;
 	const struct unique *key; /* that of them; or NULL */

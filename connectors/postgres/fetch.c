@@ -55,10 +55,33 @@ static void add_select(const struct fetch *f, bool wants_writer,
 	add_fields(f, sql);
 }
 
+/* A row of a copy that has a NULL for its key is none of ours. */
+static const char *add_keyed(const struct fetch *f, struct sql *sql)
+{
+	const char *begin = " where";
+
+	for (size_t i = 0; i < f->table->table->n_fields; i++) {
+		const char *name = f->table->side->columns[i];
+		const struct schema_column *c =
+			f->table->table->fields[i]->is_key
+				? pg_schema_find(f->schema, name)
+				: NULL;
+		if (!c || !c->is_nullable)
+			continue;
+		pg_sql_add(sql, "%s r.", begin);
+		pg_sql_name(sql, name);
+		pg_sql_add(sql, " is not null");
+		begin = " and";
+	}
+	return begin;
+}
+
 static void add_order(const struct fetch *f, int n_keys, struct sql *sql)
 {
+	const char *begin = add_keyed(f, sql);
+
 	if (n_keys) {
-		pg_sql_add(sql, " where (");
+		pg_sql_add(sql, "%s (", begin);
 		add_keys(f, sql);
 		pg_sql_add(sql, ") > (");
 		for (int i = 0; i < n_keys; i++)

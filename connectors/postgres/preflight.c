@@ -6,6 +6,7 @@
 #include "connectors/contract.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/identity.h"
+#include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 #include "connectors/postgres/publication.h"
@@ -375,7 +376,8 @@ static void check_target(const struct preflight *p,
 {
 	struct connector_findings *f = p->findings;
 
-	check_key(p, t, planned);
+	if (t->key == SCHEMA_KEY_OWN)
+		check_key(p, t, planned);
 	if (!t->can_select || !t->can_insert || !t->can_update ||
 	    !t->can_delete)
 		connector_find(f, true, t->path,
@@ -479,6 +481,10 @@ static int check_table(const struct preflight *p, size_t i,
 	if (error)
 		return err_set(e, error, "%s", why.text);
 	error = promise_identity(p, t, planned, e);
+	if (!error)
+		error = pg_key_adopt(p->session, planned, t, e);
+	if (!error)
+		error = pg_key_check(p, t, planned, e);
 	if (error)
 		return error;
 	check_columns(p, t, planned);

@@ -35,6 +35,14 @@ struct schema_column {
 	const char *preset; /* its default, an expression; NULL: none */
 };
 
+/* What sees to it that no two rows have one key (key.h). */
+enum schema_key {
+	SCHEMA_KEY_OWN,    /* the key of the table */
+	SCHEMA_KEY_UNIQUE, /* another index */
+	SCHEMA_KEY_WIDER,  /* we do: its indexes have more columns */
+	SCHEMA_KEY_NONE
+};
+
 struct schema_table {
 	uint32_t oid;
 	const char *schema, *name;
@@ -57,6 +65,7 @@ struct schema_table {
 	bool is_logged;    /* neither unlogged nor temporary */
 	bool is_owned;     /* by our role, or one that it is member of */
 	bool can_select, can_insert, can_update, can_delete, can_truncate;
+	enum schema_key key;
 	struct schema_column *columns;
 	size_t n;
 };

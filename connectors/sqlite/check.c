@@ -13,6 +13,7 @@
 #include "connectors/sqlite/numbers.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/types.h"
+#include "connectors/unique.h"
 
 struct checking {
 	struct db *db;
@@ -162,8 +163,11 @@ static void check_key(struct checking *x, const struct connector_table *ct,
 		      const struct table *t)
 {
 	bool is_folded = false;
+	bool is_there = sqlite_key_is_there(ct, t, &is_folded);
 
-	if (!sqlite_key_is_there(ct, t, &is_folded))
+	if (!is_there && unique_is_of_copy(ct))
+		unique_tell_none(x->out, t->name, add_key(x, ct, t));
+	else if (!is_there)
 		connector_find(x->out, true, t->name, add_key(x, ct, t),
 			       "the key columns are no primary key and have no "
 			       "unique index of their own");

@@ -1,0 +1,92 @@
+#include "connectors/mysql/key.h"
+
+bool my_key_is_other(const struct my_schema_table *t,
+		     const struct connector_table *planned)
+{
+	return unique_is_of_copy(planned) &&
+	       !(t->key && unique_is_planned(t->key, planned));
+}
+
+static bool has_unique(const struct my_schema_table *t,
+		       const struct connector_table *planned)
+{
+	for (size_t i = 0; i < t->n_uniques; i++)
+		if (!t->uniques[i].has_prefix &&
+		    unique_is_planned(&t->uniques[i], planned))
+			return true;
+	return false;
+}
+
+bool my_key_is_kept(const struct my_schema_table *t,
+		    const struct connector_table *planned)
+{
+	for (size_t i = 0; t->is_partitioned && i < t->n_uniques; i++)
+		if (!t->uniques[i].has_prefix &&
+		    unique_is_wider(&t->uniques[i], planned))
+			return true;
+	return has_unique(t, planned);
+}
+
+/* -- the check -------------------------------------------------------------
+ */
+static const char *make_index(const struct my_preflight *p,
+			      const struct my_schema_table *t,
+			      const struct connector_table *planned,
+			      const char *kind)
+{
+	struct my_sql sql;
+	size_t n = 0;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "ALTER TABLE ");
+	my_sql_table(&sql, t->database, t->name);
+	my_sql_add(&sql, " ADD %s (", kind);
+	for (size_t i = 0; i < planned->table->n_fields; i++)
+		if (planned->table->fields[i]->is_key) {
+			my_sql_comma(&sql, n++);
+			my_sql_name(&sql, planned->side->columns[i]);
+		}
+	my_sql_add(&sql, ");");
+	return my_preflight_finish(p, &sql);
+}
+
+static int check_head(const struct my_preflight *p,
+		      const struct my_schema_table *t,
+		      const struct connector_table *planned, struct err *e)
+{
+	bool has_head = false;
+	struct my_sql sql;
+	MYSQL_RES *rows;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SELECT column_name FROM "
+			 "information_schema.statistics WHERE seq_in_index = 1 "
+			 "AND column_name IS NOT NULL AND table_schema = ");
+	my_sql_text(&sql, t->database);
+	my_sql_add(&sql, " AND table_name = ");
+	my_sql_text(&sql, t->name);
+	int error = my_session_query(p->session, sql.text, &rows, e);
+	my_sql_free(&sql);
+	if (error)
+		return error;
+	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
+		has_head |= unique_is_key(planned, row[0]);
+	mysql_free_result(rows);
+	if (!has_head)
+		unique_tell_slow(p->findings, t->path,
+				 make_index(p, t, planned, "INDEX"));
+	return 0;
+}
+
+int my_key_check(const struct my_preflight *p, const struct my_schema_table *t,
+		 const struct connector_table *planned, struct err *e)
+{
+	if (has_unique(t, planned))
+		return 0;
+	if (my_key_is_kept(t, planned))
+		return check_head(p, t, planned, e);
+	unique_tell_none(
+		p->findings, t->path,
+		t->is_partitioned ? NULL : make_index(p, t, planned, "UNIQUE"));
+	return 0;
+}

@@ -1,0 +1,138 @@
+#include "connectors/postgres/key.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "connectors/postgres/sql.h"
+#include "connectors/unique.h"
+
+/* 0 index, 1 column. */
+static const char uniques_sql[] =
+	"select i.indexrelid, a.attname from pg_index i join pg_attribute a on "
+	"a.attrelid = i.indrelid and a.attnum = "
+	"any((i.indkey::int2[])[0:i.indnkeyatts - 1]) where i.indrelid = "
+	"$1::oid and i.indisunique and i.indisvalid and i.indimmediate and "
+	"i.indpred is null and i.indexprs is null order by 1";
+
+/* The columns with which an index begins. */
+static const char heads_sql[] =
+	"select a.attname from pg_index i join pg_attribute a on a.attrelid = "
+	"i.indrelid and a.attnum = i.indkey[0] where i.indrelid = $1::oid and "
+	"i.indisvalid and i.indpred is null";
+
+static int ask(struct session *s, const char *sql, const struct schema_table *t,
+	       PGresult **out, struct err *e)
+{
+	char oid[16];
+	const struct session_call call = {sql, 1, {oid}};
+
+	snprintf(oid, sizeof oid, "%u", t->oid);
+	return pg_session_call_kept(s, &call, out, e);
+}
+
+static bool is_own(const struct schema_table *t,
+		   const struct connector_table *planned)
+{
+	for (size_t i = 0; i < t->n; i++)
+		if (t->columns[i].is_key !=
+		    unique_is_key(planned, t->columns[i].name))
+			return false;
+	return true;
+}
+
+static enum schema_key best_of(const PGresult *r, const struct schema_table *t,
+			       const struct connector_table *planned)
+{
+	int n = PQntuples(r);
+	const char **names = mem_zero((size_t)n + 1, sizeof *names);
+	struct unique u = {.columns = names};
+	enum schema_key best = SCHEMA_KEY_NONE;
+
+	for (int i = 0; i < n && best != SCHEMA_KEY_UNIQUE; i++) {
+		names[u.n++] = PQgetvalue(r, i, 1);
+		if (i + 1 < n &&
+		    strcmp(PQgetvalue(r, i, 0), PQgetvalue(r, i + 1, 0)) == 0)
+			continue;
+		if (unique_is_planned(&u, planned))
+			best = SCHEMA_KEY_UNIQUE;
+		else if (t->kind == 'p' && unique_is_wider(&u, planned))
+			best = SCHEMA_KEY_WIDER;
+		u.n = 0;
+	}
+	free(names);
+	return best;
+}
+
+int pg_key_adopt(struct session *s, const struct connector_table *planned,
+		 struct schema_table *t, struct err *e)
+{
+	PGresult *r;
+
+	if (!unique_is_of_copy(planned) || is_own(t, planned))
+		return 0;
+	int error = ask(s, uniques_sql, t, &r, e);
+	if (error)
+		return error;
+	t->key = best_of(r, t, planned);
+	PQclear(r);
+	for (size_t i = 0; i < t->n; i++)
+		t->columns[i].is_key =
+			t->key != SCHEMA_KEY_NONE &&
+			unique_is_key(planned, t->columns[i].name);
+	return 0;
+}
+
+/* -- the check -------------------------------------------------------------
+ */
+static const char *make_index(const struct preflight *p,
+			      const struct schema_table *t,
+			      const struct connector_table *planned,
+			      const char *kind)
+{
+	struct sql s;
+	size_t n = 0;
+
+	pg_sql_init(&s);
+	pg_sql_add(&s, "CREATE %s ON ", kind);
+	pg_sql_table(&s, t->schema, t->name);
+	pg_sql_add(&s, " (");
+	for (size_t i = 0; i < planned->table->n_fields; i++)
+		if (planned->table->fields[i]->is_key) {
+			pg_sql_comma(&s, n++);
+			pg_sql_name(&s, planned->side->columns[i]);
+		}
+	pg_sql_add(&s, ");");
+	return pg_preflight_finish(&s, p->findings->arena);
+}
+
+static int check_head(const struct preflight *p, const struct schema_table *t,
+		      const struct connector_table *planned, struct err *e)
+{
+	bool has_head = false;
+	PGresult *r;
+
+	int error = ask(p->session, heads_sql, t, &r, e);
+	if (error)
+		return error;
+	for (int i = 0; i < PQntuples(r); i++)
+		has_head |= unique_is_key(planned, PQgetvalue(r, i, 0));
+	PQclear(r);
+	if (!has_head)
+		unique_tell_slow(p->findings, t->path,
+				 make_index(p, t, planned, "INDEX"));
+	return 0;
+}
+
+int pg_key_check(const struct preflight *p, const struct schema_table *t,
+		 const struct connector_table *planned, struct err *e)
+{
+	if (t->key == SCHEMA_KEY_WIDER)
+		return check_head(p, t, planned, e);
+	if (t->key == SCHEMA_KEY_NONE)
+		unique_tell_none(p->findings, t->path,
+				 t->kind == 'p' ? NULL
+						: make_index(p, t, planned,
+							     "UNIQUE INDEX"));
+	return 0;
+}
