@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/mysql/key.h"
 #include "connectors/mysql/primary.h"
 
 enum { APPLY_NAME_BYTES = 64 };
@@ -162,7 +163,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 				 t->table->side->table, NULL);
 	if (!error)
 		error = my_schema_match(&t->schema, t->table, e);
-	if (!error)
+	t->has_own_key = !error && my_key_is_other(&t->schema, t->table);
+	if (!error && !(t->has_own_key && my_key_is_kept(&t->schema, t->table)))
 		error = my_schema_has_key(&t->schema, t->table, e);
 	if (!error)
 		error = my_collation_read(&h->session, t->table, e);

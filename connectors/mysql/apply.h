@@ -53,6 +53,7 @@ struct my_apply_target {
 	struct limit *limits; /* what each of them holds */
 	size_t n_keys;
 	bool has_folds;     /* a key in which different texts may be one */
+	bool has_own_key;   /* beside ours: key.h */
 	bool is_lossy;      /* some field may be rounded */
 	bool reads_doubles; /* in JSON, as they are written: no json_spell.h */
 	struct my_apply_heirs heirs;
@@ -71,6 +72,7 @@ struct my_apply_sent {
 	size_t row;      /* its first row */
 	bool must_match; /* it has to meet a row */
 	bool may_warn;
+	bool may_skip;       /* it may meet no row, and warn of none */
 	unsigned n_warnings; /* that are due */
 };
 
@@ -170,6 +172,10 @@ int my_apply_sql_row(const struct my_apply_target *t,
 void my_apply_sql_over(const struct my_apply_target *t,
 		       const struct my_flavour *flavour,
 		       const struct apply_row *row, struct my_sql *sql);
+/* An INSERT of the row that does nothing where one has its key. */
+int my_apply_sql_missing(const struct my_apply_target *t,
+			 const struct apply_row *row, struct my_sql *sql,
+			 struct err *e);
 /* UPDATE of PATCH and MOVE. */
 int my_apply_sql_update(const struct my_apply_target *t,
 			const struct apply_row *row, struct my_sql *sql,
@@ -224,6 +230,10 @@ int my_apply_run(struct my_apply_writing *w, struct err *e);
  * to the rejects. */
 int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 		  bool *to_insert, struct err *e);
+/* 1: these rows of one table have each a key of its own, and the table has none
+ * of them; 0; an error. */
+int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,
+		     struct err *e);
 /* The next one of rows that were selected: its values. 0: no more. */
 int my_apply_read_row(struct apply_handle *h, const struct my_apply_target *t,
 		      MYSQL_RES *rows, struct value *values, struct err *e);

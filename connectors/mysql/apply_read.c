@@ -181,3 +181,32 @@ int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 	mysql_free_result(l.rows);
 	return error;
 }
+
+static bool are_distinct(const struct apply_row *rows, size_t n)
+{
+	struct map *keys = map_new();
+
+	for (size_t i = 0; i < n; i++)
+		map_put(keys, rows[i].change.key, rows[i].change.key);
+	bool are = map_count(keys) == n;
+	map_free(keys);
+	return are;
+}
+
+int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,
+		     struct err *e)
+{
+	struct looking l = {.w = w, .from = from, .end = end};
+	struct my_apply_target *t;
+
+	int error = my_apply_target_of(w->h, &w->g->rows[from], &t, e);
+	if (error || !are_distinct(&w->g->rows[from], end - from))
+		return error;
+	l.t = t;
+	error = select_rows(&l, e);
+	if (error)
+		return error;
+	bool are_new = mysql_num_rows(l.rows) == 0;
+	mysql_free_result(l.rows);
+	return are_new;
+}

@@ -11,6 +11,8 @@ enum {
 	/* Rows in a statement. */
 	RUN_ROWS = 1000,
 	RUN_KEYS = 500,
+	/* From so many rows on it pays to ask whether all of them are new. */
+	RUN_ASKED = 16,
 	/* What a packet has beside its text. */
 	RUN_PACKET_HEAD = 64,
 };
@@ -49,7 +51,8 @@ static void look(struct my_apply_writing *w, const struct my_apply_sent *s)
 		note(w, s, ERR_DATA, &why);
 		w->failure.is_missing |= is_first;
 	} else if (s->step == MY_STEP_ROWS && !s->may_warn &&
-		   mysql_warning_count(conn) != s->n_warnings) {
+		   mysql_warning_count(conn) != s->n_warnings &&
+		   !(s->may_skip && mysql_affected_rows(conn) == 0)) {
 		bool is_first = w->failure.code == 0;
 		err_set(&why, ERR_DATA, "the server warns of its values");
 		note(w, s, ERR_DATA, &why);
@@ -249,6 +252,24 @@ static int put_run(struct my_apply_writing *w, const struct my_apply_target *t,
 	return error ? error : (int)at;
 }
 
+static int insert_all(struct my_apply_writing *w, const struct run *run,
+		      struct err *e)
+{
+	int error = 0;
+
+	for (size_t at = 0; !error;) {
+		while (at < run->n && !run->to_insert[at])
+			at++;
+		if (at == run->n)
+			break;
+		if (at && is_full(w->h, 0))
+			error = my_apply_run_flush(w, e);
+		if (!error)
+			error = insert(w, run, &at, e);
+	}
+	return error ? error : (int)run->n;
+}
+
 static int read_run(struct my_apply_writing *w, const struct my_apply_target *t,
 		    size_t from, struct err *e)
 {
@@ -259,19 +280,59 @@ static int read_run(struct my_apply_writing *w, const struct my_apply_target *t,
 	int error = my_apply_run_flush(w, e);
 	if (!error)
 		error = my_apply_read(w, from, from + n, to_insert, e);
-	struct run run = {t, from, n, to_insert};
-	for (size_t at = 0; !error;) {
-		while (at < n && !to_insert[at])
-			at++;
-		if (at == n)
-			break;
-		if (at && is_full(w->h, 0))
-			error = my_apply_run_flush(w, e);
-		if (!error)
-			error = insert(w, &run, &at, e);
-	}
-	return error ? error : (int)n;
+	return error ? error
+		     : insert_all(w, &(struct run){t, from, n, to_insert}, e);
 }
+
+/* -- a copy with a key of its own (key.h) ----------------------------------
+ * A row that is there is updated and another one inserted, apart. ON DUPLICATE
+ * KEY would draw a number for each update, and does not find a row in another
+ * partition. Nobody else writes such rows. */
+static int put_half(struct my_apply_writing *w, const struct my_apply_target *t,
+		    size_t at, bool is_insert, struct err *e)
+{
+	struct apply_handle *h = w->h;
+	const struct apply_row *row = &w->g->rows[at];
+
+	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_ROWS,
+						     .row = at,
+						     .may_warn = t->is_lossy});
+	size_t begin = h->packet.len;
+	int error = is_insert ? my_apply_sql_missing(t, row, &h->packet, e)
+			      : my_apply_sql_update(t, row, &h->packet, e);
+	if (error)
+		return unsent(w, at, error, e);
+	let_unlabelled(h, begin, my_apply_sql_unlabelled(t, row));
+	/* Only the half that writes the row warns of it. */
+	h->sent[h->n_sent - 1].may_skip = true;
+	return is_full(h, 0) || h->n_sent >= RUN_STATEMENTS
+		       ? my_apply_run_flush(w, e)
+		       : 0;
+}
+
+static int apart_run(struct my_apply_writing *w,
+		     const struct my_apply_target *t, size_t from,
+		     struct err *e)
+{
+	size_t n = count_alike(w, t, from, RUN_KEYS);
+	int rc = n < RUN_ASKED ? 0 : my_apply_run_flush(w, e);
+
+	if (rc == 0 && n >= RUN_ASKED)
+		rc = my_apply_are_new(w, from, from + n, e);
+	if (rc > 0) {
+		bool *all = arena_alloc(&w->h->arena, n * sizeof *all);
+		memset(all, true, n * sizeof *all);
+		return insert_all(w, &(struct run){t, from, n, all}, e);
+	}
+	for (size_t i = from; i < from + n && rc == 0; i++) {
+		rc = put_half(w, t, i, false, e);
+		if (rc == 0)
+			rc = put_half(w, t, i, true, e);
+	}
+	return rc ? rc : (int)n;
+}
+
+/* -- other runs ------------------------------------------------------------ */
 
 static int delete_run(struct my_apply_writing *w,
 		      const struct my_apply_target *t, size_t from,
@@ -347,7 +408,8 @@ static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
 		return error;
 	switch (my_apply_op_of(&w->g->rows[from])) {
 	case MY_APPLY_PUT:
-		return put_run(w, t, from, e);
+		return t->has_own_key ? apart_run(w, t, from, e)
+				      : put_run(w, t, from, e);
 	case MY_APPLY_READ:
 	case MY_APPLY_ABSENT:
 		return read_run(w, t, from, e);

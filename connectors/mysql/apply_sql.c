@@ -107,8 +107,8 @@ static int value(const struct my_apply_target *t, size_t i,
 
 /* -- INSERT ----------------------------------------------------------------
  */
-void my_apply_sql_insert(const struct my_apply_target *t,
-			 const struct apply_row *row, struct my_sql *sql)
+static void insert_into(const struct my_apply_target *t,
+			const struct apply_row *row, struct my_sql *sql)
 {
 	size_t n = 0;
 
@@ -120,22 +120,53 @@ void my_apply_sql_insert(const struct my_apply_target *t,
 			my_sql_comma(sql, n++);
 			my_sql_name(sql, column(t, i));
 		}
-	my_sql_add(sql, ") VALUES ");
+	my_sql_put(sql, ")", 1);
 }
 
-int my_apply_sql_row(const struct my_apply_target *t,
+void my_apply_sql_insert(const struct my_apply_target *t,
+			 const struct apply_row *row, struct my_sql *sql)
+{
+	insert_into(t, row, sql);
+	my_sql_add(sql, " VALUES ");
+}
+
+static int values_of(const struct my_apply_target *t,
 		     const struct apply_row *row, struct my_sql *sql,
 		     struct err *e)
 {
 	size_t n = 0;
 	int error = 0;
 
-	my_sql_put(sql, "(", 1);
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++)
 		if (is_told(t, row, i)) {
 			my_sql_comma(sql, n++);
 			error = value(t, i, &row->values[i], sql, e);
 		}
+	return error;
+}
+
+int my_apply_sql_row(const struct my_apply_target *t,
+		     const struct apply_row *row, struct my_sql *sql,
+		     struct err *e)
+{
+	my_sql_put(sql, "(", 1);
+	int error = values_of(t, row, sql, e);
+	my_sql_put(sql, ")", 1);
+	return error;
+}
+
+int my_apply_sql_missing(const struct my_apply_target *t,
+			 const struct apply_row *row, struct my_sql *sql,
+			 struct err *e)
+{
+	insert_into(t, row, sql);
+	my_sql_add(sql, " SELECT ");
+	int error = values_of(t, row, sql, e);
+	my_sql_add(sql, " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
+	table(t, sql);
+	my_sql_add(sql, " WHERE ");
+	if (!error)
+		error = my_apply_sql_key(t, row->change.key, sql, e);
 	my_sql_put(sql, ")", 1);
 	return error;
 }

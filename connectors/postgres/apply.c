@@ -11,6 +11,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/history.h"
+#include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 
@@ -161,6 +162,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 				 t->table->side->table, NULL);
 	if (!error)
 		error = pg_schema_match(&t->schema, t->table, e);
+	if (!error)
+		error = pg_key_adopt(&h->session, t->table, &t->schema, e);
 	if (!error)
 		error = pg_schema_has_key(&t->schema, e);
 	if (!error)

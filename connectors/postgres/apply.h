@@ -9,6 +9,7 @@
  *   apply_copy.c    a set of rows that were read, by COPY
  *   apply_span.c    rows of a load that are read from their source
  *   apply_sql.c     the statement of a row, and of a set
+ *   apply_apart.c   those of a copy with a key of its own
  *   apply_send.c    prepared statements, in a pipeline or one by one
  *   apply_reject.c  which rows stand in the way
  *   apply_refs.c    rows that refer to rows
@@ -228,6 +229,23 @@ void pg_apply_merge_sql(const struct apply_target *t, const uint8_t *fields,
  * had when the table was planned. */
 void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 			struct sql *out);
+
+/* -- apply_apart.c ---------------------------------------------------------
+ * Rows come in a part of a WITH, whose column of field i is called ci. */
+struct apply_apart {
+	const struct apply_target *target;
+	enum apply_op op;
+	const uint8_t *fields;
+	const char *from; /* that part */
+};
+/* Is this how the operation is written there? */
+bool pg_apply_is_apart(const struct apply_target *t, enum apply_op op);
+/* "(select ...)": one row, of parameters. */
+void pg_apply_apart_row(const struct apply_apart *a, struct sql *out);
+/* ", ... as (update ...)", or nothing where nothing is to be set. */
+void pg_apply_apart_update(const struct apply_apart *a, struct sql *out);
+/* " insert ...", of those that are not there. */
+void pg_apply_apart_insert(const struct apply_apart *a, struct sql *out);
 
 /* -- apply_send.c ---------------------------------------------------------- */
 /* The target of a row; ERR_SCHEMA when the setup does not have its table. */

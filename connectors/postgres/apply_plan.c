@@ -67,6 +67,8 @@ void pg_apply_plan_target(struct apply_target *t)
 		t->has_sets &= c->type == type || type != VALUE_BYTES;
 	}
 	t->has_net &= t->has_exact_key;
+	/* No index would find one key twice in a set. */
+	t->has_sets &= t->has_exact_key || t->schema.key != SCHEMA_KEY_WIDER;
 	for (size_t i = 0; i < t->schema.n; i++)
 		n_written += !t->schema.columns[i].is_generated;
 	t->is_whole = n_written == n_fields;
@@ -120,10 +122,11 @@ static bool has_room(const struct apply_set *s)
 
 /* COPY writes rows as an INSERT does and knows no ON CONFLICT: it fails where a
  * row is there. So it is for rows that are read first of all, into a table that
- * has none of them. */
+ * has none of them, and whose index would say so. */
 static bool may_copy(const struct apply_handle *h, const struct item *item)
 {
 	return h->may_copy && item->target->has_sets &&
+	       item->target->schema.key != SCHEMA_KEY_WIDER &&
 	       h->n_calls >= item->target->no_copy.from &&
 	       (item->op == APPLY_READ || item->op == APPLY_READ_OVER);
 }

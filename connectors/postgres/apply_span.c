@@ -419,6 +419,10 @@ static int run(struct spanning *x, struct err *e)
 			"triggers, rules or foreign keys look at each row");
 		return 0;
 	}
+	if (x->target->schema.key == SCHEMA_KEY_WIDER) {
+		err_set(e, ERR_SCHEMA, "no index refuses a row that is there");
+		return 0;
+	}
 	look_at_fields(x);
 	error = open_source(x, e);
 	if (!error)

@@ -1,5 +1,7 @@
 #include "connectors/postgres/apply.h"
 
+#include <stdio.h>
+
 #include "base/check.h"
 
 static bool is_key(const struct apply_target *t, size_t i)
@@ -322,9 +324,21 @@ static void let_go(const struct apply_target *t, const uint8_t *fields,
 	pg_sql_add(out, " is distinct from $1");
 }
 
+static void row_apart(const struct apply_apart *a, struct sql *out)
+{
+	pg_sql_add(out, "with %s as ", a->from);
+	pg_apply_apart_row(a, out);
+	pg_apply_apart_update(a, out);
+	pg_apply_apart_insert(a, out);
+}
+
 void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		  const uint8_t *fields, struct sql *out)
 {
+	if (pg_apply_is_apart(t, op)) {
+		row_apart(&(struct apply_apart){t, op, fields, "u"}, out);
+		return;
+	}
 	switch (op) {
 	case APPLY_PUT:
 	case APPLY_READ_OVER:
@@ -580,8 +594,14 @@ static void read_set(struct set_sql *s)
 	pg_sql_add(out, "with u as (select * from ");
 	unnest(s);
 	pg_sql_add(out, "), i as (");
-	insert_set(s, "u");
-	pg_sql_add(out, "nothing returning ");
+	if (pg_apply_is_apart(t, s->op)) {
+		pg_apply_apart_insert(
+			&(struct apply_apart){t, s->op, s->fields, "u"}, out);
+	} else {
+		insert_set(s, "u");
+		pg_sql_add(out, "nothing");
+	}
+	pg_sql_add(out, " returning ");
 	key_list(t, out);
 	pg_sql_add(out, ") select u.o from u left join i on");
 	match_key(s, "i", "");
@@ -613,11 +633,32 @@ static void read_set(struct set_sql *s)
 	pg_sql_add(out, ")) order by 1");
 }
 
+/* Joined, it stands in the brackets of one part of a WITH, and brings more. */
+static void set_apart(struct set_sql *s, enum apply_op op, bool is_joined)
+{
+	char from[32];
+	const struct apply_apart a = {s->t, op, s->fields, from};
+
+	snprintf(from, sizeof from, "u%zu", s->first);
+	pg_sql_add(s->out, "%s %s as (select * from ",
+		   is_joined ? "select)," : "with", from);
+	unnest(s);
+	pg_sql_add(s->out, ")");
+	pg_apply_apart_update(&a, s->out);
+	if (is_joined)
+		pg_sql_add(s->out, ", %s_missing as (", from);
+	pg_apply_apart_insert(&a, s->out);
+}
+
 void pg_apply_set_sql(const struct apply_target *t, enum apply_op op,
 		      const uint8_t *fields, struct sql *out)
 {
 	struct set_sql s = {t, op, fields, out, 0, 0};
 
+	if (pg_apply_is_apart(t, op) && op != APPLY_READ) {
+		set_apart(&s, op, false);
+		return;
+	}
 	switch (op) {
 	case APPLY_PUT:
 	case APPLY_READ_OVER:
@@ -648,6 +689,10 @@ void pg_apply_joined_sql(const struct apply_statement *set, size_t first,
 			    .out = out,
 			    .first = first};
 
+	if (pg_apply_is_apart(set->target, s.op)) {
+		set_apart(&s, set->op, true);
+		return;
+	}
 	insert_set(&s, NULL);
 	if (set->op == APPLY_READ)
 		pg_sql_add(out, "nothing");
