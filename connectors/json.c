@@ -110,9 +110,8 @@ static bool escape(struct reader *r, struct value_buf *buf)
 	return true;
 }
 
-static bool read_text(struct reader *r, struct bytes *out)
+static bool unquote(struct reader *r, struct value_buf *buf)
 {
-	struct value_buf buf = {0};
 	bool is_good = take(r, '"');
 
 	while (is_good) {
@@ -120,12 +119,28 @@ static bool read_text(struct reader *r, struct bytes *out)
 		while (r->at < r->end && *r->at != '"' && *r->at != '\\' &&
 		       *r->at >= 0x20)
 			r->at++;
-		value_buf_put(&buf, from, (size_t)(r->at - from));
-		if (take(r, '"')) {
-			*out = keep(r, &buf);
+		value_buf_put(buf, from, (size_t)(r->at - from));
+		if (take(r, '"'))
 			return true;
-		}
-		is_good = take(r, '\\') && escape(r, &buf);
+		is_good = take(r, '\\') && escape(r, buf);
+	}
+	return false;
+}
+
+bool json_unquote(struct bytes quoted, struct value_buf *buf)
+{
+	struct reader r = {.at = quoted.data, .end = quoted.data + quoted.len};
+
+	return unquote(&r, buf);
+}
+
+static bool read_text(struct reader *r, struct bytes *out)
+{
+	struct value_buf buf = {0};
+
+	if (unquote(r, &buf)) {
+		*out = keep(r, &buf);
+		return true;
 	}
 	value_buf_free(&buf);
 	return false;

@@ -21,5 +21,7 @@ bool json_is_kept_in_doubles(struct bytes text, const char **why);
  * equal ones; numbers as digits, point and exponent of their value. Lends from
  * arena. False: it is no JSON. */
 bool json_canonical(struct bytes text, struct arena *arena, struct bytes *out);
+/* Appends what a text in its quotes says. False: it is none. */
+bool json_unquote(struct bytes quoted, struct value_buf *buf);
 
 #endif

@@ -1,5 +1,5 @@
 /* Text scan: what is left of a text that is being read, and the steps that all
- * readers of connectors/text.h share. Private to them. Any thread. */
+ * readers of texts share. Any thread. */
 #ifndef CONNECTORS_TEXT_SCAN_H
 #define CONNECTORS_TEXT_SCAN_H
 

@@ -335,6 +335,7 @@ int script_compile(struct script *s, const struct script_source *source,
 		 source->is_body ? "" : "return ");
 	struct err why;
 	script_may_keep(s);
+	s->lacks_secret = false;
 	int rc = script_protect(s, load_text, &l, &why);
 	if (rc == 0) {
 		*function = keep(s, &l);
@@ -345,8 +346,9 @@ int script_compile(struct script *s, const struct script_source *source,
 	if (place)
 		*place = place_in(source->text, l.at);
 	trim_line(&why, false);
-	return err_set(e, rc == ERR_LIMIT ? rc : ERR_INVALID, "%s: %s",
-		       source->name, why.text);
+	if (rc != ERR_LIMIT)
+		rc = s->lacks_secret ? ERR_PERMISSION : ERR_INVALID;
+	return err_set(e, rc, "%s: %s", source->name, why.text);
 }
 
 /* -- call ------------------------------------------------------------------ */

@@ -53,6 +53,12 @@ struct script_source {
 	bool is_body;           /* statements that return; else an expression */
 };
 
+/* Where hmac finds its keys, for what is compiled from now on: a secret that
+ * cannot be read fails script_compile with ERR_PERMISSION. Without them hmac
+ * fails when it is called. Borrowed, outlives the script. */
+struct connector_secrets;
+void script_secrets(struct script *s, const struct connector_secrets *secrets);
+
 /* Within the text, both count from 1, the column in bytes; line 0: the text as
  * a whole. */
 struct script_place {
@@ -73,6 +79,15 @@ int script_compile(struct script *s, const struct script_source *source,
 typedef void (*script_field)(void *ctx, struct bytes name, size_t at);
 int script_asks(const char *text, script_field each, void *ctx, size_t *at,
 		struct err *e);
+
+/* What a text that has been compiled does to a value, as far as the functions
+ * tell that it names. Needs no state. */
+enum script_loss {
+	SCRIPT_KEEPS,    /* or nobody can tell */
+	SCRIPT_RESHAPES, /* a part of it, or another form */
+	SCRIPT_HIDES     /* there is no way back */
+};
+enum script_loss script_loses(const char *text);
 
 /* -- call ------------------------------------------------------------------ */
 /* The fields of a row by name. The names are told once for all rows. */

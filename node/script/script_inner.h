@@ -38,6 +38,8 @@ struct script {
 	bool is_untold; /* it asked for a value that nobody told */
 	const struct script_meters *meters; /* or NULL */
 	unsigned n_calls;
+	const struct connector_secrets *secrets; /* or NULL */
+	bool lacks_secret;                       /* the text at hand */
 	/* What the last result lends from. */
 	struct value_buf scratch, result;
 	struct arena arena;
@@ -80,6 +82,29 @@ void script_library_open(lua_State *L);
 void script_library_push(lua_State *L);
 /* Does the library have the name, in its table `in` if that is not empty? */
 bool script_library_has(lua_State *L, struct bytes in, struct bytes name);
+/* Is one of the first n arguments nil? Then so is the result, on the stack. */
+bool script_has_nil(lua_State *L, int n);
+/* Of an argument that is a text, a number or a json; any other fails. It lives
+ * as long as the function that asks, and the stack stays as it is. */
+struct bytes script_text_at(lua_State *L, int at);
+/* Its characters; where the n-th begins, from 1, or its end. */
+lua_Integer script_text_count(struct bytes text);
+size_t script_text_offset(struct bytes text, lua_Integer n);
+
+/* -- script_text.c, script_hash.c ------------------------------------------ */
+extern const luaL_Reg script_text_functions[], script_hash_functions[];
+#define SCRIPT_HMAC_RULE                                                   \
+	"hmac takes its key as 'secret://NAME', in the to_ of a field of " \
+	"a one-way sync"
+void script_hash_open(lua_State *L);
+/* A text names this secret. Fails where it cannot be read. */
+void script_hash_learn(lua_State *L, struct bytes reference);
+
+/* -- script_date.c, script_json.c: each leaves its table on the stack ------ */
+void script_date_open(lua_State *L);
+void script_json_open(lua_State *L);
+/* Of the value at that place. False: it is no json. */
+bool script_json_at(lua_State *L, int at, struct bytes *text);
 
 /* -- script_decimal.c ------------------------------------------------------ */
 void script_decimal_open(lua_State *L);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/script/script_inner.h"
+#include "proto/decimal.h"
 
 /* Keys in the registry: the library, and what shows it to texts. */
 static const char library_key, view_key;
@@ -91,7 +92,7 @@ static bool is_start(uint8_t c)
 	return (c & 0xc0) != 0x80;
 }
 
-static lua_Integer count(struct bytes text)
+lua_Integer script_text_count(struct bytes text)
 {
 	lua_Integer n = 0;
 	for (size_t i = 0; i < text.len; i++)
@@ -103,12 +104,11 @@ static int text_len(lua_State *L)
 {
 	struct bytes text;
 	if (text_at(L, 1, &text))
-		lua_pushinteger(L, count(text));
+		lua_pushinteger(L, script_text_count(text));
 	return 1;
 }
 
-/* Where the n-th character begins, from 1; the end if there are fewer. */
-static size_t offset_of(struct bytes text, lua_Integer n)
+size_t script_text_offset(struct bytes text, lua_Integer n)
 {
 	size_t at = 0;
 	for (; at < text.len; at++)
@@ -123,7 +123,7 @@ static int text_sub(lua_State *L)
 	struct bytes text;
 	if (!text_at(L, 1, &text))
 		return 1;
-	lua_Integer n = count(text);
+	lua_Integer n = script_text_count(text);
 	lua_Integer first = luaL_checkinteger(L, 2);
 	lua_Integer last = luaL_optinteger(L, 3, -1);
 	if (first < 0)
@@ -138,7 +138,8 @@ static int text_sub(lua_State *L)
 		lua_pushliteral(L, "");
 		return 1;
 	}
-	size_t from = offset_of(text, first), to = offset_of(text, last + 1);
+	size_t from = script_text_offset(text, first),
+	       to = script_text_offset(text, last + 1);
 	lua_pushlstring(L, (const char *)text.data + from, to - from);
 	return 1;
 }
@@ -147,16 +148,44 @@ static int text_sub(lua_State *L)
  * addresses. */
 static void push_tostring(lua_State *L, int at)
 {
-	struct bytes decimal;
+	struct bytes text;
 	int type = lua_type(L, at);
 	if (type == LUA_TSTRING)
 		lua_pushvalue(L, at);
-	else if (script_decimal_at(L, at, &decimal))
-		lua_pushlstring(L, (const char *)decimal.data, decimal.len);
+	else if (script_decimal_at(L, at, &text) ||
+		 script_json_at(L, at, &text))
+		lua_pushlstring(L, (const char *)text.data, text.len);
 	else if (type == LUA_TBOOLEAN)
 		lua_pushstring(L, lua_toboolean(L, at) ? "true" : "false");
 	else
 		lua_pushstring(L, luaL_typename(L, at));
+}
+
+bool script_has_nil(lua_State *L, int n)
+{
+	bool has = false;
+	for (int i = 1; i <= n; i++) {
+		luaL_checkany(L, i);
+		has |= lua_isnil(L, i);
+	}
+	if (has)
+		lua_pushnil(L);
+	return has;
+}
+
+struct bytes script_text_at(lua_State *L, int at)
+{
+	struct bytes text;
+	if (lua_type(L, at) != LUA_TSTRING) {
+		if (!script_decimal_at(L, at, &text) &&
+		    !script_json_at(L, at, &text))
+			luaL_typeerror(L, at, "string");
+		lua_pushlstring(L, (const char *)text.data, text.len);
+		lua_replace(L, at);
+	}
+	text.data = (const uint8_t *)lua_tolstring(L, at, &text.len);
+	script_charge(L, text.len);
+	return text;
 }
 
 static int any_tostring(lua_State *L)
@@ -180,6 +209,35 @@ static int text_concat(lua_State *L)
 	}
 	lua_concat(L, kept);
 	script_charge(L, lua_rawlen(L, -1));
+	return 1;
+}
+
+/* -- NULL ------------------------------------------------------------------ */
+
+/* `or` would pass over false, too. */
+static int any_coalesce(lua_State *L)
+{
+	int i = 1;
+	luaL_checkany(L, 1);
+	while (i < lua_gettop(L) && lua_isnil(L, i))
+		i++;
+	lua_pushvalue(L, i);
+	return 1;
+}
+
+static int any_nullif(lua_State *L)
+{
+	struct bytes a, b;
+	luaL_checkany(L, 2);
+	/* == takes a decimal and a number for different. */
+	bool is_same =
+		script_decimal_at(L, 1, &a) && script_decimal_at(L, 2, &b)
+			? decimal_compare(a, b) == 0
+			: lua_compare(L, 1, 2, LUA_OPEQ);
+	if (is_same)
+		lua_pushnil(L);
+	else
+		lua_pushvalue(L, 1);
 	return 1;
 }
 
@@ -278,6 +336,8 @@ static const luaL_Reg functions[] = {
 	{"sub", text_sub},
 	{"len", text_len},
 	{"concat", text_concat},
+	{"coalesce", any_coalesce},
+	{"nullif", any_nullif},
 	{"decimal", script_decimal_of},
 	{"tostring", any_tostring},
 	{"tonumber", any_tonumber},
@@ -326,6 +386,7 @@ static void open_methods(lua_State *L)
 	lua_pushliteral(L, "");
 	lua_newtable(L);
 	luaL_newlib(L, methods);
+	luaL_setfuncs(L, script_text_functions, 0);
 	lua_setfield(L, -2, "__index");
 	lua_setmetatable(L, -2);
 	lua_pop(L, 1);
@@ -341,9 +402,12 @@ void script_library_open(lua_State *L)
 	open_methods(L);
 	script_value_open(L);
 	script_decimal_open(L);
+	script_hash_open(L);
 	/* A table behind a view cannot be walked by texts, so views do not
 	 * stand in each other: the library has views of its tables. */
 	luaL_newlib(L, functions);
+	luaL_setfuncs(L, script_text_functions, 0);
+	luaL_setfuncs(L, script_hash_functions, 0);
 	lua_pushcfunction(L, luaopen_base);
 	lua_call(L, 0, 1);
 	take(L, base);
@@ -356,6 +420,12 @@ void script_library_open(lua_State *L)
 	script_pattern_open(L);
 	push_view(L);
 	lua_setfield(L, -2, "re");
+	script_date_open(L);
+	push_view(L);
+	lua_setfield(L, -2, "date");
+	script_json_open(L);
+	push_view(L);
+	lua_setfield(L, -2, "json");
 	lua_pushvalue(L, -1);
 	lua_rawsetp(L, LUA_REGISTRYINDEX, &library_key);
 	push_view(L);

@@ -117,6 +117,13 @@ static bool is_word(struct bytes b, const char *word)
 	return b.len == strlen(word) && memcmp(b.data, word, b.len) == 0;
 }
 
+static bool is_among(struct bytes b, const char *const *words)
+{
+	while (*words && !is_word(b, *words))
+		words++;
+	return *words != NULL;
+}
+
 static bool is_keyword(struct bytes b)
 {
 	static const char *const words[] = {
@@ -124,10 +131,7 @@ static bool is_keyword(struct bytes b)
 		"false", "for",   "function", "goto",  "if",     "in",
 		"local", "nil",   "not",      "or",    "repeat", "return",
 		"then",  "true",  "until",    "while", NULL};
-	for (const char *const *word = words; *word; word++)
-		if (is_word(b, *word))
-			return true;
-	return false;
+	return is_among(b, words);
 }
 
 static bool is_declared(const struct walk *w, struct bytes name)
@@ -209,8 +213,10 @@ static bool is_good(lua_State *L, struct walk *w)
 static void follow_table(struct walk *w)
 {
 	struct bytes name = w->token.text;
-	bool is_table = (is_word(name, "re") || is_word(name, "math")) &&
-			w->before.kind != '.' && !is_declared(w, name);
+	static const char *const tables[] = {"re", "math", "date", "json",
+					     NULL};
+	bool is_table = is_among(name, tables) && w->before.kind != '.' &&
+			!is_declared(w, name);
 	w->calls_re = w->before.kind == '.' && is_word(w->table, "re");
 	if (w->token.kind != '.')
 		w->table = is_table ? name : (struct bytes){0};
@@ -262,6 +268,46 @@ static void check(lua_State *L, struct script_scan *scan, struct walk *w)
 	follow_table(w);
 }
 
+/* Is the token that of the library, and neither a field nor the text's own? */
+static bool is_called(const struct walk *w, const char *const *names)
+{
+	return w->token.kind == 'a' && is_among(w->token.text, names) &&
+	       w->before.kind != '.' && w->next.kind != '=' &&
+	       (w->before.kind == ':' || !is_declared(w, w->token.text));
+}
+
+/* The last argument of the call at hand, if that is a text in quotes; without
+ * them. */
+static struct bytes last_text(struct walk w)
+{
+	unsigned depth = 0;
+	do {
+		step(&w);
+		depth += w.token.kind == '(';
+		depth -= depth && w.token.kind == ')';
+	} while (depth && w.token.kind);
+	struct bytes text = w.before.text;
+	if (w.before.kind != 's' || text.data[0] == '[')
+		return (struct bytes){0};
+	return (struct bytes){text.data + 1, text.len - 2};
+}
+
+/* A key that stood in the text would stand in the log, and in every plan. */
+static void check_hmac(lua_State *L, struct script_scan *scan,
+		       const struct walk *w)
+{
+	static const char *const hmac[] = {"hmac", NULL};
+	static const char prefix[] = "secret://";
+	if (!is_called(w, hmac))
+		return;
+	struct bytes key = last_text(*w);
+	scan->at = (const char *)w->token.text.data;
+	if (strcmp(scan->parameters, "v") != 0 || key.len < sizeof prefix ||
+	    memcmp(key.data, prefix, sizeof prefix - 1) != 0)
+		script_fail(L, SCRIPT_HMAC_RULE);
+	script_hash_learn(L, key);
+}
+
 void script_scan(lua_State *L, struct script_scan *scan)
 {
 	struct walk w = {0};
@@ -269,8 +315,28 @@ void script_scan(lua_State *L, struct script_scan *scan)
 	begin(&w, scan->text);
 	if (w.token.kind == 0)
 		stop(L, scan, &w, "it is empty%s");
-	for (; w.token.kind; step(&w))
+	for (; w.token.kind; step(&w)) {
 		check(L, scan, &w);
+		check_hmac(L, scan, &w);
+	}
+}
+
+enum script_loss script_loses(const char *text)
+{
+	static const char *const hide[] = {"sha256", "hmac", "mask", NULL};
+	static const char *const reshape[] = {"left",    "right", "split",
+					      "replace", "lpad",  "rpad",
+					      "date",    "json",  NULL};
+	enum script_loss loss = SCRIPT_KEEPS;
+	struct walk w = {0};
+	declare_all(&w, &(struct script_scan){.text = text, .parameters = ""});
+	for (begin(&w, text); w.token.kind; step(&w)) {
+		if (is_called(&w, hide))
+			return SCRIPT_HIDES;
+		if (is_called(&w, reshape))
+			loss = SCRIPT_RESHAPES;
+	}
+	return loss;
 }
 
 /* -- fields ---------------------------------------------------------------- */

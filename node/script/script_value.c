@@ -265,6 +265,9 @@ void script_value_take(lua_State *L, const struct script_call *call,
 {
 	enum value_type type = call->type;
 	struct value v = {.state = VALUE_SET, .type = type};
+	struct bytes json;
+	if (script_json_at(L, -1, &json))
+		push_bytes(L, json);
 	if (type == 0) {
 		v.type = VALUE_BOOL;
 		v.boolean = lua_toboolean(L, -1);

@@ -1,4 +1,4 @@
-foreach(noun script limit)
+foreach(noun script limit functions)
   synod_test(script.${noun} LABELS unit
     SOURCES ${noun}_test.c script_fixture.c NEEDS synod_script)
 endforeach()
