@@ -1,16 +1,53 @@
 #include "node/task/alike.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "connectors/worth.h"
 
+/* How a field is compared. */
+enum way {
+	WAY_BOTH, /* each side's value is brought into the log's form first */
+	WAY_TO,   /* copies have what `to` made, and are taken as they are */
+	WAY_NONE  /* copies have different forms, and one no way back */
+};
+
 struct alike {
+	enum way *ways; /* one a field */
 	const struct compare_side *sides;
 	size_t n;
 	struct convert **converts; /* one a side */
 	const struct value **theirs;
 	struct arena arena;
 };
+
+/* NULL: the side has the field as the log does. */
+static const Synod__Definition__Mapping *
+mapping_of(const struct compare_side *s, uint32_t field)
+{
+	for (size_t i = 0; i < s->table->side->n_mappings; i++)
+		if (s->table->side->mappings[i]->field == field)
+			return s->table->side->mappings[i];
+	return NULL;
+}
+
+/* The hash of a hash is another one. */
+static enum way way_of(const struct alike *a, uint32_t field)
+{
+	const Synod__Definition__Mapping *first = NULL;
+	bool is_final = false, is_one = true;
+
+	for (size_t i = 0; i < a->n; i++) {
+		const struct compare_side *s = &a->sides[i];
+		const Synod__Definition__Mapping *m = mapping_of(s, field);
+		if (!m)
+			continue;
+		first = first ? first : m;
+		is_final |= !s->table->side->is_source && !m->from[0];
+		is_one &= m->type == first->type && !strcmp(m->to, first->to);
+	}
+	return !is_final ? WAY_BOTH : is_one ? WAY_TO : WAY_NONE;
+}
 
 int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	      size_t n, struct alike **out, struct err *e)
@@ -29,6 +66,10 @@ int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	a->converts = mem_zero(n, sizeof(a->converts[0]));
 	a->theirs = mem_zero(n, sizeof(a->theirs[0]));
 	arena_init(&a->arena, 4096);
+	size_t n_fields = sides[0].table->table->n_fields;
+	a->ways = mem_zero(n_fields, sizeof(a->ways[0]));
+	for (uint32_t i = 0; i < n_fields; i++)
+		a->ways[i] = way_of(a, i);
 	for (size_t i = 0; i < n && rc == 0; i++) {
 		struct task_spec theirs = *spec;
 
@@ -51,28 +92,35 @@ void alike_free(struct alike *a)
 		convert_free(a->converts[i]);
 	free(a->converts);
 	free(a->theirs);
+	free(a->ways);
 	arena_free(&a->arena);
 	free(a);
 }
 
-static bool maps(const struct compare_side *s, uint32_t field)
+/* Is the side's value of the field not for its expressions? */
+static bool is_aside(const struct alike *a, size_t side, uint32_t field)
 {
-	for (size_t i = 0; i < s->table->side->n_mappings; i++)
-		if (s->table->side->mappings[i]->field == field)
-			return true;
-	return false;
+	return a->ways[field] == WAY_NONE ||
+	       (a->ways[field] == WAY_TO && mapping_of(&a->sides[side], field));
 }
 
-/* What each side that maps the field would have there. */
-static void merge(struct alike *a, uint32_t field, struct value *out)
+/* What each side that maps the field would have there. own: what all of them
+ * would; or NULL. */
+static void merge(struct alike *a, uint32_t field, const struct value *own,
+		  struct value *out)
 {
 	struct value_buf buf = {0};
 
 	for (size_t i = 0; i < a->n; i++) {
-		if (!maps(&a->sides[i], field))
+		if (!mapping_of(&a->sides[i], field))
 			continue;
-		struct value v = worth_of(&a->theirs[i][field], &a->arena);
-		value_write(&buf, &v);
+		struct value v =
+			worth_of(own ? own : &a->theirs[i][field], &a->arena);
+		/* No other side has that: the row differs. */
+		if (v.state == VALUE_UNREAD)
+			value_buf_bytes(&buf, v.bytes);
+		else
+			value_write(&buf, &v);
 	}
 	if (buf.len)
 		*out = (struct value){
@@ -85,14 +133,19 @@ static void merge(struct alike *a, uint32_t field, struct value *out)
 
 void alike_row(struct alike *a, size_t side, struct reader_row *row)
 {
+	size_t size = row->n_values * sizeof *row->values;
+
+	arena_clear(&a->arena);
+	struct value *values = arena_copy(&a->arena, row->values, size);
 	struct convert_row from = {
 		.table_id = a->sides[side].table->table->id,
-		.values = row->values,
+		.values = values,
 		.n = row->n_values,
 		.arena = &a->arena,
 	};
-
-	arena_clear(&a->arena);
+	for (uint32_t i = 0; i < from.n; i++)
+		if (is_aside(a, side, i))
+			values[i] = (struct value){.state = VALUE_ABSENT};
 	if (convert_values(a->converts[side], CONVERT_TO_LOG, &from,
 			   &from.values, NULL))
 		return;
@@ -100,9 +153,13 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 		if (convert_values(a->converts[i], CONVERT_TO_SIDE, &from,
 				   &a->theirs[i], NULL))
 			return;
-	struct value *values =
-		arena_copy(&a->arena, from.values, from.n * sizeof *values);
+	values = arena_copy(&a->arena, from.values, size);
 	for (uint32_t i = 0; i < from.n; i++)
-		merge(a, i, &values[i]);
+		if (a->ways[i] == WAY_NONE)
+			values[i] = (struct value){.state = VALUE_NULL};
+		else
+			merge(a, i,
+			      is_aside(a, side, i) ? &row->values[i] : NULL,
+			      &values[i]);
 	row->values = values;
 }

@@ -4,6 +4,9 @@ synod_test(task.retry LABELS unit SOURCES retry_test.c NEEDS synod_task)
 synod_test(task.convert LABELS unit
   SOURCES convert_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
+synod_test(task.alike LABELS unit
+  SOURCES alike_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
+  NEEDS synod_task)
 synod_test(task.capture LABELS unit
   SOURCES capture_test.c ports.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
@@ -67,7 +70,7 @@ synod_test(task.heal LABELS unit threads
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
 foreach(test cargo convert heal capture hold apply hint keep letter large
-    numbers pair quality span wait wake)
+    alike numbers pair quality span wait wake)
   target_include_directories(test_task_${test}
     PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)
 endforeach()

@@ -1,0 +1,117 @@
+/* One source and two copies, which have its name in forms without a way back.
+ */
+#include "node/task/alike.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "declare.h"
+#include "node/task/compare_row.h"
+
+enum { SIDES = 3 };
+
+static void map_name(struct declare *d, Synod__Definition__Side *side,
+		     const char *to)
+{
+	Synod__Definition__Mapping *m = arena_alloc(&d->arena, sizeof *m);
+
+	synod__definition__mapping__init(m);
+	m->field = 1;
+	m->to = arena_strdup(&d->arena, to);
+	m->type = VALUE_TEXT;
+	side->mappings = arena_copy(&d->arena, &m, sizeof m);
+	side->n_mappings = to[0] != '\0';
+}
+
+static uint64_t digest(struct alike *a, const struct compare_side *sides,
+		       size_t side, const char *name)
+{
+	const struct value values[] = {
+		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
+		{.state = VALUE_SET,
+		 .type = VALUE_TEXT,
+		 .bytes = {(const uint8_t *)name, strlen(name)}}};
+	struct reader_row row = {.values = values, .n_values = 2};
+	struct value_buf buf = {0};
+
+	alike_row(a, side, &row);
+	uint64_t out = compare_digest(sides[side].table->table, &row, &buf);
+	value_buf_free(&buf);
+	return out;
+}
+
+/* How many copies differ from a source that has "Ann". */
+static int count_differing(const char *const to[2], const char *const has[2])
+{
+	static const char *const names[] = {"crm", "one", "two"};
+	struct connector_table tables[SIDES];
+	struct compare_side sides[SIDES];
+	struct alike *a = NULL;
+	struct declare d;
+	int n = 0;
+
+	declare_init(&d);
+	for (uint32_t i = 0; i < SIDES; i++)
+		declare_connection(&d, i + 1, names[i]);
+	Synod__Definition__Sync *sync = declare_sync(
+		&d, 1, "s", catalog_bit(1) | catalog_bit(2) | catalog_bit(3),
+		false);
+	Synod__Definition__Table *t = declare_table(&d, sync, 7, "customer");
+	map_name(&d, t->sides[1], to[0]);
+	map_name(&d, t->sides[2], to[1]);
+	struct catalog *catalog = catalog_of(&d.d);
+	assert_non_null(catalog);
+	const struct task_spec spec = {.catalog = catalog};
+	for (uint32_t i = 0; i < SIDES; i++) {
+		tables[i] = (struct connector_table){.table = t,
+						     .side = t->sides[i]};
+		sides[i] = (struct compare_side){
+			.table = &tables[i],
+			.target.connection =
+				catalog_connection(catalog, i + 1)};
+	}
+	assert_int_equal(alike_new(&spec, sides, SIDES, &a, NULL), 0);
+	for (size_t i = 1; i < SIDES; i++)
+		n += digest(a, sides, i, has[i - 1]) !=
+		     digest(a, sides, 0, "Ann");
+	alike_free(a);
+	catalog_free(catalog);
+	declare_free(&d);
+	return n;
+}
+#define TWO(a, b) ((const char *const[]){a, b})
+
+static void test_a_copy_is_taken_as_it_is(void **state)
+{
+	const char *const *both = TWO("v .. '!'", "v .. '!'");
+	const char *const *one = TWO("v .. '!'", "");
+
+	assert_int_equal(count_differing(both, TWO("Ann!", "Ann!")), 0);
+	assert_int_equal(count_differing(both, TWO("Ann!", "Ann")), 1);
+	assert_int_equal(count_differing(one, TWO("Ann!", "Ann")), 0);
+	assert_int_equal(count_differing(one, TWO("Bob!", "Ann!")), 2);
+	assert_int_equal(
+		count_differing(TWO("lower(v)", ""), TWO("Ann", "Ann")), 1);
+}
+
+static void test_different_forms_are_no_difference(void **state)
+{
+	assert_int_equal(
+		count_differing(TWO("v .. '!'", "mask(v)"), TWO("Ann!", "***")),
+		0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_copy_is_taken_as_it_is),
+		cmocka_unit_test(test_different_forms_are_no_difference),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
