@@ -103,6 +103,7 @@ int convert_new(const struct task_spec *spec,
 			c = mem_zero(1, sizeof *c);
 			c->script = script_new();
 			script_meter(c->script, spec->scripts);
+			script_secrets(c->script, spec->target.secrets);
 			c->tables = mem_zero(n, sizeof *c->tables);
 		}
 		rc = add_table(c, spec, &tables[i], e);
