@@ -49,6 +49,8 @@ synod_room(synod_define
     define_quality.c define_refs.c
     define_rules.c
     define_schema.c
+    define_key.c
+    define_loss.c
     define_table.c
     define_table_fields.c
     define_text.c

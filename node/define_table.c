@@ -289,6 +289,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 		t->sides[i] = make_side(w, i);
 	for (size_t i = 1; i < w->n_sides; i++)
 		take_mappings(w, i, t, t->sides[i]);
+	table_check_loss(w, t);
 	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
 			   !compile_rules(w->c, w->sync, w->text, t) ||
 			   !compile_quality(w->c, w->sync, w->text, t)))
@@ -327,6 +328,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 		return NULL;
 	w.was = find_was(&w);
 	table_take_fields(&w);
+	if (!w.is_bad)
+		table_adopt_key(&w);
 	if (!w.is_bad)
 		table_find_key(&w);
 	if (w.is_bad)

@@ -48,6 +48,15 @@ void table_create(struct table_work *w, const struct table_side *from,
 void table_look_alone(struct table_work *w, const struct table_side *s,
 		      const struct connector_schema *synced);
 
+/* -- define_key.c ---------------------------------------------------------- */
+/* The columns of a one-way copy that hold its source's key are its key from
+ * here on. */
+void table_adopt_key(struct table_work *w);
+
+/* -- define_loss.c --------------------------------------------------------- */
+/* What the expressions of its sides lose, where that hurts. */
+void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);
+
 /* -- define_table_fields.c ------------------------------------------------- */
 /* Those that are written down, and the columns of one name on all sides. */
 void table_take_fields(struct table_work *w);
