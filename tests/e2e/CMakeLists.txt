@@ -204,6 +204,17 @@ target_compile_definitions(test_e2e_compare PRIVATE
   SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
 add_dependencies(test_e2e_compare synodctl)
 
+synod_test(e2e.reports LABELS it TIMEOUT 900
+  SOURCES reports_test.c NEEDS e2e_rig)
+target_compile_definitions(test_e2e_reports PRIVATE
+  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
+add_dependencies(test_e2e_reports synodctl)
+set_tests_properties(e2e.reports PROPERTIES
+  ENVIRONMENT "SYNOD_TEST=*_in_postgres")
+add_test(NAME e2e.reports_nightly COMMAND test_e2e_reports)
+set_tests_properties(e2e.reports_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 900)
+
 # This version goes on with what the released one leaves behind.
 add_executable(test_e2e_released released_test.c)
 target_link_libraries(test_e2e_released
