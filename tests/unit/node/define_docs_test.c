@@ -44,10 +44,11 @@ static void assert_is_definition(const char *text, size_t len, unsigned line)
 	config_problems_clear(&problems);
 }
 
-static void test_samples_of_the_document_are_definitions(void **state)
+/* How many it has. */
+static unsigned check_samples(const char *path)
 {
 	static const char begin[] = "```yaml\n";
-	char *text = read_file(SYNOD_DOCS "/DEFINITIONS.md");
+	char *text = read_file(path);
 	unsigned n = 0;
 
 	for (char *at = strstr(text, begin); at; at = strstr(at, begin)) {
@@ -61,14 +62,20 @@ static void test_samples_of_the_document_are_definitions(void **state)
 		n++;
 		at = end;
 	}
-	assert_int_equal(n, 6);
 	free(text);
+	return n;
+}
+
+static void test_samples_of_the_documents_are_definitions(void **state)
+{
+	assert_int_equal(check_samples(SYNOD_DOCS "/DEFINITIONS.md"), 6);
+	assert_int_equal(check_samples(SYNOD_DOCS "/SCRIPTS.md"), 1);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_samples_of_the_document_are_definitions),
+		cmocka_unit_test(test_samples_of_the_documents_are_definitions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
