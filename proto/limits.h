@@ -152,6 +152,7 @@ enum {
 	LIMIT_TABLES = 4096, /* of all syncs */
 	LIMIT_FIELDS = 1024, /* of a table */
 	LIMIT_COMPARISONS = 16,
+	LIMIT_CONSTANTS = 4,      /* of a side; they count as fields */
 	LIMIT_QUALITY_RULES = 32, /* of a sync */
 	/* Revisions kept; the oldest go first. */
 	LIMIT_REVISIONS = 100,

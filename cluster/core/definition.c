@@ -143,6 +143,23 @@ static int check_quality(const struct check *k,
 	return 0;
 }
 
+static bool are_constants(const Synod__Definition__Side *s)
+{
+	for (size_t i = 0; i < s->n_constants; i++) {
+		const Synod__Definition__Constant *c = s->constants[i];
+		struct value_reader in = value_reader(
+			(struct bytes){c->value.data, c->value.len});
+		struct value v;
+
+		if (s->is_source || !c->column[0] || !value_read(&in, &v) ||
+		    in.at != in.end || v.state != VALUE_SET ||
+		    (i && c->is_key && !s->constants[i - 1]->is_key))
+			return false;
+	}
+	return s->n_constants <= LIMIT_CONSTANTS &&
+	       s->n_columns + s->n_constants <= LIMIT_FIELDS;
+}
+
 static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		      const Synod__Definition__Side *s)
 {
@@ -152,6 +169,8 @@ static int check_side(const struct check *k, const Synod__Definition__Table *t,
 		return bad_table(k, t, "a side is neither source nor target");
 	if (s->n_columns != t->n_fields)
 		return bad_table(k, t, "a side has not one column a field");
+	if (!are_constants(s))
+		return bad_table(k, t, "a constant is none");
 	if (s->n_where > LIMIT_COMPARISONS)
 		return bad_table(k, t, "a side has too many conditions");
 	for (size_t i = 0; i < s->n_mappings; i++) {

@@ -72,6 +72,21 @@ static bool is_same_mappings(const Synod__Definition__Side *was,
 	return true;
 }
 
+static bool is_same_constants(const Synod__Definition__Side *a,
+			      const Synod__Definition__Side *b)
+{
+	if (a->n_constants != b->n_constants)
+		return false;
+	for (size_t i = 0; i < a->n_constants; i++) {
+		Synod__Definition__Constant c = *a->constants[i];
+
+		c.native = b->constants[i]->native; /* labels may come */
+		if (!definition_same(&c.base, &b->constants[i]->base))
+			return false;
+	}
+	return true;
+}
+
 static const char *check_side(const Synod__Definition__Side *was,
 			      const Synod__Definition__Side *s)
 {
@@ -83,6 +98,8 @@ static const char *check_side(const Synod__Definition__Side *was,
 		return "a side has other conditions";
 	if (!is_same_mappings(was, s))
 		return "a side has other expressions";
+	if (!is_same_constants(was, s))
+		return "a side has other constants";
 	if (s->load < was->load)
 		return "a load is taken back";
 	return NULL;
