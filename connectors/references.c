@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "connectors/part.h"
 #include "connectors/trigger.h"
 
 static const char *const actions[] = {"NO ACTION", "CASCADE", "SET NULL",
@@ -106,9 +107,17 @@ bool reference_key(const struct reference *r, struct refs_key *out)
 struct ordering {
 	const struct references *refs;
 	const struct connector_table *tables;
+	size_t n_tables;
 	bool *is_seen;
 	size_t *out, n;
 };
+
+bool references_is_same(const struct connector_table *a,
+			const struct connector_table *b)
+{
+	return a && b &&
+	       (a == b || strcmp(a->side->table, b->side->table) == 0);
+}
 
 /* As deep as tables refer to each other, at most once to each. */
 static void visit(struct ordering *o, size_t table)
@@ -118,8 +127,11 @@ static void visit(struct ordering *o, size_t table)
 	o->is_seen[table] = true;
 	for (size_t i = 0; i < o->refs->n; i++) {
 		const struct reference *r = &o->refs->list[i];
-		if (r->child == &o->tables[table] && r->parent)
-			visit(o, (size_t)(r->parent - o->tables));
+		if (!references_is_same(r->child, &o->tables[table]))
+			continue;
+		for (size_t j = 0; j < o->n_tables; j++)
+			if (references_is_same(r->parent, &o->tables[j]))
+				visit(o, j);
 	}
 	o->out[o->n++] = table;
 }
@@ -130,6 +142,7 @@ void references_order(const struct references *r,
 {
 	struct ordering o = {.refs = r,
 			     .tables = tables,
+			     .n_tables = n,
 			     .is_seen = mem_zero(n + 1, sizeof(bool)),
 			     .out = out};
 
@@ -237,6 +250,32 @@ static void sort_fields(struct reference_fact *f)
 		}
 }
 
+/* As the log has the two tables: a constant that refers to a constant is no
+ * part of it. False: one of them is paired with a field. */
+static bool pass_constants(const struct reference *r, struct reference_fact *f)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < f->n; i++) {
+		const Synod__Definition__Side *child = r->child->side;
+		const Synod__Definition__Side *parent = r->parent->side;
+		bool is_one =
+			part_constant(child, child->columns[f->fields[i]]);
+
+		if (is_one !=
+		    !!part_constant(parent,
+				    parent->columns[f->parent_fields[i]]))
+			return false;
+		if (is_one)
+			continue;
+		f->fields[n] = part_field(r->child, f->fields[i]);
+		f->parent_fields[n++] =
+			part_field(r->parent, f->parent_fields[i]);
+	}
+	f->n = n;
+	return n > 0;
+}
+
 /* NULL: some of it is not synced. */
 static const char *fact_of(const struct reference *r, struct arena *arena)
 {
@@ -245,7 +284,8 @@ static const char *fact_of(const struct reference *r, struct arena *arena)
 				   .on_update = r->on_update};
 
 	if (!find_fields(r->child, r->columns, r->n, f.fields) ||
-	    !find_fields(r->parent, r->parent_columns, r->n, f.parent_fields))
+	    !find_fields(r->parent, r->parent_columns, r->n, f.parent_fields) ||
+	    !pass_constants(r, &f))
 		return NULL;
 	f.child_id = r->child->table->id;
 	f.parent_id = r->parent->table->id;

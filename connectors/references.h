@@ -48,6 +48,10 @@ struct reference *references_add(struct references *r);
 const struct connector_table *
 references_table(const struct connector_table *tables, size_t n,
 		 const char *name);
+/* Are they one table of the system? Several syncs may have it, and a reference
+ * names any of them. NULL is none. */
+bool references_is_same(const struct connector_table *a,
+			const struct connector_table *b);
 /* What apply needs to know of it, or of values that are unique; false: some
  * column of the child is not synced. */
 bool reference_key(const struct reference *r, struct refs_key *out);

@@ -21,28 +21,38 @@ static bool is_late(int64_t since_ms)
 	return since_ms && my_capture_now_ms() - since_ms < CASCADE_LATE_MS;
 }
 
+static void suspect(struct capture_handle *h, size_t i)
+{
+	const struct connector_table *child = &h->setup.tables[i];
+	struct position_table *t = my_position_find(&h->at, child->table->id);
+	bool is_reviewed = child->is_two_way && h->setup.level >= LEVEL_REVIEW;
+
+	if (!t || t->is_missed || is_reviewed ||
+	    !is_late(h->columns[i].read_ms))
+		return;
+	t->is_missed = true;
+	h->columns[i].missed = my_missed_cascaded;
+	h->is_news = true;
+	h->given_ms = 0;
+}
+
 static void follow(struct capture_handle *h, size_t i, bool *is_seen)
 {
+	const struct connector_table *tables = h->setup.tables;
+
 	is_seen[i] = true;
 	for (size_t j = 0; j < h->references.n; j++) {
 		const struct reference *r = &h->references.list[j];
-		if (r->parent != &h->setup.tables[i] ||
-		    (!r->on_delete && !r->on_update))
+		if ((!r->on_delete && !r->on_update) ||
+		    !references_is_same(r->parent, &tables[i]))
 			continue;
-		size_t child = (size_t)(r->child - h->setup.tables);
-		struct position_table *t =
-			my_position_find(&h->at, r->child->table->id);
-		bool is_reviewed =
-			r->child->is_two_way && h->setup.level >= LEVEL_REVIEW;
-		if (t && !t->is_missed && !is_reviewed &&
-		    is_late(h->columns[child].read_ms)) {
-			t->is_missed = true;
-			h->columns[child].missed = my_missed_cascaded;
-			h->is_news = true;
-			h->given_ms = 0;
+		for (size_t child = 0; child < h->setup.n_tables; child++) {
+			if (!references_is_same(r->child, &tables[child]))
+				continue;
+			suspect(h, child);
+			if (!is_seen[child])
+				follow(h, child, is_seen);
 		}
-		if (!is_seen[child])
-			follow(h, child, is_seen);
 	}
 }
 

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "connectors/limit.h"
+#include "connectors/mysql/part.h"
 #include "connectors/mysql/types.h"
 
 enum { FETCH_KEYS_MAX = 32 };
@@ -39,6 +40,9 @@ void my_fetch_select(const struct fetch *f, struct my_sql *sql)
 	}
 	my_sql_add(sql, " FROM ");
 	my_sql_table(sql, f->schema->database, f->schema->name);
+	/* As a join it holds whatever condition follows. */
+	my_part_add(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
+		    f->table->side);
 }
 
 /* Of a key that is an ENUM the order of the table is that of the numbers, and
@@ -208,6 +212,8 @@ uint64_t my_fetch_count(const struct fetch *f, struct my_session *s)
 	char text[32] = "";
 	struct my_sql sql;
 
+	if (f->table->side->n_constants)
+		return 0;
 	my_sql_init(&sql);
 	my_sql_add(&sql, "SELECT table_rows FROM information_schema.tables "
 			 "WHERE table_schema = ");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/postgres/part.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -42,6 +43,8 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 	pg_sql_add(sql, " from ");
 	pg_schema_rows(f->schema, sql);
 	pg_sql_add(sql, " as r");
+	/* As a join it holds whatever condition follows. */
+	pg_part_add(sql, " join (select) as part on ", f->table->side);
 }
 
 /* An answer without a row names its snapshot, too. */
@@ -477,7 +480,7 @@ uint64_t pg_fetch_estimate(const struct fetch *f, struct session *s)
 	uint64_t n = 0;
 	PGresult *r;
 
-	if (pg_session_call(s, &call, &r, NULL))
+	if (f->table->side->n_constants || pg_session_call(s, &call, &r, NULL))
 		return 0;
 	if (PQntuples(r) > 0)
 		n = (uint64_t)strtoull(PQgetvalue(r, 0, 0), NULL, 10);

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/part.h"
 #include "connectors/sqlite/key.h"
+#include "connectors/sqlite/part.h"
 #include "connectors/sqlite/triggers.h"
 #include "connectors/where.h"
 
@@ -79,7 +81,8 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 			t->ct.side->table);
 	if (rc == 0)
 		rc = read_fields(t, table, arena, e);
-	return rc ? rc : sqlite_key_check(&t->ct, table, e);
+	return rc ? rc
+		  : sqlite_key_check(part_widen(&t->ct, 1, arena), table, e);
 }
 
 /* -- statements ------------------------------------------------------------
@@ -110,8 +113,10 @@ static void build(struct sql *s, const struct captured *t,
 	}
 	sqlite_sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->ct.side->table);
+	sqlite_part_add(s, " WHERE ", t->ct.side);
 	if (which != CAPTURED_FIRST) {
-		sqlite_sql_add(s, " WHERE (");
+		sqlite_sql_add(s, " %s (",
+			       t->ct.side->n_constants ? "AND" : "WHERE");
 		key_list(s, t, false);
 		sqlite_sql_add(s, ") %s (", which == CAPTURED_THAT ? "=" : ">");
 		key_list(s, t, true);
@@ -175,6 +180,7 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 	sqlite_sql_add(&s, "SELECT %s FROM ",
 		       is_exact ? "count(*)" : "max(rowid)");
 	sqlite_sql_name(&s, t->ct.side->table);
+	sqlite_part_add(&s, " WHERE ", t->ct.side);
 	/* Without a rowid, nothing cheap tells. */
 	if (sqlite_db_number(db, s.text, 0, &n, NULL) || n < 0)
 		n = 0;
