@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "connectors/mysql/failure.h"
+#include "connectors/mysql/part.h"
 
 enum {
 	/* Statements in a packet, and about how many bytes. */
@@ -319,10 +320,12 @@ static int single(struct my_apply_writing *w, const struct my_apply_target *t,
 						     .may_warn = t->is_lossy});
 	size_t begin = h->packet.len;
 	/* TRUNCATE TABLE would commit. */
-	if (is_all)
+	if (is_all) {
 		my_apply_sql_delete(t, &h->packet);
-	else
+		my_part_add(&h->packet, " WHERE ", t->table->side);
+	} else {
 		error = my_apply_sql_update(t, row, &h->packet, e);
+	}
 	if (!is_all && !error)
 		let_unlabelled(h, begin, my_apply_sql_unlabelled(t, row));
 	return error ? unsent(w, from, error, e) : 1;

@@ -1,6 +1,7 @@
 #include "connectors/postgres/apply.h"
 
 #include "base/check.h"
+#include "connectors/postgres/part.h"
 
 static bool is_key(const struct apply_target *t, size_t i)
 {
@@ -284,8 +285,11 @@ static void add_missing(const struct apply_target *t, const uint8_t *fields,
 
 static void truncate_table(const struct apply_target *t, struct sql *out)
 {
-	pg_sql_add(out, t->can_truncate ? "truncate table " : "delete from ");
+	bool is_all = t->can_truncate && t->table->side->n_constants == 0;
+
+	pg_sql_add(out, is_all ? "truncate table " : "delete from ");
 	rows(t, out);
+	pg_part_add(out, " where ", t->table->side);
 }
 
 static void select_row(const struct apply_target *t, struct sql *out)

@@ -1,6 +1,7 @@
 #include "connectors/sqlite/applied_sql.h"
 
 #include "base/check.h"
+#include "connectors/sqlite/part.h"
 
 static const char *name_of(const struct applied *t, uint32_t i)
 {
@@ -187,6 +188,8 @@ void sqlite_applied_sql(struct sql *s, const struct applied *t,
 		sqlite_sql_name(s, t->ct->side->table);
 		if (kind == STATEMENT_DELETE)
 			where_key(s, t, t->n + 1);
+		else
+			sqlite_part_add(s, " WHERE ", t->ct->side);
 		break;
 	case STATEMENT_HEIR:
 		CHECK(false);
