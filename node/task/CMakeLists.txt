@@ -8,7 +8,7 @@ synod_room(synod_task
     apply_convert.c
     apply_emptied.c
     apply_group.c
-    apply_keep.c apply_pair.c
+    apply_keep.c apply_pair.c apply_part.c
     apply_large.c
     apply_latch.c
     apply_letter.c
@@ -20,7 +20,7 @@ synod_room(synod_task
     capture.c
     capture_batch.c
     capture_clock.c
-    capture_full.c
+    capture_form.c capture_full.c
     capture_gap.c
     capture_healed.c
     capture_hold.c

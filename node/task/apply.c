@@ -38,6 +38,7 @@ static void close_handle(struct apply *a)
 	a->convert = NULL;
 	quality_free(a->quality);
 	a->quality = NULL;
+	parts_close(&a->parts);
 	letters_clear(&a->letters);
 	a->claim = (struct claim){0};
 	a->latch.is_on = false;
@@ -297,7 +298,7 @@ static int64_t start(struct apply *a)
 	task_tables_read(&a->tables, a->spec, a->ports);
 	setup = (struct apply_setup){
 		.target = a->spec->target,
-		.tables = a->tables.list,
+		.tables = parts_open(a),
 		.n_tables = a->tables.n,
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,
@@ -544,8 +545,7 @@ static int64_t write_group(struct apply *a)
 	a->converted_us += now(a) - from_us;
 	group.n = rc ? group.n : pairs_join(a, group.n);
 	if (rc == 0)
-		rc = a->spec->connector->apply_write(a->handle, &group,
-						     &rejects, &e);
+		rc = parts_write(a, &group, &rejects, &e);
 	if (rc == 0 && group.waits) {
 		latch_begin(a, group.n, from_us);
 		return latched(a);

@@ -208,6 +208,12 @@ enum {
 	APPLY_WAIT_US = 10 * 1000,
 };
 
+/* The tables as the target has them, with their constants: apply_part.c. */
+struct parts {
+	const struct connector_table *tables;
+	struct arena arena, rows; /* of the tables; of one call */
+};
+
 struct apply {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
@@ -218,6 +224,7 @@ struct apply {
 	struct task_tables tables; /* lent to the handle while it is open */
 	struct convert *convert;   /* likewise of these tables */
 	struct quality *quality;   /* likewise */
+	struct parts parts;        /* likewise */
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
 	struct older older;
@@ -432,6 +439,17 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 		 struct err *e);
 /* What the target has instead, into the form of the log. */
 void rejects_convert(struct apply *a, struct apply_rejects *rejects);
+
+/* -- apply_part.c: tables and rows with the target's constants ------------- */
+/* The tables for apply_open, until it is closed. */
+const struct connector_table *parts_open(struct apply *a);
+void parts_close(struct parts *p);
+/* Rows as the connector takes them, until the next call. */
+const struct apply_row *parts_rows(struct apply *a,
+				   const struct apply_row *rows, size_t n);
+/* The connector's apply_write, of rows and rejects as the task has them. */
+int parts_write(struct apply *a, const struct apply_group *g,
+		struct apply_rejects *rejects, struct err *e);
 
 /* -- apply_pair.c ----------------------------------------------------------
  * The n rows that are to be written, in the form of the target: those that get

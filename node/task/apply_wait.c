@@ -195,8 +195,9 @@ static int look(struct looking *l, struct err *e)
 		l->n = 0;
 		from = a->ports->waiting(a->ports->ctx, from, take, l);
 		if (l->n)
-			rc = a->spec->connector->apply_refer(a->handle, l->rows,
-							     l->n, l->refs, e);
+			rc = a->spec->connector->apply_refer(
+				a->handle, parts_rows(a, l->rows, l->n), l->n,
+				l->refs, e);
 	}
 	return rc;
 }

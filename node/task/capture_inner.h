@@ -23,6 +23,7 @@ struct capture_pause {
 struct capture_hold {
 	bool is_on;
 	uint32_t table_id; /* of the last one; 0: none */
+	uint32_t asked_id; /* that one, or a later form of its table */
 	int64_t until_us;
 	bool lacks_nothing; /* the other sides, and yet it stopped again */
 	struct err why;
@@ -141,6 +142,13 @@ void capture_batch_drop_unsent(struct capture *c);
  */
 /* False: they may. Said as an event when it changes. */
 bool capture_clock_is_off(struct capture *c);
+
+/* -- capture_form.c: one table in several syncs ---------------------------- */
+/* Of those that the source calls so, the next one that the error concerns;
+ * behind NULL: the first, and there is one. */
+const struct connector_table *
+capture_form_next(const struct capture *c, const char *table,
+		  const struct err *e, const struct connector_table *behind);
 
 /* -- capture_full.c: the log takes nothing more ---------------------------- */
 /* What was said to a batch: 0, it is in the log; ERR_FULL and others. */

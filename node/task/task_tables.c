@@ -66,7 +66,7 @@ static bool is_load_too_early(struct task_tables *t,
 static bool is_bare(const Synod__Definition__Side *side)
 {
 	return side->n_where == 0 && side->n_mappings == 0 &&
-	       !side->condition[0];
+	       side->n_constants == 0 && !side->condition[0];
 }
 
 /* One source, whose rows its targets can have as they are. */

@@ -1,0 +1,66 @@
+/* Rows on the last step to a target that has constants (connectors/part.h).
+ * Nothing else of the task knows that its table is a part of a larger one. */
+#include "base/check.h"
+#include "connectors/part.h"
+#include "node/task/apply_inner.h"
+
+const struct connector_table *parts_open(struct apply *a)
+{
+	struct parts *p = &a->parts;
+
+	parts_close(p);
+	arena_init(&p->arena, 4096);
+	arena_init(&p->rows, 65536);
+	p->tables = part_widen(a->tables.list, a->tables.n, &p->arena);
+	return p->tables;
+}
+
+void parts_close(struct parts *p)
+{
+	arena_free(&p->arena);
+	arena_free(&p->rows);
+	*p = (struct parts){0};
+}
+
+static const struct connector_table *wide_of(const struct apply *a,
+					     const struct connector_table *t)
+{
+	const struct connector_table *own =
+		task_tables_find(&a->tables, t->table->id);
+
+	CHECK(own);
+	return &a->parts.tables[own - a->tables.list];
+}
+
+const struct apply_row *parts_rows(struct apply *a,
+				   const struct apply_row *rows, size_t n)
+{
+	struct parts *p = &a->parts;
+
+	if (p->tables == a->tables.list || n == 0)
+		return rows;
+	arena_clear(&p->rows);
+	struct apply_row *out = arena_copy(&p->rows, rows, n * sizeof *rows);
+	for (size_t i = 0; i < n; i++)
+		part_widen_row(i && rows[i].table == rows[i - 1].table
+				       ? out[i - 1].table
+				       : wide_of(a, rows[i].table),
+			       &out[i], &p->rows);
+	return out;
+}
+
+int parts_write(struct apply *a, const struct apply_group *g,
+		struct apply_rejects *rejects, struct err *e)
+{
+	struct apply_group wide = *g;
+
+	wide.rows = parts_rows(a, g->rows, g->n);
+	int rc = a->spec->connector->apply_write(a->handle, &wide, rejects, e);
+	for (size_t i = 0; i < rejects->n; i++) {
+		struct apply_reject *r = &rejects->list[i];
+
+		part_narrow_change(wide.rows[r->row].table, &r->existing,
+				   &a->parts.rows);
+	}
+	return rc;
+}
