@@ -81,6 +81,8 @@ struct err_subject {
 	char column[ERR_COLUMN_MAX];
 	char key[ERR_KEY_MAX]; /* of the row, as people read it */
 	uint64_t n_rows;       /* how many it concerns, when that is counted */
+	/* Which of several that stand for this table; 0: any of them. */
+	uint32_t table_id;
 	/* The table is not there under its name, and may come back as it was:
 	 * then nobody has to decide. */
 	bool is_away;

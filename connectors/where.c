@@ -125,11 +125,13 @@ int where_holds(const struct connector_table *t, const struct value *values,
 		rc = t->condition
 			     ? t->condition->holds(t->condition, values, &why)
 			     : ERR_INVALID;
-	if (rc < 0)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %.128s: `where`: %.300s",
-					 side->table, why.text),
-				 side->table, NULL);
+	if (rc >= 0)
+		return rc;
+	rc = err_about(e,
+		       err_set(e, ERR_SCHEMA, "table %.128s: `where`: %.300s",
+			       side->table, why.text),
+		       side->table, NULL);
+	if (e && t->table)
+		e->about.table_id = t->table->id;
 	return rc;
 }
