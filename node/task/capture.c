@@ -394,6 +394,7 @@ static bool convert(struct capture *c)
 		task_tables_find(&c->tables, table_id);
 	CHECK(t);
 	err_wrap(&e, t->side->table);
+	e.about.table_id = table_id;
 	capture_pause_table(c, t, &e);
 	close_handle(c);
 	c->state = TASK_STARTING;

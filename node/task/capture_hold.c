@@ -53,20 +53,35 @@ static int64_t patience_us(const struct capture *c,
 	       (is_known_only ? FOLLOW_TIMES : 1);
 }
 
+/* Of several syncs that have the table, the first one behind this one that the
+ * error concerns and that may go on by itself; NULL: none. */
+static const struct connector_table *next_form(const struct capture *c,
+					       const char *table,
+					       const struct err *e,
+					       const struct connector_table *t)
+{
+	do
+		t = capture_form_next(c, table, e, t);
+	while (t && !is_evolved(c, t));
+	return t;
+}
+
 bool capture_hold_begin(struct capture *c, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&c->tables, e);
 	struct capture_hold *h = &c->hold;
 	int64_t now_us = capture_now(c);
 
-	if (!named || !is_evolved(c, named))
+	if (named)
+		named = next_form(c, named->side->table, e, NULL);
+	if (!named)
 		return false;
 	if (!is_same(h, named->table->id, now_us)) {
 		h->until_us = now_us + patience_us(c, named, e);
 		h->lacks_nothing = false;
 	}
 	h->is_on = true;
-	h->table_id = named->table->id;
+	h->table_id = h->asked_id = named->table->id;
 	h->why = *e;
 	return true;
 }
@@ -75,14 +90,24 @@ bool capture_hold_waits(struct capture *c)
 {
 	struct capture_hold *h = &c->hold;
 	const struct connector_table *table =
-		task_tables_find(&c->tables, h->table_id);
+		task_tables_find(&c->tables, h->asked_id);
 	struct err e = {0};
 
 	h->is_on = false;
 	if (!table)
 		return false;
-	int rc = c->ports->evolve(c->ports->ctx, h->table_id,
+	int rc = c->ports->evolve(c->ports->ctx, h->asked_id,
 				  h->why.about.column, &e);
+	/* That a column is wider a source says once, for all of them. */
+	const struct connector_table *next =
+		rc > 0 && !h->why.about.is_news
+			? next_form(c, table->side->table, &h->why, table)
+			: NULL;
+	if (next) {
+		h->asked_id = next->table->id;
+		h->is_on = true;
+		return true;
+	}
 	h->lacks_nothing |= rc > 0;
 	if (rc > 0 && capture_now(c) < h->until_us)
 		return false;

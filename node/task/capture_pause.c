@@ -66,6 +66,8 @@ bool capture_pause_named(struct capture *c, const struct err *e)
 
 	if (!named)
 		return false;
+	if (e->about.is_news)
+		named = capture_form_next(c, named->side->table, e, NULL);
 	capture_pause_table(c, named, e);
 	return true;
 }
@@ -73,11 +75,15 @@ bool capture_pause_named(struct capture *c, const struct err *e)
 void capture_pause_table(struct capture *c, const struct connector_table *table,
 			 const struct err *e)
 {
-	/* Two syncs may capture one table of the source. */
-	for (size_t i = 0; i < c->tables.n; i++)
-		if (strcmp(c->tables.list[i].side->table, table->side->table) ==
-		    0)
-			add(c, c->tables.list[i].table->id, e);
+	const struct connector_table *t = NULL;
+
+	/* What becomes of a new column each sync says for itself. */
+	if (e->about.is_news) {
+		add(c, table->table->id, e);
+		return;
+	}
+	while ((t = capture_form_next(c, table->side->table, e, t)))
+		add(c, t->table->id, e);
 }
 
 void capture_pause_all(struct capture *c, const struct err *e)
