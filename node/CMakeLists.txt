@@ -53,6 +53,7 @@ synod_room(synod_define
     define_table_fields.c
     define_text.c
     define_advice.c define_type.c
+    define_constant.c define_rounds.c define_use.c define_used.c
     define_where.c
     secrets.c
   NEEDS synod_config synod_connectors synod_core synod_script)

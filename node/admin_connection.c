@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "connectors/mapping.h"
+#include "connectors/part.h"
 #include "node/admin_define.h"
 #include "node/define.h"
 #include "node/define_before.h"
@@ -83,7 +84,8 @@ static int test(struct connection_job *j, const struct connector *c,
 	const struct connector_table *tables = tables_of(j, &n);
 	j->findings.arena = &j->arena;
 	/* The log-in went well: that is an answer, too. */
-	if (c->check(target, tables, n, &j->findings, &why))
+	if (c->check(target, part_widen(tables, n, &j->arena), n, &j->findings,
+		     &why))
 		connector_find(&j->findings, true, NULL, NULL,
 			       "it could not be looked through: %s", why.text);
 	return 0;

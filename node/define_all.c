@@ -78,7 +78,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	const char *pattern = pattern_of(q->sync, q->item, side);
 	const char *plain = names_plain(q->c->arena, name);
 
-	if (compile_is_used(q->c, q->sync->members[side].text, name) ||
+	if (compile_is_used(q->c, q->sync, q->item, side, name) ||
 	    is_excepted(q->sync, plain) ||
 	    (pattern && !names_match(pattern, plain)))
 		return;

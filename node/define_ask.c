@@ -124,19 +124,6 @@ int compile_tables(struct compile *c, const struct compile_connection *k,
 				    e);
 }
 
-static int check(struct compile *c, const struct compile_connection *k,
-		 struct connector_findings *findings, struct err *e)
-{
-	struct connector_target target = compile_target(c, k);
-	struct errand errand = errand_of(c, k, &target);
-
-	if (k->node)
-		return errand_check(&errand, k->tables, k->n_tables, findings,
-				    e);
-	return k->connector->check(&target, k->tables, k->n_tables, findings,
-				   e);
-}
-
 static void take_findings(struct compile *c, size_t i,
 			  const struct connector_findings *found)
 {
@@ -165,7 +152,7 @@ static void check_all(struct compile *c, struct connector_findings *found)
 		struct err e = {0};
 		found[i] = (struct connector_findings){.arena = c->arena};
 		if (k->n_tables == 0 || k->is_down ||
-		    !check(c, k, &found[i], &e))
+		    !compile_ask_tables(c, k, &found[i], &e))
 			continue;
 		compile_down(c, k, &e);
 		found[i].n = 0;

@@ -7,6 +7,7 @@
 #include "node/config_nearest.h"
 #include "node/define_names.h"
 #include "node/define_text.h"
+#include "node/define_use.h"
 #include "proto/limits.h"
 
 struct check {
@@ -152,6 +153,10 @@ static void check_field(struct check *c, const struct define_sync *s,
 			const struct define_field *f)
 {
 	size_t n = 0;
+	if (define_constant(s, f)) {
+		define_check_constant(c->problems, s, f);
+		return;
+	}
 	check_sides(c, s, &f->sides, true);
 	if (f->column || !f->node || f->node->kind != TREE_MAPPING)
 		return;
@@ -304,45 +309,49 @@ static void check_sync(struct check *c, struct define_sync *s)
 	}
 }
 
-/* -- a table belongs to one sync ------------------------------------------- */
+/* -- tables that several syncs have ---------------------------------------- */
 
-struct use {
-	const char *connection, *table;
-	const struct define_sync *sync;
-	const struct yaml_node *node;
+struct written {
+	struct use use;
+	struct config_place place;
 };
+
+static int compare_tables(const struct written *x, const struct written *y)
+{
+	int order = strcmp(x->use.connection, y->use.connection);
+
+	return order ? order : strcmp(x->use.table, y->use.table);
+}
 
 static int compare_uses(const void *a, const void *b)
 {
-	const struct use *x = a;
-	const struct use *y = b;
-	int order = strcmp(x->connection, y->connection);
-	if (order == 0)
-		order = strcmp(x->table, y->table);
+	const struct written *x = a;
+	const struct written *y = b;
+	int order = compare_tables(x, y);
 	if (order != 0)
 		return order;
-	if (x->node->place.line != y->node->place.line)
-		return x->node->place.line < y->node->place.line ? -1 : 1;
-	return x->node->place.column < y->node->place.column ? -1 : 1;
+	if (x->place.line != y->place.line)
+		return x->place.line < y->place.line ? -1 : 1;
+	return x->place.column < y->place.column ? -1 : 1;
 }
 
-static size_t gather_uses(const struct define_text *d, struct use *out)
+static size_t gather_uses(struct check *c, struct written *out)
 {
 	size_t n = 0;
-	for (size_t i = 0; i < d->n_syncs; i++) {
-		const struct define_sync *s = &d->syncs[i];
+	for (size_t i = 0; i < c->d->n_syncs; i++) {
+		const struct define_sync *s = &c->d->syncs[i];
 		for (size_t j = 0; j < s->n_tables * s->n_members; j++) {
-			struct use use = {
-				.connection = s->members[j % s->n_members].text,
-				.sync = s};
-			if (s->tables[j / s->n_members].is_pattern)
-				continue;
-			use.table = define_side(&s->tables[j / s->n_members],
-						use.connection, &use.node);
-			if (!use.table)
+			const struct define_table *t =
+				&s->tables[j / s->n_members];
+			size_t side = j % s->n_members;
+			const struct yaml_node *node;
+			if (t->is_pattern ||
+			    !define_side(t, s->members[side].text, &node))
 				continue;
 			if (out)
-				out[n] = use;
+				out[n] = (struct written){
+					use_of_text(s, t, side, c->arena),
+					node->place};
 			n++;
 		}
 	}
@@ -351,25 +360,20 @@ static size_t gather_uses(const struct define_text *d, struct use *out)
 
 static void check_uses(struct check *c)
 {
-	size_t n = gather_uses(c->d, NULL);
+	size_t n = gather_uses(c, NULL), first = 0;
 	if (n == 0)
 		return;
-	struct use *uses = mem_zero(n, sizeof *uses);
-	gather_uses(c->d, uses);
+	struct written *uses = mem_zero(n, sizeof *uses);
+	gather_uses(c, uses);
 	qsort(uses, n, sizeof *uses, compare_uses);
 	for (size_t i = 1; i < n; i++) {
-		const struct use *a = &uses[i - 1];
-		const struct use *b = &uses[i];
-		if (strcmp(a->connection, b->connection) != 0 ||
-		    strcmp(a->table, b->table) != 0)
-			continue;
-		config_problem_add(c->problems, b->node->place,
-				   PROBLEM_CONFLICT,
-				   "table '%.64s' of '%.64s' is synced twice",
-				   b->table, b->connection);
-		config_problem_note(c->problems,
-				    "first on line %u, in sync '%.64s'",
-				    a->node->place.line, a->sync->name);
+		if (compare_tables(&uses[first], &uses[i]) != 0)
+			first = i;
+		for (size_t j = first; j < i; j++)
+			if (!use_check(c->problems, &uses[j].use,
+				       uses[j].place.line, &uses[i].use,
+				       uses[i].place))
+				break;
 	}
 	free(uses);
 }

@@ -423,19 +423,7 @@ static void end_sync(struct compile *c, struct sync_work *w)
 /* A sync that stays as it is: its tables are taken. */
 static void keep_sync(struct compile *c, Synod__Definition__Sync *s)
 {
-	const Synod__Definition__Definition *old = c->env->current;
-
-	for (size_t i = 0; i < s->n_tables; i++)
-		for (size_t j = 0; j < s->tables[i]->n_sides; j++) {
-			const Synod__Definition__Side *side =
-				s->tables[i]->sides[j];
-			const char *name = "";
-			for (size_t k = 0; k < old->n_connections; k++)
-				if (old->connections[k]->id ==
-				    side->connection_id)
-					name = old->connections[k]->name;
-			compile_use(c, name, side->table, s->name);
-		}
+	compile_use(c, s);
 	c->out->syncs[c->out->n_syncs++] = s;
 }
 

@@ -41,7 +41,7 @@ struct compile {
 	size_t n_lacks, cap_lacks;
 	struct compile_meeting *meetings; /* define_apart.c */
 	size_t n_meetings;
-	struct map *uses; /* connection and table -> nothing */
+	struct map *uses; /* define_used.c */
 	/* Tables that are here by a pattern, and were not in force, have ids
 	 * from here on; 0: there are none. */
 	uint32_t first_meant;
@@ -103,6 +103,11 @@ int compile_tables(struct compile *c, const struct compile_connection *k,
 		   const char **names, struct err *e);
 int compile_describe_all(struct compile *c, const struct compile_connection *k,
 			 struct connector_look *looks, size_t n, struct err *e);
+
+/* -- define_rounds.c ------------------------------------------------------- */
+/* As the connector's check, of all its tables; there is at least one. */
+int compile_ask_tables(struct compile *c, const struct compile_connection *k,
+		       struct connector_findings *out, struct err *e);
 
 /* -- define_look.c: asked once for all tables ------------------------------ */
 /* The names of its tables into k. False: it cannot be asked, which was told. */
@@ -178,12 +183,16 @@ bool compile_refer(struct compile *c, size_t source,
  * were, and all others are to be looked at again. found: of each connection. */
 bool compile_orphans(struct compile *c, const struct connector_findings *found);
 
-/* -- define_table.c -------------------------------------------------------- */
-/* Belongs the table to a sync already? By its canonical name. */
-bool compile_is_used(const struct compile *c, const char *connection,
+/* -- define_used.c --------------------------------------------------------- */
+/* A sync in force has its tables. */
+void compile_use(struct compile *c, const Synod__Definition__Sync *s);
+/* Is a table of that side, by its canonical name, none for a pattern of the
+ * sync, since it belongs to one already? */
+bool compile_is_used(struct compile *c, const struct define_sync *s,
+		     const struct define_table *pattern, size_t side,
 		     const char *table);
-void compile_use(struct compile *c, const char *connection, const char *table,
-		 const char *sync);
+
+/* -- define_table.c -------------------------------------------------------- */
 /* One table of a sync, without an id. NULL: problems say why, or a connection
  * is down. */
 Synod__Definition__Table *compile_table(struct compile *c,

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "connectors/create.h"
+#include "connectors/part.h"
 #include "node/define_errand.h"
 #include "node/define_table_inner.h"
 
@@ -14,29 +15,37 @@ struct compile_lack {
 	const struct define_sync *sync;
 	const struct compile_connection *from, *into;
 	struct connector_schema schema; /* as it will be there */
-	/* In the side that has it: the table, its columns in the order of
-	 * schema, its foreign keys and unique values. */
+	Synod__Definition__Side part;   /* its constants, which stand first */
+	/* In the side that has it: the table, its columns in the order of the
+	 * others of schema, its foreign keys and unique values. */
 	const char *was;
 	const char **columns;
 	const struct reference *keys;
 	size_t n_keys;
-	bool is_made; /* its statement stands in the plan */
+	bool is_made;   /* its statement stands in the plan */
+	bool is_shared; /* that is the one of another sync */
 };
 
 /* -- one table ------------------------------------------------------------- */
 
 /* What the text calls a column there; NULL: it is not synced. */
-static const char *column_there(const struct define_table *t,
+static const char *column_there(const struct table_work *w,
 				const struct connector_column *c,
 				const char *from, const char *into)
 {
+	const struct define_table *t = w->text;
+
 	for (size_t i = 0; i < t->n_keys + t->n_fields; i++) {
 		const struct define_field *f =
 			i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
+		bool is_constant = define_constant(w->sync, f);
 		const char *here =
-			f->is_all ? NULL : define_column(f, from, NULL);
+			f->is_all ? NULL
+				  : define_column(f, is_constant ? into : from,
+						  NULL);
 		if (here && strcasecmp(here, c->name) == 0)
-			return define_column(f, into, NULL);
+			return is_constant ? NULL
+					   : define_column(f, into, NULL);
 	}
 	if (c->is_key)
 		return c->name;
@@ -60,9 +69,9 @@ static struct connector_schema take_columns(struct table_work *w,
 	for (size_t i = 0; i < from->schema.n; i++) {
 		const struct connector_column *c = &from->schema.columns[i];
 		const char *name =
-			c->is_generated ? NULL
-					: column_there(w->text, c, from->name,
-						       into->name);
+			c->is_generated
+				? NULL
+				: column_there(w, c, from->name, into->name);
 		if (!name)
 			continue;
 		there[out.n] = name;
@@ -94,6 +103,7 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 		out->columns[i] = here.columns[i].name;
 		out->schema.columns[i].name = there[i];
 	}
+	table_make_constants(w, into, &out->schema, &out->part);
 	return 0;
 }
 
@@ -119,7 +129,8 @@ void table_create(struct table_work *w, const struct table_side *from,
 	char text[ERR_TEXT_MAX + 256];
 	struct err e = {0};
 
-	if (is_planned(c, into) || !table_has_key(w, from))
+	lack.is_made = lack.is_shared = is_planned(c, into);
+	if (!table_has_key(w, from))
 		return;
 	if (take_schema(w, from, into, &lack, &e)) {
 		snprintf(text, sizeof text,
@@ -145,7 +156,8 @@ size_t compile_lacking(const struct compile *c, const char *sync)
 		bool is_counted = strcmp(l->sync->name, sync) != 0;
 		/* Several sides may lack the same one. */
 		for (size_t j = 0; j < i && !is_counted; j++)
-			is_counted = c->lacks[j].from == l->from &&
+			is_counted = c->lacks[j].sync == l->sync &&
+				     c->lacks[j].from == l->from &&
 				     strcmp(c->lacks[j].was, l->was) == 0;
 		n += !is_counted;
 	}
@@ -168,31 +180,36 @@ bool compile_is_lacking(const struct compile *c,
 
 static const char *renamed(const struct compile_lack *l, const char *column)
 {
-	for (size_t i = 0; i < l->schema.n; i++)
-		if (strcasecmp(l->columns[i], column) == 0)
+	size_t first = l->part.n_constants;
+
+	for (size_t i = first; i < l->schema.n; i++)
+		if (strcasecmp(l->columns[i - first], column) == 0)
 			return l->schema.columns[i].name;
 	return NULL;
 }
 
+/* In a sync that brings it to the other side, which has it as *into. */
 static const struct connector_table *
-synced_as(const struct compile_connection *k, const char *name)
+synced_as(const struct compile_lack *l, const char *name,
+	  const struct connector_table **into)
 {
-	for (size_t i = 0; i < k->n_tables; i++)
-		if (strcmp(k->tables[i].side->table, name) == 0)
-			return &k->tables[i];
+	for (size_t i = 0; i < l->from->n_tables; i++) {
+		const struct connector_table *t = &l->from->tables[i];
+		if (strcmp(t->side->table, name) == 0 &&
+		    (*into = compile_table_of(l->into, t->table->id)))
+			return t;
+	}
 	return NULL;
 }
 
 /* The table that is referred to is there already: its columns by its fields. */
 static bool find_synced(const struct compile_lack *l, struct reference *r)
 {
-	const struct connector_table *from = synced_as(l->from, r->parent_name);
 	const struct connector_table *into = NULL;
+	const struct connector_table *from =
+		synced_as(l, r->parent_name, &into);
 
-	for (size_t i = 0; from && i < l->into->n_tables; i++)
-		if (l->into->tables[i].table->id == from->table->id)
-			into = &l->into->tables[i];
-	if (!into)
+	if (!from)
 		return false;
 	for (size_t i = 0; i < r->n; i++) {
 		const char *was = r->parent_columns[i];
@@ -204,7 +221,7 @@ static bool find_synced(const struct compile_lack *l, struct reference *r)
 			return false;
 	}
 	r->parent_name = into->side->table;
-	return true;
+	return part_refer(&l->part, into->side, r);
 }
 
 /* The one that is made there, too; NULL: none is. */
@@ -212,12 +229,15 @@ static const struct compile_lack *find_lack(const struct compile *c,
 					    const struct compile_lack *l,
 					    const char *was)
 {
+	const struct compile_lack *found = NULL;
+
 	for (size_t i = 0; i < c->n_lacks; i++)
 		if (c->lacks[i].from == l->from &&
 		    c->lacks[i].into == l->into &&
-		    strcmp(c->lacks[i].was, was) == 0)
-			return &c->lacks[i];
-	return NULL;
+		    strcmp(c->lacks[i].was, was) == 0 &&
+		    (!found || c->lacks[i].sync == l->sync))
+			found = &c->lacks[i];
+	return found;
 }
 
 /* A key by the names that it has there. False: it means a column or a table
@@ -231,8 +251,9 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 	for (size_t i = 0; i < of->n; i++)
 		if (!(out->columns[i] = renamed(l, of->columns[i])))
 			return false;
+	/* What is unique at a source is so in its part. */
 	if (!of->parent_name)
-		return true;
+		return part_refer(&l->part, &l->part, out);
 	*parent = find_lack(c, l, of->parent_name);
 	if (!*parent)
 		return find_synced(l, out);
@@ -241,7 +262,7 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 		if (!(out->parent_columns[i] =
 			      renamed(*parent, of->parent_columns[i])))
 			return false;
-	return true;
+	return part_refer(&l->part, &(*parent)->part, out);
 }
 
 /* -- the statements -------------------------------------------------------- */
@@ -407,7 +428,8 @@ void compile_create(struct compile *c)
 	while (make_next(c, false) > 0 || make_next(c, true) > 0)
 		;
 	for (size_t i = 0; i < c->n_lacks; i++)
-		make_late(c, &c->lacks[i]);
+		if (!c->lacks[i].is_shared)
+			make_late(c, &c->lacks[i]);
 }
 
 /* -- making them ----------------------------------------------------------- */

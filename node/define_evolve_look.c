@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/part.h"
 #include "node/define_compile.h"
 #include "node/define_evolve.h"
 
@@ -33,7 +34,10 @@ static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 					      .base_dir = v->env->base_dir};
 	rc = s->connector->describe(&s->target, s->was->table, &v->out->arena,
 				    &s->schema, e);
-	return rc ? err_wrap(e, s->connection->name) : 0;
+	if (rc)
+		return err_wrap(e, s->connection->name);
+	part_hide(s->was, &s->schema, &v->out->arena);
+	return 0;
 }
 
 static void add_line(struct evolve *v, const struct evolve_side *s, char mark,

@@ -78,16 +78,7 @@ static void use_tables(struct join *j)
 	const Synod__Definition__Definition *d = j->env->current;
 
 	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t k = 0; k < d->syncs[i]->n_tables; k++) {
-			const Synod__Definition__Table *t =
-				d->syncs[i]->tables[k];
-			for (size_t m = 0; m < t->n_sides; m++)
-				compile_use(
-					&j->c,
-					connection_name(
-						j, t->sides[m]->connection_id),
-					t->sides[m]->table, d->syncs[i]->name);
-		}
+		compile_use(&j->c, d->syncs[i]);
 }
 
 /* 0, or why it cannot be done now. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "connectors/part.h"
 #include "node/define_compare.h"
 #include "proto/limits.h"
 #include "proto/value.h"
@@ -168,6 +169,30 @@ static void compare_grown(struct compare *k, const char *what,
 	compare_add(k, '~', "load", what, &l);
 }
 
+/* Rows under a constant of the key that it has no more are nobody's. */
+static void put_left(struct line *l, const Synod__Definition__Table *a,
+		     const Synod__Definition__Table *b, struct arena *arena)
+{
+	for (size_t i = 0; i < a->n_sides; i++) {
+		const Synod__Definition__Side *was = a->sides[i];
+		const Synod__Definition__Side *s =
+			find_side(b, was->connection_id);
+		for (size_t j = 0; s && j < was->n_constants; j++) {
+			const Synod__Definition__Constant *c =
+				was->constants[j];
+			const Synod__Definition__Constant *now =
+				part_constant(s, c->column);
+			const char *text = part_text(c, arena);
+			if (c->is_key &&
+			    (!now || strcmp(text, part_text(now, arena)) != 0))
+				line_put(l,
+					 "%srows with %s = %s stay as they are",
+					 l->len > 0 ? ", " : "", c->column,
+					 text);
+		}
+	}
+}
+
 static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *t)
@@ -182,6 +207,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	}
 	if (former) {
 		put_table(&l, former, t);
+		put_left(&l, former, t, k->compile->arena);
 		if (l.len == 0)
 			line_put(&l, "sides or conditions differ");
 		line_put(&l, "; its rows are brought over again");

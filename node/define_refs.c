@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "connectors/create.h"
+#include "connectors/part.h"
 #include "connectors/references.h"
 #include "node/define_compile.h"
 
@@ -78,6 +79,8 @@ static const char *missing_key(const struct compile *c,
 		r.parent_columns[i] =
 			parent->side->columns[f->parent_fields[i]];
 	}
+	if (!part_refer(child->side, parent->side, &r))
+		return NULL;
 	return create_reference(k->connector, child->side->table, &r, c->arena);
 }
 

@@ -71,7 +71,10 @@ static const struct config_field field_fields[] = {
 		"is not synced. to_CONNECTION and from_CONNECTION are "
 		"expressions of v, the value: what is written to that side, "
 		"and what is read there, where its values are not those of "
-		"the first side. docs/SCRIPTS.md says what they may use.",
+		"the first side. docs/SCRIPTS.md says what they may use. "
+		"With value, a number or a text, it is a column of a one-way "
+		"target that has this constant in all rows of the sync; rows "
+		"with another one are left alone.",
 	 .offset = offsetof(struct define_field, sides)},
 	{0},
 };

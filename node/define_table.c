@@ -6,7 +6,6 @@
 #include "node/config_nearest.h"
 #include "node/define_table_inner.h"
 #include "proto/level.h"
-#include "proto/limits.h"
 
 void table_report(struct table_work *w, struct config_place place,
 		  enum problem_code code, const char *text)
@@ -56,54 +55,6 @@ static void report_table(struct table_work *w, const struct table_side *s,
 	w->is_bad = true;
 }
 
-/* buf has USE_KEY_MAX. */
-enum { USE_KEY_MAX = LIMIT_NAME_BYTES + 512 };
-static struct bytes use_key(const char *connection, const char *table,
-			    char *buf)
-{
-	int n = snprintf(buf, USE_KEY_MAX, "%s %s", connection, table);
-	size_t len = n < 0 ? 0 : n < USE_KEY_MAX ? (size_t)n : USE_KEY_MAX - 1;
-
-	return (struct bytes){(const uint8_t *)buf, len};
-}
-
-bool compile_is_used(const struct compile *c, const char *connection,
-		     const char *table)
-{
-	char key[USE_KEY_MAX];
-	struct bytes found;
-
-	return map_get(c->uses, use_key(connection, table, key), &found);
-}
-
-void compile_use(struct compile *c, const char *connection, const char *table,
-		 const char *sync)
-{
-	char key[USE_KEY_MAX];
-
-	map_put(c->uses, use_key(connection, table, key),
-		(struct bytes){(const uint8_t *)sync, strlen(sync) + 1});
-}
-
-/* A table that takes part twice would be captured twice. */
-static void check_use(struct table_work *w, const struct table_side *s)
-{
-	char key[USE_KEY_MAX];
-	struct bytes found;
-
-	if (!map_get(w->c->uses, use_key(s->name, s->schema.table, key),
-		     &found)) {
-		compile_use(w->c, s->name, s->schema.table, w->sync->name);
-		return;
-	}
-	config_problem_add(w->c->problems, s->node->place, PROBLEM_CONFLICT,
-			   "table '%.100s' of '%.64s' is synced twice",
-			   s->schema.table, s->name);
-	config_problem_note(w->c->problems, "sync '%.64s' has it",
-			    (const char *)found.data);
-	w->is_bad = true;
-}
-
 static void describe(struct table_work *w, struct table_side *s,
 		     const char *member)
 {
@@ -134,7 +85,8 @@ static void describe(struct table_work *w, struct table_side *s,
 				   s->schema.table, s->name);
 		w->is_bad = true;
 	} else {
-		check_use(w, s);
+		s->is_described =
+			table_take_constants(w, (size_t)(s - w->sides));
 	}
 }
 
@@ -231,6 +183,8 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	for (size_t j = 0; j < w->n_fields; j++)
 		out->columns[j] =
 			(char *)(uintptr_t)w->fields[j].columns[i]->name;
+	out->constants = s->part.constants;
+	out->n_constants = s->part.n_constants;
 	take_ignored(w, i, out);
 	return out;
 }
@@ -323,6 +277,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	memset(w.sides, 0, w.n_sides * sizeof(w.sides[0]));
 	for (size_t i = 0; i < w.n_sides; i++)
 		describe(&w, &w.sides[i], s->members[i].text);
+	table_use(&w);
 	if (!is_everywhere(&w) || w.is_bad)
 		return NULL;
 	w.was = find_was(&w);

@@ -8,6 +8,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/create.h"
 #include "connectors/limit.h"
+#include "connectors/part.h"
 #include "node/config_nearest.h"
 #include "node/define_compare.h"
 #include "node/define_names.h"
@@ -34,10 +35,15 @@ compile_find_column(const struct connector_schema *schema, const char *name)
 	return found;
 }
 
-static void report_column(struct table_work *w, const struct table_side *s,
-			  const char *name, struct config_place place)
+void table_report_column(struct table_work *w, const struct table_side *s,
+			 const char *name, struct config_place place)
 {
 	struct config_nearest near = config_nearest_init(name);
+	if (part_constant(&s->part, name)) {
+		table_report(w, place, PROBLEM_CONFLICT,
+			     "the column has a constant, and is no field");
+		return;
+	}
 	for (size_t i = 0; i < s->schema.n; i++)
 		config_nearest_try(&near, s->schema.columns[i].name);
 	config_problem_add(w->c->problems, place, PROBLEM_REFERENCE,
@@ -166,6 +172,8 @@ static void take_written(struct table_work *w, const struct define_field *text,
 {
 	struct table_field *f = make_field(w, text->node->place);
 	bool is_whole = true;
+	if (define_constant(w->sync, text))
+		return;
 	for (size_t i = 0; i < w->n_sides; i++)
 		if (!define_column(text, w->sides[i].name, NULL))
 			return;
@@ -178,7 +186,7 @@ static void take_written(struct table_work *w, const struct define_field *text,
 		const char *name = define_column(text, s->name, &node);
 		f->columns[i] = find_column(w, i, name);
 		if (!f->columns[i]) {
-			report_column(w, s, name, node->place);
+			table_report_column(w, s, name, node->place);
 			is_whole = false;
 		} else if (f->columns[i]->is_generated) {
 			config_problem_add(w->c->problems, node->place,
@@ -246,8 +254,8 @@ static void check_except(struct table_work *w)
 					name,
 					w->sides[j].schema.columns[k].name);
 		if (name && n == 0)
-			report_column(w, &w->sides[0], name,
-				      t->except[i].node->place);
+			table_report_column(w, &w->sides[0], name,
+					    t->except[i].node->place);
 	}
 }
 

@@ -18,7 +18,9 @@ struct table_side {
 	const char *name; /* of the connection */
 	struct connector_schema schema;
 	const struct yaml_node *node;
-	const char *lacks; /* the table, which it has not; or NULL */
+	const char *lacks;            /* the table, which it has not; or NULL */
+	Synod__Definition__Side part; /* nothing but its constants */
+	bool is_described;            /* schema and part are whole */
 };
 
 struct table_work {
@@ -37,6 +39,21 @@ struct table_work {
 void table_report(struct table_work *w, struct config_place place,
 		  enum problem_code code, const char *text);
 
+/* -- define_constant.c ----------------------------------------------------- */
+/* Those of a side that was described; its schema has their columns no more.
+ * False: problems say why. */
+bool table_take_constants(struct table_work *w, size_t side);
+/* Of a table that is to be made: their columns come in front of those of the
+ * schema, as a part of its key. part gets their names. */
+void table_make_constants(struct table_work *w, const struct table_side *into,
+			  struct connector_schema *schema,
+			  Synod__Definition__Side *part);
+
+/* -- define_used.c --------------------------------------------------------- */
+/* The sync has the table on the sides that have it or will, unless another one
+ * has and the two cannot share it: that is reported. */
+void table_use(struct table_work *w);
+
 /* -- define_create.c ------------------------------------------------------- */
 /* A side lacks what another one has: it is to be made there. */
 void table_create(struct table_work *w, const struct table_side *from,
@@ -51,6 +68,9 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
 /* -- define_table_fields.c ------------------------------------------------- */
 /* Those that are written down, and the columns of one name on all sides. */
 void table_take_fields(struct table_work *w);
+/* That the side has no such column. */
+void table_report_column(struct table_work *w, const struct table_side *s,
+			 const char *name, struct config_place place);
 /* Is the column part of a field? */
 bool table_is_taken(const struct table_work *w, size_t side,
 		    const struct connector_column *column);

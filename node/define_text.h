@@ -243,6 +243,24 @@ void define_check_row(struct config_problems *problems,
 bool define_check_condition(struct config_problems *problems,
 			    const struct yaml_node *node);
 
+/* -- define_constant.c ----------------------------------------------------- */
+/* The key `value` of a field that is a constant; NULL: it is none. */
+const struct yaml_node *define_constant(const struct define_sync *s,
+					const struct define_field *f);
+void define_check_constant(struct config_problems *problems,
+			   const struct define_sync *s,
+			   const struct define_field *f);
+/* Those of a side, one after the other; begin with a zeroed one. */
+struct define_constant {
+	size_t next;
+	const char *column;
+	const struct yaml_node *node, *value; /* of the column; a text */
+	bool is_key;                          /* it stands in `key` */
+};
+bool define_next_constant(const struct define_sync *s,
+			  const struct define_table *t, size_t side,
+			  struct define_constant *c);
+
 /* -- define_text.c, again ---------------------------------------------------
  */
 /* Are columns of one name synced that no field has? Without a list, and with

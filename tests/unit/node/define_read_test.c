@@ -207,7 +207,9 @@ static void test_table_twice_is_refused(void **state)
 	static const char *const expected[] = {
 		"t.yaml:12:19: error: table 'items' of 'a' is synced twice "
 		"[config.conflict]",
-		"first on line 8, in sync 's'",
+		"sync 's' has it on line 8; what sync 's' writes there would "
+		"not "
+		"reach the copy",
 		NULL,
 	};
 
