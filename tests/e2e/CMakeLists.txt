@@ -204,6 +204,18 @@ target_compile_definitions(test_e2e_compare PRIVATE
   SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
 add_dependencies(test_e2e_compare synodctl)
 
+# Several sources into one table, one source in several forms.
+synod_test(e2e.forms LABELS it TIMEOUT 900
+  SOURCES forms_test.c NEEDS e2e_rig PkgConfig::JANSSON)
+target_compile_definitions(test_e2e_forms PRIVATE
+  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
+add_dependencies(test_e2e_forms synodctl)
+set_tests_properties(e2e.forms PROPERTIES
+  ENVIRONMENT "SYNOD_TEST=test_*postgres*")
+add_test(NAME e2e.forms_nightly COMMAND test_e2e_forms)
+set_tests_properties(e2e.forms_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 1200 ENVIRONMENT "SYNOD_TEST=test_nightly*")
+
 # This version goes on with what the released one leaves behind.
 add_executable(test_e2e_released released_test.c)
 target_link_libraries(test_e2e_released
