@@ -61,7 +61,7 @@ static void test_samples_of_the_document_are_definitions(void **state)
 		n++;
 		at = end;
 	}
-	assert_int_equal(n, 6);
+	assert_int_equal(n, 8);
 	free(text);
 }
 
