@@ -52,6 +52,7 @@ static const struct highest table[] = {
 	{DEFINITION(comparison), {3, 3, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9}},
 	{DEFINITION(side), {9, 12, 22}},
+	{DEFINITION(constant), {-1, -1, 4}},
 	{DEFINITION(mapping), {-1, 5, 5}},
 	{DEFINITION(table), {4, 6, 9}},
 	{DEFINITION(quality), {-1, 4, 4}},
