@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "connectors/part.h"
+
 static int compare_names(const void *a, const void *b)
 {
 	return strcasecmp(*(const char *const *)a, *(const char *const *)b);
@@ -95,7 +97,12 @@ bool unique_is_wider(const struct unique *u,
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		n_key += planned->table->fields[i]->is_key != 0;
 	for (size_t i = 0; i < u->n; i++) {
-		if (!field_of(planned, u->columns[i]))
+		const Synod__Definition__Field *f =
+			field_of(planned, u->columns[i]);
+
+		/* Rows with another constant there are another source's. */
+		if (!f ||
+		    (!f->is_key && part_constant(planned->side, u->columns[i])))
 			return false;
 		n_found += unique_is_key(planned, u->columns[i]);
 	}

@@ -83,6 +83,8 @@ static const char *why_they_stay(const struct heir *h, size_t field,
 {
 	if (!column->is_nullable || column->is_key)
 		return "it takes no NULL";
+	if (h->side->n_constants)
+		return "other sources may fill it, too";
 	if (h->sync->initial->is_off)
 		return "the sync was begun without a load";
 	if (h->c->env->level < LEVEL_SITES)

@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "connectors/mysql/apply.h"
+#include "connectors/mysql/part.h"
 
 /* Whoever holds a table shall not hold up the others for long. */
 static int ask(struct apply_handle *h, const struct my_sql *sql,
@@ -63,6 +64,7 @@ static void put_end(struct my_sql *s, const struct my_apply_target *t,
 	put_keys(s, t, "CAST(", " AS BINARY)");
 	my_sql_add(s, ") FROM ");
 	my_sql_table(s, t->schema.database, t->schema.name);
+	my_part_add(s, " WHERE ", t->table->side);
 	my_sql_add(s, " ORDER BY ");
 	put_keys(s, t, "", order);
 	my_sql_add(s, " LIMIT 1)");

@@ -5,6 +5,7 @@
 #include "base/digest.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/part.h"
 
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
@@ -40,6 +41,7 @@ static void put_end(struct sql *s, const struct apply_target *t,
 	put_keys(s, t->table, "");
 	pg_sql_add(s, ")::text from ");
 	pg_schema_rows(&t->schema, s);
+	pg_part_add(s, " where ", t->table->side);
 	pg_sql_add(s, " order by ");
 	put_keys(s, t->table, order);
 	pg_sql_add(s, " limit 1)");

@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "connectors/sqlite/apply.h"
+#include "connectors/sqlite/part.h"
 #include "connectors/sqlite/sql.h"
 
 enum { TURN_MS = 100, COLUMNS = 3 };
@@ -75,7 +76,9 @@ static void put_end(struct sql *s, const struct applied *t, const char *order)
 	}
 	sqlite_sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->name);
-	sqlite_sql_add(s, " AS t ORDER BY ");
+	sqlite_sql_add(s, " AS t");
+	sqlite_part_add(s, " WHERE ", t->ct->side);
+	sqlite_sql_add(s, " ORDER BY ");
 	for (uint32_t i = 0; i < t->n_key; i++) {
 		sqlite_sql_add(s, "%st.", i ? ", " : "");
 		sqlite_sql_name(s, t->ct->side->columns[i]);

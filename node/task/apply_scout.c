@@ -41,7 +41,7 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 			task_tables_find(&a->tables, d.change.table_id);
 
 		rc = 0;
-		if (!t)
+		if (!t || copy_keeps(d.table->table, &d.change))
 			continue;
 		count_txn(r, entry, &d);
 		if (take(a, (size_t)(t - a->tables.list), &d, entry, e))
