@@ -41,11 +41,16 @@ foreach(test
     settle
     sites
     stopped
+    tills
     types
     unread)
   synod_test(e2e.${test} LABELS it TIMEOUT 900
     SOURCES ${test}_test.c NEEDS e2e_rig)
 endforeach()
+add_test(NAME e2e.tills_nightly COMMAND test_e2e_tills)
+set_tests_properties(e2e.tills_nightly PROPERTIES
+  LABELS "it;nightly" TIMEOUT 1800 RUN_SERIAL ON
+  ENVIRONMENT "SYNOD_TILLS=100;SYNOD_TEST=*_its_part")
 # The largest rows that the log takes.
 add_test(NAME e2e.documents_nightly COMMAND test_e2e_documents)
 set_tests_properties(e2e.documents_nightly PROPERTIES
