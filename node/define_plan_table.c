@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/core/definition.h"
 #include "connectors/part.h"
 #include "node/define_compare.h"
 #include "proto/limits.h"
@@ -203,8 +204,37 @@ static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 		line_put(l, "; values of columns that go stay on each side");
 }
 
+/* True: sides are compared for it. */
+static bool put_holds(struct compare *k, struct line *l,
+		      const Synod__Definition__Sync *s,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	const Synod__Definition__Side *first = NULL;
+	const bool is_off = s->initial && s->initial->is_off;
+	size_t n = 0;
+
+	for (size_t i = t->n_sides; i-- > 0;)
+		if (definition_holds_otherwise(was, t->sides[i])) {
+			first = t->sides[i];
+			n++;
+		}
+	if (!first)
+		return false;
+	line_put(l, "%sholds of %s", l->len > 0 ? ", " : "",
+		 compare_name(k->new, first->connection_id));
+	if (n > 1)
+		line_put(l, " and %zu more", n - 1);
+	line_put(l, " is another one; %s",
+		 is_off ? "rows that are there stay until they change"
+			: "rows that belong there now arrive, the others are "
+			  "deleted there and nowhere else");
+	return !is_off;
+}
+
 /* It is the same table, and more. */
 static void compare_grown(struct compare *k, const char *what,
+			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *was,
 			  const Synod__Definition__Table *t)
 {
@@ -219,6 +249,7 @@ static void compare_grown(struct compare *k, const char *what,
 		line_put(&l, "%sdeletes  %s", l.len > 0 ? ", " : "",
 			 t->keeps_deleted ? "follow  ->  keep"
 					  : "keep  ->  follow");
+	const bool is_moved = put_holds(k, &l, s, was, t);
 	if (l.len == 0)
 		line_put(&l, "%s",
 			 has_other_names(was, t)
@@ -230,7 +261,9 @@ static void compare_grown(struct compare *k, const char *what,
 		line_put(&l, "; what is new of it is brought over");
 	if (is_compared)
 		put_compared(&l, t);
-	compare_add(k, '~', is_read || is_compared ? "load" : "live", what, &l);
+	compare_add(k, '~',
+		    is_read || is_compared || is_moved ? "load" : "live", what,
+		    &l);
 }
 
 /* Rows under a constant of the key that it has no more are nobody's. */
@@ -266,7 +299,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	char what[LINE_MAX_BYTES];
 	snprintf(what, sizeof what, "table %s/%.300s", s->name, t->name);
 	if (find_table(was, t->id)) {
-		compare_grown(k, what, find_table(was, t->id), t);
+		compare_grown(k, what, s, find_table(was, t->id), t);
 		return;
 	}
 	if (former) {

@@ -34,6 +34,10 @@ int definition_check(const struct catalog *before,
 const char *definition_grow_refused(const Synod__Definition__Table *was,
 				    const Synod__Definition__Table *t);
 
+/* Had the table this side, with another `holds`? */
+bool definition_holds_otherwise(const Synod__Definition__Table *was,
+				const Synod__Definition__Side *s);
+
 /* -- definition_rule.c ----------------------------------------------------- */
 /* Can the rule decide about this field of the table (NULL: about its rows)?
  * NULL: yes; else why not. What it names by id or script is not looked at. */

@@ -44,15 +44,30 @@ find_side(const Synod__Definition__Table *t, uint32_t connection_id)
 	return NULL;
 }
 
+static bool are_same(Synod__Definition__Comparison *const *a,
+		     Synod__Definition__Comparison *const *b, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (!definition_same(&a[i]->base, &b[i]->base))
+			return false;
+	return true;
+}
+
 static bool is_same_where(const Synod__Definition__Side *a,
 			  const Synod__Definition__Side *b)
 {
-	if (a->n_where != b->n_where || strcmp(a->condition, b->condition))
-		return false;
-	for (size_t i = 0; i < a->n_where; i++)
-		if (!definition_same(&a->where[i]->base, &b->where[i]->base))
-			return false;
-	return true;
+	return a->n_where == b->n_where &&
+	       strcmp(a->condition, b->condition) == 0 &&
+	       are_same(a->where, b->where, a->n_where);
+}
+
+bool definition_holds_otherwise(const Synod__Definition__Table *was,
+				const Synod__Definition__Side *s)
+{
+	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+
+	return old && (old->n_holds != s->n_holds ||
+		       !are_same(old->holds, s->holds, s->n_holds));
 }
 
 /* Of fields that came later there may be more. */

@@ -1,6 +1,7 @@
 #include "cluster/core/ledger_copy.h"
 
 #include "base/check.h"
+#include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "proto/level.h"
 
@@ -20,7 +21,8 @@ static struct ledger_copy copy_of(const struct key *key)
 				    key_get_u32(key_bytes(key), 5)};
 }
 
-/* NULL: it is no copy of a table in force. */
+/* NULL: it is none of a table in force, or the one that others are held
+ * against. */
 static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 					      struct ledger_copy copy)
 {
@@ -28,7 +30,7 @@ static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 	const Synod__Definition__Side *side =
 		t && t->is_current ? catalog_side(t, copy.connection_id) : NULL;
 
-	return side && !side->is_source ? side : NULL;
+	return side && side != t->table->sides[0] ? side : NULL;
 }
 
 /* -- readers --------------------------------------------------------------- */
@@ -146,6 +148,20 @@ static void forget(const struct ledger_world *w, char letter)
 			w->kv->del(w->kv->ctx, key_bytes(&at));
 }
 
+static bool is_due(const struct catalog *before, const struct catalog_table *t,
+		   const Synod__Definition__Side *s)
+{
+	const struct catalog_table *old = catalog_table(before, t->table->id);
+	const Synod__Definition__Side *was =
+		old && old->is_current ? catalog_side(old, s->connection_id)
+				       : NULL;
+
+	if (was && definition_holds_otherwise(old->table, s) &&
+	    !(t->sync->initial && t->sync->initial->is_off))
+		return true;
+	return !s->is_source && s->load && (!was || was->load != s->load);
+}
+
 void ledger_copy_follow(const struct ledger_world *w,
 			const struct catalog *before)
 {
@@ -161,11 +177,7 @@ void ledger_copy_follow(const struct ledger_world *w,
 			const Synod__Definition__Side *s = t->table->sides[j];
 			const struct ledger_copy copy = {t->table->id,
 							 s->connection_id};
-			if (s->is_source || s->load == 0)
-				continue;
-			const Synod__Definition__Side *was =
-				side_of(before, copy);
-			if (!was || was->load != s->load)
+			if (is_due(before, t, s))
 				ask(w, copy);
 		}
 }

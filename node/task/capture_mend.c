@@ -80,7 +80,9 @@ static void read_due(const struct kv *kv, void *arg)
 	while ((asked = ledger_copy_next(kv, &copy))) {
 		const struct connector_table *t =
 			task_tables_find(tables, copy.table_id);
-		if (!t)
+		/* Of two ways the first side has all rows. */
+		if (!t ||
+		    t->side->connection_id != t->table->sides[0]->connection_id)
 			continue;
 		d->list = mem_grow(d->list, (d->n + 1) * sizeof *d->list);
 		d->list[d->n++] = (struct due_copy){copy, asked,
