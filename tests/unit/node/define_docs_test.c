@@ -68,7 +68,8 @@ static unsigned check_samples(const char *path)
 
 static void test_samples_of_the_documents_are_definitions(void **state)
 {
-	assert_int_equal(check_samples(SYNOD_DOCS "/DEFINITIONS.md"), 6);
+	assert_int_equal(check_samples(SYNOD_DOCS "/DEFINITIONS.md"), 10);
+	assert_int_equal(check_samples(SYNOD_DOCS "/SITES.md"), 4);
 	assert_int_equal(check_samples(SYNOD_DOCS "/SCRIPTS.md"), 1);
 }
 
