@@ -18,6 +18,8 @@ struct made {
 	Synod__Definition__Table table;
 };
 
+synod__definition__field__init(&field);
+synod__definition__table__init(&table);
 /* Of this side, of a table on three connections. */
 static struct numbers of(const uint32_t ids[SIDES], size_t side, uint64_t max,
 			 uint64_t max_of_all)
@@ -127,8 +129,8 @@ static void test_numbers_pass_over_those_of_others(void **state)
 /* Of a hub with id 1 and sites up to this id. */
 static struct numbers of_site(uint32_t id, uint32_t last, uint64_t max)
 {
-	Synod__Definition__Field field = SYNOD__DEFINITION__FIELD__INIT;
-	Synod__Definition__Table table = SYNOD__DEFINITION__TABLE__INIT;
+	Synod__Definition__Field field;
+	Synod__Definition__Table table;
 	Synod__Definition__Side sides[LIMIT_CONNECTIONS];
 	Synod__Definition__Side *list[LIMIT_CONNECTIONS];
 	Synod__Definition__Field *fields[] = {&field};

@@ -97,9 +97,10 @@ static void all_echo(struct rig *r)
 
 static bool resolve(struct rig *r, uint64_t id, uint32_t pick)
 {
-	Synod__Command__Resolve c = SYNOD__COMMAND__RESOLVE__INIT;
+	Synod__Command__Resolve c;
 	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
+	synod__command__resolve__init(&c);
 	c.conflict_id = id;
 	c.connection_id = pick;
 	c.is_kept = pick == KEEP;
