@@ -18,8 +18,6 @@ struct made {
 	Synod__Definition__Table table;
 };
 
-synod__definition__field__init(&field);
-synod__definition__table__init(&table);
 /* Of this side, of a table on three connections. */
 static struct numbers of(const uint32_t ids[SIDES], size_t side, uint64_t max,
 			 uint64_t max_of_all)
@@ -136,6 +134,8 @@ static struct numbers of_site(uint32_t id, uint32_t last, uint64_t max)
 	Synod__Definition__Field *fields[] = {&field};
 	struct numbers out;
 
+	synod__definition__field__init(&field);
+	synod__definition__table__init(&table);
 	field.is_long = max == INT64_MAX;
 	for (uint32_t i = 0; i < last; i++) {
 		synod__definition__side__init(&sides[i]);
