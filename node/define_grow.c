@@ -198,7 +198,7 @@ static bool holds_otherwise(const Synod__Definition__Table *was,
 {
 	const Synod__Definition__Side *old = find_side(was, s->connection_id);
 
-	for (size_t i = 0; i < old->n_columns; i++)
+	for (size_t i = 0; old && i < old->n_columns; i++)
 		if (s->columns[i][0] && !t->fields[i]->former[0] &&
 		    strcmp(old->columns[i], s->columns[i]) != 0)
 			return true;

@@ -494,9 +494,10 @@ static bool has_swept(const struct apply *a,
 {
 	for (size_t i = 0; i < rejects->n; i++) {
 		const struct apply_row *row = &a->sent[rejects->list[i].row];
+		const struct rebuilt *t =
+			row->ordinal == SWEPT_ORDINAL ? table_of(a, row) : NULL;
 
-		if (row->ordinal == SWEPT_ORDINAL &&
-		    a->upto >= table_of(a, row)->lesson.first_upto)
+		if (t && a->upto >= t->lesson.first_upto)
 			return true;
 	}
 	return false;
