@@ -23,7 +23,7 @@ static const struct highest table[] = {
 	{COMMAND(cluster), {3, 3, 3}},
 	{COMMAND(revision), {6, 6, 6}},
 	{COMMAND(assign), {7, 7, 7}},
-	{COMMAND(batch), {6, 9, 13}},
+	{COMMAND(batch), {6, 9, 14}},
 	{COMMAND(checkpoint), {9, 9, 9}},
 	{COMMAND(task_report), {8, 8, 8}},
 	{COMMAND(task_report__state), {3, 3, 3}},

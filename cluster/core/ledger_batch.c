@@ -314,6 +314,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 				   .time_us = c->time_us,
 				   .is_clock_off = c->is_clock_off,
 				   .is_unchecked = c->is_unchecked,
+				   .is_restoring = c->is_restoring,
 				   .kept = {c->kept.data, c->kept.len}};
 	struct survey s = {0};
 

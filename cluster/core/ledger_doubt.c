@@ -111,6 +111,17 @@ void doubt_deliver(struct ledger_turn *t, const struct row *r,
 		note_table(t, CROSSED);
 }
 
+void doubt_leave(struct ledger_turn *t, connection_set mask)
+{
+	struct doubt_notes *n = notes_of(t);
+
+	if (!n || mask == 0)
+		return;
+	note_sides(t, GONE, mask, &n->gone_to);
+	note_table(t, GONE);
+	note_table(t, CROSSED);
+}
+
 void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 {
 	struct doubt_notes *n = notes_of(t);

@@ -92,6 +92,7 @@ struct ledger_turn {
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
 	bool is_unchecked; /* its deletes took nothing along at their source */
+	bool is_restoring; /* its source may lack rows that it had */
 	bool has_lost;     /* TXN_LOST came in this entry */
 	struct bytes kept; /* of the batch: proto/kept.h */
 	struct doubt_notes notes;
@@ -243,6 +244,8 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c);
 /* The row's head goes to the mask. */
 void doubt_deliver(struct ledger_turn *t, const struct row *r,
 		   connection_set mask, bool is_read);
+/* It leaves these alone: what refers to it there may stay theirs. */
+void doubt_leave(struct ledger_turn *t, connection_set mask);
 /* A row of the turn's table is sent out of its turn. */
 void doubt_cross(struct ledger_turn *t);
 /* Tables or tasks are gone. */

@@ -1,6 +1,7 @@
 #include "cluster/core/ledger_part.h"
 
 #include "base/check.h"
+#include "cluster/core/ledger_inventory.h"
 
 static bool has_values(const struct change *c)
 {
@@ -45,21 +46,34 @@ static struct part_ways divide(struct ledger_turn *t, const struct change *c,
 	return ways;
 }
 
-static void emit_delete(struct ledger_turn *t, connection_set mask,
-			struct bytes key)
+/* op: a DELETE; or ABSENT, to which a side answers with what it has. */
+static void emit_gone(struct ledger_turn *t, connection_set mask,
+		      enum change_op op, struct bytes key)
 {
 	struct value_buf buf = {0};
 
-	if (mask)
-		turn_emit_aside(t, mask,
-				image_delete(&buf, t->table->table->id, key));
+	if (!mask)
+		return;
+	change_encode(&buf,
+		      &(struct change_row){.op = op,
+					   .table_id = t->table->table->id,
+					   .key = key});
+	turn_emit_aside(t, mask, (struct bytes){buf.data, buf.len});
 	value_buf_free(&buf);
 }
 
 /* -- two ways -------------------------------------------------------------- */
-struct part_ways part_send(struct ledger_turn *t, struct bytes image,
-			   connection_set mask, bool is_offer)
+enum part_way part_way_of(const struct ledger_claim *c)
 {
+	if (!c->is_read || !c->is_own)
+		return PART_CHANGE;
+	return c->origin == ORIGIN_HEAL ? PART_HEAL : PART_OFFER;
+}
+
+struct part_ways part_send(struct ledger_turn *t, struct bytes image,
+			   connection_set mask, enum part_way how)
+{
+	const bool is_offer = how == PART_OFFER;
 	struct change c;
 
 	/* A TRUNCATE goes to all. */
@@ -70,6 +84,10 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	struct part_ways ways = divide(t, &c, mask, h.holders | h.leavers);
 	const connection_set staying = has_values(&c) ? ways.in : 0;
 
+	/* While a table was out, a side may have made another row of the key.
+	 */
+	ways.is_asked = how == PART_HEAL &&
+			ledger_put_back_of(t->w->kv, c.table_id).owing;
 	/* It may be an old copy, of a row that has changed hands since. */
 	if (is_offer)
 		ways.left = ways.spared = 0;
@@ -77,6 +95,7 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	 * just deleted there. */
 	if (!is_offer)
 		ways.joined = staying & t->table->parts & ~h.holders;
+	ways.held = h.holders;
 	const connection_set leaving = ways.left | (ways.in & ~staying);
 	h.holders = (h.holders & ~leaving) | staying;
 	h.leavers |= leaving;
@@ -85,7 +104,8 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	ways.in &= ~ways.joined;
 	if (ways.joined)
 		turn_emit_aside(t, ways.joined, image);
-	emit_delete(t, ways.left, c.key);
+	emit_gone(t, ways.left, ways.is_asked ? CHANGE_ABSENT : CHANGE_DELETE,
+		  c.key);
 	return ways;
 }
 
@@ -99,8 +119,10 @@ void part_deliver(struct ledger_turn *t, struct row *r,
 		return;
 	row_deliver_all(r, ways->joined, &d);
 	d.is_delete = true;
+	d.is_read = ways->is_asked;
 	row_deliver_all(r, ways->left, &d);
 	doubt_deliver(t, r, sent, true);
+	doubt_leave(t, ways->left & ways->held);
 	r->sent |= sent | ways->spared;
 	r->has = (r->has & ~ways->joined) | ways->spared;
 }
@@ -113,8 +135,12 @@ void part_find(struct ledger_turn *t, uint32_t source_id,
 	struct holding h = register_get(t, c->key);
 
 	arena_clear(&t->m->arena);
-	h.holders = (h.is_known ? h.holders : 0) | catalog_bit(source_id) |
-		    part_homes(t, c).in;
+	if (!h.is_known)
+		h.holders = 0;
+	if (t->table->parts & catalog_bit(source_id))
+		h.leavers |= catalog_bit(source_id);
+	else
+		h.holders |= part_homes(t, c).in;
 	register_put(t, c->key, &h);
 }
 
@@ -170,6 +196,6 @@ void part_pass(struct ledger_turn *t, const struct change *c,
 		register_drop(t, was);
 	if (has_values(c))
 		register_put(t, c->key, &(struct holding){.holders = ways.in});
-	emit_delete(t, ways.left, was);
+	emit_gone(t, ways.left, CHANGE_DELETE, was);
 	turn_emit(t, ways.in, (struct bytes){0});
 }

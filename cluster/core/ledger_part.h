@@ -45,14 +45,23 @@ struct part_ways {
 	connection_set joined; /* were sent it: it is new to them */
 	connection_set left;   /* were sent a delete */
 	connection_set spared; /* have no such row, and shall have none */
+	connection_set held;   /* had it until now */
+	bool is_asked; /* those that it leaves tell what they have, first */
 };
-/* An image is for the mask. is_offer: it was read, and writes over nothing. In
- * front of the caller's own emit; part_deliver when it is the row's head. */
+enum part_way {
+	PART_CHANGE,
+	PART_HEAL, /* it was read where it is newest */
+	PART_OFFER /* it was read, and may be old */
+};
+enum part_way part_way_of(const struct ledger_claim *c);
+/* An image is for the mask. In front of the caller's own emit; part_deliver
+ * when it is the row's head. */
 struct part_ways part_send(struct ledger_turn *t, struct bytes image,
-			   connection_set mask, bool is_offer);
+			   connection_set mask, enum part_way how);
 void part_deliver(struct ledger_turn *t, struct row *r,
 		  const struct part_ways *ways);
-/* A row was read, and goes to nobody: it is taken to be where it belongs. */
+/* A row was read, and goes to nobody: that of the hub is taken to be where it
+ * belongs. */
 void part_find(struct ledger_turn *t, uint32_t source_id,
 	       const struct change *c);
 /* Nothing of the row is in flight any more. */

@@ -77,7 +77,8 @@ connection_set rival_offer(struct ledger_turn *t, struct row *r,
 	if (!t->table->parts || !is_offered(r))
 		return mask;
 	const connection_set others = mask & ~rivals_of(t, r);
-	const struct part_ways ways = part_send(t, r->image, others, true);
+	const struct part_ways ways =
+		part_send(t, r->image, others, PART_OFFER);
 
 	value_buf_put(&read, r->image.data, r->image.len);
 	read.data[0] = image_is_delete(r->image) ? CHANGE_ABSENT : CHANGE_READ;
@@ -130,6 +131,26 @@ static void lose(struct hearing *h)
 	verdict_keep(h->t, h->r, &h->claim);
 }
 
+/* Nothing is in flight but that a restored side lacks the row. */
+static bool is_at_rest(const struct row *r)
+{
+	return !r->is_known || (r->is_read && r->origin == ORIGIN_RESTORE &&
+				image_is_delete(r->image));
+}
+
+/* Has its maker made, or found behind a gap, a row that it did not have? */
+static bool is_unheld(const struct hearing *h)
+{
+	const struct ledger_claim *c = &h->claim;
+	const bool is_holder = h->holding.holders & h->bit;
+
+	if (!c->is_read)
+		return is_new(h) && (!is_holder || h->t->is_restoring);
+	return !is_holder && c->origin == ORIGIN_HEAL &&
+	       !image_is_delete(c->image) &&
+	       (homes_of(h->t, c->image).in & h->bit);
+}
+
 /* Does its maker tell of another row than the one that has the key? */
 static bool is_rival(const struct hearing *h)
 {
@@ -139,12 +160,18 @@ static bool is_rival(const struct hearing *h)
 
 	if (!(h->t->table->parts & h->bit))
 		return false;
-	if (!r->is_known)
-		return h->holding.is_known && !is_holder && is_new(h);
+	if (is_at_rest(r))
+		return h->holding.is_known && is_unheld(h);
 	if (is_offered(r))
 		return !c->is_read &&
 		       ((h->holding.rivals & h->bit) || is_new(h));
-	if (!h->is_foreign || image_is_same(r->image, c->image))
+	if (image_is_same(r->image, c->image))
+		return false;
+	/* It is on its way back there. */
+	if (h->t->is_restoring && is_new(h) && !image_is_delete(r->image) &&
+	    row_last(r, c->maker) >= r->index)
+		return true;
+	if (!h->is_foreign)
 		return false;
 	if (c->is_read)
 		return c->origin == ORIGIN_LOAD && !r->is_read &&
@@ -233,7 +260,7 @@ void rival_claim(struct ledger_turn *t, struct row *r,
 	if (c->is_read)
 		discount_read(&h);
 	note_maker(&h, is_a_rival);
-	if (is_a_rival && (!r->is_known || (is_offered(r) && !may_refute))) {
+	if (is_a_rival && (is_at_rest(r) || (is_offered(r) && !may_refute))) {
 		offer(&h);
 	} else if (is_a_rival) {
 		lose(&h);

@@ -119,9 +119,7 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	bool is_lacking =
 		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
 		row_last(r, c->maker) == t->w->index;
-	const struct part_ways ways =
-		part_send(t, image, mask,
-			  c->is_read && c->is_own && c->origin != ORIGIN_HEAL);
+	const struct part_ways ways = part_send(t, image, mask, part_way_of(c));
 	emit_claim(t, c, image, ways.in);
 	r->stamp_us = verdict_stamp(r, c);
 	r->judged = r->is_known && r->is_read && c->is_read ? r->judged : 0;
@@ -154,7 +152,7 @@ static void withhold(struct ledger_turn *t, const struct ledger_claim *c)
 void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
 {
 	const struct part_ways ways =
-		part_send(t, r->image, rival_offer(t, r, mask), false);
+		part_send(t, r->image, rival_offer(t, r, mask), PART_CHANGE);
 
 	turn_emit(t, ways.in, r->image);
 	deliver(t, r, ways.in, false);

@@ -34,7 +34,12 @@ struct capture_gap {
 	bool is_settled, settles_all;
 };
 
-enum { GAP_RETRY_US = 5 * 1000 * 1000, GAP_LOOK_US = 50 * 1000 };
+enum {
+	GAP_RETRY_US = 5 * 1000 * 1000,
+	GAP_LOOK_US = 50 * 1000,
+	/* What was found last is on its way for about so long. */
+	GAP_RESTORED_US = 5 * 1000 * 1000
+};
 
 #define GAP_GOES_ON                                                    \
 	"it goes on from now; its tables are compared with the other " \
@@ -196,10 +201,26 @@ void capture_gap_begin(struct capture *c)
 	c->gap->tail = tail_read(c->spec, c->ports, list, n);
 }
 
+static bool has_restore(const struct capture_gap *g)
+{
+	for (size_t i = 0; g && i < g->n; i++)
+		if (g->list[i].is_restore)
+			return true;
+	return false;
+}
+
+bool capture_gap_is_restoring(const struct capture *c)
+{
+	return has_restore(c->gap) ||
+	       (c->restored_us && capture_now(c) < c->restored_us);
+}
+
 void capture_gap_end(struct capture *c)
 {
 	if (!c->gap)
 		return;
+	if (has_restore(c->gap))
+		c->restored_us = capture_now(c) + GAP_RESTORED_US;
 	heal_end(c->gap->heal);
 	tail_free(c->gap->tail);
 	inventory_clear(&c->gap->turn.inventory);

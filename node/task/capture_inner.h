@@ -118,6 +118,7 @@ struct capture {
 	bool is_gap;             /* the position in the ledger leads nowhere */
 	size_t n_gap_tables;     /* that were captured when it was found */
 	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
+	int64_t restored_us;     /* rows that it had lost are back by then */
 	int64_t healed_us;       /* the next look for what is healed */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */
@@ -188,6 +189,8 @@ int capture_gap_leave(struct capture *c, struct err *e);
 /* It has started: go on with what heals, if anything does. */
 void capture_gap_begin(struct capture *c);
 void capture_gap_end(struct capture *c);
+/* May the source still lack rows that it had? */
+bool capture_gap_is_restoring(const struct capture *c);
 /* Have all sides told the rows that they had before the sync? Until then a
  * comparison would take them for rows that went here. */
 bool capture_is_loaded(const struct capture *c,

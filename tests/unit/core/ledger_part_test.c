@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/core/ledger_doubt.h"
 #include "ledger_pair.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1, DELETE = 0 };
@@ -140,6 +141,42 @@ static void test_an_old_copy_takes_nothing_from_the_new_owner(void **state)
 	EXPECT(r, 20, NOTHING, NOTHING, NOTHING);
 }
 
+static void test_a_restored_site_may_give_a_key_twice(void **state)
+{
+	struct rig *r = *state;
+	struct change c;
+
+	insert(r, EAST, 20);
+	rest(r);
+	r->is_restoring = true;
+	insert(r, EAST, 21);
+	assert_int_equal(rig_delivered(r, r->index, HUB, 1, &c), 1);
+	assert_int_equal(c.op, CHANGE_READ);
+}
+
+static void test_a_row_found_behind_a_gap_takes_no_key(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row found = row(30);
+
+	insert(r, EAST, 20);
+	rest(r);
+	assert_true(rig_read(r, NORTH, TXN_HEAL, &found));
+	EXPECT(r, 30, NOTHING, NOTHING, NOTHING);
+}
+
+static void test_what_a_row_takes_along_is_looked_for(void **state)
+{
+	struct rig *r = *state;
+
+	insert(r, EAST, 20);
+	rest(r);
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, 0);
+	const uint64_t index = put(r, HUB, 30, 100);
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, index);
+	assert_int_equal(ledger_doubt_of(&r->kv, 1).crossed, index);
+}
+
 static void test_a_site_that_is_emptied_deletes_its_own(void **state)
 {
 	struct rig *r = *state;
@@ -237,6 +274,9 @@ int main(void)
 		TEST(test_a_key_in_flight_is_not_written_over),
 		TEST(test_a_key_at_rest_is_only_offered),
 		TEST(test_an_old_copy_takes_nothing_from_the_new_owner),
+		TEST(test_a_restored_site_may_give_a_key_twice),
+		TEST(test_a_row_found_behind_a_gap_takes_no_key),
+		TEST(test_what_a_row_takes_along_is_looked_for),
 		TEST(test_a_site_that_is_emptied_deletes_its_own),
 		TEST(test_another_filter_moves_what_is_told_again),
 		TEST(test_copies_get_their_parts),

@@ -257,6 +257,7 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.changes.len = w->buf.len;
 	b.time_us = (int64_t)r->index;
 	b.kept.data = r->kept.data;
+	b.is_restoring = r->is_restoring;
 	b.kept.len = r->kept.len;
 	for (size_t i = 0; i < w->cargo.n; i++)
 		value_buf_put(&names, w->cargo.items[i].digest,
