@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/definition.h"
 #include "node/task/apply_inner.h"
 
 enum { KIN_FRESH_US = 2 * 1000 * 1000 };
@@ -111,6 +112,59 @@ void kin_spread_up(const struct kin *k, bool *marks)
 void kin_spread_down(const struct kin *k, bool *marks)
 {
 	spread(k, false, marks);
+}
+
+static size_t count_keys(const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	while (n < t->n_fields && t->fields[n]->is_key)
+		n++;
+	return n;
+}
+
+static bool has_same_keys(const struct connector_table *a,
+			  const struct connector_table *b)
+{
+	const size_t n = count_keys(a->table);
+
+	if (n != count_keys(b->table))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		const Synod__Definition__Field *f = a->table->fields[i],
+					       *g = b->table->fields[i];
+
+		if (f->type != g->type || strcmp(f->native, g->native) != 0 ||
+		    strcmp(f->collation, g->collation) != 0 ||
+		    strcmp(a->side->columns[i], b->side->columns[i]) != 0)
+			return false;
+	}
+	return true;
+}
+
+static bool has_same_rows(const Synod__Definition__Side *a,
+			  const Synod__Definition__Side *b)
+{
+	if (strcmp(a->table, b->table) != 0 || a->n_constants != b->n_constants)
+		return false;
+	for (size_t i = 0; i < a->n_constants; i++)
+		if (!definition_same(&a->constants[i]->base,
+				     &b->constants[i]->base))
+			return false;
+	return true;
+}
+
+size_t kin_heir(const struct apply *a, size_t place)
+{
+	const struct connector_table *list = a->tables.list, *t = &list[place];
+
+	if (catalog_table(a->spec->catalog, t->table->id)->is_current)
+		return place;
+	for (size_t i = a->tables.n - 1; i > place; i--)
+		if (has_same_rows(t->side, list[i].side) &&
+		    has_same_keys(t, &list[i]))
+			return i;
+	return place;
 }
 
 /* What stands in the way of asking stops the write behind it, too. */

@@ -24,7 +24,8 @@ static void close_table(struct rebuild *r, struct rebuilt *t)
 {
 	r->n_open -= t->sweep != NULL;
 	sweep_close(t->sweep);
-	*t = (struct rebuilt){.lesson = t->lesson, .twin = t->twin};
+	*t = (struct rebuilt){
+		.lesson = t->lesson, .heir = t->heir, .twin = t->twin};
 }
 
 static void close_all(struct apply *a)
@@ -61,13 +62,15 @@ static void read_past(struct apply *a)
 		read_window(r, r->floor, a->upto);
 }
 
-static size_t find_twin(const struct task_tables *t, size_t place)
+static size_t find_twin(const struct apply *a, size_t place)
 {
+	const struct connector_table *list = a->tables.list;
 	size_t i = place;
 
 	do
-		i = (i + 1) % t->n;
-	while (strcmp(t->list[i].side->table, t->list[place].side->table) != 0);
+		i = (i + 1) % a->tables.n;
+	while (a->rebuild.tables[i].heir != i ||
+	       strcmp(list[i].side->table, list[place].side->table) != 0);
 	return i;
 }
 
@@ -86,7 +89,9 @@ void rebuild_begin(struct apply *a)
 	r->tables = mem_zero(r->n + 1, sizeof *r->tables);
 	r->order = mem_zero(r->n + 1, sizeof *r->order);
 	for (size_t i = 0; i < r->n; i++)
-		r->tables[i].twin = find_twin(&a->tables, i);
+		r->tables[i].heir = kin_heir(a, i);
+	for (size_t i = 0; i < r->n; i++)
+		r->tables[i].twin = find_twin(a, i);
 	r->has_floor &= a->spec->level >= LEVEL_SITES;
 	read_past(a);
 }
@@ -352,10 +357,11 @@ static int read_on(struct apply *a, struct err *e)
 static bool may_write_span(struct apply *a)
 {
 	struct rebuild *r = &a->rebuild;
-	const size_t place = (size_t)(a->group.rows[0].table - a->tables.list);
+	size_t place = (size_t)(a->group.rows[0].table - a->tables.list);
 
 	if (r->n_open == 0 || place >= r->n)
 		return true;
+	place = r->tables[place].heir;
 	for (size_t i = r->tables[place].twin;; i = r->tables[i].twin) {
 		r->tables[i].signs.has_strangers = r->tables[i].sweep != NULL;
 		if (i == place)
@@ -401,9 +407,10 @@ static struct rebuilt *table_of(const struct apply *a,
 	const struct rebuild *r = &a->rebuild;
 	const size_t place = (size_t)(row->table - a->tables.list);
 
-	return r->n_open && place < r->n && r->tables[place].sweep
-		       ? &r->tables[place]
-		       : NULL;
+	if (r->n_open == 0 || place >= r->n)
+		return NULL;
+	struct rebuilt *t = &r->tables[r->tables[place].heir];
+	return t->sweep ? t : NULL;
 }
 
 bool rebuild_defers(const struct apply *a, const struct apply_row *row)
@@ -474,8 +481,9 @@ bool rebuild_refused(struct apply *a, const struct apply_rejects *rejects)
 		}
 	if (!last || r->end <= a->upto)
 		return false;
-	const struct rebuilt *t = table_of(a, &a->sent[last->row]);
-	const size_t place = (size_t)(t - r->tables);
+	const size_t place =
+		r->tables[a->sent[last->row].table - a->tables.list].heir;
+	const struct rebuilt *t = &r->tables[place];
 	const bool are_many = r->n_rivals > LIMIT_REFILL_RIVALS;
 	const bool is_noted = r->kin.is_noted[place];
 

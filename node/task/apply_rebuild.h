@@ -55,8 +55,9 @@ struct rebuild_lesson {
 struct rebuilt {
 	struct rebuild_signs signs;
 	struct rebuild_lesson lesson;
-	size_t twin; /* place of the next that is the same table there */
-	struct sweep *sweep;           /* NULL: it is not open */
+	size_t heir;         /* place of the one that stands for it: kin_heir */
+	size_t twin;         /* of the next such that is the same table there */
+	struct sweep *sweep; /* NULL: it is not open */
 	uint64_t floor, floor_applied; /* the progress in front of it */
 	uint64_t noted;                /* up to this entry */
 	bool keeps_deletes; /* they are written: others go along, untold */
@@ -171,6 +172,10 @@ void kin_free(struct kin *k);
  * to these. */
 void kin_spread_up(const struct kin *k, bool *marks);
 void kin_spread_down(const struct kin *k, bool *marks);
+/* A definition that changes a table gives it another id. The place of the
+ * newest one that has the same rows of the target by the same keys, and takes
+ * over what is held; or this place. */
+size_t kin_heir(const struct apply *a, size_t place);
 /* Of a copy: does no row that is synced go along with one of this table? */
 bool kin_is_alone(struct apply *a, const struct connector_table *t);
 

@@ -44,7 +44,7 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 		if (!t || copy_keeps(d.table->table, &d.change))
 			continue;
 		count_txn(r, entry, &d);
-		if (take(a, (size_t)(t - a->tables.list), &d, entry, e))
+		if (take(a, r->tables[t - a->tables.list].heir, &d, entry, e))
 			return e->code;
 	}
 	if (rc)

@@ -455,6 +455,24 @@ static void test_what_refers_to_others_is_rebuilt_with_them(void **state)
 	rig_close(&r);
 }
 
+/* It is another table for the log then. */
+static void truncate_and_define(struct world *w)
+{
+	run(w->source, "TRUNCATE cust");
+	wait_held(w);
+	stage_define_pair(
+		&w->rig.stage, &w->rig.a, &w->rig.b,
+		"    from: a\n    to: b\n    refill: { pause: 1s }\n"
+		"    tables: [other, { table: cust, where: { a: id > 0 } }]\n");
+	fill_later(w, false);
+}
+
+static void test_a_new_filter_keeps_what_is_held(void **state)
+{
+	nights(SIDE_POSTGRES, SIDE_SQLITE,
+	       (way_fn *const[]){truncate_and_define, NULL});
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -462,6 +480,7 @@ int main(void)
 		cmocka_unit_test(test_mariadb_is_rebuilt_in_each_way),
 		cmocka_unit_test(test_sqlite_is_rebuilt_in_each_way),
 		cmocka_unit_test(test_a_large_rebuild_writes_no_equal_row),
+		cmocka_unit_test(test_a_new_filter_keeps_what_is_held),
 		cmocka_unit_test(test_what_goes_wrong_in_a_night_is_mended),
 		cmocka_unit_test(
 			test_what_refers_to_others_is_rebuilt_with_them),
