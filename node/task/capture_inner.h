@@ -63,9 +63,10 @@ struct capture_mend {
 	struct mend *at_hand;    /* NULL: it rests */
 	struct ledger_copy last; /* whose turn it was */
 	int64_t due_us;
-	bool is_told;          /* that one is */
-	bool is_left;          /* one of this round is still to be */
-	struct family *family; /* as long as any is */
+	bool is_told; /* that one is */
+	bool is_left; /* one of this round is still to be */
+	/* As long as any is: of one way, and of two. */
+	struct family *families[2];
 	/* Copies that have all rows, and some that wait to be deleted. */
 	struct ledger_copy *filled;
 	size_t n_filled;

@@ -110,17 +110,16 @@ static bool take_turn(struct mend *m, const struct due *d,
 		      const struct due_copy *it)
 {
 	const struct capture_mend *x = &m->c->mend;
+	const struct family *f = x->families[m->table->is_two_way];
 
 	m->has_children = false;
-	for (size_t i = 0; x->family && i < d->n; i++) {
+	for (size_t i = 0; f && i < d->n; i++) {
 		const struct due_copy *other = &d->list[i];
 		if (other == it ||
 		    other->copy.connection_id != it->copy.connection_id)
 			continue;
-		bool is_parent =
-			family_goes_before(x->family, it->place, other->place);
-		bool is_child =
-			family_goes_before(x->family, other->place, it->place);
+		bool is_parent = family_goes_before(f, it->place, other->place);
+		bool is_child = family_goes_before(f, other->place, it->place);
 		if ((!is_parent && !is_child) || !is_written(m->c, other->copy))
 			continue;
 		if (is_parent && !is_filled(x, other->copy))
@@ -146,9 +145,10 @@ static bool choose(struct capture *c, struct mend *m)
 		if (!is_behind(it->copy, x->last) || !is_written(c, it->copy) ||
 		    !capture_is_loaded(c, m->table))
 			continue;
-		if (!x->family && d.n > 1 && c->spec->connector->describe_all)
-			(void)family_open(c->spec, &c->tables, false,
-					  &x->family, &e);
+		struct family **f = &x->families[m->table->is_two_way];
+		if (!*f && d.n > 1 && c->spec->connector->describe_all)
+			(void)family_open(c->spec, &c->tables,
+					  m->table->is_two_way, f, &e);
 		if (take_turn(m, &d, it)) {
 			m->copy = it->copy;
 			m->asked = it->asked;
@@ -235,7 +235,8 @@ void capture_mend_end(struct capture *c)
 	struct capture_mend *x = &c->mend;
 
 	rest(c, 0);
-	family_close(x->family);
+	family_close(x->families[0]);
+	family_close(x->families[1]);
 	free(x->filled);
 	*x = (struct capture_mend){.is_told = x->is_told};
 }

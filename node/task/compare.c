@@ -581,7 +581,9 @@ static bool is_missing(const struct compare *c, size_t i)
 	const struct compare_cell *first = cells_of(c, i);
 
 	return !first->is_there ||
-	       (!first->is_in && !c->plan.sides[0].table->is_two_way);
+	       (!first->is_in && !c->plan.sides[0].table->is_two_way) ||
+	       (c->plan.is_of_copy &&
+		compare_is_stray(first, &c->plan.sides[1]));
 }
 
 static size_t take_some(struct compare *c, size_t bytes_max)

@@ -62,6 +62,9 @@ struct compare_plan {
 	bool is_settled;
 	/* Rows that the first side lacks are given apart from the others. */
 	bool is_parted;
+	/* The second side is the only other one, and is made right: rows that
+	 * are not to be there (Side.holds) count among these. */
+	bool is_of_copy;
 	/* NULL: any difference counts. Else one a field: it refers to another
 	 * row. Then only what the first side has lost counts (compare_is_lost).
 	 */

@@ -221,6 +221,56 @@ static void test_filter_moves_only_the_rows_that_it_concerns(void **state)
 	end(&r);
 }
 
+static void define_related(struct rig *r, const char *way, const char *holds)
+{
+	char lines[512];
+
+	snprintf(lines, sizeof lines,
+		 "%s    tables:\n"
+		 "      - { table: bill, holds: { b: %s } }\n"
+		 "      - { table: line, holds: { b: %s } }\n",
+		 way, holds, holds);
+	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+}
+
+/* Rows of one shop go, those of another come; none has to wait as a letter. */
+static void hold_others(const char *way)
+{
+	static const char sum[] = "SELECT (SELECT sum(id) FROM bill) + "
+				  "(SELECT sum(id) FROM line)";
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
+	rig_run_both(&r,
+		     "CREATE TABLE bill(id INTEGER PRIMARY KEY, shop INTEGER);"
+		     "CREATE TABLE line(id INTEGER PRIMARY KEY, shop INTEGER, "
+		     "bill INTEGER REFERENCES bill(id))");
+	link_once(&r.a, "INSERT INTO bill VALUES (1, 1), (2, 2), (4, 3);"
+			"INSERT INTO line VALUES (10, 1, 1), (20, 2, 2), "
+			"(40, 3, 4)");
+	define_related(&r, way, "shop < 3");
+	acts_wait_number(&r.stage, &r.b, sum, 33);
+	stage_wait_running(&r.stage);
+	const int64_t n_letters = acts_metric(&r.stage, LETTERS);
+
+	define_related(&r, way, "shop > 1");
+
+	acts_wait_number(&r.stage, &r.b, sum, 66);
+	acts_wait_number(&r.stage, &r.a, sum, 77);
+	assert_int_equal(acts_metric(&r.stage, LETTERS), n_letters);
+	rig_close(&r);
+}
+
+static void test_holds_of_a_copy_lets_children_go_first(void **state)
+{
+	hold_others(ONE_WAY);
+}
+
+static void test_holds_of_two_ways_lets_children_go_first(void **state)
+{
+	hold_others("    between: [a, b]\n");
+}
+
 static void test_column_that_is_taken_out_leaves_the_copy(void **state)
 {
 	struct rig r;
@@ -268,6 +318,8 @@ int main(void)
 		cmocka_unit_test(
 			test_filter_moves_only_the_rows_that_it_concerns),
 		cmocka_unit_test(test_related_rows_come_and_go_in_their_order),
+		cmocka_unit_test(test_holds_of_a_copy_lets_children_go_first),
+		cmocka_unit_test(test_holds_of_two_ways_lets_children_go_first),
 		cmocka_unit_test(test_column_that_is_taken_out_leaves_the_copy),
 		cmocka_unit_test(test_deletes_stay_as_long_as_they_are_kept),
 	};
