@@ -115,10 +115,15 @@ static bool may_count_again(const struct apply *a, const struct rebuilt *t)
 	       since_us >= pause_us(a) && since_us >= t->count_rest_us;
 }
 
-static bool is_refilled(const struct rebuilt *t)
+/* Once half of the rows have come no comparison is waited for: one that has not
+ * begun waits for the sweep. */
+static bool is_refilled(const struct apply *a, size_t place)
 {
-	return t->signs.is_whole || t->counts.n_kept ||
-	       2 * t->counts.n_written >= t->n_before;
+	const struct rebuilt *t = &a->rebuild.tables[place];
+
+	return 2 * t->counts.n_written >= t->n_before ||
+	       ((t->signs.is_whole || t->counts.n_kept) &&
+		!is_compared(a, place));
 }
 
 /* Of one that was just opened, and counted. */
@@ -149,8 +154,7 @@ static int is_held(struct apply *a, size_t place, struct err *e)
 	is_still &= was.n_written == t->counts.n_written &&
 		    was.n_going == t->counts.n_going;
 	if (t->counts.n_going == 0 || (is_new && !was_emptied(t)) ||
-	    ((is_still || is_quiet(a, t)) && is_refilled(t) &&
-	     !is_compared(a, place)))
+	    ((is_still || is_quiet(a, t)) && is_refilled(a, place)))
 		return 0;
 	t->is_missed = is_over(a, t);
 	return !t->is_missed;

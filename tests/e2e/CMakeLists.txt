@@ -129,7 +129,7 @@ synod_test_mysql(e2e.mend_mysql8 test_e2e_mend LABELS it nightly
   FILTER "test_lost_rows_of_m*")
 e2e_at_once(paused it "test_from*" "test_*_and_*")
 e2e_at_once(rebuild it "test_postgres*" "test_mariadb*" "test_sqlite*"
-  "test_a_l*" "test_a_n*" "test_what_*")
+  "test_a_l*" "test_a_n*" "test_a_s*" "test_what_*")
 add_test(NAME e2e.rebuild_nightly COMMAND test_e2e_rebuild)
 set_tests_properties(e2e.rebuild_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 3600 RUN_SERIAL ON

@@ -455,6 +455,20 @@ static void test_what_refers_to_others_is_rebuilt_with_them(void **state)
 	rig_close(&r);
 }
 
+/* The second comparison waits for the sweep of what the first did not find. */
+static void drop_twice(struct world *w)
+{
+	run(w->source, "DROP TABLE cust; CREATE TABLE cust" COLUMNS);
+	wait_held(w);
+	other_goes_on(w);
+	drop_then_fill(w);
+}
+
+static void test_a_second_gap_does_not_hold_up_the_sweep(void **state)
+{
+	nights(SIDE_MARIADB, SIDE_SQLITE, (way_fn *const[]){drop_twice, NULL});
+}
+
 /* It is another table for the log then. */
 static void truncate_and_define(struct world *w)
 {
@@ -480,6 +494,7 @@ int main(void)
 		cmocka_unit_test(test_mariadb_is_rebuilt_in_each_way),
 		cmocka_unit_test(test_sqlite_is_rebuilt_in_each_way),
 		cmocka_unit_test(test_a_large_rebuild_writes_no_equal_row),
+		cmocka_unit_test(test_a_second_gap_does_not_hold_up_the_sweep),
 		cmocka_unit_test(test_a_new_filter_keeps_what_is_held),
 		cmocka_unit_test(test_what_goes_wrong_in_a_night_is_mended),
 		cmocka_unit_test(
