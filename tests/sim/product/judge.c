@@ -335,20 +335,32 @@ static void judge_pair(struct oracle *o, uint64_t index, uint64_t head,
 	}
 }
 
-/* An old version is the head again: those who are behind it may count as not
- * having it though they have its twin. */
-static void judge_resolve(struct oracle *o, const Synod__Command__Command *t)
+static void take_decided(void *ctx, struct bytes change)
 {
-	struct ledger_conflict c;
+	struct oracle *o = ctx;
 	struct image image;
+	struct change c;
+
+	if (change_decode(change, &c) == 0 && c.table_id == TABLE_REGISTER &&
+	    change_image(change, &image))
+		o->heads[key_number(c.key)] = image.uid;
+}
+
+/* What a decision sends is the head: the newest version of the side that was
+ * picked. If that is an old one, those who are behind it may count as not
+ * having it though they have its twin. */
+static void judge_resolve(struct oracle *o, const struct entry *e)
+{
+	const Synod__Command__Command *t = e->view.tree;
+	struct ledger_conflict c;
 
 	if (t->body_case != SYNOD__COMMAND__COMMAND__BODY_RESOLVE ||
 	    !ledger_next_conflict(&o->w->members[1].kv, t->resolve->conflict_id,
 				  &c) ||
 	    c.id != t->resolve->conflict_id || c.table_id != TABLE_REGISTER)
 		return;
-	change_image(c.is_a_winner ? c.a.change : c.b.change, &image);
-	o->heads[key_number(c.key)] = image.uid;
+	if (blob_bytes(e->outcome).len)
+		outcome_images(blob_bytes(e->outcome), take_decided, o);
 	o->is_doubtful[key_number(c.key)] = true;
 }
 
@@ -360,7 +372,7 @@ static void judge_entry(struct oracle *o, uint64_t index)
 	struct change c;
 
 	if (e->view.kind == COMMAND_OTHER && !e->is_refused && e->view.tree)
-		judge_resolve(o, e->view.tree);
+		judge_resolve(o, e);
 	if (e->view.kind != COMMAND_BATCH || e->is_refused)
 		return;
 	change_reader_init(&r, (struct bytes){e->view.batch.changes.data,
