@@ -41,7 +41,7 @@ static const struct highest table[] = {
 	{COMMAND(review), {-1, -1, 5}},
 	{COMMAND(inventory), {-1, -1, 3}},
 	{COMMAND(healed), {-1, -1, 4}},
-	{COMMAND(sight), {-1, -1, 5}},
+	{COMMAND(sight), {-1, -1, 6}},
 	{COMMAND(sights), {-1, -1, 4}},
 	{COMMAND(mended), {-1, -1, 5}},
 	{DEFINITION(definition), {4, 5, 7}},

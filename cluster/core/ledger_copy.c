@@ -5,7 +5,11 @@
 #include "cluster/core/key.h"
 #include "proto/level.h"
 
-enum { KEY_BYTES = 1 + 4 + 4, SIGHT_BYTES = 8 + 8 + 1 + 1 };
+enum {
+	KEY_BYTES = 1 + 4 + 4,
+	ASKED_BYTES = 8 + 1,
+	SIGHT_BYTES = 8 + 8 + 1 + 1
+};
 
 static struct key key_of(char letter, struct ledger_copy copy)
 {
@@ -57,8 +61,16 @@ uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
 		return 0;
-	CHECK(v.len == 8);
+	CHECK(v.len == ASKED_BYTES);
 	return get_u64(v.data);
+}
+
+bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
+{
+	const struct key key = key_of('V', copy);
+	struct bytes v;
+
+	return !kv->get(kv->ctx, key_bytes(&key), &v) || v.data[8];
 }
 
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
@@ -68,18 +80,20 @@ uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 
 	if (!key_next(kv, &at, KEY_BYTES, &v))
 		return 0;
-	CHECK(v.len == 8);
+	CHECK(v.len == ASKED_BYTES);
 	*copy = copy_of(&at);
 	return get_u64(v.data);
 }
 
 /* -- commands -------------------------------------------------------------- */
-static void ask(const struct ledger_world *w, struct ledger_copy copy)
+static void ask(const struct ledger_world *w, struct ledger_copy copy,
+		bool is_doubt)
 {
 	const struct key key = key_of('V', copy);
-	uint8_t v[8];
+	uint8_t v[ASKED_BYTES];
 
 	put_u64(v, w->index);
+	v[8] = is_doubt && ledger_copy_is_doubt(w->kv, copy);
 	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
 }
 
@@ -104,7 +118,7 @@ static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 	v[17] = in->is_cleared || was.is_cleared;
 	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
 	if (in->loss[0])
-		ask(w, copy);
+		ask(w, copy, in->is_doubt);
 }
 
 bool ledger_copy_take_sights(const struct ledger_world *w,
@@ -178,6 +192,6 @@ void ledger_copy_follow(const struct ledger_world *w,
 			const struct ledger_copy copy = {t->table->id,
 							 s->connection_id};
 			if (is_due(before, t, s))
-				ask(w, copy);
+				ask(w, copy, false);
 		}
 }

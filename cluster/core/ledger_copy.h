@@ -6,7 +6,8 @@
  *   "W" u32 table, u32 connection   u64 stamp, u64 the entry that told of its
  *                                   last loss, u8 it had rows, u8 its columns
  *                                   that were taken out are cleared
- *   "V" u32 table, u32 connection   u64 the entry that asked for a comparison
+ *   "V" u32 table, u32 connection   u64 the entry that asked for a comparison,
+ *                                   u8 all that asked were doubts
  *
  * Pure; readers take any kv. */
 #ifndef CLUSTER_CORE_LEDGER_COPY_H
@@ -28,6 +29,8 @@ struct ledger_sight ledger_copy_sight(const struct kv *kv,
 
 /* The entry that asked for its comparison; 0: none is due. */
 uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy);
+/* Has nothing but Sight.is_doubt asked for it? */
+bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy);
 /* The next one behind *copy for which one is due; zeroes are in front of all.
  * As ledger_copy_asked. */
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy);

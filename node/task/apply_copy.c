@@ -28,6 +28,7 @@ struct copy_table {
 	bool has_rows, is_cleared;
 	struct witness witness;
 	const char *loss; /* not in the ledger yet; or NULL */
+	bool is_doubt;    /* with that: Sight.is_doubt */
 	uint64_t loss_at; /* what was decided when it was noticed */
 	unsigned n_vain;
 	int64_t calm_us, rest_us; /* witnesses are not asked before */
@@ -91,6 +92,7 @@ static void lose(struct apply *a, struct copy_table *t, const char *why)
 {
 	witness_forget(&t->witness);
 	t->loss = why;
+	t->is_doubt = false;
 	t->loss_at = a->ports->decided(a->ports->ctx);
 	a->copy.has_loss = true;
 	a->copy.tell_us = 0;
@@ -232,6 +234,7 @@ static void tell(struct apply *a)
 		s->has_rows = t->has_rows;
 		s->is_cleared = t->is_cleared;
 		s->loss = command_text(t->loss ? t->loss : "");
+		s->is_doubt = t->loss && t->is_doubt;
 		x->has_loss |= t->loss != NULL;
 		n++;
 	}
@@ -295,6 +298,17 @@ static bool judge_ends(struct looking *l, size_t at,
 	return rc >= 0;
 }
 
+/* VACUUM and ALTER give a table another stamp, too. They must not cost it the
+ * rows that somebody else has put there. */
+static bool may_be_compacted(const struct copy_table *t,
+			     const struct apply_sight *s)
+{
+	if (!s->first || !t->seen.stamp)
+		return s->first != 0;
+	return s->first == t->seen.first &&
+	       (s->last == t->seen.last || t->witness.is_written);
+}
+
 static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 {
 	struct copy_table *t = &l->a->copy.tables[at];
@@ -307,7 +321,10 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 	if (t->loss) {
 		are_ends_known = false;
 	} else if (was && was != s->stamp && !w->is_emptied) {
+		const bool is_doubt = may_be_compacted(t, s);
+
 		lose(l->a, t, "it was made anew, emptied or rebuilt");
+		t->is_doubt = is_doubt;
 		l->is_another |= !l->is_first;
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);

@@ -29,6 +29,7 @@ struct mend {
 	struct ledger_copy copy;
 	uint32_t task_id; /* that writes it */
 	uint64_t asked;   /* by this entry */
+	bool is_doubt;    /* ledger_copy_is_doubt */
 	enum mend_phase phase;
 	struct heal *heal;
 	bool has_children; /* that are still to be compared */
@@ -262,6 +263,13 @@ static void end_round(struct capture *c)
 	rest(c, CAPTURE_LOOK_US);
 }
 
+static void read_doubt(const struct kv *kv, void *arg)
+{
+	struct mend *m = arg;
+
+	m->is_doubt = ledger_copy_is_doubt(kv, m->copy);
+}
+
 static void begin(struct capture *c)
 {
 	struct mend next;
@@ -274,6 +282,7 @@ static void begin(struct capture *c)
 	struct mend *m = c->mend.at_hand = mem_alloc(sizeof *m);
 	*m = next;
 	m->task_id = writer_of(c, m->copy);
+	c->ports->state(c->ports->ctx, read_doubt, m);
 	m->begun = c->ports->decided(c->ports->ctx);
 	const struct heal_plan plan = {
 		.spec = c->spec,
@@ -281,6 +290,7 @@ static void begin(struct capture *c)
 		.first = {.table = m->table,
 			  .only_id = m->copy.connection_id,
 			  .is_parted = m->has_children,
+			  .spares_others = m->is_doubt,
 			  .is_settled = c->mend.settled_id == m->task_id &&
 					c->mend.settled >= m->asked},
 		.ctx = m,

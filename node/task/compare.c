@@ -313,6 +313,8 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
 	const struct compare_plan *p = &c->plan;
 
+	if (p->spares_others && !cells[0].is_there)
+		return false;
 	if (p->inventory &&
 	    !inventory_blames_first(p->inventory, cells, p->n_sides))
 		return false;

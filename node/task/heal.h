@@ -21,7 +21,7 @@ struct heal;
 struct heal_table {
 	const struct connector_table *table;
 	uint32_t only_id; /* as in compare_sides.h */
-	bool is_settled, is_parted;
+	bool is_settled, is_parted, spares_others;
 	int64_t still_us;
 	const bool *refers;
 	bool lacks_values;

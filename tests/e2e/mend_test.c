@@ -124,6 +124,25 @@ static void test_lost_rows_of_sqlite_come_back(void **state)
 	lose_rows(SIDE_SQLITE, SIDE_SQLITE);
 }
 
+static void test_own_rows_outlive_a_vacuum(void **state)
+{
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, SIDE_POSTGRES);
+	rig_run_both(&r, CUST ";" CALM);
+	link_once(&r.a, "INSERT INTO cust (id) VALUES (5)");
+	link_once(&r.b, "INSERT INTO cust (id) VALUES (1), (9)");
+	stage_define_pair(&r.stage, &r.a, &r.b, PLAIN);
+	acts_wait_number(&r.stage, &r.b, COUNT, 3);
+
+	link_once(&r.b, "DELETE FROM cust WHERE id = 5");
+	link_once(&r.b, "VACUUM FULL cust");
+
+	wait_event(&r, "copy_mended");
+	acts_wait_number(&r.stage, &r.b, COUNT, 3);
+	end(&r);
+}
+
 static void remove_file(const struct side *s)
 {
 	static const char *const ends[] = {"", "-wal", "-shm"};
@@ -312,6 +331,7 @@ int main(void)
 		cmocka_unit_test(test_lost_rows_of_postgres_come_back),
 		cmocka_unit_test(test_lost_rows_of_mariadb_come_back),
 		cmocka_unit_test(test_lost_rows_of_sqlite_come_back),
+		cmocka_unit_test(test_own_rows_outlive_a_vacuum),
 		cmocka_unit_test(
 			test_anew_file_is_filled_while_nothing_is_written),
 		cmocka_unit_test(test_anew_table_is_noticed_by_the_next_owner),
