@@ -9,7 +9,8 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "node/define_compile.h"
+#include "connectors/part.h"
+#include "node/define_compare.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 
@@ -69,7 +70,25 @@ source_of(const Synod__Definition__Table *t)
 	return NULL;
 }
 
-static Synod__Definition__Copy copy_of(const Synod__Definition__Side *from,
+/* Rows under constants of the key are theirs who has these, whatever the source
+ * is called: a site that is put back is a new connection. */
+static void name_part(struct arena *arena, const Synod__Definition__Side *into,
+		      Synod__Definition__Copy *copy)
+{
+	struct line l = {0};
+
+	for (size_t i = 0; i < into->n_constants && into->constants[i]->is_key;
+	     i++)
+		line_put(&l, "%s = '%s';", into->constants[i]->column,
+			 part_text(into->constants[i], arena));
+	if (l.len == 0)
+		return;
+	copy->source_id = into->connection_id;
+	copy->source = arena_strdup(arena, l.text);
+}
+
+static Synod__Definition__Copy copy_of(const struct compile *c,
+				       const Synod__Definition__Side *from,
 				       const Synod__Definition__Side *into)
 {
 	Synod__Definition__Copy out;
@@ -80,6 +99,7 @@ static Synod__Definition__Copy copy_of(const Synod__Definition__Side *from,
 	out.target_id = into->connection_id;
 	out.target = into->table;
 	out.is_two_way = from->is_target;
+	name_part(c->arena, into, &out);
 	return out;
 }
 
@@ -91,7 +111,7 @@ static void add_table(struct compile *c, const Synod__Definition__Table *t,
 	for (size_t i = 0; from && i < t->n_sides; i++) {
 		if (!t->sides[i]->is_target || t->sides[i] == from)
 			continue;
-		Synod__Definition__Copy copy = copy_of(from, t->sides[i]);
+		Synod__Definition__Copy copy = copy_of(c, from, t->sides[i]);
 		out->list =
 			mem_grow(out->list, (out->n + 1) * sizeof out->list[0]);
 		out->list[out->n++] = arena_copy(c->arena, &copy, sizeof copy);
@@ -168,7 +188,8 @@ static bool is_put_back(const struct compile *c,
 	for (size_t i = 0; from && i < t->n_sides; i++) {
 		if (!t->sides[i]->is_target || t->sides[i] == from)
 			continue;
-		const Synod__Definition__Copy copy = copy_of(from, t->sides[i]);
+		const Synod__Definition__Copy copy =
+			copy_of(c, from, t->sides[i]);
 		const Synod__Definition__Copy *was = find(before, &copy);
 		if (!was)
 			return false;
@@ -231,7 +252,8 @@ static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
 	for (size_t i = 0; from && i < t->n_sides; i++) {
 		if (t->sides[i] == from)
 			continue;
-		const Synod__Definition__Copy copy = copy_of(from, t->sides[i]);
+		const Synod__Definition__Copy copy =
+			copy_of(c, from, t->sides[i]);
 		bool is_back = find(&f->gone, &copy) != NULL;
 
 		is_any_back |= is_back;

@@ -207,10 +207,42 @@ static void test_a_connection_may_be_called_value(void **state)
 	fake_plan_clear(&p);
 }
 
+static void test_a_site_that_is_put_back_is_compared(void **state)
+{
+#define SITES(list)                                                   \
+	"synod: 1\nconnections:\n"                                    \
+	"  s: { type: sqlite, path: /$site.db, sites: [" list "] }\n" \
+	"  c: { type: sqlite, path: /c.db }\n"                        \
+	"syncs:\n" SHOP("s", "sale", "$site")
+	static const struct fake_column shops[] = {
+		{"s-1", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"s-2", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"s-3", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"c", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"c", "sale", "shop", "TEXT", VALUE_TEXT, .is_key = true},
+		{.table = NULL}};
+	struct fake_plan made, gone, back;
+
+	fake_world.columns = shops;
+	(void)next(&made, SITES("1, 2"), NULL);
+	(void)next(&gone, SITES("1"), &made);
+	const Synod__Definition__Definition *d =
+		next(&back, SITES("1, 2, 3"), &gone);
+
+	assert_int_equal(d->n_syncs, 3);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		assert_int_equal(d->syncs[i]->tables[0]->sides[1]->load != 0,
+				 strcmp(d->syncs[i]->name, "s-2") == 0);
+	fake_plan_clear(&back);
+	fake_plan_clear(&gone);
+	fake_plan_clear(&made);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, setup)
 	const struct CMUnitTest tests[] = {
+		TEST(test_a_site_that_is_put_back_is_compared),
 		TEST(test_a_constant_has_the_type_of_its_column),
 		TEST(test_what_is_no_constant_is_refused),
 		TEST(test_a_target_is_shared_by_constants_of_its_key),
