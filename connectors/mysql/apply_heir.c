@@ -239,6 +239,8 @@ static int take_over(const struct heir *x, bool is_rename, struct err *e)
 			error = list(x, &all->list[i], true, e);
 		if (!is_rename || !all->is_bound)
 			my_sql_add(sql, " AND @synod_heir > 0");
+		if (x->t->table->table->keeps_deleted)
+			my_sql_add(sql, " AND @synod_heir = 0");
 	}
 	return error;
 }
@@ -273,5 +275,8 @@ int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 		error = rename_row(&x, e);
 	if (!error)
 		error = take_over(&x, is_rename, e);
-	return error ? error : delete_row(&x, is_rename, e);
+	/* A row that is kept and cannot have the new key stays. */
+	if (error || t->table->table->keeps_deleted)
+		return error;
+	return delete_row(&x, is_rename, e);
 }

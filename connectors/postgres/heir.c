@@ -123,7 +123,8 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	struct sql name;
 	PGresult *r;
 
-	*out = (struct heir_table){.has_rules = t->has_rules};
+	*out = (struct heir_table){.has_rules = t->has_rules,
+				   .is_kept = p->planned->table->keeps_deleted};
 	read_key(p, out);
 	pg_sql_init(&name);
 	pg_sql_table(&name, t->schema, t->name);
@@ -210,7 +211,9 @@ static void take_over(const struct heir_table *t,
 		match_key(t, t->n_key, out);
 		pg_sql_add(out, ")");
 	}
-	if (!is_rename)
+	if (t->is_kept)
+		pg_sql_add(out, " and not exists (select from h)");
+	else if (!is_rename)
 		pg_sql_add(out, " and exists (select from h)");
 }
 
@@ -262,6 +265,14 @@ static void write_plainly(const struct heir_table *t, bool is_rename,
 void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 {
 	is_rename &= !t->is_always;
+	/* A row that cannot have the new key stays, with what refers to it. */
+	if (t->is_kept && !is_rename) {
+		pg_sql_add(out, "select from %s where false and ", t->table);
+		match_key(t, 0, out);
+		pg_sql_add(out, " and ");
+		match_key(t, t->n_key, out);
+		return;
+	}
 	if (t->has_rules) {
 		write_plainly(t, is_rename, out);
 		return;
@@ -278,6 +289,10 @@ void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 		pg_sql_add(out, ", c%zu as (", i);
 		take_over(t, &t->list[i], is_rename, out);
 		pg_sql_add(out, ")");
+	}
+	if (t->is_kept) {
+		pg_sql_add(out, " select 1");
+		return;
 	}
 	pg_sql_add(out, ", d as (delete from %s where ", t->table);
 	match_key(t, t->n_key, out);

@@ -28,6 +28,7 @@ struct heir_table {
 	size_t n;
 	bool has_rules; /* then only the server can */
 	bool is_always; /* a column of the key takes no UPDATE */
+	bool is_kept;   /* deletes: keep */
 };
 
 struct heir_place {

@@ -125,6 +125,8 @@ static void take_over(const struct applied *t,
 	}
 	if (!is_rename)
 		heir_exists(t, " AND ", s);
+	else if (t->ct->table->keeps_deleted)
+		heir_exists(t, " AND NOT ", s);
 }
 
 static void rename_row(const struct applied *t, struct sql *s)
@@ -151,7 +153,8 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 		rename_row(t, s);
 		return true;
 	}
-	if (i > t->n_references + is_rename)
+	/* A row that is kept and cannot have the new key stays. */
+	if (i > t->n_references + is_rename || t->ct->table->keeps_deleted)
 		return false;
 	sqlite_sql_add(s, "DELETE FROM ");
 	sqlite_sql_name(s, t->ct->side->table);

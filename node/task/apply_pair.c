@@ -210,7 +210,14 @@ static void tell_key(struct apply *a, struct apply_row *row)
 	row->change.n_values = (uint32_t)t->n_fields;
 }
 
-/* True when there is any, or a row that is there again. */
+/* The first half alone, in a copy where no row ever goes. */
+static bool is_kept(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_DELETE &&
+	       row->table->table->keeps_deleted;
+}
+
+/* True when there is any, or a row that is there again or kept. */
 static bool join(struct puts *x, struct apply_row *sent, size_t n)
 {
 	bool has_pair = false;
@@ -222,7 +229,7 @@ static bool join(struct puts *x, struct apply_row *sent, size_t n)
 		bool is_back = is_again(x, i, n);
 		if (is_first_half(&sent[i]) && !sent[i].is_apart && !is_back)
 			heir = find_heir(x, i, n);
-		has_pair |= heir.len || is_back;
+		has_pair |= heir.len || is_back || is_kept(&sent[i]);
 		if (heir.len == 0)
 			continue;
 		c->op = CHANGE_MOVE;
@@ -243,7 +250,8 @@ size_t pairs_join(struct apply *a, size_t n)
 		return n;
 	bool *is_left_out = arena_alloc(&a->group.arena, n);
 	for (size_t i = 0; i < n; i++)
-		is_left_out[i] = is_spare(&puts, i, n) || is_again(&puts, i, n);
+		is_left_out[i] = is_spare(&puts, i, n) ||
+				 is_again(&puts, i, n) || is_kept(&a->sent[i]);
 	for (size_t i = 0; i < n; i++) {
 		if (is_left_out[i])
 			continue;

@@ -325,9 +325,34 @@ static void test_deletes_stay_as_long_as_they_are_kept(void **state)
 	end(&r);
 }
 
+static void try_key_of_a_kept_row(enum side_kind copy)
+{
+	struct rig r;
+
+	begin(&r, SIDE_SQLITE, copy,
+	      ONE_WAY "    deletes: keep\n    tables: [cust, calm]\n");
+
+	link_once(&r.a, "DELETE FROM cust WHERE id = 20");
+	link_once(&r.a, "UPDATE cust SET id = 20 WHERE id = 19");
+	link_once(&r.a, "UPDATE cust SET id = 101 WHERE id = 1");
+
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 310);
+	acts_wait_number(&r.stage, &r.b,
+			 "SELECT count(*) FROM cust WHERE n = 19", 2);
+	end(&r);
+}
+
+static void test_kept_rows_stay_for_a_new_key(void **state)
+{
+	try_key_of_a_kept_row(SIDE_SQLITE);
+	try_key_of_a_kept_row(SIDE_POSTGRES);
+	try_key_of_a_kept_row(SIDE_MARIADB);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_kept_rows_stay_for_a_new_key),
 		cmocka_unit_test(test_lost_rows_of_postgres_come_back),
 		cmocka_unit_test(test_lost_rows_of_mariadb_come_back),
 		cmocka_unit_test(test_lost_rows_of_sqlite_come_back),
