@@ -35,7 +35,8 @@ void compare_parts(struct compare_cell *cells, const struct compare_side *sides,
 
 		if (!first->is_there && compare_is_stray(&cells[i], &sides[0]))
 			cells[i] = *first;
-		else if (is_foreign && cells[i].is_there)
+		else if (is_foreign && cells[i].is_there &&
+			 !sides[i].table->table->keeps_deleted)
 			cells[i].digest = ~cells[i].digest;
 		else if (is_foreign)
 			cells[i] = *first;

@@ -11,6 +11,8 @@
 #include <cmocka.h>
 
 #include "base/check.h"
+#include "cluster/core/catalog.h"
+#include "node/task/compare_part.h"
 #include "node/task/compare_row.h"
 #include "node/task/spool.h"
 
@@ -571,9 +573,32 @@ static void test_what_may_lose_is_compared_as_far_as_it_is_kept(void **state)
 	assert_true(lossy_digest(&exact) != lossy_digest(&null));
 }
 
+static void test_a_kept_row_that_left_holds_is_no_difference(void **state)
+{
+	struct rig r;
+
+	rig_init(&r, 1);
+	for (int keeps = 0; keeps < 2; keeps++) {
+		struct compare_cell cells[SIDES] = {
+			{.foreign = catalog_bit(2),
+			 .digest = 1,
+			 .is_there = true,
+			 .is_in = true},
+			{.digest = 2, .is_there = true, .is_in = true}};
+
+		r.table.keeps_deleted = keeps;
+		compare_parts(cells, r.compared, SIDES);
+		assert_int_equal(compare_differs(cells, SIDES, &r.tables[0]),
+				 !keeps);
+	}
+	rig_free(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_a_kept_row_that_left_holds_is_no_difference),
 		cmocka_unit_test(
 			test_what_may_lose_is_compared_as_far_as_it_is_kept),
 		cmocka_unit_test(test_equal_tables_give_nothing),
