@@ -290,6 +290,50 @@ static void put_left(struct line *l, const Synod__Definition__Table *a,
 	}
 }
 
+/* What a side makes of a field; empty: it takes it as it is. */
+static const char *form_of(const Synod__Definition__Table *t,
+			   const Synod__Definition__Side *s, const char *field)
+{
+	for (size_t i = 0; i < s->n_mappings; i++)
+		if (strcmp(t->fields[s->mappings[i]->field]->name, field) == 0)
+			return s->mappings[i]->to;
+	return "";
+}
+
+static bool has_other_form(const Synod__Definition__Table *was,
+			   const Synod__Definition__Table *t, const char *field)
+{
+	for (size_t i = 0; find_field(was, field) && i < t->n_sides; i++) {
+		const Synod__Definition__Side *old =
+			find_side(was, t->sides[i]->connection_id);
+		if (old && strcmp(form_of(was, old, field),
+				  form_of(t, t->sides[i], field)) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Nothing writes a kept row again: it shows what is to be hidden now. */
+static void warn_kept(struct compare *k, const char *what,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; was && t->keeps_deleted && i < t->n_fields; i++) {
+		const Synod__Definition__Field *f = t->fields[i];
+		struct line l = {0};
+
+		if (f->is_retired || !has_other_form(was, t, f->name))
+			continue;
+		line_put(&l,
+			 "rows that only the copy has (deletes: keep) keep "
+			 "%s in its old form, in clear text if it was so: "
+			 "UPDATE them there, or apply once with deletes: "
+			 "follow, which deletes them",
+			 f->name);
+		compare_add(k, '!', "warning", what, &l);
+	}
+}
+
 static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *t)
@@ -298,6 +342,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	struct line l = {0};
 	char what[LINE_MAX_BYTES];
 	snprintf(what, sizeof what, "table %s/%.300s", s->name, t->name);
+	warn_kept(k, what, former ? former : find_table(was, t->id), t);
 	if (find_table(was, t->id)) {
 		compare_grown(k, what, s, find_table(was, t->id), t);
 		return;

@@ -201,9 +201,31 @@ static void test_keys_are_numbered_where_two_servers_do(void **state)
 	fake_plan_clear(&p);
 }
 
+static void test_kept_rows_are_said_to_keep_their_form(void **state)
+{
+#define KEPT(more) PEOPLE(ONE_WAY ", deletes: keep", more)
+	struct fake_plan made, hashed, less;
+
+	(void)next(&made, KEPT(""), NULL);
+	(void)next(&hashed,
+		   KEPT(", fields: [all, { column: mail, to_b: sha256(v) }]"),
+		   &made);
+	(void)next(&less, KEPT(", where: { a: id > 5 }"), &made);
+
+	assert_says(&hashed, "keep mail in its old form");
+	char *lines = fake_lines(&less);
+	assert_null(strstr(lines, "old form"));
+	free(lines);
+	fake_plan_clear(&less);
+	fake_plan_clear(&hashed);
+	fake_plan_clear(&made);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(
+			test_kept_rows_are_said_to_keep_their_form, setup),
 		cmocka_unit_test_setup(test_a_copy_that_is_put_back_is_compared,
 				       setup),
 		cmocka_unit_test_setup(
