@@ -151,6 +151,10 @@ void compile_look(struct compile *c);
 /* NULL: it was not looked at. */
 const struct connector_look *compile_looked(const struct compile_connection *k,
 					    const char *name);
+/* One table with its keys. NULL: it has not answered; that is reported. */
+const struct connector_look *compile_look_keys(struct compile *c,
+					       struct compile_connection *k,
+					       const char *name);
 void compile_forget(struct compile *c);
 
 /* -- define_all.c ---------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "connectors/part.h"
+#include "connectors/references.h"
 #include "connectors/text.h"
 #include "node/define_table_inner.h"
 #include "proto/level.h"
@@ -195,6 +196,70 @@ static const char *refusal(const struct table_work *w,
 	return NULL;
 }
 
+static bool has_column(const struct reference *unique, const char *column)
+{
+	for (size_t i = 0; column && i < unique->n; i++)
+		if (strcasecmp(unique->columns[i], column) == 0)
+			return true;
+	return false;
+}
+
+/* Is it made of the source's key and of constants? */
+static bool is_key_of_part(const struct table_work *w,
+			   const struct table_side *s,
+			   const struct reference *unique)
+{
+	const struct table_side *from = &w->sides[0];
+	size_t n_key = 0, n_constants = 0;
+
+	for (size_t i = 0; i < from->schema.n; i++) {
+		const struct connector_column *c = &from->schema.columns[i];
+
+		if (c->is_key &&
+		    !has_column(unique,
+				table_column_there(w, c, from->name, s->name)))
+			return false;
+		n_key += c->is_key;
+	}
+	for (size_t i = 0; i < s->part.n_constants; i++)
+		n_constants += has_column(unique, s->part.constants[i]->column);
+	return !unique->parent_name && n_key && n_constants &&
+	       n_key + n_constants == unique->n;
+}
+
+static void adopt(Synod__Definition__Side *part, const struct reference *unique)
+{
+	const size_t n = part->n_constants;
+
+	part->n_constants = 0;
+	for (size_t i = 0; i < n; i++) {
+		Synod__Definition__Constant *c = part->constants[i];
+
+		c->is_key = has_column(unique, c->column);
+		insert(part, c);
+	}
+}
+
+/* A table that numbers its rows itself tells its parts apart by another unique
+ * key. False: it could not be asked. */
+static bool find_unique(struct table_work *w, struct table_side *s)
+{
+	if (s->part.n_constants == 0 || s->part.constants[0]->is_key)
+		return true;
+	const struct connector_look *l = compile_look_keys(
+		w->c, s->connection, define_side(w->text, s->name, NULL));
+	if (!l) {
+		w->is_bad = true;
+		return false;
+	}
+	for (size_t i = 0; i < l->schema.n_keys; i++)
+		if (is_key_of_part(w, s, &l->schema.keys[i])) {
+			adopt(&s->part, &l->schema.keys[i]);
+			break;
+		}
+	return true;
+}
+
 bool table_take_constants(struct table_work *w, size_t side)
 {
 	struct table_side *s = &w->sides[side];
@@ -218,7 +283,7 @@ bool table_take_constants(struct table_work *w, size_t side)
 		insert(&s->part, c);
 	}
 	part_hide(&s->part, &s->schema, w->c->arena);
-	return is_whole;
+	return is_whole && find_unique(w, s);
 }
 
 /* -- in a table that is made ----------------------------------------------- */

@@ -28,10 +28,9 @@ struct compile_lack {
 
 /* -- one table ------------------------------------------------------------- */
 
-/* What the text calls a column there; NULL: it is not synced. */
-static const char *column_there(const struct table_work *w,
-				const struct connector_column *c,
-				const char *from, const char *into)
+const char *table_column_there(const struct table_work *w,
+			       const struct connector_column *c,
+			       const char *from, const char *into)
 {
 	const struct define_table *t = w->text;
 
@@ -69,9 +68,9 @@ static struct connector_schema take_columns(struct table_work *w,
 	for (size_t i = 0; i < from->schema.n; i++) {
 		const struct connector_column *c = &from->schema.columns[i];
 		const char *name =
-			c->is_generated
-				? NULL
-				: column_there(w, c, from->name, into->name);
+			c->is_generated ? NULL
+					: table_column_there(w, c, from->name,
+							     into->name);
 		if (!name)
 			continue;
 		there[out.n] = name;

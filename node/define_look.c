@@ -61,6 +61,37 @@ void compile_want(struct compile *c, const struct define_sync *s,
 	}
 }
 
+static void remember(struct compile_connection *k,
+		     const struct connector_look *l)
+{
+	if (!k->looks)
+		k->looks = map_new();
+	map_put(k->looks, key_of(l->name),
+		(struct bytes){(const uint8_t *)&l, sizeof l});
+}
+
+const struct connector_look *compile_look_keys(struct compile *c,
+					       struct compile_connection *k,
+					       const char *name)
+{
+	const struct connector_look *known = compile_looked(k, name);
+	struct err e = {0};
+
+	if (known && known->wants_keys)
+		return known;
+	struct connector_look *l = arena_alloc(c->arena, sizeof *l);
+	*l = (struct connector_look){.name = name, .wants_keys = true};
+	int rc = compile_describe_all(c, k, l, 1, &e);
+	if (rc == 0 && l->code)
+		rc = err_set(&e, l->code, "%s", l->why);
+	if (rc) {
+		compile_down(c, k, &e);
+		return NULL;
+	}
+	remember(k, l);
+	return l;
+}
+
 static void look(struct compile *c, struct compile_connection *k)
 {
 	struct connector_look *looks =
@@ -74,13 +105,8 @@ static void look(struct compile *c, struct compile_connection *k)
 		compile_down(c, k, &e);
 		return;
 	}
-	if (!k->looks)
-		k->looks = map_new();
-	for (size_t i = 0; i < k->n_wanted; i++) {
-		const struct connector_look *l = &looks[i];
-		map_put(k->looks, key_of(l->name),
-			(struct bytes){(const uint8_t *)&l, sizeof l});
-	}
+	for (size_t i = 0; i < k->n_wanted; i++)
+		remember(k, &looks[i]);
 }
 
 void compile_look(struct compile *c)

@@ -55,6 +55,10 @@ void table_make_constants(struct table_work *w, const struct table_side *into,
 void table_use(struct table_work *w);
 
 /* -- define_create.c ------------------------------------------------------- */
+/* What the text calls a column there; NULL: it is not synced. */
+const char *table_column_there(const struct table_work *w,
+			       const struct connector_column *c,
+			       const char *from, const char *into);
 /* A side lacks what another one has: it is to be made there. */
 void table_create(struct table_work *w, const struct table_side *from,
 		  const struct table_side *into);

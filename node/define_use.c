@@ -111,7 +111,8 @@ static void advise_targets(const struct use *a, const struct use *b, char *out,
 	if (c)
 		snprintf(out, cap,
 			 "rows of both may have one key: make '%.64s' a part "
-			 "of the primary key there",
+			 "of the primary key there, or of a unique one with "
+			 "the source's key",
 			 c->column);
 	else if (a->n_constants && b->n_constants)
 		snprintf(out, cap,

@@ -88,6 +88,9 @@ static void describe_keys(const struct connector_target *t,
 					   .n = 1,
 					   .columns = {k->column},
 					   .parent_columns = {"id"}};
+		if (!k->parent)
+			keys.list[keys.n - 1]
+				.columns[keys.list[keys.n - 1].n++] = "id";
 	}
 	out->keys = keys.list;
 	out->n_keys = keys.n;

@@ -42,7 +42,8 @@ struct fake_world {
 		/* Of this table, as long as it is checked; NULL: the first. */
 		const char *table, *lacks;
 	} facts[3];
-	/* Foreign keys of one column, to the id of the parent. */
+	/* Foreign keys of one column, to the id of the parent. Without a
+	 * parent: the column and id are unique. */
 	const struct fake_key {
 		const char *connection, *table, *column, *parent;
 	} * keys;          /* NULL: none; a table that is NULL ends them */

@@ -238,10 +238,36 @@ static void test_a_site_that_is_put_back_is_compared(void **state)
 	fake_plan_clear(&made);
 }
 
+static void test_a_target_is_shared_by_another_unique_key(void **state)
+{
+	static const struct fake_column serial[] = {
+		{"a", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"b", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},
+		{"c", "sale", "no", "INTEGER", VALUE_INT64, .is_key = true,
+		 .is_counted = true},
+		{"c", "sale", "id", "INTEGER", VALUE_INT64, .is_key = false},
+		{"c", "sale", "shop", "TEXT", VALUE_TEXT, .is_key = false},
+		{.table = NULL}};
+	static const struct fake_key unique[] = {{"c", "sale", "shop", NULL},
+						 {.table = NULL}};
+	static const char text[] =
+		THREE SHOP("a", "sale", "x") SHOP("b", "sale", "y");
+	struct fake_plan p;
+
+	fake_world.columns = serial;
+	refused(text, NULL, "or of a unique one");
+	fake_world.keys = unique;
+	const Synod__Definition__Definition *d = next(&p, text, NULL);
+
+	assert_true(d->syncs[1]->tables[0]->sides[1]->constants[0]->is_key);
+	fake_plan_clear(&p);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, setup)
 	const struct CMUnitTest tests[] = {
+		TEST(test_a_target_is_shared_by_another_unique_key),
 		TEST(test_a_site_that_is_put_back_is_compared),
 		TEST(test_a_constant_has_the_type_of_its_column),
 		TEST(test_what_is_no_constant_is_refused),
