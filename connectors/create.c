@@ -117,6 +117,7 @@ struct connector_schema *create_schema(const struct connector *into,
 		if (take_column(into, type, c, arena, e))
 			return NULL;
 		c->is_key = of->columns[i].is_key;
+		c->is_counted = false;
 		out->n++;
 	}
 	return out;
@@ -196,6 +197,12 @@ static void put_list(FILE *out, const struct connector *into,
 
 /* -- statements ------------------------------------------------------------ */
 
+static bool is_numbered(const struct connector *into,
+			const struct connector_column *c)
+{
+	return into->kind == NATIVE_SQLITE && c->is_counted;
+}
+
 static void put_column(FILE *out, const struct connector *into,
 		       const struct connector_column *c)
 {
@@ -204,6 +211,10 @@ static void put_column(FILE *out, const struct connector *into,
 		       strncmp(c->native, "longtext", 8) == 0;
 
 	put_name(out, into, c->name);
+	if (is_numbered(into, c)) {
+		fputs(" INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL", out);
+		return;
+	}
 	fprintf(out, "%s%s%s", c->native[0] ? " " : "", c->native,
 		!c->is_nullable || c->is_key   ? " NOT NULL"
 		: into->kind == NATIVE_MARIADB ? " NULL"
@@ -219,7 +230,7 @@ static void put_key(FILE *out, const struct connector *into,
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->n; i++) {
-		if (!s->columns[i].is_key)
+		if (!s->columns[i].is_key || is_numbered(into, &s->columns[i]))
 			continue;
 		fputs(n++ ? ", " : ", PRIMARY KEY (", out);
 		put_name(out, into, s->columns[i].name);

@@ -79,6 +79,23 @@ static struct connector_schema take_columns(struct table_work *w,
 	return out;
 }
 
+/* A site makes rows, too, and gets numbers of its own only if it counts them
+ * (connectors/numbers.h). Keys of 32 bits have too few for many sites. */
+static bool is_counted_there(const struct table_work *w,
+			     const struct table_side *from,
+			     const struct table_side *into,
+			     const struct connector_column *c)
+{
+	size_t n_keys = 0;
+
+	for (size_t i = 0; i < from->schema.n; i++)
+		n_keys += from->schema.columns[i].is_key;
+	return w->sync->is_two_way && into->connection->definition->list[0] &&
+	       n_keys == 1 && c->is_key && c->is_counted &&
+	       c->type == VALUE_INT64 &&
+	       table_holds_long(from->connection->connector->kind, c->native);
+}
+
 /* What becomes of them there. */
 static int take_schema(struct table_work *w, const struct table_side *from,
 		       const struct table_side *into, struct compile_lack *out,
@@ -101,6 +118,8 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	for (size_t i = 0; i < here.n; i++) {
 		out->columns[i] = here.columns[i].name;
 		out->schema.columns[i].name = there[i];
+		out->schema.columns[i].is_counted =
+			is_counted_there(w, from, into, &here.columns[i]);
 	}
 	table_make_constants(w, into, &out->schema, &out->part);
 	return 0;

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "define_fake.h"
+#include "proto/level.h"
 
 #define KEY(side, table, name)                                   \
 	{                                                        \
@@ -346,9 +347,29 @@ static void test_what_may_not_be_made_is_the_owners(void **state)
 	fake_plan_clear(&p);
 }
 
+static void test_a_site_numbers_what_its_hub_does(void **state)
+{
+#define SITE(members) \
+	TEXT_OF("sqlite, path: /$site.db, sites: [1]", members, "[sale]")
+	static const struct fake_column counted[] = {
+		{"p", "public.sale", "id", "bigint", VALUE_INT64,
+		 .is_key = true, .is_counted = true},
+		KEY("a-1", "other", "id"),
+		{.table = NULL}};
+
+	fake_world.columns = counted;
+	fake_world.level = LEVEL_NOW;
+	expect(SITE("between: [p, a]"), MADE "\"sale\" (\"id\" INTEGER PRIMARY "
+					     "KEY AUTOINCREMENT NOT NULL);\n");
+	expect(SITE("from: p\n    to: a"), MADE
+	       "\"sale\" (\"id\" bigint NOT NULL, PRIMARY KEY (\"id\"));\n");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(test_a_site_numbers_what_its_hub_does,
+				       setup),
 		cmocka_unit_test_setup(test_a_cascade_of_who_is_not_there,
 				       setup),
 		cmocka_unit_test_setup(test_what_is_referred_to_comes_first,
