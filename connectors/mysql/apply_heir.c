@@ -201,7 +201,8 @@ static int rename_row(const struct heir *x, struct err *e)
 	my_sql_add(sql, " WHERE ");
 	if (!error)
 		error = my_apply_sql_key(x->t, x->old, sql, e);
-	my_sql_add(sql, " AND @synod_heir = 0");
+	if (!x->t->table->table->keeps_deleted)
+		my_sql_add(sql, " AND @synod_heir = 0");
 	return error;
 }
 
@@ -239,8 +240,6 @@ static int take_over(const struct heir *x, bool is_rename, struct err *e)
 			error = list(x, &all->list[i], true, e);
 		if (!is_rename || !all->is_bound)
 			my_sql_add(sql, " AND @synod_heir > 0");
-		if (x->t->table->table->keeps_deleted)
-			my_sql_add(sql, " AND @synod_heir = 0");
 	}
 	return error;
 }
@@ -275,7 +274,7 @@ int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 		error = rename_row(&x, e);
 	if (!error)
 		error = take_over(&x, is_rename, e);
-	/* A row that is kept and cannot have the new key stays. */
+	/* Where rows are kept, a key that is taken is refused. */
 	if (error || t->table->table->keeps_deleted)
 		return error;
 	return delete_row(&x, is_rename, e);

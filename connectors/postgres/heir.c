@@ -193,7 +193,9 @@ static void rename_row(const struct heir_table *t, struct sql *out)
 	}
 	pg_sql_add(out, " where ");
 	match_key(t, t->n_key, out);
-	pg_sql_add(out, " and not exists (select from h) returning 1)");
+	if (!t->is_kept)
+		pg_sql_add(out, " and not exists (select from h)");
+	pg_sql_add(out, " returning 1)");
 }
 
 static void take_over(const struct heir_table *t,
@@ -211,9 +213,7 @@ static void take_over(const struct heir_table *t,
 		match_key(t, t->n_key, out);
 		pg_sql_add(out, ")");
 	}
-	if (t->is_kept)
-		pg_sql_add(out, " and not exists (select from h)");
-	else if (!is_rename)
+	if (!is_rename)
 		pg_sql_add(out, " and exists (select from h)");
 }
 
@@ -265,7 +265,7 @@ static void write_plainly(const struct heir_table *t, bool is_rename,
 void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 {
 	is_rename &= !t->is_always;
-	/* A row that cannot have the new key stays, with what refers to it. */
+	/* No row goes there, and a key that is taken is refused. */
 	if (t->is_kept && !is_rename) {
 		pg_sql_add(out, "select from %s where false and ", t->table);
 		match_key(t, 0, out);

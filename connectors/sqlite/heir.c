@@ -125,8 +125,6 @@ static void take_over(const struct applied *t,
 	}
 	if (!is_rename)
 		heir_exists(t, " AND ", s);
-	else if (t->ct->table->keeps_deleted)
-		heir_exists(t, " AND NOT ", s);
 }
 
 static void rename_row(const struct applied *t, struct sql *s)
@@ -139,7 +137,8 @@ static void rename_row(const struct applied *t, struct sql *s)
 		sqlite_sql_add(s, " = ?%u", i + 1);
 	}
 	where_key(t, t->n_key + 1, s);
-	heir_exists(t, " AND NOT ", s);
+	if (!t->ct->table->keeps_deleted)
+		heir_exists(t, " AND NOT ", s);
 }
 
 bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
@@ -153,7 +152,7 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 		rename_row(t, s);
 		return true;
 	}
-	/* A row that is kept and cannot have the new key stays. */
+	/* Where rows are kept, a key that is taken is refused. */
 	if (i > t->n_references + is_rename || t->ct->table->keeps_deleted)
 		return false;
 	sqlite_sql_add(s, "DELETE FROM ");

@@ -496,6 +496,9 @@ size_t pairs_join(struct apply *a, size_t n);
 /* Which rows of the group that go on under another key may be left as they are,
  * with the other one written beside them (apply_row.may_stay)? */
 void pairs_look(struct apply *a);
+/* Was a first half refused where a kept row may have its new key? Its second
+ * half is the next row of the group, and must not be written over that one. */
+bool pairs_meets_kept(const struct apply *a, const struct apply_reject *r);
 
 /* -- apply_replay.c: chains in place of the rows that mark them -------------
  * Only when all letters of the group are decided: then what is in front of the

@@ -320,6 +320,19 @@ static bool was_in_vain(const struct apply *a, const struct apply_row *row)
 	       parking(a, row, row->change.key) == PARKING_TAKEN;
 }
 
+/* It does not wait: tried again by itself, it would go over the kept row. */
+static void refuse_key(struct apply *a, size_t row,
+		       const struct apply_reject *r)
+{
+	char text[CONNECTOR_TEXT_MAX];
+
+	snprintf(text, sizeof text,
+		 "if a kept row has this key, give it another one: a replay or "
+		 "the next change writes over it; %.256s",
+		 r->text);
+	refuse(&a->letters, row, ERR_DATA, text);
+}
+
 void letters_take(struct apply *a, const struct apply_rejects *rejects)
 {
 	bool *has = letter_rows(a);
@@ -329,6 +342,12 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 		size_t row = a->sent_row[r->row];
 		bool differs = r->verdict == APPLY_DIFFERS;
 
+		if (pairs_meets_kept(a, r)) {
+			if (!has[row + 1])
+				refuse_key(a, row + 1, r);
+			has[row + 1] = true;
+			continue;
+		}
 		a->group.rows[row].is_apart |= goes_apart(a, r);
 		if (has[row] || a->group.rows[row].is_apart)
 			continue;

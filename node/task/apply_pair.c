@@ -101,7 +101,9 @@ static struct bytes find_heir(struct puts *x, size_t at, size_t n)
 
 	if (place + 1 < g->n_whole &&
 	    is_pair(&g->rows[place], &g->rows[place + 1]))
-		return g->is_out[place + 1] && !is_referred(a, row)
+		return g->is_out[place + 1] &&
+				       (row->table->table->keeps_deleted ||
+					!is_referred(a, row))
 			       ? (struct bytes){0}
 			       : g->rows[place + 1].change.key;
 	if (row->change.heir.len == 0)
@@ -112,6 +114,17 @@ static struct bytes find_heir(struct puts *x, size_t at, size_t n)
 	    letters_has_parked(a, row, row->change.heir))
 		return row->change.heir;
 	return (struct bytes){0};
+}
+
+bool pairs_meets_kept(const struct apply *a, const struct apply_reject *r)
+{
+	const struct group *g = &a->group;
+	size_t place = a->sent_row[r->row];
+	const struct apply_row *row = &g->rows[place];
+
+	return (r->code == ERR_EXISTS || r->code == ERR_DATA) &&
+	       row->table->table->keeps_deleted && is_first_half(row) &&
+	       place + 1 < g->n_whole && is_pair(row, row + 1);
 }
 
 /* -- a row that stays ------------------------------------------------------ */

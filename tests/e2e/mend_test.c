@@ -337,8 +337,13 @@ static void try_key_of_a_kept_row(enum side_kind copy)
 	link_once(&r.a, "UPDATE cust SET id = 101 WHERE id = 1");
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 310);
-	acts_wait_number(&r.stage, &r.b,
-			 "SELECT count(*) FROM cust WHERE n = 19", 2);
+	acts_wait_letters(&r.stage, 1);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 210);
+
+	link_once(&r.b, "UPDATE cust SET id = 0 WHERE id = 20");
+	link_once(&r.a, "UPDATE cust SET n = 50 WHERE id = 20");
+	acts_wait_letters(&r.stage, 0);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 260);
 	end(&r);
 }
 
