@@ -25,6 +25,8 @@ struct copy_table {
 	bool is_watched;
 	struct ledger_sight told; /* what the ledger has */
 	struct apply_sight seen;  /* stamp 0: nothing yet */
+	struct apply_sight
+		last; /* likewise, also with ends that are in doubt */
 	bool has_rows, is_cleared;
 	struct witness witness;
 	const char *loss; /* not in the ledger yet; or NULL */
@@ -303,10 +305,10 @@ static bool judge_ends(struct looking *l, size_t at,
 static bool may_be_compacted(const struct copy_table *t,
 			     const struct apply_sight *s)
 {
-	if (!s->first || !t->seen.stamp)
+	if (!s->first || !t->last.stamp)
 		return s->first != 0;
-	return s->first == t->seen.first &&
-	       (s->last == t->seen.last || t->witness.is_written);
+	return s->first == t->last.first &&
+	       (s->last == t->last.last || t->witness.is_written);
 }
 
 static void judge(struct looking *l, size_t at, const struct apply_sight *s)
@@ -335,6 +337,7 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 	if (are_ends_known || t->loss)
 		t->seen = are_ends_known ? *s : (struct apply_sight){0};
 	t->seen.stamp = s->stamp;
+	t->last = *s;
 	t->has_rows = s->first != 0;
 	t->n_vain = t->has_rows ? 0 : t->n_vain;
 	w->expects_rows = t->has_rows && !t->loss;
