@@ -165,6 +165,24 @@ static void test_values_leave_what_a_third_side_changed(void **state)
 	wait_rows("item WHERE id = 2 AND name = 'mine' AND stock = 9", 1);
 }
 
+/* A node answers from its state, which follows what targets have. */
+static void wait_moved(uint64_t id)
+{
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+
+	for (;; stage_nap_ms(20)) {
+		Synod__Admin__Response *answer = show(id);
+		const bool has_moved =
+			answer->conflicts->conflicts[0]->has_moved;
+
+		answer_free(answer);
+		if (has_moved)
+			return;
+		if (stage_now_ms() > until_ms)
+			stage_fail(stage, "the row does not count as gone on");
+	}
+}
+
 static void test_a_row_that_went_on_is_kept(void **state)
 {
 	Synod__Admin__ResolveRequest keep = SYNOD__ADMIN__RESOLVE_REQUEST__INIT;
@@ -178,9 +196,7 @@ static void test_a_row_that_went_on_is_kept(void **state)
 	link_once(b, "UPDATE item SET name = 'later' WHERE id = 3");
 	wait_rows("item WHERE name = 'later'", 1);
 
-	Synod__Admin__Response *answer = show(id);
-	assert_true(answer->conflicts->conflicts[0]->has_moved);
-	answer_free(answer);
+	wait_moved(id);
 	keep.is_kept = true;
 	resolve(id, &keep);
 	wait_open(0);
