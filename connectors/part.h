@@ -1,7 +1,7 @@
 /* Part: the rows of a one-way target that have its side's constants
  * (Side.constants), as those of one shop among the sales of all. The log knows
- * nothing of these columns, and neither does a task: to both the part is the
- * table.
+ * nothing of these columns, and a task only in its last step: to both the part
+ * is the table.
  *
  * A reader takes the table as the log has it, and gives the part alone. What is
  * written or checked gets it widened, with a field for each constant behind

@@ -1,5 +1,5 @@
-/* Where: does a row belong to a side (Side.where, Side.condition)? All
- * comparisons have to hold (proto/comparison.h), and the expression.
+/* Where: does a row leave its side for the others (Side.where, Side.condition)?
+ * It has to meet the comparisons (proto/comparison.h), and the expression.
  *
  * Any thread. */
 #ifndef CONNECTORS_WHERE_H

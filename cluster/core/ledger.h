@@ -26,7 +26,7 @@
  * when a delivery to it is under way (it may be written over). A loser goes to
  * nobody; its connection gets the head back, mostly by what is under way to it
  * already. So each side's last write of a row is the head, and all sides end
- * equal.
+ * equal. Where sides hold parts, each gets only its own: ledger_part.h.
  *
  * Stable. When nothing of a row is under way to anybody it is dropped, unless a
  * conflict of it is open.
@@ -41,10 +41,7 @@
  * Rows that their source cannot tell have a letter there, and are parked for it
  * likewise: ledger_unread.c.
  *
- * Keys: see docs/STATE.md. "l" rows, "y" which rows wait for whom, "v" seen
- * and positions, "j" journal, "q" dead letters, "k" parked keys, "U" rows not
- * told, "g" differences that wait, "x" outcomes, "S" and "T" doubts, "i" the
- * ledger's figures.
+ * Keys: see docs/STATE.md.
  *
  * Owner: the thread that applies. */
 #ifndef CLUSTER_CORE_LEDGER_H

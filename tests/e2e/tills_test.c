@@ -110,7 +110,7 @@ static void wait_part(struct shop *s, unsigned at)
 	const struct side *till = &s->tills[at].side;
 	char sql[SQL_MAX];
 
-	/* A row of another till is in neither answer of the hub. */
+	/* The hub answers with the till's part, the till with all it has. */
 	(void)snprintf(sql, sizeof sql,
 		       "SELECT id, till, n FROM sale WHERE till = %u OR NOT "
 		       "EXISTS (SELECT 1 FROM is_hub) ORDER BY id",
@@ -129,7 +129,7 @@ static void wait_parts(struct shop *s)
 
 struct tally {
 	uint64_t n_open, n_conflicts;
-	int64_t written; /* by the hub's server, to its log */
+	int64_t written; /* another one when a sale of the hub was */
 };
 
 static struct tally take_tally(struct shop *s)
