@@ -134,7 +134,7 @@ static void line_begin(struct line *l, enum log_level level, const char *event)
 	line_add(l, "%sts=%s level=%s", is_journal ? level_prefixes[level] : "",
 		 when, level_names[level]);
 	if (node[0])
-		line_add(l, " node=%s", log_quote(node));
+		line_add(l, " node=%s", LOG_Q(node));
 	line_add(l, " event=%s", event);
 }
 

@@ -33,9 +33,10 @@ void log_lines(const char *text);
  * what is broken. A handler of a signal may call it. */
 void log_last_words(const char *text);
 
-/* A text as a logfmt value: quoted and escaped when it needs to be. The result
- * lives in a per-thread buffer and stays for the next 7 calls. */
-const char *log_quote(const char *text);
-#define LOG_Q(text) log_quote(text)
+/* A text as a logfmt value: quoted and escaped when it needs to be. Returns
+ * buf. That of LOG_Q lives until the end of the block. */
+enum { LOG_QUOTE_MAX = 1024 };
+const char *log_quote(const char *text, char buf[LOG_QUOTE_MAX]);
+#define LOG_Q(text) log_quote(text, (char[LOG_QUOTE_MAX]){0})
 
 #endif

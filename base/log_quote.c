@@ -6,14 +6,11 @@
 #include "base/check.h"
 #include "base/log.h"
 
-enum { QUOTE_BUFFERS = 8, QUOTE_MAX = 1024, PIECE_MAX = 8 };
+enum { PIECE_MAX = 8 };
 
 /* What may come behind the last piece: the mark of a cut, a quote, a NUL. */
 static const char cut_mark[] = "...";
 enum { QUOTE_TAIL = sizeof cut_mark + 1 };
-
-static _Thread_local char buffers[QUOTE_BUFFERS][QUOTE_MAX];
-static _Thread_local unsigned next_buffer;
 
 static bool is_continuation(uint8_t c)
 {
@@ -53,7 +50,7 @@ static bool needs_quotes(const char *text)
 	for (const char *p = text; *p; p++)
 		if (!is_plain((uint8_t)*p))
 			return true;
-	return strlen(text) >= QUOTE_MAX;
+	return strlen(text) >= LOG_QUOTE_MAX;
 }
 
 /* One character of text as it stands between quotes, the escapes of JSON.
@@ -82,15 +79,12 @@ static unsigned take_piece(const uint8_t *text, char piece[PIECE_MAX])
 	return len;
 }
 
-const char *log_quote(const char *text)
+const char *log_quote(const char *text, char buf[LOG_QUOTE_MAX])
 {
 	if (!text)
 		text = "";
-	char *buf = buffers[next_buffer];
-	next_buffer = (next_buffer + 1) % QUOTE_BUFFERS;
-
 	if (!needs_quotes(text)) {
-		snprintf(buf, QUOTE_MAX, "%s", text);
+		snprintf(buf, LOG_QUOTE_MAX, "%s", text);
 		return buf;
 	}
 	const uint8_t *p = (const uint8_t *)text;
@@ -100,14 +94,14 @@ const char *log_quote(const char *text)
 		char piece[PIECE_MAX];
 		unsigned covered = take_piece(p, piece);
 		size_t piece_len = strlen(piece);
-		if (len + piece_len + QUOTE_TAIL > QUOTE_MAX)
+		if (len + piece_len + QUOTE_TAIL > LOG_QUOTE_MAX)
 			break;
 		memcpy(buf + len, piece, piece_len);
 		len += piece_len;
 		p += covered;
 	}
-	int n = snprintf(buf + len, QUOTE_MAX - len, "%s\"",
+	int n = snprintf(buf + len, LOG_QUOTE_MAX - len, "%s\"",
 			 *p ? cut_mark : "");
-	CHECK(n > 0 && (size_t)n < QUOTE_MAX - len);
+	CHECK(n > 0 && (size_t)n < LOG_QUOTE_MAX - len);
 	return buf;
 }

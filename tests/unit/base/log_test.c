@@ -51,16 +51,16 @@ static void test_log_quotes_only_what_needs_it(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_string_equal(log_quote(cases[i].text), cases[i].quoted);
-	assert_string_equal(log_quote(NULL), "\"\"");
+		assert_string_equal(LOG_Q(cases[i].text), cases[i].quoted);
+	assert_string_equal(LOG_Q(NULL), "\"\"");
 }
 
-static void test_log_quote_stays_for_seven_calls(void **state)
+static void test_log_quotes_do_not_share_their_room(void **state)
 {
-	const char *first = log_quote("the first");
+	const char *first = LOG_Q("the first");
 
-	for (int i = 0; i < 7; i++)
-		log_quote("another one");
+	for (int i = 0; i < 100; i++)
+		assert_string_equal(LOG_Q("another one"), "\"another one\"");
 
 	assert_string_equal(first, "\"the first\"");
 }
@@ -76,7 +76,7 @@ static void test_log_quote_cuts_what_is_too_long(void **state)
 		size_t len;
 		memset(longer, n % 2 ? '\n' : 'x', n);
 		memcpy(longer + n, "\xe2\x82\xac\xe2\x82\xac", 7);
-		quoted = log_quote(longer);
+		quoted = LOG_Q(longer);
 		len = strlen(quoted);
 		assert_true(len < 1024);
 		assert_int_equal(quoted[0], '"');
@@ -85,7 +85,7 @@ static void test_log_quote_cuts_what_is_too_long(void **state)
 			assert_string_equal(quoted + len - 4, "...\"");
 	}
 	memset(longer, 'x', sizeof longer - 1);
-	const char *quoted = log_quote(longer);
+	const char *quoted = LOG_Q(longer);
 	assert_string_equal(quoted + strlen(quoted) - 4, "...\"");
 }
 
@@ -330,7 +330,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_log_quotes_only_what_needs_it),
-		cmocka_unit_test(test_log_quote_stays_for_seven_calls),
+		cmocka_unit_test(test_log_quotes_do_not_share_their_room),
 		cmocka_unit_test(test_log_quote_cuts_what_is_too_long),
 		cmocka_unit_test(test_log_levels_have_names),
 		cmocka_unit_test(test_log_writes_one_line_for_one_event),
