@@ -80,16 +80,16 @@ static struct metric **place_for(struct metrics *m, const char *name)
 static struct metric *add(struct metrics *m, enum metric_kind kind,
 			  const char *name, const char *help, const char *label)
 {
-	struct metric *fresh = mem_zero(1, sizeof *fresh);
+	size_t len = label ? strlen(label) : 0;
+	struct metric *fresh = mem_zero(1, sizeof *fresh + len + 1);
 
+	CHECK(len < METRIC_LABEL_MAX);
 	CHECK(is_name(name));
 	fresh->name = name;
 	fresh->help = help;
 	fresh->kind = kind;
-	if (label) {
-		CHECK(strlen(label) < sizeof fresh->label);
-		memcpy(fresh->label, label, strlen(label) + 1);
-	}
+	if (label)
+		memcpy(fresh->label, label, len);
 	check_is_new(m, fresh);
 	struct metric **slot = &m->slots[slot_of(name, fresh->label)];
 	fresh->next_in_slot = *slot;

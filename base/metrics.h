@@ -14,9 +14,10 @@
 
 enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM };
 
+enum { METRIC_LABEL_MAX = 256 }; /* with its NUL */
+
 struct metric {
 	const char *name, *help; /* string literals */
-	char label[256];         /* `peer="n2"` or empty */
 	enum metric_kind kind;
 	bool is_us;     /* counted in microseconds, exposed in seconds */
 	bool is_plain;  /* a histogram of numbers: exposed as they are */
@@ -24,6 +25,7 @@ struct metric {
 	atomic_int_fast64_t value;
 	struct histogram *histogram; /* METRIC_HISTOGRAM only */
 	struct metric *next, *next_in_slot;
+	char label[]; /* `peer="n2"` or empty */
 };
 
 enum { METRICS_SLOTS = 512 };
@@ -57,7 +59,15 @@ void metric_observe_us(struct metric *m, uint64_t us);
 void metric_hide(struct metric *m, bool is_hidden);
 int64_t metric_get(const struct metric *m);
 
+/* The values of all series at one moment. They are cheap to take; to print
+ * them is not, and any thread may do it until the registry is cleared. */
+struct metrics_reading;
+
+/* The thread that registers. The caller frees the result with free(). */
+struct metrics_reading *metrics_read(const struct metrics *m);
 /* Prometheus text exposition 0.0.4 into a malloc'ed string, NUL-terminated. */
+char *metrics_print(const struct metrics_reading *r, size_t *len);
+/* Read and print at once. */
 char *metrics_expose(const struct metrics *m, size_t *len);
 
 #endif

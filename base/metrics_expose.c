@@ -16,6 +16,85 @@ enum { EXPOSE_BITS_MIN = 4, EXPOSE_BITS_MAX = 26, US_PER_SECOND = 1000000 };
 /* Of numbers likewise: 1, 3, 7, ... about a million. */
 enum { EXPOSE_PLAIN_MIN = 1, EXPOSE_PLAIN_MAX = 20 };
 
+/* -- reading --------------------------------------------------------------- */
+struct buckets {
+	uint64_t below[EXPOSE_BITS_MAX + 1]; /* values below 2^i */
+	uint64_t total, sum;
+};
+
+struct series {
+	const struct metric *metric; /* only for what never changes of it */
+	int64_t value;
+	const struct buckets *buckets; /* NULL: nothing was counted */
+	bool is_hidden;
+};
+
+/* One block: the buckets stand behind the series. */
+struct metrics_reading {
+	size_t n;
+	struct series series[];
+};
+
+static unsigned bits_min(const struct metric *m)
+{
+	return m->is_plain ? EXPOSE_PLAIN_MIN : EXPOSE_BITS_MIN;
+}
+
+static unsigned bits_max(const struct metric *m)
+{
+	return m->is_plain ? EXPOSE_PLAIN_MAX : EXPOSE_BITS_MAX;
+}
+
+static void read_buckets(const struct metric *m, struct buckets *out)
+{
+	const struct histogram *h = m->histogram;
+	uint64_t total = 0;
+	unsigned next = 0;
+
+	for (unsigned bits = bits_min(m); bits <= bits_max(m); bits++) {
+		unsigned last = histogram_bucket(((uint64_t)1 << bits) - 1);
+
+		for (; next <= last; next++)
+			total += atomic_load(&h->count[next]);
+		out->below[bits] = total;
+	}
+	for (; next < HISTOGRAM_BUCKETS; next++)
+		total += atomic_load(&h->count[next]);
+	/* The count is the total of this walk, not h->n: both must agree, and
+	 * other threads add meanwhile. */
+	out->total = total;
+	out->sum = atomic_load(&h->sum);
+}
+
+struct metrics_reading *metrics_read(const struct metrics *m)
+{
+	size_t n = 0, n_histograms = 0;
+
+	for (const struct metric *i = m->head; i; i = i->next) {
+		n++;
+		n_histograms += i->kind == METRIC_HISTOGRAM;
+	}
+	struct metrics_reading *r =
+		mem_alloc(sizeof(*r) + n * sizeof(struct series) +
+			  n_histograms * sizeof(struct buckets));
+	struct buckets *room = (void *)(r->series + n);
+
+	r->n = 0;
+	for (const struct metric *i = m->head; i; i = i->next) {
+		struct series *s = &r->series[r->n++];
+
+		*s = (struct series){.metric = i,
+				     .value = metric_get(i),
+				     .is_hidden = i->is_hidden};
+		if (i->histogram && atomic_load(&i->histogram->n)) {
+			read_buckets(i, room);
+			s->buckets = room++;
+		}
+	}
+	return r;
+}
+
+/* -- printing -------------------------------------------------------------- */
 struct text {
 	char *data;
 	size_t len, size;
@@ -105,65 +184,67 @@ static void add_suffixed(struct text *t, const struct metric *m,
 	text_add(t, " ");
 }
 
-static void add_histogram(struct text *t, const struct metric *m)
+static void add_histogram(struct text *t, const struct series *s)
 {
-	const struct histogram *h = m->histogram;
-	unsigned bits = m->is_plain ? EXPOSE_PLAIN_MIN : EXPOSE_BITS_MIN;
-	unsigned bits_max = m->is_plain ? EXPOSE_PLAIN_MAX : EXPOSE_BITS_MAX;
-	uint64_t total = 0;
-	unsigned next = 0;
+	const struct metric *m = s->metric;
+	const struct buckets none = {0};
+	const struct buckets *b = s->buckets ? s->buckets : &none;
 
-	for (; bits <= bits_max; bits++) {
-		uint64_t le = ((uint64_t)1 << bits) - 1;
-		unsigned last = histogram_bucket(le);
-		for (; next <= last; next++)
-			total += atomic_load(&h->count[next]);
-		add_bucket(t, m, le, total);
-	}
-	for (; next < HISTOGRAM_BUCKETS; next++)
-		total += atomic_load(&h->count[next]);
-	/* The count is the total of this walk, not h->n: both must agree, and
-	 * other threads add meanwhile. */
-	add_bucket(t, m, UINT64_MAX, total);
+	for (unsigned bits = bits_min(m); bits <= bits_max(m); bits++)
+		add_bucket(t, m, ((uint64_t)1 << bits) - 1, b->below[bits]);
+	add_bucket(t, m, UINT64_MAX, b->total);
 	add_suffixed(t, m, "_sum");
-	add_counted(t, m, atomic_load(&h->sum));
+	add_counted(t, m, b->sum);
 	text_add(t, "\n");
 	add_suffixed(t, m, "_count");
-	text_add(t, "%" PRIu64 "\n", total);
+	text_add(t, "%" PRIu64 "\n", b->total);
 }
 
-static void add_series(struct text *t, const struct metric *m)
+static void add_series(struct text *t, const struct series *s)
 {
-	if (m->is_hidden)
+	const struct metric *m = s->metric;
+
+	if (s->is_hidden)
 		return;
 	if (m->kind == METRIC_HISTOGRAM) {
-		add_histogram(t, m);
+		add_histogram(t, s);
 		return;
 	}
 	add_suffixed(t, m, "");
-	if (m->is_us && metric_get(m) < 0)
+	if (m->is_us && s->value < 0)
 		text_add(t, "-");
 	if (m->is_us)
-		add_seconds(t, (uint64_t)llabs(metric_get(m)));
+		add_seconds(t, (uint64_t)llabs(s->value));
 	else
-		text_add(t, "%" PRId64, metric_get(m));
+		text_add(t, "%" PRId64, s->value);
 	text_add(t, "\n");
 }
 
-char *metrics_expose(const struct metrics *m, size_t *len)
+char *metrics_print(const struct metrics_reading *r, size_t *len)
 {
 	struct text t = {mem_alloc(4096), 0, 4096};
 	const char *name = "";
 
 	t.data[0] = '\0';
-	for (const struct metric *i = m->head; i; i = i->next) {
+	for (size_t i = 0; i < r->n; i++) {
+		const struct metric *m = r->series[i].metric;
+
 		/* All series of a name stand together, under one head. */
-		if (strcmp(i->name, name) != 0)
-			add_head(&t, i);
-		name = i->name;
-		add_series(&t, i);
+		if (strcmp(m->name, name) != 0)
+			add_head(&t, m);
+		name = m->name;
+		add_series(&t, &r->series[i]);
 	}
 	if (len)
 		*len = t.len;
 	return t.data;
+}
+
+char *metrics_expose(const struct metrics *m, size_t *len)
+{
+	struct metrics_reading *r = metrics_read(m);
+	char *text = metrics_print(r, len);
+
+	free(r);
+	return text;
 }

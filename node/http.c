@@ -37,6 +37,7 @@ struct http {
 static void snapshot_free(struct http_snapshot *s)
 {
 	blob_unref(s->metrics);
+	free(s->reading);
 	free(s->syncs);
 	free(s);
 }
@@ -111,7 +112,6 @@ static struct http_snapshot *make(struct node *n, int64_t now_us)
 	struct http_snapshot *s = mem_zero(1, sizeof(*s));
 	const struct replica_view *v = &n->view;
 	uint64_t decided = atomic_load(&n->machine.decided.index);
-	size_t len;
 
 	s->refs = 1;
 	s->made_us = now_us;
@@ -123,9 +123,7 @@ static struct http_snapshot *make(struct node *n, int64_t now_us)
 	s->has_caught_up = s->behind < HTTP_BEHIND_MAX;
 	s->has_room = !n->is_full;
 	stats_refresh(n);
-	char *text = metrics_expose(&n->stats.registry, &len);
-	s->metrics = blob_copy(text, len);
-	free(text);
+	s->reading = metrics_read(&n->stats.registry);
 	fill_syncs(n, s);
 	return s;
 }

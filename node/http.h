@@ -21,6 +21,7 @@
 #include "base/err.h"
 
 struct http;
+struct metrics_reading;
 struct node;
 
 /* -- pure -------------------------------------------------------------------
@@ -31,12 +32,15 @@ struct http_sync {
 	uint64_t lag_us;
 };
 
-/* What a handler may know. Counted; immutable once it is left. */
+/* What a handler may know. Counted; the loop changes nothing once it is left.
+ */
 struct http_snapshot {
 	unsigned refs;   /* under the lock of struct http */
 	int64_t made_us; /* monotonic */
 	bool is_leader, is_member, has_leader, has_caught_up, has_room;
 	uint64_t behind;
+	struct metrics_reading *reading;
+	/* Its text, made by the handlers' thread for the first who asks. */
 	struct blob *metrics;
 	struct http_sync *syncs;
 	size_t n_syncs;
@@ -56,7 +60,7 @@ struct http_query {
 	bool is_verbose;
 	const char *lag;
 };
-struct http_answer http_answer_to(const struct http_snapshot *s,
+struct http_answer http_answer_to(struct http_snapshot *s,
 				  const struct http_query *q, int64_t now_us);
 /* "5s", "200ms", "1m"; without a unit: seconds. False: it is none. */
 bool http_parse_duration(const char *text, uint64_t *us);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/metrics.h"
 #include "node/http.h"
 
 static const char plain[] = "text/plain; charset=utf-8";
@@ -110,15 +111,27 @@ static struct http_answer syncz(const struct http_snapshot *s, const char *name,
 	return say(404, "there is no sync of this name\n");
 }
 
-struct http_answer http_answer_to(const struct http_snapshot *s,
+static struct http_answer metrics(struct http_snapshot *s)
+{
+	if (!s->metrics) {
+		size_t len;
+		char *text = metrics_print(s->reading, &len);
+
+		s->metrics = blob_copy(text, len);
+		free(text);
+	}
+	return (struct http_answer){200,
+				    "text/plain; version=0.0.4; charset=utf-8",
+				    blob_ref(s->metrics)};
+}
+
+struct http_answer http_answer_to(struct http_snapshot *s,
 				  const struct http_query *q, int64_t now_us)
 {
 	static const char syncs[] = "/syncz/";
 
 	if (strcmp(q->path, "/metrics") == 0)
-		return (struct http_answer){
-			200, "text/plain; version=0.0.4; charset=utf-8",
-			blob_ref(s->metrics)};
+		return metrics(s);
 	if (strcmp(q->path, "/livez") == 0)
 		return livez(s, now_us);
 	if (strcmp(q->path, "/readyz") == 0)

@@ -264,7 +264,7 @@ void stats_fate(struct stats *s, int code)
 static struct metric *answers_of(struct stats *s, const char *command,
 				 const char *result)
 {
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	snprintf(label, sizeof(label), "command=\"%s\",result=\"%s\"", command,
 		 result);

@@ -18,7 +18,7 @@ struct look {
 	struct stats *s;
 	const struct catalog *catalog;
 	int64_t oldest_open_us, oldest_letter_us, now_us;
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 };
 
 static const char *sync_name(const struct look *l, uint32_t id)

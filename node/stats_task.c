@@ -41,7 +41,7 @@ static void label_of(const struct runner_task *t, char *buf, size_t cap)
 static struct histogram *step(struct stats *s, const char *stage,
 			      const char *label)
 {
-	char buf[sizeof(((struct metric *)0)->label)];
+	char buf[METRIC_LABEL_MAX];
 
 	snprintf(buf, sizeof(buf), "stage=\"%s\",%.220s", stage, label);
 	return stats_series(s, METRIC_HISTOGRAM, "synod_pipeline_seconds",
@@ -108,7 +108,7 @@ static void add_rule(struct stats *s, struct runner_meters *m, const char *sync,
 		     const Synod__Definition__Quality *q)
 {
 	static const char *const actions[] = {"dlq", "stop", "null"};
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	if (stats_rule(m, q))
 		return;
@@ -142,7 +142,7 @@ static void add_rules(struct stats *s, struct runner_task *t)
 static struct metric *replays(struct stats *s, const char *label,
 			      const char *result)
 {
-	char buf[sizeof(((struct metric *)0)->label)];
+	char buf[METRIC_LABEL_MAX];
 
 	snprintf(buf, sizeof(buf), "%.220s,result=\"%s\"", label, result);
 	return stats_series(s, METRIC_COUNTER, "synod_dlq_replayed_total",
@@ -192,7 +192,7 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 
 void stats_task(struct node *n, struct runner_task *t)
 {
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	label_of(t, label, sizeof(label));
 	if (task_kind(t->id) == TASK_CAPTURE)
@@ -203,7 +203,7 @@ void stats_task(struct node *n, struct runner_task *t)
 
 void stats_assigned(struct stats *s, const char *reason)
 {
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	snprintf(label, sizeof(label), "reason=\"%s\"", reason);
 	metric_add(
@@ -214,7 +214,7 @@ void stats_assigned(struct stats *s, const char *reason)
 
 static struct metric *owned(struct stats *s, const char *task)
 {
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	snprintf(label, sizeof(label), "task=\"%.80s\"", task);
 	return stats_series(s, METRIC_GAUGE, "synod_task_owned",
@@ -341,7 +341,7 @@ static void show_age(struct stats *s, const struct runner_figures *f,
 static void refresh_capture(struct node *n, struct runner_task *t)
 {
 	struct runner_figures f = {0};
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 	struct stats *s = &n->stats;
 
 	runner_figures(n, t->id, &f);
@@ -384,7 +384,7 @@ static const char pending[] = "synod_schema_changes_pending";
 
 static struct metric *pending_of(struct stats *s, const char *connection)
 {
-	char label[sizeof(((struct metric *)0)->label)];
+	char label[METRIC_LABEL_MAX];
 
 	snprintf(label, sizeof(label), "connection=\"%s\"", connection);
 	return stats_series(s, METRIC_GAUGE, pending,

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "base/metrics.h"
+
 static struct http_sync syncs[] = {
 	{.name = "pair", .state = "running", .lag_us = 7000},
 	{.name = "stock", .state = "degraded"},
@@ -26,9 +28,8 @@ static struct http_snapshot healthy(void)
 	};
 }
 
-static unsigned status(const struct http_snapshot *s,
-		       const struct http_query *q, int64_t now_us,
-		       const char *body)
+static unsigned status(struct http_snapshot *s, const struct http_query *q,
+		       int64_t now_us, const char *body)
 {
 	struct http_answer a = http_answer_to(s, q, now_us);
 	unsigned code = a.status;
@@ -44,7 +45,7 @@ static unsigned status(const struct http_snapshot *s,
 	return code;
 }
 
-static unsigned get(const struct http_snapshot *s, const char *path)
+static unsigned get(struct http_snapshot *s, const char *path)
 {
 	return status(s, &(struct http_query){.path = path}, 1000000, NULL);
 }
@@ -129,6 +130,30 @@ static void test_durations(void **state)
 	assert_false(http_parse_duration("99999999999999999999s", &us));
 }
 
+static void test_metrics_are_those_of_the_snapshot(void **state)
+{
+	const struct http_query q = {.path = "/metrics"};
+	struct http_snapshot s = healthy();
+	struct metrics m;
+
+	metrics_init(&m);
+	struct metric *rows = metrics_gauge(&m, "synod_rows", "Rows.", NULL);
+	struct metric *lag = metrics_histogram(&m, "synod_lag", "Lag.", NULL);
+	metric_set(rows, 7);
+	metric_observe_us(lag, 20);
+	s.reading = metrics_read(&m);
+
+	metric_set(rows, 0);
+	metric_hide(rows, true);
+	metric_observe_us(lag, 20);
+
+	assert_int_equal(status(&s, &q, s.made_us, "\nsynod_rows 7\n"), 200);
+	assert_int_equal(status(&s, &q, s.made_us, "_lag_count 1\n"), 200);
+	blob_unref(s.metrics);
+	free(s.reading);
+	metrics_clear(&m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +163,7 @@ int main(void)
 		cmocka_unit_test(test_leader_is_one_node),
 		cmocka_unit_test(test_sync_by_name_and_lag),
 		cmocka_unit_test(test_durations),
+		cmocka_unit_test(test_metrics_are_those_of_the_snapshot),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
