@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -77,40 +78,44 @@ static struct intake_runs *runs_new(uint64_t generation)
 /* -- at open ----------------------------------------------------------- */
 
 /* Bytes of the record at a page, 0 when it is none of this generation. */
-static size_t record_at(const struct intake_runs *runs, size_t at)
+static size_t record_at(const uint8_t *file, size_t at, uint64_t generation)
 {
-	const uint8_t *p = runs->bytes + at;
+	const uint8_t *p = file + at;
 	size_t len = get_u32(p + AT_LEN);
 
-	if (get_u64(p + AT_GENERATION) != runs->generation || len == 0 ||
+	if (get_u64(p + AT_GENERATION) != generation || len == 0 ||
 	    len > INTAKE_BYTES - at - INTAKE_HEADER_BYTES ||
 	    !file_seal_holds(p, INTAKE_HEADER_BYTES + len))
 		return 0;
 	return INTAKE_HEADER_BYTES + len;
 }
 
-static void count_run(struct intake_runs *runs, size_t at)
+/* The run of a record that is in the file, right behind the others: beyond the
+ * n that readers know of. */
+static void keep_run(struct intake *in, const uint8_t *record)
 {
-	const uint8_t *p = runs->bytes + at;
+	struct intake_runs *runs = in->runs;
+	const struct intake_run run = {get_u64(record + AT_FIRST),
+				       (uint32_t)in->kept,
+				       get_u32(record + AT_LEN)};
 
-	runs->run[runs->n++] = (struct intake_run){
-		get_u64(p + AT_FIRST), (uint32_t)(at + INTAKE_HEADER_BYTES),
-		get_u32(p + AT_LEN)};
+	memmove(runs->bytes + run.at, record + INTAKE_HEADER_BYTES, run.len);
+	runs->run[runs->n] = run;
+	in->kept += run.len;
+	in->end += whole_pages(INTAKE_HEADER_BYTES + run.len);
 }
 
-static int find_runs(struct intake *in, struct err *e)
+static int find_runs(struct intake *in, const uint8_t *file, struct err *e)
 {
-	size_t size;
+	const uint64_t generation = in->runs->generation;
 
-	for (; in->end < INTAKE_BYTES; in->end += whole_pages(size)) {
-		size = record_at(in->runs, in->end);
-		if (!size)
-			break;
-		count_run(in->runs, in->end);
+	while (in->end < INTAKE_BYTES && record_at(file, in->end, generation)) {
+		keep_run(in, file + in->end);
+		in->runs->n++;
 	}
 	/* One record is written at a time, so only the last one can be torn. */
 	for (size_t at = in->end; at < INTAKE_BYTES; at += INTAKE_PAGE_BYTES)
-		if (record_at(in->runs, at))
+		if (record_at(file, at, generation))
 			return err_set(e, ERR_CORRUPT,
 				       "the log's intake is damaged at byte "
 				       "%zu; move the data directory away and "
@@ -155,7 +160,12 @@ int intake_open(struct intake *in, const char *dir, uint64_t generation,
 		return rc;
 	in->runs = runs_new(generation);
 	forget_cache(path);
-	rc = file_read(path, in->runs->bytes, INTAKE_BYTES, &len, e);
+	/* Not of the allocator: one that is given back so large a block keeps
+	 * twice as much in each of its heaps from then on. */
+	uint8_t *file = mmap(NULL, INTAKE_BYTES, PROT_READ | PROT_WRITE,
+			     MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	CHECK(file != MAP_FAILED);
+	rc = file_read(path, file, INTAKE_BYTES, &len, e);
 	if (rc == ERR_NOTFOUND || (!rc && len != INTAKE_BYTES))
 		rc = err_set(
 			e, ERR_CORRUPT,
@@ -164,7 +174,8 @@ int intake_open(struct intake *in, const char *dir, uint64_t generation,
 			"again: the node is rebuilt from its peers",
 			path, len, (int)INTAKE_BYTES);
 	if (!rc)
-		rc = find_runs(in, e);
+		rc = find_runs(in, file, e);
+	munmap(file, INTAKE_BYTES);
 	if (!rc)
 		rc = open_to_write(&in->fd, path, e);
 	if (rc)
@@ -189,20 +200,22 @@ bool intake_has_room(const struct intake *in, size_t len)
 	       INTAKE_HEADER_BYTES + len <= INTAKE_BYTES - in->end;
 }
 
+/* On the first page behind the runs. They take less room here than in the file,
+ * so what fits there fits here. */
+static uint8_t *next_record(const struct intake *in)
+{
+	return in->runs->bytes + whole_pages(in->kept);
+}
+
 uint8_t *intake_begin(struct intake *in, uint64_t first, size_t len)
 {
-	struct intake_runs *runs = in->runs;
-	uint8_t *p = runs->bytes + in->end;
+	uint8_t *p = next_record(in);
 
 	CHECK(intake_has_room(in, len));
-	put_u64(p + AT_GENERATION, runs->generation);
+	put_u64(p + AT_GENERATION, in->runs->generation);
 	put_u64(p + AT_FIRST, first);
 	put_u32(p + AT_LEN, (uint32_t)len);
 	put_u32(p + AT_ZERO, 0);
-	/* Beyond the n that readers know of. */
-	runs->run[runs->n] = (struct intake_run){
-		first, (uint32_t)(in->end + INTAKE_HEADER_BYTES),
-		(uint32_t)len};
 	return p + INTAKE_HEADER_BYTES;
 }
 
@@ -224,15 +237,14 @@ static int write_at(int fd, const uint8_t *data, size_t len, size_t at)
 /* Whole pages: else the kernel would have to read what it writes over. */
 int intake_commit(struct intake *in)
 {
-	struct intake_runs *runs = in->runs;
-	uint8_t *p = runs->bytes + in->end;
-	size_t size = INTAKE_HEADER_BYTES + runs->run[runs->n].len;
+	uint8_t *p = next_record(in);
+	size_t size = INTAKE_HEADER_BYTES + get_u32(p + AT_LEN);
 	size_t full = whole_pages(size);
 
 	memset(p + size, 0, full - size);
 	file_seal(p, size);
 	int rc = write_at(in->fd, p, full, in->end);
-	in->end += full;
+	keep_run(in, p);
 	return rc;
 }
 
@@ -245,7 +257,7 @@ void intake_restart(struct intake *in, uint64_t generation)
 	}
 	in->runs->generation = generation;
 	in->runs->n = 0;
-	in->end = 0;
+	in->end = in->kept = 0;
 }
 
 void intake_unref(struct intake_runs *runs)

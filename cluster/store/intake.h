@@ -42,7 +42,8 @@ enum {
 	INTAKE_RUN_BYTES = 64 << 10
 };
 
-/* What the file holds, in memory, at the same places. */
+/* The runs of the file in memory, one right behind the other: most are far
+ * smaller than their page, and what is never touched costs nothing. */
 struct intake_runs {
 	unsigned refs; /* the intake's own, and readers'. Under the log's lock
 			*/
@@ -57,7 +58,8 @@ struct intake_runs {
 
 struct intake {
 	int fd;
-	size_t end; /* where the next record begins */
+	size_t end;  /* where the next record begins in the file */
+	size_t kept; /* bytes of all runs */
 	struct intake_runs *runs;
 };
 

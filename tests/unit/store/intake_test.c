@@ -70,6 +70,25 @@ static void test_runs_are_there_again(void **state)
 	intake_close(&in);
 }
 
+/* Each record is built behind the runs, and its run is moved up to them. */
+static void test_runs_stay_whole_while_others_come(void **state)
+{
+	static const size_t lens[] = {1, INTAKE_PAGE_BYTES, 33,
+				      INTAKE_PAGE_BYTES - INTAKE_HEADER_BYTES,
+				      INTAKE_RUN_BYTES};
+	enum { N_LENS = sizeof(lens) / sizeof(lens[0]) };
+	struct intake in = open_new(*state, 3);
+	size_t n = 0;
+
+	for (; intake_has_room(&in, lens[n % N_LENS]); n++)
+		add(&in, n + 1, lens[n % N_LENS]);
+
+	assert_true(n > 100);
+	for (size_t i = 0; i < n; i++)
+		check_run(&in, i, i + 1, lens[i % N_LENS]);
+	intake_close(&in);
+}
+
 /* LMDB has them: they must not come a second time. */
 static void test_another_generation_is_over(void **state)
 {
@@ -185,6 +204,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		T(test_runs_are_there_again),
+		T(test_runs_stay_whole_while_others_come),
 		T(test_another_generation_is_over),
 		T(test_a_reader_keeps_what_it_holds),
 		T(test_it_says_when_it_is_full),
