@@ -96,12 +96,11 @@ static int bind_key(struct writing *x, sqlite3_stmt *stmt, struct bytes key,
 {
 	struct err why = {0};
 	const struct applied *t = x->t;
-	int n = change_key_values(key, x->h->keys, CHANGE_VALUES_MAX);
-	int rc = n == (int)t->n_key ? 0
-				    : err_set(&why, ERR_DATA,
-					      "its key has %d "
-					      "values",
-					      n);
+	int n = change_key_values(key, x->h->keys, t->n_key);
+	int rc = n == (int)t->n_key
+			 ? 0
+			 : err_set(&why, ERR_DATA, "its key has not %u values",
+				   t->n_key);
 
 	for (uint32_t i = 0; rc == 0 && i < t->n_key; i++)
 		rc = sqlite_types_bind(stmt, (int)(first + i), &t->fields[i],

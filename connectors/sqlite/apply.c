@@ -199,10 +199,20 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 static int move_checkpoint(struct apply_handle *h, const struct apply_group *g,
 			   struct err *e)
 {
-	(void)bind_task(h, h->checkpoint);
-	(void)sqlite3_bind_int64(h->checkpoint, 4, (int64_t)g->from_index);
-	(void)sqlite3_bind_int64(h->checkpoint, 5, (int64_t)g->to_index);
-	int rc = sqlite_db_step(h->db, h->checkpoint, e);
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_statement_of(
+		h,
+		"UPDATE \"_synod_checkpoint\" SET applied_index = ?5"
+		" WHERE cluster = ?1 AND task = ?2 AND epoch = ?3"
+		" AND applied_index IN (0, ?4)",
+		&stmt, e);
+
+	if (rc)
+		return rc;
+	(void)bind_task(h, stmt);
+	(void)sqlite3_bind_int64(stmt, 4, (int64_t)g->from_index);
+	(void)sqlite3_bind_int64(stmt, 5, (int64_t)g->to_index);
+	rc = sqlite_db_step(h->db, stmt, e);
 	if (rc)
 		return rc;
 	return sqlite3_changes(h->db->conn) == 1 ? 0 : another(h, g, e);
@@ -210,8 +220,14 @@ static int move_checkpoint(struct apply_handle *h, const struct apply_group *g,
 
 static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 {
-	(void)sqlite3_bind_text(h->set_mark, 1, mark, -1, SQLITE_STATIC);
-	return sqlite_db_step(h->db, h->set_mark, e);
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_statement_of(
+		h, "UPDATE \"_synod_state\" SET applying = ?1", &stmt, e);
+
+	if (rc)
+		return rc;
+	(void)sqlite3_bind_text(stmt, 1, mark, -1, SQLITE_STATIC);
+	return sqlite_db_step(h->db, stmt, e);
 }
 
 /* -- opening ---------------------------------------------------------------
@@ -234,30 +250,15 @@ static int set_up(struct apply_handle *h, uint64_t *applied_index,
 	return rc;
 }
 
-static int prepare_all(struct apply_handle *h, struct err *e)
-{
-	int rc = sqlite_db_prepare(
-		h->db,
-		"UPDATE \"_synod_checkpoint\" SET applied_index ="
-		" ?5 WHERE cluster = ?1 AND task = ?2 AND"
-		" epoch = ?3 AND applied_index IN (0, ?4)",
-		&h->checkpoint, e);
-
-	if (rc == 0)
-		rc = sqlite_db_prepare(
-			h->db, "UPDATE \"_synod_state\" SET applying = ?1",
-			&h->set_mark, e);
-	return rc;
-}
-
 int sqlite_apply_open(const struct apply_setup *setup,
 		      struct apply_handle **out, uint64_t *applied_index,
 		      struct err *e)
 {
 	struct apply_handle *h = mem_zero(1, sizeof(*h));
 	uint64_t index = 0;
+	size_t n_fields_max = 1;
 
-	arena_init(&h->arena, 4096);
+	arena_init(&h->arena, 1024);
 	arena_init(&h->row, 4096);
 	h->target = setup->target;
 	h->task_id = setup->task_id;
@@ -266,16 +267,17 @@ int sqlite_apply_open(const struct apply_setup *setup,
 	h->n_tables = setup->n_tables;
 	h->setup_tables = setup->tables;
 	h->tables = mem_zero(setup->n_tables + 1, sizeof(*h->tables));
-	for (size_t i = 0; i < setup->n_tables; i++)
+	for (size_t i = 0; i < setup->n_tables; i++) {
 		h->tables[i].ct = &setup->tables[i];
-	h->keys = mem_zero(CHANGE_VALUES_MAX, sizeof(*h->keys));
+		if (setup->tables[i].table->n_fields > n_fields_max)
+			n_fields_max = setup->tables[i].table->n_fields;
+	}
+	h->keys = mem_zero(n_fields_max, sizeof(*h->keys));
 	h->statements = map_new();
 	sqlite_marks_name(&h->target, h->mark);
 	int rc = sqlite_writer_join(&setup->target, &h->seat, &h->db, e);
 	if (rc == 0)
 		rc = set_up(h, &index, e);
-	if (rc == 0)
-		rc = prepare_all(h, e);
 	if (h->seat)
 		(void)sqlite_writer_give(h->seat, rc);
 	if (rc) {
@@ -293,8 +295,6 @@ void sqlite_apply_close(struct apply_handle *h)
 		return;
 	if (h->seat) {
 		sqlite_statement_clear(h);
-		sqlite_writer_discard(h->seat, h->checkpoint);
-		sqlite_writer_discard(h->seat, h->set_mark);
 		sqlite_writer_discard(h->seat, h->newer);
 	}
 	sqlite_writer_leave(h->seat);

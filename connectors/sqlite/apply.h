@@ -68,11 +68,10 @@ struct apply_handle {
 	struct refs_key *refs;
 	size_t n_refs;
 	bool has_refs;
-	struct arena arena; /* tables */
-	struct arena row;   /* one row at a time */
-	sqlite3_stmt *checkpoint, *set_mark;
+	struct arena arena;     /* tables */
+	struct arena row;       /* one row at a time */
 	struct map *statements; /* what it does -> sqlite3_stmt * */
-	struct value *keys;     /* CHANGE_VALUES_MAX */
+	struct value *keys;     /* room for the widest row */
 	/* See newer.c: the capture of this connection, and up to which record,
 	 * of which set-up, the log has what it gave. */
 	struct marks_capture capture; /* id 0: none yet */
@@ -118,9 +117,12 @@ int sqlite_find_rival(void *ctx, const struct refs_key *key,
 int sqlite_applied_yield(struct apply_handle *h, const struct apply_row *row,
 			 struct err *e);
 
-/* A statement, prepared once; a key of at most STATEMENT_KEY_MAX bytes. */
+/* A statement, prepared once, and valid until the next one is. */
 int sqlite_statement_get(struct apply_handle *h, struct bytes key,
 			 const char *sql, sqlite3_stmt **out, struct err *e);
+/* Likewise one whose text is its key. */
+int sqlite_statement_of(struct apply_handle *h, const char *sql,
+			sqlite3_stmt **out, struct err *e);
 sqlite3_stmt *sqlite_statement_find(struct apply_handle *h, struct bytes key);
 void sqlite_statement_clear(struct apply_handle *h);
 

@@ -190,7 +190,7 @@ static int prepare_all(struct capture_handle *h, struct err *e)
 static void take_setup(struct capture_handle *h,
 		       const struct capture_setup *setup)
 {
-	arena_init(&h->arena, 4096);
+	arena_init(&h->arena, 1024);
 	arena_init(&h->row, 4096);
 	h->setup = *setup;
 	h->target = setup->target;
@@ -234,8 +234,7 @@ int sqlite_capture_open(const struct capture_setup *setup,
 	rc = prepare_all(h, e);
 	if (rc)
 		goto fail;
-	sqlite_wake_open(&h->wake, h->db.file,
-			 setup->target.connection->list[0]);
+	sqlite_wake_open(&h->wake, h->db.file, h->db.is_site);
 	*out = h;
 	return 0;
 fail:
@@ -506,6 +505,8 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		}
 		if (sqlite_db_take_interrupt(&h->db))
 			return err_set(e, ERR_CLOSED, "interrupted");
+		if (!sqlite_wake_is_hot(&h->wake))
+			sqlite_db_rest(&h->db);
 		int64_t left_us = end_us - sqlite_db_now_us();
 		if (left_us <= 0 ||
 		    !sqlite_wake_wait(&h->wake, h->db.wake_fd, left_us))

@@ -171,7 +171,7 @@ int sqlite_db_open(struct db *db, const struct connector_target *t,
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 	pthread_once(&once, take_pages_singly);
-	*db = (struct db){.wake_fd = -1};
+	*db = (struct db){.wake_fd = -1, .is_site = t->connection->list[0]};
 	int rc = sqlite_options_read(&db->options, t, e);
 	if (rc)
 		return rc;
@@ -190,7 +190,7 @@ int sqlite_db_open(struct db *db, const struct connector_target *t,
 		goto fail;
 	}
 	/* A hundred of them shall not each keep a store of small blocks. */
-	if (t->connection->list[0])
+	if (db->is_site)
 		(void)sqlite3_db_config(db->conn, SQLITE_DBCONFIG_LOOKASIDE,
 					NULL, 0, 0);
 	db->file = sqlite3_db_filename(db->conn, "main");
@@ -414,6 +414,12 @@ void sqlite_db_rollback(struct db *db)
 	if (db->conn && !sqlite3_get_autocommit(db->conn))
 		(void)sqlite3_exec(db->conn, "ROLLBACK", NULL, NULL, NULL);
 	sqlite_gate_give(&db->gate);
+}
+
+void sqlite_db_rest(struct db *db)
+{
+	if (db->conn && db->is_site)
+		(void)sqlite3_db_release_memory(db->conn);
 }
 
 static int sync_path(const char *path, struct err *e)

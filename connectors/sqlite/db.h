@@ -26,6 +26,7 @@ struct db {
 	int64_t busy_end_us; /* of the call under way */
 	int64_t long_us;     /* from then on the call may be interrupted */
 	struct gate gate;    /* none with DB_LOOK */
+	bool is_site;        /* there may be a hundred of them */
 	bool is_crowded;     /* nobody could be waited for, the last time */
 	int n_wal;           /* pages that wait in the WAL */
 	int wake_fd;         /* eventfd: interrupted */
@@ -76,6 +77,9 @@ void sqlite_db_stand_back(struct db *db);
 void sqlite_db_let_in(struct db *db);
 /* Nothing to do when no transaction is open. */
 void sqlite_db_rollback(struct db *db);
+/* Nothing is to be done for now: a site gives back the pages that it has read.
+ */
+void sqlite_db_rest(struct db *db);
 /* Everything that can be seen is on the disk, too. */
 int sqlite_db_sync(struct db *db, struct err *e);
 

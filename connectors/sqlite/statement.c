@@ -31,6 +31,15 @@ int sqlite_statement_get(struct apply_handle *h, struct bytes key,
 	return 0;
 }
 
+int sqlite_statement_of(struct apply_handle *h, const char *sql,
+			sqlite3_stmt **out, struct err *e)
+{
+	const struct bytes key = {(const uint8_t *)sql, strlen(sql)};
+
+	*out = sqlite_statement_find(h, key);
+	return *out ? 0 : sqlite_statement_get(h, key, sql, out, e);
+}
+
 void sqlite_statement_clear(struct apply_handle *h)
 {
 	struct bytes key, value;

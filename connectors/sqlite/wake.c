@@ -8,7 +8,7 @@
 enum {
 	STEP_MIN_US = 50,
 	FLOOR_US = 100000,
-	FLOOR_SITE_US = 1000000, /* there may be a hundred of them */
+	FLOOR_SITE_US = 3000000, /* there may be a hundred of them */
 	FLOOR_BLIND_US = 5000,   /* without inotify */
 };
 
@@ -30,6 +30,11 @@ void sqlite_wake_close(struct wake *w)
 void sqlite_wake_hot(struct wake *w)
 {
 	w->step_us = STEP_MIN_US;
+}
+
+bool sqlite_wake_is_hot(const struct wake *w)
+{
+	return w->step_us < FLOOR_BLIND_US;
 }
 
 static struct ear_news take_news(struct wake *w)

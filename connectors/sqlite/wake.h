@@ -23,6 +23,7 @@ void sqlite_wake_open(struct wake *w, const char *path, bool is_site);
 void sqlite_wake_close(struct wake *w);
 /* Something was found: look often for a while. */
 void sqlite_wake_hot(struct wake *w);
+bool sqlite_wake_is_hot(const struct wake *w);
 /* When the file or its journal was last seen to be written; 0: never. */
 int64_t sqlite_wake_written_us(struct wake *w);
 /* Wait until it is time to look, or for max_us, or until other_fd is readable.

@@ -133,6 +133,8 @@ int sqlite_writer_give(struct writer_seat *s, int rc)
 	bool is_over = s->has_turn &&
 		       (!w->db.conn || sqlite3_get_autocommit(w->db.conn));
 
+	if (is_over)
+		sqlite_db_rest(&w->db);
 	pthread_mutex_lock(&lock);
 	w->is_retired |= is_of_connection(rc);
 	if (is_over) {
