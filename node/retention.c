@@ -119,7 +119,7 @@ static bool is_disk_full(struct node *n)
 static uint64_t low_index(struct node *n)
 {
 	struct view *view = decided_view(&n->machine.decided);
-	uint64_t low = tasks_low_index(&view->tasks);
+	uint64_t low = view->low_index;
 
 	view_unref(view);
 	return low;

@@ -40,6 +40,7 @@ struct view *view_new(uint64_t index, struct view_catalog *c,
 	v->shared = view_catalog_ref(c);
 	v->catalog = c->catalog;
 	tasks_copy(&v->tasks, tasks);
+	v->low_index = tasks_low_index(tasks);
 	return v;
 }
 

@@ -26,6 +26,7 @@ struct view {
 	struct view_catalog *shared;
 	const struct catalog *catalog; /* that of shared */
 	struct tasks tasks;
+	uint64_t low_index; /* tasks_low_index of them */
 };
 
 /* Takes the catalog. */
