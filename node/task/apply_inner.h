@@ -268,7 +268,7 @@ struct apply {
 	struct letters letters;
 	struct apply_row *sent; /* rows of the group without those left out */
 	size_t *sent_row, sent_cap;
-	struct keep keeps[KEEP_ROWS];
+	struct keep *keeps; /* KEEP_ROWS of them, once a row was kept */
 	struct latch latch;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;

@@ -116,6 +116,9 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 	struct bytes key = row->change.key;
 	uint64_t digest =
 		digest64_seed(key.data, key.len, row->change.table_id);
+
+	if (!a->keeps)
+		a->keeps = mem_zero(KEEP_ROWS, sizeof(*a->keeps));
 	struct keep *k = &a->keeps[digest % KEEP_ROWS];
 	int64_t now_us = a->ports->now_us(a->ports->ctx);
 	uint64_t decided = a->ports->decided(a->ports->ctx);
