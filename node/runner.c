@@ -15,8 +15,9 @@ enum {
 	LOOK_US = 1000 * 1000,
 	/* While a task is on its way out: told again, looked after. */
 	HURRY_US = 100 * 1000,
-	/* Behind the last task that began or said something. */
-	CALM_US = 2000 * 1000
+	/* Behind the last task that began or said something; by then it rests.
+	 */
+	CALM_US = 2500 * 1000
 };
 
 int runner_open(struct node *n, struct err *e)

@@ -162,6 +162,7 @@ static int look(struct runner_task *t, uint64_t after, uint64_t limit,
 
 	w->from = w->to = after;
 	w->n = w->next = w->len = 0;
+	w->is_spent = false;
 	int rc = log_read_begin(t->node->log, &reader, e);
 	if (rc)
 		return rc;
@@ -224,6 +225,9 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	if (w->to > after)
 		after = w->to;
 	if (after >= limit) {
+		if (w->is_spent)
+			runner_window_free(w);
+		w->is_spent = true;
 		*upto = after;
 		return 0;
 	}

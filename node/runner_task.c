@@ -8,9 +8,6 @@
 #include "base/check.h"
 #include "base/log.h"
 
-/* However long a task says that it has nothing to do. */
-enum { WAIT_US_MAX = 1000 * 1000 };
-
 /* -- from other threads -----------------------------------------------------
  */
 void runner_task_wake(struct runner_task *t)
@@ -114,8 +111,6 @@ static void wait_for_work(struct runner_task *t, int64_t wait_us)
 {
 	if (wait_us <= 0)
 		return;
-	if (wait_us > WAIT_US_MAX)
-		wait_us = WAIT_US_MAX;
 	struct timespec until = in_us(wait_us);
 	pthread_mutex_lock(&t->lock);
 	int rc = 0;
@@ -141,13 +136,28 @@ void runner_task_keep_figures(struct runner_task *t)
 		atomic_store(&t->node->figures.has_news, true);
 }
 
+static bool is_site(const struct runner_task *t)
+{
+	return t->spec.target.connection->list[0];
+}
+
+/* How long a site's task may go without a look around: longer, when the cluster
+ * has decided nothing since its last one. */
+static int site_wait_ms(struct runner_task *t)
+{
+	uint64_t decided = atomic_load(&t->node->machine.decided.index);
+	bool is_quiet = decided == t->last_decided && !t->rest_us;
+
+	t->last_decided = decided;
+	return is_quiet ? LIMIT_SIGHT_MS : TASK_IDLE_MS;
+}
+
 static int64_t work(struct runner_task *t)
 {
 	if (t->capture) {
-		bool is_site = t->spec.target.connection->list[0];
 		int64_t wait_us =
-			capture_step(t->capture, is_site ? RUNNER_SITE_POLL_MS
-							 : RUNNER_POLL_MS);
+			capture_step(t->capture, is_site(t) ? site_wait_ms(t)
+							    : RUNNER_POLL_MS);
 		runner_task_keep_figures(t);
 		return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
 	}
@@ -231,16 +241,68 @@ static void close_task(struct runner_task *t)
 	pthread_mutex_unlock(&t->lock);
 }
 
+/* -- a fresh thread for a task that rests ------------------------------------
+ * A thread keeps the stack and the allocator's cache of its busiest moment, and
+ * only its end gives them back. They are a quarter of what an idle task costs.
+ */
+enum { REST_US = 1000 * 1000 };
+
+/* True once, when the task has rested for a while behind some work. */
+static bool has_come_to_rest(struct runner_task *t)
+{
+	int64_t now_us = node_now_us(t->node);
+
+	if (state_of(t) != TASK_RUNNING || t->total != t->rest_total) {
+		t->rest_total = t->total;
+		t->rest_us = now_us + REST_US;
+	}
+	if (!t->rest_us || now_us < t->rest_us)
+		return false;
+	t->rest_us = 0;
+	return true;
+}
+
+/* However long a task says that it has nothing to do. */
+static int64_t longest_wait_us(struct runner_task *t)
+{
+	bool may_sleep = is_site(t) && t->apply && state_of(t) == TASK_RUNNING;
+
+	return (int64_t)(may_sleep ? site_wait_ms(t) : TASK_IDLE_MS) * 1000;
+}
+
+static void *task_main(void *ctx);
+
+/* The thread that runs, if any, has to end at once when this succeeds. */
+static int start_thread(struct runner_task *t, struct err *e)
+{
+	char name[16];
+
+	snprintf(name, sizeof(name), "%s-%u",
+		 task_kind(t->id) == TASK_CAPTURE ? "cap" : "app", t->id);
+	pthread_mutex_lock(&t->lock);
+	t->thread_before = t->thread;
+	int rc = thread_start(&t->thread, name, task_main, t, e);
+	if (rc)
+		t->thread = t->thread_before;
+	pthread_mutex_unlock(&t->lock);
+	return rc;
+}
+
 static void *task_main(void *ctx)
 {
 	struct runner_task *t = ctx;
 
+	thread_join(&t->thread_before);
 	thread_be_patient();
 	while (!is_stopping(t)) {
 		give_fates(t);
 		int64_t wait_us = step(t);
 		if (wait_us < 0)
 			break;
+		if (has_come_to_rest(t) && start_thread(t, NULL) == 0)
+			return NULL;
+		if (wait_us >= (int64_t)TASK_IDLE_MS * 1000)
+			wait_us = longest_wait_us(t);
 		wait_for_work(t, wait_us);
 	}
 	close_task(t);
@@ -263,23 +325,20 @@ static void init_sync(struct runner_task *t)
 
 int runner_task_start(struct node *n, struct runner_task *t, struct err *e)
 {
-	char name[16];
-
 	init_sync(t);
 	t->fates_tail = &t->fates;
 	t->state = TASK_STARTING;
 	t->ports = runner_ports(t);
 	t->started_us = t->seen_us = node_now_us(n);
+	t->rest_us = t->started_us + REST_US;
 	stats_task(n, t);
 	if (task_kind(t->id) == TASK_CAPTURE)
 		t->capture = capture_new(&t->spec, &t->ports);
 	else
 		t->apply = apply_new(&t->spec, &t->ports);
-	snprintf(name, sizeof(name), "%s-%u",
-		 task_kind(t->id) == TASK_CAPTURE ? "cap" : "app", t->id);
 	/* What was told of it is not true any more. */
 	atomic_store(&n->figures.has_news, true);
-	int rc = thread_start(&t->thread, name, task_main, t, e);
+	int rc = start_thread(t, e);
 	if (rc)
 		close_task(t);
 	return rc;

@@ -14,8 +14,6 @@ enum {
 	/* How long a capture may wait in its connector: what the node has for
 	 * it (fates) waits as long at the most. */
 	RUNNER_POLL_MS = 200,
-	/* Of a site: there may be a hundred of them. */
-	RUNNER_SITE_POLL_MS = 1000,
 	RUNNER_LAGS = 256
 };
 
@@ -32,6 +30,9 @@ struct runner_window {
 	size_t n, cap, next;
 	uint8_t *block;
 	size_t len, block_cap;
+	/* The last call found nothing new. If the next one does not either, the
+	 * task is idle, and the room is given back. */
+	bool is_spent;
 };
 
 /* A rule of the sync's quality: rows that did not pass it. */
@@ -64,7 +65,8 @@ struct runner_task {
 	struct goal_running is; /* loop */
 	bool is_takeover;       /* loop: another node had it before */
 	bool is_abandoned;      /* loop */
-	struct thread thread;
+	/* Set under lock. Each thread of a task joins the one before it. */
+	struct thread thread, thread_before;
 	struct task_spec spec;
 	struct task_ports ports;
 	struct view *view; /* spec.catalog lives in it */
@@ -79,6 +81,9 @@ struct runner_task {
 	uint64_t lags[RUNNER_LAGS];
 	size_t n_lags;
 	uint64_t ticket;
+	uint64_t last_decided; /* when it last began to wait */
+	uint64_t rest_total;   /* total, when it last worked */
+	int64_t rest_us;       /* it rests from then on; 0: it does */
 
 	/* -- under lock -- */
 	pthread_mutex_t lock;

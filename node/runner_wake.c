@@ -1,6 +1,6 @@
 /* Who is woken when something was decided. A site's apply task is not for what
  * brings it nothing: one change would cost a hundred threads a turn. It looks
- * through all that by itself, once a second.
+ * through all that by itself, within seconds.
  *
  * State thread. */
 #include "cluster/core/outcome.h"
