@@ -136,7 +136,8 @@ static void put_sites(const struct scale *s, FILE *out)
 	fprintf(out,
 		"%s  tills: { type: sqlite, path: %s/$site.db, sites: 1..%u }\n"
 		"syncs:\n"
-		"  sales: { between: [hub, tills], tables: [sale] }\n"
+		"  sales:\n    between: [hub, tills]\n"
+		"    tables: [{ table: sale, holds: { tills: n = $site } }]\n"
 		"  prices: { from: hub, to: tills, tables: [price] }\n",
 		s->sides[0].yaml, s->dir.path, s->n_sites);
 }
