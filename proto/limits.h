@@ -227,6 +227,8 @@ enum {
 	/* How long one may hold what it has locked in the target. Beyond: the
 	 * next one is smaller. */
 	LIMIT_APPLY_GROUP_MS = 200,
+	/* An apply task that has not got on for so long says its phase. */
+	LIMIT_STUCK_MS = 5000,
 	/* A capture that has compared tables for what foreign keys took along
 	 * rests so many times as long as it has read. */
 	LIMIT_REVIEW_SHARE = 50,

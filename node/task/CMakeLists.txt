@@ -3,8 +3,8 @@ synod_room(synod_task
   SOURCES
     alike.c
     apply.c
+    apply_announce.c
     apply_arrange.c
-    apply_claim.c
     apply_convert.c
     apply_copy.c
     apply_emptied.c
@@ -15,10 +15,11 @@ synod_room(synod_task
     apply_letter.c
     apply_numbers.c
     apply_older.c
+    apply_open.c
     apply_past.c
     apply_rebuild.c apply_refill.c apply_kin.c apply_scout.c apply_sweep.c
     apply_replay.c
-    apply_span.c apply_wait.c apply_whole.c
+    apply_span.c apply_wait.c apply_whole.c apply_write.c
     capture.c
     capture_batch.c
     capture_clock.c

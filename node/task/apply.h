@@ -34,6 +34,13 @@ bool apply_settle(struct apply *a);
 void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto);
 /* Somebody waits to hear that it got so far; 0: nobody does. */
 uint64_t apply_awaited(const struct apply *a);
+/* Any thread. True: it has had work for LIMIT_STUCK_MS, and has not got on. The
+ * texts are static. */
+struct apply_stuck {
+	const char *phase, *doing;
+	uint64_t for_us;
+};
+bool apply_is_stuck(struct apply *a, struct apply_stuck *out);
 /* Any thread: make a step that blocks in the connector return: a stop. */
 void apply_wake(struct apply *a);
 

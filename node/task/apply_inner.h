@@ -3,12 +3,32 @@
 #define NODE_TASK_APPLY_INNER_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/arena.h"
 #include "cluster/core/outcome.h"
 #include "node/task/apply.h"
 #include "node/task/apply_rebuild.h"
 #include "node/task/quality.h"
+
+/* -- apply.c has their picture --------------------------------------------- */
+enum apply_phase {
+	APPLY_OPEN,
+	APPLY_ANNOUNCE,
+	APPLY_CHECK,
+	APPLY_PARK,
+	APPLY_GATHER,
+	APPLY_REPLAY,
+	APPLY_SPAN,
+	APPLY_WRITE,
+	APPLY_LATCH,
+	APPLY__PHASES
+};
+/* How a phase ends. */
+struct apply_turn {
+	enum apply_phase next; /* APPLY__PHASES: none, the step is over */
+	int64_t wait_us;       /* then: until the next step at the latest */
+};
 
 /* -- apply_group.c: what is going to be one target transaction --------------
  */
@@ -89,7 +109,7 @@ enum letter_state { LETTER_WANTED, LETTER_SENT, LETTER_COMMITTED, LETTER_DONE };
  * another process, by itself, perhaps in this very epoch), and no others of
  * them will count: none comes late, to park a row that was written meanwhile.
  */
-struct claim {
+struct announcement {
 	enum letter_state state;
 	uint64_t ticket, index; /* of the entry */
 	unsigned n_sent;
@@ -104,7 +124,7 @@ struct letter {
 	struct value_buf existing;
 	struct cargo_list cargo; /* large values of existing */
 	uint64_t ticket, index;
-	uint64_t begun_index; /* of the claim that it named */
+	uint64_t begun_index; /* of the announcement that it named */
 	unsigned n_sent;      /* how often */
 	int64_t due_us;       /* SENT: then its fate counts as lost */
 	/* It deletes a row of which the target refused a later version: the one
@@ -249,6 +269,10 @@ struct apply {
 	pthread_mutex_t lock; /* of handle: apply_wake is any thread's */
 	struct apply_handle *handle;
 	enum task_state state;
+	/* Any thread reads these two: the phase that it is in, or was in last,
+	 * and since when it has not got on; 0: it has nothing to do. */
+	_Atomic enum apply_phase phase;
+	_Atomic int64_t busy_us;
 	struct task_retry retry;
 	struct task_tables tables; /* lent to the handle while it is open */
 	struct convert *convert;   /* likewise of these tables */
@@ -262,7 +286,7 @@ struct apply {
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */
 	int64_t converted_us; /* what rules and transforms took so far */
-	struct claim claim;
+	struct announcement announcement;
 	struct group group;
 	struct large large;
 	struct letters letters;
@@ -290,6 +314,43 @@ static inline uint32_t apply_connection(const struct apply *a)
 	return task_connection(a->spec->id);
 }
 
+static inline int64_t apply_now(const struct apply *a)
+{
+	return a->ports->now_us(a->ports->ctx);
+}
+
+static inline struct apply_turn apply_goes_to(enum apply_phase next)
+{
+	return (struct apply_turn){.next = next};
+}
+
+static inline struct apply_turn apply_waits(int64_t wait_us)
+{
+	return (struct apply_turn){.next = APPLY__PHASES, .wait_us = wait_us};
+}
+
+/* It has written something, or has nothing to write. */
+static inline void apply_got_on(struct apply *a)
+{
+	atomic_store(&a->busy_us, 0);
+}
+
+/* -- apply_open.c ---------------------------------------------------------- */
+struct apply_turn phase_open(struct apply *a);
+void apply_close_target(struct apply *a);
+/* Close the target, and report why. They give the wait until the next step. */
+int64_t apply_fail(struct apply *a, const struct err *e);
+int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint);
+int64_t apply_fail_letters(struct apply *a, const char *why);
+/* Until a target that is closed is opened again; 0: now. */
+int64_t apply_retry_wait_us(const struct apply *a);
+
+/* -- apply_write.c --------------------------------------------------------- */
+struct apply_turn phase_write(struct apply *a);
+struct apply_turn phase_latch(struct apply *a);
+struct apply_turn phase_span(struct apply *a);
+
+/* -- apply_group.c, apply_large.c, apply_letter.c -------------------------- */
 void group_init(struct group *g);
 void group_free(struct group *g);
 /* Empty, and what is behind `after` comes next. */
@@ -409,11 +470,11 @@ int64_t waits_due_us(const struct apply *a, int64_t wait_us);
  * Between two groups. An error is the connector's. */
 int numbers_step(struct apply *a, struct err *e);
 
-/* -- apply_claim.c ----------------------------------------------------------
+/* -- apply_announce.c -------------------------------------------------------
  */
 /* True when it is done. */
-bool claim_step(struct apply *a);
-void claim_fate(struct claim *x, const struct task_fate *fate);
+bool announce_step(struct apply *a);
+void announce_fate(struct announcement *x, const struct task_fate *fate);
 
 /* -- apply_keep.c -----------------------------------------------------------
  */

@@ -406,7 +406,7 @@ static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 	d.code = a->spec->level < LEVEL_WAITS && waits(l) ? ERR_DATA : l->code;
 	d.text = command_text(l->text);
 	d.time_us = a->ports->wall_us(a->ports->ctx);
-	d.begun_index = a->claim.index;
+	d.begun_index = a->announcement.index;
 	if (a->spec->level >= LEVEL_RIVALS)
 		d.existing =
 			lend((struct bytes){l->existing.data, l->existing.len});
@@ -479,7 +479,7 @@ static bool send(struct apply *a, struct letter *l)
 	if (rc)
 		return false;
 	l->state = LETTER_SENT;
-	l->begun_index = a->claim.index;
+	l->begun_index = a->announcement.index;
 	l->ticket = a->last_ticket;
 	l->due_us = a->ports->now_us(a->ports->ctx) +
 		    letters_patience_us(l->n_sent++) +
@@ -516,10 +516,10 @@ void letters_fate(struct letters *l, const struct task_fate *fate)
 /* Perhaps an earlier claim came in late, and ours is void. */
 static void ignored(struct apply *a, const struct letter *l)
 {
-	if (l->begun_index != a->claim.index)
+	if (l->begun_index != a->announcement.index)
 		return;
 	a->letters.n_ignored++;
-	a->claim.state = LETTER_WANTED;
+	a->announcement.state = LETTER_WANTED;
 }
 
 /* The ledger has decided. A letter that it did not take goes again as long as

@@ -280,7 +280,7 @@ static Synod__Command__Command *unpack(const struct blob *command)
 }
 
 /* What the task says when it begins is committed at once. */
-static bool is_claim(const struct blob *command)
+static bool is_announcement(const struct blob *command)
 {
 	Synod__Command__Command *c = unpack(command);
 	bool is_it = c->body_case == SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT;
@@ -294,8 +294,8 @@ static int rig_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
 	struct rig *r = ctx;
 
-	if (is_claim(command)) {
-		r->claim_ticket = ticket;
+	if (is_announcement(command)) {
+		r->announcement_ticket = ticket;
 		return 0;
 	}
 	CHECK(r->n_proposed < RIG_PROPOSED);
@@ -625,12 +625,13 @@ void rig_step(struct rig *r)
 {
 	r->now_us += 1000;
 	apply_step(r->apply, 0);
-	if (r->claim_ticket == 0 || r->is_claim_lost)
+	if (r->announcement_ticket == 0 || r->is_announcement_lost)
 		return;
-	r->n_claims++;
-	apply_fate(r->apply, &(struct task_fate){.ticket = r->claim_ticket,
-						 .index = r->decided});
-	r->claim_ticket = 0;
+	r->n_announcements++;
+	apply_fate(r->apply,
+		   &(struct task_fate){.ticket = r->announcement_ticket,
+				       .index = r->decided});
+	r->announcement_ticket = 0;
 	apply_step(r->apply, 0);
 }
 

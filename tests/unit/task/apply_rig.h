@@ -80,9 +80,9 @@ struct rig {
 	uint64_t tickets[RIG_PROPOSED];
 	size_t n_proposed;
 	bool is_committed[RIG_PROPOSED];
-	uint64_t claim_ticket;
-	bool is_claim_lost;
-	size_t n_claims;
+	uint64_t announcement_ticket;
+	bool is_announcement_lost;
+	size_t n_announcements;
 	int64_t parked[RIG_PARKED];
 	size_t n_parked;
 	size_t text_bytes;       /* of each row; 0: 1 */

@@ -439,6 +439,57 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 	assert_int_equal(r->keys[3], 300);
 }
 
+/* Where it is stuck when so much time has passed; "": it is not. */
+static const char *stuck_phase(struct rig *r)
+{
+	struct apply_stuck stuck = {.phase = ""};
+
+	r->now_us += (int64_t)LIMIT_STUCK_MS * 1000;
+	apply_is_stuck(r->apply, &stuck);
+	return stuck.phase;
+}
+
+static void test_apply_at_rest_is_not_stuck(void **state)
+{
+	struct rig *r = *state;
+
+	rig_steps(r, 3);
+	assert_string_equal(stuck_phase(r), "");
+	RIG_TXN(r, 3, 1);
+	rig_step(r);
+	assert_int_equal(r->n_writes, 1);
+	assert_string_equal(stuck_phase(r), "");
+}
+
+static void test_apply_says_the_phase_in_which_it_is_stuck(void **state)
+{
+	struct rig *r = *state;
+
+	r->open_code = ERR_NETWORK;
+	rig_restart(r);
+	rig_step(r);
+	assert_string_equal(stuck_phase(r), "open");
+
+	r->is_announcement_lost = true;
+	rig_steps(r, 3);
+	assert_string_equal(stuck_phase(r), "announce");
+
+	r->is_announcement_lost = false;
+	r->write_code = ERR_NETWORK;
+	RIG_TXN(r, 3, 1);
+	rig_steps(r, 3);
+	assert_string_equal(stuck_phase(r), "write");
+
+	r->refused_key = 1;
+	rig_steps(r, 5);
+	assert_string_equal(stuck_phase(r), "park");
+
+	r->parked[r->n_parked++] = 1;
+	rig_fate(r, 0, 4);
+	rig_steps(r, 3);
+	assert_string_equal(stuck_phase(r), "");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -464,6 +515,8 @@ int main(void)
 		TEST(test_apply_a_paused_two_way_table_loses_nothing),
 		TEST(test_apply_tells_of_a_truncate_that_it_passes_over),
 		TEST(test_apply_tells_what_took_how_long),
+		TEST(test_apply_at_rest_is_not_stuck),
+		TEST(test_apply_says_the_phase_in_which_it_is_stuck),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -387,21 +387,21 @@ static void test_letter_names_where_its_task_began(void **state)
 {
 	struct rig *r = *state;
 
-	r->is_claim_lost = true;
+	r->is_announcement_lost = true;
 	RIG_TXN(r, 3, 13);
 	r->refused_key = 13;
 	rig_steps(r, 500);
 	assert_int_equal(r->n_asked + r->n_proposed, 0);
-	r->is_claim_lost = false;
+	r->is_announcement_lost = false;
 	r->decided = 9;
 	rig_steps(r, 5);
-	assert_int_equal(r->n_claims, 1);
+	assert_int_equal(r->n_announcements, 1);
 	Synod__Command__Command *c = rig_command(r, 0);
 	assert_int_equal(c->dead_letter->begun_index, 9);
 	synod__command__command__free_unpacked(c, NULL);
 	rig_restart(r); /* in the same epoch */
 	rig_steps(r, 5);
-	assert_int_equal(r->n_claims, 2);
+	assert_int_equal(r->n_announcements, 2);
 }
 
 /* Another owner finds an older state of it; a parent that only it had is not

@@ -189,11 +189,11 @@ static void test_nobody_is_asked_where_nothing_waits(void **state)
 	assert_int_equal(waiting.n_asked, 0);
 }
 
-static void test_a_task_rests_until_its_claim_is_committed(void **state)
+static void test_a_task_rests_until_its_announcement_is_committed(void **state)
 {
 	struct rig *r = *state;
 
-	r->is_claim_lost = true;
+	r->is_announcement_lost = true;
 	rig_restart(r);
 	rig_steps(r, 3);
 
@@ -204,7 +204,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-		TEST(test_a_task_rests_until_its_claim_is_committed),
+		TEST(test_a_task_rests_until_its_announcement_is_committed),
 		TEST(test_waiting_row_is_replayed_when_its_parent_is_there),
 		TEST(test_rows_that_refer_to_each_other_are_replayed_at_once),
 		TEST(test_target_is_asked_ever_more_seldom),

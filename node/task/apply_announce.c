@@ -3,7 +3,7 @@
 
 static void send(struct apply *a)
 {
-	struct claim *x = &a->claim;
+	struct announcement *x = &a->announcement;
 	Synod__Command__Checkpoint body;
 	Synod__Command__Command command;
 
@@ -28,9 +28,9 @@ static void send(struct apply *a)
 		    letters_patience_us(x->n_sent++);
 }
 
-bool claim_step(struct apply *a)
+bool announce_step(struct apply *a)
 {
-	struct claim *x = &a->claim;
+	struct announcement *x = &a->announcement;
 
 	if (x->state == LETTER_DONE)
 		return true;
@@ -47,7 +47,7 @@ bool claim_step(struct apply *a)
 	return true;
 }
 
-void claim_fate(struct claim *x, const struct task_fate *fate)
+void announce_fate(struct announcement *x, const struct task_fate *fate)
 {
 	if (x->state != LETTER_SENT || x->ticket != fate->ticket)
 		return;

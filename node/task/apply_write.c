@@ -1,0 +1,233 @@
+/* Apply: the phases in which the target is written, and what follows from its
+ * answer. */
+#include "base/check.h"
+#include "node/task/apply_inner.h"
+
+static void fill_sent(struct apply *a, struct apply_group *out)
+{
+	struct group *g = &a->group;
+
+	if (a->sent_cap < g->n_whole) {
+		a->sent_cap = g->n_whole * 2;
+		a->sent = mem_grow(a->sent, a->sent_cap * sizeof *a->sent);
+		a->sent_row = mem_grow(a->sent_row,
+				       a->sent_cap * sizeof *a->sent_row);
+	}
+	*out = (struct apply_group){
+		.rows = a->sent,
+		.from_index = a->applied,
+		.to_index = g->whole_index,
+		.has_begun = a->large.has_begun,
+		.goes_on = large_goes_on(a) && !sweeps_are_apart(&a->rebuild),
+		.is_checked = a->large.is_checked,
+		.mark = {g->mark.data, g->mark.len},
+		.writes_over = g->writes_over || a->large.is_on,
+		.waits = latch_wants(a),
+	};
+	g->n_replayed = 0;
+	for (size_t i = 0; i < g->n_whole; i++) {
+		if (g->is_out[i] || rebuild_defers(a, &g->rows[i]))
+			continue;
+		g->n_replayed += g->rows[i].is_replay;
+		a->sent_row[out->n] = i;
+		a->sent[out->n++] = g->rows[i];
+	}
+	keep_expect(a, a->sent, out->n);
+}
+
+static void count_applied(struct apply *a, struct task_count *count,
+			  int64_t took_us)
+{
+	int64_t wall_us = a->ports->wall_us(a->ports->ctx);
+
+	count->kind = TASK_COUNT_APPLIED;
+	count->took_us = took_us;
+	count->converted_us = a->converted_us;
+	a->converted_us = 0;
+	count->index = a->group.whole_index;
+	if (count->stamp_us && wall_us > count->stamp_us)
+		count->lag_us = wall_us - count->stamp_us;
+	a->ports->count(a->ports->ctx, count);
+}
+
+static void count_replayed(const struct apply *a)
+{
+	uint64_t n = a->large.n_replayed + a->group.n_replayed;
+
+	if (n)
+		a->ports->count(a->ports->ctx,
+				&(struct task_count){
+					.kind = TASK_COUNT_REPLAYED, .n = n});
+}
+
+/* Rows that stand in the way go to the ledger first; then the group is written
+ * without them. */
+static int64_t refused(struct apply *a, const struct apply_rejects *rejects,
+		       int64_t took_us, struct err *e)
+{
+	for (size_t i = 0; i < rejects->n; i++)
+		CHECK(rejects->list[i].row < a->group.n_whole);
+	if (rebuild_refused(a, rejects) || rebuild_parts(a, rejects))
+		return 0;
+	if (rejects->n == 0 && (whole_is_in_vain(a) || large_may_check(a) ||
+				large_is_refused(a, e)))
+		return 0;
+	if (rejects->n == 0)
+		return apply_fail(a, e);
+	if (letters_are_stuck(&a->letters))
+		return apply_fail_letters(a, "the target refuses a row");
+	if (a->large.is_on && !a->large.is_refused)
+		large_undone(a);
+	else if (!a->large.is_on && rejects->list[0].code != ERR_RULE)
+		group_pace(&a->group, a->group.n_whole, took_us);
+	int rc = emptied_expand(a, rejects, e);
+	if (rc < 0)
+		return apply_fail(a, e);
+	if (rc == 0)
+		letters_take(a, rejects);
+	letters_step(a);
+	return APPLY_WAIT_US;
+}
+
+/* All of it is there: behind it comes what is next. */
+static void written(struct apply *a, size_t n, int64_t from_us)
+{
+	struct large *l = &a->large;
+	struct task_count count = {
+		.n = n + l->n_rows,
+		.bytes = a->group.arena.used_bytes + l->n_bytes,
+		.stamp_us = a->group.stamp_us,
+	};
+
+	if (l->stamp_us > count.stamp_us)
+		count.stamp_us = l->stamp_us;
+	if (l->is_on)
+		from_us = l->from_us;
+	else
+		group_pace(&a->group, n, apply_now(a) - from_us);
+	a->is_fresh = false;
+	task_retry_succeeded(&a->retry);
+	count_applied(a, &count, apply_now(a) - from_us);
+	count_replayed(a);
+	if (l->told_us || a->is_slow)
+		a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
+	if (l->told_us || a->is_slow)
+		a->numbers = (struct numbers_look){0};
+	rebuild_written(a, l->told_us || a->is_slow);
+	a->is_slow = false;
+	whole_written(a);
+	copy_written(a, n);
+	if (a->large_us || a->group.arena.used_bytes > TASK_LARGE_BYTES)
+		a->large_us = apply_now(a);
+	a->applied = a->upto = a->group.whole_index;
+	apply_got_on(a);
+	large_clear(l);
+	group_begin(&a->group, a->upto);
+}
+
+static const char stop_hint[] =
+	"change the rule, or let it say on_fail: dlq, in the sync's quality: "
+	"synodctl config apply; then it goes on by itself";
+
+static int piece_written(struct apply *a, size_t n, struct err *e)
+{
+	apply_got_on(a);
+	return large_written(a, n, e);
+}
+
+/* A column may have got wider since the target was opened, or an enum another
+ * label: what is only remembered of it refuses nothing. */
+static bool opens_again(struct apply *a, const struct apply_rejects *rejects)
+{
+	for (size_t i = 0; i < rejects->n && !a->is_fresh; i++) {
+		if (!rejects->list[i].is_remembered)
+			continue;
+		apply_close_target(a);
+		a->state = TASK_STARTING;
+		a->is_fresh = true;
+		return true;
+	}
+	return false;
+}
+
+struct apply_turn phase_write(struct apply *a)
+{
+	struct err e = {0};
+	struct apply_rejects rejects = {0};
+	struct apply_group group;
+	int64_t from_us = apply_now(a);
+	int64_t wait_us = 0;
+
+	if (!a->large.is_on)
+		a->converted_us = 0; /* of an attempt that failed */
+	letters_clear(&a->letters);
+	past_look(a);
+	keep_look(a);
+	fill_sent(a, &group);
+	group.is_arranged = arrange(a, group.n);
+	int rc = large_refuse(a, group.n, &rejects);
+	if (rc == 0)
+		rc = sent_ask(a, group.n, &rejects, &e);
+	if (rc && rejects.n == 0)
+		return apply_waits(apply_fail_with(a, &e, stop_hint));
+	if (rc == 0)
+		rc = sent_convert(a, group.n, &rejects, &e);
+	a->converted_us += apply_now(a) - from_us;
+	group.n = rc ? group.n : pairs_join(a, group.n);
+	rebuild_spare(a, group.n);
+	if (rc == 0)
+		copy_send(a, &group);
+	if (rc == 0)
+		rc = parts_write(a, &group, &rejects, &e);
+	if (rc == 0 && group.waits) {
+		latch_begin(a, group.n, from_us);
+		return apply_goes_to(APPLY_LATCH);
+	}
+	if (rc == 0 && large_goes_on(a))
+		rc = piece_written(a, group.n, &e);
+	else if (rc == 0)
+		written(a, group.n, from_us);
+	rejects_convert(a, &rejects);
+	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
+		a->group.keeps_order = true;
+	else if (rc == ERR_DATA &&
+		 (past_take(a, &rejects) || keep_again(a, &rejects) ||
+		  opens_again(a, &rejects)))
+		wait_us = 0;
+	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
+		 !group_may_grow(a, &rejects, apply_now(a) - from_us))
+		wait_us = refused(a, &rejects, apply_now(a) - from_us, &e);
+	else if (rc && rc != ERR_DATA)
+		wait_us = apply_fail(a, &e);
+	apply_rejects_clear(&rejects);
+	return apply_waits(wait_us);
+}
+
+struct apply_turn phase_latch(struct apply *a)
+{
+	struct err e = {0};
+	int64_t wait_us = 0;
+	int rc = latch_step(a, &wait_us, &e);
+
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &e));
+	if (rc > 0)
+		written(a, a->latch.n, a->latch.from_us);
+	return apply_waits(wait_us);
+}
+
+struct apply_turn phase_span(struct apply *a)
+{
+	struct err e = {0};
+	int64_t from_us = apply_now(a), wait_us = 0;
+	uint64_t n = 0;
+	int rc = span_write(a, &n, &wait_us, &e);
+
+	if (rc == ERR_GAP && copy_gives_up(a))
+		return apply_waits(0);
+	if (rc < 0)
+		return apply_waits(apply_fail(a, &e));
+	if (rc > 0)
+		written(a, n, from_us);
+	return apply_waits(wait_us);
+}
