@@ -89,6 +89,11 @@ static void fill_progress(struct overview *o, const struct task *t,
 		return;
 	out->per_second = f.per_second;
 	fill_load(o, &f, out);
+	if (f.stuck.for_us) {
+		out->phase = overview_text(o, "%s", f.stuck.phase);
+		out->phase_doing = overview_text(o, "%s", f.stuck.doing);
+		out->stuck_us = f.stuck.for_us;
+	}
 	if (f.lag_p99_us) {
 		out->lag_p50_us = f.lag_p50_us;
 		out->lag_p99_us = f.lag_p99_us;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/command.h"
 #include "node/node.h"
 #include "proto/codec.h"
 
@@ -68,6 +69,11 @@ static void pack(struct parcel *p, uint32_t task_id,
 	t->n_differing = f->capture.n_differing;
 	t->heal_per_second = f->heal_per_second;
 	t->is_starting = f->is_starting;
+	if (f->stuck.for_us) {
+		t->phase = command_text(f->stuck.phase);
+		t->phase_doing = command_text(f->stuck.doing);
+		t->stuck_us = f->stuck.for_us;
+	}
 	pack_tables(p, &f->capture);
 }
 
@@ -220,6 +226,7 @@ static void unpack(const Synod__Peer__TaskFigures *t,
 		.load_per_second = t->load_per_second,
 		.heal_per_second = t->heal_per_second,
 		.is_starting = t->is_starting,
+		.stuck = {t->phase, t->phase_doing, t->stuck_us},
 		.capture = {.retained_bytes = t->retained_bytes,
 			    .n_loaded = t->n_loaded,
 			    .n_to_load = t->n_to_load,

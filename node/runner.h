@@ -21,6 +21,7 @@
 #include "connectors/connector.h"
 #include "node/define.h"
 #include "node/goal.h"
+#include "node/task/apply.h"
 #include "proto/command.pb-c.h"
 
 enum { NOTE_TASK_PROPOSAL = 500, NOTE_TASK_ENDED };
@@ -118,6 +119,8 @@ struct runner_figures {
 	uint64_t applied, upto; /* apply: now, not as of its checkpoint */
 	bool is_starting; /* a capture: what it has to load is not known yet */
 	struct capture_figures capture;
+	/* Its for_us is 0 unless it is. The texts last for the loop's turn. */
+	struct apply_stuck stuck;
 };
 bool runner_figures(struct node *n, uint32_t task_id,
 		    struct runner_figures *out);

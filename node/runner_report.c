@@ -421,6 +421,8 @@ bool runner_figures(struct node *n, uint32_t task_id,
 				       !t->has_begun,
 			.capture = t->figures,
 		};
+		if (t->apply)
+			apply_is_stuck(t->apply, &out->stuck);
 		pthread_mutex_unlock(&t->lock);
 		return true;
 	}

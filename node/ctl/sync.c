@@ -87,6 +87,19 @@ static void put_progress(FILE *out, const Synod__Admin__SyncInfo *s)
 	}
 }
 
+static void put_stuck(FILE *out, const Synod__Admin__SyncInfo *s)
+{
+	for (size_t i = 0; i < s->n_tasks; i++) {
+		const Synod__Admin__TaskInfo *t = s->tasks[i];
+
+		if (t->stuck_us)
+			fprintf(out, "stuck    %s for %llu s in phase %s: %s\n",
+				t->name,
+				(unsigned long long)(t->stuck_us / 1000000),
+				t->phase, t->phase_doing);
+	}
+}
+
 static void put_head(FILE *out, const Synod__Admin__SyncInfo *s)
 {
 	fprintf(out, "sync     %s   %s   %s\n", s->name, s->sides, s->state);
@@ -102,6 +115,7 @@ static void put_head(FILE *out, const Synod__Admin__SyncInfo *s)
 	else
 		fprintf(out, "letters  %llu\n", (unsigned long long)s->letters);
 	put_progress(out, s);
+	put_stuck(out, s);
 	if (s->problem[0])
 		fprintf(out, "problem  %s\n", s->problem);
 	if (s->hint[0])
@@ -175,6 +189,7 @@ const struct ctl_command command_sync_show = {
 		  "how many entries of the log it has not looked at yet. A "
 		  "table is followed, or it is loaded or healed (compared "
 		  "with the other sides behind a gap): PROGRESS says how far. "
+		  "An apply task that has not got on for 5 s says its phase. "
 		  "In tsv: a line a task.",
 	.flags = watch_flags,
 	.examples = show_examples,

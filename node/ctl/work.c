@@ -163,6 +163,8 @@ const struct column work_task_columns[] = {
 	{"kind", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 	{"sync", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 	{"connection", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
+	{"phase", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
+	{"stuck_s", NULL, COLUMN_SECONDS, COLUMN_IS_HIDDEN},
 };
 const size_t work_n_task_columns = N_OF(work_task_columns);
 
@@ -205,6 +207,8 @@ void work_task_row(struct output *o, const Synod__Admin__TaskInfo *task)
 		cell_text(task->kind),
 		cell_filled(task->sync),
 		cell_filled(task->connection),
+		cell_filled(task->phase),
+		cell_some(task->stuck_us),
 	};
 	_Static_assert(N_OF(cells) == N_OF(work_task_columns),
 		       "one cell a column");

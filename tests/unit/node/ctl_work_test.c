@@ -325,6 +325,26 @@ static void test_show_has_tables_for_people(void **state)
 	end(&f, &w);
 }
 
+static void test_show_says_the_phase_of_a_stuck_task(void **state)
+{
+	struct work w;
+	struct fake f;
+
+	start(&f, &w);
+	work_text(&w.tasks[3].phase, "write");
+	work_text(&w.tasks[3].phase_doing, "it writes rows");
+	w.tasks[3].stuck_us = 12500000;
+
+	assert_int_equal(fake_run(&f, ONE "sync show stock -o table"),
+			 EXIT_DONE);
+	assert_says(&f, "\nstuck    stock/paris/apply for 12 s in phase write: "
+			"it writes rows\n");
+	assert_int_equal(fake_run(&f, ONE "sync show stock -o json"),
+			 EXIT_DONE);
+	assert_says(&f, "\"phase\": \"write\"");
+	end(&f, &w);
+}
+
 static void test_figures_come_from_who_has_them(void **state)
 {
 	struct work w;
@@ -635,6 +655,7 @@ int main(void)
 		cmocka_unit_test(test_a_dead_host_is_waited_for_once),
 		cmocka_unit_test(test_show_gives_a_line_a_task),
 		cmocka_unit_test(test_show_has_tables_for_people),
+		cmocka_unit_test(test_show_says_the_phase_of_a_stuck_task),
 		cmocka_unit_test(test_figures_come_from_who_has_them),
 		cmocka_unit_test(test_behind_is_what_the_owner_says),
 		cmocka_unit_test(test_a_pause_is_asked_for),
