@@ -45,6 +45,7 @@ synod_room(synod_core
     ledger_register.c
     ledger_replay.c
     ledger_resolve.c
+    ledger_restored.c
     ledger_rival.c
     ledger_row.c
     ledger_row_key.c

@@ -240,9 +240,18 @@ static void take_echo(struct ledger_turn *t, uint32_t source_id,
 	difference_settle(t, txn->task_id, txn->applied_index);
 }
 
-static void take_all(struct ledger_turn *t, uint32_t source_id,
-		     struct bytes changes)
+static bool is_restoring(const Synod__Command__Batch *b, uint32_t table_id)
 {
+	for (size_t i = 0; i < b->n_restoring_ids; i++)
+		if (b->restoring_ids[i] == table_id)
+			return true;
+	return false;
+}
+
+static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
+{
+	const uint32_t source_id = task_connection(b->task_id);
+	const struct bytes changes = {b->changes.data, b->changes.len};
 	const struct catalog_table *table = NULL;
 	struct change_reader r;
 	struct change_txn txn;
@@ -256,6 +265,7 @@ static void take_all(struct ledger_turn *t, uint32_t source_id,
 		while (t->ordinal = r.ordinal, change_next(&r, &c) > 0) {
 			table = table_of(t->w->catalog, table, c.table_id);
 			t->table = table;
+			t->is_restoring = is_restoring(b, c.table_id);
 			take_change(t, source_id, &c, &txn);
 		}
 	}
@@ -314,7 +324,6 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 				   .time_us = c->time_us,
 				   .is_clock_off = c->is_clock_off,
 				   .is_unchecked = c->is_unchecked,
-				   .is_restoring = c->is_restoring,
 				   .kept = {c->kept.data, c->kept.len}};
 	struct survey s = {0};
 
@@ -328,7 +337,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 	l->figures.n_reads += s.n_reads;
 	/* A row of a letter may be told now. */
 	if (s.has_more || (s.n_changes && l->figures.n_unread)) {
-		take_all(&turn, source_id, changes);
+		take_all(&turn, c);
 		drain(&turn, source_id);
 	}
 	return true;

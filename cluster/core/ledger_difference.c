@@ -13,6 +13,7 @@
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
 #include "cluster/core/ledger_part.h"
+#include "cluster/core/ledger_restored.h"
 
 static struct key waiting_key(uint32_t task_id, uint64_t index,
 			      uint32_t ordinal)
@@ -72,6 +73,10 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 		revive(t, r, target_id, d);
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
 		return;
+	if (restored_answer(t, r, &claim, d->came)) {
+		turn_save(t, r);
+		return;
+	}
 	if (image_is_same(r->image, d->existing))
 		return;
 	if (rival_refute(t, r, &claim)) {

@@ -92,7 +92,7 @@ struct ledger_turn {
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */
 	bool is_clock_off; /* stamps of the entry say nothing */
 	bool is_unchecked; /* its deletes took nothing along at their source */
-	bool is_restoring; /* its source may lack rows that it had */
+	bool is_restoring; /* its source may lack rows that the table had */
 	bool has_lost;     /* TXN_LOST came in this entry */
 	struct bytes kept; /* of the batch: proto/kept.h */
 	struct doubt_notes notes;

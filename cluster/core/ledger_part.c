@@ -127,6 +127,23 @@ void part_deliver(struct ledger_turn *t, struct row *r,
 	r->has = (r->has & ~ways->joined) | ways->spared;
 }
 
+void part_offer(struct ledger_turn *t, struct row *r, connection_set mask)
+{
+	const struct row_delivery d = {
+		.index = t->w->index, .ordinal = t->ordinal, .is_read = true};
+	const struct part_ways ways = part_send(t, r->image, mask, PART_OFFER);
+	struct value_buf read = {0};
+
+	value_buf_put(&read, r->image.data, r->image.len);
+	read.data[0] = image_is_delete(r->image) ? CHANGE_ABSENT : CHANGE_READ;
+	if (ways.in)
+		turn_emit_aside(t, ways.in,
+				(struct bytes){read.data, read.len});
+	row_deliver_all(r, ways.in & t->table->sources, &d);
+	r->sent |= mask;
+	value_buf_free(&read);
+}
+
 void part_find(struct ledger_turn *t, uint32_t source_id,
 	       const struct change *c)
 {

@@ -60,6 +60,9 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 			   connection_set mask, enum part_way how);
 void part_deliver(struct ledger_turn *t, struct row *r,
 		  const struct part_ways *ways);
+/* The head goes to the mask as if it was read: it writes over nothing, and who
+ * has another row tells it. The table need not have parts. */
+void part_offer(struct ledger_turn *t, struct row *r, connection_set mask);
 /* A row was read, and goes to nobody: that of the hub is taken to be where it
  * belongs. */
 void part_find(struct ledger_turn *t, uint32_t source_id,

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger_part.h"
+#include "cluster/core/ledger_restored.h"
 
 /* A claim, and what is known beside its row. */
 struct hearing {
@@ -55,7 +56,7 @@ static void write_down(struct ledger_turn *t, struct row *r,
 
 static bool is_offered(const struct row *r)
 {
-	return r->is_known && r->is_read && r->is_insert;
+	return r->is_known && r->is_read && r->is_insert && !row_is_edit(r);
 }
 
 static connection_set rivals_of(const struct ledger_turn *t,
@@ -70,24 +71,11 @@ static connection_set rivals_of(const struct ledger_turn *t,
 connection_set rival_offer(struct ledger_turn *t, struct row *r,
 			   connection_set mask)
 {
-	const struct row_delivery d = {
-		.index = t->w->index, .ordinal = t->ordinal, .is_read = true};
-	struct value_buf read = {0};
-
 	if (!t->table->parts || !is_offered(r))
 		return mask;
 	const connection_set others = mask & ~rivals_of(t, r);
-	const struct part_ways ways =
-		part_send(t, r->image, others, PART_OFFER);
 
-	value_buf_put(&read, r->image.data, r->image.len);
-	read.data[0] = image_is_delete(r->image) ? CHANGE_ABSENT : CHANGE_READ;
-	if (ways.in)
-		turn_emit_aside(t, ways.in,
-				(struct bytes){read.data, read.len});
-	row_deliver_all(r, ways.in, &d);
-	r->sent |= others;
-	value_buf_free(&read);
+	part_offer(t, r, others);
 	return mask & ~others;
 }
 
@@ -107,6 +95,8 @@ static void offer(struct hearing *h)
 bool rival_refute(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
+	const uint32_t rival = r->maker;
+	const struct bytes offered = r->image;
 	struct ledger_claim there = *c;
 
 	if (!t->table->parts || !is_offered(r))
@@ -118,6 +108,8 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
 		write_down(t, r, c, &(struct policy_verdict){.is_open = true});
 	there.is_read = there.is_own = false;
 	verdict_crown(t, r, &there, t->table->targets);
+	if (homes_of(t, r->image).in & catalog_bit(rival))
+		restored_note_rival(r, rival, offered);
 	return true;
 }
 
@@ -129,6 +121,8 @@ static void lose(struct hearing *h)
 			   &(struct policy_verdict){.is_a_winner = true,
 						    .is_open = is_new(h)});
 	verdict_keep(h->t, h->r, &h->claim);
+	if (!h->is_foreign && !h->claim.is_read)
+		restored_note_rival(h->r, h->claim.maker, h->claim.image);
 }
 
 /* Nothing is in flight but that a restored side lacks the row. */

@@ -57,8 +57,9 @@ static void drop_olds(struct row *r)
 
 	for (size_t i = r->n_olds; i-- > 0;) {
 		const struct row_old *old = &r->olds[i];
-		if (old->index == ROW_OWN) {
-			if (old->mask == 0)
+		if (old->index >= ROW_BASE) {
+			if (old->mask == 0 &&
+			    (old->index > ROW_FIRST || !row_is_edit(r)))
 				drop_old(r, i);
 			continue;
 		}

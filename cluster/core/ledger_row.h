@@ -63,6 +63,12 @@ struct row_old {
 	struct bytes image;  /* whole */
 };
 #define ROW_OWN UINT64_MAX
+/* Nor were these the head (ledger_restored.c): a new row whose key was taken;
+ * and, while the head is an edit, the first one that was offered and the row
+ * that it was made from. */
+#define ROW_RIVAL (UINT64_MAX - 1)
+#define ROW_FIRST (UINT64_MAX - 2)
+#define ROW_BASE (UINT64_MAX - 3)
 /* Beyond it one is forgotten, the oldest of those that nobody has yet: a merge
  * knows less then. */
 enum { ROW_OLDS = 8 };
@@ -97,6 +103,12 @@ struct row {
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
 };
+
+/* The head was written on a restored side, and is only offered. */
+static inline bool row_is_edit(const struct row *r)
+{
+	return r->is_known && r->is_read && r->origin == ORIGIN_EDIT;
+}
 
 void row_init(struct row *r);
 void row_free(struct row *r);

@@ -7,6 +7,7 @@
 #include "cluster/core/ledger_internal.h"
 #include "cluster/core/ledger_inventory.h"
 #include "cluster/core/ledger_part.h"
+#include "cluster/core/ledger_restored.h"
 #include "proto/level.h"
 
 static connection_set bit_of(uint32_t maker)
@@ -507,6 +508,10 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 	r->spared &= ~bit_of(c->maker);
 	if (authority_take(t, r, c))
 		return;
+	if (restored_take(t, r, c)) {
+		turn_save(t, r);
+		return;
+	}
 	if (!r->is_known)
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (c->is_read)

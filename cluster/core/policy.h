@@ -68,10 +68,12 @@ void policy_choose(const struct policy_case *k, const struct policy_side *a,
 
 /* How a row came to be read, or that it is not there. */
 enum policy_origin {
-	ORIGIN_LOAD,   /* it was there before the sync began */
-	ORIGIN_HEAL,   /* behind a gap of a source that went on */
-	ORIGIN_RESTORE /* behind a gap in which the source became an older one
-			*/
+	ORIGIN_LOAD, /* it was there before the sync began */
+	ORIGIN_HEAL, /* behind a gap of a source that went on */
+	/* Behind a gap in which the source became an older one. */
+	ORIGIN_RESTORE,
+	/* It was written on that older one, and is only offered. */
+	ORIGIN_EDIT
 };
 struct policy_read {
 	uint32_t connection_id;

@@ -57,6 +57,7 @@ void capture_free(struct capture *c)
 		value_buf_free(&c->spans[i].to);
 	change_writer_free(&c->writer);
 	free(c->pauses);
+	free(c->restoring_ids);
 	pthread_mutex_destroy(&c->lock);
 	free(c);
 }

@@ -66,8 +66,10 @@ static struct blob *seal(struct capture *c, struct bytes to,
 	batch.is_clock_off = c->writer.n_changes && capture_clock_is_off(c);
 	batch.is_unchecked =
 		c->writer.is_unchecked && c->spec->level >= LEVEL_REVIEW;
-	batch.is_restoring =
-		capture_gap_is_restoring(c) && c->spec->level >= LEVEL_SITES;
+	if (capture_gap_is_restoring(c) && c->spec->level >= LEVEL_SITES) {
+		batch.restoring_ids = c->restoring_ids;
+		batch.n_restoring_ids = c->n_restoring;
+	}
 	/* Marks are only where every node can read them. */
 	batch.kept = lend(capture_span(&c->writer.kept));
 	if (c->spec->level >= LEVEL_KEPT)

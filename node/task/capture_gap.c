@@ -176,6 +176,16 @@ static void tell_promoted(const struct capture *c)
 
 /* -- tables, one after the other --------------------------------------------
  */
+static void note_restoring(struct capture *c, uint32_t table_id)
+{
+	for (size_t i = 0; i < c->n_restoring; i++)
+		if (c->restoring_ids[i] == table_id)
+			return;
+	c->restoring_ids = mem_grow(c->restoring_ids,
+				    (c->n_restoring + 1) * sizeof table_id);
+	c->restoring_ids[c->n_restoring++] = table_id;
+}
+
 void capture_gap_begin(struct capture *c)
 {
 	const struct connector *k = c->spec->connector;
@@ -191,6 +201,11 @@ void capture_gap_begin(struct capture *c)
 		free(list);
 		return;
 	}
+	if (!capture_gap_is_restoring(c))
+		c->n_restoring = 0;
+	for (size_t i = 0; i < n; i++)
+		if (list[i].is_restore)
+			note_restoring(c, list[i].table_id);
 	c->gap = mem_zero(1, sizeof *c->gap);
 	*c->gap = (struct capture_gap){
 		.list = list,

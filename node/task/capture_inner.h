@@ -119,8 +119,10 @@ struct capture {
 	bool is_gap;             /* the position in the ledger leads nowhere */
 	size_t n_gap_tables;     /* that were captured when it was found */
 	struct capture_gap *gap; /* what heals behind one; NULL: nothing */
-	int64_t restored_us;     /* rows that it had lost are back by then */
-	int64_t healed_us;       /* the next look for what is healed */
+	uint32_t *restoring_ids; /* tables that are older copies */
+	size_t n_restoring;
+	int64_t restored_us; /* rows that they had lost are back by then */
+	int64_t healed_us;   /* the next look for what is healed */
 	/* The last word on a batch was ERR_FULL; since when none got through,
 	 * 0: the last one did. */
 	bool is_full;

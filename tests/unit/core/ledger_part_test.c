@@ -148,7 +148,7 @@ static void test_a_restored_site_may_give_a_key_twice(void **state)
 
 	insert(r, EAST, 20);
 	rest(r);
-	r->is_restoring = true;
+	r->restoring_id = 1;
 	insert(r, EAST, 21);
 	assert_int_equal(rig_delivered(r, r->index, HUB, 1, &c), 1);
 	assert_int_equal(c.op, CHANGE_READ);

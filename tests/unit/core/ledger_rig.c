@@ -257,8 +257,9 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.changes.len = w->buf.len;
 	b.time_us = (int64_t)r->index;
 	b.kept.data = r->kept.data;
-	b.is_restoring = r->is_restoring;
 	b.kept.len = r->kept.len;
+	b.restoring_ids = &r->restoring_id;
+	b.n_restoring_ids = r->restoring_id != 0;
 	for (size_t i = 0; i < w->cargo.n; i++)
 		value_buf_put(&names, w->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);

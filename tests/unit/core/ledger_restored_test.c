@@ -1,0 +1,334 @@
+/* West is restored from an older copy, and written to before it has its rows
+ * back. East and north have what it has lost. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "ledger_pair.h"
+
+enum { NORTH = 3, NOTHING = -1, DELETE = 0 };
+
+/* The two values of row 1. */
+struct two {
+	int64_t uid, note;
+};
+#define TWO(uid, note) ((struct two){uid, note})
+
+static int setup(void **state)
+{
+	struct rig *r = calloc(1, sizeof(*r));
+
+	rig_init(r, 3);
+	r->pair->policy =
+		arena_alloc(&r->declare.arena, sizeof(*r->pair->policy));
+	synod__definition__policy__init(r->pair->policy);
+	rig_start(r);
+	*state = r;
+	return 0;
+}
+
+static struct value number(int64_t i)
+{
+	return (struct value){
+		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
+}
+
+/* Only what west writes is behind the restore. */
+static uint64_t update(struct rig *r, uint32_t id, struct two was,
+		       struct two now)
+{
+	const struct value before[] = {number(1), number(was.uid),
+				       number(was.note)};
+	const struct value values[] = {number(1), number(now.uid),
+				       number(now.note)};
+	struct value_buf key = {0};
+	struct change_writer w;
+
+	change_key(&key, values, 1);
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, 1000 + (int64_t)r->index);
+	change_add(&w, &(struct change_row){.op = CHANGE_PUT,
+					    .table_id = 1,
+					    .key = {key.data, key.len},
+					    .values = values,
+					    .before = before,
+					    .n_values = 3});
+	change_end(&w);
+	r->restoring_id = id == WEST;
+	assert_true(rig_batch(r, id, &w));
+	r->restoring_id = 0;
+	change_writer_free(&w);
+	value_buf_free(&key);
+	return r->index;
+}
+
+/* West inserts the row, or deletes it. */
+static uint64_t write_anew(struct rig *r, int64_t uid)
+{
+	struct rig_row w = row(uid);
+
+	w.is_new = true;
+	r->restoring_id = 1;
+	assert_true(rig_write(r, WEST, uid ? CHANGE_PUT : CHANGE_DELETE, &w,
+			      1000 + (int64_t)r->index));
+	r->restoring_id = 0;
+	return r->index;
+}
+
+/* East is offered the row by the entry, has another one, and is seen there. */
+static void answer(struct rig *r, uint64_t index, struct two has)
+{
+	Synod__Command__Difference d;
+	Synod__Command__Command command;
+	const struct rig_row there = {
+		.is_there = true, .key = 1, .uid = has.uid, .note = has.note};
+	struct value_buf existing = {0};
+	struct change came;
+
+	assert_int_equal(rig_delivered(r, index, EAST, 1, &came), 1);
+	assert_true(came.op == CHANGE_READ || came.op == CHANGE_ABSENT);
+	rig_encode(&existing, CHANGE_READ, 1, &there);
+	synod__command__difference__init(&d);
+	synod__command__command__init(&command);
+	d.task_id = task_apply_id(RIG_PAIR, EAST);
+	d.epoch = rig_epoch(r, d.task_id);
+	d.index = index;
+	d.change = (ProtobufCBinaryData){came.whole.len,
+					 (uint8_t *)(uintptr_t)came.whole.data};
+	d.existing = (ProtobufCBinaryData){existing.len, existing.data};
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;
+	command.difference = &d;
+	assert_true(rig_take(r, &command));
+	value_buf_free(&existing);
+	rig_reload(r);
+	echo(r, EAST, index);
+}
+
+/* The last entry writes this row there. */
+static void expect(struct rig *r, uint32_t id, struct two wanted)
+{
+	struct change c;
+	struct rig_row got;
+	bool has_note;
+
+	assert_int_not_equal(rig_delivered(r, r->index, id, 1, &c), 0);
+	assert_int_equal(c.op, CHANGE_PUT);
+	rig_decode(&c, &got, &has_note);
+	assert_int_equal(got.uid, wanted.uid);
+	assert_int_equal(got.note, wanted.note);
+}
+
+static void expect_all(struct rig *r, struct two wanted)
+{
+	for (uint32_t id = WEST; id <= NORTH; id++)
+		expect(r, id, wanted);
+}
+
+/* The journal's first entry has the other sides' row and west's, by uid. */
+static void expect_journal(struct rig *r, const char *kind, int64_t theirs,
+			   int64_t own)
+{
+	struct ledger_conflict c;
+	struct change change;
+	struct rig_row got;
+	bool has_note;
+
+	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	assert_string_equal(c.kind, kind);
+	assert_int_equal(change_decode(c.a.change, &change), 0);
+	rig_decode(&change, &got, &has_note);
+	assert_int_equal(got.uid, theirs);
+	assert_int_equal(change_decode(c.b.change, &change), 0);
+	rig_decode(&change, &got, &has_note);
+	assert_int_equal(got.uid, own);
+}
+
+static void expect_rest(struct rig *r)
+{
+	const uint64_t index = r->index;
+
+	for (uint32_t id = WEST; id <= NORTH; id++)
+		echo(r, id, index);
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+/* West had got this row before it was restored; north is away. */
+static void leave_in_flight(struct rig *r, int64_t uid)
+{
+	echo(r, WEST, put(r, EAST, uid, 100));
+}
+
+static void test_an_edit_of_an_unchanged_row_just_goes_on(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = update(r, WEST, TWO(1, 1), TWO(2, 1));
+
+	update(r, WEST, TWO(2, 1), TWO(2, 3));
+	answer(r, first, TWO(1, 1));
+
+	expect(r, EAST, TWO(2, 3));
+	expect(r, NORTH, TWO(2, 3));
+	assert_int_equal(figures(r).n_conflicts, 0);
+	expect_rest(r);
+}
+
+static void test_an_edit_of_an_old_row_is_merged(void **state)
+{
+	struct rig *r = *state;
+
+	answer(r, update(r, WEST, TWO(1, 1), TWO(2, 1)), TWO(1, 5));
+
+	expect_all(r, TWO(2, 5));
+	expect_journal(r, "update_update", 1, 2);
+	expect_rest(r);
+}
+
+static void test_an_edit_of_an_old_row_is_decided_by_the_rule(void **state)
+{
+	struct rig *r = *state;
+
+	r->pair->policy->rule = SYNOD__DEFINITION__POLICY__RULE__PREFER;
+	r->pair->policy->prefer_id = EAST;
+	pair_declare(r);
+	r->first_index = r->index + 1; /* the rig has not logged that */
+	answer(r, update(r, WEST, TWO(1, 1), TWO(2, 1)), TWO(5, 1));
+
+	expect_all(r, TWO(5, 1));
+	expect_journal(r, "update_update", 5, 2);
+}
+
+static void test_a_change_that_comes_before_the_answer_is_one(void **state)
+{
+	struct rig *r = *state;
+
+	update(r, WEST, TWO(1, 1), TWO(2, 1));
+	update(r, EAST, TWO(1, 5), TWO(1, 6));
+
+	expect_all(r, TWO(2, 6));
+	expect_rest(r);
+}
+
+static void test_an_edit_that_was_written_over_still_counts(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = update(r, WEST, TWO(1, 1), TWO(2, 1));
+
+	update(r, WEST, TWO(1, 5), TWO(1, 6));
+	answer(r, first, TWO(1, 5));
+
+	expect_all(r, TWO(2, 6));
+}
+
+static void test_a_side_lacks_the_head_that_it_was_seen_with(void **state)
+{
+	struct rig *r = *state;
+
+	leave_in_flight(r, 5);
+	update(r, WEST, TWO(1, 1), TWO(2, 1));
+
+	expect_all(r, TWO(2, 5));
+	expect_journal(r, "update_update", 5, 2);
+}
+
+static void test_a_delete_goes_on_and_the_journal_has_the_row(void **state)
+{
+	struct rig *r = *state;
+
+	answer(r, write_anew(r, DELETE), TWO(5, 5));
+
+	for (uint32_t id = WEST; id <= NORTH; id++)
+		assert_int_equal(sent(r, r->index, id), DELETE);
+	expect_journal(r, "gap", 5, DELETE);
+	expect_rest(r);
+}
+
+static void test_a_key_that_is_given_twice_waits_for_a_person(void **state)
+{
+	struct rig *r = *state;
+
+	answer(r, write_anew(r, 2), TWO(5, 5));
+	expect_all(r, TWO(5, 5));
+	expect_journal(r, "insert_insert", 5, 2);
+
+	/* It is still its own row that west changes and deletes. */
+	update(r, WEST, TWO(2, 2), TWO(3, 2));
+	assert_int_equal(sent(r, r->index, EAST), NOTHING);
+	write_anew(r, DELETE);
+	assert_int_equal(sent(r, r->index, EAST), NOTHING);
+	assert_int_equal(figures(r).n_conflicts, 2);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+
+	echo(r, WEST, r->index);
+	update(r, WEST, TWO(5, 5), TWO(6, 5));
+	expect(r, EAST, TWO(6, 5));
+}
+
+static void test_a_key_in_flight_is_not_given_twice(void **state)
+{
+	struct rig *r = *state;
+
+	leave_in_flight(r, 5);
+	write_anew(r, 2);
+
+	expect(r, WEST, TWO(5, 5));
+	assert_int_equal(sent(r, r->index, EAST), NOTHING);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_a_new_row_is_no_rival_of_itself(void **state)
+{
+	struct rig *r = *state;
+
+	write_anew(r, 2);
+	answer(r, update(r, WEST, TWO(2, 2), TWO(3, 2)), TWO(2, 2));
+
+	expect(r, EAST, TWO(3, 2));
+	assert_int_equal(figures(r).n_conflicts, 0);
+	expect_rest(r);
+}
+
+static void test_a_new_row_that_has_arrived_is_as_any_other(void **state)
+{
+	struct rig *r = *state;
+
+	echo(r, EAST, write_anew(r, 2));
+	update(r, WEST, TWO(2, 2), TWO(3, 2));
+
+	expect(r, EAST, TWO(3, 2));
+	assert_int_equal(figures(r).n_conflicts, 0);
+	expect_rest(r);
+}
+
+static void test_other_tables_of_the_side_are_not_doubted(void **state)
+{
+	struct rig *r = *state;
+
+	r->restoring_id = 2;
+	put(r, WEST, 2, 100);
+
+	expect(r, EAST, TWO(2, 2));
+}
+
+#define CASE(test) cmocka_unit_test_setup_teardown(test, setup, pair_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		CASE(test_an_edit_of_an_unchanged_row_just_goes_on),
+		CASE(test_an_edit_of_an_old_row_is_merged),
+		CASE(test_an_edit_of_an_old_row_is_decided_by_the_rule),
+		CASE(test_a_change_that_comes_before_the_answer_is_one),
+		CASE(test_an_edit_that_was_written_over_still_counts),
+		CASE(test_a_side_lacks_the_head_that_it_was_seen_with),
+		CASE(test_a_delete_goes_on_and_the_journal_has_the_row),
+		CASE(test_a_key_that_is_given_twice_waits_for_a_person),
+		CASE(test_a_key_in_flight_is_not_given_twice),
+		CASE(test_a_new_row_is_no_rival_of_itself),
+		CASE(test_a_new_row_that_has_arrived_is_as_any_other),
+		CASE(test_other_tables_of_the_side_are_not_doubted),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
