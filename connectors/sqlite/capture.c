@@ -523,8 +523,10 @@ int sqlite_capture_confirm(struct capture_handle *h, struct bytes position,
 	int rc = sqlite_position_read(&p, position, e);
 
 	if (rc == 0 && p.incarnation == (uint64_t)h->mark.incarnation &&
-	    p.seq > h->confirmed)
+	    p.seq > h->confirmed) {
 		h->confirmed = p.seq;
+		h->confirmed_at = p.at;
+	}
 	sqlite_position_free(&p);
 	return rc ? rc : sqlite_purge_some(h, e);
 }

@@ -74,7 +74,7 @@ struct capture_handle {
 	 * file rests. 0: none is. */
 	int64_t torn_us, rest_us, torn_version;
 	int64_t last_seq; /* in the file */
-	int64_t confirmed, purged, purge_us;
+	int64_t confirmed, confirmed_at, purged, purge_us;
 	/* What was confirmed two looks ago, one look ago, and the next look. */
 	int64_t settled, settling, settle_us;
 	struct wake wake;
@@ -130,9 +130,13 @@ enum position_heal sqlite_start_heal_of(struct capture_handle *h,
  * it is another one, or an earlier state of it. */
 int sqlite_start_check(struct capture_handle *h, const struct position *p,
 		       bool *is_older, struct err *e);
-/* Where the file stands now; no tables. p is empty. */
-int sqlite_start_now(struct capture_handle *h, struct position *p,
-		     struct err *e);
+/* Behind the last record of this time or before, else behind the first one;
+ * INT64_MAX: where the file stands now. No tables; p is empty. */
+int sqlite_start_behind(struct capture_handle *h, int64_t time,
+			struct position *p, struct err *e);
+/* Is the record there, with this time? */
+int sqlite_start_has(struct capture_handle *h, int64_t seq, int64_t at,
+		     bool *has, struct err *e);
 /* Rows that were asked for, as of the records before them. 1: there were some;
  * 0: none. Advances h->probe_next. */
 int sqlite_probe_read(struct capture_handle *h, size_t bytes_max,

@@ -6,11 +6,14 @@
  *   change table still has all of the others, and the position stays.
  * - The file is another one, or an older copy of it: what the other sides have
  *   is newer. Which of the two it is cannot be told, and need not be: neither
- *   holds what was read last.
+ *   holds what was read last. So the copy was made before that was written,
+ *   and records of a later time were made behind the restore: they are told
+ *   like any others.
  *
  * A table that was begun without a load may differ on purpose, and nothing
  * tells that from what was missed: it is not healed, a person decides. */
 #include "connectors/sqlite/capture.h"
+#include "proto/level.h"
 
 static enum position_heal worse(enum position_heal a, enum position_heal b)
 {
@@ -109,7 +112,12 @@ static int leave(struct capture_handle *h, struct position *old,
 		new->n = new->cap = 0;
 	} else if (rc == ERR_GAP) {
 		what = is_older ? POSITION_RESTORING : POSITION_HEALING;
-		rc = sqlite_start_now(h, new, e);
+		/* Only from that level on does the ledger know that such
+		 * changes may be made from old rows. */
+		const bool tells = is_older && h->setup.level >= LEVEL_SITES;
+
+		rc = sqlite_start_behind(h, tells ? old->at : INT64_MAX, new,
+					 e);
 		new->wants_echoes = true;
 	}
 	if (rc == 0)

@@ -42,12 +42,29 @@ static int delete_step(struct capture_handle *h, int64_t upto, struct err *e)
 	return rc;
 }
 
+/* An older copy may have been put back since the last poll. What was written
+ * there has the numbers of records that are confirmed, and nobody has read it:
+ * the next poll finds the gap. */
+static int check_history(struct capture_handle *h, struct err *e)
+{
+	bool is_ours = false;
+	int rc =
+		sqlite_start_has(h, h->confirmed, h->confirmed_at, &is_ours, e);
+
+	if (rc == 0 && !is_ours)
+		rc = err_set(e, ERR_BUSY, "%s: it is not what was confirmed",
+			     h->db.options.path);
+	return rc;
+}
+
 static int step(struct capture_handle *h, int64_t upto, struct err *e)
 {
 	int rc = sqlite_db_begin(&h->db, e);
 
 	if (rc == 0)
 		rc = delete_step(h, upto, e);
+	if (rc == 0)
+		rc = check_history(h, e);
 	if (rc == 0)
 		rc = sqlite_remade_keep(h, e);
 	if (rc == 0)

@@ -23,14 +23,18 @@ static int time_of(struct capture_handle *h, int64_t seq, int64_t *at,
 	return rc;
 }
 
-int sqlite_start_now(struct capture_handle *h, struct position *p,
-		     struct err *e)
+int sqlite_start_behind(struct capture_handle *h, int64_t time,
+			struct position *p, struct err *e)
 {
+	const long long id = (long long)h->mark.id;
 	struct sql s = {0};
 	int64_t seq = 0, at = 0;
 
-	sqlite_sql_add(&s, "SELECT max(seq) FROM \"_synod_%lld_change\"",
-		       (long long)h->mark.id);
+	sqlite_sql_add(&s,
+		       "SELECT coalesce((SELECT seq FROM \"_synod_%lld_change\""
+		       " WHERE at <= %lld ORDER BY seq DESC LIMIT 1),"
+		       " (SELECT min(seq) FROM \"_synod_%lld_change\"))",
+		       id, (long long)time, id);
 	int rc = sqlite_db_number(&h->db, s.text, 0, &seq, e);
 	sqlite_sql_free(&s);
 	if (rc == 0)
@@ -41,6 +45,18 @@ int sqlite_start_now(struct capture_handle *h, struct position *p,
 			       .seq = seq,
 			       .until = seq,
 			       .at = at};
+	return 0;
+}
+
+int sqlite_start_has(struct capture_handle *h, int64_t seq, int64_t at,
+		     bool *has, struct err *e)
+{
+	int64_t found = 0;
+	int rc = time_of(h, seq, &found, e);
+
+	if (rc && rc != ERR_NOTFOUND)
+		return rc;
+	*has = rc == 0 && found == at;
 	return 0;
 }
 
@@ -65,18 +81,15 @@ static int is_purged(struct capture_handle *h, int64_t seq, bool *is,
 int sqlite_start_check(struct capture_handle *h, const struct position *p,
 		       bool *is_older, struct err *e)
 {
-	bool is_ours = false;
-	int64_t at = 0;
+	bool is_ours = false, is_there = false;
 
 	*is_older = true;
 	if (p->incarnation != (uint64_t)h->mark.incarnation)
 		return err_set(e, ERR_GAP,
 			       "%s: it was set up anew, or is another file",
 			       h->db.options.path);
-	int rc = time_of(h, p->seq, &at, e);
-	if (rc == 0 && at == p->at)
-		return 0;
-	if (rc && rc != ERR_NOTFOUND)
+	int rc = sqlite_start_has(h, p->seq, p->at, &is_there, e);
+	if (rc || is_there)
 		return rc;
 	rc = is_purged(h, p->seq, &is_ours, e);
 	if (rc)
@@ -230,7 +243,7 @@ static int take(struct capture_handle *h, struct bytes position, struct err *e)
 	bool is_older = false;
 
 	if (position.len == 0)
-		return sqlite_start_now(h, &h->at, e);
+		return sqlite_start_behind(h, INT64_MAX, &h->at, e);
 	int rc = sqlite_position_read(&h->at, position, e);
 	return rc ? rc : sqlite_start_check(h, &h->at, &is_older, e);
 }

@@ -38,6 +38,7 @@ foreach(test
     people
     referee
     refs
+    restored
     settle
     sites
     stopped

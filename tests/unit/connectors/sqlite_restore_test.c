@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "connectors/sqlite/db.h"
+
 /* All of a file into another one, which others may have open. */
 static void copy(sqlite3 *from, sqlite3 *to)
 {
@@ -31,11 +33,15 @@ static void back_up(const struct fixture *f)
 	assert_int_equal(sqlite3_close(to), SQLITE_OK);
 }
 
+/* Records tell their time in milliseconds, and no restore is faster. */
 static void put_back(const struct fixture *f)
 {
+	const int64_t until_us = sqlite_db_wall_us() + 2000;
 	char path[128];
 	sqlite3 *from = NULL;
 
+	while (sqlite_db_wall_us() < until_us)
+		(void)sqlite3_sleep(1);
 	copy_path(f, path);
 	assert_int_equal(sqlite3_open(path, &from), SQLITE_OK);
 	copy(from, f->db);
@@ -62,10 +68,40 @@ static void test_heal_older_copy_over_the_open_file(void **state)
 	h = heal_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
+	assert_string_equal(fixture_poll(&f, h, 0),
+			    "[put 1 (5, \"e\") put 1 (6, \"f\")]");
 	assert_int_equal(heal_ask(h, 1, 3, false), 0);
 	assert_int_equal(heal_ask(h, 1, 5, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "~absent 1 {3} read 1 (5, \"e\")~");
+	heal_end(&f, h);
+}
+
+/* The log confirms what it has of the lost history only behind the restore. */
+static void test_heal_writes_behind_a_restore_are_not_purged(void **state)
+{
+	struct fixture f;
+	struct capture_handle *h = heal_begin(&f);
+	struct err e = {0};
+	bool is_restore = false;
+
+	fixture_exec(&f, "UPDATE p SET name = 'in the copy' WHERE id = 1");
+	back_up(&f);
+	for (int i = 0; i < 3; i++)
+		fixture_exec(&f, "INSERT INTO p(name) VALUES ('lost')");
+	(void)fixture_poll(&f, h, 1000);
+	put_back(&f);
+	fixture_exec(&f, "DELETE FROM p WHERE id = 2");
+
+	assert_int_equal(
+		connector_sqlite.capture_confirm(h, heal_span(&f.position), &e),
+		0);
+	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
+	connector_sqlite.capture_close(h);
+	h = heal_open(&f, 2);
+	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
+
+	assert_string_equal(fixture_poll(&f, h, 0), "[delete 1 {2}]");
 	heal_end(&f, h);
 }
 
@@ -168,8 +204,9 @@ static void test_heal_tells_how_far_the_checkpoints_are(void **state)
 	connector_sqlite.apply_close(a);
 	h = heal_open(&f, 2);
 	(void)heal_leave(&f, h, &is_restore);
-	assert_string_equal(fixture_poll(&f, h, 0), "@69:7");
-	/* Once. */
+	/* Its record is behind the restore, and is read, too. */
+	assert_string_equal(fixture_poll(&f, h, 0), "@69:7 @69:7");
+	/* No more. */
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	connector_sqlite.capture_close(h);
 	h = fixture_capture(&f, 3, &f.position);
@@ -181,6 +218,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_heal_older_copy_over_the_open_file),
+		cmocka_unit_test(
+			test_heal_writes_behind_a_restore_are_not_purged),
 		cmocka_unit_test(test_heal_another_file_takes_the_name),
 		cmocka_unit_test(test_heal_set_up_that_was_removed),
 		cmocka_unit_test(
