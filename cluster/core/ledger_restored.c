@@ -132,6 +132,18 @@ static connection_set witnesses(const struct ledger_turn *t, uint32_t maker)
 	       ~catalog_bit(maker);
 }
 
+/* Those that are asked for the row: behind a hub, the sites that have it. */
+static connection_set find_asked(const struct ledger_turn *t,
+				 const struct ledger_claim *c)
+{
+	const connection_set whole = witnesses(t, c->maker);
+
+	if (whole || !t->table->parts)
+		return whole;
+	return part_holders(t, c->told->key) & t->table->sources &
+	       t->table->targets & ~catalog_bit(c->maker);
+}
+
 static void write_down(struct ledger_turn *t, struct row *r,
 		       const struct ledger_claim *c, struct journal_verdict j)
 {
@@ -284,6 +296,34 @@ static void decide(struct ledger_turn *t, struct row *r,
 }
 
 /* -- offers ---------------------------------------------------------------- */
+/* An ABSENT writes nothing, and is answered by any row. */
+static void ask(struct ledger_turn *t, struct row *r,
+		const struct ledger_claim *c, connection_set mask)
+{
+	const struct row_delivery d = {
+		.index = t->w->index, .ordinal = t->ordinal, .is_read = true};
+
+	if (!mask)
+		return;
+	turn_emit_aside(
+		t, mask,
+		encode(t, c->told, (struct change_row){.op = CHANGE_ABSENT}));
+	row_deliver_all(r, mask, &d);
+}
+
+/* A site that has the row hears nothing of an offer that belongs elsewhere. */
+static connection_set find_unoffered(struct ledger_turn *t,
+				     const struct ledger_claim *c,
+				     struct bytes image)
+{
+	struct change offered;
+
+	if (!t->table->parts || image_is_delete(image))
+		return 0;
+	CHECK(!change_decode(image, &offered));
+	return find_asked(t, c) & t->table->parts & ~part_homes(t, &offered).in;
+}
+
 static void offer(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c, const struct edit *e)
 {
@@ -300,6 +340,7 @@ static void offer(struct ledger_turn *t, struct row *r,
 	r->n_olds = 0;
 	row_remember(r, &(struct row_old){ROW_BASE, 0, e->base});
 	row_remember(r, &(struct row_old){ROW_FIRST, 0, e->first});
+	ask(t, r, c, find_unoffered(t, c, e->image));
 	part_offer(t, r, others);
 }
 
@@ -356,27 +397,21 @@ bool restored_answer(struct ledger_turn *t, struct row *r,
 }
 
 /* -- a claim --------------------------------------------------------------- */
-/* Nobody answers to a READ of the row that he has. But where both added the
- * same to a number, it counts twice: an ABSENT is answered by any row. */
-static void ask(struct ledger_turn *t, const struct ledger_claim *c)
-{
-	turn_emit_aside(
-		t, witnesses(t, c->maker),
-		encode(t, c->told, (struct change_row){.op = CHANGE_ABSENT}));
-}
-
-/* A READ cannot bring a part of a row, nor what refers to it to another key. Of
- * a table with parts the register knows which keys are taken. */
+/* A READ cannot bring a part of a row, nor what refers to it to another key. A
+ * site's new row has been held against the register. */
 static bool take_at_rest(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
 	const struct edit e = edit_of_claim(t, c);
+	const connection_set asked = find_asked(t, c);
 
-	if (!witnesses(t, c->maker) || !image_is_whole(c->image) ||
-	    c->told->is_key_changed || (e.is_new && t->table->parts))
+	if (!asked || !image_is_whole(c->image) || c->told->is_key_changed ||
+	    (e.is_new && (t->table->parts & catalog_bit(c->maker))))
 		return false;
+	/* Nobody answers to a READ of the row that he has; but where both added
+	 * the same to a number, it counts twice. */
 	if (merge_is_sum(t, r, c))
-		ask(t, c);
+		ask(t, r, c, asked & ~find_unoffered(t, c, c->image));
 	offer(t, r, c, &e);
 	return true;
 }

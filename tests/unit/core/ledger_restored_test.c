@@ -16,7 +16,7 @@ struct two {
 };
 #define TWO(uid, note) ((struct two){uid, note})
 
-static int setup(void **state)
+static struct rig *declare_three(void)
 {
 	struct rig *r = calloc(1, sizeof(*r));
 
@@ -24,6 +24,27 @@ static int setup(void **state)
 	r->pair->policy =
 		arena_alloc(&r->declare.arena, sizeof(*r->pair->policy));
 	synod__definition__policy__init(r->pair->policy);
+	return r;
+}
+
+static int setup(void **state)
+{
+	*state = declare_three();
+	rig_start(*state);
+	return 0;
+}
+
+/* West is a hub; east holds the uids 20 and 21, north 30 and 31. */
+static int setup_hub(void **state)
+{
+	struct rig *r = declare_three();
+
+	for (uint32_t id = EAST; id <= NORTH; id++) {
+		const int64_t uids[] = {10 * (int64_t)id, 10 * (int64_t)id + 1};
+
+		declare_holds(&r->declare, r->pair->tables[0]->sides[id - 1],
+			      uids, 2);
+	}
 	rig_start(r);
 	*state = r;
 	return 0;
@@ -311,6 +332,42 @@ static void test_other_tables_of_the_side_are_not_doubted(void **state)
 	expect(r, EAST, TWO(2, 2));
 }
 
+static void sell_in_the_east(struct rig *r)
+{
+	struct rig_row sale = row(20);
+
+	sale.is_new = true;
+	assert_true(rig_write(r, EAST, CHANGE_PUT, &sale, 100));
+	expect_rest(r);
+}
+
+static void test_a_hub_takes_no_key_from_a_site(void **state)
+{
+	struct rig *r = *state;
+
+	sell_in_the_east(r);
+	answer(r, write_anew(r, 30), TWO(20, 20));
+
+	expect(r, WEST, TWO(20, 20));
+	assert_int_equal(sent(r, r->index, NORTH), DELETE);
+	expect_journal(r, "insert_insert", 20, 30);
+}
+
+static void test_a_hub_asks_the_site_that_a_row_leaves(void **state)
+{
+	struct rig *r = *state;
+
+	sell_in_the_east(r);
+	answer(r, update(r, WEST, TWO(20, 1), TWO(30, 1)), TWO(20, 20));
+
+	expect(r, WEST, TWO(30, 20));
+	expect(r, NORTH, TWO(30, 20));
+	assert_int_equal(sent(r, r->index, EAST), DELETE);
+	expect_rest(r);
+}
+
+#define HUB_CASE(test) \
+	cmocka_unit_test_setup_teardown(test, setup_hub, pair_teardown)
 #define CASE(test) cmocka_unit_test_setup_teardown(test, setup, pair_teardown)
 
 int main(void)
@@ -328,6 +385,8 @@ int main(void)
 		CASE(test_a_new_row_is_no_rival_of_itself),
 		CASE(test_a_new_row_that_has_arrived_is_as_any_other),
 		CASE(test_other_tables_of_the_side_are_not_doubted),
+		HUB_CASE(test_a_hub_takes_no_key_from_a_site),
+		HUB_CASE(test_a_hub_asks_the_site_that_a_row_leaves),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
