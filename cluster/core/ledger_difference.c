@@ -73,7 +73,10 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 		revive(t, r, target_id, d);
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
 		return;
-	if (restored_answer(t, r, &claim, d->came)) {
+	/* What a heal found, and a mere question, go in front of any offer. */
+	if (restored_answer(t, r, &claim,
+			    d->origin == ORIGIN_LOAD &&
+				    !image_is_delete(d->came))) {
 		turn_save(t, r);
 		return;
 	}

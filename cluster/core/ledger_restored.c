@@ -270,8 +270,9 @@ static void decide(struct ledger_turn *t, struct row *r,
 	struct ledger_claim c = claim_of(t, &e);
 	struct change told;
 
-	/* The other side has got the first offer, and changed that. */
-	if (there->told && is_alike(t, find_base(t, there), e.first)) {
+	/* The other side has got the new row, and changed that. */
+	if (e.is_new && there->told &&
+	    is_alike(t, find_base(t, there), e.first)) {
 		e.base = e.first;
 		e.is_new = false;
 	}
@@ -387,12 +388,11 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 }
 
 bool restored_answer(struct ledger_turn *t, struct row *r,
-		     const struct ledger_claim *there, struct bytes came)
+		     const struct ledger_claim *there, bool may_be_own)
 {
 	if (!row_is_edit(r))
 		return false;
-	decide(t, r, there,
-	       !image_is_delete(came) || image_is_delete(r->image));
+	decide(t, r, there, may_be_own);
 	return true;
 }
 

@@ -15,9 +15,10 @@
 bool restored_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
 /* A side tells that it has another row than the one that came. True: the head
- * was such a change, and is decided now. The caller saves the row. */
+ * was such a change, and is decided now. may_be_own: an earlier offer may have
+ * put that row there. The caller saves the row. */
 bool restored_answer(struct ledger_turn *t, struct row *r,
-		     const struct ledger_claim *there, struct bytes came);
+		     const struct ledger_claim *there, bool may_be_own);
 /* The maker's new row has lost its key to the head. Until the head is written
  * there, what it does under that key is done to the other row. */
 void restored_note_rival(struct row *r, uint32_t maker, struct bytes image);

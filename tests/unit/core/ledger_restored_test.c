@@ -34,6 +34,21 @@ static int setup(void **state)
 	return 0;
 }
 
+/* The uid is a counter. */
+static int setup_sum(void **state)
+{
+	struct rig *r = declare_three();
+	Synod__Definition__Policy *p =
+		arena_alloc(&r->declare.arena, sizeof *p);
+
+	synod__definition__policy__init(p);
+	p->rule = SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+	r->pair->tables[0]->fields[1]->policy = p;
+	rig_start(r);
+	*state = r;
+	return 0;
+}
+
 /* West is a hub; east holds the uids 20 and 21, north 30 and 31. */
 static int setup_hub(void **state)
 {
@@ -98,6 +113,17 @@ static uint64_t write_anew(struct rig *r, int64_t uid)
 	return r->index;
 }
 
+/* Does the entry tell what the heal has found? */
+static bool is_found(struct rig *r, uint64_t index)
+{
+	struct change_reader reader;
+	struct change_txn txn;
+
+	change_reader_init(&reader, blob_bytes(rig_entry(r, index)->changes));
+	assert_int_equal(change_next_txn(&reader, &txn), 1);
+	return txn.kind == TXN_RESTORE;
+}
+
 /* East is offered the row by the entry, has another one, and is seen there. */
 static void answer(struct rig *r, uint64_t index, struct two has)
 {
@@ -116,6 +142,8 @@ static void answer(struct rig *r, uint64_t index, struct two has)
 	d.task_id = task_apply_id(RIG_PAIR, EAST);
 	d.epoch = rig_epoch(r, d.task_id);
 	d.index = index;
+	if (is_found(r, index))
+		d.origin = SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE;
 	d.change = (ProtobufCBinaryData){came.whole.len,
 					 (uint8_t *)(uintptr_t)came.whole.data};
 	d.existing = (ProtobufCBinaryData){existing.len, existing.data};
@@ -332,6 +360,29 @@ static void test_other_tables_of_the_side_are_not_doubted(void **state)
 	expect(r, EAST, TWO(2, 2));
 }
 
+static void test_the_answer_to_a_heal_is_no_earlier_offer(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row old = row(1);
+
+	assert_true(rig_read(r, WEST, TXN_RESTORE, &old));
+	const uint64_t found = r->index;
+	update(r, WEST, TWO(1, 1), TWO(2, 1));
+	answer(r, found, TWO(2, 1));
+
+	expect_all(r, TWO(3, 1));
+}
+
+static void test_a_row_like_the_offer_is_not_made_from_it(void **state)
+{
+	struct rig *r = *state;
+
+	update(r, WEST, TWO(1, 1), TWO(2, 1));
+	update(r, EAST, TWO(2, 1), TWO(3, 1));
+
+	expect_all(r, TWO(4, 1));
+}
+
 static void sell_in_the_east(struct rig *r)
 {
 	struct rig_row sale = row(20);
@@ -368,6 +419,8 @@ static void test_a_hub_asks_the_site_that_a_row_leaves(void **state)
 
 #define HUB_CASE(test) \
 	cmocka_unit_test_setup_teardown(test, setup_hub, pair_teardown)
+#define SUM_CASE(test) \
+	cmocka_unit_test_setup_teardown(test, setup_sum, pair_teardown)
 #define CASE(test) cmocka_unit_test_setup_teardown(test, setup, pair_teardown)
 
 int main(void)
@@ -385,6 +438,8 @@ int main(void)
 		CASE(test_a_new_row_is_no_rival_of_itself),
 		CASE(test_a_new_row_that_has_arrived_is_as_any_other),
 		CASE(test_other_tables_of_the_side_are_not_doubted),
+		SUM_CASE(test_the_answer_to_a_heal_is_no_earlier_offer),
+		SUM_CASE(test_a_row_like_the_offer_is_not_made_from_it),
 		HUB_CASE(test_a_hub_takes_no_key_from_a_site),
 		HUB_CASE(test_a_hub_asks_the_site_that_a_row_leaves),
 	};
