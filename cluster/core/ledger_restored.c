@@ -350,12 +350,13 @@ static void offer(struct ledger_turn *t, struct row *r,
 static struct bytes combine(struct ledger_turn *t, struct row *r,
 			    const struct ledger_claim *c, struct bytes base)
 {
-	const struct merge_input in = {.catalog = t->w->catalog,
-				       .table = t->table,
-				       .a = {r->maker, r->stamp_us, r->image},
-				       .b = {c->maker, c->stamp_us, c->image},
-				       .base = base,
-				       .level = t->w->level};
+	const struct merge_input in = {
+		.catalog = t->w->catalog,
+		.table = t->table,
+		.a = {r->maker, r->stamp_us, r->image, false},
+		.b = {c->maker, c->stamp_us, c->image, false},
+		.base = base,
+		.level = t->w->level};
 	struct merge_outcome out;
 
 	merge_decide(&in, &t->m->arena, &out);
