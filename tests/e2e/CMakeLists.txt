@@ -218,6 +218,12 @@ add_test(NAME e2e.demo_postgres
 set_tests_properties(e2e.demo e2e.demo_postgres PROPERTIES
   LABELS it TIMEOUT 900 RUN_SERIAL ON)
 
+# So are the commands of the pages for a newcomer.
+add_test(NAME e2e.pages COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.sh
+  $<TARGET_FILE:synodd> $<TARGET_FILE:synodctl>)
+set_tests_properties(e2e.pages PROPERTIES LABELS it TIMEOUT 900 RUN_SERIAL ON)
+synod_runs(it synodd synodctl)
+
 synod_test(e2e.compare LABELS it TIMEOUT 300
   SOURCES compare_test.c NEEDS e2e_rig PkgConfig::JANSSON)
 target_compile_definitions(test_e2e_compare PRIVATE
