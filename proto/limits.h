@@ -1,5 +1,5 @@
-/* Every limit of the system, in one place: what it bounds and what happens
- * there. A limit that is not here does not exist. */
+/* The limits that a user or another room can meet: what each bounds and what
+ * happens there. One that concerns a single file is named in that file. */
 #ifndef PROTO_LIMITS_H
 #define PROTO_LIMITS_H
 

@@ -1,8 +1,8 @@
 /* What the replica needs of the world: a disk and a network. On a node they are
- * the store and the wire (ports_node.h); in the simulator, models with virtual
- * time. Nothing here calls back inside the call: the world answers later, by
- * replica_disk_done, replica_fetched*, replica_prepended, replica_image_* and
- * replica_recv.
+ * the store and the wire (node's port_*.c); in the simulator, models with
+ * virtual time. Nothing here calls back inside the call: the world answers
+ * later, by replica_disk_done, replica_fetched*, replica_prepended,
+ * replica_image_* and replica_recv.
  *
  * All on the loop thread. */
 #ifndef CLUSTER_REPLICA_PORTS_H
