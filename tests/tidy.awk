@@ -68,6 +68,8 @@ function read_rule(    name, rest) {
 		add_words(is_libc, 2)
 	else if ($1 == "foreign")
 		is_foreign[name " " $3] = 1
+	else if ($1 == "outside")
+		add_words(is_named, 2)
 	else if ($1 == "impure")
 		add_words(is_impure, 2)
 	else if ($1 == "impure-include")
@@ -179,6 +181,24 @@ function check_text() {
 	if (!is_text &&
 	    $0 ~ /(^|[^A-Za-z0-9_])(TO[D]O|FIX[M]E|X[X]X)([^A-Za-z0-9_]|$)/)
 		finding(FNR, "unfinished work belongs into an issue")
+}
+
+# A page may name a file by any end of its path: "log.c", "store/log.c".
+function note_names(path) {
+	do
+		is_named[path] = 1
+	while (sub(/^[^\/]*\//, "", path))
+}
+
+# A star, or capitals outside of a page's name, stand for many files.
+function check_named_files(    i, n, word) {
+	n = split($0, word, /[^A-Za-z0-9_.\/*-]+/)
+	for (i = 1; i <= n; i++) {
+		gsub(/^[.\/]+|\.+$/, "", word[i])
+		if (word[i] ~ /^[a-z0-9_\/-]+\.(c|h|sh|awk|proto)$|^[^*]+\.md$/ &&
+		    !(word[i] in is_named))
+			finding(FNR, "there is no file " word[i])
+	}
 }
 
 function check_layout(was_comment) {
@@ -339,8 +359,10 @@ function check_link(    name, rest) {
 }
 
 BEGIN {
-	for (i = 2; i < ARGC; i++)
+	for (i = 2; i < ARGC; i++) {
 		has_file[ARGV[i]] = 1
+		note_names(ARGV[i])
+	}
 }
 
 FILENAME == ARGV[1] {
@@ -358,6 +380,10 @@ FNR == 1 {
 {
 	n_lines = FNR
 	check_text()
+}
+
+is_text {
+	check_named_files()
 }
 
 is_code {

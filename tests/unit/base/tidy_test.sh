@@ -288,6 +288,10 @@ offence 'proto/limits.h:5: LIMIT_FRAME_BYTES bounds nothing' \
 offence 'proto/limits.h:7: LIMIT_NODES bounds nothing' \
 	'sed -i "s/LIMIT_NODES/1/" cluster/core/machine.c &&
 	append tests/unit/base/thing_test.c "int a = LIMIT_NODES;"'
+offence 'docs/a.md:1: there is no file proto/thing.c' \
+	'append docs/a.md "It is in proto/thing.c."'
+offence 'docs/a.md:1: there is no file B.md' 'append docs/a.md "[b](B.md#c)"'
+allowed 'append docs/a.md "base/thing.c, thing.h, *_x.c, KIND/a.c (../README.md)"'
 offence 'misc:1: not a room of the house' 'mkdir misc'
 offence '.hidden:1: not a room of the house' 'append .hidden x'
 offence 'docs/a b.md:1: an odd file name' 'append "docs/a b.md" x'
