@@ -365,16 +365,33 @@ static bool port_is_blind(void *ctx, uint32_t table_id)
 	return is_blind;
 }
 
+/* Is something still on its way here that a site which has joined would lack?
+ */
+static bool is_under_way(const struct view *view, uint32_t table_id,
+			 uint32_t connection_id)
+{
+	const struct catalog_table *table =
+		catalog_table(view->catalog, table_id);
+	const struct task *own =
+		table ? tasks_find(&view->tasks, task_apply_id(table->sync->id,
+							       connection_id))
+		      : NULL;
+
+	return own && own->upto < view_joined_at(view, table, connection_id);
+}
+
 static bool port_may_load(void *ctx, uint32_t table_id)
 {
 	struct runner_task *t = ctx;
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, table_id);
 	struct view *view = decided_view(&t->node->machine.decided);
-	bool may_load = !view || (view_may_load(view, table_id) &&
-				  !tasks_pause_of(&view->tasks,
-						  table ? table->sync->id : 0,
-						  table_id));
+	bool may_load =
+		!view ||
+		(view_may_load(view, table_id) &&
+		 !is_under_way(view, table_id, task_connection(t->id)) &&
+		 !tasks_pause_of(&view->tasks, table ? table->sync->id : 0,
+				 table_id));
 
 	view_unref(view);
 	return may_load;

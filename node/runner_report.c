@@ -115,8 +115,8 @@ static bool is_known(struct runner_task *t, uint64_t applied)
 }
 
 /* A table that took another one's place is loaded when the cluster knows that
- * we are behind the entry that brought it (view_may_load); and a capture waits
- * for who comes to its spans. */
+ * we are behind the entry that brought it (view_may_load), and one that a site
+ * has joined likewise; and a capture waits for who comes to its spans. */
 static bool is_waited_for(struct runner_task *t, uint64_t upto)
 {
 	struct view *view = decided_view(&t->node->machine.decided);
@@ -124,10 +124,16 @@ static bool is_waited_for(struct runner_task *t, uint64_t upto)
 	const struct catalog_table *table;
 	bool is = task && task->upto < apply_awaited(t->apply);
 
-	for (size_t i = 0; task && (table = catalog_at(view->catalog, i)); i++)
-		is |= table->is_current &&
-		      table->sync->id == task_sync(t->id) &&
-		      task->upto < table->order_at && upto >= table->order_at;
+	for (size_t i = 0; task && (table = catalog_at(view->catalog, i));
+	     i++) {
+		if (!table->is_current || table->sync->id != task_sync(t->id))
+			continue;
+		const uint64_t joined_at =
+			view_joined_at(view, table, task_connection(t->id));
+
+		is |= task->upto < table->order_at && upto >= table->order_at;
+		is |= task->upto < joined_at && upto >= joined_at;
+	}
 	view_unref(view);
 	return is;
 }

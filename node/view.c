@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger_join.h"
 
 struct view_catalog *view_catalog_new(struct catalog *c, uint64_t since)
 {
@@ -90,4 +91,20 @@ bool view_may_load(const struct view *v, uint32_t table_id)
 			return false;
 	}
 	return true;
+}
+
+uint64_t view_joined_at(const struct view *v, const struct catalog_table *table,
+			uint32_t connection_id)
+{
+	uint64_t at = 0;
+
+	if (!table->is_two_way || !ledger_join_gives(table, connection_id))
+		return 0;
+	for (size_t i = 0; i < v->tasks.n; i++) {
+		const struct task *t = &v->tasks.list[i];
+		if (task_kind(t->id) == TASK_APPLY &&
+		    task_sync(t->id) == table->sync->id && t->born_index > at)
+			at = t->born_index;
+	}
+	return at > table->order_at ? at : 0;
 }

@@ -44,5 +44,10 @@ void view_unref(struct view *v); /* NULL is allowed */
  * still to deliver what an earlier form of the table left in the log: what is
  * under way under the old table's id would be overtaken unseen. */
 bool view_may_load(const struct view *v, uint32_t table_id);
+/* What other sides told of a two-way table before a site joined is not sent to
+ * that site. So this connection, where its rows are read for the site, has to
+ * be written up to here first. 0: nothing is read there for a site. */
+uint64_t view_joined_at(const struct view *v, const struct catalog_table *table,
+			uint32_t connection_id);
 
 #endif

@@ -25,6 +25,7 @@ synod_room(synod_core
     ledger_difference.c
     ledger_doubt.c
     ledger_copy.c control_copy.c
+    ledger_join.c
     ledger_elder.c
     ledger_emptied.c
     ledger_hold.c

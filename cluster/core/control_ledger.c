@@ -8,6 +8,7 @@
 #include "cluster/core/ledger_doubt.h"
 #include "cluster/core/ledger_elder.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_join.h"
 #include "proto/level.h"
 
 struct ledger_world control_world(const struct control_turn *t)
@@ -282,6 +283,7 @@ void control_take_healed(struct control_turn *t,
 		return;
 	}
 	ledger_elder_end(&world, in->table_id, task_connection(in->task_id));
+	ledger_join_serve(&world, in->table_id, task_connection(in->task_id));
 	ledger_inventory_end(&world, in->table_id,
 			     task_connection(in->task_id));
 }

@@ -9,6 +9,7 @@
 #include "cluster/core/ledger_copy.h"
 #include "cluster/core/ledger_elder.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_join.h"
 #include "cluster/core/revision.h"
 
 static const char *connection_name(const struct control_turn *t, uint32_t id)
@@ -56,6 +57,7 @@ void control_reload(struct control_turn *t)
 	ledger_part(&c->ledger, &world, before);
 	ledger_elder_follow(&world, before);
 	ledger_copy_follow(&world, before);
+	ledger_join_follow(&world, before);
 	if (catalog_revision(before) != catalog_revision(c->catalog))
 		ledger_inventory_follow(&world, before);
 	catalog_free(before);

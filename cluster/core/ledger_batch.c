@@ -7,6 +7,7 @@
 #include "cluster/core/ledger_image.h"
 #include "cluster/core/ledger_internal.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_join.h"
 #include "cluster/core/ledger_part.h"
 #include "proto/kept.h"
 
@@ -38,7 +39,8 @@ static bool is_read(const struct change *c)
 }
 
 static int survey_txn(const struct catalog *catalog, connection_set source,
-		      struct change_reader *r, struct survey *s)
+		      enum txn_kind kind, struct change_reader *r,
+		      struct survey *s)
 {
 	const struct catalog_table *table = NULL;
 	struct change c;
@@ -50,6 +52,9 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 		s->n_reads += is_read(&c);
 		s->has_more |= !is_plain(table, source) ||
 			       c.op == CHANGE_TRUNCATE || c.op == CHANGE_UNREAD;
+		/* A load may be for some sites alone. */
+		s->has_more |= table && table->sync->has_sites &&
+			       (kind == TXN_LOAD || c.is_early);
 	}
 	return rc;
 }
@@ -65,7 +70,7 @@ static bool survey_batch(const struct catalog *catalog, connection_set source,
 	change_reader_init(&r, changes);
 	while ((rc = change_next_txn(&r, &txn)) > 0) {
 		s->has_more |= txn.kind == TXN_ECHO;
-		if (survey_txn(catalog, source, &r, s) < 0)
+		if (survey_txn(catalog, source, txn.kind, &r, s) < 0)
 			return false;
 		if (txn.kind == TXN_PART && r.in.at != r.in.end)
 			return false;
@@ -128,8 +133,10 @@ static void take_versioned(struct ledger_turn *t, uint32_t source_id,
 	/* A part of the row may leave out what cannot be told. */
 	bool is_told = c->op != CHANGE_PATCH &&
 		       unread_end(t, source_id, c->table_id, c->key);
-	if (is_told)
+	if (is_told) {
+		t->served = 0;
 		replay_withdraw(t, r, source_id, c->key);
+	}
 	if (t->table->parts)
 		rival_claim(t, r, &claim);
 	else
@@ -168,12 +175,16 @@ static void take_plain(struct ledger_turn *t, uint32_t source_id,
 		emit_early(t, c);
 		return;
 	}
-	if (c->op != CHANGE_PATCH && c->op != CHANGE_TRUNCATE)
-		unread_end(t, source_id, c->table_id, c->key);
+	/* Nobody has a row that could not be told until now. */
+	if (c->op != CHANGE_PATCH && c->op != CHANGE_TRUNCATE &&
+	    unread_end(t, source_id, c->table_id, c->key))
+		t->served = 0;
 	if (c->op == CHANGE_MOVE)
 		unread_end(t, source_id, c->table_id, c->old_key);
 	if (t->table->parts)
 		part_pass(t, c, txn->kind);
+	else if (t->served)
+		turn_emit(t, t->others & ~t->served, (struct bytes){0});
 	else
 		turn_emit_own(t);
 }
@@ -203,6 +214,11 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 	if (!t->table)
 		return;
 	t->others = t->table->targets & ~catalog_bit(source_id);
+	t->served = txn->kind == TXN_LOAD
+			    ? ledger_join_served(t->w->kv, t->table, source_id)
+			    : 0;
+	if (ledger_join_is_ended_by(t->table, c))
+		ledger_join_forget(t->w, c->table_id, source_id);
 	if (!(t->table->sources & catalog_bit(source_id)) ||
 	    !t->table->is_current)
 		/* It is no source of it; or the table in its place is loaded
@@ -221,6 +237,7 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		take_versioned(t, source_id, c, txn);
 	if (c->op == CHANGE_TRUNCATE)
 		unread_emptied(t, source_id);
+	t->served = 0;
 }
 
 /* Only an apply task of this very connection can have left it. */
@@ -332,6 +349,9 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;
 	move_position(w, c);
+	/* A load that begins anew behind a gap tells what was missed, too. */
+	if (c->is_behind_gap || c->to.len == 0)
+		ledger_join_forget(w, 0, source_id);
 	l->figures.n_batches++;
 	l->figures.n_changes += s.n_changes;
 	l->figures.n_reads += s.n_reads;

@@ -87,6 +87,7 @@ struct ledger_turn {
 	const struct ledger_world *w;
 	const struct catalog_table *table;
 	connection_set others; /* where a change goes by default */
+	connection_set served; /* of a load: those that it is not for */
 	uint32_t ordinal;      /* where its deliveries stand in the outcome */
 	int64_t time_us;
 	bool is_emptied;   /* a delete that stands for a TRUNCATE */

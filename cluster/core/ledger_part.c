@@ -214,5 +214,5 @@ void part_pass(struct ledger_turn *t, const struct change *c,
 	if (has_values(c))
 		register_put(t, c->key, &(struct holding){.holders = ways.in});
 	emit_gone(t, ways.left, CHANGE_DELETE, was);
-	turn_emit(t, ways.in, (struct bytes){0});
+	turn_emit(t, ways.in & ~t->served, (struct bytes){0});
 }

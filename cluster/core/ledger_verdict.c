@@ -121,7 +121,11 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
 		row_last(r, c->maker) == t->w->index;
 	const struct part_ways ways = part_send(t, image, mask, part_way_of(c));
-	emit_claim(t, c, image, ways.in);
+	/* Of a row at rest, who has had a load before has what this one reads.
+	 */
+	const connection_set having =
+		!r->is_known && c->is_read ? ways.in & t->served : 0;
+	emit_claim(t, c, image, ways.in & ~having);
 	r->stamp_us = verdict_stamp(r, c);
 	r->judged = r->is_known && r->is_read && c->is_read ? r->judged : 0;
 	r->is_known = true;
@@ -133,13 +137,13 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	r->is_insert = c->told && c->told->is_insert;
 	r->is_key_changed = c->told && c->told->is_key_changed;
 	r->image = image;
-	r->has = bit;
+	r->has = bit | having;
 	r->spared = 0;
-	r->sent = is_lacking ? 0 : bit;
+	r->sent = (is_lacking ? 0 : bit) | having;
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->table->targets == 0)
 		row_withhold(r);
-	deliver(t, r, ways.in, c->is_read && c->is_own);
+	deliver(t, r, ways.in & ~having, c->is_read && c->is_own);
 	part_deliver(t, r, &ways);
 }
 

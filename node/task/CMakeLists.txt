@@ -31,6 +31,7 @@ synod_room(synod_task
     capture_pause.c
     capture_retell.c
     capture_review.c
+    capture_sift.c
     capture_span.c
     capture_stall.c
     capture_turn.c

@@ -31,6 +31,7 @@ static void close_handle(struct capture *c)
 	capture_gap_end(c);
 	capture_review_end(c);
 	capture_mend_end(c);
+	capture_sift_end(c);
 	pthread_mutex_lock(&c->lock);
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
@@ -340,6 +341,7 @@ static int64_t start(struct capture *c)
 					      capture_span(&c->proposed), &e))
 		return failed(c, &e);
 	capture_gap_begin(c);
+	capture_sift_begin(c);
 	c->retell = (struct capture_retell){0};
 	c->is_torn = false;
 	c->is_full = false;
@@ -436,6 +438,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 	if (has_moved && convert(c)) {
 		capture_hold_forget(c);
 		capture_gap_judge(c);
+		capture_sift(c);
 		capture_batch_propose(c);
 	}
 	return 0;
@@ -491,7 +494,8 @@ static int64_t run(struct capture *c, int wait_ms)
 	}
 	if (!capture_batch_send(c))
 		return CAPTURE_BUSY_US;
-	if (!window_has_room(&c->window) || may_gather(c))
+	if (!window_has_room(&c->window) || may_gather(c) ||
+	    !capture_sift_is_ready(c))
 		return CAPTURE_POLL_MS * 1000;
 	capture_healed_step(c);
 	capture_stall_step(c);

@@ -1,10 +1,11 @@
 /* A side that had to heal a table first (ledger_elder.h), or by an inventory
  * (ledger_inventory.h), says when it has: neither counts for a later gap.
- * Positions tell it, but the ledger cannot read them. What is lost on its way
- * is said again. */
+ * So does one whose load has served sites (ledger_join.h). Positions tell it,
+ * but the ledger cannot read them. What is lost on its way is said again. */
 #include "cluster/core/command.h"
 #include "cluster/core/ledger_elder.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_join.h"
 #include "node/task/capture_inner.h"
 #include "proto/level.h"
 
@@ -16,9 +17,16 @@ struct awaited {
 	size_t n;
 };
 
-static bool is_awaited(const struct kv *kv, const struct connector_table *t)
+static bool is_awaited(const struct kv *kv, const struct catalog *catalog,
+		       const struct connector_table *t)
 {
 	const uint32_t id = t->side->connection_id;
+
+	if (ledger_join_is_awaited(kv, catalog_table(catalog, t->table->id),
+				   id))
+		return true;
+	if (!t->is_two_way)
+		return false;
 	const struct ledger_elder elder = ledger_elder_of(kv, t->table->id);
 
 	return (elder.connection_id == id && !elder.has_healed) ||
@@ -31,8 +39,7 @@ static void find_awaited(const struct kv *kv, void *arg)
 	const struct task_tables *tables = &a->c->tables;
 
 	for (size_t i = 0; i < tables->n && a->n < HEALED_TABLES; i++)
-		if (tables->list[i].is_two_way &&
-		    is_awaited(kv, &tables->list[i]))
+		if (is_awaited(kv, a->c->spec->catalog, &tables->list[i]))
 			a->list[a->n++] = &tables->list[i];
 }
 

@@ -75,6 +75,13 @@ struct capture_mend {
 	uint64_t settled;
 };
 
+/* Loads of which not every row goes into the log: capture_sift.c. */
+struct capture_sift {
+	struct sieve *list; /* one a table */
+	size_t n;
+	uint64_t awaited; /* the state has to know this entry first; or 0 */
+};
+
 enum {
 	CAPTURE_SPANS = 8,
 	/* A stamp further ahead of our clock is set back to it. */
@@ -139,6 +146,7 @@ struct capture {
 	struct capture_retell retell;
 	struct capture_review review;
 	struct capture_mend mend;
+	struct capture_sift sift;
 };
 
 static inline struct bytes capture_span(const struct value_buf *b)
@@ -264,6 +272,15 @@ void capture_review_end(struct capture *c);
 /* Likewise. */
 int capture_mend_step(struct capture *c, struct err *e);
 void capture_mend_end(struct capture *c);
+
+/* -- capture_sift.c: loads for sites that join ----------------------------- */
+/* The source has started; it is closed. */
+void capture_sift_begin(struct capture *c);
+void capture_sift_end(struct capture *c);
+/* False: no poll yet, the state is a moment behind. */
+bool capture_sift_is_ready(struct capture *c);
+/* Behind a poll, when its changes have the form of the log. */
+void capture_sift(struct capture *c);
 
 /* -- capture_span.c: rows that targets read from the source ---------------- */
 /* The ledger has taken this batch. */

@@ -268,6 +268,10 @@ bool task_has_loaded(const struct task_spec *spec,
 /* Has this side of the table still to heal it, as the ledger knows? */
 bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 	       uint32_t table_id, const Synod__Definition__Side *side);
+/* Has it either of the two still to do? */
+bool task_has_to_load(const struct task_spec *spec,
+		      const struct task_ports *ports, uint32_t table_id,
+		      const Synod__Definition__Side *side);
 /* So long a command may wait for large values that go in front of it, beside
  * what it waits for anyway. */
 int64_t task_cargo_us(size_t bytes);

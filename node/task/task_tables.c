@@ -303,3 +303,14 @@ bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 	value_buf_free(&position);
 	return is_owed;
 }
+
+bool task_has_to_load(const struct task_spec *spec,
+		      const struct task_ports *ports, uint32_t table_id,
+		      const Synod__Definition__Side *side)
+{
+	uint64_t index;
+
+	return task_owes(spec, ports, table_id, side) ||
+	       !task_has_loaded(spec, ports, side->connection_id, table_id,
+				&index);
+}

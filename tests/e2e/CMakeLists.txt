@@ -32,6 +32,7 @@ foreach(test
     large
     leave
     locks
+    join
     mapping
     mariadb
     pair
