@@ -28,6 +28,7 @@ synod_room(synod_define
     define_before.c
     define_check.c
     define_compile.c define_cleared.c define_copies.c define_deletes.c
+    define_former.c
     define_condition.c
     define_create.c
     define_errand.c

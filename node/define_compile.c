@@ -632,6 +632,7 @@ static int compile(struct compile *c, struct err *e)
 	take_syncs(c);
 	compile_scripts(c);
 	compile_copies(c);
+	compile_former(c);
 	compile_cleared(c);
 	if (!has_problems(c))
 		check_kept(c);

@@ -186,6 +186,10 @@ void compile_copies(struct compile *c);
  * their inventories fit. */
 void compile_put_back(struct compile *c);
 
+/* -- define_former.c -------------------------------------------------------
+ * Which sites have left which tables; one that returns is an older copy. */
+void compile_former(struct compile *c);
+
 /* -- define_cleared.c ------------------------------------------------------
  * Columns that were taken out of one-way tables: their values leave the copies,
  * or the plan says that they stay. */

@@ -222,6 +222,7 @@ static void raise_loads(const Synod__Definition__Table *was,
 		if (!old)
 			continue;
 		s->load = old->load;
+		s->inventory_id = old->inventory_id;
 		if (plan->may_mend && !s->is_source &&
 		    holds_otherwise(was, t, s))
 			s->load += CONNECTOR_COMPARE;
@@ -248,7 +249,7 @@ static void undo(struct arena *arena, Synod__Definition__Table *t,
 		back[to[i]] = i;
 	reorder(arena, t, back);
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->load = 0;
+		t->sides[i]->load = t->sides[i]->inventory_id = 0;
 }
 
 /* Without those that are retired, which stand at its end. */

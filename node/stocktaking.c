@@ -5,7 +5,9 @@
 
 #include "base/log.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/ledger_copy.h"
 #include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger_join.h"
 #include "node/node.h"
 #include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"
@@ -17,6 +19,7 @@ enum { LOST_ROWS = 100 };
 
 struct taken {
 	uint32_t table_id;
+	uint32_t inventory_id; /* of a departure; else 0 */
 	struct inventory inventory;
 };
 
@@ -74,6 +77,7 @@ struct count {
 	 */
 	const struct inventory *parts;
 	uint64_t *n_due;
+	connection_set held_by; /* only rows that one of these holds; 0: all */
 	struct inventory found;
 	uint64_t n_rows; /* that take part */
 	struct value_buf buf;
@@ -106,7 +110,9 @@ static void count_row(void *ctx, const struct reader_row *row)
 	const bool is_numbered = definition_is_numbered(t);
 	struct reader_row alike = *row;
 
-	if (!row->is_in)
+	if (!row->is_in ||
+	    (c->held_by &&
+	     !(c->held_by & ~compare_foreign(&c->sides->list[c->side], row))))
 		return;
 	if (c->sides->alike)
 		alike_row(c->sides->alike, c->side, &alike);
@@ -329,6 +335,13 @@ static void add_unhealed(const struct kv *kv, void *ctx)
 				      &u->inventory->digests);
 }
 
+static void add_taken(struct stocktaking *s, const struct taken *taken)
+{
+	s->taken = mem_grow(s->taken, (s->n_taken + 1) * sizeof *s->taken);
+	s->taken[s->n_taken++] = *taken;
+	s->n_rows += inventory_count(&taken->inventory);
+}
+
 static void take_table(struct stocktaking *s, const struct catalog_table *t,
 		       Synod__Definition__Definition *next)
 {
@@ -353,11 +366,105 @@ static void take_table(struct stocktaking *s, const struct catalog_table *t,
 		next->copies[i]->inventory_id = taken.table_id;
 		next->copies[i]->n_rows = n_rows;
 	}
-	s->taken = mem_grow(s->taken, (s->n_taken + 1) * sizeof *s->taken);
-	s->taken[s->n_taken++] = taken;
-	s->n_rows += n_rows;
+	add_taken(s, &taken);
 }
 
+/* -- sites that leave ------------------------------------------------------ */
+struct leaving {
+	const struct catalog_table *table;
+	connection_set sites;
+	struct inventory *inventory;
+};
+
+/* Those of a departure that the revision at hand makes; else none. */
+static connection_set find_leaving(const struct catalog *before,
+				   const struct catalog_table *t,
+				   const Synod__Definition__Departure *d)
+{
+	connection_set sites = 0;
+
+	for (size_t i = 0; i < d->n_sites; i++) {
+		const Synod__Definition__Connection *k =
+			catalog_connection_named(before, d->sites[i]);
+		sites |= k ? catalog_bit(k->id) & t->members : 0;
+	}
+	return sites;
+}
+
+static void add_unsure_key(void *ctx, struct bytes key)
+{
+	inventory_add(ctx, ledger_inventory_unsure(key));
+}
+
+/* A site lacks what is on its way to it, and still has what it had when it left
+ * the time before, until it has been compared. */
+static void add_unsure(const struct kv *kv, void *ctx)
+{
+	const struct leaving *l = ctx;
+	const Synod__Definition__Table *t = l->table->table;
+
+	ledger_join_under_way(kv, t->id, l->sites, add_unsure_key,
+			      l->inventory);
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *side = t->sides[i];
+		const struct ledger_copy copy = {t->id, side->connection_id};
+
+		if ((l->sites & catalog_bit(side->connection_id)) &&
+		    side->inventory_id && ledger_copy_asked(kv, copy))
+			ledger_inventory_read(kv, side->inventory_id,
+					      &l->inventory->digests);
+	}
+}
+
+/* Only the first side is read: a site is often removed while it is away. */
+static int find_left(struct stocktaking *s, struct leaving *l, struct err *e)
+{
+	struct compare_sides sides;
+	struct count c = {&sides, 0, .held_by = l->sites};
+
+	int rc = compare_sides_open_table(&sides, &s->spec, &s->ports, l->table,
+					  e);
+	if (!rc)
+		rc = count_side(s, &c, e);
+	compare_sides_close(&sides);
+	*l->inventory = c.found;
+	state_read(s->node->state, add_unsure, l);
+	inventory_sort(l->inventory);
+	return rc;
+}
+
+static void take_departure(struct stocktaking *s,
+			   Synod__Definition__Departure *d,
+			   Synod__Definition__Definition *next)
+{
+	struct taken taken = {.table_id = d->table_id};
+	struct leaving l = {.table =
+				    catalog_table(s->spec.catalog, d->table_id),
+			    .inventory = &taken.inventory};
+	struct err e = {0};
+
+	if (!l.table || !l.table->is_two_way ||
+	    l.table->table->sides[0]->is_site)
+		return;
+	l.sites = find_leaving(s->spec.catalog, l.table, d);
+	if (!l.sites)
+		return;
+	if (find_left(s, &l, &e))
+		log_event(LOG_WARN, "inventory_not_taken", "table=%s why=%s",
+			  LOG_Q(d->table), LOG_Q(e.text));
+	const size_t n_rows = inventory_count(&taken.inventory);
+	/* An empty one says something, too: no row there is an old one. */
+	if (!e.code && s->n_rows + n_rows <= LIMIT_INVENTORY_ROWS) {
+		d->inventory_id = taken.inventory_id = next->next_table_id++;
+		d->n_rows = n_rows;
+	}
+	if (d->n_rows)
+		add_taken(s, &taken);
+	else
+		inventory_clear(&taken.inventory);
+}
+
+/* -- all of them ----------------------------------------------------------- */
 /* Copies stand in the order of their age, those of one table together. */
 static void forget_oldest(Synod__Definition__Definition *d)
 {
@@ -370,6 +477,12 @@ static void forget_oldest(Synod__Definition__Definition *d)
 		last_id = copy->inventory_id;
 		if (n_rows > LIMIT_INVENTORY_ROWS)
 			copy->n_rows = copy->inventory_id = 0;
+	}
+	for (size_t i = d->n_departures; i-- > 0;) {
+		Synod__Definition__Departure *gone = d->departures[i];
+		n_rows += gone->n_rows;
+		if (n_rows > LIMIT_INVENTORY_ROWS)
+			gone->n_rows = gone->inventory_id = 0;
 	}
 }
 
@@ -385,6 +498,9 @@ void stocktaking_take(struct stocktaking *s,
 		if (t->is_two_way && !catalog_table(after, t->table->id) &&
 		    has_copy(next, t))
 			take_table(s, t, next);
+	for (size_t i = 0; i < next->n_departures; i++)
+		if (catalog_table(after, next->departures[i]->table_id))
+			take_departure(s, next->departures[i], next);
 	forget_oldest(next);
 	catalog_free(after);
 	catalog_free(before);
@@ -403,6 +519,7 @@ bool stocktaking_next(struct stocktaking *s, Synod__Command__Inventory *out)
 
 	synod__command__inventory__init(out);
 	out->table_id = t->table_id;
+	out->inventory_id = t->inventory_id;
 	out->piece = s->next_piece++;
 	out->digests.data = t->inventory.digests.data + at;
 	out->digests.len = left < piece_bytes ? left : piece_bytes;
@@ -421,6 +538,12 @@ void stocktaking_give_up(struct stocktaking *s,
 			Synod__Definition__Copy *copy = next->copies[j];
 			if (copy->inventory_id == s->taken[i].table_id)
 				copy->n_rows = copy->inventory_id = 0;
+		}
+	for (size_t i = 0; i < s->n_taken; i++)
+		for (size_t j = 0; j < next->n_departures; j++) {
+			Synod__Definition__Departure *d = next->departures[j];
+			if (d->inventory_id == s->taken[i].inventory_id)
+				d->n_rows = d->inventory_id = 0;
 		}
 	s->next = s->n_taken;
 }

@@ -1,7 +1,7 @@
 /* Stocktaking: what one plan does about inventories (docs/why/inventory.md). It
- * takes those of two-way tables that its definition takes out, and looks
- * whether those of tables that are put back still fit. Both read whole tables,
- * for LIMIT_INVENTORY_MS in all. Neither ever stands in the way of a
+ * takes those of two-way tables and of sites that its definition takes out, and
+ * looks whether those of tables that are put back still fit. Both read whole
+ * tables, for LIMIT_INVENTORY_MS in all. Neither ever stands in the way of a
  * definition: a table without an inventory is loaded.
  *
  * On the thread of plans, and then on the loop: next, give_up. */
@@ -20,7 +20,8 @@ struct stocktaking *stocktaking_new(struct node *n, const char *cluster,
 void stocktaking_free(struct stocktaking *s); /* NULL is allowed */
 
 struct define_inventories stocktaking_port(struct stocktaking *s);
-/* Of what `current` has and `next` has not; the copies of `next` name them. */
+/* Of what `current` has and `next` has not; the copies and departures of `next`
+ * name them. */
 void stocktaking_take(struct stocktaking *s,
 		      const Synod__Definition__Definition *current,
 		      Synod__Definition__Definition *next);

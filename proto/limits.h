@@ -157,6 +157,9 @@ enum {
 	/* Revisions kept; the oldest go first. */
 	LIMIT_REVISIONS = 100,
 	LIMIT_COPIES = 1000, /* older ones are loaded as if they were new */
+	/* Sites that have left a table, counted for each table. Older ones join
+	 * as if they were new. */
+	LIMIT_DEPARTED = 10000,
 	/* Author and message of a revision. Refused beyond. */
 	LIMIT_MESSAGE_BYTES = 1024,
 	/* A resolved secret. Refused beyond. */

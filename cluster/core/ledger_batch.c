@@ -208,6 +208,21 @@ static void take_in_vain(struct ledger_turn *t, uint32_t source_id,
 	turn_emit(t, 0, (struct bytes){0});
 }
 
+/* So a site that has returned names a row that it had when it left. */
+static bool is_old(const struct ledger_turn *t, uint32_t source_id,
+		   const struct change *c, const struct change_txn *txn)
+{
+	return txn->kind == TXN_LOAD && c->op == CHANGE_ABSENT &&
+	       catalog_side(t->table, source_id)->inventory_id;
+}
+
+static void take_old(struct ledger_turn *t, uint32_t source_id,
+		     const struct change *c)
+{
+	part_find_old(t, source_id, c->key);
+	turn_emit(t, 0, (struct bytes){0});
+}
+
 static void take_change(struct ledger_turn *t, uint32_t source_id,
 			const struct change *c, const struct change_txn *txn)
 {
@@ -226,6 +241,8 @@ static void take_change(struct ledger_turn *t, uint32_t source_id,
 		turn_emit(t, 0, (struct bytes){0});
 	else if (is_loaded_in_vain(t, source_id, c, txn))
 		take_in_vain(t, source_id, c);
+	else if (is_old(t, source_id, c, txn))
+		take_old(t, source_id, c);
 	else if (txn->kind == TXN_LOST)
 		lost_take(t, source_id, c);
 	else if (c->op == CHANGE_UNREAD)

@@ -173,6 +173,8 @@ static bool is_due(const struct catalog *before, const struct catalog_table *t,
 	if (was && definition_holds_otherwise(old->table, s) &&
 	    !(t->sync->initial && t->sync->initial->is_off))
 		return true;
+	if (!was && s->inventory_id)
+		return true;
 	return !s->is_source && s->load && (!was || was->load != s->load);
 }
 

@@ -42,7 +42,7 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 			     const Synod__Command__Mended *in);
 /* Another revision is in force: copies that are none any more are forgotten,
  * and those whose Side.load has risen are to be compared; so are sides of two
- * ways, too, that hold another part. */
+ * ways, too, that hold another part, or have returned. */
 void ledger_copy_follow(const struct ledger_world *w,
 			const struct catalog *before);
 

@@ -10,6 +10,7 @@
 #include "base/map.h"
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger_copy.h"
 #include "proto/limits.h"
 
 enum {
@@ -41,14 +42,19 @@ bool ledger_inventory_take(const struct ledger_world *w,
 {
 	const struct catalog_table *t = catalog_table(w->catalog, c->table_id);
 	const size_t len = c->digests.len;
-	struct key key = key_of_u32('N', c->table_id);
+	const uint32_t id = c->inventory_id ? c->inventory_id : c->table_id;
+	struct key key = key_of_u32('N', id);
 
 	if (!t || !t->is_current || len == 0 || len % INVENTORY_DIGEST_BYTES ||
 	    len / INVENTORY_DIGEST_BYTES > LIMIT_INVENTORY_PIECE_ROWS ||
 	    c->piece >= LIMIT_INVENTORY_ROWS / LIMIT_INVENTORY_PIECE_ROWS)
 		return false;
+	/* A plan that another one has overtaken must not touch that one's. */
+	if (c->inventory_id &&
+	    id < catalog_definition(w->catalog)->next_table_id)
+		return false;
 	if (c->piece == 0)
-		drop(w->kv, c->table_id);
+		drop(w->kv, id);
 	key_u32(&key, c->piece);
 	w->kv->put(w->kv->ctx, key_bytes(&key),
 		   (struct bytes){c->digests.data, len});
@@ -83,6 +89,11 @@ struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 uint64_t ledger_inventory_number(struct bytes key)
 {
 	return digest64_seed(key.data, key.len, 'N');
+}
+
+uint64_t ledger_inventory_unsure(struct bytes key)
+{
+	return digest64_seed(key.data, key.len, 'U');
 }
 
 int ledger_inventory_order(const void *a, const void *b)
@@ -131,6 +142,17 @@ static void keep(struct map *kept, uint32_t inventory_id)
 	map_put(kept, key_bytes(&key), (struct bytes){0});
 }
 
+static void keep_returned(const struct ledger_world *w, struct map *kept)
+{
+	struct ledger_copy copy = {0};
+
+	while (ledger_copy_next(w->kv, &copy))
+		keep(kept,
+		     catalog_side(catalog_table(w->catalog, copy.table_id),
+				  copy.connection_id)
+			     ->inventory_id);
+}
+
 static void drop_unnamed(const struct ledger_world *w)
 {
 	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
@@ -140,6 +162,9 @@ static void drop_unnamed(const struct ledger_world *w)
 
 	for (size_t i = 0; d && i < d->n_copies; i++)
 		keep(kept, d->copies[i]->inventory_id);
+	for (size_t i = 0; d && i < d->n_departures; i++)
+		keep(kept, d->departures[i]->inventory_id);
+	keep_returned(w, kept);
 	while (key_next(w->kv, &at, TABLE_KEY, &v))
 		keep(kept, get_u32(v.data));
 	at = key_table('N');

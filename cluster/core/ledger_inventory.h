@@ -3,8 +3,10 @@
  * When it is put back the inventory says which side did what, and its sides
  * heal one after the other instead of being loaded (docs/why/inventory.md).
  *
- * It is kept as long as a Copy of the definition names it, or a side has still
- * to heal by it. Any part of one is one, too: what it lacks counts as new.
+ * A site that leaves a table has one of its own (docs/why/join.md).
+ *
+ * It is kept as long as the definition names it, or a side has still to heal by
+ * it. Any part of one is one, too: what it lacks counts as new.
  *
  * Pure; readers take any kv with a flushed state. */
 #ifndef CLUSTER_CORE_LEDGER_INVENTORY_H
@@ -33,6 +35,9 @@ void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 
 /* Of a table whose rows servers number it has a digest of each key, too. */
 uint64_t ledger_inventory_number(struct bytes key);
+/* That of sites that left has one of each key whose version there is not known.
+ */
+uint64_t ledger_inventory_unsure(struct bytes key);
 /* Is it such a table that is put back, and was the key given while it was out?
  */
 bool ledger_inventory_is_new_number(const struct kv *kv,

@@ -1,7 +1,11 @@
 #include "cluster/core/ledger_join.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/check.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger_row.h"
 
 enum { KEY_BYTES = 1 + 4 + 4 };
 
@@ -80,6 +84,42 @@ bool ledger_join_is_ended_by(const struct catalog_table *t,
 
 	return c->is_early && t->sync->has_sites &&
 	       (t->parts || from->n_where || from->condition[0]);
+}
+
+static bool is_under_way(const struct row *r, connection_set mask)
+{
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (mask & catalog_bit(r->sides[i].connection_id))
+			return true;
+	return false;
+}
+
+void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
+			   connection_set mask,
+			   void (*visit)(void *ctx, struct bytes key),
+			   void *ctx)
+{
+	const struct key table = key_of_u32('l', table_id);
+	struct row *r = mem_alloc(sizeof *r);
+	struct row_key at = {.len = table.len};
+	struct bytes found, value;
+	struct change head;
+
+	row_init(r);
+	memcpy(at.data, table.data, table.len);
+	while (kv->seek(kv->ctx, row_key_bytes(&at), true, &found, &value) &&
+	       found.len > table.len &&
+	       memcmp(found.data, table.data, table.len) == 0) {
+		CHECK(found.len <= sizeof at.data);
+		memcpy(at.data, found.data, found.len);
+		at.len = found.len;
+		row_found(r, &at, value);
+		CHECK(!change_decode(r->image, &head));
+		if (is_under_way(r, mask))
+			visit(ctx, head.key);
+	}
+	row_free(r);
+	free(r);
 }
 
 /* -- commands -------------------------------------------------------------- */

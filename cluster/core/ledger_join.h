@@ -25,6 +25,13 @@ connection_set ledger_join_served(const struct kv *kv,
 bool ledger_join_is_ended_by(const struct catalog_table *t,
 			     const struct change *c);
 
+/* Gives visit the key of each row in flight of which something is under way to
+ * one of these connections; lent for the call. */
+void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
+			   connection_set mask,
+			   void (*visit)(void *ctx, struct bytes key),
+			   void *ctx);
+
 /* The source has told all rows of the table to all targets that it has now. */
 void ledger_join_serve(const struct ledger_world *w, uint32_t table_id,
 		       uint32_t source_id);

@@ -161,6 +161,16 @@ void part_find(struct ledger_turn *t, uint32_t source_id,
 	register_put(t, c->key, &h);
 }
 
+void part_find_old(struct ledger_turn *t, uint32_t source_id, struct bytes key)
+{
+	if (!t->table->parts)
+		return;
+	struct holding h = register_get(t, key);
+
+	h.holders = (h.is_known ? h.holders : 0) | catalog_bit(source_id);
+	register_put(t, key, &h);
+}
+
 void part_rest(struct ledger_turn *t, const struct row *r)
 {
 	struct change c;

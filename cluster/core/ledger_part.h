@@ -67,6 +67,9 @@ void part_offer(struct ledger_turn *t, struct row *r, connection_set mask);
  * belongs. */
 void part_find(struct ledger_turn *t, uint32_t source_id,
 	       const struct change *c);
+/* A site that has returned has an old row of this key: it is to hear what has
+ * become of that. */
+void part_find_old(struct ledger_turn *t, uint32_t source_id, struct bytes key);
 /* Nothing of the row is in flight any more. */
 void part_rest(struct ledger_turn *t, const struct row *r);
 /* A change that has no verdict: of a one-way table. */

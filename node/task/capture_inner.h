@@ -273,7 +273,7 @@ void capture_review_end(struct capture *c);
 int capture_mend_step(struct capture *c, struct err *e);
 void capture_mend_end(struct capture *c);
 
-/* -- capture_sift.c: loads for sites that join ----------------------------- */
+/* -- capture_sift.c: loads of sites that join, and for them ---------------- */
 /* The source has started; it is closed. */
 void capture_sift_begin(struct capture *c);
 void capture_sift_end(struct capture *c);

@@ -144,7 +144,9 @@ static bool choose(struct capture *c, struct mend *m)
 		const struct due_copy *it = &d.list[i];
 		m->table = &c->tables.list[it->place];
 		if (!is_behind(it->copy, x->last) || !is_written(c, it->copy) ||
-		    !capture_is_loaded(c, m->table))
+		    !capture_is_loaded(c, m->table) ||
+		    task_owes(c->spec, c->ports, it->copy.table_id,
+			      m->table->side))
 			continue;
 		struct family **f = &x->families[m->table->is_two_way];
 		if (!*f && d.n > 1 && c->spec->connector->describe_all)
@@ -214,12 +216,17 @@ static void say_done(const struct mend *m)
 }
 
 /* -- its beginning and its end --------------------------------------------- */
-/* On the thread of the comparison, too. */
+/* On the thread of the comparison, too. Of two ways a row that is on its way
+ * here would be taken for one that is gone. */
 static bool has_arrived(void *ctx, uint64_t mark)
 {
 	const struct mend *m = ctx;
+	const struct task_ports *p = m->c->ports;
+	const uint32_t own_id = task_apply_id(task_sync(m->task_id),
+					      task_connection(m->c->spec->id));
 
-	return m->c->ports->reached(m->c->ports->ctx, m->task_id) >= mark;
+	return p->reached(p->ctx, m->task_id) >= mark &&
+	       (!m->table->is_two_way || p->reached(p->ctx, own_id) >= mark);
 }
 
 static void rest(struct capture *c, int64_t rest_us)
@@ -270,6 +277,19 @@ static void read_doubt(const struct kv *kv, void *arg)
 	m->is_doubt = ledger_copy_is_doubt(kv, m->copy);
 }
 
+/* A site that has returned may have told its rows of this table just now. */
+static bool is_settled(const struct mend *m)
+{
+	const struct capture_mend *x = &m->c->mend;
+	const struct catalog_table *t =
+		catalog_table(m->c->spec->catalog, m->copy.table_id);
+	const Synod__Definition__Side *side =
+		catalog_side(t, m->copy.connection_id);
+
+	return x->settled_id == m->task_id && x->settled >= m->asked &&
+	       !(side && side->inventory_id);
+}
+
 static void begin(struct capture *c)
 {
 	struct mend next;
@@ -291,8 +311,7 @@ static void begin(struct capture *c)
 			  .only_id = m->copy.connection_id,
 			  .is_parted = m->has_children,
 			  .spares_others = m->is_doubt,
-			  .is_settled = c->mend.settled_id == m->task_id &&
-					c->mend.settled >= m->asked},
+			  .is_settled = is_settled(m)},
 		.ctx = m,
 		.has_arrived = has_arrived};
 	if (heal_begin(&plan, &m->heal, &e))

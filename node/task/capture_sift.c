@@ -1,8 +1,11 @@
 /* Sift: of a load for sites that join, what none of them holds stays out of the
- * log (docs/why/join.md). */
+ * log. Of the load of a site that returns, so do the rows that it had when it
+ * left: only their keys are told (docs/why/join.md). */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
+#include "cluster/core/ledger_inventory.h"
 #include "cluster/core/ledger_join.h"
 #include "node/task/capture_inner.h"
 #include "proto/comparison.h"
@@ -10,17 +13,23 @@
 struct sieve {
 	const struct catalog_table *table;
 	connection_set joining; /* rows of these alone pass; 0: all do */
+	struct inventory old;   /* rows that do not; sorted when it is ready */
 };
 
 /* -- which tables ---------------------------------------------------------- */
 static bool may_be_sifted(const struct capture *c,
 			  const struct catalog_table *t)
 {
-	return t->parts && ledger_join_gives(t, task_connection(c->spec->id));
+	const uint32_t id = task_connection(c->spec->id);
+
+	return catalog_side(t, id)->inventory_id ||
+	       (t->parts && ledger_join_gives(t, id));
 }
 
 void capture_sift_end(struct capture *c)
 {
+	for (size_t i = 0; i < c->sift.n; i++)
+		inventory_clear(&c->sift.list[i].old);
 	free(c->sift.list);
 	c->sift = (struct capture_sift){0};
 }
@@ -45,6 +54,7 @@ void capture_sift_begin(struct capture *c)
 	x->awaited = x->n ? c->ports->decided(c->ports->ctx) : 0;
 }
 
+/* An inventory counts until the site has been compared. */
 static void read_sieves(const struct kv *kv, void *arg)
 {
 	struct capture *c = arg;
@@ -52,23 +62,38 @@ static void read_sieves(const struct kv *kv, void *arg)
 
 	for (size_t i = 0; i < c->sift.n; i++) {
 		struct sieve *s = &c->sift.list[i];
+		const struct ledger_copy copy = {s->table->table->id, id};
+		const uint32_t old_id =
+			catalog_side(s->table, id)->inventory_id;
 		const connection_set served =
 			ledger_join_served(kv, s->table, id);
 
-		s->joining =
-			served ? s->table->targets & ~served & ~catalog_bit(id)
-			       : 0;
+		if (served)
+			s->joining =
+				s->table->targets & ~served & ~catalog_bit(id);
+		if (old_id && ledger_copy_asked(kv, copy))
+			inventory_read(&s->old, kv, old_id);
 	}
+}
+
+static void read_nothing(const struct kv *kv, void *arg)
+{
 }
 
 bool capture_sift_is_ready(struct capture *c)
 {
+	const struct task_ports *p = c->ports;
 	struct capture_sift *x = &c->sift;
 
-	if (x->awaited &&
-	    c->ports->state(c->ports->ctx, read_sieves, c) >= x->awaited)
-		x->awaited = 0;
-	return x->awaited == 0;
+	if (x->awaited == 0)
+		return true;
+	if (p->state(p->ctx, read_nothing, NULL) < x->awaited)
+		return false;
+	x->awaited = 0;
+	p->state(p->ctx, read_sieves, c);
+	for (size_t i = 0; i < x->n; i++)
+		inventory_sort(&x->list[i].old);
+	return true;
 }
 
 /* -- their rows ------------------------------------------------------------ */
@@ -88,14 +113,55 @@ static bool is_wanted(const struct sieve *s, const struct comparison_row *row)
 	return !s->joining || ((homes.in | homes.unknown) & s->joining);
 }
 
-static void sift_row(const struct sieve *s, const struct change *change,
-		     struct change_writer *out)
+/* A digest is made of a large value itself, not of its name. */
+static void unpack(const struct cargo_list *cargo, struct value *v)
+{
+	struct cargo name;
+
+	if (!cargo_open(v, &name))
+		return;
+	for (size_t i = 0; i < cargo->n; i++) {
+		const struct cargo_item *item = &cargo->items[i];
+
+		if (memcmp(item->digest, name.digest, FINGERPRINT_BYTES) != 0)
+			continue;
+		v->type = name.type;
+		v->bytes = blob_bytes(item->content);
+		return;
+	}
+}
+
+static bool is_old(const struct capture *c, const struct sieve *s,
+		   const struct change *change, struct value *values)
+{
+	const struct reader_row row = {.values = values,
+				       .n_values = change->n_values};
+	struct value_buf buf = {0};
+
+	if (inventory_count(&s->old) == 0)
+		return false;
+	for (uint32_t i = 0; i < change->n_values; i++)
+		unpack(&c->writer.cargo, &values[i]);
+	const uint64_t digest = compare_digest(s->table->table, &row, &buf);
+	value_buf_free(&buf);
+	return inventory_has(&s->old, digest) ||
+	       inventory_has(&s->old, ledger_inventory_unsure(change->key));
+}
+
+static void sift_row(const struct capture *c, const struct sieve *s,
+		     const struct change *change, struct change_writer *out)
 {
 	struct value *values =
 		mem_alloc((change->n_values + 1) * sizeof *values);
+	const struct comparison_row row = {values, change->n_values};
 
 	CHECK(!change_values(change, values));
-	if (is_wanted(s, &(struct comparison_row){values, change->n_values}))
+	if (is_old(c, s, change, values))
+		change_add(out,
+			   &(struct change_row){.op = CHANGE_ABSENT,
+						.table_id = change->table_id,
+						.key = change->key});
+	else if (is_wanted(s, &row))
 		change_add_again(out, change);
 	free(values);
 }
@@ -113,7 +179,7 @@ static void sift_txn(struct capture *c, struct change_reader *r,
 				? sieve_of(c, change.table_id)
 				: NULL;
 		if (s)
-			sift_row(s, &change, out);
+			sift_row(c, s, &change, out);
 		else
 			change_add_again(out, &change);
 	}
@@ -140,7 +206,8 @@ static bool survey(struct capture *c)
 					: NULL;
 			if (s && ledger_join_is_ended_by(s->table, &change))
 				s->joining = 0;
-			has_any |= s && s->joining;
+			has_any |=
+				s && (s->joining || inventory_count(&s->old));
 		}
 	return has_any;
 }

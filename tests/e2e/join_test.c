@@ -191,6 +191,87 @@ static void test_sites_join_while_others_write_and_load(void **state)
 	pass_through(5);
 }
 
+static int64_t number_at(const struct side *side, const char *sql)
+{
+	struct side_link *link = link_dial(side);
+	const int64_t n = link_number(link, sql);
+
+	side_hang_up(link);
+	return n;
+}
+
+static size_t count_conflicts(const char *key)
+{
+	Synod__Admin__ConflictsRequest body =
+		SYNOD__ADMIN__CONFLICTS_REQUEST__INIT;
+	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
+
+	body.from_id = 1;
+	body.count = 100;
+	body.key = (char *)(uintptr_t)key;
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
+	question.conflicts = &body;
+	Synod__Admin__Response *answer = stage_ask(&rig.stage, &question);
+	const size_t n = answer->conflicts->n_conflicts;
+	answer_free(answer);
+	return n;
+}
+
+static void move_folder(unsigned till, const char *from_end, const char *to_end)
+{
+	char from[SQL_MAX], to[SQL_MAX];
+
+	folder_of(till, from_end, from, sizeof from);
+	folder_of(till, to_end, to, sizeof to);
+	assert_int_equal(rename(from, to), 0);
+}
+
+/* Till 2 is removed as it should be; till 3 while it is away, and a delete is
+ * on its way to it. Sales 11, 16, ... are of till 2; 12, 17, ... of till 3. */
+static void test_a_site_that_returns_brings_nothing_back(void **state)
+{
+	move_folder(3, "", ".away");
+	stage_wait_logged(&rig.stage, "task=tills-3/capture state=retrying");
+	link_once(&rig.a, "DELETE FROM sale WHERE id = 12");
+	wait_in_flight(true);
+	define("[1, 4, 5]");
+	acts_wait_number(
+		&rig.stage, &tills[2],
+		"SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'", 0);
+	link_once(&rig.a, "DELETE FROM sale WHERE id IN (11, 16, 17); "
+			  "UPDATE sale SET till = 4 WHERE id = 21; "
+			  "UPDATE sale SET n = 9 WHERE id = 26; "
+			  "DELETE FROM client WHERE id = 2; "
+			  "DELETE FROM price WHERE id = 2");
+	link_once(&tills[2], "INSERT INTO sale VALUES (2001, 2, 0); "
+			     "UPDATE sale SET n = 7 WHERE id IN (16, 31); "
+			     "DELETE FROM sale WHERE id = 36; "
+			     "INSERT INTO client VALUES (2001, 0)");
+	move_folder(3, ".away", "");
+	link_once(&tills[3], "INSERT INTO sale VALUES (3001, 3, 0)");
+
+	define("1..5");
+
+	acts_wait_number(
+		&rig.stage, &rig.a,
+		"SELECT count(*) FROM sale WHERE id IN (16, 2001, 3001)", 3);
+	pass_through(5);
+	assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM sale WHERE "
+					   "id IN (11, 12, 17)"),
+			 0);
+	assert_int_equal(
+		number_at(&rig.a,
+			  "SELECT count(*) FROM sale WHERE (id, till, n) IN "
+			  "((16, 2, 7), (21, 4, 0), (26, 2, 9), (31, 2, 0), "
+			  "(36, 2, 0), (2001, 2, 0), (3001, 3, 0))"),
+		7);
+	assert_int_equal(number_at(&rig.a, "SELECT sum(id) FROM client WHERE "
+					   "id IN (2, 2001)"),
+			 2001);
+	answer_free(acts_wait_conflicts(&rig.stage, 0));
+	assert_true(count_conflicts("31") > 0);
+}
+
 static int begin(void **state)
 {
 	char text[SQL_MAX];
@@ -236,6 +317,7 @@ int main(void)
 		cmocka_unit_test(
 			test_the_others_are_written_nothing_for_a_new_site),
 		cmocka_unit_test(test_sites_join_while_others_write_and_load),
+		cmocka_unit_test(test_a_site_that_returns_brings_nothing_back),
 	};
 
 	return cmocka_run_group_tests(tests, begin, end);

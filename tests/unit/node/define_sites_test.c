@@ -276,6 +276,56 @@ static void test_sites_come_and_go_and_their_tables_stay(void **state)
 	fake_plan_clear(&a);
 }
 
+#define HUB_FIRST(sites) \
+	TILLS(sites)     \
+	"syncs:\n  sales: { between: [hub, tills], tables: [sale] }\n" PRICES
+
+static void test_a_site_that_returns_is_an_older_copy(void **state)
+{
+	struct fake_plan a, b, c, d;
+
+	next(&a, HUB_FIRST("1..3"), NULL);
+	next(&b, HUB_FIRST("[1]"), &a);
+	b.plan.definition->departures[0]->inventory_id = 77;
+	const Synod__Definition__Definition *back =
+		next(&c, HUB_FIRST("[1, 3, 4]"), &b);
+	next(&d, HUB_FIRST("[1, 3, 4]"), &c);
+
+	Synod__Definition__Side **sale = back->syncs[0]->tables[0]->sides;
+	Synod__Definition__Side **price = back->syncs[1]->tables[0]->sides;
+	assert_int_equal(sale[2]->inventory_id, 77);
+	assert_int_equal(sale[3]->inventory_id, 0);
+	assert_int_equal(price[2]->load, CONNECTOR_COMPARE);
+	assert_int_equal(price[3]->load, 0);
+	assert_has(fake_lines(&c), "is an older copy");
+	assert_has(fake_lines(&c), "what the source does not have is deleted");
+	assert_int_equal(back->departures[0]->n_sites, 1);
+	assert_string_equal(back->departures[0]->sites[0], "tills-2");
+	assert_plan(&d, "");
+	fake_plan_clear(&d);
+	fake_plan_clear(&c);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
+static void test_the_plan_says_where_old_rows_come_back(void **state)
+{
+	struct fake_plan a, b, c;
+
+	next(&a, HUB_FIRST("1..2"), NULL);
+	next(&b, HUB_FIRST("[1]"), &a);
+	const Synod__Definition__Definition *back =
+		next(&c, HUB_FIRST("1..2"), &b);
+
+	assert_int_equal(back->syncs[0]->tables[0]->sides[2]->inventory_id, 0);
+	assert_has(fake_lines(&c), "what the hub had then is not known");
+	assert_has(fake_lines(&c), "empty the table there before you apply");
+	assert_int_equal(back->n_departures, 0);
+	fake_plan_clear(&c);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
 static void test_the_share_of_a_site_goes_with_it(void **state)
 {
 	struct fake_plan a, b;
@@ -375,6 +425,8 @@ int main(void)
 		TEST(test_the_path_of_a_list_is_made_absolute),
 		TEST(test_a_plan_of_a_hundred_sites_is_short),
 		TEST(test_sites_come_and_go_and_their_tables_stay),
+		TEST(test_a_site_that_returns_is_an_older_copy),
+		TEST(test_the_plan_says_where_old_rows_come_back),
 		TEST(test_the_share_of_a_site_goes_with_it),
 		TEST(test_a_sync_whose_sites_change_has_to_be_named),
 		TEST(test_a_text_without_connections_means_the_sites_in_force),
