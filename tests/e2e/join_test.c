@@ -226,45 +226,43 @@ static void move_folder(unsigned till, const char *from_end, const char *to_end)
 	assert_int_equal(rename(from, to), 0);
 }
 
-/* Till 2 is removed as it should be; till 3 while it is away, and a delete is
- * on its way to it. Sales 11, 16, ... are of till 2; 12, 17, ... of till 3. */
+/* Till 2 is removed while it is away, and a delete is on its way to it. Sales
+ * 11, 16, 21, ... are its own. */
 static void test_a_site_that_returns_brings_nothing_back(void **state)
 {
-	move_folder(3, "", ".away");
-	stage_wait_logged(&rig.stage, "task=tills-3/capture state=retrying");
-	link_once(&rig.a, "DELETE FROM sale WHERE id = 12");
+	move_folder(2, "", ".away");
+	stage_wait_logged(&rig.stage, "task=tills-2/capture state=retrying");
+	link_once(&rig.a, "DELETE FROM sale WHERE id = 41");
 	wait_in_flight(true);
-	define("[1, 4, 5]");
-	acts_wait_number(
-		&rig.stage, &tills[2],
-		"SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'", 0);
-	link_once(&rig.a, "DELETE FROM sale WHERE id IN (11, 16, 17); "
+	define("[1, 3, 4, 5]");
+	link_once(&rig.a, "DELETE FROM sale WHERE id IN (11, 16); "
 			  "UPDATE sale SET till = 4 WHERE id = 21; "
 			  "UPDATE sale SET n = 9 WHERE id = 26; "
 			  "DELETE FROM client WHERE id = 2; "
 			  "DELETE FROM price WHERE id = 2");
+	wait_part(4);
+	wait_in_flight(false);
+	move_folder(2, ".away", "");
 	link_once(&tills[2], "INSERT INTO sale VALUES (2001, 2, 0); "
 			     "UPDATE sale SET n = 7 WHERE id IN (16, 31); "
 			     "DELETE FROM sale WHERE id = 36; "
 			     "INSERT INTO client VALUES (2001, 0)");
-	move_folder(3, ".away", "");
-	link_once(&tills[3], "INSERT INTO sale VALUES (3001, 3, 0)");
 
 	define("1..5");
 
-	acts_wait_number(
-		&rig.stage, &rig.a,
-		"SELECT count(*) FROM sale WHERE id IN (16, 2001, 3001)", 3);
+	acts_wait_number(&rig.stage, &rig.a,
+			 "SELECT count(*) FROM sale WHERE id IN (16, 2001)", 2);
 	pass_through(5);
-	assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM sale WHERE "
-					   "id IN (11, 12, 17)"),
-			 0);
+	assert_int_equal(
+		number_at(&rig.a,
+			  "SELECT count(*) FROM sale WHERE id IN (11, 41)"),
+		0);
 	assert_int_equal(
 		number_at(&rig.a,
 			  "SELECT count(*) FROM sale WHERE (id, till, n) IN "
 			  "((16, 2, 7), (21, 4, 0), (26, 2, 9), (31, 2, 0), "
-			  "(36, 2, 0), (2001, 2, 0), (3001, 3, 0))"),
-		7);
+			  "(36, 2, 0), (2001, 2, 0))"),
+		6);
 	assert_int_equal(number_at(&rig.a, "SELECT sum(id) FROM client WHERE "
 					   "id IN (2, 2001)"),
 			 2001);

@@ -38,7 +38,7 @@ if(NOT SYNOD_SANITIZE)
   set_tests_properties(core.merge_million PROPERTIES LABELS prop TIMEOUT 1200
     ENVIRONMENT SYNOD_MERGE_RUNS=1000000)
 endif()
-foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal ledger_kept ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
+foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal ledger_join ledger_kept ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()
