@@ -206,11 +206,12 @@ static void add_departure(struct compile *c,
 	for (size_t i = 0; i < was->n_sides; i++) {
 		const Synod__Definition__Side *s = was->sides[i];
 		const uint32_t id = s->connection_id;
+		const Synod__Definition__Connection *k =
+			connection_of(c->env->current, id);
 
-		if (s->is_site && s->is_target &&
+		if (k && s->is_site && s->is_target &&
 		    (t ? !has_side(t, id) : !connection_of(c->out, id)))
-			d.sites[d.n_sites++] =
-				connection_of(c->env->current, id)->name;
+			d.sites[d.n_sites++] = k->name;
 	}
 	if (d.n_sites == 0)
 		return;
