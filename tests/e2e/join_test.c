@@ -202,10 +202,10 @@ static int64_t number_at(const struct side *side, const char *sql)
 
 static size_t count_conflicts(const char *key)
 {
-	Synod__Admin__ConflictsRequest body =
-		SYNOD__ADMIN__CONFLICTS_REQUEST__INIT;
+	Synod__Admin__ConflictsRequest body;
 	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
 
+	synod__admin__conflicts_request__init(&body);
 	body.from_id = 1;
 	body.count = 100;
 	body.key = (char *)(uintptr_t)key;
