@@ -469,6 +469,9 @@ struct apply_sight {
 	uint64_t stamp;
 	/* Digests of the first and the last key; 0: there is no row. */
 	uint64_t first, last;
+	/* Another one within seconds behind somebody else's write to the table.
+	 * It may be so behind ours, and behind one to another table. */
+	uint64_t touch;
 };
 
 /* -- reading ------------------------------------------------------------------
@@ -683,6 +686,13 @@ struct connector {
 	 * The handle goes on behind these. */
 	int (*apply_look)(struct apply_handle *h, size_t table,
 			  struct apply_sight *out, struct err *e);
+	/* A digest of what is there under the key of a CHANGE_ABSENT; 0: no
+	 * row. Errors as of apply_look. */
+	int (*apply_find)(struct apply_handle *h, const struct apply_row *row,
+			  uint64_t *digest, struct err *e);
+	/* Rows of the table at this place, up to LIMIT_COUNT_ROWS. Likewise. */
+	int (*apply_count)(struct apply_handle *h, size_t table, uint64_t *n,
+			   struct err *e);
 	/* A statement of ours, however long it takes. */
 	int (*apply_run)(struct apply_handle *h, const char *sql,
 			 struct err *e);

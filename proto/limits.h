@@ -240,6 +240,16 @@ enum {
 	LIMIT_SIGHT_MS = 3000,
 	LIMIT_SIGHT_TURN_MS = 50,
 	LIMIT_SIGHT_SHARE = 20,
+	/* It reads back what it has just written there at most so often, and
+	 * rests so many times as long as that took. */
+	LIMIT_TRACE_MS = 100,
+	LIMIT_TRACE_SHARE = 100,
+	/* It counts a copy that was touched, and then rests so long for each
+	 * row: while it writes the table, and while it does not. A table with
+	 * so many rows is not counted again. */
+	LIMIT_COUNT_BUSY_US = 400,
+	LIMIT_COUNT_REST_US = 40,
+	LIMIT_COUNT_ROWS = 250000,
 	/* A copy that loses rows again and again is compared less and less
 	 * often, down to once in so long. */
 	LIMIT_SIGHT_CALM_MS = 600 * 1000,

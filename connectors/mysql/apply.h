@@ -256,6 +256,10 @@ int my_apply_numbers(struct apply_handle *h, struct err *e);
 
 /* -- look.c: as connector.h says ------------------------------------------- */
 int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
+int my_apply_find(struct apply_handle *h, const struct apply_row *row,
+		  uint64_t *digest, struct err *e);
+int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		   struct err *e);
 int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e);
 int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e);

@@ -6,15 +6,21 @@
 #include "base/digest.h"
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/part.h"
+#include "proto/limits.h"
 
-/* Whoever holds a table shall not hold up the others for long. */
+/* Whoever holds a table shall not hold up the others for long. MySQL would
+ * tell for a day what it has once told of a table. */
 static int ask(struct apply_handle *h, const struct my_sql *sql,
 	       MYSQL_RES **out, struct err *e)
 {
 	struct my_session *s = &h->session;
 	struct err why = {0};
 
-	int error = my_session_run(s, "SET SESSION lock_wait_timeout = 1", e);
+	int error =
+		my_session_run(s,
+			       "SET SESSION lock_wait_timeout = 1 /*!80003 , "
+			       "SESSION information_schema_stats_expiry = 0 */",
+			       e);
 	if (error)
 		return error;
 	error = my_session_query(s, sql->text, out, e);
@@ -77,7 +83,8 @@ static uint64_t digest_of(MYSQL_RES *r, MYSQL_ROW row, size_t column)
 	return digest64(row[column], mysql_fetch_lengths(r)[column]) | 1;
 }
 
-/* The time at which it was made has seconds, and an ALTER moves it, too. */
+/* The time at which it was made has seconds, and an ALTER moves it, too. So has
+ * that of its last write: it counts anew when that second is over. */
 int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
 {
@@ -86,24 +93,86 @@ int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	MYSQL_RES *r;
 
 	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT (SELECT max(create_time) FROM "
-			 "information_schema.tables WHERE table_schema = ");
+	my_sql_add(&sql, "SELECT max(create_time), CONCAT(max(update_time), "
+			 "max(update_time) < NOW() - INTERVAL 1 SECOND)");
+	put_end(&sql, t, "");
+	put_end(&sql, t, " DESC");
+	my_sql_add(&sql,
+		   " FROM information_schema.tables WHERE table_schema = ");
 	my_sql_text(&sql, t->schema.database);
 	my_sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, t->schema.name);
-	my_sql_add(&sql, ")");
-	put_end(&sql, t, "");
-	put_end(&sql, t, " DESC");
 	int error = ask(h, &sql, &r, e);
 	my_sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(r);
-	*out = (struct apply_sight){digest_of(r, row, 0), digest_of(r, row, 1),
-				    digest_of(r, row, 2)};
+	*out = (struct apply_sight){.stamp = digest_of(r, row, 0),
+				    .touch = digest_of(r, row, 1),
+				    .first = digest_of(r, row, 2),
+				    .last = digest_of(r, row, 3)};
 	mysql_free_result(r);
 	/* That is what it says of a table which somebody held just then. */
 	return out->stamp ? 0 : err_set(e, ERR_BUSY, "the table is held");
+}
+
+static uint64_t digest_of_row(MYSQL_RES *r)
+{
+	MYSQL_ROW row = mysql_fetch_row(r);
+	uint64_t digest = 0;
+
+	for (size_t i = 0; row && i < mysql_num_fields(r); i++) {
+		const uint64_t value = digest_of(r, row, i);
+
+		digest = digest64_seed(&value, sizeof value, digest) | 1;
+	}
+	return digest;
+}
+
+int my_apply_find(struct apply_handle *h, const struct apply_row *row,
+		  uint64_t *digest, struct err *e)
+{
+	struct my_apply_target *t;
+	struct my_sql sql;
+	MYSQL_RES *r;
+
+	int error = my_apply_target_of(h, row, &t, e);
+	if (error)
+		return error;
+	my_sql_init(&sql);
+	my_apply_sql_select(t, &sql);
+	my_sql_add(&sql, " WHERE ");
+	error = my_apply_sql_key(t, row->change.key, &sql, e);
+	if (!error)
+		error = ask(h, &sql, &r, e);
+	my_sql_free(&sql);
+	if (error)
+		return error;
+	*digest = digest_of_row(r);
+	mysql_free_result(r);
+	return 0;
+}
+
+int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		   struct err *e)
+{
+	const struct my_apply_target *t = &h->targets[table];
+	struct my_sql sql;
+	MYSQL_RES *r;
+
+	my_sql_init(&sql);
+	my_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
+	my_sql_table(&sql, t->schema.database, t->schema.name);
+	my_part_add(&sql, " WHERE ", t->table->side);
+	my_sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
+	int error = ask(h, &sql, &r, e);
+	my_sql_free(&sql);
+	if (error)
+		return error;
+	MYSQL_ROW row = mysql_fetch_row(r);
+	*n = row && row[0] ? strtoull(row[0], NULL, 10) : 0;
+	mysql_free_result(r);
+	return 0;
 }
 
 int my_apply_statement(struct apply_handle *h, const char *sql, struct err *e)

@@ -304,7 +304,9 @@ static int mysql_run(const struct connector_target *t,
 		.apply_has_marks = my_apply_has_marks,                         \
 		.apply_is_told = my_apply_is_told,                             \
 		.apply_checkpoint = my_apply_checkpoint,                       \
-		.apply_look = my_apply_look, .apply_run = my_apply_statement,  \
+		.apply_look = my_apply_look, .apply_find = my_apply_find,      \
+		.apply_count = my_apply_count,                                 \
+		.apply_run = my_apply_statement,                               \
 		.apply_numbers = my_apply_numbers,                             \
 		.apply_commit = my_apply_commit,                               \
 		.apply_interrupt = my_apply_interrupt,                         \

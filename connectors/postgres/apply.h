@@ -155,6 +155,10 @@ int pg_apply_write(struct apply_handle *h, const struct apply_group *g,
 int pg_apply_flush(struct apply_handle *h, struct err *e);
 int pg_apply_numbers(struct apply_handle *h, struct err *e);
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e);
+int pg_apply_find(struct apply_handle *h, const struct apply_row *row,
+		  uint64_t *digest, struct err *e);
+int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		   struct err *e);
 int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e);
 int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e);

@@ -6,6 +6,7 @@
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/part.h"
+#include "proto/limits.h"
 
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
@@ -56,6 +57,17 @@ static uint64_t digest_of(const PGresult *r, int column)
 	       1;
 }
 
+/* A session hands in what it has counted within ten seconds. */
+static void put_touch(struct sql *s, const struct apply_target *t)
+{
+	pg_sql_add(s,
+		   ", (select sum(pg_stat_get_tuples_inserted(r) + "
+		   "pg_stat_get_tuples_updated(r) + "
+		   "pg_stat_get_tuples_deleted(r)) from %s p(r))",
+		   t->schema.kind == 'p' ? "pg_partition_tree($1::regclass)"
+					 : "(select $1::regclass)");
+}
+
 /* TRUNCATE gives a table another file; so does VACUUM FULL. */
 int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
@@ -71,6 +83,7 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 			 "pg_relation_filenode($1::regclass))");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " desc");
+	put_touch(&sql, t);
 	const struct session_call call = {sql.text, 1, {name.text}};
 	int error = pg_session_call(&h->session, &call, &r, e);
 	pg_sql_free(&sql);
@@ -78,9 +91,39 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	if (error)
 		return error;
 	*out = (struct apply_sight){digest_of(r, 0), digest_of(r, 1),
-				    digest_of(r, 2)};
+				    digest_of(r, 2), digest_of(r, 3)};
 	PQclear(r);
 	return 0;
+}
+
+int pg_apply_find(struct apply_handle *h, const struct apply_row *row,
+		  uint64_t *digest, struct err *e)
+{
+	struct value_buf there = {0};
+
+	arena_clear(&h->arena);
+	int rc = pg_apply_compare(h, row, &there, e);
+	h->at_work = NULL;
+	if (rc >= 0)
+		*digest = rc ? digest64(there.data, there.len) | 1 : 0;
+	value_buf_free(&there);
+	return rc < 0 ? rc : 0;
+}
+
+int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		   struct err *e)
+{
+	const struct apply_target *t = &h->targets[table];
+	struct sql sql;
+
+	pg_sql_init(&sql);
+	pg_sql_add(&sql, "select count(*) from (select from ");
+	pg_schema_rows(&t->schema, &sql);
+	pg_part_add(&sql, " where ", t->table->side);
+	pg_sql_add(&sql, " limit %d) counted", LIMIT_COUNT_ROWS);
+	int error = pg_session_number(&h->session, sql.text, n, e);
+	pg_sql_free(&sql);
+	return error;
 }
 
 int pg_apply_statement(struct apply_handle *h, const char *sql, struct err *e)

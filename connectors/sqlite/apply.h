@@ -178,6 +178,10 @@ int sqlite_apply_write(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e);
 int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 			    struct err *e);
+int sqlite_apply_find(struct apply_handle *h, const struct apply_row *row,
+		      uint64_t *digest, struct err *e);
+int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		       struct err *e);
 int sqlite_apply_look(struct apply_handle *h, size_t table,
 		      struct apply_sight *out, struct err *e);
 int sqlite_apply_run(struct apply_handle *h, const char *sql, struct err *e);

@@ -6,8 +6,9 @@
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/part.h"
 #include "connectors/sqlite/sql.h"
+#include "proto/limits.h"
 
-enum { TURN_MS = 100, COLUMNS = 3 };
+enum { TURN_MS = 100, COLUMNS = 4 };
 
 /* The one row of a query: its first number, and a digest of each column. */
 struct answer {
@@ -88,7 +89,8 @@ static void put_end(struct sql *s, const struct applied *t, const char *order)
 }
 
 /* A table that is made anew stands behind all others in the schema, and mostly
- * has another root. VACUUM may change both, too. */
+ * has another root. VACUUM may change both, too. Who has written the file,
+ * and which table, is not known: only that it was another connection. */
 int sqlite_apply_look(struct apply_handle *h, size_t table,
 		      struct apply_sight *out, struct err *e)
 {
@@ -102,11 +104,47 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 	sqlite_sql_add(&sql, " COLLATE NOCASE)");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " DESC");
+	sqlite_sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)
-		*out = (struct apply_sight){answer.digests[0],
-					    answer.digests[1],
-					    answer.digests[2]};
+		*out = (struct apply_sight){
+			answer.digests[0], answer.digests[1], answer.digests[2],
+			answer.digests[3]};
+	return rc;
+}
+
+int sqlite_apply_find(struct apply_handle *h, const struct apply_row *row,
+		      uint64_t *digest, struct err *e)
+{
+	struct apply_reject there = {0};
+	const struct value_buf *found = &there.existing;
+	int rc = sqlite_writer_take(h->seat, TURN_MS, e);
+
+	if (rc == 0)
+		rc = sqlite_writer_give(
+			h->seat, sqlite_applied_there(h, row, &there, e));
+	if (rc == 0)
+		*digest =
+			found->len ? digest64(found->data, found->len) | 1 : 0;
+	value_buf_free(&there.existing);
+	return rc;
+}
+
+int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
+		       struct err *e)
+{
+	const struct applied *t = &h->tables[table];
+	struct sql sql = {0};
+	struct answer answer;
+
+	sqlite_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
+	sqlite_sql_name(&sql, t->name);
+	sqlite_sql_add(&sql, " AS t");
+	sqlite_part_add(&sql, " WHERE ", t->ct->side);
+	sqlite_sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
+	int rc = ask(h, &sql, &answer, e);
+	if (rc == 0)
+		*n = answer.number;
 	return rc;
 }
 

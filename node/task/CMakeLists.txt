@@ -19,7 +19,7 @@ synod_room(synod_task
     apply_past.c
     apply_rebuild.c apply_refill.c apply_kin.c apply_scout.c apply_sweep.c
     apply_replay.c
-    apply_span.c apply_wait.c apply_whole.c apply_write.c
+    apply_span.c apply_traces.c apply_wait.c apply_whole.c apply_write.c
     capture.c
     capture_batch.c
     capture_clock.c
@@ -54,5 +54,6 @@ synod_room(synod_task
     task_hint.c
     task_tables.c
     window.c
+    trace.c
     witness.c
   NEEDS synod_base synod_proto synod_core synod_connectors synod_script)

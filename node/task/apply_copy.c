@@ -1,6 +1,7 @@
 /* Copy: nobody captures the target of a one-way sync, so its apply task looks
  * whether it still is what it was left as (docs/why/gap.md). A glance at each
- * table costs two rows; only when their ends have moved are witnesses asked.
+ * table costs two rows; only when their ends have moved are witnesses asked,
+ * and only when it was touched is the trace of our last writes looked for.
  * What was seen goes to the ledger, for the next owner. A loss is there before
  * anything more is written: the source's capture mends it (capture_mend.c). */
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "cluster/core/ledger_copy.h"
 #include "connectors/create.h"
 #include "node/task/apply_inner.h"
+#include "node/task/trace.h"
 #include "node/task/witness.h"
 #include "proto/level.h"
 
@@ -29,11 +31,12 @@ struct copy_table {
 		last; /* likewise, also with ends that are in doubt */
 	bool has_rows, is_cleared;
 	struct witness witness;
+	struct trace trace;
 	const char *loss; /* not in the ledger yet; or NULL */
 	bool is_doubt;    /* with that: Sight.is_doubt */
 	uint64_t loss_at; /* what was decided when it was noticed */
 	unsigned n_vain;
-	int64_t calm_us, rest_us; /* witnesses are not asked before */
+	int64_t calm_us, rest_us; /* witnesses and trace wait so long */
 };
 
 /* One turn of looking. */
@@ -59,8 +62,10 @@ bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
 /* -- the tables ------------------------------------------------------------ */
 void copy_free(struct copy *x)
 {
-	for (size_t i = 0; i < x->n; i++)
+	for (size_t i = 0; i < x->n; i++) {
 		witness_free(&x->tables[i].witness);
+		trace_free(&x->tables[i].trace);
+	}
 	free(x->tables);
 	x->tables = NULL;
 	x->n = 0;
@@ -93,11 +98,43 @@ static void list_tables(struct apply *a)
 static void lose(struct apply *a, struct copy_table *t, const char *why)
 {
 	witness_forget(&t->witness);
+	trace_forget(&t->trace);
 	t->loss = why;
 	t->is_doubt = false;
 	t->loss_at = a->ports->decided(a->ports->ctx);
 	a->copy.has_loss = true;
 	a->copy.tell_us = 0;
+}
+
+/* The target's own foreign keys may take rows along, again and again. */
+static void calm(struct apply *a, struct copy_table *t)
+{
+	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
+
+	t->rest_us = now(a) > t->calm_us + most_us || !t->rest_us
+			     ? COPY_TELL_US
+			     : 2 * t->rest_us;
+	if (t->rest_us > most_us)
+		t->rest_us = most_us;
+	t->calm_us = now(a) + t->rest_us;
+}
+
+/* One row that is changed or missing does not say that an older table has taken
+ * its place: rows that its owner has put there stay. */
+static void judge_trace(struct apply *a, size_t at, uint64_t touch)
+{
+	struct copy_table *t = &a->copy.tables[at];
+	const int verdict = now(a) < t->calm_us
+				    ? TRACE_WHOLE
+				    : traces_check(a, at, &t->trace, touch);
+
+	if (verdict <= TRACE_WHOLE)
+		return;
+	lose(a, t,
+	     verdict == TRACE_UNDONE ? "what was written last is undone"
+				     : "somebody has changed or deleted rows");
+	t->is_doubt = verdict != TRACE_UNDONE;
+	calm(a, t);
 }
 
 /* The log is not written once more from its beginning, or it cannot be. */
@@ -136,6 +173,8 @@ bool copy_begin(struct apply *a, uint64_t applied)
 	/* An older state gets again what it lacks. */
 	for (size_t i = 0; applied < a->applied && i < x->n; i++)
 		witness_forget(&x->tables[i].witness);
+	for (size_t i = 0; applied != a->applied && i < x->n; i++)
+		trace_forget(&x->tables[i].trace);
 	x->is_fresh = true;
 	x->next = 0;
 	x->due_us = 0;
@@ -147,17 +186,38 @@ bool copy_begin(struct apply *a, uint64_t applied)
 }
 
 /* -- what is written ------------------------------------------------------- */
+/* Once for each table, whether it was touched or not. */
+static void judge_hidden(struct apply *a, const struct apply_group *g)
+{
+	struct copy *x = &a->copy;
+	size_t judged = x->n;
+
+	for (size_t i = 0; i < g->n; i++) {
+		size_t at = (size_t)(g->rows[i].table - a->tables.list);
+		if (at >= x->n || at == judged ||
+		    !trace_is_hidden_by(&x->tables[at].trace,
+					&g->rows[i].change))
+			continue;
+		judge_trace(a, at, ~x->tables[at].trace.touch);
+		judged = at;
+	}
+}
+
 void copy_send(struct apply *a, const struct apply_group *g)
 {
 	struct copy *x = &a->copy;
 
+	if (x->is_on && !g->has_begun)
+		judge_hidden(a, g);
 	for (size_t i = 0; x->is_on && !g->has_begun && i < x->n; i++)
 		witness_undo(&x->tables[i].witness);
 	for (size_t i = 0; x->is_on && i < g->n; i++) {
 		size_t at = (size_t)(g->rows[i].table - a->tables.list);
-		if (at < x->n && x->tables[at].is_watched)
-			witness_send(&x->tables[at].witness,
-				     &g->rows[i].change);
+		if (at >= x->n || !x->tables[at].is_watched)
+			continue;
+		witness_send(&x->tables[at].witness, &g->rows[i].change);
+		trace_send(&x->tables[at].trace, &g->rows[i].change);
+		x->has_news = true;
 	}
 }
 
@@ -167,10 +227,13 @@ void copy_written(struct apply *a, size_t n_rows)
 
 	for (size_t i = 0; x->is_on && i < x->n; i++) {
 		struct witness *w = &x->tables[i].witness;
-		if (!a->group.span_source || n_rows == 0)
+		if (!a->group.span_source || n_rows == 0) {
 			witness_commit(w);
-		else if (a->group.rows[0].change.table_id == x->tables[i].id)
+		} else if (a->group.rows[0].change.table_id ==
+			   x->tables[i].id) {
 			w->expects_rows = w->is_written = true;
+			trace_forget(&x->tables[i].trace);
+		}
 	}
 }
 
@@ -182,7 +245,9 @@ static void read_told(const struct kv *kv, void *arg)
 	for (size_t i = 0; i < a->copy.n; i++) {
 		struct copy_table *t = &a->copy.tables[i];
 		t->told = ledger_copy_sight(
-			kv, (struct ledger_copy){t->id, apply_connection(a)});
+			kv, (struct ledger_copy){.table_id = t->id,
+						 .connection_id =
+							 apply_connection(a)});
 		if (t->told.loss_index > t->loss_at)
 			t->loss = NULL;
 		t->is_cleared |= t->told.is_cleared;
@@ -268,19 +333,6 @@ static int ask_witnesses(struct looking *l, size_t at)
 	return rc;
 }
 
-/* The target's own foreign keys may take rows along, again and again. */
-static void calm(struct apply *a, struct copy_table *t)
-{
-	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
-
-	t->rest_us = now(a) > t->calm_us + most_us || !t->rest_us
-			     ? COPY_TELL_US
-			     : 2 * t->rest_us;
-	if (t->rest_us > most_us)
-		t->rest_us = most_us;
-	t->calm_us = now(a) + t->rest_us;
-}
-
 /* It has rows, and is the table that it was. False: that says nothing yet. */
 static bool judge_ends(struct looking *l, size_t at,
 		       const struct apply_sight *s)
@@ -298,6 +350,23 @@ static bool judge_ends(struct looking *l, size_t at,
 		calm(l->a, t);
 	}
 	return rc >= 0;
+}
+
+/* Soon behind a write: what happens to a row before it was read back would be
+ * taken for our own doing. What fails is left to the next look. */
+static void take_traces(struct apply *a)
+{
+	struct copy *x = &a->copy;
+	const int64_t least_us = (int64_t)LIMIT_TRACE_MS * 1000,
+		      from_us = now(a);
+	int rc = 0;
+
+	for (size_t i = 0; i < x->n && rc >= 0; i++)
+		if (x->tables[i].trace.has_news)
+			rc = traces_take(a, i, &x->tables[i].trace);
+	const int64_t rest_us = (now(a) - from_us) * LIMIT_TRACE_SHARE;
+	x->take_us = now(a) + (rest_us > least_us ? rest_us : least_us);
+	x->has_news = false;
 }
 
 /* VACUUM and ALTER give a table another stamp, too. They must not cost it the
@@ -323,13 +392,17 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 	if (t->loss) {
 		are_ends_known = false;
 	} else if (was && was != s->stamp && !w->is_emptied) {
-		const bool is_doubt = may_be_compacted(t, s);
+		const bool is_doubt = may_be_compacted(t, s) &&
+				      traces_check(l->a, at, &t->trace,
+						   s->touch) != TRACE_UNDONE;
 
 		lose(l->a, t, "it was made anew, emptied or rebuilt");
 		t->is_doubt = is_doubt;
 		l->is_another |= !l->is_first;
 	} else if (s->first) {
 		are_ends_known = judge_ends(l, at, s);
+		if (!t->loss && !l->is_first)
+			judge_trace(l->a, at, s->touch);
 	} else if (witness_expects_rows(w) && t->n_vain < COPY_VAIN) {
 		lose(l->a, t, "it was emptied");
 		t->n_vain++;
@@ -479,13 +552,15 @@ int copy_step(struct apply *a, struct err *e)
 
 	if (!x->is_on)
 		return 0;
-	if (x->has_loss && !x->is_fresh)
+	const bool is_between = !a->group.is_prepared && !a->large.is_on;
+	if (x->has_loss && !x->is_fresh) {
 		tell(a);
-	else if (x->is_fresh || (!a->group.is_prepared && !a->large.is_on &&
-				 now(a) >= x->due_us)) {
+	} else if (x->is_fresh || (is_between && now(a) >= x->due_us)) {
 		int rc = look(a, e);
 		if (rc)
 			return rc;
+	} else if (is_between && x->has_news && now(a) >= x->take_us) {
+		take_traces(a);
 	}
 	if (x->has_loss)
 		return 1;

@@ -216,8 +216,14 @@ struct copy {
 	/* Then it goes on behind this entry, from that checkpoint; 0: no. */
 	uint64_t skip_to, applied;
 	int64_t due_us, tell_us;
+	bool has_news;            /* a table's trace has */
+	int64_t take_us;          /* they are not read before */
 	struct err problem, told; /* of this round, and of the last */
 };
+/* apply_traces.c: as trace_check and trace_take, of the table at this place. */
+struct trace;
+int traces_check(struct apply *a, size_t at, struct trace *t, uint64_t touch);
+int traces_take(struct apply *a, size_t at, struct trace *t);
 void copy_free(struct copy *x);
 /* It was opened, and has this checkpoint. True: that is not where it goes on.
  */

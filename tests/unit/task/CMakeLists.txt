@@ -2,6 +2,7 @@ synod_test(task.window LABELS unit SOURCES window_test.c NEEDS synod_task)
 synod_test(task.compare LABELS unit SOURCES compare_test.c NEEDS synod_task)
 synod_test(task.retry LABELS unit SOURCES retry_test.c NEEDS synod_task)
 synod_test(task.sweep LABELS unit SOURCES sweep_test.c NEEDS synod_task)
+synod_test(task.trace LABELS unit SOURCES trace_test.c NEEDS synod_task)
 synod_test(task.convert LABELS unit
   SOURCES convert_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
