@@ -303,6 +303,28 @@ static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 	return false;
 }
 
+static bool has_new_field(const Synod__Definition__Table *was,
+			  const Synod__Definition__Table *t)
+{
+	size_t n_known = 0;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		for (size_t j = 0; j < was->n_fields; j++)
+			n_known +=
+				compile_is_same(was->fields[j], t->fields[i]);
+	return n_known < t->n_fields;
+}
+
+/* Under another id a table of two ways would lose its open conflicts, and the
+ * changes that were not read yet. So it keeps its own also where fields only
+ * go. */
+static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
+			 Synod__Definition__Table *t, struct grow_plan plan)
+{
+	plan.may_retire = plan.may_filter && !has_new_field(was, t);
+	return compile_grow(c->arena, was, t, &plan);
+}
+
 /* That of a table in force that it is, or grew out of. */
 static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 		    const Synod__Definition__Sync *new,
@@ -311,6 +333,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 	const struct grow_plan plan = {
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
+		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,
 		.may_mend =
 			!new->initial->is_off && c->env->level >= LEVEL_SITES,
 	};
@@ -318,7 +341,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (strcmp(old->tables[i]->name, t->name) == 0 &&
 		    old->is_two_way == new->is_two_way &&
-		    compile_grow(c->arena, old->tables[i], t, &plan))
+		    follow_named(c, old->tables[i], t, plan))
 			return;
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (old->is_two_way == new->is_two_way &&

@@ -262,6 +262,7 @@ struct grow_plan {
 	bool is_told; /* values of new fields come with the stream: no load */
 	/* The givers are compared with the others, instead of told again. */
 	bool is_compared;
+	bool may_filter; /* a side of two ways may have another `where` */
 	bool may_mend;   /* a copy may be compared by itself: ledger_copy.h */
 	bool may_retire; /* fields that it has no more; else it is another one
 			  */

@@ -190,8 +190,8 @@ static uint32_t giver(const Synod__Definition__Table *was,
 
 /* Is a side that stays to hold something else than it did, under the same id?
  * Its column may be another one, or only be called otherwise: in doubt it is
- * compared. Another `where` or expression is another table (define_copies.c).
- */
+ * compared. Of one way another `where` or expression is another table
+ * (define_copies.c). */
 static bool holds_otherwise(const Synod__Definition__Table *was,
 			    const Synod__Definition__Table *t,
 			    const Synod__Definition__Side *s)
@@ -240,6 +240,15 @@ static void raise_loads(const Synod__Definition__Table *was,
 
 /* -- the whole --------------------------------------------------------------
  */
+static bool has_other_filter(const Synod__Definition__Table *was,
+			     const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (definition_tells_otherwise(was, t->sides[i]))
+			return true;
+	return false;
+}
+
 static void undo(struct arena *arena, Synod__Definition__Table *t,
 		 const size_t *to)
 {
@@ -273,7 +282,8 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 	}
 	reorder(arena, t, to);
 	raise_loads(was, t, plan);
-	if (definition_grow_refused(was, t)) {
+	if (definition_grow_refused(was, t) ||
+	    (!plan->may_filter && has_other_filter(was, t))) {
 		undo(arena, t, to);
 		forget_retired(t, n);
 		return false;

@@ -200,8 +200,43 @@ static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 			 has_where(t) ? ", and those that take no part stay "
 					"where they are"
 				      : "");
+	if (s->is_two_way && !(s->initial && s->initial->is_off))
+		line_put(l,
+			 "; rows that differ are decided as at a first load");
+	if (s->is_two_way)
+		line_put(l, "; open conflicts go");
 	if (s->is_two_way && lacks_field(was, t))
 		line_put(l, "; values of columns that go stay on each side");
+}
+
+/* A setting that sides of a table may have otherwise than before. */
+struct others {
+	const char *setting;
+	bool (*is_other)(const Synod__Definition__Table *was,
+			 const Synod__Definition__Side *s);
+	const Synod__Definition__Table *was, *t;
+};
+
+/* "holds of b and 2 more is another one; ". False: no side's is. */
+static bool put_others(struct compare *k, struct line *l,
+		       const struct others *o)
+{
+	const Synod__Definition__Side *first = NULL;
+	size_t n = 0;
+
+	for (size_t i = o->t->n_sides; i-- > 0;)
+		if (o->is_other(o->was, o->t->sides[i])) {
+			first = o->t->sides[i];
+			n++;
+		}
+	if (!first)
+		return false;
+	line_put(l, "%s%s of %s", l->len > 0 ? ", " : "", o->setting,
+		 compare_name(k->new, first->connection_id));
+	if (n > 1)
+		line_put(l, " and %zu more", n - 1);
+	line_put(l, " is another one; ");
+	return true;
 }
 
 /* True: sides are compared for it. */
@@ -210,25 +245,37 @@ static bool put_holds(struct compare *k, struct line *l,
 		      const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t)
 {
-	const Synod__Definition__Side *first = NULL;
 	const bool is_off = s->initial && s->initial->is_off;
-	size_t n = 0;
 
-	for (size_t i = t->n_sides; i-- > 0;)
-		if (definition_holds_otherwise(was, t->sides[i])) {
-			first = t->sides[i];
-			n++;
-		}
-	if (!first)
+	if (!put_others(k, l,
+			&(struct others){"holds", definition_holds_otherwise,
+					 was, t}))
 		return false;
-	line_put(l, "%sholds of %s", l->len > 0 ? ", " : "",
-		 compare_name(k->new, first->connection_id));
-	if (n > 1)
-		line_put(l, " and %zu more", n - 1);
-	line_put(l, " is another one; %s",
+	line_put(l, "%s",
 		 is_off ? "rows that are there stay until they change"
 			: "rows that belong there now arrive, the others are "
 			  "deleted there and nowhere else");
+	return !is_off;
+}
+
+/* Of two ways. True: sides are compared for it. */
+static bool put_where(struct compare *k, struct line *l,
+		      const Synod__Definition__Sync *s,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	const bool is_off = s->initial && s->initial->is_off;
+
+	if (!put_others(k, l,
+			&(struct others){"where", definition_tells_otherwise,
+					 was, t}))
+		return false;
+	line_put(l, "%s",
+		 is_off ? "rows that are there stay until they change"
+			: "rows that leave it now are written where they are "
+			  "missing or differ; none is deleted: those that it "
+			  "keeps to itself now, or has deleted so, stay on the "
+			  "other sides as they are");
 	return !is_off;
 }
 
@@ -243,13 +290,16 @@ static void compare_grown(struct compare *k, const char *what,
 	if (compare_same_table(k, was, t))
 		return;
 	put_table(&l, was, t);
+	if (s->is_two_way && lacks_field(was, t))
+		line_put(&l, " (its values stay on each side)");
 	put_before(&l, was, t);
 	put_moved(&l, was, t);
 	if (was->keeps_deleted != t->keeps_deleted)
 		line_put(&l, "%sdeletes  %s", l.len > 0 ? ", " : "",
 			 t->keeps_deleted ? "follow  ->  keep"
 					  : "keep  ->  follow");
-	const bool is_moved = put_holds(k, &l, s, was, t);
+	bool is_moved = put_holds(k, &l, s, was, t);
+	is_moved |= put_where(k, &l, s, was, t);
 	if (l.len == 0)
 		line_put(&l, "%s",
 			 has_other_names(was, t)

@@ -43,7 +43,7 @@ static const struct highest table[] = {
 	{COMMAND(healed), {-1, -1, 4}},
 	{COMMAND(sight), {-1, -1, 6}},
 	{COMMAND(sights), {-1, -1, 4}},
-	{COMMAND(mended), {-1, -1, 5}},
+	{COMMAND(mended), {-1, -1, 6}},
 	{DEFINITION(definition), {4, 5, 8}},
 	{DEFINITION(departure), {-1, -1, 6}},
 	{DEFINITION(copy), {-1, -1, 7}},

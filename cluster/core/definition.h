@@ -29,12 +29,15 @@ int definition_check(const struct catalog *before,
  * not. Fields stay what they are, get another name or retire, and new ones come
  * behind them and may be NULL, so that a change that knows fewer of them still
  * means the same. Columns may have other names. Sides may come, and sites go;
- * each keeps table (whatever it is called), direction and conditions, and its
- * load may rise. */
+ * each keeps table (whatever it is called), direction and expressions, of one
+ * way its `where`, too, and its load may rise. */
 const char *definition_grow_refused(const Synod__Definition__Table *was,
 				    const Synod__Definition__Table *t);
 
-/* Had the table this side, with another `holds`? */
+/* Had the table this side, with another `where` or `on_leave`? */
+bool definition_tells_otherwise(const Synod__Definition__Table *was,
+				const Synod__Definition__Side *s);
+/* Likewise with another `holds`. */
 bool definition_holds_otherwise(const Synod__Definition__Table *was,
 				const Synod__Definition__Side *s);
 

@@ -56,9 +56,17 @@ static bool are_same(Synod__Definition__Comparison *const *a,
 static bool is_same_where(const Synod__Definition__Side *a,
 			  const Synod__Definition__Side *b)
 {
-	return a->n_where == b->n_where &&
+	return a->keeps_left == b->keeps_left && a->n_where == b->n_where &&
 	       strcmp(a->condition, b->condition) == 0 &&
 	       are_same(a->where, b->where, a->n_where);
+}
+
+bool definition_tells_otherwise(const Synod__Definition__Table *was,
+				const Synod__Definition__Side *s)
+{
+	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+
+	return old && !is_same_where(old, s);
 }
 
 bool definition_holds_otherwise(const Synod__Definition__Table *was,
@@ -109,7 +117,7 @@ static const char *check_side(const Synod__Definition__Side *was,
 		return "a side has another table";
 	if (was->is_source != s->is_source || was->is_target != s->is_target)
 		return "a side has another direction";
-	if (was->keeps_left != s->keeps_left || !is_same_where(was, s))
+	if (!(s->is_source && s->is_target) && !is_same_where(was, s))
 		return "a side has other conditions";
 	if (!is_same_mappings(was, s))
 		return "a side has other expressions";

@@ -6,7 +6,7 @@
 #include "proto/level.h"
 
 enum {
-	KEY_BYTES = 1 + 4 + 4,
+	KEY_BYTES = 1 + 4 + 4 + 4,
 	ASKED_BYTES = 8 + 1,
 	SIGHT_BYTES = 8 + 8 + 1 + 1
 };
@@ -16,13 +16,15 @@ static struct key key_of(char letter, struct ledger_copy copy)
 	struct key key = key_of_u32(letter, copy.table_id);
 
 	key_u32(&key, copy.connection_id);
+	key_u32(&key, copy.source_id);
 	return key;
 }
 
 static struct ledger_copy copy_of(const struct key *key)
 {
 	return (struct ledger_copy){key_get_u32(key_bytes(key), 1),
-				    key_get_u32(key_bytes(key), 5)};
+				    key_get_u32(key_bytes(key), 5),
+				    key_get_u32(key_bytes(key), 9)};
 }
 
 /* NULL: it is none of a table in force, or the one that others are held
@@ -34,6 +36,8 @@ static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 	const Synod__Definition__Side *side =
 		t && t->is_current ? catalog_side(t, copy.connection_id) : NULL;
 
+	if (side && copy.source_id)
+		return catalog_side(t, copy.source_id) ? side : NULL;
 	return side && side != t->table->sides[0] ? side : NULL;
 }
 
@@ -128,8 +132,9 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 	    !is_owner(w, in->task_id, in->epoch))
 		return false;
 	for (size_t i = 0; i < in->n_list; i++) {
-		const struct ledger_copy copy = {in->list[i]->table_id,
-						 task_connection(in->task_id)};
+		const struct ledger_copy copy = {
+			.table_id = in->list[i]->table_id,
+			.connection_id = task_connection(in->task_id)};
 		if (side_of(w->catalog, copy))
 			take_sight(w, copy, in->list[i]);
 	}
@@ -140,7 +145,8 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 bool ledger_copy_take_mended(const struct ledger_world *w,
 			     const Synod__Command__Mended *in)
 {
-	const struct ledger_copy copy = {in->table_id, in->connection_id};
+	const struct ledger_copy copy = {in->table_id, in->connection_id,
+					 in->source_id};
 	const struct key key = key_of('V', copy);
 
 	if (task_kind(in->task_id) != TASK_CAPTURE ||
@@ -178,6 +184,33 @@ static bool is_due(const struct catalog *before, const struct catalog_table *t,
 	return !s->is_source && s->load && (!was || was->load != s->load);
 }
 
+/* Rows that leave a side of two ways only now are found by comparing: those of
+ * the first side with each other one, those of another one with the first,
+ * which is sent all rows. What the side lacks, or keeps to itself, stays
+ * elsewhere: an application may have written it there. */
+static void follow_where(const struct ledger_world *w,
+			 const struct catalog *before,
+			 const struct catalog_table *t,
+			 const Synod__Definition__Side *s)
+{
+	const struct catalog_table *old = catalog_table(before, t->table->id);
+	Synod__Definition__Side *const *sides = t->table->sides;
+	struct ledger_copy copy = {t->table->id, sides[0]->connection_id,
+				   s->connection_id};
+
+	if (!old || !old->is_current ||
+	    !definition_tells_otherwise(old->table, s) ||
+	    (t->sync->initial && t->sync->initial->is_off))
+		return;
+	if (s != sides[0])
+		ask(w, copy, true);
+	copy.source_id = 0;
+	for (size_t i = 1; s == sides[0] && i < t->table->n_sides; i++) {
+		copy.connection_id = sides[i]->connection_id;
+		ask(w, copy, true);
+	}
+}
+
 void ledger_copy_follow(const struct ledger_world *w,
 			const struct catalog *before)
 {
@@ -191,9 +224,11 @@ void ledger_copy_follow(const struct ledger_world *w,
 		for (size_t j = 0; t->is_current && j < t->table->n_sides;
 		     j++) {
 			const Synod__Definition__Side *s = t->table->sides[j];
-			const struct ledger_copy copy = {t->table->id,
-							 s->connection_id};
+			const struct ledger_copy copy = {
+				.table_id = t->table->id,
+				.connection_id = s->connection_id};
 			if (is_due(before, t, s))
 				ask(w, copy, false);
+			follow_where(w, before, t, s);
 		}
 }

@@ -203,6 +203,11 @@ static int read_row(struct reading *x, struct captured *t,
 	key->len = 0;
 	change_key_read(key, h->values, t->n_key);
 	x->n_told = image.n;
+	if (!image.is_whole && t->ct.is_two_way) {
+		/* It may be older than `where`: in doubt the row took part. */
+		rc = where_holds(&t->ct, h->values, t->n, e);
+		return rc < 0 ? rc : rc != WHERE_FALSE;
+	}
 	if (image.is_whole && !is_whole(t, h->values, image.n))
 		rc = complete(x, t, key, e);
 	return rc ? rc : sqlite_captured_holds(t, h->values, e);

@@ -320,6 +320,54 @@ static int new_generation(const struct triggers *g, uint32_t table_id,
 	return rc;
 }
 
+/* Does the trigger for deletes that the table has now record this field? */
+static void put_is_recorded(struct sql *s, const struct triggers *g,
+			    uint32_t table_id, uint32_t field)
+{
+	sqlite_sql_add(s,
+		       "EXISTS (SELECT 1 FROM sqlite_schema WHERE type ="
+		       " 'trigger' AND name GLOB '_synod_%lld_t%u_*_ad' AND"
+		       " sql GLOB '*, c%u[,)]*')",
+		       (long long)g->id, table_id, field);
+}
+
+/* Records that wait have of an old row only what `where` asked for when they
+ * were made. What it asks for now would be read as NULL, and a delete be lost
+ * for that. So it is taken from the update behind them, or called untold. */
+static int widen_records(const struct triggers *g,
+			 const struct connector_table *ct, struct err *e)
+{
+	const long long id = (long long)g->id;
+	struct sql s = {0};
+
+	for (size_t i = 0; ct->is_two_way && i < ct->side->n_where; i++) {
+		const uint32_t field = ct->side->where[i]->field;
+
+		sqlite_sql_add(
+			&s,
+			"UPDATE \"_synod_%lld_change\" AS r SET c%u ="
+			" (SELECT CASE WHEN count(*) THEN max(%c%u) ELSE ",
+			id, field, sqlite_triggers_tell(ct) ? 'b' : 'c', field);
+		sqlite_sql_literal(&s, TRIGGERS_UNTOLD);
+		sqlite_sql_add(&s,
+			       " END FROM \"_synod_%lld_change\" AS u WHERE"
+			       " u.seq = r.seq + 1 AND u.tab = r.tab AND"
+			       " r.op %% %d = %d AND u.op %% %d = %d)",
+			       id, TRIGGERS_OPS, TRIGGERS_BEFORE, TRIGGERS_OPS,
+			       TRIGGERS_UPDATE);
+		sqlite_sql_add(&s,
+			       " WHERE tab = %u AND op %% %d IN (%d, %d) AND"
+			       " c%u IS NULL AND NOT ",
+			       ct->table->id, TRIGGERS_OPS, TRIGGERS_BEFORE,
+			       TRIGGERS_DELETE, field);
+		put_is_recorded(&s, g, ct->table->id, field);
+		sqlite_sql_add(&s, ";");
+	}
+	int rc = run(g, &s, e);
+	sqlite_sql_free(&s);
+	return rc;
+}
+
 int sqlite_triggers_install(const struct triggers *g,
 			    const struct connector_table *ct,
 			    const struct table *table, bool is_gap,
@@ -328,8 +376,10 @@ int sqlite_triggers_install(const struct triggers *g,
 	struct triggers_text x;
 	struct sql s = {0};
 
+	int rc = is_gap ? 0 : widen_records(g, ct, e);
 	select_of_table(&s, g, ct->table->id, "trigger");
-	int rc = drop(g, &s, "TRIGGER", e);
+	if (rc == 0)
+		rc = drop(g, &s, "TRIGGER", e);
 	sqlite_sql_free(&s);
 	if (rc)
 		return rc;

@@ -1,6 +1,7 @@
 /* Mend: a copy that is not what its definition says (ledger_copy.h) is compared
  * with its source, alone: the other copies are not read, and may be away. What
- * differs is looked up at one point of our stream, as behind a gap.
+ * differs is looked up at one point of our stream, as behind a gap. Of two ways
+ * the source is the first side, or the one that has another `where`.
  *
  *   rests ─asked─▶ compares ─▶ all is given ─▶ in the log ─▶ arrived ─▶ says so
  *
@@ -81,9 +82,10 @@ static void read_due(const struct kv *kv, void *arg)
 	while ((asked = ledger_copy_next(kv, &copy))) {
 		const struct connector_table *t =
 			task_tables_find(tables, copy.table_id);
-		/* Of two ways the first side has all rows. */
-		if (!t ||
-		    t->side->connection_id != t->table->sides[0]->connection_id)
+		if (!t || t->side->connection_id !=
+				  (copy.source_id
+					   ? copy.source_id
+					   : t->table->sides[0]->connection_id))
 			continue;
 		d->list = mem_grow(d->list, (d->n + 1) * sizeof *d->list);
 		d->list[d->n++] = (struct due_copy){copy, asked,
@@ -201,6 +203,7 @@ static void say_done(const struct mend *m)
 	body.epoch = c->spec->epoch;
 	body.table_id = m->copy.table_id;
 	body.connection_id = m->copy.connection_id;
+	body.source_id = m->copy.source_id;
 	body.index = m->asked;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_MENDED;
 	command.mended = &body;

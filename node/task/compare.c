@@ -313,7 +313,9 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
 	const struct compare_plan *p = &c->plan;
 
-	if (p->spares_others && !cells[0].is_there)
+	if (p->spares_others &&
+	    (!cells[0].is_there ||
+	     (!cells[0].is_in && p->sides[0].table->is_two_way)))
 		return false;
 	if (p->inventory &&
 	    !inventory_blames_first(p->inventory, cells, p->n_sides))

@@ -62,7 +62,8 @@ struct compare_plan {
 	bool is_settled;
 	/* Rows that the first side lacks are given apart from the others. */
 	bool is_parted;
-	/* Rows that the first side lacks do not count. */
+	/* Rows that the first side lacks do not count; nor, of two ways, those
+	 * that do not leave it. */
 	bool spares_others;
 	/* The second side is the only other one, and is made right: rows that
 	 * are not to be there (Side.holds) count among these. */

@@ -80,6 +80,14 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
 	return digest64(buf->data, buf->len);
 }
 
+static bool are_equal(const struct compare_cell *cells, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (!cells[i].is_there || cells[i].digest != cells[0].digest)
+			return false;
+	return true;
+}
+
 bool compare_differs(const struct compare_cell *cells, size_t n,
 		     const struct connector_table *t)
 {
@@ -87,6 +95,10 @@ bool compare_differs(const struct compare_cell *cells, size_t n,
 	const bool may_stay = t->table->keeps_deleted ||
 			      (first->is_there && t->side->keeps_left);
 
+	/* `where` says what leaves a side: it may have got the row from
+	 * another. */
+	if (t->is_two_way && are_equal(cells, n))
+		return false;
 	for (size_t i = 1; i < n; i++) {
 		const struct compare_cell *c = &cells[i];
 		bool is_row = c->is_there && c->is_in;

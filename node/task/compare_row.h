@@ -25,7 +25,8 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
 /* Has any of the other sides ([1..n]) the row otherwise than the first? A row
  * that is there and does not take part is none; where rows that left stay on
  * the others, it says nothing, and where deleted ones do, nor does one that is
- * not there. t: as the first side has it. */
+ * not there. Of two ways a row that all have alike is no difference, whether it
+ * takes part or not. t: as the first side has it. */
 bool compare_differs(const struct compare_cell *cells, size_t n,
 		     const struct connector_table *t);
 /* Of the fields alone that refer to other rows; the more of them are not NULL,

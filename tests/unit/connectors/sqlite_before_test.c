@@ -89,6 +89,29 @@ static void test_before_knows_who_came_into_where(void **state)
 	end(&f, h);
 }
 
+/* The triggers that made them did not know that `where` would ask for n. */
+static void test_before_keeps_records_from_before_where(void **state)
+{
+	const struct value one = fixture_int(1);
+	struct fixture f;
+	struct capture_handle *h = begin(&f, true);
+
+	fixture_exec(&f, "DELETE FROM p WHERE id = 1; UPDATE p SET id = 7");
+	connector_sqlite.capture_close(h);
+
+	fixture_where(&f, &f.tables[0], 2,
+		      SYNOD__DEFINITION__COMPARISON__OP__GE, &one);
+	h = fixture_capture(&f, 2, &f.position);
+
+	assert_string_equal(fixture_poll(&f, h, 1000),
+			    "[delete 1 {1} delete 1 {2} moved to 7 "
+			    "put 1 (7, NULL, 2) new moved]");
+	fixture_exec(&f, "INSERT INTO p VALUES (3, 'c', NULL);"
+			 "DELETE FROM p WHERE id = 3; DELETE FROM p");
+	assert_string_equal(fixture_poll(&f, h, 1000), "[delete 1 {7}]");
+	end(&f, h);
+}
+
 /* Triggers that do not tell it are in the file, and records of theirs: these
  * come as they are, and the triggers are replaced. */
 static void test_before_replaces_older_triggers(void **state)
@@ -178,6 +201,7 @@ static void test_before_gives_each_change_its_time(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_before_keeps_records_from_before_where),
 		cmocka_unit_test(test_before_tells_what_was_changed),
 		cmocka_unit_test(test_before_says_nothing_of_an_insert),
 		cmocka_unit_test(test_before_tells_of_a_new_key),

@@ -115,6 +115,32 @@ static void test_a_side_that_tells_more_stays_the_same_table(void **state)
 	fake_plan_clear(&a);
 }
 
+static void test_two_ways_keep_their_id_for_less(void **state)
+{
+	static const char less[] =
+		TWO "syncs:\n  stock:\n    between: [a, b]\n    tables:\n"
+		    "      - { table: items, except: [name], where: { b: qty > "
+		    "0 } }\n";
+	struct fake_plan a, b, again;
+
+	fake_world.level = LEVEL_SITES;
+	plan_next(&a, &b, TWO STOCK, less, false);
+	fake_plan(&again, less, b.plan.definition, false);
+
+	assert_lines(&b,
+		     "~ table stock/items | load | - name (its values stay on "
+		     "each side), where of b is another one; rows that leave "
+		     "it now are written where they are missing or differ; "
+		     "none is deleted: those that it keeps to itself now, or "
+		     "has deleted so, stay on the other sides as they are\n");
+	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 1);
+	assert_lines(&again, "");
+	fake_plan_clear(&again);
+	fake_plan_clear(&b);
+	fake_plan_clear(&a);
+}
+
+/* As long as a node may not know better. */
 static void test_other_fields_make_another_table(void **state)
 {
 	struct fake_plan a, b;
@@ -125,8 +151,9 @@ static void test_other_fields_make_another_table(void **state)
 		  false);
 
 	assert_lines(&b, "~ table stock/items | reload | - name; its rows are "
-			 "brought over again; values of columns that go stay "
-			 "on each side\n");
+			 "brought over again; rows that differ are decided as "
+			 "at a first load; open conflicts go; values of "
+			 "columns that go stay on each side\n");
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 2);
 	assert_int_equal(b.plan.definition->syncs[0]->id, 1);
 	assert_int_equal(b.plan.definition->next_table_id, 3);
@@ -395,6 +422,8 @@ static void test_hash_is_of_both_definitions(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(test_two_ways_keep_their_id_for_less,
+				       setup),
 		cmocka_unit_test_setup(test_same_text_changes_nothing, setup),
 		cmocka_unit_test_setup(test_policy_is_live_and_keeps_ids,
 				       setup),

@@ -280,6 +280,19 @@ static void test_equal_tables_give_nothing(void **state)
 	rig_free(&r);
 }
 
+static void test_of_two_ways_a_row_may_come_from_beyond_where(void **state)
+{
+	struct rig r;
+
+	rig_init(&r, 10);
+	r.tables[0].is_two_way = true;
+	is_out[0][3] = is_out[0][4] = true;
+	rows[0][4] = 99;
+	assert_int_equal(run(&r), 0);
+	assert_given(&r, 1, (const int64_t[]){4});
+	rig_free(&r);
+}
+
 static void test_changed_missing_and_new_rows_are_found(void **state)
 {
 	struct rig r;
@@ -597,6 +610,8 @@ static void test_a_kept_row_that_left_holds_is_no_difference(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_of_two_ways_a_row_may_come_from_beyond_where),
 		cmocka_unit_test(
 			test_a_kept_row_that_left_holds_is_no_difference),
 		cmocka_unit_test(
