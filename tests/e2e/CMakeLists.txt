@@ -127,9 +127,10 @@ e2e_at_once(back it "test_postgres*" "test_mariadb*" "test_sqlite*" "test_a_*"
 e2e_at_once(mend it "test_lost_rows_of_p*" "test_lost_rows_of_m*"
   "test_lost_rows_of_s*" "test_anew_*" "test_filter_*" "test_column_*"
   "test_deletes_*" "test_related_*" "test_holds_of_a*" "test_holds_of_t*"
-  "test_kept_*" "test_own_*")
+  "test_kept_*" "test_own_*" "test_older_rows_of_p*" "test_older_rows_of_m*"
+  "test_older_rows_of_s*" "test_older_rows_b*" "test_where_*" "test_conflict_*")
 synod_test_mysql(e2e.mend_mysql8 test_e2e_mend LABELS it nightly
-  FILTER "test_lost_rows_of_m*")
+  FILTER "test_*_rows_of_m*")
 e2e_at_once(paused it "test_from*" "test_*_and_*")
 e2e_at_once(rebuild it "test_postgres*" "test_mariadb*" "test_sqlite*"
   "test_a_l*" "test_a_n*" "test_a_s*" "test_what_*")

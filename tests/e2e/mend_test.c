@@ -124,6 +124,69 @@ static void test_lost_rows_of_sqlite_come_back(void **state)
 	lose_rows(SIDE_SQLITE, SIDE_SQLITE);
 }
 
+/* Behind it the copy's task has looked at all tables: "bell" is the last. */
+static void wait_looked(struct rig *r)
+{
+	link_once(&r->b, "DELETE FROM bell");
+	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM bell", 1);
+}
+
+/* "cust" gets the rows of an older dump, under the same first and last key.
+ * "calm" loses one in the middle, and its owner's row stays. */
+static void restore_table(enum side_kind copy, const char *emptying)
+{
+	static const char calm[] = "SELECT sum(id) FROM calm";
+	char sql[300];
+	struct rig r;
+
+	rig_open(&r, SIDE_SQLITE, copy);
+	rig_run_both(&r, CUST ";" CALM
+			      "; CREATE TABLE bell(id INTEGER PRIMARY KEY)");
+	link_once(&r.a, "INSERT INTO cust (id) VALUES (1), (2), (3), (4), (9);"
+			"INSERT INTO calm VALUES (1), (2), (3), (4), (5), (6);"
+			"INSERT INTO bell VALUES (1)");
+	link_once(&r.b, "INSERT INTO calm VALUES (100)");
+	stage_define_pair(&r.stage, &r.a, &r.b,
+			  ONE_WAY "    tables: [cust, calm, bell]\n");
+	acts_wait_number(&r.stage, &r.b, calm, 121);
+	stage_wait_running(&r.stage);
+	link_once(&r.a, "UPDATE cust SET n = 1 WHERE id = 2;"
+			"UPDATE cust SET id = 5 WHERE id = 3");
+	wait_equal(&r);
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM bell", 1);
+	wait_looked(&r);
+
+	snprintf(sql, sizeof sql,
+		 "BEGIN; %s cust; INSERT INTO cust (id) VALUES (1), (2), (3), "
+		 "(4), (9); DELETE FROM calm WHERE id = 4; COMMIT",
+		 emptying);
+	link_once(&r.b, sql);
+
+	wait_equal(&r);
+	acts_wait_number(&r.stage, &r.b, calm, 121);
+	end(&r);
+}
+
+static void test_older_rows_of_postgres_are_noticed(void **state)
+{
+	restore_table(SIDE_POSTGRES, "DELETE FROM");
+}
+
+static void test_older_rows_behind_a_truncate_are_noticed(void **state)
+{
+	restore_table(SIDE_POSTGRES, "TRUNCATE");
+}
+
+static void test_older_rows_of_mariadb_are_noticed(void **state)
+{
+	restore_table(SIDE_MARIADB, "DELETE FROM");
+}
+
+static void test_older_rows_of_sqlite_are_noticed(void **state)
+{
+	restore_table(SIDE_SQLITE, "DELETE FROM");
+}
+
 static void test_own_rows_outlive_a_vacuum(void **state)
 {
 	struct rig r;
@@ -238,6 +301,80 @@ static void test_filter_moves_only_the_rows_that_it_concerns(void **state)
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 184);
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 5 + 2 + 1);
 	end(&r);
+}
+
+static void define_both(struct rig *r, const char *settings)
+{
+	char lines[512];
+
+	snprintf(lines, sizeof lines,
+		 "    between: [a, b]\n    conflicts: { default: queue }\n"
+		 "    tables: [{ table: cust, %s }]\n",
+		 settings);
+	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+}
+
+static void begin_both(struct rig *r, enum side_kind a, enum side_kind b)
+{
+	rig_open(r, a, b);
+	rig_run_both(r, CUST);
+	if (a == SIDE_POSTGRES)
+		link_once(&r->a, "ALTER TABLE cust REPLICA IDENTITY FULL");
+	link_once(&r->a, "INSERT INTO cust (id, n) VALUES (1, 1), (2, 2), (4, "
+			 "4), (8, 8), (16, 16)");
+}
+
+/* Each side lets more rows go, and others no more. 32 and 64 are b's own. */
+static void test_where_of_two_ways_writes_what_is_missing(void **state)
+{
+	static const char sum[] = "SELECT sum(id) FROM cust";
+	struct rig r;
+
+	begin_both(&r, SIDE_POSTGRES, SIDE_MARIADB);
+	link_once(&r.b, "INSERT INTO cust (id, n) VALUES (32, 0), (64, 50)");
+	define_both(&r, "where: { a: n > 3, b: n < 50 }");
+	acts_wait_number(&r.stage, &r.a, sum, 31 + 32);
+	acts_wait_number(&r.stage, &r.b, sum, 28 + 96);
+	stage_wait_running(&r.stage);
+
+	define_both(&r, "where: { a: n > 1 and n < 16, b: n > 0 }");
+
+	acts_wait_number(&r.stage, &r.a, sum, 31 + 96);
+	acts_wait_number(&r.stage, &r.b, sum, 30 + 96);
+	assert_int_equal(stage_gap_rows(&r.stage, "a"), 1);
+	assert_int_equal(stage_gap_rows(&r.stage, "b"), 1);
+	end(&r);
+}
+
+static void keep_conflict(const char *settings)
+{
+	struct rig r;
+
+	begin_both(&r, SIDE_SQLITE, SIDE_SQLITE);
+	define_both(&r, "fields: [id, n, mail]");
+	wait_equal(&r);
+	stage_wait_running(&r.stage);
+	acts_pause(&r.stage, "pair", "", true);
+	link_once(&r.a, "UPDATE cust SET n = 30 WHERE id = 2");
+	link_once(&r.b, "UPDATE cust SET n = 40 WHERE id = 2");
+	acts_pause(&r.stage, "pair", "", false);
+	answer_free(acts_wait_conflicts(&r.stage, 1));
+
+	define_both(&r, settings);
+	link_once(&r.b, "DELETE FROM cust WHERE id = 1");
+
+	Synod__Admin__Response *open = acts_wait_conflicts(&r.stage, 1);
+	acts_resolve(&r.stage, open->conflicts->conflicts[0]->id, "b");
+	answer_free(open);
+	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM cust", 28 + 40);
+	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 28 + 40);
+	end(&r);
+}
+
+static void test_conflict_outlives_another_where_and_fewer_fields(void **state)
+{
+	keep_conflict("where: { b: n > 0 }");
+	keep_conflict("fields: [id, n]");
 }
 
 static void define_related(struct rig *r, const char *way, const char *holds)
@@ -361,6 +498,13 @@ int main(void)
 		cmocka_unit_test(test_lost_rows_of_postgres_come_back),
 		cmocka_unit_test(test_lost_rows_of_mariadb_come_back),
 		cmocka_unit_test(test_lost_rows_of_sqlite_come_back),
+		cmocka_unit_test(test_older_rows_of_postgres_are_noticed),
+		cmocka_unit_test(test_older_rows_behind_a_truncate_are_noticed),
+		cmocka_unit_test(test_older_rows_of_mariadb_are_noticed),
+		cmocka_unit_test(test_older_rows_of_sqlite_are_noticed),
+		cmocka_unit_test(test_where_of_two_ways_writes_what_is_missing),
+		cmocka_unit_test(
+			test_conflict_outlives_another_where_and_fewer_fields),
 		cmocka_unit_test(test_own_rows_outlive_a_vacuum),
 		cmocka_unit_test(
 			test_anew_file_is_filled_while_nothing_is_written),
