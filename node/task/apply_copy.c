@@ -527,7 +527,9 @@ static int look(struct apply *a, struct err *e)
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
 		rc = x->tables[at].is_watched ? look_at(&l, at, e) : 0;
-		if (!l.is_first && now(a) > end_us)
+		/* Relatives of a lost table are told with it, or its rows would
+		 * come without theirs. */
+		if (!l.is_first && !x->has_loss && now(a) > end_us)
 			break;
 	}
 	a->spec->connector->reader_close(l.reader);
