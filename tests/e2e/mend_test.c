@@ -198,8 +198,9 @@ static void test_own_rows_outlive_a_vacuum(void **state)
 	stage_define_pair(&r.stage, &r.a, &r.b, PLAIN);
 	acts_wait_number(&r.stage, &r.b, COUNT, 3);
 
-	link_once(&r.b, "DELETE FROM cust WHERE id = 5");
-	link_once(&r.b, "VACUUM FULL cust");
+	/* It is VACUUM FULL within a transaction: no look comes between. */
+	link_once(&r.b, "BEGIN; DELETE FROM cust WHERE id = 5;"
+			"CLUSTER cust USING cust_pkey; COMMIT");
 
 	wait_event(&r, "copy_mended");
 	acts_wait_number(&r.stage, &r.b, COUNT, 3);
