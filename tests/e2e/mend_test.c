@@ -124,11 +124,16 @@ static void test_lost_rows_of_sqlite_come_back(void **state)
 	lose_rows(SIDE_SQLITE, SIDE_SQLITE);
 }
 
-/* Behind it the copy's task has looked at all tables: "bell" is the last. */
+/* Behind it the copy's task has looked at all tables: "bell" is the last, and
+ * the first round may have begun earlier. */
 static void wait_looked(struct rig *r)
 {
-	link_once(&r->b, "DELETE FROM bell");
-	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM bell", 1);
+	static const char count[] = "SELECT count(*) FROM bell";
+
+	for (int round = 0; round < 2; round++) {
+		link_once(&r->b, "DELETE FROM bell");
+		acts_wait_number(&r->stage, &r->b, count, 1);
+	}
 }
 
 /* "cust" gets the rows of an older dump, under the same first and last key.
