@@ -79,7 +79,7 @@ static int take_column(const struct connector *into, const char *type,
 
 	if (is_labels(into, type, c))
 		snprintf(native, sizeof native, "text");
-	else if (into->column_type(c, type, native, sizeof native, e))
+	else if (into->alter.column_type(c, type, native, sizeof native, e))
 		return e->code;
 	if (into->kind == NATIVE_MARIADB)
 		settle_collation(native, sizeof native);

@@ -119,15 +119,15 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 	const struct reader_sink sink = {j, take_row};
 	struct reader_handle *h = NULL;
 
-	if (!c || !c->reader_open)
+	if (!c || !c->read.open)
 		return err_set(&j->e, ERR_INVALID,
 			       "this node cannot read rows of %s",
 			       k ? k->name : "a former connection");
 	condition_open(&table, &j->node->stats.scripts);
-	int rc = c->reader_open(&target, &table, &h, &j->e);
+	int rc = c->read.open(&target, &table, &h, &j->e);
 	if (!rc)
-		rc = c->reader_find(h, &j->conflict->key, 1, &sink, &j->e);
-	c->reader_close(h);
+		rc = c->read.find(h, &j->conflict->key, 1, &sink, &j->e);
+	c->read.close(h);
 	condition_close(&table);
 	return rc;
 }

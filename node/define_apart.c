@@ -142,15 +142,15 @@ static int open_reader(struct compile *c, struct compile_connection *k,
 	const struct connector_target target = compile_target(c, k);
 	struct err e = {0};
 
-	if (k->node || !k->connector->reader_open || table->side->condition[0])
+	if (k->node || !k->connector->read.open || table->side->condition[0])
 		return ERR_REFUSED;
-	if (k->reader && k->connector->reader_turn &&
-	    !k->connector->reader_turn(k->reader, table, &e))
+	if (k->reader && k->connector->read.turn &&
+	    !k->connector->read.turn(k->reader, table, &e))
 		return 0;
 	if (k->reader)
-		k->connector->reader_close(k->reader);
+		k->connector->read.close(k->reader);
 	k->reader = NULL;
-	return k->connector->reader_open(&target, table, &k->reader, &e);
+	return k->connector->read.open(&target, table, &k->reader, &e);
 }
 
 /* Those of a side: the first ones, or these keys. */
@@ -166,12 +166,12 @@ static int read_side(struct compile *c, struct compile_connection *k,
 		return rc;
 	if (is_first)
 		do
-			rc = k->connector->reader_next(k->reader, ROWS, &sink,
-						       &e);
+			rc = k->connector->read.next(k->reader, ROWS, &sink,
+						     &e);
 		while (rc == 1 && s->n < ROWS);
 	else
-		rc = k->connector->reader_find(k->reader, s->keys, s->n, &sink,
-					       &e);
+		rc = k->connector->read.find(k->reader, s->keys, s->n, &sink,
+					     &e);
 	return rc < 0 ? rc : 0;
 }
 
@@ -330,7 +330,7 @@ void compile_apart(struct compile *c)
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		struct compile_connection *k = &c->connections[i];
 		if (k->reader)
-			k->connector->reader_close(k->reader);
+			k->connector->read.close(k->reader);
 		k->reader = NULL;
 	}
 	free(s);

@@ -487,8 +487,8 @@ static int run(const struct define_env *env, const struct define_create *of,
 				.node = of->node};
 
 	return of->node ? errand_run(&errand, b->list, b->n, e)
-			: of->connector->run(&target, b->list, b->n, b->arena,
-					     e);
+			: of->connector->alter.run(&target, b->list, b->n,
+						   b->arena, e);
 }
 
 static void create_on(const struct define_env *env, struct define_plan *p,

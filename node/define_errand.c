@@ -385,7 +385,7 @@ static int run_statements(struct doing *d, struct err *e)
 
 	for (size_t i = 0; i < q->n_names; i++)
 		list[i] = (struct connector_statement){.sql = q->names[i]};
-	if (d->connector->run(&d->target, list, q->n_names, d->arena, e))
+	if (d->connector->alter.run(&d->target, list, q->n_names, d->arena, e))
 		return e->code;
 	out->schemas = arena_alloc(d->arena,
 				   (q->n_names + 1) * sizeof(out->schemas[0]));

@@ -47,14 +47,14 @@ static int native_for(struct evolve *v, const struct wanted *w,
 	const struct evolve_side *s = &v->sides[w->side];
 	char buf[NATIVE_MAX_BYTES];
 
-	if (!s->connector->column_type || !s->connector->alter)
+	if (!s->connector->alter.column_type || !s->connector->alter.column)
 		return err_set(e, ERR_SCHEMA,
 			       "Synod gives no columns to %.60s: add %.60s "
 			       "there",
 			       s->connection->name, w->column->name);
-	if (s->connector->column_type(w->column,
-				      v->sides[w->from].connection->type, buf,
-				      sizeof buf, e))
+	if (s->connector->alter.column_type(w->column,
+					    v->sides[w->from].connection->type,
+					    buf, sizeof buf, e))
 		return e->code == ERR_INVALID ? err_wrap(e, s->connection->name)
 					      : e->code;
 	*native = arena_strdup(&v->out->arena, buf);
@@ -248,7 +248,7 @@ int evolve_alter(struct evolve *v, struct err *e)
 	for (size_t i = 0; i < v->out->n_ddl; i++) {
 		const struct evolve_ddl *d = &v->out->ddl[i];
 		const struct evolve_side *s = &v->sides[d->side];
-		if (s->connector->alter(&s->target, &d->alter, e))
+		if (s->connector->alter.column(&s->target, &d->alter, e))
 			return err_wrap(e, s->connection->name);
 	}
 	return 0;

@@ -127,7 +127,7 @@ void differ_interrupt(struct differ *d)
 	compare_interrupt(d->compare);
 	pthread_mutex_lock(&d->lock);
 	if (d->open)
-		d->connector->reader_interrupt(d->open);
+		d->connector->read.interrupt(d->open);
 	pthread_mutex_unlock(&d->lock);
 }
 
@@ -198,14 +198,14 @@ static int look_on(struct differ *d, struct err *e)
 			keys[n++] = d->keys[d->at + i];
 	if (n == 0)
 		return 0;
-	int rc = s->connector->reader_open(&s->target, s->table, &h, e);
+	int rc = s->connector->read.open(&s->target, s->table, &h, e);
 	if (rc)
 		return rc;
 	d->connector = s->connector;
 	set_open(d, h);
-	rc = s->connector->reader_find(h, keys, n, &sink, e);
+	rc = s->connector->read.find(h, keys, n, &sink, e);
 	set_open(d, NULL);
-	s->connector->reader_close(h);
+	s->connector->read.close(h);
 	return rc;
 }
 

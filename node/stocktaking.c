@@ -152,13 +152,13 @@ static int read_side(struct stocktaking *s, struct count *c, struct err *e)
 
 	int rc = may_go_on(s, c, e);
 	if (!rc)
-		rc = side->connector->reader_open(&side->target, side->table,
-						  &h, e);
+		rc = side->connector->read.open(&side->target, side->table, &h,
+						e);
 	for (int more = 1; !rc && more;) {
-		more = side->connector->reader_next(h, COMPARE_ROWS, &sink, e);
+		more = side->connector->read.next(h, COMPARE_ROWS, &sink, e);
 		rc = more < 0 ? more : may_go_on(s, c, e);
 	}
-	side->connector->reader_close(h);
+	side->connector->read.close(h);
 	return rc;
 }
 

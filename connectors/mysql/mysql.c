@@ -273,45 +273,47 @@ static int mysql_run(const struct connector_target *t,
 	return error;
 }
 
-#define CONNECTOR(of)                                                          \
-	{                                                                      \
-		.type = (of), .options = my_options_list, .test = mysql_test,  \
-		.account = mysql_account, .describe = mysql_describe,          \
-		.describe_all = mysql_describe_all, .tables = mysql_tables,    \
-		.refuses = mysql_refuses, .check = mysql_check,                \
-		.forget = mysql_forget, .kind = NATIVE_MARIADB,                \
-		.capture_open = my_capture_open,                               \
-		.capture_start = my_capture_start,                             \
-		.capture_poll = my_capture_poll,                               \
-		.capture_confirm = my_capture_confirm,                         \
-		.capture_figures = my_capture_figures,                         \
-		.capture_interrupt = my_capture_interrupt,                     \
-		.capture_close = my_capture_close,                             \
-		.capture_leave_tail = my_capture_leave_tail,                   \
-		.capture_leave_gap = my_capture_leave_gap,                     \
-		.capture_healing = my_capture_healing,                         \
-		.capture_owes = my_capture_owes,                               \
-		.capture_has_loaded = my_capture_has_loaded,                   \
-		.capture_probe = my_capture_probe,                             \
-		.reader_open = my_reader_open, .reader_turn = my_reader_turn,  \
-		.reader_next = my_reader_next, .reader_find = my_reader_find,  \
-		.reader_estimate = my_reader_estimate,                         \
-		.reader_interrupt = my_reader_interrupt,                       \
-		.reader_close = my_reader_close, .apply_open = my_apply_open,  \
-		.apply_write = my_apply_write, .apply_refer = my_apply_refer,  \
-		.apply_is_referred = my_apply_is_referred,                     \
-		.apply_referrers = my_apply_referrers, .locks_in_order = true, \
-		.apply_has_marks = my_apply_has_marks,                         \
-		.apply_is_told = my_apply_is_told,                             \
-		.apply_checkpoint = my_apply_checkpoint,                       \
-		.apply_look = my_apply_look, .apply_find = my_apply_find,      \
-		.apply_count = my_apply_count,                                 \
-		.apply_run = my_apply_statement,                               \
-		.apply_numbers = my_apply_numbers,                             \
-		.apply_commit = my_apply_commit,                               \
-		.apply_interrupt = my_apply_interrupt,                         \
-		.apply_close = my_apply_close, .column_type = my_alter_type,   \
-		.alter = mysql_alter, .run = mysql_run,                        \
+#define CONNECTOR(of)                                                         \
+	{                                                                     \
+		.type = (of), .options = my_options_list, .test = mysql_test, \
+		.account = mysql_account, .describe = mysql_describe,         \
+		.describe_all = mysql_describe_all, .tables = mysql_tables,   \
+		.refuses = mysql_refuses, .check = mysql_check,               \
+		.forget = mysql_forget, .kind = NATIVE_MARIADB,               \
+		.capture.open = my_capture_open,                              \
+		.capture.start = my_capture_start,                            \
+		.capture.poll = my_capture_poll,                              \
+		.capture.confirm = my_capture_confirm,                        \
+		.capture.figures = my_capture_figures,                        \
+		.capture.interrupt = my_capture_interrupt,                    \
+		.capture.close = my_capture_close,                            \
+		.capture.leave_tail = my_capture_leave_tail,                  \
+		.capture.leave_gap = my_capture_leave_gap,                    \
+		.capture.healing = my_capture_healing,                        \
+		.capture.owes = my_capture_owes,                              \
+		.capture.has_loaded = my_capture_has_loaded,                  \
+		.capture.probe = my_capture_probe,                            \
+		.read.open = my_reader_open, .read.turn = my_reader_turn,     \
+		.read.next = my_reader_next, .read.find = my_reader_find,     \
+		.read.estimate = my_reader_estimate,                          \
+		.read.interrupt = my_reader_interrupt,                        \
+		.read.close = my_reader_close, .apply.open = my_apply_open,   \
+		.apply.write = my_apply_write, .apply.refer = my_apply_refer, \
+		.apply.is_referred = my_apply_is_referred,                    \
+		.apply.referrers = my_apply_referrers,                        \
+		.traits.locks_in_order = true,                                \
+		.apply.has_marks = my_apply_has_marks,                        \
+		.apply.is_told = my_apply_is_told,                            \
+		.apply.checkpoint = my_apply_checkpoint,                      \
+		.apply.look = my_apply_look, .apply.find = my_apply_find,     \
+		.apply.count = my_apply_count,                                \
+		.apply.run = my_apply_statement,                              \
+		.apply.numbers = my_apply_numbers,                            \
+		.apply.commit = my_apply_commit,                              \
+		.apply.interrupt = my_apply_interrupt,                        \
+		.apply.close = my_apply_close,                                \
+		.alter.column_type = my_alter_type,                           \
+		.alter.column = mysql_alter, .alter.run = mysql_run,          \
 	}
 
 const struct connector connector_mariadb = CONNECTOR("mariadb");

@@ -5,11 +5,11 @@
 
 #include "connectors/postgres/session.h"
 
-/* As connector.column_type. Pure. */
+/* As connector.alter.column_type. Pure. */
 int pg_alter_type(const struct connector_column *column, const char *other_kind,
 		  char *buf, size_t cap, struct err *e);
-/* As connector.alter, with a session. ERR_BUSY: the table is in use for too
- * long. ERR_INVALID: a type or a literal that is none. */
+/* As connector.alter.column, with a session. ERR_BUSY: the table is in use for
+ * too long. ERR_INVALID: a type or a literal that is none. */
 int pg_alter_run(struct session *s, const struct options *o,
 		 const struct connector_alter *a, struct err *e);
 

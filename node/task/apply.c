@@ -83,7 +83,7 @@ void apply_wake(struct apply *a)
 {
 	pthread_mutex_lock(&a->lock);
 	if (a->handle)
-		a->spec->connector->apply_interrupt(a->handle);
+		a->spec->connector->apply.interrupt(a->handle);
 	pthread_mutex_unlock(&a->lock);
 }
 
@@ -98,10 +98,10 @@ bool apply_settle(struct apply *a)
 	const struct connector *c = a->spec->connector;
 	struct err e = {0};
 
-	if (!c->apply_flush || a->settled == a->applied)
+	if (!c->apply.flush || a->settled == a->applied)
 		return true;
 	if (!a->handle || a->large.has_begun || a->latch.is_on ||
-	    c->apply_flush(a->handle, &e))
+	    c->apply.flush(a->handle, &e))
 		return false;
 	a->settled = a->applied;
 	return true;

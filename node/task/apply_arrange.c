@@ -76,7 +76,7 @@ bool arrange(struct apply *a, size_t n)
 	bool has_moved = false;
 	size_t from = 0;
 
-	if (!a->spec->connector->locks_in_order || a->large.is_on ||
+	if (!a->spec->connector->traits.locks_in_order || a->large.is_on ||
 	    a->group.keeps_order)
 		return false;
 	for (size_t i = 0; i <= n; i++) {

@@ -164,7 +164,7 @@ bool copy_begin(struct apply *a, uint64_t applied)
 	struct copy *x = &a->copy;
 
 	x->is_on = a->spec->level >= LEVEL_SITES && a->ports->state &&
-		   a->spec->connector->apply_look && sync && !sync->is_two_way;
+		   a->spec->connector->apply.look && sync && !sync->is_two_way;
 	if (!x->is_on)
 		return false;
 	/* What was begun without a load may differ on purpose. */
@@ -320,14 +320,13 @@ static int ask_witnesses(struct looking *l, size_t at)
 	const struct connector_table *table = &l->a->tables.list[at];
 	struct err e = {0};
 
-	int rc = l->reader
-			 ? k->reader_turn(l->reader, table, &e)
-			 : k->reader_open(&spec->target, table, &l->reader, &e);
+	int rc = l->reader ? k->read.turn(l->reader, table, &e)
+			   : k->read.open(&spec->target, table, &l->reader, &e);
 	if (rc == 0)
 		rc = witness_ask(&l->a->copy.tables[at].witness, k, l->reader,
 				 &e);
-	if (rc < 0 || !k->reader_turn) {
-		k->reader_close(l->reader);
+	if (rc < 0 || !k->read.turn) {
+		k->read.close(l->reader);
 		l->reader = NULL;
 	}
 	return rc;
@@ -433,7 +432,7 @@ static int clear(struct apply *a, size_t at, struct err *e)
 	for (size_t i = 0; i < side->n_cleared && rc == 0; i++) {
 		const char *sql = create_emptying(k, side->table,
 						  side->cleared[i], &arena);
-		rc = k->apply_run(a->handle, sql, e);
+		rc = k->apply.run(a->handle, sql, e);
 		if (rc == ERR_SCHEMA) /* its owner has dropped it */
 			rc = 0;
 		else if (rc)
@@ -458,7 +457,7 @@ static int look_at(struct looking *l, size_t at, struct err *e)
 	struct apply_sight sight;
 	struct err why = {0};
 
-	int rc = a->spec->connector->apply_look(a->handle, at, &sight, &why);
+	int rc = a->spec->connector->apply.look(a->handle, at, &sight, &why);
 	if (rc == 0)
 		judge(l, at, &sight);
 	if (rc == 0 && !l->is_first)
@@ -481,7 +480,7 @@ static int look_at_checkpoint(struct apply *a, struct err *e)
 	struct err why = {0};
 	uint64_t applied = 0;
 	int rc =
-		a->spec->connector->apply_checkpoint(a->handle, &applied, &why);
+		a->spec->connector->apply.checkpoint(a->handle, &applied, &why);
 
 	if (is_of_session(rc))
 		return err_set(e, rc, "%s", why.text);
@@ -532,7 +531,7 @@ static int look(struct apply *a, struct err *e)
 		if (!l.is_first && !x->has_loss && now(a) > end_us)
 			break;
 	}
-	a->spec->connector->reader_close(l.reader);
+	a->spec->connector->read.close(l.reader);
 	if (rc)
 		return rc;
 	const int64_t least_us = (int64_t)LIMIT_SIGHT_MS * 1000;

@@ -42,15 +42,15 @@ static int read_keys(struct reading *x, const struct connector_table *table,
 	const struct task_spec *spec = x->a->spec;
 	const struct reader_sink sink = {x, take};
 	struct reader_handle *h = NULL;
-	int rc = spec->connector->reader_open(&spec->target, table, &h, e);
+	int rc = spec->connector->read.open(&spec->target, table, &h, e);
 
 	if (rc)
 		return rc;
 	do
-		rc = spec->connector->reader_next(h, READ_ROWS, &sink, e);
+		rc = spec->connector->read.next(h, READ_ROWS, &sink, e);
 	while (rc > 0 && !x->why.code &&
 	       map_count(x->keys) <= LIMIT_EMPTIED_ROWS);
-	spec->connector->reader_close(h);
+	spec->connector->read.close(h);
 	if (rc >= 0 && x->why.code)
 		return err_set(e, x->why.code, "%s", x->why.text);
 	if (rc <= 0)
@@ -124,7 +124,7 @@ static int expand(struct apply *a, size_t at, struct err *e)
 int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		   struct err *e)
 {
-	if (a->large.is_on || !a->spec->connector->reader_open)
+	if (a->large.is_on || !a->spec->connector->read.open)
 		return 0;
 	for (size_t i = 0; i < rejects->n; i++) {
 		size_t at = a->sent_row[rejects->list[i].row];

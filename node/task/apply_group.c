@@ -369,9 +369,9 @@ static int gather_entry(struct apply *a, const struct task_entry *entry,
 	if (older_take(a, entry, e))
 		return e->code;
 	/* Behind a gap others may have got the numbers of these writers. */
-	if (entry->writers.len && c->apply_learn &&
+	if (entry->writers.len && c->apply.learn &&
 	    entry->index > a->older.gap_index)
-		c->apply_learn(a->handle, entry->writers);
+		c->apply.learn(a->handle, entry->writers);
 	int n = group_take(a, entry, e);
 
 	if (n < 0)

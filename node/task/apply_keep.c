@@ -50,8 +50,8 @@ bool keep_is_on(const struct apply *a)
 {
 	const struct connector *c = a->spec->connector;
 
-	return !a->group.writes_over && !a->large.is_on && c->apply_has_marks &&
-	       c->apply_has_marks(a->handle);
+	return !a->group.writes_over && !a->large.is_on && c->apply.has_marks &&
+	       c->apply.has_marks(a->handle);
 }
 
 /* -- rows that should be there --------------------------------------------- */
@@ -195,7 +195,7 @@ static bool keep_row(struct apply *a, const struct apply_row *row)
 static bool is_behind(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
-	bool is_late = !a->spec->connector->apply_learn ||
+	bool is_late = !a->spec->connector->apply.learn ||
 		       p->now_us(p->ctx) - a->caught_up_us > KEEP_LATE_US;
 
 	return p->overtaken &&

@@ -81,7 +81,7 @@ int kin_read(struct apply *a, bool is_urgent, struct err *e)
 	kin_free(k);
 	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));
 	k->takes_along = mem_zero(a->tables.n + 1, sizeof(bool));
-	int rc = c->apply_referrers ? c->apply_referrers(a->handle, &to, e) : 0;
+	int rc = c->apply.referrers ? c->apply.referrers(a->handle, &to, e) : 0;
 	if (rc)
 		return rc;
 	kin_spread_up(k, k->is_noted);

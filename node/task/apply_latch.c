@@ -59,7 +59,7 @@ bool latch_wants(const struct apply *a)
 {
 	const struct group *g = &a->group;
 
-	if (!a->spec->connector->apply_is_told || !a->ports->told ||
+	if (!a->spec->connector->apply.is_told || !a->ports->told ||
 	    !keep_is_on(a) || stands_still(a))
 		return false;
 	for (size_t i = 0; i < g->n_whole; i++)
@@ -182,7 +182,7 @@ static int is_told(struct apply *a, uint64_t *upto, struct err *e)
 	struct value_buf position = {0};
 
 	*upto = read_position(a, &position);
-	int rc = a->spec->connector->apply_is_told(
+	int rc = a->spec->connector->apply.is_told(
 		a->handle, (struct bytes){position.data, position.len}, e);
 	uint64_t heard = digest64(position.data, position.len);
 	value_buf_free(&position);
@@ -214,6 +214,6 @@ int latch_step(struct apply *a, int64_t *wait_us, struct err *e)
 	*wait_us = 0;
 	if (has_newer(a, upto))
 		return 0;
-	rc = a->spec->connector->apply_commit(a->handle, e);
+	rc = a->spec->connector->apply.commit(a->handle, e);
 	return rc ? rc : 1;
 }

@@ -309,8 +309,8 @@ static bool goes_apart(struct apply *a, const struct apply_reject *r)
 	struct err e = {0};
 
 	return r->code == ERR_NOTFOUND && row->change.op == CHANGE_MOVE &&
-	       row->change.is_key_changed && c->apply_is_referred &&
-	       c->apply_is_referred(a->handle, row->table, &e) == 0;
+	       row->change.is_key_changed && c->apply.is_referred &&
+	       c->apply.is_referred(a->handle, row->table, &e) == 0;
 }
 
 /* The ledger has it, and it was tried all the same: letter.is_written. */

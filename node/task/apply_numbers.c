@@ -31,10 +31,10 @@ int numbers_step(struct apply *a, struct err *e)
 	const int64_t least_us = heals ? NUMBERS_GAP_US : NUMBERS_US;
 	bool is_behind = !heals && a->ports->decided(a->ports->ctx) >
 					   a->upto + NUMBERS_ENTRIES;
-	if (!c->apply_numbers ||
+	if (!c->apply.numbers ||
 	    from_us < l->due_us + (is_behind ? NUMBERS_BUSY_US : 0))
 		return 0;
-	int n = c->apply_numbers(a->handle, &why);
+	int n = c->apply.numbers(a->handle, &why);
 	int64_t now_us = a->ports->now_us(a->ports->ctx);
 	int64_t rest_us = (now_us - from_us) * NUMBERS_SHARE;
 	l->due_us = now_us + (rest_us > least_us ? rest_us : least_us);

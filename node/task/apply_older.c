@@ -20,7 +20,7 @@ static void tell(struct apply *a, uint64_t applied)
 {
 	const uint64_t had = max_of(
 		max_of(a->lost, a->spec->hint_applied),
-		a->spec->connector->apply_flush ? a->settled : a->applied);
+		a->spec->connector->apply.flush ? a->settled : a->applied);
 	char text[TASK_TEXT_MAX];
 
 	/* A copy that was made anew is compared, and says so itself. */
@@ -48,7 +48,7 @@ void older_begin(struct apply *a, uint64_t applied)
 	o->until_us = 0;
 	o->looked = a->lost;
 	if (is_older && o->gap_index < a->lost && a->ports->batch &&
-	    a->spec->connector->apply_learn && a->spec->level >= LEVEL_TAIL)
+	    a->spec->connector->apply.learn && a->spec->level >= LEVEL_TAIL)
 		o->until_us = a->ports->now_us(a->ports->ctx) + OLDER_WAIT_US;
 }
 

@@ -13,7 +13,7 @@ void apply_close_target(struct apply *a)
 	a->handle = NULL;
 	pthread_mutex_unlock(&a->lock);
 	if (h)
-		a->spec->connector->apply_close(h);
+		a->spec->connector->apply.close(h);
 	rebuild_end(a);
 	convert_free(a->convert);
 	a->convert = NULL;
@@ -204,7 +204,7 @@ static int64_t open_target(struct apply *a)
 			&e) ||
 	    quality_new(a->spec, a->tables.list, a->tables.n, &a->quality, &e))
 		return apply_fail(a, &e);
-	if (a->spec->connector->apply_open(&setup, &h, &applied, &e))
+	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
 		return apply_fail(a, &e);
 	pthread_mutex_lock(&a->lock);
 	a->handle = h;

@@ -85,8 +85,8 @@ static bool is_referred(const struct apply *a, const struct apply_row *row)
 	const struct connector *c = a->spec->connector;
 	struct err e = {0};
 
-	return c->apply_is_referred &&
-	       c->apply_is_referred(a->handle, row->table, &e) != 0;
+	return c->apply.is_referred &&
+	       c->apply.is_referred(a->handle, row->table, &e) != 0;
 }
 
 /* Empty: none that it could have now. The second half beside it may be left

@@ -55,7 +55,7 @@ int parts_write(struct apply *a, const struct apply_group *g,
 	struct apply_group wide = *g;
 
 	wide.rows = parts_rows(a, g->rows, g->n);
-	int rc = a->spec->connector->apply_write(a->handle, &wide, rejects, e);
+	int rc = a->spec->connector->apply.write(a->handle, &wide, rejects, e);
 	for (size_t i = 0; i < rejects->n; i++) {
 		struct apply_reject *r = &rejects->list[i];
 

@@ -35,7 +35,7 @@ static void close_all(struct apply *a)
 	for (size_t i = 0; i < r->n; i++)
 		close_table(r, &r->tables[i]);
 	if (r->reader)
-		a->spec->connector->reader_close(r->reader);
+		a->spec->connector->read.close(r->reader);
 	r->reader = NULL;
 	r->n_order = 0;
 	r->is_decided = r->is_apart = false;
@@ -81,7 +81,7 @@ void rebuild_begin(struct apply *a)
 		catalog_sync(a->spec->catalog, task_sync(a->spec->id));
 
 	if (!sync || sync->is_two_way || !a->spec->scratch ||
-	    !a->spec->connector->reader_open) {
+	    !a->spec->connector->read.open) {
 		r->has_floor = false;
 		return;
 	}

@@ -86,7 +86,7 @@ static bool merges_txns(const struct apply *a, uint32_t source_id)
 			? a->ports->connector(a->ports->ctx, from->type)
 			: NULL;
 
-	return c && c->merges_txns;
+	return c && c->traits.merges_txns;
 }
 
 /* Time counts as far as the log was read to its end: the refill may stand in

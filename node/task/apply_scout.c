@@ -179,19 +179,19 @@ static int read_keys(struct apply *a, size_t place, struct err *e)
 	const struct reader_sink sink = {&x, take_key};
 	const uint64_t most = most_of(r, &t->signs);
 	const uint64_t n = most + 1 - t->n_before;
-	int rc = r->reader ? 0
-			   : c->reader_open(&a->spec->target,
-					    &a->tables.list[place], &r->reader,
-					    e);
+	int rc = r->reader
+			 ? 0
+			 : c->read.open(&a->spec->target,
+					&a->tables.list[place], &r->reader, e);
 
 	if (rc == 0)
-		rc = c->reader_next(r->reader, n < SCOUT_ROWS ? n : SCOUT_ROWS,
-				    &sink, e);
+		rc = c->read.next(r->reader, n < SCOUT_ROWS ? n : SCOUT_ROWS,
+				  &sink, e);
 	if (rc < 0 || x.code)
 		return rc < 0 ? rc : x.code;
 	if (rc > 0 && t->n_before <= most)
 		return 0;
-	c->reader_close(r->reader);
+	c->read.close(r->reader);
 	r->reader = NULL;
 	t->wants_keys = false;
 	t->is_read = rc == 0;

@@ -35,11 +35,11 @@ static enum span_state state_of(const struct apply *a, uint32_t table_id,
 	const struct connector *c = a->spec->connector;
 	struct value_buf position = {0};
 
-	if (!c->capture_span)
+	if (!c->capture.span)
 		return SPAN_GONE;
 	a->ports->position(a->ports->ctx, task_capture_id(a->group.span_source),
 			   &position);
-	enum span_state state = c->capture_span(
+	enum span_state state = c->capture.span(
 		(struct bytes){position.data, position.len}, table_id, span);
 	value_buf_free(&position);
 	return state;
@@ -86,7 +86,7 @@ static int copy(struct apply *a, const struct apply_row *row, uint64_t *n,
 		err_set(e, ERR_SCHEMA, "its source is gone");
 		return 1;
 	}
-	return a->spec->connector->apply_span(a->handle, &span, n, e);
+	return a->spec->connector->apply.span(a->handle, &span, n, e);
 }
 
 int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)

@@ -19,7 +19,7 @@ static int find_row(void *ctx, struct bytes key, uint64_t *digest)
 						 .key = key}};
 	struct err e = {0};
 
-	int rc = a->spec->connector->apply_find(
+	int rc = a->spec->connector->apply.find(
 		a->handle, parts_rows(a, &row, 1), digest, &e);
 	if (rc != ERR_DATA)
 		return rc;
@@ -32,7 +32,7 @@ static int count_rows(void *ctx, uint64_t *n)
 	const struct tracing *t = ctx;
 	struct err e = {0};
 
-	return t->a->spec->connector->apply_count(t->a->handle, t->at, n, &e);
+	return t->a->spec->connector->apply.count(t->a->handle, t->at, n, &e);
 }
 
 static struct trace_table table_of(struct tracing *t)

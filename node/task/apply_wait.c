@@ -195,7 +195,7 @@ static int look(struct looking *l, struct err *e)
 		l->n = 0;
 		from = a->ports->waiting(a->ports->ctx, from, take, l);
 		if (l->n)
-			rc = a->spec->connector->apply_refer(
+			rc = a->spec->connector->apply.refer(
 				a->handle, parts_rows(a, l->rows, l->n), l->n,
 				l->refs, e);
 	}
@@ -344,7 +344,7 @@ int waits_step(struct apply *a, struct err *e)
 	struct waits *w = &a->waits;
 	int64_t from_us = a->ports->now_us(a->ports->ctx);
 
-	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply_refer)
+	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply.refer)
 		return 0;
 	if (is_passed(a)) {
 		w->state = LETTER_WANTED;

@@ -36,7 +36,7 @@ static void close_handle(struct capture *c)
 	c->handle = NULL;
 	pthread_mutex_unlock(&c->lock);
 	if (h)
-		c->spec->connector->capture_close(h);
+		c->spec->connector->capture.close(h);
 	convert_free(c->convert);
 	c->convert = NULL;
 	c->n_spans = 0;
@@ -67,7 +67,7 @@ void capture_wake(struct capture *c)
 {
 	pthread_mutex_lock(&c->lock);
 	if (c->handle)
-		c->spec->connector->capture_interrupt(c->handle);
+		c->spec->connector->capture.interrupt(c->handle);
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -80,7 +80,7 @@ void capture_figures_of(const struct capture *c, struct capture_figures *out)
 {
 	*out = (struct capture_figures){0};
 	if (c->handle)
-		c->spec->connector->capture_figures(c->handle, out);
+		c->spec->connector->capture.figures(c->handle, out);
 	capture_gap_figures(c, out);
 	out->is_clock_off = c->is_clock_off;
 }
@@ -221,7 +221,7 @@ static int settle(struct capture *c, struct err *e)
 		c->n_torn = 0;
 		window_pop(w, n);
 		rc = c->handle && c->ledger.len
-			     ? c->spec->connector->capture_confirm(
+			     ? c->spec->connector->capture.confirm(
 				       c->handle, capture_span(&c->ledger), e)
 			     : 0;
 		if (rc)
@@ -277,7 +277,7 @@ static int open_handle(struct capture *c, struct err *e)
 	int rc = convert_new(c->spec, c->tables.list, c->tables.n, &c->convert,
 			     e);
 	if (rc == 0)
-		rc = c->spec->connector->capture_open(&setup, &h, e);
+		rc = c->spec->connector->capture.open(&setup, &h, e);
 	if (rc) {
 		convert_free(c->convert);
 		c->convert = NULL;
@@ -337,7 +337,7 @@ static int64_t start(struct capture *c)
 	capture_review_end(c);
 	capture_mend_end(c);
 	c->n_spans = 0;
-	if (c->spec->connector->capture_start(c->handle,
+	if (c->spec->connector->capture.start(c->handle,
 					      capture_span(&c->proposed), &e))
 		return failed(c, &e);
 	capture_gap_begin(c);
@@ -416,7 +416,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 	c->writer.is_apart_later = c->convert != NULL;
 	c->writer.tells_unread = c->spec->level >= LEVEL_UNREAD;
 	c->position.len = 0;
-	if (c->spec->connector->capture_poll(c->handle, c->batch_bytes, wait_ms,
+	if (c->spec->connector->capture.poll(c->handle, c->batch_bytes, wait_ms,
 					     &c->writer, &c->position, &e))
 		return failed(c, &e);
 	if (c->writer.n_left_out)

@@ -47,7 +47,7 @@ enum {
 
 bool capture_gap_heals(const struct capture *c)
 {
-	return c->spec->connector->capture_leave_gap && c->ports->connector &&
+	return c->spec->connector->capture.leave_gap && c->ports->connector &&
 	       c->spec->scratch;
 }
 
@@ -100,7 +100,7 @@ static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
 	char how[TASK_TEXT_MAX - 80];
 	uint64_t n = 0;
 
-	if (!c->spec->connector->capture_leave_tail || !c->ports->batch ||
+	if (!c->spec->connector->capture.leave_tail || !c->ports->batch ||
 	    c->spec->level < LEVEL_TAIL)
 		return 0;
 	const struct tail_question question = {
@@ -131,7 +131,7 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 {
 	bool is_restore = false;
 
-	int rc = c->spec->connector->capture_leave_gap(
+	int rc = c->spec->connector->capture.leave_gap(
 		c->handle, capture_span(&c->proposed), to, &is_restore, e);
 	if (rc)
 		return rc;
@@ -162,8 +162,8 @@ static void tell_promoted(const struct capture *c)
 	struct capture_figures figures = {0};
 	char text[TASK_TEXT_MAX];
 
-	if (c->spec->connector->capture_leave_tail)
-		c->spec->connector->capture_figures(c->handle, &figures);
+	if (c->spec->connector->capture.leave_tail)
+		c->spec->connector->capture.figures(c->handle, &figures);
 	if (!figures.is_promoted)
 		return;
 	snprintf(text, sizeof text,
@@ -193,10 +193,10 @@ void capture_gap_begin(struct capture *c)
 
 	capture_gap_end(c);
 	tell_promoted(c);
-	if (!k->capture_healing || !capture_gap_heals(c))
+	if (!k->capture.healing || !capture_gap_heals(c))
 		return;
 	struct capture_healing *list = mem_zero(max + 1, sizeof *list);
-	size_t n = k->capture_healing(c->handle, list, max);
+	size_t n = k->capture.healing(c->handle, list, max);
 	if (n == 0) {
 		free(list);
 		return;
@@ -410,7 +410,7 @@ static int end_table(struct capture *c, struct err *e)
 					    .is_last = true};
 
 	bool is_healed = !g->is_kept_back[place_of(c, g->at)];
-	int rc = is_healed ? c->spec->connector->capture_probe(c->handle,
+	int rc = is_healed ? c->spec->connector->capture.probe(c->handle,
 							       &probe, e)
 			   : 0;
 	if (rc)
@@ -436,7 +436,7 @@ static int give(struct capture *c, const struct heal_look *look, struct err *e)
 		.n = look->n,
 		.writer = table->lacks_tail ? tail_writer(g->tail) : 0};
 
-	int rc = c->spec->connector->capture_probe(c->handle, &probe, e);
+	int rc = c->spec->connector->capture.probe(c->handle, &probe, e);
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
 	g->n_given += look->n;

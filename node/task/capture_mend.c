@@ -330,7 +330,7 @@ static int give(struct mend *m, const struct bytes *keys, size_t n,
 {
 	const struct capture_probe probe = {
 		.table_id = m->copy.table_id, .keys = keys, .n = n};
-	int rc = m->c->spec->connector->capture_probe(m->c->handle, &probe, e);
+	int rc = m->c->spec->connector->capture.probe(m->c->handle, &probe, e);
 
 	return rc == ERR_BUSY ? 0 : rc ? rc : 1;
 }

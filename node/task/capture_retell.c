@@ -64,7 +64,7 @@ int capture_retell_step(struct capture *c, struct err *e)
 	struct arena arena;
 	int rc = 0;
 
-	if (!c->ports->stranded || !k->capture_probe || c->gap ||
+	if (!c->ports->stranded || !k->capture.probe || c->gap ||
 	    c->tables.n == 0 || capture_now(c) < r->due_us)
 		return 0;
 	arena_init(&arena, 1024);
@@ -74,7 +74,7 @@ int capture_retell_step(struct capture *c, struct err *e)
 	const struct capture_probe probe = {
 		.table_id = a.table_id, .keys = a.keys, .n = a.n};
 	if (a.n)
-		rc = k->capture_probe(c->handle, &probe, e);
+		rc = k->capture.probe(c->handle, &probe, e);
 	arena_free(&arena);
 	if (rc == ERR_BUSY || rc == ERR_INVALID)
 		r->due_us = capture_now(c) + RETELL_US;

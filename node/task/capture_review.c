@@ -336,7 +336,7 @@ static int give(struct review *r, const struct heal_look *look, struct err *e)
 		if (!is_parked(r, look->table_id, look->keys[i]))
 			keys[probe.n++] = look->keys[i];
 	if (probe.n)
-		rc = c->spec->connector->capture_probe(c->handle, &probe, e);
+		rc = c->spec->connector->capture.probe(c->handle, &probe, e);
 	if (rc == 0 && probe.n)
 		tell_lost(r, &probe);
 	if (rc == 0)

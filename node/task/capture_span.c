@@ -41,14 +41,14 @@ int capture_spans_step(struct capture *c, struct err *e)
 		uint32_t sync_id = t ? t->sync->id : 0;
 
 		if (p->arrived(p->ctx, sync_id) >= s->index) {
-			int rc = k->capture_arrived(c->handle,
+			int rc = k->capture.arrived(c->handle,
 						    capture_span(&s->to), e);
 			if (rc)
 				return rc;
 			drop_oldest(c);
 		} else if (capture_now(c) - s->taken_us > REFUSED_US &&
 			   p->is_hindered(p->ctx, sync_id)) {
-			k->capture_withdraw(c->handle, s->table_id);
+			k->capture.withdraw(c->handle, s->table_id);
 			c->n_spans = 0;
 		} else {
 			return 0;

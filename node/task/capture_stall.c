@@ -8,11 +8,11 @@ void capture_stall_step(struct capture *c)
 	struct capture_figures figures = {0};
 	struct err e = {0};
 
-	if (c->gap || !c->spec->connector->capture_figures ||
+	if (c->gap || !c->spec->connector->capture.figures ||
 	    capture_now(c) < c->stall_look_us)
 		return;
 	c->stall_look_us = capture_now(c) + CAPTURE_LOOK_US;
-	c->spec->connector->capture_figures(c->handle, &figures);
+	c->spec->connector->capture.figures(c->handle, &figures);
 	const struct connector_table *t =
 		figures.load_held_ms > STALL_MS
 			? task_tables_find(&c->tables, figures.table_loading)

@@ -113,7 +113,7 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const struct connector *k = connector_of(c, t->sides[i]);
 		if (k && t->sides[i]->connection_id != id &&
-		    waited_ms < k->gap_unnoticed_ms)
+		    waited_ms < k->capture.gap_unnoticed_ms)
 			return MISSING_EARLY;
 	}
 	return MISSING_DELETED;

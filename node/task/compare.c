@@ -99,7 +99,7 @@ static void close_side(struct compare *c, size_t i)
 	c->open[i] = NULL;
 	pthread_mutex_unlock(&c->lock);
 	if (h)
-		c->plan.sides[i].connector->reader_close(h);
+		c->plan.sides[i].connector->read.close(h);
 }
 
 static int open_side(struct compare *c, size_t i, struct err *e)
@@ -110,7 +110,7 @@ static int open_side(struct compare *c, size_t i, struct err *e)
 	c->figures.side = i;
 	if (c->open[i])
 		return 0;
-	int rc = s->connector->reader_open(&s->target, s->table, &h, e);
+	int rc = s->connector->read.open(&s->target, s->table, &h, e);
 	if (rc)
 		return rc;
 	pthread_mutex_lock(&c->lock);
@@ -124,8 +124,7 @@ void compare_interrupt(struct compare *c)
 	pthread_mutex_lock(&c->lock);
 	for (size_t i = 0; i < c->plan.n_sides; i++)
 		if (c->open[i])
-			c->plan.sides[i].connector->reader_interrupt(
-				c->open[i]);
+			c->plan.sides[i].connector->read.interrupt(c->open[i]);
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -227,7 +226,7 @@ static void spool_row(void *ctx, const struct reader_row *row)
 static int open_spool(struct compare *c, struct err *e)
 {
 	const struct compare_side *s = &c->plan.sides[0];
-	uint64_t rows = s->connector->reader_estimate(c->open[0]);
+	uint64_t rows = s->connector->read.estimate(c->open[0]);
 
 	c->n_parts = (size_t)(rows / PART_ROWS) + 1;
 	if (c->n_parts > PARTS_MAX)
@@ -254,7 +253,7 @@ static int begin_side(struct compare *c, struct err *e)
 		rc = open_spool(c, e);
 	if (rc == 0 && c->side_read == 0 && c->attempt == 0)
 		c->figures.n_estimate +=
-			s->connector->reader_estimate(c->open[c->side]);
+			s->connector->read.estimate(c->open[c->side]);
 	return rc;
 }
 
@@ -267,8 +266,7 @@ static int scan(struct compare *c, struct err *e)
 	if (rc)
 		return scan_failed(c, rc);
 	c->error = 0;
-	rc = s->connector->reader_next(c->open[c->side], COMPARE_ROWS, &sink,
-				       e);
+	rc = s->connector->read.next(c->open[c->side], COMPARE_ROWS, &sink, e);
 	if (rc >= 0 && c->error)
 		rc = err_set(e, c->error, "%s", c->err.text);
 	if (rc < 0)
@@ -488,8 +486,8 @@ static int find_some(struct compare *c, size_t side, size_t from, size_t n,
 
 	for (size_t i = 0; i < n; i++)
 		n_given += give_key(c, side, &c->list[from + i], n_given);
-	return n_given ? s->connector->reader_find(c->open[side], c->given,
-						   n_given, &sink, e)
+	return n_given ? s->connector->read.find(c->open[side], c->given,
+						 n_given, &sink, e)
 		       : 0;
 }
 

@@ -33,7 +33,7 @@ static int add(struct compare_sides *s, const struct asker *a,
 		c ? a->ports->connector(a->ports->ctx, c->type) : NULL;
 	struct connector_table *table = &s->tables[s->n];
 
-	if (!connector || !connector->reader_open)
+	if (!connector || !connector->read.open)
 		return err_set(
 			e, ERR_INVALID, "table %s: %s cannot be compared with",
 			a->table->name, c ? c->name : "a side that is gone");

@@ -134,7 +134,7 @@ int tail_find(const struct tail_question *q, const struct tail_answer *out,
 	struct search s = {.q = q, .tasks = map_new()};
 	struct capture_past past = {.ctx = &s, .look_back = look_back};
 
-	int rc = q->spec->connector->capture_leave_tail(
+	int rc = q->spec->connector->capture.leave_tail(
 		q->handle, q->position, &past, out->position, e);
 	map_free(s.tasks);
 	if (rc <= 0)

@@ -77,7 +77,7 @@ static bool may_span(const struct task_spec *spec,
 	const Synod__Definition__Table *t = table->table;
 	size_t n_sources = 0;
 
-	if (!spec->connector->apply_span || table->is_two_way ||
+	if (!spec->connector->apply.span || table->is_two_way ||
 	    spec->level < LEVEL_SPANS || t->n_quality)
 		return false;
 	for (size_t i = 0; i < t->n_sides; i++) {
@@ -275,11 +275,11 @@ bool task_has_loaded(const struct task_spec *spec,
 	struct value_buf position = {0};
 
 	*index = 0;
-	if (!connector || !connector->capture_has_loaded)
+	if (!connector || !connector->capture.has_loaded)
 		return true;
 	*index = ports->position(ports->ctx, task_capture_id(connection_id),
 				 &position);
-	bool has = connector->capture_has_loaded(
+	bool has = connector->capture.has_loaded(
 		(struct bytes){position.data, position.len}, table_id);
 	value_buf_free(&position);
 	return has;
@@ -293,12 +293,12 @@ bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 		catalog_connection(spec->catalog, side->connection_id)->type);
 	struct value_buf position = {0};
 
-	if (!k || !k->capture_owes)
+	if (!k || !k->capture.owes)
 		return false;
 	ports->position(ports->ctx, task_capture_id(side->connection_id),
 			&position);
 	bool is_owed =
-		k->capture_owes((struct bytes){position.data, position.len},
+		k->capture.owes((struct bytes){position.data, position.len},
 				table_id, side->load);
 	value_buf_free(&position);
 	return is_owed;

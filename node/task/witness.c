@@ -109,11 +109,11 @@ int witness_ask(struct witness *w, const struct connector *k,
 	if (w->newest.len &&
 	    (n == 0 || bytes_compare(keys[0], bytes_of(&w->newest)) != 0))
 		keys[n++] = bytes_of(&w->newest);
-	int rc = n ? k->reader_find(reader, keys, n, &counter, e) : 0;
+	int rc = n ? k->read.find(reader, keys, n, &counter, e) : 0;
 	if (rc < 0)
 		return rc;
 	if (n_found < n)
 		return 1;
-	rc = w->old.len ? 0 : k->reader_next(reader, FIRST_ROWS, &taker, e);
+	rc = w->old.len ? 0 : k->read.next(reader, FIRST_ROWS, &taker, e);
 	return rc < 0 ? rc : 0;
 }

@@ -24,7 +24,7 @@ static bool can_evolve(enum side_kind kind)
 	static const char *const types[] = {"sqlite", "postgresql", "mariadb"};
 	const struct connector *c = connectors_find(types[kind]);
 
-	return c && c->alter && c->column_type;
+	return c && c->alter.column && c->alter.column_type;
 }
 
 bool altered_has_column(const struct side *s, const char *column)

@@ -170,7 +170,7 @@ static void test_a_table_that_was_made_anew_waits_for_a_person(void **state)
 				       "anew"));
 	mysql_rig_start(&rig, ++epoch);
 	assert_int_equal(
-		connector_mariadb.capture_healing(rig.capture, &healing, 1), 1);
+		connector_mariadb.capture.healing(rig.capture, &healing, 1), 1);
 	assert_true(healing.is_restore);
 	mysql_rig_close(&rig);
 }
@@ -203,7 +203,7 @@ static void test_a_column_that_we_make_wider_has_its_values(void **state)
 
 	begin("ours");
 	mysql_rig_stop(&rig);
-	if (connector_mariadb.alter(&rig.target, &wider, &e))
+	if (connector_mariadb.alter.column(&rig.target, &wider, &e))
 		fail_msg("%s", e.text);
 	mysql_rig_start(&rig, ++epoch);
 	assert_int_equal(poll_past_row(), 0);

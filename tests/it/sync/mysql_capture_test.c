@@ -50,7 +50,7 @@ static int64_t next_stamp(void)
 	change_writer_init(&w);
 	for (int i = 0; w.buf.len == 0; i++) {
 		assert_true(i < MYSQL_RIG_WAIT_MS / 100);
-		assert_int_equal(connector_mariadb.capture_poll(
+		assert_int_equal(connector_mariadb.capture.poll(
 					 rig.capture, MYSQL_RIG_BATCH, 100, &w,
 					 &position, NULL),
 				 0);
@@ -204,7 +204,7 @@ static void test_capture_loads_and_follows(void **state)
 	mysql_rig_start(&rig, 10);
 	mysql_rig_await_loaded(&rig);
 	struct capture_figures f;
-	connector_mariadb.capture_figures(rig.capture, &f);
+	connector_mariadb.capture.figures(rig.capture, &f);
 	assert_int_equal(f.n_loaded, 3);
 	mysql_rig_run(&rig, "insert into t values ('z', 5, 4)");
 	mysql_rig_expect(&rig, "load read 7 \"b\",0.1,3\n"

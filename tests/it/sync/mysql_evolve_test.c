@@ -54,7 +54,7 @@ static void test_types_hold_what_other_columns_have(void **state)
 						   .type = cases[i].type,
 						   .native = cases[i].native,
 						   .is_nullable = true};
-		int error = connector_mariadb.column_type(
+		int error = connector_mariadb.alter.column_type(
 			&c, cases[i].kind, text, sizeof text, &e);
 		if (!cases[i].wanted) {
 			assert_int_equal(error, ERR_INVALID);
@@ -77,7 +77,7 @@ static int alter(const char *column, const char *native, const char *preset,
 					  .preset = preset,
 					  .is_new = is_new};
 
-	return connector_mariadb.alter(&rig.target, &a, e);
+	return connector_mariadb.alter.column(&rig.target, &a, e);
 }
 
 static void must(int error, const struct err *e)

@@ -121,7 +121,7 @@ static void mirror_poll(struct mirror *m)
 	struct err e;
 
 	change_writer_init(&w);
-	if (connector_mariadb.capture_poll(rig.capture, 1 << 16, 20, &w,
+	if (connector_mariadb.capture.poll(rig.capture, 1 << 16, 20, &w,
 					   &position, &e))
 		fail_msg("%s", e.text);
 	change_reader_init(&reader, (struct bytes){w.buf.data, w.buf.len});
@@ -162,7 +162,7 @@ static struct capture_figures figures(void)
 {
 	struct capture_figures f;
 
-	connector_mariadb.capture_figures(rig.capture, &f);
+	connector_mariadb.capture.figures(rig.capture, &f);
 	return f;
 }
 
@@ -317,12 +317,12 @@ static void test_reader_gives_the_table_in_order(void **state)
 			    "(a, b)); insert into t select concat('k', seq % "
 			    "3), seq from seq_1_to_200");
 	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", false);
-	if (connector_mariadb.reader_open(&rig.target, t, &r, &e))
+	if (connector_mariadb.read.open(&rig.target, t, &r, &e))
 		fail_msg("%s", e.text);
-	assert_true(connector_mariadb.reader_estimate(r) > 100);
+	assert_true(connector_mariadb.read.estimate(r) > 100);
 	size_t rounds = 0;
 	do {
-		n = connector_mariadb.reader_next(r, 30, &sink, &e);
+		n = connector_mariadb.read.next(r, 30, &sink, &e);
 		assert_true(n >= 0 && rounds++ < 20);
 	} while (n == 1);
 	assert_int_equal(seen.n, 200);
@@ -336,10 +336,9 @@ static void test_reader_gives_the_table_in_order(void **state)
 	change_key(&key, values, 2);
 	const struct bytes keys[] = {{key.data, key.len}};
 	seen = (struct seen){{0}, 0};
-	assert_int_equal(connector_mariadb.reader_find(r, keys, 1, &sink, &e),
-			 0);
+	assert_int_equal(connector_mariadb.read.find(r, keys, 1, &sink, &e), 0);
 	assert_string_equal(seen.text, "\"k1\",4 ");
-	connector_mariadb.reader_close(r);
+	connector_mariadb.read.close(r);
 	value_buf_free(&key);
 	mysql_rig_close(&rig);
 }
@@ -356,15 +355,15 @@ static void test_reader_ends_with_a_call_that_was_interrupted(void **state)
 	mysql_rig_run(&rig, "create table t(a int primary key, b varchar(9), "
 			    "c int); insert into t values (1, 'x', 2)");
 	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", false);
-	if (connector_mariadb.reader_open(&rig.target, t, &r, &e))
+	if (connector_mariadb.read.open(&rig.target, t, &r, &e))
 		fail_msg("%s", e.text);
 
-	connector_mariadb.reader_interrupt(r);
-	assert_int_equal(connector_mariadb.reader_estimate(r), 0);
-	assert_int_equal(connector_mariadb.reader_next(r, 30, &sink, &e),
+	connector_mariadb.read.interrupt(r);
+	assert_int_equal(connector_mariadb.read.estimate(r), 0);
+	assert_int_equal(connector_mariadb.read.next(r, 30, &sink, &e),
 			 ERR_NETWORK);
 	assert_int_equal(seen.n, 0);
-	connector_mariadb.reader_close(r);
+	connector_mariadb.read.close(r);
 	mysql_rig_close(&rig);
 }
 

@@ -187,7 +187,7 @@ static void test_missed_changes_heal_behind_a_load(void **state)
 	}
 	assert_non_null(strstr(rig.lines, "load read 7 2,2"));
 	assert_int_equal(
-		connector_mariadb.capture_healing(rig.capture, list, 2), 2);
+		connector_mariadb.capture.healing(rig.capture, list, 2), 2);
 	for (int i = 0; i < 2; i++)
 		assert_false(list[i].is_restore);
 	mysql_rig_close(&rig);

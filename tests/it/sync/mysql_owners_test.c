@@ -47,8 +47,8 @@ static void test_apply_fences_an_older_epoch(void **state)
 	assert_null(again);
 	sink_must(sink_open_apply(12, &again));
 	assert_int_equal(sink.applied, 1);
-	connector_mariadb.apply_close(again);
-	connector_mariadb.apply_close(newer);
+	connector_mariadb.apply.close(again);
+	connector_mariadb.apply.close(newer);
 	sink_close();
 }
 
@@ -77,7 +77,7 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 	sink_add(&w, CHANGE_PUT, 3, "new");
 	sink_must(sink_write(newer, &w, true, &rejects));
 	sink_expect("3=new");
-	connector_mariadb.apply_close(newer);
+	connector_mariadb.apply.close(newer);
 	sink_close();
 }
 
@@ -111,7 +111,7 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 	assert_int_equal(mysql_next_result(other), 0);
 	mysql_close(other);
 	if (newer)
-		connector_mariadb.apply_close(newer);
+		connector_mariadb.apply.close(newer);
 	sink_close();
 }
 
@@ -134,7 +134,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	sink_must(sink_open_apply(12, &again));
 	sink_must(sink_write(again, &w, true, &rejects));
-	connector_mariadb.apply_close(again);
+	connector_mariadb.apply.close(again);
 	sink_close();
 }
 
@@ -158,7 +158,7 @@ static void *blocked_run(void *ctx)
 	mysql_rig_group(&sink.target, (struct bytes){w.buf.data, w.buf.len},
 			true, &g);
 	g.group.to_index = 1;
-	b->error = connector_mariadb.apply_write(b->handle, &g.group, &rejects,
+	b->error = connector_mariadb.apply.write(b->handle, &g.group, &rejects,
 						 &b->why);
 	free(g.rows);
 	change_writer_free(&w);
@@ -194,7 +194,7 @@ static void test_apply_can_be_interrupted(void **state)
 				       "trx_state = 'LOCK WAIT'"),
 			"1") != 0);
 	int64_t before_us = clock_mono_us(&clock);
-	connector_mariadb.apply_interrupt(sink.apply);
+	connector_mariadb.apply.interrupt(sink.apply);
 	thread_join(&b.thread);
 	if (b.error != ERR_CLOSED)
 		fail_msg("%s: %s", err_name(b.error), b.why.text);
@@ -222,8 +222,8 @@ static void *opener_run(void *ctx)
 	struct apply_handle *h = NULL;
 	uint64_t index;
 
-	o->error = connector_mariadb.apply_open(&setup, &h, &index, &o->why);
-	connector_mariadb.apply_close(h);
+	o->error = connector_mariadb.apply.open(&setup, &h, &index, &o->why);
+	connector_mariadb.apply.close(h);
 	return NULL;
 }
 
@@ -262,7 +262,7 @@ static void test_apply_survives_a_restart_of_the_server(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_NETWORK);
-	connector_mariadb.apply_close(sink.apply);
+	connector_mariadb.apply.close(sink.apply);
 	sink.apply = NULL;
 	assert_int_equal(sink_open_apply(11, &sink.apply), ERR_NETWORK);
 	sink_must(my_server_start(sink.target.server, NULL, &sink.why));

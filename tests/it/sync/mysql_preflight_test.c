@@ -389,9 +389,9 @@ static void test_preflight_grants_are_enough(void **state)
 					  .n_tables = 1,
 					  .task_id = 65,
 					  .epoch = 3};
-	if (connector_mariadb.apply_open(&setup, &apply, &applied, &why))
+	if (connector_mariadb.apply.open(&setup, &apply, &applied, &why))
 		fail_msg("%s", why.text);
-	connector_mariadb.apply_close(apply);
+	connector_mariadb.apply.close(apply);
 	if (connector_mariadb.forget(&rig.target, 65, &why))
 		fail_msg("%s", why.text);
 	mysql_rig_close(&rig);

@@ -254,10 +254,10 @@ int mysql_rig_try_start(struct mysql_rig *r, uint64_t epoch, struct err *e)
 	struct bytes position = {r->position.data, r->position.len};
 
 	mysql_rig_stop(r);
-	int error = connector_mariadb.capture_open(&setup, &r->capture, e);
+	int error = connector_mariadb.capture.open(&setup, &r->capture, e);
 	if (error)
 		return error;
-	return connector_mariadb.capture_start(r->capture, position, e);
+	return connector_mariadb.capture.start(r->capture, position, e);
 }
 
 void mysql_rig_start(struct mysql_rig *r, uint64_t epoch)
@@ -269,7 +269,7 @@ void mysql_rig_start(struct mysql_rig *r, uint64_t epoch)
 
 void mysql_rig_stop(struct mysql_rig *r)
 {
-	connector_mariadb.capture_close(r->capture);
+	connector_mariadb.capture.close(r->capture);
 	r->capture = NULL;
 }
 
@@ -362,7 +362,7 @@ int mysql_rig_poll(struct mysql_rig *r, size_t bytes_max, int wait_ms,
 
 	change_writer_init(&w);
 	w.tells_unread = true;
-	int error = connector_mariadb.capture_poll(r->capture, bytes_max,
+	int error = connector_mariadb.capture.poll(r->capture, bytes_max,
 						   wait_ms, &w, &position, e);
 	int n = 0;
 	if (!error)
@@ -386,7 +386,7 @@ static void poll_once(struct mysql_rig *r)
 	int n = mysql_rig_poll(r, MYSQL_RIG_BATCH, 20, &e);
 	if (n < 0)
 		must(n, &e);
-	must(connector_mariadb.capture_confirm(
+	must(connector_mariadb.capture.confirm(
 		     r->capture,
 		     (struct bytes){r->position.data, r->position.len}, &e),
 	     &e);
@@ -453,7 +453,7 @@ int mysql_rig_try_leave_gap(struct mysql_rig *r, bool *is_restore,
 {
 	struct value_buf to = {0};
 
-	int error = connector_mariadb.capture_leave_gap(
+	int error = connector_mariadb.capture.leave_gap(
 		r->capture, (struct bytes){r->position.data, r->position.len},
 		&to, is_restore, e);
 	if (error) {
@@ -479,7 +479,7 @@ size_t mysql_rig_healing(struct mysql_rig *r)
 {
 	struct capture_healing list[MYSQL_RIG_TABLES];
 
-	return connector_mariadb.capture_healing(r->capture, list,
+	return connector_mariadb.capture.healing(r->capture, list,
 						 MYSQL_RIG_TABLES);
 }
 
@@ -498,7 +498,7 @@ void mysql_rig_probe(struct mysql_rig *r, uint32_t table_id, const int64_t *ids,
 	}
 	const struct capture_probe probe = {
 		.table_id = table_id, .keys = keys, .n = n, .is_last = is_last};
-	must(connector_mariadb.capture_probe(r->capture, &probe, &e), &e);
+	must(connector_mariadb.capture.probe(r->capture, &probe, &e), &e);
 	for (size_t i = 0; i < n; i++)
 		value_buf_free(&bufs[i]);
 }
@@ -509,7 +509,7 @@ void mysql_rig_await_loaded(struct mysql_rig *r)
 
 	while (f.n_tables_loading) {
 		poll_once(r);
-		connector_mariadb.capture_figures(r->capture, &f);
+		connector_mariadb.capture.figures(r->capture, &f);
 	}
 }
 

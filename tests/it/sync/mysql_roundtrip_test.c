@@ -47,12 +47,12 @@ static void open_pair(const char *name, const char *create)
 					  .n_tables = 1,
 					  .task_id = 65,
 					  .epoch = 1};
-	must(connector_mariadb.apply_open(&setup, &apply, &applied, &why));
+	must(connector_mariadb.apply.open(&setup, &apply, &applied, &why));
 }
 
 static void close_pair(void)
 {
-	connector_mariadb.apply_close(apply);
+	connector_mariadb.apply.close(apply);
 	mysql_rig_close(&source);
 	mysql_rig_close(&target);
 }
@@ -66,7 +66,7 @@ static int write_changes(struct bytes changes, bool is_authority,
 	g.group.from_index = applied;
 	g.group.to_index = applied + 1;
 	int error =
-		connector_mariadb.apply_write(apply, &g.group, rejects, &why);
+		connector_mariadb.apply.write(apply, &g.group, rejects, &why);
 	if (!error)
 		applied++;
 	free(g.rows);
@@ -84,7 +84,7 @@ static void carry(unsigned n)
 	for (int i = 0; n; i++) {
 		struct value_buf position = {0};
 		assert_true(i < 500);
-		must(connector_mariadb.capture_poll(source.capture, 1 << 20, 20,
+		must(connector_mariadb.capture.poll(source.capture, 1 << 20, 20,
 						    &w, &position, &why));
 		if (position.len) {
 			value_buf_free(&source.position);

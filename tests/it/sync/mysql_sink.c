@@ -29,7 +29,7 @@ int sink_open_apply(uint64_t epoch, struct apply_handle **out)
 					  .task_id = SINK_TASK,
 					  .epoch = epoch};
 
-	return connector_mariadb.apply_open(&setup, out, &sink.applied,
+	return connector_mariadb.apply.open(&setup, out, &sink.applied,
 					    &sink.why);
 }
 
@@ -49,7 +49,7 @@ void sink_open(const char *name, const char *more)
 
 void sink_close(void)
 {
-	connector_mariadb.apply_close(sink.apply);
+	connector_mariadb.apply.close(sink.apply);
 	sink.apply = NULL;
 	mysql_rig_close(&sink.target);
 }
@@ -119,7 +119,7 @@ static int write_group(struct apply_handle *h, struct change_writer *w,
 	for (size_t i = 0; i < g->group.n; i++)
 		g->rows[i].is_update = sink.are_updates;
 	int error =
-		connector_mariadb.apply_write(h, &g->group, rejects, &sink.why);
+		connector_mariadb.apply.write(h, &g->group, rejects, &sink.why);
 	if (!error && !g->group.goes_on && !g->group.waits)
 		sink.applied++;
 	free(g->rows);

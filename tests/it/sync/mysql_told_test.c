@@ -26,7 +26,7 @@ static void write_waiting(const char *a)
 
 static void commit(void)
 {
-	sink_must(connector_mariadb.apply_commit(sink.apply, &sink.why));
+	sink_must(connector_mariadb.apply.commit(sink.apply, &sink.why));
 	sink.applied++;
 }
 
@@ -50,7 +50,7 @@ static struct value_buf position_now(void)
 
 static int is_told(const struct value_buf *position)
 {
-	return connector_mariadb.apply_is_told(
+	return connector_mariadb.apply.is_told(
 		sink.apply, (struct bytes){position->data, position->len},
 		&sink.why);
 }

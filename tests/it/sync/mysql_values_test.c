@@ -30,7 +30,7 @@ static void collect(struct map *rows, enum change_op op, size_t n)
 	for (int i = 0; map_count(rows) < n; i++) {
 		struct value_buf position = {0};
 		assert_true(i < 500);
-		if (connector_mariadb.capture_poll(rig.capture, 1 << 20, 20, &w,
+		if (connector_mariadb.capture.poll(rig.capture, 1 << 20, 20, &w,
 						   &position, &e))
 			fail_msg("%s", e.text);
 		value_buf_free(&position);

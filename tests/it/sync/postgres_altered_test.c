@@ -50,7 +50,7 @@ static void open_rig(const char *name)
 static size_t n_healing(void)
 {
 	struct capture_healing list[4];
-	size_t n = connector_postgres.capture_healing(rig.capture, list, 4);
+	size_t n = connector_postgres.capture.healing(rig.capture, list, 4);
 
 	if (n) {
 		assert_int_equal(n, 1);
@@ -66,7 +66,7 @@ static void heal(void)
 	struct err e;
 
 	const struct capture_probe probe = {.table_id = 1, .is_last = true};
-	must(connector_postgres.capture_probe(rig.capture, &probe, &e), &e);
+	must(connector_postgres.capture.probe(rig.capture, &probe, &e), &e);
 	while (n_healing())
 		assert_true(postgres_rig_poll(&rig, 1 << 18, 20, &e) >= 0);
 	settle();
@@ -121,7 +121,7 @@ static void test_a_column_made_anew_is_filled_by_the_others(void **state)
 	assert_int_equal(poll_past_row(), ERR_BUSY);
 	postgres_rig_start(&rig, ++epoch);
 	assert_int_equal(
-		connector_postgres.capture_healing(rig.capture, list, 4), 1);
+		connector_postgres.capture.healing(rig.capture, list, 4), 1);
 	assert_true(list[0].is_restore);
 	postgres_rig_close(&rig);
 }
@@ -188,7 +188,8 @@ static void test_a_column_that_we_make_wider_has_its_values(void **state)
 
 	open_rig("ours");
 	for (int i = 0; i < 2; i++) {
-		must(connector_postgres.alter(&rig.target, &wider, &e), &e);
+		must(connector_postgres.alter.column(&rig.target, &wider, &e),
+		     &e);
 		assert_int_equal(poll_past_row(), 0);
 		postgres_rig_start(&rig, ++epoch);
 		assert_int_equal(n_healing(), 0);
@@ -198,7 +199,7 @@ static void test_a_column_that_we_make_wider_has_its_values(void **state)
 	postgres_rig_run(&rig, "alter table t alter b type int using b * 100");
 	const struct connector_alter too = {
 		.table = "t", .column = "b", .native = "bigint"};
-	must(connector_postgres.alter(&rig.target, &too, &e), &e);
+	must(connector_postgres.alter.column(&rig.target, &too, &e), &e);
 	postgres_rig_start(&rig, ++epoch);
 	assert_int_equal(n_healing(), 1);
 	postgres_rig_close(&rig);

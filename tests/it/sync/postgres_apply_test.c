@@ -419,8 +419,8 @@ static void test_apply_fences_an_older_epoch(void **state)
 	assert_null(again);
 	sink_must(sink_open_apply(12, &again));
 	assert_int_equal(sink.applied, 1);
-	connector_postgres.apply_close(again);
-	connector_postgres.apply_close(newer);
+	connector_postgres.apply.close(again);
+	connector_postgres.apply.close(newer);
 	sink_close();
 }
 
@@ -437,7 +437,7 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 			 "create table t(id bigint primary key, a text)");
 	postgres_rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	snprintf(info, sizeof info,
 		 "host=%s port=%s dbname=%s user=%s "
 		 "application_name=synod:01234567:%d:10",
@@ -518,7 +518,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	sink_must(sink_open_apply(12, &again));
 	sink_must(sink_write(again, &w, true, &rejects));
-	connector_postgres.apply_close(again);
+	connector_postgres.apply.close(again);
 	sink_close();
 }
 
@@ -533,7 +533,7 @@ static void test_apply_survives_a_restart_of_the_server(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_NETWORK);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
 	assert_int_equal(sink_open_apply(11, &sink.apply), ERR_NETWORK);
 	sink_must(pg_server_start(sink.target.server, &sink.why));
@@ -558,7 +558,7 @@ static void write_one(int64_t id)
 static void crash(uint64_t epoch)
 {
 	sink_must(pg_server_crash(sink.target.server, &sink.why));
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
 	sink_must(pg_server_start(sink.target.server, &sink.why));
 	sink_must(sink_open_apply(epoch, &sink.apply));
@@ -572,7 +572,7 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	sink_open("flushed", "");
 	for (int64_t id = 1; id <= 20; id++)
 		write_one(id);
-	sink_must(connector_postgres.apply_flush(sink.apply, &sink.why));
+	sink_must(connector_postgres.apply.flush(sink.apply, &sink.why));
 	for (int64_t id = 21; id <= 40; id++)
 		write_one(id);
 	crash(11);
@@ -581,7 +581,7 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	snprintf(n, sizeof n, "%d", (int)sink.applied);
 	sink_expect("select count(*) from t", n);
 	write_one(41);
-	sink_must(connector_postgres.apply_flush(sink.apply, &sink.why));
+	sink_must(connector_postgres.apply.flush(sink.apply, &sink.why));
 	sink_close();
 }
 
@@ -603,8 +603,8 @@ static void *opener_run(void *ctx)
 	struct apply_handle *h = NULL;
 	uint64_t index;
 
-	o->error = connector_postgres.apply_open(&setup, &h, &index, &o->why);
-	connector_postgres.apply_close(h);
+	o->error = connector_postgres.apply.open(&setup, &h, &index, &o->why);
+	connector_postgres.apply.close(h);
 	return NULL;
 }
 

@@ -383,7 +383,7 @@ static void test_capture_stops_at_a_table_that_changed(void **state)
 
 static void *ring(void *ctx)
 {
-	connector_postgres.capture_interrupt(rig.capture);
+	connector_postgres.capture.interrupt(rig.capture);
 	return NULL;
 }
 
@@ -428,7 +428,7 @@ static void test_capture_lets_idle_databases_go(void **state)
 	for (int i = 0; i < 200 && postgres_rig_text(&rig, held)[0] != 't';
 	     i++) {
 		assert_true(postgres_rig_poll(&rig, 1 << 18, 20, NULL) == 0);
-		connector_postgres.capture_confirm(
+		connector_postgres.capture.confirm(
 			rig.capture,
 			(struct bytes){rig.position.data, rig.position.len},
 			NULL);

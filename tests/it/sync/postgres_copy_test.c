@@ -146,7 +146,7 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
 	apply_rejects_clear(&rejects);
 
 	/* What only the commit says. */
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
@@ -170,7 +170,7 @@ static void test_copy_keeps_its_place_among_other_rows(void **state)
 
 	sink_open("place", " references names");
 	postgres_rig_plan(&sink.target, 2, "names", false);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	const struct value name = {.state = VALUE_SET,
 				   .type = VALUE_TEXT,
@@ -256,7 +256,7 @@ static void test_copy_that_breaks_off_leaves_nothing(void **state)
 			 "t add constraint fatal check (public.fatal(id))");
 	assert_int_equal(write_reads(0, "x", true, &rejects), ERR_NETWORK);
 	assert_int_equal(rejects.n, 0);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	assert_int_equal(sink.applied, 0);
 	sink_expect("select count(*) from t", "0");
@@ -276,7 +276,7 @@ static void test_copy_is_fenced(void **state)
 	sink_must(sink_open_apply(11, &newer));
 	assert_int_equal(write_reads(0, "zombie", true, &rejects), ERR_FENCED);
 	sink_expect("select count(*) from t", "0");
-	connector_postgres.apply_close(newer);
+	connector_postgres.apply.close(newer);
 	sink_close();
 }
 

@@ -27,11 +27,11 @@ static void carry(bool is_authority)
 		struct change_writer w;
 		struct value_buf position = {0};
 		change_writer_init(&w);
-		sink_must(connector_postgres.capture_poll(
+		sink_must(connector_postgres.capture.poll(
 			source.capture, 3 << 20, 20, &w, &position, &sink.why));
 		value_buf_free(&position);
 		struct capture_figures f;
-		connector_postgres.capture_figures(source.capture, &f);
+		connector_postgres.capture.figures(source.capture, &f);
 		n_quiet = w.buf.len || f.n_tables_loading ? 0 : n_quiet + 1;
 		if (w.buf.len)
 			sink_must(sink_write_bytes(
@@ -75,7 +75,7 @@ static void plan_both(uint32_t id, const char *table, bool wants_load)
 
 static void close_pair(void)
 {
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
 	postgres_rig_close(&source);
 	postgres_rig_close(&sink.target);

@@ -112,9 +112,9 @@ void gap_leave(bool is_restore)
 	struct err e;
 
 	postgres_rig_stop(&gap_rig);
-	gap_must(connector_postgres.capture_open(&setup, &gap_rig.capture, &e),
+	gap_must(connector_postgres.capture.open(&setup, &gap_rig.capture, &e),
 		 &e);
-	gap_must(connector_postgres.capture_leave_gap(
+	gap_must(connector_postgres.capture.leave_gap(
 			 gap_rig.capture,
 			 (struct bytes){gap_rig.position.data,
 					gap_rig.position.len},
@@ -131,7 +131,7 @@ void gap_expect_healing(size_t n, bool is_restore)
 	struct capture_healing list[4];
 
 	assert_int_equal(
-		connector_postgres.capture_healing(gap_rig.capture, list, 4),
+		connector_postgres.capture.healing(gap_rig.capture, list, 4),
 		n);
 	for (size_t i = 0; i < n; i++)
 		assert_int_equal(list[i].is_restore, is_restore);
@@ -152,7 +152,7 @@ int gap_probe(uint32_t table, const int64_t *ids, size_t n, bool is_last,
 	const struct capture_probe probe = {
 		.table_id = table, .keys = keys, .n = n, .is_last = is_last};
 	int error =
-		connector_postgres.capture_probe(gap_rig.capture, &probe, e);
+		connector_postgres.capture.probe(gap_rig.capture, &probe, e);
 	for (size_t i = 0; i < n; i++)
 		value_buf_free(&buf[i]);
 	return error;
@@ -178,7 +178,7 @@ void gap_end_table(uint32_t table)
 		assert_true(postgres_rig_poll(&gap_rig, 1 << 18, 20, &e) >= 0);
 	}
 	for (;;) {
-		size_t n = connector_postgres.capture_healing(gap_rig.capture,
+		size_t n = connector_postgres.capture.healing(gap_rig.capture,
 							      list, 4);
 		bool is_there = false;
 		for (size_t i = 0; i < n; i++)

@@ -211,7 +211,7 @@ static void test_a_table_paused_before_its_load_heals_behind_it(void **state)
 	gap_start();
 	while (gap_rig.position.len == 0)
 		assert_true(postgres_rig_poll(&gap_rig, 1 << 10, 0, &e) >= 0);
-	assert_false(connector_postgres.capture_has_loaded(
+	assert_false(connector_postgres.capture.has_loaded(
 		(struct bytes){gap_rig.position.data, gap_rig.position.len},
 		1));
 	gap_rig.n_tables = 1;

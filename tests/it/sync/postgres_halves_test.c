@@ -130,7 +130,7 @@ static void test_a_half_that_is_lost_comes_again(void **state)
 	sink_add(&w, CHANGE_PUT, 1, "bad");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_NETWORK);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	assert_int_equal(sink.applied, 1);
 	expect_applied();
@@ -186,7 +186,7 @@ static void test_an_older_epoch_is_fenced(void **state)
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_FENCED);
 	sink_expect("select count(*) from t", "0");
-	connector_postgres.apply_close(newer);
+	connector_postgres.apply.close(newer);
 	close_halves();
 }
 

@@ -115,7 +115,7 @@ static void mirror_poll(struct mirror *m)
 	struct err e;
 
 	change_writer_init(&w);
-	if (connector_postgres.capture_poll(rig.capture, 1 << 16, 20, &w,
+	if (connector_postgres.capture.poll(rig.capture, 1 << 16, 20, &w,
 					    &position, &e))
 		fail_msg("%s", e.text);
 	change_reader_init(&reader, (struct bytes){w.buf.data, w.buf.len});
@@ -157,7 +157,7 @@ static struct capture_figures figures(void)
 {
 	struct capture_figures f;
 
-	connector_postgres.capture_figures(rig.capture, &f);
+	connector_postgres.capture.figures(rig.capture, &f);
 	return f;
 }
 
@@ -329,7 +329,7 @@ static void test_load_interrupted_loses_no_change(void **state)
 				 0);
 	assert_string_equal(text, "t");
 
-	connector_postgres.capture_interrupt(rig.capture);
+	connector_postgres.capture.interrupt(rig.capture);
 	assert_int_equal(postgres_rig_poll(&rig, 1000, 20, &e), ERR_CLOSED);
 	if (postgres_rig_poll(&rig, 1000, 200, &e) < 0)
 		postgres_rig_start(&rig, 12);

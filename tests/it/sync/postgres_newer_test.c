@@ -24,9 +24,9 @@ static void open_watching(const char *name)
 	postgres_rig_run(&sink.target, "insert into t select i, 'old' from "
 				       "generate_series(1, 100) i");
 	postgres_rig_start(&sink.target, 1);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
-	assert_true(connector_postgres.apply_has_marks(sink.apply));
+	assert_true(connector_postgres.apply.has_marks(sink.apply));
 }
 
 static void close_watching(void)
@@ -44,7 +44,7 @@ static void learn(size_t n_lines)
 
 	postgres_rig_wait(r, n_lines);
 	postgres_rig_clear(r);
-	connector_postgres.apply_learn(
+	connector_postgres.apply.learn(
 		sink.apply, (struct bytes){r->writers.data, r->writers.len});
 	r->writers.len = 0;
 }
@@ -201,17 +201,17 @@ static void test_marks_come_with_the_echo(void **state)
 static void test_an_older_checkpoint_gets_marks(void **state)
 {
 	open_watching("older");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	postgres_rig_run(&sink.target,
 			 "alter table synod.checkpoint drop column mark");
 	sink.may_mark = false;
 	sink_must(sink_open_apply(12, &sink.apply));
-	assert_false(connector_postgres.apply_has_marks(sink.apply));
+	assert_false(connector_postgres.apply.has_marks(sink.apply));
 	expect_written(CHANGE_PUT, 1, 1);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.may_mark = true;
 	sink_must(sink_open_apply(13, &sink.apply));
-	assert_true(connector_postgres.apply_has_marks(sink.apply));
+	assert_true(connector_postgres.apply.has_marks(sink.apply));
 	expect_written(CHANGE_PUT, 1, 1);
 	learn(2);
 	close_watching();

@@ -207,8 +207,8 @@ static void expect_type(const char *kind, enum value_type type,
 		.name = "c", .type = type, .native = native};
 	char buf[128] = "";
 
-	int error =
-		connector_postgres.column_type(&c, kind, buf, sizeof buf, &why);
+	int error = connector_postgres.alter.column_type(&c, kind, buf,
+							 sizeof buf, &why);
 	if (!own) {
 		assert_int_equal(error, ERR_INVALID);
 		return;
@@ -253,7 +253,7 @@ static int alter(const char *column, const char *native, const char *preset,
 					  .preset = preset,
 					  .is_new = is_new};
 
-	return connector_postgres.alter(&rig.target, &a, &why);
+	return connector_postgres.alter.column(&rig.target, &a, &why);
 }
 
 static void test_columns_are_added_and_widened_and_again(void **state)

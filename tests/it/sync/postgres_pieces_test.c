@@ -188,7 +188,7 @@ static void test_pieces_end_with_a_newer_epoch(void **state)
 	add_rows(&w, 1, 10);
 	sink_must(sink_write(newer, &w, true, &rejects));
 	sink_expect(all_rows, "10,55");
-	connector_postgres.apply_close(newer);
+	connector_postgres.apply.close(newer);
 	sink_close();
 }
 
@@ -244,7 +244,7 @@ static void test_pieces_are_gone_when_the_connection_breaks(void **state)
 	assert_int_equal(write_piece(201, 100, SINK_NEXT), ERR_NETWORK);
 	assert_int_equal(write_piece(301, 100, SINK_LAST), ERR_NETWORK);
 	sink_expect(all_rows, "0,0");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(10, &sink.apply));
 	assert_int_equal(sink.applied, 0);
 	sink_must(write_piece(1, 100, SINK_FIRST));

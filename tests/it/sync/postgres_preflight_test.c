@@ -90,8 +90,8 @@ static void test_preflight_repairs_make_a_plain_role_work(void **state)
 	struct apply_handle *apply;
 	uint64_t index;
 	assert_int_equal(
-		connector_postgres.apply_open(&setup, &apply, &index, &why), 0);
-	connector_postgres.apply_close(apply);
+		connector_postgres.apply.open(&setup, &apply, &index, &why), 0);
+	connector_postgres.apply.close(apply);
 	postgres_rig_close(&rig);
 }
 

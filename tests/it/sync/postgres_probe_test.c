@@ -87,7 +87,7 @@ static void test_a_table_that_was_loading_is_loaded_anew(void **state)
 	postgres_rig_wait(&gap_rig, 1);
 	assert_int_equal(gap_rig.n_lines, 1);
 	struct capture_figures figures;
-	connector_postgres.capture_figures(gap_rig.capture, &figures);
+	connector_postgres.capture.figures(gap_rig.capture, &figures);
 	assert_int_equal(figures.n_tables_loading, 1);
 	postgres_rig_clear(&gap_rig);
 	postgres_rig_stop(&gap_rig);
@@ -148,9 +148,9 @@ static void test_what_began_without_a_load_is_left_to_a_person(void **state)
 					    .n_tables = 2,
 					    .task_id = 1,
 					    .epoch = 1000};
-	gap_must(connector_postgres.capture_open(&setup, &gap_rig.capture, &e),
+	gap_must(connector_postgres.capture.open(&setup, &gap_rig.capture, &e),
 		 &e);
-	assert_int_equal(connector_postgres.capture_leave_gap(
+	assert_int_equal(connector_postgres.capture.leave_gap(
 				 gap_rig.capture,
 				 (struct bytes){gap_rig.position.data,
 						gap_rig.position.len},

@@ -66,13 +66,13 @@ static void open_reader(const char *database, const char *sql)
 	postgres_rig_open(&rig, database);
 	postgres_rig_run(&rig, sql);
 	postgres_rig_plan(&rig, 1, "t", false);
-	must(connector_postgres.reader_open(&rig.target, &rig.tables[0],
-					    &reader, &why));
+	must(connector_postgres.read.open(&rig.target, &rig.tables[0], &reader,
+					  &why));
 }
 
 static void close_reader(void)
 {
-	connector_postgres.reader_close(reader);
+	connector_postgres.read.close(reader);
 	reader = NULL;
 	forget();
 	postgres_rig_close(&rig);
@@ -83,7 +83,7 @@ static void read_all(size_t max)
 	int more = 1;
 
 	while (more) {
-		more = connector_postgres.reader_next(reader, max, &sink, &why);
+		more = connector_postgres.read.next(reader, max, &sink, &why);
 		must(more);
 	}
 }
@@ -98,7 +98,7 @@ static void find_seen(void)
 	seen[0] = 0;
 	n_seen = 0;
 	n_keys = sizeof keys / sizeof *keys; /* those stay */
-	must(connector_postgres.reader_find(reader, list, n, &sink, &why));
+	must(connector_postgres.read.find(reader, list, n, &sink, &why));
 	n_keys = n;
 }
 
@@ -121,7 +121,7 @@ static void test_reader_reads_many_and_large_rows(void **state)
 			    "t");
 	read_all(1000);
 	assert_int_equal(n_seen, 3000);
-	assert_int_equal(connector_postgres.reader_estimate(reader), 3000);
+	assert_int_equal(connector_postgres.read.estimate(reader), 3000);
 	close_reader();
 }
 
@@ -149,7 +149,7 @@ static void test_reader_goes_on_behind_a_search(void **state)
 	open_reader("twice",
 		    "create table t(id int primary key); insert into t "
 		    "values (1), (2), (3)");
-	must(connector_postgres.reader_next(reader, 2, &sink, &why));
+	must(connector_postgres.read.next(reader, 2, &sink, &why));
 	find_seen();
 	assert_string_equal(seen, " 1 2");
 	forget();
@@ -191,7 +191,7 @@ static void test_reader_names_a_table_that_is_gone(void **state)
 	postgres_rig_run(&rig, "create table t(id int primary key)");
 	postgres_rig_plan(&rig, 1, "t", false);
 	postgres_rig_run(&rig, "drop table t");
-	assert_int_equal(connector_postgres.reader_open(
+	assert_int_equal(connector_postgres.read.open(
 				 &rig.target, &rig.tables[0], &reader, &why),
 			 ERR_SCHEMA);
 	assert_non_null(strstr(why.text, "public.t"));

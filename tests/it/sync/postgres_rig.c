@@ -196,10 +196,10 @@ int postgres_rig_try_start(struct postgres_rig *r, uint64_t epoch,
 	struct bytes position = {r->position.data, r->position.len};
 
 	postgres_rig_stop(r);
-	int error = connector_postgres.capture_open(&setup, &r->capture, e);
+	int error = connector_postgres.capture.open(&setup, &r->capture, e);
 	if (error)
 		return error;
-	return connector_postgres.capture_start(r->capture, position, e);
+	return connector_postgres.capture.start(r->capture, position, e);
 }
 
 void postgres_rig_start(struct postgres_rig *r, uint64_t epoch)
@@ -211,7 +211,7 @@ void postgres_rig_start(struct postgres_rig *r, uint64_t epoch)
 
 void postgres_rig_stop(struct postgres_rig *r)
 {
-	connector_postgres.capture_close(r->capture);
+	connector_postgres.capture.close(r->capture);
 	r->capture = NULL;
 }
 
@@ -304,7 +304,7 @@ int postgres_rig_poll(struct postgres_rig *r, size_t bytes_max, int wait_ms,
 
 	change_writer_init(&w);
 	w.tells_unread = true;
-	int error = connector_postgres.capture_poll(r->capture, bytes_max,
+	int error = connector_postgres.capture.poll(r->capture, bytes_max,
 						    wait_ms, &w, &position, e);
 	int n = 0;
 	if (!error)
@@ -330,7 +330,7 @@ static void poll_once(struct postgres_rig *r)
 	int n = postgres_rig_poll(r, POSTGRES_RIG_BATCH, 20, &e);
 	if (n < 0)
 		must(n, &e);
-	must(connector_postgres.capture_confirm(
+	must(connector_postgres.capture.confirm(
 		     r->capture,
 		     (struct bytes){r->position.data, r->position.len}, &e),
 	     &e);
@@ -379,7 +379,7 @@ void postgres_rig_await_loaded(struct postgres_rig *r)
 	do {
 		assert_true(clock_mono_us(&clock) < end_us);
 		assert_true(postgres_rig_poll(r, 1 << 18, 20, &e) >= 0);
-		connector_postgres.capture_figures(r->capture, &figures);
+		connector_postgres.capture.figures(r->capture, &figures);
 	} while (figures.n_tables_loading);
 	/* The position says so. */
 	while (postgres_rig_poll(r, 1 << 18, 0, &e) > 0)

@@ -93,7 +93,7 @@ static int put(int64_t id, const char *a)
 
 static void open_apply_anew(void)
 {
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 }
 
@@ -448,7 +448,7 @@ static void test_a_frozen_database_is_not_written(void **state)
 	sink_open("frozen", "");
 	postgres_rig_super(rig, "alter database frozen set "
 				"default_transaction_read_only = on");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
 
 	int error = sink_open_apply(11, &sink.apply);

@@ -326,7 +326,7 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 		"insert into seen(id, a) values (new.id, new.a); return "
 		"null; end $$; create trigger see after insert or update on t "
 		"for each row execute function see()");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
@@ -339,7 +339,7 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 			 "create schema aside; create table aside.seen(like "
 			 "seen including defaults); alter database watched set "
 			 "search_path = aside, public");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(12, &sink.apply));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 7, "z");

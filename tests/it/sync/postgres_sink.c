@@ -30,7 +30,7 @@ int sink_open_apply(uint64_t epoch, struct apply_handle **out)
 					  .epoch = epoch,
 					  .may_mark = sink.may_mark};
 
-	return connector_postgres.apply_open(&setup, out, &sink.applied,
+	return connector_postgres.apply.open(&setup, out, &sink.applied,
 					     &sink.why);
 }
 
@@ -53,7 +53,7 @@ static int write_group(struct apply_handle *h, struct postgres_rig_group *g,
 	for (size_t i = 0; i < g->group.n; i++)
 		g->rows[i].is_there =
 			sink.are_there && g->rows[i].change.op == CHANGE_PUT;
-	int error = connector_postgres.apply_write(h, &g->group, rejects,
+	int error = connector_postgres.apply.write(h, &g->group, rejects,
 						   &sink.why);
 	if (!error && !g->group.goes_on)
 		sink.applied += n;
@@ -89,7 +89,7 @@ void sink_open(const char *name, const char *more)
 
 void sink_close(void)
 {
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
 	postgres_rig_close(&sink.target);
 }

@@ -86,7 +86,7 @@ static bool is_loading(void)
 {
 	struct capture_figures f;
 
-	connector_postgres.capture_figures(flow.source.capture, &f);
+	connector_postgres.capture.figures(flow.source.capture, &f);
 	return f.n_tables_loading > 0;
 }
 
@@ -128,7 +128,7 @@ static int poll_source(struct err *e)
 	struct change c;
 
 	change_writer_init(&w);
-	int error = connector_postgres.capture_poll(flow.source.capture,
+	int error = connector_postgres.capture.poll(flow.source.capture,
 						    POSTGRES_RIG_BATCH,
 						    flow.wait_ms, &w, &to, e);
 	struct bytes changes = {w.buf.data, w.buf.len};
@@ -162,20 +162,20 @@ static void write_span(void)
 	const struct apply_span s = span_at_hand();
 	uint64_t n = 0;
 
-	assert_int_equal(connector_postgres.capture_span(position(), 1, s.span),
+	assert_int_equal(connector_postgres.capture.span(position(), 1, s.span),
 			 SPAN_OFFERED);
-	int rc = connector_postgres.apply_span(sink.apply, &s, &n, &sink.why);
+	int rc = connector_postgres.apply.span(sink.apply, &s, &n, &sink.why);
 	flow.span.len = 0;
 	if (rc < 0)
 		sink_must(rc);
 	if (rc > 0) {
 		flow.n_refused++;
-		connector_postgres.capture_withdraw(flow.source.capture, 1);
+		connector_postgres.capture.withdraw(flow.source.capture, 1);
 		return;
 	}
 	flow.n_copied += n;
 	sink.applied++;
-	sink_must(connector_postgres.capture_arrived(flow.source.capture,
+	sink_must(connector_postgres.capture.arrived(flow.source.capture,
 						     position(), &sink.why));
 }
 
@@ -388,10 +388,10 @@ static void test_spans_are_tried_again_behind_a_lock(void **state)
 	PQclear(PQexec(c, "lock table t"));
 	const struct apply_span s = span_at_hand();
 	assert_int_equal(
-		connector_postgres.apply_span(sink.apply, &s, &n, &sink.why),
+		connector_postgres.apply.span(sink.apply, &s, &n, &sink.why),
 		ERR_BUSY);
 	PQfinish(c);
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	write_span();
 	load_all();
@@ -407,7 +407,7 @@ static void *ring(void *must_stop)
 
 	while (!atomic_load((atomic_bool *)must_stop)) {
 		nanosleep(&nap, NULL);
-		connector_postgres.capture_interrupt(flow.source.capture);
+		connector_postgres.capture.interrupt(flow.source.capture);
 	}
 	return NULL;
 }

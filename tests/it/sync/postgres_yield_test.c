@@ -109,7 +109,7 @@ static void test_a_row_keeps_the_key_by_which_it_is_found(void **state)
 			 "alter table t drop constraint t_pkey, "
 			 "add unique (id), add n serial primary key; "
 			 "insert into t values (1, 'x'), (2, 'y')");
-	connector_postgres.apply_close(sink.apply);
+	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "y");

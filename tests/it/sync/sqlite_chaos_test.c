@@ -206,8 +206,8 @@ static void test_chaos_kill_9_everywhere(void **state)
 	fixture_exec(&p.target, audit);
 	/* In force before the first write. */
 	struct capture_handle *h = fixture_capture(&p.source, epoch, NULL);
-	connector_sqlite.capture_close(h);
-	connector_sqlite.apply_close(fixture_apply(&p.target, epoch, NULL));
+	connector_sqlite.capture.close(h);
+	connector_sqlite.apply.close(fixture_apply(&p.target, epoch, NULL));
 	capture = pipe_capture(&p, epoch);
 	while (pipe_entries(&p) == 0)
 		assert_int_equal(pipe_wait(capture, 2), -1);
@@ -251,8 +251,8 @@ static void test_chaos_zombies_write_nothing(void **state)
 
 	pipe_open(&p, schema, tables, 5);
 	fixture_exec(&p.target, audit);
-	connector_sqlite.capture_close(fixture_capture(&p.source, epoch, NULL));
-	connector_sqlite.apply_close(fixture_apply(&p.target, epoch, NULL));
+	connector_sqlite.capture.close(fixture_capture(&p.source, epoch, NULL));
+	connector_sqlite.apply.close(fixture_apply(&p.target, epoch, NULL));
 	capture = pipe_capture(&p, epoch);
 	while (pipe_entries(&p) == 0)
 		assert_int_equal(pipe_wait(capture, 2), -1);
@@ -323,7 +323,7 @@ static void test_chaos_load_under_writers_and_kills(void **state)
 		     " FROM c");
 	p.source.tables[0].wants_load = true;
 	p.source.tables[0].load_chunk = 40;
-	connector_sqlite.apply_close(fixture_apply(&p.target, epoch, NULL));
+	connector_sqlite.apply.close(fixture_apply(&p.target, epoch, NULL));
 	for (int i = 0; i < 2; i++)
 		writer[i] = pipe_writer(&p, write_among_old_rows, i);
 	capture = pipe_capture(&p, epoch);

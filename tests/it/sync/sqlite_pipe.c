@@ -139,7 +139,7 @@ static int capture_loop(struct capture_handle *h, sqlite3 *log, uint64_t epoch,
 	for (;;) {
 		change_writer_clear(&w);
 		at.len = 0;
-		int rc = connector_sqlite.capture_poll(h, 2000, 1000, &w, &at,
+		int rc = connector_sqlite.capture.poll(h, 2000, 1000, &w, &at,
 						       e);
 		if (rc)
 			return rc;
@@ -147,7 +147,7 @@ static int capture_loop(struct capture_handle *h, sqlite3 *log, uint64_t epoch,
 			continue;
 		if (!propose(log, epoch, &at, &w))
 			return ERR_FENCED;
-		rc = connector_sqlite.capture_confirm(
+		rc = connector_sqlite.capture.confirm(
 			h, (struct bytes){at.data, at.len}, e);
 		if (rc)
 			return rc;
@@ -160,15 +160,15 @@ static int capture_once(const struct capture_setup *setup, sqlite3 *log,
 	struct capture_handle *h = NULL;
 	struct value_buf at = {0};
 
-	int rc = connector_sqlite.capture_open(setup, &h, e);
+	int rc = connector_sqlite.capture.open(setup, &h, e);
 	if (rc)
 		return rc;
 	last_position(log, &at);
-	rc = connector_sqlite.capture_start(h, (struct bytes){at.data, at.len},
+	rc = connector_sqlite.capture.start(h, (struct bytes){at.data, at.len},
 					    e);
 	if (rc == 0)
 		rc = capture_loop(h, log, setup->epoch, e);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	value_buf_free(&at);
 	return rc;
 }
@@ -282,7 +282,7 @@ static int apply_loop(struct pipe_files *p, struct apply_handle *h,
 					    .n = g.n,
 					    .from_index = applied,
 					    .to_index = to};
-		int rc = connector_sqlite.apply_write(h, &group, &rejects, e);
+		int rc = connector_sqlite.apply.write(h, &group, &rejects, e);
 		if (rc && rc != ERR_BUSY)
 			return rc;
 		if (rc == 0)
@@ -296,7 +296,7 @@ static int apply_once(struct pipe_files *p, const struct apply_setup *setup,
 	struct apply_handle *h = NULL;
 	uint64_t applied = 0;
 
-	int rc = connector_sqlite.apply_open(setup, &h, &applied, e);
+	int rc = connector_sqlite.apply.open(setup, &h, &applied, e);
 	return rc ? rc : apply_loop(p, h, applied, e);
 }
 

@@ -90,7 +90,7 @@ static void test_wake_sees_every_commit_soon(void **state)
 		      (long long)us[n - 1]);
 	assert_true(us[n / 2] < USUAL_MS * 1000);
 	assert_true(us[n * 9 / 10] < LOOK_MS * 1000);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	pipe_close(&p);
 }
 
@@ -106,15 +106,15 @@ static void test_wake_idle_wait_has_its_end(void **state)
 	int64_t start_ms = fixture_now_ms();
 	assert_string_equal(fixture_poll(&p.source, h, 150), "");
 	assert_in_range(fixture_now_ms() - start_ms, 149, 1000);
-	connector_sqlite.capture_interrupt(h);
+	connector_sqlite.capture.interrupt(h);
 	struct value_buf at = {0};
 	struct err e = {0};
 	start_ms = fixture_now_ms();
-	assert_int_equal(connector_sqlite.capture_poll(
+	assert_int_equal(connector_sqlite.capture.poll(
 				 h, 1000, 5000, &p.source.writer, &at, &e),
 			 ERR_CLOSED);
 	assert_in_range(fixture_now_ms() - start_ms, 0, 500);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	pipe_close(&p);
 }
 

@@ -45,11 +45,11 @@ static void open_connectors(struct pair *p)
 					  .epoch = 1};
 	struct err e = {0};
 
-	must(p->ends[0].connector->capture_open(&capture, &p->capture, &e), &e);
-	must(p->ends[0].connector->capture_start(p->capture, (struct bytes){0},
+	must(p->ends[0].connector->capture.open(&capture, &p->capture, &e), &e);
+	must(p->ends[0].connector->capture.start(p->capture, (struct bytes){0},
 						 &e),
 	     &e);
-	must(p->ends[1].connector->apply_open(&apply, &p->apply, &p->applied,
+	must(p->ends[1].connector->apply.open(&apply, &p->apply, &p->applied,
 					      &e),
 	     &e);
 }
@@ -71,8 +71,8 @@ struct pair *pair_open(enum native_kind from, enum native_kind into,
 
 void pair_close(struct pair *p)
 {
-	p->ends[0].connector->capture_close(p->capture);
-	p->ends[1].connector->apply_close(p->apply);
+	p->ends[0].connector->capture.close(p->capture);
+	p->ends[1].connector->apply.close(p->apply);
 	for (size_t i = 0; i < p->n_specs; i++)
 		free(p->specs[i].is_refused);
 	end_close(&p->ends[0]);
@@ -258,7 +258,7 @@ static void apply(struct pair *p, struct apply_row *rows, size_t n)
 					      .n = n,
 					      .from_index = p->applied,
 					      .to_index = p->applied + 1};
-		rc = p->ends[1].connector->apply_write(p->apply, &g, &rejects,
+		rc = p->ends[1].connector->apply.write(p->apply, &g, &rejects,
 						       &e);
 		if (rc && rc != ERR_DATA && rc != ERR_BUSY)
 			must(rc, &e);
@@ -311,12 +311,12 @@ static void poll_once(struct pair *p)
 	struct err e = {0};
 
 	change_writer_init(&w);
-	must(p->ends[0].connector->capture_poll(p->capture, 1 << 20, 100, &w,
+	must(p->ends[0].connector->capture.poll(p->capture, 1 << 20, 100, &w,
 						&position, &e),
 	     &e);
 	carry(p, (struct bytes){w.buf.data, w.buf.len});
 	if (position.len)
-		must(p->ends[0].connector->capture_confirm(
+		must(p->ends[0].connector->capture.confirm(
 			     p->capture,
 			     (struct bytes){position.data, position.len}, &e),
 		     &e);

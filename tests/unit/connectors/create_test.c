@@ -371,9 +371,9 @@ static void test_sqlite_has_it_then(void **state)
 		{.sql = "CREATE TABLE"},
 		{.sql = create_table(&connector_sqlite, schema, &from.arena)},
 	};
-	assert_int_equal(
-		connector_sqlite.run(&into.target, list, 3, &into.arena, &e),
-		0);
+	assert_int_equal(connector_sqlite.alter.run(&into.target, list, 3,
+						    &into.arena, &e),
+			 0);
 	assert_int_equal(list[0].code, 0);
 	assert_int_not_equal(list[1].code, 0);
 	assert_int_equal(list[2].code, 0);

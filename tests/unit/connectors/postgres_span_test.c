@@ -159,7 +159,7 @@ static enum span_state state_at(const struct position *p, uint32_t run,
 
 	pg_position_write(p, &position);
 	pg_span_write(&span, &buf);
-	enum span_state state = connector_postgres.capture_span(
+	enum span_state state = connector_postgres.capture.span(
 		bytes_of(&position), TABLE, bytes_of(&buf));
 	value_buf_free(&position);
 	value_buf_free(&buf);

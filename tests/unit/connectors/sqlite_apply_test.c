@@ -29,7 +29,7 @@ static int write_rows(struct apply_handle *h, const struct rows *r,
 	struct apply_group g = {
 		.rows = r->list, .n = r->n, .from_index = from, .to_index = to};
 	struct err e = {0};
-	int rc = connector_sqlite.apply_write(h, &g, out, &e);
+	int rc = connector_sqlite.apply.write(h, &g, out, &e);
 
 	if (rc && rc != ERR_DATA && rc != ERR_FENCED && rc != ERR_BUSY)
 		fail_msg("%s", e.text);
@@ -62,7 +62,7 @@ static struct apply_handle *begin(struct fixture *f, const char *sql,
 
 static void end(struct fixture *f, struct apply_handle *h)
 {
-	connector_sqlite.apply_close(h);
+	connector_sqlite.apply.close(h);
 	fixture_close(f);
 }
 
@@ -115,10 +115,10 @@ static void test_apply_checkpoint_is_the_fence(void **state)
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 1);
 	struct apply_handle *none = NULL;
 	assert_int_equal(
-		connector_sqlite.apply_open(&stale, &none, &applied, NULL),
+		connector_sqlite.apply.open(&stale, &none, &applied, NULL),
 		ERR_FENCED);
 	expect_written(new, &r, 20, 30);
-	connector_sqlite.apply_close(old);
+	connector_sqlite.apply.close(old);
 	end(&f, new);
 }
 
@@ -138,7 +138,7 @@ static void test_apply_is_an_echo(void **state)
 	assert_string_equal(fixture_poll(&f, h, 1000),
 			    "[put 1 (1, \"x\", \"one\")] @69:8 "
 			    "[put 1 (3, \"x\", \"three\")]");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	end(&f, a);
 }
 
@@ -363,7 +363,7 @@ static int write_call(struct apply_handle *h, const struct rows *r,
 				.has_begun = call->has_begun,
 				.goes_on = call->goes_on};
 
-	return connector_sqlite.apply_write(h, &g, out, e);
+	return connector_sqlite.apply.write(h, &g, out, e);
 }
 
 static const struct call FIRST = {false, true}, MIDDLE = {true, true},
@@ -395,7 +395,7 @@ static void test_apply_pieces_are_one_transaction(void **state)
 	expect_call(a, &none, &LAST);
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 2);
 	assert_string_equal(fixture_poll(&f, h, 1000), "@69:20");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	end(&f, a);
 }
 
@@ -431,7 +431,7 @@ static void test_apply_pieces_go_with_their_owner(void **state)
 
 	person(&f, &one, CHANGE_PUT, 1, "a");
 	expect_call(h, &one, &FIRST);
-	connector_sqlite.apply_close(h);
+	connector_sqlite.apply.close(h);
 	h = fixture_apply(&f, 2, &applied);
 	assert_int_equal(applied, 0);
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 0);
@@ -576,7 +576,7 @@ static void test_apply_waits_for_a_writer_only_so_long(void **state)
 	struct apply_rejects rejects = {0};
 
 	struct apply_handle *h = begin(&f, people, "p");
-	connector_sqlite.apply_close(h);
+	connector_sqlite.apply.close(h);
 	f.busy_option.value = arena_strdup(&f.arena, "50");
 	h = fixture_apply(&f, 1, NULL);
 	person(&f, &r, CHANGE_PUT, 1, "a");
@@ -599,11 +599,11 @@ static void test_apply_interrupt_ends_the_wait(void **state)
 	struct err e = {0};
 
 	fixture_exec(&f, "BEGIN IMMEDIATE");
-	connector_sqlite.apply_interrupt(h);
-	assert_int_equal(connector_sqlite.apply_write(h, &g, &rejects, &e),
+	connector_sqlite.apply.interrupt(h);
+	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
 			 ERR_CLOSED);
 	fixture_exec(&f, "COMMIT");
-	assert_int_equal(connector_sqlite.apply_write(h, &g, &rejects, &e), 0);
+	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e), 0);
 	end(&f, h);
 }
 
@@ -619,11 +619,11 @@ static void test_apply_column_that_went_is_schema(void **state)
 	person(&f, &r, CHANGE_PUT, 1, "a");
 	g.n = r.n;
 	fixture_exec(&f, "ALTER TABLE p RENAME COLUMN name TO label");
-	assert_int_equal(connector_sqlite.apply_write(h, &g, &rejects, &e),
+	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
 			 ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "\"p\""));
 	fixture_exec(&f, "DROP TABLE p");
-	assert_int_equal(connector_sqlite.apply_write(h, &g, &rejects, &e),
+	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
 			 ERR_SCHEMA);
 	end(&f, h);
 }
@@ -645,13 +645,13 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	expect_written(h, &r, 0, 1);
 	fixture_exec(&f, "INSERT INTO p(code) VALUES ('a')");
 	assert_int_equal(fixture_number(&f, "SELECT max(id) FROM p"), 8);
-	assert_int_equal(connector_sqlite.apply_numbers(h, &e), 1);
+	assert_int_equal(connector_sqlite.apply.numbers(h, &e), 1);
 	r.n = 0;
 	person(&f, &r, CHANGE_PUT, 1050000001, "of a side that counts so, too");
 	expect_written(h, &r, 1, 2);
 	fixture_exec(&f, "INSERT INTO p(code) VALUES ('b')");
 	assert_true(fixture_number(&f, "SELECT max(id) FROM p") > 1050000011);
-	assert_int_equal(connector_sqlite.apply_numbers(h, &e), 0);
+	assert_int_equal(connector_sqlite.apply.numbers(h, &e), 0);
 	/* A row that is here moves nothing; one that is new does, also when it
 	 * was changed before its load has come. */
 	int64_t last = fixture_number(&f, "SELECT max(id) FROM p");

@@ -18,7 +18,7 @@ static struct capture_handle *begin(struct fixture *f, bool is_two_way)
 
 static void end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -97,7 +97,7 @@ static void test_before_keeps_records_from_before_where(void **state)
 	struct capture_handle *h = begin(&f, true);
 
 	fixture_exec(&f, "DELETE FROM p WHERE id = 1; UPDATE p SET id = 7");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 
 	fixture_where(&f, &f.tables[0], 2,
 		      SYNOD__DEFINITION__COMPARISON__OP__GE, &one);
@@ -121,7 +121,7 @@ static void test_before_replaces_older_triggers(void **state)
 
 	fixture_exec(&f, "UPDATE p SET n = 5 WHERE id = 1;"
 			 "UPDATE p SET id = 3, n = 6 WHERE id = 2");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.tables[0].is_two_way = true;
 	h = fixture_capture(&f, 2, &f.position);
 	fixture_exec(&f, "UPDATE p SET n = 7 WHERE id = 1");

@@ -24,7 +24,7 @@ static struct capture_handle *begin(struct fixture *f, const char *sql,
 
 static void end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -232,7 +232,7 @@ static void test_capture_large_transaction_is_cut(void **state)
 		for (const char *p = text; (p = strstr(p, "put")); p++)
 			n_puts++;
 		/* Whoever goes on elsewhere goes on in the middle. */
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.close(h);
 		h = fixture_capture(&f, 1, &f.position);
 		if (text[0] == '[')
 			break;
@@ -375,7 +375,7 @@ static void test_capture_endless_group_is_cut(void **state)
 	at.part_bytes = CAPTURE_GROUP_BYTES;
 	sqlite_position_write(&at, &full);
 	sqlite_position_free(&at);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 1, &full);
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '[');
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '<');

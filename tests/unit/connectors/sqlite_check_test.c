@@ -81,10 +81,10 @@ static void test_check_odd_names_work_throughout(void **state)
 	struct apply_rejects rejects = {0};
 	struct err e = {0};
 	struct apply_handle *a = fixture_apply(&f, 1, NULL);
-	assert_int_equal(connector_sqlite.apply_write(a, &g, &rejects, &e), 0);
+	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
 	assert_string_equal(fixture_poll(&f, h, 1000), "@69:1");
-	connector_sqlite.apply_close(a);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.apply.close(a);
+	connector_sqlite.capture.close(h);
 	fixture_close(&f);
 }
 
@@ -98,7 +98,7 @@ static void test_check_lists_tables_without_ours(void **state)
 	fixture_open(&f, "CREATE TABLE b(id INTEGER PRIMARY KEY AUTOINCREMENT);"
 			 "CREATE TABLE a(id); CREATE VIEW v AS SELECT 1");
 	fixture_table(&f, 1, "b");
-	connector_sqlite.capture_close(fixture_capture(&f, 1, NULL));
+	connector_sqlite.capture.close(fixture_capture(&f, 1, NULL));
 	assert_int_equal(
 		connector_sqlite.tables(&f.target, &f.arena, names, 8, &e), 2);
 	assert_string_equal(names[0], "a");
@@ -201,7 +201,7 @@ static void test_check_guarded_triggers_outlive_us(void **state)
 			 "SET applying = ''; COMMIT");
 	uint64_t applied;
 	struct err e = {0};
-	connector_sqlite.apply_close(fixture_apply(&f, 1, &applied));
+	connector_sqlite.apply.close(fixture_apply(&f, 1, &applied));
 	assert_int_equal(connector_sqlite.forget(&f.target, FIXTURE_APPLY, &e),
 			 0);
 	fixture_exec(&f, "INSERT INTO k VALUES (3, 'a')");
@@ -368,7 +368,7 @@ static void *wait_long(void *ctx)
 	struct value_buf at = {0};
 	struct err e = {0};
 
-	w->code = connector_sqlite.capture_poll(w->h, 1000, 20000,
+	w->code = connector_sqlite.capture.poll(w->h, 1000, 20000,
 						&w->f->writer, &at, &e);
 	value_buf_free(&at);
 	return NULL;
@@ -385,11 +385,11 @@ static void test_check_interrupt_of_another_thread(void **state)
 	(void)fixture_poll(&f, w.h, 0);
 	int64_t start_ms = fixture_now_ms();
 	assert_int_equal(thread_start(&t, "poll", wait_long, &w, NULL), 0);
-	connector_sqlite.capture_interrupt(w.h);
+	connector_sqlite.capture.interrupt(w.h);
 	thread_join(&t);
 	assert_int_equal(w.code, ERR_CLOSED);
 	assert_in_range(fixture_now_ms() - start_ms, 0, 5000);
-	connector_sqlite.capture_close(w.h);
+	connector_sqlite.capture.close(w.h);
 	fixture_close(&f);
 }
 

@@ -19,7 +19,7 @@ static struct capture_handle *begin(struct fixture *f, bool is_two_way)
 
 static void end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -36,7 +36,7 @@ static void drop(bool is_two_way, const char *expected)
 			 "DELETE FROM p WHERE id = 1");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "note"));
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 
 	/* The other side has dropped it, too. */
 	fixture_def(&f.tables[0])->fields[3]->is_retired = true;
@@ -65,7 +65,7 @@ static void test_drop_of_a_unique_column(void **state)
 	assert_int_equal(fixture_poll_code(&f, h, &e), 0);
 	fixture_exec(&f, "DROP INDEX u; ALTER TABLE p DROP COLUMN name;"
 			 "INSERT OR REPLACE INTO p VALUES (3, 20, 'z')");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_def(&f.tables[0])->fields[1]->is_retired = true;
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
@@ -85,7 +85,7 @@ static void test_drop_not_but_rename(void **state)
 			 "UPDATE p SET remark = 'z' WHERE id = 1;"
 			 "INSERT INTO p VALUES (3, 'c', 30, 'w')");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_side(&f.tables[0])->columns[3] = renamed;
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
@@ -105,7 +105,7 @@ static void assert_heals(struct fixture *f, struct capture_handle *h)
 	bool is_restore = true;
 
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f->position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f->position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(f, h, &is_restore), "1");
 	assert_false(is_restore);
@@ -113,8 +113,8 @@ static void assert_heals(struct fixture *f, struct capture_handle *h)
 	assert_int_equal(heal_ask(h, 1, 2, false), 0);
 	assert_string_equal(fixture_poll(f, h, 0), "+read 1 (2, NULL)+");
 	/* Once is enough. */
-	connector_sqlite.capture_close(h);
-	connector_sqlite.capture_close(fixture_capture(f, 9, &f->position));
+	connector_sqlite.capture.close(h);
+	connector_sqlite.capture.close(fixture_capture(f, 9, &f->position));
 }
 
 static void test_drop_and_again_heals(void **state)
@@ -127,7 +127,7 @@ static void test_drop_and_again_heals(void **state)
 	fixture_exec(&f, "UPDATE p SET name = 'new' WHERE id = 1");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	assert_non_null(strstr(e.text, "\"p\""));
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_heals(&f, h);
 	fixture_close(&f);
@@ -138,10 +138,10 @@ static void test_drop_and_again_while_nobody_looks(void **state)
 	struct fixture f;
 	struct capture_handle *h = heal_begin(&f);
 
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_exec(&f, again);
 	/* Who sees it first may be killed before it says so. */
-	connector_sqlite.capture_close(heal_open(&f, 2));
+	connector_sqlite.capture.close(heal_open(&f, 2));
 	h = heal_open(&f, 3);
 	assert_heals(&f, h);
 	fixture_close(&f);

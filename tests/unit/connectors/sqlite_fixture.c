@@ -203,8 +203,8 @@ struct capture_handle *fixture_capture(struct fixture *f, uint64_t epoch,
 
 	if (position)
 		at = (struct bytes){position->data, position->len};
-	if (connector_sqlite.capture_open(&setup, &h, &e) ||
-	    connector_sqlite.capture_start(h, at, &e))
+	if (connector_sqlite.capture.open(&setup, &h, &e) ||
+	    connector_sqlite.capture.start(h, at, &e))
 		fail_msg("%s", e.text);
 	return h;
 }
@@ -286,7 +286,7 @@ const char *fixture_poll_bytes(struct fixture *f, struct capture_handle *h,
 	struct err e = {0};
 
 	change_writer_clear(&f->writer);
-	if (connector_sqlite.capture_poll(h, bytes_max, wait_ms, &f->writer,
+	if (connector_sqlite.capture.poll(h, bytes_max, wait_ms, &f->writer,
 					  &position, &e))
 		fail_msg("%s", e.text);
 	if (position.len) {
@@ -314,7 +314,7 @@ int fixture_poll_code(struct fixture *f, struct capture_handle *h,
 
 	change_writer_clear(&f->writer);
 	do {
-		rc = connector_sqlite.capture_poll(h, 1000, wait_ms, &f->writer,
+		rc = connector_sqlite.capture.poll(h, 1000, wait_ms, &f->writer,
 						   &position, e);
 		wait_ms = LOOK_MS;
 	} while (rc == 0 && h->torn_us);
@@ -336,7 +336,7 @@ struct apply_handle *fixture_apply(struct fixture *f, uint64_t epoch,
 	struct err e = {0};
 	uint64_t index = 0;
 
-	if (connector_sqlite.apply_open(&setup, &h, &index, &e))
+	if (connector_sqlite.apply.open(&setup, &h, &index, &e))
 		fail_msg("%s", e.text);
 	if (applied)
 		*applied = index;

@@ -44,7 +44,7 @@ static struct capture_handle *begin(struct fixture *f, bool stops_at_news)
 
 static void end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -59,7 +59,7 @@ static void test_grow_old_records_are_completed(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'before')");
 	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER");
 	fixture_exec(&f, "INSERT INTO p VALUES (2, 'b', 20), (3, 'c', 30)");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	add_field(&f, "age", VALUE_INT64);
 	h = fixture_capture(&f, 2, &f.position);
 	fixture_exec(&f, "DELETE FROM p WHERE id = 3;"
@@ -69,7 +69,7 @@ static void test_grow_old_records_are_completed(void **state)
 		"[put 1 (1, \"before\", NULL) put 1 (2, \"b\", 20) "
 		"put 1 (3, \"c\") delete 1 {3} put 1 (4, \"d\", 40)]");
 	/* Nothing behind the column was given before: nothing is left. */
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 1), 0);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 1), 0);
 	end(&f, h);
 }
 
@@ -82,7 +82,7 @@ static void test_grow_update_of_an_old_record(void **state)
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER");
 	fixture_exec(&f, "UPDATE p SET age = 5, id = 9");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	add_field(&f, "age", VALUE_INT64);
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
@@ -100,20 +100,20 @@ static void test_grow_without_a_stop_heals(void **state)
 	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER;"
 			 "INSERT INTO p VALUES (1, 'a', 10)");
 	assert_string_equal(fixture_poll(&f, h, 0), "[put 1 (1, \"a\")]");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	add_field(&f, "age", VALUE_INT64);
 	for (uint64_t epoch = 2; epoch < 4; epoch++) {
 		h = fixture_capture(&f, epoch, &f.position);
-		assert_int_equal(connector_sqlite.capture_healing(h, list, 1),
+		assert_int_equal(connector_sqlite.capture.healing(h, list, 1),
 				 1);
 		assert_false(list[0].is_restore);
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.close(h);
 	}
 	h = fixture_capture(&f, 4, &f.position);
 	(void)fixture_poll(&f, h, 0); /* the position says so now */
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 5, &f.position);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 1), 1);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 1), 1);
 	end(&f, h);
 }
 
@@ -127,16 +127,16 @@ static void test_grow_with_a_load_is_loaded(void **state)
 	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER;"
 			 "INSERT INTO p VALUES (1, 'a', 10)");
 	(void)fixture_poll(&f, h, 0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	add_field(&f, "age", VALUE_INT64);
 	fixture_side(&f.tables[0])->load = 1;
 	h = fixture_capture(&f, 2, &f.position);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 1), 0);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 1), 0);
 	struct capture_figures figures;
-	connector_sqlite.capture_figures(h, &figures);
+	connector_sqlite.capture.figures(h, &figures);
 	assert_int_equal(figures.table_loading, 1);
 	assert_string_equal(fixture_poll(&f, h, 0), "{read 1 (1, \"a\", 10)}");
-	connector_sqlite.capture_figures(h, &figures);
+	connector_sqlite.capture.figures(h, &figures);
 	assert_int_equal(figures.table_loading, 0);
 	end(&f, h);
 }
@@ -153,7 +153,7 @@ static void assert_type(const char *kind, enum value_type type,
 	char buf[64];
 	struct err e = {0};
 
-	if (connector_sqlite.column_type(&c, kind, buf, sizeof(buf), &e))
+	if (connector_sqlite.alter.column_type(&c, kind, buf, sizeof(buf), &e))
 		fail_msg("%s %s: %s", kind, native, e.text);
 	assert_string_equal(buf, expected);
 }
@@ -184,8 +184,8 @@ static void test_grow_name_of_a_type_that_does_not_fit(void **state)
 	char buf[4];
 	struct err e = {0};
 
-	assert_int_equal(connector_sqlite.column_type(&c, "postgresql", buf,
-						      sizeof(buf), &e),
+	assert_int_equal(connector_sqlite.alter.column_type(
+				 &c, "postgresql", buf, sizeof(buf), &e),
 			 ERR_INVALID);
 }
 
@@ -195,7 +195,7 @@ static int alter(struct fixture *f, const char *column, const char *native,
 	const struct connector_alter a = {"p", column, native, preset, is_new};
 	struct err e = {0};
 
-	return connector_sqlite.alter(&f->target, &a, &e);
+	return connector_sqlite.alter.column(&f->target, &a, &e);
 }
 
 static void test_grow_alter_adds_a_column_once(void **state)

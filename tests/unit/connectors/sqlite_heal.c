@@ -20,7 +20,7 @@ struct capture_handle *heal_begin(struct fixture *f)
 
 void heal_end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -35,7 +35,7 @@ struct capture_handle *heal_open(struct fixture *f, uint64_t epoch)
 	struct capture_handle *h = NULL;
 	struct err e = {0};
 
-	if (connector_sqlite.capture_open(&setup, &h, &e))
+	if (connector_sqlite.capture.open(&setup, &h, &e))
 		fail_msg("%s", e.text);
 	return h;
 }
@@ -65,14 +65,14 @@ const char *heal_leave(struct fixture *f, struct capture_handle *h,
 	struct err e = {0};
 	size_t n = 0;
 
-	if (connector_sqlite.capture_leave_gap(h, heal_span(&f->position), &to,
+	if (connector_sqlite.capture.leave_gap(h, heal_span(&f->position), &to,
 					       is_restore, &e) ||
-	    connector_sqlite.capture_start(h, heal_span(&to), &e))
+	    connector_sqlite.capture.start(h, heal_span(&to), &e))
 		fail_msg("%s", e.text);
 	value_buf_free(&f->position);
 	f->position = to;
 	size_t n_healing =
-		connector_sqlite.capture_healing(h, list, FIXTURE_TABLES);
+		connector_sqlite.capture.healing(h, list, FIXTURE_TABLES);
 	text[0] = '\0';
 	for (size_t i = 0; i < n_healing; i++)
 		n += (size_t)snprintf(text + n, sizeof(text) - n, "%s%u%s",
@@ -94,7 +94,7 @@ int heal_ask(struct capture_handle *h, uint32_t table_id, int64_t key,
 					    .keys = list,
 					    .n = key ? 1 : 0,
 					    .is_last = is_last};
-	int rc = connector_sqlite.capture_probe(h, &probe, &e);
+	int rc = connector_sqlite.capture.probe(h, &probe, &e);
 	value_buf_free(&buf);
 	return rc;
 }

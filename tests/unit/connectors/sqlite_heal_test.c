@@ -18,11 +18,11 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 			 "DELETE FROM p WHERE id = 2");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	assert_non_null(strstr(e.text, "\"p\""));
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	/* It is not forgotten by whoever comes next. */
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1");
 	assert_false(is_restore);
@@ -80,31 +80,31 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	const uint32_t paused[] = {2};
 	struct err e = {0};
 
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.n_tables = 1;
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
 	setup.paused = paused;
 	setup.n_paused = 1;
-	assert_int_equal(connector_sqlite.capture_open(&setup, &again, &e), 0);
-	assert_int_equal(connector_sqlite.capture_start(
+	assert_int_equal(connector_sqlite.capture.open(&setup, &again, &e), 0);
+	assert_int_equal(connector_sqlite.capture.start(
 				 again, heal_span(&f.position), &e),
 			 0);
-	assert_int_equal(connector_sqlite.capture_healing(again, list, 2), 0);
+	assert_int_equal(connector_sqlite.capture.healing(again, list, 2), 0);
 	fixture_exec(&f, "DELETE FROM q; INSERT INTO p VALUES (3, 'c')");
 	assert_string_equal(fixture_poll(&f, again, 0), "[put 1 (3, \"c\")]");
 	assert_false(
-		connector_sqlite.capture_has_loaded(heal_span(&f.position), 3));
-	connector_sqlite.capture_close(again);
+		connector_sqlite.capture.has_loaded(heal_span(&f.position), 3));
+	connector_sqlite.capture.close(again);
 	f.n_tables = 2;
 	h = fixture_capture(&f, 3, &f.position);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 1);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	assert_int_equal(list[0].table_id, 2);
 	assert_false(list[0].is_restore);
 	assert_true(
-		connector_sqlite.capture_has_loaded(heal_span(&f.position), 2));
+		connector_sqlite.capture.has_loaded(heal_span(&f.position), 2));
 	assert_int_equal(heal_ask(h, 2, 1, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "+absent 2 {1}+");
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 0);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
 	heal_end(&f, h);
 }
 
@@ -125,20 +125,20 @@ static void test_heal_a_table_paused_before_its_load(void **state)
 	f.tables[0].load_chunk = 1;
 	h = fixture_capture(&f, 1, NULL);
 	assert_string_equal(fixture_poll(&f, h, 0), "{read 1 (1, \"a\")}");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.n_tables = 1;
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
 	setup.paused = paused;
 	setup.n_paused = 1;
-	assert_int_equal(connector_sqlite.capture_open(&setup, &h, &e), 0);
+	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
 		0);
 	(void)fixture_poll(&f, h, 0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.n_tables = 2;
 	h = fixture_capture(&f, 3, &f.position);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 1);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	assert_int_equal(list[0].table_id, 2);
 	heal_end(&f, h);
 }
@@ -152,23 +152,23 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 	bool is_restore = false;
 
 	heal_drop_triggers(&f);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture_leave_gap(h, heal_span(&f.position),
+		connector_sqlite.capture.leave_gap(h, heal_span(&f.position),
 						   &to, &is_restore, &e),
 		0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	/* Twice: triggers that are installed and not yet told of, too. */
 	for (uint64_t epoch = 3; epoch < 5; epoch++) {
 		struct capture_healing list[2];
 
 		h = fixture_capture(&f, epoch, &to);
-		assert_int_equal(connector_sqlite.capture_healing(h, list, 2),
+		assert_int_equal(connector_sqlite.capture.healing(h, list, 2),
 				 1);
 		assert_int_equal(list[0].table_id, 1);
 		assert_false(list[0].is_restore);
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.close(h);
 	}
 	h = fixture_capture(&f, 5, &to);
 	value_buf_free(&to);
@@ -184,11 +184,11 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	bool is_restore = false;
 
 	heal_drop_triggers(&f);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.tables[0].wants_load = false;
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture_leave_gap(h, heal_span(&f.position),
+		connector_sqlite.capture.leave_gap(h, heal_span(&f.position),
 						   &to, &is_restore, &e),
 		ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "\"p\""));

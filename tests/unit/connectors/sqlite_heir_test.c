@@ -33,7 +33,7 @@ static void write_rows(struct apply_handle *h, const struct apply_row *rows,
 	struct apply_rejects rejects = {0};
 	struct err e = {0};
 
-	if (connector_sqlite.apply_write(h, &g, &rejects, &e))
+	if (connector_sqlite.apply.write(h, &g, &rejects, &e))
 		fail_msg("%s", rejects.n ? rejects.list[0].text : e.text);
 }
 
@@ -62,7 +62,7 @@ static void end(struct fixture *f, struct apply_handle *h)
 	assert_int_equal(fixture_number(f, "SELECT count(*) FROM "
 					   "pragma_foreign_key_check"),
 			 0);
-	connector_sqlite.apply_close(h);
+	connector_sqlite.apply.close(h);
 	fixture_close(f);
 }
 

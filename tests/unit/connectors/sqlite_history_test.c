@@ -23,7 +23,7 @@ static struct capture_handle *begin(struct fixture *f, const char *sql,
 
 static void end(struct fixture *f, struct capture_handle *h)
 {
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(f);
 }
 
@@ -96,20 +96,20 @@ static void test_history_table_created_anew_is_noticed(void **state)
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	assert_non_null(strstr(e.text, "\"p\""));
 	/* Another node finds the same. */
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
-	assert_int_equal(connector_sqlite.capture_open(&setup, &h, &e), 0);
+	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture_start(
+		connector_sqlite.capture.start(
 			h, (struct bytes){f.position.data, f.position.len}, &e),
 		ERR_GAP);
 	assert_non_null(strstr(e.text, "\"p\""));
 	/* Paused, then resumed: it is loaded again. */
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.n_tables = 0;
 	h = fixture_capture(&f, 3, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	f.n_tables = 1;
 	f.tables[0].wants_load = true;
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
@@ -152,7 +152,7 @@ static void test_history_stops_in_front_of_a_new_column(void **state)
 	struct err e = {0};
 
 	f.tables[0].stops_at_news = true;
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER;"
@@ -163,7 +163,7 @@ static void test_history_stops_in_front_of_a_new_column(void **state)
 		assert_non_null(strstr(e.text, "\"p\""));
 		assert_non_null(strstr(e.text, "\"age\""));
 	}
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	/* It is not wanted: what stood behind it comes. */
 	grow(&f, "AGE");
 	h = fixture_capture(&f, 3, &f.position);
@@ -178,7 +178,7 @@ static void test_history_stops_at_another_declaration(void **state)
 	struct err e = {0};
 
 	f.tables[0].stops_at_news = true;
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	fixture_exec(&f, "PRAGMA writable_schema=ON;"
@@ -202,24 +202,24 @@ static void test_history_older_epoch_is_fenced(void **state)
 	struct err e = {0};
 
 	assert_int_equal(fixture_poll_code(&f, old, &e), ERR_FENCED);
-	assert_int_equal(connector_sqlite.capture_open(&setup, &none, &e),
+	assert_int_equal(connector_sqlite.capture.open(&setup, &none, &e),
 			 ERR_FENCED);
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
 	fixture_exec(&f, "INSERT INTO p VALUES (2, 'a', NULL)");
 	(void)fixture_poll(&f, new, 1000);
 	assert_int_equal(
-		connector_sqlite.capture_confirm(
+		connector_sqlite.capture.confirm(
 			old, (struct bytes){f.position.data, f.position.len},
 			&e),
 		ERR_FENCED);
 	/* Also when the newer one has purged where the older one stands. */
 	assert_int_equal(
-		connector_sqlite.capture_confirm(
+		connector_sqlite.capture.confirm(
 			new, (struct bytes){f.position.data, f.position.len},
 			&e),
 		0);
 	assert_int_equal(fixture_poll_code(&f, old, &e), ERR_FENCED);
-	connector_sqlite.capture_close(old);
+	connector_sqlite.capture.close(old);
 	end(&f, new);
 }
 
@@ -235,17 +235,17 @@ static void test_history_purges_what_is_confirmed(void **state)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
 	assert_int_equal(
-		connector_sqlite.capture_confirm(
+		connector_sqlite.capture.confirm(
 			h, (struct bytes){f.position.data, f.position.len}, &e),
 		0);
 	assert_int_equal(
 		fixture_number(&f, "SELECT count(*) FROM _synod_1_change"), 1);
 	/* Where we stood before can no more be gone on from. */
-	assert_int_equal(connector_sqlite.capture_start(
+	assert_int_equal(connector_sqlite.capture.start(
 				 h, (struct bytes){old.data, old.len}, &e),
 			 ERR_GAP);
 	assert_int_equal(
-		connector_sqlite.capture_start(
+		connector_sqlite.capture.start(
 			h, (struct bytes){f.position.data, f.position.len}, &e),
 		0);
 	value_buf_free(&old);
@@ -259,8 +259,8 @@ static void test_history_forget_leaves_nothing(void **state)
 	struct apply_handle *a = fixture_apply(&f, 1, NULL);
 	struct err e = {0};
 
-	connector_sqlite.capture_close(h);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.capture.close(h);
+	connector_sqlite.apply.close(a);
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(
 			connector_sqlite.forget(&f.target, FIXTURE_TASK, &e),
@@ -289,7 +289,7 @@ static void test_history_older_copy_is_a_gap(void **state)
 	fixture_exec(&f, sql);
 	fixture_exec(&f, "INSERT INTO p VALUES (2, 'b', NULL)");
 	(void)fixture_poll(&f, h, 1000);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	assert_int_equal(sqlite3_close(f.db), SQLITE_OK);
 	(void)snprintf(sql, sizeof(sql), "%s/copy", f.dir);
 	assert_int_equal(rename(sql, f.path), 0);
@@ -298,9 +298,9 @@ static void test_history_older_copy_is_a_gap(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (3, 'c', NULL)");
 	fixture_exec(&f, "INSERT INTO p VALUES (4, 'd', NULL)");
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
-	assert_int_equal(connector_sqlite.capture_open(&setup, &h, &e), 0);
+	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture_start(
+		connector_sqlite.capture.start(
 			h, (struct bytes){f.position.data, f.position.len}, &e),
 		ERR_GAP);
 	end(&f, h);
@@ -314,7 +314,7 @@ static int write_to(struct apply_handle *a, uint64_t from, uint64_t to,
 	struct apply_group g = {.from_index = from, .to_index = to};
 	struct apply_rejects rejects;
 
-	return connector_sqlite.apply_write(a, &g, &rejects, e);
+	return connector_sqlite.apply.write(a, &g, &rejects, e);
 }
 
 /* It is read anew and goes on from there; a newer owner it is not. */
@@ -330,18 +330,18 @@ static void test_history_older_checkpoint_is_read_anew(void **state)
 	assert_int_equal(write_to(a, 5, 9, &e), 0);
 	fixture_exec(&f, "UPDATE _synod_checkpoint SET applied_index = 5");
 	assert_int_equal(write_to(a, 9, 12, &e), ERR_NETWORK);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.apply.close(a);
 	a = fixture_apply(&f, 3, &applied);
 	assert_int_equal(applied, 5);
 	fixture_exec(&f, "UPDATE _synod_checkpoint SET epoch = 2");
 	assert_int_equal(write_to(a, 5, 9, &e), ERR_NETWORK);
 	fixture_exec(&f, "DELETE FROM _synod_checkpoint");
 	assert_int_equal(write_to(a, 5, 9, &e), ERR_NETWORK);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.apply.close(a);
 	a = fixture_apply(&f, 3, NULL);
 	fixture_exec(&f, "UPDATE _synod_checkpoint SET epoch = 4");
 	assert_int_equal(write_to(a, 0, 9, &e), ERR_FENCED);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.apply.close(a);
 	end(&f, h);
 }
 
@@ -358,7 +358,7 @@ static void test_history_apply_sees_that_its_file_is_gone(void **state)
 	assert_int_equal(rename(f.path, path), 0);
 	assert_int_equal(write_to(a, 0, 5, &e), ERR_NETWORK);
 	assert_int_equal(rename(path, f.path), 0);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.apply.close(a);
 	end(&f, h);
 }
 

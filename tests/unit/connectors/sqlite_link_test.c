@@ -46,7 +46,7 @@ static void test_link_changes_are_durable_before_they_are_told(void **state)
 	assert_string_equal(fixture_poll(&f, h, 1000), "[put 1 (1, \"a\")]");
 	(void)snprintf(wal, sizeof(wal), "%s-wal", f.path);
 	assert_string_equal(synced, wal);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(rmdir(dir), 0);
 	fixture_close(&f);

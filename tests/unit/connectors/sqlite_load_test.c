@@ -37,8 +37,8 @@ static void test_load_goes_on_elsewhere(void **state)
 		const char *text = fixture_poll(&f, h, 0);
 		struct capture_figures figures;
 
-		connector_sqlite.capture_figures(h, &figures);
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.figures(h, &figures);
+		connector_sqlite.capture.close(h);
 		at = &f.position;
 		n_rows += count(text, "read");
 		n_chunks++;
@@ -75,7 +75,7 @@ static void test_load_is_as_of_its_place(void **state)
 	assert_int_equal(count(text, "read"), 40); /* of k5 to k8 */
 	assert_int_equal(count(text, "k9"), 10);
 	assert_int_equal(count(text, "77, 77"), 1);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(&f);
 }
 
@@ -95,9 +95,9 @@ static void test_load_leaves_out_what_is_not_ours(void **state)
 		n += count(fixture_poll(&f, h, 0), "read");
 	assert_int_equal(n, 10);
 	struct capture_figures figures;
-	connector_sqlite.capture_figures(h, &figures);
+	connector_sqlite.capture.figures(h, &figures);
 	assert_int_equal(figures.n_tables_loading, 0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(&f);
 }
 
@@ -112,12 +112,12 @@ static void test_load_of_a_table_that_joins(void **state)
 	fixture_table(&f, 1, "t");
 	struct capture_handle *h = fixture_capture(&f, 1, NULL);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_table(&f, 2, "u")->wants_load = true;
 	h = fixture_capture(&f, 1, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "{read 2 (5)}");
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(&f);
 }
 

@@ -74,9 +74,9 @@ static int open_capture(uint64_t epoch, struct capture_handle **h)
 
 	setup.tables = tables;
 	setup.n_tables = N;
-	int rc = connector_sqlite.capture_open(&setup, h, &e);
+	int rc = connector_sqlite.capture.open(&setup, h, &e);
 	return rc ? rc
-		  : connector_sqlite.capture_start(*h, (struct bytes){0}, &e);
+		  : connector_sqlite.capture.start(*h, (struct bytes){0}, &e);
 }
 
 static void test_many_are_set_up_in_several_transactions(void **state)
@@ -91,7 +91,7 @@ static void test_many_are_set_up_in_several_transactions(void **state)
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	fixture_exec(&f, "INSERT INTO shelf129 VALUES (3, 7)");
 	assert_string_equal(fixture_poll(&f, h, 60000), "[put 130 (3, 7)]");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 }
 
 static void test_a_column_that_is_remade_meanwhile_is_a_gap(void **state)
@@ -108,7 +108,7 @@ static void test_a_column_that_is_remade_meanwhile_is_a_gap(void **state)
 	     rc == 0 && fixture_now_ms() < end_ms;)
 		rc = fixture_poll_code(&f, h, &e);
 	assert_int_equal(rc, ERR_GAP);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 }
 
 static void test_a_newer_owner_ends_the_set_up(void **state)
@@ -128,7 +128,7 @@ static void test_many_cost_no_scan_each(void **state)
 	struct err e = {0};
 
 	assert_int_equal(open_capture(1, &h), 0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	for (size_t i = 0; i < N; i++)
 		looks[i].name = tables[i].side->table;
 	int64_t n_objects =
@@ -145,7 +145,7 @@ static void test_many_cost_no_scan_each(void **state)
 
 	/* Each transaction counts them once. */
 	assert_in_range(n_scanned, n_objects, (30 + n_commits) * n_objects);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -20,7 +20,7 @@ static void learn(struct pair *p)
 {
 	const struct value_buf *w = &p->f.writer.writers;
 
-	connector_sqlite.apply_learn(p->apply, (struct bytes){w->data, w->len});
+	connector_sqlite.apply.learn(p->apply, (struct bytes){w->data, w->len});
 }
 
 static void begin(struct pair *p)
@@ -37,7 +37,7 @@ static void begin(struct pair *p)
 					  .task_id = FIXTURE_APPLY,
 					  .epoch = 1,
 					  .may_mark = true};
-	if (connector_sqlite.apply_open(&setup, &p->apply, &p->applied, &e))
+	if (connector_sqlite.apply.open(&setup, &p->apply, &p->applied, &e))
 		fail_msg("%s", e.text);
 	fixture_exec(&p->f, "INSERT INTO p VALUES (1, 'a'), (2, 'b')");
 	(void)fixture_poll(&p->f, p->capture, 1000);
@@ -46,8 +46,8 @@ static void begin(struct pair *p)
 
 static void end(struct pair *p)
 {
-	connector_sqlite.apply_close(p->apply);
-	connector_sqlite.capture_close(p->capture);
+	connector_sqlite.apply.close(p->apply);
+	connector_sqlite.capture.close(p->capture);
 	fixture_close(&p->f);
 }
 
@@ -66,7 +66,7 @@ static int write_both(struct pair *p, struct apply_group *g,
 	g->n = 2;
 	g->from_index = p->applied;
 	g->to_index = p->applied + 1;
-	int rc = connector_sqlite.apply_write(p->apply, g, rejects, &e);
+	int rc = connector_sqlite.apply.write(p->apply, g, rejects, &e);
 	if (rc && rc != ERR_DATA)
 		fail_msg("%s", e.text);
 	p->applied += rc == 0;
@@ -113,7 +113,7 @@ static void test_marks_come_with_the_echo(void **state)
 
 	begin(&p);
 	assert_int_equal(write_both(&p, &(struct apply_group){0}, &rejects), 0);
-	assert_true(connector_sqlite.apply_has_marks(p.apply));
+	assert_true(connector_sqlite.apply.has_marks(p.apply));
 	kept_mark_begin(&mark, p.applied + 1);
 	kept_mark_add(&mark, 1, (struct bytes){(const uint8_t *)"k\0", 2});
 	struct apply_group g = {.mark = {mark.data, mark.len}};

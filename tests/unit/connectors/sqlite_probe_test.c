@@ -12,7 +12,7 @@ static struct capture_handle *begin_healing(struct fixture *f)
 	bool is_restore = false;
 
 	heal_drop_triggers(f);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(f, 2);
 	assert_string_equal(heal_leave(f, h, &is_restore), "1");
 	(void)fixture_poll(f, h, 0);
@@ -27,20 +27,20 @@ static void test_heal_last_one_ends_it(void **state)
 	struct value_buf before = {0};
 
 	assert_int_equal(heal_ask(h, 1, 0, true), 0);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 1);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	value_buf_put(&before, f.position.data, f.position.len);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	assert_int_not_equal(
 		bytes_compare(heal_span(&before), heal_span(&f.position)), 0);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 0);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
 	assert_int_equal(heal_ask(h, 1, 0, true), ERR_INVALID);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 3, &f.position);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 0);
-	connector_sqlite.capture_close(h);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
+	connector_sqlite.capture.close(h);
 	/* The position before it says the contrary. */
 	h = fixture_capture(&f, 4, &before);
-	assert_int_equal(connector_sqlite.capture_healing(h, list, 2), 1);
+	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	value_buf_free(&before);
 	heal_end(&f, h);
 }
@@ -93,7 +93,7 @@ static void test_heal_row_outside_where_is_absent(void **state)
 		struct value a = fixture_str("a");
 		bool is_restore = false;
 
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.close(h);
 		heal_drop_triggers(&f);
 		fixture_where(&f, &f.tables[0], 1,
 			      SYNOD__DEFINITION__COMPARISON__OP__EQ, &a);
@@ -143,7 +143,7 @@ static void test_heal_start_forgets_what_was_asked(void **state)
 
 	assert_int_equal(heal_ask(h, 1, 1, true), 0);
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
 		0);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	heal_end(&f, h);

@@ -43,7 +43,7 @@ static struct reader_handle *open_reader(struct fixture *f)
 	struct reader_handle *h = NULL;
 	struct err e = {0};
 
-	if (connector_sqlite.reader_open(&f->target, &f->tables[0], &h, &e))
+	if (connector_sqlite.read.open(&f->target, &f->tables[0], &h, &e))
 		fail_msg("%s", e.text);
 	return h;
 }
@@ -52,7 +52,7 @@ static int next(struct reader_handle *h, size_t max, struct seen *s)
 {
 	const struct reader_sink sink = {s, see};
 	struct err e = {0};
-	int rc = connector_sqlite.reader_next(h, max, &sink, &e);
+	int rc = connector_sqlite.read.next(h, max, &sink, &e);
 
 	if (rc < 0)
 		fail_msg("%s", e.text);
@@ -70,7 +70,7 @@ static void test_reader_reads_in_the_order_of_the_key(void **state)
 			 " ('x', 9, 'b'), ('X', 7, 'a')");
 	fixture_table(&f, 1, "p");
 	struct reader_handle *h = open_reader(&f);
-	assert_int_equal(connector_sqlite.reader_estimate(h), 4);
+	assert_int_equal(connector_sqlite.read.estimate(h), 4);
 	int n_calls = 0;
 	while (next(h, 2, &s))
 		n_calls++;
@@ -78,7 +78,7 @@ static void test_reader_reads_in_the_order_of_the_key(void **state)
 	assert_string_equal(s.text,
 			    "\"X\",7=\"a\" \"x\",9=\"b\" \"x\",10=\"c\" "
 			    "\"y\",1=\"d\"");
-	connector_sqlite.reader_close(h);
+	connector_sqlite.read.close(h);
 	fixture_close(&f);
 }
 
@@ -98,7 +98,7 @@ static void test_reader_sees_what_is_committed(void **state)
 	while (next(h, 1, &s))
 		continue;
 	assert_string_equal(s.text, "1=\"a\" 2=\"B\" 3=\"c\"");
-	connector_sqlite.reader_close(h);
+	connector_sqlite.read.close(h);
 	fixture_close(&f);
 }
 
@@ -115,7 +115,7 @@ static void test_reader_says_what_takes_part(void **state)
 	struct reader_handle *h = open_reader(&f);
 	(void)next(h, 10, &s);
 	assert_string_equal(s.text, "1=\"a\" -2=\"b\"");
-	connector_sqlite.reader_close(h);
+	connector_sqlite.read.close(h);
 	fixture_close(&f);
 }
 
@@ -142,12 +142,11 @@ static void test_reader_finds_keys(void **state)
 		change_key(&keys[i], &v, 1);
 		list[i] = (struct bytes){keys[i].data, keys[i].len};
 	}
-	assert_int_equal(connector_sqlite.reader_find(h, list, 3, &sink, &e),
-			 0);
+	assert_int_equal(connector_sqlite.read.find(h, list, 3, &sink, &e), 0);
 	assert_string_equal(s.text, "\"a\"=\"1\"");
 	for (int i = 0; i < 3; i++)
 		value_buf_free(&keys[i]);
-	connector_sqlite.reader_close(h);
+	connector_sqlite.read.close(h);
 	fixture_close(&f);
 }
 
@@ -161,7 +160,7 @@ static void test_reader_of_a_table_that_is_gone(void **state)
 	fixture_table(&f, 1, "p");
 	fixture_exec(&f, "DROP TABLE p");
 	assert_int_equal(
-		connector_sqlite.reader_open(&f.target, &f.tables[0], &h, &e),
+		connector_sqlite.read.open(&f.target, &f.tables[0], &h, &e),
 		ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "\"p\""));
 	assert_null(h);
@@ -172,7 +171,7 @@ static void test_reader_of_a_table_that_is_gone(void **state)
  */
 static void *tell(void *ctx)
 {
-	connector_sqlite.reader_interrupt(ctx);
+	connector_sqlite.read.interrupt(ctx);
 	return NULL;
 }
 
@@ -193,14 +192,14 @@ static void test_reader_can_be_interrupted(void **state)
 	fixture_exec(&f, "BEGIN EXCLUSIVE");
 	int64_t begin_ms = fixture_now_ms();
 	assert_int_equal(pthread_create(&thread, NULL, tell, h), 0);
-	assert_int_equal(connector_sqlite.reader_next(h, 10, &sink, &e),
+	assert_int_equal(connector_sqlite.read.next(h, 10, &sink, &e),
 			 ERR_CLOSED);
 	assert_int_equal(pthread_join(thread, NULL), 0);
 	assert_true(fixture_now_ms() - begin_ms < 1500);
 	fixture_exec(&f, "COMMIT");
 	assert_int_equal(next(h, 10, &s), 0);
 	assert_int_equal(s.n, 1);
-	connector_sqlite.reader_close(h);
+	connector_sqlite.read.close(h);
 	fixture_close(&f);
 }
 

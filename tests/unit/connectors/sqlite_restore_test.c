@@ -64,7 +64,7 @@ static void test_heal_older_copy_over_the_open_file(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (5, 'e')");
 	fixture_exec(&f, "INSERT INTO p VALUES (6, 'f')");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
@@ -94,10 +94,10 @@ static void test_heal_writes_behind_a_restore_are_not_purged(void **state)
 	fixture_exec(&f, "DELETE FROM p WHERE id = 2");
 
 	assert_int_equal(
-		connector_sqlite.capture_confirm(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.confirm(h, heal_span(&f.position), &e),
 		0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 
@@ -128,11 +128,11 @@ static void test_heal_another_file_takes_the_name(void **state)
 	assert_int_equal(unlink(end_path), 0);
 	assert_int_equal(rename(path, f.path), 0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_NETWORK);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	assert_int_equal(sqlite3_open(f.path, &f.db), SQLITE_OK);
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
@@ -149,7 +149,7 @@ static void test_heal_set_up_that_was_removed(void **state)
 	assert_int_equal(connector_sqlite.forget(&f.target, FIXTURE_TASK, &e),
 			 0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
@@ -170,12 +170,12 @@ static void test_heal_purged_records_do_not_make_the_file_old(void **state)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
 	assert_int_equal(
-		connector_sqlite.capture_confirm(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.confirm(h, heal_span(&f.position), &e),
 		0);
 	value_buf_free(&f.position);
 	f.position = old;
 	assert_int_equal(
-		connector_sqlite.capture_start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1 2");
 	assert_false(is_restore);
@@ -196,19 +196,19 @@ static void test_heal_tells_how_far_the_checkpoints_are(void **state)
 	back_up(&f);
 	fixture_exec(&f, "INSERT INTO p VALUES (3, 'c')");
 	(void)fixture_poll(&f, h, 1000);
-	connector_sqlite.capture_close(h);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.capture.close(h);
+	connector_sqlite.apply.close(a);
 	put_back(&f);
 	a = fixture_apply(&f, 2, NULL);
-	assert_int_equal(connector_sqlite.apply_write(a, &g, &rejects, &e), 0);
-	connector_sqlite.apply_close(a);
+	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
+	connector_sqlite.apply.close(a);
 	h = heal_open(&f, 2);
 	(void)heal_leave(&f, h, &is_restore);
 	/* Its record is behind the restore, and is read, too. */
 	assert_string_equal(fixture_poll(&f, h, 0), "@69:7 @69:7");
 	/* No more. */
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 3, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
 	heal_end(&f, h);

@@ -124,14 +124,14 @@ static void round_trip(struct fixture *f, struct connector_table *t,
 		rows[g.n] = fixture_row(f, t, CHANGE_PUT, v[g.n]);
 	}
 	struct apply_handle *a = fixture_apply(f, 1, NULL);
-	if (connector_sqlite.apply_write(a, &g, &rejects, &e))
+	if (connector_sqlite.apply.write(a, &g, &rejects, &e))
 		fail_msg("%s into %s: %s", s->native,
 			 fixture_def(t)->fields[1]->native, e.text);
-	connector_sqlite.apply_close(a);
+	connector_sqlite.apply.close(a);
 	t->wants_load = true;
 	struct capture_handle *h = fixture_capture(f, 1, NULL);
 	(void)fixture_poll(f, h, 0);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 
 	struct change_reader r;
 	struct change_txn txn;
@@ -409,7 +409,7 @@ static void test_types_dynamic_columns_keep_everything(void **state)
 				 " ('NULL')");
 		struct capture_handle *h = fixture_capture(&f, 1, NULL);
 		(void)fixture_poll(&f, h, 0);
-		connector_sqlite.capture_close(h);
+		connector_sqlite.capture.close(h);
 		t = one_column(&g, columns[i]);
 		struct apply_handle *a = fixture_apply(&g, 1, NULL);
 		struct change_reader r;
@@ -427,12 +427,12 @@ static void test_types_dynamic_columns_keep_everything(void **state)
 						    .n = 1,
 						    .from_index = at,
 						    .to_index = at + 1};
-			if (connector_sqlite.apply_write(a, &group, &rejects,
+			if (connector_sqlite.apply.write(a, &group, &rejects,
 							 &e))
 				fail_msg("%s", e.text);
 			at++;
 		}
-		connector_sqlite.apply_close(a);
+		connector_sqlite.apply.close(a);
 		static const char all[] =
 			"SELECT group_concat(typeof(c) || quote(c), ' ')"
 			" FROM (SELECT c FROM v ORDER BY id)";
@@ -462,14 +462,14 @@ static void expect_misfit(const char *column, enum value_type type,
 	struct capture_handle *h = fixture_capture(&f, 1, NULL);
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, sql);
-	assert_int_equal(connector_sqlite.capture_poll(h, 1000, 1000, &f.writer,
+	assert_int_equal(connector_sqlite.capture.poll(h, 1000, 1000, &f.writer,
 						       &position, &e),
 			 0);
 	if (f.writer.n_unread != 1)
 		fail_msg("%s in a %s column was taken as %s", value, column,
 			 value_type_name(type));
 	value_buf_free(&position);
-	connector_sqlite.capture_close(h);
+	connector_sqlite.capture.close(h);
 	fixture_close(&f);
 }
 

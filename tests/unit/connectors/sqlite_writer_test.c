@@ -31,7 +31,7 @@ static struct apply_handle *open_task(struct fixture *f, uint32_t sync)
 	struct err e = {0};
 	uint64_t applied;
 
-	if (connector_sqlite.apply_open(&setup, &h, &applied, &e))
+	if (connector_sqlite.apply.open(&setup, &h, &applied, &e))
 		fail_msg("%s", e.text);
 	return h;
 }
@@ -47,7 +47,7 @@ static int write_group(struct apply_handle *h, const struct apply_group *g)
 {
 	struct apply_rejects rejects = {0};
 	struct err e = {0};
-	int rc = connector_sqlite.apply_write(h, g, &rejects, &e);
+	int rc = connector_sqlite.apply.write(h, g, &rejects, &e);
 
 	apply_rejects_clear(&rejects);
 	return rc;
@@ -96,7 +96,7 @@ static void *run_task(void *ctx)
 					      .to_index = i + 1};
 		t->n_failed += write_group(t->handle, &g) != 0;
 	}
-	connector_sqlite.apply_close(t->handle);
+	connector_sqlite.apply.close(t->handle);
 	return NULL;
 }
 
@@ -149,9 +149,9 @@ static void test_an_open_transaction_is_its_tasks_alone(void **state)
 	assert_int_equal(write_first(&f, large, 1, true), 0);
 
 	assert_int_equal(write_first(&f, other, 2, false), ERR_BUSY);
-	connector_sqlite.apply_interrupt(other);
+	connector_sqlite.apply.interrupt(other);
 	assert_int_equal(write_first(&f, other, 2, false), ERR_CLOSED);
-	connector_sqlite.apply_close(other);
+	connector_sqlite.apply.close(other);
 
 	assert_string_equal(ids(&f), "NULL");
 	const struct apply_row row = row_of(&f, 3);
@@ -159,7 +159,7 @@ static void test_an_open_transaction_is_its_tasks_alone(void **state)
 		.rows = &row, .n = 1, .to_index = 1, .has_begun = true};
 	assert_int_equal(write_group(large, &rest), 0);
 	assert_string_equal(ids(&f), "1,3");
-	connector_sqlite.apply_close(large);
+	connector_sqlite.apply.close(large);
 	fixture_close(&f);
 }
 
@@ -172,12 +172,12 @@ static void test_who_leaves_takes_his_transaction_along(void **state)
 			    *other = open_task(&f, 2);
 	assert_int_equal(write_first(&f, large, 1, true), 0);
 
-	connector_sqlite.apply_interrupt(large);
-	connector_sqlite.apply_close(large);
+	connector_sqlite.apply.interrupt(large);
+	connector_sqlite.apply.close(large);
 
 	assert_int_equal(write_first(&f, other, 2, false), 0);
 	assert_string_equal(ids(&f), "2");
-	connector_sqlite.apply_close(other);
+	connector_sqlite.apply.close(other);
 	fixture_close(&f);
 }
 
@@ -190,13 +190,13 @@ static void test_an_idle_task_does_not_fail_for_a_long_one(void **state)
 	f.tables[0].is_two_way = true;
 	fixture_def(&f.tables[0])->fields[0]->is_counted = true;
 	struct apply_handle *large = open_task(&f, 1), *idle = open_task(&f, 2);
-	assert_int_equal(connector_sqlite.apply_numbers(idle, &e), 1);
+	assert_int_equal(connector_sqlite.apply.numbers(idle, &e), 1);
 
 	assert_int_equal(write_first(&f, large, 1, true), 0);
 
-	assert_int_equal(connector_sqlite.apply_numbers(idle, &e), 1);
-	connector_sqlite.apply_close(idle);
-	connector_sqlite.apply_close(large);
+	assert_int_equal(connector_sqlite.apply.numbers(idle, &e), 1);
+	connector_sqlite.apply.close(idle);
+	connector_sqlite.apply.close(large);
 	fixture_close(&f);
 }
 
@@ -222,8 +222,8 @@ static void test_who_joins_gets_the_file_that_has_the_name(void **state)
 	assert_int_equal(write_first(&f, new, 2, false), 0);
 	assert_int_equal(write_first(&f, old, 1, false), ERR_NETWORK);
 	assert_string_equal(ids(&next), "2");
-	connector_sqlite.apply_close(old);
-	connector_sqlite.apply_close(new);
+	connector_sqlite.apply.close(old);
+	connector_sqlite.apply.close(new);
 	fixture_close(&next);
 	fixture_close(&f);
 }

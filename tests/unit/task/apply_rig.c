@@ -252,17 +252,17 @@ static int rig_commit(struct apply_handle *h, struct err *e)
 
 void rig_latch(struct rig *r)
 {
-	r->connector.apply_is_told = rig_is_told;
-	r->connector.apply_commit = rig_commit;
+	r->connector.apply.is_told = rig_is_told;
+	r->connector.apply.commit = rig_commit;
 	rig_restart(r);
 }
 
 static const struct connector rig_connector = {
 	.type = "rig",
-	.apply_has_marks = rig_has_marks,
-	.apply_open = rig_apply_open,
-	.apply_write = rig_apply_write,
-	.apply_close = rig_apply_close,
+	.apply.has_marks = rig_has_marks,
+	.apply.open = rig_apply_open,
+	.apply.write = rig_apply_write,
+	.apply.close = rig_apply_close,
 };
 
 /* -- the node -------------------------------------------------------------- */

@@ -429,7 +429,7 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 {
 	struct rig *r = *state;
 
-	r->connector.locks_in_order = true;
+	r->connector.traits.locks_in_order = true;
 	RIG_TXN(r, 3, 300, 2, 70, 2);
 	rig_steps(r, 5);
 	assert_int_equal(r->n_keys, 4);

@@ -165,14 +165,14 @@ static void fake_close(struct capture_handle *h)
 
 static const struct connector fake = {
 	.type = "fake",
-	.capture_open = fake_open,
-	.capture_start = fake_start,
-	.capture_poll = fake_poll,
-	.capture_confirm = fake_confirm,
-	.capture_figures = fake_figures,
-	.capture_arrived = fake_arrived,
-	.capture_withdraw = fake_withdraw,
-	.capture_close = fake_close,
+	.capture.open = fake_open,
+	.capture.start = fake_start,
+	.capture.poll = fake_poll,
+	.capture.confirm = fake_confirm,
+	.capture.figures = fake_figures,
+	.capture.arrived = fake_arrived,
+	.capture.withdraw = fake_withdraw,
+	.capture.close = fake_close,
 };
 
 /* -- the node -------------------------------------------------------------- */

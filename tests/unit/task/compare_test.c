@@ -106,12 +106,12 @@ static void fake_close(struct reader_handle *h)
 
 static const struct connector fake = {
 	.type = "fake",
-	.reader_open = fake_open,
-	.reader_next = fake_next,
-	.reader_find = fake_find,
-	.reader_estimate = fake_estimate,
-	.reader_interrupt = fake_interrupt,
-	.reader_close = fake_close,
+	.read.open = fake_open,
+	.read.next = fake_next,
+	.read.find = fake_find,
+	.read.estimate = fake_estimate,
+	.read.interrupt = fake_interrupt,
+	.read.close = fake_close,
 };
 
 /* -- a comparison -----------------------------------------------------------

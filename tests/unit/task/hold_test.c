@@ -92,11 +92,11 @@ static void fake_close(struct capture_handle *h)
 
 static const struct connector fake = {
 	.type = "fake",
-	.capture_open = fake_open,
-	.capture_start = fake_start,
-	.capture_poll = fake_poll,
-	.capture_figures = fake_figures,
-	.capture_close = fake_close,
+	.capture.open = fake_open,
+	.capture.start = fake_start,
+	.capture.poll = fake_poll,
+	.capture.figures = fake_figures,
+	.capture.close = fake_close,
 };
 
 /* -- the node -------------------------------------------------------------- */

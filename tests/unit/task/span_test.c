@@ -68,8 +68,8 @@ static int setup(void **state)
 
 	*state = r;
 	rig_open(r, RIG_ONE_WAY);
-	r->connector.capture_span = span_state;
-	r->connector.apply_span = apply_span;
+	r->connector.capture.span = span_state;
+	r->connector.apply.span = apply_span;
 	r->ports.position = position;
 	span.state = SPAN_OFFERED;
 	span.is_refused = false;

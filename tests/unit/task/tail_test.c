@@ -78,7 +78,7 @@ static int leave_tail(struct capture_handle *h, struct bytes position,
 	return past->look_back(past->ctx, has, h);
 }
 
-static const struct connector standby = {.capture_leave_tail = leave_tail};
+static const struct connector standby = {.capture.leave_tail = leave_tail};
 
 static struct entry *append(struct world *w, uint32_t connection_id)
 {

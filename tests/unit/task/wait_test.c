@@ -81,7 +81,7 @@ static int setup(void **state)
 	rig_open(r, RIG_ONE_WAY);
 	r->spec.level = LEVEL_NOW;
 	r->ports.waiting = rig_waiting;
-	r->connector.apply_refer = refer;
+	r->connector.apply.refer = refer;
 	rig_restart(r);
 	*state = r;
 	return 0;

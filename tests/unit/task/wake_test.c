@@ -142,15 +142,15 @@ static void fake_apply_close(struct apply_handle *h)
 
 static const struct connector fake = {
 	.type = "fake",
-	.capture_open = fake_capture_open,
-	.capture_start = fake_capture_start,
-	.capture_poll = fake_capture_poll,
-	.capture_interrupt = fake_capture_interrupt,
-	.capture_close = fake_capture_close,
-	.apply_open = fake_apply_open,
-	.apply_write = fake_apply_write,
-	.apply_interrupt = fake_apply_interrupt,
-	.apply_close = fake_apply_close,
+	.capture.open = fake_capture_open,
+	.capture.start = fake_capture_start,
+	.capture.poll = fake_capture_poll,
+	.capture.interrupt = fake_capture_interrupt,
+	.capture.close = fake_capture_close,
+	.apply.open = fake_apply_open,
+	.apply.write = fake_apply_write,
+	.apply.interrupt = fake_apply_interrupt,
+	.apply.close = fake_apply_close,
 };
 
 /* -- the node -------------------------------------------------------------- */

@@ -1,0 +1,247 @@
+/* The group "apply" of a connector: it writes what others did. A kind without
+ * it can only be a source. */
+#ifndef CONNECTORS_SEAM_APPLY_H
+#define CONNECTORS_SEAM_APPLY_H
+
+#include "connectors/seam/target.h"
+
+struct apply_handle;
+struct refs;
+
+struct apply_setup {
+	struct connector_target target;
+	const struct connector_table *tables; /* is_target */
+	size_t n_tables;
+	uint32_t task_id;
+	uint64_t epoch;
+	bool may_mark; /* every node can read marks: proto/kept.h */
+	/* Its capture had one: it may get rows back that it had numbered. */
+	bool is_behind_gap;
+	/* Not 0, capture_past.writer: who wrote behind it did so just now. */
+	uint64_t writer;
+	/* One statement takes long; table: on which one, or NULL. Within a
+	 * call, on its thread. NULL: nobody wants to know. */
+	void (*is_slow)(void *ctx, const char *table);
+	void *ctx;
+};
+/* One row to be written, in order. */
+struct apply_row {
+	const struct connector_table *table;
+	uint64_t index;
+	uint32_t ordinal;
+	struct change change;
+	enum txn_kind kind;         /* of the transaction that it came in */
+	const struct value *values; /* of change, in order of the fields */
+	/* CHANGE_READ: over what is there if it differs; else it is reported as
+	 * APPLY_DIFFERS. CHANGE_ABSENT likewise: what is there is deleted or
+	 * reported. */
+	bool is_authority;
+	bool is_replay; /* it was refused, and somebody has it tried again */
+	/* Up to here, and to `index`, transactions of the sources are whole: a
+	 * target may commit there. */
+	bool is_end;
+	/* Rows that a source committed together have one number; 0: nobody
+	 * knows with what this one was written. */
+	uint32_t txn;
+	bool is_cut; /* of one that stands in several entries */
+	/* CHANGE_PUT: as far as the log knows, the target has the row. Where it
+	 * has not, somebody deleted it there just now, and a connector whose
+	 * rows say who wrote them calls it APPLY_NEWER. */
+	bool is_there;
+	/* CHANGE_PUT: its source says that it changed a row. */
+	bool is_update;
+	/* CHANGE_DELETE: what went along with the row is told, too. */
+	bool tells_rest;
+	/* CHANGE_DELETE: its new key cannot be had yet, and it does not keep
+	 * the old one until then. */
+	bool is_apart;
+	/* DELETE with an heir, and the MOVE that is made of it: it may be left
+	 * for now. Where somebody changed the row there just now, a connector
+	 * whose rows say who wrote them calls it APPLY_NEWER. */
+	bool may_stay;
+	/* For apply.refer: another row had a value that it wants; a column did
+	 * not hold one of its own. */
+	bool lacks_value, is_unfit;
+};
+/* Was it read elsewhere, and do the target's users change its table? Where they
+ * have just deleted it, a connector that can tell calls it APPLY_NEWER, also in
+ * a group that writes over all. */
+static inline bool apply_row_may_be_past(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_READ && !row->is_authority &&
+	       row->table->is_two_way && row->table->side->is_source;
+}
+enum apply_verdict {
+	APPLY_REFUSED,
+	APPLY_DIFFERS,
+	/* Somebody changed the row there, and the log does not have it yet. */
+	APPLY_NEWER
+};
+/* Why a row was not written. */
+struct apply_reject {
+	size_t row; /* place in the group */
+	enum apply_verdict verdict;
+	/* ERR_NOTFOUND: it waits for a row that it refers to; ERR_EXISTS:
+	 * another one, `existing`, has a value that it wants; ERR_BUSY: others
+	 * refer to it, so it cannot be deleted, and is `existing`; ERR_RULE: a
+	 * rule about several rows does not hold, and these belong together;
+	 * ERR_DATA */
+	int code;
+	char text[CONNECTOR_TEXT_MAX];
+	/* Not the target refused it, but what was known of its columns and
+	 * settings when it was opened: they may be others by now. */
+	bool is_remembered;
+	/* A change: APPLY_DIFFERS, the row there; APPLY_REFUSED, the row of
+	 * another key that has a value which must be unique, if it is that. */
+	struct value_buf existing;
+};
+struct apply_group {
+	const struct apply_row *rows;
+	size_t n;
+	uint64_t from_index; /* the checkpoint that the target must have */
+	uint64_t to_index;   /* and has afterwards */
+	/* What is too large for one call comes in several, one target
+	 * transaction all the same: the indices are equal in all of them. It
+	 * stays open behind a call whose group goes on; the next call of the
+	 * handle brings what follows. Any error undoes all of it. */
+	bool has_begun; /* a call before this one began it; a call that begins
+			   while one is open gives that one up */
+	bool goes_on;   /* the call after this one goes on with it */
+	/* It stands beside the checkpoint from this transaction on; empty:
+	 * nothing does. Only where apply.has_marks says so. */
+	struct bytes mark;
+	bool writes_over; /* whatever is there: no row is APPLY_NEWER */
+	/* Rows of a call find what they refer to behind it, or are rejects: the
+	 * transaction was refused at its end, and nobody knows for which. */
+	bool is_checked;
+	/* Its rows stand in another order than their sources wrote them. If one
+	 * is refused that may be why: ERR_DATA need not say which. */
+	bool is_arranged;
+	/* Written, and not committed before apply.commit says so; another
+	 * apply.write gives it up. Only where there is apply.is_told. */
+	bool waits;
+};
+/* Rows of a load that stand in their source and not in the log. */
+struct apply_span {
+	const struct connector_table *table; /* as the target has it */
+	struct connector_target source;
+	const Synod__Definition__Side *source_side;
+	struct bytes span;             /* the value of CHANGE_SPAN */
+	uint64_t from_index, to_index; /* as of a group */
+};
+/* Is told of foreign keys: the two tables as sides name them, lent for the
+ * call, and whether rows change or go with the row that they refer to. */
+struct apply_referrers {
+	void *ctx;
+	void (*take)(void *ctx, const char *child, const char *parent,
+		     bool is_taken_along);
+};
+/* Rows that stopped the group; the caller frees each existing and the list. */
+struct apply_rejects {
+	struct apply_reject *list;
+	size_t n;
+};
+void apply_rejects_clear(struct apply_rejects *r);
+/* How long a server may be silent while it writes the group: a table that is
+ * emptied, or the end of a transaction in pieces, is no call like the others.
+ * Who gave up on it would begin it anew, and never come to an end. */
+int64_t apply_group_silent_ms(const struct apply_group *g);
+
+/* What a glance at a table of the target shows. */
+struct apply_sight {
+	/* Another one behind DROP and CREATE, and where the system tells it
+	 * behind a TRUNCATE; it may be behind a rebuild that lost nothing. */
+	uint64_t stamp;
+	/* Digests of the first and the last key; 0: there is no row. */
+	uint64_t first, last;
+	/* Another one within seconds behind somebody else's write to the table.
+	 * It may be so behind ours, and behind one to another table. */
+	uint64_t touch;
+};
+
+struct connector_apply {
+	/* Raise the epoch in the target (this waits for, or ends, what an older
+	 * owner has open there) and read its checkpoint. */
+	int (*open)(const struct apply_setup *setup, struct apply_handle **out,
+		    uint64_t *applied_index, struct err *e);
+	/* One target transaction: checkpoint, then the rows in order, all or
+	 * nothing. ERR_DATA: nothing was written, rejects name the rows of
+	 * this call that stand in the way (at least one, save at the end of a
+	 * group of several calls, where the text alone says what is broken).
+	 * PUT writes over what is there or inserts; PATCH of a row that is not
+	 * there is a reject, or nothing if it is early; DELETE of one that is
+	 * not there is nothing.
+	 * MOVE with is_key_changed has no values, a PUT of its key is under
+	 * way: the row gets another key, and what refers to it goes along; one
+	 * that has the key by now takes that over, and the row goes. So it is
+	 * with a DELETE that has an heir, which else is one like any other.
+	 * ERR_FENCED: the checkpoint is another epoch's, or not from_index. A
+	 * connection that broke at the commit leaves the fate open: the caller
+	 * opens anew and reads it. */
+	int (*write)(struct apply_handle *h, const struct apply_group *g,
+		     struct apply_rejects *rejects, struct err *e);
+	/* Write the rows of a span and move the checkpoint, in one target
+	 * transaction. 1: they cannot be had so, e says why, and nothing was
+	 * written; errors as of write, save ERR_DATA. NULL: its capture gives
+	 * no spans. */
+	int (*span)(struct apply_handle *h, const struct apply_span *s,
+		    uint64_t *n_rows, struct err *e);
+	/* Rows that were refused with ERR_NOTFOUND: what they bring and what
+	 * they need, added to r (connectors/refs.h), in order; also columns
+	 * that hold their values, as they are declared by now. Between two
+	 * groups. NULL: no row of this kind refers to another. */
+	int (*refer)(struct apply_handle *h, const struct apply_row *rows,
+		     size_t n, struct refs *r, struct err *e);
+	/* Does anything refer to rows of this table? 1: yes; 0: no. There with
+	 * refer. */
+	int (*is_referred)(struct apply_handle *h,
+			   const struct connector_table *t, struct err *e);
+	/* Every foreign key that may refer to one of its tables, of whatever
+	 * table, as they are declared by now. NULL: there are none. */
+	int (*referrers)(struct apply_handle *h,
+			 const struct apply_referrers *to, struct err *e);
+	/* Tables whose keys sides number for themselves, and which do not give
+	 * this side's own numbers: how many, and e says which the first is
+	 * (connectors/numbers.h); else one whose new partitions would refuse
+	 * the application. Between two groups. NULL: nobody can tell. */
+	int (*numbers)(struct apply_handle *h, struct err *e);
+	/* -- of copies; between two groups; all of these, or NULL -- */
+	/* The checkpoint as the target has it now; 0: none. */
+	int (*checkpoint)(struct apply_handle *h, uint64_t *out, struct err *e);
+	/* The table at this place of the setup, at the cost of two rows.
+	 * ERR_SCHEMA: it is not there as it was; ERR_BUSY: somebody holds it.
+	 * The handle goes on behind these. */
+	int (*look)(struct apply_handle *h, size_t table,
+		    struct apply_sight *out, struct err *e);
+	/* A digest of what is there under the key of a CHANGE_ABSENT; 0: no
+	 * row. Errors as of look. */
+	int (*find)(struct apply_handle *h, const struct apply_row *row,
+		    uint64_t *digest, struct err *e);
+	/* Rows of the table at this place, up to LIMIT_COUNT_ROWS. Likewise. */
+	int (*count)(struct apply_handle *h, size_t table, uint64_t *n,
+		     struct err *e);
+	/* A statement of ours, however long it takes. */
+	int (*run)(struct apply_handle *h, const char *sql, struct err *e);
+	/* Does the checkpoint of this handle take marks, which a capture of the
+	 * connection finds there and adds to the writer's `kept`? NULL: no. */
+	bool (*has_marks)(const struct apply_handle *h);
+	/* The log has what these did in the target: the `writers` of one poll
+	 * of its capture, in the order of the log; some of them again when it
+	 * is read again. NULL: its rows do not say who wrote them. */
+	void (*learn)(struct apply_handle *h, struct bytes writers);
+	/* For targets whose rows do not say who wrote them; NULL: they do, or
+	 * nobody can tell. Behind the write of a group that waits, with its
+	 * rows locked: 1: a capture of the connection that stands at position
+	 * has told all that was committed there by then; 0: not yet. */
+	int (*is_told)(struct apply_handle *h, struct bytes position,
+		       struct err *e);
+	/* Errors as of write, save ERR_DATA. */
+	int (*commit)(struct apply_handle *h, struct err *e);
+	/* What was written stays, whatever happens to the target: before it is
+	 * told to anybody that the log may forget it. NULL: it always does. */
+	int (*flush)(struct apply_handle *h, struct err *e);
+	void (*interrupt)(struct apply_handle *h);
+	void (*close)(struct apply_handle *h); /* NULL is allowed */
+};
+
+#endif

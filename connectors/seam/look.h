@@ -1,0 +1,105 @@
+/* What a system looks like, and what stands in the way of a sync: the answers
+ * of the functions that every connector has. */
+#ifndef CONNECTORS_SEAM_LOOK_H
+#define CONNECTORS_SEAM_LOOK_H
+
+#include "connectors/seam/target.h"
+
+struct reference;
+
+struct connector_column {
+	const char *name;
+	enum value_type type;
+	const char *native; /* the type as the system writes it */
+	/* What it was declared as, where native does not say it: "DATETIME" of
+	 * SQLite, whose column takes values of any kind; else NULL. */
+	const char *declared;
+	bool is_key, is_nullable;
+	bool is_generated; /* cannot be written */
+	bool is_large;     /* may be left out of a change (TOAST) */
+	bool is_counted;   /* new rows get a number that this system gives */
+	uint32_t tie; /* the same for those that belong together (ties.h); or 0
+		       */
+	/* What a row gets that does not name it, as the system writes it: an
+	 * expression; NULL: nothing but NULL. */
+	const char *preset;
+	/* What makes its type in another system of this kind, where it is not
+	 * there; safe to repeat. NULL: each has it. Only where connector_look
+	 * asks for keys. */
+	const char *make_type;
+};
+struct connector_schema {
+	const char *table; /* canonical name */
+	struct connector_column *columns;
+	size_t n;
+	bool tells_before; /* a capture of it says what updates changed */
+	bool is_unlogged;  /* no log has its changes, and a crash empties it */
+	/* Its foreign keys, and values that are unique beside its key: those
+	 * have no parent_name. Only where connector_look asks for them. */
+	const struct reference *keys;
+	size_t n_keys;
+};
+
+/* One of several tables that are looked at. */
+struct connector_look {
+	const char *name; /* as a person wrote it */
+	bool wants_keys;  /* connector_schema.keys, too */
+	struct connector_schema schema;
+	int code;        /* 0, or why there is no schema: of this table alone */
+	const char *why; /* in the arena; NULL with 0 */
+};
+/* What came of one. 0: go on with the next; else the error is none of the
+ * table, and nobody can be asked. */
+int connector_looked(struct connector_look *l, struct arena *arena,
+		     const struct err *e);
+
+/* Something that stands in the way of a sync, or that will hurt. */
+struct connector_finding {
+	bool is_fatal;      /* else a warning */
+	const char *table;  /* or NULL */
+	const char *text;   /* what is wrong */
+	const char *repair; /* what to type there: SQL; or NULL */
+	/* The text with "..." for what is of this table alone: those of one
+	 * kind have one. */
+	const char *shape;
+	unsigned marks; /* enum finding_mark */
+	/* A fact about the tables (connectors/references.h), or NULL.
+	 * needs_fact: nothing is wrong where each side that the table is
+	 * written to has it, too; else it is told for that, and not for a
+	 * person. */
+	const char *fact;
+	bool needs_fact;
+	/* A table without which this one cannot take part; or NULL. */
+	const char *lacks;
+};
+/* Of a repair. */
+enum finding_mark {
+	/* It parts the numbers that sides give (connectors/numbers.h): at any
+	 * time, and again. */
+	FINDING_NUMBERS = 1,
+	/* It may take something from the application: a person decides. */
+	FINDING_CHOICE = 2,
+	/* No SQL: a line of the server's file, or a command of a shell. */
+	FINDING_BY_HAND = 4,
+	/* Behind all others that come before the load. */
+	FINDING_LAST = 8,
+	/* There is none: the table cannot take part as it is made, and a
+	 * pattern leaves it out. */
+	FINDING_UNFIT = 16
+};
+struct connector_findings {
+	struct arena *arena; /* the caller's: every text lives there */
+	struct connector_finding *list;
+	size_t n, cap;
+};
+void connector_find(struct connector_findings *f, bool is_fatal,
+		    const char *table, const char *repair, const char *fmt, ...)
+	__attribute__((format(printf, 5, 6)));
+/* Of the one that was added last. */
+void connector_find_mark(struct connector_findings *f, unsigned marks);
+
+/* As frameworks call the number by which an application knows that nobody has
+ * changed a row since it was read: "lock_version", "lockVersion". */
+bool connector_is_lock_name(const char *name);
+
+#endif

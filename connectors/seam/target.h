@@ -1,0 +1,102 @@
+/* What each call of a connector is told: the connection, and its tables as they
+ * take part there. */
+#ifndef CONNECTORS_SEAM_TARGET_H
+#define CONNECTORS_SEAM_TARGET_H
+
+#include "base/arena.h"
+#include "proto/change.h"
+#include "proto/ids.h"
+
+enum {
+	CONNECTOR_CALL_MS =
+		10000, /* one call to the system, connect included */
+	/* A log-in at one of several hosts, as long as another one answers. */
+	CONNECTOR_QUICK_MS = 2000,
+	/* One that takes as long as a table or a transaction is large. */
+	CONNECTOR_LONG_CALL_MS = 3600 * 1000,
+	CONNECTOR_TEXT_MAX = 512,
+};
+
+/* Resolves "secret://NAME"; a value without that prefix is itself. ERR_NOTFOUND
+ * names the places that were looked into. Any thread. */
+struct connector_secrets {
+	void *ctx;
+	int (*get)(void *ctx, const char *reference, char *buf, size_t cap,
+		   struct err *e);
+};
+
+/* What every call needs to know of the connection. Borrowed for as long as a
+ * handle is open. */
+struct connector_target {
+	const Synod__Definition__Connection *connection;
+	const char *cluster; /* 32 hex digits: names of slots and marks */
+	const struct connector_secrets *secrets;
+	const char *base_dir; /* for relative paths of SQLite files; or NULL */
+};
+
+/* Asks Side.condition about a row that tells all fields that it looks at: 1, it
+ * holds; 0; an error. values: in the order of the table's fields, in the side's
+ * own types. Any thread. */
+struct connector_condition {
+	int (*holds)(const struct connector_condition *c,
+		     const struct value *values, struct err *e);
+};
+
+/* A table as it takes part on this connection. */
+struct connector_table {
+	const Synod__Definition__Table *table;
+	const Synod__Definition__Side *side;
+	bool wants_load; /* capture: its rows are read once */
+	/* But not yet: the position says that they were not, and they are read
+	 * when the capture is opened without it. */
+	bool is_load_put_off;
+	bool is_two_way;
+	/* Capture: where the table is large, its targets may be told which rows
+	 * to read from the source by themselves (CHANGE_SPAN). */
+	bool may_span;
+	/* Check: concurrent updates are merged by what they changed, where a
+	 * source tells it; a field's rule cannot do without. */
+	bool wants_before, needs_before;
+	uint32_t load_chunk; /* rows a chunk */
+	/* Capture: a column that is neither synced nor in side->ignored, or a
+	 * synced one whose native type was widened, is ERR_SCHEMA: in front of
+	 * the first change that has it, and everything before was given. */
+	bool stops_at_news;
+	/* But not at a widened one. */
+	bool is_width_free;
+	/* Capture: the log of the cluster takes no large values apart from
+	 * their rows yet: all of a row has to stand in one entry. */
+	bool is_one_piece;
+	/* The log may have values that their column's type does not describe
+	 * (VALUE_ODD). */
+	bool may_odd;
+	const struct connector_condition
+		*condition; /* NULL: the side has none */
+};
+/* Side.load counts in its lower half how often the rows were to be told again,
+ * and above how often they were to be compared with those of the other sides: a
+ * position that has the same below is only compared. */
+enum { CONNECTOR_COMPARE = 1 << 16 };
+static inline bool connector_is_compared(uint32_t was, uint32_t now)
+{
+	return was != now && was % CONNECTOR_COMPARE == now % CONNECTOR_COMPARE;
+}
+
+/* Of a table that no position names yet: its copies have their rows from
+ * before. It counts as loaded, and the task compares them with it. */
+static inline bool connector_is_put_back(const struct connector_table *t)
+{
+	return !t->is_two_way && t->wants_load &&
+	       connector_is_compared(0, t->side->load);
+}
+
+/* ERR_DATA: what was read there is one, and the log may not have it yet. */
+int connector_table_takes(const struct connector_table *t,
+			  const struct value *v, struct err *e);
+
+/* A column that gets another type is a new field. Of the first n fields the
+ * last retired one with the name of field i; n: none. */
+size_t connector_forerunner(const Synod__Definition__Table *t, size_t i,
+			    size_t n);
+
+#endif
