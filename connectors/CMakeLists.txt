@@ -7,6 +7,8 @@ synod_room(synod_connectors
     unique.c where.c worth.c
   NEEDS synod_base synod_proto)
 
-add_subdirectory(sqlite)
-add_subdirectory(postgres)
-add_subdirectory(mysql)
+include(kinds.cmake)
+synod_kind(sqlite sqlite)
+synod_kind(postgres postgres)
+synod_kind(mysql mariadb mysql)
+synod_kinds_end()

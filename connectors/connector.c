@@ -14,6 +14,74 @@
 /* A slower answer is no measurement. */
 enum { CLOCK_ANSWER_US = 200 * 1000 };
 
+const struct connector *connector_in(connector_list list, const char *type)
+{
+	const struct connector *c;
+
+	for (size_t i = 0; (c = list(i)); i++)
+		if (strcmp(c->type, type) == 0)
+			break;
+	return c;
+}
+
+void connector_types(connector_list list, const char *between, char *buf,
+		     size_t cap)
+{
+	const struct connector *c;
+	size_t used = 0;
+
+	buf[0] = 0;
+	for (size_t i = 0; (c = list(i)) && used < cap; i++)
+		used += (size_t)snprintf(buf + used, cap - used, "%s%s",
+					 i ? between : "", c->type);
+}
+
+const char *connector_flaw(const struct connector *c)
+{
+	const struct connector_capture *k = &c->capture;
+	const struct connector_apply *a = &c->apply;
+	const struct connector_read *r = &c->read;
+	const struct {
+		const char *name;
+		int n_lacking, n;
+		bool has_ground; /* what it cannot be without */
+	} groups[] = {
+		{"capture",
+		 !k->open + !k->start + !k->poll + !k->confirm + !k->figures +
+			 !k->interrupt + !k->close,
+		 7, true},
+		{"healing",
+		 !k->leave_gap + !k->healing + !k->probe + !k->has_loaded +
+			 !k->owes,
+		 5, k->open && r->open},
+		{"spans", !k->arrived + !k->withdraw + !k->span + !a->span, 4,
+		 k->open && a->open},
+		{"apply", !a->open + !a->write + !a->interrupt + !a->close, 4,
+		 true},
+		{"references", !a->refer + !a->is_referred, 2, a->open},
+		{"copies", !a->checkpoint + !a->look + !a->run, 3,
+		 a->open && r->open},
+		{"waiting", !a->is_told + !a->commit, 2, a->open},
+		{"read",
+		 !r->open + !r->next + !r->find + !r->estimate + !r->interrupt +
+			 !r->close,
+		 6, true},
+		{"alter",
+		 !c->alter.column_type + !c->alter.column + !c->alter.run, 3,
+		 true},
+	};
+
+	if (!c->type || !c->options || !c->test || !c->describe ||
+	    !c->describe_all || !c->tables || !c->refuses || !c->check ||
+	    !c->forget)
+		return "what every kind has";
+	for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++)
+		if (groups[i].n_lacking < groups[i].n &&
+		    (groups[i].n_lacking > 0 || !groups[i].has_ground))
+			return groups[i].name;
+	return NULL;
+}
+
 static const char *keep(struct arena *arena, const char *text)
 {
 	return text ? arena_strdup(arena, text) : NULL;

@@ -1,7 +1,7 @@
 /* Connector: the seam between Synod and one kind of system. A connector reads
  * what a system did (capture), writes what others did (apply), says what the
  * system looks like (describe) and what stands in the way (check). It knows
- * neither the cluster nor the log.
+ * neither the cluster nor the log. docs/CONNECTORS.md says how one is written.
  *
  * Each handle belongs to the thread that opened it and may block there, at most
  * as long as it was told or its own deadline (CONNECTOR_CALL_MS, and where that
@@ -24,12 +24,15 @@
 #ifndef CONNECTORS_CONNECTOR_H
 #define CONNECTORS_CONNECTOR_H
 
+#include "connectors/kinds.h"
 #include "connectors/native.h"
 #include "connectors/seam/alter.h"
 #include "connectors/seam/apply.h"
 #include "connectors/seam/capture.h"
 #include "connectors/seam/look.h"
 #include "connectors/seam/read.h"
+
+struct contract_row;
 
 struct connector_option {
 	const char *name; /* NULL ends the list */
@@ -42,15 +45,28 @@ struct connector_option {
 	uint32_t level; /* of a cluster whose nodes all know it; 0: any */
 };
 
+/* What a kind of system is like. Nobody outside of its folder asks for its
+ * name: who has to tell kinds apart adds a trait. */
 struct connector_traits {
-	/* Rows of a group are written, and locked, one after the other. */
-	bool locks_in_order;
+	/* -- as a source -- */
+	/* Its changes say which rows were not there before. */
+	bool tells_inserts;
+	/* They say which rows went, or changed, by its foreign keys. */
+	bool tells_cascades;
 	/* Its capture may tell several transactions as one. */
 	bool merges_txns;
+
+	/* -- as a target -- */
+	/* Rows of a group are written, and locked, one after the other. */
+	bool locks_in_order;
+
+	/* It is a file: that the nodes of other hosts do not reach it is no
+	 * fault. */
+	bool is_on_one_host;
 };
 
 struct connector {
-	const char *type; /* "sqlite", "postgresql" */
+	const char *type; /* as a definition names it */
 	const struct connector_option *options;
 
 	/* Reach it: log in, ask its version. text: one line for people. */
@@ -85,19 +101,32 @@ struct connector {
 	int (*forget)(const struct connector_target *t, uint32_t task_id,
 		      struct err *e);
 
+	/* A group is there when its first function is. Then all others are,
+	 * save those whose comment says what NULL means. */
 	struct connector_capture capture;
 	struct connector_apply apply;
 	struct connector_read read;
 	struct connector_altering alter;
 
 	struct connector_traits traits;
-	/* Whose types it has: its rows in the table of contract.h. NATIVE_NONE:
-	 * none; refuses alone says what its columns hold. */
+	/* The dialect of SQL whose types it has: contract.h knows their limits,
+	 * and what becomes of them in the other dialects. NATIVE_NONE: refuses
+	 * alone says what its columns hold, and `types` tells it to people. */
 	enum native_kind kind;
+	const struct contract_row *types;
+	size_t n_types;
 };
 
-/* By type; NULL when there is none. node/connectors.c lists them. */
-extern const struct connector connector_sqlite, connector_postgres;
-extern const struct connector connector_mariadb, connector_mysql;
+/* The kinds that there are, from 0 on; NULL behind the last. connectors_at, or
+ * what a test puts in its place. */
+typedef const struct connector *(*connector_list)(size_t i);
+/* NULL: the list has none of this type. */
+const struct connector *connector_in(connector_list list, const char *type);
+/* Their types for people, with `between` between them; cut to cap. */
+void connector_types(connector_list list, const char *between, char *buf,
+		     size_t cap);
+/* NULL: its table is in order. Else the name of a group that is there in part,
+ * or without another one that it needs. */
+const char *connector_flaw(const struct connector *c);
 
 #endif

@@ -63,23 +63,23 @@ static void settle_collation(char *native, size_t cap)
 
 /* An enum of another system would need a type of its own in PostgreSQL, and its
  * labels are texts. */
-static bool is_labels(const struct connector *into, const char *type,
+static bool is_labels(const struct connector *into, enum native_kind from,
 		      const struct connector_column *of)
 {
 	return into->kind == NATIVE_POSTGRES && of->type == VALUE_ENUM &&
-	       native_kind_of(type) != NATIVE_POSTGRES;
+	       from != NATIVE_POSTGRES;
 }
 
 /* c becomes one of that system. */
-static int take_column(const struct connector *into, const char *type,
+static int take_column(const struct connector *into, enum native_kind from,
 		       struct connector_column *c, struct arena *arena,
 		       struct err *e)
 {
 	char native[NATIVE_BYTES], preset[PRESET_BYTES];
 
-	if (is_labels(into, type, c))
+	if (is_labels(into, from, c))
 		snprintf(native, sizeof native, "text");
-	else if (into->alter.column_type(c, type, native, sizeof native, e))
+	else if (into->alter.column_type(c, from, native, sizeof native, e))
 		return e->code;
 	if (into->kind == NATIVE_MARIADB)
 		settle_collation(native, sizeof native);
@@ -91,13 +91,13 @@ static int take_column(const struct connector *into, const char *type,
 	c->preset = preset_is(c) && preset_literal(c, preset, sizeof preset)
 			    ? arena_strdup(arena, preset)
 			    : NULL;
-	if (native_kind_of(type) != into->kind)
+	if (from != into->kind)
 		c->make_type = NULL;
 	return 0;
 }
 
 struct connector_schema *create_schema(const struct connector *into,
-				       const char *type,
+				       enum native_kind from,
 				       const struct connector_schema *of,
 				       struct arena *arena, struct err *e)
 {
@@ -112,9 +112,9 @@ struct connector_schema *create_schema(const struct connector *into,
 			continue;
 		/* Else texts of a length that no index takes. A system of the
 		 * same kind takes its own type. */
-		c->is_key = native_kind_of(type) != into->kind &&
+		c->is_key = from != into->kind &&
 			    (c->is_key || is_indexed(of, c->name));
-		if (take_column(into, type, c, arena, e))
+		if (take_column(into, from, c, arena, e))
 			return NULL;
 		c->is_key = of->columns[i].is_key;
 		c->is_counted = false;

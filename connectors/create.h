@@ -8,12 +8,12 @@
 #include "connectors/connector.h"
 #include "connectors/references.h"
 
-/* A table of a system of that type (of a connection), as `into` shall have it:
+/* A table of a system of the kind `from`, as `into` shall have it:
  * types and defaults become those of `into`. NULL: e names the column for which
  * it has none. Keys stay as they are, but none is_counted: who sets that, of
  * the only column of a key, has SQLite number it. */
 struct connector_schema *create_schema(const struct connector *into,
-				       const char *type,
+				       enum native_kind from,
 				       const struct connector_schema *of,
 				       struct arena *arena, struct err *e);
 

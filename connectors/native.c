@@ -10,12 +10,10 @@ static const char *const names[NATIVE__N] = {
 	[NATIVE_SQLITE] = "sqlite",
 };
 
-enum native_kind native_kind_of(const char *type)
+enum native_kind native_kind_of(const char *name)
 {
-	if (type && strcmp(type, "mysql") == 0)
-		return NATIVE_MARIADB;
-	for (int i = 1; type && i < NATIVE__N; i++)
-		if (strcmp(type, names[i]) == 0)
+	for (int i = 1; name && i < NATIVE__N; i++)
+		if (strcmp(name, names[i]) == 0)
 			return (enum native_kind)i;
 	return NATIVE_NONE;
 }

@@ -12,7 +12,7 @@
 #include "base/bytes.h"
 #include "proto/value.h"
 
-/* The kinds of systems whose types are known. */
+/* The dialects of SQL whose types are known. */
 enum native_kind {
 	NATIVE_NONE, /* what a connector is that has no row in the table */
 	NATIVE_POSTGRES,
@@ -37,8 +37,9 @@ struct native {
 	const char *text; /* the whole of it */
 };
 
-/* "postgresql", "mariadb", "mysql", "sqlite"; else NATIVE_NONE. */
-enum native_kind native_kind_of(const char *type);
+/* A dialect and its name, for people. That is not the type of a connection:
+ * connector.kind says which dialect that has. */
+enum native_kind native_kind_of(const char *name);
 const char *native_kind_name(enum native_kind kind);
 
 /* NULL is an empty text. */

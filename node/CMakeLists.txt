@@ -56,6 +56,7 @@ synod_room(synod_define
     define_table.c
     define_table_fields.c
     define_text.c
+    define_traits.c
     define_advice.c define_type.c
     define_constant.c define_rounds.c define_use.c define_used.c
     define_where.c
@@ -63,19 +64,7 @@ synod_room(synod_define
   NEEDS synod_config synod_connectors synod_core synod_script)
 
 # The kinds of systems that there are.
-synod_room(synod_kinds SOURCES connectors.c NEEDS synod_connectors)
-if(TARGET synod_sqlite)
-  target_link_libraries(synod_kinds PUBLIC synod_sqlite)
-  target_compile_definitions(synod_kinds PRIVATE SYNOD_WITH_SQLITE)
-endif()
-if(TARGET synod_postgres)
-  target_link_libraries(synod_kinds PUBLIC synod_postgres)
-  target_compile_definitions(synod_kinds PRIVATE SYNOD_WITH_POSTGRESQL)
-endif()
-if(TARGET synod_mysql)
-  target_link_libraries(synod_kinds PUBLIC synod_mysql)
-  target_compile_definitions(synod_kinds PRIVATE SYNOD_WITH_MYSQL)
-endif()
+synod_room(synod_kinds SOURCES connectors.c NEEDS synod_kinds_list)
 
 # The daemon. Its inside is a library so that tests can have parts of it.
 synod_room(synod_node

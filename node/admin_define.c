@@ -144,7 +144,7 @@ static void run_plan(struct job *job)
 	struct plan_job *j = (struct plan_job *)job;
 	const char *text = j->wanted->text;
 	const struct define_others others = errands_port(j->node);
-	struct define_env env = {.connector = connectors_find,
+	struct define_env env = {.connector = connectors_at,
 				 .secrets = &j->node->runner.secrets_port,
 				 .cluster = j->cluster,
 				 .base_dir = node_base_dir(j->node),
@@ -164,7 +164,7 @@ static void run_plan(struct job *job)
 	config_problems_init(&j->problems);
 	struct define_text *d = define_read_for(
 		j->current, (struct bytes){(const uint8_t *)text, strlen(text)},
-		j->wanted->file, connectors_find, &j->problems);
+		j->wanted->file, connectors_at, &j->problems);
 	if (d)
 		j->code = define_plan(d, &env, &j->plan, &j->problems, &j->e);
 	if (d && j->code == 0)

@@ -1,26 +1,19 @@
-#include <string.h>
-
+/* The kinds that this program was built with: connectors/CMakeLists.txt. */
 #include "node/define.h"
 
-/* Those that this program was built with. */
-const struct connector *const connectors_all[] = {
-#ifdef SYNOD_WITH_SQLITE
-	&connector_sqlite,
-#endif
-#ifdef SYNOD_WITH_POSTGRESQL
-	&connector_postgres,
-#endif
-#ifdef SYNOD_WITH_MYSQL
-	&connector_mariadb,
-	&connector_mysql,
-#endif
-	NULL,
-};
+const struct connector *connectors_at(size_t i)
+{
+	return connectors_all[i];
+}
 
 const struct connector *connectors_find(const char *type)
 {
-	for (size_t i = 0; connectors_all[i]; i++)
-		if (strcmp(connectors_all[i]->type, type) == 0)
-			return connectors_all[i];
-	return NULL;
+	return connector_in(connectors_at, type);
+}
+
+bool connectors_is_on_one_host(const char *type)
+{
+	const struct connector *c = connectors_find(type);
+
+	return c && c->traits.is_on_one_host;
 }

@@ -18,23 +18,19 @@
 #include "connectors/connector.h"
 #include "node/config_problem.h"
 
-/* The connector of a type, or NULL. connectors_find, or what a test puts in its
- * place. */
-typedef const struct connector *(*define_connector)(const char *type);
-
 /* -- read ------------------------------------------------------------------ */
 struct define_text; /* a definition as read: names, no ids */
 
 /* NULL when problems has any. file is what they call the text, which is copied.
  */
 struct define_text *define_read(struct bytes text, const char *file,
-				define_connector find,
+				connector_list kinds,
 				struct config_problems *problems);
 /* The same where the definition in force is known (NULL: there is none): a text
  * without connections means its sites, too. define_read has to guess them. */
 struct define_text *
 define_read_for(const Synod__Definition__Definition *current, struct bytes text,
-		const char *file, define_connector find,
+		const char *file, connector_list kinds,
 		struct config_problems *problems);
 void define_text_free(struct define_text *d); /* NULL is allowed */
 
@@ -61,7 +57,7 @@ struct define_inventories {
 };
 
 struct define_env {
-	define_connector connector;
+	connector_list connector;
 	const struct connector_secrets *secrets;
 	const char *cluster; /* hex id */
 	const char *base_dir;
@@ -133,7 +129,7 @@ void define_create(const struct define_env *env, struct define_plan *p);
 
 /* `synodctl explain syncs.conflicts`, `connections.sqlite`. False: unknown
  * path. */
-bool define_explain(const char *path, define_connector find, FILE *out);
+bool define_explain(const char *path, connector_list kinds, FILE *out);
 
 /* -- define_single.c ------------------------------------------------------- */
 /* Does this reason for a table that is left out end by saying that it belongs
@@ -152,8 +148,11 @@ void define_man(const struct connector *const *kinds, FILE *out);
 
 /* -- connectors.c ---------------------------------------------------------- */
 const struct connector *connectors_find(const char *type);
+/* False, too, of a kind that only a newer program has. */
+bool connectors_is_on_one_host(const char *type);
 /* All of them; NULL ends the list. */
 extern const struct connector *const connectors_all[];
+const struct connector *connectors_at(size_t i); /* a connector_list */
 
 /* -- secrets.c ------------------------------------------------------------- */
 /* secret://NAME is the file NAME in the folder that systemd gave

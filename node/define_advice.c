@@ -63,7 +63,7 @@ static size_t find_choices(const struct compile_field *f, size_t side,
 	add_home(c->kind, f->columns[side].column->type, list, &n);
 	list[n].type = column->type;
 	if (c->alter.column_type &&
-	    c->alter.column_type(column, from->type, list[n].native, NATIVE_MAX,
+	    c->alter.column_type(column, from->kind, list[n].native, NATIVE_MAX,
 				 NULL) == 0)
 		n++;
 	add_home(c->kind, column->type, list, &n);

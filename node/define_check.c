@@ -261,10 +261,18 @@ static void check_table(struct check *c, const struct define_sync *s,
 		config_problem_add(c->problems, t->node->place,
 				   PROBLEM_MISSING_KEY,
 				   "the table has no name on '%.64s'", name);
-		config_problem_note(c->problems,
-				    "add %.64s: NAME, or table: NAME where "
-				    "all sides call it the same",
-				    name);
+		if (define_is_setting(name))
+			config_problem_note(
+				c->problems,
+				"'%.64s' is a setting here: write table: NAME, "
+				"or give the connection another name",
+				name);
+		else
+			config_problem_note(
+				c->problems,
+				"add %.64s: NAME, or table: NAME where "
+				"all sides call it the same",
+				name);
 	}
 	for (size_t i = 0; i < t->n_fields; i++) {
 		struct define_field *f = &t->fields[i];
@@ -403,12 +411,12 @@ static bool check_limits(struct check *c)
 	return n_tables <= LIMIT_TABLES && n_tasks <= LIMIT_TASKS;
 }
 
-void define_check(struct define_text *d, define_connector find,
+void define_check(struct define_text *d, connector_list kinds,
 		  struct config_problems *problems)
 {
 	struct check c = {d, problems, &d->settings.arena};
 
-	define_check_connections(d, find, problems);
+	define_check_connections(d, kinds, problems);
 	for (size_t i = 0; i < d->n_scripts; i++)
 		check_script(&c, &d->scripts[i]);
 	for (size_t i = 0; i < d->n_syncs; i++)

@@ -85,7 +85,7 @@ static void add_connection(struct compile *c,
 	c->out->connections[n] = definition;
 	c->connections[n] = (struct compile_connection){
 		.definition = definition,
-		.connector = c->env->connector(definition->type),
+		.connector = connector_in(c->env->connector, definition->type),
 		.place = place};
 }
 
@@ -100,6 +100,7 @@ static void take_connection(struct compile *c,
 	out->name = text(k->name);
 	out->type = text(k->type);
 	take_options(c, k, out);
+	compile_untold(c, k, out);
 	if (list)
 		out->list = text(list->name);
 	if (old && strcmp(old->type, k->type) == 0)

@@ -247,6 +247,11 @@ Synod__Definition__Table *compile_table(struct compile *c,
 					const struct define_sync *s,
 					const struct define_table *t);
 
+/* -- define_traits.c ------------------------------------------------------- */
+/* Writes down what the ledger has to know of its kind; out has its type. */
+void compile_untold(struct compile *c, const struct define_connection *k,
+		    Synod__Definition__Connection *out);
+
 /* -- define_table_fields.c ------------------------------------------------- */
 /* As it is written; else, if only one fits, whatever its case. NULL: none. */
 const struct connector_column *

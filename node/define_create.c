@@ -106,7 +106,7 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	const char **there = arena_alloc(arena, bytes);
 	const struct connector_schema here = take_columns(w, from, into, there);
 	const struct connector_schema *schema = create_schema(
-		into->connection->connector, from->connection->definition->type,
+		into->connection->connector, from->connection->connector->kind,
 		&here, arena, e);
 
 	if (!schema)

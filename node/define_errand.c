@@ -525,9 +525,10 @@ void errand_do(const Synod__Peer__ErrandQuestion *question,
 	const Synod__Definition__Connection *connection = question->connection;
 	struct err e = {0};
 	struct doing d = {.question = question,
-			  .connector =
-				  connection ? env->connector(connection->type)
-					     : NULL,
+			  .connector = connection
+					       ? connector_in(env->connector,
+							      connection->type)
+					       : NULL,
 			  .target = {.connection = connection,
 				     .cluster = question->cluster,
 				     .secrets = env->secrets,

@@ -239,8 +239,8 @@ static void open_compile(struct evolve *v, struct compile *c)
 	for (size_t i = 0; i < d->n_connections; i++)
 		c->connections[i] = (struct compile_connection){
 			.definition = d->connections[i],
-			.connector =
-				v->env->connector(d->connections[i]->type)};
+			.connector = connector_in(v->env->connector,
+						  d->connections[i]->type)};
 }
 
 /* NULL: e says why. */

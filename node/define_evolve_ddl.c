@@ -47,13 +47,13 @@ static int native_for(struct evolve *v, const struct wanted *w,
 	const struct evolve_side *s = &v->sides[w->side];
 	char buf[NATIVE_MAX_BYTES];
 
-	if (!s->connector->alter.column_type || !s->connector->alter.column)
+	if (!s->connector->alter.column_type)
 		return err_set(e, ERR_SCHEMA,
 			       "Synod gives no columns to %.60s: add %.60s "
 			       "there",
 			       s->connection->name, w->column->name);
 	if (s->connector->alter.column_type(w->column,
-					    v->sides[w->from].connection->type,
+					    v->sides[w->from].connector->kind,
 					    buf, sizeof buf, e))
 		return e->code == ERR_INVALID ? err_wrap(e, s->connection->name)
 					      : e->code;

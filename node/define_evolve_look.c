@@ -23,8 +23,9 @@ static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 	int rc;
 
 	s->connection = find_connection(v->env->current, s->was->connection_id);
-	s->connector =
-		s->connection ? v->env->connector(s->connection->type) : NULL;
+	s->connector = s->connection ? connector_in(v->env->connector,
+						    s->connection->type)
+				     : NULL;
 	if (!s->connector)
 		return err_set(e, ERR_INVALID,
 			       "this node has no connector for a side");

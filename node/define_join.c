@@ -69,7 +69,8 @@ static void open_connections(struct join *j)
 	for (size_t i = 0; i < d->n_connections; i++)
 		c->connections[i] = (struct compile_connection){
 			.definition = d->connections[i],
-			.connector = j->env->connector(d->connections[i]->type),
+			.connector = connector_in(j->env->connector,
+						  d->connections[i]->type),
 			.is_used = is_member(j->was, d->connections[i]->id)};
 }
 

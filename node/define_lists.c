@@ -144,14 +144,8 @@ static void take_item(struct reader *r, struct define_list *l,
 /* As a key of a table or a field it would be taken for all of its sites. */
 static bool is_setting(const char *name)
 {
-	static const char *const taken[] = {
-		"table",     "fields", "key",   "where", "on_leave", "holds",
-		"conflicts", "except", "names", "lossy", "column",   "value"};
-
-	for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
-		if (strcmp(taken[i], name) == 0)
-			return true;
-	return false;
+	return define_is_setting(name) || strcmp(name, "on_leave") == 0 ||
+	       strcmp(name, "value") == 0;
 }
 
 static void take_written(struct reader *r, const struct yaml_node *connection,

@@ -9,7 +9,7 @@
 
 struct check {
 	struct config_problems *problems;
-	define_connector find;
+	connector_list kinds;
 };
 
 static const char secret_prefix[] = "secret://";
@@ -147,26 +147,6 @@ static void check_option(struct check *c, const struct connector *k,
 	}
 }
 
-/* Those that this program has, "a|b|c"; the nearest one is looked for. */
-static void list_types(const struct check *c, struct config_nearest *near,
-		       char *buf, size_t cap)
-{
-	static const char *const all[] = {"sqlite", "postgresql", "mariadb",
-					  "mysql"};
-	size_t used = 0;
-
-	buf[0] = 0;
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-		if (!c->find(all[i]))
-			continue;
-		config_nearest_try(near, all[i]);
-		int n = snprintf(buf + used, cap - used, "%s%s",
-				 used ? "|" : "", all[i]);
-		if (n > 0 && (size_t)n < cap - used)
-			used += (size_t)n;
-	}
-}
-
 static void report_type(struct check *c, const struct define_connection *k)
 {
 	static const char *const later[] = {"http", "redis", "nats", "kafka"};
@@ -174,7 +154,9 @@ static void report_type(struct check *c, const struct define_connection *k)
 	struct config_nearest near = config_nearest_init(k->type);
 	char types[128];
 
-	list_types(c, &near, types, sizeof types);
+	connector_types(c->kinds, "|", types, sizeof types);
+	for (size_t i = 0; c->kinds(i); i++)
+		config_nearest_try(&near, c->kinds(i)->type);
 	for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++) {
 		if (strcmp(later[i], k->type) != 0)
 			continue;
@@ -192,7 +174,8 @@ static void report_type(struct check *c, const struct define_connection *k)
 }
 
 /* Names that are keys of a table's mapping: such a connection could not be
- * named there. */
+ * named there. The list does not follow the schema (define_is_setting does):
+ * the first release took all other names, and its definitions stay valid. */
 static void check_name(struct check *c, const struct yaml_node *key)
 {
 	static const char *const taken[] = {"table", "fields", "key", "where",
@@ -214,7 +197,7 @@ static void check_connection(struct check *c, struct define_connection *k)
 	check_name(c, k->key);
 	if (!k->type || !k->type_key)
 		return;
-	k->connector = c->find(k->type);
+	k->connector = connector_in(c->kinds, k->type);
 	if (!k->connector) {
 		report_type(c, k);
 		return;
@@ -267,10 +250,10 @@ static void check_twins(struct check *c, const struct define_connection *a,
 			  : "one connection may be part of many syncs");
 }
 
-void define_check_connections(struct define_text *d, define_connector find,
+void define_check_connections(struct define_text *d, connector_list kinds,
 			      struct config_problems *problems)
 {
-	struct check c = {problems, find};
+	struct check c = {problems, kinds};
 
 	for (size_t i = 0; i < d->n_connections; i++) {
 		check_connection(&c, &d->connections[i]);

@@ -35,8 +35,7 @@ static const struct config_field site_fields[] = {
 static const struct config_field connection_fields[] = {
 	{.name = "type",
 	 .kind = FIELD_NAME,
-	 .doc = "Kind of system: sqlite, postgresql, mariadb or mysql; the "
-		"other settings are those of the kind.",
+	 .doc = "Kind of system; the other settings are those of the kind.",
 	 .is_required = true,
 	 .offset = offsetof(struct define_connection, type),
 	 .key_offset = offsetof(struct define_connection, type_key)},
@@ -637,6 +636,18 @@ static const struct config_field fields[] = {
 	{0},
 };
 
+bool define_is_setting(const char *name)
+{
+	const struct config_field *const lists[] = {table_fields, field_fields};
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+		for (const struct config_field *f = lists[i]; f->name; f++)
+			if (f->kind != FIELD_OTHERS &&
+			    strcmp(f->name, name) == 0)
+				return true;
+	return false;
+}
+
 const struct config_field *define_fields(void)
 {
 	return fields;
@@ -661,12 +672,13 @@ static void explain_option(const struct connector_option *o, FILE *out)
 }
 
 /* "connections.sqlite": the options of a kind. */
-static bool explain_kind(const char *path, define_connector find, FILE *out)
+static bool explain_kind(const char *path, connector_list kinds, FILE *out)
 {
 	static const char prefix[] = "connections.";
 	size_t len = sizeof prefix - 1;
-	const struct connector *c =
-		strncmp(path, prefix, len) == 0 ? find(path + len) : NULL;
+	const struct connector *c = strncmp(path, prefix, len) == 0
+					    ? connector_in(kinds, path + len)
+					    : NULL;
 	if (!c)
 		return false;
 	fprintf(out, "%s: settings of a connection of type %s\n", path,
@@ -676,9 +688,9 @@ static bool explain_kind(const char *path, define_connector find, FILE *out)
 	return true;
 }
 
-bool define_explain(const char *path, define_connector find, FILE *out)
+bool define_explain(const char *path, connector_list kinds, FILE *out)
 {
-	if (explain_kind(path, find, out))
+	if (explain_kind(path, kinds, out))
 		return true;
 	const struct config_field *field = config_schema_find(fields, path);
 	if (!field)
@@ -687,5 +699,12 @@ bool define_explain(const char *path, define_connector find, FILE *out)
 		fprintf(out, "%s: not built yet. %s\n", path, field->doc);
 	else
 		config_schema_explain(field, path, out);
+	/* Its first field is the type. */
+	if (field == connection_fields || field->fields == connection_fields) {
+		char types[CONNECTOR_TEXT_MAX];
+
+		connector_types(kinds, ", ", types, sizeof types);
+		fprintf(out, "Kinds of systems: %s.\n", types);
+	}
 	return true;
 }

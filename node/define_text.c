@@ -24,7 +24,7 @@ static void read_settings(struct define_text *d,
 /* current NULL: it is not known. */
 static struct define_text *
 read_text(const Synod__Definition__Definition *current, struct bytes text,
-	  const char *file, define_connector find,
+	  const char *file, connector_list kinds,
 	  struct config_problems *problems)
 {
 	struct define_text *d = mem_zero(1, sizeof *d);
@@ -39,7 +39,7 @@ read_text(const Synod__Definition__Definition *current, struct bytes text,
 		problems->folds = d->n_lists > 0;
 		define_sites_write_out(d, problems);
 		read_settings(d, problems);
-		define_check(d, find, problems);
+		define_check(d, kinds, problems);
 	}
 	if (problems->n == before)
 		return d;
@@ -48,21 +48,22 @@ read_text(const Synod__Definition__Definition *current, struct bytes text,
 }
 
 struct define_text *define_read(struct bytes text, const char *file,
-				define_connector find,
+				connector_list kinds,
 				struct config_problems *problems)
 {
-	return read_text(NULL, text, file, find, problems);
+	return read_text(NULL, text, file, kinds, problems);
 }
 
 struct define_text *
 define_read_for(const Synod__Definition__Definition *current, struct bytes text,
-		const char *file, define_connector find,
+		const char *file, connector_list kinds,
 		struct config_problems *problems)
 {
 	static const Synod__Definition__Definition none =
 		SYNOD__DEFINITION__DEFINITION__INIT;
 
-	return read_text(current ? current : &none, text, file, find, problems);
+	return read_text(current ? current : &none, text, file, kinds,
+			 problems);
 }
 
 void define_text_free(struct define_text *d)

@@ -211,6 +211,8 @@ struct define_text {
 
 /* -- define_schema.c ------------------------------------------------------- */
 const struct config_field *define_fields(void);
+/* In the mapping of a table or a field this key is no connection. */
+bool define_is_setting(const char *name);
 
 /* -- define_lists.c: which sites there are --------------------------------- */
 /* Into d->lists, from its tree. Where that has no connections: those in force;
@@ -231,7 +233,7 @@ void define_sites_write_out(struct define_text *d,
 			    struct config_problems *problems);
 
 /* -- define_check.c: what no single setting can show ----------------------- */
-void define_check(struct define_text *d, define_connector find,
+void define_check(struct define_text *d, connector_list kinds,
 		  struct config_problems *problems);
 /* -- define_rules.c: rules of conflicts, as far as they can be told offline -
  */
@@ -249,7 +251,7 @@ void define_check_holds(struct config_problems *problems,
 void define_check_quality(struct define_sync *s,
 			  struct config_problems *problems);
 /* -- define_options.c ------------------------------------------------------ */
-void define_check_connections(struct define_text *d, define_connector find,
+void define_check_connections(struct define_text *d, connector_list kinds,
 			      struct config_problems *problems);
 /* The single text behind a key. NULL, and reported, when there is none. */
 const struct yaml_node *define_value(struct config_problems *problems,

@@ -150,7 +150,7 @@ static void free_job(struct job *job)
 static void run(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
-	const struct define_env env = {.connector = connectors_find,
+	const struct define_env env = {.connector = connectors_at,
 				       .secrets = &j->node->runner.secrets_port,
 				       .base_dir = node_base_dir(j->node)};
 	Synod__Peer__ErrandAnswer answer;

@@ -42,7 +42,7 @@ static struct define_text *parse(const struct evolve_work *w, const char *text)
 
 	config_problems_init(&problems);
 	struct define_text *d = define_read_for(w->current, bytes, "revision",
-						connectors_find, &problems);
+						connectors_at, &problems);
 	config_problems_clear(&problems);
 	return d;
 }
@@ -111,7 +111,7 @@ static void look_for_heir(struct evolve_work *w, const struct define_text *d,
 static void run(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
-	struct define_env env = {.connector = connectors_find,
+	struct define_env env = {.connector = connectors_at,
 				 .secrets = &w->node->runner.secrets_port,
 				 .cluster = w->cluster,
 				 .base_dir = node_base_dir(w->node),

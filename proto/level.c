@@ -48,7 +48,7 @@ static const struct highest table[] = {
 	{DEFINITION(departure), {-1, -1, 6}},
 	{DEFINITION(copy), {-1, -1, 7}},
 	{DEFINITION(option), {2, 2, 2}},
-	{DEFINITION(connection), {4, 4, 5}},
+	{DEFINITION(connection), {4, 4, 6}},
 	{DEFINITION(field), {7, 10, 19}},
 	{DEFINITION(comparison), {3, 3, 4}},
 	{DEFINITION(comparison__op), {7, 8, 9}},

@@ -73,6 +73,8 @@ enum {
 	LEVEL_PREPARED = 3,
 	/* A batch says that it leaves a gap, and what a standby lacks. */
 	LEVEL_TAIL = 3,
+	/* A connection says what its changes do not tell. */
+	LEVEL_UNTOLD = 3,
 	/* Sides that hold a part, more than 63 connections, and what a decision
 	 * between three of them closes. */
 	LEVEL_SITES = 3

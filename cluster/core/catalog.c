@@ -225,12 +225,29 @@ const Synod__Definition__Connection *catalog_connection(const struct catalog *c,
 	return id <= CATALOG_CONNECTIONS ? c->connections[id] : NULL;
 }
 
+uint32_t catalog_untold(const Synod__Definition__Connection *k)
+{
+	/* Up to level 2 the type alone said it. This table is a part of the
+	 * format of the log, and no kind is ever added to it. */
+	static const struct {
+		const char *type;
+		uint32_t untold;
+	} released[] = {{"sqlite", UNTOLD_INSERTS},
+			{"mariadb", UNTOLD_CASCADES},
+			{"mysql", UNTOLD_CASCADES}};
+
+	for (size_t i = 0; i < sizeof released / sizeof released[0]; i++)
+		if (strcmp(k->type, released[i].type) == 0)
+			return k->untold | released[i].untold;
+	return k->untold;
+}
+
 bool catalog_tells_inserts(const struct catalog *c, uint32_t connection_id)
 {
 	const Synod__Definition__Connection *from =
 		catalog_connection(c, connection_id);
 
-	return from && strcmp(from->type, "sqlite") != 0;
+	return from && !(catalog_untold(from) & UNTOLD_INSERTS);
 }
 
 bool catalog_tells_cascades(const struct catalog *c, uint32_t connection_id)
@@ -238,8 +255,7 @@ bool catalog_tells_cascades(const struct catalog *c, uint32_t connection_id)
 	const Synod__Definition__Connection *from =
 		catalog_connection(c, connection_id);
 
-	return from && strcmp(from->type, "mariadb") != 0 &&
-	       strcmp(from->type, "mysql") != 0;
+	return from && !(catalog_untold(from) & UNTOLD_CASCADES);
 }
 
 const Synod__Definition__Connection *

@@ -44,8 +44,11 @@ const Synod__Definition__Side *catalog_side(const struct catalog_table *t,
 					    uint32_t connection_id);
 const Synod__Definition__Connection *catalog_connection(const struct catalog *c,
 							uint32_t id);
-/* Do its changes say which rows were not there before? SQLite tells an insert
- * as any other write. */
+/* What the changes of a connection do not say. Decisions follow from the log
+ * alone, so this stands in the definition and no connector is asked. */
+enum catalog_untold { UNTOLD_INSERTS = 1, UNTOLD_CASCADES = 2 };
+uint32_t catalog_untold(const Synod__Definition__Connection *k);
+/* Do its changes say which rows were not there before? */
 bool catalog_tells_inserts(const struct catalog *c, uint32_t connection_id);
 /* And do they say which rows went, or changed, by its foreign keys? */
 bool catalog_tells_cascades(const struct catalog *c, uint32_t connection_id);

@@ -6,7 +6,7 @@
 #include "connectors/connector.h"
 #include "connectors/mysql/session.h"
 
-int my_alter_type(const struct connector_column *column, const char *other_kind,
+int my_alter_type(const struct connector_column *column, enum native_kind kind,
 		  char *buf, size_t cap, struct err *e);
 /* Of the session's settings it changes some: it is of no use for rows then. */
 /* What statements that make tables need of a session. */

@@ -147,12 +147,12 @@ bool my_alter_is_text(const char *native)
 
 /* The first that holds every value; or else that refuses those it does not
  * hold. */
-int my_alter_type(const struct connector_column *column, const char *other_kind,
+int my_alter_type(const struct connector_column *column, enum native_kind kind,
 		  char *buf, size_t cap, struct err *e)
 {
 	struct connector_column meant;
 	const struct connector_column *other = &meant;
-	const struct contract_side from = {native_kind_of(other_kind), other};
+	const struct contract_side from = {kind, other};
 	struct choices c = {0};
 	struct contract_answer answer = {0};
 	const char *best = NULL;

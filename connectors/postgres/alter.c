@@ -80,10 +80,9 @@ static const char *home_of(enum value_type type)
 	}
 }
 
-int pg_alter_type(const struct connector_column *column, const char *other_kind,
+int pg_alter_type(const struct connector_column *column, enum native_kind kind,
 		  char *buf, size_t cap, struct err *e)
 {
-	enum native_kind kind = native_kind_of(other_kind);
 	struct connector_column meant;
 	const struct connector_column *other = &meant;
 	const char *type;

@@ -6,7 +6,7 @@
 #include "connectors/postgres/session.h"
 
 /* As connector.alter.column_type. Pure. */
-int pg_alter_type(const struct connector_column *column, const char *other_kind,
+int pg_alter_type(const struct connector_column *column, enum native_kind kind,
 		  char *buf, size_t cap, struct err *e);
 /* As connector.alter.column, with a session. ERR_BUSY: the table is in use for
  * too long. ERR_INVALID: a type or a literal that is none. */

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_SEAM_ALTER_H
 #define CONNECTORS_SEAM_ALTER_H
 
+#include "connectors/native.h"
 #include "connectors/seam/look.h"
 
 struct connector_alter {
@@ -25,10 +26,10 @@ int connector_ran(struct connector_statement *s, struct arena *arena,
 		  const struct err *e);
 
 struct connector_altering {
-	/* The native type of this system for a column that another system has:
-	 * it holds every value of it. ERR_INVALID: there is none. */
+	/* The native type of this system for a column that a system of that
+	 * kind has: it holds every value of it. ERR_INVALID: there is none. */
 	int (*column_type)(const struct connector_column *other,
-			   const char *other_kind, char *buf, size_t cap,
+			   enum native_kind kind, char *buf, size_t cap,
 			   struct err *e);
 	/* Add or widen a column. Safe to repeat. */
 	int (*column)(const struct connector_target *t,

@@ -122,6 +122,7 @@ struct connector_capture {
 	/* The log has this position: the source may forget what is before. */
 	int (*confirm)(struct capture_handle *h, struct bytes position,
 		       struct err *e);
+	/* -- healing; all of these but leave_tail, or NULL -- */
 	/* Behind ERR_GAP of start or poll. Appends to out where to go on: now,
 	 * and each table of the old position that was followed heals (one that
 	 * was being loaded is loaded anew). *is_restore: the source is another

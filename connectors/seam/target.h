@@ -31,7 +31,7 @@ struct connector_target {
 	const Synod__Definition__Connection *connection;
 	const char *cluster; /* 32 hex digits: names of slots and marks */
 	const struct connector_secrets *secrets;
-	const char *base_dir; /* for relative paths of SQLite files; or NULL */
+	const char *base_dir; /* for relative paths of files; or NULL */
 };
 
 /* Asks Side.condition about a row that tells all fields that it looks at: 1, it

@@ -58,10 +58,9 @@ static const char *best(const struct connector_column *other,
 }
 
 int sqlite_alter_type(const struct connector_column *other,
-		      const char *other_kind, char *buf, size_t cap,
+		      enum native_kind kind, char *buf, size_t cap,
 		      struct err *e)
 {
-	enum native_kind kind = native_kind_of(other_kind);
 	char sized[40];
 	const char *declared = best(other, kind, sized, sizeof sized);
 	const struct table_column column = {

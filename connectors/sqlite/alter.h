@@ -6,7 +6,7 @@
 #include "connectors/connector.h"
 
 int sqlite_alter_type(const struct connector_column *other,
-		      const char *other_kind, char *buf, size_t cap,
+		      enum native_kind kind, char *buf, size_t cap,
 		      struct err *e);
 int sqlite_alter(const struct connector_target *t,
 		 const struct connector_alter *a, struct err *e);

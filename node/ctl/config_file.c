@@ -146,7 +146,7 @@ static int check(struct ctl *c, struct config_file *f, const char *path)
 	config_problems_init(&problems);
 	struct bytes text = {(const uint8_t *)f->text, f->len};
 	struct define_text *d =
-		define_read(text, f->name, connectors_find, &problems);
+		define_read(text, f->name, connectors_at, &problems);
 	if (!d) {
 		rc = show_problems(c, &problems);
 	} else {

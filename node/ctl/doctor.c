@@ -237,7 +237,7 @@ static void judge_connection(struct doctor *d,
 			  n_good, n_good == 1 ? "" : "s");
 		return;
 	}
-	if (strcmp(k->type, "sqlite") == 0 && is_at_work(d, k->name)) {
+	if (connectors_is_on_one_host(k->type) && is_at_work(d, k->name)) {
 		put_found(d, check,
 			  "%s, a file of another host, which does its tasks",
 			  k->type);

@@ -58,7 +58,7 @@ static bool offer_definition(struct search *s)
 	char *text = NULL;
 	size_t len = 0;
 	FILE *out = open_memstream(&text, &len);
-	bool is_known = out && define_explain(s->wanted, connectors_find, out);
+	bool is_known = out && define_explain(s->wanted, connectors_at, out);
 	if (out)
 		fclose(out);
 	if (is_known &&

@@ -58,7 +58,7 @@ static void judge_connection(struct health *h, const struct overview *o,
 		return;
 	const char *cause = cause_of(o, k->name);
 	/* A file is on one host, and its tasks go there. */
-	if (strcmp(k->type, "sqlite") == 0 && !cause[0])
+	if (connectors_is_on_one_host(k->type) && !cause[0])
 		return;
 	list_names(k->unreachable_from, k->n_unreachable_from, nodes,
 		   sizeof nodes);

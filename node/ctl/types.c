@@ -4,6 +4,7 @@
 #include "connectors/contract.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
+#include "node/define.h"
 
 static const struct column columns[] = {
 	{"type", "TYPE", COLUMN_TEXT, 0},
@@ -14,14 +15,15 @@ static const struct column columns[] = {
 	{"condition", "CONDITION", COLUMN_TEXT, 0},
 };
 
-static void put_row(struct ctl *c, const struct contract_row *r)
+static void put_row(struct ctl *c, const char *system,
+		    const struct contract_row *r)
 {
 	char natives[160];
 
 	contract_natives(r, natives, sizeof natives);
 	struct cell cells[] = {
 		cell_text(value_type_name(r->type)),
-		cell_text(native_kind_name(r->kind)),
+		cell_text(system),
 		cell_text(natives),
 		cell_text(contract_verdict_name(r->read)),
 		cell_text(contract_verdict_name(r->write)),
@@ -31,7 +33,8 @@ static void put_row(struct ctl *c, const struct contract_row *r)
 }
 
 /* Of a connection: the cluster knows which it is. */
-static int ask_kind(struct ctl *c, const char *name, enum native_kind *out)
+static int ask_kind(struct ctl *c, const char *name,
+		    const struct connector **out)
 {
 	struct overview o;
 	struct err e;
@@ -39,9 +42,9 @@ static int ask_kind(struct ctl *c, const char *name, enum native_kind *out)
 	int rc = overview_ask(c, NULL, &o);
 	for (size_t i = 0; rc == 0 && i < o.all->n_connections; i++)
 		if (strcmp(o.all->connections[i]->name, name) == 0)
-			*out = native_kind_of(o.all->connections[i]->type);
+			*out = connectors_find(o.all->connections[i]->type);
 	overview_clear(&o);
-	if (rc || *out != NATIVE_NONE)
+	if (rc || *out)
 		return rc;
 	err_set(&e, ERR_NOTFOUND,
 		"there is no connection or kind of system '%.64s'", name);
@@ -50,20 +53,24 @@ static int ask_kind(struct ctl *c, const char *name, enum native_kind *out)
 
 static int run(struct ctl *c)
 {
-	enum native_kind kind = NATIVE_NONE;
+	const struct connector *kind = NULL;
 	size_t n;
 	const struct contract_row *rows = contract_rows(&n);
 
 	if (c->n_args > 0) {
-		kind = native_kind_of(c->args[0]);
+		kind = connectors_find(c->args[0]);
 		int rc = kind ? 0 : ask_kind(c, c->args[0], &kind);
 		if (rc)
 			return rc;
 	}
 	output_begin(&c->output, columns, sizeof columns / sizeof columns[0]);
 	for (size_t i = 0; i < n; i++)
-		if (kind == NATIVE_NONE || rows[i].kind == kind)
-			put_row(c, &rows[i]);
+		if (!kind || rows[i].kind == kind->kind)
+			put_row(c, native_kind_name(rows[i].kind), &rows[i]);
+	for (const struct connector *const *k = connectors_all; *k; k++)
+		for (size_t i = 0; (!kind || kind == *k) && i < (*k)->n_types;
+		     i++)
+			put_row(c, (*k)->type, &(*k)->types[i]);
 	return EXIT_DONE;
 }
 

@@ -22,9 +22,9 @@ static const struct connector_option options[] = {
 
 static const struct connector sqlite = {.type = "sqlite", .options = options};
 
-static const struct connector *find(const char *type)
+static const struct connector *find(size_t i)
 {
-	return strcmp(type, "sqlite") == 0 ? &sqlite : NULL;
+	return i == 0 ? &sqlite : NULL;
 }
 
 static struct define_text *read_text(struct bytes text,

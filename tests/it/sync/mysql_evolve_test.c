@@ -55,7 +55,8 @@ static void test_types_hold_what_other_columns_have(void **state)
 						   .native = cases[i].native,
 						   .is_nullable = true};
 		int error = connector_mariadb.alter.column_type(
-			&c, cases[i].kind, text, sizeof text, &e);
+			&c, native_kind_of(cases[i].kind), text, sizeof text,
+			&e);
 		if (!cases[i].wanted) {
 			assert_int_equal(error, ERR_INVALID);
 			continue;

@@ -207,8 +207,8 @@ static void expect_type(const char *kind, enum value_type type,
 		.name = "c", .type = type, .native = native};
 	char buf[128] = "";
 
-	int error = connector_postgres.alter.column_type(&c, kind, buf,
-							 sizeof buf, &why);
+	int error = connector_postgres.alter.column_type(
+		&c, native_kind_of(kind), buf, sizeof buf, &why);
 	if (!own) {
 		assert_int_equal(error, ERR_INVALID);
 		return;

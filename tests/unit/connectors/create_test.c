@@ -122,8 +122,8 @@ static void expect(const struct given *from, const struct connector *into,
 	struct err e = {0};
 
 	arena_init(&arena, 4096);
-	const struct connector_schema *schema =
-		create_schema(into, from->type, &from->schema, &arena, &e);
+	const struct connector_schema *schema = create_schema(
+		into, native_kind_of(from->type), &from->schema, &arena, &e);
 	if (!schema)
 		print_message("%s\n", e.text);
 	assert_non_null(schema);
@@ -242,7 +242,7 @@ static int try_column(const char *type, const struct connector *into,
 	*e = (struct err){0};
 	arena_init(&arena, 4096);
 	const struct connector_schema *schema =
-		create_schema(into, type, &of, &arena, e);
+		create_schema(into, native_kind_of(type), &of, &arena, e);
 	if (schema)
 		snprintf(e->text, sizeof e->text, "%s",
 			 schema->columns[0].native);
@@ -331,11 +331,11 @@ static void test_collations_that_others_lack(void **state)
 			  "utf8mb4_0900_bin"};
 	struct err e;
 
-	assert_int_equal(try_column("mysql", &connector_mariadb, &c, &e), 0);
+	assert_int_equal(try_column("mariadb", &connector_mariadb, &c, &e), 0);
 	assert_string_equal(e.text, "varchar(9) character set utf8mb4 collate "
 				    "utf8mb4_bin");
 	c.native = "varchar(9) character set latin1 collate latin1_german1_ci";
-	assert_int_equal(try_column("mysql", &connector_mariadb, &c, &e), 0);
+	assert_int_equal(try_column("mariadb", &connector_mariadb, &c, &e), 0);
 	assert_string_equal(e.text, c.native);
 }
 
@@ -363,8 +363,9 @@ static void test_sqlite_has_it_then(void **state)
 	for (size_t i = 0; i < 3; i++)
 		assert_int_not_equal(looks[0].schema.keys[i].on_delete,
 				     REFERENCE_SET_NULL);
-	const struct connector_schema *schema = create_schema(
-		&connector_sqlite, "sqlite", &looks[0].schema, &from.arena, &e);
+	const struct connector_schema *schema =
+		create_schema(&connector_sqlite, native_kind_of("sqlite"),
+			      &looks[0].schema, &from.arena, &e);
 	assert_non_null(schema);
 	struct connector_statement list[] = {
 		{.sql = create_table(&connector_sqlite, schema, &from.arena)},

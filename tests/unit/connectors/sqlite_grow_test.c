@@ -153,7 +153,8 @@ static void assert_type(const char *kind, enum value_type type,
 	char buf[64];
 	struct err e = {0};
 
-	if (connector_sqlite.alter.column_type(&c, kind, buf, sizeof(buf), &e))
+	if (connector_sqlite.alter.column_type(&c, native_kind_of(kind), buf,
+					       sizeof(buf), &e))
 		fail_msg("%s %s: %s", kind, native, e.text);
 	assert_string_equal(buf, expected);
 }
@@ -184,9 +185,10 @@ static void test_grow_name_of_a_type_that_does_not_fit(void **state)
 	char buf[4];
 	struct err e = {0};
 
-	assert_int_equal(connector_sqlite.alter.column_type(
-				 &c, "postgresql", buf, sizeof(buf), &e),
-			 ERR_INVALID);
+	assert_int_equal(
+		connector_sqlite.alter.column_type(
+			&c, native_kind_of("postgresql"), buf, sizeof(buf), &e),
+		ERR_INVALID);
 }
 
 static int alter(struct fixture *f, const char *column, const char *native,

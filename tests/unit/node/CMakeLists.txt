@@ -11,6 +11,9 @@ foreach(test define_all define_apart define_before define_change define_copies d
     NEEDS synod_define)
 endforeach()
 
+synod_test(node.define_traits LABELS unit
+  SOURCES define_traits_test.c define_fake.c
+  NEEDS synod_define synod_kinds synod_kinds_testing)
 synod_test(node.secrets LABELS unit SOURCES secrets_test.c NEEDS synod_define)
 synod_test(node.define_docs LABELS unit SOURCES define_docs_test.c
   NEEDS synod_define synod_kinds)

@@ -35,7 +35,7 @@ static void assert_is_definition(const char *text, size_t len, unsigned line)
 	config_problems_init(&problems);
 	struct define_text *d =
 		define_read((struct bytes){(const uint8_t *)text, len},
-			    "sample", connectors_find, &problems);
+			    "sample", connectors_at, &problems);
 	if (!d) {
 		config_problems_print(&problems, stderr);
 		fail_msg("the sample on line %u does not read", line);

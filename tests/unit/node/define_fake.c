@@ -196,7 +196,7 @@ static int fake_check(const struct connector_target *t,
 
 /* "geometry" is what nobody else has. */
 static int fake_column_type(const struct connector_column *other,
-			    const char *other_kind, char *buf, size_t cap,
+			    enum native_kind kind, char *buf, size_t cap,
 			    struct err *e)
 {
 	if (strcmp(other->native, "geometry") == 0)
@@ -358,52 +358,25 @@ static const struct connector_option postgres_list[] = {
 	{.name = NULL},
 };
 
+#define FAKE(of, list, ...)                                                  \
+	{                                                                    \
+		.type = (of), .options = (list), .traits = {__VA_ARGS__},    \
+		.test = fake_test, .describe = fake_describe,                \
+		.describe_all = fake_describe_all, .tables = fake_tables,    \
+		.refuses = fake_refuses, .check = fake_check,                \
+		.alter = {fake_column_type, fake_alter, fake_run}, .read = { \
+			.open = fake_reader_open,                            \
+			.next = fake_reader_next,                            \
+			.find = fake_reader_find,                            \
+			.close = fake_reader_close                           \
+		}                                                            \
+	}
+
 static const struct connector kinds[] = {
-	{.type = "sqlite",
-	 .options = sqlite_list,
-	 .test = fake_test,
-	 .describe = fake_describe,
-	 .describe_all = fake_describe_all,
-	 .tables = fake_tables,
-	 .refuses = fake_refuses,
-	 .check = fake_check,
-	 .alter.column_type = fake_column_type,
-	 .alter.column = fake_alter,
-	 .read.open = fake_reader_open,
-	 .read.next = fake_reader_next,
-	 .read.find = fake_reader_find,
-	 .read.close = fake_reader_close,
-	 .alter.run = fake_run},
-	{.type = "postgresql",
-	 .options = postgres_list,
-	 .test = fake_test,
-	 .describe = fake_describe,
-	 .describe_all = fake_describe_all,
-	 .tables = fake_tables,
-	 .refuses = fake_refuses,
-	 .check = fake_check,
-	 .alter.column_type = fake_column_type,
-	 .alter.column = fake_alter,
-	 .read.open = fake_reader_open,
-	 .read.next = fake_reader_next,
-	 .read.find = fake_reader_find,
-	 .read.close = fake_reader_close,
-	 .alter.run = fake_run},
-	{.type = "mariadb",
-	 .options = postgres_list,
-	 .test = fake_test,
-	 .describe = fake_describe,
-	 .describe_all = fake_describe_all,
-	 .tables = fake_tables,
-	 .refuses = fake_refuses,
-	 .check = fake_check,
-	 .alter.column_type = fake_column_type,
-	 .alter.column = fake_alter,
-	 .read.open = fake_reader_open,
-	 .read.next = fake_reader_next,
-	 .read.find = fake_reader_find,
-	 .read.close = fake_reader_close,
-	 .alter.run = fake_run},
+	FAKE("sqlite", sqlite_list, .tells_cascades = true),
+	FAKE("postgresql", postgres_list, .tells_inserts = true,
+	     .tells_cascades = true),
+	FAKE("mariadb", postgres_list, .tells_inserts = true),
 };
 
 /* The same, with the types of the real ones. */
@@ -438,13 +411,13 @@ static const struct connector *typed(const struct connector *fake)
 	return c;
 }
 
-const struct connector *fake_connector(const char *type)
+const struct connector *fake_connector(size_t i)
 {
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-		if (strcmp(kinds[i].type, type) == 0)
-			return fake_world.has_types ? typed(&kinds[i])
-						    : &kinds[i];
-	return NULL;
+	const size_t n = sizeof(kinds) / sizeof(kinds[0]);
+
+	if (i >= n)
+		return i == n ? fake_world.kind : NULL;
+	return fake_world.has_types ? typed(&kinds[i]) : &kinds[i];
 }
 
 void fake_plan(struct fake_plan *p, const char *text,

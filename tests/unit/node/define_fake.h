@@ -56,13 +56,14 @@ struct fake_world {
 	size_t n_sessions; /* in which tables were described */
 	/* Comes by itself with the next DDL; NULL: nothing. */
 	const struct fake_column *late;
+	const struct connector *kind; /* a fourth one; or NULL */
 };
 
 /* What the connectors below see. */
 extern struct fake_world fake_world;
 
-/* Types: "sqlite", "postgresql". */
-const struct connector *fake_connector(const char *type);
+/* A connector_list: "sqlite", "postgresql", "mariadb". */
+const struct connector *fake_connector(size_t i);
 
 /* A definition that was read, planned and compared. */
 struct fake_plan {

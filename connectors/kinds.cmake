@@ -1,0 +1,34 @@
+# synod_kind(FOLDER NAME ... [FOR_TESTS]): the folder makes the library
+# synod_FOLDER, which defines `const struct connector connector_NAME`. FOR_TESTS:
+# only the programs that link synod_kinds_testing have it.
+macro(synod_kind folder)
+  cmake_parse_arguments(KIND "FOR_TESTS" "" "" ${ARGN})
+  if(NOT KIND_FOR_TESTS)
+    list(APPEND kinds_names ${KIND_UNPARSED_ARGUMENTS})
+    list(APPEND kinds_rooms synod_${folder})
+  endif()
+  if(NOT KIND_FOR_TESTS OR SYNOD_TESTS)
+    add_subdirectory(${folder})
+    list(APPEND kinds_testing_names ${KIND_UNPARSED_ARGUMENTS})
+    list(APPEND kinds_testing_rooms synod_${folder})
+  endif()
+endmacro()
+
+# Writes connectors/kinds.h, which declares them, and connectors_all twice. The
+# list for tests is an object, so the linker never looks for the other one.
+function(synod_kinds_end)
+  list(JOIN kinds_testing_names ", connector_" names)
+  file(CONFIGURE OUTPUT kinds.h CONTENT
+    "extern const struct connector connector_${names};\n")
+  foreach(list kinds kinds_testing)
+    list(JOIN ${list}_names ", &connector_" names)
+    file(CONFIGURE OUTPUT ${list}.c CONTENT "#include \"connectors/connector.h\"
+const struct connector *const connectors_all[] = {&connector_${names}, NULL};\n")
+  endforeach()
+  synod_room(synod_kinds_list SOURCES ${CMAKE_CURRENT_BINARY_DIR}/kinds.c
+    NEEDS ${kinds_rooms})
+  add_library(synod_kinds_testing OBJECT
+    ${CMAKE_CURRENT_BINARY_DIR}/kinds_testing.c)
+  target_link_libraries(synod_kinds_testing
+    PUBLIC ${kinds_testing_rooms} PRIVATE synod_strict)
+endfunction()

@@ -1,0 +1,122 @@
+/* A kind of system that nobody knows by name is planned by its table alone. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "define_fake.h"
+#include "proto/level.h"
+
+static const struct fake_column columns[] = {
+	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
+	{"b", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
+	{"b", "stock", "sku", "TEXT", VALUE_TEXT, .is_key = true},
+	{"a", "news", "sku", "TEXT", VALUE_TEXT, .is_key = true},
+	{.table = NULL},
+};
+static struct connector other;
+
+static int setup(void **state)
+{
+	fake_world = (struct fake_world){
+		.columns = columns, .level = LEVEL_UNTOLD, .kind = &other};
+	other = *fake_connector(0);
+	other.type = "other";
+	return 0;
+}
+
+static void plan(struct fake_plan *p, const char *type, const char *sync)
+{
+	char text[512];
+
+	snprintf(text, sizeof text,
+		 "synod: 1\nconnections:\n  a: { type: sqlite, path: /a }\n"
+		 "  b: { type: %s, path: /b }\nsyncs:\n  s: { %s }\n",
+		 type, sync);
+	fake_plan(p, text, NULL, false);
+}
+
+/* says: a part of the problem; "": there is none. */
+static void expect(const char *type, const char *sync, const char *says)
+{
+	struct fake_plan p;
+
+	plan(&p, type, sync);
+	if (says[0] ? !strstr(p.shown, says) : p.shown[0] != 0)
+		fail_msg("%s: wanted \"%s\", got: %s", sync, says, p.shown);
+	fake_plan_clear(&p);
+}
+
+#define TO "from: a, to: b, tables: [items]"
+
+static void test_definition_says_what_a_new_kind_does_not_tell(void **state)
+{
+	struct fake_plan p;
+
+	other.traits.tells_cascades = false;
+	plan(&p, "other", TO);
+
+	Synod__Definition__Connection **k = p.plan.definition->connections;
+	assert_int_equal(k[0]->untold, 0);
+	assert_int_equal(catalog_untold(k[0]), UNTOLD_INSERTS);
+	assert_int_equal(catalog_untold(k[1]),
+			 UNTOLD_INSERTS | UNTOLD_CASCADES);
+	fake_plan_clear(&p);
+	fake_world.level = LEVEL_UNTOLD - 1;
+	expect("other", TO, "type other needs a cluster whose nodes are all");
+}
+
+/* Else their definitions would get a field that a released node refuses. */
+static void test_released_kinds_tell_what_old_logs_assume(void **state)
+{
+	static char types[][12] = {"sqlite", "postgresql", "mariadb", "mysql"};
+
+	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+		const Synod__Definition__Connection k = {.type = types[i]};
+		const struct connector *c = connectors_find(types[i]);
+		uint32_t untold = catalog_untold(&k);
+
+		assert_int_equal(c->traits.tells_inserts,
+				 !(untold & UNTOLD_INSERTS));
+		assert_int_equal(c->traits.tells_cascades,
+				 !(untold & UNTOLD_CASCADES));
+	}
+}
+
+static void test_groups_of_each_kind_are_whole(void **state)
+{
+	struct connector c = connector_postgres;
+
+	for (size_t i = 0; connectors_at(i); i++)
+		if (connector_flaw(connectors_at(i)))
+			fail_msg("%s: %s", connectors_at(i)->type,
+				 connector_flaw(connectors_at(i)));
+	c.alter.run = NULL;
+	assert_string_equal(connector_flaw(&c), "alter");
+	c.read = (struct connector_read){0};
+	assert_string_equal(connector_flaw(&c), "healing");
+}
+
+static void test_new_kind_is_among_those_that_there_are(void **state)
+{
+	expect("othre", TO,
+	       "did you mean 'other'? allowed: "
+	       "sqlite|postgresql|mariadb|other");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(
+			test_definition_says_what_a_new_kind_does_not_tell,
+			setup),
+		cmocka_unit_test(test_released_kinds_tell_what_old_logs_assume),
+		cmocka_unit_test(test_groups_of_each_kind_are_whole),
+		cmocka_unit_test_setup(
+			test_new_kind_is_among_those_that_there_are, setup),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
