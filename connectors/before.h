@@ -1,6 +1,6 @@
 /* Before: what a capture tells of the row as it was, beside what it is now, so
  * that concurrent changes can be merged (change_row.before). Only in two-way
- * tables. Pure; any thread. */
+ * tables, and where a target wants it. Pure; any thread. */
 #ifndef CONNECTORS_BEFORE_H
 #define CONNECTORS_BEFORE_H
 

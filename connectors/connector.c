@@ -151,6 +151,30 @@ void connector_find_mark(struct connector_findings *f, unsigned marks)
 	f->list[f->n - 1].marks |= marks;
 }
 
+struct connector_schema
+connector_schema_like(const struct connector_schema *source, const char *name,
+		      struct arena *arena)
+{
+	struct connector_schema out = {
+		.table = arena_strdup(arena, name),
+		.columns = arena_alloc(arena,
+				       (source->n + 1) * sizeof *out.columns),
+		.n = source->n};
+
+	for (size_t i = 0; i < source->n; i++) {
+		const struct connector_column *c = &source->columns[i];
+
+		out.columns[i] = (struct connector_column){
+			.name = c->name,
+			.type = c->type,
+			.native = c->native,
+			.is_key = c->is_key,
+			.is_nullable = c->is_nullable,
+			.is_generated = c->is_generated};
+	}
+	return out;
+}
+
 int connector_looked(struct connector_look *l, struct arena *arena,
 		     const struct err *e)
 {

@@ -57,6 +57,17 @@ struct connector_traits {
 	bool merges_txns;
 
 	/* -- as a target -- */
+	/* A group is written as a whole or not at all. Without: each row has
+	 * an outcome of its own, apply_group.is_written. */
+	bool has_transactions;
+	/* The checkpoint stands in the target, which refuses an older owner.
+	 * Without: it stands in our log, a moment late, and what was written
+	 * in that moment is written again behind a failure. */
+	bool keeps_checkpoint;
+	/* It has no schema of its own: columns and key are the source's. */
+	bool takes_what_comes;
+	/* Its sources are asked for connector_table.wants_history. */
+	bool wants_history;
 	/* Rows of a group are written, and locked, one after the other. */
 	bool locks_in_order;
 

@@ -177,6 +177,7 @@ static void mark_used(struct compile *c)
 				compile_connection(c, m->text);
 			if (k) {
 				k->is_used = true;
+				compile_check_kind(c, &d->syncs[i], j, k);
 				continue;
 			}
 			config_problem_add(

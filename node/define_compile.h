@@ -251,6 +251,9 @@ Synod__Definition__Table *compile_table(struct compile *c,
 /* Writes down what the ledger has to know of its kind; out has its type. */
 void compile_untold(struct compile *c, const struct define_connection *k,
 		    Synod__Definition__Connection *out);
+/* A problem where the kind of k lacks what the sync needs of that member. */
+void compile_check_kind(struct compile *c, const struct define_sync *s,
+			size_t member, const struct compile_connection *k);
 
 /* -- define_table_fields.c ------------------------------------------------- */
 /* As it is written; else, if only one fits, whatever its case. NULL: none. */

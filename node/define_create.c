@@ -105,6 +105,11 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 	size_t bytes = (from->schema.n + 1) * sizeof(char *);
 	const char **there = arena_alloc(arena, bytes);
 	const struct connector_schema here = take_columns(w, from, into, there);
+
+	if (!into->connection->connector->alter.run)
+		return err_set(e, ERR_INVALID,
+			       "Synod makes none in a system of type %s",
+			       into->connection->connector->type);
 	const struct connector_schema *schema = create_schema(
 		into->connection->connector, from->connection->connector->kind,
 		&here, arena, e);

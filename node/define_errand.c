@@ -383,6 +383,8 @@ static int run_statements(struct doing *d, struct err *e)
 		arena_alloc(d->arena, (q->n_names + 1) * sizeof(list[0]));
 	Synod__Peer__ErrandAnswer *out = d->out;
 
+	if (!d->connector->alter.run)
+		return err_set(e, ERR_INVALID, "this kind runs no statements");
 	for (size_t i = 0; i < q->n_names; i++)
 		list[i] = (struct connector_statement){.sql = q->names[i]};
 	if (d->connector->alter.run(&d->target, list, q->n_names, d->arena, e))

@@ -33,6 +33,14 @@ static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 					      .cluster = v->env->cluster,
 					      .secrets = v->env->secrets,
 					      .base_dir = v->env->base_dir};
+	if (s->was->is_target && s->connector->traits.takes_what_comes) {
+		s->schema = connector_schema_like(
+			&v->sides[0].schema, s->was->table, &v->out->arena);
+		return v->sides[0].is_down
+			       ? err_set(e, ERR_NETWORK,
+					 "its source is out of reach")
+			       : 0;
+	}
 	rc = s->connector->describe(&s->target, s->was->table, &v->out->arena,
 				    &s->schema, e);
 	if (rc)

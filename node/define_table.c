@@ -67,6 +67,16 @@ static void describe(struct table_work *w, struct table_side *s,
 		w->is_bad = true;
 		return;
 	}
+	if (s > w->sides && s->connection->connector->traits.takes_what_comes) {
+		/* What is wrong with the source is told of that one. */
+		if (!w->sides[0].is_described)
+			return;
+		s->schema = connector_schema_like(&w->sides[0].schema, table,
+						  c->arena);
+		s->is_described =
+			table_take_constants(w, (size_t)(s - w->sides));
+		return;
+	}
 	int rc = compile_describe(c, s->connection, table, &s->schema, &e);
 	if (rc == ERR_NOTFOUND) {
 		s->lacks = table;

@@ -301,7 +301,10 @@ static int mysql_run(const struct connector_target *t,
 		.apply.write = my_apply_write, .apply.refer = my_apply_refer, \
 		.apply.is_referred = my_apply_is_referred,                    \
 		.apply.referrers = my_apply_referrers,                        \
-		.traits = {.tells_inserts = true, .locks_in_order = true},    \
+		.traits = {.has_transactions = true,                          \
+			   .keeps_checkpoint = true,                          \
+			   .tells_inserts = true,                             \
+			   .locks_in_order = true},                           \
 		.apply.has_marks = my_apply_has_marks,                        \
 		.apply.is_told = my_apply_is_told,                            \
 		.apply.checkpoint = my_apply_checkpoint,                      \

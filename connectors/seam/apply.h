@@ -30,7 +30,8 @@ struct apply_row {
 	uint64_t index;
 	uint32_t ordinal;
 	struct change change;
-	enum txn_kind kind;         /* of the transaction that it came in */
+	enum txn_kind kind; /* of the transaction that it came in */
+	int64_t commit_us;  /* at its source, by that clock; 0: not known */
 	const struct value *values; /* of change, in order of the fields */
 	/* CHANGE_READ: over what is there if it differs; else it is reported as
 	 * APPLY_DIFFERS. CHANGE_ABSENT likewise: what is there is deleted or
@@ -120,6 +121,11 @@ struct apply_group {
 	/* Written, and not committed before apply.commit says so; another
 	 * apply.write gives it up. Only where there is apply.is_told. */
 	bool waits;
+	/* For a kind without transactions, else NULL: one a row, all false.
+	 * With ERR_DATA it sets those that were written all the same, and is
+	 * not given them again. It writes none behind an unwritten one of its
+	 * key. */
+	bool *is_written;
 };
 /* Rows of a load that stand in their source and not in the log. */
 struct apply_span {
@@ -161,7 +167,8 @@ struct apply_sight {
 
 struct connector_apply {
 	/* Raise the epoch in the target (this waits for, or ends, what an older
-	 * owner has open there) and read its checkpoint. */
+	 * owner has open there) and read its checkpoint. A kind that keeps none
+	 * does neither, and leaves applied_index alone. */
 	int (*open)(const struct apply_setup *setup, struct apply_handle **out,
 		    uint64_t *applied_index, struct err *e);
 	/* One target transaction: checkpoint, then the rows in order, all or

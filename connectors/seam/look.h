@@ -40,6 +40,11 @@ struct connector_schema {
 	size_t n_keys;
 };
 
+/* The table `name` of a side that takes what comes from `source`. */
+struct connector_schema
+connector_schema_like(const struct connector_schema *source, const char *name,
+		      struct arena *arena);
+
 /* One of several tables that are looked at. */
 struct connector_look {
 	const char *name; /* as a person wrote it */

@@ -57,6 +57,9 @@ struct connector_table {
 	/* Check: concurrent updates are merged by what they changed, where a
 	 * source tells it; a field's rule cannot do without. */
 	bool wants_before, needs_before;
+	/* Capture: a target wants to know which changes are inserts, and the
+	 * old values of the others, although the table goes by one way. */
+	bool wants_history;
 	uint32_t load_chunk; /* rows a chunk */
 	/* Capture: a column that is neither synced nor in side->ignored, or a
 	 * synced one whose native type was widened, is ERR_SCHEMA: in front of

@@ -221,6 +221,7 @@ static int take_row(struct apply *a, const struct task_entry *entry,
 	row.index = entry->index;
 	row.ordinal = d->ordinal;
 	row.kind = d->kind;
+	row.commit_us = d->stamp_us;
 	find_txn(a, entry, d, &row);
 	row.is_replay = entry->is_replay;
 	row.is_authority = is_authority(d, entry);

@@ -43,10 +43,12 @@ struct group {
 	struct value_buf mark; /* rows that the target keeps as they are */
 	size_t *kept, n_kept;  /* their places; is_out, too */
 	unsigned n_newer;      /* how often it told of such */
-	size_t n_replayed;     /* rows of letters among those that are sent */
-	bool writes_over;      /* and keeps none */
-	uint64_t at;           /* the last entry that was looked at */
-	connection_set open;   /* connections whose transaction goes on */
+	size_t n_written;  /* are out because a target without transactions has
+			      them */
+	size_t n_replayed; /* rows of letters among those that are sent */
+	bool writes_over;  /* and keeps none */
+	uint64_t at;       /* the last entry that was looked at */
+	connection_set open; /* connections whose transaction goes on */
 	/* apply_row.txn: the last that was given, and that of each source. */
 	uint32_t n_txns, txns[CATALOG_CONNECTIONS + 1];
 	/* Where the last one stands: its entry, and its number there. */

@@ -206,6 +206,9 @@ static int64_t open_target(struct apply *a)
 		return apply_fail(a, &e);
 	if (a->spec->connector->apply.open(&setup, &h, &applied, &e))
 		return apply_fail(a, &e);
+	/* A new owner has it from the last Checkpoint of the log. */
+	if (!a->spec->connector->traits.keeps_checkpoint)
+		applied = a->applied;
 	pthread_mutex_lock(&a->lock);
 	a->handle = h;
 	pthread_mutex_unlock(&a->lock);

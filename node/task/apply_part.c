@@ -1,5 +1,7 @@
 /* Rows on the last step to a target that has constants (connectors/part.h).
  * Nothing else of the task knows that its table is a part of a larger one. */
+#include <stdlib.h>
+
 #include "base/check.h"
 #include "connectors/part.h"
 #include "node/task/apply_inner.h"
@@ -55,7 +57,14 @@ int parts_write(struct apply *a, const struct apply_group *g,
 	struct apply_group wide = *g;
 
 	wide.rows = parts_rows(a, g->rows, g->n);
+	if (!a->spec->connector->traits.has_transactions)
+		wide.is_written = mem_zero(g->n + 1, sizeof *wide.is_written);
 	int rc = a->spec->connector->apply.write(a->handle, &wide, rejects, e);
+	for (size_t i = 0; wide.is_written && rc == ERR_DATA && i < g->n; i++) {
+		a->group.is_out[a->sent_row[i]] |= wide.is_written[i];
+		a->group.n_written += wide.is_written[i];
+	}
+	free(wide.is_written);
 	for (size_t i = 0; i < rejects->n; i++) {
 		struct apply_reject *r = &rejects->list[i];
 

@@ -94,7 +94,7 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 {
 	struct large *l = &a->large;
 	struct task_count count = {
-		.n = n + l->n_rows,
+		.n = n + l->n_rows + a->group.n_written,
 		.bytes = a->group.arena.used_bytes + l->n_bytes,
 		.stamp_us = a->group.stamp_us,
 	};

@@ -92,6 +92,22 @@ static bool may_span(const struct task_spec *spec,
 	return n_sources == 1;
 }
 
+static bool wants_history(const struct task_spec *spec,
+			  const struct task_ports *ports,
+			  const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; ports->connector && i < t->n_sides; i++) {
+		const Synod__Definition__Connection *c = catalog_connection(
+			spec->catalog, t->sides[i]->connection_id);
+		const struct connector *k =
+			c ? ports->connector(ports->ctx, c->type) : NULL;
+
+		if (k && t->sides[i]->is_target && k->traits.wants_history)
+			return true;
+	}
+	return false;
+}
+
 static void add(struct task_tables *t, const struct task_spec *spec,
 		const struct task_ports *ports,
 		const struct catalog_table *table)
@@ -111,6 +127,8 @@ static void add(struct task_tables *t, const struct task_spec *spec,
 		.is_load_put_off =
 			wants_load && is_load_too_early(t, ports, table),
 		.is_two_way = table->is_two_way,
+		.wants_history = task_kind(spec->id) == TASK_CAPTURE &&
+				 wants_history(spec, ports, table->table),
 		.may_odd = spec->level >= LEVEL_ODD,
 		.may_span = wants_load && may_span(spec, table),
 		.load_chunk = chunk ? chunk : TASK_LOAD_CHUNK,

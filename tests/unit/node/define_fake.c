@@ -358,18 +358,37 @@ static const struct connector_option postgres_list[] = {
 	{.name = NULL},
 };
 
-#define FAKE(of, list, ...)                                                  \
-	{                                                                    \
-		.type = (of), .options = (list), .traits = {__VA_ARGS__},    \
-		.test = fake_test, .describe = fake_describe,                \
-		.describe_all = fake_describe_all, .tables = fake_tables,    \
-		.refuses = fake_refuses, .check = fake_check,                \
-		.alter = {fake_column_type, fake_alter, fake_run}, .read = { \
-			.open = fake_reader_open,                            \
-			.next = fake_reader_next,                            \
-			.find = fake_reader_find,                            \
-			.close = fake_reader_close                           \
-		}                                                            \
+/* A plan only looks whether these are there. */
+static int fake_capture_open(const struct capture_setup *setup,
+			     struct capture_handle **out, struct err *e)
+{
+	return ERR_INVALID;
+}
+
+static int fake_apply_open(const struct apply_setup *setup,
+			   struct apply_handle **out, uint64_t *applied_index,
+			   struct err *e)
+{
+	return ERR_INVALID;
+}
+
+#define FAKE(of, list, ...)                                                   \
+	{                                                                     \
+		.type = (of), .options = (list),                              \
+		.traits = {.has_transactions = true,                          \
+			   .keeps_checkpoint = true,                          \
+			   __VA_ARGS__},                                      \
+		.capture.open = fake_capture_open,                            \
+		.apply.open = fake_apply_open, .test = fake_test,             \
+		.describe = fake_describe, .describe_all = fake_describe_all, \
+		.tables = fake_tables, .refuses = fake_refuses,               \
+		.check = fake_check,                                          \
+		.alter = {fake_column_type, fake_alter, fake_run}, .read = {  \
+			.open = fake_reader_open,                             \
+			.next = fake_reader_next,                             \
+			.find = fake_reader_find,                             \
+			.close = fake_reader_close                            \
+		}                                                             \
 	}
 
 static const struct connector kinds[] = {

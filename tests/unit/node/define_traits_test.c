@@ -106,6 +106,54 @@ static void test_new_kind_is_among_those_that_there_are(void **state)
 	       "sqlite|postgresql|mariadb|other");
 }
 
+#define FROM "from: b, to: a, tables: [items]"
+#define BOTH "between: [a, b], tables: [items]"
+
+static void test_kind_without_capture_is_no_source(void **state)
+{
+	other.capture = (struct connector_capture){0};
+	expect("other", TO, "");
+	expect("other", FROM, "'b' is of type other, which cannot tell its");
+	expect("other", BOTH, "cannot tell its changes");
+}
+
+static void test_kind_without_apply_is_no_target(void **state)
+{
+	other.apply = (struct connector_apply){0};
+	expect("other", FROM, "");
+	expect("other", TO, "cannot be written to");
+}
+
+static void test_two_ways_need_a_checkpoint_and_a_comparison(void **state)
+{
+	expect("other", BOTH, "");
+	other.traits.keeps_checkpoint = false;
+	expect("other", BOTH, "cannot be synced both ways");
+	other.traits.keeps_checkpoint = true;
+	other.read = (struct connector_read){0};
+	expect("other", BOTH, "cannot be synced both ways");
+	expect("other", TO, "");
+}
+
+static void test_kind_without_alter_gets_no_columns_or_tables(void **state)
+{
+	other.alter = (struct connector_altering){0};
+	expect("other", FROM ", schema: evolve", "");
+	expect("other", TO ", schema: evolve", "cannot be given columns");
+	fake_world.creates = true;
+	expect("other", "from: a, to: b, tables: [news]",
+	       "Synod makes none in a system of type other");
+}
+
+static void test_kind_that_takes_what_comes_needs_no_table(void **state)
+{
+	other.traits.takes_what_comes = true;
+	expect("other", "from: a, to: b, tables: [news]", "");
+	expect("other", "from: a, to: b, tables: [stock]",
+	       "no table 'stock' on 'a'");
+	expect("other", "from: a, to: b, tables: all", "name each table");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -116,6 +164,18 @@ int main(void)
 		cmocka_unit_test(test_groups_of_each_kind_are_whole),
 		cmocka_unit_test_setup(
 			test_new_kind_is_among_those_that_there_are, setup),
+		cmocka_unit_test_setup(test_kind_without_capture_is_no_source,
+				       setup),
+		cmocka_unit_test_setup(test_kind_without_apply_is_no_target,
+				       setup),
+		cmocka_unit_test_setup(
+			test_two_ways_need_a_checkpoint_and_a_comparison,
+			setup),
+		cmocka_unit_test_setup(
+			test_kind_without_alter_gets_no_columns_or_tables,
+			setup),
+		cmocka_unit_test_setup(
+			test_kind_that_takes_what_comes_needs_no_table, setup),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
