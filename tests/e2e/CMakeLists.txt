@@ -267,3 +267,19 @@ add_test(NAME e2e.released COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
   ${PROJECT_SOURCE_DIR} $<TARGET_FILE:test_e2e_released>)
 set_tests_properties(e2e.released PROPERTIES
   LABELS it TIMEOUT 3600 SKIP_RETURN_CODE 77)
+
+# The programs once more, with the kinds that are for tests.
+synod_program(synodd_testing SOURCES ${PROJECT_SOURCE_DIR}/node/main.c
+  NEEDS synod_node synod_kinds_testing)
+target_compile_definitions(synodd_testing PRIVATE SYNOD_LIBRARIES="")
+synod_program(synodctl_testing SOURCES ${PROJECT_SOURCE_DIR}/node/ctl/main.c
+  NEEDS synod_ctl synod_kinds_testing)
+synod_test(e2e.lines LABELS it SOURCES lines_test.c NEEDS e2e_rig)
+target_compile_definitions(test_e2e_lines PRIVATE
+  SYNODD_TESTING="$<TARGET_FILE:synodd_testing>")
+add_dependencies(test_e2e_lines synodd_testing)
+add_test(NAME e2e.lines_told
+  COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lines_test.sh ${PROJECT_SOURCE_DIR}
+    $<TARGET_FILE:synodctl> $<TARGET_FILE:synodctl_testing>)
+set_tests_properties(e2e.lines_told PROPERTIES LABELS it TIMEOUT 180)
+synod_runs(it synodctl synodctl_testing)
