@@ -251,7 +251,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 /* Writes down what the ledger has to know of its kind; out has its type. */
 void compile_untold(struct compile *c, const struct define_connection *k,
 		    Synod__Definition__Connection *out);
-/* A problem where the kind of k lacks what the sync needs of that member. */
+/* A problem where the kind of k lacks what the sync needs of that member; a
+ * warning where it cannot heal. */
 void compile_check_kind(struct compile *c, const struct define_sync *s,
 			size_t member, const struct compile_connection *k);
 

@@ -52,15 +52,34 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	return NULL;
 }
 
+/* Healing compares the sides, and the source looks up the rows that differ. */
+static bool can_heal(const struct define_sync *s, size_t member,
+		     const struct connector *k)
+{
+	return k->read.open &&
+	       (k->capture.leave_gap || !(s->is_two_way || member == 0));
+}
+
 void compile_check_kind(struct compile *c, const struct define_sync *s,
 			size_t member, const struct compile_connection *k)
 {
-	const char *lack =
-		k->connector ? find_lack(s, member, k->connector) : NULL;
+	if (!k->connector)
+		return; /* compile_test says so */
+	const char *lack = find_lack(s, member, k->connector);
 
-	if (lack)
+	if (lack) {
 		config_problem_add(
 			c->problems, s->members[member].node->place,
 			PROBLEM_CONFLICT, "'%.64s' is of type %s, which %s",
 			k->definition->name, k->connector->type, lack);
+	} else if (!can_heal(s, member, k->connector)) {
+		struct define_change *change = define_change_add(
+			c->plan, '!', "warning",
+			"%s is of type %s, which cannot heal: rows that a side "
+			"misses, as behind a gap or a pause of their table, "
+			"may stay missing",
+			k->definition->name, k->connector->type);
+
+		define_change_what(c->plan, change, "sync %s", s->name);
+	}
 }

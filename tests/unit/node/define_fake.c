@@ -365,6 +365,13 @@ static int fake_capture_open(const struct capture_setup *setup,
 	return ERR_INVALID;
 }
 
+static int fake_leave_gap(struct capture_handle *h, struct bytes position,
+			  struct value_buf *out, bool *is_restore,
+			  struct err *e)
+{
+	return ERR_INVALID;
+}
+
 static int fake_apply_open(const struct apply_setup *setup,
 			   struct apply_handle **out, uint64_t *applied_index,
 			   struct err *e)
@@ -378,7 +385,8 @@ static int fake_apply_open(const struct apply_setup *setup,
 		.traits = {.has_transactions = true,                          \
 			   .keeps_checkpoint = true,                          \
 			   __VA_ARGS__},                                      \
-		.capture.open = fake_capture_open,                            \
+		.capture = {.open = fake_capture_open,                        \
+			    .leave_gap = fake_leave_gap},                     \
 		.apply.open = fake_apply_open, .test = fake_test,             \
 		.describe = fake_describe, .describe_all = fake_describe_all, \
 		.tables = fake_tables, .refuses = fake_refuses,               \

@@ -2,6 +2,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -154,6 +155,28 @@ static void test_kind_that_takes_what_comes_needs_no_table(void **state)
 	expect("other", "from: a, to: b, tables: all", "name each table");
 }
 
+static bool warns(const char *sync)
+{
+	struct fake_plan p;
+
+	plan(&p, "other", sync);
+	char *lines = fake_lines(&p);
+	bool does = strstr(lines, "b is of type other, which cannot heal");
+	free(lines);
+	fake_plan_clear(&p);
+	return does;
+}
+
+static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
+{
+	assert_false(warns(FROM));
+	other.capture.leave_gap = NULL;
+	assert_true(warns(FROM));
+	assert_false(warns(TO));
+	other.read = (struct connector_read){0};
+	assert_true(warns(TO));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -176,6 +199,8 @@ int main(void)
 			setup),
 		cmocka_unit_test_setup(
 			test_kind_that_takes_what_comes_needs_no_table, setup),
+		cmocka_unit_test_setup(
+			test_plan_warns_of_a_kind_that_cannot_heal, setup),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
