@@ -407,7 +407,9 @@ static void add_unsure(const struct kv *kv, void *ctx)
 			      l->inventory);
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const Synod__Definition__Side *side = t->sides[i];
-		const struct ledger_copy copy = {t->id, side->connection_id};
+		const struct ledger_copy copy = {.table_id = t->id,
+						 .connection_id =
+							 side->connection_id};
 
 		if ((l->sites & catalog_bit(side->connection_id)) &&
 		    side->inventory_id && ledger_copy_asked(kv, copy))

@@ -62,7 +62,8 @@ static void read_sieves(const struct kv *kv, void *arg)
 
 	for (size_t i = 0; i < c->sift.n; i++) {
 		struct sieve *s = &c->sift.list[i];
-		const struct ledger_copy copy = {s->table->table->id, id};
+		const struct ledger_copy copy = {
+			.table_id = s->table->table->id, .connection_id = id};
 		const uint32_t old_id =
 			catalog_side(s->table, id)->inventory_id;
 		const connection_set served =
