@@ -5,6 +5,7 @@ synod_room(synod_connectors
     part.c references.c refs.c settle.c bonds.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     unique.c where.c worth.c
+    sql/sql.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)
