@@ -93,24 +93,23 @@ static const char *settle_collation(struct work *w, const char *native)
 	static const char of_charset[] = " character set ", by[] = " collate ";
 	const char *named = strstr(native, of_charset);
 	const char *collation = named ? strstr(named, by) : NULL;
-	struct my_sql sql;
+	struct sql sql;
 
 	if (!collation)
 		return native;
 	const char *charset = named + sizeof of_charset - 1;
 	int len = (int)(collation - charset);
-	my_sql_init(&sql);
-	my_sql_add(&sql, "DO CONVERT('a' USING %.*s)%s", len, charset,
-		   collation);
+	sql_init(&sql);
+	sql_add(&sql, "DO CONVERT('a' USING %.*s)%s", len, charset, collation);
 	bool is_known = my_session_run(w->session, sql.text, NULL) == 0;
-	my_sql_clear(&sql);
-	my_sql_put(&sql, native, (size_t)(collation - native));
+	sql_clear(&sql);
+	sql_put(&sql, native, (size_t)(collation - native));
 	size_t end = strlen(collation);
 	if (end > 4 && strcmp(collation + end - 4, "_bin") == 0)
-		my_sql_add(&sql, "%s%.*s_bin", by, len, charset);
+		sql_add(&sql, "%s%.*s_bin", by, len, charset);
 	const char *text =
 		is_known ? native : arena_strdup(&w->arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -123,7 +122,7 @@ static const char *full_type(struct work *w)
 	struct native wanted = native_parse(NATIVE_MARIADB, native);
 	size_t len = strlen(native);
 	struct limit ours, theirs;
-	struct my_sql sql;
+	struct sql sql;
 
 	if (!my_alter_is_text(native))
 		return native;
@@ -138,15 +137,15 @@ static const char *full_type(struct work *w)
 			return settle_collation(w, native);
 		len = (size_t)(named - native);
 	}
-	my_sql_init(&sql);
-	my_sql_put(&sql, native, len);
+	sql_init(&sql);
+	sql_put(&sql, native, len);
 	if (c && c->charset[0])
-		my_sql_add(&sql, " character set %s collate %s", c->charset,
-			   c->collation);
+		sql_add(&sql, " character set %s collate %s", c->charset,
+			c->collation);
 	else
-		my_sql_add(&sql, " character set utf8mb4");
+		sql_add(&sql, " character set utf8mb4");
 	const char *text = arena_strdup(&w->arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -166,7 +165,7 @@ static bool holds(const struct work *w, const char *native)
 
 /* -- a new column ----------------------------------------------------------
  */
-static int run(struct work *w, const struct my_sql *sql, struct err *e)
+static int run(struct work *w, const struct sql *sql, struct err *e)
 {
 	int error = my_session_run(w->session, sql->text, e);
 
@@ -181,19 +180,19 @@ static int run(struct work *w, const struct my_sql *sql, struct err *e)
 static int add_column(struct work *w, struct err *e)
 {
 	const struct connector_alter *a = w->alter;
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "ALTER TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "ALTER TABLE ");
 	my_sql_table(&sql, w->table.database, w->table.name);
-	my_sql_add(&sql, " ADD COLUMN %s",
-		   my_flavour_if_missing(&w->session->flavour));
+	sql_add(&sql, " ADD COLUMN %s",
+		my_flavour_if_missing(&w->session->flavour));
 	my_sql_name(&sql, a->column);
-	my_sql_add(&sql, " %s NULL", full_type(w));
+	sql_add(&sql, " %s NULL", full_type(w));
 	if (a->preset)
-		my_sql_add(&sql, " DEFAULT %s", a->preset);
+		sql_add(&sql, " DEFAULT %s", a->preset);
 	int error = run(w, &sql, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -268,27 +267,27 @@ static int show_create(struct work *w, const char **out, struct err *e)
 static int modify(struct work *w, const char *native, struct err *e)
 {
 	const char *create = NULL;
-	struct my_sql sql;
+	struct sql sql;
 	size_t len = 0;
 
 	int error = show_create(w, &create, e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "\n  ");
+	sql_init(&sql);
+	sql_add(&sql, "\n  ");
 	my_sql_name(&sql, w->column->name);
-	my_sql_add(&sql, " ");
+	sql_add(&sql, " ");
 	const char *at = strstr(create, sql.text);
 	if (at) {
 		const char *rest = rest_of(at + sql.len, &len);
-		my_sql_clear(&sql);
-		my_sql_add(&sql, "ALTER TABLE ");
+		sql_clear(&sql);
+		sql_add(&sql, "ALTER TABLE ");
 		my_sql_table(&sql, w->table.database, w->table.name);
-		my_sql_add(&sql, " MODIFY COLUMN ");
+		sql_add(&sql, " MODIFY COLUMN ");
 		my_sql_name(&sql, w->column->name);
-		my_sql_add(&sql, " %s", native);
-		my_sql_put(&sql, rest, len);
-		my_sql_add(&sql, "%s", MY_STATEMENT_WIDENS);
+		sql_add(&sql, " %s", native);
+		sql_put(&sql, rest, len);
+		sql_add(&sql, "%s", MY_STATEMENT_WIDENS);
 		error = run(w, &sql, e);
 	} else {
 		error = err_set(e, ERR_SYSTEM,
@@ -296,7 +295,7 @@ static int modify(struct work *w, const char *native, struct err *e)
 				"table %s",
 				w->column->name, w->table.path);
 	}
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

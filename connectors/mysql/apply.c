@@ -194,7 +194,7 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
-	my_sql_init(&h->packet);
+	sql_init(&h->packet);
 	h->targets = mem_zero(setup->n_tables + 1, sizeof *h->targets);
 	int error = my_options_read(&h->options, &setup->target, e);
 	if (!error)
@@ -230,7 +230,7 @@ void my_apply_close(struct apply_handle *h)
 		return;
 	my_session_close(&h->session);
 	my_session_bell_close(&h->bell);
-	my_sql_free(&h->packet);
+	sql_free(&h->packet);
 	arena_free(&h->arena);
 	arena_free(&h->schema_arena);
 	my_apply_told_free(&h->told);
@@ -259,41 +259,41 @@ void my_apply_interrupt(struct apply_handle *h)
  * was born. */
 static void move_checkpoint(struct apply_handle *h, const struct apply_group *g)
 {
-	struct my_sql *sql = &h->packet;
+	struct sql *sql = &h->packet;
 
-	my_sql_add(sql, "UPDATE ");
+	sql_add(sql, "UPDATE ");
 	my_sql_table(sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	my_sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
+	sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
 	if (g->mark.len) {
-		my_sql_add(sql, ", mark = ");
+		sql_add(sql, ", mark = ");
 		my_sql_bytes(sql, g->mark.data, g->mark.len);
 	} else if (h->has_marks) {
-		my_sql_add(sql, ", mark = NULL");
+		sql_add(sql, ", mark = NULL");
 	}
-	my_sql_add(sql, " WHERE cluster = ");
+	sql_add(sql, " WHERE cluster = ");
 	my_sql_text(sql, h->setup.target.cluster);
-	my_sql_add(sql,
-		   " AND task = %" PRIu32 " AND epoch = %" PRIu64
-		   " AND applied_index IN (0, %" PRIu64 ")",
-		   h->setup.task_id, h->setup.epoch, g->from_index);
+	sql_add(sql,
+		" AND task = %" PRIu32 " AND epoch = %" PRIu64
+		" AND applied_index IN (0, %" PRIu64 ")",
+		h->setup.task_id, h->setup.epoch, g->from_index);
 }
 
 /* Into the packet: it goes with the first rows. */
 static void begin(struct apply_handle *h, const struct apply_group *g)
 {
-	my_sql_clear(&h->packet);
+	sql_clear(&h->packet);
 	h->n_sent = 0;
 	if (!g->has_begun) {
 		my_apply_run_step(
 			h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
-		my_sql_add(&h->packet, "START TRANSACTION");
+		sql_add(&h->packet, "START TRANSACTION");
 		my_apply_run_step(
 			h, &(struct my_apply_sent){.step = MY_STEP_CHECKPOINT,
 						   .must_match = true});
 		move_checkpoint(h, g);
 	}
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
-	my_sql_add(&h->packet, "SAVEPOINT synod_call");
+	sql_add(&h->packet, "SAVEPOINT synod_call");
 	h->n_head = h->n_sent;
 	h->head_bytes = h->packet.len;
 }

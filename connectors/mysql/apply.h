@@ -101,7 +101,7 @@ struct apply_handle {
 	size_t n_refs;
 	bool has_refs, locks_parents;
 
-	struct my_sql packet; /* statements, separated by ';' */
+	struct sql packet; /* statements, separated by ';' */
 	struct my_apply_sent *sent;
 	size_t n_sent, sent_cap;
 	/* Of these, what begins the call and was not sent yet. */
@@ -161,49 +161,49 @@ unsigned my_apply_sql_unlabelled(const struct my_apply_target *t,
 				 const struct apply_row *row);
 /* Strict modes refuse them: the INSERT or UPDATE that begins there has none. */
 void my_apply_sql_let(const struct my_flavour *flavour, size_t from,
-		      struct my_sql *sql);
+		      struct sql *sql);
 /* "INSERT INTO t (...) VALUES "; then rows; then what becomes of a row that is
  * there (PUT). */
 void my_apply_sql_insert(const struct my_apply_target *t,
-			 const struct apply_row *row, struct my_sql *sql);
+			 const struct apply_row *row, struct sql *sql);
 int my_apply_sql_row(const struct my_apply_target *t,
-		     const struct apply_row *row, struct my_sql *sql,
+		     const struct apply_row *row, struct sql *sql,
 		     struct err *e);
 void my_apply_sql_over(const struct my_apply_target *t,
 		       const struct my_flavour *flavour,
-		       const struct apply_row *row, struct my_sql *sql);
+		       const struct apply_row *row, struct sql *sql);
 /* An INSERT of the row that does nothing where one has its key. */
 int my_apply_sql_missing(const struct my_apply_target *t,
-			 const struct apply_row *row, struct my_sql *sql,
+			 const struct apply_row *row, struct sql *sql,
 			 struct err *e);
 /* UPDATE of PATCH and MOVE. */
 int my_apply_sql_update(const struct my_apply_target *t,
-			const struct apply_row *row, struct my_sql *sql,
+			const struct apply_row *row, struct sql *sql,
 			struct err *e);
 /* Does the row bring another unique value, or take away what is there? Then
  * that lets go of its own, unless it is the same. */
 bool my_apply_sql_yields(const struct my_apply_target *t,
 			 const struct apply_row *row, size_t i);
 int my_apply_sql_yield(const struct my_apply_target *t,
-		       const struct apply_row *row, size_t i,
-		       struct my_sql *sql, struct err *e);
+		       const struct apply_row *row, size_t i, struct sql *sql,
+		       struct err *e);
 /* "DELETE FROM t", without a condition. */
-void my_apply_sql_delete(const struct my_apply_target *t, struct my_sql *sql);
+void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql);
 /* All fields, as SELECT gives them; without a condition. */
-void my_apply_sql_select(const struct my_apply_target *t, struct my_sql *sql);
+void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql);
 /* Conditions of one row ("k = 1 AND l = 2"), or only its value where one column
  * is the key ("1"). */
 int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
-		     struct my_sql *sql, struct err *e);
+		     struct sql *sql, struct err *e);
 /* " WHERE k IN (", to be followed by values; false: the key is of several
  * columns, or folds. */
-bool my_apply_sql_in(const struct my_apply_target *t, struct my_sql *sql);
+bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql);
 int my_apply_sql_key_value(const struct my_apply_target *t, struct bytes key,
-			   struct my_sql *sql, struct err *e);
+			   struct sql *sql, struct err *e);
 
 /* The value of one field of a key; place: among those of the key, from 0. */
 int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
-			  size_t place, struct my_sql *sql, struct err *e);
+			  size_t place, struct sql *sql, struct err *e);
 
 /* -- apply_heir.c ---------------------------------------------------------- */
 /* Statements of this row of the group, into the packet. An error is that of the

@@ -26,16 +26,16 @@ static bool is_held(const struct apply_handle *h,
 		    const struct my_apply_target *now,
 		    const struct apply_row *row)
 {
-	struct my_sql sql;
+	struct sql sql;
 
 	for (size_t i = 0; i < now->table->table->n_fields; i++)
 		if (row->values[i].state == VALUE_SET &&
 		    row->values[i].type == VALUE_CARGO)
 			return false;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	int error = my_apply_sql_row(now, row, &sql, NULL);
 	bool is_held = !error && sql.len < h->packet_max / 2;
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return is_held;
 }
 

@@ -98,7 +98,7 @@ static int read_references(struct apply_handle *h, struct my_apply_target *t,
 {
 	const struct my_preflight p = {.session = &h->session};
 	const struct my_schema_table whole = {.database = t->schema.database};
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
 	int error =
@@ -107,27 +107,26 @@ static int read_references(struct apply_handle *h, struct my_apply_target *t,
 		t->heirs.is_read = !error;
 		return error;
 	}
-	my_sql_init(&sql);
-	my_sql_add(&sql,
-		   "SELECT k.constraint_name, k.table_name, r.update_rule "
-		   "= 'CASCADE' AND k.table_name <> "
-		   "k.referenced_table_name, k.column_name, "
-		   "k.referenced_column_name FROM "
-		   "information_schema.key_column_usage k JOIN "
-		   "information_schema.referential_constraints r ON "
-		   "r.constraint_schema = k.constraint_schema AND "
-		   "r.constraint_name = k.constraint_name AND "
-		   "r.table_name = k.table_name WHERE k.table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT k.constraint_name, k.table_name, r.update_rule "
+		      "= 'CASCADE' AND k.table_name <> "
+		      "k.referenced_table_name, k.column_name, "
+		      "k.referenced_column_name FROM "
+		      "information_schema.key_column_usage k JOIN "
+		      "information_schema.referential_constraints r ON "
+		      "r.constraint_schema = k.constraint_schema AND "
+		      "r.constraint_name = k.constraint_name AND "
+		      "r.table_name = k.table_name WHERE k.table_schema = ");
 	my_sql_text(&sql, t->schema.database);
-	my_sql_add(&sql, " AND r.constraint_schema = ");
+	sql_add(&sql, " AND r.constraint_schema = ");
 	my_sql_text(&sql, t->schema.database);
-	my_sql_add(&sql, " AND k.referenced_table_schema = ");
+	sql_add(&sql, " AND k.referenced_table_schema = ");
 	my_sql_text(&sql, t->schema.database);
-	my_sql_add(&sql, " AND k.referenced_table_name = ");
+	sql_add(&sql, " AND k.referenced_table_name = ");
 	my_sql_text(&sql, t->schema.name);
-	my_sql_add(&sql, " ORDER BY 2, 1, k.ordinal_position");
+	sql_add(&sql, " ORDER BY 2, 1, k.ordinal_position");
 	error = my_session_query(&h->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	take_rows(h, t, rows);
@@ -144,7 +143,7 @@ struct heir {
 	struct bytes old, now;
 };
 
-static struct my_sql *step(const struct heir *x)
+static struct sql *step(const struct heir *x)
 {
 	struct apply_handle *h = x->w->h;
 
@@ -154,7 +153,7 @@ static struct my_sql *step(const struct heir *x)
 	return &h->packet;
 }
 
-static void table(const struct heir *x, const char *name, struct my_sql *sql)
+static void table(const struct heir *x, const char *name, struct sql *sql)
 {
 	my_sql_table(sql, x->t->schema.database, name);
 }
@@ -162,47 +161,46 @@ static void table(const struct heir *x, const char *name, struct my_sql *sql)
 /* Is there a row of the new key? It stays until we are done. */
 static int ask(const struct heir *x, struct err *e)
 {
-	struct my_sql *sql = step(x);
+	struct sql *sql = step(x);
 
-	my_sql_add(sql, "SELECT COUNT(*) INTO @synod_heir FROM ");
+	sql_add(sql, "SELECT COUNT(*) INTO @synod_heir FROM ");
 	table(x, x->t->schema.name, sql);
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	int error = my_apply_sql_key(x->t, x->now, sql, e);
-	my_sql_add(sql, " FOR UPDATE");
+	sql_add(sql, " FOR UPDATE");
 	return error;
 }
 
 static void begin_update(const struct heir *x, bool is_unchecked,
-			 struct my_sql *sql)
+			 struct sql *sql)
 {
-	my_sql_add(sql, "%s ",
-		   is_unchecked
-			   ? my_flavour_unchecked(&x->w->h->session.flavour)
-			   : "UPDATE");
+	sql_add(sql, "%s ",
+		is_unchecked ? my_flavour_unchecked(&x->w->h->session.flavour)
+			     : "UPDATE");
 }
 
 static int rename_row(const struct heir *x, struct err *e)
 {
-	struct my_sql *sql = step(x);
+	struct sql *sql = step(x);
 	size_t place = 0;
 	int error = 0;
 
 	begin_update(x, x->t->heirs.is_bound, sql);
 	table(x, x->t->schema.name, sql);
-	my_sql_add(sql, " SET ");
+	sql_add(sql, " SET ");
 	for (size_t i = 0; i < x->t->table->table->n_fields && !error; i++) {
 		if (!x->t->table->table->fields[i]->is_key)
 			continue;
-		my_sql_comma(sql, place);
+		sql_comma(sql, place);
 		my_sql_name(sql, x->t->columns[i]->name);
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		error = my_apply_sql_key_part(x->t, x->now, place++, sql, e);
 	}
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	if (!error)
 		error = my_apply_sql_key(x->t, x->old, sql, e);
 	if (!x->t->table->table->keeps_deleted)
-		my_sql_add(sql, " AND @synod_heir = 0");
+		sql_add(sql, " AND @synod_heir = 0");
 	return error;
 }
 
@@ -210,15 +208,15 @@ static int rename_row(const struct heir *x, struct err *e)
 static int list(const struct heir *x, const struct my_apply_reference *r,
 		bool is_old, struct err *e)
 {
-	struct my_sql *sql = &x->w->h->packet;
+	struct sql *sql = &x->w->h->packet;
 	const char *between = is_old ? " AND " : ", ";
 	struct bytes key = is_old ? x->old : x->now;
 	int error = 0;
 
 	for (size_t i = 0; i < r->n && !error; i++) {
-		my_sql_add(sql, "%s", i ? between : "");
+		sql_add(sql, "%s", i ? between : "");
 		my_sql_name(sql, r->columns[i]);
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		error = my_apply_sql_key_part(x->t, key, r->places[i], sql, e);
 	}
 	return error;
@@ -230,29 +228,29 @@ static int take_over(const struct heir *x, bool is_rename, struct err *e)
 	int error = 0;
 
 	for (size_t i = 0; i < all->n && !error; i++) {
-		struct my_sql *sql = step(x);
+		struct sql *sql = step(x);
 		begin_update(x, all->is_bound, sql);
 		table(x, all->list[i].table, sql);
-		my_sql_add(sql, " SET ");
+		sql_add(sql, " SET ");
 		error = list(x, &all->list[i], false, e);
-		my_sql_add(sql, " WHERE ");
+		sql_add(sql, " WHERE ");
 		if (!error)
 			error = list(x, &all->list[i], true, e);
 		if (!is_rename || !all->is_bound)
-			my_sql_add(sql, " AND @synod_heir > 0");
+			sql_add(sql, " AND @synod_heir > 0");
 	}
 	return error;
 }
 
 static int delete_row(const struct heir *x, bool is_rename, struct err *e)
 {
-	struct my_sql *sql = step(x);
+	struct sql *sql = step(x);
 
 	my_apply_sql_delete(x->t, sql);
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	int error = my_apply_sql_key(x->t, x->old, sql, e);
 	if (is_rename)
-		my_sql_add(sql, " AND @synod_heir > 0");
+		sql_add(sql, " AND @synod_heir > 0");
 	return error;
 }
 

@@ -15,7 +15,7 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 	struct value *values = arena_copy(
 		&h->arena, row->values, row->change.n_values * sizeof *values);
 	struct apply_row other = *row;
-	struct my_sql sql;
+	struct sql sql;
 	struct err why = {0};
 
 	if (values[0].type == VALUE_UINT64)
@@ -23,10 +23,9 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 	else
 		values[0].i64 = (int64_t)number;
 	other.values = values;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SET SESSION foreign_key_checks = 0;%s;",
-		   h->is_in_txn ? "SAVEPOINT synod_numbers"
-				: "START TRANSACTION");
+	sql_init(&sql);
+	sql_add(&sql, "SET SESSION foreign_key_checks = 0;%s;",
+		h->is_in_txn ? "SAVEPOINT synod_numbers" : "START TRANSACTION");
 	size_t from = sql.len;
 	my_apply_sql_insert(t, &other, &sql);
 	/* A value that is refused is told when the row itself is written. */
@@ -35,7 +34,7 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 		my_apply_sql_let(&h->session.flavour, from, &sql);
 	if (!error)
 		error = my_session_run(&h->session, sql.text, &why);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -103,7 +102,7 @@ int my_apply_numbers(struct apply_handle *h, struct err *e)
 			return rc;
 		if (rc == 0)
 			continue;
-		my_sql_free(&found.repair);
+		sql_free(&found.repair);
 		if (n++ > 0)
 			continue;
 		first = t->schema.path;

@@ -122,23 +122,23 @@ static int select_rows(struct looking *l, struct err *e)
 {
 	struct my_apply_writing *w = l->w;
 	const struct my_apply_target *t = l->t;
-	struct my_sql sql;
+	struct sql sql;
 	int error = 0;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
 	bool is_list = my_apply_sql_in(t, &sql);
 	if (!is_list)
-		my_sql_add(&sql, " WHERE ");
+		sql_add(&sql, " WHERE ");
 	for (size_t i = l->from; i < l->end && !error; i++) {
 		struct bytes key = w->g->rows[i].change.key;
 		if (is_list) {
-			my_sql_comma(&sql, i - l->from);
+			sql_comma(&sql, i - l->from);
 			error = my_apply_sql_key_value(t, key, &sql, e);
 		} else {
-			my_sql_add(&sql, i == l->from ? "(" : " OR (");
+			sql_add(&sql, i == l->from ? "(" : " OR (");
 			error = my_apply_sql_key(t, key, &sql, e);
-			my_sql_put(&sql, ")", 1);
+			sql_put(&sql, ")", 1);
 		}
 		if (error) {
 			w->failure =
@@ -149,10 +149,10 @@ static int select_rows(struct looking *l, struct err *e)
 		}
 	}
 	if (is_list)
-		my_sql_put(&sql, ")", 1);
+		sql_put(&sql, ")", 1);
 	if (!error)
 		error = my_session_query(&w->h->session, sql.text, &l->rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

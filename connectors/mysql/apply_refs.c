@@ -16,14 +16,14 @@ enum { REFS_ASK_ROWS = 200 }; /* of one question */
 
 static const char *parent_sql(struct apply_handle *h, const char *path)
 {
-	struct my_sql_path parent = {0};
-	struct my_sql sql;
+	struct sql_path parent = {0};
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	if (my_sql_parse_path(path, &h->schema_arena, &parent))
-		my_sql_table(&sql, parent.database, parent.name);
+		my_sql_table(&sql, parent.schema, parent.name);
 	const char *text = arena_strdup(&h->schema_arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -64,8 +64,7 @@ static int read_keys(struct apply_handle *h, struct err *e)
 /* "(SELECT 3 FROM parent WHERE id = 7 LIMIT 1)": the literal takes the
  * collation of the column. */
 static int ask_row(const struct apply_handle *h, const struct refs_key *key,
-		   const struct refs_parent *parent, size_t i,
-		   struct my_sql *sql)
+		   const struct refs_parent *parent, size_t i, struct sql *sql)
 {
 	const struct apply_row *row = parent->row;
 	const struct my_apply_target *t = NULL;
@@ -73,41 +72,41 @@ static int ask_row(const struct apply_handle *h, const struct refs_key *key,
 	for (size_t j = 0; j < h->setup.n_tables; j++)
 		if (h->targets[j].table->table->id == key->child_id)
 			t = &h->targets[j];
-	my_sql_add(sql, "%s(SELECT %zu FROM %s", sql->len ? " UNION ALL " : "",
-		   i, h->refs_parents[key - h->refs]);
+	sql_add(sql, "%s(SELECT %zu FROM %s", sql->len ? " UNION ALL " : "", i,
+		h->refs_parents[key - h->refs]);
 	for (size_t j = 0; j < key->n; j++) {
 		uint32_t field = key->fields[j];
-		my_sql_add(sql, j ? " AND " : " WHERE ");
+		sql_add(sql, j ? " AND " : " WHERE ");
 		my_sql_name(sql, key->columns[j]);
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		if (my_types_literal(sql, t->columns[field]->native,
 				     &row->values[field], NULL))
 			return ERR_DATA;
 	}
-	my_sql_add(sql, " LIMIT 1%s)",
-		   h->locks_parents ? " LOCK IN SHARE MODE" : "");
+	sql_add(sql, " LIMIT 1%s)",
+		h->locks_parents ? " LOCK IN SHARE MODE" : "");
 	return 0;
 }
 
 static int find_some(struct apply_handle *h, const struct refs_key *key,
 		     struct refs_parent *list, size_t n, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows = NULL;
 	int error = 0;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	for (size_t i = 0; i < n; i++) {
 		size_t len = sql.len;
 		/* What no column holds, the server says when the row comes. */
 		if (ask_row(h, key, &list[i], i, &sql) == 0)
 			continue;
-		my_sql_cut(&sql, len);
+		sql_cut(&sql, len);
 		list[i].is_there = true;
 	}
 	if (sql.len)
 		error = my_session_query(&h->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	for (MYSQL_ROW row; rows && (row = mysql_fetch_row(rows));)
 		list[strtoul(row[0], NULL, 10) % n].is_there = true;
 	mysql_free_result(rows);
@@ -150,12 +149,12 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 	return error ? error : refs_look(r, &ask, rows, n, e);
 }
 
-static void add_path(const struct apply_handle *h, struct my_sql *path,
+static void add_path(const struct apply_handle *h, struct sql *path,
 		     const char *database, const char *name)
 {
 	bool is_home = strcasecmp(database, h->options.database) == 0;
 
-	my_sql_init(path);
+	sql_init(path);
 	my_sql_path_add(path, is_home ? NULL : database, name);
 }
 
@@ -180,13 +179,13 @@ int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
-		struct my_sql child, parent;
+		struct sql child, parent;
 
 		add_path(h, &child, row[0], row[1]);
 		add_path(h, &parent, row[2], row[3]);
 		to->take(to->ctx, child.text, parent.text, row[4][0] == '1');
-		my_sql_free(&child);
-		my_sql_free(&parent);
+		sql_free(&child);
+		sql_free(&parent);
 	}
 	mysql_free_result(rows);
 	return 0;
@@ -197,21 +196,21 @@ int my_apply_is_referred(struct apply_handle *h,
 {
 	const struct apply_row row = {.table = t};
 	struct my_apply_target *target;
-	struct my_sql sql;
+	struct sql sql;
 	char n[24] = "";
 
 	int error = my_apply_target_of(h, &row, &target, e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT COUNT(*) FROM "
-			 "information_schema.referential_constraints WHERE "
-			 "unique_constraint_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT COUNT(*) FROM "
+		      "information_schema.referential_constraints WHERE "
+		      "unique_constraint_schema = ");
 	my_sql_text(&sql, target->schema.database);
-	my_sql_add(&sql, " AND referenced_table_name = ");
+	sql_add(&sql, " AND referenced_table_name = ");
 	my_sql_text(&sql, target->schema.name);
 	error = my_session_text(&h->session, sql.text, n, sizeof n, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error ? error : strcmp(n, "0") != 0;
 }
 

@@ -54,18 +54,18 @@ static int name_index(struct my_apply_writing *w, const struct apply_row *row,
 {
 	struct apply_handle *h = w->h;
 	struct my_apply_target *t;
-	struct my_sql sql;
+	struct sql sql;
 	struct err why = {0};
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_apply_sql_insert(t, row, &sql);
 	error = my_apply_sql_row(t, row, &sql, &why);
 	if (!error)
 		error = my_session_send(&h->session, sql.text, sql.len, &why);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (h->session.is_broken)
 		return err_set(e, error, "%s", why.text);
 	if (error == ERR_DATA)
@@ -141,7 +141,7 @@ static int run_undoable(struct my_apply_writing *w, struct err *e)
 
 	if (!error)
 		error = my_apply_run(w, e);
-	my_sql_clear(&w->h->packet);
+	sql_clear(&w->h->packet);
 	w->h->n_sent = 0;
 	return error;
 }

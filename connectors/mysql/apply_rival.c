@@ -5,19 +5,19 @@
 
 /* "SELECT ... FROM t WHERE email = 'x' LIMIT 1"; false: no column holds it. */
 static bool ask_sql(const struct my_apply_target *t, const struct refs_key *key,
-		    const struct apply_row *row, struct my_sql *sql)
+		    const struct apply_row *row, struct sql *sql)
 {
 	my_apply_sql_select(t, sql);
 	for (size_t i = 0; i < key->n; i++) {
 		uint32_t f = key->fields[i];
-		my_sql_add(sql, i ? " AND " : " WHERE ");
+		sql_add(sql, i ? " AND " : " WHERE ");
 		my_sql_name(sql, t->columns[f]->name);
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		if (my_types_literal(sql, t->columns[f]->native,
 				     &row->values[f], NULL))
 			return false;
 	}
-	my_sql_add(sql, " LIMIT 1");
+	sql_add(sql, " LIMIT 1");
 	return true;
 }
 
@@ -40,16 +40,16 @@ int my_apply_find_rival(void *ctx, const struct refs_key *key,
 	struct apply_handle *h = ctx;
 	struct my_apply_target *t;
 	MYSQL_RES *rows = NULL;
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error ||
 	    !refs_name(key, key->fields, row->values, row->change.n_values))
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	if (ask_sql(t, key, row, &sql))
 		error = my_session_query(&h->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error && rows)
 		error = tell(h, t, rows, out, e);
 	mysql_free_result(rows);
@@ -61,18 +61,18 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 {
 	struct my_apply_target *t;
 	MYSQL_RES *rows = NULL;
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
-	my_sql_add(&sql, " WHERE ");
+	sql_add(&sql, " WHERE ");
 	error = my_apply_sql_key(t, row->change.key, &sql, e);
 	if (!error)
 		error = my_session_query(&h->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		error = tell(h, t, rows, out, e);
 	mysql_free_result(rows);

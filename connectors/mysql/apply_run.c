@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "connectors/mysql/failure.h"
-#include "connectors/mysql/part.h"
+#include "connectors/mysql/sql.h"
 
 enum {
 	/* Statements in a packet, and about how many bytes. */
@@ -26,7 +26,7 @@ void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s)
 	}
 	h->sent[h->n_sent++] = *s;
 	if (h->packet.len)
-		my_sql_put(&h->packet, ";", 1);
+		sql_put(&h->packet, ";", 1);
 }
 
 /* -- sending ---------------------------------------------------------------
@@ -108,12 +108,12 @@ int my_apply_run_begin(struct my_apply_writing *w, struct err *e)
 	struct apply_handle *h = w->h;
 	int error = 0;
 
-	my_sql_cut(&h->packet, h->head_bytes);
+	sql_cut(&h->packet, h->head_bytes);
 	h->n_sent = h->n_head;
 	if (h->n_sent)
 		error = take_results(w, e);
 	h->n_head = h->head_bytes = h->n_sent = 0;
-	my_sql_clear(&h->packet);
+	sql_clear(&h->packet);
 	if (!error && w->failure.code)
 		error = err_set(e, w->failure.code, "%s", w->failure.why.text);
 	return error;
@@ -147,7 +147,7 @@ int my_apply_run_flush(struct my_apply_writing *w, struct err *e)
 		error = too_large(w, e);
 	else if (h->n_sent)
 		error = take_results(w, e);
-	my_sql_clear(&h->packet);
+	sql_clear(&h->packet);
 	h->n_head = h->head_bytes = h->n_sent = 0;
 	if (!error && w->failure.code)
 		error = err_set(e, w->failure.code, "%s", w->failure.why.text);
@@ -231,7 +231,7 @@ static int insert(struct my_apply_writing *w, const struct run *run, size_t *at,
 	for (; *at < run->n && !is_full(h, begin); (*at)++) {
 		if (run->to_insert && !run->to_insert[*at])
 			continue;
-		my_sql_comma(&h->packet, n_put++);
+		sql_comma(&h->packet, n_put++);
 		int error = my_apply_sql_row(t, &rows[*at], &h->packet, e);
 		if (error)
 			return unsent(w, run->from + *at, error, e);
@@ -349,20 +349,20 @@ static int delete_run(struct my_apply_writing *w,
 	my_apply_sql_delete(t, &h->packet);
 	bool is_list = my_apply_sql_in(t, &h->packet);
 	if (!is_list) {
-		my_sql_add(&h->packet, " WHERE ");
+		sql_add(&h->packet, " WHERE ");
 		int error = my_apply_sql_key(t, w->g->rows[from].change.key,
 					     &h->packet, e);
 		return error ? unsent(w, from, error, e) : 1;
 	}
 	while (n < most && !is_full(h, begin)) {
-		my_sql_comma(&h->packet, n);
+		sql_comma(&h->packet, n);
 		int error = my_apply_sql_key_value(
 			t, w->g->rows[from + n].change.key, &h->packet, e);
 		if (error)
 			return unsent(w, from + n, error, e);
 		n++;
 	}
-	my_sql_put(&h->packet, ")", 1);
+	sql_put(&h->packet, ")", 1);
 	return (int)n;
 }
 
@@ -383,7 +383,7 @@ static int single(struct my_apply_writing *w, const struct my_apply_target *t,
 	/* TRUNCATE TABLE would commit. */
 	if (is_all) {
 		my_apply_sql_delete(t, &h->packet);
-		my_part_add(&h->packet, " WHERE ", t->table->side);
+		my_sql_part(&h->packet, " WHERE ", t->table->side);
 	} else {
 		error = my_apply_sql_update(t, row, &h->packet, e);
 	}

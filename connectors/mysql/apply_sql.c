@@ -42,12 +42,12 @@ unsigned my_apply_sql_unlabelled(const struct my_apply_target *t,
 }
 
 void my_apply_sql_let(const struct my_flavour *flavour, size_t from,
-		      struct my_sql *sql)
+		      struct sql *sql)
 {
 	size_t at;
 	const char *text = my_flavour_lenient(flavour, &at);
 
-	my_sql_insert(sql, from + at, text);
+	sql_insert(sql, from + at, text);
 }
 
 bool my_apply_sql_is_alike(const struct my_apply_target *t,
@@ -59,14 +59,14 @@ bool my_apply_sql_is_alike(const struct my_apply_target *t,
 	return true;
 }
 
-static void table(const struct my_apply_target *t, struct my_sql *sql)
+static void table(const struct my_apply_target *t, struct sql *sql)
 {
 	my_sql_table(sql, t->schema.database, t->schema.name);
 }
 
 /* JSON for MySQL says some numbers otherwise. */
 static int literal(const struct my_apply_target *t, size_t i,
-		   const struct value *v, struct my_sql *sql, struct err *e)
+		   const struct value *v, struct sql *sql, struct err *e)
 {
 	const char *native = t->columns[i]->native;
 	struct value_buf buf = {0};
@@ -86,7 +86,7 @@ static int literal(const struct my_apply_target *t, size_t i,
 
 /* The value of a field, unless its column would make another one of it. */
 static int value(const struct my_apply_target *t, size_t i,
-		 const struct value *v, struct my_sql *sql, struct err *e)
+		 const struct value *v, struct sql *sql, struct err *e)
 {
 	const struct my_schema_column *c = t->columns[i];
 	struct err why = {0};
@@ -108,30 +108,30 @@ static int value(const struct my_apply_target *t, size_t i,
 /* -- INSERT ----------------------------------------------------------------
  */
 static void insert_into(const struct my_apply_target *t,
-			const struct apply_row *row, struct my_sql *sql)
+			const struct apply_row *row, struct sql *sql)
 {
 	size_t n = 0;
 
-	my_sql_add(sql, "INSERT INTO ");
+	sql_add(sql, "INSERT INTO ");
 	table(t, sql);
-	my_sql_add(sql, " (");
+	sql_add(sql, " (");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_told(t, row, i)) {
-			my_sql_comma(sql, n++);
+			sql_comma(sql, n++);
 			my_sql_name(sql, column(t, i));
 		}
-	my_sql_put(sql, ")", 1);
+	sql_put(sql, ")", 1);
 }
 
 void my_apply_sql_insert(const struct my_apply_target *t,
-			 const struct apply_row *row, struct my_sql *sql)
+			 const struct apply_row *row, struct sql *sql)
 {
 	insert_into(t, row, sql);
-	my_sql_add(sql, " VALUES ");
+	sql_add(sql, " VALUES ");
 }
 
 static int values_of(const struct my_apply_target *t,
-		     const struct apply_row *row, struct my_sql *sql,
+		     const struct apply_row *row, struct sql *sql,
 		     struct err *e)
 {
 	size_t n = 0;
@@ -139,52 +139,52 @@ static int values_of(const struct my_apply_target *t,
 
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++)
 		if (is_told(t, row, i)) {
-			my_sql_comma(sql, n++);
+			sql_comma(sql, n++);
 			error = value(t, i, &row->values[i], sql, e);
 		}
 	return error;
 }
 
 int my_apply_sql_row(const struct my_apply_target *t,
-		     const struct apply_row *row, struct my_sql *sql,
+		     const struct apply_row *row, struct sql *sql,
 		     struct err *e)
 {
-	my_sql_put(sql, "(", 1);
+	sql_put(sql, "(", 1);
 	int error = values_of(t, row, sql, e);
-	my_sql_put(sql, ")", 1);
+	sql_put(sql, ")", 1);
 	return error;
 }
 
 int my_apply_sql_missing(const struct my_apply_target *t,
-			 const struct apply_row *row, struct my_sql *sql,
+			 const struct apply_row *row, struct sql *sql,
 			 struct err *e)
 {
 	insert_into(t, row, sql);
-	my_sql_add(sql, " SELECT ");
+	sql_add(sql, " SELECT ");
 	int error = values_of(t, row, sql, e);
-	my_sql_add(sql, " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
+	sql_add(sql, " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
 	table(t, sql);
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	if (!error)
 		error = my_apply_sql_key(t, row->change.key, sql, e);
-	my_sql_put(sql, ")", 1);
+	sql_put(sql, ")", 1);
 	return error;
 }
 
 static void new_value(const struct my_apply_target *t,
 		      const struct my_flavour *flavour, size_t i,
-		      struct my_sql *sql)
+		      struct sql *sql)
 {
-	my_sql_add(sql, "%s", my_flavour_new(flavour));
+	sql_add(sql, "%s", my_flavour_new(flavour));
 	my_sql_name(sql, column(t, i));
-	my_sql_add(sql, "%s", my_flavour_new_end(flavour));
+	sql_add(sql, "%s", my_flavour_new_end(flavour));
 }
 
 static void old_value(const struct my_apply_target *t, size_t i,
-		      struct my_sql *sql)
+		      struct sql *sql)
 {
 	table(t, sql);
-	my_sql_put(sql, ".", 1);
+	sql_put(sql, ".", 1);
 	my_sql_name(sql, column(t, i));
 }
 
@@ -208,43 +208,42 @@ static const char *never(enum value_type type)
  * is the same, or its key is only equal to the server. Setting a key to what it
  * never takes is an error, and so it is not written over. */
 static void guard(const struct my_apply_target *t,
-		  const struct my_flavour *flavour, struct my_sql *sql)
+		  const struct my_flavour *flavour, struct sql *sql)
 {
 	size_t first = SIZE_MAX;
-	struct my_sql same;
+	struct sql same;
 
-	my_sql_init(&same);
+	sql_init(&same);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!is_key(t, i))
 			continue;
 		if (first == SIZE_MAX)
 			first = i;
 		const char *as = t->limits[i].folds ? "BINARY " : "";
-		my_sql_add(&same, "%s%s", i == first ? "" : " AND ", as);
+		sql_add(&same, "%s%s", i == first ? "" : " AND ", as);
 		old_value(t, i, &same);
-		my_sql_add(&same, " <=> %s", as);
+		sql_add(&same, " <=> %s", as);
 		new_value(t, flavour, i, &same);
 	}
 	CHECK(first != SIZE_MAX);
 	my_sql_name(sql, column(t, first));
-	my_sql_add(sql, " = IF(%s, ", same.text);
+	sql_add(sql, " = IF(%s, ", same.text);
 	if (is_fixed(t, first))
 		old_value(t, first, sql);
 	else
 		new_value(t, flavour, first, sql);
-	my_sql_add(sql, ", %s)", never(t->columns[first]->type));
-	my_sql_free(&same);
+	sql_add(sql, ", %s)", never(t->columns[first]->type));
+	sql_free(&same);
 }
 
 void my_apply_sql_over(const struct my_apply_target *t,
 		       const struct my_flavour *flavour,
-		       const struct apply_row *row, struct my_sql *sql)
+		       const struct apply_row *row, struct sql *sql)
 {
 	bool is_guarded = t->schema.n_uniques > 1 || t->has_folds;
 	size_t n = 0;
 
-	my_sql_add(sql, "%s ON DUPLICATE KEY UPDATE ",
-		   my_flavour_alias(flavour));
+	sql_add(sql, "%s ON DUPLICATE KEY UPDATE ", my_flavour_alias(flavour));
 	if (is_guarded) {
 		guard(t, flavour, sql);
 		n++;
@@ -255,15 +254,15 @@ void my_apply_sql_over(const struct my_apply_target *t,
 		is_guarded &= !is_done;
 		if (!is_told(t, row, i) || is_fixed(t, i) || is_done)
 			continue;
-		my_sql_comma(sql, n++);
+		sql_comma(sql, n++);
 		my_sql_name(sql, column(t, i));
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		new_value(t, flavour, i, sql);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) { /* nothing but the key */
 			my_sql_name(sql, column(t, i));
-			my_sql_add(sql, " = ");
+			sql_add(sql, " = ");
 			old_value(t, i, sql);
 			n++;
 		}
@@ -283,7 +282,7 @@ static int key_values(const struct my_apply_target *t, struct bytes key,
 }
 
 int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
-		     struct my_sql *sql, struct err *e)
+		     struct sql *sql, struct err *e)
 {
 	struct value values[CHANGE_VALUES_MAX];
 	size_t n = 0;
@@ -292,37 +291,37 @@ int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
 		if (!is_key(t, i))
 			continue;
-		my_sql_add(sql, n ? " AND " : "");
+		sql_add(sql, n ? " AND " : "");
 		my_sql_name(sql, column(t, i));
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		error = value(t, i, &values[n], sql, e);
 		if (!error && t->limits[i].folds) {
-			my_sql_add(sql, " AND BINARY ");
+			sql_add(sql, " AND BINARY ");
 			my_sql_name(sql, column(t, i));
-			my_sql_add(sql, " = BINARY CONVERT(");
+			sql_add(sql, " = BINARY CONVERT(");
 			error = value(t, i, &values[n], sql, e);
-			my_sql_add(sql, " USING %s)", t->columns[i]->charset);
+			sql_add(sql, " USING %s)", t->columns[i]->charset);
 		}
 		n++;
 	}
 	return error;
 }
 
-bool my_apply_sql_in(const struct my_apply_target *t, struct my_sql *sql)
+bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql)
 {
 	if (t->n_keys != 1 || t->has_folds)
 		return false;
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) {
-			my_sql_add(sql, " WHERE ");
+			sql_add(sql, " WHERE ");
 			my_sql_name(sql, column(t, i));
-			my_sql_add(sql, " IN (");
+			sql_add(sql, " IN (");
 		}
 	return true;
 }
 
 int my_apply_sql_key_value(const struct my_apply_target *t, struct bytes key,
-			   struct my_sql *sql, struct err *e)
+			   struct sql *sql, struct err *e)
 {
 	struct value values[CHANGE_VALUES_MAX];
 	int error = key_values(t, key, values, e);
@@ -334,7 +333,7 @@ int my_apply_sql_key_value(const struct my_apply_target *t, struct bytes key,
 }
 
 int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
-			  size_t place, struct my_sql *sql, struct err *e)
+			  size_t place, struct sql *sql, struct err *e)
 {
 	struct value values[CHANGE_VALUES_MAX];
 	size_t n = 0;
@@ -347,32 +346,32 @@ int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
 }
 
 int my_apply_sql_update(const struct my_apply_target *t,
-			const struct apply_row *row, struct my_sql *sql,
+			const struct apply_row *row, struct sql *sql,
 			struct err *e)
 {
 	bool is_move = row->change.op == CHANGE_MOVE;
 	size_t n = 0;
 	int error = 0;
 
-	my_sql_add(sql, "UPDATE ");
+	sql_add(sql, "UPDATE ");
 	table(t, sql);
-	my_sql_add(sql, " SET ");
+	sql_add(sql, " SET ");
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
 		if (!is_told(t, row, i) || (is_fixed(t, i) && !is_move))
 			continue;
-		my_sql_comma(sql, n++);
+		sql_comma(sql, n++);
 		my_sql_name(sql, column(t, i));
-		my_sql_add(sql, " = ");
+		sql_add(sql, " = ");
 		error = value(t, i, &row->values[i], sql, e);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) { /* is it there? */
 			my_sql_name(sql, column(t, i));
-			my_sql_add(sql, " = ");
+			sql_add(sql, " = ");
 			my_sql_name(sql, column(t, i));
 			n++;
 		}
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	if (!error)
 		error = my_apply_sql_key(
 			t, is_move ? row->change.old_key : row->change.key, sql,
@@ -396,46 +395,46 @@ bool my_apply_sql_yields(const struct my_apply_target *t,
 }
 
 int my_apply_sql_yield(const struct my_apply_target *t,
-		       const struct apply_row *row, size_t i,
-		       struct my_sql *sql, struct err *e)
+		       const struct apply_row *row, size_t i, struct sql *sql,
+		       struct err *e)
 {
 	const struct value none = {.state = VALUE_NULL};
 	const struct change *c = &row->change;
 
-	my_sql_add(sql, "UPDATE ");
+	sql_add(sql, "UPDATE ");
 	table(t, sql);
-	my_sql_add(sql, " SET ");
+	sql_add(sql, " SET ");
 	my_sql_name(sql, column(t, i));
-	my_sql_add(sql, " = %s WHERE NOT (", t->spares[i]);
+	sql_add(sql, " = %s WHERE NOT (", t->spares[i]);
 	my_sql_name(sql, column(t, i));
-	my_sql_add(sql, " <=> ");
+	sql_add(sql, " <=> ");
 	int error = goes(row) ? my_types_literal(sql, t->columns[i]->native,
 						 &none, e)
 			      : value(t, i, &row->values[i], sql, e);
-	my_sql_add(sql, ") AND ");
+	sql_add(sql, ") AND ");
 	return error ? error
 		     : my_apply_sql_key(
 			       t, c->op == CHANGE_MOVE ? c->old_key : c->key,
 			       sql, e);
 }
 
-void my_apply_sql_delete(const struct my_apply_target *t, struct my_sql *sql)
+void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql)
 {
-	my_sql_add(sql, "DELETE FROM ");
+	sql_add(sql, "DELETE FROM ");
 	table(t, sql);
 }
 
-void my_apply_sql_select(const struct my_apply_target *t, struct my_sql *sql)
+void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql)
 {
-	my_sql_add(sql, "SELECT ");
+	sql_add(sql, "SELECT ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		my_sql_comma(sql, i);
+		sql_comma(sql, i);
 		if (t->columns[i])
 			my_types_select(sql, column(t, i),
 					t->columns[i]->native);
 		else
-			my_sql_add(sql, "NULL");
+			sql_add(sql, "NULL");
 	}
-	my_sql_add(sql, " FROM ");
+	sql_add(sql, " FROM ");
 	table(t, sql);
 }

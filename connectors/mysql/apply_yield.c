@@ -7,7 +7,7 @@
 
 /* The unique columns that are not of the key, each with such a value; for other
  * types there is none, and the row is refused as ever. */
-static void values_sql(const struct my_apply_target *t, struct my_sql *sql)
+static void values_sql(const struct my_apply_target *t, struct sql *sql)
 {
 	static const char head[] =
 		"SELECT DISTINCT c.column_name, CASE "
@@ -27,9 +27,9 @@ static void values_sql(const struct my_apply_target *t, struct my_sql *sql)
 		"WHERE s.non_unique = 0 AND c.extra NOT LIKE '%GENERATED%' AND "
 		"s.table_schema = ";
 
-	my_sql_put(sql, head, sizeof head - 1);
+	sql_put(sql, head, sizeof head - 1);
 	my_sql_text(sql, t->schema.database);
-	my_sql_add(sql, " AND s.table_name = ");
+	sql_add(sql, " AND s.table_name = ");
 	my_sql_text(sql, t->schema.name);
 }
 
@@ -48,14 +48,14 @@ static int read_values(struct apply_handle *h, struct my_apply_target *t,
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
 	MYSQL_RES *rows = NULL;
-	struct my_sql sql;
+	struct sql sql;
 
 	if (t->spares)
 		return 0;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	values_sql(t, &sql);
 	int error = my_session_query(&h->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	t->spares = arena_alloc(&h->schema_arena, size);
@@ -90,21 +90,21 @@ int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e)
 {
 	const struct apply_row *row = &w->g->rows[i];
 	struct my_apply_target *t;
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_apply_target_of(w->h, row, &t, e);
 	if (!error)
 		error = read_values(w->h, t, e);
 	if (error || row->change.key.len == 0)
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	for (size_t f = 0; f < t->table->table->n_fields && !error; f++) {
 		if (!my_apply_sql_yields(t, row, f))
 			continue;
-		my_sql_clear(&sql);
+		sql_clear(&sql);
 		if (my_apply_sql_yield(t, row, f, &sql, NULL) == 0)
 			error = run(w, sql.text, e);
 	}
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }

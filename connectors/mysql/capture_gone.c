@@ -91,15 +91,15 @@ static enum coming coming_of(const struct table_name *table, const char *shown)
 static bool is_replaced(struct capture_handle *h, size_t i)
 {
 	enum coming coming = COMES_LATER;
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SHOW BINLOG EVENTS IN ");
+	sql_init(&sql);
+	sql_add(&sql, "SHOW BINLOG EVENTS IN ");
 	my_sql_text(&sql, h->now.file);
-	my_sql_add(&sql, " FROM %" PRIu64 " LIMIT %d", h->now.pos, GONE_EVENTS);
+	sql_add(&sql, " FROM %" PRIu64 " LIMIT %d", h->now.pos, GONE_EVENTS);
 	int error = my_session_query(&h->side, sql.text, &rows, NULL);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return false;
 	for (MYSQL_ROW row;

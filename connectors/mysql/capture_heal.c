@@ -326,7 +326,7 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 {
 	bool is_there = false;
 	struct fetch_rows rows;
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_capture_side(h, e);
 	if (!error)
@@ -337,13 +337,13 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 	h->wants_echoes = is_there;
 	if (!is_there)
 		return 0;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT task, applied_index FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT task, applied_index FROM ");
 	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	my_sql_add(&sql, " WHERE cluster = ");
+	sql_add(&sql, " WHERE cluster = ");
 	my_sql_text(&sql, h->setup.target.cluster);
 	error = my_fetch_at(&h->side, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	/* One that is about to move says so by itself, if it does. */

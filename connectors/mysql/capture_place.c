@@ -30,14 +30,14 @@ static int ask_gtids(struct capture_handle *h, const char *sql,
 static int gtids_at(struct capture_handle *h, const char *file, uint64_t pos,
 		    struct value_buf *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT BINLOG_GTID_POS(");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT BINLOG_GTID_POS(");
 	my_sql_text(&sql, file);
-	my_sql_add(&sql, ", %" PRIu64 ")", pos);
+	sql_add(&sql, ", %" PRIu64 ")", pos);
 	int error = ask_gtids(h, sql.text, out, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -63,16 +63,16 @@ static int read_server_id(struct capture_handle *h, uint32_t *out,
 static int read_started(struct capture_handle *h, uint32_t *out, struct err *e)
 {
 	char text[32];
-	struct my_sql sql;
+	struct sql sql;
 
 	/* Both as of the beginning of the statement: always the same. */
-	my_sql_init(&sql);
-	my_sql_add(&sql,
-		   "SELECT UNIX_TIMESTAMP() - CAST(variable_value AS UNSIGNED) "
-		   "FROM %s.global_status WHERE variable_name = 'UPTIME'",
-		   my_flavour_status(&h->side.flavour));
+	sql_init(&sql);
+	sql_add(&sql,
+		"SELECT UNIX_TIMESTAMP() - CAST(variable_value AS UNSIGNED) "
+		"FROM %s.global_status WHERE variable_name = 'UPTIME'",
+		my_flavour_status(&h->side.flavour));
 	int error = my_session_text(&h->side, sql.text, text, sizeof text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		*out = (uint32_t)strtoul(text, NULL, 10);
 	return error;

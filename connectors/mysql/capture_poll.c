@@ -132,17 +132,17 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 {
 	const struct my_schema_table *t = &h->schemas[table];
 	MYSQL_RES *rows;
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT action_statement FROM "
-			 "information_schema.triggers WHERE "
-			 "event_object_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT action_statement FROM "
+		      "information_schema.triggers WHERE "
+		      "event_object_schema = ");
 	my_sql_text(&sql, t->database);
-	my_sql_add(&sql, " AND event_object_table = ");
+	sql_add(&sql, " AND event_object_table = ");
 	my_sql_text(&sql, t->name);
 	int error = my_session_query(&h->side, sql.text, &rows, NULL);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)

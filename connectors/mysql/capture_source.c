@@ -36,17 +36,17 @@ static bool begins_within(struct capture_handle *h, const char *file,
 {
 	enum { EVENT_TYPE = 2, EVENT_INFO = 5, EVENT_COLUMNS };
 	struct gtid_set before;
-	struct my_sql sql;
+	struct sql sql;
 	bool is_within = false;
 	MYSQL_RES *r;
 	MYSQL_ROW row;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SHOW BINLOG EVENTS IN ");
+	sql_init(&sql);
+	sql_add(&sql, "SHOW BINLOG EVENTS IN ");
 	my_sql_text(&sql, file);
-	my_sql_add(&sql, " LIMIT 3");
+	sql_add(&sql, " LIMIT 3");
 	int error = my_session_query(&h->side, sql.text, &r, NULL);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return false;
 	while (mysql_num_fields(r) >= EVENT_COLUMNS &&

@@ -10,16 +10,16 @@
 static int exists(struct my_session *s, const char *database, bool *out,
 		  struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	char text[8];
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT COUNT(*) FROM information_schema.tables WHERE "
-			 "table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT COUNT(*) FROM information_schema.tables WHERE "
+		      "table_schema = ");
 	my_sql_text(&sql, database);
-	my_sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE "'");
+	sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE "'");
 	int error = my_session_text(s, sql.text, text, sizeof text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		*out = text[0] != '0';
 	return error;
@@ -31,48 +31,47 @@ int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 	return exists(s, my_options_schema(o), out, e);
 }
 
-static void table(struct my_sql *sql, const struct my_options *o)
+static void table(struct sql *sql, const struct my_options *o)
 {
 	my_sql_table(sql, my_options_schema(o), MY_CHECKPOINT_TABLE);
 }
 
-static void create_database(struct my_sql *sql, const struct my_options *o)
+static void create_database(struct sql *sql, const struct my_options *o)
 {
-	my_sql_add(sql, "CREATE DATABASE IF NOT EXISTS ");
+	sql_add(sql, "CREATE DATABASE IF NOT EXISTS ");
 	my_sql_name(sql, o->schema);
 }
 
-static void create_table(struct my_sql *sql, const struct my_options *o)
+static void create_table(struct sql *sql, const struct my_options *o)
 {
-	my_sql_add(sql, "CREATE TABLE IF NOT EXISTS ");
+	sql_add(sql, "CREATE TABLE IF NOT EXISTS ");
 	table(sql, o);
-	my_sql_add(sql,
-		   " (cluster char(32) CHARACTER SET ascii COLLATE ascii_bin "
-		   "NOT NULL, task bigint unsigned NOT NULL, "
-		   "epoch bigint unsigned NOT NULL, "
-		   "applied_index bigint unsigned NOT NULL, "
-		   "session bigint unsigned NOT NULL, mark blob, "
-		   "PRIMARY KEY (cluster, task)) ENGINE = InnoDB");
+	sql_add(sql, " (cluster char(32) CHARACTER SET ascii COLLATE ascii_bin "
+		     "NOT NULL, task bigint unsigned NOT NULL, "
+		     "epoch bigint unsigned NOT NULL, "
+		     "applied_index bigint unsigned NOT NULL, "
+		     "session bigint unsigned NOT NULL, mark blob, "
+		     "PRIMARY KEY (cluster, task)) ENGINE = InnoDB");
 }
 
 const char *my_checkpoint_repair(const struct my_options *o,
 				 struct arena *arena)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	if (o->schema[0]) {
 		create_database(&sql, o);
-		my_sql_add(&sql, "; ");
+		sql_add(&sql, "; ");
 	}
 	create_table(&sql, o);
-	my_sql_add(&sql, "; GRANT SELECT, INSERT, UPDATE, DELETE ON ");
+	sql_add(&sql, "; GRANT SELECT, INSERT, UPDATE, DELETE ON ");
 	table(&sql, o);
-	my_sql_add(&sql, " TO ");
+	sql_add(&sql, " TO ");
 	my_sql_text(&sql, o->user);
-	my_sql_add(&sql, "@'%%';");
+	sql_add(&sql, "@'%%';");
 	const char *text = arena_strdup(arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -81,21 +80,21 @@ int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
 {
 	bool is_there = false;
 	struct arena arena;
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_checkpoint_exists(s, o, &is_there, e);
 	if (error || is_there)
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	if (o->schema[0]) {
 		/* Its owner may have made it, and given us the table alone. */
 		create_database(&sql, o);
 		(void)my_session_run(s, sql.text, NULL);
-		my_sql_clear(&sql);
+		sql_clear(&sql);
 	}
 	create_table(&sql, o);
 	error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error != ERR_PERMISSION)
 		return error;
 	arena_init(&arena, 512);
@@ -110,17 +109,17 @@ int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
 static int has_marks(struct my_session *s, const struct my_options *o,
 		     bool *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	char text[8];
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT COUNT(*) FROM information_schema.columns "
-			 "WHERE table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT COUNT(*) FROM information_schema.columns "
+		      "WHERE table_schema = ");
 	my_sql_text(&sql, my_options_schema(o));
-	my_sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE
-			 "' AND column_name = 'mark'");
+	sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE
+		      "' AND column_name = 'mark'");
 	int error = my_session_text(s, sql.text, text, sizeof text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		*out = text[0] != '0';
 	return error;
@@ -130,7 +129,7 @@ static int has_marks(struct my_session *s, const struct my_options *o,
 int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 			     bool *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = has_marks(s, o, out, e);
 	if (error || *out)
@@ -138,23 +137,23 @@ int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 	error = my_session_run(s, "SET SESSION lock_wait_timeout = 1", e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "ALTER TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "ALTER TABLE ");
 	table(&sql, o);
-	my_sql_add(&sql, " ADD COLUMN mark blob");
+	sql_add(&sql, " ADD COLUMN mark blob");
 	error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error == ERR_NETWORK || error == ERR_TIMEOUT || error == ERR_CLOSED)
 		return error;
 	error = my_session_run(s, "SET SESSION lock_wait_timeout = 5", e);
 	return error ? error : has_marks(s, o, out, e);
 }
 
-static void where(struct my_sql *sql, const struct my_checkpoint_task *t)
+static void where(struct sql *sql, const struct my_checkpoint_task *t)
 {
-	my_sql_add(sql, " WHERE cluster = ");
+	sql_add(sql, " WHERE cluster = ");
 	my_sql_text(sql, t->cluster);
-	my_sql_add(sql, " AND task = %" PRIu32, t->task);
+	sql_add(sql, " AND task = %" PRIu32, t->task);
 }
 
 struct row {
@@ -172,16 +171,16 @@ struct place {
 static int read_row(struct my_session *s, const struct place *p,
 		    const char *how, struct row *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT epoch, applied_index, session FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT epoch, applied_index, session FROM ");
 	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
 	where(&sql, p->task);
-	my_sql_add(&sql, "%s", how);
+	sql_add(&sql, "%s", how);
 	int error = my_session_query(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);
@@ -207,42 +206,41 @@ static int write_row(struct my_session *s, const struct place *p,
 		     const struct row *row, struct err *e)
 {
 	const struct my_checkpoint_task *t = p->task;
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "%s", row->is_there ? "UPDATE " : "INSERT INTO ");
+	sql_init(&sql);
+	sql_add(&sql, "%s", row->is_there ? "UPDATE " : "INSERT INTO ");
 	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
 	if (row->is_there) {
-		my_sql_add(&sql,
-			   " SET epoch = %" PRIu64
-			   ", session = CONNECTION_ID()",
-			   t->epoch);
+		sql_add(&sql,
+			" SET epoch = %" PRIu64 ", session = CONNECTION_ID()",
+			t->epoch);
 		where(&sql, t);
 	} else {
-		my_sql_add(&sql, " (cluster, task, epoch, applied_index, "
-				 "session) VALUES (");
+		sql_add(&sql, " (cluster, task, epoch, applied_index, "
+			      "session) VALUES (");
 		my_sql_text(&sql, t->cluster);
-		my_sql_add(&sql,
-			   ", %" PRIu32 ", %" PRIu64 ", %" PRIu64
-			   ", CONNECTION_ID())",
-			   t->task, t->epoch, row->applied);
+		sql_add(&sql,
+			", %" PRIu32 ", %" PRIu64 ", %" PRIu64
+			", CONNECTION_ID())",
+			t->task, t->epoch, row->applied);
 	}
 	int error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
 static int delete_row(struct my_session *s, const struct place *p,
 		      struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "DELETE FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "DELETE FROM ");
 	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
 	where(&sql, p->task);
 	int error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -344,20 +342,20 @@ int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
 /* With the row of the last task, if we may. */
 static void drop_former(struct my_session *s, const struct my_options *o)
 {
-	struct my_sql sql;
+	struct sql sql;
 	char text[8];
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT 1 FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT 1 FROM ");
 	my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
 	if (my_session_text(s, sql.text, text, sizeof text, NULL) ==
 	    ERR_NOTFOUND) {
-		my_sql_clear(&sql);
-		my_sql_add(&sql, "DROP TABLE IF EXISTS ");
+		sql_clear(&sql);
+		sql_add(&sql, "DROP TABLE IF EXISTS ");
 		my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
 		(void)my_session_run(s, sql.text, NULL);
 	}
-	my_sql_free(&sql);
+	sql_free(&sql);
 }
 
 int my_checkpoint_take(struct my_session *s, const struct my_options *o,

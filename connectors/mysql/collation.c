@@ -7,36 +7,36 @@
 #include "connectors/mysql/sql.h"
 
 /* Numbers of four hexadecimal digits, on servers of every version. */
-static void add_digits(struct my_sql *sql, const char *name)
+static void add_digits(struct sql *sql, const char *name)
 {
-	my_sql_add(sql, "(SELECT 0 d");
+	sql_add(sql, "(SELECT 0 d");
 	for (int i = 1; i < 16; i++)
-		my_sql_add(sql, " UNION ALL SELECT %d", i);
-	my_sql_add(sql, ") %s", name);
+		sql_add(sql, " UNION ALL SELECT %d", i);
+	sql_add(sql, ") %s", name);
 }
 
 /* The weights of 65536 characters from `first` on. */
 static int weigh(struct my_session *s, struct fold *f, const char *collation,
 		 unsigned first, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 	MYSQL_ROW row;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql,
-		   "SELECT n, WEIGHT_STRING(CONVERT(CHAR(n USING utf32) USING "
-		   "%.*s) COLLATE %s) FROM (SELECT %u + 4096 * a.d + 256 * b.d "
-		   "+ 16 * c.d + e.d n FROM ",
-		   (int)strcspn(collation, "_"), collation, collation, first);
+	sql_init(&sql);
+	sql_add(&sql,
+		"SELECT n, WEIGHT_STRING(CONVERT(CHAR(n USING utf32) USING "
+		"%.*s) COLLATE %s) FROM (SELECT %u + 4096 * a.d + 256 * b.d "
+		"+ 16 * c.d + e.d n FROM ",
+		(int)strcspn(collation, "_"), collation, collation, first);
 	add_digits(&sql, "a, ");
 	add_digits(&sql, "b, ");
 	add_digits(&sql, "c, ");
 	add_digits(&sql, "e");
 	/* Halves of a character are none. */
-	my_sql_add(&sql, ") x WHERE n NOT BETWEEN 55296 AND 57343");
+	sql_add(&sql, ") x WHERE n NOT BETWEEN 55296 AND 57343");
 	int error = my_session_query(s, sql.text, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	while ((row = mysql_fetch_row(r))) {

@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "connectors/limit.h"
-#include "connectors/mysql/part.h"
+#include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
 
 enum { FETCH_KEYS_MAX = 32 };
@@ -25,37 +25,37 @@ void my_fetch_init(struct fetch *f, const struct connector_table *t,
 
 /* -- statements ------------------------------------------------------------
  */
-void my_fetch_select(const struct fetch *f, struct my_sql *sql)
+void my_fetch_select(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 
-	my_sql_add(sql, "SELECT ");
+	sql_add(sql, "SELECT ");
 	for (size_t i = 0; i < t->n_fields; i++) {
-		my_sql_comma(sql, i);
+		sql_comma(sql, i);
 		if (f->columns[i])
 			my_types_select(sql, f->table->side->columns[i],
 					f->columns[i]->native);
 		else
-			my_sql_add(sql, "NULL");
+			sql_add(sql, "NULL");
 	}
-	my_sql_add(sql, " FROM ");
+	sql_add(sql, " FROM ");
 	my_sql_table(sql, f->schema->database, f->schema->name);
 	/* As a join it holds whatever condition follows. */
-	my_part_add(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
+	my_sql_part(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
 		    f->table->side);
 }
 
 /* Of a key that is an ENUM the order of the table is that of the numbers, and
  * a comparison is one of labels: both by label. */
-static void add_ordered(const struct fetch *f, size_t field, struct my_sql *sql)
+static void add_ordered(const struct fetch *f, size_t field, struct sql *sql)
 {
 	const char *native = f->columns[field]->native;
 	bool has_labels = strncmp(native, "enum", 4) == 0 ||
 			  strncmp(native, "set", 3) == 0;
 
-	my_sql_add(sql, "%s", has_labels ? "CONCAT(" : "");
+	sql_add(sql, "%s", has_labels ? "CONCAT(" : "");
 	my_sql_name(sql, f->table->side->columns[field]);
-	my_sql_add(sql, "%s", has_labels ? ")" : "");
+	sql_add(sql, "%s", has_labels ? ")" : "");
 }
 
 struct key {
@@ -82,14 +82,14 @@ static int read_key(const struct fetch *f, struct bytes encoded,
 }
 
 static int add_literal(const struct fetch *f, const struct key *key, size_t i,
-		       struct my_sql *sql, struct err *e)
+		       struct sql *sql, struct err *e)
 {
 	return my_types_literal(sql, f->columns[key->fields[i]]->native,
 				&key->values[i], e);
 }
 
 /* A row of a copy that has a NULL for its key is none of ours. */
-static const char *add_keyed(const struct fetch *f, struct my_sql *sql)
+static const char *add_keyed(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	const char *begin = " WHERE ";
@@ -97,9 +97,9 @@ static const char *add_keyed(const struct fetch *f, struct my_sql *sql)
 	for (size_t i = 0; i < t->n_fields; i++) {
 		if (!t->fields[i]->is_key || !f->columns[i]->is_nullable)
 			continue;
-		my_sql_add(sql, "%s", begin);
+		sql_add(sql, "%s", begin);
 		my_sql_name(sql, f->table->side->columns[i]);
-		my_sql_add(sql, " IS NOT NULL");
+		sql_add(sql, " IS NOT NULL");
 		begin = " AND ";
 	}
 	return begin;
@@ -107,7 +107,7 @@ static const char *add_keyed(const struct fetch *f, struct my_sql *sql)
 
 /* (a > 1) or (a = 1 and b > 2) ...: what an index can be used for. */
 int my_fetch_behind(const struct fetch *f, struct bytes encoded,
-		    struct my_sql *sql, struct err *e)
+		    struct sql *sql, struct err *e)
 {
 	const char *begin = add_keyed(f, sql);
 	struct key key;
@@ -115,22 +115,22 @@ int my_fetch_behind(const struct fetch *f, struct bytes encoded,
 	if (encoded.len == 0)
 		return 0;
 	int error = read_key(f, encoded, &key, e);
-	my_sql_add(sql, "%s(", begin);
+	sql_add(sql, "%s(", begin);
 	for (size_t i = 0; i < key.n && !error; i++) {
-		my_sql_add(sql, "%s(", i ? " OR " : "");
+		sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < i && !error; j++) {
 			add_ordered(f, key.fields[j], sql);
-			my_sql_add(sql, " = ");
+			sql_add(sql, " = ");
 			error = add_literal(f, &key, j, sql, e);
-			my_sql_add(sql, " AND ");
+			sql_add(sql, " AND ");
 		}
 		add_ordered(f, key.fields[i], sql);
-		my_sql_add(sql, " > ");
+		sql_add(sql, " > ");
 		if (!error)
 			error = add_literal(f, &key, i, sql, e);
-		my_sql_add(sql, ")");
+		sql_add(sql, ")");
 	}
-	my_sql_add(sql, ")");
+	sql_add(sql, ")");
 	return error;
 }
 
@@ -154,40 +154,40 @@ static bool may_be_there(const struct fetch *f, const struct key *key, size_t i)
 }
 
 int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
-		   struct my_sql *sql, struct err *e)
+		   struct sql *sql, struct err *e)
 {
 	struct key key;
 
-	my_sql_add(sql, " WHERE ");
+	sql_add(sql, " WHERE ");
 	for (size_t i = 0; i < n; i++) {
 		int error = read_key(f, keys[i], &key, e);
-		my_sql_add(sql, "%s(", i ? " OR " : "");
+		sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < key.n && !error; j++) {
-			my_sql_add(sql, "%s", j ? " AND " : "");
+			sql_add(sql, "%s", j ? " AND " : "");
 			if (!may_be_there(f, &key, j)) {
-				my_sql_add(sql, "FALSE");
+				sql_add(sql, "FALSE");
 				continue;
 			}
 			add_ordered(f, key.fields[j], sql);
-			my_sql_add(sql, " = ");
+			sql_add(sql, " = ");
 			error = add_literal(f, &key, j, sql, e);
 		}
 		if (error)
 			return error;
-		my_sql_add(sql, ")");
+		sql_add(sql, ")");
 	}
 	return 0;
 }
 
-void my_fetch_order(const struct fetch *f, struct my_sql *sql)
+void my_fetch_order(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	size_t n = 0;
 
-	my_sql_add(sql, " ORDER BY ");
+	sql_add(sql, " ORDER BY ");
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (t->fields[i]->is_key) {
-			my_sql_comma(sql, n++);
+			sql_comma(sql, n++);
 			add_ordered(f, i, sql);
 		}
 }
@@ -230,19 +230,19 @@ bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 uint64_t my_fetch_count(const struct fetch *f, struct my_session *s)
 {
 	char text[32] = "";
-	struct my_sql sql;
+	struct sql sql;
 
 	if (f->table->side->n_constants)
 		return 0;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT table_rows FROM information_schema.tables "
-			 "WHERE table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT table_rows FROM information_schema.tables "
+		      "WHERE table_schema = ");
 	my_sql_text(&sql, f->schema->database);
-	my_sql_add(&sql, " AND table_name = ");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, f->schema->name);
 	if (my_session_text(s, sql.text, text, sizeof text, NULL))
 		text[0] = 0;
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return strtoull(text, NULL, 10);
 }
 

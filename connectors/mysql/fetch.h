@@ -20,14 +20,14 @@ void my_fetch_init(struct fetch *f, const struct connector_table *t,
 
 /* -- statements, put together in this order ---------------------------------
  */
-void my_fetch_select(const struct fetch *f, struct my_sql *sql);
+void my_fetch_select(const struct fetch *f, struct sql *sql);
 /* Rows behind an encoded key, in the order of the key; empty: all. */
-int my_fetch_behind(const struct fetch *f, struct bytes key, struct my_sql *sql,
+int my_fetch_behind(const struct fetch *f, struct bytes key, struct sql *sql,
 		    struct err *e);
 /* Or these rows. */
 int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
-		   struct my_sql *sql, struct err *e);
-void my_fetch_order(const struct fetch *f, struct my_sql *sql);
+		   struct sql *sql, struct err *e);
+void my_fetch_order(const struct fetch *f, struct sql *sql);
 
 /* The next row of the result, all fields; lends from it and the arena. False:
  * no more. */

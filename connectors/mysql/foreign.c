@@ -73,58 +73,58 @@ static const char *path_of(const struct my_foreign_plan *p,
 			   struct arena *arena)
 {
 	bool is_home = strcasecmp(database, p->home) == 0;
-	struct my_sql path;
+	struct sql path;
 
-	my_sql_init(&path);
+	sql_init(&path);
 	my_sql_path_add(&path, is_home ? NULL : database, name);
 	const char *text = arena_strdup(arena, path.text);
-	my_sql_free(&path);
+	sql_free(&path);
 	return text;
 }
 
-static void add_columns(struct my_sql *sql, const char *const *names, size_t n)
+static void add_columns(struct sql *sql, const char *const *names, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		my_sql_add(sql, i ? ", " : " (");
+		sql_add(sql, i ? ", " : " (");
 		my_sql_name(sql, names[i]);
 	}
-	my_sql_add(sql, ")");
+	sql_add(sql, ")");
 }
 
 static const char *replace(const struct my_schema_table *t,
 			   const struct reference *of, const char *parent,
 			   struct arena *arena)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "ALTER TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "ALTER TABLE ");
 	my_sql_table(&sql, t->database, t->name);
-	my_sql_add(&sql, " DROP FOREIGN KEY ");
+	sql_add(&sql, " DROP FOREIGN KEY ");
 	my_sql_name(&sql, of->name);
 	/* Not in one statement: the name has to be free. */
-	my_sql_add(&sql, "; ALTER TABLE ");
+	sql_add(&sql, "; ALTER TABLE ");
 	my_sql_table(&sql, t->database, t->name);
-	my_sql_add(&sql, " ADD CONSTRAINT ");
+	sql_add(&sql, " ADD CONSTRAINT ");
 	my_sql_name(&sql, of->name);
-	my_sql_add(&sql, " FOREIGN KEY");
+	sql_add(&sql, " FOREIGN KEY");
 	add_columns(&sql, of->columns, of->n);
-	my_sql_add(&sql, " REFERENCES %s", parent);
+	sql_add(&sql, " REFERENCES %s", parent);
 	add_columns(&sql, of->parent_columns, of->n);
 	const char *text = arena_strdup(arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
 static const char *table_sql(const char *database, const char *name,
 			     struct arena *arena)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_sql_table(&sql, database, name);
 	const char *text = arena_strdup(arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -198,26 +198,26 @@ int my_foreign_unique(struct my_session *s, const struct my_schema_table *t,
 {
 	const char *last = "";
 	struct reference *k = NULL;
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT index_name, column_name FROM "
-			 "information_schema.statistics WHERE table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT index_name, column_name FROM "
+		      "information_schema.statistics WHERE table_schema = ");
 	my_sql_text(&sql, t->database);
-	my_sql_add(&sql, " AND table_name = ");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, t->name);
-	my_sql_add(&sql, " AND non_unique = 0 AND index_name <> ");
+	sql_add(&sql, " AND non_unique = 0 AND index_name <> ");
 	my_sql_text(&sql, t->key ? t->key->name : "PRIMARY");
-	my_sql_add(&sql, " AND index_name NOT IN (SELECT index_name FROM "
-			 "information_schema.statistics WHERE table_schema = ");
+	sql_add(&sql, " AND index_name NOT IN (SELECT index_name FROM "
+		      "information_schema.statistics WHERE table_schema = ");
 	my_sql_text(&sql, t->database);
-	my_sql_add(&sql, " AND table_name = ");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, t->name);
-	my_sql_add(&sql, " AND (sub_part IS NOT NULL OR column_name IS NULL)) "
-			 "ORDER BY index_name, seq_in_index");
+	sql_add(&sql, " AND (sub_part IS NOT NULL OR column_name IS NULL)) "
+		      "ORDER BY index_name, seq_in_index");
 	int error = my_session_query(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {

@@ -34,19 +34,19 @@ static const char *make_index(const struct my_preflight *p,
 			      const struct connector_table *planned,
 			      const char *kind)
 {
-	struct my_sql sql;
+	struct sql sql;
 	size_t n = 0;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "ALTER TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "ALTER TABLE ");
 	my_sql_table(&sql, t->database, t->name);
-	my_sql_add(&sql, " ADD %s (", kind);
+	sql_add(&sql, " ADD %s (", kind);
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
-			my_sql_comma(&sql, n++);
+			sql_comma(&sql, n++);
 			my_sql_name(&sql, planned->side->columns[i]);
 		}
-	my_sql_add(&sql, ");");
+	sql_add(&sql, ");");
 	return my_preflight_finish(p, &sql);
 }
 
@@ -55,18 +55,18 @@ static int check_head(const struct my_preflight *p,
 		      const struct connector_table *planned, struct err *e)
 {
 	bool has_head = false;
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT column_name FROM "
-			 "information_schema.statistics WHERE seq_in_index = 1 "
-			 "AND column_name IS NOT NULL AND table_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT column_name FROM "
+		      "information_schema.statistics WHERE seq_in_index = 1 "
+		      "AND column_name IS NOT NULL AND table_schema = ");
 	my_sql_text(&sql, t->database);
-	my_sql_add(&sql, " AND table_name = ");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, t->name);
 	int error = my_session_query(p->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)

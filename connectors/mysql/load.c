@@ -121,17 +121,17 @@ static int read_chunk(struct load *l, struct my_session *s,
 		      const struct position_table *at, struct err *e)
 {
 	struct fetch_rows rows;
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_fetch_select(&l->fetch, &sql);
 	int error = my_fetch_behind(
 		&l->fetch, (struct bytes){at->key, at->key_len}, &sql, e);
 	my_fetch_order(&l->fetch, &sql);
-	my_sql_add(&sql, " LIMIT %" PRIu32, l->limit);
+	sql_add(&sql, " LIMIT %" PRIu32, l->limit);
 	if (!error)
 		error = my_fetch_at(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		take_chunk(l, &rows);
 	if (error == ERR_SCHEMA)

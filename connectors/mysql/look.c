@@ -5,13 +5,13 @@
 
 #include "base/digest.h"
 #include "connectors/mysql/apply.h"
-#include "connectors/mysql/part.h"
+#include "connectors/mysql/sql.h"
 #include "proto/limits.h"
 
 /* Whoever holds a table shall not hold up the others for long. MySQL would
  * tell for a day what it has once told of a table. */
-static int ask(struct apply_handle *h, const struct my_sql *sql,
-	       MYSQL_RES **out, struct err *e)
+static int ask(struct apply_handle *h, const struct sql *sql, MYSQL_RES **out,
+	       struct err *e)
 {
 	struct my_session *s = &h->session;
 	struct err why = {0};
@@ -35,45 +35,45 @@ static int ask(struct apply_handle *h, const struct my_sql *sql,
 
 int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	char text[32];
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT max(applied_index) FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT max(applied_index) FROM ");
 	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	my_sql_add(&sql, " WHERE task = %" PRIu32 " AND cluster = ",
-		   h->setup.task_id);
+	sql_add(&sql,
+		" WHERE task = %" PRIu32 " AND cluster = ", h->setup.task_id);
 	my_sql_text(&sql, h->setup.target.cluster);
 	int error =
 		my_session_text(&h->session, sql.text, text, sizeof text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		*out = strtoull(text, NULL, 10);
 	return error;
 }
 
-static void put_keys(struct my_sql *s, const struct my_apply_target *t,
+static void put_keys(struct sql *s, const struct my_apply_target *t,
 		     const char *before, const char *behind)
 {
 	for (size_t i = 0; i < t->n_keys; i++) {
-		my_sql_comma(s, i);
-		my_sql_add(s, "%s", before);
+		sql_comma(s, i);
+		sql_add(s, "%s", before);
 		my_sql_name(s, t->table->side->columns[i]);
-		my_sql_add(s, "%s", behind);
+		sql_add(s, "%s", behind);
 	}
 }
 
-static void put_end(struct my_sql *s, const struct my_apply_target *t,
+static void put_end(struct sql *s, const struct my_apply_target *t,
 		    const char *order)
 {
-	my_sql_add(s, ", (SELECT CONCAT_WS(' ', ");
+	sql_add(s, ", (SELECT CONCAT_WS(' ', ");
 	put_keys(s, t, "CAST(", " AS BINARY)");
-	my_sql_add(s, ") FROM ");
+	sql_add(s, ") FROM ");
 	my_sql_table(s, t->schema.database, t->schema.name);
-	my_part_add(s, " WHERE ", t->table->side);
-	my_sql_add(s, " ORDER BY ");
+	my_sql_part(s, " WHERE ", t->table->side);
+	sql_add(s, " ORDER BY ");
 	put_keys(s, t, "", order);
-	my_sql_add(s, " LIMIT 1)");
+	sql_add(s, " LIMIT 1)");
 }
 
 static uint64_t digest_of(MYSQL_RES *r, MYSQL_ROW row, size_t column)
@@ -89,21 +89,20 @@ int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
 {
 	const struct my_apply_target *t = &h->targets[table];
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT max(create_time), CONCAT(max(update_time), "
-			 "max(update_time) < NOW() - INTERVAL 1 SECOND)");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT max(create_time), CONCAT(max(update_time), "
+		      "max(update_time) < NOW() - INTERVAL 1 SECOND)");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " DESC");
-	my_sql_add(&sql,
-		   " FROM information_schema.tables WHERE table_schema = ");
+	sql_add(&sql, " FROM information_schema.tables WHERE table_schema = ");
 	my_sql_text(&sql, t->schema.database);
-	my_sql_add(&sql, " AND table_name = ");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, t->schema.name);
 	int error = ask(h, &sql, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(r);
@@ -133,19 +132,19 @@ int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 		  uint64_t *digest, struct err *e)
 {
 	struct my_apply_target *t;
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
-	my_sql_add(&sql, " WHERE ");
+	sql_add(&sql, " WHERE ");
 	error = my_apply_sql_key(t, row->change.key, &sql, e);
 	if (!error)
 		error = ask(h, &sql, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	*digest = digest_of_row(r);
@@ -157,16 +156,16 @@ int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		   struct err *e)
 {
 	const struct my_apply_target *t = &h->targets[table];
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
 	my_sql_table(&sql, t->schema.database, t->schema.name);
-	my_part_add(&sql, " WHERE ", t->table->side);
-	my_sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
+	my_sql_part(&sql, " WHERE ", t->table->side);
+	sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
 	int error = ask(h, &sql, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(r);

@@ -71,22 +71,22 @@ static const char *mysql_account(const struct connector_target *t,
 {
 	const char *text = NULL;
 	struct my_options o;
-	struct my_sql sql;
+	struct sql sql;
 
 	if (my_options_read(&o, t, NULL))
 		return NULL;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "CREATE USER IF NOT EXISTS ");
+	sql_init(&sql);
+	sql_add(&sql, "CREATE USER IF NOT EXISTS ");
 	my_sql_text(&sql, o.user);
-	my_sql_add(&sql, "@'%%' ACCOUNT LOCK; GRANT SELECT ON ");
+	sql_add(&sql, "@'%%' ACCOUNT LOCK; GRANT SELECT ON ");
 	my_sql_name(&sql, o.database);
-	my_sql_add(&sql, ".* TO ");
+	sql_add(&sql, ".* TO ");
 	my_sql_text(&sql, o.user);
-	my_sql_add(&sql, "@'%%'; -- then: ALTER USER ");
+	sql_add(&sql, "@'%%'; -- then: ALTER USER ");
 	my_sql_text(&sql, o.user);
-	my_sql_add(&sql, "@'%%' IDENTIFIED BY '...' ACCOUNT UNLOCK;");
+	sql_add(&sql, "@'%%' IDENTIFIED BY '...' ACCOUNT UNLOCK;");
 	text = arena_strdup(arena, sql.text);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	my_options_clear(&o);
 	return text;
 }

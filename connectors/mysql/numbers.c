@@ -95,15 +95,15 @@ static int try_source(struct my_session *s, const struct my_schema_table *t,
 		      struct my_number_source *out, struct err *e)
 {
 	struct err why = {0};
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT * FROM ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT * FROM ");
 	my_sql_table(&sql, t->database, out->name);
-	my_sql_add(&sql, " LIMIT 1");
+	sql_add(&sql, " LIMIT 1");
 	int error = my_session_query(s, sql.text, &rows, &why);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error && s->is_broken)
 		return err_set(e, error, "%s", why.text);
 	if (error) /* there is none */
@@ -150,43 +150,43 @@ struct range {
 static int find_range(struct my_session *s, struct range *r, struct err *e)
 {
 	char text[32];
-	struct my_sql sql;
+	struct sql sql;
 	uint64_t at;
 	int error = 0;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	for (uint32_t i = 0;
 	     !error && !r->from && (at = numbers_range(&r->own, i)); i++) {
-		my_sql_clear(&sql);
-		my_sql_add(&sql, "SELECT COALESCE(MAX(");
+		sql_clear(&sql);
+		sql_add(&sql, "SELECT COALESCE(MAX(");
 		my_sql_name(&sql, r->key);
-		my_sql_add(&sql, "), %" PRIu64 ") FROM ", at);
+		sql_add(&sql, "), %" PRIu64 ") FROM ", at);
 		my_sql_table(&sql, r->table->database, r->table->name);
-		my_sql_add(&sql, " WHERE ");
+		sql_add(&sql, " WHERE ");
 		my_sql_name(&sql, r->key);
-		my_sql_add(&sql, " BETWEEN %" PRIu64 " AND %" PRIu64, at,
-			   at + r->own.block - 1);
+		sql_add(&sql, " BETWEEN %" PRIu64 " AND %" PRIu64, at,
+			at + r->own.block - 1);
 		error = my_session_text(s, sql.text, text, sizeof text, e);
 		r->last = error ? 0 : strtoull(text, NULL, 10);
 		if (!error && numbers_is_own(&r->own, r->last + r->by))
 			r->from = at;
 	}
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
 /* Rows may come until it is run: there is room for some more. */
 static void move_source(const struct my_number_source *from,
-			const struct range *r, struct my_sql *sql)
+			const struct range *r, struct sql *sql)
 {
 	uint64_t next = r->last + r->by * 10;
 
-	my_sql_add(sql, from->is_table ? "UPDATE " : "ALTER SEQUENCE ");
+	sql_add(sql, from->is_table ? "UPDATE " : "ALTER SEQUENCE ");
 	my_sql_table(sql, r->table->database, from->name);
-	my_sql_add(sql,
-		   from->is_table ? " SET next_val = %" PRIu64 ";"
-				  : " RESTART %" PRIu64 ";",
-		   next);
+	sql_add(sql,
+		from->is_table ? " SET next_val = %" PRIu64 ";"
+			       : " RESTART %" PRIu64 ";",
+		next);
 }
 
 static int read_source(struct my_session *s,
@@ -233,10 +233,10 @@ static int read_auto(struct my_session *s,
 		return 1;
 	}
 	snprintf(out->text, sizeof out->text, "%s", NUMBERS_TEXT);
-	my_sql_add(&out->repair, "ALTER TABLE ");
+	sql_add(&out->repair, "ALTER TABLE ");
 	my_sql_table(&out->repair, t->database, t->name);
-	my_sql_add(&out->repair, " AUTO_INCREMENT = %" PRIu64 ";",
-		   numbers_high(&own));
+	sql_add(&out->repair, " AUTO_INCREMENT = %" PRIu64 ";",
+		numbers_high(&own));
 	return 1;
 }
 
@@ -249,10 +249,10 @@ int my_numbers_read(struct my_session *s, const struct connector_table *planned,
 	if (!planned->is_two_way || !key)
 		return 0;
 	out->key = key;
-	my_sql_init(&out->repair);
+	sql_init(&out->repair);
 	int rc = key->is_auto ? read_auto(s, planned, t, out, e)
 			      : read_source(s, planned, t, out, e);
 	if (rc <= 0)
-		my_sql_free(&out->repair);
+		sql_free(&out->repair);
 	return rc;
 }

@@ -33,7 +33,7 @@ int my_numbers_source(struct my_session *s, const struct my_schema_table *t,
 struct my_number {
 	const struct my_schema_column *key;
 	char text[CONNECTOR_TEXT_MAX];
-	struct my_sql repair; /* the caller's; empty: there is none */
+	struct sql repair; /* the caller's; empty: there is none */
 };
 /* 1: rows get numbers of others, too, and out says so; 0: they do not. */
 int my_numbers_read(struct my_session *s, const struct connector_table *planned,

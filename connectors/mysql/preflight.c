@@ -2,12 +2,11 @@
 
 #include <string.h>
 
-const char *my_preflight_finish(const struct my_preflight *p,
-				struct my_sql *sql)
+const char *my_preflight_finish(const struct my_preflight *p, struct sql *sql)
 {
 	const char *text = arena_strdup(p->findings->arena, sql->text);
 
-	my_sql_free(sql);
+	sql_free(sql);
 	return text;
 }
 

@@ -7,7 +7,7 @@
 
 /* -- the account -----------------------------------------------------------
  */
-static void account(const struct my_preflight *p, struct my_sql *out)
+static void account(const struct my_preflight *p, struct sql *out)
 {
 	char text[512];
 
@@ -17,28 +17,28 @@ static void account(const struct my_preflight *p, struct my_sql *out)
 	char *at = strrchr(text, '@');
 	if (!at || at == text) { /* anonymous */
 		my_sql_text(out, p->options->user);
-		my_sql_add(out, "@'%%'");
+		sql_add(out, "@'%%'");
 		return;
 	}
 	*at = 0;
 	my_sql_text(out, text);
-	my_sql_add(out, "@");
+	sql_add(out, "@");
 	my_sql_text(out, at + 1);
 }
 
 static int check_account(const struct my_preflight *p, struct err *e)
 {
 	char text[512];
-	struct my_sql sql;
+	struct sql sql;
 
 	int error = my_session_text(p->session, "SELECT CURRENT_USER()", text,
 				    sizeof text, e);
 	if (error || text[0] != '@')
 		return error;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "DROP USER ''@");
+	sql_init(&sql);
+	sql_add(&sql, "DROP USER ''@");
 	my_sql_text(&sql, text + 1);
-	my_sql_add(&sql, ";");
+	sql_add(&sql, ";");
 	connector_find(p->findings, true, NULL, my_preflight_finish(p, &sql),
 		       "the anonymous account ''@'%s' answers instead of %s: "
 		       "its host is the closer one",
@@ -48,29 +48,28 @@ static int check_account(const struct my_preflight *p, struct err *e)
 }
 
 static void grant(const struct my_preflight *p, const char *what,
-		  const struct my_schema_table *t, struct my_sql *out)
+		  const struct my_schema_table *t, struct sql *out)
 {
-	my_sql_add(out, "%sGRANT %s ON ", out->len ? " " : "", what);
+	sql_add(out, "%sGRANT %s ON ", out->len ? " " : "", what);
 	if (!t)
-		my_sql_add(out, "*.*");
+		sql_add(out, "*.*");
 	else
 		my_sql_table(out, t->database, t->name);
-	my_sql_add(out, " TO ");
+	sql_add(out, " TO ");
 	account(p, out);
-	my_sql_add(out, ";");
+	sql_add(out, ";");
 }
 
 /* Where a table is: its own path, or in our database. */
 static void place(const struct my_preflight *p, const char *name,
 		  struct my_schema_table *out)
 {
-	struct my_sql_path path = {NULL, NULL};
+	struct sql_path path = {NULL, NULL};
 
 	if (!my_sql_parse_path(name, p->findings->arena, &path))
 		path.name = arena_strdup(p->findings->arena, name);
 	*out = (struct my_schema_table){
-		.database =
-			path.database ? path.database : p->options->database,
+		.database = path.schema ? path.schema : p->options->database,
 		.name = path.name,
 		.path = name};
 }
@@ -81,7 +80,7 @@ static const char *needed(const struct connector_table *t)
 }
 
 /* The least that our account needs: a script. */
-static void grant_all(const struct my_preflight *p, struct my_sql *out)
+static void grant_all(const struct my_preflight *p, struct sql *out)
 {
 	struct my_schema_table t = {.database = my_options_schema(p->options),
 				    .name = MY_CHECKPOINT_TABLE};
@@ -92,10 +91,10 @@ static void grant_all(const struct my_preflight *p, struct my_sql *out)
 	if (my_preflight_is_source(p))
 		grant(p, what, NULL, out);
 	if (my_preflight_is_target(p) && p->options->schema[0]) {
-		my_sql_add(out, "%sCREATE DATABASE IF NOT EXISTS ",
-			   out->len ? " " : "");
+		sql_add(out, "%sCREATE DATABASE IF NOT EXISTS ",
+			out->len ? " " : "");
 		my_sql_name(out, p->options->schema);
-		my_sql_add(out, ";");
+		sql_add(out, ";");
 	}
 	if (my_preflight_is_target(p))
 		grant(p, "CREATE, SELECT, INSERT, UPDATE, DELETE", &t, out);
@@ -107,7 +106,7 @@ static void grant_all(const struct my_preflight *p, struct my_sql *out)
 
 /* What the account lacks of a list, there or everywhere (t NULL). */
 static int note_missing(const struct my_preflight *p, const char *list,
-			const struct my_schema_table *t, struct my_sql *out,
+			const struct my_schema_table *t, struct sql *out,
 			struct err *e)
 {
 	char name[64];
@@ -121,19 +120,19 @@ static int note_missing(const struct my_preflight *p, const char *list,
 		if (error)
 			return error;
 		if (!has)
-			my_sql_add(out, "%s%s",
-				   n++        ? ", "
-				   : out->len ? "; "
-					      : "",
-				   name);
+			sql_add(out, "%s%s",
+				n++        ? ", "
+				: out->len ? "; "
+					   : "",
+				name);
 		at += len + strspn(at + len, ", ");
 	}
 	if (n && t)
-		my_sql_add(out, " on %s", t->name);
+		sql_add(out, " on %s", t->name);
 	return 0;
 }
 
-static int note_all(const struct my_preflight *p, struct my_sql *missing,
+static int note_all(const struct my_preflight *p, struct sql *missing,
 		    struct err *e)
 {
 	struct my_schema_table t = {.database = my_options_schema(p->options),
@@ -164,12 +163,12 @@ static int note_all(const struct my_preflight *p, struct my_sql *missing,
 
 static int check_grants(const struct my_preflight *p, struct err *e)
 {
-	struct my_sql missing, script;
+	struct sql missing, script;
 
-	my_sql_init(&missing);
+	sql_init(&missing);
 	int error = note_all(p, &missing, e);
 	if (!error && missing.len) {
-		my_sql_init(&script);
+		sql_init(&script);
 		grant_all(p, &script);
 		connector_find(p->findings, true, NULL,
 			       my_preflight_finish(p, &script),
@@ -177,7 +176,7 @@ static int check_grants(const struct my_preflight *p, struct err *e)
 			       "least that it needs",
 			       p->options->user, missing.text);
 	}
-	my_sql_free(&missing);
+	sql_free(&missing);
 	return error;
 }
 
@@ -185,17 +184,17 @@ static int check_former(const struct my_preflight *p, struct err *e)
 {
 	const struct my_schema_table t = {.database = p->options->database,
 					  .name = MY_CHECKPOINT_TABLE};
-	struct my_sql missing, script;
+	struct sql missing, script;
 	bool is_there;
 
 	int error =
 		my_checkpoint_has_former(p->session, p->options, &is_there, e);
 	if (error || !is_there)
 		return error;
-	my_sql_init(&missing);
+	sql_init(&missing);
 	error = note_missing(p, "DROP", &t, &missing, e);
 	if (!error && missing.len) {
-		my_sql_init(&script);
+		sql_init(&script);
 		grant(p, "DROP", &t, &script);
 		connector_find(p->findings, false, NULL,
 			       my_preflight_finish(p, &script),
@@ -204,7 +203,7 @@ static int check_former(const struct my_preflight *p, struct err *e)
 			       p->options->schema, p->options->user,
 			       t.database);
 	}
-	my_sql_free(&missing);
+	sql_free(&missing);
 	return error;
 }
 

@@ -19,14 +19,14 @@ enum {
 static int setting(const struct my_preflight *p, const char *name, char *buf,
 		   size_t cap, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SHOW GLOBAL VARIABLES LIKE ");
+	sql_init(&sql);
+	sql_add(&sql, "SHOW GLOBAL VARIABLES LIKE ");
 	my_sql_text(&sql, name);
 	int error = my_session_query(p->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);

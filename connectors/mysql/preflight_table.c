@@ -10,21 +10,21 @@
 #include "connectors/mysql/numbers.h"
 
 /* "ALTER TABLE t " of a repair. */
-static void alter(const struct my_schema_table *t, struct my_sql *sql)
+static void alter(const struct my_schema_table *t, struct sql *sql)
 {
-	my_sql_init(sql);
-	my_sql_add(sql, "ALTER TABLE ");
+	sql_init(sql);
+	sql_add(sql, "ALTER TABLE ");
 	my_sql_table(sql, t->database, t->name);
-	my_sql_add(sql, " ");
+	sql_add(sql, " ");
 }
 
 static const char *simple(const struct my_preflight *p,
 			  const struct my_schema_table *t, const char *what)
 {
-	struct my_sql sql;
+	struct sql sql;
 
 	alter(t, &sql);
-	my_sql_add(&sql, "%s;", what);
+	sql_add(&sql, "%s;", what);
 	return my_preflight_finish(p, &sql);
 }
 
@@ -43,27 +43,27 @@ static const char *add_key(const struct my_preflight *p,
 			   const struct my_schema_table *t,
 			   const struct connector_table *planned)
 {
-	struct my_sql sql;
+	struct sql sql;
 	size_t n = 0;
 
 	alter(t, &sql);
-	my_sql_add(&sql, "ADD PRIMARY KEY (");
+	sql_add(&sql, "ADD PRIMARY KEY (");
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
-			my_sql_comma(&sql, n++);
+			sql_comma(&sql, n++);
 			my_sql_name(&sql, planned->side->columns[i]);
 		}
-	my_sql_add(&sql, ");");
+	sql_add(&sql, ");");
 	return my_preflight_finish(p, &sql);
 }
 
 /* The type without what it says of characters. */
-static void bare_type(const struct my_schema_column *c, struct my_sql *sql)
+static void bare_type(const struct my_schema_column *c, struct sql *sql)
 {
 	const char *charset = strstr(c->native, " character set ");
 
-	my_sql_put(sql, c->native,
-		   charset ? (size_t)(charset - c->native) : strlen(c->native));
+	sql_put(sql, c->native,
+		charset ? (size_t)(charset - c->native) : strlen(c->native));
 }
 
 static void check_key(const struct my_preflight *p,
@@ -145,18 +145,18 @@ static void check_unmapped(const struct my_preflight *p,
 			   const struct my_schema_table *t,
 			   const struct connector_table *planned)
 {
-	struct my_sql sql;
+	struct sql sql;
 
 	for (size_t i = 0; i < t->n; i++) {
 		const struct my_schema_column *c = &t->columns[i];
 		if (c->has_default || c->is_generated || is_mapped(planned, c))
 			continue;
 		alter(t, &sql);
-		my_sql_add(&sql, "MODIFY ");
+		sql_add(&sql, "MODIFY ");
 		my_sql_name(&sql, c->name);
-		my_sql_add(&sql, " ");
+		sql_add(&sql, " ");
 		bare_type(c, &sql);
-		my_sql_add(&sql, " NULL;");
+		sql_add(&sql, " NULL;");
 		connector_find(p->findings, true, t->path,
 			       my_preflight_finish(p, &sql),
 			       "column %s is not synced, NOT NULL and has no "
@@ -200,7 +200,7 @@ static int check_numbers(const struct my_preflight *p,
 					: NULL,
 		       "%s", found.text);
 	connector_find_mark(p->findings, FINDING_NUMBERS);
-	my_sql_free(&found.repair);
+	sql_free(&found.repair);
 	return 0;
 }
 

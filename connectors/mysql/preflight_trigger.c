@@ -20,31 +20,30 @@ static const char *guard(const struct my_preflight *p,
 	const struct my_flavour *f = &p->session->flavour;
 	const char *definer = row[TRIGGER_DEFINER];
 	const char *at = strrchr(definer, '@');
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	if (!my_flavour_replaces(f)) {
-		my_sql_add(&sql, "DROP TRIGGER ");
+		sql_add(&sql, "DROP TRIGGER ");
 		my_sql_table(&sql, t->database, row[TRIGGER_NAME]);
-		my_sql_add(&sql, "; ");
+		sql_add(&sql, "; ");
 	}
-	my_sql_add(&sql, "CREATE %s",
-		   my_flavour_replaces(f) ? "OR REPLACE " : "");
+	sql_add(&sql, "CREATE %s", my_flavour_replaces(f) ? "OR REPLACE " : "");
 	if (at) {
 		char *name = arena_strdup(p->findings->arena, definer);
 		name[at - definer] = 0;
-		my_sql_add(&sql, "DEFINER = ");
+		sql_add(&sql, "DEFINER = ");
 		my_sql_text(&sql, name);
-		my_sql_add(&sql, "@");
+		sql_add(&sql, "@");
 		my_sql_text(&sql, at + 1);
 	}
-	my_sql_add(&sql, " TRIGGER ");
+	sql_add(&sql, " TRIGGER ");
 	my_sql_table(&sql, t->database, row[TRIGGER_NAME]);
-	my_sql_add(&sql, " %s %s ON ", row[TRIGGER_TIMING], row[TRIGGER_EVENT]);
+	sql_add(&sql, " %s %s ON ", row[TRIGGER_TIMING], row[TRIGGER_EVENT]);
 	my_sql_table(&sql, t->database, t->name);
-	my_sql_add(&sql, " FOR EACH ROW IF %s THEN ", my_flavour_unmarked(f));
-	my_sql_put(&sql, row[TRIGGER_BODY], strlen(row[TRIGGER_BODY]));
-	my_sql_add(&sql, "; END IF");
+	sql_add(&sql, " FOR EACH ROW IF %s THEN ", my_flavour_unmarked(f));
+	sql_put(&sql, row[TRIGGER_BODY], strlen(row[TRIGGER_BODY]));
+	sql_add(&sql, "; END IF");
 	return my_preflight_finish(p, &sql);
 }
 
@@ -105,20 +104,20 @@ int my_preflight_triggers(const struct my_preflight *p,
 	const char *asked = mark + strspn(mark, "@"); /* @@session.it, too */
 	const struct trigger_place place = {
 		.table = planned, .tables = p->tables, .n_tables = p->n};
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT trigger_name, action_timing, "
-			 "event_manipulation, action_statement, definer FROM "
-			 "information_schema.triggers WHERE "
-			 "event_object_schema = ");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT trigger_name, action_timing, "
+		      "event_manipulation, action_statement, definer FROM "
+		      "information_schema.triggers WHERE "
+		      "event_object_schema = ");
 	my_sql_text(&sql, t->database);
-	my_sql_add(&sql, " AND event_object_table = ");
+	sql_add(&sql, " AND event_object_table = ");
 	my_sql_text(&sql, t->name);
-	my_sql_add(&sql, " ORDER BY action_order");
+	sql_add(&sql, " ORDER BY action_order");
 	int error = my_session_query(p->session, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {

@@ -63,11 +63,11 @@ static int open_first(struct my_session *s, const struct my_session_plan *plan,
 {
 	struct my_options one;
 	struct my_session_plan of_one = *plan;
-	struct my_sql whys;
+	struct sql whys;
 	int error = ERR_NETWORK;
 
 	of_one.options = &one;
-	my_sql_init(&whys);
+	sql_init(&whys);
 	for (size_t i = 0; error && error != ERR_CLOSED &&
 			   my_options_host(plan->options, i, &one);
 	     i++) {
@@ -80,11 +80,11 @@ static int open_first(struct my_session *s, const struct my_session_plan *plan,
 			my_session_close(s);
 		else
 			s->host_place = i;
-		my_sql_add(&whys, "%s%s", i ? "; " : "", why.text);
+		sql_add(&whys, "%s%s", i ? "; " : "", why.text);
 	}
 	if (error)
 		err_set(e, error, "no host is the primary: %.400s", whys.text);
-	my_sql_free(&whys);
+	sql_free(&whys);
 	return error;
 }
 

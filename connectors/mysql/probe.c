@@ -111,7 +111,7 @@ int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 {
 	struct clock clock = clock_system();
 	size_t n = p->n - p->next;
-	struct my_sql sql;
+	struct sql sql;
 	struct fetch_rows r;
 
 	if (n > PROBE_KEYS_MAX)
@@ -119,12 +119,12 @@ int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 	p->tried_ms = clock_mono_us(&clock) / 1000;
 	arena_clear(&p->item_arena);
 	p->n_items = 0;
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_fetch_select(&p->fetch, &sql);
 	int error = my_fetch_these(&p->fetch, &p->keys[p->next], n, &sql, e);
 	if (!error)
 		error = my_fetch_at(s, sql.text, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	p->place = r.from;

@@ -146,18 +146,18 @@ int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e)
 {
 	size_t limit = max && max < h->limit ? max : h->limit;
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_behind(
 		&h->fetch, (struct bytes){h->at.data, h->at.len}, &sql, e);
 	my_fetch_order(&h->fetch, &sql);
-	my_sql_add(&sql, " LIMIT %zu", limit);
+	sql_add(&sql, " LIMIT %zu", limit);
 	if (!error)
 		error = my_session_query(&h->session, sql.text, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	uint64_t n_rows = mysql_num_rows(r);
@@ -172,15 +172,15 @@ int my_reader_next(struct reader_handle *h, size_t max,
 static int find_some(struct reader_handle *h, const struct bytes *keys,
 		     size_t n, const struct reader_sink *sink, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *r;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_these(&h->fetch, keys, n, &sql, e);
 	if (!error)
 		error = my_session_query(&h->session, sql.text, &r, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	int64_t bytes = pour(h, r, sink, e);

@@ -20,12 +20,12 @@ static bool is_yes(const char *text)
 }
 
 /* " WHERE table_schema = ... AND table_name = ...", with a prefix to both. */
-static void where_table(struct my_sql *sql, const char *of,
+static void where_table(struct sql *sql, const char *of,
 			const struct my_schema_table *t)
 {
-	my_sql_add(sql, " WHERE %stable_schema = ", of);
+	sql_add(sql, " WHERE %stable_schema = ", of);
 	my_sql_text(sql, t->database);
-	my_sql_add(sql, " AND %stable_name = ", of);
+	sql_add(sql, " AND %stable_name = ", of);
 	my_sql_text(sql, t->name);
 }
 
@@ -34,30 +34,30 @@ static void where_table(struct my_sql *sql, const char *of,
 static int find(struct my_session *s, const char *name, struct arena *arena,
 		struct my_schema_table *t, struct err *e)
 {
-	struct my_sql_path path;
-	struct my_sql sql;
+	struct sql_path path;
+	struct sql sql;
 	MYSQL_RES *rows;
 
 	if (!my_sql_parse_path(name, arena, &path))
 		return err_set(e, ERR_NOTFOUND,
 			       "%s is no name of a table: database.table",
 			       name);
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT table_schema, table_name, engine, "
-			 "table_type <> 'BASE TABLE', table_schema = "
-			 "DATABASE(), create_options LIKE '%%partitioned%%' "
-			 "FROM information_schema.tables WHERE "
-			 "table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
-			 "table_schema = ");
-	if (path.database)
-		my_sql_text(&sql, path.database);
+	sql_init(&sql);
+	sql_add(&sql, "SELECT table_schema, table_name, engine, "
+		      "table_type <> 'BASE TABLE', table_schema = "
+		      "DATABASE(), create_options LIKE '%%partitioned%%' "
+		      "FROM information_schema.tables WHERE "
+		      "table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND "
+		      "table_schema = ");
+	if (path.schema)
+		my_sql_text(&sql, path.schema);
 	else
-		my_sql_add(&sql, "DATABASE()");
-	my_sql_add(&sql, " AND table_name = ");
+		sql_add(&sql, "DATABASE()");
+	sql_add(&sql, " AND table_name = ");
 	my_sql_text(&sql, path.name);
 	int error = my_session_query(s, sql.text, &rows, e);
 	if (error) {
-		my_sql_free(&sql);
+		sql_free(&sql);
 		return error;
 	}
 	MYSQL_ROW row = mysql_fetch_row(rows);
@@ -67,7 +67,7 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		t->engine = keep(arena, row[2]);
 		t->is_versioned = is_yes(row[3]);
 		t->is_partitioned = is_yes(row[5]);
-		my_sql_clear(&sql);
+		sql_clear(&sql);
 		my_sql_path_add(&sql, is_yes(row[4]) ? NULL : t->database,
 				t->name);
 		t->path = keep(arena, sql.text);
@@ -75,7 +75,7 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		error = err_set(e, ERR_NOTFOUND, "there is no table %s", name);
 	}
 	mysql_free_result(rows);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -100,18 +100,18 @@ static void index_column(struct my_schema_table *t, struct arena *arena,
 static int read_uniques(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SELECT index_name, column_name, nullable = 'YES', "
-			 "sub_part IS NOT NULL, seq_in_index = 1 FROM "
-			 "information_schema.statistics");
+	sql_init(&sql);
+	sql_add(&sql, "SELECT index_name, column_name, nullable = 'YES', "
+		      "sub_part IS NOT NULL, seq_in_index = 1 FROM "
+		      "information_schema.statistics");
 	where_table(&sql, "", t);
-	my_sql_add(&sql, " AND non_unique = 0 ORDER BY index_name, "
-			 "seq_in_index");
+	sql_add(&sql, " AND non_unique = 0 ORDER BY index_name, "
+		      "seq_in_index");
 	int error = my_session_query(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	size_t n = (size_t)mysql_num_rows(rows);
@@ -160,23 +160,23 @@ static const char *native_of(struct arena *arena, const MYSQL_ROW row,
  * The view of such checks is empty for who may only read the rows. */
 static bool is_checked(const char *text, const char *column)
 {
-	struct my_sql begin, check;
+	struct sql begin, check;
 	bool is = false;
 
-	my_sql_init(&begin);
-	my_sql_init(&check);
-	my_sql_add(&begin, "\n  ");
+	sql_init(&begin);
+	sql_init(&check);
+	sql_add(&begin, "\n  ");
 	my_sql_name(&begin, column);
-	my_sql_add(&begin, " ");
-	my_sql_add(&check, " CHECK (json_valid(");
+	sql_add(&begin, " ");
+	sql_add(&check, " CHECK (json_valid(");
 	my_sql_name(&check, column);
-	my_sql_add(&check, "))");
+	sql_add(&check, "))");
 	const char *line = strstr(text, begin.text);
 	const char *at = line ? strstr(line, check.text) : NULL;
 	if (at)
 		is = at < line + 1 + strcspn(line + 1, "\n");
-	my_sql_free(&begin);
-	my_sql_free(&check);
+	sql_free(&begin);
+	sql_free(&check);
 	return is;
 }
 
@@ -212,15 +212,15 @@ static void column_of(struct arena *arena, const MYSQL_ROW row,
 int my_schema_statement(struct my_session *s, const struct my_schema_table *t,
 			struct value_buf *out, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
 	out->len = 0;
-	my_sql_init(&sql);
-	my_sql_add(&sql, "SHOW CREATE TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "SHOW CREATE TABLE ");
 	my_sql_table(&sql, t->database, t->name);
 	int error = my_session_query(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);
@@ -234,7 +234,7 @@ static int read_columns(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
 	struct value_buf made_by = {0};
-	struct my_sql sql;
+	struct sql sql;
 	MYSQL_RES *rows;
 
 	/* How it is made tells JSON from other texts. */
@@ -246,21 +246,21 @@ static int read_columns(struct my_session *s, struct arena *arena,
 		value_buf_free(&made_by);
 		return error;
 	}
-	my_sql_init(&sql);
-	my_sql_add(&sql,
-		   "SELECT c.column_name, c.data_type, c.column_type, "
-		   "c.character_set_name, c.collation_name, c.is_nullable, "
-		   "c.extra, %s, c.character_maximum_length, "
-		   "c.character_octet_length, "
-		   "c.generation_expression IS NOT NULL AND "
-		   "c.generation_expression <> '' OR c.extra LIKE "
-		   "'%%GENERATED%%' AND c.extra NOT LIKE "
-		   "'%%DEFAULT_GENERATED%%' FROM information_schema.columns c",
-		   my_flavour_default(&s->flavour));
+	sql_init(&sql);
+	sql_add(&sql,
+		"SELECT c.column_name, c.data_type, c.column_type, "
+		"c.character_set_name, c.collation_name, c.is_nullable, "
+		"c.extra, %s, c.character_maximum_length, "
+		"c.character_octet_length, "
+		"c.generation_expression IS NOT NULL AND "
+		"c.generation_expression <> '' OR c.extra LIKE "
+		"'%%GENERATED%%' AND c.extra NOT LIKE "
+		"'%%DEFAULT_GENERATED%%' FROM information_schema.columns c",
+		my_flavour_default(&s->flavour));
 	where_table(&sql, "c.", t);
-	my_sql_add(&sql, " ORDER BY c.ordinal_position");
+	sql_add(&sql, " ORDER BY c.ordinal_position");
 	error = my_session_query(s, sql.text, &rows, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	if (error) {
 		value_buf_free(&made_by);
 		return error;
@@ -304,7 +304,7 @@ int my_schema_list(struct my_session *s, struct arena *arena,
 		   const char **names, size_t max, struct err *e)
 {
 	MYSQL_RES *rows;
-	struct my_sql path;
+	struct sql path;
 
 	int error = my_session_query(
 		s,
@@ -316,13 +316,13 @@ int my_schema_list(struct my_session *s, struct arena *arena,
 	if (error)
 		return error;
 	int n = 0;
-	my_sql_init(&path);
+	sql_init(&path);
 	for (MYSQL_ROW row; (size_t)n < max && (row = mysql_fetch_row(rows));) {
-		my_sql_clear(&path);
+		sql_clear(&path);
 		my_sql_path_add(&path, NULL, row[0]);
 		names[n++] = arena_strdup(arena, path.text);
 	}
-	my_sql_free(&path);
+	sql_free(&path);
 	mysql_free_result(rows);
 	return n;
 }

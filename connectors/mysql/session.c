@@ -262,9 +262,9 @@ static int say_no_database(const struct my_session *s,
 	const char *text = mysql_error(s->conn);
 	const char *from = strstr(text, begin);
 	const char *to = from ? strstr(from, end) : NULL;
-	struct my_sql name;
+	struct sql name;
 
-	my_sql_init(&name);
+	sql_init(&name);
 	my_sql_name(&name, o->database);
 	from = to ? from + sizeof begin - 1 : "";
 	err_set(e, ERR_PERMISSION,
@@ -272,7 +272,7 @@ static int say_no_database(const struct my_session *s,
 		"SELECT ON %s.* TO %.*s; then the plan says what else it needs",
 		o->host, o->database, name.text, to ? (int)(to - from) : 0,
 		from);
-	my_sql_free(&name);
+	sql_free(&name);
 	return ERR_PERMISSION;
 }
 
@@ -348,18 +348,17 @@ void my_session_block(struct my_session *s)
 static int set_up(struct my_session *s, const struct my_session_plan *plan,
 		  struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 
 	s->flavour = my_flavour_of(mysql_get_server_info(s->conn));
-	my_sql_init(&sql);
-	my_sql_add(&sql, "%s%s", settings, my_flavour_settings(&s->flavour));
+	sql_init(&sql);
+	sql_add(&sql, "%s%s", settings, my_flavour_settings(&s->flavour));
 	if (plan->is_marked)
-		my_sql_add(&sql, ", %s", my_flavour_mark(&s->flavour));
-	my_sql_add(&sql,
-		   "; SET NAMES utf8mb4; SET SESSION TRANSACTION ISOLATION "
-		   "LEVEL READ COMMITTED, READ WRITE");
+		sql_add(&sql, ", %s", my_flavour_mark(&s->flavour));
+	sql_add(&sql, "; SET NAMES utf8mb4; SET SESSION TRANSACTION ISOLATION "
+		      "LEVEL READ COMMITTED, READ WRITE");
 	int error = my_session_run(s, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

@@ -47,24 +47,24 @@ static bool has_gtids(const struct stream *s, const struct position *at)
 }
 
 static void settings_sql(const struct stream *s, const struct position *at,
-			 struct my_sql *sql)
+			 struct sql *sql)
 {
 	struct value_buf gtids = {0};
 
-	my_sql_add(sql,
-		   "SET @master_binlog_checksum = 'CRC32', "
-		   "@source_binlog_checksum = 'CRC32', "
-		   "@master_heartbeat_period = %" PRIu64 ", "
-		   "@source_heartbeat_period = %" PRIu64
-		   ", @mariadb_slave_capability = %d",
-		   (uint64_t)STREAM_HEARTBEAT_MS * 1000000,
-		   (uint64_t)STREAM_HEARTBEAT_MS * 1000000, STREAM_CAPABILITY);
+	sql_add(sql,
+		"SET @master_binlog_checksum = 'CRC32', "
+		"@source_binlog_checksum = 'CRC32', "
+		"@master_heartbeat_period = %" PRIu64 ", "
+		"@source_heartbeat_period = %" PRIu64
+		", @mariadb_slave_capability = %d",
+		(uint64_t)STREAM_HEARTBEAT_MS * 1000000,
+		(uint64_t)STREAM_HEARTBEAT_MS * 1000000, STREAM_CAPABILITY);
 	if (!has_gtids(s, at))
 		return;
 	my_gtid_text(&at->gtids, &gtids);
-	my_sql_add(sql, ", @slave_gtid_strict_mode = 1, "
-			"@slave_gtid_ignore_duplicates = 0, "
-			"@slave_connect_state = ");
+	sql_add(sql, ", @slave_gtid_strict_mode = 1, "
+		     "@slave_gtid_ignore_duplicates = 0, "
+		     "@slave_connect_state = ");
 	my_sql_text(sql, (const char *)gtids.data);
 	value_buf_free(&gtids);
 }
@@ -100,12 +100,12 @@ static int dump(struct stream *s, const struct position *at, uint32_t server_id,
 int my_stream_start(struct stream *s, const struct position *at,
 		    uint32_t server_id, struct err *e)
 {
-	struct my_sql sql;
+	struct sql sql;
 
-	my_sql_init(&sql);
+	sql_init(&sql);
 	settings_sql(s, at, &sql);
 	int error = my_session_run(&s->session, sql.text, e);
-	my_sql_free(&sql);
+	sql_free(&sql);
 	return error ? error : dump(s, at, server_id, e);
 }
 

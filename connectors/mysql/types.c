@@ -81,11 +81,11 @@ static bool is_geometry(const char *native)
 
 /* -- reading ---------------------------------------------------------------
  */
-void my_types_select(struct my_sql *sql, const char *column, const char *native)
+void my_types_select(struct sql *sql, const char *column, const char *native)
 {
 	my_sql_name(sql, column);
 	if (is_of(native, "float"))
-		my_sql_add(sql, " * 1e0");
+		sql_add(sql, " * 1e0");
 }
 
 static int read_bit(const char *native, struct bytes raw, struct arena *arena,
@@ -192,27 +192,27 @@ static int none(struct err *e, const char *what)
 
 /* With all the digits that a double needs, and an exponent: without one it
  * would be a decimal. */
-static int write_float(struct my_sql *sql, double d, struct err *e)
+static int write_float(struct sql *sql, double d, struct err *e)
 {
 	if (isnan(d))
 		return none(e, "NaN");
 	if (isinf(d))
 		return none(e, "an infinite number");
-	my_sql_add(sql, "%.17e", d);
+	sql_add(sql, "%.17e", d);
 	return 0;
 }
 
-static int write_bits(struct my_sql *sql, struct bytes bits, struct err *e)
+static int write_bits(struct sql *sql, struct bytes bits, struct err *e)
 {
 	if (bits.len == 0 || bits.len > TYPES_BIT_MAX)
 		return none(e, "a bit string of this length");
-	my_sql_put(sql, "b'", 2);
-	my_sql_put(sql, (const char *)bits.data, bits.len);
-	my_sql_put(sql, "'", 1);
+	sql_put(sql, "b'", 2);
+	sql_put(sql, (const char *)bits.data, bits.len);
+	sql_put(sql, "'", 1);
 	return 0;
 }
 
-static int write_geometry(struct my_sql *sql, struct bytes hex, struct err *e)
+static int write_geometry(struct sql *sql, struct bytes hex, struct err *e)
 {
 	for (size_t i = 0; i < hex.len; i++)
 		if (!strchr("0123456789abcdef",
@@ -220,23 +220,23 @@ static int write_geometry(struct my_sql *sql, struct bytes hex, struct err *e)
 			return none(e, "a text that is no geometry");
 	if (hex.len < 2 * TYPES_SRID_BYTES || hex.len % 2)
 		return none(e, "a text that is no geometry");
-	my_sql_put(sql, "x'", 2);
-	my_sql_put(sql, (const char *)hex.data, hex.len);
-	my_sql_put(sql, "'", 1);
+	sql_put(sql, "x'", 2);
+	sql_put(sql, (const char *)hex.data, hex.len);
+	sql_put(sql, "'", 1);
 	return 0;
 }
 
 /* A year of two digits would become one of four. */
-static int write_int(struct my_sql *sql, const char *native, int64_t i,
+static int write_int(struct sql *sql, const char *native, int64_t i,
 		     struct err *e)
 {
 	if (!is_of(native, "year")) {
-		my_sql_add(sql, "%" PRId64, i);
+		sql_add(sql, "%" PRId64, i);
 		return 0;
 	}
 	if (i < 0 || i > 9999)
 		return none(e, "a year of this size");
-	my_sql_add(sql, "'%04" PRId64 "'", i);
+	sql_add(sql, "'%04" PRId64 "'", i);
 	return 0;
 }
 
@@ -246,7 +246,7 @@ static bool is_infinite(const struct value *v)
 }
 
 /* Four digits of a year, and no era: else the server would read another one. */
-static int write_time(struct my_sql *sql, const struct value *v, struct err *e)
+static int write_time(struct sql *sql, const struct value *v, struct err *e)
 {
 	static const int64_t day_us = INT64_C(86400000000);
 	static const int64_t first = -719162, end = 2932897; /* 0001, 10000 */
@@ -270,18 +270,17 @@ static int write_time(struct my_sql *sql, const struct value *v, struct err *e)
 	return error == ERR_LIMIT ? ERR_DATA : error;
 }
 
-static int write_decimal(struct my_sql *sql, const struct value *v,
-			 struct err *e)
+static int write_decimal(struct sql *sql, const struct value *v, struct err *e)
 {
 	const char *text = (const char *)v->bytes.data;
 
 	if (v->bytes.len && (text[v->bytes.len - 1] > '9'))
 		return none(e, "NaN or an infinite number");
-	my_sql_put(sql, text, v->bytes.len);
+	sql_put(sql, text, v->bytes.len);
 	return 0;
 }
 
-static int write_other(struct my_sql *sql, const struct value *v, struct err *e)
+static int write_other(struct sql *sql, const struct value *v, struct err *e)
 {
 	struct value_buf buf = {0};
 
@@ -294,7 +293,7 @@ static int write_other(struct my_sql *sql, const struct value *v, struct err *e)
 }
 
 /* Of 32 digits, as a column of that length has them, or with its dashes. */
-static int write_uuid(struct my_sql *sql, const char *native,
+static int write_uuid(struct sql *sql, const char *native,
 		      const struct value *v, struct err *e)
 {
 	struct native n = native_parse(NATIVE_MARIADB, native);
@@ -318,8 +317,8 @@ static bool is_characters(const char *native)
 	return strstr(native, " character set ") || is_of(native, "json");
 }
 
-static int write_odd(struct my_sql *sql, const char *native,
-		     const struct value *v, struct err *e)
+static int write_odd(struct sql *sql, const char *native, const struct value *v,
+		     struct err *e)
 {
 	static const char integers[] = "tinyint|smallint|mediumint|int|bigint";
 	struct native n = native_parse(NATIVE_MARIADB, native);
@@ -329,19 +328,19 @@ static int write_odd(struct my_sql *sql, const char *native,
 	if (error)
 		return error;
 	if (odd.form == ODD_INTEGER)
-		my_sql_put(sql, (const char *)odd.body.data, odd.body.len);
+		sql_put(sql, (const char *)odd.body.data, odd.body.len);
 	else
 		my_sql_literal(sql, (const char *)odd.body.data, odd.body.len);
 	return 0;
 }
 
-int my_types_literal(struct my_sql *sql, const char *native,
-		     const struct value *v, struct err *e)
+int my_types_literal(struct sql *sql, const char *native, const struct value *v,
+		     struct err *e)
 {
 	if (v->state == VALUE_ODD)
 		return write_odd(sql, native, v, e);
 	if (v->state == VALUE_NULL) {
-		my_sql_put(sql, "NULL", 4);
+		sql_put(sql, "NULL", 4);
 		return 0;
 	}
 	CHECK(v->state == VALUE_SET);
@@ -351,14 +350,14 @@ int my_types_literal(struct my_sql *sql, const char *native,
 		return write_other(sql, v, e);
 	switch (v->type) {
 	case VALUE_BOOL:
-		my_sql_put(sql, v->boolean ? "1" : "0", 1);
+		sql_put(sql, v->boolean ? "1" : "0", 1);
 		return 0;
 	case VALUE_INT64:
 		return write_int(sql, native, v->i64, e);
 	case VALUE_DECIMAL:
 		return write_decimal(sql, v, e);
 	case VALUE_UINT64:
-		my_sql_add(sql, "%" PRIu64, v->u64);
+		sql_add(sql, "%" PRIu64, v->u64);
 		return 0;
 	case VALUE_F32:
 		return write_float(sql, (double)v->f32, e);

@@ -12,8 +12,7 @@ enum value_type my_types_of(const char *data_type, const char *column_type,
 			    bool is_json);
 /* A column in a list of SELECT, so that its text is exact: `f` + 0e0 for a
  * float, which the server would print with six digits. */
-void my_types_select(struct my_sql *sql, const char *column,
-		     const char *native);
+void my_types_select(struct sql *sql, const char *column, const char *native);
 /* What such a SELECT gave; text lives as long as out. ERR_DATA says what was
  * expected. Of bit(n): the raw bytes, as in the binlog. */
 struct my_types_field {
@@ -25,7 +24,7 @@ int my_types_from_text(struct my_types_field f, struct bytes text,
 
 /* A set value or NULL, as a literal of a statement. ERR_DATA: no column of this
  * system holds it. */
-int my_types_literal(struct my_sql *sql, const char *native,
-		     const struct value *v, struct err *e);
+int my_types_literal(struct sql *sql, const char *native, const struct value *v,
+		     struct err *e);
 
 #endif

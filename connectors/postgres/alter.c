@@ -154,14 +154,14 @@ static bool is_literal(const char *text)
 static void alter_sql(const struct connector_alter *a,
 		      const struct schema_table *table, struct sql *sql)
 {
-	pg_sql_add(sql, "alter table ");
+	sql_add(sql, "alter table ");
 	pg_sql_table(sql, table->schema, table->name);
-	pg_sql_add(sql,
-		   a->is_new ? " add column if not exists " : " alter column ");
+	sql_add(sql,
+		a->is_new ? " add column if not exists " : " alter column ");
 	pg_sql_name(sql, a->column);
-	pg_sql_add(sql, "%s %s", a->is_new ? "" : " type", a->native);
+	sql_add(sql, "%s %s", a->is_new ? "" : " type", a->native);
 	if (a->is_new && a->preset)
-		pg_sql_add(sql, " default %s", a->preset);
+		sql_add(sql, " default %s", a->preset);
 }
 
 /* The server runs it as one transaction. Wider values are the same ones, and
@@ -184,9 +184,9 @@ static int statement(const struct options *o, const struct connector_alter *a,
 				 table->path, a->column);
 	const struct altered_mark mark = {
 		.options = o, .table = table->oid, .number = c->number};
-	pg_sql_add(sql, "lock table ");
+	sql_add(sql, "lock table ");
 	pg_sql_table(sql, table->schema, table->name);
-	pg_sql_add(sql, " in access exclusive mode; ");
+	sql_add(sql, " in access exclusive mode; ");
 	pg_altered_before(&mark, sql);
 	alter_sql(a, table, sql);
 	pg_altered_behind(&mark, sql);
@@ -207,7 +207,7 @@ int pg_alter_run(struct session *s, const struct options *o,
 			       a->preset ? " default " : "",
 			       a->preset ? a->preset : "");
 	arena_init(&arena, 4096);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	int error = pg_schema_read(s, a->table, &arena, &now, e);
 	/* Whoever waits for the table makes all others wait behind: not long.
 	 */
@@ -219,7 +219,7 @@ int pg_alter_run(struct session *s, const struct options *o,
 		error = statement(o, a, &now, &sql, e);
 	if (!error)
 		error = pg_session_run(s, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	arena_free(&arena);
 	return error;
 }

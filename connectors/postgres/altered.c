@@ -17,44 +17,44 @@ static const char mark_cluster[] = "altered";
 
 static void add_mark_key(struct sql *sql)
 {
-	pg_sql_add(sql,
-		   "k.cluster = '%s' and k.task = a.attrelid::bigint * 65536 "
-		   "+ a.attnum",
-		   mark_cluster);
+	sql_add(sql,
+		"k.cluster = '%s' and k.task = a.attrelid::bigint * 65536 "
+		"+ a.attnum",
+		mark_cluster);
 }
 
 static void add_column(const struct altered_mark *m, struct sql *sql)
 {
-	pg_sql_add(sql, "a.attrelid = %" PRIu32 " and a.attnum = %" PRIu16,
-		   m->table, m->number);
+	sql_add(sql, "a.attrelid = %" PRIu32 " and a.attnum = %" PRIu16,
+		m->table, m->number);
 }
 
 void pg_altered_before(const struct altered_mark *m, struct sql *sql)
 {
-	pg_sql_add(sql, "insert into ");
+	sql_add(sql, "insert into ");
 	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	pg_sql_add(sql,
-		   " select '%s', a.attrelid::bigint * 65536 + a.attnum, 0, "
-		   "coalesce(k.applied_index, a.xmin::text::bigint) from "
-		   "pg_attribute a left join ",
-		   mark_cluster);
+	sql_add(sql,
+		" select '%s', a.attrelid::bigint * 65536 + a.attnum, 0, "
+		"coalesce(k.applied_index, a.xmin::text::bigint) from "
+		"pg_attribute a left join ",
+		mark_cluster);
 	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	pg_sql_add(sql, " k on ");
+	sql_add(sql, " k on ");
 	add_mark_key(sql);
-	pg_sql_add(sql, " and k.epoch = a.xmin::text::bigint where ");
+	sql_add(sql, " and k.epoch = a.xmin::text::bigint where ");
 	add_column(m, sql);
-	pg_sql_add(sql, " on conflict (cluster, task) do update set "
-			"applied_index = excluded.applied_index; ");
+	sql_add(sql, " on conflict (cluster, task) do update set "
+		     "applied_index = excluded.applied_index; ");
 }
 
 void pg_altered_behind(const struct altered_mark *m, struct sql *sql)
 {
-	pg_sql_add(sql, "; update ");
+	sql_add(sql, "; update ");
 	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	pg_sql_add(sql, " k set epoch = a.xmin::text::bigint from "
-			"pg_attribute a where ");
+	sql_add(sql, " k set epoch = a.xmin::text::bigint from "
+		     "pg_attribute a where ");
 	add_mark_key(sql);
-	pg_sql_add(sql, " and ");
+	sql_add(sql, " and ");
 	add_column(m, sql);
 }
 
@@ -65,14 +65,14 @@ static int call(struct session *s, const struct altered_plan *p,
 {
 	struct sql list;
 
-	pg_sql_init(&list);
-	pg_sql_add(&list, "{");
+	sql_init(&list);
+	sql_add(&list, "{");
 	for (size_t i = 0; i < p->n; i++)
-		pg_sql_add(&list, "%s%" PRIu32, i ? "," : "", p->tables[i].oid);
-	pg_sql_add(&list, "}");
+		sql_add(&list, "%s%" PRIu32, i ? "," : "", p->tables[i].oid);
+	sql_add(&list, "}");
 	const struct session_call call = {text, 1, {list.text}};
 	int error = pg_session_call(s, &call, out, e);
-	pg_sql_free(&list);
+	sql_free(&list);
 	return error;
 }
 
@@ -101,21 +101,21 @@ int pg_altered_sum(struct session *s, const struct altered_plan *p,
 
 static void columns_sql(const struct altered_plan *p, struct sql *sql)
 {
-	pg_sql_add(sql,
-		   "select a.attrelid, a.attnum, a.attname, "
-		   "coalesce(k.applied_index, a.xmin::text::bigint), case "
-		   "c.relkind when 'p' then (select string_agg("
-		   "l.relfilenode::text, ' ' order by l.oid) from pg_class l "
-		   "where l.oid in (select relid from pg_partition_tree(c.oid) "
-		   "where isleaf)) else c.relfilenode::text end from pg_class "
-		   "c join pg_attribute a on a.attrelid = c.oid and a.attnum > "
-		   "0 and not a.attisdropped left join ");
+	sql_add(sql,
+		"select a.attrelid, a.attnum, a.attname, "
+		"coalesce(k.applied_index, a.xmin::text::bigint), case "
+		"c.relkind when 'p' then (select string_agg("
+		"l.relfilenode::text, ' ' order by l.oid) from pg_class l "
+		"where l.oid in (select relid from pg_partition_tree(c.oid) "
+		"where isleaf)) else c.relfilenode::text end from pg_class "
+		"c join pg_attribute a on a.attrelid = c.oid and a.attnum > "
+		"0 and not a.attisdropped left join ");
 	pg_sql_table(sql, p->options->schema, CHECKPOINT_TABLE);
-	pg_sql_add(sql, " k on ");
+	sql_add(sql, " k on ");
 	add_mark_key(sql);
-	pg_sql_add(sql, " and k.epoch = a.xmin::text::bigint "
-			"where c.oid = any($1::oid[]) "
-			"order by a.attrelid::bigint, a.attnum");
+	sql_add(sql, " and k.epoch = a.xmin::text::bigint "
+		     "where c.oid = any($1::oid[]) "
+		     "order by a.attrelid::bigint, a.attnum");
 }
 
 static uint64_t number_at(const PGresult *r, int row, int column)
@@ -208,10 +208,10 @@ int pg_altered_read(struct session *s, const struct altered_plan *p,
 	struct sql sql;
 	PGresult *r;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	columns_sql(p, &sql);
 	int error = call(s, p, sql.text, &r, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	struct altered_table *list =

@@ -78,18 +78,17 @@ static int take_checkpoint(struct apply_handle *h, uint64_t *applied_index,
 
 	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
 	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "insert into ");
+	sql_init(&sql);
+	sql_add(&sql, "insert into ");
 	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
-	pg_sql_add(&sql,
-		   " as c (cluster, task, epoch, applied_index) values ($1, "
-		   "$2, $3, 0) on conflict (cluster, task) do update set "
-		   "epoch = excluded.epoch where c.epoch <= excluded.epoch "
-		   "returning applied_index");
+	sql_add(&sql, " as c (cluster, task, epoch, applied_index) values ($1, "
+		      "$2, $3, 0) on conflict (cluster, task) do update set "
+		      "epoch = excluded.epoch where c.epoch <= excluded.epoch "
+		      "returning applied_index");
 	struct session_call call = {
 		sql.text, 3, {h->setup.target.cluster, task, epoch}};
 	int error = pg_session_call(&h->session, &call, &r, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	if (PQntuples(r) == 0)
@@ -228,16 +227,16 @@ static int set_path(struct apply_handle *h, struct err *e)
 	const char *last = "";
 	struct sql path;
 
-	pg_sql_init(&path);
+	sql_init(&path);
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const struct schema_table *s = &h->targets[i].schema;
 		if (strcmp(s->schema, last) == 0)
 			continue;
 		last = s->schema;
 		pg_sql_name(&path, s->schema);
-		pg_sql_add(&path, ", ");
+		sql_add(&path, ", ");
 	}
-	pg_sql_add(&path, "public");
+	sql_add(&path, "public");
 	const struct session_call call = {
 		"select set_config('search_path', coalesce((select substr("
 		"line, length('search_path=') + 1) from pg_db_role_setting, "
@@ -249,7 +248,7 @@ static int set_path(struct apply_handle *h, struct err *e)
 		1,
 		{path.text}};
 	int error = pg_session_call(&h->session, &call, NULL, e);
-	pg_sql_free(&path);
+	sql_free(&path);
 	return error;
 }
 
@@ -293,23 +292,23 @@ static void write_checkpoint_sql(struct apply_handle *h)
 {
 	struct sql *s = &h->checkpoint_sql;
 
-	pg_sql_init(s);
-	pg_sql_add(s, "with u as (update ");
+	sql_init(s);
+	sql_add(s, "with u as (update ");
 	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
 	/* A row at 0 has never been written by this task: then it begins where
 	 * the task was born. */
-	pg_sql_add(s,
-		   " set applied_index = $4%s where cluster = $1 and task = $2 "
-		   "and epoch = $3 and applied_index in (0, $5) returning 1) "
-		   "select 1 / count(*)",
-		   h->has_marks ? ", mark = $6" : "");
+	sql_add(s,
+		" set applied_index = $4%s where cluster = $1 and task = $2 "
+		"and epoch = $3 and applied_index in (0, $5) returning 1) "
+		"select 1 / count(*)",
+		h->has_marks ? ", mark = $6" : "");
 	if (h->has_marks)
-		pg_sql_add(s, ", txid_current(), "
-			      "txid_snapshot_xmin(txid_current_snapshot()), "
-			      "set_config('synod.horizon', $7, true), "
-			      "set_config('synod.known', $8::text || "
-			      "(txid_current() %% 4294967296) || '}', true)");
-	pg_sql_add(s, " from u");
+		sql_add(s, ", txid_current(), "
+			   "txid_snapshot_xmin(txid_current_snapshot()), "
+			   "set_config('synod.horizon', $7, true), "
+			   "set_config('synod.known', $8::text || "
+			   "(txid_current() %% 4294967296) || '}', true)");
+	sql_add(s, " from u");
 }
 
 /* Rows that somebody changed just now are kept where our capture tells of it.
@@ -382,11 +381,11 @@ static void write_uncaptured_sql(struct apply_handle *h)
 {
 	struct sql *s = &h->uncaptured_sql;
 
-	pg_sql_init(s);
-	pg_sql_add(s, "select 1 / (count(*) = 0)::int from pg_publication_rel "
-		      "where prrelid = '");
+	sql_init(s);
+	sql_add(s, "select 1 / (count(*) = 0)::int from pg_publication_rel "
+		   "where prrelid = '");
 	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
-	pg_sql_add(s, "'::regclass");
+	sql_add(s, "'::regclass");
 }
 
 /* Of an owner that stands still the second session may hold rows and not the
@@ -497,8 +496,8 @@ void pg_apply_close(struct apply_handle *h)
 	pg_apply_close_source(h);
 	pg_session_close(&h->session);
 	pg_session_bell_close(&h->bell);
-	pg_sql_free(&h->checkpoint_sql);
-	pg_sql_free(&h->uncaptured_sql);
+	sql_free(&h->checkpoint_sql);
+	sql_free(&h->uncaptured_sql);
 	arena_free(&h->schema_arena);
 	pg_options_clear(&h->options);
 	free(h->targets);

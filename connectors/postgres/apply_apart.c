@@ -37,20 +37,20 @@ static size_t list(const struct apply_apart *a, const struct form *f,
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!is_among(a, f->which, i))
 			continue;
-		pg_sql_add(out, "%s%s", n++ ? f->next : "", f->of ? f->of : "");
+		sql_add(out, "%s%s", n++ ? f->next : "", f->of ? f->of : "");
 		if (f->of)
 			pg_sql_name(out, t->columns[i]->name);
 		if (f->between)
-			pg_sql_add(out, "%su.c%zu::%s", f->between, i,
-				   t->columns[i]->type_name);
-		pg_sql_add(out, "%s", f->behind);
+			sql_add(out, "%su.c%zu::%s", f->between, i,
+				t->columns[i]->type_name);
+		sql_add(out, "%s", f->behind);
 	}
 	return n;
 }
 
 static void where_key(const struct apply_apart *a, struct sql *out)
 {
-	pg_sql_add(out, " where ");
+	sql_add(out, " where ");
 	list(a, &(struct form){KEY, "t.", " = ", "", " and "}, out);
 }
 
@@ -65,55 +65,54 @@ void pg_apply_apart_row(const struct apply_apart *a, struct sql *out)
 	const struct apply_target *t = a->target;
 	size_t n = 0;
 
-	pg_sql_add(out, "(select ");
+	sql_add(out, "(select ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (a->fields[i]) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "$%zu::%s as c%zu", n,
-				   t->columns[i]->type_name, i);
+			sql_comma(out, n++);
+			sql_add(out, "$%zu::%s as c%zu", n,
+				t->columns[i]->type_name, i);
 		}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }
 
 void pg_apply_apart_update(const struct apply_apart *a, struct sql *out)
 {
 	struct sql set;
 
-	pg_sql_init(&set);
+	sql_init(&set);
 	if (a->op == APPLY_READ ||
 	    !list(a, &(struct form){SET, "", " = ", "", ", "}, &set)) {
-		pg_sql_free(&set);
+		sql_free(&set);
 		return;
 	}
-	pg_sql_add(out, ", %s_there as (update ", a->from);
+	sql_add(out, ", %s_there as (update ", a->from);
 	pg_schema_rows(&a->target->schema, out);
-	pg_sql_add(out, " as t set %s from %s as u", set.text, a->from);
-	pg_sql_free(&set);
+	sql_add(out, " as t set %s from %s as u", set.text, a->from);
+	sql_free(&set);
 	where_key(a, out);
 	if (a->op == APPLY_READ_OVER) { /* as texts: 1.0 is not 1.00 */
-		pg_sql_add(out, " and row(");
+		sql_add(out, " and row(");
 		list(a, &(struct form){SET, "t.", NULL, "::text", ", "}, out);
-		pg_sql_add(out, ") is distinct from row(");
+		sql_add(out, ") is distinct from row(");
 		list(a, &(struct form){SET, NULL, "", "::text", ", "}, out);
-		pg_sql_add(out, ")");
+		sql_add(out, ")");
 	}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }
 
 void pg_apply_apart_insert(const struct apply_apart *a, struct sql *out)
 {
 	const struct schema_table *t = &a->target->schema;
 
-	pg_sql_add(out, " insert into ");
+	sql_add(out, " insert into ");
 	pg_sql_table(out, t->schema, t->name);
-	pg_sql_add(out, " (");
+	sql_add(out, " (");
 	list(a, &(struct form){ALL, "", NULL, "", ", "}, out);
-	pg_sql_add(out, ") overriding system value select ");
+	sql_add(out, ") overriding system value select ");
 	list(a, &(struct form){ALL, NULL, "", "", ", "}, out);
-	pg_sql_add(out, " from %s as u where not exists (select from ",
-		   a->from);
+	sql_add(out, " from %s as u where not exists (select from ", a->from);
 	pg_schema_rows(t, out);
-	pg_sql_add(out, " as t");
+	sql_add(out, " as t");
 	where_key(a, out);
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }

@@ -218,12 +218,12 @@ int pg_apply_copy(struct apply_handle *h, const struct apply_set *s,
 	struct feeding feeding = {h, s};
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	pg_apply_copy_sql(s->target, s->fields, &sql);
 	if (s->target->has_binary)
-		pg_sql_add(&sql, " (format binary)");
+		sql_add(&sql, " (format binary)");
 	const struct apply_copy copy = {sql.text, feed_set, &feeding};
 	int error = pg_apply_copy_run(h, &copy, out, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }

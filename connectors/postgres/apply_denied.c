@@ -37,11 +37,10 @@ static void find_table(struct apply_handle *h, const char **out)
 	struct sql oids;
 	PGresult *r = NULL;
 
-	pg_sql_init(&oids);
+	sql_init(&oids);
 	for (size_t i = 0; i < h->setup.n_tables; i++)
-		pg_sql_add(&oids, "%s%u", i ? "," : "{",
-			   h->targets[i].schema.oid);
-	pg_sql_add(&oids, "}");
+		sql_add(&oids, "%s%u", i ? "," : "{", h->targets[i].schema.oid);
+	sql_add(&oids, "}");
 	const struct session_call call = {
 		table_sql, 2, {oids.text, h->session.denied_in}};
 	int error = pg_session_call(&h->session, &call, &r, NULL);
@@ -52,7 +51,7 @@ static void find_table(struct apply_handle *h, const char **out)
 			*out = h->targets[i].table->side->table;
 	}
 	PQclear(r);
-	pg_sql_free(&oids);
+	sql_free(&oids);
 }
 
 int pg_apply_denied(struct apply_handle *h, struct err *e)

@@ -247,10 +247,10 @@ static int send_types(struct writing *w, const struct apply_set *s,
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	pg_apply_types_sql(s->target, s->fields, &sql);
 	int error = send_text(w, STEP_TYPES, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		w->sent[w->n_sent - 1].set = s;
 	return error;

@@ -59,25 +59,25 @@ static void find_sql(struct apply_handle *h, const struct apply_target *child,
 	struct sql_path parent;
 
 	CHECK(pg_sql_parse_path(key->parent, &h->arena, &parent));
-	pg_sql_add(sql, "select u.o from (select ");
+	sql_add(sql, "select u.o from (select ");
 	for (size_t i = 0; i < key->n; i++) {
 		const struct schema_column *c = child->columns[key->fields[i]];
-		pg_sql_add(sql, "unnest($%zu::%s[]) as c%zu, ", i + 1,
-			   c->has_array ? c->type_name : "text", i);
+		sql_add(sql, "unnest($%zu::%s[]) as c%zu, ", i + 1,
+			c->has_array ? c->type_name : "text", i);
 	}
-	pg_sql_add(sql, "generate_subscripts($1, 1) as o) u where exists "
-			"(select from ");
+	sql_add(sql, "generate_subscripts($1, 1) as o) u where exists "
+		     "(select from ");
 	pg_sql_table(sql, parent.schema, parent.name);
-	pg_sql_add(sql, " t");
+	sql_add(sql, " t");
 	for (size_t i = 0; i < key->n; i++) {
 		const struct schema_column *c = child->columns[key->fields[i]];
-		pg_sql_add(sql, i ? " and t." : " where t.");
+		sql_add(sql, i ? " and t." : " where t.");
 		pg_sql_name(sql, key->columns[i]);
-		pg_sql_add(sql, " = u.c%zu", i);
+		sql_add(sql, " = u.c%zu", i);
 		if (!c->has_array)
-			pg_sql_add(sql, "::%s", c->type_name);
+			sql_add(sql, "::%s", c->type_name);
 	}
-	pg_sql_add(sql, ")");
+	sql_add(sql, ")");
 }
 
 /* What its column does not take at all is not ours to explain: the server says
@@ -113,7 +113,7 @@ static int find_some(struct apply_handle *h, const struct refs_key *key,
 	int error = pg_apply_target_of(h, list[0].row, &child, e);
 	if (error)
 		return error;
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	find_sql(h, child, key, &sql);
 	fill(h, child, key, list, n);
 	for (size_t i = 0; i < key->n; i++)
@@ -126,7 +126,7 @@ static int find_some(struct apply_handle *h, const struct refs_key *key,
 		list[at - 1].is_there = true;
 	}
 	PQclear(r);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -199,16 +199,16 @@ int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 	for (int i = 0; i < PQntuples(r); i++) {
 		struct sql child, parent;
 
-		pg_sql_init(&child);
-		pg_sql_init(&parent);
+		sql_init(&child);
+		sql_init(&parent);
 		pg_sql_path_add(&child, PQgetvalue(r, i, 0),
 				PQgetvalue(r, i, 1));
 		pg_sql_path_add(&parent, PQgetvalue(r, i, 2),
 				PQgetvalue(r, i, 3));
 		to->take(to->ctx, child.text, parent.text,
 			 PQgetvalue(r, i, 4)[0] == 't');
-		pg_sql_free(&child);
-		pg_sql_free(&parent);
+		sql_free(&child);
+		sql_free(&parent);
 	}
 	PQclear(r);
 	return 0;
@@ -312,12 +312,12 @@ static void joined_sql(struct joining *x, struct sql *sql)
 {
 	for (size_t i = 0; i < x->n; i++) {
 		const struct apply_statement *s = &x->sets[i].set;
-		pg_sql_add(sql, "%ss%zu as (", i ? "), " : "with ", i);
+		sql_add(sql, "%ss%zu as (", i ? "), " : "with ", i);
 		pg_apply_joined_sql(s, x->n_params, sql);
 		for (size_t j = 0; j < s->target->table->table->n_fields; j++)
 			x->n_params += s->fields[j];
 	}
-	pg_sql_add(sql, ") select 1");
+	sql_add(sql, ") select 1");
 }
 
 static struct apply_params joined_params(const struct joining *x)
@@ -361,7 +361,7 @@ int pg_apply_join(struct apply_handle *h, const struct apply_group *g,
 
 	for (size_t i = 0; i < n && !error; i++)
 		error = join_row(&x, &g->rows[rows[i]], &why);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	if (!error) {
 		joined_sql(&x, &sql);
 		const struct apply_params p = joined_params(&x);
@@ -378,7 +378,7 @@ int pg_apply_join(struct apply_handle *h, const struct apply_group *g,
 						 &why);
 		error = undone ? undone : error;
 	}
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	joining_free(&x);
 	if (error == 0)
 		return 1;

@@ -21,32 +21,32 @@ static int ask(const struct wanted *w, PGresult **out, struct err *e)
 	struct sql sql;
 	int error = 0;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		pg_sql_add(&sql, i ? ", " : "select ");
+		sql_add(&sql, i ? ", " : "select ");
 		if (t->columns[i])
 			pg_sql_name(&sql, t->columns[i]->name);
 		else
-			pg_sql_add(&sql, "null");
+			sql_add(&sql, "null");
 	}
-	pg_sql_add(&sql, " from ");
+	sql_add(&sql, " from ");
 	pg_schema_rows(&t->schema, &sql);
 	for (size_t i = 0; i < key->n && !error; i++) {
 		uint32_t f = key->fields[i];
 		error = pg_apply_text(t, f, &w->row->values[f], &texts[i], e);
 		value_buf_put(&texts[i], "", 1);
 		call.params[i] = (const char *)texts[i].data;
-		pg_sql_add(&sql, i ? " and " : " where ");
+		sql_add(&sql, i ? " and " : " where ");
 		pg_sql_name(&sql, t->columns[f]->name);
-		pg_sql_add(&sql, " = $%zu", i + 1);
+		sql_add(&sql, " = $%zu", i + 1);
 	}
-	pg_sql_add(&sql, " limit 1");
+	sql_add(&sql, " limit 1");
 	call.sql = sql.text;
 	if (!error)
 		error = pg_session_call(&w->h->session, &call, out, e);
 	for (size_t i = 0; i < key->n; i++)
 		value_buf_free(&texts[i]);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

@@ -24,18 +24,17 @@ static int read_row_rules(struct apply_handle *h, struct err *e)
 	PGresult *r = NULL;
 	struct sql oids;
 
-	pg_sql_init(&oids);
+	sql_init(&oids);
 	for (size_t i = 0; i < h->setup.n_tables; i++)
-		pg_sql_add(&oids, "%s%u", i ? "," : "{",
-			   h->targets[i].schema.oid);
-	pg_sql_add(&oids, "}");
+		sql_add(&oids, "%s%u", i ? "," : "{", h->targets[i].schema.oid);
+	sql_add(&oids, "}");
 	call.params[0] = oids.text;
 	int error = pg_session_call(&h->session, &call, &r, e);
 	if (!error)
 		h->row_rules =
 			arena_strdup(&h->schema_arena, PQgetvalue(r, 0, 0));
 	PQclear(r);
-	pg_sql_free(&oids);
+	sql_free(&oids);
 	return error;
 }
 

@@ -326,14 +326,14 @@ int pg_apply_send_statement(struct apply_handle *h,
 	char name[16];
 	int error = 0;
 
-	pg_sql_init(&text);
+	sql_init(&text);
 	if (!find_statement(h, s, &id, &text)) {
 		statement_name(name, sizeof name, id);
 		if (!PQsendPrepare(h->session.conn, name, text.text, 0, NULL))
 			error = broken(h, e);
 		(*n_sent)++;
 	}
-	pg_sql_free(&text);
+	sql_free(&text);
 	if (!error)
 		error = execute(h, id, p, e);
 	(*n_sent)++;
@@ -430,7 +430,7 @@ static int run_step(const struct apply_sending *s, struct apply_target *t,
 		return error;
 	s->h->at_work = t->table->side->table;
 	const struct apply_statement statement = statement_of(s, t);
-	pg_sql_init(&text);
+	sql_init(&text);
 	if (!find_statement(s->h, &statement, &id, &text)) {
 		statement_name(name, sizeof name, id);
 		error = PQsendPrepare(s->h->session.conn, name, text.text, 0,
@@ -440,7 +440,7 @@ static int run_step(const struct apply_sending *s, struct apply_target *t,
 		if (error)
 			pg_apply_forget_statements(s->h);
 	}
-	pg_sql_free(&text);
+	sql_free(&text);
 	if (error)
 		return error;
 	PQclear(*out);
@@ -494,7 +494,7 @@ int pg_apply_send_checkpoint(struct apply_handle *h,
 	bool is_asking = !g->writes_over && !g->has_begun && !g->goes_on;
 	struct sql known;
 
-	pg_sql_init(&known);
+	sql_init(&known);
 	pg_writers_print(&h->writers, horizon, &known);
 	const char *mark = g->mark.len ? (const char *)g->mark.data : NULL;
 	const char *params[] = {
@@ -506,6 +506,6 @@ int pg_apply_send_checkpoint(struct apply_handle *h,
 				       h->has_marks ? 8 : 5};
 	int error =
 		pg_apply_send_text(h, h->checkpoint_sql.text, &p, n_sent, e);
-	pg_sql_free(&known);
+	sql_free(&known);
 	return error;
 }

@@ -80,12 +80,12 @@ static int take_snapshot(struct spanning *x, struct err *e)
 
 	snprintf(text, sizeof text, "%.*s", (int)token->len,
 		 (const char *)token->data);
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "begin isolation level repeatable read read only; set "
-			 "transaction snapshot ");
+	sql_init(&sql);
+	sql_add(&sql, "begin isolation level repeatable read read only; set "
+		      "transaction snapshot ");
 	pg_sql_text(&sql, text);
 	int error = pg_session_run(from, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		error = pg_session_call(from, &call, &r, e);
 	if (error)
@@ -168,15 +168,14 @@ static int begin_copy(struct spanning *x, struct err *e)
 					 .side = x->s->source_side,
 					 .types = types,
 					 .arena = &x->h->arena};
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "copy (");
+	sql_init(&sql);
+	sql_add(&sql, "copy (");
 	int error = pg_span_sql(&query, &x->span, &sql, e);
-	pg_sql_add(&sql, ") to stdout%s",
-		   x->is_binary ? " (format binary)" : "");
+	sql_add(&sql, ") to stdout%s", x->is_binary ? " (format binary)" : "");
 	if (!error && !PQsendQuery(from->conn, sql.text))
 		error = err_set(e, ERR_NETWORK, "%.300s",
 				PQerrorMessage(from->conn));
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		error = pg_session_flush(from, e);
 	if (!error)
@@ -310,11 +309,11 @@ static int copy_in(struct spanning *x, bool *is_there, struct err *e)
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	pg_apply_copy_sql(x->target, x->fields, &sql);
-	pg_sql_add(&sql, "%s", x->is_binary ? " (format binary)" : "");
+	sql_add(&sql, "%s", x->is_binary ? " (format binary)" : "");
 	int n = copy(x, sql.text, is_there, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return n;
 }
 
@@ -329,23 +328,23 @@ static int merge(struct spanning *x, struct err *e)
 	int error = begin_copy(x, e);
 	if (error)
 		return error == ERR_CLOSED ? error : 0;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "rollback to synod_span; create temporary table "
-			 "synod_span on commit drop as ");
+	sql_init(&sql);
+	sql_add(&sql, "rollback to synod_span; create temporary table "
+		      "synod_span on commit drop as ");
 	pg_apply_none_sql(x->target, x->fields, &sql);
 	error = pg_session_run(to, sql.text, e);
 	if (!error) {
-		pg_sql_clear(&sql);
-		pg_sql_add(&sql, "copy " SPAN_TEMP " from stdin%s",
-			   x->is_binary ? " (format binary)" : "");
+		sql_clear(&sql);
+		sql_add(&sql, "copy " SPAN_TEMP " from stdin%s",
+			x->is_binary ? " (format binary)" : "");
 		n = copy(x, sql.text, &is_there, e);
 	}
 	if (n > 0) {
-		pg_sql_clear(&sql);
+		sql_clear(&sql);
 		pg_apply_merge_sql(x->target, x->fields, SPAN_TEMP, &sql);
 		error = pg_session_run(to, sql.text, e);
 	}
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (is_passing(error))
 		return error;
 	return error ? 0 : n;
@@ -355,10 +354,10 @@ static int end(struct spanning *x, struct err *e)
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	pg_apply_types_sql(x->target, x->fields, &sql);
 	int error = pg_session_run(&x->h->session, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (!error)
 		error = pg_session_run(&x->h->session, "commit", e);
 	return error;

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
-#include "connectors/postgres/part.h"
+#include "connectors/postgres/sql.h"
 
 static bool is_key(const struct apply_target *t, size_t i)
 {
@@ -27,13 +27,13 @@ static void list(const struct apply_target *t, const uint8_t *fields,
 {
 	size_t n = 0, n_fields = t->table->table->n_fields;
 
-	pg_sql_add(out, "(");
+	sql_add(out, "(");
 	for (size_t i = 0; i < n_fields; i++)
 		if (fields[i]) {
-			pg_sql_comma(out, n++);
+			sql_comma(out, n++);
 			pg_sql_name(out, column(t, i));
 		}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }
 
 static void key_list(const struct apply_target *t, struct sql *out)
@@ -42,7 +42,7 @@ static void key_list(const struct apply_target *t, struct sql *out)
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) {
-			pg_sql_comma(out, n++);
+			sql_comma(out, n++);
 			pg_sql_name(out, column(t, i));
 		}
 }
@@ -70,9 +70,9 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!is_key(t, i))
 			continue;
-		pg_sql_add(out, is_first ? " where " : " and ");
+		sql_add(out, is_first ? " where " : " and ");
 		pg_sql_name(out, column(t, i));
-		pg_sql_add(out, " = $%zu", ++n);
+		sql_add(out, " = $%zu", ++n);
 		is_first = false;
 	}
 }
@@ -89,8 +89,7 @@ static void known_writer(const struct apply_target *t, const char *begin,
 			 const char *of, struct sql *out)
 {
 	if (t->tells_writers)
-		pg_sql_add(
-			out,
+		sql_add(out,
 			"%s sqrt((case when coalesce(age(%sxmin) not "
 			"between " AGE_MIN
 			" and (select age(nullif(current_setting("
@@ -111,18 +110,18 @@ static bool is_settable(const struct apply_target *t, size_t i)
 static void insert_into(const struct apply_target *t, const uint8_t *fields,
 			struct sql *out)
 {
-	pg_sql_add(out, "insert into ");
+	sql_add(out, "insert into ");
 	table(t, out);
-	pg_sql_add(out, " as t ");
+	sql_add(out, " as t ");
 	list(t, fields, out);
-	pg_sql_add(out, " overriding system value ");
+	sql_add(out, " overriding system value ");
 }
 
 static void on_conflict(const struct apply_target *t, struct sql *out)
 {
-	pg_sql_add(out, " on conflict (");
+	sql_add(out, " on conflict (");
 	key_list(t, out);
-	pg_sql_add(out, ") do ");
+	sql_add(out, ") do ");
 }
 
 static void insert(const struct apply_target *t, const uint8_t *fields,
@@ -131,13 +130,13 @@ static void insert(const struct apply_target *t, const uint8_t *fields,
 	size_t n = 0;
 
 	insert_into(t, fields, out);
-	pg_sql_add(out, "values (");
+	sql_add(out, "values (");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "$%zu", n);
+			sql_comma(out, n++);
+			sql_add(out, "$%zu", n);
 		}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 	on_conflict(t, out);
 }
 
@@ -147,15 +146,15 @@ static void compare_list(const struct apply_target *t, const uint8_t *fields,
 {
 	size_t n = 0;
 
-	pg_sql_add(out, "row(");
+	sql_add(out, "row(");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i] && !is_fixed(t, i) && is_settable(t, i)) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "%s.", of);
+			sql_comma(out, n++);
+			sql_add(out, "%s.", of);
 			pg_sql_name(out, column(t, i));
-			pg_sql_add(out, "::text");
+			sql_add(out, "::text");
 		}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }
 
 static void or_update(const struct apply_target *t, const uint8_t *fields,
@@ -166,21 +165,21 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!fields[i] || is_fixed(t, i) || !is_settable(t, i))
 			continue;
-		pg_sql_add(out, n++ ? ", " : "update set ");
+		sql_add(out, n++ ? ", " : "update set ");
 		pg_sql_name(out, column(t, i));
-		pg_sql_add(out, " = excluded.");
+		sql_add(out, " = excluded.");
 		pg_sql_name(out, column(t, i));
 	}
 	if (out->len == len) { /* nothing but the key */
-		pg_sql_add(out, "nothing");
+		sql_add(out, "nothing");
 		return;
 	}
 	/* As texts: some types have no equality, and equal is not the same
 	 * (1.0 and 1.00). */
 	if (only_other) {
-		pg_sql_add(out, " where ");
+		sql_add(out, " where ");
 		compare_list(t, fields, "t", out);
-		pg_sql_add(out, " is distinct from ");
+		sql_add(out, " is distinct from ");
 		compare_list(t, fields, "excluded", out);
 	} else {
 		known_writer(t, " where", "t.", out);
@@ -197,38 +196,37 @@ static void update(const struct apply_target *t, enum apply_op op,
 	size_t n = 0;
 	struct sql set;
 
-	pg_sql_init(&set);
+	sql_init(&set);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!fields[i] || (is_fixed(t, i) && !with_key))
 			continue;
 		if (!is_settable(t, i))
 			continue;
-		pg_sql_comma(&set, n++);
+		sql_comma(&set, n++);
 		pg_sql_name(&set, column(t, i));
-		pg_sql_add(&set, " = $%zu", n);
+		sql_add(&set, " = $%zu", n);
 	}
 	if (n == 0) {
-		pg_sql_add(out, "select %scount(*) from ", check);
+		sql_add(out, "select %scount(*) from ", check);
 		rows(t, out);
 		where_key(t, 0, out);
 	} else if (t->schema.has_rules) {
-		pg_sql_add(out, "update ");
+		sql_add(out, "update ");
 		rows(t, out);
-		pg_sql_add(out, " set %s", set.text);
+		sql_add(out, " set %s", set.text);
 		where_key(t, n, out);
 		if (!with_key)
 			known_writer(t, " and", "", out);
 	} else {
-		pg_sql_add(out, "with u as (update ");
+		sql_add(out, "with u as (update ");
 		rows(t, out);
-		pg_sql_add(out, " set %s", set.text);
+		sql_add(out, " set %s", set.text);
 		where_key(t, n, out);
 		if (!with_key)
 			known_writer(t, " and", "", out);
-		pg_sql_add(out, " returning 1) select %scount(*) from u",
-			   check);
+		sql_add(out, " returning 1) select %scount(*) from u", check);
 	}
-	pg_sql_free(&set);
+	sql_free(&set);
 }
 
 /* -- what takes several statements -----------------------------------------
@@ -262,9 +260,9 @@ size_t pg_apply_steps(const struct apply_target *t,
 
 static void look_up(const struct apply_target *t, bool is_must, struct sql *out)
 {
-	pg_sql_add(out, is_must ? "select 1 / count(*) from "
-				: "select set_config('synod.there', count(*)"
-				  "::text, true) from ");
+	sql_add(out, is_must ? "select 1 / count(*) from "
+			     : "select set_config('synod.there', count(*)"
+			       "::text, true) from ");
 	rows(t, out);
 	where_key(t, 0, out);
 }
@@ -275,36 +273,35 @@ static void add_missing(const struct apply_target *t, const uint8_t *fields,
 	size_t n = 0;
 
 	insert_into(t, fields, out);
-	pg_sql_add(out, "select ");
+	sql_add(out, "select ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "$%zu::%s", n,
-				   t->columns[i]->type_name);
+			sql_comma(out, n++);
+			sql_add(out, "$%zu::%s", n, t->columns[i]->type_name);
 		}
-	pg_sql_add(out, " where current_setting('synod.there') = '0'");
+	sql_add(out, " where current_setting('synod.there') = '0'");
 }
 
 static void truncate_table(const struct apply_target *t, struct sql *out)
 {
 	bool is_all = t->can_truncate && t->table->side->n_constants == 0;
 
-	pg_sql_add(out, is_all ? "truncate table " : "delete from ");
+	sql_add(out, is_all ? "truncate table " : "delete from ");
 	rows(t, out);
-	pg_part_add(out, " where ", t->table->side);
+	pg_sql_part(out, " where ", t->table->side);
 }
 
 static void select_row(const struct apply_target *t, struct sql *out)
 {
-	pg_sql_add(out, "select ");
+	sql_add(out, "select ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		pg_sql_comma(out, i);
+		sql_comma(out, i);
 		if (t->columns[i])
 			pg_sql_name(out, column(t, i));
 		else
-			pg_sql_add(out, "null");
+			sql_add(out, "null");
 	}
-	pg_sql_add(out, " from ");
+	sql_add(out, " from ");
 	rows(t, out);
 	where_key(t, 0, out);
 }
@@ -317,20 +314,20 @@ static void let_go(const struct apply_target *t, const uint8_t *fields,
 
 	while (!fields[i])
 		i++;
-	pg_sql_add(out, "update ");
+	sql_add(out, "update ");
 	rows(t, out);
-	pg_sql_add(out, " set ");
+	sql_add(out, " set ");
 	pg_sql_name(out, column(t, i));
-	pg_sql_add(out, " = %s", t->spares[i]);
+	sql_add(out, " = %s", t->spares[i]);
 	where_key(t, 1, out);
-	pg_sql_add(out, " and ");
+	sql_add(out, " and ");
 	pg_sql_name(out, column(t, i));
-	pg_sql_add(out, " is distinct from $1");
+	sql_add(out, " is distinct from $1");
 }
 
 static void row_apart(const struct apply_apart *a, struct sql *out)
 {
-	pg_sql_add(out, "with %s as ", a->from);
+	sql_add(out, "with %s as ", a->from);
 	pg_apply_apart_row(a, out);
 	pg_apply_apart_update(a, out);
 	pg_apply_apart_insert(a, out);
@@ -351,7 +348,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		break;
 	case APPLY_READ:
 		insert(t, fields, out);
-		pg_sql_add(out, "nothing");
+		sql_add(out, "nothing");
 		break;
 	case APPLY_PATCH:
 	case APPLY_EARLY_PATCH:
@@ -360,7 +357,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		update(t, op, fields, out);
 		break;
 	case APPLY_DELETE:
-		pg_sql_add(out, "delete from ");
+		sql_add(out, "delete from ");
 		rows(t, out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
@@ -386,15 +383,15 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		let_go(t, fields, out);
 		break;
 	case APPLY_KNOWN:
-		pg_sql_add(out, "select from ");
+		sql_add(out, "select from ");
 		rows(t, out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
-		pg_sql_add(out, " for update");
+		sql_add(out, " for update");
 		break;
 	case APPLY_WRITER:
-		pg_sql_add(out, "select case when age(xmin) < " AGE_MIN
-				" then '2' else xmin end from ");
+		sql_add(out, "select case when age(xmin) < " AGE_MIN
+			     " then '2' else xmin end from ");
 		rows(t, out);
 		where_key(t, 0, out);
 		break;
@@ -412,11 +409,11 @@ bool pg_apply_is_member(const struct apply_target *t, enum apply_op op,
 void pg_apply_copy_sql(const struct apply_target *t, const uint8_t *fields,
 		       struct sql *out)
 {
-	pg_sql_add(out, "copy ");
+	sql_add(out, "copy ");
 	table(t, out);
-	pg_sql_add(out, " ");
+	sql_add(out, " ");
 	list(t, fields, out);
-	pg_sql_add(out, " from stdin");
+	sql_add(out, " from stdin");
 }
 
 void pg_apply_none_sql(const struct apply_target *t, const uint8_t *fields,
@@ -424,22 +421,22 @@ void pg_apply_none_sql(const struct apply_target *t, const uint8_t *fields,
 {
 	size_t n = 0;
 
-	pg_sql_add(out, "select ");
+	sql_add(out, "select ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
-			pg_sql_comma(out, n++);
+			sql_comma(out, n++);
 			pg_sql_name(out, column(t, i));
 		}
-	pg_sql_add(out, " from ");
+	sql_add(out, " from ");
 	rows(t, out);
-	pg_sql_add(out, " with no data");
+	sql_add(out, " with no data");
 }
 
 void pg_apply_merge_sql(const struct apply_target *t, const uint8_t *fields,
 			const char *from, struct sql *out)
 {
 	insert_into(t, fields, out);
-	pg_sql_add(out, "select * from %s", from);
+	sql_add(out, "select * from %s", from);
 	on_conflict(t, out);
 	or_update(t, fields, true, out);
 }
@@ -447,16 +444,16 @@ void pg_apply_merge_sql(const struct apply_target *t, const uint8_t *fields,
 void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 			struct sql *out)
 {
-	pg_sql_add(out, "select 1 / (true");
+	sql_add(out, "select 1 / (true");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
-			pg_sql_add(out, " and pg_typeof((s.x).");
+			sql_add(out, " and pg_typeof((s.x).");
 			pg_sql_name(out, column(t, i));
-			pg_sql_add(out, ")::oid = %u", t->columns[i]->oid);
+			sql_add(out, ")::oid = %u", t->columns[i]->oid);
 		}
-	pg_sql_add(out, ")::int from (select null::");
+	sql_add(out, ")::int from (select null::");
 	table(t, out);
-	pg_sql_add(out, " as x) s");
+	sql_add(out, " as x) s");
 }
 
 struct set_sql {
@@ -473,9 +470,9 @@ struct set_sql {
  * texts. */
 static void member(const struct set_sql *s, size_t i)
 {
-	pg_sql_add(s->out, "u.c%zu", i);
+	sql_add(s->out, "u.c%zu", i);
 	if (!s->t->columns[i]->has_array)
-		pg_sql_add(s->out, "::%s", s->t->columns[i]->type_name);
+		sql_add(s->out, "::%s", s->t->columns[i]->type_name);
 }
 
 /* "(select unnest($1::t[]) as c0, ...) as u"; a READ counts its rows, too. In
@@ -488,15 +485,14 @@ static void unnest(struct set_sql *s)
 		const struct schema_column *c = s->t->columns[i];
 		if (!pg_apply_is_member(s->t, s->op, s->fields, i))
 			continue;
-		pg_sql_add(s->out, "%s unnest($%zu::%s[]) as c%zu",
-			   s->n_params ? "," : "(select",
-			   s->first + s->n_params + 1,
-			   c->has_array ? c->type_name : "text", i);
+		sql_add(s->out, "%s unnest($%zu::%s[]) as c%zu",
+			s->n_params ? "," : "(select",
+			s->first + s->n_params + 1,
+			c->has_array ? c->type_name : "text", i);
 		s->n_params++;
 	}
-	pg_sql_add(s->out, "%s) as u",
-		   s->op == APPLY_READ ? ", generate_subscripts($1, 1) as o"
-				       : "");
+	sql_add(s->out, "%s) as u",
+		s->op == APPLY_READ ? ", generate_subscripts($1, 1) as o" : "");
 }
 
 /* "where t.k1 = u.c0 and ..." */
@@ -506,9 +502,9 @@ static void match_key(const struct set_sql *s, const char *of,
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++) {
 		if (!is_key(s->t, i))
 			continue;
-		pg_sql_add(s->out, "%s %s.", begin, of);
+		sql_add(s->out, "%s %s.", begin, of);
 		pg_sql_name(s->out, column(s->t, i));
-		pg_sql_add(s->out, " = ");
+		sql_add(s->out, " = ");
 		member(s, i);
 		begin = " and";
 	}
@@ -519,15 +515,15 @@ static void insert_set(struct set_sql *s, const char *from)
 	size_t n = 0;
 
 	insert_into(s->t, s->fields, s->out);
-	pg_sql_add(s->out, "select ");
+	sql_add(s->out, "select ");
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++)
 		if (s->fields[i]) {
-			pg_sql_comma(s->out, n++);
+			sql_comma(s->out, n++);
 			member(s, i);
 		}
-	pg_sql_add(s->out, " from ");
+	sql_add(s->out, " from ");
 	if (from)
-		pg_sql_add(s->out, "%s", from);
+		sql_add(s->out, "%s", from);
 	else
 		unnest(s);
 	on_conflict(s->t, s->out);
@@ -540,47 +536,47 @@ static void update_set(struct set_sql *s)
 	const struct apply_target *t = s->t;
 	size_t n = 0;
 
-	pg_sql_add(s->out, "with w as (");
+	sql_add(s->out, "with w as (");
 	size_t begin = s->out->len;
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!s->fields[i] || is_key(t, i) || !is_settable(t, i))
 			continue;
 		if (n++ == 0) {
-			pg_sql_add(s->out, "update ");
+			sql_add(s->out, "update ");
 			rows(t, s->out);
-			pg_sql_add(s->out, " as t set ");
+			sql_add(s->out, " as t set ");
 		} else {
-			pg_sql_add(s->out, ", ");
+			sql_add(s->out, ", ");
 		}
 		pg_sql_name(s->out, column(t, i));
-		pg_sql_add(s->out, " = ");
+		sql_add(s->out, " = ");
 		member(s, i);
 	}
 	bool has_none = s->out->len == begin;
 	if (has_none) {
-		pg_sql_add(s->out, "select from ");
+		sql_add(s->out, "select from ");
 		rows(t, s->out);
-		pg_sql_add(s->out, " as t, ");
+		sql_add(s->out, " as t, ");
 	} else {
-		pg_sql_add(s->out, " from ");
+		sql_add(s->out, " from ");
 	}
 	unnest(s);
 	match_key(s, "t", " where");
 	if (!has_none)
 		known_writer(t, " and", "t.", s->out);
-	pg_sql_add(s->out, "%s) select ", has_none ? "" : " returning 1");
+	sql_add(s->out, "%s) select ", has_none ? "" : " returning 1");
 	if (s->op == APPLY_PATCH)
-		pg_sql_add(s->out, "1 / (count(*) = $%zu::int8)::int from w",
-			   s->n_params + 1);
+		sql_add(s->out, "1 / (count(*) = $%zu::int8)::int from w",
+			s->n_params + 1);
 	else
-		pg_sql_add(s->out, "count(*) from w");
+		sql_add(s->out, "count(*) from w");
 }
 
 static void delete_set(struct set_sql *s)
 {
-	pg_sql_add(s->out, "delete from ");
+	sql_add(s->out, "delete from ");
 	rows(s->t, s->out);
-	pg_sql_add(s->out, " as t using ");
+	sql_add(s->out, " as t using ");
 	unnest(s);
 	match_key(s, "t", " where");
 	known_writer(s->t, " and", "t.", s->out);
@@ -595,46 +591,46 @@ static void read_set(struct set_sql *s)
 	struct sql *out = s->out;
 	size_t n = 0;
 
-	pg_sql_add(out, "with u as (select * from ");
+	sql_add(out, "with u as (select * from ");
 	unnest(s);
-	pg_sql_add(out, "), i as (");
+	sql_add(out, "), i as (");
 	if (pg_apply_is_apart(t, s->op)) {
 		pg_apply_apart_insert(
 			&(struct apply_apart){t, s->op, s->fields, "u"}, out);
 	} else {
 		insert_set(s, "u");
-		pg_sql_add(out, "nothing");
+		sql_add(out, "nothing");
 	}
-	pg_sql_add(out, " returning ");
+	sql_add(out, " returning ");
 	key_list(t, out);
-	pg_sql_add(out, ") select u.o from u left join i on");
+	sql_add(out, ") select u.o from u left join i on");
 	match_key(s, "i", "");
-	pg_sql_add(out, " left join ");
+	sql_add(out, " left join ");
 	rows(t, out);
-	pg_sql_add(out, " as t on");
+	sql_add(out, " as t on");
 	match_key(s, "t", "");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) {
-			pg_sql_add(out, " %s i.", n++ ? "and" : "where");
+			sql_add(out, " %s i.", n++ ? "and" : "where");
 			pg_sql_name(out, column(t, i));
-			pg_sql_add(out, " is null");
+			sql_add(out, " is null");
 		}
-	pg_sql_add(out, " and ((t.*) is null or row(");
+	sql_add(out, " and ((t.*) is null or row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)
 		if (s->fields[i]) {
-			pg_sql_comma(out, m++);
-			pg_sql_add(out, "t.");
+			sql_comma(out, m++);
+			sql_add(out, "t.");
 			pg_sql_name(out, column(t, i));
-			pg_sql_add(out, "::text");
+			sql_add(out, "::text");
 		}
-	pg_sql_add(out, ") is distinct from row(");
+	sql_add(out, ") is distinct from row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)
 		if (s->fields[i]) {
-			pg_sql_comma(out, m++);
+			sql_comma(out, m++);
 			member(s, i);
-			pg_sql_add(out, "::text");
+			sql_add(out, "::text");
 		}
-	pg_sql_add(out, ")) order by 1");
+	sql_add(out, ")) order by 1");
 }
 
 /* Joined, it stands in the brackets of one part of a WITH, and brings more. */
@@ -644,13 +640,13 @@ static void set_apart(struct set_sql *s, enum apply_op op, bool is_joined)
 	const struct apply_apart a = {s->t, op, s->fields, from};
 
 	snprintf(from, sizeof from, "u%zu", s->first);
-	pg_sql_add(s->out, "%s %s as (select * from ",
-		   is_joined ? "select)," : "with", from);
+	sql_add(s->out, "%s %s as (select * from ",
+		is_joined ? "select)," : "with", from);
 	unnest(s);
-	pg_sql_add(s->out, ")");
+	sql_add(s->out, ")");
 	pg_apply_apart_update(&a, s->out);
 	if (is_joined)
-		pg_sql_add(s->out, ", %s_missing as (", from);
+		sql_add(s->out, ", %s_missing as (", from);
 	pg_apply_apart_insert(&a, s->out);
 }
 
@@ -699,7 +695,7 @@ void pg_apply_joined_sql(const struct apply_statement *set, size_t first,
 	}
 	insert_set(&s, NULL);
 	if (set->op == APPLY_READ)
-		pg_sql_add(out, "nothing");
+		sql_add(out, "nothing");
 	else
 		or_update(set->target, set->fields, set->op == APPLY_READ_OVER,
 			  out);

@@ -66,16 +66,16 @@ static int is_renamed_copy(struct capture_handle *h,
 
 	if (!t->can_select)
 		return 0;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select from (select xmin, cmin from ");
+	sql_init(&sql);
+	sql_add(&sql, "select from (select xmin, cmin from ");
 	pg_sql_table(&sql, t->schema, t->name);
-	pg_sql_add(&sql,
-		   " limit 1000) r, pg_type y where y.typrelid = %" PRIu32
-		   " and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
-		   "r.cmin::text::bigint) limit 1",
-		   t->oid);
+	sql_add(&sql,
+		" limit 1000) r, pg_type y where y.typrelid = %" PRIu32
+		" and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
+		"r.cmin::text::bigint) limit 1",
+		t->oid);
 	int n = pg_session_count(&h->side, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return n;
 }
 

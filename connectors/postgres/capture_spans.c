@@ -149,19 +149,19 @@ static uint64_t span_rows(struct capture_handle *h)
 	struct sql sql;
 	uint64_t n = 0;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql,
-		   "select pg_table_size(%u), (select coalesce(avg("
-		   "pg_column_size(r.*)), 0)::bigint + 1 from (select * from ",
-		   t->oid);
+	sql_init(&sql);
+	sql_add(&sql,
+		"select pg_table_size(%u), (select coalesce(avg("
+		"pg_column_size(r.*)), 0)::bigint + 1 from (select * from ",
+		t->oid);
 	pg_schema_rows(t, &sql);
-	pg_sql_add(&sql, " limit %d) as r)", SPANS_SAMPLE);
+	sql_add(&sql, " limit %d) as r)", SPANS_SAMPLE);
 	call.sql = sql.text;
 	if (!pg_session_call(&h->side, &call, &r, NULL) &&
 	    strtoull(PQgetvalue(r, 0, 0), NULL, 10) >= SPANS_TABLE_BYTES)
 		n = SPANS_BYTES / strtoull(PQgetvalue(r, 0, 1), NULL, 10) + 1;
 	PQclear(r);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return n;
 }
 

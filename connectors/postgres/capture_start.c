@@ -34,13 +34,13 @@ static int cannot_read(const struct capture_handle *h,
 {
 	struct sql user;
 
-	pg_sql_init(&user);
+	sql_init(&user);
 	pg_sql_name(&user, h->options.user);
 	int error = err_set(e, ERR_PERMISSION,
 			    "table %s may not be read; run: GRANT SELECT ON %s "
 			    "TO %s",
 			    t->path, t->path, user.text);
-	pg_sql_free(&user);
+	sql_free(&user);
 	return err_about(e, error, t->path, NULL);
 }
 

@@ -55,33 +55,33 @@ int pg_checkpoint_is_ours(struct session *s, const struct options *o, bool *out,
 
 static void create_table(struct sql *s, const struct options *o)
 {
-	pg_sql_add(s, "create table if not exists ");
+	sql_add(s, "create table if not exists ");
 	pg_sql_table(s, o->schema, CHECKPOINT_TABLE);
-	pg_sql_add(s, " (cluster text not null, task bigint not null, "
-		      "epoch bigint not null, applied_index bigint not null, "
-		      "mark bytea, primary key (cluster, task))");
+	sql_add(s, " (cluster text not null, task bigint not null, "
+		   "epoch bigint not null, applied_index bigint not null, "
+		   "mark bytea, primary key (cluster, task))");
 }
 
 const char *pg_checkpoint_repair(const struct options *o, struct arena *arena)
 {
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "create schema if not exists ");
+	sql_init(&s);
+	sql_add(&s, "create schema if not exists ");
 	pg_sql_name(&s, o->schema);
-	pg_sql_add(&s, "; ");
+	sql_add(&s, "; ");
 	create_table(&s, o);
-	pg_sql_add(&s, "; alter table ");
+	sql_add(&s, "; alter table ");
 	pg_sql_table(&s, o->schema, CHECKPOINT_TABLE);
-	pg_sql_add(&s, " owner to ");
+	sql_add(&s, " owner to ");
 	pg_sql_name(&s, o->user);
-	pg_sql_add(&s, "; grant usage on schema ");
+	sql_add(&s, "; grant usage on schema ");
 	pg_sql_name(&s, o->schema);
-	pg_sql_add(&s, " to ");
+	sql_add(&s, " to ");
 	pg_sql_name(&s, o->user);
-	pg_sql_add(&s, ";");
+	sql_add(&s, ";");
 	const char *text = arena_strdup(arena, s.text);
-	pg_sql_free(&s);
+	sql_free(&s);
 	return text;
 }
 
@@ -117,19 +117,19 @@ int pg_checkpoint_ensure(struct session *s, const struct options *o,
 	error = pg_session_call(s, &has_schema, &r, e);
 	if (error)
 		return error;
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	/* One transaction. Two tasks that begin at once would both find nothing
 	 * and both create: `if not exists` does not exclude that. */
-	pg_sql_add(&sql, "select pg_advisory_xact_lock(%d); ", CHECKPOINT_LOCK);
+	sql_add(&sql, "select pg_advisory_xact_lock(%d); ", CHECKPOINT_LOCK);
 	if (PQntuples(r) == 0) {
-		pg_sql_add(&sql, "create schema if not exists ");
+		sql_add(&sql, "create schema if not exists ");
 		pg_sql_name(&sql, o->schema);
-		pg_sql_add(&sql, "; ");
+		sql_add(&sql, "; ");
 	}
 	PQclear(r);
 	create_table(&sql, o);
 	error = refused(o, pg_session_run(s, sql.text, e), e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -158,12 +158,12 @@ int pg_checkpoint_take_marks(struct session *s, const struct options *o,
 	int error = has_marks(s, o, out, e);
 	if (error || *out)
 		return error;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "set local lock_timeout = 1000; alter table ");
+	sql_init(&sql);
+	sql_add(&sql, "set local lock_timeout = 1000; alter table ");
 	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
-	pg_sql_add(&sql, " add column if not exists mark bytea");
+	sql_add(&sql, " add column if not exists mark bytea");
 	error = pg_session_run(s, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	*out = error == 0;
 	return error == ERR_BUSY || error == ERR_PERMISSION ? 0 : error;
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "connectors/postgres/part.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
@@ -25,8 +24,8 @@ static void add_keys(const struct fetch *f, struct sql *sql)
 
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (t->fields[i]->is_key) {
-			pg_sql_comma(sql, n++);
-			pg_sql_add(sql, "r.");
+			sql_comma(sql, n++);
+			sql_add(sql, "r.");
 			pg_sql_name(sql, f->table->side->columns[i]);
 		}
 }
@@ -36,25 +35,25 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 	const Synod__Definition__Table *t = f->table->table;
 
 	for (size_t i = 0; i < t->n_fields; i++) {
-		pg_sql_add(sql, t->fields[i]->is_retired ? ", null" : ", r.");
+		sql_add(sql, t->fields[i]->is_retired ? ", null" : ", r.");
 		if (!t->fields[i]->is_retired)
 			pg_sql_name(sql, f->table->side->columns[i]);
 	}
-	pg_sql_add(sql, " from ");
+	sql_add(sql, " from ");
 	pg_schema_rows(f->schema, sql);
-	pg_sql_add(sql, " as r");
+	sql_add(sql, " as r");
 	/* As a join it holds whatever condition follows. */
-	pg_part_add(sql, " join (select) as part on ", f->table->side);
+	pg_sql_part(sql, " join (select) as part on ", f->table->side);
 }
 
 /* An answer without a row names its snapshot, too. */
 static void add_select(const struct fetch *f, bool wants_writer,
 		       struct sql *sql)
 {
-	pg_sql_add(sql,
-		   "select s.x, t.* from (select pg_current_snapshot()::text "
-		   "as x) s left join lateral (select %s",
-		   wants_writer ? "r.xmin" : "true");
+	sql_add(sql,
+		"select s.x, t.* from (select pg_current_snapshot()::text "
+		"as x) s left join lateral (select %s",
+		wants_writer ? "r.xmin" : "true");
 	add_fields(f, sql);
 }
 
@@ -71,9 +70,9 @@ static const char *add_keyed(const struct fetch *f, struct sql *sql)
 				: NULL;
 		if (!c || !c->is_nullable)
 			continue;
-		pg_sql_add(sql, "%s r.", begin);
+		sql_add(sql, "%s r.", begin);
 		pg_sql_name(sql, name);
-		pg_sql_add(sql, " is not null");
+		sql_add(sql, " is not null");
 		begin = " and";
 	}
 	return begin;
@@ -84,14 +83,14 @@ static void add_order(const struct fetch *f, int n_keys, struct sql *sql)
 	const char *begin = add_keyed(f, sql);
 
 	if (n_keys) {
-		pg_sql_add(sql, "%s (", begin);
+		sql_add(sql, "%s (", begin);
 		add_keys(f, sql);
-		pg_sql_add(sql, ") > (");
+		sql_add(sql, ") > (");
 		for (int i = 0; i < n_keys; i++)
-			pg_sql_add(sql, "%s$%d", i ? ", " : "", i + 1);
-		pg_sql_add(sql, ")");
+			sql_add(sql, "%s$%d", i ? ", " : "", i + 1);
+		sql_add(sql, ")");
 	}
-	pg_sql_add(sql, " order by ");
+	sql_add(sql, " order by ");
 	add_keys(f, sql);
 }
 
@@ -99,7 +98,7 @@ static void add_behind(const struct fetch *f, int n_keys, uint32_t limit,
 		       struct sql *sql)
 {
 	add_order(f, n_keys, sql);
-	pg_sql_add(sql, " limit %u", limit);
+	sql_add(sql, " limit %u", limit);
 }
 
 /* The texts are cast as the table has its columns: then its index serves. */
@@ -109,25 +108,25 @@ static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 	int n = 0;
 
 	add_select(f, wants_writer, sql);
-	pg_sql_add(sql, " where (");
+	sql_add(sql, " where (");
 	add_keys(f, sql);
-	pg_sql_add(sql, ") in (select ");
+	sql_add(sql, ") in (select ");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		if (!t->fields[i]->is_key)
 			continue;
 		const struct schema_column *c =
 			pg_schema_find(f->schema, f->table->side->columns[i]);
-		pg_sql_add(sql, "%sk.k%d::%s", n ? ", " : "", n,
-			   c ? c->type_name : "text");
+		sql_add(sql, "%sk.k%d::%s", n ? ", " : "", n,
+			c ? c->type_name : "text");
 		n++;
 	}
-	pg_sql_add(sql, " from unnest(");
+	sql_add(sql, " from unnest(");
 	for (int i = 0; i < n; i++)
-		pg_sql_add(sql, "%s$%d::text[]", i ? ", " : "", i + 1);
-	pg_sql_add(sql, ") as k(");
+		sql_add(sql, "%s$%d::text[]", i ? ", " : "", i + 1);
+	sql_add(sql, ") as k(");
 	for (int i = 0; i < n; i++)
-		pg_sql_add(sql, "%sk%d", i ? ", " : "", i);
-	pg_sql_add(sql, "))) t on true");
+		sql_add(sql, "%sk%d", i ? ", " : "", i);
+	sql_add(sql, "))) t on true");
 	return n;
 }
 
@@ -314,13 +313,13 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	int error = key_params(from, &call, e);
 	if (error)
 		return error;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select (select pg_current_snapshot()::text), true");
+	sql_init(&sql);
+	sql_add(&sql, "select (select pg_current_snapshot()::text), true");
 	add_fields(f, &sql);
 	add_behind(f, call.n, from->limit, &sql);
 	call.sql = sql.text;
 	error = run(f, s, &call, &r, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
@@ -328,13 +327,13 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 		return 0;
 	}
 	PQclear(r);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	add_select(f, false, &sql);
 	add_behind(f, call.n, from->limit, &sql);
-	pg_sql_add(&sql, ") t on true");
+	sql_add(&sql, ") t on true");
 	call.sql = sql.text;
 	error = run(f, s, &call, out, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -345,7 +344,7 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	struct sql sql;
 
 	CHECK(keys->n > 0);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	struct fetch_texts texts = {.n = 0};
 	int n = these_sql(f, keys->wants_writer, &sql);
 	int error = pg_fetch_key_arrays(keys, (size_t)n, &texts, e);
@@ -353,7 +352,7 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	take_params(&texts, &call);
 	if (!error)
 		error = run(f, s, &call, out, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -404,17 +403,17 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 	int error = key_params(from, &call, e);
 	if (error)
 		return error;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select ");
+	sql_init(&sql);
+	sql_add(&sql, "select ");
 	add_keys(f, &sql);
-	pg_sql_add(&sql, " from ");
+	sql_add(&sql, " from ");
 	pg_schema_rows(f->schema, &sql);
-	pg_sql_add(&sql, " as r");
+	sql_add(&sql, " as r");
 	add_order(f, call.n, &sql);
-	pg_sql_add(&sql, " offset %u limit 1", from->limit - 1);
+	sql_add(&sql, " offset %u limit 1", from->limit - 1);
 	call.sql = sql.text;
 	error = run(f, s, &call, &r, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	if (!error && PQntuples(r) > 0)
 		error = take_key(f, r, from->arena, out, e);
 	PQclear(r);

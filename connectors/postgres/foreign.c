@@ -61,21 +61,21 @@ static const char *path_of(const PGresult *r, int row, int column,
 {
 	struct sql path;
 
-	pg_sql_init(&path);
+	sql_init(&path);
 	pg_sql_path_add(&path, PQgetvalue(r, row, column),
 			PQgetvalue(r, row, column + 1));
 	const char *text = arena_strdup(arena, path.text);
-	pg_sql_free(&path);
+	sql_free(&path);
 	return text;
 }
 
 static void add_columns(struct sql *sql, const char *const *names, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		pg_sql_add(sql, i ? ", " : " (");
+		sql_add(sql, i ? ", " : " (");
 		pg_sql_name(sql, names[i]);
 	}
-	pg_sql_add(sql, ")");
+	sql_add(sql, ")");
 }
 
 static const char *add_index(const PGresult *r, int row,
@@ -83,13 +83,13 @@ static const char *add_index(const PGresult *r, int row,
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "CREATE INDEX ON ");
+	sql_init(&sql);
+	sql_add(&sql, "CREATE INDEX ON ");
 	pg_sql_table(&sql, PQgetvalue(r, row, 1), PQgetvalue(r, row, 2));
 	add_columns(&sql, of->columns, of->n);
-	pg_sql_add(&sql, ";");
+	sql_add(&sql, ";");
 	const char *text = arena_strdup(arena, sql.text);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -98,20 +98,20 @@ static const char *replace(const PGresult *r, int row,
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "ALTER TABLE ");
+	sql_init(&sql);
+	sql_add(&sql, "ALTER TABLE ");
 	pg_sql_table(&sql, PQgetvalue(r, row, 1), PQgetvalue(r, row, 2));
-	pg_sql_add(&sql, " DROP CONSTRAINT ");
+	sql_add(&sql, " DROP CONSTRAINT ");
 	pg_sql_name(&sql, of->name);
-	pg_sql_add(&sql, ", ADD CONSTRAINT ");
+	sql_add(&sql, ", ADD CONSTRAINT ");
 	pg_sql_name(&sql, of->name);
-	pg_sql_add(&sql, " FOREIGN KEY");
+	sql_add(&sql, " FOREIGN KEY");
 	add_columns(&sql, of->columns, of->n);
-	pg_sql_add(&sql, " REFERENCES ");
+	sql_add(&sql, " REFERENCES ");
 	pg_sql_table(&sql, PQgetvalue(r, row, 3), PQgetvalue(r, row, 4));
 	add_columns(&sql, of->parent_columns, of->n);
 	const char *text = arena_strdup(arena, sql.text);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 

@@ -92,10 +92,10 @@ static const char *quoted(struct arena *arena, const char *name)
 {
 	struct sql s;
 
-	pg_sql_init(&s);
+	sql_init(&s);
 	pg_sql_name(&s, name);
 	const char *out = arena_strdup(arena, s.text);
-	pg_sql_free(&s);
+	sql_free(&s);
 	return out;
 }
 
@@ -126,10 +126,10 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	*out = (struct heir_table){.has_rules = t->has_rules,
 				   .is_kept = p->planned->table->keeps_deleted};
 	read_key(p, out);
-	pg_sql_init(&name);
+	sql_init(&name);
 	pg_sql_table(&name, t->schema, t->name);
 	out->table = arena_strdup(arena, name.text);
-	pg_sql_free(&name);
+	sql_free(&name);
 	if (!t->is_referenced)
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);
@@ -154,16 +154,16 @@ static void match_key(const struct heir_table *t, size_t behind,
 		      struct sql *out)
 {
 	for (size_t i = 0; i < t->n_key; i++)
-		pg_sql_add(out, "%s%s = $%zu", i ? " and " : "", t->key[i],
-			   behind + i + 1);
+		sql_add(out, "%s%s = $%zu", i ? " and " : "", t->key[i],
+			behind + i + 1);
 }
 
 static void match_reference(const struct heir_table *t,
 			    const struct heir_reference *r, struct sql *out)
 {
 	for (size_t i = 0; i < r->n; i++)
-		pg_sql_add(out, "%s%s = $%zu", i ? " and " : "", r->columns[i],
-			   t->n_key + r->places[i]);
+		sql_add(out, "%s%s = $%zu", i ? " and " : "", r->columns[i],
+			t->n_key + r->places[i]);
 }
 
 static bool is_in_key(const struct heir_table *t, const char *column)
@@ -177,44 +177,44 @@ static bool is_in_key(const struct heir_table *t, const char *column)
 /* A row that refers to itself is changed once in a statement. */
 static void rename_row(const struct heir_table *t, struct sql *out)
 {
-	pg_sql_add(out, ", u as (update %s set ", t->table);
+	sql_add(out, ", u as (update %s set ", t->table);
 	for (size_t i = 0; i < t->n_key; i++)
-		pg_sql_add(out, "%s%s = $%zu", i ? ", " : "", t->key[i], i + 1);
+		sql_add(out, "%s%s = $%zu", i ? ", " : "", t->key[i], i + 1);
 	for (size_t i = 0; i < t->n; i++) {
 		const struct heir_reference *r = &t->list[i];
 		for (size_t j = 0; r->is_own && j < r->n; j++) {
 			if (is_in_key(t, r->columns[j]))
 				continue;
-			pg_sql_add(out, ", %s = case when ", r->columns[j]);
+			sql_add(out, ", %s = case when ", r->columns[j]);
 			match_reference(t, r, out);
-			pg_sql_add(out, " then $%zu else %s end", r->places[j],
-				   r->columns[j]);
+			sql_add(out, " then $%zu else %s end", r->places[j],
+				r->columns[j]);
 		}
 	}
-	pg_sql_add(out, " where ");
+	sql_add(out, " where ");
 	match_key(t, t->n_key, out);
 	if (!t->is_kept)
-		pg_sql_add(out, " and not exists (select from h)");
-	pg_sql_add(out, " returning 1)");
+		sql_add(out, " and not exists (select from h)");
+	sql_add(out, " returning 1)");
 }
 
 static void take_over(const struct heir_table *t,
 		      const struct heir_reference *r, bool is_rename,
 		      struct sql *out)
 {
-	pg_sql_add(out, "update %s set ", r->table);
+	sql_add(out, "update %s set ", r->table);
 	for (size_t i = 0; i < r->n; i++)
-		pg_sql_add(out, "%s%s = $%zu", i ? ", " : "", r->columns[i],
-			   r->places[i]);
-	pg_sql_add(out, " where ");
+		sql_add(out, "%s%s = $%zu", i ? ", " : "", r->columns[i],
+			r->places[i]);
+	sql_add(out, " where ");
 	match_reference(t, r, out);
 	if (r->is_own) {
-		pg_sql_add(out, " and not (");
+		sql_add(out, " and not (");
 		match_key(t, t->n_key, out);
-		pg_sql_add(out, ")");
+		sql_add(out, ")");
 	}
 	if (!is_rename)
-		pg_sql_add(out, " and exists (select from h)");
+		sql_add(out, " and exists (select from h)");
 }
 
 /* Fails, with a division by zero, where a DELETE would take along what we may
@@ -223,42 +223,41 @@ static void check_bound(const struct heir_table *t, struct sql *out)
 {
 	const char *begin = " and (";
 
-	pg_sql_add(out,
-		   "select 1 / (not (exists (select from h) and exists "
-		   "(select from %s where ",
-		   t->table);
+	sql_add(out,
+		"select 1 / (not (exists (select from h) and exists "
+		"(select from %s where ",
+		t->table);
 	match_key(t, t->n_key, out);
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 	for (size_t i = 0; i < t->n; i++) {
 		const struct heir_reference *r = &t->list[i];
 		if (r->may_update || !r->spreads)
 			continue;
-		pg_sql_add(out, "%s", begin);
+		sql_add(out, "%s", begin);
 		begin = " or ";
 		if (!r->can_see) {
-			pg_sql_add(out, "true");
+			sql_add(out, "true");
 			continue;
 		}
-		pg_sql_add(out, "exists (select from %s where ", r->table);
+		sql_add(out, "exists (select from %s where ", r->table);
 		match_reference(t, r, out);
-		pg_sql_add(out, ")");
+		sql_add(out, ")");
 	}
-	pg_sql_add(out, "%s))::int", begin[1] == 'o' ? ")" : " and false");
+	sql_add(out, "%s))::int", begin[1] == 'o' ? ")" : " and false");
 }
 
 /* No WITH may write a table with rules. */
 static void write_plainly(const struct heir_table *t, bool is_rename,
 			  struct sql *out)
 {
-	pg_sql_add(out, is_rename ? "update %s set " : "delete from %s",
-		   t->table);
+	sql_add(out, is_rename ? "update %s set " : "delete from %s", t->table);
 	for (size_t i = 0; is_rename && i < t->n_key; i++)
-		pg_sql_add(out, "%s%s = $%zu", i ? ", " : "", t->key[i], i + 1);
-	pg_sql_add(out, " where ");
+		sql_add(out, "%s%s = $%zu", i ? ", " : "", t->key[i], i + 1);
+	sql_add(out, " where ");
 	match_key(t, t->n_key, out);
-	pg_sql_add(out, " and not (");
+	sql_add(out, " and not (");
 	match_key(t, 0, out);
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 }
 
 /* Constraints are looked at when all of it is done. */
@@ -267,9 +266,9 @@ void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 	is_rename &= !t->is_always;
 	/* No row goes there, and a key that is taken is refused. */
 	if (t->is_kept && !is_rename) {
-		pg_sql_add(out, "select from %s where false and ", t->table);
+		sql_add(out, "select from %s where false and ", t->table);
 		match_key(t, 0, out);
-		pg_sql_add(out, " and ");
+		sql_add(out, " and ");
 		match_key(t, t->n_key, out);
 		return;
 	}
@@ -277,27 +276,26 @@ void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 		write_plainly(t, is_rename, out);
 		return;
 	}
-	pg_sql_add(out, "with h as materialized (select from %s where ",
-		   t->table);
+	sql_add(out, "with h as materialized (select from %s where ", t->table);
 	match_key(t, 0, out);
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 	if (is_rename)
 		rename_row(t, out);
 	for (size_t i = 0; i < t->n; i++) {
 		if (!t->list[i].may_update)
 			continue;
-		pg_sql_add(out, ", c%zu as (", i);
+		sql_add(out, ", c%zu as (", i);
 		take_over(t, &t->list[i], is_rename, out);
-		pg_sql_add(out, ")");
+		sql_add(out, ")");
 	}
 	if (t->is_kept) {
-		pg_sql_add(out, " select 1");
+		sql_add(out, " select 1");
 		return;
 	}
-	pg_sql_add(out, ", d as (delete from %s where ", t->table);
+	sql_add(out, ", d as (delete from %s where ", t->table);
 	match_key(t, t->n_key, out);
 	if (is_rename)
-		pg_sql_add(out, " and exists (select from h)");
-	pg_sql_add(out, ") ");
+		sql_add(out, " and exists (select from h)");
+	sql_add(out, ") ");
 	check_bound(t, out);
 }

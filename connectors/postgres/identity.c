@@ -48,13 +48,13 @@ void pg_identity_give(struct session *s, const struct connector_table *tables,
 		if (!tables[i].side->tells_before ||
 		    pg_identity_is_ours(s, t, NULL) != 1)
 			continue;
-		pg_sql_init(&sql);
-		pg_sql_add(&sql, "set local lock_timeout = 100; alter table ");
+		sql_init(&sql);
+		sql_add(&sql, "set local lock_timeout = 100; alter table ");
 		pg_sql_table(&sql, t->schema, t->name);
-		pg_sql_add(&sql, " replica identity full");
+		sql_add(&sql, " replica identity full");
 		if (pg_session_run(s, sql.text, NULL) == 0)
 			t->identity = 'f';
-		pg_sql_free(&sql);
+		sql_free(&sql);
 	}
 }
 

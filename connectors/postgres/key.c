@@ -93,16 +93,16 @@ static const char *make_index(const struct preflight *p,
 	struct sql s;
 	size_t n = 0;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "CREATE %s ON ", kind);
+	sql_init(&s);
+	sql_add(&s, "CREATE %s ON ", kind);
 	pg_sql_table(&s, t->schema, t->name);
-	pg_sql_add(&s, " (");
+	sql_add(&s, " (");
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
-			pg_sql_comma(&s, n++);
+			sql_comma(&s, n++);
 			pg_sql_name(&s, planned->side->columns[i]);
 		}
-	pg_sql_add(&s, ");");
+	sql_add(&s, ");");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 

@@ -5,21 +5,21 @@
 #include "base/digest.h"
 #include "connectors/postgres/apply.h"
 #include "connectors/postgres/checkpoint.h"
-#include "connectors/postgres/part.h"
+#include "connectors/postgres/sql.h"
 #include "proto/limits.h"
 
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select applied_index from ");
+	sql_init(&sql);
+	sql_add(&sql, "select applied_index from ");
 	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
-	pg_sql_add(&sql, " where task = %" PRIu32 " and cluster = ",
-		   h->setup.task_id);
+	sql_add(&sql,
+		" where task = %" PRIu32 " and cluster = ", h->setup.task_id);
 	pg_sql_text(&sql, h->setup.target.cluster);
 	int error = pg_session_number(&h->session, sql.text, out, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -29,23 +29,23 @@ static void put_keys(struct sql *s, const struct connector_table *t,
 	for (size_t i = 0; i < t->table->n_fields; i++) {
 		if (!t->table->fields[i]->is_key)
 			break;
-		pg_sql_comma(s, i);
+		sql_comma(s, i);
 		pg_sql_name(s, t->side->columns[i]);
-		pg_sql_add(s, "%s", order);
+		sql_add(s, "%s", order);
 	}
 }
 
 static void put_end(struct sql *s, const struct apply_target *t,
 		    const char *order)
 {
-	pg_sql_add(s, ", (select row(");
+	sql_add(s, ", (select row(");
 	put_keys(s, t->table, "");
-	pg_sql_add(s, ")::text from ");
+	sql_add(s, ")::text from ");
 	pg_schema_rows(&t->schema, s);
-	pg_part_add(s, " where ", t->table->side);
-	pg_sql_add(s, " order by ");
+	pg_sql_part(s, " where ", t->table->side);
+	sql_add(s, " order by ");
 	put_keys(s, t->table, order);
-	pg_sql_add(s, " limit 1)");
+	sql_add(s, " limit 1)");
 }
 
 static uint64_t digest_of(const PGresult *r, int column)
@@ -60,12 +60,12 @@ static uint64_t digest_of(const PGresult *r, int column)
 /* A session hands in what it has counted within ten seconds. */
 static void put_touch(struct sql *s, const struct apply_target *t)
 {
-	pg_sql_add(s,
-		   ", (select sum(pg_stat_get_tuples_inserted(r) + "
-		   "pg_stat_get_tuples_updated(r) + "
-		   "pg_stat_get_tuples_deleted(r)) from %s p(r))",
-		   t->schema.kind == 'p' ? "pg_partition_tree($1::regclass)"
-					 : "(select $1::regclass)");
+	sql_add(s,
+		", (select sum(pg_stat_get_tuples_inserted(r) + "
+		"pg_stat_get_tuples_updated(r) + "
+		"pg_stat_get_tuples_deleted(r)) from %s p(r))",
+		t->schema.kind == 'p' ? "pg_partition_tree($1::regclass)"
+				      : "(select $1::regclass)");
 }
 
 /* TRUNCATE gives a table another file; so does VACUUM FULL. */
@@ -76,18 +76,18 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	struct sql sql, name;
 	PGresult *r;
 
-	pg_sql_init(&name);
+	sql_init(&name);
 	pg_sql_table(&name, t->schema.schema, t->schema.name);
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select concat($1::regclass::oid, ' ', "
-			 "pg_relation_filenode($1::regclass))");
+	sql_init(&sql);
+	sql_add(&sql, "select concat($1::regclass::oid, ' ', "
+		      "pg_relation_filenode($1::regclass))");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " desc");
 	put_touch(&sql, t);
 	const struct session_call call = {sql.text, 1, {name.text}};
 	int error = pg_session_call(&h->session, &call, &r, e);
-	pg_sql_free(&sql);
-	pg_sql_free(&name);
+	sql_free(&sql);
+	sql_free(&name);
 	if (error)
 		return error;
 	*out = (struct apply_sight){digest_of(r, 0), digest_of(r, 1),
@@ -116,13 +116,13 @@ int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	const struct apply_target *t = &h->targets[table];
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select count(*) from (select from ");
+	sql_init(&sql);
+	sql_add(&sql, "select count(*) from (select from ");
 	pg_schema_rows(&t->schema, &sql);
-	pg_part_add(&sql, " where ", t->table->side);
-	pg_sql_add(&sql, " limit %d) counted", LIMIT_COUNT_ROWS);
+	pg_sql_part(&sql, " where ", t->table->side);
+	sql_add(&sql, " limit %d) counted", LIMIT_COUNT_ROWS);
 	int error = pg_session_number(&h->session, sql.text, n, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

@@ -90,13 +90,13 @@ static int next_of(struct session *s, const struct found *f, uint64_t *out,
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql,
-		   "select greatest(last_value + case when is_called then "
-		   "%" PRIu64 " else 0 end, 0) from %s",
-		   f->by, f->name);
+	sql_init(&sql);
+	sql_add(&sql,
+		"select greatest(last_value + case when is_called then "
+		"%" PRIu64 " else 0 end, 0) from %s",
+		f->by, f->name);
 	int error = pg_session_number(s, sql.text, out, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -111,14 +111,14 @@ static int look_ahead(struct session *s, const struct found *f, uint64_t next,
 	*taken = 0;
 	if (!f->can_read)
 		return 0;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select max(");
+	sql_init(&sql);
+	sql_add(&sql, "select max(");
 	pg_sql_name(&sql, f->column);
-	pg_sql_add(&sql, ") from %s where ", f->place->path);
+	sql_add(&sql, ") from %s where ", f->place->path);
 	pg_sql_name(&sql, f->column);
-	pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64, next, last);
+	sql_add(&sql, " between %" PRIu64 " and %" PRIu64, next, last);
 	int error = pg_session_number(s, sql.text, taken, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -132,12 +132,12 @@ static int pass(struct session *s, const struct found *f, uint64_t n_numbers,
 
 	if (n > LIMIT_TAIL_CHANGES)
 		return 0;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "select count(nextval(");
+	sql_init(&sql);
+	sql_add(&sql, "select count(nextval(");
 	pg_sql_text(&sql, f->name);
-	pg_sql_add(&sql, ")) from generate_series(1, %" PRIu64 ")", n);
+	sql_add(&sql, ")) from generate_series(1, %" PRIu64 ")", n);
 	int rc = pg_session_count(s, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return rc == ERR_PERMISSION ? 0 : rc;
 }
 
@@ -152,23 +152,23 @@ static int find_range(struct session *s, const struct found *f, uint64_t *out,
 
 	/* Whoever may look there runs the repair, and that does. */
 	*out = f->can_read ? 0 : numbers_range(&f->own, 0);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	for (uint32_t i = 0;
 	     !error && !*out && (from = numbers_range(&f->own, i)); i++) {
-		pg_sql_clear(&sql);
-		pg_sql_add(&sql, "select coalesce(max(");
+		sql_clear(&sql);
+		sql_add(&sql, "select coalesce(max(");
 		pg_sql_name(&sql, f->column);
-		pg_sql_add(&sql, "), %" PRIu64 ") from ", from);
-		pg_sql_add(&sql, "%s", f->place->path);
-		pg_sql_add(&sql, " where ");
+		sql_add(&sql, "), %" PRIu64 ") from ", from);
+		sql_add(&sql, "%s", f->place->path);
+		sql_add(&sql, " where ");
 		pg_sql_name(&sql, f->column);
-		pg_sql_add(&sql, " between %" PRIu64 " and %" PRIu64, from,
-			   from + f->own.block - 1);
+		sql_add(&sql, " between %" PRIu64 " and %" PRIu64, from,
+			from + f->own.block - 1);
 		error = pg_session_number(s, sql.text, &last, e);
 		if (!error && numbers_is_own(&f->own, last + f->by))
 			*out = from;
 	}
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 
@@ -181,30 +181,29 @@ static const char *repair(const struct found *f, uint64_t from,
 	uint64_t to = from + f->own.block - 1;
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	if (!f->is_seen) {
-		pg_sql_add(&sql, "GRANT SELECT ON SEQUENCE %s TO ", f->name);
+		sql_add(&sql, "GRANT SELECT ON SEQUENCE %s TO ", f->name);
 		pg_sql_name(&sql, out->user);
-		pg_sql_add(&sql, "; ");
+		sql_add(&sql, "; ");
 	}
-	pg_sql_add(&sql, "ALTER SEQUENCE %s%s START WITH %" PRIu64 "; ",
-		   f->name, f->max < to ? " NO MAXVALUE" : "", from + f->by);
-	pg_sql_add(&sql, "SELECT setval(");
+	sql_add(&sql, "ALTER SEQUENCE %s%s START WITH %" PRIu64 "; ", f->name,
+		f->max < to ? " NO MAXVALUE" : "", from + f->by);
+	sql_add(&sql, "SELECT setval(");
 	pg_sql_text(&sql, f->name);
-	pg_sql_add(&sql, ", greatest((SELECT coalesce(max(");
+	sql_add(&sql, ", greatest((SELECT coalesce(max(");
 	pg_sql_name(&sql, f->column);
-	pg_sql_add(&sql, "), %" PRIu64 ") FROM ", from);
-	pg_sql_add(&sql, "%s", f->place->path);
-	pg_sql_add(&sql, " WHERE ");
+	sql_add(&sql, "), %" PRIu64 ") FROM ", from);
+	sql_add(&sql, "%s", f->place->path);
+	sql_add(&sql, " WHERE ");
 	pg_sql_name(&sql, f->column);
-	pg_sql_add(&sql,
-		   " BETWEEN %" PRIu64 " AND %" PRIu64
-		   "), (SELECT max(last_value) FROM %s WHERE last_value "
-		   "BETWEEN %" PRIu64 " AND %" PRIu64 ")) + %" PRIu64
-		   ", false);",
-		   from, to, f->name, from, to, f->by);
+	sql_add(&sql,
+		" BETWEEN %" PRIu64 " AND %" PRIu64
+		"), (SELECT max(last_value) FROM %s WHERE last_value "
+		"BETWEEN %" PRIu64 " AND %" PRIu64 ")) + %" PRIu64 ", false);",
+		from, to, f->name, from, to, f->by);
 	const char *text = arena_strdup(out->arena, sql.text);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return text;
 }
 
@@ -244,14 +243,14 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 	struct sql oids;
 	PGresult *r;
 
-	pg_sql_init(&oids);
+	sql_init(&oids);
 	for (size_t i = 0; i < n; i++)
-		pg_sql_add(&oids, "%s%u", i ? "," : "{",
-			   places[i].table->is_two_way ? places[i].oid : 0);
-	pg_sql_add(&oids, n ? "}" : "{}");
+		sql_add(&oids, "%s%u", i ? "," : "{",
+			places[i].table->is_two_way ? places[i].oid : 0);
+	sql_add(&oids, n ? "}" : "{}");
 	const struct session_call call = {find_sql, 1, {oids.text}};
 	int error = pg_session_call(s, &call, &r, e);
-	pg_sql_free(&oids);
+	sql_free(&oids);
 	if (error)
 		return error;
 	int rows = PQntuples(r);

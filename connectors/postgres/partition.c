@@ -58,22 +58,22 @@ const char *pg_partition_repair(const struct options *o, struct arena *arena)
 {
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "create schema if not exists ");
+	sql_init(&s);
+	sql_add(&s, "create schema if not exists ");
 	pg_sql_name(&s, o->schema);
-	pg_sql_add(&s, " authorization ");
+	sql_add(&s, " authorization ");
 	pg_sql_name(&s, o->user);
-	pg_sql_add(&s, "; create or replace function ");
+	sql_add(&s, "; create or replace function ");
 	pg_sql_table(&s, o->schema, "partitions");
-	pg_sql_add(&s, "%s", body);
-	pg_sql_add(&s,
-		   "drop event trigger if exists " TRIGGER
-		   "; create event trigger " TRIGGER " on ddl_command_end when "
-		   "tag in ('CREATE TABLE', 'ALTER TABLE') execute function ");
+	sql_add(&s, "%s", body);
+	sql_add(&s,
+		"drop event trigger if exists " TRIGGER
+		"; create event trigger " TRIGGER " on ddl_command_end when "
+		"tag in ('CREATE TABLE', 'ALTER TABLE') execute function ");
 	pg_sql_table(&s, o->schema, "partitions");
-	pg_sql_add(&s, "();");
+	sql_add(&s, "();");
 	const char *text = arena_strdup(arena, s.text);
-	pg_sql_free(&s);
+	sql_free(&s);
 	return text;
 }
 
@@ -84,13 +84,13 @@ void pg_partition_follow(struct session *s, const struct schema_table *tables,
 	struct sql oids;
 	PGresult *r = NULL;
 
-	pg_sql_init(&oids);
+	sql_init(&oids);
 	for (size_t i = 0; i < n; i++)
 		if (tables[i].kind == 'p')
-			pg_sql_add(&oids, "%s%u", oids.len ? "," : "{",
-				   tables[i].oid);
+			sql_add(&oids, "%s%u", oids.len ? "," : "{",
+				tables[i].oid);
 	bool has_any = oids.len > 0;
-	pg_sql_add(&oids, "}");
+	sql_add(&oids, "}");
 	const struct session_call call = {
 		"select format('set local lock_timeout = 100; alter table %s "
 		"replica identity full', c.oid::regclass) from "
@@ -104,5 +104,5 @@ void pg_partition_follow(struct session *s, const struct schema_table *tables,
 	for (int i = 0; !error && i < PQntuples(r); i++)
 		pg_session_run(s, PQgetvalue(r, i, 0), NULL);
 	PQclear(r);
-	pg_sql_free(&oids);
+	sql_free(&oids);
 }

@@ -78,13 +78,13 @@ static const char *postgres_account(const struct connector_target *t,
 
 	if (pg_options_read(&o, t, NULL))
 		return NULL;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "CREATE ROLE ");
+	sql_init(&sql);
+	sql_add(&sql, "CREATE ROLE ");
 	pg_sql_name(&sql, o.user);
-	pg_sql_add(&sql, " LOGIN REPLICATION; -- then, in psql: \\password %s",
-		   o.user);
+	sql_add(&sql, " LOGIN REPLICATION; -- then, in psql: \\password %s",
+		o.user);
 	text = arena_strdup(arena, sql.text);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	pg_options_clear(&o);
 	return text;
 }
@@ -236,13 +236,13 @@ static int forget_checkpoint(struct session *s, const struct options *o,
 	if (error || !is_there)
 		return error;
 	snprintf(task, sizeof task, "%u", task_id);
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "delete from ");
+	sql_init(&sql);
+	sql_add(&sql, "delete from ");
 	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
-	pg_sql_add(&sql, " where cluster = $1 and task = $2");
+	sql_add(&sql, " where cluster = $1 and task = $2");
 	struct session_call call = {sql.text, 2, {cluster, task}};
 	error = pg_session_call(s, &call, NULL, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }
 

@@ -18,7 +18,7 @@ const char *pg_preflight_finish(struct sql *s, struct arena *arena)
 {
 	const char *text = arena_strdup(arena, s->text);
 
-	pg_sql_free(s);
+	sql_free(s);
 	return text;
 }
 
@@ -57,14 +57,14 @@ static void alter_partitions(const struct schema_table *t, struct sql *s)
 {
 	struct sql name;
 
-	pg_sql_init(&name);
+	sql_init(&name);
 	pg_sql_table(&name, t->schema, t->name);
-	pg_sql_add(s, "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT relid "
-		      "FROM pg_partition_tree(");
+	sql_add(s, "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT relid "
+		   "FROM pg_partition_tree(");
 	pg_sql_text(s, name.text);
-	pg_sql_add(s, ") LOOP EXECUTE format('ALTER TABLE %%s REPLICA IDENTITY "
-		      "FULL', t); END LOOP; END $$;");
-	pg_sql_free(&name);
+	sql_add(s, ") LOOP EXECUTE format('ALTER TABLE %%s REPLICA IDENTITY "
+		   "FULL', t); END LOOP; END $$;");
+	sql_free(&name);
 }
 
 /* A virtual column and REPLICA IDENTITY FULL do not go together: the server
@@ -78,18 +78,18 @@ static bool store_columns(const struct schema_table *t, struct sql *s)
 		const struct schema_column *c = &t->columns[i];
 		if (!c->is_virtual || !c->preset)
 			continue;
-		pg_sql_add(s, n++ ? ", DROP COLUMN " : "ALTER TABLE ");
+		sql_add(s, n++ ? ", DROP COLUMN " : "ALTER TABLE ");
 		if (n == 1) {
 			pg_sql_table(s, t->schema, t->name);
-			pg_sql_add(s, " DROP COLUMN ");
+			sql_add(s, " DROP COLUMN ");
 		}
 		pg_sql_name(s, c->name);
-		pg_sql_add(s, ", ADD COLUMN ");
+		sql_add(s, ", ADD COLUMN ");
 		pg_sql_name(s, c->name);
-		pg_sql_add(s, " %s GENERATED ALWAYS AS (%s) STORED", c->native,
-			   c->preset);
+		sql_add(s, " %s GENERATED ALWAYS AS (%s) STORED", c->native,
+			c->preset);
 	}
-	pg_sql_add(s, n ? ";" : "");
+	sql_add(s, n ? ";" : "");
 	return n > 0;
 }
 
@@ -98,16 +98,16 @@ static const char *alter_identity(const struct preflight *p,
 {
 	struct sql s;
 
-	pg_sql_init(&s);
+	sql_init(&s);
 	if (store_columns(t, &s))
-		pg_sql_add(&s, " ");
+		sql_add(&s, " ");
 	if (t->kind == 'p') {
 		alter_partitions(t, &s);
 		return pg_preflight_finish(&s, p->findings->arena);
 	}
-	pg_sql_add(&s, "ALTER TABLE ");
+	sql_add(&s, "ALTER TABLE ");
 	pg_sql_table(&s, t->schema, t->name);
-	pg_sql_add(&s, " REPLICA IDENTITY FULL;");
+	sql_add(&s, " REPLICA IDENTITY FULL;");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
@@ -120,21 +120,21 @@ static const char *make_key(const struct preflight *p,
 	struct sql s;
 	size_t n = 0;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "ALTER TABLE ");
+	sql_init(&s);
+	sql_add(&s, "ALTER TABLE ");
 	pg_sql_table(&s, t->schema, t->name);
 	if (drop) {
-		pg_sql_add(&s, " DROP CONSTRAINT ");
+		sql_add(&s, " DROP CONSTRAINT ");
 		pg_sql_name(&s, drop);
-		pg_sql_add(&s, ",");
+		sql_add(&s, ",");
 	}
-	pg_sql_add(&s, " ADD PRIMARY KEY (");
+	sql_add(&s, " ADD PRIMARY KEY (");
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
-			pg_sql_comma(&s, n++);
+			sql_comma(&s, n++);
 			pg_sql_name(&s, planned->side->columns[i]);
 		}
-	pg_sql_add(&s, ");");
+	sql_add(&s, ");");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
@@ -151,14 +151,14 @@ static const char *alter(const struct preflight *p,
 {
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "ALTER TABLE ");
+	sql_init(&s);
+	sql_add(&s, "ALTER TABLE ");
 	pg_sql_table(&s, t->schema, t->name);
 	if (column) {
-		pg_sql_add(&s, " ALTER ");
+		sql_add(&s, " ALTER ");
 		pg_sql_name(&s, column);
 	}
-	pg_sql_add(&s, " %s;", what);
+	sql_add(&s, " %s;", what);
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
@@ -167,16 +167,16 @@ static const char *grant(const struct preflight *p,
 {
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "GRANT USAGE ON SCHEMA ");
+	sql_init(&s);
+	sql_add(&s, "GRANT USAGE ON SCHEMA ");
 	pg_sql_name(&s, t->schema);
-	pg_sql_add(&s, " TO ");
+	sql_add(&s, " TO ");
 	pg_sql_name(&s, p->options->user);
-	pg_sql_add(&s, "; GRANT %s ON ", what);
+	sql_add(&s, "; GRANT %s ON ", what);
 	pg_sql_table(&s, t->schema, t->name);
-	pg_sql_add(&s, " TO ");
+	sql_add(&s, " TO ");
 	pg_sql_name(&s, p->options->user);
-	pg_sql_add(&s, ";");
+	sql_add(&s, ";");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
@@ -192,10 +192,10 @@ static void check_zone(const struct preflight *p, const struct schema_table *t,
 	if (!p->zone || !c || c->type != VALUE_DATETIME ||
 	    planned->table->fields[field]->type != VALUE_TIMESTAMP)
 		return;
-	pg_sql_init(&repair);
-	pg_sql_add(&repair, "ALTER DATABASE ");
+	sql_init(&repair);
+	sql_add(&repair, "ALTER DATABASE ");
 	pg_sql_name(&repair, p->options->database);
-	pg_sql_add(&repair, " SET timezone = 'UTC';");
+	sql_add(&repair, " SET timezone = 'UTC';");
 	connector_find(p->findings, false, t->path,
 		       pg_preflight_finish(&repair, p->findings->arena),
 		       "column %s is a timestamp without time zone that holds "
@@ -303,7 +303,7 @@ static void check_virtual(const struct preflight *p,
 {
 	struct sql s;
 
-	pg_sql_init(&s);
+	sql_init(&s);
 	if (t->identity == 'f' && store_columns(t, &s))
 		connector_find(p->findings, true, t->path,
 			       pg_preflight_finish(&s, p->findings->arena),
@@ -311,7 +311,7 @@ static void check_virtual(const struct preflight *p,
 			       "and REPLICA IDENTITY FULL: once the table is "
 			       "published, its UPDATE and DELETE would fail");
 	else
-		pg_sql_free(&s);
+		sql_free(&s);
 }
 
 static void check_source(const struct preflight *p,
@@ -546,14 +546,13 @@ static int check_publication(const struct preflight *p,
 	if (error || may)
 		return error;
 	/* Our own table has to be there before it can be published. */
-	pg_sql_init(&repair);
+	sql_init(&repair);
 	bool is_there = true;
 	error = pg_checkpoint_exists(p->session, p->options, &is_there, e);
 	if (!is_there)
-		pg_sql_add(
-			&repair, "%s ",
+		sql_add(&repair, "%s ",
 			pg_checkpoint_repair(p->options, p->findings->arena));
-	pg_sql_add(&repair, "%s", sql);
+	sql_add(&repair, "%s", sql);
 	connector_find(p->findings, true, NULL,
 		       pg_preflight_finish(&repair, p->findings->arena),
 		       "publication %s does not tell all that is synced, and "

@@ -24,12 +24,12 @@ static void tell(const struct asking *a, const char *right, const char *schema,
 	const char *user = p->options->user;
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, "GRANT USAGE ON SCHEMA %s TO ", schema);
+	sql_init(&s);
+	sql_add(&s, "GRANT USAGE ON SCHEMA %s TO ", schema);
 	pg_sql_name(&s, user);
-	pg_sql_add(&s, "; GRANT %s ON %s TO ", right, on);
+	sql_add(&s, "; GRANT %s ON %s TO ", right, on);
 	pg_sql_name(&s, user);
-	pg_sql_add(&s, ";");
+	sql_add(&s, ";");
 	const char *repair = pg_preflight_finish(&s, p->findings->arena);
 	if (a->trigger)
 		connector_find(p->findings, false, a->t->path, repair,

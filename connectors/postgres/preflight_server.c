@@ -73,10 +73,10 @@ static const char *grant_replication(const struct preflight *p,
 	const bool is_rds = server->provider == MANAGED_AMAZON;
 	struct sql s;
 
-	pg_sql_init(&s);
-	pg_sql_add(&s, is_rds ? "GRANT rds_replication TO " : "ALTER ROLE ");
+	sql_init(&s);
+	sql_add(&s, is_rds ? "GRANT rds_replication TO " : "ALTER ROLE ");
 	pg_sql_name(&s, p->options->user);
-	pg_sql_add(&s, is_rds ? ";" : " REPLICATION;");
+	sql_add(&s, is_rds ? ";" : " REPLICATION;");
 	return pg_preflight_finish(&s, p->findings->arena);
 }
 
@@ -86,8 +86,8 @@ static void ask_for(const struct preflight *p, const struct preflight_server *s,
 {
 	struct sql sql;
 
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "ALTER SYSTEM SET %s = %s;", name, value);
+	sql_init(&sql);
+	sql_add(&sql, "ALTER SYSTEM SET %s = %s;", name, value);
 	connector_find(p->findings, true, NULL,
 		       pg_preflight_finish(&sql, p->findings->arena),
 		       "%s; the server has to be restarted behind the repair",
@@ -196,10 +196,10 @@ static int check_orphans(const struct preflight *p, struct err *e)
 	for (int i = 0; i < PQntuples(r); i++) {
 		struct sql repair;
 
-		pg_sql_init(&repair);
-		pg_sql_add(&repair, "SELECT pg_drop_replication_slot(");
+		sql_init(&repair);
+		sql_add(&repair, "SELECT pg_drop_replication_slot(");
 		pg_sql_text(&repair, PQgetvalue(r, i, 0));
-		pg_sql_add(&repair, ");");
+		sql_add(&repair, ");");
 		connector_find(p->findings, false, NULL,
 			       pg_preflight_finish(&repair, p->findings->arena),
 			       "nobody reads slot %s of another cluster, and "
@@ -231,11 +231,11 @@ static int check_synchronous(const struct preflight *p, struct err *e)
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
-		pg_sql_init(&repair);
-		pg_sql_add(&repair,
-			   "ALTER SYSTEM SET synchronous_standby_names = %s;\n"
-			   "SELECT pg_reload_conf();",
-			   PQgetvalue(r, 0, 0));
+		sql_init(&repair);
+		sql_add(&repair,
+			"ALTER SYSTEM SET synchronous_standby_names = %s;\n"
+			"SELECT pg_reload_conf();",
+			PQgetvalue(r, 0, 0));
 		connector_find(
 			p->findings, false, NULL,
 			pg_preflight_finish(&repair, p->findings->arena),

@@ -32,7 +32,7 @@ static void try_host(struct choice *c, const struct session_plan *plan,
 	if (!error)
 		error = pg_session_number(&s, timeline_sql, &timeline, &why);
 	if (error) {
-		pg_sql_add(&c->whys, "%s%s", c->error ? "; " : "", why.text);
+		sql_add(&c->whys, "%s%s", c->error ? "; " : "", why.text);
 		c->was_silent |= error == ERR_TIMEOUT;
 		/* A wrong password says more than a host that is down. */
 		if (!c->error || c->error == ERR_NETWORK || error == ERR_CLOSED)
@@ -54,7 +54,7 @@ static void choose(struct choice *c, struct session_plan plan, int64_t wait_ms)
 
 	plan.kind = SESSION_PLAIN;
 	c->error = 0;
-	pg_sql_clear(&c->whys);
+	sql_clear(&c->whys);
 	(void)snprintf(list, sizeof list, "%s", plan.options->host);
 	for (char *name = strtok_r(list, ",", &rest);
 	     name && c->error != ERR_CLOSED; name = strtok_r(NULL, ",", &rest))
@@ -72,7 +72,7 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 
 	if (!strchr(at.name, ','))
 		return pg_session_open_at(s, plan, &at, e);
-	pg_sql_init(&c.whys);
+	sql_init(&c.whys);
 	choose(&c, *plan, CONNECTOR_QUICK_MS);
 	if (!c.timeline && c.was_silent && c.error != ERR_CLOSED)
 		choose(&c, *plan, CONNECTOR_CALL_MS);
@@ -81,7 +81,7 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 			    : err_set(e, c.error ? c.error : ERR_INVALID,
 				      "no host is the primary: %.400s",
 				      c.whys.text);
-	pg_sql_free(&c.whys);
+	sql_free(&c.whys);
 	*s = c.session;
 	if (!error && plan->kind == SESSION_PLAIN)
 		return 0;

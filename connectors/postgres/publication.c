@@ -138,7 +138,7 @@ static size_t list_cut(const struct publication_plan *p, const struct found *f,
 			    strcmp(PQgetvalue(f->tables, i, 0), t->schema) ||
 			    strcmp(PQgetvalue(f->tables, i, 1), t->name))
 				continue;
-			pg_sql_comma(sql, n++);
+			sql_comma(sql, n++);
 			pg_schema_rows(t, sql);
 		}
 	return n;
@@ -163,14 +163,14 @@ static size_t list_missing(const struct publication_plan *p,
 	size_t n = 0;
 
 	if (!has(f, p->options->schema, CHECKPOINT_TABLE)) {
-		pg_sql_comma(sql, n++);
+		sql_comma(sql, n++);
 		pg_sql_table(sql, p->options->schema, CHECKPOINT_TABLE);
 	}
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
 		if (has(f, t->schema, t->name) || is_repeated(p, i))
 			continue;
-		pg_sql_comma(sql, n++);
+		sql_comma(sql, n++);
 		/* A table that inherits from it may have no key, and then its
 		 * own writers would fail. */
 		pg_schema_rows(t, sql);
@@ -180,7 +180,7 @@ static size_t list_missing(const struct publication_plan *p,
 
 static void alter(const struct publication_plan *p, struct sql *sql)
 {
-	pg_sql_add(sql, "%salter publication ", sql->len ? "; " : "");
+	sql_add(sql, "%salter publication ", sql->len ? "; " : "");
 	pg_sql_name(sql, p->options->publication);
 }
 
@@ -194,15 +194,15 @@ static void add_locked(const struct publication_plan *p, const struct found *f,
 		const struct schema_table *t = &p->tables[i];
 		if (has(f, t->schema, t->name) || is_repeated(p, i))
 			continue;
-		pg_sql_add(sql,
-			   "%sbegin; set local lock_timeout = 300; lock table ",
-			   sql->len ? "; " : "");
+		sql_add(sql,
+			"%sbegin; set local lock_timeout = 300; lock table ",
+			sql->len ? "; " : "");
 		pg_schema_rows(t, sql);
-		pg_sql_add(sql, " in share row exclusive mode");
+		sql_add(sql, " in share row exclusive mode");
 		alter(p, sql);
-		pg_sql_add(sql, " add table ");
+		sql_add(sql, " add table ");
 		pg_schema_rows(t, sql);
-		pg_sql_add(sql, "; commit");
+		sql_add(sql, "; commit");
 	}
 }
 
@@ -212,33 +212,33 @@ static bool repair(const struct publication_plan *p, const struct found *f,
 {
 	struct sql list, cut;
 
-	pg_sql_init(&list);
-	pg_sql_init(&cut);
+	sql_init(&list);
+	sql_init(&cut);
 	size_t n = list_missing(p, f, &list);
 	if (!f->is_there) {
-		pg_sql_add(sql, "create publication ");
+		sql_add(sql, "create publication ");
 		pg_sql_name(sql, p->options->publication);
-		pg_sql_add(sql, " for table %s with (%s)", list.text,
-			   settings_of(f));
+		sql_add(sql, " for table %s with (%s)", list.text,
+			settings_of(f));
 	} else if (f->misses_added &&
 		   has(f, p->options->schema, CHECKPOINT_TABLE)) {
 		add_locked(p, f, sql);
 	} else if (n) {
 		alter(p, sql);
-		pg_sql_add(sql, " add table %s", list.text);
+		sql_add(sql, " add table %s", list.text);
 	}
 	if (f->is_there && list_cut(p, f, &cut)) {
 		alter(p, sql);
-		pg_sql_add(sql, " drop table %s", cut.text);
+		sql_add(sql, " drop table %s", cut.text);
 		alter(p, sql);
-		pg_sql_add(sql, " add table %s", cut.text);
+		sql_add(sql, " add table %s", cut.text);
 	}
 	if (f->is_there && !f->is_whole) {
 		alter(p, sql);
-		pg_sql_add(sql, " set (%s)", settings_of(f));
+		sql_add(sql, " set (%s)", settings_of(f));
 	}
-	pg_sql_free(&cut);
-	pg_sql_free(&list);
+	sql_free(&cut);
+	sql_free(&list);
 	return sql->len > 0;
 }
 
@@ -250,13 +250,13 @@ int pg_publication_missing(struct session *s, const struct publication_plan *p,
 
 	int error = look(s, p->options, &f, e);
 	if (!error) {
-		pg_sql_init(&sql);
+		sql_init(&sql);
 		*out = NULL;
 		if (repair(p, &f, &sql)) {
-			pg_sql_add(&sql, ";");
+			sql_add(&sql, ";");
 			*out = arena_strdup(arena, sql.text);
 		}
-		pg_sql_free(&sql);
+		sql_free(&sql);
 	}
 	found_clear(&f);
 	return error;
@@ -323,14 +323,14 @@ static void note_taken_out(const struct publication_plan *p,
 	const char *before = f->comment ? strchr(f->comment, ':') : NULL;
 	struct sql text;
 
-	pg_sql_init(&text);
-	pg_sql_add(&text, "taken out by Synod:%s%.*s ", members,
-		   TAKEN_OUT_BEFORE, before ? before + 1 : "");
-	pg_sql_add(sql, "; comment on publication ");
+	sql_init(&text);
+	sql_add(&text, "taken out by Synod:%s%.*s ", members, TAKEN_OUT_BEFORE,
+		before ? before + 1 : "");
+	sql_add(sql, "; comment on publication ");
 	pg_sql_name(sql, p->options->publication);
-	pg_sql_add(sql, " is ");
+	sql_add(sql, " is ");
 	pg_sql_text(sql, text.text);
-	pg_sql_free(&text);
+	sql_free(&text);
 }
 
 int pg_publication_took_out(struct session *s, uint32_t member, struct err *e)
@@ -360,8 +360,8 @@ static int drop_surplus(struct session *s, const struct publication_plan *p,
 	struct sql sql, members;
 	size_t n = 0;
 
-	pg_sql_init(&sql);
-	pg_sql_init(&members);
+	sql_init(&sql);
+	sql_init(&members);
 	for (int i = 0; i < PQntuples(f->tables); i++) {
 		const char *schema = PQgetvalue(f->tables, i, 0);
 		const char *name = PQgetvalue(f->tables, i, 1);
@@ -373,20 +373,20 @@ static int drop_surplus(struct session *s, const struct publication_plan *p,
 		if (is_wanted)
 			continue;
 		if (n == 0) {
-			pg_sql_add(&sql, "alter publication ");
+			sql_add(&sql, "alter publication ");
 			pg_sql_name(&sql, p->options->publication);
-			pg_sql_add(&sql, " drop table ");
+			sql_add(&sql, " drop table ");
 		}
-		pg_sql_comma(&sql, n++);
-		pg_sql_add(&sql, "only ");
+		sql_comma(&sql, n++);
+		sql_add(&sql, "only ");
 		pg_sql_table(&sql, schema, name);
-		pg_sql_add(&members, " %s", PQgetvalue(f->tables, i, 2));
+		sql_add(&members, " %s", PQgetvalue(f->tables, i, 2));
 	}
 	if (n)
 		note_taken_out(p, f, members.text, &sql);
 	int error = n ? pg_session_run(s, sql.text, e) : 0;
-	pg_sql_free(&members);
-	pg_sql_free(&sql);
+	sql_free(&members);
+	sql_free(&sql);
 	/* A superuser made it for us: what is too much does no harm. */
 	return error == ERR_PERMISSION ? 0 : error;
 }
@@ -397,7 +397,7 @@ int pg_publication_ensure(struct session *s, const struct publication_plan *p,
 	struct found f;
 	struct sql sql;
 
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	int error = look(s, p->options, &f, e);
 	if (!error && repair(p, &f, &sql)) {
 		error = p->options->is_own_publication
@@ -424,7 +424,7 @@ int pg_publication_ensure(struct session *s, const struct publication_plan *p,
 	}
 	if (!error && f.is_there && !f.is_all && p->options->is_own_publication)
 		error = drop_surplus(s, p, &f, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	found_clear(&f);
 	return error;
 }
@@ -436,10 +436,10 @@ int pg_publication_drop(struct session *s, const struct options *o,
 
 	if (!o->is_own_publication)
 		return 0;
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "drop publication if exists ");
+	sql_init(&sql);
+	sql_add(&sql, "drop publication if exists ");
 	pg_sql_name(&sql, o->publication);
 	int error = pg_session_run(s, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return error;
 }

@@ -199,10 +199,10 @@ static void table_of(const PGresult *r, struct arena *arena,
 		.is_inherited = is_true(r, 0, 23),
 		.has_rules = is_true(r, 0, 24),
 	};
-	pg_sql_init(&path);
+	sql_init(&path);
 	pg_sql_path_add(&path, t->schema, t->name);
 	t->path = arena_strdup(arena, path.text);
-	pg_sql_free(&path);
+	sql_free(&path);
 }
 
 static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
@@ -297,7 +297,7 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 
 void pg_schema_rows(const struct schema_table *t, struct sql *out)
 {
-	pg_sql_add(out, t->is_inherited ? "only " : "");
+	sql_add(out, t->is_inherited ? "only " : "");
 	pg_sql_table(out, t->schema, t->name);
 }
 
@@ -329,11 +329,11 @@ int pg_schema_list(struct session *s, const char *ours, struct arena *arena,
 	int n = 0;
 	for (; n < PQntuples(r) && (size_t)n < out->max; n++) {
 		struct sql path;
-		pg_sql_init(&path);
+		sql_init(&path);
 		pg_sql_path_add(&path, PQgetvalue(r, n, 0),
 				PQgetvalue(r, n, 1));
 		out->names[n] = arena_strdup(arena, path.text);
-		pg_sql_free(&path);
+		sql_free(&path);
 	}
 	PQclear(r);
 	return n;

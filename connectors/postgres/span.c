@@ -37,8 +37,8 @@ static void add_keys(const struct span_query *q, struct sql *out)
 
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (q->table->fields[i]->is_key) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "r.");
+			sql_comma(out, n++);
+			sql_add(out, "r.");
 			pg_sql_name(out, q->side->columns[i]);
 		}
 }
@@ -54,14 +54,14 @@ static int add_bound(const struct span_query *q, const char *than,
 	int error = pg_fetch_key_texts(key, q->arena, &texts, e);
 	if (error)
 		return error;
-	pg_sql_add(out, " and (");
+	sql_add(out, " and (");
 	add_keys(q, out);
-	pg_sql_add(out, ") %s (", than);
+	sql_add(out, ") %s (", than);
 	for (size_t i = 0; i < texts.n; i++) {
-		pg_sql_comma(out, i);
+		sql_comma(out, i);
 		pg_sql_text(out, texts.list[i]);
 	}
-	pg_sql_add(out, ")");
+	sql_add(out, ")");
 	return 0;
 }
 
@@ -104,25 +104,25 @@ static int add_without(const struct span_query *q, struct bytes without,
 	int error = pg_fetch_key_arrays(&keys, n_columns, &texts, e);
 	if (error)
 		return error;
-	pg_sql_add(out, " and not exists (select from unnest(");
+	sql_add(out, " and not exists (select from unnest(");
 	for (size_t i = 0; i < n_columns; i++) {
-		pg_sql_comma(out, i);
+		sql_comma(out, i);
 		pg_sql_text(out, texts.list[i]);
-		pg_sql_add(out, "::text[]");
+		sql_add(out, "::text[]");
 	}
-	pg_sql_add(out, ") as k(");
+	sql_add(out, ") as k(");
 	for (size_t i = 0; i < n_columns; i++)
-		pg_sql_add(out, "%sk%zu", i ? ", " : "", i);
-	pg_sql_add(out, ") where (");
+		sql_add(out, "%sk%zu", i ? ", " : "", i);
+	sql_add(out, ") where (");
 	add_keys(q, out);
-	pg_sql_add(out, ") = (");
+	sql_add(out, ") = (");
 	for (size_t i = 0, n = 0; i < q->table->n_fields; i++)
 		if (q->table->fields[i]->is_key) {
-			pg_sql_add(out, "%sk.k%zu::%s", n ? ", " : "", n,
-				   q->types[i]);
+			sql_add(out, "%sk.k%zu::%s", n ? ", " : "", n,
+				q->types[i]);
 			n++;
 		}
-	pg_sql_add(out, "))");
+	sql_add(out, "))");
 	return 0;
 }
 
@@ -135,16 +135,16 @@ int pg_span_sql(const struct span_query *q, const struct span *s,
 	if (!pg_sql_parse_path(q->side->table, q->arena, &path))
 		return err_set(e, ERR_INVALID, "%s is no name of a table",
 			       q->side->table);
-	pg_sql_add(out, "select ");
+	sql_add(out, "select ");
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (!q->table->fields[i]->is_retired) {
-			pg_sql_comma(out, n++);
-			pg_sql_add(out, "r.");
+			sql_comma(out, n++);
+			sql_add(out, "r.");
 			pg_sql_name(out, q->side->columns[i]);
 		}
-	pg_sql_add(out, " from ");
+	sql_add(out, " from ");
 	pg_sql_table(out, path.schema, path.name);
-	pg_sql_add(out, " as r where true");
+	sql_add(out, " as r where true");
 	int error = add_bound(q, ">", s->after, out, e);
 	if (!error)
 		error = add_bound(q, "<=", s->upto, out, e);

@@ -155,21 +155,21 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 	struct sql sql, names;
 	PGresult *r = NULL;
 
-	pg_sql_init(&names);
+	sql_init(&names);
 	pg_sql_name(&names, o->publication);
-	pg_sql_init(&sql);
-	pg_sql_add(&sql, "START_REPLICATION SLOT ");
+	sql_init(&sql);
+	sql_add(&sql, "START_REPLICATION SLOT ");
 	pg_sql_name(&sql, o->slot);
-	pg_sql_add(&sql,
-		   " LOGICAL %" PRIX32 "/%" PRIX32
-		   " (proto_version '1', publication_names ",
-		   (uint32_t)(lsn >> 32), (uint32_t)lsn);
+	sql_add(&sql,
+		" LOGICAL %" PRIX32 "/%" PRIX32
+		" (proto_version '1', publication_names ",
+		(uint32_t)(lsn >> 32), (uint32_t)lsn);
 	/* The replication grammar knows plain literals only; a quote is
 	 * doubled, and nothing else is special there. */
-	pg_sql_add(&sql, "'");
+	sql_add(&sql, "'");
 	for (const char *at = names.text; *at; at++)
-		pg_sql_add(&sql, "%s%c", *at == '\'' ? "'" : "", *at);
-	pg_sql_add(&sql, "')");
+		sql_add(&sql, "%s%c", *at == '\'' ? "'" : "", *at);
+	sql_add(&sql, "')");
 	int error = 0;
 	if (!PQsendQuery(s->session.conn, sql.text))
 		error = err_set(e, ERR_NETWORK, "START_REPLICATION: not sent");
@@ -180,8 +180,8 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 	if (!error && PQresultStatus(r) != PGRES_COPY_BOTH)
 		error = pg_session_fail(r, "START_REPLICATION", e);
 	PQclear(r);
-	pg_sql_free(&sql);
-	pg_sql_free(&names);
+	sql_free(&sql);
+	sql_free(&names);
 	if (!error)
 		limit_ahead(s);
 	s->confirmed = s->told = lsn;

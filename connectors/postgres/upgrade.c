@@ -21,9 +21,8 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 
 	if (p->now->lsn < p->at->lsn)
 		return 0;
-	pg_sql_init(&sql);
-	pg_sql_add(
-		&sql,
+	sql_init(&sql);
+	sql_add(&sql,
 		"select from (select max(age(xmin)) as age from pg_class "
 		"where relkind = 't' and oid < 10000) u where u.age < "
 		"age('%" PRIu32
@@ -35,13 +34,13 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 	for (size_t i = 0; i < plan->n && i < UPGRADE_TABLES; i++) {
 		if (!plan->tables[i].can_select)
 			continue;
-		pg_sql_add(&sql, " or exists (select from (select xmin from ");
+		sql_add(&sql, " or exists (select from (select xmin from ");
 		pg_schema_rows(&plan->tables[i], &sql);
-		pg_sql_add(&sql, " limit %d) r where age(r.xmin) > u.age)",
-			   UPGRADE_ROWS);
+		sql_add(&sql, " limit %d) r where age(r.xmin) > u.age)",
+			UPGRADE_ROWS);
 	}
-	pg_sql_add(&sql, ")");
+	sql_add(&sql, ")");
 	int n = pg_session_count(s, sql.text, e);
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	return n;
 }

@@ -181,31 +181,31 @@ const char *pg_watch_guard(const struct schema_table *t,
 	struct sql s;
 
 	find_places(text, &when, &execute);
-	pg_sql_init(&s);
-	pg_sql_add(&s, "BEGIN; DROP TRIGGER ");
+	sql_init(&s);
+	sql_add(&s, "BEGIN; DROP TRIGGER ");
 	pg_sql_name(&s, w->name);
-	pg_sql_add(&s, " ON ");
+	sql_add(&s, " ON ");
 	pg_sql_table(&s, t->schema, t->name);
-	pg_sql_add(&s, "; ");
+	sql_add(&s, "; ");
 	const char *end = when.len ? when.at : execute.at;
-	pg_sql_add(&s, "%.*s", (int)(end - text), text);
+	sql_add(&s, "%.*s", (int)(end - text), text);
 	if (when.len) {
 		const char *old = when.at + when.len;
-		pg_sql_add(&s, "WHEN (%.*sAND %s) ", (int)(execute.at - old),
-			   old, WATCH_CONDITION);
+		sql_add(&s, "WHEN (%.*sAND %s) ", (int)(execute.at - old), old,
+			WATCH_CONDITION);
 	} else {
-		pg_sql_add(&s, "WHEN (%s) ", WATCH_CONDITION);
+		sql_add(&s, "WHEN (%s) ", WATCH_CONDITION);
 	}
-	pg_sql_add(&s, "%s; ", execute.at);
+	sql_add(&s, "%s; ", execute.at);
 	if (w->is_always) {
-		pg_sql_add(&s, "ALTER TABLE ");
+		sql_add(&s, "ALTER TABLE ");
 		pg_sql_table(&s, t->schema, t->name);
-		pg_sql_add(&s, " ENABLE ALWAYS TRIGGER ");
+		sql_add(&s, " ENABLE ALWAYS TRIGGER ");
 		pg_sql_name(&s, w->name);
-		pg_sql_add(&s, "; ");
+		sql_add(&s, "; ");
 	}
-	pg_sql_add(&s, "COMMIT;");
+	sql_add(&s, "COMMIT;");
 	const char *out = arena_strdup(arena, s.text);
-	pg_sql_free(&s);
+	sql_free(&s);
 	return out;
 }

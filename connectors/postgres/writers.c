@@ -110,7 +110,7 @@ void pg_writers_print(const struct writers *w, char horizon[16],
 	uint32_t id = (uint32_t)w->horizon;
 
 	snprintf(horizon, 16, "%" PRIu32, id < FIRST_ID ? FIRST_ID : id);
-	pg_sql_add(known, "{");
+	sql_add(known, "{");
 	for (size_t i = 0; i < w->n; i++)
-		pg_sql_add(known, "%" PRIu32 ",", (uint32_t)w->known[i]);
+		sql_add(known, "%" PRIu32 ",", (uint32_t)w->known[i]);
 }

@@ -2,7 +2,7 @@
 synod_room(synod_sqlite
   SOURCES sqlite.c options.c db.c ear.c gate.c writer.c
           sql.c listing.c table.c key.c types.c marks.c triggers.c
-          triggers_text.c position.c wake.c capture.c captured.c part.c changes.c
+          triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c start.c gap.c probe.c
           verify.c remade.c reader.c alter.c purge.c apply.c applied.c
           applied_form.c applied_sql.c

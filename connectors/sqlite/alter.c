@@ -104,17 +104,17 @@ static int add_preset(struct sql *s, struct db *db, const char *preset,
 	struct sql query = {0};
 	sqlite3_stmt *stmt = NULL;
 
-	sqlite_sql_add(&query, "SELECT quote(%s)", preset);
+	sql_add(&query, "SELECT quote(%s)", preset);
 	int rc = sqlite_db_prepare(db, query.text, &stmt, e);
 	if (rc == 0)
 		rc = sqlite_db_step(db, stmt, e);
 	if (rc == 1) {
-		sqlite_sql_add(s, " DEFAULT %s",
-			       (const char *)sqlite3_column_text(stmt, 0));
+		sql_add(s, " DEFAULT %s",
+			(const char *)sqlite3_column_text(stmt, 0));
 		rc = 0;
 	}
 	sqlite3_finalize(stmt);
-	sqlite_sql_free(&query);
+	sql_free(&query);
 	return rc ? err_set(e, ERR_INVALID, "%.64s is no literal of SQLite",
 			    preset)
 		  : 0;
@@ -129,16 +129,16 @@ static int add_column(struct db *db, const struct table *t,
 	if (!is_plain(a->native))
 		return err_set(e, ERR_INVALID, "%.64s is no type of SQLite",
 			       a->native);
-	sqlite_sql_add(&s, "ALTER TABLE ");
+	sql_add(&s, "ALTER TABLE ");
 	sqlite_sql_name(&s, t->name);
-	sqlite_sql_add(&s, " ADD COLUMN ");
+	sql_add(&s, " ADD COLUMN ");
 	sqlite_sql_name(&s, a->column);
-	sqlite_sql_add(&s, " %s", a->native);
+	sql_add(&s, " %s", a->native);
 	if (a->preset)
 		rc = add_preset(&s, db, a->preset, e);
 	if (rc == 0)
 		rc = sqlite_db_exec(db, s.text, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 

@@ -53,7 +53,7 @@ static int statement(const struct writing *x, enum statement_kind kind,
 	sqlite_applied_sql(&s, x->t, x->row, kind);
 	int rc = sqlite_statement_get(x->h, (struct bytes){key, len}, s.text,
 				      out, &why);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		return 0;
 	(void)err_copy(e, &why);
@@ -202,7 +202,7 @@ static int heir_statement(struct writing *x, bool is_rename, uint32_t i,
 	*out = sqlite_statement_find(x->h, key);
 	if (!*out && sqlite_heir_sql(x->t, is_rename, i, &s))
 		rc = sqlite_statement_get(x->h, key, s.text, out, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc == ERR_SCHEMA ? schema_error(x, e) : rc;
 }
 

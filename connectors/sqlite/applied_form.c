@@ -7,12 +7,12 @@ enum { FORM_ROWS = 64, FORM_LOOK_US = 1000 * 1000 };
 
 static void sample_sql(const struct applied *t, uint32_t field, struct sql *s)
 {
-	sqlite_sql_add(s, "SELECT ");
+	sql_add(s, "SELECT ");
 	sqlite_sql_name(s, t->ct->side->columns[field]);
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->name);
-	sqlite_sql_add(s, "%s LIMIT %d",
-		       t->has_rowid ? " ORDER BY _rowid_ DESC" : "", FORM_ROWS);
+	sql_add(s, "%s LIMIT %d", t->has_rowid ? " ORDER BY _rowid_ DESC" : "",
+		FORM_ROWS);
 }
 
 /* What is wrong with the table is told by whoever writes it. */
@@ -27,7 +27,7 @@ static void learn(struct apply_handle *h, struct applied *t, uint32_t field)
 		while (f->lacks_form && sqlite_db_step(h->db, stmt, NULL) == 1)
 			sqlite_types_learn(f, stmt);
 	sqlite3_finalize(stmt);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 }
 
 void sqlite_applied_learn(struct apply_handle *h, const struct apply_group *g)

@@ -1,7 +1,7 @@
 #include "connectors/sqlite/applied_sql.h"
 
 #include "base/check.h"
-#include "connectors/sqlite/part.h"
+#include "connectors/sqlite/sql.h"
 
 static const char *name_of(const struct applied *t, uint32_t i)
 {
@@ -29,9 +29,9 @@ static bool is_written(const struct subject *x, uint32_t i)
 static void where_key(struct sql *s, const struct applied *t, uint32_t first)
 {
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, "%s", i ? " AND " : " WHERE ");
+		sql_add(s, "%s", i ? " AND " : " WHERE ");
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " = ?%u", first + i);
+		sql_add(s, " = ?%u", first + i);
 	}
 }
 
@@ -41,22 +41,21 @@ static void put_sql(struct sql *s, const struct subject *x)
 	const char *between = " ON CONFLICT(";
 	uint32_t n_set = 0;
 
-	sqlite_sql_add(s, "INSERT OR ABORT INTO ");
+	sql_add(s, "INSERT OR ABORT INTO ");
 	sqlite_sql_name(s, t->ct->side->table);
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (!is_written(x, i))
 			continue;
-		sqlite_sql_add(s, "%s", n_set++ ? ", " : " (");
+		sql_add(s, "%s", n_set++ ? ", " : " (");
 		sqlite_sql_name(s, name_of(t, i));
 	}
 	for (uint32_t i = 0, n = 0; i < t->n; i++) {
 		if (is_written(x, i))
-			sqlite_sql_add(s, "%s?%u", n++ ? ", " : ") VALUES (",
-				       i + 1);
+			sql_add(s, "%s?%u", n++ ? ", " : ") VALUES (", i + 1);
 	}
-	sqlite_sql_add(s, ")");
+	sql_add(s, ")");
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		sqlite_sql_name(s, name_of(t, i));
 		between = ", ";
 	}
@@ -64,14 +63,14 @@ static void put_sql(struct sql *s, const struct subject *x)
 	for (uint32_t i = t->n_key; i < t->n; i++) {
 		if (!is_written(x, i))
 			continue;
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " = excluded.");
+		sql_add(s, " = excluded.");
 		sqlite_sql_name(s, name_of(t, i));
 		between = ", ";
 	}
 	if (between[0] == ')')
-		sqlite_sql_add(s, ") DO NOTHING");
+		sql_add(s, ") DO NOTHING");
 }
 
 /* A PATCH leaves the key alone, a MOVE writes it, too. */
@@ -80,20 +79,20 @@ static void patch_sql(struct sql *s, const struct subject *x, bool is_move)
 	const struct applied *t = x->t;
 	const char *between = " SET ";
 
-	sqlite_sql_add(s, "UPDATE OR ABORT ");
+	sql_add(s, "UPDATE OR ABORT ");
 	sqlite_sql_name(s, t->ct->side->table);
 	for (uint32_t i = is_move ? 0 : t->n_key; i < t->n; i++) {
 		if (i >= t->n_key && !is_written(x, i))
 			continue;
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " = ?%u", i + 1);
+		sql_add(s, " = ?%u", i + 1);
 		between = ", ";
 	}
 	if (between[0] == ' ') { /* nothing to change: is it there? */
-		sqlite_sql_add(s, " SET ");
+		sql_add(s, " SET ");
 		sqlite_sql_name(s, name_of(t, 0));
-		sqlite_sql_add(s, " = ");
+		sql_add(s, " = ");
 		sqlite_sql_name(s, name_of(t, 0));
 	}
 	where_key(s, t, t->n + 1);
@@ -101,15 +100,15 @@ static void patch_sql(struct sql *s, const struct subject *x, bool is_move)
 
 static void read_sql(struct sql *s, const struct applied *t)
 {
-	sqlite_sql_add(s, "SELECT ");
+	sql_add(s, "SELECT ");
 	for (uint32_t i = 0; i < t->n; i++) {
-		sqlite_sql_add(s, "%s", i ? ", " : "");
+		sql_add(s, "%s", i ? ", " : "");
 		if (t->ct->table->fields[i]->is_retired)
-			sqlite_sql_add(s, "NULL");
+			sql_add(s, "NULL");
 		else
 			sqlite_sql_name(s, name_of(t, i));
 	}
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->ct->side->table);
 	where_key(s, t, t->n + 1);
 }
@@ -145,19 +144,19 @@ static void yield_sql(struct sql *s, const struct subject *x)
 	const struct applied *t = x->t;
 	const char *between = " SET ";
 
-	sqlite_sql_add(s, "UPDATE OR ABORT ");
+	sql_add(s, "UPDATE OR ABORT ");
 	sqlite_sql_name(s, t->ct->side->table);
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (!sqlite_applied_yields(t, x->row, i))
 			continue;
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " = CASE WHEN ");
+		sql_add(s, " = CASE WHEN ");
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " IS NOT ?%u THEN %s ELSE ", i + 1,
-			       spare_value(t, i));
+		sql_add(s, " IS NOT ?%u THEN %s ELSE ", i + 1,
+			spare_value(t, i));
 		sqlite_sql_name(s, name_of(t, i));
-		sqlite_sql_add(s, " END");
+		sql_add(s, " END");
 		between = ", ";
 	}
 	where_key(s, t, t->n + 1);
@@ -184,12 +183,12 @@ void sqlite_applied_sql(struct sql *s, const struct applied *t,
 		break;
 	case STATEMENT_DELETE:
 	case STATEMENT_TRUNCATE:
-		sqlite_sql_add(s, "DELETE FROM ");
+		sql_add(s, "DELETE FROM ");
 		sqlite_sql_name(s, t->ct->side->table);
 		if (kind == STATEMENT_DELETE)
 			where_key(s, t, t->n + 1);
 		else
-			sqlite_part_add(s, " WHERE ", t->ct->side);
+			sqlite_sql_part(s, " WHERE ", t->ct->side);
 		break;
 	case STATEMENT_HEIR:
 		CHECK(false);

@@ -160,8 +160,7 @@ static int prepare_all(struct capture_handle *h, struct err *e)
 	struct sql s = {0};
 	long long id = (long long)h->mark.id;
 
-	sqlite_sql_add(
-		&s,
+	sql_add(&s,
 		"SELECT (SELECT max(seq) FROM \"_synod_%lld_change\"), epoch,"
 		" incarnation, (SELECT at FROM \"_synod_%lld_change\" WHERE"
 		" seq = ?1) FROM \"_synod_capture\" WHERE id = %lld",
@@ -170,20 +169,19 @@ static int prepare_all(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = sqlite_db_prepare(&h->db, "PRAGMA schema_version",
 				       &h->version, e);
-	sqlite_sql_clear(&s);
-	sqlite_sql_add(&s, "SELECT seq, op, tab, at, total");
+	sql_clear(&s);
+	sql_add(&s, "SELECT seq, op, tab, at, total");
 	for (size_t i = 0; i < h->n_fields_max; i++)
-		sqlite_sql_add(&s, ", c%zu", i);
+		sql_add(&s, ", c%zu", i);
 	for (size_t i = 0; i < h->n_before_max; i++)
-		sqlite_sql_add(&s, ", b%zu", i);
-	sqlite_sql_add(
-		&s,
+		sql_add(&s, ", b%zu", i);
+	sql_add(&s,
 		" FROM \"_synod_%lld_change\" WHERE seq >= ?1 AND seq <= ?2"
 		" ORDER BY seq",
 		id);
 	if (rc == 0)
 		rc = sqlite_db_prepare(&h->db, s.text, &h->changes, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -315,11 +313,11 @@ static bool is_being_made(struct capture_handle *h)
 		if (!h->tables[i].is_lost)
 			continue;
 		is_any = true;
-		sqlite_sql_add(&s, "SELECT 1 FROM ");
+		sql_add(&s, "SELECT 1 FROM ");
 		sqlite_sql_name(&s, h->tables[i].ct.side->table);
-		sqlite_sql_add(&s, " LIMIT 1");
+		sql_add(&s, " LIMIT 1");
 		is_empty = sqlite_db_number(&h->db, s.text, 0, &n, NULL) || !n;
-		sqlite_sql_free(&s);
+		sql_free(&s);
 	}
 	return is_empty || !is_any;
 }

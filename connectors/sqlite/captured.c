@@ -6,7 +6,7 @@
 
 #include "connectors/part.h"
 #include "connectors/sqlite/key.h"
-#include "connectors/sqlite/part.h"
+#include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"
 #include "connectors/where.h"
 
@@ -92,9 +92,9 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 static void key_list(struct sql *s, const struct captured *t, bool is_values)
 {
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, "%s", i ? ", " : "");
+		sql_add(s, "%s", i ? ", " : "");
 		if (is_values)
-			sqlite_sql_add(s, "?%u", i + CAPTURED_KEY);
+			sql_add(s, "?%u", i + CAPTURED_KEY);
 		else
 			sqlite_sql_name(s, t->ct.side->columns[i]);
 	}
@@ -103,30 +103,29 @@ static void key_list(struct sql *s, const struct captured *t, bool is_values)
 static void build(struct sql *s, const struct captured *t,
 		  enum captured_rows which)
 {
-	sqlite_sql_add(s, "SELECT ");
+	sql_add(s, "SELECT ");
 	for (uint32_t i = 0; i < t->n; i++) {
-		sqlite_sql_add(s, "%s", i ? ", " : "");
+		sql_add(s, "%s", i ? ", " : "");
 		if (t->ct.table->fields[i]->is_retired)
-			sqlite_sql_add(s, "NULL");
+			sql_add(s, "NULL");
 		else
 			sqlite_sql_name(s, t->ct.side->columns[i]);
 	}
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->ct.side->table);
-	sqlite_part_add(s, " WHERE ", t->ct.side);
+	sqlite_sql_part(s, " WHERE ", t->ct.side);
 	if (which != CAPTURED_FIRST) {
-		sqlite_sql_add(s, " %s (",
-			       t->ct.side->n_constants ? "AND" : "WHERE");
+		sql_add(s, " %s (", t->ct.side->n_constants ? "AND" : "WHERE");
 		key_list(s, t, false);
-		sqlite_sql_add(s, ") %s (", which == CAPTURED_THAT ? "=" : ">");
+		sql_add(s, ") %s (", which == CAPTURED_THAT ? "=" : ">");
 		key_list(s, t, true);
-		sqlite_sql_add(s, ")");
+		sql_add(s, ")");
 	}
 	if (which == CAPTURED_THAT)
 		return;
-	sqlite_sql_add(s, " ORDER BY ");
+	sql_add(s, " ORDER BY ");
 	key_list(s, t, false);
-	sqlite_sql_add(s, " LIMIT ?1");
+	sql_add(s, " LIMIT ?1");
 }
 
 int sqlite_captured_prepare(const struct captured *t, struct db *db,
@@ -137,7 +136,7 @@ int sqlite_captured_prepare(const struct captured *t, struct db *db,
 
 	build(&s, t, which);
 	int rc = sqlite_db_prepare(db, s.text, out, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -177,14 +176,13 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 	struct sql s = {0};
 	int64_t n = 0;
 
-	sqlite_sql_add(&s, "SELECT %s FROM ",
-		       is_exact ? "count(*)" : "max(rowid)");
+	sql_add(&s, "SELECT %s FROM ", is_exact ? "count(*)" : "max(rowid)");
 	sqlite_sql_name(&s, t->ct.side->table);
-	sqlite_part_add(&s, " WHERE ", t->ct.side);
+	sqlite_sql_part(&s, " WHERE ", t->ct.side);
 	/* Without a rowid, nothing cheap tells. */
 	if (sqlite_db_number(db, s.text, 0, &n, NULL) || n < 0)
 		n = 0;
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return n;
 }
 

@@ -27,7 +27,7 @@ static const char *finish(struct checking *x, struct sql *s)
 {
 	const char *text = arena_strdup(x->out->arena, s->text);
 
-	sqlite_sql_free(s);
+	sql_free(s);
 	return text;
 }
 
@@ -69,14 +69,14 @@ bool sqlite_check_is_network(unsigned long f_type)
 /* A shell takes it as one word. */
 static void add_quoted(struct sql *s, const char *path)
 {
-	sqlite_sql_add(s, "'");
+	sql_add(s, "'");
 	for (; *path; path++) {
 		if (*path == '\'')
-			sqlite_sql_add(s, "'\\''");
+			sql_add(s, "'\\''");
 		else
-			sqlite_sql_add(s, "%c", *path);
+			sql_add(s, "%c", *path);
 	}
-	sqlite_sql_add(s, "'");
+	sql_add(s, "'");
 }
 
 static void check_rights(struct checking *x, const char *path)
@@ -88,9 +88,9 @@ static void check_rights(struct checking *x, const char *path)
 	(void)snprintf(dir, sizeof(dir), "%s", path);
 	if (!access(path, W_OK) && !access(dirname(dir), W_OK))
 		return;
-	sqlite_sql_add(&s, "setfacl -m u:%u:rw ", (unsigned)geteuid());
+	sql_add(&s, "setfacl -m u:%u:rw ", (unsigned)geteuid());
 	add_quoted(&s, path);
-	sqlite_sql_add(&s, " && setfacl -m u:%u:rwx ", (unsigned)geteuid());
+	sql_add(&s, " && setfacl -m u:%u:rwx ", (unsigned)geteuid());
 	add_quoted(&s, dir);
 	connector_find(x->out, true, NULL, finish(x, &s),
 		       "%s: the file and its directory have to be writable "
@@ -201,7 +201,7 @@ static int check_numbers(struct checking *x, const struct connector_table *ct,
 	}
 	int rc = sqlite_numbers_look(x->db, &own, t->name, &repair, e);
 	if (repair.text && own.has_sites) {
-		sqlite_sql_free(&repair); /* its apply task does that */
+		sql_free(&repair); /* its apply task does that */
 	} else if (rc > 0) {
 		connector_find(x->out, false, t->name,
 			       repair.text ? finish(x, &repair) : NULL,
@@ -252,9 +252,9 @@ static const char *drop(struct checking *x, const char *what, const char *name)
 {
 	struct sql s = {0};
 
-	sqlite_sql_add(&s, "DROP %s ", what);
+	sql_add(&s, "DROP %s ", what);
 	sqlite_sql_name(&s, name);
-	sqlite_sql_add(&s, ";");
+	sql_add(&s, ";");
 	return finish(x, &s);
 }
 
@@ -309,15 +309,15 @@ static const char *write_sql(struct checking *x, const struct table *t,
 {
 	struct sql s = {0};
 
-	sqlite_sql_add(&s, "%s ", verb);
+	sql_add(&s, "%s ", verb);
 	sqlite_sql_name(&s, t->name);
-	sqlite_sql_add(&s, "%s", tail);
+	sql_add(&s, "%s", tail);
 	for (size_t i = 0, n = 0; has_list && i < t->n; i++) {
 		if (t->columns[i].is_generated)
 			continue;
-		sqlite_sql_add(&s, n++ ? ", " : "");
+		sql_add(&s, n++ ? ", " : "");
 		sqlite_sql_name(&s, t->columns[i].name);
-		sqlite_sql_add(&s, " = NULL");
+		sql_add(&s, " = NULL");
 	}
 	return finish(x, &s);
 }

@@ -38,21 +38,20 @@ static const char *guard(const struct check_place *x, const char *name,
 {
 	struct sql s = {0};
 
-	sqlite_sql_add(&s, "BEGIN; " MARKS_STATE_SQL " DROP TRIGGER ");
+	sql_add(&s, "BEGIN; " MARKS_STATE_SQL " DROP TRIGGER ");
 	sqlite_sql_name(&s, name);
-	sqlite_sql_add(&s, "; ");
+	sql_add(&s, "; ");
 	if (at->when.len)
-		sqlite_sql_add(&s, "%.*sWHEN (%.*s) AND %s ",
-			       (int)(at->when.at - text), text,
-			       (int)(at->begin.at - at->when.at) -
-				       (int)at->when.len,
-			       at->when.at + at->when.len, MARKS_CONDITION);
+		sql_add(&s, "%.*sWHEN (%.*s) AND %s ",
+			(int)(at->when.at - text), text,
+			(int)(at->begin.at - at->when.at) - (int)at->when.len,
+			at->when.at + at->when.len, MARKS_CONDITION);
 	else
-		sqlite_sql_add(&s, "%.*sWHEN %s ", (int)(at->begin.at - text),
-			       text, MARKS_CONDITION);
-	sqlite_sql_add(&s, "%s; COMMIT;", at->begin.at);
+		sql_add(&s, "%.*sWHEN %s ", (int)(at->begin.at - text), text,
+			MARKS_CONDITION);
+	sql_add(&s, "%s; COMMIT;", at->begin.at);
 	const char *out = arena_strdup(x->out->arena, s.text);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return out;
 }
 

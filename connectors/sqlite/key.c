@@ -100,18 +100,18 @@ void sqlite_key_index(const struct connector_table *ct, const struct table *t,
 	size_t n = 0;
 
 	snprintf(name, sizeof(name), "%.200s_key", t->name);
-	sqlite_sql_add(s, "CREATE UNIQUE INDEX ");
+	sql_add(s, "CREATE UNIQUE INDEX ");
 	sqlite_sql_name(s, name);
-	sqlite_sql_add(s, " ON ");
+	sql_add(s, " ON ");
 	sqlite_sql_name(s, t->name);
-	sqlite_sql_add(s, " (");
+	sql_add(s, " (");
 	for (size_t i = 0; i < ct->table->n_fields; i++) {
 		if (!ct->table->fields[i]->is_key)
 			continue;
-		sqlite_sql_add(s, n++ ? ", " : "");
+		sql_add(s, n++ ? ", " : "");
 		sqlite_sql_name(s, ct->side->columns[i]);
 	}
-	sqlite_sql_add(s, ");");
+	sql_add(s, ");");
 }
 
 int sqlite_key_check(const struct connector_table *ct, const struct table *t,

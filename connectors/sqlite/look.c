@@ -4,7 +4,6 @@
 
 #include "base/digest.h"
 #include "connectors/sqlite/apply.h"
-#include "connectors/sqlite/part.h"
 #include "connectors/sqlite/sql.h"
 #include "proto/limits.h"
 
@@ -46,7 +45,7 @@ static int ask(struct apply_handle *h, struct sql *sql, struct answer *out,
 	if (rc == 0)
 		rc = sqlite_writer_give(h->seat,
 					read_answer(h->db, sql->text, out, e));
-	sqlite_sql_free(sql);
+	sql_free(sql);
 	return rc;
 }
 
@@ -56,10 +55,10 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sqlite_sql_add(&sql,
-		       "SELECT applied_index FROM \"_synod_checkpoint\""
-		       " WHERE task = %" PRIu32 " AND cluster = ",
-		       h->task_id);
+	sql_add(&sql,
+		"SELECT applied_index FROM \"_synod_checkpoint\""
+		" WHERE task = %" PRIu32 " AND cluster = ",
+		h->task_id);
 	sqlite_sql_literal(&sql, h->target.cluster);
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)
@@ -69,23 +68,23 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 
 static void put_end(struct sql *s, const struct applied *t, const char *order)
 {
-	sqlite_sql_add(s, ", (SELECT ''");
+	sql_add(s, ", (SELECT ''");
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, " || ' ' || quote(t.");
+		sql_add(s, " || ' ' || quote(t.");
 		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sqlite_sql_add(s, ")");
+		sql_add(s, ")");
 	}
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->name);
-	sqlite_sql_add(s, " AS t");
-	sqlite_part_add(s, " WHERE ", t->ct->side);
-	sqlite_sql_add(s, " ORDER BY ");
+	sql_add(s, " AS t");
+	sqlite_sql_part(s, " WHERE ", t->ct->side);
+	sql_add(s, " ORDER BY ");
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, "%st.", i ? ", " : "");
+		sql_add(s, "%st.", i ? ", " : "");
 		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sqlite_sql_add(s, "%s", order);
+		sql_add(s, "%s", order);
 	}
-	sqlite_sql_add(s, " LIMIT 1)");
+	sql_add(s, " LIMIT 1)");
 }
 
 /* A table that is made anew stands behind all others in the schema, and mostly
@@ -98,13 +97,13 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sqlite_sql_add(&sql, "SELECT (SELECT rowid || ' ' || rootpage FROM"
-			     " sqlite_schema WHERE type = 'table' AND name = ");
+	sql_add(&sql, "SELECT (SELECT rowid || ' ' || rootpage FROM"
+		      " sqlite_schema WHERE type = 'table' AND name = ");
 	sqlite_sql_literal(&sql, t->name);
-	sqlite_sql_add(&sql, " COLLATE NOCASE)");
+	sql_add(&sql, " COLLATE NOCASE)");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " DESC");
-	sqlite_sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
+	sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)
 		*out = (struct apply_sight){
@@ -137,11 +136,11 @@ int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sqlite_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
+	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
 	sqlite_sql_name(&sql, t->name);
-	sqlite_sql_add(&sql, " AS t");
-	sqlite_part_add(&sql, " WHERE ", t->ct->side);
-	sqlite_sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
+	sql_add(&sql, " AS t");
+	sqlite_sql_part(&sql, " WHERE ", t->ct->side);
+	sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)
 		*n = answer.number;

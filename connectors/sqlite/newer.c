@@ -55,16 +55,16 @@ static int prepare(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; i < h->n_tables; i++)
 		if (h->tables[i].n_key > n_key)
 			n_key = h->tables[i].n_key;
-	sqlite_sql_add(&s, "SELECT tab");
+	sql_add(&s, "SELECT tab");
 	for (uint32_t i = 0; i < n_key; i++)
-		sqlite_sql_add(&s, ", c%u", i);
-	sqlite_sql_add(&s,
-		       " FROM \"_synod_%lld_change\" WHERE seq > ?1 AND op %% "
-		       "%d NOT IN (%d, %d)",
-		       (long long)h->capture.id, TRIGGERS_OPS, TRIGGERS_ECHO,
-		       TRIGGERS_MARK);
+		sql_add(&s, ", c%u", i);
+	sql_add(&s,
+		" FROM \"_synod_%lld_change\" WHERE seq > ?1 AND op %% "
+		"%d NOT IN (%d, %d)",
+		(long long)h->capture.id, TRIGGERS_OPS, TRIGGERS_ECHO,
+		TRIGGERS_MARK);
 	int rc = sqlite_db_prepare(h->db, s.text, &h->newer, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -172,14 +172,14 @@ int sqlite_newer_mark(struct apply_handle *h, const struct apply_group *g,
 
 	if (g->mark.len == 0 || g->has_begun)
 		return 0;
-	sqlite_sql_add(&s,
-		       "UPDATE \"_synod_%lld_change\" SET c0 = ?1 WHERE seq = "
-		       "(SELECT max(seq) FROM \"_synod_%lld_change\") AND op = "
-		       "%d AND tab = %u",
-		       (long long)h->capture.id, (long long)h->capture.id,
-		       TRIGGERS_ECHO, h->task_id);
+	sql_add(&s,
+		"UPDATE \"_synod_%lld_change\" SET c0 = ?1 WHERE seq = "
+		"(SELECT max(seq) FROM \"_synod_%lld_change\") AND op = "
+		"%d AND tab = %u",
+		(long long)h->capture.id, (long long)h->capture.id,
+		TRIGGERS_ECHO, h->task_id);
 	int rc = sqlite_db_prepare(h->db, s.text, &stmt, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc)
 		return rc;
 	(void)sqlite3_bind_blob(stmt, 1, g->mark.data, (int)g->mark.len,

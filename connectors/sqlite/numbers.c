@@ -37,27 +37,27 @@ static int last_of(struct db *db, const char *table, int64_t *out,
 {
 	struct sql sql = {0};
 
-	sqlite_sql_add(&sql, "SELECT seq FROM sqlite_sequence WHERE name = ");
+	sql_add(&sql, "SELECT seq FROM sqlite_sequence WHERE name = ");
 	sqlite_sql_literal(&sql, table);
 	int rc = sqlite_db_number(db, sql.text, 0, out, e);
-	sqlite_sql_free(&sql);
+	sql_free(&sql);
 	return rc;
 }
 
 /* It gives none up to that number any more. */
 static void move_on(struct sql *sql, const char *table, uint64_t last)
 {
-	sqlite_sql_add(sql, "INSERT INTO sqlite_sequence (name, seq) SELECT ");
+	sql_add(sql, "INSERT INTO sqlite_sequence (name, seq) SELECT ");
 	sqlite_sql_literal(sql, table);
-	sqlite_sql_add(sql, ", 0 WHERE NOT EXISTS (SELECT 1 FROM "
-			    "sqlite_sequence WHERE name = ");
+	sql_add(sql, ", 0 WHERE NOT EXISTS (SELECT 1 FROM "
+		     "sqlite_sequence WHERE name = ");
 	sqlite_sql_literal(sql, table);
-	sqlite_sql_add(sql,
-		       "); UPDATE sqlite_sequence SET seq = max(seq, %" PRIu64
-		       ") WHERE name = ",
-		       last);
+	sql_add(sql,
+		"); UPDATE sqlite_sequence SET seq = max(seq, %" PRIu64
+		") WHERE name = ",
+		last);
 	sqlite_sql_literal(sql, table);
-	sqlite_sql_add(sql, ";");
+	sql_add(sql, ";");
 }
 
 int sqlite_numbers_look(struct db *db, const struct numbers *n,
@@ -88,7 +88,7 @@ static int pass(struct apply_handle *h, struct applied *t, uint64_t number,
 	t->passed = next;
 	move_on(&sql, t->name, next - 1);
 	rc = sqlite_db_exec(h->db, sql.text, e);
-	sqlite_sql_free(&sql);
+	sql_free(&sql);
 	return rc;
 }
 
@@ -126,7 +126,7 @@ static int renew(struct apply_handle *h, const struct applied *t, struct err *e)
 		return rc;
 	move_on(&sql, t->name, next - 1);
 	rc = sqlite_db_exec(h->db, sql.text, e);
-	sqlite_sql_free(&sql);
+	sql_free(&sql);
 	return rc;
 }
 

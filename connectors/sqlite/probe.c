@@ -181,14 +181,14 @@ int sqlite_probe_echoes(struct capture_handle *h, struct change_writer *w,
 	struct sql s = {0};
 	sqlite3_stmt *stmt = NULL;
 
-	sqlite_sql_add(&s,
-		       "SELECT task, applied_index FROM \"_synod_checkpoint\""
-		       " WHERE applied_index > 0 AND task %% 64 = %u"
-		       " AND cluster = ",
-		       h->target.connection->id % TASK_LOW);
+	sql_add(&s,
+		"SELECT task, applied_index FROM \"_synod_checkpoint\""
+		" WHERE applied_index > 0 AND task %% 64 = %u"
+		" AND cluster = ",
+		h->target.connection->id % TASK_LOW);
 	sqlite_sql_literal(&s, h->target.cluster);
 	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	while (rc == 0 && (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {
 		change_echo(w, (uint32_t)sqlite3_column_int64(stmt, 0),
 			    (uint64_t)sqlite3_column_int64(stmt, 1));

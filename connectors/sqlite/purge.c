@@ -22,23 +22,22 @@ static int delete_step(struct capture_handle *h, int64_t upto, struct err *e)
 	struct sql s = {0};
 	long long id = (long long)h->mark.id;
 
-	sqlite_sql_add(&s,
-		       "UPDATE \"_synod_capture\" SET purged = %lld"
-		       " WHERE id = %lld AND epoch = %llu",
-		       (long long)upto, id, (unsigned long long)h->epoch);
+	sql_add(&s,
+		"UPDATE \"_synod_capture\" SET purged = %lld"
+		" WHERE id = %lld AND epoch = %llu",
+		(long long)upto, id, (unsigned long long)h->epoch);
 	int rc = sqlite_db_exec(&h->db, s.text, e);
 	if (rc == 0 && sqlite3_changes(h->db.conn) == 0)
 		rc = err_set(e, ERR_FENCED, "a newer owner captures %s",
 			     h->db.options.path);
 	if (rc == 0) {
-		sqlite_sql_clear(&s);
-		sqlite_sql_add(
-			&s,
+		sql_clear(&s);
+		sql_add(&s,
 			"DELETE FROM \"_synod_%lld_change\" WHERE seq <= %lld",
 			id, (long long)upto);
 		rc = sqlite_db_exec(&h->db, s.text, e);
 	}
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -79,10 +78,10 @@ static int find_first(struct capture_handle *h, struct err *e)
 	struct sql s = {0};
 	int64_t first = 0;
 
-	sqlite_sql_add(&s, "SELECT min(seq) FROM \"_synod_%lld_change\"",
-		       (long long)h->mark.id);
+	sql_add(&s, "SELECT min(seq) FROM \"_synod_%lld_change\"",
+		(long long)h->mark.id);
 	int rc = sqlite_db_number(&h->db, s.text, 0, &first, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0 && first > 0)
 		h->purged = first - 1;
 	return rc;

@@ -40,12 +40,12 @@ int sqlite_remade_keep(struct capture_handle *h, struct err *e)
 		is_lost |= h->tables[i].is_lost;
 	if (h->remade.kept == h->remade.n || is_lost)
 		return 0;
-	sqlite_sql_add(&s,
-		       "INSERT OR REPLACE INTO \"_synod_%lld_table\""
-		       "(tab, generation) VALUES (0, %lld)",
-		       (long long)h->mark.id, (long long)h->remade.n);
+	sql_add(&s,
+		"INSERT OR REPLACE INTO \"_synod_%lld_table\""
+		"(tab, generation) VALUES (0, %lld)",
+		(long long)h->mark.id, (long long)h->remade.n);
 	int rc = sqlite_db_exec(&h->db, s.text, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		h->remade.kept = h->remade.n;
 	return rc;
@@ -77,26 +77,25 @@ int sqlite_remade_look(struct capture_handle *h, const struct captured *t,
 	*is = false;
 	if (!h->remade.is_due || !c)
 		return 0;
-	sqlite_sql_add(&s, "SELECT NOT EXISTS (SELECT 1 FROM ");
+	sql_add(&s, "SELECT NOT EXISTS (SELECT 1 FROM ");
 	sqlite_sql_name(&s, table->name);
 	/* What we write ourselves has no record but that of its end. */
-	sqlite_sql_add(&s,
-		       ") OR (NOT EXISTS (SELECT 1 FROM \"_synod_%lld_change\""
-		       " WHERE seq > %lld AND op = %d)"
-		       " AND EXISTS (SELECT 1 FROM ",
-		       id, (long long)h->at.seq, (int)TRIGGERS_ECHO);
+	sql_add(&s,
+		") OR (NOT EXISTS (SELECT 1 FROM \"_synod_%lld_change\""
+		" WHERE seq > %lld AND op = %d)"
+		" AND EXISTS (SELECT 1 FROM ",
+		id, (long long)h->at.seq, (int)TRIGGERS_ECHO);
 	sqlite_sql_name(&s, table->name);
-	sqlite_sql_add(&s, " AS t WHERE t.");
+	sql_add(&s, " AS t WHERE t.");
 	sqlite_sql_name(&s, c->name);
-	sqlite_sql_add(&s, " IS NOT (%s) AND t.",
-		       c->preset ? c->preset : "NULL");
+	sql_add(&s, " IS NOT (%s) AND t.", c->preset ? c->preset : "NULL");
 	sqlite_sql_name(&s, t->ct.side->columns[0]);
-	sqlite_sql_add(&s,
-		       " NOT IN (SELECT c0 FROM \"_synod_%lld_change\""
-		       " WHERE seq > %lld AND tab = %u AND c0 IS NOT NULL)))",
-		       id, (long long)h->at.seq, t->ct.table->id);
+	sql_add(&s,
+		" NOT IN (SELECT c0 FROM \"_synod_%lld_change\""
+		" WHERE seq > %lld AND tab = %u AND c0 IS NOT NULL)))",
+		id, (long long)h->at.seq, t->ct.table->id);
 	int rc = sqlite_db_number(&h->db, s.text, 0, &is_old, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	*is = rc == 0 && !is_old;
 	return rc;
 }

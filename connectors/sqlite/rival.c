@@ -9,18 +9,18 @@ static void build(struct sql *s, const struct applied *t,
 		  const struct refs_key *key)
 {
 	for (uint32_t i = 0; i < t->n; i++) {
-		sqlite_sql_add(s, "%s", i ? ", " : "SELECT ");
+		sql_add(s, "%s", i ? ", " : "SELECT ");
 		if (t->ct->table->fields[i]->is_retired)
-			sqlite_sql_add(s, "NULL");
+			sql_add(s, "NULL");
 		else
 			sqlite_sql_name(s, t->ct->side->columns[i]);
 	}
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->ct->side->table);
 	for (size_t i = 0; i < key->n; i++) {
-		sqlite_sql_add(s, i ? " AND " : " WHERE ");
+		sql_add(s, i ? " AND " : " WHERE ");
 		sqlite_sql_name(s, t->ct->side->columns[key->fields[i]]);
-		sqlite_sql_add(s, " = ?%zu", i + 1);
+		sql_add(s, " = ?%zu", i + 1);
 	}
 }
 
@@ -75,7 +75,7 @@ int sqlite_find_rival(void *ctx, const struct refs_key *key,
 		return 0;
 	build(&s, t, key);
 	int rc = sqlite_db_prepare(h->db, s.text, &stmt, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc)
 		return rc;
 	if (bind(stmt, t, key, row) == 0)

@@ -180,13 +180,13 @@ static int forget_checkpoint(struct db *db, const struct connector_target *t,
 {
 	struct sql s = {0};
 
-	sqlite_sql_add(&s,
-		       "DELETE FROM \"_synod_checkpoint\" WHERE task = %u"
-		       " AND cluster = ",
-		       task_id);
+	sql_add(&s,
+		"DELETE FROM \"_synod_checkpoint\" WHERE task = %u"
+		" AND cluster = ",
+		task_id);
 	sqlite_sql_literal(&s, t->cluster);
 	int rc = sqlite_db_exec(db, s.text, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 

@@ -13,11 +13,10 @@ static int time_of(struct capture_handle *h, int64_t seq, int64_t *at,
 {
 	struct sql s = {0};
 
-	sqlite_sql_add(&s,
-		       "SELECT at FROM \"_synod_%lld_change\" WHERE seq = %lld",
-		       (long long)h->mark.id, (long long)seq);
+	sql_add(&s, "SELECT at FROM \"_synod_%lld_change\" WHERE seq = %lld",
+		(long long)h->mark.id, (long long)seq);
 	int rc = sqlite_db_number(&h->db, s.text, INT64_MIN, at, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0 && *at == INT64_MIN)
 		rc = err_set(e, ERR_NOTFOUND, "no record %lld", (long long)seq);
 	return rc;
@@ -30,13 +29,13 @@ int sqlite_start_behind(struct capture_handle *h, int64_t time,
 	struct sql s = {0};
 	int64_t seq = 0, at = 0;
 
-	sqlite_sql_add(&s,
-		       "SELECT coalesce((SELECT seq FROM \"_synod_%lld_change\""
-		       " WHERE at <= %lld ORDER BY seq DESC LIMIT 1),"
-		       " (SELECT min(seq) FROM \"_synod_%lld_change\"))",
-		       id, (long long)time, id);
+	sql_add(&s,
+		"SELECT coalesce((SELECT seq FROM \"_synod_%lld_change\""
+		" WHERE at <= %lld ORDER BY seq DESC LIMIT 1),"
+		" (SELECT min(seq) FROM \"_synod_%lld_change\"))",
+		id, (long long)time, id);
 	int rc = sqlite_db_number(&h->db, s.text, 0, &seq, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		rc = time_of(h, seq, &at, e);
 	if (rc)
@@ -68,11 +67,10 @@ static int is_purged(struct capture_handle *h, int64_t seq, bool *is,
 	struct sql s = {0};
 	int64_t purged = 0;
 
-	sqlite_sql_add(&s,
-		       "SELECT purged FROM \"_synod_capture\" WHERE id = %lld",
-		       (long long)h->mark.id);
+	sql_add(&s, "SELECT purged FROM \"_synod_capture\" WHERE id = %lld",
+		(long long)h->mark.id);
 	int rc = sqlite_db_number(&h->db, s.text, 0, &purged, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		*is = purged >= seq;
 	return rc;
@@ -123,11 +121,11 @@ enum position_heal sqlite_start_heal_of(struct capture_handle *h,
 
 	if (!t->ct.is_two_way)
 		return POSITION_HEALING;
-	sqlite_sql_add(&s, "SELECT EXISTS (SELECT 1 FROM ");
+	sql_add(&s, "SELECT EXISTS (SELECT 1 FROM ");
 	sqlite_sql_name(&s, t->ct.side->table);
-	sqlite_sql_add(&s, ")");
+	sql_add(&s, ")");
 	(void)sqlite_db_number(&h->db, s.text, 1, &has_any, NULL);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return has_any ? POSITION_HEALING : POSITION_RESTORING;
 }
 

@@ -13,7 +13,7 @@ static int run(const struct triggers *g, struct sql *s, struct err *e)
 {
 	int rc = s->len ? sqlite_db_exec(g->db, s->text, e) : 0;
 
-	sqlite_sql_clear(s);
+	sql_clear(s);
 	return rc;
 }
 
@@ -22,7 +22,7 @@ static int number(const struct triggers *g, struct sql *s, int64_t *out,
 {
 	int rc = sqlite_db_number(g->db, s->text, 0, out, e);
 
-	sqlite_sql_clear(s);
+	sql_clear(s);
 	return rc;
 }
 
@@ -32,24 +32,24 @@ static void create_tables(const struct triggers *g, struct sql *s)
 {
 	long long id = (long long)g->id;
 
-	sqlite_sql_add(s,
-		       "CREATE TABLE IF NOT EXISTS \"_synod_%lld_change\"("
-		       "seq INTEGER PRIMARY KEY, op INTEGER NOT NULL,"
-		       " tab INTEGER NOT NULL, at INTEGER NOT NULL,"
-		       " total INTEGER NOT NULL, c0);",
-		       id);
-	sqlite_sql_add(s,
-		       "CREATE TABLE IF NOT EXISTS \"_synod_%lld_table\"("
-		       "tab INTEGER PRIMARY KEY, generation INTEGER NOT NULL);",
-		       id);
+	sql_add(s,
+		"CREATE TABLE IF NOT EXISTS \"_synod_%lld_change\"("
+		"seq INTEGER PRIMARY KEY, op INTEGER NOT NULL,"
+		" tab INTEGER NOT NULL, at INTEGER NOT NULL,"
+		" total INTEGER NOT NULL, c0);",
+		id);
+	sql_add(s,
+		"CREATE TABLE IF NOT EXISTS \"_synod_%lld_table\"("
+		"tab INTEGER PRIMARY KEY, generation INTEGER NOT NULL);",
+		id);
 	/* There is always a last record: it tells one history from another,
 	 * and its number is never given again. (AUTOINCREMENT would promise
 	 * that, too, and cost each write a scan of sqlite_sequence.) */
-	sqlite_sql_add(s,
-		       "INSERT INTO \"_synod_%lld_change\"(op, tab, at, total)"
-		       " SELECT %d, 0, %s, 0 WHERE NOT EXISTS"
-		       " (SELECT 1 FROM \"_synod_%lld_change\");",
-		       id, (int)TRIGGERS_MARK, sqlite_triggers_at, id);
+	sql_add(s,
+		"INSERT INTO \"_synod_%lld_change\"(op, tab, at, total)"
+		" SELECT %d, 0, %s, 0 WHERE NOT EXISTS"
+		" (SELECT 1 FROM \"_synod_%lld_change\");",
+		id, (int)TRIGGERS_MARK, sqlite_triggers_at, id);
 }
 
 /* Checkpoints of our apply tasks: their cluster, and the connection in the low
@@ -58,14 +58,12 @@ static void create_echo(const struct triggers *g, struct sql *s)
 {
 	long long id = (long long)g->id;
 
-	sqlite_sql_add(
-		s,
+	sql_add(s,
 		"CREATE TRIGGER IF NOT EXISTS \"_synod_%lld_echo\""
 		" AFTER UPDATE ON \"_synod_checkpoint\" WHEN NEW.cluster = ",
 		id);
 	sqlite_sql_literal(s, g->target->cluster);
-	sqlite_sql_add(
-		s,
+	sql_add(s,
 		" AND NEW.task %% 64 = %u"
 		" AND NEW.applied_index <> OLD.applied_index BEGIN"
 		" INSERT INTO \"_synod_%lld_change\"(op, tab, at, total, c0)"
@@ -86,19 +84,18 @@ static int widen(const struct triggers *g, char letter, size_t n, struct err *e)
 	struct sql s = {0};
 	int64_t n_there = 0;
 
-	sqlite_sql_add(&s,
-		       "SELECT count(*) FROM"
-		       " pragma_table_info('_synod_%lld_change')"
-		       " WHERE name GLOB '%c[0-9]*'",
-		       (long long)g->id, letter);
+	sql_add(&s,
+		"SELECT count(*) FROM"
+		" pragma_table_info('_synod_%lld_change')"
+		" WHERE name GLOB '%c[0-9]*'",
+		(long long)g->id, letter);
 	int rc = number(g, &s, &n_there, e);
 	for (size_t i = (size_t)n_there; rc == 0 && i < n; i++)
-		sqlite_sql_add(&s,
-			       "ALTER TABLE \"_synod_%lld_change\" ADD %c%zu;",
-			       (long long)g->id, letter, i);
+		sql_add(&s, "ALTER TABLE \"_synod_%lld_change\" ADD %c%zu;",
+			(long long)g->id, letter, i);
 	if (rc == 0)
 		rc = run(g, &s, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -110,7 +107,7 @@ int sqlite_triggers_prepare(const struct triggers *g, size_t n_fields,
 	create_tables(g, &s);
 	create_echo(g, &s);
 	int rc = run(g, &s, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		rc = widen(g, 'c', n_fields, e);
 	return rc ? rc : widen(g, 'b', n_before, e);
@@ -151,14 +148,14 @@ static bool are_same(const struct triggers *g, const struct connector_table *ct,
 		if (!x->event[i].len)
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
-		sqlite_sql_clear(&text);
-		sqlite_sql_add(&text, "CREATE TRIGGER ");
+		sql_clear(&text);
+		sql_add(&text, "CREATE TRIGGER ");
 		sqlite_sql_name(&text, name);
-		sqlite_sql_add(&text, "%s", x->event[i].text);
+		sql_add(&text, "%s", x->event[i].text);
 		are = sqlite_listing_find(&g->listing, name, &found) &&
 		      strcmp(found.sql, text.text) == 0;
 	}
-	sqlite_sql_free(&text);
+	sql_free(&text);
 	return are;
 }
 
@@ -227,26 +224,26 @@ static int drop(const struct triggers *g, struct sql *query, const char *what,
 	int rc = sqlite_db_prepare(g->db, query->text, &stmt, e);
 
 	while (rc == 0 && (rc = sqlite_db_step(g->db, stmt, e)) == 1) {
-		sqlite_sql_add(&s, "DROP %s ", what);
+		sql_add(&s, "DROP %s ", what);
 		sqlite_sql_name(&s, (const char *)sqlite3_column_text(stmt, 0));
-		sqlite_sql_add(&s, ";");
+		sql_add(&s, ";");
 		rc = 0;
 	}
 	sqlite3_finalize(stmt);
 	if (rc == 0)
 		rc = run(g, &s, e);
-	sqlite_sql_free(&s);
-	sqlite_sql_clear(query);
+	sql_free(&s);
+	sql_clear(query);
 	return rc;
 }
 
 static void select_of_table(struct sql *s, const struct triggers *g,
 			    uint32_t table_id, const char *type)
 {
-	sqlite_sql_add(s,
-		       "SELECT name FROM sqlite_schema WHERE type = '%s'"
-		       " AND name GLOB '_synod_%lld_t%u_*'",
-		       type, (long long)g->id, table_id);
+	sql_add(s,
+		"SELECT name FROM sqlite_schema WHERE type = '%s'"
+		" AND name GLOB '_synod_%lld_t%u_*'",
+		type, (long long)g->id, table_id);
 }
 
 /* One row, which says of each column that it is not told. */
@@ -257,18 +254,18 @@ static void create_spare(struct sql *s, const struct triggers *g,
 
 	(void)snprintf(name, sizeof name, "_synod_%lld_t%u_spare",
 		       (long long)g->id, table_id);
-	sqlite_sql_add(s, "DROP TABLE IF EXISTS \"%s\"; CREATE TABLE \"%s\"",
-		       name, name);
+	sql_add(s, "DROP TABLE IF EXISTS \"%s\"; CREATE TABLE \"%s\"", name,
+		name);
 	for (size_t i = 0; i < table->n; i++) {
-		sqlite_sql_add(s, i ? ", " : "(");
+		sql_add(s, i ? ", " : "(");
 		sqlite_sql_name(s, table->columns[i].name);
 	}
-	sqlite_sql_add(s, "); INSERT INTO \"%s\" VALUES ", name);
+	sql_add(s, "); INSERT INTO \"%s\" VALUES ", name);
 	for (size_t i = 0; i < table->n; i++) {
-		sqlite_sql_add(s, i ? ", " : "(");
+		sql_add(s, i ? ", " : "(");
 		sqlite_sql_literal(s, TRIGGERS_UNTOLD);
 	}
-	sqlite_sql_add(s, ");");
+	sql_add(s, ");");
 }
 
 static int create(const struct triggers *g, const struct connector_table *ct,
@@ -279,13 +276,13 @@ static int create(const struct triggers *g, const struct connector_table *ct,
 	char name[NAME_MAX_BYTES];
 
 	if (x->has_suspects) {
-		sqlite_sql_add(&s,
-			       "CREATE TABLE IF NOT EXISTS"
-			       " \"_synod_%lld_t%u_suspect\"(tab INTEGER",
-			       (long long)g->id, ct->table->id);
+		sql_add(&s,
+			"CREATE TABLE IF NOT EXISTS"
+			" \"_synod_%lld_t%u_suspect\"(tab INTEGER",
+			(long long)g->id, ct->table->id);
 		for (size_t i = 0; i < ct->table->n_fields; i++)
-			sqlite_sql_add(&s, ", c%zu", i);
-		sqlite_sql_add(&s, ");");
+			sql_add(&s, ", c%zu", i);
+		sql_add(&s, ");");
 	}
 	if (x->has_spare)
 		create_spare(&s, g, ct->table->id, table);
@@ -293,12 +290,12 @@ static int create(const struct triggers *g, const struct connector_table *ct,
 		if (!x->event[i].len)
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
-		sqlite_sql_add(&s, "CREATE TRIGGER ");
+		sql_add(&s, "CREATE TRIGGER ");
 		sqlite_sql_name(&s, name);
-		sqlite_sql_add(&s, "%s;", x->event[i].text);
+		sql_add(&s, "%s;", x->event[i].text);
 	}
 	int rc = run(g, &s, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -308,15 +305,14 @@ static int new_generation(const struct triggers *g, uint32_t table_id,
 	struct sql s = {0};
 	long long id = (long long)g->id;
 
-	sqlite_sql_add(
-		&s,
+	sql_add(&s,
 		"UPDATE \"_synod_capture\" SET generation = generation + 1"
 		" WHERE id = %lld;"
 		"INSERT OR REPLACE INTO \"_synod_%lld_table\" SELECT %u,"
 		" generation FROM \"_synod_capture\" WHERE id = %lld;",
 		id, id, table_id, id);
 	int rc = run(g, &s, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -324,11 +320,11 @@ static int new_generation(const struct triggers *g, uint32_t table_id,
 static void put_is_recorded(struct sql *s, const struct triggers *g,
 			    uint32_t table_id, uint32_t field)
 {
-	sqlite_sql_add(s,
-		       "EXISTS (SELECT 1 FROM sqlite_schema WHERE type ="
-		       " 'trigger' AND name GLOB '_synod_%lld_t%u_*_ad' AND"
-		       " sql GLOB '*, c%u[,)]*')",
-		       (long long)g->id, table_id, field);
+	sql_add(s,
+		"EXISTS (SELECT 1 FROM sqlite_schema WHERE type ="
+		" 'trigger' AND name GLOB '_synod_%lld_t%u_*_ad' AND"
+		" sql GLOB '*, c%u[,)]*')",
+		(long long)g->id, table_id, field);
 }
 
 /* Records that wait have of an old row only what `where` asked for when they
@@ -343,28 +339,27 @@ static int widen_records(const struct triggers *g,
 	for (size_t i = 0; ct->is_two_way && i < ct->side->n_where; i++) {
 		const uint32_t field = ct->side->where[i]->field;
 
-		sqlite_sql_add(
-			&s,
+		sql_add(&s,
 			"UPDATE \"_synod_%lld_change\" AS r SET c%u ="
 			" (SELECT CASE WHEN count(*) THEN max(%c%u) ELSE ",
 			id, field, sqlite_triggers_tell(ct) ? 'b' : 'c', field);
 		sqlite_sql_literal(&s, TRIGGERS_UNTOLD);
-		sqlite_sql_add(&s,
-			       " END FROM \"_synod_%lld_change\" AS u WHERE"
-			       " u.seq = r.seq + 1 AND u.tab = r.tab AND"
-			       " r.op %% %d = %d AND u.op %% %d = %d)",
-			       id, TRIGGERS_OPS, TRIGGERS_BEFORE, TRIGGERS_OPS,
-			       TRIGGERS_UPDATE);
-		sqlite_sql_add(&s,
-			       " WHERE tab = %u AND op %% %d IN (%d, %d) AND"
-			       " c%u IS NULL AND NOT ",
-			       ct->table->id, TRIGGERS_OPS, TRIGGERS_BEFORE,
-			       TRIGGERS_DELETE, field);
+		sql_add(&s,
+			" END FROM \"_synod_%lld_change\" AS u WHERE"
+			" u.seq = r.seq + 1 AND u.tab = r.tab AND"
+			" r.op %% %d = %d AND u.op %% %d = %d)",
+			id, TRIGGERS_OPS, TRIGGERS_BEFORE, TRIGGERS_OPS,
+			TRIGGERS_UPDATE);
+		sql_add(&s,
+			" WHERE tab = %u AND op %% %d IN (%d, %d) AND"
+			" c%u IS NULL AND NOT ",
+			ct->table->id, TRIGGERS_OPS, TRIGGERS_BEFORE,
+			TRIGGERS_DELETE, field);
 		put_is_recorded(&s, g, ct->table->id, field);
-		sqlite_sql_add(&s, ";");
+		sql_add(&s, ";");
 	}
 	int rc = run(g, &s, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -380,7 +375,7 @@ int sqlite_triggers_install(const struct triggers *g,
 	select_of_table(&s, g, ct->table->id, "trigger");
 	if (rc == 0)
 		rc = drop(g, &s, "TRIGGER", e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc)
 		return rc;
 	sqlite_triggers_text(&x, g, ct, table);
@@ -397,12 +392,11 @@ int sqlite_triggers_generation(const struct triggers *g, uint32_t table_id,
 	struct sql s = {0};
 	int64_t n = 0;
 
-	sqlite_sql_add(
-		&s,
+	sql_add(&s,
 		"SELECT generation FROM \"_synod_%lld_table\" WHERE tab = %u",
 		(long long)g->id, table_id);
 	int rc = number(g, &s, &n, e);
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	if (rc == 0)
 		*out = (uint64_t)n;
 	return rc;
@@ -422,12 +416,11 @@ static int drop_table(const struct triggers *g, uint32_t table_id,
 		rc = drop(g, &s, "TABLE", e);
 	}
 	if (rc == 0) {
-		sqlite_sql_add(
-			&s, "DELETE FROM \"_synod_%lld_table\" WHERE tab = %u",
+		sql_add(&s, "DELETE FROM \"_synod_%lld_table\" WHERE tab = %u",
 			(long long)g->id, table_id);
 		rc = run(g, &s, e);
 	}
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -440,19 +433,19 @@ int sqlite_triggers_keep(const struct triggers *g,
 	int rc = 0;
 
 	while (rc == 0) {
-		sqlite_sql_add(&s,
-			       "SELECT tab FROM \"_synod_%lld_table\" WHERE tab"
-			       " NOT IN (0",
-			       (long long)g->id);
+		sql_add(&s,
+			"SELECT tab FROM \"_synod_%lld_table\" WHERE tab"
+			" NOT IN (0",
+			(long long)g->id);
 		for (size_t i = 0; i < n; i++)
-			sqlite_sql_add(&s, ", %u", list[i].table->id);
-		sqlite_sql_add(&s, ") LIMIT 1");
+			sql_add(&s, ", %u", list[i].table->id);
+		sql_add(&s, ") LIMIT 1");
 		rc = number(g, &s, &table_id, e);
 		if (rc || table_id == 0)
 			break;
 		rc = drop_table(g, (uint32_t)table_id, e);
 	}
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }
 
@@ -463,19 +456,17 @@ int sqlite_triggers_drop(const struct triggers *g, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < 2; i++) {
-		sqlite_sql_add(
-			&s,
+		sql_add(&s,
 			"SELECT name FROM sqlite_schema WHERE type = '%s'"
 			" AND name GLOB '_synod_%lld_*'",
 			types[i], (long long)g->id);
 		rc = drop(g, &s, i ? "TABLE" : "TRIGGER", e);
 	}
 	if (rc == 0) {
-		sqlite_sql_add(&s,
-			       "DELETE FROM \"_synod_capture\" WHERE id = %lld",
-			       (long long)g->id);
+		sql_add(&s, "DELETE FROM \"_synod_capture\" WHERE id = %lld",
+			(long long)g->id);
 		rc = run(g, &s, e);
 	}
-	sqlite_sql_free(&s);
+	sql_free(&s);
 	return rc;
 }

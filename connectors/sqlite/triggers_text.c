@@ -43,8 +43,8 @@ static bool is_asked(const struct maker *m, size_t field)
 
 static void own_name(struct sql *s, const struct maker *m, const char *end)
 {
-	sqlite_sql_add(s, "\"_synod_%lld_t%u_%s\"", (long long)m->g->id,
-		       m->ct->table->id, end);
+	sql_add(s, "\"_synod_%lld_t%u_%s\"", (long long)m->g->id,
+		m->ct->table->id, end);
 }
 
 /* A column of the row that is called alias: of the table, or of the suspects,
@@ -53,12 +53,12 @@ static void column(struct sql *s, const struct maker *m, const char *alias,
 		   size_t field)
 {
 	if (m->ct->table->fields[field]->is_retired) {
-		sqlite_sql_add(s, "NULL");
+		sql_add(s, "NULL");
 		return;
 	}
-	sqlite_sql_add(s, "%s.", alias);
+	sql_add(s, "%s.", alias);
 	if (strcmp(alias, "s") == 0)
-		sqlite_sql_add(s, "c%zu", field);
+		sql_add(s, "c%zu", field);
 	else
 		sqlite_sql_name(s, m->ct->side->columns[field]);
 }
@@ -71,22 +71,22 @@ static void column(struct sql *s, const struct maker *m, const char *alias,
 static void spare(struct sql *s, const struct maker *m, const char *alias)
 {
 	own_name(s, m, "spare");
-	sqlite_sql_add(s, " AS %s", alias);
+	sql_add(s, " AS %s", alias);
 }
 
 /* FROM the rows of the table, as t. */
 static void rows(struct sql *s, const struct maker *m)
 {
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	if (m->has_spare)
-		sqlite_sql_add(s, "(SELECT t.*, f.* FROM ");
+		sql_add(s, "(SELECT t.*, f.* FROM ");
 	sqlite_sql_name(s, m->table->name);
-	sqlite_sql_add(s, " AS t");
+	sql_add(s, " AS t");
 	if (!m->has_spare)
 		return;
-	sqlite_sql_add(s, ", ");
+	sql_add(s, ", ");
 	spare(s, m, "f");
-	sqlite_sql_add(s, ") AS t");
+	sql_add(s, ") AS t");
 }
 
 /* A value of the trigger's OLD or NEW. Where the column may go, the spare
@@ -94,9 +94,9 @@ static void rows(struct sql *s, const struct maker *m)
 static void value(struct sql *s, const struct maker *m, const char *row,
 		  const char *name)
 {
-	sqlite_sql_add(s, m->has_spare ? "(SELECT %s." : "%s.", row);
+	sql_add(s, m->has_spare ? "(SELECT %s." : "%s.", row);
 	sqlite_sql_name(s, name);
-	sqlite_sql_add(s, m->has_spare ? ")" : "");
+	sql_add(s, m->has_spare ? ")" : "");
 }
 
 /* The two rows have the same key. IS, for a key may be NULL in SQLite. */
@@ -108,13 +108,13 @@ static void same_key(struct sql *s, const struct maker *m, const char *a,
 	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
 		if (!is_key(m, i))
 			continue;
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		column(s, m, a, i);
-		sqlite_sql_add(s, " IS ");
+		sql_add(s, " IS ");
 		column(s, m, b, i);
 		between = " AND ";
 	}
-	sqlite_sql_add(s, ")");
+	sql_add(s, ")");
 }
 
 /* Is this field part of an image: of a whole one, or of the old one? */
@@ -127,7 +127,7 @@ static void image_names(struct sql *s, const struct maker *m, bool is_whole)
 {
 	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
 		if (is_in(m, i, is_whole))
-			sqlite_sql_add(s, ", c%zu", i);
+			sql_add(s, ", c%zu", i);
 	}
 }
 
@@ -137,7 +137,7 @@ static void image_values(struct sql *s, const struct maker *m,
 	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
 		if (!is_in(m, i, is_whole))
 			continue;
-		sqlite_sql_add(s, ", ");
+		sql_add(s, ", ");
 		if (strcmp(alias, "OLD") == 0 &&
 		    !m->ct->table->fields[i]->is_retired)
 			value(s, m, alias, m->ct->side->columns[i]);
@@ -153,15 +153,14 @@ static void record(struct sql *s, const struct maker *m, enum triggers_op op,
 	bool tells_old = op == TRIGGERS_UPDATE;
 	bool is_whole = op == TRIGGERS_PUT || tells_old;
 
-	sqlite_sql_add(s,
-		       " INSERT INTO \"_synod_%lld_change\"(op, tab, at, total",
-		       (long long)m->g->id);
+	sql_add(s, " INSERT INTO \"_synod_%lld_change\"(op, tab, at, total",
+		(long long)m->g->id);
 	image_names(s, m, is_whole);
 	for (size_t i = 0; tells_old && i < m->ct->table->n_fields; i++)
-		sqlite_sql_add(s, ", b%zu", i);
-	sqlite_sql_add(s, ") SELECT %zu, %u, %s, total_changes()",
-		       TRIGGERS_OPS * m->ct->table->n_fields + (size_t)op,
-		       m->ct->table->id, sqlite_triggers_at);
+		sql_add(s, ", b%zu", i);
+	sql_add(s, ") SELECT %zu, %u, %s, total_changes()",
+		TRIGGERS_OPS * m->ct->table->n_fields + (size_t)op,
+		m->ct->table->id, sqlite_triggers_at);
 	image_values(s, m, alias, is_whole);
 	if (tells_old)
 		image_values(s, m, "OLD", true);
@@ -172,12 +171,11 @@ static void head(struct sql *s, const struct maker *m, const char *event)
 	char side[MARKS_NAME_MAX];
 
 	sqlite_marks_name(m->g->target, side);
-	sqlite_sql_add(s, " %s ON ", event);
+	sql_add(s, " %s ON ", event);
 	sqlite_sql_name(s, m->table->name);
-	sqlite_sql_add(s,
-		       " WHEN (SELECT applying FROM \"_synod_state\") IS NOT ");
+	sql_add(s, " WHEN (SELECT applying FROM \"_synod_state\") IS NOT ");
 	sqlite_sql_literal(s, side);
-	sqlite_sql_add(s, " BEGIN");
+	sql_add(s, " BEGIN");
 }
 
 /* -- suspects --------------------------------------------------------------
@@ -202,39 +200,39 @@ static bool needs_suspects(const struct maker *m)
  * may use values of around. A row that is in the way twice is there once. */
 static void suspect(struct sql *s, const struct maker *m, const char *around)
 {
-	sqlite_sql_add(s, " INSERT INTO ");
+	sql_add(s, " INSERT INTO ");
 	own_name(s, m, "suspect");
-	sqlite_sql_add(s, "(tab");
+	sql_add(s, "(tab");
 	image_names(s, m, false);
-	sqlite_sql_add(s, ") SELECT %u", m->ct->table->id);
+	sql_add(s, ") SELECT %u", m->ct->table->id);
 	image_values(s, m, "t", false);
 	rows(s, m);
 	if (m->has_spare && around) {
-		sqlite_sql_add(s, ", ");
+		sql_add(s, ", ");
 		spare(s, m, around);
 	}
-	sqlite_sql_add(s, " WHERE NOT EXISTS (SELECT 1 FROM ");
+	sql_add(s, " WHERE NOT EXISTS (SELECT 1 FROM ");
 	own_name(s, m, "suspect");
-	sqlite_sql_add(s, " AS s WHERE ");
+	sql_add(s, " AS s WHERE ");
 	same_key(s, m, "s", "t");
-	sqlite_sql_add(s, ")");
+	sql_add(s, ")");
 }
 
 /* Without its column, a row has none in common with others. */
 static void same_value(struct sql *s, const struct maker *m,
 		       const struct table_index_column *c)
 {
-	sqlite_sql_add(s, " AND t.");
+	sql_add(s, " AND t.");
 	sqlite_sql_name(s, c->name);
-	sqlite_sql_add(s, " = ");
+	sql_add(s, " = ");
 	value(s, m, "NEW", c->name);
-	sqlite_sql_add(s, " COLLATE ");
+	sql_add(s, " COLLATE ");
 	sqlite_sql_name(s, c->collation);
 	if (!m->has_spare)
 		return;
-	sqlite_sql_add(s, " AND t.");
+	sql_add(s, " AND t.");
 	sqlite_sql_name(s, c->name);
-	sqlite_sql_add(s, " IS NOT ");
+	sql_add(s, " IS NOT ");
 	sqlite_sql_literal(s, TRIGGERS_UNTOLD);
 }
 
@@ -244,9 +242,9 @@ static void same_value(struct sql *s, const struct maker *m,
  * gone is seen afterwards. */
 static void suspects(struct sql *s, const struct maker *m, bool is_update)
 {
-	sqlite_sql_add(s, " DELETE FROM ");
+	sql_add(s, " DELETE FROM ");
 	own_name(s, m, "suspect");
-	sqlite_sql_add(s, ";");
+	sql_add(s, ";");
 	for (size_t i = 0; i < m->table->n_indexes; i++) {
 		const struct table_index *index = &m->table->indexes[i];
 
@@ -256,51 +254,51 @@ static void suspects(struct sql *s, const struct maker *m, bool is_update)
 		for (size_t c = 0; c < index->n; c++)
 			same_value(s, m, &index->columns[c]);
 		if (is_update) {
-			sqlite_sql_add(s, " AND NOT ");
+			sql_add(s, " AND NOT ");
 			same_key(s, m, "t", "OLD");
 		}
-		sqlite_sql_add(s, ";");
+		sql_add(s, ";");
 	}
 	if (!m->has_where)
 		return;
 	/* What is replaced under the same key was perhaps another side's. */
 	suspect(s, m, NULL);
-	sqlite_sql_add(s, " AND ");
+	sql_add(s, " AND ");
 	same_key(s, m, "t", "NEW");
 	if (is_update) {
-		sqlite_sql_add(s, " AND NOT ");
+		sql_add(s, " AND NOT ");
 		same_key(s, m, "t", "OLD");
 	}
-	sqlite_sql_add(s, ";");
+	sql_add(s, ";");
 }
 
 /* Those that are gone, but for the row itself under its old key. */
 static void verify(struct sql *s, const struct maker *m, bool is_update)
 {
 	record(s, m, TRIGGERS_DELETE, "s");
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	own_name(s, m, "suspect");
-	sqlite_sql_add(s, " AS s WHERE NOT EXISTS (SELECT 1 FROM ");
+	sql_add(s, " AS s WHERE NOT EXISTS (SELECT 1 FROM ");
 	sqlite_sql_name(s, m->table->name);
-	sqlite_sql_add(s, " AS t WHERE ");
+	sql_add(s, " AS t WHERE ");
 	same_key(s, m, "t", "s");
-	sqlite_sql_add(s, ")");
+	sql_add(s, ")");
 	if (is_update) {
-		sqlite_sql_add(s, " AND NOT ");
+		sql_add(s, " AND NOT ");
 		same_key(s, m, "s", "OLD");
 	}
-	sqlite_sql_add(s, ";");
+	sql_add(s, ";");
 	if (m->has_where) {
 		record(s, m, TRIGGERS_BEFORE, "s");
-		sqlite_sql_add(s, " FROM ");
+		sql_add(s, " FROM ");
 		own_name(s, m, "suspect");
-		sqlite_sql_add(s, " AS s WHERE ");
+		sql_add(s, " AS s WHERE ");
 		same_key(s, m, "s", "NEW");
-		sqlite_sql_add(s, ";");
+		sql_add(s, ";");
 	}
-	sqlite_sql_add(s, " DELETE FROM ");
+	sql_add(s, " DELETE FROM ");
 	own_name(s, m, "suspect");
-	sqlite_sql_add(s, ";");
+	sql_add(s, ";");
 }
 
 /* -- events ----------------------------------------------------------------
@@ -311,12 +309,12 @@ static void record_new(struct sql *s, const struct maker *m,
 	record(s, m, op, "t");
 	rows(s, m);
 	if (m->has_spare && op == TRIGGERS_UPDATE) {
-		sqlite_sql_add(s, ", ");
+		sql_add(s, ", ");
 		spare(s, m, "OLD");
 	}
-	sqlite_sql_add(s, " WHERE ");
+	sql_add(s, " WHERE ");
 	same_key(s, m, "t", "NEW");
-	sqlite_sql_add(s, "; END");
+	sql_add(s, "; END");
 }
 
 /* FROM what values of OLD have around them. */
@@ -324,7 +322,7 @@ static void around_old(struct sql *s, const struct maker *m)
 {
 	if (!m->has_spare)
 		return;
-	sqlite_sql_add(s, " FROM ");
+	sql_add(s, " FROM ");
 	spare(s, m, "OLD");
 }
 
@@ -337,7 +335,7 @@ static void on_insert(struct triggers_text *x, const struct maker *m)
 	if (m->has_suspects) {
 		head(before, m, "BEFORE INSERT");
 		suspects(before, m, false);
-		sqlite_sql_add(before, " END");
+		sql_add(before, " END");
 		verify(after, m, false);
 	}
 	record_new(after, m, TRIGGERS_PUT);
@@ -352,17 +350,17 @@ static void on_update(struct triggers_text *x, const struct maker *m)
 	if (m->has_suspects) {
 		head(before, m, "BEFORE UPDATE");
 		suspects(before, m, true);
-		sqlite_sql_add(before, " END");
+		sql_add(before, " END");
 		verify(after, m, true);
 	}
 	record(after, m, TRIGGERS_BEFORE, "OLD");
 	if (m->has_where) {
 		around_old(after, m);
 	} else {
-		sqlite_sql_add(after, " WHERE NOT ");
+		sql_add(after, " WHERE NOT ");
 		same_key(after, m, "OLD", "NEW");
 	}
-	sqlite_sql_add(after, ";");
+	sql_add(after, ";");
 	record_new(after, m,
 		   sqlite_triggers_tell(m->ct) ? TRIGGERS_UPDATE
 					       : TRIGGERS_PUT);
@@ -377,11 +375,11 @@ static void name_all(struct sql *s, const struct maker *m)
 	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
 		if (m->ct->table->fields[i]->is_retired)
 			continue;
-		sqlite_sql_add(s, "%s", between);
+		sql_add(s, "%s", between);
 		value(s, m, "OLD", m->ct->side->columns[i]);
 		between = ", ";
 	}
-	sqlite_sql_add(s, ")");
+	sql_add(s, ")");
 }
 
 static void on_delete(struct triggers_text *x, const struct maker *m)
@@ -391,19 +389,19 @@ static void on_delete(struct triggers_text *x, const struct maker *m)
 	head(after, m, "AFTER DELETE");
 	if (m->has_suspects) {
 		/* recursive_triggers is on there: it is recorded here. */
-		sqlite_sql_add(after, " DELETE FROM ");
+		sql_add(after, " DELETE FROM ");
 		own_name(after, m, "suspect");
-		sqlite_sql_add(after, " WHERE rowid IN (SELECT s.rowid FROM ");
+		sql_add(after, " WHERE rowid IN (SELECT s.rowid FROM ");
 		own_name(after, m, "suspect");
-		sqlite_sql_add(after, " AS s WHERE ");
+		sql_add(after, " AS s WHERE ");
 		same_key(after, m, "s", "OLD");
-		sqlite_sql_add(after, ");");
+		sql_add(after, ");");
 	}
 	record(after, m, TRIGGERS_DELETE, "OLD");
 	around_old(after, m);
 	if (m->has_spare)
 		name_all(after, m);
-	sqlite_sql_add(after, "; END");
+	sql_add(after, "; END");
 }
 
 void sqlite_triggers_text(struct triggers_text *x, const struct triggers *g,
@@ -432,5 +430,5 @@ void sqlite_triggers_text(struct triggers_text *x, const struct triggers *g,
 void sqlite_triggers_text_free(struct triggers_text *x)
 {
 	for (size_t i = 0; i < TRIGGERS_EVENT__N; i++)
-		sqlite_sql_free(&x->event[i]);
+		sql_free(&x->event[i]);
 }

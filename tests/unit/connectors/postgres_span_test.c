@@ -131,7 +131,7 @@ static void test_span_asks_for_keys_of_any_text(void **state)
 	const struct span span = {.after = bytes_of(&after),
 				  .without = bytes_of(&without)};
 	arena_init(&arena, 1024);
-	pg_sql_init(&sql);
+	sql_init(&sql);
 	const struct span_query q = {&table, &side, names, &arena};
 	assert_int_equal(pg_span_sql(&q, &span, &sql, NULL), 0);
 	assert_string_equal(
@@ -143,7 +143,7 @@ static void test_span_asks_for_keys_of_any_text(void **state)
 		"'{\"-1\"}'::text[]) as k(k0, k1) where (r.\"k\", "
 		"r.\"s\"\"n\") "
 		"= (k.k0::text, k.k1::bigint))");
-	pg_sql_free(&sql);
+	sql_free(&sql);
 	arena_free(&arena);
 	value_buf_free(&after);
 	value_buf_free(&without);
