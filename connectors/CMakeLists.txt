@@ -6,6 +6,7 @@ synod_room(synod_connectors
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     unique.c where.c worth.c
     sql/sql.c
+    stream/align.c stream/healing.c stream/position.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

@@ -34,16 +34,6 @@ int my_capture_side(struct capture_handle *h, struct err *e)
 	return error;
 }
 
-size_t my_capture_place(const struct capture_handle *h, uint32_t table_id)
-{
-	size_t i = 0;
-
-	while (i < h->setup.n_tables &&
-	       h->setup.tables[i].table->id != table_id)
-		i++;
-	return i;
-}
-
 /* What the stream needs of the server, with what to type where it lacks. */
 static int check_server(struct capture_handle *h, struct err *e)
 {
@@ -168,10 +158,10 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 	h->figures.load_held_hint = "it goes on when that one ends; XA RECOVER "
 				    "lists those that are prepared";
 	h->figures.n_tables_loading = 0;
-	for (size_t i = 0; i < h->at.n; i++) {
-		const struct position_table *t = &h->at.tables[i];
+	for (size_t i = 0; i < h->at.tables.n; i++) {
+		const struct position_table *t = &h->at.tables.list[i];
 		if (t->state != POSITION_LOADING ||
-		    my_capture_place(h, t->id) == h->setup.n_tables)
+		    align_place(&h->setup, t->id) == h->setup.n_tables)
 			continue;
 		struct capture_loading l = loading_of(&h->load, t->id);
 		capture_figures_loading(&h->figures, &l);

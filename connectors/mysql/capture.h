@@ -23,6 +23,7 @@
 #include "connectors/mysql/statement.h"
 #include "connectors/mysql/stream.h"
 #include "connectors/references.h"
+#include "connectors/stream/healing.h"
 
 enum {
 	/* What was read and could not be judged is read again. */
@@ -212,7 +213,7 @@ int my_capture_is_another(struct capture_handle *h, const struct position *at,
 			  bool *out, struct err *e);
 /* All its tables heal so, unless the others win more as it is. ERR_SCHEMA. */
 int my_capture_heal_all(const struct capture_handle *h, struct position *p,
-			enum position_state how, struct err *e);
+			enum position_heal how, struct err *e);
 /* What the server's history has of each server that wrote: free it with
  * my_gtid_free. */
 int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
@@ -280,8 +281,6 @@ int my_capture_echo_step(struct capture_handle *h, struct change_writer *w,
 void my_capture_drop_echoes(struct capture_handle *h);
 /* A session for everything that is not the stream, opened when it is not. */
 int my_capture_side(struct capture_handle *h, struct err *e);
-/* Among the tables of the setup; n_tables: it is none of them. */
-size_t my_capture_place(const struct capture_handle *h, uint32_t table_id);
 int64_t my_capture_now_ms(void);
 
 #endif

@@ -24,7 +24,8 @@ static bool is_late(int64_t since_ms)
 static void suspect(struct capture_handle *h, size_t i)
 {
 	const struct connector_table *child = &h->setup.tables[i];
-	struct position_table *t = my_position_find(&h->at, child->table->id);
+	struct position_table *t =
+		position_find(&h->at.tables, child->table->id);
 	bool is_reviewed = child->is_two_way && h->setup.level >= LEVEL_REVIEW;
 
 	if (!t || t->is_missed || is_reviewed ||

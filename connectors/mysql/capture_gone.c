@@ -40,13 +40,13 @@ int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
 void my_capture_let_others_win(struct capture_handle *h, size_t i)
 {
 	struct position_table *at =
-		my_position_find(&h->at, h->setup.tables[i].table->id);
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
 
-	if (!at || at->state == POSITION_RESTORING ||
-	    (at->state != POSITION_LOADED && !my_position_heals(at)))
+	if (!at || at->state != POSITION_LOADED ||
+	    at->heal == POSITION_RESTORING)
 		return;
-	at->state = POSITION_RESTORING;
-	my_position_reach(at, (struct bytes){0});
+	at->heal = POSITION_RESTORING;
+	position_reach(at, (struct bytes){0});
 	h->is_news = true;
 }
 

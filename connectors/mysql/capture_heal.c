@@ -78,44 +78,25 @@ static int judge(struct capture_handle *h, const struct position *was,
 	return error == ERR_GAP ? 0 : error;
 }
 
-/* A load begins anew; rows of it that went out before may be gone since, so the
- * table heals behind it. What was begun without a load may differ on purpose: a
- * person decides. */
 static int make_heal(const struct capture_handle *h, struct position_table *t,
-		     enum position_state how, struct err *e)
+		     enum position_heal how, struct err *e)
 {
-	size_t place = my_capture_place(h, t->id);
-	bool is_paused = place == h->setup.n_tables;
+	size_t i = align_place(&h->setup, t->id);
 
-	if (is_paused && t->state == POSITION_FOLLOWED)
-		return 0;
-	if (!is_paused && !h->setup.tables[place].wants_load)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: changes of it were missed, and it "
-				"was begun without a load: what was missed is "
-				"not told from what differs on purpose",
-				h->setup.tables[place].side->table),
-			h->setup.tables[place].side->table, NULL);
-	my_position_reach(t, (struct bytes){0});
-	t->is_missed = t->state == POSITION_LOADING;
-	if (t->is_missed)
-		return 0;
-	/* Once the others win, they do until it is healed. */
-	if (t->state != POSITION_RESTORING &&
-	    (t->state != POSITION_REGAINING || how == POSITION_RESTORING))
-		t->state = how;
-	return 0;
+	return healing_begin(
+		t, &h->setup, how,
+		i < h->setup.n_tables ? h->setup.tables[i].side->table : NULL,
+		e);
 }
 
 int my_capture_heal_all(const struct capture_handle *h, struct position *p,
-			enum position_state how, struct err *e)
+			enum position_heal how, struct err *e)
 {
 	int error = 0;
 
-	for (size_t i = 0; i < p->n && !error; i++)
-		error = make_heal(h, &p->tables[i], how, e);
+	for (size_t i = 0; i < p->tables.n && !error; i++)
+		error = make_heal(h, &p->tables.list[i], how, e);
+	my_position_fold(p);
 	return error;
 }
 
@@ -125,11 +106,12 @@ static int leave_missed(struct capture_handle *h, struct position *p,
 {
 	int error = 0;
 
-	for (size_t i = 0; i < p->n && !error; i++)
-		if (p->tables[i].is_missed &&
-		    p->tables[i].state != POSITION_LOADING)
-			error = make_heal(h, &p->tables[i], POSITION_HEALING,
-					  e);
+	for (size_t i = 0; i < p->tables.n && !error; i++)
+		if (p->tables.list[i].is_missed &&
+		    p->tables.list[i].state != POSITION_LOADING)
+			error = make_heal(h, &p->tables.list[i],
+					  POSITION_HEALING, e);
+	my_position_fold(p);
 	return error;
 }
 
@@ -147,9 +129,7 @@ static int leave_all(struct capture_handle *h, struct position *p,
 			*is_restore ? POSITION_RESTORING : POSITION_HEALING, e);
 	if (!error) {
 		now.tables = p->tables;
-		now.n = p->n;
-		p->tables = NULL;
-		p->n = 0;
+		p->tables = (struct position_tables){0};
 		my_position_free(p);
 		*p = now;
 		return 0;
@@ -160,9 +140,9 @@ static int leave_all(struct capture_handle *h, struct position *p,
 
 static bool is_missed(const struct position *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		if (p->tables[i].is_missed &&
-		    p->tables[i].state != POSITION_LOADING)
+	for (size_t i = 0; i < p->tables.n; i++)
+		if (p->tables.list[i].is_missed &&
+		    p->tables.list[i].state != POSITION_LOADING)
 			return true;
 	return false;
 }
@@ -199,7 +179,7 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 
 static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
 {
-	const size_t i = my_capture_place(h, table_id);
+	const size_t i = align_place(&h->setup, table_id);
 	const struct my_schema_column *c = my_schema_find(
 		&h->schemas[i], h->setup.tables[i].side->columns[0]);
 
@@ -209,19 +189,10 @@ static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
 size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max)
 {
-	size_t n = 0;
+	size_t n = healing_list(&h->at.tables, &h->setup, out, max);
 
-	for (size_t i = 0; i < h->at.n && n < max; i++) {
-		const struct position_table *t = &h->at.tables[i];
-		/* One that is paused does later. */
-		if (my_position_heals(t) &&
-		    my_capture_place(h, t->id) < h->setup.n_tables)
-			out[n++] = (struct capture_healing){
-				.table_id = t->id,
-				.is_restore = t->state == POSITION_RESTORING,
-				.lacks_tail = t->state == POSITION_REGAINING,
-				.is_numbered = is_numbered(h, t->id)};
-	}
+	for (size_t i = 0; i < n; i++)
+		out[i].is_numbered = is_numbered(h, out[i].table_id);
 	return n;
 }
 
@@ -231,9 +202,7 @@ bool my_capture_owes(struct bytes position, uint32_t table_id, uint32_t load)
 
 	if (position.len == 0 || my_position_read(&p, position, NULL))
 		return false;
-	const struct position_table *t = my_position_find(&p, table_id);
-	bool owes =
-		t && (my_position_heals(t) || t->is_missed || t->load != load);
+	bool owes = position_owes(position_find(&p.tables, table_id), load);
 	my_position_free(&p);
 	return owes;
 }
@@ -244,8 +213,8 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 
 	if (position.len == 0 || my_position_read(&p, position, NULL))
 		return false;
-	const struct position_table *t = my_position_find(&p, table_id);
-	bool has_loaded = t && t->state != POSITION_LOADING;
+	bool has_loaded =
+		position_has_loaded(position_find(&p.tables, table_id));
 	my_position_free(&p);
 	return has_loaded;
 }
@@ -255,28 +224,21 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 int my_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *at =
-		my_position_find(&h->at, probe->table_id);
-	size_t i = my_capture_place(h, probe->table_id);
+	bool is_restore;
+	size_t i = align_place(&h->setup, probe->table_id);
 
 	if (h->probe.is_open)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
-	if (at && at->state == POSITION_LOADING)
-		return err_set(e, ERR_BUSY, "the table is being loaded");
-	if (at && at->is_missed && probe->are_lost)
-		return err_set(e, ERR_BUSY, "the table is about to heal");
-	if (i == h->setup.n_tables || !at ||
-	    (probe->is_last && !my_position_heals(at)))
-		return err_set(e, ERR_INVALID, "table %u does not heal",
-			       probe->table_id);
-	const struct probe_want want = {
-		.table = &h->setup.tables[i],
-		.schema = &h->schemas[i],
-		.keys = probe->keys,
-		.n = probe->n,
-		.is_last = probe->is_last,
-		.is_restore =
-			probe->are_lost || at->state == POSITION_RESTORING};
+	int error = healing_check_probe(&h->at.tables, &h->setup, probe,
+					&is_restore, e);
+	if (error)
+		return error;
+	const struct probe_want want = {.table = &h->setup.tables[i],
+					.schema = &h->schemas[i],
+					.keys = probe->keys,
+					.n = probe->n,
+					.is_last = probe->is_last,
+					.is_restore = is_restore};
 	my_probe_put(&h->probe, &want);
 	return 0;
 }
@@ -292,20 +254,22 @@ static void count_probe(struct capture_handle *h, struct position_table *t)
 		memcpy(number, t->key, sizeof number);
 	for (size_t i = 0; i < sizeof number && ++number[i] == 0; i++)
 		;
-	my_position_reach(t, (struct bytes){number, sizeof number});
+	position_reach(t, (struct bytes){number, sizeof number});
 	h->is_news = true;
 }
 
 static void end_probe(struct capture_handle *h)
 {
 	struct position_table *t =
-		my_position_find(&h->at, h->probe.fetch.table->table->id);
+		position_find(&h->at.tables, h->probe.fetch.table->table->id);
 
 	if (h->probe.is_last && t) {
 		/* Compared, but not with what was missed meanwhile. */
-		if (!t->is_missed)
+		if (!t->is_missed) {
 			t->state = POSITION_LOADED;
-		my_position_reach(t, (struct bytes){0});
+			t->heal = POSITION_WHOLE;
+		}
+		position_reach(t, (struct bytes){0});
 		h->is_news = true;
 		h->given_ms = 0; /* told at once */
 	}
@@ -316,9 +280,9 @@ static void end_probe(struct capture_handle *h)
  */
 static struct position_table *first_healing(struct capture_handle *h)
 {
-	for (size_t i = 0; i < h->at.n; i++)
-		if (my_position_heals(&h->at.tables[i]))
-			return &h->at.tables[i];
+	for (size_t i = 0; i < h->at.tables.n; i++)
+		if (position_heals(&h->at.tables.list[i]))
+			return &h->at.tables.list[i];
 	return NULL;
 }
 
@@ -417,8 +381,8 @@ int my_capture_probe_step(struct capture_handle *h,
 		    !my_probe_is_settled(p, &h->load.history))
 			return 0;
 		my_probe_give(p, &h->load.history, room, e);
-		count_probe(
-			h, my_position_find(&h->at, p->fetch.table->table->id));
+		count_probe(h, position_find(&h->at.tables,
+					     p->fetch.table->table->id));
 	}
 	if (p->n_items == 0 && p->next == p->n)
 		end_probe(h);

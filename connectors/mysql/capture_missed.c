@@ -31,14 +31,14 @@ const char my_missed_cascaded[] =
 void my_capture_miss_one(struct capture_handle *h, size_t i, const char *why)
 {
 	struct position_table *t =
-		my_position_find(&h->at, h->setup.tables[i].table->id);
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
 
 	if (!t)
 		return;
 	t->is_missed = true;
 	h->columns[i].missed = why;
 	if (t->state == POSITION_LOADING) {
-		my_position_reach(t, (struct bytes){0});
+		position_reach(t, (struct bytes){0});
 		my_load_again(&h->load);
 	}
 	h->is_news = true;
@@ -55,7 +55,7 @@ void my_capture_miss(struct capture_handle *h)
 static bool has_to_wait(struct capture_handle *h,
 			const struct position_table *t)
 {
-	size_t i = my_capture_place(h, t->id);
+	size_t i = align_place(&h->setup, t->id);
 
 	return t->state == POSITION_LOADING ||
 	       (i < h->setup.n_tables &&
@@ -67,10 +67,10 @@ static bool has_to_wait(struct capture_handle *h,
 static const struct position_table *first_missed(struct capture_handle *h,
 						 bool is_healing)
 {
-	for (size_t i = 0; i < h->at.n; i++) {
-		const struct position_table *t = &h->at.tables[i];
+	for (size_t i = 0; i < h->at.tables.n; i++) {
+		const struct position_table *t = &h->at.tables.list[i];
 		if (t->is_missed && !has_to_wait(h, t) &&
-		    my_position_heals(t) == is_healing)
+		    position_heals(t) == is_healing)
 			return t;
 	}
 	return NULL;
@@ -86,7 +86,7 @@ int my_capture_missed(struct capture_handle *h, struct err *e)
 		t = first_missed(h, true);
 	if (!t)
 		return 0;
-	size_t i = my_capture_place(h, t->id);
+	size_t i = align_place(&h->setup, t->id);
 	bool is_known = i < h->setup.n_tables;
 	const char *why = is_known ? h->columns[i].missed : NULL;
 	return err_set(e, ERR_GAP,

@@ -120,7 +120,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 static bool wants_load(struct capture_handle *h, size_t place,
 		       struct position_table **out)
 {
-	*out = my_position_find(&h->at, h->setup.tables[place].table->id);
+	*out = position_find(&h->at.tables, h->setup.tables[place].table->id);
 	return *out && (*out)->state == POSITION_LOADING &&
 	       !h->setup.tables[place].is_load_put_off;
 }
@@ -178,7 +178,7 @@ static struct position_table *next_table(struct capture_handle *h)
 	size_t i = 0;
 
 	if (h->load.table)
-		return my_position_find(&h->at, h->load.table->table->id);
+		return position_find(&h->at.tables, h->load.table->table->id);
 	while (i < h->setup.n_tables && !wants_load(h, i, &t))
 		i++;
 	if (i == h->setup.n_tables)

@@ -154,71 +154,6 @@ static int read_charsets(struct capture_handle *h, struct err *e)
 	return 0;
 }
 
-/* A table that is new, or whose rows are wanted once more: those of one that
- * heals are told by that. */
-static void align_table(struct capture_handle *h,
-			const struct connector_table *t)
-{
-	struct position_table *at = my_position_find(&h->at, t->table->id);
-
-	if (!at && connector_is_put_back(t)) {
-		at = my_position_put(&h->at, t->table->id, POSITION_LOADED);
-		at->load = t->side->load;
-	}
-	if (at && at->load == t->side->load)
-		return;
-	if (at && at->state == POSITION_LOADED &&
-	    connector_is_compared(at->load, t->side->load)) {
-		at->state = POSITION_HEALING;
-		my_position_reach(at, (struct bytes){0});
-	}
-	if (at && my_position_heals(at)) {
-		at->load = t->side->load;
-		return;
-	}
-	bool is_compared = !at && connector_is_compared(0, t->side->load);
-	at = my_position_put(&h->at, t->table->id,
-			     t->wants_load ? POSITION_LOADING
-					   : POSITION_FOLLOWED);
-	at->load = t->side->load;
-	at->is_missed = is_compared && t->wants_load;
-	my_position_reach(at, (struct bytes){0});
-}
-
-/* What the table misses while it is paused is found when it comes back. A load
- * that was under way, or was about to be, begins anew in front of that: changes
- * were told, and came from the others, before it. False: it was begun without a
- * load. */
-static bool rest_table(struct position_table *at)
-{
-	if (my_position_heals(at))
-		return true;
-	if (at->state == POSITION_FOLLOWED)
-		return false;
-	my_position_reach(at, (struct bytes){0});
-	at->is_missed = at->state == POSITION_LOADING;
-	if (at->state == POSITION_LOADED)
-		at->state = POSITION_HEALING;
-	return true;
-}
-
-/* The position names the tables of the setup, and those that are paused: one
- * that went away otherwise and comes back is loaded anew. */
-static void align_tables(struct capture_handle *h)
-{
-	for (size_t i = h->at.n; i-- > 0;) {
-		struct position_table *at = &h->at.tables[i];
-		bool is_kept =
-			my_capture_place(h, at->id) < h->setup.n_tables ||
-			(capture_is_paused(&h->setup, at->id) &&
-			 rest_table(at));
-		if (!is_kept)
-			my_position_drop(&h->at, i);
-	}
-	for (size_t j = 0; j < h->setup.n_tables; j++)
-		align_table(h, &h->setup.tables[j]);
-}
-
 static bool is_news(const struct capture_handle *h, struct bytes position)
 {
 	struct value_buf now = {0};
@@ -317,7 +252,8 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	my_capture_want_echoes(h);
 	h->is_streaming = true;
 	/* A first poll gives a position, with or without changes. */
-	align_tables(h);
+	align_tables(&h->at.tables, &h->setup);
+	my_position_fold(&h->at);
 	h->is_news = is_news(h, position);
 	h->given_ms = h->is_news ? 0 : my_capture_now_ms();
 	h->heard_ms = h->begun_ms = my_capture_now_ms();

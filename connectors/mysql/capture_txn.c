@@ -292,7 +292,7 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 void my_capture_note(struct capture_handle *h, uint32_t table_id,
 		     struct bytes key)
 {
-	struct position_table *t = my_position_find(&h->at, table_id);
+	struct position_table *t = position_find(&h->at.tables, table_id);
 
 	/* Without a key it would be the whole table. */
 	if (!key.len || !t)
@@ -300,7 +300,7 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 	if (t->state == POSITION_LOADING && h->txn.is_xa)
 		my_history_note_late(&h->load.history, table_id, key,
 				     h->txn.place);
-	else if (t->state == POSITION_LOADING || my_position_heals(t) ||
+	else if (t->state == POSITION_LOADING || position_heals(t) ||
 		 h->probe.is_open)
 		my_history_note(&h->load.history, table_id, key, h->txn.place);
 }
@@ -462,10 +462,11 @@ static int take_map(struct capture_handle *h, const struct binlog_event *event,
 		error ? NULL : my_table_find(&h->tables, event->map.table_id);
 
 	for (size_t i = 0; t && i < t->n_uses; i++) {
-		const struct position_table *at = my_position_find(
-			&h->at, h->setup.tables[t->uses[i].table].table->id);
+		const struct position_table *at = position_find(
+			&h->at.tables,
+			h->setup.tables[t->uses[i].table].table->id);
 		if (t->uses[i].has_lost && at && !at->is_missed &&
-		    at->state != POSITION_FOLLOWED && !my_position_heals(at))
+		    at->state != POSITION_FOLLOWED && !position_heals(at))
 			my_capture_miss_one(h, t->uses[i].table,
 					    my_missed_altered);
 	}

@@ -226,7 +226,7 @@ static int give_next(struct load *l, const struct load_room *room,
 		 where == WHERE_TRUE);
 	/* The next chunk goes on behind the last one that has a key. */
 	if (key.len)
-		my_position_reach(at, (struct bytes){key.data, key.len});
+		position_reach(at, (struct bytes){key.data, key.len});
 	l->n_keyless += key.len == 0;
 	value_buf_free(&key);
 	l->next_row++;
@@ -266,7 +266,7 @@ int my_load_give(struct load *l, const struct load_room *room,
 		return no_key(l, e);
 	if (l->is_last) {
 		at->state = POSITION_LOADED;
-		my_position_reach(at, (struct bytes){0});
+		position_reach(at, (struct bytes){0});
 		l->table = NULL;
 	}
 	drop_chunk(l);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "proto/limits.h"
 
 enum {
@@ -38,6 +39,7 @@ static void write_gtid(const struct binlog_gtid *g, struct value_buf *buf)
 	value_buf_varint(buf, g->seq);
 }
 
+/* The ways to heal are numbered on behind POSITION_LOADED. */
 static int read_table(struct value_reader *r, struct position *p)
 {
 	uint32_t id = read_u32(r);
@@ -46,14 +48,17 @@ static int read_table(struct value_reader *r, struct position *p)
 	struct bytes key = value_read_bytes(r);
 	uint64_t is_missed = value_read_varint(r);
 
-	if (r->is_bad || state >= POSITION__N || is_missed > 1)
+	if (r->is_bad || state >= POSITION_LOADED + POSITION_HEAL__N ||
+	    is_missed > 1)
 		return ERR_CORRUPT;
-	struct position_table *t =
-		my_position_put(p, id, (enum position_state)state);
+	uint64_t heal = state > POSITION_LOADED ? state - POSITION_LOADED : 0;
+	struct position_table *t = position_put(
+		&p->tables, id, (enum position_state)(state - heal));
+	t->heal = (enum position_heal)heal;
 	t->load = load;
 	t->is_missed = is_missed;
 	if (key.len)
-		my_position_reach(t, key);
+		position_reach(t, key);
 	return 0;
 }
 
@@ -128,11 +133,12 @@ void my_position_write(const struct position *p, struct value_buf *buf)
 	write_gtid(&p->cut, buf);
 	value_buf_varint(buf, p->cut_pos);
 	value_buf_varint(buf, p->n_cut);
-	value_buf_varint(buf, p->n);
-	for (size_t i = 0; i < p->n; i++) {
-		const struct position_table *t = &p->tables[i];
+	value_buf_varint(buf, p->tables.n);
+	for (size_t i = 0; i < p->tables.n; i++) {
+		const struct position_table *t = &p->tables.list[i];
+		CHECK(t->state == POSITION_LOADED || !position_heals(t));
 		value_buf_varint(buf, t->id);
-		value_buf_varint(buf, t->state);
+		value_buf_varint(buf, (uint64_t)t->state + t->heal);
 		value_buf_varint(buf, t->load);
 		value_buf_bytes(buf, (struct bytes){t->key, t->key_len});
 		value_buf_varint(buf, t->is_missed);
@@ -141,49 +147,23 @@ void my_position_write(const struct position *p, struct value_buf *buf)
 
 void my_position_free(struct position *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		free(p->tables[i].key);
-	free(p->tables);
+	position_free(&p->tables);
 	my_gtid_free(&p->gtids);
 	*p = (struct position){0};
 }
 
-struct position_table *my_position_find(struct position *p, uint32_t id)
+void my_position_fold(struct position *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		if (p->tables[i].id == id)
-			return &p->tables[i];
-	return NULL;
-}
-
-struct position_table *my_position_put(struct position *p, uint32_t id,
-				       enum position_state state)
-{
-	struct position_table *t = my_position_find(p, id);
-
-	if (!t) {
-		p->tables = mem_grow(p->tables, (p->n + 1) * sizeof *t);
-		t = &p->tables[p->n++];
-		*t = (struct position_table){.id = id};
-	}
-	t->state = state;
-	return t;
-}
-
-bool my_position_heals(const struct position_table *t)
-{
-	return t->state == POSITION_HEALING || t->state == POSITION_RESTORING ||
-	       t->state == POSITION_REGAINING;
-}
-
-void my_position_reach(struct position_table *t, struct bytes key)
-{
-	free(t->key);
-	t->key = NULL;
-	t->key_len = key.len;
-	if (key.len) {
-		t->key = mem_alloc(key.len);
-		memcpy(t->key, key.data, key.len);
+	for (size_t i = 0; i < p->tables.n; i++) {
+		struct position_table *t = &p->tables.list[i];
+		if (!position_heals(t))
+			continue;
+		if (t->state == POSITION_LOADING) {
+			t->heal = POSITION_WHOLE;
+			t->is_missed = true;
+		} else {
+			t->state = POSITION_LOADED;
+		}
 	}
 }
 
@@ -193,14 +173,6 @@ void my_position_unplace(struct position *p)
 	p->file[0] = 0;
 	p->pos = p->prepared_pos = p->cut_pos = p->n_cut = 0;
 	p->cut = (struct binlog_gtid){0};
-}
-
-void my_position_drop(struct position *p, size_t i)
-{
-	free(p->tables[i].key);
-	memmove(&p->tables[i], &p->tables[i + 1],
-		(p->n - i - 1) * sizeof *p->tables);
-	p->n--;
 }
 
 bool my_position_order(const char *file, uint64_t pos, uint64_t *out)

@@ -6,29 +6,7 @@
 #define CONNECTORS_MYSQL_POSITION_H
 
 #include "connectors/mysql/gtid.h"
-
-enum position_state {
-	POSITION_FOLLOWED, /* its changes, no load */
-	POSITION_LOADING,  /* rows up to `key` were given */
-	POSITION_LOADED,
-	POSITION_HEALING, /* behind a gap: rows that may differ are looked up */
-	POSITION_RESTORING, /* likewise, and what others have is newer */
-	POSITION_REGAINING, /* where it lacks the tail; from level 3 on */
-	POSITION__N
-};
-
-struct position_table {
-	uint32_t id;
-	enum position_state state;
-	/* LOADING: encoded, of key_len bytes; NULL: from the beginning.
-	 * One that heals: a number of what was looked up. */
-	uint8_t *key;
-	size_t key_len;
-	uint32_t load; /* of the side: another one there, and it is loaded */
-	/* The binlog did not tell changes of it, and nothing has compared it
-	 * since: it heals next, or behind its load. */
-	bool is_missed;
-};
+#include "connectors/stream/position.h"
 
 enum { POSITION_FILE_BYTES = 512 };
 
@@ -54,26 +32,20 @@ struct position {
 	/* In that file: where the oldest XA transaction begins that was
 	 * prepared and has not ended; 0: there is none. */
 	uint64_t prepared_pos;
-	struct position_table *tables;
-	size_t n;
+	struct position_tables tables;
 };
 
 /* ERR_CORRUPT, ERR_FORMAT; out is to be freed when 0. */
 int my_position_read(struct position *out, struct bytes b, struct err *e);
 void my_position_write(const struct position *p, struct value_buf *buf);
 void my_position_free(struct position *p);
-/* NULL when the table is not in it. */
-struct position_table *my_position_find(struct position *p, uint32_t id);
-/* The table with its state; added when it is missing. */
-struct position_table *my_position_put(struct position *p, uint32_t id,
-				       enum position_state state);
-/* Behind a gap: are rows of it looked up? */
-bool my_position_heals(const struct position_table *t);
-/* Copies key; nothing of it stays borrowed. */
-void my_position_reach(struct position_table *t, struct bytes key);
+/* Its bytes have one number for load and healing together, so only a table that
+ * is loaded heals: one that is being loaded is marked as missed instead. To be
+ * called behind stream/align.h and stream/heal.h. While a table heals, its key
+ * counts what was looked up. */
+void my_position_fold(struct position *p);
 /* It is one of another server: only its GTIDs stay, of whole transactions. */
 void my_position_unplace(struct position *p);
-void my_position_drop(struct position *p, size_t i);
 
 /* A place in the binlog as one number that grows with it: the number at the end
  * of the file's name, then the offset. False: the name has none. */

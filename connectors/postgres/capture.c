@@ -13,16 +13,6 @@ int64_t pg_capture_now_ms(void)
 	return clock_mono_us(&clock) / 1000;
 }
 
-size_t pg_capture_place(const struct capture_handle *h, uint32_t table_id)
-{
-	size_t i = 0;
-
-	while (i < h->setup.n_tables &&
-	       h->setup.tables[i].table->id != table_id)
-		i++;
-	return i;
-}
-
 int pg_capture_side(struct capture_handle *h, struct err *e)
 {
 	char name[SLOT_NAME_BYTES];
@@ -157,10 +147,10 @@ void pg_capture_figures(struct capture_handle *h, struct capture_figures *out)
 	h->figures.table_loading =
 		h->load.fetch.table ? h->load.fetch.table->table->id : 0;
 	h->figures.n_tables_loading = 0;
-	for (size_t i = 0; i < h->at.n; i++) {
-		const struct position_table *t = &h->at.tables[i];
+	for (size_t i = 0; i < h->at.tables.n; i++) {
+		const struct position_table *t = &h->at.tables.list[i];
 		if (t->state != POSITION_LOADING ||
-		    pg_capture_place(h, t->id) == h->setup.n_tables)
+		    align_place(&h->setup, t->id) == h->setup.n_tables)
 			continue;
 		struct capture_loading l = loading_of(&h->load, t->id);
 		capture_figures_loading(&h->figures, &l);

@@ -21,6 +21,7 @@
 #include "connectors/postgres/probe.h"
 #include "connectors/postgres/relation.h"
 #include "connectors/postgres/stream.h"
+#include "connectors/stream/healing.h"
 
 enum {
 	/* Rows that could not be judged are read again. */
@@ -158,8 +159,6 @@ void pg_capture_heal_one(struct capture_handle *h, size_t i);
 /* What the position remembers of table i. */
 struct position_shape pg_capture_shape(const struct capture_handle *h,
 				       size_t i);
-/* Place in the setup; n_tables: it is not of it. */
-size_t pg_capture_place(const struct capture_handle *h, uint32_t table_id);
 /* Rows wait for the stream, since then: ask the server how far it is, and make
  * it write after a while. */
 void pg_capture_push(struct capture_handle *h, int64_t *since_ms);

@@ -36,8 +36,8 @@ static enum altered judge(const struct capture_handle *h, size_t i,
 static int check_columns(struct capture_handle *h, struct err *e)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
-		const struct position_table *at =
-			pg_position_find(&h->at, h->setup.tables[i].table->id);
+		const struct position_table *at = position_find(
+			&h->at.tables, h->setup.tables[i].table->id);
 		if (at && at->state == POSITION_FOLLOWED &&
 		    judge(h, i, at) == ALTERED_COLUMNS)
 			return err_about(
@@ -58,8 +58,8 @@ static int check_columns(struct capture_handle *h, struct err *e)
 void pg_capture_heal_altered(struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
-		struct position_table *at =
-			pg_position_find(&h->at, h->setup.tables[i].table->id);
+		struct position_table *at = position_find(
+			&h->at.tables, h->setup.tables[i].table->id);
 		enum altered what = judge(h, i, at);
 		if (what == ALTERED_NOT || at->state == POSITION_FOLLOWED)
 			continue;
@@ -67,14 +67,14 @@ void pg_capture_heal_altered(struct capture_handle *h)
 			at->heal = POSITION_RESTORING;
 		else if (at->heal == POSITION_WHOLE)
 			at->heal = POSITION_HEALING;
-		pg_position_renew(at);
+		position_renew(at);
 	}
 }
 
 void pg_capture_heal_one(struct capture_handle *h, size_t i)
 {
 	struct position_table *at =
-		pg_position_find(&h->at, h->setup.tables[i].table->id);
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
 
 	if (!at || at->heal != POSITION_WHOLE || at->state == POSITION_FOLLOWED)
 		return;
@@ -123,7 +123,7 @@ static int look_at(struct capture_handle *h, size_t i,
 		   const struct altered_table *now, struct err *e)
 {
 	struct position_table *at =
-		pg_position_find(&h->at, h->setup.tables[i].table->id);
+		position_find(&h->at.tables, h->setup.tables[i].table->id);
 	struct schema_table schema;
 
 	if (!at || at->state == POSITION_FOLLOWED)

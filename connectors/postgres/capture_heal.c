@@ -6,34 +6,14 @@
 
 /* -- behind a gap ----------------------------------------------------------
  */
-/* Once the others win, they do until it is healed: what a gap on top of that
- * hides is not told from what was lost. A load begins anew; rows of it that
- * went out before may be gone since, so it heals, too. What was begun without a
- * load may differ on purpose: a person decides. */
 static int make_heal(const struct capture_handle *h, struct position_table *t,
 		     enum position_heal how, struct err *e)
 {
-	size_t place = pg_capture_place(h, t->id);
+	size_t i = align_place(&h->setup, t->id);
 
-	bool is_paused = place == h->setup.n_tables;
-
-	if (is_paused && t->state == POSITION_FOLLOWED)
-		return 0;
-	if (!is_paused && !h->setup.tables[place].wants_load)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: changes of it were missed, and it "
-				"was begun without a load: what was missed is "
-				"not told from what differs on purpose",
-				h->schemas[place].path),
-			h->schemas[place].path, NULL);
-	pg_position_renew(t);
-	t->member = 0;
-	if (t->heal != POSITION_RESTORING &&
-	    (t->heal != POSITION_REGAINING || how == POSITION_RESTORING))
-		t->heal = how;
-	return 0;
+	return healing_begin(t, &h->setup, how,
+			     i < h->setup.n_tables ? h->schemas[i].path : NULL,
+			     e);
 }
 
 /* The stream goes on where it stood; only these tables were not in it. */
@@ -49,7 +29,7 @@ static int leave_tables(struct capture_handle *h, struct position *p,
 		pg_publication_look(&h->side, &plan, &h->schema_arena, &now, e);
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
 		struct position_table *t =
-			pg_position_find(p, h->setup.tables[i].table->id);
+			position_find(&p->tables, h->setup.tables[i].table->id);
 		if (!t || pg_gap_is_member(t, &now, i))
 			continue;
 		error = pg_capture_check_another(h, i, t, e);
@@ -64,8 +44,8 @@ int pg_capture_heal_all(const struct capture_handle *h, struct position *p,
 {
 	int error = 0;
 
-	for (size_t i = 0; i < p->n && !error; i++)
-		error = make_heal(h, &p->tables[i], how, e);
+	for (size_t i = 0; i < p->tables.n && !error; i++)
+		error = make_heal(h, &p->tables.list[i], how, e);
 	return error;
 }
 
@@ -123,7 +103,7 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 
 static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
 {
-	const size_t i = pg_capture_place(h, table_id);
+	const size_t i = align_place(&h->setup, table_id);
 	const struct schema_column *c = pg_schema_find(
 		&h->schemas[i], h->setup.tables[i].side->columns[0]);
 
@@ -133,18 +113,10 @@ static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
 size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 			  size_t max)
 {
-	size_t n = 0;
+	size_t n = healing_list(&h->at.tables, &h->setup, out, max);
 
-	for (size_t i = 0; i < h->at.n && n < max; i++) {
-		const struct position_table *t = &h->at.tables[i];
-		if (t->heal != POSITION_WHOLE &&
-		    pg_capture_place(h, t->id) < h->setup.n_tables)
-			out[n++] = (struct capture_healing){
-				.table_id = t->id,
-				.is_restore = t->heal == POSITION_RESTORING,
-				.lacks_tail = t->heal == POSITION_REGAINING,
-				.is_numbered = is_numbered(h, t->id)};
-	}
+	for (size_t i = 0; i < n; i++)
+		out[i].is_numbered = is_numbered(h, out[i].table_id);
 	return n;
 }
 
@@ -154,8 +126,7 @@ bool pg_capture_owes(struct bytes position, uint32_t table_id, uint32_t load)
 
 	if (position.len == 0 || pg_position_read(&p, position, NULL))
 		return false;
-	const struct position_table *t = pg_position_find(&p, table_id);
-	bool owes = t && (t->heal != POSITION_WHOLE || t->load != load);
+	bool owes = position_owes(position_find(&p.tables, table_id), load);
 	pg_position_free(&p);
 	return owes;
 }
@@ -166,8 +137,8 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 
 	if (position.len == 0 || pg_position_read(&p, position, NULL))
 		return false;
-	const struct position_table *t = pg_position_find(&p, table_id);
-	bool has_loaded = t && t->state != POSITION_LOADING;
+	bool has_loaded =
+		position_has_loaded(position_find(&p.tables, table_id));
 	pg_position_free(&p);
 	return has_loaded;
 }
@@ -177,18 +148,15 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 int pg_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
-	const struct position_table *at =
-		pg_position_find(&h->at, probe->table_id);
-	size_t place = pg_capture_place(h, probe->table_id), bytes = 0;
+	bool is_restore;
+	size_t place = align_place(&h->setup, probe->table_id), bytes = 0;
 
 	if (h->probe.fetch.table)
 		return err_set(e, ERR_BUSY, "rows are being looked up");
-	if (at && at->state == POSITION_LOADING)
-		return err_set(e, ERR_BUSY, "the table is being loaded");
-	if (place == h->setup.n_tables || !at ||
-	    (probe->is_last && at->heal == POSITION_WHOLE))
-		return err_set(e, ERR_INVALID, "table %u does not heal",
-			       probe->table_id);
+	int error = healing_check_probe(&h->at.tables, &h->setup, probe,
+					&is_restore, e);
+	if (error)
+		return error;
 	for (size_t i = 0; i < probe->n; i++)
 		bytes += probe->keys[i].len;
 	CHECK(probe->n <= 1 || bytes <= LIMIT_PROBE_BYTES);
@@ -198,8 +166,7 @@ int pg_capture_probe(struct capture_handle *h,
 		.keys = probe->keys,
 		.n = probe->n,
 		.is_last = probe->is_last,
-		.is_restore =
-			probe->are_lost || at->heal == POSITION_RESTORING};
+		.is_restore = is_restore};
 	pg_probe_put(&h->probe, &want);
 	/* What went with a partition a moment ago is not lost. */
 	if (probe->are_lost)
@@ -210,7 +177,7 @@ int pg_capture_probe(struct capture_handle *h,
 static void end_probe(struct capture_handle *h)
 {
 	struct position_table *t =
-		pg_position_find(&h->at, h->probe.fetch.table->table->id);
+		position_find(&h->at.tables, h->probe.fetch.table->table->id);
 
 	if (h->probe.is_last && t)
 		t->heal = POSITION_WHOLE;
@@ -223,7 +190,7 @@ static int give(struct capture_handle *h, const struct load_room *room,
 {
 	struct probe *p = &h->probe;
 	struct position_table *t =
-		pg_position_find(&h->at, p->fetch.table->table->id);
+		position_find(&h->at.tables, p->fetch.table->table->id);
 
 	if (t)
 		t->n_told++;

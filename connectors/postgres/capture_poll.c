@@ -75,7 +75,7 @@ static bool wants_load(struct capture_handle *h, size_t place,
 {
 	uint32_t id = h->setup.tables[place].table->id;
 
-	*out = pg_position_find(&h->at, id);
+	*out = position_find(&h->at.tables, id);
 	return *out && (*out)->state == POSITION_LOADING &&
 	       !h->setup.tables[place].is_load_put_off;
 }
@@ -135,7 +135,8 @@ static struct position_table *next_table(struct capture_handle *h)
 	size_t i = 0;
 
 	if (h->load.fetch.table)
-		return pg_position_find(&h->at, h->load.fetch.table->table->id);
+		return position_find(&h->at.tables,
+				     h->load.fetch.table->table->id);
 	while (i < h->setup.n_tables && !wants_load(h, i, &t))
 		i++;
 	if (i == h->setup.n_tables)

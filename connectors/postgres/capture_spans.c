@@ -172,7 +172,7 @@ void pg_spans_void(struct position_table *at)
 
 	at->run = at->run < now_s ? now_s : at->run + 1;
 	if (at->key_len == 0)
-		pg_position_renew(at);
+		position_renew(at);
 }
 
 void pg_spans_choose(struct capture_handle *h, struct position_table *at)
@@ -306,7 +306,7 @@ static void pass(struct capture_handle *h, struct position_table *at)
 
 	h->load.n_loaded += s->n_rows;
 	at->n_written = oldest.n_told;
-	pg_position_reach(at, span_of(&oldest.upto));
+	position_reach(at, span_of(&oldest.upto));
 	if (oldest.upto.len == 0) {
 		at->state = POSITION_LOADED;
 		h->load.fetch = (struct fetch){0};
@@ -385,7 +385,7 @@ int pg_capture_arrived(struct capture_handle *h, struct bytes position,
 	if (error)
 		return error;
 	const struct position_table *t =
-		pg_position_find(&p, h->load.fetch.table->table->id);
+		position_find(&p.tables, h->load.fetch.table->table->id);
 	if (t && t->n_told > h->spans.arrived)
 		h->spans.arrived = t->n_told;
 	pg_position_free(&p);
@@ -394,7 +394,7 @@ int pg_capture_arrived(struct capture_handle *h, struct bytes position,
 
 void pg_capture_withdraw(struct capture_handle *h, uint32_t table_id)
 {
-	struct position_table *at = pg_position_find(&h->at, table_id);
+	struct position_table *at = position_find(&h->at.tables, table_id);
 
 	if (!h->spans.is_on || !at ||
 	    h->load.fetch.table->table->id != table_id)
@@ -417,7 +417,7 @@ enum span_state pg_capture_span(struct bytes position, uint32_t table_id,
 		pg_position_free(&p);
 		return SPAN_GONE;
 	}
-	const struct position_table *t = pg_position_find(&p, table_id);
+	const struct position_table *t = position_find(&p.tables, table_id);
 	enum span_state state = SPAN_VOID;
 	if (t && span.number > t->n_renewed) {
 		if (span.number <= t->n_written)

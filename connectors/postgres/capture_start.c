@@ -59,7 +59,8 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 					   &h->schema_arena, &h->schemas[i], e);
 		if (error == ERR_NOTFOUND)
 			return pg_capture_gone(
-				h, i, pg_position_find(at, t->table->id), e);
+				h, i, position_find(&at->tables, t->table->id),
+				e);
 		if (!error)
 			error = pg_schema_match(&h->schemas[i], t, e);
 		if (!error)
@@ -100,79 +101,19 @@ static int learn(struct capture_handle *h, struct err *e)
 	h->at.publication = now.oid;
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const Synod__Definition__Table *t = h->setup.tables[i].table;
-		struct position_table *at = pg_position_find(&h->at, t->id);
+		struct position_table *at = position_find(&h->at.tables, t->id);
 		at->member = now.list[i];
 		at->shape = pg_capture_shape(h, i);
 	}
 	return 0;
 }
 
-/* A table that is new, or whose rows are wanted once more: those of one that
- * heals are told by that. */
-static void align_table(struct capture_handle *h,
-			const struct connector_table *t)
+static void void_spans(struct capture_handle *h)
 {
-	struct position_table *at = pg_position_find(&h->at, t->table->id);
-
-	if (!at && connector_is_put_back(t)) {
-		at = pg_position_put(&h->at, t->table->id, POSITION_LOADED);
-		at->load = t->side->load;
-	}
-	if (at && at->load == t->side->load)
-		return;
-	if (at && at->state == POSITION_LOADED &&
-	    connector_is_compared(at->load, t->side->load) &&
-	    at->heal == POSITION_WHOLE)
-		at->heal = POSITION_HEALING;
-	if (at && at->state == POSITION_LOADED && at->heal != POSITION_WHOLE) {
-		at->load = t->side->load;
-		return;
-	}
-	bool is_compared = !at && connector_is_compared(0, t->side->load);
-	at = pg_position_put(&h->at, t->table->id,
-			     t->wants_load ? POSITION_LOADING
-					   : POSITION_FOLLOWED);
-	at->load = t->side->load;
-	pg_position_renew(at);
-	if (is_compared && t->wants_load) /* behind its load */
-		at->heal = POSITION_HEALING;
-}
-
-/* What the table misses while it is paused is found when it comes back. A load
- * that was under way, or was about to be, begins anew in front of that: changes
- * were told, and came from the others, before it. False: it was begun without a
- * load. */
-static bool rest_table(struct position_table *at)
-{
-	if (at->state == POSITION_FOLLOWED)
-		return false;
-	if (at->heal == POSITION_WHOLE)
-		at->heal = POSITION_HEALING;
-	pg_position_renew(at);
-	at->member = 0;
-	at->shape = (struct position_shape){0};
-	return true;
-}
-
-/* The position names the tables of the setup, and those that are paused: one
- * that went away otherwise and comes back is loaded anew. */
-static void align_tables(struct capture_handle *h)
-{
-	for (size_t i = h->at.n; i-- > 0;) {
-		struct position_table *at = &h->at.tables[i];
-		bool is_kept =
-			pg_capture_place(h, at->id) < h->setup.n_tables ||
-			(capture_is_paused(&h->setup, at->id) &&
-			 rest_table(at));
-		if (!is_kept)
-			pg_position_drop(&h->at, i);
-	}
-	for (size_t j = 0; j < h->setup.n_tables; j++)
-		align_table(h, &h->setup.tables[j]);
-	for (size_t i = 0; i < h->at.n; i++)
-		if (h->at.tables[i].run &&
-		    h->at.tables[i].state == POSITION_LOADING)
-			pg_spans_void(&h->at.tables[i]);
+	for (size_t i = 0; i < h->at.tables.n; i++)
+		if (h->at.tables.list[i].run &&
+		    h->at.tables.list[i].state == POSITION_LOADING)
+			pg_spans_void(&h->at.tables.list[i]);
 }
 
 /* -- where to begin --------------------------------------------------------
@@ -215,8 +156,8 @@ static int look_for_gone(struct capture_handle *h, struct err *e)
 					   &h->look_arena, &now, e);
 		if (error == ERR_NOTFOUND)
 			error = pg_capture_gone(
-				h, i, pg_position_find(&h->at, t->table->id),
-				e);
+				h, i,
+				position_find(&h->at.tables, t->table->id), e);
 		if (error)
 			return error;
 	}
@@ -373,7 +314,8 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 		error = begin_stream(h, &now, e);
 	if (!error) {
 		pg_capture_heal_altered(h);
-		align_tables(h);
+		align_tables(&h->at.tables, &h->setup);
+		void_spans(h);
 		error = learn(h, e);
 	}
 	if (error) {

@@ -158,7 +158,7 @@ static void take_mark(struct capture_handle *h, const struct relation *r,
 /* Rows of the table are read, and targets may lack some until then. */
 static bool is_being_read(struct capture_handle *h, uint32_t table_id)
 {
-	const struct position_table *t = pg_position_find(&h->at, table_id);
+	const struct position_table *t = position_find(&h->at.tables, table_id);
 
 	return t && (t->state == POSITION_LOADING || t->heal != POSITION_WHOLE);
 }

@@ -92,14 +92,6 @@ static int look_slot(struct session *s, const struct gap_plan *p, struct err *e)
 	return GAP_SLOT;
 }
 
-static const struct position_table *find(const struct position *p, uint32_t id)
-{
-	for (size_t i = 0; i < p->n; i++)
-		if (p->tables[i].id == id)
-			return &p->tables[i];
-	return NULL;
-}
-
 bool pg_gap_is_member(const struct position_table *t,
 		      const struct publication_members *now, size_t i)
 {
@@ -128,7 +120,7 @@ int pg_gap_look_publication(struct session *s, const struct gap_plan *p,
 	}
 	for (size_t i = 0; i < plan->n; i++) {
 		const struct position_table *t =
-			find(p->at, p->tables[i].table->id);
+			position_find(&p->at->tables, p->tables[i].table->id);
 		if (!t || pg_gap_is_member(t, &now, i))
 			continue;
 		err_set(e, ERR_GAP,

@@ -241,7 +241,7 @@ static void move(struct load *l, struct position_table *at)
 		return;
 	}
 	if (l->n_again == 0 && l->end.len == 0) {
-		pg_position_reach(at, span(&l->key));
+		position_reach(at, span(&l->key));
 		return;
 	}
 	if (l->end.len == 0 && is_over)
@@ -250,7 +250,7 @@ static void move(struct load *l, struct position_table *at)
 		at->n_told++;
 		return;
 	}
-	pg_position_reach(at, span(&l->end));
+	position_reach(at, span(&l->end));
 	l->end.len = 0;
 }
 
@@ -290,7 +290,7 @@ int pg_load_give(struct load *l, const struct load_room *room,
 		return 0;
 	if (l->is_last && l->n_again == 0 && !l->is_apart) {
 		at->state = POSITION_LOADED;
-		pg_position_reach(at, (struct bytes){0});
+		position_reach(at, (struct bytes){0});
 		l->fetch = (struct fetch){0};
 	}
 	drop_chunk(l);

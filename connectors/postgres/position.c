@@ -1,8 +1,5 @@
 #include "connectors/postgres/position.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "proto/limits.h"
 
 /* 6 tells the partitions of tables, too. */
@@ -33,8 +30,8 @@ static int read_table(struct value_reader *r, struct position *p)
 	    run > UINT32_MAX || member > UINT32_MAX || n > UINT32_MAX ||
 	    n_live > n || state >= POSITION__N || heal >= POSITION_HEAL__N)
 		return ERR_CORRUPT;
-	struct position_table *t =
-		pg_position_put(p, (uint32_t)id, (enum position_state)state);
+	struct position_table *t = position_put(&p->tables, (uint32_t)id,
+						(enum position_state)state);
 	t->load = (uint32_t)load;
 	t->heal = (enum position_heal)heal;
 	t->n_told = n_told;
@@ -46,7 +43,7 @@ static int read_table(struct value_reader *r, struct position *p)
 	shape.n_live = (uint32_t)n_live;
 	t->shape = shape;
 	if (key.len)
-		pg_position_reach(t, key);
+		position_reach(t, key);
 	return 0;
 }
 
@@ -101,9 +98,9 @@ void pg_position_write(const struct position *p, struct value_buf *buf)
 	value_buf_varint(buf, p->anchor.xid);
 	value_buf_zigzag(buf, p->anchor.us);
 	value_buf_varint(buf, p->publication);
-	value_buf_varint(buf, p->n);
-	for (size_t i = 0; i < p->n; i++) {
-		const struct position_table *t = &p->tables[i];
+	value_buf_varint(buf, p->tables.n);
+	for (size_t i = 0; i < p->tables.n; i++) {
+		const struct position_table *t = &p->tables.list[i];
 		value_buf_varint(buf, t->id);
 		value_buf_varint(buf, t->state);
 		value_buf_varint(buf, t->load);
@@ -127,49 +124,8 @@ void pg_position_write(const struct position *p, struct value_buf *buf)
 
 void pg_position_free(struct position *p)
 {
-	for (size_t i = 0; i < p->n; i++)
-		free(p->tables[i].key);
-	free(p->tables);
+	position_free(&p->tables);
 	*p = (struct position){0};
-}
-
-struct position_table *pg_position_find(struct position *p, uint32_t id)
-{
-	for (size_t i = 0; i < p->n; i++)
-		if (p->tables[i].id == id)
-			return &p->tables[i];
-	return NULL;
-}
-
-struct position_table *pg_position_put(struct position *p, uint32_t id,
-				       enum position_state state)
-{
-	struct position_table *t = pg_position_find(p, id);
-
-	if (!t) {
-		p->tables = mem_grow(p->tables, (p->n + 1) * sizeof *t);
-		t = &p->tables[p->n++];
-		*t = (struct position_table){.id = id};
-	}
-	t->state = state;
-	return t;
-}
-
-void pg_position_reach(struct position_table *t, struct bytes key)
-{
-	free(t->key);
-	t->key = NULL;
-	t->key_len = key.len;
-	if (key.len) {
-		t->key = mem_alloc(key.len);
-		memcpy(t->key, key.data, key.len);
-	}
-}
-
-void pg_position_renew(struct position_table *t)
-{
-	pg_position_reach(t, (struct bytes){0});
-	t->n_renewed = t->n_told;
 }
 
 void pg_position_rewind(struct position *p, uint64_t lsn)
@@ -179,12 +135,4 @@ void pg_position_rewind(struct position *p, uint64_t lsn)
 	p->anchor = (struct position_anchor){0};
 	if (!lsn)
 		p->publication = 0;
-}
-
-void pg_position_drop(struct position *p, size_t i)
-{
-	free(p->tables[i].key);
-	memmove(&p->tables[i], &p->tables[i + 1],
-		(p->n - i - 1) * sizeof *p->tables);
-	p->n--;
 }

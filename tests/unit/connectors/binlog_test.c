@@ -478,17 +478,17 @@ static void test_position_is_read_as_it_was_written(void **state)
 	assert_int_equal(my_gtid_parse(&p.gtids, "7-1-3,0-7-18446744073709551"
 						 "615"),
 			 0);
-	my_position_put(&p, 5, POSITION_LOADING)->load = 2;
-	my_position_reach(&p.tables[0], text("key"));
-	p.tables[0].is_missed = true;
+	position_put(&p.tables, 5, POSITION_LOADING)->load = 2;
+	position_reach(&p.tables.list[0], text("key"));
+	p.tables.list[0].is_missed = true;
 	my_position_write(&p, &a);
 	assert_int_equal(
 		my_position_read(&q, (struct bytes){a.data, a.len}, NULL), 0);
 	my_position_write(&q, &b);
 	assert_int_equal(a.len, b.len);
 	assert_memory_equal(a.data, b.data, a.len);
-	assert_int_equal(q.tables[0].load, 2);
-	assert_true(q.tables[0].is_missed);
+	assert_int_equal(q.tables.list[0].load, 2);
+	assert_true(q.tables.list[0].is_missed);
 	for (size_t len = 0; len < a.len; len++) {
 		struct position none;
 		assert_true(my_position_read(&none, (struct bytes){a.data, len},

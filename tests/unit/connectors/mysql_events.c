@@ -248,7 +248,7 @@ struct capture_handle *events_capture(const struct events *s,
 	} else {
 		snprintf(h->at.file, sizeof h->at.file, "bin.000001");
 		h->at.pos = EVENTS_FILE_BEGIN;
-		my_position_put(&h->at, EVENTS_TABLE, POSITION_LOADED);
+		position_put(&h->at.tables, EVENTS_TABLE, POSITION_LOADED);
 	}
 	snprintf(h->now.file, sizeof h->now.file, "%s", h->at.file);
 	h->now.pos = h->at.pos;

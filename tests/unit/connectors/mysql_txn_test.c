@@ -220,7 +220,7 @@ static bool misses(void (*odd)(struct events *s))
 	events_poll(h, &s, &next, &room);
 	count(&b, &w);
 	assert_int_equal(b.seen[1], 1);
-	bool is = h->at.tables[0].is_missed;
+	bool is = h->at.tables.list[0].is_missed;
 	events_capture_free(h);
 	change_writer_free(&w);
 	events_free(&s);

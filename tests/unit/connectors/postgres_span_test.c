@@ -170,11 +170,12 @@ static enum span_state state_at(const struct position *p, uint32_t run,
 static struct position_table *begin(struct position *p)
 {
 	*p = (struct position){.lsn = 1};
-	struct position_table *t = pg_position_put(p, TABLE, POSITION_LOADING);
+	struct position_table *t =
+		position_put(&p->tables, TABLE, POSITION_LOADING);
 	t->run = 10;
 	t->n_told = 2;
 	t->n_written = 1;
-	pg_position_reach(t, text("k"));
+	position_reach(t, text("k"));
 	return t;
 }
 
@@ -205,7 +206,7 @@ static void test_span_that_all_have_written_is_gone(void **state)
 	t->state = POSITION_LOADED;
 	assert_int_equal(state_at(&p, 10, 1), SPAN_GONE);
 	/* A person had the table compared, or loaded once more. */
-	pg_position_renew(t);
+	position_renew(t);
 	assert_int_equal(state_at(&p, 10, 1), SPAN_VOID);
 	pg_position_free(&p);
 }

@@ -108,21 +108,21 @@ static void test_position_comes_back_whole(void **state)
 	struct position q;
 
 	/* two tables, one of them in the middle of its load */
-	pg_position_put(&p, 9, POSITION_LOADED)->heal = POSITION_RESTORING;
+	position_put(&p.tables, 9, POSITION_LOADED)->heal = POSITION_RESTORING;
 	p.anchor = (struct position_anchor){.lsn = 11, .xid = 12, .us = -13};
 	p.publication = 14;
-	pg_position_reach(pg_position_put(&p, 8, POSITION_LOADING),
-			  (struct bytes){(const uint8_t *)"key", 3});
+	position_reach(position_put(&p.tables, 8, POSITION_LOADING),
+		       (struct bytes){(const uint8_t *)"key", 3});
 	pg_position_write(&p, &buf);
 	assert_int_equal(
 		pg_position_read(&q, (struct bytes){buf.data, buf.len}, NULL),
 		0);
 	assert_true(q.system_id == UINT64_MAX && q.lsn == p.lsn);
 	assert_int_equal(q.n_cut, 77);
-	assert_int_equal(q.n, 2);
-	struct position_table *t = pg_position_find(&q, 8);
+	assert_int_equal(q.tables.n, 2);
+	struct position_table *t = position_find(&q.tables, 8);
 	assert_int_equal(t->state, POSITION_LOADING);
-	assert_int_equal(pg_position_find(&q, 9)->heal, POSITION_RESTORING);
+	assert_int_equal(position_find(&q.tables, 9)->heal, POSITION_RESTORING);
 	assert_true(q.anchor.lsn == 11 && q.anchor.xid == 12);
 	assert_true(q.anchor.us == -13);
 	assert_int_equal(q.publication, 14);

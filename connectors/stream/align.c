@@ -1,0 +1,76 @@
+#include "connectors/stream/align.h"
+
+size_t align_place(const struct capture_setup *setup, uint32_t table_id)
+{
+	size_t i = 0;
+
+	while (i < setup->n_tables && setup->tables[i].table->id != table_id)
+		i++;
+	return i;
+}
+
+/* A table that is new, or whose rows are wanted once more: those of one that
+ * heals are told by that. */
+static void align_table(struct position_tables *p,
+			const struct connector_table *t)
+{
+	struct position_table *at = position_find(p, t->table->id);
+
+	if (!at && connector_is_put_back(t)) {
+		at = position_put(p, t->table->id, POSITION_LOADED);
+		at->load = t->side->load;
+	}
+	if (at && at->load == t->side->load)
+		return;
+	if (at && at->state == POSITION_LOADED && !position_heals(at) &&
+	    connector_is_compared(at->load, t->side->load)) {
+		at->heal = POSITION_HEALING;
+		position_reach(at, (struct bytes){0});
+	}
+	if (at && at->state == POSITION_LOADED && position_heals(at)) {
+		at->load = t->side->load;
+		return;
+	}
+	bool is_compared = !at && connector_is_compared(0, t->side->load);
+	at = position_put(p, t->table->id,
+			  t->wants_load ? POSITION_LOADING : POSITION_FOLLOWED);
+	at->load = t->side->load;
+	at->is_missed = false;
+	position_renew(at);
+	if (is_compared && t->wants_load) /* behind its load */
+		at->heal = POSITION_HEALING;
+}
+
+/* What the table misses while it is paused is found when it comes back. A load
+ * that was under way, or was about to be, begins anew in front of that: changes
+ * were told, and came from the others, before it. False: it was begun without a
+ * load. */
+static bool rest_table(struct position_table *at)
+{
+	if (at->state == POSITION_FOLLOWED)
+		return false;
+	if (at->state == POSITION_LOADING || !position_heals(at)) {
+		position_reach(at, (struct bytes){0});
+		at->is_missed = false;
+	}
+	if (!position_heals(at))
+		at->heal = POSITION_HEALING;
+	at->n_renewed = at->n_told;
+	at->member = 0;
+	at->shape = (struct position_shape){0};
+	return true;
+}
+
+void align_tables(struct position_tables *p, const struct capture_setup *setup)
+{
+	for (size_t i = p->n; i-- > 0;) {
+		struct position_table *at = &p->list[i];
+		bool is_kept =
+			align_place(setup, at->id) < setup->n_tables ||
+			(capture_is_paused(setup, at->id) && rest_table(at));
+		if (!is_kept)
+			position_drop(p, i);
+	}
+	for (size_t j = 0; j < setup->n_tables; j++)
+		align_table(p, &setup->tables[j]);
+}

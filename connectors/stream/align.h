@@ -1,0 +1,16 @@
+/* Alignment: the tables of a position, and those that the capture is set up
+ * with now. Pure; one thread. */
+#ifndef CONNECTORS_STREAM_ALIGN_H
+#define CONNECTORS_STREAM_ALIGN_H
+
+#include "connectors/connector.h"
+#include "connectors/stream/position.h"
+
+/* Among the tables of the setup; n_tables: it is none of them. */
+size_t align_place(const struct capture_setup *setup, uint32_t table_id);
+/* At a start. Afterwards the position names the tables of the setup, each with
+ * the load or the comparison that its side asks for, and those that are paused.
+ * One that went away otherwise and comes back is loaded anew. */
+void align_tables(struct position_tables *p, const struct capture_setup *setup);
+
+#endif

@@ -1,0 +1,69 @@
+#include "connectors/stream/healing.h"
+
+/* Once the others win, they do until it is healed: what a gap on top of that
+ * hides is not told from what was lost. Rows of a load that went out before may
+ * be gone since, so such a table heals, too. What was begun without a load may
+ * differ on purpose: a person decides. */
+int healing_begin(struct position_table *t, const struct capture_setup *setup,
+		  enum position_heal how, const char *name, struct err *e)
+{
+	size_t place = align_place(setup, t->id);
+	bool is_paused = place == setup->n_tables;
+
+	if (is_paused && t->state == POSITION_FOLLOWED)
+		return 0;
+	if (!is_paused && !setup->tables[place].wants_load)
+		return err_about(
+			e,
+			err_set(e, ERR_SCHEMA,
+				"table %s: changes of it were missed, and it "
+				"was begun without a load: what was missed is "
+				"not told from what differs on purpose",
+				name),
+			name, NULL);
+	position_renew(t);
+	t->member = 0;
+	t->is_missed = false;
+	if (t->heal != POSITION_RESTORING &&
+	    (t->heal != POSITION_REGAINING || how == POSITION_RESTORING))
+		t->heal = how;
+	return 0;
+}
+
+size_t healing_list(const struct position_tables *p,
+		    const struct capture_setup *setup,
+		    struct capture_healing *out, size_t max)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < p->n && n < max; i++) {
+		const struct position_table *t = &p->list[i];
+		/* One that is paused does later. */
+		if (position_heals(t) &&
+		    align_place(setup, t->id) < setup->n_tables)
+			out[n++] = (struct capture_healing){
+				.table_id = t->id,
+				.is_restore = t->heal == POSITION_RESTORING,
+				.lacks_tail = t->heal == POSITION_REGAINING};
+	}
+	return n;
+}
+
+int healing_check_probe(const struct position_tables *p,
+			const struct capture_setup *setup,
+			const struct capture_probe *probe, bool *is_restore,
+			struct err *e)
+{
+	const struct position_table *at = position_find(p, probe->table_id);
+
+	if (at && at->state == POSITION_LOADING)
+		return err_set(e, ERR_BUSY, "the table is being loaded");
+	if (at && at->is_missed && probe->are_lost)
+		return err_set(e, ERR_BUSY, "the table is about to heal");
+	if (!at || align_place(setup, at->id) == setup->n_tables ||
+	    (probe->is_last && !position_heals(at)))
+		return err_set(e, ERR_INVALID, "table %u does not heal",
+			       probe->table_id);
+	*is_restore = probe->are_lost || at->heal == POSITION_RESTORING;
+	return 0;
+}

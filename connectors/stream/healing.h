@@ -1,0 +1,25 @@
+/* Healing: which tables of a position are compared with the other sides behind
+ * a gap, and who wins. How a gap is found and how rows are looked up belongs to
+ * the kind. Pure; one thread. */
+#ifndef CONNECTORS_STREAM_HEALING_H
+#define CONNECTORS_STREAM_HEALING_H
+
+#include "connectors/stream/align.h"
+
+/* The table heals so, unless the others win more as it is; a load of it begins
+ * anew. ERR_SCHEMA, which calls it `name`: it was begun without a load. One
+ * that is paused needs no name. */
+int healing_begin(struct position_table *t, const struct capture_setup *setup,
+		  enum position_heal how, const char *name, struct err *e);
+/* As capture_healing of connector.h, but for is_numbered. */
+size_t healing_list(const struct position_tables *p,
+		    const struct capture_setup *setup,
+		    struct capture_healing *out, size_t max);
+/* May these rows be looked up now? ERR_BUSY, ERR_INVALID. *is_restore: what the
+ * others have wins over them. */
+int healing_check_probe(const struct position_tables *p,
+			const struct capture_setup *setup,
+			const struct capture_probe *probe, bool *is_restore,
+			struct err *e);
+
+#endif

@@ -1,0 +1,90 @@
+/* Position: how far a capture is with each of its tables. It is the part of a
+ * position that all sources with a stream of changes have; where the stream
+ * stands, and the bytes of both, belong to the kind. Pure; owned by one thread.
+ */
+#ifndef CONNECTORS_STREAM_POSITION_H
+#define CONNECTORS_STREAM_POSITION_H
+
+#include "proto/value.h"
+
+enum position_state {
+	POSITION_FOLLOWED, /* its changes, no load */
+	POSITION_LOADING,  /* rows up to `key` were given */
+	POSITION_LOADED,
+	POSITION__N
+};
+
+/* Behind a gap, whatever the load is at. */
+enum position_heal {
+	POSITION_WHOLE,
+	POSITION_HEALING,   /* compared with the others */
+	POSITION_RESTORING, /* likewise, and the others win */
+	POSITION_REGAINING, /* they win where it lacks the tail: level 3 */
+	POSITION_HEAL__N
+};
+
+/* What the catalog had of a table's first n fields, as digests: for a source
+ * whose stream does not tell of an ALTER (postgres/altered.h). */
+struct position_shape {
+	uint32_t n;          /* 0: not known */
+	uint32_t n_live;     /* not retired by then */
+	uint64_t columns;    /* their columns' numbers */
+	uint64_t members;    /* the same, in whatever order */
+	uint64_t definition; /* who defined them last */
+	uint64_t files;      /* in which the rows are */
+	uint64_t leaves;     /* its partitions; 0: not known, or it is whole */
+};
+
+struct position_table {
+	uint32_t id;
+	enum position_state state;
+	uint32_t load; /* which one of the side's: Side.load */
+	uint8_t *key;  /* encoded, of key_len bytes; NULL: from the beginning */
+	size_t key_len;
+	enum position_heal heal;
+
+	/* A kind stores those of the following that it uses; the others are 0
+	 * whenever a position was read. */
+	/* The stream did not tell changes of it, and nothing has compared it
+	 * since: it heals next, or behind its load. */
+	bool is_missed;
+	/* How often rows that were looked up were told, and spans: where the
+	 * source rests, nothing else says that the position is another one. */
+	uint64_t n_told;
+	/* Of its spans: those of another one are void (postgres/span.h). */
+	uint32_t run;
+	/* By n_told: of what was told up to here all is told again behind it,
+	 * or compared; and spans up to here are written by all targets. */
+	uint64_t n_renewed, n_written;
+	/* That it is in the publication (an oid, another one when it was taken
+	 * out meanwhile); 0: not known, or all tables are. */
+	uint32_t member;
+	struct position_shape shape;
+};
+
+/* Zero it, use it, position_free. A pointer into the list holds until a table
+ * is added or dropped. */
+struct position_tables {
+	struct position_table *list;
+	size_t n;
+};
+void position_free(struct position_tables *p);
+/* NULL when the table is not in it. */
+struct position_table *position_find(const struct position_tables *p,
+				     uint32_t id);
+/* The table with its state; added when it is missing. */
+struct position_table *position_put(struct position_tables *p, uint32_t id,
+				    enum position_state state);
+void position_drop(struct position_tables *p, size_t i);
+
+/* Copies key; nothing of it stays borrowed. */
+void position_reach(struct position_table *t, struct bytes key);
+/* All rows are told, or compared, from the first one on. */
+void position_renew(struct position_table *t);
+/* Are its rows compared with the other sides, now or behind its load? */
+bool position_heals(const struct position_table *t);
+/* As capture_owes and capture_has_loaded of connector.h; t may be NULL. */
+bool position_owes(const struct position_table *t, uint32_t load);
+bool position_has_loaded(const struct position_table *t);
+
+#endif
