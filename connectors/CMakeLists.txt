@@ -7,6 +7,7 @@ synod_room(synod_connectors
     unique.c where.c worth.c
     sql/sql.c
     stream/align.c stream/healing.c stream/position.c
+    stream/rows.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

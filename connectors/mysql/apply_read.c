@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "connectors/fold.h"
 #include "connectors/mysql/rows.h"
 #include "connectors/mysql/types.h"
 #include "connectors/worth.h"
@@ -104,7 +105,7 @@ static int compare(const struct looking *l, struct err *e)
 		struct bytes place;
 		size_t i;
 		key.len = 0;
-		my_rows_key(t->table, values, &key);
+		fold_key(t->table->table, values, &key);
 		if (!map_get(l->places, (struct bytes){key.data, key.len},
 			     &place))
 			continue; /* equal to the server, and another one */

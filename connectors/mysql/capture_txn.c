@@ -358,9 +358,10 @@ static int take_row(struct capture_handle *h, const struct load_room *room,
 			&h->setup.tables[table->uses[i].table];
 		const struct rows_source source = {
 			.use = &table->uses[i],
-			.table = t,
-			.arena = &h->arena,
-			.tells_heirs = h->setup.level >= LEVEL_HEIRS};
+			.of = {.table = t,
+			       .name = t->side->table,
+			       .arena = &h->arena,
+			       .tells_heirs = h->setup.level >= LEVEL_HEIRS}};
 		struct rows_out out;
 		int error = my_rows_decode(&source, &cells, &out, e);
 		if (error)

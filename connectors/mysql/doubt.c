@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "connectors/fold.h"
 
 static int64_t now_ms(void)
 {
@@ -37,7 +38,7 @@ static void take_rest(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 		MYSQL_ROW row = mysql_fetch_row(r);
 		unsigned long *lengths = mysql_fetch_lengths(r);
 		key.len = raw.len = 0;
-		my_rows_key(f->table, values, &key);
+		fold_key(f->table->table, values, &key);
 		for (size_t i = 0; i < n; i++) {
 			value_buf_varint(&raw, row[i] ? lengths[i] + 1 : 0);
 			if (row[i] && lengths[i])

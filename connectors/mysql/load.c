@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "connectors/fold.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/where.h"
 
@@ -221,7 +222,7 @@ static int give_next(struct load *l, const struct load_room *room,
 	int where = where_holds(l->table, values, n, e);
 	if (where < 0)
 		return where;
-	my_rows_key(l->table, values, &key);
+	fold_key(l->table->table, values, &key);
 	give_row(l, room->w, values, (struct bytes){key.data, key.len},
 		 where == WHERE_TRUE);
 	/* The next chunk goes on behind the last one that has a key. */

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "connectors/fold.h"
 #include "connectors/where.h"
 
 void my_probe_init(struct probe *p)
@@ -64,7 +65,7 @@ static void take_row(struct probe *p, struct value *values, uint32_t n)
 	const struct connector_table *t = p->fetch.table;
 	struct value_buf key = {0}, all = {0};
 
-	my_rows_key(t, values, &key);
+	fold_key(t->table, values, &key);
 	struct bytes as_key = {key.data, key.len};
 	if (!key.len) /* nobody asked for it */
 		return;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "connectors/fold.h"
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
 #include "connectors/mysql/primary.h"
@@ -111,7 +112,7 @@ static int64_t pour(struct reader_handle *h, MYSQL_RES *r,
 		if (!my_fetch_row(&h->fetch, r, &h->row_arena, values))
 			return bytes;
 		h->key.len = 0;
-		my_rows_key(t, values, &h->key);
+		fold_key(t->table, values, &h->key);
 		/* Nobody else can have a row without one. */
 		if (h->key.len == 0)
 			continue;

@@ -4,23 +4,14 @@
 #define CONNECTORS_MYSQL_ROWS_H
 
 #include "connectors/mysql/table.h"
+#include "connectors/stream/rows.h"
 
-/* At most two changes come out of a row: DELETE and PUT of another key. */
-struct rows_out {
-	struct change_row list[2];
-	size_t n;
-	/* Encoded keys before and after, {0} where there is no row. */
-	struct bytes old_key, new_key;
-};
-
-/* Texts and keys live in the arena until it is cleared. A value that its field
+/*  A value that its field
  * cannot have is VALUE_UNREAD. ERR_SCHEMA: the source did not tell a value that
  * a two-way sync needs. */
 struct rows_source {
 	const struct table_use *use;
-	const struct connector_table *table;
-	struct arena *arena;
-	bool tells_heirs; /* LEVEL_HEIRS */
+	struct rows_table of;
 };
 /* One row of an event, cut into cells. */
 struct rows_cells {
@@ -30,10 +21,6 @@ struct rows_cells {
 int my_rows_decode(const struct rows_source *s, const struct rows_cells *cells,
 		   struct rows_out *out, struct err *e);
 
-/* The key of a row: its fields that are key, appended to buf, as by
- * change_key_read. */
-void my_rows_key(const struct connector_table *t, struct value *values,
-		 struct value_buf *buf);
 /* May a change of that size follow in this writer, or is it for the next
  * entry? */
 bool my_rows_has_room(const struct change_writer *w, size_t size,

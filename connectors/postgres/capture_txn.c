@@ -301,10 +301,10 @@ static int take_row(struct capture_handle *h, const struct relation *r,
 		const struct rows_source source = {
 			.relation = r,
 			.use = &r->uses[i],
-			.table = t,
-			.path = h->schemas[r->uses[i].table].path,
-			.arena = &h->arena,
-			.tells_heirs = h->setup.level >= LEVEL_HEIRS};
+			.of = {.table = t,
+			       .name = h->schemas[r->uses[i].table].path,
+			       .arena = &h->arena,
+			       .tells_heirs = h->setup.level >= LEVEL_HEIRS}};
 		struct rows_out out;
 		int error =
 			pg_rows_decode(&source, is_moved ? &whole : m, &out, e);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "connectors/fold.h"
 #include "connectors/where.h"
 
 static int64_t now_ms(void)
@@ -211,7 +212,7 @@ static int give_next(struct load *l, const struct load_room *room,
 	if (where < 0)
 		return where;
 	struct value_buf key = {0};
-	pg_rows_key(l->fetch.table, values, &key);
+	fold_key(l->fetch.table->table, values, &key);
 	give_row(l, room->w, values, (struct bytes){key.data, key.len},
 		 where == WHERE_TRUE);
 	/* The chunk goes on behind the last one that has a key. */

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/map.h"
+#include "connectors/fold.h"
 #include "connectors/where.h"
 
 /* Of an answer, about. */
@@ -75,7 +76,7 @@ static void index_rows(struct probe *p)
 		const struct fetch_row from = {p->rows, i, &p->arena};
 		pg_fetch_row(&p->fetch, &from, &values);
 		key.len = 0;
-		pg_rows_key(p->fetch.table, values, &key);
+		fold_key(p->fetch.table->table, values, &key);
 		map_put(p->found, (struct bytes){key.data, key.len},
 			(struct bytes){(void *)&i, sizeof i});
 	}

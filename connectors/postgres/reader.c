@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "connectors/fold.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/rows.h"
@@ -113,7 +114,7 @@ static int give(struct reader_handle *h, const PGresult *r,
 		if (where < 0)
 			return where;
 		h->key.len = 0;
-		pg_rows_key(t, values, &h->key);
+		fold_key(t->table, values, &h->key);
 		/* Nobody else can have a row without one. */
 		if (h->key.len == 0)
 			continue;

@@ -1,29 +1,8 @@
 #include "connectors/postgres/rows.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/arena.h"
-#include "connectors/before.h"
-#include "connectors/fold.h"
 #include "connectors/postgres/types.h"
 #include "connectors/where.h"
-
-/* The row of a message, taken apart for one planned table. */
-struct image {
-	struct value *values;
-	bool is_there;
-	bool is_whole; /* every column that the table had then is told */
-	bool has_hole; /* a field is none of them, and one behind it is */
-	struct bytes key;
-	int where; /* enum where_verdict */
-};
-
-void pg_rows_key(const struct connector_table *t, struct value *values,
-		 struct value_buf *buf)
-{
-	fold_key(t->table, values, buf);
-}
 
 bool pg_rows_has_room(const struct change_writer *w, size_t size,
 		      size_t bytes_max)
@@ -41,7 +20,7 @@ static struct pgoutput_value *split(const struct rows_source *s,
 				    const struct pgoutput_tuple *tuple)
 {
 	struct pgoutput_value *list =
-		arena_alloc(s->arena, (tuple->n + 1u) * sizeof *list);
+		arena_alloc(s->of.arena, (tuple->n + 1u) * sizeof *list);
 	struct bytes at = tuple->data;
 
 	for (uint16_t i = 0; i < tuple->n; i++)
@@ -53,7 +32,7 @@ static struct pgoutput_value *split(const struct rows_source *s,
 static void value_of(const struct rows_source *s, size_t field,
 		     const struct pgoutput_value *from, struct value *out)
 {
-	const struct types_from as = {s->table, field, s->arena};
+	const struct types_from as = {s->of.table, field, s->of.arena};
 
 	*out = (struct value){.state = from->kind == PGOUTPUT_NULL
 					       ? VALUE_NULL
@@ -62,45 +41,23 @@ static void value_of(const struct rows_source *s, size_t field,
 		pg_types_take(&as, from->text, out);
 }
 
-static int finish_image(const struct rows_source *s, struct image *image,
-			struct err *e)
-{
-	const Synod__Definition__Table *t = s->table->table;
-	struct value_buf key = {0};
-
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (t->fields[i]->is_key && image->values[i].state < VALUE_NULL)
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s of the "
-						 "key is not told",
-						 s->path,
-						 s->table->side->columns[i]),
-					 s->path, s->table->side->columns[i]);
-	pg_rows_key(s->table, image->values, &key);
-	image->key.data = arena_copy(s->arena, key.data, key.len);
-	image->key.len = key.len;
-	value_buf_free(&key);
-	return 0;
-}
-
 /* An old key tells only the columns of the identity: the rest comes as NULL
  * and is none. */
 static int old_image(const struct rows_source *s,
-		     const struct pgoutput_message *m, struct image *out,
+		     const struct pgoutput_message *m, struct rows_image *out,
 		     struct err *e)
 {
-	size_t n = s->table->table->n_fields;
+	size_t n = s->of.table->table->n_fields;
 
-	*out = (struct image){.where = WHERE_UNKNOWN};
+	*out = (struct rows_image){.where = WHERE_UNKNOWN};
 	if (m->old_row.n == 0)
 		return 0;
 	if (m->old_row.n != s->relation->n_columns)
 		return err_set(e, ERR_CORRUPT,
-			       "an old row of %s has %u columns", s->path,
+			       "an old row of %s has %u columns", s->of.name,
 			       m->old_row.n);
 	struct pgoutput_value *from = split(s, &m->old_row);
-	out->values = arena_alloc(s->arena, (n + 1) * sizeof *out->values);
+	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		if (s->use->places[i] == RELATION_NONE ||
 		    (m->is_key_only && !s->use->is_in_key[i])) {
@@ -114,30 +71,33 @@ static int old_image(const struct rows_source *s,
 		value_of(s, i, &from[s->use->places[i]], &out->values[i]);
 	}
 	out->is_there = true;
-	out->is_whole = !m->is_key_only;
-	int where = out->is_whole
-			    ? where_holds(s->table, out->values, (uint32_t)n, e)
-			    : WHERE_UNKNOWN;
+	out->is_key_only = m->is_key_only;
+	int where = out->is_key_only ? WHERE_UNKNOWN
+				     : where_holds(s->of.table, out->values,
+						   (uint32_t)n, e);
 	if (where < 0)
 		return where;
 	out->where = where;
-	return finish_image(s, out, e);
+	return rows_find_key(&s->of, out, "is not told", e);
 }
 
 /* A value that is kept outside of the row and did not change is left out of
  * the new row; the old one may have it. */
 static int new_image(const struct rows_source *s,
-		     const struct pgoutput_message *m, const struct image *old,
-		     struct image *out, struct err *e)
+		     const struct pgoutput_message *m,
+		     const struct rows_image *old, struct rows_image *out,
+		     struct err *e)
 {
-	size_t n = s->table->table->n_fields;
+	size_t n = s->of.table->table->n_fields;
 
-	*out = (struct image){.is_whole = true, .has_hole = s->use->has_hole};
+	*out = (struct rows_image){.n_told = s->use->n_told,
+				   .is_whole = true,
+				   .has_hole = s->use->has_hole};
 	if (m->new_row.n != s->relation->n_columns)
 		return err_set(e, ERR_CORRUPT, "a row of %s has %u columns",
-			       s->path, m->new_row.n);
+			       s->of.name, m->new_row.n);
 	struct pgoutput_value *from = split(s, &m->new_row);
-	out->values = arena_alloc(s->arena, (n + 1) * sizeof *out->values);
+	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];
 		*v = (struct value){.state = VALUE_ABSENT};
@@ -152,136 +112,46 @@ static int new_image(const struct rows_source *s,
 		out->is_whole &= v->state >= VALUE_NULL;
 	}
 	out->is_there = true;
-	int where = where_holds(s->table, out->values, (uint32_t)n, e);
+	int where = where_holds(s->of.table, out->values, (uint32_t)n, e);
 	if (where < 0)
 		return where;
 	out->where = where;
-	return finish_image(s, out, e);
+	return rows_find_key(&s->of, out, "is not told", e);
 }
 
-/* A row whose key could not be read is none to the others. */
-static bool has_key(const struct image *image)
+static int refuse_part(const char *table, struct err *e)
 {
-	return image->key.len > 0;
-}
-
-static struct change_row *add(struct rows_out *out, const struct rows_source *s,
-			      enum change_op op, const struct image *image)
-{
-	bool has_values = op != CHANGE_DELETE;
-	struct change_row *row = &out->list[out->n++];
-
-	/* Of a column that was not there yet nothing is said. */
-	if (op == CHANGE_PUT && image->has_hole)
-		op = CHANGE_PATCH;
-	*row = (struct change_row){
-		.op = op,
-		.table_id = s->table->table->id,
-		.key = image->key,
-		.values = has_values ? image->values : NULL,
-		.n_values = has_values ? s->use->n_told : 0,
-	};
-	return row;
-}
-
-/* What the update did, as far as the source said it: all old values come with
- * REPLICA IDENTITY FULL, the old key comes when it changed. A row that came
- * into `where` is new to the others, unless they kept it when it left. */
-static void tell(const struct rows_source *s, const struct image *old,
-		 struct change_row *row)
-{
-	bool is_moved = old->is_there && bytes_compare(old->key, row->key) != 0;
-	bool is_put = row->op == CHANGE_PUT;
-
-	if (old->where == WHERE_FALSE)
-		row->is_insert =
-			is_put && (is_moved || !s->table->side->keeps_left);
-	else if (is_moved)
-		row->is_insert = row->is_key_changed = is_put;
-	else if (old->is_whole)
-		before_tell(row, old->values, s->table);
-}
-
-/* The row goes on under another key. */
-static void leave(const struct rows_source *s, struct change_row *gone,
-		  struct bytes key)
-{
-	gone->is_key_changed = s->table->is_two_way || s->tells_heirs;
-	if (s->tells_heirs)
-		gone->heir = key;
-}
-
-/* The row was told with its key alone (old) or not at all; both of its images
- * belong to the side, or may. */
-static int changed(const struct rows_source *s, const struct image *old,
-		   const struct image *now, struct rows_out *out, struct err *e)
-{
-	bool is_moved = old->is_there && bytes_compare(old->key, now->key) != 0;
-
-	if (!now->is_whole && s->table->is_two_way)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: an update left out a large value "
-				"that it did not change: it needs REPLICA "
-				"IDENTITY FULL, in each partition, too; "
-				"synodctl connection setup prints how",
-				s->path),
-			s->path, NULL);
-	if (is_moved && has_key(old) && (!now->is_whole || now->has_hole)) {
-		add(out, s, CHANGE_MOVE, now);
-		out->list[0].old_key = old->key;
-		return 0;
-	}
-	if (is_moved && has_key(old) && old->where != WHERE_FALSE)
-		leave(s, add(out, s, CHANGE_DELETE, old), now->key);
-	struct change_row *row =
-		add(out, s, now->is_whole ? CHANGE_PUT : CHANGE_PATCH, now);
-	if (s->table->is_two_way)
-		tell(s, old, row);
-	return 0;
-}
-
-static int update(const struct rows_source *s, const struct image *old,
-		  const struct image *now, struct rows_out *out, struct err *e)
-{
-	if (now->where != WHERE_FALSE)
-		return changed(s, old, now, out, e);
-	/* It left `where`, or was never in it. */
-	if (old->where == WHERE_FALSE || s->table->side->keeps_left)
-		return 0;
-	if (has_key(old->is_there ? old : now))
-		add(out, s, CHANGE_DELETE, old->is_there ? old : now);
-	return 0;
+	return err_about(e,
+			 err_set(e, ERR_SCHEMA,
+				 "table %s: an update left out a large value "
+				 "that it did not change: it needs REPLICA "
+				 "IDENTITY FULL, in each partition, too; "
+				 "synodctl connection setup prints how",
+				 table),
+			 table, NULL);
 }
 
 int pg_rows_decode(const struct rows_source *s,
 		   const struct pgoutput_message *m, struct rows_out *out,
 		   struct err *e)
 {
-	struct image old = {.where = WHERE_UNKNOWN}, now = {0};
+	struct rows_image old = {.where = WHERE_UNKNOWN}, now = {0};
 	int error = 0;
 
-	*out = (struct rows_out){0};
 	if (m->kind != PGOUTPUT_INSERT)
 		error = old_image(s, m, &old, e);
 	if (!error && m->kind != PGOUTPUT_DELETE)
 		error = new_image(s, m, &old, &now, e);
 	if (error)
 		return error;
-	if (old.where < 0 || now.where < 0)
-		return err_set(e, ERR_INVALID, "table %s: its `where`",
-			       s->path);
-	out->old_key = old.is_there ? old.key : now.key;
-	out->new_key = now.is_there ? now.key : old.key;
-	if (m->kind == PGOUTPUT_UPDATE)
-		return update(s, &old, &now, out, e);
-	if (m->kind == PGOUTPUT_INSERT && now.where != WHERE_FALSE) {
-		struct change_row *row = add(out, s, CHANGE_PUT, &now);
-		row->is_insert = s->table->is_two_way && row->op == CHANGE_PUT;
-	}
-	if (m->kind == PGOUTPUT_DELETE && has_key(&old) &&
-	    old.where != WHERE_FALSE)
-		add(out, s, CHANGE_DELETE, &old);
+	if (m->kind == PGOUTPUT_INSERT)
+		rows_insert(&s->of, &now, out);
+	else if (m->kind == PGOUTPUT_DELETE)
+		rows_delete(&s->of, &old, out);
+	else if (now.where != WHERE_FALSE && !now.is_whole &&
+		 s->of.table->is_two_way)
+		return refuse_part(s->of.name, e);
+	else
+		rows_update(&s->of, &old, &now, out);
 	return 0;
 }

@@ -1,0 +1,126 @@
+#include "connectors/stream/rows.h"
+
+#include "base/arena.h"
+#include "connectors/before.h"
+#include "connectors/fold.h"
+#include "connectors/where.h"
+
+int rows_find_key(const struct rows_table *t, struct rows_image *image,
+		  const char *lacks, struct err *e)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	char *const *columns = t->table->side->columns;
+	struct value_buf key = {0};
+
+	for (size_t i = 0; i < table->n_fields; i++)
+		if (table->fields[i]->is_key &&
+		    image->values[i].state < VALUE_NULL)
+			return err_about(
+				e,
+				err_set(e, ERR_SCHEMA,
+					"table %s: column %s of the key %s",
+					t->name, columns[i], lacks),
+				t->name, columns[i]);
+	fold_key(table, image->values, &key);
+	image->key.data = arena_copy(t->arena, key.data, key.len);
+	image->key.len = key.len;
+	value_buf_free(&key);
+	return 0;
+}
+
+/* A row whose key could not be read is none to the others. */
+static bool has_key(const struct rows_image *image)
+{
+	return image->key.len > 0;
+}
+
+static struct change_row *add_change(struct rows_out *out,
+				     const struct rows_table *t,
+				     enum change_op op,
+				     const struct rows_image *image)
+{
+	bool has_values = op != CHANGE_DELETE;
+	struct change_row *row = &out->list[out->n++];
+
+	/* Of a column that was not there yet nothing is said. */
+	if (op == CHANGE_PUT && image->has_hole)
+		op = CHANGE_PATCH;
+	*row = (struct change_row){
+		.op = op,
+		.table_id = t->table->table->id,
+		.key = image->key,
+		.values = has_values ? image->values : NULL,
+		.n_values = has_values ? image->n_told : 0,
+	};
+	return row;
+}
+
+/* What the update did, as far as the source said it. A row that came into
+ * `where` is new to the others, unless they kept it when it left. */
+static void tell_update(const struct rows_table *t,
+			const struct rows_image *old, struct change_row *row)
+{
+	bool is_moved = old->is_there && bytes_compare(old->key, row->key) != 0;
+	bool is_put = row->op == CHANGE_PUT;
+
+	if (old->where == WHERE_FALSE)
+		row->is_insert =
+			is_put && (is_moved || !t->table->side->keeps_left);
+	else if (is_moved)
+		row->is_insert = row->is_key_changed = is_put;
+	else if (old->is_there && !old->is_key_only)
+		before_tell(row, old->values, t->table);
+}
+
+/* The row goes on under another key. */
+static void leave_key(const struct rows_table *t, struct change_row *gone,
+		      struct bytes key)
+{
+	gone->is_key_changed = t->table->is_two_way || t->tells_heirs;
+	if (t->tells_heirs)
+		gone->heir = key;
+}
+
+void rows_insert(const struct rows_table *t, const struct rows_image *now,
+		 struct rows_out *out)
+{
+	*out = (struct rows_out){.old_key = now->key, .new_key = now->key};
+	if (now->where == WHERE_FALSE)
+		return;
+	struct change_row *row = add_change(out, t, CHANGE_PUT, now);
+	row->is_insert = t->table->is_two_way && row->op == CHANGE_PUT;
+}
+
+void rows_update(const struct rows_table *t, const struct rows_image *old,
+		 const struct rows_image *now, struct rows_out *out)
+{
+	const struct rows_image *was = old->is_there ? old : now;
+	bool is_moved = has_key(was) && bytes_compare(was->key, now->key) != 0;
+
+	*out = (struct rows_out){.old_key = was->key, .new_key = now->key};
+	if (now->where == WHERE_FALSE) {
+		/* It left `where`, or was never in it. */
+		if (old->where != WHERE_FALSE && !t->table->side->keeps_left &&
+		    has_key(was))
+			add_change(out, t, CHANGE_DELETE, was);
+		return;
+	}
+	if (is_moved && (!now->is_whole || now->has_hole)) {
+		add_change(out, t, CHANGE_MOVE, now)->old_key = old->key;
+		return;
+	}
+	if (is_moved && old->where != WHERE_FALSE)
+		leave_key(t, add_change(out, t, CHANGE_DELETE, old), now->key);
+	struct change_row *row = add_change(
+		out, t, now->is_whole ? CHANGE_PUT : CHANGE_PATCH, now);
+	if (t->table->is_two_way)
+		tell_update(t, old, row);
+}
+
+void rows_delete(const struct rows_table *t, const struct rows_image *old,
+		 struct rows_out *out)
+{
+	*out = (struct rows_out){.old_key = old->key, .new_key = old->key};
+	if (has_key(old) && old->where != WHERE_FALSE)
+		add_change(out, t, CHANGE_DELETE, old);
+}
