@@ -8,6 +8,7 @@ synod_room(synod_connectors
     sql/sql.c
     stream/align.c stream/healing.c stream/position.c
     stream/rows.c
+    stream/load.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

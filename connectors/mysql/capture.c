@@ -134,39 +134,16 @@ int my_capture_forget(const struct connector_target *t, uint32_t task_id,
 	return 0;
 }
 
-/* What is known of the table at hand. */
-static struct capture_loading loading_of(const struct load *l, uint32_t id)
-{
-	struct capture_loading out = {.table_id = id};
-
-	if (!l->table || l->table->table->id != id)
-		return out;
-	out.n_loaded = l->n_loaded - l->n_begun;
-	if (l->n_to_load > l->n_begun)
-		out.n_to_load = l->n_to_load - l->n_begun;
-	return out;
-}
-
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
-	h->figures.n_loaded = h->load.n_loaded;
-	h->figures.n_to_load = h->load.n_to_load;
+	load_figures(&h->load.count, h->load.table, &h->at.tables, &h->setup,
+		     &h->figures);
 	h->figures.load_held_ms =
 		h->load.table && h->load.held_ms
 			? my_capture_now_ms() - h->load.held_ms
 			: 0;
 	h->figures.load_held_hint = "it goes on when that one ends; XA RECOVER "
 				    "lists those that are prepared";
-	h->figures.n_tables_loading = 0;
-	for (size_t i = 0; i < h->at.tables.n; i++) {
-		const struct position_table *t = &h->at.tables.list[i];
-		if (t->state != POSITION_LOADING ||
-		    align_place(&h->setup, t->id) == h->setup.n_tables)
-			continue;
-		struct capture_loading l = loading_of(&h->load, t->id);
-		capture_figures_loading(&h->figures, &l);
-	}
-	h->figures.table_loading = h->load.table ? h->load.table->table->id : 0;
 	*out = h->figures;
 }
 

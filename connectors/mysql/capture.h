@@ -25,11 +25,6 @@
 #include "connectors/references.h"
 #include "connectors/stream/healing.h"
 
-enum {
-	/* What was read and could not be judged is read again. */
-	CAPTURE_LOAD_RETRY_MS = 50,
-};
-
 /* The source transaction that the stream is in. */
 struct capture_txn {
 	bool is_open;

@@ -365,7 +365,7 @@ int my_capture_probe_step(struct capture_handle *h,
 		return 0;
 	if (p->n_items == 0 && p->next < p->n) {
 		if (p->tried_ms &&
-		    my_capture_now_ms() - p->tried_ms < CAPTURE_LOAD_RETRY_MS)
+		    my_capture_now_ms() - p->tried_ms < LOAD_RETRY_MS)
 			return 0;
 		int error = my_capture_side(h, e);
 		if (error)

@@ -117,14 +117,6 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 
 /* -- load ------------------------------------------------------------------
  */
-static bool wants_load(struct capture_handle *h, size_t place,
-		       struct position_table **out)
-{
-	*out = position_find(&h->at.tables, h->setup.tables[place].table->id);
-	return *out && (*out)->state == POSITION_LOADING &&
-	       !h->setup.tables[place].is_load_put_off;
-}
-
 /* Rows of a closed month come before it is closed. Nothing depends on it where
  * that cannot be asked. */
 static void ask_triggers(struct capture_handle *h, size_t table,
@@ -174,20 +166,17 @@ static void order_load(struct capture_handle *h)
 /* The next table that is not loaded yet; NULL: none. */
 static struct position_table *next_table(struct capture_handle *h)
 {
-	struct position_table *t = NULL;
-	size_t i = 0;
+	const struct position_tables *at = &h->at.tables;
 
 	if (h->load.table)
-		return position_find(&h->at.tables, h->load.table->table->id);
-	while (i < h->setup.n_tables && !wants_load(h, i, &t))
-		i++;
-	if (i == h->setup.n_tables)
+		return position_find(at, h->load.table->table->id);
+	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
 		return NULL;
 	if (!h->load_order)
 		order_load(h);
-	for (i = 0; !wants_load(h, h->load_order[i], &t);)
-		i++;
-	size_t place = h->load_order[i];
+	size_t place = load_next_table(at, &h->setup, h->load_order);
+	struct position_table *t =
+		position_find(at, h->setup.tables[place].table->id);
 	my_load_choose(&h->load, &h->setup.tables[place], &h->schemas[place]);
 	my_load_count(&h->load, &h->side);
 	return t;
@@ -215,7 +204,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 		return 0;
 	if (!l->rows) {
 		if (l->tried_ms &&
-		    my_capture_now_ms() - l->tried_ms < CAPTURE_LOAD_RETRY_MS)
+		    my_capture_now_ms() - l->tried_ms < LOAD_RETRY_MS)
 			return 0;
 		int n = my_load_read(l, &h->side, at, e);
 		if (n <= 0)

@@ -312,7 +312,7 @@ static int make_room(struct capture_handle *h, size_t size,
 {
 	struct change_writer *w = room->w;
 
-	if (!my_rows_has_room(w, size, room->bytes_max)) {
+	if (!load_has_room(room, size)) {
 		if (w->is_open && w->n_txn_changes) {
 			change_part(w);
 			h->txn.is_given = true;

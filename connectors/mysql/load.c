@@ -58,7 +58,7 @@ void my_load_again(struct load *l)
 void my_load_choose(struct load *l, const struct connector_table *t,
 		    const struct my_schema_table *schema)
 {
-	l->n_begun = l->n_loaded;
+	l->count.n_begun = l->count.n_loaded;
 	l->table = t;
 	l->limit = t->load_chunk && t->load_chunk < LOAD_CHUNK_FIRST
 			   ? t->load_chunk
@@ -70,7 +70,7 @@ void my_load_choose(struct load *l, const struct connector_table *t,
 
 void my_load_count(struct load *l, struct my_session *s)
 {
-	l->n_to_load = l->n_loaded + my_fetch_count(&l->fetch, s);
+	l->count.n_to_load = l->count.n_loaded + my_fetch_count(&l->fetch, s);
 }
 
 /* -- reading ---------------------------------------------------------------
@@ -87,22 +87,6 @@ static size_t chunk_bytes(const struct load *l)
 	}
 	mysql_data_seek(l->rows, 0);
 	return bytes;
-}
-
-/* So many rows that the next chunk has about the right size; growing by steps,
- * since rows to come may be larger. */
-static void adapt(struct load *l)
-{
-	uint32_t most = l->table->load_chunk ? l->table->load_chunk
-					     : LOAD_CHUNK_DEFAULT;
-	size_t each = l->n_rows ? chunk_bytes(l) / l->n_rows + 1 : 1;
-	size_t limit = LOAD_CHUNK_BYTES / each;
-
-	if (limit > (size_t)l->limit * 4)
-		limit = (size_t)l->limit * 4;
-	if (limit > most)
-		limit = most;
-	l->limit = limit ? (uint32_t)limit : 1;
 }
 
 /* Rows in doubt of which the stream has told already must be known as stale
@@ -163,7 +147,8 @@ int my_load_read(struct load *l, struct my_session *s,
 	l->n_rows = mysql_num_rows(l->rows);
 	l->next_row = 0;
 	l->is_last = l->n_rows < l->limit;
-	adapt(l);
+	l->limit = (uint32_t)load_next_limit(l->limit, load_limit_max(l->table),
+					     l->n_rows, chunk_bytes(l));
 	return 1;
 }
 
@@ -183,24 +168,6 @@ bool my_load_is_settled(struct load *l)
 
 /* -- giving ----------------------------------------------------------------
  */
-static void give_row(struct load *l, struct change_writer *w,
-		     const struct value *values, struct bytes key, bool is_in)
-{
-	uint32_t n = (uint32_t)l->table->table->n_fields;
-	struct change_row row = {.op = CHANGE_READ,
-				 .table_id = l->table->table->id,
-				 .key = key,
-				 .values = values,
-				 .n_values = n};
-
-	l->n_loaded++;
-	if (my_history_is_stale(&l->history, row.table_id, key, l->place))
-		return;
-	w->n_left_out += !is_in;
-	if (is_in)
-		change_add(w, &row);
-}
-
 /* 1: given or left out; 0: no room. */
 static int give_next(struct load *l, const struct load_room *room,
 		     struct position_table *at, struct err *e)
@@ -214,8 +181,7 @@ static int give_next(struct load *l, const struct load_room *room,
 	if (!my_fetch_row(&l->fetch, l->rows, &l->arena, values))
 		return err_set(e, ERR_SYSTEM,
 			       "a chunk has fewer rows than it should");
-	if (!my_rows_has_room(room->w, change_size(values, n),
-			      room->bytes_max)) {
+	if (!load_has_room(room, change_size(values, n))) {
 		mysql_row_seek(l->rows, before);
 		return 0;
 	}
@@ -223,28 +189,19 @@ static int give_next(struct load *l, const struct load_room *room,
 	if (where < 0)
 		return where;
 	fold_key(l->table->table, values, &key);
-	give_row(l, room->w, values, (struct bytes){key.data, key.len},
-		 where == WHERE_TRUE);
+	const struct bytes as_key = {key.data, key.len};
+	l->count.n_loaded++;
+	if (!my_history_is_stale(&l->history, l->table->table->id, as_key,
+				 l->place))
+		load_give_row(room->w, l->table, values, as_key,
+			      where == WHERE_TRUE);
 	/* The next chunk goes on behind the last one that has a key. */
 	if (key.len)
-		position_reach(at, (struct bytes){key.data, key.len});
+		position_reach(at, as_key);
 	l->n_keyless += key.len == 0;
 	value_buf_free(&key);
 	l->next_row++;
 	return 1;
-}
-
-/* There is nothing to go on behind. */
-static int no_key(const struct load *l, struct err *e)
-{
-	const char *table = l->table->side->table;
-
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s: %" PRIu64 " rows behind each other "
-				 "have no key that can be read",
-				 table, l->n_keyless),
-			 table, NULL);
 }
 
 int my_load_give(struct load *l, const struct load_room *room,
@@ -264,7 +221,7 @@ int my_load_give(struct load *l, const struct load_room *room,
 	if (l->next_row < l->n_rows)
 		return 0;
 	if (l->n_keyless == l->n_rows && l->n_rows && !l->is_last)
-		return no_key(l, e);
+		return load_refuse_keyless(l->table, l->n_keyless, e);
 	if (l->is_last) {
 		at->state = POSITION_LOADED;
 		position_reach(at, (struct bytes){0});

@@ -8,14 +8,7 @@
 
 #include "base/arena.h"
 #include "connectors/mysql/doubt.h"
-
-enum {
-	LOAD_CHUNK_DEFAULT = 1000,
-	/* The first chunk of a table: how large its rows are is not known. */
-	LOAD_CHUNK_FIRST = 12,
-};
-/* A chunk in memory, about. */
-#define LOAD_CHUNK_BYTES ((size_t)2 << 20)
+#include "connectors/stream/load.h"
 
 struct load {
 	struct history history;
@@ -31,8 +24,7 @@ struct load {
 	int64_t tried_ms; /* the last try that could not be judged */
 	int64_t held_ms;  /* since when rows are in doubt; 0: none is */
 	uint32_t limit;
-	uint64_t n_loaded, n_to_load;
-	uint64_t n_begun; /* n_loaded, when the table was chosen */
+	struct load_count count;
 	struct arena arena, table_arena;
 };
 
@@ -56,10 +48,6 @@ int my_load_read(struct load *l, struct my_session *s,
 bool my_load_is_settled(struct load *l);
 /* Give rows of the chunk, as many as fit, and move `at` behind them. The last
  * one of a table ends POSITION_LOADING. */
-struct load_room {
-	struct change_writer *w;
-	size_t bytes_max;
-};
 int my_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e);
 

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "connectors/fold.h"
-#include "connectors/where.h"
+#include "connectors/stream/healing.h"
 
 void my_probe_init(struct probe *p)
 {
@@ -175,35 +175,23 @@ static int give_item(struct probe *p, const struct history *h,
 {
 	const struct connector_table *t = p->fetch.table;
 	uint32_t n = (uint32_t)t->table->n_fields;
-	struct change_row row = {.op = CHANGE_ABSENT,
-				 .table_id = t->table->id,
-				 .key = item->key};
+	struct value *values = NULL;
+	struct change_row row;
 
-	if (my_history_is_stale(h, row.table_id, item->key, p->place))
+	if (my_history_is_stale(h, t->table->id, item->key, p->place))
 		return 1;
-	if (!my_rows_has_room(room->w, item->key.len + item->values.len + 64,
-			      room->bytes_max))
+	if (!load_has_room(room, item->key.len + item->values.len + 64))
 		return 0;
 	if (item->values.len) {
-		struct value *values =
-			arena_alloc(&p->item_arena, (n + 1) * sizeof *values);
+		values = arena_alloc(&p->item_arena, (n + 1) * sizeof *values);
 		CHECK(read_values(item->values, values, n));
 		if (item->unread)
 			values[item->field] = value_unread(item->unread);
-		int where = where_holds(t, values, n, e);
-		if (where < 0)
-			return where;
-		bool is_in = where == WHERE_TRUE;
-		if (!is_in && t->side->keeps_left)
-			return 1;
-		if (is_in) {
-			row.op = CHANGE_READ;
-			row.values = values;
-			row.n_values = n;
-		}
 	}
-	change_add(room->w, &row);
-	return 1;
+	int n_told = healing_row(t, item->key, values, &row, e);
+	if (n_told > 0)
+		change_add(room->w, &row);
+	return n_told < 0 ? n_told : 1;
 }
 
 int my_probe_give(struct probe *p, const struct history *h,

@@ -9,6 +9,7 @@
 #include "connectors/mysql/collation.h"
 #include "connectors/mysql/fetch.h"
 #include "connectors/mysql/primary.h"
+#include "connectors/stream/load.h"
 #include "connectors/where.h"
 
 enum {
@@ -18,8 +19,6 @@ enum {
 	/* Looked up with one statement. */
 	READER_KEYS_MAX = 100,
 };
-/* An answer in memory, about. */
-#define READER_BYTES ((size_t)2 << 20)
 
 struct reader_handle {
 	struct my_options options;
@@ -130,19 +129,6 @@ static int64_t pour(struct reader_handle *h, MYSQL_RES *r,
 	}
 }
 
-/* So many rows that the next answer has about the right size. */
-static void adapt(struct reader_handle *h, uint64_t n_rows, int64_t bytes)
-{
-	size_t each = n_rows ? (size_t)bytes / n_rows + 1 : 1;
-	size_t limit = READER_BYTES / each;
-
-	if (limit > 4 * h->limit)
-		limit = 4 * h->limit;
-	if (limit > READER_ROWS_MAX)
-		limit = READER_ROWS_MAX;
-	h->limit = limit ? limit : 1;
-}
-
 int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e)
 {
@@ -166,7 +152,8 @@ int my_reader_next(struct reader_handle *h, size_t max,
 	mysql_free_result(r);
 	if (bytes < 0)
 		return (int)bytes;
-	adapt(h, n_rows, bytes);
+	h->limit = load_next_limit(h->limit, READER_ROWS_MAX, n_rows,
+				   (size_t)bytes);
 	return n_rows == limit;
 }
 

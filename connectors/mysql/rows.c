@@ -2,18 +2,6 @@
 
 #include "connectors/where.h"
 
-bool my_rows_has_room(const struct change_writer *w, size_t size,
-		      size_t bytes_max)
-{
-	if (w->buf.len == 0 && w->n_txn_changes == 0)
-		return true;
-	/* A small transaction is not cut for those in front of it: nobody could
-	 * write them before its rest has come. */
-	return (change_writer_bytes(w) < bytes_max ||
-		change_txn_bytes(w) < bytes_max) &&
-	       change_has_room(w, size);
-}
-
 /* Apart from those that succeed: an error takes its time to be made. */
 static __attribute__((noinline)) void say_unread(const struct rows_source *s,
 						 const struct cell_plan *plan,

@@ -21,9 +21,4 @@ struct rows_cells {
 int my_rows_decode(const struct rows_source *s, const struct rows_cells *cells,
 		   struct rows_out *out, struct err *e);
 
-/* May a change of that size follow in this writer, or is it for the next
- * entry? */
-bool my_rows_has_room(const struct change_writer *w, size_t size,
-		      size_t bytes_max);
-
 #endif

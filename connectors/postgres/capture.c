@@ -127,34 +127,10 @@ int pg_capture_confirm(struct capture_handle *h, struct bytes position,
 	return pg_stream_tell(&h->stream, e);
 }
 
-/* What is known of the table at hand. */
-static struct capture_loading loading_of(const struct load *l, uint32_t id)
-{
-	struct capture_loading out = {.table_id = id};
-
-	if (!l->fetch.table || l->fetch.table->table->id != id)
-		return out;
-	out.n_loaded = l->n_loaded - l->n_begun;
-	if (l->n_to_load > l->n_begun)
-		out.n_to_load = l->n_to_load - l->n_begun;
-	return out;
-}
-
 void pg_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
-	h->figures.n_loaded = h->load.n_loaded;
-	h->figures.n_to_load = h->load.n_to_load;
-	h->figures.table_loading =
-		h->load.fetch.table ? h->load.fetch.table->table->id : 0;
-	h->figures.n_tables_loading = 0;
-	for (size_t i = 0; i < h->at.tables.n; i++) {
-		const struct position_table *t = &h->at.tables.list[i];
-		if (t->state != POSITION_LOADING ||
-		    align_place(&h->setup, t->id) == h->setup.n_tables)
-			continue;
-		struct capture_loading l = loading_of(&h->load, t->id);
-		capture_figures_loading(&h->figures, &l);
-	}
+	load_figures(&h->load.count, h->load.fetch.table, &h->at.tables,
+		     &h->setup, &h->figures);
 	*out = h->figures;
 }
 

@@ -24,8 +24,6 @@
 #include "connectors/stream/healing.h"
 
 enum {
-	/* Rows that could not be judged are read again. */
-	CAPTURE_LOAD_RETRY_MS = 50,
 	/* What the source keeps for us. */
 	CAPTURE_LOOK_MS = 5000,
 };

@@ -70,16 +70,6 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 
 /* -- load ------------------------------------------------------------------
  */
-static bool wants_load(struct capture_handle *h, size_t place,
-		       struct position_table **out)
-{
-	uint32_t id = h->setup.tables[place].table->id;
-
-	*out = position_find(&h->at.tables, id);
-	return *out && (*out)->state == POSITION_LOADING &&
-	       !h->setup.tables[place].is_load_put_off;
-}
-
 /* Rows of a closed month come before it is closed. Nothing depends on it where
  * that cannot be asked. */
 static void ask_triggers(struct capture_handle *h, size_t table,
@@ -131,24 +121,20 @@ static void order_load(struct capture_handle *h)
 /* The next table that is not loaded yet; NULL: none. */
 static struct position_table *next_table(struct capture_handle *h)
 {
-	struct position_table *t = NULL;
-	size_t i = 0;
+	const struct position_tables *at = &h->at.tables;
 
 	if (h->load.fetch.table)
-		return position_find(&h->at.tables,
-				     h->load.fetch.table->table->id);
-	while (i < h->setup.n_tables && !wants_load(h, i, &t))
-		i++;
-	if (i == h->setup.n_tables)
+		return position_find(at, h->load.fetch.table->table->id);
+	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
 		return NULL;
 	if (!h->load_order)
 		order_load(h);
-	for (i = 0; !wants_load(h, h->load_order[i], &t);)
-		i++;
-	size_t place = h->load_order[i];
+	size_t place = load_next_table(at, &h->setup, h->load_order);
+	struct position_table *t =
+		position_find(at, h->setup.tables[place].table->id);
 	pg_load_choose(&h->load, &h->setup.tables[place], &h->schemas[place]);
-	h->load.n_to_load =
-		h->load.n_loaded + pg_fetch_estimate(&h->load.fetch, &h->side);
+	h->load.count.n_to_load = h->load.count.n_loaded +
+				  pg_fetch_estimate(&h->load.fetch, &h->side);
 	pg_spans_choose(h, t);
 	return t;
 }
@@ -181,8 +167,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	if (h->spans.is_on && !h->load.rows && !h->load.n_again)
 		return pg_spans_step(h, at, room->w, e);
 	if (!h->load.rows) {
-		if (pg_capture_now_ms() - h->load.read_at_ms <
-			    CAPTURE_LOAD_RETRY_MS &&
+		if (pg_capture_now_ms() - h->load.read_at_ms < LOAD_RETRY_MS &&
 		    h->load.read_at_ms)
 			return 0;
 		int n = pg_load_read(&h->load, &h->side, at, e);

@@ -98,7 +98,7 @@ static int open_snapshot(struct capture_handle *h,
 	struct spans *s = &h->spans;
 	PGresult *r = NULL;
 
-	if (pg_capture_now_ms() - s->begun_ms < CAPTURE_LOAD_RETRY_MS)
+	if (pg_capture_now_ms() - s->begun_ms < LOAD_RETRY_MS)
 		return 0;
 	s->begun_ms = s->touched_ms = s->pushed_ms = pg_capture_now_ms();
 	int n = begin_snapshot(h, &r, e);
@@ -304,7 +304,7 @@ static void pass(struct capture_handle *h, struct position_table *at)
 	struct spans *s = &h->spans;
 	struct spans_told oldest = s->told[0];
 
-	h->load.n_loaded += s->n_rows;
+	h->load.count.n_loaded += s->n_rows;
 	at->n_written = oldest.n_told;
 	position_reach(at, span_of(&oldest.upto));
 	if (oldest.upto.len == 0) {

@@ -226,7 +226,7 @@ static int make_room(struct capture_handle *h, size_t size,
 {
 	struct change_writer *w = room->w;
 
-	if (!pg_rows_has_room(w, size, room->bytes_max)) {
+	if (!load_has_room(room, size)) {
 		if (w->is_open && w->n_txn_changes) {
 			end_part(h, w);
 		} else if (w->is_open) {
@@ -317,8 +317,7 @@ static int take_row(struct capture_handle *h, const struct relation *r,
 	w->n_left_out += !h->txn.is_echo && r->n_uses && n == 0;
 	if (h->txn.is_echo || n == 0)
 		return 1;
-	if (is_moved &&
-	    !pg_rows_has_room(w, size_of(list, n), room->bytes_max)) {
+	if (is_moved && !load_has_room(room, size_of(list, n))) {
 		pg_moved_forget(&h->moved);
 		return take_row(h, r, m, room, e);
 	}

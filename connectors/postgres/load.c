@@ -69,7 +69,7 @@ int pg_load_start(struct load *l, struct session *s, struct err *e)
 void pg_load_choose(struct load *l, const struct connector_table *t,
 		    const struct schema_table *schema)
 {
-	l->n_begun = l->n_loaded;
+	l->count.n_begun = l->count.n_loaded;
 	l->fetch = (struct fetch){t, schema};
 	l->limit = LOAD_CHUNK_FIRST;
 	l->read_at_ms = 0;
@@ -77,22 +77,6 @@ void pg_load_choose(struct load *l, const struct connector_table *t,
 
 /* -- reading ---------------------------------------------------------------
  */
-/* So many rows that the next chunk has about the right size; growing by steps,
- * since rows to come may be larger. */
-static void adapt(struct load *l, uint32_t n_rows)
-{
-	uint32_t wanted = l->fetch.table->load_chunk;
-	uint32_t most = wanted ? wanted : LOAD_CHUNK_DEFAULT;
-	size_t each = n_rows ? pg_fetch_bytes(l->rows) / n_rows + 1 : 1;
-	size_t limit = LOAD_CHUNK_BYTES / each;
-
-	if (limit > (size_t)l->limit * 4)
-		limit = (size_t)l->limit * 4;
-	if (limit > most)
-		limit = most;
-	l->limit = limit ? (uint32_t)limit : 1;
-}
-
 static int read_behind(struct load *l, struct session *s,
 		       const struct position_table *at, struct err *e)
 {
@@ -143,7 +127,9 @@ int pg_load_read(struct load *l, struct session *s,
 	}
 	uint32_t n_rows = (uint32_t)pg_fetch_count(l->rows);
 	l->is_last = n_rows < l->limit;
-	adapt(l, n_rows);
+	l->limit = (uint32_t)load_next_limit(l->limit,
+					     load_limit_max(l->fetch.table),
+					     n_rows, pg_fetch_bytes(l->rows));
 	return 1;
 }
 
@@ -171,29 +157,21 @@ static void give_row(struct load *l, struct change_writer *w,
 		     const struct value *values, struct bytes key, bool is_in)
 {
 	const struct connector_table *t = l->fetch.table;
-	uint32_t n = (uint32_t)t->table->n_fields;
-	struct change_row row = {.op = CHANGE_READ,
-				 .table_id = t->table->id,
-				 .key = key,
-				 .values = values,
-				 .n_values = n};
 
-	switch (pg_history_judge(&l->history, row.table_id, key,
+	switch (pg_history_judge(&l->history, t->table->id, key,
 				 &l->point.snapshot)) {
 	case HISTORY_PARTLY:
 		pg_load_again(l, key);
 		return;
 	case HISTORY_NEWEST:
-		w->n_left_out += !is_in;
-		if (is_in)
-			change_add(w, &row);
+		load_give_row(w, t, values, key, is_in);
 		if (l->is_apart)
-			pg_history_settle(&l->history, row.table_id, key);
+			pg_history_settle(&l->history, t->table->id, key);
 		break;
 	case HISTORY_OVERTAKEN:
 		break;
 	}
-	l->n_loaded++;
+	l->count.n_loaded++;
 }
 
 /* 1: given or left out; 0: no room. */
@@ -206,7 +184,7 @@ static int give_next(struct load *l, const struct load_room *room,
 
 	arena_clear(&l->arena);
 	pg_fetch_row(&l->fetch, &from, &values);
-	if (!pg_rows_has_room(room->w, change_size(values, n), room->bytes_max))
+	if (!load_has_room(room, change_size(values, n)))
 		return 0;
 	int where = where_holds(l->fetch.table, values, n, e);
 	if (where < 0)
@@ -255,19 +233,6 @@ static void move(struct load *l, struct position_table *at)
 	l->end.len = 0;
 }
 
-/* There is nothing to go on behind. */
-static int no_key(const struct load *l, struct err *e)
-{
-	const char *table = l->fetch.table->side->table;
-
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s: %d rows behind each other have no "
-				 "key that can be read",
-				 table, l->n_keyless),
-			 table, NULL);
-}
-
 int pg_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e)
 {
@@ -284,7 +249,8 @@ int pg_load_give(struct load *l, const struct load_room *room,
 	}
 	change_end(room->w);
 	if (l->n_keyless == n_rows && n_rows > 0 && !l->is_last)
-		return no_key(l, e);
+		return load_refuse_keyless(l->fetch.table,
+					   (uint64_t)l->n_keyless, e);
 	if (l->next_row > first || l->end.len)
 		move(l, at);
 	if (l->next_row < n_rows)

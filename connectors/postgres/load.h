@@ -10,14 +10,7 @@
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/position.h"
 #include "connectors/postgres/rows.h"
-
-enum {
-	LOAD_CHUNK_DEFAULT = 1000,
-	/* The first chunk of a table: how large its rows are is not known. */
-	LOAD_CHUNK_FIRST = 12,
-};
-/* A chunk in memory, about. */
-#define LOAD_CHUNK_BYTES ((size_t)2 << 20)
+#include "connectors/stream/load.h"
 
 struct load {
 	struct history history;
@@ -38,8 +31,7 @@ struct load {
 	struct fetch_point point;
 	int64_t read_at_ms; /* or the last try */
 	uint32_t limit;
-	uint64_t n_loaded, n_to_load;
-	uint64_t n_begun; /* n_loaded, when the table was chosen */
+	struct load_count count;
 	struct arena arena;
 	struct value_buf key; /* of the last row that was given */
 };
@@ -64,10 +56,6 @@ int pg_load_read(struct load *l, struct session *s,
 bool pg_load_is_due(const struct load *l, uint64_t passed_lsn);
 /* Give rows of the chunk, as many as fit, and move `at` behind them. The last
  * one of a table sets POSITION_LOADED. */
-struct load_room {
-	struct change_writer *w;
-	size_t bytes_max;
-};
 int pg_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e);
 /* Something in the server has to be written for the stream to move on. */

@@ -5,10 +5,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "connectors/fold.h"
-#include "connectors/where.h"
-
-/* Of an answer, about. */
-#define PROBE_BYTES ((size_t)2 << 20)
+#include "connectors/stream/healing.h"
 
 static void drop_answer(struct probe *p)
 {
@@ -83,18 +80,6 @@ static void index_rows(struct probe *p)
 	value_buf_free(&key);
 }
 
-static void adapt(struct probe *p)
-{
-	size_t each = pg_fetch_bytes(p->rows) / p->limit + 1;
-	size_t limit = PROBE_BYTES / each;
-
-	if (limit > p->limit * 4)
-		limit = p->limit * 4;
-	if (limit > PROBE_KEYS_MAX)
-		limit = PROBE_KEYS_MAX;
-	p->limit = limit ? limit : 1;
-}
-
 int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 		  struct err *e)
 {
@@ -117,7 +102,8 @@ int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 	}
 	index_rows(p);
 	p->next = p->given + n;
-	adapt(p);
+	p->limit = load_next_limit(p->limit, PROBE_KEYS_MAX, p->limit,
+				   pg_fetch_bytes(p->rows));
 	return 1;
 }
 
@@ -128,10 +114,6 @@ bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn)
 
 /* -- giving ----------------------------------------------------------------
  */
-/* What is said of a row; nothing when it left `where` and stays with the
- * others. */
-enum told { TOLD_ABSENT, TOLD_ROW, TOLD_NOTHING };
-
 /* In the answer; -1: it is not there. */
 static int place_of(const struct probe *p, struct bytes key)
 {
@@ -157,34 +139,13 @@ static enum txn_kind kind_of(const struct probe *p, struct bytes key)
 		       : TXN_RESTORE;
 }
 
-/* One of them, or an error. */
-static int row_of(struct probe *p, struct bytes key, struct value **values,
-		  struct err *e)
-{
-	const struct connector_table *t = p->fetch.table;
-	const int row = place_of(p, key);
-
-	if (row < 0)
-		return TOLD_ABSENT;
-	const struct fetch_row from = {p->rows, row, &p->arena};
-	pg_fetch_row(&p->fetch, &from, values);
-	int where = where_holds(t, *values, (uint32_t)t->table->n_fields, e);
-	if (where < 0)
-		return where;
-	if (where == WHERE_TRUE)
-		return TOLD_ROW;
-	return t->side->keeps_left ? TOLD_NOTHING : TOLD_ABSENT;
-}
-
 /* 1: given or left out; 0: no room. */
 static int give_next(struct probe *p, const struct history *h,
 		     const struct load_room *room, struct err *e)
 {
 	const Synod__Definition__Table *t = p->fetch.table->table;
-	uint32_t n = (uint32_t)t->n_fields;
 	struct bytes key = p->keys[p->given];
-	struct change_row row = {
-		.op = CHANGE_ABSENT, .table_id = t->id, .key = key};
+	struct change_row row;
 
 	enum history_verdict verdict =
 		pg_history_judge(h, t->id, key, &p->point.snapshot);
@@ -194,17 +155,14 @@ static int give_next(struct probe *p, const struct history *h,
 		return 1;
 	arena_clear(&p->arena);
 	struct value *values = NULL;
-	int told = row_of(p, key, &values, e);
-	if (told < 0 || told == TOLD_NOTHING)
-		return told < 0 ? told : 1;
-	if (told == TOLD_ROW) {
-		row.op = CHANGE_READ;
-		row.values = values;
-		row.n_values = n;
-	}
-	if (!pg_rows_has_room(room->w,
-			      key.len + change_size(values, row.n_values),
-			      room->bytes_max))
+	const int place = place_of(p, key);
+	const struct fetch_row from = {p->rows, place, &p->arena};
+	if (place >= 0)
+		pg_fetch_row(&p->fetch, &from, &values);
+	int n = healing_row(p->fetch.table, key, values, &row, e);
+	if (n <= 0)
+		return n < 0 ? n : 1;
+	if (!load_has_room(room, key.len + change_size(values, row.n_values)))
 		return 0;
 	change_add(room->w, &row);
 	return 1;

@@ -6,14 +6,13 @@
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/fetch.h"
 #include "connectors/postgres/rows.h"
+#include "connectors/stream/load.h"
 #include "connectors/where.h"
 
 enum {
 	/* The first rows of a table: how large they are is not known. */
 	READER_ROWS_FIRST = 4, /* they may be large */
 };
-/* Of one answer, about. */
-#define READER_BYTES ((size_t)2 << 20)
 
 struct reader_handle {
 	struct options options;
@@ -127,17 +126,9 @@ static int give(struct reader_handle *h, const PGresult *r,
 			.is_in = where == WHERE_TRUE};
 		sink->row(sink->ctx, &row);
 	}
+	h->limit = load_next_limit(h->limit, SIZE_MAX, (size_t)n_rows,
+				   pg_fetch_bytes(r));
 	return n_rows;
-}
-
-static void adapt(struct reader_handle *h, const PGresult *r, int n_rows)
-{
-	size_t each = n_rows > 0 ? pg_fetch_bytes(r) / (size_t)n_rows + 1 : 1;
-	size_t limit = READER_BYTES / each;
-
-	if (limit > h->limit * 4)
-		limit = h->limit * 4;
-	h->limit = limit ? limit : 1;
 }
 
 int pg_reader_next(struct reader_handle *h, size_t max,
@@ -154,8 +145,6 @@ int pg_reader_next(struct reader_handle *h, size_t max,
 	if (n)
 		return n;
 	n = give(h, r, sink, e);
-	if (n >= 0)
-		adapt(h, r, n);
 	PQclear(r);
 	return n < 0 ? n : (uint32_t)n >= from.limit;
 }
@@ -179,7 +168,6 @@ int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 		if (error)
 			break;
 		error = give(h, r, sink, e);
-		adapt(h, r, error);
 		PQclear(r);
 		done += some;
 		limit = h->limit;

@@ -4,18 +4,6 @@
 #include "connectors/postgres/types.h"
 #include "connectors/where.h"
 
-bool pg_rows_has_room(const struct change_writer *w, size_t size,
-		      size_t bytes_max)
-{
-	if (w->buf.len == 0 && w->n_txn_changes == 0)
-		return true;
-	/* A small transaction is not cut for those in front of it: nobody could
-	 * write them before its rest has come. */
-	return (change_writer_bytes(w) < bytes_max ||
-		change_txn_bytes(w) < bytes_max) &&
-	       change_has_room(w, size);
-}
-
 static struct pgoutput_value *split(const struct rows_source *s,
 				    const struct pgoutput_tuple *tuple)
 {

@@ -18,9 +18,4 @@ int pg_rows_decode(const struct rows_source *s,
 		   const struct pgoutput_message *m, struct rows_out *out,
 		   struct err *e);
 
-/* May a change of that size follow in this writer, or is it for the next
- * entry? */
-bool pg_rows_has_room(const struct change_writer *w, size_t size,
-		      size_t bytes_max);
-
 #endif

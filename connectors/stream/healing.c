@@ -1,5 +1,7 @@
 #include "connectors/stream/healing.h"
 
+#include "connectors/where.h"
+
 /* Once the others win, they do until it is healed: what a gap on top of that
  * hides is not told from what was lost. Rows of a load that went out before may
  * be gone since, so such a table heals, too. What was begun without a load may
@@ -66,4 +68,24 @@ int healing_check_probe(const struct position_tables *p,
 			       probe->table_id);
 	*is_restore = probe->are_lost || at->heal == POSITION_RESTORING;
 	return 0;
+}
+
+int healing_row(const struct connector_table *t, struct bytes key,
+		const struct value *values, struct change_row *out,
+		struct err *e)
+{
+	uint32_t n = (uint32_t)t->table->n_fields;
+	int where = values ? where_holds(t, values, n, e) : WHERE_FALSE;
+	bool is_in = where == WHERE_TRUE;
+
+	if (where < 0)
+		return where;
+	if (values && !is_in && t->side->keeps_left)
+		return 0;
+	*out = (struct change_row){.op = is_in ? CHANGE_READ : CHANGE_ABSENT,
+				   .table_id = t->table->id,
+				   .key = key,
+				   .values = is_in ? values : NULL,
+				   .n_values = is_in ? n : 0};
+	return 1;
 }

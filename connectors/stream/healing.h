@@ -21,5 +21,11 @@ int healing_check_probe(const struct position_tables *p,
 			const struct capture_setup *setup,
 			const struct capture_probe *probe, bool *is_restore,
 			struct err *e);
+/* What is said of a key that was looked up, and has these values (NULL: no row
+ * has it). 1: *out, which borrows both; 0: nothing, for the row left `where`
+ * and stays with the others; or the error of `where`. */
+int healing_row(const struct connector_table *t, struct bytes key,
+		const struct value *values, struct change_row *out,
+		struct err *e);
 
 #endif

@@ -1,0 +1,96 @@
+#include "connectors/stream/load.h"
+
+#include <inttypes.h>
+
+size_t load_next_table(const struct position_tables *p,
+		       const struct capture_setup *setup, const size_t *order)
+{
+	for (size_t i = 0; i < setup->n_tables; i++) {
+		size_t place = order ? order[i] : i;
+		const struct connector_table *t = &setup->tables[place];
+		const struct position_table *at =
+			position_find(p, t->table->id);
+		if (at && at->state == POSITION_LOADING && !t->is_load_put_off)
+			return place;
+	}
+	return setup->n_tables;
+}
+
+size_t load_next_limit(size_t limit, size_t most, size_t n_rows, size_t bytes)
+{
+	size_t next = LOAD_CHUNK_BYTES / (n_rows ? bytes / n_rows + 1 : 1);
+
+	if (next > limit * 4)
+		next = limit * 4;
+	if (next > most)
+		next = most;
+	return next ? next : 1;
+}
+
+uint32_t load_limit_max(const struct connector_table *t)
+{
+	return t->load_chunk ? t->load_chunk : LOAD_CHUNK_DEFAULT;
+}
+
+bool load_has_room(const struct load_room *room, size_t size)
+{
+	const struct change_writer *w = room->w;
+
+	if (w->buf.len == 0 && w->n_txn_changes == 0)
+		return true;
+	/* A small transaction is not cut for those in front of it: nobody could
+	 * write them before its rest has come. */
+	return (change_writer_bytes(w) < room->bytes_max ||
+		change_txn_bytes(w) < room->bytes_max) &&
+	       change_has_room(w, size);
+}
+
+void load_give_row(struct change_writer *w, const struct connector_table *t,
+		   const struct value *values, struct bytes key, bool is_in)
+{
+	const struct change_row row = {.op = CHANGE_READ,
+				       .table_id = t->table->id,
+				       .key = key,
+				       .values = values,
+				       .n_values =
+					       (uint32_t)t->table->n_fields};
+
+	w->n_left_out += !is_in;
+	if (is_in)
+		change_add(w, &row);
+}
+
+int load_refuse_keyless(const struct connector_table *t, uint64_t n_rows,
+			struct err *e)
+{
+	return err_about(e,
+			 err_set(e, ERR_SCHEMA,
+				 "table %s: %" PRIu64 " rows behind each other "
+				 "have no key that can be read",
+				 t->side->table, n_rows),
+			 t->side->table, NULL);
+}
+
+void load_figures(const struct load_count *count,
+		  const struct connector_table *at_hand,
+		  const struct position_tables *p,
+		  const struct capture_setup *setup,
+		  struct capture_figures *out)
+{
+	out->n_loaded = count->n_loaded;
+	out->n_to_load = count->n_to_load;
+	out->table_loading = at_hand ? at_hand->table->id : 0;
+	out->n_tables_loading = 0;
+	for (size_t i = 0; i < p->n; i++) {
+		struct capture_loading l = {.table_id = p->list[i].id};
+		if (p->list[i].state != POSITION_LOADING ||
+		    align_place(setup, l.table_id) == setup->n_tables)
+			continue;
+		if (at_hand && at_hand->table->id == l.table_id) {
+			l.n_loaded = count->n_loaded - count->n_begun;
+			if (count->n_to_load > count->n_begun)
+				l.n_to_load = count->n_to_load - count->n_begun;
+		}
+		capture_figures_loading(out, &l);
+	}
+}
