@@ -9,6 +9,7 @@ synod_room(synod_connectors
     stream/align.c stream/healing.c stream/position.c
     stream/rows.c
     stream/load.c
+    stream/history.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

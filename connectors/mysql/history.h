@@ -6,23 +6,10 @@
 #ifndef CONNECTORS_MYSQL_HISTORY_H
 #define CONNECTORS_MYSQL_HISTORY_H
 
-#include "base/map.h"
+#include "connectors/stream/history.h"
 
-enum {
-	/* Rows remembered. Beyond: all are forgotten, and chunks older than
-	 * the newest of them are read again. */
-	HISTORY_ROWS_MAX = 65536,
-	HISTORY_LATE_BYTES = 4 << 20, /* of the binlog */
-};
+enum { HISTORY_LATE_BYTES = 4 << 20 }; /* of the binlog */
 
-struct history {
-	struct map *rows;
-	uint64_t newest;    /* of those in rows */
-	uint64_t forgotten; /* a chunk must not be from before it */
-};
-void my_history_init(struct history *h);
-void my_history_free(struct history *h);
-/* An empty key stands for all rows of the table (TRUNCATE). */
 void my_history_note(struct history *h, uint32_t table_id, struct bytes key,
 		     uint64_t place);
 /* Of an XA transaction, which stands in the binlog a moment before a snapshot

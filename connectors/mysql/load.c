@@ -30,13 +30,13 @@ void my_load_init(struct load *l)
 	*l = (struct load){0};
 	arena_init(&l->arena, (size_t)16 << 10);
 	arena_init(&l->table_arena, 1024);
-	my_history_init(&l->history);
+	history_init(&l->history, 0);
 }
 
 void my_load_free(struct load *l)
 {
 	drop_chunk(l);
-	my_history_free(&l->history);
+	history_free(&l->history);
 	arena_free(&l->arena);
 	arena_free(&l->table_arena);
 }
@@ -45,8 +45,8 @@ void my_load_start(struct load *l)
 {
 	drop_chunk(l);
 	l->table = NULL;
-	my_history_free(&l->history);
-	my_history_init(&l->history);
+	history_free(&l->history);
+	history_init(&l->history, 0);
 }
 
 void my_load_again(struct load *l)

@@ -118,7 +118,7 @@ static int open_snapshot(struct capture_handle *h,
 		if (s->point.snapshot.xmax > h->load.newest_xid)
 			h->load.newest_xid = s->point.snapshot.xmax;
 		h->load.kept_xmin = s->point.snapshot.xmin;
-		pg_history_prune(&h->load.history, h->load.kept_xmin);
+		history_prune(&h->load.history, h->load.kept_xmin);
 		s->after.len = 0;
 		value_buf_put(&s->after, at->key, at->key_len);
 		h->asked_ms = 0;
@@ -207,19 +207,20 @@ bool pg_spans_are_due(const struct capture_handle *h)
 static bool find_without(struct capture_handle *h, struct value_buf *out)
 {
 	struct load *l = &h->load;
-	struct history_walk walk = {.snapshot = &h->spans.point.snapshot,
-				    .table_id = l->fetch.table->table->id};
-	struct history_unseen row;
+	const struct history_snapshot *snapshot = &h->spans.point.snapshot;
+	struct history_walk row = {.table_id = l->fetch.table->table->id};
 	size_t n = 0;
 
-	if (!pg_history_reaches(&l->history, walk.snapshot))
+	if (!pg_history_reaches(&l->history, snapshot))
 		return false;
-	while (pg_history_next(&l->history, &walk, &row)) {
+	while (history_next(&l->history, &row)) {
+		if (pg_history_sees(snapshot, row.change.number))
+			continue;
 		if (row.key.len == 0 || n++ == SPANS_KEYS_MAX ||
 		    out->len > SPANS_KEYS_BYTES)
 			return false;
 		value_buf_bytes(out, row.key);
-		if (row.is_part)
+		if (row.change.is_part)
 			pg_load_again(l, row.key);
 	}
 	return true;

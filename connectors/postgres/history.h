@@ -14,7 +14,7 @@
 #ifndef CONNECTORS_POSTGRES_HISTORY_H
 #define CONNECTORS_POSTGRES_HISTORY_H
 
-#include "base/map.h"
+#include "connectors/stream/history.h"
 
 /* pg_snapshot: transactions before xmin are over, those from xmax on had not
  * begun, those in between ran if they are in the list. */
@@ -31,45 +31,11 @@ bool pg_history_sees(const struct history_snapshot *s, uint64_t xid);
  * number that was seen lately. */
 uint64_t pg_history_full_xid(uint32_t xid, uint64_t near);
 
-enum {
-	/* Rows remembered. Beyond: all are forgotten, and chunks older than
-	 * the newest of them are read again. */
-	HISTORY_ROWS_MAX = 65536,
-};
-
-struct history {
-	struct map *rows;
-	uint64_t newest;    /* of those in rows */
-	uint64_t forgotten; /* a snapshot must see everything up to it */
-};
-/* gate: transactions before it may have written before the stream told of it,
- * so a snapshot must see all of them ended. */
-void pg_history_init(struct history *h, uint64_t gate);
-void pg_history_free(struct history *h);
-struct history_change {
-	uint64_t xid;
-	bool is_part; /* the stream did not tell the whole row */
-};
-/* An empty key stands for all rows of the table (TRUNCATE). */
+/* The number of a change is that of its transaction. */
 void pg_history_note(struct history *h, uint32_t table_id, struct bytes key,
 		     const struct history_change *c);
 /* The others have the rest of it now. */
 void pg_history_settle(struct history *h, uint32_t table_id, struct bytes key);
-/* Rows of the table that the snapshot does not know as they are, one after the
- * other; an empty key stands for all of them. */
-struct history_unseen {
-	struct bytes key; /* lent */
-	bool is_part;
-};
-struct history_walk {
-	const struct history_snapshot *snapshot;
-	uint32_t table_id;
-	struct bytes at; /* {0}: in front of the first one */
-};
-bool pg_history_next(const struct history *h, struct history_walk *w,
-		     struct history_unseen *out);
-/* Forget what every snapshot from this one on sees. */
-void pg_history_prune(struct history *h, uint64_t xmin);
 /* May rows of this snapshot be judged at all? If not, read them again. */
 bool pg_history_reaches(const struct history *h,
 			const struct history_snapshot *s);

@@ -33,13 +33,13 @@ void pg_load_init(struct load *l)
 {
 	*l = (struct load){0};
 	arena_init(&l->arena, (size_t)16 << 10);
-	pg_history_init(&l->history, 0);
+	history_init(&l->history, 0);
 }
 
 void pg_load_free(struct load *l)
 {
 	drop_chunk(l);
-	pg_history_free(&l->history);
+	history_free(&l->history);
 	arena_free(&l->arena);
 	value_buf_free(&l->key);
 	value_buf_free(&l->again);
@@ -61,8 +61,10 @@ int pg_load_start(struct load *l, struct session *s, struct err *e)
 		return error;
 	l->newest_xid = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
 	PQclear(r);
-	pg_history_free(&l->history);
-	pg_history_init(&l->history, l->newest_xid);
+	history_free(&l->history);
+	/* Transactions before it may have written before the stream told of it,
+	 * so a snapshot must see all of them ended. */
+	history_init(&l->history, l->newest_xid - 1);
 	return 0;
 }
 
@@ -118,7 +120,7 @@ int pg_load_read(struct load *l, struct session *s,
 	uint64_t xmin = l->point.snapshot.xmin;
 	if (l->is_apart && l->kept_xmin < xmin)
 		xmin = l->kept_xmin;
-	pg_history_prune(&l->history, xmin);
+	history_prune(&l->history, xmin);
 	l->next_row = l->n_keyless = 0;
 	if (l->n_again) {
 		l->again.len = 0;

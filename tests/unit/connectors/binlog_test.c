@@ -553,7 +553,7 @@ static void test_history_knows_what_is_newer(void **state)
 {
 	struct history h;
 
-	my_history_init(&h);
+	history_init(&h, 0);
 	my_history_note(&h, 1, text("a"), 10);
 	my_history_note(&h, 1, text("b"), 20);
 	assert_true(my_history_is_stale(&h, 1, text("a"), 9));
@@ -564,7 +564,7 @@ static void test_history_knows_what_is_newer(void **state)
 	my_history_note(&h, 1, (struct bytes){0}, 30); /* TRUNCATE */
 	assert_true(my_history_is_stale(&h, 1, text("z"), 29));
 	assert_false(my_history_is_stale(&h, 1, text("z"), 30));
-	my_history_free(&h);
+	history_free(&h);
 }
 
 static void expect_utf8(const char *charset, const char *from, const char *to)

@@ -140,14 +140,14 @@ static void test_position_comes_back_whole(void **state)
 static void note(struct history *h, uint32_t table_id, struct bytes key,
 		 uint64_t xid)
 {
-	const struct history_change c = {.xid = xid};
+	const struct history_change c = {.number = xid};
 
 	pg_history_note(h, table_id, key, &c);
 }
 
 static void note_part(struct history *h, struct bytes key, uint64_t xid)
 {
-	const struct history_change c = {.xid = xid, .is_part = true};
+	const struct history_change c = {.number = xid, .is_part = true};
 
 	pg_history_note(h, 1, key, &c);
 }
@@ -163,7 +163,7 @@ static void test_history_judges_by_the_snapshot(void **state)
 	assert_true(pg_history_sees(&s, 104));
 	assert_false(pg_history_sees(&s, 103));
 	assert_false(pg_history_sees(&s, 110));
-	pg_history_init(&h, 0);
+	history_init(&h, 0);
 	note(&h, 1, key, 104);
 	assert_int_equal(pg_history_judge(&h, 1, key, &s), HISTORY_NEWEST);
 	note(&h, 1, key, 105);
@@ -171,10 +171,10 @@ static void test_history_judges_by_the_snapshot(void **state)
 	assert_int_equal(pg_history_judge(&h, 2, key, &s), HISTORY_NEWEST);
 	note(&h, 2, none, 111); /* TRUNCATE */
 	assert_int_equal(pg_history_judge(&h, 2, key, &s), HISTORY_OVERTAKEN);
-	pg_history_prune(&h, 106);
+	history_prune(&h, 106);
 	assert_int_equal(pg_history_judge(&h, 1, key, &s), HISTORY_NEWEST);
 	assert_int_equal(pg_history_judge(&h, 2, key, &s), HISTORY_OVERTAKEN);
-	pg_history_free(&h);
+	history_free(&h);
 	pg_history_snapshot_free(&s);
 	assert_false(pg_history_snapshot_parse("100:110", &s));
 	assert_false(pg_history_snapshot_parse("100:110:1,x", &s));
@@ -185,14 +185,14 @@ static void test_history_that_is_full_asks_for_newer_snapshots(void **state)
 	struct history_snapshot old, late;
 	struct history h;
 
-	pg_history_init(&h, 0);
+	history_init(&h, 0);
 	for (uint32_t i = 0; i <= HISTORY_ROWS_MAX; i++)
 		note(&h, 1, (struct bytes){(const uint8_t *)&i, sizeof i}, 500);
 	assert_true(pg_history_snapshot_parse("500:501:", &old));
 	assert_true(pg_history_snapshot_parse("501:501:", &late));
 	assert_false(pg_history_reaches(&h, &old));
 	assert_true(pg_history_reaches(&h, &late));
-	pg_history_free(&h);
+	history_free(&h);
 	pg_history_snapshot_free(&old);
 	pg_history_snapshot_free(&late);
 }
@@ -205,7 +205,7 @@ static void test_history_tells_who_lacks_the_rest_of_a_row(void **state)
 
 	assert_true(pg_history_snapshot_parse("100:100:", &old));
 	assert_true(pg_history_snapshot_parse("106:106:", &late));
-	pg_history_init(&h, 0);
+	history_init(&h, 0);
 	note_part(&h, key, 105);
 	assert_int_equal(pg_history_judge(&h, 1, key, &old), HISTORY_PARTLY);
 	assert_int_equal(pg_history_judge(&h, 1, key, &late), HISTORY_NEWEST);
@@ -218,7 +218,7 @@ static void test_history_tells_who_lacks_the_rest_of_a_row(void **state)
 	note(&h, 1, other, 109); /* TRUNCATE: there is nothing to be read */
 	assert_int_equal(pg_history_judge(&h, 1, key, &late),
 			 HISTORY_OVERTAKEN);
-	pg_history_free(&h);
+	history_free(&h);
 	pg_history_snapshot_free(&old);
 	pg_history_snapshot_free(&late);
 }
