@@ -10,6 +10,7 @@ synod_room(synod_connectors
     stream/rows.c
     stream/load.c
     stream/history.c
+    session/option.c session/wait.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

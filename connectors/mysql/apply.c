@@ -198,7 +198,7 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->targets = mem_zero(setup->n_tables + 1, sizeof *h->targets);
 	int error = my_options_read(&h->options, &setup->target, e);
 	if (!error)
-		error = my_session_bell_open(&h->bell, e);
+		error = wait_bell_open(&h->bell, e);
 	if (!error)
 		error = dial(h, e);
 	if (!error)
@@ -229,7 +229,7 @@ void my_apply_close(struct apply_handle *h)
 	if (!h)
 		return;
 	my_session_close(&h->session);
-	my_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	sql_free(&h->packet);
 	arena_free(&h->arena);
 	arena_free(&h->schema_arena);
@@ -250,7 +250,7 @@ bool my_apply_has_marks(const struct apply_handle *h)
 
 void my_apply_interrupt(struct apply_handle *h)
 {
-	my_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }
 
 /* -- writing ---------------------------------------------------------------

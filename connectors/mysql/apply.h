@@ -85,7 +85,7 @@ struct my_apply_told {
 struct apply_handle {
 	struct apply_setup setup;
 	struct my_options options;
-	struct my_session_bell bell;
+	struct wait_bell bell;
 	struct my_session session;
 	struct my_apply_target *targets;
 	struct arena schema_arena;

@@ -4,17 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/mysql/primary.h"
 
 enum { CAPTURE_NAME_BYTES = 64 };
-
-int64_t my_capture_now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
 
 int my_capture_side(struct capture_handle *h, struct err *e)
 {
@@ -76,7 +68,7 @@ int my_capture_open(const struct capture_setup *setup,
 	my_probe_init(&h->probe);
 	int error = my_options_read(&h->options, &setup->target, e);
 	if (!error)
-		error = my_session_bell_open(&h->bell, e);
+		error = wait_bell_open(&h->bell, e);
 	if (!error)
 		error = my_capture_side(h, e);
 	if (!error)
@@ -97,7 +89,7 @@ void my_capture_close(struct capture_handle *h)
 	my_stream_close(&h->stream);
 	my_capture_drop_echoes(h);
 	my_session_close(&h->side);
-	my_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	my_table_free_all(&h->tables);
 	my_capture_xa_clear(h);
 	my_charset_numbers_free(&h->charsets);
@@ -138,10 +130,9 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 {
 	load_figures(&h->load.count, h->load.table, &h->at.tables, &h->setup,
 		     &h->figures);
-	h->figures.load_held_ms =
-		h->load.table && h->load.held_ms
-			? my_capture_now_ms() - h->load.held_ms
-			: 0;
+	h->figures.load_held_ms = h->load.table && h->load.held_ms
+					  ? wait_now_ms() - h->load.held_ms
+					  : 0;
 	h->figures.load_held_hint = "it goes on when that one ends; XA RECOVER "
 				    "lists those that are prepared";
 	*out = h->figures;
@@ -149,5 +140,5 @@ void my_capture_figures(struct capture_handle *h, struct capture_figures *out)
 
 void my_capture_interrupt(struct capture_handle *h)
 {
-	my_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }

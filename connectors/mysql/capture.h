@@ -75,7 +75,7 @@ struct capture_columns {
 struct capture_handle {
 	struct capture_setup setup;
 	struct my_options options;
-	struct my_session_bell bell;
+	struct wait_bell bell;
 	struct my_session side; /* everything that is not the stream */
 	struct stream stream;
 	bool is_streaming;
@@ -276,6 +276,5 @@ int my_capture_echo_step(struct capture_handle *h, struct change_writer *w,
 void my_capture_drop_echoes(struct capture_handle *h);
 /* A session for everything that is not the stream, opened when it is not. */
 int my_capture_side(struct capture_handle *h, struct err *e);
-int64_t my_capture_now_ms(void);
 
 #endif

@@ -18,7 +18,7 @@ enum {
 
 static bool is_late(int64_t since_ms)
 {
-	return since_ms && my_capture_now_ms() - since_ms < CASCADE_LATE_MS;
+	return since_ms && wait_now_ms() - since_ms < CASCADE_LATE_MS;
 }
 
 static void suspect(struct capture_handle *h, size_t i)

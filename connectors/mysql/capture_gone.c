@@ -21,13 +21,13 @@ enum {
 int my_capture_await(struct capture_handle *h, size_t i, int64_t wait_ms,
 		     struct my_schema_table *out, struct err *e)
 {
-	int64_t end_ms = my_capture_now_ms() + wait_ms;
+	int64_t end_ms = wait_now_ms() + wait_ms;
 
 	for (;;) {
 		int error =
 			my_schema_read(&h->side, h->setup.tables[i].side->table,
 				       &h->schema_arena, out, e);
-		if (error != ERR_NOTFOUND || my_capture_now_ms() >= end_ms)
+		if (error != ERR_NOTFOUND || wait_now_ms() >= end_ms)
 			return error;
 		int n = my_session_wait(&h->side, GONE_LOOK_MS, e);
 		if (n < 0)

@@ -364,8 +364,7 @@ int my_capture_probe_step(struct capture_handle *h,
 	if (!p->is_open)
 		return 0;
 	if (p->n_items == 0 && p->next < p->n) {
-		if (p->tried_ms &&
-		    my_capture_now_ms() - p->tried_ms < LOAD_RETRY_MS)
+		if (p->tried_ms && wait_now_ms() - p->tried_ms < LOAD_RETRY_MS)
 			return 0;
 		int error = my_capture_side(h, e);
 		if (error)

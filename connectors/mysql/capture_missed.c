@@ -82,7 +82,7 @@ int my_capture_missed(struct capture_handle *h, struct err *e)
 	if (h->txn.is_open || h->is_news)
 		return 0;
 	const struct position_table *t = first_missed(h, false);
-	if (!t && my_capture_now_ms() - h->begun_ms >= MISSED_AGAIN_MS)
+	if (!t && wait_now_ms() - h->begun_ms >= MISSED_AGAIN_MS)
 		t = first_missed(h, true);
 	if (!t)
 		return 0;

@@ -42,7 +42,7 @@ static int next_event(struct capture_handle *h, struct bytes *out,
 	int error = my_stream_next(&h->stream, out, e);
 	if (error)
 		return error;
-	h->heard_ms = my_capture_now_ms();
+	h->heard_ms = wait_now_ms();
 	return 1;
 }
 
@@ -78,7 +78,7 @@ static bool has_rows_due(const struct capture_handle *h)
 static bool is_at_end(const struct capture_handle *h)
 {
 	return h->in.event.kind == BINLOG_HEARTBEAT &&
-	       my_capture_now_ms() - h->heard_ms <= STREAM_HEARTBEAT_MS;
+	       wait_now_ms() - h->heard_ms <= STREAM_HEARTBEAT_MS;
 }
 
 /* 1: no more for now; 0: there is no room for more. */
@@ -203,15 +203,14 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	if (!at)
 		return 0;
 	if (!l->rows) {
-		if (l->tried_ms &&
-		    my_capture_now_ms() - l->tried_ms < LOAD_RETRY_MS)
+		if (l->tried_ms && wait_now_ms() - l->tried_ms < LOAD_RETRY_MS)
 			return 0;
 		int n = my_load_read(l, &h->side, at, e);
 		if (n <= 0)
 			return n;
 		if (l->n_rows)
 			h->columns[l->table - h->setup.tables].read_ms =
-				h->read_ms = my_capture_now_ms();
+				h->read_ms = wait_now_ms();
 	}
 	if (!is_passed(h) || !my_load_is_settled(l))
 		return 0;
@@ -267,7 +266,7 @@ static int look_clock(struct capture_handle *h)
 
 static int look_around(struct capture_handle *h, struct err *e)
 {
-	int64_t ms = my_capture_now_ms();
+	int64_t ms = wait_now_ms();
 
 	if (ms - h->looked_ms < CAPTURE_LOOK_MS)
 		return 0;
@@ -286,14 +285,13 @@ static int look_around(struct capture_handle *h, struct err *e)
 
 static bool is_waited_for(const struct capture_handle *h)
 {
-	return h->echoed_ms &&
-	       my_capture_now_ms() - h->echoed_ms < CAPTURE_WAITER_MS;
+	return h->echoed_ms && wait_now_ms() - h->echoed_ms < CAPTURE_WAITER_MS;
 }
 
 static bool is_idle_due(const struct capture_handle *h)
 {
 	return h->is_news && !h->at.cut_pos &&
-	       my_capture_now_ms() - h->given_ms >=
+	       wait_now_ms() - h->given_ms >=
 		       (is_waited_for(h) ? CAPTURE_WAITED_MS : CAPTURE_IDLE_MS);
 }
 
@@ -302,13 +300,13 @@ static void give_position(struct capture_handle *h, struct value_buf *position)
 	my_capture_xa_mark(h);
 	my_position_write(&h->at, position);
 	h->is_news = false;
-	h->given_ms = my_capture_now_ms();
+	h->given_ms = wait_now_ms();
 }
 
 static int wait_for_more(struct capture_handle *h, int64_t wait_ms,
 			 struct err *e)
 {
-	if (my_capture_now_ms() - h->heard_ms > CONNECTOR_CALL_MS)
+	if (wait_now_ms() - h->heard_ms > CONNECTOR_CALL_MS)
 		return err_set(e, ERR_TIMEOUT,
 			       "the server has been silent for %d s",
 			       CONNECTOR_CALL_MS / 1000);
@@ -345,9 +343,9 @@ static int run(struct capture_handle *h, const struct load_room *room,
 		}
 		if (w->buf.len > 0 || is_idle_due(h))
 			return 1;
-		if (my_capture_now_ms() >= end_ms)
+		if (wait_now_ms() >= end_ms)
 			return 0;
-		n = wait_for_more(h, end_ms - my_capture_now_ms(), e);
+		n = wait_for_more(h, end_ms - wait_now_ms(), e);
 		if (n < 0)
 			return n;
 	}
@@ -366,7 +364,7 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return n;
 	n = look_around(h, e);
 	if (!n)
-		n = run(h, &room, my_capture_now_ms() + wait_ms, e);
+		n = run(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		my_session_close(&h->side);

@@ -255,7 +255,7 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 	align_tables(&h->at.tables, &h->setup);
 	my_position_fold(&h->at);
 	h->is_news = is_news(h, position);
-	h->given_ms = h->is_news ? 0 : my_capture_now_ms();
-	h->heard_ms = h->begun_ms = my_capture_now_ms();
+	h->given_ms = h->is_news ? 0 : wait_now_ms();
+	h->heard_ms = h->begun_ms = wait_now_ms();
 	return 0;
 }

@@ -277,7 +277,7 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 	if (w->is_open)
 		change_abort(w);
 	h->txn.is_echo = true;
-	h->echoed_ms = my_capture_now_ms();
+	h->echoed_ms = wait_now_ms();
 	h->txn.echo_task = (uint32_t)task_id;
 	h->txn.echo_index = index;
 	h->mark.len = 0;

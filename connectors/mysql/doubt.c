@@ -2,15 +2,7 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/fold.h"
-
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
 
 void my_doubt_clear(struct doubt *d)
 {
@@ -76,7 +68,7 @@ void my_doubt_find(struct doubt *d, const struct fetch *f,
 
 	my_doubt_clear(d);
 	d->place = rows->from;
-	d->since_ms = now_ms();
+	d->since_ms = wait_now_ms();
 	if (my_fetch_is_settled(rows))
 		return;
 	arena_init(&arena, 65536);
@@ -102,7 +94,7 @@ int my_doubt_settle(struct doubt *d, struct history *h, uint32_t table_id)
 		/* Whenever that was: the log has the row since, and will get
 		 * what comes. */
 		if (!my_history_is_stale(h, table_id, key, 0))
-			return now_ms() - d->since_ms < DOUBT_WAIT_MS
+			return wait_now_ms() - d->since_ms < DOUBT_WAIT_MS
 				       ? 0
 				       : ERR_BUSY;
 		if (!my_history_is_stale(h, table_id, key, d->place))

@@ -10,13 +10,6 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/where.h"
 
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
-
 static void drop_chunk(struct load *l)
 {
 	mysql_free_result(l->rows);
@@ -133,7 +126,7 @@ int my_load_read(struct load *l, struct my_session *s,
 		 const struct position_table *at, struct err *e)
 {
 	drop_chunk(l);
-	l->tried_ms = now_ms();
+	l->tried_ms = wait_now_ms();
 	int error = read_chunk(l, s, at, e);
 	if (error) {
 		drop_chunk(l);
@@ -158,7 +151,7 @@ bool my_load_is_settled(struct load *l)
 	int n = my_doubt_settle(&l->doubt, &l->history, l->table->table->id);
 
 	if (n == 1 || !l->held_ms)
-		l->held_ms = n == 1 ? 0 : now_ms();
+		l->held_ms = n == 1 ? 0 : wait_now_ms();
 	if (n == ERR_BUSY) {
 		l->limit = l->limit > 1 ? l->limit / 2 : 1;
 		drop_chunk(l);

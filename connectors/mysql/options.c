@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "connectors/session/option.h"
 #include "proto/level.h"
-#include "proto/limits.h"
 
 static const char *const tls_words[] = {"disable", "prefer", "require",
 					"verify-full", NULL};
@@ -41,35 +41,10 @@ const struct connector_option my_options_list[] = {
 	{.name = NULL},
 };
 
-static const char *find(const struct connector_target *t, const char *name)
-{
-	const Synod__Definition__Connection *c = t->connection;
-
-	for (size_t i = 0; i < c->n_options; i++)
-		if (strcmp(c->options[i]->name, name) == 0)
-			return c->options[i]->value;
-	for (const struct connector_option *o = my_options_list; o->name; o++)
-		if (strcmp(o->name, name) == 0)
-			return o->preset;
-	return NULL;
-}
-
-static int copy(char *dst, size_t cap, const struct connector_target *t,
-		const char *name, struct err *e)
-{
-	const char *value = find(t, name);
-
-	int n = snprintf(dst, cap, "%s", value ? value : "");
-	if (n < 0 || (size_t)n >= cap)
-		return err_set(e, ERR_INVALID, "option %s: longer than %zu",
-			       name, cap - 1);
-	return 0;
-}
-
-static int number(uint32_t *out, const struct connector_target *t,
+static int number(uint32_t *out, const struct option_source *s,
 		  const char *name, struct err *e)
 {
-	const char *value = find(t, name);
+	const char *value = option_find(s, name);
 	char *end;
 
 	if (!value || !*value)
@@ -82,30 +57,10 @@ static int number(uint32_t *out, const struct connector_target *t,
 	return 0;
 }
 
-static int read_password(struct my_options *o, const struct connector_target *t,
-			 struct err *e)
-{
-	const char *reference = find(t, "password");
-	char buf[LIMIT_SECRET_BYTES + 1];
-
-	if (!reference || !*reference)
-		return 0;
-	if (!t->secrets) {
-		o->password = mem_strdup(reference);
-		return 0;
-	}
-	int error =
-		t->secrets->get(t->secrets->ctx, reference, buf, sizeof buf, e);
-	if (error == 0)
-		o->password = mem_strdup(buf);
-	explicit_bzero(buf, sizeof buf);
-	return error;
-}
-
-static int read_tls(struct my_options *o, const struct connector_target *t,
+static int read_tls(struct my_options *o, const struct option_source *s,
 		    struct err *e)
 {
-	const char *word = find(t, "tls");
+	const char *word = option_find(s, "tls");
 
 	for (int i = 0; tls_words[i]; i++)
 		if (word && strcmp(word, tls_words[i]) == 0) {
@@ -132,32 +87,33 @@ static uint32_t own_server_id(const struct connector_target *t)
 int my_options_read(struct my_options *o, const struct connector_target *t,
 		    struct err *e)
 {
+	const struct option_source s = {t, my_options_list};
+
 	*o = (struct my_options){.server_id = own_server_id(t)};
 	snprintf(o->cluster, sizeof o->cluster, "%.*s",
 		 MY_OPTIONS_CLUSTER_DIGITS, t->cluster ? t->cluster : "");
 	uint32_t port = 0;
-	int error = copy(o->host, sizeof o->host, t, "host", e);
+	int error = option_copy(o->host, sizeof o->host, &s, "host", e);
 	if (!error)
-		error = number(&port, t, "port", e);
+		error = number(&port, &s, "port", e);
 	if (!error && port > UINT16_MAX)
 		error = err_set(e, ERR_INVALID, "option port: not a port");
 	if (!error)
-		error = copy(o->database, sizeof o->database, t, "database", e);
+		error = option_copy(o->database, sizeof o->database, &s,
+				    "database", e);
 	if (!error)
-		error = copy(o->schema, sizeof o->schema, t, "schema", e);
+		error = option_copy(o->schema, sizeof o->schema, &s, "schema",
+				    e);
 	if (!error)
-		error = copy(o->user, sizeof o->user, t, "user", e);
+		error = option_copy(o->user, sizeof o->user, &s, "user", e);
 	if (!error)
-		error = copy(o->ca, sizeof o->ca, t, "ca", e);
+		error = option_copy(o->ca, sizeof o->ca, &s, "ca", e);
 	if (!error)
-		error = read_tls(o, t, e);
+		error = read_tls(o, &s, e);
 	if (!error)
-		error = number(&o->server_id, t, "server_id", e);
-	if (!error && (!o->database[0] || !o->user[0]))
-		error = err_set(e, ERR_INVALID, "option %s is missing",
-				o->database[0] ? "user" : "database");
+		error = number(&o->server_id, &s, "server_id", e);
 	if (!error)
-		error = read_password(o, t, e);
+		error = option_read_login(&s, &o->password, e);
 	if (error) {
 		my_options_clear(o);
 		return error;
@@ -196,9 +152,6 @@ const char *my_options_schema(const struct my_options *o)
 
 void my_options_clear(struct my_options *o)
 {
-	if (o->password) {
-		explicit_bzero(o->password, strlen(o->password));
-		free(o->password);
-	}
+	option_wipe(o->password);
 	*o = (struct my_options){0};
 }

@@ -110,14 +110,13 @@ static void take_rows(struct probe *p, MYSQL_RES *r, size_t n)
 int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 		  struct err *e)
 {
-	struct clock clock = clock_system();
 	size_t n = p->n - p->next;
 	struct sql sql;
 	struct fetch_rows r;
 
 	if (n > PROBE_KEYS_MAX)
 		n = PROBE_KEYS_MAX;
-	p->tried_ms = clock_mono_us(&clock) / 1000;
+	p->tried_ms = wait_now_ms();
 	arena_clear(&p->item_arena);
 	p->n_items = 0;
 	sql_init(&sql);

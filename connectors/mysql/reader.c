@@ -22,7 +22,7 @@ enum {
 
 struct reader_handle {
 	struct my_options options;
-	struct my_session_bell bell;
+	struct wait_bell bell;
 	struct my_session session;
 	struct my_schema_table schema;
 	struct fetch fetch;
@@ -63,7 +63,7 @@ int my_reader_open(const struct connector_target *t,
 	arena_init(&h->row_arena, 65536);
 	int error = my_options_read(&h->options, t, e);
 	if (!error)
-		error = my_session_bell_open(&h->bell, e);
+		error = wait_bell_open(&h->bell, e);
 	if (!error)
 		error = my_primary_open(&h->session, &plan, e);
 	if (!error)
@@ -81,7 +81,7 @@ void my_reader_close(struct reader_handle *h)
 	if (!h)
 		return;
 	my_session_close(&h->session);
-	my_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	value_buf_free(&h->at);
 	value_buf_free(&h->key);
 	arena_free(&h->arena);
@@ -92,7 +92,7 @@ void my_reader_close(struct reader_handle *h)
 
 void my_reader_interrupt(struct reader_handle *h)
 {
-	my_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }
 
 /* Every row of the answer into the sink, its key into h->at. Bytes of them, or

@@ -15,7 +15,6 @@
 #include <openssl/err.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/mysql/greeting.h"
 #include "connectors/mysql/proxy.h"
@@ -51,35 +50,6 @@ static const char settings[] =
 	"sql_big_selects = 1, "
 	"sql_quote_show_create = 1, lc_time_names = 'en_US'";
 
-int my_session_bell_open(struct my_session_bell *b, struct err *e)
-{
-	b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (b->fd < 0)
-		return err_set(e, ERR_SYSTEM, "eventfd: %s", strerror(errno));
-	return 0;
-}
-
-void my_session_bell_close(struct my_session_bell *b)
-{
-	if (b->fd > 0)
-		close(b->fd);
-	b->fd = -1;
-}
-
-void my_session_bell_ring(struct my_session_bell *b)
-{
-	/* Full is as good as rung. */
-	if (eventfd_write(b->fd, 1) != 0)
-		CHECK(errno == EAGAIN);
-}
-
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
-
 /* -- waiting ---------------------------------------------------------------
  */
 /* 1: revents of the socket stand in *got; 0: time is up. */
@@ -90,10 +60,10 @@ static int wait_for(struct my_session *s, short events, int64_t wait_ms,
 		{.fd = mysql_get_socket(s->conn), .events = events},
 		{.fd = s->bell ? s->bell->fd : -1, .events = POLLIN},
 	};
-	int64_t end_ms = now_ms() + wait_ms;
+	int64_t end_ms = wait_now_ms() + wait_ms;
 
 	for (;;) {
-		int64_t left_ms = end_ms - now_ms();
+		int64_t left_ms = end_ms - wait_now_ms();
 		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
 		if (n < 0 && errno != EINTR)
 			return err_set(e, ERR_SYSTEM, "poll: %s",

@@ -3,7 +3,7 @@
  * deadline on every call. The library is used without blocking: a call waits
  * for the socket, its deadline and the interrupt at once.
  *
- * One thread, save my_session_bell_ring. After ERR_NETWORK, ERR_TIMEOUT or
+ * One thread, save wait_bell_ring. After ERR_NETWORK, ERR_TIMEOUT or
  * ERR_CLOSED the session is of no use any more and is to be closed; what it is
  * asked then is ERR_NETWORK. */
 #ifndef CONNECTORS_MYSQL_SESSION_H
@@ -13,20 +13,12 @@
 
 #include "connectors/mysql/flavour.h"
 #include "connectors/mysql/options.h"
-
-/* Rings in every session of a handle: the call under way ends with ERR_CLOSED,
- * or the next one that waits, and then it is silent again. */
-struct my_session_bell {
-	int fd; /* eventfd */
-};
-int my_session_bell_open(struct my_session_bell *b, struct err *e);
-void my_session_bell_close(struct my_session_bell *b);
-void my_session_bell_ring(struct my_session_bell *b); /* any thread */
+#include "connectors/session/wait.h"
 
 struct my_session {
 	MYSQL *conn;
-	const struct my_session_bell *bell; /* or NULL */
-	int64_t silent_ms; /* the server may be silent so long */
+	const struct wait_bell *bell; /* or NULL */
+	int64_t silent_ms;            /* the server may be silent so long */
 	/* It is, for longer than one call takes; or NULL. */
 	void (*on_slow)(void *ctx);
 	void *ctx;
@@ -40,7 +32,7 @@ struct my_session {
 /* name: what the server shows as program_name. */
 struct my_session_plan {
 	const struct my_options *options;
-	const struct my_session_bell *bell; /* or NULL */
+	const struct wait_bell *bell; /* or NULL */
 	const char *name;
 	/* What it writes has the mark of my_flavour_mark. */
 	bool is_marked;

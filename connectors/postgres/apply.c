@@ -459,7 +459,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	pg_apply_forget_statements(h);
 	int error = pg_options_read(&h->options, &setup->target, e);
 	if (!error)
-		error = pg_session_bell_open(&h->bell, e);
+		error = wait_bell_open(&h->bell, e);
 	if (!error)
 		error = dial(h, e);
 	if (!error)
@@ -495,7 +495,7 @@ void pg_apply_close(struct apply_handle *h)
 	pg_apply_close_second(h);
 	pg_apply_close_source(h);
 	pg_session_close(&h->session);
-	pg_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	sql_free(&h->checkpoint_sql);
 	sql_free(&h->uncaptured_sql);
 	arena_free(&h->schema_arena);
@@ -549,5 +549,5 @@ int pg_apply_numbers(struct apply_handle *h, struct err *e)
 
 void pg_apply_interrupt(struct apply_handle *h)
 {
-	pg_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }

@@ -103,7 +103,7 @@ struct apply_target {
 struct apply_handle {
 	struct apply_setup setup;
 	struct options options;
-	struct session_bell bell;
+	struct wait_bell bell;
 	struct session session;
 	struct apply_target *targets;
 	struct arena schema_arena;

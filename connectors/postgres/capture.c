@@ -3,15 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/postgres/slot.h"
-
-int64_t pg_capture_now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
 
 int pg_capture_side(struct capture_handle *h, struct err *e)
 {
@@ -74,7 +66,7 @@ int pg_capture_open(const struct capture_setup *setup,
 	pg_probe_init(&h->probe);
 	int error = pg_options_read(&h->options, &setup->target, e);
 	if (!error)
-		error = pg_session_bell_open(&h->bell, e);
+		error = wait_bell_open(&h->bell, e);
 	if (!error)
 		error = pg_capture_side(h, e);
 	if (!error)
@@ -96,7 +88,7 @@ void pg_capture_close(struct capture_handle *h)
 		return;
 	pg_stream_close(&h->stream);
 	pg_session_close(&h->side);
-	pg_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	pg_relation_free_all(&h->relations);
 	pg_load_free(&h->load);
 	pg_spans_free(&h->spans);
@@ -136,5 +128,5 @@ void pg_capture_figures(struct capture_handle *h, struct capture_figures *out)
 
 void pg_capture_interrupt(struct capture_handle *h)
 {
-	pg_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }

@@ -44,7 +44,7 @@ struct capture_txn {
 struct capture_handle {
 	struct capture_setup setup;
 	struct options options;
-	struct session_bell bell;
+	struct wait_bell bell;
 	struct session side; /* everything that is not the stream */
 	struct stream stream;
 	bool is_streaming;
@@ -121,7 +121,6 @@ int pg_capture_take(struct capture_handle *h,
 		    const struct load_room *room, struct err *e);
 /* A session for everything that is not the stream, opened when it is not. */
 int pg_capture_side(struct capture_handle *h, struct err *e);
-int64_t pg_capture_now_ms(void);
 /* The tables as they are now, into h->schemas. at: where the stream stood.
  * ERR_SCHEMA. */
 int pg_capture_schemas(struct capture_handle *h, struct position *at,

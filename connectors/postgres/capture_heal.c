@@ -209,7 +209,7 @@ int pg_capture_probe_step(struct capture_handle *h,
 		return error;
 	if (!p->rows && p->given < p->n) {
 		if (p->read_at_ms &&
-		    pg_capture_now_ms() - p->read_at_ms < LOAD_RETRY_MS)
+		    wait_now_ms() - p->read_at_ms < LOAD_RETRY_MS)
 			return 0;
 		int n = pg_probe_read(p, &h->side, &h->load.history, e);
 		if (n <= 0)

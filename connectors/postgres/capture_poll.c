@@ -56,7 +56,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 		int n = pg_stream_next(&h->stream, &frame, e);
 		if (n <= 0)
 			return n < 0 ? n : DRAINED_EMPTY;
-		h->heard_ms = pg_capture_now_ms();
+		h->heard_ms = wait_now_ms();
 		n = pg_capture_take(h, &frame, room, e);
 		if (n < 0)
 			return n;
@@ -141,7 +141,7 @@ static struct position_table *next_table(struct capture_handle *h)
 
 void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
 {
-	int64_t ms = pg_capture_now_ms();
+	int64_t ms = wait_now_ms();
 
 	if (ms - h->asked_ms < CAPTURE_LOAD_LOOK_MS)
 		return;
@@ -167,7 +167,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	if (h->spans.is_on && !h->load.rows && !h->load.n_again)
 		return pg_spans_step(h, at, room->w, e);
 	if (!h->load.rows) {
-		if (pg_capture_now_ms() - h->load.read_at_ms < LOAD_RETRY_MS &&
+		if (wait_now_ms() - h->load.read_at_ms < LOAD_RETRY_MS &&
 		    h->load.read_at_ms)
 			return 0;
 		int n = pg_load_read(&h->load, &h->side, at, e);
@@ -212,7 +212,7 @@ static int look_clock(struct capture_handle *h, struct err *e)
 static int look_around(struct capture_handle *h, struct err *e)
 {
 	struct slot_state slot;
-	int64_t ms = pg_capture_now_ms();
+	int64_t ms = wait_now_ms();
 
 	if (ms - h->looked_ms < CAPTURE_LOOK_MS)
 		return 0;
@@ -239,14 +239,14 @@ static bool is_idle_due(const struct capture_handle *h)
 	if (h->at.lsn <= h->given_lsn || h->at.n_cut)
 		return false;
 	return h->at.lsn - h->given_lsn >= CAPTURE_IDLE_BYTES ||
-	       pg_capture_now_ms() - h->given_ms >= CAPTURE_IDLE_MS;
+	       wait_now_ms() - h->given_ms >= CAPTURE_IDLE_MS;
 }
 
 static void give_position(struct capture_handle *h, struct value_buf *position)
 {
 	pg_position_write(&h->at, position);
 	h->given_lsn = h->at.lsn;
-	h->given_ms = pg_capture_now_ms();
+	h->given_ms = wait_now_ms();
 }
 
 /* A transaction that stands in the writer has to end (or to fill it). */
@@ -262,7 +262,7 @@ static int wait_for_more(struct capture_handle *h, int64_t left_ms,
 	int64_t wait_ms = left_ms;
 
 	if (must_go_on(h, w)) {
-		int64_t silent_ms = pg_capture_now_ms() - h->heard_ms;
+		int64_t silent_ms = wait_now_ms() - h->heard_ms;
 		if (silent_ms > STREAM_SILENT_MS)
 			return err_set(e, ERR_TIMEOUT,
 				       "the stream stands still in the middle "
@@ -287,7 +287,7 @@ static int64_t gather_until(const struct capture_handle *h)
 {
 	int64_t ms = h->late_us / 8000;
 
-	return pg_capture_now_ms() +
+	return wait_now_ms() +
 	       (ms < CAPTURE_GATHER_MS ? ms : CAPTURE_GATHER_MS);
 }
 
@@ -295,7 +295,7 @@ static int64_t gather_until(const struct capture_handle *h)
  * between keeps the server's packets small (stream.c). */
 static bool gather(int64_t until_ms)
 {
-	int64_t left_ms = until_ms - pg_capture_now_ms();
+	int64_t left_ms = until_ms - wait_now_ms();
 	const struct timespec nap = {.tv_nsec = (long)left_ms * 1000000};
 
 	if (left_ms <= 0)
@@ -341,18 +341,17 @@ static int run(struct capture_handle *h, const struct load_room *room,
 			 * what is there does not wait for its end. */
 			if (!is_more && gather(gather_ms))
 				continue;
-			if (is_more && pg_capture_now_ms() < gather_ms)
+			if (is_more && wait_now_ms() < gather_ms)
 				continue;
 		}
 		if (!is_within) {
 			if (w->buf.len > 0 || is_idle_due(h))
 				return 1;
-			if (pg_capture_now_ms() >= end_ms)
+			if (wait_now_ms() >= end_ms)
 				return 0;
 		}
 		n = is_more ? pg_stream_wait(&h->stream, 0, e)
-			    : wait_for_more(h, end_ms - pg_capture_now_ms(), w,
-					    e);
+			    : wait_for_more(h, end_ms - wait_now_ms(), w, e);
 		if (n < 0)
 			return n;
 	}
@@ -368,7 +367,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(e, ERR_NETWORK, "the stream is broken");
 	int n = look_around(h, e);
 	if (!n)
-		n = run(h, &room, pg_capture_now_ms() + wait_ms, e);
+		n = run(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		pg_session_close(&h->side);

@@ -98,9 +98,9 @@ static int open_snapshot(struct capture_handle *h,
 	struct spans *s = &h->spans;
 	PGresult *r = NULL;
 
-	if (pg_capture_now_ms() - s->begun_ms < LOAD_RETRY_MS)
+	if (wait_now_ms() - s->begun_ms < LOAD_RETRY_MS)
 		return 0;
-	s->begun_ms = s->touched_ms = s->pushed_ms = pg_capture_now_ms();
+	s->begun_ms = s->touched_ms = s->pushed_ms = wait_now_ms();
 	int n = begin_snapshot(h, &r, e);
 	if (n && n != ERR_CLOSED) {
 		/* No session to spare: that is no reason to stop. */
@@ -133,9 +133,9 @@ static int open_snapshot(struct capture_handle *h,
 
 static int touch(struct spans *s, struct err *e)
 {
-	if (pg_capture_now_ms() - s->touched_ms < SPANS_TOUCH_MS)
+	if (wait_now_ms() - s->touched_ms < SPANS_TOUCH_MS)
 		return 0;
-	s->touched_ms = pg_capture_now_ms();
+	s->touched_ms = wait_now_ms();
 	return pg_session_run(&s->session, "select 1", e);
 }
 
@@ -340,7 +340,7 @@ static int step(struct capture_handle *h, struct position_table *at,
 		pass(h, at);
 	if (!s->is_on)
 		return 0;
-	int64_t age_ms = pg_capture_now_ms() - s->begun_ms;
+	int64_t age_ms = wait_now_ms() - s->begun_ms;
 	s->is_worn |= s->is_open && age_ms > SPANS_AGE_MS;
 	/* Some target does not come to those that were told. */
 	if (s->is_open && age_ms > 2 * SPANS_AGE_MS)

@@ -327,6 +327,6 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	h->is_streaming = true;
 	/* 0: the first poll gives a position, with or without changes. */
 	h->given_lsn = is_news(h, position) ? 0 : h->at.lsn;
-	h->given_ms = h->heard_ms = pg_capture_now_ms();
+	h->given_ms = h->heard_ms = wait_now_ms();
 	return 0;
 }

@@ -8,13 +8,6 @@
 #include "connectors/fold.h"
 #include "connectors/where.h"
 
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
-
 static void drop_chunk(struct load *l)
 {
 	PQclear(l->rows);
@@ -107,7 +100,7 @@ int pg_load_read(struct load *l, struct session *s,
 {
 	drop_chunk(l);
 	arena_clear(&l->arena);
-	l->read_at_ms = now_ms();
+	l->read_at_ms = wait_now_ms();
 	int n = l->n_again ? read_again(l, s, e) : read_behind(l, s, at, e);
 	if (!n)
 		n = pg_fetch_judge(l->rows, s, &l->history, &l->point, e);

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "proto/limits.h"
+#include "connectors/session/option.h"
 
 static const char *const tls_words[] = {"disable",   "prefer",      "require",
 					"verify-ca", "verify-full", NULL};
@@ -49,63 +49,19 @@ const struct connector_option pg_options_list[] = {
 	{.name = NULL},
 };
 
-static const char *find(const struct connector_target *t, const char *name)
-{
-	const Synod__Definition__Connection *c = t->connection;
-
-	for (size_t i = 0; i < c->n_options; i++)
-		if (strcmp(c->options[i]->name, name) == 0)
-			return c->options[i]->value;
-	for (const struct connector_option *o = pg_options_list; o->name; o++)
-		if (strcmp(o->name, name) == 0)
-			return o->preset;
-	return NULL;
-}
-
-static int copy(char *dst, size_t cap, const struct connector_target *t,
-		const char *name, struct err *e)
-{
-	const char *value = find(t, name);
-
-	int n = snprintf(dst, cap, "%s", value ? value : "");
-	if (n < 0 || (size_t)n >= cap)
-		return err_set(e, ERR_INVALID, "option %s: longer than %zu",
-			       name, cap - 1);
-	return 0;
-}
-
-static int copy_ca(struct options *o, const struct connector_target *t,
+static int copy_ca(struct options *o, const struct option_source *s,
 		   struct err *e)
 {
-	const char *path = find(t, "ca");
+	const struct connector_target *t = s->target;
+	const char *path = option_find(s, "ca");
 
 	if (!path || !*path || *path == '/' || !t->base_dir || !*t->base_dir)
-		return copy(o->ca, sizeof o->ca, t, "ca", e);
+		return option_copy(o->ca, sizeof o->ca, s, "ca", e);
 	int n = snprintf(o->ca, sizeof o->ca, "%s/%s", t->base_dir, path);
 	if (n < 0 || (size_t)n >= sizeof o->ca)
 		return err_set(e, ERR_INVALID, "option ca: longer than %zu",
 			       sizeof o->ca - 1);
 	return 0;
-}
-
-static int read_password(struct options *o, const struct connector_target *t,
-			 struct err *e)
-{
-	const char *reference = find(t, "password");
-	char buf[LIMIT_SECRET_BYTES + 1];
-
-	if (!reference || !*reference)
-		return 0;
-	if (!t->secrets) {
-		o->password = mem_strdup(reference);
-		return 0;
-	}
-	int error =
-		t->secrets->get(t->secrets->ctx, reference, buf, sizeof buf, e);
-	if (error == 0)
-		o->password = mem_strdup(buf);
-	explicit_bzero(buf, sizeof buf);
-	return error;
 }
 
 /* A slot's name may hold lower-case letters, digits and underscores only, and
@@ -149,34 +105,36 @@ static void choose_names(struct options *o, const struct connector_target *t)
 int pg_options_read(struct options *o, const struct connector_target *t,
 		    struct err *e)
 {
+	const struct option_source s = {t, pg_options_list};
+
 	*o = (struct options){0};
-	int error = copy(o->host, sizeof o->host, t, "host", e);
+	int error = option_copy(o->host, sizeof o->host, &s, "host", e);
 	if (!error)
-		error = copy(o->port, sizeof o->port, t, "port", e);
+		error = option_copy(o->port, sizeof o->port, &s, "port", e);
 	if (!error)
-		error = copy(o->database, sizeof o->database, t, "database", e);
+		error = option_copy(o->database, sizeof o->database, &s,
+				    "database", e);
 	if (!error)
-		error = copy(o->user, sizeof o->user, t, "user", e);
+		error = option_copy(o->user, sizeof o->user, &s, "user", e);
 	if (!error)
-		error = copy(o->sslmode, sizeof o->sslmode, t, "tls", e);
+		error = option_copy(o->sslmode, sizeof o->sslmode, &s, "tls",
+				    e);
 	if (!error)
-		error = copy_ca(o, t, e);
+		error = copy_ca(o, &s, e);
 	if (!error)
-		error = copy(o->slot, sizeof o->slot, t, "slot", e);
+		error = option_copy(o->slot, sizeof o->slot, &s, "slot", e);
 	if (!error)
-		error = copy(o->publication, sizeof o->publication, t,
-			     "publication", e);
+		error = option_copy(o->publication, sizeof o->publication, &s,
+				    "publication", e);
 	if (!error)
-		error = copy(o->schema, sizeof o->schema, t, "schema", e);
+		error = option_copy(o->schema, sizeof o->schema, &s, "schema",
+				    e);
 	if (!error)
-		error = copy(o->synchronous_commit,
-			     sizeof o->synchronous_commit, t,
-			     "synchronous_commit", e);
-	if (!error && (!o->database[0] || !o->user[0]))
-		error = err_set(e, ERR_INVALID, "option %s is missing",
-				o->database[0] ? "user" : "database");
+		error = option_copy(o->synchronous_commit,
+				    sizeof o->synchronous_commit, &s,
+				    "synchronous_commit", e);
 	if (!error)
-		error = read_password(o, t, e);
+		error = option_read_login(&s, &o->password, e);
 	if (error) {
 		pg_options_clear(o);
 		return error;
@@ -187,9 +145,6 @@ int pg_options_read(struct options *o, const struct connector_target *t,
 
 void pg_options_clear(struct options *o)
 {
-	if (o->password) {
-		explicit_bzero(o->password, strlen(o->password));
-		free(o->password);
-	}
+	option_wipe(o->password);
 	*o = (struct options){0};
 }

@@ -83,7 +83,6 @@ static void index_rows(struct probe *p)
 int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 		  struct err *e)
 {
-	struct clock clock = clock_system();
 	size_t left = p->n - p->given;
 	size_t n = left < p->limit ? left : p->limit;
 	const struct fetch_keys keys = {.list = p->keys + p->given,
@@ -92,7 +91,7 @@ int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 					.wants_writer = p->writer != 0};
 
 	drop_answer(p);
-	p->read_at_ms = clock_mono_us(&clock) / 1000;
+	p->read_at_ms = wait_now_ms();
 	int result = pg_fetch_these(&p->fetch, s, &keys, &p->rows, e);
 	if (!result)
 		result = pg_fetch_judge(p->rows, s, h, &p->point, e);

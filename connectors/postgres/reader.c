@@ -16,7 +16,7 @@ enum {
 
 struct reader_handle {
 	struct options options;
-	struct session_bell bell;
+	struct wait_bell bell;
 	struct session session;
 	struct schema_table schema;
 	struct fetch fetch;
@@ -34,7 +34,7 @@ static int log_in(struct reader_handle *h, struct err *e)
 					  .name = "synod:compare",
 					  .is_local = true};
 
-	int error = pg_session_bell_open(&h->bell, e);
+	int error = wait_bell_open(&h->bell, e);
 	return error ? error : pg_session_open(&h->session, &plan, e);
 }
 
@@ -85,7 +85,7 @@ void pg_reader_close(struct reader_handle *h)
 	if (!h)
 		return;
 	pg_session_close(&h->session);
-	pg_session_bell_close(&h->bell);
+	wait_bell_close(&h->bell);
 	value_buf_free(&h->behind);
 	value_buf_free(&h->key);
 	arena_free(&h->arena);
@@ -184,5 +184,5 @@ uint64_t pg_reader_estimate(struct reader_handle *h)
 
 void pg_reader_interrupt(struct reader_handle *h)
 {
-	pg_session_bell_ring(&h->bell);
+	wait_bell_ring(&h->bell);
 }

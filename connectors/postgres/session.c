@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "connectors/postgres/failure.h"
 
 /* Each text form that we read or write depends on one of these, and each can
@@ -26,35 +25,6 @@ static const char settings[] =
 	"-c default_transaction_isolation=read\\ committed "
 	"-c default_transaction_deferrable=off -c wal_sender_timeout=60000 "
 	"-c jit=off";
-
-int pg_session_bell_open(struct session_bell *b, struct err *e)
-{
-	b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (b->fd < 0)
-		return err_set(e, ERR_SYSTEM, "eventfd: %s", strerror(errno));
-	return 0;
-}
-
-void pg_session_bell_close(struct session_bell *b)
-{
-	if (b->fd > 0)
-		close(b->fd);
-	b->fd = -1;
-}
-
-void pg_session_bell_ring(struct session_bell *b)
-{
-	/* Full is as good as rung. */
-	if (eventfd_write(b->fd, 1) != 0)
-		CHECK(errno == EAGAIN);
-}
-
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
 
 /* libpq ends its messages with a newline, and they may have several lines. */
 static int fail_text(int code, const char *what, const char *text,
@@ -79,10 +49,10 @@ static int wait_for(struct session *s, short events, int64_t wait_ms,
 		{.fd = PQsocket(s->conn), .events = events},
 		{.fd = s->bell ? s->bell->fd : -1, .events = POLLIN},
 	};
-	int64_t end_ms = now_ms() + wait_ms;
+	int64_t end_ms = wait_now_ms() + wait_ms;
 
 	for (;;) {
-		int64_t left_ms = end_ms - now_ms();
+		int64_t left_ms = end_ms - wait_now_ms();
 		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
 		if (n < 0 && errno != EINTR)
 			return err_set(e, ERR_SYSTEM, "poll: %s",
@@ -231,13 +201,13 @@ static int fail_open(struct session *s, const char *host, struct err *e)
 
 static int connect_wait(struct session *s, const char *host, struct err *e)
 {
-	int64_t end_ms = now_ms() + s->silent_ms;
+	int64_t end_ms = wait_now_ms() + s->silent_ms;
 	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
 
 	while (PQstatus(s->conn) != CONNECTION_BAD) {
 		int n = wait_for(
 			s, want == PGRES_POLLING_READING ? POLLIN : POLLOUT,
-			end_ms - now_ms(), e);
+			end_ms - wait_now_ms(), e);
 		if (n < 0)
 			return n;
 		if (n == 0)

@@ -13,23 +13,15 @@
 #include <libpq-fe.h>
 
 #include "connectors/postgres/options.h"
-
-/* Rings in every session of a handle: the call under way ends with ERR_CLOSED,
- * or the next one that waits, and then it is silent again. */
-struct session_bell {
-	int fd; /* eventfd */
-};
-int pg_session_bell_open(struct session_bell *b, struct err *e);
-void pg_session_bell_close(struct session_bell *b);
-void pg_session_bell_ring(struct session_bell *b); /* any thread */
+#include "connectors/session/wait.h"
 
 enum session_kind { SESSION_PLAIN, SESSION_REPLICATION };
 
 enum { SESSION_KEPT_MAX = 32 };
 struct session {
 	PGconn *conn;
-	const struct session_bell *bell; /* or NULL */
-	int64_t silent_ms;               /* the server may be silent so long */
+	const struct wait_bell *bell; /* or NULL */
+	int64_t silent_ms;            /* the server may be silent so long */
 	const char *kept[SESSION_KEPT_MAX]; /* statements that are prepared */
 	size_t n_kept;
 	bool is_reference; /* a foreign key refused the last call */
@@ -44,7 +36,7 @@ struct session {
 /* name: what the server shows as application_name. */
 struct session_plan {
 	const struct options *options;
-	const struct session_bell *bell; /* or NULL */
+	const struct wait_bell *bell; /* or NULL */
 	enum session_kind kind;
 	const char *name;
 	/* Of what Synod keeps in a database for itself: its commits wait for no

@@ -26,13 +26,6 @@ enum {
 /* Or until so much WAL hangs on it. */
 #define STREAM_TELL_BYTES ((uint64_t)1 << 20)
 
-static int64_t now_ms(void)
-{
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
-}
-
 /* One row; the caller clears it. */
 static int ask(struct stream *s, const char *command, PGresult **out,
 	       struct err *e)
@@ -185,7 +178,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 	if (!error)
 		limit_ahead(s);
 	s->confirmed = s->told = lsn;
-	s->told_at_ms = now_ms();
+	s->told_at_ms = wait_now_ms();
 	return error;
 }
 
@@ -277,7 +270,7 @@ int pg_stream_tell(struct stream *s, struct err *e)
 {
 	uint8_t status[PGOUTPUT_STATUS_BYTES];
 	struct clock clock = clock_system();
-	int64_t ms = now_ms();
+	int64_t ms = wait_now_ms();
 
 	if (!is_due(s, ms - s->told_at_ms))
 		return 0;

@@ -1,0 +1,69 @@
+#include "connectors/session/option.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/limits.h"
+
+const char *option_find(const struct option_source *s, const char *name)
+{
+	const Synod__Definition__Connection *c = s->target->connection;
+
+	for (size_t i = 0; i < c->n_options; i++)
+		if (strcmp(c->options[i]->name, name) == 0)
+			return c->options[i]->value;
+	for (const struct connector_option *o = s->list; o->name; o++)
+		if (strcmp(o->name, name) == 0)
+			return o->preset;
+	return NULL;
+}
+
+int option_copy(char *dst, size_t cap, const struct option_source *s,
+		const char *name, struct err *e)
+{
+	const char *value = option_find(s, name);
+
+	int n = snprintf(dst, cap, "%s", value ? value : "");
+	if (n < 0 || (size_t)n >= cap)
+		return err_set(e, ERR_INVALID, "option %s: longer than %zu",
+			       name, cap - 1);
+	return 0;
+}
+
+static bool is_set(const struct option_source *s, const char *name)
+{
+	const char *value = option_find(s, name);
+
+	return value && *value;
+}
+
+int option_read_login(const struct option_source *s, char **out, struct err *e)
+{
+	const struct connector_target *t = s->target;
+	const char *reference = option_find(s, "password");
+	char buf[LIMIT_SECRET_BYTES + 1];
+
+	if (!is_set(s, "database") || !is_set(s, "user"))
+		return err_set(e, ERR_INVALID, "option %s is missing",
+			       is_set(s, "database") ? "user" : "database");
+	if (!reference || !*reference)
+		return 0;
+	if (!t->secrets) {
+		*out = mem_strdup(reference);
+		return 0;
+	}
+	int error =
+		t->secrets->get(t->secrets->ctx, reference, buf, sizeof buf, e);
+	if (error == 0)
+		*out = mem_strdup(buf);
+	explicit_bzero(buf, sizeof buf);
+	return error;
+}
+
+void option_wipe(char *password)
+{
+	if (password)
+		explicit_bzero(password, strlen(password));
+	free(password);
+}
