@@ -11,6 +11,7 @@ synod_room(synod_connectors
     stream/load.c
     stream/history.c
     session/option.c session/wait.c
+    fence/fence.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

@@ -186,11 +186,11 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		  uint64_t *applied_index, struct err *e)
 {
 	struct apply_handle *h = mem_zero(1, sizeof *h);
-	const struct my_checkpoint_task task = {setup->target.cluster,
-						setup->task_id, setup->epoch};
 	uint64_t index = 0;
 
 	h->setup = *setup;
+	h->owner = (struct fence_owner){setup->target.cluster, setup->task_id,
+					setup->epoch};
 	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
@@ -204,7 +204,7 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (!error)
 		error = my_checkpoint_ensure(&h->session, &h->options, e);
 	if (!error)
-		error = my_checkpoint_take(&h->session, &h->options, &task,
+		error = my_checkpoint_take(&h->session, &h->options, &h->owner,
 					   &index, e);
 	for (size_t i = 0; i < setup->n_tables && !error; i++)
 		error = read_target(h, i, e);
@@ -255,29 +255,6 @@ void my_apply_interrupt(struct apply_handle *h)
 
 /* -- writing ---------------------------------------------------------------
  */
-/* A row at 0 has never been written by this task: then it begins where the task
- * was born. */
-static void move_checkpoint(struct apply_handle *h, const struct apply_group *g)
-{
-	struct sql *sql = &h->packet;
-
-	sql_add(sql, "UPDATE ");
-	my_sql_table(sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
-	if (g->mark.len) {
-		sql_add(sql, ", mark = ");
-		my_sql_bytes(sql, g->mark.data, g->mark.len);
-	} else if (h->has_marks) {
-		sql_add(sql, ", mark = NULL");
-	}
-	sql_add(sql, " WHERE cluster = ");
-	my_sql_text(sql, h->setup.target.cluster);
-	sql_add(sql,
-		" AND task = %" PRIu32 " AND epoch = %" PRIu64
-		" AND applied_index IN (0, %" PRIu64 ")",
-		h->setup.task_id, h->setup.epoch, g->from_index);
-}
-
 /* Into the packet: it goes with the first rows. */
 static void begin(struct apply_handle *h, const struct apply_group *g)
 {
@@ -290,7 +267,8 @@ static void begin(struct apply_handle *h, const struct apply_group *g)
 		my_apply_run_step(
 			h, &(struct my_apply_sent){.step = MY_STEP_CHECKPOINT,
 						   .must_match = true});
-		move_checkpoint(h, g);
+		my_checkpoint_move(&h->packet, &h->options, &h->owner, g,
+				   h->has_marks);
 	}
 	my_apply_run_step(h, &(struct my_apply_sent){.step = MY_STEP_BEGIN});
 	sql_add(&h->packet, "SAVEPOINT synod_call");
@@ -305,11 +283,7 @@ static int explain(const struct my_apply_writing *w, int error, struct err *e)
 	const struct apply_handle *h = w->h;
 
 	if (f->code && f->step == MY_STEP_CHECKPOINT && f->is_missing)
-		return err_set(e, ERR_FENCED,
-			       "task %" PRIu32 ": its checkpoint is another "
-			       "epoch's than %" PRIu64 ", or not at %" PRIu64,
-			       h->setup.task_id, h->setup.epoch,
-			       w->g->from_index);
+		return fence_refuse_move(&h->owner, w->g->from_index, e);
 	if ((f->code == ERR_SCHEMA || f->code == ERR_BUSY) &&
 	    f->step == MY_STEP_ROWS)
 		return err_about(e,

@@ -84,6 +84,7 @@ struct my_apply_told {
 
 struct apply_handle {
 	struct apply_setup setup;
+	struct fence_owner owner;
 	struct my_options options;
 	struct wait_bell bell;
 	struct my_session session;

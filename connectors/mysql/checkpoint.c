@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "connectors/mysql/sql.h"
-
 static int exists(struct my_session *s, const char *database, bool *out,
 		  struct err *e)
 {
@@ -149,7 +147,7 @@ int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 	return error ? error : has_marks(s, o, out, e);
 }
 
-static void where(struct sql *sql, const struct my_checkpoint_task *t)
+static void where(struct sql *sql, const struct fence_owner *t)
 {
 	sql_add(sql, " WHERE cluster = ");
 	my_sql_text(sql, t->cluster);
@@ -164,7 +162,7 @@ struct row {
 /* A task's row in the table of one database. */
 struct place {
 	const char *database;
-	const struct my_checkpoint_task *task;
+	const struct fence_owner *task;
 };
 
 /* how: "" or " FOR UPDATE". */
@@ -194,18 +192,10 @@ static int read_row(struct my_session *s, const struct place *p,
 	return 0;
 }
 
-static int fenced(const struct my_checkpoint_task *t, struct err *e)
-{
-	return err_set(e, ERR_FENCED,
-		       "task %" PRIu32 " is applied by a newer epoch than "
-		       "%" PRIu64,
-		       t->task, t->epoch);
-}
-
 static int write_row(struct my_session *s, const struct place *p,
 		     const struct row *row, struct err *e)
 {
-	const struct my_checkpoint_task *t = p->task;
+	const struct fence_owner *t = p->task;
 	struct sql sql;
 
 	sql_init(&sql);
@@ -250,7 +240,7 @@ static int lock_row(struct my_session *s, const struct place *p,
 	int error = read_row(s, p, " FOR UPDATE", out, e);
 
 	return !error && out->is_there && out->epoch > p->task->epoch
-		       ? fenced(p->task, e)
+		       ? fence_refuse_take(p->task, e)
 		       : error;
 }
 
@@ -308,12 +298,10 @@ static bool is_stranger(struct my_session *s, uint64_t session)
 	return my_session_text(s, sql, text, sizeof text, NULL) == 0;
 }
 
-/* What an older epoch has open there holds the row that we are about to take:
- * a frozen process would hold it until the server gives up on it. Connections
- * of our own account need no privilege to be ended. */
+/* Connections of our own account need no privilege to be ended. */
 static int end_older(struct my_session *s, const struct place *p, struct err *e)
 {
-	const struct my_checkpoint_task *t = p->task;
+	const struct fence_owner *t = p->task;
 	char sql[64];
 	struct row row;
 
@@ -321,7 +309,7 @@ static int end_older(struct my_session *s, const struct place *p, struct err *e)
 	if (error || !row.is_there)
 		return error;
 	if (row.epoch > t->epoch)
-		return fenced(t, e);
+		return fence_refuse_take(t, e);
 	if (is_stranger(s, row.session))
 		return 0;
 	snprintf(sql, sizeof sql, "KILL CONNECTION %" PRIu64, row.session);
@@ -358,41 +346,81 @@ static void drop_former(struct my_session *s, const struct my_options *o)
 	sql_free(&sql);
 }
 
+struct taking {
+	struct my_session *session;
+	const struct place *now, *former; /* former may be NULL */
+};
+
+static int wait_for_rows(struct my_session *s, bool is_patient, struct err *e)
+{
+	return my_session_run(
+		s,
+		is_patient ? "SET SESSION innodb_lock_wait_timeout = 5"
+			   : "SET SESSION innodb_lock_wait_timeout = 1",
+		e);
+}
+
+static int take_rows(void *ctx, bool is_patient, uint64_t *applied,
+		     struct err *e)
+{
+	const struct taking *t = ctx;
+	int error = wait_for_rows(t->session, is_patient, e);
+
+	return error ? error : take(t->session, t->now, t->former, applied, e);
+}
+
+static int end_holders(void *ctx, struct err *e)
+{
+	const struct taking *t = ctx;
+	int error = end_older(t->session, t->now, e);
+
+	return error || !t->former ? error
+				   : end_older(t->session, t->former, e);
+}
+
 int my_checkpoint_take(struct my_session *s, const struct my_options *o,
-		       const struct my_checkpoint_task *t, uint64_t *applied,
+		       const struct fence_owner *t, uint64_t *applied,
 		       struct err *e)
 {
-	static const char briefly[] =
-		"SET SESSION innodb_lock_wait_timeout = 1";
-	static const char as_ever[] =
-		"SET SESSION innodb_lock_wait_timeout = 5";
+	static const struct fence_dialect dialect = {take_rows, end_holders};
 	const struct place now = {my_options_schema(o), t};
 	const struct place own = {o->database, t};
 	bool is_moved;
 
 	int error = my_checkpoint_has_former(s, o, &is_moved, e);
-	if (!error)
-		error = my_session_run(s, briefly, e);
 	if (error)
 		return error;
-	const struct place *former = is_moved ? &own : NULL;
-	error = take(s, &now, former, applied, e);
-	if (error == ERR_BUSY) { /* somebody holds the row */
-		error = end_older(s, &now, e);
-		if (!error && former)
-			error = end_older(s, former, e);
-		if (!error)
-			error = my_session_run(s, as_ever, e);
-		if (!error)
-			error = take(s, &now, former, applied, e);
-	}
-	if (!error && former)
+	struct taking taking = {s, &now, is_moved ? &own : NULL};
+	error = fence_take(&dialect, &taking, applied, e);
+	if (!error && is_moved)
 		drop_former(s, o);
-	return error ? error : my_session_run(s, as_ever, e);
+	return error ? error : wait_for_rows(s, true, e);
+}
+
+/* A row at 0 has never been written by this task: then it begins where the task
+ * was born. */
+void my_checkpoint_move(struct sql *sql, const struct my_options *o,
+			const struct fence_owner *t,
+			const struct apply_group *g, bool has_marks)
+{
+	sql_add(sql, "UPDATE ");
+	table(sql, o);
+	sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
+	if (g->mark.len) {
+		sql_add(sql, ", mark = ");
+		my_sql_bytes(sql, g->mark.data, g->mark.len);
+	} else if (has_marks) {
+		sql_add(sql, ", mark = NULL");
+	}
+	where(sql, t);
+	sql_add(sql,
+		" AND epoch = %" PRIu64 " AND applied_index IN (0, %" PRIu64
+		")",
+		t->epoch, g->from_index);
 }
 
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
-			 const struct my_checkpoint_task *t, struct err *e)
+			 const struct fence_owner *t, struct err *e)
 {
 	bool is_there = false;
 

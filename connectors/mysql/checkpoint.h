@@ -6,7 +6,9 @@
 #ifndef CONNECTORS_MYSQL_CHECKPOINT_H
 #define CONNECTORS_MYSQL_CHECKPOINT_H
 
+#include "connectors/fence/fence.h"
 #include "connectors/mysql/session.h"
+#include "connectors/mysql/sql.h"
 
 /* In the database that my_options_schema names. Its columns, in this order:
  * cluster (char(32) ascii), task, epoch, applied_index, session (bigint
@@ -33,15 +35,15 @@ int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
 /* The fence: our epoch into the task's row, which is made when it is not there,
  * or brought from the connection's own database where the table has left that.
  * Ends what an older owner has open. ERR_FENCED: a newer epoch is there. */
-struct my_checkpoint_task {
-	const char *cluster;
-	uint32_t task;
-	uint64_t epoch;
-};
 int my_checkpoint_take(struct my_session *s, const struct my_options *o,
-		       const struct my_checkpoint_task *t, uint64_t *applied,
+		       const struct fence_owner *t, uint64_t *applied,
 		       struct err *e);
+/* Appends the statement that moves it behind the group. It matches no row when
+ * the row is not ours, or stands elsewhere: fence_refuse_move. */
+void my_checkpoint_move(struct sql *sql, const struct my_options *o,
+			const struct fence_owner *t,
+			const struct apply_group *g, bool has_marks);
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,
-			 const struct my_checkpoint_task *t, struct err *e);
+			 const struct fence_owner *t, struct err *e);
 
 #endif

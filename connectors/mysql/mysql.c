@@ -221,8 +221,8 @@ static int mysql_check(const struct connector_target *t,
 static int mysql_forget(const struct connector_target *t, uint32_t task_id,
 			struct err *e)
 {
-	const struct my_checkpoint_task task = {.cluster = t->cluster,
-						.task = task_id};
+	const struct fence_owner task = {.cluster = t->cluster,
+					 .task = task_id};
 	struct my_options o;
 	struct my_session s;
 

@@ -1,7 +1,5 @@
 #include "connectors/postgres/apply.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,16 +13,7 @@
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
 
-enum { APPLY_NAME_BYTES = 64 };
-
-/* -- opening: the fence ----------------------------------------------------
- */
-static void session_name(char *buf, const struct apply_handle *h)
-{
-	snprintf(buf, APPLY_NAME_BYTES, "synod:%s:%" PRIu32 ":%" PRIu64,
-		 h->options.cluster, h->setup.task_id, h->setup.epoch);
-}
-
+/* -- opening --------------------------------------------------------------- */
 static void on_slow(void *ctx)
 {
 	const struct apply_handle *h = ctx;
@@ -35,9 +24,9 @@ static void on_slow(void *ctx)
 
 static int dial(struct apply_handle *h, struct err *e)
 {
-	char name[APPLY_NAME_BYTES];
+	char name[CHECKPOINT_NAME_BYTES];
 
-	session_name(name, h);
+	pg_checkpoint_name(h, name);
 	const struct session_plan plan = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
@@ -46,79 +35,6 @@ static int dial(struct apply_handle *h, struct err *e)
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	return error;
-}
-
-/* What an older epoch has open there holds the row that we are about to take:
- * a frozen process would hold it until the server gives up on it. */
-static int end_older(struct apply_handle *h, struct err *e)
-{
-	char name[APPLY_NAME_BYTES], epoch[24];
-
-	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":", h->options.cluster,
-		 h->setup.task_id);
-	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	struct session_call call = {
-		"select pg_terminate_backend(pid) from pg_stat_activity where "
-		"datname = current_database() and usename = current_user and "
-		"starts_with(application_name, $1) and pid <> pg_backend_pid() "
-		"and substr(application_name, length($1) + 1) ~ '^[0-9]+$' and "
-		"substr(application_name, length($1) + 1)::numeric <= "
-		"$2::numeric",
-		2,
-		{name, epoch}};
-	return pg_session_call(&h->session, &call, NULL, e);
-}
-
-static int take_checkpoint(struct apply_handle *h, uint64_t *applied_index,
-			   struct err *e)
-{
-	char task[16], epoch[24];
-	struct sql sql;
-	PGresult *r;
-
-	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
-	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	sql_init(&sql);
-	sql_add(&sql, "insert into ");
-	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
-	sql_add(&sql, " as c (cluster, task, epoch, applied_index) values ($1, "
-		      "$2, $3, 0) on conflict (cluster, task) do update set "
-		      "epoch = excluded.epoch where c.epoch <= excluded.epoch "
-		      "returning applied_index");
-	struct session_call call = {
-		sql.text, 3, {h->setup.target.cluster, task, epoch}};
-	int error = pg_session_call(&h->session, &call, &r, e);
-	sql_free(&sql);
-	if (error)
-		return error;
-	if (PQntuples(r) == 0)
-		error = err_set(e, ERR_FENCED,
-				"task %" PRIu32 " is applied by a newer epoch "
-				"than %" PRIu64,
-				h->setup.task_id, h->setup.epoch);
-	else
-		*applied_index = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
-	PQclear(r);
-	return error;
-}
-
-static int fence(struct apply_handle *h, uint64_t *applied_index, struct err *e)
-{
-	int error = pg_session_run(&h->session, "set lock_timeout = 100", e);
-	if (error)
-		return error;
-	error = take_checkpoint(h, applied_index, e);
-	if (error == ERR_BUSY) { /* somebody holds the row */
-		error = end_older(h, e);
-		if (!error)
-			error = pg_session_run(&h->session,
-					       "set lock_timeout = 5000", e);
-		if (!error)
-			error = take_checkpoint(h, applied_index, e);
-	}
-	char wait[40];
-	snprintf(wait, sizeof wait, "set lock_timeout = %d", APPLY_LOCK_MS);
-	return error ? error : pg_session_run(&h->session, wait, e);
 }
 
 int pg_apply_limit(struct apply_target *t, size_t i, struct err *e)
@@ -288,29 +204,6 @@ int pg_apply_flush(struct apply_handle *h, struct err *e)
 	return error;
 }
 
-static void write_checkpoint_sql(struct apply_handle *h)
-{
-	struct sql *s = &h->checkpoint_sql;
-
-	sql_init(s);
-	sql_add(s, "with u as (update ");
-	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
-	/* A row at 0 has never been written by this task: then it begins where
-	 * the task was born. */
-	sql_add(s,
-		" set applied_index = $4%s where cluster = $1 and task = $2 "
-		"and epoch = $3 and applied_index in (0, $5) returning 1) "
-		"select 1 / count(*)",
-		h->has_marks ? ", mark = $6" : "");
-	if (h->has_marks)
-		sql_add(s, ", txid_current(), "
-			   "txid_snapshot_xmin(txid_current_snapshot()), "
-			   "set_config('synod.horizon', $7, true), "
-			   "set_config('synod.known', $8::text || "
-			   "(txid_current() %% 4294967296) || '}', true)");
-	sql_add(s, " from u");
-}
-
 /* Rows that somebody changed just now are kept where our capture tells of it.
  * Only a table of its own has rows that name their writer. */
 static int watch_writers(struct apply_handle *h, struct err *e)
@@ -400,6 +293,7 @@ int pg_apply_open_second(struct apply_handle *h, struct err *e)
 	struct apply_handle *s = mem_zero(1, sizeof *s);
 
 	s->setup = h->setup;
+	s->owner = h->owner;
 	s->options = h->options;
 	s->bell = h->bell;
 	s->targets = h->targets;
@@ -452,6 +346,8 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	uint64_t index = 0;
 
 	h->setup = *setup;
+	h->owner = (struct fence_owner){setup->target.cluster, setup->task_id,
+					setup->epoch};
 	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
@@ -465,7 +361,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (!error)
 		error = pg_checkpoint_ensure(&h->session, &h->options, e);
 	if (!error)
-		error = fence(h, &index, e);
+		error = pg_checkpoint_take(h, &index, e);
 	for (size_t i = 0; i < setup->n_tables && !error; i++)
 		error = read_target(h, i, e);
 	if (!error)
@@ -480,7 +376,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 		pg_apply_close(h);
 		return error;
 	}
-	write_checkpoint_sql(h);
+	pg_checkpoint_prepare(h);
 	write_uncaptured_sql(h);
 	h->may_halve = may_halve(h);
 	*applied_index = index;

@@ -1,6 +1,7 @@
 /* Apply: what the handle of connector.h holds, shared by its files.
  *
- *   apply.c         open (the fence) and close
+ *   apply.c         open and close
+ *   checkpoint.c    the fence, and where the checkpoint moves
  *   apply_write.c   a group, and what it means when it is refused
  *   apply_pipe.c    its rows as one pipeline
  *   apply_halves.c  a large one in two sessions
@@ -23,6 +24,7 @@
 #define CONNECTORS_POSTGRES_APPLY_H
 
 #include "base/map.h"
+#include "connectors/fence/fence.h"
 #include "connectors/limit.h"
 #include "connectors/postgres/heir.h"
 #include "connectors/postgres/schema.h"
@@ -102,6 +104,7 @@ struct apply_target {
 
 struct apply_handle {
 	struct apply_setup setup;
+	struct fence_owner owner;
 	struct options options;
 	struct wait_bell bell;
 	struct session session;
@@ -313,10 +316,6 @@ void pg_apply_forget_statements(struct apply_handle *h);
 /* Between groups: when there are too many, the server drops them, too. A PATCH
  * has one for each set of columns that it tells. */
 int pg_apply_limit_statements(struct apply_handle *h, struct err *e);
-/* The checkpoint, as a statement that fails unless it moves. */
-int pg_apply_send_checkpoint(struct apply_handle *h,
-			     const struct apply_group *g, unsigned *n_sent,
-			     struct err *e);
 
 /* -- apply_set.c ----------------------------------------------------------- */
 /* The text of an array, value by value; its end, "}", is the caller's. ERR_DATA

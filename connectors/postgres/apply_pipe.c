@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/postgres/checkpoint.h"
 
 /* Rows handed to libpq between two looks at the socket. */
 enum { APPLY_FLUSH_ROWS = 128 };
@@ -33,7 +34,7 @@ static int send_checkpoint(struct writing *w, struct err *e)
 {
 	unsigned n = 0;
 
-	int error = pg_apply_send_checkpoint(w->h, w->g, &n, e);
+	int error = pg_checkpoint_send_move(w->h, w->g, &n, e);
 	note(w, (struct sent){.step = STEP_CHECKPOINT}, n);
 	return error;
 }

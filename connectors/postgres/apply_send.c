@@ -479,33 +479,3 @@ int pg_apply_run_text(struct apply_handle *h, const char *sql,
 		return broken(h, e);
 	return finish(h, out, e);
 }
-
-int pg_apply_send_checkpoint(struct apply_handle *h,
-			     const struct apply_group *g, unsigned *n_sent,
-			     struct err *e)
-{
-	char task[16], epoch[24], to[24], from[24];
-
-	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
-	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	snprintf(to, sizeof to, "%" PRIu64, g->to_index);
-	snprintf(from, sizeof from, "%" PRIu64, g->from_index);
-	char horizon[16] = "";
-	bool is_asking = !g->writes_over && !g->has_begun && !g->goes_on;
-	struct sql known;
-
-	sql_init(&known);
-	pg_writers_print(&h->writers, horizon, &known);
-	const char *mark = g->mark.len ? (const char *)g->mark.data : NULL;
-	const char *params[] = {
-		h->setup.target.cluster,  task,      epoch, to, from, mark,
-		is_asking ? horizon : "", known.text};
-	int lengths[] = {0, 0, 0, 0, 0, (int)g->mark.len, 0, 0};
-	int formats[] = {0, 0, 0, 0, 0, 1, 0, 0};
-	const struct apply_params p = {params, lengths, formats,
-				       h->has_marks ? 8 : 5};
-	int error =
-		pg_apply_send_text(h, h->checkpoint_sql.text, &p, n_sent, e);
-	sql_free(&known);
-	return error;
-}

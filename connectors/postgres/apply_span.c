@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
+#include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/span.h"
 
 #define SPAN_TEMP "pg_temp.synod_span"
@@ -253,29 +254,6 @@ static int feed_rows(void *ctx, struct err *e)
 }
 
 /* -- the target ------------------------------------------------------------ */
-static int move_checkpoint(struct spanning *x, struct err *e)
-{
-	struct apply_handle *h = x->h;
-	char task[16], epoch[24], to[24], from[24];
-	const struct session_call call = {
-		h->checkpoint_sql.text,
-		5,
-		{h->setup.target.cluster, task, epoch, to, from}};
-
-	CHECK(!h->has_marks); /* nothing is two-way here */
-	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
-	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	snprintf(to, sizeof to, "%" PRIu64, x->s->to_index);
-	snprintf(from, sizeof from, "%" PRIu64, x->s->from_index);
-	int error = pg_session_call(&h->session, &call, NULL, e);
-	if (error != ERR_DATA)
-		return error;
-	return err_set(e, ERR_FENCED,
-		       "task %s: its checkpoint is another epoch's than %s, or "
-		       "not at %s",
-		       task, epoch, from);
-}
-
 /* Somebody else is in the way for now, or nobody answers. */
 static bool is_passing(int error)
 {
@@ -372,7 +350,8 @@ static int write(struct spanning *x, struct err *e)
 
 	int error = pg_session_run(to, "begin", e);
 	if (!error)
-		error = move_checkpoint(x, e);
+		error = pg_checkpoint_move(x->h, x->s->from_index,
+					   x->s->to_index, e);
 	if (!error)
 		error = pg_session_run(to, "savepoint synod_span", e);
 	if (error)

@@ -120,11 +120,7 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 	if (error)
 		return error;
 	if (step == STEP_CHECKPOINT && w->is_missing)
-		return err_set(e, ERR_FENCED,
-			       "task %" PRIu32 ": its checkpoint is another "
-			       "epoch's than %" PRIu64 ", or not at %" PRIu64,
-			       h->setup.task_id, h->setup.epoch,
-			       w->g->from_index);
+		return fence_refuse_move(&h->owner, w->g->from_index, e);
 	const struct apply_row *row = step == STEP_ROW ? w->failed.row : NULL;
 	if (w->code == ERR_BUSY && step == STEP_SET)
 		row = w->failed.set->first->row;

@@ -1,5 +1,11 @@
 #include "connectors/postgres/checkpoint.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "connectors/postgres/apply.h"
 #include "connectors/postgres/sql.h"
 
 /* "syno" in letters: of those who create our table. */
@@ -166,4 +172,186 @@ int pg_checkpoint_take_marks(struct session *s, const struct options *o,
 	sql_free(&sql);
 	*out = error == 0;
 	return error == ERR_BUSY || error == ERR_PERMISSION ? 0 : error;
+}
+
+/* -- the fence ------------------------------------------------------------- */
+void pg_checkpoint_name(const struct apply_handle *h,
+			char buf[CHECKPOINT_NAME_BYTES])
+{
+	snprintf(buf, CHECKPOINT_NAME_BYTES, "synod:%s:%" PRIu32 ":%" PRIu64,
+		 h->options.cluster, h->setup.task_id, h->setup.epoch);
+}
+
+static int end_older(void *ctx, struct err *e)
+{
+	struct apply_handle *h = ctx;
+	char name[CHECKPOINT_NAME_BYTES], epoch[24];
+
+	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":", h->options.cluster,
+		 h->setup.task_id);
+	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
+	struct session_call call = {
+		"select pg_terminate_backend(pid) from pg_stat_activity where "
+		"datname = current_database() and usename = current_user and "
+		"starts_with(application_name, $1) and pid <> pg_backend_pid() "
+		"and substr(application_name, length($1) + 1) ~ '^[0-9]+$' and "
+		"substr(application_name, length($1) + 1)::numeric <= "
+		"$2::numeric",
+		2,
+		{name, epoch}};
+	return pg_session_call(&h->session, &call, NULL, e);
+}
+
+static int take_row(void *ctx, bool is_patient, uint64_t *applied_index,
+		    struct err *e)
+{
+	struct apply_handle *h = ctx;
+	char task[16], epoch[24];
+	struct sql sql;
+	PGresult *r;
+
+	int error = pg_session_run(&h->session,
+				   is_patient ? "set lock_timeout = 5000"
+					      : "set lock_timeout = 100",
+				   e);
+	if (error)
+		return error;
+	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
+	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
+	sql_init(&sql);
+	sql_add(&sql, "insert into ");
+	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
+	sql_add(&sql, " as c (cluster, task, epoch, applied_index) values ($1, "
+		      "$2, $3, 0) on conflict (cluster, task) do update set "
+		      "epoch = excluded.epoch where c.epoch <= excluded.epoch "
+		      "returning applied_index");
+	struct session_call call = {
+		sql.text, 3, {h->setup.target.cluster, task, epoch}};
+	error = pg_session_call(&h->session, &call, &r, e);
+	sql_free(&sql);
+	if (error)
+		return error;
+	if (PQntuples(r) == 0)
+		error = fence_refuse_take(&h->owner, e);
+	else
+		*applied_index = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
+	PQclear(r);
+	return error;
+}
+
+int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
+		       struct err *e)
+{
+	static const struct fence_dialect dialect = {take_row, end_older};
+	char wait[40];
+
+	int error = fence_take(&dialect, h, applied_index, e);
+	snprintf(wait, sizeof wait, "set lock_timeout = %d", APPLY_LOCK_MS);
+	return error ? error : pg_session_run(&h->session, wait, e);
+}
+
+/* -- moving ---------------------------------------------------------------- */
+void pg_checkpoint_prepare(struct apply_handle *h)
+{
+	struct sql *s = &h->checkpoint_sql;
+
+	sql_init(s);
+	sql_add(s, "with u as (update ");
+	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
+	/* A row at 0 has never been written by this task: then it begins where
+	 * the task was born. */
+	sql_add(s,
+		" set applied_index = $4%s where cluster = $1 and task = $2 "
+		"and epoch = $3 and applied_index in (0, $5) returning 1) "
+		"select 1 / count(*)",
+		h->has_marks ? ", mark = $6" : "");
+	if (h->has_marks)
+		sql_add(s, ", txid_current(), "
+			   "txid_snapshot_xmin(txid_current_snapshot()), "
+			   "set_config('synod.horizon', $7, true), "
+			   "set_config('synod.known', $8::text || "
+			   "(txid_current() %% 4294967296) || '}', true)");
+	sql_add(s, " from u");
+}
+
+/* The numbers of a move, as the statement takes them: $2 to $5. */
+struct move {
+	char task[16], epoch[24], to[24], from[24];
+};
+
+static struct move move_of(const struct fence_owner *o, uint64_t from_index,
+			   uint64_t to_index)
+{
+	struct move m;
+
+	snprintf(m.task, sizeof m.task, "%" PRIu32, o->task);
+	snprintf(m.epoch, sizeof m.epoch, "%" PRIu64, o->epoch);
+	snprintf(m.to, sizeof m.to, "%" PRIu64, to_index);
+	snprintf(m.from, sizeof m.from, "%" PRIu64, from_index);
+	return m;
+}
+
+int pg_checkpoint_send_move(struct apply_handle *h, const struct apply_group *g,
+			    unsigned *n_sent, struct err *e)
+{
+	const struct move m = move_of(&h->owner, g->from_index, g->to_index);
+	char horizon[16] = "";
+	bool is_asking = !g->writes_over && !g->has_begun && !g->goes_on;
+	struct sql known;
+
+	sql_init(&known);
+	pg_writers_print(&h->writers, horizon, &known);
+	const char *mark = g->mark.len ? (const char *)g->mark.data : NULL;
+	const char *params[] = {h->owner.cluster,
+				m.task,
+				m.epoch,
+				m.to,
+				m.from,
+				mark,
+				is_asking ? horizon : "",
+				known.text};
+	int lengths[] = {0, 0, 0, 0, 0, (int)g->mark.len, 0, 0};
+	int formats[] = {0, 0, 0, 0, 0, 1, 0, 0};
+	const struct apply_params p = {params, lengths, formats,
+				       h->has_marks ? 8 : 5};
+	int error =
+		pg_apply_send_text(h, h->checkpoint_sql.text, &p, n_sent, e);
+	sql_free(&known);
+	return error;
+}
+
+int pg_checkpoint_move(struct apply_handle *h, uint64_t from_index,
+		       uint64_t to_index, struct err *e)
+{
+	const struct move m = move_of(&h->owner, from_index, to_index);
+	const struct session_call call = {
+		h->checkpoint_sql.text,
+		5,
+		{h->owner.cluster, m.task, m.epoch, m.to, m.from}};
+
+	CHECK(!h->has_marks);
+	int error = pg_session_call(&h->session, &call, NULL, e);
+	return error == ERR_DATA ? fence_refuse_move(&h->owner, from_index, e)
+				 : error;
+}
+
+int pg_checkpoint_forget(struct session *s, const struct options *o,
+			 const char *cluster, uint32_t task_id, struct err *e)
+{
+	char task[16];
+	bool is_there = false;
+	struct sql sql;
+
+	int error = pg_checkpoint_exists(s, o, &is_there, e);
+	if (error || !is_there)
+		return error;
+	snprintf(task, sizeof task, "%u", task_id);
+	sql_init(&sql);
+	sql_add(&sql, "delete from ");
+	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
+	sql_add(&sql, " where cluster = $1 and task = $2");
+	struct session_call call = {sql.text, 2, {cluster, task}};
+	error = pg_session_call(s, &call, NULL, e);
+	sql_free(&sql);
+	return error;
 }

@@ -25,4 +25,26 @@ int pg_checkpoint_exists(struct session *s, const struct options *o, bool *out,
 int pg_checkpoint_is_ours(struct session *s, const struct options *o, bool *out,
 			  struct err *e);
 
+/* Deletes the row of a task, where there is one. */
+int pg_checkpoint_forget(struct session *s, const struct options *o,
+			 const char *cluster, uint32_t task_id, struct err *e);
+
+/* -- of an apply task: connectors/fence/fence.h ---------------------------- */
+/* What its sessions have to be called, for a newer owner to find them. */
+enum { CHECKPOINT_NAME_BYTES = 64 };
+void pg_checkpoint_name(const struct apply_handle *h,
+			char buf[CHECKPOINT_NAME_BYTES]);
+/* As fence_take. */
+int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
+		       struct err *e);
+/* Once has_marks is known: the one statement that moves it, into
+ * checkpoint_sql. It divides by zero unless the row moves. */
+void pg_checkpoint_prepare(struct apply_handle *h);
+/* That statement into the pipeline of a group; *n_sent counts what is sent. */
+int pg_checkpoint_send_move(struct apply_handle *h, const struct apply_group *g,
+			    unsigned *n_sent, struct err *e);
+/* The same outside of a pipeline, for a task without marks. ERR_FENCED. */
+int pg_checkpoint_move(struct apply_handle *h, uint64_t from_index,
+		       uint64_t to_index, struct err *e);
+
 #endif

@@ -224,28 +224,6 @@ static int postgres_check(const struct connector_target *t,
 	return error;
 }
 
-static int forget_checkpoint(struct session *s, const struct options *o,
-			     const char *cluster, uint32_t task_id,
-			     struct err *e)
-{
-	char task[16];
-	bool is_there = false;
-	struct sql sql;
-
-	int error = pg_checkpoint_exists(s, o, &is_there, e);
-	if (error || !is_there)
-		return error;
-	snprintf(task, sizeof task, "%u", task_id);
-	sql_init(&sql);
-	sql_add(&sql, "delete from ");
-	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
-	sql_add(&sql, " where cluster = $1 and task = $2");
-	struct session_call call = {sql.text, 2, {cluster, task}};
-	error = pg_session_call(s, &call, NULL, e);
-	sql_free(&sql);
-	return error;
-}
-
 static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 			   struct err *e)
 {
@@ -256,7 +234,7 @@ static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 	if (error)
 		return error;
 	if (task_kind(task_id) == TASK_APPLY) {
-		error = forget_checkpoint(&s, &o, t->cluster, task_id, e);
+		error = pg_checkpoint_forget(&s, &o, t->cluster, task_id, e);
 	} else {
 		error = pg_slot_free(&s, &o, UINT64_MAX, e);
 		if (!error)

@@ -1,0 +1,33 @@
+#include "connectors/fence/fence.h"
+
+#include <inttypes.h>
+
+/* What an older epoch has open there holds the row that we are about to take:
+ * a frozen process would hold it until the server gives up on it. */
+int fence_take(const struct fence_dialect *d, void *ctx, uint64_t *applied,
+	       struct err *e)
+{
+	int error = d->take(ctx, false, applied, e);
+
+	if (error != ERR_BUSY)
+		return error;
+	error = d->end_older(ctx, e);
+	return error ? error : d->take(ctx, true, applied, e);
+}
+
+int fence_refuse_take(const struct fence_owner *o, struct err *e)
+{
+	return err_set(e, ERR_FENCED,
+		       "task %" PRIu32 " is applied by a newer epoch than "
+		       "%" PRIu64,
+		       o->task, o->epoch);
+}
+
+int fence_refuse_move(const struct fence_owner *o, uint64_t from_index,
+		      struct err *e)
+{
+	return err_set(e, ERR_FENCED,
+		       "task %" PRIu32 ": its checkpoint is another "
+		       "epoch's than %" PRIu64 ", or not at %" PRIu64,
+		       o->task, o->epoch, from_index);
+}
