@@ -5,7 +5,7 @@ synod_room(synod_sqlite
           triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c start.c gap.c probe.c
           verify.c remade.c reader.c alter.c purge.c apply.c applied.c
-          applied_form.c applied_sql.c
+          checkpoint.c applied_form.c applied_sql.c
           rival.c moment.c newer.c numbers.c foreign.c orphans.c
           look.c statement.c heir.c group.c check.c check_trigger.c
   NEEDS synod_connectors synod_base synod_proto PkgConfig::SQLITE3)

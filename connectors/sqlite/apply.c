@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "connectors/sqlite/checkpoint.h"
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 
@@ -115,109 +116,6 @@ struct applied *sqlite_applied_table(struct apply_handle *h, uint32_t table_id)
 	return NULL;
 }
 
-/* -- checkpoint ------------------------------------------------------------
- */
-static int bind_task(struct apply_handle *h, sqlite3_stmt *stmt)
-{
-	(void)sqlite3_bind_text(stmt, 1, h->target.cluster, -1, SQLITE_STATIC);
-	(void)sqlite3_bind_int64(stmt, 2, h->task_id);
-	(void)sqlite3_bind_int64(stmt, 3, (int64_t)h->epoch);
-	return 0;
-}
-
-static int fenced(const struct apply_handle *h, struct err *e)
-{
-	return err_set(e, ERR_FENCED,
-		       "%s: the checkpoint of task %u is another one than that "
-		       "of epoch %llu",
-		       h->db->options.path, h->task_id,
-		       (unsigned long long)h->epoch);
-}
-
-/* Waits for the transaction that an older owner has open. */
-static int take_checkpoint(struct apply_handle *h, uint64_t *applied_index,
-			   struct err *e)
-{
-	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(
-		h->db,
-		"INSERT INTO \"_synod_checkpoint\" VALUES (?1, ?2,"
-		" ?3, 0) ON CONFLICT(cluster, task) DO UPDATE"
-		" SET epoch = ?3 WHERE epoch <= ?3"
-		" RETURNING applied_index",
-		&stmt, e);
-
-	if (rc)
-		return rc;
-	(void)bind_task(h, stmt);
-	rc = sqlite_db_step(h->db, stmt, e);
-	if (rc == 1)
-		*applied_index = (uint64_t)sqlite3_column_int64(stmt, 0);
-	sqlite3_finalize(stmt);
-	if (rc == 0)
-		return fenced(h, e);
-	return rc < 0 ? rc : 0;
-}
-
-/* The checkpoint is not what we left. Further on, or of a newer epoch: somebody
- * else is at it. Older: it was put back together with the whole file, and says
- * where to go on when it is read anew. */
-static int another(struct apply_handle *h, const struct apply_group *g,
-		   struct err *e)
-{
-	sqlite3_stmt *stmt = NULL;
-	bool is_older = true;
-	int rc = sqlite_db_prepare(h->db,
-				   "SELECT epoch, applied_index FROM"
-				   " \"_synod_checkpoint\" WHERE cluster = ?1"
-				   " AND task = ?2",
-				   &stmt, e);
-
-	if (rc)
-		return rc;
-	(void)sqlite3_bind_text(stmt, 1, h->target.cluster, -1, SQLITE_STATIC);
-	(void)sqlite3_bind_int64(stmt, 2, h->task_id);
-	rc = sqlite_db_step(h->db, stmt, e);
-	if (rc == 1) {
-		uint64_t epoch = (uint64_t)sqlite3_column_int64(stmt, 0);
-		uint64_t index = (uint64_t)sqlite3_column_int64(stmt, 1);
-
-		is_older = epoch < h->epoch ||
-			   (epoch == h->epoch && index < g->from_index);
-	}
-	sqlite3_finalize(stmt);
-	if (rc < 0)
-		return rc;
-	return is_older ? err_set(e, ERR_NETWORK,
-				  "%s: an older copy was put back",
-				  h->db->options.path)
-			: fenced(h, e);
-}
-
-/* The condition is the fence. A task that never wrote stands at 0 and may begin
- * anywhere: where it is born is the log's business. */
-static int move_checkpoint(struct apply_handle *h, const struct apply_group *g,
-			   struct err *e)
-{
-	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_statement_of(
-		h,
-		"UPDATE \"_synod_checkpoint\" SET applied_index = ?5"
-		" WHERE cluster = ?1 AND task = ?2 AND epoch = ?3"
-		" AND applied_index IN (0, ?4)",
-		&stmt, e);
-
-	if (rc)
-		return rc;
-	(void)bind_task(h, stmt);
-	(void)sqlite3_bind_int64(stmt, 4, (int64_t)g->from_index);
-	(void)sqlite3_bind_int64(stmt, 5, (int64_t)g->to_index);
-	rc = sqlite_db_step(h->db, stmt, e);
-	if (rc)
-		return rc;
-	return sqlite3_changes(h->db->conn) == 1 ? 0 : another(h, g, e);
-}
-
 static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
@@ -240,7 +138,7 @@ static int set_up(struct apply_handle *h, uint64_t *applied_index,
 	if (rc == 0)
 		rc = sqlite_marks_create(h->db, e);
 	if (rc == 0)
-		rc = take_checkpoint(h, applied_index, e);
+		rc = sqlite_checkpoint_take(h, applied_index, e);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
 		rc = open_table(h, &h->tables[i], e);
 	if (rc == 0)
@@ -320,7 +218,7 @@ static int begin_group(struct apply_handle *h, const struct apply_group *g,
 	int rc = sqlite_db_begin(h->db, e);
 
 	if (rc == 0)
-		rc = move_checkpoint(h, g, e);
+		rc = sqlite_checkpoint_move(h, g, e);
 	if (rc == 0)
 		rc = sqlite_newer_find(h, g, rejects, e);
 	if (rc == 0)
