@@ -505,6 +505,40 @@ static void test_position_is_read_as_it_was_written(void **state)
 	assert_false(my_position_order("binlog.x", 4, &two));
 }
 
+/* Logs hold these bytes: one number says how a table loads and heals. */
+static void test_position_keeps_its_numbers_of_healing(void **state)
+{
+	static const enum position_heal heals[] = {
+		POSITION_WHOLE, POSITION_HEALING, POSITION_RESTORING,
+		POSITION_REGAINING};
+	enum { N_TABLES = 12, STATE = 14, IS_MISSED = 17 };
+	uint8_t stored[] = {3, [N_TABLES] = 1, 7, [IS_MISSED] = 0};
+	const struct bytes bytes = {stored, sizeof stored};
+	struct value_buf buf = {0};
+	struct position p;
+
+	for (uint8_t i = 0; i < 4; i++) {
+		stored[STATE] = (uint8_t)(2 + i);
+		assert_int_equal(my_position_read(&p, bytes, NULL), 0);
+		assert_int_equal(p.tables.list[0].state, POSITION_LOADED);
+		assert_int_equal(p.tables.list[0].heal, heals[i]);
+		buf.len = 0;
+		my_position_write(&p, &buf);
+		assert_memory_equal(buf.data, stored, sizeof stored);
+		/* One that loads can only be marked. */
+		p.tables.list[0].state = POSITION_LOADING;
+		my_position_fold(&p);
+		buf.len = 0;
+		my_position_write(&p, &buf);
+		assert_int_equal(buf.data[STATE], 1);
+		assert_int_equal(buf.data[IS_MISSED], i > 0);
+		my_position_free(&p);
+	}
+	stored[STATE] = 6;
+	assert_int_equal(my_position_read(&p, bytes, NULL), ERR_CORRUPT);
+	value_buf_free(&buf);
+}
+
 static bool holds(const char *state, const struct gtid_set *ours)
 {
 	struct gtid_set history;
@@ -654,6 +688,7 @@ int main(void)
 			test_a_column_that_kept_its_values_got_no_others),
 		cmocka_unit_test(test_statement_says_which_columns_it_changes),
 		cmocka_unit_test(test_position_is_read_as_it_was_written),
+		cmocka_unit_test(test_position_keeps_its_numbers_of_healing),
 		cmocka_unit_test(test_gtids_are_found_in_another_history),
 		cmocka_unit_test(
 			test_gtids_advance_as_far_as_a_history_has_them),

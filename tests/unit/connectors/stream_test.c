@@ -1,0 +1,81 @@
+/* What sources with a stream share: the tables of a position at a start and
+ * behind a gap, and the size of chunks. */
+#include "connectors/stream/healing.h"
+#include "connectors/stream/load.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { TABLE = 7, PAUSED = 8, GONE = 9 };
+
+static Synod__Definition__Table table = {.id = TABLE};
+static Synod__Definition__Side side;
+static struct connector_table planned = {.table = &table, .side = &side};
+static uint32_t paused = PAUSED;
+static const struct capture_setup setup = {
+	.tables = &planned, .n_tables = 1, .paused = &paused, .n_paused = 1};
+
+static void test_a_start_names_what_is_set_up_or_paused(void **state)
+{
+	struct position_tables p = {0};
+
+	planned.wants_load = true;
+	position_reach(position_put(&p, PAUSED, POSITION_LOADING),
+		       (struct bytes){(const uint8_t *)"k", 1});
+	position_put(&p, GONE, POSITION_LOADED);
+
+	align_tables(&p, &setup);
+
+	assert_null(position_find(&p, GONE));
+	assert_int_equal(position_find(&p, TABLE)->state, POSITION_LOADING);
+	assert_int_equal(position_find(&p, PAUSED)->heal, POSITION_HEALING);
+	assert_int_equal(position_find(&p, PAUSED)->key_len, 0);
+	assert_int_equal(load_next_table(&p, &setup, NULL), 0);
+	position_free(&p);
+}
+
+static void test_once_the_others_win_they_go_on_winning(void **state)
+{
+	static const enum position_heal steps[][2] = {
+		{POSITION_HEALING, POSITION_HEALING},
+		{POSITION_REGAINING, POSITION_REGAINING},
+		{POSITION_HEALING, POSITION_REGAINING},
+		{POSITION_RESTORING, POSITION_RESTORING},
+		{POSITION_REGAINING, POSITION_RESTORING},
+		{POSITION_HEALING, POSITION_RESTORING}};
+	struct position_table t = {.id = TABLE, .state = POSITION_LOADED};
+
+	planned.wants_load = true;
+	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+		assert_int_equal(
+			healing_begin(&t, &setup, steps[i][0], "t", NULL), 0);
+		assert_int_equal(t.heal, steps[i][1]);
+	}
+	planned.wants_load = false;
+	assert_int_equal(healing_begin(&t, &setup, POSITION_HEALING, "t", NULL),
+			 ERR_SCHEMA);
+}
+
+static void test_chunks_grow_by_steps_and_shrink_at_once(void **state)
+{
+	assert_int_equal(load_next_limit(12, 1000, 12, 120), 48);
+	assert_int_equal(load_next_limit(768, 1000, 768, 7680), 1000);
+	assert_int_equal(load_next_limit(768, 1000, 2, 4 * LOAD_CHUNK_BYTES),
+			 1);
+	assert_int_equal(load_next_limit(12, 1000, 0, 0), 48);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_start_names_what_is_set_up_or_paused),
+		cmocka_unit_test(test_once_the_others_win_they_go_on_winning),
+		cmocka_unit_test(test_chunks_grow_by_steps_and_shrink_at_once),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
