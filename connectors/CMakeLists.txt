@@ -5,13 +5,9 @@ synod_room(synod_connectors
     part.c references.c refs.c settle.c bonds.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     unique.c where.c worth.c
-    sql/sql.c
-    stream/align.c stream/healing.c stream/position.c
-    stream/rows.c
-    stream/load.c
-    stream/history.c
-    session/option.c session/wait.c
-    fence/fence.c
+    fence/fence.c session/option.c session/wait.c sql/sql.c
+    stream/align.c stream/healing.c stream/history.c stream/load.c
+    stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)
 
 include(kinds.cmake)

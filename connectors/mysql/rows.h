@@ -6,9 +6,8 @@
 #include "connectors/mysql/table.h"
 #include "connectors/stream/rows.h"
 
-/*  A value that its field
- * cannot have is VALUE_UNREAD. ERR_SCHEMA: the source did not tell a value that
- * a two-way sync needs. */
+/* A value that its field cannot have is VALUE_UNREAD. ERR_SCHEMA: the source
+ * did not tell a value that a two-way sync needs. */
 struct rows_source {
 	const struct table_use *use;
 	struct rows_table of;

@@ -1,6 +1,6 @@
-/* SQL text: the only functions that put a name or a
- * literal into one. Texts may hold any byte; sessions have NO_BACKSLASH_ESCAPES
- * and ANSI_QUOTES off and speak utf8mb4. One thread. */
+/* SQL text: the only functions that put a name or a literal into one. Texts may
+ * hold any byte; sessions have NO_BACKSLASH_ESCAPES and ANSI_QUOTES off and
+ * speak utf8mb4. One thread. */
 #ifndef CONNECTORS_MYSQL_SQL_H
 #define CONNECTORS_MYSQL_SQL_H
 

@@ -6,9 +6,8 @@
 #include "connectors/postgres/relation.h"
 #include "connectors/stream/rows.h"
 
-/*  A text that is no value
- * of its field is VALUE_UNREAD. ERR_SCHEMA: the source did not tell a value
- * that a two-way sync needs. */
+/* A text that is no value of its field is VALUE_UNREAD. ERR_SCHEMA: the source
+ * did not tell a value that a two-way sync needs. */
 struct rows_source {
 	const struct relation *relation;
 	const struct relation_use *use;

@@ -3,7 +3,7 @@
  * with a deadline on every call. libpq is used without blocking: a call waits
  * for the socket, its deadline and the interrupt at once.
  *
- * One thread, save session_wake_up. After ERR_NETWORK, ERR_TIMEOUT or
+ * One thread, save wait_bell_ring. After ERR_NETWORK, ERR_TIMEOUT or
  * ERR_CLOSED the session is of no use any more and is to be closed; the server
  * notices that within a second, whatever it is doing (client_connection_check_
  * interval). */

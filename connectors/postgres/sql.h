@@ -1,5 +1,5 @@
-/* SQL text: the only functions that put a name or a text
- * into one. One thread. */
+/* SQL text: the only functions that put a name or a text into one. One
+ * thread. */
 #ifndef CONNECTORS_POSTGRES_SQL_H
 #define CONNECTORS_POSTGRES_SQL_H
 
