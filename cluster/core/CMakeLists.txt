@@ -50,6 +50,7 @@ synod_room(synod_core
     ledger_rival.c
     ledger_row.c
     ledger_row_key.c
+    ledger_row_life.c
     ledger_row_sides.c
     ledger_settle.c
     ledger_stranger.c

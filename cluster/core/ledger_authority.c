@@ -135,12 +135,12 @@ static void refuse(struct put_back *p, struct row *r, struct bytes image)
 				     .image = image};
 
 	if (r->is_known) {
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 		verdict_resend(p->t, r, bit & p->t->table->targets);
 	} else {
 		verdict_crown(p->t, r, &claim, bit & p->t->table->targets);
-		r->has = peers & ~bit;
-		r->sent = p->t->table->targets;
+		row_note(r, ROW_ONLY_GOT, peers & ~bit);
+		row_note(r, ROW_ONLY_SENT, p->t->table->targets);
 	}
 	turn_save(p->t, r);
 }
@@ -155,7 +155,7 @@ static void pass_on(struct put_back *p, struct row *r, struct bytes image)
 	rest.is_judged = true;
 	rest.image = image;
 	verdict_claim(p->t, r, &rest);
-	r->has &= ~bit;
+	row_note(r, ROW_LACKS, bit);
 	if (row_last(r, p->c->maker) != p->t->w->index)
 		verdict_resend(p->t, r, bit & p->t->table->targets);
 	turn_save(p->t, r);

@@ -46,15 +46,15 @@ static void revive(struct ledger_turn *t, struct row *r, uint32_t target_id,
 		if (id != target_id && (t->table->sources & catalog_bit(id)))
 			maker = id;
 	}
-	r->is_known = r->is_read = true;
-	r->origin = d->origin;
-	r->index = d->index;
-	r->maker = maker;
-	r->sent = t->table->targets;
-	r->has = t->table->targets & ~catalog_bit(target_id);
+	row_crown(r, &(struct row_head){.index = d->index,
+					.maker = maker,
+					.is_read = true,
+					.origin = d->origin,
+					.image = d->came});
+	row_note(r, ROW_ONLY_SENT, t->table->targets);
+	row_note(r, ROW_ONLY_GOT, t->table->targets & ~catalog_bit(target_id));
 	if (maker)
 		vvec_raise(&r->vector, maker, d->index);
-	r->image = d->came;
 }
 
 static void decide(struct ledger_turn *t, uint32_t target_id,
@@ -87,7 +87,7 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 		return;
 	}
 	if (verdict_initial(t, r, &claim)) {
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 		verdict_resend(t, r, bit);
 	} else {
 		/* To its own side, too: what came behind the READ may have

@@ -127,8 +127,8 @@ static void deliver(struct row *r, connection_set mask,
 	row_deliver_all(r, mask, &d);
 }
 
-/* As verdict_crown would have left it there. What was seen since is consumed
- * behind this; it comes to the same. */
+/* The TRUNCATE becomes the head, as of its entry. What was seen since is
+ * consumed behind this; it comes to the same. */
 void emptied_catch_up(struct ledger_turn *t, struct row *r)
 {
 	const struct ledger_emptied *e = emptied_of(t);
@@ -142,18 +142,17 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 	key->len = 0;
 	value_buf_put(key, image.key.data, image.key.len);
 	r->buf.len = 0;
-	r->image = image_delete(&r->buf, t->table->table->id,
-				(struct bytes){key->data, key->len});
-	r->is_read = false;
-	r->origin = ORIGIN_LOAD;
-	r->stamp_us = e->stamp_us;
-	r->judged = 0;
-	r->index = e->index;
-	r->ordinal = e->ordinal;
-	r->maker = e->maker;
-	r->has = catalog_bit(e->maker);
-	r->spared = 0;
-	r->sent = r->has | e->mask;
+	struct bytes gone = image_delete(&r->buf, t->table->table->id,
+					 (struct bytes){key->data, key->len});
+	row_crown(r, &(struct row_head){.index = e->index,
+					.ordinal = e->ordinal,
+					.maker = e->maker,
+					.stamp_us = e->stamp_us,
+					.origin = ORIGIN_LOAD,
+					.is_insert = r->is_insert,
+					.is_key_changed = r->is_key_changed,
+					.image = gone});
+	row_note(r, ROW_SENT, e->mask);
 	vvec_raise(&r->vector, e->maker, e->index);
 	for (uint32_t i = 0; i < e->n_earlier; i++)
 		if (e->earlier[i].index > r->saved_index)

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "cluster/core/ledger.h"
-#include "cluster/core/ledger_row.h"
+#include "cluster/core/ledger_row_life.h"
 #include "cluster/core/policy.h"
 
 struct ledger_seen {

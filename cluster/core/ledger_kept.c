@@ -28,7 +28,7 @@ static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 	if (is_lacking && (t->table->targets & bit) && !row_last(r, id)) {
 		/* While the table is paused it stays known who lacks it. */
 		if (hold_is_on(t))
-			r->sent &= ~bit;
+			row_note(r, ROW_OWED, bit);
 		else
 			verdict_resend(t, r, bit);
 	}

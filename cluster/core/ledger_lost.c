@@ -26,12 +26,12 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 	/* That one is the head, or one behind it; not where the version before
 	 * stands in this entry, too. */
 	if (r->is_known && r->index != t->w->index) {
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 		verdict_resend(t, r, bit);
 	} else {
 		verdict_crown(t, r, &claim, bit);
-		r->has = t->others;
-		r->sent = t->table->targets;
+		row_note(r, ROW_ONLY_GOT, t->others);
+		row_note(r, ROW_ONLY_SENT, t->table->targets);
 	}
 	r->is_insert = c->is_insert;
 	turn_save(t, r);

@@ -123,8 +123,9 @@ void part_deliver(struct ledger_turn *t, struct row *r,
 	row_deliver_all(r, ways->left, &d);
 	doubt_deliver(t, r, sent, true);
 	doubt_leave(t, ways->left & ways->held);
-	r->sent |= sent | ways->spared;
-	r->has = (r->has & ~ways->joined) | ways->spared;
+	row_note(r, ROW_SENT, sent);
+	row_note(r, ROW_LACKS, ways->joined);
+	row_note(r, ROW_AGREES, ways->spared);
 }
 
 void part_offer(struct ledger_turn *t, struct row *r, connection_set mask)
@@ -140,7 +141,7 @@ void part_offer(struct ledger_turn *t, struct row *r, connection_set mask)
 		turn_emit_aside(t, ways.in,
 				(struct bytes){read.data, read.len});
 	row_deliver_all(r, ways.in & t->table->sources, &d);
-	r->sent |= mask;
+	row_note(r, ROW_SENT, mask);
 	value_buf_free(&read);
 }
 

@@ -11,10 +11,7 @@ static void forget_side(struct row *r, uint32_t id)
 {
 	row_forgo(r, id, UINT64_MAX - 1);
 	row_remember(r, &(struct row_old){.mask = catalog_bit(id)});
-	r->has &= ~catalog_bit(id);
-	r->spared &= ~catalog_bit(id);
-	r->sent &= ~catalog_bit(id);
-	r->judged &= ~catalog_bit(id);
+	row_note(r, ROW_DEPARTED, catalog_bit(id));
 }
 
 /* The row at hand, without the sides that the table had and has no more. */

@@ -221,8 +221,8 @@ static void prevail(struct ledger_turn *t, struct row *r,
 static void fight(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
-	r->is_read = false;
-	r->has &= ~catalog_bit(c->maker);
+	row_confirm(r);
+	row_note(r, ROW_LACKS, catalog_bit(c->maker));
 	merge_fight(t, r, c);
 	send_back(t, r, c->maker);
 }
@@ -247,14 +247,16 @@ static bool tell(struct ledger_turn *t, const struct edit *e,
 static void set_head(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *there)
 {
-	r->image = image_overlay(&t->m->image, r->image, there->image);
-	r->is_read = r->is_insert = r->is_key_changed = false;
-	r->index = t->w->index;
-	r->ordinal = there->ordinal;
-	r->maker = there->maker;
-	r->stamp_us = there->stamp_us;
-	r->has = catalog_bit(there->maker);
-	r->sent = r->spared = r->judged = 0;
+	struct bytes image =
+		image_overlay(&t->m->image, r->image, there->image);
+
+	row_crown(r, &(struct row_head){.index = t->w->index,
+					.ordinal = there->ordinal,
+					.maker = there->maker,
+					.stamp_us = there->stamp_us,
+					.origin = r->origin,
+					.image = image});
+	row_note(r, ROW_OWED, r->sent);
 	r->n_olds = r->vector.n = 0;
 	r->marks = (struct bytes){0};
 	vvec_raise(&r->vector, there->maker, t->w->index);
@@ -337,7 +339,7 @@ static void offer(struct ledger_turn *t, struct row *r,
 	read.origin = ORIGIN_EDIT;
 	verdict_crown(t, r, &read, 0);
 	r->is_insert = e->is_new;
-	r->judged = 0;
+	row_note(r, ROW_UNJUDGED, r->judged);
 	r->n_olds = 0;
 	row_remember(r, &(struct row_old){ROW_BASE, 0, e->base});
 	row_remember(r, &(struct row_old){ROW_FIRST, 0, e->first});
@@ -385,7 +387,7 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 				 (struct change_row){.op = CHANGE_DELETE});
 	offer(t, r, c, &e);
 	if (!has_own)
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 }
 
 bool restored_answer(struct ledger_turn *t, struct row *r,

@@ -196,7 +196,7 @@ static void note_maker(struct hearing *h, bool is_a_rival)
 static void discount_read(struct hearing *h)
 {
 	if (h->is_foreign)
-		h->r->has &= ~h->bit;
+		row_note(h->r, ROW_LACKS, h->bit);
 	if (image_is_delete(h->claim.image) && (h->t->table->parts & h->bit) &&
 	    (h->is_foreign || !(h->holding.holders & h->bit)))
 		h->claim.origin = ORIGIN_RESTORE;
@@ -226,7 +226,7 @@ static bool settle(struct hearing *h)
 	const connection_set astray = find_astray(h);
 
 	if (astray && hold_is_on(t) && !h->r->is_read) {
-		h->r->sent &= ~astray;
+		row_note(h->r, ROW_OWED, astray);
 	} else if (astray) {
 		turn_speak_own(t);
 		verdict_send(t, h->r, astray);

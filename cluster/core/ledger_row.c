@@ -6,6 +6,7 @@
 #include "cluster/core/catalog.h"
 #include "cluster/core/key.h"
 #include "cluster/core/ledger_image.h"
+#include "cluster/core/ledger_row_life.h"
 
 enum {
 	FLAG_READ = 1,
@@ -312,6 +313,7 @@ void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
 {
 	uint8_t flags = flags_of(r);
 
+	row_check(r);
 	drop_olds(r);
 
 	buf->len = 0;

@@ -12,7 +12,9 @@
  * of them, and when E is seen in the gap between, it counts as not having the
  * head. That may find a conflict where there is none, never the reverse.
  *
- * Pure. A row is loaded, changed and saved within one entry. */
+ * Pure. A row is loaded, changed (ledger_row_life.h) and saved within one
+ * entry.
+ */
 #ifndef CLUSTER_CORE_LEDGER_ROW_H
 #define CLUSTER_CORE_LEDGER_ROW_H
 

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/catalog.h"
 #include "cluster/core/ledger_image.h"
-#include "cluster/core/ledger_row.h"
+#include "cluster/core/ledger_row_life.h"
 
 static struct row_side *side_of(struct row *r, uint32_t connection_id)
 {
@@ -44,7 +44,7 @@ static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
 	if (seen <= s->gap_from || s->gap_from == 0)
 		return;
 	s->gap_from = seen;
-	r->has &= ~catalog_bit(s->connection_id);
+	row_note(r, ROW_LACKS, catalog_bit(s->connection_id));
 }
 
 /* The first n were applied: does the connection have the head now? */
@@ -60,8 +60,8 @@ static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 		return;
 	bool is_spared = (r->has & bit) && last < r->index &&
 			 last != s->part_at && s->list[n - 1].is_delete;
-	r->spared = is_spared ? r->spared | bit : r->spared & ~bit;
-	r->has = is_head ? r->has | bit : r->has & ~bit;
+	row_note(r, is_spared ? ROW_SPARED : ROW_UNSPARED, bit);
+	row_note(r, is_head ? ROW_GOT : ROW_LACKS, bit);
 	if (is_head || last == s->part_at)
 		row_remember(r, &(struct row_old){.mask = bit});
 	else
@@ -114,9 +114,9 @@ void row_outlived(struct row *r, uint32_t connection_id)
 	connection_set bit = catalog_bit(connection_id);
 
 	if (r->spared & bit)
-		r->has |= bit;
+		row_note(r, ROW_GOT, bit);
 	else if (image_is_delete(r->image))
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 }
 
 uint64_t row_last(const struct row *r, uint32_t connection_id)
@@ -268,6 +268,6 @@ void row_consume_part(struct row *r, uint32_t connection_id, uint64_t seen)
 		return;
 	s->part_at = 0;
 	/* Something was written there, whatever became of a delete before. */
-	r->has &= ~catalog_bit(connection_id);
-	r->spared &= ~catalog_bit(connection_id);
+	row_note(r, ROW_LACKS, catalog_bit(connection_id));
+	row_note(r, ROW_UNSPARED, catalog_bit(connection_id));
 }

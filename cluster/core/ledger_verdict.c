@@ -39,17 +39,19 @@ static void become_emptied(struct ledger_turn *t, struct row *r,
 	row_load(from, t->w->kv, &name);
 	if (!from->is_known)
 		return;
-	r->is_known = true;
-	r->index = from->index;
-	r->ordinal = from->ordinal;
-	r->maker = from->maker;
-	r->stamp_us = from->stamp_us;
-	r->has = from->has;
-	r->sent = from->sent;
+	r->buf.len = 0;
+	row_crown(r, &(struct row_head){
+			     .index = from->index,
+			     .ordinal = from->ordinal,
+			     .maker = from->maker,
+			     .stamp_us = from->stamp_us,
+			     .origin = ORIGIN_LOAD,
+			     .image = image_delete(&r->buf, t->table->table->id,
+						   key)});
+	row_note(r, ROW_ONLY_GOT, from->has);
+	row_note(r, ROW_ONLY_SENT, from->sent);
 	vvec_copy(&r->vector, &from->vector);
 	row_copy_sides(r, from);
-	r->buf.len = 0;
-	r->image = image_delete(&r->buf, t->table->table->id, key);
 }
 
 struct row *verdict_load(struct ledger_turn *t, struct bytes key)
@@ -77,7 +79,7 @@ static void deliver(struct ledger_turn *t, struct row *r, connection_set mask,
 
 	row_deliver_all(r, mask & peers(t), &d);
 	doubt_deliver(t, r, mask & peers(t), is_read);
-	r->sent |= mask;
+	row_note(r, ROW_SENT, mask);
 }
 
 /* An emptied table was sent as such: only who is not sent it needs the row's
@@ -126,20 +128,20 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	const connection_set having =
 		!r->is_known && c->is_read ? ways.in & t->served : 0;
 	emit_claim(t, c, image, ways.in & ~having);
-	r->stamp_us = verdict_stamp(r, c);
-	r->judged = r->is_known && r->is_read && c->is_read ? r->judged : 0;
-	r->is_known = true;
-	r->is_read = c->is_read;
-	r->origin = c->origin;
-	r->index = t->w->index;
-	r->ordinal = c->ordinal;
-	r->maker = c->maker;
-	r->is_insert = c->told && c->told->is_insert;
-	r->is_key_changed = c->told && c->told->is_key_changed;
-	r->image = image;
-	r->has = bit | having;
-	r->spared = 0;
-	r->sent = (is_lacking ? 0 : bit) | having;
+	row_crown(r,
+		  &(struct row_head){.index = t->w->index,
+				     .ordinal = c->ordinal,
+				     .maker = c->maker,
+				     .stamp_us = verdict_stamp(r, c),
+				     .is_read = c->is_read,
+				     .origin = c->origin,
+				     .is_insert = c->told && c->told->is_insert,
+				     .is_key_changed =
+					     c->told && c->told->is_key_changed,
+				     .image = image});
+	if (is_lacking)
+		row_note(r, ROW_OWED, bit);
+	row_note(r, ROW_AGREES, having);
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->table->targets == 0)
 		row_withhold(r);
@@ -238,10 +240,11 @@ void verdict_keep(struct ledger_turn *t, struct row *r,
 {
 	connection_set mask;
 
-	r->has &= ~bit_of(c->maker);
+	row_note(r, ROW_LACKS, bit_of(c->maker));
 	if (t->is_emptied || complete_head(t, r, c)) {
 		mask = t->table->targets;
-		r->sent = mask; /* nobody, while the table is paused */
+		row_note(r, ROW_ONLY_SENT,
+			 mask); /* nobody, while the table is paused */
 	} else
 		mask = lacking(t, r, c);
 	/* Held back now, and then it is looked up who lacks the head. */
@@ -258,9 +261,8 @@ void verdict_keep(struct ledger_turn *t, struct row *r,
 static void join_head(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c)
 {
-	r->has |= bit_of(c->maker);
-	r->sent |= bit_of(c->maker);
-	r->is_read = false;
+	row_note(r, ROW_AGREES, bit_of(c->maker));
+	row_confirm(r);
 	if (c->stamp_us > r->stamp_us)
 		r->stamp_us = c->stamp_us;
 	vvec_raise(&r->vector, c->maker, t->w->index);
@@ -307,7 +309,7 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 	 * no side may take it without them. */
 	if (mask && is_short(t, r, c) && complete_head(t, r, c)) {
 		mask = t->table->targets;
-		r->sent = mask;
+		row_note(r, ROW_ONLY_SENT, mask);
 	}
 	t->l->figures.n_reads_dropped++;
 	if (mask)
@@ -356,7 +358,7 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 		policy_queue(&v, policy_one_number);
 	r->n_open += v.is_open;
 	vvec_raise(&vector, c->maker, t->w->index);
-	r->judged |= bit_of(c->maker) | bit_of(r->maker);
+	row_note(r, ROW_JUDGED, bit_of(c->maker) | bit_of(r->maker));
 	if (!v.is_silent)
 		journal_add(t, r, c,
 			    &(struct journal_verdict){.verdict = &v,
@@ -382,7 +384,8 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 	struct ledger_claim winner = *c;
 
 	if (c->origin == ORIGIN_RESTORE)
-		r->has &= ~bit; /* whatever it had: that is not what it has */
+		row_note(r, ROW_LACKS,
+			 bit); /* whatever it had: that is not what it has */
 	if (is_unwatched_change(t, r, c)) {
 		winner.is_read = winner.is_own = false;
 		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
@@ -390,12 +393,12 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		   (r->judged & bit)) {
 		drop_read(t, r, c);
 	} else if (is_head(t, r, c)) {
-		r->judged |= bit;
-		r->has |= bit;
+		row_note(r, ROW_JUDGED, bit);
+		row_note(r, ROW_GOT, bit);
 		drop_read(t, r, c);
 	} else if (verdict_initial(t, r, c)) {
 		/* What is under way is a READ, which writes over nothing. */
-		r->has &= ~bit;
+		row_note(r, ROW_LACKS, bit);
 		t->l->figures.n_reads_dropped++;
 		if (is_target(t, c->maker))
 			verdict_resend(t, r, bit);
@@ -458,7 +461,7 @@ static bool is_nowhere(struct ledger_turn *t, struct row *r,
 		return false;
 	if (!image_is_delete(c->image))
 		return is_refused_by_all(t, r, true);
-	r->judged |= bit_of(c->maker);
+	row_note(r, ROW_JUDGED, bit_of(c->maker));
 	turn_save(t, r);
 	return !((t->table->targets | t->table->sources) & ~r->judged) &&
 	       is_refused_by_all(t, r, false);
@@ -509,7 +512,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 	}
 	if (r->is_known && proves_row(t, c))
 		row_outlived(r, c->maker);
-	r->spared &= ~bit_of(c->maker);
+	row_note(r, ROW_UNSPARED, bit_of(c->maker));
 	if (authority_take(t, r, c))
 		return;
 	if (restored_take(t, r, c)) {

@@ -42,3 +42,4 @@ foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()
+synod_test(core.row_life LABELS unit SOURCES row_life_test.c NEEDS synod_core)
