@@ -148,8 +148,7 @@ static void add_advice(struct conflicts_read *r,
 	add_pick(r, c, c->a.connection_id, out);
 	add_pick(r, c, c->b.connection_id, out);
 	question_of(c, &q);
-	while (strcmp(c->kind, "unique") != 0 &&
-	       open_next(r->kv, &walk, other)) {
+	while (c->kind != CONFLICT_UNIQUE && open_next(r->kv, &walk, other)) {
 		enum question_share share = question_share(&q, other);
 		if (other->id == c->id || share == QUESTION_NONE)
 			continue;
@@ -175,7 +174,7 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 	out->sync = arena_strdup(r->arena, sync ? sync->name : "?");
 	out->table = arena_strdup(r->arena, table ? table->table->name : "?");
 	out->key = admin_key(r->arena, table, c->key);
-	out->kind = arena_strdup(r->arena, c->kind);
+	out->kind = arena_strdup(r->arena, conflict_kind_name(c->kind));
 	out->state = command_text(state_name(c->state));
 	out->a = version_of(r, table, &c->a);
 	out->b = version_of(r, table, &c->b);
@@ -213,7 +212,7 @@ static bool is_wanted(const struct conflicts_read *r,
 	       (!in->only_open || conflict_is_open(c->state)) &&
 	       (!in->state[0] ||
 		strcmp(in->state, state_name(c->state)) == 0) &&
-	       (!in->kind[0] || strcmp(in->kind, c->kind) == 0) &&
+	       (!in->kind[0] || conflict_kind_named(in->kind) == c->kind) &&
 	       (!in->rule[0] || strcmp(in->rule, c->rule) == 0) &&
 	       c->time_us >= in->since_us &&
 	       (!in->table[0] || is_of_table(t, in->table)) &&

@@ -162,8 +162,7 @@ static const struct question *find_row(const struct kv *kv,
 	*out = version_of(c, r->connection_id);
 	if (r->connection_id == 0) {
 		bool is_part =
-			strcmp(c->kind, "unique") == 0 ||
-			question_is_narrowed(c) ||
+			c->kind == CONFLICT_UNIQUE || question_is_narrowed(c) ||
 			(!q->is_of_row && !question_has_moved(kv, c->id));
 		return is_part ? &none : NULL;
 	}

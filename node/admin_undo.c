@@ -80,7 +80,7 @@ static const char *refuse_state(const struct undo_job *j)
 		return "it was taken back already";
 	if (!j->table || !j->table->is_current)
 		return "its table is no longer synced";
-	if (strcmp(j->conflict->kind, "unique") == 0)
+	if (j->conflict->kind == CONFLICT_UNIQUE)
 		return "it was about two rows: write the one that went anew";
 	return NULL;
 }

@@ -92,8 +92,8 @@ static void compare(struct bytes was, struct bytes now, struct arena *arena,
 /* Rules judge versions of one row that were made. */
 static bool is_made(const struct ledger_conflict *c)
 {
-	return strcmp(c->kind, "initial") != 0 && strcmp(c->kind, "gap") != 0 &&
-	       strcmp(c->kind, "unique") != 0;
+	return c->kind != CONFLICT_INITIAL && c->kind != CONFLICT_GAP &&
+	       c->kind != CONFLICT_UNIQUE;
 }
 
 /* Somebody had to decide it: only what is open can be resolved. */

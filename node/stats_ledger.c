@@ -47,7 +47,8 @@ static void count_new(struct look *l, const struct kv *kv, uint64_t last_id)
 		l->s->conflict_id = c.id;
 		snprintf(l->label, sizeof(l->label),
 			 "sync=\"%s\",kind=\"%s\",rule=\"%s\"",
-			 sync_name(l, c.sync_id), c.kind, c.rule);
+			 sync_name(l, c.sync_id), conflict_kind_name(c.kind),
+			 c.rule);
 		metric_add(stats_series(l->s, METRIC_COUNTER,
 					"synod_conflicts_total",
 					"Conflicts since this node started.",

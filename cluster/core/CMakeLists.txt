@@ -33,6 +33,7 @@ synod_room(synod_core
     ledger_inventory.c
     ledger_journal.c
     ledger_kept.c
+    ledger_kind.c
     ledger_letter.c
     ledger_lost.c
     ledger_marks.c

@@ -49,6 +49,7 @@
 
 #include "base/kv.h"
 #include "cluster/core/catalog.h"
+#include "cluster/core/ledger_kind.h"
 #include "cluster/core/outcome.h"
 #include "cluster/core/tasks.h"
 
@@ -184,10 +185,8 @@ struct ledger_conflict {
 	/* The row that came of it, a change; empty: the winner's image. */
 	struct bytes result;
 	struct bytes choices; /* field by field: ledger_next_choice */
-	char kind[32];        /* update_update, insert_insert, update_delete,
-				 delete_update, key_update, update_key, unique,
-				 authority, initial, gap */
-	char rule[32];        /* last-write-wins, merge, prefer, queue, ... */
+	enum conflict_kind kind;
+	char rule[32]; /* last-write-wins, merge, prefer, queue, ... */
 	char reason[LEDGER_TEXT_MAX];
 	int64_t time_us, resolved_us;
 	char resolved_by[LIMIT_NAME_BYTES + 1];

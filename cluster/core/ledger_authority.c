@@ -118,7 +118,7 @@ static void write_down(struct put_back *p, struct bytes image)
 		p->r->image = image;
 	vvec_raise(&vector, p->c->maker, p->t->w->index);
 	journal_add(p->t, p->r, p->c,
-		    &(struct journal_verdict){.kind = "authority",
+		    &(struct journal_verdict){.kind = CONFLICT_AUTHORITY,
 					      .verdict = &v,
 					      .vector = &vector,
 					      .merge = &merge});

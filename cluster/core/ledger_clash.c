@@ -16,8 +16,6 @@
 #include "cluster/core/ledger_question.h"
 #include "proto/level.h"
 
-static const char kind[] = "unique";
-
 /* Below LEVEL_SITES: conflicts that are looked through for those of a row. The
  * other side tells soon; were it missed, the clash would stand there twice. */
 enum { CLASH_LOOK = 256 };
@@ -27,7 +25,7 @@ enum { CLASH_REST_US = 2 * 1000 * 1000 };
 
 bool clash_is(const struct ledger_conflict *c)
 {
-	return strcmp(c->kind, kind) == 0;
+	return c->kind == CONFLICT_UNIQUE;
 }
 
 struct bytes clash_rival(const struct ledger_conflict *c)
@@ -135,7 +133,7 @@ static void write_down(struct ledger_turn *t, struct journal_record *j,
 {
 	j->c.state = CONFLICT_OPEN;
 	j->c.time_us = c->time_us;
-	snprintf(j->c.kind, sizeof j->c.kind, "%s", kind);
+	j->c.kind = CONFLICT_UNIQUE;
 	snprintf(j->c.rule, sizeof j->c.rule, "queue");
 	/* Up to level 2 it ended at the first semicolon, be that in a value;
 	 * and all nodes decide an entry alike. */

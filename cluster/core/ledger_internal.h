@@ -266,7 +266,7 @@ void difference_images(struct bytes record, image_visit visit, void *ctx);
 /* -- ledger_journal.c ------------------------------------------------------ */
 struct merge_outcome;
 struct journal_verdict {
-	const char *kind; /* NULL: by what the two versions are */
+	enum conflict_kind kind; /* none: by what the two versions are */
 	const struct policy_verdict *verdict;
 	const struct vvec *vector; /* what the claim's maker had seen */
 	struct bytes base;         /* what the claim was made from, or empty */

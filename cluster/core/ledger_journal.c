@@ -52,7 +52,7 @@ static void write_record(struct value_buf *buf, const struct journal_record *j)
 	value_buf_zigzag(buf, c->time_us);
 	value_buf_zigzag(buf, c->resolved_us);
 	value_buf_bytes(buf, text_bytes(c->resolved_by));
-	value_buf_bytes(buf, text_bytes(c->kind));
+	value_buf_bytes(buf, text_bytes(conflict_kind_name(c->kind)));
 	value_buf_bytes(buf, text_bytes(c->rule));
 	value_buf_bytes(buf, text_bytes(c->reason));
 	value_buf_bytes(buf, c->key);
@@ -71,6 +71,14 @@ static void read_text(struct value_reader *in, char *out, size_t cap)
 	if (b.len)
 		memcpy(out, b.data, b.len);
 	out[b.len] = 0;
+}
+
+static enum conflict_kind read_kind(struct value_reader *in)
+{
+	char name[32];
+
+	read_text(in, name, sizeof(name));
+	return conflict_kind_named(name);
 }
 
 static uint32_t read_u32(struct value_reader *in)
@@ -111,7 +119,7 @@ static void read_record(uint64_t id, struct bytes value,
 	c->time_us = value_read_zigzag(&in);
 	c->resolved_us = value_read_zigzag(&in);
 	read_text(&in, c->resolved_by, sizeof(c->resolved_by));
-	read_text(&in, c->kind, sizeof(c->kind));
+	c->kind = read_kind(&in);
 	read_text(&in, c->rule, sizeof(c->rule));
 	read_text(&in, c->reason, sizeof(c->reason));
 	c->key = value_read_bytes(&in);
@@ -317,21 +325,24 @@ static void copy_vector(struct ledger_version *out, const struct vvec *v)
 			v->items[i].connection_id, v->items[i].index};
 }
 
-static const char *kind_of(const struct row *r, const struct ledger_claim *c)
+static enum conflict_kind kind_of(const struct row *r,
+				  const struct ledger_claim *c)
 {
 	bool is_key_changed = c->told && c->told->is_key_changed;
 
 	if (r->is_read && c->is_read)
 		return r->origin == ORIGIN_LOAD && c->origin == ORIGIN_LOAD
-			       ? "initial"
-			       : "gap";
+			       ? CONFLICT_INITIAL
+			       : CONFLICT_GAP;
 	if (image_is_delete(c->image))
-		return is_key_changed ? "update_key" : "update_delete";
+		return is_key_changed ? CONFLICT_UPDATE_KEY
+				      : CONFLICT_UPDATE_DELETE;
 	if (image_is_delete(r->image))
-		return r->is_key_changed ? "key_update" : "delete_update";
+		return r->is_key_changed ? CONFLICT_KEY_UPDATE
+					 : CONFLICT_DELETE_UPDATE;
 	if (r->is_insert && c->told && c->told->is_insert)
-		return "insert_insert";
-	return "update_update";
+		return CONFLICT_INSERT_INSERT;
+	return CONFLICT_UPDATE_UPDATE;
 }
 
 /* Why the two are concurrent, and why this one won. */
@@ -429,8 +440,7 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 		j.c.a.stamp_us = v->a_stamp_us;
 	if (verdict->merge)
 		add_merge(&j.c, verdict->merge, &choices);
-	snprintf(j.c.kind, sizeof(j.c.kind), "%s",
-		 verdict->kind ? verdict->kind : kind_of(r, c));
+	j.c.kind = verdict->kind ? verdict->kind : kind_of(r, c);
 	snprintf(j.c.rule, RULE_MAX, "%s", v->rule);
 	if (verdict->kind)
 		snprintf(j.c.reason, LEDGER_TEXT_MAX, "%s", v->reason);

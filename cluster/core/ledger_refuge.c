@@ -18,11 +18,12 @@ void refuge_write_down(struct ledger_turn *t, const struct row *r,
 	vvec_raise(&vector, c->maker, t->w->index);
 	snprintf(v.reason, sizeof v.reason, "%s", reason);
 	journal_add(t, r, c,
-		    &(struct journal_verdict){.kind = image_is_delete(r->image)
-							      ? "delete_update"
-							      : NULL,
-					      .verdict = &v,
-					      .vector = &vector});
+		    &(struct journal_verdict){
+			    .kind = image_is_delete(r->image)
+					    ? CONFLICT_DELETE_UPDATE
+					    : CONFLICT_NO_KIND,
+			    .verdict = &v,
+			    .vector = &vector});
 }
 
 void refuge_take(struct ledger *l, const struct ledger_world *w,

@@ -195,9 +195,10 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 		 "that it had lost; the one that was there stays%s",
 		 is_asked ? " until a person decides" : "");
 	if (!image_is_delete(c->image))
-		write_down(t, r, c,
-			   (struct journal_verdict){.kind = "insert_insert",
-						    .verdict = &v});
+		write_down(
+			t, r, c,
+			(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
+						 .verdict = &v});
 	verdict_keep(t, r, c);
 	restored_note_rival(r, c->maker, c->image);
 }
@@ -212,8 +213,9 @@ static void prevail(struct ledger_turn *t, struct row *r,
 		.reason = "it was written behind a restore, and does not tell "
 			  "whether it had seen the other version"};
 
-	write_down(t, r, c,
-		   (struct journal_verdict){.kind = "gap", .verdict = &v});
+	write_down(
+		t, r, c,
+		(struct journal_verdict){.kind = CONFLICT_GAP, .verdict = &v});
 	verdict_crown(t, r, c, verdict_audience(t, r, c));
 	send_back(t, r, c->maker);
 }

@@ -49,7 +49,7 @@ static void write_down(struct ledger_turn *t, struct row *r,
 	vvec_raise(&vector, c->maker, t->w->index);
 	r->n_open += v->is_open;
 	journal_add(t, r, c,
-		    &(struct journal_verdict){.kind = "insert_insert",
+		    &(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
 					      .verdict = v,
 					      .vector = &vector});
 }

@@ -431,10 +431,10 @@ bool merge_was_unmet(const struct catalog_table *t,
 	const Synod__Definition__Side *side =
 		catalog_side(t, c->b.connection_id);
 
-	if (strcmp(c->kind, "insert_insert") == 0)
+	if (c->kind == CONFLICT_INSERT_INSERT)
 		return true;
-	return strcmp(c->kind, "update_update") == 0 && c->base.len == 0 &&
-	       side && side->tells_before && !policy_of(t)->is_whole;
+	return c->kind == CONFLICT_UPDATE_UPDATE && c->base.len == 0 && side &&
+	       side->tells_before && !policy_of(t)->is_whole;
 }
 
 void merge_again(const struct catalog *catalog, const struct catalog_table *t,
@@ -445,12 +445,12 @@ void merge_again(const struct catalog *catalog, const struct catalog_table *t,
 		.catalog = catalog,
 		.table = t,
 		.a = {c->a.connection_id, c->a.stamp_us, c->a.change,
-		      strcmp(c->kind, "key_update") == 0},
+		      c->kind == CONFLICT_KEY_UPDATE},
 		.b = {c->b.connection_id, c->b.stamp_us, c->b.change,
-		      strcmp(c->kind, "update_key") == 0},
+		      c->kind == CONFLICT_UPDATE_KEY},
 		.base = c->base,
 		.level = LEVEL_NOW,
-		.is_insert = strcmp(c->kind, "insert_insert") == 0,
+		.is_insert = c->kind == CONFLICT_INSERT_INSERT,
 		.is_unmet = merge_was_unmet(t, c),
 	};
 

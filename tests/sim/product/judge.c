@@ -269,8 +269,7 @@ static void blur(struct oracle *o)
 
 	for (uint64_t id = 1;
 	     ledger_next_conflict(&o->w->members[1].kv, id, &c); id = c.id + 1)
-		if (c.table_id == TABLE_REGISTER &&
-		    strcmp(c.kind, "initial") == 0)
+		if (c.table_id == TABLE_REGISTER && c.kind == CONFLICT_INITIAL)
 			o->is_blurred[key_number(c.key)] = true;
 }
 

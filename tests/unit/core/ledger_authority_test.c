@@ -74,7 +74,7 @@ static void test_a_strangers_write_is_put_back(void **state)
 	assert_int_equal(got(r, i, WEST), -1);
 	assert_int_equal(got(r, i, EAST), 506);
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, "authority");
+	assert_string_equal(conflict_kind_name(c.kind), "authority");
 	echo(r, EAST, i);
 	assert_int_equal(figures(r).n_rows, 0);
 }

@@ -116,7 +116,7 @@ static void test_clash_is_one_conflict_with_both_rows(void **state)
 	const struct ledger_conflict j = conflict(r);
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 	assert_int_equal(figures(r).n_letters, 2);
-	assert_string_equal(j.kind, "unique");
+	assert_string_equal(conflict_kind_name(j.kind), "unique");
 	assert_string_equal(j.reason, "uid is unique; row 9 has it");
 	assert_int_equal(j.state, CONFLICT_OPEN);
 	assert_int_equal(j.a.connection_id, EAST);

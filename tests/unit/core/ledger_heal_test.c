@@ -121,7 +121,7 @@ static void assert_journal(struct rig *r, const char *kind, const char *rule)
 	struct ledger_conflict c;
 
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, kind);
+	assert_string_equal(conflict_kind_name(c.kind), kind);
 	assert_string_equal(c.rule, rule);
 	assert_int_equal(c.state, CONFLICT_DECIDED);
 }

@@ -150,7 +150,7 @@ static void test_a_row_in_front_of_a_truncate_is_a_delete(void **state)
 	echo(r, EAST, before);
 	assert_true(rig_write(r, EAST, CHANGE_PUT, &mine, 150));
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, "delete_update");
+	assert_string_equal(conflict_kind_name(c.kind), "delete_update");
 	assert_int_equal(c.a.index, emptied);
 	assert_int_equal(c.a.connection_id, WEST);
 	assert_false(ledger_next_conflict(&r->kv, c.id + 1, &c));

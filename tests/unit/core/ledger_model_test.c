@@ -72,7 +72,7 @@ static void check_conflict(const struct model *m,
 	if (strcmp(c->rule, "last-write-wins") == 0 &&
 	    c->a.stamp_us != c->b.stamp_us)
 		assert_int_equal(c->is_a_winner, c->a.stamp_us > c->b.stamp_us);
-	if (strcmp(c->rule, "prefer") == 0 && strcmp(c->kind, "initial") != 0)
+	if (strcmp(c->rule, "prefer") == 0 && c->kind != CONFLICT_INITIAL)
 		assert_int_equal((c->is_a_winner ? c->a : c->b).connection_id,
 				 m->rig.pair->policy->prefer_id);
 	lost[c->is_a_winner ? b : a]++;

@@ -185,7 +185,7 @@ static void expect_journal(struct rig *r, const char *kind, int64_t theirs,
 	bool has_note;
 
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, kind);
+	assert_string_equal(conflict_kind_name(c.kind), kind);
 	assert_int_equal(change_decode(c.a.change, &change), 0);
 	rig_decode(&change, &got, &has_note);
 	assert_int_equal(got.uid, theirs);

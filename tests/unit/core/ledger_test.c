@@ -49,7 +49,7 @@ static void test_ledger_unseen_change_is_a_conflict_later_wins(void **state)
 	assert_int_equal(figures(r).n_conflicts, 1);
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
 	assert_false(c.is_a_winner);
-	assert_string_equal(c.kind, "update_update");
+	assert_string_equal(conflict_kind_name(c.kind), "update_update");
 	assert_string_equal(c.rule, "last-write-wins");
 	assert_int_equal(c.a.index, i);
 	assert_int_equal(c.b.index, k);
@@ -159,7 +159,7 @@ static void test_ledger_key_reuse_meets_the_tombstone(void **state)
 	erase(r, WEST, 100);
 	put(r, EAST, 8, 200);
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, "delete_update");
+	assert_string_equal(conflict_kind_name(c.kind), "delete_update");
 	assert_string_equal(c.rule, "delete-wins");
 	assert_true(c.is_a_winner);
 }
@@ -354,7 +354,7 @@ static void test_ledger_different_initial_rows_are_journaled(void **state)
 	assert_true(rig_write(r, EAST, CHANGE_READ, &b, 0));
 	assert_true(rig_write(r, WEST, CHANGE_READ, &a, 0));
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, "initial");
+	assert_string_equal(conflict_kind_name(c.kind), "initial");
 	assert_false(c.is_a_winner); /* west stands first in the sync */
 	struct change got;
 	assert_int_equal(rig_delivered(r, r->index, EAST, 1, &got), 1);

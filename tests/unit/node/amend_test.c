@@ -111,7 +111,7 @@ static void test_rows_that_never_met_come_back_as_one(void **state)
 
 	rig_open(&r);
 	rig_fight(&r, rig_row(&r, "a", 7), rig_row(&r, "b", 9));
-	snprintf(r.c.kind, sizeof r.c.kind, "insert_insert");
+	r.c.kind = CONFLICT_INSERT_INSERT;
 	assert_int_equal(undo(&r, rig_row(&r, "b", 8), 0, false, &out),
 			 ERR_CHANGED);
 	assert_int_equal(undo(&r, rig_row(&r, "b", 8), 0, true, &out), 0);
@@ -195,7 +195,7 @@ static void test_other_rules_come_out_otherwise(void **state)
 	r.c.state = CONFLICT_UNDONE;
 	anew_decide(r.catalog, &r.c, &r.arena, &v);
 	assert_true(v.is_otherwise);
-	snprintf(r.c.kind, sizeof r.c.kind, "initial");
+	r.c.kind = CONFLICT_INITIAL;
 	anew_decide(r.catalog, &r.c, &r.arena, &v);
 	assert_true(v.is_passed_over);
 	rig_close(&r);

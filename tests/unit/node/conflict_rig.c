@@ -127,7 +127,7 @@ void rig_fight(struct conflict_rig *r, struct bytes a, struct bytes b)
 		.connection_id = RIG_BERLIN, .stamp_us = 10, .change = a};
 	r->c.b = (struct ledger_version){
 		.connection_id = RIG_PARIS, .stamp_us = 20, .change = b};
-	snprintf(r->c.kind, sizeof r->c.kind, "update_update");
+	r->c.kind = CONFLICT_UPDATE_UPDATE;
 	snprintf(r->c.rule, sizeof r->c.rule, "last-write-wins");
 }
 
