@@ -11,7 +11,7 @@
 #include "cluster/core/ledger_cargo.h"
 #include "proto/level.h"
 
-static const struct bytes summary_key = {(const uint8_t *)"s", 1};
+static const struct bytes summary_key = {(const uint8_t[]){KEY_SUMMARY}, 1};
 
 void control_init(struct control *c)
 {

@@ -55,7 +55,8 @@ void control_event_put(struct control_turn *t,
 	uint8_t buf[LIMIT_EVENT_BYTES];
 	struct control_summary *s = &t->c->summary;
 	const struct kv *kv = t->kv;
-	struct key key = key_of_u64('e', t->index), oldest = key_table('e');
+	struct key key = key_of_u64(KEY_EVENT, t->index),
+		   oldest = key_table(KEY_EVENT);
 	struct bytes value;
 
 	CHECK(event_fits(event));

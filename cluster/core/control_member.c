@@ -6,7 +6,7 @@
 #include "cluster/core/ledger_open.h"
 #include "proto/level.h"
 
-static const struct bytes cluster_key = {(const uint8_t *)"c", 1};
+static const struct bytes cluster_key = {(const uint8_t[]){KEY_CLUSTER}, 1};
 
 /* -- members --------------------------------------------------------------- */
 static bool name_is_valid(const char *name)
@@ -36,7 +36,7 @@ static void member_retire(struct control_member *m)
 static void member_put(const struct kv *kv, const struct control_member *m)
 {
 	uint8_t buf[CONTROL_MEMBER_BYTES];
-	struct key key = key_of_u64('m', m->id);
+	struct key key = key_of_u64(KEY_MEMBER, m->id);
 	size_t name_len = strlen(m->name), at = 17;
 
 	put_u64(buf, m->incarnation);
@@ -131,7 +131,7 @@ void control_take_cluster(struct control_turn *t,
 void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 {
 	uint8_t buf[CONTROL_LEVEL_BYTES];
-	struct key key = key_table('p');
+	struct key key = key_table(KEY_LEVEL);
 	struct control_note note = {.type = "level_raised",
 				    .time_us = in->time_us};
 

@@ -24,7 +24,8 @@ void control_summary(const struct kv *kv, struct control_summary *out)
 	struct bytes v;
 
 	*out = (struct control_summary){0};
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t *)"s", 1}, &v))
+	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t[]){KEY_SUMMARY}, 1},
+		     &v))
 		return;
 	CHECK(v.len == CONTROL_SUMMARY_BYTES);
 	CHECK(get_u64(v.data) == CONTROL_FORMAT);
@@ -64,7 +65,8 @@ bool control_cluster(const struct kv *kv, struct control_cluster *out)
 {
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t *)"c", 1}, &v))
+	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t[]){KEY_CLUSTER}, 1},
+		     &v))
 		return false;
 	CHECK(v.len > 24);
 	memcpy(out->id, v.data, CONTROL_ID_BYTES);
@@ -92,7 +94,7 @@ static void member_read(uint64_t id, struct bytes v, struct control_member *out)
 bool control_member(const struct kv *kv, uint64_t id,
 		    struct control_member *out)
 {
-	struct key key = key_of_u64('m', id);
+	struct key key = key_of_u64(KEY_MEMBER, id);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -123,7 +125,7 @@ size_t control_members(const struct kv *kv, struct control_member *out,
 	struct bytes v;
 	size_t n = 0;
 
-	while (n < max && table_next(kv, 'm', n > 0, &id, &v))
+	while (n < max && table_next(kv, KEY_MEMBER, n > 0, &id, &v))
 		member_read(id, v, &out[n++]);
 	return n;
 }
@@ -168,7 +170,7 @@ size_t control_events(const struct kv *kv, uint64_t after_index,
 	struct bytes v;
 	size_t n = 0;
 
-	while (n < max && table_next(kv, 'e', true, &index, &v))
+	while (n < max && table_next(kv, KEY_EVENT, true, &index, &v))
 		event_read(index, v, &out[n++]);
 	return n;
 }

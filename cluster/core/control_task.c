@@ -27,7 +27,7 @@ static const char *connection_name(const struct control_turn *t, uint32_t id)
 static void move_floor(struct control_turn *t)
 {
 	struct control *c = t->c;
-	struct key key = key_table('f');
+	struct key key = key_table(KEY_FLOOR);
 	uint64_t low = tasks_low_index(&c->tasks);
 	uint8_t buf[8];
 

@@ -20,7 +20,7 @@ struct place {
 
 static struct place place_of(const uint8_t *digest)
 {
-	struct place p = {.data = {'C'}, .len = 1 + F};
+	struct place p = {.data = {KEY_CARGO}, .len = 1 + F};
 
 	memcpy(p.data + 1, digest, F);
 	return p;
@@ -29,9 +29,9 @@ static struct place place_of(const uint8_t *digest)
 static struct place piece_of(const uint8_t *digest, uint64_t n)
 {
 	struct place p = place_of(digest);
-	struct key number = key_of_u32('D', (uint32_t)n);
+	struct key number = key_of_u32(KEY_CARGO_PIECE, (uint32_t)n);
 
-	p.data[0] = 'D';
+	p.data[0] = KEY_CARGO_PIECE;
 	memcpy(p.data + 1 + F, number.data + 1, 4);
 	p.len = sizeof p.data;
 	return p;
@@ -76,12 +76,12 @@ static void save(const struct kv *kv, const uint8_t *digest,
 
 void depot_load(struct depot *d, const struct kv *kv)
 {
-	struct place at = {.data = {'C'}, .len = 1};
+	struct place at = {.data = {KEY_CARGO}, .len = 1};
 	struct bytes found, v;
 
 	*d = (struct depot){0};
 	while (kv->seek(kv->ctx, place_bytes(&at), at.len > 1, &found, &v) &&
-	       found.len == 1 + F && found.data[0] == 'C') {
+	       found.len == 1 + F && found.data[0] == KEY_CARGO) {
 		memcpy(at.data, found.data, found.len);
 		at.len = found.len;
 		d->n++;
@@ -157,7 +157,7 @@ void depot_rename(struct depot *d, const struct kv *kv, struct bytes key,
 static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
 		  const uint8_t *digest, uint64_t size)
 {
-	struct key key = key_of_u32('U', task_id);
+	struct key key = key_of_u32(KEY_CARGO_OF_TASK, task_id);
 	struct value_buf names = {0};
 	struct record r;
 	struct bytes v;
@@ -217,7 +217,7 @@ static void release(struct depot *d, const struct kv *kv, struct bytes key)
 
 void depot_release(struct depot *d, const struct kv *kv, uint32_t task_id)
 {
-	struct key key = key_of_u32('U', task_id);
+	struct key key = key_of_u32(KEY_CARGO_OF_TASK, task_id);
 
 	if (d->n)
 		release(d, kv, key_bytes(&key));
@@ -225,7 +225,7 @@ void depot_release(struct depot *d, const struct kv *kv, uint32_t task_id)
 
 bool depot_next_task(const struct kv *kv, uint32_t after, uint32_t *task_id)
 {
-	struct key at = key_of_u32('U', after);
+	struct key at = key_of_u32(KEY_CARGO_OF_TASK, after);
 	struct bytes v;
 
 	if (!key_next(kv, &at, 5, &v))
@@ -250,7 +250,7 @@ bool depot_has(const struct kv *kv, struct bytes names)
 void depot_hold(struct depot *d, const struct kv *kv, uint64_t index,
 		struct bytes names)
 {
-	struct key key = key_of_u64('E', index);
+	struct key key = key_of_u64(KEY_CARGO_OF_ENTRY, index);
 	struct value_buf copy = {0};
 
 	if (names.len == 0)
@@ -265,7 +265,7 @@ void depot_forget(struct depot *d, const struct kv *kv, uint64_t index)
 	struct bytes v;
 
 	for (int i = 0; i < FORGET_MAX && d->n; i++) {
-		struct key at = key_table('E');
+		struct key at = key_table(KEY_CARGO_OF_ENTRY);
 		if (!key_next(kv, &at, 9, &v) ||
 		    get_u64_be(at.data + 1) > index)
 			return;
@@ -275,11 +275,11 @@ void depot_forget(struct depot *d, const struct kv *kv, uint64_t index)
 
 bool depot_next_conflict(const struct kv *kv, uint64_t from, uint64_t *id)
 {
-	struct key key = key_of_u64('J', from);
+	struct key key = key_of_u64(KEY_CARGO_OF_CONFLICT, from);
 	struct bytes found, v;
 
 	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &v) ||
-	    found.len != key.len || found.data[0] != 'J')
+	    found.len != key.len || found.data[0] != KEY_CARGO_OF_CONFLICT)
 		return false;
 	*id = get_u64_be(found.data + 1);
 	return true;

@@ -11,13 +11,68 @@
 #include "base/endian.h"
 #include "base/kv.h"
 
+/* The first byte of each key; docs/STATE.md has what follows. No letter may
+ * stand for two tables: a walk of the one would end at a key of the other. */
+enum key_letter {
+	KEY_SUMMARY = 's',
+	KEY_CLUSTER = 'c',
+	KEY_MEMBER = 'm',
+	KEY_EVENT = 'e',
+
+	KEY_DEFINITION = 'd', /* the one in force */
+	KEY_OLD_TABLE = 'o',  /* that the log may still name */
+	KEY_REVISION = 'r',
+	KEY_REVISION_TEXT = 'w',
+	KEY_TASK = 't',
+	KEY_UNREACHABLE = 'h',
+	KEY_DRAINED = 'n',
+	KEY_PAUSE = 'z',
+	KEY_FLOOR = 'f',
+
+	KEY_CARGO = 'C',
+	KEY_CARGO_PIECE = 'D',
+	KEY_CARGO_OF_ENTRY = 'E',
+	KEY_CARGO_OF_TASK = 'B',
+	KEY_CARGO_OF_RECORD = 'R',
+	KEY_CARGO_OF_CONFLICT = 'J',
+
+	KEY_POSITION = 'v', /* of a capture; how far a target is seen */
+	KEY_FIGURES = 'i',
+	KEY_OUTCOME = 'x',
+	KEY_ROW = 'l',  /* in flight */
+	KEY_BASE = 'p', /* a row at rest */
+	KEY_REGISTER = 'H',
+	KEY_EMPTIED = 'b',      /* a two-way table */
+	KEY_EMPTIED_COPY = 'a', /* a one-way table */
+	KEY_PAUSED_HEADS = 'P',
+	KEY_WAITERS = 'y',
+	KEY_DIFFERENCE = 'g',
+	KEY_DOUBT_OF_TABLE = 'T',
+	KEY_DOUBT_OF_TASK = 'S',
+	KEY_ELDER = 'F',
+	KEY_COPY = 'W',
+	KEY_COPY_ASKED = 'V', /* to be compared */
+	KEY_SERVED = 'K',     /* who has had a whole load */
+	KEY_INVENTORY = 'N',
+	KEY_PUT_BACK = 'I',
+	KEY_CONFLICT = 'j',
+	KEY_OPEN_CONFLICT = 'O',
+	KEY_LETTER = 'q',
+	KEY_CHAIN = 'k',
+	KEY_CHAIN_PASSED = 'u',
+	KEY_UNREAD = 'U',
+};
+/* The one exception, as it was released: this key is the letter alone, and so
+ * stands in front of all rows at rest. */
+#define KEY_LEVEL KEY_BASE
+
 /* A letter and two numbers of 64 bits at the most. */
 struct key {
 	uint8_t data[17];
 	size_t len;
 };
 
-static inline struct key key_table(char letter)
+static inline struct key key_table(enum key_letter letter)
 {
 	return (struct key){.data = {(uint8_t)letter}, .len = 1};
 }
@@ -34,7 +89,7 @@ static inline void key_u32(struct key *k, uint32_t v)
 		k->data[k->len++] = (uint8_t)(v >> (8 * (3 - i)));
 }
 
-static inline struct key key_of_u32(char letter, uint32_t v)
+static inline struct key key_of_u32(enum key_letter letter, uint32_t v)
 {
 	struct key k = key_table(letter);
 
@@ -42,7 +97,7 @@ static inline struct key key_of_u32(char letter, uint32_t v)
 	return k;
 }
 
-static inline struct key key_of_u64(char letter, uint64_t v)
+static inline struct key key_of_u64(enum key_letter letter, uint64_t v)
 {
 	struct key k = key_table(letter);
 

@@ -37,7 +37,7 @@ struct bytes ledger_outcome(struct ledger *l)
 
 struct bytes ledger_read_outcome(const struct kv *kv, uint64_t index)
 {
-	struct key key = key_of_u64('x', index);
+	struct key key = key_of_u64(KEY_OUTCOME, index);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -47,18 +47,18 @@ struct bytes ledger_read_outcome(const struct kv *kv, uint64_t index)
 
 void ledger_forget(struct ledger *l, const struct kv *kv, uint64_t index)
 {
-	struct key from = key_table('x'), key;
+	struct key from = key_table(KEY_OUTCOME), key;
 	struct bytes found, v;
 
 	(void)l;
 	for (int i = 0; i < FORGET_MAX; i++) {
 		if (!kv->seek(kv->ctx, key_bytes(&from), false, &found, &v) ||
-		    found.len != 9 || found.data[0] != 'x')
+		    found.len != 9 || found.data[0] != KEY_OUTCOME)
 			return;
 		uint64_t at = get_u64_be(found.data + 1);
 		if (at > index)
 			return;
-		key = key_of_u64('x', at);
+		key = key_of_u64(KEY_OUTCOME, at);
 		kv->del(kv->ctx, key_bytes(&key));
 	}
 }
@@ -92,7 +92,7 @@ static bool follow_table(const struct ledger_world *w, uint32_t table_id)
 
 static void follow_rows(struct ledger *l, const struct ledger_world *w)
 {
-	struct key at = key_table('l');
+	struct key at = key_table(KEY_ROW);
 	struct bytes found;
 
 	while (next_group(w->kv, &at, &found)) {
@@ -100,7 +100,7 @@ static void follow_rows(struct ledger *l, const struct ledger_world *w)
 		if (follow_table(w, table_id)) {
 			if (table_id == UINT32_MAX)
 				return;
-			at = key_of_u32('l', table_id + 1);
+			at = key_of_u32(KEY_ROW, table_id + 1);
 			continue;
 		}
 		l->figures.n_rows--;
@@ -111,7 +111,7 @@ static void follow_rows(struct ledger *l, const struct ledger_world *w)
 
 static void follow_touched(const struct ledger_world *w)
 {
-	struct key at = key_table('y');
+	struct key at = key_table(KEY_WAITERS);
 	struct bytes found;
 
 	while (next_group(w->kv, &at, &found)) {
@@ -122,13 +122,13 @@ static void follow_touched(const struct ledger_world *w)
 		}
 		if (sync_id == UINT32_MAX)
 			return;
-		at = key_of_u32('y', sync_id + 1);
+		at = key_of_u32(KEY_WAITERS, sync_id + 1);
 	}
 }
 
 static void follow_tasks(struct ledger *l, const struct ledger_world *w)
 {
-	struct key at = key_table('v');
+	struct key at = key_table(KEY_POSITION);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, 5, &v)) {
@@ -144,7 +144,7 @@ static void follow_tasks(struct ledger *l, const struct ledger_world *w)
 /* Differences may wait without an echo ever having come. */
 static void follow_waiting(struct ledger *l, const struct ledger_world *w)
 {
-	struct key at = key_table('g');
+	struct key at = key_table(KEY_DIFFERENCE);
 	struct bytes found;
 
 	while (next_group(w->kv, &at, &found)) {
@@ -153,7 +153,7 @@ static void follow_waiting(struct ledger *l, const struct ledger_world *w)
 			difference_forget(l, w->kv, id);
 		if (id == UINT32_MAX)
 			return;
-		at = key_of_u32('g', id + 1);
+		at = key_of_u32(KEY_DIFFERENCE, id + 1);
 	}
 }
 

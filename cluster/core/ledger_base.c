@@ -13,7 +13,7 @@
 static struct bytes base_key(const struct row *r, uint8_t *out)
 {
 	memcpy(out, r->key.data, r->key.len);
-	out[0] = 'p';
+	out[0] = KEY_BASE;
 	return (struct bytes){out, r->key.len};
 }
 
@@ -73,19 +73,19 @@ void base_load(struct ledger_turn *t, struct row *r)
 
 void base_forget(const struct ledger_world *w)
 {
-	struct key at = key_table('p');
+	struct key at = key_table(KEY_BASE);
 	struct bytes found, value;
 	uint8_t name[LIMIT_KEY_BYTES];
 
 	while (w->kv->seek(w->kv->ctx, key_bytes(&at), false, &found, &value) &&
-	       found.len > ROW_KEY_HEAD && found.data[0] == 'p') {
+	       found.len > ROW_KEY_HEAD && found.data[0] == KEY_BASE) {
 		uint32_t id = key_get_u32(found, 1);
 		const struct catalog_table *t = catalog_table(w->catalog, id);
 		if (t && t->is_current && t->is_two_way &&
 		    t->sync->keeps_base) {
 			if (id == UINT32_MAX)
 				return;
-			at = key_of_u32('p', id + 1);
+			at = key_of_u32(KEY_BASE, id + 1);
 			continue;
 		}
 		memcpy(name, found.data,

@@ -338,7 +338,7 @@ static bool is_next(const struct ledger_world *w,
 static void move_position(const struct ledger_world *w,
 			  const Synod__Command__Batch *c)
 {
-	struct key key = key_of_u32('v', c->task_id);
+	struct key key = key_of_u32(KEY_POSITION, c->task_id);
 
 	if (c->to.len == 0) /* begin anew: the source has a gap */
 		w->kv->del(w->kv->ctx, key_bytes(&key));

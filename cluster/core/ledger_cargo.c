@@ -59,26 +59,30 @@ bool ledger_cargo_is_there(const struct kv *kv, struct bytes change)
  * have shorter keys. */
 static bool has_images(struct bytes key)
 {
-	return key.len >= 5 && memchr("lpjqgx", key.data[0], 6);
+	static const uint8_t letters[] = {KEY_ROW,        KEY_BASE,
+					  KEY_CONFLICT,   KEY_LETTER,
+					  KEY_DIFFERENCE, KEY_OUTCOME};
+
+	return key.len >= 5 && memchr(letters, key.data[0], sizeof(letters));
 }
 
 static void names_of(struct bytes key, struct bytes record,
 		     struct value_buf *out)
 {
 	switch (key.data[0]) {
-	case 'l':
+	case KEY_ROW:
 		row_images(record, add_names, out);
 		break;
-	case 'p':
+	case KEY_BASE:
 		base_images(record, add_names, out);
 		break;
-	case 'j':
+	case KEY_CONFLICT:
 		journal_images(record, add_names, out);
 		break;
-	case 'q':
+	case KEY_LETTER:
 		letter_images(record, add_names, out);
 		break;
-	case 'g':
+	case KEY_DIFFERENCE:
 		difference_images(record, add_names, out);
 		break;
 	default:
@@ -90,7 +94,7 @@ static void names_of(struct bytes key, struct bytes record,
 /* -- the kv ---------------------------------------------------------------- */
 static struct key name_of(struct bytes key)
 {
-	struct key out = key_table('R');
+	struct key out = key_table(KEY_CARGO_OF_RECORD);
 	uint64_t first = digest64(key.data, key.len);
 
 	key_u64(&out, first);
@@ -106,11 +110,12 @@ static void rename_record(struct ledger_watch *w, struct bytes key,
 	static const uint8_t one = 1;
 	const struct kv *kv = w->under;
 	struct key name = name_of(key);
-	struct key mark = key_of_u64('J', 0);
-	bool is_conflict = key.data[0] == 'j';
+	struct key mark = key_of_u64(KEY_CARGO_OF_CONFLICT, 0);
+	bool is_conflict = key.data[0] == KEY_CONFLICT;
 
 	if (is_conflict)
-		mark = key_of_u64('J', get_u64_be(key.data + 1));
+		mark = key_of_u64(KEY_CARGO_OF_CONFLICT,
+				  get_u64_be(key.data + 1));
 	depot_rename(w->depot, kv, key_bytes(&name), names);
 	if (is_conflict && names->len)
 		kv->put(kv->ctx, key_bytes(&mark), (struct bytes){&one, 1});

@@ -19,7 +19,7 @@ static void put_u32_be(uint8_t *out, uint32_t v)
 struct chain_key chain_of(uint32_t connection_id, uint32_t table_id,
 			  struct bytes key)
 {
-	struct chain_key out = {.data = {'k'}, .len = CHAIN_KEY};
+	struct chain_key out = {.data = {KEY_CHAIN}, .len = CHAIN_KEY};
 	uint64_t first = digest64(key.data, key.len);
 
 	put_u32_be(out.data + 1, connection_id);
@@ -133,7 +133,7 @@ bool chain_walk(const struct kv *kv, struct chain_key *at)
 		at->len = LINK_KEY;
 	}
 	if (!kv->seek(kv->ctx, chain_bytes(at), at->len > 1, &found, &v) ||
-	    found.len != CHAIN_KEY || found.data[0] != 'k')
+	    found.len != CHAIN_KEY || found.data[0] != KEY_CHAIN)
 		return false;
 	memcpy(at->data, found.data, CHAIN_KEY);
 	at->len = CHAIN_KEY;
@@ -144,7 +144,7 @@ bool chain_walk(const struct kv *kv, struct chain_key *at)
 static void passed_key(uint8_t out[PASSED_KEY], uint32_t task_id,
 		       uint64_t index, const struct chain_key *chain)
 {
-	out[0] = 'u';
+	out[0] = KEY_CHAIN_PASSED;
 	put_u32_be(out + 1, task_id);
 	put_u64_be(out + 5, index);
 	memcpy(out + 13, chain->data + 5, 4 + CHAIN_DIGEST);
@@ -172,7 +172,7 @@ void chain_unexpect(const struct kv *kv, uint32_t task_id, uint64_t index,
 
 static struct chain_key expected_chain(const uint8_t *key)
 {
-	struct chain_key out = {.data = {'k'}, .len = CHAIN_KEY};
+	struct chain_key out = {.data = {KEY_CHAIN}, .len = CHAIN_KEY};
 	struct bytes all = {key, PASSED_KEY};
 
 	put_u32_be(out.data + 1, task_connection(key_get_u32(all, 1)));
@@ -183,7 +183,7 @@ static struct chain_key expected_chain(const uint8_t *key)
 bool chain_passed(const struct kv *kv, uint32_t task_id, uint64_t upto,
 		  uint64_t *index, struct chain_key *out)
 {
-	struct key from = key_of_u32('u', task_id);
+	struct key from = key_of_u32(KEY_CHAIN_PASSED, task_id);
 	struct bytes found, v;
 
 	if (!kv->seek(kv->ctx, key_bytes(&from), false, &found, &v) ||
@@ -198,7 +198,7 @@ bool chain_passed(const struct kv *kv, uint32_t task_id, uint64_t upto,
 
 uint64_t chain_forget_expected(const struct kv *kv)
 {
-	uint8_t at[PASSED_KEY] = {'u'};
+	uint8_t at[PASSED_KEY] = {KEY_CHAIN_PASSED};
 	uint64_t n = 0;
 	struct bytes found, v;
 	struct chain c;
@@ -206,7 +206,7 @@ uint64_t chain_forget_expected(const struct kv *kv)
 
 	while (kv->seek(kv->ctx, (struct bytes){at, len}, len > 1, &found,
 			&v) &&
-	       found.len == PASSED_KEY && found.data[0] == 'u') {
+	       found.len == PASSED_KEY && found.data[0] == KEY_CHAIN_PASSED) {
 		memcpy(at, found.data, PASSED_KEY);
 		len = PASSED_KEY;
 		struct chain_key chain = expected_chain(at);

@@ -11,7 +11,7 @@ enum {
 	SIGHT_BYTES = 8 + 8 + 1 + 1
 };
 
-static struct key key_of(char letter, struct ledger_copy copy)
+static struct key key_of(enum key_letter letter, struct ledger_copy copy)
 {
 	struct key key = key_of_u32(letter, copy.table_id);
 
@@ -45,7 +45,7 @@ static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 struct ledger_sight ledger_copy_sight(const struct kv *kv,
 				      struct ledger_copy copy)
 {
-	const struct key key = key_of('W', copy);
+	const struct key key = key_of(KEY_COPY, copy);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -60,7 +60,7 @@ struct ledger_sight ledger_copy_sight(const struct kv *kv,
 
 uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 {
-	const struct key key = key_of('V', copy);
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -71,7 +71,7 @@ uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 
 bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 {
-	const struct key key = key_of('V', copy);
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
 	struct bytes v;
 
 	return !kv->get(kv->ctx, key_bytes(&key), &v) || v.data[8];
@@ -79,7 +79,7 @@ bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 {
-	struct key at = key_of('V', *copy);
+	struct key at = key_of(KEY_COPY_ASKED, *copy);
 	struct bytes v;
 
 	if (!key_next(kv, &at, KEY_BYTES, &v))
@@ -93,7 +93,7 @@ uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 static void ask(const struct ledger_world *w, struct ledger_copy copy,
 		bool is_doubt)
 {
-	const struct key key = key_of('V', copy);
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
 	uint8_t v[ASKED_BYTES];
 
 	put_u64(v, w->index);
@@ -113,7 +113,7 @@ static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 		       const Synod__Command__Sight *in)
 {
 	const struct ledger_sight was = ledger_copy_sight(w->kv, copy);
-	const struct key key = key_of('W', copy);
+	const struct key key = key_of(KEY_COPY, copy);
 	uint8_t v[SIGHT_BYTES];
 
 	put_u64(v, in->stamp);
@@ -147,7 +147,7 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 {
 	const struct ledger_copy copy = {in->table_id, in->connection_id,
 					 in->source_id};
-	const struct key key = key_of('V', copy);
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
 
 	if (task_kind(in->task_id) != TASK_CAPTURE ||
 	    !is_owner(w, in->task_id, in->epoch) || in->index == 0 ||
@@ -158,7 +158,7 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 }
 
 /* -- revisions ------------------------------------------------------------- */
-static void forget(const struct ledger_world *w, char letter)
+static void forget(const struct ledger_world *w, enum key_letter letter)
 {
 	struct key at = key_table(letter);
 	struct bytes v;
@@ -218,8 +218,8 @@ void ledger_copy_follow(const struct ledger_world *w,
 
 	if (w->level < LEVEL_SITES)
 		return;
-	forget(w, 'V');
-	forget(w, 'W');
+	forget(w, KEY_COPY_ASKED);
+	forget(w, KEY_COPY);
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
 		for (size_t j = 0; t->is_current && j < t->table->n_sides;
 		     j++) {

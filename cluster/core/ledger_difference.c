@@ -18,7 +18,7 @@
 static struct key waiting_key(uint32_t task_id, uint64_t index,
 			      uint32_t ordinal)
 {
-	struct key key = key_of_u32('g', task_id);
+	struct key key = key_of_u32(KEY_DIFFERENCE, task_id);
 
 	key_u64(&key, index);
 	key_u32(&key, ordinal);
@@ -188,7 +188,7 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 
 	if (t->m->counts.n_waiting == 0)
 		return;
-	struct key at = key_of_u32('g', task_id);
+	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
 	while (next_waiting(kv, &at, seen, &value)) {
 		settle(t, task_connection(task_id), value,
 		       get_u64_be(at.data + 5));
@@ -200,7 +200,7 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 
 void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id)
 {
-	struct key at = key_of_u32('g', task_id);
+	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
 	struct bytes value;
 
 	while (next_waiting(kv, &at, UINT64_MAX, &value)) {

@@ -14,12 +14,13 @@ enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
 
 static struct key table_key(uint32_t table_id)
 {
-	return key_of_u32('T', table_id);
+	return key_of_u32(KEY_DOUBT_OF_TABLE, table_id);
 }
 
 static struct key side_key(uint32_t sync_id, uint32_t connection_id)
 {
-	return key_of_u32('S', task_apply_id(sync_id, connection_id));
+	return key_of_u32(KEY_DOUBT_OF_TASK,
+			  task_apply_id(sync_id, connection_id));
 }
 
 static uint64_t read_slot(const struct kv *kv, struct key key, enum slot slot)
@@ -156,13 +157,13 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 
 void doubt_forget(const struct ledger_world *w)
 {
-	struct key at = key_table('T');
+	struct key at = key_table(KEY_DOUBT_OF_TABLE);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, 5, &v))
 		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
 			w->kv->del(w->kv->ctx, key_bytes(&at));
-	at = key_table('S');
+	at = key_table(KEY_DOUBT_OF_TASK);
 	while (key_next(w->kv, &at, 5, &v)) {
 		uint32_t id = key_get_u32(key_bytes(&at), 1);
 		if (task_connection(id)

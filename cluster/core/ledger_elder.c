@@ -6,7 +6,7 @@
 
 static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
 {
-	struct key key = key_of_u32('F', table_id);
+	struct key key = key_of_u32(KEY_ELDER, table_id);
 	const uint8_t v[] = {(uint8_t)x.connection_id, x.has_healed};
 
 	kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
@@ -43,7 +43,7 @@ static uint32_t find_asked(const struct catalog_table *was,
 void ledger_elder_follow(const struct ledger_world *w,
 			 const struct catalog *before)
 {
-	struct key at = key_table('F');
+	struct key at = key_table(KEY_ELDER);
 	const struct catalog_table *t;
 	struct bytes v;
 
@@ -72,7 +72,7 @@ void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
 
 struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id)
 {
-	struct key key = key_of_u32('F', table_id);
+	struct key key = key_of_u32(KEY_ELDER, table_id);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))

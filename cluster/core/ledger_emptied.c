@@ -40,7 +40,7 @@ static const struct ledger_emptied *emptied_of(struct ledger_turn *t)
 {
 	struct ledger_emptied *e = &t->m->emptied;
 	uint32_t id = t->table->table->id;
-	struct key key = key_of_u32('b', id);
+	struct key key = key_of_u32(KEY_EMPTIED, id);
 	struct bytes v;
 
 	if (e->table_id == id)
@@ -89,7 +89,7 @@ static uint32_t list_earlier(struct ledger_turn *t, uint32_t maker,
 
 static void note(struct ledger_turn *t, const struct ledger_claim *c)
 {
-	struct key key = key_of_u32('b', t->table->table->id);
+	struct key key = key_of_u32(KEY_EMPTIED, t->table->table->id);
 	struct ledger_emptying earlier[EARLIER_MAX + 1];
 	uint8_t buf[EMPTIED_BYTES + EARLIER_MAX * EARLIER_BYTES];
 	uint8_t *at = buf + 16;
@@ -163,7 +163,7 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 
 void emptied_forget(struct ledger *l, const struct ledger_world *w)
 {
-	struct key at = key_table('b');
+	struct key at = key_table(KEY_EMPTIED);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, 5, &v))

@@ -40,7 +40,7 @@ static struct ledger_hold *add(struct ledger_memory *m, uint32_t table_id)
 static void drop(struct ledger_memory *m, const struct kv *kv,
 		 struct ledger_hold *h)
 {
-	struct key key = key_of_u32('P', h->table_id);
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
 
 	kv->del(kv->ctx, key_bytes(&key));
 	m->n_holds--;
@@ -50,7 +50,7 @@ static void drop(struct ledger_memory *m, const struct kv *kv,
 
 void hold_load(struct ledger_memory *m, const struct kv *kv)
 {
-	struct key at = key_table('P');
+	struct key at = key_table(KEY_PAUSED_HEADS);
 	struct bytes v;
 
 	m->n_holds = 0;
@@ -65,8 +65,9 @@ static void set(struct ledger *l, const struct ledger_world *w,
 {
 	struct ledger_memory *m = l->memory;
 	struct ledger_hold *h = find(m, table_id);
-	struct key key = key_of_u32('P', table_id);
-	struct key rows = key_of_u32('l', table_id), held = key_table('P');
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, table_id);
+	struct key rows = key_of_u32(KEY_ROW, table_id),
+		   held = key_table(KEY_PAUSED_HEADS);
 
 	h = h ? h : add(m, table_id);
 	h->is_over = !is_held;
@@ -192,7 +193,7 @@ static bool next_row(const struct kv *kv, struct row_key *at)
 static uint64_t release(struct ledger_turn *t, const struct ledger_hold *h,
 			uint64_t n_max)
 {
-	struct key key = key_of_u32('P', h->table_id);
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
 	const struct kv *kv = t->w->kv;
 	struct row_key at;
 	struct bytes v;

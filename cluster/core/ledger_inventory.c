@@ -30,7 +30,7 @@ static bool next_piece(const struct kv *kv, struct key *at, uint32_t id,
 
 static void drop(const struct kv *kv, uint32_t id)
 {
-	struct key at = key_of_u32('N', id);
+	struct key at = key_of_u32(KEY_INVENTORY, id);
 	struct bytes digests;
 
 	while (next_piece(kv, &at, id, &digests))
@@ -43,7 +43,7 @@ bool ledger_inventory_take(const struct ledger_world *w,
 	const struct catalog_table *t = catalog_table(w->catalog, c->table_id);
 	const size_t len = c->digests.len;
 	const uint32_t id = c->inventory_id ? c->inventory_id : c->table_id;
-	struct key key = key_of_u32('N', id);
+	struct key key = key_of_u32(KEY_INVENTORY, id);
 
 	if (!t || !t->is_current || len == 0 || len % INVENTORY_DIGEST_BYTES ||
 	    len / INVENTORY_DIGEST_BYTES > LIMIT_INVENTORY_PIECE_ROWS ||
@@ -64,7 +64,7 @@ bool ledger_inventory_take(const struct ledger_world *w,
 void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 			   struct value_buf *out)
 {
-	struct key at = key_of_u32('N', inventory_id);
+	struct key at = key_of_u32(KEY_INVENTORY, inventory_id);
 	struct bytes digests;
 
 	while (next_piece(kv, &at, inventory_id, &digests))
@@ -75,7 +75,7 @@ void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 					  uint32_t table_id)
 {
-	struct key key = key_of_u32('I', table_id);
+	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
 	struct ledger_put_back p = {0};
 	struct bytes v;
 
@@ -88,12 +88,12 @@ struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 
 uint64_t ledger_inventory_number(struct bytes key)
 {
-	return digest64_seed(key.data, key.len, 'N');
+	return digest64_seed(key.data, key.len, KEY_INVENTORY);
 }
 
 uint64_t ledger_inventory_unsure(struct bytes key)
 {
-	return digest64_seed(key.data, key.len, 'U');
+	return digest64_seed(key.data, key.len, KEY_UNREAD);
 }
 
 int ledger_inventory_order(const void *a, const void *b)
@@ -106,7 +106,7 @@ bool ledger_inventory_is_new_number(const struct kv *kv,
 				    struct bytes key)
 {
 	const uint32_t id = ledger_put_back_of(kv, t->id).inventory_id;
-	struct key at = key_of_u32('N', id);
+	struct key at = key_of_u32(KEY_INVENTORY, id);
 	uint8_t number[INVENTORY_DIGEST_BYTES];
 	struct bytes digests;
 
@@ -123,7 +123,7 @@ bool ledger_inventory_is_new_number(const struct kv *kv,
 static void save(const struct kv *kv, uint32_t table_id,
 		 const struct ledger_put_back *p)
 {
-	struct key key = key_of_u32('I', table_id);
+	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
 	uint8_t v[PUT_BACK_BYTES];
 
 	put_u32(v, p->inventory_id);
@@ -137,7 +137,7 @@ static void save(const struct kv *kv, uint32_t table_id,
 /* -- what nobody needs any more -------------------------------------------- */
 static void keep(struct map *kept, uint32_t inventory_id)
 {
-	struct key key = key_of_u32('N', inventory_id);
+	struct key key = key_of_u32(KEY_INVENTORY, inventory_id);
 
 	map_put(kept, key_bytes(&key), (struct bytes){0});
 }
@@ -157,7 +157,7 @@ static void drop_unnamed(const struct ledger_world *w)
 {
 	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
 	struct map *kept = map_new();
-	struct key at = key_table('I');
+	struct key at = key_table(KEY_PUT_BACK);
 	struct bytes v;
 
 	for (size_t i = 0; d && i < d->n_copies; i++)
@@ -167,7 +167,7 @@ static void drop_unnamed(const struct ledger_world *w)
 	keep_returned(w, kept);
 	while (key_next(w->kv, &at, TABLE_KEY, &v))
 		keep(kept, get_u32(v.data));
-	at = key_table('N');
+	at = key_table(KEY_INVENTORY);
 	while (key_next(w->kv, &at, PIECE_KEY, &v))
 		if (!map_get(kept, (struct bytes){at.data, TABLE_KEY}, &v))
 			w->kv->del(w->kv->ctx, key_bytes(&at));
@@ -209,7 +209,7 @@ static bool is_loaded_again(const struct catalog_table *was,
 void ledger_inventory_follow(const struct ledger_world *w,
 			     const struct catalog *before)
 {
-	struct key at = key_table('I');
+	struct key at = key_table(KEY_PUT_BACK);
 	const struct catalog_table *t;
 	struct bytes v;
 

@@ -11,7 +11,7 @@ enum { KEY_BYTES = 1 + 4 + 4 };
 
 static struct key key_of(uint32_t table_id, uint32_t source_id)
 {
-	struct key key = key_of_u32('K', table_id);
+	struct key key = key_of_u32(KEY_SERVED, table_id);
 
 	key_u32(&key, source_id);
 	return key;
@@ -99,7 +99,7 @@ void ledger_join_under_way(const struct kv *kv, uint32_t table_id,
 			   void (*visit)(void *ctx, struct bytes key),
 			   void *ctx)
 {
-	const struct key table = key_of_u32('l', table_id);
+	const struct key table = key_of_u32(KEY_ROW, table_id);
 	struct row *r = mem_alloc(sizeof *r);
 	struct row_key at = {.len = table.len};
 	struct bytes found, value;
@@ -136,7 +136,7 @@ void ledger_join_serve(const struct ledger_world *w, uint32_t table_id,
 void ledger_join_forget(const struct ledger_world *w, uint32_t table_id,
 			uint32_t source_id)
 {
-	struct key at = table_id ? key_of(table_id, 0) : key_table('K');
+	struct key at = table_id ? key_of(table_id, 0) : key_table(KEY_SERVED);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, KEY_BYTES, &v) &&
@@ -161,7 +161,7 @@ static bool is_wanted_by_all(const struct catalog_table *was,
 void ledger_join_follow(const struct ledger_world *w,
 			const struct catalog *before)
 {
-	struct key at = key_table('K');
+	struct key at = key_table(KEY_SERVED);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, KEY_BYTES, &v)) {

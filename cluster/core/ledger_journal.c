@@ -174,7 +174,7 @@ void journal_images(struct bytes record, image_visit visit, void *ctx)
 static void put_record(const struct kv *kv, struct value_buf *buf,
 		       const struct journal_record *j)
 {
-	struct key key = key_of_u64('j', j->c.id);
+	struct key key = key_of_u64(KEY_CONFLICT, j->c.id);
 
 	write_record(buf, j);
 	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf->data, buf->len});
@@ -182,7 +182,7 @@ static void put_record(const struct kv *kv, struct value_buf *buf,
 
 bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out)
 {
-	struct key key = key_of_u64('j', id);
+	struct key key = key_of_u64(KEY_CONFLICT, id);
 	struct bytes value;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &value))
@@ -194,12 +194,12 @@ bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out)
 bool ledger_next_conflict(const struct kv *kv, uint64_t from,
 			  struct ledger_conflict *out)
 {
-	struct key key = key_of_u64('j', from);
+	struct key key = key_of_u64(KEY_CONFLICT, from);
 	struct journal_record record;
 	struct bytes found, value;
 
 	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &value) ||
-	    found.len != key.len || found.data[0] != 'j')
+	    found.len != key.len || found.data[0] != KEY_CONFLICT)
 		return false;
 	read_record(get_u64_be(found.data + 1), value, &record);
 	*out = record.c;
@@ -238,7 +238,7 @@ bool journal_is_head(const struct journal_record *j, const struct row *r)
 static void remove_record(const struct kv *kv, const struct ledger_conflict *c)
 {
 	const struct open_place place = open_place_of(c);
-	struct key key = key_of_u64('j', c->id);
+	struct key key = key_of_u64(KEY_CONFLICT, c->id);
 
 	open_remove(kv, &place);
 	kv->del(kv->ctx, key_bytes(&key));

@@ -57,7 +57,7 @@ void letter_images(struct bytes record, image_visit visit, void *ctx)
 
 void letter_get(const struct kv *kv, uint64_t id, struct ledger_letter *out)
 {
-	struct key key = key_of_u64('q', id);
+	struct key key = key_of_u64(KEY_LETTER, id);
 	struct bytes value;
 
 	CHECK(kv->get(kv->ctx, key_bytes(&key), &value));
@@ -67,7 +67,7 @@ void letter_get(const struct kv *kv, uint64_t id, struct ledger_letter *out)
 bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
 		 struct ledger_letter *out)
 {
-	struct key key = key_of_u64('q', id);
+	struct key key = key_of_u64(KEY_LETTER, id);
 	struct bytes value;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &value))
@@ -81,11 +81,11 @@ bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
 bool ledger_next_letter(const struct kv *kv, uint64_t from,
 			struct ledger_letter *out)
 {
-	struct key key = key_of_u64('q', from);
+	struct key key = key_of_u64(KEY_LETTER, from);
 	struct bytes found, value;
 
 	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &value) ||
-	    found.len != key.len || found.data[0] != 'q')
+	    found.len != key.len || found.data[0] != KEY_LETTER)
 		return false;
 	read_letter(get_u64_be(found.data + 1), value, out);
 	return true;
@@ -109,7 +109,7 @@ void letter_put(struct ledger *l, const struct kv *kv,
 		const struct ledger_letter *letter)
 {
 	struct value_buf *buf = &l->memory->record;
-	struct key key = key_of_u64('q', letter->id);
+	struct key key = key_of_u64(KEY_LETTER, letter->id);
 
 	buf->len = 0;
 	value_buf_varint(buf, RECORD_FORMAT);
@@ -131,7 +131,7 @@ void letter_put(struct ledger *l, const struct kv *kv,
 
 void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id)
 {
-	struct key key = key_of_u64('q', id);
+	struct key key = key_of_u64(KEY_LETTER, id);
 	struct ledger_letter letter;
 	struct bytes v;
 

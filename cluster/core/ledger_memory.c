@@ -31,7 +31,7 @@ static void list_figures(struct ledger_figures *f, struct ledger_counts *m,
 static void read_figures(const struct kv *kv, struct ledger_figures *f,
 			 struct ledger_counts *m)
 {
-	struct key key = key_table('i');
+	struct key key = key_table(KEY_FIGURES);
 	uint64_t *list[N_FIGURES];
 	struct bytes v;
 
@@ -56,7 +56,7 @@ void ledger_figures(const struct kv *kv, struct ledger_figures *out)
 
 void ledger_flush(struct ledger *l, const struct kv *kv)
 {
-	struct key key = key_table('i');
+	struct key key = key_table(KEY_FIGURES);
 	uint64_t *list[N_FIGURES];
 
 	if (!l->is_dirty)
@@ -74,7 +74,7 @@ void ledger_flush(struct ledger *l, const struct kv *kv)
 /* -- seen ------------------------------------------------------------------ */
 static struct key seen_key(uint32_t task_id)
 {
-	return key_of_u32('v', task_id);
+	return key_of_u32(KEY_POSITION, task_id);
 }
 
 static uint64_t seen_value(struct bytes v)
@@ -178,7 +178,7 @@ void memory_forget_task(struct ledger *l, const struct kv *kv, uint32_t task_id)
 /* -- life ------------------------------------------------------------------ */
 void memory_load(struct ledger *l, const struct kv *kv)
 {
-	struct key at = key_table('v');
+	struct key at = key_table(KEY_POSITION);
 	struct bytes v;
 
 	if (l->is_loaded)

@@ -12,7 +12,7 @@ enum { ROW_BYTES = 1 + 4 + 8, NAME_BYTES = ROW_BYTES + 8 };
 static struct bytes name_of(uint8_t out[NAME_BYTES], uint32_t table_id,
 			    uint64_t digest, uint64_t id)
 {
-	struct key row = key_of_u32('O', table_id);
+	struct key row = key_of_u32(KEY_OPEN_CONFLICT, table_id);
 
 	key_u64(&row, digest);
 	memcpy(out, row.data, ROW_BYTES);

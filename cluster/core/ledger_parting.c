@@ -36,7 +36,7 @@ static void part_row(struct ledger_turn *t, const struct catalog_table *was)
 
 static void part_rows(struct ledger_turn *t, const struct catalog_table *was)
 {
-	const struct key table = key_of_u32('l', was->table->id);
+	const struct key table = key_of_u32(KEY_ROW, was->table->id);
 	const struct kv *kv = t->w->kv;
 	struct row_key at = {.len = table.len};
 	struct bytes found, value;
@@ -56,7 +56,7 @@ static void part_rows(struct ledger_turn *t, const struct catalog_table *was)
 /* The lists of rows that waited for it. */
 static void drop_queue(const struct kv *kv, uint32_t sync_id, uint32_t id)
 {
-	struct key queue = key_of_u32('y', sync_id);
+	struct key queue = key_of_u32(KEY_WAITERS, sync_id);
 	uint8_t key[LIMIT_KEY_BYTES];
 	struct bytes found, value;
 

@@ -14,7 +14,7 @@ static struct row_key name_of(const struct ledger_turn *t, struct bytes key)
 	struct row_key name;
 
 	row_key_of(&name, t->table->table->id, key);
-	name.data[0] = 'H';
+	name.data[0] = KEY_REGISTER;
 	return name;
 }
 
@@ -107,7 +107,7 @@ static void clear(const struct kv *kv, uint32_t table_id)
 	struct bytes record;
 
 	row_key_of(&at, table_id, (struct bytes){0});
-	at.data[0] = 'H';
+	at.data[0] = KEY_REGISTER;
 	while (next_record(kv, &at, &record))
 		kv->del(kv->ctx, row_key_bytes(&at));
 }
@@ -120,12 +120,12 @@ void register_clear(struct ledger_turn *t)
 
 void register_forget(const struct ledger_world *w)
 {
-	struct key at = key_table('H');
+	struct key at = key_table(KEY_REGISTER);
 	struct bytes found, record;
 
 	while (w->kv->seek(w->kv->ctx, key_bytes(&at), false, &found,
 			   &record) &&
-	       found.data[0] == 'H') {
+	       found.data[0] == KEY_REGISTER) {
 		const uint32_t id = key_get_u32(found, 1);
 		const struct catalog_table *t = catalog_table(w->catalog, id);
 
@@ -133,6 +133,6 @@ void register_forget(const struct ledger_world *w)
 			clear(w->kv, id);
 		if (id == UINT32_MAX)
 			return;
-		at = key_of_u32('H', id + 1);
+		at = key_of_u32(KEY_REGISTER, id + 1);
 	}
 }

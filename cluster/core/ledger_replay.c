@@ -18,7 +18,7 @@ enum { CHAIN_ORDINALS = 1 << 16 };
  * rows in front of it is over. */
 void replay_emptied(struct ledger_turn *t)
 {
-	struct key key = key_of_u32('a', t->table->table->id);
+	struct key key = key_of_u32(KEY_EMPTIED_COPY, t->table->table->id);
 	uint8_t buf[12];
 
 	put_u64(buf, t->w->index);
@@ -29,7 +29,7 @@ void replay_emptied(struct ledger_turn *t)
 
 static bool is_emptied_behind(const struct kv *kv, const struct chain_key *link)
 {
-	struct key key = key_of_u32('a', chain_table(link));
+	struct key key = key_of_u32(KEY_EMPTIED_COPY, chain_table(link));
 	uint64_t index = chain_link_index(link);
 	struct bytes v;
 
@@ -44,7 +44,7 @@ static bool is_emptied_behind(const struct kv *kv, const struct chain_key *link)
 
 static void forget_emptied(const struct ledger_world *w)
 {
-	struct key at = key_table('a');
+	struct key at = key_table(KEY_EMPTIED_COPY);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, 5, &v))
@@ -460,7 +460,7 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 /* -- what is declared has changed ------------------------------------------ */
 void replay_forget(struct ledger *l, const struct ledger_world *w)
 {
-	struct chain_key at = {.data = {'k'}, .len = 1};
+	struct chain_key at = {.data = {KEY_CHAIN}, .len = 1};
 
 	while (chain_walk(w->kv, &at)) {
 		const struct catalog_table *table =

@@ -72,7 +72,7 @@ static bool put_direct(struct row_key *out, struct bytes key)
 
 void row_key_of(struct row_key *out, uint32_t table_id, struct bytes key)
 {
-	struct key head = key_of_u32('l', table_id);
+	struct key head = key_of_u32(KEY_ROW, table_id);
 
 	out->whole = key;
 	memcpy(out->data, head.data, head.len);

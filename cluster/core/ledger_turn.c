@@ -26,7 +26,7 @@ struct waiters_key {
 static struct waiters_key queue_of(uint32_t sync_id, uint32_t connection_id)
 {
 	struct waiters_key out = {.len = QUEUE_KEY};
-	struct key head = key_of_u32('y', sync_id);
+	struct key head = key_of_u32(KEY_WAITERS, sync_id);
 
 	key_u32(&head, connection_id);
 	memcpy(out.data, head.data, head.len);
@@ -54,7 +54,7 @@ static void flush_waiters(struct ledger_memory *m, const struct ledger_world *w)
 	if (m->waiters.len == 0)
 		return;
 	struct waiters_key key = queue_of(m->waiters_sync, m->waiters_id);
-	struct key tail = key_table('y');
+	struct key tail = key_table(KEY_WAITERS);
 	put_u64_be(key.data + QUEUE_KEY, m->waiters_index);
 	put_u64_be(key.data + QUEUE_KEY + 8, w->index);
 	key_u32(&tail, m->n_waiters_parts++);
@@ -67,7 +67,7 @@ static void flush_waiters(struct ledger_memory *m, const struct ledger_world *w)
 
 void turn_end(struct ledger *l, const struct ledger_world *w)
 {
-	struct key key = key_of_u64('x', w->index);
+	struct key key = key_of_u64(KEY_OUTCOME, w->index);
 	struct bytes outcome = outcome_bytes(&l->outcome);
 
 	flush_waiters(l->memory, w);

@@ -21,7 +21,7 @@ static struct chain_key unread_key(uint32_t connection_id, uint32_t table_id,
 {
 	struct chain_key out = chain_of(connection_id, table_id, key);
 
-	out.data[0] = 'U';
+	out.data[0] = KEY_UNREAD;
 	return out;
 }
 
@@ -48,14 +48,14 @@ static void write_number(const struct kv *kv, struct bytes key, uint64_t n)
 
 uint64_t unread_count(const struct kv *kv)
 {
-	struct key all = key_table('U');
+	struct key all = key_table(KEY_UNREAD);
 
 	return read_number(kv, key_bytes(&all));
 }
 
 static void count(struct ledger_turn *t, bool is_more)
 {
-	struct key all = key_table('U');
+	struct key all = key_table(KEY_UNREAD);
 
 	uint64_t *n = &t->l->figures.n_unread;
 
@@ -89,7 +89,7 @@ static void say_why(const struct ledger_turn *t, uint32_t source_id,
 
 static void count_beyond(struct ledger_turn *t, uint32_t source_id)
 {
-	struct key key = key_of_u32('U', source_id);
+	struct key key = key_of_u32(KEY_UNREAD, source_id);
 
 	key_u32(&key, t->table->table->id);
 	write_number(t->w->kv, key_bytes(&key),
@@ -157,7 +157,7 @@ static bool is_parked(const struct kv *kv, const struct chain_key *name)
 	struct chain_key chain = *name;
 	struct chain c;
 
-	chain.data[0] = 'k';
+	chain.data[0] = KEY_CHAIN;
 	return chain_read(kv, &chain, &c) && c.first_id;
 }
 
@@ -168,7 +168,7 @@ static bool next_row(const struct kv *kv, struct chain_key *at, uint64_t *id)
 
 	do {
 		if (!kv->seek(kv->ctx, chain_bytes(at), true, &found, &v) ||
-		    found.data[0] != 'U' || found.len > CHAIN_KEY)
+		    found.data[0] != KEY_UNREAD || found.len > CHAIN_KEY)
 			return false;
 		memcpy(at->data, found.data, found.len);
 		at->len = found.len;
@@ -190,7 +190,7 @@ static void drop(struct ledger_turn *t, const struct chain_key *name,
 void unread_emptied(struct ledger_turn *t, uint32_t source_id)
 {
 	uint32_t table_id = t->table->table->id;
-	struct key from = key_of_u32('U', source_id);
+	struct key from = key_of_u32(KEY_UNREAD, source_id);
 	struct chain_key at = {.len = 0};
 	uint64_t id;
 
@@ -208,7 +208,7 @@ void unread_emptied(struct ledger_turn *t, uint32_t source_id)
 void unread_forget(struct ledger *l, const struct ledger_world *w)
 {
 	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
-	struct chain_key at = {.data = {'U'}, .len = 1};
+	struct chain_key at = {.data = {KEY_UNREAD}, .len = 1};
 	uint64_t id;
 
 	while (next_row(w->kv, &at, &id)) {

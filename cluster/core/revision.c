@@ -22,7 +22,7 @@ enum {
 
 bool revision_current(const struct kv *kv, struct revision_current *out)
 {
-	struct key key = key_table('d');
+	struct key key = key_table(KEY_DEFINITION);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -49,11 +49,11 @@ uint64_t revision_born(const uint8_t *born, size_t i)
 bool revision_next_old(const struct kv *kv, uint32_t after_id,
 		       struct revision_old *out)
 {
-	struct key from = key_of_u32('o', after_id);
+	struct key from = key_of_u32(KEY_OLD_TABLE, after_id);
 	struct bytes found, v;
 
 	if (!kv->seek(kv->ctx, key_bytes(&from), true, &found, &v) ||
-	    found.len != from.len || found.data[0] != 'o')
+	    found.len != from.len || found.data[0] != KEY_OLD_TABLE)
 		return false;
 	CHECK(v.len >= OLD_HEAD);
 	*out = (struct revision_old){
@@ -95,7 +95,7 @@ static void revision_parse(uint32_t number, struct bytes v,
 
 bool revision_read(const struct kv *kv, uint32_t number, struct revision *out)
 {
-	struct key key = key_of_u32('r', number);
+	struct key key = key_of_u32(KEY_REVISION, number);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &v))
@@ -121,7 +121,7 @@ size_t revision_list(const struct kv *kv, struct revision *out, size_t max)
 
 bool revision_text(const struct kv *kv, uint32_t number, struct bytes *text)
 {
-	struct key key = key_of_u32('w', number);
+	struct key key = key_of_u32(KEY_REVISION_TEXT, number);
 
 	return kv->get(kv->ctx, key_bytes(&key), text);
 }
@@ -139,7 +139,7 @@ static size_t text_write(uint8_t *buf, size_t at, const char *text)
 static void put_revision(const struct kv *kv, const struct revision *r)
 {
 	uint8_t buf[REVISION_BYTES];
-	struct key key = key_of_u32('r', r->number);
+	struct key key = key_of_u32(KEY_REVISION, r->number);
 
 	put_u64(buf, r->index);
 	put_u64(buf + 8, (uint64_t)r->time_us);
@@ -154,8 +154,8 @@ static void put_revision(const struct kv *kv, const struct revision *r)
 
 static void forget_revision(const struct kv *kv, uint32_t number)
 {
-	struct key record = key_of_u32('r', number);
-	struct key text = key_of_u32('w', number);
+	struct key record = key_of_u32(KEY_REVISION, number);
+	struct key text = key_of_u32(KEY_REVISION_TEXT, number);
 
 	kv->del(kv->ctx, key_bytes(&record));
 	kv->del(kv->ctx, key_bytes(&text));
@@ -170,7 +170,7 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 			     .time_us = c->time_us,
 			     .n_syncs = (uint32_t)d->n_syncs,
 			     .n_connections = (uint32_t)d->n_connections};
-	struct key text = key_of_u32('w', r.number);
+	struct key text = key_of_u32(KEY_REVISION_TEXT, r.number);
 
 	for (size_t i = 0; i < d->n_syncs; i++)
 		r.n_tables += (uint32_t)d->syncs[i]->n_tables;
@@ -200,7 +200,7 @@ static bool has_table(const Synod__Definition__Definition *d, uint32_t id)
 static void put_old(const struct kv *kv, const struct catalog_table *t,
 		    uint32_t revision, uint64_t index)
 {
-	struct key key = key_of_u32('o', t->table->id);
+	struct key key = key_of_u32(KEY_OLD_TABLE, t->table->id);
 	Synod__Definition__Sync sync = *t->sync;
 	Synod__Definition__Table *table =
 		(Synod__Definition__Table *)(uintptr_t)t->table;
@@ -232,7 +232,7 @@ static void put_current(const struct kv *kv, const struct catalog *before,
 			uint64_t index, const Synod__Definition__Definition *d,
 			struct bytes definition)
 {
-	struct key key = key_table('d');
+	struct key key = key_table(KEY_DEFINITION);
 	size_t n = 0;
 
 	for (size_t i = 0; i < d->n_syncs; i++)
@@ -312,7 +312,7 @@ bool revision_purge(const struct kv *kv, const struct catalog *c,
 	for (size_t i = 0; (t = catalog_at(c, i)); i++) {
 		if (t->is_current || t->dropped_at > index)
 			continue;
-		struct key key = key_of_u32('o', t->table->id);
+		struct key key = key_of_u32(KEY_OLD_TABLE, t->table->id);
 		kv->del(kv->ctx, key_bytes(&key));
 		is_changed = true;
 	}

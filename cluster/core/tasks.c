@@ -119,7 +119,7 @@ static size_t text_read(struct bytes v, size_t at, char out[TASK_TEXT_MAX])
 static void task_put(const struct kv *kv, const struct task *t)
 {
 	uint8_t buf[TASK_BYTES];
-	struct key key = key_of_u32('t', t->id);
+	struct key key = key_of_u32(KEY_TASK, t->id);
 
 	put_u64(buf, t->node_id);
 	put_u64(buf + 8, t->epoch);
@@ -303,7 +303,7 @@ static void drop_unwanted(struct tasks *t, const struct kv *kv,
 			n++;
 			continue;
 		}
-		struct key key = key_of_u32('t', id);
+		struct key key = key_of_u32(KEY_TASK, id);
 		kv->del(kv->ctx, key_bytes(&key));
 	}
 	t->n = n;
@@ -330,7 +330,7 @@ void tasks_follow(struct tasks *t, const struct kv *kv,
 /* -- the whole ------------------------------------------------------------- */
 static void load_tasks(struct tasks *t, const struct kv *kv)
 {
-	struct key at = key_table('t');
+	struct key at = key_table(KEY_TASK);
 	struct bytes v;
 
 	while (key_next(kv, &at, TASK_KEY, &v))

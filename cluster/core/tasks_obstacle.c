@@ -32,7 +32,7 @@ static int64_t time_read(struct bytes v)
 
 static struct key reach_key(uint64_t node_id, uint32_t connection_id)
 {
-	struct key k = key_of_u64('h', node_id);
+	struct key k = key_of_u64(KEY_UNREACHABLE, node_id);
 
 	key_u32(&k, connection_id);
 	return k;
@@ -40,7 +40,7 @@ static struct key reach_key(uint64_t node_id, uint32_t connection_id)
 
 static struct key pause_key(uint32_t sync_id, uint32_t table_id)
 {
-	struct key k = key_of_u32('z', sync_id);
+	struct key k = key_of_u32(KEY_PAUSE, sync_id);
 
 	key_u32(&k, table_id);
 	return k;
@@ -143,7 +143,7 @@ bool tasks_is_drained(const struct tasks *t, uint64_t node_id)
 bool tasks_take_drain(struct tasks *t, const struct kv *kv,
 		      const Synod__Command__Drain *c)
 {
-	struct key key = key_of_u64('n', c->node_id);
+	struct key key = key_of_u64(KEY_DRAINED, c->node_id);
 	size_t i = drain_place(t, c->node_id);
 	bool is_drained = tasks_is_drained(t, c->node_id);
 
@@ -310,7 +310,7 @@ void obstacles_follow(struct tasks *t, const struct kv *kv,
 
 static void load_reach(struct tasks *t, const struct kv *kv)
 {
-	struct key at = key_table('h');
+	struct key at = key_table(KEY_UNREACHABLE);
 	struct bytes v;
 
 	while (key_next(kv, &at, REACH_KEY, &v)) {
@@ -325,7 +325,7 @@ static void load_reach(struct tasks *t, const struct kv *kv)
 
 static void load_drained(struct tasks *t, const struct kv *kv)
 {
-	struct key at = key_table('n');
+	struct key at = key_table(KEY_DRAINED);
 	struct bytes v;
 
 	while (key_next(kv, &at, DRAIN_KEY, &v)) {
@@ -336,7 +336,7 @@ static void load_drained(struct tasks *t, const struct kv *kv)
 
 static void load_pauses(struct tasks *t, const struct kv *kv)
 {
-	struct key at = key_table('z');
+	struct key at = key_table(KEY_PAUSE);
 	struct bytes v;
 
 	while (key_next(kv, &at, PAUSE_KEY, &v)) {

@@ -11,7 +11,7 @@ static uint64_t count_names(const struct kv *kv, const uint8_t *digest)
 	struct bytes found, v;
 	uint64_t n = 0;
 
-	for (const char *c = "ERU"; *c; c++) {
+	for (const char *c = "ERB"; *c; c++) {
 		struct value_buf at = {0};
 		value_buf_put(&at, c, 1);
 		while (kv->seek(kv->ctx, (struct bytes){at.data, at.len},

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/core/key.h"
 #include "depot_audit.h"
 #include "ledger_rig.h"
 
@@ -131,10 +132,30 @@ static void test_a_batch_that_names_what_is_not_there_is_void(void **state)
 	rig_free(&r);
 }
 
+/* Both had one letter: what a removed task had brought stayed for ever. */
+static void test_tasks_are_found_behind_a_row_that_is_unread(void **state)
+{
+	struct key unread = key_of_u32(KEY_UNREAD, WEST);
+	struct fixture f;
+	uint32_t id = 0;
+
+	begin(&f);
+	key_u32(&unread, 1);
+	f.kv.put(f.kv.ctx, key_bytes(&unread), name(&f));
+	assert_true(bring(&f, EAST, 0, SIZE));
+
+	assert_true(depot_next_task(&f.kv, 0, &id));
+
+	assert_int_equal(id, EAST);
+	end(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_pieces_make_a_value),
+		cmocka_unit_test(
+			test_tasks_are_found_behind_a_row_that_is_unread),
 		cmocka_unit_test(test_another_task_goes_on_with_a_value),
 		cmocka_unit_test(test_a_value_goes_when_nobody_names_it),
 		cmocka_unit_test(
