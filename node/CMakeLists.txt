@@ -1,67 +1,5 @@
-# The node file: dialect, schema table, problems with a caret. synodd and
-# synodctl read it.
-synod_room(synod_config
-  SOURCES
-    config.c
-    config_derive.c
-    config_field.c
-    config_man.c
-    config_merge.c
-    config_nearest.c
-    config_print.c
-    config_problem.c
-    config_schema.c
-    config_settings.c
-    config_value.c
-    yaml_tree.c
-  NEEDS synod_base synod_proto synod_wire PkgConfig::YAML)
-
-# Definitions: read (synodctl does that offline), compiled and compared.
-synod_room(synod_define
-  SOURCES
-    define_all.c
-    define_single.c
-    define_lists.c define_sites.c define_sites_compile.c define_sites_plan.c
-    define_alone.c
-    define_apart.c
-    define_ask.c
-    define_before.c
-    define_check.c
-    define_compile.c define_cleared.c define_copies.c define_deletes.c
-    define_former.c
-    define_condition.c
-    define_create.c
-    define_errand.c
-    define_evolve.c
-    define_evolve_ddl.c
-    define_evolve_look.c
-    define_follow.c
-    define_grow.c define_holds.c
-    define_join.c
-    define_look.c
-    define_man.c
-    define_mapping.c
-    define_names.c
-    define_options.c
-    define_orphan.c
-    define_plan.c
-    define_plan_rules.c
-    define_plan_table.c
-    define_policy.c
-    define_quality.c define_refs.c
-    define_rules.c
-    define_schema.c
-    define_key.c
-    define_loss.c
-    define_table.c
-    define_table_fields.c
-    define_text.c
-    define_traits.c
-    define_advice.c define_type.c
-    define_constant.c define_rounds.c define_use.c define_used.c
-    define_where.c
-    secrets.c
-  NEEDS synod_config synod_connectors synod_core synod_script)
+add_subdirectory(config)
+add_subdirectory(define)
 
 # The kinds of systems that there are.
 synod_room(synod_kinds SOURCES connectors.c NEEDS synod_kinds_list)
@@ -69,88 +7,89 @@ synod_room(synod_kinds SOURCES connectors.c NEEDS synod_kinds_list)
 # The daemon. Its inside is a library so that tests can have parts of it.
 synod_room(synod_node
   SOURCES
-    admin.c
-    admin_append.c
-    admin_cells.c
-    admin_compare.c
-    admin_conflicts.c
-    admin_connection.c
-    admin_define.c
-    admin_gap.c
-    admin_letters.c
-    admin_newest.c
-    admin_overview.c
-    admin_overview_connection.c
-    admin_overview_sync.c
-    admin_overview_table.c
-    admin_overview_task.c
-    admin_propose.c
-    admin_read.c
-    admin_resolve.c
-    admin_schema.c
-    admin_status.c
-    admin_test.c
-    admin_transfer.c
-    admin_undo.c
-    admin_work.c
-    amend.c
-    anew.c
-    comparison.c
-    decided.c
-    differ.c
-    errands.c
-    evolve.c
-    evolve_work.c
-    figures.c
-    figures_clock.c
-    fitness.c
-    goal.c
-    http.c
-    http_answer.c
-    join.c regain.c
-    lead.c
-    loop.c
-    machine.c
-    mapped.c
-    members.c
     node.c
     node_notes.c
-    notify.c
-    plan.c
-    port_disk.c
-    port_image.c
-    port_net.c
-    propose.c
-    pulse.c
-    rate.c
-    referee.c
-    referee_call.c
-    reload.c
-    retention.c
-    runner.c
-    runner_forget.c
-    runner_log.c
-    runner_ports.c
-    runner_cargo.c
-    runner_propose.c
-    runner_report.c
-    runner_told.c
-    runner_wake.c
-    runner_task.c
-    start.c
-    stats.c
-    stats_ledger.c
-    stats_limits.c
-    stats_task.c
-    stocktaking.c
-    stop.c
-    view.c
-    worker.c
+    admin/admin.c
+    admin/amend.c
+    admin/anew.c
+    admin/append.c
+    admin/cells.c
+    admin/compare.c
+    admin/comparison.c
+    admin/conflicts.c
+    admin/connection.c
+    admin/define.c
+    admin/differ.c
+    admin/gap.c
+    admin/letters.c
+    admin/newest.c
+    admin/overview.c
+    admin/overview_connection.c
+    admin/overview_sync.c
+    admin/overview_table.c
+    admin/overview_task.c
+    admin/propose.c
+    admin/read.c
+    admin/resolve.c
+    admin/schema.c
+    admin/status.c
+    admin/stocktaking.c
+    admin/test.c
+    admin/transfer.c
+    admin/undo.c
+    admin/work.c
+    ground/decided.c
+    ground/machine.c
+    ground/mapped.c
+    ground/members.c
+    ground/propose.c
+    ground/pulse.c
+    ground/stats.c
+    ground/view.c
+    ground/worker.c
+    loop/http.c
+    loop/http_answer.c
+    loop/lead.c
+    loop/loop.c
+    loop/notify.c
+    loop/port_disk.c
+    loop/port_image.c
+    loop/port_net.c
+    loop/reload.c
+    loop/retention.c
+    loop/start.c
+    loop/stats_ledger.c
+    loop/stats_limits.c
+    loop/stop.c
+    run/assign.c
+    run/errands.c
+    run/evolve.c
+    run/evolve_work.c
+    run/figures.c
+    run/figures_clock.c
+    run/fitness.c
+    run/goal.c
+    run/join.c
+    run/meters.c
+    run/rate.c
+    run/referee.c
+    run/referee_call.c
+    run/regain.c
+    run/runner.c
+    run/runner_cargo.c
+    run/runner_forget.c
+    run/runner_log.c
+    run/runner_ports.c
+    run/runner_propose.c
+    run/runner_report.c
+    run/runner_task.c
+    run/runner_told.c
+    run/runner_wake.c
   NEEDS synod_config synod_core synod_define synod_kinds synod_replica
     synod_store synod_task synod_wire PkgConfig::MHD
     PkgConfig::UV PkgConfig::SYSTEMD)
 
-set_source_files_properties(stats.c PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(ground/stats.c PROPERTIES COMPILE_DEFINITIONS
   "RAFT_VERSION=\"${RAFT_VERSION}\";LMDB_VERSION=\"${LMDB_VERSION}\";NNG_VERSION=\"${nng_VERSION}\"")
 
 synod_program(synodd SOURCES main.c NEEDS synod_node)

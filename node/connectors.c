@@ -1,5 +1,5 @@
 /* The kinds that this program was built with: connectors/CMakeLists.txt. */
-#include "node/define.h"
+#include "node/define/define.h"
 
 const struct connector *connectors_at(size_t i)
 {

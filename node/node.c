@@ -11,8 +11,8 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/rng.h"
-#include "node/notify.h"
-#include "node/runner_forget.h"
+#include "node/loop/notify.h"
+#include "node/run/runner_forget.h"
 
 int64_t node_now_us(const struct node *n)
 {

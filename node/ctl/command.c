@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "node/config_nearest.h"
+#include "node/config/nearest.h"
 
 const struct ctl_command *const commands[] = {
 	&command_status,

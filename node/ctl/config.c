@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/config_merge.h"
+#include "node/config/combine.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"
 #include "node/ctl/overview.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/config_problem.h"
-#include "node/define.h"
+#include "node/config/problem.h"
+#include "node/define/define.h"
 #include "proto/limits.h"
 
 /* One byte more than is allowed: the reader says what is wrong with that. */

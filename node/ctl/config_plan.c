@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 enum {
 	/* Every table of every side is looked at meanwhile, up to LIMIT_TABLES

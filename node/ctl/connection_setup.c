@@ -8,7 +8,7 @@
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 /* A finding, whoever told it. */
 struct item {

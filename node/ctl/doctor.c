@@ -9,7 +9,7 @@
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 /* Databases are asked meanwhile. */
 enum {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/config_nearest.h"
+#include "node/config/nearest.h"
 #include "node/ctl/act.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"

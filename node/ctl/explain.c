@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/config.h"
-#include "node/config_nearest.h"
+#include "node/config/config.h"
+#include "node/config/nearest.h"
 #include "node/ctl/command.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 static const struct column columns[] = {
 	{"code", "CODE", COLUMN_TEXT, 0},

@@ -5,7 +5,7 @@
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/work.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 /* "n1, n3" */
 static void list_names(char *const *names, size_t n, char *buf, size_t cap)

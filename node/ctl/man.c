@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/config.h"
-#include "node/config_man.h"
+#include "node/config/config.h"
+#include "node/config/man.h"
 #include "node/ctl/command.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 /* -- synodctl(1) ----------------------------------------------------------- */
 

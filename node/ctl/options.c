@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/config_nearest.h"
-#include "node/config_value.h"
+#include "node/config/nearest.h"
+#include "node/config/value.h"
 #include "node/ctl/link.h"
 
 enum {

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/config_nearest.h"
+#include "node/config/nearest.h"
 
 /* -- asking ---------------------------------------------------------------- */
 

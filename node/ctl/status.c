@@ -9,7 +9,7 @@
 #include "node/ctl/overview.h"
 #include "node/ctl/watch.h"
 #include "node/ctl/work.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 struct screen {
 	struct ask ask;

@@ -4,7 +4,7 @@
 #include "connectors/contract.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 static const struct column columns[] = {
 	{"type", "TYPE", COLUMN_TEXT, 0},

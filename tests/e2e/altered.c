@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/define.h"
+#include "node/define/define.h"
 
 enum {
 	FIRST_B = 100000000,

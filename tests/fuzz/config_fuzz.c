@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/config.h"
+#include "node/config/config.h"
 
 static char *capture(void (*print)(void *what, FILE *out), void *what)
 {

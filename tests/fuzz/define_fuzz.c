@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 static const char *const words[] = {"disable", "require", NULL};
 

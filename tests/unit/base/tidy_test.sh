@@ -169,8 +169,8 @@ offence 'cluster/wire/a.c:1: cluster/wire may not include cluster/store/log.h' \
 	'append cluster/wire/a.c "#include \"cluster/store/log.h\""'
 offence 'node/ctl/a.c:1: node/ctl may not include cluster/core/control.h' \
 	'append node/ctl/a.c "#include \"cluster/core/control.h\""'
-offence 'node/ctl/a.c:1: node/ctl may not include node/loop.h' \
-	'append node/ctl/a.c "#include \"node/loop.h\""'
+offence 'node/ctl/a.c:1: node/ctl may not include node/loop/loop.h' \
+	'append node/ctl/a.c "#include \"node/loop/loop.h\""'
 offence 'node/a.c:1: node may not include node/ctl/table.h' \
 	'append node/a.c "#include \"node/ctl/table.h\""'
 offence 'base/thing.c:[0-9]*: base may not include tests/sim/world.h' \
@@ -179,7 +179,7 @@ offence 'base/thing.c:[0-9]*: "err.h": name it from the top folder' \
 	'include base/thing.c \"err.h\"'
 offence 'cluster/odd/a.c:1: this file is in no room of tests/tidy.rules' \
 	'mkdir cluster/odd && append cluster/odd/a.c "int a;"'
-allowed 'append node/ctl/a.c "#include \"node/config.h\""'
+allowed 'append node/ctl/a.c "#include \"node/config/config.h\""'
 allowed 'append node/a.c "#include \"cluster/core/control.h\""'
 
 # -- one library, one room ---------------------------------------------------

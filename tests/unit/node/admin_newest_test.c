@@ -1,5 +1,5 @@
 /* The newest of a list are found without walking all of it. */
-#include "node/admin_newest.h"
+#include "node/admin/newest.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "conflict_rig.h"
-#include "node/anew.h"
+#include "node/admin/anew.h"
 
 /* -- other values ---------------------------------------------------------- */
 static int set(struct conflict_rig *r, struct bytes from,

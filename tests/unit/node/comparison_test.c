@@ -1,6 +1,6 @@
 /* Comparisons that people began on a node, over files of SQLite: what comes of
  * them, and that they end when nobody asks any more. */
-#include "node/comparison.h"
+#include "node/admin/comparison.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

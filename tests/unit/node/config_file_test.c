@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "node/config.h"
+#include "node/config/config.h"
 #include "proto/limits.h"
 
 #define GOOD                                            \

@@ -1,6 +1,6 @@
 /* The schema with lists, items that are a value or a block, open tables, and
  * keys that are known and not built: what definitions are made of. */
-#include "node/config_schema.h"
+#include "node/config/schema.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

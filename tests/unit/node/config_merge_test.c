@@ -1,5 +1,5 @@
 /* Texts of definitions become one that says the same. */
-#include "node/config_merge.h"
+#include "node/config/combine.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

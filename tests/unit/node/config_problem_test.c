@@ -1,4 +1,4 @@
-#include "node/config_problem.h"
+#include "node/config/problem.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "node/config_nearest.h"
+#include "node/config/nearest.h"
 #include "proto/limits.h"
 
 /* What an operator would see; free() it. */

@@ -1,6 +1,6 @@
 /* The schema with a table of another shape than the node file: names of blocks
  * in blocks, as connections and syncs will be. */
-#include "node/config_schema.h"
+#include "node/config/schema.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/config_value.h"
+#include "node/config/value.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "ctl_fixture.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 static const char text[] = "synod: 1\n"
 			   "connections:\n"

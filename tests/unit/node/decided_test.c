@@ -1,5 +1,5 @@
 /* What the state thread shows and others read at the same time. */
-#include "node/decided.h"
+#include "node/ground/decided.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,8 +8,8 @@
 
 #include "base/arena.h"
 #include "define_fake.h"
-#include "node/define_evolve.h"
-#include "node/define_names.h"
+#include "node/define/evolve.h"
+#include "node/define/names.h"
 
 #define KEY(side, table, name)                                              \
 	{                                                                   \

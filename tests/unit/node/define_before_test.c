@@ -1,5 +1,5 @@
 /* Which tables need to know what an update changed. */
-#include "node/define_before.h"
+#include "node/define/before.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/check.h"
-#include "node/define.h"
+#include "node/define/define.h"
 
 #ifndef SYNOD_DOCS
 #error "the build says where the documents are"

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "define_fake.h"
-#include "node/define_errand.h"
+#include "node/define/errand.h"
 
 static const struct fake_column columns[] = {
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},

@@ -1,5 +1,5 @@
 /* One table that goes on with what its sides have now. */
-#include "node/define_evolve.h"
+#include "node/define/evolve.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

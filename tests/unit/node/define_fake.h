@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_DEFINE_FAKE_H
 #define TESTS_UNIT_NODE_DEFINE_FAKE_H
 
-#include "node/define.h"
+#include "node/define/define.h"
 
 struct fake_column {
 	const char *connection, *table; /* NULL ends the list */

@@ -1,5 +1,5 @@
 /* A table whose sides are migrated one after the other. */
-#include "node/define_evolve.h"
+#include "node/define/evolve.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "define_fake.h"
-#include "node/define_where.h"
+#include "node/define/where.h"
 
 static struct define_text *read_text(const char *text, char **shown)
 {

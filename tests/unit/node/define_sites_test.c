@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "define_fake.h"
-#include "node/define_text.h"
+#include "node/define/text.h"
 #include "proto/level.h"
 
 enum { SITES = 110, SHOP = 5 };

@@ -1,5 +1,5 @@
 /* What a node believes of captures that other nodes run. */
-#include "node/figures.h"
+#include "node/run/figures.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* What shall run, against what runs. */
-#include "node/goal.h"
+#include "node/run/goal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* What a path is answered with. */
-#include "node/http.h"
+#include "node/loop/http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

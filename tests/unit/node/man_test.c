@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "node/config.h"
-#include "node/config_man.h"
+#include "node/config/config.h"
+#include "node/config/man.h"
 #include "node/ctl/command.h"
-#include "node/define_text.h"
+#include "node/define/text.h"
 
 struct page {
 	char *text;

@@ -1,4 +1,4 @@
-#include "node/pulse.h"
+#include "node/ground/pulse.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/rate.h"
+#include "node/run/rate.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

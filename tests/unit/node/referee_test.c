@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "conflict_rig.h"
-#include "node/referee.h"
+#include "node/run/referee.h"
 
 static void call(struct conflict_rig *r, const char *script,
 		 struct referee_verdict *out)

@@ -1,4 +1,4 @@
-#include "node/retention.h"
+#include "node/loop/retention.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/check.h"
-#include "node/define.h"
+#include "node/define/define.h"
 #include "proto/limits.h"
 
 enum { PATH_BYTES = 512 };

@@ -1,4 +1,4 @@
-#include "node/stats.h"
+#include "node/ground/stats.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/worker.h"
+#include "node/ground/worker.h"
 
 #include <semaphore.h>
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-#include "node/yaml_tree.h"
+#include "node/config/yaml_tree.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,341 @@
+#include "node/admin/amend.h"
+
+#include <string.h>
+
+#include "cluster/core/ledger_image.h"
+#include "cluster/core/merge.h"
+#include "connectors/text.h"
+#include "connectors/worth.h"
+
+static const struct value absent = {.state = VALUE_ABSENT};
+
+/* A row of a table. */
+struct place {
+	const struct catalog_table *table;
+	struct bytes key;
+};
+
+/* -- rows as values -------------------------------------------------------- */
+/* One value for each field of the table, ABSENT where the change has none. */
+static struct value *open_row(const struct catalog_table *table,
+			      struct bytes change, struct arena *arena)
+{
+	size_t n = table->table->n_fields;
+	struct value *out = arena_alloc(arena, (n + 1) * sizeof out[0]);
+	struct value *all =
+		arena_alloc(arena, CHANGE_VALUES_MAX * sizeof all[0]);
+	struct change c = {0};
+	bool is_read = change.len > 0 && !change_decode(change, &c) &&
+		       !change_values(&c, all);
+
+	for (size_t i = 0; i < n; i++)
+		out[i] = is_read && i < c.n_values ? all[i] : absent;
+	return out;
+}
+
+/* values NULL: the row is deleted. */
+static void write_change(struct arena *arena, enum change_op op,
+			 const struct place *key, const struct value *values,
+			 struct amend_result *out)
+{
+	struct value_buf buf = {0};
+	uint32_t n = values ? (uint32_t)key->table->table->n_fields : 0;
+
+	change_encode(&buf,
+		      &(struct change_row){.op = op,
+					   .table_id = key->table->table->id,
+					   .key = key->key,
+					   .values = values,
+					   .n_values = n});
+	out->op = op;
+	out->change =
+		(struct bytes){arena_copy(arena, buf.data, buf.len), buf.len};
+	value_buf_free(&buf);
+}
+
+static bool is_whole(const struct catalog_table *table,
+		     const struct value *values)
+{
+	for (size_t i = 0; i < table->table->n_fields; i++)
+		if (!value_is_told(&values[i]))
+			return false;
+	return true;
+}
+
+static void note(struct amend_result *out, uint32_t field,
+		 const struct value *now, const struct value *then,
+		 const char *reason)
+{
+	out->effects[out->n_effects++] =
+		(struct amend_effect){field, *now, *then, reason};
+}
+
+static void open_result(const struct catalog_table *table, struct arena *arena,
+			struct amend_result *out)
+{
+	*out = (struct amend_result){0};
+	out->effects = arena_alloc(arena, (table->table->n_fields + 1) *
+						  sizeof out->effects[0]);
+}
+
+/* -- other values ---------------------------------------------------------- */
+static size_t find_field(const struct catalog_table *table, const char *name)
+{
+	size_t i = 0;
+
+	while (i < table->table->n_fields &&
+	       (table->table->fields[i]->is_retired ||
+		strcmp(table->table->fields[i]->name, name) != 0))
+		i++;
+	return i;
+}
+
+static int read_value(const struct catalog_table *table,
+		      const struct amend_value *from, struct arena *arena,
+		      struct value *values, struct err *e)
+{
+	size_t i = find_field(table, from->field);
+	struct err why = {0};
+
+	if (i == table->table->n_fields)
+		return err_set(e, ERR_INVALID, "%.100s has no field '%.64s'",
+			       table->table->name, from->field);
+	const Synod__Definition__Field *f = table->table->fields[i];
+	if (f->is_key)
+		return err_set(e, ERR_INVALID,
+			       "'%.64s' is of the key: a row of another key is "
+			       "another row",
+			       from->field);
+	if (!from->text) {
+		values[i] = (struct value){.state = VALUE_NULL};
+		return f->is_nullable
+			       ? 0
+			       : err_set(e, ERR_INVALID,
+					 "'%.64s' takes no NULL", from->field);
+	}
+	const struct bytes text = {(const uint8_t *)from->text,
+				   strlen(from->text)};
+	if (text_to_value((enum value_type)f->type, text, arena, &values[i],
+			  &why))
+		return err_set(e, ERR_DATA, "%.64s: %.200s", from->field,
+			       why.text);
+	return 0;
+}
+
+static bool is_listed(const struct amend_set *in, size_t field)
+{
+	for (size_t i = 0; i < in->n; i++)
+		if (find_field(in->table, in->list[i].field) == field)
+			return true;
+	return false;
+}
+
+int amend_set(const struct amend_set *in, struct arena *arena,
+	      struct amend_result *out, struct err *e)
+{
+	return amend_set_some(in, NULL, arena, out, e);
+}
+
+int amend_set_some(const struct amend_set *in, const struct question *only,
+		   struct arena *arena, struct amend_result *out, struct err *e)
+{
+	const Synod__Definition__Table *t = in->table->table;
+	struct change c;
+	const struct value *was = open_row(in->table, in->from, arena);
+	struct value *values = open_row(in->table, in->from, arena);
+
+	open_result(in->table, arena, out);
+	if (change_decode(in->from, &c) || image_is_delete(in->from))
+		return err_set(e, ERR_INVALID,
+			       "the row is deleted there: its fields have no "
+			       "values");
+	for (size_t i = 0; i < in->n; i++) {
+		int rc = read_value(in->table, &in->list[i], arena, values, e);
+		if (rc)
+			return rc;
+	}
+	bool is_put = !only && is_whole(in->table, values);
+	for (uint32_t i = 0; i < t->n_fields; i++) {
+		if (is_listed(in, i))
+			note(out, i, &was[i], &values[i], NULL);
+		else if (!is_put && !t->fields[i]->is_key &&
+			 !(only && only->fields[i]))
+			values[i] = absent;
+	}
+	const struct place place = {in->table, c.key};
+	write_change(arena, is_put ? CHANGE_PUT : CHANGE_PATCH, &place, values,
+		     out);
+	return 0;
+}
+
+/* -- the same value -------------------------------------------------------- */
+/* What a field may lose does not count. */
+static bool is_same(const Synod__Definition__Field *f, const struct value *a,
+		    const struct value *b)
+{
+	if (a->state != VALUE_SET || b->state != VALUE_SET)
+		return a->state == b->state;
+	return f->is_lossy || worth_equal(a, b);
+}
+
+/* -- back ------------------------------------------------------------------ */
+struct undo {
+	const struct amend_undo *in;
+	struct place place;
+	struct arena *arena;
+	struct amend_result *out;
+	bool is_a; /* whose version comes back */
+	struct bytes target;
+	/* By field: what the verdict left, what a and b had, what stands now.
+	 */
+	const struct value *left, *a, *b, *now;
+};
+
+static int find_target(struct undo *u, struct err *e)
+{
+	const struct ledger_conflict *c = u->in->conflict;
+	uint32_t id = u->in->connection_id;
+
+	if (id && id != c->a.connection_id && id != c->b.connection_id)
+		return err_set(e, ERR_INVALID,
+			       "that connection has no version in this "
+			       "conflict");
+	/* b, when both are of one connection: its latest. */
+	u->is_a = id ? id != c->b.connection_id : !c->is_a_winner;
+	u->target = u->is_a ? c->a.change : c->b.change;
+	return 0;
+}
+
+static bool is_there(const struct undo *u)
+{
+	return u->in->now.len > 0;
+}
+
+/* Is the row as the verdict left it? */
+static bool is_untouched(const struct undo *u)
+{
+	const Synod__Definition__Table *t = u->in->table->table;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (value_is_told(&u->left[i]) &&
+		    !is_same(t->fields[i], &u->left[i], &u->now[i]))
+			return false;
+	return true;
+}
+
+/* The verdict deleted the row. */
+static int put_back(struct undo *u, struct err *e)
+{
+	const struct value *was = u->is_a ? u->a : u->b;
+
+	if (is_there(u) && !u->in->is_forced)
+		return err_set(e, ERR_CHANGED,
+			       "somebody has put the row back since");
+	if (!is_whole(u->in->table, was))
+		return err_set(e, ERR_INVALID,
+			       "not every value of the deleted row is known");
+	for (uint32_t i = 0; i < u->in->table->table->n_fields; i++)
+		note(u->out, i, &u->now[i], &was[i], NULL);
+	write_change(u->arena, CHANGE_PUT, &u->place, was, u->out);
+	return 0;
+}
+
+/* The verdict kept a row that one side had deleted. */
+static int delete_again(struct undo *u, struct err *e)
+{
+	if (!is_there(u))
+		return 0;
+	if (!is_untouched(u) && !u->in->is_forced)
+		return err_set(e, ERR_CHANGED, "the row was changed since");
+	write_change(u->arena, CHANGE_DELETE, &u->place, NULL, u->out);
+	return 0;
+}
+
+/* What became of a field where the two were merged; NULL: it was not fought
+ * over, or the row was decided whole. */
+static const struct ledger_choice *
+find_choice(const struct undo *u, uint32_t field, struct ledger_choice *buf)
+{
+	struct bytes left = u->in->conflict->choices;
+
+	while (ledger_next_choice(&left, buf))
+		if (buf->field == field)
+			return buf;
+	return NULL;
+}
+
+/* What field i is to have again; NULL: it keeps what it has. */
+static const struct value *wanted(struct undo *u, uint32_t i)
+{
+	struct ledger_choice buf;
+	const struct ledger_choice *c = find_choice(u, i, &buf);
+	bool is_merged = u->in->conflict->choices.len > 0;
+
+	if (is_merged && (!c || strcmp(c->rule, "alone") == 0))
+		return NULL;
+	if (u->in->connection_id || !c)
+		return u->is_a ? &u->a[i] : &u->b[i];
+	if (c->from != LEDGER_BOTH)
+		return c->from == LEDGER_A ? &u->b[i] : &u->a[i];
+	note(u->out, i, &u->now[i], &u->now[i],
+	     "made of both: say whose value it shall have");
+	return NULL;
+}
+
+static int take_back(struct undo *u, struct err *e)
+{
+	const Synod__Definition__Table *t = u->in->table->table;
+	struct value *values =
+		arena_alloc(u->arena, (t->n_fields + 1) * sizeof values[0]);
+	size_t n = 0;
+
+	if (!is_there(u))
+		return err_set(e, ERR_CHANGED, "the row was deleted since");
+	if (!u->in->is_forced && !is_untouched(u) &&
+	    merge_was_unmet(u->in->table, u->in->conflict))
+		return err_set(e, ERR_CHANGED,
+			       "the row was changed since, and the other one "
+			       "comes back as a whole or not at all");
+	for (uint32_t i = 0; i < t->n_fields; i++) {
+		const struct value *then =
+			t->fields[i]->is_key ? NULL : wanted(u, i);
+		values[i] = t->fields[i]->is_key ? u->now[i] : absent;
+		if (!then || !value_is_told(then) ||
+		    is_same(t->fields[i], then, &u->now[i]))
+			continue;
+		if (!u->in->is_forced &&
+		    !is_same(t->fields[i], &u->left[i], &u->now[i])) {
+			note(u->out, i, &u->now[i], then, "changed since");
+			continue;
+		}
+		values[i] = *then;
+		note(u->out, i, &u->now[i], then, NULL);
+		n++;
+	}
+	if (n > 0)
+		write_change(u->arena, CHANGE_PATCH, &u->place, values, u->out);
+	return 0;
+}
+
+int amend_undo(const struct amend_undo *in, struct arena *arena,
+	       struct amend_result *out, struct err *e)
+{
+	const struct ledger_conflict *c = in->conflict;
+	struct undo u = {.in = in,
+			 .place = {in->table, c->key},
+			 .arena = arena,
+			 .out = out};
+	int rc = find_target(&u, e);
+
+	open_result(in->table, arena, out);
+	if (rc)
+		return rc;
+	u.left = open_row(in->table, question_outcome(c), arena);
+	u.a = open_row(in->table, c->a.change, arena);
+	u.b = open_row(in->table, c->b.change, arena);
+	u.now = open_row(in->table, in->now, arena);
+	if (image_is_delete(u.target))
+		return delete_again(&u, e);
+	return image_is_delete(question_outcome(c)) ? put_back(&u, e)
+						    : take_back(&u, e);
+}

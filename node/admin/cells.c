@@ -1,0 +1,200 @@
+#include "node/admin/cells.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/bytes.h"
+#include "cluster/core/command.h"
+#include "connectors/native.h"
+#include "connectors/text.h"
+
+enum { CELL_TEXT_MAX = 256, KEY_TEXT_MAX = 1024, KEY_FIELDS_MAX = 64 };
+
+const char *admin_field(struct arena *arena, const struct catalog_table *table,
+			size_t i)
+{
+	char buf[32];
+
+	if (table && i < table->table->n_fields)
+		return table->table->fields[i]->name;
+	snprintf(buf, sizeof(buf), "field %zu", i + 1);
+	return arena_strdup(arena, buf);
+}
+
+static struct value known(const struct catalog_table *table, size_t i,
+			  const struct value *v)
+{
+	if (!table || i >= table->table->n_fields)
+		return *v;
+	return native_bare(v, table->table->fields[i]->native);
+}
+
+static bool is_key(const struct catalog_table *table, size_t i)
+{
+	return table && i < table->table->n_fields &&
+	       table->table->fields[i]->is_key;
+}
+
+const char *admin_value(const struct value *v, char *buf, size_t cap)
+{
+	if (v->state == VALUE_ABSENT)
+		return "-";
+	if (v->state == VALUE_UNCHANGED)
+		return "(unchanged)";
+	if (v->state == VALUE_NULL)
+		return "NULL";
+	return value_print(v, buf, cap);
+}
+
+/* All of its text. What has none, a date of a year without one, as people see
+ * it. */
+static char *whole_text(struct arena *arena, const struct value *v)
+{
+	struct value_buf text = {0};
+	char buf[CELL_TEXT_MAX];
+
+	if (v->state < VALUE_SET)
+		return command_text("");
+	if (v->state == VALUE_ODD || value_to_text(v, &text, NULL))
+		return arena_strdup(arena, admin_value(v, buf, sizeof(buf)));
+	value_buf_put(&text, "", 1);
+	char *copy = arena_copy(arena, text.data, text.len);
+	value_buf_free(&text);
+	return copy;
+}
+
+/* A row that is made into cells. */
+struct cells {
+	struct arena *arena;
+	const struct catalog_table *table;
+	bool is_whole;
+};
+
+static Synod__Admin__Cell **fill(const struct cells *c,
+				 const struct value *values, size_t n)
+{
+	Synod__Admin__Cell **list =
+		arena_alloc(c->arena, (n + 1) * sizeof(*list));
+	char buf[CELL_TEXT_MAX];
+
+	for (size_t i = 0; i < n; i++) {
+		Synod__Admin__Cell *cell = arena_alloc(c->arena, sizeof(*cell));
+		const struct value whole = values[i],
+				   told = known(c->table, i, &whole),
+				   *v = c->is_whole ? &whole : &told;
+		synod__admin__cell__init(cell);
+		cell->name = command_text(admin_field(c->arena, c->table, i));
+		cell->value = c->is_whole
+				      ? whole_text(c->arena, v)
+				      : arena_strdup(c->arena,
+						     admin_value(v, buf,
+								 sizeof(buf)));
+		cell->is_key = is_key(c->table, i);
+		cell->is_null = v->state == VALUE_NULL;
+		cell->is_absent =
+			v->state == VALUE_ABSENT || v->state == VALUE_UNCHANGED;
+		list[i] = cell;
+	}
+	return list;
+}
+
+static size_t make_cells(const struct cells *to, struct bytes change,
+			 Synod__Admin__Cell ***out)
+{
+	struct change c;
+
+	*out = NULL;
+	if (change.len == 0 || change_decode(change, &c))
+		return 0;
+	struct value *values = mem_zero(CHANGE_VALUES_MAX, sizeof(*values));
+	size_t n = c.n_values;
+	int rc;
+	if (n)
+		rc = n <= CHANGE_VALUES_MAX ? change_values(&c, values)
+					    : ERR_LIMIT;
+	else
+		rc = change_key_values(c.key, values, KEY_FIELDS_MAX);
+	if (!n && rc > 0)
+		n = (size_t)rc; /* a DELETE: its key is all there is */
+	if (rc < 0)
+		n = 0;
+	else
+		*out = fill(to, values, n);
+	free(values);
+	return n;
+}
+
+size_t admin_cells(struct arena *arena, const struct catalog_table *table,
+		   struct bytes change, Synod__Admin__Cell ***out)
+{
+	const struct cells to = {arena, table, false};
+
+	return make_cells(&to, change, out);
+}
+
+size_t admin_cells_whole(struct arena *arena, const struct catalog_table *table,
+			 struct bytes change, Synod__Admin__Cell ***out)
+{
+	const struct cells to = {arena, table, true};
+
+	return make_cells(&to, change, out);
+}
+
+char *admin_key(struct arena *arena, const struct catalog_table *table,
+		struct bytes key)
+{
+	struct value values[KEY_FIELDS_MAX];
+	char buf[CELL_TEXT_MAX], text[KEY_TEXT_MAX] = "";
+	size_t used = 0;
+	int n = change_key_values(key, values, KEY_FIELDS_MAX);
+
+	for (int i = 0; i < n; i++) {
+		const struct value v = known(table, (size_t)i, &values[i]);
+		int len = snprintf(text + used, sizeof(text) - used, "%s%s=%s",
+				   i ? " " : "",
+				   admin_field(arena, table, (size_t)i),
+				   admin_value(&v, buf, sizeof(buf)));
+		if (len < 0 || (size_t)len >= sizeof(text) - used)
+			break;
+		used += (size_t)len;
+	}
+	return arena_strdup(arena, text);
+}
+
+bool admin_key_is(struct arena *arena, const struct catalog_table *table,
+		  struct bytes key, const char *typed)
+{
+	struct value values[KEY_FIELDS_MAX];
+	int n = change_key_values(key, values, KEY_FIELDS_MAX);
+	struct value_buf bare = {0}, named = {0};
+
+	for (int i = 0; i < n; i++) {
+		const char *name = admin_field(arena, table, (size_t)i);
+		const struct value v = known(table, (size_t)i, &values[i]);
+		const char *text = whole_text(arena, &v);
+		value_buf_put(&bare, " ", i > 0);
+		value_buf_put(&named, " ", i > 0);
+		value_buf_put(&bare, text, strlen(text));
+		value_buf_put(&named, name, strlen(name));
+		value_buf_put(&named, "=", 1);
+		value_buf_put(&named, text, strlen(text));
+	}
+	struct bytes wanted = {(const uint8_t *)typed, strlen(typed)};
+	bool is = bytes_compare((struct bytes){bare.data, bare.len}, wanted) ==
+			  0 ||
+		  bytes_compare((struct bytes){named.data, named.len},
+				wanted) == 0;
+	value_buf_free(&named);
+	value_buf_free(&bare);
+	return is;
+}
+
+void admin_cells_compare(Synod__Admin__Cell **a, size_t n_a,
+			 Synod__Admin__Cell **b, size_t n_b)
+{
+	for (size_t i = 0; i < n_a && i < n_b; i++) {
+		bool differs = strcmp(a[i]->value, b[i]->value) != 0;
+		a[i]->differs = b[i]->differs = differs;
+	}
+}

@@ -1,0 +1,159 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/admin/comparison.h"
+#include "node/node.h"
+
+/* -- why a row differs -------------------------------------------------------
+ */
+enum { LETTERS_MAX = 5000 }; /* that are looked at */
+
+/* A row that was refused, waits or cannot be read stands in a letter. */
+static void read_letters(const struct kv *kv, void *ctx)
+{
+	struct differ_report *r = ctx;
+	struct ledger_letter *l = arena_alloc(&r->arena, sizeof *l);
+	uint64_t from = 1;
+
+	for (int i = 0;
+	     i < LETTERS_MAX && r->n && ledger_next_letter(kv, from, l); i++) {
+		from = l->id + 1;
+		for (size_t k = 0; k < r->n; k++) {
+			Synod__Admin__CompareRow *row = r->rows[k].row;
+
+			if (row->letter || r->rows[k].table_id != l->table_id ||
+			    bytes_compare(r->rows[k].key, l->key) != 0)
+				continue;
+			row->letter = l->id;
+			row->reason = arena_strdup(&r->arena, l->text);
+		}
+	}
+}
+
+/* -- the answer --------------------------------------------------------------
+ */
+static bool reaches_all(const struct view *view,
+			const Synod__Definition__Sync *sync, uint64_t node_id)
+{
+	for (size_t i = 0; i < sync->n_tables; i++)
+		for (size_t k = 0; k < sync->tables[i]->n_sides; k++)
+			if (!tasks_is_reachable(
+				    &view->tasks, node_id,
+				    sync->tables[i]->sides[k]->connection_id))
+				return false;
+	return true;
+}
+
+/* Who could be asked instead. */
+static void refuse(struct node *n, struct door_request *request,
+		   const struct comparison_state *s)
+{
+	const struct view *view = n->runner.view;
+	const Synod__Definition__Sync *sync =
+		catalog_sync(view->catalog, s->sync_id);
+	const Synod__Definition__Connection *c =
+		catalog_connection(view->catalog, s->connection_id);
+	char hint[2 * LIMIT_NAME_BYTES + 96] = "synodctl sync compare NAME";
+
+	if (c)
+		snprintf(hint, sizeof hint, "synodctl connection test %s",
+			 c->name);
+	for (size_t i = 0; sync && c && i < n->members.n; i++) {
+		const struct member *m = &n->members.list[i];
+		if (i == n->members.self || !m->is_connected ||
+		    !reaches_all(view, sync, m->facts.id))
+			continue;
+		snprintf(hint, sizeof hint,
+			 "ask %s, which may reach all sides: --endpoint URL",
+			 m->name);
+		break;
+	}
+	admin_refuse(request, s->e.code, s->e.text, hint);
+}
+
+static void answer(struct node *n, struct door_request *request, uint64_t id,
+		   const struct comparison_state *s)
+{
+	Synod__Admin__CompareResponse body;
+	Synod__Admin__Response response;
+
+	synod__admin__compare_response__init(&body);
+	synod__admin__response__init(&response);
+	body.id = id;
+	body.is_done = s->is_done;
+	body.table = command_text(s->table);
+	body.n_read = s->n_read;
+	body.n_estimate = s->n_estimate;
+	if (s->is_done) {
+		state_read(n->state, read_letters, s->report);
+		body.tables = s->tables;
+		body.n_tables = s->n_tables;
+		body.rows =
+			arena_alloc(&n->admin.arena,
+				    (s->report->n + 1) * sizeof(*body.rows));
+		for (size_t i = 0; i < s->report->n; i++)
+			body.rows[body.n_rows++] = s->report->rows[i].row;
+	}
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_COMPARE;
+	response.compare = &body;
+	admin_reply(request, &response);
+}
+
+static void look(struct node *n, struct door_request *request, uint64_t id)
+{
+	struct comparison_state s;
+
+	if (!comparison_look(n, id, &s)) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "this node compares nothing of this number: it "
+			     "was started anew, or nobody had asked for long",
+			     "begin again: synodctl sync compare NAME");
+		return;
+	}
+	if (s.is_done && s.e.code)
+		refuse(n, request, &s);
+	else
+		answer(n, request, id, &s);
+	if (s.is_done)
+		comparison_end(n, id);
+}
+
+/* -- the request -------------------------------------------------------------
+ */
+void admin_compare(struct node *n, struct door_request *request,
+		   const Synod__Admin__CompareRequest *in)
+{
+	struct comparison_wish wish = {
+		.sync = catalog_sync_named(node_catalog(n), in->sync),
+		.n_rows = in->limit < LIMIT_COMPARE_ROWS ? in->limit
+							 : LIMIT_COMPARE_ROWS};
+	uint64_t id = in->id;
+	struct err e = {0};
+
+	if (id) {
+		look(n, request, id);
+		if (in->is_over)
+			comparison_end(n, id);
+		return;
+	}
+	if (!wish.sync) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "there is no sync of this name",
+			     "synodctl sync list");
+		return;
+	}
+	if (in->table[0] &&
+	    !(wish.table = admin_table_named(wish.sync, in->table))) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "the sync has no table of this name",
+			     "synodctl sync show NAME");
+		return;
+	}
+	if (comparison_begin(n, &wish, &id, &e))
+		admin_refuse(request, e.code, e.text,
+			     "wait for one of them, or ask another node: "
+			     "--endpoint URL");
+	else
+		look(n, request, id);
+}

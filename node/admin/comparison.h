@@ -1,0 +1,49 @@
+/* Comparison: the tables of a sync compared for a person who asks, one after
+ * the other (differ.h), on a thread of its own. It lives as long as somebody
+ * asks how far it is, and gives its answer once. Loop thread. */
+#ifndef NODE_ADMIN_COMPARISON_H
+#define NODE_ADMIN_COMPARISON_H
+
+#include "node/admin/differ.h"
+
+struct node;
+struct comparison;
+
+struct comparisons {
+	struct comparison *list;
+	uint64_t last_id;
+};
+
+struct comparison_wish {
+	const Synod__Definition__Sync *sync;
+	const Synod__Definition__Table *table; /* NULL: all of them */
+	size_t n_rows;                         /* to tell */
+};
+/* ERR_BUSY: LIMIT_COMPARING of them are under way. */
+int comparison_begin(struct node *n, const struct comparison_wish *wish,
+		     uint64_t *id, struct err *e);
+
+/* What came of it, lent until comparison_end. */
+struct comparison_state {
+	bool is_done;
+	uint32_t sync_id;
+	const char *table; /* the one at hand, and rows of it */
+	uint64_t n_read, n_estimate;
+	/* is_done: */
+	struct err e;           /* code 0: it went well */
+	uint32_t connection_id; /* that e is about; 0: none */
+	Synod__Admin__CompareTable **tables;
+	size_t n_tables;
+	struct differ_report *report;
+};
+/* False: there is none of this number. */
+bool comparison_look(struct node *n, uint64_t id, struct comparison_state *out);
+/* Nobody wants it any more; it may take a moment. */
+void comparison_end(struct node *n, uint64_t id);
+
+/* How far the changes are; who is not asked for ends. */
+void comparisons_turn(struct node *n, int64_t now_us);
+/* False: a database holds one for too long. */
+bool comparisons_close(struct node *n);
+
+#endif

@@ -1,0 +1,319 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/command.h"
+#include "connectors/mapping.h"
+#include "connectors/part.h"
+#include "node/admin/define.h"
+#include "node/define/before.h"
+#include "node/define/define.h"
+#include "node/node.h"
+
+struct connection_job {
+	struct job job; /* first */
+	struct node *node;
+	struct door_request *request;
+	Synod__Admin__ConnectionRequest__Action action;
+	Synod__Definition__Connection *connection; /* a copy */
+	bool with_check;
+	struct view *view; /* whose catalog holds the tables */
+	char *table;
+	char cluster[2 * CONTROL_ID_BYTES + 1];
+	/* What came out. */
+	char text[CONNECTOR_TEXT_MAX];
+	struct arena arena;
+	const char **tables;
+	int n_tables;
+	uint64_t by; /* another node that was asked; 0: none */
+	struct connector_schema schema;
+	struct connector_findings findings;
+	int64_t took_us;
+	int code;
+	struct err e;
+};
+
+static void free_job(struct connection_job *j)
+{
+	protobuf_c_message_free_unpacked(&j->connection->base, NULL);
+	arena_free(&j->arena);
+	view_unref(j->view);
+	free(j->table);
+	free(j);
+}
+
+/* -- on the definer -------------------------------------------------------- */
+
+/* Every table that takes part there. */
+static struct connector_table *tables_of(struct connection_job *j, size_t *n)
+{
+	const struct catalog *c = j->view->catalog;
+	const struct catalog_table *t;
+	size_t max = 0;
+
+	while (catalog_at(c, max))
+		max++;
+	struct connector_table *list =
+		arena_alloc(&j->arena, (max + 1) * sizeof(*list));
+	*n = 0;
+	for (size_t i = 0; (t = catalog_at(c, i)); i++) {
+		const Synod__Definition__Side *side =
+			catalog_side(t, j->connection->id);
+		if (!side || !t->is_current)
+			continue;
+		list[*n] = (struct connector_table){
+			.table = mapping_table(t->table, side, &j->arena),
+			.side = side,
+			.is_two_way = t->sync->is_two_way};
+		define_before(t->sync, &list[(*n)++]);
+	}
+	return list;
+}
+
+static int test(struct connection_job *j, const struct connector *c,
+		const struct connector_target *target)
+{
+	struct err why = {0};
+	size_t n = 0;
+
+	if (c->test(target, j->text, sizeof(j->text), &j->e))
+		return j->e.code;
+	if (!j->with_check || !c->check)
+		return 0;
+	const struct connector_table *tables = tables_of(j, &n);
+	j->findings.arena = &j->arena;
+	/* The log-in went well: that is an answer, too. */
+	if (c->check(target, part_widen(tables, n, &j->arena), n, &j->findings,
+		     &why))
+		connector_find(&j->findings, true, NULL, NULL,
+			       "it could not be looked through: %s", why.text);
+	return 0;
+}
+
+static int look(struct connection_job *j, const struct connector *c,
+		const struct connector_target *target)
+{
+	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__SCHEMA)
+		return c->describe(target, j->table, &j->arena, &j->schema,
+				   &j->e);
+	j->n_tables = c->tables(target, &j->arena, j->tables, ERRAND_NAMES_MAX,
+				&j->e);
+	return j->n_tables < 0 ? j->n_tables : 0;
+}
+
+/* Behind a look that failed: by a node that reaches it, if there is one. */
+static int look_elsewhere(struct connection_job *j,
+			  const struct connector_target *target)
+{
+	const struct define_others others = errands_port(j->node);
+	struct errand q = {
+		.others = &others, .target = target, .arena = &j->arena};
+	struct err theirs = {0};
+
+	if (j->e.code == ERR_NOTFOUND || errand_test(&q, &theirs))
+		return j->e.code;
+	j->e = (struct err){0};
+	j->by = q.node;
+	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__SCHEMA)
+		return errand_describe(&q, j->table, &j->schema, &j->e);
+	j->n_tables = errand_tables(&q, j->tables, ERRAND_NAMES_MAX, &j->e);
+	return j->n_tables < 0 ? j->n_tables : 0;
+}
+
+static int ask(struct connection_job *j)
+{
+	const struct connector *c = connectors_find(j->connection->type);
+	struct connector_target target = {.connection = j->connection,
+					  .cluster = j->cluster,
+					  .secrets =
+						  &j->node->runner.secrets_port,
+					  .base_dir = node_base_dir(j->node)};
+
+	if (!c)
+		return err_set(&j->e, ERR_INVALID,
+			       "this node has no connector of type %s",
+			       j->connection->type);
+	/* A test is of this very node. */
+	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
+		return test(j, c, &target);
+	j->tables =
+		arena_alloc(&j->arena, ERRAND_NAMES_MAX * sizeof(j->tables[0]));
+	return look(j, c, &target) ? look_elsewhere(j, &target) : 0;
+}
+
+static void run_ask(struct job *job)
+{
+	struct connection_job *j = (struct connection_job *)job;
+	int64_t begin_us = clock_mono_us(&j->node->clock);
+
+	j->code = ask(j);
+	j->took_us = clock_mono_us(&j->node->clock) - begin_us;
+}
+
+/* -- the answer ------------------------------------------------------------ */
+
+static void fill_column(const struct connector_column *c,
+			Synod__Admin__ColumnInfo *out)
+{
+	const char *type = value_type_name(c->type);
+
+	synod__admin__column_info__init(out);
+	out->name = command_text(c->name);
+	out->type = command_text(type ? type : "");
+	out->native = command_text(c->native ? c->native : "");
+	out->is_key = c->is_key;
+	out->is_nullable = c->is_nullable;
+	out->is_generated = c->is_generated;
+}
+
+/* Two syncs may have one table: what is found twice is told once. */
+static bool is_told(const struct connector_findings *f, size_t at)
+{
+	const struct connector_finding *a = &f->list[at];
+
+	for (size_t i = 0; i < at; i++) {
+		const struct connector_finding *b = &f->list[i];
+		if (strcmp(a->text, b->text) == 0 &&
+		    strcmp(a->table ? a->table : "",
+			   b->table ? b->table : "") == 0)
+			return true;
+	}
+	return false;
+}
+
+static void fill_findings(struct connection_job *j,
+			  Synod__Admin__ConnectionResponse *body)
+{
+	const struct connector_findings *f = &j->findings;
+
+	body->findings =
+		arena_alloc(&j->arena, (f->n + 1) * sizeof(body->findings[0]));
+	for (size_t i = 0; i < f->n; i++) {
+		const struct connector_finding *from = &f->list[i];
+		Synod__Admin__Finding *to = arena_alloc(&j->arena, sizeof(*to));
+		/* Whether all sides do the same, the plan of them says. */
+		if (is_told(f, i) || from->fact)
+			continue;
+		synod__admin__finding__init(to);
+		to->is_fatal = from->is_fatal;
+		to->table = command_text(from->table ? from->table : "");
+		to->text = command_text(from->text);
+		to->repair = command_text(from->repair ? from->repair : "");
+		to->marks = from->marks;
+		body->findings[body->n_findings++] = to;
+	}
+}
+
+static void answer(struct connection_job *j)
+{
+	Synod__Admin__ConnectionResponse body;
+	Synod__Admin__Response response;
+	size_t n = j->schema.n;
+	Synod__Admin__ColumnInfo *columns = mem_zero(n + 1, sizeof(*columns));
+	Synod__Admin__ColumnInfo **list = mem_zero(n + 1, sizeof(*list));
+
+	synod__admin__connection_response__init(&body);
+	synod__admin__response__init(&response);
+	for (size_t i = 0; i < n; i++) {
+		fill_column(&j->schema.columns[i], &columns[i]);
+		list[i] = &columns[i];
+	}
+	body.text = j->text;
+	body.n_tables = j->n_tables > 0 ? (size_t)j->n_tables : 0;
+	body.tables = (char **)(uintptr_t)j->tables;
+	body.n_columns = n;
+	body.columns = list;
+	fill_findings(j, &body);
+	body.took_us = (uint64_t)j->took_us;
+	body.node = command_text(j->by ? members_name(&j->node->members, j->by)
+				       : j->node->config.name);
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONNECTION;
+	response.connection = &body;
+	admin_reply(j->request, &response);
+	free(list);
+	free(columns);
+}
+
+static const char *hint_of(const struct connection_job *j)
+{
+	switch (j->code) {
+	case ERR_NOTFOUND:
+		return "synodctl connection schema NAME";
+	case ERR_NETWORK:
+	case ERR_TIMEOUT:
+		return "is it up, and may this node reach it? ask another "
+		       "node: --endpoint URL";
+	case ERR_PERMISSION:
+		return "check user and secret";
+	default:
+		return NULL;
+	}
+}
+
+static void asked(struct job *job)
+{
+	struct connection_job *j = (struct connection_job *)job;
+
+	if (!j->code &&
+	    j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
+		runner_reached(j->node, j->connection->id);
+	if (j->code)
+		admin_refuse(j->request, j->code, j->e.text, hint_of(j));
+	else
+		answer(j);
+	free_job(j);
+}
+
+static void dropped(struct job *job)
+{
+	struct connection_job *j = (struct connection_job *)job;
+
+	admin_refuse(j->request, ERR_CLOSED, "the node stops", NULL);
+	free_job(j);
+}
+
+/* -- the request ----------------------------------------------------------- */
+
+/* A copy that outlives the catalog it was found in. */
+static Synod__Definition__Connection *
+copy_of(const Synod__Definition__Connection *c)
+{
+	size_t len = synod__definition__connection__get_packed_size(c);
+	uint8_t *buf = mem_alloc(len + 1);
+
+	synod__definition__connection__pack(c, buf);
+	Synod__Definition__Connection *copy =
+		synod__definition__connection__unpack(NULL, len, buf);
+	free(buf);
+	CHECK(copy);
+	return copy;
+}
+
+void admin_connection(struct node *n, struct door_request *request,
+		      const Synod__Admin__ConnectionRequest *body)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection_named(node_catalog(n), body->name);
+
+	if (!c) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "there is no connection of this name",
+			     "synodctl connection list");
+		return;
+	}
+	struct connection_job *j = mem_zero(1, sizeof(*j));
+	j->job = (struct job){.run = run_ask, .done = asked, .drop = dropped};
+	j->node = n;
+	j->request = request;
+	j->action = body->action;
+	j->connection = copy_of(c);
+	j->table = mem_strdup(body->table);
+	j->with_check = body->with_check;
+	j->view = decided_view(&n->machine.decided);
+	arena_init(&j->arena, 16384);
+	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
+		snprintf(j->cluster + 2 * i, 3, "%02x",
+			 n->members.cluster.id[i]);
+	worker_give(&n->definer, &j->job);
+}

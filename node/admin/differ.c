@@ -1,0 +1,415 @@
+#include "node/admin/differ.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/command.h"
+#include "connectors/native.h"
+#include "connectors/odd.h"
+#include "node/admin/cells.h"
+#include "node/task/compare_part.h"
+#include "node/task/compare_sides.h"
+#include "proto/limits.h"
+
+enum {
+	/* Rows that are read field by field together. */
+	LOOK_ROWS = 100,
+	KEYS_BYTES = 256 * 1024,
+	TEXT_MAX = 256
+};
+
+/* A row on one side, as it is now. */
+struct seen {
+	struct compare_cell cell;
+	size_t n;
+	const uint64_t *digests; /* of its values */
+	const char *const *texts;
+};
+
+struct differ {
+	struct differ_plan plan;
+	struct compare_sides sides;
+	struct compare *compare;
+	/* Given by the comparison, and not looked at yet. */
+	const struct bytes *keys;
+	size_t n_keys, at;
+	uint64_t n_equal; /* of those that were: they are by now */
+	size_t failed;    /* the side that the last error is about */
+
+	/* The look that is under way. */
+	struct seen *seen; /* of LOOK_ROWS: one a side */
+	size_t n, side;
+	struct arena arena; /* of it alone */
+	struct value_buf buf;
+	pthread_mutex_t lock; /* of open: interrupt is any thread's */
+	struct reader_handle *open;
+	const struct connector *connector; /* of open */
+};
+
+/* -- the plan of the comparison -------------------------------------------- */
+static uint64_t plan_mark(void *ctx)
+{
+	const struct task_ports *p = ((struct differ *)ctx)->plan.ports;
+
+	return p->decided(p->ctx);
+}
+
+static bool plan_has_arrived(void *ctx, uint64_t mark)
+{
+	const struct differ *d = ctx;
+	const struct task_ports *p = d->plan.ports;
+
+	return p->arrived(p->ctx, d->plan.table->sync->id) >= mark;
+}
+
+static int64_t plan_now_us(void *ctx)
+{
+	const struct task_ports *p = ((struct differ *)ctx)->plan.ports;
+
+	return p->now_us(p->ctx);
+}
+
+static void plan_alike(void *ctx, size_t side, struct reader_row *row)
+{
+	alike_row(((struct differ *)ctx)->sides.alike, side, row);
+}
+
+/* -- life ------------------------------------------------------------------ */
+int differ_new(const struct differ_plan *plan, struct differ **out,
+	       struct err *e)
+{
+	struct differ *d = mem_zero(1, sizeof *d);
+
+	d->plan = *plan;
+	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
+	arena_init(&d->arena, 65536);
+	int rc = compare_sides_open_table(&d->sides, plan->spec, plan->ports,
+					  plan->table, e);
+	if (rc) {
+		differ_free(d);
+		return rc;
+	}
+	const struct compare_plan to = {
+		.sides = d->sides.list,
+		.n_sides = d->sides.n,
+		.folder = plan->spec->scratch,
+		.ctx = d,
+		.mark = plan_mark,
+		.has_arrived = plan_has_arrived,
+		.now_us = plan_now_us,
+		.alike = d->sides.alike ? plan_alike : NULL,
+		.still_us = DIFFER_STILL_US,
+	};
+	d->compare = compare_new(&to);
+	d->seen = mem_zero(LOOK_ROWS * d->sides.n, sizeof *d->seen);
+	*out = d;
+	return 0;
+}
+
+void differ_free(struct differ *d)
+{
+	if (!d)
+		return;
+	compare_free(d->compare);
+	compare_sides_close(&d->sides);
+	value_buf_free(&d->buf);
+	arena_free(&d->arena);
+	pthread_mutex_destroy(&d->lock);
+	free(d->seen);
+	free(d);
+}
+
+void differ_interrupt(struct differ *d)
+{
+	compare_interrupt(d->compare);
+	pthread_mutex_lock(&d->lock);
+	if (d->open)
+		d->connector->read.interrupt(d->open);
+	pthread_mutex_unlock(&d->lock);
+}
+
+/* -- looking --------------------------------------------------------------- */
+static void set_open(struct differ *d, struct reader_handle *h)
+{
+	pthread_mutex_lock(&d->lock);
+	d->open = h;
+	pthread_mutex_unlock(&d->lock);
+}
+
+static void take_values(struct differ *d, const struct reader_row *row,
+			const struct reader_row *alike, struct seen *out)
+{
+	const Synod__Definition__Table *t = d->plan.table->table;
+	size_t n = row->n_values < t->n_fields ? row->n_values : t->n_fields;
+	uint64_t *digests = arena_alloc(&d->arena, (n + 1) * sizeof *digests);
+	const char **texts = arena_alloc(&d->arena, (n + 1) * sizeof *texts);
+	char buf[TEXT_MAX];
+
+	for (size_t i = 0; i < n; i++) {
+		const struct value bare =
+			native_bare(&row->values[i], t->fields[i]->native);
+
+		digests[i] = compare_digest_value(t->fields[i],
+						  &alike->values[i], &d->buf);
+		texts[i] = arena_strdup(&d->arena,
+					admin_value(&bare, buf, sizeof buf));
+	}
+	out->n = n;
+	out->digests = digests;
+	out->texts = texts;
+}
+
+static void take_row(void *ctx, const struct reader_row *row)
+{
+	struct differ *d = ctx;
+	struct reader_row alike = *row;
+	size_t i = 0;
+
+	while (i < d->n && bytes_compare(d->keys[d->at + i], row->key) != 0)
+		i++;
+	if (i == d->n)
+		return;
+	if (d->sides.alike)
+		alike_row(d->sides.alike, d->side, &alike);
+	struct seen *out = &d->seen[i * d->sides.n + d->side];
+	out->cell = (struct compare_cell){
+		.foreign = compare_foreign(&d->sides.list[d->side], row),
+		.digest = compare_digest(d->sides.tables[d->side].table, &alike,
+					 &d->buf),
+		.is_there = true,
+		.is_in = row->is_in,
+	};
+	take_values(d, row, &alike, out);
+}
+
+static int look_on(struct differ *d, struct err *e)
+{
+	const struct compare_side *s = &d->sides.list[d->side];
+	const struct reader_sink sink = {.ctx = d, .row = take_row};
+	struct bytes keys[LOOK_ROWS];
+	struct reader_handle *h = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < d->n; i++)
+		if (odd_may_be_key(d->keys[d->at + i], s->connector->kind))
+			keys[n++] = d->keys[d->at + i];
+	if (n == 0)
+		return 0;
+	int rc = s->connector->read.open(&s->target, s->table, &h, e);
+	if (rc)
+		return rc;
+	d->connector = s->connector;
+	set_open(d, h);
+	rc = s->connector->read.find(h, keys, n, &sink, e);
+	set_open(d, NULL);
+	s->connector->read.close(h);
+	return rc;
+}
+
+/* -- telling --------------------------------------------------------------- */
+static const char *name_of(const struct differ *d, size_t side)
+{
+	return d->sides.list[side].target.connection->name;
+}
+
+static void *list_of(struct differ *d, size_t n)
+{
+	return arena_alloc(&d->plan.report->arena, (n + 1) * sizeof(void *));
+}
+
+/* Where the first side has the row, the others must, whatever their `where`
+ * says; where it has not, those count that take part. */
+static bool has(const struct seen *row, size_t side)
+{
+	const struct compare_cell *first = &row[0].cell, *c = &row[side].cell;
+
+	return c->is_there && ((first->is_there && first->is_in) || c->is_in);
+}
+
+static void tell_field(struct differ *d, const struct seen *row, size_t field,
+		       Synod__Admin__CompareRow *out)
+{
+	struct arena *arena = &d->plan.report->arena;
+	const struct seen *one = NULL;
+	bool differs = false;
+
+	for (size_t i = 0; i < d->sides.n; i++) {
+		if (!has(row, i) || field >= row[i].n)
+			continue;
+		differs |= one && one->digests[field] != row[i].digests[field];
+		one = &row[i];
+	}
+	if (!differs)
+		return;
+	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
+	synod__admin__compare_field__init(f);
+	f->name = command_text(admin_field(arena, d->plan.table, field));
+	f->values = list_of(d, d->sides.n);
+	for (size_t i = 0; i < d->sides.n; i++) {
+		char text[TEXT_MAX + LIMIT_NAME_BYTES + 4];
+
+		if (!has(row, i) || field >= row[i].n)
+			continue;
+		snprintf(text, sizeof text, "%s: %s", name_of(d, i),
+			 row[i].texts[field]);
+		f->values[f->n_values++] = arena_strdup(arena, text);
+	}
+	out->fields[out->n_fields++] = f;
+}
+
+/* Sides that have a row which is not theirs. */
+static void tell_strays(struct differ *d, const struct seen *row,
+			Synod__Admin__CompareRow *out)
+{
+	struct arena *arena = &d->plan.report->arena;
+	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
+	char text[LIMIT_NAME_BYTES + 32];
+
+	synod__admin__compare_field__init(f);
+	f->name = command_text("holds");
+	f->values = list_of(d, d->sides.n);
+	for (size_t i = 0; i < d->sides.n; i++) {
+		if (!compare_is_stray(&row[i].cell, &d->sides.list[i]))
+			continue;
+		snprintf(text, sizeof text, "%s: not its row", name_of(d, i));
+		f->values[f->n_values++] = arena_strdup(arena, text);
+	}
+	if (f->n_values)
+		out->fields[out->n_fields++] = f;
+}
+
+static void tell(struct differ *d, struct bytes key, const struct seen *row)
+{
+	struct differ_report *r = d->plan.report;
+	const struct catalog_table *t = d->plan.table;
+	Synod__Admin__CompareRow *out = arena_alloc(&r->arena, sizeof *out);
+	connection_set foreign = 0;
+
+	synod__admin__compare_row__init(out);
+	out->table = arena_strdup(&r->arena, t->table->name);
+	out->key = admin_key(&r->arena, t, key);
+	out->lacking = list_of(d, d->sides.n);
+	out->fields = list_of(d, t->table->n_fields + 1);
+	for (size_t i = 0; i < d->sides.n; i++)
+		foreign |= row[i].cell.foreign;
+	for (size_t i = 0; i < d->sides.n; i++)
+		if (!has(row, i) &&
+		    !(foreign &
+		      catalog_bit(d->sides.list[i].table->side->connection_id)))
+			out->lacking[out->n_lacking++] =
+				arena_strdup(&r->arena, name_of(d, i));
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		tell_field(d, row, i, out);
+	tell_strays(d, row, out);
+	r->rows[r->n++] = (struct differ_row){
+		.table_id = t->table->id,
+		.key = {arena_copy(&r->arena, key.data, key.len), key.len},
+		.row = out};
+}
+
+static size_t room_of(const struct differ_report *r)
+{
+	return r->arena.used_bytes < LIMIT_TAIL_BYTES ? r->max - r->n : 0;
+}
+
+static void judge(struct differ *d)
+{
+	struct compare_cell *cells =
+		arena_alloc(&d->arena, d->sides.n * sizeof *cells);
+
+	for (size_t i = 0; i < d->n; i++) {
+		const struct seen *row = &d->seen[i * d->sides.n];
+
+		for (size_t k = 0; k < d->sides.n; k++)
+			cells[k] = row[k].cell;
+		compare_parts(cells, d->sides.list, d->sides.n);
+		if (!compare_differs(cells, d->sides.n, &d->sides.tables[0]))
+			d->n_equal++;
+		else if (room_of(d->plan.report))
+			tell(d, d->keys[d->at + i], row);
+	}
+}
+
+/* -- steps ----------------------------------------------------------------- */
+static int fail(struct differ *d, size_t side, struct err *e)
+{
+	d->failed = side;
+	return err_wrap(e, name_of(d, side));
+}
+
+/* The next few; what the report has no room for is counted as it is. */
+static int look(struct differ *d, struct err *e)
+{
+	size_t room = room_of(d->plan.report), left = d->n_keys - d->at;
+
+	if (room == 0) {
+		d->at = d->n_keys;
+		return 1;
+	}
+	d->n = left < LOOK_ROWS ? left : LOOK_ROWS;
+	d->n = d->n < room ? d->n : room;
+	memset(d->seen, 0, d->n * d->sides.n * sizeof *d->seen);
+	arena_clear(&d->arena);
+	for (d->side = 0; d->side < d->sides.n; d->side++) {
+		int rc = look_on(d, e);
+		if (rc)
+			return fail(d, d->side, e);
+	}
+	judge(d);
+	d->at += d->n;
+	return 1;
+}
+
+uint32_t differ_failed(const struct differ *d)
+{
+	return d->sides.list[d->failed].target.connection->id;
+}
+
+int differ_step(struct differ *d, int64_t *wait_us, struct err *e)
+{
+	struct compare_figures f;
+
+	*wait_us = 0;
+	if (d->at < d->n_keys)
+		return look(d, e);
+	int rc = compare_step(d->compare, wait_us, e);
+	if (rc < 0) {
+		compare_figures_of(d->compare, &f);
+		return fail(d, f.side, e);
+	}
+	d->at = 0;
+	d->n_keys = compare_take(d->compare, &d->keys, KEYS_BYTES);
+	return d->n_keys ? 1 : rc;
+}
+
+void differ_progress(const struct differ *d, uint64_t *n_read,
+		     uint64_t *n_estimate)
+{
+	struct compare_figures f;
+
+	compare_figures_of(d->compare, &f);
+	*n_read = f.n_read;
+	*n_estimate = f.n_estimate;
+}
+
+void differ_result(struct differ *d, Synod__Admin__CompareTable *out)
+{
+	struct arena *arena = &d->plan.report->arena;
+	struct compare_figures f;
+
+	compare_figures_of(d->compare, &f);
+	out->n_differing = f.n_differing - d->n_equal;
+	out->n_moving = f.n_moving;
+	out->sides = list_of(d, d->sides.n);
+	for (size_t i = 0; i < d->sides.n; i++) {
+		Synod__Admin__CompareSide *s = arena_alloc(arena, sizeof *s);
+
+		synod__admin__compare_side__init(s);
+		s->connection = arena_strdup(arena, name_of(d, i));
+		s->n_rows = compare_rows(d->compare, i);
+		out->sides[out->n_sides++] = s;
+	}
+}

@@ -1,0 +1,252 @@
+/* Rows that were told again behind a gap, read from the log: READ and ABSENT of
+ * the transactions that heal, of one connection, page by page. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/admin/cells.h"
+#include "node/node.h"
+#include "proto/codec.h"
+
+enum {
+	GAP_ROWS_MAX = 500,
+	/* Entries that one answer looks through. */
+	GAP_SCAN = 20000
+};
+
+struct gap_job {
+	struct job job; /* first */
+	struct node *node;
+	struct door_request *request;
+	struct view *view; /* whose catalog names the tables */
+	uint32_t connection_id;
+	uint64_t from_index, to_index; /* entries [from, to] */
+	uint32_t from_ordinal, max;
+	/* What came out. */
+	struct arena arena;
+	Synod__Admin__GapResponse body;
+	Synod__Admin__GapRow *list[GAP_ROWS_MAX];
+	uint64_t at; /* the entry at hand */
+	int64_t time_us;
+	uint32_t ordinal;
+	struct blob *response;
+	struct err e;
+};
+
+static void free_job(struct gap_job *j)
+{
+	view_unref(j->view);
+	arena_free(&j->arena);
+	blob_unref(j->response);
+	free(j);
+}
+
+/* -- on the reader --------------------------------------------------------- */
+
+static void add_row(struct gap_job *j, const struct change_txn *txn,
+		    const struct change *c)
+{
+	const struct catalog_table *table =
+		catalog_table(j->view->catalog, c->table_id);
+	Synod__Admin__GapRow *row = arena_alloc(&j->arena, sizeof(*row));
+
+	synod__admin__gap_row__init(row);
+	row->index = j->at;
+	row->ordinal = j->ordinal;
+	row->time_us = j->time_us;
+	row->sync = arena_strdup(&j->arena, table ? table->sync->name : "?");
+	row->table = arena_strdup(&j->arena, table ? table->table->name : "?");
+	row->key = admin_key(&j->arena, table, c->key);
+	row->is_there = c->op != CHANGE_ABSENT;
+	row->is_restore = txn->kind == TXN_RESTORE;
+	if (c->op == CHANGE_READ)
+		row->n_cells =
+			admin_cells(&j->arena, table, c->whole, &row->cells);
+	j->list[j->body.n_rows++] = row;
+}
+
+static bool is_full(const struct gap_job *j)
+{
+	return j->body.n_rows == j->max ||
+	       j->arena.used_bytes > LIMIT_TAIL_BYTES;
+}
+
+/* False: there is no more room; the next page begins with this change. */
+static bool take_txn(struct gap_job *j, struct change_reader *r,
+		     const struct change_txn *txn)
+{
+	bool is_heal = txn->kind == TXN_HEAL || txn->kind == TXN_RESTORE;
+	struct change c;
+
+	for (; change_next(r, &c) == 1; j->ordinal++) {
+		if (!is_heal ||
+		    (j->at == j->from_index && j->ordinal < j->from_ordinal))
+			continue;
+		if (is_full(j))
+			return false;
+		add_row(j, txn, &c);
+	}
+	return true;
+}
+
+static bool take_changes(struct gap_job *j, struct bytes changes)
+{
+	struct change_reader r;
+	struct change_txn txn;
+
+	j->ordinal = 0;
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) == 1) {
+		if (txn.kind != TXN_ECHO && !take_txn(j, &r, &txn))
+			return false;
+	}
+	return true;
+}
+
+struct void_read {
+	uint64_t index;
+	bool is_void;
+};
+
+static void read_void(const struct kv *kv, void *ctx)
+{
+	struct void_read *v = ctx;
+	struct bytes outcome = ledger_read_outcome(kv, v->index);
+
+	v->is_void = outcome.len > 0 && outcome.data[0] & 1;
+}
+
+/* An owner that was replaced proposed it, too: it does not count. */
+static bool is_void(const struct gap_job *j)
+{
+	struct void_read v = {.index = j->at};
+
+	state_read(j->node->state, read_void, &v);
+	return v.is_void;
+}
+
+static bool take_entry(struct gap_job *j, const struct log_entry *entry)
+{
+	struct command_view v;
+	bool has_room = true;
+
+	if (entry->type != LOG_COMMAND ||
+	    command_view_open(&v, (struct bytes){entry->data, entry->len},
+			      NULL))
+		return true;
+	if (v.kind == COMMAND_BATCH &&
+	    v.batch.task_id == task_capture_id(j->connection_id) &&
+	    v.batch.changes.len && !is_void(j)) {
+		j->time_us = entry->time_us;
+		has_room = take_changes(j, (struct bytes){v.batch.changes.data,
+							  v.batch.changes.len});
+	}
+	command_view_clear(&v);
+	return has_room;
+}
+
+static void look(struct gap_job *j, struct log_reader *reader)
+{
+	uint64_t last = j->to_index;
+	struct log_entry entry;
+
+	if (last - j->from_index >= GAP_SCAN)
+		last = j->from_index + GAP_SCAN - 1;
+	for (j->at = j->from_index; j->at <= last; j->at++) {
+		if (log_read(reader, j->at, &entry, &j->e))
+			break;
+		if (!take_entry(j, &entry)) {
+			j->body.next_index = j->at;
+			j->body.next_ordinal = j->ordinal;
+			return;
+		}
+	}
+	if (j->e.code == ERR_NOTFOUND)
+		j->e.code = 0; /* that was the end, or it goes at this moment */
+	else if (last < j->to_index)
+		j->body.next_index = last + 1;
+}
+
+static void run(struct job *job)
+{
+	struct gap_job *j = (struct gap_job *)job;
+	struct runner *r = &j->node->runner;
+	Synod__Admin__Response response;
+	struct log_bounds bounds;
+	struct log_reader reader;
+
+	synod__admin__response__init(&response);
+	synod__admin__gap_response__init(&j->body);
+	pthread_rwlock_rdlock(&r->stores);
+	log_bounds(j->node->log, &bounds);
+	j->body.first_index = bounds.first_index;
+	if (j->from_index < bounds.first_index) {
+		j->from_index = bounds.first_index;
+		j->from_ordinal = 0;
+	}
+	if (j->from_index <= j->to_index &&
+	    !log_read_begin(j->node->log, &reader, &j->e)) {
+		look(j, &reader);
+		log_read_end(&reader);
+	}
+	pthread_rwlock_unlock(&r->stores);
+	j->body.rows = j->list;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_GAP;
+	response.gap = &j->body;
+	if (!j->e.code)
+		j->response = codec_seal(CODEC_RESPONSE, &response.base);
+}
+
+/* -- the request ----------------------------------------------------------- */
+
+static void done(struct job *job)
+{
+	struct gap_job *j = (struct gap_job *)job;
+	struct node *n = j->node;
+
+	if (j->response)
+		admin_reply_packed(j->request, blob_ref(j->response));
+	else
+		admin_refuse(j->request, j->e.code, j->e.text, NULL);
+	/* As for a tail: bad data is neither served nor voted with. */
+	if (j->e.code == ERR_CORRUPT)
+		node_fatal(n, node_exit_code(j->e.code), "%s", j->e.text);
+	free_job(j);
+}
+
+static void drop(struct job *job)
+{
+	struct gap_job *j = (struct gap_job *)job;
+
+	admin_refuse(j->request, ERR_CLOSED, "the node stops", NULL);
+	free_job(j);
+}
+
+void admin_gap(struct node *n, struct door_request *request,
+	       const Synod__Admin__GapRequest *in)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection_named(node_catalog(n), in->connection);
+	uint64_t decided = atomic_load(&n->machine.decided.index);
+
+	if (!c) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "there is no connection of this name",
+			     "synodctl connection list");
+		return;
+	}
+	struct gap_job *j = mem_zero(1, sizeof(*j));
+	j->job = (struct job){.run = run, .done = done, .drop = drop};
+	j->node = n;
+	j->request = request;
+	j->view = decided_view(&n->machine.decided);
+	j->connection_id = c->id;
+	j->from_index = in->from_index ? in->from_index : 1;
+	j->from_ordinal = in->from_ordinal;
+	j->to_index =
+		in->to_index && in->to_index < decided ? in->to_index : decided;
+	j->max = in->count && in->count < GAP_ROWS_MAX ? in->count
+						       : GAP_ROWS_MAX;
+	arena_init(&j->arena, 64 << 10);
+	worker_give(&n->reader, &j->job);
+}

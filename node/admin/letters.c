@@ -1,0 +1,320 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/admin/cells.h"
+#include "node/admin/newest.h"
+#include "node/node.h"
+
+enum { LIST_MAX = 200, SCAN_MAX = 5000, ACT_MAX = 1000 };
+
+struct letters_read {
+	const struct catalog *catalog;
+	struct arena *arena;
+	const char *sync; /* "": all */
+	uint64_t from_id, id;
+	uint64_t newest;  /* a list: so many are asked for; 0: all */
+	uint64_t upto_id; /* an act: the last one it is about */
+	uint32_t max;
+	bool is_replay; /* only what can be */
+	Synod__Admin__LetterInfo **list;
+	uint64_t *ids; /* instead of list: what an act is about */
+	size_t n;
+	uint64_t next_id;
+	const struct kv *kv; /* while it lends */
+};
+
+static Synod__Admin__LetterInfo *info_of(struct letters_read *r,
+					 const struct ledger_letter *l)
+{
+	Synod__Admin__LetterInfo *out = arena_alloc(r->arena, sizeof(*out));
+	const struct catalog_table *table =
+		catalog_table(r->catalog, l->table_id);
+	const Synod__Definition__Connection *connection =
+		catalog_connection(r->catalog, l->connection_id);
+	struct change change;
+
+	synod__admin__letter_info__init(out);
+	out->id = l->id;
+	out->index = l->index;
+	out->sync = arena_strdup(r->arena, table ? table->sync->name : "?");
+	out->connection =
+		arena_strdup(r->arena, connection ? connection->name : "?");
+	out->table = arena_strdup(r->arena, table ? table->table->name : "?");
+	out->key = admin_key(r->arena, table, l->key);
+	out->op = command_text(change_decode(l->change, &change)
+				       ? "?"
+				       : change_op_name(change.op));
+	out->n_cells = admin_cells(r->arena, table, l->change, &out->cells);
+	out->behind_id = l->behind_id;
+	out->code = command_text(l->code ? err_name(l->code) : "");
+	out->text = arena_strdup(r->arena, l->text);
+	out->time_us = l->time_us;
+	return out;
+}
+
+/* Not so what may be newer than others have it, and what waits behind that. */
+static bool can_be_replayed(const struct kv *kv, const struct ledger_letter *l)
+{
+	return !ledger_untold(kv, l->connection_id, l->table_id, l->key);
+}
+
+static bool is_wanted(const struct letters_read *r, const struct kv *kv,
+		      const struct ledger_letter *l)
+{
+	const struct catalog_table *table =
+		catalog_table(r->catalog, l->table_id);
+
+	if (r->is_replay && !can_be_replayed(kv, l))
+		return false;
+	return !r->sync[0] ||
+	       (table && strcmp(table->sync->name, r->sync) == 0);
+}
+
+static uint64_t next_letter(void *ctx, uint64_t from, bool *is_asked)
+{
+	struct letters_read *r = ctx;
+	struct ledger_letter l;
+
+	if (!ledger_next_letter(r->kv, from, &l))
+		return 0;
+	*is_asked = is_wanted(r, r->kv, &l);
+	return l.id;
+}
+
+static void read_letters(const struct kv *kv, void *ctx)
+{
+	struct letters_read *r = ctx;
+	struct ledger_letter *l = arena_alloc(r->arena, sizeof(*l));
+	uint64_t from = r->id ? r->id : r->from_id;
+	const struct admin_list all = {r, next_letter};
+
+	r->kv = kv;
+	if (!from && r->newest)
+		from = admin_newest_from(&all, r->newest, SCAN_MAX);
+	/* What is refused again comes behind, and is not tried for ever. */
+	if (r->ids && !r->upto_id)
+		r->upto_id = admin_newest_id(&all);
+	for (int i = 0; i < SCAN_MAX && ledger_next_letter(kv, from, l); i++) {
+		if ((r->id && l->id != r->id) || (r->ids && l->id > r->upto_id))
+			return;
+		if (r->n == r->max || r->arena->used_bytes > LIMIT_TAIL_BYTES) {
+			r->next_id = l->id;
+			return;
+		}
+		from = l->id + 1;
+		r->next_id = i + 1 == SCAN_MAX ? from : 0;
+		if (!is_wanted(r, kv, l))
+			continue;
+		if (r->ids)
+			r->ids[r->n++] = l->id;
+		else
+			r->list[r->n++] = info_of(r, l);
+	}
+}
+
+static bool is_sync(struct node *n, struct door_request *request,
+		    const char *name)
+{
+	if (!name[0] || catalog_sync_named(node_catalog(n), name))
+		return true;
+	admin_refuse(request, ERR_NOTFOUND, "there is no sync of this name",
+		     "synodctl sync list");
+	return false;
+}
+
+void admin_letters(struct node *n, struct door_request *request,
+		   const Synod__Admin__LettersRequest *in)
+{
+	struct letters_read r = {
+		.catalog = node_catalog(n),
+		.arena = &n->admin.arena,
+		.sync = in->sync,
+		.from_id = in->from_id,
+		.id = in->id,
+		.newest = in->newest,
+		.max = in->count && in->count < LIST_MAX ? in->count : LIST_MAX,
+	};
+	Synod__Admin__LettersResponse body;
+	Synod__Admin__Response response;
+
+	if (!is_sync(n, request, in->sync))
+		return;
+	r.list = arena_alloc(r.arena, (r.max + 1) * sizeof(r.list[0]));
+	state_read(n->state, read_letters, &r);
+	if (in->id && !r.n) {
+		admin_refuse(request, ERR_NOTFOUND,
+			     "there is no dead letter of this number",
+			     "synodctl dlq list");
+		return;
+	}
+	synod__admin__letters_response__init(&body);
+	synod__admin__response__init(&response);
+	body.n_letters = r.n;
+	body.letters = r.list;
+	body.next_id = r.next_id;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_LETTERS;
+	response.letters = &body;
+	admin_reply(request, &response);
+}
+
+/* -- replay, discard ---------------------------------------------------------
+ */
+/* One round of --all: as many letters as one command takes. */
+struct round {
+	struct door_request *request;
+	bool is_replay, is_first;
+	uint64_t index; /* of its entry */
+	uint64_t next_id, upto_id;
+	size_t n;
+	uint64_t ids[ACT_MAX];
+};
+
+static const char list_hint[] = "synodctl dlq list";
+
+static const char *deed_of(bool is_replay)
+{
+	return is_replay ? "replayed" : "discarded";
+}
+
+static bool is_left(const struct kv *kv, uint64_t id, uint64_t index)
+{
+	struct ledger_letter l;
+
+	if (!ledger_next_letter(kv, id, &l) || l.id != id)
+		return false;
+	struct ledger_place place = {.connection_id = l.connection_id,
+				     .table_id = l.table_id,
+				     .key = l.key,
+				     .index = index};
+	return ledger_parking(kv, &place) == PARKING_WAITS;
+}
+
+/* The ledger stops at LIMIT_REPLAY_BYTES: the next round begins there. It
+ * always looks at the first one, so each round gets further. */
+static void find_rest(const struct kv *kv, void *ctx)
+{
+	struct round *r = ctx;
+	size_t n = 1;
+
+	while (n < r->n && !is_left(kv, r->ids[n], r->index))
+		n++;
+	if (n < r->n)
+		r->next_id = r->ids[n];
+	r->n = n;
+}
+
+static void answer_round(const struct round *r)
+{
+	Synod__Admin__DoneResponse body;
+	Synod__Admin__Response response;
+	char text[128];
+
+	snprintf(text, sizeof(text), "%zu %s%s", r->n, deed_of(r->is_replay),
+		 r->next_id ? "; there are more: repeat it" : "");
+	synod__admin__done_response__init(&body);
+	synod__admin__response__init(&response);
+	body.index = response.index = r->index;
+	body.text = text;
+	body.n_done = r->n;
+	body.next_id = r->next_id;
+	body.upto_id = r->upto_id;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response.done = &body;
+	admin_reply(r->request, &response);
+}
+
+/* One round of several may find that all its letters have gone with others. */
+static void round_done(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct round *r = ctx;
+	const char *why = admin_refusal(n);
+	bool is_only = r->is_first && !r->next_id;
+
+	if (code && (is_only || !index || code == ERR_UNKNOWN_FATE)) {
+		admin_refuse(r->request, code,
+			     why[0] ? why : err_sentence(code), list_hint);
+		free(r);
+		return;
+	}
+	r->index = index;
+	if (code)
+		r->n = 0;
+	else
+		state_read(n->state, find_rest, r);
+	answer_round(r);
+	free(r);
+}
+
+/* command: all of it but the ids. */
+static void act_on_all(struct node *n, struct door_request *request,
+		       const Synod__Admin__LettersActRequest *in,
+		       Synod__Command__Command *command)
+{
+	struct round *r = mem_zero(1, sizeof(*r));
+	struct letters_read found = {.catalog = node_catalog(n),
+				     .arena = &n->admin.arena,
+				     .sync = in->sync,
+				     .from_id = in->from_id,
+				     .upto_id = in->upto_id,
+				     .is_replay = in->is_replay != 0,
+				     .ids = r->ids,
+				     .max = ACT_MAX};
+	struct err e = {0};
+
+	state_read(n->state, read_letters, &found);
+	r->request = request;
+	r->is_replay = in->is_replay;
+	r->is_first = !in->from_id;
+	r->next_id = found.next_id;
+	r->upto_id = found.upto_id;
+	command->letters->ids = r->ids;
+	command->letters->n_ids = r->n = found.n;
+	if (!r->n && r->is_first && !r->next_id)
+		admin_refuse(request, ERR_NOTFOUND,
+			     in->is_replay ? "there are no dead letters that "
+					     "can be replayed"
+					   : "there are no dead letters",
+			     list_hint);
+	else if (!r->n)
+		answer_round(r);
+	else if (admin_propose(n, command, round_done, r, &e))
+		admin_refuse(request, e.code, e.text,
+			     node_propose_hint(e.code));
+	else
+		return; /* round_done has it */
+	free(r);
+}
+
+void admin_letters_act(struct node *n, struct door_request *request,
+		       const Synod__Admin__LettersActRequest *in)
+{
+	Synod__Command__Letters body;
+	Synod__Command__Command command;
+	char text[128];
+
+	if (!is_sync(n, request, in->sync))
+		return;
+	synod__command__letters__init(&body);
+	synod__command__command__init(&command);
+	body.is_replay = in->is_replay;
+	body.author = in->author;
+	body.time_us = clock_wall_us(&n->clock);
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
+	command.letters = &body;
+	if (in->all) {
+		act_on_all(n, request, in, &command);
+		return;
+	}
+	if (in->n_ids == 0 || in->n_ids > ACT_MAX) {
+		admin_refuse(request, ERR_LIMIT,
+			     "1 to 1000 dead letters at a time", list_hint);
+		return;
+	}
+	body.ids = in->ids;
+	body.n_ids = in->n_ids;
+	snprintf(text, sizeof(text), "%zu %s", body.n_ids,
+		 deed_of(in->is_replay));
+	admin_do(n, request, &command, &(struct admin_deed){text, list_hint});
+}

@@ -1,0 +1,172 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/admin/overview.h"
+#include "node/run/evolve.h"
+#include "node/run/rate.h"
+
+/* -- tables ------------------------------------------------------------------
+ */
+const char *overview_pause(const struct overview *o, uint32_t sync_id,
+			   uint32_t table_id)
+{
+	const struct tasks *tasks = &o->view->tasks;
+
+	for (size_t i = 0; i < tasks->n_pauses; i++) {
+		const struct tasks_pause *p = &tasks->pauses[i];
+		if (p->sync_id == sync_id && p->table_id == table_id)
+			return p->reason;
+	}
+	return NULL;
+}
+
+static const char *connection_name(const struct overview *o, uint32_t id)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(o->view->catalog, id);
+
+	return c ? c->name : "?";
+}
+
+/* -- how far it is ----------------------------------------------------------
+ */
+static bool is_healing(const struct capture_figures *c, uint32_t table_id)
+{
+	for (size_t i = 0; i < c->n_tables_healing && i < CAPTURE_LOADING_MAX;
+	     i++) {
+		if (c->healing[i] == table_id)
+			return true;
+	}
+	return false;
+}
+
+static void fill_loading(const struct runner_figures *f, uint32_t table_id,
+			 Synod__Admin__TableProgress *out)
+{
+	const struct capture_figures *c = &f->capture;
+
+	for (size_t i = 0; i < c->n_tables_loading && i < CAPTURE_LOADING_MAX;
+	     i++) {
+		if (c->loading[i].table_id != table_id)
+			continue;
+		out->state = command_text("loading");
+		out->n_done = c->loading[i].n_loaded;
+		out->n_estimate = c->loading[i].n_to_load;
+		/* The speed is that of the one at hand. */
+		if (c->table_loading == table_id)
+			out->per_second = f->load_per_second;
+	}
+}
+
+/* Of one source; its state stays empty when it is simply followed. */
+static void fill_progress(const struct runner_figures *f, uint32_t table_id,
+			  Synod__Admin__TableProgress *out)
+{
+	const struct capture_figures *c = &f->capture;
+
+	fill_loading(f, table_id, out);
+	if (is_healing(c, table_id))
+		out->state = command_text("healing");
+	if (c->n_tables_healing && c->table_healing == table_id) {
+		out->n_done = c->n_compared;
+		out->n_estimate = c->n_to_compare;
+		out->n_differing = c->n_differing;
+		out->per_second = f->heal_per_second;
+	}
+	out->left_us =
+		rate_left_us(out->n_done, out->n_estimate, out->per_second);
+}
+
+static void add_progress(struct overview *o, uint32_t connection_id,
+			 Synod__Admin__TableInfo *out)
+{
+	const struct task *task =
+		tasks_find(&o->view->tasks, task_capture_id(connection_id));
+	struct runner_figures f;
+
+	if (!task || !figures_of(o->n, task, &f))
+		return;
+	Synod__Admin__TableProgress *p = overview_list(o, 1, sizeof(*p));
+	synod__admin__table_progress__init(p);
+	fill_progress(&f, out->id, p);
+	if (!p->state[0])
+		return;
+	p->connection = command_text(connection_name(o, connection_id));
+	out->progress[out->n_progress++] = p;
+	bool is_stuck = strcmp(p->state, "healing") == 0 &&
+			strcmp(overview_task_state(o, task), "gap") == 0;
+	if (is_stuck)
+		p->state = command_text("gap");
+	/* The worst of its sources. */
+	if (strcmp(out->state, "gap") != 0 &&
+	    strcmp(out->state, "healing") != 0)
+		out->state = p->state;
+}
+
+/* What a task met comes first, or it meets that again. */
+static char *pause_hint(struct overview *o, const Synod__Definition__Sync *sync,
+			const Synod__Definition__Table *t)
+{
+	const struct tasks_pause *p =
+		tasks_pause_of(&o->view->tasks, sync->id, t->id);
+	char connection[LIMIT_NAME_BYTES + 1];
+	const char *first = "";
+
+	if (p && p->code == ERR_PERMISSION && p->connection_id)
+		first = overview_text(o,
+				      "synodctl connection setup %s --sql "
+				      "prints the whole repair; behind it: ",
+				      connection_name(o, p->connection_id));
+	else if (p && p->code == ERR_PERMISSION)
+		first = "repair it; behind that: ";
+	else if (p && evolve_is_pending(o->view->catalog, p, connection))
+		first = overview_text(o,
+				      "synodctl schema show %u; behind the "
+				      "repair: ",
+				      t->id);
+	return overview_text(o, "%ssynodctl sync resume %s --table %s", first,
+			     sync->name, t->name);
+}
+
+Synod__Admin__TableInfo *overview_table(struct overview *o,
+					const Synod__Definition__Sync *sync,
+					const Synod__Definition__Table *t)
+{
+	Synod__Admin__TableInfo *out = overview_list(o, 1, sizeof(*out));
+	const char *pause = overview_pause(o, sync->id, t->id);
+
+	synod__admin__table_info__init(out);
+	out->id = t->id;
+	out->name = t->name;
+	out->sides = overview_list(o, t->n_sides, sizeof(char *));
+	for (size_t i = 0; i < t->n_sides; i++)
+		out->sides[out->n_sides++] = overview_text(
+			o, "%s: %s",
+			connection_name(o, t->sides[i]->connection_id),
+			t->sides[i]->table);
+	out->fields = overview_list(o, t->n_fields, sizeof(char *));
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const Synod__Definition__Field *f = t->fields[i];
+		const char *type = value_type_name((enum value_type)f->type);
+		if (f->is_retired)
+			continue;
+		out->fields[out->n_fields++] = overview_text(
+			o, "%s %s%s%s", f->name, type ? type : f->native,
+			f->is_key ? " key" : "", f->is_lossy ? " lossy" : "");
+		out->n_lossy += f->is_lossy ? 1 : 0;
+	}
+	out->is_paused = pause != NULL;
+	out->reason = command_text(pause ? pause : "");
+	if (pause)
+		out->hint = pause_hint(o, sync, t);
+	out->state = command_text("followed");
+	out->progress = overview_list(o, t->n_sides, sizeof(out->progress[0]));
+	for (size_t i = 0; i < t->n_sides; i++) {
+		if (t->sides[i]->is_source)
+			add_progress(o, t->sides[i]->connection_id, out);
+	}
+	if (pause || overview_pause(o, sync->id, 0))
+		out->state = command_text("paused");
+	return out;
+}

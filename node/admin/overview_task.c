@@ -1,0 +1,131 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/admin/overview.h"
+#include "node/run/rate.h"
+
+/* -- tasks -------------------------------------------------------------------
+ */
+/* A capture that reads and has a problem has lost its place: its tables are
+ * compared, or something stands in the way of that. Or its load waits. */
+static const char *running_word(struct node *n, const struct task *t)
+{
+	if (task_kind(t->id) != TASK_CAPTURE || t->code == ERR_LOCKED)
+		return "running";
+	if (!t->code)
+		return figures_is_starting(n, t) ? "starting" : "running";
+	return t->code == ERR_GAP ? "healing" : "gap";
+}
+
+const char *overview_task_state(const struct overview *o, const struct task *t)
+{
+	if (task_sync(t->id) &&
+	    tasks_is_paused(&o->view->tasks, task_sync(t->id), 0))
+		return "paused";
+	if (!t->node_id)
+		return "unassigned";
+	switch (t->state) {
+	case SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING:
+		return running_word(o->n, t);
+	case SYNOD__COMMAND__TASK_REPORT__STATE__RETRYING:
+		return "retrying";
+	case SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED:
+		return "blocked";
+	default:
+		return "starting";
+	}
+}
+
+static void fill_load(struct overview *o, const struct runner_figures *f,
+		      Synod__Admin__TaskInfo *out)
+{
+	const struct capture_figures *c = &f->capture;
+
+	out->retained_bytes = c->retained_bytes;
+	/* An estimate that was too high is none when all is there. */
+	out->n_to_load = c->n_tables_loading ? c->n_to_load : c->n_loaded;
+	out->n_loaded = c->n_loaded;
+	out->n_tables_loading = c->n_tables_loading;
+	if (c->n_tables_loading) {
+		out->load_per_second = f->load_per_second;
+		out->load_left_us = rate_left_us(c->n_loaded, c->n_to_load,
+						 f->load_per_second);
+	}
+	if (!c->n_tables_healing)
+		return;
+	const struct catalog_table *t =
+		catalog_table(o->view->catalog, c->table_healing);
+	out->n_tables_healing = c->n_tables_healing;
+	out->table_healing = command_text(t ? t->table->name : "?");
+	out->n_compared = c->n_compared;
+	out->n_to_compare = c->n_to_compare;
+	out->n_differing = c->n_differing;
+	out->heal_per_second = f->heal_per_second;
+	out->heal_left_us = rate_left_us(c->n_compared, c->n_to_compare,
+					 f->heal_per_second);
+}
+
+static void fill_progress(struct overview *o, const struct task *t,
+			  Synod__Admin__TaskInfo *out)
+{
+	uint64_t at = t->applied > t->upto ? t->applied : t->upto;
+	uint64_t decided = atomic_load(&o->n->machine.decided.index);
+	struct runner_figures f;
+
+	bool is_known = figures_of(o->n, t, &f);
+	/* Its owner knows better than the checkpoint. */
+	if (is_known && f.upto > at)
+		at = f.upto;
+	if (task_kind(t->id) == TASK_APPLY) {
+		out->applied_index = t->applied;
+		if (at < t->born_index)
+			at = t->born_index;
+		out->behind = decided > at ? decided - at : 0;
+	}
+	out->lag_p50_us = t->lag_p50_us;
+	out->lag_p99_us = t->lag_p99_us;
+	if (!is_known)
+		return;
+	out->per_second = f.per_second;
+	fill_load(o, &f, out);
+	if (f.stuck.for_us) {
+		out->phase = overview_text(o, "%s", f.stuck.phase);
+		out->phase_doing = overview_text(o, "%s", f.stuck.doing);
+		out->stuck_us = f.stuck.for_us;
+	}
+	if (f.lag_p99_us) {
+		out->lag_p50_us = f.lag_p50_us;
+		out->lag_p99_us = f.lag_p99_us;
+	}
+}
+
+Synod__Admin__TaskInfo *overview_task(struct overview *o, const struct task *t)
+{
+	const struct catalog *c = o->view->catalog;
+	Synod__Admin__TaskInfo *out = overview_list(o, 1, sizeof(*out));
+	const Synod__Definition__Sync *sync = catalog_sync(c, task_sync(t->id));
+	const Synod__Definition__Connection *connection =
+		catalog_connection(c, task_connection(t->id));
+	char name[3 * LIMIT_NAME_BYTES + 8];
+
+	synod__admin__task_info__init(out);
+	out->id = t->id;
+	out->name =
+		overview_text(o, "%s", task_name(c, t->id, name, sizeof(name)));
+	out->kind = command_text(task_kind_name(task_kind(t->id)));
+	out->sync = sync ? sync->name : command_text("");
+	out->connection = connection ? connection->name : command_text("?");
+	out->node = command_text(
+		t->node_id ? members_name(&o->n->members, t->node_id) : "");
+	out->epoch = t->epoch;
+	out->state = command_text(overview_task_state(o, t));
+	out->code = t->code;
+	if (t->code)
+		out->problem =
+			overview_text(o, "%s: %s", err_name(t->code), t->text);
+	out->hint = overview_text(o, "%s", t->hint);
+	out->since_us = t->assigned_us;
+	fill_progress(o, t, out);
+	return out;
+}

@@ -1,0 +1,311 @@
+/* A person decides conflicts: takes the version of a side, gives fields other
+ * values, or both; or leaves the row as it is. What is taken back is
+ * undo.c. */
+#include "node/admin/resolve.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/ledger_image.h"
+#include "node/node.h"
+
+enum { RESOLVE_MAX = 1000, VALUE_TEXT_MAX = 256 };
+
+/* -- effects --------------------------------------------------------------- */
+static char *value_text(struct arena *arena, const struct value *v)
+{
+	char buf[VALUE_TEXT_MAX];
+
+	return arena_strdup(arena, admin_value(v, buf, sizeof(buf)));
+}
+
+size_t admin_effects(struct arena *arena, const struct catalog_table *table,
+		     const struct amend_result *from,
+		     Synod__Admin__FieldEffect ***out)
+{
+	*out = arena_alloc(arena, (from->n_effects + 1) * sizeof(**out));
+	for (size_t i = 0; i < from->n_effects; i++) {
+		const struct amend_effect *a = &from->effects[i];
+		Synod__Admin__FieldEffect *f = arena_alloc(arena, sizeof(*f));
+		synod__admin__field_effect__init(f);
+		f->field = command_text(admin_field(arena, table, a->field));
+		f->now = value_text(arena, &a->now);
+		f->then = value_text(arena, &a->then);
+		f->reason = command_text(a->reason ? a->reason : "");
+		(*out)[i] = f;
+	}
+	return from->n_effects;
+}
+
+void admin_tell_effects(struct door_request *request,
+			const struct admin_told *told)
+{
+	Synod__Admin__DoneResponse body;
+	Synod__Admin__Response response;
+
+	synod__admin__done_response__init(&body);
+	synod__admin__response__init(&response);
+	body.index = told->index;
+	body.text = command_text(told->text);
+	body.n_effects = told->n_effects;
+	body.effects = told->effects;
+	response.index = told->index;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response.done = &body;
+	admin_reply(request, &response);
+}
+
+/* -- several conflicts, one answer ------------------------------------------
+ */
+/* Until the fate of the last of them is known. */
+struct resolve_call {
+	struct door_request *request;
+	size_t n_left, n_done, n_refused;
+	int code;
+	uint64_t index;
+	char why[256];
+};
+
+static void resolve_end(struct node *n, struct resolve_call *call)
+{
+	Synod__Admin__DoneResponse body;
+	Synod__Admin__Response response;
+	char text[320];
+
+	if (!call->n_done) {
+		admin_refuse(
+			call->request, call->code,
+			call->why[0] ? call->why : err_sentence(call->code),
+			"synodctl conflict show ID says what is left to do");
+		return;
+	}
+	synod__admin__done_response__init(&body);
+	synod__admin__response__init(&response);
+	if (call->n_refused)
+		snprintf(text, sizeof(text), "%zu resolved, %zu not: %.200s",
+			 call->n_done, call->n_refused, call->why);
+	else
+		snprintf(text, sizeof(text), "%zu resolved", call->n_done);
+	body.index = call->index;
+	body.text = text;
+	response.index = call->index;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response.done = &body;
+	admin_reply(call->request, &response);
+}
+
+static void resolve_count(struct node *n, struct resolve_call *call, int code,
+			  const char *why)
+{
+	call->n_done += code == 0;
+	call->n_refused += code != 0;
+	if (code) {
+		call->code = code;
+		snprintf(call->why, sizeof(call->why), "%.255s",
+			 why[0] ? why : err_sentence(code));
+	}
+	if (--call->n_left)
+		return;
+	resolve_end(n, call);
+	free(call);
+}
+
+static void resolved(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct resolve_call *call = ctx;
+
+	if (!code)
+		call->index = index;
+	resolve_count(n, call, code, admin_refusal(n));
+}
+
+/* -- one of them ----------------------------------------------------------- */
+/* Fields that are to have other values. */
+struct resolve_amend {
+	struct node *n;
+	const Synod__Admin__ResolveRequest *in;
+	uint64_t id;
+	uint32_t connection_id; /* 0: of the row as it stands */
+	const struct catalog_table *table;
+	struct amend_result result;
+	int code;
+	struct err *e;
+};
+
+/* Whose row the values are put into. Empty: that side has none. */
+static struct bytes version_of(const struct ledger_conflict *c,
+			       uint32_t connection_id)
+{
+	if (!connection_id)
+		return question_outcome(c);
+	if (c->b.connection_id == connection_id)
+		return c->b.change;
+	return c->a.connection_id == connection_id ? c->a.change
+						   : (struct bytes){0};
+}
+
+/* The row that gets the values. The journal's may be older than what a third
+ * side or another decision has made of other fields: these are not written
+ * then. Gives those that are; NULL: all. */
+static const struct question *find_row(const struct kv *kv,
+				       const struct resolve_amend *r,
+				       const struct ledger_conflict *c,
+				       struct bytes *out)
+{
+	static const struct question none = {0};
+	struct arena *arena = &r->n->admin.arena;
+	struct question *q = arena_alloc(arena, sizeof(*q));
+	struct question_pick pick;
+
+	question_of(c, q);
+	*out = version_of(c, r->connection_id);
+	if (r->connection_id == 0) {
+		bool is_part =
+			c->kind == CONFLICT_UNIQUE || question_is_narrowed(c) ||
+			(!q->is_of_row && !question_has_moved(kv, c->id));
+		return is_part ? &none : NULL;
+	}
+	if (!question_pick(kv, c, r->connection_id, arena, &pick) ||
+	    (pick.id == c->id && !question_is_narrowed(c)))
+		return NULL;
+	*out = pick.image;
+	question_widen(q, pick.image);
+	return image_is_whole(pick.image) ? NULL : q;
+}
+
+static void read_amend(const struct kv *kv, void *ctx)
+{
+	struct resolve_amend *r = ctx;
+	const Synod__Admin__ResolveRequest *in = r->in;
+	struct arena *arena = &r->n->admin.arena;
+	struct ledger_conflict *c = arena_alloc(arena, sizeof(*c));
+	struct amend_value *list =
+		arena_alloc(arena, (in->n_values + 1) * sizeof(list[0]));
+
+	if (!ledger_next_conflict(kv, r->id, c) || c->id != r->id) {
+		r->code = err_set(r->e, ERR_NOTFOUND,
+				  "there is no conflict of this number");
+		return;
+	}
+	r->table = catalog_table(node_catalog(r->n), c->table_id);
+	struct amend_set set = {
+		.table = r->table, .list = list, .n = in->n_values};
+	const struct question *only = find_row(kv, r, c, &set.from);
+	if (!r->table || set.from.len == 0) {
+		r->code = err_set(r->e, ERR_INVALID,
+				  r->table ? "that connection has no version "
+					     "in this conflict"
+					   : "its table is no longer synced");
+		return;
+	}
+	/* Effects lend from it, and the kv does not wait for them. */
+	set.from.data = arena_copy(arena, set.from.data, set.from.len);
+	for (size_t i = 0; i < in->n_values; i++)
+		list[i] = (struct amend_value){
+			in->values[i]->field,
+			in->values[i]->is_null ? NULL : in->values[i]->value};
+	r->code = amend_set_some(&set, only, arena, &r->result, r->e);
+}
+
+static int propose_one(struct node *n, const struct resolve_amend *r,
+		       struct resolve_call *call, struct err *e)
+{
+	Synod__Command__Resolve body;
+	Synod__Command__Command command;
+
+	synod__command__resolve__init(&body);
+	synod__command__command__init(&command);
+	body.conflict_id = r->id;
+	body.is_forced = r->in->is_forced;
+	body.is_kept = r->in->is_kept;
+	body.author = r->in->author;
+	body.time_us = clock_wall_us(&n->clock);
+	if (r->in->n_values == 0)
+		body.connection_id = r->connection_id;
+	body.change.data = (uint8_t *)(uintptr_t)r->result.change.data;
+	body.change.len = r->result.change.len;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
+	command.resolve = &body;
+	return admin_propose(n, &command, resolved, call, e);
+}
+
+static void tell_only(struct node *n, struct door_request *request,
+		      const struct resolve_amend *r)
+{
+	struct admin_told told = {.text = "nothing was written"};
+
+	told.n_effects = admin_effects(&n->admin.arena, r->table, &r->result,
+				       &told.effects);
+	admin_tell_effects(request, &told);
+}
+
+static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
+				  const Synod__Definition__Connection *c)
+{
+	if (in->connection[0] && !c)
+		return "there is no connection of this name";
+	if (in->is_kept && (in->connection[0] || in->n_values > 0))
+		return "a row that is kept gets no version and no values";
+	if (!in->is_kept && !in->connection[0] && in->n_values == 0)
+		return "whose version, or which values?";
+	if (in->n_ids == 0 || in->n_ids > RESOLVE_MAX)
+		return "1 to 1000 conflicts at a time";
+	if (in->is_dry_run && (in->n_values == 0 || in->n_ids != 1))
+		return "only for values of one conflict it is told before";
+	return NULL;
+}
+
+/* 0: call hears of it. */
+static int resolve_one(struct node *n, struct resolve_amend *r,
+		       struct resolve_call *call)
+{
+	if (r->in->n_values > 0)
+		state_read(n->state, read_amend, r);
+	return r->code ? r->code : propose_one(n, r, call, r->e);
+}
+
+void admin_resolve(struct node *n, struct door_request *request,
+		   const Synod__Admin__ResolveRequest *in)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection_named(node_catalog(n), in->connection);
+	const char *why = refuse_resolve(in, c);
+	struct err e = {0};
+	struct resolve_amend r = {
+		.n = n, .in = in, .connection_id = c ? c->id : 0, .e = &e};
+
+	if (in->is_undo) {
+		admin_undo(n, request, in);
+		return;
+	}
+	if (why) {
+		admin_refuse(request, ERR_INVALID, why,
+			     "synodctl conflict list --open");
+		return;
+	}
+	if (in->is_dry_run) {
+		r.id = in->ids[0];
+		state_read(n->state, read_amend, &r);
+		if (r.code)
+			admin_refuse(request, r.code, e.text, NULL);
+		else
+			tell_only(n, request, &r);
+		return;
+	}
+	struct resolve_call *call = mem_zero(1, sizeof(*call));
+	call->request = request;
+	/* One more for this function: no fate ends it while it proposes. */
+	call->n_left = in->n_ids + 1;
+	for (size_t i = 0; i < in->n_ids; i++) {
+		r.id = in->ids[i];
+		r.code = 0;
+		if (resolve_one(n, &r, call))
+			resolve_count(n, call, e.code, e.text);
+	}
+	/* The one more: neither done nor refused. */
+	if (--call->n_left)
+		return;
+	resolve_end(n, call);
+	free(call);
+}

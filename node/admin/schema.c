@@ -1,0 +1,302 @@
+/* Tables that a database changed and that wait for a person. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/command.h"
+#include "node/admin/define.h"
+#include "node/node.h"
+#include "node/run/evolve.h"
+
+/* One table of them. */
+struct schema_item {
+	struct evolve_work *work;
+	uint32_t sync_id;
+	char *sync, *table;
+	char connection[LIMIT_NAME_BYTES + 1];
+	char reason[TASK_TEXT_MAX];
+	int64_t time_us;
+};
+
+struct schema_job {
+	struct job job; /* first */
+	struct node *node;
+	struct door_request *request;
+	Synod__Admin__SchemaRequest__Action action;
+	char author[LIMIT_NAME_BYTES + 1];
+	struct schema_item *items;
+	size_t n;
+};
+
+static void free_job(struct schema_job *j)
+{
+	for (size_t i = 0; i < j->n; i++) {
+		evolve_work_free(j->items[i].work);
+		free(j->items[i].sync);
+		free(j->items[i].table);
+	}
+	free(j->items);
+	free(j);
+}
+
+static void refuse(struct schema_job *j, int code, const char *text,
+		   const char *hint)
+{
+	admin_refuse(j->request, code, text, hint);
+	free_job(j);
+}
+
+static bool is_look(const struct schema_job *j)
+{
+	return j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING ||
+	       j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW;
+}
+
+/* -- on the definer -------------------------------------------------------- */
+static void run_all(struct job *job)
+{
+	struct schema_job *j = (struct schema_job *)job;
+
+	for (size_t i = 0; i < j->n; i++)
+		j->items[i].work->job.run(&j->items[i].work->job);
+}
+
+/* -- pending, show --------------------------------------------------------- */
+static void fill_line(Synod__Admin__SchemaLine *out, const char *mark,
+		      const char *connection, const char *text)
+{
+	synod__admin__schema_line__init(out);
+	out->mark = command_text(mark);
+	out->connection = command_text(connection);
+	out->text = command_text(text);
+}
+
+static const char *mark_text(char mark)
+{
+	return mark == '+' ? "+" : mark == '-' ? "-" : "~";
+}
+
+static void fill(const struct schema_item *item, struct arena *arena,
+		 Synod__Admin__SchemaChange *out)
+{
+	const struct evolution *v = &item->work->evolution;
+	size_t n = v->n_lines + v->n_ddl;
+	Synod__Admin__SchemaLine *lines =
+		arena_alloc(arena, (n + 1) * sizeof(*lines));
+	Synod__Admin__SchemaLine **list =
+		arena_alloc(arena, (n + 1) * sizeof(*list));
+
+	for (size_t i = 0; i < n; i++)
+		list[i] = &lines[i];
+	for (size_t i = 0; i < v->n_lines; i++)
+		fill_line(&lines[i], mark_text(v->lines[i].mark),
+			  v->lines[i].connection, v->lines[i].text);
+	for (size_t i = 0; i < v->n_ddl; i++)
+		fill_line(&lines[v->n_lines + i], "+", v->ddl[i].connection,
+			  v->ddl[i].text);
+	synod__admin__schema_change__init(out);
+	out->id = item->work->ask.table_id;
+	out->sync = item->sync;
+	out->table = item->table;
+	out->connection = command_text(item->connection);
+	out->reason = command_text(item->reason);
+	out->time_us = item->time_us;
+	out->n_differences = v->n_lines;
+	out->differences = list;
+	out->n_statements = v->n_ddl;
+	out->statements = list + v->n_lines;
+	out->revision = command_text(v->message);
+	out->is_another = v->is_another;
+	out->problem = command_text(item->work->code ? item->work->e.text : "");
+}
+
+static void answer(struct schema_job *j)
+{
+	struct arena arena;
+	Synod__Admin__SchemaResponse body;
+	Synod__Admin__Response response;
+
+	arena_init(&arena, 16384);
+	Synod__Admin__SchemaChange *changes =
+		arena_alloc(&arena, (j->n + 1) * sizeof(*changes));
+	Synod__Admin__SchemaChange **list =
+		arena_alloc(&arena, (j->n + 1) * sizeof(*list));
+	for (size_t i = 0; i < j->n; i++) {
+		fill(&j->items[i], &arena, &changes[i]);
+		list[i] = &changes[i];
+	}
+	synod__admin__schema_response__init(&body);
+	synod__admin__response__init(&response);
+	body.n_changes = j->n;
+	body.changes = list;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_SCHEMA;
+	response.schema = &body;
+	admin_reply(j->request, &response);
+	arena_free(&arena);
+	free_job(j);
+}
+
+/* -- approve, reject ------------------------------------------------------- */
+static void finish(struct schema_job *j, uint64_t index)
+{
+	const struct schema_item *item = &j->items[0];
+	Synod__Admin__DoneResponse body;
+	Synod__Admin__Response response;
+	char text[LIMIT_MESSAGE_BYTES + 1];
+
+	evolve_work_text(item->work, text, sizeof(text));
+	synod__admin__done_response__init(&body);
+	synod__admin__response__init(&response);
+	body.index = index;
+	body.text = text;
+	response.index = index;
+	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
+	response.done = &body;
+	admin_reply(j->request, &response);
+	free_job(j);
+}
+
+static void resumed(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct schema_job *j = ctx;
+	const char *why = admin_refusal(n);
+
+	if (code)
+		refuse(j, code, why[0] ? why : err_sentence(code),
+		       "synodctl schema pending");
+	else
+		finish(j, index);
+}
+
+/* Behind the revision: whoever dies between the two finds it pending, and
+ * nothing left to do but this. */
+static void resume(struct schema_job *j)
+{
+	const struct schema_item *item = &j->items[0];
+	Synod__Command__Pause body;
+	Synod__Command__Command command;
+	struct err e = {0};
+
+	synod__command__pause__init(&body);
+	synod__command__command__init(&command);
+	body.sync_id = item->sync_id;
+	body.table_id = item->work->ask.table_id;
+	body.time_us = clock_wall_us(&j->node->clock);
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
+	command.pause = &body;
+	if (admin_propose(j->node, &command, resumed, j, &e))
+		refuse(j, e.code, e.text, "try again");
+}
+
+static void revised(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct schema_job *j = ctx;
+	const struct evolve_work *w = j->items[0].work;
+	const char *why = admin_refusal(n);
+
+	if (code) {
+		refuse(j, code, why[0] ? why : err_sentence(code),
+		       "synodctl schema pending");
+		return;
+	}
+	evolve_work_say(w);
+	/* The pause was that of the table that it is no more. */
+	if (w->evolution.is_another)
+		finish(j, index);
+	else
+		resume(j);
+}
+
+static void act(struct schema_job *j)
+{
+	struct evolve_work *w = j->items[0].work;
+	const struct evolve_revision revision = {
+		.author = j->author, .done = revised, .ctx = j};
+	struct err e = {0};
+
+	if (w->code)
+		refuse(j, w->code, w->e.text,
+		       j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT
+			       ? "synodctl schema approve ID"
+			       : "repair it there, or write it down: synodctl "
+				 "config plan FILE");
+	else if (!w->evolution.definition)
+		resume(j);
+	else if (evolve_work_propose(w, &revision, &e))
+		refuse(j, e.code, e.text, "try again");
+}
+
+static void worked(struct job *job)
+{
+	struct schema_job *j = (struct schema_job *)job;
+
+	if (is_look(j))
+		answer(j);
+	else
+		act(j);
+}
+
+static void dropped(struct job *job)
+{
+	refuse((struct schema_job *)job, ERR_CLOSED, "the node stops", NULL);
+}
+
+/* -- the request ----------------------------------------------------------- */
+static void add(struct schema_job *j, const struct tasks_pause *p)
+{
+	const struct catalog_table *t =
+		catalog_table(node_catalog(j->node), p->table_id);
+	struct schema_item item = {.sync_id = p->sync_id,
+				   .time_us = p->time_us};
+	struct evolve_ask ask = {
+		.table_id = p->table_id,
+		.goal = EVOLVE_APPROVE,
+		.column = p->column,
+		.is_look = is_look(j),
+	};
+
+	if (j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT)
+		ask.goal = EVOLVE_REJECT;
+	if (!t || !t->is_current ||
+	    !evolve_is_pending(node_catalog(j->node), p, item.connection))
+		return;
+	item.work = evolve_work_new(j->node, &ask);
+	item.sync = mem_strdup(t->sync->name);
+	item.table = mem_strdup(t->table->name);
+	snprintf(item.reason, sizeof(item.reason), "%s", p->reason);
+	j->items = mem_grow(j->items, (j->n + 1) * sizeof(item));
+	j->items[j->n++] = item;
+}
+
+void admin_schema(struct node *n, struct door_request *request,
+		  const Synod__Admin__SchemaRequest *body)
+{
+	const struct view *view = n->runner.view;
+
+	if (n->phase != NODE_RUNNING || !view) {
+		admin_refuse(request, ERR_NO_LEADER,
+			     "this node is not a working member yet",
+			     "try again, or ask another node");
+		return;
+	}
+	struct schema_job *j = mem_zero(1, sizeof(*j));
+	j->job = (struct job){.run = run_all, .done = worked, .drop = dropped};
+	j->node = n;
+	j->request = request;
+	j->action = body->action;
+	snprintf(j->author, sizeof(j->author), "%.*s", LIMIT_NAME_BYTES,
+		 body->author);
+	for (size_t i = 0; i < view->tasks.n_pauses; i++) {
+		const struct tasks_pause *p = &view->tasks.pauses[i];
+		if (body->id == 0 || p->table_id == body->id)
+			add(j, p);
+	}
+	if (body->action != SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING &&
+	    (body->id == 0 || j->n != 1))
+		refuse(j, ERR_NOTFOUND,
+		       "no table of this number waits for a decision",
+		       "synodctl schema pending");
+	else
+		worker_give(&n->definer, &j->job);
+}

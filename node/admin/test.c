@@ -1,0 +1,125 @@
+/* Other rules, tried on the journal: conflict policy-test. */
+#include <stdlib.h>
+
+#include "cluster/core/command.h"
+#include "cluster/store/state.h"
+#include "node/admin/anew.h"
+#include "node/admin/cells.h"
+#include "node/admin/define.h"
+
+/* PIECE: conflicts that are read at once, while the state waits. */
+enum { PIECE = 200, LIST_MAX = 1000, VALUE_TEXT_MAX = 256 };
+
+/* One that would come out otherwise, with all that it says. */
+struct kept {
+	struct arena arena;
+	Synod__Admin__ConflictTest *test; /* NULL: none yet */
+};
+
+struct admin_test {
+	struct catalog *other;
+	struct kept ring[LIST_MAX];                 /* the newest ones */
+	Synod__Admin__ConflictTest *list[LIST_MAX]; /* the same, oldest first */
+	size_t n_tested, n_otherwise, n_passed_over;
+	uint64_t next_id; /* 0: that was all */
+};
+
+static char *value_text(struct arena *arena, const struct value *v)
+{
+	char buf[VALUE_TEXT_MAX];
+
+	return arena_strdup(arena, admin_value(v, buf, sizeof(buf)));
+}
+
+static void keep(struct admin_test *t, const struct ledger_conflict *c,
+		 const struct anew_verdict *v)
+{
+	const struct catalog_table *table =
+		catalog_table(t->other, c->table_id);
+	struct kept *place = &t->ring[t->n_otherwise % LIST_MAX];
+	struct arena *arena = &place->arena;
+
+	if (place->test)
+		arena_free(arena);
+	arena_init(arena, 1024);
+	Synod__Admin__ConflictTest *out = arena_alloc(arena, sizeof(*out));
+	synod__admin__conflict_test__init(out);
+	out->id = c->id;
+	out->sync = table->sync->name;
+	out->table = table->table->name;
+	out->key = admin_key(arena, table, c->key);
+	out->was = arena_strdup(arena, v->was);
+	out->becomes = arena_strdup(arena, v->becomes);
+	out->effects =
+		arena_alloc(arena, (v->n_effects + 1) * sizeof(*out->effects));
+	for (size_t i = 0; i < v->n_effects; i++) {
+		Synod__Admin__FieldEffect *f = arena_alloc(arena, sizeof(*f));
+		synod__admin__field_effect__init(f);
+		f->field = command_text(
+			admin_field(arena, table, v->effects[i].field));
+		f->now = value_text(arena, &v->effects[i].now);
+		f->then = value_text(arena, &v->effects[i].then);
+		out->effects[out->n_effects++] = f;
+	}
+	place->test = out;
+	t->n_otherwise++;
+}
+
+static void read_piece(const struct kv *kv, void *ctx)
+{
+	struct admin_test *t = ctx;
+	struct arena arena;
+
+	for (int i = 0; i < PIECE; i++) {
+		struct anew_verdict v;
+		arena_init(&arena, 65536);
+		struct ledger_conflict *c = arena_alloc(&arena, sizeof(*c));
+		bool is_there = ledger_next_conflict(kv, t->next_id, c);
+		t->next_id = is_there ? c->id + 1 : 0;
+		if (is_there) {
+			anew_decide(t->other, c, &arena, &v);
+			t->n_tested += !v.is_passed_over;
+			t->n_passed_over += v.is_passed_over;
+		}
+		if (is_there && v.is_otherwise)
+			keep(t, c, &v);
+		arena_free(&arena);
+		if (!is_there)
+			return;
+	}
+}
+
+struct admin_test *admin_test_run(struct state_store *state,
+				  const Synod__Definition__Definition *d)
+{
+	struct admin_test *t = mem_zero(1, sizeof(*t));
+
+	t->other = catalog_of(d);
+	t->next_id = 1;
+	while (t->next_id)
+		state_read(state, read_piece, t);
+	size_t first = t->n_otherwise > LIST_MAX ? t->n_otherwise : 0;
+	for (size_t i = 0; i < LIST_MAX; i++)
+		t->list[i] = t->ring[(first + i) % LIST_MAX].test;
+	return t;
+}
+
+void admin_test_free(struct admin_test *t)
+{
+	if (!t)
+		return;
+	catalog_free(t->other);
+	for (size_t i = 0; i < LIST_MAX && t->ring[i].test; i++)
+		arena_free(&t->ring[i].arena);
+	free(t);
+}
+
+void admin_test_tell(const struct admin_test *t,
+		     Synod__Admin__DefineResponse *out)
+{
+	out->tests = (Synod__Admin__ConflictTest **)(uintptr_t)t->list;
+	out->n_tests = t->n_otherwise < LIST_MAX ? t->n_otherwise : LIST_MAX;
+	out->n_tested = (uint32_t)t->n_tested;
+	out->n_otherwise = (uint32_t)t->n_otherwise;
+	out->n_passed_over = (uint32_t)t->n_passed_over;
+}

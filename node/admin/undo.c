@@ -1,0 +1,279 @@
+/* Take the verdict of a conflict back. What the row is by now is asked in a
+ * database, on the definer; the change that comes of it is proposed on the
+ * loop.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/admin/resolve.h"
+#include "node/define/define.h"
+#include "node/task/condition.h"
+#include "proto/level.h"
+
+struct undo_job {
+	struct job job; /* first */
+	struct node *node;
+	struct door_request *request;
+	/* As asked. */
+	uint64_t id;
+	uint32_t connection_id;
+	bool is_forced, is_dry_run;
+	char author[LIMIT_NAME_BYTES + 1];
+	char cluster[2 * CONTROL_ID_BYTES + 1];
+	struct view *view; /* whose catalog holds the table */
+	struct arena arena;
+	struct ledger_conflict *conflict; /* NULL: there is none */
+	const struct catalog_table *table;
+	/* What came out. */
+	struct value_buf now; /* the row, a PUT; empty: it is not there */
+	struct amend_result result;
+	int code;
+	struct err e;
+};
+
+static void free_job(struct undo_job *j)
+{
+	view_unref(j->view);
+	value_buf_free(&j->now);
+	arena_free(&j->arena);
+	free(j);
+}
+
+static void refuse(struct undo_job *j, int code, const char *text,
+		   const char *hint)
+{
+	admin_refuse(j->request, code, text, hint);
+	free_job(j);
+}
+
+/* -- the journal ----------------------------------------------------------- */
+static void own(struct arena *arena, struct bytes *b)
+{
+	b->data = b->len > 0 ? arena_copy(arena, b->data, b->len) : NULL;
+}
+
+static void read_conflict(const struct kv *kv, void *ctx)
+{
+	struct undo_job *j = ctx;
+	struct ledger_conflict *c = arena_alloc(&j->arena, sizeof(*c));
+
+	if (!ledger_next_conflict(kv, j->id, c) || c->id != j->id)
+		return;
+	own(&j->arena, &c->key);
+	own(&j->arena, &c->a.change);
+	own(&j->arena, &c->b.change);
+	own(&j->arena, &c->base);
+	own(&j->arena, &c->result);
+	own(&j->arena, &c->choices);
+	j->conflict = c;
+}
+
+static const char *refuse_state(const struct undo_job *j)
+{
+	if (!j->conflict)
+		return "there is no conflict of this number, or it is no "
+		       "longer kept";
+	if (conflict_is_open(j->conflict->state))
+		return "it is still open: there is no verdict yet";
+	if (j->conflict->state == CONFLICT_UNDONE)
+		return "it was taken back already";
+	if (!j->table || !j->table->is_current)
+		return "its table is no longer synced";
+	if (j->conflict->kind == CONFLICT_UNIQUE)
+		return "it was about two rows: write the one that went anew";
+	return NULL;
+}
+
+/* -- on the definer: the row as it is -------------------------------------- */
+static void take_row(void *ctx, const struct reader_row *row)
+{
+	struct undo_job *j = ctx;
+
+	j->now.len = 0;
+	/* One that does not take part is none to the others. */
+	if (row->is_in)
+		change_encode(&j->now, &(struct change_row){
+					       .op = CHANGE_PUT,
+					       .table_id = j->table->table->id,
+					       .key = row->key,
+					       .values = row->values,
+					       .n_values = row->n_values});
+}
+
+static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
+{
+	const Synod__Definition__Connection *k =
+		catalog_connection(j->view->catalog, side->connection_id);
+	const struct connector *c = k ? connectors_find(k->type) : NULL;
+	const struct connector_target target = {
+		.connection = k,
+		.cluster = j->cluster,
+		.secrets = &j->node->runner.secrets_port,
+		.base_dir = node_base_dir(j->node)};
+	struct connector_table table = {
+		.table = j->table->table,
+		.side = side,
+		.is_two_way = j->table->sync->is_two_way,
+		.may_odd = j->node->members.level >= LEVEL_ODD};
+	const struct reader_sink sink = {j, take_row};
+	struct reader_handle *h = NULL;
+
+	if (!c || !c->read.open)
+		return err_set(&j->e, ERR_INVALID,
+			       "this node cannot read rows of %s",
+			       k ? k->name : "a former connection");
+	condition_open(&table, &j->node->stats.scripts);
+	int rc = c->read.open(&target, &table, &h, &j->e);
+	if (!rc)
+		rc = c->read.find(h, &j->conflict->key, 1, &sink, &j->e);
+	c->read.close(h);
+	condition_close(&table);
+	return rc;
+}
+
+/* Any side that answers: all of them end with the same row. Whose version won
+ * had it first, the others may still wait for it. */
+static int look(struct undo_job *j)
+{
+	const Synod__Definition__Table *t = j->table->table;
+	const struct ledger_conflict *c = j->conflict;
+	uint32_t winner_id =
+		c->is_a_winner ? c->a.connection_id : c->b.connection_id;
+	int rc = ERR_INVALID;
+
+	for (size_t i = 0; i < 2 * t->n_sides && rc; i++) {
+		const Synod__Definition__Side *side = t->sides[i % t->n_sides];
+		bool is_first_turn = i < t->n_sides;
+		if ((side->connection_id == winner_id) == is_first_turn)
+			rc = look_on(j, side);
+	}
+	return rc;
+}
+
+static void run_undo(struct job *job)
+{
+	struct undo_job *j = (struct undo_job *)job;
+
+	j->code = look(j);
+	if (j->code)
+		return;
+	const struct amend_undo in = {
+		.table = j->table,
+		.conflict = j->conflict,
+		.connection_id = j->connection_id,
+		.now = {j->now.data, j->now.len},
+		.is_forced = j->is_forced,
+	};
+	j->code = amend_undo(&in, &j->arena, &j->result, &j->e);
+}
+
+/* -- the answer ------------------------------------------------------------ */
+static void answer(struct undo_job *j, uint64_t index)
+{
+	struct admin_told told = {.index = index};
+
+	told.text = index                   ? "the verdict is taken back"
+		    : !j->result.change.len ? "nothing is left to take back"
+					    : "nothing was written";
+	told.n_effects =
+		admin_effects(&j->arena, j->table, &j->result, &told.effects);
+	admin_tell_effects(j->request, &told);
+	free_job(j);
+}
+
+static void undone(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct undo_job *j = ctx;
+	const char *why = admin_refusal(n);
+
+	if (code)
+		refuse(j, code, why[0] ? why : err_sentence(code),
+		       "synodctl conflict show ID");
+	else
+		answer(j, index);
+}
+
+static void propose(struct undo_job *j)
+{
+	Synod__Command__Resolve body;
+	Synod__Command__Command command;
+	struct err e = {0};
+
+	synod__command__resolve__init(&body);
+	synod__command__command__init(&command);
+	body.conflict_id = j->id;
+	body.is_undo = true;
+	body.is_forced = j->is_forced;
+	body.author = j->author;
+	body.time_us = clock_wall_us(&j->node->clock);
+	body.change.data = (uint8_t *)(uintptr_t)j->result.change.data;
+	body.change.len = j->result.change.len;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
+	command.resolve = &body;
+	if (admin_propose(j->node, &command, undone, j, &e))
+		refuse(j, e.code, e.text, "try again, or ask another node");
+}
+
+static void looked(struct job *job)
+{
+	struct undo_job *j = (struct undo_job *)job;
+
+	if (j->code == ERR_CHANGED)
+		refuse(j, j->code, j->e.text,
+		       "look at the row; --force writes over it");
+	else if (j->code)
+		refuse(j, j->code, j->e.text,
+		       "synodctl connection test NAME, or ask another node");
+	else if (j->is_dry_run || !j->result.change.len)
+		answer(j, 0);
+	else
+		propose(j);
+}
+
+static void dropped(struct job *job)
+{
+	refuse((struct undo_job *)job, ERR_CLOSED, "the node stops", NULL);
+}
+
+/* -- the request ----------------------------------------------------------- */
+void admin_undo(struct node *n, struct door_request *request,
+		const Synod__Admin__ResolveRequest *in)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection_named(node_catalog(n), in->connection);
+
+	if (in->n_ids != 1 || in->n_values > 0 || in->is_kept ||
+	    (in->connection[0] && !c)) {
+		admin_refuse(request, ERR_INVALID,
+			     in->connection[0] && !c
+				     ? "there is no connection of this name"
+				     : "one verdict is taken back at a time",
+			     "synodctl conflict undo ID");
+		return;
+	}
+	struct undo_job *j = mem_zero(1, sizeof(*j));
+	j->job = (struct job){.run = run_undo, .done = looked, .drop = dropped};
+	j->node = n;
+	j->request = request;
+	j->id = in->ids[0];
+	j->connection_id = c ? c->id : 0;
+	j->is_forced = in->is_forced;
+	j->is_dry_run = in->is_dry_run;
+	snprintf(j->author, sizeof(j->author), "%s", in->author);
+	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
+		snprintf(j->cluster + 2 * i, 3, "%02x",
+			 n->members.cluster.id[i]);
+	j->view = decided_view(&n->machine.decided);
+	arena_init(&j->arena, 16384);
+	state_read(n->state, read_conflict, j);
+	if (j->conflict && j->view)
+		j->table =
+			catalog_table(j->view->catalog, j->conflict->table_id);
+	const char *why = refuse_state(j);
+	if (why)
+		refuse(j, j->conflict ? ERR_REFUSED : ERR_NOTFOUND, why,
+		       "synodctl conflict list");
+	else
+		worker_give(&n->definer, &j->job);
+}

@@ -1,0 +1,17 @@
+# The node file: dialect, schema table, problems with a caret. synodd and
+# synodctl read it.
+synod_room(synod_config
+  SOURCES
+    combine.c
+    config.c
+    derive.c
+    field.c
+    man.c
+    nearest.c
+    print.c
+    problem.c
+    schema.c
+    settings.c
+    value.c
+    yaml_tree.c
+  NEEDS synod_base synod_proto synod_wire PkgConfig::YAML)

@@ -1,0 +1,597 @@
+/* Tables that a pattern of the text stands for: those that all sides have. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/define/compare.h"
+#include "node/define/compile.h"
+#include "node/define/names.h"
+#include "proto/limits.h"
+
+/* Names of tables in one line of a plan, about. */
+enum { LONE_MAX_BYTES = 800 };
+
+/* A table of a side that is meant. */
+struct candidate {
+	size_t side;
+	const char *name;  /* canonical */
+	const char *plain; /* without quotes and public */
+	const char *key;   /* those with one key are one table */
+	bool is_taken;
+};
+
+/* What a pattern stands for. */
+struct found {
+	struct define_table *tables; /* that all sides have */
+	size_t n;
+	struct define_lone *lone; /* that some have, or that may be several */
+	size_t n_lone;
+};
+
+struct search {
+	struct compile *c;
+	const struct define_sync *sync;
+	const struct define_table *item;
+	struct candidate *list;
+	size_t n, cap;
+	struct found *out;
+};
+
+bool compile_is_alike(const struct define_sync *s, const struct define_table *t)
+{
+	return s->names == NAMES_ALIKE || t->names == NAMES_ALIKE;
+}
+
+/* -- who is meant ---------------------------------------------------------- */
+
+static bool is_excepted(const struct define_sync *s, const char *plain)
+{
+	for (size_t i = 0; i < s->n_except; i++)
+		if (s->except[i].text && names_match(s->except[i].text, plain))
+			return true;
+	return false;
+}
+
+/* NULL: all are. */
+static const char *pattern_of(const struct define_sync *s,
+			      const struct define_table *t, size_t side)
+{
+	return t->is_all ? NULL : define_side(t, s->members[side].text, NULL);
+}
+
+static const char *key_of(struct search *q, size_t side, const char *plain)
+{
+	struct arena *arena = q->c->arena;
+	const char *pattern = pattern_of(q->sync, q->item, side);
+	const char *part = plain;
+
+	/* Where each side has a pattern of its own, what its star stands for
+	 * is the name. */
+	if (pattern && q->item->sides.n > 0)
+		part = names_part(arena, pattern, plain);
+	return names_fold(arena, part, compile_is_alike(q->sync, q->item));
+}
+
+static void take_candidate(struct search *q, size_t side, const char *name)
+{
+	const char *pattern = pattern_of(q->sync, q->item, side);
+	const char *plain = names_plain(q->c->arena, name);
+
+	if (compile_is_used(q->c, q->sync, q->item, side, name) ||
+	    is_excepted(q->sync, plain) ||
+	    (pattern && !names_match(pattern, plain)))
+		return;
+	if (q->n == q->cap) {
+		q->cap = q->cap ? 2 * q->cap : 64;
+		q->list = mem_grow(q->list, q->cap * sizeof(q->list[0]));
+	}
+	q->list[q->n++] = (struct candidate){.side = side,
+					     .name = name,
+					     .plain = plain,
+					     .key = key_of(q, side, plain)};
+}
+
+/* False: a side cannot be asked. */
+static bool gather(struct search *q)
+{
+	for (size_t i = 0; i < q->sync->n_members; i++) {
+		struct compile_connection *k =
+			compile_connection(q->c, q->sync->members[i].text);
+		if (!k || !compile_names(q->c, k))
+			return false;
+		for (size_t j = 0; j < k->n_names; j++)
+			take_candidate(q, i, k->names[j]);
+	}
+	return true;
+}
+
+/* -- which are one --------------------------------------------------------- */
+
+static int by_key(const void *a, const void *b)
+{
+	const struct candidate *x = a, *y = b;
+	int order = strcmp(x->key, y->key);
+
+	if (order == 0)
+		order = (x->side > y->side) - (x->side < y->side);
+	return order ? order : strcmp(x->name, y->name);
+}
+
+/* What a table of another side is called where it is to be made; NULL: nobody
+ * can say. */
+static const char *name_there(struct search *q, const struct candidate *from,
+			      size_t side)
+{
+	struct arena *arena = q->c->arena;
+	const char *pattern = pattern_of(q->sync, q->item, side);
+	const char *star = pattern ? strchr(pattern, '*') : NULL;
+	const char *here = pattern_of(q->sync, q->item, from->side);
+	struct line l = {0};
+
+	if (star && q->item->sides.n > 0) {
+		if (strchr(star + 1, '*') || !strchr(here, '*'))
+			return NULL;
+		line_put(&l, "%.*s%s%s", (int)(star - pattern), pattern,
+			 names_part(arena, here, from->plain), star + 1);
+		return arena_strdup(arena, l.text);
+	}
+	const struct compile_connection *a =
+		compile_connection(q->c, q->sync->members[from->side].text);
+	const struct compile_connection *b =
+		compile_connection(q->c, q->sync->members[side].text);
+	if (a->connector->kind == b->connector->kind)
+		return from->name;
+	/* A schema is something else elsewhere. */
+	return strchr(from->plain, '.') ? NULL : from->plain;
+}
+
+/* Sides that lack a table get it, if that is wanted: sides has the others. */
+static bool fill_sides(struct search *q, struct candidate **sides)
+{
+	const struct candidate *from = sides[0];
+
+	for (size_t i = 1; i < q->sync->n_members && !from; i++)
+		from = q->sync->is_two_way ? sides[i] : NULL;
+	if (!q->c->env->creates || !from)
+		return false;
+	for (size_t i = 0; i < q->sync->n_members; i++) {
+		if (sides[i])
+			continue;
+		const char *name = name_there(q, from, i);
+		if (!name)
+			return false;
+		sides[i] = arena_alloc(q->c->arena, sizeof *sides[i]);
+		*sides[i] = (struct candidate){.side = i, .name = name};
+	}
+	return true;
+}
+
+static void add_table(struct search *q, struct candidate *const *sides)
+{
+	struct define_table *t = &q->out->tables[q->out->n++];
+	struct define_named *called = arena_alloc(
+		q->c->arena, q->sync->n_members * sizeof(called[0]));
+
+	for (size_t i = 0; i < q->sync->n_members; i++) {
+		sides[i]->is_taken = true;
+		called[i] =
+			(struct define_named){.name = q->sync->members[i].text,
+					      .text = sides[i]->name};
+	}
+	*t = *q->item;
+	t->is_all = t->is_pattern = false;
+	t->called = called;
+	t->n_called = q->sync->n_members;
+}
+
+/* One on each side that is left, called plain; NULL: whatever. How many sides
+ * have one. */
+static size_t count_sides(const struct search *q, struct candidate *group,
+			  size_t n, const char *plain, struct candidate **sides)
+{
+	size_t found = 0;
+
+	memset(sides, 0, q->sync->n_members * sizeof(sides[0]));
+	for (size_t i = 0; i < n; i++) {
+		struct candidate *x = &group[i];
+		if (x->is_taken || sides[x->side] ||
+		    (plain && strcmp(x->plain, plain) != 0))
+			continue;
+		sides[x->side] = x;
+		found++;
+	}
+	return found;
+}
+
+/* Several of a side have the key: the ones of exactly one name are one. */
+static void pair(struct search *q, struct candidate *group, size_t n,
+		 struct candidate **sides)
+{
+	size_t n_left = 0;
+
+	for (size_t i = 0; i < n && n > q->sync->n_members; i++)
+		if (group[i].side == 0 &&
+		    count_sides(q, group, n, group[i].plain, sides) ==
+			    q->sync->n_members)
+			add_table(q, sides);
+	for (size_t i = 0; i < n; i++)
+		n_left += !group[i].is_taken;
+	if (n_left == 0)
+		return;
+	size_t n_sides = count_sides(q, group, n, NULL, sides);
+	bool is_whole = n_sides == q->sync->n_members;
+	if (n_left == n_sides && (is_whole || fill_sides(q, sides))) {
+		add_table(q, sides);
+		return;
+	}
+	for (size_t i = 0; i < n; i++) {
+		const struct candidate *x = &group[i];
+		if (!x->is_taken)
+			q->out->lone[q->out->n_lone++] = (struct define_lone){
+				.sync = q->sync->name,
+				.connection = q->sync->members[x->side].text,
+				.table = x->name,
+				.is_ambiguous = is_whole};
+	}
+}
+
+static void search(struct compile *c, const struct define_sync *s,
+		   const struct define_table *item, struct found *out)
+{
+	struct search q = {.c = c, .sync = s, .item = item, .out = out};
+	struct candidate **sides =
+		arena_alloc(c->arena, (s->n_members + 1) * sizeof(sides[0]));
+
+	*out = (struct found){0};
+	/* Of a side that cannot be asked nobody knows what it lacks. */
+	if (!gather(&q))
+		q.n = 0;
+	if (q.n > 0) {
+		qsort(q.list, q.n, sizeof(q.list[0]), by_key);
+		out->tables =
+			arena_alloc(c->arena, q.n * sizeof(out->tables[0]));
+		out->lone = arena_alloc(c->arena, q.n * sizeof(out->lone[0]));
+	}
+	for (size_t from = 0, to = 0; from < q.n; from = to) {
+		while (to < q.n &&
+		       strcmp(q.list[to].key, q.list[from].key) == 0)
+			to++;
+		pair(&q, &q.list[from], to - from, sides);
+	}
+	free(q.list);
+}
+
+/* -- those that cannot take part ------------------------------------------- */
+
+/* What all of its kind say: without what stands in quotes. */
+static const char *shape_of(struct arena *arena, const char *text)
+{
+	char *out = arena_alloc(arena, 2 * strlen(text) + 1);
+	size_t n = 0;
+
+	for (const char *at = text; *at; at++) {
+		const char *end = *at == '\'' ? strchr(at + 1, '\'') : NULL;
+		if (!end) {
+			out[n++] = *at;
+			continue;
+		}
+		memcpy(out + n, "...", 3);
+		n += 3;
+		at = end;
+	}
+	out[n] = '\0';
+	return out;
+}
+
+/* "table 'x' of 'crm' has ..." is "it has ... on crm" beside the name of the
+ * table: what several have in common is one text then. */
+static const char *said_of(struct arena *arena, const struct config_problem *p)
+{
+	static const char head[] = "table '", middle[] = "' of '",
+			  tail[] = "' has ";
+	const char *of = strstr(p->text, middle);
+	const char *has = of ? strstr(of + strlen(middle), tail) : NULL;
+	struct line l = {0};
+
+	if (has && strncmp(p->text, head, strlen(head)) == 0) {
+		of += strlen(middle);
+		line_put(&l, "it has %s on %.*s", has + strlen(tail),
+			 (int)(has - of), of);
+	} else {
+		line_put(&l, "%s", p->text);
+	}
+	if (p->note)
+		line_put(&l, ": %s", p->note);
+	return arena_strdup(arena, l.text);
+}
+
+void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
+		       const char *table, const char *why)
+{
+	Synod__Definition__LeftOut *out = arena_alloc(c->arena, sizeof *out);
+	struct define_change *change = define_change_add(
+		c->plan, '!', "left out", "%s: %s", table, why);
+
+	synod__definition__left_out__init(out);
+	out->table = (char *)(uintptr_t)table;
+	out->why = (char *)(uintptr_t)why;
+	s->left_out[s->n_left_out++] = out;
+	define_change_what(c->plan, change, "sync %s", s->name);
+	change->table = table;
+	change->shape = shape_of(c->arena, out->why);
+}
+
+/* Its problems are its own. */
+static void try_table(struct compile *c, struct sync_work *w,
+		      const struct define_table *t)
+{
+	struct config_problems *problems = c->problems, aside;
+	size_t n_changes = c->plan->n_changes;
+	const char *single = compile_single(c, w->text, t);
+
+	if (single) {
+		compile_leave_out(c, w->out, t->called[0].text, single);
+		return;
+	}
+	config_problems_init(&aside);
+	c->problems = &aside;
+	bool is_taken = compile_take(c, w, t);
+	c->problems = problems;
+	if (!is_taken)
+		c->plan->n_changes = n_changes;
+	if (!is_taken && aside.n > 0)
+		compile_leave_out(c, w->out, t->called[0].text,
+				  said_of(c->arena, &aside.items[0]));
+	config_problems_clear(&aside);
+}
+
+/* -- those that not all sides have ----------------------------------------- */
+
+static void keep_lone(struct define_plan *p, const struct found *f)
+{
+	for (size_t i = 0; i < f->n_lone; i++) {
+		if (p->n_lone == p->lone_cap) {
+			p->lone_cap = p->lone_cap ? 2 * p->lone_cap : 16;
+			p->lone = mem_grow(p->lone,
+					   p->lone_cap * sizeof(p->lone[0]));
+		}
+		p->lone[p->n_lone++] = f->lone[i];
+	}
+}
+
+/* "crm has a, b; shop has c" */
+static size_t put_lone(struct line *l, const struct define_sync *s,
+		       const struct found *f, bool is_ambiguous)
+{
+	size_t n = 0, n_shown = 0;
+
+	for (size_t i = 0; i < s->n_members; i++) {
+		const char *member = s->members[i].text;
+		bool is_first = true;
+		for (size_t j = 0; j < f->n_lone; j++) {
+			const struct define_lone *t = &f->lone[j];
+			if (t->is_ambiguous != is_ambiguous ||
+			    strcmp(t->connection, member) != 0)
+				continue;
+			n++;
+			if (l->len > LONE_MAX_BYTES)
+				continue;
+			if (is_first)
+				line_put(l, "%s%s has ", n_shown ? "; " : "",
+					 member);
+			line_put(l, "%s%s", is_first ? "" : ", ", t->table);
+			is_first = false;
+			n_shown++;
+		}
+	}
+	if (n > n_shown)
+		line_put(l, " and %zu more", n - n_shown);
+	return n;
+}
+
+static void tell_lone(struct compile *c, struct sync_work *w,
+		      const struct found *f)
+{
+	struct line lone = {0}, doubtful = {0};
+	struct define_change *change;
+
+	if (put_lone(&lone, w->text, f, false)) {
+		change = define_change_add(c->plan, '=', "left out",
+					   "not on all sides, so not synced: "
+					   "%s",
+					   lone.text);
+		define_change_what(c->plan, change, "sync %s", w->text->name);
+	}
+	if (!put_lone(&doubtful, w->text, f, true))
+		return;
+	change = define_change_add(c->plan, '!', "left out",
+				   "which of them are one is not certain, name "
+				   "them in 'tables': %s",
+				   doubtful.text);
+	define_change_what(c->plan, change, "sync %s", w->text->name);
+}
+
+/* -- the whole ------------------------------------------------------------- */
+
+/* A sync needs a table to begin with. */
+static void report_none(struct compile *c, struct sync_work *w,
+			const struct define_table *item, const struct found *f)
+{
+	const Synod__Definition__Sync *out = w->out;
+	struct line l = {0};
+
+	config_problem_add(c->problems, item->node->place, PROBLEM_REFERENCE,
+			   out->n_left_out ? "no table can take part"
+					   : "no table that all sides have is "
+					     "meant here");
+	if (out->n_left_out)
+		config_problem_note(c->problems, "%.200s: %.400s",
+				    out->left_out[0]->table,
+				    out->left_out[0]->why);
+	else if (put_lone(&l, w->text, f, false) ||
+		 put_lone(&l, w->text, f, true))
+		config_problem_note(c->problems, "%.400s", l.text);
+}
+
+static void widen_left_out(struct compile *c, Synod__Definition__Sync *s,
+			   size_t n)
+{
+	Synod__Definition__LeftOut **list =
+		arena_alloc(c->arena, (s->n_left_out + n + 1) * sizeof(*list));
+
+	if (s->n_left_out > 0)
+		memcpy(list, s->left_out, s->n_left_out * sizeof(*list));
+	s->left_out = list;
+}
+
+static void take_pattern(struct compile *c, struct sync_work *w,
+			 const struct define_table *item)
+{
+	struct found f;
+
+	search(c, w->text, item, &f);
+	for (size_t i = 0; i < f.n; i++)
+		compile_want(c, w->text, &f.tables[i]);
+	compile_look(c);
+	compile_widen(c, w, f.n);
+	widen_left_out(c, w->out, f.n);
+	for (size_t i = 0; i < f.n; i++)
+		try_table(c, w, &f.tables[i]);
+	if (w->out->n_tables == 0 && !c->is_broken &&
+	    compile_lacking(c, w->text->name) == 0)
+		report_none(c, w, item, &f);
+	keep_lone(c->plan, &f);
+	tell_lone(c, w, &f);
+}
+
+void compile_patterns(struct compile *c, struct sync_work *w)
+{
+	for (size_t i = 0; i < w->text->n_tables; i++) {
+		if (!w->text->tables[i].is_pattern)
+			continue;
+		w->out->takes_tables = true;
+		take_pattern(c, w, &w->text->tables[i]);
+	}
+}
+
+/* -- a table that is written, under `names: alike` ------------------------- */
+
+/* What it is called there; NULL: as it is written, or several are. */
+static const char *find_alike(struct compile *c, struct compile_connection *k,
+			      const char *written, bool *is_ambiguous)
+{
+	const char *key = names_fold(c->arena, written, true);
+	const char *found = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < k->n_names; i++) {
+		const char *plain = names_plain(c->arena, k->names[i]);
+		if (names_match(written, plain))
+			return NULL;
+		if (strcmp(names_fold(c->arena, plain, true), key) != 0)
+			continue;
+		found = k->names[i];
+		n++;
+	}
+	*is_ambiguous = n > 1;
+	return n > 1 ? NULL : found;
+}
+
+const struct define_table *compile_called(struct compile *c,
+					  const struct define_sync *s,
+					  const struct define_table *t)
+{
+	if (!compile_is_alike(s, t) || !t->table || t->is_pattern)
+		return t;
+	struct define_table *out = arena_copy(c->arena, t, sizeof *t);
+	struct define_named *called =
+		arena_alloc(c->arena, s->n_members * sizeof(called[0]));
+	for (size_t i = 0; i < s->n_members; i++) {
+		const char *member = s->members[i].text;
+		const char *written = define_side(t, member, NULL);
+		struct compile_connection *k = compile_connection(c, member);
+		bool is_ambiguous = false;
+		if (!k || !compile_names(c, k))
+			return t;
+		const char *name = find_alike(c, k, written, &is_ambiguous);
+		if (is_ambiguous) {
+			config_problem_add(c->problems, t->node->place,
+					   PROBLEM_CONFLICT,
+					   "several tables of '%.64s' are "
+					   "called like '%.64s'",
+					   member, written);
+			config_problem_note(c->problems,
+					    "say which: { %.64s: NAME, ... }",
+					    member);
+		}
+		called[i] = (struct define_named){
+			.name = member, .text = name ? name : written};
+	}
+	out->called = called;
+	out->n_called = s->n_members;
+	return out;
+}
+
+/* -- a table in force ------------------------------------------------------ */
+
+static bool is_meant(const struct define_sync *s, const struct define_table *t,
+		     const char *plain, struct arena *arena)
+{
+	const char *text = define_side(t, s->members[0].text, NULL);
+
+	if (t->is_all)
+		return !is_excepted(s, plain);
+	if (!text)
+		return false;
+	if (names_match(text, plain))
+		return !t->is_pattern || !is_excepted(s, plain);
+	return !t->is_pattern && compile_is_alike(s, t) &&
+	       strcmp(names_fold(arena, text, true),
+		      names_fold(arena, plain, true)) == 0;
+}
+
+/* What is written counts before what a pattern means. A person may leave the
+ * schema out. */
+static const struct define_table *
+find_meant(const struct define_sync *s, const char *name, struct arena *arena)
+{
+	const char *plain = names_plain(arena, name);
+	const char *dot = strrchr(plain, '.');
+
+	for (int turn = 0; turn < 2; turn++)
+		for (size_t i = 0; i < s->n_tables; i++)
+			if (s->tables[i].is_pattern == (turn == 1) &&
+			    (is_meant(s, &s->tables[i], plain, arena) ||
+			     (turn == 0 && dot &&
+			      is_meant(s, &s->tables[i], dot + 1, arena))))
+				return &s->tables[i];
+	return NULL;
+}
+
+const struct define_table *
+define_table_of(const struct define_sync *s,
+		const Synod__Definition__Definition *d,
+		const Synod__Definition__Table *t, struct arena *arena)
+{
+	const struct define_table *found = find_meant(s, t->name, arena);
+	bool is_renamed = !found && t->sides[0]->former[0];
+
+	if (is_renamed)
+		found = find_meant(s, t->sides[0]->former, arena);
+	if (!found ||
+	    (!is_renamed && !found->is_pattern && !compile_is_alike(s, found)))
+		return found;
+	struct define_table *out = arena_copy(arena, found, sizeof *found);
+	struct define_named *called =
+		arena_alloc(arena, (t->n_sides + 1) * sizeof(called[0]));
+	out->is_all = out->is_pattern = false;
+	out->called = called;
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < d->n_connections; j++)
+			if (d->connections[j]->id == t->sides[i]->connection_id)
+				called[out->n_called++] = (struct define_named){
+					.name = d->connections[j]->name,
+					.text = t->sides[i]->table};
+	return out;
+}

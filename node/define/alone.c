@@ -1,0 +1,92 @@
+/* A table that is to be made on other sides: the side that has it is looked at
+ * before that, as if they had it already, so that one plan says all that its
+ * owner has to do. */
+#include <string.h>
+
+#include "node/define/before.h"
+#include "node/define/table_inner.h"
+
+static char *lend(const char *s)
+{
+	return (char *)(uintptr_t)(s ? s : ""); /* protobuf-c declares it
+						   writable */
+}
+
+static Synod__Definition__Field *field_of(struct arena *arena,
+					  enum native_kind kind,
+					  const struct connector_column *c)
+{
+	Synod__Definition__Field *f = arena_alloc(arena, sizeof *f);
+	bool has_name = c->type == VALUE_NATIVE || c->type == VALUE_ENUM;
+
+	synod__definition__field__init(f);
+	f->name = lend(c->name);
+	f->type = (uint32_t)c->type;
+	f->native = lend(has_name ? c->native : "");
+	f->is_key = c->is_key;
+	f->is_nullable = c->is_nullable;
+	/* Of a number: the other sides get the same. */
+	f->is_long = (c->type == VALUE_INT64 || c->type == VALUE_UINT64) &&
+		     table_holds_long(kind, c->native);
+	return f;
+}
+
+static Synod__Definition__Side *side_of(const struct table_work *w,
+					const struct table_side *s, size_t n)
+{
+	struct arena *arena = w->c->arena;
+	Synod__Definition__Side *out = arena_alloc(arena, sizeof *out);
+
+	synod__definition__side__init(out);
+	out->connection_id = s->connection->definition->id;
+	out->table = lend(s->schema.table);
+	out->is_source = true;
+	out->is_target = w->sync->is_two_way;
+	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
+	out->columns = arena_alloc(arena, (n + 1) * sizeof(out->columns[0]));
+	return out;
+}
+
+static bool is_known(const struct table_side *s)
+{
+	for (size_t i = 0; i < s->connection->n_tables; i++)
+		if (strcmp(s->connection->tables[i].side->table,
+			   s->schema.table) == 0)
+			return true;
+	return false;
+}
+
+void table_look_alone(struct table_work *w, const struct table_side *s,
+		      const struct connector_schema *synced)
+{
+	struct arena *arena = w->c->arena;
+	Synod__Definition__Sync sync;
+	Synod__Definition__Table *t = arena_alloc(arena, sizeof *t);
+
+	if (is_known(s))
+		return;
+	synod__definition__sync__init(&sync);
+	synod__definition__table__init(t);
+	/* No table that stands in a definition has it. */
+	t->id = UINT32_MAX - (uint32_t)w->c->n_lacks;
+	t->name = lend(s->schema.table);
+	t->fields = arena_alloc(arena, (synced->n + 1) * sizeof(t->fields[0]));
+	t->sides = arena_alloc(arena, sizeof(t->sides[0]));
+	t->sides[t->n_sides++] = side_of(w, s, synced->n);
+	for (size_t i = 0; i < synced->n; i++) {
+		const struct connector_column *c = &synced->columns[i];
+		t->fields[t->n_fields++] =
+			field_of(arena, s->connection->connector->kind, c);
+		t->sides[0]->columns[t->sides[0]->n_columns++] = lend(c->name);
+	}
+	struct connector_table *out = compile_table_on(s->connection);
+	*out = (struct connector_table){
+		.table = t,
+		.side = t->sides[0],
+		.wants_load = w->sync->initial.load == LOAD_MERGE,
+		.is_two_way = w->sync->is_two_way,
+		.load_chunk = (uint32_t)w->sync->initial.chunk};
+	sync.is_two_way = w->sync->is_two_way;
+	sync.policy = compile_policy(w->c, &w->sync->conflicts, NULL);
+	define_before(&sync, out);
+}

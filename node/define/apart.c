@@ -1,0 +1,337 @@
+/* Tables that were filled apart. Where each side has numbered its rows for
+ * itself, a number stands for one thing here and for another one there, and a
+ * load would make one row of both. So before anything is written some rows that
+ * both sides have are held against each other. Whose rows count, a person says.
+ *
+ * A copy that was used since differs, too, but its rows are still the same
+ * ones: whatever changed, some column that tells them from others did not. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/digest.h"
+#include "connectors/worth.h"
+#include "node/define/compare.h"
+
+enum {
+	ROWS = 84, /* of a table that are looked at: 4, 16 and 64 */
+	/* One in so many that is another row stops the plan. */
+	SHARE = 4,
+	/* Of all tables. Those behind it are told. */
+	LOOK_MS = 8000,
+};
+
+static const char unseen[] =
+	"whether rows that have one number on two sides are the same could not "
+	"be looked at: where they are not, one of each two is lost, unless "
+	"'initial: { authority: ... }' says whose count";
+
+/* A table that two sides bring together. */
+struct compile_meeting {
+	const Synod__Definition__Sync *sync;
+	const Synod__Definition__Table *table;
+};
+
+/* Rows by their keys; of each value a digest, 0 where there is none. */
+struct sample {
+	struct arena arena;
+	size_t n, n_fields;
+	struct bytes keys[ROWS];
+	uint64_t *here[ROWS], *there[ROWS]; /* there: NULL, it is not */
+};
+
+/* -- which tables ---------------------------------------------------------- */
+
+static bool has_sides_of(const Synod__Definition__Table *was,
+			 const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < was->n_sides; j++)
+			n += was->sides[j]->connection_id ==
+			     t->sides[i]->connection_id;
+	return n == t->n_sides;
+}
+
+/* Also one that gets a side. */
+static bool is_in_force(const Synod__Definition__Sync *old,
+			const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; old && i < old->n_tables; i++)
+		if (old->tables[i]->id == t->id)
+			return has_sides_of(old->tables[i], t);
+	return false;
+}
+
+/* Another key than a number is the same thing wherever it is. */
+static bool is_numbered(const Synod__Definition__Table *t)
+{
+	return t->n_fields > 1 && t->fields[0]->is_counted &&
+	       !t->fields[1]->is_key;
+}
+
+void compile_meet(struct compile *c, const struct sync_work *w,
+		  const Synod__Definition__Table *t)
+{
+	const Synod__Definition__Initial *initial = w->out->initial;
+
+	if (!w->out->is_two_way || initial->is_off || initial->authority_id ||
+	    !is_numbered(t) || is_in_force(w->old, t))
+		return;
+	c->meetings = mem_grow(c->meetings,
+			       (c->n_meetings + 1) * sizeof c->meetings[0]);
+	c->meetings[c->n_meetings++] = (struct compile_meeting){w->out, t};
+}
+
+/* -- their rows ------------------------------------------------------------ */
+
+static uint64_t digest_of(const struct value *value)
+{
+	struct value_buf buf = {0};
+	struct arena arena;
+	uint64_t digest = 0;
+
+	if (value->state != VALUE_SET)
+		return 0;
+	arena_init(&arena, 256);
+	const struct value worth = worth_of(value, &arena);
+	if (worth.state == VALUE_SET) {
+		value_write(&buf, &worth);
+		digest = digest64(buf.data, buf.len);
+	}
+	value_buf_free(&buf);
+	arena_free(&arena);
+	return digest;
+}
+
+static uint64_t *digests_of(struct sample *s, const struct reader_row *row)
+{
+	uint64_t *out = arena_alloc(&s->arena, s->n_fields * sizeof *out);
+
+	for (size_t i = 0; i < s->n_fields; i++)
+		out[i] = i < row->n_values ? digest_of(&row->values[i]) : 0;
+	return out;
+}
+
+static void take_here(void *ctx, const struct reader_row *row)
+{
+	struct sample *s = ctx;
+
+	if (s->n == ROWS || !row->is_in)
+		return;
+	s->keys[s->n] = (struct bytes){
+		arena_copy(&s->arena, row->key.data, row->key.len),
+		row->key.len};
+	s->here[s->n++] = digests_of(s, row);
+}
+
+static void take_there(void *ctx, const struct reader_row *row)
+{
+	struct sample *s = ctx;
+
+	for (size_t i = 0; i < s->n && row->is_in; i++)
+		if (bytes_compare(s->keys[i], row->key) == 0)
+			s->there[i] = digests_of(s, row);
+}
+
+/* One session of a connection reads all of its tables, where it can. */
+static int open_reader(struct compile *c, struct compile_connection *k,
+		       const struct connector_table *table)
+{
+	const struct connector_target target = compile_target(c, k);
+	struct err e = {0};
+
+	if (k->node || !k->connector->read.open || table->side->condition[0])
+		return ERR_REFUSED;
+	if (k->reader && k->connector->read.turn &&
+	    !k->connector->read.turn(k->reader, table, &e))
+		return 0;
+	if (k->reader)
+		k->connector->read.close(k->reader);
+	k->reader = NULL;
+	return k->connector->read.open(&target, table, &k->reader, &e);
+}
+
+/* Those of a side: the first ones, or these keys. */
+static int read_side(struct compile *c, struct compile_connection *k,
+		     const Synod__Definition__Table *t, struct sample *s)
+{
+	bool is_first = s->n == 0;
+	const struct reader_sink sink = {s, is_first ? take_here : take_there};
+	struct err e = {0};
+
+	int rc = open_reader(c, k, compile_table_of(k, t->id));
+	if (rc)
+		return rc;
+	if (is_first)
+		do
+			rc = k->connector->read.next(k->reader, ROWS, &sink,
+						     &e);
+		while (rc == 1 && s->n < ROWS);
+	else
+		rc = k->connector->read.find(k->reader, s->keys, s->n, &sink,
+					     &e);
+	return rc < 0 ? rc : 0;
+}
+
+/* -- are they the same? ---------------------------------------------------- */
+
+static bool is_number(uint32_t type)
+{
+	return type == VALUE_INT64 || type == VALUE_UINT64 ||
+	       type == VALUE_DECIMAL;
+}
+
+/* Does the field tell one row from another? Held against the next one it would
+ * be equal by accident. */
+static bool is_telling(const struct sample *s, size_t field)
+{
+	size_t n = 0, n_equal = 0, last = s->n;
+
+	for (size_t i = 0; i < s->n; i++) {
+		if (!s->there[i])
+			continue;
+		n_equal += last < s->n && s->here[last][field] &&
+			   s->here[last][field] == s->there[i][field];
+		last = i;
+		n++;
+	}
+	return n_equal * 10 <= n;
+}
+
+/* A side has it in another form. */
+static bool is_mapped(const Synod__Definition__Table *t, size_t field)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_mappings; j++)
+			if (t->sides[i]->mappings[j]->field == field)
+				return true;
+	return false;
+}
+
+/* Numbers count from one on both sides: they say something only where there is
+ * nothing else. */
+static size_t find_telling(const struct sample *s,
+			   const Synod__Definition__Table *t, size_t *out)
+{
+	size_t n = 0;
+
+	for (int numbers = 0; numbers < 2 && n == 0; numbers++)
+		for (size_t i = 1; i < t->n_fields; i++)
+			if (!t->fields[i]->is_retired && !is_mapped(t, i) &&
+			    is_number(t->fields[i]->type) == (numbers == 1) &&
+			    is_telling(s, i))
+				out[n++] = i;
+	return n;
+}
+
+/* How many are other rows, of so many that both sides have. */
+static size_t count_apart(struct sample *s, const Synod__Definition__Table *t,
+			  size_t *n_both)
+{
+	size_t *fields = arena_alloc(&s->arena, s->n_fields * sizeof *fields);
+	size_t n = find_telling(s, t, fields), n_apart = 0;
+
+	*n_both = 0;
+	for (size_t i = 0; i < s->n; i++) {
+		size_t n_equal = 0, n_other = 0;
+		if (!s->there[i])
+			continue;
+		for (size_t j = 0; j < n; j++) {
+			uint64_t a = s->here[i][fields[j]];
+			uint64_t b = s->there[i][fields[j]];
+			n_equal += a && a == b;
+			n_other += a && b && a != b;
+		}
+		n_apart += n_other && !n_equal;
+		++*n_both;
+	}
+	return n_apart;
+}
+
+/* -- what is said ---------------------------------------------------------- */
+
+static void tell(struct compile *c, const struct compile_meeting *m,
+		 size_t n_apart, size_t n_both)
+{
+	static const char lost[] =
+		"keys that both sides have are other rows there: one of each "
+		"two would be lost, and what refers to it would refer to the "
+		"other; give one side other numbers first, or say in the "
+		"definition whose rows count";
+	const char *table = m->table->sides[0]->table;
+	struct line l = {0};
+	struct define_change *change = define_change_add(
+		c->plan, '!', "check failed", "%s: %zu of %zu %s", table,
+		n_apart, n_both, lost);
+
+	define_change_what(c->plan, change, "sync %s", m->sync->name);
+	change->table = table;
+	change->shape = lost;
+	line_put(&l, "initial: { authority: %s }",
+		 compare_name(c->out, m->sync->connection_ids[0]));
+	change->repair = arena_strdup(c->arena, l.text);
+	c->plan->n_failed++;
+}
+
+static void tell_unseen(struct compile *c, const struct compile_meeting *m)
+{
+	const char *table = m->table->sides[0]->table;
+	struct define_change *change = define_change_add(
+		c->plan, '!', "warning", "%s: %s", table, unseen);
+
+	define_change_what(c->plan, change, "sync %s", m->sync->name);
+	change->table = table;
+	change->shape = unseen;
+}
+
+/* The first side that has rows against each behind it. */
+static int look(struct compile *c, const struct compile_meeting *m,
+		struct sample *s)
+{
+	int rc = 0;
+
+	s->n_fields = m->table->n_fields;
+	for (size_t i = 0; i < c->out->n_connections && !rc; i++) {
+		struct compile_connection *k = &c->connections[i];
+		size_t n_both, n_before = s->n;
+		if (k->stand_in || !compile_table_of(k, m->table->id))
+			continue;
+		memset(s->there, 0, sizeof s->there);
+		rc = read_side(c, k, m->table, s);
+		size_t n_apart =
+			rc || !n_before ? 0 : count_apart(s, m->table, &n_both);
+		if (n_apart && n_apart * SHARE >= n_both) {
+			tell(c, m, n_apart, n_both);
+			break;
+		}
+	}
+	return rc;
+}
+
+void compile_apart(struct compile *c)
+{
+	const struct clock clock = clock_system();
+	int64_t until_us = clock_mono_us(&clock) + (int64_t)LOOK_MS * 1000;
+	struct sample *s = mem_zero(1, sizeof *s);
+
+	/* What stands in the way of reading them comes first. */
+	bool is_ready = c->plan->n_failed == 0;
+	for (size_t i = 0; i < c->n_meetings; i++) {
+		const struct compile_meeting *m = &c->meetings[i];
+		arena_init(&s->arena, 16384);
+		s->n = 0;
+		if ((clock_mono_us(&clock) > until_us || look(c, m, s)) &&
+		    is_ready)
+			tell_unseen(c, m);
+		arena_free(&s->arena);
+	}
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		if (k->reader)
+			k->connector->read.close(k->reader);
+		k->reader = NULL;
+	}
+	free(s);
+}

@@ -1,0 +1,181 @@
+/* What the databases say of a definition: can they be reached, and what stands
+ * in the way. */
+#include <stdio.h>
+
+#include "node/define/compile.h"
+#include "node/define/errand.h"
+
+struct connector_target compile_target(const struct compile *c,
+				       const struct compile_connection *k)
+{
+	if (k->stand_in)
+		k = k->stand_in;
+	return (struct connector_target){.connection = k->definition,
+					 .cluster = c->env->cluster,
+					 .secrets = c->env->secrets,
+					 .base_dir = c->env->base_dir};
+}
+
+static struct errand errand_of(struct compile *c,
+			       const struct compile_connection *k,
+			       const struct connector_target *target)
+{
+	return (struct errand){.others = c->env->others,
+			       .target = target,
+			       .arena = c->arena,
+			       .node = k->node};
+}
+
+void compile_down(struct compile *c, struct compile_connection *k,
+		  const struct err *e)
+{
+	if (k->is_down)
+		return;
+	k->is_down = true;
+	c->is_broken = true;
+	c->plan->n_failed++;
+	struct define_change *change =
+		define_change_add(c->plan, '!', "check failed", "%s", e->text);
+	define_change_what(c->plan, change, "connection %s",
+			   k->definition->name);
+	if (e->code != ERR_PERMISSION || !k->connector ||
+	    !k->connector->account)
+		return;
+	const struct connector_target target = compile_target(c, k);
+	change->repair = k->connector->account(&target, c->arena);
+}
+
+/* A node that cannot log in is no reason: a SQLite file is on one host, and a
+ * secret may be. */
+static int reach(struct compile *c, struct compile_connection *k, struct err *e)
+{
+	struct connector_target target = compile_target(c, k);
+	struct errand errand = errand_of(c, k, &target);
+	char line[CONNECTOR_TEXT_MAX], all[ERR_TEXT_MAX + 32];
+	struct err theirs = {0};
+
+	int error = k->connector->test(&target, line, sizeof line, e);
+	if (!error || !c->env->others)
+		return error;
+	if (errand_test(&errand, &theirs)) {
+		snprintf(all, sizeof all, "%s; no other node reaches it",
+			 e->text);
+		return err_set(e, e->code, "%s", all);
+	}
+	k->node = errand.node;
+	return 0;
+}
+
+void compile_test(struct compile *c)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		struct err e = {0};
+		if (!k->is_used)
+			continue;
+		if (!k->connector) {
+			err_set(&e, ERR_INVALID,
+				"this node has no connector of type %s",
+				k->definition->type);
+			compile_down(c, k, &e);
+		} else if (reach(c, k, &e) == 0) {
+			continue;
+		} else if (compile_may_be_away(c, k, e.code)) {
+			k->away = arena_copy(c->arena, &e, sizeof e);
+		} else {
+			compile_down(c, k, &e);
+		}
+	}
+	compile_stand_in(c);
+}
+
+int compile_describe(struct compile *c, const struct compile_connection *k,
+		     const char *table, struct connector_schema *out,
+		     struct err *e)
+{
+	const struct connector_look *known = compile_looked(k, table);
+	struct connector_target target = compile_target(c, k);
+	struct errand errand = errand_of(c, k, &target);
+
+	if (known && known->code)
+		return err_set(e, known->code, "%s", known->why);
+	if (known) {
+		*out = known->schema;
+		return 0;
+	}
+	if (k->node)
+		return errand_describe(&errand, table, out, e);
+	return k->connector->describe(&target, table, c->arena, out, e);
+}
+
+int compile_describe_all(struct compile *c, const struct compile_connection *k,
+			 struct connector_look *looks, size_t n, struct err *e)
+{
+	struct connector_target target = compile_target(c, k);
+	struct errand errand = errand_of(c, k, &target);
+
+	if (k->node)
+		return errand_describe_all(&errand, looks, n, e);
+	return k->connector->describe_all(&target, looks, n, c->arena, e);
+}
+
+int compile_tables(struct compile *c, const struct compile_connection *k,
+		   const char **names, struct err *e)
+{
+	struct connector_target target = compile_target(c, k);
+	struct errand errand = errand_of(c, k, &target);
+
+	if (k->node)
+		return errand_tables(&errand, names, ERRAND_NAMES_MAX, e);
+	return k->connector->tables(&target, c->arena, names, ERRAND_NAMES_MAX,
+				    e);
+}
+
+static void take_findings(struct compile *c, size_t i,
+			  const struct connector_findings *found)
+{
+	for (size_t j = 0; j < found[i].n; j++) {
+		const struct connector_finding *f = &found[i].list[j];
+		if (compile_refer(c, i, f, found))
+			continue;
+		struct define_change *change = define_change_add(
+			c->plan, '!', f->is_fatal ? "check failed" : "warning",
+			"%s%s%s", f->table ? f->table : "",
+			f->table ? ": " : "", f->text);
+		define_change_what(c->plan, change, "connection %s",
+				   c->connections[i].definition->name);
+		change->repair = f->repair;
+		change->table = f->table;
+		change->shape = f->shape;
+		change->marks = f->marks;
+		c->plan->n_failed += f->is_fatal;
+	}
+}
+
+static void check_all(struct compile *c, struct connector_findings *found)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		struct err e = {0};
+		found[i] = (struct connector_findings){.arena = c->arena};
+		if (k->n_tables == 0 || k->is_down || k->stand_in ||
+		    !compile_ask_tables(c, k, &found[i], &e))
+			continue;
+		compile_down(c, k, &e);
+		found[i].n = 0;
+	}
+}
+
+void compile_check(struct compile *c)
+{
+	size_t n = c->out->n_connections;
+	struct connector_findings *found =
+		arena_alloc(c->arena, (n + 1) * sizeof *found);
+
+	check_all(c, found);
+	while (compile_orphans(c, found))
+		check_all(c, found);
+	for (size_t i = 0; i < n; i++)
+		take_findings(c, i, found);
+	compile_apart(c);
+}

@@ -1,0 +1,189 @@
+/* A column that is taken out of a one-way table often is so for what it holds.
+ * So it is set to NULL in the copies, once (node/task/apply_copy.c). Where that
+ * cannot be, or may not be meant, the plan says that the values stay. */
+#include <string.h>
+
+#include "connectors/create.h"
+#include "node/define/compile.h"
+#include "proto/level.h"
+
+/* A copy of a table that is new under its id, and what it was until now. */
+struct heir {
+	struct compile *c;
+	const Synod__Definition__Sync *sync;
+	const Synod__Definition__Table *table, *was;
+	Synod__Definition__Side *side;
+	const Synod__Definition__Side *old;
+};
+
+static bool has_name(char *const *names, size_t n, const char *name)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(names[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool is_same_end(const Synod__Definition__Side *a,
+			const Synod__Definition__Side *b)
+{
+	return a->connection_id == b->connection_id &&
+	       strcmp(a->table, b->table) == 0;
+}
+
+static const Synod__Definition__Side *end_of(const Synod__Definition__Table *t,
+					     const Synod__Definition__Side *s)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (is_same_end(t->sides[i], s))
+			return t->sides[i];
+	return NULL;
+}
+
+/* By any table of the new definition. */
+static bool is_synced(const struct heir *h, const char *column)
+{
+	const Synod__Definition__Definition *d = h->c->out;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			const Synod__Definition__Side *s =
+				end_of(d->syncs[i]->tables[j], h->side);
+			if (s && has_name(s->columns, s->n_columns, column))
+				return true;
+		}
+	return false;
+}
+
+static const struct compile_connection *
+connection_of(const struct compile *c, const Synod__Definition__Side *s)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++)
+		if (c->connections[i].definition->id == s->connection_id)
+			return &c->connections[i];
+	return NULL;
+}
+
+/* As it is now; NULL: it is gone. */
+static const struct connector_column *
+column_of(struct compile *c, const Synod__Definition__Side *s, size_t field)
+{
+	const struct compile_connection *k = connection_of(c, s);
+	struct connector_schema schema;
+	struct err e = {0};
+
+	if (!k || k->is_down || compile_describe(c, k, s->table, &schema, &e))
+		return NULL;
+	return compile_find_column(&schema, s->columns[field]);
+}
+
+/* NULL: they can go. */
+static const char *why_they_stay(const struct heir *h, size_t field,
+				 const struct connector_column *column)
+{
+	if (!column->is_nullable || column->is_key)
+		return "it takes no NULL";
+	if (h->side->n_constants)
+		return "other sources may fill it, too";
+	if (h->sync->initial->is_off)
+		return "the sync was begun without a load";
+	if (h->c->env->level < LEVEL_SITES)
+		return "not all nodes can clear it yet";
+	if (!column_of(h->c, h->was->sides[0], field))
+		return "the source has it no more";
+	return NULL;
+}
+
+static void take_column(const struct heir *h, size_t field)
+{
+	struct compile *c = h->c;
+	const struct compile_connection *k = connection_of(c, h->side);
+	char *name = h->old->columns[field];
+	struct define_change *change;
+
+	if (!name[0] || is_synced(h, name))
+		return;
+	const struct connector_column *column = column_of(c, h->old, field);
+	if (!column || column->is_generated)
+		return;
+	const char *why = why_they_stay(h, field, column);
+	if (why) {
+		change = define_change_add(
+			c->plan, '!', "warning",
+			"the values of column %s stay in %s: %s. To be rid of "
+			"them run there: %s",
+			name, k->definition->name, why,
+			(column->is_nullable ? create_emptying
+					     : create_dropping)(
+				k->connector, h->side->table, name, c->arena));
+	} else {
+		change = define_change_add(
+			c->plan, '-', "destructive",
+			"column %s is no longer synced; its values leave %s: "
+			"it is set to NULL there",
+			name, k->definition->name);
+		h->side->cleared[h->side->n_cleared++] = name;
+	}
+	define_change_what(c->plan, change, "table %s/%s", h->sync->name,
+			   h->table->name);
+}
+
+static void take_table(struct heir *h)
+{
+	for (size_t i = 1; i < h->table->n_sides; i++) {
+		h->side = h->table->sides[i];
+		h->old = end_of(h->was, h->side);
+		if (!h->old || h->old->is_source || h->side->n_cleared)
+			continue;
+		h->side->cleared = arena_alloc(
+			h->c->arena, h->old->n_columns * sizeof(char *));
+		for (size_t j = 0; j < h->old->n_columns; j++)
+			take_column(h, j);
+	}
+}
+
+/* Those in force that have its source. */
+static void take_formers(struct heir *h)
+{
+	const Synod__Definition__Definition *d = h->c->env->current;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			h->was = d->syncs[i]->tables[j];
+			if (is_same_end(h->was->sides[0], h->table->sides[0]))
+				take_table(h);
+		}
+}
+
+void compile_cleared(struct compile *c)
+{
+	for (size_t i = 0; c->env->current && i < c->out->n_syncs; i++) {
+		const Synod__Definition__Sync *s = c->out->syncs[i];
+		for (size_t j = 0; !s->is_two_way && j < s->n_tables; j++)
+			if (s->tables[j]->id >= c->env->current->next_table_id)
+				take_formers(
+					&(struct heir){.c = c,
+						       .sync = s,
+						       .table = s->tables[j]});
+	}
+}
+
+void compile_keep_cleared(struct arena *arena,
+			  const Synod__Definition__Table *was,
+			  Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side *s = t->sides[i];
+		const Synod__Definition__Side *old = end_of(was, s);
+
+		if (!old || old->n_cleared == 0)
+			continue;
+		s->cleared =
+			arena_alloc(arena, old->n_cleared * sizeof(char *));
+		s->n_cleared = 0;
+		for (size_t j = 0; j < old->n_cleared; j++)
+			if (!has_name(s->columns, s->n_columns,
+				      old->cleared[j]))
+				s->cleared[s->n_cleared++] = old->cleared[j];
+	}
+}

@@ -1,0 +1,64 @@
+/* Compare: a definition beside the one in force becomes lines of a plan. The
+ * inside of plan.c, shared with its other files. One thread. */
+#ifndef NODE_DEFINE_COMPARE_H
+#define NODE_DEFINE_COMPARE_H
+
+#include "node/define/compile.h"
+
+enum { LINE_MAX_BYTES = 1024 };
+
+/* A text that grows; what does not fit is left out. */
+struct line {
+	char text[LINE_MAX_BYTES];
+	size_t len;
+};
+__attribute__((format(printf, 2, 3))) void line_put(struct line *l,
+						    const char *fmt, ...);
+
+struct compare {
+	struct define_plan *plan;
+	const struct compile *compile;
+	const Synod__Definition__Definition *old, *new;
+};
+/* A line of the plan; texts are copied. */
+void compare_add(struct compare *k, char mark, const char *class_name,
+		 const char *what, const struct line *l);
+
+/* "setting  was  ->  now", unless both are the same. */
+void compare_setting(struct compare *k, const char *what, const char *setting,
+		     const struct line *was, const struct line *now);
+/* What the connection is called there. */
+const char *compare_name(const Synod__Definition__Definition *d, uint32_t id);
+
+/* -- plan_rules.c --------------------------------------------------- */
+/* Rules of conflicts: of a sync, of a table that was there before and of its
+ * fields. */
+void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
+		      const Synod__Definition__Sync *s, const char *what);
+void compare_table_rules(struct compare *k, const char *what,
+			 const Synod__Definition__Table *was,
+			 const Synod__Definition__Table *t);
+/* Equal but for the rules. */
+bool compare_same_field(const Synod__Definition__Field *a,
+			const Synod__Definition__Field *b);
+bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
+			const Synod__Definition__Table *b);
+void compare_scripts(struct compare *k);
+
+/* -- sites_plan.c --------------------------------------------------- */
+/* What the connection at that place of the sync is called: all sites of a list
+ * are that list, and NULL behind the first. */
+const char *compare_member(const Synod__Definition__Definition *d,
+			   const Synod__Definition__Sync *s, size_t at);
+/* "+ 2 sites, - 1 site" */
+void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
+		       const Synod__Definition__Table *t);
+/* Of a plan that is whole: define_change.likewise. */
+void compare_fold_sites(const struct compile *c);
+
+/* -- plan_table.c --------------------------------------------------- */
+/* Of a sync that was there before. */
+void compare_tables(struct compare *k, const Synod__Definition__Sync *was,
+		    const Synod__Definition__Sync *s);
+
+#endif

@@ -1,0 +1,697 @@
+#include "node/define/compile.h"
+#include "node/define/before.h"
+#include "node/define/compare.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/definition.h"
+#include "connectors/mapping.h"
+#include "proto/level.h"
+#include "proto/limits.h"
+
+static char *text(const char *s)
+{
+	return (char *)(uintptr_t)s; /* protobuf-c declares it writable */
+}
+
+/* -- connections ----------------------------------------------------------- */
+
+static const Synod__Definition__Connection *
+find_connection(const Synod__Definition__Definition *d, const char *name)
+{
+	for (size_t i = 0; d && i < d->n_connections; i++)
+		if (strcmp(d->connections[i]->name, name) == 0)
+			return d->connections[i];
+	return NULL;
+}
+
+/* An id in force is not given to another name, nor to another kind of system:
+ * positions and checkpoints are kept by id. */
+static uint32_t free_id(const struct compile *c)
+{
+	const Synod__Definition__Definition *lists[] = {c->env->current,
+							c->out};
+	connection_set taken = 0;
+	for (size_t i = 0; i < 2; i++)
+		for (size_t j = 0; lists[i] && j < lists[i]->n_connections; j++)
+			taken |= catalog_bit(lists[i]->connections[j]->id);
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		if (!(taken & catalog_bit(id)))
+			return id;
+	return 0;
+}
+
+static void take_options(struct compile *c, const struct define_connection *k,
+			 Synod__Definition__Connection *out)
+{
+	const struct connector_option *o = k->connector->options;
+	size_t n = k->options.n;
+	if (n == 0)
+		return;
+	out->options = arena_alloc(c->arena, n * sizeof(out->options[0]));
+	/* In the order of the connector: how they were written does not count.
+	 */
+	for (; o && o->name; o++) {
+		const char *value = define_option(k, o);
+		bool is_written = false;
+		for (size_t i = 0; i < n; i++)
+			if (strcmp(k->options.keys[i]->text, o->name) == 0)
+				is_written = true;
+		if (!value || !is_written)
+			continue;
+		if (o->level > c->env->level)
+			config_problem_add(
+				c->problems, k->key->place, PROBLEM_CONFLICT,
+				"connection '%.64s': '%s' needs a "
+				"cluster whose nodes are all upgraded",
+				k->name, o->name);
+		Synod__Definition__Option *option =
+			arena_alloc(c->arena, sizeof *option);
+		synod__definition__option__init(option);
+		option->name = text(o->name);
+		option->value = text(value);
+		out->options[out->n_options++] = option;
+	}
+}
+
+static void add_connection(struct compile *c,
+			   Synod__Definition__Connection *definition,
+			   struct config_place place)
+{
+	size_t n = c->out->n_connections++;
+	c->out->connections[n] = definition;
+	c->connections[n] = (struct compile_connection){
+		.definition = definition,
+		.connector = connector_in(c->env->connector, definition->type),
+		.place = place};
+}
+
+static void take_connection(struct compile *c,
+			    const struct define_connection *k,
+			    const struct define_list *list)
+{
+	Synod__Definition__Connection *out = arena_alloc(c->arena, sizeof *out);
+	const Synod__Definition__Connection *old =
+		find_connection(c->env->current, k->name);
+	synod__definition__connection__init(out);
+	out->name = text(k->name);
+	out->type = text(k->type);
+	take_options(c, k, out);
+	compile_untold(c, k, out);
+	if (list)
+		out->list = text(list->name);
+	if (old && strcmp(old->type, k->type) == 0)
+		out->id = old->id;
+	else
+		out->id = list ? compile_site_id(c) : free_id(c);
+	if (out->id == 0) {
+		config_problem_add(c->problems, k->key->place, PROBLEM_LIMIT,
+				   "no place for connection '%.64s': at most "
+				   "%d, those that go in this step included",
+				   k->name, LIMIT_CONNECTIONS);
+		return;
+	}
+	add_connection(c, out, k->key->place);
+}
+
+static void take_connections(struct compile *c)
+{
+	const struct define_text *d = c->text;
+	const Synod__Definition__Definition *old = c->env->current;
+	size_t n = d->n_connections + (old ? old->n_connections : 0);
+	c->out->connections =
+		arena_alloc(c->arena, n * sizeof(c->out->connections[0]));
+	c->connections = arena_alloc(c->arena, n * sizeof(c->connections[0]));
+	/* Sites last: low ids have the better numbers to give. */
+	for (int are_sites = 0; are_sites < 2; are_sites++)
+		for (size_t i = 0; i < d->n_connections; i++) {
+			const struct define_list *list =
+				define_list_of(d, d->connections[i].name);
+			if ((list != NULL) == are_sites)
+				take_connection(c, &d->connections[i], list);
+		}
+	/* A text without connections means those in force. */
+	bool is_pruned = c->env->prune && d->connections_key;
+	for (size_t i = 0; old && i < old->n_connections && !is_pruned; i++)
+		if (!find_connection(c->out, old->connections[i]->name) &&
+		    !compile_is_off_list(c, old->connections[i]))
+			add_connection(c, old->connections[i],
+				       (struct config_place){0});
+	if (c->out->n_connections > LIMIT_CONNECTIONS)
+		config_problem_add(c->problems, (struct config_place){0},
+				   PROBLEM_LIMIT,
+				   "%zu connections are too many: at most %d",
+				   c->out->n_connections, LIMIT_CONNECTIONS);
+}
+
+struct compile_connection *compile_connection(struct compile *c,
+					      const char *name)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++)
+		if (strcmp(c->connections[i].definition->name, name) == 0)
+			return &c->connections[i];
+	return NULL;
+}
+
+/* Of one that mark_used has found: it would have ended with a problem. */
+static struct compile_connection *known_connection(struct compile *c,
+						   const char *name)
+{
+	struct compile_connection *k = compile_connection(c, name);
+
+	CHECK(k != NULL);
+	return k;
+}
+
+/* Those that syncs of the text use, and those that are new or changed. */
+static void mark_used(struct compile *c)
+{
+	const struct define_text *d = c->text;
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i].n_members; j++) {
+			const struct define_name *m = &d->syncs[i].members[j];
+			struct compile_connection *k =
+				compile_connection(c, m->text);
+			if (k) {
+				k->is_used = true;
+				compile_check_kind(c, &d->syncs[i], j, k);
+				continue;
+			}
+			config_problem_add(
+				c->problems, m->node->place, PROBLEM_REFERENCE,
+				"there is no connection '%.64s'", m->text);
+			config_problem_note(c->problems,
+					    "describe it under 'connections'");
+		}
+	for (size_t i = 0; i < c->out->n_connections; i++)
+		if (c->connections[i].place.line > 0)
+			c->connections[i].is_used = true;
+}
+
+/* -- syncs ----------------------------------------------------------------- */
+
+static const Synod__Definition__Sync *
+find_sync(const Synod__Definition__Definition *d, const char *name)
+{
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (strcmp(d->syncs[i]->name, name) == 0)
+			return d->syncs[i];
+	return NULL;
+}
+
+static Synod__Definition__Initial *make_initial(struct compile *c,
+						const struct define_sync *s)
+{
+	Synod__Definition__Initial *out = arena_alloc(c->arena, sizeof *out);
+	const char *authority = s->initial.authority;
+	synod__definition__initial__init(out);
+	out->is_off = s->initial.load == LOAD_NONE;
+	out->chunk = (uint32_t)s->initial.chunk;
+	if (authority)
+		out->authority_id =
+			known_connection(c, authority)->definition->id;
+	return out;
+}
+
+/* None where all is as by default: older nodes do not know of it. */
+static Synod__Definition__Refill *make_refill(struct compile *c,
+					      const struct define_refill *r)
+{
+	if (r->wait_ms == LIMIT_REFILL_WAIT_MS &&
+	    r->pause_ms == LIMIT_REFILL_PAUSE_MS && !r->is_for_all)
+		return NULL;
+	Synod__Definition__Refill *out = arena_alloc(c->arena, sizeof(*out));
+	synod__definition__refill__init(out);
+	out->wait_ms = (uint32_t)r->wait_ms;
+	out->pause_ms = (uint32_t)r->pause_ms;
+	out->is_for_all = r->is_for_all;
+	return out;
+}
+
+/* "Sales"."Order" is "Order". */
+static const char *last_name(const char *table)
+{
+	const char *dot = strrchr(table, '.');
+
+	return dot ? dot + 1 : table;
+}
+
+static bool is_gone(struct compile *c, uint32_t connection_id,
+		    const char *table)
+{
+	struct connector_schema schema;
+	struct err e = {0};
+
+	for (size_t i = 0; i < c->out->n_connections; i++)
+		if (c->connections[i].definition->id == connection_id)
+			return !c->connections[i].is_down &&
+			       compile_describe(c, &c->connections[i], table,
+						&schema, &e) == ERR_NOTFOUND;
+	return false;
+}
+
+/* Was it that one, and is only called otherwise on some sides? There the old
+ * name has to be gone; and one side has to have kept it, or all the name of the
+ * table itself: an equal table may be another one. */
+static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	bool has_kept = false, is_called_so = true;
+
+	if (was->n_sides != t->n_sides)
+		return false;
+	for (size_t i = 0; i < was->n_sides; i++) {
+		const char *name = was->sides[i]->table;
+		const char *now = t->sides[i]->table;
+		uint32_t id = was->sides[i]->connection_id;
+		if (t->sides[i]->connection_id != id)
+			return false;
+		if (strcmp(name, now) == 0)
+			has_kept = true;
+		else if (!is_gone(c, id, name))
+			return false;
+		is_called_so &= strcmp(last_name(name), last_name(now)) == 0;
+	}
+	return has_kept || is_called_so;
+}
+
+static bool has_table(const Synod__Definition__Sync *s, uint32_t id)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i]->id == id)
+			return true;
+	return false;
+}
+
+/* True: it goes on under its id. */
+static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
+			 Synod__Definition__Table *t,
+			 const struct grow_plan *plan)
+{
+	static char none[] = "";
+
+	if (c->env->level < LEVEL_MOVED || !was_moved(c, was, t))
+		return false;
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (strcmp(was->sides[i]->table, t->sides[i]->table) != 0)
+			t->sides[i]->former = was->sides[i]->table;
+	if (compile_grow(c->arena, was, t, plan))
+		return true;
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->former = none;
+	return false;
+}
+
+static bool has_new_field(const Synod__Definition__Table *was,
+			  const Synod__Definition__Table *t)
+{
+	size_t n_known = 0;
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		for (size_t j = 0; j < was->n_fields; j++)
+			n_known +=
+				compile_is_same(was->fields[j], t->fields[i]);
+	return n_known < t->n_fields;
+}
+
+/* Under another id a table of two ways would lose its open conflicts, and the
+ * changes that were not read yet. So it keeps its own also where fields only
+ * go. */
+static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
+			 Synod__Definition__Table *t, struct grow_plan plan)
+{
+	plan.may_retire = plan.may_filter && !has_new_field(was, t);
+	return compile_grow(c->arena, was, t, &plan);
+}
+
+/* That of a table in force that it is, or grew out of. */
+static void give_id(struct compile *c, const Synod__Definition__Sync *old,
+		    const Synod__Definition__Sync *new,
+		    Synod__Definition__Table *t)
+{
+	const struct grow_plan plan = {
+		.authority_id = new->initial->authority_id,
+		.is_load_off = new->initial->is_off,
+		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,
+		.may_mend =
+			!new->initial->is_off && c->env->level >= LEVEL_SITES,
+	};
+
+	for (size_t i = 0; old && i < old->n_tables; i++)
+		if (strcmp(old->tables[i]->name, t->name) == 0 &&
+		    old->is_two_way == new->is_two_way &&
+		    follow_named(c, old->tables[i], t, plan))
+			return;
+	for (size_t i = 0; old && i < old->n_tables; i++)
+		if (old->is_two_way == new->is_two_way &&
+		    !has_table(new, old->tables[i]->id) &&
+		    follow_moved(c, old->tables[i], t, &plan))
+			return;
+	t->id = c->out->next_table_id++;
+}
+
+static int by_table_id(const void *a, const void *b)
+{
+	const Synod__Definition__Table *x =
+		*(Synod__Definition__Table *const *)a;
+	const Synod__Definition__Table *y =
+		*(Synod__Definition__Table *const *)b;
+	return (x->id > y->id) - (x->id < y->id);
+}
+
+struct connector_table *compile_table_on(struct compile_connection *k)
+{
+	if (k->n_tables == k->cap_tables) {
+		k->cap_tables = k->cap_tables ? 2 * k->cap_tables : 16;
+		k->tables = mem_grow(k->tables,
+				     k->cap_tables * sizeof(k->tables[0]));
+	}
+	return &k->tables[k->n_tables++];
+}
+
+static void remember_table(struct compile *c, const struct define_sync *s,
+			   const Synod__Definition__Sync *sync,
+			   const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		struct connector_table *out = compile_table_on(
+			known_connection(c, s->members[i].text));
+		*out = (struct connector_table){
+			.table = mapping_table(t, t->sides[i], c->arena),
+			.side = t->sides[i],
+			.wants_load = t->sides[i]->is_source &&
+				      s->initial.load == LOAD_MERGE,
+			.is_two_way = s->is_two_way,
+			.load_chunk = (uint32_t)s->initial.chunk};
+		define_before(sync, out);
+	}
+}
+
+void compile_widen(struct compile *c, struct sync_work *w, size_t n)
+{
+	Synod__Definition__Sync *s = w->out;
+	Synod__Definition__Table **tables =
+		arena_alloc(c->arena, (s->n_tables + n) * sizeof(tables[0]));
+
+	if (s->n_tables > 0)
+		memcpy(tables, s->tables, s->n_tables * sizeof(tables[0]));
+	s->tables = tables;
+}
+
+bool compile_take(struct compile *c, struct sync_work *w,
+		  const struct define_table *text)
+{
+	Synod__Definition__Table *t = compile_table(c, w->text, text);
+
+	if (!t)
+		return false;
+	give_id(c, w->old, w->out, t);
+	compile_take_sites(c, w, t);
+	remember_table(c, w->text, w->out, t);
+	compile_meet(c, w, t);
+	w->out->tables[w->out->n_tables++] = t;
+	return true;
+}
+
+static void begin_sync(struct compile *c, const struct define_sync *s,
+		       struct sync_work *w)
+{
+	Synod__Definition__Sync *out = arena_alloc(c->arena, sizeof *out);
+	const Synod__Definition__Sync *old =
+		find_sync(c->env->current, s->name);
+
+	synod__definition__sync__init(out);
+	out->name = text(s->name);
+	out->id = old ? old->id : c->out->next_sync_id++;
+	out->is_two_way = s->is_two_way;
+	out->n_connection_ids = s->n_members;
+	out->connection_ids =
+		arena_alloc(c->arena, s->n_members * sizeof(uint32_t));
+	out->share_of = text(compile_share_of(s));
+	out->has_sites = old && old->has_sites;
+	for (size_t i = 0; i < s->n_members; i++) {
+		const Synod__Definition__Connection *k =
+			known_connection(c, s->members[i].text)->definition;
+		out->connection_ids[i] = k->id;
+		out->has_sites |= k->list[0] != '\0';
+	}
+	out->policy = compile_policy(c, &s->conflicts, NULL);
+	out->initial = make_initial(c, s);
+	out->refill = s->is_two_way ? NULL : make_refill(c, &s->refill);
+	out->schema = (Synod__Definition__Sync__Schema)s->schema;
+	out->keeps_base = s->base == BASE_KEEP;
+	*w = (struct sync_work){.text = s, .old = old, .out = out};
+}
+
+/* Who names it wants it, and has to know. */
+static void tell_single(struct compile *c, const struct sync_work *w,
+			const struct define_table *text)
+{
+	const char *table = w->out->tables[w->out->n_tables - 1]->name;
+	const char *why = compile_single(c, w->text, text);
+
+	if (!why)
+		return;
+	struct define_change *change = define_change_add(
+		c->plan, '!', "warning", "%s: %s", table, why);
+	define_change_what(c->plan, change, "sync %s", w->text->name);
+	change->table = table;
+	change->shape = why;
+}
+
+static void take_written(struct compile *c, struct sync_work *w,
+			 const struct define_table **tables)
+{
+	compile_widen(c, w, w->text->n_tables);
+	for (size_t i = 0; i < w->text->n_tables; i++)
+		if (!tables[i]->is_pattern && compile_take(c, w, tables[i]))
+			tell_single(c, w, tables[i]);
+}
+
+static void end_sync(struct compile *c, struct sync_work *w)
+{
+	Synod__Definition__Sync *out = w->out;
+
+	if (out->n_tables > 1)
+		qsort(out->tables, out->n_tables, sizeof(out->tables[0]),
+		      by_table_id);
+	compile_check_rules(c, w->text, out);
+	compile_check_quality(c, w->text, out);
+	c->out->syncs[c->out->n_syncs++] = out;
+}
+
+/* A sync that stays as it is: its tables are taken. */
+static void keep_sync(struct compile *c, Synod__Definition__Sync *s)
+{
+	compile_check_kept_sites(c, s);
+	compile_use(c, s);
+	c->out->syncs[c->out->n_syncs++] = s;
+}
+
+static bool is_in_text(const struct define_text *d, const char *name)
+{
+	for (size_t i = 0; i < d->n_syncs; i++)
+		if (strcmp(d->syncs[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+/* What is written of all tables, each connection asked once. */
+static const struct define_table ***look_at_written(struct compile *c)
+{
+	const struct define_text *d = c->text;
+	const struct define_table ***all =
+		arena_alloc(c->arena, (d->n_syncs + 1) * sizeof(all[0]));
+
+	for (size_t i = 0; i < d->n_syncs; i++) {
+		const struct define_sync *s = &d->syncs[i];
+		all[i] = arena_alloc(c->arena,
+				     (s->n_tables + 1) * sizeof(all[i][0]));
+		for (size_t j = 0; j < s->n_tables; j++) {
+			all[i][j] = compile_called(c, s, &s->tables[j]);
+			if (!all[i][j]->is_pattern)
+				compile_want(c, s, all[i][j]);
+		}
+	}
+	compile_look(c);
+	return all;
+}
+
+static void take_syncs(struct compile *c)
+{
+	const struct define_text *d = c->text;
+	const Synod__Definition__Definition *old = c->env->current;
+	size_t n = d->n_syncs + (old ? old->n_syncs : 0);
+	struct sync_work *work =
+		arena_alloc(c->arena, (d->n_syncs + 1) * sizeof(work[0]));
+	const struct define_table ***written = look_at_written(c);
+
+	c->out->syncs = arena_alloc(c->arena, n * sizeof(c->out->syncs[0]));
+	for (size_t i = 0; old && i < old->n_syncs && !c->env->prune; i++)
+		if (!is_in_text(d, old->syncs[i]->name) &&
+		    !compile_is_spent_share(c, old->syncs[i]))
+			keep_sync(c, old->syncs[i]);
+	for (size_t i = 0; i < d->n_syncs; i++) {
+		begin_sync(c, &d->syncs[i], &work[i]);
+		take_written(c, &work[i], written[i]);
+	}
+	c->first_meant = c->out->next_table_id;
+	for (size_t i = 0; i < d->n_syncs; i++)
+		compile_patterns(c, &work[i]);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		end_sync(c, &work[i]);
+}
+
+/* A connection of another kind has a new id: a sync that stays as it is would
+ * mean one that is gone. */
+static void check_kept(struct compile *c)
+{
+	for (size_t i = 0; i < c->out->n_syncs; i++) {
+		const Synod__Definition__Sync *s = c->out->syncs[i];
+		for (size_t j = 0; j < s->n_connection_ids; j++) {
+			bool is_there = false;
+			for (size_t k = 0; k < c->out->n_connections; k++)
+				is_there |= c->out->connections[k]->id ==
+					    s->connection_ids[j];
+			if (is_there)
+				continue;
+			config_problem_add(
+				c->problems, (struct config_place){0},
+				PROBLEM_CONFLICT,
+				"sync '%.64s' stays, and a connection of it "
+				"becomes another one",
+				s->name);
+			config_problem_note(c->problems,
+					    "name the sync here as well, or "
+					    "give the connection another "
+					    "name");
+			break;
+		}
+	}
+}
+
+/* -- the whole ------------------------------------------------------------- */
+
+static int by_connection_id(const void *a, const void *b)
+{
+	const Synod__Definition__Connection *x =
+		*(Synod__Definition__Connection *const *)a;
+	const Synod__Definition__Connection *y =
+		*(Synod__Definition__Connection *const *)b;
+	return (x->id > y->id) - (x->id < y->id);
+}
+
+static int by_sync_id(const void *a, const void *b)
+{
+	const Synod__Definition__Sync *x = *(Synod__Definition__Sync *const *)a;
+	const Synod__Definition__Sync *y = *(Synod__Definition__Sync *const *)b;
+	return (x->id > y->id) - (x->id < y->id);
+}
+
+static void *from_arena(void *ctx, size_t size)
+{
+	return arena_alloc(ctx, size);
+}
+
+static void keep(void *ctx, void *p)
+{
+	/* It dies with the arena. */
+}
+
+/* One packed form for one meaning; what was borrowed is copied. */
+static int settle(struct compile *c, struct err *e)
+{
+	Synod__Definition__Definition *d = c->out;
+	ProtobufCAllocator allocator = {from_arena, keep, c->arena};
+	if (d->n_connections > 1)
+		qsort(d->connections, d->n_connections,
+		      sizeof(d->connections[0]), by_connection_id);
+	if (d->n_syncs > 1)
+		qsort(d->syncs, d->n_syncs, sizeof(d->syncs[0]), by_sync_id);
+	size_t len = synod__definition__definition__get_packed_size(d);
+	if (len > LIMIT_DEFINITION_BYTES)
+		return err_set(e, ERR_LIMIT,
+			       "the definition has %zu bytes, at most %zu", len,
+			       LIMIT_DEFINITION_BYTES);
+	uint8_t *packed = arena_alloc(c->arena, len + 1);
+	synod__definition__definition__pack(d, packed);
+	c->out = synod__definition__definition__unpack(&allocator, len, packed);
+	CHECK(c->out);
+	Synod__Definition__Definition none;
+	synod__definition__definition__init(&none);
+	struct catalog *before =
+		catalog_of(c->env->current ? c->env->current : &none);
+	int rc = definition_check(before, c->out, e);
+	catalog_free(before);
+	return rc;
+}
+
+static void prepare(struct compile *c)
+{
+	const Synod__Definition__Definition *old = c->env->current;
+	c->out = arena_alloc(c->arena, sizeof *c->out);
+	synod__definition__definition__init(c->out);
+	c->out->next_sync_id = old ? old->next_sync_id : 1;
+	c->out->next_table_id = old ? old->next_table_id : 1;
+	c->out->last_site_id = old ? old->last_site_id : 0;
+	c->n_problems = c->problems->n;
+}
+
+static bool has_problems(const struct compile *c)
+{
+	return c->problems->n > c->n_problems;
+}
+
+static int compile(struct compile *c, struct err *e)
+{
+	prepare(c);
+	compile_check_level(c);
+	take_connections(c);
+	mark_used(c);
+	if (has_problems(c))
+		return 0;
+	compile_test(c);
+	take_syncs(c);
+	compile_scripts(c);
+	compile_copies(c);
+	compile_former(c);
+	compile_cleared(c);
+	if (!has_problems(c))
+		check_kept(c);
+	if (has_problems(c))
+		return 0;
+	compile_create(c);
+	compile_check(c);
+	if (c->is_broken)
+		return 0;
+	int rc = settle(c, e);
+	if (rc)
+		return rc;
+	compile_put_back(c);
+	c->plan->definition = c->out;
+	define_compare(c);
+	return 0;
+}
+
+int define_plan(const struct define_text *d, const struct define_env *env,
+		struct define_plan *out, struct config_problems *problems,
+		struct err *e)
+{
+	*out = (struct define_plan){0};
+	arena_init(&out->arena, 65536);
+	struct compile c = {.text = d,
+			    .env = env,
+			    .plan = out,
+			    .problems = problems,
+			    .arena = &out->arena,
+			    .uses = map_new()};
+	int rc = compile(&c, e);
+	compile_forget(&c);
+	map_free(c.uses);
+	define_order(out);
+	compare_fold_sites(&c);
+	return rc;
+}

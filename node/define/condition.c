@@ -1,0 +1,297 @@
+/* Conditions: the comparisons of a text become those of a side, on fields and
+ * with values of their types. */
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/mapping.h"
+#include "connectors/text.h"
+#include "node/config/nearest.h"
+#include "node/define/compile.h"
+#include "proto/limits.h"
+
+/* The condition that is being compiled. */
+struct work {
+	struct compile *c;
+	const struct define_condition *from;
+	const Synod__Definition__Table *table;
+	Synod__Definition__Side *side;
+	/* The table in the form that is compared: the side's own, or the log's.
+	 */
+	const Synod__Definition__Table *form;
+	bool is_bad;
+};
+
+/* Sides stand in the order of the sync's members. */
+static Synod__Definition__Side *side_of(const Synod__Definition__Table *t,
+					const struct define_sync *s,
+					const char *connection)
+{
+	for (size_t i = 0; i < s->n_members; i++)
+		if (strcmp(s->members[i].text, connection) == 0)
+			return t->sides[i];
+	return NULL;
+}
+
+/* A number may stand for a boolean where the column is one in the eyes of the
+ * system only, and so on: the type of the field decides how a text is read. */
+static bool is_literal_of(const struct where *w, enum value_type type)
+{
+	bool is_number = type == VALUE_INT64 || type == VALUE_UINT64 ||
+			 type == VALUE_DECIMAL || type == VALUE_F32 ||
+			 type == VALUE_F64;
+	if (type == VALUE_NATIVE)
+		return true;
+	if (type == VALUE_BOOL)
+		return w->kind == WHERE_BOOL || w->kind == WHERE_NUMBER;
+	return w->kind == (is_number ? WHERE_NUMBER : WHERE_TEXT);
+}
+
+static const char *literal_kind(enum where_literal kind)
+{
+	return kind == WHERE_TEXT     ? "a text"
+	       : kind == WHERE_NUMBER ? "a number"
+				      : "a boolean";
+}
+
+static void encode_literal(struct work *w, const struct where *from,
+			   const Synod__Definition__Field *field,
+			   struct value_buf *buf)
+{
+	struct compile *c = w->c;
+	struct config_place place =
+		define_place(w->from->node, from->literal_at);
+	enum value_type type = (enum value_type)field->type;
+	struct bytes text = {(const uint8_t *)from->literal,
+			     strlen(from->literal)};
+	struct value value = {0};
+	struct err e = {0};
+	if (!is_literal_of(from, type)) {
+		config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
+				   "column '%.64s' is %s, not %s", from->column,
+				   value_type_name(type),
+				   literal_kind(from->kind));
+		config_problem_note(c->problems,
+				    "texts, dates and times stand in single "
+				    "quotes, numbers do not");
+		w->is_bad = true;
+		return;
+	}
+	if (text_to_value(type, text, c->arena, &value, &e)) {
+		config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
+				   "'%.64s' is no %s: %.200s", from->literal,
+				   value_type_name(type), e.text);
+		w->is_bad = true;
+		return;
+	}
+	value_write(buf, &value);
+}
+
+static void encode_literals(struct work *w, const struct where *from,
+			    Synod__Definition__Comparison *out)
+{
+	struct value_buf buf = {0};
+
+	for (; from && !w->is_bad; from = from->more)
+		encode_literal(w, from, w->form->fields[out->field], &buf);
+	out->value.data = arena_copy(w->c->arena, buf.data, buf.len);
+	out->value.len = buf.len;
+	value_buf_free(&buf);
+}
+
+static void report_column(struct work *w, const char *column, size_t at)
+{
+	struct config_nearest near = config_nearest_init(column);
+	for (size_t i = 0; i < w->side->n_columns; i++)
+		config_nearest_try(&near, w->side->columns[i]);
+	config_problem_add(w->c->problems, define_place(w->from->node, at),
+			   PROBLEM_REFERENCE,
+			   "'%.64s' is not a field of this table on '%.64s'",
+			   column, w->from->connection);
+	if (near.best)
+		config_problem_note(w->c->problems, "did you mean '%s'?",
+				    near.best);
+	else
+		config_problem_note(w->c->problems,
+				    "a condition is on columns that are "
+				    "synced");
+	w->is_bad = true;
+}
+
+static void compile_comparison(struct work *w, const struct where *from,
+			       Synod__Definition__Comparison *out)
+{
+	synod__definition__comparison__init(out);
+	out->op = from->op;
+	out->is_or = from->is_or;
+	for (size_t i = 0; i < w->side->n_columns; i++) {
+		if (strcasecmp(w->side->columns[i], from->column) != 0)
+			continue;
+		out->field = (uint32_t)i;
+		if (from->kind != WHERE_NONE)
+			encode_literals(w, from, out);
+		return;
+	}
+	report_column(w, from->column, from->column_at);
+}
+
+/* Sources keep and tell what an expression asks for as they do for
+ * comparisons. */
+static void take_asked(void *ctx, struct bytes name, size_t at)
+{
+	struct work *w = ctx;
+	Synod__Definition__Side *s = w->side;
+	size_t field = 0;
+	while (field < s->n_columns &&
+	       (strlen(s->columns[field]) != name.len ||
+		memcmp(s->columns[field], name.data, name.len) != 0))
+		field++;
+	if (field == s->n_columns) {
+		char *column = arena_alloc(w->c->arena, name.len + 1);
+		memcpy(column, name.data, name.len);
+		column[name.len] = '\0';
+		report_column(w, column, at);
+		return;
+	}
+	for (size_t i = 0; i < s->n_where; i++)
+		if (s->where[i]->field == field)
+			return;
+	if (s->n_where == LIMIT_COMPARISONS) {
+		w->is_bad = true;
+		config_problem_add(w->c->problems,
+				   define_place(w->from->node, at),
+				   PROBLEM_LIMIT,
+				   "a condition looks at more than %d fields",
+				   LIMIT_COMPARISONS);
+		return;
+	}
+	Synod__Definition__Comparison *c = arena_alloc(w->c->arena, sizeof *c);
+	synod__definition__comparison__init(c);
+	c->op = SYNOD__DEFINITION__COMPARISON__OP__ASKED;
+	c->field = (uint32_t)field;
+	s->where[s->n_where++] = c;
+}
+
+static void compile_script(struct work *w)
+{
+	const char *text = w->from->node->text;
+	w->side->condition = (char *)(uintptr_t)text;
+	w->side->where = arena_alloc(
+		w->c->arena, LIMIT_COMPARISONS * sizeof(w->side->where[0]));
+	(void)script_asks(text, take_asked, w, NULL, NULL);
+}
+
+static Synod__Definition__Comparison **compile_comparisons(struct work *w)
+{
+	const struct define_condition *k = w->from;
+	Synod__Definition__Comparison **list =
+		arena_alloc(w->c->arena, k->n * sizeof(list[0]));
+
+	for (size_t i = 0; i < k->n; i++) {
+		list[i] = arena_alloc(w->c->arena, sizeof(*list[i]));
+		compile_comparison(w, &k->list[i], list[i]);
+	}
+	return list;
+}
+
+static void compile_condition(struct work *w, bool keeps_left)
+{
+	w->side->keeps_left = keeps_left;
+	if (w->from->is_script) {
+		compile_script(w);
+		return;
+	}
+	w->form = mapping_table(w->table, w->side, w->c->arena);
+	w->side->where = compile_comparisons(w);
+	w->side->n_where = w->from->n;
+}
+
+static bool is_mapped(const Synod__Definition__Table *t, uint32_t field)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_mappings; j++)
+			if (t->sides[i]->mappings[j]->field == field)
+				return true;
+	return false;
+}
+
+/* Each side's rows are asked where they belong, as they stand there. */
+static void check_unmapped(struct work *w)
+{
+	for (size_t i = 0; i < w->side->n_holds && !w->is_bad; i++) {
+		const struct where *from = &w->from->list[i];
+
+		if (!is_mapped(w->table, w->side->holds[i]->field))
+			continue;
+		config_problem_add(w->c->problems,
+				   define_place(w->from->node, from->column_at),
+				   PROBLEM_CONFLICT,
+				   "an expression gives '%.64s' another form",
+				   from->column);
+		config_problem_note(
+			w->c->problems,
+			"`holds` is on columns that are the same on all sides");
+		w->is_bad = true;
+	}
+}
+
+static bool compile_holds(struct compile *c, const struct define_sync *s,
+			  const struct define_where *holds,
+			  Synod__Definition__Table *t)
+{
+	bool is_good = true;
+
+	for (size_t i = 0; i < holds->n_conditions; i++) {
+		struct work w = {.c = c,
+				 .from = &holds->conditions[i],
+				 .table = t,
+				 .form = t};
+
+		w.side = side_of(t, s, w.from->connection);
+		if (!w.side)
+			continue;
+		w.side->holds = compile_comparisons(&w);
+		w.side->n_holds = w.from->n;
+		check_unmapped(&w);
+		is_good &= !w.is_bad;
+	}
+	return is_good;
+}
+
+/* Who writes a `where` for each of several sides mostly means their own rows.
+ */
+static void warn_of_where(struct compile *c, const struct define_sync *s,
+			  const struct define_table *text,
+			  const Synod__Definition__Table *t)
+{
+	if (!s->is_two_way || s->n_members < 3 ||
+	    text->where.n_conditions < 2 || text->holds.n_conditions)
+		return;
+	struct define_change *change = define_change_add(
+		c->plan, '!', "warning",
+		"`where` says which rows leave a side: each side still "
+		"receives all rows%s; for sides that have only their own rows "
+		"write `holds` in its place",
+		text->where.on_leave == LEAVE_KEEP
+			? ""
+			: ", and one that ceases to meet it is deleted on all "
+			  "others");
+	define_change_what(c->plan, change, "table %s/%.300s", s->name,
+			   t->name);
+}
+
+bool compile_where(struct compile *c, const struct define_sync *s,
+		   const struct define_table *text, Synod__Definition__Table *t)
+{
+	const struct define_where *where = &text->where;
+	bool is_good = compile_holds(c, s, &text->holds, t);
+	for (size_t i = 0; i < where->n_conditions; i++) {
+		struct work w = {
+			.c = c, .from = &where->conditions[i], .table = t};
+		w.side = side_of(t, s, w.from->connection);
+		if (w.side)
+			compile_condition(&w, where->on_leave == LEAVE_KEEP);
+		is_good &= !w.is_bad;
+	}
+	warn_of_where(c, s, text, t);
+	return is_good;
+}

@@ -1,0 +1,343 @@
+/* Constants: a column of a one-way target that has one value in all rows of a
+ * table, written as { office: shop, value: berlin } among its fields. Once they
+ * are taken the side's table is the part that has them (connectors/part.h). */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/part.h"
+#include "connectors/references.h"
+#include "connectors/text.h"
+#include "node/define/table_inner.h"
+#include "proto/level.h"
+#include "proto/limits.h"
+
+/* -- read ------------------------------------------------------------------ */
+
+const struct yaml_node *define_constant(const struct define_sync *s,
+					const struct define_field *f)
+{
+	/* A connection may be called so. */
+	for (size_t i = 0; i < s->n_members; i++)
+		if (strcmp(s->members[i].text, "value") == 0)
+			return NULL;
+	for (size_t i = 0; i < f->sides.n; i++)
+		if (strcmp(f->sides.keys[i]->text, "value") == 0)
+			return f->sides.keys[i];
+	return NULL;
+}
+
+bool define_next_constant(const struct define_sync *s,
+			  const struct define_table *t, size_t side,
+			  struct define_constant *c)
+{
+	while (side > 0 && !s->is_two_way &&
+	       c->next < t->n_keys + t->n_fields) {
+		size_t i = c->next++;
+		const struct define_field *f =
+			i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
+		const struct yaml_node *key = define_constant(s, f);
+
+		c->node = f->node;
+		c->column = define_column(f, s->members[side].text, &c->node);
+		c->value = key ? key->value : NULL;
+		c->is_key = i < t->n_keys;
+		if (c->column && c->value && c->value->kind == TREE_TEXT)
+			return true;
+	}
+	return false;
+}
+
+void define_check_constant(struct config_problems *problems,
+			   const struct define_sync *s,
+			   const struct define_field *f)
+{
+	const struct yaml_node *value = define_constant(s, f);
+
+	if (s->is_two_way) {
+		config_problem_add(problems, value->place, PROBLEM_CONFLICT,
+				   "a constant is for the target of a one-way "
+				   "sync");
+		config_problem_note(problems,
+				    "write 'from' and 'to'; or give each side "
+				    "that column, and say with 'holds' which "
+				    "rows it has");
+		return;
+	}
+	for (size_t i = 0; i < f->sides.n; i++) {
+		const struct yaml_node *key = f->sides.keys[i];
+
+		(void)define_value(problems, key);
+		if (key != value)
+			define_check_member(problems, s, key->text, key->place);
+		if (!s->from || strcmp(key->text, s->from) != 0)
+			continue;
+		config_problem_add(problems, key->place, PROBLEM_CONFLICT,
+				   "'%.64s' is the source: a constant is "
+				   "written to a target",
+				   key->text);
+		config_problem_note(problems, "name the column of that one");
+	}
+	if (f->column || f->sides.n > 1)
+		return;
+	config_problem_add(problems, value->place, PROBLEM_MISSING_KEY,
+			   "the constant has no column");
+	config_problem_note(problems, "write { column: NAME, value: ... }");
+}
+
+/* -- compile --------------------------------------------------------------- */
+
+/* Those that all systems write and compare in one way. */
+static bool may_be_constant(enum native_kind kind, enum value_type type)
+{
+	return type == VALUE_INT64 || type == VALUE_TEXT ||
+	       (kind != NATIVE_SQLITE &&
+		(type == VALUE_UINT64 || type == VALUE_DECIMAL ||
+		 type == VALUE_ENUM)) ||
+	       (kind == NATIVE_POSTGRES && type == VALUE_UUID);
+}
+
+/* Rows are found by it: the column has to give it back as it is. */
+static int read_value(const struct compile_column *k, const char *text,
+		      struct arena *arena, struct value *out, struct err *e)
+{
+	const struct connector_column *c = k->column;
+	const struct native native =
+		native_parse(k->connector->kind, c->native);
+	struct limit limit;
+	const char *why;
+
+	if (c->is_generated)
+		return err_set(e, ERR_DATA, "it is generated");
+	if (!may_be_constant(k->connector->kind, c->type))
+		return err_set(e, ERR_DATA,
+			       "declare it as a whole number or a text");
+	if (text_to_value(c->type,
+			  (struct bytes){(const uint8_t *)text, strlen(text)},
+			  arena, out, e))
+		return ERR_DATA;
+	return limit_of(&native, c->type, c->is_key, &limit, &why)
+		       ? limit_check(&limit, out, false, e)
+		       : 0;
+}
+
+/* NULL: it was reported. */
+static Synod__Definition__Constant *
+make_constant(struct table_work *w, const struct table_side *s,
+	      const struct define_constant *text)
+{
+	struct arena *arena = w->c->arena;
+	const struct connector_column *c =
+		compile_find_column(&s->schema, text->column);
+	const struct compile_column column = {s->connection->connector, s->name,
+					      s->schema.table, c};
+	struct value_buf buf = {0};
+	struct value v = {0};
+	struct err e = {0};
+
+	if (!c) {
+		table_report_column(w, s, text->column, text->node->place);
+		return NULL;
+	}
+	if (read_value(&column, text->value->text, arena, &v, &e)) {
+		config_problem_add(w->c->problems, text->value->place,
+				   PROBLEM_BAD_VALUE,
+				   "column '%.64s' of '%.64s' does not take "
+				   "the constant '%.64s'",
+				   c->name, s->name, text->value->text);
+		config_problem_note(w->c->problems, "%.200s", e.text);
+		w->is_bad = true;
+		return NULL;
+	}
+	Synod__Definition__Constant *out = arena_alloc(arena, sizeof *out);
+	synod__definition__constant__init(out);
+	out->column = (char *)(uintptr_t)c->name;
+	out->is_key = c->is_key || text->is_key;
+	if (c->type == VALUE_ENUM)
+		out->native = (char *)(uintptr_t)c->native;
+	value_write(&buf, &v);
+	out->value.data = arena_copy(arena, buf.data, buf.len);
+	out->value.len = buf.len;
+	value_buf_free(&buf);
+	return out;
+}
+
+/* Those of the key first, then by column: how they were written does not make
+ * another table. */
+static void insert(Synod__Definition__Side *s, Synod__Definition__Constant *c)
+{
+	size_t at = s->n_constants++;
+
+	for (; at > 0; at--) {
+		const Synod__Definition__Constant *other = s->constants[at - 1];
+
+		if (other->is_key != c->is_key
+			    ? other->is_key
+			    : strcmp(other->column, c->column) < 0)
+			break;
+		s->constants[at] = s->constants[at - 1];
+	}
+	s->constants[at] = c;
+}
+
+/* NULL: it may come. */
+static const char *refusal(const struct table_work *w,
+			   const Synod__Definition__Side *part,
+			   const Synod__Definition__Constant *c)
+{
+	if (w->c->env->level < LEVEL_SITES)
+		return "a constant needs a cluster whose nodes are all "
+		       "upgraded";
+	if (part_constant(part, c->column))
+		return "the column has two constants";
+	_Static_assert(LIMIT_CONSTANTS == 4, "as the text says");
+	if (part->n_constants == LIMIT_CONSTANTS)
+		return "a table has at most four constants";
+	return NULL;
+}
+
+static bool has_column(const struct reference *unique, const char *column)
+{
+	for (size_t i = 0; column && i < unique->n; i++)
+		if (strcasecmp(unique->columns[i], column) == 0)
+			return true;
+	return false;
+}
+
+/* Is it made of the source's key and of constants? */
+static bool is_key_of_part(const struct table_work *w,
+			   const struct table_side *s,
+			   const struct reference *unique)
+{
+	const struct table_side *from = &w->sides[0];
+	size_t n_key = 0, n_constants = 0;
+
+	for (size_t i = 0; i < from->schema.n; i++) {
+		const struct connector_column *c = &from->schema.columns[i];
+
+		if (c->is_key &&
+		    !has_column(unique,
+				table_column_there(w, c, from->name, s->name)))
+			return false;
+		n_key += c->is_key;
+	}
+	for (size_t i = 0; i < s->part.n_constants; i++)
+		n_constants += has_column(unique, s->part.constants[i]->column);
+	return !unique->parent_name && n_key && n_constants &&
+	       n_key + n_constants == unique->n;
+}
+
+static void adopt(Synod__Definition__Side *part, const struct reference *unique)
+{
+	const size_t n = part->n_constants;
+
+	part->n_constants = 0;
+	for (size_t i = 0; i < n; i++) {
+		Synod__Definition__Constant *c = part->constants[i];
+
+		c->is_key = has_column(unique, c->column);
+		insert(part, c);
+	}
+}
+
+/* A table that numbers its rows itself tells its parts apart by another unique
+ * key. False: it could not be asked. */
+static bool find_unique(struct table_work *w, struct table_side *s)
+{
+	if (s->part.n_constants == 0 || s->part.constants[0]->is_key)
+		return true;
+	const struct connector_look *l = compile_look_keys(
+		w->c, s->connection, define_side(w->text, s->name, NULL));
+	if (!l) {
+		w->is_bad = true;
+		return false;
+	}
+	for (size_t i = 0; i < l->schema.n_keys; i++)
+		if (is_key_of_part(w, s, &l->schema.keys[i])) {
+			adopt(&s->part, &l->schema.keys[i]);
+			break;
+		}
+	return true;
+}
+
+bool table_take_constants(struct table_work *w, size_t side)
+{
+	struct table_side *s = &w->sides[side];
+	struct define_constant text = {0};
+	bool is_whole = true;
+
+	synod__definition__side__init(&s->part);
+	while (define_next_constant(w->sync, w->text, side, &text)) {
+		Synod__Definition__Constant *c = make_constant(w, s, &text);
+		const char *why = c ? refusal(w, &s->part, c) : NULL;
+
+		if (why)
+			table_report(w, text.node->place, PROBLEM_CONFLICT,
+				     why);
+		is_whole &= c && !why;
+		if (!c || why)
+			continue;
+		if (!s->part.constants)
+			s->part.constants = arena_alloc(
+				w->c->arena, LIMIT_CONSTANTS * sizeof c);
+		insert(&s->part, c);
+	}
+	part_hide(&s->part, &s->schema, w->c->arena);
+	return is_whole && find_unique(w, s);
+}
+
+/* -- in a table that is made ----------------------------------------------- */
+
+/* 7, but neither "7" nor 007. */
+static bool is_number(const struct yaml_node *value, struct arena *arena)
+{
+	const struct bytes text = {(const uint8_t *)value->text, value->len};
+	struct value v;
+
+	return value->is_plain && (value->text[0] != '0' || value->len == 1) &&
+	       text_to_value(VALUE_INT64, text, arena, &v, NULL) == 0;
+}
+
+static const char *native_of(enum native_kind kind, bool is_number)
+{
+	if (is_number)
+		return kind == NATIVE_SQLITE ? "INTEGER" : "bigint";
+	if (kind == NATIVE_MARIADB)
+		return "varchar(64) character set utf8mb4";
+	return kind == NATIVE_SQLITE ? "TEXT" : "text";
+}
+
+void table_make_constants(struct table_work *w, const struct table_side *into,
+			  struct connector_schema *schema,
+			  Synod__Definition__Side *part)
+{
+	struct arena *arena = w->c->arena;
+	struct connector_column *columns = arena_alloc(
+		arena, (schema->n + LIMIT_CONSTANTS) * sizeof *columns);
+	struct define_constant text = {0};
+
+	synod__definition__side__init(part);
+	part->constants =
+		arena_alloc(arena, LIMIT_CONSTANTS * sizeof part->constants[0]);
+	while (part->n_constants < LIMIT_CONSTANTS &&
+	       define_next_constant(w->sync, w->text, (size_t)(into - w->sides),
+				    &text)) {
+		Synod__Definition__Constant *c = arena_alloc(arena, sizeof *c);
+		bool is_one = is_number(text.value, arena);
+
+		synod__definition__constant__init(c);
+		c->column = arena_strdup(arena, text.column);
+		c->is_key = true;
+		columns[part->n_constants] = (struct connector_column){
+			.name = c->column,
+			.type = is_one ? VALUE_INT64 : VALUE_TEXT,
+			.native = native_of(into->connection->connector->kind,
+					    is_one),
+			.is_key = true};
+		part->constants[part->n_constants++] = c;
+	}
+	memcpy(columns + part->n_constants, schema->columns,
+	       schema->n * sizeof *columns);
+	schema->columns = columns;
+	schema->n += part->n_constants;
+}

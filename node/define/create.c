@@ -1,0 +1,532 @@
+/* Tables that a side lacks: what makes them there, in an order that works;
+ * then, if somebody wants it, made. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/create.h"
+#include "connectors/part.h"
+#include "node/define/errand.h"
+#include "node/define/table_inner.h"
+
+/* A table that is to be made. */
+struct compile_lack {
+	const struct define_sync *sync;
+	const struct compile_connection *from, *into;
+	struct connector_schema schema; /* as it will be there */
+	Synod__Definition__Side part;   /* its constants, which stand first */
+	/* In the side that has it: the table, its columns in the order of the
+	 * others of schema, its foreign keys and unique values. */
+	const char *was;
+	const char **columns;
+	const struct reference *keys;
+	size_t n_keys;
+	bool is_made;   /* its statement stands in the plan */
+	bool is_shared; /* that is the one of another sync */
+};
+
+/* -- one table ------------------------------------------------------------- */
+
+const char *table_column_there(const struct table_work *w,
+			       const struct connector_column *c,
+			       const char *from, const char *into)
+{
+	const struct define_table *t = w->text;
+
+	for (size_t i = 0; i < t->n_keys + t->n_fields; i++) {
+		const struct define_field *f =
+			i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
+		bool is_constant = define_constant(w->sync, f);
+		const char *here =
+			f->is_all ? NULL
+				  : define_column(f, is_constant ? into : from,
+						  NULL);
+		if (here && strcasecmp(here, c->name) == 0)
+			return is_constant ? NULL
+					   : define_column(f, into, NULL);
+	}
+	if (c->is_key)
+		return c->name;
+	return define_takes_others(t) && !define_leaves_out(t, c->name)
+		       ? c->name
+		       : NULL;
+}
+
+/* The columns that are synced, as the side has them; there: their names on the
+ * other one. */
+static struct connector_schema take_columns(struct table_work *w,
+					    const struct table_side *from,
+					    const struct table_side *into,
+					    const char **there)
+{
+	struct connector_schema out = from->schema;
+
+	out.columns =
+		arena_alloc(w->c->arena, (out.n + 1) * sizeof out.columns[0]);
+	out.n = 0;
+	for (size_t i = 0; i < from->schema.n; i++) {
+		const struct connector_column *c = &from->schema.columns[i];
+		const char *name =
+			c->is_generated ? NULL
+					: table_column_there(w, c, from->name,
+							     into->name);
+		if (!name)
+			continue;
+		there[out.n] = name;
+		out.columns[out.n++] = *c;
+	}
+	return out;
+}
+
+/* A site makes rows, too, and gets numbers of its own only if it counts them
+ * (connectors/numbers.h). Keys of 32 bits have too few for many sites. */
+static bool is_counted_there(const struct table_work *w,
+			     const struct table_side *from,
+			     const struct table_side *into,
+			     const struct connector_column *c)
+{
+	size_t n_keys = 0;
+
+	for (size_t i = 0; i < from->schema.n; i++)
+		n_keys += from->schema.columns[i].is_key;
+	return w->sync->is_two_way && into->connection->definition->list[0] &&
+	       n_keys == 1 && c->is_key && c->is_counted &&
+	       c->type == VALUE_INT64 &&
+	       table_holds_long(from->connection->connector->kind, c->native);
+}
+
+/* What becomes of them there. */
+static int take_schema(struct table_work *w, const struct table_side *from,
+		       const struct table_side *into, struct compile_lack *out,
+		       struct err *e)
+{
+	struct arena *arena = w->c->arena;
+	size_t bytes = (from->schema.n + 1) * sizeof(char *);
+	const char **there = arena_alloc(arena, bytes);
+	const struct connector_schema here = take_columns(w, from, into, there);
+
+	if (!into->connection->connector->alter.run)
+		return err_set(e, ERR_INVALID,
+			       "Synod makes none in a system of type %s",
+			       into->connection->connector->type);
+	const struct connector_schema *schema = create_schema(
+		into->connection->connector, from->connection->connector->kind,
+		&here, arena, e);
+
+	if (!schema)
+		return e->code;
+	table_look_alone(w, from, &here);
+	out->schema = *schema;
+	out->schema.table = arena_strdup(arena, into->lacks);
+	out->columns = arena_alloc(arena, bytes);
+	for (size_t i = 0; i < here.n; i++) {
+		out->columns[i] = here.columns[i].name;
+		out->schema.columns[i].name = there[i];
+		out->schema.columns[i].is_counted =
+			is_counted_there(w, from, into, &here.columns[i]);
+	}
+	table_make_constants(w, into, &out->schema, &out->part);
+	return 0;
+}
+
+static bool is_planned(const struct compile *c, const struct table_side *into)
+{
+	for (size_t i = 0; i < c->n_lacks; i++)
+		if (c->lacks[i].into == into->connection &&
+		    strcasecmp(c->lacks[i].schema.table, into->lacks) == 0)
+			return true;
+	return false;
+}
+
+void table_create(struct table_work *w, const struct table_side *from,
+		  const struct table_side *into)
+{
+	struct compile *c = w->c;
+	struct compile_lack lack = {.sync = w->sync,
+				    .from = from->connection,
+				    .into = into->connection,
+				    .was = from->schema.table,
+				    .keys = from->schema.keys,
+				    .n_keys = from->schema.n_keys};
+	char text[ERR_TEXT_MAX + 256];
+	struct err e = {0};
+
+	lack.is_made = lack.is_shared = is_planned(c, into);
+	if (!table_has_key(w, from))
+		return;
+	if (take_schema(w, from, into, &lack, &e)) {
+		snprintf(text, sizeof text,
+			 "table '%.64s' cannot be made on '%.64s': %s",
+			 into->lacks, into->name, e.text);
+		table_report(w, into->node->place, PROBLEM_BAD_VALUE, text);
+		return;
+	}
+	if (c->n_lacks == c->cap_lacks) {
+		c->cap_lacks = c->cap_lacks ? 2 * c->cap_lacks : 16;
+		c->lacks =
+			mem_grow(c->lacks, c->cap_lacks * sizeof(c->lacks[0]));
+	}
+	c->lacks[c->n_lacks++] = lack;
+}
+
+size_t compile_lacking(const struct compile *c, const char *sync)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < c->n_lacks; i++) {
+		const struct compile_lack *l = &c->lacks[i];
+		bool is_counted = strcmp(l->sync->name, sync) != 0;
+		/* Several sides may lack the same one. */
+		for (size_t j = 0; j < i && !is_counted; j++)
+			is_counted = c->lacks[j].sync == l->sync &&
+				     c->lacks[j].from == l->from &&
+				     strcmp(c->lacks[j].was, l->was) == 0;
+		n += !is_counted;
+	}
+	return n;
+}
+
+bool compile_is_lacking(const struct compile *c,
+			const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < c->n_lacks; i++)
+		for (size_t j = 0; j < t->n_sides; j++)
+			if (t->sides[j]->connection_id ==
+				    c->lacks[i].from->definition->id &&
+			    strcmp(t->sides[j]->table, c->lacks[i].was) == 0)
+				return true;
+	return false;
+}
+
+/* -- what its keys are there ----------------------------------------------- */
+
+static const char *renamed(const struct compile_lack *l, const char *column)
+{
+	size_t first = l->part.n_constants;
+
+	for (size_t i = first; i < l->schema.n; i++)
+		if (strcasecmp(l->columns[i - first], column) == 0)
+			return l->schema.columns[i].name;
+	return NULL;
+}
+
+/* In a sync that brings it to the other side, which has it as *into. */
+static const struct connector_table *
+synced_as(const struct compile_lack *l, const char *name,
+	  const struct connector_table **into)
+{
+	for (size_t i = 0; i < l->from->n_tables; i++) {
+		const struct connector_table *t = &l->from->tables[i];
+		if (strcmp(t->side->table, name) == 0 &&
+		    (*into = compile_table_of(l->into, t->table->id)))
+			return t;
+	}
+	return NULL;
+}
+
+/* The table that is referred to is there already: its columns by its fields. */
+static bool find_synced(const struct compile_lack *l, struct reference *r)
+{
+	const struct connector_table *into = NULL;
+	const struct connector_table *from =
+		synced_as(l, r->parent_name, &into);
+
+	if (!from)
+		return false;
+	for (size_t i = 0; i < r->n; i++) {
+		const char *was = r->parent_columns[i];
+		r->parent_columns[i] = NULL;
+		for (size_t j = 0; j < from->side->n_columns; j++)
+			if (strcasecmp(from->side->columns[j], was) == 0)
+				r->parent_columns[i] = into->side->columns[j];
+		if (!r->parent_columns[i])
+			return false;
+	}
+	r->parent_name = into->side->table;
+	return part_refer(&l->part, into->side, r);
+}
+
+/* The one that is made there, too; NULL: none is. */
+static const struct compile_lack *find_lack(const struct compile *c,
+					    const struct compile_lack *l,
+					    const char *was)
+{
+	const struct compile_lack *found = NULL;
+
+	for (size_t i = 0; i < c->n_lacks; i++)
+		if (c->lacks[i].from == l->from &&
+		    c->lacks[i].into == l->into &&
+		    strcmp(c->lacks[i].was, was) == 0 &&
+		    (!found || c->lacks[i].sync == l->sync))
+			found = &c->lacks[i];
+	return found;
+}
+
+/* A key by the names that it has there. False: it means a column or a table
+ * that is not synced. parent: that is made, too; or NULL. */
+static bool key_there(const struct compile *c, const struct compile_lack *l,
+		      const struct reference *of, struct reference *out,
+		      const struct compile_lack **parent)
+{
+	*out = *of;
+	*parent = NULL;
+	for (size_t i = 0; i < of->n; i++)
+		if (!(out->columns[i] = renamed(l, of->columns[i])))
+			return false;
+	/* What is unique at a source is so in its part. */
+	if (!of->parent_name)
+		return part_refer(&l->part, &l->part, out);
+	*parent = find_lack(c, l, of->parent_name);
+	if (!*parent)
+		return find_synced(l, out);
+	out->parent_name = (*parent)->schema.table;
+	for (size_t i = 0; i < of->n; i++)
+		if (!(out->parent_columns[i] =
+			      renamed(*parent, of->parent_columns[i])))
+			return false;
+	return part_refer(&l->part, &(*parent)->part, out);
+}
+
+/* -- the statements -------------------------------------------------------- */
+
+static void add(struct compile *c, const struct compile_lack *l,
+		const char *said, const char *sql)
+{
+	struct define_plan *p = c->plan;
+	struct define_change *change = define_change_add(
+		p, '+', "create", "%s: %s", l->schema.table, said);
+
+	define_change_what(p, change, "connection %s",
+			   l->into->definition->name);
+	change->table = l->schema.table;
+	change->repair = sql;
+	p->creates[p->n_creates++] =
+		(struct define_create){.connection = l->into->definition,
+				       .connector = l->into->connector,
+				       .node = l->into->node,
+				       .table = l->schema.table,
+				       .sql = sql};
+}
+
+/* What several tables may need; NULL: nothing. */
+static void add_once(struct compile *c, const struct compile_lack *l,
+		     const char *said, const char *sql)
+{
+	const struct define_plan *p = c->plan;
+	bool is_there = !sql;
+
+	for (size_t i = 0; i < p->n_creates && !is_there; i++)
+		is_there = p->creates[i].connection == l->into->definition &&
+			   strcmp(p->creates[i].sql, sql) == 0;
+	if (!is_there)
+		add(c, l, said, sql);
+}
+
+/* Does it wait for a table that is not made yet? SQLite takes references to
+ * such a one. */
+static bool waits(const struct compile_lack *l,
+		  const struct compile_lack *parent)
+{
+	return parent && parent != l && !parent->is_made &&
+	       l->into->connector->kind != NATIVE_SQLITE;
+}
+
+static struct connector_column *column_of(const struct compile_lack *l,
+					  const char *name)
+{
+	for (size_t i = 0; i < l->schema.n; i++)
+		if (strcasecmp(l->schema.columns[i].name, name) == 0)
+			return &l->schema.columns[i];
+	return NULL;
+}
+
+/* Others compare an integer with a bigint. MariaDB has foreign keys only
+ * between numbers of one type, and what refers to a number can be none but
+ * that. */
+static void take_numbers(struct compile_lack *l, const struct reference *key,
+			 const struct compile_lack *parent)
+{
+	if (!parent || l->into->connector->kind != NATIVE_MARIADB)
+		return;
+	for (size_t i = 0; i < key->n; i++) {
+		struct connector_column *c = column_of(l, key->columns[i]);
+		const struct connector_column *up =
+			column_of(parent, key->parent_columns[i]);
+		if (c && up && c->type == VALUE_INT64 &&
+		    up->type == VALUE_INT64)
+			c->native = up->native;
+	}
+}
+
+/* Its foreign keys to tables that come later: is_late, as statements of their
+ * own; else all the others go into its own statement. */
+static void make(struct compile *c, struct compile_lack *l)
+{
+	struct reference *keys =
+		arena_alloc(c->arena, (l->n_keys + 1) * sizeof keys[0]);
+	const struct compile_lack *parent;
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n_keys; i++) {
+		if (!key_there(c, l, &l->keys[i], &keys[n], &parent))
+			continue;
+		take_numbers(l, &keys[n], parent);
+		n += !waits(l, parent);
+	}
+	l->schema.keys = keys;
+	l->schema.n_keys = n;
+	add_once(c, l, "its schema, unless it is there",
+		 create_home(l->into->connector, l->schema.table, c->arena));
+	for (size_t i = 0; i < l->schema.n; i++)
+		add_once(c, l, "a type of its columns, unless it is there",
+			 l->schema.columns[i].make_type);
+	add(c, l, "it is not there, and is made",
+	    create_table(l->into->connector, &l->schema, c->arena));
+	l->is_made = true;
+	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
+					    c->arena);
+	if (sql && l->sync->is_two_way)
+		add(c, l, "its changes tell whole rows", sql);
+}
+
+static bool is_ready(const struct compile *c, const struct compile_lack *l)
+{
+	const struct compile_lack *parent;
+	struct reference key;
+
+	for (size_t i = 0; i < l->n_keys; i++)
+		if (key_there(c, l, &l->keys[i], &key, &parent) && parent &&
+		    parent != l && !parent->is_made)
+			return false;
+	return true;
+}
+
+/* Each behind those that it refers to; where they go in a circle, one begins,
+ * and gets what it lacks at the end. */
+static size_t make_next(struct compile *c, bool is_forced)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < c->n_lacks; i++) {
+		struct compile_lack *l = &c->lacks[i];
+		if (l->is_made || (!is_forced && !is_ready(c, l)))
+			continue;
+		make(c, l);
+		n++;
+		if (is_forced)
+			break;
+	}
+	return n;
+}
+
+/* The foreign keys that their tables were made without. */
+static void make_late(struct compile *c, const struct compile_lack *l)
+{
+	const struct compile_lack *parent;
+	struct reference key;
+
+	for (size_t i = 0; i < l->n_keys; i++) {
+		if (!l->keys[i].parent_name ||
+		    !key_there(c, l, &l->keys[i], &key, &parent))
+			continue;
+		bool is_there = false;
+		for (size_t j = 0; j < l->schema.n_keys; j++)
+			is_there |= l->schema.keys[j].name == key.name;
+		if (!is_there)
+			add(c, l, "its reference to a table behind it",
+			    create_reference(l->into->connector,
+					     l->schema.table, &key, c->arena));
+	}
+}
+
+void compile_create(struct compile *c)
+{
+	size_t n = c->n_lacks;
+
+	for (size_t i = 0; i < c->n_lacks; i++)
+		n += c->lacks[i].n_keys + c->lacks[i].schema.n + 2;
+	c->plan->creates =
+		arena_alloc(c->arena, (n + 1) * sizeof c->plan->creates[0]);
+	while (make_next(c, false) > 0 || make_next(c, true) > 0)
+		;
+	for (size_t i = 0; i < c->n_lacks; i++)
+		if (!c->lacks[i].is_shared)
+			make_late(c, &c->lacks[i]);
+}
+
+/* -- making them ----------------------------------------------------------- */
+
+static void fail(struct define_plan *p, const struct define_create *of,
+		 const char *why)
+{
+	struct define_change *change = define_change_add(
+		p, '!', "check failed",
+		"%s: it could not be made; its owner can do it there: %s",
+		of->table, why);
+
+	define_change_what(p, change, "connection %s", of->connection->name);
+	change->table = of->table;
+	change->repair = of->sql;
+	p->n_failed++;
+}
+
+/* Statements for one connection. */
+struct batch {
+	struct arena *arena;
+	struct connector_statement *list;
+	size_t n;
+};
+
+/* By whichever node reaches it. */
+static int run(const struct define_env *env, const struct define_create *of,
+	       struct batch *b, struct err *e)
+{
+	const struct connector_target target = {.connection = of->connection,
+						.cluster = env->cluster,
+						.secrets = env->secrets,
+						.base_dir = env->base_dir};
+	struct errand errand = {.others = env->others,
+				.target = &target,
+				.arena = b->arena,
+				.node = of->node};
+
+	return of->node ? errand_run(&errand, b->list, b->n, e)
+			: of->connector->alter.run(&target, b->list, b->n,
+						   b->arena, e);
+}
+
+static void create_on(const struct define_env *env, struct define_plan *p,
+		      const struct define_create *first)
+{
+	struct batch b = {.arena = &p->arena};
+	const struct define_create **of =
+		arena_alloc(&p->arena, (p->n_creates + 1) * sizeof of[0]);
+	struct err e = {0};
+
+	b.list = arena_alloc(&p->arena, (p->n_creates + 1) * sizeof b.list[0]);
+	for (size_t i = 0; i < p->n_creates; i++) {
+		if (p->creates[i].connection != first->connection)
+			continue;
+		b.list[b.n] =
+			(struct connector_statement){.sql = p->creates[i].sql};
+		of[b.n++] = &p->creates[i];
+	}
+	int rc = run(env, first, &b, &e);
+	for (size_t i = 0; i < b.n; i++)
+		if (rc || b.list[i].code)
+			fail(p, of[i], rc ? e.text : b.list[i].why);
+}
+
+void define_create(const struct define_env *env, struct define_plan *p)
+{
+	for (size_t i = 0; i < p->n_creates; i++) {
+		bool is_done = false;
+		for (size_t j = 0; j < i; j++)
+			is_done |= p->creates[j].connection ==
+				   p->creates[i].connection;
+		if (!is_done)
+			create_on(env, p, &p->creates[i]);
+	}
+	define_order(p);
+}

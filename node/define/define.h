@@ -1,0 +1,172 @@
+/* Definitions: what an operator writes becomes what the cluster keeps. Three
+ * steps, each of which says all that is wrong at once:
+ *
+ *   read     the text, by the schema table; offline
+ *            (schema.c, text.c, check.c, where.c;
+ *            first of all, lists of sites are written out: sites.c)
+ *   compile  against the databases: tables, fields, types, ids
+ *            (compile.c, table.c, table_fields.c)
+ *   compare  with the definition in force: the plan, its classes and its hash
+ *            (plan.c)
+ *
+ * Blocks in connectors: compile on a worker, never on the loop. */
+#ifndef NODE_DEFINE_DEFINE_H
+#define NODE_DEFINE_DEFINE_H
+
+#include "base/arena.h"
+#include "cluster/core/catalog.h"
+#include "connectors/connector.h"
+#include "node/config/problem.h"
+
+/* -- read ------------------------------------------------------------------ */
+struct define_text; /* a definition as read: names, no ids */
+
+/* NULL when problems has any. file is what they call the text, which is copied.
+ */
+struct define_text *define_read(struct bytes text, const char *file,
+				connector_list kinds,
+				struct config_problems *problems);
+/* The same where the definition in force is known (NULL: there is none): a text
+ * without connections means its sites, too. define_read has to guess them. */
+struct define_text *
+define_read_for(const Synod__Definition__Definition *current, struct bytes text,
+		const char *file, connector_list kinds,
+		struct config_problems *problems);
+void define_text_free(struct define_text *d); /* NULL is allowed */
+
+/* How much there is of each. */
+void define_count(const struct define_text *d, size_t *n_connections,
+		  size_t *n_syncs, size_t *n_tables);
+
+/* The text with each relative path of a file made absolute: folder, which is
+ * absolute, and the path. Nothing else of it changes. n gets how many there
+ * were. The caller frees it. */
+char *define_absolute(const struct define_text *d, struct bytes text,
+		      const char *folder, size_t *n);
+
+/* -- compile -----------------------------------------------------------------
+ */
+struct define_others; /* errand.h */
+
+/* A two-way table of a definition that is planned names an inventory. 0: its
+ * sides may be held against that; else e says why not, for people. */
+struct define_inventories {
+	void *ctx;
+	int (*fit)(void *ctx, const struct catalog *catalog, uint32_t table_id,
+		   struct err *e);
+};
+
+struct define_env {
+	connector_list connector;
+	const struct connector_secrets *secrets;
+	const char *cluster; /* hex id */
+	const char *base_dir;
+	/* In force; NULL: nothing was ever declared. */
+	const Synod__Definition__Definition *current;
+	bool prune;     /* what the text does not name goes; else it stays */
+	bool creates;   /* what a side lacks shall be made there */
+	uint32_t level; /* of the cluster: what the definition may say */
+	/* Ask for what this node does not reach; NULL: nobody does. */
+	const struct define_others *others;
+	const struct define_inventories *inventories; /* NULL: none is used */
+};
+
+struct define_change {
+	char mark;                                     /* + ~ - ! = */
+	const char *what, *class_name, *text, *repair; /* repair may be NULL */
+	/* Of a finding: the table, and what all of its kind say, so that they
+	 * can be told as one. NULL: there are no others. */
+	const char *table, *shape;
+	unsigned marks; /* of the repair: enum finding_mark */
+	/* The same is said of other sites: which ones, or NULL; of those: it
+	 * was said already. */
+	const char *likewise;
+	bool is_repeated;
+};
+
+/* A table that a pattern means, and that not all sides have: what `apply` could
+ * create. is_ambiguous: all have some, and it is not certain which are one. */
+struct define_lone {
+	const char *sync, *connection, *table;
+	bool is_ambiguous;
+};
+
+/* A table that a side lacks, or a foreign key of one: made by this statement.
+ */
+struct define_create {
+	const Synod__Definition__Connection *connection;
+	const struct connector *connector;
+	uint64_t node; /* that reaches it; 0: this one */
+	const char *table, *sql;
+};
+
+struct define_plan {
+	struct arena arena;
+	struct define_change *changes;
+	size_t n_changes, changes_cap;
+	size_t n_failed; /* findings that stand in the way */
+	struct define_lone *lone;
+	size_t n_lone, lone_cap;
+	/* In an order that works; the definition is without their tables.
+	 * Borrow from the text. */
+	struct define_create *creates;
+	size_t n_creates;
+	Synod__Definition__Definition *definition; /* lives in the arena */
+	char hash[17]; /* of definition and current: 16 hex digits */
+};
+
+/* Compile and compare. Problems of the text (an unknown table, columns that do
+ * not fit) go to problems with their place; what the databases say goes to the
+ * plan as failed checks. 0 even then; an error only when it could not be done
+ * at all. The plan is cleared by the caller in any case. */
+int define_plan(const struct define_text *d, const struct define_env *env,
+		struct define_plan *out, struct config_problems *problems,
+		struct err *e);
+void define_plan_clear(struct define_plan *p);
+/* Make what sides lack, while the text is there. What could not be made is a
+ * failed check of the plan. Then plan anew: the tables are known by then. */
+void define_create(const struct define_env *env, struct define_plan *p);
+
+/* `synodctl explain syncs.conflicts`, `connections.sqlite`. False: unknown
+ * path. */
+bool define_explain(const char *path, connector_list kinds, FILE *out);
+
+/* -- single.c ------------------------------------------------------- */
+/* Does this reason for a table that is left out end by saying that it belongs
+ * to one installation? Then there is nothing to repair. */
+bool define_is_single(const char *why);
+
+/* -- sites_plan.c --------------------------------------------------- */
+/* Are two texts equal, save where each has its own site? */
+bool define_is_like(const char *a, struct bytes site_a, const char *b,
+		    struct bytes site_b);
+
+/* -- man.c ---------------------------------------------------------- */
+/* The sections of the manual about settings of definitions and of these kinds
+ * of systems (NULL ends them), as config/man.h writes. */
+void define_man(const struct connector *const *kinds, FILE *out);
+
+/* -- connectors.c ---------------------------------------------------------- */
+const struct connector *connectors_find(const char *type);
+/* False, too, of a kind that only a newer program has. */
+bool connectors_is_on_one_host(const char *type);
+/* All of them; NULL ends the list. */
+extern const struct connector *const connectors_all[];
+const struct connector *connectors_at(size_t i); /* a connector_list */
+
+/* -- secrets.c ------------------------------------------------------------- */
+/* secret://NAME is the file NAME in the folder that systemd gave
+ * ($CREDENTIALS_DIRECTORY), else in each of dirs in turn: `secrets` beside the
+ * node file, `secrets` in the data directory. A file that others than its owner
+ * and group may read is refused. A newline at its end is not part of it. */
+enum { SECRETS_DIRS = 2, SECRETS_DIR_MAX = 1024 };
+struct secrets {
+	char dirs[SECRETS_DIRS][SECRETS_DIR_MAX]; /* "": none */
+};
+/* folder: instead of the one beside config_file; data: the data directory of
+ * the node. Each may be NULL. */
+void secrets_init(struct secrets *s, const char *folder,
+		  const char *config_file, const char *data);
+struct connector_secrets secrets_port(struct secrets *s);
+
+#endif

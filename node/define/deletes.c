@@ -1,0 +1,31 @@
+/* `deletes: keep`: a copy that keeps what its source deletes. */
+#include "node/define/text.h"
+
+static void check(int deletes, const struct yaml_node *key,
+		  struct config_problems *problems)
+{
+	if (!key || deletes != DELETES_KEEP)
+		return;
+	config_problem_add(problems, key->place, PROBLEM_CONFLICT,
+			   "'deletes: keep' is of one-way syncs only");
+	config_problem_note(problems,
+			    "the sides would differ for good, and the row "
+			    "would come back when it is changed; keep such "
+			    "rows in a copy: from, to");
+}
+
+void define_check_deletes(const struct define_sync *s,
+			  struct config_problems *problems)
+{
+	if (!s->is_two_way)
+		return;
+	check(s->deletes, s->deletes_key, problems);
+	for (size_t i = 0; i < s->n_tables; i++)
+		check(s->tables[i].deletes, s->tables[i].deletes_key, problems);
+}
+
+bool define_keeps_deleted(const struct define_sync *s,
+			  const struct define_table *t)
+{
+	return (t->deletes_key ? t->deletes : s->deletes) == DELETES_KEEP;
+}

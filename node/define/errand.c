@@ -1,0 +1,548 @@
+#include "node/define/errand.h"
+
+#include <string.h>
+
+#include "connectors/references.h"
+
+/* Tables that are described by one errand: its answer is one frame. */
+enum { LOOKS_MAX = 100 };
+
+static char *lend(const char *s)
+{
+	return (char *)(uintptr_t)(s ? s : ""); /* protobuf-c never writes it */
+}
+
+/* -- who asks -------------------------------------------------------------- */
+static Synod__Peer__ErrandQuestion
+question_of(const struct errand *q, Synod__Peer__ErrandQuestion__What what)
+{
+	Synod__Peer__ErrandQuestion out;
+
+	synod__peer__errand_question__init(&out);
+	out.what = what;
+	out.connection = (Synod__Definition__Connection *)(uintptr_t)
+				 q->target->connection;
+	out.cluster = lend(q->target->cluster);
+	return out;
+}
+
+/* 0 and an answer that is no error, which the caller frees. */
+static int ask(struct errand *q, const Synod__Peer__ErrandQuestion *question,
+	       Synod__Peer__ErrandAnswer **out, struct err *e)
+{
+	Synod__Peer__ErrandAnswer *answer =
+		q->others->ask(q->others->ctx, question, &q->node, e);
+
+	if (!answer)
+		return e->code;
+	if (answer->code) {
+		err_set(e, answer->code, "%s", answer->text);
+		synod__peer__errand_answer__free_unpacked(answer, NULL);
+		return e->code;
+	}
+	*out = answer;
+	return 0;
+}
+
+int errand_test(struct errand *q, struct err *e)
+{
+	const Synod__Peer__ErrandQuestion question =
+		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+	int rc = ask(q, &question, &answer, e);
+
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return rc;
+}
+
+static struct connector_column take_column(struct arena *arena,
+					   const Synod__Peer__ErrandColumn *c)
+{
+	return (struct connector_column){
+		.name = arena_strdup(arena, c->name),
+		.type = (enum value_type)c->type,
+		.native = arena_strdup(arena, c->native),
+		.is_key = c->is_key,
+		.is_nullable = c->is_nullable,
+		.is_generated = c->is_generated,
+		.is_large = c->is_large,
+		.is_counted = c->is_counted,
+		.tie = c->tie,
+		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
+		.declared = c->declared[0] ? arena_strdup(arena, c->declared)
+					   : NULL,
+		.make_type = c->make_type[0] ? arena_strdup(arena, c->make_type)
+					     : NULL,
+	};
+}
+
+static void take_columns(struct arena *arena,
+			 Synod__Peer__ErrandColumn *const *columns, size_t n,
+			 struct connector_schema *out)
+{
+	out->columns = arena_alloc(arena, (n + 1) * sizeof(out->columns[0]));
+	out->n = n;
+	for (size_t i = 0; i < n; i++)
+		out->columns[i] = take_column(arena, columns[i]);
+}
+
+int errand_describe(struct errand *q, const char *name,
+		    struct connector_schema *out, struct err *e)
+{
+	Synod__Peer__ErrandQuestion question =
+		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+
+	question.table = lend(name);
+	int rc = ask(q, &question, &answer, e);
+	if (rc)
+		return rc;
+	*out = (struct connector_schema){
+		.table = arena_strdup(q->arena, answer->table),
+		.tells_before = answer->tells_before,
+		.is_unlogged = answer->is_unlogged,
+	};
+	take_columns(q->arena, answer->columns, answer->n_columns, out);
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return 0;
+}
+
+static void take_keys(struct arena *arena,
+		      const Synod__Peer__ErrandSchema *from,
+		      struct connector_schema *out)
+{
+	struct references keys = {.arena = arena};
+
+	for (size_t i = 0; i < from->n_keys; i++) {
+		const Synod__Peer__ErrandKey *k = from->keys[i];
+		struct reference *r = references_add(&keys);
+		r->name = arena_strdup(arena, k->name);
+		r->parent_name =
+			k->parent[0] ? arena_strdup(arena, k->parent) : NULL;
+		r->on_delete = k->on_delete < REFERENCE__N
+				       ? (enum reference_action)k->on_delete
+				       : REFERENCE_NOTHING;
+		r->on_update = k->on_update < REFERENCE__N
+				       ? (enum reference_action)k->on_update
+				       : REFERENCE_NOTHING;
+		r->is_deferrable = k->is_deferrable;
+		r->is_deferred = k->is_deferred;
+		for (; r->n < k->n_columns && r->n < REFS_COLUMNS; r->n++) {
+			r->columns[r->n] =
+				arena_strdup(arena, k->columns[r->n]);
+			r->parent_columns[r->n] = arena_strdup(
+				arena, r->n < k->n_parent_columns
+					       ? k->parent_columns[r->n]
+					       : "");
+		}
+	}
+	out->keys = keys.list;
+	out->n_keys = keys.n;
+}
+
+static void take_schema(struct arena *arena,
+			const Synod__Peer__ErrandSchema *from,
+			struct connector_look *l)
+{
+	l->code = from->code;
+	l->why = from->code ? arena_strdup(arena, from->text) : NULL;
+	l->schema = (struct connector_schema){
+		.table = arena_strdup(arena, from->table),
+		.tells_before = from->tells_before,
+		.is_unlogged = from->is_unlogged,
+	};
+	take_columns(arena, from->columns, from->n_columns, &l->schema);
+	take_keys(arena, from, &l->schema);
+}
+
+/* By a node that does not know how to do it at once. */
+static int describe_each(struct errand *q, struct connector_look *looks,
+			 size_t n, struct err *e)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct err why = {0};
+		errand_describe(q, looks[i].name, &looks[i].schema, &why);
+		if (!connector_looked(&looks[i], q->arena, &why))
+			continue;
+		*e = why;
+		return e->code;
+	}
+	return 0;
+}
+
+static int describe_some(struct errand *q, struct connector_look *looks,
+			 size_t n, struct err *e)
+{
+	Synod__Peer__ErrandQuestion question = question_of(
+		q, SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE_ALL);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+
+	question.names =
+		arena_alloc(q->arena, (n + 1) * sizeof(question.names[0]));
+	for (size_t i = 0; i < n; i++)
+		question.names[question.n_names++] = lend(looks[i].name);
+	question.wants_keys = n > 0 && looks[0].wants_keys;
+	int rc = ask(q, &question, &answer, e);
+	if (rc == ERR_INVALID) {
+		*e = (struct err){0};
+		return describe_each(q, looks, n, e);
+	}
+	if (rc)
+		return rc;
+	if (answer->n_schemas == n)
+		for (size_t i = 0; i < n; i++)
+			take_schema(q->arena, answer->schemas[i], &looks[i]);
+	else
+		rc = err_set(e, ERR_FORMAT, "the answer lacks tables");
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return rc;
+}
+
+int errand_describe_all(struct errand *q, struct connector_look *looks,
+			size_t n, struct err *e)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < n && !rc; i += LOOKS_MAX)
+		rc = describe_some(q, &looks[i],
+				   n - i < LOOKS_MAX ? n - i : LOOKS_MAX, e);
+	return rc;
+}
+
+int errand_run(struct errand *q, struct connector_statement *list, size_t n,
+	       struct err *e)
+{
+	Synod__Peer__ErrandQuestion question =
+		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__RUN);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+
+	question.names =
+		arena_alloc(q->arena, (n + 1) * sizeof(question.names[0]));
+	for (size_t i = 0; i < n; i++)
+		question.names[question.n_names++] = lend(list[i].sql);
+	int rc = ask(q, &question, &answer, e);
+	if (rc)
+		return rc;
+	if (answer->n_schemas != n)
+		rc = err_set(e, ERR_FORMAT, "the answer lacks statements");
+	for (size_t i = 0; i < n && !rc; i++) {
+		list[i].code = answer->schemas[i]->code;
+		list[i].why = arena_strdup(q->arena, answer->schemas[i]->text);
+	}
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return rc;
+}
+
+int errand_tables(struct errand *q, const char **names, size_t max,
+		  struct err *e)
+{
+	const Synod__Peer__ErrandQuestion question =
+		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__TABLES);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+	int rc = ask(q, &question, &answer, e);
+
+	if (rc)
+		return rc;
+	size_t n = answer->n_tables < max ? answer->n_tables : max;
+	for (size_t i = 0; i < n; i++)
+		names[i] = arena_strdup(q->arena, answer->tables[i]);
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return (int)n;
+}
+
+static Synod__Peer__ErrandTable *pack_table(struct arena *arena,
+					    const struct connector_table *t)
+{
+	Synod__Peer__ErrandTable *out = arena_alloc(arena, sizeof(*out));
+
+	synod__peer__errand_table__init(out);
+	out->table = (Synod__Definition__Table *)(uintptr_t)t->table;
+	out->side = (Synod__Definition__Side *)(uintptr_t)t->side;
+	out->is_two_way = t->is_two_way;
+	out->wants_load = t->wants_load;
+	out->load_chunk = t->load_chunk;
+	out->wants_before = t->wants_before;
+	out->needs_before = t->needs_before;
+	return out;
+}
+
+int errand_check(struct errand *q, const struct connector_table *tables,
+		 size_t n, struct connector_findings *out, struct err *e)
+{
+	Synod__Peer__ErrandQuestion question =
+		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__CHECK);
+	Synod__Peer__ErrandAnswer *answer = NULL;
+
+	question.tables =
+		arena_alloc(q->arena, (n + 1) * sizeof(question.tables[0]));
+	question.n_tables = n;
+	for (size_t i = 0; i < n; i++)
+		question.tables[i] = pack_table(q->arena, &tables[i]);
+	int rc = ask(q, &question, &answer, e);
+	if (rc)
+		return rc;
+	for (size_t i = 0; i < answer->n_findings; i++) {
+		const Synod__Peer__ErrandFinding *f = answer->findings[i];
+		connector_find(out, f->is_fatal, f->table[0] ? f->table : NULL,
+			       f->repair[0] ? f->repair : NULL, "%s", f->text);
+		connector_find_mark(out, f->marks);
+		if (f->shape[0])
+			out->list[out->n - 1].shape =
+				arena_strdup(out->arena, f->shape);
+		out->list[out->n - 1].fact =
+			f->fact[0] ? arena_strdup(out->arena, f->fact) : NULL;
+		out->list[out->n - 1].needs_fact = f->needs_fact;
+		out->list[out->n - 1].lacks =
+			f->lacks[0] ? arena_strdup(out->arena, f->lacks) : NULL;
+	}
+	synod__peer__errand_answer__free_unpacked(answer, NULL);
+	return 0;
+}
+
+/* -- who does it ----------------------------------------------------------- */
+struct doing {
+	const Synod__Peer__ErrandQuestion *question;
+	const struct connector *connector;
+	struct connector_target target;
+	struct arena *arena;
+	Synod__Peer__ErrandAnswer *out;
+};
+
+static Synod__Peer__ErrandColumn **
+tell_columns(struct arena *arena, const struct connector_schema *schema)
+{
+	Synod__Peer__ErrandColumn **list =
+		arena_alloc(arena, (schema->n + 1) * sizeof(list[0]));
+
+	for (size_t i = 0; i < schema->n; i++) {
+		const struct connector_column *c = &schema->columns[i];
+		Synod__Peer__ErrandColumn *to = arena_alloc(arena, sizeof(*to));
+		synod__peer__errand_column__init(to);
+		to->name = lend(c->name);
+		to->type = (uint32_t)c->type;
+		to->native = lend(c->native);
+		to->is_key = c->is_key;
+		to->is_nullable = c->is_nullable;
+		to->is_generated = c->is_generated;
+		to->is_large = c->is_large;
+		to->is_counted = c->is_counted;
+		to->tie = c->tie;
+		to->has_preset = c->preset != NULL;
+		to->preset = lend(c->preset);
+		to->declared = lend(c->declared);
+		to->make_type = lend(c->make_type);
+		list[i] = to;
+	}
+	return list;
+}
+
+static int describe(struct doing *d, struct err *e)
+{
+	struct connector_schema schema = {0};
+	Synod__Peer__ErrandAnswer *out = d->out;
+
+	if (d->connector->describe(&d->target, d->question->table, d->arena,
+				   &schema, e))
+		return e->code;
+	out->table = lend(schema.table);
+	out->tells_before = schema.tells_before;
+	out->is_unlogged = schema.is_unlogged;
+	out->columns = tell_columns(d->arena, &schema);
+	out->n_columns = schema.n;
+	return 0;
+}
+
+static void tell_keys(struct arena *arena,
+		      const struct connector_schema *schema,
+		      Synod__Peer__ErrandSchema *out)
+{
+	out->keys =
+		arena_alloc(arena, (schema->n_keys + 1) * sizeof(out->keys[0]));
+	for (size_t i = 0; i < schema->n_keys; i++) {
+		const struct reference *r = &schema->keys[i];
+		Synod__Peer__ErrandKey *to = arena_alloc(arena, sizeof(*to));
+		synod__peer__errand_key__init(to);
+		to->name = lend(r->name);
+		to->parent = lend(r->parent_name);
+		to->columns = (char **)(uintptr_t)r->columns;
+		to->n_columns = r->n;
+		to->parent_columns = (char **)(uintptr_t)r->parent_columns;
+		to->n_parent_columns = r->parent_name ? r->n : 0;
+		to->on_delete = r->on_delete;
+		to->on_update = r->on_update;
+		to->is_deferrable = r->is_deferrable;
+		to->is_deferred = r->is_deferred;
+		out->keys[out->n_keys++] = to;
+	}
+}
+
+static int run_statements(struct doing *d, struct err *e)
+{
+	const Synod__Peer__ErrandQuestion *q = d->question;
+	struct connector_statement *list =
+		arena_alloc(d->arena, (q->n_names + 1) * sizeof(list[0]));
+	Synod__Peer__ErrandAnswer *out = d->out;
+
+	if (!d->connector->alter.run)
+		return err_set(e, ERR_INVALID, "this kind runs no statements");
+	for (size_t i = 0; i < q->n_names; i++)
+		list[i] = (struct connector_statement){.sql = q->names[i]};
+	if (d->connector->alter.run(&d->target, list, q->n_names, d->arena, e))
+		return e->code;
+	out->schemas = arena_alloc(d->arena,
+				   (q->n_names + 1) * sizeof(out->schemas[0]));
+	for (size_t i = 0; i < q->n_names; i++) {
+		Synod__Peer__ErrandSchema *to =
+			arena_alloc(d->arena, sizeof(*to));
+		synod__peer__errand_schema__init(to);
+		to->code = list[i].code;
+		to->text = lend(list[i].why);
+		out->schemas[out->n_schemas++] = to;
+	}
+	return 0;
+}
+
+static int describe_all(struct doing *d, struct err *e)
+{
+	const Synod__Peer__ErrandQuestion *q = d->question;
+	struct connector_look *looks =
+		arena_alloc(d->arena, (q->n_names + 1) * sizeof(looks[0]));
+	Synod__Peer__ErrandAnswer *out = d->out;
+
+	for (size_t i = 0; i < q->n_names; i++)
+		looks[i] = (struct connector_look){.name = q->names[i],
+						   .wants_keys = q->wants_keys};
+	if (d->connector->describe_all(&d->target, looks, q->n_names, d->arena,
+				       e))
+		return e->code;
+	out->schemas = arena_alloc(d->arena,
+				   (q->n_names + 1) * sizeof(out->schemas[0]));
+	for (size_t i = 0; i < q->n_names; i++) {
+		const struct connector_look *l = &looks[i];
+		Synod__Peer__ErrandSchema *to =
+			arena_alloc(d->arena, sizeof(*to));
+		synod__peer__errand_schema__init(to);
+		to->code = l->code;
+		to->text = lend(l->why);
+		to->table = lend(l->code ? "" : l->schema.table);
+		to->n_columns = l->code ? 0 : l->schema.n;
+		if (!l->code)
+			to->columns = tell_columns(d->arena, &l->schema);
+		if (!l->code)
+			tell_keys(d->arena, &l->schema, to);
+		to->tells_before = !l->code && l->schema.tells_before;
+		to->is_unlogged = !l->code && l->schema.is_unlogged;
+		out->schemas[out->n_schemas++] = to;
+	}
+	return 0;
+}
+
+static int list_tables(struct doing *d, struct err *e)
+{
+	const char **names =
+		arena_alloc(d->arena, ERRAND_NAMES_MAX * sizeof(names[0]));
+	int n = d->connector->tables(&d->target, d->arena, names,
+				     ERRAND_NAMES_MAX, e);
+
+	if (n < 0)
+		return n;
+	d->out->tables = (char **)(uintptr_t)names;
+	d->out->n_tables = (size_t)n;
+	return 0;
+}
+
+static int check(struct doing *d, struct err *e)
+{
+	const Synod__Peer__ErrandQuestion *q = d->question;
+	struct connector_findings found = {.arena = d->arena};
+	struct connector_table *tables =
+		arena_alloc(d->arena, (q->n_tables + 1) * sizeof(tables[0]));
+
+	for (size_t i = 0; i < q->n_tables; i++) {
+		const Synod__Peer__ErrandTable *t = q->tables[i];
+		if (!t->table || !t->side)
+			return err_set(e, ERR_INVALID, "a table is missing");
+		tables[i] = (struct connector_table){
+			.table = t->table,
+			.side = t->side,
+			.is_two_way = t->is_two_way,
+			.wants_load = t->wants_load,
+			.load_chunk = t->load_chunk,
+			.wants_before = t->wants_before,
+			.needs_before = t->needs_before,
+		};
+	}
+	if (d->connector->check(&d->target, tables, q->n_tables, &found, e))
+		return e->code;
+	d->out->findings = arena_alloc(
+		d->arena, (found.n + 1) * sizeof(d->out->findings[0]));
+	for (size_t i = 0; i < found.n; i++) {
+		Synod__Peer__ErrandFinding *to =
+			arena_alloc(d->arena, sizeof(*to));
+		synod__peer__errand_finding__init(to);
+		to->is_fatal = found.list[i].is_fatal;
+		to->table = lend(found.list[i].table);
+		to->text = lend(found.list[i].text);
+		to->repair = lend(found.list[i].repair);
+		to->shape = lend(found.list[i].shape);
+		to->marks = found.list[i].marks;
+		to->fact = lend(found.list[i].fact);
+		to->needs_fact = found.list[i].needs_fact;
+		to->lacks = lend(found.list[i].lacks);
+		d->out->findings[d->out->n_findings++] = to;
+	}
+	return 0;
+}
+
+static int run(struct doing *d, struct err *e)
+{
+	char line[CONNECTOR_TEXT_MAX];
+
+	if (!d->connector)
+		return err_set(e, ERR_INVALID,
+			       "this node has no connector of its type");
+	switch (d->question->what) {
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST:
+		return d->connector->test(&d->target, line, sizeof(line), e);
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE:
+		return describe(d, e);
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE_ALL:
+		return describe_all(d, e);
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__RUN:
+		return run_statements(d, e);
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TABLES:
+		return list_tables(d, e);
+	case SYNOD__PEER__ERRAND_QUESTION__WHAT__CHECK:
+		return check(d, e);
+	default:
+		return err_set(e, ERR_INVALID,
+			       "this version does not know what is asked");
+	}
+}
+
+void errand_do(const Synod__Peer__ErrandQuestion *question,
+	       const struct define_env *env, struct arena *arena,
+	       Synod__Peer__ErrandAnswer *out)
+{
+	const Synod__Definition__Connection *connection = question->connection;
+	struct err e = {0};
+	struct doing d = {.question = question,
+			  .connector = connection
+					       ? connector_in(env->connector,
+							      connection->type)
+					       : NULL,
+			  .target = {.connection = connection,
+				     .cluster = question->cluster,
+				     .secrets = env->secrets,
+				     .base_dir = env->base_dir},
+			  .arena = arena,
+			  .out = out};
+
+	synod__peer__errand_answer__init(out);
+	int rc = run(&d, &e);
+	if (rc == 0)
+		return;
+	synod__peer__errand_answer__init(out);
+	out->code = rc;
+	out->text = arena_strdup(arena, e.text);
+}

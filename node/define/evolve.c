@@ -1,0 +1,488 @@
+#include "node/define/evolve.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/check.h"
+#include "cluster/core/definition.h"
+#include "node/define/compile.h"
+
+/* -- what is meant --------------------------------------------------------- */
+static int find_table(struct evolve *v, struct err *e)
+{
+	const Synod__Definition__Definition *d = v->env->current;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
+			if (d->syncs[i]->tables[j]->id != v->ask->table_id)
+				continue;
+			v->sync = d->syncs[i];
+			v->was = d->syncs[i]->tables[j];
+			return 0;
+		}
+	return err_set(e, ERR_NOTFOUND, "table %u is not in force",
+		       v->ask->table_id);
+}
+
+const struct define_sync *evolve_sync(const struct define_text *d,
+				      const char *name)
+{
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (strcmp(d->syncs[i].name, name) == 0)
+			return &d->syncs[i];
+	return NULL;
+}
+
+bool define_has_sync(const struct define_text *d, const char *sync)
+{
+	return evolve_sync(d, sync) != NULL;
+}
+
+int evolve_find_text(struct evolve *v, struct err *e)
+{
+	const struct define_sync *s = evolve_sync(v->text, v->sync->name);
+
+	v->text_sync = s;
+	v->text_table =
+		s ? define_table_of(s, v->env->current, v->was, &v->out->arena)
+		  : NULL;
+	if (v->text_table)
+		return 0;
+	return err_set(e, ERR_SCHEMA,
+		       "the text that declares %.100s is no longer kept: "
+		       "synodctl config apply",
+		       v->was->name);
+}
+
+/* -- the definition that follows --------------------------------------------
+ */
+static void *from_arena(void *ctx, size_t size)
+{
+	return arena_alloc(ctx, size);
+}
+
+static void keep(void *ctx, void *p)
+{
+	/* It dies with the arena. */
+}
+
+static void *copy_list(struct arena *arena, const void *list, size_t n)
+{
+	return arena_copy(arena, list, n * sizeof(void *));
+}
+
+/* The table in its sync; one with a new id behind the others, which are in the
+ * order of their ids. */
+static Synod__Definition__Sync *sync_with(struct evolve *v,
+					  const Synod__Definition__Table *t)
+{
+	struct arena *arena = &v->out->arena;
+	Synod__Definition__Sync *s = arena_copy(arena, v->sync, sizeof *s);
+	size_t n = 0;
+
+	s->tables = copy_list(arena, v->sync->tables, v->sync->n_tables);
+	for (size_t i = 0; i < v->sync->n_tables; i++) {
+		bool is_it = v->sync->tables[i] == v->was;
+		if (is_it && v->out->is_another)
+			continue;
+		s->tables[n++] =
+			is_it ? (Synod__Definition__Table *)(uintptr_t)t
+			      : v->sync->tables[i];
+	}
+	if (v->out->is_another)
+		s->tables[n++] = (Synod__Definition__Table *)(uintptr_t)t;
+	return s;
+}
+
+int evolution_settle(struct evolution *out, const struct define_env *env,
+		     const Synod__Definition__Definition *next, struct err *e)
+{
+	struct arena *arena = &out->arena;
+	ProtobufCAllocator allocator = {from_arena, keep, arena};
+	size_t len = synod__definition__definition__get_packed_size(next);
+
+	if (len > LIMIT_DEFINITION_BYTES)
+		return err_set(e, ERR_LIMIT,
+			       "the definition has %zu bytes, at most %zu", len,
+			       LIMIT_DEFINITION_BYTES);
+	uint8_t *packed = arena_alloc(arena, len + 1);
+	synod__definition__definition__pack(next, packed);
+	Synod__Definition__Definition *copy =
+		synod__definition__definition__unpack(&allocator, len, packed);
+	CHECK(copy);
+	struct catalog *before = catalog_of(env->current);
+	int rc = definition_check(before, copy, e);
+	catalog_free(before);
+	if (!rc)
+		out->definition = copy;
+	return rc;
+}
+
+static int settle(struct evolve *v, const Synod__Definition__Table *t,
+		  struct err *e)
+{
+	const Synod__Definition__Definition *current = v->env->current;
+	Synod__Definition__Definition d = *current;
+
+	if (definition_same(&v->was->base, &t->base))
+		return 0;
+	d.syncs = copy_list(&v->out->arena, current->syncs, current->n_syncs);
+	d.next_table_id += v->out->is_another;
+	for (size_t i = 0; i < d.n_syncs; i++)
+		if (d.syncs[i] == v->sync)
+			d.syncs[i] = sync_with(v, t);
+	return evolution_settle(v->out, v->env, &d, e);
+}
+
+/* -- the message ----------------------------------------------------------- */
+static bool has_field(const Synod__Definition__Table *t,
+		      const Synod__Definition__Field *f)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (compile_is_same(t->fields[i], f))
+			return true;
+	return false;
+}
+
+static bool has_name(const Synod__Definition__Table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!t->fields[i]->is_retired &&
+		    strcmp(t->fields[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
+static const Synod__Definition__Field *
+find_heir(const Synod__Definition__Table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (strcmp(t->fields[i]->former, name) == 0)
+			return t->fields[i];
+	return NULL;
+}
+
+__attribute__((format(printf, 3, 4))) static void
+put(struct evolution *out, size_t *used, const char *fmt, ...)
+{
+	va_list args;
+	size_t cap = sizeof out->message - *used;
+
+	va_start(args, fmt);
+	int n = vsnprintf(out->message + *used, cap, fmt, args);
+	va_end(args);
+	if (n > 0)
+		*used += (size_t)n < cap ? (size_t)n : cap - 1;
+}
+
+static const char *native_of(const struct evolve *v, const char *name)
+{
+	for (size_t i = 0; i < v->n_news; i++)
+		if (strcasecmp(v->news[i].column->name, name) == 0)
+			return v->news[i].column->native;
+	return NULL;
+}
+
+/* "public.customer: + loyalty varchar(20)" */
+static void describe(struct evolve *v, const Synod__Definition__Table *t)
+{
+	size_t used = 0;
+	bool is_any = false;
+
+	const char *fate =
+		v->follows ? "waits until all sides have it" : "is not synced";
+
+	put(v->out, &used, "%.200s:", v->was->name);
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const char *name = t->fields[i]->name;
+		const char *native = native_of(v, name);
+		if (t->fields[i]->is_retired || has_field(v->was, t->fields[i]))
+			continue;
+		put(v->out, &used, "%s + %.60s%s%.60s", is_any ? "," : "", name,
+		    native ? " " : "", native ? native : "");
+		is_any = true;
+	}
+	for (size_t i = 0; i < v->was->n_fields; i++) {
+		const char *name = v->was->fields[i]->name;
+		const Synod__Definition__Field *f = find_heir(t, name);
+		if (v->was->fields[i]->is_retired || has_name(t, name))
+			continue;
+		put(v->out, &used, "%s %s%.60s%s%.60s", is_any ? "," : "",
+		    f ? "" : "- ", name, f ? " is called " : "",
+		    f ? f->name : "");
+		is_any = true;
+	}
+	for (size_t i = 0; i < v->n_news && !is_any; i++)
+		if (!has_name(t, v->news[i].column->name))
+			put(v->out, &used, "%s %.60s %s", i ? "," : "",
+			    v->news[i].column->name, fate);
+	if (v->n_news == 0 && !is_any)
+		put(v->out, &used, " as its sides have it");
+}
+
+/* -- the same text, this table alone ----------------------------------------
+ */
+static void open_compile(struct evolve *v, struct compile *c)
+{
+	const Synod__Definition__Definition *d = v->env->current;
+	struct arena *arena = &v->out->arena;
+
+	c->out = arena_alloc(arena, sizeof *c->out);
+	synod__definition__definition__init(c->out);
+	c->out->connections = d->connections;
+	c->out->n_connections = d->n_connections;
+	c->connections = arena_alloc(arena, (d->n_connections + 1) *
+						    sizeof(c->connections[0]));
+	for (size_t i = 0; i < d->n_connections; i++)
+		c->connections[i] = (struct compile_connection){
+			.definition = d->connections[i],
+			.connector = connector_in(v->env->connector,
+						  d->connections[i]->type)};
+}
+
+/* NULL: e says why. */
+static Synod__Definition__Table *compile_alone(struct evolve *v, struct err *e)
+{
+	struct config_problems problems;
+	struct define_plan plan = {0};
+	struct compile c = {.text = v->text,
+			    .env = v->env,
+			    .plan = &plan,
+			    .problems = &problems,
+			    .arena = &v->out->arena,
+			    .uses = map_new()};
+
+	config_problems_init(&problems);
+	arena_init(&plan.arena, 16384);
+	open_compile(v, &c);
+	Synod__Definition__Table *t =
+		compile_table(&c, v->text_sync, v->text_table);
+	if (!t && problems.n > 0)
+		err_set(e, ERR_SCHEMA, "%.300s%s%.150s", problems.items[0].text,
+			problems.items[0].note ? ": " : "",
+			problems.items[0].note ? problems.items[0].note : "");
+	else if (!t)
+		err_set(e, ERR_NETWORK, "a side cannot be asked");
+	map_free(c.uses);
+	define_plan_clear(&plan);
+	config_problems_clear(&problems);
+	return t;
+}
+
+/* Rows of the log that know fewer fields have NULL there. */
+static bool take_new_fields(const struct evolve *v, Synod__Definition__Table *t)
+{
+	bool is_told = true;
+
+	for (size_t i = 0; i < t->n_fields; i++) {
+		if (has_field(v->was, t->fields[i]))
+			continue;
+		t->fields[i]->is_nullable = true;
+		bool is_news = false;
+		for (size_t j = 0; j < v->n_news; j++)
+			if (strcasecmp(v->news[j].column->name,
+				       t->fields[i]->name) == 0) {
+				is_news = true;
+				is_told &= v->news[j].is_told;
+			}
+		is_told &= is_news;
+	}
+	return is_told;
+}
+
+/* Who had a new field before we brought it to the others. */
+static connection_set find_givers(const struct evolve *v,
+				  const Synod__Definition__Table *t)
+{
+	connection_set mask = 0;
+
+	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++)
+		for (size_t j = 0; j < t->n_fields; j++)
+			if (!has_field(v->was, t->fields[j]) &&
+			    compile_find_column(&v->sides[i].schema,
+						t->sides[i]->columns[j]))
+				mask |= catalog_bit(t->sides[i]->connection_id);
+	return mask;
+}
+
+/* A column that came between the look and the compilation is still news: nobody
+ * decided that it shall not be synced. */
+static void leave_news(const struct evolve *v, Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++) {
+		Synod__Definition__Side *s = t->sides[i];
+		size_t n = 0;
+
+		for (size_t j = 0; j < s->n_ignored; j++)
+			if (!s->ignored[j][0] ||
+			    compile_find_column(&v->sides[i].schema,
+						s->ignored[j]))
+				s->ignored[n++] = s->ignored[j];
+		s->n_ignored = n;
+	}
+}
+
+static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
+		       struct grow_plan *plan)
+{
+	plan->is_told = take_new_fields(v, t);
+	if (!v->follows) {
+		plan->givers = find_givers(v, t);
+		return;
+	}
+	plan->givers = evolve_elders(v, t);
+	plan->is_told = plan->givers == 0;
+	plan->is_compared = true;
+}
+
+int evolve_compile(struct evolve *v, struct err *e)
+{
+	const Synod__Definition__Initial *initial = v->sync->initial;
+	struct grow_plan plan = {
+		.authority_id = initial ? initial->authority_id : 0,
+		.is_load_off = initial && initial->is_off,
+		.may_retire = v->follows || v->ask->goal == EVOLVE_APPROVE,
+	};
+	Synod__Definition__Table *t = compile_alone(v, e);
+
+	if (!t)
+		return e->code;
+	if (v->follows)
+		evolve_find_renamed(v, t);
+	find_loads(v, t, &plan);
+	leave_news(v, t);
+	if (strcmp(t->name, v->was->name) != 0)
+		return err_set(e, ERR_SCHEMA, "the text means %.100s now",
+			       t->name);
+	if (!compile_grow(&v->out->arena, v->was, t, &plan)) {
+		if (v->ask->goal != EVOLVE_APPROVE)
+			return err_set(e, ERR_SCHEMA,
+				       "%s: its rows would have to be brought "
+				       "over again",
+				       v->is_gone ? "a column is gone"
+						  : "it is another table now");
+		v->out->is_another = true;
+		t->id = v->env->current->next_table_id;
+	}
+	describe(v, t);
+	return settle(v, t, e);
+}
+
+/* -- without it ------------------------------------------------------------ */
+static Synod__Definition__Side *know_columns(struct evolve *v,
+					     const struct evolve_side *s)
+{
+	static char none[] = "";
+	struct arena *arena = &v->out->arena;
+	Synod__Definition__Side *side = arena_copy(arena, s->was, sizeof *side);
+
+	if (s->is_down)
+		return side;
+	side->n_ignored = 0;
+	side->ignored = arena_alloc(arena, (s->schema.n + 1) * sizeof(char *));
+	if (v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
+		side->ignored[side->n_ignored++] = none;
+	for (size_t i = 0; i < s->schema.n; i++) {
+		const char *name = s->schema.columns[i].name;
+		bool is_synced = false;
+		for (size_t j = 0; j < side->n_columns; j++)
+			is_synced |= strcmp(side->columns[j], name) == 0;
+		if (!is_synced)
+			side->ignored[side->n_ignored++] =
+				(char *)(uintptr_t)name;
+	}
+	return side;
+}
+
+int evolve_leave_out(struct evolve *v, const char *why, struct err *e)
+{
+	struct arena *arena = &v->out->arena;
+	Synod__Definition__Table *t = arena_copy(arena, v->was, sizeof *t);
+
+	t->sides = copy_list(arena, t->sides, t->n_sides);
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i] = know_columns(v, &v->sides[i]);
+	describe(v, t);
+	if (why)
+		snprintf(v->out->message, sizeof v->out->message,
+			 "%.200s: not synced: %.250s", v->was->name, why);
+	return settle(v, t, e);
+}
+
+static int reject(struct evolve *v, struct err *e)
+{
+	if (!v->is_gone && v->n_news > 0)
+		return evolve_leave_out(v, NULL, e);
+	return err_set(e, ERR_REFUSED,
+		       "there is no new column to leave out: approve it, or "
+		       "undo the change in the database and resume the table");
+}
+
+/* -- the whole ------------------------------------------------------------- */
+static void foretell(struct evolve *v)
+{
+	size_t used = 0;
+
+	put(v->out, &used, "%.200s:", v->was->name);
+	for (size_t i = 0; i < v->n_news; i++)
+		put(v->out, &used, "%s %s %.60s", i ? "," : "",
+		    v->ask->goal == EVOLVE_REJECT ||
+				    !define_takes_others(v->text_table)
+			    ? "without"
+			    : "+",
+		    v->news[i].column->name);
+	if (v->n_news == 0)
+		put(v->out, &used, " as its sides have it");
+}
+
+static int evolve(struct evolve *v, struct err *e)
+{
+	int rc = find_table(v, e);
+
+	if (!rc)
+		rc = evolve_look(v, e);
+	if (rc)
+		return rc;
+	if (v->ask->goal == EVOLVE_REJECT) {
+		if (v->ask->is_look)
+			return 0;
+		return reject(v, e);
+	}
+	v->follows =
+		v->ask->goal == EVOLVE_FOLLOW ||
+		(v->ask->goal == EVOLVE_CARRY && v->is_lost && !v->is_uneven);
+	if (v->follows)
+		return evolve_follow(v, e);
+	rc = evolve_find_text(v, e);
+	if (!rc && v->is_gone && v->ask->goal == EVOLVE_CARRY)
+		return err_set(e, ERR_SCHEMA, "a column is gone");
+	if (!rc)
+		rc = evolve_ddl(v, e);
+	if (!rc && v->ask->is_look) {
+		foretell(v);
+		return 0;
+	}
+	if (!rc)
+		rc = evolve_alter(v, e);
+	return rc ? rc : evolve_compile(v, e);
+}
+
+int define_evolve(const struct define_text *d, const struct define_env *env,
+		  const struct evolve_ask *ask, struct evolution *out,
+		  struct err *e)
+{
+	struct evolve v = {.text = d, .env = env, .ask = ask, .out = out};
+
+	*out = (struct evolution){0};
+	arena_init(&out->arena, 16384);
+	return evolve(&v, e);
+}
+
+void evolution_clear(struct evolution *v)
+{
+	arena_free(&v->arena);
+	*v = (struct evolution){0};
+}

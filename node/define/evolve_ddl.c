@@ -1,0 +1,255 @@
+/* What the other sides need so that they have what one side got. */
+#include <stdio.h>
+#include <string.h>
+
+#include "connectors/contract.h"
+#include "connectors/preset.h"
+#include "node/define/compile.h"
+#include "node/define/evolve.h"
+
+enum { NATIVE_MAX_BYTES = 256, PRESET_MAX_BYTES = 200, TEXT_MAX_BYTES = 700 };
+
+/* -- the list -------------------------------------------------------------- */
+static void add(struct evolve *v, size_t side,
+		const struct connector_alter *alter)
+{
+	struct evolution *out = v->out;
+	const struct evolve_side *s = &v->sides[side];
+	char text[TEXT_MAX_BYTES];
+
+	if (alter->is_new)
+		snprintf(text, sizeof text,
+			 "ALTER TABLE %.200s ADD COLUMN %.100s %.150s%s%.150s",
+			 alter->table, alter->column, alter->native,
+			 alter->preset ? " DEFAULT " : "",
+			 alter->preset ? alter->preset : "");
+	else
+		snprintf(text, sizeof text,
+			 "ALTER TABLE %.200s: column %.100s becomes %.150s",
+			 alter->table, alter->column, alter->native);
+	out->ddl[out->n_ddl++] = (struct evolve_ddl){
+		.side = side,
+		.connection = s->connection->name,
+		.alter = *alter,
+		.text = arena_strdup(&out->arena, text),
+	};
+}
+
+/* A column of one side, for another one. */
+struct wanted {
+	size_t side, from;
+	const struct connector_column *column;
+};
+
+static int native_for(struct evolve *v, const struct wanted *w,
+		      const char **native, struct err *e)
+{
+	const struct evolve_side *s = &v->sides[w->side];
+	char buf[NATIVE_MAX_BYTES];
+
+	if (!s->connector->alter.column_type)
+		return err_set(e, ERR_SCHEMA,
+			       "Synod gives no columns to %.60s: add %.60s "
+			       "there",
+			       s->connection->name, w->column->name);
+	if (s->connector->alter.column_type(w->column,
+					    v->sides[w->from].connector->kind,
+					    buf, sizeof buf, e))
+		return e->code == ERR_INVALID ? err_wrap(e, s->connection->name)
+					      : e->code;
+	*native = arena_strdup(&v->out->arena, buf);
+	return 0;
+}
+
+/* -- a new column ---------------------------------------------------------- */
+static int check_alone(const struct evolve *v, const struct evolve_news *news,
+		       bool is_constant, struct err *e)
+{
+	const struct connector_column *c = news->column;
+
+	if (c->is_key)
+		return err_set(e, ERR_SCHEMA, "column %.60s is of the key now",
+			       c->name);
+	if (v->ask->goal != EVOLVE_CARRY)
+		return 0;
+	if (!c->is_nullable && !preset_is(c))
+		return err_set(e, ERR_SCHEMA,
+			       "column %.60s takes no NULL and has no default",
+			       c->name);
+	if (preset_is(c) && !is_constant)
+		return err_set(e, ERR_SCHEMA,
+			       "the default of column %.60s is no simple "
+			       "constant: %.100s",
+			       c->name, c->preset);
+	return 0;
+}
+
+static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
+{
+	const struct connector_column *c = news->column;
+	char preset[PRESET_MAX_BYTES] = "";
+	bool is_constant =
+		preset_is(c) && preset_literal(c, preset, sizeof preset);
+	int rc = check_alone(v, news, is_constant, e);
+
+	if (rc)
+		return rc;
+	/* Rows that are there have it, and nobody tells of them. */
+	news->is_told &= !preset_is(c);
+	for (size_t i = 0; i < v->n_sides; i++) {
+		const struct evolve_side *s = &v->sides[i];
+		struct connector_alter alter = {.table = s->was->table,
+						.column = c->name,
+						.is_new = true};
+		const struct connector_column *other =
+			compile_find_column(&s->schema, c->name);
+		if (other) {
+			news->is_told &= !preset_is(other);
+			for (size_t j = 0; j < s->was->n_ignored; j++)
+				news->is_told &= strcmp(s->was->ignored[j],
+							other->name) != 0;
+			continue;
+		}
+		const struct wanted wanted = {i, news->from, c};
+		rc = native_for(v, &wanted, &alter.native, e);
+		if (rc)
+			return rc;
+		if (is_constant)
+			alter.preset = arena_strdup(&v->out->arena, preset);
+		add(v, i, &alter);
+	}
+	return 0;
+}
+
+/* -- a wider column -------------------------------------------------------- */
+/* Does one column hold whatever the other one may? */
+static bool holds_all(const struct evolve *v, size_t field,
+		      const struct contract_side *from,
+		      const struct contract_side *into)
+{
+	const Synod__Definition__Field *f = v->was->fields[field];
+	const struct contract_pair pair = {
+		.from = *from,
+		.into = *into,
+		.type = (enum value_type)f->type,
+		.native = f->native,
+		.is_key = f->is_key,
+	};
+	struct contract_answer answer;
+
+	if (!from->kind || !into->kind)
+		return strcmp(from->column->native, into->column->native) == 0;
+	contract_judge(&pair, &answer);
+	return answer.verdict == CONTRACT_LOSSLESS;
+}
+
+static bool holds(const struct evolve *v, size_t field, size_t from,
+		  size_t into)
+{
+	const struct evolve_side *a = &v->sides[from], *b = &v->sides[into];
+	const struct contract_side x = {
+		a->connector->kind,
+		compile_find_column(&a->schema, a->was->columns[field])};
+	const struct contract_side y = {
+		b->connector->kind,
+		compile_find_column(&b->schema, b->was->columns[field])};
+
+	return holds_all(v, field, &x, &y);
+}
+
+/* The widest that a system has may hold less than the other one's column: no
+ * NUL character, for one. Nothing is missing there then, and a DDL statement
+ * would be repeated for ever. */
+static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
+			   const char *native)
+{
+	const struct evolve_side *s = &v->sides[side];
+	const struct connector_column *now =
+		compile_find_column(&s->schema, s->was->columns[field]);
+	struct connector_column wanted = *now;
+	const struct contract_side from = {s->connector->kind, &wanted};
+	const struct contract_side into = {s->connector->kind, now};
+
+	wanted.native = native;
+	return holds_all(v, field, &from, &into);
+}
+
+/* One that holds all of the other one's values and not the other way round. */
+static int widen(struct evolve *v, size_t field, size_t from, struct err *e)
+{
+	const struct evolve_side *a = &v->sides[from];
+	const struct connector_column *c =
+		compile_find_column(&a->schema, a->was->columns[field]);
+
+	for (size_t i = 0; i < v->n_sides; i++) {
+		const struct evolve_side *b = &v->sides[i];
+		struct connector_alter alter = {.table = b->was->table};
+		const struct connector_column *other =
+			compile_find_column(&b->schema, b->was->columns[field]);
+		if (i == from || !other || other->type != c->type ||
+		    holds(v, field, from, i) || !holds(v, field, i, from))
+			continue;
+		const struct wanted wanted = {i, from, c};
+		int rc = native_for(v, &wanted, &alter.native, e);
+		if (rc)
+			return rc;
+		if (is_wide_enough(v, field, i, alter.native))
+			continue;
+		alter.column = other->name;
+		add(v, i, &alter);
+	}
+	return 0;
+}
+
+static int widen_all(struct evolve *v, struct err *e)
+{
+	for (size_t i = 0; i < v->n_sides; i++) {
+		const struct evolve_side *s = &v->sides[i];
+		for (size_t j = 0; j < v->was->n_fields; j++) {
+			const Synod__Definition__Field *f = v->was->fields[j];
+			const struct connector_column *c = compile_find_column(
+				&s->schema, s->was->columns[j]);
+			if (!s->was->is_source || !c || !v->ask->column ||
+			    strcmp(v->ask->column, c->name) != 0 ||
+			    c->type != (enum value_type)f->type ||
+			    s->connector->refuses(c, (enum value_type)f->type,
+						  f->native))
+				continue;
+			int rc = widen(v, j, i, e);
+			if (rc)
+				return rc;
+		}
+	}
+	return 0;
+}
+
+/* -- the whole ------------------------------------------------------------- */
+int evolve_ddl(struct evolve *v, struct err *e)
+{
+	size_t max = v->n_sides * (v->n_news + v->was->n_fields * v->n_sides);
+
+	v->out->ddl =
+		arena_alloc(&v->out->arena, (max + 1) * sizeof(v->out->ddl[0]));
+	/* Where the text lists the fields, it says what is synced. */
+	if (define_takes_others(v->text_table))
+		for (size_t i = 0; i < v->n_news; i++) {
+			if (define_leaves_out(v->text_table,
+					      v->news[i].column->name))
+				continue;
+			int rc = add_column(v, &v->news[i], e);
+			if (rc)
+				return rc;
+		}
+	return widen_all(v, e);
+}
+
+int evolve_alter(struct evolve *v, struct err *e)
+{
+	for (size_t i = 0; i < v->out->n_ddl; i++) {
+		const struct evolve_ddl *d = &v->out->ddl[i];
+		const struct evolve_side *s = &v->sides[d->side];
+		if (s->connector->alter.column(&s->target, &d->alter, e))
+			return err_wrap(e, s->connection->name);
+	}
+	return 0;
+}

@@ -1,0 +1,218 @@
+/* What the sides of a table have now, beside what the definition says. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "connectors/part.h"
+#include "node/define/compile.h"
+#include "node/define/evolve.h"
+
+enum { TEXT_MAX_BYTES = 400 };
+
+static const Synod__Definition__Connection *
+find_connection(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (d->connections[i]->id == id)
+			return d->connections[i];
+	return NULL;
+}
+
+static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
+{
+	int rc;
+
+	s->connection = find_connection(v->env->current, s->was->connection_id);
+	s->connector = s->connection ? connector_in(v->env->connector,
+						    s->connection->type)
+				     : NULL;
+	if (!s->connector)
+		return err_set(e, ERR_INVALID,
+			       "this node has no connector for a side");
+	s->target = (struct connector_target){.connection = s->connection,
+					      .cluster = v->env->cluster,
+					      .secrets = v->env->secrets,
+					      .base_dir = v->env->base_dir};
+	if (s->was->is_target && s->connector->traits.takes_what_comes) {
+		s->schema = connector_schema_like(
+			&v->sides[0].schema, s->was->table, &v->out->arena);
+		return v->sides[0].is_down
+			       ? err_set(e, ERR_NETWORK,
+					 "its source is out of reach")
+			       : 0;
+	}
+	rc = s->connector->describe(&s->target, s->was->table, &v->out->arena,
+				    &s->schema, e);
+	if (rc)
+		return err_wrap(e, s->connection->name);
+	part_hide(s->was, &s->schema, &v->out->arena);
+	return 0;
+}
+
+static void add_line(struct evolve *v, const struct evolve_side *s, char mark,
+		     const char *text)
+{
+	struct evolution *out = v->out;
+
+	out->lines[out->n_lines++] = (struct evolve_line){
+		.mark = mark,
+		.connection = s->connection->name,
+		.text = arena_strdup(&out->arena, text),
+	};
+}
+
+static bool is_in(char *const *names, size_t n, const char *name)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(names[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool is_known(const struct evolve_side *s, const char *name)
+{
+	return is_in(s->was->columns, s->was->n_columns, name) ||
+	       is_in(s->was->ignored, s->was->n_ignored, name);
+}
+
+static bool is_told_already(const struct evolve *v, const char *name)
+{
+	for (size_t i = 0; i < v->n_news; i++)
+		if (strcasecmp(v->news[i].column->name, name) == 0)
+			return true;
+	return false;
+}
+
+static void look_for_news(struct evolve *v, size_t at)
+{
+	const struct evolve_side *s = &v->sides[at];
+	char text[TEXT_MAX_BYTES];
+
+	for (size_t i = 0; i < s->schema.n; i++) {
+		const struct connector_column *c = &s->schema.columns[i];
+		if (c->is_generated || is_known(s, c->name))
+			continue;
+		snprintf(text, sizeof text,
+			 "%.100s has a new column %.60s %.60s%s%s%.80s",
+			 s->was->table, c->name, c->native ? c->native : "",
+			 c->is_nullable ? "" : " not null",
+			 c->preset ? " default " : "",
+			 c->preset ? c->preset : "");
+		add_line(v, s, '+', text);
+		if (s->was->is_source && !is_told_already(v, c->name))
+			v->news[v->n_news++] = (struct evolve_news){
+				.column = c, .from = at, .is_told = true};
+	}
+}
+
+/* NULL: the side has the field as it was. */
+static const char *find_loss(const struct evolve *v,
+			     const struct evolve_side *s, size_t field)
+{
+	const Synod__Definition__Field *f = v->was->fields[field];
+	const struct connector_column *c =
+		compile_find_column(&s->schema, s->was->columns[field]);
+
+	if (f->is_retired)
+		return NULL;
+	return c ? s->connector->refuses(c, (enum value_type)f->type, f->native)
+		 : "gone";
+}
+
+static void look_at_both(struct evolve *v)
+{
+	for (size_t i = 0; i < v->was->n_fields; i++) {
+		size_t n = 0;
+		for (size_t j = 0; j < v->n_sides; j++)
+			n += !v->sides[j].is_down &&
+			     find_loss(v, &v->sides[j], i);
+		v->is_lost |= n > 0;
+		v->is_uneven |= n > 0 && n < v->n_sides;
+	}
+}
+
+static void look_for_losses(struct evolve *v, const struct evolve_side *s)
+{
+	char text[TEXT_MAX_BYTES];
+
+	for (size_t i = 0; i < s->was->n_columns; i++) {
+		const Synod__Definition__Field *f = v->was->fields[i];
+		const struct connector_column *c =
+			compile_find_column(&s->schema, s->was->columns[i]);
+		if (f->is_retired)
+			continue;
+		const char *why = find_loss(v, s, i);
+		if (!why)
+			continue;
+		v->is_gone |= !c;
+		if (c)
+			snprintf(text, sizeof text,
+				 "column %.60s of %.100s is %.60s now: %.150s",
+				 c->name, s->was->table,
+				 c->native ? c->native : "?", why);
+		else
+			snprintf(text, sizeof text,
+				 "column %.60s of %.100s is gone",
+				 s->was->columns[i], s->was->table);
+		add_line(v, s, c ? '~' : '-', text);
+	}
+}
+
+/* For each column that is gone, a new one stands between those that were there;
+ * one that was added would stand behind them. */
+static bool has_other_names(const struct evolve *v, const struct evolve_side *s)
+{
+	size_t n_gone = 0, n_new = 0, n_between = 0;
+
+	for (size_t i = 0; i < v->was->n_fields; i++)
+		n_gone += find_loss(v, s, i) != NULL;
+	for (size_t i = 0; i < s->schema.n; i++) {
+		const struct connector_column *c = &s->schema.columns[i];
+		if (is_known(s, c->name))
+			n_between = n_new;
+		else
+			n_new += !c->is_generated;
+	}
+	return n_between == n_gone;
+}
+
+/* By this node, now. */
+static bool is_out_of_reach(int code)
+{
+	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_BUSY ||
+	       code == ERR_PERMISSION || code == ERR_IO;
+}
+
+int evolve_look(struct evolve *v, struct err *e)
+{
+	struct arena *arena = &v->out->arena;
+	size_t n_columns = 0;
+
+	v->n_sides = v->was->n_sides;
+	v->sides = arena_alloc(arena, v->n_sides * sizeof(v->sides[0]));
+	memset(v->sides, 0, v->n_sides * sizeof(v->sides[0]));
+	for (size_t i = 0; i < v->n_sides; i++) {
+		v->sides[i].was = v->was->sides[i];
+		int rc = describe(v, &v->sides[i], e);
+		v->sides[i].is_down = rc && v->ask->goal == EVOLVE_FOLLOW &&
+				      is_out_of_reach(rc);
+		v->n_down += v->sides[i].is_down;
+		if (rc && !v->sides[i].is_down)
+			return rc;
+		n_columns += v->sides[i].schema.n + v->was->n_fields;
+	}
+	v->news = arena_alloc(arena, (n_columns + 1) * sizeof(v->news[0]));
+	v->out->lines =
+		arena_alloc(arena, (n_columns + 1) * sizeof(v->out->lines[0]));
+	for (size_t i = 0; i < v->n_sides; i++)
+		look_for_news(v, i);
+	for (size_t i = 0; i < v->n_sides; i++)
+		if (!v->sides[i].is_down)
+			look_for_losses(v, &v->sides[i]);
+	look_at_both(v);
+	v->out->is_renamed = v->is_gone && v->n_down == 0;
+	for (size_t i = 0; i < v->n_sides && v->out->is_renamed; i++)
+		v->out->is_renamed = has_other_names(v, &v->sides[i]);
+	v->out->is_partial = v->n_down > 0;
+	return 0;
+}

@@ -1,0 +1,255 @@
+/* Sites that have left a table, and return. What such a site has is an older
+ * copy: loaded as it is, it would bring back all that was deleted since
+ * (docs/why/join.md). The definition keeps their names. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/digest.h"
+#include "cluster/core/definition.h"
+#include "node/define/compare.h"
+#include "proto/limits.h"
+
+#define BEFORE "it was a site of this table before, "
+static const char copy_back[] =
+	BEFORE "and is a copy of its source again: what the source does not "
+	       "have is deleted there";
+static const char copy_back_keeping[] =
+	BEFORE "and is a copy of its source again: what the source does not "
+	       "have stays (deletes: keep)";
+#define OLDER                                                               \
+	BEFORE "and is an older copy: rows that the others have deleted "   \
+	       "since leave it, unless they were changed there; rows that " \
+	       "were made there go to the others; rows that were deleted "  \
+	       "there come back; where it has a row otherwise than the "
+static const char older[] =
+	OLDER "others, theirs counts, and `synodctl conflict list` has both";
+static const char older_by_authority[] =
+	OLDER "authority, it is written over without a record";
+static const char untold[] =
+	BEFORE "and its old rows cannot be told from those that were written "
+	       "there since";
+static const char way_out[] =
+	"all go to the others, also those that were deleted meanwhile. To "
+	"avoid that, empty the table there before you apply, and enter "
+	"afterwards what was written there";
+
+static const Synod__Definition__Connection *
+connection_of(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (d->connections[i]->id == id)
+			return d->connections[i];
+	return NULL;
+}
+
+static const Synod__Definition__Table *
+table_of(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
+			if (d->syncs[i]->tables[j]->id == id)
+				return d->syncs[i]->tables[j];
+	return NULL;
+}
+
+static bool has_side(const Synod__Definition__Table *t, uint32_t id)
+{
+	for (size_t i = 0; t && i < t->n_sides; i++)
+		if (t->sides[i]->connection_id == id)
+			return true;
+	return false;
+}
+
+/* What the digest of a row depends on, beside its values. */
+static uint64_t form_of(const Synod__Definition__Table *t)
+{
+	uint64_t form = 0;
+
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const uint8_t marks[] = {t->fields[i]->is_lossy != 0,
+					 t->fields[i]->is_retired != 0};
+		form = digest64_seed(marks, sizeof marks, form);
+	}
+	return form;
+}
+
+/* -- who returns ----------------------------------------------------------- */
+
+/* A new side of a table, and what is kept of its site. */
+struct returning {
+	struct compile *c;
+	const Synod__Definition__Sync *sync;
+	const Synod__Definition__Table *table;
+	Synod__Definition__Side *side;
+	const Synod__Definition__Departure *departure;
+};
+
+static void tell(const struct returning *r, const char *text)
+{
+	struct define_plan *plan = r->c->plan;
+	struct define_change *change = define_change_add(
+		plan, '!', "warning", "%s: %s", r->table->name, text);
+
+	define_change_what(plan, change, "connection %s",
+			   compare_name(r->c->out, r->side->connection_id));
+	change->table = r->table->name;
+	change->shape = text;
+}
+
+/* NULL: the inventory tells its old rows, and the first side makes it right. */
+static const char *why_untold(const struct returning *r)
+{
+	const Synod__Definition__Side *first = r->table->sides[0];
+	const Synod__Definition__Departure *d = r->departure;
+	const Synod__Definition__Policy *policy = r->sync->policy;
+	const uint32_t id = r->side->connection_id;
+
+	if (first->is_site || first->n_where || first->condition[0])
+		return "the first connection of the sync is no hub with all "
+		       "rows";
+	if (r->sync->initial->authority_id == id ||
+	    (policy && policy->prefer_id == id))
+		return "the definition says that its rows count";
+	if (d->table_id != r->table->id || d->form != form_of(r->table))
+		return "the table has another definition by now";
+	for (size_t i = 0; i < r->table->n_sides; i++)
+		if (r->table->sides[i]->n_mappings)
+			return "a side has its values in another form";
+	return d->inventory_id ? NULL : "what the hub had then is not known";
+}
+
+static void take_back(const struct returning *r)
+{
+	const char *why = r->sync->is_two_way ? why_untold(r) : NULL;
+	char text[LINE_MAX_BYTES];
+
+	if (!r->sync->is_two_way) {
+		r->side->load += CONNECTOR_COMPARE;
+		tell(r,
+		     r->table->keeps_deleted ? copy_back_keeping : copy_back);
+	} else if (why) {
+		(void)snprintf(text, sizeof text, "%s (%s): %s", untold, why,
+			       way_out);
+		tell(r, arena_strdup(r->c->arena, text));
+	} else {
+		r->side->inventory_id = r->departure->inventory_id;
+		tell(r, r->sync->initial->authority_id ? older_by_authority
+						       : older);
+	}
+}
+
+/* The side of that name, where the table in force does not have it. */
+static Synod__Definition__Side *find_new(const struct compile *c,
+					 const Synod__Definition__Table *t,
+					 const char *site)
+{
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const uint32_t id = t->sides[i]->connection_id;
+
+		if (t->sides[i]->is_target &&
+		    strcmp(compare_name(c->out, id), site) == 0 &&
+		    !has_side(table_of(c->env->current, t->id), id))
+			return t->sides[i];
+	}
+	return NULL;
+}
+
+/* False: it is still away. */
+static bool take_site(struct compile *c, const Synod__Definition__Departure *d,
+		      const char *site)
+{
+	struct returning r = {.c = c, .departure = d};
+
+	for (size_t i = 0; i < c->out->n_syncs; i++) {
+		r.sync = c->out->syncs[i];
+		for (size_t j = 0; j < r.sync->n_tables; j++) {
+			r.table = r.sync->tables[j];
+			r.side = strcmp(r.table->name, d->table) == 0
+					 ? find_new(c, r.table, site)
+					 : NULL;
+			if (!r.side)
+				continue;
+			/* Without a load the sides may differ on purpose. */
+			if (!r.sync->initial->is_off)
+				take_back(&r);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void keep_others(struct compile *c,
+			const Synod__Definition__Departure *was)
+{
+	Synod__Definition__Departure *d = arena_copy(c->arena, was, sizeof *d);
+
+	d->sites = arena_alloc(c->arena, (was->n_sites + 1) * sizeof(char *));
+	d->n_sites = 0;
+	for (size_t i = 0; i < was->n_sites; i++)
+		if (!take_site(c, was, was->sites[i]))
+			d->sites[d->n_sites++] = was->sites[i];
+	if (d->n_sites)
+		c->out->departures[c->out->n_departures++] = d;
+}
+
+/* -- who leaves ------------------------------------------------------------ */
+
+/* A table that is taken out while its connections stay leaves a Copy. */
+static void add_departure(struct compile *c,
+			  const Synod__Definition__Table *was)
+{
+	const Synod__Definition__Table *t = table_of(c->out, was->id);
+	Synod__Definition__Departure d;
+
+	synod__definition__departure__init(&d);
+	d.sites = arena_alloc(c->arena, was->n_sides * sizeof(char *));
+	for (size_t i = 0; i < was->n_sides; i++) {
+		const Synod__Definition__Side *s = was->sides[i];
+		const uint32_t id = s->connection_id;
+		const Synod__Definition__Connection *k =
+			connection_of(c->env->current, id);
+
+		if (k && s->is_site && s->is_target &&
+		    (t ? !has_side(t, id) : !connection_of(c->out, id)))
+			d.sites[d.n_sites++] = k->name;
+	}
+	if (d.n_sites == 0)
+		return;
+	d.table = was->name;
+	d.table_id = was->id;
+	d.form = form_of(was);
+	c->out->departures[c->out->n_departures++] =
+		arena_copy(c->arena, &d, sizeof d);
+}
+
+static void forget_oldest(Synod__Definition__Definition *d)
+{
+	size_t first = d->n_departures, n = 0;
+
+	while (first > 0 &&
+	       (n += d->departures[first - 1]->n_sites) <= LIMIT_DEPARTED)
+		first--;
+	d->departures += first;
+	d->n_departures -= first;
+}
+
+void compile_former(struct compile *c)
+{
+	const Synod__Definition__Definition *old = c->env->current;
+	size_t n = old ? old->n_departures : 0;
+
+	if (!old)
+		return;
+	for (size_t i = 0; i < old->n_syncs; i++)
+		n += old->syncs[i]->n_tables;
+	c->out->departures = arena_alloc(
+		c->arena, (n + 1) * sizeof(Synod__Definition__Departure *));
+	for (size_t i = 0; i < old->n_departures; i++)
+		keep_others(c, old->departures[i]);
+	for (size_t i = 0; i < old->n_syncs; i++)
+		for (size_t j = 0;
+		     old->syncs[i]->has_sites && j < old->syncs[i]->n_tables;
+		     j++)
+			add_departure(c, old->syncs[i]->tables[j]);
+	forget_oldest(c->out);
+}

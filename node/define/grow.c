@@ -1,0 +1,295 @@
+/* A table that is in force already: what of the text's table goes on under its
+ * id, and whose rows have to be brought over for what is new. */
+#include <string.h>
+
+#include "cluster/core/definition.h"
+#include "node/define/compile.h"
+#include "proto/limits.h"
+#include "proto/value.h"
+
+/* -- the order of the fields ------------------------------------------------
+ */
+static const size_t NOWHERE = SIZE_MAX;
+
+bool compile_is_same(const Synod__Definition__Field *was,
+		     const Synod__Definition__Field *f)
+{
+	return !was->is_retired &&
+	       (strcmp(was->name, f->name) == 0 ||
+		strcmp(was->name, f->former) == 0) &&
+	       was->type == f->type &&
+	       (f->type != VALUE_NATIVE || strcmp(was->native, f->native) == 0);
+}
+
+/* Among the first n. */
+static size_t place_of(const Synod__Definition__Table *t, size_t n,
+		       const Synod__Definition__Field *was)
+{
+	for (size_t i = 0; i < n; i++)
+		if (compile_is_same(was, t->fields[i]))
+			return i;
+	return NOWHERE;
+}
+
+static void add_retired(struct arena *arena, Synod__Definition__Table *t,
+			const Synod__Definition__Field *was)
+{
+	static char none[] = "";
+	Synod__Definition__Field *f = arena_alloc(arena, sizeof *f);
+
+	synod__definition__field__init(f);
+	f->name = was->name;
+	f->type = was->type;
+	f->native = was->native;
+	f->is_nullable = f->is_retired = true;
+	t->fields[t->n_fields++] = f;
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->columns[t->sides[i]->n_columns++] = none;
+}
+
+/* Room for all that may be added. */
+static void widen(struct arena *arena, Synod__Definition__Table *t, size_t cap)
+{
+	Synod__Definition__Field **fields =
+		arena_alloc(arena, cap * sizeof(*fields));
+
+	memcpy(fields, t->fields, t->n_fields * sizeof(*fields));
+	t->fields = fields;
+	for (size_t i = 0; i < t->n_sides; i++) {
+		char **names = arena_alloc(arena, cap * sizeof(*names));
+		memcpy(names, t->sides[i]->columns,
+		       t->sides[i]->n_columns * sizeof(*names));
+		t->sides[i]->columns = names;
+	}
+}
+
+/* to[i]: where the table's field i goes: those in force where they are, new
+ * ones behind them. False: one in force is gone, and may not be. */
+static bool find_order(struct arena *arena, const Synod__Definition__Table *was,
+		       Synod__Definition__Table *t, size_t *to, bool may_retire)
+{
+	size_t next = was->n_fields, n = t->n_fields;
+
+	for (size_t i = 0; i < n; i++)
+		to[i] = NOWHERE;
+	for (size_t i = 0; i < was->n_fields; i++) {
+		const Synod__Definition__Field *f = was->fields[i];
+		size_t at = place_of(t, n, f);
+		if (at == NOWHERE &&
+		    (f->is_key || !(f->is_retired || may_retire)))
+			return false;
+		if (at == NOWHERE) {
+			at = t->n_fields;
+			add_retired(arena, t, f);
+		}
+		to[at] = i;
+	}
+	for (size_t i = 0; i < n; i++)
+		if (to[i] == NOWHERE)
+			to[i] = next++;
+	return t->n_fields <= LIMIT_FIELDS;
+}
+
+/* They stand in the order of their fields. */
+static void reorder_mappings(Synod__Definition__Side *s, const size_t *to)
+{
+	for (size_t i = 0; i < s->n_mappings; i++) {
+		Synod__Definition__Mapping *m = s->mappings[i];
+		size_t at = i;
+
+		m->field = (uint32_t)to[m->field];
+		for (; at > 0 && s->mappings[at - 1]->field > m->field; at--)
+			s->mappings[at] = s->mappings[at - 1];
+		s->mappings[at] = m;
+	}
+}
+
+static void reorder(struct arena *arena, Synod__Definition__Table *t,
+		    const size_t *to)
+{
+	Synod__Definition__Field **fields =
+		arena_alloc(arena, t->n_fields * sizeof(fields[0]));
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		fields[to[i]] = t->fields[i];
+	t->fields = fields;
+	for (size_t j = 0; j < t->n_sides; j++) {
+		Synod__Definition__Side *s = t->sides[j];
+		char **columns =
+			arena_alloc(arena, t->n_fields * sizeof(columns[0]));
+		for (size_t i = 0; i < t->n_fields; i++)
+			columns[to[i]] = s->columns[i];
+		s->columns = columns;
+		for (size_t i = 0; i < s->n_where; i++)
+			s->where[i]->field = (uint32_t)to[s->where[i]->field];
+		for (size_t i = 0; i < s->n_holds; i++)
+			s->holds[i]->field = (uint32_t)to[s->holds[i]->field];
+		reorder_mappings(s, to);
+	}
+}
+
+/* What the log has of a table in force stays true: keys as they were told, the
+ * names that columns had, and texts with the blanks that a column fills up
+ * with, which lossy: allow had let through. */
+static void keep_forms(const Synod__Definition__Table *was,
+		       Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < was->n_fields; i++) {
+		const Synod__Definition__Field *old = was->fields[i];
+
+		t->fields[i]->collation = old->collation;
+		if (!t->fields[i]->former[0])
+			t->fields[i]->former = old->former;
+		if (connection_set_padded(t->fields[i]) ==
+		    connection_set_padded(old))
+			continue;
+		connection_set_pad(t->fields[i], connection_set_padded(old));
+		t->fields[i]->is_lossy |= old->is_lossy;
+	}
+}
+
+/* -- what has to be brought over --------------------------------------------
+ */
+static const Synod__Definition__Side *
+find_side(const Synod__Definition__Table *t, uint32_t connection_id)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->connection_id == connection_id)
+			return t->sides[i];
+	return NULL;
+}
+
+static bool has_new_target(const Synod__Definition__Table *was,
+			   const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->is_target &&
+		    !find_side(was, t->sides[i]->connection_id))
+			return true;
+	return false;
+}
+
+/* The one whose rows a new side gets: the authority, else the first; a site,
+ * which may hold a part or be away, only where all are sites. */
+static uint32_t giver(const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t, uint32_t authority_id)
+{
+	const Synod__Definition__Side *first = NULL;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *s = t->sides[i];
+		if (!s->is_source || !find_side(was, s->connection_id))
+			continue;
+		if (s->connection_id == authority_id)
+			return authority_id;
+		if (!first || (first->is_site && !s->is_site))
+			first = s;
+	}
+	return first ? first->connection_id : 0;
+}
+
+/* Is a side that stays to hold something else than it did, under the same id?
+ * Its column may be another one, or only be called otherwise: in doubt it is
+ * compared. Of one way another `where` or expression is another table
+ * (copies.c). */
+static bool holds_otherwise(const Synod__Definition__Table *was,
+			    const Synod__Definition__Table *t,
+			    const Synod__Definition__Side *s)
+{
+	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+
+	for (size_t i = 0; old && i < old->n_columns; i++)
+		if (s->columns[i][0] && !t->fields[i]->former[0] &&
+		    strcmp(old->columns[i], s->columns[i]) != 0)
+			return true;
+	return was->keeps_deleted && !t->keeps_deleted;
+}
+
+static void raise_loads(const Synod__Definition__Table *was,
+			Synod__Definition__Table *t,
+			const struct grow_plan *plan)
+{
+	bool has_fields = t->n_fields > was->n_fields && !plan->is_told;
+	connection_set givers =
+		plan->givers ? plan->givers : ~(connection_set)0;
+	uint32_t giver_id =
+		has_new_target(was, t) ? giver(was, t, plan->authority_id) : 0;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side *s = t->sides[i];
+		const Synod__Definition__Side *old =
+			find_side(was, s->connection_id);
+		if (!old)
+			continue;
+		s->load = old->load;
+		s->inventory_id = old->inventory_id;
+		if (plan->may_mend && !s->is_source &&
+		    holds_otherwise(was, t, s))
+			s->load += CONNECTOR_COMPARE;
+		if (plan->is_load_off || !s->is_source)
+			continue;
+		bool has_more =
+			has_fields && (givers & catalog_bit(s->connection_id));
+		if (s->connection_id == giver_id ||
+		    (has_more && !plan->is_compared))
+			s->load++;
+		else if (has_more)
+			s->load += CONNECTOR_COMPARE;
+	}
+}
+
+/* -- the whole --------------------------------------------------------------
+ */
+static bool has_other_filter(const Synod__Definition__Table *was,
+			     const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (definition_tells_otherwise(was, t->sides[i]))
+			return true;
+	return false;
+}
+
+static void undo(struct arena *arena, Synod__Definition__Table *t,
+		 const size_t *to)
+{
+	size_t *back = arena_alloc(arena, (t->n_fields + 1) * sizeof(back[0]));
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		back[to[i]] = i;
+	reorder(arena, t, back);
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->load = t->sides[i]->inventory_id = 0;
+}
+
+/* Without those that are retired, which stand at its end. */
+static void forget_retired(Synod__Definition__Table *t, size_t n)
+{
+	t->n_fields = n;
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->n_columns = n;
+}
+
+bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
+		  Synod__Definition__Table *t, const struct grow_plan *plan)
+{
+	size_t n = t->n_fields, cap = n + was->n_fields + 1;
+	size_t *to = arena_alloc(arena, cap * sizeof(to[0]));
+
+	widen(arena, t, cap);
+	if (!find_order(arena, was, t, to, plan->may_retire)) {
+		forget_retired(t, n);
+		return false;
+	}
+	reorder(arena, t, to);
+	raise_loads(was, t, plan);
+	if (definition_grow_refused(was, t) ||
+	    (!plan->may_filter && has_other_filter(was, t))) {
+		undo(arena, t, to);
+		forget_retired(t, n);
+		return false;
+	}
+	keep_forms(was, t);
+	compile_keep_cleared(arena, was, t);
+	t->id = was->id;
+	return true;
+}

@@ -1,0 +1,46 @@
+/* `holds`: what cannot be, whatever the tables look like. */
+#include <string.h>
+
+#include "node/define/text.h"
+
+static void check_one(struct config_problems *problems,
+		      const struct define_sync *s,
+		      const struct define_condition *k)
+{
+	const bool is_first =
+		s->n_members && strcmp(k->connection, s->members[0].text) == 0;
+
+	if (k->is_script) {
+		config_problem_add(
+			problems, k->node->place, PROBLEM_BAD_VALUE,
+			"`holds` takes comparisons, and no expression");
+		config_problem_note(
+			problems,
+			"write it as till = 7 or region in ('north', 'east')");
+	} else if (is_first && s->is_two_way) {
+		config_problem_add(problems, k->node->place, PROBLEM_CONFLICT,
+				   "'%.64s' is the first connection of the "
+				   "sync, which has all rows",
+				   k->connection);
+		config_problem_note(
+			problems,
+			"name the one without `holds` first in `between`: a "
+			"row that belongs to no side would be lost");
+	} else if (is_first) {
+		config_problem_add(
+			problems, k->node->place, PROBLEM_CONFLICT,
+			"'%.64s' is the source, and receives nothing",
+			k->connection);
+		config_problem_note(problems,
+				    "name the copies here; `where` says which "
+				    "rows leave the source");
+	}
+}
+
+void define_check_holds(struct config_problems *problems,
+			const struct define_sync *s,
+			const struct define_where *holds)
+{
+	for (size_t i = 0; i < holds->n_conditions; i++)
+		check_one(problems, s, &holds->conditions[i]);
+}

@@ -1,0 +1,470 @@
+/* Tables that a pattern of the text means by now: those that all sides have got
+ * since the last revision join their sync. What is in force stays as it is. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/define/compare.h"
+#include "node/define/evolve.h"
+
+/* A database with more tables is not searched for one that was renamed, where
+ * the text has no pattern: a person says what it is called. */
+enum { HEIRS_MAX = 500 };
+
+struct join {
+	const struct define_env *env;
+	struct evolution *out;
+	const Synod__Definition__Sync *was;
+	struct compile c;
+	struct sync_work w;
+	struct define_plan plan;
+	struct config_problems problems;
+	/* Of the tables in force, which stand first. */
+	size_t n_renamed, n_dropped;
+};
+
+static const Synod__Definition__Sync *
+find_sync(const Synod__Definition__Definition *d, uint32_t table_id)
+{
+	for (size_t i = 0; i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
+			if (d->syncs[i]->tables[j]->id == table_id)
+				return d->syncs[i];
+	return NULL;
+}
+
+/* -- a compilation that goes on from what is in force -----------------------
+ */
+
+static const char *connection_name(const struct join *j, uint32_t id)
+{
+	const Synod__Definition__Definition *d = j->env->current;
+
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (d->connections[i]->id == id)
+			return d->connections[i]->name;
+	return "";
+}
+
+static bool is_member(const Synod__Definition__Sync *s, uint32_t id)
+{
+	for (size_t i = 0; i < s->n_connection_ids; i++)
+		if (s->connection_ids[i] == id)
+			return true;
+	return false;
+}
+
+static void open_connections(struct join *j)
+{
+	const Synod__Definition__Definition *d = j->env->current;
+	struct compile *c = &j->c;
+
+	c->out = arena_alloc(c->arena, sizeof *c->out);
+	synod__definition__definition__init(c->out);
+	c->out->connections = d->connections;
+	c->out->n_connections = d->n_connections;
+	c->out->next_table_id = d->next_table_id;
+	c->connections = arena_alloc(
+		c->arena, (d->n_connections + 1) * sizeof(c->connections[0]));
+	for (size_t i = 0; i < d->n_connections; i++)
+		c->connections[i] = (struct compile_connection){
+			.definition = d->connections[i],
+			.connector = connector_in(j->env->connector,
+						  d->connections[i]->type),
+			.is_used = is_member(j->was, d->connections[i]->id)};
+}
+
+static void use_tables(struct join *j)
+{
+	const Synod__Definition__Definition *d = j->env->current;
+
+	for (size_t i = 0; i < d->n_syncs; i++)
+		compile_use(&j->c, d->syncs[i]);
+}
+
+/* 0, or why it cannot be done now. */
+static int open_join(struct join *j, const struct define_text *d,
+		     const struct define_sync *text, struct err *e)
+{
+	Synod__Definition__Sync *s =
+		arena_copy(&j->out->arena, j->was, sizeof *s);
+
+	config_problems_init(&j->problems);
+	arena_init(&j->plan.arena, 16384);
+	j->c = (struct compile){.text = d,
+				.env = j->env,
+				.plan = &j->plan,
+				.problems = &j->problems,
+				.arena = &j->out->arena,
+				.uses = map_new()};
+	/* What is in force is lent. */
+	s->tables = arena_copy(&j->out->arena, s->tables,
+			       s->n_tables * sizeof(s->tables[0]));
+	s->n_left_out = 0;
+	s->left_out = NULL;
+	j->w = (struct sync_work){.text = text, .out = s};
+	open_connections(j);
+	use_tables(j);
+	compile_test(&j->c);
+	if (!j->c.is_broken)
+		return 0;
+	return err_set(e, ERR_NETWORK, "%s", j->plan.changes[0].text);
+}
+
+static void close_join(struct join *j)
+{
+	compile_forget(&j->c);
+	map_free(j->c.uses);
+	define_plan_clear(&j->plan);
+	config_problems_clear(&j->problems);
+}
+
+/* -- what does not take part ------------------------------------------------
+ */
+
+static void leave_out(struct join *j, const char *table, const char *why)
+{
+	struct arena *arena = &j->out->arena;
+	Synod__Definition__Sync *s = j->w.out;
+	Synod__Definition__LeftOut **list =
+		arena_alloc(arena, (s->n_left_out + 1) * sizeof(*list));
+	Synod__Definition__LeftOut *out = arena_alloc(arena, sizeof *out);
+
+	if (s->n_left_out > 0)
+		memcpy(list, s->left_out, s->n_left_out * sizeof(*list));
+	synod__definition__left_out__init(out);
+	out->table = arena_strdup(arena, table);
+	out->why = arena_strdup(arena, why);
+	list[s->n_left_out++] = out;
+	s->left_out = list;
+}
+
+/* What stands in the way of a new table; NULL: nothing. A server that lacks
+ * something lacks it for all of them. */
+static const struct define_change *
+find_failed(const struct join *j, const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < j->plan.n_changes; i++) {
+		const struct define_change *k = &j->plan.changes[i];
+		if (strcmp(k->class_name, "check failed") != 0)
+			continue;
+		if (!k->table)
+			return k;
+		for (size_t m = 0; m < t->n_sides; m++)
+			if (strcmp(t->sides[m]->table, k->table) == 0)
+				return k;
+	}
+	return NULL;
+}
+
+static void drop_failed(struct join *j)
+{
+	Synod__Definition__Sync *s = j->w.out;
+	size_t n = j->was->n_tables;
+
+	for (size_t i = n; i < s->n_tables; i++) {
+		const struct define_change *k = find_failed(j, s->tables[i]);
+		size_t len = k && k->table ? strlen(k->table) + 2 : 0;
+		if (k) /* the text begins with "TABLE: " */
+			leave_out(j, s->tables[i]->name, k->text + len);
+		else
+			s->tables[n++] = s->tables[i];
+	}
+	s->n_tables = n;
+}
+
+static bool is_listed(const struct compile_connection *k, const char *table)
+{
+	for (size_t i = 0; i < k->n_names; i++)
+		if (strcmp(k->names[i], table) == 0)
+			return true;
+	return false;
+}
+
+static bool has_table(struct join *j, const Synod__Definition__Side *side)
+{
+	struct compile_connection *k = compile_connection(
+		&j->c, connection_name(j, side->connection_id));
+	struct connector_schema schema;
+	struct err e = {0};
+
+	return is_listed(k, side->table) ||
+	       compile_describe(&j->c, k, side->table, &schema, &e) !=
+		       ERR_NOTFOUND;
+}
+
+static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		n += !has_table(j, t->sides[i]);
+	return n;
+}
+
+/* -- tables that were renamed -----------------------------------------------
+ * One is gone everywhere, and one has come everywhere that is as it was. */
+
+static bool has_same_fields(const Synod__Definition__Table *a,
+			    const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < a->n_fields; i++) {
+		bool is_there = a->fields[i]->is_retired;
+		for (size_t k = 0; k < b->n_fields; k++)
+			is_there |= compile_is_same(b->fields[k], a->fields[i]);
+		if (!is_there)
+			return false;
+	}
+	return true;
+}
+
+/* The only one; NULL: none, or nobody can tell. */
+static Synod__Definition__Table **find_heir(Synod__Definition__Sync *from,
+					    size_t first,
+					    const Synod__Definition__Table *was)
+{
+	Synod__Definition__Table **found = NULL;
+
+	for (size_t i = first; i < from->n_tables; i++) {
+		const Synod__Definition__Table *t = from->tables[i];
+		if (!has_same_fields(was, t) || !has_same_fields(t, was))
+			continue;
+		if (found)
+			return NULL;
+		found = &from->tables[i];
+	}
+	return found;
+}
+
+/* It goes on as the table that was there, under its id. */
+static bool inherit(struct join *j, const Synod__Definition__Table *was,
+		    Synod__Definition__Table *t)
+{
+	const struct grow_plan plan = {.is_told = true};
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->former = was->sides[i]->table;
+	if (compile_grow(&j->out->arena, was, t, &plan))
+		return true;
+	for (size_t i = 0; i < t->n_sides; i++)
+		t->sides[i]->former = (char *)(uintptr_t) "";
+	return false;
+}
+
+static void follow_renamed(struct join *j, Synod__Definition__Sync *from,
+			   size_t first)
+{
+	Synod__Definition__Sync *s = j->w.out;
+
+	for (size_t i = 0; i < j->was->n_tables; i++) {
+		const Synod__Definition__Table *was = s->tables[i];
+		if (count_gone(j, was) < was->n_sides)
+			continue;
+		Synod__Definition__Table **heir = find_heir(from, first, was);
+		Synod__Definition__Table *t = heir ? *heir : NULL;
+		if (!t || !inherit(j, was, t))
+			continue;
+		*heir = from->tables[--from->n_tables];
+		s->tables[i] = t;
+		j->n_renamed++;
+	}
+}
+
+/* Those that are written have no pattern that would find them again: whatever
+ * all sides have, and no sync, may be one. */
+static void follow_written(struct join *j)
+{
+	struct define_table all = j->w.text->tables[0];
+	struct define_sync any = *j->w.text;
+	Synod__Definition__Sync *out =
+		arena_copy(&j->out->arena, j->was, sizeof *out);
+	struct sync_work w = {.text = &any, .out = out};
+
+	for (size_t i = 0; i < j->was->n_tables; i++) {
+		const Synod__Definition__Table *t = j->was->tables[i];
+		struct compile_connection *k = compile_connection(
+			&j->c, connection_name(j, t->sides[0]->connection_id));
+		if (count_gone(j, t) < t->n_sides)
+			continue;
+		if (!compile_names(&j->c, k) || k->n_names > HEIRS_MAX)
+			return;
+		all = (struct define_table){
+			.node = all.node, .is_all = true, .is_pattern = true};
+		any.tables = &all;
+		any.n_tables = 1;
+		any.except = NULL;
+		any.n_except = 0;
+		out->n_tables = out->n_left_out = 0;
+		compile_patterns(&j->c, &w);
+		follow_renamed(j, out, 0);
+		return;
+	}
+}
+
+/* -- tables that are gone ---------------------------------------------------
+ */
+
+/* At the last look it was gone, too: nobody is about to make it anew. */
+static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < j->was->n_left_out; i++)
+		n += strcmp(j->was->left_out[i]->table, t->name) == 0;
+	return n >= t->n_sides;
+}
+
+/* One that a side has no more is told, and stays: what is known of it goes when
+ * a person says so, or when no side has it. */
+static void tell_gone(struct join *j)
+{
+	Synod__Definition__Sync *s = j->w.out;
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const Synod__Definition__Table *t = s->tables[i];
+		size_t n_gone = i < j->was->n_tables ? count_gone(j, t) : 0;
+		/* A sync has a table. */
+		if (n_gone == t->n_sides && was_gone(j, t) &&
+		    j->was->takes_tables && s->n_tables - j->n_dropped > 1) {
+			j->n_dropped++;
+			continue;
+		}
+		for (size_t k = 0; k < t->n_sides && n_gone; k++) {
+			char why[LINE_MAX_BYTES];
+			if (has_table(j, t->sides[k]))
+				continue;
+			snprintf(
+				why, sizeof why, "%s has it no more",
+				connection_name(j, t->sides[k]->connection_id));
+			leave_out(j, t->name, why);
+		}
+		s->tables[n++] = s->tables[i];
+	}
+	s->n_tables = n;
+}
+
+static bool is_same(const struct join *j)
+{
+	const Synod__Definition__Sync *a = j->was, *b = j->w.out;
+
+	if (j->n_renamed || j->n_dropped || a->n_tables != b->n_tables ||
+	    a->n_left_out != b->n_left_out)
+		return false;
+	for (size_t i = 0; i < a->n_left_out; i++)
+		if (strcmp(a->left_out[i]->table, b->left_out[i]->table) != 0 ||
+		    strcmp(a->left_out[i]->why, b->left_out[i]->why) != 0)
+			return false;
+	return true;
+}
+
+/* -- the whole --------------------------------------------------------------
+ */
+
+static bool was_left_out(const Synod__Definition__Sync *s,
+			 const Synod__Definition__LeftOut *l)
+{
+	for (size_t i = 0; i < s->n_left_out; i++)
+		if (strcmp(s->left_out[i]->table, l->table) == 0 &&
+		    strcmp(s->left_out[i]->why, l->why) == 0)
+			return true;
+	return false;
+}
+
+static const Synod__Definition__Table *find_table(const struct join *j,
+						  uint32_t id)
+{
+	for (size_t i = 0; i < j->w.out->n_tables; i++)
+		if (j->w.out->tables[i]->id == id)
+			return j->w.out->tables[i];
+	return NULL;
+}
+
+static void describe_old(const struct join *j, struct line *l)
+{
+	for (size_t i = 0; i < j->was->n_tables; i++) {
+		const Synod__Definition__Table *was = j->was->tables[i];
+		const Synod__Definition__Table *t = find_table(j, was->id);
+		const char *comma = l->len ? ", " : "";
+		if (!t)
+			line_put(l, "%sno side has %s any more", comma,
+				 was->name);
+		else if (strcmp(t->name, was->name) != 0)
+			line_put(l, "%s%s is called %s", comma, was->name,
+				 t->name);
+	}
+}
+
+/* "public.a joins, public.b is left out: ..." */
+static void describe(struct join *j)
+{
+	const Synod__Definition__Sync *s = j->w.out;
+	struct line l = {0};
+
+	describe_old(j, &l);
+	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)
+		line_put(&l, "%s%s joins", l.len ? ", " : "",
+			 s->tables[i]->name);
+	for (size_t i = 0; i < s->n_left_out; i++)
+		if (!was_left_out(j->was, s->left_out[i]))
+			line_put(&l, "%s%s is left out: %s", l.len ? ", " : "",
+				 s->left_out[i]->table, s->left_out[i]->why);
+	snprintf(j->out->message, sizeof j->out->message, "%s",
+		 l.len ? l.text : "what was left out is gone");
+}
+
+static int settle(struct join *j, struct err *e)
+{
+	const Synod__Definition__Definition *current = j->env->current;
+	Synod__Definition__Definition next = *current;
+
+	next.syncs = arena_copy(&j->out->arena, current->syncs,
+				current->n_syncs * sizeof(next.syncs[0]));
+	next.next_table_id = j->c.out->next_table_id;
+	for (size_t i = 0; i < next.n_syncs; i++)
+		if (next.syncs[i] == j->was)
+			next.syncs[i] = j->w.out;
+	return evolution_settle(j->out, j->env, &next, e);
+}
+
+static int join(struct join *j, struct err *e)
+{
+	compile_patterns(&j->c, &j->w);
+	if (!j->c.is_broken)
+		compile_check(&j->c);
+	if (j->c.is_broken)
+		return err_set(e, ERR_NETWORK, "a side cannot be asked");
+	drop_failed(j);
+	follow_renamed(j, j->w.out, j->was->n_tables);
+	if (!j->was->takes_tables)
+		follow_written(j);
+	tell_gone(j);
+	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
+	if (is_same(j))
+		return 0;
+	describe(j);
+	return settle(j, e);
+}
+
+int define_join(const struct define_text *d, const struct define_env *env,
+		const struct evolve_ask *ask, struct evolution *out,
+		struct err *e)
+{
+	struct join j = {.env = env,
+			 .out = out,
+			 .was = find_sync(env->current, ask->table_id)};
+	const struct define_sync *text =
+		j.was ? evolve_sync(d, j.was->name) : NULL;
+
+	*out = (struct evolution){0};
+	arena_init(&out->arena, 16384);
+	if (!text)
+		return err_set(e, ERR_NOTFOUND,
+			       "the text that declares the sync is no longer "
+			       "kept: synodctl config apply");
+	int rc = open_join(&j, d, text, e);
+	if (!rc)
+		rc = join(&j, e);
+	close_join(&j);
+	return rc;
+}

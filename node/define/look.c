@@ -1,0 +1,132 @@
+/* What the connections of a plan have: each is asked once for the names of its
+ * tables, and once for all that the plan needs to know of them. To log in for
+ * each table would cost more than all else. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/define/compile.h"
+#include "node/define/errand.h"
+
+static struct bytes key_of(const char *name)
+{
+	return (struct bytes){(const uint8_t *)name, strlen(name)};
+}
+
+bool compile_names(struct compile *c, struct compile_connection *k)
+{
+	struct err e = {0};
+
+	if (k->names)
+		return true;
+	if (k->is_down)
+		return false;
+	const char **names =
+		arena_alloc(c->arena, ERRAND_NAMES_MAX * sizeof(names[0]));
+	int n = compile_tables(c, k, names, &e);
+	if (n < 0) {
+		compile_down(c, k, &e);
+		return false;
+	}
+	k->names = names;
+	k->n_names = (size_t)n;
+	return true;
+}
+
+const struct connector_look *compile_looked(const struct compile_connection *k,
+					    const char *name)
+{
+	const struct connector_look *look = NULL;
+	struct bytes found;
+
+	if (k->looks && map_get(k->looks, key_of(name), &found))
+		memcpy(&look, found.data, sizeof look);
+	return look;
+}
+
+void compile_want(struct compile *c, const struct define_sync *s,
+		  const struct define_table *t)
+{
+	for (size_t i = 0; i < s->n_members; i++) {
+		const char *member = s->members[i].text;
+		const char *name = define_side(t, member, NULL);
+		struct compile_connection *k = compile_connection(c, member);
+		if (!k || k->is_down || !name || compile_looked(k, name))
+			continue;
+		if (k->n_wanted == k->cap_wanted) {
+			k->cap_wanted = k->cap_wanted ? 2 * k->cap_wanted : 32;
+			k->wanted = mem_grow(k->wanted,
+					     k->cap_wanted * sizeof(name));
+		}
+		k->wanted[k->n_wanted++] = name;
+	}
+}
+
+static void remember(struct compile_connection *k,
+		     const struct connector_look *l)
+{
+	if (!k->looks)
+		k->looks = map_new();
+	map_put(k->looks, key_of(l->name),
+		(struct bytes){(const uint8_t *)&l, sizeof l});
+}
+
+const struct connector_look *compile_look_keys(struct compile *c,
+					       struct compile_connection *k,
+					       const char *name)
+{
+	const struct connector_look *known = compile_looked(k, name);
+	struct err e = {0};
+
+	if (known && known->wants_keys)
+		return known;
+	struct connector_look *l = arena_alloc(c->arena, sizeof *l);
+	*l = (struct connector_look){.name = name, .wants_keys = true};
+	int rc = compile_describe_all(c, k, l, 1, &e);
+	if (rc == 0 && l->code)
+		rc = err_set(&e, l->code, "%s", l->why);
+	if (rc) {
+		compile_down(c, k, &e);
+		return NULL;
+	}
+	remember(k, l);
+	return l;
+}
+
+static void look(struct compile *c, struct compile_connection *k)
+{
+	struct connector_look *looks =
+		arena_alloc(c->arena, k->n_wanted * sizeof(looks[0]));
+	struct err e = {0};
+
+	for (size_t i = 0; i < k->n_wanted; i++)
+		looks[i] = (struct connector_look){
+			.name = k->wanted[i], .wants_keys = c->env->creates};
+	if (compile_describe_all(c, k, looks, k->n_wanted, &e)) {
+		compile_down(c, k, &e);
+		return;
+	}
+	for (size_t i = 0; i < k->n_wanted; i++)
+		remember(k, &looks[i]);
+}
+
+void compile_look(struct compile *c)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		if (k->n_wanted > 0 && !k->is_down)
+			look(c, k);
+		k->n_wanted = 0;
+	}
+}
+
+void compile_forget(struct compile *c)
+{
+	free(c->lacks);
+	free(c->meetings);
+	for (size_t i = 0; c->out && i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		free(k->tables);
+		free(k->wanted);
+		map_free(k->looks);
+	}
+}

@@ -1,0 +1,74 @@
+/* Fields whose expressions lose something. That is what a copy is for; in a
+ * two-way sync what is left would come back and write over the value. */
+#include <string.h>
+
+#include "node/define/table_inner.h"
+
+static void warn(struct table_work *w, size_t side, uint32_t field,
+		 const char *text)
+{
+	const struct table_side *s = &w->sides[side];
+	struct define_change *change = define_change_add(
+		w->c->plan, '!', "warning", "column %s of %s: %s",
+		w->fields[field].columns[side]->name, s->schema.table, text);
+
+	define_change_what(w->c->plan, change, "connection %s", s->name);
+	change->table = s->schema.table;
+	change->shape = text;
+}
+
+static void check_two_way(struct table_work *w, size_t side,
+			  const Synod__Definition__Mapping *m)
+{
+	const struct table_field *f = &w->fields[m->field];
+	enum script_loss to = script_loses(m->to), from = script_loses(m->from);
+
+	if (to == SCRIPT_HIDES || from == SCRIPT_HIDES) {
+		config_problem_add(w->c->problems, f->place, PROBLEM_CONFLICT,
+				   "column '%.64s' is hashed or masked in a "
+				   "two-way sync: that would come back and "
+				   "write over the value",
+				   f->columns[side]->name);
+		config_problem_note(w->c->problems,
+				    "sync the table one way, with 'from' and "
+				    "'to', or leave the column out");
+		w->is_bad = true;
+	} else if ((to && !m->from[0]) || (from && !m->to[0])) {
+		warn(w, side, m->field,
+		     "it gets another form and has no way back: what is left "
+		     "of a value writes over it when the other side changes "
+		     "the row; give it both to_ and from_");
+	}
+}
+
+/* As node/task/alike.c finds it. */
+static bool has_other_form(const Synod__Definition__Table *t,
+			   const Synod__Definition__Mapping *m)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_mappings; j++) {
+			const Synod__Definition__Mapping *other =
+				t->sides[i]->mappings[j];
+			if (other->field == m->field &&
+			    (other->type != m->type ||
+			     strcmp(other->to, m->to) != 0))
+				return true;
+		}
+	return false;
+}
+
+void table_check_loss(struct table_work *w, const Synod__Definition__Table *t)
+{
+	for (size_t i = 1; i < t->n_sides; i++)
+		for (size_t j = 0; j < t->sides[i]->n_mappings; j++) {
+			const Synod__Definition__Mapping *m =
+				t->sides[i]->mappings[j];
+			if (w->sync->is_two_way)
+				check_two_way(w, i, m);
+			else if (!m->from[0] && has_other_form(t, m))
+				warn(w, i, m->field,
+				     "another copy has it in another form, so "
+				     "comparing does not look at it; give all "
+				     "the same form, or each its from_");
+		}
+}

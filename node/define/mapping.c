@@ -1,0 +1,204 @@
+/* Mappings: fields that a side holds in another form, written as expressions
+ * beside its column: to_shop, from_shop. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "node/define/compile.h"
+
+/* -- read ------------------------------------------------------------------ */
+
+/* "to_shop": the connection, and the way. NULL: it is no such key. */
+static const char *connection_of(const char *key, bool *is_to)
+{
+	*is_to = strncmp(key, "to_", 3) == 0;
+	if (*is_to)
+		return key + 3;
+	return strncmp(key, "from_", 5) == 0 ? key + 5 : NULL;
+}
+
+static bool is_member(const struct define_sync *s, const char *name)
+{
+	for (size_t i = 0; i < s->n_members; i++)
+		if (strcmp(s->members[i].text, name) == 0)
+			return true;
+	return false;
+}
+
+bool define_is_mapping(const struct define_sync *s, const char *key)
+{
+	bool is_to;
+	return !is_member(s, key) && connection_of(key, &is_to) != NULL;
+}
+
+const struct yaml_node *define_mapping(const struct define_sync *s,
+				       const struct define_field *f,
+				       const char *connection, bool is_to)
+{
+	/* Between two sides, what goes to the first comes from the other. */
+	const char *first = s->members[0].text;
+	bool may_turn = !is_to && s->n_members == 2;
+	for (size_t i = 0; i < f->sides.n; i++) {
+		const struct yaml_node *key = f->sides.keys[i];
+		bool is_to_key;
+		const char *name = connection_of(key->text, &is_to_key);
+		if (!name || is_member(s, key->text))
+			continue;
+		if ((strcmp(name, connection) == 0 && is_to_key == is_to) ||
+		    (may_turn && is_to_key && strcmp(name, first) == 0))
+			return key->value;
+	}
+	return NULL;
+}
+
+/* Spaces in front of a block's text. */
+static unsigned indent_of(struct bytes source, unsigned line)
+{
+	const uint8_t *at = source.data, *end = at + source.len;
+	unsigned n = 0;
+	for (; line > 1 && at < end; at++)
+		line -= *at == '\n';
+	while (at < end && *at++ == ' ')
+		n++;
+	return n;
+}
+
+void define_check_script(struct config_problems *problems,
+			 const struct yaml_node *node,
+			 const struct script_source *source)
+{
+	struct script *s = script_new();
+	struct script_place at;
+	struct err e;
+	int function;
+	if (script_compile(s, source, &function, &at, &e)) {
+		struct config_place place = node->place;
+		size_t offset = at.column ? at.column - 1 : 0;
+		if (node->is_block && at.line) {
+			unsigned first = node->place.line + 1;
+			place.line += at.line;
+			place.column =
+				indent_of(problems->source, first) + at.column;
+		} else if (at.line <= 1) {
+			place = define_place(node, offset);
+		}
+		config_problem_add(problems, place, PROBLEM_BAD_VALUE, "%s",
+				   e.text);
+		config_problem_note(problems, "what an expression may say: "
+					      "docs/SCRIPTS.md");
+	}
+	script_free(s);
+}
+
+static void count(void *ctx, struct bytes name, size_t at)
+{
+	size_t *n = ctx;
+	(*n)++;
+}
+
+void define_check_row(struct config_problems *problems,
+		      const struct yaml_node *node, const char *name)
+{
+	const struct script_source source = {
+		.name = name, .text = node->text, .parameters = "row"};
+	size_t n_problems = problems->n, n = 0, at = 0;
+	struct err e;
+	define_check_script(problems, node, &source);
+	if (problems->n == n_problems &&
+	    script_asks(node->text, count, &n, &at, &e))
+		config_problem_add(problems, define_place(node, at),
+				   PROBLEM_BAD_VALUE, "%s", e.text);
+}
+
+bool define_check_condition(struct config_problems *problems,
+			    const struct yaml_node *node)
+{
+	size_t n = 0;
+	(void)script_asks(node->text, count, &n, NULL, NULL);
+	if (n)
+		define_check_row(problems, node, "where");
+	return n > 0;
+}
+
+void define_check_mapping(struct config_problems *problems,
+			  const struct define_sync *s,
+			  const struct yaml_node *key)
+{
+	bool is_to;
+	const char *name = connection_of(key->text, &is_to);
+	const struct yaml_node *node = define_value(problems, key);
+	if (!node || s->n_members == 0)
+		return;
+	if (!is_member(s, name)) {
+		config_problem_add(problems, key->place, PROBLEM_REFERENCE,
+				   "'%.64s' does not take part in sync '%.64s'",
+				   name, s->name);
+		return;
+	}
+	bool is_first = strcmp(name, s->members[0].text) == 0;
+	if (is_first && !(is_to && s->n_members == 2)) {
+		config_problem_add(problems, key->place, PROBLEM_CONFLICT,
+				   "values are brought into the form of "
+				   "'%.64s'",
+				   name);
+		config_problem_note(problems,
+				    "say what the others make of them: "
+				    "to_%.64s, from_%.64s",
+				    s->members[s->n_members - 1].text,
+				    s->members[s->n_members - 1].text);
+		return;
+	}
+	const struct script_source source = {
+		.name = key->text, .text = node->text, .parameters = "v"};
+	define_check_script(problems, node, &source);
+}
+
+/* -- compile --------------------------------------------------------------- */
+
+static void report(struct compile *c, const struct compile_mapping *m,
+		   const char *way)
+{
+	config_problem_add(c->problems, m->text->node->place, PROBLEM_TYPES,
+			   "column '%.64s' is %.64s on '%.64s' and another "
+			   "type on '%.64s'",
+			   m->column->column->name, m->column->column->native,
+			   m->column->connection, m->sync->members[0].text);
+	config_problem_note(c->problems, "say what becomes of a value: %s_%s",
+			    way, m->column->connection);
+}
+
+static char *text_of(const struct yaml_node *node)
+{
+	return (char *)(uintptr_t)(node ? node->text : "");
+}
+
+Synod__Definition__Mapping *compile_mapping(struct compile *c,
+					    const struct compile_mapping *m)
+{
+	const struct yaml_node *to =
+		define_mapping(m->sync, m->text, m->column->connection, true);
+	const struct yaml_node *from =
+		define_mapping(m->sync, m->text, m->column->connection, false);
+	Synod__Definition__Field own;
+	struct compile_types types;
+	struct compile_field field = {
+		.columns = m->column, .n = 1, .arena = c->arena};
+	Synod__Definition__Mapping *out = arena_alloc(c->arena, sizeof *out);
+	synod__definition__field__init(&own);
+	synod__definition__mapping__init(out);
+	CHECK(compile_type(&field, &own, &types));
+	out->field = m->field;
+	out->to = text_of(to);
+	out->from = text_of(from);
+	out->type = own.type;
+	out->native = own.native;
+	bool is_same = own.type == m->log->type &&
+		       strcmp(own.native, m->log->native) == 0;
+	if (!is_same && !to)
+		report(c, m, "to");
+	else if (!is_same && !from && m->sync->is_two_way)
+		report(c, m, "from");
+	else
+		return out;
+	return NULL;
+}

@@ -1,0 +1,248 @@
+/* Compare the rules of conflicts. They count from the next change on: nothing
+ * stops, and nothing is brought over. */
+#include <string.h>
+
+#include "cluster/core/definition.h"
+#include "cluster/core/policy.h"
+#include "node/define/compare.h"
+
+/* -- texts ----------------------------------------------------------------- */
+
+/* "prefer crm", "last-write-wins by updated_at", "script resolve_status" */
+static void put_rule(struct line *l, const Synod__Definition__Definition *d,
+		     const Synod__Definition__Policy *p)
+{
+	line_put(l, "%s", policy_rule_name(p->rule));
+	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER)
+		line_put(l, " %s", compare_name(d, p->prefer_id));
+	if (p->by[0])
+		line_put(l, " by %s", p->by);
+	if (p->script[0])
+		line_put(l, " %s", p->script);
+}
+
+static const char *delete_rule(Synod__Definition__Policy__DeleteRule rule,
+			       const char *others)
+{
+	static const char *const rules[] = {NULL, "update-wins", "delete-wins",
+					    "queue"};
+
+	return rules[rule] ? rules[rule] : others;
+}
+
+static const char *unit(const Synod__Definition__Policy *p)
+{
+	return p->is_whole ? "rows" : "columns";
+}
+
+/* All that a table says of its own. */
+static void put_own(struct line *l, const Synod__Definition__Definition *d,
+		    const Synod__Definition__Policy *p)
+{
+	if (!p) {
+		line_put(l, "as the sync");
+		return;
+	}
+	put_rule(l, d, p);
+	line_put(l, ", merge %s, delete_vs_update %s, key_vs_update %s",
+		 unit(p), delete_rule(p->delete_vs_update, "as-default"),
+		 delete_rule(p->key_vs_update, "as-delete"));
+}
+
+static void put_field(struct line *l, const Synod__Definition__Definition *d,
+		      const Synod__Definition__Field *f)
+{
+	if (f->authority_id)
+		line_put(l, "authority %s", compare_name(d, f->authority_id));
+	else if (f->policy)
+		put_rule(l, d, f->policy);
+	else if (f->tie[0])
+		line_put(l, "as one with all that a CHECK ties to %s", f->tie);
+	else
+		line_put(l, "as default");
+}
+
+/* "mail: row.mail ~= nil (dlq), ..." */
+static void put_quality(struct line *l, const Synod__Definition__Table *t)
+{
+	static const char *const fails[] = {"dlq", "stop", "null"};
+
+	for (size_t i = 0; i < t->n_quality; i++) {
+		const Synod__Definition__Quality *q = t->quality[i];
+
+		line_put(l, "%s%s: %s (%s", i ? ", " : "", q->name, q->check,
+			 fails[q->on_fail]);
+		for (size_t j = 0; j < q->n_fields; j++)
+			line_put(l, " %s", q->fields[j]);
+		line_put(l, ")");
+	}
+	if (t->n_quality == 0)
+		line_put(l, "none");
+}
+
+/* -- a sync ---------------------------------------------------------------- */
+
+static void compare_words(struct compare *k, const char *what,
+			  const char *setting, const char *was, const char *now)
+{
+	struct line a = {0};
+	struct line b = {0};
+
+	line_put(&a, "%s", was);
+	line_put(&b, "%s", now);
+	compare_setting(k, what, setting, &a, &b);
+}
+
+void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
+		      const Synod__Definition__Sync *s, const char *what)
+{
+	Synod__Definition__Policy preset;
+	struct line a = {0};
+	struct line b = {0};
+
+	synod__definition__policy__init(&preset);
+	const Synod__Definition__Policy *old =
+		was->policy ? was->policy : &preset;
+	const Synod__Definition__Policy *new = s->policy ? s->policy : &preset;
+	put_rule(&a, k->old, old);
+	put_rule(&b, k->new, new);
+	compare_setting(k, what, "conflicts.default", &a, &b);
+	compare_words(k, what, "conflicts.merge", unit(old), unit(new));
+	compare_words(k, what, "conflicts.delete_vs_update",
+		      delete_rule(old->delete_vs_update, "as-default"),
+		      delete_rule(new->delete_vs_update, "as-default"));
+	compare_words(k, what, "conflicts.key_vs_update",
+		      delete_rule(old->key_vs_update, "as-delete"),
+		      delete_rule(new->key_vs_update, "as-delete"));
+	compare_words(k, what, "base", was->keeps_base ? "keep" : "in-flight",
+		      s->keeps_base ? "keep" : "in-flight");
+}
+
+/* -- a table and its fields ------------------------------------------------ */
+
+static const Synod__Definition__Field *
+find_field(const Synod__Definition__Table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!t->fields[i]->is_retired &&
+		    strcmp(t->fields[i]->name, name) == 0)
+			return t->fields[i];
+	return NULL;
+}
+
+void compare_table_rules(struct compare *k, const char *what,
+			 const Synod__Definition__Table *was,
+			 const Synod__Definition__Table *t)
+{
+	struct line a = {0};
+	struct line b = {0};
+
+	put_own(&a, k->old, was->policy);
+	put_own(&b, k->new, t->policy);
+	compare_setting(k, what, "conflicts", &a, &b);
+	a = b = (struct line){0};
+	put_quality(&a, was);
+	put_quality(&b, t);
+	compare_setting(k, what, "quality", &a, &b);
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const Synod__Definition__Field *f = t->fields[i];
+		const Synod__Definition__Field *old = find_field(was, f->name);
+		struct line setting = {0};
+
+		a = b = (struct line){0};
+		if (old)
+			put_field(&a, k->old, old);
+		else
+			line_put(&a, "as default");
+		put_field(&b, k->new, f);
+		line_put(&setting, "conflicts.fields.%.200s", f->name);
+		compare_setting(k, what, setting.text, &a, &b);
+	}
+}
+
+static Synod__Definition__Field bare_field(const Synod__Definition__Field *f)
+{
+	Synod__Definition__Field out = *f;
+
+	out.policy = NULL;
+	out.authority_id = 0;
+	out.tie = (char *)(uintptr_t) "";
+	return out;
+}
+
+bool compare_same_field(const Synod__Definition__Field *a,
+			const Synod__Definition__Field *b)
+{
+	const Synod__Definition__Field x = bare_field(a);
+	const Synod__Definition__Field y = bare_field(b);
+
+	return definition_same(&x.base, &y.base);
+}
+
+static Synod__Definition__Table *bare_table(struct compare *k,
+					    const Synod__Definition__Table *t)
+{
+	struct arena *arena = &k->plan->arena;
+	Synod__Definition__Table *out = arena_copy(arena, t, sizeof *t);
+	Synod__Definition__Field *fields =
+		arena_alloc(arena, (t->n_fields + 1) * sizeof fields[0]);
+
+	out->policy = NULL;
+	out->n_quality = 0;
+	out->fields =
+		arena_alloc(arena, (t->n_fields + 1) * sizeof out->fields[0]);
+	for (size_t i = 0; i < t->n_fields; i++) {
+		fields[i] = bare_field(t->fields[i]);
+		out->fields[i] = &fields[i];
+	}
+	return out;
+}
+
+bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
+			const Synod__Definition__Table *b)
+{
+	return definition_same(&bare_table(k, a)->base,
+			       &bare_table(k, b)->base);
+}
+
+/* -- scripts --------------------------------------------------------------- */
+
+static const Synod__Definition__Script *
+find_script(const Synod__Definition__Definition *d, const char *name)
+{
+	for (size_t i = 0; i < d->n_scripts; i++)
+		if (strcmp(d->scripts[i]->name, name) == 0)
+			return d->scripts[i];
+	return NULL;
+}
+
+static void add_script(struct compare *k, char mark, const char *name,
+		       const char *text)
+{
+	struct line what = {0};
+	struct line l = {0};
+
+	line_put(&what, "script %s", name);
+	line_put(&l, "%s", text);
+	compare_add(k, mark, mark == '+' ? "new" : "live", what.text, &l);
+}
+
+void compare_scripts(struct compare *k)
+{
+	for (size_t i = 0; i < k->new->n_scripts; i++) {
+		const Synod__Definition__Script *s = k->new->scripts[i];
+		const Synod__Definition__Script *was =
+			find_script(k->old, s->name);
+
+		if (!was)
+			add_script(k, '+', s->name,
+				   "decides where a rule "
+				   "names it");
+		else if (strcmp(was->text, s->text) != 0)
+			add_script(k, '~', s->name, "another text");
+	}
+	for (size_t i = 0; i < k->old->n_scripts; i++)
+		if (!find_script(k->new, k->old->scripts[i]->name))
+			add_script(k, '-', k->old->scripts[i]->name,
+				   "no rule names it");
+}

@@ -1,0 +1,442 @@
+/* Compare the tables of a sync: what grew, what became another one, what is
+ * gone. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster/core/definition.h"
+#include "connectors/part.h"
+#include "node/define/compare.h"
+#include "proto/limits.h"
+#include "proto/value.h"
+
+static void put_fields(struct line *l, const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		line_put(l, "%s%s%s", i > 0 ? ", " : "", t->fields[i]->name,
+			 t->fields[i]->is_key ? " (key)" : "");
+}
+
+static const Synod__Definition__Table *
+find_table(const Synod__Definition__Sync *s, uint32_t id)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i]->id == id)
+			return s->tables[i];
+	return NULL;
+}
+
+static const Synod__Definition__Side *
+find_side(const Synod__Definition__Table *t, uint32_t connection_id)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->connection_id == connection_id)
+			return t->sides[i];
+	return NULL;
+}
+
+/* What a table that has another id now was before. */
+static const Synod__Definition__Table *
+find_former(const Synod__Definition__Sync *old,
+	    const Synod__Definition__Sync *new,
+	    const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < old->n_tables; i++)
+		if (strcmp(old->tables[i]->name, t->name) == 0 &&
+		    !find_table(new, old->tables[i]->id))
+			return old->tables[i];
+	return NULL;
+}
+
+static const Synod__Definition__Field *
+find_field(const Synod__Definition__Table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!t->fields[i]->is_retired &&
+		    strcmp(t->fields[i]->name, name) == 0)
+			return t->fields[i];
+	return NULL;
+}
+
+/* "+ loyalty, - notes, qty int64 -> decimal" */
+static void put_table(struct line *l, const Synod__Definition__Table *a,
+		      const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < b->n_fields; i++) {
+		const Synod__Definition__Field *f = b->fields[i];
+		const Synod__Definition__Field *was = find_field(a, f->name);
+		const char *comma = l->len > 0 ? ", " : "";
+		if (f->is_retired)
+			continue;
+		if (!was)
+			line_put(l, "%s+ %s", comma, f->name);
+		else if (was->type != f->type)
+			line_put(l, "%s%s %s -> %s", comma, f->name,
+				 value_type_name((enum value_type)was->type),
+				 value_type_name((enum value_type)f->type));
+		else if (was->is_long != f->is_long)
+			line_put(l, "%s%s is given numbers of %s", comma,
+				 f->name, f->is_long ? "64 bits" : "32 bits");
+		else if (!compare_same_field(was, f))
+			line_put(l, "%s%s differs", comma, f->name);
+	}
+	for (size_t i = 0; i < a->n_fields; i++)
+		if (!a->fields[i]->is_retired &&
+		    !find_field(b, a->fields[i]->name))
+			line_put(l, "%s- %s", l->len > 0 ? ", " : "",
+				 a->fields[i]->name);
+	for (size_t i = 0; i < b->n_sides; i++)
+		if (!b->sides[i]->is_site &&
+		    !find_side(a, b->sides[i]->connection_id))
+			line_put(l, "%s+ side %s", l->len > 0 ? ", " : "",
+				 b->sides[i]->table);
+	compare_put_sites(l, a, b);
+}
+
+/* Of its sources, or of its copies. */
+static bool is_loaded(const Synod__Definition__Table *a,
+		      const Synod__Definition__Table *b, bool is_source)
+{
+	for (size_t i = 0; i < b->n_sides; i++) {
+		const Synod__Definition__Side *was =
+			find_side(a, b->sides[i]->connection_id);
+		if (was && !was->is_source == !is_source &&
+		    was->load != b->sides[i]->load)
+			return true;
+	}
+	return false;
+}
+
+static bool has_other_names(const Synod__Definition__Table *a,
+			    const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < b->n_sides; i++) {
+		const Synod__Definition__Side *s = b->sides[i];
+		const Synod__Definition__Side *was =
+			find_side(a, s->connection_id);
+		for (size_t j = 0; was && j < was->n_columns; j++)
+			if (strcmp(was->columns[j], s->columns[j]) != 0)
+				return true;
+	}
+	return false;
+}
+
+/* One more side, or one less, tells what its updates changed. */
+static void put_before(struct line *l, const Synod__Definition__Table *a,
+		       const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < b->n_sides; i++) {
+		const Synod__Definition__Side *s = b->sides[i];
+		const Synod__Definition__Side *was =
+			find_side(a, s->connection_id);
+		if (was && was->tells_before != s->tells_before)
+			line_put(l, "%supdates of side %s %s what they changed",
+				 l->len > 0 ? ", " : "", s->table,
+				 s->tells_before ? "tell" : "no longer tell");
+	}
+}
+
+/* It goes on under another name. */
+static void put_moved(struct line *l, const Synod__Definition__Table *a,
+		      const Synod__Definition__Table *b)
+{
+	for (size_t i = 0; i < b->n_sides; i++) {
+		const Synod__Definition__Side *s = b->sides[i];
+		const Synod__Definition__Side *was =
+			find_side(a, s->connection_id);
+		if (was && strcmp(was->table, s->table) != 0)
+			line_put(l, "%s%s is called %s by now",
+				 l->len > 0 ? ", " : "", was->table, s->table);
+	}
+}
+
+static void put_compared(struct line *l, const Synod__Definition__Table *t)
+{
+	line_put(l, "; its copies are compared with it: what differs is "
+		    "written, ");
+	if (t->keeps_deleted)
+		line_put(l, "all other rows stay (deletes: keep)");
+	else if (t->sides[0]->keeps_left)
+		line_put(l, "rows that no longer take part stay (on_leave: "
+			    "keep), those that the source lacks are deleted");
+	else
+		line_put(l, "rows that take no part are deleted there");
+}
+
+static bool has_where(const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (t->sides[i]->n_where || t->sides[i]->condition[0])
+			return true;
+	return false;
+}
+
+static bool lacks_field(const Synod__Definition__Table *was,
+			const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; i < was->n_fields; i++)
+		if (!was->fields[i]->is_retired &&
+		    !find_field(t, was->fields[i]->name))
+			return true;
+	return false;
+}
+
+/* What becomes of the rows of a table that is another one now. */
+static void put_fate(struct line *l, const Synod__Definition__Sync *s,
+		     const Synod__Definition__Table *was,
+		     const Synod__Definition__Table *t)
+{
+	bool is_compared = false;
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		is_compared |= !t->sides[i]->is_source && t->sides[i]->load;
+	if (is_compared) {
+		put_compared(l, t);
+		return;
+	}
+	if (s->initial && s->initial->is_off)
+		line_put(l, "; rows that are there stay as they are");
+	else
+		line_put(l, "; its rows are brought over again%s",
+			 has_where(t) ? ", and those that take no part stay "
+					"where they are"
+				      : "");
+	if (s->is_two_way && !(s->initial && s->initial->is_off))
+		line_put(l,
+			 "; rows that differ are decided as at a first load");
+	if (s->is_two_way)
+		line_put(l, "; open conflicts go");
+	if (s->is_two_way && lacks_field(was, t))
+		line_put(l, "; values of columns that go stay on each side");
+}
+
+/* A setting that sides of a table may have otherwise than before. */
+struct others {
+	const char *setting;
+	bool (*is_other)(const Synod__Definition__Table *was,
+			 const Synod__Definition__Side *s);
+	const Synod__Definition__Table *was, *t;
+};
+
+/* "holds of b and 2 more is another one; ". False: no side's is. */
+static bool put_others(struct compare *k, struct line *l,
+		       const struct others *o)
+{
+	const Synod__Definition__Side *first = NULL;
+	size_t n = 0;
+
+	for (size_t i = o->t->n_sides; i-- > 0;)
+		if (o->is_other(o->was, o->t->sides[i])) {
+			first = o->t->sides[i];
+			n++;
+		}
+	if (!first)
+		return false;
+	line_put(l, "%s%s of %s", l->len > 0 ? ", " : "", o->setting,
+		 compare_name(k->new, first->connection_id));
+	if (n > 1)
+		line_put(l, " and %zu more", n - 1);
+	line_put(l, " is another one; ");
+	return true;
+}
+
+/* True: sides are compared for it. */
+static bool put_holds(struct compare *k, struct line *l,
+		      const Synod__Definition__Sync *s,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	const bool is_off = s->initial && s->initial->is_off;
+
+	if (!put_others(k, l,
+			&(struct others){"holds", definition_holds_otherwise,
+					 was, t}))
+		return false;
+	line_put(l, "%s",
+		 is_off ? "rows that are there stay until they change"
+			: "rows that belong there now arrive, the others are "
+			  "deleted there and nowhere else");
+	return !is_off;
+}
+
+/* Of two ways. True: sides are compared for it. */
+static bool put_where(struct compare *k, struct line *l,
+		      const Synod__Definition__Sync *s,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	const bool is_off = s->initial && s->initial->is_off;
+
+	if (!put_others(k, l,
+			&(struct others){"where", definition_tells_otherwise,
+					 was, t}))
+		return false;
+	line_put(l, "%s",
+		 is_off ? "rows that are there stay until they change"
+			: "rows that leave it now are written where they are "
+			  "missing or differ; none is deleted: those that it "
+			  "keeps to itself now, or has deleted so, stay on the "
+			  "other sides as they are");
+	return !is_off;
+}
+
+/* It is the same table, and more. */
+static void compare_grown(struct compare *k, const char *what,
+			  const Synod__Definition__Sync *s,
+			  const Synod__Definition__Table *was,
+			  const Synod__Definition__Table *t)
+{
+	struct line l = {0};
+	compare_table_rules(k, what, was, t);
+	if (compare_same_table(k, was, t))
+		return;
+	put_table(&l, was, t);
+	if (s->is_two_way && lacks_field(was, t))
+		line_put(&l, " (its values stay on each side)");
+	put_before(&l, was, t);
+	put_moved(&l, was, t);
+	if (was->keeps_deleted != t->keeps_deleted)
+		line_put(&l, "%sdeletes  %s", l.len > 0 ? ", " : "",
+			 t->keeps_deleted ? "follow  ->  keep"
+					  : "keep  ->  follow");
+	bool is_moved = put_holds(k, &l, s, was, t);
+	is_moved |= put_where(k, &l, s, was, t);
+	if (l.len == 0)
+		line_put(&l, "%s",
+			 has_other_names(was, t)
+				 ? "columns have other names"
+				 : "other columns stand beside it");
+	const bool is_read = is_loaded(was, t, true);
+	const bool is_compared = is_loaded(was, t, false);
+	if (is_read)
+		line_put(&l, "; what is new of it is brought over");
+	if (is_compared)
+		put_compared(&l, t);
+	compare_add(k, '~',
+		    is_read || is_compared || is_moved ? "load" : "live", what,
+		    &l);
+}
+
+/* Rows under a constant of the key that it has no more are nobody's. */
+static void put_left(struct line *l, const Synod__Definition__Table *a,
+		     const Synod__Definition__Table *b, struct arena *arena)
+{
+	for (size_t i = 0; i < a->n_sides; i++) {
+		const Synod__Definition__Side *was = a->sides[i];
+		const Synod__Definition__Side *s =
+			find_side(b, was->connection_id);
+		for (size_t j = 0; s && j < was->n_constants; j++) {
+			const Synod__Definition__Constant *c =
+				was->constants[j];
+			const Synod__Definition__Constant *now =
+				part_constant(s, c->column);
+			const char *text = part_text(c, arena);
+			if (c->is_key &&
+			    (!now || strcmp(text, part_text(now, arena)) != 0))
+				line_put(l,
+					 "%srows with %s = %s stay as they are",
+					 l->len > 0 ? ", " : "", c->column,
+					 text);
+		}
+	}
+}
+
+/* What a side makes of a field; empty: it takes it as it is. */
+static const char *form_of(const Synod__Definition__Table *t,
+			   const Synod__Definition__Side *s, const char *field)
+{
+	for (size_t i = 0; i < s->n_mappings; i++)
+		if (strcmp(t->fields[s->mappings[i]->field]->name, field) == 0)
+			return s->mappings[i]->to;
+	return "";
+}
+
+static bool has_other_form(const Synod__Definition__Table *was,
+			   const Synod__Definition__Table *t, const char *field)
+{
+	for (size_t i = 0; find_field(was, field) && i < t->n_sides; i++) {
+		const Synod__Definition__Side *old =
+			find_side(was, t->sides[i]->connection_id);
+		if (old && strcmp(form_of(was, old, field),
+				  form_of(t, t->sides[i], field)) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Nothing writes a kept row again: it shows what is to be hidden now. */
+static void warn_kept(struct compare *k, const char *what,
+		      const Synod__Definition__Table *was,
+		      const Synod__Definition__Table *t)
+{
+	for (size_t i = 0; was && t->keeps_deleted && i < t->n_fields; i++) {
+		const Synod__Definition__Field *f = t->fields[i];
+		struct line l = {0};
+
+		if (f->is_retired || !has_other_form(was, t, f->name))
+			continue;
+		line_put(&l,
+			 "rows that only the copy has (deletes: keep) keep "
+			 "%s in its old form, in clear text if it was so: "
+			 "UPDATE them there, or apply once with deletes: "
+			 "follow, which deletes them",
+			 f->name);
+		compare_add(k, '!', "warning", what, &l);
+	}
+}
+
+static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
+			  const Synod__Definition__Sync *s,
+			  const Synod__Definition__Table *t)
+{
+	const Synod__Definition__Table *former = find_former(was, s, t);
+	struct line l = {0};
+	char what[LINE_MAX_BYTES];
+	snprintf(what, sizeof what, "table %s/%.300s", s->name, t->name);
+	warn_kept(k, what, former ? former : find_table(was, t->id), t);
+	if (find_table(was, t->id)) {
+		compare_grown(k, what, s, find_table(was, t->id), t);
+		return;
+	}
+	if (former) {
+		put_table(&l, former, t);
+		put_left(&l, former, t, k->compile->arena);
+		if (l.len == 0)
+			line_put(&l, "sides or conditions differ");
+		put_fate(&l, s, former, t);
+	} else {
+		put_fields(&l, t);
+	}
+	compare_add(k, former ? '~' : '+', former ? "reload" : "new", what, &l);
+}
+
+static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
+			 const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; i < was->n_tables; i++) {
+		const Synod__Definition__Table *t = was->tables[i];
+		bool is_kept = find_table(s, t->id) != NULL;
+		for (size_t j = 0; j < s->n_tables; j++)
+			is_kept |= strcmp(s->tables[j]->name, t->name) == 0;
+		struct line l = {0};
+		char what[LINE_MAX_BYTES];
+		if (is_kept)
+			continue;
+		snprintf(what, sizeof what, "table %s/%.300s", s->name,
+			 t->name);
+		bool is_lacking = compile_is_lacking(k->compile, t);
+		line_put(&l, is_lacking ? "goes on when the side that lacks it "
+					  "has it; its rows are read once more"
+					: "no longer synced; its rows stay "
+					  "where they are");
+		compare_add(k, is_lacking ? '~' : '-',
+			    is_lacking ? "load" : "destructive", what, &l);
+	}
+}
+
+void compare_tables(struct compare *k, const Synod__Definition__Sync *was,
+		    const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		compare_table(k, was, s, s->tables[i]);
+	compare_gone(k, was, s);
+}

@@ -1,0 +1,408 @@
+/* Rules of conflicts, compiled: of a sync, of its tables that say something
+ * else, and of single fields. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/definition.h"
+#include "cluster/core/merge.h"
+#include "cluster/core/policy.h"
+#include "node/config/nearest.h"
+#include "node/define/compile.h"
+#include "proto/level.h"
+
+/* -- one rule -------------------------------------------------------------- */
+
+/* mark_used has found every connection that the text names. */
+static uint32_t id_of(struct compile *c, const char *connection)
+{
+	return compile_connection(c, connection)->definition->id;
+}
+
+static char *lend(const char *text)
+{
+	return (char *)(uintptr_t)text;
+}
+
+static void put_rule(struct compile *c, const struct define_rule *r,
+		     Synod__Definition__Policy *out)
+{
+	static const Synod__Definition__Policy__Rule words[] = {
+		[WORD_LAST] = SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS,
+		[WORD_FIRST] =
+			SYNOD__DEFINITION__POLICY__RULE__FIRST_WRITE_WINS,
+		[WORD_QUEUE] = SYNOD__DEFINITION__POLICY__RULE__QUEUE,
+	};
+	static const Synod__Definition__Policy__Rule merges[] = {
+		[MERGE_ADD_DELTAS] =
+			SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS,
+		[MERGE_UNION] = SYNOD__DEFINITION__POLICY__RULE__UNION,
+		[MERGE_MIN] = SYNOD__DEFINITION__POLICY__RULE__MIN,
+		[MERGE_MAX] = SYNOD__DEFINITION__POLICY__RULE__MAX,
+		[MERGE_LONGEST] = SYNOD__DEFINITION__POLICY__RULE__LONGEST,
+	};
+	const char *by = r->last_by ? r->last_by : r->first_by;
+
+	out->rule = words[r->first_by ? WORD_FIRST : r->word];
+	out->by = lend(by ? by : "");
+	if (r->prefer) {
+		out->rule = SYNOD__DEFINITION__POLICY__RULE__PREFER;
+		out->prefer_id = id_of(c, r->prefer);
+	} else if (r->merge_key) {
+		out->rule = merges[r->merge];
+	} else if (r->script) {
+		out->rule = SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
+		out->script = lend(r->script);
+	}
+}
+
+/* -- rows ------------------------------------------------------------------ */
+
+static Synod__Definition__Policy *make_policy(struct compile *c)
+{
+	Synod__Definition__Policy *out = arena_alloc(c->arena, sizeof *out);
+
+	synod__definition__policy__init(out);
+	return out;
+}
+
+Synod__Definition__Policy *compile_policy(struct compile *c,
+					  const struct define_conflicts *k,
+					  const struct define_conflicts *over)
+{
+	Synod__Definition__Policy *out = make_policy(c);
+	bool has_rule = over && over->rule.key;
+	bool has_merge = over && over->merge_key;
+	bool has_delete = over && over->delete_vs_update_key;
+	bool has_key = over && over->key_vs_update_key;
+
+	put_rule(c, has_rule ? &over->rule : &k->rule, out);
+	out->is_whole = (has_merge ? over : k)->merge == UNIT_ROWS;
+	out->delete_vs_update =
+		(Synod__Definition__Policy__DeleteRule)(has_delete ? over : k)
+			->delete_vs_update;
+	out->key_vs_update =
+		(Synod__Definition__Policy__DeleteRule)(has_key ? over : k)
+			->key_vs_update;
+	return out;
+}
+
+static bool has_own_policy(const struct define_conflicts *k)
+{
+	return k->rule.key || k->merge_key || k->delete_vs_update_key ||
+	       k->key_vs_update_key;
+}
+
+/* -- fields ---------------------------------------------------------------- */
+
+/* A table of the sync, and what the text says of it. */
+struct work {
+	struct compile *c;
+	const struct define_sync *sync;
+	Synod__Definition__Table *table;
+	bool is_bad;
+};
+
+static Synod__Definition__Field *find_field(const Synod__Definition__Table *t,
+					    const char *name)
+{
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (strcmp(t->fields[i]->name, name) == 0)
+			return t->fields[i];
+	return NULL;
+}
+
+static void note_fields(struct compile *c, const Synod__Definition__Table *t,
+			const char *typed)
+{
+	struct config_nearest near = config_nearest_init(typed);
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		config_nearest_try(&near, t->fields[i]->name);
+	if (near.best)
+		config_problem_note(c->problems, "did you mean '%s'?",
+				    near.best);
+	else
+		config_problem_note(c->problems,
+				    "a field is called as its column on the "
+				    "first side, and must be synced");
+}
+
+static void report_field(struct work *w, struct config_place place,
+			 const char *name)
+{
+	config_problem_add(w->c->problems, place, PROBLEM_REFERENCE,
+			   "'%.64s' is not a field of '%.100s'", name,
+			   w->table->name);
+	note_fields(w->c, w->table, name);
+	w->is_bad = true;
+}
+
+/* Where the rule names the field that it goes by. */
+static const struct yaml_node *by_node(const struct define_rule *r)
+{
+	const struct yaml_node *key = r->last_key ? r->last_key : r->first_key;
+
+	return key ? key->value : NULL;
+}
+
+/* f NULL: of rows. */
+static void check_rule(struct work *w, const struct define_rule *r,
+		       const Synod__Definition__Policy *p,
+		       const Synod__Definition__Field *f)
+{
+	const char *why = definition_rule_refused(p, w->table, f);
+	const struct yaml_node *by = by_node(r);
+
+	if (f && p->rule == SYNOD__DEFINITION__POLICY__RULE__UNION &&
+	    strcmp(f->native, MERGE_TAGGED) == 0 &&
+	    w->c->env->level < LEVEL_OBJECTS)
+		why = "not before all nodes run this version";
+	if (!why)
+		return;
+	if (by && p->by[0] && !find_field(w->table, p->by)) {
+		report_field(w, by->place, p->by);
+		return;
+	}
+	config_problem_add(w->c->problems, r->key->value->place, PROBLEM_TYPES,
+			   "%s cannot decide about '%.64s' of '%.100s'",
+			   policy_rule_name(p->rule), f ? f->name : p->by,
+			   w->table->name);
+	config_problem_note(w->c->problems, "%s", why);
+	w->is_bad = true;
+}
+
+static bool is_script(const Synod__Definition__Definition *d, const char *name)
+{
+	for (size_t i = 0; d && i < d->n_scripts; i++)
+		if (strcmp(d->scripts[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
+/* A text without scripts means those in force. */
+static void check_script(struct work *w, const struct define_rule *r)
+{
+	if (!r->script || w->c->text->scripts_key ||
+	    is_script(w->c->env->current, r->script))
+		return;
+	config_problem_add(w->c->problems, r->script_key->value->place,
+			   PROBLEM_REFERENCE, "there is no script '%.64s'",
+			   r->script);
+	config_problem_note(w->c->problems, "write it under 'scripts'");
+	w->is_bad = true;
+}
+
+static void take_field_rule(struct work *w, const struct define_rule *r,
+			    Synod__Definition__Field *f)
+{
+	check_script(w, r);
+	if (r->authority) {
+		f->authority_id = id_of(w->c, r->authority);
+		if (!f->is_key)
+			return;
+		config_problem_add(
+			w->c->problems, r->key->place, PROBLEM_KEY,
+			"'%.64s' is of the key, and has no authority", f->name);
+		config_problem_note(w->c->problems,
+				    "a row of another key is another row");
+		w->is_bad = true;
+		return;
+	}
+	f->policy = make_policy(w->c);
+	put_rule(w->c, r, f->policy);
+	check_rule(w, r, f->policy, f);
+}
+
+static bool is_named(const struct define_conflicts *k, const char *name)
+{
+	for (size_t i = 0; i < k->n_fields; i++)
+		if (strcmp(k->fields[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+/* Those of the table count before those of its sync, which are of whatever
+ * tables have such a field. */
+static void take_field_rules(struct work *w, const struct define_conflicts *own,
+			     bool is_whole)
+{
+	const struct define_conflicts *all = &w->sync->conflicts;
+
+	for (size_t i = 0; i < own->n_fields; i++) {
+		const struct define_rule *r = &own->fields[i];
+		Synod__Definition__Field *f = find_field(w->table, r->name);
+
+		if (f)
+			take_field_rule(w, r, f);
+		else
+			report_field(w, r->key->place, r->name);
+	}
+	for (size_t i = 0; i < all->n_fields; i++) {
+		const struct define_rule *r = &all->fields[i];
+		Synod__Definition__Field *f = find_field(w->table, r->name);
+
+		if (f && !is_named(own, r->name) && (!is_whole || r->authority))
+			take_field_rule(w, r, f);
+	}
+}
+
+/* -- optimistic locks ------------------------------------------------------ */
+/* It has to be known what each side counted from. */
+static bool is_counted(const struct work *w)
+{
+	if (w->sync->base == BASE_KEEP)
+		return true;
+	for (size_t i = 0; i < w->table->n_sides; i++)
+		if (!w->table->sides[i]->tells_before)
+			return false;
+	return w->table->n_sides > 0;
+}
+
+/* Two sides count from 1 to 2: were that 2 for all, a form that was read at one
+ * of them would pass for a new one, and write over what the other did. */
+static void count_locks(struct work *w)
+{
+	Synod__Definition__Policy rule;
+
+	synod__definition__policy__init(&rule);
+	rule.rule = SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+	for (size_t i = 0; i < w->table->n_fields && is_counted(w); i++) {
+		Synod__Definition__Field *f = w->table->fields[i];
+
+		if (f->policy || f->authority_id || f->is_retired ||
+		    !connector_is_lock_name(f->name) ||
+		    definition_rule_refused(&rule, w->table, f))
+			continue;
+		f->policy = make_policy(w->c);
+		f->policy->rule = rule.rule;
+	}
+}
+
+bool compile_rules(struct compile *c, const struct define_sync *s,
+		   const struct define_table *text, Synod__Definition__Table *t)
+{
+	struct work w = {.c = c, .sync = s, .table = t};
+	const struct define_conflicts *own = &text->conflicts;
+	const Synod__Definition__Policy *p =
+		compile_policy(c, &s->conflicts, own);
+
+	if (has_own_policy(own))
+		t->policy = (Synod__Definition__Policy *)(uintptr_t)p;
+	check_rule(&w, own->rule.key ? &own->rule : &s->conflicts.rule, p,
+		   NULL);
+	take_field_rules(&w, own, p->is_whole);
+	if (!p->is_whole)
+		count_locks(&w);
+	return !w.is_bad;
+}
+
+/* -- what no table has ----------------------------------------------------- */
+
+static bool has_field(const Synod__Definition__Sync *s, const char *name)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (find_field(s->tables[i], name))
+			return true;
+	return false;
+}
+
+void compile_check_rules(struct compile *c, const struct define_sync *s,
+			 const Synod__Definition__Sync *out)
+{
+	/* One that is not there was reported, and may have had the field. */
+	if (out->n_tables < s->n_tables || c->n_lacks > 0)
+		return;
+	for (size_t i = 0; i < s->conflicts.n_fields; i++) {
+		const struct define_rule *r = &s->conflicts.fields[i];
+		struct config_nearest near = config_nearest_init(r->name);
+
+		if (has_field(out, r->name))
+			continue;
+		for (size_t j = 0; j < out->n_tables; j++)
+			for (size_t k = 0; k < out->tables[j]->n_fields; k++)
+				config_nearest_try(
+					&near, out->tables[j]->fields[k]->name);
+		config_problem_add(c->problems, r->key->place,
+				   PROBLEM_REFERENCE,
+				   "no table of sync '%.64s' has a field "
+				   "'%.64s'",
+				   s->name, r->name);
+		if (near.best)
+			config_problem_note(c->problems, "did you mean '%s'?",
+					    near.best);
+		else if (out->n_left_out > 0)
+			config_problem_note(
+				c->problems, "%.64s is left out: %.200s",
+				out->left_out[0]->table, out->left_out[0]->why);
+		else
+			config_problem_note(c->problems,
+					    "a field is called as its column "
+					    "on the first side");
+	}
+}
+
+/* -- scripts --------------------------------------------------------------- */
+
+static bool is_asked_in(const Synod__Definition__Sync *s, const char *script)
+{
+	for (size_t i = 0; i < s->n_tables; i++) {
+		const Synod__Definition__Table *t = s->tables[i];
+
+		for (size_t j = 0; j < t->n_fields; j++)
+			if (t->fields[j]->policy &&
+			    strcmp(t->fields[j]->policy->script, script) == 0)
+				return true;
+	}
+	return false;
+}
+
+static bool is_asked(const Synod__Definition__Definition *d, const char *script)
+{
+	for (size_t i = 0; i < d->n_syncs; i++)
+		if (is_asked_in(d->syncs[i], script))
+			return true;
+	return false;
+}
+
+static bool is_written(const struct define_text *d, const char *script)
+{
+	for (size_t i = 0; i < d->n_scripts; i++)
+		if (strcmp(d->scripts[i].name, script) == 0)
+			return true;
+	return false;
+}
+
+static int by_name(const void *a, const void *b)
+{
+	const Synod__Definition__Script *x =
+		*(Synod__Definition__Script *const *)a;
+	const Synod__Definition__Script *y =
+		*(Synod__Definition__Script *const *)b;
+
+	return strcmp(x->name, y->name);
+}
+
+void compile_scripts(struct compile *c)
+{
+	const struct define_text *d = c->text;
+	const Synod__Definition__Definition *old = c->env->current;
+	Synod__Definition__Definition *out = c->out;
+	size_t n = d->n_scripts + (old ? old->n_scripts : 0);
+
+	out->scripts = arena_alloc(c->arena, (n + 1) * sizeof out->scripts[0]);
+	for (size_t i = 0; i < d->n_scripts; i++) {
+		Synod__Definition__Script *s = arena_alloc(c->arena, sizeof *s);
+
+		synod__definition__script__init(s);
+		s->name = lend(d->scripts[i].name);
+		s->text = lend(d->scripts[i].text);
+		out->scripts[out->n_scripts++] = s;
+	}
+	for (size_t i = 0; old && i < old->n_scripts; i++)
+		if (!is_written(d, old->scripts[i]->name) &&
+		    is_asked(out, old->scripts[i]->name))
+			out->scripts[out->n_scripts++] = old->scripts[i];
+	if (out->n_scripts > 1)
+		qsort(out->scripts, out->n_scripts, sizeof out->scripts[0],
+		      by_name);
+}

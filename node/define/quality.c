@@ -1,0 +1,260 @@
+/* Quality: what rows have to be like before they are written. A rule stands at
+ * the sync and is of every table that has the fields it asks for. */
+#include <string.h>
+
+#include "node/config/nearest.h"
+#include "node/define/compile.h"
+
+/* -- offline --------------------------------------------------------------- */
+
+static void report(struct config_problems *problems, const struct yaml_node *at,
+		   const char *text, const char *note)
+{
+	config_problem_add(problems, at->place, PROBLEM_CONFLICT, "%s", text);
+	config_problem_note(problems, "%s", note);
+}
+
+static bool clears(const struct define_quality *q)
+{
+	return q->on_fail == SYNOD__DEFINITION__QUALITY__ON_FAIL__CLEAR;
+}
+
+/* What is NULL at a target of a two-way sync would come back as its change and
+ * write over the value that it was made from. */
+static void check_clear(const struct define_sync *s,
+			const struct define_quality *q,
+			struct config_problems *problems)
+{
+	if (clears(q) && s->is_two_way)
+		report(problems, q->on_fail_key->value,
+		       "'null' is of one-way syncs only",
+		       "the NULL would come back and write over the value; "
+		       "dlq keeps the row back");
+	else if (clears(q) && !q->fields_key)
+		report(problems, q->on_fail_key->value,
+		       "which fields shall be NULL?", "fields: [NAME]");
+	else if (!clears(q) && q->fields_key)
+		report(problems, q->fields_key,
+		       "'fields' belongs to on_fail: null",
+		       "a check names its fields itself: row.NAME");
+}
+
+void define_check_quality(struct define_sync *s,
+			  struct config_problems *problems)
+{
+	for (size_t i = 0; i < s->n_quality; i++) {
+		const struct define_quality *q = &s->quality[i];
+
+		if (!q->name || !q->check)
+			continue; /* it was reported */
+		check_clear(s, q, problems);
+		define_check_row(problems, q->check_key->value, q->name);
+		for (size_t j = 0; j < i; j++)
+			if (s->quality[j].name &&
+			    strcmp(s->quality[j].name, q->name) == 0)
+				report(problems, q->node,
+				       "two rules have this name",
+				       "a dead letter says which one failed");
+	}
+}
+
+/* -- compile --------------------------------------------------------------- */
+
+/* The fields that a rule needs, and the first one that a table lacks. */
+struct search {
+	const Synod__Definition__Table *table;
+	const char *missing; /* in the arena; NULL: it has all */
+	size_t at;
+	struct arena *arena;
+};
+
+static const Synod__Definition__Field *
+find_field(const Synod__Definition__Table *t, struct bytes name)
+{
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const char *is = t->fields[i]->name;
+
+		if (strlen(is) == name.len &&
+		    memcmp(is, name.data, name.len) == 0)
+			return t->fields[i];
+	}
+	return NULL;
+}
+
+static void look(void *ctx, struct bytes name, size_t at)
+{
+	struct search *s = ctx;
+
+	if (s->missing || find_field(s->table, name))
+		return;
+	char *copy = arena_alloc(s->arena, name.len + 1);
+	memcpy(copy, name.data, name.len);
+	copy[name.len] = '\0';
+	s->missing = copy;
+	s->at = at;
+}
+
+/* Where a field is missing that the rule needs; NULL: none is. */
+static const char *missing(struct compile *c, const struct define_quality *q,
+			   const Synod__Definition__Table *t,
+			   struct config_place *place)
+{
+	struct search s = {.table = t, .arena = c->arena};
+
+	(void)script_asks(q->check, look, &s, NULL, NULL);
+	if (s.missing)
+		*place = define_place(q->check_key->value, s.at);
+	for (size_t i = 0; i < q->n_fields && !s.missing; i++) {
+		const char *name = q->fields[i].text;
+
+		if (find_field(t, (struct bytes){(const uint8_t *)name,
+						 strlen(name)}))
+			continue;
+		s.missing = name;
+		*place = q->fields[i].node->place;
+	}
+	return s.missing;
+}
+
+/* Does the rule name this table? -1: it names none. */
+static int is_meant(const struct define_quality *q, const struct define_sync *s,
+		    const struct define_table *text,
+		    const Synod__Definition__Table *t)
+{
+	const char *written = define_side(text, s->members[0].text, NULL);
+
+	if (!q->table)
+		return -1;
+	return strcmp(q->table, t->name) == 0 ||
+	       (written && strcmp(q->table, written) == 0);
+}
+
+static bool check_keys(struct compile *c, const struct define_quality *q,
+		       const Synod__Definition__Table *t)
+{
+	bool is_good = true;
+
+	for (size_t i = 0; i < q->n_fields; i++) {
+		const char *name = q->fields[i].text;
+		const Synod__Definition__Field *f = find_field(
+			t, (struct bytes){(const uint8_t *)name, strlen(name)});
+
+		if (!f->is_key)
+			continue;
+		config_problem_add(
+			c->problems, q->fields[i].node->place, PROBLEM_KEY,
+			"'%.64s' is of the key of '%.100s'", name, t->name);
+		config_problem_note(c->problems,
+				    "a row without its key is another row");
+		is_good = false;
+	}
+	return is_good;
+}
+
+static Synod__Definition__Quality *make(struct compile *c,
+					const struct define_quality *q)
+{
+	Synod__Definition__Quality *out = arena_alloc(c->arena, sizeof *out);
+
+	synod__definition__quality__init(out);
+	out->name = (char *)(uintptr_t)q->name;
+	out->check = (char *)(uintptr_t)q->check;
+	out->on_fail = (Synod__Definition__Quality__OnFail)q->on_fail;
+	out->fields = arena_alloc(c->arena,
+				  (q->n_fields + 1) * sizeof(out->fields[0]));
+	for (size_t i = 0; i < q->n_fields; i++)
+		out->fields[out->n_fields++] =
+			(char *)(uintptr_t)q->fields[i].text;
+	return out;
+}
+
+static void report_missing(struct compile *c, struct config_place place,
+			   const char *name, const Synod__Definition__Table *t)
+{
+	struct config_nearest near = config_nearest_init(name);
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		config_nearest_try(&near, t->fields[i]->name);
+	config_problem_add(c->problems, place, PROBLEM_REFERENCE,
+			   "'%.64s' is not a field of '%.100s'", name, t->name);
+	if (near.best)
+		config_problem_note(c->problems, "did you mean '%s'?",
+				    near.best);
+	else
+		config_problem_note(c->problems,
+				    "a field is called as its column on the "
+				    "first side, and must be synced");
+}
+
+bool compile_quality(struct compile *c, const struct define_sync *s,
+		     const struct define_table *text,
+		     Synod__Definition__Table *t)
+{
+	bool is_good = true;
+
+	t->quality = arena_alloc(c->arena,
+				 (s->n_quality + 1) * sizeof(t->quality[0]));
+	for (size_t i = 0; i < s->n_quality; i++) {
+		const struct define_quality *q = &s->quality[i];
+		int meant = is_meant(q, s, text, t);
+		struct config_place place = {0};
+		const char *name = meant ? missing(c, q, t, &place) : NULL;
+
+		if (meant == 0 || (meant < 0 && name))
+			continue;
+		if (name)
+			report_missing(c, place, name, t);
+		is_good &= !name && check_keys(c, q, t);
+		t->quality[t->n_quality++] = make(c, q);
+	}
+	return is_good;
+}
+
+/* -- what no table has ----------------------------------------------------- */
+
+static bool is_used(const Synod__Definition__Sync *s, const char *rule)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		for (size_t j = 0; j < s->tables[i]->n_quality; j++)
+			if (strcmp(s->tables[i]->quality[j]->name, rule) == 0)
+				return true;
+	return false;
+}
+
+void compile_check_quality(struct compile *c, const struct define_sync *s,
+			   const Synod__Definition__Sync *out)
+{
+	/* One that is not there was reported, and may have been meant. */
+	if (out->n_tables < s->n_tables || c->n_lacks > 0)
+		return;
+	for (size_t i = 0; i < s->n_quality; i++) {
+		const struct define_quality *q = &s->quality[i];
+		struct config_place place = q->node->place;
+
+		if (is_used(out, q->name))
+			continue;
+		if (q->table) {
+			config_problem_add(c->problems,
+					   q->table_key->value->place,
+					   PROBLEM_REFERENCE,
+					   "sync '%.64s' has no table '%.100s'",
+					   s->name, q->table);
+			config_problem_note(c->problems,
+					    "as it is called on '%.64s'",
+					    s->members[0].text);
+			continue;
+		}
+		const char *name = missing(c, q, out->tables[0], &place);
+		if (out->n_tables == 1) {
+			report_missing(c, place, name, out->tables[0]);
+			continue;
+		}
+		config_problem_add(c->problems, place, PROBLEM_REFERENCE,
+				   "no table of sync '%.64s' has all fields "
+				   "that '%.64s' asks for",
+				   s->name, q->name);
+		config_problem_note(c->problems,
+				    "'%.64s' is not a field of '%.100s'", name,
+				    out->tables[0]->name);
+	}
+}

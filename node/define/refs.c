@@ -1,0 +1,139 @@
+/* What a source changes by a foreign key, and does not tell: each other side
+ * has to do the same by itself. */
+#include <stdio.h>
+#include <string.h>
+
+#include "connectors/create.h"
+#include "connectors/part.h"
+#include "connectors/references.h"
+#include "node/define/compile.h"
+
+const struct connector_table *
+compile_table_of(const struct compile_connection *k, uint32_t id)
+{
+	for (size_t i = 0; i < k->n_tables; i++)
+		if (k->tables[i].table->id == id)
+			return &k->tables[i];
+	return NULL;
+}
+
+static bool is_same_key(const struct reference_fact *a,
+			const struct reference_fact *b)
+{
+	return a->child_id == b->child_id && a->parent_id == b->parent_id &&
+	       a->n == b->n &&
+	       memcmp(a->fields, b->fields, a->n * sizeof a->fields[0]) == 0 &&
+	       memcmp(a->parent_fields, b->parent_fields,
+		      a->n * sizeof a->parent_fields[0]) == 0;
+}
+
+/* The same foreign key there, whatever it does; false: it has none. */
+static bool find_key(const struct connector_findings *of,
+		     const struct reference_fact *wanted,
+		     struct reference_fact *out, const char **replace)
+{
+	for (size_t i = 0; i < of->n; i++) {
+		const struct connector_finding *f = &of->list[i];
+		if (!f->fact || f->needs_fact ||
+		    !reference_fact_read(f->fact, out) ||
+		    !is_same_key(wanted, out))
+			continue;
+		*replace = f->repair;
+		return true;
+	}
+	return false;
+}
+
+static const char *actions_of(const struct reference_fact *f,
+			      struct arena *arena)
+{
+	char text[96];
+
+	snprintf(text, sizeof text, "%s%s%s%s",
+		 f->on_delete ? " ON DELETE " : "",
+		 f->on_delete ? reference_action_name(f->on_delete) : "",
+		 f->on_update ? " ON UPDATE " : "",
+		 f->on_update ? reference_action_name(f->on_update) : "");
+	return arena_strdup(arena, text);
+}
+
+/* It has none. SQLite adds none to a table that is there. */
+static const char *missing_key(const struct compile *c,
+			       const struct compile_connection *k,
+			       const struct connector_table *child,
+			       const struct connector_table *parent,
+			       const struct reference_fact *f)
+{
+	struct reference r = {.n = f->n,
+			      .on_delete = f->on_delete,
+			      .on_update = f->on_update};
+
+	if (!parent || k->connector->kind == NATIVE_SQLITE)
+		return NULL;
+	r.parent_name = parent->side->table;
+	for (size_t i = 0; i < f->n; i++) {
+		if (f->fields[i] >= child->side->n_columns ||
+		    f->parent_fields[i] >= parent->side->n_columns)
+			return NULL;
+		r.columns[i] = child->side->columns[f->fields[i]];
+		r.parent_columns[i] =
+			parent->side->columns[f->parent_fields[i]];
+	}
+	if (!part_refer(child->side, parent->side, &r))
+		return NULL;
+	return create_reference(k->connector, child->side->table, &r, c->arena);
+}
+
+static void say(struct compile *c, const struct compile_connection *source,
+		const struct compile_connection *k,
+		const struct reference_fact *f, const char *replace)
+{
+	const struct connector_table *child = compile_table_of(k, f->child_id);
+	const struct connector_table *parent =
+		compile_table_of(k, f->parent_id);
+	const char *actions = actions_of(f, c->arena);
+	char repair[1024];
+
+	struct define_change *change = define_change_add(
+		c->plan, '!', "check failed",
+		"%s: %s changes rows of it by a foreign key to %s (%s), and "
+		"does not tell which: this side needs the same one",
+		child->side->table, source->definition->name,
+		parent ? parent->side->table : "a table that is not synced",
+		actions + 1);
+	define_change_what(c->plan, change, "connection %s",
+			   k->definition->name);
+	change->table = child->side->table;
+	if (!replace)
+		change->repair = missing_key(c, k, child, parent, f);
+	else if (snprintf(repair, sizeof repair, "%s%s;", replace, actions) <
+		 (int)sizeof repair)
+		change->repair = arena_strdup(c->arena, repair);
+	c->plan->n_failed++;
+}
+
+bool compile_refer(struct compile *c, size_t source,
+		   const struct connector_finding *f,
+		   const struct connector_findings *found)
+{
+	struct reference_fact wanted, there;
+
+	if (!f->fact)
+		return false;
+	if (!f->needs_fact || !reference_fact_read(f->fact, &wanted))
+		return true;
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		const struct compile_connection *k = &c->connections[i];
+		const struct connector_table *child =
+			compile_table_of(k, wanted.child_id);
+		const char *replace = NULL;
+		if (i == source || k->is_down || k->stand_in || !child ||
+		    !child->side->is_target)
+			continue;
+		if (!find_key(&found[i], &wanted, &there, &replace) ||
+		    there.on_delete != wanted.on_delete ||
+		    there.on_update != wanted.on_update)
+			say(c, &c->connections[source], k, &wanted, replace);
+	}
+	return true;
+}

@@ -1,0 +1,710 @@
+/* The schema of definitions: the one table behind validation, defaults,
+ * `synodctl explain` and the manual. */
+#include <string.h>
+
+#include "node/define/text.h"
+#include "proto/limits.h"
+
+static const char *const leaves[] = {"delete", "keep", NULL};
+static const char *const rules[] = {"last-write-wins", "first-write-wins",
+				    "queue", NULL};
+static const char *const merges[] = {"columns", "rows", NULL};
+static const char *const unions[] = {"add-deltas", "union",   "min",
+				     "max",        "longest", NULL};
+static const char *const bases[] = {"in-flight", "keep", NULL};
+static const char *const deletes[] = {"as-default", "update-wins",
+				      "delete-wins", "queue", NULL};
+static const char *const rekeys[] = {"as-delete", "update-wins", "delete-wins",
+				     "queue", NULL};
+static const char *const fates[] = {"follow", "keep", NULL};
+static const char *const loads[] = {"merge", "none", NULL};
+static const char *const losses[] = {"refuse", "allow", NULL};
+static const char *const modes[] = {"live", "shadow", NULL};
+static const char *const fails[] = {"dlq", "stop", "null", NULL};
+static const char *const names[] = {"same", "alike", NULL};
+static const char *const schemas[] = {"follow", "evolve", "pause", NULL};
+
+static const struct config_field site_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "A name, or numbers from one to another: 1..100, 001..100.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
+static const struct config_field connection_fields[] = {
+	{.name = "type",
+	 .kind = FIELD_NAME,
+	 .doc = "Kind of system; the other settings are those of the kind.",
+	 .is_required = true,
+	 .offset = offsetof(struct define_connection, type),
+	 .key_offset = offsetof(struct define_connection, type_key)},
+	{.name = "sites",
+	 .kind = FIELD_LIST,
+	 .doc = "It stands for many connections, NAME-SITE, one of each site: "
+		"$site in its settings is the site. In a sync its name means "
+		"all of them; a sync from it is one of each site.",
+	 .offset = offsetof(struct define_connection, sites),
+	 .min = 1,
+	 .max = LIMIT_CONNECTIONS,
+	 .fields = site_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_connection, n_sites)},
+	{.name = "OPTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "A setting of that kind, as by `synodctl explain "
+		"connections.sqlite`. A secret is only ever written as "
+		"secret://NAME.",
+	 .offset = offsetof(struct define_connection, options)},
+	{0},
+};
+
+static const struct config_field name_fields[] = {
+	{.name = "",
+	 .kind = FIELD_NAME,
+	 .doc = "A connection.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
+static const struct config_field field_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "The column, of the same name on all sides.",
+	 .offset = offsetof(struct define_field, column)},
+	{.name = "column",
+	 .kind = FIELD_TEXT,
+	 .doc = "Its name where no other one is given.",
+	 .offset = offsetof(struct define_field, column)},
+	{.name = "lossy",
+	 .kind = FIELD_WORD,
+	 .doc = "May a side round, pad or cut values of the field that it does "
+		"not "
+		"hold as they are? Else such a plan is refused.",
+	 .preset = "refuse",
+	 .offset = offsetof(struct define_field, lossy),
+	 .words = losses},
+	{.name = "CONNECTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "What the column is called there; a column of one side only "
+		"is not synced. to_CONNECTION and from_CONNECTION are "
+		"expressions of v, the value: what is written to that side, "
+		"and what is read there, where its values are not those of "
+		"the first side. docs/SCRIPTS.md says what they may use. "
+		"With value, a number or a text, it is a column of a one-way "
+		"target that has this constant in all rows of the sync; rows "
+		"with another one are left alone.",
+	 .offset = offsetof(struct define_field, sides)},
+	{0},
+};
+
+static const struct config_field holds_fields[] = {
+	{.name = "CONNECTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "Which rows it has: comparisons of a column with a value, "
+		"joined by 'and' and 'or', such as till = 7 or till is null. A "
+		"row that begins to meet them arrives there; one that ceases "
+		"to leaves that side, and no other.",
+	 .offset = offsetof(struct define_where, sides)},
+	{0},
+};
+
+static const struct config_field where_fields[] = {
+	{.name = "on_leave",
+	 .kind = FIELD_WORD,
+	 .doc = "What happens elsewhere to a row that no longer takes part.",
+	 .preset = "delete",
+	 .offset = offsetof(struct define_where, on_leave),
+	 .words = leaves},
+	{.name = "CONNECTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "Which of its rows take part: comparisons of a column with a "
+		"value, joined by 'and' and 'or', such as country = 'DE' and "
+		"total >= "
+		"100; or an expression of the row, such as row.country == 'DE' "
+		"or row.total > 100.",
+	 .offset = offsetof(struct define_where, sides)},
+	{0},
+};
+
+/* -- conflicts ------------------------------------------------------------- */
+
+/* One table for rows and fields: what is of fields only is told so when it is
+ * written for rows, by rules.c. */
+static const struct config_field rule_fields[] = {
+	{.name = "",
+	 .kind = FIELD_WORD,
+	 .doc = "The rule: the later write counts, the first one, or a person "
+		"decides.",
+	 .preset = "last-write-wins",
+	 .offset = offsetof(struct define_rule, word),
+	 .words = rules},
+	{.name = "last-write-wins",
+	 .kind = FIELD_TEXT,
+	 .doc = "The field that says when, instead of the clock of the source: "
+		"a date, a time or a number.",
+	 .offset = offsetof(struct define_rule, last_by),
+	 .key_offset = offsetof(struct define_rule, last_key)},
+	{.name = "first-write-wins",
+	 .kind = FIELD_TEXT,
+	 .doc = "The same, and the earlier one counts.",
+	 .offset = offsetof(struct define_rule, first_by),
+	 .key_offset = offsetof(struct define_rule, first_key)},
+	{.name = "prefer",
+	 .kind = FIELD_NAME,
+	 .doc = "The connection whose version wins.",
+	 .offset = offsetof(struct define_rule, prefer),
+	 .key_offset = offsetof(struct define_rule, prefer_key)},
+	{.name = "merge",
+	 .kind = FIELD_WORD,
+	 .doc = "Of a field: a value is made of both. What each side added to "
+		"a number counts (add-deltas), or put into a list and took out "
+		"of it (union); or the smaller, the larger, the longer value.",
+	 .offset = offsetof(struct define_rule, merge),
+	 .key_offset = offsetof(struct define_rule, merge_key),
+	 .words = unions},
+	{.name = "script",
+	 .kind = FIELD_NAME,
+	 .doc = "Of a field: one of `scripts` decides.",
+	 .offset = offsetof(struct define_rule, script),
+	 .key_offset = offsetof(struct define_rule, script_key)},
+	{.name = "authority",
+	 .kind = FIELD_NAME,
+	 .doc = "Of a field: only what this connection writes into it travels; "
+		"what others write there is put back.",
+	 .offset = offsetof(struct define_rule, authority),
+	 .key_offset = offsetof(struct define_rule, authority_key)},
+	{0},
+};
+
+static const struct config_field conflict_fields[] = {
+	{.name = "default",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Which of two versions wins that were made without knowing of "
+		"each other: last-write-wins, first-write-wins, queue (a "
+		"person decides), { prefer: CONNECTION } or { "
+		"last-write-wins: FIELD }; default: last-write-wins.",
+	 .offset = offsetof(struct define_conflicts, rule),
+	 .key_offset = offsetof(struct define_conflicts, rule.key),
+	 .fields = rule_fields},
+	{.name = "merge",
+	 .kind = FIELD_WORD,
+	 .doc = "Updates of different columns are merged, and only a column "
+		"that both changed is fought over (columns), or versions are "
+		"decided whole (rows).",
+	 .preset = "columns",
+	 .offset = offsetof(struct define_conflicts, merge),
+	 .key_offset = offsetof(struct define_conflicts, merge_key),
+	 .words = merges},
+	{.name = "fields",
+	 .kind = FIELD_NAMES,
+	 .doc = "Rules of single fields, by the name that the column has on "
+		"the first side.",
+	 .offset = offsetof(struct define_conflicts, fields),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = rule_fields,
+	 .item_bytes = sizeof(struct define_rule),
+	 .n_offset = offsetof(struct define_conflicts, n_fields),
+	 .item_key_offset = offsetof(struct define_rule, key),
+	 .has_any_names = true},
+	{.name = "delete_vs_update",
+	 .kind = FIELD_WORD,
+	 .doc = "Which wins when one of the two deleted the row.",
+	 .preset = "as-default",
+	 .offset = offsetof(struct define_conflicts, delete_vs_update),
+	 .key_offset = offsetof(struct define_conflicts, delete_vs_update_key),
+	 .words = deletes},
+	{.name = "key_vs_update",
+	 .kind = FIELD_WORD,
+	 .doc = "The same when one of the two gave the row another key: the "
+		"old one is deleted then.",
+	 .preset = "as-delete",
+	 .offset = offsetof(struct define_conflicts, key_vs_update),
+	 .key_offset = offsetof(struct define_conflicts, key_vs_update_key),
+	 .words = rekeys},
+	{0},
+};
+
+static const struct config_field except_column_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "A column; a star stands for any characters.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
+static const struct config_field table_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "The table, of the same name on all sides; all: every one that "
+		"all sides have and that is not named otherwise. A star "
+		"stands for any characters, as in log_* or sales.*.",
+	 .offset = offsetof(struct define_table, table)},
+	{.name = "table",
+	 .kind = FIELD_TEXT,
+	 .doc = "Its name where no other one is given, or a pattern: then the "
+		"settings are of each table that it means.",
+	 .offset = offsetof(struct define_table, table)},
+	{.name = "fields",
+	 .kind = FIELD_LIST,
+	 .doc = "What is synced: a column, or { crm: email, shop: mail }; "
+		"all: and the others, too, as without this list; default: all "
+		"columns that have the same name on all sides.",
+	 .offset = offsetof(struct define_table, fields),
+	 .key_offset = offsetof(struct define_table, fields_key),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = field_fields,
+	 .item_bytes = sizeof(struct define_field),
+	 .n_offset = offsetof(struct define_table, n_fields),
+	 .item_key_offset = offsetof(struct define_field, node)},
+	{.name = "except",
+	 .kind = FIELD_LIST,
+	 .doc = "Columns that are not synced.",
+	 .offset = offsetof(struct define_table, except),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = except_column_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_table, n_except),
+	 .item_key_offset = offsetof(struct define_name, node)},
+	{.name = "names",
+	 .kind = FIELD_WORD,
+	 .doc = "Which columns are one where they are not paired here: those "
+		"of the same name, or those whose names have the same letters "
+		"and digits (alike), as InvoiceId and invoice_id.",
+	 .preset = "same",
+	 .offset = offsetof(struct define_table, names),
+	 .words = names},
+	{.name = "key",
+	 .kind = FIELD_LIST,
+	 .doc = "What tells rows apart, written as a field; default: the "
+		"primary key, and it must be the primary key.",
+	 .offset = offsetof(struct define_table, keys),
+	 .key_offset = offsetof(struct define_table, keys_key),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = field_fields,
+	 .item_bytes = sizeof(struct define_field),
+	 .n_offset = offsetof(struct define_table, n_keys),
+	 .item_key_offset = offsetof(struct define_field, node)},
+	{.name = "where",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Which rows leave a connection for the others; default: all.",
+	 .offset = offsetof(struct define_table, where),
+	 .key_offset = offsetof(struct define_table, where.key),
+	 .fields = where_fields},
+	{.name = "holds",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Which rows a connection receives and keeps; default: all.",
+	 .offset = offsetof(struct define_table, holds),
+	 .key_offset = offsetof(struct define_table, holds.key),
+	 .fields = holds_fields},
+	{.name = "conflicts",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Rules of this table; what is not written here is as the sync "
+		"says.",
+	 .offset = offsetof(struct define_table, conflicts),
+	 .key_offset = offsetof(struct define_table, conflicts.key),
+	 .fields = conflict_fields},
+	{.name = "deletes",
+	 .kind = FIELD_WORD,
+	 .doc = "As that of its sync, for this table alone.",
+	 .preset = "follow",
+	 .offset = offsetof(struct define_table, deletes),
+	 .key_offset = offsetof(struct define_table, deletes_key),
+	 .words = fates},
+	{.name = "lossy",
+	 .kind = FIELD_WORD,
+	 .doc = "The same for all fields of the table.",
+	 .preset = "refuse",
+	 .offset = offsetof(struct define_table, lossy),
+	 .words = losses},
+	{.name = "CONNECTION",
+	 .kind = FIELD_OTHERS,
+	 .doc = "What the table is called there, such as public.customer.",
+	 .offset = offsetof(struct define_table, sides)},
+	{0},
+};
+
+static const struct config_field column_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "A field, called as its column on the first side.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
+static const struct config_field quality_fields[] = {
+	{.name = "name",
+	 .kind = FIELD_NAME,
+	 .doc = "What it is called where a row fails it.",
+	 .is_required = true,
+	 .offset = offsetof(struct define_quality, name)},
+	{.name = "check",
+	 .kind = FIELD_TEXT,
+	 .doc = "An expression of row that has to hold, such as row.points >= "
+		"0; docs/SCRIPTS.md says what it may use. It is of every table "
+		"that has the fields it names.",
+	 .is_required = true,
+	 .offset = offsetof(struct define_quality, check),
+	 .key_offset = offsetof(struct define_quality, check_key)},
+	{.name = "on_fail",
+	 .kind = FIELD_WORD,
+	 .doc = "What becomes of a row that fails: it is a dead letter (dlq), "
+		"its target waits in front of it (stop), or the fields named "
+		"in 'fields' are written as NULL (null; one-way only).",
+	 .preset = "dlq",
+	 .offset = offsetof(struct define_quality, on_fail),
+	 .key_offset = offsetof(struct define_quality, on_fail_key),
+	 .words = fails},
+	{.name = "fields",
+	 .kind = FIELD_LIST,
+	 .doc = "Those that on_fail: null writes as NULL.",
+	 .offset = offsetof(struct define_quality, fields),
+	 .key_offset = offsetof(struct define_quality, fields_key),
+	 .min = 1,
+	 .max = LIMIT_FIELDS,
+	 .fields = column_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_quality, n_fields),
+	 .item_key_offset = offsetof(struct define_name, node)},
+	{.name = "table",
+	 .kind = FIELD_TEXT,
+	 .doc = "Only of this table, as it is called on the first side.",
+	 .offset = offsetof(struct define_quality, table),
+	 .key_offset = offsetof(struct define_quality, table_key)},
+	{0},
+};
+
+static const struct config_field initial_fields[] = {
+	{.name = "load",
+	 .kind = FIELD_WORD,
+	 .doc = "Rows that are there before: bring them over (merge), or begin "
+		"with what changes from now on (none).",
+	 .preset = "merge",
+	 .offset = offsetof(struct define_initial, load),
+	 .words = loads},
+	{.name = "authority",
+	 .kind = FIELD_NAME,
+	 .doc = "The connection whose rows win where both have the row; "
+		"default: nobody's, a difference is a conflict.",
+	 .offset = offsetof(struct define_initial, authority),
+	 .key_offset = offsetof(struct define_initial, authority_key)},
+	{.name = "chunk",
+	 .kind = FIELD_INTEGER,
+	 .doc = "Rows that are read at once.",
+	 .preset = "5000",
+	 .offset = offsetof(struct define_initial, chunk),
+	 .min = 1,
+	 .max = 100000},
+	{0},
+};
+
+static const char *const refilled[] = {"referred", "all", NULL};
+
+static const struct config_field refill_fields[] = {
+	{.name = "wait",
+	 .kind = FIELD_DURATION,
+	 .doc = "So long its rows stay at most; 0s: they go at once.",
+	 .preset = "5m",
+	 .offset = offsetof(struct define_refill, wait_ms),
+	 .max = LIMIT_REFILL_MS_MAX},
+	{.name = "pause",
+	 .kind = FIELD_DURATION,
+	 .doc = "It is filled when half as many rows have come as it had, and "
+		"then none for so long.",
+	 .preset = "5s",
+	 .offset = offsetof(struct define_refill, pause_ms),
+	 .max = LIMIT_REFILL_MS_MAX},
+	{.name = "tables",
+	 .kind = FIELD_WORD,
+	 .doc = "Those that a table of the copy's own refers to (referred), or "
+		"all.",
+	 .preset = "referred",
+	 .offset = offsetof(struct define_refill, is_for_all),
+	 .words = refilled},
+	{0},
+};
+
+#define LATER(key, sentence)                                          \
+	{                                                             \
+		.name = (key), .kind = FIELD_LATER, .doc = (sentence) \
+	}
+
+static const struct config_field except_table_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "A table; a star stands for any characters.",
+	 .offset = offsetof(struct define_name, text)},
+	{0},
+};
+
+static const struct config_field sync_fields[] = {
+	{.name = "between",
+	 .kind = FIELD_LIST,
+	 .doc = "Two-way: the connections that are kept equal; the first "
+		"counts where nothing else decides.",
+	 .offset = offsetof(struct define_sync, between),
+	 .key_offset = offsetof(struct define_sync, between_key),
+	 .min = 2,
+	 .max = LIMIT_CONNECTIONS,
+	 .fields = name_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_sync, n_between),
+	 .item_key_offset = offsetof(struct define_name, node)},
+	{.name = "from",
+	 .kind = FIELD_NAME,
+	 .doc = "One-way: the connection that is read.",
+	 .offset = offsetof(struct define_sync, from),
+	 .key_offset = offsetof(struct define_sync, from_key)},
+	{.name = "to",
+	 .kind = FIELD_LIST,
+	 .doc = "One-way: the connections that are written.",
+	 .offset = offsetof(struct define_sync, to),
+	 .key_offset = offsetof(struct define_sync, to_key),
+	 .min = 1,
+	 .max = LIMIT_CONNECTIONS - 1,
+	 .fields = name_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_sync, n_to),
+	 .item_key_offset = offsetof(struct define_name, node)},
+	{.name = "mode",
+	 .kind = FIELD_WORD,
+	 .doc = "live, or shadow (not built yet): compare and write nothing.",
+	 .preset = "live",
+	 .offset = offsetof(struct define_sync, mode),
+	 .key_offset = offsetof(struct define_sync, mode_key),
+	 .words = modes},
+	{.name = "tables",
+	 .kind = FIELD_LIST,
+	 .doc = "What is synced: names, or { crm: public.customer, shop: "
+		"customers } where they differ; all: every table that all "
+		"sides have, now or later. A table without a primary key is "
+		"named in the plan then and left out.",
+	 .is_required = true,
+	 .offset = offsetof(struct define_sync, tables),
+	 .key_offset = offsetof(struct define_sync, tables_key),
+	 .min = 1,
+	 .max = LIMIT_TABLES,
+	 .fields = table_fields,
+	 .item_bytes = sizeof(struct define_table),
+	 .n_offset = offsetof(struct define_sync, n_tables),
+	 .item_key_offset = offsetof(struct define_table, node)},
+	{.name = "except",
+	 .kind = FIELD_LIST,
+	 .doc = "Tables that 'all' and patterns do not mean.",
+	 .offset = offsetof(struct define_sync, except),
+	 .key_offset = offsetof(struct define_sync, except_key),
+	 .min = 1,
+	 .max = LIMIT_TABLES,
+	 .fields = except_table_fields,
+	 .item_bytes = sizeof(struct define_name),
+	 .n_offset = offsetof(struct define_sync, n_except),
+	 .item_key_offset = offsetof(struct define_name, node)},
+	{.name = "names",
+	 .kind = FIELD_WORD,
+	 .doc = "Which tables, and which columns of theirs, are one where they "
+		"are not paired: those of the same name, or those whose names "
+		"have the same letters and digits (alike), as InvoiceLine and "
+		"invoice_line.",
+	 .preset = "same",
+	 .offset = offsetof(struct define_sync, names),
+	 .words = names},
+	{.name = "conflicts",
+	 .kind = FIELD_BLOCK,
+	 .doc = "Who wins when two sides changed a row without knowing of each "
+		"other.",
+	 .offset = offsetof(struct define_sync, conflicts),
+	 .key_offset = offsetof(struct define_sync, conflicts.key),
+	 .fields = conflict_fields},
+	{.name = "base",
+	 .kind = FIELD_WORD,
+	 .doc = "For how long the last version that all sides had of a row is "
+		"remembered, for merges: while a change of it is under way "
+		"(in-flight), or for as long as the row is there (keep). "
+		"Where every source tells the old values of an update, it is "
+		"not needed.",
+	 .preset = "in-flight",
+	 .offset = offsetof(struct define_sync, base),
+	 .words = bases},
+	{.name = "quality",
+	 .kind = FIELD_LIST,
+	 .doc = "What rows have to be like before they are written to a "
+		"target.",
+	 .offset = offsetof(struct define_sync, quality),
+	 .min = 1,
+	 .max = LIMIT_QUALITY_RULES,
+	 .fields = quality_fields,
+	 .item_bytes = sizeof(struct define_quality),
+	 .n_offset = offsetof(struct define_sync, n_quality),
+	 .item_key_offset = offsetof(struct define_quality, node)},
+	{.name = "initial",
+	 .kind = FIELD_BLOCK,
+	 .doc = "What becomes of the rows that are there before.",
+	 .offset = offsetof(struct define_sync, initial),
+	 .fields = initial_fields},
+	{.name = "refill",
+	 .kind = FIELD_BLOCK,
+	 .doc = "One-way: how a copy waits for a table that was emptied to be "
+		"filled again.",
+	 .offset = offsetof(struct define_sync, refill),
+	 .fields = refill_fields},
+	{.name = "schema",
+	 .kind = FIELD_WORD,
+	 .doc = "What becomes of a column that comes to a table, or is made "
+		"wider: it is not synced (follow), the other sides get it, "
+		"too (evolve; where the fields are not listed), or the table "
+		"waits for a person (pause). What is not compatible pauses the "
+		"table in any case.",
+	 .preset = "follow",
+	 .offset = offsetof(struct define_sync, schema),
+	 .words = schemas},
+	{.name = "deletes",
+	 .kind = FIELD_WORD,
+	 .doc = "Of a one-way sync: rows that the source deletes or truncates "
+		"leave the copies (follow), or stay there (keep).",
+	 .preset = "follow",
+	 .offset = offsetof(struct define_sync, deletes),
+	 .key_offset = offsetof(struct define_sync, deletes_key),
+	 .words = fates},
+	{.name = "lossy",
+	 .kind = FIELD_WORD,
+	 .doc = "The same for all fields of all its tables.",
+	 .preset = "refuse",
+	 .offset = offsetof(struct define_sync, lossy),
+	 .words = losses},
+	LATER("on", "Choosing kinds of changes is planned."),
+	LATER("where", "A condition stands in the mapping of its table."),
+	LATER("payload", "Payloads for HTTP targets are planned."),
+	LATER("delivery", "Tuning of deliveries is planned."),
+	LATER("retry", "Tuning of retries is planned."),
+	LATER("breaker", "A breaker for slow targets is planned."),
+	LATER("reconcile", "Regular comparison of the sides is planned."),
+	LATER("flags", "Rolling out single fields is planned."),
+	LATER("alerts", "Thresholds for alerts are planned."),
+	{0},
+};
+
+static const struct config_field script_fields[] = {
+	{.name = "",
+	 .kind = FIELD_TEXT,
+	 .doc = "The text of a function.",
+	 .offset = offsetof(struct define_script, text)},
+	{0},
+};
+
+static const struct config_field fields[] = {
+	{.name = "synod",
+	 .kind = FIELD_INTEGER,
+	 .doc = "Format of this file: 1.",
+	 .is_required = true,
+	 .offset = offsetof(struct define_text, format),
+	 .min = 1,
+	 .max = 1},
+	{.name = "connections",
+	 .kind = FIELD_NAMES,
+	 .doc = "The systems, by name.",
+	 .offset = offsetof(struct define_text, connections),
+	 .key_offset = offsetof(struct define_text, connections_key),
+	 .min = 1,
+	 .max = LIMIT_CONNECTIONS,
+	 .fields = connection_fields,
+	 .item_bytes = sizeof(struct define_connection),
+	 .n_offset = offsetof(struct define_text, n_connections),
+	 .item_key_offset = offsetof(struct define_connection, key)},
+	{.name = "syncs",
+	 .kind = FIELD_NAMES,
+	 .doc = "What is kept in step, by name.",
+	 .offset = offsetof(struct define_text, syncs),
+	 .min = 1,
+	 .max = LIMIT_SYNCS,
+	 .fields = sync_fields,
+	 .item_bytes = sizeof(struct define_sync),
+	 .n_offset = offsetof(struct define_text, n_syncs),
+	 .item_key_offset = offsetof(struct define_sync, key)},
+	{.name = "scripts",
+	 .kind = FIELD_NAMES,
+	 .doc = "Functions that rules name.",
+	 .offset = offsetof(struct define_text, scripts),
+	 .key_offset = offsetof(struct define_text, scripts_key),
+	 .fields = script_fields,
+	 .item_bytes = sizeof(struct define_script),
+	 .n_offset = offsetof(struct define_text, n_scripts),
+	 .item_key_offset = offsetof(struct define_script, key)},
+	{0},
+};
+
+bool define_is_setting(const char *name)
+{
+	const struct config_field *const lists[] = {table_fields, field_fields};
+
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+		for (const struct config_field *f = lists[i]; f->name; f++)
+			if (f->kind != FIELD_OTHERS &&
+			    strcmp(f->name, name) == 0)
+				return true;
+	return false;
+}
+
+const struct config_field *define_fields(void)
+{
+	return fields;
+}
+
+/* -- explain --------------------------------------------------------------- */
+
+static void explain_option(const struct connector_option *o, FILE *out)
+{
+	fprintf(out, "  %-18s %s", o->name, o->doc);
+	for (size_t i = 0; o->words && o->words[i]; i++)
+		fprintf(out, "%s%s", i > 0 ? "|" : " Allowed: ", o->words[i]);
+	if (o->words)
+		fputc('.', out);
+	if (o->is_required)
+		fputs(" Must be set.", out);
+	if (o->preset)
+		fprintf(out, " Default: %s.", o->preset);
+	if (o->is_secret)
+		fputs(" Only as secret://NAME.", out);
+	fputc('\n', out);
+}
+
+/* "connections.sqlite": the options of a kind. */
+static bool explain_kind(const char *path, connector_list kinds, FILE *out)
+{
+	static const char prefix[] = "connections.";
+	size_t len = sizeof prefix - 1;
+	const struct connector *c = strncmp(path, prefix, len) == 0
+					    ? connector_in(kinds, path + len)
+					    : NULL;
+	if (!c)
+		return false;
+	fprintf(out, "%s: settings of a connection of type %s\n", path,
+		c->type);
+	for (const struct connector_option *o = c->options; o && o->name; o++)
+		explain_option(o, out);
+	return true;
+}
+
+bool define_explain(const char *path, connector_list kinds, FILE *out)
+{
+	if (explain_kind(path, kinds, out))
+		return true;
+	const struct config_field *field = config_schema_find(fields, path);
+	if (!field)
+		return false;
+	if (field->kind == FIELD_LATER)
+		fprintf(out, "%s: not built yet. %s\n", path, field->doc);
+	else
+		config_schema_explain(field, path, out);
+	/* Its first field is the type. */
+	if (field == connection_fields || field->fields == connection_fields) {
+		char types[CONNECTOR_TEXT_MAX];
+
+		connector_types(kinds, ", ", types, sizeof types);
+		fprintf(out, "Kinds of systems: %s.\n", types);
+	}
+	return true;
+}

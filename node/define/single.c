@@ -1,0 +1,131 @@
+/* Tables that belong to one installation of an application: were they synced
+ * both ways, one would take the other's word for what only it has done. */
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/define/compile.h"
+
+struct single {
+	const char *name; /* '*' at its end: and whatever follows */
+	const char *why;
+	/* What it has, small and without underscores; NULL: anything. */
+	const char *columns;
+};
+
+static const char migrations[] =
+	"it notes which migrations this database has had: the other side would "
+	"never be migrated; leave it out";
+static const char schedules[] =
+	"it shares the work of one installation out: the other side would do "
+	"it, too, or nobody would; leave it out";
+static const char numbers[] =
+	"it gives out numbers of one installation: both sides would get the "
+	"same ones; leave it out";
+
+static const char outboxes[] =
+	"another program reads it and passes its rows on: that of the other "
+	"side would do so once more; leave it out";
+
+static const struct single singles[] = {
+	{"django_migrations", migrations, NULL},
+	{"alembic_version", migrations, NULL},
+	{"flyway_schema_history", migrations, NULL},
+	{"databasechangelog", migrations, NULL},
+	{"databasechangeloglock", migrations, NULL},
+	{"schema_migrations", migrations, NULL},
+	{"ar_internal_metadata", migrations, NULL},
+	{"__efmigrationshistory", migrations, NULL},
+	{"knex_migrations", migrations, NULL},
+	{"knex_migrations_lock", migrations, NULL},
+	{"sequelizemeta", migrations, NULL},
+	{"_prisma_migrations", migrations, NULL},
+	{"goose_db_version", migrations, NULL},
+	{"doctrine_migration_versions", migrations, NULL},
+	{"phinxlog", migrations, NULL},
+	{"migrations", migrations, "migration batch"},
+	{"migrations", migrations, "timestamp name"},
+	{"migrations", migrations, "name runon"},
+	{"*", migrations, "installedrank script checksum"},
+	{"*", migrations, "orderexecuted exectype md5sum"},
+	{"act_ge_schema_log", migrations, NULL},
+	{"qrtz_*", schedules, NULL},
+	{"shedlock", schedules, NULL},
+	{"*", schedules, "name lockuntil lockedat lockedby"},
+	{"*", schedules, "schedname lockname"},
+	{"cache_locks", schedules, "owner expiration"},
+	{"jobs", schedules, "queue payload reservedat"},
+	{"delayed_jobs", schedules, "handler lockedby"},
+	{"solid_queue_*", schedules, NULL},
+	{"good_job*", schedules, NULL},
+	{"outbox*", outboxes, "payload"},
+	{"*", numbers, "sequencename nextval"},
+	{"*", numbers, "seqname seqcount"},
+	{"hibernate_sequence", numbers, NULL},
+	{"hibernate_sequences", numbers, NULL},
+	{"act_ge_property", numbers, NULL},
+};
+
+static bool is_called(const char *name, const char *pattern)
+{
+	size_t len = strlen(pattern);
+
+	if (pattern[len - 1] == '*')
+		return strncasecmp(name, pattern, len - 1) == 0;
+	return strcasecmp(name, pattern) == 0;
+}
+
+/* Is it the first of the words? */
+static bool is_word(const char *column, const char *words)
+{
+	for (; *column; column++)
+		if (*column != '_' &&
+		    tolower((unsigned char)*column) != *words++)
+			return false;
+	return *words == ' ' || *words == '\0';
+}
+
+static bool has_all(const struct connector_look *look, const char *words)
+{
+	size_t n = look && !look->code ? look->schema.n : 0;
+
+	for (; words; words = strchr(words, ' ')) {
+		size_t i = 0;
+		words += *words == ' ';
+		while (i < n && !is_word(look->schema.columns[i].name, words))
+			i++;
+		if (i == n)
+			return false;
+	}
+	return true;
+}
+
+const char *compile_single(struct compile *c, const struct define_sync *s,
+			   const struct define_table *t)
+{
+	if (!s->is_two_way)
+		return NULL;
+	const char *table = define_side(t, s->members[0].text, NULL);
+	const struct connector_look *look = compile_looked(
+		compile_connection(c, s->members[0].text), table);
+	const char *dot = strrchr(table, '.');
+	const char *name = dot ? dot + 1 : table;
+
+	for (size_t i = 0; i < sizeof singles / sizeof *singles; i++)
+		if (is_called(name, singles[i].name) &&
+		    has_all(look, singles[i].columns))
+			return singles[i].why;
+	return NULL;
+}
+
+bool define_is_single(const char *why)
+{
+	size_t len = strlen(why);
+
+	for (size_t i = 0; i < sizeof singles / sizeof singles[0]; i++) {
+		size_t n = strlen(singles[i].why);
+		if (n <= len && strcmp(why + len - n, singles[i].why) == 0)
+			return true;
+	}
+	return false;
+}

@@ -1,0 +1,263 @@
+/* Sites come and go without the others: their ids, who goes with a list that
+ * has changed, and who answers for one that is away. */
+#include <string.h>
+
+#include "cluster/core/definition.h"
+#include "node/define/compile.h"
+#include "proto/level.h"
+#include "proto/limits.h"
+
+/* -- ids ------------------------------------------------------------------- */
+
+static const Synod__Definition__Connection *
+find_connection(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; d && i < d->n_connections; i++)
+		if (d->connections[i]->id == id)
+			return d->connections[i];
+	return NULL;
+}
+
+uint32_t compile_site_id(struct compile *c)
+{
+	for (uint32_t i = 0; i < LIMIT_CONNECTIONS; i++) {
+		uint32_t id = c->out->last_site_id++ % LIMIT_CONNECTIONS + 1;
+		if (!find_connection(c->env->current, id) &&
+		    !find_connection(c->out, id))
+			return id;
+	}
+	return 0;
+}
+
+/* -- who goes -------------------------------------------------------------- */
+
+static bool has_connection(const struct define_text *d, const char *name)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (strcmp(d->connections[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+bool compile_is_off_list(const struct compile *c,
+			 const Synod__Definition__Connection *k)
+{
+	const struct define_text *d = c->text;
+
+	return k->list[0] && d->connections_key &&
+	       !has_connection(d, k->name) &&
+	       (define_list_named(d, k->list) || has_connection(d, k->list));
+}
+
+const char *compile_share_of(const struct define_sync *s)
+{
+	const struct yaml_node *written = s->key->origin;
+
+	return written ? written->text : "";
+}
+
+bool compile_is_spent_share(const struct compile *c,
+			    const Synod__Definition__Sync *s)
+{
+	const Synod__Definition__Connection *from =
+		find_connection(c->env->current, s->connection_ids[0]);
+
+	if (!s->share_of[0])
+		return false;
+	for (size_t i = 0; i < c->text->n_syncs; i++) {
+		const struct define_sync *text = &c->text->syncs[i];
+		if (strcmp(text->name, s->share_of) == 0 ||
+		    strcmp(compile_share_of(text), s->share_of) == 0)
+			return true;
+	}
+	return compile_is_off_list(c, from);
+}
+
+static bool takes_part(const Synod__Definition__Sync *s, uint32_t id)
+{
+	for (size_t i = 0; i < s->n_connection_ids; i++)
+		if (s->connection_ids[i] == id)
+			return true;
+	return false;
+}
+
+static bool has_grown(const struct compile *c, const char *list)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		const Synod__Definition__Connection *k = c->out->connections[i];
+		if (strcmp(k->list, list) == 0 &&
+		    !find_connection(c->env->current, k->id))
+			return true;
+	}
+	return false;
+}
+
+/* Then its text names the list. */
+static bool has_all(const struct compile *c, const Synod__Definition__Sync *s,
+		    const char *list)
+{
+	const Synod__Definition__Definition *d = c->env->current;
+
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (strcmp(d->connections[i]->list, list) == 0 &&
+		    !takes_part(s, d->connections[i]->id))
+			return false;
+	return true;
+}
+
+/* A list of the sync that is another one now; NULL: none. */
+static const char *find_changed(const struct compile *c,
+				const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; i < s->n_connection_ids; i++) {
+		const Synod__Definition__Connection *k =
+			find_connection(c->env->current, s->connection_ids[i]);
+		bool is_share = i == 0 && s->share_of[0];
+		if (k->list[0] && (compile_is_off_list(c, k) ||
+				   (has_grown(c, k->list) &&
+				    (is_share || has_all(c, s, k->list)))))
+			return k->list;
+	}
+	return NULL;
+}
+
+void compile_check_kept_sites(struct compile *c,
+			      const Synod__Definition__Sync *s)
+{
+	const char *list = find_changed(c, s);
+
+	if (!list)
+		return;
+	config_problem_add(
+		c->problems, c->text->connections_key->place, PROBLEM_CONFLICT,
+		"the sites of '%.64s' change, and sync '%.64s', which "
+		"has them, is not named here",
+		list, s->share_of[0] ? s->share_of : s->name);
+	config_problem_note(c->problems, "name the sync here as well");
+}
+
+void compile_check_level(struct compile *c)
+{
+	if (c->text->n_lists == 0 || c->env->level >= LEVEL_SITES)
+		return;
+	config_problem_add(c->problems, (struct config_place){0},
+			   PROBLEM_CONFLICT,
+			   "'sites' needs a cluster whose nodes are all "
+			   "upgraded");
+}
+
+/* -- who is away ----------------------------------------------------------- */
+
+bool compile_may_be_away(const struct compile *c,
+			 const struct compile_connection *k, int code)
+{
+	const Synod__Definition__Connection *was =
+		find_connection(c->env->current, k->definition->id);
+
+	return (code == ERR_NETWORK || code == ERR_TIMEOUT) &&
+	       k->definition->list[0] && was &&
+	       definition_same(&was->base, &k->definition->base);
+}
+
+/* One in force, if there is one: a new one may still lack its tables. */
+static struct compile_connection *
+find_stand_in(struct compile *c, const struct compile_connection *k)
+{
+	struct compile_connection *found = NULL;
+
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *other = &c->connections[i];
+		if (!other->is_used || other->is_down || other->away ||
+		    other->connector != k->connector ||
+		    strcmp(other->definition->list, k->definition->list) != 0)
+			continue;
+		if (find_connection(c->env->current, other->definition->id))
+			return other;
+		found = found ? found : other;
+	}
+	return found;
+}
+
+void compile_stand_in(struct compile *c)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		k->stand_in = k->away ? find_stand_in(c, k) : NULL;
+		if (k->away && !k->stand_in)
+			compile_down(c, k, k->away);
+	}
+	for (size_t i = 0; i < c->out->n_connections; i++) {
+		struct compile_connection *k = &c->connections[i];
+		if (!k->stand_in)
+			continue;
+		k->node = k->stand_in->node;
+		define_change_what(
+			c->plan,
+			define_change_add(
+				c->plan, '!', "warning",
+				"it is away, and is taken to be as the other "
+				"sites are; it catches up when it is back (%s)",
+				k->away->text),
+			"connection %s", k->definition->name);
+	}
+}
+
+/* -- tables ---------------------------------------------------------------- */
+
+static const Synod__Definition__Side *
+find_side(const Synod__Definition__Sync *s, uint32_t table_id, uint32_t id)
+{
+	for (size_t i = 0; s && i < s->n_tables; i++)
+		for (size_t j = 0;
+		     s->tables[i]->id == table_id && j < s->tables[i]->n_sides;
+		     j++)
+			if (s->tables[i]->sides[j]->connection_id == id)
+				return s->tables[i]->sides[j];
+	return NULL;
+}
+
+static void warn(struct compile *c, const struct sync_work *w,
+		 const Synod__Definition__Table *t, const char *text)
+{
+	struct define_change *change = define_change_add(
+		c->plan, '!', "warning", "%s: %s", t->name, text);
+
+	define_change_what(c->plan, change, "sync %s", w->text->name);
+	change->table = t->name;
+	change->shape = text;
+}
+
+static const char few_numbers[] =
+	"its sites number new rows themselves, and a key of 32 bits leaves "
+	"each of them few: make it a bigint on all sides, or let the site be "
+	"a part of the key";
+static const char used_numbers[] =
+	"a new site may be given the numbers of one that is gone: if rows of "
+	"that one are left, let it count on behind them before it is written "
+	"to, or let the site be a part of the key";
+
+void compile_take_sites(struct compile *c, const struct sync_work *w,
+			Synod__Definition__Table *t)
+{
+	bool has_new = false;
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		Synod__Definition__Side *side = t->sides[i];
+		const Synod__Definition__Side *was =
+			find_side(w->old, t->id, side->connection_id);
+		has_new |= side->is_site && !was;
+		if (!was ||
+		    !compile_connection(c, w->text->members[i].text)->stand_in)
+			continue;
+		/* What is its own, its stand-in cannot tell. */
+		side->ignored = was->ignored;
+		side->n_ignored = was->n_ignored;
+		side->tells_before = was->tells_before;
+	}
+	if (!has_new || !w->text->is_two_way || !definition_is_numbered(t))
+		return;
+	if (!t->fields[0]->is_long)
+		warn(c, w, t, few_numbers);
+	if (c->out->last_site_id > LIMIT_CONNECTIONS)
+		warn(c, w, t, used_numbers);
+}

@@ -1,0 +1,309 @@
+/* One table of a sync: described on every side; then, with its fields paired,
+ * put together. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/config/nearest.h"
+#include "node/define/table_inner.h"
+#include "proto/level.h"
+
+void table_report(struct table_work *w, struct config_place place,
+		  enum problem_code code, const char *text)
+{
+	config_problem_add(w->c->problems, place, code, "%s", text);
+	w->is_bad = true;
+}
+
+/* -- the sides ------------------------------------------------------------- */
+
+/* Has another side the table, so that it can be made? */
+static bool is_elsewhere(const struct table_work *w)
+{
+	for (size_t i = 0; i < w->n_sides; i++)
+		if (w->sides[i].schema.table && (w->sync->is_two_way || i == 0))
+			return true;
+	return false;
+}
+
+static void report_table(struct table_work *w, const struct table_side *s,
+			 const char *table)
+{
+	struct compile *c = w->c;
+	struct config_nearest near = config_nearest_init(table);
+	if (!compile_names(c, s->connection)) {
+		w->is_bad = true;
+		return;
+	}
+	for (size_t i = 0; i < s->connection->n_names; i++) {
+		const char *name = s->connection->names[i];
+		const char *dot = strrchr(name, '.');
+		config_nearest_try(&near, name);
+		if (dot && !strchr(table, '.'))
+			config_nearest_try(&near, dot + 1);
+	}
+	config_problem_add(c->problems, s->node->place, PROBLEM_REFERENCE,
+			   "there is no table '%.64s' on '%.64s'", table,
+			   s->name);
+	if (near.best)
+		config_problem_note(c->problems, "did you mean '%s'?",
+				    near.best);
+	else
+		config_problem_note(
+			c->problems,
+			"see them: synodctl connection schema %s%s", s->name,
+			is_elsewhere(w) ? "; --create makes it there" : "");
+	w->is_bad = true;
+}
+
+static void describe(struct table_work *w, struct table_side *s,
+		     const char *member)
+{
+	struct compile *c = w->c;
+	struct err e = {0};
+	const char *table = define_side(w->text, member, &s->node);
+	s->name = member;
+	s->connection = compile_connection(c, member);
+	if (!s->connection || s->connection->is_down || !table) {
+		w->is_bad = true;
+		return;
+	}
+	if (s > w->sides && s->connection->connector->traits.takes_what_comes) {
+		/* What is wrong with the source is told of that one. */
+		if (!w->sides[0].is_described)
+			return;
+		s->schema = connector_schema_like(&w->sides[0].schema, table,
+						  c->arena);
+		s->is_described =
+			table_take_constants(w, (size_t)(s - w->sides));
+		return;
+	}
+	int rc = compile_describe(c, s->connection, table, &s->schema, &e);
+	if (rc == ERR_NOTFOUND) {
+		s->lacks = table;
+	} else if (rc == ERR_INVALID || rc == ERR_SCHEMA || rc == ERR_DATA ||
+		   rc == ERR_LIMIT) {
+		table_report(w, s->node->place, PROBLEM_BAD_VALUE, e.text);
+	} else if (rc) {
+		compile_down(c, s->connection, &e);
+		w->is_bad = true;
+	} else if (s->schema.is_unlogged && w->text->called) {
+		/* Who names it gets the repair from the check. */
+		config_problem_add(c->problems, s->node->place,
+				   PROBLEM_BAD_VALUE,
+				   "table '%.64s' of '%.64s' has no changes in "
+				   "the log of its database: it is UNLOGGED",
+				   s->schema.table, s->name);
+		w->is_bad = true;
+	} else {
+		s->is_described =
+			table_take_constants(w, (size_t)(s - w->sides));
+	}
+}
+
+/* False: a side lacks it. That is reported, or it is to be made. */
+static bool is_everywhere(struct table_work *w)
+{
+	bool may_create = w->c->env->creates && !w->is_bad;
+	const struct table_side *from = NULL;
+	bool is_lacking = false;
+
+	for (size_t i = 0; i < w->n_sides; i++) {
+		bool is_source = w->sync->is_two_way || i == 0;
+		is_lacking |= w->sides[i].lacks != NULL;
+		if (is_source && !from && !w->sides[i].lacks)
+			from = &w->sides[i];
+	}
+	for (size_t i = 0; i < w->n_sides; i++) {
+		if (!w->sides[i].lacks)
+			continue;
+		if (may_create && from)
+			table_create(w, from, &w->sides[i]);
+		else
+			report_table(w, &w->sides[i], w->sides[i].lacks);
+	}
+	return !is_lacking;
+}
+
+/* -- the whole ------------------------------------------------------------- */
+
+/* What comes beside these is news. */
+static void take_ignored(struct table_work *w, size_t i,
+			 Synod__Definition__Side *out)
+{
+	const struct connector_schema *schema = &w->sides[i].schema;
+
+	static char none[] = "";
+
+	out->ignored = arena_alloc(w->c->arena,
+				   (schema->n + 1) * sizeof(out->ignored[0]));
+	/* See definition_knows_columns. */
+	if (w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
+		out->ignored[out->n_ignored++] = none;
+	for (size_t j = 0; j < schema->n; j++)
+		if (!table_is_taken(w, i, &schema->columns[j]))
+			out->ignored[out->n_ignored++] =
+				(char *)(uintptr_t)schema->columns[j].name;
+}
+
+static void take_mappings(struct table_work *w, size_t side,
+			  const Synod__Definition__Table *t,
+			  Synod__Definition__Side *out)
+{
+	out->mappings = arena_alloc(
+		w->c->arena, (w->n_fields + 1) * sizeof(out->mappings[0]));
+	for (size_t i = 0; i < w->n_fields && !w->is_bad; i++) {
+		const struct table_field *f = &w->fields[i];
+		if (!table_is_mapped(w, f, side))
+			continue;
+		if (f->is_key) {
+			table_report(w, f->place, PROBLEM_KEY,
+				     "the key is the same on all sides: no "
+				     "expression can change it");
+			return;
+		}
+		const struct compile_column column =
+			table_column_of(w, f, side);
+		const struct compile_mapping mapping = {.sync = w->sync,
+							.text = f->text,
+							.column = &column,
+							.log = t->fields[i],
+							.field = (uint32_t)i};
+		Synod__Definition__Mapping *m = compile_mapping(w->c, &mapping);
+		if (m)
+			out->mappings[out->n_mappings++] = m;
+		else
+			w->is_bad = true;
+	}
+}
+
+static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
+{
+	struct arena *arena = w->c->arena;
+	const struct table_side *s = &w->sides[i];
+	Synod__Definition__Side *out = arena_alloc(arena, sizeof *out);
+	synod__definition__side__init(out);
+	out->connection_id = s->connection->definition->id;
+	out->is_site = s->connection->definition->list[0] != '\0';
+	out->table = (char *)(uintptr_t)s->schema.table;
+	out->is_source = w->sync->is_two_way || i == 0;
+	out->is_target = w->sync->is_two_way || i > 0;
+	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
+	out->n_columns = w->n_fields;
+	out->columns =
+		arena_alloc(arena, w->n_fields * sizeof(out->columns[0]));
+	for (size_t j = 0; j < w->n_fields; j++)
+		out->columns[j] =
+			(char *)(uintptr_t)w->fields[j].columns[i]->name;
+	out->constants = s->part.constants;
+	out->n_constants = s->part.n_constants;
+	take_ignored(w, i, out);
+	return out;
+}
+
+static bool are_tied(const struct table_work *w, size_t a, size_t b)
+{
+	for (size_t i = 0; i < w->n_sides; i++) {
+		uint32_t tie = w->fields[a].columns[i]->tie;
+		if (tie && tie == w->fields[b].columns[i]->tie)
+			return true;
+	}
+	return false;
+}
+
+static void tie(Synod__Definition__Table *t, Synod__Definition__Field *a,
+		Synod__Definition__Field *b)
+{
+	const char *was = b->tie;
+
+	/* A rule that somebody wrote goes first. */
+	if (a->policy || a->authority_id || b->policy || b->authority_id)
+		return;
+	b->tie = a->tie = a->tie[0] ? a->tie : a->name;
+	for (size_t i = 0; was[0] && i < t->n_fields; i++)
+		if (t->fields[i]->tie == was)
+			t->fields[i]->tie = a->tie;
+}
+
+/* What belongs together on any side does on all. */
+static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
+{
+	if (!w->sync->is_two_way || w->c->env->level < LEVEL_TIES)
+		return;
+	for (size_t i = 0; i < t->n_fields; i++)
+		for (size_t j = 0; j < i; j++)
+			if (are_tied(w, j, i))
+				tie(t, t->fields[j], t->fields[i]);
+}
+
+static Synod__Definition__Table *make_table(struct table_work *w)
+{
+	struct arena *arena = w->c->arena;
+	Synod__Definition__Table *t = arena_alloc(arena, sizeof *t);
+	synod__definition__table__init(t);
+	t->name = (char *)(uintptr_t)w->sides[0].schema.table;
+	t->n_fields = w->n_fields;
+	t->fields = arena_alloc(arena, w->n_fields * sizeof(t->fields[0]));
+	for (size_t i = 0; i < w->n_fields; i++) {
+		t->fields[i] = arena_alloc(arena, sizeof(*t->fields[i]));
+		synod__definition__field__init(t->fields[i]);
+		table_find_type(w, &w->fields[i], t->fields[i]);
+	}
+	t->n_sides = w->n_sides;
+	t->sides = arena_alloc(arena, w->n_sides * sizeof(t->sides[0]));
+	for (size_t i = 0; i < w->n_sides; i++)
+		t->sides[i] = make_side(w, i);
+	for (size_t i = 1; i < w->n_sides; i++)
+		take_mappings(w, i, t, t->sides[i]);
+	table_check_loss(w, t);
+	if (!w->is_bad && (!compile_where(w->c, w->sync, w->text, t) ||
+			   !compile_rules(w->c, w->sync, w->text, t) ||
+			   !compile_quality(w->c, w->sync, w->text, t)))
+		w->is_bad = true;
+	take_ties(w, t);
+	return t;
+}
+
+static const Synod__Definition__Table *find_was(const struct table_work *w)
+{
+	const Synod__Definition__Definition *d = w->c->env->current;
+
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		for (size_t j = 0;
+		     strcmp(d->syncs[i]->name, w->sync->name) == 0 &&
+		     j < d->syncs[i]->n_tables;
+		     j++)
+			if (strcmp(d->syncs[i]->tables[j]->name,
+				   w->sides[0].schema.table) == 0)
+				return d->syncs[i]->tables[j];
+	return NULL;
+}
+
+Synod__Definition__Table *compile_table(struct compile *c,
+					const struct define_sync *s,
+					const struct define_table *t)
+{
+	struct table_work w = {
+		.c = c, .sync = s, .text = t, .n_sides = s->n_members};
+
+	w.sides = arena_alloc(c->arena, w.n_sides * sizeof(w.sides[0]));
+	memset(w.sides, 0, w.n_sides * sizeof(w.sides[0]));
+	for (size_t i = 0; i < w.n_sides; i++)
+		describe(&w, &w.sides[i], s->members[i].text);
+	table_use(&w);
+	if (!is_everywhere(&w) || w.is_bad)
+		return NULL;
+	w.was = find_was(&w);
+	table_take_fields(&w);
+	if (!w.is_bad)
+		table_adopt_key(&w);
+	if (!w.is_bad)
+		table_find_key(&w);
+	if (w.is_bad)
+		return NULL;
+	table_sort_fields(&w);
+	Synod__Definition__Table *out = make_table(&w);
+	if (w.is_bad)
+		return NULL;
+	out->keeps_deleted = define_keeps_deleted(s, t);
+	return out;
+}

@@ -1,0 +1,596 @@
+/* The fields of a table: the columns that are one, those of the key, and a type
+ * that every side can hold. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "cluster/core/catalog.h"
+#include "cluster/core/definition.h"
+#include "connectors/create.h"
+#include "connectors/limit.h"
+#include "connectors/part.h"
+#include "node/config/nearest.h"
+#include "node/define/compare.h"
+#include "node/define/names.h"
+#include "node/define/table_inner.h"
+#include "proto/level.h"
+#include "proto/limits.h"
+
+/* -- pairs ----------------------------------------------------------------- */
+
+const struct connector_column *
+compile_find_column(const struct connector_schema *schema, const char *name)
+{
+	const struct connector_column *found = NULL;
+	for (size_t i = 0; i < schema->n; i++)
+		if (strcmp(schema->columns[i].name, name) == 0)
+			return &schema->columns[i];
+	for (size_t i = 0; i < schema->n; i++) {
+		if (strcasecmp(schema->columns[i].name, name) != 0)
+			continue;
+		if (found)
+			return NULL;
+		found = &schema->columns[i];
+	}
+	return found;
+}
+
+void table_report_column(struct table_work *w, const struct table_side *s,
+			 const char *name, struct config_place place)
+{
+	struct config_nearest near = config_nearest_init(name);
+	if (part_constant(&s->part, name)) {
+		table_report(w, place, PROBLEM_CONFLICT,
+			     "the column has a constant, and is no field");
+		return;
+	}
+	for (size_t i = 0; i < s->schema.n; i++)
+		config_nearest_try(&near, s->schema.columns[i].name);
+	config_problem_add(w->c->problems, place, PROBLEM_REFERENCE,
+			   "there is no column '%.64s' in '%.64s' of '%.64s'",
+			   name, s->schema.table, s->name);
+	if (near.best)
+		config_problem_note(w->c->problems, "did you mean '%s'?",
+				    near.best);
+	else
+		config_problem_note(
+			w->c->problems,
+			"see them: synodctl connection schema %s %s", s->name,
+			s->schema.table);
+	w->is_bad = true;
+}
+
+/* The column of that name on the side, or, where it was asked for, the one
+ * whose name has the same letters and digits. NULL: none, or it was reported
+ * that there are several. */
+static const struct connector_column *find_column(struct table_work *w,
+						  size_t side, const char *name)
+{
+	const struct connector_schema *schema = &w->sides[side].schema;
+	const struct connector_column *found =
+		compile_find_column(schema, name);
+	struct arena *arena = w->c->arena;
+
+	if (found || !compile_is_alike(w->sync, w->text))
+		return found;
+	const char *key = names_fold(arena, name, true);
+	for (size_t i = 0; i < schema->n; i++) {
+		const struct connector_column *c = &schema->columns[i];
+		if (strcmp(names_fold(arena, c->name, true), key) != 0)
+			continue;
+		if (found) {
+			config_problem_add(
+				w->c->problems, w->text->node->place,
+				PROBLEM_CONFLICT,
+				"'%.64s' may be '%.64s' or '%.64s' of '%.64s'",
+				name, found->name, c->name, schema->table);
+			config_problem_note(w->c->problems,
+					    "pair it in 'fields', as { %.64s: "
+					    "NAME, ... }",
+					    w->sides[side].name);
+			w->is_bad = true;
+			return NULL;
+		}
+		found = c;
+	}
+	return found;
+}
+
+bool table_is_taken(const struct table_work *w, size_t side,
+		    const struct connector_column *column)
+{
+	for (size_t i = 0; i < w->n_fields; i++)
+		if (w->fields[i].columns[side] == column)
+			return true;
+	return false;
+}
+
+static struct table_field *make_field(struct table_work *w,
+				      struct config_place place)
+{
+	struct compile *c = w->c;
+	if (w->n_fields == w->cap_fields) {
+		size_t cap = w->cap_fields ? 2 * w->cap_fields : 32;
+		struct table_field *grown =
+			arena_alloc(c->arena, cap * sizeof(grown[0]));
+		if (w->n_fields > 0)
+			memcpy(grown, w->fields,
+			       w->n_fields * sizeof(grown[0]));
+		w->fields = grown;
+		w->cap_fields = cap;
+	}
+	struct table_field *f = &w->fields[w->n_fields];
+	*f = (struct table_field){.place = place};
+	f->columns = arena_alloc(c->arena, w->n_sides * sizeof(f->columns[0]));
+	memset(f->columns, 0, w->n_sides * sizeof(f->columns[0]));
+	return f;
+}
+
+/* The field goes in unless it is there already, as the same pair. */
+static void keep_field(struct table_work *w, const struct table_field *f)
+{
+	for (size_t i = 0; i < w->n_fields; i++) {
+		struct table_field *other = &w->fields[i];
+		size_t n = 0;
+		for (size_t j = 0; j < w->n_sides; j++)
+			n += other->columns[j] == f->columns[j];
+		if (n == w->n_sides) {
+			other->is_key |= f->is_key;
+			return;
+		}
+		if (n == 0)
+			continue;
+		table_report(w, f->place, PROBLEM_CONFLICT,
+			     "a column belongs to two fields");
+		return;
+	}
+	if (w->n_fields == LIMIT_FIELDS) {
+		if (!w->is_bad)
+			config_problem_add(
+				w->c->problems, f->place, PROBLEM_LIMIT,
+				"'%.100s' has more than %d columns to sync: "
+				"leave some out with 'except'",
+				w->sides[0].schema.table, LIMIT_FIELDS);
+		w->is_bad = true;
+		return;
+	}
+	w->n_fields++;
+}
+
+/* lossy: allow, of the field (NULL: it is not written down), its table or the
+ * whole sync. */
+static bool may_lose(const struct table_work *w,
+		     const struct define_field *field)
+{
+	return w->sync->lossy == LOSSY_ALLOW || w->text->lossy == LOSSY_ALLOW ||
+	       (field && field->lossy == LOSSY_ALLOW);
+}
+
+/* A field that is written down. One that only one side has is none. */
+static void take_written(struct table_work *w, const struct define_field *text,
+			 bool is_key)
+{
+	struct table_field *f = make_field(w, text->node->place);
+	bool is_whole = true;
+	if (define_constant(w->sync, text))
+		return;
+	for (size_t i = 0; i < w->n_sides; i++)
+		if (!define_column(text, w->sides[i].name, NULL))
+			return;
+	f->text = text;
+	f->is_key = is_key;
+	f->is_lossy = may_lose(w, text);
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct yaml_node *node = NULL;
+		const struct table_side *s = &w->sides[i];
+		const char *name = define_column(text, s->name, &node);
+		f->columns[i] = find_column(w, i, name);
+		if (!f->columns[i]) {
+			table_report_column(w, s, name, node->place);
+			is_whole = false;
+		} else if (f->columns[i]->is_generated) {
+			config_problem_add(w->c->problems, node->place,
+					   PROBLEM_TYPES,
+					   "column '%.64s' of '%.64s' is "
+					   "generated and cannot be synced",
+					   name, s->name);
+			w->is_bad = true;
+			is_whole = false;
+		}
+	}
+	if (is_whole)
+		keep_field(w, f);
+}
+
+/* By `except`, or because a field names it for some sides only. */
+static bool is_left_out(const struct table_work *w, size_t side,
+			const char *column)
+{
+	const struct define_table *t = w->text;
+
+	for (size_t i = 0; i < t->n_except; i++)
+		if (t->except[i].text && names_match(t->except[i].text, column))
+			return true;
+	for (size_t i = 0; i < t->n_fields; i++) {
+		const char *name =
+			define_column(&t->fields[i], w->sides[side].name, NULL);
+		if (name && strcasecmp(name, column) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* The column of that name on every side, if nothing else has it. */
+static void take_same(struct table_work *w,
+		      const struct connector_column *first)
+{
+	struct table_field *f = make_field(w, w->text->node->place);
+	if (first->is_generated || table_is_taken(w, 0, first) ||
+	    is_left_out(w, 0, first->name))
+		return;
+	f->columns[0] = first;
+	f->is_lossy = may_lose(w, NULL);
+	for (size_t i = 1; i < w->n_sides; i++) {
+		f->columns[i] = find_column(w, i, first->name);
+		if (!f->columns[i] || f->columns[i]->is_generated ||
+		    table_is_taken(w, i, f->columns[i]) ||
+		    is_left_out(w, i, f->columns[i]->name))
+			return;
+	}
+	keep_field(w, f);
+}
+
+/* A name that no side has was meant for a column that would be synced now. */
+static void check_except(struct table_work *w)
+{
+	const struct define_table *t = w->text;
+
+	for (size_t i = 0; i < t->n_except && !t->n_called; i++) {
+		const char *name = t->except[i].text;
+		size_t n = 0;
+		for (size_t j = 0; name && j < w->n_sides; j++)
+			for (size_t k = 0; k < w->sides[j].schema.n; k++)
+				n += names_match(
+					name,
+					w->sides[j].schema.columns[k].name);
+		if (name && n == 0)
+			table_report_column(w, &w->sides[0], name,
+					    t->except[i].node->place);
+	}
+}
+
+void table_take_fields(struct table_work *w)
+{
+	const struct define_table *t = w->text;
+	const struct connector_schema *first = &w->sides[0].schema;
+	bool has_others = define_takes_others(t);
+
+	check_except(w);
+	for (size_t i = 0; i < t->n_keys; i++)
+		take_written(w, &t->keys[i], true);
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (!t->fields[i].is_all)
+			take_written(w, &t->fields[i], false);
+	for (size_t i = 0; i < first->n; i++)
+		if (has_others || first->columns[i].is_key)
+			take_same(w, &first->columns[i]);
+}
+
+/* -- the key --------------------------------------------------------------- */
+
+static size_t count_keys(const struct connector_schema *schema)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < schema->n; i++)
+		n += schema->columns[i].is_key;
+	return n;
+}
+
+static void report_key(struct table_work *w, const struct table_side *s)
+{
+	char text[256] = "";
+	size_t used = 0;
+	for (size_t i = 0; i < s->schema.n; i++) {
+		if (!s->schema.columns[i].is_key)
+			continue;
+		int n = snprintf(text + used, sizeof text - used, "%s%s",
+				 used > 0 ? ", " : "",
+				 s->schema.columns[i].name);
+		if (n > 0 && (size_t)n < sizeof text - used)
+			used += (size_t)n;
+	}
+	config_problem_add(w->c->problems,
+			   w->text->keys_key ? w->text->keys_key->place
+					     : s->node->place,
+			   PROBLEM_KEY,
+			   "the primary keys do not match: (%s) of '%.64s' is "
+			   "not that of the other sides",
+			   text, s->name);
+	config_problem_note(w->c->problems,
+			    "pair columns of other names, such as key: { %s: "
+			    "id, %s: other_id }",
+			    w->sides[0].name,
+			    w->sides[w->n_sides > 1 ? 1 : 0].name);
+	w->is_bad = true;
+}
+
+bool table_has_key(struct table_work *w, const struct table_side *s)
+{
+	if (count_keys(&s->schema) > 0)
+		return true;
+	config_problem_add(w->c->problems, s->node->place, PROBLEM_KEY,
+			   "table '%.64s' of '%.64s' has no primary key",
+			   s->schema.table, s->name);
+	config_problem_note(w->c->problems,
+			    "rows cannot be told apart without one: give it a "
+			    "primary key, or a unique index over columns that "
+			    "are NOT NULL");
+	w->is_bad = true;
+	return false;
+}
+
+void table_find_key(struct table_work *w)
+{
+	size_t n_keys = 0;
+	for (size_t i = 0; i < w->n_sides; i++)
+		(void)table_has_key(w, &w->sides[i]);
+	if (w->is_bad)
+		return;
+	for (size_t i = 0; i < w->n_fields; i++) {
+		struct table_field *f = &w->fields[i];
+		bool is_key = true;
+		for (size_t j = 0; j < w->n_sides; j++)
+			is_key &= f->columns[j]->is_key;
+		if (f->is_key && !is_key)
+			table_report(
+				w, f->place, PROBLEM_KEY,
+				"this is not the primary key on all sides");
+		f->is_key = is_key;
+		n_keys += is_key;
+	}
+	for (size_t i = 0; i < w->n_sides && !w->is_bad; i++)
+		if (count_keys(&w->sides[i].schema) != n_keys)
+			report_key(w, &w->sides[i]);
+}
+
+void table_sort_fields(struct table_work *w)
+{
+	struct table_field *sorted =
+		arena_alloc(w->c->arena, (w->n_fields + 1) * sizeof(sorted[0]));
+	const struct connector_schema *first = &w->sides[0].schema;
+	size_t n = 0;
+	for (int turn = 0; turn < 2; turn++)
+		for (size_t i = 0; i < first->n; i++)
+			for (size_t j = 0; j < w->n_fields; j++)
+				if (w->fields[j].columns[0] ==
+					    &first->columns[i] &&
+				    w->fields[j].is_key == (turn == 0))
+					sorted[n++] = w->fields[j];
+	w->fields = sorted;
+	w->n_fields = n;
+}
+
+/* -- types ----------------------------------------------------------------- */
+
+/* A value that one side may have and another cannot take. */
+static void warn_null(struct table_work *w, const struct table_field *f)
+{
+	const struct connector_column *open = NULL;
+	for (size_t i = 0; i < w->n_sides; i++)
+		if (f->columns[i]->is_nullable &&
+		    (w->sync->is_two_way || i == 0))
+			open = f->columns[i];
+	for (size_t i = w->sync->is_two_way ? 0 : 1; i < w->n_sides && open;
+	     i++) {
+		if (f->columns[i]->is_nullable)
+			continue;
+		struct define_change *change = define_change_add(
+			w->c->plan, '!', "warning",
+			"column %s of %s takes no NULL, another side has them: "
+			"such rows become dead letters",
+			f->columns[i]->name, w->sides[i].schema.table);
+		define_change_what(w->c->plan, change, "connection %s",
+				   w->sides[i].name);
+		change->table = w->sides[i].schema.table;
+		change->shape = "a column takes no NULL, another side has "
+				"them: such rows become dead letters";
+		change->repair = create_nullable(
+			w->sides[i].connection->connector,
+			w->sides[i].schema.table, f->columns[i], w->c->arena);
+		change->marks = FINDING_CHOICE;
+	}
+}
+
+/* Values that one side may have and another does not take as they are. */
+static void warn_types(struct table_work *w, const struct table_field *f,
+		       const struct compile_types *types)
+{
+	for (size_t i = 0; i < types->n_notes; i++) {
+		const struct compile_note *note = &types->notes[i];
+		const struct table_side *s = &w->sides[note->into];
+		const char *fate = f->is_lossy ? "are changed there (lossy: "
+						 "allow) or become dead letters"
+					       : "become dead letters";
+		struct line shape = {0};
+		line_put(&shape,
+			 "columns do not hold all that those of another side "
+			 "do: %s; other values %s",
+			 note->reason, fate);
+		struct define_change *change = define_change_add(
+			w->c->plan, '!', "warning",
+			"column %s of %s: %s; other values %s",
+			f->columns[note->into]->name, s->schema.table,
+			note->text, fate);
+		define_change_what(w->c->plan, change, "connection %s",
+				   s->name);
+		change->table = s->schema.table;
+		change->shape = arena_strdup(w->c->arena, shape.text);
+	}
+}
+
+static void report_types(struct table_work *w, const struct table_field *f,
+			 const struct compile_types *types)
+{
+	for (size_t i = 0; i < types->n_notes; i++) {
+		if (!types->notes[i].is_fatal)
+			continue;
+		config_problem_add(w->c->problems, f->place, PROBLEM_TYPES,
+				   "column '%.64s' cannot be synced without "
+				   "loss",
+				   f->columns[0]->name);
+		config_problem_note(w->c->problems, "%s", types->notes[i].text);
+	}
+	w->is_bad = true;
+}
+
+/* The field in force. */
+static const Synod__Definition__Field *find_was(const struct table_work *w,
+						const char *name)
+{
+	for (size_t i = 0; w->was && i < w->was->n_fields; i++)
+		if (!w->was->fields[i]->is_retired &&
+		    strcmp(w->was->fields[i]->name, name) == 0)
+			return w->was->fields[i];
+	return NULL;
+}
+
+/* Where all are declared alike, all give the same blanks. */
+static void find_padded(const struct table_work *w, const struct table_field *f,
+			Synod__Definition__Field *out)
+{
+	const struct connector_column *first = f->columns[0];
+	bool is_alike = true;
+
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct compile_connection *k = w->sides[i].connection;
+		const char *native = f->columns[i]->native;
+
+		is_alike &= k->connector->kind ==
+				    w->sides[0].connection->connector->kind &&
+			    native && first->native &&
+			    strcmp(native, first->native) == 0;
+		if (out->type == VALUE_TEXT &&
+		    contract_pads(k->connector->kind, native))
+			connection_set_pad(
+				out, connection_set_padded(out) |
+					     catalog_bit(k->definition->id));
+	}
+	if (is_alike)
+		connection_set_pad(out, 0);
+}
+
+/* Where all sides take the same keys for equal, so does the log. */
+static void find_collation(const struct table_work *w,
+			   const struct table_field *f,
+			   Synod__Definition__Field *out)
+{
+	char first[64], other[64];
+
+	for (size_t i = 0; i < w->n_sides; i++) {
+		contract_collation(w->sides[i].connection->connector->kind,
+				   f->columns[i]->native, other, sizeof other);
+		if (i == 0)
+			memcpy(first, other, sizeof first);
+		if (strcmp(first, other) != 0)
+			return;
+	}
+	out->collation = arena_strdup(w->c->arena, first);
+}
+
+/* 0: it is not known. SQLite holds all, whatever is declared. */
+static int64_t largest_in(enum native_kind kind, const char *native)
+{
+	const struct native n = native_parse(kind, native);
+	struct limit limit;
+	const char *why;
+
+	if (!limit_of(&n, VALUE_INT64, true, &limit, &why))
+		return 0;
+	return limit.is_declared ? limit.max : INT64_MAX;
+}
+
+bool table_holds_long(enum native_kind kind, const char *native)
+{
+	return largest_in(kind, native) == INT64_MAX;
+}
+
+static void find_numbers(const struct table_work *w,
+			 const struct table_field *f,
+			 Synod__Definition__Field *out)
+{
+	int64_t max = INT64_MAX;
+	size_t n = 0; /* sides that number rows */
+
+	if (w->c->env->level < LEVEL_NUMBERS || !w->sync->is_two_way ||
+	    (out->type != VALUE_INT64 && out->type != VALUE_UINT64))
+		return;
+	for (size_t i = 0; i < w->n_sides; i++) {
+		int64_t own =
+			largest_in(w->sides[i].connection->connector->kind,
+				   f->columns[i]->native);
+		max = own < max ? own : max;
+		n += f->columns[i]->is_counted;
+	}
+	out->is_counted = n > 1;
+	out->is_long = max == INT64_MAX;
+	out->short_max = n > 0 && max < INT32_MAX ? (uint32_t)max : 0;
+}
+
+bool table_is_mapped(const struct table_work *w, const struct table_field *f,
+		     size_t side)
+{
+	const char *name = w->sides[side].name;
+	return side > 0 && f->text &&
+	       (define_mapping(w->sync, f->text, name, true) ||
+		define_mapping(w->sync, f->text, name, false));
+}
+
+struct compile_column table_column_of(const struct table_work *w,
+				      const struct table_field *f, size_t side)
+{
+	const struct table_side *s = &w->sides[side];
+	return (struct compile_column){s->connection->connector, s->name,
+				       s->schema.table, f->columns[side]};
+}
+
+void table_find_type(struct table_work *w, const struct table_field *f,
+		     Synod__Definition__Field *out)
+{
+	struct compile_column *columns =
+		arena_alloc(w->c->arena, w->n_sides * sizeof(columns[0]));
+	size_t *side_of =
+		arena_alloc(w->c->arena, w->n_sides * sizeof(side_of[0]));
+	size_t n = 0;
+	struct compile_types types;
+	out->name = (char *)(uintptr_t)f->columns[0]->name;
+	out->is_key = f->is_key;
+	for (size_t i = 0; i < w->n_sides; i++) {
+		if (w->sync->is_two_way || i == 0)
+			out->is_nullable |= f->columns[i]->is_nullable;
+		if (table_is_mapped(w, f, i))
+			continue;
+		columns[n] = table_column_of(w, f, i);
+		side_of[n++] = i;
+	}
+	const struct compile_field field = {.columns = columns,
+					    .n = n,
+					    .is_two_way = w->sync->is_two_way,
+					    .is_key = f->is_key,
+					    .is_lossy = f->is_lossy,
+					    .was = find_was(w, out->name),
+					    .arena = w->c->arena};
+	bool is_found = compile_type(&field, out, &types);
+	for (size_t i = 0; i < types.n_notes; i++)
+		types.notes[i].into = side_of[types.notes[i].into];
+	if (is_found) {
+		find_padded(w, f, out);
+		if (f->is_key) {
+			find_collation(w, f, out);
+			find_numbers(w, f, out);
+		}
+		warn_null(w, f);
+		warn_types(w, f, &types);
+	} else {
+		report_types(w, f, &types);
+	}
+}

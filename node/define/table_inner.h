@@ -1,0 +1,108 @@
+/* A table while it is compiled: shared by table.c (its sides, and the
+ * whole) and table_fields.c (its fields). */
+#ifndef NODE_DEFINE_TABLE_INNER_H
+#define NODE_DEFINE_TABLE_INNER_H
+
+#include "node/define/compile.h"
+
+/* A field: its column on each side. */
+struct table_field {
+	const struct connector_column **columns;
+	struct config_place place;
+	bool is_key, is_lossy;
+	const struct define_field *text; /* NULL: it is not written down */
+};
+
+struct table_side {
+	struct compile_connection *connection;
+	const char *name; /* of the connection */
+	struct connector_schema schema;
+	const struct yaml_node *node;
+	const char *lacks;            /* the table, which it has not; or NULL */
+	Synod__Definition__Side part; /* nothing but its constants */
+	bool is_described;            /* schema and part are whole */
+};
+
+struct table_work {
+	struct compile *c;
+	const struct define_sync *sync;
+	const struct define_table *text;
+	const Synod__Definition__Table *was; /* in force; NULL: it is new */
+	struct table_side *sides;
+	size_t n_sides;
+	struct table_field *fields;
+	size_t n_fields, cap_fields;
+	bool is_bad;
+};
+
+/* -- table.c -------------------------------------------------------- */
+void table_report(struct table_work *w, struct config_place place,
+		  enum problem_code code, const char *text);
+
+/* -- constant.c ----------------------------------------------------- */
+/* Those of a side that was described; its schema has their columns no more.
+ * False: problems say why. */
+bool table_take_constants(struct table_work *w, size_t side);
+/* Of a table that is to be made: their columns come in front of those of the
+ * schema, as a part of its key. part gets their names. */
+void table_make_constants(struct table_work *w, const struct table_side *into,
+			  struct connector_schema *schema,
+			  Synod__Definition__Side *part);
+
+/* -- used.c --------------------------------------------------------- */
+/* The sync has the table on the sides that have it or will, unless another one
+ * has and the two cannot share it: that is reported. */
+void table_use(struct table_work *w);
+
+/* -- create.c ------------------------------------------------------- */
+/* What the text calls a column there; NULL: it is not synced. */
+const char *table_column_there(const struct table_work *w,
+			       const struct connector_column *c,
+			       const char *from, const char *into);
+/* A side lacks what another one has: it is to be made there. */
+void table_create(struct table_work *w, const struct table_side *from,
+		  const struct table_side *into);
+
+/* -- alone.c -------------------------------------------------------- */
+/* What stands in the way of the table there, once others have it, too. synced:
+ * the columns that they get. */
+void table_look_alone(struct table_work *w, const struct table_side *s,
+		      const struct connector_schema *synced);
+
+/* -- key.c ---------------------------------------------------------- */
+/* The columns of a one-way copy that hold its source's key are its key from
+ * here on. */
+void table_adopt_key(struct table_work *w);
+
+/* -- loss.c --------------------------------------------------------- */
+/* What the expressions of its sides lose, where that hurts. */
+void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);
+
+/* -- table_fields.c ------------------------------------------------- */
+/* Those that are written down, and the columns of one name on all sides. */
+void table_take_fields(struct table_work *w);
+/* That the side has no such column. */
+void table_report_column(struct table_work *w, const struct table_side *s,
+			 const char *name, struct config_place place);
+/* Is the column part of a field? */
+bool table_is_taken(const struct table_work *w, size_t side,
+		    const struct connector_column *column);
+/* Has it a primary key? If not, that is reported. */
+bool table_has_key(struct table_work *w, const struct table_side *s);
+/* The key is the primary key on every side. */
+void table_find_key(struct table_work *w);
+/* Fields of the key first, in the order of the first side's table. */
+void table_sort_fields(struct table_work *w);
+/* Name, key and type of the field, into out. */
+void table_find_type(struct table_work *w, const struct table_field *f,
+		     Synod__Definition__Field *out);
+/* Has the side its own form of the field? */
+bool table_is_mapped(const struct table_work *w, const struct table_field *f,
+		     size_t side);
+struct compile_column table_column_of(const struct table_work *w,
+				      const struct table_field *f, size_t side);
+
+/* Does a column of this type take all numbers of 64 bits? */
+bool table_holds_long(enum native_kind kind, const char *native);
+
+#endif

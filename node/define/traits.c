@@ -1,0 +1,85 @@
+/* What the kind of a connection is like, as far as a plan has to know it. */
+#include "node/define/compile.h"
+#include "proto/level.h"
+
+void compile_untold(struct compile *c, const struct define_connection *k,
+		    Synod__Definition__Connection *out)
+{
+	const struct connector_traits *t = &k->connector->traits;
+	uint32_t untold = (t->tells_inserts ? 0u : UNTOLD_INSERTS) |
+			  (t->tells_cascades ? 0u : UNTOLD_CASCADES);
+
+	out->untold = untold & ~catalog_untold(out);
+	if (out->untold && c->env->level < LEVEL_UNTOLD)
+		config_problem_add(c->problems, k->key->place, PROBLEM_CONFLICT,
+				   "connection '%.64s': type %s needs a "
+				   "cluster whose nodes are all upgraded",
+				   k->name, k->type);
+}
+
+static bool has_pattern(const struct define_sync *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i].is_pattern)
+			return true;
+	return false;
+}
+
+/* What the sync asks of this member and its kind cannot; NULL: nothing. */
+static const char *find_lack(const struct define_sync *s, size_t member,
+			     const struct connector *k)
+{
+	const struct connector_traits *t = &k->traits;
+	bool is_target = s->is_two_way || member > 0;
+
+	if ((s->is_two_way || member == 0) && !k->capture.open)
+		return "cannot tell its changes: it can only stand behind 'to'";
+	if (!is_target)
+		return NULL;
+	if (!k->apply.open)
+		return "cannot be written to: it can only stand behind 'from'";
+	/* Our own changes are known by the checkpoint that moves with them, and
+	 * sides that lost track of each other are compared. */
+	if (s->is_two_way && (!t->has_transactions || !t->keeps_checkpoint ||
+			      t->takes_what_comes || !k->read.open))
+		return "cannot be synced both ways: write 'from' and 'to'";
+	if (t->takes_what_comes && has_pattern(s))
+		return "has no tables that 'all' or a pattern could mean: name "
+		       "each table";
+	if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&
+	    !t->takes_what_comes && !k->alter.column)
+		return "cannot be given columns: leave 'schema: evolve' out";
+	return NULL;
+}
+
+/* Healing compares the sides, and the source looks up the rows that differ. */
+static bool can_heal(const struct define_sync *s, size_t member,
+		     const struct connector *k)
+{
+	return k->read.open &&
+	       (k->capture.leave_gap || !(s->is_two_way || member == 0));
+}
+
+void compile_check_kind(struct compile *c, const struct define_sync *s,
+			size_t member, const struct compile_connection *k)
+{
+	if (!k->connector)
+		return; /* compile_test says so */
+	const char *lack = find_lack(s, member, k->connector);
+
+	if (lack) {
+		config_problem_add(
+			c->problems, s->members[member].node->place,
+			PROBLEM_CONFLICT, "'%.64s' is of type %s, which %s",
+			k->definition->name, k->connector->type, lack);
+	} else if (!can_heal(s, member, k->connector)) {
+		struct define_change *change = define_change_add(
+			c->plan, '!', "warning",
+			"%s is of type %s, which cannot heal: rows that a side "
+			"misses, as behind a gap or a pause of their table, "
+			"may stay missing",
+			k->definition->name, k->connector->type);
+
+		define_change_what(c->plan, change, "sync %s", s->name);
+	}
+}

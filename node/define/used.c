@@ -1,0 +1,162 @@
+/* Used: the syncs that have a table of a connection, while a definition is
+ * compiled. Who may have it together, use.h says. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/define/names.h"
+#include "node/define/table_inner.h"
+#include "node/define/use.h"
+#include "proto/limits.h"
+
+struct used {
+	struct use use;
+	const struct used *next;  /* of the same table */
+	const struct used *sides; /* all of its table in the sync */
+	size_t n_sides;
+};
+
+enum { USED_KEY_MAX = LIMIT_NAME_BYTES + 512 };
+static struct bytes key_of(const char *connection, const char *table,
+			   char buf[USED_KEY_MAX])
+{
+	int n = snprintf(buf, USED_KEY_MAX, "%s %s", connection, table);
+	size_t len = n < 0              ? 0
+		     : n < USED_KEY_MAX ? (size_t)n
+					: USED_KEY_MAX - 1;
+
+	return (struct bytes){(const uint8_t *)buf, len};
+}
+
+static const struct used *find(const struct compile *c, const char *connection,
+			       const char *table)
+{
+	char key[USED_KEY_MAX];
+	const struct used *first = NULL;
+	struct bytes found;
+
+	if (map_get(c->uses, key_of(connection, table, key), &found))
+		memcpy(&first, found.data, sizeof first);
+	return first;
+}
+
+static void add(struct compile *c, struct used *u)
+{
+	char key[USED_KEY_MAX];
+
+	u->next = find(c, u->use.connection, u->use.table);
+	map_put(c->uses, key_of(u->use.connection, u->use.table, key),
+		(struct bytes){(const uint8_t *)&u, sizeof u});
+}
+
+/* -- in force -------------------------------------------------------------- */
+
+static const char *name_of(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (d->connections[i]->id == id)
+			return d->connections[i]->name;
+	return "";
+}
+
+static void use_table(struct compile *c, const char *sync,
+		      const Synod__Definition__Table *t)
+{
+	struct used *sides = arena_alloc(c->arena, t->n_sides * sizeof *sides);
+
+	for (size_t i = 0; i < t->n_sides; i++) {
+		const Synod__Definition__Side *s = t->sides[i];
+
+		sides[i] = (struct used){
+			.use = {.connection = name_of(c->env->current,
+						      s->connection_id),
+				.table = s->table,
+				.sync = sync,
+				.is_source = s->is_source,
+				.is_target = s->is_target},
+			.sides = sides,
+			.n_sides = t->n_sides};
+		use_take_constants(&sides[i].use, s, c->arena);
+		add(c, &sides[i]);
+	}
+}
+
+void compile_use(struct compile *c, const Synod__Definition__Sync *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		use_table(c, s->name, s->tables[i]);
+}
+
+/* -- of the text ----------------------------------------------------------- */
+
+static bool may_use(struct table_work *w, const struct table_side *s,
+		    const struct use *use)
+{
+	for (const struct used *u = find(w->c, use->connection, use->table); u;
+	     u = u->next)
+		if (!use_check(w->c->problems, &u->use, 0, use, s->node->place))
+			return false;
+	return true;
+}
+
+void table_use(struct table_work *w)
+{
+	struct arena *arena = w->c->arena;
+	struct used *sides = arena_alloc(arena, w->n_sides * sizeof *sides);
+
+	for (size_t i = 0; i < w->n_sides; i++) {
+		const struct table_side *s = &w->sides[i];
+
+		sides[i] = (struct used){
+			.use = use_of_text(w->sync, w->text, i, arena),
+			.sides = sides,
+			.n_sides = w->n_sides};
+		if (s->is_described) {
+			sides[i].use.table = s->schema.table;
+			use_take_constants(&sides[i].use, &s->part, arena);
+		} else if (!s->lacks || !w->c->env->creates) {
+			continue;
+		}
+		if (may_use(w, s, &sides[i].use))
+			add(w->c, &sides[i]);
+		else
+			w->is_bad = true;
+	}
+}
+
+/* -- what a pattern may mean ----------------------------------------------- */
+
+/* Is it paired already with the table of its name on another side of s? */
+static bool is_brought(struct compile *c, const struct define_sync *s,
+		       const struct used *u)
+{
+	const char *plain = names_plain(c->arena, u->use.table);
+
+	for (size_t i = 0; i < u->n_sides * s->n_members; i++) {
+		const struct use *other = &u->sides[i % u->n_sides].use;
+
+		if (other != &u->use && other->table &&
+		    strcmp(other->connection,
+			   s->members[i / u->n_sides].text) == 0 &&
+		    strcasecmp(names_plain(c->arena, other->table), plain) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool compile_is_used(struct compile *c, const struct define_sync *s,
+		     const struct define_table *pattern, size_t side,
+		     const char *table)
+{
+	struct define_constant constant = {0};
+	bool is_open =
+		side == 0 ? !s->is_two_way
+			  : define_next_constant(s, pattern, side, &constant);
+
+	for (const struct used *u = find(c, s->members[side].text, table); u;
+	     u = u->next)
+		if (!is_open || strcmp(u->use.sync, s->name) == 0 ||
+		    is_brought(c, s, u))
+			return true;
+	return false;
+}

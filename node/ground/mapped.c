@@ -1,0 +1,54 @@
+#include "node/ground/mapped.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/node.h"
+
+enum { MAPPED_US = 5 * 1000 };
+
+/* Third number of statm: pages that are mapped from files. The file stays open:
+ * to open one there costs more than all else that an idle turn does. */
+static size_t mapped_bytes(const struct mapped *m)
+{
+	char text[128];
+	ssize_t n = m->fd < 0 ? -1 : pread(m->fd, text, sizeof(text) - 1, 0);
+
+	if (n <= 0)
+		return 0;
+	text[n] = 0;
+	char *at = text;
+	for (int i = 0; i < 2; i++)
+		(void)strtoul(at, &at, 10);
+	return strtoul(at, NULL, 10) * (size_t)sysconf(_SC_PAGESIZE);
+}
+
+void mapped_start(struct node *n)
+{
+	if (atomic_load(&n->mapped.is_on))
+		return;
+	n->mapped.fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	atomic_store(&n->mapped.is_on, true);
+}
+
+void mapped_close(struct node *n)
+{
+	if (atomic_exchange(&n->mapped.is_on, false) && n->mapped.fd >= 0)
+		close(n->mapped.fd);
+}
+
+void mapped_look(struct node *n)
+{
+	long long due_us = atomic_load(&n->mapped.due_us);
+	int64_t now_us = node_now_us(n);
+
+	if (!atomic_load(&n->mapped.is_on) || now_us < due_us ||
+	    !atomic_compare_exchange_strong(&n->mapped.due_us, &due_us,
+					    now_us + MAPPED_US) ||
+	    mapped_bytes(&n->mapped) < LIMIT_MAPPED_BYTES)
+		return;
+	log_let_go(n->log);
+	state_let_go(n->state);
+}

@@ -1,0 +1,29 @@
+/* Mapped: the stores' files are mapped into memory, and each page that was
+ * looked at counts as ours until somebody needs it. A log of many gigabytes
+ * that was read once must not look like a node of many gigabytes, to an
+ * operator or to a memory limit, so beyond LIMIT_MAPPED_BYTES the pages are let
+ * go. The page cache keeps them: whoever needs one again gets it from there. */
+#ifndef NODE_GROUND_MAPPED_H
+#define NODE_GROUND_MAPPED_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+struct node;
+
+struct mapped {
+	atomic_bool is_on;
+	int fd; /* of our memory's sizes, written once before is_on */
+	atomic_llong due_us;
+};
+
+/* The stores are there, from now on until all threads that call mapped_look
+ * have ended. */
+void mapped_start(struct node *n);
+/* They have ended. */
+void mapped_close(struct node *n);
+/* Whoever reads much calls it often: it looks every few milliseconds at most.
+ * Nothing before mapped_start. Any thread. */
+void mapped_look(struct node *n);
+
+#endif

@@ -1,0 +1,406 @@
+#include "node/ground/stats.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "node/node.h"
+
+uint64_t stats_rss_bytes(void)
+{
+	char text[4096];
+	int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return 0;
+	ssize_t got = read(fd, text, sizeof(text) - 1);
+	close(fd);
+	if (got <= 0)
+		return 0;
+	text[got] = '\0';
+	const char *line = strstr(text, "\nRssAnon:");
+	if (!line)
+		return 0;
+	return strtoull(line + strlen("\nRssAnon:"), NULL, 10) * 1024;
+}
+
+static uint64_t time_us(const struct timeval *t)
+{
+	return (uint64_t)t->tv_sec * 1000000 + (uint64_t)t->tv_usec;
+}
+
+uint64_t stats_cpu_us(void)
+{
+	struct rusage usage;
+
+	if (getrusage(RUSAGE_SELF, &usage))
+		return 0;
+	return time_us(&usage.ru_utime) + time_us(&usage.ru_stime);
+}
+
+/* One row a metric; the pointer in struct stats that it fills. */
+struct row {
+	size_t offset;
+	enum metric_kind kind;
+	const char *name, *help, *label;
+};
+
+#define ROW(field, kind, name, help, label)                               \
+	{                                                                 \
+		offsetof(struct stats, field), kind, "synod_" name, help, \
+			label                                             \
+	}
+
+#define AUTH_HELP                                                             \
+	"Connections to the port of the peers (wire) or of operators (door) " \
+	"that ended because a certificate was not believed."
+
+static const struct row rows[] = {
+	ROW(is_leader, METRIC_GAUGE, "raft_is_leader", "1 if this node leads.",
+	    NULL),
+	ROW(has_leader, METRIC_GAUGE, "raft_has_leader",
+	    "1 if this node knows a leader.", NULL),
+	ROW(term, METRIC_GAUGE, "raft_term", "Current term.", NULL),
+	ROW(leader_changes, METRIC_COUNTER, "raft_leader_changes_total",
+	    "Leaders seen since the start.", NULL),
+	ROW(elections, METRIC_COUNTER, "raft_elections_won_total",
+	    "Elections this node won since the start.", NULL),
+	ROW(commit_index, METRIC_GAUGE, "raft_commit_index",
+	    "Newest committed entry.", NULL),
+	ROW(applied_index, METRIC_GAUGE, "raft_applied_index",
+	    "Newest entry durable in the state.", NULL),
+	ROW(last_index, METRIC_GAUGE, "raft_last_index",
+	    "Newest entry of the log.", NULL),
+	ROW(pending, METRIC_GAUGE, "raft_proposals_pending",
+	    "Proposals without a fate.", NULL),
+	ROW(pending_bytes, METRIC_GAUGE, "raft_proposals_pending_bytes",
+	    "Bytes of proposals without a fate.", NULL),
+	ROW(cache_bytes, METRIC_GAUGE, "raft_cache_bytes",
+	    "Log tail that is kept in memory.", NULL),
+	ROW(recreated, METRIC_COUNTER, "raft_recreated_total",
+	    "Times the Raft instance was made anew from disk.", NULL),
+	ROW(fed_entries, METRIC_COUNTER, "raft_fed_entries_total",
+	    "Entries that followers got from disk.", NULL),
+	ROW(installs, METRIC_COUNTER, "raft_image_installs_total",
+	    "State images installed here.", NULL),
+	ROW(image_bytes, METRIC_GAUGE, "raft_image_bytes",
+	    "Size of the newest state image made here; 0: none.", NULL),
+	ROW(fate_committed, METRIC_COUNTER, "raft_proposals_total",
+	    "Proposals made here, by fate.", "result=\"committed\""),
+	ROW(fate_refused, METRIC_COUNTER, "raft_proposals_total",
+	    "Proposals made here, by fate.", "result=\"refused\""),
+	ROW(fate_unknown, METRIC_COUNTER, "raft_proposals_total",
+	    "Proposals made here, by fate.", "result=\"unknown\""),
+	ROW(log_bytes, METRIC_GAUGE, "store_log_bytes",
+	    "Bytes of the log's quota in use.", NULL),
+	ROW(log_limit_bytes, METRIC_GAUGE, "store_log_limit_bytes",
+	    "Quota of the log.", NULL),
+	ROW(state_bytes, METRIC_GAUGE, "store_state_bytes",
+	    "Bytes of the state's quota in use.", NULL),
+	ROW(state_limit_bytes, METRIC_GAUGE, "store_state_limit_bytes",
+	    "Quota of the state.", NULL),
+	ROW(cert_until_s, METRIC_GAUGE, "tls_cert_expiry_timestamp_seconds",
+	    "When a certificate ends, since 1970; 0: there is none.",
+	    "role=\"node\""),
+	ROW(ca_until_s, METRIC_GAUGE, "tls_cert_expiry_timestamp_seconds",
+	    "When a certificate ends, since 1970; 0: there is none.",
+	    "role=\"ca\""),
+	ROW(first_index, METRIC_GAUGE, "store_log_first_index",
+	    "Oldest entry on disk.", NULL),
+	ROW(log_missing, METRIC_GAUGE, "store_log_missing",
+	    "Older entries that tasks need and this log lacks.", NULL),
+	ROW(backfilled, METRIC_COUNTER, "raft_backfilled_entries_total",
+	    "Older entries fetched from peers.", NULL),
+	ROW(frames_sent, METRIC_COUNTER, "wire_frames_sent_total",
+	    "Frames sent to peers.", NULL),
+	ROW(bytes_sent, METRIC_COUNTER, "wire_sent_bytes_total",
+	    "Bytes sent to peers.", NULL),
+	ROW(frames_dropped, METRIC_COUNTER, "wire_frames_dropped_total",
+	    "Frames that found no connection or a full queue.", NULL),
+	ROW(frames_received, METRIC_COUNTER, "wire_frames_received_total",
+	    "Frames taken from peers.", NULL),
+	ROW(bytes_received, METRIC_COUNTER, "wire_received_bytes_total",
+	    "Bytes taken from peers.", NULL),
+	ROW(frames_bad, METRIC_COUNTER, "wire_frames_bad_total",
+	    "Frames refused for their form.", NULL),
+	ROW(hellos_refused, METRIC_COUNTER, "wire_hellos_refused_total",
+	    "Connections refused for who opened them.", NULL),
+	ROW(auth_failures_wire, METRIC_COUNTER, "auth_failures_total",
+	    AUTH_HELP, "at=\"wire\""),
+	ROW(auth_failures_door, METRIC_COUNTER, "auth_failures_total",
+	    AUTH_HELP, "at=\"door\""),
+	ROW(peers_connected, METRIC_GAUGE, "wire_peers_connected",
+	    "Peers that can be sent to.", NULL),
+	ROW(oldest_open_s, METRIC_GAUGE, "conflict_oldest_open_seconds",
+	    "Age of the oldest conflict that waits for a person; 0: none.",
+	    NULL),
+	ROW(oldest_letter_s, METRIC_GAUGE, "dlq_oldest_seconds",
+	    "Age of the oldest change that a target refused and that waits; "
+	    "0: none.",
+	    NULL),
+	ROW(rows, METRIC_GAUGE, "rows_in_flight",
+	    "Rows of two-way syncs that not every side is seen to have.", NULL),
+	ROW(deduplicated, METRIC_COUNTER, "capture_deduplicated_total",
+	    "Batches of captures that came again, or from an owner that had "
+	    "been replaced: nothing of them counts.",
+	    NULL),
+	ROW(revision, METRIC_GAUGE, "config_revision",
+	    "Revision of the definition in force.", NULL),
+	ROW(decided_index, METRIC_GAUGE, "decided_index",
+	    "Newest entry that is decided here.", NULL),
+	ROW(rss_bytes, METRIC_GAUGE, "process_rss_anon_bytes",
+	    "Resident memory that no file backs.", NULL),
+};
+
+static void add_row(struct stats *s, const struct row *row)
+{
+	struct metric *m = row->kind == METRIC_COUNTER
+				   ? metrics_counter(&s->registry, row->name,
+						     row->help, row->label)
+				   : metrics_gauge(&s->registry, row->name,
+						   row->help, row->label);
+	struct metric **field = (struct metric **)((char *)s + row->offset);
+
+	*field = m;
+}
+
+static struct histogram *add_histogram(struct stats *s, const char *name,
+				       const char *help)
+{
+	return metrics_histogram(&s->registry, name, help, NULL)->histogram;
+}
+
+static struct histogram *add_phase(struct stats *s, const char *label)
+{
+	return metrics_histogram(
+		       &s->registry, "synod_failover_duration_seconds",
+		       "Phases of a fail-over: until the loss was known, until "
+		       "a leader was elected, until its tasks were assigned, "
+		       "until the first change of a task.",
+		       label)
+		->histogram;
+}
+
+static void add_failover(struct stats *s)
+{
+	s->failover_detect_us = add_phase(s, "phase=\"detect\"");
+	s->failover_elect_us = add_phase(s, "phase=\"elect\"");
+	s->failover_assign_us = add_phase(s, "phase=\"assign\"");
+	s->failover_first_us = add_phase(s, "phase=\"first_change\"");
+}
+
+static void add_scripts(struct stats *s)
+{
+	static const char *const reasons[SCRIPT__FAILURES] = {
+		[SCRIPT_ERROR] = "reason=\"error\"",
+		[SCRIPT_BUDGET] = "reason=\"budget\"",
+		[SCRIPT_MEMORY] = "reason=\"memory\"",
+	};
+
+	s->scripts.took_us =
+		add_histogram(s, "synod_script_duration_seconds",
+			      "Processor time of an expression, of one call "
+			      "among many.");
+	for (int i = 0; i < SCRIPT__FAILURES; i++)
+		s->scripts.failed[i] = metrics_counter(
+			&s->registry, "synod_script_errors_total",
+			"Calls of expressions that failed: for the values at "
+			"hand, or beyond a limit.",
+			reasons[i]);
+}
+
+void stats_open(struct node *n)
+{
+	struct stats *s = &n->stats;
+
+	metrics_init(&s->registry);
+	struct metric *build = metrics_gauge(
+		&s->registry, "synod_build_info",
+		"Versions of this program and of "
+		"what it stands on.",
+		"version=\"" SYNOD_VERSION "\",raft=\"" RAFT_VERSION
+		"\",nng=\"" NNG_VERSION "\",lmdb=\"" LMDB_VERSION "\"");
+	metric_set(build, 1);
+	struct metric *start =
+		metrics_gauge(&s->registry, "synod_start_time_seconds",
+			      "When the process started, since 1970.", NULL);
+	metric_set(start, n->started_wall_us / 1000000);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		add_row(s, &rows[i]);
+	s->cpu_us = metrics_counter_us(
+		&s->registry, "synod_process_cpu_seconds_total",
+		"User and system time of the process.", NULL);
+	s->loop_lag_us = add_histogram(s, "synod_loop_lag_seconds",
+				       "How late the loop's timer fired.");
+	s->loop_turn_us = add_histogram(s, "synod_loop_turn_seconds",
+					"Duration of one turn of the loop.");
+	add_failover(s);
+	add_scripts(s);
+	s->image_us = add_histogram(s, "synod_raft_image_duration_seconds",
+				    "Time to make a state image.");
+	s->fsync_us = add_histogram(s, "synod_raft_fsync_duration_seconds",
+				    "Duration of a group commit of the log.");
+}
+
+void stats_close(struct stats *s)
+{
+	metrics_clear(&s->registry);
+}
+
+void stats_fate(struct stats *s, int code)
+{
+	if (!code)
+		metric_add(s->fate_committed, 1);
+	else if (code == ERR_UNKNOWN_FATE)
+		metric_add(s->fate_unknown, 1);
+	else
+		metric_add(s->fate_refused, 1);
+}
+
+static struct metric *answers_of(struct stats *s, const char *command,
+				 const char *result)
+{
+	char label[METRIC_LABEL_MAX];
+
+	snprintf(label, sizeof(label), "command=\"%s\",result=\"%s\"", command,
+		 result);
+	return stats_series(s, METRIC_COUNTER, "synod_admin_requests_total",
+			    "Requests taken at the door, by what came of them.",
+			    label);
+}
+
+struct stats_answers *stats_answers(struct stats *s, size_t which,
+				    const char *command)
+{
+	CHECK(which < STATS_COMMANDS);
+	struct stats_answers *a = &s->answers[which];
+	if (!a->answered) {
+		a->answered = answers_of(s, command, "answered");
+		a->refused = answers_of(s, command, "refused");
+	}
+	return a;
+}
+
+static struct histogram *trip_to(struct node *n, uint64_t peer)
+{
+	char label[LIMIT_NAME_BYTES + 8];
+
+	snprintf(label, sizeof(label), "peer=\"%s\"",
+		 members_name(&n->members, peer));
+	return stats_series(&n->stats, METRIC_HISTOGRAM,
+			    "synod_raft_peer_round_trip_seconds",
+			    "From sending entries to a peer until it said that "
+			    "they are on its disk; told by the leader.",
+			    label)
+		->histogram;
+}
+
+/* Often: a name is looked up once. */
+void stats_confirmed(struct node *n, uint64_t peer, int64_t took_us)
+{
+	struct stats *s = &n->stats;
+	size_t at = 0;
+
+	while (at < LIMIT_NODES && s->trips[at].peer &&
+	       s->trips[at].peer != peer)
+		at++;
+	if (at == LIMIT_NODES || took_us < 0)
+		return;
+	if (!s->trips[at].peer) {
+		s->trips[at].peer = peer;
+		s->trips[at].took_us = trip_to(n, peer);
+	}
+	histogram_add(s->trips[at].took_us, (uint64_t)took_us);
+}
+
+static void refresh_raft(struct node *n)
+{
+	struct stats *s = &n->stats;
+	const struct replica_view *v = &n->view;
+
+	metric_set(s->is_leader, v->state == REPLICA_LEADER);
+	metric_set(s->has_leader, v->leader_id != 0);
+	metric_set(s->term, (int64_t)v->term);
+	metric_set(s->elections, (int64_t)v->n_elections);
+	metric_set(s->commit_index, (int64_t)v->commit_index);
+	metric_set(s->applied_index, (int64_t)v->applied_index);
+	metric_set(s->last_index, (int64_t)v->last_index);
+	metric_set(s->pending, (int64_t)v->proposals);
+	metric_set(s->pending_bytes, (int64_t)v->proposal_bytes);
+	metric_set(s->cache_bytes, (int64_t)v->cache_bytes);
+	metric_set(s->recreated, (int64_t)v->n_recreated);
+	metric_set(s->fed_entries, (int64_t)v->n_fed_entries);
+	metric_set(s->installs, (int64_t)v->n_installs);
+	metric_set(s->backfilled, (int64_t)v->n_backfilled);
+	metric_set(s->log_missing, (int64_t)v->log_missing);
+}
+
+static void refresh_wire(struct node *n)
+{
+	struct stats *s = &n->stats;
+	struct wire_stats w = {0};
+	int64_t connected = 0;
+
+	wire_stats(n->wire, &w);
+	metric_set(s->frames_sent, (int64_t)w.frames_sent);
+	metric_set(s->bytes_sent, (int64_t)w.bytes_sent);
+	metric_set(s->frames_dropped, (int64_t)w.frames_dropped);
+	metric_set(s->frames_received, (int64_t)w.frames_received);
+	metric_set(s->bytes_received, (int64_t)w.bytes_received);
+	metric_set(s->frames_bad, (int64_t)w.frames_bad);
+	metric_set(s->hellos_refused, (int64_t)w.hellos_refused);
+	metric_set(s->auth_failures_wire, (int64_t)w.auth_failures);
+	metric_set(s->auth_failures_door, (int64_t)door_auth_failures(n->door));
+	metric_set(s->cert_until_s, w.cert_until_s);
+	metric_set(s->ca_until_s, w.ca_until_s);
+	for (size_t i = 0; i < n->members.n; i++)
+		connected +=
+			i != n->members.self && n->members.list[i].is_connected;
+	metric_set(s->peers_connected, connected);
+}
+
+/* As they told the time last: half of the way is in it. */
+static void refresh_clocks(struct node *n)
+{
+	const struct figures *f = &n->figures;
+	char label[LIMIT_NAME_BYTES + 8];
+
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		if (!f->list[i].peer)
+			continue;
+		snprintf(label, sizeof(label), "peer=\"%s\"",
+			 members_name(&n->members, f->list[i].peer));
+		struct metric *m = stats_series(
+			&n->stats, METRIC_GAUGE, "synod_clock_offset_seconds",
+			"Clock of a peer minus ours.", label);
+		m->is_us = true;
+		metric_set(m, f->list[i].clock_ahead_us);
+	}
+}
+
+void stats_refresh(struct node *n)
+{
+	struct stats *s = &n->stats;
+	struct log_bounds bounds;
+
+	refresh_raft(n);
+	refresh_wire(n);
+	refresh_clocks(n);
+	stats_refresh_tasks(n);
+	stats_refresh_limits(n);
+	stats_refresh_ledger(n);
+	log_bounds(n->log, &bounds);
+	metric_set(s->log_bytes, (int64_t)bounds.bytes_used);
+	metric_set(s->log_limit_bytes, (int64_t)bounds.bytes_max);
+	metric_set(s->first_index, (int64_t)bounds.first_index);
+	size_t used = 0, max = 0;
+	state_bytes(n->state, &used, &max);
+	metric_set(s->state_bytes, (int64_t)used);
+	metric_set(s->state_limit_bytes, (int64_t)max);
+	metric_set(s->rss_bytes, (int64_t)stats_rss_bytes());
+	metric_set(s->cpu_us, (int64_t)stats_cpu_us());
+}

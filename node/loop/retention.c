@@ -1,0 +1,167 @@
+#include "node/loop/retention.h"
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "node/node.h"
+#include "proto/codec.h"
+
+enum { RETENTION_US = 5000, TRAILING_SHARE = 8 };
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* Entries that stay for a follower that is a little behind. Large ones would
+ * fill a small quota, and then nothing could ever make room. */
+static uint64_t trailing(const struct log_bounds *bounds)
+{
+	uint64_t n = bounds->last_index - bounds->first_index + 1;
+	uint64_t average = bounds->bytes_used / n;
+	uint64_t fitting =
+		bounds->bytes_max / TRAILING_SHARE / (average ? average : 1);
+
+	return fitting == 0 ? 1 : smaller(fitting, LIMIT_RAFT_TRAILING_MIN);
+}
+
+uint64_t retention_target(const struct log_bounds *bounds, uint64_t safe_index)
+{
+	size_t half = bounds->bytes_max / 2;
+	uint64_t first = bounds->first_index, last = bounds->last_index;
+
+	if (bounds->bytes_used <= half || last < first)
+		return 0;
+	uint64_t kept = trailing(bounds);
+	if (safe_index < first + kept)
+		return 0;
+	/* As many as the excess would be at the average size; the next look
+	 * corrects it. */
+	double share = (double)(bounds->bytes_used - half) /
+		       (double)bounds->bytes_used;
+	uint64_t excess = (uint64_t)((double)(last - first + 1) * share);
+	return smaller(first + excess, safe_index - kept);
+}
+
+/* Cargo begins with the id of its task. */
+static bool is_of_capture(struct bytes command)
+{
+	struct value_reader in =
+		value_reader((struct bytes){command.data + CODEC_HEADER_BYTES,
+					    command.len - CODEC_HEADER_BYTES});
+
+	value_read_varint(&in); /* tag and length of the body, tag */
+	value_read_varint(&in);
+	value_read_varint(&in);
+	return task_kind((uint32_t)value_read_varint(&in)) == TASK_CAPTURE;
+}
+
+bool retention_is_vital(struct bytes command)
+{
+	enum {
+		TAG_FIELD_SHIFT = 3,
+		FIELD_APPEND = 3,
+		FIELD_BATCH = 9,
+		FIELD_CARGO = 21
+	};
+
+	if (command.len <= CODEC_HEADER_BYTES)
+		return false;
+	/* Packed messages begin with their first field; a oneof has one. */
+	unsigned field = command.data[CODEC_HEADER_BYTES] >> TAG_FIELD_SHIFT;
+	if (field == FIELD_CARGO)
+		return !is_of_capture(command);
+	return field != FIELD_APPEND && field != FIELD_BATCH;
+}
+
+static void say_full(struct node *n, bool is_full)
+{
+	const char *why = "captures wait: an apply task is far behind, or "
+			  "limits.log is too small (synodctl status)";
+
+	if (n->fitness.told.is_disk_full)
+		why = "its disk is full: make room there (synodctl status)";
+	runner_say(n, is_full ? "store_full" : "store_has_room",
+		   is_full ? why : "captures go on");
+}
+
+static bool is_within_quota(size_t used, size_t max)
+{
+	return used < max / 100 * LIMIT_LOG_FULL_PERCENT;
+}
+
+static bool log_is_within_quota(struct node *n)
+{
+	struct log_bounds bounds;
+
+	log_bounds(n->log, &bounds);
+	return is_within_quota(bounds.bytes_used, bounds.bytes_max);
+}
+
+static bool state_is_within_quota(struct node *n)
+{
+	size_t used = 0, max = 0;
+
+	state_bytes(n->state, &used, &max);
+	return is_within_quota(used, max);
+}
+
+/* A store that is full within its quota lacks disk. It commits meanwhile, so
+ * the quota is looked at before and after. */
+static bool is_disk_full(struct node *n)
+{
+	return (log_is_within_quota(n) && log_is_full(n->log) &&
+		log_is_within_quota(n)) ||
+	       (state_is_within_quota(n) && state_is_full(n->state) &&
+		state_is_within_quota(n));
+}
+
+/* Every apply task has looked through the log up to here. */
+static uint64_t low_index(struct node *n)
+{
+	struct view *view = decided_view(&n->machine.decided);
+	uint64_t low = view->low_index;
+
+	view_unref(view);
+	return low;
+}
+
+/* Entries up to here are needed by nobody: durable in the state, and looked
+ * through. */
+static uint64_t safe_index(struct node *n, uint64_t low)
+{
+	return smaller(low,
+		       smaller(n->view.applied_index, n->view.commit_index));
+}
+
+void retention_turn(struct node *n)
+{
+	struct log_bounds bounds;
+	int64_t now_us = node_now_us(n);
+
+	/* Often, but not at every write: a small quota fills in milliseconds.
+	 */
+	if (now_us < n->retention_us)
+		return;
+	n->retention_us = now_us + RETENTION_US;
+	log_bounds(n->log, &bounds);
+	bool is_full = log_is_full(n->log) || state_is_full(n->state);
+	fitness_set_disk_full(n, is_full && is_disk_full(n));
+	if (is_full != n->is_full)
+		log_event(is_full ? LOG_WARN : LOG_INFO,
+			  is_full ? "store_full" : "store_has_room",
+			  "log_bytes=%zu log_limit_bytes=%zu",
+			  bounds.bytes_used, bounds.bytes_max);
+	if (is_full != n->is_full)
+		say_full(n, is_full);
+	n->is_full = is_full;
+	replica_set_full(n->replica, is_full);
+	atomic_store(&n->runner.is_full, is_full);
+	uint64_t low = low_index(n);
+	/* A log that begins behind an image is made to reach back to what is
+	 * still read: so it is on as many disks as before. */
+	replica_need_log(n->replica, low == UINT64_MAX ? 0 : low + 1,
+			 bounds.first_index);
+	uint64_t to = retention_target(&bounds, safe_index(n, low));
+	if (to)
+		log_forget(n->log, to);
+}

@@ -1,0 +1,261 @@
+#include "node/run/errands.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "node/node.h"
+#include "proto/codec.h"
+
+/* A call to a database ends within CONNECTOR_CALL_MS; then it is on its way.
+ * GIVEN_MAX: each other node waits for one, and may have given up on another.
+ */
+enum { WAIT_S = CONNECTOR_CALL_MS / 1000 + 2, GIVEN_MAX = 2 * LIMIT_NODES };
+/* An errand about many tables is as many calls: so many of them a second, at
+ * the least. */
+enum { TABLES_PER_S = 10 };
+
+/* -- who asks -------------------------------------------------------------- */
+static bool has_ended(const struct errands *x)
+{
+	return x->is_stopping || x->answer || (!x->frame && !x->asked);
+}
+
+static void await(struct errands *x,
+		  const Synod__Peer__ErrandQuestion *question)
+{
+	size_t n_tables = question->n_tables + question->n_names;
+	struct timespec until;
+	int rc = 0;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += WAIT_S + (time_t)(n_tables / TABLES_PER_S);
+	while (!has_ended(x) && rc != ETIMEDOUT)
+		rc = pthread_cond_timedwait(&x->told, &x->lock, &until);
+}
+
+static Synod__Peer__ErrandAnswer *
+ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
+    struct err *e)
+{
+	struct node *n = ctx;
+	struct errands *x = &n->errands;
+	Synod__Peer__Errand errand;
+
+	synod__peer__errand__init(&errand);
+	errand.boot = n->boot;
+	errand.question = (Synod__Peer__ErrandQuestion *)(uintptr_t)question;
+	pthread_mutex_lock(&x->lock);
+	errand.number = ++x->number;
+	x->frame = codec_seal(CODEC_ERRAND, &errand.base);
+	x->to = *node;
+	x->asked = 0;
+	pthread_mutex_unlock(&x->lock);
+	loop_wake(&n->loop);
+
+	pthread_mutex_lock(&x->lock);
+	await(x, question);
+	Synod__Peer__ErrandAnswer *answer = x->answer;
+	if (answer)
+		*node = x->by;
+	x->answer = NULL;
+	x->asked = 0;
+	blob_unref(x->frame);
+	x->frame = NULL;
+	pthread_mutex_unlock(&x->lock);
+	if (!answer)
+		err_set(e, ERR_NETWORK, "no other node reaches it");
+	return answer;
+}
+
+struct define_others errands_port(struct node *n)
+{
+	return (struct define_others){.ctx = n, .ask = ask};
+}
+
+void errands_turn(struct node *n)
+{
+	struct errands *x = &n->errands;
+	const struct members *m = &n->members;
+
+	pthread_mutex_lock(&x->lock);
+	struct blob *frame = x->frame;
+	for (size_t i = 0; frame && i < m->n; i++) {
+		uint64_t id = m->list[i].facts.id;
+		if (i != m->self && m->list[i].is_connected &&
+		    (!x->to || x->to == id) &&
+		    frame->len <= LIMIT_FRAME_BYTES &&
+		    wire_send(n->wire, id, WIRE_RAFT, blob_ref(frame)))
+			x->asked |= (uint64_t)1 << i;
+	}
+	x->frame = NULL;
+	if (frame && !x->asked)
+		pthread_cond_signal(&x->told);
+	pthread_mutex_unlock(&x->lock);
+	blob_unref(frame);
+}
+
+/* That member says nothing, or no: answer is NULL. Takes the answer. */
+static void hear(struct node *n, uint64_t peer, uint64_t number,
+		 Synod__Peer__ErrandAnswer *answer)
+{
+	struct errands *x = &n->errands;
+	const struct member *member = members_find(&n->members, peer);
+	uint64_t bit = member ? (uint64_t)1 << (member - n->members.list) : 0;
+
+	pthread_mutex_lock(&x->lock);
+	if ((x->asked & bit) && number == x->number) {
+		x->asked &= ~bit;
+		/* Of all that were asked the first counts that can do it. */
+		if (answer && !x->answer && (x->to || !answer->code)) {
+			x->answer = answer;
+			x->by = peer;
+			answer = NULL;
+		}
+		pthread_cond_signal(&x->told);
+	}
+	pthread_mutex_unlock(&x->lock);
+	if (answer)
+		synod__peer__errand_answer__free_unpacked(answer, NULL);
+}
+
+void errands_lost(struct node *n, uint64_t peer)
+{
+	pthread_mutex_lock(&n->errands.lock);
+	uint64_t number = n->errands.number;
+	pthread_mutex_unlock(&n->errands.lock);
+	hear(n, peer, number, NULL);
+}
+
+/* -- who does it ----------------------------------------------------------- */
+struct errand_job {
+	struct job job; /* first */
+	struct node *node;
+	uint64_t peer;
+	Synod__Peer__Errand *asked;
+	struct blob *answer;
+};
+
+static void free_job(struct job *job)
+{
+	struct errand_job *j = (struct errand_job *)job;
+
+	j->node->errands.n_given--;
+	synod__peer__errand__free_unpacked(j->asked, NULL);
+	blob_unref(j->answer);
+	free(j);
+}
+
+static void run(struct job *job)
+{
+	struct errand_job *j = (struct errand_job *)job;
+	const struct define_env env = {.connector = connectors_at,
+				       .secrets = &j->node->runner.secrets_port,
+				       .base_dir = node_base_dir(j->node)};
+	Synod__Peer__ErrandAnswer answer;
+	Synod__Peer__Errand errand;
+	struct arena arena;
+
+	arena_init(&arena, 65536);
+	synod__peer__errand__init(&errand);
+	errand_do(j->asked->question, &env, &arena, &answer);
+	errand.boot = j->asked->boot;
+	errand.number = j->asked->number;
+	errand.answer = &answer;
+	j->answer = codec_seal(CODEC_ERRAND, &errand.base);
+	arena_free(&arena);
+}
+
+static void done(struct job *job)
+{
+	struct errand_job *j = (struct errand_job *)job;
+
+	if (j->answer->len <= LIMIT_FRAME_BYTES)
+		wire_send(j->node->wire, j->peer, WIRE_RAFT,
+			  blob_ref(j->answer));
+	free_job(job);
+}
+
+/* Takes the errand. */
+static void give(struct node *n, uint64_t peer, Synod__Peer__Errand *asked)
+{
+	if (n->errands.n_given >= GIVEN_MAX) {
+		synod__peer__errand__free_unpacked(asked, NULL);
+		return;
+	}
+	struct errand_job *j = mem_zero(1, sizeof(*j));
+	j->job = (struct job){.run = run, .done = done, .drop = free_job};
+	j->node = n;
+	j->peer = peer;
+	j->asked = asked;
+	n->errands.n_given++;
+	worker_give(&n->errands.worker, &j->job);
+}
+
+bool errands_take(struct node *n, uint64_t peer, const struct blob *frame)
+{
+	enum { AT_KIND = 1 };
+	struct bytes payload;
+	struct err e = {0};
+
+	if (frame->len < CODEC_HEADER_BYTES ||
+	    frame->data[AT_KIND] != CODEC_ERRAND)
+		return false;
+	if (codec_open(CODEC_ERRAND, blob_bytes(frame), LIMIT_FRAME_BYTES,
+		       &payload, &e))
+		return true; /* who waits gives it up */
+	Synod__Peer__Errand *errand = (Synod__Peer__Errand *)codec_unpack(
+		&synod__peer__errand__descriptor, payload, &e);
+	if (!errand)
+		return true;
+	if (errand->question) {
+		give(n, peer, errand);
+		return true;
+	}
+	if (errand->answer && errand->boot == n->boot) {
+		hear(n, peer, errand->number, errand->answer);
+		errand->answer = NULL;
+	}
+	synod__peer__errand__free_unpacked(errand, NULL);
+	return true;
+}
+
+/* -- life ------------------------------------------------------------------ */
+int errands_open(struct node *n, struct err *e)
+{
+	struct errands *x = &n->errands;
+	pthread_condattr_t attr;
+
+	CHECK(pthread_condattr_init(&attr) == 0);
+	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
+	pthread_mutex_init(&x->lock, NULL);
+	pthread_cond_init(&x->told, &attr);
+	pthread_condattr_destroy(&attr);
+	x->is_open = true;
+	return worker_open(&x->worker, "errands", &n->mailbox, e);
+}
+
+void errands_stop(struct node *n)
+{
+	struct errands *x = &n->errands;
+
+	if (!x->is_open)
+		return;
+	pthread_mutex_lock(&x->lock);
+	x->is_stopping = true;
+	pthread_cond_signal(&x->told);
+	pthread_mutex_unlock(&x->lock);
+}
+
+void errands_close(struct node *n)
+{
+	struct errands *x = &n->errands;
+
+	if (!x->is_open)
+		return;
+	worker_close(&x->worker);
+	pthread_cond_destroy(&x->told);
+	pthread_mutex_destroy(&x->lock);
+	x->is_open = false;
+}

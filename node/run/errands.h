@@ -1,0 +1,47 @@
+/* Errands: looks into databases that one node needs and another one can have
+ * (define/errand.h), carried between them. A plan waits for one at a time;
+ * those of others are done by a thread of its own, so that two nodes may ask
+ * each other. A frame that is lost, and a node that does not know errands, end
+ * with the deadline. Loop thread, except the port. */
+#ifndef NODE_RUN_ERRANDS_H
+#define NODE_RUN_ERRANDS_H
+
+#include "node/define/errand.h"
+#include "node/ground/worker.h"
+
+struct node;
+struct blob;
+
+struct errands {
+	struct worker worker; /* does those of others */
+	unsigned n_given;     /* to it, and not done */
+	bool is_open;
+
+	/* The one that a plan waits for; all by the lock. */
+	pthread_mutex_t lock;
+	pthread_cond_t told;
+	uint64_t number;    /* of the last one; an answer names it */
+	struct blob *frame; /* not sent yet */
+	uint64_t to;        /* 0: all others */
+	uint64_t asked;     /* bits of members that have not answered */
+	bool is_stopping;
+	Synod__Peer__ErrandAnswer *answer;
+	uint64_t by; /* who gave it */
+};
+
+int errands_open(struct node *n, struct err *e);
+/* Nobody waits any more: before the threads that do are ended. */
+void errands_stop(struct node *n);
+void errands_close(struct node *n);
+
+/* For the definer's thread alone. */
+struct define_others errands_port(struct node *n);
+
+/* Send what waits. */
+void errands_turn(struct node *n);
+/* A frame of a peer: true if it is one of these. */
+bool errands_take(struct node *n, uint64_t peer, const struct blob *frame);
+/* It will not answer. */
+void errands_lost(struct node *n, uint64_t peer);
+
+#endif

@@ -1,0 +1,251 @@
+#include "node/run/evolve.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "cluster/core/definition.h"
+#include "node/node.h"
+
+enum {
+	RETRY_US = 200 * 1000,
+	/* Nothing had to be done: not asked again before. */
+	REST_US = 1000 * 1000
+};
+
+enum case_state {
+	CASE_WANTED,
+	CASE_RUNS,
+	CASE_DONE,   /* what was missing is in force */
+	CASE_REFUSED /* e says why */
+};
+
+struct evolver_case {
+	uint32_t table_id;
+	enum case_state state;
+	int64_t due_us;   /* wanted: not before; done: good until */
+	bool is_reported; /* done: a capture was told to open anew */
+	char column[ERR_COLUMN_MAX];
+	struct err e;
+};
+
+int evolver_open(struct node *n, struct err *e)
+{
+	struct evolver *v = &n->evolver;
+
+	CHECK(pthread_mutex_init(&v->lock, NULL) == 0);
+	v->is_open = true;
+	return worker_open(&v->worker, "evolver", &n->mailbox, e);
+}
+
+void evolver_close(struct node *n)
+{
+	struct evolver *v = &n->evolver;
+
+	if (!v->is_open)
+		return;
+	worker_close(&v->worker);
+	pthread_mutex_destroy(&v->lock);
+	free(v->cases);
+	*v = (struct evolver){0};
+}
+
+/* -- asked by captures ------------------------------------------------------
+ */
+static struct evolver_case *find(struct evolver *v, uint32_t table_id)
+{
+	for (size_t i = 0; i < v->n; i++)
+		if (v->cases[i].table_id == table_id)
+			return &v->cases[i];
+	return NULL;
+}
+
+static void want(struct evolver *v, const struct evolver_question *q)
+{
+	struct evolver_case *c = find(v, q->was->id);
+
+	if (!c) {
+		v->cases = mem_grow(v->cases, (v->n + 1) * sizeof(*v->cases));
+		c = &v->cases[v->n++];
+	}
+	*c = (struct evolver_case){.table_id = q->was->id};
+	snprintf(c->column, sizeof(c->column), "%s", q->column);
+}
+
+/* The table in force is another one than the task knows: it is told to stop
+ * in a moment. */
+static bool is_stale(struct node *n, const Synod__Definition__Table *was)
+{
+	struct view *view = decided_view(&n->machine.decided);
+	const struct catalog_table *t =
+		view ? catalog_table(view->catalog, was->id) : NULL;
+	bool is = !t || !t->is_current ||
+		  !definition_same(&t->table->base, &was->base);
+
+	view_unref(view);
+	return is;
+}
+
+static int answer(struct evolver *v, const struct evolver_question *q,
+		  int64_t now_us, struct err *e)
+{
+	struct evolver_case *c = find(v, q->was->id);
+
+	if (!c || (c->state == CASE_DONE && now_us >= c->due_us)) {
+		want(v, q);
+		return 0;
+	}
+	if (c->state == CASE_REFUSED) {
+		struct err why = c->e;
+		*c = v->cases[--v->n];
+		return err_copy(e, &why);
+	}
+	if (c->state != CASE_DONE || c->is_reported)
+		return 0;
+	c->is_reported = true;
+	return 1;
+}
+
+int evolver_ask(struct node *n, const struct evolver_question *q, struct err *e)
+{
+	struct evolver *v = &n->evolver;
+
+	if (is_stale(n, q->was))
+		return 0;
+	pthread_mutex_lock(&v->lock);
+	int rc = answer(v, q, node_now_us(n), e);
+	pthread_mutex_unlock(&v->lock);
+	if (rc == 0)
+		loop_wake(&n->loop);
+	return rc;
+}
+
+/* -- what came of it --------------------------------------------------------
+ */
+static void settle(struct node *n, uint32_t table_id, enum case_state state,
+		   const struct err *e)
+{
+	struct evolver *v = &n->evolver;
+	int64_t now_us = node_now_us(n);
+
+	pthread_mutex_lock(&v->lock);
+	struct evolver_case *c = find(v, table_id);
+	if (c) {
+		c->state = state;
+		c->is_reported = false;
+		c->due_us =
+			now_us + (state == CASE_WANTED ? RETRY_US : REST_US);
+		if (e)
+			c->e = *e;
+	}
+	pthread_mutex_unlock(&v->lock);
+}
+
+static bool is_transient(int code)
+{
+	return code == ERR_NETWORK || code == ERR_TIMEOUT || code == ERR_BUSY ||
+	       code == ERR_CHANGED || code == ERR_NO_LEADER ||
+	       code == ERR_FULL || code == ERR_UNKNOWN_FATE;
+}
+
+static void failed(struct evolve_work *w, const struct err *e)
+{
+	log_event(LOG_WARN, "schema_not_evolved", "table=%u why=%s",
+		  w->ask.table_id, LOG_Q(e->text));
+	settle(w->node, w->ask.table_id,
+	       is_transient(e->code) ? CASE_WANTED : CASE_REFUSED, e);
+	evolve_work_free(w);
+}
+
+static void succeeded(struct evolve_work *w)
+{
+	if (w->evolution.definition || w->evolution.n_ddl)
+		evolve_work_say(w);
+	settle(w->node, w->ask.table_id, CASE_DONE, NULL);
+	evolve_work_free(w);
+}
+
+static void proposed(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct evolve_work *w = ctx;
+	const char *why = admin_refusal(n);
+	struct err e = {0};
+
+	if (code == 0) {
+		succeeded(w);
+		return;
+	}
+	err_set(&e, code, "%s", why[0] ? why : err_sentence(code));
+	failed(w, &e);
+}
+
+static void worked(struct job *job)
+{
+	struct evolve_work *w = (struct evolve_work *)job;
+	const struct evolve_revision revision = {
+		.author = "synod", .done = proposed, .ctx = w};
+	struct err e = {0};
+
+	if (w->code)
+		failed(w, &w->e);
+	else if (!w->evolution.definition)
+		succeeded(w);
+	else if (evolve_work_propose(w, &revision, &e))
+		failed(w, &e);
+}
+
+static void dropped(struct job *job)
+{
+	evolve_work_free((struct evolve_work *)job);
+}
+
+static enum evolve_goal goal_of(struct node *n, uint32_t table_id)
+{
+	const struct catalog_table *t =
+		catalog_table(node_catalog(n), table_id);
+
+	return t && t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW
+		       ? EVOLVE_FOLLOW
+		       : EVOLVE_CARRY;
+}
+
+static void begin(struct node *n, uint32_t table_id, const char *column)
+{
+	const struct evolve_ask ask = {.table_id = table_id,
+				       .goal = goal_of(n, table_id),
+				       .column = column};
+	struct evolve_work *w = evolve_work_new(n, &ask);
+
+	if (!w)
+		return;
+	w->job.done = worked;
+	w->job.drop = dropped;
+	worker_give(&n->evolver.worker, &w->job);
+}
+
+void evolver_turn(struct node *n)
+{
+	struct evolver *v = &n->evolver;
+	int64_t now_us = node_now_us(n);
+	char column[ERR_COLUMN_MAX];
+
+	for (size_t i = 0;; i++) {
+		uint32_t table_id = 0;
+		pthread_mutex_lock(&v->lock);
+		bool is_end = i >= v->n;
+		if (!is_end && v->cases[i].state == CASE_WANTED &&
+		    now_us >= v->cases[i].due_us) {
+			v->cases[i].state = CASE_RUNS;
+			table_id = v->cases[i].table_id;
+			snprintf(column, sizeof(column), "%s",
+				 v->cases[i].column);
+		}
+		pthread_mutex_unlock(&v->lock);
+		if (is_end)
+			return;
+		if (table_id)
+			begin(n, table_id, column);
+	}
+}

@@ -1,0 +1,88 @@
+/* Evolver: carries what one side of a table got to the others while a capture
+ * waits in front of it (task_ports.evolve), and what a person approves. The
+ * databases are asked on a worker of its own, so that neither the loop nor a
+ * plan of an operator stands in the way; the revision is proposed on the loop.
+ *
+ * One case a table: captures that ask at once share it. It holds nothing that
+ * must survive: who asks again after a crash finds what was done done. */
+#ifndef NODE_RUN_EVOLVE_H
+#define NODE_RUN_EVOLVE_H
+
+#include <pthread.h>
+
+#include "cluster/core/control.h"
+#include "node/admin/admin.h"
+#include "node/define/evolve.h"
+#include "node/ground/worker.h"
+
+struct node;
+struct evolver_case;
+
+struct evolver {
+	struct worker worker;
+	pthread_mutex_t lock;
+	struct evolver_case *cases; /* at most one a table */
+	size_t n;
+	bool is_open;
+};
+
+int evolver_open(struct node *n, struct err *e);
+/* The tasks have ended. */
+void evolver_close(struct node *n);
+/* Begin what was asked for. Loop. */
+void evolver_turn(struct node *n);
+
+/* As task_ports.evolve; was: the table as the asking task knows it. Any thread.
+ */
+struct evolver_question {
+	const Synod__Definition__Table *was;
+	const char *column; /* that may have become wider; "": none */
+};
+int evolver_ask(struct node *n, const struct evolver_question *q,
+		struct err *e);
+
+/* -- evolve_work.c: one table, once -----------------------------------------
+ */
+struct evolve_work {
+	struct job job; /* first; its run is set. EVOLVE_JOIN: on the definer,
+			 * since it may ask other nodes */
+	struct node *node;
+	struct evolve_ask ask;
+	char column[ERR_COLUMN_MAX];
+	/* What it is compared with. */
+	uint32_t base_revision, level;
+	Synod__Definition__Definition *current;
+	char cluster[2 * CONTROL_ID_BYTES + 1];
+	char *text; /* in force, as written */
+	/* What came out. */
+	struct evolution evolution;
+	int code;
+	struct err e;
+	void *ctx; /* of whoever waits for it */
+};
+/* As of now. NULL: nothing is declared. Loop. */
+struct evolve_work *evolve_work_new(struct node *n,
+				    const struct evolve_ask *ask);
+void evolve_work_free(struct evolve_work *w);
+/* Propose what came out; as admin_propose. ERR_CHANGED: another revision is in
+ * force, begin anew. Loop. */
+struct evolve_revision {
+	const char *author;
+	admin_done done;
+	void *ctx;
+};
+int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
+			struct err *e);
+/* Tell operators what was done. */
+void evolve_work_say(const struct evolve_work *w);
+/* A table that was paused because its columns changed; connection: where that
+ * was met. */
+bool evolve_is_pending(const struct catalog *catalog,
+		       const struct tasks_pause *p,
+		       char connection[LIMIT_NAME_BYTES + 1]);
+/* One that its database does not have under its name for now. */
+bool evolve_is_away(const struct tasks_pause *p);
+/* "stock/items: + colour text; rome: ALTER TABLE ..." */
+void evolve_work_text(const struct evolve_work *w, char *buf, size_t cap);
+
+#endif

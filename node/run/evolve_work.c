@@ -1,0 +1,283 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "cluster/core/revision.h"
+#include "node/node.h"
+#include "node/run/evolve.h"
+
+/* -- on the worker --------------------------------------------------------- */
+struct text_read {
+	uint32_t revision;
+	char *text; /* NULL: it is not kept */
+};
+
+static void read_text(const struct kv *kv, void *ctx)
+{
+	struct text_read *r = ctx;
+	struct bytes text;
+
+	if (!revision_text(kv, r->revision, &text))
+		return;
+	r->text = mem_alloc(text.len + 1);
+	memcpy(r->text, text.data, text.len);
+	r->text[text.len] = '\0';
+}
+
+static char *text_of(struct evolve_work *w, uint32_t revision)
+{
+	struct text_read r = {.revision = revision};
+
+	state_read(w->node->state, read_text, &r);
+	return r.text;
+}
+
+static struct define_text *parse(const struct evolve_work *w, const char *text)
+{
+	struct config_problems problems;
+	struct bytes bytes = {(const uint8_t *)text, strlen(text)};
+
+	config_problems_init(&problems);
+	struct define_text *d = define_read_for(w->current, bytes, "revision",
+						connectors_at, &problems);
+	config_problems_clear(&problems);
+	return d;
+}
+
+static const char *sync_name(const struct evolve_work *w)
+{
+	for (size_t i = 0; i < w->current->n_syncs; i++)
+		for (size_t j = 0; j < w->current->syncs[i]->n_tables; j++)
+			if (w->current->syncs[i]->tables[j]->id ==
+			    w->ask.table_id)
+				return w->current->syncs[i]->name;
+	return "";
+}
+
+/* A text may leave out what stays: the newest one that has the sync counts. */
+static struct define_text *find_text(struct evolve_work *w)
+{
+	const char *sync = sync_name(w);
+	uint32_t oldest = w->base_revision > LIMIT_REVISIONS
+				  ? w->base_revision - LIMIT_REVISIONS
+				  : 0;
+
+	w->text = text_of(w, w->base_revision);
+	for (uint32_t i = w->base_revision; i > oldest; i--) {
+		char *text = i == w->base_revision ? w->text : text_of(w, i);
+		struct define_text *d = text ? parse(w, text) : NULL;
+		if (text != w->text)
+			free(text);
+		if (d && define_has_sync(d, sync))
+			return d;
+		define_text_free(d);
+	}
+	return NULL;
+}
+
+static const char *name_in(const Synod__Definition__Definition *d, uint32_t id)
+{
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
+			if (d->syncs[i]->tables[j]->id == id)
+				return d->syncs[i]->tables[j]->name;
+	return "";
+}
+
+/* It is not there under its name: perhaps all sides have renamed it. Else the
+ * error stays. */
+static void look_for_heir(struct evolve_work *w, const struct define_text *d,
+			  const struct define_env *env)
+{
+	struct evolution found;
+	struct err e = {0};
+
+	int rc = define_join(d, env, &w->ask, &found, &e);
+	const char *name = name_in(found.definition, w->ask.table_id);
+	if (rc || !name[0] ||
+	    strcmp(name, name_in(w->current, w->ask.table_id)) == 0) {
+		evolution_clear(&found);
+		return;
+	}
+	evolution_clear(&w->evolution);
+	w->evolution = found;
+	w->code = 0;
+	w->e = (struct err){0};
+}
+
+static void run(struct job *job)
+{
+	struct evolve_work *w = (struct evolve_work *)job;
+	struct define_env env = {.connector = connectors_at,
+				 .secrets = &w->node->runner.secrets_port,
+				 .cluster = w->cluster,
+				 .base_dir = node_base_dir(w->node),
+				 .current = w->current,
+				 .level = w->level};
+	struct define_text *d = find_text(w);
+
+	if (w->ask.goal == EVOLVE_JOIN) {
+		const struct define_others others = errands_port(w->node);
+		env.others = &others;
+		w->code = define_join(d, &env, &w->ask, &w->evolution, &w->e);
+	} else {
+		w->code = define_evolve(d, &env, &w->ask, &w->evolution, &w->e);
+		if (w->code == ERR_NOTFOUND && d && !w->ask.is_look &&
+		    (w->ask.goal == EVOLVE_FOLLOW ||
+		     w->ask.goal == EVOLVE_CARRY))
+			look_for_heir(w, d, &env);
+	}
+	define_text_free(d);
+}
+
+/* -- on the loop ----------------------------------------------------------- */
+struct evolve_work *evolve_work_new(struct node *n,
+				    const struct evolve_ask *ask)
+{
+	const struct catalog *c = node_catalog(n);
+
+	if (catalog_revision(c) == 0)
+		return NULL;
+	struct evolve_work *w = mem_zero(1, sizeof(*w));
+	w->job.run = run;
+	w->node = n;
+	w->ask = *ask;
+	snprintf(w->column, sizeof(w->column), "%s",
+		 ask->column ? ask->column : "");
+	w->ask.column = w->column;
+	w->base_revision = catalog_revision(c);
+	w->level = n->members.level;
+	const Synod__Definition__Definition *d = catalog_definition(c);
+	size_t len = synod__definition__definition__get_packed_size(d);
+	uint8_t *packed = mem_alloc(len + 1);
+	synod__definition__definition__pack(d, packed);
+	w->current = synod__definition__definition__unpack(NULL, len, packed);
+	free(packed);
+	CHECK(w->current);
+	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
+		snprintf(w->cluster + 2 * i, 3, "%02x",
+			 n->members.cluster.id[i]);
+	return w;
+}
+
+void evolve_work_free(struct evolve_work *w)
+{
+	synod__definition__definition__free_unpacked(w->current, NULL);
+	evolution_clear(&w->evolution);
+	free(w->text);
+	free(w);
+}
+
+int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
+			struct err *e)
+{
+	struct node *n = w->node;
+	const Synod__Definition__Definition *d = w->evolution.definition;
+	Synod__Command__Revision revision;
+	Synod__Command__Command command;
+
+	if (catalog_revision(node_catalog(n)) != w->base_revision)
+		return err_set(e, ERR_CHANGED,
+			       "another revision came into force meanwhile");
+	size_t len = synod__definition__definition__get_packed_size(d);
+	uint8_t *packed = mem_alloc(len + 1);
+	synod__definition__definition__pack(d, packed);
+	synod__command__revision__init(&revision);
+	synod__command__command__init(&command);
+	revision.base_revision = w->base_revision;
+	revision.author = command_text(r->author);
+	revision.message = w->evolution.message;
+	revision.time_us = clock_wall_us(&n->clock);
+	revision.text.data = (uint8_t *)w->text;
+	revision.text.len = w->text ? strlen(w->text) : 0;
+	revision.definition.data = packed;
+	revision.definition.len = len;
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
+	command.revision = &revision;
+	int rc = admin_propose(n, &command, r->done, r->ctx, e);
+	free(packed);
+	return rc;
+}
+
+void evolve_work_text(const struct evolve_work *w, char *buf, size_t cap)
+{
+	size_t used = 0;
+	int n = snprintf(buf, cap, "%s/%s", sync_name(w), w->evolution.message);
+
+	for (size_t i = 0; i < w->evolution.n_ddl; i++) {
+		const struct evolve_ddl *d = &w->evolution.ddl[i];
+		used += n > 0 ? (size_t)n : 0;
+		if (used >= cap)
+			return;
+		n = snprintf(buf + used, cap - used, "; %s: %s", d->connection,
+			     d->text);
+	}
+}
+
+void evolve_work_say(const struct evolve_work *w)
+{
+	struct node *n = w->node;
+	Synod__Command__Event event;
+	Synod__Command__Command command;
+	char text[CONTROL_EVENT_TEXT_MAX];
+
+	const char *type = w->ask.goal != EVOLVE_JOIN ? "schema_evolved"
+			   : w->evolution.n_joined    ? "tables_joined"
+						      : "tables_left_out";
+
+	evolve_work_text(w, text, sizeof(text));
+	synod__command__event__init(&event);
+	synod__command__command__init(&command);
+	event.type = command_text(type);
+	event.node = command_text(n->config.name);
+	event.text = text;
+	event.time_us = clock_wall_us(&n->clock);
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
+	command.event = &event;
+	runner_tell(n, &command);
+	log_event(LOG_INFO, type, "what=%s", LOG_Q(text));
+}
+
+/* -- what is pending --------------------------------------------------------
+ */
+bool evolve_is_away(const struct tasks_pause *p)
+{
+	return p->table_id && p->code == ERR_NOTFOUND;
+}
+
+/* A pause from before level 3 says it in front of its text alone: "schema:
+ * NAME: ". */
+static bool was_pending(const struct tasks_pause *p,
+			char connection[LIMIT_NAME_BYTES + 1])
+{
+	const char *kind = err_name(ERR_SCHEMA);
+	size_t len = strlen(kind);
+
+	if (strncmp(p->reason, kind, len) != 0 ||
+	    strncmp(p->reason + len, ": ", 2) != 0)
+		return false;
+	const char *name = p->reason + len + 2;
+	size_t n = strcspn(name, ":");
+	if (n == 0 || n > LIMIT_NAME_BYTES)
+		return false;
+	snprintf(connection, LIMIT_NAME_BYTES + 1, "%.*s", (int)n, name);
+	return true;
+}
+
+bool evolve_is_pending(const struct catalog *catalog,
+		       const struct tasks_pause *p,
+		       char connection[LIMIT_NAME_BYTES + 1])
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(catalog, p->connection_id);
+
+	if (!p->table_id || !p->code)
+		return p->table_id && was_pending(p, connection);
+	if ((p->code != ERR_SCHEMA && !evolve_is_away(p)) || !c)
+		return false;
+	snprintf(connection, LIMIT_NAME_BYTES + 1, "%s", c->name);
+	return true;
+}

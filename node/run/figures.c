@@ -1,0 +1,301 @@
+#include "node/run/figures.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "node/node.h"
+#include "proto/codec.h"
+
+/* -- what is told ----------------------------------------------------------
+ */
+struct parcel {
+	Synod__Peer__TaskFigures task;
+	Synod__Peer__TableFigures healing, tables[CAPTURE_LOADING_MAX];
+	Synod__Peer__TableFigures *list[CAPTURE_LOADING_MAX];
+	uint32_t ids[CAPTURE_LOADING_MAX];
+};
+
+static size_t n_listed(size_t n)
+{
+	return n < CAPTURE_LOADING_MAX ? n : CAPTURE_LOADING_MAX;
+}
+
+static void pack_tables(struct parcel *p, const struct capture_figures *c)
+{
+	size_t n = n_listed(c->n_tables_loading);
+
+	for (size_t i = 0; i < n; i++) {
+		synod__peer__table_figures__init(&p->tables[i]);
+		p->tables[i].table_id = c->loading[i].table_id;
+		p->tables[i].n_done = c->loading[i].n_loaded;
+		p->tables[i].n_estimate = c->loading[i].n_to_load;
+		p->list[i] = &p->tables[i];
+	}
+	p->task.n_loading = n;
+	p->task.loading = p->list;
+	if (!c->n_tables_healing)
+		return;
+	synod__peer__table_figures__init(&p->healing);
+	p->healing.table_id = c->table_healing;
+	p->healing.n_done = c->n_compared;
+	p->healing.n_estimate = c->n_to_compare;
+	p->task.healing = &p->healing;
+	memcpy(p->ids, c->healing, sizeof(p->ids));
+	p->task.tables_healing = p->ids;
+	p->task.n_tables_healing = n_listed(c->n_tables_healing);
+}
+
+static void pack(struct parcel *p, uint32_t task_id,
+		 const struct runner_figures *f)
+{
+	Synod__Peer__TaskFigures *t = &p->task;
+
+	synod__peer__task_figures__init(t);
+	t->task_id = task_id;
+	t->epoch = f->epoch;
+	t->per_second = f->per_second;
+	t->lag_p50_us = f->lag_p50_us;
+	t->lag_p99_us = f->lag_p99_us;
+	t->applied = f->applied;
+	t->upto = f->upto;
+	t->retained_bytes = f->capture.retained_bytes;
+	t->n_loaded = f->capture.n_loaded;
+	t->n_to_load = f->capture.n_to_load;
+	t->load_per_second = f->load_per_second;
+	t->n_to_come = f->capture.n_tables_loading;
+	t->table_loading = f->capture.table_loading;
+	t->n_healing = f->capture.n_tables_healing;
+	t->n_differing = f->capture.n_differing;
+	t->heal_per_second = f->heal_per_second;
+	t->is_starting = f->is_starting;
+	if (f->stuck.for_us) {
+		t->phase = command_text(f->stuck.phase);
+		t->phase_doing = command_text(f->stuck.doing);
+		t->stuck_us = f->stuck.for_us;
+	}
+	pack_tables(p, &f->capture);
+}
+
+/* Every task that runs here, and what time it is. */
+static struct blob *all_of_ours(struct node *n)
+{
+	size_t max = runner_count(&n->runner), at = 0;
+	Synod__Peer__Figures body;
+	struct runner_figures f;
+	struct parcel *parcels = mem_zero(max + 1, sizeof(*parcels));
+	Synod__Peer__TaskFigures **list = mem_zero(max + 1, sizeof(*list));
+	struct view *view = n->runner.view;
+	for (size_t i = 0; view && i < view->tasks.n && at < max; i++) {
+		uint32_t id = view->tasks.list[i].id;
+		if (!runner_figures(n, id, &f))
+			continue;
+		pack(&parcels[at], id, &f);
+		list[at] = &parcels[at].task;
+		at++;
+	}
+	synod__peer__figures__init(&body);
+	body.n_tasks = at;
+	body.tasks = list;
+	body.fitness = &n->fitness.told;
+	body.wall_us = clock_wall_us(&n->clock);
+	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
+	free(list);
+	free(parcels);
+	return frame;
+}
+
+/* Who waits for a load looks whether it is done. */
+static bool is_time(struct figures *f, int64_t now_us)
+{
+	if (now_us >= f->due_us)
+		return true;
+	return now_us >= f->due_us - FIGURES_EVERY_US + FIGURES_NEWS_US &&
+	       atomic_load(&f->has_news);
+}
+
+void figures_turn(struct node *n, int64_t now_us)
+{
+	const struct members *m = &n->members;
+
+	if (m->n < 2 || !is_time(&n->figures, now_us))
+		return;
+	atomic_store(&n->figures.has_news, false);
+	if (n->figures.due_us &&
+	    now_us - n->figures.due_us > FIGURES_EVERY_US / 2)
+		n->figures.clock_from_us = now_us + 2 * FIGURES_EVERY_US;
+	n->figures.due_us = now_us + FIGURES_EVERY_US;
+	struct blob *frame = all_of_ours(n);
+	for (size_t i = 0; i < m->n; i++) {
+		if (i != m->self && m->list[i].is_connected)
+			wire_send(n->wire, m->list[i].facts.id, WIRE_RAFT,
+				  blob_ref(frame));
+	}
+	blob_unref(frame);
+	if (now_us >= n->figures.clock_from_us)
+		figures_clock_turn(n, now_us);
+}
+
+/* -- what is heard -----------------------------------------------------------
+ */
+static void forget(struct figures *f, size_t i)
+{
+	if (f->list[i].said)
+		synod__peer__figures__free_unpacked(f->list[i].said, NULL);
+	f->list[i].said = NULL;
+	f->list[i].peer = 0;
+}
+
+void figures_clear(struct figures *f)
+{
+	for (size_t i = 0; i < LIMIT_NODES; i++)
+		forget(f, i);
+}
+
+static void keep(struct node *n, uint64_t peer, Synod__Peer__Figures *said)
+{
+	struct figures *f = &n->figures;
+	size_t at = 0;
+
+	while (at < LIMIT_NODES && f->list[at].peer != peer)
+		at++;
+	for (size_t i = 0; at == LIMIT_NODES && i < LIMIT_NODES; i++)
+		at = f->list[i].peer ? at : i;
+	if (at == LIMIT_NODES) {
+		synod__peer__figures__free_unpacked(said, NULL);
+		return;
+	}
+	forget(f, at);
+	f->list[at].peer = peer;
+	f->list[at].said = said;
+	f->list[at].heard_us = node_now_us(n);
+	f->list[at].clock_ahead_us = said->wall_us - clock_wall_us(&n->clock);
+}
+
+bool figures_take(struct node *n, uint64_t peer, const struct blob *frame)
+{
+	enum { AT_KIND = 1 };
+	struct bytes payload;
+	struct err e = {0};
+
+	if (frame->len < CODEC_HEADER_BYTES ||
+	    frame->data[AT_KIND] != CODEC_FIGURES)
+		return false;
+	if (codec_open(CODEC_FIGURES, blob_bytes(frame), LIMIT_FRAME_BYTES,
+		       &payload, &e))
+		return true; /* the next one comes soon */
+	ProtobufCMessage *said =
+		codec_unpack(&synod__peer__figures__descriptor, payload, &e);
+	if (said)
+		keep(n, peer, (Synod__Peer__Figures *)said);
+	return true;
+}
+
+static void unpack_tables(const Synod__Peer__TaskFigures *t,
+			  struct capture_figures *c)
+{
+	for (size_t i = 0; i < t->n_loading; i++)
+		capture_figures_loading(
+			c, &(struct capture_loading){
+				   .table_id = t->loading[i]->table_id,
+				   .n_loaded = t->loading[i]->n_done,
+				   .n_to_load = t->loading[i]->n_estimate});
+	if (t->n_to_come > c->n_tables_loading)
+		c->n_tables_loading = t->n_to_come;
+	if (!t->healing)
+		return;
+	c->n_tables_healing = t->n_healing;
+	memcpy(c->healing, t->tables_healing,
+	       n_listed(t->n_tables_healing) * sizeof(c->healing[0]));
+	c->table_healing = t->healing->table_id;
+	c->n_compared = t->healing->n_done;
+	c->n_to_compare = t->healing->n_estimate;
+	c->n_differing = t->n_differing;
+}
+
+static void unpack(const Synod__Peer__TaskFigures *t,
+		   struct runner_figures *out)
+{
+	*out = (struct runner_figures){
+		.epoch = t->epoch,
+		.per_second = t->per_second,
+		.lag_p50_us = t->lag_p50_us,
+		.lag_p99_us = t->lag_p99_us,
+		.applied = t->applied,
+		.upto = t->upto,
+		.load_per_second = t->load_per_second,
+		.heal_per_second = t->heal_per_second,
+		.is_starting = t->is_starting,
+		.stuck = {t->phase, t->phase_doing, t->stuck_us},
+		.capture = {.retained_bytes = t->retained_bytes,
+			    .n_loaded = t->n_loaded,
+			    .n_to_load = t->n_to_load,
+			    .table_loading = t->table_loading},
+	};
+	unpack_tables(t, &out->capture);
+}
+
+/* The newest of this node; NULL: none, or it is old. */
+static const Synod__Peer__Figures *said_by(struct node *n, uint64_t peer)
+{
+	const struct figures *f = &n->figures;
+	int64_t old_us = node_now_us(n) - FIGURES_OLD_US;
+
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		if (f->list[i].peer == peer && f->list[i].said &&
+		    f->list[i].heard_us >= old_us)
+			return f->list[i].said;
+	}
+	return NULL;
+}
+
+const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer)
+{
+	const struct figures *f = &n->figures;
+
+	for (size_t i = 0; i < LIMIT_NODES; i++) {
+		if (f->list[i].peer == peer && f->list[i].said)
+			return f->list[i].said->fitness;
+	}
+	return NULL;
+}
+
+static const Synod__Peer__TaskFigures *task_in(const Synod__Peer__Figures *said,
+					       const struct task *t)
+{
+	for (size_t i = 0; said && i < said->n_tasks; i++) {
+		if (said->tasks[i]->task_id == t->id &&
+		    said->tasks[i]->epoch == t->epoch)
+			return said->tasks[i];
+	}
+	return NULL;
+}
+
+bool figures_of(struct node *n, const struct task *t,
+		struct runner_figures *out)
+{
+	if (runner_figures(n, t->id, out))
+		return out->epoch == t->epoch;
+	const Synod__Peer__TaskFigures *told =
+		task_in(said_by(n, t->node_id), t);
+	if (told)
+		unpack(told, out);
+	return told;
+}
+
+bool figures_is_starting(struct node *n, const struct task *t)
+{
+	struct runner_figures ours;
+
+	if (t->node_id == n->config.id)
+		return !runner_figures(n, t->id, &ours) ||
+		       ours.epoch != t->epoch || ours.is_starting;
+	const Synod__Peer__Figures *said = said_by(n, t->node_id);
+	if (said) {
+		const Synod__Peer__TaskFigures *told = task_in(said, t);
+		return !told || told->is_starting;
+	}
+	/* Who is not heard at all is believed after a while. */
+	return llabs(clock_wall_us(&n->clock) - t->reported_us) <
+	       FIGURES_OLD_US;
+}

@@ -1,0 +1,63 @@
+/* Figures: how far tasks are and how fast is known to the node that runs them.
+ * It tells the others once a second, and sooner that a table is loaded, in a
+ * frame of its own, so that any node can answer for all; its fitness.h goes
+ * along. No decision of the log depends on them: what is lost is not missed,
+ * and what is old, or of an earlier owner, is not shown. Loop thread. */
+#ifndef NODE_RUN_FIGURES_H
+#define NODE_RUN_FIGURES_H
+
+#include <stdatomic.h>
+
+#include "cluster/core/tasks.h"
+#include "node/run/runner.h"
+#include "proto/peer.pb-c.h"
+
+struct blob;
+
+enum {
+	FIGURES_EVERY_US = 1000 * 1000,
+	/* Between two of them in any case. */
+	FIGURES_NEWS_US = 100 * 1000,
+	/* A node that said nothing for so long is not asked for it. */
+	FIGURES_OLD_US = 5 * FIGURES_EVERY_US
+};
+
+struct figures {
+	struct {
+		uint64_t peer; /* 0: free */
+		int64_t heard_us;
+		int64_t clock_ahead_us; /* its clock minus ours */
+		Synod__Peer__Figures *said;
+	} list[LIMIT_NODES];
+	int64_t due_us;
+	atomic_bool has_news; /* set by tasks */
+	/* Our clock minus that of most nodes; tasks read it, too. */
+	_Atomic int64_t clock_ahead_us;
+	bool is_clock_off; /* it was said */
+	/* Not compared before: what waited for a node that stood still tells an
+	 * old time. */
+	int64_t clock_from_us;
+};
+
+void figures_clear(struct figures *f);
+/* -- figures_clock.c: what time the others have -----------------------------
+ */
+/* Compare; say it once when ours is too far from theirs. */
+void figures_clock_turn(struct node *n, int64_t now_us);
+
+/* -- figures.c --------------------------------------------------------------
+ */
+/* Tell the others, when it is time. */
+void figures_turn(struct node *n, int64_t now_us);
+/* A frame of a peer: true if it is one of these. */
+bool figures_take(struct node *n, uint64_t peer, const struct blob *frame);
+/* What a peer said of itself last, however long ago. NULL: nothing. */
+const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer);
+/* Of a task as its owner has or tells them. False: not known. */
+bool figures_of(struct node *n, const struct task *t,
+		struct runner_figures *out);
+/* A capture that the log calls running: is what it has to load not known yet?
+ * Its report comes through the log, and may be here before its figures. */
+bool figures_is_starting(struct node *n, const struct task *t);
+
+#endif

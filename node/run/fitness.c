@@ -1,0 +1,212 @@
+#include "node/run/fitness.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "node/node.h"
+
+enum {
+	LOOK_US = 500 * 1000,
+	/* Between two tries to give the lead away. */
+	HAND_OVER_US = 5 * 1000 * 1000,
+	/* Peers dial again and again: so long without a refusal, it is over. */
+	AUTH_QUIET_US = 10 * 1000 * 1000,
+	/* Stores reserve this share of a small quota ahead. */
+	RESERVE_SHARE = 8,
+};
+
+void fitness_open(struct node *n)
+{
+	struct fitness *c = &n->fitness;
+
+	synod__peer__fitness__init(&c->told);
+	c->told.data = command_text(n->config.data);
+	c->told.file_adds = c->file_adds;
+	c->told.file_lacks = c->file_lacks;
+}
+
+const Synod__Peer__Fitness *fitness_of(struct node *n, const struct member *m)
+{
+	if (m == members_self(&n->members))
+		return &n->fitness.told;
+	return figures_fitness(n, m->facts.id);
+}
+
+/* -- the disk -------------------------------------------------------------- */
+static void look_at_disk(struct node *n)
+{
+	Synod__Peer__Fitness *told = &n->fitness.told;
+	uint64_t low_bytes = (uint64_t)(n->config.limits.log_bytes +
+					n->config.limits.state_bytes) /
+			     RESERVE_SHARE;
+	struct statvfs disk;
+
+	/* Some file systems have no figures. */
+	if (statvfs(n->config.data, &disk) || disk.f_blocks == 0)
+		return;
+	if (low_bytes > LIMIT_DISK_LOW_BYTES)
+		low_bytes = LIMIT_DISK_LOW_BYTES;
+	told->disk_free_bytes = (uint64_t)disk.f_frsize * disk.f_bavail;
+	told->is_disk_low = told->disk_free_bytes < low_bytes;
+}
+
+void fitness_set_disk_full(struct node *n, bool is_full)
+{
+	Synod__Peer__Fitness *told = &n->fitness.told;
+
+	if (!told->is_disk_full == !is_full)
+		return;
+	told->is_disk_full = is_full;
+	look_at_disk(n);
+	atomic_store(&n->figures.has_news, true);
+	plan_hurry(n);
+}
+
+/* A node of a version that does not tell is believed to have some. */
+static bool has_room(struct node *n, struct member *m)
+{
+	const Synod__Peer__Fitness *c = fitness_of(n, m);
+
+	return plan_is_heard(n, m) && !m->is_quarantined &&
+	       (!c || (!c->is_disk_full && !c->is_disk_low));
+}
+
+/* A voter that has room, if there is a quorum of such. */
+static struct member *find_relief(struct node *n)
+{
+	struct replica_member list[LIMIT_NODES];
+	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	size_t n_voters = 0, n_roomy = 0;
+	struct member *best = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		struct member *m = members_find(&n->members, list[i].id);
+		if (list[i].role != REPLICA_VOTER)
+			continue;
+		n_voters++;
+		if (!m || !has_room(n, m))
+			continue;
+		n_roomy++;
+		if (!best || replica_match(n->replica, m->facts.id) >
+				     replica_match(n->replica, best->facts.id))
+			best = m;
+	}
+	return n_roomy * 2 > n_voters ? best : NULL;
+}
+
+bool fitness_is_relieved(struct node *n, const struct member *m)
+{
+	const Synod__Peer__Fitness *c = fitness_of(n, m);
+
+	return n->replica && c && c->is_disk_full && find_relief(n);
+}
+
+/* A leader without room refuses what all others propose. */
+static void hand_over(struct node *n, int64_t now_us)
+{
+	struct fitness *c = &n->fitness;
+
+	if (!c->told.is_disk_full || n->phase != NODE_RUNNING ||
+	    n->view.state != REPLICA_LEADER || n->admin.transfer ||
+	    now_us < c->hand_over_us)
+		return;
+	struct member *to = find_relief(n);
+	struct err e = {0};
+	if (!to || replica_transfer(n->replica, to->facts.id, &e))
+		return;
+	c->hand_over_us = now_us + HAND_OVER_US;
+	log_event(LOG_WARN, "lead_given_away", "to=%s why=disk_full", to->name);
+}
+
+/* -- the node file --------------------------------------------------------- */
+static void add_name(char names[FITNESS_NAMES_BYTES], const char *name)
+{
+	size_t len = strlen(names);
+
+	snprintf(names + len, FITNESS_NAMES_BYTES - len, "%s%.*s",
+		 len ? ", " : "", (int)LIMIT_NAME_BYTES, name);
+}
+
+static void look_at_members(struct node *n)
+{
+	struct fitness *c = &n->fitness;
+	struct replica_member list[LIMIT_NODES];
+	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	bool was_said = c->file_adds[0] || c->file_lacks[0];
+
+	c->file_adds[0] = c->file_lacks[0] = '\0';
+	for (size_t i = 0; i < count; i++) {
+		if (!members_find(&n->members, list[i].id))
+			add_name(c->file_lacks, list[i].name);
+	}
+	for (size_t i = 0; count && i < n->members.n; i++) {
+		const struct member *m = &n->members.list[i];
+		size_t at = 0;
+		while (at < count && list[at].id != m->facts.id)
+			at++;
+		if (at == count)
+			add_name(c->file_adds, m->name);
+	}
+	if (!was_said && (c->file_adds[0] || c->file_lacks[0]))
+		log_event(LOG_WARN, "members_differ",
+			  "config=%s adds=%s lacks=%s", LOG_Q(n->config_path),
+			  LOG_Q(c->file_adds), LOG_Q(c->file_lacks));
+}
+
+/* -- peers ----------------------------------------------------------------- */
+static void look_at_peers(struct node *n)
+{
+	struct fitness *c = &n->fitness;
+	bool was_said = c->shunned_by[0];
+
+	c->shunned_by[0] = c->unresolved[0] = '\0';
+	for (size_t i = 0; i < n->members.n; i++) {
+		const struct member *m = &n->members.list[i];
+		if (wire_is_shunned(n->wire, m->facts.id))
+			add_name(c->shunned_by, m->name);
+		if (!wire_has_address(n->wire, m->facts.id))
+			add_name(c->unresolved, m->name);
+	}
+	if (!was_said && c->shunned_by[0])
+		log_event(
+			LOG_WARN, "peers_do_not_speak", "members=%s why=%s",
+			LOG_Q(c->shunned_by),
+			LOG_Q("they run, and refuse this node or do not reach "
+			      "it: look for wire_refused in their logs"));
+}
+
+static void look_at_handshakes(struct node *n, int64_t now_us)
+{
+	struct fitness *c = &n->fitness;
+	struct wire_stats w = {0};
+
+	wire_stats(n->wire, &w);
+	if (w.auth_failures > c->n_auth_failures)
+		c->auth_failed_us = now_us;
+	c->n_auth_failures = w.auth_failures;
+	bool is_refusing =
+		c->auth_failed_us && now_us - c->auth_failed_us < AUTH_QUIET_US;
+	if (is_refusing && !c->told.refuses_certificates)
+		log_event(LOG_WARN, "handshakes_fail", "why=%s",
+			  LOG_Q("a certificate is not believed, ours or a "
+				"peer's: is each signed by an authority in "
+				"tls.ca of all nodes?"));
+	c->told.refuses_certificates = is_refusing;
+}
+
+void fitness_turn(struct node *n, int64_t now_us)
+{
+	if (now_us < n->fitness.look_us)
+		return;
+	n->fitness.look_us = now_us + LOOK_US;
+	look_at_disk(n);
+	look_at_handshakes(n, now_us);
+	look_at_peers(n);
+	if (!n->replica)
+		return;
+	look_at_members(n);
+	hand_over(n, now_us);
+}

@@ -1,0 +1,23 @@
+/* Joiner: a sync whose text means tables by a pattern gets those that all its
+ * sides have got since. The leader looks every LIMIT_JOIN_MS, one sync at a
+ * time, on the thread of plans, and proposes a revision where something is new.
+ * It holds nothing that must survive: whoever leads next looks anew. Loop. */
+#ifndef NODE_RUN_JOIN_H
+#define NODE_RUN_JOIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct node;
+
+struct joiner {
+	int64_t due_us;
+	uint32_t sync_id; /* that was looked at last */
+	bool is_running;
+	/* In a row: a database that does not answer is asked less often. */
+	unsigned n_failed;
+};
+
+void joiner_turn(struct node *n);
+
+#endif

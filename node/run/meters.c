@@ -1,0 +1,433 @@
+/* Metrics of tasks: they come and go with what is declared, so a series is
+ * looked up before it is made. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/node.h"
+#include "node/run/runner_task.h"
+
+struct metric *stats_series(struct stats *s, enum metric_kind kind,
+			    const char *name, const char *help,
+			    const char *label)
+{
+	struct metric *m = metrics_find(&s->registry, name, label);
+
+	if (m)
+		return m;
+	switch (kind) {
+	case METRIC_COUNTER:
+		return metrics_counter(&s->registry, name, help, label);
+	case METRIC_GAUGE:
+		return metrics_gauge(&s->registry, name, help, label);
+	default:
+		return metrics_histogram(&s->registry, name, help, label);
+	}
+}
+
+/* `sync="stock",side="paris"`: a capture serves all syncs of its side. */
+static void label_of(const struct runner_task *t, char *buf, size_t cap)
+{
+	const struct catalog *c = t->spec.catalog;
+	const Synod__Definition__Sync *sync = catalog_sync(c, task_sync(t->id));
+	const char *side = t->spec.target.connection->name;
+
+	if (sync)
+		snprintf(buf, cap, "sync=\"%s\",side=\"%s\"", sync->name, side);
+	else
+		snprintf(buf, cap, "side=\"%s\"", side);
+}
+
+/* label: of the task. */
+static struct histogram *step(struct stats *s, const char *stage,
+			      const char *label)
+{
+	char buf[METRIC_LABEL_MAX];
+
+	snprintf(buf, sizeof(buf), "stage=\"%s\",%.220s", stage, label);
+	return stats_series(s, METRIC_HISTOGRAM, "synod_pipeline_seconds",
+			    "Steps of a change's way: capture (from the commit "
+			    "at the source, by its clock, to the proposal), "
+			    "order (until the ledger has it), transform "
+			    "(rules and transforms), apply (until the commit "
+			    "on the other side).",
+			    buf)
+		->histogram;
+}
+
+static void add_capture(struct stats *s, struct runner_task *t,
+			const char *label)
+{
+	struct runner_meters *m = &t->meters;
+
+	m->changes = stats_series(
+		s, METRIC_COUNTER, "synod_capture_events_total",
+		"Changes that the log took from this side.", label);
+	m->bytes =
+		stats_series(s, METRIC_COUNTER, "synod_capture_bytes_total",
+			     "Bytes of changes taken from this side.", label);
+	m->retries = stats_series(
+		s, METRIC_COUNTER, "synod_capture_retries_total",
+		"Times the capture of this side began anew.", label);
+	m->gaps = stats_series(s, METRIC_COUNTER, "synod_capture_gaps_total",
+			       "Times this side had lost what we had not read.",
+			       label);
+	m->healed = stats_series(s, METRIC_COUNTER, "synod_heal_rows_total",
+				 "Rows of this side that differed behind a gap "
+				 "and were told again.",
+				 label);
+	m->agreed_s = stats_series(
+		s, METRIC_GAUGE, "synod_heal_last_success_timestamp_seconds",
+		"When the tables of this side were last found to agree with "
+		"the others behind a gap, since 1970; 0: not by this process.",
+		label);
+	m->left_out = stats_series(
+		s, METRIC_COUNTER, "synod_capture_filtered_total",
+		"Changes of this side, and rows of its load, that its `where` "
+		"keeps from the others.",
+		label);
+	m->lag_us =
+		stats_series(s, METRIC_HISTOGRAM, "synod_capture_lag_seconds",
+			     "From the commit at the source to the log.", label)
+			->histogram;
+	m->first_us = step(s, "capture", label);
+	m->second_us = step(s, "order", label);
+}
+
+struct metric *stats_rule(const struct runner_meters *m,
+			  const Synod__Definition__Quality *q)
+{
+	for (size_t i = 0; i < m->n_rules; i++) {
+		const struct runner_rule *r = &m->rules[i];
+		if (r->on_fail == q->on_fail && strcmp(r->name, q->name) == 0)
+			return r->failed;
+	}
+	return NULL;
+}
+
+static void add_rule(struct stats *s, struct runner_meters *m, const char *sync,
+		     const Synod__Definition__Quality *q)
+{
+	static const char *const actions[] = {"dlq", "stop", "null"};
+	char label[METRIC_LABEL_MAX];
+
+	if (stats_rule(m, q))
+		return;
+	snprintf(label, sizeof(label), "sync=\"%s\",rule=\"%s\",action=\"%s\"",
+		 sync, q->name, actions[q->on_fail]);
+	m->rules = mem_grow(m->rules, (m->n_rules + 1) * sizeof(m->rules[0]));
+	m->rules[m->n_rules++] = (struct runner_rule){
+		q->name, q->on_fail,
+		stats_series(
+			s, METRIC_COUNTER, "synod_quality_failures_total",
+			"Times a row did not pass a rule of its sync, once "
+			"for each attempt to write it.",
+			label)};
+}
+
+/* Of all tables of the sync: a rule that has the name of another table's is
+ * counted with it. */
+static void add_rules(struct stats *s, struct runner_task *t)
+{
+	const struct catalog_table *table;
+
+	for (size_t i = 0; (table = catalog_at(t->spec.catalog, i)); i++) {
+		if (table->sync->id != task_sync(t->id))
+			continue;
+		for (size_t j = 0; j < table->table->n_quality; j++)
+			add_rule(s, &t->meters, table->sync->name,
+				 table->table->quality[j]);
+	}
+}
+
+static struct metric *replays(struct stats *s, const char *label,
+			      const char *result)
+{
+	char buf[METRIC_LABEL_MAX];
+
+	snprintf(buf, sizeof(buf), "%.220s,result=\"%s\"", label, result);
+	return stats_series(s, METRIC_COUNTER, "synod_dlq_replayed_total",
+			    "Rows of changes that this side refused, and that "
+			    "a person had tried again.",
+			    buf);
+}
+
+static void add_apply(struct stats *s, struct runner_task *t, const char *label)
+{
+	struct runner_meters *m = &t->meters;
+
+	m->changes = stats_series(s, METRIC_COUNTER, "synod_apply_events_total",
+				  "Rows written to this side.", label);
+	m->bytes = stats_series(s, METRIC_COUNTER, "synod_apply_bytes_total",
+				"Bytes of rows written to this side.", label);
+	m->retries =
+		stats_series(s, METRIC_COUNTER, "synod_apply_retries_total",
+			     "Times writing to this side began anew.", label);
+	m->letters = stats_series(s, METRIC_COUNTER, "synod_dlq_total",
+				  "Changes that this side refused.", label);
+	m->replayed = replays(s, label, "written");
+	m->refused = replays(s, label, "refused");
+	m->lag_us =
+		stats_series(s, METRIC_HISTOGRAM, "synod_lag_seconds",
+			     "From the commit at the source to the commit on "
+			     "this side; by the clocks of both.",
+			     label)
+			->histogram;
+	m->took_us =
+		stats_series(s, METRIC_HISTOGRAM,
+			     "synod_apply_duration_seconds",
+			     "Duration of a transaction on this side.", label)
+			->histogram;
+	struct metric *rows =
+		stats_series(s, METRIC_HISTOGRAM, "synod_apply_batch_size",
+			     "Rows of a transaction on this side.", label);
+	rows->is_plain = true;
+	m->n_rows = rows->histogram;
+	m->first_us = step(s, "transform", label);
+	m->second_us = step(s, "apply", label);
+	add_rules(s, t);
+	m->replicated_us = stats_series(
+		s, METRIC_GAUGE, "synod_replicated_time_seconds",
+		"Commit time of the newest change that this side has.", label);
+}
+
+void stats_task(struct node *n, struct runner_task *t)
+{
+	char label[METRIC_LABEL_MAX];
+
+	label_of(t, label, sizeof(label));
+	if (task_kind(t->id) == TASK_CAPTURE)
+		add_capture(&n->stats, t, label);
+	else
+		add_apply(&n->stats, t, label);
+}
+
+void stats_assigned(struct stats *s, const char *reason)
+{
+	char label[METRIC_LABEL_MAX];
+
+	snprintf(label, sizeof(label), "reason=\"%s\"", reason);
+	metric_add(
+		stats_series(s, METRIC_COUNTER, "synod_task_assignments_total",
+			     "Tasks that this leader gave to a node.", label),
+		1);
+}
+
+static struct metric *owned(struct stats *s, const char *task)
+{
+	char label[METRIC_LABEL_MAX];
+
+	snprintf(label, sizeof(label), "task=\"%.80s\"", task);
+	return stats_series(s, METRIC_GAUGE, "synod_task_owned",
+			    "1 if the task runs on this node.", label);
+}
+
+/* What a source is like is told by the node that reads it. */
+struct gauge_kind {
+	const char *name, *help;
+};
+enum {
+	GAUGE_CONNECTED,
+	GAUGE_RETAINED,
+	GAUGE_AGE,
+	GAUGE_LOADING,
+	GAUGE_LOAD_ROWS,
+	GAUGE_LOAD_ESTIMATED,
+	GAUGE_LOAD_LEFT,
+	GAUGE_HEALING,
+	GAUGE_STUCK,
+	GAUGE_HEAL_COMPARED,
+	GAUGE_HEAL_ESTIMATED,
+	GAUGE_HEAL_DIFFERING,
+	GAUGE_HEAL_LEFT,
+	GAUGE_CLOCK,
+	GAUGE__N
+};
+static const struct gauge_kind of_source[GAUGE__N] = {
+	[GAUGE_CONNECTED] = {"synod_capture_connected",
+			     "1 if the capture, which runs on this node, has "
+			     "its connection."},
+	[GAUGE_RETAINED] = {"synod_capture_source_retained_bytes",
+			    "What the source keeps until we have it."},
+	[GAUGE_AGE] = {"synod_capture_position_age_seconds",
+		       "Since the commit of the newest change that was read; "
+		       "it grows when nothing is written there, too."},
+	[GAUGE_LOADING] = {"synod_load_tables",
+			   "Tables of this side that are not loaded yet."},
+	[GAUGE_LOAD_ROWS] = {"synod_load_rows",
+			     "Rows that the initial load has read by now."},
+	[GAUGE_LOAD_ESTIMATED] = {"synod_load_rows_estimated",
+				  "Rows that the initial load has to read, as "
+				  "the source estimates them."},
+	[GAUGE_LOAD_LEFT] = {"synod_load_left_seconds",
+			     "Until the initial load has read them; 0: nobody "
+			     "knows."},
+	[GAUGE_HEALING] = {"synod_capture_healing_tables",
+			   "Tables that are still compared with the other "
+			   "sides behind a gap."},
+	[GAUGE_STUCK] = {"synod_capture_heal_blocked",
+			 "1 if something stands in the way of the "
+			 "comparison."},
+	[GAUGE_HEAL_COMPARED] = {"synod_heal_compared_rows",
+				 "Rows of the table at hand that were read, "
+				 "of all sides."},
+	[GAUGE_HEAL_ESTIMATED] = {"synod_heal_rows_estimated",
+				  "Rows of the table at hand, of all sides; "
+				  "an estimate."},
+	[GAUGE_HEAL_DIFFERING] = {"synod_heal_differing_rows",
+				  "Rows of the table at hand that differ."},
+	[GAUGE_CLOCK] = {"synod_capture_clock_off",
+			 "1 if the source's clock is too far from that of "
+			 "most nodes: its times decide no conflict."},
+	[GAUGE_HEAL_LEFT] = {"synod_heal_left_seconds",
+			     "Until the table at hand is compared; 0: nobody "
+			     "knows."},
+};
+
+static void show(struct stats *s, size_t kind, const char *label,
+		 uint64_t value)
+{
+	struct metric *m = stats_series(s, METRIC_GAUGE, of_source[kind].name,
+					of_source[kind].help, label);
+
+	metric_set(m, (int64_t)value);
+	metric_hide(m, false);
+}
+
+enum { SECOND_US = 1000 * 1000 };
+
+static void show_load(struct stats *s, const struct runner_figures *f,
+		      const char *label)
+{
+	const struct capture_figures *c = &f->capture;
+
+	show(s, GAUGE_LOADING, label, c->n_tables_loading);
+	if (!c->n_tables_loading)
+		return;
+	show(s, GAUGE_LOAD_ROWS, label, c->n_loaded);
+	show(s, GAUGE_LOAD_ESTIMATED, label, c->n_to_load);
+	show(s, GAUGE_LOAD_LEFT, label,
+	     rate_left_us(c->n_loaded, c->n_to_load, f->load_per_second) /
+		     SECOND_US);
+}
+
+static void show_heal(struct stats *s, const struct runner_figures *f,
+		      const char *label)
+{
+	const struct capture_figures *c = &f->capture;
+
+	show(s, GAUGE_HEALING, label, c->n_tables_healing);
+	if (!c->n_tables_healing)
+		return;
+	show(s, GAUGE_HEAL_COMPARED, label, c->n_compared);
+	show(s, GAUGE_HEAL_ESTIMATED, label, c->n_to_compare);
+	show(s, GAUGE_HEAL_DIFFERING, label, c->n_differing);
+	show(s, GAUGE_HEAL_LEFT, label,
+	     rate_left_us(c->n_compared, c->n_to_compare, f->heal_per_second) /
+		     SECOND_US);
+}
+
+static void show_age(struct stats *s, const struct runner_figures *f,
+		     const char *label, int64_t wall_us)
+{
+	int64_t read_us = f->capture.position_us;
+
+	if (read_us > 0)
+		show(s, GAUGE_AGE, label,
+		     wall_us > read_us
+			     ? (uint64_t)(wall_us - read_us) / SECOND_US
+			     : 0);
+}
+
+static void refresh_capture(struct node *n, struct runner_task *t)
+{
+	struct runner_figures f = {0};
+	char label[METRIC_LABEL_MAX];
+	struct stats *s = &n->stats;
+
+	runner_figures(n, t->id, &f);
+	label_of(t, label, sizeof(label));
+	show(s, GAUGE_CONNECTED, label, f.capture.is_connected);
+	show(s, GAUGE_RETAINED, label, f.capture.retained_bytes);
+	show(s, GAUGE_CLOCK, label, f.capture.is_clock_off);
+	show_age(s, &f, label, clock_wall_us(&n->clock));
+	show_load(s, &f, label);
+	show_heal(s, &f, label);
+	pthread_mutex_lock(&t->lock);
+	bool is_stuck = t->state == TASK_RUNNING && t->code &&
+			t->code != ERR_GAP && t->code != ERR_LOCKED;
+	pthread_mutex_unlock(&t->lock);
+	show(s, GAUGE_STUCK, label, is_stuck);
+}
+
+static bool is_of_source(const struct metric *m)
+{
+	for (size_t i = 0; i < GAUGE__N; i++) {
+		if (strcmp(m->name, of_source[i].name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* What ran here once and does not any more is not owned, and of its source
+ * another node knows. */
+static void forget_tasks(struct stats *s)
+{
+	for (struct metric *m = s->registry.head; m; m = m->next) {
+		if (strcmp(m->name, "synod_task_owned") == 0)
+			metric_set(m, 0);
+		else if (is_of_source(m))
+			metric_hide(m, true);
+	}
+}
+
+static const char pending[] = "synod_schema_changes_pending";
+
+static struct metric *pending_of(struct stats *s, const char *connection)
+{
+	char label[METRIC_LABEL_MAX];
+
+	snprintf(label, sizeof(label), "connection=\"%s\"", connection);
+	return stats_series(s, METRIC_GAUGE, pending,
+			    "Tables that wait for a person because this "
+			    "connection changed them.",
+			    label);
+}
+
+/* All nodes know it. Each connection has one, so that an alert finds it. */
+static void refresh_pending(struct node *n)
+{
+	struct view *view = decided_view(&n->machine.decided);
+	const Synod__Definition__Definition *all =
+		view && view->catalog ? catalog_definition(view->catalog)
+				      : NULL;
+	char name[LIMIT_NAME_BYTES + 1];
+
+	for (struct metric *m = n->stats.registry.head; m; m = m->next)
+		if (strcmp(m->name, pending) == 0)
+			metric_set(m, 0);
+	for (size_t i = 0; all && i < all->n_connections; i++)
+		pending_of(&n->stats, all->connections[i]->name);
+	for (size_t i = 0; view && i < view->tasks.n_pauses; i++)
+		if (evolve_is_pending(view->catalog, &view->tasks.pauses[i],
+				      name))
+			metric_add(pending_of(&n->stats, name), 1);
+	view_unref(view);
+}
+
+void stats_refresh_tasks(struct node *n)
+{
+	struct stats *s = &n->stats;
+
+	metric_set(s->revision, catalog_revision(node_catalog(n)));
+	metric_set(s->decided_index,
+		   (int64_t)atomic_load(&n->machine.decided.index));
+	forget_tasks(s);
+	refresh_pending(n);
+	for (struct runner_task *t = n->runner.list; t; t = t->next) {
+		if (t->is.state != GOAL_RUNNING)
+			continue;
+		metric_set(owned(s, t->name), 1);
+		if (task_kind(t->id) == TASK_CAPTURE)
+			refresh_capture(n, t);
+	}
+}

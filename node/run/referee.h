@@ -1,0 +1,44 @@
+/* Referee: conflicts that a definition leaves to a script. The node that leads
+ * finds them in the journal, calls the script once, on a thread of its own, and
+ * proposes what it says; a script that fails or takes too long leaves the
+ * conflict to a person. The result stands in the log, so nobody else has to run
+ * the script, and another leader goes on where this one was.
+ *
+ * Holds nothing that must survive. Loop thread. */
+#ifndef NODE_RUN_REFEREE_H
+#define NODE_RUN_REFEREE_H
+
+#include "base/arena.h"
+#include "cluster/core/catalog.h"
+#include "cluster/core/ledger.h"
+#include "node/ground/worker.h"
+#include "node/script/script.h"
+
+struct node;
+
+struct referee {
+	struct worker worker;
+	uint64_t from_id; /* conflicts below it are decided, or under way */
+	int64_t due_us;
+	bool is_open, is_busy;
+};
+
+int referee_open(struct node *n, struct err *e);
+void referee_close(struct node *n);
+/* Begin to look, when it is time and this node leads. */
+void referee_turn(struct node *n);
+
+/* -- referee_call.c: one conflict, pure ------------------------------------ */
+struct referee_verdict {
+	struct bytes
+		change; /* a PATCH, in the arena; empty: a person decides */
+	char text[LEDGER_TEXT_MAX]; /* which scripts, or why not */
+};
+/* Ask the scripts of all its fields that wait for one. meters: what they count
+ * into, or NULL. */
+void referee_call(const struct catalog *catalog,
+		  const struct ledger_conflict *c, struct arena *arena,
+		  const struct script_meters *meters,
+		  struct referee_verdict *out);
+
+#endif

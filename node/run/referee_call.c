@@ -1,0 +1,200 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "node/run/referee.h"
+#include "node/script/script.h"
+
+/* One conflict while its scripts are asked. */
+struct call {
+	const struct catalog *catalog;
+	const struct catalog_table *table;
+	const struct ledger_conflict *c;
+	struct arena *arena;
+	struct script *script;
+	int names; /* of the table's fields */
+	/* One value a field; ABSENT where nothing is known. */
+	struct value *a, *b, *base, *out;
+	size_t n_scripts;
+};
+
+static const struct value absent = {.state = VALUE_ABSENT};
+
+static struct value *open_row(struct call *k, struct bytes change)
+{
+	size_t n = k->table->table->n_fields;
+	struct value *out = arena_alloc(k->arena, (n + 1) * sizeof out[0]);
+	struct value *all =
+		arena_alloc(k->arena, CHANGE_VALUES_MAX * sizeof all[0]);
+	struct change c = {0};
+	bool is_read = change.len > 0 && !change_decode(change, &c) &&
+		       !change_values(&c, all);
+
+	for (size_t i = 0; i < n; i++)
+		out[i] = is_read && i < c.n_values ? all[i] : absent;
+	return out;
+}
+
+static const char *text_of(const struct catalog *catalog, const char *name)
+{
+	const Synod__Definition__Definition *d = catalog_definition(catalog);
+
+	for (size_t i = 0; d && i < d->n_scripts; i++)
+		if (strcmp(d->scripts[i]->name, name) == 0)
+			return d->scripts[i]->text;
+	return NULL;
+}
+
+static struct script_version version_of(const struct call *k,
+					const struct ledger_version *v,
+					const struct value *value,
+					const struct script_row *row)
+{
+	const Synod__Definition__Connection *from =
+		v->connection_id
+			? catalog_connection(k->catalog, v->connection_id)
+			: NULL;
+
+	return (struct script_version){.value = value,
+				       .row = row,
+				       .from = from ? from->name : NULL,
+				       .time_us = v->stamp_us};
+}
+
+/* What it lends goes with the next call. */
+static void keep(struct call *k, const struct value *v, struct value *out)
+{
+	struct value_buf buf = {0};
+
+	value_write(&buf, v);
+	struct value_reader r = value_reader((struct bytes){
+		arena_copy(k->arena, buf.data, buf.len), buf.len});
+	value_read(&r, out);
+	value_buf_free(&buf);
+}
+
+static int ask(struct call *k, uint32_t i, struct err *e)
+{
+	const Synod__Definition__Field *f = k->table->table->fields[i];
+	const char *name = f->policy ? f->policy->script : "";
+	const struct script_source source = {.name = name,
+					     .text = text_of(k->catalog, name),
+					     .parameters =
+						     SCRIPT_RESOLVE_PARAMETERS,
+					     .is_body = true};
+	const struct script_row a = {k->names, k->a}, b = {k->names, k->b},
+				base = {k->names, k->base};
+	struct script_conflict conflict = {
+		.a = version_of(k, &k->c->a, &k->a[i], &a),
+		.b = version_of(k, &k->c->b, &k->b[i], &b),
+		.type = (enum value_type)f->type};
+	struct value out;
+	int function;
+
+	if (!source.text)
+		return err_set(e, ERR_NOTFOUND,
+			       "%.64s is decided by no script any more",
+			       f->name);
+	if (k->base[i].state != VALUE_ABSENT)
+		conflict.base = (struct script_version){.value = &k->base[i],
+							.row = &base};
+	int rc = script_compile(k->script, &source, &function, NULL, e);
+	if (!rc)
+		rc = script_resolve(k->script, function, &conflict, &out, e);
+	if (!rc && out.state == VALUE_NULL && !f->is_nullable)
+		rc = err_set(e, ERR_DATA,
+			     "%.64s: it says nil, and %.64s takes "
+			     "no NULL",
+			     name, f->name);
+	if (!rc)
+		keep(k, &out, &k->out[i]);
+	return rc;
+}
+
+/* Every field that waits for a script; one that waits for a person keeps all of
+ * it open. */
+static int ask_all(struct call *k, struct err *e)
+{
+	struct bytes left = k->c->choices;
+	struct ledger_choice choice;
+	int rc = 0;
+
+	while (!rc && ledger_next_choice(&left, &choice)) {
+		if (!choice.is_open)
+			continue;
+		if (choice.field >= k->table->table->n_fields)
+			return err_set(e, ERR_NOTFOUND, "a field is gone");
+		if (strcmp(choice.rule, "script") != 0)
+			return err_set(
+				e, ERR_INVALID, "%.64s is for a person",
+				k->table->table->fields[choice.field]->name);
+		rc = ask(k, choice.field, e);
+		k->n_scripts++;
+	}
+	if (!rc && k->n_scripts == 0)
+		rc = err_set(e, ERR_NOTFOUND, "no field of it has a script");
+	return rc;
+}
+
+static int tell_names(struct call *k, struct err *e)
+{
+	const Synod__Definition__Table *t = k->table->table;
+	const char **names =
+		arena_alloc(k->arena, (t->n_fields + 1) * sizeof names[0]);
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		names[i] = t->fields[i]->name;
+	k->names = script_names(k->script, names, (uint32_t)t->n_fields, e);
+	return k->names < 0 ? k->names : 0;
+}
+
+static void write_change(struct call *k, struct referee_verdict *out)
+{
+	const Synod__Definition__Table *t = k->table->table;
+	struct value_buf buf = {0};
+
+	for (size_t i = 0; i < t->n_fields; i++)
+		if (t->fields[i]->is_key)
+			k->out[i] = k->b[i];
+	change_encode(&buf,
+		      &(struct change_row){.op = CHANGE_PATCH,
+					   .table_id = t->id,
+					   .key = k->c->key,
+					   .values = k->out,
+					   .n_values = (uint32_t)t->n_fields});
+	out->change = (struct bytes){arena_copy(k->arena, buf.data, buf.len),
+				     buf.len};
+	value_buf_free(&buf);
+}
+
+void referee_call(const struct catalog *catalog,
+		  const struct ledger_conflict *c, struct arena *arena,
+		  const struct script_meters *meters,
+		  struct referee_verdict *out)
+{
+	struct call k = {.catalog = catalog,
+			 .table = catalog_table(catalog, c->table_id),
+			 .c = c,
+			 .arena = arena};
+	struct err e = {0};
+
+	*out = (struct referee_verdict){0};
+	if (!k.table || !k.table->is_current) {
+		snprintf(out->text, sizeof(out->text),
+			 "its table is no longer synced");
+		return;
+	}
+	k.a = open_row(&k, c->a.change);
+	k.b = open_row(&k, c->b.change);
+	k.base = open_row(&k, c->base);
+	k.out = open_row(&k, (struct bytes){0});
+	k.script = script_new();
+	script_meter(k.script, meters);
+	int rc = tell_names(&k, &e);
+	if (!rc)
+		rc = ask_all(&k, &e);
+	if (!rc)
+		write_change(&k, out);
+	snprintf(out->text, sizeof(out->text), "%.255s",
+		 rc ? e.text : "as its script says");
+	script_free(k.script);
+}

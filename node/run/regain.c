@@ -1,0 +1,381 @@
+#include "node/run/regain.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "cluster/core/definition.h"
+#include "node/node.h"
+#include "node/run/evolve.h"
+
+enum {
+	/* Between two looks; both have to find the table whole: whoever makes
+	 * it anew may still be filling it. */
+	LOOK_US = 2 * 1000 * 1000,
+	/* At one look for columns that have come everywhere. */
+	COLUMN_TABLES = 16,
+	TRIES_MAX = 9, /* the time between two doubles so often */
+	IDLE_MAX = 4,  /* likewise between two rounds */
+	/* Whether a right is there shows when it is used: so long whoever has
+	 * to grant it is given at least. */
+	RIGHT_US = 30 * 1000 * 1000,
+};
+
+struct regain_try {
+	uint32_t table_id;
+	unsigned n;
+	int64_t due_us;
+};
+
+struct regain_seen {
+	uint32_t table_id;
+	bool is_whole;
+	bool is_renamed; /* a column of it, when it was not whole last */
+};
+
+struct item {
+	struct evolve_work *work;
+	uint32_t sync_id; /* of a table that is paused; else 0 */
+};
+
+struct looking {
+	struct job job; /* first */
+	struct node *node;
+	struct item *items;
+	size_t n;
+};
+
+static void free_looking(struct looking *l)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (l->items[i].work)
+			evolve_work_free(l->items[i].work);
+	free(l->items);
+	free(l);
+}
+
+/* -- on the definer -------------------------------------------------------- */
+static void run(struct job *job)
+{
+	struct looking *l = (struct looking *)job;
+
+	for (size_t i = 0; i < l->n; i++)
+		l->items[i].work->job.run(&l->items[i].work->job);
+}
+
+/* -- tables that go on ------------------------------------------------------
+ */
+/* All its sides have it as it is declared. */
+static bool is_whole(const struct evolve_work *w)
+{
+	const struct evolution *v = &w->evolution;
+
+	return !w->code && v->n_lines == 0 && v->n_ddl == 0 && !v->is_another &&
+	       !v->is_partial;
+}
+
+static struct regain_seen last_seen(const struct regainer *r, uint32_t table_id)
+{
+	for (size_t i = 0; i < r->n_seen; i++)
+		if (r->seen[i].table_id == table_id)
+			return r->seen[i];
+	return (struct regain_seen){.table_id = table_id};
+}
+
+/* The column that it lacked is there again, and no revision says that all sides
+ * did the same: it may have lost what it held, and a person knows. */
+static bool is_made_anew(struct node *n, const struct item *item)
+{
+	uint32_t id = item->work->ask.table_id;
+	const struct catalog_table *t = catalog_table(node_catalog(n), id);
+	const struct view *view = n->runner.view;
+	const struct tasks_pause *p =
+		view ? tasks_pause_of(&view->tasks, item->sync_id, id) : NULL;
+
+	if (!t || !p || p->code != ERR_SCHEMA)
+		return false;
+	const Synod__Definition__Side *side = catalog_side(t, p->connection_id);
+	bool is_live = false, was_followed = false;
+
+	for (size_t i = 0; side && i < t->table->n_fields; i++) {
+		const Synod__Definition__Field *f = t->table->fields[i];
+		is_live |= strcmp(side->columns[i], p->column) == 0;
+		was_followed |=
+			f->is_retired && strcmp(f->name, p->column) == 0;
+	}
+	return is_live && !was_followed;
+}
+
+static struct regain_try *find_try(struct regainer *r, uint32_t table_id)
+{
+	for (size_t i = 0; i < r->n_tries; i++)
+		if (r->tries[i].table_id == table_id)
+			return &r->tries[i];
+	return NULL;
+}
+
+/* What else is in its way is seen when it goes on. */
+static void note_try(struct regainer *r, uint32_t table_id, int64_t now_us)
+{
+	struct regain_try *t = find_try(r, table_id);
+
+	if (!t) {
+		r->tries =
+			mem_grow(r->tries, (r->n_tries + 1) * sizeof *r->tries);
+		t = &r->tries[r->n_tries++];
+		*t = (struct regain_try){.table_id = table_id};
+	}
+	int64_t rest_us = (int64_t)LOOK_US << t->n;
+	/* That it went well for so long was not for nothing. */
+	t->n = now_us > t->due_us + 4 * rest_us ? 0
+	       : t->n < TRIES_MAX               ? t->n + 1
+						: TRIES_MAX;
+	t->due_us = now_us + ((int64_t)LOOK_US << t->n);
+}
+
+static void resumed(struct node *n, void *ctx, int code, uint64_t index)
+{
+	if (code)
+		log_event(LOG_WARN, "table_not_resumed", "why=%s",
+			  LOG_Q(err_sentence(code)));
+}
+
+static void resume(struct node *n, uint32_t sync_id, uint32_t table_id)
+{
+	Synod__Command__Pause body;
+	Synod__Command__Command command;
+	struct err e = {0};
+
+	note_try(&n->regainer, table_id, node_now_us(n));
+	synod__command__pause__init(&body);
+	synod__command__command__init(&command);
+	body.sync_id = sync_id;
+	body.table_id = table_id;
+	body.time_us = clock_wall_us(&n->clock);
+	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
+	command.pause = &body;
+	if (admin_propose(n, &command, resumed, NULL, &e))
+		resumed(n, NULL, e.code, 0);
+}
+
+/* -- what its sides have by now becomes the definition ----------------------
+ */
+static void revised(struct node *n, void *ctx, int code, uint64_t index)
+{
+	struct evolve_work *w = ctx;
+
+	/* Another one came first: the next look begins with that. */
+	n->regainer.n_idle = 0;
+	if (code)
+		log_event(LOG_INFO, "table_not_followed", "why=%s",
+			  LOG_Q(err_sentence(code)));
+	else
+		evolve_work_say(w);
+	evolve_work_free(w);
+}
+
+static void revise(struct item *item)
+{
+	const struct evolve_revision revision = {
+		.author = "synod", .done = revised, .ctx = item->work};
+	struct evolve_work *w = item->work;
+	struct err e = {0};
+
+	item->work = NULL;
+	if (evolve_work_propose(w, &revision, &e))
+		revised(w->node, w, e.code, 0);
+}
+
+/* It goes on when it is whole at two looks in a row. */
+static struct regain_seen judge_paused(struct node *n, const struct item *item)
+{
+	const struct evolve_work *w = item->work;
+	struct regain_seen seen = last_seen(&n->regainer, w->ask.table_id);
+
+	if (w->evolution.is_renamed && !seen.is_renamed)
+		log_event(LOG_INFO, "column_renamed", "table_id=%u",
+			  seen.table_id);
+	if (!is_whole(w))
+		return (struct regain_seen){.table_id = seen.table_id,
+					    .is_renamed =
+						    w->evolution.is_renamed};
+	if (!seen.is_renamed && is_made_anew(n, item))
+		return (struct regain_seen){0};
+	if (seen.is_whole) {
+		resume(n, item->sync_id, seen.table_id);
+		return (struct regain_seen){0};
+	}
+	seen.is_whole = true;
+	return seen;
+}
+
+static void looked(struct job *job)
+{
+	struct looking *l = (struct looking *)job;
+	struct regainer *r = &l->node->regainer;
+	struct regain_seen *seen = mem_zero(l->n + 1, sizeof *seen);
+	size_t n = 0;
+	bool is_revised = false;
+
+	for (size_t i = 0; i < l->n; i++) {
+		struct item *item = &l->items[i];
+		/* One revision follows the other. */
+		if (item->work->evolution.definition && !item->work->code) {
+			if (!is_revised)
+				revise(item);
+			is_revised = true;
+		} else if (item->sync_id) {
+			seen[n++] = judge_paused(l->node, item);
+		}
+	}
+	free(r->seen);
+	r->seen = seen;
+	r->n_seen = n;
+	r->is_running = false;
+	r->due_us = node_now_us(l->node) + LOOK_US;
+	free_looking(l);
+}
+
+static void dropped(struct job *job)
+{
+	free_looking((struct looking *)job);
+}
+
+/* -- the turn -------------------------------------------------------------- */
+static void add(struct looking *l, const struct catalog_table *t,
+		uint32_t sync_id)
+{
+	bool asks = t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
+	const struct evolve_ask ask = {.table_id = t->table->id,
+				       .goal = asks ? EVOLVE_APPROVE
+						    : EVOLVE_FOLLOW,
+				       .is_look = asks};
+	struct evolve_work *w = evolve_work_new(l->node, &ask);
+
+	if (!w)
+		return;
+	l->items = mem_grow(l->items, (l->n + 1) * sizeof *l->items);
+	l->items[l->n++] = (struct item){w, sync_id};
+}
+
+/* It is there under another name, which the definition has by now. */
+static bool is_followed(const struct catalog_table *t, uint32_t connection_id)
+{
+	const Synod__Definition__Side *s = catalog_side(t, connection_id);
+
+	return s && s->former[0] && strcmp(s->former, s->table) != 0;
+}
+
+static bool may_have_right(const struct node *n, const struct tasks_pause *p)
+{
+	return p->code == ERR_PERMISSION &&
+	       clock_wall_us(&n->clock) - p->time_us > RIGHT_US;
+}
+
+/* It may go on without a person: its database had it no more, or a column of it
+ * was not what it had been, or a right is to come. */
+static void add_paused(struct looking *l, const struct tasks_pause *p)
+{
+	struct node *n = l->node;
+	const struct catalog_table *t =
+		p->table_id ? catalog_table(node_catalog(n), p->table_id)
+			    : NULL;
+	const struct regain_try *tried = find_try(&n->regainer, p->table_id);
+
+	if (!t || !t->is_current || (tried && node_now_us(n) < tried->due_us))
+		return;
+	if (evolve_is_away(p) && is_followed(t, p->connection_id))
+		resume(n, p->sync_id, p->table_id);
+	else if (evolve_is_away(p) || may_have_right(n, p) ||
+		 (p->code == ERR_SCHEMA && p->column[0] &&
+		  t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
+		add(l, t, p->sync_id);
+}
+
+static bool has_name(char *const *names, size_t n, const char *name)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(names[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool has_column(const Synod__Definition__Side *s, const char *name)
+{
+	return has_name(s->columns, s->n_columns, name) ||
+	       has_name(s->ignored, s->n_ignored, name);
+}
+
+/* A column that some sides have, as far as is known, and some have not. */
+static bool waits_for_column(const struct catalog_table *t)
+{
+	const Synod__Definition__Table *d = t->table;
+
+	if (!t->is_current ||
+	    t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
+		return false;
+	for (size_t i = 0; i < d->n_sides; i++)
+		for (size_t j = 1; j < d->sides[i]->n_ignored; j++)
+			for (size_t k = 0; k < d->n_sides; k++)
+				if (!has_column(d->sides[k],
+						d->sides[i]->ignored[j]))
+					return true;
+	return false;
+}
+
+/* The streams tell it sooner; but one of them may have nothing to tell. */
+static void add_waiting(struct looking *l)
+{
+	struct node *n = l->node;
+	struct regainer *r = &n->regainer;
+	const struct catalog_table *t;
+	size_t n_before = l->n;
+
+	if (node_now_us(n) < r->columns_due_us)
+		return;
+	/* A column that one side has for itself waits for ever. */
+	r->columns_due_us =
+		node_now_us(n) + ((int64_t)LIMIT_JOIN_MS * 1000 << r->n_idle);
+	for (size_t i = 0; (t = catalog_at(node_catalog(n), i)); i++) {
+		if (t->table->id <= r->last_id || !waits_for_column(t))
+			continue;
+		add(l, t, 0);
+		r->last_id = t->table->id;
+		if (l->n - n_before == COLUMN_TABLES)
+			return;
+	}
+	r->last_id = 0;
+	r->n_idle += r->n_idle < IDLE_MAX;
+}
+
+void regainer_turn(struct node *n)
+{
+	struct regainer *r = &n->regainer;
+	const struct view *view = n->runner.view;
+
+	if (r->is_running || !view || n->phase != NODE_RUNNING ||
+	    n->view.state != REPLICA_LEADER || !n->view.is_settled ||
+	    node_now_us(n) < r->due_us)
+		return;
+	r->due_us = node_now_us(n) + LOOK_US;
+	struct looking *l = mem_zero(1, sizeof *l);
+	l->job = (struct job){.run = run, .done = looked, .drop = dropped};
+	l->node = n;
+	for (size_t i = 0; i < view->tasks.n_pauses; i++)
+		add_paused(l, &view->tasks.pauses[i]);
+	add_waiting(l);
+	if (l->n == 0) {
+		free_looking(l);
+		return;
+	}
+	r->is_running = true;
+	worker_give(&n->definer, &l->job);
+}
+
+void regainer_close(struct regainer *r)
+{
+	free(r->seen);
+	free(r->tries);
+	*r = (struct regainer){0};
+}

@@ -1,0 +1,204 @@
+#include "node/run/runner_forget.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "node/run/runner_task.h"
+
+enum {
+	TRIES_MAX = 10,
+	TRY_US_MIN = 1000 * 1000,
+	TRY_US_MAX = 60 * 1000 * 1000,
+	/* The owner may die before it has done it, and a slot that stays holds
+	 * its server's log for ever: so the leader does it again by then, or
+	 * whoever leads within the time behind that. */
+	AGAIN_US = 10 * 1000 * 1000,
+	AGAIN_US_MAX = 60 * 1000 * 1000
+};
+
+struct forget {
+	struct job job;
+	struct forget *next;
+	struct node *node;
+	struct view *view; /* the last one that knew the task */
+	uint32_t task_id;
+	uint64_t owner_id;
+	unsigned n_tries;
+	int64_t due_us;
+	bool is_busy; /* with the worker */
+	struct connector_target target;
+	const struct connector *connector;
+	struct err e;
+};
+
+static void forget_free(struct forget *f)
+{
+	view_unref(f->view);
+	free(f);
+}
+
+/* -- one try ----------------------------------------------------------------
+ */
+static void forget_run(struct job *job)
+{
+	struct forget *f = (struct forget *)job;
+
+	f->e.code = 0;
+	if (f->connector->forget(&f->target, f->task_id, &f->e) && !f->e.code)
+		f->e.code = ERR_SYSTEM;
+}
+
+static void say_failed(struct node *n, const struct forget *f)
+{
+	char name[3 * LIMIT_NAME_BYTES + 8];
+	char text[CONTROL_EVENT_TEXT_MAX];
+
+	task_name(f->view->catalog, f->task_id, name, sizeof(name));
+	snprintf(text, sizeof(text), "%.*s: what it left there stays: %.*s",
+		 160, name, 320, f->e.text);
+	runner_say(n, "forget_failed", text);
+	log_event(LOG_WARN, "forget_failed", "task=%s why=%s", name,
+		  LOG_Q(f->e.text));
+}
+
+static void forget_unlink(struct node *n, struct forget *f)
+{
+	struct forget **at = &n->forgets;
+
+	while (*at != f)
+		at = &(*at)->next;
+	*at = f->next;
+	forget_free(f);
+}
+
+static bool is_ours(struct node *n, uint64_t owner_id)
+{
+	struct member *owner = members_find(&n->members, owner_id);
+
+	if (owner_id == n->config.id)
+		return true;
+	return n->view.state == REPLICA_LEADER &&
+	       (!owner || !owner->is_connected);
+}
+
+static void forget_done(struct job *job)
+{
+	struct forget *f = (struct forget *)job;
+	struct node *n = f->node;
+
+	f->is_busy = false;
+	if (f->e.code && ++f->n_tries < TRIES_MAX) {
+		int64_t wait_us = (int64_t)TRY_US_MIN << f->n_tries;
+		f->due_us = node_now_us(n) +
+			    (wait_us < TRY_US_MAX ? wait_us : TRY_US_MAX);
+		return;
+	}
+	if (f->e.code && is_ours(n, f->owner_id))
+		say_failed(n, f);
+	forget_unlink(n, f);
+}
+
+/* The process stops: node_close clears the list. */
+static void forget_drop(struct job *job)
+{
+	((struct forget *)job)->is_busy = false;
+}
+
+/* -- what there is to forget ------------------------------------------------
+ */
+static void add(struct node *n, struct view *before, const struct task *t)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(before->catalog, task_connection(t->id));
+	struct forget *f = mem_zero(1, sizeof(*f));
+
+	f->job = (struct job){
+		.run = forget_run, .done = forget_done, .drop = forget_drop};
+	f->node = n;
+	f->view = view_ref(before);
+	f->task_id = t->id;
+	f->owner_id = t->node_id;
+	if (!is_ours(n, t->node_id))
+		f->due_us = node_now_us(n) + AGAIN_US;
+	f->connector = c ? connectors_find(c->type) : NULL;
+	f->target = (struct connector_target){
+		.connection = c,
+		.cluster = n->runner.cluster,
+		.secrets = &n->runner.secrets_port,
+		.base_dir = node_base_dir(n),
+	};
+	if (!f->connector) {
+		forget_free(f);
+		return;
+	}
+	f->next = n->forgets;
+	n->forgets = f;
+}
+
+void runner_forget_removed(struct node *n, struct view *before,
+			   const struct view *now)
+{
+	for (size_t i = 0; i < before->tasks.n; i++) {
+		const struct task *t = &before->tasks.list[i];
+		/* Never assigned: it has left nothing. */
+		if (t->epoch && !tasks_find(&now->tasks, t->id))
+			add(n, before, t);
+	}
+}
+
+static bool is_still_running(const struct runner *r, uint32_t task_id)
+{
+	for (const struct runner_task *t = r->list; t; t = t->next) {
+		if (t->id == task_id && !t->is_abandoned)
+			return true;
+	}
+	return false;
+}
+
+/* Declared again meanwhile: under the same name a capture has the same slot. */
+static bool is_needed(const struct view *now, const struct forget *f)
+{
+	const struct connector_target *t = &f->target;
+	const Synod__Definition__Connection *c =
+		catalog_connection_named(now->catalog, t->connection->name);
+	bool is_capture = task_kind(f->task_id) == TASK_CAPTURE;
+
+	return tasks_find(&now->tasks, f->task_id) ||
+	       (is_capture && c &&
+		tasks_find(&now->tasks, task_capture_id(c->id)));
+}
+
+/* False: another one does it, or has. */
+static bool is_our_turn(struct node *n, const struct forget *f)
+{
+	return f->owner_id == n->config.id || n->view.state == REPLICA_LEADER;
+}
+
+void runner_forget_turn(struct node *n, int64_t now_us)
+{
+	struct forget *next;
+
+	for (struct forget *f = n->forgets; f; f = next) {
+		next = f->next;
+		if (f->is_busy || now_us < f->due_us ||
+		    is_still_running(&n->runner, f->task_id))
+			continue;
+		bool is_mine = is_our_turn(n, f);
+		if (!is_mine && now_us < f->due_us + AGAIN_US_MAX)
+			continue;
+		if (!is_mine || is_needed(n->runner.view, f)) {
+			forget_unlink(n, f);
+			continue;
+		}
+		f->is_busy = true;
+		worker_give(&n->definer, &f->job);
+	}
+}
+
+void runner_forget_close(struct node *n)
+{
+	while (n->forgets)
+		forget_unlink(n, n->forgets);
+}

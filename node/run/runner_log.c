@@ -1,0 +1,303 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/core/command.h"
+#include "cluster/core/outcome.h"
+#include "node/run/runner_task.h"
+
+enum {
+	/* One look into the log: what it copies, and what it passes over. */
+	WINDOW_ENTRIES = 256,
+	WINDOW_SCAN = 4096
+};
+#define WINDOW_BYTES ((size_t)1 << 20)
+
+struct runner_entry {
+	uint64_t index;
+	uint32_t source_id;
+	bool is_batch, is_replay, is_own_gap;
+	size_t changes_at, changes_len, outcome_at, outcome_len;
+	size_t writers_at, writers_len;
+};
+
+void runner_window_free(struct runner_window *w)
+{
+	free(w->entries);
+	free(w->block);
+	*w = (struct runner_window){0};
+}
+
+/* -- decided ----------------------------------------------------------------
+ */
+/* Entries behind a revision mean tables that our catalog does not know: to read
+ * them by it would be to lose them. */
+uint64_t runner_decided(void *ctx)
+{
+	struct runner_task *t = ctx;
+	/* In this order: the state thread says until when before it shows. */
+	uint64_t index = atomic_load(&t->node->machine.decided.index);
+
+	pthread_mutex_lock(&t->lock);
+	uint64_t until = atomic_load(&t->good->until);
+	pthread_mutex_unlock(&t->lock);
+	return until && until <= index ? until - 1 : index;
+}
+
+/* -- the log ----------------------------------------------------------------
+ */
+static size_t keep(struct runner_window *w, struct bytes b)
+{
+	size_t at = w->len;
+
+	if (w->len + b.len > w->block_cap) {
+		w->block_cap = 2 * w->block_cap + b.len + 4096;
+		w->block = mem_grow(w->block, w->block_cap);
+	}
+	if (b.len)
+		memcpy(w->block + at, b.data, b.len);
+	w->len += b.len;
+	return at;
+}
+
+struct outcome_read {
+	struct runner_window *window;
+	struct runner_entry *entry;
+};
+
+static void read_outcome(const struct kv *kv, void *ctx)
+{
+	struct outcome_read *r = ctx;
+	struct bytes outcome = ledger_read_outcome(kv, r->entry->index);
+
+	r->entry->outcome_at = keep(r->window, outcome);
+	r->entry->outcome_len = outcome.len;
+}
+
+static void find_outcome(struct runner_task *t, struct runner_entry *entry)
+{
+	struct blob *blob;
+
+	if (!decided_outcome(&t->node->machine.decided, entry->index, &blob)) {
+		struct outcome_read r = {&t->window, entry};
+		state_read(t->node->state, read_outcome, &r);
+		return;
+	}
+	if (!blob)
+		return;
+	entry->outcome_at = keep(&t->window, blob_bytes(blob));
+	entry->outcome_len = blob->len;
+	blob_unref(blob);
+}
+
+/* Without an outcome a batch goes to the other sides of its syncs. */
+static bool is_of_our_sync(const struct runner_task *t, uint32_t source_id)
+{
+	const Synod__Definition__Sync *sync =
+		catalog_sync(t->spec.catalog, task_sync(t->id));
+
+	if (source_id == task_connection(t->id))
+		return false;
+	/* Of a site that came behind our catalog, or has gone before it. */
+	if (sync && sync->is_two_way && sync->has_sites)
+		return true;
+	for (size_t i = 0; sync && i < sync->n_connection_ids; i++) {
+		if (sync->connection_ids[i] == source_id)
+			return true;
+	}
+	return false;
+}
+
+static void take_entry(struct runner_task *t, const struct log_entry *from)
+{
+	struct runner_window *w = &t->window;
+	struct runner_entry entry = {.index = from->index};
+	struct command_view v;
+
+	if (from->type != LOG_COMMAND ||
+	    command_view_open(&v, (struct bytes){from->data, from->len}, NULL))
+		return;
+	entry.is_batch = v.kind == COMMAND_BATCH;
+	entry.is_replay =
+		v.kind == COMMAND_OTHER &&
+		v.tree->body_case == SYNOD__COMMAND__COMMAND__BODY_LETTERS;
+	if (v.kind != COMMAND_APPEND)
+		find_outcome(t, &entry);
+	if (entry.is_batch)
+		entry.source_id = task_connection(v.batch.task_id);
+	bool is_wanted = entry.outcome_len ||
+			 (entry.is_batch && is_of_our_sync(t, entry.source_id));
+	bool is_told = entry.is_batch &&
+		       (v.batch.writers.len || v.batch.is_behind_gap) &&
+		       entry.source_id == task_connection(t->id);
+	if (is_told) {
+		entry.is_own_gap = v.batch.is_behind_gap;
+		entry.writers_at = keep(w, (struct bytes){v.batch.writers.data,
+							  v.batch.writers.len});
+		entry.writers_len = v.batch.writers.len;
+	}
+	/* Nothing else of it concerns the target. */
+	entry.is_batch &= is_wanted;
+	if (is_wanted && entry.is_batch) {
+		entry.changes_at = keep(w, (struct bytes){v.batch.changes.data,
+							  v.batch.changes.len});
+		entry.changes_len = v.batch.changes.len;
+	}
+	command_view_clear(&v);
+	if (!is_wanted && !is_told)
+		return;
+	if (w->n == w->cap) {
+		w->cap = w->cap ? 2 * w->cap : 64;
+		w->entries = mem_grow(w->entries, w->cap * sizeof(entry));
+	}
+	w->entries[w->n++] = entry;
+}
+
+/* Look through (after, limit], as far as one look goes. */
+static int look(struct runner_task *t, uint64_t after, uint64_t limit,
+		struct err *e)
+{
+	struct runner_window *w = &t->window;
+	struct log_reader reader;
+	struct log_entry entry;
+
+	w->from = w->to = after;
+	w->n = w->next = w->len = 0;
+	w->is_spent = false;
+	int rc = log_read_begin(t->node->log, &reader, e);
+	if (rc)
+		return rc;
+	while (!rc && w->to < limit && w->n < WINDOW_ENTRIES &&
+	       w->len < WINDOW_BYTES && w->to - after < WINDOW_SCAN) {
+		rc = log_read(&reader, w->to + 1, &entry, e);
+		if (rc)
+			break;
+		take_entry(t, &entry);
+		w->to++;
+	}
+	log_read_end(&reader);
+	/* What was found in front of it is good. */
+	return w->to > after ? 0 : rc;
+}
+
+static struct bytes slice(const struct runner_window *w, size_t at, size_t len)
+{
+	return len ? (struct bytes){w->block + at, len} : (struct bytes){0};
+}
+
+static bool lend_next(struct runner_window *w, uint64_t after,
+		      struct task_entry *out)
+{
+	while (w->next < w->n && w->entries[w->next].index <= after)
+		w->next++;
+	if (w->next == w->n)
+		return false;
+	const struct runner_entry *entry = &w->entries[w->next];
+	*out = (struct task_entry){
+		.index = entry->index,
+		.is_batch = entry->is_batch,
+		.is_replay = entry->is_replay,
+		.is_own_gap = entry->is_own_gap,
+		.source_id = entry->source_id,
+		.changes = slice(w, entry->changes_at, entry->changes_len),
+		.outcome = slice(w, entry->outcome_at, entry->outcome_len),
+		.writers = slice(w, entry->writers_at, entry->writers_len),
+	};
+	return true;
+}
+
+int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
+		      uint64_t *upto, struct err *e)
+{
+	struct runner_task *t = ctx;
+	struct runner_window *w = &t->window;
+	struct runner *r = &t->node->runner;
+	uint64_t limit = runner_decided(t);
+
+	if (after < w->from || after > w->to) {
+		w->from = w->to = after;
+		w->n = w->next = 0;
+	}
+	/* Somebody who goes back within the window. */
+	if (w->next && w->entries[w->next - 1].index > after)
+		w->next = 0;
+	if (lend_next(w, after, out))
+		return 1;
+	if (w->to > after)
+		after = w->to;
+	if (after >= limit) {
+		if (w->is_spent)
+			runner_window_free(w);
+		w->is_spent = true;
+		*upto = after;
+		return 0;
+	}
+	if (after < atomic_load(&t->node->machine.decided.floor))
+		return err_set(e, ERR_NOTFOUND,
+			       "what was decided behind entry %llu is "
+			       "forgotten",
+			       (unsigned long long)after);
+	pthread_rwlock_rdlock(&r->stores);
+	int rc = look(t, after, limit, e);
+	pthread_rwlock_unlock(&r->stores);
+	mapped_look(t->node);
+	if (rc)
+		return rc;
+	if (lend_next(w, after, out))
+		return 1;
+	*upto = w->to;
+	return 0;
+}
+
+/* -- batches, for a capture -------------------------------------------------
+ */
+static bool has_counted(struct runner_task *t, uint64_t index)
+{
+	struct runner_entry entry = {.index = index};
+	struct delivery_reader r;
+
+	t->window.len = 0;
+	find_outcome(t, &entry);
+	const struct delivery_source source = {
+		.outcome =
+			slice(&t->window, entry.outcome_at, entry.outcome_len)};
+	return delivery_begin(&r, t->spec.catalog, &source) == 0 && !r.is_void;
+}
+
+static void lend_batch(struct runner_task *t, const struct log_entry *entry,
+		       void (*take)(void *arg, const Synod__Command__Batch *b),
+		       void *arg)
+{
+	struct command_view v;
+
+	if (entry->type != LOG_COMMAND ||
+	    command_view_open(&v, (struct bytes){entry->data, entry->len},
+			      NULL))
+		return;
+	if (v.kind == COMMAND_BATCH && has_counted(t, entry->index))
+		take(arg, &v.batch);
+	command_view_clear(&v);
+}
+
+int runner_batch(void *ctx, uint64_t index,
+		 void (*take)(void *arg, const Synod__Command__Batch *b),
+		 void *arg)
+{
+	struct runner_task *t = ctx;
+	struct log_reader reader;
+	struct log_entry entry;
+
+	if (index <= atomic_load(&t->node->machine.decided.floor))
+		return ERR_NOTFOUND;
+	pthread_rwlock_rdlock(&t->node->runner.stores);
+	int rc = log_read_begin(t->node->log, &reader, NULL);
+	if (rc == 0) {
+		rc = log_read(&reader, index, &entry, NULL);
+		if (rc == 0)
+			lend_batch(t, &entry, take, arg);
+		log_read_end(&reader);
+	}
+	pthread_rwlock_unlock(&t->node->runner.stores);
+	if (index % WINDOW_ENTRIES == 0)
+		mapped_look(t->node);
+	return rc;
+}

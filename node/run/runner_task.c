@@ -1,0 +1,361 @@
+#include "node/run/runner_task.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/check.h"
+#include "base/log.h"
+
+/* -- from other threads -----------------------------------------------------
+ */
+void runner_task_wake(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	t->is_woken = true;
+	pthread_cond_signal(&t->wake);
+	pthread_mutex_unlock(&t->lock);
+}
+
+void runner_task_stop(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	t->is_stopping = true;
+	if (t->capture)
+		capture_wake(t->capture);
+	if (t->apply)
+		apply_wake(t->apply);
+	pthread_cond_signal(&t->wake);
+	pthread_mutex_unlock(&t->lock);
+}
+
+void runner_task_fate(struct runner_task *t, const struct task_fate *fate)
+{
+	struct runner_fate *f = mem_zero(1, sizeof(*f));
+
+	f->fate = *fate;
+	pthread_mutex_lock(&t->lock);
+	*t->fates_tail = f;
+	t->fates_tail = &f->next;
+	t->is_woken = true;
+	pthread_cond_signal(&t->wake);
+	pthread_mutex_unlock(&t->lock);
+}
+
+bool runner_task_asks(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool is_outdated = t->is_outdated;
+	t->is_curious |= is_outdated;
+	pthread_mutex_unlock(&t->lock);
+	return is_outdated;
+}
+
+bool runner_task_is_over(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool is_over = t->is_over;
+	pthread_mutex_unlock(&t->lock);
+	return is_over;
+}
+
+/* -- its thread -------------------------------------------------------------
+ */
+static struct runner_fate *take_fates(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	struct runner_fate *fates = t->fates;
+	t->fates = NULL;
+	t->fates_tail = &t->fates;
+	t->is_woken = false;
+	pthread_mutex_unlock(&t->lock);
+	return fates;
+}
+
+static void give_fates(struct runner_task *t)
+{
+	struct runner_fate *fates = take_fates(t);
+
+	while (fates) {
+		struct runner_fate *f = fates;
+		fates = f->next;
+		if (t->capture)
+			capture_fate(t->capture, &f->fate);
+		else
+			apply_fate(t->apply, &f->fate);
+		free(f);
+	}
+}
+
+static bool is_stopping(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool is = t->is_stopping;
+	pthread_mutex_unlock(&t->lock);
+	return is;
+}
+
+static struct timespec in_us(int64_t wait_us)
+{
+	struct timespec until;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	int64_t ns = until.tv_nsec + wait_us % 1000000 * 1000;
+	until.tv_sec += (time_t)(wait_us / 1000000 + ns / 1000000000);
+	until.tv_nsec = ns % 1000000000;
+	return until;
+}
+
+static void wait_for_work(struct runner_task *t, int64_t wait_us)
+{
+	if (wait_us <= 0)
+		return;
+	struct timespec until = in_us(wait_us);
+	pthread_mutex_lock(&t->lock);
+	int rc = 0;
+	while (!t->is_woken && !t->is_stopping && !rc)
+		rc = pthread_cond_timedwait(&t->wake, &t->lock, &until);
+	pthread_mutex_unlock(&t->lock);
+}
+
+void runner_task_keep_figures(struct runner_task *t)
+{
+	struct capture_figures figures = {0};
+
+	capture_figures_of(t->capture, &figures);
+	bool has_begun = capture_state(t->capture) == TASK_RUNNING;
+	pthread_mutex_lock(&t->lock);
+	bool is_news =
+		t->figures.n_tables_loading != figures.n_tables_loading ||
+		t->has_begun != has_begun;
+	t->figures = figures;
+	t->has_begun = has_begun;
+	pthread_mutex_unlock(&t->lock);
+	if (is_news)
+		atomic_store(&t->node->figures.has_news, true);
+}
+
+static bool is_site(const struct runner_task *t)
+{
+	return t->spec.target.connection->list[0];
+}
+
+/* How long a site's task may go without a look around: longer, when the cluster
+ * has decided nothing since its last one. */
+static int site_wait_ms(struct runner_task *t)
+{
+	uint64_t decided = atomic_load(&t->node->machine.decided.index);
+	bool is_quiet = decided == t->last_decided && !t->rest_us;
+
+	t->last_decided = decided;
+	return is_quiet ? LIMIT_SIGHT_MS : TASK_IDLE_MS;
+}
+
+static int64_t work(struct runner_task *t)
+{
+	if (t->capture) {
+		int64_t wait_us =
+			capture_step(t->capture, is_site(t) ? site_wait_ms(t)
+							    : RUNNER_POLL_MS);
+		runner_task_keep_figures(t);
+		return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
+	}
+	int64_t wait_us = apply_step(t->apply, 0);
+	if (apply_state(t->apply) == TASK_ENDED)
+		return -1;
+	runner_checkpoint(t);
+	return wait_us;
+}
+
+/* -- opening: not all at once ----------------------------------------------
+ */
+enum { QUEUE_US = 50 * 1000 };
+
+static enum task_state state_of(const struct runner_task *t)
+{
+	return t->capture ? capture_state(t->capture) : apply_state(t->apply);
+}
+
+/* The place, and until when; -1: all are taken. */
+static int take_place(struct runner_task *t, int64_t *until_us)
+{
+	struct runner *r = &t->node->runner;
+	int64_t now_us = node_now_us(t->node);
+
+	*until_us = now_us + (int64_t)LIMIT_TASK_OPENING_MS * 1000;
+	for (int i = 0; i < LIMIT_TASKS_OPENING; i++) {
+		int64_t was_us = atomic_load(&r->opening_us[i]);
+		if (was_us <= now_us &&
+		    atomic_compare_exchange_strong(&r->opening_us[i], &was_us,
+						   *until_us))
+			return i;
+	}
+	return -1;
+}
+
+/* Rows flow without a thought of other sites. Whatever else a task does (it
+ * opens, heals, waits for somebody) it does by the catalog in force. */
+static bool must_begin_anew(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	bool must = t->is_outdated &&
+		    (t->is_curious || t->code || state_of(t) != TASK_RUNNING);
+	pthread_mutex_unlock(&t->lock);
+	return must;
+}
+
+/* Returns the microseconds until the next step; -1: that was the last one. */
+static int64_t step(struct runner_task *t)
+{
+	int64_t until_us;
+
+	if (must_begin_anew(t))
+		return -1;
+	if (state_of(t) == TASK_RUNNING)
+		return work(t);
+	int place = take_place(t, &until_us);
+	if (place < 0)
+		return QUEUE_US;
+	int64_t wait_us = work(t);
+	/* It may be another one's by now. */
+	atomic_compare_exchange_strong(&t->node->runner.opening_us[place],
+				       &until_us, 0);
+	return wait_us;
+}
+
+/* Out of everybody's sight before it is freed: a wake finds nothing. */
+static void close_task(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	struct capture *capture = t->capture;
+	struct apply *apply = t->apply;
+	t->capture = NULL;
+	t->apply = NULL;
+	pthread_mutex_unlock(&t->lock);
+	capture_free(capture);
+	apply_free(apply);
+	runner_window_free(&t->window);
+	pthread_mutex_lock(&t->lock);
+	t->is_over = true;
+	pthread_mutex_unlock(&t->lock);
+}
+
+/* -- a fresh thread for a task that rests ------------------------------------
+ * A thread keeps the stack and the allocator's cache of its busiest moment, and
+ * only its end gives them back. They are a quarter of what an idle task costs.
+ */
+enum { REST_US = 1000 * 1000 };
+
+/* True once, when the task has rested for a while behind some work. */
+static bool has_come_to_rest(struct runner_task *t)
+{
+	int64_t now_us = node_now_us(t->node);
+
+	if (state_of(t) != TASK_RUNNING || t->total != t->rest_total) {
+		t->rest_total = t->total;
+		t->rest_us = now_us + REST_US;
+	}
+	if (!t->rest_us || now_us < t->rest_us)
+		return false;
+	t->rest_us = 0;
+	return true;
+}
+
+/* However long a task says that it has nothing to do. */
+static int64_t longest_wait_us(struct runner_task *t)
+{
+	bool may_sleep = is_site(t) && t->apply && state_of(t) == TASK_RUNNING;
+
+	return (int64_t)(may_sleep ? site_wait_ms(t) : TASK_IDLE_MS) * 1000;
+}
+
+static void *task_main(void *ctx);
+
+/* The thread that runs, if any, has to end at once when this succeeds. */
+static int start_thread(struct runner_task *t, struct err *e)
+{
+	char name[16];
+
+	snprintf(name, sizeof(name), "%s-%u",
+		 task_kind(t->id) == TASK_CAPTURE ? "cap" : "app", t->id);
+	pthread_mutex_lock(&t->lock);
+	t->thread_before = t->thread;
+	int rc = thread_start(&t->thread, name, task_main, t, e);
+	if (rc)
+		t->thread = t->thread_before;
+	pthread_mutex_unlock(&t->lock);
+	return rc;
+}
+
+static void *task_main(void *ctx)
+{
+	struct runner_task *t = ctx;
+
+	thread_join(&t->thread_before);
+	thread_be_patient();
+	while (!is_stopping(t)) {
+		give_fates(t);
+		int64_t wait_us = step(t);
+		if (wait_us < 0)
+			break;
+		if (has_come_to_rest(t) && start_thread(t, NULL) == 0)
+			return NULL;
+		if (wait_us >= (int64_t)TASK_IDLE_MS * 1000)
+			wait_us = longest_wait_us(t);
+		wait_for_work(t, wait_us);
+	}
+	close_task(t);
+	runner_task_ended(t);
+	return NULL;
+}
+
+/* -- life -------------------------------------------------------------------
+ */
+static void init_sync(struct runner_task *t)
+{
+	pthread_condattr_t attr;
+
+	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
+	CHECK(pthread_condattr_init(&attr) == 0);
+	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
+	CHECK(pthread_cond_init(&t->wake, &attr) == 0);
+	pthread_condattr_destroy(&attr);
+}
+
+int runner_task_start(struct node *n, struct runner_task *t, struct err *e)
+{
+	init_sync(t);
+	t->fates_tail = &t->fates;
+	t->state = TASK_STARTING;
+	t->ports = runner_ports(t);
+	t->started_us = t->seen_us = node_now_us(n);
+	t->rest_us = t->started_us + REST_US;
+	stats_task(n, t);
+	if (task_kind(t->id) == TASK_CAPTURE)
+		t->capture = capture_new(&t->spec, &t->ports);
+	else
+		t->apply = apply_new(&t->spec, &t->ports);
+	/* What was told of it is not true any more. */
+	atomic_store(&n->figures.has_news, true);
+	int rc = start_thread(t, e);
+	if (rc)
+		close_task(t);
+	return rc;
+}
+
+void runner_task_free(struct runner_task *t)
+{
+	thread_join(&t->thread);
+	while (t->fates) {
+		struct runner_fate *f = t->fates;
+		t->fates = f->next;
+		free(f);
+	}
+	pthread_cond_destroy(&t->wake);
+	pthread_mutex_destroy(&t->lock);
+	view_catalog_unref(t->good);
+	view_unref(t->view);
+	free(t->meters.rules);
+	free(t);
+}
