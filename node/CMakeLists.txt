@@ -39,27 +39,30 @@ synod_room(synod_node
     admin/undo.c
     admin/work.c
     ground/decided.c
+    ground/deeds.c
+    ground/ground.c
     ground/machine.c
     ground/mapped.c
     ground/members.c
-    ground/propose.c
     ground/pulse.c
     ground/stats.c
     ground/view.c
     ground/worker.c
+    loop/gauges.c
+    loop/gauges_ledger.c
+    loop/gauges_limits.c
     loop/http.c
     loop/http_answer.c
     loop/lead.c
     loop/loop.c
     loop/notify.c
+    loop/peers.c
     loop/port_disk.c
     loop/port_image.c
     loop/port_net.c
     loop/reload.c
     loop/retention.c
     loop/start.c
-    loop/stats_ledger.c
-    loop/stats_limits.c
     loop/stop.c
     run/assign.c
     run/errands.c

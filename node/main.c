@@ -106,7 +106,7 @@ static int run(const char *path)
 	fault_watch();
 	thread_be_first();
 	if (node_open(n, path, &e)) {
-		code = node_exit_code(e.code);
+		code = ground_exit_code(e.code);
 		log_event(LOG_ERROR, "start_failed", "code=%s why=%s exit=%d",
 			  err_name(e.code), LOG_Q(e.text), code);
 	} else {

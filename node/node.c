@@ -14,58 +14,6 @@
 #include "node/loop/notify.h"
 #include "node/run/runner_forget.h"
 
-int64_t node_now_us(const struct node *n)
-{
-	return clock_mono_us(&n->clock);
-}
-
-int node_exit_code(int err)
-{
-	switch (err) {
-	case 0:
-		return EX_OK;
-	case ERR_PERMISSION:
-		return EX_NOPERM;
-	case ERR_INVALID:
-	case ERR_IDENTITY:
-	case ERR_FORMAT:
-	case ERR_TLS:
-	case ERR_LIMIT:
-	case ERR_NOTFOUND:
-	case ERR_EXISTS:
-		return EX_CONFIG;
-	case ERR_IO:
-	case ERR_CORRUPT:
-		return EX_IOERR;
-	case ERR_FULL: /* it may start again until there is room */
-		return EX_TEMPFAIL;
-	case ERR_LOCKED:
-	case ERR_NETWORK:
-	case ERR_TIMEOUT:
-		return EX_UNAVAILABLE;
-	case ERR_SYSTEM:
-	case ERR_NOMEM:
-		return EX_OSERR;
-	default:
-		return EX_SOFTWARE;
-	}
-}
-
-void node_fatal(struct node *n, int exit_code, const char *fmt, ...)
-{
-	char text[ERR_TEXT_MAX];
-	va_list args;
-
-	if (n->exit_code)
-		return; /* the first reason is the reason */
-	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
-	va_end(args);
-	log_event(LOG_ERROR, "fatal", "why=%s exit=%d", LOG_Q(text), exit_code);
-	n->exit_code = exit_code;
-	n->phase = NODE_STOPPING;
-}
-
 /* -- the turn -------------------------------------------------------------- */
 /* The watchdog hears of us only while the disk answers as well. */
 static void watchdog_turn(struct node *n, int64_t now_us)
@@ -81,32 +29,24 @@ static void watchdog_turn(struct node *n, int64_t now_us)
 
 static void housekeeping(struct node *n)
 {
-	int64_t now_us = node_now_us(n);
+	int64_t now_us = ground_now_us(&n->ground);
 
 	if (now_us < n->housekeeping_us)
 		return;
 	n->housekeeping_us = now_us + NODE_HOUSEKEEPING_US;
 	start_consider(n);
 	watchdog_turn(n, now_us);
-	fitness_turn(n, now_us);
-	if (n->replica)
+	fitness_turn(&n->run, n->admin.transfer != NULL, now_us);
+	if (n->ground.replica)
 		images_turn(n);
-	comparisons_turn(n, now_us);
-}
-
-const struct catalog *node_catalog(struct node *n)
-{
-	return n->runner.view->catalog;
-}
-
-const char *node_base_dir(const struct node *n)
-{
-	return n->config.data;
+	comparisons_turn(&n->admin, now_us);
 }
 
 static void on_command(void *ctx, const struct delivery_source *batch)
 {
-	runner_hear(ctx, batch);
+	struct node *n = ctx;
+
+	runner_hear(&n->run, batch);
 }
 
 /* The state thread has decided something. */
@@ -114,8 +54,8 @@ static void on_decided(void *ctx, unsigned changed)
 {
 	struct node *n = ctx;
 
-	mapped_look(n);
-	runner_wake(n, changed);
+	mapped_look(&n->ground);
+	runner_wake(&n->run, changed);
 	if (changed & ~(unsigned)CONTROL_CHANGED_LEDGER)
 		loop_wake(&n->loop);
 }
@@ -124,16 +64,16 @@ static void on_decided(void *ctx, unsigned changed)
  * turn. */
 static int64_t turn_tasks(struct node *n)
 {
-	unsigned changed = machine_take_live(&n->machine);
-	int64_t wait_us = runner_turn(n, changed);
-	int64_t plan_us = plan_turn(n, changed);
+	unsigned changed = machine_take_live(&n->ground.machine);
+	int64_t wait_us = runner_turn(&n->run, changed);
+	int64_t plan_us = assign_turn(&n->run, changed);
 
-	evolver_turn(n);
-	joiner_turn(n);
-	regainer_turn(n);
-	referee_turn(n);
-	errands_turn(n);
-	figures_turn(n, node_now_us(n));
+	evolver_turn(&n->run);
+	joiner_turn(&n->run);
+	regainer_turn(&n->run);
+	referee_turn(&n->run);
+	errands_turn(&n->run);
+	figures_turn(&n->run, ground_now_us(&n->ground));
 	return plan_us < wait_us ? plan_us : wait_us;
 }
 
@@ -144,18 +84,19 @@ static int64_t turn_replica(struct node *n)
 	enum { ROUNDS_MAX = 8 };
 	int64_t wait_us = (int64_t)LOOP_TURN_MS_MAX * 1000;
 
-	for (int i = 0; i < ROUNDS_MAX && n->phase != NODE_STOPPING; i++) {
+	for (int i = 0; i < ROUNDS_MAX && n->ground.phase != NODE_STOPPING;
+	     i++) {
 		bool any = node_take_notes(n);
-		if (!n->replica || n->phase == NODE_STOPPING)
+		if (!n->ground.replica || n->ground.phase == NODE_STOPPING)
 			break;
 		if (i > 0 && !any)
 			return wait_us;
-		wait_us = replica_turn(n->replica);
-		replica_view(n->replica, &n->view);
+		wait_us = replica_turn(n->ground.replica);
+		replica_view(n->ground.replica, &n->ground.view);
 		lead_propose(n);
-		admin_turn(n);
+		admin_turn(&n->admin);
 	}
-	return n->replica ? 0 : wait_us;
+	return n->ground.replica ? 0 : wait_us;
 }
 
 static int64_t node_turn(void *ctx)
@@ -163,21 +104,21 @@ static int64_t node_turn(void *ctx)
 	struct node *n = ctx;
 	int64_t wait_us = turn_replica(n);
 
-	if (n->replica && n->phase != NODE_STOPPING) {
+	if (n->ground.replica && n->ground.phase != NODE_STOPPING) {
 		int64_t tasks_us = turn_tasks(n), tidy_us = lead_tidy(n);
 		wait_us = tasks_us < wait_us ? tasks_us : wait_us;
 		wait_us = tidy_us < wait_us ? tidy_us : wait_us;
 	}
 	housekeeping(n);
-	if (n->replica)
+	if (n->ground.replica)
 		retention_turn(n);
-	if (n->replica)
-		mapped_start(n);
-	mapped_look(n);
-	if (n->replica)
+	if (n->ground.replica)
+		mapped_start(&n->ground);
+	mapped_look(&n->ground);
+	if (n->ground.replica)
 		http_turn(n);
 	stop_consider(n);
-	if (n->phase == NODE_STOPPING)
+	if (n->ground.phase == NODE_STOPPING)
 		loop_stop(&n->loop);
 	return wait_us;
 }
@@ -200,18 +141,19 @@ static int open_loop(struct node *n, struct err *e)
 	struct loop_hooks hooks = {
 		.ctx = n, .turn = node_turn, .signal = node_signal};
 
-	n->loop.lag_us = n->stats.loop_lag_us;
-	n->loop.turn_us = n->stats.loop_turn_us;
+	n->loop.lag_us = n->ground.stats.loop_lag_us;
+	n->loop.turn_us = n->ground.stats.loop_turn_us;
 	if (loop_open(&n->loop, &hooks, signals, e))
 		return e->code;
-	mailbox_init(&n->mailbox, LIMIT_INBOX_BYTES, loop_wake, &n->loop);
+	mailbox_init(&n->ground.mailbox, LIMIT_INBOX_BYTES, loop_wake,
+		     &n->loop);
 	n->has_mailbox = true;
 	return 0;
 }
 
 static int open_stores(struct node *n, struct err *e)
 {
-	const struct node_config *cfg = &n->config;
+	const struct node_config *cfg = &n->ground.config;
 	char path[IMAGES_PATH_MAX];
 	struct store_identity want = {.node_id = cfg->id};
 
@@ -227,26 +169,26 @@ static int open_stores(struct node *n, struct err *e)
 	snprintf(path, sizeof(path), "%s/log", cfg->data);
 	struct log_config log = {.path = path,
 				 .bytes_max = (size_t)cfg->limits.log_bytes,
-				 .owner = &n->mailbox,
-				 .clock = n->clock,
-				 .commit_us = n->stats.fsync_us};
-	if (log_open(&n->log, &log, e))
+				 .owner = &n->ground.mailbox,
+				 .clock = n->ground.clock,
+				 .commit_us = n->ground.stats.fsync_us};
+	if (log_open(&n->ground.log, &log, e))
 		return e->code;
 	snprintf(path, sizeof(path), "%s/state", cfg->data);
-	machine_init(&n->machine, on_decided, n);
-	n->machine.hear = on_command;
-	n->machine.control.speaks = n->level;
-	struct state_config state = {.path = path,
-				     .bytes_max =
-					     (size_t)cfg->limits.state_bytes,
-				     .log = n->log,
-				     .owner = &n->mailbox,
-				     .machine = machine_hooks(&n->machine),
-				     .clock = n->clock};
-	if (state_open(&n->state, &state, e))
+	machine_init(&n->ground.machine, on_decided, n);
+	n->ground.machine.hear = on_command;
+	n->ground.machine.control.speaks = n->ground.level;
+	struct state_config state = {
+		.path = path,
+		.bytes_max = (size_t)cfg->limits.state_bytes,
+		.log = n->ground.log,
+		.owner = &n->ground.mailbox,
+		.machine = machine_hooks(&n->ground.machine),
+		.clock = n->ground.clock};
+	if (state_open(&n->ground.state, &state, e))
 		return e->code;
-	machine_load(&n->machine, n->state);
-	stats_refresh_ledger(n);
+	machine_load(&n->ground.machine, n->ground.state);
+	gauges_read_ledger(n);
 	return 0;
 }
 
@@ -260,16 +202,16 @@ static void fill_peer(const struct node_member *from, struct wire_peer *to)
 
 static int open_wire(struct node *n, struct err *e)
 {
-	const struct node_config *cfg = &n->config;
+	const struct node_config *cfg = &n->ground.config;
 	struct wire_peer peers[LIMIT_NODES] = {0};
 	struct wire_config wire = {
 		.peers = peers,
 		.cluster_name = cfg->cluster,
 		.tls = {cfg->tls.ca, cfg->tls.cert, cfg->tls.key},
 		.is_insecure = cfg->is_insecure,
-		.hello = members_hello(n),
-		.owner = &n->mailbox,
-		.admit = members_admit,
+		.hello = peers_hello(n),
+		.owner = &n->ground.mailbox,
+		.admit = peers_admit,
 		.admit_ctx = n,
 	};
 
@@ -281,19 +223,19 @@ static int open_wire(struct node *n, struct err *e)
 	snprintf(wire.self.host, sizeof(wire.self.host), "%s",
 		 cfg->listen.host);
 	wire.self.port = (uint16_t)cfg->listen.port;
-	return wire_open(&n->wire, &wire, e);
+	return wire_open(&n->ground.wire, &wire, e);
 }
 
 static int open_door(struct node *n, struct err *e)
 {
-	const struct node_config *cfg = &n->config;
+	const struct node_config *cfg = &n->ground.config;
 	struct door_config door = {
 		.ipc_path = cfg->admin.socket,
 		.remote_host = cfg->admin.listen.host,
 		.remote_port = (uint16_t)cfg->admin.listen.port,
 		.tls = {cfg->tls.ca, cfg->tls.cert, cfg->tls.key},
 		.is_insecure = cfg->is_insecure,
-		.owner = &n->mailbox,
+		.owner = &n->ground.mailbox,
 	};
 
 	return door_open(&n->door, &door, e);
@@ -301,13 +243,13 @@ static int open_door(struct node *n, struct err *e)
 
 static int open_members(struct node *n, struct err *e)
 {
-	members_init(n);
+	peers_init(n);
 	if (open_wire(n, e))
 		return e->code;
-	members_refresh(n);
-	if (members_self(&n->members)->facts.is_blank) {
+	peers_refresh(n);
+	if (members_self(&n->ground.members)->facts.is_blank) {
 		log_event(LOG_INFO, "waiting_for_members", "members=%zu",
-			  n->members.n);
+			  n->ground.members.n);
 		start_consider(n); /* a cluster of one founds itself */
 		return 0;
 	}
@@ -320,7 +262,7 @@ static int load_config(struct node *n, const char *path, struct err *e)
 	int rc;
 
 	config_problems_init(&problems);
-	rc = node_config_load(path, &n->config, &problems);
+	rc = node_config_load(path, &n->ground.config, &problems);
 	n->has_config = true;
 	if (rc) {
 		config_problems_log(&problems);
@@ -331,32 +273,44 @@ static int load_config(struct node *n, const char *path, struct err *e)
 	return rc;
 }
 
+static void read_members(void *node)
+{
+	peers_read_state(node);
+}
+
+static void read_gauges(void *node)
+{
+	gauges_read(node);
+}
+
 int node_open(struct node *n, const char *config_path, struct err *e)
 {
-	*n = (struct node){.clock = clock_system()};
-	n->started_us = node_now_us(n);
-	n->started_wall_us = clock_wall_us(&n->clock);
-	n->config_path = mem_strdup(config_path);
-	rng_entropy(&n->boot, sizeof(n->boot));
-	n->boot |= 1;
-	n->level = node_level();
-	admin_open(&n->admin);
-	stats_open(n);
+	*n = (struct node){.ground.clock = clock_system()};
+	n->ground.started_us = ground_now_us(&n->ground);
+	n->ground.started_wall_us = clock_wall_us(&n->ground.clock);
+	n->ground.config_path = mem_strdup(config_path);
+	rng_entropy(&n->ground.boot, sizeof(n->ground.boot));
+	n->ground.boot |= 1;
+	n->ground.level = ground_level();
+	n->run.ground = &n->ground;
+	admin_open(&n->admin, &n->run,
+		   (struct admin_ports){n, read_members, read_gauges});
+	stats_open(&n->ground);
 	if (load_config(n, config_path, e))
 		return e->code;
-	log_set_level((enum log_level)n->config.log_level);
-	log_set_node(n->config.name);
-	fitness_open(n);
+	log_set_level((enum log_level)n->ground.config.log_level);
+	log_set_node(n->ground.config.name);
+	fitness_open(&n->run);
 	log_event(LOG_INFO, "start", "version=%s config=%s data=%s pid=%d",
-		  SYNOD_VERSION, LOG_Q(config_path), LOG_Q(n->config.data),
-		  (int)getpid());
+		  SYNOD_VERSION, LOG_Q(config_path),
+		  LOG_Q(n->ground.config.data), (int)getpid());
 	if (open_loop(n, e) || open_stores(n, e) ||
-	    worker_open(&n->reader, "reader", &n->mailbox, e) ||
-	    worker_open(&n->imager, "imager", &n->mailbox, e) ||
-	    worker_open(&n->definer, "definer", &n->mailbox, e) ||
-	    errands_open(n, e) || evolver_open(n, e) || referee_open(n, e) ||
-	    runner_open(n, e) || open_members(n, e) || open_door(n, e) ||
-	    http_open(&n->http, n, e))
+	    worker_open(&n->ground.reader, "reader", &n->ground.mailbox, e) ||
+	    worker_open(&n->imager, "imager", &n->ground.mailbox, e) ||
+	    worker_open(&n->ground.definer, "definer", &n->ground.mailbox, e) ||
+	    errands_open(&n->run, e) || evolver_open(&n->run, e) ||
+	    referee_open(&n->run, e) || runner_open(&n->run, e) ||
+	    open_members(n, e) || open_door(n, e) || http_open(&n->http, n, e))
 		return e->code;
 	n->watchdog_us = notify_watchdog_us();
 	return 0;
@@ -365,11 +319,11 @@ int node_open(struct node *n, const char *config_path, struct err *e)
 int node_run(struct node *n)
 {
 	log_event(LOG_INFO, "ready", "address=%s",
-		  members_self(&n->members)->address);
+		  members_self(&n->ground.members)->address);
 	notify_ready();
-	if (n->phase != NODE_STOPPING)
+	if (n->ground.phase != NODE_STOPPING)
 		loop_run(&n->loop);
-	return n->exit_code;
+	return n->ground.exit_code;
 }
 
 /* A thread or a socket that does not end must not keep the process. */
@@ -387,52 +341,52 @@ void node_close(struct node *n)
 	alarm(LIMIT_STOP_MS / 1000);
 	n->is_closing = true;
 	http_close(n->http);
-	admin_close(n);
+	admin_close(&n->admin);
 	door_close(n->door);
-	wire_close(n->wire);
-	if (!runner_stop(n) || !comparisons_close(n)) {
+	wire_close(n->ground.wire);
+	if (!runner_stop(&n->run) || !comparisons_close(&n->admin)) {
 		/* A database holds a thread that uses all that follows. What is
 		 * durable is durable. */
 		log_event(LOG_WARN, "task_does_not_end", "exit=%d",
-			  n->exit_code);
-		_exit(n->exit_code);
+			  n->ground.exit_code);
+		_exit(n->ground.exit_code);
 	}
-	errands_stop(n);
-	evolver_close(n);
-	regainer_close(&n->regainer);
-	referee_close(n);
-	worker_close(&n->definer);
-	errands_close(n);
-	runner_forget_close(n);
-	worker_close(&n->reader);
+	errands_stop(&n->run);
+	evolver_close(&n->run);
+	regainer_close(&n->run.regainer);
+	referee_close(&n->run);
+	worker_close(&n->ground.definer);
+	errands_close(&n->run);
+	runner_forget_close(&n->run);
+	worker_close(&n->ground.reader);
 	worker_close(&n->imager);
 	images_close(&n->images);
-	state_close(n->state);
-	mapped_close(n);
-	machine_clear(&n->machine);
-	log_close(n->log);
-	replica_close(n->replica);
-	runner_close(n); /* it heard of the proposals that were left */
+	state_close(n->ground.state);
+	mapped_close(&n->ground);
+	machine_clear(&n->ground.machine);
+	log_close(n->ground.log);
+	replica_close(n->ground.replica);
+	runner_close(&n->run); /* it heard of the proposals that were left */
 	blob_unref(n->first_entry);
 	hard_state_close(n->hard);
 	if (n->has_mailbox) {
-		mailbox_close(&n->mailbox);
-		struct note *note = mailbox_take(&n->mailbox);
+		mailbox_close(&n->ground.mailbox);
+		struct note *note = mailbox_take(&n->ground.mailbox);
 		while (note) {
 			struct note *next = note->next;
 			node_drop_note(note);
 			note = next;
 		}
-		mailbox_destroy(&n->mailbox);
+		mailbox_destroy(&n->ground.mailbox);
 	}
 	store_dir_close(n->dir);
-	members_clear(&n->members);
-	figures_clear(&n->figures);
+	members_clear(&n->ground.members);
+	figures_clear(&n->run.figures);
 	loop_close(&n->loop);
-	stats_close(&n->stats);
+	stats_close(&n->ground.stats);
 	if (n->has_config)
-		node_config_clear(&n->config);
-	free(n->config_path);
+		node_config_clear(&n->ground.config);
+	free(n->ground.config_path);
 	free(n->read_buf);
 	alarm(0);
 }

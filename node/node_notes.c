@@ -8,31 +8,32 @@ static void take_wire(struct node *n, struct wire_note *w)
 {
 	switch (w->note.kind) {
 	case NOTE_WIRE_FRAME:
-		members_alive(n, w->peer);
-		if (!figures_take(n, w->peer, w->frame) &&
-		    !errands_take(n, w->peer, w->frame) && n->replica)
-			replica_recv(n->replica, w->peer, w->frame);
+		peers_alive(n, w->peer);
+		if (!figures_take(&n->run, w->peer, w->frame) &&
+		    !errands_take(&n->run, w->peer, w->frame) &&
+		    n->ground.replica)
+			replica_recv(n->ground.replica, w->peer, w->frame);
 		break;
 	case NOTE_WIRE_UP:
 		if (w->channel == WIRE_RAFT)
-			members_up(n, w->peer);
+			peers_up(n, w->peer);
 		break;
 	case NOTE_WIRE_DOWN:
 		/* When a process dies both channels break; bulk alone may just
 		 * have been closed for its silence, and that is no reason for
 		 * an election. */
 		if (w->channel == WIRE_RAFT) {
-			members_down(n, w->peer);
-			errands_lost(n, w->peer);
+			peers_down(n, w->peer);
+			errands_lost(&n->run, w->peer);
 		}
 		break;
 	case NOTE_WIRE_HELLO:
-		members_heard(n, &w->hello);
+		peers_heard(n, &w->hello);
 		break;
 	default:
 		log_event(LOG_WARN, "wire_refused", "peer=%s reason=%s text=%s",
-			  members_find(&n->members, w->peer)
-				  ? members_name(&n->members, w->peer)
+			  members_find(&n->ground.members, w->peer)
+				  ? members_name(&n->ground.members, w->peer)
 				  : "?",
 			  w->reason, LOG_Q(w->text));
 		break;
@@ -42,18 +43,18 @@ static void take_wire(struct node *n, struct wire_note *w)
 
 static void take_applied(struct node *n, struct state_applied *applied)
 {
-	unsigned changed = machine_take_changed(&n->machine);
+	unsigned changed = machine_take_changed(&n->ground.machine);
 
-	n->state_done = applied->index;
-	if (n->replica)
-		replica_applied(n->replica, applied->index);
+	n->ground.state_done = applied->index;
+	if (n->ground.replica)
+		replica_applied(n->ground.replica, applied->index);
 	images_try_install(n);
 	free(applied);
 	if (changed & CONTROL_CHANGED_EVENTS)
-		n->has_new_events = true;
+		n->ground.has_new_events = true;
 	if (changed & (CONTROL_CHANGED_MEMBERS | CONTROL_CHANGED_CLUSTER)) {
-		members_read_state(n);
-		members_refresh(n);
+		peers_read_state(n);
+		peers_refresh(n);
 	}
 }
 
@@ -68,14 +69,14 @@ static void take_note(struct node *n, struct note *note)
 		take_applied(n, (struct state_applied *)note);
 		break;
 	case NOTE_DOOR_REQUEST:
-		admin_request(n, (struct door_request *)note);
+		admin_request(&n->admin, (struct door_request *)note);
 		break;
 	case NOTE_JOB_DONE:
 		((struct job *)note)->done((struct job *)note);
 		break;
 	case NOTE_TASK_PROPOSAL:
 	case NOTE_TASK_ENDED:
-		runner_note(n, note);
+		runner_note(&n->run, note);
 		break;
 	default:
 		take_wire(n, (struct wire_note *)note);
@@ -109,7 +110,7 @@ void node_drop_note(struct note *note)
 
 bool node_take_notes(struct node *n)
 {
-	struct note *note = mailbox_take(&n->mailbox);
+	struct note *note = mailbox_take(&n->ground.mailbox);
 	bool any = note != NULL;
 
 	while (note) {

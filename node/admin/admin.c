@@ -5,40 +5,39 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "node/admin/define.h"
-#include "node/node.h"
 #include "proto/codec.h"
 
 enum { ARENA_BLOCK_BYTES = 64 << 10 };
 
-void admin_open(struct admin *a)
+void admin_open(struct admin *a, struct running *run, struct admin_ports ports)
 {
-	*a = (struct admin){0};
+	*a = (struct admin){.ground = run->ground, .run = run, .ports = ports};
 	arena_init(&a->arena, ARENA_BLOCK_BYTES);
 }
 
-void admin_close(struct node *n)
+void admin_close(struct admin *admin)
 {
-	struct admin *a = &n->admin;
 
-	admin_propose_close(n);
+	deeds_close(admin->ground);
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
-		struct append_call *call = &a->appends[i];
+		struct append_call *call = &admin->appends[i];
 		if (call->is_used && call->request)
 			admin_refuse(call->request, ERR_UNKNOWN_FATE,
 				     "the node stops", NULL);
 		free(call->fates);
 	}
-	while (a->waiting) {
-		struct waiting_call *call = a->waiting;
-		a->waiting = call->next;
+	while (admin->waiting) {
+		struct waiting_call *call = admin->waiting;
+		admin->waiting = call->next;
 		admin_refuse(call->request, ERR_CLOSED, "the node stops", NULL);
 		free(call);
 	}
-	if (a->transfer)
-		admin_refuse(a->transfer, ERR_CLOSED, "the node stops", NULL);
-	free(a->scratch);
-	arena_free(&a->arena);
-	*a = (struct admin){0};
+	if (admin->transfer)
+		admin_refuse(admin->transfer, ERR_CLOSED, "the node stops",
+			     NULL);
+	free(admin->scratch);
+	arena_free(&admin->arena);
+	*admin = (struct admin){0};
 }
 
 /* -- answers --------------------------------------------------------------- */
@@ -116,39 +115,39 @@ static Synod__Admin__Request *open_request(struct admin *a, struct blob *frame,
 }
 
 /* What runs, and what came of it. */
-static void dispatch_work(struct node *n, struct door_request *request,
+static void dispatch_work(struct admin *admin, struct door_request *request,
 			  const Synod__Admin__Request *r)
 {
 	switch (r->body_case) {
 	case SYNOD__ADMIN__REQUEST__BODY_OVERVIEW:
-		admin_overview(n, request, r->overview);
+		admin_overview(admin, request, r->overview);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_PAUSE:
-		admin_pause(n, request, r->pause);
+		admin_pause(admin, request, r->pause);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_MOVE:
-		admin_move(n, request, r->move);
+		admin_move(admin, request, r->move);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_DRAIN:
-		admin_drain(n, request, r->drain);
+		admin_drain(admin, request, r->drain);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_CONFLICTS:
-		admin_conflicts(n, request, r->conflicts);
+		admin_conflicts(admin, request, r->conflicts);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_RESOLVE:
-		admin_resolve(n, request, r->resolve);
+		admin_resolve(admin, request, r->resolve);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_LETTERS:
-		admin_letters(n, request, r->letters);
+		admin_letters(admin, request, r->letters);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT:
-		admin_letters_act(n, request, r->letters_act);
+		admin_letters_act(admin, request, r->letters_act);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_GAP:
-		admin_gap(n, request, r->gap);
+		admin_gap(admin, request, r->gap);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_COMPARE:
-		admin_compare(n, request, r->compare);
+		admin_compare(admin, request, r->compare);
 		break;
 	default:
 		admin_refuse(request, ERR_INVALID,
@@ -158,42 +157,42 @@ static void dispatch_work(struct node *n, struct door_request *request,
 	}
 }
 
-static void dispatch(struct node *n, struct door_request *request,
+static void dispatch(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__Request *r)
 {
 	switch (r->body_case) {
 	case SYNOD__ADMIN__REQUEST__BODY_STATUS:
-		admin_status(n, request, r->status);
+		admin_status(admin, request, r->status);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_APPEND:
-		admin_append(n, request, r->append);
+		admin_append(admin, request, r->append);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_TAIL:
-		admin_tail(n, request, r->tail);
+		admin_tail(admin, request, r->tail);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_EVENTS:
-		admin_events(n, request, r->events);
+		admin_events(admin, request, r->events);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_TRANSFER:
-		admin_transfer(n, request, r->transfer);
+		admin_transfer(admin, request, r->transfer);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_METRICS:
-		admin_metrics(n, request);
+		admin_metrics(admin, request);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_DEFINE:
-		admin_define(n, request, r->define);
+		admin_define(admin, request, r->define);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_REVISIONS:
-		admin_revisions(n, request, r->revisions);
+		admin_revisions(admin, request, r->revisions);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_CONNECTION:
-		admin_connection(n, request, r->connection);
+		admin_connection(admin, request, r->connection);
 		break;
 	case SYNOD__ADMIN__REQUEST__BODY_SCHEMA:
-		admin_schema(n, request, r->schema);
+		admin_schema(admin, request, r->schema);
 		break;
 	default:
-		dispatch_work(n, request, r);
+		dispatch_work(admin, request, r);
 		break;
 	}
 }
@@ -212,24 +211,24 @@ static struct stats_answers *counted(struct stats *s,
 		       : stats_answers(s, 0, "unknown");
 }
 
-void admin_request(struct node *n, struct door_request *request)
+void admin_request(struct admin *admin, struct door_request *request)
 {
 	struct err e = {0};
-	Synod__Admin__Request *r = open_request(&n->admin, request->frame, &e);
+	Synod__Admin__Request *r = open_request(admin, request->frame, &e);
 
-	request->mark = counted(&n->stats, r);
+	request->mark = counted(&admin->ground->stats, r);
 	if (r)
-		dispatch(n, request, r);
+		dispatch(admin, request, r);
 	else
 		admin_refuse(request, e.code, e.text, NULL);
-	arena_clear(&n->admin.arena);
+	arena_clear(&admin->arena);
 }
 
-void admin_turn(struct node *n)
+void admin_turn(struct admin *admin)
 {
-	int64_t now_us = node_now_us(n);
+	int64_t now_us = ground_now_us(admin->ground);
 
-	admin_propose_turn(n);
-	admin_append_turn(n, now_us);
-	admin_read_turn(n, now_us);
+	deeds_turn(admin->ground);
+	admin_append_turn(admin, now_us);
+	admin_read_turn(admin, now_us);
 }

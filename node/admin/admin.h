@@ -11,12 +11,12 @@
 
 #include "base/arena.h"
 #include "cluster/wire/door.h"
+#include "node/admin/comparison.h"
+#include "node/run/running.h"
 #include "proto/admin.pb-c.h"
 #include "proto/command.pb-c.h"
 #include "proto/definition.pb-c.h"
 #include "proto/limits.h"
-
-struct node;
 
 /* Requests that wait. The door holds back what is beyond its own limit; on its
  * two sockets together that is twice as many. */
@@ -49,31 +49,36 @@ struct waiting_call {
 	int64_t deadline_us;
 };
 
-struct pending_call;
-/* index: of the entry; code 0: it counts, else why not. */
-typedef void (*admin_done)(struct node *n, void *ctx, int code, uint64_t index);
+/* What only the node as a whole can do for a request. */
+struct admin_ports {
+	void *node;
+	void (*read_members)(void *node); /* anew, from the state */
+	void (*read_gauges)(void *node);
+};
 
+/* What the files of this room share. */
 struct admin {
+	struct ground *ground;
+	struct running *run;
+	struct admin_ports ports;
+	struct comparisons comparisons;
 	struct append_call appends[ADMIN_APPENDS];
 	struct waiting_call *waiting;
 	struct door_request *transfer; /* one at a time */
 	struct arena arena;            /* of the request that is being read */
 	uint8_t *scratch;              /* a command that is being packed */
 	size_t scratch_cap;
-	struct pending_call *pending; /* admin_propose */
-	uint64_t last_serial;
-	char refusal[256]; /* within a done */
-	int64_t look_us;   /* for deadlines: not before */
+	int64_t look_us; /* for deadlines: not before */
 };
 
-void admin_open(struct admin *a);
+void admin_open(struct admin *a, struct running *run, struct admin_ports ports);
 /* Drops what waits: the door is closing. */
-void admin_close(struct node *n);
+void admin_close(struct admin *admin);
 
 /* Takes the request. */
-void admin_request(struct node *n, struct door_request *request);
+void admin_request(struct admin *admin, struct door_request *request);
 /* Something may be new, or time has passed. */
-void admin_turn(struct node *n);
+void admin_turn(struct admin *admin);
 
 /* -- between the files of the admin ---------------------------------------- */
 /* Answer with a body; takes the request. */
@@ -86,26 +91,16 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 		  const char *hint);
 
 /* -- propose.c ------------------------------------------------------- */
-/* Propose a command. 0: done is called exactly once, on the loop: when it is
- * committed, applied and durable in the state here, or refused, by the cluster
- * or by the state; with ERR_UNKNOWN_FATE when the node stops before. */
-int admin_propose(struct node *n, const Synod__Command__Command *c,
-		  admin_done done, void *ctx, struct err *e);
-/* Within done: why the state refused it; "" when it says nothing. */
-const char *admin_refusal(const struct node *n);
 /* Propose and answer "done" with that text; takes the request. hint: a literal,
  * for a refusal. */
 struct admin_deed {
 	const char *text, *hint;
 };
-void admin_do(struct node *n, struct door_request *request,
+void admin_do(struct admin *admin, struct door_request *request,
 	      const Synod__Command__Command *c, const struct admin_deed *deed);
-void admin_propose_fate(struct node *n, uint64_t tag, int code, uint64_t index);
-void admin_propose_turn(struct node *n);
-void admin_propose_close(struct node *n);
 
 /* -- overview.c ------------------------------------------------------ */
-void admin_overview(struct node *n, struct door_request *request,
+void admin_overview(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__OverviewRequest *body);
 
 /* -- work.c ---------------------------------------------------------- */
@@ -113,54 +108,54 @@ void admin_overview(struct node *n, struct door_request *request,
  * called so. NULL: none. */
 const Synod__Definition__Table *
 admin_table_named(const Synod__Definition__Sync *sync, const char *name);
-void admin_pause(struct node *n, struct door_request *request,
+void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__PauseRequest *body);
-void admin_move(struct node *n, struct door_request *request,
+void admin_move(struct admin *admin, struct door_request *request,
 		const Synod__Admin__MoveRequest *body);
-void admin_drain(struct node *n, struct door_request *request,
+void admin_drain(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__DrainRequest *body);
 
 /* -- conflicts.c ----------------------------------------------------- */
-void admin_conflicts(struct node *n, struct door_request *request,
+void admin_conflicts(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__ConflictsRequest *body);
-void admin_resolve(struct node *n, struct door_request *request,
+void admin_resolve(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__ResolveRequest *body);
 
 /* -- letters.c ------------------------------------------------------- */
-void admin_letters(struct node *n, struct door_request *request,
+void admin_letters(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__LettersRequest *body);
-void admin_letters_act(struct node *n, struct door_request *request,
+void admin_letters_act(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *body);
 
 /* -- gap.c ----------------------------------------------------------- */
-void admin_gap(struct node *n, struct door_request *request,
+void admin_gap(struct admin *admin, struct door_request *request,
 	       const Synod__Admin__GapRequest *body);
 
 /* -- compare.c ------------------------------------------------------- */
-void admin_compare(struct node *n, struct door_request *request,
+void admin_compare(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__CompareRequest *body);
 
 /* -- append.c -------------------------------------------------------- */
-void admin_append(struct node *n, struct door_request *request,
+void admin_append(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__AppendRequest *body);
-void admin_fate(struct node *n, uint64_t tag, int code, uint64_t index);
-void admin_append_turn(struct node *n, int64_t now_us);
+void admin_fate(struct admin *admin, uint64_t tag, int code, uint64_t index);
+void admin_append_turn(struct admin *admin, int64_t now_us);
 
 /* -- read.c ---------------------------------------------------------- */
-void admin_tail(struct node *n, struct door_request *request,
+void admin_tail(struct admin *admin, struct door_request *request,
 		const Synod__Admin__TailRequest *body);
-void admin_events(struct node *n, struct door_request *request,
+void admin_events(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__EventsRequest *body);
-void admin_read_turn(struct node *n, int64_t now_us);
+void admin_read_turn(struct admin *admin, int64_t now_us);
 
 /* -- status.c -------------------------------------------------------- */
-void admin_status(struct node *n, struct door_request *request,
+void admin_status(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__StatusRequest *body);
-void admin_metrics(struct node *n, struct door_request *request);
+void admin_metrics(struct admin *admin, struct door_request *request);
 
 /* -- transfer.c ------------------------------------------------------ */
-void admin_transfer(struct node *n, struct door_request *request,
+void admin_transfer(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__TransferRequest *body);
-void admin_transferred(struct node *n, int code);
+void admin_transferred(struct admin *admin, int code);
 
 #endif

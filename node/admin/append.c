@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 /* Tag of a value's proposal: life of the call, its place, number of the value.
  * The highest four say whose else it is (node.h). */
@@ -54,9 +54,9 @@ static struct append_call *take_place(struct admin *a, size_t n)
 }
 
 /* Answer with what is known now; what is not may still happen. */
-static void answer(struct node *n, struct append_call *call)
+static void answer(struct admin *admin, struct append_call *call)
 {
-	struct arena *arena = &n->admin.arena;
+	struct arena *arena = &admin->arena;
 	Synod__Admin__AppendResponse body;
 	Synod__Admin__Response response;
 	Synod__Admin__Fate *fates =
@@ -80,10 +80,10 @@ static void answer(struct node *n, struct append_call *call)
 	arena_clear(arena);
 }
 
-static void finish(struct node *n, struct append_call *call)
+static void finish(struct admin *admin, struct append_call *call)
 {
 	if (call->request)
-		answer(n, call);
+		answer(admin, call);
 	call->is_used = false;
 }
 
@@ -95,11 +95,10 @@ static void settle(struct append_call *call, size_t i, int code, uint64_t index)
 	call->n_left--;
 }
 
-static void propose_all(struct node *n, struct append_call *call,
+static void propose_all(struct admin *admin, struct append_call *call,
 			const Synod__Admin__AppendRequest *body)
 {
-	struct admin *a = &n->admin;
-	uint64_t tag = tag_of(a, call);
+	uint64_t tag = tag_of(admin, call);
 	struct err e;
 
 	/* Until its fate is heard it is unknown. */
@@ -109,31 +108,33 @@ static void propose_all(struct node *n, struct append_call *call,
 		struct bytes value = {body->values[i].data,
 				      body->values[i].len};
 		size_t len = command_append_bytes(value.len);
-		if (len > a->scratch_cap) {
-			a->scratch_cap = len + 4096;
-			a->scratch = mem_grow(a->scratch, a->scratch_cap);
+		if (len > admin->scratch_cap) {
+			admin->scratch_cap = len + 4096;
+			admin->scratch =
+				mem_grow(admin->scratch, admin->scratch_cap);
 		}
-		command_append_write(value, a->scratch);
-		int rc = replica_propose(n->replica,
-					 (struct bytes){a->scratch, len},
+		command_append_write(value, admin->scratch);
+		int rc = replica_propose(admin->ground->replica,
+					 (struct bytes){admin->scratch, len},
 					 tag | i, &e);
 		if (rc)
 			settle(call, i, rc, 0);
 	}
 }
 
-static const char *unready(const struct node *n)
+static const char *unready(const struct admin *admin)
 {
-	if (n->phase == NODE_RUNNING)
+	if (admin->ground->phase == NODE_RUNNING)
 		return NULL;
-	return n->phase < NODE_RUNNING ? "this node waits for the other members"
-				       : "this node is stopping";
+	return admin->ground->phase < NODE_RUNNING
+		       ? "this node waits for the other members"
+		       : "this node is stopping";
 }
 
-void admin_append(struct node *n, struct door_request *request,
+void admin_append(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__AppendRequest *body)
 {
-	const char *why = unready(n);
+	const char *why = unready(admin);
 	uint32_t timeout_ms = body->timeout_ms;
 
 	if (why) {
@@ -146,7 +147,7 @@ void admin_append(struct node *n, struct door_request *request,
 			     "an append takes 1 to 1024 values", NULL);
 		return;
 	}
-	struct append_call *call = take_place(&n->admin, body->n_values);
+	struct append_call *call = take_place(admin, body->n_values);
 	if (!call) {
 		admin_refuse(request, ERR_BUSY, "too many appends are waiting",
 			     "try again");
@@ -156,33 +157,34 @@ void admin_append(struct node *n, struct door_request *request,
 		timeout_ms = LIMIT_PROPOSAL_MS;
 	call->request = request;
 	/* The replica has a deadline of its own; ours is only ever earlier. */
-	call->deadline_us = node_now_us(n) + (int64_t)timeout_ms * 1000;
-	propose_all(n, call, body);
+	call->deadline_us =
+		ground_now_us(admin->ground) + (int64_t)timeout_ms * 1000;
+	propose_all(admin, call, body);
 	/* The replica has its own copy: what waits must not hold megabytes. */
 	blob_unref(request->frame);
 	request->frame = NULL;
 	if (call->n_left == 0)
-		finish(n, call);
+		finish(admin, call);
 }
 
-void admin_fate(struct node *n, uint64_t tag, int code, uint64_t index)
+void admin_fate(struct admin *admin, uint64_t tag, int code, uint64_t index)
 {
-	struct append_call *call = find(&n->admin, tag);
+	struct append_call *call = find(admin, tag);
 
 	settle(call, tag & ((1 << TAG_VALUE_BITS) - 1), code, index);
 	if (call->n_left == 0)
-		finish(n, call);
+		finish(admin, call);
 }
 
-void admin_append_turn(struct node *n, int64_t now_us)
+void admin_append_turn(struct admin *admin, int64_t now_us)
 {
-	if (now_us < n->admin.look_us)
+	if (now_us < admin->look_us)
 		return;
-	n->admin.look_us = now_us + LOOK_US;
+	admin->look_us = now_us + LOOK_US;
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
-		struct append_call *call = &n->admin.appends[i];
+		struct append_call *call = &admin->appends[i];
 		if (call->is_used && call->request &&
 		    now_us >= call->deadline_us)
-			answer(n, call); /* its place waits for the rest */
+			answer(admin, call); /* its place waits for the rest */
 	}
 }

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "node/admin/admin.h"
 #include "node/admin/comparison.h"
-#include "node/node.h"
 
 /* -- why a row differs -------------------------------------------------------
  */
@@ -46,10 +46,10 @@ static bool reaches_all(const struct view *view,
 }
 
 /* Who could be asked instead. */
-static void refuse(struct node *n, struct door_request *request,
+static void refuse(struct admin *admin, struct door_request *request,
 		   const struct comparison_state *s)
 {
-	const struct view *view = n->runner.view;
+	const struct view *view = admin->run->runner.view;
 	const Synod__Definition__Sync *sync =
 		catalog_sync(view->catalog, s->sync_id);
 	const Synod__Definition__Connection *c =
@@ -59,9 +59,9 @@ static void refuse(struct node *n, struct door_request *request,
 	if (c)
 		snprintf(hint, sizeof hint, "synodctl connection test %s",
 			 c->name);
-	for (size_t i = 0; sync && c && i < n->members.n; i++) {
-		const struct member *m = &n->members.list[i];
-		if (i == n->members.self || !m->is_connected ||
+	for (size_t i = 0; sync && c && i < admin->ground->members.n; i++) {
+		const struct member *m = &admin->ground->members.list[i];
+		if (i == admin->ground->members.self || !m->is_connected ||
 		    !reaches_all(view, sync, m->facts.id))
 			continue;
 		snprintf(hint, sizeof hint,
@@ -72,8 +72,8 @@ static void refuse(struct node *n, struct door_request *request,
 	admin_refuse(request, s->e.code, s->e.text, hint);
 }
 
-static void answer(struct node *n, struct door_request *request, uint64_t id,
-		   const struct comparison_state *s)
+static void answer(struct admin *admin, struct door_request *request,
+		   uint64_t id, const struct comparison_state *s)
 {
 	Synod__Admin__CompareResponse body;
 	Synod__Admin__Response response;
@@ -86,12 +86,11 @@ static void answer(struct node *n, struct door_request *request, uint64_t id,
 	body.n_read = s->n_read;
 	body.n_estimate = s->n_estimate;
 	if (s->is_done) {
-		state_read(n->state, read_letters, s->report);
+		state_read(admin->ground->state, read_letters, s->report);
 		body.tables = s->tables;
 		body.n_tables = s->n_tables;
-		body.rows =
-			arena_alloc(&n->admin.arena,
-				    (s->report->n + 1) * sizeof(*body.rows));
+		body.rows = arena_alloc(
+			&admin->arena, (s->report->n + 1) * sizeof(*body.rows));
 		for (size_t i = 0; i < s->report->n; i++)
 			body.rows[body.n_rows++] = s->report->rows[i].row;
 	}
@@ -100,11 +99,11 @@ static void answer(struct node *n, struct door_request *request, uint64_t id,
 	admin_reply(request, &response);
 }
 
-static void look(struct node *n, struct door_request *request, uint64_t id)
+static void look(struct admin *admin, struct door_request *request, uint64_t id)
 {
 	struct comparison_state s;
 
-	if (!comparison_look(n, id, &s)) {
+	if (!comparison_look(admin, id, &s)) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     "this node compares nothing of this number: it "
 			     "was started anew, or nobody had asked for long",
@@ -112,29 +111,30 @@ static void look(struct node *n, struct door_request *request, uint64_t id)
 		return;
 	}
 	if (s.is_done && s.e.code)
-		refuse(n, request, &s);
+		refuse(admin, request, &s);
 	else
-		answer(n, request, id, &s);
+		answer(admin, request, id, &s);
 	if (s.is_done)
-		comparison_end(n, id);
+		comparison_end(admin, id);
 }
 
 /* -- the request -------------------------------------------------------------
  */
-void admin_compare(struct node *n, struct door_request *request,
+void admin_compare(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__CompareRequest *in)
 {
 	struct comparison_wish wish = {
-		.sync = catalog_sync_named(node_catalog(n), in->sync),
+		.sync = catalog_sync_named(runner_catalog(admin->run),
+					   in->sync),
 		.n_rows = in->limit < LIMIT_COMPARE_ROWS ? in->limit
 							 : LIMIT_COMPARE_ROWS};
 	uint64_t id = in->id;
 	struct err e = {0};
 
 	if (id) {
-		look(n, request, id);
+		look(admin, request, id);
 		if (in->is_over)
-			comparison_end(n, id);
+			comparison_end(admin, id);
 		return;
 	}
 	if (!wish.sync) {
@@ -150,10 +150,10 @@ void admin_compare(struct node *n, struct door_request *request,
 			     "synodctl sync show NAME");
 		return;
 	}
-	if (comparison_begin(n, &wish, &id, &e))
+	if (comparison_begin(admin, &wish, &id, &e))
 		admin_refuse(request, e.code, e.text,
 			     "wait for one of them, or ask another node: "
 			     "--endpoint URL");
 	else
-		look(n, request, id);
+		look(admin, request, id);
 }

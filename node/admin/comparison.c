@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 enum {
 	/* A side that fails is tried again, so often in a row. */
@@ -33,7 +33,7 @@ struct compared {
 
 struct comparison {
 	struct comparison *next;
-	struct node *node;
+	struct admin *admin;
 	uint64_t id;
 	int64_t asked_us; /* somebody wanted to know */
 	struct view *view;
@@ -63,7 +63,7 @@ static uint64_t port_decided(void *ctx)
 {
 	const struct comparison *c = ctx;
 
-	return atomic_load(&c->node->machine.decided.index);
+	return atomic_load(&c->admin->ground->machine.decided.index);
 }
 
 static uint64_t port_arrived(void *ctx, uint32_t sync_id)
@@ -73,7 +73,9 @@ static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 
 static int64_t port_now_us(void *ctx)
 {
-	return node_now_us(((struct comparison *)ctx)->node);
+	const struct comparison *c = ctx;
+
+	return ground_now_us(c->admin->ground);
 }
 
 static const struct connector *port_connector(void *ctx, const char *type)
@@ -247,15 +249,15 @@ static void init_sync(struct comparison *c)
 	pthread_condattr_destroy(&attr);
 }
 
-static struct comparison *new_one(struct node *n,
+static struct comparison *new_one(struct admin *admin,
 				  const struct comparison_wish *wish)
 {
 	struct comparison *c = mem_zero(1, sizeof *c);
 
-	c->node = n;
-	c->id = ++n->comparisons.last_id;
-	c->asked_us = node_now_us(n);
-	c->view = decided_view(&n->machine.decided);
+	c->admin = admin;
+	c->id = ++admin->comparisons.last_id;
+	c->asked_us = ground_now_us(admin->ground);
+	c->view = decided_view(&admin->ground->machine.decided);
 	c->sync_id = wish->sync->id;
 	c->table_id = wish->table ? wish->table->id : 0;
 	c->tables = mem_zero(wish->sync->n_tables + 1, sizeof *c->tables);
@@ -264,12 +266,12 @@ static struct comparison *new_one(struct node *n,
 	arena_init(&c->report.arena, 65536);
 	c->spec = (struct task_spec){
 		.catalog = c->view->catalog,
-		.target = {.cluster = n->runner.cluster,
-			   .secrets = &n->runner.secrets_port,
-			   .base_dir = node_base_dir(n)},
-		.scratch = n->config.data,
-		.level = n->members.level,
-		.scripts = &n->stats.scripts,
+		.target = {.cluster = admin->run->runner.cluster,
+			   .secrets = &admin->run->runner.secrets_port,
+			   .base_dir = ground_base_dir(admin->ground)},
+		.scratch = admin->ground->config.data,
+		.level = admin->ground->members.level,
+		.scripts = &admin->ground->stats.scripts,
 	};
 	c->ports = (struct task_ports){.ctx = c,
 				       .decided = port_decided,
@@ -280,38 +282,39 @@ static struct comparison *new_one(struct node *n,
 	return c;
 }
 
-int comparison_begin(struct node *n, const struct comparison_wish *wish,
+int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
 		     uint64_t *id, struct err *e)
 {
 	unsigned n_running = 0;
 
-	for (struct comparison *c = n->comparisons.list; c; c = c->next)
+	for (struct comparison *c = admin->comparisons.list; c; c = c->next)
 		n_running++;
 	if (n_running >= LIMIT_COMPARING)
 		return err_set(e, ERR_BUSY,
 			       "%u comparisons are under way on this node",
 			       n_running);
-	struct comparison *c = new_one(n, wish);
+	struct comparison *c = new_one(admin, wish);
 	int rc = thread_start(&c->thread, "compare", comparison_main, c, e);
 	if (rc) {
 		free_one(c);
 		return rc;
 	}
-	c->next = n->comparisons.list;
-	n->comparisons.list = c;
+	c->next = admin->comparisons.list;
+	admin->comparisons.list = c;
 	*id = c->id;
 	return 0;
 }
 
-bool comparison_look(struct node *n, uint64_t id, struct comparison_state *out)
+bool comparison_look(struct admin *admin, uint64_t id,
+		     struct comparison_state *out)
 {
-	struct comparison *c = n->comparisons.list;
+	struct comparison *c = admin->comparisons.list;
 
 	while (c && c->id != id)
 		c = c->next;
 	if (!c)
 		return false;
-	c->asked_us = node_now_us(n);
+	c->asked_us = ground_now_us(admin->ground);
 	pthread_mutex_lock(&c->lock);
 	*out = (struct comparison_state){.is_done = c->is_over,
 					 .sync_id = c->sync_id,
@@ -329,9 +332,9 @@ bool comparison_look(struct node *n, uint64_t id, struct comparison_state *out)
 	return true;
 }
 
-void comparison_end(struct node *n, uint64_t id)
+void comparison_end(struct admin *admin, uint64_t id)
 {
-	for (struct comparison *c = n->comparisons.list; c; c = c->next)
+	for (struct comparison *c = admin->comparisons.list; c; c = c->next)
 		if (c->id == id)
 			c->asked_us = INT64_MIN;
 }
@@ -346,9 +349,9 @@ static bool is_waiting(const struct task *t)
 
 /* Nothing is under way where a sync is paused, or a task of it stands still:
  * what waits for that is a difference. */
-static uint64_t arrived_of(struct node *n, uint32_t sync_id)
+static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 {
-	struct view *view = decided_view(&n->machine.decided);
+	struct view *view = decided_view(&admin->ground->machine.decided);
 	uint64_t low = UINT64_MAX;
 	bool is_paused = !view || tasks_is_paused(&view->tasks, sync_id, 0);
 
@@ -359,7 +362,8 @@ static uint64_t arrived_of(struct node *n, uint32_t sync_id)
 		if (task_kind(task->id) != TASK_APPLY ||
 		    task_sync(task->id) != sync_id || is_waiting(task))
 			continue;
-		uint64_t upto = figures_of(n, task, &f) ? f.upto : task->upto;
+		uint64_t upto =
+			figures_of(admin->run, task, &f) ? f.upto : task->upto;
 		low = upto < low ? upto : low;
 	}
 	view_unref(view);
@@ -379,14 +383,14 @@ static bool stop(struct comparison *c)
 	return is_over;
 }
 
-void comparisons_turn(struct node *n, int64_t now_us)
+void comparisons_turn(struct admin *admin, int64_t now_us)
 {
-	struct comparison **at = &n->comparisons.list;
+	struct comparison **at = &admin->comparisons.list;
 
 	while (*at) {
 		struct comparison *c = *at;
 
-		atomic_store(&c->arrived, arrived_of(n, c->sync_id));
+		atomic_store(&c->arrived, arrived_of(admin, c->sync_id));
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;
@@ -399,16 +403,16 @@ void comparisons_turn(struct node *n, int64_t now_us)
 	}
 }
 
-bool comparisons_close(struct node *n)
+bool comparisons_close(struct admin *admin)
 {
 	const struct timespec pause = {.tv_nsec = STOP_US * 1000L};
 	unsigned n_looks = 0;
 
-	while (n->comparisons.list) {
-		struct comparison *c = n->comparisons.list;
+	while (admin->comparisons.list) {
+		struct comparison *c = admin->comparisons.list;
 
 		if (stop(c)) {
-			n->comparisons.list = c->next;
+			admin->comparisons.list = c->next;
 			free_one(c);
 		} else if (++n_looks == STOP_LOOKS) {
 			return false;

@@ -6,7 +6,7 @@
 
 #include "node/admin/differ.h"
 
-struct node;
+struct admin;
 struct comparison;
 
 struct comparisons {
@@ -20,7 +20,7 @@ struct comparison_wish {
 	size_t n_rows;                         /* to tell */
 };
 /* ERR_BUSY: LIMIT_COMPARING of them are under way. */
-int comparison_begin(struct node *n, const struct comparison_wish *wish,
+int comparison_begin(struct admin *admin, const struct comparison_wish *wish,
 		     uint64_t *id, struct err *e);
 
 /* What came of it, lent until comparison_end. */
@@ -37,13 +37,14 @@ struct comparison_state {
 	struct differ_report *report;
 };
 /* False: there is none of this number. */
-bool comparison_look(struct node *n, uint64_t id, struct comparison_state *out);
+bool comparison_look(struct admin *admin, uint64_t id,
+		     struct comparison_state *out);
 /* Nobody wants it any more; it may take a moment. */
-void comparison_end(struct node *n, uint64_t id);
+void comparison_end(struct admin *admin, uint64_t id);
 
 /* How far the changes are; who is not asked for ends. */
-void comparisons_turn(struct node *n, int64_t now_us);
+void comparisons_turn(struct admin *admin, int64_t now_us);
 /* False: a database holds one for too long. */
-bool comparisons_close(struct node *n);
+bool comparisons_close(struct admin *admin);
 
 #endif

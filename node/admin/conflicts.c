@@ -5,9 +5,9 @@
 #include "cluster/core/command.h"
 #include "cluster/core/ledger_open.h"
 #include "cluster/core/ledger_question.h"
+#include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"
-#include "node/node.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000 };
 
@@ -255,16 +255,17 @@ static void read_conflicts(const struct kv *kv, void *ctx)
 	}
 }
 
-void admin_conflicts(struct node *n, struct door_request *request,
+void admin_conflicts(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__ConflictsRequest *in)
 {
 	const Synod__Definition__Sync *sync =
-		in->sync[0] ? catalog_sync_named(node_catalog(n), in->sync)
+		in->sync[0] ? catalog_sync_named(runner_catalog(admin->run),
+						 in->sync)
 			    : NULL;
 	struct conflicts_read r = {
 		.in = in,
-		.catalog = node_catalog(n),
-		.arena = &n->admin.arena,
+		.catalog = runner_catalog(admin->run),
+		.arena = &admin->arena,
 		.sync_id = sync ? sync->id : 0,
 		.max = in->count && in->count < LIST_MAX ? in->count : LIST_MAX,
 	};
@@ -278,7 +279,7 @@ void admin_conflicts(struct node *n, struct door_request *request,
 		return;
 	}
 	r.list = arena_alloc(r.arena, (r.max + 1) * sizeof(r.list[0]));
-	state_read(n->state, read_conflicts, &r);
+	state_read(admin->ground->state, read_conflicts, &r);
 	if (in->id && !r.n) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     "there is no conflict of this number, or it is "

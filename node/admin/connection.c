@@ -6,14 +6,14 @@
 #include "cluster/core/command.h"
 #include "connectors/mapping.h"
 #include "connectors/part.h"
+#include "node/admin/admin.h"
 #include "node/admin/define.h"
 #include "node/define/before.h"
 #include "node/define/define.h"
-#include "node/node.h"
 
 struct connection_job {
 	struct job job; /* first */
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	Synod__Admin__ConnectionRequest__Action action;
 	Synod__Definition__Connection *connection; /* a copy */
@@ -106,7 +106,7 @@ static int look(struct connection_job *j, const struct connector *c,
 static int look_elsewhere(struct connection_job *j,
 			  const struct connector_target *target)
 {
-	const struct define_others others = errands_port(j->node);
+	const struct define_others others = errands_port(j->admin->run);
 	struct errand q = {
 		.others = &others, .target = target, .arena = &j->arena};
 	struct err theirs = {0};
@@ -124,11 +124,11 @@ static int look_elsewhere(struct connection_job *j,
 static int ask(struct connection_job *j)
 {
 	const struct connector *c = connectors_find(j->connection->type);
-	struct connector_target target = {.connection = j->connection,
-					  .cluster = j->cluster,
-					  .secrets =
-						  &j->node->runner.secrets_port,
-					  .base_dir = node_base_dir(j->node)};
+	struct connector_target target = {
+		.connection = j->connection,
+		.cluster = j->cluster,
+		.secrets = &j->admin->run->runner.secrets_port,
+		.base_dir = ground_base_dir(j->admin->ground)};
 
 	if (!c)
 		return err_set(&j->e, ERR_INVALID,
@@ -145,10 +145,10 @@ static int ask(struct connection_job *j)
 static void run_ask(struct job *job)
 {
 	struct connection_job *j = (struct connection_job *)job;
-	int64_t begin_us = clock_mono_us(&j->node->clock);
+	int64_t begin_us = clock_mono_us(&j->admin->ground->clock);
 
 	j->code = ask(j);
-	j->took_us = clock_mono_us(&j->node->clock) - begin_us;
+	j->took_us = clock_mono_us(&j->admin->ground->clock) - begin_us;
 }
 
 /* -- the answer ------------------------------------------------------------ */
@@ -226,8 +226,9 @@ static void answer(struct connection_job *j)
 	body.columns = list;
 	fill_findings(j, &body);
 	body.took_us = (uint64_t)j->took_us;
-	body.node = command_text(j->by ? members_name(&j->node->members, j->by)
-				       : j->node->config.name);
+	body.node = command_text(
+		j->by ? members_name(&j->admin->ground->members, j->by)
+		      : j->admin->ground->config.name);
 	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONNECTION;
 	response.connection = &body;
 	admin_reply(j->request, &response);
@@ -257,7 +258,7 @@ static void asked(struct job *job)
 
 	if (!j->code &&
 	    j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
-		runner_reached(j->node, j->connection->id);
+		runner_reached(j->admin->run, j->connection->id);
 	if (j->code)
 		admin_refuse(j->request, j->code, j->e.text, hint_of(j));
 	else
@@ -290,11 +291,11 @@ copy_of(const Synod__Definition__Connection *c)
 	return copy;
 }
 
-void admin_connection(struct node *n, struct door_request *request,
+void admin_connection(struct admin *admin, struct door_request *request,
 		      const Synod__Admin__ConnectionRequest *body)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection_named(node_catalog(n), body->name);
+	const Synod__Definition__Connection *c = catalog_connection_named(
+		runner_catalog(admin->run), body->name);
 
 	if (!c) {
 		admin_refuse(request, ERR_NOTFOUND,
@@ -304,16 +305,16 @@ void admin_connection(struct node *n, struct door_request *request,
 	}
 	struct connection_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run_ask, .done = asked, .drop = dropped};
-	j->node = n;
+	j->admin = admin;
 	j->request = request;
 	j->action = body->action;
 	j->connection = copy_of(c);
 	j->table = mem_strdup(body->table);
 	j->with_check = body->with_check;
-	j->view = decided_view(&n->machine.decided);
+	j->view = decided_view(&admin->ground->machine.decided);
 	arena_init(&j->arena, 16384);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x",
-			 n->members.cluster.id[i]);
-	worker_give(&n->definer, &j->job);
+			 admin->ground->members.cluster.id[i]);
+	worker_give(&admin->ground->definer, &j->job);
 }

@@ -8,9 +8,9 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
+#include "node/admin/admin.h"
 #include "node/admin/stocktaking.h"
 #include "node/define/define.h"
-#include "node/node.h"
 
 /* Until a new cluster has an id. */
 enum { CLUSTER_WAIT_US = 3000 * 1000, CLUSTER_LOOK_MS = 10 };
@@ -18,7 +18,7 @@ enum { CLUSTER_WAIT_US = 3000 * 1000, CLUSTER_LOOK_MS = 10 };
 /* A plan on its way: from the loop to the definer and back. */
 struct plan_job {
 	struct job job; /* first */
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	/* As asked; copies. */
 	Synod__Admin__DefineRequest *wanted;
@@ -99,11 +99,11 @@ static void read_cluster(const struct kv *kv, void *ctx)
  * have to guess when. */
 static int find_cluster(struct plan_job *j)
 {
-	const struct clock *clock = &j->node->clock;
+	const struct clock *clock = &j->admin->ground->clock;
 	int64_t until_us = clock_mono_us(clock) + CLUSTER_WAIT_US;
 
 	for (;;) {
-		state_read(j->node->state, read_cluster, j);
+		state_read(j->admin->ground->state, read_cluster, j);
 		if (j->cluster[0])
 			return 0;
 		if (clock_mono_us(clock) >= until_us)
@@ -143,11 +143,11 @@ static void run_plan(struct job *job)
 {
 	struct plan_job *j = (struct plan_job *)job;
 	const char *text = j->wanted->text;
-	const struct define_others others = errands_port(j->node);
+	const struct define_others others = errands_port(j->admin->run);
 	struct define_env env = {.connector = connectors_at,
-				 .secrets = &j->node->runner.secrets_port,
+				 .secrets = &j->admin->run->runner.secrets_port,
 				 .cluster = j->cluster,
-				 .base_dir = node_base_dir(j->node),
+				 .base_dir = ground_base_dir(j->admin->ground),
 				 .current = j->current,
 				 .prune = j->wanted->prune,
 				 .creates = j->wanted->create,
@@ -156,7 +156,7 @@ static void run_plan(struct job *job)
 	j->code = find_cluster(j);
 	if (j->code)
 		return;
-	j->stocktaking = stocktaking_new(j->node, j->cluster, j->level);
+	j->stocktaking = stocktaking_new(j->admin, j->cluster, j->level);
 	const struct define_inventories inventories =
 		stocktaking_port(j->stocktaking);
 	env.inventories = &inventories;
@@ -176,7 +176,8 @@ static void run_plan(struct job *job)
 				 j->plan.definition);
 	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST &&
 	    j->plan.definition)
-		j->test = admin_test_run(j->node->state, j->plan.definition);
+		j->test = admin_test_run(j->admin->ground->state,
+					 j->plan.definition);
 }
 
 /* -- answers --------------------------------------------------------------- */
@@ -285,9 +286,9 @@ static void refuse(struct plan_job *j, int code, const char *text,
 /* -- apply ----------------------------------------------------------------- */
 
 /* result: a label, literal. */
-static void count(struct node *n, const char *result)
+static void count(struct admin *admin, const char *result)
 {
-	metric_add(stats_series(&n->stats, METRIC_COUNTER,
+	metric_add(stats_series(&admin->ground->stats, METRIC_COUNTER,
 				"synod_config_apply_total",
 				"Definitions that this node was to put in "
 				"force.",
@@ -295,12 +296,13 @@ static void count(struct node *n, const char *result)
 		   1);
 }
 
-static void applied(struct node *n, void *ctx, int code, uint64_t index)
+static void applied(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct plan_job *j = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(admin->ground);
 
-	count(n, code == 0 ? "result=\"applied\"" : "result=\"refused\"");
+	count(admin, code == 0 ? "result=\"applied\"" : "result=\"refused\"");
 	if (code == 0)
 		answer(j, j->base_revision + 1, index);
 	else
@@ -311,7 +313,7 @@ static void applied(struct node *n, void *ctx, int code, uint64_t index)
 			       : "synodctl config plan");
 }
 
-static void propose(struct node *n, struct plan_job *j)
+static void propose(struct admin *admin, struct plan_job *j)
 {
 	Synod__Command__Revision revision;
 	Synod__Command__Command command;
@@ -332,21 +334,23 @@ static void propose(struct node *n, struct plan_job *j)
 			 j->wanted->rollback_to);
 		revision.message = message;
 	}
-	revision.time_us = clock_wall_us(&n->clock);
+	revision.time_us = clock_wall_us(&admin->ground->clock);
 	revision.text.data = (uint8_t *)j->wanted->text;
 	revision.text.len = strlen(j->wanted->text);
 	revision.definition.data = packed;
 	revision.definition.len = len;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
 	command.revision = &revision;
-	if (admin_propose(n, &command, applied, j, &e))
-		refuse(j, e.code, e.text, node_propose_hint(e.code));
+	if (deeds_propose(admin->ground, &command,
+			  (struct deed){applied, admin, j}, &e))
+		refuse(j, e.code, e.text, ground_propose_hint(e.code));
 	free(packed);
 }
 
 /* The next piece of an inventory; behind the last one, the revision. */
-static void propose_piece(struct node *n, void *ctx, int code, uint64_t index)
+static void propose_piece(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct plan_job *j = ctx;
 	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	Synod__Command__Inventory piece;
@@ -354,13 +358,15 @@ static void propose_piece(struct node *n, void *ctx, int code, uint64_t index)
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_INVENTORY;
 	command.inventory = &piece;
 	if (code == 0 && stocktaking_next(j->stocktaking, &piece)) {
-		code = admin_propose(n, &command, propose_piece, j, NULL);
+		code = deeds_propose(admin->ground, &command,
+				     (struct deed){propose_piece, admin, j},
+				     NULL);
 		if (code == 0)
 			return;
 	}
 	if (code)
 		stocktaking_give_up(j->stocktaking, j->plan.definition);
-	propose(n, j);
+	propose(admin, j);
 }
 
 static bool has_changes(const struct define_plan *p)
@@ -371,28 +377,28 @@ static bool has_changes(const struct define_plan *p)
 	return false;
 }
 
-static void apply(struct node *n, struct plan_job *j)
+static void apply(struct admin *admin, struct plan_job *j)
 {
 	const char *hash = j->wanted->plan_hash;
 	const char *why = NULL;
 
 	/* The state has it, and its word of that is still on its way. */
-	if (j->level > n->members.level)
-		members_read_state(n);
-	if (catalog_revision(node_catalog(n)) != j->base_revision)
+	if (j->level > admin->ground->members.level)
+		admin->ports.read_members(admin->ports.node);
+	if (catalog_revision(runner_catalog(admin->run)) != j->base_revision)
 		why = "another revision came into force meanwhile";
 	else if (!j->is_made && hash[0] && strcmp(hash, j->plan.hash) != 0)
 		why = "the plan is another one now; nothing was done";
 	if (j->n_problems > 0 || j->plan.n_failed > 0) {
-		count(n, "result=\"invalid\"");
+		count(admin, "result=\"invalid\"");
 		answer(j, 0, 0);
 	} else if (why) {
-		count(n, "result=\"stale\"");
+		count(admin, "result=\"stale\"");
 		refuse(j, ERR_CHANGED, why, "synodctl config plan");
 	} else if (!has_changes(&j->plan) && j->is_same_text) {
 		answer(j, j->base_revision, 0);
 	} else {
-		propose_piece(n, j, 0, 0);
+		propose_piece(admin, j, 0, 0);
 	}
 }
 
@@ -405,7 +411,7 @@ static void planned(struct job *job)
 		       j->code == ERR_NO_LEADER ? "synodctl status" : NULL);
 	else if (j->wanted->action ==
 		 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY)
-		apply(j->node, j);
+		apply(j->admin, j);
 	else
 		answer(j, 0, 0);
 }
@@ -452,12 +458,12 @@ static void replace(char **field, char *text)
 }
 
 /* Roll-back: the text is that of a revision. False: refused. */
-static bool take_text(struct node *n, struct plan_job *j)
+static bool take_text(struct admin *admin, struct plan_job *j)
 {
 	struct texts_read r = {.wanted = j->wanted->rollback_to,
 			       .newest = j->base_revision};
 
-	state_read(n->state, read_texts, &r);
+	state_read(admin->ground->state, read_texts, &r);
 	if (r.wanted_text) {
 		char name[32];
 		snprintf(name, sizeof(name), "revision %u", r.wanted);
@@ -485,12 +491,12 @@ static const char *too_long(const Synod__Admin__DefineRequest *body)
 	return NULL;
 }
 
-void admin_define(struct node *n, struct door_request *request,
+void admin_define(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__DefineRequest *body)
 {
 	const char *why = too_long(body);
 
-	if (n->phase != NODE_RUNNING) {
+	if (admin->ground->phase != NODE_RUNNING) {
 		admin_refuse(request, ERR_NO_LEADER,
 			     "this node is not a working member yet",
 			     "try again, or ask another node");
@@ -501,17 +507,17 @@ void admin_define(struct node *n, struct door_request *request,
 		return;
 	}
 	struct plan_job *j = mem_zero(1, sizeof(*j));
-	const struct catalog *c = node_catalog(n);
+	const struct catalog *c = runner_catalog(admin->run);
 	j->job =
 		(struct job){.run = run_plan, .done = planned, .drop = dropped};
-	j->node = n;
+	j->admin = admin;
 	j->request = request;
 	j->wanted = copy_message(&body->base);
 	j->base_revision = catalog_revision(c);
 	if (j->base_revision > 0)
 		j->current = copy_message(&catalog_definition(c)->base);
-	if (take_text(n, j))
-		worker_give(&n->definer, &j->job);
+	if (take_text(admin, j))
+		worker_give(&admin->ground->definer, &j->job);
 }
 
 /* -- history --------------------------------------------------------------- */
@@ -575,7 +581,7 @@ static void answer_revisions(struct door_request *request,
 	free(infos);
 }
 
-void admin_revisions(struct node *n, struct door_request *request,
+void admin_revisions(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__RevisionsRequest *body)
 {
 	struct revisions_read r = {.wanted = body->revision,
@@ -589,7 +595,7 @@ void admin_revisions(struct node *n, struct door_request *request,
 		r.max = 1;
 	r.list = mem_zero(r.max, sizeof(*r.list));
 	r.texts = mem_zero(r.max, sizeof(*r.texts));
-	state_read(n->state, read_revisions, &r);
+	state_read(admin->ground->state, read_revisions, &r);
 	answer_revisions(request, &r);
 	for (size_t i = 0; i < r.n; i++)
 		free(r.texts[i]);

@@ -8,15 +8,15 @@
 #include "proto/admin.pb-c.h"
 #include "proto/definition.pb-c.h"
 
-struct node;
+struct admin;
 struct state_store;
 
 /* -- define.c -------------------------------------------------------- */
 /* Plan, or plan and apply: answered when the revision is in force here. Takes
  * the request. */
-void admin_define(struct node *n, struct door_request *request,
+void admin_define(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__DefineRequest *body);
-void admin_revisions(struct node *n, struct door_request *request,
+void admin_revisions(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__RevisionsRequest *body);
 
 /* -- test.c ---------------------------------------------------------- */
@@ -31,11 +31,11 @@ void admin_test_tell(const struct admin_test *t,
 		     Synod__Admin__DefineResponse *out);
 
 /* -- connection.c ---------------------------------------------------- */
-void admin_connection(struct node *n, struct door_request *request,
+void admin_connection(struct admin *admin, struct door_request *request,
 		      const Synod__Admin__ConnectionRequest *body);
 
 /* -- schema.c -------------------------------------------------------- */
-void admin_schema(struct node *n, struct door_request *request,
+void admin_schema(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__SchemaRequest *body);
 
 #endif

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "node/admin/admin.h"
 #include "node/admin/cells.h"
-#include "node/node.h"
 #include "proto/codec.h"
 
 enum {
@@ -16,7 +16,7 @@ enum {
 
 struct gap_job {
 	struct job job; /* first */
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	struct view *view; /* whose catalog names the tables */
 	uint32_t connection_id;
@@ -121,7 +121,7 @@ static bool is_void(const struct gap_job *j)
 {
 	struct void_read v = {.index = j->at};
 
-	state_read(j->node->state, read_void, &v);
+	state_read(j->admin->ground->state, read_void, &v);
 	return v.is_void;
 }
 
@@ -170,7 +170,7 @@ static void look(struct gap_job *j, struct log_reader *reader)
 static void run(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
-	struct runner *r = &j->node->runner;
+	struct runner *r = &j->admin->run->runner;
 	Synod__Admin__Response response;
 	struct log_bounds bounds;
 	struct log_reader reader;
@@ -178,14 +178,14 @@ static void run(struct job *job)
 	synod__admin__response__init(&response);
 	synod__admin__gap_response__init(&j->body);
 	pthread_rwlock_rdlock(&r->stores);
-	log_bounds(j->node->log, &bounds);
+	log_bounds(j->admin->ground->log, &bounds);
 	j->body.first_index = bounds.first_index;
 	if (j->from_index < bounds.first_index) {
 		j->from_index = bounds.first_index;
 		j->from_ordinal = 0;
 	}
 	if (j->from_index <= j->to_index &&
-	    !log_read_begin(j->node->log, &reader, &j->e)) {
+	    !log_read_begin(j->admin->ground->log, &reader, &j->e)) {
 		look(j, &reader);
 		log_read_end(&reader);
 	}
@@ -202,7 +202,7 @@ static void run(struct job *job)
 static void done(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
-	struct node *n = j->node;
+	struct admin *admin = j->admin;
 
 	if (j->response)
 		admin_reply_packed(j->request, blob_ref(j->response));
@@ -210,7 +210,8 @@ static void done(struct job *job)
 		admin_refuse(j->request, j->e.code, j->e.text, NULL);
 	/* As for a tail: bad data is neither served nor voted with. */
 	if (j->e.code == ERR_CORRUPT)
-		node_fatal(n, node_exit_code(j->e.code), "%s", j->e.text);
+		ground_fatal(admin->ground, ground_exit_code(j->e.code), "%s",
+			     j->e.text);
 	free_job(j);
 }
 
@@ -222,12 +223,12 @@ static void drop(struct job *job)
 	free_job(j);
 }
 
-void admin_gap(struct node *n, struct door_request *request,
+void admin_gap(struct admin *admin, struct door_request *request,
 	       const Synod__Admin__GapRequest *in)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection_named(node_catalog(n), in->connection);
-	uint64_t decided = atomic_load(&n->machine.decided.index);
+	const Synod__Definition__Connection *c = catalog_connection_named(
+		runner_catalog(admin->run), in->connection);
+	uint64_t decided = atomic_load(&admin->ground->machine.decided.index);
 
 	if (!c) {
 		admin_refuse(request, ERR_NOTFOUND,
@@ -237,9 +238,9 @@ void admin_gap(struct node *n, struct door_request *request,
 	}
 	struct gap_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run, .done = done, .drop = drop};
-	j->node = n;
+	j->admin = admin;
 	j->request = request;
-	j->view = decided_view(&n->machine.decided);
+	j->view = decided_view(&admin->ground->machine.decided);
 	j->connection_id = c->id;
 	j->from_index = in->from_index ? in->from_index : 1;
 	j->from_ordinal = in->from_ordinal;
@@ -248,5 +249,5 @@ void admin_gap(struct node *n, struct door_request *request,
 	j->max = in->count && in->count < GAP_ROWS_MAX ? in->count
 						       : GAP_ROWS_MAX;
 	arena_init(&j->arena, 64 << 10);
-	worker_give(&n->reader, &j->job);
+	worker_give(&admin->ground->reader, &j->job);
 }

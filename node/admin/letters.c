@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"
-#include "node/node.h"
 
 enum { LIST_MAX = 200, SCAN_MAX = 5000, ACT_MAX = 1000 };
 
@@ -114,22 +114,22 @@ static void read_letters(const struct kv *kv, void *ctx)
 	}
 }
 
-static bool is_sync(struct node *n, struct door_request *request,
+static bool is_sync(struct admin *admin, struct door_request *request,
 		    const char *name)
 {
-	if (!name[0] || catalog_sync_named(node_catalog(n), name))
+	if (!name[0] || catalog_sync_named(runner_catalog(admin->run), name))
 		return true;
 	admin_refuse(request, ERR_NOTFOUND, "there is no sync of this name",
 		     "synodctl sync list");
 	return false;
 }
 
-void admin_letters(struct node *n, struct door_request *request,
+void admin_letters(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__LettersRequest *in)
 {
 	struct letters_read r = {
-		.catalog = node_catalog(n),
-		.arena = &n->admin.arena,
+		.catalog = runner_catalog(admin->run),
+		.arena = &admin->arena,
 		.sync = in->sync,
 		.from_id = in->from_id,
 		.id = in->id,
@@ -139,10 +139,10 @@ void admin_letters(struct node *n, struct door_request *request,
 	Synod__Admin__LettersResponse body;
 	Synod__Admin__Response response;
 
-	if (!is_sync(n, request, in->sync))
+	if (!is_sync(admin, request, in->sync))
 		return;
 	r.list = arena_alloc(r.arena, (r.max + 1) * sizeof(r.list[0]));
-	state_read(n->state, read_letters, &r);
+	state_read(admin->ground->state, read_letters, &r);
 	if (in->id && !r.n) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     "there is no dead letter of this number",
@@ -226,10 +226,11 @@ static void answer_round(const struct round *r)
 }
 
 /* One round of several may find that all its letters have gone with others. */
-static void round_done(struct node *n, void *ctx, int code, uint64_t index)
+static void round_done(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct round *r = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(admin->ground);
 	bool is_only = r->is_first && !r->next_id;
 
 	if (code && (is_only || !index || code == ERR_UNKNOWN_FATE)) {
@@ -242,19 +243,19 @@ static void round_done(struct node *n, void *ctx, int code, uint64_t index)
 	if (code)
 		r->n = 0;
 	else
-		state_read(n->state, find_rest, r);
+		state_read(admin->ground->state, find_rest, r);
 	answer_round(r);
 	free(r);
 }
 
 /* command: all of it but the ids. */
-static void act_on_all(struct node *n, struct door_request *request,
+static void act_on_all(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *in,
 		       Synod__Command__Command *command)
 {
 	struct round *r = mem_zero(1, sizeof(*r));
-	struct letters_read found = {.catalog = node_catalog(n),
-				     .arena = &n->admin.arena,
+	struct letters_read found = {.catalog = runner_catalog(admin->run),
+				     .arena = &admin->arena,
 				     .sync = in->sync,
 				     .from_id = in->from_id,
 				     .upto_id = in->upto_id,
@@ -263,7 +264,7 @@ static void act_on_all(struct node *n, struct door_request *request,
 				     .max = ACT_MAX};
 	struct err e = {0};
 
-	state_read(n->state, read_letters, &found);
+	state_read(admin->ground->state, read_letters, &found);
 	r->request = request;
 	r->is_replay = in->is_replay;
 	r->is_first = !in->from_id;
@@ -279,32 +280,33 @@ static void act_on_all(struct node *n, struct door_request *request,
 			     list_hint);
 	else if (!r->n)
 		answer_round(r);
-	else if (admin_propose(n, command, round_done, r, &e))
+	else if (deeds_propose(admin->ground, command,
+			       (struct deed){round_done, admin, r}, &e))
 		admin_refuse(request, e.code, e.text,
-			     node_propose_hint(e.code));
+			     ground_propose_hint(e.code));
 	else
 		return; /* round_done has it */
 	free(r);
 }
 
-void admin_letters_act(struct node *n, struct door_request *request,
+void admin_letters_act(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *in)
 {
 	Synod__Command__Letters body;
 	Synod__Command__Command command;
 	char text[128];
 
-	if (!is_sync(n, request, in->sync))
+	if (!is_sync(admin, request, in->sync))
 		return;
 	synod__command__letters__init(&body);
 	synod__command__command__init(&command);
 	body.is_replay = in->is_replay;
 	body.author = in->author;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&admin->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
 	command.letters = &body;
 	if (in->all) {
-		act_on_all(n, request, in, &command);
+		act_on_all(admin, request, in, &command);
 		return;
 	}
 	if (in->n_ids == 0 || in->n_ids > ACT_MAX) {
@@ -316,5 +318,6 @@ void admin_letters_act(struct node *n, struct door_request *request,
 	body.n_ids = in->n_ids;
 	snprintf(text, sizeof(text), "%zu %s", body.n_ids,
 		 deed_of(in->is_replay));
-	admin_do(n, request, &command, &(struct admin_deed){text, list_hint});
+	admin_do(admin, request, &command,
+		 &(struct admin_deed){text, list_hint});
 }

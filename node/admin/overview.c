@@ -45,7 +45,7 @@ static size_t place_of(const struct overview *o, uint32_t sync_id)
 static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 {
 	struct ledger_letter *l = arena_alloc(o->arena, sizeof(*l));
-	int64_t now_us = clock_wall_us(&o->n->clock);
+	int64_t now_us = clock_wall_us(&o->admin->ground->clock);
 	bool is_one = o->all->n_syncs == 1, waits = false;
 	uint64_t from = 1;
 
@@ -115,22 +115,24 @@ static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 			overview_connection(o, o->all->connections[i]);
 	body->drained = overview_list(o, tasks->n_drained, sizeof(char *));
 	for (size_t i = 0; i < tasks->n_drained; i++)
-		body->drained[body->n_drained++] = command_text(
-			members_name(&o->n->members, tasks->drained[i]));
+		body->drained[body->n_drained++] = command_text(members_name(
+			&o->admin->ground->members, tasks->drained[i]));
 	body->revision = catalog_revision(o->view->catalog);
 	body->revision_author = o->revision.author;
 	body->revision_time_us = o->revision.time_us;
-	body->decided_index = atomic_load(&o->n->machine.decided.index);
+	body->decided_index =
+		atomic_load(&o->admin->ground->machine.decided.index);
 }
 
-void admin_overview(struct node *n, struct door_request *request,
+void admin_overview(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__OverviewRequest *in)
 {
 	Synod__Admin__OverviewResponse body;
 	Synod__Admin__Response response;
-	struct overview o = {.n = n, .arena = &n->admin.arena};
+	struct overview o = {.admin = admin, .arena = &admin->arena};
 
-	if (in->sync[0] && !catalog_sync_named(node_catalog(n), in->sync)) {
+	if (in->sync[0] &&
+	    !catalog_sync_named(runner_catalog(admin->run), in->sync)) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     "there is no sync of this name",
 			     "synodctl sync list");
@@ -138,7 +140,7 @@ void admin_overview(struct node *n, struct door_request *request,
 	}
 	synod__admin__overview_response__init(&body);
 	synod__admin__response__init(&response);
-	o.view = decided_view(&n->machine.decided);
+	o.view = decided_view(&admin->ground->machine.decided);
 	o.all = catalog_definition(o.view->catalog);
 	size_t n_syncs = o.all ? o.all->n_syncs : 0;
 	o.conflicts = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
@@ -146,7 +148,7 @@ void admin_overview(struct node *n, struct door_request *request,
 	o.letters = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.unread = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	o.waiting = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
-	state_read(n->state, count_ledger, &o);
+	state_read(admin->ground->state, count_ledger, &o);
 	fill_all(&o, &body, in->sync);
 	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_OVERVIEW;
 	response.overview = &body;

@@ -4,10 +4,10 @@
 #define NODE_ADMIN_OVERVIEW_H
 
 #include "cluster/core/revision.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 struct overview {
-	struct node *n;
+	struct admin *admin;
 	struct arena *arena;
 	struct view *view;
 	const Synod__Definition__Definition *all; /* NULL: nothing declared */

@@ -50,7 +50,7 @@ overview_connection(struct overview *o, const Synod__Definition__Connection *c)
 		if (tasks->reach[i].connection_id == c->id)
 			out->unreachable_from[out->n_unreachable_from++] =
 				command_text(
-					members_name(&o->n->members,
+					members_name(&o->admin->ground->members,
 						     tasks->reach[i].node_id));
 	}
 	out->syncs = overview_list(o, o->all->n_syncs, sizeof(char *));

@@ -205,7 +205,8 @@ static void add_problems(struct overview *o, Synod__Admin__SyncInfo *out)
 		return;
 	}
 	/* A full disk is one node's, and no target is to blame for it. */
-	if (o->n->is_full && !o->n->fitness.told.is_disk_full)
+	if (o->admin->ground->is_full &&
+	    !o->admin->run->fitness.told.is_disk_full)
 		add_full(o, out);
 	for (size_t i = 0; i < out->n_tables && !out->problem[0]; i++) {
 		const Synod__Admin__TableInfo *t = out->tables[i];

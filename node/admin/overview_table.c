@@ -85,7 +85,7 @@ static void add_progress(struct overview *o, uint32_t connection_id,
 		tasks_find(&o->view->tasks, task_capture_id(connection_id));
 	struct runner_figures f;
 
-	if (!task || !figures_of(o->n, task, &f))
+	if (!task || !figures_of(o->admin->run, task, &f))
 		return;
 	Synod__Admin__TableProgress *p = overview_list(o, 1, sizeof(*p));
 	synod__admin__table_progress__init(p);

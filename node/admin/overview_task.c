@@ -9,12 +9,13 @@
  */
 /* A capture that reads and has a problem has lost its place: its tables are
  * compared, or something stands in the way of that. Or its load waits. */
-static const char *running_word(struct node *n, const struct task *t)
+static const char *running_word(struct admin *admin, const struct task *t)
 {
 	if (task_kind(t->id) != TASK_CAPTURE || t->code == ERR_LOCKED)
 		return "running";
 	if (!t->code)
-		return figures_is_starting(n, t) ? "starting" : "running";
+		return figures_is_starting(admin->run, t) ? "starting"
+							  : "running";
 	return t->code == ERR_GAP ? "healing" : "gap";
 }
 
@@ -27,7 +28,7 @@ const char *overview_task_state(const struct overview *o, const struct task *t)
 		return "unassigned";
 	switch (t->state) {
 	case SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING:
-		return running_word(o->n, t);
+		return running_word(o->admin, t);
 	case SYNOD__COMMAND__TASK_REPORT__STATE__RETRYING:
 		return "retrying";
 	case SYNOD__COMMAND__TASK_REPORT__STATE__BLOCKED:
@@ -70,10 +71,11 @@ static void fill_progress(struct overview *o, const struct task *t,
 			  Synod__Admin__TaskInfo *out)
 {
 	uint64_t at = t->applied > t->upto ? t->applied : t->upto;
-	uint64_t decided = atomic_load(&o->n->machine.decided.index);
+	uint64_t decided =
+		atomic_load(&o->admin->ground->machine.decided.index);
 	struct runner_figures f;
 
-	bool is_known = figures_of(o->n, t, &f);
+	bool is_known = figures_of(o->admin->run, t, &f);
 	/* Its owner knows better than the checkpoint. */
 	if (is_known && f.upto > at)
 		at = f.upto;
@@ -117,7 +119,9 @@ Synod__Admin__TaskInfo *overview_task(struct overview *o, const struct task *t)
 	out->sync = sync ? sync->name : command_text("");
 	out->connection = connection ? connection->name : command_text("?");
 	out->node = command_text(
-		t->node_id ? members_name(&o->n->members, t->node_id) : "");
+		t->node_id
+			? members_name(&o->admin->ground->members, t->node_id)
+			: "");
 	out->epoch = t->epoch;
 	out->state = command_text(overview_task_state(o, t));
 	out->code = t->code;

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 #include "proto/codec.h"
 
 enum { READ_WAIT_MS_MAX = 60000 };
@@ -12,7 +12,7 @@ enum { READ_WAIT_MS_MAX = 60000 };
 /* -- the log, packed on the reader's thread -------------------------------- */
 struct tail {
 	struct job job;
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	uint64_t from_index, commit_index; /* from 0: the last `count` */
 	uint32_t count;
@@ -121,7 +121,7 @@ static size_t read_entries(struct tail *t, uint64_t index,
 	struct log_entry entry;
 	size_t n = 0;
 
-	if (log_read_begin(t->node->log, &reader, &t->e))
+	if (log_read_begin(t->admin->ground->log, &reader, &t->e))
 		return 0;
 	while (n < t->count && index + n <= t->commit_index &&
 	       t->arena.used_bytes < LIMIT_TAIL_BYTES) {
@@ -144,7 +144,7 @@ static void tail_run(struct job *job)
 
 	synod__admin__tail_response__init(&body);
 	synod__admin__response__init(&response);
-	log_bounds(t->node->log, &bounds);
+	log_bounds(t->admin->ground->log, &bounds);
 	Synod__Admin__LogEntry *entries = mem_zero(t->count, sizeof(*entries));
 	Synod__Admin__LogEntry **list = mem_zero(t->count, sizeof(*list));
 	body.n_entries =
@@ -176,7 +176,7 @@ static void tail_drop(struct job *job)
 static void tail_done(struct job *job)
 {
 	struct tail *t = (struct tail *)job;
-	struct node *n = t->node;
+	struct admin *admin = t->admin;
 
 	if (t->response)
 		admin_reply_packed(t->request, t->response);
@@ -186,24 +186,25 @@ static void tail_done(struct job *job)
 	t->response = NULL;
 	/* Bad data is never served, and never voted with either. */
 	if (t->e.code == ERR_CORRUPT)
-		node_fatal(n, node_exit_code(t->e.code), "%s", t->e.text);
+		ground_fatal(admin->ground, ground_exit_code(t->e.code), "%s",
+			     t->e.text);
 	tail_drop(job);
 }
 
-static void start_tail(struct node *n, const struct waiting_call *call)
+static void start_tail(struct admin *admin, const struct waiting_call *call)
 {
 	struct tail *t = mem_zero(1, sizeof(*t));
 
 	t->job = (struct job){
 		.run = tail_run, .done = tail_done, .drop = tail_drop};
-	t->node = n;
+	t->admin = admin;
 	t->request = call->request;
 	t->from_index = call->from_index;
-	t->commit_index = n->view.commit_index;
+	t->commit_index = admin->ground->view.commit_index;
 	t->count = call->count;
 	t->with_values = call->with_values;
 	arena_init(&t->arena, 64 << 10);
-	worker_give(&n->reader, &t->job);
+	worker_give(&admin->ground->reader, &t->job);
 }
 
 /* -- events ---------------------------------------------------------------- */
@@ -261,14 +262,14 @@ static void answer_events(struct door_request *request,
 
 /* True: answered. A handful of small records from the state: bounded by
  * LIMIT_EVENTS, so the loop reads them itself. */
-static bool try_events(struct node *n, const struct waiting_call *call,
+static bool try_events(struct admin *admin, const struct waiting_call *call,
 		       bool is_last)
 {
 	struct events_read r = {.after_index = call->from_index,
 				.max = call->count};
 
 	r.list = mem_zero(r.max, sizeof(*r.list));
-	state_read(n->state, read_events, &r);
+	state_read(admin->ground->state, read_events, &r);
 	bool is_answer = r.n > 0 || is_last;
 	if (is_answer)
 		answer_events(call->request, &r);
@@ -277,14 +278,14 @@ static bool try_events(struct node *n, const struct waiting_call *call,
 }
 
 /* -- what waits ------------------------------------------------------------ */
-static bool try_call(struct node *n, const struct waiting_call *call,
+static bool try_call(struct admin *admin, const struct waiting_call *call,
 		     bool is_last)
 {
 	if (call->is_events)
-		return try_events(n, call, is_last);
-	if (!is_last && call->from_index > n->view.commit_index)
+		return try_events(admin, call, is_last);
+	if (!is_last && call->from_index > admin->ground->view.commit_index)
 		return false;
-	start_tail(n, call);
+	start_tail(admin, call);
 	return true;
 }
 
@@ -294,13 +295,15 @@ static uint32_t clamp_count(uint32_t count)
 							: count;
 }
 
-static void begin(struct node *n, struct waiting_call call, uint32_t wait_ms)
+static void begin(struct admin *admin, struct waiting_call call,
+		  uint32_t wait_ms)
 {
 	if (wait_ms > READ_WAIT_MS_MAX)
 		wait_ms = READ_WAIT_MS_MAX;
 	call.count = clamp_count(call.count);
-	call.deadline_us = node_now_us(n) + (int64_t)wait_ms * 1000;
-	if (try_call(n, &call, wait_ms == 0))
+	call.deadline_us =
+		ground_now_us(admin->ground) + (int64_t)wait_ms * 1000;
+	if (try_call(admin, &call, wait_ms == 0))
 		return;
 	if (!door_set_aside(call.request)) {
 		char text[96];
@@ -314,14 +317,14 @@ static void begin(struct node *n, struct waiting_call call, uint32_t wait_ms)
 	}
 	struct waiting_call *kept = mem_alloc(sizeof(*kept));
 	*kept = call;
-	kept->next = n->admin.waiting;
-	n->admin.waiting = kept;
+	kept->next = admin->waiting;
+	admin->waiting = kept;
 }
 
-void admin_tail(struct node *n, struct door_request *request,
+void admin_tail(struct admin *admin, struct door_request *request,
 		const Synod__Admin__TailRequest *body)
 {
-	begin(n,
+	begin(admin,
 	      (struct waiting_call){.request = request,
 				    .from_index = body->from_index,
 				    .count = body->count,
@@ -329,10 +332,10 @@ void admin_tail(struct node *n, struct door_request *request,
 	      body->wait_ms);
 }
 
-void admin_events(struct node *n, struct door_request *request,
+void admin_events(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__EventsRequest *body)
 {
-	begin(n,
+	begin(admin,
 	      (struct waiting_call){.request = request,
 				    .from_index = body->after_index,
 				    .count = body->count,
@@ -340,17 +343,17 @@ void admin_events(struct node *n, struct door_request *request,
 	      body->wait_ms);
 }
 
-void admin_read_turn(struct node *n, int64_t now_us)
+void admin_read_turn(struct admin *admin, int64_t now_us)
 {
-	struct waiting_call **at = &n->admin.waiting;
-	bool has_events = n->has_new_events;
+	struct waiting_call **at = &admin->waiting;
+	bool has_events = admin->ground->has_new_events;
 
-	n->has_new_events = false;
+	admin->ground->has_new_events = false;
 	while (*at) {
 		struct waiting_call *call = *at;
 		bool is_last = now_us >= call->deadline_us;
 		bool may_try = is_last || !call->is_events || has_events;
-		if (!may_try || !try_call(n, call, is_last)) {
+		if (!may_try || !try_call(admin, call, is_last)) {
 			at = &call->next;
 			continue;
 		}

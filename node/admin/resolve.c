@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger_image.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 enum { RESOLVE_MAX = 1000, VALUE_TEXT_MAX = 256 };
 
@@ -67,7 +67,7 @@ struct resolve_call {
 	char why[256];
 };
 
-static void resolve_end(struct node *n, struct resolve_call *call)
+static void resolve_end(struct admin *admin, struct resolve_call *call)
 {
 	Synod__Admin__DoneResponse body;
 	Synod__Admin__Response response;
@@ -95,8 +95,8 @@ static void resolve_end(struct node *n, struct resolve_call *call)
 	admin_reply(call->request, &response);
 }
 
-static void resolve_count(struct node *n, struct resolve_call *call, int code,
-			  const char *why)
+static void resolve_count(struct admin *admin, struct resolve_call *call,
+			  int code, const char *why)
 {
 	call->n_done += code == 0;
 	call->n_refused += code != 0;
@@ -107,23 +107,24 @@ static void resolve_count(struct node *n, struct resolve_call *call, int code,
 	}
 	if (--call->n_left)
 		return;
-	resolve_end(n, call);
+	resolve_end(admin, call);
 	free(call);
 }
 
-static void resolved(struct node *n, void *ctx, int code, uint64_t index)
+static void resolved(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct resolve_call *call = ctx;
 
 	if (!code)
 		call->index = index;
-	resolve_count(n, call, code, admin_refusal(n));
+	resolve_count(admin, call, code, deeds_refusal(admin->ground));
 }
 
 /* -- one of them ----------------------------------------------------------- */
 /* Fields that are to have other values. */
 struct resolve_amend {
-	struct node *n;
+	struct admin *admin;
 	const Synod__Admin__ResolveRequest *in;
 	uint64_t id;
 	uint32_t connection_id; /* 0: of the row as it stands */
@@ -154,7 +155,7 @@ static const struct question *find_row(const struct kv *kv,
 				       struct bytes *out)
 {
 	static const struct question none = {0};
-	struct arena *arena = &r->n->admin.arena;
+	struct arena *arena = &r->admin->arena;
 	struct question *q = arena_alloc(arena, sizeof(*q));
 	struct question_pick pick;
 
@@ -178,7 +179,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 {
 	struct resolve_amend *r = ctx;
 	const Synod__Admin__ResolveRequest *in = r->in;
-	struct arena *arena = &r->n->admin.arena;
+	struct arena *arena = &r->admin->arena;
 	struct ledger_conflict *c = arena_alloc(arena, sizeof(*c));
 	struct amend_value *list =
 		arena_alloc(arena, (in->n_values + 1) * sizeof(list[0]));
@@ -188,7 +189,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 				  "there is no conflict of this number");
 		return;
 	}
-	r->table = catalog_table(node_catalog(r->n), c->table_id);
+	r->table = catalog_table(runner_catalog(r->admin->run), c->table_id);
 	struct amend_set set = {
 		.table = r->table, .list = list, .n = in->n_values};
 	const struct question *only = find_row(kv, r, c, &set.from);
@@ -208,7 +209,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 	r->code = amend_set_some(&set, only, arena, &r->result, r->e);
 }
 
-static int propose_one(struct node *n, const struct resolve_amend *r,
+static int propose_one(struct admin *admin, const struct resolve_amend *r,
 		       struct resolve_call *call, struct err *e)
 {
 	Synod__Command__Resolve body;
@@ -220,22 +221,23 @@ static int propose_one(struct node *n, const struct resolve_amend *r,
 	body.is_forced = r->in->is_forced;
 	body.is_kept = r->in->is_kept;
 	body.author = r->in->author;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&admin->ground->clock);
 	if (r->in->n_values == 0)
 		body.connection_id = r->connection_id;
 	body.change.data = (uint8_t *)(uintptr_t)r->result.change.data;
 	body.change.len = r->result.change.len;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
 	command.resolve = &body;
-	return admin_propose(n, &command, resolved, call, e);
+	return deeds_propose(admin->ground, &command,
+			     (struct deed){resolved, admin, call}, e);
 }
 
-static void tell_only(struct node *n, struct door_request *request,
+static void tell_only(struct admin *admin, struct door_request *request,
 		      const struct resolve_amend *r)
 {
 	struct admin_told told = {.text = "nothing was written"};
 
-	told.n_effects = admin_effects(&n->admin.arena, r->table, &r->result,
+	told.n_effects = admin_effects(&admin->arena, r->table, &r->result,
 				       &told.effects);
 	admin_tell_effects(request, &told);
 }
@@ -257,26 +259,28 @@ static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
 }
 
 /* 0: call hears of it. */
-static int resolve_one(struct node *n, struct resolve_amend *r,
+static int resolve_one(struct admin *admin, struct resolve_amend *r,
 		       struct resolve_call *call)
 {
 	if (r->in->n_values > 0)
-		state_read(n->state, read_amend, r);
-	return r->code ? r->code : propose_one(n, r, call, r->e);
+		state_read(admin->ground->state, read_amend, r);
+	return r->code ? r->code : propose_one(admin, r, call, r->e);
 }
 
-void admin_resolve(struct node *n, struct door_request *request,
+void admin_resolve(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__ResolveRequest *in)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection_named(node_catalog(n), in->connection);
+	const Synod__Definition__Connection *c = catalog_connection_named(
+		runner_catalog(admin->run), in->connection);
 	const char *why = refuse_resolve(in, c);
 	struct err e = {0};
-	struct resolve_amend r = {
-		.n = n, .in = in, .connection_id = c ? c->id : 0, .e = &e};
+	struct resolve_amend r = {.admin = admin,
+				  .in = in,
+				  .connection_id = c ? c->id : 0,
+				  .e = &e};
 
 	if (in->is_undo) {
-		admin_undo(n, request, in);
+		admin_undo(admin, request, in);
 		return;
 	}
 	if (why) {
@@ -286,11 +290,11 @@ void admin_resolve(struct node *n, struct door_request *request,
 	}
 	if (in->is_dry_run) {
 		r.id = in->ids[0];
-		state_read(n->state, read_amend, &r);
+		state_read(admin->ground->state, read_amend, &r);
 		if (r.code)
 			admin_refuse(request, r.code, e.text, NULL);
 		else
-			tell_only(n, request, &r);
+			tell_only(admin, request, &r);
 		return;
 	}
 	struct resolve_call *call = mem_zero(1, sizeof(*call));
@@ -300,12 +304,12 @@ void admin_resolve(struct node *n, struct door_request *request,
 	for (size_t i = 0; i < in->n_ids; i++) {
 		r.id = in->ids[i];
 		r.code = 0;
-		if (resolve_one(n, &r, call))
-			resolve_count(n, call, e.code, e.text);
+		if (resolve_one(admin, &r, call))
+			resolve_count(admin, call, e.code, e.text);
 	}
 	/* The one more: neither done nor refused. */
 	if (--call->n_left)
 		return;
-	resolve_end(n, call);
+	resolve_end(admin, call);
 	free(call);
 }

@@ -4,9 +4,9 @@
 #define NODE_ADMIN_RESOLVE_H
 
 #include "cluster/core/command.h"
+#include "node/admin/admin.h"
 #include "node/admin/amend.h"
 #include "node/admin/cells.h"
-#include "node/node.h"
 
 /* For people; lives in the arena. Returns how many. */
 size_t admin_effects(struct arena *arena, const struct catalog_table *table,
@@ -24,7 +24,7 @@ void admin_tell_effects(struct door_request *request,
 
 /* -- undo.c ---------------------------------------------------------- */
 /* Take a verdict back. Takes the request. */
-void admin_undo(struct node *n, struct door_request *request,
+void admin_undo(struct admin *admin, struct door_request *request,
 		const Synod__Admin__ResolveRequest *in);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "node/admin/admin.h"
 #include "node/admin/define.h"
-#include "node/node.h"
 #include "node/run/evolve.h"
 
 /* One table of them. */
@@ -21,7 +21,7 @@ struct schema_item {
 
 struct schema_job {
 	struct job job; /* first */
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	Synod__Admin__SchemaRequest__Action action;
 	char author[LIMIT_NAME_BYTES + 1];
@@ -157,10 +157,11 @@ static void finish(struct schema_job *j, uint64_t index)
 	free_job(j);
 }
 
-static void resumed(struct node *n, void *ctx, int code, uint64_t index)
+static void resumed(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct schema_job *j = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(admin->ground);
 
 	if (code)
 		refuse(j, code, why[0] ? why : err_sentence(code),
@@ -182,18 +183,20 @@ static void resume(struct schema_job *j)
 	synod__command__command__init(&command);
 	body.sync_id = item->sync_id;
 	body.table_id = item->work->ask.table_id;
-	body.time_us = clock_wall_us(&j->node->clock);
+	body.time_us = clock_wall_us(&j->admin->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
 	command.pause = &body;
-	if (admin_propose(j->node, &command, resumed, j, &e))
+	if (deeds_propose(j->admin->ground, &command,
+			  (struct deed){resumed, j->admin, j}, &e))
 		refuse(j, e.code, e.text, "try again");
 }
 
-static void revised(struct node *n, void *ctx, int code, uint64_t index)
+static void revised(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct schema_job *j = ctx;
 	const struct evolve_work *w = j->items[0].work;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(admin->ground);
 
 	if (code) {
 		refuse(j, code, why[0] ? why : err_sentence(code),
@@ -212,7 +215,7 @@ static void act(struct schema_job *j)
 {
 	struct evolve_work *w = j->items[0].work;
 	const struct evolve_revision revision = {
-		.author = j->author, .done = revised, .ctx = j};
+		.author = j->author, .deed = {revised, j->admin, j}};
 	struct err e = {0};
 
 	if (w->code)
@@ -246,7 +249,7 @@ static void dropped(struct job *job)
 static void add(struct schema_job *j, const struct tasks_pause *p)
 {
 	const struct catalog_table *t =
-		catalog_table(node_catalog(j->node), p->table_id);
+		catalog_table(runner_catalog(j->admin->run), p->table_id);
 	struct schema_item item = {.sync_id = p->sync_id,
 				   .time_us = p->time_us};
 	struct evolve_ask ask = {
@@ -259,9 +262,10 @@ static void add(struct schema_job *j, const struct tasks_pause *p)
 	if (j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT)
 		ask.goal = EVOLVE_REJECT;
 	if (!t || !t->is_current ||
-	    !evolve_is_pending(node_catalog(j->node), p, item.connection))
+	    !evolve_is_pending(runner_catalog(j->admin->run), p,
+			       item.connection))
 		return;
-	item.work = evolve_work_new(j->node, &ask);
+	item.work = evolve_work_new(j->admin->run, &ask);
 	item.sync = mem_strdup(t->sync->name);
 	item.table = mem_strdup(t->table->name);
 	snprintf(item.reason, sizeof(item.reason), "%s", p->reason);
@@ -269,12 +273,12 @@ static void add(struct schema_job *j, const struct tasks_pause *p)
 	j->items[j->n++] = item;
 }
 
-void admin_schema(struct node *n, struct door_request *request,
+void admin_schema(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__SchemaRequest *body)
 {
-	const struct view *view = n->runner.view;
+	const struct view *view = admin->run->runner.view;
 
-	if (n->phase != NODE_RUNNING || !view) {
+	if (admin->ground->phase != NODE_RUNNING || !view) {
 		admin_refuse(request, ERR_NO_LEADER,
 			     "this node is not a working member yet",
 			     "try again, or ask another node");
@@ -282,7 +286,7 @@ void admin_schema(struct node *n, struct door_request *request,
 	}
 	struct schema_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run_all, .done = worked, .drop = dropped};
-	j->node = n;
+	j->admin = admin;
 	j->request = request;
 	j->action = body->action;
 	snprintf(j->author, sizeof(j->author), "%.*s", LIMIT_NAME_BYTES,
@@ -298,5 +302,5 @@ void admin_schema(struct node *n, struct door_request *request,
 		       "no table of this number waits for a decision",
 		       "synodctl schema pending");
 	else
-		worker_give(&n->definer, &j->job);
+		worker_give(&admin->ground->definer, &j->job);
 }

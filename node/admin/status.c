@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 /* How far the state stands, read in one transaction: a digest only means
  * something together with its index. */
@@ -22,11 +22,13 @@ static const char *role_name(enum replica_role role)
 	return names[role];
 }
 
-static const char *role_of(struct node *n, uint64_t id)
+static const char *role_of(struct admin *admin, uint64_t id)
 {
 	struct replica_member list[LIMIT_NODES];
-	size_t count =
-		n->replica ? replica_members(n->replica, list, LIMIT_NODES) : 0;
+	size_t count = admin->ground->replica
+			       ? replica_members(admin->ground->replica, list,
+						 LIMIT_NODES)
+			       : 0;
 
 	for (size_t i = 0; i < count; i++) {
 		if (list[i].id == id)
@@ -35,10 +37,10 @@ static const char *role_of(struct node *n, uint64_t id)
 	return count ? "none" : "voter"; /* not running yet: as the file says */
 }
 
-static void fill_fitness(struct node *n, const struct member *m,
+static void fill_fitness(struct admin *admin, const struct member *m,
 			 Synod__Admin__NodeStatus *s)
 {
-	const Synod__Peer__Fitness *c = fitness_of(n, m);
+	const Synod__Peer__Fitness *c = fitness_of(admin->run, m);
 
 	if (!c)
 		return;
@@ -51,13 +53,13 @@ static void fill_fitness(struct node *n, const struct member *m,
 	s->refuses_certificates = c->refuses_certificates;
 }
 
-static const char *self_state(struct node *n)
+static const char *self_state(struct admin *admin)
 {
-	if (!n->replica)
+	if (!admin->ground->replica)
 		return "starting";
-	if (members_self(&n->members)->is_quarantined)
+	if (members_self(&admin->ground->members)->is_quarantined)
 		return "rebuilding";
-	switch (n->view.state) {
+	switch (admin->ground->view.state) {
 	case REPLICA_LEADER:
 		return "leader";
 	case REPLICA_CANDIDATE:
@@ -67,12 +69,13 @@ static const char *self_state(struct node *n)
 	}
 }
 
-static void fill_process(struct node *n, Synod__Admin__NodeStatus *s)
+static void fill_process(struct admin *admin, Synod__Admin__NodeStatus *s)
 {
-	struct stats *stats = &n->stats;
+	struct stats *stats = &admin->ground->stats;
 
 	s->rss_bytes = stats_rss_bytes();
-	s->uptime_us = (uint64_t)(node_now_us(n) - n->started_us);
+	s->uptime_us = (uint64_t)(ground_now_us(admin->ground) -
+				  admin->ground->started_us);
 	s->cpu_us = stats_cpu_us();
 	s->durability = command_text("fsync on a quorum");
 	s->loop_lag_p99_us = histogram_quantile(stats->loop_lag_us, 0.99);
@@ -80,107 +83,112 @@ static void fill_process(struct node *n, Synod__Admin__NodeStatus *s)
 	s->fsync_p99_us = histogram_quantile(stats->fsync_us, 0.99);
 	s->pid = (uint64_t)getpid();
 	s->version = command_text(SYNOD_VERSION);
-	s->time_us = clock_wall_us(&n->clock);
+	s->time_us = clock_wall_us(&admin->ground->clock);
 }
 
-static void fill_log(struct node *n, Synod__Admin__NodeStatus *s)
+static void fill_log(struct admin *admin, Synod__Admin__NodeStatus *s)
 {
 	struct control_summary summary = {0};
 	struct log_bounds bounds;
 
-	log_bounds(n->log, &bounds);
-	state_read(n->state, read_summary, &summary);
-	s->term = n->view.term;
-	s->leader_id = n->view.leader_id;
-	s->commit_index = n->view.commit_index;
-	s->last_index = n->view.last_index;
+	log_bounds(admin->ground->log, &bounds);
+	state_read(admin->ground->state, read_summary, &summary);
+	s->term = admin->ground->view.term;
+	s->leader_id = admin->ground->view.leader_id;
+	s->commit_index = admin->ground->view.commit_index;
+	s->last_index = admin->ground->view.last_index;
 	s->applied_index = summary.applied_index;
 	s->digest = summary.digest;
 	s->digest_index = summary.applied_index;
 	s->first_index = bounds.first_index;
-	s->log_missing = n->view.log_missing;
+	s->log_missing = admin->ground->view.log_missing;
 	s->log_bytes = bounds.bytes_used;
 	s->log_limit_bytes = bounds.bytes_max;
 	size_t used = 0, max = 0;
-	state_bytes(n->state, &used, &max);
+	state_bytes(admin->ground->state, &used, &max);
 	s->state_bytes = used;
 	s->state_limit_bytes = max;
 }
 
 /* The first of them that ends. */
-static int64_t tls_until_us(struct node *n)
+static int64_t tls_until_us(struct admin *admin)
 {
 	struct wire_stats w = {0};
 
-	wire_stats(n->wire, &w);
+	wire_stats(admin->ground->wire, &w);
 	int64_t until_s = w.cert_until_s;
 	if (!until_s || (w.ca_until_s && w.ca_until_s < until_s))
 		until_s = w.ca_until_s;
 	return until_s * 1000000;
 }
 
-static void fill_self(struct node *n, Synod__Admin__NodeStatus *s)
+static void fill_self(struct admin *admin, Synod__Admin__NodeStatus *s)
 {
-	struct member *self = members_self(&n->members);
+	struct member *self = members_self(&admin->ground->members);
 
 	synod__admin__node_status__init(s);
 	s->id = self->facts.id;
 	s->name = command_text(self->name);
 	s->address = self->address;
-	s->role = command_text(role_of(n, s->id));
-	s->state = command_text(self_state(n));
-	fill_log(n, s);
-	fill_process(n, s);
-	fill_fitness(n, self, s);
-	s->shunned_by = n->fitness.shunned_by;
-	s->unresolved = n->fitness.unresolved;
-	s->is_hidden = wire_is_hidden(n->wire);
-	s->tls_until_us = tls_until_us(n);
-	for (size_t i = 0; i < n->members.n; i++)
+	s->role = command_text(role_of(admin, s->id));
+	s->state = command_text(self_state(admin));
+	fill_log(admin, s);
+	fill_process(admin, s);
+	fill_fitness(admin, self, s);
+	s->shunned_by = admin->run->fitness.shunned_by;
+	s->unresolved = admin->run->fitness.unresolved;
+	s->is_hidden = wire_is_hidden(admin->ground->wire);
+	s->tls_until_us = tls_until_us(admin);
+	for (size_t i = 0; i < admin->ground->members.n; i++)
 		s->peers_connected +=
-			i != n->members.self && n->members.list[i].is_connected;
+			i != admin->ground->members.self &&
+			admin->ground->members.list[i].is_connected;
 }
 
 /* What this node knows of another one: no more. */
-static void fill_other(struct node *n, struct member *m,
+static void fill_other(struct admin *admin, struct member *m,
 		       Synod__Admin__NodeStatus *s)
 {
 	synod__admin__node_status__init(s);
 	s->id = m->facts.id;
 	s->name = command_text(m->name);
 	s->address = m->address;
-	s->role = command_text(role_of(n, s->id));
-	s->leader_id = n->view.leader_id;
-	fill_fitness(n, m, s);
+	s->role = command_text(role_of(admin, s->id));
+	s->leader_id = admin->ground->view.leader_id;
+	fill_fitness(admin, m, s);
 	const char *state = "follower";
-	if (!plan_is_heard(n, m))
+	if (!assign_is_heard(admin->run, m))
 		state = "unreachable";
-	else if (m->facts.id == n->view.leader_id)
+	else if (m->facts.id == admin->ground->view.leader_id)
 		state = "leader";
 	else if (m->is_quarantined)
 		state = "rebuilding";
 	else if (m->facts.is_blank)
 		state = "starting";
 	s->state = command_text(state);
-	if (n->replica && n->view.state == REPLICA_LEADER) {
-		uint64_t match = replica_match(n->replica, m->facts.id);
+	if (admin->ground->replica &&
+	    admin->ground->view.state == REPLICA_LEADER) {
+		uint64_t match =
+			replica_match(admin->ground->replica, m->facts.id);
 		s->last_index = match;
-		if (match && match < n->view.last_index)
-			s->behind = n->view.last_index - match;
+		if (match && match < admin->ground->view.last_index)
+			s->behind = admin->ground->view.last_index - match;
 	}
 }
 
 /* Members that the node file does not name count all the same. Returns how
  * many; their names are borrowed from list. */
-static size_t fill_unnamed(struct node *n, struct replica_member *list,
+static size_t fill_unnamed(struct admin *admin, struct replica_member *list,
 			   Synod__Admin__NodeStatus *out)
 {
-	size_t count =
-		n->replica ? replica_members(n->replica, list, LIMIT_NODES) : 0;
+	size_t count = admin->ground->replica
+			       ? replica_members(admin->ground->replica, list,
+						 LIMIT_NODES)
+			       : 0;
 	size_t n_out = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		if (members_find(&n->members, list[i].id))
+		if (members_find(&admin->ground->members, list[i].id))
 			continue;
 		Synod__Admin__NodeStatus *s = &out[n_out++];
 		synod__admin__node_status__init(s);
@@ -210,7 +218,7 @@ static void hex(const uint8_t *in, size_t n, char *out)
 	out[2 * n] = '\0';
 }
 
-void admin_status(struct node *n, struct door_request *request,
+void admin_status(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__StatusRequest *in)
 {
 	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
@@ -218,23 +226,24 @@ void admin_status(struct node *n, struct door_request *request,
 	Synod__Admin__StatusResponse body;
 	Synod__Admin__Response response;
 	char cluster_id[2 * CONTROL_ID_BYTES + 1] = "";
-	struct members *m = &n->members;
+	struct members *m = &admin->ground->members;
 
 	synod__admin__status_response__init(&body);
 	synod__admin__response__init(&response);
 	if (m->has_cluster)
 		hex(m->cluster.id, CONTROL_ID_BYTES, cluster_id);
-	body.cluster = command_text(n->config.cluster);
+	body.cluster = command_text(admin->ground->config.cluster);
 	body.cluster_id = cluster_id;
 	for (size_t i = 0; i < m->n; i++) {
 		if (i == m->self)
-			fill_self(n, &nodes[i]);
+			fill_self(admin, &nodes[i]);
 		else
-			fill_other(n, &m->list[i], &nodes[i]);
+			fill_other(admin, &m->list[i], &nodes[i]);
 	}
 	body.self = &nodes[m->self];
 	if (in->with_nodes) {
-		body.n_nodes = m->n + fill_unnamed(n, in_force, &nodes[m->n]);
+		body.n_nodes =
+			m->n + fill_unnamed(admin, in_force, &nodes[m->n]);
 		for (size_t i = 0; i < body.n_nodes; i++)
 			list[i] = &nodes[i];
 		qsort(list, body.n_nodes, sizeof(list[0]), by_id);
@@ -245,7 +254,7 @@ void admin_status(struct node *n, struct door_request *request,
 	admin_reply(request, &response);
 }
 
-void admin_metrics(struct node *n, struct door_request *request)
+void admin_metrics(struct admin *admin, struct door_request *request)
 {
 	Synod__Admin__MetricsResponse body;
 	Synod__Admin__Response response;
@@ -253,8 +262,8 @@ void admin_metrics(struct node *n, struct door_request *request)
 
 	synod__admin__metrics_response__init(&body);
 	synod__admin__response__init(&response);
-	stats_refresh(n);
-	body.text = metrics_expose(&n->stats.registry, &len);
+	admin->ports.read_gauges(admin->ports.node);
+	body.text = metrics_expose(&admin->ground->stats.registry, &len);
 	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_METRICS;
 	response.metrics = &body;
 	admin_reply(request, &response);

@@ -8,7 +8,7 @@
 #include "cluster/core/ledger_copy.h"
 #include "cluster/core/ledger_inventory.h"
 #include "cluster/core/ledger_join.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 #include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"
 #include "node/task/inventory.h"
@@ -24,7 +24,7 @@ struct taken {
 };
 
 struct stocktaking {
-	struct node *node;
+	struct admin *admin;
 	struct task_spec spec;
 	struct task_ports ports;
 	int64_t until_us;      /* 0: nothing was read yet */
@@ -40,18 +40,18 @@ static const struct connector *port_connector(void *ctx, const char *type)
 	return connectors_find(type);
 }
 
-struct stocktaking *stocktaking_new(struct node *n, const char *cluster,
+struct stocktaking *stocktaking_new(struct admin *admin, const char *cluster,
 				    uint32_t level)
 {
 	struct stocktaking *s = mem_zero(1, sizeof *s);
 
-	s->node = n;
+	s->admin = admin;
 	s->spec = (struct task_spec){
 		.target = {.cluster = cluster,
-			   .secrets = &n->runner.secrets_port,
-			   .base_dir = node_base_dir(n)},
+			   .secrets = &admin->run->runner.secrets_port,
+			   .base_dir = ground_base_dir(admin->ground)},
 		.level = level,
-		.scripts = &n->stats.scripts,
+		.scripts = &admin->ground->stats.scripts,
 	};
 	s->ports.connector = port_connector;
 	return s;
@@ -132,11 +132,12 @@ static void count_row(void *ctx, const struct reader_row *row)
 static int may_go_on(struct stocktaking *s, const struct count *c,
 		     struct err *e)
 {
-	int64_t now_us = clock_mono_us(&s->node->clock);
+	int64_t now_us = clock_mono_us(&s->admin->ground->clock);
 
 	if (s->until_us == 0)
 		s->until_us = now_us + (int64_t)LIMIT_INVENTORY_MS * 1000;
-	if (now_us > s->until_us || worker_is_closing(&s->node->definer))
+	if (now_us > s->until_us ||
+	    worker_is_closing(&s->admin->ground->definer))
 		return err_set(e, ERR_LIMIT, "there was no time to read it");
 	if (s->n_rows + inventory_count(&c->found) > LIMIT_INVENTORY_ROWS)
 		return err_set(e, ERR_LIMIT, "more than %d rows",
@@ -233,7 +234,7 @@ static int fit(void *ctx, const struct catalog *catalog, uint32_t table_id,
 	struct wanted w = {.id = t->table->inventory_id};
 	struct compare_sides sides;
 
-	state_read(s->node->state, read_wanted, &w);
+	state_read(s->admin->ground->state, read_wanted, &w);
 	if (inventory_count(&w.inventory) == 0)
 		return err_set(e, ERR_NOTFOUND,
 			       "what its sides had then is not known");
@@ -351,7 +352,7 @@ static void take_table(struct stocktaking *s, const struct catalog_table *t,
 	if (find_common(s, t, &taken.inventory, &e))
 		log_event(LOG_WARN, "inventory_not_taken", "table=%s why=%s",
 			  LOG_Q(t->table->name), LOG_Q(e.text));
-	state_read(s->node->state, add_unhealed,
+	state_read(s->admin->ground->state, add_unhealed,
 		   &(struct unhealed){taken.table_id, &taken.inventory});
 	inventory_sort(&taken.inventory);
 	size_t n_rows = inventory_count(&taken.inventory);
@@ -430,7 +431,7 @@ static int find_left(struct stocktaking *s, struct leaving *l, struct err *e)
 		rc = count_side(s, &c, e);
 	compare_sides_close(&sides);
 	*l->inventory = c.found;
-	state_read(s->node->state, add_unsure, l);
+	state_read(s->admin->ground->state, add_unsure, l);
 	inventory_sort(l->inventory);
 	return rc;
 }

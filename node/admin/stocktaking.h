@@ -11,11 +11,11 @@
 #include "node/define/define.h"
 #include "proto/command.pb-c.h"
 
-struct node;
+struct admin;
 struct stocktaking;
 
 /* Borrows the cluster's id. Never NULL. */
-struct stocktaking *stocktaking_new(struct node *n, const char *cluster,
+struct stocktaking *stocktaking_new(struct admin *admin, const char *cluster,
 				    uint32_t level);
 void stocktaking_free(struct stocktaking *s); /* NULL is allowed */
 

@@ -3,26 +3,28 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
-static void answer(struct node *n, struct door_request *request)
+static void answer(struct admin *admin, struct door_request *request)
 {
 	Synod__Admin__TransferResponse body;
 	Synod__Admin__Response response;
 
 	synod__admin__transfer_response__init(&body);
 	synod__admin__response__init(&response);
-	body.to = command_text(members_name(&n->members, n->view.leader_id));
-	body.term = n->view.term;
+	body.to = command_text(members_name(&admin->ground->members,
+					    admin->ground->view.leader_id));
+	body.term = admin->ground->view.term;
 	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_TRANSFER;
 	response.transfer = &body;
 	admin_reply(request, &response);
 }
 
 /* Only the leader can give leadership away. */
-static void refuse_follower(struct node *n, struct door_request *request)
+static void refuse_follower(struct admin *admin, struct door_request *request)
 {
-	struct member *leader = members_find(&n->members, n->view.leader_id);
+	struct member *leader = members_find(&admin->ground->members,
+					     admin->ground->view.leader_id);
 	char hint[512];
 
 	if (!leader) {
@@ -45,14 +47,14 @@ static struct member *find_by_name(struct members *m, const char *name)
 	return NULL;
 }
 
-void admin_transfer(struct node *n, struct door_request *request,
+void admin_transfer(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__TransferRequest *body)
 {
 	struct member *to = NULL;
 	struct err e = {0};
 
 	if (body->to[0]) {
-		to = find_by_name(&n->members, body->to);
+		to = find_by_name(&admin->ground->members, body->to);
 		if (!to) {
 			admin_refuse(request, ERR_NOTFOUND,
 				     "no member has this name",
@@ -60,12 +62,13 @@ void admin_transfer(struct node *n, struct door_request *request,
 			return;
 		}
 	}
-	if (n->phase != NODE_RUNNING || n->view.state != REPLICA_LEADER) {
-		refuse_follower(n, request);
+	if (admin->ground->phase != NODE_RUNNING ||
+	    admin->ground->view.state != REPLICA_LEADER) {
+		refuse_follower(admin, request);
 		return;
 	}
-	if (to && to == members_self(&n->members)) {
-		answer(n, request); /* it leads already */
+	if (to && to == members_self(&admin->ground->members)) {
+		answer(admin, request); /* it leads already */
 		return;
 	}
 	if (to && (!to->is_connected || to->is_quarantined)) {
@@ -75,21 +78,21 @@ void admin_transfer(struct node *n, struct door_request *request,
 			     "see `synodctl node list`");
 		return;
 	}
-	if (n->admin.transfer ||
-	    replica_transfer(n->replica, to ? to->facts.id : 0, &e)) {
+	if (admin->transfer || replica_transfer(admin->ground->replica,
+						to ? to->facts.id : 0, &e)) {
 		admin_refuse(request, e.code ? e.code : ERR_BUSY,
 			     e.code ? e.text : "a transfer is under way",
 			     "try again");
 		return;
 	}
-	n->admin.transfer = request;
+	admin->transfer = request;
 }
 
-void admin_transferred(struct node *n, int code)
+void admin_transferred(struct admin *admin, int code)
 {
-	struct door_request *request = n->admin.transfer;
+	struct door_request *request = admin->transfer;
 
-	n->admin.transfer = NULL;
+	admin->transfer = NULL;
 	if (!request)
 		return;
 	if (code) {
@@ -98,6 +101,6 @@ void admin_transferred(struct node *n, int code)
 			     "see `synodctl node list`");
 		return;
 	}
-	replica_view(n->replica, &n->view);
-	answer(n, request);
+	replica_view(admin->ground->replica, &admin->ground->view);
+	answer(admin, request);
 }

@@ -13,7 +13,7 @@
 
 struct undo_job {
 	struct job job; /* first */
-	struct node *node;
+	struct admin *admin;
 	struct door_request *request;
 	/* As asked. */
 	uint64_t id;
@@ -109,13 +109,13 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 	const struct connector_target target = {
 		.connection = k,
 		.cluster = j->cluster,
-		.secrets = &j->node->runner.secrets_port,
-		.base_dir = node_base_dir(j->node)};
+		.secrets = &j->admin->run->runner.secrets_port,
+		.base_dir = ground_base_dir(j->admin->ground)};
 	struct connector_table table = {
 		.table = j->table->table,
 		.side = side,
 		.is_two_way = j->table->sync->is_two_way,
-		.may_odd = j->node->members.level >= LEVEL_ODD};
+		.may_odd = j->admin->ground->members.level >= LEVEL_ODD};
 	const struct reader_sink sink = {j, take_row};
 	struct reader_handle *h = NULL;
 
@@ -123,7 +123,7 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 		return err_set(&j->e, ERR_INVALID,
 			       "this node cannot read rows of %s",
 			       k ? k->name : "a former connection");
-	condition_open(&table, &j->node->stats.scripts);
+	condition_open(&table, &j->admin->ground->stats.scripts);
 	int rc = c->read.open(&target, &table, &h, &j->e);
 	if (!rc)
 		rc = c->read.find(h, &j->conflict->key, 1, &sink, &j->e);
@@ -182,10 +182,11 @@ static void answer(struct undo_job *j, uint64_t index)
 	free_job(j);
 }
 
-static void undone(struct node *n, void *ctx, int code, uint64_t index)
+static void undone(void *room, void *ctx, int code, uint64_t index)
 {
+	struct admin *admin = room;
 	struct undo_job *j = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(admin->ground);
 
 	if (code)
 		refuse(j, code, why[0] ? why : err_sentence(code),
@@ -206,12 +207,13 @@ static void propose(struct undo_job *j)
 	body.is_undo = true;
 	body.is_forced = j->is_forced;
 	body.author = j->author;
-	body.time_us = clock_wall_us(&j->node->clock);
+	body.time_us = clock_wall_us(&j->admin->ground->clock);
 	body.change.data = (uint8_t *)(uintptr_t)j->result.change.data;
 	body.change.len = j->result.change.len;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
 	command.resolve = &body;
-	if (admin_propose(j->node, &command, undone, j, &e))
+	if (deeds_propose(j->admin->ground, &command,
+			  (struct deed){undone, j->admin, j}, &e))
 		refuse(j, e.code, e.text, "try again, or ask another node");
 }
 
@@ -237,11 +239,11 @@ static void dropped(struct job *job)
 }
 
 /* -- the request ----------------------------------------------------------- */
-void admin_undo(struct node *n, struct door_request *request,
+void admin_undo(struct admin *admin, struct door_request *request,
 		const Synod__Admin__ResolveRequest *in)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection_named(node_catalog(n), in->connection);
+	const Synod__Definition__Connection *c = catalog_connection_named(
+		runner_catalog(admin->run), in->connection);
 
 	if (in->n_ids != 1 || in->n_values > 0 || in->is_kept ||
 	    (in->connection[0] && !c)) {
@@ -254,7 +256,7 @@ void admin_undo(struct node *n, struct door_request *request,
 	}
 	struct undo_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run_undo, .done = looked, .drop = dropped};
-	j->node = n;
+	j->admin = admin;
 	j->request = request;
 	j->id = in->ids[0];
 	j->connection_id = c ? c->id : 0;
@@ -263,10 +265,10 @@ void admin_undo(struct node *n, struct door_request *request,
 	snprintf(j->author, sizeof(j->author), "%s", in->author);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(j->cluster + 2 * i, 3, "%02x",
-			 n->members.cluster.id[i]);
-	j->view = decided_view(&n->machine.decided);
+			 admin->ground->members.cluster.id[i]);
+	j->view = decided_view(&admin->ground->machine.decided);
 	arena_init(&j->arena, 16384);
-	state_read(n->state, read_conflict, j);
+	state_read(admin->ground->state, read_conflict, j);
 	if (j->conflict && j->view)
 		j->table =
 			catalog_table(j->view->catalog, j->conflict->table_id);
@@ -275,5 +277,5 @@ void admin_undo(struct node *n, struct door_request *request,
 		refuse(j, j->conflict ? ERR_REFUSED : ERR_NOTFOUND, why,
 		       "synodctl conflict list");
 	else
-		worker_give(&n->definer, &j->job);
+		worker_give(&admin->ground->definer, &j->job);
 }

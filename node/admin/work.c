@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 /* -- pause and resume --------------------------------------------------------
  */
@@ -28,11 +28,11 @@ admin_table_named(const Synod__Definition__Sync *sync, const char *name)
 	return n == 1 ? found : NULL;
 }
 
-void admin_pause(struct node *n, struct door_request *request,
+void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__PauseRequest *in)
 {
 	const Synod__Definition__Sync *sync =
-		catalog_sync_named(node_catalog(n), in->sync);
+		catalog_sync_named(runner_catalog(admin->run), in->sync);
 	const Synod__Definition__Table *table = NULL;
 	Synod__Command__Pause body;
 	Synod__Command__Command command;
@@ -56,25 +56,26 @@ void admin_pause(struct node *n, struct door_request *request,
 	body.table_id = table ? table->id : 0;
 	body.is_paused = in->is_paused;
 	body.reason = in->reason;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&admin->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
 	command.pause = &body;
 	snprintf(text, sizeof(text), "%s%s%s is %s", in->sync,
 		 table ? " table " : "", table ? in->table : "",
 		 in->is_paused ? "paused" : "no longer paused");
-	admin_do(n, request, &command,
+	admin_do(admin, request, &command,
 		 &(struct admin_deed){text, "synodctl sync list"});
 }
 
 /* -- move --------------------------------------------------------------------
  */
-static const struct task *task_named(struct node *n, const char *name)
+static const struct task *task_named(struct admin *admin, const char *name)
 {
-	const struct tasks *tasks = &n->runner.view->tasks;
+	const struct tasks *tasks = &admin->run->runner.view->tasks;
 	char buf[3 * LIMIT_NAME_BYTES + 8];
 
 	for (size_t i = 0; i < tasks->n; i++) {
-		task_name(node_catalog(n), tasks->list[i].id, buf, sizeof(buf));
+		task_name(runner_catalog(admin->run), tasks->list[i].id, buf,
+			  sizeof(buf));
 		if (strcmp(buf, name) == 0)
 			return &tasks->list[i];
 	}
@@ -90,23 +91,23 @@ static struct member *member_named(struct members *m, const char *name)
 	return NULL;
 }
 
-static const char *refuse_move(struct node *n, const struct task *task,
+static const char *refuse_move(struct admin *admin, const struct task *task,
 			       const struct member *to)
 {
 	struct planner_node nodes[LIMIT_NODES];
 	struct planner_input in;
 
-	if (!n->replica)
+	if (!admin->ground->replica)
 		return "this node waits for the others";
-	in = plan_input(n, nodes);
+	in = plan_input(admin->run, nodes);
 	return planner_refuse_move(&in, task->id, to->facts.id);
 }
 
-void admin_move(struct node *n, struct door_request *request,
+void admin_move(struct admin *admin, struct door_request *request,
 		const Synod__Admin__MoveRequest *in)
 {
-	const struct task *task = task_named(n, in->task);
-	struct member *to = member_named(&n->members, in->node);
+	const struct task *task = task_named(admin, in->task);
+	struct member *to = member_named(&admin->ground->members, in->node);
 	Synod__Command__Assign body;
 	Synod__Command__Command command;
 	char text[256];
@@ -118,7 +119,7 @@ void admin_move(struct node *n, struct door_request *request,
 			     task ? "synodctl node list" : "synodctl status");
 		return;
 	}
-	const char *why = refuse_move(n, task, to);
+	const char *why = refuse_move(admin, task, to);
 	if (why) {
 		admin_refuse(request, ERR_REFUSED, why, "synodctl node list");
 		return;
@@ -129,20 +130,20 @@ void admin_move(struct node *n, struct door_request *request,
 	body.node_id = to->facts.id;
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&admin->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
 	command.assign = &body;
 	snprintf(text, sizeof(text), "%s runs on %s now", in->task, in->node);
-	admin_do(n, request, &command,
+	admin_do(admin, request, &command,
 		 &(struct admin_deed){text, "synodctl status"});
 }
 
 /* -- drain -------------------------------------------------------------------
  */
-void admin_drain(struct node *n, struct door_request *request,
+void admin_drain(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__DrainRequest *in)
 {
-	struct member *member = member_named(&n->members, in->node);
+	struct member *member = member_named(&admin->ground->members, in->node);
 	Synod__Command__Drain body;
 	Synod__Command__Command command;
 	char text[256];
@@ -156,13 +157,13 @@ void admin_drain(struct node *n, struct door_request *request,
 	synod__command__command__init(&command);
 	body.node_id = member->facts.id;
 	body.is_drained = in->is_drained;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&admin->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DRAIN;
 	command.drain = &body;
 	snprintf(text, sizeof(text),
 		 in->is_drained ? "%s gives its tasks away and gets no more"
 				: "%s may have tasks again",
 		 in->node);
-	admin_do(n, request, &command,
+	admin_do(admin, request, &command,
 		 &(struct admin_deed){text, "synodctl node list"});
 }

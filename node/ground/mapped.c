@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/node.h"
+#include "node/ground/ground.h"
 
 enum { MAPPED_US = 5 * 1000 };
 
@@ -25,30 +25,31 @@ static size_t mapped_bytes(const struct mapped *m)
 	return strtoul(at, NULL, 10) * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-void mapped_start(struct node *n)
+void mapped_start(struct ground *ground)
 {
-	if (atomic_load(&n->mapped.is_on))
+	if (atomic_load(&ground->mapped.is_on))
 		return;
-	n->mapped.fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-	atomic_store(&n->mapped.is_on, true);
+	ground->mapped.fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	atomic_store(&ground->mapped.is_on, true);
 }
 
-void mapped_close(struct node *n)
+void mapped_close(struct ground *ground)
 {
-	if (atomic_exchange(&n->mapped.is_on, false) && n->mapped.fd >= 0)
-		close(n->mapped.fd);
+	if (atomic_exchange(&ground->mapped.is_on, false) &&
+	    ground->mapped.fd >= 0)
+		close(ground->mapped.fd);
 }
 
-void mapped_look(struct node *n)
+void mapped_look(struct ground *ground)
 {
-	long long due_us = atomic_load(&n->mapped.due_us);
-	int64_t now_us = node_now_us(n);
+	long long due_us = atomic_load(&ground->mapped.due_us);
+	int64_t now_us = ground_now_us(ground);
 
-	if (!atomic_load(&n->mapped.is_on) || now_us < due_us ||
-	    !atomic_compare_exchange_strong(&n->mapped.due_us, &due_us,
+	if (!atomic_load(&ground->mapped.is_on) || now_us < due_us ||
+	    !atomic_compare_exchange_strong(&ground->mapped.due_us, &due_us,
 					    now_us + MAPPED_US) ||
-	    mapped_bytes(&n->mapped) < LIMIT_MAPPED_BYTES)
+	    mapped_bytes(&ground->mapped) < LIMIT_MAPPED_BYTES)
 		return;
-	log_let_go(n->log);
-	state_let_go(n->state);
+	log_let_go(ground->log);
+	state_let_go(ground->state);
 }

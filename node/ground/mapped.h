@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-struct node;
+struct ground;
 
 struct mapped {
 	atomic_bool is_on;
@@ -19,11 +19,11 @@ struct mapped {
 
 /* The stores are there, from now on until all threads that call mapped_look
  * have ended. */
-void mapped_start(struct node *n);
+void mapped_start(struct ground *ground);
 /* They have ended. */
-void mapped_close(struct node *n);
+void mapped_close(struct ground *ground);
 /* Whoever reads much calls it often: it looks every few milliseconds at most.
  * Nothing before mapped_start. Any thread. */
-void mapped_look(struct node *n);
+void mapped_look(struct ground *ground);
 
 #endif

@@ -1,8 +1,7 @@
-/* Members: what is known of each member of the founding configuration, and
- * what follows from it: who is in quarantine, what our hello says, which
- * connection is kept. The decisions are cluster/core/admission.h's.
+/* Members: what is known of each member of the founding configuration.
+ * loop/peers.h keeps it up to date.
  *
- * Loop thread, except members_admit. */
+ * Loop thread, except what stands under the lock. */
 #ifndef NODE_GROUND_MEMBERS_H
 #define NODE_GROUND_MEMBERS_H
 
@@ -11,10 +10,9 @@
 
 #include "cluster/core/admission.h"
 #include "cluster/core/control.h"
-#include "cluster/wire/wire.h"
 #include "node/ground/pulse.h"
 
-struct node;
+struct ground;
 
 struct member {
 	struct admission_member facts;
@@ -44,27 +42,13 @@ struct members {
 	bool has_lock;
 };
 
-void members_init(struct node *n);
 void members_clear(struct members *m);
 struct member *members_find(struct members *m, uint64_t id); /* or NULL */
 struct member *members_self(struct members *m);
 const char *members_name(struct members *m, uint64_t id); /* "-": unknown */
 
-/* What our hello says now. */
-struct wire_hello members_hello(struct node *n);
-void members_heard(struct node *n, const struct wire_hello *hello);
-void members_up(struct node *n, uint64_t peer);
-void members_down(struct node *n, uint64_t peer);
 /* When this node surely belonged to a quorum: a follower heard its leader, a
  * leader as many of the others as it takes. 0: it has no leader. */
-int64_t members_quorum_us(struct node *n, int64_t now_us);
-/* A frame came from it. */
-void members_alive(struct node *n, uint64_t peer);
-/* The replicated state may say something new: read members and cluster. */
-void members_read_state(struct node *n);
-/* Quarantine, hello and records follow from the facts: make it so. */
-void members_refresh(struct node *n);
-/* The wire asks: may this incarnation speak? nng thread. */
-bool members_admit(void *node, const struct wire_hello *hello);
+int64_t members_quorum_us(struct ground *ground, int64_t now_us);
 
 #endif

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "node/node.h"
+#include "node/ground/ground.h"
 
 uint64_t stats_rss_bytes(void)
 {
@@ -213,9 +213,9 @@ static void add_scripts(struct stats *s)
 			reasons[i]);
 }
 
-void stats_open(struct node *n)
+void stats_open(struct ground *ground)
 {
-	struct stats *s = &n->stats;
+	struct stats *s = &ground->stats;
 
 	metrics_init(&s->registry);
 	struct metric *build = metrics_gauge(
@@ -228,7 +228,7 @@ void stats_open(struct node *n)
 	struct metric *start =
 		metrics_gauge(&s->registry, "synod_start_time_seconds",
 			      "When the process started, since 1970.", NULL);
-	metric_set(start, n->started_wall_us / 1000000);
+	metric_set(start, ground->started_wall_us / 1000000);
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
 		add_row(s, &rows[i]);
 	s->cpu_us = metrics_counter_us(
@@ -261,6 +261,24 @@ void stats_fate(struct stats *s, int code)
 		metric_add(s->fate_refused, 1);
 }
 
+struct metric *stats_series(struct stats *s, enum metric_kind kind,
+			    const char *name, const char *help,
+			    const char *label)
+{
+	struct metric *m = metrics_find(&s->registry, name, label);
+
+	if (m)
+		return m;
+	switch (kind) {
+	case METRIC_COUNTER:
+		return metrics_counter(&s->registry, name, help, label);
+	case METRIC_GAUGE:
+		return metrics_gauge(&s->registry, name, help, label);
+	default:
+		return metrics_histogram(&s->registry, name, help, label);
+	}
+}
+
 static struct metric *answers_of(struct stats *s, const char *command,
 				 const char *result)
 {
@@ -285,13 +303,13 @@ struct stats_answers *stats_answers(struct stats *s, size_t which,
 	return a;
 }
 
-static struct histogram *trip_to(struct node *n, uint64_t peer)
+static struct histogram *trip_to(struct ground *ground, uint64_t peer)
 {
 	char label[LIMIT_NAME_BYTES + 8];
 
 	snprintf(label, sizeof(label), "peer=\"%s\"",
-		 members_name(&n->members, peer));
-	return stats_series(&n->stats, METRIC_HISTOGRAM,
+		 members_name(&ground->members, peer));
+	return stats_series(&ground->stats, METRIC_HISTOGRAM,
 			    "synod_raft_peer_round_trip_seconds",
 			    "From sending entries to a peer until it said that "
 			    "they are on its disk; told by the leader.",
@@ -300,9 +318,9 @@ static struct histogram *trip_to(struct node *n, uint64_t peer)
 }
 
 /* Often: a name is looked up once. */
-void stats_confirmed(struct node *n, uint64_t peer, int64_t took_us)
+void stats_confirmed(struct ground *ground, uint64_t peer, int64_t took_us)
 {
-	struct stats *s = &n->stats;
+	struct stats *s = &ground->stats;
 	size_t at = 0;
 
 	while (at < LIMIT_NODES && s->trips[at].peer &&
@@ -312,95 +330,7 @@ void stats_confirmed(struct node *n, uint64_t peer, int64_t took_us)
 		return;
 	if (!s->trips[at].peer) {
 		s->trips[at].peer = peer;
-		s->trips[at].took_us = trip_to(n, peer);
+		s->trips[at].took_us = trip_to(ground, peer);
 	}
 	histogram_add(s->trips[at].took_us, (uint64_t)took_us);
-}
-
-static void refresh_raft(struct node *n)
-{
-	struct stats *s = &n->stats;
-	const struct replica_view *v = &n->view;
-
-	metric_set(s->is_leader, v->state == REPLICA_LEADER);
-	metric_set(s->has_leader, v->leader_id != 0);
-	metric_set(s->term, (int64_t)v->term);
-	metric_set(s->elections, (int64_t)v->n_elections);
-	metric_set(s->commit_index, (int64_t)v->commit_index);
-	metric_set(s->applied_index, (int64_t)v->applied_index);
-	metric_set(s->last_index, (int64_t)v->last_index);
-	metric_set(s->pending, (int64_t)v->proposals);
-	metric_set(s->pending_bytes, (int64_t)v->proposal_bytes);
-	metric_set(s->cache_bytes, (int64_t)v->cache_bytes);
-	metric_set(s->recreated, (int64_t)v->n_recreated);
-	metric_set(s->fed_entries, (int64_t)v->n_fed_entries);
-	metric_set(s->installs, (int64_t)v->n_installs);
-	metric_set(s->backfilled, (int64_t)v->n_backfilled);
-	metric_set(s->log_missing, (int64_t)v->log_missing);
-}
-
-static void refresh_wire(struct node *n)
-{
-	struct stats *s = &n->stats;
-	struct wire_stats w = {0};
-	int64_t connected = 0;
-
-	wire_stats(n->wire, &w);
-	metric_set(s->frames_sent, (int64_t)w.frames_sent);
-	metric_set(s->bytes_sent, (int64_t)w.bytes_sent);
-	metric_set(s->frames_dropped, (int64_t)w.frames_dropped);
-	metric_set(s->frames_received, (int64_t)w.frames_received);
-	metric_set(s->bytes_received, (int64_t)w.bytes_received);
-	metric_set(s->frames_bad, (int64_t)w.frames_bad);
-	metric_set(s->hellos_refused, (int64_t)w.hellos_refused);
-	metric_set(s->auth_failures_wire, (int64_t)w.auth_failures);
-	metric_set(s->auth_failures_door, (int64_t)door_auth_failures(n->door));
-	metric_set(s->cert_until_s, w.cert_until_s);
-	metric_set(s->ca_until_s, w.ca_until_s);
-	for (size_t i = 0; i < n->members.n; i++)
-		connected +=
-			i != n->members.self && n->members.list[i].is_connected;
-	metric_set(s->peers_connected, connected);
-}
-
-/* As they told the time last: half of the way is in it. */
-static void refresh_clocks(struct node *n)
-{
-	const struct figures *f = &n->figures;
-	char label[LIMIT_NAME_BYTES + 8];
-
-	for (size_t i = 0; i < LIMIT_NODES; i++) {
-		if (!f->list[i].peer)
-			continue;
-		snprintf(label, sizeof(label), "peer=\"%s\"",
-			 members_name(&n->members, f->list[i].peer));
-		struct metric *m = stats_series(
-			&n->stats, METRIC_GAUGE, "synod_clock_offset_seconds",
-			"Clock of a peer minus ours.", label);
-		m->is_us = true;
-		metric_set(m, f->list[i].clock_ahead_us);
-	}
-}
-
-void stats_refresh(struct node *n)
-{
-	struct stats *s = &n->stats;
-	struct log_bounds bounds;
-
-	refresh_raft(n);
-	refresh_wire(n);
-	refresh_clocks(n);
-	stats_refresh_tasks(n);
-	stats_refresh_limits(n);
-	stats_refresh_ledger(n);
-	log_bounds(n->log, &bounds);
-	metric_set(s->log_bytes, (int64_t)bounds.bytes_used);
-	metric_set(s->log_limit_bytes, (int64_t)bounds.bytes_max);
-	metric_set(s->first_index, (int64_t)bounds.first_index);
-	size_t used = 0, max = 0;
-	state_bytes(n->state, &used, &max);
-	metric_set(s->state_bytes, (int64_t)used);
-	metric_set(s->state_limit_bytes, (int64_t)max);
-	metric_set(s->rss_bytes, (int64_t)stats_rss_bytes());
-	metric_set(s->cpu_us, (int64_t)stats_cpu_us());
 }

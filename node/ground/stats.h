@@ -7,13 +7,9 @@
 #include "base/metrics.h"
 #include "cluster/store/readers.h"
 #include "node/script/script.h"
-#include "proto/definition.pb-c.h"
 #include "proto/limits.h"
 
-struct ledger_figures;
-struct node;
-struct runner_meters;
-struct runner_task;
+struct ground;
 
 /* Requests of one command, by what came of them. */
 struct stats_answers {
@@ -55,44 +51,21 @@ struct stats {
 	bool is_counting;
 };
 
-void stats_open(struct node *n);
+void stats_open(struct ground *ground);
 void stats_close(struct stats *s);
-/* -- run/meters.c ---------------------------------------------------------- */
-/* Fill in what a task counts into, before it runs. */
-void stats_task(struct node *n, struct runner_task *t);
-/* Where rows are counted that do not pass a rule of the task's sync; NULL: it
- * has no such rule. Any thread. */
-struct metric *stats_rule(const struct runner_meters *m,
-			  const Synod__Definition__Quality *q);
-/* A task was given to a node, for this reason (a literal). */
-void stats_assigned(struct stats *s, const char *reason);
-/* Which tasks run here. */
-void stats_refresh_tasks(struct node *n);
 /* The series of this name (a literal) and label, made when it is new. Loop
  * thread. */
 struct metric *stats_series(struct stats *s, enum metric_kind kind,
 			    const char *name, const char *help,
 			    const char *label);
-/* -- stats_limits.c -------------------------------------------------------- */
-/* How much is taken of what has a limit. */
-void stats_refresh_limits(struct node *n);
-/* -- stats_ledger.c -------------------------------------------------------- */
-/* Conflicts and dead letters. First when the state is open: what is there then
- * is not counted as new. */
-void stats_refresh_ledger(struct node *n);
-/* Figures of the ledger, as they are now. */
-void stats_take_figures(struct stats *s, const struct ledger_figures *f);
-
 /* A proposal ended. */
 void stats_fate(struct stats *s, int code);
 /* Leading: a peer said that what was sent to it so long ago is on its disk. */
-void stats_confirmed(struct node *n, uint64_t peer, int64_t took_us);
+void stats_confirmed(struct ground *ground, uint64_t peer, int64_t took_us);
 /* Where requests of this command are counted; which: its number, 0 for what is
  * no command of ours. Lives as long as the stats; any thread may add. */
 struct stats_answers *stats_answers(struct stats *s, size_t which,
 				    const char *command);
-/* Read everything that others count. */
-void stats_refresh(struct node *n);
 
 /* Memory of this process that no file backs (RssAnon of /proc/self/status):
  * LMDB's mapped pages belong to the page cache and can be dropped at any time.

@@ -96,7 +96,7 @@ static void fill_sync(const struct view *view,
 
 static void fill_syncs(struct node *n, struct http_snapshot *s)
 {
-	struct view *view = decided_view(&n->machine.decided);
+	struct view *view = decided_view(&n->ground.machine.decided);
 	const Synod__Definition__Definition *all =
 		catalog_definition(view->catalog);
 
@@ -110,20 +110,20 @@ static void fill_syncs(struct node *n, struct http_snapshot *s)
 static struct http_snapshot *make(struct node *n, int64_t now_us)
 {
 	struct http_snapshot *s = mem_zero(1, sizeof(*s));
-	const struct replica_view *v = &n->view;
-	uint64_t decided = atomic_load(&n->machine.decided.index);
+	const struct replica_view *v = &n->ground.view;
+	uint64_t decided = atomic_load(&n->ground.machine.decided.index);
 
 	s->refs = 1;
 	s->made_us = now_us;
 	s->is_leader = v->state == REPLICA_LEADER;
-	s->is_member = n->phase == NODE_RUNNING &&
-		       !members_self(&n->members)->is_quarantined;
+	s->is_member = n->ground.phase == NODE_RUNNING &&
+		       !members_self(&n->ground.members)->is_quarantined;
 	s->has_leader = v->leader_id != 0;
 	s->behind = v->commit_index > decided ? v->commit_index - decided : 0;
 	s->has_caught_up = s->behind < HTTP_BEHIND_MAX;
-	s->has_room = !n->is_full;
-	stats_refresh(n);
-	s->reading = metrics_read(&n->stats.registry);
+	s->has_room = !n->ground.is_full;
+	gauges_read(n);
+	s->reading = metrics_read(&n->ground.stats.registry);
 	fill_syncs(n, s);
 	return s;
 }
@@ -131,7 +131,7 @@ static struct http_snapshot *make(struct node *n, int64_t now_us)
 void http_turn(struct node *n)
 {
 	struct http *h = n->http;
-	int64_t now_us = node_now_us(n);
+	int64_t now_us = ground_now_us(&n->ground);
 
 	if (!h || now_us < h->due_us)
 		return;
@@ -289,7 +289,7 @@ static struct MHD_Daemon *start(struct http *h, const struct addrinfo *at)
 
 int http_open(struct http **out, struct node *n, struct err *e)
 {
-	const struct config_address *address = &n->config.http.listen;
+	const struct config_address *address = &n->ground.config.http.listen;
 	struct addrinfo *at;
 
 	if (!address->host)
@@ -297,7 +297,7 @@ int http_open(struct http **out, struct node *n, struct err *e)
 	if (resolve(address, &at, e))
 		return e->code;
 	struct http *h = mem_zero(1, sizeof(*h));
-	h->clock = n->clock;
+	h->clock = n->ground.clock;
 	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
 	/* Signals are the loop's: its thread inherits what is blocked here. */
 	sigset_t all, before;

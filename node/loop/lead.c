@@ -23,11 +23,12 @@ static int propose(struct node *n, const Synod__Command__Command *command,
 		   uint64_t tag)
 {
 	struct blob *sealed = command_seal(command);
-	int rc = replica_propose(n->replica, blob_bytes(sealed), tag, NULL);
+	int rc = replica_propose(n->ground.replica, blob_bytes(sealed), tag,
+				 NULL);
 
 	blob_unref(sealed);
 	if (rc)
-		n->lead.retry_us = node_now_us(n) + LEAD_RETRY_US;
+		n->lead.retry_us = ground_now_us(&n->ground) + LEAD_RETRY_US;
 	return rc;
 }
 
@@ -42,8 +43,8 @@ static void propose_cluster(struct node *n, uint64_t tag)
 	rng_entropy(id, sizeof(id));
 	id[0] |= 1; /* never all zeros, which means unknown */
 	cluster.cluster_id = (ProtobufCBinaryData){sizeof(id), id};
-	cluster.name = command_text(n->config.cluster);
-	cluster.time_us = clock_wall_us(&n->clock);
+	cluster.name = command_text(n->ground.config.cluster);
+	cluster.time_us = clock_wall_us(&n->ground.clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CLUSTER;
 	command.cluster = &cluster;
 	n->lead.is_cluster_proposed = propose(n, &command, tag) == 0;
@@ -56,7 +57,7 @@ static uint64_t span_us(int64_t from, int64_t to)
 
 static void propose_elected(struct node *n, uint64_t tag)
 {
-	struct election *el = &n->lead.election;
+	struct election *el = &n->ground.election;
 	char text[64];
 	Synod__Command__Event event;
 	Synod__Command__Command command;
@@ -64,11 +65,11 @@ static void propose_elected(struct node *n, uint64_t tag)
 	synod__command__event__init(&event);
 	synod__command__command__init(&command);
 	snprintf(text, sizeof(text), "term %llu",
-		 (unsigned long long)n->view.term);
+		 (unsigned long long)n->ground.view.term);
 	event.type = command_text("leader_elected");
-	event.node = command_text(n->config.name);
+	event.node = command_text(n->ground.config.name);
 	event.text = text;
-	event.time_us = clock_wall_us(&n->clock);
+	event.time_us = clock_wall_us(&n->ground.clock);
 	event.detect_us = span_us(el->lost_us, el->stood_us);
 	event.elect_us = span_us(el->stood_us, el->won_us);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
@@ -86,7 +87,7 @@ static void propose_member(struct node *n, struct member *m, uint64_t tag)
 	member.node_id = m->facts.id;
 	member.name = command_text(m->name);
 	member.incarnation = m->facts.incarnation;
-	member.time_us = clock_wall_us(&n->clock);
+	member.time_us = clock_wall_us(&n->ground.clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_MEMBER;
 	command.member = &member;
 	if (propose(n, &command, tag) == 0)
@@ -101,7 +102,7 @@ static void propose_level(struct node *n, uint32_t to, uint64_t tag)
 	synod__command__level__init(&level);
 	synod__command__command__init(&command);
 	level.level = to;
-	level.time_us = clock_wall_us(&n->clock);
+	level.time_us = clock_wall_us(&n->ground.clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LEVEL;
 	command.level = &level;
 	if (propose(n, &command, tag) == 0)
@@ -112,10 +113,11 @@ void lead_propose(struct node *n)
 {
 	struct admission_proposal list[ADMISSION_PROPOSALS];
 	struct admission_member facts[LIMIT_NODES];
-	struct members *m = &n->members;
+	struct members *m = &n->ground.members;
 
-	if (n->phase != NODE_RUNNING || n->view.state != REPLICA_LEADER ||
-	    node_now_us(n) < n->lead.retry_us)
+	if (n->ground.phase != NODE_RUNNING ||
+	    n->ground.view.state != REPLICA_LEADER ||
+	    ground_now_us(&n->ground) < n->lead.retry_us)
 		return;
 	for (size_t i = 0; i < m->n; i++) {
 		facts[i] = m->list[i].facts;
@@ -123,10 +125,10 @@ void lead_propose(struct node *n)
 			m->list[i].proposed == facts[i].incarnation;
 	}
 	struct admission_leader leader = {
-		.is_settled = n->view.is_settled,
+		.is_settled = n->ground.view.is_settled,
 		.has_cluster = m->has_cluster,
 		.is_cluster_proposed = n->lead.is_cluster_proposed,
-		.is_election_told = n->lead.election.is_told,
+		.is_election_told = n->ground.election.is_told,
 		.level = n->lead.level_proposed > m->level
 				 ? n->lead.level_proposed
 				 : m->level,
@@ -149,14 +151,15 @@ void lead_propose(struct node *n)
 int64_t lead_tidy(struct node *n)
 {
 	enum { TIDY_US = 25 * 1000, LOST_US = 2 * 1000 * 1000 };
-	unsigned long n_tidied = atomic_load(&n->machine.n_tidied);
-	int64_t now_us = node_now_us(n);
+	unsigned long n_tidied = atomic_load(&n->ground.machine.n_tidied);
+	int64_t now_us = ground_now_us(&n->ground);
 	int64_t wait_us = n->lead.tidy_us + TIDY_US - now_us;
 	Synod__Command__Tidy tidy;
 	Synod__Command__Command command;
 
-	if (n->view.state != REPLICA_LEADER || !n->view.is_settled ||
-	    !atomic_load(&n->machine.is_behind))
+	if (n->ground.view.state != REPLICA_LEADER ||
+	    !n->ground.view.is_settled ||
+	    !atomic_load(&n->ground.machine.is_behind))
 		return INT64_MAX;
 	if (n->lead.tidy_us && wait_us > 0)
 		return wait_us;
@@ -169,7 +172,7 @@ int64_t lead_tidy(struct node *n)
 	command.tidy = &tidy;
 	n->lead.tidy_us = now_us;
 	n->lead.n_tidied = n_tidied;
-	(void)runner_tell(n, &command);
+	(void)runner_tell(&n->run, &command);
 	return TIDY_US;
 }
 
@@ -183,41 +186,41 @@ void lead_fate(struct node *n, uint64_t tag, int code)
 
 	if (!code)
 		return;
-	n->lead.retry_us = node_now_us(n) + LEAD_RETRY_US;
+	n->lead.retry_us = ground_now_us(&n->ground) + LEAD_RETRY_US;
 	if (kind == ADMISSION_CLUSTER) {
 		n->lead.is_cluster_proposed = false;
 	} else if (kind == ADMISSION_LEVEL) {
 		n->lead.level_proposed = 0;
 	} else if (kind == ADMISSION_MEMBER) {
-		CHECK(member < n->members.n);
-		n->members.list[member].proposed = 0;
+		CHECK(member < n->ground.members.n);
+		n->ground.members.list[member].proposed = 0;
 	}
 }
 
 /* -- elections ------------------------------------------------------------- */
 void lead_peer_up(struct node *n, uint64_t peer)
 {
-	if (peer == n->view.leader_id)
-		n->lead.election.lost_us = 0; /* it was only the connection */
+	if (peer == n->ground.view.leader_id)
+		n->ground.election.lost_us = 0; /* it was only the connection */
 }
 
 void lead_peer_down(struct node *n, uint64_t peer)
 {
-	if (peer != n->view.leader_id)
+	if (peer != n->ground.view.leader_id)
 		return;
-	n->lead.election.lost_us = node_now_us(n);
-	n->lead.election.lost_id = peer;
+	n->ground.election.lost_us = ground_now_us(&n->ground);
+	n->ground.election.lost_id = peer;
 }
 
 static void begin_leading(struct node *n)
 {
-	n->lead.election.won_us = node_now_us(n);
-	n->lead.election.is_told = false;
+	n->ground.election.won_us = ground_now_us(&n->ground);
+	n->ground.election.is_told = false;
 	n->lead.is_cluster_proposed = false;
 	n->lead.level_proposed = 0;
 	n->lead.retry_us = 0;
-	for (size_t i = 0; i < n->members.n; i++)
-		n->members.list[i].proposed = 0;
+	for (size_t i = 0; i < n->ground.members.n; i++)
+		n->ground.members.list[i].proposed = 0;
 }
 
 static const char *state_name(enum replica_state state)
@@ -233,32 +236,32 @@ static const char *state_name(enum replica_state state)
 
 void lead_changed(struct node *n, const struct replica_view *before)
 {
-	const struct replica_view *now = &n->view;
-	struct election *el = &n->lead.election;
+	const struct replica_view *now = &n->ground.view;
+	struct election *el = &n->ground.election;
 
 	if (now->state == REPLICA_CANDIDATE &&
 	    before->state != REPLICA_CANDIDATE) {
-		el->stood_us = node_now_us(n);
+		el->stood_us = ground_now_us(&n->ground);
 		if (!el->lost_id)
 			el->lost_id = n->lead.last_leader_id;
 	}
 	if (now->state == REPLICA_LEADER && before->state != REPLICA_LEADER)
 		begin_leading(n);
-	if (now->leader_id && now->leader_id != n->config.id)
+	if (now->leader_id && now->leader_id != n->ground.config.id)
 		*el = (struct election){.is_told = true};
 	if (now->leader_id)
 		n->lead.last_leader_id = now->leader_id;
-	plan_hurry(n);
+	assign_hurry(&n->run);
 	if (now->leader_id && now->leader_id != before->leader_id)
-		metric_add(n->stats.leader_changes, 1);
+		metric_add(n->ground.stats.leader_changes, 1);
 	notify_status("%s, term %llu, leader %s", state_name(now->state),
 		      (unsigned long long)now->term,
-		      members_name(&n->members, now->leader_id));
+		      members_name(&n->ground.members, now->leader_id));
 	/* Without a quorum it stands again and again: that is one fact. */
 	bool is_again = now->state == REPLICA_CANDIDATE &&
 			before->state == REPLICA_CANDIDATE;
 	log_event(is_again ? LOG_DEBUG : LOG_INFO, "raft_state",
 		  "state=%s term=%llu leader=%s", state_name(now->state),
 		  (unsigned long long)now->term,
-		  members_name(&n->members, now->leader_id));
+		  members_name(&n->ground.members, now->leader_id));
 }

@@ -15,8 +15,8 @@ static void disk_load(void *ctx, struct replica_loaded *out)
 
 	*out = (struct replica_loaded){0};
 	hard_state_get(n->hard, &out->term, &out->vote);
-	log_bounds(n->log, &bounds);
-	state_point(n->state, &point);
+	log_bounds(n->ground.log, &bounds);
+	state_point(n->ground.state, &point);
 	out->first_index = bounds.first_index;
 	out->last_index = bounds.last_index;
 	out->base_index = bounds.base_index;
@@ -33,7 +33,7 @@ static bool disk_read(void *ctx, uint64_t index, struct log_entry *out)
 	struct log_reader reader;
 	struct err e = {0};
 
-	if (log_read_begin(n->log, &reader, &e)) {
+	if (log_read_begin(n->ground.log, &reader, &e)) {
 		log_event(LOG_ERROR, "log_read_failed", "index=%llu why=%s",
 			  (unsigned long long)index, LOG_Q(e.text));
 		return false;
@@ -74,7 +74,7 @@ static void disk_set_hard_state(void *ctx, uint64_t term, uint64_t vote)
 static void note_wanted(struct node *n)
 {
 	if (n->disk_wanted++ == n->disk_done)
-		n->disk_moved_us = node_now_us(n);
+		n->disk_moved_us = ground_now_us(&n->ground);
 }
 
 static void disk_append(void *ctx, const struct log_entry *entries,
@@ -83,7 +83,7 @@ static void disk_append(void *ctx, const struct log_entry *entries,
 	struct node *n = ctx;
 
 	note_wanted(n);
-	log_append(n->log, entries, count, ticket);
+	log_append(n->ground.log, entries, count, ticket);
 }
 
 static void disk_truncate(void *ctx, uint64_t index, uint64_t ticket)
@@ -91,7 +91,7 @@ static void disk_truncate(void *ctx, uint64_t index, uint64_t ticket)
 	struct node *n = ctx;
 
 	note_wanted(n);
-	log_truncate(n->log, index, ticket);
+	log_truncate(n->ground.log, index, ticket);
 }
 
 static void disk_prepend(void *ctx, const struct log_entry *entries,
@@ -100,7 +100,7 @@ static void disk_prepend(void *ctx, const struct log_entry *entries,
 	struct node *n = ctx;
 
 	note_wanted(n);
-	log_prepend(n->log, entries, count, NODE_TICKET_FRONT);
+	log_prepend(n->ground.log, entries, count, NODE_TICKET_FRONT);
 }
 
 void port_disk_done(struct node *n, uint64_t ticket)
@@ -115,13 +115,13 @@ void port_disk_done(struct node *n, uint64_t ticket)
 	}
 	CHECK(n->disk_done < n->disk_wanted);
 	n->disk_done++;
-	n->disk_moved_us = node_now_us(n);
+	n->disk_moved_us = ground_now_us(&n->ground);
 	if (ticket != NODE_TICKET_FRONT) {
-		replica_disk_done(n->replica, ticket);
+		replica_disk_done(n->ground.replica, ticket);
 		return;
 	}
-	log_bounds(n->log, &bounds);
-	replica_prepended(n->replica, bounds.first_index);
+	log_bounds(n->ground.log, &bounds);
+	replica_prepended(n->ground.replica, bounds.first_index);
 }
 
 static void disk_commit(void *ctx, uint64_t index)
@@ -129,7 +129,7 @@ static void disk_commit(void *ctx, uint64_t index)
 	struct node *n = ctx;
 
 	n->state_wanted = index;
-	state_commit(n->state, index);
+	state_commit(n->ground.state, index);
 }
 
 /* -- entries for a follower, off the loop ---------------------------------- */
@@ -200,7 +200,7 @@ static void fetch_run(struct job *job)
 	struct fetch *f = (struct fetch *)job;
 	struct log_reader reader;
 
-	if (log_read_begin(f->node->log, &reader, &f->e))
+	if (log_read_begin(f->node->ground.log, &reader, &f->e))
 		return;
 	if (f->join)
 		read_up_to(f, &reader);
@@ -230,12 +230,13 @@ static void fetch_done(struct job *job)
 
 	/* The end of the log, or what was forgotten meanwhile. */
 	if (f->e.code && f->e.code != ERR_NOTFOUND)
-		node_fatal(n, node_exit_code(f->e.code), "%s", f->e.text);
+		ground_fatal(&n->ground, ground_exit_code(f->e.code), "%s",
+			     f->e.text);
 	else if (f->join)
-		replica_fetched_before(n->replica, f->join, f->peer, f->entries,
-				       f->n);
+		replica_fetched_before(n->ground.replica, f->join, f->peer,
+				       f->entries, f->n);
 	else
-		replica_fetched(n->replica, f->ticket, f->entries, f->n);
+		replica_fetched(n->ground.replica, f->ticket, f->entries, f->n);
 	fetch_drop(job);
 }
 
@@ -258,7 +259,7 @@ static void disk_fetch(void *ctx, uint64_t index, size_t bytes_max,
 
 	f->index = index;
 	f->ticket = ticket;
-	worker_give(&n->reader, &f->job);
+	worker_give(&n->ground.reader, &f->job);
 }
 
 static void disk_fetch_before(void *ctx, uint64_t join, size_t bytes_max,
@@ -269,7 +270,7 @@ static void disk_fetch_before(void *ctx, uint64_t join, size_t bytes_max,
 
 	f->join = join;
 	f->peer = peer;
-	worker_give(&n->reader, &f->job);
+	worker_give(&n->ground.reader, &f->job);
 }
 
 struct replica_disk port_disk(struct node *n)

@@ -51,7 +51,7 @@ static void empty_folder(const char *path)
 int images_open(struct node *n, struct err *e)
 {
 	struct images *im = &n->images;
-	const char *dir = n->config.data;
+	const char *dir = n->ground.config.data;
 	char incoming[IMAGES_PATH_MAX];
 
 	if (strlen(dir) + 32 > IMAGES_PATH_MAX)
@@ -107,7 +107,7 @@ static void make_run(struct job *job)
 
 	if (j->old_path[0])
 		unlink(j->old_path); /* a newer one takes its place */
-	if (state_image_write(j->node->state, j->path, &point, &j->e) ||
+	if (state_image_write(j->node->ground.state, j->path, &point, &j->e) ||
 	    state_image_digest(j->path, &j->image.size, &j->image.digest,
 			       &j->e)) {
 		blob_unref(point.conf);
@@ -130,21 +130,21 @@ static void make_done(struct job *job)
 	n->images.is_making = false;
 	if (j->is_good) {
 		n->images.made_id = j->id;
-		n->images.used_us = node_now_us(n);
+		n->images.used_us = ground_now_us(&n->ground);
 		log_event(LOG_INFO, "image_made", "index=%llu bytes=%llu",
 			  (unsigned long long)j->image.index,
 			  (unsigned long long)j->image.size);
-		metric_set(n->stats.image_bytes, (int64_t)j->image.size);
-		histogram_add(n->stats.image_us,
+		metric_set(n->ground.stats.image_bytes, (int64_t)j->image.size);
+		histogram_add(n->ground.stats.image_us,
 			      (uint64_t)(n->images.used_us - j->from_us));
-		replica_image_made(n->replica, &j->image);
+		replica_image_made(n->ground.replica, &j->image);
 		j->image.conf = NULL; /* taken */
 	} else {
 		n->images.made_id = 0;
 		if (j->e.code)
 			log_event(LOG_WARN, "image_failed", "why=%s",
 				  LOG_Q(j->e.text));
-		replica_image_made(n->replica, NULL);
+		replica_image_made(n->ground.replica, NULL);
 	}
 	job_drop(job);
 }
@@ -157,7 +157,7 @@ void images_make(void *ctx)
 
 	if (im->made_id)
 		path_of(n, im->made_id, j->old_path, sizeof(j->old_path));
-	j->from_us = node_now_us(n);
+	j->from_us = ground_now_us(&n->ground);
 	rng_entropy(&j->id, sizeof(j->id));
 	j->id |= 1; /* never 0 */
 	path_of(n, j->id, j->path, sizeof(j->path));
@@ -190,7 +190,7 @@ static void read_done(struct job *job)
 {
 	struct image_job *j = (struct image_job *)job;
 
-	replica_image_read(j->node->replica, j->id, j->offset, j->peer,
+	replica_image_read(j->node->ground.replica, j->id, j->offset, j->peer,
 			   j->data);
 	j->data = NULL; /* taken */
 	job_drop(job);
@@ -205,7 +205,7 @@ void images_read(void *ctx, uint64_t image_id, uint64_t offset, uint64_t peer)
 	j->offset = offset;
 	j->peer = peer;
 	if (image_id == n->images.made_id)
-		n->images.used_us = node_now_us(n);
+		n->images.used_us = ground_now_us(&n->ground);
 	path_of(n, image_id, j->path, sizeof(j->path));
 	worker_give(&n->imager, &j->job);
 }
@@ -246,9 +246,10 @@ static void write_done(struct job *job)
 	struct node *n = j->node;
 
 	if (j->e.code)
-		node_fatal(n, node_exit_code(j->e.code), "%s", j->e.text);
+		ground_fatal(&n->ground, ground_exit_code(j->e.code), "%s",
+			     j->e.text);
 	else
-		replica_image_written(n->replica, j->offset);
+		replica_image_written(n->ground.replica, j->offset);
 	job_drop(job);
 }
 
@@ -283,16 +284,16 @@ static void check_run(struct job *job)
  * node is of no use to anybody before they are done. */
 static int install(struct node *n, const struct image_job *j, struct err *e)
 {
-	worker_pause(&n->reader);
+	worker_pause(&n->ground.reader);
 	worker_pause(&n->imager);
-	runner_pause(n);
-	int rc = state_image_adopt(n->state, j->path, j->image.index,
+	runner_pause(&n->run);
+	int rc = state_image_adopt(n->ground.state, j->path, j->image.index,
 				   j->image.term, e);
 	if (!rc)
-		machine_replaced(&n->machine, n->state);
-	runner_resume(n);
+		machine_replaced(&n->ground.machine, n->ground.state);
+	runner_resume(&n->run);
 	worker_resume(&n->imager);
-	worker_resume(&n->reader);
+	worker_resume(&n->ground.reader);
 	return rc;
 }
 
@@ -300,14 +301,15 @@ static void finish_install(struct node *n, struct image_job *j)
 {
 	if (j->is_good && (j->e.code || install(n, j, &j->e))) {
 		/* Half an install is finished at the next start. */
-		node_fatal(n, node_exit_code(j->e.code), "%s", j->e.text);
+		ground_fatal(&n->ground, ground_exit_code(j->e.code), "%s",
+			     j->e.text);
 	} else {
 		if (j->is_good) {
-			n->state_wanted = n->state_done = j->image.index;
-			members_read_state(n);
+			n->state_wanted = n->ground.state_done = j->image.index;
+			peers_read_state(n);
 		}
-		replica_installed(n->replica, j->is_good);
-		members_refresh(n);
+		replica_installed(n->ground.replica, j->is_good);
+		peers_refresh(n);
 	}
 	job_drop(&j->job);
 }
@@ -319,7 +321,7 @@ void images_try_install(struct node *n)
 {
 	struct image_job *j = n->images.checked;
 
-	if (!j || n->state_done < n->state_wanted)
+	if (!j || n->ground.state_done < n->state_wanted)
 		return;
 	n->images.checked = NULL;
 	finish_install(n, j);
@@ -363,7 +365,8 @@ void images_turn(struct node *n)
 	struct images *im = &n->images;
 
 	if (!im->made_id || im->is_making ||
-	    node_now_us(n) - im->used_us < (int64_t)IMAGES_KEEP_S * 1000000)
+	    ground_now_us(&n->ground) - im->used_us <
+		    (int64_t)IMAGES_KEEP_S * 1000000)
 		return;
 	struct image_job *j = job_new(n, remove_run, job_drop);
 	path_of(n, im->made_id, j->path, sizeof(j->path));
@@ -371,5 +374,5 @@ void images_turn(struct node *n)
 	worker_give(&n->imager, &j->job);
 	/* An empty image: the replica asks for a new one when it needs it. */
 	struct replica_image none = {0};
-	replica_image_made(n->replica, &none);
+	replica_image_made(n->ground.replica, &none);
 }

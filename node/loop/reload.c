@@ -77,14 +77,14 @@ static void reload_tls(struct node *n, const struct node_config *new)
 	struct wire_tls tls = tls_of(new);
 	struct err e = {0};
 
-	if (!n->config.tls.ca || !new->tls.ca)
+	if (!n->ground.config.tls.ca || !new->tls.ca)
 		return;
-	if (wire_reload_tls(n->wire, &tls, &e))
+	if (wire_reload_tls(n->ground.wire, &tls, &e))
 		log_event(LOG_ERROR, "reload_failed", "why=%s", LOG_Q(e.text));
 	else
 		log_event(LOG_INFO, "tls_reloaded", "cert=%s",
 			  LOG_Q(new->tls.cert));
-	if (n->config.admin.listen.host)
+	if (n->ground.config.admin.listen.host)
 		needs_restart("tls of admin.listen");
 }
 
@@ -95,14 +95,14 @@ void reload_config(struct node *n)
 
 	notify_reloading();
 	config_problems_init(&problems);
-	if (node_config_load(n->config_path, &new, &problems)) {
+	if (node_config_load(n->ground.config_path, &new, &problems)) {
 		config_problems_log(&problems);
 		log_event(LOG_ERROR, "reload_failed",
 			  "why=\"the node file is wrong: nothing changed\"");
 	} else {
 		log_set_level((enum log_level) new.log_level);
 		reload_tls(n, &new);
-		tell_ignored(&n->config, &new);
+		tell_ignored(&n->ground.config, &new);
 		log_event(LOG_INFO, "reloaded", "log_level=%s",
 			  log_level_name((enum log_level) new.log_level));
 	}
@@ -115,15 +115,15 @@ void reload_dump(struct node *n)
 {
 	static const char *const phases[] = {"blank", "starting", "running",
 					     "leaving", "stopping"};
-	const struct replica_view *v = &n->view;
+	const struct replica_view *v = &n->ground.view;
 	struct log_bounds b;
 
-	log_bounds(n->log, &b);
+	log_bounds(n->ground.log, &b);
 	log_event(LOG_INFO, "dump_node",
 		  "phase=%s term=%llu leader=%s last=%llu commit=%llu "
 		  "applied=%llu proposals=%zu",
-		  phases[n->phase], (unsigned long long)v->term,
-		  members_name(&n->members, v->leader_id),
+		  phases[n->ground.phase], (unsigned long long)v->term,
+		  members_name(&n->ground.members, v->leader_id),
 		  (unsigned long long)v->last_index,
 		  (unsigned long long)v->commit_index,
 		  (unsigned long long)v->applied_index, v->proposals);
@@ -134,18 +134,21 @@ void reload_dump(struct node *n)
 		  (unsigned long long)b.last_index,
 		  (unsigned long long)b.base_index, b.bytes_used, b.bytes_max,
 		  (unsigned long long)(n->disk_wanted - n->disk_done));
-	for (size_t i = 0; i < n->members.n; i++) {
-		const struct member *m = &n->members.list[i];
-		log_event(LOG_INFO, "dump_member",
-			  "member=%s connected=%s quarantined=%s "
-			  "incarnation=%016llx recorded=%016llx match=%llu",
-			  m->name, m->is_connected ? "yes" : "no",
-			  m->is_quarantined ? "yes" : "no",
-			  (unsigned long long)m->facts.incarnation,
-			  (unsigned long long)admission_recorded(&m->facts),
-			  (unsigned long long)(n->replica ? replica_match(
-								    n->replica,
-								    m->facts.id)
-							  : 0));
+	for (size_t i = 0; i < n->ground.members.n; i++) {
+		const struct member *m = &n->ground.members.list[i];
+		log_event(
+			LOG_INFO, "dump_member",
+			"member=%s connected=%s quarantined=%s "
+			"incarnation=%016llx recorded=%016llx match=%llu",
+			m->name, m->is_connected ? "yes" : "no",
+			m->is_quarantined ? "yes" : "no",
+			(unsigned long long)m->facts.incarnation,
+			(unsigned long long)admission_recorded(&m->facts),
+			(unsigned long long)(n->ground.replica
+						     ? replica_match(
+							       n->ground
+								       .replica,
+							       m->facts.id)
+						     : 0));
 	}
 }

@@ -78,9 +78,9 @@ static void say_full(struct node *n, bool is_full)
 	const char *why = "captures wait: an apply task is far behind, or "
 			  "limits.log is too small (synodctl status)";
 
-	if (n->fitness.told.is_disk_full)
+	if (n->run.fitness.told.is_disk_full)
 		why = "its disk is full: make room there (synodctl status)";
-	runner_say(n, is_full ? "store_full" : "store_has_room",
+	runner_say(&n->run, is_full ? "store_full" : "store_has_room",
 		   is_full ? why : "captures go on");
 }
 
@@ -93,7 +93,7 @@ static bool log_is_within_quota(struct node *n)
 {
 	struct log_bounds bounds;
 
-	log_bounds(n->log, &bounds);
+	log_bounds(n->ground.log, &bounds);
 	return is_within_quota(bounds.bytes_used, bounds.bytes_max);
 }
 
@@ -101,7 +101,7 @@ static bool state_is_within_quota(struct node *n)
 {
 	size_t used = 0, max = 0;
 
-	state_bytes(n->state, &used, &max);
+	state_bytes(n->ground.state, &used, &max);
 	return is_within_quota(used, max);
 }
 
@@ -109,16 +109,16 @@ static bool state_is_within_quota(struct node *n)
  * the quota is looked at before and after. */
 static bool is_disk_full(struct node *n)
 {
-	return (log_is_within_quota(n) && log_is_full(n->log) &&
+	return (log_is_within_quota(n) && log_is_full(n->ground.log) &&
 		log_is_within_quota(n)) ||
-	       (state_is_within_quota(n) && state_is_full(n->state) &&
+	       (state_is_within_quota(n) && state_is_full(n->ground.state) &&
 		state_is_within_quota(n));
 }
 
 /* Every apply task has looked through the log up to here. */
 static uint64_t low_index(struct node *n)
 {
-	struct view *view = decided_view(&n->machine.decided);
+	struct view *view = decided_view(&n->ground.machine.decided);
 	uint64_t low = view->low_index;
 
 	view_unref(view);
@@ -129,39 +129,40 @@ static uint64_t low_index(struct node *n)
  * through. */
 static uint64_t safe_index(struct node *n, uint64_t low)
 {
-	return smaller(low,
-		       smaller(n->view.applied_index, n->view.commit_index));
+	return smaller(low, smaller(n->ground.view.applied_index,
+				    n->ground.view.commit_index));
 }
 
 void retention_turn(struct node *n)
 {
 	struct log_bounds bounds;
-	int64_t now_us = node_now_us(n);
+	int64_t now_us = ground_now_us(&n->ground);
 
 	/* Often, but not at every write: a small quota fills in milliseconds.
 	 */
 	if (now_us < n->retention_us)
 		return;
 	n->retention_us = now_us + RETENTION_US;
-	log_bounds(n->log, &bounds);
-	bool is_full = log_is_full(n->log) || state_is_full(n->state);
-	fitness_set_disk_full(n, is_full && is_disk_full(n));
-	if (is_full != n->is_full)
+	log_bounds(n->ground.log, &bounds);
+	bool is_full =
+		log_is_full(n->ground.log) || state_is_full(n->ground.state);
+	fitness_set_disk_full(&n->run, is_full && is_disk_full(n));
+	if (is_full != n->ground.is_full)
 		log_event(is_full ? LOG_WARN : LOG_INFO,
 			  is_full ? "store_full" : "store_has_room",
 			  "log_bytes=%zu log_limit_bytes=%zu",
 			  bounds.bytes_used, bounds.bytes_max);
-	if (is_full != n->is_full)
+	if (is_full != n->ground.is_full)
 		say_full(n, is_full);
-	n->is_full = is_full;
-	replica_set_full(n->replica, is_full);
-	atomic_store(&n->runner.is_full, is_full);
+	n->ground.is_full = is_full;
+	replica_set_full(n->ground.replica, is_full);
+	atomic_store(&n->run.runner.is_full, is_full);
 	uint64_t low = low_index(n);
 	/* A log that begins behind an image is made to reach back to what is
 	 * still read: so it is on as many disks as before. */
-	replica_need_log(n->replica, low == UINT64_MAX ? 0 : low + 1,
+	replica_need_log(n->ground.replica, low == UINT64_MAX ? 0 : low + 1,
 			 bounds.first_index);
 	uint64_t to = retention_target(&bounds, safe_index(n, low));
 	if (to)
-		log_forget(n->log, to);
+		log_forget(n->ground.log, to);
 }

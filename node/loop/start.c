@@ -15,44 +15,46 @@ static struct blob *founding_entry(const struct node *n)
 {
 	struct replica_member members[LIMIT_NODES] = {0};
 
-	for (size_t i = 0; i < n->config.n_members; i++) {
-		members[i].id = n->config.members[i].id;
+	for (size_t i = 0; i < n->ground.config.n_members; i++) {
+		members[i].id = n->ground.config.members[i].id;
 		snprintf(members[i].name, sizeof(members[i].name), "%s",
-			 n->config.members[i].name);
+			 n->ground.config.members[i].name);
 		members[i].role = REPLICA_VOTER;
 	}
-	return replica_first_entry(members, n->config.n_members);
+	return replica_first_entry(members, n->ground.config.n_members);
 }
 
 static void facts_of(const struct node *n, struct admission_member *out)
 {
-	for (size_t i = 0; i < n->members.n; i++)
-		out[i] = n->members.list[i].facts;
+	for (size_t i = 0; i < n->ground.members.n; i++)
+		out[i] = n->ground.members.list[i].facts;
 }
 
 void start_consider(struct node *n)
 {
 	struct admission_member facts[LIMIT_NODES];
-	int64_t quiet_ms = (node_now_us(n) - n->members.news_us) / 1000;
+	int64_t quiet_ms =
+		(ground_now_us(&n->ground) - n->ground.members.news_us) / 1000;
 
-	if (n->phase != NODE_BLANK)
+	if (n->ground.phase != NODE_BLANK)
 		return;
 	facts_of(n, facts);
-	enum admission_start start =
-		admission_start(facts, n->members.n, n->members.self, quiet_ms);
+	enum admission_start start = admission_start(
+		facts, n->ground.members.n, n->ground.members.self, quiet_ms);
 	if (start == ADMISSION_WAIT)
 		return;
 	n->is_founder = start == ADMISSION_FOUND;
 	/* Pinned now, while the facts are those of the decision; they count
 	 * only once the directory is in use. */
-	for (size_t i = 0; i < n->members.n; i++) {
-		struct admission_member *f = &n->members.list[i].facts;
-		if (n->is_founder &&
-		    admission_pins(facts, n->members.n, n->members.self, i))
+	for (size_t i = 0; i < n->ground.members.n; i++) {
+		struct admission_member *f = &n->ground.members.list[i].facts;
+		if (n->is_founder && admission_pins(facts, n->ground.members.n,
+						    n->ground.members.self, i))
 			f->pinned = f->incarnation;
 	}
 	log_event(LOG_INFO, n->is_founder ? "cluster_found" : "cluster_join",
-		  "cluster=%s members=%zu", n->config.cluster, n->members.n);
+		  "cluster=%s members=%zu", n->ground.config.cluster,
+		  n->ground.members.n);
 	/* A crash may have left an entry 1 behind; nobody has seen it. */
 	n->first_entry = founding_entry(n);
 	struct log_entry first = {.index = 1,
@@ -60,9 +62,9 @@ void start_consider(struct node *n)
 				  .type = LOG_CHANGE,
 				  .data = n->first_entry->data,
 				  .len = n->first_entry->len};
-	n->phase = NODE_STARTING;
-	log_reset(n->log, 0, 0, 0);
-	log_append(n->log, &first, 1, NODE_TICKET_START);
+	n->ground.phase = NODE_STARTING;
+	log_reset(n->ground.log, 0, 0, 0);
+	log_append(n->ground.log, &first, 1, NODE_TICKET_START);
 }
 
 static int take_into_use(struct node *n, struct err *e)
@@ -72,8 +74,9 @@ static int take_into_use(struct node *n, struct err *e)
 	hard_state_get(n->hard, &term, &vote);
 	if (term == 0 && hard_state_set(n->hard, 1, 0, e))
 		return e->code;
-	for (size_t i = 0; i < n->members.n; i++) {
-		const struct admission_member *f = &n->members.list[i].facts;
+	for (size_t i = 0; i < n->ground.members.n; i++) {
+		const struct admission_member *f =
+			&n->ground.members.list[i].facts;
 		if (f->pinned &&
 		    store_dir_pin_peer(n->dir, f->id, f->pinned, e))
 			return e->code;
@@ -86,12 +89,13 @@ void start_written(struct node *n)
 {
 	struct err e = {0};
 
-	CHECK(n->phase == NODE_STARTING);
+	CHECK(n->ground.phase == NODE_STARTING);
 	blob_unref(n->first_entry);
 	n->first_entry = NULL;
-	members_self(&n->members)->facts.is_blank = false;
+	members_self(&n->ground.members)->facts.is_blank = false;
 	if (take_into_use(n, &e) || start_replica(n, &e))
-		node_fatal(n, node_exit_code(e.code), "%s", e.text);
+		ground_fatal(&n->ground, ground_exit_code(e.code), "%s",
+			     e.text);
 }
 
 /* -- the replica ----------------------------------------------------------- */
@@ -99,7 +103,7 @@ static void on_fate(void *ctx, uint64_t tag, int code, uint64_t index)
 {
 	struct node *n = ctx;
 
-	stats_fate(&n->stats, code);
+	stats_fate(&n->ground.stats, code);
 	/* The replica closes last and tells of what was left. Only the runner
 	 * still holds something for that; all who asked have their answers. */
 	if (n->is_closing && !(tag & NODE_TAG_TASK))
@@ -107,42 +111,46 @@ static void on_fate(void *ctx, uint64_t tag, int code, uint64_t index)
 	if (tag & NODE_TAG_OWN)
 		lead_fate(n, tag, code);
 	else if (tag & NODE_TAG_TASK)
-		runner_fate(n, tag, code, index);
+		runner_fate(&n->run, tag, code, index);
 	else if (tag & NODE_TAG_PLAN)
-		plan_fate(n, tag, code);
+		assign_fate(&n->run, tag, code);
 	else if (tag & NODE_TAG_ADMIN)
-		admin_propose_fate(n, tag, code, index);
+		deeds_fate(&n->ground, tag, code, index);
 	else
-		admin_fate(n, tag, code, index);
+		admin_fate(&n->admin, tag, code, index);
 }
 
 static void on_changed(void *ctx)
 {
 	struct node *n = ctx;
-	struct replica_view before = n->view;
+	struct replica_view before = n->ground.view;
 
-	replica_view(n->replica, &n->view);
+	replica_view(n->ground.replica, &n->ground.view);
 	lead_changed(n, &before);
 }
 
 static void on_confirmed(void *ctx, uint64_t peer, int64_t took_us)
 {
-	stats_confirmed(ctx, peer, took_us);
+	struct node *n = ctx;
+
+	stats_confirmed(&n->ground, peer, took_us);
 }
 
 static void on_transferred(void *ctx, int code)
 {
 	struct node *n = ctx;
 
-	if (n->phase == NODE_LEAVING)
+	if (n->ground.phase == NODE_LEAVING)
 		stop_transferred(n, code);
 	else
-		admin_transferred(n, code);
+		admin_transferred(&n->admin, code);
 }
 
 static void on_fatal(void *ctx, const char *why)
 {
-	node_fatal(ctx, node_exit_code(ERR_CORRUPT), "%s", why);
+	struct node *n = ctx;
+
+	ground_fatal(&n->ground, ground_exit_code(ERR_CORRUPT), "%s", why);
 }
 
 int start_replica(struct node *n, struct err *e)
@@ -151,12 +159,12 @@ int start_replica(struct node *n, struct err *e)
 
 	rng_entropy(&seed, sizeof(seed));
 	struct replica_config cfg = {
-		.id = n->config.id,
-		.boot = n->boot,
-		.election_ms = (unsigned)n->config.raft.election_ms,
-		.heartbeat_ms = (unsigned)n->config.raft.heartbeat_ms,
+		.id = n->ground.config.id,
+		.boot = n->ground.boot,
+		.election_ms = (unsigned)n->ground.config.raft.election_ms,
+		.heartbeat_ms = (unsigned)n->ground.config.raft.heartbeat_ms,
 		.proposal_ms = LIMIT_PROPOSAL_MS,
-		.clock = n->clock,
+		.clock = n->ground.clock,
 		.seed = seed,
 		.disk = port_disk(n),
 		.net = port_net(n),
@@ -168,19 +176,19 @@ int start_replica(struct node *n, struct err *e)
 			   .confirmed = on_confirmed,
 			   .fatal = on_fatal},
 	};
-	if (replica_open(&n->replica, &cfg, e))
+	if (replica_open(&n->ground.replica, &cfg, e))
 		return e->code;
-	n->phase = NODE_RUNNING;
-	plan_open(n);
-	members_read_state(n);
-	members_refresh(n); /* quarantine before the first message */
-	if (replica_start(n->replica, e))
+	n->ground.phase = NODE_RUNNING;
+	assign_open(&n->run);
+	peers_read_state(n);
+	peers_refresh(n); /* quarantine before the first message */
+	if (replica_start(n->ground.replica, e))
 		return e->code;
-	for (size_t i = 0; i < n->members.n; i++) {
-		struct member *member = &n->members.list[i];
-		if (i != n->members.self && member->is_connected)
-			replica_peer_up(n->replica, member->facts.id);
+	for (size_t i = 0; i < n->ground.members.n; i++) {
+		struct member *member = &n->ground.members.list[i];
+		if (i != n->ground.members.self && member->is_connected)
+			replica_peer_up(n->ground.replica, member->facts.id);
 	}
-	replica_view(n->replica, &n->view);
+	replica_view(n->ground.replica, &n->ground.view);
 	return 0;
 }

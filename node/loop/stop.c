@@ -23,15 +23,17 @@ void stop_asked(struct node *n, int signum)
 	n->signal = signum;
 	log_event(LOG_INFO, "stopping", "signal=%d", signum);
 	notify_stopping();
-	if (!n->replica || n->phase != NODE_RUNNING) {
-		n->phase = NODE_STOPPING;
+	if (!n->ground.replica || n->ground.phase != NODE_RUNNING) {
+		n->ground.phase = NODE_STOPPING;
 		return;
 	}
-	n->phase = NODE_LEAVING;
-	n->drain_until_us = node_now_us(n) + (int64_t)DRAIN_MS * 1000;
-	n->leave_until_us = node_now_us(n) + (int64_t)LIMIT_HANDOVER_MS * 1000;
+	n->ground.phase = NODE_LEAVING;
+	n->drain_until_us =
+		ground_now_us(&n->ground) + (int64_t)DRAIN_MS * 1000;
+	n->leave_until_us =
+		ground_now_us(&n->ground) + (int64_t)LIMIT_HANDOVER_MS * 1000;
 	n->has_drained = false;
-	plan_hurry(n);
+	assign_hurry(&n->run);
 }
 
 static void hand_over(struct node *n)
@@ -40,31 +42,33 @@ static void hand_over(struct node *n)
 
 	n->has_drained = true;
 	/* Fails when there is nobody to take over: then it is an election. */
-	n->is_handing_over = n->view.state == REPLICA_LEADER &&
-			     n->members.n > 1 &&
-			     replica_transfer(n->replica, 0, &e) == 0;
+	n->is_handing_over = n->ground.view.state == REPLICA_LEADER &&
+			     n->ground.members.n > 1 &&
+			     replica_transfer(n->ground.replica, 0, &e) == 0;
 }
 
 void stop_transferred(struct node *n, int code)
 {
 	n->is_handing_over = false;
 	log_event(code ? LOG_WARN : LOG_INFO, "handed_over", "to=%s code=%s",
-		  members_name(&n->members, n->view.leader_id), err_name(code));
+		  members_name(&n->ground.members, n->ground.view.leader_id),
+		  err_name(code));
 	if (n->admin.transfer)
-		admin_transferred(n, code);
+		admin_transferred(&n->admin, code);
 }
 
 void stop_consider(struct node *n)
 {
-	if (n->phase != NODE_LEAVING)
+	if (n->ground.phase != NODE_LEAVING)
 		return;
 	if (!n->has_drained) {
-		if (plan_is_leaving(n) && node_now_us(n) < n->drain_until_us)
+		if (assign_is_leaving(&n->run) &&
+		    ground_now_us(&n->ground) < n->drain_until_us)
 			return;
 		hand_over(n);
 		return; /* a transfer of before may have to end, too */
 	}
-	bool is_quiet = !n->is_handing_over && n->view.proposals == 0;
-	if (is_quiet || node_now_us(n) >= n->leave_until_us)
-		n->phase = NODE_STOPPING;
+	bool is_quiet = !n->is_handing_over && n->ground.view.proposals == 0;
+	if (is_quiet || ground_now_us(&n->ground) >= n->leave_until_us)
+		n->ground.phase = NODE_STOPPING;
 }

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/run/running.h"
 
 enum {
 	LOOK_US = 1000 * 1000,
@@ -16,22 +16,23 @@ enum {
 	STALL_US = 400 * 1000
 };
 
-void plan_open(struct node *n)
+void assign_open(struct running *run)
 {
-	n->plan.since_us = n->plan.turn_us = node_now_us(n);
+	run->assigner.since_us = run->assigner.turn_us =
+		ground_now_us(run->ground);
 }
 
-void plan_hurry(struct node *n)
+void assign_hurry(struct running *run)
 {
-	n->plan.look_us = 0;
+	run->assigner.look_us = 0;
 }
 
 /* -- health -----------------------------------------------------------------
  */
-static bool has_log(struct node *n, uint64_t id)
+static bool has_log(struct running *run, uint64_t id)
 {
 	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
 
 	for (size_t i = 0; i < count; i++) {
 		if (list[i].id == id)
@@ -40,12 +41,13 @@ static bool has_log(struct node *n, uint64_t id)
 	return false;
 }
 
-static bool is_well(struct node *n, struct member *m)
+static bool is_well(struct running *run, struct member *m)
 {
-	if (m == members_self(&n->members))
-		return n->phase != NODE_LEAVING && !m->is_quarantined;
+	if (m == members_self(&run->ground->members))
+		return run->ground->phase != NODE_LEAVING && !m->is_quarantined;
 	return !m->is_quarantined &&
-	       !pulse_is_lost(&m->pulse, n->plan.since_us, node_now_us(n));
+	       !pulse_is_lost(&m->pulse, run->assigner.since_us,
+			      ground_now_us(run->ground));
 }
 
 static int by_id(const void *a, const void *b)
@@ -56,10 +58,10 @@ static int by_id(const void *a, const void *b)
 }
 
 /* Whoever led then: a new leader must not begin with balancing. */
-static int64_t last_assigned_us(const struct node *n)
+static int64_t last_assigned_us(const struct running *run)
 {
-	const struct tasks *tasks = &n->runner.view->tasks;
-	int64_t last = n->plan.last_assigned_us;
+	const struct tasks *tasks = &run->runner.view->tasks;
+	int64_t last = run->assigner.last_assigned_us;
 
 	for (size_t i = 0; i < tasks->n; i++) {
 		if (tasks->list[i].assigned_us > last)
@@ -68,25 +70,25 @@ static int64_t last_assigned_us(const struct node *n)
 	return last;
 }
 
-struct planner_input plan_input(struct node *n, struct planner_node *nodes)
+struct planner_input plan_input(struct running *run, struct planner_node *nodes)
 {
-	struct members *m = &n->members;
+	struct members *m = &run->ground->members;
 
 	for (size_t i = 0; i < m->n; i++) {
 		nodes[i] = (struct planner_node){
 			.id = m->list[i].facts.id,
-			.is_well = is_well(n, &m->list[i]),
-			.has_log = has_log(n, m->list[i].facts.id),
-			.is_full = fitness_is_relieved(n, &m->list[i]),
+			.is_well = is_well(run, &m->list[i]),
+			.has_log = has_log(run, m->list[i].facts.id),
+			.is_full = fitness_is_relieved(run, &m->list[i]),
 		};
 	}
 	qsort(nodes, m->n, sizeof(nodes[0]), by_id);
 	return (struct planner_input){
-		.tasks = &n->runner.view->tasks,
+		.tasks = &run->runner.view->tasks,
 		.nodes = nodes,
 		.n_nodes = m->n,
-		.now_wall_us = clock_wall_us(&n->clock),
-		.last_assigned_us = last_assigned_us(n),
+		.now_wall_us = clock_wall_us(&run->ground->clock),
+		.last_assigned_us = last_assigned_us(run),
 	};
 }
 
@@ -97,12 +99,12 @@ static uint64_t span_us(int64_t from, int64_t to)
 	return from && to > from ? (uint64_t)(to - from) : 0;
 }
 
-static struct plan_loss *loss_of(struct node *n, uint64_t node_id)
+static struct assign_loss *loss_of(struct running *run, uint64_t node_id)
 {
-	struct plan_loss *free_place = NULL;
+	struct assign_loss *free_place = NULL;
 
 	for (size_t i = 0; i < LIMIT_NODES; i++) {
-		struct plan_loss *l = &n->plan.losses[i];
+		struct assign_loss *l = &run->assigner.losses[i];
 		if (l->is_used && l->node_id == node_id)
 			return l;
 		if (!l->is_used && !free_place)
@@ -113,16 +115,16 @@ static struct plan_loss *loss_of(struct node *n, uint64_t node_id)
 
 /* The node's tasks are being given away: how long did it take to know? When the
  * lost one led, the election is part of it. */
-static struct plan_loss *begin_loss(struct node *n, uint64_t node_id)
+static struct assign_loss *begin_loss(struct running *run, uint64_t node_id)
 {
-	const struct election *el = &n->lead.election;
-	struct member *m = members_find(&n->members, node_id);
-	struct plan_loss *l = loss_of(n, node_id);
-	int64_t now_us = node_now_us(n);
+	const struct election *el = &run->ground->election;
+	struct member *m = members_find(&run->ground->members, node_id);
+	struct assign_loss *l = loss_of(run, node_id);
+	int64_t now_us = ground_now_us(run->ground);
 
 	if (!m || !l || (l->is_used && l->n_open))
 		return l;
-	*l = (struct plan_loss){
+	*l = (struct assign_loss){
 		.is_used = true, .node_id = node_id, .decided_us = now_us};
 	/* It led, and was not heard of since: the election is part of it. It
 	 * broke off, or it fell silent before. */
@@ -138,7 +140,7 @@ static struct plan_loss *begin_loss(struct node *n, uint64_t node_id)
 	return l;
 }
 
-static void propose_failover(struct node *n, const struct plan_loss *l,
+static void propose_failover(struct running *run, const struct assign_loss *l,
 			     uint64_t assign_us)
 {
 	char text[128];
@@ -151,21 +153,22 @@ static void propose_failover(struct node *n, const struct plan_loss *l,
 		 l->n_moved, l->n_moved == 1 ? "" : "s",
 		 (unsigned long long)(assign_us / 1000));
 	event.type = command_text("failover");
-	event.node = command_text(members_name(&n->members, l->node_id));
+	event.node =
+		command_text(members_name(&run->ground->members, l->node_id));
 	event.text = text;
-	event.time_us = clock_wall_us(&n->clock);
+	event.time_us = clock_wall_us(&run->ground->clock);
 	event.detect_us = l->detect_us;
 	event.elect_us = l->elect_us;
 	event.assign_us = assign_us;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
 	command.event = &event;
-	runner_tell(n, &command);
+	runner_tell(run, &command);
 }
 
-static void end_loss(struct node *n, struct plan_loss *l)
+static void end_loss(struct running *run, struct assign_loss *l)
 {
-	struct stats *s = &n->stats;
-	uint64_t assign_us = span_us(l->decided_us, node_now_us(n));
+	struct stats *s = &run->ground->stats;
+	uint64_t assign_us = span_us(l->decided_us, ground_now_us(run->ground));
 
 	l->is_used = false;
 	if (!l->n_moved)
@@ -177,19 +180,20 @@ static void end_loss(struct node *n, struct plan_loss *l)
 	log_event(LOG_INFO, "failover",
 		  "member=%s tasks=%zu detect_us=%llu elect_us=%llu "
 		  "assign_us=%llu",
-		  members_name(&n->members, l->node_id), l->n_moved,
+		  members_name(&run->ground->members, l->node_id), l->n_moved,
 		  (unsigned long long)l->detect_us,
 		  (unsigned long long)l->elect_us,
 		  (unsigned long long)assign_us);
-	propose_failover(n, l, assign_us);
+	propose_failover(run, l, assign_us);
 }
 
 /* -- proposals --------------------------------------------------------------
  */
-static bool is_proposed(const struct plan *p, const struct planner_move *move)
+static bool is_proposed(const struct assigner *p,
+			const struct planner_move *move)
 {
 	for (size_t i = 0; p->n_used && i < LIMIT_TASKS; i++) {
-		const struct plan_move *m = &p->moves[i];
+		const struct assign_move *m = &p->moves[i];
 		if (m->is_used && m->task_id == move->task_id &&
 		    m->expected_epoch == move->expected_epoch)
 			return true;
@@ -197,7 +201,7 @@ static bool is_proposed(const struct plan *p, const struct planner_move *move)
 	return false;
 }
 
-static struct plan_move *take_place(struct plan *p)
+static struct assign_move *take_place(struct assigner *p)
 {
 	for (size_t i = 0; i < LIMIT_TASKS; i++) {
 		if (!p->moves[i].is_used)
@@ -206,8 +210,8 @@ static struct plan_move *take_place(struct plan *p)
 	return NULL;
 }
 
-static int propose_assign(struct node *n, const struct planner_move *move,
-			  const struct plan_loss *loss, uint64_t tag)
+static int propose_assign(struct running *run, const struct planner_move *move,
+			  const struct assign_loss *loss, uint64_t tag)
 {
 	Synod__Command__Assign body;
 	Synod__Command__Command command;
@@ -218,7 +222,7 @@ static int propose_assign(struct node *n, const struct planner_move *move,
 	body.node_id = move->node_id;
 	body.expected_epoch = move->expected_epoch;
 	body.reason = command_text(move->reason);
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	if (loss) {
 		body.detect_us = loss->detect_us;
 		body.elect_us = loss->elect_us;
@@ -226,160 +230,166 @@ static int propose_assign(struct node *n, const struct planner_move *move,
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
 	command.assign = &body;
 	struct blob *sealed = command_seal(&command);
-	int rc = node_propose(n, blob_bytes(sealed), tag, NULL);
+	int rc = ground_propose(run->ground, blob_bytes(sealed), tag, NULL);
 	blob_unref(sealed);
 	return rc;
 }
 
-static bool is_leaving_move(const struct node *n, const struct task *t)
+static bool is_leaving_move(const struct running *run, const struct task *t)
 {
-	return n->phase == NODE_LEAVING && t->node_id == n->config.id;
+	return run->ground->phase == NODE_LEAVING &&
+	       t->node_id == run->ground->config.id;
 }
 
-static void propose(struct node *n, const struct planner_move *move)
+static void propose(struct running *run, const struct planner_move *move)
 {
-	struct plan *p = &n->plan;
+	struct assigner *p = &run->assigner;
 	const struct task *t =
-		tasks_find(&n->runner.view->tasks, move->task_id);
+		tasks_find(&run->runner.view->tasks, move->task_id);
 	struct planner_move told = *move;
-	struct plan_loss *loss = NULL;
+	struct assign_loss *loss = NULL;
 
 	if (is_proposed(p, move))
 		return;
-	struct plan_move *m = take_place(p);
+	struct assign_move *m = take_place(p);
 	if (!m || !t)
 		return;
-	if (is_leaving_move(n, t))
+	if (is_leaving_move(run, t))
 		told.reason = "drain"; /* the node is well, and going */
 	else if (strcmp(move->reason, "node_lost") == 0)
-		loss = begin_loss(n, t->node_id);
-	if (propose_assign(n, &told, loss,
+		loss = begin_loss(run, t->node_id);
+	if (propose_assign(run, &told, loss,
 			   NODE_TAG_PLAN | (uint64_t)(m - p->moves)))
 		return;
-	*m = (struct plan_move){.is_used = true,
-				.task_id = move->task_id,
-				.expected_epoch = move->expected_epoch,
-				.lost_id = loss ? loss->node_id : 0,
-				.reason = told.reason,
-				.proposed_us = node_now_us(n)};
+	*m = (struct assign_move){.is_used = true,
+				  .task_id = move->task_id,
+				  .expected_epoch = move->expected_epoch,
+				  .lost_id = loss ? loss->node_id : 0,
+				  .reason = told.reason,
+				  .proposed_us = ground_now_us(run->ground)};
 	p->n_used++;
 	if (loss)
 		loss->n_open++;
 }
 
-void plan_fate(struct node *n, uint64_t tag, int code)
+void assign_fate(struct running *run, uint64_t tag, int code)
 {
-	struct plan *p = &n->plan;
+	struct assigner *p = &run->assigner;
 	size_t i = tag & 0xffff;
 
 	CHECK(i < LIMIT_TASKS && p->moves[i].is_used);
-	struct plan_move m = p->moves[i];
+	struct assign_move m = p->moves[i];
 	p->moves[i].is_used = false;
 	p->n_used--;
 	if (!code) {
-		p->last_assigned_us = clock_wall_us(&n->clock);
-		stats_assigned(&n->stats, m.reason);
+		p->last_assigned_us = clock_wall_us(&run->ground->clock);
+		meters_assigned(&run->ground->stats, m.reason);
 	}
-	struct plan_loss *l = m.lost_id ? loss_of(n, m.lost_id) : NULL;
+	struct assign_loss *l = m.lost_id ? loss_of(run, m.lost_id) : NULL;
 	if (l && l->is_used && l->n_open) {
 		l->n_moved += code == 0;
 		if (--l->n_open == 0)
-			end_loss(n, l);
+			end_loss(run, l);
 	}
 	/* It failed: the next look sees what became of it. */
 	if (code)
-		p->look_us = node_now_us(n) + 20 * 1000;
+		p->look_us = ground_now_us(run->ground) + 20 * 1000;
 }
 
 /* -- the turn ---------------------------------------------------------------
  */
 /* The leader for all; one that leaves for itself. */
-static bool may_plan(const struct node *n)
+static bool may_plan(const struct running *run)
 {
-	if (!n->replica || !n->runner.view || !n->view.leader_id)
+	if (!run->ground->replica || !run->runner.view ||
+	    !run->ground->view.leader_id)
 		return false;
-	if (n->phase == NODE_LEAVING)
+	if (run->ground->phase == NODE_LEAVING)
 		return true;
-	return n->phase == NODE_RUNNING && n->view.state == REPLICA_LEADER &&
-	       n->view.is_settled;
+	return run->ground->phase == NODE_RUNNING &&
+	       run->ground->view.state == REPLICA_LEADER &&
+	       run->ground->view.is_settled;
 }
 
-static void note_stall(struct node *n, int64_t now_us)
+static void note_stall(struct running *run, int64_t now_us)
 {
-	struct plan *p = &n->plan;
+	struct assigner *p = &run->assigner;
 
 	if (now_us - p->turn_us > STALL_US) {
-		for (size_t i = 0; i < n->members.n; i++)
-			pulse_stall(&n->members.list[i].pulse, p->since_us,
-				    p->turn_us);
+		for (size_t i = 0; i < run->ground->members.n; i++)
+			pulse_stall(&run->ground->members.list[i].pulse,
+				    p->since_us, p->turn_us);
 		p->since_us = now_us;
 	}
 	p->turn_us = now_us;
 }
 
-bool plan_is_heard(struct node *n, const struct member *m)
+bool assign_is_heard(struct running *run, const struct member *m)
 {
-	int64_t now_us = node_now_us(n);
+	int64_t now_us = ground_now_us(run->ground);
 
-	if (m == members_self(&n->members) || !m->is_connected || !n->replica ||
-	    m->facts.is_blank)
+	if (m == members_self(&run->ground->members) || !m->is_connected ||
+	    !run->ground->replica || m->facts.is_blank)
 		return m->is_connected;
-	note_stall(n, now_us); /* it may be the first thing after one */
-	return !pulse_is_lost(&m->pulse, n->plan.since_us, now_us);
+	note_stall(run, now_us); /* it may be the first thing after one */
+	return !pulse_is_lost(&m->pulse, run->assigner.since_us, now_us);
 }
 
 /* When somebody's silence is long enough. */
-static int64_t next_due_us(struct node *n, int64_t now_us)
+static int64_t next_due_us(struct running *run, int64_t now_us)
 {
 	int64_t due_us = now_us + LOOK_US;
 
-	for (size_t i = 0; i < n->members.n; i++) {
-		struct member *m = &n->members.list[i];
-		int64_t at = pulse_due_us(&m->pulse, n->plan.since_us);
-		if (i != n->members.self && at > now_us && at < due_us)
+	for (size_t i = 0; i < run->ground->members.n; i++) {
+		struct member *m = &run->ground->members.list[i];
+		int64_t at = pulse_due_us(&m->pulse, run->assigner.since_us);
+		if (i != run->ground->members.self && at > now_us &&
+		    at < due_us)
 			due_us = at;
 	}
 	return due_us;
 }
 
-int64_t plan_turn(struct node *n, unsigned changed)
+int64_t assign_turn(struct running *run, unsigned changed)
 {
-	struct plan *p = &n->plan;
-	int64_t now_us = node_now_us(n);
+	struct assigner *p = &run->assigner;
+	int64_t now_us = ground_now_us(run->ground);
 	struct planner_node nodes[LIMIT_NODES];
 	const unsigned of_tasks =
 		CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 
-	note_stall(n, now_us);
-	if (!may_plan(n))
+	note_stall(run, now_us);
+	if (!may_plan(run))
 		return LOOK_US;
 	if (!(changed & of_tasks) && now_us < p->look_us)
 		return p->look_us - now_us;
-	p->look_us = next_due_us(n, now_us);
-	struct planner_input in = plan_input(n, nodes);
+	p->look_us = next_due_us(run, now_us);
+	struct planner_input in = plan_input(run, nodes);
 	if (in.tasks->n == 0)
 		return p->look_us - now_us;
 	struct planner_move *moves = mem_zero(in.tasks->n, sizeof(*moves));
 	size_t count = planner_plan(&in, moves);
 	for (size_t i = 0; i < count; i++) {
 		const struct task *t = tasks_find(in.tasks, moves[i].task_id);
-		if (n->phase != NODE_LEAVING || is_leaving_move(n, t))
-			propose(n, &moves[i]);
+		if (run->ground->phase != NODE_LEAVING ||
+		    is_leaving_move(run, t))
+			propose(run, &moves[i]);
 	}
 	free(moves);
 	return p->look_us > now_us ? p->look_us - now_us : 0;
 }
 
-bool plan_is_leaving(struct node *n)
+bool assign_is_leaving(struct running *run)
 {
 	/* Somebody who seems lost now may be well in a moment: it just began.
 	 */
-	if (!n->runner.view || !n->replica || n->members.n < 2)
+	if (!run->runner.view || !run->ground->replica ||
+	    run->ground->members.n < 2)
 		return false;
-	const struct tasks *tasks = &n->runner.view->tasks;
+	const struct tasks *tasks = &run->runner.view->tasks;
 	for (size_t i = 0; i < tasks->n; i++) {
-		if (tasks->list[i].node_id == n->config.id)
+		if (tasks->list[i].node_id == run->ground->config.id)
 			return true;
 	}
-	return runner_count(&n->runner) > 0;
+	return runner_count(&run->runner) > 0;
 }

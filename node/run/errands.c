@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "node/node.h"
+#include "node/run/running.h"
 #include "proto/codec.h"
 
 /* A call to a database ends within CONNECTOR_CALL_MS; then it is on its way.
@@ -39,12 +39,12 @@ static Synod__Peer__ErrandAnswer *
 ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
     struct err *e)
 {
-	struct node *n = ctx;
-	struct errands *x = &n->errands;
+	struct running *run = ctx;
+	struct errands *x = &run->errands;
 	Synod__Peer__Errand errand;
 
 	synod__peer__errand__init(&errand);
-	errand.boot = n->boot;
+	errand.boot = run->ground->boot;
 	errand.question = (Synod__Peer__ErrandQuestion *)(uintptr_t)question;
 	pthread_mutex_lock(&x->lock);
 	errand.number = ++x->number;
@@ -52,7 +52,7 @@ ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
 	x->to = *node;
 	x->asked = 0;
 	pthread_mutex_unlock(&x->lock);
-	loop_wake(&n->loop);
+	ground_wake(run->ground);
 
 	pthread_mutex_lock(&x->lock);
 	await(x, question);
@@ -69,15 +69,15 @@ ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
 	return answer;
 }
 
-struct define_others errands_port(struct node *n)
+struct define_others errands_port(struct running *run)
 {
-	return (struct define_others){.ctx = n, .ask = ask};
+	return (struct define_others){.ctx = run, .ask = ask};
 }
 
-void errands_turn(struct node *n)
+void errands_turn(struct running *run)
 {
-	struct errands *x = &n->errands;
-	const struct members *m = &n->members;
+	struct errands *x = &run->errands;
+	const struct members *m = &run->ground->members;
 
 	pthread_mutex_lock(&x->lock);
 	struct blob *frame = x->frame;
@@ -86,7 +86,8 @@ void errands_turn(struct node *n)
 		if (i != m->self && m->list[i].is_connected &&
 		    (!x->to || x->to == id) &&
 		    frame->len <= LIMIT_FRAME_BYTES &&
-		    wire_send(n->wire, id, WIRE_RAFT, blob_ref(frame)))
+		    wire_send(run->ground->wire, id, WIRE_RAFT,
+			      blob_ref(frame)))
 			x->asked |= (uint64_t)1 << i;
 	}
 	x->frame = NULL;
@@ -97,12 +98,14 @@ void errands_turn(struct node *n)
 }
 
 /* That member says nothing, or no: answer is NULL. Takes the answer. */
-static void hear(struct node *n, uint64_t peer, uint64_t number,
+static void hear(struct running *run, uint64_t peer, uint64_t number,
 		 Synod__Peer__ErrandAnswer *answer)
 {
-	struct errands *x = &n->errands;
-	const struct member *member = members_find(&n->members, peer);
-	uint64_t bit = member ? (uint64_t)1 << (member - n->members.list) : 0;
+	struct errands *x = &run->errands;
+	const struct member *member = members_find(&run->ground->members, peer);
+	uint64_t bit = member ? (uint64_t)1
+					<< (member - run->ground->members.list)
+			      : 0;
 
 	pthread_mutex_lock(&x->lock);
 	if ((x->asked & bit) && number == x->number) {
@@ -120,18 +123,18 @@ static void hear(struct node *n, uint64_t peer, uint64_t number,
 		synod__peer__errand_answer__free_unpacked(answer, NULL);
 }
 
-void errands_lost(struct node *n, uint64_t peer)
+void errands_lost(struct running *run, uint64_t peer)
 {
-	pthread_mutex_lock(&n->errands.lock);
-	uint64_t number = n->errands.number;
-	pthread_mutex_unlock(&n->errands.lock);
-	hear(n, peer, number, NULL);
+	pthread_mutex_lock(&run->errands.lock);
+	uint64_t number = run->errands.number;
+	pthread_mutex_unlock(&run->errands.lock);
+	hear(run, peer, number, NULL);
 }
 
 /* -- who does it ----------------------------------------------------------- */
 struct errand_job {
 	struct job job; /* first */
-	struct node *node;
+	struct running *run;
 	uint64_t peer;
 	Synod__Peer__Errand *asked;
 	struct blob *answer;
@@ -141,18 +144,19 @@ static void free_job(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
 
-	j->node->errands.n_given--;
+	j->run->errands.n_given--;
 	synod__peer__errand__free_unpacked(j->asked, NULL);
 	blob_unref(j->answer);
 	free(j);
 }
 
-static void run(struct job *job)
+static void work_on(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
 	const struct define_env env = {.connector = connectors_at,
-				       .secrets = &j->node->runner.secrets_port,
-				       .base_dir = node_base_dir(j->node)};
+				       .secrets = &j->run->runner.secrets_port,
+				       .base_dir =
+					       ground_base_dir(j->run->ground)};
 	Synod__Peer__ErrandAnswer answer;
 	Synod__Peer__Errand errand;
 	struct arena arena;
@@ -172,28 +176,28 @@ static void done(struct job *job)
 	struct errand_job *j = (struct errand_job *)job;
 
 	if (j->answer->len <= LIMIT_FRAME_BYTES)
-		wire_send(j->node->wire, j->peer, WIRE_RAFT,
+		wire_send(j->run->ground->wire, j->peer, WIRE_RAFT,
 			  blob_ref(j->answer));
 	free_job(job);
 }
 
 /* Takes the errand. */
-static void give(struct node *n, uint64_t peer, Synod__Peer__Errand *asked)
+static void give(struct running *run, uint64_t peer, Synod__Peer__Errand *asked)
 {
-	if (n->errands.n_given >= GIVEN_MAX) {
+	if (run->errands.n_given >= GIVEN_MAX) {
 		synod__peer__errand__free_unpacked(asked, NULL);
 		return;
 	}
 	struct errand_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run, .done = done, .drop = free_job};
-	j->node = n;
+	j->job = (struct job){.run = work_on, .done = done, .drop = free_job};
+	j->run = run;
 	j->peer = peer;
 	j->asked = asked;
-	n->errands.n_given++;
-	worker_give(&n->errands.worker, &j->job);
+	run->errands.n_given++;
+	worker_give(&run->errands.worker, &j->job);
 }
 
-bool errands_take(struct node *n, uint64_t peer, const struct blob *frame)
+bool errands_take(struct running *run, uint64_t peer, const struct blob *frame)
 {
 	enum { AT_KIND = 1 };
 	struct bytes payload;
@@ -210,11 +214,11 @@ bool errands_take(struct node *n, uint64_t peer, const struct blob *frame)
 	if (!errand)
 		return true;
 	if (errand->question) {
-		give(n, peer, errand);
+		give(run, peer, errand);
 		return true;
 	}
-	if (errand->answer && errand->boot == n->boot) {
-		hear(n, peer, errand->number, errand->answer);
+	if (errand->answer && errand->boot == run->ground->boot) {
+		hear(run, peer, errand->number, errand->answer);
 		errand->answer = NULL;
 	}
 	synod__peer__errand__free_unpacked(errand, NULL);
@@ -222,9 +226,9 @@ bool errands_take(struct node *n, uint64_t peer, const struct blob *frame)
 }
 
 /* -- life ------------------------------------------------------------------ */
-int errands_open(struct node *n, struct err *e)
+int errands_open(struct running *run, struct err *e)
 {
-	struct errands *x = &n->errands;
+	struct errands *x = &run->errands;
 	pthread_condattr_t attr;
 
 	CHECK(pthread_condattr_init(&attr) == 0);
@@ -233,12 +237,12 @@ int errands_open(struct node *n, struct err *e)
 	pthread_cond_init(&x->told, &attr);
 	pthread_condattr_destroy(&attr);
 	x->is_open = true;
-	return worker_open(&x->worker, "errands", &n->mailbox, e);
+	return worker_open(&x->worker, "errands", &run->ground->mailbox, e);
 }
 
-void errands_stop(struct node *n)
+void errands_stop(struct running *run)
 {
-	struct errands *x = &n->errands;
+	struct errands *x = &run->errands;
 
 	if (!x->is_open)
 		return;
@@ -248,9 +252,9 @@ void errands_stop(struct node *n)
 	pthread_mutex_unlock(&x->lock);
 }
 
-void errands_close(struct node *n)
+void errands_close(struct running *run)
 {
-	struct errands *x = &n->errands;
+	struct errands *x = &run->errands;
 
 	if (!x->is_open)
 		return;

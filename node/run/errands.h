@@ -9,7 +9,7 @@
 #include "node/define/errand.h"
 #include "node/ground/worker.h"
 
-struct node;
+struct running;
 struct blob;
 
 struct errands {
@@ -29,19 +29,19 @@ struct errands {
 	uint64_t by; /* who gave it */
 };
 
-int errands_open(struct node *n, struct err *e);
+int errands_open(struct running *run, struct err *e);
 /* Nobody waits any more: before the threads that do are ended. */
-void errands_stop(struct node *n);
-void errands_close(struct node *n);
+void errands_stop(struct running *run);
+void errands_close(struct running *run);
 
 /* For the definer's thread alone. */
-struct define_others errands_port(struct node *n);
+struct define_others errands_port(struct running *run);
 
 /* Send what waits. */
-void errands_turn(struct node *n);
+void errands_turn(struct running *run);
 /* A frame of a peer: true if it is one of these. */
-bool errands_take(struct node *n, uint64_t peer, const struct blob *frame);
+bool errands_take(struct running *run, uint64_t peer, const struct blob *frame);
 /* It will not answer. */
-void errands_lost(struct node *n, uint64_t peer);
+void errands_lost(struct running *run, uint64_t peer);
 
 #endif

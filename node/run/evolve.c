@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/definition.h"
-#include "node/node.h"
+#include "node/run/running.h"
 
 enum {
 	RETRY_US = 200 * 1000,
@@ -31,18 +31,18 @@ struct evolver_case {
 	struct err e;
 };
 
-int evolver_open(struct node *n, struct err *e)
+int evolver_open(struct running *run, struct err *e)
 {
-	struct evolver *v = &n->evolver;
+	struct evolver *v = &run->evolver;
 
 	CHECK(pthread_mutex_init(&v->lock, NULL) == 0);
 	v->is_open = true;
-	return worker_open(&v->worker, "evolver", &n->mailbox, e);
+	return worker_open(&v->worker, "evolver", &run->ground->mailbox, e);
 }
 
-void evolver_close(struct node *n)
+void evolver_close(struct running *run)
 {
-	struct evolver *v = &n->evolver;
+	struct evolver *v = &run->evolver;
 
 	if (!v->is_open)
 		return;
@@ -76,9 +76,9 @@ static void want(struct evolver *v, const struct evolver_question *q)
 
 /* The table in force is another one than the task knows: it is told to stop
  * in a moment. */
-static bool is_stale(struct node *n, const Synod__Definition__Table *was)
+static bool is_stale(struct running *run, const Synod__Definition__Table *was)
 {
-	struct view *view = decided_view(&n->machine.decided);
+	struct view *view = decided_view(&run->ground->machine.decided);
 	const struct catalog_table *t =
 		view ? catalog_table(view->catalog, was->id) : NULL;
 	bool is = !t || !t->is_current ||
@@ -108,27 +108,28 @@ static int answer(struct evolver *v, const struct evolver_question *q,
 	return 1;
 }
 
-int evolver_ask(struct node *n, const struct evolver_question *q, struct err *e)
+int evolver_ask(struct running *run, const struct evolver_question *q,
+		struct err *e)
 {
-	struct evolver *v = &n->evolver;
+	struct evolver *v = &run->evolver;
 
-	if (is_stale(n, q->was))
+	if (is_stale(run, q->was))
 		return 0;
 	pthread_mutex_lock(&v->lock);
-	int rc = answer(v, q, node_now_us(n), e);
+	int rc = answer(v, q, ground_now_us(run->ground), e);
 	pthread_mutex_unlock(&v->lock);
 	if (rc == 0)
-		loop_wake(&n->loop);
+		ground_wake(run->ground);
 	return rc;
 }
 
 /* -- what came of it --------------------------------------------------------
  */
-static void settle(struct node *n, uint32_t table_id, enum case_state state,
-		   const struct err *e)
+static void settle(struct running *run, uint32_t table_id,
+		   enum case_state state, const struct err *e)
 {
-	struct evolver *v = &n->evolver;
-	int64_t now_us = node_now_us(n);
+	struct evolver *v = &run->evolver;
+	int64_t now_us = ground_now_us(run->ground);
 
 	pthread_mutex_lock(&v->lock);
 	struct evolver_case *c = find(v, table_id);
@@ -154,7 +155,7 @@ static void failed(struct evolve_work *w, const struct err *e)
 {
 	log_event(LOG_WARN, "schema_not_evolved", "table=%u why=%s",
 		  w->ask.table_id, LOG_Q(e->text));
-	settle(w->node, w->ask.table_id,
+	settle(w->run, w->ask.table_id,
 	       is_transient(e->code) ? CASE_WANTED : CASE_REFUSED, e);
 	evolve_work_free(w);
 }
@@ -163,14 +164,15 @@ static void succeeded(struct evolve_work *w)
 {
 	if (w->evolution.definition || w->evolution.n_ddl)
 		evolve_work_say(w);
-	settle(w->node, w->ask.table_id, CASE_DONE, NULL);
+	settle(w->run, w->ask.table_id, CASE_DONE, NULL);
 	evolve_work_free(w);
 }
 
-static void proposed(struct node *n, void *ctx, int code, uint64_t index)
+static void proposed(void *room, void *ctx, int code, uint64_t index)
 {
+	struct running *run = room;
 	struct evolve_work *w = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(run->ground);
 	struct err e = {0};
 
 	if (code == 0) {
@@ -184,8 +186,8 @@ static void proposed(struct node *n, void *ctx, int code, uint64_t index)
 static void worked(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
-	const struct evolve_revision revision = {
-		.author = "synod", .done = proposed, .ctx = w};
+	const struct evolve_revision revision = {.author = "synod",
+						 .deed = {proposed, w->run, w}};
 	struct err e = {0};
 
 	if (w->code)
@@ -201,34 +203,34 @@ static void dropped(struct job *job)
 	evolve_work_free((struct evolve_work *)job);
 }
 
-static enum evolve_goal goal_of(struct node *n, uint32_t table_id)
+static enum evolve_goal goal_of(struct running *run, uint32_t table_id)
 {
 	const struct catalog_table *t =
-		catalog_table(node_catalog(n), table_id);
+		catalog_table(runner_catalog(run), table_id);
 
 	return t && t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW
 		       ? EVOLVE_FOLLOW
 		       : EVOLVE_CARRY;
 }
 
-static void begin(struct node *n, uint32_t table_id, const char *column)
+static void begin(struct running *run, uint32_t table_id, const char *column)
 {
 	const struct evolve_ask ask = {.table_id = table_id,
-				       .goal = goal_of(n, table_id),
+				       .goal = goal_of(run, table_id),
 				       .column = column};
-	struct evolve_work *w = evolve_work_new(n, &ask);
+	struct evolve_work *w = evolve_work_new(run, &ask);
 
 	if (!w)
 		return;
 	w->job.done = worked;
 	w->job.drop = dropped;
-	worker_give(&n->evolver.worker, &w->job);
+	worker_give(&run->evolver.worker, &w->job);
 }
 
-void evolver_turn(struct node *n)
+void evolver_turn(struct running *run)
 {
-	struct evolver *v = &n->evolver;
-	int64_t now_us = node_now_us(n);
+	struct evolver *v = &run->evolver;
+	int64_t now_us = ground_now_us(run->ground);
 	char column[ERR_COLUMN_MAX];
 
 	for (size_t i = 0;; i++) {
@@ -246,6 +248,6 @@ void evolver_turn(struct node *n)
 		if (is_end)
 			return;
 		if (table_id)
-			begin(n, table_id, column);
+			begin(run, table_id, column);
 	}
 }

@@ -11,11 +11,11 @@
 #include <pthread.h>
 
 #include "cluster/core/control.h"
-#include "node/admin/admin.h"
 #include "node/define/evolve.h"
+#include "node/ground/deeds.h"
 #include "node/ground/worker.h"
 
-struct node;
+struct running;
 struct evolver_case;
 
 struct evolver {
@@ -26,11 +26,11 @@ struct evolver {
 	bool is_open;
 };
 
-int evolver_open(struct node *n, struct err *e);
+int evolver_open(struct running *run, struct err *e);
 /* The tasks have ended. */
-void evolver_close(struct node *n);
+void evolver_close(struct running *run);
 /* Begin what was asked for. Loop. */
-void evolver_turn(struct node *n);
+void evolver_turn(struct running *run);
 
 /* As task_ports.evolve; was: the table as the asking task knows it. Any thread.
  */
@@ -38,7 +38,7 @@ struct evolver_question {
 	const Synod__Definition__Table *was;
 	const char *column; /* that may have become wider; "": none */
 };
-int evolver_ask(struct node *n, const struct evolver_question *q,
+int evolver_ask(struct running *run, const struct evolver_question *q,
 		struct err *e);
 
 /* -- evolve_work.c: one table, once -----------------------------------------
@@ -46,7 +46,7 @@ int evolver_ask(struct node *n, const struct evolver_question *q,
 struct evolve_work {
 	struct job job; /* first; its run is set. EVOLVE_JOIN: on the definer,
 			 * since it may ask other nodes */
-	struct node *node;
+	struct running *run;
 	struct evolve_ask ask;
 	char column[ERR_COLUMN_MAX];
 	/* What it is compared with. */
@@ -61,15 +61,14 @@ struct evolve_work {
 	void *ctx; /* of whoever waits for it */
 };
 /* As of now. NULL: nothing is declared. Loop. */
-struct evolve_work *evolve_work_new(struct node *n,
+struct evolve_work *evolve_work_new(struct running *run,
 				    const struct evolve_ask *ask);
 void evolve_work_free(struct evolve_work *w);
-/* Propose what came out; as admin_propose. ERR_CHANGED: another revision is in
+/* Propose what came out; as deeds_propose. ERR_CHANGED: another revision is in
  * force, begin anew. Loop. */
 struct evolve_revision {
 	const char *author;
-	admin_done done;
-	void *ctx;
+	struct deed deed;
 };
 int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 			struct err *e);

@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
-#include "node/node.h"
 #include "node/run/evolve.h"
+#include "node/run/running.h"
 
 /* -- on the worker --------------------------------------------------------- */
 struct text_read {
@@ -31,7 +31,7 @@ static char *text_of(struct evolve_work *w, uint32_t revision)
 {
 	struct text_read r = {.revision = revision};
 
-	state_read(w->node->state, read_text, &r);
+	state_read(w->run->ground->state, read_text, &r);
 	return r.text;
 }
 
@@ -108,19 +108,19 @@ static void look_for_heir(struct evolve_work *w, const struct define_text *d,
 	w->e = (struct err){0};
 }
 
-static void run(struct job *job)
+static void work_on(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
 	struct define_env env = {.connector = connectors_at,
-				 .secrets = &w->node->runner.secrets_port,
+				 .secrets = &w->run->runner.secrets_port,
 				 .cluster = w->cluster,
-				 .base_dir = node_base_dir(w->node),
+				 .base_dir = ground_base_dir(w->run->ground),
 				 .current = w->current,
 				 .level = w->level};
 	struct define_text *d = find_text(w);
 
 	if (w->ask.goal == EVOLVE_JOIN) {
-		const struct define_others others = errands_port(w->node);
+		const struct define_others others = errands_port(w->run);
 		env.others = &others;
 		w->code = define_join(d, &env, &w->ask, &w->evolution, &w->e);
 	} else {
@@ -134,22 +134,22 @@ static void run(struct job *job)
 }
 
 /* -- on the loop ----------------------------------------------------------- */
-struct evolve_work *evolve_work_new(struct node *n,
+struct evolve_work *evolve_work_new(struct running *run,
 				    const struct evolve_ask *ask)
 {
-	const struct catalog *c = node_catalog(n);
+	const struct catalog *c = runner_catalog(run);
 
 	if (catalog_revision(c) == 0)
 		return NULL;
 	struct evolve_work *w = mem_zero(1, sizeof(*w));
-	w->job.run = run;
-	w->node = n;
+	w->job.run = work_on;
+	w->run = run;
 	w->ask = *ask;
 	snprintf(w->column, sizeof(w->column), "%s",
 		 ask->column ? ask->column : "");
 	w->ask.column = w->column;
 	w->base_revision = catalog_revision(c);
-	w->level = n->members.level;
+	w->level = run->ground->members.level;
 	const Synod__Definition__Definition *d = catalog_definition(c);
 	size_t len = synod__definition__definition__get_packed_size(d);
 	uint8_t *packed = mem_alloc(len + 1);
@@ -159,7 +159,7 @@ struct evolve_work *evolve_work_new(struct node *n,
 	CHECK(w->current);
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
 		snprintf(w->cluster + 2 * i, 3, "%02x",
-			 n->members.cluster.id[i]);
+			 run->ground->members.cluster.id[i]);
 	return w;
 }
 
@@ -174,12 +174,12 @@ void evolve_work_free(struct evolve_work *w)
 int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 			struct err *e)
 {
-	struct node *n = w->node;
+	struct running *run = w->run;
 	const Synod__Definition__Definition *d = w->evolution.definition;
 	Synod__Command__Revision revision;
 	Synod__Command__Command command;
 
-	if (catalog_revision(node_catalog(n)) != w->base_revision)
+	if (catalog_revision(runner_catalog(run)) != w->base_revision)
 		return err_set(e, ERR_CHANGED,
 			       "another revision came into force meanwhile");
 	size_t len = synod__definition__definition__get_packed_size(d);
@@ -190,14 +190,14 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 	revision.base_revision = w->base_revision;
 	revision.author = command_text(r->author);
 	revision.message = w->evolution.message;
-	revision.time_us = clock_wall_us(&n->clock);
+	revision.time_us = clock_wall_us(&run->ground->clock);
 	revision.text.data = (uint8_t *)w->text;
 	revision.text.len = w->text ? strlen(w->text) : 0;
 	revision.definition.data = packed;
 	revision.definition.len = len;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
 	command.revision = &revision;
-	int rc = admin_propose(n, &command, r->done, r->ctx, e);
+	int rc = deeds_propose(run->ground, &command, r->deed, e);
 	free(packed);
 	return rc;
 }
@@ -219,7 +219,7 @@ void evolve_work_text(const struct evolve_work *w, char *buf, size_t cap)
 
 void evolve_work_say(const struct evolve_work *w)
 {
-	struct node *n = w->node;
+	struct running *run = w->run;
 	Synod__Command__Event event;
 	Synod__Command__Command command;
 	char text[CONTROL_EVENT_TEXT_MAX];
@@ -232,12 +232,12 @@ void evolve_work_say(const struct evolve_work *w)
 	synod__command__event__init(&event);
 	synod__command__command__init(&command);
 	event.type = command_text(type);
-	event.node = command_text(n->config.name);
+	event.node = command_text(run->ground->config.name);
 	event.text = text;
-	event.time_us = clock_wall_us(&n->clock);
+	event.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
 	command.event = &event;
-	runner_tell(n, &command);
+	runner_tell(run, &command);
 	log_event(LOG_INFO, type, "what=%s", LOG_Q(text));
 }
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/run/running.h"
 #include "proto/codec.h"
 
 /* -- what is told ----------------------------------------------------------
@@ -78,17 +78,17 @@ static void pack(struct parcel *p, uint32_t task_id,
 }
 
 /* Every task that runs here, and what time it is. */
-static struct blob *all_of_ours(struct node *n)
+static struct blob *all_of_ours(struct running *run)
 {
-	size_t max = runner_count(&n->runner), at = 0;
+	size_t max = runner_count(&run->runner), at = 0;
 	Synod__Peer__Figures body;
 	struct runner_figures f;
 	struct parcel *parcels = mem_zero(max + 1, sizeof(*parcels));
 	Synod__Peer__TaskFigures **list = mem_zero(max + 1, sizeof(*list));
-	struct view *view = n->runner.view;
+	struct view *view = run->runner.view;
 	for (size_t i = 0; view && i < view->tasks.n && at < max; i++) {
 		uint32_t id = view->tasks.list[i].id;
-		if (!runner_figures(n, id, &f))
+		if (!runner_figures(run, id, &f))
 			continue;
 		pack(&parcels[at], id, &f);
 		list[at] = &parcels[at].task;
@@ -97,8 +97,8 @@ static struct blob *all_of_ours(struct node *n)
 	synod__peer__figures__init(&body);
 	body.n_tasks = at;
 	body.tasks = list;
-	body.fitness = &n->fitness.told;
-	body.wall_us = clock_wall_us(&n->clock);
+	body.fitness = &run->fitness.told;
+	body.wall_us = clock_wall_us(&run->ground->clock);
 	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
 	free(list);
 	free(parcels);
@@ -114,26 +114,26 @@ static bool is_time(struct figures *f, int64_t now_us)
 	       atomic_load(&f->has_news);
 }
 
-void figures_turn(struct node *n, int64_t now_us)
+void figures_turn(struct running *run, int64_t now_us)
 {
-	const struct members *m = &n->members;
+	const struct members *m = &run->ground->members;
 
-	if (m->n < 2 || !is_time(&n->figures, now_us))
+	if (m->n < 2 || !is_time(&run->figures, now_us))
 		return;
-	atomic_store(&n->figures.has_news, false);
-	if (n->figures.due_us &&
-	    now_us - n->figures.due_us > FIGURES_EVERY_US / 2)
-		n->figures.clock_from_us = now_us + 2 * FIGURES_EVERY_US;
-	n->figures.due_us = now_us + FIGURES_EVERY_US;
-	struct blob *frame = all_of_ours(n);
+	atomic_store(&run->figures.has_news, false);
+	if (run->figures.due_us &&
+	    now_us - run->figures.due_us > FIGURES_EVERY_US / 2)
+		run->figures.clock_from_us = now_us + 2 * FIGURES_EVERY_US;
+	run->figures.due_us = now_us + FIGURES_EVERY_US;
+	struct blob *frame = all_of_ours(run);
 	for (size_t i = 0; i < m->n; i++) {
 		if (i != m->self && m->list[i].is_connected)
-			wire_send(n->wire, m->list[i].facts.id, WIRE_RAFT,
-				  blob_ref(frame));
+			wire_send(run->ground->wire, m->list[i].facts.id,
+				  WIRE_RAFT, blob_ref(frame));
 	}
 	blob_unref(frame);
-	if (now_us >= n->figures.clock_from_us)
-		figures_clock_turn(n, now_us);
+	if (now_us >= run->figures.clock_from_us)
+		figures_clock_turn(run, now_us);
 }
 
 /* -- what is heard -----------------------------------------------------------
@@ -152,9 +152,9 @@ void figures_clear(struct figures *f)
 		forget(f, i);
 }
 
-static void keep(struct node *n, uint64_t peer, Synod__Peer__Figures *said)
+static void keep(struct running *run, uint64_t peer, Synod__Peer__Figures *said)
 {
-	struct figures *f = &n->figures;
+	struct figures *f = &run->figures;
 	size_t at = 0;
 
 	while (at < LIMIT_NODES && f->list[at].peer != peer)
@@ -168,11 +168,12 @@ static void keep(struct node *n, uint64_t peer, Synod__Peer__Figures *said)
 	forget(f, at);
 	f->list[at].peer = peer;
 	f->list[at].said = said;
-	f->list[at].heard_us = node_now_us(n);
-	f->list[at].clock_ahead_us = said->wall_us - clock_wall_us(&n->clock);
+	f->list[at].heard_us = ground_now_us(run->ground);
+	f->list[at].clock_ahead_us =
+		said->wall_us - clock_wall_us(&run->ground->clock);
 }
 
-bool figures_take(struct node *n, uint64_t peer, const struct blob *frame)
+bool figures_take(struct running *run, uint64_t peer, const struct blob *frame)
 {
 	enum { AT_KIND = 1 };
 	struct bytes payload;
@@ -187,7 +188,7 @@ bool figures_take(struct node *n, uint64_t peer, const struct blob *frame)
 	ProtobufCMessage *said =
 		codec_unpack(&synod__peer__figures__descriptor, payload, &e);
 	if (said)
-		keep(n, peer, (Synod__Peer__Figures *)said);
+		keep(run, peer, (Synod__Peer__Figures *)said);
 	return true;
 }
 
@@ -236,10 +237,10 @@ static void unpack(const Synod__Peer__TaskFigures *t,
 }
 
 /* The newest of this node; NULL: none, or it is old. */
-static const Synod__Peer__Figures *said_by(struct node *n, uint64_t peer)
+static const Synod__Peer__Figures *said_by(struct running *run, uint64_t peer)
 {
-	const struct figures *f = &n->figures;
-	int64_t old_us = node_now_us(n) - FIGURES_OLD_US;
+	const struct figures *f = &run->figures;
+	int64_t old_us = ground_now_us(run->ground) - FIGURES_OLD_US;
 
 	for (size_t i = 0; i < LIMIT_NODES; i++) {
 		if (f->list[i].peer == peer && f->list[i].said &&
@@ -249,9 +250,9 @@ static const Synod__Peer__Figures *said_by(struct node *n, uint64_t peer)
 	return NULL;
 }
 
-const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer)
+const Synod__Peer__Fitness *figures_fitness(struct running *run, uint64_t peer)
 {
-	const struct figures *f = &n->figures;
+	const struct figures *f = &run->figures;
 
 	for (size_t i = 0; i < LIMIT_NODES; i++) {
 		if (f->list[i].peer == peer && f->list[i].said)
@@ -271,31 +272,31 @@ static const Synod__Peer__TaskFigures *task_in(const Synod__Peer__Figures *said,
 	return NULL;
 }
 
-bool figures_of(struct node *n, const struct task *t,
+bool figures_of(struct running *run, const struct task *t,
 		struct runner_figures *out)
 {
-	if (runner_figures(n, t->id, out))
+	if (runner_figures(run, t->id, out))
 		return out->epoch == t->epoch;
 	const Synod__Peer__TaskFigures *told =
-		task_in(said_by(n, t->node_id), t);
+		task_in(said_by(run, t->node_id), t);
 	if (told)
 		unpack(told, out);
 	return told;
 }
 
-bool figures_is_starting(struct node *n, const struct task *t)
+bool figures_is_starting(struct running *run, const struct task *t)
 {
 	struct runner_figures ours;
 
-	if (t->node_id == n->config.id)
-		return !runner_figures(n, t->id, &ours) ||
+	if (t->node_id == run->ground->config.id)
+		return !runner_figures(run, t->id, &ours) ||
 		       ours.epoch != t->epoch || ours.is_starting;
-	const Synod__Peer__Figures *said = said_by(n, t->node_id);
+	const Synod__Peer__Figures *said = said_by(run, t->node_id);
 	if (said) {
 		const Synod__Peer__TaskFigures *told = task_in(said, t);
 		return !told || told->is_starting;
 	}
 	/* Who is not heard at all is believed after a while. */
-	return llabs(clock_wall_us(&n->clock) - t->reported_us) <
+	return llabs(clock_wall_us(&run->ground->clock) - t->reported_us) <
 	       FIGURES_OLD_US;
 }

@@ -43,21 +43,21 @@ void figures_clear(struct figures *f);
 /* -- figures_clock.c: what time the others have -----------------------------
  */
 /* Compare; say it once when ours is too far from theirs. */
-void figures_clock_turn(struct node *n, int64_t now_us);
+void figures_clock_turn(struct running *run, int64_t now_us);
 
 /* -- figures.c --------------------------------------------------------------
  */
 /* Tell the others, when it is time. */
-void figures_turn(struct node *n, int64_t now_us);
+void figures_turn(struct running *run, int64_t now_us);
 /* A frame of a peer: true if it is one of these. */
-bool figures_take(struct node *n, uint64_t peer, const struct blob *frame);
+bool figures_take(struct running *run, uint64_t peer, const struct blob *frame);
 /* What a peer said of itself last, however long ago. NULL: nothing. */
-const Synod__Peer__Fitness *figures_fitness(struct node *n, uint64_t peer);
+const Synod__Peer__Fitness *figures_fitness(struct running *run, uint64_t peer);
 /* Of a task as its owner has or tells them. False: not known. */
-bool figures_of(struct node *n, const struct task *t,
+bool figures_of(struct running *run, const struct task *t,
 		struct runner_figures *out);
 /* A capture that the log calls running: is what it has to load not known yet?
  * Its report comes through the log, and may be here before its figures. */
-bool figures_is_starting(struct node *n, const struct task *t);
+bool figures_is_starting(struct running *run, const struct task *t);
 
 #endif

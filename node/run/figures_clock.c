@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/node.h"
+#include "node/run/running.h"
 
 static int compare(const void *a, const void *b)
 {
@@ -31,13 +31,13 @@ static int64_t middle(const struct figures *f, int64_t now_us)
 	return llabs(low) < llabs(high) ? low : high;
 }
 
-static void say(struct node *n, int64_t ahead_us)
+static void say(struct running *run, int64_t ahead_us)
 {
 	int64_t ms = llabs(ahead_us) / 1000;
 	char text[160];
 
-	if (!n->figures.is_clock_off) {
-		runner_say(n, "clock_right",
+	if (!run->figures.is_clock_off) {
+		runner_say(run, "clock_right",
 			   "the clock of this node is right again");
 		return;
 	}
@@ -45,12 +45,12 @@ static void say(struct node *n, int64_t ahead_us)
 		 "the clock of this node is %" PRId64 ".%03" PRId64
 		 " s %s that of the others: look at its time service",
 		 ms / 1000, ms % 1000, ahead_us < 0 ? "behind" : "ahead of");
-	runner_say(n, "clock_off", text);
+	runner_say(run, "clock_off", text);
 }
 
-void figures_clock_turn(struct node *n, int64_t now_us)
+void figures_clock_turn(struct running *run, int64_t now_us)
 {
-	struct figures *f = &n->figures;
+	struct figures *f = &run->figures;
 	int64_t ahead_us = -middle(f, now_us);
 	int64_t limit_us = LIMIT_CLOCK_MS * 1000;
 
@@ -61,5 +61,5 @@ void figures_clock_turn(struct node *n, int64_t now_us)
 	if (is_off == f->is_clock_off)
 		return;
 	f->is_clock_off = is_off;
-	say(n, ahead_us);
+	say(run, ahead_us);
 }

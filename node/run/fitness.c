@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/run/running.h"
 
 enum {
 	LOOK_US = 500 * 1000,
@@ -18,34 +18,36 @@ enum {
 	RESERVE_SHARE = 8,
 };
 
-void fitness_open(struct node *n)
+void fitness_open(struct running *run)
 {
-	struct fitness *c = &n->fitness;
+	struct fitness *c = &run->fitness;
 
 	synod__peer__fitness__init(&c->told);
-	c->told.data = command_text(n->config.data);
+	c->told.data = command_text(run->ground->config.data);
 	c->told.file_adds = c->file_adds;
 	c->told.file_lacks = c->file_lacks;
 }
 
-const Synod__Peer__Fitness *fitness_of(struct node *n, const struct member *m)
+const Synod__Peer__Fitness *fitness_of(struct running *run,
+				       const struct member *m)
 {
-	if (m == members_self(&n->members))
-		return &n->fitness.told;
-	return figures_fitness(n, m->facts.id);
+	if (m == members_self(&run->ground->members))
+		return &run->fitness.told;
+	return figures_fitness(run, m->facts.id);
 }
 
 /* -- the disk -------------------------------------------------------------- */
-static void look_at_disk(struct node *n)
+static void look_at_disk(struct running *run)
 {
-	Synod__Peer__Fitness *told = &n->fitness.told;
-	uint64_t low_bytes = (uint64_t)(n->config.limits.log_bytes +
-					n->config.limits.state_bytes) /
-			     RESERVE_SHARE;
+	Synod__Peer__Fitness *told = &run->fitness.told;
+	uint64_t low_bytes =
+		(uint64_t)(run->ground->config.limits.log_bytes +
+			   run->ground->config.limits.state_bytes) /
+		RESERVE_SHARE;
 	struct statvfs disk;
 
 	/* Some file systems have no figures. */
-	if (statvfs(n->config.data, &disk) || disk.f_blocks == 0)
+	if (statvfs(run->ground->config.data, &disk) || disk.f_blocks == 0)
 		return;
 	if (low_bytes > LIMIT_DISK_LOW_BYTES)
 		low_bytes = LIMIT_DISK_LOW_BYTES;
@@ -53,69 +55,71 @@ static void look_at_disk(struct node *n)
 	told->is_disk_low = told->disk_free_bytes < low_bytes;
 }
 
-void fitness_set_disk_full(struct node *n, bool is_full)
+void fitness_set_disk_full(struct running *run, bool is_full)
 {
-	Synod__Peer__Fitness *told = &n->fitness.told;
+	Synod__Peer__Fitness *told = &run->fitness.told;
 
 	if (!told->is_disk_full == !is_full)
 		return;
 	told->is_disk_full = is_full;
-	look_at_disk(n);
-	atomic_store(&n->figures.has_news, true);
-	plan_hurry(n);
+	look_at_disk(run);
+	atomic_store(&run->figures.has_news, true);
+	assign_hurry(run);
 }
 
 /* A node of a version that does not tell is believed to have some. */
-static bool has_room(struct node *n, struct member *m)
+static bool has_room(struct running *run, struct member *m)
 {
-	const Synod__Peer__Fitness *c = fitness_of(n, m);
+	const Synod__Peer__Fitness *c = fitness_of(run, m);
 
-	return plan_is_heard(n, m) && !m->is_quarantined &&
+	return assign_is_heard(run, m) && !m->is_quarantined &&
 	       (!c || (!c->is_disk_full && !c->is_disk_low));
 }
 
 /* A voter that has room, if there is a quorum of such. */
-static struct member *find_relief(struct node *n)
+static struct member *find_relief(struct running *run)
 {
 	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
 	size_t n_voters = 0, n_roomy = 0;
 	struct member *best = NULL;
 
 	for (size_t i = 0; i < count; i++) {
-		struct member *m = members_find(&n->members, list[i].id);
+		struct member *m =
+			members_find(&run->ground->members, list[i].id);
 		if (list[i].role != REPLICA_VOTER)
 			continue;
 		n_voters++;
-		if (!m || !has_room(n, m))
+		if (!m || !has_room(run, m))
 			continue;
 		n_roomy++;
-		if (!best || replica_match(n->replica, m->facts.id) >
-				     replica_match(n->replica, best->facts.id))
+		if (!best ||
+		    replica_match(run->ground->replica, m->facts.id) >
+			    replica_match(run->ground->replica, best->facts.id))
 			best = m;
 	}
 	return n_roomy * 2 > n_voters ? best : NULL;
 }
 
-bool fitness_is_relieved(struct node *n, const struct member *m)
+bool fitness_is_relieved(struct running *run, const struct member *m)
 {
-	const Synod__Peer__Fitness *c = fitness_of(n, m);
+	const Synod__Peer__Fitness *c = fitness_of(run, m);
 
-	return n->replica && c && c->is_disk_full && find_relief(n);
+	return run->ground->replica && c && c->is_disk_full && find_relief(run);
 }
 
 /* A leader without room refuses what all others propose. */
-static void hand_over(struct node *n, int64_t now_us)
+static void hand_over(struct running *run, bool is_transferring, int64_t now_us)
 {
-	struct fitness *c = &n->fitness;
+	struct fitness *c = &run->fitness;
 
-	if (!c->told.is_disk_full || n->phase != NODE_RUNNING ||
-	    n->view.state != REPLICA_LEADER || n->admin.transfer ||
+	if (!c->told.is_disk_full || run->ground->phase != NODE_RUNNING ||
+	    run->ground->view.state != REPLICA_LEADER || is_transferring ||
 	    now_us < c->hand_over_us)
 		return;
-	struct member *to = find_relief(n);
+	struct member *to = find_relief(run);
 	struct err e = {0};
-	if (!to || replica_transfer(n->replica, to->facts.id, &e))
+	if (!to || replica_transfer(run->ground->replica, to->facts.id, &e))
 		return;
 	c->hand_over_us = now_us + HAND_OVER_US;
 	log_event(LOG_WARN, "lead_given_away", "to=%s why=disk_full", to->name);
@@ -130,20 +134,20 @@ static void add_name(char names[FITNESS_NAMES_BYTES], const char *name)
 		 len ? ", " : "", (int)LIMIT_NAME_BYTES, name);
 }
 
-static void look_at_members(struct node *n)
+static void look_at_members(struct running *run)
 {
-	struct fitness *c = &n->fitness;
+	struct fitness *c = &run->fitness;
 	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
 	bool was_said = c->file_adds[0] || c->file_lacks[0];
 
 	c->file_adds[0] = c->file_lacks[0] = '\0';
 	for (size_t i = 0; i < count; i++) {
-		if (!members_find(&n->members, list[i].id))
+		if (!members_find(&run->ground->members, list[i].id))
 			add_name(c->file_lacks, list[i].name);
 	}
-	for (size_t i = 0; count && i < n->members.n; i++) {
-		const struct member *m = &n->members.list[i];
+	for (size_t i = 0; count && i < run->ground->members.n; i++) {
+		const struct member *m = &run->ground->members.list[i];
 		size_t at = 0;
 		while (at < count && list[at].id != m->facts.id)
 			at++;
@@ -152,22 +156,23 @@ static void look_at_members(struct node *n)
 	}
 	if (!was_said && (c->file_adds[0] || c->file_lacks[0]))
 		log_event(LOG_WARN, "members_differ",
-			  "config=%s adds=%s lacks=%s", LOG_Q(n->config_path),
-			  LOG_Q(c->file_adds), LOG_Q(c->file_lacks));
+			  "config=%s adds=%s lacks=%s",
+			  LOG_Q(run->ground->config_path), LOG_Q(c->file_adds),
+			  LOG_Q(c->file_lacks));
 }
 
 /* -- peers ----------------------------------------------------------------- */
-static void look_at_peers(struct node *n)
+static void look_at_peers(struct running *run)
 {
-	struct fitness *c = &n->fitness;
+	struct fitness *c = &run->fitness;
 	bool was_said = c->shunned_by[0];
 
 	c->shunned_by[0] = c->unresolved[0] = '\0';
-	for (size_t i = 0; i < n->members.n; i++) {
-		const struct member *m = &n->members.list[i];
-		if (wire_is_shunned(n->wire, m->facts.id))
+	for (size_t i = 0; i < run->ground->members.n; i++) {
+		const struct member *m = &run->ground->members.list[i];
+		if (wire_is_shunned(run->ground->wire, m->facts.id))
 			add_name(c->shunned_by, m->name);
-		if (!wire_has_address(n->wire, m->facts.id))
+		if (!wire_has_address(run->ground->wire, m->facts.id))
 			add_name(c->unresolved, m->name);
 	}
 	if (!was_said && c->shunned_by[0])
@@ -178,12 +183,12 @@ static void look_at_peers(struct node *n)
 			      "it: look for wire_refused in their logs"));
 }
 
-static void look_at_handshakes(struct node *n, int64_t now_us)
+static void look_at_handshakes(struct running *run, int64_t now_us)
 {
-	struct fitness *c = &n->fitness;
+	struct fitness *c = &run->fitness;
 	struct wire_stats w = {0};
 
-	wire_stats(n->wire, &w);
+	wire_stats(run->ground->wire, &w);
 	if (w.auth_failures > c->n_auth_failures)
 		c->auth_failed_us = now_us;
 	c->n_auth_failures = w.auth_failures;
@@ -197,16 +202,16 @@ static void look_at_handshakes(struct node *n, int64_t now_us)
 	c->told.refuses_certificates = is_refusing;
 }
 
-void fitness_turn(struct node *n, int64_t now_us)
+void fitness_turn(struct running *run, bool is_transferring, int64_t now_us)
 {
-	if (now_us < n->fitness.look_us)
+	if (now_us < run->fitness.look_us)
 		return;
-	n->fitness.look_us = now_us + LOOK_US;
-	look_at_disk(n);
-	look_at_handshakes(n, now_us);
-	look_at_peers(n);
-	if (!n->replica)
+	run->fitness.look_us = now_us + LOOK_US;
+	look_at_disk(run);
+	look_at_handshakes(run, now_us);
+	look_at_peers(run);
+	if (!run->ground->replica)
 		return;
-	look_at_members(n);
-	hand_over(n, now_us);
+	look_at_members(run);
+	hand_over(run, is_transferring, now_us);
 }

@@ -14,7 +14,7 @@
 #include "proto/peer.pb-c.h"
 
 struct member;
-struct node;
+struct running;
 
 enum { FITNESS_NAMES_BYTES = LIMIT_NODES * (LIMIT_NAME_BYTES + 2) + 1 };
 
@@ -31,16 +31,18 @@ struct fitness {
 };
 
 /* Once the node file is read. */
-void fitness_open(struct node *n);
-void fitness_turn(struct node *n, int64_t now_us);
+void fitness_open(struct running *run);
+/* is_transferring: a person has asked to hand the leadership over. */
+void fitness_turn(struct running *run, bool is_transferring, int64_t now_us);
 /* A store refuses changes because its disk has no room, or no longer. */
-void fitness_set_disk_full(struct node *n, bool is_full);
+void fitness_set_disk_full(struct running *run, bool is_full);
 /* Ours, or what that member said last, however long ago. NULL: it never did.
  * Borrowed until the next turn. */
-const Synod__Peer__Fitness *fitness_of(struct node *n, const struct member *m);
+const Synod__Peer__Fitness *fitness_of(struct running *run,
+				       const struct member *m);
 /* Shall others do the work of this member? Its disk is full, and those that
  * have room are a quorum. Else nothing is gained: what they went on writing
  * would use up the reserve of a node that the cluster cannot do without. */
-bool fitness_is_relieved(struct node *n, const struct member *m);
+bool fitness_is_relieved(struct running *run, const struct member *m);
 
 #endif

@@ -1,16 +1,17 @@
 #include "node/run/join.h"
 
 #include "base/log.h"
-#include "node/node.h"
 #include "node/run/evolve.h"
+#include "node/run/running.h"
 
 enum { FAILED_MAX = 5 }; /* then every 32nd time */
 
 /* Has a database a table of it no more under its name? Perhaps all have it
  * under another one. */
-static bool has_away(const struct node *n, const Synod__Definition__Sync *s)
+static bool has_away(const struct running *run,
+		     const Synod__Definition__Sync *s)
 {
-	const struct view *view = n->runner.view;
+	const struct view *view = run->runner.view;
 
 	for (size_t i = 0; view && i < view->tasks.n_pauses; i++)
 		if (view->tasks.pauses[i].sync_id == s->id &&
@@ -19,34 +20,35 @@ static bool has_away(const struct node *n, const Synod__Definition__Sync *s)
 	return false;
 }
 
-static bool is_looked_at(const struct node *n, const Synod__Definition__Sync *s)
+static bool is_looked_at(const struct running *run,
+			 const Synod__Definition__Sync *s)
 {
-	return s->n_tables > 0 && (s->takes_tables || has_away(n, s));
+	return s->n_tables > 0 && (s->takes_tables || has_away(run, s));
 }
 
 /* Each sync has its turn within LIMIT_JOIN_MS. */
-static int64_t rest_us(struct node *n)
+static int64_t rest_us(struct running *run)
 {
 	const Synod__Definition__Definition *d =
-		catalog_definition(node_catalog(n));
+		catalog_definition(runner_catalog(run));
 	int64_t n_syncs = 0;
 
 	for (size_t i = 0; i < d->n_syncs; i++)
-		n_syncs += is_looked_at(n, d->syncs[i]);
+		n_syncs += is_looked_at(run, d->syncs[i]);
 	return (int64_t)LIMIT_JOIN_MS * 1000 / (n_syncs ? n_syncs : 1);
 }
 
 /* The one behind the last that was looked at; NULL: there is nothing to look
  * for. */
 static const Synod__Definition__Sync *
-next_sync(const struct node *n, const Synod__Definition__Definition *d,
+next_sync(const struct running *run, const Synod__Definition__Definition *d,
 	  uint32_t last)
 {
 	const Synod__Definition__Sync *first = NULL;
 
 	for (size_t i = 0; i < d->n_syncs; i++) {
 		const Synod__Definition__Sync *s = d->syncs[i];
-		if (!is_looked_at(n, s))
+		if (!is_looked_at(run, s))
 			continue;
 		if (s->id > last)
 			return s;
@@ -58,28 +60,29 @@ next_sync(const struct node *n, const Synod__Definition__Definition *d,
 /* -- what came of it --------------------------------------------------------
  */
 
-static void end(struct node *n, bool is_failed)
+static void end(struct running *run, bool is_failed)
 {
-	struct joiner *j = &n->joiner;
+	struct joiner *j = &run->joiner;
 
 	j->is_running = false;
 	j->n_failed = !is_failed                 ? 0
 		      : j->n_failed < FAILED_MAX ? j->n_failed + 1
 						 : FAILED_MAX;
-	j->due_us = node_now_us(n) + (rest_us(n) << j->n_failed);
+	j->due_us = ground_now_us(run->ground) + (rest_us(run) << j->n_failed);
 }
 
 static void failed(struct evolve_work *w, const struct err *e)
 {
 	log_event(LOG_WARN, "tables_not_joined", "why=%s", LOG_Q(e->text));
-	end(w->node, true);
+	end(w->run, true);
 	evolve_work_free(w);
 }
 
-static void proposed(struct node *n, void *ctx, int code, uint64_t index)
+static void proposed(void *room, void *ctx, int code, uint64_t index)
 {
+	struct running *run = room;
 	struct evolve_work *w = ctx;
-	const char *why = admin_refusal(n);
+	const char *why = deeds_refusal(run->ground);
 	struct err e = {0};
 
 	if (code) {
@@ -88,21 +91,21 @@ static void proposed(struct node *n, void *ctx, int code, uint64_t index)
 		return;
 	}
 	evolve_work_say(w);
-	end(n, false);
+	end(run, false);
 	evolve_work_free(w);
 }
 
 static void worked(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
-	const struct evolve_revision revision = {
-		.author = "synod", .done = proposed, .ctx = w};
+	const struct evolve_revision revision = {.author = "synod",
+						 .deed = {proposed, w->run, w}};
 	struct err e = {0};
 
 	if (w->code) {
 		failed(w, &w->e);
 	} else if (!w->evolution.definition) {
-		end(w->node, false);
+		end(w->run, false);
 		evolve_work_free(w);
 	} else if (evolve_work_propose(w, &revision, &e)) {
 		failed(w, &e);
@@ -117,27 +120,28 @@ static void dropped(struct job *job)
 /* -- the turn ----------------------------------------------------------------
  */
 
-void joiner_turn(struct node *n)
+void joiner_turn(struct running *run)
 {
-	struct joiner *j = &n->joiner;
+	struct joiner *j = &run->joiner;
 
-	if (j->is_running || n->phase != NODE_RUNNING ||
-	    n->view.state != REPLICA_LEADER || !n->view.is_settled ||
-	    node_now_us(n) < j->due_us)
+	if (j->is_running || run->ground->phase != NODE_RUNNING ||
+	    run->ground->view.state != REPLICA_LEADER ||
+	    !run->ground->view.is_settled ||
+	    ground_now_us(run->ground) < j->due_us)
 		return;
-	j->due_us = node_now_us(n) + (int64_t)LIMIT_JOIN_MS * 1000;
-	if (catalog_revision(node_catalog(n)) == 0)
+	j->due_us = ground_now_us(run->ground) + (int64_t)LIMIT_JOIN_MS * 1000;
+	if (catalog_revision(runner_catalog(run)) == 0)
 		return;
-	const Synod__Definition__Sync *s =
-		next_sync(n, catalog_definition(node_catalog(n)), j->sync_id);
+	const Synod__Definition__Sync *s = next_sync(
+		run, catalog_definition(runner_catalog(run)), j->sync_id);
 	if (!s)
 		return;
 	const struct evolve_ask ask = {.table_id = s->tables[0]->id,
 				       .goal = EVOLVE_JOIN};
-	struct evolve_work *w = evolve_work_new(n, &ask);
+	struct evolve_work *w = evolve_work_new(run, &ask);
 	w->job.done = worked;
 	w->job.drop = dropped;
 	j->sync_id = s->id;
 	j->is_running = true;
-	worker_give(&n->definer, &w->job);
+	worker_give(&run->ground->definer, &w->job);
 }

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct node;
+struct running;
 
 struct joiner {
 	int64_t due_us;
@@ -18,6 +18,6 @@ struct joiner {
 	unsigned n_failed;
 };
 
-void joiner_turn(struct node *n);
+void joiner_turn(struct running *run);
 
 #endif

@@ -1,28 +1,10 @@
-/* Metrics of tasks: they come and go with what is declared, so a series is
- * looked up before it is made. */
+#include "node/run/meters.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "node/node.h"
 #include "node/run/runner_task.h"
-
-struct metric *stats_series(struct stats *s, enum metric_kind kind,
-			    const char *name, const char *help,
-			    const char *label)
-{
-	struct metric *m = metrics_find(&s->registry, name, label);
-
-	if (m)
-		return m;
-	switch (kind) {
-	case METRIC_COUNTER:
-		return metrics_counter(&s->registry, name, help, label);
-	case METRIC_GAUGE:
-		return metrics_gauge(&s->registry, name, help, label);
-	default:
-		return metrics_histogram(&s->registry, name, help, label);
-	}
-}
+#include "node/run/running.h"
 
 /* `sync="stock",side="paris"`: a capture serves all syncs of its side. */
 static void label_of(const struct runner_task *t, char *buf, size_t cap)
@@ -93,8 +75,8 @@ static void add_capture(struct stats *s, struct runner_task *t,
 	m->second_us = step(s, "order", label);
 }
 
-struct metric *stats_rule(const struct runner_meters *m,
-			  const Synod__Definition__Quality *q)
+struct metric *meters_rule(const struct runner_meters *m,
+			   const Synod__Definition__Quality *q)
 {
 	for (size_t i = 0; i < m->n_rules; i++) {
 		const struct runner_rule *r = &m->rules[i];
@@ -110,7 +92,7 @@ static void add_rule(struct stats *s, struct runner_meters *m, const char *sync,
 	static const char *const actions[] = {"dlq", "stop", "null"};
 	char label[METRIC_LABEL_MAX];
 
-	if (stats_rule(m, q))
+	if (meters_rule(m, q))
 		return;
 	snprintf(label, sizeof(label), "sync=\"%s\",rule=\"%s\",action=\"%s\"",
 		 sync, q->name, actions[q->on_fail]);
@@ -190,18 +172,18 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 		"Commit time of the newest change that this side has.", label);
 }
 
-void stats_task(struct node *n, struct runner_task *t)
+void meters_open(struct running *run, struct runner_task *t)
 {
 	char label[METRIC_LABEL_MAX];
 
 	label_of(t, label, sizeof(label));
 	if (task_kind(t->id) == TASK_CAPTURE)
-		add_capture(&n->stats, t, label);
+		add_capture(&run->ground->stats, t, label);
 	else
-		add_apply(&n->stats, t, label);
+		add_apply(&run->ground->stats, t, label);
 }
 
-void stats_assigned(struct stats *s, const char *reason)
+void meters_assigned(struct stats *s, const char *reason)
 {
 	char label[METRIC_LABEL_MAX];
 
@@ -338,18 +320,18 @@ static void show_age(struct stats *s, const struct runner_figures *f,
 			     : 0);
 }
 
-static void refresh_capture(struct node *n, struct runner_task *t)
+static void refresh_capture(struct running *run, struct runner_task *t)
 {
 	struct runner_figures f = {0};
 	char label[METRIC_LABEL_MAX];
-	struct stats *s = &n->stats;
+	struct stats *s = &run->ground->stats;
 
-	runner_figures(n, t->id, &f);
+	runner_figures(run, t->id, &f);
 	label_of(t, label, sizeof(label));
 	show(s, GAUGE_CONNECTED, label, f.capture.is_connected);
 	show(s, GAUGE_RETAINED, label, f.capture.retained_bytes);
 	show(s, GAUGE_CLOCK, label, f.capture.is_clock_off);
-	show_age(s, &f, label, clock_wall_us(&n->clock));
+	show_age(s, &f, label, clock_wall_us(&run->ground->clock));
 	show_load(s, &f, label);
 	show_heal(s, &f, label);
 	pthread_mutex_lock(&t->lock);
@@ -394,40 +376,41 @@ static struct metric *pending_of(struct stats *s, const char *connection)
 }
 
 /* All nodes know it. Each connection has one, so that an alert finds it. */
-static void refresh_pending(struct node *n)
+static void refresh_pending(struct running *run)
 {
-	struct view *view = decided_view(&n->machine.decided);
+	struct view *view = decided_view(&run->ground->machine.decided);
 	const Synod__Definition__Definition *all =
 		view && view->catalog ? catalog_definition(view->catalog)
 				      : NULL;
 	char name[LIMIT_NAME_BYTES + 1];
 
-	for (struct metric *m = n->stats.registry.head; m; m = m->next)
+	for (struct metric *m = run->ground->stats.registry.head; m;
+	     m = m->next)
 		if (strcmp(m->name, pending) == 0)
 			metric_set(m, 0);
 	for (size_t i = 0; all && i < all->n_connections; i++)
-		pending_of(&n->stats, all->connections[i]->name);
+		pending_of(&run->ground->stats, all->connections[i]->name);
 	for (size_t i = 0; view && i < view->tasks.n_pauses; i++)
 		if (evolve_is_pending(view->catalog, &view->tasks.pauses[i],
 				      name))
-			metric_add(pending_of(&n->stats, name), 1);
+			metric_add(pending_of(&run->ground->stats, name), 1);
 	view_unref(view);
 }
 
-void stats_refresh_tasks(struct node *n)
+void meters_refresh(struct running *run)
 {
-	struct stats *s = &n->stats;
+	struct stats *s = &run->ground->stats;
 
-	metric_set(s->revision, catalog_revision(node_catalog(n)));
+	metric_set(s->revision, catalog_revision(runner_catalog(run)));
 	metric_set(s->decided_index,
-		   (int64_t)atomic_load(&n->machine.decided.index));
+		   (int64_t)atomic_load(&run->ground->machine.decided.index));
 	forget_tasks(s);
-	refresh_pending(n);
-	for (struct runner_task *t = n->runner.list; t; t = t->next) {
+	refresh_pending(run);
+	for (struct runner_task *t = run->runner.list; t; t = t->next) {
 		if (t->is.state != GOAL_RUNNING)
 			continue;
 		metric_set(owned(s, t->name), 1);
 		if (task_kind(t->id) == TASK_CAPTURE)
-			refresh_capture(n, t);
+			refresh_capture(run, t);
 	}
 }

@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/node.h"
+#include "node/run/running.h"
 
 /* SCAN: conflicts that are looked at while the state waits. CALLS: of these as
  * many are decided at once. */
@@ -18,7 +18,7 @@ struct referee_item {
 
 struct referee_job {
 	struct job job; /* first */
-	struct node *node;
+	struct running *run;
 	struct view *view;
 	struct arena arena;
 	uint64_t from_id;
@@ -29,7 +29,7 @@ struct referee_job {
 
 static void free_job(struct referee_job *j)
 {
-	j->node->referee.is_busy = false;
+	j->run->referee.is_busy = false;
 	view_unref(j->view);
 	arena_free(&j->arena);
 	free(j);
@@ -69,25 +69,26 @@ static void find(const struct kv *kv, void *ctx)
 	j->is_more = true;
 }
 
-static void run(struct job *job)
+static void work_on(struct job *job)
 {
 	struct referee_job *j = (struct referee_job *)job;
 
-	state_read(j->node->state, find, j);
+	state_read(j->run->ground->state, find, j);
 	for (size_t i = 0; i < j->n; i++)
 		referee_call(j->view->catalog, j->items[i].conflict, &j->arena,
-			     &j->node->stats.scripts, &j->items[i].verdict);
+			     &j->run->ground->stats.scripts,
+			     &j->items[i].verdict);
 }
 
 /* -- what it says goes into the log ---------------------------------------- */
 /* One that did not get there is looked for again. */
-static void again(struct node *n, uint64_t id)
+static void again(struct running *run, uint64_t id)
 {
-	struct referee *r = &n->referee;
+	struct referee *r = &run->referee;
 
 	if (id < r->from_id)
 		r->from_id = id;
-	r->due_us = node_now_us(n) + RETRY_US;
+	r->due_us = ground_now_us(run->ground) + RETRY_US;
 }
 
 /* A proposal on its way. */
@@ -96,11 +97,12 @@ struct referee_call_fate {
 	bool is_given_up;
 };
 
-static int propose(struct node *n, uint64_t id,
+static int propose(struct running *run, uint64_t id,
 		   const struct referee_verdict *verdict);
 
-static void decided(struct node *n, void *ctx, int code, uint64_t index)
+static void decided(void *room, void *ctx, int code, uint64_t index)
 {
+	struct running *run = room;
 	struct referee_call_fate fate = *(struct referee_call_fate *)ctx;
 	struct referee_verdict verdict = {0};
 
@@ -110,16 +112,16 @@ static void decided(struct node *n, void *ctx, int code, uint64_t index)
 	/* The state refused it: the row has moved on, or somebody was faster.
 	 * Then it is for a person, unless it is closed already. */
 	if (index == 0) {
-		again(n, fate.id);
+		again(run, fate.id);
 	} else if (!fate.is_given_up) {
 		snprintf(verdict.text, sizeof(verdict.text),
 			 "the row was changed before its script was heard");
-		if (propose(n, fate.id, &verdict))
-			again(n, fate.id);
+		if (propose(run, fate.id, &verdict))
+			again(run, fate.id);
 	}
 }
 
-static int propose(struct node *n, uint64_t id,
+static int propose(struct running *run, uint64_t id,
 		   const struct referee_verdict *verdict)
 {
 	struct referee_call_fate *fate = mem_zero(1, sizeof(*fate));
@@ -132,14 +134,15 @@ static int propose(struct node *n, uint64_t id,
 	fate->is_given_up = verdict->change.len == 0;
 	body.conflict_id = id;
 	body.author = command_text("script");
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	body.reason = command_text(verdict->text);
 	body.is_given_up = fate->is_given_up;
 	body.change.data = (uint8_t *)(uintptr_t)verdict->change.data;
 	body.change.len = verdict->change.len;
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
 	command.resolve = &body;
-	int rc = admin_propose(n, &command, decided, fate, NULL);
+	int rc = deeds_propose(run->ground, &command,
+			       (struct deed){decided, run, fate}, NULL);
 	if (rc)
 		free(fate);
 	return rc;
@@ -148,11 +151,11 @@ static int propose(struct node *n, uint64_t id,
 static void called(struct job *job)
 {
 	struct referee_job *j = (struct referee_job *)job;
-	struct node *n = j->node;
-	struct referee *r = &n->referee;
+	struct running *run = j->run;
+	struct referee *r = &run->referee;
 
 	r->from_id = j->from_id;
-	r->due_us = node_now_us(n) + (j->is_more ? 0 : LOOK_US);
+	r->due_us = ground_now_us(run->ground) + (j->is_more ? 0 : LOOK_US);
 	for (size_t i = 0; i < j->n; i++) {
 		const struct referee_item *item = &j->items[i];
 		uint64_t id = item->conflict->id;
@@ -161,8 +164,8 @@ static void called(struct job *job)
 				  "conflict=%llu why=%s",
 				  (unsigned long long)id,
 				  LOG_Q(item->verdict.text));
-		if (propose(n, id, &item->verdict))
-			again(n, id);
+		if (propose(run, id, &item->verdict))
+			again(run, id);
 	}
 	free_job(j);
 }
@@ -173,38 +176,41 @@ static void dropped(struct job *job)
 }
 
 /* -- when ------------------------------------------------------------------ */
-int referee_open(struct node *n, struct err *e)
+int referee_open(struct running *run, struct err *e)
 {
-	int rc = worker_open(&n->referee.worker, "referee", &n->mailbox, e);
+	int rc = worker_open(&run->referee.worker, "referee",
+			     &run->ground->mailbox, e);
 
-	n->referee.is_open = rc == 0;
+	run->referee.is_open = rc == 0;
 	return rc;
 }
 
-void referee_close(struct node *n)
+void referee_close(struct running *run)
 {
-	if (n->referee.is_open)
-		worker_close(&n->referee.worker);
-	n->referee.is_open = false;
+	if (run->referee.is_open)
+		worker_close(&run->referee.worker);
+	run->referee.is_open = false;
 }
 
-void referee_turn(struct node *n)
+void referee_turn(struct running *run)
 {
-	struct referee *r = &n->referee;
+	struct referee *r = &run->referee;
 	const Synod__Definition__Definition *d;
 
-	if (n->phase != NODE_RUNNING || n->view.state != REPLICA_LEADER ||
-	    !n->view.is_settled) {
+	if (run->ground->phase != NODE_RUNNING ||
+	    run->ground->view.state != REPLICA_LEADER ||
+	    !run->ground->view.is_settled) {
 		r->from_id = 1; /* who leads next begins with the first one */
 		return;
 	}
-	d = catalog_definition(node_catalog(n));
-	if (!d || d->n_scripts == 0 || r->is_busy || node_now_us(n) < r->due_us)
+	d = catalog_definition(runner_catalog(run));
+	if (!d || d->n_scripts == 0 || r->is_busy ||
+	    ground_now_us(run->ground) < r->due_us)
 		return;
 	struct referee_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run, .done = called, .drop = dropped};
-	j->node = n;
-	j->view = decided_view(&n->machine.decided);
+	j->job = (struct job){.run = work_on, .done = called, .drop = dropped};
+	j->run = run;
+	j->view = decided_view(&run->ground->machine.decided);
 	j->from_id = r->from_id;
 	arena_init(&j->arena, 65536);
 	r->is_busy = true;

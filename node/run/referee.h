@@ -14,7 +14,7 @@
 #include "node/ground/worker.h"
 #include "node/script/script.h"
 
-struct node;
+struct running;
 
 struct referee {
 	struct worker worker;
@@ -23,10 +23,10 @@ struct referee {
 	bool is_open, is_busy;
 };
 
-int referee_open(struct node *n, struct err *e);
-void referee_close(struct node *n);
+int referee_open(struct running *run, struct err *e);
+void referee_close(struct running *run);
 /* Begin to look, when it is time and this node leads. */
-void referee_turn(struct node *n);
+void referee_turn(struct running *run);
 
 /* -- referee_call.c: one conflict, pure ------------------------------------ */
 struct referee_verdict {

@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "cluster/core/definition.h"
-#include "node/node.h"
 #include "node/run/evolve.h"
+#include "node/run/running.h"
 
 enum {
 	/* Between two looks; both have to find the table whole: whoever makes
@@ -41,7 +41,7 @@ struct item {
 
 struct looking {
 	struct job job; /* first */
-	struct node *node;
+	struct running *run;
 	struct item *items;
 	size_t n;
 };
@@ -56,7 +56,7 @@ static void free_looking(struct looking *l)
 }
 
 /* -- on the definer -------------------------------------------------------- */
-static void run(struct job *job)
+static void work_on(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
 
@@ -85,11 +85,11 @@ static struct regain_seen last_seen(const struct regainer *r, uint32_t table_id)
 
 /* The column that it lacked is there again, and no revision says that all sides
  * did the same: it may have lost what it held, and a person knows. */
-static bool is_made_anew(struct node *n, const struct item *item)
+static bool is_made_anew(struct running *run, const struct item *item)
 {
 	uint32_t id = item->work->ask.table_id;
-	const struct catalog_table *t = catalog_table(node_catalog(n), id);
-	const struct view *view = n->runner.view;
+	const struct catalog_table *t = catalog_table(runner_catalog(run), id);
+	const struct view *view = run->runner.view;
 	const struct tasks_pause *p =
 		view ? tasks_pause_of(&view->tasks, item->sync_id, id) : NULL;
 
@@ -134,39 +134,41 @@ static void note_try(struct regainer *r, uint32_t table_id, int64_t now_us)
 	t->due_us = now_us + ((int64_t)LOOK_US << t->n);
 }
 
-static void resumed(struct node *n, void *ctx, int code, uint64_t index)
+static void resumed(void *room, void *ctx, int code, uint64_t index)
 {
 	if (code)
 		log_event(LOG_WARN, "table_not_resumed", "why=%s",
 			  LOG_Q(err_sentence(code)));
 }
 
-static void resume(struct node *n, uint32_t sync_id, uint32_t table_id)
+static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
 {
 	Synod__Command__Pause body;
 	Synod__Command__Command command;
 	struct err e = {0};
 
-	note_try(&n->regainer, table_id, node_now_us(n));
+	note_try(&run->regainer, table_id, ground_now_us(run->ground));
 	synod__command__pause__init(&body);
 	synod__command__command__init(&command);
 	body.sync_id = sync_id;
 	body.table_id = table_id;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
 	command.pause = &body;
-	if (admin_propose(n, &command, resumed, NULL, &e))
-		resumed(n, NULL, e.code, 0);
+	if (deeds_propose(run->ground, &command,
+			  (struct deed){resumed, run, NULL}, &e))
+		resumed(run, NULL, e.code, 0);
 }
 
 /* -- what its sides have by now becomes the definition ----------------------
  */
-static void revised(struct node *n, void *ctx, int code, uint64_t index)
+static void revised(void *room, void *ctx, int code, uint64_t index)
 {
+	struct running *run = room;
 	struct evolve_work *w = ctx;
 
 	/* Another one came first: the next look begins with that. */
-	n->regainer.n_idle = 0;
+	run->regainer.n_idle = 0;
 	if (code)
 		log_event(LOG_INFO, "table_not_followed", "why=%s",
 			  LOG_Q(err_sentence(code)));
@@ -178,20 +180,22 @@ static void revised(struct node *n, void *ctx, int code, uint64_t index)
 static void revise(struct item *item)
 {
 	const struct evolve_revision revision = {
-		.author = "synod", .done = revised, .ctx = item->work};
+		.author = "synod",
+		.deed = {revised, item->work->run, item->work}};
 	struct evolve_work *w = item->work;
 	struct err e = {0};
 
 	item->work = NULL;
 	if (evolve_work_propose(w, &revision, &e))
-		revised(w->node, w, e.code, 0);
+		revised(w->run, w, e.code, 0);
 }
 
 /* It goes on when it is whole at two looks in a row. */
-static struct regain_seen judge_paused(struct node *n, const struct item *item)
+static struct regain_seen judge_paused(struct running *run,
+				       const struct item *item)
 {
 	const struct evolve_work *w = item->work;
-	struct regain_seen seen = last_seen(&n->regainer, w->ask.table_id);
+	struct regain_seen seen = last_seen(&run->regainer, w->ask.table_id);
 
 	if (w->evolution.is_renamed && !seen.is_renamed)
 		log_event(LOG_INFO, "column_renamed", "table_id=%u",
@@ -200,10 +204,10 @@ static struct regain_seen judge_paused(struct node *n, const struct item *item)
 		return (struct regain_seen){.table_id = seen.table_id,
 					    .is_renamed =
 						    w->evolution.is_renamed};
-	if (!seen.is_renamed && is_made_anew(n, item))
+	if (!seen.is_renamed && is_made_anew(run, item))
 		return (struct regain_seen){0};
 	if (seen.is_whole) {
-		resume(n, item->sync_id, seen.table_id);
+		resume(run, item->sync_id, seen.table_id);
 		return (struct regain_seen){0};
 	}
 	seen.is_whole = true;
@@ -213,7 +217,7 @@ static struct regain_seen judge_paused(struct node *n, const struct item *item)
 static void looked(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
-	struct regainer *r = &l->node->regainer;
+	struct regainer *r = &l->run->regainer;
 	struct regain_seen *seen = mem_zero(l->n + 1, sizeof *seen);
 	size_t n = 0;
 	bool is_revised = false;
@@ -226,14 +230,14 @@ static void looked(struct job *job)
 				revise(item);
 			is_revised = true;
 		} else if (item->sync_id) {
-			seen[n++] = judge_paused(l->node, item);
+			seen[n++] = judge_paused(l->run, item);
 		}
 	}
 	free(r->seen);
 	r->seen = seen;
 	r->n_seen = n;
 	r->is_running = false;
-	r->due_us = node_now_us(l->node) + LOOK_US;
+	r->due_us = ground_now_us(l->run->ground) + LOOK_US;
 	free_looking(l);
 }
 
@@ -251,7 +255,7 @@ static void add(struct looking *l, const struct catalog_table *t,
 				       .goal = asks ? EVOLVE_APPROVE
 						    : EVOLVE_FOLLOW,
 				       .is_look = asks};
-	struct evolve_work *w = evolve_work_new(l->node, &ask);
+	struct evolve_work *w = evolve_work_new(l->run, &ask);
 
 	if (!w)
 		return;
@@ -267,27 +271,29 @@ static bool is_followed(const struct catalog_table *t, uint32_t connection_id)
 	return s && s->former[0] && strcmp(s->former, s->table) != 0;
 }
 
-static bool may_have_right(const struct node *n, const struct tasks_pause *p)
+static bool may_have_right(const struct running *run,
+			   const struct tasks_pause *p)
 {
 	return p->code == ERR_PERMISSION &&
-	       clock_wall_us(&n->clock) - p->time_us > RIGHT_US;
+	       clock_wall_us(&run->ground->clock) - p->time_us > RIGHT_US;
 }
 
 /* It may go on without a person: its database had it no more, or a column of it
  * was not what it had been, or a right is to come. */
 static void add_paused(struct looking *l, const struct tasks_pause *p)
 {
-	struct node *n = l->node;
+	struct running *run = l->run;
 	const struct catalog_table *t =
-		p->table_id ? catalog_table(node_catalog(n), p->table_id)
+		p->table_id ? catalog_table(runner_catalog(run), p->table_id)
 			    : NULL;
-	const struct regain_try *tried = find_try(&n->regainer, p->table_id);
+	const struct regain_try *tried = find_try(&run->regainer, p->table_id);
 
-	if (!t || !t->is_current || (tried && node_now_us(n) < tried->due_us))
+	if (!t || !t->is_current ||
+	    (tried && ground_now_us(run->ground) < tried->due_us))
 		return;
 	if (evolve_is_away(p) && is_followed(t, p->connection_id))
-		resume(n, p->sync_id, p->table_id);
-	else if (evolve_is_away(p) || may_have_right(n, p) ||
+		resume(run, p->sync_id, p->table_id);
+	else if (evolve_is_away(p) || may_have_right(run, p) ||
 		 (p->code == ERR_SCHEMA && p->column[0] &&
 		  t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
 		add(l, t, p->sync_id);
@@ -327,17 +333,17 @@ static bool waits_for_column(const struct catalog_table *t)
 /* The streams tell it sooner; but one of them may have nothing to tell. */
 static void add_waiting(struct looking *l)
 {
-	struct node *n = l->node;
-	struct regainer *r = &n->regainer;
+	struct running *run = l->run;
+	struct regainer *r = &run->regainer;
 	const struct catalog_table *t;
 	size_t n_before = l->n;
 
-	if (node_now_us(n) < r->columns_due_us)
+	if (ground_now_us(run->ground) < r->columns_due_us)
 		return;
 	/* A column that one side has for itself waits for ever. */
-	r->columns_due_us =
-		node_now_us(n) + ((int64_t)LIMIT_JOIN_MS * 1000 << r->n_idle);
-	for (size_t i = 0; (t = catalog_at(node_catalog(n), i)); i++) {
+	r->columns_due_us = ground_now_us(run->ground) +
+			    ((int64_t)LIMIT_JOIN_MS * 1000 << r->n_idle);
+	for (size_t i = 0; (t = catalog_at(runner_catalog(run), i)); i++) {
 		if (t->table->id <= r->last_id || !waits_for_column(t))
 			continue;
 		add(l, t, 0);
@@ -349,19 +355,20 @@ static void add_waiting(struct looking *l)
 	r->n_idle += r->n_idle < IDLE_MAX;
 }
 
-void regainer_turn(struct node *n)
+void regainer_turn(struct running *run)
 {
-	struct regainer *r = &n->regainer;
-	const struct view *view = n->runner.view;
+	struct regainer *r = &run->regainer;
+	const struct view *view = run->runner.view;
 
-	if (r->is_running || !view || n->phase != NODE_RUNNING ||
-	    n->view.state != REPLICA_LEADER || !n->view.is_settled ||
-	    node_now_us(n) < r->due_us)
+	if (r->is_running || !view || run->ground->phase != NODE_RUNNING ||
+	    run->ground->view.state != REPLICA_LEADER ||
+	    !run->ground->view.is_settled ||
+	    ground_now_us(run->ground) < r->due_us)
 		return;
-	r->due_us = node_now_us(n) + LOOK_US;
+	r->due_us = ground_now_us(run->ground) + LOOK_US;
 	struct looking *l = mem_zero(1, sizeof *l);
-	l->job = (struct job){.run = run, .done = looked, .drop = dropped};
-	l->node = n;
+	l->job = (struct job){.run = work_on, .done = looked, .drop = dropped};
+	l->run = run;
 	for (size_t i = 0; i < view->tasks.n_pauses; i++)
 		add_paused(l, &view->tasks.pauses[i]);
 	add_waiting(l);
@@ -370,7 +377,7 @@ void regainer_turn(struct node *n)
 		return;
 	}
 	r->is_running = true;
-	worker_give(&n->definer, &l->job);
+	worker_give(&run->ground->definer, &l->job);
 }
 
 void regainer_close(struct regainer *r)

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct node;
+struct running;
 struct regain_try;
 
 struct regainer {
@@ -30,7 +30,7 @@ struct regainer {
 	unsigned n_idle; /* rounds in which nothing had come */
 };
 
-void regainer_turn(struct node *n);
+void regainer_turn(struct running *run);
 void regainer_close(struct regainer *r);
 
 #endif

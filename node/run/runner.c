@@ -20,9 +20,9 @@ enum {
 	CALM_US = 2500 * 1000
 };
 
-int runner_open(struct node *n, struct err *e)
+int runner_open(struct running *run, struct err *e)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	*r = (struct runner){.next_serial = 1};
 	r->queue_tail = &r->queue;
@@ -32,22 +32,22 @@ int runner_open(struct node *n, struct err *e)
 	atomic_init(&r->has_news, false);
 	CHECK(pthread_mutex_init(&r->lock, NULL) == 0);
 	CHECK(pthread_rwlock_init(&r->stores, NULL) == 0);
-	secrets_init(&r->secrets, n->config.secrets, n->config_path,
-		     n->config.data);
-	r->view = decided_view(&n->machine.decided);
+	secrets_init(&r->secrets, run->ground->config.secrets,
+		     run->ground->config_path, run->ground->config.data);
+	r->view = decided_view(&run->ground->machine.decided);
 	r->secrets_port = secrets_port(&r->secrets);
 	r->is_open = true;
 	return 0;
 }
 
-void runner_pause(struct node *n)
+void runner_pause(struct running *run)
 {
-	pthread_rwlock_wrlock(&n->runner.stores);
+	pthread_rwlock_wrlock(&run->runner.stores);
 }
 
-void runner_resume(struct node *n)
+void runner_resume(struct running *run)
 {
-	pthread_rwlock_unlock(&n->runner.stores);
+	pthread_rwlock_unlock(&run->runner.stores);
 }
 
 /* -- the list -------------------------------------------------------------- */
@@ -87,6 +87,11 @@ static struct runner_task *find_by_id(struct runner *r, uint32_t id)
 	return NULL;
 }
 
+const struct catalog *runner_catalog(struct running *run)
+{
+	return run->runner.view->catalog;
+}
+
 size_t runner_count(const struct runner *r)
 {
 	size_t count = 0;
@@ -98,19 +103,20 @@ size_t runner_count(const struct runner *r)
 
 /* -- what shall be, what is -------------------------------------------------
  */
-static void hex_of(const struct node *n, char *out)
+static void hex_of(const struct running *run, char *out)
 {
 	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
-		snprintf(out + 2 * i, 3, "%02x", n->members.cluster.id[i]);
+		snprintf(out + 2 * i, 3, "%02x",
+			 run->ground->members.cluster.id[i]);
 }
 
-static bool is_spare(struct node *n)
+static bool is_spare(struct running *run)
 {
 	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(n->replica, list, LIMIT_NODES);
+	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
 
 	for (size_t i = 0; i < count; i++) {
-		if (list[i].id == n->config.id)
+		if (list[i].id == run->ground->config.id)
 			return list[i].role == REPLICA_SPARE;
 	}
 	return true;
@@ -120,9 +126,9 @@ static bool is_spare(struct node *n)
  */
 enum { GATE_RETRY_US = 200 * 1000 };
 
-static void gate_ask(struct node *n, int64_t now_us)
+static void gate_ask(struct running *run, int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	Synod__Command__Event event;
 	Synod__Command__Command command;
 
@@ -132,12 +138,12 @@ static void gate_ask(struct node *n, int64_t now_us)
 	synod__command__event__init(&event);
 	synod__command__command__init(&command);
 	event.type = command_text("node_ready");
-	event.node = command_text(n->config.name);
+	event.node = command_text(run->ground->config.name);
 	event.text = command_text("it may run tasks");
-	event.time_us = clock_wall_us(&n->clock);
+	event.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
 	command.event = &event;
-	if (runner_ask_gate(n, &command) == 0)
+	if (runner_ask_gate(run, &command) == 0)
 		r->gate = GATE_ASKED;
 }
 
@@ -151,57 +157,57 @@ void runner_gate_fate(struct runner *r, uint64_t ticket, int code,
 	r->look_us = 0;
 }
 
-static bool gate_is_open(struct node *n, int64_t now_us)
+static bool gate_is_open(struct running *run, int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
-	if (r->gate == GATE_CLOSED && n->view.leader_id)
-		gate_ask(n, now_us);
+	if (r->gate == GATE_CLOSED && run->ground->view.leader_id)
+		gate_ask(run, now_us);
 	if (r->gate == GATE_WAITS &&
-	    atomic_load(&n->machine.decided.index) >= r->gate_index)
+	    atomic_load(&run->ground->machine.decided.index) >= r->gate_index)
 		r->gate = GATE_OPEN;
 	return r->gate == GATE_OPEN;
 }
 
 /* May this node run anything now? */
-static bool may_run(struct node *n, int64_t now_us)
+static bool may_run(struct running *run, int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	const int64_t lease_us = (int64_t)LIMIT_LEASE_MS * 1000;
-	int64_t quorum_us = members_quorum_us(n, now_us);
+	int64_t quorum_us = members_quorum_us(run->ground, now_us);
 
 	if (quorum_us > r->quorum_us)
 		r->quorum_us = quorum_us;
 	/* A process that stood still finds the news of before and takes it for
 	 * a sign of life. */
 	bool is_led = now_us - r->quorum_us < lease_us &&
-		      now_us - n->plan.turn_us < lease_us;
-	bool is_member = n->members.has_cluster &&
-			 !members_self(&n->members)->is_quarantined &&
-			 !is_spare(n);
+		      now_us - run->assigner.turn_us < lease_us;
+	bool is_member = run->ground->members.has_cluster &&
+			 !members_self(&run->ground->members)->is_quarantined &&
+			 !is_spare(run);
 	if (!is_led || !is_member) {
 		r->gate = GATE_CLOSED;
 		return false;
 	}
-	return gate_is_open(n, now_us);
+	return gate_is_open(run, now_us);
 }
 
 /* Had another node this task before? */
-static bool is_takeover(const struct node *n, const struct view *before,
+static bool is_takeover(const struct running *run, const struct view *before,
 			const struct goal *goal)
 {
 	const struct task *t =
 		before ? tasks_find(&before->tasks, goal->task_id) : NULL;
 
-	return t && t->node_id && t->node_id != n->config.id &&
+	return t && t->node_id && t->node_id != run->ground->config.id &&
 	       t->epoch != goal->epoch;
 }
 
-static void start_task(struct node *n, const struct view *before,
+static void start_task(struct running *run, const struct view *before,
 		       const struct goal *goal)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	const struct catalog *c = r->view->catalog;
 	const Synod__Definition__Connection *connection =
 		catalog_connection(c, task_connection(goal->task_id));
@@ -212,14 +218,14 @@ static void start_task(struct node *n, const struct view *before,
 	if (!connector)
 		return; /* a definition of a newer program */
 	struct runner_task *t = mem_zero(1, sizeof(*t));
-	t->node = n;
+	t->run = run;
 	t->serial = r->next_serial++;
 	t->id = goal->task_id;
 	t->is = (struct goal_running){.state = GOAL_RUNNING,
 				      .epoch = goal->epoch,
 				      .concern = goal->concern,
 				      .company = goal->company};
-	t->is_takeover = is_takeover(n, before, goal);
+	t->is_takeover = is_takeover(run, before, goal);
 	t->view = view_ref(r->view);
 	t->good = view_catalog_ref(r->view->shared);
 	t->spec = (struct task_spec){
@@ -230,17 +236,17 @@ static void start_task(struct node *n, const struct view *before,
 		.target = {.connection = connection,
 			   .cluster = r->cluster,
 			   .secrets = &r->secrets_port,
-			   .base_dir = node_base_dir(n)},
+			   .base_dir = ground_base_dir(run->ground)},
 		.start_index = task->born_index,
 		.hint_applied = task->applied,
 		.hint_upto = task->upto,
-		.scratch = n->config.data,
-		.level = n->members.level,
-		.scripts = &n->stats.scripts,
+		.scratch = run->ground->config.data,
+		.level = run->ground->members.level,
+		.scripts = &run->ground->stats.scripts,
 	};
 	rng_entropy(&t->spec.seed, sizeof(t->spec.seed));
 	task_name(c, t->id, t->name, sizeof(t->name));
-	if (runner_task_start(n, t, &e)) {
+	if (runner_task_start(run, t, &e)) {
 		log_event(LOG_ERROR, "task_start_failed", "task=%s why=%s",
 			  t->name, LOG_Q(e.text));
 		runner_task_free(t);
@@ -280,7 +286,7 @@ static void renew_good(struct runner *r, struct runner_task *t,
 }
 
 /* True: it still stands in the way of one with its id. */
-static bool judge(struct node *n, struct runner_task **at,
+static bool judge(struct running *run, struct runner_task **at,
 		  const struct goal *wanted, int64_t now_us)
 {
 	struct runner_task *t = *at;
@@ -288,7 +294,7 @@ static bool judge(struct node *n, struct runner_task **at,
 	switch (goal_judge(&t->is, t->is_abandoned ? NULL : wanted, now_us)) {
 	case GOAL_KEEP:
 		if (wanted && t->is.state == GOAL_RUNNING)
-			renew_good(&n->runner, t, wanted);
+			renew_good(&run->runner, t, wanted);
 		return true;
 	case GOAL_STOP:
 		stop_task(t, now_us);
@@ -297,7 +303,7 @@ static bool judge(struct node *n, struct runner_task **at,
 		runner_task_stop(t);
 		return !t->is_abandoned;
 	case GOAL_REMOVE:
-		unlink_task(&n->runner, at);
+		unlink_task(&run->runner, at);
 		return false;
 	case GOAL_ABANDON:
 		log_event(LOG_ERROR, "task_abandoned", "task=%s epoch=%llu",
@@ -309,16 +315,16 @@ static bool judge(struct node *n, struct runner_task **at,
 }
 
 /* Returns how many are on their way out. */
-static size_t stop_others(struct node *n, const struct goal *goals,
+static size_t stop_others(struct running *run, const struct goal *goals,
 			  size_t n_goals, int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	struct runner_task **at = &r->list;
 	size_t stopping = 0;
 
 	while (*at) {
 		struct runner_task *t = *at;
-		judge(n, at, goal_find(goals, n_goals, t->id), now_us);
+		judge(run, at, goal_find(goals, n_goals, t->id), now_us);
 		if (*at != t)
 			continue; /* it was removed */
 		stopping += t->is.state == GOAL_STOPPING && !t->is_abandoned;
@@ -333,40 +339,40 @@ static void forget_goals(struct runner *r)
 	r->goals = NULL;
 }
 
-static void list_goals(struct node *n)
+static void list_goals(struct running *run)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
-	if (r->goals && r->goals_level == n->members.level)
+	if (r->goals && r->goals_level == run->ground->members.level)
 		return;
 	forget_goals(r);
 	r->goals = mem_zero(r->view->tasks.n + 1, sizeof(*r->goals));
-	r->n_goals = goal_list(r->view, n->config.id, r->goals);
-	r->goals_level = n->members.level;
+	r->n_goals = goal_list(r->view, run->ground->config.id, r->goals);
+	r->goals_level = run->ground->members.level;
 	/* What a task may say, and what it may leave as it is, is decided when
 	 * it starts: at a higher level it starts anew. */
 	for (size_t i = 0; i < r->n_goals; i++)
 		r->goals[i].concern ^= (uint64_t)r->goals_level << 56;
 }
 
-static size_t converge(struct node *n, const struct view *before,
+static size_t converge(struct running *run, const struct view *before,
 		       int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	size_t n_goals = 0;
 
 	if (before != r->view)
 		forget_goals(r);
-	if (may_run(n, now_us)) {
-		list_goals(n);
+	if (may_run(run, now_us)) {
+		list_goals(run);
 		n_goals = r->n_goals;
 		if (!r->cluster[0])
-			hex_of(n, r->cluster);
+			hex_of(run, r->cluster);
 	}
-	size_t stopping = stop_others(n, r->goals, n_goals, now_us);
+	size_t stopping = stop_others(run, r->goals, n_goals, now_us);
 	for (size_t i = 0; i < n_goals; i++) {
 		if (!find_by_id(r, r->goals[i].task_id))
-			start_task(n, before, &r->goals[i]);
+			start_task(run, before, &r->goals[i]);
 	}
 	return stopping;
 }
@@ -384,20 +390,20 @@ static void give_back(struct runner *r, unsigned changed, int64_t now_us)
 }
 
 /* The decided view, and what follows from it. */
-static void look(struct node *n, unsigned changed, int64_t now_us)
+static void look(struct running *run, unsigned changed, int64_t now_us)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	struct view *before = r->view;
 
-	r->view = decided_view(&n->machine.decided);
+	r->view = decided_view(&run->ground->machine.decided);
 	if (changed & CONTROL_CHANGED_DEFINITION)
-		runner_forget_removed(n, before, r->view);
-	size_t stopping = converge(n, before, now_us);
+		runner_forget_removed(run, before, r->view);
+	size_t stopping = converge(run, before, now_us);
 	view_unref(before);
-	runner_forget_turn(n, now_us);
+	runner_forget_turn(run, now_us);
 	give_back(r, changed, now_us);
 	/* What is under way here must not wait, nor must the lease. */
-	bool is_settled = !stopping && n->view.leader_id &&
+	bool is_settled = !stopping && run->ground->view.leader_id &&
 			  (r->gate == GATE_OPEN || r->gate == GATE_CLOSED);
 	int64_t lease_us = r->quorum_us + (int64_t)LIMIT_LEASE_MS * 1000;
 	r->look_us = now_us + (is_settled ? LOOK_US : HURRY_US);
@@ -405,21 +411,21 @@ static void look(struct node *n, unsigned changed, int64_t now_us)
 		r->look_us = lease_us;
 }
 
-int64_t runner_turn(struct node *n, unsigned changed)
+int64_t runner_turn(struct running *run, unsigned changed)
 {
-	struct runner *r = &n->runner;
-	int64_t now_us = node_now_us(n);
+	struct runner *r = &run->runner;
+	int64_t now_us = ground_now_us(run->ground);
 	const unsigned of_view =
 		CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 	bool has_news = atomic_exchange(&r->has_news, false);
 
-	runner_propose_turn(n);
+	runner_propose_turn(run);
 	if (changed & of_view || now_us >= r->look_us)
-		look(n, changed, now_us);
+		look(run, changed, now_us);
 	else if (!has_news)
 		return r->look_us - now_us;
 	for (struct runner_task *t = r->list; t; t = t->next)
-		runner_report(n, t, now_us);
+		runner_report(run, t, now_us);
 	return r->look_us - now_us;
 }
 
@@ -431,9 +437,9 @@ struct runner_ended {
 	uint64_t serial;
 };
 
-static void take_ended(struct node *n, struct runner_ended *note)
+static void take_ended(struct running *run, struct runner_ended *note)
 {
-	struct runner_task *t = runner_find(&n->runner, note->serial);
+	struct runner_task *t = runner_find(&run->runner, note->serial);
 
 	free(note);
 	if (!t)
@@ -441,18 +447,18 @@ static void take_ended(struct node *n, struct runner_ended *note)
 	t->is.state = GOAL_ENDED;
 	/* It was not fenced: no need to wait for who has taken over. */
 	t->is.was_told |= t->is_outdated && t->state != TASK_ENDED;
-	t->is.ended_us = node_now_us(n);
+	t->is.ended_us = ground_now_us(run->ground);
 	log_event(LOG_INFO, "task_ended", "task=%s epoch=%llu", t->name,
 		  (unsigned long long)t->is.epoch);
-	n->runner.look_us = 0;
+	run->runner.look_us = 0;
 }
 
-void runner_note(struct node *n, struct note *note)
+void runner_note(struct running *run, struct note *note)
 {
 	if (note->kind == NOTE_TASK_PROPOSAL)
-		runner_take_proposal(n, (struct runner_proposal *)note);
+		runner_take_proposal(run, (struct runner_proposal *)note);
 	else
-		take_ended(n, (struct runner_ended *)note);
+		take_ended(run, (struct runner_ended *)note);
 }
 
 void runner_drop_note(struct note *note)
@@ -468,9 +474,9 @@ void runner_task_ended(struct runner_task *t)
 
 	note->note = (struct note){.size_bytes = sizeof(*note),
 				   .kind = NOTE_TASK_ENDED};
-	note->runner = &t->node->runner;
+	note->runner = &t->run->runner;
 	note->serial = t->serial;
-	if (!mailbox_post_always(&t->node->mailbox, &note->note))
+	if (!mailbox_post_always(&t->run->ground->mailbox, &note->note))
 		free(note);
 }
 
@@ -498,9 +504,9 @@ static bool wait_for_all(struct runner *r)
 	}
 }
 
-bool runner_stop(struct node *n)
+bool runner_stop(struct running *run)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	if (!r->is_open)
 		return true;
@@ -511,9 +517,9 @@ bool runner_stop(struct node *n)
 	return true;
 }
 
-void runner_close(struct node *n)
+void runner_close(struct running *run)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	if (!r->is_open)
 		return;

@@ -28,7 +28,7 @@ enum { NOTE_TASK_PROPOSAL = 500, NOTE_TASK_ENDED };
 enum { RUNNER_HANDED = 64 };
 
 struct delivery_source;
-struct node;
+struct running;
 struct runner_task;
 struct runner_proposal;
 
@@ -77,37 +77,37 @@ struct runner {
 	bool is_open;
 };
 
-int runner_open(struct node *n, struct err *e);
+int runner_open(struct running *run, struct err *e);
 /* Tells every task to stop and waits for each, up to LIMIT_TASK_STOP_MS in
  * all. False: one did not end; what it uses must stay. */
-bool runner_stop(struct node *n);
+bool runner_stop(struct running *run);
 /* Behind runner_stop, when the state thread has ended: it wakes tasks. */
-void runner_close(struct node *n);
+void runner_close(struct running *run);
 
 /* Look at everything; changed: bits of enum control_change. Returns the
  * microseconds until it wants to look again. */
-int64_t runner_turn(struct node *n, unsigned changed);
+int64_t runner_turn(struct running *run, unsigned changed);
 /* Of each command that is decided: the batch that it is, or NULL. Then, for all
  * of them: tell the tasks that they concern. State thread. */
-void runner_hear(struct node *n, const struct delivery_source *batch);
-void runner_wake(struct node *n, unsigned changed);
+void runner_hear(struct running *run, const struct delivery_source *batch);
+void runner_wake(struct running *run, unsigned changed);
 /* A note of kind NOTE_TASK_*; takes it. */
-void runner_note(struct node *n, struct note *note);
+void runner_note(struct running *run, struct note *note);
 void runner_drop_note(struct note *note);
 /* The fate of a proposal with NODE_TAG_TASK. */
-void runner_fate(struct node *n, uint64_t tag, int code, uint64_t index);
+void runner_fate(struct running *run, uint64_t tag, int code, uint64_t index);
 
 /* Propose a command whose fate is of no interest. 0, or as replica_propose. */
-int runner_tell(struct node *n, const Synod__Command__Command *command);
+int runner_tell(struct running *run, const Synod__Command__Command *command);
 /* The same for an event of this node. */
-void runner_say(struct node *n, const char *type, const char *text);
+void runner_say(struct running *run, const char *type, const char *text);
 /* This node has logged in there: if the cluster believes that it cannot, say
  * so. Its tasks have gone elsewhere, and would not. */
-void runner_reached(struct node *n, uint32_t connection_id);
+void runner_reached(struct running *run, uint32_t connection_id);
 
 /* Nobody of ours reads log or state between the two. */
-void runner_pause(struct node *n);
-void runner_resume(struct node *n);
+void runner_pause(struct running *run);
+void runner_resume(struct running *run);
 
 /* What a task of this node says of itself, for status. False: it does not run
  * here. */
@@ -122,8 +122,10 @@ struct runner_figures {
 	/* Its for_us is 0 unless it is. The texts last for the loop's turn. */
 	struct apply_stuck stuck;
 };
-bool runner_figures(struct node *n, uint32_t task_id,
+bool runner_figures(struct running *run, uint32_t task_id,
 		    struct runner_figures *out);
+/* What is declared, as decided; never NULL, borrowed until the next turn. */
+const struct catalog *runner_catalog(struct running *run);
 /* Threads that have not ended. */
 size_t runner_count(const struct runner *r);
 

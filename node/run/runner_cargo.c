@@ -35,9 +35,9 @@ static void read_cargo(const struct kv *kv, void *ctx)
 
 static void look(struct runner_task *t, struct cargo_read *r)
 {
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read_cargo, r);
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	pthread_rwlock_rdlock(&t->run->runner.stores);
+	state_read(t->run->ground->state, read_cargo, r);
+	pthread_rwlock_unlock(&t->run->runner.stores);
 }
 
 /* What the state has of it, from another change or from who read it before us,
@@ -45,7 +45,7 @@ static void look(struct runner_task *t, struct cargo_read *r)
 int runner_bring(void *ctx, const struct cargo_item *item)
 {
 	struct runner_task *t = ctx;
-	struct runner *r = &t->node->runner;
+	struct runner *r = &t->run->runner;
 	struct cargo_read had = {.digest = item->digest};
 	size_t len = item->content->len;
 
@@ -67,7 +67,7 @@ int runner_bring(void *ctx, const struct cargo_item *item)
 		.cargo = {.at = (size_t)had.bytes, .again_at = SIZE_MAX},
 	};
 	memcpy(p->cargo.digest, item->digest, sizeof(p->cargo.digest));
-	if (mailbox_post_always(&t->node->mailbox, &p->note))
+	if (mailbox_post_always(&t->run->ground->mailbox, &p->note))
 		return 0;
 	atomic_fetch_sub(&r->cargo_bytes, len);
 	blob_unref(p->command);
@@ -79,7 +79,7 @@ int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 		 struct err *e)
 {
 	struct runner_task *t = ctx;
-	struct decided *d = &t->node->machine.decided;
+	struct decided *d = &t->run->ground->machine.decided;
 	struct cargo_read r = {
 		.digest = name->digest, .size = name->len, .out = out};
 
@@ -88,7 +88,7 @@ int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 	if (!r.is_read &&
 	    decided_wait(d, atomic_load(&d->index), SAVED_WAIT_US))
 		look(t, &r);
-	mapped_look(t->node);
+	mapped_look(t->run->ground);
 	if (r.is_read)
 		return 0;
 	return err_set(e, ERR_NOTFOUND,
@@ -98,7 +98,7 @@ int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 }
 
 /* -- the loop's side ------------------------------------------------------- */
-static int propose_piece(struct node *n, const struct runner_task *t,
+static int propose_piece(struct running *run, const struct runner_task *t,
 			 const struct runner_proposal *p, size_t len)
 {
 	const struct runner_cargo *c = &p->cargo;
@@ -116,7 +116,7 @@ static int propose_piece(struct node *n, const struct runner_task *t,
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CARGO;
 	command.cargo = &body;
 	struct blob *sealed = command_seal(&command);
-	int rc = runner_propose(n, blob_bytes(sealed), RUNNER_CARGO,
+	int rc = runner_propose(run, blob_bytes(sealed), RUNNER_CARGO,
 				p->serial << TICKET_AT_BITS | c->at);
 	blob_unref(sealed);
 	return rc;
@@ -124,25 +124,25 @@ static int propose_piece(struct node *n, const struct runner_task *t,
 
 /* The next piece. One that the state has already is said all the same, with
  * nothing of it: so it stays until the command that names it is there. */
-static bool send_piece(struct node *n, const struct runner_task *t,
+static bool send_piece(struct running *run, const struct runner_task *t,
 		       struct runner_proposal *p)
 {
 	struct runner_cargo *c = &p->cargo;
 	size_t left = p->command->len - c->at;
 	size_t len = left < LIMIT_PIECE_BYTES ? left : LIMIT_PIECE_BYTES;
 
-	if (!n->replica || propose_piece(n, t, p, len))
+	if (!run->ground->replica || propose_piece(run, t, p, len))
 		return false;
 	c->at += len;
 	c->was_said = true;
 	c->n_flying++;
-	loop_wake(&n->loop); /* the replica has had its turn */
+	ground_wake(run->ground); /* the replica has had its turn */
 	return true;
 }
 
-bool runner_cargo_step(struct node *n, struct runner_proposal *p)
+bool runner_cargo_step(struct running *run, struct runner_proposal *p)
 {
-	const struct runner_task *t = runner_find(&n->runner, p->serial);
+	const struct runner_task *t = runner_find(&run->runner, p->serial);
 	struct runner_cargo *c = &p->cargo;
 	bool is_stuck = false;
 
@@ -155,19 +155,19 @@ bool runner_cargo_step(struct node *n, struct runner_proposal *p)
 	while (t && !is_stuck && c->again_at == SIZE_MAX &&
 	       c->n_flying < PIECES_FLYING &&
 	       (!c->was_said || c->at < p->command->len))
-		is_stuck = !send_piece(n, t, p);
+		is_stuck = !send_piece(run, t, p);
 	/* What is on its way is waited for: its fate looks for it here. */
 	if (c->n_flying)
 		return false;
 	/* Given up, the command that names it does not count, and comes again.
 	 */
-	return !is_stuck || node_now_us(n) >= p->deadline_us;
+	return !is_stuck || ground_now_us(run->ground) >= p->deadline_us;
 }
 
-void runner_cargo_fate(struct node *n, uint64_t ticket, int code)
+void runner_cargo_fate(struct running *run, uint64_t ticket, int code)
 {
 	const uint64_t mask = ((uint64_t)1 << TICKET_AT_BITS) - 1;
-	struct runner_proposal *p = n->runner.queue;
+	struct runner_proposal *p = run->runner.queue;
 
 	while (p && !(p->is_cargo && p->cargo.n_flying &&
 		      p->serial == ticket >> TICKET_AT_BITS))
@@ -176,9 +176,9 @@ void runner_cargo_fate(struct node *n, uint64_t ticket, int code)
 		return;
 	p->cargo.n_flying--;
 	if (code == 0)
-		p->deadline_us =
-			node_now_us(n) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
+		p->deadline_us = ground_now_us(run->ground) +
+				 (int64_t)LIMIT_PROPOSAL_MS * 1000;
 	else if ((ticket & mask) < p->cargo.again_at)
 		p->cargo.again_at = (size_t)(ticket & mask);
-	loop_wake(&n->loop);
+	ground_wake(run->ground);
 }

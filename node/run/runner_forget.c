@@ -21,7 +21,7 @@ enum {
 struct forget {
 	struct job job;
 	struct forget *next;
-	struct node *node;
+	struct running *run;
 	struct view *view; /* the last one that knew the task */
 	uint32_t task_id;
 	uint64_t owner_id;
@@ -50,7 +50,7 @@ static void forget_run(struct job *job)
 		f->e.code = ERR_SYSTEM;
 }
 
-static void say_failed(struct node *n, const struct forget *f)
+static void say_failed(struct running *run, const struct forget *f)
 {
 	char name[3 * LIMIT_NAME_BYTES + 8];
 	char text[CONTROL_EVENT_TEXT_MAX];
@@ -58,14 +58,14 @@ static void say_failed(struct node *n, const struct forget *f)
 	task_name(f->view->catalog, f->task_id, name, sizeof(name));
 	snprintf(text, sizeof(text), "%.*s: what it left there stays: %.*s",
 		 160, name, 320, f->e.text);
-	runner_say(n, "forget_failed", text);
+	runner_say(run, "forget_failed", text);
 	log_event(LOG_WARN, "forget_failed", "task=%s why=%s", name,
 		  LOG_Q(f->e.text));
 }
 
-static void forget_unlink(struct node *n, struct forget *f)
+static void forget_unlink(struct running *run, struct forget *f)
 {
-	struct forget **at = &n->forgets;
+	struct forget **at = &run->forgets;
 
 	while (*at != f)
 		at = &(*at)->next;
@@ -73,31 +73,31 @@ static void forget_unlink(struct node *n, struct forget *f)
 	forget_free(f);
 }
 
-static bool is_ours(struct node *n, uint64_t owner_id)
+static bool is_ours(struct running *run, uint64_t owner_id)
 {
-	struct member *owner = members_find(&n->members, owner_id);
+	struct member *owner = members_find(&run->ground->members, owner_id);
 
-	if (owner_id == n->config.id)
+	if (owner_id == run->ground->config.id)
 		return true;
-	return n->view.state == REPLICA_LEADER &&
+	return run->ground->view.state == REPLICA_LEADER &&
 	       (!owner || !owner->is_connected);
 }
 
 static void forget_done(struct job *job)
 {
 	struct forget *f = (struct forget *)job;
-	struct node *n = f->node;
+	struct running *run = f->run;
 
 	f->is_busy = false;
 	if (f->e.code && ++f->n_tries < TRIES_MAX) {
 		int64_t wait_us = (int64_t)TRY_US_MIN << f->n_tries;
-		f->due_us = node_now_us(n) +
+		f->due_us = ground_now_us(run->ground) +
 			    (wait_us < TRY_US_MAX ? wait_us : TRY_US_MAX);
 		return;
 	}
-	if (f->e.code && is_ours(n, f->owner_id))
-		say_failed(n, f);
-	forget_unlink(n, f);
+	if (f->e.code && is_ours(run, f->owner_id))
+		say_failed(run, f);
+	forget_unlink(run, f);
 }
 
 /* The process stops: node_close clears the list. */
@@ -108,7 +108,7 @@ static void forget_drop(struct job *job)
 
 /* -- what there is to forget ------------------------------------------------
  */
-static void add(struct node *n, struct view *before, const struct task *t)
+static void add(struct running *run, struct view *before, const struct task *t)
 {
 	const Synod__Definition__Connection *c =
 		catalog_connection(before->catalog, task_connection(t->id));
@@ -116,35 +116,35 @@ static void add(struct node *n, struct view *before, const struct task *t)
 
 	f->job = (struct job){
 		.run = forget_run, .done = forget_done, .drop = forget_drop};
-	f->node = n;
+	f->run = run;
 	f->view = view_ref(before);
 	f->task_id = t->id;
 	f->owner_id = t->node_id;
-	if (!is_ours(n, t->node_id))
-		f->due_us = node_now_us(n) + AGAIN_US;
+	if (!is_ours(run, t->node_id))
+		f->due_us = ground_now_us(run->ground) + AGAIN_US;
 	f->connector = c ? connectors_find(c->type) : NULL;
 	f->target = (struct connector_target){
 		.connection = c,
-		.cluster = n->runner.cluster,
-		.secrets = &n->runner.secrets_port,
-		.base_dir = node_base_dir(n),
+		.cluster = run->runner.cluster,
+		.secrets = &run->runner.secrets_port,
+		.base_dir = ground_base_dir(run->ground),
 	};
 	if (!f->connector) {
 		forget_free(f);
 		return;
 	}
-	f->next = n->forgets;
-	n->forgets = f;
+	f->next = run->forgets;
+	run->forgets = f;
 }
 
-void runner_forget_removed(struct node *n, struct view *before,
+void runner_forget_removed(struct running *run, struct view *before,
 			   const struct view *now)
 {
 	for (size_t i = 0; i < before->tasks.n; i++) {
 		const struct task *t = &before->tasks.list[i];
 		/* Never assigned: it has left nothing. */
 		if (t->epoch && !tasks_find(&now->tasks, t->id))
-			add(n, before, t);
+			add(run, before, t);
 	}
 }
 
@@ -171,34 +171,35 @@ static bool is_needed(const struct view *now, const struct forget *f)
 }
 
 /* False: another one does it, or has. */
-static bool is_our_turn(struct node *n, const struct forget *f)
+static bool is_our_turn(struct running *run, const struct forget *f)
 {
-	return f->owner_id == n->config.id || n->view.state == REPLICA_LEADER;
+	return f->owner_id == run->ground->config.id ||
+	       run->ground->view.state == REPLICA_LEADER;
 }
 
-void runner_forget_turn(struct node *n, int64_t now_us)
+void runner_forget_turn(struct running *run, int64_t now_us)
 {
 	struct forget *next;
 
-	for (struct forget *f = n->forgets; f; f = next) {
+	for (struct forget *f = run->forgets; f; f = next) {
 		next = f->next;
 		if (f->is_busy || now_us < f->due_us ||
-		    is_still_running(&n->runner, f->task_id))
+		    is_still_running(&run->runner, f->task_id))
 			continue;
-		bool is_mine = is_our_turn(n, f);
+		bool is_mine = is_our_turn(run, f);
 		if (!is_mine && now_us < f->due_us + AGAIN_US_MAX)
 			continue;
-		if (!is_mine || is_needed(n->runner.view, f)) {
-			forget_unlink(n, f);
+		if (!is_mine || is_needed(run->runner.view, f)) {
+			forget_unlink(run, f);
 			continue;
 		}
 		f->is_busy = true;
-		worker_give(&n->definer, &f->job);
+		worker_give(&run->ground->definer, &f->job);
 	}
 }
 
-void runner_forget_close(struct node *n)
+void runner_forget_close(struct running *run)
 {
-	while (n->forgets)
-		forget_unlink(n, n->forgets);
+	while (run->forgets)
+		forget_unlink(run, run->forgets);
 }

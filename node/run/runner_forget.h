@@ -7,12 +7,12 @@
 
 #include "node/ground/view.h"
 
-struct node;
+struct running;
 
 /* A revision took effect. */
-void runner_forget_removed(struct node *n, struct view *before,
+void runner_forget_removed(struct running *run, struct view *before,
 			   const struct view *now);
-void runner_forget_turn(struct node *n, int64_t now_us);
-void runner_forget_close(struct node *n);
+void runner_forget_turn(struct running *run, int64_t now_us);
+void runner_forget_close(struct running *run);
 
 #endif

@@ -35,7 +35,7 @@ uint64_t runner_decided(void *ctx)
 {
 	struct runner_task *t = ctx;
 	/* In this order: the state thread says until when before it shows. */
-	uint64_t index = atomic_load(&t->node->machine.decided.index);
+	uint64_t index = atomic_load(&t->run->ground->machine.decided.index);
 
 	pthread_mutex_lock(&t->lock);
 	uint64_t until = atomic_load(&t->good->until);
@@ -77,9 +77,10 @@ static void find_outcome(struct runner_task *t, struct runner_entry *entry)
 {
 	struct blob *blob;
 
-	if (!decided_outcome(&t->node->machine.decided, entry->index, &blob)) {
+	if (!decided_outcome(&t->run->ground->machine.decided, entry->index,
+			     &blob)) {
 		struct outcome_read r = {&t->window, entry};
-		state_read(t->node->state, read_outcome, &r);
+		state_read(t->run->ground->state, read_outcome, &r);
 		return;
 	}
 	if (!blob)
@@ -163,7 +164,7 @@ static int look(struct runner_task *t, uint64_t after, uint64_t limit,
 	w->from = w->to = after;
 	w->n = w->next = w->len = 0;
 	w->is_spent = false;
-	int rc = log_read_begin(t->node->log, &reader, e);
+	int rc = log_read_begin(t->run->ground->log, &reader, e);
 	if (rc)
 		return rc;
 	while (!rc && w->to < limit && w->n < WINDOW_ENTRIES &&
@@ -210,7 +211,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 {
 	struct runner_task *t = ctx;
 	struct runner_window *w = &t->window;
-	struct runner *r = &t->node->runner;
+	struct runner *r = &t->run->runner;
 	uint64_t limit = runner_decided(t);
 
 	if (after < w->from || after > w->to) {
@@ -231,7 +232,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		*upto = after;
 		return 0;
 	}
-	if (after < atomic_load(&t->node->machine.decided.floor))
+	if (after < atomic_load(&t->run->ground->machine.decided.floor))
 		return err_set(e, ERR_NOTFOUND,
 			       "what was decided behind entry %llu is "
 			       "forgotten",
@@ -239,7 +240,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	pthread_rwlock_rdlock(&r->stores);
 	int rc = look(t, after, limit, e);
 	pthread_rwlock_unlock(&r->stores);
-	mapped_look(t->node);
+	mapped_look(t->run->ground);
 	if (rc)
 		return rc;
 	if (lend_next(w, after, out))
@@ -286,18 +287,18 @@ int runner_batch(void *ctx, uint64_t index,
 	struct log_reader reader;
 	struct log_entry entry;
 
-	if (index <= atomic_load(&t->node->machine.decided.floor))
+	if (index <= atomic_load(&t->run->ground->machine.decided.floor))
 		return ERR_NOTFOUND;
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	int rc = log_read_begin(t->node->log, &reader, NULL);
+	pthread_rwlock_rdlock(&t->run->runner.stores);
+	int rc = log_read_begin(t->run->ground->log, &reader, NULL);
 	if (rc == 0) {
 		rc = log_read(&reader, index, &entry, NULL);
 		if (rc == 0)
 			lend_batch(t, &entry, take, arg);
 		log_read_end(&reader);
 	}
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	pthread_rwlock_unlock(&t->run->runner.stores);
 	if (index % WINDOW_ENTRIES == 0)
-		mapped_look(t->node);
+		mapped_look(t->run->ground);
 	return rc;
 }

@@ -18,8 +18,8 @@ static uint64_t port_position(void *ctx, uint32_t task_id,
 {
 	struct runner_task *t = ctx;
 	uint64_t index;
-	struct blob *position =
-		decided_position(&t->node->machine.decided, task_id, &index);
+	struct blob *position = decided_position(
+		&t->run->ground->machine.decided, task_id, &index);
 
 	if (position)
 		value_buf_put(buf, position->data, position->len);
@@ -51,11 +51,11 @@ static uint64_t
 port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
 {
 	struct runner_task *t = ctx;
-	uint64_t upto = decided_saved(&t->node->machine.decided);
+	uint64_t upto = decided_saved(&t->run->ground->machine.decided);
 
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	state_read(t->node->state, read, arg);
-	pthread_rwlock_unlock(&t->node->runner.stores);
+	pthread_rwlock_rdlock(&t->run->runner.stores);
+	state_read(t->run->ground->state, read, arg);
+	pthread_rwlock_unlock(&t->run->runner.stores);
 	return upto;
 }
 
@@ -83,7 +83,7 @@ static uint64_t port_seen(void *ctx)
 static enum ledger_parking port_parking(void *ctx, const struct ledger_place *p)
 {
 	struct runner_task *t = ctx;
-	struct decided *d = &t->node->machine.decided;
+	struct decided *d = &t->run->ground->machine.decided;
 	struct parking_read r = {.place = p};
 
 	uint64_t changed_at = atomic_load(&d->letters_index);
@@ -221,12 +221,13 @@ port_waiting(void *ctx, uint64_t from_id,
 	struct runner_task *t = ctx;
 	struct waiting_read r = {.t = t,
 				 .from_id = from_id,
-				 .before_us = clock_wall_us(&t->node->clock) -
-					      STRANDED_US,
+				 .before_us =
+					 clock_wall_us(&t->run->ground->clock) -
+					 STRANDED_US,
 				 .take = take,
 				 .arg = arg};
 
-	struct decided *d = &t->node->machine.decided;
+	struct decided *d = &t->run->ground->machine.decided;
 	uint64_t changed_at = atomic_load(&d->letters_index);
 
 	if (atomic_load(&d->n_letters) == 0)
@@ -302,14 +303,15 @@ port_stranded(void *ctx, uint64_t from_id,
 	      bool (*take)(void *arg, const struct task_stranded *s), void *arg)
 {
 	struct runner_task *t = ctx;
-	struct stranded_read r = {.t = t,
-				  .from_id = from_id,
-				  .before_us = clock_wall_us(&t->node->clock) -
-					       STRANDED_US,
-				  .take = take,
-				  .arg = arg};
+	struct stranded_read r = {
+		.t = t,
+		.from_id = from_id,
+		.before_us =
+			clock_wall_us(&t->run->ground->clock) - STRANDED_US,
+		.take = take,
+		.arg = arg};
 
-	if (atomic_load(&t->node->machine.decided.n_letters) == 0)
+	if (atomic_load(&t->run->ground->machine.decided.n_letters) == 0)
 		return;
 	port_state(t, read_stranded, &r);
 }
@@ -338,7 +340,7 @@ static uint64_t port_overtaken(void *ctx, const struct ledger_place *places,
 static bool port_is_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
 {
 	struct runner_task *t = ctx;
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	bool is_paused =
 		view && tasks_is_paused(&view->tasks, sync_id, table_id);
 
@@ -353,7 +355,7 @@ static bool port_is_blind(void *ctx, uint32_t table_id)
 	struct runner_task *t = ctx;
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, table_id);
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct tasks_pause *p =
 		view && table ? tasks_pause_of(&view->tasks, table->sync->id,
 					       table_id)
@@ -385,7 +387,7 @@ static bool port_may_load(void *ctx, uint32_t table_id)
 	struct runner_task *t = ctx;
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, table_id);
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	bool may_load =
 		!view ||
 		(view_may_load(view, table_id) &&
@@ -404,7 +406,7 @@ static int port_evolve(void *ctx, uint32_t table_id, const char *column,
 	const struct catalog_table *table =
 		catalog_table(t->spec.catalog, table_id);
 
-	return evolver_ask(t->node,
+	return evolver_ask(t->run,
 			   &(struct evolver_question){.was = table->table,
 						      .column = column},
 			   e);
@@ -429,7 +431,7 @@ static bool is_heeded(const struct runner_task *t, const struct view *view,
 static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	uint64_t low = UINT64_MAX;
 
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
@@ -444,7 +446,7 @@ static uint64_t port_arrived(void *ctx, uint32_t sync_id)
 static uint64_t port_reached(void *ctx, uint32_t task_id)
 {
 	struct runner_task *t = ctx;
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task =
 		view ? tasks_find(&view->tasks, task_id) : NULL;
 	uint64_t upto = 0;
@@ -459,7 +461,7 @@ static uint64_t port_reached(void *ctx, uint32_t task_id)
 static bool port_is_hindered(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	bool is_hindered = false;
 
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
@@ -479,7 +481,7 @@ static bool port_is_heard(void *ctx, uint32_t sync_id)
 	struct runner_task *t = ctx;
 	const Synod__Definition__Sync *sync =
 		catalog_sync(t->spec.catalog, sync_id);
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	bool is_heard = !runner_task_asks(t) && view && sync;
 
 	for (size_t i = 0; is_heard && i < sync->n_connection_ids; i++) {
@@ -505,7 +507,7 @@ static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
 	struct runner_task *t = ctx;
 
 	/* Apply tasks make room: theirs must get through. */
-	if (t->capture && atomic_load(&t->node->runner.is_full))
+	if (t->capture && atomic_load(&t->run->runner.is_full))
 		return ERR_FULL;
 	return runner_offer(t, command, ticket);
 }
@@ -529,8 +531,8 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 		 e && e->code ? e->about.table : "");
 	t->is_news = true;
 	pthread_mutex_unlock(&t->lock);
-	atomic_store(&t->node->runner.has_news, true);
-	loop_wake(&t->node->loop);
+	atomic_store(&t->run->runner.has_news, true);
+	ground_wake(t->run->ground);
 }
 
 static void say_about(const struct runner_task *t,
@@ -566,9 +568,9 @@ static void port_event(void *ctx, const char *type, const char *text,
 
 	synod__command__event__init(&event);
 	event.type = command_text(type);
-	event.node = command_text(t->node->config.name);
+	event.node = command_text(t->run->ground->config.name);
 	event.text = command_text(text);
-	event.time_us = clock_wall_us(&t->node->clock);
+	event.time_us = clock_wall_us(&t->run->ground->clock);
 	say_about(t, about, &event);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
 	command.event = &event;
@@ -585,7 +587,8 @@ static void note_first_change(struct runner_task *t)
 	pthread_mutex_lock(&t->lock);
 	is_first = !t->first_change_us;
 	if (is_first) {
-		t->first_change_us = node_now_us(t->node) - t->started_us;
+		t->first_change_us =
+			ground_now_us(t->run->ground) - t->started_us;
 		if (t->first_change_us < 1)
 			t->first_change_us = 1;
 		t->is_news = true;
@@ -594,10 +597,10 @@ static void note_first_change(struct runner_task *t)
 	if (!is_first)
 		return;
 	if (t->is_takeover)
-		histogram_add(t->node->stats.failover_first_us,
+		histogram_add(t->run->ground->stats.failover_first_us,
 			      (uint64_t)t->first_change_us);
-	atomic_store(&t->node->runner.has_news, true);
-	loop_wake(&t->node->loop);
+	atomic_store(&t->run->runner.has_news, true);
+	ground_wake(t->run->ground);
 }
 
 /* What came before the proposal is known by two clocks, so it may be nothing.
@@ -651,13 +654,13 @@ static void port_count(void *ctx, const struct task_count *c)
 		return;
 	case TASK_COUNT_AGREED:
 		metric_set(m->agreed_s,
-			   clock_wall_us(&t->node->clock) / 1000000);
+			   clock_wall_us(&t->run->ground->clock) / 1000000);
 		return;
 	case TASK_COUNT_LEFT_OUT:
 		metric_add(m->left_out, (int64_t)c->n);
 		return;
 	case TASK_COUNT_FAILED:
-		metric_add(stats_rule(m, c->rule), 1);
+		metric_add(meters_rule(m, c->rule), 1);
 		return;
 	}
 	if (c->lag_us > 0) {
@@ -682,21 +685,21 @@ static int64_t port_now_us(void *ctx)
 {
 	struct runner_task *t = ctx;
 
-	return node_now_us(t->node);
+	return ground_now_us(t->run->ground);
 }
 
 static int64_t port_wall_us(void *ctx)
 {
 	struct runner_task *t = ctx;
 
-	return clock_wall_us(&t->node->clock);
+	return clock_wall_us(&t->run->ground->clock);
 }
 
 static int64_t port_clock_ahead_us(void *ctx)
 {
 	struct runner_task *t = ctx;
 
-	return atomic_load(&t->node->figures.clock_ahead_us);
+	return atomic_load(&t->run->figures.clock_ahead_us);
 }
 
 struct task_ports runner_ports(struct runner_task *t)

@@ -16,7 +16,7 @@ enum { TAG_PLACE_BITS = 20, TAG_LIFE_MASK = 0xffffff };
  */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 {
-	struct runner *r = &t->node->runner;
+	struct runner *r = &t->run->runner;
 	size_t bytes = command->len + sizeof(struct runner_proposal);
 
 	if (atomic_fetch_add(&r->queue_bytes, bytes) + bytes >
@@ -33,7 +33,7 @@ int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 		.command = blob_ref(command),
 	};
 	/* Bounded by the count above, not by what the wire left of the box. */
-	if (mailbox_post_always(&t->node->mailbox, &p->note))
+	if (mailbox_post_always(&t->run->ground->mailbox, &p->note))
 		return 0;
 	atomic_fetch_sub(&r->queue_bytes, bytes);
 	blob_unref(p->command);
@@ -78,10 +78,10 @@ static uint64_t tag_of(const struct runner *r, size_t i)
 	       i;
 }
 
-int runner_propose(struct node *n, struct bytes command, uint64_t serial,
+int runner_propose(struct running *run, struct bytes command, uint64_t serial,
 		   uint64_t ticket)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	size_t i = take_flight(r);
 
 	if (i == FLIGHT_NONE)
@@ -89,7 +89,7 @@ int runner_propose(struct node *n, struct bytes command, uint64_t serial,
 	r->flights[i].serial = serial;
 	r->flights[i].ticket = ticket;
 	struct err e = {0};
-	int rc = node_propose(n, command, tag_of(r, i), &e);
+	int rc = ground_propose(run->ground, command, tag_of(r, i), &e);
 	if (rc)
 		give_flight(r, i);
 	return rc;
@@ -104,9 +104,9 @@ static void tell_fate(struct runner *r, uint64_t serial,
 		runner_task_fate(t, fate);
 }
 
-void runner_fate(struct node *n, uint64_t tag, int code, uint64_t index)
+void runner_fate(struct running *run, uint64_t tag, int code, uint64_t index)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	size_t i = tag & (((uint64_t)1 << TAG_PLACE_BITS) - 1);
 
 	CHECK(i < r->n_flights && r->flights[i].is_used && tag_of(r, i) == tag);
@@ -117,7 +117,7 @@ void runner_fate(struct node *n, uint64_t tag, int code, uint64_t index)
 		return;
 	}
 	if (flight.serial == RUNNER_CARGO) {
-		runner_cargo_fate(n, flight.ticket, code);
+		runner_cargo_fate(run, flight.ticket, code);
 		return;
 	}
 	tell_fate(r, flight.serial,
@@ -126,21 +126,22 @@ void runner_fate(struct node *n, uint64_t tag, int code, uint64_t index)
 				      .index = index});
 }
 
-int runner_ask_gate(struct node *n, const Synod__Command__Command *command)
+int runner_ask_gate(struct running *run, const Synod__Command__Command *command)
 {
 	struct blob *sealed = command_seal(command);
-	int rc = runner_propose(n, blob_bytes(sealed), RUNNER_GATE,
-				++n->runner.gate_ticket);
+	int rc = runner_propose(run, blob_bytes(sealed), RUNNER_GATE,
+				++run->runner.gate_ticket);
 
 	blob_unref(sealed);
 	return rc;
 }
 
-int runner_tell(struct node *n, const Synod__Command__Command *command)
+int runner_tell(struct running *run, const Synod__Command__Command *command)
 {
 	struct blob *sealed = command_seal(command);
-	int rc = n->replica ? runner_propose(n, blob_bytes(sealed), 0, 0)
-			    : ERR_NO_LEADER;
+	int rc = run->ground->replica
+			 ? runner_propose(run, blob_bytes(sealed), 0, 0)
+			 : ERR_NO_LEADER;
 
 	blob_unref(sealed);
 	return rc;
@@ -159,34 +160,36 @@ static void drop(struct runner *r, struct runner_proposal *p)
 	free(p);
 }
 
-void runner_take_proposal(struct node *n, struct runner_proposal *p)
+void runner_take_proposal(struct running *run, struct runner_proposal *p)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	p->note.next = NULL;
-	p->deadline_us = node_now_us(n) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
+	p->deadline_us =
+		ground_now_us(run->ground) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
 	*r->queue_tail = p;
 	r->queue_tail = (struct runner_proposal **)&p->note.next;
 	r->n_cargo += p->is_cargo;
-	runner_propose_turn(n);
+	runner_propose_turn(run);
 }
 
 /* True: it has left the queue's head. */
-static bool try_head(struct node *n, struct runner_proposal *p)
+static bool try_head(struct running *run, struct runner_proposal *p)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	/* Nobody waits for it any more: under its epoch it may be refused or
 	 * count, both are right. */
 	if (!runner_find(r, p->serial))
 		return true;
-	int rc = n->replica ? runner_propose(n, blob_bytes(p->command),
-					     p->serial, p->ticket)
-			    : ERR_NO_LEADER;
+	int rc = run->ground->replica
+			 ? runner_propose(run, blob_bytes(p->command),
+					  p->serial, p->ticket)
+			 : ERR_NO_LEADER;
 	if (!rc)
 		return true;
 	bool may_wait = rc == ERR_BUSY || rc == ERR_NO_LEADER;
-	if (may_wait && node_now_us(n) < p->deadline_us)
+	if (may_wait && ground_now_us(run->ground) < p->deadline_us)
 		return false;
 	tell_fate(r, p->serial,
 		  &(struct task_fate){.ticket = p->ticket, .code = rc});
@@ -195,9 +198,9 @@ static bool try_head(struct node *n, struct runner_proposal *p)
 
 /* Large values take their time. What their task proposes behind them waits, and
  * nobody else does. */
-static bool is_behind_cargo(struct node *n, struct runner_proposal *p)
+static bool is_behind_cargo(struct running *run, struct runner_proposal *p)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	if (r->n_cargo == 0)
 		return false;
@@ -205,26 +208,26 @@ static bool is_behind_cargo(struct node *n, struct runner_proposal *p)
 	     q = (struct runner_proposal *)q->note.next) {
 		if (q->serial != p->serial)
 			continue;
-		p->deadline_us =
-			node_now_us(n) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
+		p->deadline_us = ground_now_us(run->ground) +
+				 (int64_t)LIMIT_PROPOSAL_MS * 1000;
 		return true;
 	}
 	return false;
 }
 
-void runner_propose_turn(struct node *n)
+void runner_propose_turn(struct running *run)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 	struct runner_proposal **at = &r->queue;
 
 	while (*at) {
 		struct runner_proposal *p = *at;
-		if (is_behind_cargo(n, p) ||
-		    (p->is_cargo && !runner_cargo_step(n, p))) {
+		if (is_behind_cargo(run, p) ||
+		    (p->is_cargo && !runner_cargo_step(run, p))) {
 			at = (struct runner_proposal **)&p->note.next;
 			continue;
 		}
-		if (!p->is_cargo && !try_head(n, p))
+		if (!p->is_cargo && !try_head(run, p))
 			return;
 		*at = (struct runner_proposal *)p->note.next;
 		if (!*at)
@@ -244,7 +247,7 @@ void runner_propose_close(struct runner *r)
 	r->flights = NULL;
 }
 
-void runner_say(struct node *n, const char *type, const char *text)
+void runner_say(struct running *run, const char *type, const char *text)
 {
 	Synod__Command__Event event;
 	Synod__Command__Command command;
@@ -252,10 +255,10 @@ void runner_say(struct node *n, const char *type, const char *text)
 	synod__command__event__init(&event);
 	synod__command__command__init(&command);
 	event.type = command_text(type);
-	event.node = command_text(n->config.name);
+	event.node = command_text(run->ground->config.name);
 	event.text = command_text(text);
-	event.time_us = clock_wall_us(&n->clock);
+	event.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
 	command.event = &event;
-	(void)runner_tell(n, &command); /* an event may be lost */
+	(void)runner_tell(run, &command); /* an event may be lost */
 }

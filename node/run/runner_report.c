@@ -52,7 +52,7 @@ static void propose_checkpoint(struct runner_task *t, uint64_t applied,
 	body.upto = upto;
 	take_lags(t, &body.lag_p50_us, &body.lag_p99_us);
 	body.n_rows = t->n_rows;
-	body.time_us = clock_wall_us(&t->node->clock);
+	body.time_us = clock_wall_us(&t->run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT;
 	command.checkpoint = &body;
 	struct blob *sealed = command_seal(&command);
@@ -76,11 +76,11 @@ enum { IDLE_ENTRIES = 1024 };
 
 /* Retention wants to forget and may not: what anybody has looked through
  * counts, or captures would wait for a task that has nothing to do. */
-static bool is_log_held(struct node *n)
+static bool is_log_held(struct running *run)
 {
 	struct log_bounds bounds;
 
-	log_bounds(n->log, &bounds);
+	log_bounds(run->ground->log, &bounds);
 	return bounds.bytes_used > bounds.bytes_max / 8 * 5;
 }
 
@@ -88,7 +88,7 @@ static bool is_log_held(struct node *n)
  * arrived. */
 static bool is_compared(struct runner_task *t)
 {
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	bool is = false;
 
 	for (size_t i = 0; view && i < view->tasks.n; i++) {
@@ -106,7 +106,7 @@ static bool is_compared(struct runner_task *t)
  * letters that were replayed wait for it. */
 static bool is_known(struct runner_task *t, uint64_t applied)
 {
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task = view ? tasks_find(&view->tasks, t->id) : NULL;
 	bool is_known = !task || task->applied >= applied;
 
@@ -119,7 +119,7 @@ static bool is_known(struct runner_task *t, uint64_t applied)
  * has joined likewise; and a capture waits for who comes to its spans. */
 static bool is_waited_for(struct runner_task *t, uint64_t upto)
 {
-	struct view *view = decided_view(&t->node->machine.decided);
+	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task = view ? tasks_find(&view->tasks, t->id) : NULL;
 	const struct catalog_table *table;
 	bool is = task && task->upto < apply_awaited(t->apply);
@@ -140,7 +140,7 @@ static bool is_waited_for(struct runner_task *t, uint64_t upto)
 
 void runner_checkpoint(struct runner_task *t)
 {
-	int64_t now_us = node_now_us(t->node);
+	int64_t now_us = ground_now_us(t->run->ground);
 	uint64_t applied, upto;
 
 	if (apply_state(t->apply) != TASK_RUNNING)
@@ -155,7 +155,7 @@ void runner_checkpoint(struct runner_task *t)
 		return;
 	t->checkpoint_due_us = now_us + (int64_t)LIMIT_CHECKPOINT_MS * 1000;
 	uint64_t worth =
-		is_log_held(t->node) || is_compared(t) ? 1 : IDLE_ENTRIES;
+		is_log_held(t->run) || is_compared(t) ? 1 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&
 	    upto < t->told_upto + worth && is_known(t, applied) &&
 	    !is_waited_for(t, upto))
@@ -204,7 +204,7 @@ static bool take_news(struct runner_task *t, int64_t now_us, struct said *out)
 	return is_due;
 }
 
-static void propose_report(struct node *n, struct runner_task *t,
+static void propose_report(struct running *run, struct runner_task *t,
 			   struct said *said)
 {
 	Synod__Command__TaskReport body;
@@ -221,23 +221,23 @@ static void propose_report(struct node *n, struct runner_task *t,
 	 * it. */
 	task_hint_name(said->hint, t->spec.catalog, t->id, said->table);
 	body.hint = said->hint;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	if (said->first_change_us && !t->is_first_told) {
 		/* When it was, not when it is told: the time of the assignment
 		 * follows from it. */
 		body.first_change_us = (uint64_t)said->first_change_us;
-		body.time_us -= node_now_us(n) -
+		body.time_us -= ground_now_us(run->ground) -
 				(t->started_us + said->first_change_us);
 	}
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT;
 	command.task_report = &body;
-	if (runner_tell(n, &command)) {
+	if (runner_tell(run, &command)) {
 		pthread_mutex_lock(&t->lock);
 		t->is_news = true;
 		pthread_mutex_unlock(&t->lock);
 		return;
 	}
-	t->told_us = node_now_us(n);
+	t->told_us = ground_now_us(run->ground);
 	t->is_first_told |= body.first_change_us != 0;
 	if (t->told_state == said->state && t->told_code == said->code)
 		return;
@@ -251,10 +251,10 @@ static void propose_report(struct node *n, struct runner_task *t,
 
 /* Nobody tells us that a report got lost with a leader. What the cluster
  * believes does: for so long after we told it something else. */
-static void consider_again(struct node *n, struct runner_task *t,
+static void consider_again(struct running *run, struct runner_task *t,
 			   const struct said *said, int64_t now_us)
 {
-	const struct task *known = tasks_find(&n->runner.view->tasks, t->id);
+	const struct task *known = tasks_find(&run->runner.view->tasks, t->id);
 
 	if (!t->told_us || now_us - t->told_us < AGAIN_US || !known ||
 	    known->epoch != t->spec.epoch)
@@ -268,10 +268,10 @@ static void consider_again(struct node *n, struct runner_task *t,
 	pthread_mutex_lock(&t->lock);
 	t->is_news = true;
 	pthread_mutex_unlock(&t->lock);
-	atomic_store(&n->runner.has_news, true);
+	atomic_store(&run->runner.has_news, true);
 }
 
-static void propose_reach(struct node *n, uint32_t connection_id,
+static void propose_reach(struct running *run, uint32_t connection_id,
 			  bool is_reachable)
 {
 	Synod__Command__Reach body;
@@ -279,20 +279,21 @@ static void propose_reach(struct node *n, uint32_t connection_id,
 
 	synod__command__reach__init(&body);
 	synod__command__command__init(&command);
-	body.node_id = n->config.id;
+	body.node_id = run->ground->config.id;
 	body.connection_id = connection_id;
 	body.is_reachable = is_reachable;
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REACH;
 	command.reach = &body;
-	runner_tell(n, &command);
+	runner_tell(run, &command);
 }
 
-void runner_reached(struct node *n, uint32_t connection_id)
+void runner_reached(struct running *run, uint32_t connection_id)
 {
-	if (n->replica && !tasks_is_reachable(&n->runner.view->tasks,
-					      n->config.id, connection_id))
-		propose_reach(n, connection_id, true);
+	if (run->ground->replica &&
+	    !tasks_is_reachable(&run->runner.view->tasks,
+				run->ground->config.id, connection_id))
+		propose_reach(run, connection_id, true);
 }
 
 static bool is_out_of_reach(const struct said *said)
@@ -301,12 +302,12 @@ static bool is_out_of_reach(const struct said *said)
 	       (said->code == ERR_NETWORK || said->code == ERR_TIMEOUT);
 }
 
-static void consider_reach(struct node *n, struct runner_task *t,
+static void consider_reach(struct running *run, struct runner_task *t,
 			   const struct said *said, int64_t now_us)
 {
 	uint32_t id = task_connection(t->id);
-	bool is_known =
-		tasks_is_reachable(&n->runner.view->tasks, n->config.id, id);
+	bool is_known = tasks_is_reachable(&run->runner.view->tasks,
+					   run->ground->config.id, id);
 
 	if (said->state == TASK_RUNNING)
 		t->failing_us = 0;
@@ -317,7 +318,7 @@ static void consider_reach(struct node *n, struct runner_task *t,
 	bool is_lost = t->failing_us && now_us - t->failing_us > FAILING_US;
 	if ((is_lost && is_known) ||
 	    (said->state == TASK_RUNNING && !is_known)) {
-		propose_reach(n, id, !is_lost);
+		propose_reach(run, id, !is_lost);
 		t->reach_due_us = now_us + REACH_US;
 	}
 }
@@ -328,26 +329,26 @@ static void consider_reach(struct node *n, struct runner_task *t,
  */
 enum { HAND_ON_US = 5 * 1000 * 1000 };
 
-static uint64_t next_node(struct node *n)
+static uint64_t next_node(struct running *run)
 {
-	const struct members *m = &n->members;
+	const struct members *m = &run->ground->members;
 	size_t self = 0;
 
-	while (self < m->n && m->list[self].facts.id != n->config.id)
+	while (self < m->n && m->list[self].facts.id != run->ground->config.id)
 		self++;
 	for (size_t i = 1; i < m->n; i++) {
 		const struct member *next = &m->list[(self + i) % m->n];
 		if (next->is_connected &&
-		    !tasks_is_drained(&n->runner.view->tasks, next->facts.id))
+		    !tasks_is_drained(&run->runner.view->tasks, next->facts.id))
 			return next->facts.id;
 	}
 	return 0;
 }
 
-static void consider_hand_on(struct node *n, struct runner_task *t,
+static void consider_hand_on(struct running *run, struct runner_task *t,
 			     const struct said *said, int64_t now_us)
 {
-	int64_t *handed_us = &n->runner.handed_us[t->id % RUNNER_HANDED];
+	int64_t *handed_us = &run->runner.handed_us[t->id % RUNNER_HANDED];
 	Synod__Command__Assign body;
 	Synod__Command__Command command;
 
@@ -358,17 +359,18 @@ static void consider_hand_on(struct node *n, struct runner_task *t,
 	synod__command__assign__init(&body);
 	synod__command__command__init(&command);
 	body.task_id = t->id;
-	body.node_id = next_node(n);
+	body.node_id = next_node(run);
 	body.expected_epoch = t->spec.epoch;
 	body.reason = command_text("log_too_short");
-	body.time_us = clock_wall_us(&n->clock);
+	body.time_us = clock_wall_us(&run->ground->clock);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
 	command.assign = &body;
-	if (!body.node_id || runner_tell(n, &command))
+	if (!body.node_id || runner_tell(run, &command))
 		return;
 	*handed_us = now_us;
 	log_event(LOG_WARN, "task_handed_on", "task=%s to=%s why=%s", t->name,
-		  members_name(&n->members, body.node_id), LOG_Q(said->text));
+		  members_name(&run->ground->members, body.node_id),
+		  LOG_Q(said->text));
 }
 
 static void renew_figures(struct runner_task *t, int64_t now_us)
@@ -390,7 +392,7 @@ static void renew_figures(struct runner_task *t, int64_t now_us)
 	t->seen_us = now_us;
 }
 
-void runner_report(struct node *n, struct runner_task *t, int64_t now_us)
+void runner_report(struct running *run, struct runner_task *t, int64_t now_us)
 {
 	struct said said;
 
@@ -398,19 +400,19 @@ void runner_report(struct node *n, struct runner_task *t, int64_t now_us)
 		return;
 	renew_figures(t, now_us);
 	bool is_due = take_news(t, now_us, &said);
-	consider_reach(n, t, &said, now_us);
-	consider_hand_on(n, t, &said, now_us);
-	consider_again(n, t, &said, now_us);
+	consider_reach(run, t, &said, now_us);
+	consider_hand_on(run, t, &said, now_us);
+	consider_again(run, t, &said, now_us);
 	if (!is_due)
 		return;
 	t->report_due_us = now_us + REPORT_US;
-	propose_report(n, t, &said);
+	propose_report(run, t, &said);
 }
 
-bool runner_figures(struct node *n, uint32_t task_id,
+bool runner_figures(struct running *run, uint32_t task_id,
 		    struct runner_figures *out)
 {
-	for (struct runner_task *t = n->runner.list; t; t = t->next) {
+	for (struct runner_task *t = run->runner.list; t; t = t->next) {
 		if (t->id != task_id || t->is.state != GOAL_RUNNING)
 			continue;
 		pthread_mutex_lock(&t->lock);

@@ -133,7 +133,7 @@ void runner_task_keep_figures(struct runner_task *t)
 	t->has_begun = has_begun;
 	pthread_mutex_unlock(&t->lock);
 	if (is_news)
-		atomic_store(&t->node->figures.has_news, true);
+		atomic_store(&t->run->figures.has_news, true);
 }
 
 static bool is_site(const struct runner_task *t)
@@ -145,7 +145,7 @@ static bool is_site(const struct runner_task *t)
  * has decided nothing since its last one. */
 static int site_wait_ms(struct runner_task *t)
 {
-	uint64_t decided = atomic_load(&t->node->machine.decided.index);
+	uint64_t decided = atomic_load(&t->run->ground->machine.decided.index);
 	bool is_quiet = decided == t->last_decided && !t->rest_us;
 
 	t->last_decided = decided;
@@ -180,8 +180,8 @@ static enum task_state state_of(const struct runner_task *t)
 /* The place, and until when; -1: all are taken. */
 static int take_place(struct runner_task *t, int64_t *until_us)
 {
-	struct runner *r = &t->node->runner;
-	int64_t now_us = node_now_us(t->node);
+	struct runner *r = &t->run->runner;
+	int64_t now_us = ground_now_us(t->run->ground);
 
 	*until_us = now_us + (int64_t)LIMIT_TASK_OPENING_MS * 1000;
 	for (int i = 0; i < LIMIT_TASKS_OPENING; i++) {
@@ -219,7 +219,7 @@ static int64_t step(struct runner_task *t)
 		return QUEUE_US;
 	int64_t wait_us = work(t);
 	/* It may be another one's by now. */
-	atomic_compare_exchange_strong(&t->node->runner.opening_us[place],
+	atomic_compare_exchange_strong(&t->run->runner.opening_us[place],
 				       &until_us, 0);
 	return wait_us;
 }
@@ -250,7 +250,7 @@ enum { REST_US = 1000 * 1000 };
 /* True once, when the task has rested for a while behind some work. */
 static bool has_come_to_rest(struct runner_task *t)
 {
-	int64_t now_us = node_now_us(t->node);
+	int64_t now_us = ground_now_us(t->run->ground);
 
 	if (state_of(t) != TASK_RUNNING || t->total != t->rest_total) {
 		t->rest_total = t->total;
@@ -323,21 +323,21 @@ static void init_sync(struct runner_task *t)
 	pthread_condattr_destroy(&attr);
 }
 
-int runner_task_start(struct node *n, struct runner_task *t, struct err *e)
+int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 {
 	init_sync(t);
 	t->fates_tail = &t->fates;
 	t->state = TASK_STARTING;
 	t->ports = runner_ports(t);
-	t->started_us = t->seen_us = node_now_us(n);
+	t->started_us = t->seen_us = ground_now_us(run->ground);
 	t->rest_us = t->started_us + REST_US;
-	stats_task(n, t);
+	meters_open(run, t);
 	if (task_kind(t->id) == TASK_CAPTURE)
 		t->capture = capture_new(&t->spec, &t->ports);
 	else
 		t->apply = apply_new(&t->spec, &t->ports);
 	/* What was told of it is not true any more. */
-	atomic_store(&n->figures.has_news, true);
+	atomic_store(&run->figures.has_news, true);
 	int rc = start_thread(t, e);
 	if (rc)
 		close_task(t);

@@ -4,9 +4,9 @@
 #define NODE_RUN_RUNNER_TASK_H
 
 #include "base/thread.h"
-#include "node/node.h"
 #include "node/run/rate.h"
 #include "node/run/runner.h"
+#include "node/run/running.h"
 #include "node/task/apply.h"
 #include "node/task/capture.h"
 
@@ -59,7 +59,7 @@ struct runner_meters {
 
 struct runner_task {
 	struct runner_task *next;
-	struct node *node;
+	struct running *run;
 	uint64_t serial; /* never used again, unlike the pointer */
 	uint32_t id;
 	struct goal_running is; /* loop */
@@ -132,7 +132,8 @@ struct runner_task {
 /* -- runner_task.c: its life ------------------------------------------------
  */
 /* Prepare and start. Loop. The caller links it. */
-int runner_task_start(struct node *n, struct runner_task *t, struct err *e);
+int runner_task_start(struct running *run, struct runner_task *t,
+		      struct err *e);
 /* Tell it to stop; to be repeated, for one call of the connector may follow the
  * other. Loop. */
 void runner_task_stop(struct runner_task *t);
@@ -173,7 +174,7 @@ void runner_window_free(struct runner_window *w);
 /* On its thread, between two steps: how far it is. */
 void runner_checkpoint(struct runner_task *t);
 /* On the loop: reports, reach, figures. */
-void runner_report(struct node *n, struct runner_task *t, int64_t now_us);
+void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
 
 /* -- runner_propose.c: through the loop --------------------------------------
  */
@@ -200,16 +201,17 @@ struct runner_flight {
 	uint32_t life;
 	bool is_used;
 };
-void runner_propose_turn(struct node *n);
+void runner_propose_turn(struct running *run);
 /* Into the replica; the fate goes to the task with that serial, or see below.
  */
-int runner_propose(struct node *n, struct bytes command, uint64_t serial,
+int runner_propose(struct running *run, struct bytes command, uint64_t serial,
 		   uint64_t ticket);
 void runner_propose_close(struct runner *r);
-void runner_take_proposal(struct node *n, struct runner_proposal *p);
+void runner_take_proposal(struct running *run, struct runner_proposal *p);
 /* The proposal that opens the gate; its fate goes to runner_gate_fate. */
 #define RUNNER_GATE UINT64_MAX
-int runner_ask_gate(struct node *n, const Synod__Command__Command *command);
+int runner_ask_gate(struct running *run,
+		    const Synod__Command__Command *command);
 void runner_gate_fate(struct runner *r, uint64_t ticket, int code,
 		      uint64_t index);
 struct runner_task *runner_find(struct runner *r, uint64_t serial);
@@ -222,10 +224,10 @@ int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 		 struct err *e);
 /* Loop: the next piece, if it is time. True: all of it is in the log, or
  * nobody waits for it any more. */
-bool runner_cargo_step(struct node *n, struct runner_proposal *p);
+bool runner_cargo_step(struct running *run, struct runner_proposal *p);
 /* Serial of its pieces; the ticket says which one it was. */
 #define RUNNER_CARGO (UINT64_MAX - 1)
-void runner_cargo_fate(struct node *n, uint64_t ticket, int code);
+void runner_cargo_fate(struct running *run, uint64_t ticket, int code);
 
 /* -- runner_told.c: what else the task's own connection did; task_ports ------
  */

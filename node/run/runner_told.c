@@ -29,14 +29,14 @@ void runner_told(void *ctx, uint64_t after, uint64_t upto,
 	struct log_entry entry;
 	struct bytes changes;
 
-	pthread_rwlock_rdlock(&t->node->runner.stores);
-	if (log_read_begin(t->node->log, &reader, NULL) == 0) {
+	pthread_rwlock_rdlock(&t->run->runner.stores);
+	if (log_read_begin(t->run->ground->log, &reader, NULL) == 0) {
 		while (after < upto &&
 		       log_read(&reader, ++after, &entry, NULL) == 0)
 			if (read_batch(t, &entry, &changes))
 				take(arg, changes);
 		log_read_end(&reader);
 	}
-	pthread_rwlock_unlock(&t->node->runner.stores);
-	mapped_look(t->node);
+	pthread_rwlock_unlock(&t->run->runner.stores);
+	mapped_look(t->run->ground);
 }

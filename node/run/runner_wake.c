@@ -43,22 +43,23 @@ static void hear_batch(struct runner_task *t, const struct catalog *catalog,
 	t->fed_by = is_fed ? t->fed_by | source : t->fed_by & ~source;
 }
 
-void runner_hear(struct node *n, const struct delivery_source *batch)
+void runner_hear(struct running *run, const struct delivery_source *batch)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	pthread_mutex_lock(&r->lock);
 	for (struct runner_task *t = r->list; t; t = t->next)
 		if (batch && is_choosy(t))
-			hear_batch(t, n->machine.control.catalog, batch);
+			hear_batch(t, run->ground->machine.control.catalog,
+				   batch);
 		else
 			t->is_concerned = true;
 	pthread_mutex_unlock(&r->lock);
 }
 
-void runner_wake(struct node *n, unsigned changed)
+void runner_wake(struct running *run, unsigned changed)
 {
-	struct runner *r = &n->runner;
+	struct runner *r = &run->runner;
 
 	if (!(changed & (CONTROL_CHANGED_LEDGER | CONTROL_CHANGED_DEFINITION)))
 		return;

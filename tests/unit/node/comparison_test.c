@@ -15,13 +15,14 @@
 
 #include "base/check.h"
 #include "declare.h"
-#include "node/node.h"
+#include "node/admin/admin.h"
 
 enum { ROWS = 3000, WAIT_MS = 60000 };
 
 struct rig {
 	struct declare declare;
-	struct node *node;
+	struct ground ground;
+	struct admin admin;
 	char dir[40], paths[2][64];
 };
 
@@ -85,11 +86,11 @@ static int setup(void **state)
 	declare_table(&r->declare, pair, 4, "d");
 	struct view_catalog *catalog =
 		view_catalog_new(catalog_of(&r->declare.d), 1);
-	r->node = mem_zero(1, sizeof *r->node);
-	r->node->clock = clock_system();
-	r->node->config.data = r->dir;
-	decided_init(&r->node->machine.decided, 1000);
-	decided_reset(&r->node->machine.decided, 5,
+	r->admin.ground = &r->ground;
+	r->ground.clock = clock_system();
+	r->ground.config.data = r->dir;
+	decided_init(&r->ground.machine.decided, 1000);
+	decided_reset(&r->ground.machine.decided, 5,
 		      view_new(5, catalog, &tasks));
 	view_catalog_unref(catalog);
 	*state = r;
@@ -100,14 +101,13 @@ static int teardown(void **state)
 {
 	struct rig *r = *state;
 
-	assert_true(comparisons_close(r->node));
-	decided_clear(&r->node->machine.decided);
+	assert_true(comparisons_close(&r->admin));
+	decided_clear(&r->ground.machine.decided);
 	declare_free(&r->declare);
 	for (size_t i = 0; i < 2; i++)
 		unlink(r->paths[i]);
 	/* Nothing else was left there. */
 	assert_int_equal(rmdir(r->dir), 0);
-	free(r->node);
 	free(r);
 	return 0;
 }
@@ -117,7 +117,7 @@ static int begin(struct rig *r, uint64_t *id, struct err *e)
 	const struct comparison_wish wish = {.sync = r->declare.d.syncs[0],
 					     .n_rows = 10};
 
-	return comparison_begin(r->node, &wish, id, e);
+	return comparison_begin(&r->admin, &wish, id, e);
 }
 
 static void nap(void)
@@ -127,15 +127,15 @@ static void nap(void)
 
 static struct comparison_state finish(struct rig *r, uint64_t id)
 {
-	int64_t end_us = node_now_us(r->node) + WAIT_MS * 1000LL;
+	int64_t end_us = ground_now_us(&r->ground) + WAIT_MS * 1000LL;
 	struct comparison_state s;
 
 	while (true) {
-		comparisons_turn(r->node, node_now_us(r->node));
-		assert_true(comparison_look(r->node, id, &s));
+		comparisons_turn(&r->admin, ground_now_us(&r->ground));
+		assert_true(comparison_look(&r->admin, id, &s));
 		if (s.is_done)
 			return s;
-		if (node_now_us(r->node) > end_us)
+		if (ground_now_us(&r->ground) > end_us)
 			fail_msg("it does not end");
 		nap();
 	}
@@ -165,9 +165,9 @@ static void test_rows_of_two_files_that_differ(void **state)
 	assert_string_equal(row->fields[0]->values[1], "rome: \"item 7\"");
 	row = s.report->rows[1 - at].row;
 	assert_string_equal(row->lacking[0], "rome");
-	comparison_end(r->node, id);
-	comparisons_turn(r->node, node_now_us(r->node));
-	assert_false(comparison_look(r->node, id, &s));
+	comparison_end(&r->admin, id);
+	comparisons_turn(&r->admin, ground_now_us(&r->ground));
+	assert_false(comparison_look(&r->admin, id, &s));
 }
 
 /* Each has to stand still for a while. */
@@ -181,14 +181,14 @@ static void test_tables_that_differ_wait_together(void **state)
 		"DELETE FROM stock WHERE id = 9; INSERT INTO b VALUES (1, "
 		"'b'); "
 		"INSERT INTO c VALUES (1, 'c'); INSERT INTO d VALUES (1, 'd')");
-	int64_t from_us = node_now_us(r->node);
+	int64_t from_us = ground_now_us(&r->ground);
 	assert_int_equal(begin(r, &id, &e), 0);
 	struct comparison_state s = finish(r, id);
 	assert_int_equal(s.e.code, 0);
 	for (size_t i = 0; i < s.n_tables; i++)
 		assert_int_equal(s.tables[i]->n_differing, 1);
 	assert_int_equal(s.report->n, 4);
-	assert_true(node_now_us(r->node) - from_us < 3 * DIFFER_STILL_US);
+	assert_true(ground_now_us(&r->ground) - from_us < 3 * DIFFER_STILL_US);
 }
 
 static void test_equal_files(void **state)
@@ -230,14 +230,15 @@ static void test_it_ends_when_nobody_asks(void **state)
 		assert_int_equal(begin(r, &ids[i], &e), 0);
 	assert_int_equal(begin(r, &ids[LIMIT_COMPARING], &e), ERR_BUSY);
 	int64_t later_us =
-		node_now_us(r->node) + LIMIT_COMPARE_QUIET_MS * 1000LL;
-	int64_t end_us = node_now_us(r->node) + WAIT_MS * 1000LL;
-	while (r->node->comparisons.list && node_now_us(r->node) < end_us) {
-		comparisons_turn(r->node, later_us);
+		ground_now_us(&r->ground) + LIMIT_COMPARE_QUIET_MS * 1000LL;
+	int64_t end_us = ground_now_us(&r->ground) + WAIT_MS * 1000LL;
+	while (r->admin.comparisons.list &&
+	       ground_now_us(&r->ground) < end_us) {
+		comparisons_turn(&r->admin, later_us);
 		nap();
 	}
 	for (size_t i = 0; i < LIMIT_COMPARING; i++)
-		assert_false(comparison_look(r->node, ids[i], &s));
+		assert_false(comparison_look(&r->admin, ids[i], &s));
 	assert_int_equal(begin(r, &ids[0], &e), 0);
 }
 

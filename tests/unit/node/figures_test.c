@@ -24,8 +24,9 @@ static int setup(void **state)
 	struct node *n = mem_zero(1, sizeof *n);
 
 	now_us = START_US;
-	n->clock = (struct clock){&now_us, fake_now, fake_now};
-	n->config.id = 1;
+	n->ground.clock = (struct clock){&now_us, fake_now, fake_now};
+	n->ground.config.id = 1;
+	n->run.ground = &n->ground;
 	*state = n;
 	return 0;
 }
@@ -34,7 +35,7 @@ static int teardown(void **state)
 {
 	struct node *n = *state;
 
-	figures_clear(&n->figures);
+	figures_clear(&n->run.figures);
 	free(n);
 	return 0;
 }
@@ -53,7 +54,7 @@ static void tell(struct node *n, uint64_t epoch, bool is_starting)
 	body.tasks = list;
 	body.n_tasks = epoch != 0;
 	struct blob *frame = codec_seal(CODEC_FIGURES, &body.base);
-	assert_true(figures_take(n, OWNER, frame));
+	assert_true(figures_take(&n->run, OWNER, frame));
 	blob_unref(frame);
 }
 
@@ -65,7 +66,7 @@ static bool is_starting(struct node *n)
 			       .epoch = EPOCH,
 			       .reported_us = START_US};
 
-	return figures_is_starting(n, &t);
+	return figures_is_starting(&n->run, &t);
 }
 
 static void test_a_capture_has_begun_when_its_owner_says_so(void **state)

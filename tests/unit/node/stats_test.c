@@ -8,7 +8,9 @@
 
 #include <cmocka.h>
 
-#include "node/node.h"
+#include "node/ground/ground.h"
+#include "node/loop/gauges.h"
+#include "proto/admin.pb-c.h"
 
 /* Memory that the program itself holds is counted, and falls when given back:
  * the figure is not the peak. */
@@ -46,16 +48,16 @@ static void test_cpu_only_grows(void **state)
 /* One family, one HELP and TYPE; every fate counts once. */
 static void test_metrics_are_exposed(void **state)
 {
-	struct node *n = mem_zero(1, sizeof(*n));
+	struct ground *ground = mem_zero(1, sizeof(*ground));
 	size_t len;
 
-	stats_open(n);
-	stats_fate(&n->stats, 0);
-	stats_fate(&n->stats, 0);
-	stats_fate(&n->stats, ERR_REFUSED);
-	stats_fate(&n->stats, ERR_UNKNOWN_FATE);
-	histogram_add(n->stats.loop_lag_us, 1500);
-	char *text = metrics_expose(&n->stats.registry, &len);
+	stats_open(ground);
+	stats_fate(&ground->stats, 0);
+	stats_fate(&ground->stats, 0);
+	stats_fate(&ground->stats, ERR_REFUSED);
+	stats_fate(&ground->stats, ERR_UNKNOWN_FATE);
+	histogram_add(ground->stats.loop_lag_us, 1500);
+	char *text = metrics_expose(&ground->stats.registry, &len);
 	assert_int_equal(strlen(text), len);
 	assert_non_null(strstr(
 		text, "synod_raft_proposals_total{result=\"committed\"} 2"));
@@ -68,23 +70,23 @@ static void test_metrics_are_exposed(void **state)
 	assert_non_null(family);
 	assert_null(strstr(family + 1, "# TYPE synod_raft_proposals_total"));
 	free(text);
-	stats_close(&n->stats);
-	free(n);
+	stats_close(&ground->stats);
+	free(ground);
 }
 
 /* What the ledger refused before this process began is not its count. */
 static void test_refused_batches_count_from_the_first_look(void **state)
 {
-	struct node *n = mem_zero(1, sizeof(*n));
-	struct stats *s = &n->stats;
+	struct ground *ground = mem_zero(1, sizeof(*ground));
+	struct stats *s = &ground->stats;
 
-	stats_open(n);
-	stats_take_figures(s, &(struct ledger_figures){.n_refused = 5});
+	stats_open(ground);
+	gauges_take_figures(s, &(struct ledger_figures){.n_refused = 5});
 	assert_int_equal(metric_get(s->deduplicated), 0);
-	stats_take_figures(s, &(struct ledger_figures){.n_refused = 7});
+	gauges_take_figures(s, &(struct ledger_figures){.n_refused = 7});
 	assert_int_equal(metric_get(s->deduplicated), 2);
 	stats_close(s);
-	free(n);
+	free(ground);
 }
 
 /* Every request that there is has a place of its own. */
@@ -92,26 +94,27 @@ static void test_requests_are_counted_by_command_and_result(void **state)
 {
 	const ProtobufCMessageDescriptor *all =
 		&synod__admin__request__descriptor;
-	struct node *n = mem_zero(1, sizeof(*n));
+	struct ground *ground = mem_zero(1, sizeof(*ground));
 	size_t len;
 
-	stats_open(n);
+	stats_open(ground);
 	for (unsigned i = 0; i < all->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &all->fields[i];
 		struct stats_answers *a =
-			stats_answers(&n->stats, f->id, f->name);
+			stats_answers(&ground->stats, f->id, f->name);
 		metric_add(a->answered, 1);
 		assert_int_equal(metric_get(a->answered), 1);
-		assert_ptr_equal(a, stats_answers(&n->stats, f->id, f->name));
+		assert_ptr_equal(a,
+				 stats_answers(&ground->stats, f->id, f->name));
 	}
-	char *text = metrics_expose(&n->stats.registry, &len);
+	char *text = metrics_expose(&ground->stats.registry, &len);
 	assert_non_null(strstr(text, "\nsynod_admin_requests_total{command="
 				     "\"pause\",result=\"answered\"} 1\n"));
 	assert_non_null(strstr(text, "\nsynod_admin_requests_total{command="
 				     "\"pause\",result=\"refused\"} 0\n"));
 	free(text);
-	stats_close(&n->stats);
-	free(n);
+	stats_close(&ground->stats);
+	free(ground);
 }
 
 int main(void)

@@ -130,7 +130,7 @@ static void look_at_letters(struct look *l, const struct kv *kv,
 }
 
 /* -- both ------------------------------------------------------------------ */
-void stats_take_figures(struct stats *s, const struct ledger_figures *f)
+void gauges_take_figures(struct stats *s, const struct ledger_figures *f)
 {
 	if (!s->is_counting) {
 		s->conflict_id = f->n_conflicts;
@@ -147,7 +147,7 @@ static void look(const struct kv *kv, void *ctx)
 	struct ledger_figures f;
 
 	ledger_figures(kv, &f);
-	stats_take_figures(l->s, &f);
+	gauges_take_figures(l->s, &f);
 	if (!l->catalog)
 		return;
 	count_new(l, kv, f.n_conflicts);
@@ -177,10 +177,10 @@ static int64_t age_s(int64_t now_us, int64_t time_us)
 	return time_us && now_us > time_us ? (now_us - time_us) / SECOND : 0;
 }
 
-void stats_refresh_ledger(struct node *n)
+void gauges_read_ledger(struct node *n)
 {
-	struct stats *s = &n->stats;
-	struct view *view = decided_view(&n->machine.decided);
+	struct stats *s = &n->ground.stats;
+	struct view *view = decided_view(&n->ground.machine.decided);
 	struct clock clock = clock_system();
 	struct look l = {.s = s,
 			 .catalog = view ? view->catalog : NULL,
@@ -188,7 +188,7 @@ void stats_refresh_ledger(struct node *n)
 
 	if (l.catalog)
 		begin(&l);
-	state_read(n->state, look, &l);
+	state_read(n->ground.state, look, &l);
 	metric_set(s->oldest_open_s, age_s(l.now_us, l.oldest_open_us));
 	metric_set(s->oldest_letter_s, age_s(l.now_us, l.oldest_letter_us));
 	view_unref(view);

@@ -22,15 +22,16 @@ static void show_queue(struct stats *s, const char *label, size_t bytes,
 /* Of all that are sent to: who is slow fills his alone. */
 static size_t fullest_peer(struct node *n)
 {
-	const struct members *m = &n->members;
+	const struct members *m = &n->ground.members;
 	size_t most = 0;
 
 	for (size_t i = 0; i < m->n; i++) {
 		if (i == m->self)
 			continue;
 		for (int channel = 0; channel < WIRE__CHANNELS; channel++) {
-			size_t bytes = wire_queued(n->wire, m->list[i].facts.id,
-						   (enum wire_channel)channel);
+			size_t bytes =
+				wire_queued(n->ground.wire, m->list[i].facts.id,
+					    (enum wire_channel)channel);
 			most = bytes > most ? bytes : most;
 		}
 	}
@@ -51,12 +52,13 @@ static void show_readers(struct stats *s, const char *label,
 
 static void show_fitness(struct node *n)
 {
-	const Synod__Peer__Fitness *c = &n->fitness.told;
-	struct stats *s = &n->stats;
+	const Synod__Peer__Fitness *c = &n->run.fitness.told;
+	struct stats *s = &n->ground.stats;
 	int64_t n_silent = 0;
 
-	for (size_t i = 0; i < n->members.n; i++)
-		n_silent += !plan_is_heard(n, &n->members.list[i]);
+	for (size_t i = 0; i < n->ground.members.n; i++)
+		n_silent +=
+			!assign_is_heard(&n->run, &n->ground.members.list[i]);
 	show(s, "synod_store_disk_free_bytes",
 	     "Free on the disk of the data directory.", "",
 	     (int64_t)c->disk_free_bytes);
@@ -74,20 +76,21 @@ static void show_fitness(struct node *n)
 	     c->file_adds[0] || c->file_lacks[0]);
 }
 
-void stats_refresh_limits(struct node *n)
+void gauges_read_limits(struct node *n)
 {
-	struct stats *s = &n->stats;
-	int64_t now_us = node_now_us(n);
+	struct stats *s = &n->ground.stats;
+	int64_t now_us = ground_now_us(&n->ground);
 
-	show_queue(s, "queue=\"tasks\"", atomic_load(&n->runner.queue_bytes),
+	show_queue(s, "queue=\"tasks\"",
+		   atomic_load(&n->run.runner.queue_bytes),
 		   LIMIT_TASK_QUEUE_BYTES);
-	show_queue(s, "queue=\"state\"", n->view.lag_bytes,
+	show_queue(s, "queue=\"state\"", n->ground.view.lag_bytes,
 		   LIMIT_APPLY_LAG_BYTES);
 	show_queue(s, "queue=\"peer\"", fullest_peer(n),
 		   LIMIT_PEER_QUEUE_BYTES);
 	show_fitness(n);
-	readers_of_log(&s->log_readers, n->log, now_us);
-	readers_of_state(&s->state_readers, n->state, now_us);
+	readers_of_log(&s->log_readers, n->ground.log, now_us);
+	readers_of_state(&s->state_readers, n->ground.state, now_us);
 	show_readers(s, "store=\"log\"", &s->log_readers);
 	show_readers(s, "store=\"state\"", &s->state_readers);
 }

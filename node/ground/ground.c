@@ -1,0 +1,105 @@
+#include "node/ground/ground.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sysexits.h>
+
+#include "base/log.h"
+#include "cluster/core/command.h"
+#include "proto/level.h"
+
+int64_t ground_now_us(const struct ground *ground)
+{
+	return clock_mono_us(&ground->clock);
+}
+
+void ground_wake(struct ground *ground)
+{
+	ground->mailbox.wake(ground->mailbox.wake_ctx);
+}
+
+int ground_exit_code(int err)
+{
+	switch (err) {
+	case 0:
+		return EX_OK;
+	case ERR_PERMISSION:
+		return EX_NOPERM;
+	case ERR_INVALID:
+	case ERR_IDENTITY:
+	case ERR_FORMAT:
+	case ERR_TLS:
+	case ERR_LIMIT:
+	case ERR_NOTFOUND:
+	case ERR_EXISTS:
+		return EX_CONFIG;
+	case ERR_IO:
+	case ERR_CORRUPT:
+		return EX_IOERR;
+	case ERR_FULL: /* it may start again until there is room */
+		return EX_TEMPFAIL;
+	case ERR_LOCKED:
+	case ERR_NETWORK:
+	case ERR_TIMEOUT:
+		return EX_UNAVAILABLE;
+	case ERR_SYSTEM:
+	case ERR_NOMEM:
+		return EX_OSERR;
+	default:
+		return EX_SOFTWARE;
+	}
+}
+
+void ground_fatal(struct ground *ground, int exit_code, const char *fmt, ...)
+{
+	char text[ERR_TEXT_MAX];
+	va_list args;
+
+	if (ground->exit_code)
+		return; /* the first reason is the reason */
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	log_event(LOG_ERROR, "fatal", "why=%s exit=%d", LOG_Q(text), exit_code);
+	ground->exit_code = exit_code;
+	ground->phase = NODE_STOPPING;
+}
+
+const char *ground_base_dir(const struct ground *ground)
+{
+	return ground->config.data;
+}
+
+/* -- proposing: nothing that a member would not understand ----------------- */
+uint32_t ground_level(void)
+{
+	const char *text = getenv("SYNOD_LEVEL");
+	long level = text ? strtol(text, NULL, 10) : LEVEL_NOW;
+
+	return level >= LEVEL_FIRST && level < LEVEL_NOW ? (uint32_t)level
+							 : LEVEL_NOW;
+}
+
+/* Once all nodes speak what this one does, nothing has to be looked at: it
+ * cannot say more than it knows. */
+int ground_propose(struct ground *ground, struct bytes command, uint64_t tag,
+		   struct err *e)
+{
+	uint32_t has = ground->members.level;
+
+	if (has < LEVEL_NOW && command_level_sealed(command) > has)
+		return err_set(e, ERR_REFUSED,
+			       "the cluster speaks level %" PRIu32
+			       " until all nodes are upgraded, and this is "
+			       "newer",
+			       has);
+	return replica_propose(ground->replica, command, tag, e);
+}
+
+const char *ground_propose_hint(int code)
+{
+	return code == ERR_REFUSED ? "synodctl doctor says which versions run"
+				   : "try again, or ask another node";
+}

@@ -1,0 +1,24 @@
+/* Meters: the metrics of tasks. They come and go with what is declared, so a
+ * series is looked up before it is made. Loop thread, unless said otherwise. */
+#ifndef NODE_RUN_METERS_H
+#define NODE_RUN_METERS_H
+
+#include "node/ground/stats.h"
+#include "proto/definition.pb-c.h"
+
+struct runner_meters;
+struct runner_task;
+struct running;
+
+/* Fill in what a task counts into, before it runs. */
+void meters_open(struct running *run, struct runner_task *t);
+/* Where rows are counted that do not pass a rule of the task's sync; NULL: it
+ * has no such rule. Any thread. */
+struct metric *meters_rule(const struct runner_meters *m,
+			   const Synod__Definition__Quality *q);
+/* A task was given to a node, for this reason (a literal). */
+void meters_assigned(struct stats *s, const char *reason);
+/* Which tasks run here. */
+void meters_refresh(struct running *run);
+
+#endif

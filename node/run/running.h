@@ -1,0 +1,36 @@
+/* Running: what the files of this room share. They give tasks to nodes
+ * (assign), run those of this one (runner), tell the others how far they are
+ * (figures), and follow what changes in the databases (evolve, join, regain).
+ * None of them knows of a request or of the loop.
+ *
+ * Loop thread, unless a member's own header says otherwise. */
+#ifndef NODE_RUN_RUNNING_H
+#define NODE_RUN_RUNNING_H
+
+#include "node/ground/ground.h"
+#include "node/run/assign.h"
+#include "node/run/errands.h"
+#include "node/run/evolve.h"
+#include "node/run/figures.h"
+#include "node/run/fitness.h"
+#include "node/run/join.h"
+#include "node/run/meters.h"
+#include "node/run/referee.h"
+#include "node/run/regain.h"
+#include "node/run/runner.h"
+
+struct running {
+	struct ground *ground;
+	struct assigner assigner;
+	struct runner runner;
+	struct forget *forgets; /* runner_forget.c */
+	struct figures figures;
+	struct fitness fitness;
+	struct errands errands;
+	struct evolver evolver;
+	struct joiner joiner;
+	struct regainer regainer;
+	struct referee referee;
+};
+
+#endif
