@@ -5,6 +5,7 @@ synod_room(synod_core
     catalog.c
     command.c
     control.c
+    control_copy.c
     control_event.c
     control_ledger.c
     control_member.c
@@ -14,58 +15,59 @@ synod_room(synod_core
     definition_grow.c
     definition_rule.c
     depot.c
-    ledger.c
-    ledger_authority.c
-    ledger_base.c
-    ledger_batch.c
-    ledger_cargo.c
-    ledger_chain.c
-    ledger_clash.c
-    ledger_clash_resolve.c
-    ledger_difference.c
-    ledger_doubt.c
-    ledger_copy.c control_copy.c
-    ledger_join.c
-    ledger_elder.c
-    ledger_emptied.c
-    ledger_hold.c
-    ledger_image.c
-    ledger_inventory.c
-    ledger_journal.c
-    ledger_kept.c
-    ledger_kind.c
-    ledger_letter.c
-    ledger_lost.c
-    ledger_marks.c
-    ledger_memory.c
-    ledger_parting.c
-    ledger_merge.c
-    ledger_open.c
-    ledger_part.c
-    ledger_question.c
-    ledger_refuge.c
-    ledger_register.c
-    ledger_replay.c
-    ledger_resolve.c
-    ledger_restored.c
-    ledger_rival.c
-    ledger_row.c
-    ledger_row_key.c
-    ledger_row_life.c
-    ledger_row_sides.c
-    ledger_settle.c
-    ledger_stranger.c
-    ledger_tidy.c
-    ledger_turn.c
-    ledger_unread.c
-    ledger_verdict.c
-    merge.c
-    merge_object.c merge_value.c
     outcome.c
     planner.c
-    policy.c
     revision.c
     tasks.c
     tasks_obstacle.c
     vvec.c
+    ledger/batch.c
+    ledger/cargo.c
+    ledger/ledger.c
+    ledger/memory.c
+    ledger/tidy.c
+    ledger/turn.c
+    ledger/conflict/authority.c
+    ledger/conflict/clash.c
+    ledger/conflict/clash_resolve.c
+    ledger/conflict/fight.c
+    ledger/conflict/journal.c
+    ledger/conflict/kind.c
+    ledger/conflict/merge.c
+    ledger/conflict/merge_object.c
+    ledger/conflict/merge_value.c
+    ledger/conflict/open.c
+    ledger/conflict/policy.c
+    ledger/conflict/question.c
+    ledger/conflict/refuge.c
+    ledger/conflict/resolve.c
+    ledger/conflict/settle.c
+    ledger/conflict/stranger.c
+    ledger/conflict/verdict.c
+    ledger/heal/copy.c
+    ledger/heal/difference.c
+    ledger/heal/doubt.c
+    ledger/heal/elder.c
+    ledger/heal/inventory.c
+    ledger/heal/lost.c
+    ledger/heal/restored.c
+    ledger/letter/chain.c
+    ledger/letter/letter.c
+    ledger/letter/replay.c
+    ledger/letter/unread.c
+    ledger/part/departure.c
+    ledger/part/join.c
+    ledger/part/part.c
+    ledger/part/register.c
+    ledger/part/rival.c
+    ledger/row/base.c
+    ledger/row/credits.c
+    ledger/row/emptied.c
+    ledger/row/image.c
+    ledger/row/omitted.c
+    ledger/row/paused.c
+    ledger/row/row.c
+    ledger/row/row_key.c
+    ledger/row/row_life.c
+    ledger/row/row_sides.c
   NEEDS synod_base synod_proto)

@@ -8,7 +8,7 @@
 #include "base/digest.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
-#include "cluster/core/ledger_cargo.h"
+#include "cluster/core/ledger/cargo.h"
 #include "proto/level.h"
 
 static const struct bytes summary_key = {(const uint8_t[]){KEY_SUMMARY}, 1};

@@ -37,7 +37,7 @@
 #include "base/kv.h"
 #include "cluster/core/catalog.h"
 #include "cluster/core/depot.h"
-#include "cluster/core/ledger.h"
+#include "cluster/core/ledger/ledger.h"
 #include "cluster/core/tasks.h"
 #include "proto/limits.h"
 

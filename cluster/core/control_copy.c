@@ -1,7 +1,7 @@
 /* Commands about copies: the ledger keeps them, and people are told of a loss.
  */
 #include "cluster/core/control_internal.h"
-#include "cluster/core/ledger_copy.h"
+#include "cluster/core/ledger/heal/copy.h"
 
 /* One event for all of them: it names the first. */
 static void say_lost(struct control_turn *t, const Synod__Command__Sights *in)

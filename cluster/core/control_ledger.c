@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "cluster/core/control_internal.h"
-#include "cluster/core/ledger_doubt.h"
-#include "cluster/core/ledger_elder.h"
-#include "cluster/core/ledger_inventory.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/heal/doubt.h"
+#include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/part/join.h"
 #include "proto/level.h"
 
 struct ledger_world control_world(const struct control_turn *t)

@@ -3,7 +3,7 @@
 
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
-#include "cluster/core/ledger_open.h"
+#include "cluster/core/ledger/conflict/open.h"
 #include "proto/level.h"
 
 static const struct bytes cluster_key = {(const uint8_t[]){KEY_CLUSTER}, 1};

@@ -6,10 +6,10 @@
 #include "base/check.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/definition.h"
-#include "cluster/core/ledger_copy.h"
-#include "cluster/core/ledger_elder.h"
-#include "cluster/core/ledger_inventory.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/part/join.h"
 #include "cluster/core/revision.h"
 
 static const char *connection_name(const struct control_turn *t, uint32_t id)

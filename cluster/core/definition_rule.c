@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "cluster/core/merge.h"
+#include "cluster/core/ledger/conflict/merge.h"
 #include "proto/value.h"
 
 #define TYPE(name) (UINT32_C(1) << VALUE_##name)

@@ -8,7 +8,7 @@
  *
  * The last of these are counted by the way: while there is anything in the
  * depot, the ledger works on a kv that looks at what it writes
- * (ledger_cargo.h). Without large values nothing of this is ever touched.
+ * (ledger/cargo.h). Without large values nothing of this is ever touched.
  *
  * Keys, f is the fingerprint of the value, numbers in keys big-endian and in
  * values little-endian:

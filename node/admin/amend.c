@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "cluster/core/ledger_image.h"
-#include "cluster/core/merge.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/row/image.h"
 #include "connectors/text.h"
 #include "connectors/worth.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/arena.h"
 #include "cluster/core/catalog.h"
-#include "cluster/core/ledger_question.h"
+#include "cluster/core/ledger/conflict/question.h"
 
 /* What becomes of a field. */
 struct amend_effect {

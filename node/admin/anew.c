@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/core/ledger_image.h"
-#include "cluster/core/merge.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/row/image.h"
 
 /* A row that came of a verdict. */
 struct outcome {

@@ -1,5 +1,6 @@
 /* Anew: what a conflict of the journal would have become under other rules. The
- * ledger's own function decides (cluster/core/merge.h); nothing is written.
+ * ledger's own function decides (cluster/core/ledger/conflict/merge.h); nothing
+ * is written.
  *
  * Pure; any thread. What comes out lives in the arena. */
 #ifndef NODE_ADMIN_ANEW_H

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
-#include "cluster/core/ledger_open.h"
-#include "cluster/core/ledger_question.h"
+#include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/conflict/question.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
 #include "node/admin/newest.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
-#include "cluster/core/policy.h"
+#include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
 
 /* -- syncs -------------------------------------------------------------------

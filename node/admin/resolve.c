@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/core/ledger_image.h"
+#include "cluster/core/ledger/row/image.h"
 #include "node/admin/admin.h"
 
 enum { RESOLVE_MAX = 1000, VALUE_TEXT_MAX = 256 };

@@ -5,9 +5,9 @@
 
 #include "base/log.h"
 #include "cluster/core/definition.h"
-#include "cluster/core/ledger_copy.h"
-#include "cluster/core/ledger_inventory.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/part/join.h"
 #include "node/admin/admin.h"
 #include "node/task/compare_part.h"
 #include "node/task/compare_sides.h"

@@ -272,7 +272,8 @@ struct grow_plan {
 	/* The givers are compared with the others, instead of told again. */
 	bool is_compared;
 	bool may_filter; /* a side of two ways may have another `where` */
-	bool may_mend;   /* a copy may be compared by itself: ledger_copy.h */
+	bool may_mend;   /* a copy may be compared by itself: ledger/heal/copy.h
+			  */
 	bool may_retire; /* fields that it has no more; else it is another one
 			  */
 };

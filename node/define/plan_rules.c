@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "cluster/core/policy.h"
+#include "cluster/core/ledger/conflict/policy.h"
 #include "node/define/compare.h"
 
 /* -- texts ----------------------------------------------------------------- */

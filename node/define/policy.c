@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "cluster/core/merge.h"
-#include "cluster/core/policy.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/conflict/policy.h"
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
 #include "proto/level.h"

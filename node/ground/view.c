@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/part/join.h"
 
 struct view_catalog *view_catalog_new(struct catalog *c, uint64_t since)
 {

@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "cluster/core/catalog.h"
-#include "cluster/core/ledger.h"
+#include "cluster/core/ledger/ledger.h"
 #include "node/ground/worker.h"
 #include "node/script/script.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
-#include "cluster/core/ledger_copy.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "connectors/create.h"
 #include "node/task/apply_inner.h"
 #include "node/task/trace.h"

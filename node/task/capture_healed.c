@@ -1,11 +1,12 @@
-/* A side that had to heal a table first (ledger_elder.h), or by an inventory
- * (ledger_inventory.h), says when it has: neither counts for a later gap.
- * So does one whose load has served sites (ledger_join.h). Positions tell it,
- * but the ledger cannot read them. What is lost on its way is said again. */
+/* A side that had to heal a table first (ledger/heal/elder.h), or by an
+ * inventory (ledger/heal/inventory.h), says when it has: neither counts for a
+ * later gap. So does one whose load has served sites (ledger/part/join.h).
+ * Positions tell it, but the ledger cannot read them. What is lost on its way
+ * is said again. */
 #include "cluster/core/command.h"
-#include "cluster/core/ledger_elder.h"
-#include "cluster/core/ledger_inventory.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/part/join.h"
 #include "node/task/capture_inner.h"
 #include "proto/level.h"
 

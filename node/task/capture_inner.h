@@ -4,7 +4,7 @@
 
 #include <pthread.h>
 
-#include "cluster/core/ledger_copy.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture.h"
 #include "node/task/convert.h"
 #include "node/task/inventory.h"

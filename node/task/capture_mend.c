@@ -1,7 +1,8 @@
-/* Mend: a copy that is not what its definition says (ledger_copy.h) is compared
- * with its source, alone: the other copies are not read, and may be away. What
- * differs is looked up at one point of our stream, as behind a gap. Of two ways
- * the source is the first side, or the one that has another `where`.
+/* Mend: a copy that is not what its definition says (ledger/heal/copy.h) is
+ * compared with its source, alone: the other copies are not read, and may be
+ * away. What differs is looked up at one point of our stream, as behind a gap.
+ * Of two ways the source is the first side, or the one that has another
+ * `where`.
  *
  *   rests ─asked─▶ compares ─▶ all is given ─▶ in the log ─▶ arrived ─▶ says so
  *
@@ -14,7 +15,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/command.h"
-#include "cluster/core/ledger_copy.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"

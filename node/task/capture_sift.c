@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cluster/core/ledger_inventory.h"
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/part/join.h"
 #include "node/task/capture_inner.h"
 #include "proto/comparison.h"
 

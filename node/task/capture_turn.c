@@ -1,7 +1,7 @@
 /* Where several sides have to heal one table: in which order they do, and what
  * each of them may say. Who heals wins, so it is not left to chance. */
-#include "cluster/core/ledger_elder.h"
-#include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger/heal/elder.h"
+#include "cluster/core/ledger/heal/inventory.h"
 #include "node/task/capture_inner.h"
 
 static const struct connector *connector_of(const struct capture *c,

@@ -1,12 +1,12 @@
 /* Family: which of a capture's two-way tables, or of its others, refer to
  * which, by the foreign keys of its own system, and so which of them may have
- * lost something when changes crossed (cluster/core/ledger_doubt.h).
+ * lost something when changes crossed (cluster/core/ledger/heal/doubt.h).
  *
  * One thread at a time; borrows the tables. */
 #ifndef NODE_TASK_FAMILY_H
 #define NODE_TASK_FAMILY_H
 
-#include "cluster/core/ledger_doubt.h"
+#include "cluster/core/ledger/heal/doubt.h"
 #include "node/task/task.h"
 
 struct family;

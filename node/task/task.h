@@ -16,7 +16,7 @@
 #include "base/arena.h"
 #include "base/rng.h"
 #include "cluster/core/catalog.h"
-#include "cluster/core/ledger.h"
+#include "cluster/core/ledger/ledger.h"
 #include "cluster/core/tasks.h"
 #include "connectors/connector.h"
 #include "node/script/script.h"

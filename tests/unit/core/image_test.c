@@ -1,5 +1,5 @@
 /* Images of versions laid over each other: what one of them leaves untold. */
-#include "cluster/core/ledger_image.h"
+#include "cluster/core/ledger/row/image.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

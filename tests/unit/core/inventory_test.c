@@ -1,5 +1,5 @@
 /* For how long the state keeps an inventory, and who is the elder. */
-#include "cluster/core/ledger_inventory.h"
+#include "cluster/core/ledger/heal/inventory.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_elder.h"
+#include "cluster/core/ledger/heal/elder.h"
 #include "entries.h"
 #include "proto/level.h"
 

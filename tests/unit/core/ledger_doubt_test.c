@@ -1,5 +1,5 @@
 /* When a review is due, and when it is not. */
-#include "cluster/core/ledger_doubt.h"
+#include "cluster/core/ledger/heal/doubt.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_join.h"
+#include "cluster/core/ledger/part/join.h"
 #include "ledger_pair.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1 };

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
 
 static struct ledger_place place(uint32_t sync_id, uint64_t index,

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_row.h"
+#include "cluster/core/ledger/row/row.h"
 #include "ledger_pair.h"
 
 enum { ROWS = 20000, IN_BATCH = 1000, WRITES_MAX = 16, TIDIES_MAX = 64 };

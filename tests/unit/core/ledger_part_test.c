@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_doubt.h"
+#include "cluster/core/ledger/heal/doubt.h"
 #include "ledger_pair.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1, DELETE = 0 };

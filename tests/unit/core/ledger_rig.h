@@ -5,8 +5,8 @@
 #define TESTS_UNIT_CORE_LEDGER_RIG_H
 
 #include "base/map.h"
-#include "cluster/core/ledger.h"
-#include "cluster/core/ledger_cargo.h"
+#include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/ledger.h"
 #include "declare.h"
 
 enum { RIG_PAIR = 1, RIG_COPY = 2 };

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "cluster/core/ledger_open.h"
-#include "cluster/core/ledger_question.h"
+#include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/conflict/question.h"
 #include "ledger_pair.h"
 #include "proto/level.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/check.h"
-#include "cluster/core/ledger_internal.h"
+#include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
 
 static const char odd[] = "a blob is no date";

@@ -1,5 +1,5 @@
 /* What rules make of two versions of a row, case by case. */
-#include "cluster/core/merge.h"
+#include "cluster/core/ledger/conflict/merge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

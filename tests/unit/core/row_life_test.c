@@ -1,5 +1,5 @@
 /* What each event makes of what is known of a row's sides. */
-#include "cluster/core/ledger_row_life.h"
+#include "cluster/core/ledger/row/row_life.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,7 +6,7 @@
 #include "base/arena.h"
 #include "cluster/core/catalog.h"
 #include "cluster/core/command.h"
-#include "cluster/core/ledger.h"
+#include "cluster/core/ledger/ledger.h"
 
 enum { RIG_ID, RIG_NAME, RIG_QTY, RIG_FIELDS };
 enum { RIG_BERLIN = 1, RIG_PARIS };

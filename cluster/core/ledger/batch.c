@@ -1,0 +1,394 @@
+/* A batch: checked whole before anything of it counts, then taken change by
+ * change. What goes by one way only is done with by the check: position and
+ * data are in the entry, there is nothing to decide. */
+#include "base/check.h"
+#include "cluster/core/depot.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/part/join.h"
+#include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/kept.h"
+
+/* What the first walk found. */
+struct survey {
+	uint64_t n_changes, n_reads;
+	bool has_more; /* something to decide: the second walk */
+};
+
+/* The table of a change; changes of one table mostly come together. */
+static const struct catalog_table *table_of(const struct catalog *catalog,
+					    const struct catalog_table *last,
+					    uint32_t table_id)
+{
+	if (last && last->table->id == table_id)
+		return last;
+	return catalog_table(catalog, table_id);
+}
+
+static bool is_plain(const struct catalog_table *table, connection_set source)
+{
+	return !table || (!table->is_two_way && !table->parts &&
+			  (table->sources & source));
+}
+
+static bool is_read(const struct change *c)
+{
+	return c->op == CHANGE_READ || c->op == CHANGE_ABSENT;
+}
+
+static int survey_txn(const struct catalog *catalog, connection_set source,
+		      enum txn_kind kind, struct change_reader *r,
+		      struct survey *s)
+{
+	const struct catalog_table *table = NULL;
+	struct change c;
+	int rc;
+
+	while ((rc = change_next(r, &c)) > 0) {
+		table = table_of(catalog, table, c.table_id);
+		s->n_changes++;
+		s->n_reads += is_read(&c);
+		s->has_more |= !is_plain(table, source) ||
+			       c.op == CHANGE_TRUNCATE || c.op == CHANGE_UNREAD;
+		/* A load may be for some sites alone. */
+		s->has_more |= table && table->sync->has_sites &&
+			       (kind == TXN_LOAD || c.is_early);
+	}
+	return rc;
+}
+
+/* False: not whole. */
+static bool survey_batch(const struct catalog *catalog, connection_set source,
+			 struct bytes changes, struct survey *s)
+{
+	struct change_reader r;
+	struct change_txn txn;
+	int rc;
+
+	change_reader_init(&r, changes);
+	while ((rc = change_next_txn(&r, &txn)) > 0) {
+		s->has_more |= txn.kind == TXN_ECHO;
+		if (survey_txn(catalog, source, txn.kind, &r, s) < 0)
+			return false;
+		if (txn.kind == TXN_PART && r.in.at != r.in.end)
+			return false;
+	}
+	return rc == 0;
+}
+
+/* -- taking ---------------------------------------------------------------- */
+static enum policy_origin origin_of(enum txn_kind kind)
+{
+	return kind == TXN_HEAL      ? ORIGIN_HEAL
+	       : kind == TXN_RESTORE ? ORIGIN_RESTORE
+				     : ORIGIN_LOAD;
+}
+
+void batch_claim(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c)
+{
+	const struct catalog_table *table = t->table;
+
+	if (!c->is_read && hold_is_on(t)) {
+		t->m->held = *table;
+		t->m->held.targets = 0;
+		t->table = &t->m->held;
+	}
+	verdict_claim(t, r, c);
+	t->table = table;
+}
+
+static void take_versioned(struct ledger_turn *t, uint32_t source_id,
+			   const struct change *c, const struct change_txn *txn)
+{
+	struct ledger_claim claim = {
+		.maker = source_id,
+		.ordinal = t->ordinal,
+		.stamp_us = t->is_clock_off ? POLICY_NO_STAMP : c->stamp_us,
+		.is_read = is_read(c),
+		.origin = origin_of(txn->kind),
+		.is_own = true,
+		.image = c->whole,
+		.told = c,
+	};
+
+	if (c->op == CHANGE_TRUNCATE &&
+	    (t->table->parts & catalog_bit(source_id))) {
+		rival_empty(t, &claim);
+		return;
+	}
+	if (c->op == CHANGE_TRUNCATE) {
+		register_clear(t);
+		emptied_take(t, &claim);
+		return;
+	}
+	if (claim.is_read || c->has_before || c->is_insert ||
+	    c->is_key_changed) {
+		t->m->image.len = 0;
+		claim.image = image_of(&t->m->image, c);
+	}
+	struct row *r = verdict_load(t, c->key);
+	/* A part of the row may leave out what cannot be told. */
+	bool is_told = c->op != CHANGE_PATCH &&
+		       unread_end(t, source_id, c->table_id, c->key);
+	if (is_told) {
+		t->served = 0;
+		replay_withdraw(t, r, source_id, c->key);
+	}
+	if (t->table->parts)
+		rival_claim(t, r, &claim);
+	else
+		batch_claim(t, r, &claim);
+	if (is_told)
+		replay_end(t, source_id, c->key);
+}
+
+/* Of a row that its source cannot tell as a whole: who lacks the row passes it
+ * over. */
+static void emit_early(struct ledger_turn *t, const struct change *c)
+{
+	struct value *values =
+		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof(*values));
+	const struct change_row row = {.op = c->op,
+				       .table_id = c->table_id,
+				       .key = c->key,
+				       .values = values,
+				       .n_values = c->n_values,
+				       .is_early = true};
+
+	CHECK(!change_values(c, values));
+	t->m->image.len = 0;
+	change_encode(&t->m->image, &row);
+	turn_emit(t, part_holders(t, c->key) & t->others,
+		  (struct bytes){t->m->image.data, t->m->image.len});
+}
+
+static void take_plain(struct ledger_turn *t, uint32_t source_id,
+		       const struct change *c, const struct change_txn *txn)
+{
+	if (c->op == CHANGE_TRUNCATE)
+		replay_emptied(t);
+	if (c->op == CHANGE_PATCH && t->l->figures.n_unread &&
+	    ledger_untold(t->w->kv, source_id, c->table_id, c->key)) {
+		emit_early(t, c);
+		return;
+	}
+	/* Nobody has a row that could not be told until now. */
+	if (c->op != CHANGE_PATCH && c->op != CHANGE_TRUNCATE &&
+	    unread_end(t, source_id, c->table_id, c->key))
+		t->served = 0;
+	if (c->op == CHANGE_MOVE)
+		unread_end(t, source_id, c->table_id, c->old_key);
+	if (t->table->parts)
+		part_pass(t, c, txn->kind);
+	else if (t->served)
+		turn_emit(t, t->others & ~t->served, (struct bytes){0});
+	else
+		turn_emit_own(t);
+}
+
+/* Its load would bring back what the others have deleted: the heal behind it
+ * tells what this side did. */
+static bool is_loaded_in_vain(const struct ledger_turn *t, uint32_t source_id,
+			      const struct change *c,
+			      const struct change_txn *txn)
+{
+	return txn->kind == TXN_LOAD && c->op == CHANGE_READ &&
+	       t->table->is_two_way &&
+	       (ledger_put_back_of(t->w->kv, c->table_id).owing &
+		catalog_bit(source_id));
+}
+
+static void take_in_vain(struct ledger_turn *t, uint32_t source_id,
+			 const struct change *c)
+{
+	part_find(t, source_id, c);
+	turn_emit(t, 0, (struct bytes){0});
+}
+
+/* So a site that has returned names a row that it had when it left. */
+static bool is_old(const struct ledger_turn *t, uint32_t source_id,
+		   const struct change *c, const struct change_txn *txn)
+{
+	return txn->kind == TXN_LOAD && c->op == CHANGE_ABSENT &&
+	       catalog_side(t->table, source_id)->inventory_id;
+}
+
+static void take_old(struct ledger_turn *t, uint32_t source_id,
+		     const struct change *c)
+{
+	part_find_old(t, source_id, c->key);
+	turn_emit(t, 0, (struct bytes){0});
+}
+
+static void take_change(struct ledger_turn *t, uint32_t source_id,
+			const struct change *c, const struct change_txn *txn)
+{
+	if (!t->table)
+		return;
+	t->others = t->table->targets & ~catalog_bit(source_id);
+	t->served = txn->kind == TXN_LOAD
+			    ? ledger_join_served(t->w->kv, t->table, source_id)
+			    : 0;
+	if (ledger_join_is_ended_by(t->table, c))
+		ledger_join_forget(t->w, c->table_id, source_id);
+	if (!(t->table->sources & catalog_bit(source_id)) ||
+	    !t->table->is_current)
+		/* It is no source of it; or the table in its place is loaded
+		 * behind this, and an older row would be written over that. */
+		turn_emit(t, 0, (struct bytes){0});
+	else if (is_loaded_in_vain(t, source_id, c, txn))
+		take_in_vain(t, source_id, c);
+	else if (is_old(t, source_id, c, txn))
+		take_old(t, source_id, c);
+	else if (txn->kind == TXN_LOST)
+		lost_take(t, source_id, c);
+	else if (c->op == CHANGE_UNREAD)
+		unread_take(t, source_id, c);
+	else if (!t->table->is_two_way || c->op == CHANGE_MOVE ||
+		 (c->key.len == 0 && c->op != CHANGE_TRUNCATE))
+		take_plain(t, source_id, c, txn);
+	else
+		take_versioned(t, source_id, c, txn);
+	if (c->op == CHANGE_TRUNCATE)
+		unread_emptied(t, source_id);
+	t->served = 0;
+}
+
+/* Only an apply task of this very connection can have left it. */
+static void take_echo(struct ledger_turn *t, uint32_t source_id,
+		      const struct change_txn *txn)
+{
+	if (task_kind(txn->task_id) != TASK_APPLY ||
+	    task_connection(txn->task_id) != source_id ||
+	    !tasks_find(t->w->tasks, txn->task_id) ||
+	    txn->applied_index >= t->w->index)
+		return;
+	t->l->figures.n_echoes++;
+	if (txn->applied_index > memory_seen(t->m, txn->task_id))
+		kept_take(t, txn->task_id, txn->applied_index);
+	if (!memory_see(t->l, t->w->kv, txn->task_id, txn->applied_index))
+		return;
+	difference_settle(t, txn->task_id, txn->applied_index);
+}
+
+static bool is_restoring(const Synod__Command__Batch *b, uint32_t table_id)
+{
+	for (size_t i = 0; i < b->n_restoring_ids; i++)
+		if (b->restoring_ids[i] == table_id)
+			return true;
+	return false;
+}
+
+static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
+{
+	const uint32_t source_id = task_connection(b->task_id);
+	const struct bytes changes = {b->changes.data, b->changes.len};
+	const struct catalog_table *table = NULL;
+	struct change_reader r;
+	struct change_txn txn;
+	struct change c;
+
+	change_reader_init(&r, changes);
+	while (change_next_txn(&r, &txn) > 0) {
+		t->ordinal = r.ordinal;
+		if (txn.kind == TXN_ECHO)
+			take_echo(t, source_id, &txn);
+		while (t->ordinal = r.ordinal, change_next(&r, &c) > 0) {
+			table = table_of(t->w->catalog, table, c.table_id);
+			t->table = table;
+			t->is_restoring = is_restoring(b, c.table_id);
+			take_change(t, source_id, &c, &txn);
+		}
+	}
+}
+
+/* Rows of every sync that this connection may have brought forward: more than
+ * an entry can touch on the average, so that the lists get shorter, and few
+ * enough for one entry. */
+enum { DRAIN_MIN = 1024, DRAIN_PER_SAVE = 4 };
+
+static void drain(struct ledger_turn *t, uint32_t source_id)
+{
+	const Synod__Definition__Definition *d =
+		catalog_definition(t->w->catalog);
+	uint64_t n_max = DRAIN_MIN + DRAIN_PER_SAVE * t->m->n_saved;
+
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (d->syncs[i]->is_two_way)
+			turn_drain(t, d->syncs[i]->id, source_id, n_max);
+}
+
+/* -- the batch ------------------------------------------------------------- */
+static bool is_next(const struct ledger_world *w,
+		    const Synod__Command__Batch *c)
+{
+	const struct task *task = tasks_find(w->tasks, c->task_id);
+	struct bytes at = ledger_position(w->kv, c->task_id);
+
+	if (task_kind(c->task_id) != TASK_CAPTURE || !task ||
+	    task->epoch == 0 || task->epoch != c->epoch)
+		return false;
+	return bytes_compare(at, (struct bytes){c->from.data, c->from.len}) ==
+	       0;
+}
+
+static void move_position(const struct ledger_world *w,
+			  const Synod__Command__Batch *c)
+{
+	struct key key = key_of_u32(KEY_POSITION, c->task_id);
+
+	if (c->to.len == 0) /* begin anew: the source has a gap */
+		w->kv->del(w->kv->ctx, key_bytes(&key));
+	else
+		w->kv->put(w->kv->ctx, key_bytes(&key),
+			   (struct bytes){c->to.data, c->to.len});
+}
+
+static bool take_batch(struct ledger *l, const struct ledger_world *w,
+		       const Synod__Command__Batch *c)
+{
+	struct bytes changes = {c->changes.data, c->changes.len};
+	uint32_t source_id = task_connection(c->task_id);
+	struct ledger_turn turn = {.l = l,
+				   .m = l->memory,
+				   .w = w,
+				   .time_us = c->time_us,
+				   .is_clock_off = c->is_clock_off,
+				   .is_unchecked = c->is_unchecked,
+				   .kept = {c->kept.data, c->kept.len}};
+	struct survey s = {0};
+
+	if (!is_next(w, c) || !kept_list_check(turn.kept) ||
+	    !depot_has(w->kv, (struct bytes){c->cargo.data, c->cargo.len}) ||
+	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
+		return false;
+	move_position(w, c);
+	/* A load that begins anew behind a gap tells what was missed, too. */
+	if (c->is_behind_gap || c->to.len == 0)
+		ledger_join_forget(w, 0, source_id);
+	l->figures.n_batches++;
+	l->figures.n_changes += s.n_changes;
+	l->figures.n_reads += s.n_reads;
+	/* A row of a letter may be told now. */
+	if (s.has_more || (s.n_changes && l->figures.n_unread)) {
+		take_all(&turn, c);
+		drain(&turn, source_id);
+	}
+	return true;
+}
+
+bool ledger_batch(struct ledger *l, const struct ledger_world *w,
+		  const Synod__Command__Batch *c)
+{
+	turn_begin(l, w);
+	bool is_taken = take_batch(l, w, c);
+	if (!is_taken) {
+		l->figures.n_refused++;
+		outcome_void(&l->outcome);
+	}
+	turn_end(l, w);
+	return is_taken;
+}

@@ -1,0 +1,173 @@
+#include "cluster/core/ledger/cargo.h"
+
+#include <string.h>
+
+#include "base/digest.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+
+/* -- what a record names --------------------------------------------------- */
+static void each_name(struct bytes change, void (*fn)(void *, struct cargo *),
+		      void *ctx)
+{
+	struct value v;
+	struct cargo cargo;
+	struct change c;
+
+	if (change.len == 0 || change_decode(change, &c))
+		return;
+	struct value_reader in = value_reader(c.values);
+	for (uint32_t i = 0; i < c.n_values && value_read(&in, &v); i++)
+		if (cargo_open(&v, &cargo))
+			fn(ctx, &cargo);
+}
+
+static void add_name(void *ctx, struct cargo *cargo)
+{
+	value_buf_put(ctx, cargo->digest, FINGERPRINT_BYTES);
+}
+
+static void add_names(void *ctx, struct bytes change)
+{
+	each_name(change, add_name, ctx);
+}
+
+static void add_bytes(void *ctx, struct cargo *cargo)
+{
+	*(uint64_t *)ctx += cargo->len;
+}
+
+uint64_t ledger_cargo_bytes(struct bytes change)
+{
+	uint64_t bytes = 0;
+
+	each_name(change, add_bytes, &bytes);
+	return bytes;
+}
+
+bool ledger_cargo_is_there(const struct kv *kv, struct bytes change)
+{
+	struct value_buf names = {0};
+
+	add_names(&names, change);
+	bool is_there = depot_has(kv, (struct bytes){names.data, names.len});
+	value_buf_free(&names);
+	return is_there;
+}
+
+/* Records that hold changes, by their letter. The numbers of the cluster itself
+ * have shorter keys. */
+static bool has_images(struct bytes key)
+{
+	static const uint8_t letters[] = {KEY_ROW,        KEY_BASE,
+					  KEY_CONFLICT,   KEY_LETTER,
+					  KEY_DIFFERENCE, KEY_OUTCOME};
+
+	return key.len >= 5 && memchr(letters, key.data[0], sizeof(letters));
+}
+
+static void names_of(struct bytes key, struct bytes record,
+		     struct value_buf *out)
+{
+	switch (key.data[0]) {
+	case KEY_ROW:
+		row_images(record, add_names, out);
+		break;
+	case KEY_BASE:
+		base_images(record, add_names, out);
+		break;
+	case KEY_CONFLICT:
+		journal_images(record, add_names, out);
+		break;
+	case KEY_LETTER:
+		letter_images(record, add_names, out);
+		break;
+	case KEY_DIFFERENCE:
+		difference_images(record, add_names, out);
+		break;
+	default:
+		outcome_images(record, add_names, out);
+		break;
+	}
+}
+
+/* -- the kv ---------------------------------------------------------------- */
+static struct key name_of(struct bytes key)
+{
+	struct key out = key_table(KEY_CARGO_OF_RECORD);
+	uint64_t first = digest64(key.data, key.len);
+
+	key_u64(&out, first);
+	key_u64(&out, digest64_seed(key.data, key.len, ~first));
+	return out;
+}
+
+/* What the record names from now on. Conflicts that name something can be found
+ * by it. */
+static void rename_record(struct ledger_watch *w, struct bytes key,
+			  struct value_buf *names)
+{
+	static const uint8_t one = 1;
+	const struct kv *kv = w->under;
+	struct key name = name_of(key);
+	struct key mark = key_of_u64(KEY_CARGO_OF_CONFLICT, 0);
+	bool is_conflict = key.data[0] == KEY_CONFLICT;
+
+	if (is_conflict)
+		mark = key_of_u64(KEY_CARGO_OF_CONFLICT,
+				  get_u64_be(key.data + 1));
+	depot_rename(w->depot, kv, key_bytes(&name), names);
+	if (is_conflict && names->len)
+		kv->put(kv->ctx, key_bytes(&mark), (struct bytes){&one, 1});
+	else if (is_conflict)
+		kv->del(kv->ctx, key_bytes(&mark));
+}
+
+static void watch_put(void *ctx, struct bytes key, struct bytes value)
+{
+	struct ledger_watch *w = ctx;
+	struct value_buf names = {0};
+
+	if (has_images(key)) {
+		names_of(key, value, &names);
+		rename_record(w, key, &names);
+		value_buf_free(&names);
+	}
+	w->under->put(w->under->ctx, key, value);
+}
+
+static void watch_del(void *ctx, struct bytes key)
+{
+	struct ledger_watch *w = ctx;
+	struct value_buf none = {0};
+
+	if (has_images(key))
+		rename_record(w, key, &none);
+	w->under->del(w->under->ctx, key);
+}
+
+static bool watch_get(void *ctx, struct bytes key, struct bytes *value)
+{
+	const struct kv *under = ((struct ledger_watch *)ctx)->under;
+
+	return under->get(under->ctx, key, value);
+}
+
+static bool watch_seek(void *ctx, struct bytes from, bool after,
+		       struct bytes *key, struct bytes *value)
+{
+	const struct kv *under = ((struct ledger_watch *)ctx)->under;
+
+	return under->seek(under->ctx, from, after, key, value);
+}
+
+const struct kv *ledger_watch(struct ledger_watch *w, struct depot *d,
+			      const struct kv *under)
+{
+	*w = (struct ledger_watch){
+		.depot = d,
+		.under = under,
+		.kv = {w, watch_get, watch_put, watch_del, watch_seek},
+	};
+	return d->n ? &w->kv : under;
+}

@@ -1,0 +1,185 @@
+/* Fields of which only one connection has a say. What somebody else writes
+ * there does not travel: it is put back where it was written, and journaled.
+ *
+ * A change is taken as if it had left such a field alone. What that was is
+ * known from the head, where the row is in flight, or else from the old values
+ * that the change tells. Where neither is known the write passes: plans refuse
+ * that. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+
+struct put_back {
+	struct ledger_turn *t;
+	struct row *r;
+	const struct ledger_claim *c;
+	struct change change;
+	struct value *values, *before, *head;
+	bool has_head;
+	size_t n_back, n_kept; /* fields that were changed: put back, and not */
+	struct ledger_choice *choices;
+};
+
+static bool has_authorities(const struct catalog_table *t)
+{
+	for (size_t i = 0; i < t->table->n_fields; i++)
+		if (t->table->fields[i]->authority_id)
+			return true;
+	return false;
+}
+
+static struct value *room(struct put_back *p)
+{
+	return arena_alloc(&p->t->m->arena,
+			   (p->change.n_values + 1) * sizeof(struct value));
+}
+
+/* What the field was; NULL: not known, or the change left it alone. */
+static const struct value *old_value(const struct put_back *p, uint32_t i)
+{
+	if (p->before[i].state == VALUE_ABSENT)
+		return NULL;
+	if (p->has_head && p->head[i].state >= VALUE_NULL)
+		return &p->head[i];
+	return &p->before[i];
+}
+
+static void look(struct put_back *p, uint32_t i)
+{
+	const Synod__Definition__Table *t = p->t->table->table;
+	uint32_t id = i < t->n_fields ? t->fields[i]->authority_id : 0;
+	const struct value *old = old_value(p, i);
+
+	if (!old)
+		return;
+	if (id == 0 || id == p->c->maker) {
+		p->n_kept++;
+		return;
+	}
+	p->values[i] = *old;
+	p->choices[p->n_back++] = (struct ledger_choice){
+		.field = i, .from = LEDGER_A, .rule = "authority"};
+}
+
+static void open_change(struct put_back *p)
+{
+	struct change head;
+
+	p->values = room(p);
+	p->before = room(p);
+	p->head = room(p);
+	p->choices = arena_alloc(&p->t->m->arena,
+				 (p->change.n_values + 1) * sizeof *p->choices);
+	CHECK(!change_values(&p->change, p->values));
+	CHECK(!change_before(&p->change, p->before));
+	if (!p->r->is_known || image_is_delete(p->r->image) ||
+	    !image_is_whole(p->r->image))
+		return;
+	CHECK(!change_decode(p->r->image, &head));
+	p->has_head = head.n_values == p->change.n_values;
+	if (p->has_head)
+		CHECK(!change_values(&head, p->head));
+}
+
+static struct bytes write_row(struct put_back *p)
+{
+	struct value_buf buf = {0};
+
+	change_encode(&buf,
+		      &(struct change_row){.op = p->change.op,
+					   .table_id = p->change.table_id,
+					   .key = p->change.key,
+					   .values = p->values,
+					   .n_values = p->change.n_values});
+	struct bytes out = {arena_copy(&p->t->m->arena, buf.data, buf.len),
+			    buf.len};
+	value_buf_free(&buf);
+	return out;
+}
+
+static void write_down(struct put_back *p, struct bytes image)
+{
+	const struct policy_verdict v = {
+		.is_a_winner = true,
+		.rule = "authority",
+		.reason = "only the authority's writes of the field count"};
+	const struct merge_outcome merge = {.is_of_both = true,
+					    .result = image,
+					    .choices = p->choices,
+					    .n_choices = p->n_back};
+	struct bytes was = p->r->image;
+	struct vvec vector = {.n = 0};
+
+	/* Of a row at rest the version that was there is what is put back. */
+	if (!p->r->is_known)
+		p->r->image = image;
+	vvec_raise(&vector, p->c->maker, p->t->w->index);
+	journal_add(p->t, p->r, p->c,
+		    &(struct journal_verdict){.kind = CONFLICT_AUTHORITY,
+					      .verdict = &v,
+					      .vector = &vector,
+					      .merge = &merge});
+	p->r->image = was;
+}
+
+/* Nothing of the change is left: its maker alone gets the row as it was. */
+static void refuse(struct put_back *p, struct row *r, struct bytes image)
+{
+	connection_set bit = catalog_bit(p->c->maker);
+	connection_set peers = p->t->table->sources & p->t->table->targets;
+	struct ledger_claim claim = {.ordinal = p->c->ordinal,
+				     .stamp_us = p->c->stamp_us,
+				     .image = image};
+
+	if (r->is_known) {
+		row_note(r, ROW_LACKS, bit);
+		verdict_resend(p->t, r, bit & p->t->table->targets);
+	} else {
+		verdict_crown(p->t, r, &claim, bit & p->t->table->targets);
+		row_note(r, ROW_ONLY_GOT, peers & ~bit);
+		row_note(r, ROW_ONLY_SENT, p->t->table->targets);
+	}
+	turn_save(p->t, r);
+}
+
+/* What is left goes its way, and its maker gets the outcome, too. */
+static void pass_on(struct put_back *p, struct row *r, struct bytes image)
+{
+	connection_set bit = catalog_bit(p->c->maker);
+	struct ledger_claim rest = *p->c;
+
+	rest.is_own = false;
+	rest.is_judged = true;
+	rest.image = image;
+	verdict_claim(p->t, r, &rest);
+	row_note(r, ROW_LACKS, bit);
+	if (row_last(r, p->c->maker) != p->t->w->index)
+		verdict_resend(p->t, r, bit & p->t->table->targets);
+	turn_save(p->t, r);
+}
+
+bool authority_take(struct ledger_turn *t, struct row *r,
+		    const struct ledger_claim *c)
+{
+	struct put_back p = {.t = t, .r = r, .c = c};
+
+	if (c->is_read || !c->told || !c->told->has_before || c->is_judged ||
+	    !has_authorities(t->table))
+		return false;
+	p.change = *c->told;
+	open_change(&p);
+	for (uint32_t i = 0; i < p.change.n_values; i++)
+		look(&p, i);
+	if (p.n_back == 0)
+		return false;
+	struct bytes image = write_row(&p);
+	write_down(&p, image);
+	if (p.n_kept)
+		pass_on(&p, r, image);
+	else
+		refuse(&p, r, image);
+	return true;
+}

@@ -1,0 +1,316 @@
+/* Clashes: two rows of different keys want one value, and a side keeps such
+ * values unique. Each has arrived where the other one is not. No rule can say
+ * which of them is right, and neither is a version of the other: so both stand
+ * in the journal, and a person lets one of them go or gives it another value.
+ *
+ * Of the two, b is the row that was refused, and the conflict is under its key;
+ * a is the one that is there. Mostly each side refuses the other's row: that is
+ * one clash. What a person decides: clash_resolve.c. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/conflict/question.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+/* Below LEVEL_SITES: conflicts that are looked through for those of a row. The
+ * other side tells soon; were it missed, the clash would stand there twice. */
+enum { CLASH_LOOK = 256 };
+/* A row that nobody has changed for so long is not one that changes all the
+ * time. */
+enum { CLASH_REST_US = 2 * 1000 * 1000 };
+
+bool clash_is(const struct ledger_conflict *c)
+{
+	return c->kind == CONFLICT_UNIQUE;
+}
+
+struct bytes clash_rival(const struct ledger_conflict *c)
+{
+	struct change a;
+
+	CHECK(!change_decode(c->a.change, &a));
+	return a.key;
+}
+
+/* -- those of a row -------------------------------------------------------- */
+bool clash_has(const struct ledger_conflict *c, struct bytes key)
+{
+	return bytes_compare(c->key, key) == 0 ||
+	       bytes_compare(clash_rival(c), key) == 0;
+}
+
+bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
+		struct ledger_conflict *c)
+{
+	uint64_t last = t->m->counts.last_conflict_id;
+
+	if (t->w->level >= LEVEL_SITES) {
+		while (open_next(t->w->kv, walk, c))
+			if (clash_is(c))
+				return true;
+		return false;
+	}
+	if (walk->id == 0 && last > CLASH_LOOK)
+		walk->id = last - CLASH_LOOK;
+	while (ledger_next_conflict(t->w->kv, walk->id + 1, c)) {
+		walk->id = c->id;
+		if (clash_is(c) && conflict_is_open(c->state) &&
+		    c->table_id == walk->table_id && clash_has(c, walk->key))
+			return true;
+	}
+	return false;
+}
+
+static bool is_known(struct ledger_turn *t, struct bytes x, struct bytes y)
+{
+	struct open_walk walk = {.table_id = t->table->table->id, .key = x};
+	struct ledger_conflict c;
+
+	while (clash_next(t, &walk, &c))
+		if (clash_has(&c, y))
+			return true;
+	return false;
+}
+
+bool clash_spares(const struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c)
+{
+	struct ledger_conflict found;
+	struct change absent;
+
+	if (t->w->level < LEVEL_SITES || !r->n_open ||
+	    !image_is_delete(c->image))
+		return false;
+	CHECK(!change_decode(c->image, &absent));
+	struct open_walk walk = {.table_id = absent.table_id,
+				 .key = absent.key};
+	return clash_next(t, &walk, &found);
+}
+
+/* One that was on its way to the log then has only arrived. */
+static bool has_moved(struct ledger_turn *t, const struct ledger_version *v,
+		      struct bytes key)
+{
+	const struct row *r = verdict_load(t, key);
+
+	return r->is_known && r->index != v->index &&
+	       (t->w->level < LEVEL_SITES ||
+		!image_is_same(r->image, v->change));
+}
+
+bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	return has_moved(t, &c->a, clash_rival(c)) ||
+	       has_moved(t, &c->b, c->key);
+}
+
+/* -- a target tells of it -------------------------------------------------- */
+static void take_vector(struct ledger_version *v, const struct row *r)
+{
+	for (size_t i = 0; i < r->vector.n; i++)
+		v->vector[v->n_vector++] = (struct ledger_vector_item){
+			r->vector.items[i].connection_id,
+			r->vector.items[i].index};
+}
+
+/* Who made a row that is still in flight. */
+static void take_maker(struct ledger_version *v, const struct row *r)
+{
+	if (!r->is_known)
+		return;
+	v->connection_id = r->maker;
+	v->index = r->index;
+	v->stamp_us = r->stamp_us;
+	take_vector(v, r);
+}
+
+static void write_down(struct ledger_turn *t, struct journal_record *j,
+		       const Synod__Command__DeadLetter *c)
+{
+	j->c.state = CONFLICT_OPEN;
+	j->c.time_us = c->time_us;
+	j->c.kind = CONFLICT_UNIQUE;
+	snprintf(j->c.rule, sizeof j->c.rule, "queue");
+	/* Up to level 2 it ended at the first semicolon, be that in a value;
+	 * and all nodes decide an entry alike. */
+	snprintf(j->c.reason, sizeof j->c.reason, "%.*s",
+		 t->w->level < LEVEL_SUBJECTS ? (int)strcspn(c->text, ";")
+					      : LEDGER_TEXT_MAX - 1,
+		 c->text);
+	journal_insert(t, j);
+}
+
+/* As long as it is open it is known whether the row goes on. */
+static void hold_row(struct ledger_turn *t, struct row *r)
+{
+	r->n_open++;
+	turn_save(t, r);
+}
+
+static void release_row(struct ledger_turn *t, struct bytes key)
+{
+	struct row *r = verdict_load(t, key);
+
+	if (!r->is_known || !r->n_open)
+		return;
+	r->n_open--;
+	turn_save(t, r);
+}
+
+/* A row as the target met it at that entry. Where it has gone on since, perhaps
+ * to another value, a decision must not take the two for one. */
+static void take_row(struct ledger_turn *t, const struct row *r, uint64_t index,
+		     struct ledger_version *v)
+{
+	take_maker(v, r);
+	if (t->w->level >= LEVEL_SITES && v->index > index &&
+	    !image_is_same(r->image, v->change))
+		v->index = index;
+}
+
+/* A target that is behind meets rows as they were. What a person has made of
+ * one since, or anybody some time ago, is under way to it. Not so of a row that
+ * changes all the time: no target would ever meet its newest version. */
+static bool is_outdated(struct ledger_turn *t, const struct change *met,
+			const Synod__Command__DeadLetter *c)
+{
+	const struct row *r = verdict_load(t, met->key);
+	uint32_t target_id = task_connection(c->task_id);
+
+	if (!r->is_known || r->index <= c->index ||
+	    row_last(r, target_id) <= c->index || image_is_delete(r->image))
+		return false;
+	t->m->image.len = 0;
+	return !question_is_there(r->image, image_of(&t->m->image, met)) &&
+	       (r->maker == 0 || (r->stamp_us != POLICY_NO_STAMP &&
+				  r->stamp_us < c->time_us - CLASH_REST_US));
+}
+
+static void open_clash(struct ledger_turn *t,
+		       const Synod__Command__DeadLetter *c,
+		       const struct change *came, const struct change *rival)
+{
+	struct journal_record j = {0};
+	struct value_buf there = {0};
+
+	j.c.a.change = image_of(&there, rival);
+	struct row *r = verdict_load(t, rival->key);
+	/* Its delete is on the way: a replay of the letter will do. */
+	bool is_over = r->is_known && image_is_delete(r->image);
+	take_row(t, r, c->index, &j.c.a);
+	r = verdict_load(t, came->key);
+	if (!is_over && r->is_known && r->is_stored &&
+	    !image_is_delete(r->image)) {
+		j.c.b.change = r->image;
+		t->m->image.len = 0;
+		if (t->w->level >= LEVEL_SITES && r->index > c->index)
+			j.c.b.change =
+				image_overlay(&t->m->merged, r->image,
+					      image_of(&t->m->image, came));
+		take_row(t, r, c->index, &j.c.b);
+		/* One side may have made both, and another one keeps values
+		 * unique: a person names the rows by two sides. */
+		if (!j.c.a.connection_id ||
+		    j.c.a.connection_id == j.c.b.connection_id)
+			j.c.a.connection_id = task_connection(c->task_id);
+		j.b_ordinal = r->ordinal;
+		j.c.key = came->key;
+		write_down(t, &j, c);
+		hold_row(t, r);
+		r = verdict_load(t, rival->key);
+		if (r->is_known)
+			hold_row(t, r);
+	}
+	value_buf_free(&there);
+}
+
+void clash_take(struct ledger *l, const struct ledger_world *w,
+		const Synod__Command__DeadLetter *c)
+{
+	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
+	struct change came, rival;
+
+	if (change_decode((struct bytes){c->change.data, c->change.len},
+			  &came) ||
+	    change_decode((struct bytes){c->existing.data, c->existing.len},
+			  &rival))
+		return;
+	t.table = catalog_table(w->catalog, came.table_id);
+	if (!t.table->is_two_way || !t.table->is_current ||
+	    rival.op != CHANGE_READ || rival.table_id != came.table_id ||
+	    bytes_compare(rival.key, came.key) == 0 ||
+	    is_known(&t, came.key, rival.key) ||
+	    clash_carry_out(&t, c, &came, &rival))
+		return;
+	/* The refused one comes once more, behind all that is under way. */
+	if (w->level >= LEVEL_SITES &&
+	    (is_outdated(&t, &came, c) || is_outdated(&t, &rival, c)))
+		replay_row_to(&t, task_connection(c->task_id), came.table_id,
+			      came.key);
+	else
+		open_clash(&t, c, &came, &rival);
+}
+
+/* -- or it is over --------------------------------------------------------- */
+void clash_release(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	if (c->a.index)
+		release_row(t, clash_rival(c));
+	release_row(t, c->key);
+}
+
+/* One side has room for the row, a file that was made anew, say; but both rows
+ * are what they were, and another side still refuses one of them. */
+static bool goes_on(struct ledger_turn *t, const struct ledger_conflict *c,
+		    uint32_t connection_id)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	bool is_refused = false;
+
+	for (size_t i = 0; i < table->n_sides && !is_refused; i++) {
+		uint32_t id = table->sides[i]->connection_id;
+		is_refused =
+			id != connection_id &&
+			(ledger_parked(t->w->kv, id, c->table_id, c->key) ||
+			 ledger_parked(t->w->kv, id, c->table_id,
+				       clash_rival(c)));
+	}
+	return t->w->level >= LEVEL_SITES && is_refused &&
+	       !clash_has_moved(t, c);
+}
+
+static void end_one(struct ledger_turn *t, uint64_t id, const char *reason)
+{
+	struct journal_record j;
+	struct arena arena;
+
+	CHECK(journal_read(t->w->kv, id, &j));
+	arena_init(&arena, 4096);
+	journal_own(&j, &arena);
+	snprintf(j.c.reason, sizeof j.c.reason, "%s", reason);
+	journal_close(t->l, t->w->kv, &j,
+		      &(struct journal_end){.state = CONFLICT_RESOLVED,
+					    .author = "",
+					    .time_us = t->time_us});
+	clash_release(t, &j.c);
+	arena_free(&arena);
+}
+
+void clash_end(struct ledger_turn *t, const struct ledger_letter *letter,
+	       const char *reason)
+{
+	struct open_walk walk = {.table_id = letter->table_id,
+				 .key = letter->key};
+	struct ledger_conflict c;
+
+	t->table = catalog_table(t->w->catalog, letter->table_id);
+	if (!t->table || !t->table->is_two_way || !t->table->is_current)
+		return;
+	while (clash_next(t, &walk, &c))
+		if (!goes_on(t, &c, letter->connection_id))
+			end_one(t, c.id, reason);
+}

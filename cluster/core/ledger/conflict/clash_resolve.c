@@ -1,0 +1,293 @@
+/* A person decides which of two rows has the value that both want.
+ *
+ * A pick deletes the other row, if both are still as the journal has them. Else
+ * only a target can tell whether they still want one value: what it refused is
+ * sent again, and the pick waits (open.h). Refused once more, it is
+ * carried out; taken, nobody has to go. */
+#include <stdio.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/open.h"
+#include "cluster/core/ledger/conflict/question.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/credits.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+/* -- the rows -------------------------------------------------------------- */
+/* The row becomes this, everywhere. */
+static void crown(struct ledger_turn *t, struct bytes key, struct bytes image,
+		  int64_t time_us)
+{
+	const struct ledger_claim claim = {.stamp_us = time_us, .image = image};
+
+	verdict_crown(t, verdict_load(t, key), &claim, t->table->targets);
+	turn_save(t, &t->m->row);
+	t->ordinal++;
+}
+
+/* The row that was not picked. The side that had it when it refused the other
+ * one, at that entry, may have yet to tell of it: that is no news then. */
+static void dismiss(struct ledger_turn *t, struct bytes key,
+		    uint32_t connection_id, uint64_t index)
+{
+	struct value_buf buf = {0};
+	bool is_told = verdict_load(t, key)->is_known;
+
+	crown(t, key, image_delete(&buf, t->table->table->id, key), t->time_us);
+	if (!is_told && t->w->level >= LEVEL_SITES) {
+		marks_add(t, &t->m->row,
+			  &(struct merge_mark){MARK_DISMISSED, connection_id,
+					       (int64_t)index});
+		turn_save(t, &t->m->row);
+	}
+	value_buf_free(&buf);
+}
+
+/* Of a row that is gone there is nothing to change. */
+static void give_values(struct ledger_turn *t, struct bytes key,
+			const Synod__Command__Resolve *c)
+{
+	const struct bytes image = {c->change.data, c->change.len};
+	const struct row *r = verdict_load(t, key);
+	bool is_gone = r->is_known && image_is_delete(r->image);
+
+	if (!is_gone || image_op(image) != CHANGE_PATCH)
+		crown(t, key, image, c->time_us);
+}
+
+/* Other values for b, the row that was refused. */
+static bool is_of_row(const struct change *c, const struct ledger_conflict *of)
+{
+	return (c->op == CHANGE_PUT || c->op == CHANGE_PATCH ||
+		c->op == CHANGE_DELETE) &&
+	       c->table_id == of->table_id &&
+	       bytes_compare(c->key, of->key) == 0;
+}
+
+/* A letter that was discarded left a side without the row, which gets it now;
+ * and it is held no more, if it was. */
+static void let_go(struct ledger_turn *t, struct bytes key, bool is_held)
+{
+	struct row *r = verdict_load(t, key);
+	connection_set mask = 0;
+
+	if (!r->is_known)
+		return;
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		if ((t->table->targets & ~r->has & catalog_bit(id)) &&
+		    !row_last(r, id))
+			mask |= catalog_bit(id);
+	if (mask) {
+		verdict_resend(t, r, mask);
+		t->ordinal++;
+	}
+	r->n_open -= is_held && r->n_open > 0;
+	turn_save(t, r);
+}
+
+/* What waited for the value: where the two still want the same one, the target
+ * tells again. is_held: by the conflict, up to now. */
+static void send_again(struct ledger_turn *t, const struct ledger_conflict *of,
+		       bool is_held)
+{
+	replay_row(t, of->table_id, clash_rival(of));
+	replay_row(t, of->table_id, of->key);
+	t->table = catalog_table(t->w->catalog, of->table_id);
+	let_go(t, clash_rival(of), is_held && of->a.index != 0);
+	let_go(t, of->key, is_held);
+}
+
+static struct bytes loser_of(const struct ledger_conflict *c)
+{
+	return c->is_a_winner ? c->key : clash_rival(c);
+}
+
+/* Of the row that a pick has deleted nothing is left to ask. */
+static void settle_loser(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	static const struct question all = {.is_of_row = true};
+
+	settle_row(t, &(struct settle){.id = c->id,
+				       .key = loser_of(c),
+				       .question = &all,
+				       .end = {CONFLICT_RESOLVED,
+					       c->resolved_by, t->time_us}});
+}
+
+void clash_settle(struct ledger_turn *t, const struct settle *in,
+		  const char *reason)
+{
+	struct open_walk walk = {.table_id = t->table->table->id,
+				 .key = in->key};
+	struct journal_record j;
+	struct arena arena;
+
+	arena_init(&arena, 4096);
+	while (clash_next(t, &walk, &j.c)) {
+		CHECK(journal_read(t->w->kv, walk.id, &j));
+		arena_clear(&arena);
+		journal_own(&j, &arena);
+		j.c.is_a_winner = bytes_compare(j.c.key, in->key) == 0;
+		snprintf(j.c.reason, sizeof j.c.reason, "%s", reason);
+		journal_close(t->l, t->w->kv, &j, &in->end);
+		send_again(t, &j.c, true);
+	}
+	arena_free(&arena);
+}
+
+/* -- a person decides ------------------------------------------------------ */
+static void close_it(struct ledger_turn *t, struct journal_record *j,
+		     const Synod__Command__Resolve *c)
+{
+	const struct bytes image = {c->change.data, c->change.len};
+	struct value_buf buf = {0};
+
+	if (image.len)
+		j->c.result = image_overlay(&buf, j->c.b.change, image);
+	if (c->reason[0] || c->is_kept)
+		snprintf(j->c.reason, sizeof j->c.reason, "%s",
+			 c->is_kept ? "both rows were left as they are"
+				    : c->reason);
+	journal_close(t->l, t->w->kv, j,
+		      &(struct journal_end){.state = CONFLICT_RESOLVED,
+					    .author = c->author,
+					    .time_us = c->time_us});
+	j->c.result = (struct bytes){0};
+	value_buf_free(&buf);
+}
+
+/* Unless the journal has let it go at once, as its oldest. */
+static void await_target(struct ledger_turn *t, const struct ledger_conflict *c)
+{
+	const struct open_place place = open_place_of(c);
+	struct journal_record j;
+
+	if (t->w->level >= LEVEL_SITES && journal_read(t->w->kv, c->id, &j))
+		open_put(t->w->kv, &place, t->w->index);
+}
+
+static void pick(struct ledger_turn *t, const struct ledger_conflict *of)
+{
+	bool is_moved = clash_has_moved(t, of);
+
+	if (!is_moved)
+		dismiss(t, loser_of(of), of->a.connection_id, of->b.index);
+	send_again(t, of, true);
+	if (is_moved)
+		await_target(t, of);
+	else
+		settle_loser(t, of);
+}
+
+static void decide(struct ledger_turn *t, const struct ledger_conflict *of,
+		   const Synod__Command__Resolve *c)
+{
+	if (c->is_kept) {
+		clash_release(t, of);
+	} else if (c->change.len) {
+		give_values(t, of->key, c);
+		send_again(t, of, true);
+	} else {
+		pick(t, of);
+	}
+}
+
+/* The other row was at rest when it was met, and has not been heard of: whether
+ * it went on since nobody knows. */
+static bool is_rival_unknown(struct ledger_turn *t,
+			     const struct ledger_conflict *of, bool is_current)
+{
+	return of->a.index == 0 &&
+	       (t->w->level < LEVEL_SITES || !is_current ||
+		!verdict_load(t, clash_rival(of))->is_known);
+}
+
+bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
+		   const Synod__Command__Resolve *c)
+{
+	const struct bytes image = {c->change.data, c->change.len};
+	bool is_pick = image.len == 0 && !c->is_kept;
+	bool is_a = is_pick && c->connection_id != j->c.b.connection_id;
+	struct change change;
+
+	if (is_a && c->connection_id != j->c.a.connection_id)
+		return false;
+	if (image.len &&
+	    (change_decode(image, &change) || !is_of_row(&change, &j->c)))
+		return false;
+	t->table = catalog_table(t->w->catalog, j->c.table_id);
+	bool is_current = t->table && t->table->is_current;
+	if (is_pick && !is_a && !c->is_forced &&
+	    is_rival_unknown(t, &j->c, is_current))
+		return false;
+	j->c.is_a_winner = is_a;
+	close_it(t, j, c);
+	if (is_current)
+		decide(t, &j->c, c);
+	return true;
+}
+
+/* -- a target answers ------------------------------------------------------ */
+/* The target has been given the row as it is, and nobody has deleted it. */
+static bool is_current_there(struct ledger_turn *t, struct bytes key,
+			     uint64_t index)
+{
+	const struct row *r = verdict_load(t, key);
+
+	return !r->is_known ||
+	       (r->index <= index && !image_is_delete(r->image));
+}
+
+static bool find_pick(struct ledger_turn *t, struct bytes key,
+		      struct bytes other, uint64_t index,
+		      struct journal_record *out)
+{
+	struct open_walk walk = {.table_id = t->table->table->id, .key = key};
+
+	while (open_next_decided(t->w->kv, &walk, &out->c))
+		if (clash_has(&out->c, other) && index <= walk.decided_index)
+			return journal_read(t->w->kv, walk.id, out);
+	return false;
+}
+
+/* The journal gets the row as it is when it goes. */
+static void note_loser(struct ledger_turn *t, struct journal_record *j,
+		       const struct change *rival)
+{
+	struct journal_record now = *j;
+	struct ledger_version *v = now.c.is_a_winner ? &now.c.b : &now.c.a;
+	const struct row *r = verdict_load(t, loser_of(&j->c));
+
+	t->m->image.len = 0;
+	if (bytes_compare(rival->key, loser_of(&j->c)) == 0)
+		v->change = image_of(&t->m->image, rival);
+	else if (r->is_known)
+		v->change = r->image;
+	journal_rewrite(t->l, t->w->kv, &now);
+}
+
+bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,
+		     const struct change *came, const struct change *rival)
+{
+	uint32_t target_id = task_connection(c->task_id);
+	struct journal_record j;
+	struct arena arena;
+
+	if (t->w->level < LEVEL_SITES ||
+	    !find_pick(t, came->key, rival->key, c->index, &j) ||
+	    !is_current_there(t, came->key, c->index) ||
+	    !is_current_there(t, rival->key, c->index))
+		return false;
+	arena_init(&arena, 4096);
+	journal_own(&j, &arena);
+	const struct open_place place = open_place_of(&j.c);
+	t->time_us = c->time_us;
+	open_remove(t->w->kv, &place);
+	note_loser(t, &j, rival);
+	dismiss(t, loser_of(&j.c), target_id, c->index);
+	send_again(t, &j.c, false);
+	settle_loser(t, &j.c);
+	arena_free(&arena);
+	return true;
+}

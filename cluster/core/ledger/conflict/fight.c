@@ -1,0 +1,432 @@
+/* Two versions of a row that had not seen each other: what merge.h makes of
+ * them becomes the head, or leaves it.
+ *
+ * A row that is made of both is a version that nobody has yet: it goes to all.
+ * Whoever changes the row before it arrives has seen what it was made of, or
+ * part of that, and not the row itself: his change is laid over it likewise. It
+ * is written down only if something was fought over, or if he had not seen all
+ * that the row was made of.
+ *
+ * Who made a field what it is: row/credits.h. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/merge.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/credits.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+static connection_set bit_of(uint32_t maker)
+{
+	return maker ? catalog_bit(maker) : 0;
+}
+
+static bool is_merging(const struct ledger_turn *t)
+{
+	return t->table->is_two_way && !policy_of(t->table)->is_whole;
+}
+
+static struct bytes keep_in(struct arena *arena, struct value_buf *buf)
+{
+	struct bytes out = {arena_copy(arena, buf->data, buf->len), buf->len};
+
+	value_buf_free(buf);
+	return out;
+}
+
+/* -- what a claim was made from -------------------------------------------- */
+/* The old values that a change tells, as a PATCH. */
+static struct bytes told_base(struct ledger_turn *t, const struct change *c)
+{
+	struct value *values =
+		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
+	struct value_buf buf = {0};
+
+	CHECK(!change_before(c, values));
+	change_encode(&buf, &(struct change_row){.op = CHANGE_PATCH,
+						 .table_id = c->table_id,
+						 .key = c->key,
+						 .values = values,
+						 .n_values = c->n_values});
+	return keep_in(&t->m->arena, &buf);
+}
+
+/* Empty: not known. */
+static struct bytes base_of(struct ledger_turn *t, const struct row *r,
+			    const struct ledger_claim *c)
+{
+	connection_set bit = bit_of(c->maker);
+
+	if (!c->told || c->is_read || c->told->is_insert ||
+	    image_is_delete(c->image))
+		return (struct bytes){0};
+	if (c->told->has_before)
+		return told_base(t, c->told);
+	if (r->is_known && (r->has & bit))
+		return image_is_delete(r->image) || !image_is_whole(r->image)
+			       ? (struct bytes){0}
+			       : r->image;
+	for (size_t i = 0; i < r->n_olds; i++)
+		if (r->olds[i].mask & bit)
+			return r->olds[i].image;
+	return (struct bytes){0};
+}
+
+/* -- marks ----------------------------------------------------------------- */
+static struct merge_mark *find_mark(struct marks *m, uint32_t field)
+{
+	for (size_t i = 0; i < m->n; i++)
+		if (m->list[i].field == field)
+			return &m->list[i];
+	return NULL;
+}
+
+/* The claim wrote the field. Who had seen what was there is later than that,
+ * whatever clocks say. */
+static void set_mark(struct marks *m, uint32_t field,
+		     const struct ledger_claim *c, bool is_descendant)
+{
+	struct merge_mark *mark = find_mark(m, field);
+	int64_t was = mark ? mark->stamp_us : m->rest.stamp_us;
+	int64_t now = c->stamp_us;
+
+	if (is_descendant && now != POLICY_NO_STAMP && now <= was)
+		now = was + 1;
+	if (!mark)
+		mark = &m->list[m->n++];
+	*mark = (struct merge_mark){field, c->maker, now};
+}
+
+/* The claim takes the place of all parts. */
+static void drop_parts(struct marks *m)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < m->n; i++)
+		if (m->list[i].field != MARK_PART)
+			m->list[n++] = m->list[i];
+	m->n = n;
+}
+
+/* What the claim made another value of the row is its own from now on. */
+static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
+			       const struct ledger_claim *c, struct bytes base)
+{
+	bool is_descendant = r->is_known && (r->has & bit_of(c->maker));
+	struct change was, now;
+	struct marks m;
+
+	CHECK(!change_decode(base, &was) && !change_decode(c->image, &now));
+	uint32_t n = now.n_values < was.n_values ? now.n_values : was.n_values;
+	struct value_reader a = value_reader(was.values);
+	struct value_reader b = value_reader(now.values);
+	marks_read(t, r, n, &m);
+	drop_parts(&m);
+	for (uint32_t i = 0; i < n; i++) {
+		const uint8_t *a_at = a.at, *b_at = b.at;
+		struct value x, y;
+		CHECK(value_read(&a, &x) && value_read(&b, &y));
+		size_t a_len = (size_t)(a.at - a_at);
+		size_t b_len = (size_t)(b.at - b_at);
+		if (x.state < VALUE_NULL || y.state < VALUE_NULL ||
+		    (a_len == b_len && memcmp(a_at, b_at, a_len) == 0))
+			continue;
+		set_mark(&m, i, c, is_descendant);
+	}
+	return marks_write(t, &m);
+}
+
+/* -- the head changes ------------------------------------------------------ */
+void merge_follow(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c)
+{
+	connection_set bit = bit_of(c->maker);
+	connection_set others = r->has & t->table->silent & ~bit;
+
+	if (!is_merging(t))
+		return;
+	struct bytes base = base_of(t, r, c);
+	struct bytes marks = {0};
+	if (base.len && !stranger_is(t, r, c, base))
+		marks = mark_claim(t, r, c, base);
+	r->marks = stranger_carry(t, r, c, marks);
+	if (r->is_known && t->table->silent && !image_is_delete(r->image) &&
+	    image_is_whole(r->image))
+		row_remember(r, &(struct row_old){r->index, others, r->image});
+	row_remember(r, &(struct row_old){.mask = bit});
+}
+
+/* The claim's maker has its own row, and that is not the head. */
+static void remember_claim(struct ledger_turn *t, struct row *r,
+			   const struct ledger_claim *c, struct bytes base)
+{
+	connection_set bit = bit_of(c->maker);
+	struct value_buf buf = {0};
+	struct bytes image = c->image;
+
+	if (!(t->table->silent & bit))
+		return;
+	if (!image_is_whole(image) && base.len) {
+		image = image_overlay(&buf, base, image);
+		image = (struct bytes){
+			arena_copy(&t->m->arena, image.data, image.len),
+			image.len};
+	}
+	value_buf_free(&buf);
+	if (image_is_delete(image) || !image_is_whole(image))
+		image = (struct bytes){0};
+	row_remember(r, &(struct row_old){ROW_OWN, bit, image});
+}
+
+/* Each field is whose it came from. */
+static struct bytes mark_both(struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c,
+			      const struct merge_outcome *out)
+{
+	struct marks m;
+
+	marks_read(t, r, out->n_choices + 2, &m);
+	for (size_t i = 0; i < out->n_choices; i++) {
+		const struct ledger_choice *choice = &out->choices[i];
+		if (choice->from != LEDGER_A)
+			set_mark(&m, choice->field, c, false);
+	}
+	if (t->w->level >= LEVEL_PARTS) {
+		if (!find_mark(&m, MARK_PART))
+			marks_set(&m, &(struct merge_mark){MARK_PART, r->maker,
+							   r->stamp_us});
+		marks_set(&m, &(struct merge_mark){MARK_PART, c->maker,
+						   c->stamp_us});
+	}
+	return marks_write(t, &m);
+}
+
+/* It is made of both, and nobody has it. */
+static void crown_both(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c,
+		       const struct merge_outcome *out)
+{
+	struct ledger_claim both = {.ordinal = c->ordinal,
+				    .stamp_us = c->stamp_us,
+				    .image = out->result};
+	uint32_t maker = out->verdict.is_a_winner ? r->maker : c->maker;
+	struct bytes marks =
+		stranger_carry(t, r, &both, mark_both(t, r, c, out));
+	struct vvec vector;
+
+	vvec_copy(&vector, &r->vector);
+	verdict_crown(t, r, &both, t->table->targets);
+	vvec_copy(&r->vector, &vector);
+	r->maker = maker;
+	r->marks = marks;
+}
+
+/* -- a fight --------------------------------------------------------------- */
+/* What the claim's maker is known to have seen of the row, and the claim. */
+static void claim_vector(const struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c, struct vvec *out)
+{
+	uint64_t seen =
+		memory_seen(t->m, task_apply_id(t->table->sync->id, c->maker));
+
+	out->n = 0;
+	for (size_t i = 0; i < r->vector.n; i++) {
+		const struct vvec_item *item = &r->vector.items[i];
+		if (item->connection_id != c->maker && item->index <= seen)
+			vvec_raise(out, item->connection_id, item->index);
+	}
+	vvec_raise(out, c->maker, t->w->index);
+}
+
+/* In one stream the order counts: what the claim's maker did before is no
+ * later, though stamps are raised and clocks set back. */
+static void age_own(struct merge_mark *m, const struct ledger_claim *c)
+{
+	if (m->connection_id == c->maker && m->stamp_us > c->stamp_us)
+		m->stamp_us = c->stamp_us;
+}
+
+/* By the rule of the row: the one that the claim has to win over. */
+static bool is_stronger(const struct ledger_turn *t, const struct merge_mark *a,
+			const struct merge_mark *b)
+{
+	const struct policy_case k = {t->w->catalog, t->table->sync,
+				      policy_of(t->table)};
+	struct policy_side x = {.connection_id = a->connection_id,
+				.stamp_us = a->stamp_us};
+	struct policy_side y = {.connection_id = b->connection_id,
+				.stamp_us = b->stamp_us};
+	struct policy_verdict v;
+
+	policy_choose(&k, &x, &y, &v);
+	return v.is_a_winner;
+}
+
+/* Whom the claim meets where the row is decided as one: who made the head. Of
+ * what is made of both its maker's own part is no rival, for it came before the
+ * claim, perhaps in the same transaction; the strongest other one is. */
+static struct merge_mark rival_of(const struct ledger_turn *t,
+				  const struct row *r, const struct marks *m,
+				  const struct ledger_claim *c)
+{
+	struct merge_mark head = {MARK_PART, r->maker, r->stamp_us};
+	const struct merge_mark *rival = NULL;
+
+	for (size_t i = 0; i < m->n; i++) {
+		const struct merge_mark *part = &m->list[i];
+		if (part->field != MARK_PART || part->connection_id == c->maker)
+			continue;
+		if (!rival || is_stronger(t, part, rival))
+			rival = part;
+	}
+	if (rival)
+		return *rival;
+	age_own(&head, c);
+	return head;
+}
+
+/* SQLite tells an insert as any other write;
+ * but where updates say what the row was, this is none (or a REPLACE). */
+bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
+{
+	const struct change *told = c->told;
+
+	if (!told || told->is_insert)
+		return told != NULL;
+	const Synod__Definition__Side *side = catalog_side(t->table, c->maker);
+	return told->op == CHANGE_PUT && !told->has_before && side &&
+	       side->tells_before &&
+	       !catalog_tells_inserts(t->w->catalog, c->maker);
+}
+
+/* What is known of the row that the claim was made from. */
+struct descent {
+	struct bytes base; /* empty: nothing, or it was not this one */
+	bool is_insert;    /* there was none, or a stranger */
+	bool is_unmet;     /* and so it is decided as one */
+};
+
+static struct descent descent_of(struct ledger_turn *t, const struct row *r,
+				 const struct ledger_claim *c)
+{
+	struct descent d = {.is_insert = merge_is_insert(t, c)};
+
+	if (!is_merging(t))
+		return d;
+	d.base = base_of(t, r, c);
+	if (d.base.len && stranger_is(t, r, c, d.base))
+		d = (struct descent){.is_insert = true};
+	d.is_unmet = d.is_insert && t->w->level >= LEVEL_SITES;
+	return d;
+}
+
+/* A person has deleted the row that the claim tells of only now. */
+static bool is_dismissed(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c,
+			 struct merge_outcome *out)
+{
+	uint32_t task_id = task_apply_id(t->table->sync->id, c->maker);
+	struct marks m;
+
+	if (!r->marks.len || !image_is_delete(r->image))
+		return false;
+	marks_read(t, r, 0, &m);
+	const struct merge_mark *mark =
+		marks_find(&m, MARK_DISMISSED, c->maker);
+	if (!mark || memory_seen(t->m, task_id) >= (uint64_t)mark->stamp_us)
+		return false;
+	*out = (struct merge_outcome){
+		.verdict = {.is_a_winner = true,
+			    .a_stamp_us = r->stamp_us,
+			    .rule = "delete-wins",
+			    .reason = "a person gave its value to another row"},
+		.is_contested = true,
+		.result = r->image};
+	return true;
+}
+
+static void decide(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c, const struct descent *d,
+		   struct merge_outcome *out)
+{
+	struct merge_input in = {
+		.catalog = t->w->catalog,
+		.table = t->table,
+		.a = {r->maker, r->stamp_us, r->image, r->is_key_changed},
+		.b = {c->maker, c->stamp_us, c->image,
+		      c->told && c->told->is_key_changed},
+		.base = d->base,
+		.level = t->w->level,
+		.is_insert = d->is_insert,
+		.is_unmet = d->is_unmet,
+		.is_lost = t->has_lost && r->is_insert &&
+			   row_last(r, c->maker) == t->w->index,
+	};
+	struct marks marks;
+
+	marks_read(t, r, 0, &marks);
+	if (t->w->level >= LEVEL_PARTS) {
+		struct merge_mark rival = rival_of(t, r, &marks, c);
+		in.a.connection_id = rival.connection_id;
+		in.a.stamp_us = rival.stamp_us;
+		age_own(&marks.rest, c);
+		for (size_t i = 0; i < marks.n; i++)
+			age_own(&marks.list[i], c);
+	}
+	if (r->marks.len) {
+		in.marks = marks.list;
+		in.n_marks = marks.n;
+		in.rest = &marks.rest;
+	}
+	merge_decide(&in, &t->m->arena, out);
+}
+
+void merge_fight(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c)
+{
+	const struct descent d = descent_of(t, r, c);
+	const struct bytes base = d.base;
+	struct merge_outcome out;
+	struct vvec vector;
+
+	if (!is_dismissed(t, r, c, &out))
+		decide(t, r, c, &d, &out);
+	claim_vector(t, r, c, &vector);
+	if (out.is_contested ||
+	    vvec_compare(&r->vector, &vector) == VVEC_CONCURRENT)
+		journal_add(t, r, c,
+			    &(struct journal_verdict){.verdict = &out.verdict,
+						      .vector = &vector,
+						      .base = base,
+						      .merge = &out});
+	vvec_join(&r->vector, &vector);
+	r->n_open += out.verdict.is_open;
+	if (d.is_unmet && out.verdict.is_a_winner)
+		stranger_lose(t, r, c);
+	else if (d.is_unmet)
+		stranger_depose(t, r);
+	if (out.is_of_both)
+		crown_both(t, r, c, &out);
+	else if (out.verdict.is_a_winner)
+		verdict_keep(t, r, c);
+	else
+		verdict_crown(t, r, c, verdict_audience(t, r, c));
+	if (is_merging(t) && !(r->has & bit_of(c->maker)))
+		remember_claim(t, r, c, base);
+}
+
+bool merge_is_sum(struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c)
+{
+	const Synod__Definition__Table *table = t->table->table;
+	bool has_sums = false;
+
+	for (size_t i = 0; i < table->n_fields; i++) {
+		const Synod__Definition__Policy *p = table->fields[i]->policy;
+		has_sums |=
+			p &&
+			p->rule == SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+	}
+	return has_sums && descent_of(t, r, c).base.len > 0;
+}

@@ -1,0 +1,66 @@
+/* Refuge: a row was deleted on one side, and on another one something refers to
+ * it that the first did not know of. That side cannot delete it; nor can the
+ * others have what refers to it without the row. Nobody's work is thrown away:
+ * the row stays, and comes back where it was deleted. That is written down, and
+ * can be taken back. */
+#include <stdio.h>
+
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+void refuge_write_down(struct ledger_turn *t, const struct row *r,
+		       const struct ledger_claim *c, const char *reason)
+{
+	struct policy_verdict v = {.rule = "reference"};
+	struct vvec vector = {.n = 0};
+
+	vvec_raise(&vector, c->maker, t->w->index);
+	snprintf(v.reason, sizeof v.reason, "%s", reason);
+	journal_add(t, r, c,
+		    &(struct journal_verdict){
+			    .kind = image_is_delete(r->image)
+					    ? CONFLICT_DELETE_UPDATE
+					    : CONFLICT_NO_KIND,
+			    .verdict = &v,
+			    .vector = &vector});
+}
+
+void refuge_take(struct ledger *l, const struct ledger_world *w,
+		 const Synod__Command__DeadLetter *c)
+{
+	struct ledger_turn t = {
+		.l = l, .m = l->memory, .w = w, .time_us = c->time_us};
+	struct ledger_claim claim = {.maker = task_connection(c->task_id),
+				     .stamp_us = c->time_us};
+	struct value_buf image = {0};
+	struct change came, there;
+
+	if (w->level < LEVEL_WAITS ||
+	    change_decode((struct bytes){c->change.data, c->change.len},
+			  &came) ||
+	    change_decode((struct bytes){c->existing.data, c->existing.len},
+			  &there) ||
+	    came.op != CHANGE_DELETE || there.op != CHANGE_READ ||
+	    there.table_id != came.table_id ||
+	    bytes_compare(there.key, came.key) != 0)
+		return;
+	t.table = catalog_table(w->catalog, came.table_id);
+	if (!t.table->is_two_way || !t.table->is_current)
+		return;
+	t.others = t.table->targets & ~catalog_bit(claim.maker);
+	claim.image = image_of(&image, &there);
+	struct row *r = verdict_load(&t, there.key);
+	/* Else somebody has made it anew: that comes behind the delete. */
+	if (!r->is_known || image_is_delete(r->image)) {
+		if (r->is_known)
+			refuge_write_down(
+				&t, r, &claim,
+				"other rows refer to it there, so it stays");
+		verdict_crown(&t, r, &claim, t.others);
+		turn_save(&t, r);
+		t.ordinal++;
+		replay_row(&t, there.table_id, there.key);
+	}
+	value_buf_free(&image);
+}

@@ -1,0 +1,297 @@
+/* A person or a script decides an open conflict, or takes a verdict back. Who
+ * chooses what the sides have already changes nothing but the journal; anything
+ * else becomes a head that no connection has made, and goes to all.
+ *
+ * Of a row that was merged only the fields that are open are decided: the
+ * others had no second opinion, and may have gone on. To keep the row as it is
+ * by now is a decision like any other. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/conflict/question.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/credits.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+struct resolution {
+	struct ledger_turn turn;
+	const Synod__Command__Resolve *command;
+	struct journal_record j;
+	struct arena arena; /* lends to j and the image */
+	bool is_a;          /* whose version was chosen */
+	/* What the row shall be, or some fields of it; empty: what it is. */
+	struct bytes image;
+	uint64_t from_id; /* the conflict that has it */
+};
+
+/* -- what was chosen ------------------------------------------------------- */
+static struct bytes copy(struct resolution *r, struct bytes b)
+{
+	return (struct bytes){arena_copy(&r->arena, b.data, b.len), b.len};
+}
+
+/* The row was made of both, and waits for some of its fields. */
+static bool is_merged(const struct ledger_conflict *c)
+{
+	return c->choices.len > 0;
+}
+
+/* A third side that is picked leaves the winner what it was. */
+static bool take_version(struct resolution *r)
+{
+	const struct ledger_conflict *c = &r->j.c;
+	uint32_t id = r->command->connection_id;
+	struct question_pick p;
+
+	if (!question_pick(r->turn.w->kv, c, id, &r->arena, &p))
+		return false;
+	r->image = p.image;
+	r->from_id = p.id;
+	if (id == c->a.connection_id || id == c->b.connection_id)
+		r->is_a = id != c->b.connection_id;
+	return true;
+}
+
+/* A change of this very row that says what it shall be. */
+static bool take_change(struct resolution *r)
+{
+	const ProtobufCBinaryData *in = &r->command->change;
+	struct value_buf buf = {0};
+	struct change c;
+
+	if (change_decode((struct bytes){in->data, in->len}, &c) ||
+	    (c.op != CHANGE_PUT && c.op != CHANGE_PATCH &&
+	     c.op != CHANGE_DELETE) ||
+	    c.table_id != r->j.c.table_id ||
+	    bytes_compare(c.key, r->j.c.key) != 0)
+		return false;
+	r->image = copy(r, image_of(&buf, &c));
+	value_buf_free(&buf);
+	return true;
+}
+
+/* -- the row --------------------------------------------------------------- */
+/* It is still as the verdict left it. A version of a conflict that is settled
+ * with a merged one is held against its own verdict. */
+static bool is_still(const struct resolution *r, const struct row *row)
+{
+	struct journal_record from;
+
+	if (!is_merged(&r->j.c) || r->from_id == r->j.c.id)
+		return journal_is_head(&r->j, row);
+	CHECK(journal_read(r->turn.w->kv, r->from_id, &from));
+	return journal_is_head(&from, row);
+}
+
+/* The row has these values already. */
+static bool is_there(const struct row *r, struct bytes image)
+{
+	return r->is_known && question_is_there(r->image, image);
+}
+
+/* Fields that somebody chose of a row that was deleted meanwhile: laid over
+ * nothing they would be a row on the side that has not heard of the delete. */
+static bool is_too_late(const struct resolution *r, const struct row *row)
+{
+	return r->turn.w->level >= LEVEL_GONE && row->is_known &&
+	       image_is_delete(row->image) &&
+	       image_op(r->image) == CHANGE_PATCH;
+}
+
+static void enthrone(struct resolution *r, struct row *row)
+{
+	struct ledger_claim claim = {.stamp_us = r->command->time_us,
+				     .image = r->image};
+
+	if (is_there(row, r->image) || is_too_late(r, row))
+		return;
+	stranger_choose(&r->turn, row, r->image);
+	verdict_crown(&r->turn, row, &claim, r->turn.table->targets);
+	r->turn.ordinal++;
+}
+
+/* -- the journal ----------------------------------------------------------- */
+/* The row that came of it. Single fields are laid over what the verdict had
+ * made of the row; the rest of it may have gone on since. */
+static struct bytes result_of(const struct ledger_conflict *c,
+			      struct bytes image, struct value_buf *buf)
+{
+	struct bytes was = question_outcome(c);
+
+	if (image_op(image) != CHANGE_PATCH)
+		return image;
+	return image_is_delete(was) ? c->result
+				    : image_overlay(buf, was, image);
+}
+
+static struct journal_end end_of(const Synod__Command__Resolve *c)
+{
+	return (struct journal_end){.state = c->is_undo ? CONFLICT_UNDONE
+							: CONFLICT_RESOLVED,
+				    .author = c->author,
+				    .time_us = c->time_us};
+}
+
+static void close_it(struct resolution *r)
+{
+	const Synod__Command__Resolve *c = r->command;
+	const struct journal_end end = end_of(c);
+	struct value_buf buf = {0};
+	struct journal_record j = r->j;
+
+	j.c.is_a_winner = r->is_a;
+	if (r->image.len)
+		j.c.result = result_of(&j.c, r->image, &buf);
+	if (c->reason[0] || c->is_kept)
+		snprintf(j.c.reason, sizeof(j.c.reason), "%s",
+			 c->is_kept ? "the row was left as it is" : c->reason);
+	journal_close(r->turn.l, r->turn.w->kv, &j, &end);
+	value_buf_free(&buf);
+}
+
+/* A script speaks of the two versions that it was shown, and of no others. */
+static void settle_others(struct resolution *r)
+{
+	struct question q;
+
+	if (r->j.c.state != CONFLICT_OPEN)
+		return;
+	question_of(&r->j.c, &q);
+	if (!r->command->is_kept)
+		question_widen(&q, r->image);
+	settle_row(&r->turn,
+		   &(struct settle){.id = r->j.c.id,
+				    .connection_id = r->command->connection_id,
+				    .key = r->j.c.key,
+				    .question = &q,
+				    .end = end_of(r->command)});
+}
+
+/* The script has no answer: a person decides. */
+static bool give_up(struct resolution *r)
+{
+	if (r->j.c.state != CONFLICT_SCRIPT)
+		return false;
+	r->j.c.state = CONFLICT_OPEN;
+	snprintf(r->j.c.reason, sizeof(r->j.c.reason), "%s",
+		 r->command->reason);
+	journal_rewrite(r->turn.l, r->turn.w->kv, &r->j);
+	return true;
+}
+
+/* -- the command ----------------------------------------------------------- */
+/* Can the row become what was chosen? */
+static bool is_possible(struct resolution *r, const struct row *row)
+{
+	bool is_gone = row->is_known && image_is_delete(row->image);
+
+	if (r->command->change.len)
+		return take_change(r) &&
+		       !(is_gone && image_op(r->image) == CHANGE_PATCH);
+	/* A part of a row is no row, where it is not laid over a merged one. */
+	return is_merged(&r->j.c) || image_is_whole(r->image) ||
+	       is_there(row, r->image) || (r->from_id != r->j.c.id && !is_gone);
+}
+
+/* False: nothing was done. */
+static bool write_row(struct resolution *r, struct row *row)
+{
+	if (r->command->is_kept) {
+		if (row->is_known)
+			r->image = copy(r, row->image);
+		return true;
+	}
+	if (!is_possible(r, row))
+		return false;
+	/* Who names fields means these, whatever the others are by now. */
+	if (conflict_is_open(r->j.c.state) && !is_still(r, row) &&
+	    !r->command->is_forced && image_op(r->image) != CHANGE_PATCH)
+		return false;
+	enthrone(r, row);
+	return true;
+}
+
+static bool decide(struct resolution *r)
+{
+	struct row *row = verdict_load(&r->turn, r->j.c.key);
+
+	if (!write_row(r, row))
+		return false;
+	if (conflict_is_open(r->j.c.state) && row->n_open)
+		row->n_open--;
+	if (row->is_known)
+		turn_save(&r->turn, row);
+	close_it(r);
+	settle_others(r);
+	return true;
+}
+
+/* Who answers all that he has listed meets those that his first answer closed.
+ * The same answer again is no mistake. */
+static bool is_repeated(struct resolution *r)
+{
+	const Synod__Command__Resolve *c = r->command;
+	const struct ledger_conflict *of = &r->j.c;
+
+	if (!settle_was(of) || c->change.len)
+		return false;
+	if (c->is_kept ||
+	    (c->connection_id == of->b.connection_id && !of->is_a_winner))
+		return true;
+	if (clash_is(of))
+		return c->connection_id == of->a.connection_id &&
+		       of->is_a_winner;
+	return take_version(r) &&
+	       question_is_there(question_outcome(of), r->image);
+}
+
+static bool resolve(struct resolution *r)
+{
+	const Synod__Command__Resolve *c = r->command;
+	bool is_open = conflict_is_open(r->j.c.state);
+
+	if (c->is_given_up)
+		return give_up(r);
+	if (c->is_kept && (c->is_undo || c->change.len || c->connection_id))
+		return false;
+	if (!c->is_undo && !is_open)
+		return is_repeated(r);
+	if (c->is_undo &&
+	    (is_open || r->j.c.state == CONFLICT_UNDONE || c->change.len == 0))
+		return false;
+	if (clash_is(&r->j.c))
+		return !c->is_undo && clash_resolve(&r->turn, &r->j, c);
+	if (c->change.len == 0 && !c->is_kept && !take_version(r))
+		return false;
+	r->turn.table = catalog_table(r->turn.w->catalog, r->j.c.table_id);
+	if (r->turn.table && r->turn.table->is_current)
+		return decide(r);
+	/* The table is gone: there is no row to decide about. */
+	r->image = (struct bytes){0};
+	if (!c->is_undo)
+		close_it(r);
+	return !c->is_undo;
+}
+
+bool ledger_resolve(struct ledger *l, const struct ledger_world *w,
+		    const Synod__Command__Resolve *c)
+{
+	bool is_taken = false;
+
+	turn_begin(l, w);
+	struct resolution r = {
+		.turn = {.l = l, .m = l->memory, .w = w, .time_us = c->time_us},
+		.command = c,
+		.from_id = c->conflict_id};
+	arena_init(&r.arena, 4096);
+	if (journal_read(w->kv, c->conflict_id, &r.j)) {
+		journal_own(&r.j, &r.arena);
+		r.is_a = r.j.c.is_a_winner;
+		is_taken = resolve(&r);
+	}
+	arena_free(&r.arena);
+	turn_end(l, w);
+	return is_taken;
+}

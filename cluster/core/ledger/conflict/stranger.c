@@ -1,0 +1,124 @@
+/* Strangers: two sides made a row of one key, each its own, and one of the two
+ * has won as a whole. Who has the other one may change it before he hears of
+ * that. His update tells what it changed, but not of the head: laid over that,
+ * a chair would be sold with the stock of a table. So the row keeps the digests
+ * of such versions, and what is made from one of them is decided as one, too.
+ *
+ * By the values, and not by who has what: a side may have got the row that lost
+ * from a third one, and may leave out what is sent to it (proto/kept.h). */
+#include "base/check.h"
+#include "base/digest.h"
+#include "cluster/core/ledger/row/credits.h"
+#include "cluster/core/ledger/row/image.h"
+
+static int64_t digest_of(struct bytes image)
+{
+	struct change c;
+
+	CHECK(!change_decode(image, &c));
+	return (int64_t)digest64(c.values.data, c.values.len);
+}
+
+static bool is_stranger(const struct merge_mark *m)
+{
+	return m->field == MARK_LOST || m->field == MARK_DEPOSED;
+}
+
+/* Gives how many there are. */
+static size_t read_strangers(struct ledger_turn *t, const struct row *r,
+			     struct marks *out)
+{
+	size_t n = 0;
+
+	if (r->marks.len == 0)
+		return 0;
+	marks_read(t, r, 0, out);
+	for (size_t i = 0; i < out->n; i++)
+		if (is_stranger(&out->list[i]))
+			out->list[n++] = out->list[i];
+	return n;
+}
+
+static bool has_head(const struct row *r, uint32_t id)
+{
+	return id && (r->has & catalog_bit(id));
+}
+
+bool stranger_is(struct ledger_turn *t, const struct row *r,
+		 const struct ledger_claim *c, struct bytes base)
+{
+	struct value_buf buf = {0};
+	struct marks m;
+	size_t n = read_strangers(t, r, &m);
+
+	if (n == 0 || has_head(r, c->maker))
+		return false;
+	int64_t digest = digest_of(image_overlay(&buf, c->image, base));
+	value_buf_free(&buf);
+	for (size_t i = 0; i < n; i++)
+		if (m.list[i].stamp_us == digest &&
+		    (m.list[i].field == MARK_DEPOSED ||
+		     m.list[i].connection_id == c->maker))
+			return true;
+	return false;
+}
+
+void stranger_depose(struct ledger_turn *t, struct row *r)
+{
+	if (!image_is_delete(r->image))
+		marks_add(t, r,
+			  &(struct merge_mark){MARK_DEPOSED, r->maker,
+					       digest_of(r->image)});
+}
+
+void stranger_lose(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c)
+{
+	marks_add(
+		t, r,
+		&(struct merge_mark){MARK_LOST, c->maker, digest_of(c->image)});
+}
+
+/* Who has those very values has the head; and who makes the head has left the
+ * row that lost behind. */
+static bool is_over(const struct merge_mark *m, const struct ledger_claim *c)
+{
+	return m->stamp_us == digest_of(c->image) ||
+	       (m->field == MARK_LOST && m->connection_id == c->maker);
+}
+
+struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
+			    const struct ledger_claim *c, struct bytes marks)
+{
+	struct marks was, m = {.rest = {0, c->maker, verdict_stamp(r, c)}};
+	size_t n = read_strangers(t, r, &was), n_others = 0;
+
+	if (n == 0)
+		return marks;
+	marks_open(t, marks, n, &m);
+	for (size_t i = 0; i < m.n; i++)
+		if (!is_stranger(&m.list[i]))
+			m.list[n_others++] = m.list[i];
+	m.n = n_others;
+	for (size_t i = 0; i < n; i++)
+		if (!is_over(&was.list[i], c))
+			m.list[m.n++] = was.list[i];
+	return marks_write(t, &m);
+}
+
+void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image)
+{
+	struct marks m;
+	size_t n = read_strangers(t, r, &m);
+	struct value_buf buf = {0};
+
+	if (n == 0)
+		return;
+	int64_t digest = digest_of(image_overlay(&buf, r->image, image));
+	value_buf_free(&buf);
+	for (size_t i = 0; i < n; i++)
+		if (m.list[i].stamp_us == digest) {
+			stranger_depose(t, r);
+			return;
+		}
+}

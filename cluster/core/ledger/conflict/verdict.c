@@ -1,0 +1,535 @@
+/* Who is the head of a row: the rules of docs/why/versions.md, one function
+ * each. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/heal/inventory.h"
+#include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/part/part.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+static connection_set bit_of(uint32_t maker)
+{
+	return maker ? catalog_bit(maker) : 0;
+}
+
+/* Connections of which we hear what was applied there. */
+static connection_set peers(const struct ledger_turn *t)
+{
+	return t->table->sources & t->table->targets;
+}
+
+static bool is_target(const struct ledger_turn *t, uint32_t id)
+{
+	return (t->table->targets & bit_of(id)) != 0;
+}
+
+/* -- loading --------------------------------------------------------------- */
+/* The table was emptied and somebody may not know it yet: of the row nothing is
+ * left, as of that entry. */
+static void become_emptied(struct ledger_turn *t, struct row *r,
+			   struct bytes key)
+{
+	struct row *from = &t->m->table_row;
+	struct row_key name;
+
+	row_key_of(&name, t->table->table->id, (struct bytes){0});
+	row_load(from, t->w->kv, &name);
+	if (!from->is_known)
+		return;
+	r->buf.len = 0;
+	row_crown(r, &(struct row_head){
+			     .index = from->index,
+			     .ordinal = from->ordinal,
+			     .maker = from->maker,
+			     .stamp_us = from->stamp_us,
+			     .origin = ORIGIN_LOAD,
+			     .image = image_delete(&r->buf, t->table->table->id,
+						   key)});
+	row_note(r, ROW_ONLY_GOT, from->has);
+	row_note(r, ROW_ONLY_SENT, from->sent);
+	vvec_copy(&r->vector, &from->vector);
+	row_copy_sides(r, from);
+}
+
+struct row *verdict_load(struct ledger_turn *t, struct bytes key)
+{
+	struct row *r = &t->m->row;
+	struct row_key name;
+
+	arena_clear(&t->m->arena);
+	row_key_of(&name, t->table->table->id, key);
+	row_load(r, t->w->kv, &name);
+	emptied_catch_up(t, r);
+	if (!r->is_known && t->m->counts.n_emptied && key.len)
+		become_emptied(t, r, key);
+	base_load(t, r);
+	turn_consume(t, r, key);
+	return r;
+}
+
+/* -- what happens to the head ---------------------------------------------- */
+static void deliver(struct ledger_turn *t, struct row *r, connection_set mask,
+		    bool is_read)
+{
+	struct row_delivery d = {t->w->index, t->ordinal, is_read,
+				 image_is_delete(r->image) && !t->is_emptied};
+
+	row_deliver_all(r, mask & peers(t), &d);
+	doubt_deliver(t, r, mask & peers(t), is_read);
+	row_note(r, ROW_SENT, mask);
+}
+
+/* An emptied table was sent as such: only who is not sent it needs the row's
+ * own delete. */
+static void emit_claim(struct ledger_turn *t, const struct ledger_claim *c,
+		       struct bytes image, connection_set mask)
+{
+	bool is_own = c->is_own && image.data == c->image.data;
+
+	if (t->is_emptied)
+		mask &= ~t->others;
+	if (t->is_emptied && mask == 0)
+		return;
+	if (is_own && mask == t->others)
+		turn_emit_own(t);
+	else
+		turn_emit(t, mask, is_own ? (struct bytes){0} : image);
+}
+
+/* What descends is later, whatever clocks say. */
+int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c)
+{
+	if (!r->is_known || c->stamp_us == POLICY_NO_STAMP ||
+	    c->stamp_us > r->stamp_us)
+		return c->stamp_us;
+	return r->stamp_us + 1;
+}
+
+void verdict_crown(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c, connection_set mask)
+{
+	struct bytes image = c->image;
+	connection_set bit = bit_of(c->maker);
+
+	merge_follow(t, r, c);
+	if (r->is_known)
+		image = image_overlay(&t->m->merged, r->image, image);
+	/* What it leaves untold is told by a version that its maker lacks; or
+	 * an older one goes to its maker by this very entry. */
+	bool is_lacking =
+		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
+		row_last(r, c->maker) == t->w->index;
+	const struct part_ways ways = part_send(t, image, mask, part_way_of(c));
+	/* Of a row at rest, who has had a load before has what this one reads.
+	 */
+	const connection_set having =
+		!r->is_known && c->is_read ? ways.in & t->served : 0;
+	emit_claim(t, c, image, ways.in & ~having);
+	row_crown(r,
+		  &(struct row_head){.index = t->w->index,
+				     .ordinal = c->ordinal,
+				     .maker = c->maker,
+				     .stamp_us = verdict_stamp(r, c),
+				     .is_read = c->is_read,
+				     .origin = c->origin,
+				     .is_insert = c->told && c->told->is_insert,
+				     .is_key_changed =
+					     c->told && c->told->is_key_changed,
+				     .image = image});
+	if (is_lacking)
+		row_note(r, ROW_OWED, bit);
+	row_note(r, ROW_AGREES, having);
+	vvec_raise(&r->vector, c->maker, t->w->index);
+	if (t->table->targets == 0)
+		row_withhold(r);
+	deliver(t, r, ways.in & ~having, c->is_read && c->is_own);
+	part_deliver(t, r, &ways);
+}
+
+/* The claim goes to nobody. */
+static void withhold(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	if (c->is_own && !t->is_emptied)
+		turn_emit(t, 0, (struct bytes){0});
+}
+
+void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
+{
+	const struct part_ways ways =
+		part_send(t, r->image, rival_offer(t, r, mask), PART_CHANGE);
+
+	turn_emit(t, ways.in, r->image);
+	deliver(t, r, ways.in, false);
+	part_deliver(t, r, &ways);
+}
+
+void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask)
+{
+	verdict_send(t, r, mask);
+	t->l->figures.n_resent++;
+}
+
+/* Will what is under way to the claim's maker be written over it? A READ is
+ * not, unless its maker is the authority; but it brings a deleted row back. To
+ * send the maker its own row for nothing would be worse than superfluous: it
+ * may have gone on from it meanwhile. */
+static bool is_overwritten(const struct ledger_turn *t, const struct row *r,
+			   const struct ledger_claim *c)
+{
+	const Synod__Definition__Initial *initial = t->table->sync->initial;
+	bool is_authority =
+		r->is_read && initial && initial->authority_id == r->maker;
+
+	if (!row_last(r, c->maker))
+		return false;
+	return is_authority || image_is_delete(c->image) ||
+	       !row_is_only_read(r, c->maker);
+}
+
+/* Everybody whose row becomes another one by this entry: all others, and the
+ * maker where something older is under way to it. */
+connection_set verdict_audience(const struct ledger_turn *t,
+				const struct row *r,
+				const struct ledger_claim *c)
+{
+	connection_set mask = t->table->targets & ~bit_of(c->maker);
+
+	if (is_target(t, c->maker) && is_overwritten(t, r, c))
+		mask |= bit_of(c->maker);
+	return mask;
+}
+
+/* The last that is under way to its maker is a delete, and that may have run
+ * before the claim's row was there, to be committed behind it (proves_row). */
+static bool may_outlive(const struct row *r, const struct ledger_claim *c)
+{
+	return c->told && c->told->is_insert && row_ends_deleted(r, c->maker);
+}
+
+/* The maker of a claim that is not the head needs the head; mostly it is under
+ * way to it already: the last of what is under way always carries the head. */
+static connection_set lacking(const struct ledger_turn *t, const struct row *r,
+			      const struct ledger_claim *c)
+{
+	connection_set mask = t->table->targets & ~r->sent;
+
+	if (is_target(t, c->maker) && !(r->has & bit_of(c->maker)) &&
+	    (may_outlive(r, c) || !row_last(r, c->maker)))
+		mask |= bit_of(c->maker);
+	return mask;
+}
+
+/* What the head leaves untold is told by the loser: it was written there, and
+ * no side could be made equal without it. */
+static bool complete_head(struct ledger_turn *t, struct row *r,
+			  const struct ledger_claim *c)
+{
+	struct bytes image = image_overlay(&t->m->merged, c->image, r->image);
+
+	if (image.data == r->image.data)
+		return false;
+	r->image = image;
+	return true;
+}
+
+void verdict_keep(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c)
+{
+	connection_set mask;
+
+	row_note(r, ROW_LACKS, bit_of(c->maker));
+	if (t->is_emptied || complete_head(t, r, c)) {
+		mask = t->table->targets;
+		row_note(r, ROW_ONLY_SENT,
+			 mask); /* nobody, while the table is paused */
+	} else
+		mask = lacking(t, r, c);
+	/* Held back now, and then it is looked up who lacks the head. */
+	if (!is_target(t, c->maker) && may_outlive(r, c))
+		row_doubt_last(r, c->maker);
+	if (mask)
+		verdict_resend(t, r, mask);
+	else
+		withhold(t, c);
+}
+
+/* -- real changes ---------------------------------------------------------- */
+/* The same row by two ways: one version with two names. */
+static void join_head(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c)
+{
+	row_note(r, ROW_AGREES, bit_of(c->maker));
+	row_confirm(r);
+	if (c->stamp_us > r->stamp_us)
+		r->stamp_us = c->stamp_us;
+	vvec_raise(&r->vector, c->maker, t->w->index);
+	if (t->is_emptied)
+		deliver(t, r, t->others, false); /* by the TRUNCATE */
+	else
+		withhold(t, c);
+}
+
+/* -- rows of an initial load ----------------------------------------------- */
+static bool is_head(const struct ledger_turn *t, const struct row *r,
+		    const struct ledger_claim *read)
+{
+	return image_is_same(r->image, read->image) ||
+	       (t->w->level >= LEVEL_GROWN &&
+		image_is_grown(r->image, read->image)) ||
+	       (t->w->level >= LEVEL_SHED &&
+		image_is_shed(t->table->table, r->image, read->image));
+}
+
+static bool is_short(const struct ledger_turn *t, const struct row *r,
+		     const struct ledger_claim *read)
+{
+	struct change head, there;
+
+	return t->w->level >= LEVEL_FILLED && !r->is_read &&
+	       !image_is_delete(r->image) && !image_is_delete(read->image) &&
+	       !change_decode(r->image, &head) &&
+	       !change_decode(read->image, &there) &&
+	       head.n_values < there.n_values;
+}
+
+/* A real change wins over it. What is under way to its maker may be there
+ * already and be written over, and the echo lost in a gap: another row there
+ * gets the head once more. */
+static void drop_read(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c)
+{
+	connection_set mask = lacking(t, r, c);
+
+	if (!r->is_read && is_target(t, c->maker) && !is_head(t, r, c))
+		mask |= bit_of(c->maker);
+	/* The table got columns since the head was made, of which nobody told:
+	 * no side may take it without them. */
+	if (mask && is_short(t, r, c) && complete_head(t, r, c)) {
+		mask = t->table->targets;
+		row_note(r, ROW_ONLY_SENT, mask);
+	}
+	t->l->figures.n_reads_dropped++;
+	if (mask)
+		verdict_resend(t, r, mask);
+	else
+		withhold(t, c);
+}
+
+/* Has one of two loaded rows what the other one lacks: a column that both
+ * tables have got since, and that was written with it? */
+static bool is_fuller(const struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c, bool is_head)
+{
+	return t->w->level >= LEVEL_FILLED && r->origin == ORIGIN_LOAD &&
+	       c->origin == ORIGIN_LOAD &&
+	       (is_head ? image_is_filled(c->image, r->image)
+			: image_is_filled(r->image, c->image));
+}
+
+/* While the table was out, the servers of both gave it to a new row. */
+static bool is_one_number(const struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *c)
+{
+	struct change there;
+
+	return !image_is_delete(r->image) && !image_is_delete(c->image) &&
+	       !change_decode(c->image, &there) &&
+	       ledger_inventory_is_new_number(t->w->kv, t->table->table,
+					      there.key);
+}
+
+bool verdict_initial(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c)
+{
+	struct policy_read head = {r->maker, r->origin,
+				   image_is_delete(r->image),
+				   is_fuller(t, r, c, true)};
+	struct policy_read read = {c->maker, c->origin,
+				   image_is_delete(c->image),
+				   is_fuller(t, r, c, false)};
+	struct policy_verdict v;
+	struct vvec vector = {.n = 0};
+
+	policy_initial(t->w->catalog, t->table->sync, &head, &read, &v);
+	if (r->origin == ORIGIN_HEAL && is_one_number(t, r, c))
+		policy_queue(&v, policy_one_number);
+	r->n_open += v.is_open;
+	vvec_raise(&vector, c->maker, t->w->index);
+	row_note(r, ROW_JUDGED, bit_of(c->maker) | bit_of(r->maker));
+	if (!v.is_silent)
+		journal_add(t, r, c,
+			    &(struct journal_verdict){.verdict = &v,
+						      .vector = &vector});
+	return v.is_a_winner;
+}
+
+/* Who has the head and yet reads another row: it was written over while nobody
+ * watched the table (a gap, or before its capture began). */
+static bool is_unwatched_change(const struct ledger_turn *t,
+				const struct row *r,
+				const struct ledger_claim *c)
+{
+	return (r->has & bit_of(c->maker)) && image_is_whole(r->image) &&
+	       !is_head(t, r, c) && !clash_spares(t, r, c);
+}
+
+/* A row that was there before, against whatever is in flight. */
+static void claim_read(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c)
+{
+	connection_set bit = bit_of(c->maker);
+	struct ledger_claim winner = *c;
+
+	if (c->origin == ORIGIN_RESTORE)
+		row_note(r, ROW_LACKS,
+			 bit); /* whatever it had: that is not what it has */
+	if (is_unwatched_change(t, r, c)) {
+		winner.is_read = winner.is_own = false;
+		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
+	} else if (!r->is_read || r->maker == c->maker || (r->has & bit) ||
+		   (r->judged & bit)) {
+		drop_read(t, r, c);
+	} else if (is_head(t, r, c)) {
+		row_note(r, ROW_JUDGED, bit);
+		row_note(r, ROW_GOT, bit);
+		drop_read(t, r, c);
+	} else if (verdict_initial(t, r, c)) {
+		/* What is under way is a READ, which writes over nothing. */
+		row_note(r, ROW_LACKS, bit);
+		t->l->figures.n_reads_dropped++;
+		if (is_target(t, c->maker))
+			verdict_resend(t, r, bit);
+		else
+			withhold(t, c);
+	} else {
+		winner.is_own = false; /* as a PUT: it writes over the loser */
+		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
+	}
+}
+
+/* Behind a gap, of a row of which the source itself refused what others made:
+ * what it has says nothing of what it would have. */
+static bool is_parked_here(const struct ledger_turn *t,
+			   const struct ledger_claim *c)
+{
+	struct change change;
+
+	if (!c->is_read || c->origin == ORIGIN_LOAD ||
+	    t->l->figures.n_parked_keys == 0)
+		return false;
+	CHECK(!change_decode(c->image, &change));
+	return letter_parked_at(t->w->kv, c->maker, t->table->table->id,
+				change.key) != 0;
+}
+
+/* Does the head wait on every side? for_parent: for what it refers to; on some,
+ * behind a delete that others refer to. */
+static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
+			      bool for_parent)
+{
+	struct ledger_letter letter;
+	struct change head;
+	bool lacks_parent = false;
+
+	CHECK(!change_decode(r->image, &head));
+	for (connection_set rest = t->table->targets | t->table->sources; rest;
+	     rest &= rest - 1) {
+		uint64_t id = ledger_parked(t->w->kv, connection_first(rest),
+					    head.table_id, head.key);
+		if (id == 0)
+			return false;
+		letter_get(t->w->kv, id, &letter);
+		if (for_parent && letter.code != ERR_NOTFOUND &&
+		    letter.code != ERR_BUSY)
+			return false;
+		lacks_parent |= letter.code == ERR_NOTFOUND;
+	}
+	return lacks_parent || !for_parent;
+}
+
+/* Its head is a row that every side refuses, for what it refers to is gone:
+ * whoever won it, it is nowhere. What a side has instead takes its place; and
+ * when none has anything, it is gone. */
+static bool is_nowhere(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c)
+{
+	if (t->w->level < LEVEL_WAITS || !r->is_known || r->is_read ||
+	    image_is_delete(r->image))
+		return false;
+	if (!image_is_delete(c->image))
+		return is_refused_by_all(t, r, true);
+	row_note(r, ROW_JUDGED, bit_of(c->maker));
+	turn_save(t, r);
+	return !((t->table->targets | t->table->sources) & ~r->judged) &&
+	       is_refused_by_all(t, r, false);
+}
+
+static void claim_parked(struct ledger_turn *t, struct row *r,
+			 const struct ledger_claim *c)
+{
+	struct ledger_claim there = *c;
+
+	t->l->figures.n_reads_dropped++;
+	if (!is_nowhere(t, r, c)) {
+		withhold(t, c);
+		return;
+	}
+	there.is_read = there.is_own = false;
+	refuge_write_down(t, r, &there,
+			  "what the other version refers to is gone");
+	verdict_crown(t, r, &there, t->table->targets);
+	turn_save(t, r);
+}
+
+/* -- a delete that found no row -------------------------------------------- */
+/* A database whose writers exclude each other row by row locks no row that is
+ * not there. Our delete finds nothing, somebody makes the row and commits, then
+ * we do: in the stream the delete is the later one, and yet the row is there.
+ * Nobody tells; but who changes or deletes a row next had one. Inserts of
+ * SQLite are told as any other write; there one writer excludes all. */
+static bool proves_row(const struct ledger_turn *t,
+		       const struct ledger_claim *c)
+{
+	if (!c->told || c->is_read || t->is_emptied)
+		return false;
+	if (c->told->op == CHANGE_PUT && !c->told->is_insert)
+		return catalog_tells_inserts(t->w->catalog, c->maker);
+	return c->told->op == CHANGE_DELETE;
+}
+
+/* -- a claim --------------------------------------------------------------- */
+void verdict_claim(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c)
+{
+	doubt_claim(t, c);
+	/* Of columns that the head lacks it says what is there all the same. */
+	if (is_parked_here(t, c) && !(c->is_read && is_short(t, r, c))) {
+		claim_parked(t, r, c);
+		return;
+	}
+	if (r->is_known && proves_row(t, c))
+		row_outlived(r, c->maker);
+	row_note(r, ROW_UNSPARED, bit_of(c->maker));
+	if (authority_take(t, r, c))
+		return;
+	if (restored_take(t, r, c)) {
+		turn_save(t, r);
+		return;
+	}
+	if (!r->is_known)
+		verdict_crown(t, r, c, verdict_audience(t, r, c));
+	else if (c->is_read)
+		claim_read(t, r, c);
+	else if (r->has & bit_of(c->maker))
+		verdict_crown(t, r, c, verdict_audience(t, r, c));
+	else if (image_is_same(r->image, c->image) && !merge_is_sum(t, r, c))
+		join_head(t, r, c);
+	else if (r->is_read)
+		verdict_crown(t, r, c, verdict_audience(t, r, c));
+	else
+		merge_fight(t, r, c);
+	turn_save(t, r);
+}

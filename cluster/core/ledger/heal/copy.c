@@ -1,0 +1,234 @@
+#include "cluster/core/ledger/heal/copy.h"
+
+#include "base/check.h"
+#include "cluster/core/definition.h"
+#include "cluster/core/key.h"
+#include "proto/level.h"
+
+enum {
+	KEY_BYTES = 1 + 4 + 4 + 4,
+	ASKED_BYTES = 8 + 1,
+	SIGHT_BYTES = 8 + 8 + 1 + 1
+};
+
+static struct key key_of(enum key_letter letter, struct ledger_copy copy)
+{
+	struct key key = key_of_u32(letter, copy.table_id);
+
+	key_u32(&key, copy.connection_id);
+	key_u32(&key, copy.source_id);
+	return key;
+}
+
+static struct ledger_copy copy_of(const struct key *key)
+{
+	return (struct ledger_copy){key_get_u32(key_bytes(key), 1),
+				    key_get_u32(key_bytes(key), 5),
+				    key_get_u32(key_bytes(key), 9)};
+}
+
+/* NULL: it is none of a table in force, or the one that others are held
+ * against. */
+static const Synod__Definition__Side *side_of(const struct catalog *catalog,
+					      struct ledger_copy copy)
+{
+	const struct catalog_table *t = catalog_table(catalog, copy.table_id);
+	const Synod__Definition__Side *side =
+		t && t->is_current ? catalog_side(t, copy.connection_id) : NULL;
+
+	if (side && copy.source_id)
+		return catalog_side(t, copy.source_id) ? side : NULL;
+	return side && side != t->table->sides[0] ? side : NULL;
+}
+
+/* -- readers --------------------------------------------------------------- */
+struct ledger_sight ledger_copy_sight(const struct kv *kv,
+				      struct ledger_copy copy)
+{
+	const struct key key = key_of(KEY_COPY, copy);
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return (struct ledger_sight){0};
+	CHECK(v.len == SIGHT_BYTES);
+	return (struct ledger_sight){.is_known = true,
+				     .stamp = get_u64(v.data),
+				     .loss_index = get_u64(v.data + 8),
+				     .has_rows = v.data[16],
+				     .is_cleared = v.data[17]};
+}
+
+uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
+{
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return 0;
+	CHECK(v.len == ASKED_BYTES);
+	return get_u64(v.data);
+}
+
+bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
+{
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
+	struct bytes v;
+
+	return !kv->get(kv->ctx, key_bytes(&key), &v) || v.data[8];
+}
+
+uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
+{
+	struct key at = key_of(KEY_COPY_ASKED, *copy);
+	struct bytes v;
+
+	if (!key_next(kv, &at, KEY_BYTES, &v))
+		return 0;
+	CHECK(v.len == ASKED_BYTES);
+	*copy = copy_of(&at);
+	return get_u64(v.data);
+}
+
+/* -- commands -------------------------------------------------------------- */
+static void ask(const struct ledger_world *w, struct ledger_copy copy,
+		bool is_doubt)
+{
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
+	uint8_t v[ASKED_BYTES];
+
+	put_u64(v, w->index);
+	v[8] = is_doubt && ledger_copy_is_doubt(w->kv, copy);
+	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+}
+
+static bool is_owner(const struct ledger_world *w, uint32_t task_id,
+		     uint64_t epoch)
+{
+	const struct task *task = tasks_find(w->tasks, task_id);
+
+	return task && task->epoch && task->epoch == epoch;
+}
+
+static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
+		       const Synod__Command__Sight *in)
+{
+	const struct ledger_sight was = ledger_copy_sight(w->kv, copy);
+	const struct key key = key_of(KEY_COPY, copy);
+	uint8_t v[SIGHT_BYTES];
+
+	put_u64(v, in->stamp);
+	put_u64(v + 8, in->loss[0] ? w->index : was.loss_index);
+	v[16] = in->has_rows != 0;
+	v[17] = in->is_cleared || was.is_cleared;
+	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+	if (in->loss[0])
+		ask(w, copy, in->is_doubt);
+}
+
+bool ledger_copy_take_sights(const struct ledger_world *w,
+			     const Synod__Command__Sights *in)
+{
+	if (task_kind(in->task_id) != TASK_APPLY ||
+	    !is_owner(w, in->task_id, in->epoch))
+		return false;
+	for (size_t i = 0; i < in->n_list; i++) {
+		const struct ledger_copy copy = {
+			.table_id = in->list[i]->table_id,
+			.connection_id = task_connection(in->task_id)};
+		if (side_of(w->catalog, copy))
+			take_sight(w, copy, in->list[i]);
+	}
+	return true;
+}
+
+/* What was asked for since it began is still due. */
+bool ledger_copy_take_mended(const struct ledger_world *w,
+			     const Synod__Command__Mended *in)
+{
+	const struct ledger_copy copy = {in->table_id, in->connection_id,
+					 in->source_id};
+	const struct key key = key_of(KEY_COPY_ASKED, copy);
+
+	if (task_kind(in->task_id) != TASK_CAPTURE ||
+	    !is_owner(w, in->task_id, in->epoch) || in->index == 0 ||
+	    ledger_copy_asked(w->kv, copy) != in->index)
+		return false;
+	w->kv->del(w->kv->ctx, key_bytes(&key));
+	return true;
+}
+
+/* -- revisions ------------------------------------------------------------- */
+static void forget(const struct ledger_world *w, enum key_letter letter)
+{
+	struct key at = key_table(letter);
+	struct bytes v;
+
+	while (key_next(w->kv, &at, KEY_BYTES, &v))
+		if (!side_of(w->catalog, copy_of(&at)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+}
+
+static bool is_due(const struct catalog *before, const struct catalog_table *t,
+		   const Synod__Definition__Side *s)
+{
+	const struct catalog_table *old = catalog_table(before, t->table->id);
+	const Synod__Definition__Side *was =
+		old && old->is_current ? catalog_side(old, s->connection_id)
+				       : NULL;
+
+	if (was && definition_holds_otherwise(old->table, s) &&
+	    !(t->sync->initial && t->sync->initial->is_off))
+		return true;
+	if (!was && s->inventory_id)
+		return true;
+	return !s->is_source && s->load && (!was || was->load != s->load);
+}
+
+/* Rows that leave a side of two ways only now are found by comparing: those of
+ * the first side with each other one, those of another one with the first,
+ * which is sent all rows. What the side lacks, or keeps to itself, stays
+ * elsewhere: an application may have written it there. */
+static void follow_where(const struct ledger_world *w,
+			 const struct catalog *before,
+			 const struct catalog_table *t,
+			 const Synod__Definition__Side *s)
+{
+	const struct catalog_table *old = catalog_table(before, t->table->id);
+	Synod__Definition__Side *const *sides = t->table->sides;
+	struct ledger_copy copy = {t->table->id, sides[0]->connection_id,
+				   s->connection_id};
+
+	if (!old || !old->is_current ||
+	    !definition_tells_otherwise(old->table, s) ||
+	    (t->sync->initial && t->sync->initial->is_off))
+		return;
+	if (s != sides[0])
+		ask(w, copy, true);
+	copy.source_id = 0;
+	for (size_t i = 1; s == sides[0] && i < t->table->n_sides; i++) {
+		copy.connection_id = sides[i]->connection_id;
+		ask(w, copy, true);
+	}
+}
+
+void ledger_copy_follow(const struct ledger_world *w,
+			const struct catalog *before)
+{
+	const struct catalog_table *t;
+
+	if (w->level < LEVEL_SITES)
+		return;
+	forget(w, KEY_COPY_ASKED);
+	forget(w, KEY_COPY);
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
+		for (size_t j = 0; t->is_current && j < t->table->n_sides;
+		     j++) {
+			const Synod__Definition__Side *s = t->table->sides[j];
+			const struct ledger_copy copy = {
+				.table_id = t->table->id,
+				.connection_id = s->connection_id};
+			if (is_due(before, t, s))
+				ask(w, copy, false);
+			follow_where(w, before, t, s);
+		}
+}

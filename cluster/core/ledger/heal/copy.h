@@ -1,0 +1,52 @@
+/* Copies: what the apply task of a one-way table has last seen of it, so that
+ * whoever owns the task next notices another table in its place; and which
+ * copies have to be compared with their source (docs/why/gap.md).
+ *
+ * Keys and values (level 3), numbers of the values little-endian:
+ *   "W" u32 table, u32 connection,  u64 stamp, u64 the entry that told of its
+ *       u32 0                       last loss, u8 it had rows, u8 its columns
+ *                                   that were taken out are cleared
+ *   "V" u32 table, u32 connection,  u64 the entry that asked for a comparison,
+ *       u32 source                  u8 all that asked were doubts
+ *
+ * Pure; readers take any kv. */
+#ifndef CLUSTER_CORE_LEDGER_HEAL_COPY_H
+#define CLUSTER_CORE_LEDGER_HEAL_COPY_H
+
+#include "cluster/core/ledger/ledger.h"
+
+struct ledger_copy {
+	uint32_t table_id, connection_id;
+	uint32_t source_id; /* that it is held against; 0: the first side */
+};
+
+struct ledger_sight {
+	bool is_known;
+	uint64_t stamp, loss_index;
+	bool has_rows, is_cleared;
+};
+struct ledger_sight ledger_copy_sight(const struct kv *kv,
+				      struct ledger_copy copy);
+
+/* The entry that asked for its comparison; 0: none is due. */
+uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy);
+/* Has nothing but Sight.is_doubt or another `where` asked for it? Then it
+ * deletes nothing. */
+bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy);
+/* The next one behind *copy for which one is due; zeroes are in front of all.
+ * As ledger_copy_asked. */
+uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy);
+
+/* False: refused, nothing has changed. */
+bool ledger_copy_take_sights(const struct ledger_world *w,
+			     const Synod__Command__Sights *in);
+bool ledger_copy_take_mended(const struct ledger_world *w,
+			     const Synod__Command__Mended *in);
+/* Another revision is in force: copies that are none any more are forgotten,
+ * and those whose Side.load has risen are to be compared; so are sides of two
+ * ways, too, that hold another part, have returned, or may lack rows of another
+ * `where`. */
+void ledger_copy_follow(const struct ledger_world *w,
+			const struct catalog *before);
+
+#endif

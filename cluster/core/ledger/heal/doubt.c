@@ -1,0 +1,254 @@
+#include "cluster/core/ledger/heal/doubt.h"
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+#include "proto/level.h"
+
+/* -- records --------------------------------------------------------------- */
+/* All of them are entries that only rise. "T" and a table has the first three,
+ * and so has "S" and the apply task of connection 0, of the whole sync. "S" and
+ * a real one has GONE and SENT of what went to its connection, MOVED of what
+ * that did without telling what went along, and the last two. */
+enum slot { CROSSED, GONE, MOVED, SENT, DONE_CROSSED, DONE_GONE, SLOT__N };
+
+static struct key table_key(uint32_t table_id)
+{
+	return key_of_u32(KEY_DOUBT_OF_TABLE, table_id);
+}
+
+static struct key side_key(uint32_t sync_id, uint32_t connection_id)
+{
+	return key_of_u32(KEY_DOUBT_OF_TASK,
+			  task_apply_id(sync_id, connection_id));
+}
+
+static uint64_t read_slot(const struct kv *kv, struct key key, enum slot slot)
+{
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return 0;
+	CHECK(v.len == 8 * SLOT__N);
+	return get_u64(v.data + 8 * slot);
+}
+
+static void raise_slot(const struct kv *kv, struct key key, enum slot slot,
+		       uint64_t index)
+{
+	uint8_t record[8 * SLOT__N] = {0};
+	struct bytes v;
+
+	if (kv->get(kv->ctx, key_bytes(&key), &v)) {
+		CHECK(v.len == sizeof record);
+		memcpy(record, v.data, v.len);
+	}
+	if (get_u64(record + 8 * slot) >= index)
+		return;
+	put_u64(record + 8 * slot, index);
+	kv->put(kv->ctx, key_bytes(&key),
+		(struct bytes){record, sizeof record});
+}
+
+/* -- what an entry does ---------------------------------------------------- */
+/* NULL: nothing is noted of the turn's table. */
+static struct doubt_notes *notes_of(struct ledger_turn *t)
+{
+	struct doubt_notes *n = &t->notes;
+
+	if (t->w->level < LEVEL_REVIEW || !t->table || !t->table->is_two_way)
+		return NULL;
+	if (n->sync_id != t->table->sync->id)
+		*n = (struct doubt_notes){.sync_id = t->table->sync->id};
+	if (n->table_id != t->table->table->id)
+		n->slots = 0;
+	n->table_id = t->table->table->id;
+	return n;
+}
+
+static void note_table(struct ledger_turn *t, enum slot slot)
+{
+	struct doubt_notes *n = notes_of(t);
+
+	if (!n || n->slots & 1U << slot)
+		return;
+	n->slots |= 1U << slot;
+	raise_slot(t->w->kv, table_key(n->table_id), slot, t->w->index);
+	raise_slot(t->w->kv, side_key(n->sync_id, 0), slot, t->w->index);
+}
+
+static void note_sides(struct ledger_turn *t, enum slot slot,
+		       connection_set mask, connection_set *noted)
+{
+	for (connection_set rest = mask & ~*noted; rest; rest &= rest - 1) {
+		uint32_t id = connection_first(rest);
+		raise_slot(t->w->kv, side_key(t->notes.sync_id, id), slot,
+			   t->w->index);
+	}
+	*noted |= mask;
+}
+
+void doubt_cross(struct ledger_turn *t)
+{
+	note_table(t, CROSSED);
+}
+
+void doubt_deliver(struct ledger_turn *t, const struct row *r,
+		   connection_set mask, bool is_read)
+{
+	struct doubt_notes *n = notes_of(t);
+
+	if (!n || mask == 0)
+		return;
+	note_sides(t, SENT, mask, &n->sent_to);
+	if (is_read || !image_is_delete(r->image))
+		return;
+	note_sides(t, GONE, mask, &n->gone_to);
+	note_table(t, GONE);
+	if (r->is_key_changed)
+		note_table(t, MOVED);
+	/* It overtakes what is parked; and a table goes without a claim. */
+	if (t->l->figures.n_parked_keys || t->is_emptied)
+		note_table(t, CROSSED);
+}
+
+void doubt_leave(struct ledger_turn *t, connection_set mask)
+{
+	struct doubt_notes *n = notes_of(t);
+
+	if (!n || mask == 0)
+		return;
+	note_sides(t, GONE, mask, &n->gone_to);
+	note_table(t, GONE);
+	note_table(t, CROSSED);
+}
+
+void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	struct doubt_notes *n = notes_of(t);
+
+	if (!n)
+		return;
+	if (n->maker != c->maker) {
+		struct key key = side_key(n->sync_id, c->maker);
+		n->maker = c->maker;
+		n->sent_index = read_slot(t->w->kv, key, SENT);
+		n->gone_index = read_slot(t->w->kv, key, GONE);
+		n->is_silent = !catalog_tells_cascades(t->w->catalog, c->maker);
+	}
+	uint64_t seen = memory_seen(t->m, task_apply_id(n->sync_id, c->maker));
+	bool is_gone = !c->is_read && image_is_delete(c->image);
+
+	/* Though it may lose, and go to nobody: it went where it was made. */
+	if (is_gone)
+		note_table(t, GONE);
+	if (is_gone && c->told && c->told->is_key_changed) {
+		note_table(t, MOVED);
+		if (n->is_silent)
+			raise_slot(t->w->kv, side_key(n->sync_id, c->maker),
+				   MOVED, t->w->index);
+	}
+	/* A load does not learn what became of the rows that it is reading. */
+	if (seen < (is_gone ? n->sent_index : n->gone_index) ||
+	    (is_gone && t->is_unchecked) ||
+	    (c->is_read && c->origin == ORIGIN_LOAD && n->is_silent))
+		note_table(t, CROSSED);
+}
+
+void doubt_forget(const struct ledger_world *w)
+{
+	struct key at = key_table(KEY_DOUBT_OF_TABLE);
+	struct bytes v;
+
+	while (key_next(w->kv, &at, 5, &v))
+		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	at = key_table(KEY_DOUBT_OF_TASK);
+	while (key_next(w->kv, &at, 5, &v)) {
+		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		if (task_connection(id)
+			    ? !tasks_find(w->tasks, id)
+			    : !catalog_sync(w->catalog, task_sync(id)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	}
+}
+
+bool ledger_review(const struct ledger_world *w,
+		   const Synod__Command__Review *c)
+{
+	const struct task *task = tasks_find(w->tasks, c->task_id);
+	uint32_t id = task_connection(c->task_id);
+
+	if (task_kind(c->task_id) != TASK_CAPTURE || !task ||
+	    task->epoch == 0 || task->epoch != c->epoch ||
+	    !catalog_sync(w->catalog, c->sync_id) || c->crossed >= w->index ||
+	    c->gone >= w->index)
+		return false;
+	raise_slot(w->kv, side_key(c->sync_id, id), DONE_CROSSED, c->crossed);
+	raise_slot(w->kv, side_key(c->sync_id, id), DONE_GONE, c->gone);
+	return true;
+}
+
+/* -- readers --------------------------------------------------------------- */
+struct ledger_doubt ledger_doubt_of(const struct kv *kv, uint32_t table_id)
+{
+	struct key key = table_key(table_id);
+
+	return (struct ledger_doubt){.crossed = read_slot(kv, key, CROSSED),
+				     .gone = read_slot(kv, key, GONE),
+				     .moved = read_slot(kv, key, MOVED)};
+}
+
+struct ledger_review ledger_reviewed(const struct kv *kv, uint32_t sync_id,
+				     uint32_t connection_id)
+{
+	struct key key = side_key(sync_id, connection_id);
+
+	return (struct ledger_review){.crossed =
+					      read_slot(kv, key, DONE_CROSSED),
+				      .gone = read_slot(kv, key, DONE_GONE)};
+}
+
+bool ledger_has_moved_silently(const struct kv *kv, uint32_t sync_id,
+			       uint32_t connection_id)
+{
+	struct key key = side_key(sync_id, connection_id);
+
+	return read_slot(kv, key, MOVED) > read_slot(kv, key, DONE_GONE);
+}
+
+bool ledger_review_is_due(const struct kv *kv,
+			  const Synod__Definition__Sync *sync,
+			  const struct ledger_review *last,
+			  struct ledger_review *out)
+{
+	struct key all = side_key(sync->id, 0);
+	struct ledger_review now = {.crossed = read_slot(kv, all, CROSSED),
+				    .gone = read_slot(kv, all, GONE)};
+
+	if (now.crossed <= last->crossed || now.gone <= last->gone)
+		return false;
+	/* What a side has not seen go, its next change may still cross. */
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		uint32_t id = sync->connection_ids[i];
+		uint64_t seen = ledger_seen(kv, task_apply_id(sync->id, id));
+		if (seen < now.gone &&
+		    seen < read_slot(kv, side_key(sync->id, id), GONE))
+			now.gone = seen;
+	}
+	*out = now;
+	return true;
+}
+
+bool ledger_has_arrived(const struct kv *kv,
+			const Synod__Definition__Sync *sync, uint64_t index)
+{
+	for (size_t i = 0; i < sync->n_connection_ids; i++) {
+		uint32_t id = sync->connection_ids[i];
+		uint64_t seen = ledger_seen(kv, task_apply_id(sync->id, id));
+		if (seen < index &&
+		    seen < read_slot(kv, side_key(sync->id, id), SENT))
+			return false;
+	}
+	return true;
+}

@@ -1,0 +1,82 @@
+#include "cluster/core/ledger/heal/elder.h"
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "proto/level.h"
+
+static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
+{
+	struct key key = key_of_u32(KEY_ELDER, table_id);
+	const uint8_t v[] = {(uint8_t)x.connection_id, x.has_healed};
+
+	kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+}
+
+static void put(const struct ledger_world *w, const struct catalog_table *t,
+		uint32_t connection_id)
+{
+	if (w->level >= LEVEL_ELDER && t->is_two_way && connection_id)
+		save(w->kv, t->table->id,
+		     (struct ledger_elder){.connection_id = connection_id});
+}
+
+void ledger_elder_pause(const struct ledger_world *w, uint32_t table_id,
+			uint32_t connection_id)
+{
+	put(w, catalog_table(w->catalog, table_id), connection_id);
+}
+
+/* The first whose rows are asked for once more; 0: none. */
+static uint32_t find_asked(const struct catalog_table *was,
+			   const struct catalog_table *t)
+{
+	for (size_t i = 0; was && i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *side = t->table->sides[i];
+		const Synod__Definition__Side *old =
+			catalog_side(was, side->connection_id);
+		if (old && old->load != side->load)
+			return side->connection_id;
+	}
+	return 0;
+}
+
+void ledger_elder_follow(const struct ledger_world *w,
+			 const struct catalog *before)
+{
+	struct key at = key_table(KEY_ELDER);
+	const struct catalog_table *t;
+	struct bytes v;
+
+	while (key_next(w->kv, &at, 5, &v))
+		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++) {
+		uint32_t id =
+			find_asked(catalog_table(before, t->table->id), t);
+		const struct tasks_pause *p =
+			id ? tasks_pause_of(w->tasks, t->sync->id, t->table->id)
+			   : NULL;
+		/* Whole rows that were not told count more than a column. */
+		if (!p || !p->blind)
+			put(w, t, id);
+	}
+}
+
+void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
+		      uint32_t connection_id)
+{
+	if (ledger_elder_of(w->kv, table_id).connection_id == connection_id)
+		save(w->kv, table_id,
+		     (struct ledger_elder){connection_id, .has_healed = true});
+}
+
+struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id)
+{
+	struct key key = key_of_u32(KEY_ELDER, table_id);
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return (struct ledger_elder){0};
+	CHECK(v.len == 2);
+	return (struct ledger_elder){v.data[0], v.data[1] != 0};
+}

@@ -1,0 +1,230 @@
+/* "N", inventory, piece: digests. "I", table that is put back: its inventory,
+ * and who owes. */
+#include "cluster/core/ledger/heal/inventory.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/digest.h"
+#include "base/map.h"
+#include "cluster/core/definition.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/heal/copy.h"
+#include "proto/limits.h"
+
+enum {
+	TABLE_KEY = 5,
+	PIECE_KEY = 9,
+	PUT_BACK_BYTES = 4 + CONNECTION_SET_BYTES
+};
+
+/* -- pieces ---------------------------------------------------------------- */
+/* at: the key of the inventory to begin with, then that of the piece before. */
+static bool next_piece(const struct kv *kv, struct key *at, uint32_t id,
+		       struct bytes *digests)
+{
+	return key_next(kv, at, PIECE_KEY, digests) &&
+	       key_get_u32(key_bytes(at), 1) == id;
+}
+
+static void drop(const struct kv *kv, uint32_t id)
+{
+	struct key at = key_of_u32(KEY_INVENTORY, id);
+	struct bytes digests;
+
+	while (next_piece(kv, &at, id, &digests))
+		kv->del(kv->ctx, key_bytes(&at));
+}
+
+bool ledger_inventory_take(const struct ledger_world *w,
+			   const Synod__Command__Inventory *c)
+{
+	const struct catalog_table *t = catalog_table(w->catalog, c->table_id);
+	const size_t len = c->digests.len;
+	const uint32_t id = c->inventory_id ? c->inventory_id : c->table_id;
+	struct key key = key_of_u32(KEY_INVENTORY, id);
+
+	if (!t || !t->is_current || len == 0 || len % INVENTORY_DIGEST_BYTES ||
+	    len / INVENTORY_DIGEST_BYTES > LIMIT_INVENTORY_PIECE_ROWS ||
+	    c->piece >= LIMIT_INVENTORY_ROWS / LIMIT_INVENTORY_PIECE_ROWS)
+		return false;
+	/* A plan that another one has overtaken must not touch that one's. */
+	if (c->inventory_id &&
+	    id < catalog_definition(w->catalog)->next_table_id)
+		return false;
+	if (c->piece == 0)
+		drop(w->kv, id);
+	key_u32(&key, c->piece);
+	w->kv->put(w->kv->ctx, key_bytes(&key),
+		   (struct bytes){c->digests.data, len});
+	return true;
+}
+
+void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
+			   struct value_buf *out)
+{
+	struct key at = key_of_u32(KEY_INVENTORY, inventory_id);
+	struct bytes digests;
+
+	while (next_piece(kv, &at, inventory_id, &digests))
+		value_buf_put(out, digests.data, digests.len);
+}
+
+/* -- tables that are put back ---------------------------------------------- */
+struct ledger_put_back ledger_put_back_of(const struct kv *kv,
+					  uint32_t table_id)
+{
+	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
+	struct ledger_put_back p = {0};
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return p;
+	p.inventory_id = get_u32(v.data);
+	CHECK(v.len == 4 + connection_set_get(v.data + 4, &p.owing));
+	return p;
+}
+
+uint64_t ledger_inventory_number(struct bytes key)
+{
+	return digest64_seed(key.data, key.len, KEY_INVENTORY);
+}
+
+uint64_t ledger_inventory_unsure(struct bytes key)
+{
+	return digest64_seed(key.data, key.len, KEY_UNREAD);
+}
+
+int ledger_inventory_order(const void *a, const void *b)
+{
+	return memcmp(a, b, INVENTORY_DIGEST_BYTES);
+}
+
+bool ledger_inventory_is_new_number(const struct kv *kv,
+				    const Synod__Definition__Table *t,
+				    struct bytes key)
+{
+	const uint32_t id = ledger_put_back_of(kv, t->id).inventory_id;
+	struct key at = key_of_u32(KEY_INVENTORY, id);
+	uint8_t number[INVENTORY_DIGEST_BYTES];
+	struct bytes digests;
+
+	if (!id || !definition_is_numbered(t))
+		return false;
+	put_u64(number, ledger_inventory_number(key));
+	while (next_piece(kv, &at, id, &digests))
+		if (bsearch(number, digests.data, digests.len / sizeof number,
+			    sizeof number, ledger_inventory_order))
+			return false;
+	return true;
+}
+
+static void save(const struct kv *kv, uint32_t table_id,
+		 const struct ledger_put_back *p)
+{
+	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
+	uint8_t v[PUT_BACK_BYTES];
+
+	put_u32(v, p->inventory_id);
+	size_t len = 4 + connection_set_put(v + 4, p->owing);
+	if (p->owing)
+		kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, len});
+	else
+		kv->del(kv->ctx, key_bytes(&key));
+}
+
+/* -- what nobody needs any more -------------------------------------------- */
+static void keep(struct map *kept, uint32_t inventory_id)
+{
+	struct key key = key_of_u32(KEY_INVENTORY, inventory_id);
+
+	map_put(kept, key_bytes(&key), (struct bytes){0});
+}
+
+static void keep_returned(const struct ledger_world *w, struct map *kept)
+{
+	struct ledger_copy copy = {0};
+
+	while (ledger_copy_next(w->kv, &copy))
+		keep(kept,
+		     catalog_side(catalog_table(w->catalog, copy.table_id),
+				  copy.connection_id)
+			     ->inventory_id);
+}
+
+static void drop_unnamed(const struct ledger_world *w)
+{
+	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
+	struct map *kept = map_new();
+	struct key at = key_table(KEY_PUT_BACK);
+	struct bytes v;
+
+	for (size_t i = 0; d && i < d->n_copies; i++)
+		keep(kept, d->copies[i]->inventory_id);
+	for (size_t i = 0; d && i < d->n_departures; i++)
+		keep(kept, d->departures[i]->inventory_id);
+	keep_returned(w, kept);
+	while (key_next(w->kv, &at, TABLE_KEY, &v))
+		keep(kept, get_u32(v.data));
+	at = key_table(KEY_INVENTORY);
+	while (key_next(w->kv, &at, PIECE_KEY, &v))
+		if (!map_get(kept, (struct bytes){at.data, TABLE_KEY}, &v))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	map_free(kept);
+}
+
+void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
+			  uint32_t connection_id)
+{
+	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
+	struct ledger_put_back p = ledger_put_back_of(w->kv, table_id);
+
+	if (!p.inventory_id)
+		return;
+	p.owing &= ~catalog_bit(connection_id);
+	save(w->kv, table_id, &p);
+	/* A third side may be put back later. */
+	for (size_t i = 0; i < d->n_copies; i++)
+		if (d->copies[i]->inventory_id == p.inventory_id)
+			return;
+	if (!p.owing)
+		drop(w->kv, p.inventory_id);
+}
+
+/* A load that somebody asks for is one. */
+static bool is_loaded_again(const struct catalog_table *was,
+			    const struct catalog_table *t)
+{
+	for (size_t i = 0; i < t->table->n_sides; i++) {
+		const Synod__Definition__Side *side = t->table->sides[i];
+		const Synod__Definition__Side *old =
+			catalog_side(was, side->connection_id);
+		if (!old || old->load != side->load)
+			return true;
+	}
+	return false;
+}
+
+void ledger_inventory_follow(const struct ledger_world *w,
+			     const struct catalog *before)
+{
+	struct key at = key_table(KEY_PUT_BACK);
+	const struct catalog_table *t;
+	struct bytes v;
+
+	while (key_next(w->kv, &at, TABLE_KEY, &v)) {
+		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		t = catalog_table(w->catalog, id);
+		if (!t || !t->is_current ||
+		    is_loaded_again(catalog_table(before, id), t))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	}
+	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
+		if (t->table->inventory_id && t->is_two_way &&
+		    !catalog_table(before, t->table->id))
+			save(w->kv, t->table->id,
+			     &(struct ledger_put_back){t->table->inventory_id,
+						       t->sources});
+	drop_unnamed(w);
+}

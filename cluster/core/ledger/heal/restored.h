@@ -1,0 +1,26 @@
+/* What is written on a side that was restored from an older copy, before it has
+ * its rows back. The ledger takes that side to have all that it once had; but
+ * such a change may be made from an old row, and a new row may have the key of
+ * a lost one. Written as it comes, it would wipe out what happened since the
+ * copy was made. docs/why/gap.md has the argument.
+ *
+ * Of the ledger, and for nobody else. */
+#ifndef CLUSTER_CORE_LEDGER_HEAL_RESTORED_H
+#define CLUSTER_CORE_LEDGER_HEAL_RESTORED_H
+
+#include "cluster/core/ledger/internal.h"
+
+/* True: the claim is such a change, or meets one, and is done with. The caller
+ * saves the row. */
+bool restored_take(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c);
+/* A side tells that it has another row than the one that came. True: the head
+ * was such a change, and is decided now. may_be_own: an earlier offer may have
+ * put that row there. The caller saves the row. */
+bool restored_answer(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *there, bool may_be_own);
+/* The maker's new row has lost its key to the head. Until the head is written
+ * there, what it does under that key is done to the other row. */
+void restored_note_rival(struct row *r, uint32_t maker, struct bytes image);
+
+#endif

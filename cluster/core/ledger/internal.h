@@ -1,0 +1,418 @@
+/* What the files of the ledger share and nobody else sees. */
+#ifndef CLUSTER_CORE_LEDGER_INTERNAL_H
+#define CLUSTER_CORE_LEDGER_INTERNAL_H
+
+#include "base/arena.h"
+#include "cluster/core/ledger/conflict/policy.h"
+#include "cluster/core/ledger/ledger.h"
+#include "cluster/core/ledger/row/row_life.h"
+
+struct ledger_seen {
+	uint32_t task_id;
+	uint64_t index;
+};
+
+/* The last TRUNCATE of a two-way table. */
+enum { EARLIER_MAX = 4 };
+struct ledger_emptied {
+	uint32_t table_id; /* 0: of none */
+	uint32_t ordinal, maker;
+	uint64_t index; /* 0: there was none */
+	int64_t stamp_us;
+	connection_set mask; /* who was sent it */
+	/* Earlier times by the same maker that are still on their way. */
+	struct ledger_emptying {
+		connection_set mask;
+		uint64_t index;
+		uint32_t ordinal;
+	} earlier[EARLIER_MAX];
+	uint32_t n_earlier;
+};
+
+/* A two-way table that is paused, or was: then its heads are on their way. */
+struct ledger_hold {
+	uint32_t table_id;
+	bool is_over;
+};
+
+/* With the figures under "i". */
+struct ledger_counts {
+	uint64_t last_conflict_id, last_letter_id;
+	uint64_t n_decided;       /* conflicts kept that are not open */
+	uint64_t low_conflict_id; /* below it only open ones are left */
+	uint64_t n_waiting;       /* differences */
+	uint64_t n_emptied;       /* records of tables */
+	uint64_t letter_bytes;
+};
+
+/* Large: each row has room for a long list of deliveries a side. */
+struct ledger_memory {
+	/* As in the kv. */
+	struct ledger_seen *seen; /* by task */
+	size_t n_seen, cap_seen;
+	struct ledger_counts counts;
+	struct ledger_hold *holds;
+	size_t n_holds;
+
+	struct ledger_emptied emptied; /* of the table looked at last */
+
+	/* Of the entry that is being applied. */
+	struct row row, table_row;
+	struct catalog_table held; /* without targets */
+	struct value_buf record, image, merged, emptied_key;
+	struct arena arena;       /* of the row at hand */
+	struct value_buf waiters; /* of one queue, not yet written */
+	uint32_t waiters_sync, waiters_id, n_waiters_parts;
+	uint64_t waiters_index;
+	uint64_t n_saved;
+	bool is_behind; /* rows are due; not in the kv */
+	bool has_extra; /* an exception stands at extra_ordinal */
+	uint32_t extra_ordinal;
+};
+
+/* What heal/doubt.c has written or read for this entry already, of the sync
+ * and the table that it met last. */
+struct doubt_notes {
+	uint32_t sync_id, table_id, maker;
+	unsigned slots;                  /* of the table */
+	connection_set sent_to, gone_to; /* connections */
+	uint64_t sent_index, gone_index; /* of what went to the maker */
+	bool is_silent;                  /* it does not tell its cascades */
+};
+
+/* A change on its way through the ledger. */
+struct ledger_turn {
+	struct ledger *l;
+	struct ledger_memory *m;
+	const struct ledger_world *w;
+	const struct catalog_table *table;
+	connection_set others; /* where a change goes by default */
+	connection_set served; /* of a load: those that it is not for */
+	uint32_t ordinal;      /* where its deliveries stand in the outcome */
+	int64_t time_us;
+	bool is_emptied;   /* a delete that stands for a TRUNCATE */
+	bool is_clock_off; /* stamps of the entry say nothing */
+	bool is_unchecked; /* its deletes took nothing along at their source */
+	bool is_restoring; /* its source may lack rows that the table had */
+	bool has_lost;     /* TXN_LOST came in this entry */
+	struct bytes kept; /* of the batch: proto/kept.h */
+	struct doubt_notes notes;
+};
+
+/* A version that wants to become the head. */
+struct ledger_claim {
+	uint32_t maker;
+	uint32_t ordinal;
+	int64_t stamp_us;
+	bool is_read;
+	enum policy_origin origin; /* of what was read */
+	bool is_own;               /* the image is the entry's own change */
+	struct bytes image;        /* borrowed */
+	const struct change *told; /* the change as its source told it; NULL */
+	bool is_judged;            /* authorities of its fields were heard */
+};
+
+/* -- batch.c -------------------------------------------------------- */
+/* As verdict_claim; of a table that is paused the head is kept, and goes to
+ * nobody. */
+void batch_claim(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c);
+
+/* -- heal/lost.c: a change of TXN_LOST ----------------------------------- */
+void lost_take(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c);
+
+/* -- memory.c ------------------------------------------------------- */
+void memory_load(struct ledger *l, const struct kv *kv);
+void memory_free(struct ledger_memory *m);
+uint64_t memory_seen(const struct ledger_memory *m, uint32_t task_id);
+/* Never goes back. False: it stays. */
+bool memory_see(struct ledger *l, const struct kv *kv, uint32_t task_id,
+		uint64_t index);
+void memory_forget_task(struct ledger *l, const struct kv *kv,
+			uint32_t task_id);
+/* -- turn.c: one entry ---------------------------------------------- */
+void turn_begin(struct ledger *l, const struct ledger_world *w);
+/* Writes the outcome and which rows wait. */
+void turn_end(struct ledger *l, const struct ledger_world *w);
+/* A delivery; change: empty for the entry's own one. */
+void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change);
+/* One that stands for the change itself, and crosses nothing. */
+void turn_emit_aside(struct ledger_turn *t, connection_set mask,
+		     struct bytes change);
+/* Another delivery follows one that went by default: that is said openly. */
+void turn_speak_own(struct ledger_turn *t);
+/* The entry's own change goes where it goes by default. */
+void turn_emit_own(struct ledger_turn *t);
+/* Save the row, and look at it again when what is under way to somebody has
+ * arrived; with nothing under way it goes. */
+void turn_save(struct ledger_turn *t, struct row *r);
+/* The same of a row that is not let go before the connection is seen there:
+ * what its table was before, when that was emptied, has to go first. */
+void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
+		     uint64_t index);
+/* Take off the row what all connections are seen to have applied. */
+void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key);
+/* Look at rows that waited for this connection, about as many as n and not all
+ * of a million. Gives how many. */
+uint64_t turn_drain(struct ledger_turn *t, uint32_t sync_id, uint32_t seen_by,
+		    uint64_t n_max);
+
+/* -- conflict/verdict.c: who is the head -------------------------------------
+ */
+/* Load the row into m->row, with what is seen by now. */
+struct row *verdict_load(struct ledger_turn *t, struct bytes key);
+void verdict_claim(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c);
+/* The claim is the head from now on and goes to the mask. */
+void verdict_crown(struct ledger_turn *t, struct row *r,
+		   const struct ledger_claim *c, connection_set mask);
+/* The head goes to the mask; once more. */
+void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask);
+void verdict_resend(struct ledger_turn *t, struct row *r, connection_set mask);
+/* Two initial rows: true when the head stays. */
+bool verdict_initial(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c);
+
+/* The stamp of the claim when it is the head. */
+int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c);
+/* The head wins: the claim's maker gets it back. */
+void verdict_keep(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c);
+/* Who gets a claim that becomes the head. */
+connection_set verdict_audience(const struct ledger_turn *t,
+				const struct row *r,
+				const struct ledger_claim *c);
+
+/* -- conflict/fight.c: two versions that had not seen each other
+ * ---------------
+ */
+/* Both changed the row: decided, written down, and sent. */
+void merge_fight(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c);
+/* The claim becomes the head: what its fields and the others' rows are then.
+ * Before anything of the row changes. */
+void merge_follow(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c);
+/* Had the claim's maker no such row before? */
+bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c);
+/* Equal rows are not the same where both added to a number. */
+bool merge_is_sum(struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c);
+
+/* -- conflict/authority.c: fields that belong to one connection
+ * ----------------
+ */
+/* True: the claim wrote such a field of another one, and is done with. */
+bool authority_take(struct ledger_turn *t, struct row *r,
+		    const struct ledger_claim *c);
+
+/* -- row/base.c: rows at rest, for syncs that keep them -------------------
+ */
+/* Nothing of the row is in flight any more: what it is stays known. */
+void base_keep(struct ledger_turn *t, const struct row *r);
+/* The same again, for a row of which nothing is in flight. */
+void base_load(struct ledger_turn *t, struct row *r);
+void base_images(struct bytes record, image_visit visit, void *ctx);
+/* Tables are gone. */
+void base_forget(const struct ledger_world *w);
+
+/* -- row/emptied.c: TRUNCATE of a two-way table ------------------------- */
+void emptied_take(struct ledger_turn *t, const struct ledger_claim *c);
+/* A row as the last TRUNCATE left it, if its record is older than that. */
+void emptied_catch_up(struct ledger_turn *t, struct row *r);
+/* The entry of the table's last TRUNCATE; 0: there was none. */
+uint64_t emptied_index(struct ledger_turn *t);
+/* Tables are gone. */
+void emptied_forget(struct ledger *l, const struct ledger_world *w);
+
+/* -- row/paused.c: a two-way table that is paused ------------------------- */
+void hold_load(struct ledger_memory *m, const struct kv *kv);
+/* Tables are gone. */
+void hold_forget(struct ledger *l, const struct ledger_world *w);
+/* A target could not take something of the table, and perhaps it has gone on
+ * since: then that is looked at again. */
+void hold_late(struct ledger *l, const struct ledger_world *w,
+	       uint32_t table_id);
+/* Nothing of the turn's table goes to anybody now. */
+bool hold_is_on(const struct ledger_turn *t);
+/* The row stays, though nothing of it is under way: somebody lacks it. */
+bool hold_keeps(const struct ledger_turn *t, const struct row *r);
+/* Heads of tables that go on, about n_max and not too much for one entry. Gives
+ * how many rows were looked at. */
+uint64_t hold_release(struct ledger_turn *t, uint64_t n_max);
+
+/* -- heal/doubt.c: what foreign keys may have made of it ----------------- */
+/* A connection tells this. */
+void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c);
+/* The row's head goes to the mask. */
+void doubt_deliver(struct ledger_turn *t, const struct row *r,
+		   connection_set mask, bool is_read);
+/* It leaves these alone: what refers to it there may stay theirs. */
+void doubt_leave(struct ledger_turn *t, connection_set mask);
+/* A row of the turn's table is sent out of its turn. */
+void doubt_cross(struct ledger_turn *t);
+/* Tables or tasks are gone. */
+void doubt_forget(const struct ledger_world *w);
+
+/* -- row/omitted.c --------------------------------------------------------- */
+/* In front of an echo of this task, at this entry: rows that its transaction
+ * left as they were. */
+void kept_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
+
+/* -- heal/difference.c --------------------------------------------------- */
+/* Differences of this task that waited for the echo. */
+void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen);
+void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id);
+void difference_images(struct bytes record, image_visit visit, void *ctx);
+
+/* -- conflict/journal.c ------------------------------------------------------
+ */
+struct merge_outcome;
+struct journal_verdict {
+	enum conflict_kind kind; /* none: by what the two versions are */
+	const struct policy_verdict *verdict;
+	const struct vvec *vector; /* what the claim's maker had seen */
+	struct bytes base;         /* what the claim was made from, or empty */
+	const struct merge_outcome *merge; /* NULL: none */
+};
+/* The head of the row against the claim. */
+void journal_add(struct ledger_turn *t, const struct row *r,
+		 const struct ledger_claim *c, const struct journal_verdict *j);
+/* One choice more, appended to buf. */
+void journal_choose(struct value_buf *buf, const struct ledger_choice *c);
+struct journal_record {
+	struct ledger_conflict c;
+	uint32_t a_ordinal, b_ordinal;
+};
+bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out);
+/* As j says now. */
+void journal_images(struct bytes record, image_visit visit, void *ctx);
+void journal_rewrite(struct ledger *l, const struct kv *kv,
+		     const struct journal_record *j);
+struct journal_end {
+	enum conflict_state state; /* RESOLVED, UNDONE */
+	const char *author;
+	int64_t time_us;
+};
+/* Somebody decided it, or took it back. */
+void journal_close(struct ledger *l, const struct kv *kv,
+		   struct journal_record *j, const struct journal_end *end);
+/* Tables are gone. */
+void journal_forget(struct ledger *l, const struct ledger_world *w);
+/* One more, which gets its id here. */
+void journal_insert(struct ledger_turn *t, struct journal_record *j);
+/* What the kv lends of it becomes a copy in the arena. */
+void journal_own(struct journal_record *j, struct arena *arena);
+/* The row is still as the verdict left it. */
+bool journal_is_head(const struct journal_record *j, const struct row *r);
+
+/* -- conflict/settle.c: what a decision closes besides -----------------------
+ */
+struct question;
+struct settle {
+	uint64_t id;            /* of the conflict that was decided; closed */
+	uint32_t connection_id; /* who was picked; 0: nobody */
+	struct bytes key;       /* of the row, saved; not lent by the kv */
+	const struct question *question; /* what was answered */
+	struct journal_end end;
+};
+void settle_row(struct ledger_turn *t, const struct settle *in);
+/* It was closed so. */
+bool settle_was(const struct ledger_conflict *c);
+
+/* -- letter/letter.c ------------------------------------------------------- */
+/* The first entry of the chain of a parked row; 0: it is not parked. */
+uint64_t letter_parked_at(const struct kv *kv, uint32_t connection_id,
+			  uint32_t table_id, struct bytes key);
+void letter_images(struct bytes record, image_visit visit, void *ctx);
+void letter_get(const struct kv *kv, uint64_t id, struct ledger_letter *out);
+/* Under its id; key and change may be the ledger's own buffers. */
+void letter_put(struct ledger *l, const struct kv *kv,
+		const struct ledger_letter *letter);
+void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id);
+/* A copy, lent from buf. */
+bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
+		 struct ledger_letter *out);
+
+/* -- letter/unread.c: rows that their source cannot tell --------------------
+ */
+uint64_t unread_count(const struct kv *kv);
+void unread_take(struct ledger_turn *t, uint32_t source_id,
+		 const struct change *c);
+/* It is told now, or gone. False: it had no letter. */
+bool unread_end(struct ledger_turn *t, uint32_t connection_id,
+		uint32_t table_id, struct bytes key);
+/* The source emptied the turn's table. */
+void unread_emptied(struct ledger_turn *t, uint32_t source_id);
+/* Tables are gone, or no longer read there. */
+void unread_forget(struct ledger *l, const struct ledger_world *w);
+
+/* -- conflict/refuge.c: rows that others refer to -----------------------------
+ * The target cannot delete this row, and tells what it has. */
+void refuge_take(struct ledger *l, const struct ledger_world *w,
+		 const Synod__Command__DeadLetter *c);
+/* Into the journal: the claim wins, for a foreign key does not let the head. */
+void refuge_write_down(struct ledger_turn *t, const struct row *r,
+		       const struct ledger_claim *c, const char *reason);
+
+/* -- conflict/clash.c: rows of different keys that want one value -------------
+ */
+/* The target refused this row, for it has another one with a value that must be
+ * unique. Of a two-way table a person decides. */
+void clash_take(struct ledger *l, const struct ledger_world *w,
+		const Synod__Command__DeadLetter *c);
+/* The row of this letter is written after all: nobody has to decide. */
+void clash_end(struct ledger_turn *t, const struct ledger_letter *letter,
+	       const char *reason);
+bool clash_is(const struct ledger_conflict *c);
+/* The key of the row that was there; lent as c is. */
+struct bytes clash_rival(const struct ledger_conflict *c);
+/* It is one of its two rows. */
+bool clash_has(const struct ledger_conflict *c, struct bytes key);
+/* The next open one of a row. */
+struct open_walk;
+bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
+		struct ledger_conflict *c);
+/* The claim only says that the row is missing, and it is one of an open clash:
+ * the others refuse it, so it may have gone with the one file that had it. */
+bool clash_spares(const struct ledger_turn *t, const struct row *r,
+		  const struct ledger_claim *c);
+/* One of its rows is no longer as it has them. */
+bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c);
+/* It is over, and holds its rows no more. c: not lent by the kv. */
+void clash_release(struct ledger_turn *t, const struct ledger_conflict *c);
+
+/* -- conflict/clash_resolve.c: a person decides one --------------------------
+ */
+/* A target has refused the one for the other. True: a person had picked one of
+ * them, and that is done now. */
+bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,
+		     const struct change *came, const struct change *rival);
+/* A decision has deleted the row: it wants no value any more. */
+void clash_settle(struct ledger_turn *t, const struct settle *in,
+		  const char *reason);
+/* What a person decided about it; j: not lent by the kv. False: it cannot be.
+ */
+bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
+		   const Synod__Command__Resolve *c);
+
+/* -- letter/replay.c ------------------------------------------------------- */
+/* A one-way table is emptied here. */
+void replay_emptied(struct ledger_turn *t);
+void replay_forget(struct ledger *l, const struct ledger_world *w);
+/* The connection tells a row anew that was parked for it: what waited there was
+ * never applied. Before the claim; and behind it, its chain is over. */
+void replay_withdraw(struct ledger_turn *t, struct row *r,
+		     uint32_t connection_id, struct bytes key);
+void replay_end(struct ledger_turn *t, uint32_t connection_id,
+		struct bytes key);
+/* What is parked of the row, for whomever, goes out once more. */
+void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key);
+void replay_row_to(struct ledger_turn *t, uint32_t connection_id,
+		   uint32_t table_id, struct bytes key);
+/* What a target could not take of a table while that was paused goes to it once
+ * more. False: there is more of it than one entry holds. */
+bool replay_table(struct ledger_turn *t, uint32_t table_id);
+
+#endif

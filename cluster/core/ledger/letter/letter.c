@@ -1,0 +1,289 @@
+/* Dead letters: changes that a target refused, "q" and the id, each in the
+ * chain of its row (chain.h). */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/letter/chain.h"
+
+enum { RECORD_FORMAT = 1 };
+
+/* -- readers --------------------------------------------------------------- */
+uint64_t letter_parked_at(const struct kv *kv, uint32_t connection_id,
+			  uint32_t table_id, struct bytes key)
+{
+	struct chain_key name = chain_of(connection_id, table_id, key);
+	struct chain c;
+
+	return chain_read(kv, &name, &c) && c.first_id ? c.first_index : 0;
+}
+
+static void read_letter(uint64_t id, struct bytes value,
+			struct ledger_letter *out)
+{
+	struct value_reader in = value_reader(value);
+
+	CHECK(value_read_varint(&in) == RECORD_FORMAT);
+	*out = (struct ledger_letter){.id = id};
+	out->index = value_read_varint(&in);
+	out->ordinal = (uint32_t)value_read_varint(&in);
+	out->connection_id = (uint32_t)value_read_varint(&in);
+	out->table_id = (uint32_t)value_read_varint(&in);
+	out->behind_id = value_read_varint(&in);
+	out->code = (int32_t)value_read_zigzag(&in);
+	out->time_us = value_read_zigzag(&in);
+	struct bytes text = value_read_bytes(&in);
+	CHECK(text.len < sizeof(out->text));
+	if (text.len)
+		memcpy(out->text, text.data, text.len);
+	out->change = value_read_bytes(&in);
+	CHECK(!in.is_bad && in.at == in.end);
+	struct change c;
+	CHECK(!change_decode(out->change, &c));
+	out->key = c.key;
+}
+
+void letter_images(struct bytes record, image_visit visit, void *ctx)
+{
+	struct ledger_letter letter;
+
+	read_letter(0, record, &letter);
+	visit(ctx, letter.change);
+}
+
+void letter_get(const struct kv *kv, uint64_t id, struct ledger_letter *out)
+{
+	struct key key = key_of_u64(KEY_LETTER, id);
+	struct bytes value;
+
+	CHECK(kv->get(kv->ctx, key_bytes(&key), &value));
+	read_letter(id, value, out);
+}
+
+bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
+		 struct ledger_letter *out)
+{
+	struct key key = key_of_u64(KEY_LETTER, id);
+	struct bytes value;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &value))
+		return false;
+	buf->len = 0;
+	value_buf_put(buf, value.data, value.len);
+	read_letter(id, (struct bytes){buf->data, buf->len}, out);
+	return true;
+}
+
+bool ledger_next_letter(const struct kv *kv, uint64_t from,
+			struct ledger_letter *out)
+{
+	struct key key = key_of_u64(KEY_LETTER, from);
+	struct bytes found, value;
+
+	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &value) ||
+	    found.len != key.len || found.data[0] != KEY_LETTER)
+		return false;
+	read_letter(get_u64_be(found.data + 1), value, out);
+	return true;
+}
+
+bool ledger_letter_waits(const struct kv *kv, const struct ledger_letter *l,
+			 int64_t now_us)
+{
+	const int64_t most_us = (int64_t)LEDGER_WAITS_S * 1000000;
+	struct ledger_letter first;
+
+	if (l->behind_id == 0)
+		return l->code == ERR_NOTFOUND && now_us - l->time_us < most_us;
+	return ledger_next_letter(kv, l->behind_id, &first) &&
+	       first.id == l->behind_id && first.code == ERR_NOTFOUND &&
+	       now_us - first.time_us < most_us;
+}
+
+/* -- a letter comes in ----------------------------------------------------- */
+void letter_put(struct ledger *l, const struct kv *kv,
+		const struct ledger_letter *letter)
+{
+	struct value_buf *buf = &l->memory->record;
+	struct key key = key_of_u64(KEY_LETTER, letter->id);
+
+	buf->len = 0;
+	value_buf_varint(buf, RECORD_FORMAT);
+	value_buf_varint(buf, letter->index);
+	value_buf_varint(buf, letter->ordinal);
+	value_buf_varint(buf, letter->connection_id);
+	value_buf_varint(buf, letter->table_id);
+	value_buf_varint(buf, letter->behind_id);
+	value_buf_zigzag(buf, letter->code);
+	value_buf_zigzag(buf, letter->time_us);
+	value_buf_bytes(buf, (struct bytes){(const uint8_t *)letter->text,
+					    strlen(letter->text)});
+	value_buf_bytes(buf, letter->change);
+	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf->data, buf->len});
+	l->figures.n_letters++;
+	l->memory->counts.letter_bytes +=
+		buf->len + ledger_cargo_bytes(letter->change);
+}
+
+void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id)
+{
+	struct key key = key_of_u64(KEY_LETTER, id);
+	struct ledger_letter letter;
+	struct bytes v;
+
+	CHECK(kv->get(kv->ctx, key_bytes(&key), &v));
+	read_letter(id, v, &letter);
+	l->memory->counts.letter_bytes -=
+		v.len + ledger_cargo_bytes(letter.change);
+	l->figures.n_letters--;
+	kv->del(kv->ctx, key_bytes(&key));
+}
+
+static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
+		       uint64_t behind_id, const Synod__Command__DeadLetter *c)
+{
+	struct change change;
+
+	CHECK(!change_decode((struct bytes){c->change.data, c->change.len},
+			     &change));
+	struct ledger_letter letter = {
+		.id = id,
+		.index = c->index,
+		.ordinal = c->ordinal,
+		.connection_id = task_connection(c->task_id),
+		.table_id = change.table_id,
+		.behind_id = behind_id,
+		.code = c->code,
+		.time_us = c->time_us,
+		.change = change.whole,
+	};
+	snprintf(letter.text, sizeof(letter.text), "%s", c->text);
+	letter_put(l, kv, &letter);
+}
+
+/* In memory it would grow without end, were it only for the number of them. */
+static bool has_room(const struct ledger *l, uint64_t len)
+{
+	return l->figures.n_letters < LIMIT_LETTERS &&
+	       l->memory->counts.letter_bytes + len < LIMIT_LETTERS_BYTES;
+}
+
+/* From the owner of the task, about a row of its sync, before its target has
+ * gone beyond that entry: a letter that comes late would park a row that was
+ * written meanwhile. So an owner that begins anew voids what is under way. */
+static bool is_due(const struct ledger *l, const struct ledger_world *w,
+		   const Synod__Command__DeadLetter *c, struct change *change)
+{
+	struct bytes whole = {c->change.data, c->change.len};
+	struct bytes existing = {c->existing.data, c->existing.len};
+	const struct task *task = tasks_find(w->tasks, c->task_id);
+
+	if (task_kind(c->task_id) != TASK_APPLY || !task || task->epoch == 0 ||
+	    task->epoch != c->epoch || task->begun_index != c->begun_index ||
+	    c->index > w->index || task->upto >= c->index ||
+	    memory_seen(l->memory, c->task_id) >= c->index ||
+	    change_decode(whole, change) ||
+	    !has_room(l, whole.len + ledger_cargo_bytes(whole)) ||
+	    !ledger_cargo_is_there(w->kv, existing))
+		return false;
+	const struct catalog_table *table =
+		catalog_table(w->catalog, change->table_id);
+	return table && table->sync->id == task_sync(c->task_id);
+}
+
+/* Of what the entry delivers of the row, some may be there and some not. */
+static void doubt_row(struct ledger *l, const struct ledger_world *w,
+		      const Synod__Command__DeadLetter *letter,
+		      const struct change *c)
+{
+	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
+
+	t.table = catalog_table(w->catalog, c->table_id);
+	if (!t.table->is_two_way || !t.table->is_current)
+		return;
+	struct row *r = verdict_load(&t, c->key);
+	if (!r->is_known || !r->is_stored)
+		return;
+	row_doubt(r, task_connection(letter->task_id), letter->index,
+		  letter->ordinal);
+	turn_save(&t, r);
+}
+
+/* Where the letter stands in the row's chain. The letter in front of it, or
+ * 0. */
+static uint64_t join_chain(struct chain *c, uint64_t id,
+			   const Synod__Command__DeadLetter *letter)
+{
+	uint64_t behind_id = c->first_id;
+
+	if (c->replay_at && letter->index >= c->replay_at) {
+		behind_id = c->again_id;
+		if (c->again_id && (c->again_index < letter->index ||
+				    (c->again_index == letter->index &&
+				     c->again_ordinal < letter->ordinal)))
+			return behind_id;
+		c->again_id = id;
+		c->again_index = letter->index;
+		c->again_ordinal = letter->ordinal;
+	} else if (c->first_id == 0 || letter->index < c->first_index) {
+		c->first_index = letter->index;
+		c->first_id = c->first_id ? c->first_id : id;
+	}
+	return behind_id;
+}
+
+static bool dead_letter(struct ledger *l, const struct ledger_world *w,
+			const Synod__Command__DeadLetter *c)
+{
+	struct chain chain = {0};
+	struct change change;
+
+	if (!is_due(l, w, c, &change))
+		return false;
+	struct ledger_place place = {
+		.connection_id = task_connection(c->task_id),
+		.table_id = change.table_id,
+		.key = change.key,
+		.index = c->index,
+		.ordinal = c->ordinal,
+	};
+	enum ledger_parking parking = ledger_parking(w->kv, &place);
+	/* It was to wait behind a letter that is gone: it may go. */
+	bool is_follower = c->code == 0 && c->text[0] == 0;
+	if (parking == PARKING_TAKEN ||
+	    (is_follower && parking != PARKING_WAITS))
+		return false;
+	struct chain_key key =
+		chain_of(place.connection_id, place.table_id, place.key);
+	struct chain_key link = chain_link(&key, c->index, c->ordinal);
+	chain_read(w->kv, &key, &chain);
+	bool is_first = chain.first_id == 0;
+	uint64_t first_index = chain.first_index;
+	uint64_t id = ++l->memory->counts.last_letter_id;
+	put_letter(l, w->kv, id, join_chain(&chain, id, c), c);
+	chain_link_write(w->kv, &link, id);
+	chain_write(w->kv, &key, &chain);
+	l->figures.n_parked_keys += is_first;
+	if (chain.first_index != first_index) /* it is the one in front */
+		doubt_row(l, w, c, &change);
+	if (c->code == ERR_SCHEMA)
+		hold_late(l, w, change.table_id);
+	if (c->existing.len) {
+		clash_take(l, w, c);
+		refuge_take(l, w, c);
+	}
+	return true;
+}
+
+bool ledger_dead_letter(struct ledger *l, const struct ledger_world *w,
+			const Synod__Command__DeadLetter *c)
+{
+	turn_begin(l, w);
+	bool is_taken = dead_letter(l, w, c);
+	turn_end(l, w);
+	return is_taken;
+}

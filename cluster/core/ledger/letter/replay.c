@@ -1,0 +1,475 @@
+/* What becomes of dead letters: their chain is replayed, discarded, or gone
+ * with its table. See docs/why/versions.md. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/cargo.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/letter/chain.h"
+#include "cluster/core/ledger/row/image.h"
+#include "proto/level.h"
+
+/* Ordinals that a replayed chain has for itself. */
+enum { CHAIN_ORDINALS = 1 << 16 };
+
+/* -- where a table was emptied --------------------------------------------- */
+/* The last TRUNCATE of a one-way table, "a" and its id: what the letters say of
+ * rows in front of it is over. */
+void replay_emptied(struct ledger_turn *t)
+{
+	struct key key = key_of_u32(KEY_EMPTIED_COPY, t->table->table->id);
+	uint8_t buf[12];
+
+	put_u64(buf, t->w->index);
+	put_u32(buf + 8, t->ordinal);
+	t->w->kv->put(t->w->kv->ctx, key_bytes(&key),
+		      (struct bytes){buf, sizeof(buf)});
+}
+
+static bool is_emptied_behind(const struct kv *kv, const struct chain_key *link)
+{
+	struct key key = key_of_u32(KEY_EMPTIED_COPY, chain_table(link));
+	uint64_t index = chain_link_index(link);
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+		return false;
+	CHECK(v.len == 12);
+	uint64_t emptied = get_u64(v.data);
+	return index < emptied ||
+	       (index == emptied &&
+		chain_link_ordinal(link) < get_u32(v.data + 8));
+}
+
+static void forget_emptied(const struct ledger_world *w)
+{
+	struct key at = key_table(KEY_EMPTIED_COPY);
+	struct bytes v;
+
+	while (key_next(w->kv, &at, 5, &v))
+		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+}
+
+/* -- what a chain comes to --------------------------------------------------
+ */
+/* The changes of a one-way chain that are still worth writing. */
+struct essence {
+	struct value_buf done; /* each b; nothing of them can go any more */
+	struct value_buf last; /* the change behind them */
+	struct value_buf merged;
+	bool has_moved;
+};
+
+/* It takes along what refers to its row. */
+static bool has_heir(struct bytes change)
+{
+	struct change c;
+
+	return change_decode(change, &c) == 0 && c.heir.len > 0;
+}
+
+/* What a whole row is written over by need not come again; a MOVE does more
+ * than its row, so what is in front of it stays. So does a row with an heir. */
+static void essence_add(struct essence *e, struct bytes change)
+{
+	struct bytes next = change;
+
+	e->has_moved |= image_op(change) == CHANGE_MOVE;
+	if (!e->has_moved && image_is_whole(change)) {
+		e->done.len = e->last.len = 0;
+	} else if (e->last.len) {
+		struct bytes last = {e->last.data, e->last.len};
+
+		if (image_op(last) != CHANGE_MOVE)
+			next = image_overlay(&e->merged, last, change);
+		if (next.data == change.data)
+			value_buf_bytes(&e->done, last);
+	}
+	e->last.len = 0;
+	value_buf_put(&e->last, next.data, next.len);
+	e->has_moved |= has_heir(next);
+}
+
+static void essence_free(struct essence *e)
+{
+	value_buf_free(&e->done);
+	value_buf_free(&e->last);
+	value_buf_free(&e->merged);
+}
+
+/* Of the letters in front of entry `before`. */
+static void essence_of(const struct kv *kv, const struct chain_key *chain,
+		       uint64_t before, struct essence *out)
+{
+	struct chain_key at = *chain;
+	struct ledger_letter letter;
+	uint64_t id;
+
+	while (chain_next(kv, chain, &at, &id) &&
+	       chain_link_index(&at) < before) {
+		if (id == 0 || is_emptied_behind(kv, &at))
+			continue;
+		letter_get(kv, id, &letter);
+		essence_add(out, letter.change);
+	}
+}
+
+void ledger_replay(const struct kv *kv, const struct ledger_place *p,
+		   struct value_buf *out)
+{
+	struct chain_key key = chain_of(p->connection_id, p->table_id, p->key);
+	struct essence e = {0};
+
+	essence_of(kv, &key, p->index, &e);
+	value_buf_put(out, e.done.data, e.done.len);
+	if (e.last.len)
+		value_buf_bytes(out, (struct bytes){e.last.data, e.last.len});
+	essence_free(&e);
+}
+
+/* -- chains go ------------------------------------------------------------- */
+enum remove_what { REMOVE_MARKS = 1, REMOVE_LETTERS = 2, LEAVE_MARKS = 4 };
+
+/* What is in front of that entry. */
+static void remove_links(struct ledger *l, const struct kv *kv,
+			 const struct chain_key *chain, uint64_t before,
+			 unsigned what)
+{
+	struct chain_key at = *chain;
+	uint64_t id;
+
+	while (chain_next(kv, chain, &at, &id) &&
+	       chain_link_index(&at) < before) {
+		if (id ? !(what & REMOVE_LETTERS) : !(what & REMOVE_MARKS))
+			continue;
+		if (id)
+			letter_remove(l, kv, id);
+		if (id && (what & LEAVE_MARKS))
+			chain_link_write(kv, &at, 0);
+		else
+			kv->del(kv->ctx, chain_bytes(&at));
+	}
+}
+
+static void remove_chain(struct ledger *l, const struct kv *kv,
+			 const struct chain_key *key)
+{
+	struct chain c;
+
+	CHECK(chain_read(kv, key, &c));
+	remove_links(l, kv, key, UINT64_MAX, REMOVE_MARKS | REMOVE_LETTERS);
+	chain_delete(kv, key);
+	l->figures.n_parked_keys -= c.first_id != 0;
+}
+
+static void expect(struct ledger *l, const struct ledger_world *w,
+		   const struct catalog_table *table,
+		   const struct chain_key *key)
+{
+	chain_expect(w->kv,
+		     task_apply_id(table->sync->id, chain_connection(key)),
+		     w->index, key);
+	l->figures.n_replays++;
+}
+
+/* It is over; marks of its letters stay until the target is here. */
+static void end_chain(struct ledger_turn *t, const struct chain_key *key,
+		      struct chain *c)
+{
+	if (!t->table) { /* nobody can meet its rows any more */
+		remove_chain(t->l, t->w->kv, key);
+		return;
+	}
+	remove_links(t->l, t->w->kv, key, UINT64_MAX,
+		     REMOVE_LETTERS | LEAVE_MARKS);
+	*c = (struct chain){.marks_upto = t->w->index};
+	chain_write(t->w->kv, key, c);
+	expect(t->l, t->w, t->table, key);
+	t->l->figures.n_parked_keys--;
+}
+
+/* What the chain holds was never applied: the row's lists must not say so. */
+static void withdraw(struct ledger_turn *t, struct row *r, uint32_t target_id,
+		     const struct chain_key *chain)
+{
+	struct chain_key at = *chain;
+	uint64_t id;
+
+	while (chain_next(t->w->kv, chain, &at, &id))
+		if (id)
+			row_withdraw(r, target_id, chain_link_index(&at));
+}
+
+void replay_withdraw(struct ledger_turn *t, struct row *r,
+		     uint32_t connection_id, struct bytes key)
+{
+	struct chain_key name =
+		chain_of(connection_id, t->table->table->id, key);
+
+	withdraw(t, r, connection_id, &name);
+}
+
+void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
+{
+	struct chain_key name =
+		chain_of(connection_id, t->table->table->id, key);
+	struct chain c;
+
+	if (chain_read(t->w->kv, &name, &c) && c.first_id)
+		end_chain(t, &name, &c);
+}
+
+static void emit_part(struct ledger_turn *t, uint32_t target_id,
+		      struct bytes change)
+{
+	turn_emit(t, catalog_bit(target_id), change);
+	t->ordinal++;
+}
+
+/* False: there is nothing to write. Of a one-way chain the target writes what
+ * is in it when it gets here; what is sent only marks the place. */
+static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
+{
+	uint32_t target_id = chain_connection(key);
+	uint32_t ordinal = t->ordinal;
+	struct essence e = {0};
+
+	essence_of(t->w->kv, key, UINT64_MAX, &e);
+	bool has_any = e.last.len > 0;
+	struct value_reader in =
+		value_reader((struct bytes){e.done.data, e.done.len});
+	while (t->table->is_two_way && in.at != in.end && !in.is_bad)
+		emit_part(t, target_id, value_read_bytes(&in));
+	if (has_any) {
+		emit_part(t, target_id,
+			  (struct bytes){e.last.data, e.last.len});
+		t->l->figures.n_resent++;
+	}
+	essence_free(&e);
+	t->ordinal = ordinal + CHAIN_ORDINALS;
+	return has_any;
+}
+
+static void begin_replay(struct ledger_turn *t, const struct chain_key *key,
+			 struct chain *c)
+{
+	c->replay_at = t->w->index;
+	chain_write(t->w->kv, key, c);
+	expect(t->l, t->w, t->table, key);
+}
+
+/* A two-way row has a head: that is sent, and the chain is over. */
+static void release_head(struct ledger_turn *t, struct row *r,
+			 const struct chain_key *key, bool is_replay)
+{
+	uint32_t target_id = chain_connection(key);
+
+	withdraw(t, r, target_id, key);
+	if (is_replay)
+		verdict_resend(t, r, catalog_bit(target_id));
+	t->ordinal += is_replay;
+	turn_save(t, r);
+}
+
+/* Of a table that is no longer in force nothing is written: the one in its
+ * place was loaded, and the letter is older than that. */
+static bool release(struct ledger_turn *t, const struct ledger_letter *letter,
+		    bool is_replay)
+{
+	struct chain_key key =
+		chain_of(letter->connection_id, letter->table_id, letter->key);
+	struct row *r = &t->m->row;
+	struct chain c;
+
+	CHECK(chain_read(t->w->kv, &key, &c));
+	if (c.replay_at)
+		return false; /* on its way */
+	/* What the connection has may be newer: nobody else knows. */
+	if (is_replay && ledger_untold(t->w->kv, letter->connection_id,
+				       letter->table_id, letter->key))
+		return false;
+	r->is_known = false;
+	t->table = catalog_table(t->w->catalog, letter->table_id);
+	bool is_current = t->table && t->table->is_current;
+	if (is_current && t->table->is_two_way)
+		verdict_load(t, letter->key);
+	if (r->is_known) {
+		release_head(t, r, &key, is_replay);
+	} else if (is_replay && is_current && emit_chain(t, &key) &&
+		   !t->table->is_two_way) {
+		begin_replay(t, &key, &c);
+		return true;
+	}
+	end_chain(t, &key, &c);
+	return true;
+}
+
+/* A row that its source cannot tell: nobody but the source can repair it. Where
+ * others' changes wait for it there, they may take its place. */
+static bool release_unread(struct ledger_turn *t,
+			   const struct ledger_letter *unread, bool is_replay)
+{
+	uint64_t first = ledger_parked(t->w->kv, unread->connection_id,
+				       unread->table_id, unread->key);
+	struct value_buf buf = {0};
+	struct ledger_letter letter;
+
+	if (!first && is_replay)
+		return false;
+	unread_end(t, unread->connection_id, unread->table_id, unread->key);
+	if (!first)
+		return true;
+	CHECK(letter_find(t->w->kv, first, &buf, &letter));
+	bool is_released = release(t, &letter, is_replay);
+	value_buf_free(&buf);
+	return is_released;
+}
+
+/* The row wants a value that another one had. The task itself replays it when
+ * that one has given it up; a person, when both may have it. Refused again, it
+ * is written down again. */
+static void end_clash(struct ledger_turn *t, const Synod__Command__Letters *c,
+		      const struct ledger_letter *letter)
+{
+	bool is_task = !c->author[0];
+
+	if (c->is_replay && letter->code == ERR_EXISTS &&
+	    (is_task || t->w->level >= LEVEL_WAITS))
+		clash_end(t, letter,
+			  is_task ? "one of the two has another value by now"
+				  : "the row that was refused was replayed");
+}
+
+static bool release_any(struct ledger_turn *t,
+			const struct ledger_letter *letter, bool is_replay)
+{
+	return change_op_of(letter->change) == CHANGE_UNREAD
+		       ? release_unread(t, letter, is_replay)
+		       : release(t, letter, is_replay);
+}
+
+/* What is sent at once is bounded: of the rest nothing happens. */
+static bool is_full(const struct ledger_turn *t)
+{
+	return t->ordinal >= UINT32_MAX - CHAIN_ORDINALS ||
+	       t->l->outcome.items.len + t->l->outcome.cargo_bytes >=
+		       LIMIT_REPLAY_BYTES;
+}
+
+bool ledger_letters(struct ledger *l, const struct ledger_world *w,
+		    const Synod__Command__Letters *c)
+{
+	struct ledger_letter letter;
+	struct value_buf buf = {0};
+	bool is_taken = false;
+
+	turn_begin(l, w);
+	struct ledger_turn t = {
+		.l = l, .m = l->memory, .w = w, .time_us = c->time_us};
+	for (size_t i = 0; i < c->n_ids && !is_full(&t); i++)
+		/* The id may be gone with an earlier one of its chain. */
+		if (letter_find(w->kv, c->ids[i], &buf, &letter)) {
+			end_clash(&t, c, &letter);
+			is_taken |= release_any(&t, &letter, c->is_replay);
+		}
+	value_buf_free(&buf);
+	turn_end(l, w);
+	return is_taken;
+}
+
+void replay_row_to(struct ledger_turn *t, uint32_t connection_id,
+		   uint32_t table_id, struct bytes key)
+{
+	uint64_t first = ledger_parked(t->w->kv, connection_id, table_id, key);
+	struct ledger_letter letter;
+	struct value_buf buf = {0};
+
+	if (first && letter_find(t->w->kv, first, &buf, &letter))
+		release(t, &letter, true);
+	value_buf_free(&buf);
+}
+
+void replay_row(struct ledger_turn *t, uint32_t table_id, struct bytes key)
+{
+	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
+		replay_row_to(t, id, table_id, key);
+}
+
+bool replay_table(struct ledger_turn *t, uint32_t table_id)
+{
+	struct ledger_letter letter;
+	struct value_buf buf = {0};
+	uint64_t id = 0;
+
+	while (t->l->figures.n_letters && !is_full(t) &&
+	       ledger_next_letter(t->w->kv, id, &letter)) {
+		id = letter.id + 1;
+		if (letter.table_id == table_id && letter.code == ERR_SCHEMA &&
+		    letter_find(t->w->kv, letter.id, &buf, &letter))
+			release(t, &letter, true);
+	}
+	value_buf_free(&buf);
+	return !is_full(t);
+}
+
+/* -- what the target has passed -------------------------------------------- */
+static void pass(struct ledger *l, const struct kv *kv, uint64_t index,
+		 const struct chain_key *key)
+{
+	unsigned what = REMOVE_MARKS;
+	struct chain c;
+
+	if (!chain_read(kv, key, &c))
+		return; /* gone with its table */
+	bool was_parked = c.first_id != 0;
+	if (c.replay_at == index) {
+		what |= REMOVE_LETTERS;
+		c.first_id = c.again_id;
+		c.first_index = c.again_index;
+		c.replay_at = c.again_id = c.again_index = 0;
+		c.again_ordinal = 0;
+	}
+	remove_links(l, kv, key, index, what);
+	if (c.marks_upto <= index)
+		c.marks_upto = 0;
+	if (c.first_id || c.marks_upto)
+		chain_write(kv, key, &c);
+	else
+		chain_delete(kv, key);
+	l->figures.n_parked_keys -= was_parked && c.first_id == 0;
+}
+
+void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
+		       uint32_t task_id, uint64_t upto)
+{
+	struct chain_key key;
+	uint64_t index;
+
+	turn_begin(l, w);
+	while (l->figures.n_replays &&
+	       chain_passed(w->kv, task_id, upto, &index, &key)) {
+		chain_unexpect(w->kv, task_id, index, &key);
+		l->figures.n_replays--;
+		pass(l, w->kv, index, &key);
+	}
+	turn_end(l, w);
+}
+
+/* -- what is declared has changed ------------------------------------------ */
+void replay_forget(struct ledger *l, const struct ledger_world *w)
+{
+	struct chain_key at = {.data = {KEY_CHAIN}, .len = 1};
+
+	while (chain_walk(w->kv, &at)) {
+		const struct catalog_table *table =
+			catalog_table(w->catalog, chain_table(&at));
+		if (!table ||
+		    !tasks_find(w->tasks, task_apply_id(table->sync->id,
+							chain_connection(&at))))
+			remove_chain(l, w->kv, &at);
+	}
+	l->figures.n_replays -= chain_forget_expected(w->kv);
+	forget_emptied(w);
+}

@@ -1,0 +1,221 @@
+/* Rows that their source has and cannot tell (CHANGE_UNREAD): a letter each,
+ * whose connection is the source, "U" connection, table and the digest of the
+ * row's key: its id. "U" alone: how many there are; "U" connection, table: how
+ * many more there were when that was too many.
+ *
+ * The others go on with what they have of the row. What they make of it would
+ * be written over what its source has and nobody else knows, so for that
+ * connection the row is parked: ledger_parking(). The letter goes when the
+ * source tells the row, or that it is gone. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/letter/chain.h"
+
+/* -- records --------------------------------------------------------------- */
+static struct chain_key unread_key(uint32_t connection_id, uint32_t table_id,
+				   struct bytes key)
+{
+	struct chain_key out = chain_of(connection_id, table_id, key);
+
+	out.data[0] = KEY_UNREAD;
+	return out;
+}
+
+static uint64_t read_number(const struct kv *kv, struct bytes key)
+{
+	struct bytes v;
+
+	if (!kv->get(kv->ctx, key, &v))
+		return 0;
+	CHECK(v.len == 8);
+	return get_u64(v.data);
+}
+
+static void write_number(const struct kv *kv, struct bytes key, uint64_t n)
+{
+	uint8_t buf[8];
+
+	put_u64(buf, n);
+	if (n)
+		kv->put(kv->ctx, key, (struct bytes){buf, sizeof(buf)});
+	else
+		kv->del(kv->ctx, key);
+}
+
+uint64_t unread_count(const struct kv *kv)
+{
+	struct key all = key_table(KEY_UNREAD);
+
+	return read_number(kv, key_bytes(&all));
+}
+
+static void count(struct ledger_turn *t, bool is_more)
+{
+	struct key all = key_table(KEY_UNREAD);
+
+	uint64_t *n = &t->l->figures.n_unread;
+
+	*n = is_more ? *n + 1 : *n - 1;
+	write_number(t->w->kv, key_bytes(&all), *n);
+	t->l->letters_at = t->w->index;
+}
+
+uint64_t ledger_untold(const struct kv *kv, uint32_t connection_id,
+		       uint32_t table_id, struct bytes key)
+{
+	struct chain_key name = unread_key(connection_id, table_id, key);
+
+	return read_number(kv, chain_bytes(&name));
+}
+
+/* -- a row cannot be told -------------------------------------------------- */
+static void say_why(const struct ledger_turn *t, uint32_t source_id,
+		    const struct change_unread *why, char text[LEDGER_TEXT_MAX])
+{
+	const Synod__Definition__Side *side = catalog_side(t->table, source_id);
+	bool has_column =
+		side && why->field >= 0 && (size_t)why->field < side->n_columns;
+
+	snprintf(text, LEDGER_TEXT_MAX, "%s%.64s%s%.*s",
+		 has_column ? "column " : "",
+		 has_column ? side->columns[why->field] : "",
+		 has_column ? ": " : "", (int)why->why.len,
+		 (const char *)why->why.data);
+}
+
+static void count_beyond(struct ledger_turn *t, uint32_t source_id)
+{
+	struct key key = key_of_u32(KEY_UNREAD, source_id);
+
+	key_u32(&key, t->table->table->id);
+	write_number(t->w->kv, key_bytes(&key),
+		     read_number(t->w->kv, key_bytes(&key)) + 1);
+}
+
+/* Told again (a load that begins anew, another change) it stays the one letter
+ * that it is. */
+void unread_take(struct ledger_turn *t, uint32_t source_id,
+		 const struct change *c)
+{
+	struct chain_key name =
+		unread_key(source_id, t->table->table->id, c->key);
+	uint64_t id = read_number(t->w->kv, chain_bytes(&name));
+	const struct change_row bare = {.op = CHANGE_UNREAD,
+					.table_id = t->table->table->id,
+					.key = c->key};
+	struct ledger_letter letter = {.index = t->w->index,
+				       .ordinal = t->ordinal,
+				       .connection_id = source_id,
+				       .table_id = t->table->table->id,
+				       .time_us = t->time_us};
+	struct change_unread why;
+
+	if (change_why_unread(c, &why))
+		return;
+	if (!id && t->l->figures.n_unread >= LIMIT_UNREAD) {
+		count_beyond(t, source_id);
+		return;
+	}
+	if (id)
+		letter_remove(t->l, t->w->kv, id);
+	else
+		count(t, true);
+	letter.id = id ? id : ++t->m->counts.last_letter_id;
+	letter.code = why.code;
+	say_why(t, source_id, &why, letter.text);
+	t->m->image.len = 0;
+	change_encode(&t->m->image, &bare);
+	letter.change = (struct bytes){t->m->image.data, t->m->image.len};
+	letter_put(t->l, t->w->kv, &letter);
+	write_number(t->w->kv, chain_bytes(&name), letter.id);
+	t->l->unread = (struct ledger_unread){letter.table_id, why.field};
+}
+
+/* -- it is told, or gone --------------------------------------------------- */
+bool unread_end(struct ledger_turn *t, uint32_t connection_id,
+		uint32_t table_id, struct bytes key)
+{
+	struct chain_key name = unread_key(connection_id, table_id, key);
+	uint64_t id = t->l->figures.n_unread
+			      ? read_number(t->w->kv, chain_bytes(&name))
+			      : 0;
+
+	if (!id)
+		return false;
+	letter_remove(t->l, t->w->kv, id);
+	write_number(t->w->kv, chain_bytes(&name), 0);
+	count(t, false);
+	return true;
+}
+
+static bool is_parked(const struct kv *kv, const struct chain_key *name)
+{
+	struct chain_key chain = *name;
+	struct chain c;
+
+	chain.data[0] = KEY_CHAIN;
+	return chain_read(kv, &chain, &c) && c.first_id;
+}
+
+/* The next row behind at (of length 1: the first), and its letter. */
+static bool next_row(const struct kv *kv, struct chain_key *at, uint64_t *id)
+{
+	struct bytes found, v;
+
+	do {
+		if (!kv->seek(kv->ctx, chain_bytes(at), true, &found, &v) ||
+		    found.data[0] != KEY_UNREAD || found.len > CHAIN_KEY)
+			return false;
+		memcpy(at->data, found.data, found.len);
+		at->len = found.len;
+	} while (found.len < CHAIN_KEY);
+	*id = get_u64(v.data);
+	return true;
+}
+
+static void drop(struct ledger_turn *t, const struct chain_key *name,
+		 uint64_t id)
+{
+	letter_remove(t->l, t->w->kv, id);
+	t->w->kv->del(t->w->kv->ctx, chain_bytes(name));
+	count(t, false);
+}
+
+/* One for which changes of others wait stays: a person says what becomes of
+ * them. */
+void unread_emptied(struct ledger_turn *t, uint32_t source_id)
+{
+	uint32_t table_id = t->table->table->id;
+	struct key from = key_of_u32(KEY_UNREAD, source_id);
+	struct chain_key at = {.len = 0};
+	uint64_t id;
+
+	key_u32(&from, table_id);
+	write_number(t->w->kv, key_bytes(&from), 0);
+	memcpy(at.data, from.data, from.len);
+	at.len = from.len;
+	while (t->l->figures.n_unread && next_row(t->w->kv, &at, &id) &&
+	       chain_connection(&at) == source_id &&
+	       chain_table(&at) == table_id)
+		if (!is_parked(t->w->kv, &at))
+			drop(t, &at, id);
+}
+
+void unread_forget(struct ledger *l, const struct ledger_world *w)
+{
+	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
+	struct chain_key at = {.data = {KEY_UNREAD}, .len = 1};
+	uint64_t id;
+
+	while (next_row(w->kv, &at, &id)) {
+		const struct catalog_table *table =
+			catalog_table(w->catalog, chain_table(&at));
+		if (!table || !table->is_current ||
+		    !(table->sources & catalog_bit(chain_connection(&at))))
+			drop(&t, &at, id);
+	}
+}

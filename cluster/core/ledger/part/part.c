@@ -1,0 +1,229 @@
+#include "cluster/core/ledger/part/part.h"
+
+#include "base/check.h"
+#include "cluster/core/ledger/heal/inventory.h"
+
+static bool has_values(const struct change *c)
+{
+	return c->op == CHANGE_PUT || c->op == CHANGE_READ ||
+	       c->op == CHANGE_PATCH || c->op == CHANGE_MOVE;
+}
+
+struct comparison_homes part_homes(struct ledger_turn *t,
+				   const struct change *c)
+{
+	if (!has_values(c))
+		return (struct comparison_homes){0};
+	struct value *values =
+		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
+
+	CHECK(!change_values(c, values));
+	return comparison_homes(t->table->table,
+				&(struct comparison_row){values, c->n_values});
+}
+
+connection_set part_holders(const struct ledger_turn *t, struct bytes key)
+{
+	if (!t->table->parts)
+		return t->table->members;
+	const struct holding h = register_get(t, key);
+
+	return h.holders | h.leavers | ~t->table->parts;
+}
+
+/* Of the mask, who is sent the change as it is, and who a delete. What does not
+ * say where the row belongs goes to those that may have it. */
+static struct part_ways divide(struct ledger_turn *t, const struct change *c,
+			       connection_set mask, connection_set having)
+{
+	const struct comparison_homes homes = part_homes(t, c);
+	const connection_set asked = has_values(c) ? homes.unknown : mask;
+	struct part_ways ways = {
+		.in = mask & (homes.in | ~t->table->parts | (asked & having))};
+
+	ways.left = mask & ~ways.in & having;
+	ways.spared = mask & ~ways.in & ~having;
+	return ways;
+}
+
+/* op: a DELETE; or ABSENT, to which a side answers with what it has. */
+static void emit_gone(struct ledger_turn *t, connection_set mask,
+		      enum change_op op, struct bytes key)
+{
+	struct value_buf buf = {0};
+
+	if (!mask)
+		return;
+	change_encode(&buf,
+		      &(struct change_row){.op = op,
+					   .table_id = t->table->table->id,
+					   .key = key});
+	turn_emit_aside(t, mask, (struct bytes){buf.data, buf.len});
+	value_buf_free(&buf);
+}
+
+/* -- two ways -------------------------------------------------------------- */
+enum part_way part_way_of(const struct ledger_claim *c)
+{
+	if (!c->is_read || !c->is_own)
+		return PART_CHANGE;
+	return c->origin == ORIGIN_HEAL ? PART_HEAL : PART_OFFER;
+}
+
+struct part_ways part_send(struct ledger_turn *t, struct bytes image,
+			   connection_set mask, enum part_way how)
+{
+	const bool is_offer = how == PART_OFFER;
+	struct change c;
+
+	/* A TRUNCATE goes to all. */
+	if (!t->table->parts || (t->is_emptied && image_is_delete(image)))
+		return (struct part_ways){.in = mask};
+	CHECK(!change_decode(image, &c));
+	struct holding h = register_get(t, c.key);
+	struct part_ways ways = divide(t, &c, mask, h.holders | h.leavers);
+	const connection_set staying = has_values(&c) ? ways.in : 0;
+
+	/* While a table was out, a side may have made another row of the key.
+	 */
+	ways.is_asked = how == PART_HEAL &&
+			ledger_put_back_of(t->w->kv, c.table_id).owing;
+	/* It may be an old copy, of a row that has changed hands since. */
+	if (is_offer)
+		ways.left = ways.spared = 0;
+	/* As its source told it, it would be taken for a row that somebody has
+	 * just deleted there. */
+	if (!is_offer)
+		ways.joined = staying & t->table->parts & ~h.holders;
+	ways.held = h.holders;
+	const connection_set leaving = ways.left | (ways.in & ~staying);
+	h.holders = (h.holders & ~leaving) | staying;
+	h.leavers |= leaving;
+	register_put(t, c.key, &h);
+
+	ways.in &= ~ways.joined;
+	if (ways.joined)
+		turn_emit_aside(t, ways.joined, image);
+	emit_gone(t, ways.left, ways.is_asked ? CHANGE_ABSENT : CHANGE_DELETE,
+		  c.key);
+	return ways;
+}
+
+void part_deliver(struct ledger_turn *t, struct row *r,
+		  const struct part_ways *ways)
+{
+	const connection_set sent = ways->joined | ways->left;
+	struct row_delivery d = {.index = t->w->index, .ordinal = t->ordinal};
+
+	if (!t->table->parts)
+		return;
+	row_deliver_all(r, ways->joined, &d);
+	d.is_delete = true;
+	d.is_read = ways->is_asked;
+	row_deliver_all(r, ways->left, &d);
+	doubt_deliver(t, r, sent, true);
+	doubt_leave(t, ways->left & ways->held);
+	row_note(r, ROW_SENT, sent);
+	row_note(r, ROW_LACKS, ways->joined);
+	row_note(r, ROW_AGREES, ways->spared);
+}
+
+void part_offer(struct ledger_turn *t, struct row *r, connection_set mask)
+{
+	const struct row_delivery d = {
+		.index = t->w->index, .ordinal = t->ordinal, .is_read = true};
+	const struct part_ways ways = part_send(t, r->image, mask, PART_OFFER);
+	struct value_buf read = {0};
+
+	value_buf_put(&read, r->image.data, r->image.len);
+	read.data[0] = image_is_delete(r->image) ? CHANGE_ABSENT : CHANGE_READ;
+	if (ways.in)
+		turn_emit_aside(t, ways.in,
+				(struct bytes){read.data, read.len});
+	row_deliver_all(r, ways.in & t->table->sources, &d);
+	row_note(r, ROW_SENT, mask);
+	value_buf_free(&read);
+}
+
+void part_find(struct ledger_turn *t, uint32_t source_id,
+	       const struct change *c)
+{
+	if (!t->table->parts)
+		return;
+	struct holding h = register_get(t, c->key);
+
+	arena_clear(&t->m->arena);
+	if (!h.is_known)
+		h.holders = 0;
+	if (t->table->parts & catalog_bit(source_id))
+		h.leavers |= catalog_bit(source_id);
+	else
+		h.holders |= part_homes(t, c).in;
+	register_put(t, c->key, &h);
+}
+
+void part_find_old(struct ledger_turn *t, uint32_t source_id, struct bytes key)
+{
+	if (!t->table->parts)
+		return;
+	struct holding h = register_get(t, key);
+
+	h.holders = (h.is_known ? h.holders : 0) | catalog_bit(source_id);
+	register_put(t, key, &h);
+}
+
+void part_rest(struct ledger_turn *t, const struct row *r)
+{
+	struct change c;
+
+	if (!t->table->parts || !r->is_known || r->key.len == ROW_KEY_HEAD)
+		return;
+	CHECK(!change_decode(r->image, &c));
+	const struct holding h = register_get(t, c.key);
+
+	if (!has_values(&c))
+		register_drop(t, c.key);
+	else if (h.leavers || h.rivals)
+		register_put(t, c.key, &(struct holding){.holders = h.holders});
+}
+
+/* -- one way --------------------------------------------------------------- */
+/* Who may have the row. What a comparison found may be anywhere. */
+static connection_set find_having(const struct ledger_turn *t,
+				  const struct change *c, enum txn_kind kind,
+				  struct bytes key)
+{
+	const Synod__Definition__Initial *initial = t->table->sync->initial;
+	const struct holding h = register_get(t, key);
+	const bool has_passed = !initial || !initial->is_off;
+
+	if (kind == TXN_HEAL || kind == TXN_RESTORE)
+		return t->table->members;
+	if (!h.is_known && (c->op == CHANGE_PUT || c->op == CHANGE_READ) &&
+	    (c->is_insert || has_passed))
+		return 0;
+	return h.holders;
+}
+
+void part_pass(struct ledger_turn *t, const struct change *c,
+	       enum txn_kind kind)
+{
+	const struct bytes was = c->op == CHANGE_MOVE ? c->old_key : c->key;
+
+	if (c->op == CHANGE_TRUNCATE)
+		register_clear(t);
+	if (was.len == 0) {
+		turn_emit_own(t);
+		return;
+	}
+	arena_clear(&t->m->arena);
+	const struct part_ways ways =
+		divide(t, c, t->others, find_having(t, c, kind, was));
+
+	if (c->op == CHANGE_MOVE || !has_values(c))
+		register_drop(t, was);
+	if (has_values(c))
+		register_put(t, c->key, &(struct holding){.holders = ways.in});
+	emit_gone(t, ways.left, CHANGE_DELETE, was);
+	turn_emit(t, ways.in & ~t->served, (struct bytes){0});
+}

@@ -1,0 +1,288 @@
+/* What the sides of a two-way table with parts tell. A side that holds a part
+ * cannot see which keys are taken: the row that it makes may be a rival of one
+ * that it never had. That is no new version of that row, and must not be
+ * written over it. */
+#include <stdio.h>
+
+#include "base/check.h"
+#include "cluster/core/ledger/heal/restored.h"
+#include "cluster/core/ledger/part/part.h"
+
+/* A claim, and what is known beside its row. */
+struct hearing {
+	struct ledger_turn *t;
+	struct row *r;
+	struct ledger_claim claim;
+	connection_set bit; /* of its maker */
+	struct holding holding;
+	bool is_foreign; /* the head is a row that does not belong there */
+};
+
+static struct comparison_homes homes_of(struct ledger_turn *t,
+					struct bytes image)
+{
+	struct change c;
+
+	CHECK(!change_decode(image, &c));
+	return part_homes(t, &c);
+}
+
+static bool is_new(const struct hearing *h)
+{
+	const struct change *told = h->claim.told;
+
+	return !h->claim.is_read && told->op == CHANGE_PUT &&
+	       (told->is_key_changed || merge_is_insert(h->t, &h->claim));
+}
+
+/* -- two rows of one key --------------------------------------------------- */
+static void write_down(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c, struct policy_verdict *v)
+{
+	struct vvec vector = {.n = 0};
+
+	v->rule = v->is_open ? "queue" : "holds";
+	snprintf(v->reason, sizeof v->reason,
+		 "a side made a row under the key of one that it does not "
+		 "hold; the one that was there stays%s",
+		 v->is_open ? " until a person decides" : "");
+	vvec_raise(&vector, c->maker, t->w->index);
+	r->n_open += v->is_open;
+	journal_add(t, r, c,
+		    &(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
+					      .verdict = v,
+					      .vector = &vector});
+}
+
+static bool is_offered(const struct row *r)
+{
+	return r->is_known && r->is_read && r->is_insert && !row_is_edit(r);
+}
+
+static connection_set rivals_of(const struct ledger_turn *t,
+				const struct row *r)
+{
+	struct change head;
+
+	CHECK(!change_decode(r->image, &head));
+	return register_get(t, head.key).rivals;
+}
+
+connection_set rival_offer(struct ledger_turn *t, struct row *r,
+			   connection_set mask)
+{
+	if (!t->table->parts || !is_offered(r))
+		return mask;
+	const connection_set others = mask & ~rivals_of(t, r);
+
+	part_offer(t, r, others);
+	return mask & ~others;
+}
+
+/* Of a row at rest only the key is known. So the rival goes out as if it was
+ * read: it writes over nothing, and the hub says what it has. */
+static void offer(struct hearing *h)
+{
+	const connection_set audience = verdict_audience(h->t, h->r, &h->claim);
+
+	h->claim.is_read = true;
+	h->claim.origin = ORIGIN_LOAD;
+	verdict_crown(h->t, h->r, &h->claim, 0);
+	h->r->is_insert = true;
+	verdict_send(h->t, h->r, audience);
+}
+
+bool rival_refute(struct ledger_turn *t, struct row *r,
+		  const struct ledger_claim *c)
+{
+	const uint32_t rival = r->maker;
+	const struct bytes offered = r->image;
+	struct ledger_claim there = *c;
+
+	if (!t->table->parts || !is_offered(r))
+		return false;
+	/* What another rival has is not the row that was there. */
+	if (c->is_read && (rivals_of(t, r) & catalog_bit(c->maker)))
+		return true;
+	if (!image_is_delete(r->image))
+		write_down(t, r, c, &(struct policy_verdict){.is_open = true});
+	there.is_read = there.is_own = false;
+	verdict_crown(t, r, &there, t->table->targets);
+	if (homes_of(t, r->image).in & catalog_bit(rival))
+		restored_note_rival(r, rival, offered);
+	return true;
+}
+
+/* A person is asked once; what it made of its row since is only kept. */
+static void lose(struct hearing *h)
+{
+	if (!image_is_delete(h->claim.image))
+		write_down(h->t, h->r, &h->claim,
+			   &(struct policy_verdict){.is_a_winner = true,
+						    .is_open = is_new(h)});
+	verdict_keep(h->t, h->r, &h->claim);
+	if (!h->is_foreign && !h->claim.is_read)
+		restored_note_rival(h->r, h->claim.maker, h->claim.image);
+}
+
+/* Nothing is in flight but that a restored side lacks the row. */
+static bool is_at_rest(const struct row *r)
+{
+	return !r->is_known || (r->is_read && r->origin == ORIGIN_RESTORE &&
+				image_is_delete(r->image));
+}
+
+/* Has its maker made, or found behind a gap, a row that it did not have? */
+static bool is_unheld(const struct hearing *h)
+{
+	const struct ledger_claim *c = &h->claim;
+	const bool is_holder = h->holding.holders & h->bit;
+
+	if (!c->is_read)
+		return is_new(h) && (!is_holder || h->t->is_restoring);
+	return !is_holder && c->origin == ORIGIN_HEAL &&
+	       !image_is_delete(c->image) &&
+	       (homes_of(h->t, c->image).in & h->bit);
+}
+
+/* Does its maker tell of another row than the one that has the key? */
+static bool is_rival(const struct hearing *h)
+{
+	const struct ledger_claim *c = &h->claim;
+	const struct row *r = h->r;
+	const bool is_holder = h->holding.holders & h->bit;
+
+	if (!(h->t->table->parts & h->bit))
+		return false;
+	if (is_at_rest(r))
+		return h->holding.is_known && is_unheld(h);
+	if (is_offered(r))
+		return !c->is_read &&
+		       ((h->holding.rivals & h->bit) || is_new(h));
+	if (image_is_same(r->image, c->image))
+		return false;
+	/* It is on its way back there. */
+	if (h->t->is_restoring && is_new(h) && !image_is_delete(r->image) &&
+	    row_last(r, c->maker) >= r->index)
+		return true;
+	if (!h->is_foreign)
+		return false;
+	if (c->is_read)
+		return c->origin == ORIGIN_LOAD && !r->is_read &&
+		       (homes_of(h->t, c->image).in & h->bit);
+	/* While a delete is under way to it, it still has the row. */
+	return (h->holding.rivals & h->bit) ||
+	       (is_new(h) && !is_holder && !row_last(r, c->maker));
+}
+
+/* -- a claim --------------------------------------------------------------- */
+static void note_maker(struct hearing *h, bool is_a_rival)
+{
+	const struct ledger_claim *c = &h->claim;
+
+	if (!h->holding.is_known &&
+	    (is_new(h) || (c->is_read && c->origin == ORIGIN_LOAD)))
+		h->holding.holders = 0;
+	if (!image_is_delete(c->image))
+		h->holding.holders |= h->bit;
+	if (is_a_rival)
+		h->holding.rivals |= h->bit;
+	else if (!c->is_read)
+		h->holding.rivals &= ~h->bit;
+	register_put(h->t, c->told->key, &h->holding);
+}
+
+/* That a side lacks a row which it was never to have is no news. */
+static void discount_read(struct hearing *h)
+{
+	if (h->is_foreign)
+		row_note(h->r, ROW_LACKS, h->bit);
+	if (image_is_delete(h->claim.image) && (h->t->table->parts & h->bit) &&
+	    (h->is_foreign || !(h->holding.holders & h->bit)))
+		h->claim.origin = ORIGIN_RESTORE;
+}
+
+/* Who has the row and should not, or the reverse: its maker, which gave it
+ * away; anybody, when `holds` has become another one. An offer that may be an
+ * old copy takes nothing from others. */
+static connection_set find_astray(const struct hearing *h)
+{
+	const struct row *r = h->r;
+
+	if (!r->is_known || image_is_delete(r->image))
+		return 0;
+	const struct comparison_homes homes = homes_of(h->t, r->image);
+	const connection_set astray =
+		(register_get(h->t, h->claim.told->key).holders ^ homes.in) &
+		h->t->table->parts & ~homes.unknown;
+
+	return r->is_read ? astray & h->bit & ~homes.in : astray;
+}
+
+/* False: there was nothing to do. */
+static bool settle(struct hearing *h)
+{
+	struct ledger_turn *t = h->t;
+	const connection_set astray = find_astray(h);
+
+	if (astray && hold_is_on(t) && !h->r->is_read) {
+		row_note(h->r, ROW_OWED, astray);
+	} else if (astray) {
+		turn_speak_own(t);
+		verdict_send(t, h->r, astray);
+	}
+	return astray != 0;
+}
+
+void rival_claim(struct ledger_turn *t, struct row *r,
+		 const struct ledger_claim *c)
+{
+	struct hearing h = {.t = t,
+			    .r = r,
+			    .claim = *c,
+			    .bit = catalog_bit(c->maker),
+			    .holding = register_get(t, c->told->key)};
+
+	if (r->is_known && !image_is_delete(r->image)) {
+		const struct comparison_homes homes = homes_of(t, r->image);
+		h.is_foreign = !((homes.in | homes.unknown) & h.bit);
+	}
+	const bool is_a_rival = is_rival(&h);
+	const bool may_refute = r->maker != c->maker && !c->is_read;
+	bool is_saved = false;
+
+	if (c->is_read)
+		discount_read(&h);
+	note_maker(&h, is_a_rival);
+	if (is_a_rival && (is_at_rest(r) || (is_offered(r) && !may_refute))) {
+		offer(&h);
+	} else if (is_a_rival) {
+		lose(&h);
+	} else if (!may_refute || !rival_refute(t, r, c)) {
+		batch_claim(t, r, &h.claim);
+		is_saved = true;
+	}
+	if (settle(&h) || !is_saved)
+		turn_save(t, r);
+}
+
+void rival_empty(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	struct ledger_claim gone = *c;
+	struct value_buf key = {0};
+
+	turn_emit(t, 0, (struct bytes){0});
+	gone.is_own = false;
+	gone.told = NULL;
+	while (register_next(t, c->maker, &key)) {
+		const struct bytes name = {key.data, key.len};
+		struct row *r = verdict_load(t, name);
+
+		t->m->image.len = 0;
+		gone.image =
+			image_delete(&t->m->image, t->table->table->id, name);
+		if (!is_offered(r))
+			batch_claim(t, r, &gone);
+	}
+	value_buf_free(&key);
+}

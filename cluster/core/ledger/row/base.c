@@ -1,0 +1,95 @@
+/* Rows at rest, "p", table and key: what all sides have had since nothing of
+ * the row is in flight any more. Only for syncs that say `base: keep`: sources
+ * that do not tell what they changed get merged by it. Written when a row in
+ * flight comes to rest, so it is as new as the ledger. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+
+/* The key of the row in flight, under another letter. */
+static struct bytes base_key(const struct row *r, uint8_t *out)
+{
+	memcpy(out, r->key.data, r->key.len);
+	out[0] = KEY_BASE;
+	return (struct bytes){out, r->key.len};
+}
+
+void base_keep(struct ledger_turn *t, const struct row *r)
+{
+	const struct kv *kv = t->w->kv;
+	struct value_buf *buf = &t->m->record;
+	uint8_t name[LIMIT_KEY_BYTES];
+
+	if (!t->table->sync->keeps_base || r->key.len == ROW_KEY_HEAD)
+		return;
+	struct bytes key = base_key(r, name);
+	if (!r->is_known || image_is_delete(r->image) ||
+	    !image_is_whole(r->image)) {
+		kv->del(kv->ctx, key);
+		return;
+	}
+	buf->len = 0;
+	value_buf_varint(buf, t->w->index);
+	connection_set_write(buf, r->has);
+	value_buf_put(buf, r->image.data, r->image.len);
+	kv->put(kv->ctx, key, (struct bytes){buf->data, buf->len});
+}
+
+void base_images(struct bytes record, image_visit visit, void *ctx)
+{
+	struct value_reader in = value_reader(record);
+
+	value_read_varint(&in);
+	connection_set_read(&in);
+	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
+}
+
+void base_load(struct ledger_turn *t, struct row *r)
+{
+	uint8_t name[LIMIT_KEY_BYTES];
+	struct bytes value;
+
+	if (!t->table->sync->keeps_base || r->is_known ||
+	    !t->w->kv->get(t->w->kv->ctx, base_key(r, name), &value))
+		return;
+	r->buf.len = 0;
+	value_buf_put(&r->buf, value.data, value.len);
+	struct value_reader in =
+		value_reader((struct bytes){r->buf.data, r->buf.len});
+	uint64_t index = value_read_varint(&in);
+	connection_set mask = connection_set_read(&in);
+	CHECK(!in.is_bad && in.at != in.end);
+	/* What was there before the table was emptied is no base of anything.
+	 */
+	if (index > emptied_index(t))
+		row_remember(
+			r, &(struct row_old){
+				   .mask = mask,
+				   .image = {in.at, (size_t)(in.end - in.at)}});
+}
+
+void base_forget(const struct ledger_world *w)
+{
+	struct key at = key_table(KEY_BASE);
+	struct bytes found, value;
+	uint8_t name[LIMIT_KEY_BYTES];
+
+	while (w->kv->seek(w->kv->ctx, key_bytes(&at), false, &found, &value) &&
+	       found.len > ROW_KEY_HEAD && found.data[0] == KEY_BASE) {
+		uint32_t id = key_get_u32(found, 1);
+		const struct catalog_table *t = catalog_table(w->catalog, id);
+		if (t && t->is_current && t->is_two_way &&
+		    t->sync->keeps_base) {
+			if (id == UINT32_MAX)
+				return;
+			at = key_of_u32(KEY_BASE, id + 1);
+			continue;
+		}
+		memcpy(name, found.data,
+		       found.len); /* the delete may move it */
+		w->kv->del(w->kv->ctx, (struct bytes){name, found.len});
+	}
+}

@@ -1,0 +1,278 @@
+/* TRUNCATE of a two-way table. The table itself has a record that says so, as
+ * rows have, until everybody is seen behind it. Rows in flight each have their
+ * own verdict; but of most there is nothing to decide: whoever emptied the
+ * table had them, and nothing else is on its way there. There may be millions
+ * of these, so their records are left as they are. One that is older than the
+ * TRUNCATE ("b" and the table's id) catches up when it is loaded. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+
+/* At the most. */
+enum {
+	EMPTIED_BYTES = 24 + CONNECTION_SET_BYTES,
+	EARLIER_BYTES = 12 + CONNECTION_SET_BYTES
+};
+
+/* -- where the table was emptied ------------------------------------------- */
+static void read_emptied(struct ledger_emptied *out, struct bytes v)
+{
+	const uint8_t *at = v.data + 16;
+
+	out->index = get_u64(v.data);
+	out->stamp_us = (int64_t)get_u64(v.data + 8);
+	at += connection_set_get(at, &out->mask);
+	out->ordinal = get_u32(at);
+	out->maker = get_u32(at + 4);
+	for (at += 8; at < v.data + v.len; at += 4) {
+		CHECK(out->n_earlier < EARLIER_MAX);
+		struct ledger_emptying *e = &out->earlier[out->n_earlier++];
+		e->index = get_u64(at);
+		at += 8 + connection_set_get(at + 8, &e->mask);
+		e->ordinal = get_u32(at);
+	}
+}
+
+static const struct ledger_emptied *emptied_of(struct ledger_turn *t)
+{
+	struct ledger_emptied *e = &t->m->emptied;
+	uint32_t id = t->table->table->id;
+	struct key key = key_of_u32(KEY_EMPTIED, id);
+	struct bytes v;
+
+	if (e->table_id == id)
+		return e;
+	*e = (struct ledger_emptied){.table_id = id};
+	if (t->w->kv->get(t->w->kv->ctx, key_bytes(&key), &v))
+		read_emptied(e, v);
+	return e;
+}
+
+uint64_t emptied_index(struct ledger_turn *t)
+{
+	return emptied_of(t)->index;
+}
+
+/* Somebody was sent it and is not seen behind it. */
+static bool is_under_way(const struct ledger_turn *t, uint64_t index,
+			 connection_set mask)
+{
+	for (mask &= t->table->sources; mask; mask &= mask - 1) {
+		uint32_t id = connection_first(mask);
+		if (memory_seen(t->m, task_apply_id(t->table->sync->id, id)) <
+		    index)
+			return true;
+	}
+	return false;
+}
+
+/* Those that are still on their way, the last one with them. */
+static uint32_t list_earlier(struct ledger_turn *t, uint32_t maker,
+			     struct ledger_emptying *out)
+{
+	const struct ledger_emptied *e = emptied_of(t);
+	uint32_t n = 0;
+
+	if (!e->index || e->maker != maker)
+		return 0;
+	for (uint32_t i = 0; i < e->n_earlier; i++)
+		if (is_under_way(t, e->earlier[i].index, e->earlier[i].mask))
+			out[n++] = e->earlier[i];
+	if (is_under_way(t, e->index, e->mask))
+		out[n++] =
+			(struct ledger_emptying){e->mask, e->index, e->ordinal};
+	return n;
+}
+
+static void note(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	struct key key = key_of_u32(KEY_EMPTIED, t->table->table->id);
+	struct ledger_emptying earlier[EARLIER_MAX + 1];
+	uint8_t buf[EMPTIED_BYTES + EARLIER_MAX * EARLIER_BYTES];
+	uint8_t *at = buf + 16;
+	uint32_t n = list_earlier(t, c->maker, earlier);
+
+	put_u64(buf, t->w->index);
+	put_u64(buf + 8, (uint64_t)c->stamp_us);
+	at += connection_set_put(at, t->others);
+	put_u32(at, c->ordinal);
+	put_u32(at + 4, c->maker);
+	at += 8;
+	/* With more of them no record has stayed as it was. */
+	for (uint32_t i = 0; n <= EARLIER_MAX && i < n; i++, at += 4) {
+		put_u64(at, earlier[i].index);
+		at += 8 + connection_set_put(at + 8, earlier[i].mask);
+		put_u32(at, earlier[i].ordinal);
+	}
+	t->w->kv->put(t->w->kv->ctx, key_bytes(&key),
+		      (struct bytes){buf, (size_t)(at - buf)});
+	t->m->emptied.table_id = 0;
+}
+
+static bool is_older(const struct row *r, const struct ledger_emptied *e)
+{
+	return r->is_known && r->key.len > ROW_KEY_HEAD &&
+	       r->saved_index < e->index;
+}
+
+static void deliver(struct row *r, connection_set mask,
+		    const struct ledger_emptying *e)
+{
+	const struct row_delivery d = {.index = e->index,
+				       .ordinal = e->ordinal};
+
+	row_deliver_all(r, mask, &d);
+}
+
+/* The TRUNCATE becomes the head, as of its entry. What was seen since is
+ * consumed behind this; it comes to the same. */
+void emptied_catch_up(struct ledger_turn *t, struct row *r)
+{
+	const struct ledger_emptied *e = emptied_of(t);
+	struct value_buf *key = &t->m->emptied_key;
+	connection_set peers = t->table->sources & t->table->targets;
+	struct change image;
+
+	if (!is_older(r, e))
+		return;
+	CHECK(!change_decode(r->image, &image));
+	key->len = 0;
+	value_buf_put(key, image.key.data, image.key.len);
+	r->buf.len = 0;
+	struct bytes gone = image_delete(&r->buf, t->table->table->id,
+					 (struct bytes){key->data, key->len});
+	row_crown(r, &(struct row_head){.index = e->index,
+					.ordinal = e->ordinal,
+					.maker = e->maker,
+					.stamp_us = e->stamp_us,
+					.origin = ORIGIN_LOAD,
+					.is_insert = r->is_insert,
+					.is_key_changed = r->is_key_changed,
+					.image = gone});
+	row_note(r, ROW_SENT, e->mask);
+	vvec_raise(&r->vector, e->maker, e->index);
+	for (uint32_t i = 0; i < e->n_earlier; i++)
+		if (e->earlier[i].index > r->saved_index)
+			deliver(r, e->earlier[i].mask & peers, &e->earlier[i]);
+	deliver(r, e->mask & peers,
+		&(struct ledger_emptying){e->mask, e->index, e->ordinal});
+}
+
+void emptied_forget(struct ledger *l, const struct ledger_world *w)
+{
+	struct key at = key_table(KEY_EMPTIED);
+	struct bytes v;
+
+	while (key_next(w->kv, &at, 5, &v))
+		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
+			w->kv->del(w->kv->ctx, key_bytes(&at));
+	l->memory->emptied.table_id = 0;
+}
+
+/* -- rows in flight -------------------------------------------------------- */
+static bool is_parked(const struct ledger_turn *t, struct bytes key)
+{
+	connection_set mask = t->table->targets;
+
+	if (t->l->figures.n_parked_keys == 0)
+		return false;
+	for (; mask; mask &= mask - 1)
+		if (letter_parked_at(t->w->kv, connection_first(mask),
+				     t->table->table->id, key))
+			return true;
+	return false;
+}
+
+/* It becomes a delete, later than the row and known to its maker, that goes
+ * nowhere but with the TRUNCATE. */
+static bool is_plain(const struct ledger_turn *t, const struct row *r,
+		     const struct ledger_claim *c, struct bytes key)
+{
+	return (r->has & catalog_bit(c->maker)) && !row_last(r, c->maker) &&
+	       r->n_open == 0 && r->wait_id && r->stamp_us < c->stamp_us &&
+	       !is_parked(t, key);
+}
+
+static void empty_row(struct ledger_turn *t, struct bytes key,
+		      const struct ledger_claim *emptied)
+{
+	struct ledger_claim c = *emptied;
+	struct row *r = verdict_load(t, key);
+
+	t->m->image.len = 0;
+	c.image = image_delete(&t->m->image, t->table->table->id, key);
+	c.is_own = false;
+	verdict_claim(t, r, &c);
+}
+
+/* A record that stays as it is catches up later with each time that is still on
+ * its way, and with no more of them than are remembered. */
+static bool may_stay(struct ledger_turn *t, const struct row *r,
+		     const struct ledger_claim *c)
+{
+	const struct ledger_emptied *before = emptied_of(t);
+	struct ledger_emptying earlier[EARLIER_MAX + 1];
+
+	return r->saved_index < t->w->index &&
+	       (!is_older(r, before) ||
+		(before->maker == c->maker &&
+		 list_earlier(t, c->maker, earlier) <= EARLIER_MAX));
+}
+
+static void look(struct ledger_turn *t, struct value_buf *key,
+		 const struct ledger_claim *c)
+{
+	struct row *r = &t->m->row;
+	bool stays = may_stay(t, r, c);
+	struct change image;
+
+	emptied_catch_up(t, r);
+	CHECK(!change_decode(r->image, &image));
+	key->len = 0;
+	value_buf_put(key, image.key.data, image.key.len);
+	struct bytes name = {key->data, key->len};
+	turn_consume(t, r, name);
+	if (!stays || !is_plain(t, r, c, name))
+		empty_row(t, name, c);
+}
+
+/* Every row of the table that is in flight, in the order of the keys. */
+static void empty_rows(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	const struct kv *kv = t->w->kv;
+	struct value_buf key = {0};
+	struct row_key at;
+	struct bytes found, value;
+
+	row_key_of(&at, t->table->table->id, (struct bytes){0});
+	while (kv->seek(kv->ctx, row_key_bytes(&at), true, &found, &value) &&
+	       found.len > ROW_KEY_HEAD &&
+	       memcmp(found.data, at.data, 5) == 0) {
+		CHECK(found.len <= LIMIT_KEY_BYTES);
+		memcpy(at.data, found.data, found.len);
+		at.len = found.len;
+		at.whole = (struct bytes){0};
+		row_found(&t->m->row, &at, value);
+		look(t, &key, c);
+	}
+	value_buf_free(&key);
+}
+
+void emptied_take(struct ledger_turn *t, const struct ledger_claim *c)
+{
+	struct row *r = verdict_load(t, (struct bytes){0});
+	struct ledger_claim emptied = *c;
+
+	/* Said openly: the deletes behind it would speak for it otherwise. */
+	turn_emit(t, t->others, (struct bytes){0});
+	emptied.is_own = false;
+	t->is_emptied = true;
+	verdict_crown(t, r, &emptied, t->others);
+	turn_save(t, r);
+	empty_rows(t, c);
+	t->is_emptied = false;
+	note(t, c);
+}

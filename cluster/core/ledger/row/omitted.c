@@ -1,0 +1,75 @@
+/* Rows that a target transaction of ours left as they were, for its users had
+ * changed them and the log did not know (proto/kept.h). It tells so in its own
+ * stream: all that was committed there before has its verdict by now. So
+ * nothing is left to guess. What was under way to the connection for such a row
+ * up to that entry was not written, and whether it has the head is as it was.
+ * If it has not, and no more is under way to it, the head goes to it again. */
+#include <stdlib.h>
+
+#include "cluster/core/ledger/internal.h"
+#include "proto/kept.h"
+
+static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
+		     struct bytes key)
+{
+	connection_set bit = catalog_bit(id);
+	struct row *r = verdict_load(t, key);
+
+	/* From there on it waits in a letter. */
+	uint64_t parked =
+		letter_parked_at(t->w->kv, id, t->table->table->id, key);
+	uint64_t upto = parked && parked <= index ? parked - 1 : index;
+	uint64_t last = r->is_known ? row_forgo(r, id, upto) : 0;
+	if (last == 0)
+		return;
+	/* Who made the head may have but a part of it: the other one was in
+	 * what it left (verdict_crown). */
+	bool is_lacking = !(r->has & bit) || last >= r->index;
+	if (is_lacking && (t->table->targets & bit) && !row_last(r, id)) {
+		/* While the table is paused it stays known who lacks it. */
+		if (hold_is_on(t))
+			row_note(r, ROW_OWED, bit);
+		else
+			verdict_resend(t, r, bit);
+	}
+	turn_save_until(t, r, id, index);
+}
+
+void kept_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
+{
+	struct bytes rows = kept_list_rows(t->kept, task_id, index), key;
+	uint32_t id = task_connection(task_id), table_id;
+
+	while (kept_next(&rows, &table_id, &key)) {
+		t->table = catalog_table(t->w->catalog, table_id);
+		if (!t->table || !t->table->is_two_way ||
+		    !t->table->is_current ||
+		    t->table->sync->id != task_sync(task_id))
+			continue;
+		t->others = t->table->targets & ~catalog_bit(id);
+		take_row(t, id, index, key);
+	}
+}
+
+/* What is the head already is the last that is written. */
+static bool is_overtaken(const struct row *r, const struct ledger_place *p)
+{
+	return r->is_known && !r->is_read && r->index > p->index &&
+	       vvec_get(&r->vector, p->connection_id) > p->index;
+}
+
+void ledger_overtaken(const struct kv *kv, const struct ledger_place *places,
+		      size_t n, bool *out)
+{
+	struct row *r = mem_alloc(sizeof(*r));
+	struct row_key name;
+
+	row_init(r);
+	for (size_t i = 0; i < n; i++) {
+		row_key_of(&name, places[i].table_id, places[i].key);
+		row_load(r, kv, &name);
+		out[i] |= is_overtaken(r, &places[i]);
+	}
+	row_free(r);
+	free(r);
+}

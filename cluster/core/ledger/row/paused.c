@@ -1,0 +1,248 @@
+/* Hold: a two-way table that is paused. What its connections tell is judged as
+ * ever, and the heads stay, but they go to nobody. When the pause is over each
+ * goes to who lacks it, some with each Tidy.
+ *
+ * "P" and the table's id: a byte while it is held, then the name of the last
+ * row that was looked at. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/row/image.h"
+
+enum { TABLE_BYTES = 5 }; /* of a row's name: "l" and the table */
+/* What one entry sends; one row at the least. */
+#define HOLD_BYTES ((size_t)1 << 20)
+
+static struct ledger_hold *find(struct ledger_memory *m, uint32_t table_id)
+{
+	for (size_t i = 0; i < m->n_holds; i++)
+		if (m->holds[i].table_id == table_id)
+			return &m->holds[i];
+	return NULL;
+}
+
+/* In the order of their ids, as a node finds them that has just started: their
+ * rows go out in it. */
+static struct ledger_hold *add(struct ledger_memory *m, uint32_t table_id)
+{
+	size_t at = m->n_holds++;
+
+	m->holds = mem_grow(m->holds, m->n_holds * sizeof(*m->holds));
+	for (; at > 0 && m->holds[at - 1].table_id > table_id; at--)
+		m->holds[at] = m->holds[at - 1];
+	m->holds[at] = (struct ledger_hold){.table_id = table_id};
+	return &m->holds[at];
+}
+
+static void drop(struct ledger_memory *m, const struct kv *kv,
+		 struct ledger_hold *h)
+{
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
+
+	kv->del(kv->ctx, key_bytes(&key));
+	m->n_holds--;
+	memmove(h, h + 1,
+		(size_t)(m->holds + m->n_holds - h) * sizeof(*m->holds));
+}
+
+void hold_load(struct ledger_memory *m, const struct kv *kv)
+{
+	struct key at = key_table(KEY_PAUSED_HEADS);
+	struct bytes v;
+
+	m->n_holds = 0;
+	while (key_next(kv, &at, TABLE_BYTES, &v))
+		add(m, key_get_u32(key_bytes(&at), 1))->is_over =
+			v.len >= TABLE_BYTES;
+}
+
+/* It is held from now on; or its rows are looked at, from the first one. */
+static void set(struct ledger *l, const struct ledger_world *w,
+		uint32_t table_id, bool is_held)
+{
+	struct ledger_memory *m = l->memory;
+	struct ledger_hold *h = find(m, table_id);
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, table_id);
+	struct key rows = key_of_u32(KEY_ROW, table_id),
+		   held = key_table(KEY_PAUSED_HEADS);
+
+	h = h ? h : add(m, table_id);
+	h->is_over = !is_held;
+	m->is_behind |= !is_held;
+	w->kv->put(w->kv->ctx, key_bytes(&key),
+		   key_bytes(is_held ? &held : &rows));
+}
+
+/* What was kept of one that is no longer in force goes like that of one that
+ * goes on, and nowhere. */
+void hold_forget(struct ledger *l, const struct ledger_world *w)
+{
+	struct ledger_memory *m = l->memory;
+
+	for (size_t i = m->n_holds; i-- > 0;) {
+		const struct catalog_table *t =
+			catalog_table(w->catalog, m->holds[i].table_id);
+		if (!t)
+			drop(m, w->kv, &m->holds[i]);
+		else if (!t->is_current && !m->holds[i].is_over)
+			set(l, w, m->holds[i].table_id, false);
+	}
+}
+
+void hold_late(struct ledger *l, const struct ledger_world *w,
+	       uint32_t table_id)
+{
+	const struct catalog_table *table = catalog_table(w->catalog, table_id);
+	const struct ledger_hold *h = find(l->memory, table_id);
+
+	if (table && table->is_two_way && (!h || h->is_over))
+		set(l, w, table_id, false);
+}
+
+/* -- while it is paused ---------------------------------------------------- */
+bool hold_is_on(const struct ledger_turn *t)
+{
+	const struct ledger_hold *h =
+		t->m->n_holds ? find(t->m, t->table->table->id) : NULL;
+
+	return h && !h->is_over;
+}
+
+/* Will its row be the head when it has what is under way to it? What is older
+ * than the head is written over it. */
+static bool ends_with_head(const struct row *r, uint32_t id)
+{
+	uint64_t last = row_last(r, id);
+
+	if (last >= r->index)
+		return !row_is_doubted(r, id);
+	if (last && (image_is_delete(r->image) || !row_is_only_read(r, id)))
+		return false;
+	return (r->has & catalog_bit(id)) != 0;
+}
+
+/* To whom the head has still to be sent. Of a mere target only what was sent is
+ * known. */
+static connection_set lacking(const struct catalog_table *table,
+			      const struct row *r)
+{
+	connection_set mask = table->targets & ~r->sent;
+
+	for (connection_set left = table->targets & table->sources; left;
+	     left &= left - 1)
+		if (!ends_with_head(r, connection_first(left)))
+			mask |= left & -left;
+	return mask;
+}
+
+static bool is_waiting(const struct row *r)
+{
+	return r->is_known && !r->is_read && r->key.len > ROW_KEY_HEAD;
+}
+
+bool hold_keeps(const struct ledger_turn *t, const struct row *r)
+{
+	/* As it is declared: what is held has no targets for its verdicts. */
+	uint32_t table_id = t->table->table->id;
+
+	return t->m->n_holds && t->table->is_current && find(t->m, table_id) &&
+	       is_waiting(r) &&
+	       lacking(catalog_table(t->w->catalog, table_id), r);
+}
+
+/* -- when it goes on ------------------------------------------------------- */
+static void release_row(struct ledger_turn *t, const struct row_key *name)
+{
+	struct row *r = &t->m->row;
+	struct change c;
+
+	row_load(r, t->w->kv, name);
+	if (!r->is_known)
+		return;
+	emptied_catch_up(t, r);
+	CHECK(!change_decode(r->image, &c));
+	turn_consume(t, r, c.key);
+	connection_set mask = t->table->is_current && is_waiting(r)
+				      ? lacking(t->table, r)
+				      : 0;
+	if (mask) {
+		verdict_resend(t, r, mask);
+		t->ordinal++;
+	}
+	turn_save(t, r);
+}
+
+static bool next_row(const struct kv *kv, struct row_key *at)
+{
+	struct bytes found, v;
+
+	if (!kv->seek(kv->ctx, row_key_bytes(at), true, &found, &v) ||
+	    found.len < TABLE_BYTES ||
+	    memcmp(found.data, at->data, TABLE_BYTES) != 0)
+		return false;
+	CHECK(found.len <= sizeof(at->data));
+	memcpy(at->data, found.data, found.len);
+	at->len = found.len;
+	return true;
+}
+
+/* Some of its rows. Gives how many; fewer than n_max: that was all. */
+static uint64_t release(struct ledger_turn *t, const struct ledger_hold *h,
+			uint64_t n_max)
+{
+	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
+	const struct kv *kv = t->w->kv;
+	struct row_key at;
+	struct bytes v;
+	uint64_t n = 0;
+
+	CHECK(kv->get(kv->ctx, key_bytes(&key), &v) &&
+	      v.len <= sizeof(at.data));
+	memcpy(at.data, v.data, v.len);
+	at.len = v.len;
+	if (at.len == TABLE_BYTES && !replay_table(t, h->table_id))
+		return n_max;
+	t->table = catalog_table(t->w->catalog, h->table_id);
+	while (n < n_max && next_row(kv, &at)) {
+		if (at.len > ROW_KEY_HEAD)
+			release_row(t, &at);
+		n++;
+		if (t->l->outcome.items.len + t->l->outcome.cargo_bytes >=
+		    HOLD_BYTES)
+			n = n_max;
+	}
+	kv->put(kv->ctx, key_bytes(&key), row_key_bytes(&at));
+	return n;
+}
+
+uint64_t hold_release(struct ledger_turn *t, uint64_t n_max)
+{
+	struct ledger_memory *m = t->m;
+	uint64_t n = 0;
+
+	for (size_t i = m->n_holds; i-- > 0 && n < n_max;) {
+		struct ledger_hold *h = &m->holds[i];
+		if (!h->is_over)
+			continue;
+		n += release(t, h, n_max - n);
+		if (n < n_max)
+			drop(m, t->w->kv, h);
+	}
+	return n;
+}
+
+/* -- the pause ------------------------------------------------------------- */
+void ledger_hold(struct ledger *l, const struct ledger_world *w,
+		 uint32_t table_id, bool is_held)
+{
+	const struct catalog_table *table = catalog_table(w->catalog, table_id);
+
+	turn_begin(l, w);
+	if (table && table->is_two_way &&
+	    (is_held || find(l->memory, table_id)))
+		set(l, w, table_id, is_held);
+	turn_end(l, w);
+}

@@ -1,0 +1,343 @@
+#include "cluster/core/ledger/row/row.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/catalog.h"
+#include "cluster/core/key.h"
+#include "cluster/core/ledger/row/image.h"
+#include "cluster/core/ledger/row/row_life.h"
+
+enum {
+	FLAG_READ = 1,
+	ORIGIN_SHIFT = 1,
+	ORIGIN_MASK = 3,
+	FLAG_INSERT = 8,
+	FLAG_KEY_CHANGED = 16
+};
+enum { STEP_DOUBLE = 1, STEP_DELETE = 2 };
+
+uint32_t row_step_from(const struct row_side *s, uint64_t index)
+{
+	uint32_t from = 0, to = s->n;
+
+	while (from < to) {
+		uint32_t middle = from + (to - from) / 2;
+		if (s->list[middle].index < index)
+			from = middle + 1;
+		else
+			to = middle;
+	}
+	return from;
+}
+
+/* -- earlier versions ------------------------------------------------------ */
+/* Something that carries a version which was the head in [from, to) is still
+ * under way to somebody. */
+static bool is_coming(const struct row *r, uint64_t from, uint64_t to)
+{
+	for (size_t i = 0; i < r->n_sides; i++) {
+		const struct row_side *s = &r->sides[i];
+		uint32_t k = row_step_from(s, from);
+		if (k < s->n && s->list[k].index < to)
+			return true;
+	}
+	return false;
+}
+
+static void drop_old(struct row *r, size_t i)
+{
+	memmove(&r->olds[i], &r->olds[i + 1],
+		(--r->n_olds - i) * sizeof(r->olds[0]));
+}
+
+/* What nobody has and nobody gets. */
+static void drop_olds(struct row *r)
+{
+	uint64_t next = r->index;
+
+	for (size_t i = r->n_olds; i-- > 0;) {
+		const struct row_old *old = &r->olds[i];
+		if (old->index >= ROW_BASE) {
+			if (old->mask == 0 &&
+			    (old->index > ROW_FIRST || !row_is_edit(r)))
+				drop_old(r, i);
+			continue;
+		}
+		uint64_t from = old->index;
+		if (old->mask == 0 && !is_coming(r, from, next))
+			drop_old(r, i);
+		next = from;
+	}
+}
+
+static size_t least_wanted(const struct row *r)
+{
+	for (size_t i = 0; i < r->n_olds; i++)
+		if (r->olds[i].mask == 0)
+			return i;
+	return 0;
+}
+
+void row_remember(struct row *r, const struct row_old *old)
+{
+	for (size_t i = 0; i < r->n_olds; i++)
+		r->olds[i].mask &= ~old->mask;
+	if (old->image.len == 0)
+		return;
+	if (r->n_olds == ROW_OLDS)
+		drop_olds(r);
+	if (r->n_olds == ROW_OLDS)
+		drop_old(r, least_wanted(r));
+	r->olds[r->n_olds++] = *old;
+}
+
+void row_recall(struct row *r, connection_set bit, uint64_t index)
+{
+	row_remember(r, &(struct row_old){.mask = bit});
+	for (size_t i = r->n_olds; i-- > 0;)
+		if (r->olds[i].index <= index) {
+			r->olds[i].mask |= bit;
+			return;
+		}
+}
+
+/* -- records --------------------------------------------------------------- */
+void row_init(struct row *r)
+{
+	r->buf = (struct value_buf){0};
+	r->is_known = false;
+	r->n_sides = 0;
+	r->vector.n = 0;
+}
+
+void row_free(struct row *r)
+{
+	value_buf_free(&r->buf);
+}
+
+static void row_clear(struct row *r)
+{
+	r->is_known = r->is_read = false;
+	r->origin = ORIGIN_LOAD;
+	r->index = r->wait_index = r->saved_index = 0;
+	r->ordinal = r->maker = r->n_open = r->wait_id = 0;
+	r->stamp_us = 0;
+	r->has = r->spared = r->sent = r->judged = 0;
+	r->vector.n = 0;
+	r->n_sides = r->n_olds = 0;
+	r->is_insert = r->is_key_changed = false;
+	r->marks = r->image = (struct bytes){0};
+}
+
+static void read_side(struct value_reader *in, struct row_side *s)
+{
+	uint64_t at = 0;
+
+	s->connection_id = (uint32_t)value_read_varint(in);
+	s->gap_from = value_read_varint(in);
+	s->gap_to = value_read_varint(in);
+	s->read_upto = value_read_varint(in);
+	s->part_at = value_read_varint(in);
+	s->n = (uint32_t)value_read_varint(in);
+	CHECK(s->n <= LIMIT_ROW_DELIVERIES);
+	for (uint32_t i = 0; i < s->n; i++) {
+		at += value_read_varint(in);
+		uint64_t where = value_read_varint(in);
+		s->list[i] = (struct row_step){at, (uint32_t)(where >> 2),
+					       where & STEP_DOUBLE,
+					       where & STEP_DELETE};
+	}
+}
+
+static void read_olds(struct value_reader *in, struct row *r)
+{
+	r->n_olds = (size_t)value_read_varint(in);
+	CHECK(r->n_olds <= ROW_OLDS);
+	for (size_t i = 0; i < r->n_olds; i++) {
+		r->olds[i].index = value_read_varint(in);
+		r->olds[i].mask = connection_set_read(in);
+		r->olds[i].image = value_read_bytes(in);
+	}
+}
+
+/* What is read here was written by row_save and checked by the store. */
+static void read_record(struct row *r, struct bytes value)
+{
+	struct value_reader in = value_reader(value);
+
+	CHECK(value.len > 0);
+	r->is_known = true;
+	uint8_t flags = *in.at++;
+	r->is_read = flags & FLAG_READ;
+	r->origin = (enum policy_origin)(flags >> ORIGIN_SHIFT & ORIGIN_MASK);
+	r->is_insert = flags & FLAG_INSERT;
+	r->is_key_changed = flags & FLAG_KEY_CHANGED;
+	r->saved_index = value_read_varint(&in);
+	r->index = value_read_varint(&in);
+	r->ordinal = (uint32_t)value_read_varint(&in);
+	r->maker = (uint32_t)value_read_varint(&in);
+	r->stamp_us = value_read_zigzag(&in);
+	r->wait_id = (uint32_t)value_read_varint(&in);
+	r->wait_index = value_read_varint(&in);
+	r->n_open = (uint32_t)value_read_varint(&in);
+	r->has = connection_set_read(&in);
+	r->spared = connection_set_read(&in);
+	r->sent = connection_set_read(&in);
+	r->judged = connection_set_read(&in);
+	CHECK(vvec_read(&in, &r->vector));
+	r->n_sides = (size_t)value_read_varint(&in);
+	CHECK(r->n_sides <= VVEC_MAX);
+	for (size_t i = 0; i < r->n_sides; i++)
+		read_side(&in, &r->sides[i]);
+	read_olds(&in, r);
+	r->marks = value_read_bytes(&in);
+	CHECK(!in.is_bad);
+	r->image = (struct bytes){in.at, (size_t)(in.end - in.at)};
+}
+
+static void skip(struct value_reader *in, unsigned n)
+{
+	while (n--)
+		value_read_varint(in);
+}
+
+void row_images(struct bytes record, image_visit visit, void *ctx)
+{
+	enum { NUMBERS = 8, SETS = 4, SIDE_NUMBERS = 5 };
+	struct value_reader in = value_reader(record);
+	struct vvec vector;
+
+	in.at++; /* flags */
+	skip(&in, NUMBERS);
+	for (int i = 0; i < SETS; i++)
+		connection_set_read(&in);
+	CHECK(vvec_read(&in, &vector));
+	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
+		skip(&in, SIDE_NUMBERS);
+		skip(&in, 2 * (unsigned)value_read_varint(&in));
+	}
+	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
+		skip(&in, 1);
+		connection_set_read(&in);
+		visit(ctx, value_read_bytes(&in));
+	}
+	value_read_bytes(&in); /* marks */
+	CHECK(!in.is_bad);
+	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
+}
+
+/* Two keys of one digest: the record of the other row gives way. */
+static bool is_meant(const struct row *r, const struct row_key *key)
+{
+	struct change c;
+
+	if (key->data[ROW_KEY_HEAD - 1] != ROW_KEY_DIGEST || !key->whole.len)
+		return true;
+	return !change_decode(r->image, &c) &&
+	       bytes_compare(c.key, key->whole) == 0;
+}
+
+static void row_begin(struct row *r, const struct row_key *key)
+{
+	memcpy(r->key.data, key->data, key->len);
+	r->key.len = key->len;
+	r->key.whole = key->whole;
+	row_clear(r);
+	r->is_stored = false;
+}
+
+void row_load(struct row *r, const struct kv *kv, const struct row_key *key)
+{
+	struct bytes value;
+
+	row_begin(r, key);
+	if (kv->get(kv->ctx, row_key_bytes(key), &value))
+		row_found(r, key, value);
+}
+
+void row_found(struct row *r, const struct row_key *key, struct bytes value)
+{
+	row_begin(r, key);
+	r->buf.len = 0;
+	value_buf_put(&r->buf, value.data, value.len);
+	read_record(r, (struct bytes){r->buf.data, r->buf.len});
+	if (!is_meant(r, key))
+		row_clear(r);
+	r->is_stored = true;
+}
+
+static void write_side(struct value_buf *buf, const struct row_side *s)
+{
+	uint64_t at = 0;
+
+	value_buf_varint(buf, s->connection_id);
+	value_buf_varint(buf, s->gap_from);
+	value_buf_varint(buf, s->gap_to);
+	value_buf_varint(buf, s->read_upto);
+	value_buf_varint(buf, s->part_at);
+	value_buf_varint(buf, s->n);
+	for (uint32_t i = 0; i < s->n; i++) {
+		const struct row_step *step = &s->list[i];
+		value_buf_varint(buf, step->index - at);
+		value_buf_varint(buf,
+				 (uint64_t)step->ordinal << 2 |
+					 (step->is_double ? STEP_DOUBLE : 0) |
+					 (step->is_delete ? STEP_DELETE : 0));
+		at = step->index;
+	}
+}
+
+static uint8_t flags_of(const struct row *r)
+{
+	unsigned flags = r->is_insert ? FLAG_INSERT : 0;
+
+	if (r->is_key_changed)
+		flags |= FLAG_KEY_CHANGED;
+	if (r->is_read)
+		flags |= FLAG_READ | (unsigned)r->origin << ORIGIN_SHIFT;
+	return (uint8_t)flags;
+}
+
+static void write_olds(struct value_buf *buf, const struct row *r)
+{
+	value_buf_varint(buf, r->n_olds);
+	for (size_t i = 0; i < r->n_olds; i++) {
+		value_buf_varint(buf, r->olds[i].index);
+		connection_set_write(buf, r->olds[i].mask);
+		value_buf_bytes(buf, r->olds[i].image);
+	}
+}
+
+void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
+{
+	uint8_t flags = flags_of(r);
+
+	row_check(r);
+	drop_olds(r);
+
+	buf->len = 0;
+	value_buf_put(buf, &flags, 1);
+	value_buf_varint(buf, r->saved_index);
+	value_buf_varint(buf, r->index);
+	value_buf_varint(buf, r->ordinal);
+	value_buf_varint(buf, r->maker);
+	value_buf_zigzag(buf, r->stamp_us);
+	value_buf_varint(buf, r->wait_id);
+	value_buf_varint(buf, r->wait_index);
+	value_buf_varint(buf, r->n_open);
+	connection_set_write(buf, r->has);
+	connection_set_write(buf, r->spared);
+	connection_set_write(buf, r->sent);
+	connection_set_write(buf, r->judged);
+	vvec_write(buf, &r->vector);
+	value_buf_varint(buf, r->n_sides);
+	for (size_t i = 0; i < r->n_sides; i++)
+		write_side(buf, &r->sides[i]);
+	write_olds(buf, r);
+	value_buf_bytes(buf, r->marks);
+	value_buf_put(buf, r->image.data, r->image.len);
+	kv->put(kv->ctx, row_key_bytes(&r->key),
+		(struct bytes){buf->data, buf->len});
+	r->is_known = r->is_stored = true;
+}

@@ -1,0 +1,273 @@
+/* What is under way of a row, and who has it. */
+#include <string.h>
+
+#include "base/check.h"
+#include "cluster/core/catalog.h"
+#include "cluster/core/ledger/row/image.h"
+#include "cluster/core/ledger/row/row_life.h"
+
+static struct row_side *side_of(struct row *r, uint32_t connection_id)
+{
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (r->sides[i].connection_id == connection_id)
+			return &r->sides[i];
+	return NULL;
+}
+
+/* Only what it holds: the rest of a list is most of it. */
+static void copy_side(struct row_side *to, const struct row_side *from)
+{
+	if (to != from)
+		memcpy(to, from,
+		       offsetof(struct row_side, list) +
+			       from->n * sizeof(from->list[0]));
+}
+
+static void drop_side(struct row *r, struct row_side *s)
+{
+	copy_side(s, &r->sides[--r->n_sides]);
+}
+
+void row_copy_sides(struct row *to, const struct row *from)
+{
+	to->n_sides = from->n_sides;
+	for (size_t i = 0; i < from->n_sides; i++)
+		copy_side(&to->sides[i], &from->sides[i]);
+}
+
+/* Where in the gap it stands is not known: some of what is missing may have
+ * been applied since, or not. */
+static void consume_gap(struct row *r, struct row_side *s, uint64_t seen)
+{
+	if (seen >= s->gap_to)
+		s->gap_from = s->gap_to = 0;
+	if (seen <= s->gap_from || s->gap_from == 0)
+		return;
+	s->gap_from = seen;
+	row_note(r, ROW_LACKS, catalog_bit(s->connection_id));
+}
+
+/* The first n were applied: does the connection have the head now? */
+static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
+{
+	connection_set bit = catalog_bit(s->connection_id);
+	uint64_t last = s->list[n - 1].index;
+	bool is_head = last != s->part_at && last >= r->index;
+
+	/* A row that is there stays as it is under a READ. */
+	if (!is_head && last != s->part_at && last <= s->read_upto &&
+	    !image_is_delete(r->image))
+		return;
+	bool is_spared = (r->has & bit) && last < r->index &&
+			 last != s->part_at && s->list[n - 1].is_delete;
+	row_note(r, is_spared ? ROW_SPARED : ROW_UNSPARED, bit);
+	row_note(r, is_head ? ROW_GOT : ROW_LACKS, bit);
+	if (is_head || last == s->part_at)
+		row_remember(r, &(struct row_old){.mask = bit});
+	else
+		row_recall(r, bit, last);
+}
+
+bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
+{
+	struct row_side *s = side_of(r, connection_id);
+	connection_set bit = catalog_bit(connection_id);
+	uint32_t n = s ? row_step_from(s, seen + 1) : 0;
+
+	if (n > 0) {
+		take_applied(r, s, n);
+		if (s->part_at <= s->list[n - 1].index)
+			s->part_at = 0;
+		memmove(s->list, s->list + n, (s->n - n) * sizeof(s->list[0]));
+		s->n -= n;
+	}
+	if (s && s->n == 0)
+		drop_side(r, s);
+	else if (s)
+		consume_gap(r, s, seen);
+	return (r->has & bit) != 0;
+}
+
+uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
+{
+	struct row_side *s = side_of(r, connection_id);
+	uint32_t n = s ? row_step_from(s, upto + 1) : 0;
+
+	if (n == 0)
+		return 0;
+	uint64_t last = s->list[n - 1].index;
+	memmove(s->list, s->list + n, (s->n - n) * sizeof(s->list[0]));
+	s->n -= n;
+	if (s->part_at <= upto)
+		s->part_at = 0;
+	if (upto >= s->gap_to)
+		s->gap_from = s->gap_to = 0;
+	else if (s->gap_from && upto > s->gap_from)
+		s->gap_from = upto;
+	if (s->n == 0)
+		drop_side(r, s);
+	return last;
+}
+
+void row_outlived(struct row *r, uint32_t connection_id)
+{
+	connection_set bit = catalog_bit(connection_id);
+
+	if (r->spared & bit)
+		row_note(r, ROW_GOT, bit);
+	else if (image_is_delete(r->image))
+		row_note(r, ROW_LACKS, bit);
+}
+
+uint64_t row_last(const struct row *r, uint32_t connection_id)
+{
+	for (size_t i = 0; i < r->n_sides; i++) {
+		const struct row_side *s = &r->sides[i];
+		if (s->connection_id == connection_id)
+			return s->list[s->n - 1].index;
+	}
+	return 0;
+}
+
+bool row_ends_deleted(const struct row *r, uint32_t connection_id)
+{
+	for (size_t i = 0; i < r->n_sides; i++) {
+		const struct row_side *s = &r->sides[i];
+		if (s->connection_id == connection_id)
+			return s->list[s->n - 1].is_delete;
+	}
+	return false;
+}
+
+/* READs go out only where nothing else is under way, so the last of them is
+ * behind all others. */
+bool row_is_only_read(const struct row *r, uint32_t connection_id)
+{
+	uint64_t last = row_last(r, connection_id);
+
+	for (size_t i = 0; i < r->n_sides; i++)
+		if (r->sides[i].connection_id == connection_id)
+			return last && last <= r->sides[i].read_upto;
+	return false;
+}
+
+static struct row_side *open_side(struct row *r, uint32_t connection_id)
+{
+	struct row_side *s = side_of(r, connection_id);
+
+	if (s)
+		return s;
+	CHECK(r->n_sides < VVEC_MAX);
+	s = &r->sides[r->n_sides++];
+	s->connection_id = connection_id;
+	s->n = 0;
+	s->gap_from = s->gap_to = 0;
+	s->read_upto = 0;
+	s->part_at = 0;
+	return s;
+}
+
+static void append(struct row_side *s, const struct row_delivery *d)
+{
+	struct row_step step = {d->index, d->ordinal, false, d->is_delete};
+
+	CHECK(s->n == 0 || s->list[s->n - 1].index < d->index);
+	if (s->n < LIMIT_ROW_DELIVERIES) {
+		s->list[s->n++] = step;
+		return;
+	}
+	if (s->gap_from == 0)
+		s->gap_from = s->list[s->n - 2].index;
+	s->gap_to = d->index;
+	s->list[s->n - 1] = step;
+}
+
+void row_deliver(struct row *r, uint32_t connection_id,
+		 const struct row_delivery *d)
+{
+	struct row_side *s = open_side(r, connection_id);
+
+	if (d->is_read)
+		s->read_upto = d->index;
+	else if (s->read_upto == d->index)
+		s->read_upto = d->index - 1; /* something writes over it */
+	struct row_step *last = s->n ? &s->list[s->n - 1] : NULL;
+	if (last && last->index == d->index) {
+		last->is_double = true;
+		last->is_delete = d->is_delete;
+	} else {
+		append(s, d);
+	}
+}
+
+void row_deliver_all(struct row *r, connection_set mask,
+		     const struct row_delivery *d)
+{
+	for (; mask; mask &= mask - 1)
+		row_deliver(r, connection_first(mask), d);
+}
+
+void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
+{
+	struct row_side *s = side_of(r, connection_id);
+	uint32_t i = s ? row_step_from(s, index) : 0;
+
+	if (!s || i == s->n || s->list[i].index != index || s->part_at == index)
+		return;
+	memmove(s->list + i, s->list + i + 1,
+		(s->n - i - 1) * sizeof(s->list[0]));
+	if (--s->n == 0)
+		drop_side(r, s);
+}
+
+void row_doubt(struct row *r, uint32_t connection_id, uint64_t index,
+	       uint32_t ordinal)
+{
+	struct row_side *s = side_of(r, connection_id);
+
+	for (uint32_t i = 0; s && i < s->n; i++) {
+		const struct row_step *step = &s->list[i];
+		if (step->index == index && step->is_double &&
+		    step->ordinal < ordinal)
+			s->part_at = index;
+	}
+}
+
+void row_doubt_last(struct row *r, uint32_t connection_id)
+{
+	struct row_side *s = side_of(r, connection_id);
+
+	if (s)
+		s->part_at = s->list[s->n - 1].index;
+}
+
+bool row_is_doubted(const struct row *r, uint32_t connection_id)
+{
+	for (size_t i = 0; i < r->n_sides; i++) {
+		const struct row_side *s = &r->sides[i];
+		if (s->connection_id == connection_id)
+			return s->part_at == s->list[s->n - 1].index;
+	}
+	return false;
+}
+
+void row_withhold(struct row *r)
+{
+	for (size_t i = 0; i < r->n_sides; i++) {
+		struct row_side *s = &r->sides[i];
+		if (s->list[s->n - 1].index == r->index)
+			s->part_at = r->index;
+	}
+}
+
+void row_consume_part(struct row *r, uint32_t connection_id, uint64_t seen)
+{
+	struct row_side *s = side_of(r, connection_id);
+
+	if (!s || s->part_at == 0 || seen < s->part_at)
+		return;
+	s->part_at = 0;
+	/* Something was written there, whatever became of a delete before. */
+	row_note(r, ROW_LACKS, catalog_bit(connection_id));
+	row_note(r, ROW_UNSPARED, catalog_bit(connection_id));
+}
