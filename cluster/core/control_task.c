@@ -280,7 +280,8 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 		return;
 	if (in->table_id) {
 		struct ledger_world world = control_world(t);
-		ledger_hold(&t->c->ledger, &world, in->table_id, in->is_paused);
+		ledger_paused(&t->c->ledger, &world, in->table_id,
+			      in->is_paused);
 		if (in->is_paused)
 			ledger_elder_pause(&world, in->table_id,
 					   in->connection_id);

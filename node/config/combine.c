@@ -12,19 +12,19 @@ struct taken {
 	const struct yaml_node *key;
 };
 
-struct config_merge {
+struct config_combine {
 	struct yaml_tree *trees; /* the newest first */
 	size_t n_trees;
 	struct taken *taken;
 	size_t n_taken;
 };
 
-struct config_merge *config_merge_new(void)
+struct config_combine *config_combine_new(void)
 {
-	return mem_zero(1, sizeof(struct config_merge));
+	return mem_zero(1, sizeof(struct config_combine));
 }
 
-void config_merge_free(struct config_merge *m)
+void config_combine_free(struct config_combine *m)
 {
 	for (size_t i = 0; i < m->n_trees; i++)
 		yaml_tree_clear(&m->trees[i]);
@@ -33,7 +33,7 @@ void config_merge_free(struct config_merge *m)
 	free(m);
 }
 
-void config_merge_add(struct config_merge *m, const char *text)
+void config_combine_add(struct config_combine *m, const char *text)
 {
 	struct config_problems problems; /* none: it was in force */
 
@@ -58,8 +58,8 @@ static const struct yaml_node *key_in(const struct yaml_node *mapping,
 	return NULL;
 }
 
-bool config_merge_take(struct config_merge *m, const char *section,
-		       const char *name)
+bool config_combine_take(struct config_combine *m, const char *section,
+			 const char *name)
 {
 	const struct yaml_node *key = NULL;
 
@@ -80,7 +80,7 @@ bool config_merge_take(struct config_merge *m, const char *section,
 /* As deep as yaml_tree_read lets a tree be. depth: of its keys below
  * `conflicts`, 0: elsewhere. At 2 stand columns, and one may be called
  * "script". Gives the name of one that is missing, or NULL. */
-static const char *take_scripts(struct config_merge *m,
+static const char *take_scripts(struct config_combine *m,
 				const struct yaml_node *node, unsigned depth)
 {
 	const char *missing = NULL;
@@ -95,13 +95,13 @@ static const char *take_scripts(struct config_merge *m,
 				depth ? depth + 1
 				      : strcmp(key, "conflicts") == 0);
 		else if (depth && depth != 2 && strcmp(key, "script") == 0 &&
-			 !config_merge_take(m, "scripts", v->text))
+			 !config_combine_take(m, "scripts", v->text))
 			missing = v->text;
 	}
 	return missing;
 }
 
-const char *config_merge_take_scripts(struct config_merge *m)
+const char *config_combine_take_scripts(struct config_combine *m)
 {
 	const char *missing = NULL;
 
@@ -209,7 +209,7 @@ static void put_value(FILE *out, const struct yaml_node *v, int indent)
 		put_entry(out, n, indent);
 }
 
-static void put_section(const struct config_merge *m, const char *section,
+static void put_section(const struct config_combine *m, const char *section,
 			FILE *out)
 {
 	bool has_head = false;
@@ -224,7 +224,7 @@ static void put_section(const struct config_merge *m, const char *section,
 	}
 }
 
-void config_merge_print(struct config_merge *m, FILE *out)
+void config_combine_print(struct config_combine *m, FILE *out)
 {
 	fputs("synod: 1\n", out);
 	put_section(m, "connections", out);

@@ -7,20 +7,20 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-struct config_merge;
+struct config_combine;
 
-struct config_merge *config_merge_new(void);
-void config_merge_free(struct config_merge *m);
+struct config_combine *config_combine_new(void);
+void config_combine_free(struct config_combine *m);
 /* A text that is older than those before it. */
-void config_merge_add(struct config_merge *m, const char *text);
+void config_combine_add(struct config_combine *m, const char *text);
 /* It shall be in the result. section: "connections" or "syncs". False: no text
  * names it. */
-bool config_merge_take(struct config_merge *m, const char *section,
-		       const char *name);
+bool config_combine_take(struct config_combine *m, const char *section,
+			 const char *name);
 /* So shall the scripts be that are named by what was taken. Gives the name of
  * one that no text has, borrowed; NULL: none. */
-const char *config_merge_take_scripts(struct config_merge *m);
+const char *config_combine_take_scripts(struct config_combine *m);
 /* What was taken. */
-void config_merge_print(struct config_merge *m, FILE *out);
+void config_combine_print(struct config_combine *m, FILE *out);
 
 #endif

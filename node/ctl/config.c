@@ -178,7 +178,7 @@ const struct ctl_command command_config_history = {
 };
 
 /* All that are kept, from this one back. 0, or the exit code. */
-static int read_texts(struct ctl *c, uint32_t newest, struct config_merge *m)
+static int read_texts(struct ctl *c, uint32_t newest, struct config_combine *m)
 {
 	Synod__Admin__RevisionsRequest body;
 	bool is_kept = true;
@@ -193,7 +193,7 @@ static int read_texts(struct ctl *c, uint32_t newest, struct config_merge *m)
 		is_kept =
 			rc == 0 && answer.response->revisions->n_revisions > 0;
 		if (is_kept)
-			config_merge_add(
+			config_combine_add(
 				m,
 				answer.response->revisions->revisions[0]->text);
 		link_answer_clear(&answer);
@@ -213,13 +213,15 @@ static int lack(struct ctl *c, const char *section, const char *name)
 	return ctl_fail(c, &e, "apply the text that names it once more");
 }
 
-static int take(struct ctl *c, struct config_merge *m, const char *section,
+static int take(struct ctl *c, struct config_combine *m, const char *section,
 		const char *name)
 {
-	return config_merge_take(m, section, name) ? 0 : lack(c, section, name);
+	return config_combine_take(m, section, name) ? 0
+						     : lack(c, section, name);
 }
 
-static int show_merged(struct ctl *c, uint32_t revision, struct config_merge *m)
+static int show_merged(struct ctl *c, uint32_t revision,
+		       struct config_combine *m)
 {
 	static const struct column columns[] = {
 		{"revision", "REV", COLUMN_NUMBER, 0},
@@ -233,7 +235,7 @@ static int show_merged(struct ctl *c, uint32_t revision, struct config_merge *m)
 		err_set(&e, ERR_NOMEM, "no memory for the text");
 		return ctl_fail(c, &e, NULL);
 	}
-	config_merge_print(m, out);
+	config_combine_print(m, out);
 	fclose(out);
 	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
 		fputs(text, c->world->out);
@@ -254,18 +256,18 @@ static int export_all(struct ctl *c, const Synod__Admin__OverviewResponse *all)
 		err_set(&e, ERR_NOTFOUND, "nothing was ever declared");
 		return ctl_fail(c, &e, "synodctl config history");
 	}
-	struct config_merge *m = config_merge_new();
+	struct config_combine *m = config_combine_new();
 	int rc = read_texts(c, all->revision, m);
 	for (size_t i = 0; rc == 0 && i < all->n_connections; i++)
 		rc = take(c, m, "connections", all->connections[i]->name);
 	for (size_t i = 0; rc == 0 && i < all->n_syncs; i++)
 		rc = take(c, m, "syncs", all->syncs[i]->name);
-	const char *script = rc ? NULL : config_merge_take_scripts(m);
+	const char *script = rc ? NULL : config_combine_take_scripts(m);
 	if (script)
 		rc = lack(c, "scripts", script);
 	if (rc == 0)
 		rc = show_merged(c, all->revision, m);
-	config_merge_free(m);
+	config_combine_free(m);
 	return rc;
 }
 

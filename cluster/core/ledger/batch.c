@@ -91,7 +91,7 @@ void batch_claim(struct ledger_turn *t, struct row *r,
 {
 	const struct catalog_table *table = t->table;
 
-	if (!c->is_read && hold_is_on(t)) {
+	if (!c->is_read && paused_is_on(t)) {
 		t->m->held = *table;
 		t->m->held.targets = 0;
 		t->table = &t->m->held;
@@ -268,7 +268,7 @@ static void take_echo(struct ledger_turn *t, uint32_t source_id,
 		return;
 	t->l->figures.n_echoes++;
 	if (txn->applied_index > memory_seen(t->m, txn->task_id))
-		kept_take(t, txn->task_id, txn->applied_index);
+		omitted_take(t, txn->task_id, txn->applied_index);
 	if (!memory_see(t->l, t->w->kv, txn->task_id, txn->applied_index))
 		return;
 	difference_settle(t, txn->task_id, txn->applied_index);

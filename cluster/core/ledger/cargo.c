@@ -110,17 +110,17 @@ static void rename_record(struct ledger_watch *w, struct bytes key,
 	static const uint8_t one = 1;
 	const struct kv *kv = w->under;
 	struct key name = name_of(key);
-	struct key mark = key_of_u64(KEY_CARGO_OF_CONFLICT, 0);
+	struct key named = key_of_u64(KEY_CARGO_OF_CONFLICT, 0);
 	bool is_conflict = key.data[0] == KEY_CONFLICT;
 
 	if (is_conflict)
-		mark = key_of_u64(KEY_CARGO_OF_CONFLICT,
-				  get_u64_be(key.data + 1));
+		named = key_of_u64(KEY_CARGO_OF_CONFLICT,
+				   get_u64_be(key.data + 1));
 	depot_rename(w->depot, kv, key_bytes(&name), names);
 	if (is_conflict && names->len)
-		kv->put(kv->ctx, key_bytes(&mark), (struct bytes){&one, 1});
+		kv->put(kv->ctx, key_bytes(&named), (struct bytes){&one, 1});
 	else if (is_conflict)
-		kv->del(kv->ctx, key_bytes(&mark));
+		kv->del(kv->ctx, key_bytes(&named));
 }
 
 static void watch_put(void *ctx, struct bytes key, struct bytes value)

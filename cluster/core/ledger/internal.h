@@ -30,7 +30,7 @@ struct ledger_emptied {
 };
 
 /* A two-way table that is paused, or was: then its heads are on their way. */
-struct ledger_hold {
+struct ledger_paused {
 	uint32_t table_id;
 	bool is_over;
 };
@@ -51,8 +51,8 @@ struct ledger_memory {
 	struct ledger_seen *seen; /* by task */
 	size_t n_seen, cap_seen;
 	struct ledger_counts counts;
-	struct ledger_hold *holds;
-	size_t n_holds;
+	struct ledger_paused *paused;
+	size_t n_paused;
 
 	struct ledger_emptied emptied; /* of the table looked at last */
 
@@ -177,8 +177,8 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 /* The stamp of the claim when it is the head. */
 int64_t verdict_stamp(const struct row *r, const struct ledger_claim *c);
 /* The head wins: the claim's maker gets it back. */
-void verdict_keep(struct ledger_turn *t, struct row *r,
-		  const struct ledger_claim *c);
+void verdict_dismiss(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c);
 /* Who gets a claim that becomes the head. */
 connection_set verdict_audience(const struct ledger_turn *t,
 				const struct row *r,
@@ -188,16 +188,16 @@ connection_set verdict_audience(const struct ledger_turn *t,
  * ---------------
  */
 /* Both changed the row: decided, written down, and sent. */
-void merge_fight(struct ledger_turn *t, struct row *r,
-		 const struct ledger_claim *c);
+void fight_head(struct ledger_turn *t, struct row *r,
+		const struct ledger_claim *c);
 /* The claim becomes the head: what its fields and the others' rows are then.
  * Before anything of the row changes. */
-void merge_follow(struct ledger_turn *t, struct row *r,
+void fight_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
 /* Had the claim's maker no such row before? */
-bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c);
+bool fight_is_insert(const struct ledger_turn *t, const struct ledger_claim *c);
 /* Equal rows are not the same where both added to a number. */
-bool merge_is_sum(struct ledger_turn *t, const struct row *r,
+bool fight_is_sum(struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c);
 
 /* -- conflict/authority.c: fields that belong to one connection
@@ -227,20 +227,20 @@ uint64_t emptied_index(struct ledger_turn *t);
 void emptied_forget(struct ledger *l, const struct ledger_world *w);
 
 /* -- row/paused.c: a two-way table that is paused ------------------------- */
-void hold_load(struct ledger_memory *m, const struct kv *kv);
+void paused_load(struct ledger_memory *m, const struct kv *kv);
 /* Tables are gone. */
-void hold_forget(struct ledger *l, const struct ledger_world *w);
+void paused_forget(struct ledger *l, const struct ledger_world *w);
 /* A target could not take something of the table, and perhaps it has gone on
  * since: then that is looked at again. */
-void hold_late(struct ledger *l, const struct ledger_world *w,
-	       uint32_t table_id);
+void paused_late(struct ledger *l, const struct ledger_world *w,
+		 uint32_t table_id);
 /* Nothing of the turn's table goes to anybody now. */
-bool hold_is_on(const struct ledger_turn *t);
+bool paused_is_on(const struct ledger_turn *t);
 /* The row stays, though nothing of it is under way: somebody lacks it. */
-bool hold_keeps(const struct ledger_turn *t, const struct row *r);
+bool paused_retains(const struct ledger_turn *t, const struct row *r);
 /* Heads of tables that go on, about n_max and not too much for one entry. Gives
  * how many rows were looked at. */
-uint64_t hold_release(struct ledger_turn *t, uint64_t n_max);
+uint64_t paused_release(struct ledger_turn *t, uint64_t n_max);
 
 /* -- heal/doubt.c: what foreign keys may have made of it ----------------- */
 /* A connection tells this. */
@@ -258,7 +258,7 @@ void doubt_forget(const struct ledger_world *w);
 /* -- row/omitted.c --------------------------------------------------------- */
 /* In front of an echo of this task, at this entry: rows that its transaction
  * left as they were. */
-void kept_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
+void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index);
 
 /* -- heal/difference.c --------------------------------------------------- */
 /* Differences of this task that waited for the echo. */

@@ -170,7 +170,7 @@ void ledger_follow(struct ledger *l, const struct ledger_world *w)
 	replay_forget(l, w);
 	unread_forget(l, w);
 	emptied_forget(l, w);
-	hold_forget(l, w);
+	paused_forget(l, w);
 	journal_forget(l, w);
 	turn_end(l, w);
 }

@@ -117,8 +117,8 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 /* A table is paused, or goes on. What is told of a two-way one meanwhile goes
  * to nobody; the row that all shall end with goes to who lacks it behind the
  * pause, by ledger_tidy. */
-void ledger_hold(struct ledger *l, const struct ledger_world *w,
-		 uint32_t table_id, bool is_held);
+void ledger_paused(struct ledger *l, const struct ledger_world *w,
+		   uint32_t table_id, bool is_held);
 /* Some of the rows that are due are looked at. */
 void ledger_tidy(struct ledger *l, const struct ledger_world *w);
 /* There may be rows that are due. Only a hint: a node that has just started

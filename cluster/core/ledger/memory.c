@@ -197,8 +197,8 @@ void memory_load(struct ledger *l, const struct kv *kv)
 		if (task_kind(id) == TASK_APPLY)
 			seen_of(l->memory, id)->index = seen_value(v);
 	}
-	hold_load(l->memory, kv);
-	l->memory->is_behind |= l->memory->n_holds > 0;
+	paused_load(l->memory, kv);
+	l->memory->is_behind |= l->memory->n_paused > 0;
 	l->is_loaded = true;
 }
 
@@ -207,7 +207,7 @@ void memory_free(struct ledger_memory *m)
 	if (!m)
 		return;
 	free(m->seen);
-	free(m->holds);
+	free(m->paused);
 	row_free(&m->row);
 	row_free(&m->table_row);
 	value_buf_free(&m->record);

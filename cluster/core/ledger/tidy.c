@@ -28,7 +28,7 @@ void ledger_tidy(struct ledger *l, const struct ledger_world *w)
 		if (d->syncs[i]->is_two_way)
 			n += tidy_sync(&turn, d->syncs[i], TIDY_ROWS - n);
 	if (n < TIDY_ROWS)
-		n += hold_release(&turn, TIDY_ROWS - n);
+		n += paused_release(&turn, TIDY_ROWS - n);
 	turn.m->is_behind |= n >= TIDY_ROWS;
 	turn_end(l, w);
 }

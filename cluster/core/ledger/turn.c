@@ -195,7 +195,7 @@ void turn_save(struct ledger_turn *t, struct row *r)
 	uint64_t wait_index = r->wait_index;
 
 	t->m->n_saved++;
-	if (r->n_sides == 0 && r->n_open == 0 && !hold_keeps(t, r)) {
+	if (r->n_sides == 0 && r->n_open == 0 && !paused_retains(t, r)) {
 		base_keep(t, r);
 		part_rest(t, r);
 		drop_row(t->l, t->w->kv, r);

@@ -147,8 +147,8 @@ static bool give(struct rig *r, const Synod__Command__Command *c)
 	case SYNOD__COMMAND__COMMAND__BODY_LETTERS:
 		return ledger_letters(&r->ledger, &w, c->letters);
 	case SYNOD__COMMAND__COMMAND__BODY_PAUSE:
-		ledger_hold(&r->ledger, &w, c->pause->table_id,
-			    c->pause->is_paused);
+		ledger_paused(&r->ledger, &w, c->pause->table_id,
+			      c->pause->is_paused);
 		return true;
 	case SYNOD__COMMAND__COMMAND__BODY_TIDY:
 		ledger_tidy(&r->ledger, &w);

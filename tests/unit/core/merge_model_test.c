@@ -130,16 +130,16 @@ static void values_of(const struct row *row, struct value out[FIELDS])
 static void tell_kept(struct model *m, unsigned id, const struct event *e)
 {
 	struct value now[FIELDS];
-	struct value_buf key = {0}, mark = {0};
+	struct value_buf key = {0}, credit = {0};
 
 	values_of(&m->sides[id].row, now);
 	change_key(&key, now, 1);
-	kept_mark_begin(&mark, e->index);
-	kept_mark_add(&mark, 1, (struct bytes){key.data, key.len});
+	kept_mark_begin(&credit, e->index);
+	kept_mark_add(&credit, 1, (struct bytes){key.data, key.len});
 	kept_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
-		      (struct bytes){mark.data, mark.len});
+		      (struct bytes){credit.data, credit.len});
 	value_buf_free(&key);
-	value_buf_free(&mark);
+	value_buf_free(&credit);
 }
 
 static void put_event(struct model *m, struct change_writer *w, unsigned id,

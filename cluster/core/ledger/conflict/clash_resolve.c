@@ -36,9 +36,9 @@ static void dismiss(struct ledger_turn *t, struct bytes key,
 
 	crown(t, key, image_delete(&buf, t->table->table->id, key), t->time_us);
 	if (!is_told && t->w->level >= LEVEL_SITES) {
-		marks_add(t, &t->m->row,
-			  &(struct merge_mark){MARK_DISMISSED, connection_id,
-					       (int64_t)index});
+		credits_add(t, &t->m->row,
+			    &(struct credit){CREDIT_DISMISSED, connection_id,
+					     (int64_t)index});
 		turn_save(t, &t->m->row);
 	}
 	value_buf_free(&buf);

@@ -73,8 +73,8 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 	return (struct bytes){0};
 }
 
-/* -- marks ----------------------------------------------------------------- */
-static struct merge_mark *find_mark(struct marks *m, uint32_t field)
+/* -- credits -------------------------------------------------------------- */
+static struct credit *find_credit(struct credits *m, uint32_t field)
 {
 	for (size_t i = 0; i < m->n; i++)
 		if (m->list[i].field == field)
@@ -84,44 +84,45 @@ static struct merge_mark *find_mark(struct marks *m, uint32_t field)
 
 /* The claim wrote the field. Who had seen what was there is later than that,
  * whatever clocks say. */
-static void set_mark(struct marks *m, uint32_t field,
-		     const struct ledger_claim *c, bool is_descendant)
+static void set_credit(struct credits *m, uint32_t field,
+		       const struct ledger_claim *c, bool is_descendant)
 {
-	struct merge_mark *mark = find_mark(m, field);
-	int64_t was = mark ? mark->stamp_us : m->rest.stamp_us;
+	struct credit *credit = find_credit(m, field);
+	int64_t was = credit ? credit->stamp_us : m->rest.stamp_us;
 	int64_t now = c->stamp_us;
 
 	if (is_descendant && now != POLICY_NO_STAMP && now <= was)
 		now = was + 1;
-	if (!mark)
-		mark = &m->list[m->n++];
-	*mark = (struct merge_mark){field, c->maker, now};
+	if (!credit)
+		credit = &m->list[m->n++];
+	*credit = (struct credit){field, c->maker, now};
 }
 
 /* The claim takes the place of all parts. */
-static void drop_parts(struct marks *m)
+static void drop_parts(struct credits *m)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < m->n; i++)
-		if (m->list[i].field != MARK_PART)
+		if (m->list[i].field != CREDIT_PART)
 			m->list[n++] = m->list[i];
 	m->n = n;
 }
 
 /* What the claim made another value of the row is its own from now on. */
-static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
-			       const struct ledger_claim *c, struct bytes base)
+static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
+				 const struct ledger_claim *c,
+				 struct bytes base)
 {
 	bool is_descendant = r->is_known && (r->has & bit_of(c->maker));
 	struct change was, now;
-	struct marks m;
+	struct credits m;
 
 	CHECK(!change_decode(base, &was) && !change_decode(c->image, &now));
 	uint32_t n = now.n_values < was.n_values ? now.n_values : was.n_values;
 	struct value_reader a = value_reader(was.values);
 	struct value_reader b = value_reader(now.values);
-	marks_read(t, r, n, &m);
+	credits_read(t, r, n, &m);
 	drop_parts(&m);
 	for (uint32_t i = 0; i < n; i++) {
 		const uint8_t *a_at = a.at, *b_at = b.at;
@@ -132,13 +133,13 @@ static struct bytes mark_claim(struct ledger_turn *t, const struct row *r,
 		if (x.state < VALUE_NULL || y.state < VALUE_NULL ||
 		    (a_len == b_len && memcmp(a_at, b_at, a_len) == 0))
 			continue;
-		set_mark(&m, i, c, is_descendant);
+		set_credit(&m, i, c, is_descendant);
 	}
-	return marks_write(t, &m);
+	return credits_write(t, &m);
 }
 
 /* -- the head changes ------------------------------------------------------ */
-void merge_follow(struct ledger_turn *t, struct row *r,
+void fight_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
 	connection_set bit = bit_of(c->maker);
@@ -147,10 +148,10 @@ void merge_follow(struct ledger_turn *t, struct row *r,
 	if (!is_merging(t))
 		return;
 	struct bytes base = base_of(t, r, c);
-	struct bytes marks = {0};
+	struct bytes credits = {0};
 	if (base.len && !stranger_is(t, r, c, base))
-		marks = mark_claim(t, r, c, base);
-	r->marks = stranger_carry(t, r, c, marks);
+		credits = credit_claim(t, r, c, base);
+	r->credits = stranger_carry(t, r, c, credits);
 	if (r->is_known && t->table->silent && !image_is_delete(r->image) &&
 	    image_is_whole(r->image))
 		row_remember(r, &(struct row_old){r->index, others, r->image});
@@ -180,26 +181,26 @@ static void remember_claim(struct ledger_turn *t, struct row *r,
 }
 
 /* Each field is whose it came from. */
-static struct bytes mark_both(struct ledger_turn *t, const struct row *r,
-			      const struct ledger_claim *c,
-			      const struct merge_outcome *out)
+static struct bytes credit_both(struct ledger_turn *t, const struct row *r,
+				const struct ledger_claim *c,
+				const struct merge_outcome *out)
 {
-	struct marks m;
+	struct credits m;
 
-	marks_read(t, r, out->n_choices + 2, &m);
+	credits_read(t, r, out->n_choices + 2, &m);
 	for (size_t i = 0; i < out->n_choices; i++) {
 		const struct ledger_choice *choice = &out->choices[i];
 		if (choice->from != LEDGER_A)
-			set_mark(&m, choice->field, c, false);
+			set_credit(&m, choice->field, c, false);
 	}
 	if (t->w->level >= LEVEL_PARTS) {
-		if (!find_mark(&m, MARK_PART))
-			marks_set(&m, &(struct merge_mark){MARK_PART, r->maker,
-							   r->stamp_us});
-		marks_set(&m, &(struct merge_mark){MARK_PART, c->maker,
-						   c->stamp_us});
+		if (!find_credit(&m, CREDIT_PART))
+			credits_set(&m, &(struct credit){CREDIT_PART, r->maker,
+							 r->stamp_us});
+		credits_set(&m, &(struct credit){CREDIT_PART, c->maker,
+						 c->stamp_us});
 	}
-	return marks_write(t, &m);
+	return credits_write(t, &m);
 }
 
 /* It is made of both, and nobody has it. */
@@ -211,15 +212,15 @@ static void crown_both(struct ledger_turn *t, struct row *r,
 				    .stamp_us = c->stamp_us,
 				    .image = out->result};
 	uint32_t maker = out->verdict.is_a_winner ? r->maker : c->maker;
-	struct bytes marks =
-		stranger_carry(t, r, &both, mark_both(t, r, c, out));
+	struct bytes credits =
+		stranger_carry(t, r, &both, credit_both(t, r, c, out));
 	struct vvec vector;
 
 	vvec_copy(&vector, &r->vector);
 	verdict_crown(t, r, &both, t->table->targets);
 	vvec_copy(&r->vector, &vector);
 	r->maker = maker;
-	r->marks = marks;
+	r->credits = credits;
 }
 
 /* -- a fight --------------------------------------------------------------- */
@@ -241,15 +242,15 @@ static void claim_vector(const struct ledger_turn *t, const struct row *r,
 
 /* In one stream the order counts: what the claim's maker did before is no
  * later, though stamps are raised and clocks set back. */
-static void age_own(struct merge_mark *m, const struct ledger_claim *c)
+static void age_own(struct credit *m, const struct ledger_claim *c)
 {
 	if (m->connection_id == c->maker && m->stamp_us > c->stamp_us)
 		m->stamp_us = c->stamp_us;
 }
 
 /* By the rule of the row: the one that the claim has to win over. */
-static bool is_stronger(const struct ledger_turn *t, const struct merge_mark *a,
-			const struct merge_mark *b)
+static bool is_stronger(const struct ledger_turn *t, const struct credit *a,
+			const struct credit *b)
 {
 	const struct policy_case k = {t->w->catalog, t->table->sync,
 				      policy_of(t->table)};
@@ -266,16 +267,17 @@ static bool is_stronger(const struct ledger_turn *t, const struct merge_mark *a,
 /* Whom the claim meets where the row is decided as one: who made the head. Of
  * what is made of both its maker's own part is no rival, for it came before the
  * claim, perhaps in the same transaction; the strongest other one is. */
-static struct merge_mark rival_of(const struct ledger_turn *t,
-				  const struct row *r, const struct marks *m,
-				  const struct ledger_claim *c)
+static struct credit rival_of(const struct ledger_turn *t, const struct row *r,
+			      const struct credits *m,
+			      const struct ledger_claim *c)
 {
-	struct merge_mark head = {MARK_PART, r->maker, r->stamp_us};
-	const struct merge_mark *rival = NULL;
+	struct credit head = {CREDIT_PART, r->maker, r->stamp_us};
+	const struct credit *rival = NULL;
 
 	for (size_t i = 0; i < m->n; i++) {
-		const struct merge_mark *part = &m->list[i];
-		if (part->field != MARK_PART || part->connection_id == c->maker)
+		const struct credit *part = &m->list[i];
+		if (part->field != CREDIT_PART ||
+		    part->connection_id == c->maker)
 			continue;
 		if (!rival || is_stronger(t, part, rival))
 			rival = part;
@@ -288,7 +290,7 @@ static struct merge_mark rival_of(const struct ledger_turn *t,
 
 /* SQLite tells an insert as any other write;
  * but where updates say what the row was, this is none (or a REPLACE). */
-bool merge_is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
+bool fight_is_insert(const struct ledger_turn *t, const struct ledger_claim *c)
 {
 	const struct change *told = c->told;
 
@@ -310,7 +312,7 @@ struct descent {
 static struct descent descent_of(struct ledger_turn *t, const struct row *r,
 				 const struct ledger_claim *c)
 {
-	struct descent d = {.is_insert = merge_is_insert(t, c)};
+	struct descent d = {.is_insert = fight_is_insert(t, c)};
 
 	if (!is_merging(t))
 		return d;
@@ -327,14 +329,14 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 			 struct merge_outcome *out)
 {
 	uint32_t task_id = task_apply_id(t->table->sync->id, c->maker);
-	struct marks m;
+	struct credits m;
 
-	if (!r->marks.len || !image_is_delete(r->image))
+	if (!r->credits.len || !image_is_delete(r->image))
 		return false;
-	marks_read(t, r, 0, &m);
-	const struct merge_mark *mark =
-		marks_find(&m, MARK_DISMISSED, c->maker);
-	if (!mark || memory_seen(t->m, task_id) >= (uint64_t)mark->stamp_us)
+	credits_read(t, r, 0, &m);
+	const struct credit *credit =
+		credits_find(&m, CREDIT_DISMISSED, c->maker);
+	if (!credit || memory_seen(t->m, task_id) >= (uint64_t)credit->stamp_us)
 		return false;
 	*out = (struct merge_outcome){
 		.verdict = {.is_a_winner = true,
@@ -363,27 +365,27 @@ static void decide(struct ledger_turn *t, struct row *r,
 		.is_lost = t->has_lost && r->is_insert &&
 			   row_last(r, c->maker) == t->w->index,
 	};
-	struct marks marks;
+	struct credits credits;
 
-	marks_read(t, r, 0, &marks);
+	credits_read(t, r, 0, &credits);
 	if (t->w->level >= LEVEL_PARTS) {
-		struct merge_mark rival = rival_of(t, r, &marks, c);
+		struct credit rival = rival_of(t, r, &credits, c);
 		in.a.connection_id = rival.connection_id;
 		in.a.stamp_us = rival.stamp_us;
-		age_own(&marks.rest, c);
-		for (size_t i = 0; i < marks.n; i++)
-			age_own(&marks.list[i], c);
+		age_own(&credits.rest, c);
+		for (size_t i = 0; i < credits.n; i++)
+			age_own(&credits.list[i], c);
 	}
-	if (r->marks.len) {
-		in.marks = marks.list;
-		in.n_marks = marks.n;
-		in.rest = &marks.rest;
+	if (r->credits.len) {
+		in.credits = credits.list;
+		in.n_credits = credits.n;
+		in.rest = &credits.rest;
 	}
 	merge_decide(&in, &t->m->arena, out);
 }
 
-void merge_fight(struct ledger_turn *t, struct row *r,
-		 const struct ledger_claim *c)
+void fight_head(struct ledger_turn *t, struct row *r,
+		const struct ledger_claim *c)
 {
 	const struct descent d = descent_of(t, r, c);
 	const struct bytes base = d.base;
@@ -409,14 +411,14 @@ void merge_fight(struct ledger_turn *t, struct row *r,
 	if (out.is_of_both)
 		crown_both(t, r, c, &out);
 	else if (out.verdict.is_a_winner)
-		verdict_keep(t, r, c);
+		verdict_dismiss(t, r, c);
 	else
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	if (is_merging(t) && !(r->has & bit_of(c->maker)))
 		remember_claim(t, r, c, base);
 }
 
-bool merge_is_sum(struct ledger_turn *t, const struct row *r,
+bool fight_is_sum(struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c)
 {
 	const Synod__Definition__Table *table = t->table->table;

@@ -84,13 +84,13 @@ static const struct value *timed_by(const struct merge *m,
 }
 
 /* NULL: a's own, as the row is as a whole. */
-static const struct merge_mark *mark_of(const struct merge *m, uint32_t field)
+static const struct credit *credit_of(const struct merge *m, uint32_t field)
 {
 	if (field == UINT32_MAX)
 		return NULL;
-	for (size_t i = 0; i < m->in->n_marks; i++)
-		if (m->in->marks[i].field == field)
-			return &m->in->marks[i];
+	for (size_t i = 0; i < m->in->n_credits; i++)
+		if (m->in->credits[i].field == field)
+			return &m->in->credits[i];
 	return m->in->rest;
 }
 
@@ -106,11 +106,11 @@ static void choose(const struct merge *m, const Synod__Definition__Policy *p,
 	struct policy_side b = {.connection_id = in->b.connection_id,
 				.stamp_us = in->b.stamp_us,
 				.by = timed_by(m, p, m->b_values)};
-	const struct merge_mark *mark = mark_of(m, field);
+	const struct credit *credit = credit_of(m, field);
 
-	if (mark) {
-		a.connection_id = mark->connection_id;
-		a.stamp_us = mark->stamp_us;
+	if (credit) {
+		a.connection_id = credit->connection_id;
+		a.stamp_us = credit->stamp_us;
 	}
 	policy_choose(&k, &a, &b, out);
 }

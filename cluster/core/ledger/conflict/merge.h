@@ -23,7 +23,7 @@
 #include "cluster/core/ledger/ledger.h"
 
 /* Who made a field what it is. */
-struct merge_mark {
+struct credit {
 	uint32_t field, connection_id;
 	int64_t stamp_us;
 };
@@ -45,8 +45,8 @@ struct merge_input {
 	struct bytes base;
 	/* Who made a's fields what they are; rest (its field says nothing): of
 	 * those that are not listed. NULL: they are a's own. */
-	const struct merge_mark *marks, *rest;
-	size_t n_marks;
+	const struct credit *credits, *rest;
+	size_t n_credits;
 	uint32_t level; /* what all nodes know: proto/level.h */
 	bool is_insert; /* b's maker had no row of this key */
 	bool is_unmet;  /* b is another row than a: they are decided as one */

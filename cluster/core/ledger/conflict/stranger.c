@@ -19,20 +19,20 @@ static int64_t digest_of(struct bytes image)
 	return (int64_t)digest64(c.values.data, c.values.len);
 }
 
-static bool is_stranger(const struct merge_mark *m)
+static bool is_stranger(const struct credit *m)
 {
-	return m->field == MARK_LOST || m->field == MARK_DEPOSED;
+	return m->field == CREDIT_LOST || m->field == CREDIT_DEPOSED;
 }
 
 /* Gives how many there are. */
 static size_t read_strangers(struct ledger_turn *t, const struct row *r,
-			     struct marks *out)
+			     struct credits *out)
 {
 	size_t n = 0;
 
-	if (r->marks.len == 0)
+	if (r->credits.len == 0)
 		return 0;
-	marks_read(t, r, 0, out);
+	credits_read(t, r, 0, out);
 	for (size_t i = 0; i < out->n; i++)
 		if (is_stranger(&out->list[i]))
 			out->list[n++] = out->list[i];
@@ -48,7 +48,7 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c, struct bytes base)
 {
 	struct value_buf buf = {0};
-	struct marks m;
+	struct credits m;
 	size_t n = read_strangers(t, r, &m);
 
 	if (n == 0 || has_head(r, c->maker))
@@ -57,7 +57,7 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 	value_buf_free(&buf);
 	for (size_t i = 0; i < n; i++)
 		if (m.list[i].stamp_us == digest &&
-		    (m.list[i].field == MARK_DEPOSED ||
+		    (m.list[i].field == CREDIT_DEPOSED ||
 		     m.list[i].connection_id == c->maker))
 			return true;
 	return false;
@@ -66,36 +66,36 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 void stranger_depose(struct ledger_turn *t, struct row *r)
 {
 	if (!image_is_delete(r->image))
-		marks_add(t, r,
-			  &(struct merge_mark){MARK_DEPOSED, r->maker,
-					       digest_of(r->image)});
+		credits_add(t, r,
+			    &(struct credit){CREDIT_DEPOSED, r->maker,
+					     digest_of(r->image)});
 }
 
 void stranger_lose(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
 {
-	marks_add(
+	credits_add(
 		t, r,
-		&(struct merge_mark){MARK_LOST, c->maker, digest_of(c->image)});
+		&(struct credit){CREDIT_LOST, c->maker, digest_of(c->image)});
 }
 
 /* Who has those very values has the head; and who makes the head has left the
  * row that lost behind. */
-static bool is_over(const struct merge_mark *m, const struct ledger_claim *c)
+static bool is_over(const struct credit *m, const struct ledger_claim *c)
 {
 	return m->stamp_us == digest_of(c->image) ||
-	       (m->field == MARK_LOST && m->connection_id == c->maker);
+	       (m->field == CREDIT_LOST && m->connection_id == c->maker);
 }
 
 struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
-			    const struct ledger_claim *c, struct bytes marks)
+			    const struct ledger_claim *c, struct bytes credits)
 {
-	struct marks was, m = {.rest = {0, c->maker, verdict_stamp(r, c)}};
+	struct credits was, m = {.rest = {0, c->maker, verdict_stamp(r, c)}};
 	size_t n = read_strangers(t, r, &was), n_others = 0;
 
 	if (n == 0)
-		return marks;
-	marks_open(t, marks, n, &m);
+		return credits;
+	credits_open(t, credits, n, &m);
 	for (size_t i = 0; i < m.n; i++)
 		if (!is_stranger(&m.list[i]))
 			m.list[n_others++] = m.list[i];
@@ -103,12 +103,12 @@ struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
 	for (size_t i = 0; i < n; i++)
 		if (!is_over(&was.list[i], c))
 			m.list[m.n++] = was.list[i];
-	return marks_write(t, &m);
+	return credits_write(t, &m);
 }
 
 void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image)
 {
-	struct marks m;
+	struct credits m;
 	size_t n = read_strangers(t, r, &m);
 	struct value_buf buf = {0};
 

@@ -114,7 +114,7 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	struct bytes image = c->image;
 	connection_set bit = bit_of(c->maker);
 
-	merge_follow(t, r, c);
+	fight_follow(t, r, c);
 	if (r->is_known)
 		image = image_overlay(&t->m->merged, r->image, image);
 	/* What it leaves untold is told by a version that its maker lacks; or
@@ -235,8 +235,8 @@ static bool complete_head(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-void verdict_keep(struct ledger_turn *t, struct row *r,
-		  const struct ledger_claim *c)
+void verdict_dismiss(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c)
 {
 	connection_set mask;
 
@@ -525,11 +525,11 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		claim_read(t, r, c);
 	else if (r->has & bit_of(c->maker))
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
-	else if (image_is_same(r->image, c->image) && !merge_is_sum(t, r, c))
+	else if (image_is_same(r->image, c->image) && !fight_is_sum(t, r, c))
 		join_head(t, r, c);
 	else if (r->is_read)
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else
-		merge_fight(t, r, c);
+		fight_head(t, r, c);
 	turn_save(t, r);
 }

@@ -11,7 +11,8 @@ void lost_take(struct ledger_turn *t, uint32_t source_id,
 	const connection_set holders = t->others & t->table->sources;
 
 	if (!holders || !(t->table->targets & bit) ||
-	    (c->op != CHANGE_PUT && c->op != CHANGE_DELETE) || hold_is_on(t)) {
+	    (c->op != CHANGE_PUT && c->op != CHANGE_DELETE) ||
+	    paused_is_on(t)) {
 		turn_emit(t, 0, (struct bytes){0});
 		return;
 	}

@@ -98,7 +98,7 @@ static struct edit edit_of_claim(struct ledger_turn *t,
 			     .image = c->image,
 			     .base = find_base(t, c),
 			     .first = c->image,
-			     .is_new = merge_is_insert(t, c)};
+			     .is_new = fight_is_insert(t, c)};
 }
 
 static struct edit edit_of_head(const struct row *r)
@@ -199,7 +199,7 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 			t, r, c,
 			(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
 						 .verdict = &v});
-	verdict_keep(t, r, c);
+	verdict_dismiss(t, r, c);
 	restored_note_rival(r, c->maker, c->image);
 }
 
@@ -225,7 +225,7 @@ static void fight(struct ledger_turn *t, struct row *r,
 {
 	row_confirm(r);
 	row_note(r, ROW_LACKS, catalog_bit(c->maker));
-	merge_fight(t, r, c);
+	fight_head(t, r, c);
 	send_back(t, r, c->maker);
 }
 
@@ -260,7 +260,7 @@ static void set_head(struct ledger_turn *t, struct row *r,
 					.image = image});
 	row_note(r, ROW_OWED, r->sent);
 	r->n_olds = r->vector.n = 0;
-	r->marks = (struct bytes){0};
+	r->credits = (struct bytes){0};
 	vvec_raise(&r->vector, there->maker, t->w->index);
 }
 
@@ -415,7 +415,7 @@ static bool take_at_rest(struct ledger_turn *t, struct row *r,
 		return false;
 	/* Nobody answers to a READ of the row that he has; but where both added
 	 * the same to a number, it counts twice. */
-	if (merge_is_sum(t, r, c))
+	if (fight_is_sum(t, r, c))
 		ask(t, r, c, asked & ~find_unoffered(t, c, c->image));
 	offer(t, r, c, &e);
 	return true;
@@ -465,7 +465,7 @@ bool restored_take(struct ledger_turn *t, struct row *r,
 		offer_again(t, r, c);
 	else if (!has_head && has_rival(r, c->maker) &&
 		 !image_is_delete(r->image))
-		lose_key(t, r, c, merge_is_insert(t, c));
+		lose_key(t, r, c, fight_is_insert(t, c));
 	else if (!t->is_restoring)
 		return false;
 	else if (is_at_rest(r, c->maker))

@@ -68,7 +68,7 @@ bool chain_read(const struct kv *kv, const struct chain_key *key,
 		.first_id = get_u64(v.data),
 		.first_index = get_u64(v.data + 8),
 		.replay_at = get_u64(v.data + 16),
-		.marks_upto = get_u64(v.data + 24),
+		.stubs_upto = get_u64(v.data + 24),
 		.again_id = get_u64(v.data + 32),
 		.again_index = get_u64(v.data + 40),
 		.again_ordinal = get_u32(v.data + 48),
@@ -84,7 +84,7 @@ void chain_write(const struct kv *kv, const struct chain_key *key,
 	put_u64(buf, c->first_id);
 	put_u64(buf + 8, c->first_index);
 	put_u64(buf + 16, c->replay_at);
-	put_u64(buf + 24, c->marks_upto);
+	put_u64(buf + 24, c->stubs_upto);
 	put_u64(buf + 32, c->again_id);
 	put_u64(buf + 40, c->again_index);
 	put_u32(buf + 48, c->again_ordinal);

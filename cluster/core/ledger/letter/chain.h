@@ -9,11 +9,11 @@
  *
  * Every other end of a chain (a head was sent, it was discarded) is at once,
  * but what was a letter stays out of the target, though the target's task may
- * only now hear that it was taken, or meet it again: a mark is left of each
+ * only now hear that it was taken, or meet it again: a stub is left of each
  * letter until the target has passed the entry that ended the chain.
  *
  * Keys: "k" connection, table, digest of the row's key; the same, entry and
- * ordinal of a letter: its id, 0: a mark; "u" apply task, entry, table, digest:
+ * ordinal of a letter: its id, 0: a stub; "u" apply task, entry, table, digest:
  * what goes when the task has passed the entry. Two keys of one digest share a
  * chain.
  *
@@ -49,7 +49,7 @@ uint32_t chain_table(const struct chain_key *k);
 struct chain {
 	uint64_t first_id, first_index; /* the letter in front; 0: none */
 	uint64_t replay_at;             /* R; 0: it is not replayed */
-	uint64_t marks_upto;            /* the last that ended here; 0: none */
+	uint64_t stubs_upto;            /* the last that ended here; 0: none */
 	/* The first letter behind R, once there is one. */
 	uint64_t again_id, again_index;
 	uint32_t again_ordinal;
@@ -60,7 +60,7 @@ void chain_write(const struct kv *kv, const struct chain_key *key,
 		 const struct chain *c);
 void chain_delete(const struct kv *kv, const struct chain_key *key);
 
-/* The next letter or mark of a chain, behind at (or the first). */
+/* The next letter or stub of a chain, behind at (or the first). */
 bool chain_next(const struct kv *kv, const struct chain_key *chain,
 		struct chain_key *at, uint64_t *id);
 void chain_link_write(const struct kv *kv, const struct chain_key *link,

@@ -271,7 +271,7 @@ static bool dead_letter(struct ledger *l, const struct ledger_world *w,
 	if (chain.first_index != first_index) /* it is the one in front */
 		doubt_row(l, w, c, &change);
 	if (c->code == ERR_SCHEMA)
-		hold_late(l, w, change.table_id);
+		paused_late(l, w, change.table_id);
 	if (c->existing.len) {
 		clash_take(l, w, c);
 		refuge_take(l, w, c);

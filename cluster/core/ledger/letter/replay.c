@@ -174,7 +174,7 @@ static void expect(struct ledger *l, const struct ledger_world *w,
 	l->figures.n_replays++;
 }
 
-/* It is over; marks of its letters stay until the target is here. */
+/* It is over; stubs of its letters stay until the target is here. */
 static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 		      struct chain *c)
 {
@@ -184,7 +184,7 @@ static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 	}
 	remove_links(t->l, t->w->kv, key, UINT64_MAX,
 		     REMOVE_LETTERS | LEAVE_MARKS);
-	*c = (struct chain){.marks_upto = t->w->index};
+	*c = (struct chain){.stubs_upto = t->w->index};
 	chain_write(t->w->kv, key, c);
 	expect(t->l, t->w, t->table, key);
 	t->l->figures.n_parked_keys--;
@@ -229,7 +229,7 @@ static void emit_part(struct ledger_turn *t, uint32_t target_id,
 }
 
 /* False: there is nothing to write. Of a one-way chain the target writes what
- * is in it when it gets here; what is sent only marks the place. */
+ * is in it when it gets here; what is sent only stubs the place. */
 static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
 {
 	uint32_t target_id = chain_connection(key);
@@ -432,9 +432,9 @@ static void pass(struct ledger *l, const struct kv *kv, uint64_t index,
 		c.again_ordinal = 0;
 	}
 	remove_links(l, kv, key, index, what);
-	if (c.marks_upto <= index)
-		c.marks_upto = 0;
-	if (c.first_id || c.marks_upto)
+	if (c.stubs_upto <= index)
+		c.stubs_upto = 0;
+	if (c.first_id || c.stubs_upto)
 		chain_write(kv, key, &c);
 	else
 		chain_delete(kv, key);

@@ -32,7 +32,7 @@ static bool is_new(const struct hearing *h)
 	const struct change *told = h->claim.told;
 
 	return !h->claim.is_read && told->op == CHANGE_PUT &&
-	       (told->is_key_changed || merge_is_insert(h->t, &h->claim));
+	       (told->is_key_changed || fight_is_insert(h->t, &h->claim));
 }
 
 /* -- two rows of one key --------------------------------------------------- */
@@ -120,7 +120,7 @@ static void lose(struct hearing *h)
 		write_down(h->t, h->r, &h->claim,
 			   &(struct policy_verdict){.is_a_winner = true,
 						    .is_open = is_new(h)});
-	verdict_keep(h->t, h->r, &h->claim);
+	verdict_dismiss(h->t, h->r, &h->claim);
 	if (!h->is_foreign && !h->claim.is_read)
 		restored_note_rival(h->r, h->claim.maker, h->claim.image);
 }
@@ -225,7 +225,7 @@ static bool settle(struct hearing *h)
 	struct ledger_turn *t = h->t;
 	const connection_set astray = find_astray(h);
 
-	if (astray && hold_is_on(t) && !h->r->is_read) {
+	if (astray && paused_is_on(t) && !h->r->is_read) {
 		row_note(h->r, ROW_OWED, astray);
 	} else if (astray) {
 		turn_speak_own(t);

@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 
-void marks_open(struct ledger_turn *t, struct bytes from, size_t more,
-		struct marks *m)
+void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
+		  struct credits *m)
 {
 	struct value_reader in = value_reader(from);
 
@@ -24,17 +24,17 @@ void marks_open(struct ledger_turn *t, struct bytes from, size_t more,
 	CHECK(!in.is_bad);
 }
 
-void marks_read(struct ledger_turn *t, const struct row *r, size_t more,
-		struct marks *out)
+void credits_read(struct ledger_turn *t, const struct row *r, size_t more,
+		  struct credits *out)
 {
 	/* Nobody made what is in flight no other than it was. */
-	*out = (struct marks){.rest = {0, 0, POLICY_NO_STAMP}};
+	*out = (struct credits){.rest = {0, 0, POLICY_NO_STAMP}};
 	if (r->is_known && !r->is_read)
-		out->rest = (struct merge_mark){0, r->maker, r->stamp_us};
-	marks_open(t, r->marks, more, out);
+		out->rest = (struct credit){0, r->maker, r->stamp_us};
+	credits_open(t, r->credits, more, out);
 }
 
-struct bytes marks_write(struct ledger_turn *t, const struct marks *m)
+struct bytes credits_write(struct ledger_turn *t, const struct credits *m)
 {
 	struct value_buf buf = {0};
 
@@ -52,8 +52,8 @@ struct bytes marks_write(struct ledger_turn *t, const struct marks *m)
 	return out;
 }
 
-struct merge_mark *marks_find(struct marks *m, uint32_t number,
-			      uint32_t connection_id)
+struct credit *credits_find(struct credits *m, uint32_t number,
+			    uint32_t connection_id)
 {
 	for (size_t i = 0; i < m->n; i++)
 		if (m->list[i].field == number &&
@@ -62,21 +62,22 @@ struct merge_mark *marks_find(struct marks *m, uint32_t number,
 	return NULL;
 }
 
-void marks_set(struct marks *m, const struct merge_mark *mark)
+void credits_set(struct credits *m, const struct credit *credit)
 {
-	struct merge_mark *at = marks_find(m, mark->field, mark->connection_id);
+	struct credit *at =
+		credits_find(m, credit->field, credit->connection_id);
 
 	if (!at)
 		at = &m->list[m->n++];
-	*at = *mark;
+	*at = *credit;
 }
 
-void marks_add(struct ledger_turn *t, struct row *r,
-	       const struct merge_mark *mark)
+void credits_add(struct ledger_turn *t, struct row *r,
+		 const struct credit *credit)
 {
-	struct marks m;
+	struct credits m;
 
-	marks_read(t, r, 1, &m);
-	marks_set(&m, mark);
-	r->marks = marks_write(t, &m);
+	credits_read(t, r, 1, &m);
+	credits_set(&m, credit);
+	r->credits = credits_write(t, &m);
 }

@@ -1,4 +1,4 @@
-/* Marks: what the ledger knows of a row in flight beside its head, a list in
+/* Credits: what the ledger knows of a row in flight beside its head, a list in
  * the row's record. Mostly who made a field what it is, and `rest` for all
  * fields that are not listed; without any, all of it is the head's own. The
  * others have one of the numbers below in place of a field.
@@ -12,35 +12,35 @@
 #include "cluster/core/ledger/internal.h"
 
 /* Of a row that is made of both: when the connection last changed it. */
-#define MARK_PART UINT32_MAX
+#define CREDIT_PART UINT32_MAX
 /* In place of the stamp the digest of a version that is another row than the
  * head (conflict/stranger.c): one that lost, and that its maker alone has; one
  * that was the head, and that anybody may have. */
-#define MARK_LOST (UINT32_MAX - 1)
-#define MARK_DEPOSED (UINT32_MAX - 2)
+#define CREDIT_LOST (UINT32_MAX - 1)
+#define CREDIT_DEPOSED (UINT32_MAX - 2)
 /* In place of the stamp an entry: a person deleted the row as the connection
  * had it then, before the log did. */
-#define MARK_DISMISSED (UINT32_MAX - 3)
+#define CREDIT_DISMISSED (UINT32_MAX - 3)
 
-struct marks {
-	struct merge_mark rest, *list;
+struct credits {
+	struct credit rest, *list;
 	size_t n;
 };
 
 /* Those of the row, with room for `more`. */
-void marks_read(struct ledger_turn *t, const struct row *r, size_t more,
-		struct marks *out);
+void credits_read(struct ledger_turn *t, const struct row *r, size_t more,
+		  struct credits *out);
 /* Those that were written; without any, m keeps its rest. */
-void marks_open(struct ledger_turn *t, struct bytes from, size_t more,
-		struct marks *m);
-struct bytes marks_write(struct ledger_turn *t, const struct marks *m);
-/* Of these numbers a connection has one mark each. NULL: none. */
-struct merge_mark *marks_find(struct marks *m, uint32_t number,
-			      uint32_t connection_id);
-void marks_set(struct marks *m, const struct merge_mark *mark);
+void credits_open(struct ledger_turn *t, struct bytes from, size_t more,
+		  struct credits *m);
+struct bytes credits_write(struct ledger_turn *t, const struct credits *m);
+/* Of these numbers a connection has one credit each. NULL: none. */
+struct credit *credits_find(struct credits *m, uint32_t number,
+			    uint32_t connection_id);
+void credits_set(struct credits *m, const struct credit *credit);
 /* Likewise of the row itself. */
-void marks_add(struct ledger_turn *t, struct row *r,
-	       const struct merge_mark *mark);
+void credits_add(struct ledger_turn *t, struct row *r,
+		 const struct credit *credit);
 
 /* -- conflict/stranger.c: versions that are other rows of the key ------------
  */
@@ -52,10 +52,10 @@ void stranger_depose(struct ledger_turn *t, struct row *r);
 /* The claim is one, and has lost. */
 void stranger_lose(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
-/* The claim becomes the head, and these are its marks, or none: the same with
+/* The claim becomes the head, and these are its credits, or none: the same with
  * the row's strangers that still are. */
 struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
-			    const struct ledger_claim *c, struct bytes marks);
+			    const struct ledger_claim *c, struct bytes credits);
 /* A person makes this the head: if it is a stranger, the two change places. */
 void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image);
 

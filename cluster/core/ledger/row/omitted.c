@@ -27,7 +27,7 @@ static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 	bool is_lacking = !(r->has & bit) || last >= r->index;
 	if (is_lacking && (t->table->targets & bit) && !row_last(r, id)) {
 		/* While the table is paused it stays known who lacks it. */
-		if (hold_is_on(t))
+		if (paused_is_on(t))
 			row_note(r, ROW_OWED, bit);
 		else
 			verdict_resend(t, r, bit);
@@ -35,7 +35,7 @@ static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 	turn_save_until(t, r, id, index);
 }
 
-void kept_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
+void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 {
 	struct bytes rows = kept_list_rows(t->kept, task_id, index), key;
 	uint32_t id = task_connection(task_id), table_id;

@@ -1,8 +1,8 @@
-/* Hold: a two-way table that is paused. What its connections tell is judged as
- * ever, and the heads stay, but they go to nobody. When the pause is over each
- * goes to who lacks it, some with each Tidy.
+/* Paused: a two-way table that is paused. What its connections tell is judged
+ * as ever, and the heads stay, but they go to nobody. When the pause is over
+ * each goes to who lacks it, some with each Tidy.
  *
- * "P" and the table's id: a byte while it is held, then the name of the last
+ * "P" and the table's id: a byte while it is paused, then the name of the last
  * row that was looked at. */
 #include <stdlib.h>
 #include <string.h>
@@ -16,97 +16,97 @@ enum { TABLE_BYTES = 5 }; /* of a row's name: "l" and the table */
 /* What one entry sends; one row at the least. */
 #define HOLD_BYTES ((size_t)1 << 20)
 
-static struct ledger_hold *find(struct ledger_memory *m, uint32_t table_id)
+static struct ledger_paused *find(struct ledger_memory *m, uint32_t table_id)
 {
-	for (size_t i = 0; i < m->n_holds; i++)
-		if (m->holds[i].table_id == table_id)
-			return &m->holds[i];
+	for (size_t i = 0; i < m->n_paused; i++)
+		if (m->paused[i].table_id == table_id)
+			return &m->paused[i];
 	return NULL;
 }
 
 /* In the order of their ids, as a node finds them that has just started: their
  * rows go out in it. */
-static struct ledger_hold *add(struct ledger_memory *m, uint32_t table_id)
+static struct ledger_paused *add(struct ledger_memory *m, uint32_t table_id)
 {
-	size_t at = m->n_holds++;
+	size_t at = m->n_paused++;
 
-	m->holds = mem_grow(m->holds, m->n_holds * sizeof(*m->holds));
-	for (; at > 0 && m->holds[at - 1].table_id > table_id; at--)
-		m->holds[at] = m->holds[at - 1];
-	m->holds[at] = (struct ledger_hold){.table_id = table_id};
-	return &m->holds[at];
+	m->paused = mem_grow(m->paused, m->n_paused * sizeof(*m->paused));
+	for (; at > 0 && m->paused[at - 1].table_id > table_id; at--)
+		m->paused[at] = m->paused[at - 1];
+	m->paused[at] = (struct ledger_paused){.table_id = table_id};
+	return &m->paused[at];
 }
 
 static void drop(struct ledger_memory *m, const struct kv *kv,
-		 struct ledger_hold *h)
+		 struct ledger_paused *h)
 {
 	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
 
 	kv->del(kv->ctx, key_bytes(&key));
-	m->n_holds--;
+	m->n_paused--;
 	memmove(h, h + 1,
-		(size_t)(m->holds + m->n_holds - h) * sizeof(*m->holds));
+		(size_t)(m->paused + m->n_paused - h) * sizeof(*m->paused));
 }
 
-void hold_load(struct ledger_memory *m, const struct kv *kv)
+void paused_load(struct ledger_memory *m, const struct kv *kv)
 {
 	struct key at = key_table(KEY_PAUSED_HEADS);
 	struct bytes v;
 
-	m->n_holds = 0;
+	m->n_paused = 0;
 	while (key_next(kv, &at, TABLE_BYTES, &v))
 		add(m, key_get_u32(key_bytes(&at), 1))->is_over =
 			v.len >= TABLE_BYTES;
 }
 
-/* It is held from now on; or its rows are looked at, from the first one. */
+/* It is paused from now on; or its rows are looked at, from the first one. */
 static void set(struct ledger *l, const struct ledger_world *w,
-		uint32_t table_id, bool is_held)
+		uint32_t table_id, bool is_paused)
 {
 	struct ledger_memory *m = l->memory;
-	struct ledger_hold *h = find(m, table_id);
+	struct ledger_paused *h = find(m, table_id);
 	struct key key = key_of_u32(KEY_PAUSED_HEADS, table_id);
 	struct key rows = key_of_u32(KEY_ROW, table_id),
-		   held = key_table(KEY_PAUSED_HEADS);
+		   paused = key_table(KEY_PAUSED_HEADS);
 
 	h = h ? h : add(m, table_id);
-	h->is_over = !is_held;
-	m->is_behind |= !is_held;
+	h->is_over = !is_paused;
+	m->is_behind |= !is_paused;
 	w->kv->put(w->kv->ctx, key_bytes(&key),
-		   key_bytes(is_held ? &held : &rows));
+		   key_bytes(is_paused ? &paused : &rows));
 }
 
 /* What was kept of one that is no longer in force goes like that of one that
  * goes on, and nowhere. */
-void hold_forget(struct ledger *l, const struct ledger_world *w)
+void paused_forget(struct ledger *l, const struct ledger_world *w)
 {
 	struct ledger_memory *m = l->memory;
 
-	for (size_t i = m->n_holds; i-- > 0;) {
+	for (size_t i = m->n_paused; i-- > 0;) {
 		const struct catalog_table *t =
-			catalog_table(w->catalog, m->holds[i].table_id);
+			catalog_table(w->catalog, m->paused[i].table_id);
 		if (!t)
-			drop(m, w->kv, &m->holds[i]);
-		else if (!t->is_current && !m->holds[i].is_over)
-			set(l, w, m->holds[i].table_id, false);
+			drop(m, w->kv, &m->paused[i]);
+		else if (!t->is_current && !m->paused[i].is_over)
+			set(l, w, m->paused[i].table_id, false);
 	}
 }
 
-void hold_late(struct ledger *l, const struct ledger_world *w,
-	       uint32_t table_id)
+void paused_late(struct ledger *l, const struct ledger_world *w,
+		 uint32_t table_id)
 {
 	const struct catalog_table *table = catalog_table(w->catalog, table_id);
-	const struct ledger_hold *h = find(l->memory, table_id);
+	const struct ledger_paused *h = find(l->memory, table_id);
 
 	if (table && table->is_two_way && (!h || h->is_over))
 		set(l, w, table_id, false);
 }
 
 /* -- while it is paused ---------------------------------------------------- */
-bool hold_is_on(const struct ledger_turn *t)
+bool paused_is_on(const struct ledger_turn *t)
 {
-	const struct ledger_hold *h =
-		t->m->n_holds ? find(t->m, t->table->table->id) : NULL;
+	const struct ledger_paused *h =
+		t->m->n_paused ? find(t->m, t->table->table->id) : NULL;
 
 	return h && !h->is_over;
 }
@@ -143,12 +143,12 @@ static bool is_waiting(const struct row *r)
 	return r->is_known && !r->is_read && r->key.len > ROW_KEY_HEAD;
 }
 
-bool hold_keeps(const struct ledger_turn *t, const struct row *r)
+bool paused_retains(const struct ledger_turn *t, const struct row *r)
 {
-	/* As it is declared: what is held has no targets for its verdicts. */
+	/* As it is declared: what is paused has no targets for its verdicts. */
 	uint32_t table_id = t->table->table->id;
 
-	return t->m->n_holds && t->table->is_current && find(t->m, table_id) &&
+	return t->m->n_paused && t->table->is_current && find(t->m, table_id) &&
 	       is_waiting(r) &&
 	       lacking(catalog_table(t->w->catalog, table_id), r);
 }
@@ -190,7 +190,7 @@ static bool next_row(const struct kv *kv, struct row_key *at)
 }
 
 /* Some of its rows. Gives how many; fewer than n_max: that was all. */
-static uint64_t release(struct ledger_turn *t, const struct ledger_hold *h,
+static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
 			uint64_t n_max)
 {
 	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
@@ -218,13 +218,13 @@ static uint64_t release(struct ledger_turn *t, const struct ledger_hold *h,
 	return n;
 }
 
-uint64_t hold_release(struct ledger_turn *t, uint64_t n_max)
+uint64_t paused_release(struct ledger_turn *t, uint64_t n_max)
 {
 	struct ledger_memory *m = t->m;
 	uint64_t n = 0;
 
-	for (size_t i = m->n_holds; i-- > 0 && n < n_max;) {
-		struct ledger_hold *h = &m->holds[i];
+	for (size_t i = m->n_paused; i-- > 0 && n < n_max;) {
+		struct ledger_paused *h = &m->paused[i];
 		if (!h->is_over)
 			continue;
 		n += release(t, h, n_max - n);
@@ -235,14 +235,14 @@ uint64_t hold_release(struct ledger_turn *t, uint64_t n_max)
 }
 
 /* -- the pause ------------------------------------------------------------- */
-void ledger_hold(struct ledger *l, const struct ledger_world *w,
-		 uint32_t table_id, bool is_held)
+void ledger_paused(struct ledger *l, const struct ledger_world *w,
+		   uint32_t table_id, bool is_paused)
 {
 	const struct catalog_table *table = catalog_table(w->catalog, table_id);
 
 	turn_begin(l, w);
 	if (table && table->is_two_way &&
-	    (is_held || find(l->memory, table_id)))
-		set(l, w, table_id, is_held);
+	    (is_paused || find(l->memory, table_id)))
+		set(l, w, table_id, is_paused);
 	turn_end(l, w);
 }

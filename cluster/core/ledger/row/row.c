@@ -127,7 +127,7 @@ static void row_clear(struct row *r)
 	r->vector.n = 0;
 	r->n_sides = r->n_olds = 0;
 	r->is_insert = r->is_key_changed = false;
-	r->marks = r->image = (struct bytes){0};
+	r->credits = r->image = (struct bytes){0};
 }
 
 static void read_side(struct value_reader *in, struct row_side *s)
@@ -191,7 +191,7 @@ static void read_record(struct row *r, struct bytes value)
 	for (size_t i = 0; i < r->n_sides; i++)
 		read_side(&in, &r->sides[i]);
 	read_olds(&in, r);
-	r->marks = value_read_bytes(&in);
+	r->credits = value_read_bytes(&in);
 	CHECK(!in.is_bad);
 	r->image = (struct bytes){in.at, (size_t)(in.end - in.at)};
 }
@@ -222,7 +222,7 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 		connection_set_read(&in);
 		visit(ctx, value_read_bytes(&in));
 	}
-	value_read_bytes(&in); /* marks */
+	value_read_bytes(&in); /* credits */
 	CHECK(!in.is_bad);
 	visit(ctx, (struct bytes){in.at, (size_t)(in.end - in.at)});
 }
@@ -335,7 +335,7 @@ void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
 	for (size_t i = 0; i < r->n_sides; i++)
 		write_side(buf, &r->sides[i]);
 	write_olds(buf, r);
-	value_buf_bytes(buf, r->marks);
+	value_buf_bytes(buf, r->credits);
 	value_buf_put(buf, r->image.data, r->image.len);
 	kv->put(kv->ctx, row_key_bytes(&r->key),
 		(struct bytes){buf->data, buf->len});

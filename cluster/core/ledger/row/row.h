@@ -101,7 +101,7 @@ struct row {
 	struct row_old olds[ROW_OLDS]; /* the oldest first */
 	size_t n_olds;
 	bool is_insert, is_key_changed; /* as the head's change told */
-	struct bytes marks;   /* of the head's fields: conflict/fight.c */
+	struct bytes credits; /* of the head's fields: conflict/fight.c */
 	struct bytes image;   /* of the head: one change */
 	struct value_buf buf; /* the record as it was loaded */
 };
