@@ -82,6 +82,8 @@ bool define_has_sync(const struct define_text *d, const char *sync);
 struct evolve_side {
 	const Synod__Definition__Connection *connection;
 	const Synod__Definition__Side *was;
+	/* Its fields have the types that expressions give them there. */
+	const Synod__Definition__Table *table;
 	const struct connector *connector;
 	struct connector_target target;
 	struct connector_schema schema; /* now */

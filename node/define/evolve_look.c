@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/mapping.h"
 #include "connectors/part.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
@@ -109,7 +110,7 @@ static void look_for_news(struct evolve *v, size_t at)
 static const char *find_loss(const struct evolve *v,
 			     const struct evolve_side *s, size_t field)
 {
-	const Synod__Definition__Field *f = v->was->fields[field];
+	const Synod__Definition__Field *f = s->table->fields[field];
 	const struct connector_column *c =
 		compile_find_column(&s->schema, s->was->columns[field]);
 
@@ -193,6 +194,8 @@ int evolve_look(struct evolve *v, struct err *e)
 	memset(v->sides, 0, v->n_sides * sizeof(v->sides[0]));
 	for (size_t i = 0; i < v->n_sides; i++) {
 		v->sides[i].was = v->was->sides[i];
+		v->sides[i].table =
+			mapping_table(v->was, v->was->sides[i], arena);
 		int rc = describe(v, &v->sides[i], e);
 		v->sides[i].is_down = rc && v->ask->goal == EVOLVE_FOLLOW &&
 				      is_out_of_reach(rc);

@@ -126,6 +126,29 @@ static void test_a_column_comes_to_the_other_side(void **state)
 	close_world(&w);
 }
 
+/* Else a table that was dropped and made anew would never be whole again. */
+static void test_the_type_of_an_expression_is_no_change(void **state)
+{
+	static const struct fake_column columns[] = {ITEMS,
+						     COLOUR,
+						     {"b", "items", "colour",
+						      "INTEGER", VALUE_INT64,
+						      .is_nullable = true},
+						     {.table = NULL}};
+	struct world w;
+
+	fake_world.columns = columns;
+	open_world(&w, HEAD
+		   "    tables:\n"
+		   "      - { table: items, fields: [all, { column: colour, "
+		   "to_b: tonumber(v), from_b: tostring(v) }] }\n");
+	w.ask.goal = EVOLVE_FOLLOW;
+	assert_int_equal(evolve(&w), 0);
+	assert_int_equal(w.evolution.n_lines, 0);
+	assert_null(w.evolution.definition);
+	close_world(&w);
+}
+
 /* The process died between DDL and revision. */
 static void test_it_is_repeated_safely(void **state)
 {
@@ -455,6 +478,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup(name, setup)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_column_comes_to_the_other_side),
+		TEST(test_the_type_of_an_expression_is_no_change),
 		TEST(test_it_is_repeated_safely),
 		TEST(test_a_column_that_came_meanwhile_is_still_news),
 		TEST(test_what_is_in_force_is_left_alone),
