@@ -12,6 +12,11 @@ enum way {
 	WAY_NONE  /* copies have different forms, and one no way back */
 };
 
+/* Those from first on, and in front of end. */
+struct fields {
+	uint32_t first, end;
+};
+
 struct alike {
 	enum way *ways; /* one a field */
 	const struct compare_side *sides;
@@ -131,12 +136,22 @@ static void merge(struct alike *a, uint32_t field, const struct value *own,
 	value_buf_free(&buf);
 }
 
-void alike_row(struct alike *a, size_t side, struct reader_row *row)
+static bool is_mapped(const struct alike *a, uint32_t field)
 {
-	size_t size = row->n_values * sizeof *row->values;
+	for (size_t i = 0; i < a->n; i++)
+		if (mapping_of(&a->sides[i], field))
+			return true;
+	return false;
+}
 
-	arena_clear(&a->arena);
-	struct value *values = arena_copy(&a->arena, row->values, size);
+/* These fields of the row, into out. False: an expression fails,
+ * and out is as it was. */
+static bool make_alike(struct alike *a, size_t side,
+		       const struct reader_row *row, struct fields fields,
+		       struct value *out)
+{
+	struct value *values = arena_copy(&a->arena, row->values,
+					  row->n_values * sizeof *values);
 	struct convert_row from = {
 		.table_id = a->sides[side].table->table->id,
 		.values = values,
@@ -144,22 +159,40 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 		.arena = &a->arena,
 	};
 	for (uint32_t i = 0; i < from.n; i++)
-		if (is_aside(a, side, i))
+		if (i < fields.first || i >= fields.end || is_aside(a, side, i))
 			values[i] = (struct value){.state = VALUE_ABSENT};
 	if (convert_values(a->converts[side], CONVERT_TO_LOG, &from,
 			   &from.values, NULL))
-		return;
+		return false;
 	for (size_t i = 0; i < a->n; i++)
 		if (convert_values(a->converts[i], CONVERT_TO_SIDE, &from,
 				   &a->theirs[i], NULL))
-			return;
-	values = arena_copy(&a->arena, from.values, size);
-	for (uint32_t i = 0; i < from.n; i++)
+			return false;
+	for (uint32_t i = fields.first; i < fields.end; i++) {
+		out[i] = from.values[i];
 		if (a->ways[i] == WAY_NONE)
-			values[i] = (struct value){.state = VALUE_NULL};
+			out[i] = (struct value){.state = VALUE_NULL};
 		else
 			merge(a, i,
 			      is_aside(a, side, i) ? &row->values[i] : NULL,
-			      &values[i]);
+			      &out[i]);
+	}
+	return true;
+}
+
+void alike_row(struct alike *a, size_t side, struct reader_row *row)
+{
+	const uint32_t n = (uint32_t)row->n_values;
+
+	arena_clear(&a->arena);
+	struct value *values =
+		arena_copy(&a->arena, row->values, n * sizeof *values);
+	/* One by one, so that only the field which fails differs. */
+	if (!make_alike(a, side, row, (struct fields){0, n}, values))
+		for (uint32_t i = 0; i < n; i++)
+			if (is_mapped(a, i))
+				(void)make_alike(a, side, row,
+						 (struct fields){i, i + 1},
+						 values);
 	row->values = values;
 }

@@ -18,9 +18,9 @@ struct alike;
 int alike_new(const struct task_spec *spec, const struct compare_side *sides,
 	      size_t n, struct alike **out, struct err *e);
 void alike_free(struct alike *a); /* NULL is allowed */
-/* The row of that side gets other values, lent until the next call. One whose
- * expression fails stays as it is, and is like no other: then it is looked up,
- * and the capture says what is wrong. */
+/* The row of that side gets other values, lent until the next call. A field
+ * whose expression fails stays as it is, and is like no other: then the row is
+ * looked up, and the capture says what is wrong. */
 void alike_row(struct alike *a, size_t side, struct reader_row *row);
 
 #endif

@@ -86,6 +86,25 @@ static int count_differing(const char *const to[2], const char *const has[2])
 }
 #define TWO(a, b) ((const char *const[]){a, b})
 
+/* Of a row that is "Ann" at the source, and "Ann!" in the copy. */
+static uint64_t digest_field(struct alike *a, const Synod__Definition__Table *t,
+			     size_t side, size_t field)
+{
+	const struct value values[] = {
+		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
+		{.state = VALUE_SET,
+		 .type = VALUE_TEXT,
+		 .bytes = {(const uint8_t *)"Ann!", side ? 4 : 3}}};
+	struct reader_row row = {.values = values, .n_values = 2};
+	struct value_buf buf = {0};
+
+	alike_row(a, side, &row);
+	uint64_t out = compare_digest_value(t->fields[field],
+					    &row.values[field], &buf);
+	value_buf_free(&buf);
+	return out;
+}
+
 static void test_a_copy_is_taken_as_it_is(void **state)
 {
 	const char *const *both = TWO("v .. '!'", "v .. '!'");
@@ -106,11 +125,54 @@ static void test_different_forms_are_no_difference(void **state)
 		0);
 }
 
+static void test_a_field_that_fails_leaves_the_others_alike(void **state)
+{
+	struct connector_table tables[2];
+	struct compare_side sides[2];
+	struct alike *a = NULL;
+	struct declare d;
+
+	declare_init(&d);
+	declare_connection(&d, 1, "crm");
+	declare_connection(&d, 2, "one");
+	Synod__Definition__Sync *sync = declare_sync(
+		&d, 1, "s", catalog_bit(1) | catalog_bit(2), false);
+	Synod__Definition__Table *t = declare_table(&d, sync, 7, "customer");
+	map_name(&d, t->sides[1], "error('no')");
+	Synod__Definition__Mapping *both[] = {t->sides[1]->mappings[0], NULL};
+	both[0]->field = 0;
+	map_name(&d, t->sides[1], "v .. '!'");
+	both[1] = t->sides[1]->mappings[0];
+	struct catalog *catalog = catalog_of(&d.d);
+	t->sides[1]->mappings = both;
+	t->sides[1]->n_mappings = 2;
+	const struct task_spec spec = {.catalog = catalog};
+	for (uint32_t i = 0; i < 2; i++) {
+		tables[i] = (struct connector_table){.table = t,
+						     .side = t->sides[i]};
+		sides[i] = (struct compare_side){
+			.table = &tables[i],
+			.target.connection =
+				catalog_connection(catalog, i + 1)};
+	}
+	assert_int_equal(alike_new(&spec, sides, 2, &a, NULL), 0);
+
+	assert_int_not_equal(digest_field(a, t, 0, 0),
+			     digest_field(a, t, 1, 0));
+	assert_int_equal(digest_field(a, t, 0, 1), digest_field(a, t, 1, 1));
+
+	alike_free(a);
+	catalog_free(catalog);
+	declare_free(&d);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_copy_is_taken_as_it_is),
 		cmocka_unit_test(test_different_forms_are_no_difference),
+		cmocka_unit_test(
+			test_a_field_that_fails_leaves_the_others_alike),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
