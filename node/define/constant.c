@@ -8,6 +8,7 @@
 #include "connectors/part.h"
 #include "connectors/references.h"
 #include "connectors/text.h"
+#include "node/config/nearest.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -121,6 +122,29 @@ static int read_value(const struct compile_column *k, const char *text,
 		       : 0;
 }
 
+static void report_missing(struct table_work *w, const struct table_side *s,
+			   const struct define_constant *text)
+{
+	struct config_nearest near = config_nearest_init(text->column);
+	char guess[96] = "";
+
+	for (size_t i = 0; i < s->schema.n; i++)
+		config_nearest_try(&near, s->schema.columns[i].name);
+	if (near.best)
+		snprintf(guess, sizeof guess, "did you mean '%.64s'? Else ",
+			 near.best);
+	config_problem_add(w->c->problems, text->node->place, PROBLEM_REFERENCE,
+			   "there is no column '%.64s' in '%.64s' of '%.64s' "
+			   "for the constant",
+			   text->column, s->schema.table, s->name);
+	config_problem_note(
+		w->c->problems,
+		"%sadd it to the table and to its primary key; a table that is "
+		"not there yet is made so by config apply --create",
+		guess);
+	w->is_bad = true;
+}
+
 /* NULL: it was reported. */
 static Synod__Definition__Constant *
 make_constant(struct table_work *w, const struct table_side *s,
@@ -136,7 +160,7 @@ make_constant(struct table_work *w, const struct table_side *s,
 	struct err e = {0};
 
 	if (!c) {
-		table_report_column(w, s, text->column, text->node->place);
+		report_missing(w, s, text);
 		return NULL;
 	}
 	if (read_value(&column, text->value->text, arena, &v, &e)) {

@@ -91,6 +91,8 @@ static void test_what_is_no_constant_is_refused(void **state)
 		"a whole number or a text");
 	refused(THREE INTO("a", "sale", "{ c: shp, value: x }"), NULL,
 		"did you mean 'shop'");
+	refused(THREE INTO("a", "sale", "{ c: country, value: x }"), NULL,
+		"add it to the table and to its primary key");
 	refused(THREE INTO("a", "sale", "{ value: x }"), NULL, "has no column");
 	refused(THREE SHOP("a", "sale", "[x]"), NULL, "a single value");
 	refused(THREE SHOP("a", "sale", "''"), NULL, "has no value");
