@@ -507,7 +507,7 @@ bool definition_is_numbered(const Synod__Definition__Table *t)
 	       (t->n_fields < 2 || !t->fields[1]->is_key);
 }
 
-static bool is_site(const struct catalog *c, uint32_t id)
+bool definition_is_site(const struct catalog *c, uint32_t id)
 {
 	const Synod__Definition__Connection *k = catalog_connection(c, id);
 
@@ -529,7 +529,8 @@ static bool has_hub(const Synod__Definition__Table *t)
 bool definition_heeds(const struct catalog *c, uint32_t sync_id, uint32_t id,
 		      uint32_t other_id)
 {
-	if (id == other_id || !is_site(c, id) || !is_site(c, other_id))
+	if (id == other_id || !definition_is_site(c, id) ||
+	    !definition_is_site(c, other_id))
 		return true;
 	const Synod__Definition__Sync *s = catalog_sync(c, sync_id);
 	if (!s || !s->is_two_way)

@@ -67,6 +67,8 @@ bool definition_knows_columns(const Synod__Definition__Sync *s,
 /* Equal in every field, as they are packed. */
 bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b);
 
+/* Is the connection one of a list of sites? */
+bool definition_is_site(const struct catalog *c, uint32_t id);
 /* Does the one connection need the other one to heal or review what it has of
  * the sync? A site does not need other sites, which may be away, where a hub
  * has all rows. */

@@ -476,28 +476,26 @@ static bool port_is_hindered(void *ctx, uint32_t sync_id)
 	return is_hindered;
 }
 
-static bool port_is_heard(void *ctx, uint32_t sync_id)
+static connection_set port_heard(void *ctx, uint32_t sync_id)
 {
 	struct runner_task *t = ctx;
 	const Synod__Definition__Sync *sync =
 		catalog_sync(t->spec.catalog, sync_id);
 	struct view *view = decided_view(&t->run->ground->machine.decided);
-	bool is_heard = !runner_task_asks(t) && view && sync;
+	const bool is_known = !runner_task_asks(t) && view && sync;
+	connection_set heard = 0;
 
-	for (size_t i = 0; is_heard && i < sync->n_connection_ids; i++) {
+	for (size_t i = 0; is_known && i < sync->n_connection_ids; i++) {
 		const struct task *task = tasks_find(
 			&view->tasks, task_capture_id(sync->connection_ids[i]));
-		is_heard =
-			!task ||
-			!definition_heeds(view->catalog, sync_id,
-					  task_connection(t->id),
-					  sync->connection_ids[i]) ||
-			(task->code == 0 &&
-			 task->state ==
-				 SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING);
+		if (!task ||
+		    (task->code == 0 &&
+		     task->state ==
+			     SYNOD__COMMAND__TASK_REPORT__STATE__RUNNING))
+			heard |= catalog_bit(sync->connection_ids[i]);
 	}
 	view_unref(view);
-	return is_heard;
+	return heard;
 }
 
 /* -- what it says -----------------------------------------------------------
@@ -715,7 +713,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.parking = port_parking,
 		.seen = port_seen,
 		.state = port_state,
-		.is_heard = port_is_heard,
+		.heard = port_heard,
 		.replay = port_replay,
 		.waiting = port_waiting,
 		.stranded = port_stranded,

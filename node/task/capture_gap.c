@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/core/definition.h"
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"
@@ -285,14 +286,21 @@ static void put_off(struct capture *c, const struct err *e)
 	report(c, &told);
 }
 
-bool capture_is_loaded(const struct capture *c, const struct connector_table *t)
+bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
+		       connection_set without)
 {
+	const struct catalog *catalog = c->spec->catalog;
+	const uint32_t sync_id = catalog_table(catalog, t->table->id)->sync->id;
 	uint64_t index;
 
 	for (size_t i = 0; i < t->table->n_sides; i++) {
 		const Synod__Definition__Side *side = t->table->sides[i];
 
 		if (side->is_source &&
+		    !(without & catalog_bit(side->connection_id)) &&
+		    definition_heeds(catalog, sync_id,
+				     task_connection(c->spec->id),
+				     side->connection_id) &&
 		    !task_has_loaded(c->spec, c->ports, side->connection_id,
 				     t->table->id, &index))
 			return false;
@@ -307,7 +315,8 @@ static bool are_all_loaded(const struct capture *c)
 	for (size_t i = g->at; i < g->n; i++)
 		if (!capture_is_loaded(
 			    c,
-			    task_tables_find(&c->tables, g->list[i].table_id)))
+			    task_tables_find(&c->tables, g->list[i].table_id),
+			    0))
 			return false;
 	return true;
 }
@@ -353,7 +362,7 @@ static void begin_table(struct capture *c)
 
 	if (capture_now(c) < g->due_us)
 		return;
-	if (!capture_is_loaded(c, t)) {
+	if (!capture_is_loaded(c, t, 0)) {
 		g->due_us = capture_now(c) + GAP_LOOK_US;
 		return;
 	}

@@ -56,6 +56,8 @@ struct capture_review {
 	int64_t rested_us;      /* by then it has made up for its reading */
 	size_t next_sync;       /* place in the definition */
 	bool is_told;           /* that it cannot be done */
+	struct review_part *parts; /* one a sync that was reviewed in part */
+	size_t n_parts;
 };
 
 /* Copies that are compared with their source: capture_mend.c. */
@@ -202,10 +204,10 @@ void capture_gap_begin(struct capture *c);
 void capture_gap_end(struct capture *c);
 /* May the source still lack rows that it had? */
 bool capture_gap_is_restoring(const struct capture *c);
-/* Have all sides told the rows that they had before the sync? Until then a
- * comparison would take them for rows that went here. */
-bool capture_is_loaded(const struct capture *c,
-		       const struct connector_table *t);
+/* Have the sides that it is compared with told the rows that they had before
+ * the sync? Until then a comparison would take them for rows that went here. */
+bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
+		       connection_set without);
 /* Between two polls: give the source the rows that differ. */
 int capture_gap_step(struct capture *c, struct err *e);
 /* Behind a poll: whose rows win, where the source lacks a tail. */

@@ -147,7 +147,7 @@ static bool choose(struct capture *c, struct mend *m)
 		const struct due_copy *it = &d.list[i];
 		m->table = &c->tables.list[it->place];
 		if (!is_behind(it->copy, x->last) || !is_written(c, it->copy) ||
-		    !capture_is_loaded(c, m->table) ||
+		    !capture_is_loaded(c, m->table, 0) ||
 		    task_owes(c->spec, c->ports, it->copy.table_id,
 			      m->table->side))
 			continue;

@@ -7,11 +7,16 @@
  *   rests ─due─▶ settles ─all has arrived─▶ compares ─▶ says so, and rests
  *                   ▲── once: it has found rows ──┘
  *
+ * What this side has lost shows against each other one by itself. So sites that
+ * are away are left out, and the review is said to be done only when it was
+ * made with all that count.
+ *
  * Nothing is kept but the entry at its end: another owner begins anew. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/core/command.h"
+#include "cluster/core/definition.h"
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"
@@ -29,16 +34,27 @@ enum {
 	REVIEW_FAMILY_US = 60 * 1000 * 1000, /* foreign keys are believed */
 };
 
+/* The last review of a sync that had to leave sites out. */
+struct review_part {
+	uint32_t sync_id;
+	uint64_t crossed;
+	connection_set sides;
+};
+
 /* Of one sync. While there is a heal, its thread has the middle part. */
 struct review {
 	struct capture *c;
 	const Synod__Definition__Sync *sync;
 	struct ledger_review last, now;
+	connection_set heeded; /* the sides that count, with this one */
+	connection_set needed; /* of these: it cannot do without them */
+	connection_set sides;  /* of these: they are compared */
 	bool has_moved_silently;
 	struct ledger_doubt *doubts; /* one a table of the capture */
 
 	enum family_doubt *verdicts; /* likewise */
 	size_t next;
+	bool has_compared;
 
 	uint64_t mark; /* what has to arrive first */
 	int64_t mark_us, worked_us;
@@ -59,23 +75,32 @@ static bool is_of_sync(const struct review *r, const struct connector_table *t)
 struct arrival {
 	const Synod__Definition__Sync *sync;
 	uint64_t mark;
-	bool is_there;
+	connection_set lagging;
 };
 
 static void read_arrival(const struct kv *kv, void *arg)
 {
 	struct arrival *a = arg;
 
-	a->is_there = ledger_has_arrived(kv, a->sync, a->mark);
+	a->lagging = ledger_lagging(kv, a->sync, a->mark);
+}
+
+/* The sides that are compared, and have all up to the mark. */
+static connection_set arrived(const struct review *r, uint64_t mark)
+{
+	const struct task_ports *p = r->c->ports;
+	struct arrival a = {.sync = r->sync, .mark = mark};
+
+	if (p->state(p->ctx, read_arrival, &a) < mark)
+		return 0;
+	return r->sides & ~a.lagging;
 }
 
 static bool has_arrived(void *ctx, uint64_t mark)
 {
 	const struct review *r = ctx;
-	const struct task_ports *p = r->c->ports;
-	struct arrival a = {.sync = r->sync, .mark = mark};
 
-	return p->state(p->ctx, read_arrival, &a) >= mark && a.is_there;
+	return arrived(r, mark) == r->sides;
 }
 
 static int next_table(void *ctx, struct heal_table *out, struct err *e)
@@ -107,6 +132,7 @@ static int next_table(void *ctx, struct heal_table *out, struct err *e)
 		}
 		*out = (struct heal_table){
 			.table = t,
+			.without = ~r->sides,
 			.still_us = REVIEW_STILL_US,
 			.refers = family_refers(c->review.family, r->next),
 			/* What others wrote under the old keys has met no row
@@ -114,6 +140,7 @@ static int next_table(void *ctx, struct heal_table *out, struct err *e)
 			.lacks_values = r->has_moved_silently &&
 					r->verdicts[r->next] == FAMILY_REKEYED};
 		r->next++;
+		r->has_compared = true;
 		return 1;
 	}
 	return 0;
@@ -145,12 +172,52 @@ static bool is_ours(const struct capture *c,
 	return false;
 }
 
+static void find_sides(struct review *r)
+{
+	const struct catalog *catalog = r->c->spec->catalog;
+	const uint32_t own_id = task_connection(r->c->spec->id);
+
+	for (size_t i = 0; i < r->sync->n_connection_ids; i++) {
+		const uint32_t id = r->sync->connection_ids[i];
+
+		if (!definition_heeds(catalog, r->sync->id, own_id, id))
+			continue;
+		r->heeded |= catalog_bit(id);
+		if (id == own_id || !definition_is_site(catalog, id))
+			r->needed |= catalog_bit(id);
+	}
+	r->sides =
+		r->heeded & r->c->ports->heard(r->c->ports->ctx, r->sync->id);
+}
+
+static struct review_part *part_of(const struct review *r)
+{
+	const struct capture_review *x = &r->c->review;
+
+	for (size_t i = 0; i < x->n_parts; i++)
+		if (x->parts[i].sync_id == r->sync->id)
+			return &x->parts[i];
+	return NULL;
+}
+
+/* Are its sides enough, and can they tell more than they did last time? */
+static bool is_worthwhile(const struct review *r)
+{
+	const struct review_part *last = part_of(r);
+
+	if ((r->needed & ~r->sides) ||
+	    r->sides == catalog_bit(task_connection(r->c->spec->id)))
+		return false;
+	return !last || last->crossed != r->now.crossed ||
+	       (r->sides & ~last->sides);
+}
+
 /* Else rows are missing for reasons of their own. */
 static bool is_whole(const struct review *r)
 {
 	const struct task_ports *p = r->c->ports;
 
-	return !r->c->gap && p->is_heard(p->ctx, r->sync->id) &&
+	return !r->c->gap && !(r->sides & ~p->heard(p->ctx, r->sync->id)) &&
 	       !p->is_paused(p->ctx, r->sync->id, 0);
 }
 
@@ -160,7 +227,7 @@ static bool is_loaded(const struct review *r)
 
 	for (size_t i = 0; i < t->n; i++)
 		if (is_of_sync(r, &t->list[i]) && !t->list[i].is_load_put_off &&
-		    !capture_is_loaded(r->c, &t->list[i]))
+		    !capture_is_loaded(r->c, &t->list[i], ~r->sides))
 			return false;
 	return true;
 }
@@ -181,17 +248,27 @@ static void settle(struct review *r)
 	r->next = 0;
 }
 
+static void forget_family(struct capture *c)
+{
+	family_close(c->review.family);
+	c->review.family = NULL;
+}
+
 static void begin(struct capture *c, const Synod__Definition__Sync *sync)
 {
 	struct review r = {.c = c, .sync = sync};
 
 	c->ports->state(c->ports->ctx, read_doubts, &r);
-	if (!r.doubts || !has_rested(&r) || !is_whole(&r) || !is_loaded(&r)) {
+	if (!r.doubts)
+		return;
+	find_sides(&r);
+	if (!has_rested(&r) || !is_worthwhile(&r) || !is_whole(&r) ||
+	    !is_loaded(&r)) {
 		free(r.doubts);
 		return;
 	}
 	if (capture_now(c) - c->review.family_us > REVIEW_FAMILY_US)
-		capture_review_end(c);
+		forget_family(c);
 	r.verdicts = mem_zero(c->tables.n + 1, sizeof *r.verdicts);
 	settle(&r);
 	c->review.at_hand = mem_alloc(sizeof r);
@@ -245,8 +322,10 @@ void capture_review_end(struct capture *c)
 {
 	if (c->review.at_hand)
 		rest(c->review.at_hand, 0);
-	family_close(c->review.family);
-	c->review.family = NULL;
+	forget_family(c);
+	free(c->review.parts);
+	c->review.parts = NULL;
+	c->review.n_parts = 0;
 }
 
 /* If it is lost on its way, the review is made once more. */
@@ -267,6 +346,19 @@ static void say_done(const struct review *r)
 	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
 	blob_unref(sealed);
 	c->review.is_told = false;
+}
+
+/* It stays due, for those that were left out. */
+static void keep_part(const struct review *r)
+{
+	struct capture_review *x = &r->c->review;
+	struct review_part *part = part_of(r);
+
+	if (!part) {
+		x->parts = mem_grow(x->parts, (x->n_parts + 1) * sizeof *part);
+		part = &x->parts[x->n_parts++];
+	}
+	*part = (struct review_part){r->sync->id, r->now.crossed, r->sides};
 }
 
 static void put_off(struct review *r, const struct err *why)
@@ -346,6 +438,15 @@ static int give(struct review *r, const struct heal_look *look, struct err *e)
 }
 
 /* -- step by step ---------------------------------------------------------- */
+/* Others get their turn, unless only sites are late: it goes on without them.
+ */
+static void stop_waiting(struct review *r)
+{
+	r->sides = arrived(r, r->mark);
+	if (!is_worthwhile(r))
+		rest(r, 0);
+}
+
 static void step_settling(struct review *r)
 {
 	const struct heal_plan plan = {.spec = r->c->spec,
@@ -357,7 +458,7 @@ static void step_settling(struct review *r)
 
 	if (!has_arrived(r, r->mark)) {
 		if (capture_now(r->c) - r->mark_us > REVIEW_SETTLE_US)
-			rest(r, 0);
+			stop_waiting(r);
 	} else if (heal_begin(&plan, &r->heal, &e)) {
 		put_off(r, &e);
 	}
@@ -380,7 +481,10 @@ static int step_comparing(struct review *r, struct err *e)
 		r->is_again = true;
 	} else if (look.is_done) {
 		/* Of rows that did not stand still nothing is known. */
-		if (look.n_moving == 0)
+		if (look.n_moving == 0 && r->has_compared &&
+		    r->sides != r->heeded)
+			keep_part(r);
+		else if (look.n_moving == 0)
 			say_done(r);
 		rest(r, REVIEW_REST_US);
 	}

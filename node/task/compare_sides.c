@@ -13,6 +13,7 @@ struct asker {
 	const struct task_ports *ports;
 	const Synod__Definition__Table *table;
 	uint32_t only_id;
+	connection_set without;
 };
 
 static void init(struct compare_sides *s, const Synod__Definition__Table *t)
@@ -53,6 +54,8 @@ static bool is_heeded(const struct compare_sides *s, const struct asker *a,
 {
 	const struct catalog *c = a->spec->catalog;
 
+	if (a->without & catalog_bit(side->connection_id))
+		return false;
 	if (a->only_id)
 		return a->only_id == side->connection_id;
 	return s->owns_first ||
@@ -88,7 +91,7 @@ int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 	const struct asker a = {
 		spec, ports,
 		catalog_table(spec->catalog, first->table->id)->table,
-		of->only_id};
+		of->only_id, of->without};
 
 	init(s, a.table);
 	s->tables[0] = *first;
@@ -103,7 +106,7 @@ int compare_sides_open_table(struct compare_sides *s,
 			     const struct task_ports *ports,
 			     const struct catalog_table *t, struct err *e)
 {
-	const struct asker a = {spec, ports, t->table, 0};
+	const struct asker a = {spec, ports, t->table, 0, 0};
 	size_t i = 0;
 
 	init(s, a.table);

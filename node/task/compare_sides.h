@@ -17,7 +17,8 @@ struct compare_sides {
 
 struct compare_first {
 	const struct connector_table *table;
-	uint32_t only_id; /* the one connection to compare with; 0: all */
+	uint32_t only_id;       /* the one connection to compare with; 0: all */
+	connection_set without; /* these are left out */
 };
 /* The table as spec's own connection has it, borrowed with its condition
  * as spec and ports are. The others are those that its changes go to, and in a

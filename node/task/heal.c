@@ -87,7 +87,7 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 {
 	const struct catalog_table *known =
 		catalog_table(h->spec->catalog, t->table->table->id);
-	const struct compare_first first = {t->table, t->only_id};
+	const struct compare_first first = {t->table, t->only_id, t->without};
 
 	CHECK(known != NULL);
 	h->sync_id = known->sync->id;

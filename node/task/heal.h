@@ -20,7 +20,8 @@ struct heal;
 /* A table of the capture's connection; the rest as in compare.h. */
 struct heal_table {
 	const struct connector_table *table;
-	uint32_t only_id; /* as in compare_sides.h */
+	uint32_t only_id;       /* as in compare_sides.h */
+	connection_set without; /* likewise */
 	bool is_settled, is_parted, spares_others;
 	int64_t still_us;
 	const bool *refers;

@@ -182,9 +182,9 @@ struct task_ports {
 	uint64_t (*state)(void *ctx,
 			  void (*read)(const struct kv *kv, void *arg),
 			  void *arg);
-	/* Do the captures of all sides of the sync run, and has none a gap?
-	 * There with `state`. */
-	bool (*is_heard)(void *ctx, uint32_t sync_id);
+	/* The sides of the sync whose captures run, and have no gap. There with
+	 * `state`. */
+	connection_set (*heard)(void *ctx, uint32_t sync_id);
 	/* Is the sync (or this table of it) paused? Table 0: the sync alone. */
 	bool (*is_paused)(void *ctx, uint32_t sync_id, uint32_t table_id);
 	/* Is this table paused by itself, and what the task's connection does

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
 enum { TILLS = 10, PRICES = 40, WRITES = 12, SQL_MAX = 1024, QUIET_MS = 1500 };
@@ -229,7 +230,7 @@ static void kill_owner(struct shop *s, const char *task)
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static void define(struct shop *s, const char *holds)
+static void define_with(struct shop *s, const char *holds, const char *more)
 {
 	char text[4 * SQL_MAX];
 
@@ -239,11 +240,16 @@ static void define(struct shop *s, const char *holds)
 		       "sites: [1..%u] }\n"
 		       "syncs:\n"
 		       "  sales:\n    between: [a, tills]\n"
-		       "    tables: [{ table: sale, holds: { tills: %s } }]\n"
+		       "    tables: [{ table: sale, holds: { tills: %s } }%s]\n"
 		       "  prices: { from: a, to: tills, tables: [price] }\n",
-		       s->rig.a.yaml, s->rig.dir, s->n, holds);
+		       s->rig.a.yaml, s->rig.dir, s->n, holds, more);
 	stage_define(&s->rig.stage, text);
 	stage_wait_running(&s->rig.stage);
+}
+
+static void define(struct shop *s, const char *holds)
+{
+	define_with(s, holds, "");
 }
 
 static void open_shop(struct shop *s, unsigned n)
@@ -330,11 +336,67 @@ static void test_another_filter_is_made_right(void **state)
 	close_shop(&s);
 }
 
+#define LINE                                                               \
+	"CREATE TABLE line (id bigint PRIMARY KEY, till bigint NOT NULL, " \
+	"sale text"
+#define CASCADES " REFERENCES sale (id) ON DELETE CASCADE)"
+
+static void wait_count(struct shop *s, unsigned at, const char *rows, int64_t n)
+{
+	char sql[SQL_MAX];
+
+	(void)snprintf(sql, sizeof sql, "SELECT count(*) FROM %s", rows);
+	acts_wait_number(&s->rig.stage, at ? &s->tills[at].side : &s->rig.a,
+			 sql, n);
+}
+
+/* The hub and till 2 have a cascade. Till 3 is away, and a sale waits for it.
+ */
+static void test_a_till_that_is_away_holds_up_no_review(void **state)
+{
+	struct shop s;
+
+	open_shop(&s, 3);
+	run(&s, 0,
+	    LINE CASCADES "; ALTER TABLE line REPLICA IDENTITY FULL;"
+			  "INSERT INTO sale VALUES ('one', 1, 0), ('two', 2, "
+			  "0), ('three', 3, 0);"
+			  "INSERT INTO line VALUES (1, 1, 'one'), (2, 2, "
+			  "'two'), (3, 3, 'three')");
+	for (unsigned at = 1; at <= s.n; at++)
+		run(&s, at, LINE "%s", at == 2 ? CASCADES : ")");
+	define_with(&s, "till = $site",
+		    ", { table: line, holds: { tills: till = $site } }");
+	for (unsigned at = 1; at <= s.n; at++)
+		wait_count(&s, at, "line", 1);
+	run(&s, 3, "DELETE FROM sale WHERE id = 'three'");
+	wait_count(&s, 0, "line WHERE id = 3", 0);
+	run(&s, 3, "INSERT INTO sale VALUES ('three', 3, 0)");
+	wait_count(&s, 0, "sale WHERE id = 'three'", 1);
+	set_away(&s, 3, true);
+	run(&s, 0, "INSERT INTO sale VALUES ('waits', 3, 0)");
+
+	run(&s, 1, "DELETE FROM sale WHERE id = 'one'");
+	wait_count(&s, 0, "sale WHERE id = 'one'", 0);
+	run(&s, 1, "INSERT INTO sale VALUES ('one', 1, 0)");
+	run(&s, 0, "UPDATE sale SET till = 1 WHERE id = 'two'");
+	wait_count(&s, 2, "sale WHERE id = 'two'", 0);
+	run(&s, 0, "UPDATE sale SET till = 2 WHERE id = 'two'");
+
+	wait_count(&s, 2, "line WHERE id = 2", 1);
+	wait_count(&s, 0, "line WHERE id = 1", 1);
+	/* The hub has not forgotten to look at the one that it left out. */
+	set_away(&s, 3, false);
+	wait_count(&s, 0, "line", 3);
+	close_shop(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_till_ends_with_its_part),
 		cmocka_unit_test(test_another_filter_is_made_right),
+		cmocka_unit_test(test_a_till_that_is_away_holds_up_no_review),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

@@ -71,9 +71,10 @@ static void test_a_delete_crosses_what_its_maker_has_not_seen(void **state)
 
 	assert_int_equal(ledger_doubt_of(&r->kv, 1).crossed, gone);
 	echo(r, WEST, made);
-	assert_false(ledger_has_arrived(&r->kv, r->pair, r->index));
+	assert_true(ledger_lagging(&r->kv, r->pair, r->index) ==
+		    catalog_bit(EAST));
 	echo(r, EAST, gone);
-	assert_true(ledger_has_arrived(&r->kv, r->pair, r->index));
+	assert_true(ledger_lagging(&r->kv, r->pair, r->index) == 0);
 
 	rig_reload(r);
 	assert_true(is_due(r, WEST, &now));

@@ -240,15 +240,18 @@ bool ledger_review_is_due(const struct kv *kv,
 	return true;
 }
 
-bool ledger_has_arrived(const struct kv *kv,
-			const Synod__Definition__Sync *sync, uint64_t index)
+connection_set ledger_lagging(const struct kv *kv,
+			      const Synod__Definition__Sync *sync,
+			      uint64_t index)
 {
+	connection_set lagging = 0;
+
 	for (size_t i = 0; i < sync->n_connection_ids; i++) {
 		uint32_t id = sync->connection_ids[i];
 		uint64_t seen = ledger_seen(kv, task_apply_id(sync->id, id));
 		if (seen < index &&
 		    seen < read_slot(kv, side_key(sync->id, id), SENT))
-			return false;
+			lagging |= catalog_bit(id);
 	}
-	return true;
+	return lagging;
 }

@@ -37,9 +37,11 @@ bool ledger_review_is_due(const struct kv *kv,
 			  const Synod__Definition__Sync *sync,
 			  const struct ledger_review *last,
 			  struct ledger_review *out);
-/* Is each side seen to have applied what it was sent up to this entry? */
-bool ledger_has_arrived(const struct kv *kv,
-			const Synod__Definition__Sync *sync, uint64_t index);
+/* The sides that are not seen to have applied what they were sent up to this
+ * entry. */
+connection_set ledger_lagging(const struct kv *kv,
+			      const Synod__Definition__Sync *sync,
+			      uint64_t index);
 
 /* The command. False: refused. */
 bool ledger_review(const struct ledger_world *w,
