@@ -135,13 +135,13 @@ struct tally {
 
 static struct tally take_tally(struct shop *s)
 {
-	Synod__Admin__OverviewRequest body =
-		SYNOD__ADMIN__OVERVIEW_REQUEST__INIT;
+	Synod__Admin__OverviewRequest body;
 	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
 	struct tally t = {
 		.written = link_number(
 			s->hub, "SELECT sum(xmin::text::bigint) FROM sale")};
 
+	synod__admin__overview_request__init(&body);
 	question.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
 	question.overview = &body;
 	Synod__Admin__Response *answer = stage_ask(&s->rig.stage, &question);
