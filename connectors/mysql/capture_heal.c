@@ -379,7 +379,9 @@ int my_capture_probe_step(struct capture_handle *h,
 		    order < p->passed ||
 		    !my_probe_is_settled(p, &h->load.history))
 			return 0;
-		my_probe_give(p, &h->load.history, room, e);
+		int rc = my_probe_give(p, &h->load.history, room, e);
+		if (rc)
+			return rc;
 		count_probe(h, position_find(&h->at.tables,
 					     p->fetch.table->table->id));
 	}
