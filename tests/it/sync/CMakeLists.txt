@@ -3,16 +3,14 @@
 synod_test(sync.pg_server LABELS it TIMEOUT 300
   SOURCES pg_server_test.c NEEDS synod_pg_server)
 
-add_library(synod_postgres_rig STATIC
-  postgres_gap.c postgres_rig.c postgres_sink.c)
-target_link_libraries(synod_postgres_rig
-  PUBLIC synod_pg_server synod_postgres test_told PkgConfig::CMOCKA m
-  PRIVATE synod_strict)
 set(nouns adding altered apply before capture copy differential follow gap load
   halves newer news pieces preflight probe reader repair servers sets spans watch yield)
 foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)
+endforeach()
+foreach(noun gap probe)
+  target_sources(test_sync_postgres_${noun} PRIVATE postgres_gap.c)
 endforeach()
 synod_test(sync.postgres_quiet LABELS it nightly TIMEOUT 900
   SOURCES postgres_quiet_test.c NEEDS synod_postgres_rig)

@@ -8,11 +8,6 @@ synod_test(sync.my_server LABELS it TIMEOUT 300
 synod_test(sync.my_side LABELS it TIMEOUT 300
   SOURCES my_side_test.c NEEDS synod_my_server synod_sides)
 
-add_library(synod_mysql_rig STATIC mysql_rig.c mysql_sink.c)
-target_link_libraries(synod_mysql_rig
-  PUBLIC synod_my_server synod_mysql test_told PkgConfig::CMOCKA m
-  PRIVATE synod_strict)
-
 foreach(noun altered apply before capture differential evolve load missed names owners preflight roundtrip
         played takeover told values xa)
   synod_test(sync.mysql_${noun} LABELS it TIMEOUT 300

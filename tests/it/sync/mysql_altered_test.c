@@ -1,7 +1,7 @@
 /* An ALTER that gives rows other values, which the binlog tells as a text
  * alone: that table heals, whether it was read meanwhile or not. One that
  * leaves them alone costs nothing. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 static uint64_t epoch;
 static int last_id;
 
@@ -21,28 +21,26 @@ static void begin(const char *database)
 {
 	epoch = 10;
 	last_id = 2;
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig,
-		      "create table t(id int primary key, a int, b int, n "
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key, a int, b int, n "
 		      "decimal(10,2), v varchar(20), e enum('x','y')); "
 		      "create table calm(id int primary key); "
 		      "insert into t values (1, 1, 2, 3.14, 'x', 'x'), "
 		      "(2, 3, 4, 2.72, 'y', 'y')");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_plan(&rig, 8, "calm", true);
-	mysql_rig_start(&rig, ++epoch);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_clear(&rig);
+	rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 8, "calm", true);
+	rig_start(&rig, ++epoch);
+	rig_await_loaded(&rig);
+	rig_clear(&rig);
 }
 
 static void heal(void)
 {
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_probe(&rig, 7, NULL, 0, true);
-	while (mysql_rig_healing(&rig))
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, NULL) >=
-			    0);
-	mysql_rig_clear(&rig);
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_probe(&rig, 7, NULL, 0, true);
+	while (rig_healing(&rig))
+		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
+	rig_clear(&rig);
 }
 
 /* Polls past a row behind the ALTER. 0, or the error that came. */
@@ -52,12 +50,12 @@ static int poll_past_row(void)
 	int n = 0;
 
 	snprintf(sql, sizeof sql, "insert into t(id) values (%d)", ++last_id);
-	mysql_rig_run(&rig, sql);
+	rig_run(&rig, sql);
 	while (n >= 0 && rig.n_lines == 0)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 100, NULL);
+		n = rig_poll(&rig, RIG_BATCH, 100, NULL);
 	for (int i = 0; i < 2 && n >= 0; i++)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 10, NULL);
-	mysql_rig_clear(&rig);
+		n = rig_poll(&rig, RIG_BATCH, 10, NULL);
+	rig_clear(&rig);
 	return n < 0 ? n : 0;
 }
 
@@ -88,15 +86,15 @@ static const struct change_sql changes[] = {
 
 static void alter(const struct change_sql *change)
 {
-	mysql_rig_run(&rig, change->sql);
+	rig_run(&rig, change->sql);
 	int error = poll_past_row();
 	if (error != (change->is_healed ? ERR_GAP : 0))
 		fail_msg("%s: %s", change->sql, err_name(error));
 	if (error) {
-		assert_false(mysql_rig_leave_gap(&rig, ++epoch));
+		assert_false(rig_leave_gap(&rig, ++epoch));
 		heal();
 	}
-	assert_int_equal(mysql_rig_healing(&rig), 0);
+	assert_int_equal(rig_healing(&rig), 0);
 }
 
 static void test_other_values_are_noticed_while_it_is_read(void **state)
@@ -104,7 +102,7 @@ static void test_other_values_are_noticed_while_it_is_read(void **state)
 	begin("running");
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
 		alter(&changes[i]);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* What is done to tables every night, and how tools put a copy into the place
@@ -133,21 +131,21 @@ static void test_a_table_that_gets_other_rows_heals(void **state)
 	};
 
 	begin("others");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "drop table t; create table t(id int primary key, "
-			    "a int) partition by range (id) (partition p1 "
-			    "values less than (100), partition p2 values less "
-			    "than (200))");
+	rig_stop(&rig);
+	rig_run(&rig, "drop table t; create table t(id int primary key, "
+		      "a int) partition by range (id) (partition p1 "
+		      "values less than (100), partition p2 values less "
+		      "than (200))");
 	rig.n_tables = 0;
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_plan(&rig, 8, "calm", true);
+	rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 8, "calm", true);
 	value_buf_free(&rig.position);
-	mysql_rig_start(&rig, ++epoch);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_clear(&rig);
+	rig_start(&rig, ++epoch);
+	rig_await_loaded(&rig);
+	rig_clear(&rig);
 	for (size_t i = 0; i < sizeof list / sizeof *list; i++)
 		alter(&list[i]);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* A dump that is read back is older than what the others have: they win, once
@@ -160,19 +158,19 @@ static void test_a_table_that_was_made_anew_waits_for_a_person(void **state)
 
 	begin("anew");
 	rig.tables[0].is_two_way = true;
-	mysql_rig_run(&rig, "drop table t; create table t(id int primary key, "
-			    "a int, b int, n decimal(10,2), v varchar(20), e "
-			    "enum('x','y')); insert into t (id) values (1)");
+	rig_run(&rig, "drop table t; create table t(id int primary key, "
+		      "a int, b int, n decimal(10,2), v varchar(20), e "
+		      "enum('x','y')); insert into t (id) values (1)");
 	while (n >= 0)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 50, &e);
+		n = rig_poll(&rig, RIG_BATCH, 50, &e);
 	assert_int_equal(n, ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "table t: it was dropped and made "
 				       "anew"));
-	mysql_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(
 		connector_mariadb.capture.healing(rig.capture, &healing, 1), 1);
 	assert_true(healing.is_restore);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* What a column was before that is not known: it heals where a type was said
@@ -181,18 +179,18 @@ static void test_other_values_are_noticed_by_the_next_start(void **state)
 {
 	begin("stopped");
 	for (size_t i = 0; i < 9; i++) {
-		mysql_rig_stop(&rig);
-		mysql_rig_run(&rig, changes[i].sql);
-		mysql_rig_start(&rig, ++epoch);
+		rig_stop(&rig);
+		rig_run(&rig, changes[i].sql);
+		rig_start(&rig, ++epoch);
 		int error = poll_past_row();
 		if (error != (changes[i].is_healed ? ERR_GAP : 0))
 			fail_msg("%s: %s", changes[i].sql, err_name(error));
 		if (!error)
 			continue;
-		assert_false(mysql_rig_leave_gap(&rig, ++epoch));
+		assert_false(rig_leave_gap(&rig, ++epoch));
 		heal();
 	}
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_a_column_that_we_make_wider_has_its_values(void **state)
@@ -202,13 +200,13 @@ static void test_a_column_that_we_make_wider_has_its_values(void **state)
 	struct err e = {0};
 
 	begin("ours");
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
 	if (connector_mariadb.alter.column(&rig.target, &wider, &e))
 		fail_msg("%s", e.text);
-	mysql_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(poll_past_row(), 0);
-	assert_int_equal(mysql_rig_healing(&rig), 0);
-	mysql_rig_close(&rig);
+	assert_int_equal(rig_healing(&rig), 0);
+	rig_close(&rig);
 }
 
 static int end(void **state)

@@ -1,6 +1,7 @@
 /* The MariaDB connector writes: all or nothing, and which rows stand in the
  * way. */
-#include "tests/it/sync/mysql_sink.h"
+#include "tests/it/connector/mysql_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,22 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+/* The row gets another key, and nothing else. */
+static void sink_add_move(struct change_writer *w, int64_t from, int64_t to)
+{
+	const struct value values[2] = {
+		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = to},
+		{.state = VALUE_UNCHANGED}};
+	const struct change_row row = {.op = CHANGE_MOVE,
+				       .table_id = 1,
+				       .key = rig_key(&sink.target, to),
+				       .old_key = rig_key(&sink.target, from),
+				       .values = values,
+				       .n_values = 2};
+
+	change_add(w, &row);
+}
 
 static void test_apply_writes_every_kind_of_change(void **state)
 {
@@ -30,10 +47,10 @@ static void test_apply_writes_every_kind_of_change(void **state)
 	sink_add(&w, CHANGE_PUT, 5, "it's \\ back\n");
 	sink_add_move(&w, 6, 60);
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=first,2=again,3=null,5=it's \\ back\n,60=first");
+	sink_expect_rows("1=first,2=again,3=null,5=it's \\ back\n,60=first");
 	assert_string_equal(
-		mysql_rig_text(&sink.target,
-			       "select applied_index from _synod_checkpoint"),
+		rig_text(&sink.target,
+			 "select applied_index from _synod_checkpoint"),
 		"1");
 
 	sink_begin(&w);
@@ -41,7 +58,7 @@ static void test_apply_writes_every_kind_of_change(void **state)
 	change_add(&w, &all);
 	sink_add(&w, CHANGE_PUT, 8, "");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("8=");
+	sink_expect_rows("8=");
 	sink_close();
 }
 
@@ -55,16 +72,16 @@ static void test_apply_waits_while_a_table_is_emptied(void **state)
 	char trigger[128];
 
 	sink_open("emptied", "");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'one')");
+	rig_run(&sink.target, "insert into t values (1, 'one')");
 	snprintf(trigger, sizeof(trigger),
 		 "create trigger slow before delete on t for each row "
 		 "set @slept = sleep(%d)",
 		 CONNECTOR_CALL_MS / 1000 + 1);
-	mysql_rig_run(&sink.target, trigger);
+	rig_run(&sink.target, trigger);
 	sink_begin(&w);
 	change_add(&w, &all);
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("");
+	sink_expect_rows("");
 	sink_close();
 }
 
@@ -74,8 +91,7 @@ static void test_apply_reads_leave_or_win(void **state)
 	struct change_writer w;
 
 	sink_open("d_reads", "");
-	mysql_rig_run(&sink.target,
-		      "insert into t values (1, 'same'), (2, 'mine')");
+	rig_run(&sink.target, "insert into t values (1, 'same'), (2, 'mine')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_READ, 1, "same");
 	sink_add(&w, CHANGE_READ, 2, "theirs");
@@ -92,7 +108,7 @@ static void test_apply_reads_leave_or_win(void **state)
 	assert_int_equal(change_values(&c, values), 0);
 	assert_memory_equal(values[1].bytes.data, "mine", 4);
 	apply_rejects_clear(&rejects);
-	sink_expect("1=same,2=mine");
+	sink_expect_rows("1=same,2=mine");
 
 	sink_begin(&w);
 	sink_add(&w, CHANGE_READ, 1, "same");
@@ -101,7 +117,7 @@ static void test_apply_reads_leave_or_win(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_READ, 2, "theirs");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=same,2=theirs,3=new");
+	sink_expect_rows("1=same,2=theirs,3=new");
 	sink_close();
 }
 
@@ -112,8 +128,7 @@ static void test_apply_absent_reports_or_deletes(void **state)
 	struct change_writer w;
 
 	sink_open("absent", "");
-	mysql_rig_run(&sink.target,
-		      "insert into t values (1, 'mine'), (2, 'too')");
+	rig_run(&sink.target, "insert into t values (1, 'mine'), (2, 'too')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_ABSENT, 7, NULL);
 	sink_must(sink_write(sink.apply, &w, false, &rejects));
@@ -129,7 +144,7 @@ static void test_apply_absent_reports_or_deletes(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_ABSENT, 1, NULL);
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("2=too");
+	sink_expect_rows("2=too");
 	sink_close();
 }
 
@@ -154,14 +169,14 @@ static void test_apply_names_all_rows_that_are_refused(void **state)
 	assert_non_null(strstr(rejects.list[1].text, "not there"));
 	assert_non_null(strstr(rejects.list[2].text, "Duplicate entry"));
 	apply_rejects_clear(&rejects);
-	sink_expect("");
+	sink_expect_rows("");
 	/* Without them the same session goes on. */
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "good");
 	sink_add(&w, CHANGE_DELETE, 77, NULL);
 	sink_add(&w, CHANGE_PUT, 4, "fine");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=good,4=fine");
+	sink_expect_rows("1=good,4=fine");
 	sink_close();
 }
 
@@ -185,14 +200,14 @@ static void test_apply_never_writes_over_another_row(void **state)
 	struct change_writer w;
 
 	sink_open("d_unique", ", unique key by_name (a)");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'x')");
+	rig_run(&sink.target, "insert into t values (1, 'x')");
 	refuse_second();
-	sink_expect("1=x");
+	sink_expect_rows("1=x");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "y");
 	sink_add(&w, CHANGE_PUT, 2, "x");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=y,2=x");
+	sink_expect_rows("1=y,2=x");
 	sink_close();
 }
 
@@ -205,10 +220,10 @@ static void test_apply_tells_a_row_that_stays_as_it_was(void **state)
 	struct change c;
 
 	sink_open("d_stays", " not null, unique key by_name (a)");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'x')");
-	mysql_rig_run(&sink.target, "create table c(t bigint, foreign key (t) "
-				    "references t (id))");
-	mysql_rig_run(&sink.target, "insert into c values (1)");
+	rig_run(&sink.target, "insert into t values (1, 'x')");
+	rig_run(&sink.target, "create table c(t bigint, foreign key (t) "
+			      "references t (id))");
+	rig_run(&sink.target, "insert into c values (1)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_DELETE, 1, NULL);
 	sink_add(&w, CHANGE_PUT, 2, "x");
@@ -222,7 +237,7 @@ static void test_apply_tells_a_row_that_stays_as_it_was(void **state)
 	assert_int_equal(values[1].bytes.len, 1);
 	assert_memory_equal(values[1].bytes.data, "x", 1);
 	apply_rejects_clear(&rejects);
-	sink_expect("1=x");
+	sink_expect_rows("1=x");
 	sink_close();
 }
 
@@ -234,15 +249,15 @@ static void test_apply_exchanges_only_what_it_brings(void **state)
 
 	sink_open("d_keeps", " not null, b int not null, unique key (a), "
 			     "unique key (b)");
-	mysql_rig_run(&sink.target,
-		      "insert into t values (1, 'x', 10), (2, 'y', 20)");
+	rig_run(&sink.target,
+		"insert into t values (1, 'x', 10), (2, 'y', 20)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PATCH, 1, "y");
 	sink_add(&w, CHANGE_PATCH, 2, "x");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=y,2=x");
-	mysql_rig_run(&sink.target, "update t set a = b");
-	sink_expect("1=10,2=20");
+	sink_expect_rows("1=y,2=x");
+	rig_run(&sink.target, "update t set a = b");
+	sink_expect_rows("1=10,2=20");
 	sink_close();
 }
 
@@ -253,7 +268,7 @@ static void test_apply_leaves_a_value_to_who_keeps_it(void **state)
 	struct change_writer w;
 
 	sink_open("d_leaves", " not null, unique key by_name (a)");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'x')");
+	rig_run(&sink.target, "insert into t values (1, 'x')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "x");
 	sink_add(&w, CHANGE_PUT, 1, "x");
@@ -269,11 +284,10 @@ static void test_apply_leaves_a_value_to_who_keeps_it(void **state)
 static void test_apply_never_writes_over_a_numbered_row(void **state)
 {
 	sink_open("d_numbers", ", unique key by_name (a)");
-	mysql_rig_run(&sink.target,
-		      "alter table t modify id bigint auto_increment");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'x')");
+	rig_run(&sink.target, "alter table t modify id bigint auto_increment");
+	rig_run(&sink.target, "insert into t values (1, 'x')");
 	refuse_second();
-	sink_expect("1=x");
+	sink_expect_rows("1=x");
 	sink_close();
 }
 
@@ -289,12 +303,12 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 	struct change_writer w;
 	struct value_buf key = {0};
 
-	mysql_rig_open(&sink.target, "d_moments");
-	mysql_rig_run(&sink.target, "create table t(id timestamp(6) not null "
-				    "primary key, a varchar(100), unique key "
-				    "by_name (a))");
-	mysql_rig_run(&sink.target, "insert into t values ('2020-01-01', 'x')");
-	mysql_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "d_moments");
+	rig_run(&sink.target, "create table t(id timestamp(6) not null "
+			      "primary key, a varchar(100), unique key "
+			      "by_name (a))");
+	rig_run(&sink.target, "insert into t values ('2020-01-01', 'x')");
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_begin(&w);
 	change_key(&key, values, 1);
@@ -307,7 +321,7 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 	assert_int_equal(rejects.n, 1);
 	assert_non_null(strstr(rejects.list[0].text, "by_name"));
 	apply_rejects_clear(&rejects);
-	sink_expect("2020-01-01 00:00:00.000000=x");
+	sink_expect_rows("2020-01-01 00:00:00.000000=x");
 	value_buf_free(&key);
 	sink_close();
 }
@@ -320,14 +334,14 @@ static void test_apply_keeps_the_order_of_deletes(void **state)
 	struct change_writer w;
 
 	sink_open("d_order", ", up bigint, foreign key (up) references t (id)");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'p', null), "
-				    "(2, 'c', 1), (3, 'g', 2)");
+	rig_run(&sink.target, "insert into t values (1, 'p', null), "
+			      "(2, 'c', 1), (3, 'g', 2)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_DELETE, 3, NULL);
 	sink_add(&w, CHANGE_DELETE, 2, NULL);
 	sink_add(&w, CHANGE_DELETE, 1, NULL);
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("");
+	sink_expect_rows("");
 	sink_close();
 }
 
@@ -348,17 +362,16 @@ static void test_apply_fails_of_values_are_told(void **state)
 	assert_non_null(strstr(rejects.list[0].text, "column a"));
 	apply_rejects_clear(&rejects);
 	/* What the plan does not know: a trigger of the customer's. */
-	mysql_rig_run(&sink.target,
-		      "create trigger no before insert on t for each "
-		      "row if new.a = 'no' then signal sqlstate "
-		      "'45000' set message_text = 'never'; end if");
+	rig_run(&sink.target, "create trigger no before insert on t for each "
+			      "row if new.a = 'no' then signal sqlstate "
+			      "'45000' set message_text = 'never'; end if");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 4, "no");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
 	assert_int_equal(rejects.n, 1);
 	assert_non_null(strstr(rejects.list[0].text, "never"));
 	apply_rejects_clear(&rejects);
-	sink_expect("");
+	sink_expect_rows("");
 	sink_close();
 }
 
@@ -370,11 +383,11 @@ static void test_apply_parts_a_bad_row_from_a_bad_server(void **state)
 	struct change_writer w;
 
 	sink_open("unlisted", "");
-	mysql_rig_run(&sink.target,
-		      "create trigger odd before insert on t for each row if "
-		      "new.a = 'odd' then signal sqlstate 'HY000' set "
-		      "mysql_errno = 3905; elseif new.a = 'full' then signal "
-		      "sqlstate 'HY000' set mysql_errno = 1026; end if");
+	rig_run(&sink.target,
+		"create trigger odd before insert on t for each row if "
+		"new.a = 'odd' then signal sqlstate 'HY000' set "
+		"mysql_errno = 3905; elseif new.a = 'full' then signal "
+		"sqlstate 'HY000' set mysql_errno = 1026; end if");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "good");
 	sink_add(&w, CHANGE_PUT, 2, "odd");
@@ -400,8 +413,7 @@ static void test_apply_knows_a_column_that_was_made_wider(void **state)
 	struct change_writer w;
 
 	sink_open("widened", "");
-	mysql_rig_run(&sink.target,
-		      "alter table t modify a varchar(200) not null");
+	rig_run(&sink.target, "alter table t modify a varchar(200) not null");
 	sink_begin(&w);
 	sink_add_text(&w, CHANGE_PUT, 1, (struct bytes){long_text, 120});
 	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
@@ -419,7 +431,7 @@ static void test_apply_refuses_rows_without_a_new_column(void **state)
 	struct change_writer w;
 
 	sink_open("grown", "");
-	mysql_rig_run(&sink.target, "alter table t add column b int not null");
+	rig_run(&sink.target, "alter table t add column b int not null");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
@@ -435,15 +447,14 @@ static void test_apply_lives_with_warnings(void **state)
 	struct change_writer w;
 
 	sink_open("warned", "");
-	mysql_rig_run(&sink.target,
-		      "create trigger hm before insert on t for each "
-		      "row signal sqlstate '01000' set message_text = "
-		      "'by the way'");
+	rig_run(&sink.target, "create trigger hm before insert on t for each "
+			      "row signal sqlstate '01000' set message_text = "
+			      "'by the way'");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "a");
 	sink_add(&w, CHANGE_PUT, 2, "b");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=a,2=b");
+	sink_expect_rows("1=a,2=b");
 	sink_close();
 }
 
@@ -456,11 +467,11 @@ static void test_apply_takes_a_group_in_several_calls(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "one");
 	sink_must(sink_write_piece(sink.apply, &w, SINK_FIRST, &rejects));
-	sink_expect("");
+	sink_expect_rows("");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "two");
 	sink_must(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects));
-	sink_expect("1=one,2=two");
+	sink_expect_rows("1=one,2=two");
 	/* An error in a later call undoes all of it. */
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 3, "three");
@@ -473,19 +484,19 @@ static void test_apply_takes_a_group_in_several_calls(void **state)
 	assert_int_equal(rejects.n, 1);
 	assert_int_equal(rejects.list[0].row, 1);
 	apply_rejects_clear(&rejects);
-	sink_expect("1=one,2=two");
+	sink_expect_rows("1=one,2=two");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 4, "four");
 	assert_true(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects) != 0);
-	sink_expect("1=one,2=two");
+	sink_expect_rows("1=one,2=two");
 	sink_close();
 }
 
 static int64_t insert_three(void)
 {
-	mysql_rig_run(&sink.target, "insert into t (a) values (uuid()), "
-				    "(uuid()), (uuid())");
-	const char *last = mysql_rig_text(
+	rig_run(&sink.target, "insert into t (a) values (uuid()), "
+			      "(uuid()), (uuid())");
+	const char *last = rig_text(
 		&sink.target, "select concat(min(id), ' ', max(id) - min(id)) "
 			      "from (select id from t where length(a) = 36 "
 			      "order by id desc limit 3) x");
@@ -504,10 +515,10 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	mysql_rig_open(&sink.target, "numbers");
-	mysql_rig_run(&sink.target, "create table t(id int auto_increment "
-				    "primary key, a varchar(100) unique)");
-	mysql_rig_plan(&sink.target, 1, "t", true);
+	rig_open(&sink.target, "numbers");
+	rig_run(&sink.target, "create table t(id int auto_increment "
+			      "primary key, a varchar(100) unique)");
+	rig_plan(&sink.target, 1, "t", true);
 	sink.target.tables[0].is_two_way = true;
 	sink_must(sink_open_apply(10, &sink.apply));
 	assert_int_equal(insert_three(), 1);
@@ -548,8 +559,8 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 	sink.are_updates = false;
 	assert_true(insert_three() > first + 110);
 	assert_string_equal(
-		mysql_rig_text(&sink.target,
-			       "select count(*) from t where length(a) <> 36"),
+		rig_text(&sink.target,
+			 "select count(*) from t where length(a) <> 36"),
 		"7");
 	sink_close();
 }
@@ -561,11 +572,11 @@ static void test_apply_writes_enums_without_a_label(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	mysql_rig_open(&sink.target, "labels");
-	mysql_rig_run(&sink.target,
-		      "create table t(id bigint primary key, a enum('x','y') "
-		      "not null, check (id <> 9 or a = 'x'))");
-	mysql_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "labels");
+	rig_run(&sink.target,
+		"create table t(id bigint primary key, a enum('x','y') "
+		"not null, check (id <> 9 or a = 'x'))");
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
@@ -579,7 +590,7 @@ static void test_apply_writes_enums_without_a_label(void **state)
 	sink_add(&w, CHANGE_PATCH, 3, "x");
 	sink_add(&w, CHANGE_PATCH, 3, "");
 	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_expect("1=,2=y,3=,4=");
+	sink_expect_rows("1=,2=y,3=,4=");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 5, "");
 	sink_add(&w, CHANGE_PUT, 6, "z");
@@ -599,12 +610,11 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	struct change_writer w;
 	uint8_t *text = mem_alloc(LARGE);
 
-	mysql_rig_open(&sink.target, "large");
-	mysql_rig_run(&sink.target,
-		      "create table t(id bigint primary key, a "
-		      "longtext character set utf8mb4); set global "
-		      "max_allowed_packet = 2 << 20");
-	mysql_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "large");
+	rig_run(&sink.target, "create table t(id bigint primary key, a "
+			      "longtext character set utf8mb4); set global "
+			      "max_allowed_packet = 2 << 20");
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	memset(text, 'x', LARGE);
 	sink_begin(&w);
@@ -613,9 +623,9 @@ static void test_apply_writes_many_and_large_rows(void **state)
 			      (struct bytes){text, id % 1000 ? 20 : 1 << 20});
 	sink_must(sink_write(sink.apply, &w, false, &rejects));
 	assert_string_equal(
-		mysql_rig_text(&sink.target,
-			       "select concat_ws(' ', count(*), "
-			       "sum(length(a) = 20), max(length(a))) from t"),
+		rig_text(&sink.target,
+			 "select concat_ws(' ', count(*), "
+			 "sum(length(a) = 20), max(length(a))) from t"),
 		"5000 4995 1048576");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "small");
@@ -629,8 +639,8 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	for (int64_t id = 1; id <= ROWS; id++)
 		sink_add(&w, CHANGE_DELETE, id, NULL);
 	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_expect("");
-	mysql_rig_run(&sink.target, "set global max_allowed_packet = 16 << 20");
+	sink_expect_rows("");
+	rig_run(&sink.target, "set global max_allowed_packet = 16 << 20");
 	free(text);
 	sink_close();
 }

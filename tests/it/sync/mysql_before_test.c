@@ -1,6 +1,6 @@
 /* What the binlog says of the rows that were changed reaches the log, for
  * two-way tables. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,42 +10,42 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 static void begin(const char *database, const char *sql)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, sql);
-	mysql_rig_plan(&rig, 7, "t", false)->is_two_way = true;
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, database);
+	rig_run(&rig, sql);
+	rig_plan(&rig, 7, "t", false)->is_two_way = true;
+	rig_start(&rig, 10);
 }
 
 static void test_before_tells_what_was_changed(void **state)
 {
 	begin("changed", "create table t(id int primary key, a text, n int)");
-	mysql_rig_run(&rig, "insert into t values (1, 'x', 5), (2, null, 6)");
-	mysql_rig_run(&rig, "update t set n = n + 1");
-	mysql_rig_run(&rig, "update t set a = 'y', n = null where id = 2");
-	mysql_rig_run(&rig, "replace into t values (1, 'z', 6)");
-	mysql_rig_run(&rig, "delete from t where id = 1");
+	rig_run(&rig, "insert into t values (1, 'x', 5), (2, null, 6)");
+	rig_run(&rig, "update t set n = n + 1");
+	rig_run(&rig, "update t set a = 'y', n = null where id = 2");
+	rig_run(&rig, "replace into t values (1, 'z', 6)");
+	rig_run(&rig, "delete from t where id = 1");
 
-	mysql_rig_expect(&rig, "local put 7 1,\"x\",5 new put 7 2,null,6 new\n"
-			       "local put 7 1,\"x\",6 was 2:5 "
-			       "put 7 2,null,7 was 2:6\n"
-			       "local put 7 2,\"y\",null was 1:null 2:7\n"
-			       "local put 7 1,\"z\",6 was 1:\"x\"\n"
-			       "local delete 7 1\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 1,\"x\",5 new put 7 2,null,6 new\n"
+			 "local put 7 1,\"x\",6 was 2:5 "
+			 "put 7 2,null,7 was 2:6\n"
+			 "local put 7 2,\"y\",null was 1:null 2:7\n"
+			 "local put 7 1,\"z\",6 was 1:\"x\"\n"
+			 "local delete 7 1\n");
+	rig_close(&rig);
 }
 
 static void test_before_tells_of_a_new_key(void **state)
 {
 	begin("moves", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "insert into t values (1, 1)");
-	mysql_rig_run(&rig, "update t set id = 2, a = 3");
-	mysql_rig_expect(&rig, "local put 7 1,1 new\n"
-			       "local delete 7 1 moved put 7 2,3 new moved\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_run(&rig, "update t set id = 2, a = 3");
+	rig_expect(&rig, "local put 7 1,1 new\n"
+			 "local delete 7 1 moved put 7 2,3 new moved\n");
+	rig_close(&rig);
 }
 
 /* A session may keep the old values to itself; what it changes all the same is
@@ -53,11 +53,11 @@ static void test_before_tells_of_a_new_key(void **state)
 static void test_before_is_untold_where_the_session_hides_it(void **state)
 {
 	begin("minimal", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "insert into t values (1, 1)");
-	mysql_rig_run(&rig, "set binlog_row_image = 'MINIMAL'; "
-			    "update t set a = 2 where id = 1");
-	mysql_rig_expect(&rig, "local put 7 1,1 new\nlocal put 7 1,2\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_run(&rig, "set binlog_row_image = 'MINIMAL'; "
+		      "update t set a = 2 where id = 1");
+	rig_expect(&rig, "local put 7 1,1 new\nlocal put 7 1,2\n");
+	rig_close(&rig);
 }
 
 static int end_server(void **state)

@@ -1,6 +1,6 @@
 /* The MariaDB connector reads: order, resume, marks of our own, and what
  * becomes of what the binlog does not tell. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,27 +17,27 @@
 
 #include "base/clock.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 static void test_capture_gives_transactions_in_order(void **state)
 {
-	mysql_rig_open(&rig, "orders");
-	mysql_rig_run(&rig, "create table t(id int primary key, a text)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, "orders");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 
-	mysql_rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
-	mysql_rig_run(&rig, "update t set a = 'y' where id = 2");
-	mysql_rig_run(&rig, "delete from t where id = 1");
-	mysql_rig_run(&rig, "update t set id = 3");
-	mysql_rig_run(&rig, "truncate t");
+	rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
+	rig_run(&rig, "update t set a = 'y' where id = 2");
+	rig_run(&rig, "delete from t where id = 1");
+	rig_run(&rig, "update t set id = 3");
+	rig_run(&rig, "truncate t");
 
-	mysql_rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
-			       "local put 7 2,\"y\"\n"
-			       "local delete 7 1\n"
-			       "local delete 7 2 put 7 3,\"y\"\n"
-			       "local truncate 7 \n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
+			 "local put 7 2,\"y\"\n"
+			 "local delete 7 1\n"
+			 "local delete 7 2 put 7 3,\"y\"\n"
+			 "local truncate 7 \n");
+	rig_close(&rig);
 }
 
 static int64_t next_stamp(void)
@@ -49,9 +49,9 @@ static int64_t next_stamp(void)
 
 	change_writer_init(&w);
 	for (int i = 0; w.buf.len == 0; i++) {
-		assert_true(i < MYSQL_RIG_WAIT_MS / 100);
+		assert_true(i < RIG_WAIT_MS / 100);
 		assert_int_equal(connector_mariadb.capture.poll(
-					 rig.capture, MYSQL_RIG_BATCH, 100, &w,
+					 rig.capture, RIG_BATCH, 100, &w,
 					 &position, NULL),
 				 0);
 	}
@@ -66,46 +66,45 @@ static void test_capture_believes_no_session_that_it_is_yesterday(void **state)
 {
 	const int64_t hour_us = (int64_t)3600 * 1000 * 1000;
 
-	mysql_rig_open(&rig, "past");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1)");
+	rig_open(&rig, "past");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
 	int64_t first_us = next_stamp();
 	/* Two heartbeats: the first one may have come late. */
-	assert_int_equal(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 1000, NULL), 0);
+	assert_int_equal(rig_poll(&rig, RIG_BATCH, 1000, NULL), 0);
 
-	mysql_rig_run(&rig,
-		      "set timestamp = unix_timestamp() - 36000; "
+	rig_run(&rig, "set timestamp = unix_timestamp() - 36000; "
 		      "insert into t values (2); set timestamp = default");
 
 	assert_true(next_stamp() > first_us - hour_us);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_capture_resumes_behind_the_position(void **state)
 {
-	mysql_rig_open(&rig, "resume");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
+	rig_open(&rig, "resume");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
 
 	/* Not taken by the log, and read again: from where the log stands. */
-	mysql_rig_run(&rig, "insert into t values (2)");
+	rig_run(&rig, "insert into t values (2)");
 	struct value_buf before = {0};
 	value_buf_put(&before, rig.position.data, rig.position.len);
 	while (rig.n_lines < 1)
-		assert_true(mysql_rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
-	mysql_rig_clear(&rig);
+		assert_true(rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
+	rig_clear(&rig);
 	value_buf_free(&rig.position);
 	rig.position = before;
-	mysql_rig_run(&rig, "flush binary logs");
-	mysql_rig_run(&rig, "insert into t values (3)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "flush binary logs");
+	rig_run(&rig, "insert into t values (3)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
+	rig_close(&rig);
 }
 
 /* A transaction larger than a batch: parts, each resumable by another owner,
@@ -115,19 +114,19 @@ static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
 	char expect[64];
 	struct err e;
 
-	mysql_rig_open(&rig, "cut");
-	mysql_rig_run(&rig, "create table t(id int primary key, a text)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t select seq, repeat('z', 100) from "
-			    "seq_1_to_300");
+	rig_open(&rig, "cut");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t select seq, repeat('z', 100) from "
+		      "seq_1_to_300");
 
 	/* Its last part is a whole transaction again. */
 	for (uint64_t epoch = 11; !rig.lines || !strstr(rig.lines, "local");
 	     epoch++) {
 		assert_true(epoch < 100);
-		assert_true(mysql_rig_poll(&rig, 4096, 1000, &e) >= 0);
-		mysql_rig_start(&rig, epoch); /* killed, taken over */
+		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
+		rig_start(&rig, epoch); /* killed, taken over */
 	}
 	assert_true(rig.n_lines >= 6);
 	const char *at = rig.lines;
@@ -138,10 +137,10 @@ static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
 		assert_null(strstr(at + 1, expect));
 	}
 	assert_true(strncmp(rig.lines, "part", 4) == 0);
-	mysql_rig_clear(&rig);
-	mysql_rig_run(&rig, "delete from t where id = 5");
-	mysql_rig_expect(&rig, "local delete 7 5\n");
-	mysql_rig_close(&rig);
+	rig_clear(&rig);
+	rig_run(&rig, "delete from t where id = 5");
+	rig_expect(&rig, "local delete 7 5\n");
+	rig_close(&rig);
 }
 
 /* Who gets a part can write nothing before the rest has come. */
@@ -150,21 +149,21 @@ static void test_capture_cuts_no_small_transaction(void **state)
 	char sql[128];
 	struct err e;
 
-	mysql_rig_open(&rig, "small");
-	mysql_rig_run(&rig, "create table t(id int primary key, a text)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, "small");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 	for (int i = 0; i < 40; i++) {
 		snprintf(sql, sizeof sql,
 			 "insert into t select %d + seq, repeat('z', 100) from "
 			 "seq_1_to_10",
 			 10 * i);
-		mysql_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 	}
 	while (!rig.lines || !strstr(rig.lines, "put 7 400,"))
-		assert_true(mysql_rig_poll(&rig, 4096, 1000, &e) >= 0);
+		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
 	assert_null(strstr(rig.lines, "part"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 #define CHECKPOINT_COLUMNS                                                     \
@@ -174,44 +173,42 @@ static void test_capture_cuts_no_small_transaction(void **state)
 
 static void test_capture_knows_our_own_writes(void **state)
 {
-	mysql_rig_open(&rig, "echo");
-	mysql_rig_run(&rig, "create table t(id int primary key); create table "
-			    "if not exists " CHECKPOINT_COLUMNS);
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, "echo");
+	rig_run(&rig, "create table t(id int primary key); create table "
+		      "if not exists " CHECKPOINT_COLUMNS);
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 
-	mysql_rig_run(&rig,
-		      "begin; insert into _synod_checkpoint values ("
+	rig_run(&rig, "begin; insert into _synod_checkpoint values ("
 		      "'0123456789abcdef0123456789abcdef', 129, 1, 5, 0); "
 		      "insert into t values (1); commit");
-	mysql_rig_run(&rig,
-		      "begin; update _synod_checkpoint set applied_index = "
+	rig_run(&rig, "begin; update _synod_checkpoint set applied_index = "
 		      "6; insert into t values (2); commit");
-	mysql_rig_run(&rig, "begin; insert into _synod_checkpoint values ("
-			    "'another cluster', 129, 1, 5, 0); insert into t "
-			    "values (3); commit");
-	mysql_rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "begin; insert into _synod_checkpoint values ("
+		      "'another cluster', 129, 1, 5, 0); insert into t "
+		      "values (3); commit");
+	rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
+	rig_close(&rig);
 }
 
 static void test_capture_loads_and_follows(void **state)
 {
-	mysql_rig_open(&rig, "loads");
-	mysql_rig_run(&rig, "create table t(a enum('z','b'), b float, c int, "
-			    "primary key (a, b)); insert into t values "
-			    "('z', 0.1, 1), ('b', 0.3, 2), ('b', 0.1, 3)");
-	mysql_rig_plan(&rig, 7, "t", true)->load_chunk = 1;
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
+	rig_open(&rig, "loads");
+	rig_run(&rig, "create table t(a enum('z','b'), b float, c int, "
+		      "primary key (a, b)); insert into t values "
+		      "('z', 0.1, 1), ('b', 0.3, 2), ('b', 0.1, 3)");
+	rig_plan(&rig, 7, "t", true)->load_chunk = 1;
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
 	struct capture_figures f;
 	connector_mariadb.capture.figures(rig.capture, &f);
 	assert_int_equal(f.n_loaded, 3);
-	mysql_rig_run(&rig, "insert into t values ('z', 5, 4)");
-	mysql_rig_expect(&rig, "load read 7 \"b\",0.1,3\n"
-			       "load read 7 \"b\",0.3,2\n"
-			       "load read 7 \"z\",0.1,1\n"
-			       "local put 7 \"z\",5,4\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t values ('z', 5, 4)");
+	rig_expect(&rig, "load read 7 \"b\",0.1,3\n"
+			 "load read 7 \"b\",0.3,2\n"
+			 "load read 7 \"z\",0.1,1\n"
+			 "local put 7 \"z\",5,4\n");
+	rig_close(&rig);
 }
 
 /* What stops a table: the error names it. */
@@ -220,30 +217,30 @@ static void expect_schema(const char *sql, const char *text)
 	struct err e = {0};
 	int n = 0;
 
-	mysql_rig_run(&rig, sql);
+	rig_run(&rig, sql);
 	for (int i = 0; n >= 0 && i < 100; i++)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 50, &e);
+		n = rig_poll(&rig, RIG_BATCH, 50, &e);
 	if (n != ERR_SCHEMA || !strstr(e.text, text))
 		fail_msg("%s: %s instead of %s", err_name(n), e.text, text);
 	/* Where it stands, it stands on; taken over, it says so again. */
-	n = mysql_rig_try_start(&rig, 20, &e);
+	n = rig_try_start(&rig, 20, &e);
 	while (n >= 0)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 50, &e);
+		n = rig_poll(&rig, RIG_BATCH, 50, &e);
 	assert_int_equal(n, ERR_SCHEMA);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void begin_odd(const char *database)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, "create table t(id int primary key, a int, c int "
-			    "default 4); create "
-			    "table other(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false)->is_two_way = true;
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into other values (1)");
-	mysql_rig_run(&rig, "insert into t values (1, 1, 1), (2, 2, 2)");
-	mysql_rig_expect(&rig, "local put 7 1,1,1 new put 7 2,2,2 new\n");
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key, a int, c int "
+		      "default 4); create "
+		      "table other(id int primary key)");
+	rig_plan(&rig, 7, "t", false)->is_two_way = true;
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into other values (1)");
+	rig_run(&rig, "insert into t values (1, 1, 1), (2, 2, 2)");
+	rig_expect(&rig, "local put 7 1,1,1 new put 7 2,2,2 new\n");
 }
 
 static void test_capture_names_tables_that_it_cannot_follow(void **state)
@@ -265,155 +262,134 @@ static void test_capture_names_tables_that_it_cannot_follow(void **state)
 static void test_capture_passes_what_is_not_ours(void **state)
 {
 	begin_odd("others");
-	mysql_rig_run(&rig, "xa start 'y'; update other set id = 3; xa end "
-			    "'y'; xa prepare 'y'; xa commit 'y'");
-	mysql_rig_run(&rig, "create table more as select * from t");
-	mysql_rig_run(&rig, "create table old(id int primary key) engine = "
-			    "myisam; insert into old values (1)");
-	mysql_rig_run(&rig, "alter table t add column b int first");
-	mysql_rig_run(&rig, "insert into t values (9, 3, 4, 5)");
-	mysql_rig_run(&rig,
-		      "begin; savepoint s; insert into t values (9, 5, "
+	rig_run(&rig, "xa start 'y'; update other set id = 3; xa end "
+		      "'y'; xa prepare 'y'; xa commit 'y'");
+	rig_run(&rig, "create table more as select * from t");
+	rig_run(&rig, "create table old(id int primary key) engine = "
+		      "myisam; insert into old values (1)");
+	rig_run(&rig, "alter table t add column b int first");
+	rig_run(&rig, "insert into t values (9, 3, 4, 5)");
+	rig_run(&rig, "begin; savepoint s; insert into t values (9, 5, "
 		      "6, 6); rollback to s; insert into t values (9, 7, 8, 9);"
 		      " commit; drop table other, old");
-	mysql_rig_expect(&rig, "local put 7 3,4,5 new\n"
-			       "local put 7 7,8,9 new\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 3,4,5 new\n"
+			 "local put 7 7,8,9 new\n");
+	rig_close(&rig);
 }
 
 static void test_capture_takes_over_and_ends_the_older(void **state)
 {
-	struct mysql_rig old;
+	struct rig old;
 	struct err e;
 
-	mysql_rig_open(&rig, "takeover");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
+	rig_open(&rig, "takeover");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
 
 	old = rig;
 	rig.capture = NULL;
 	rig.lines = NULL;
 	rig.position = (struct value_buf){0};
 	value_buf_put(&rig.position, old.position.data, old.position.len);
-	mysql_rig_start(&rig, 11);
-	mysql_rig_run(&rig, "insert into t values (2)");
-	mysql_rig_expect(&rig, "local put 7 2\n");
+	rig_start(&rig, 11);
+	rig_run(&rig, "insert into t values (2)");
+	rig_expect(&rig, "local put 7 2\n");
 
 	/* It wakes and is told. */
 	int n = 0;
 	for (int i = 0; n >= 0 && i < 200; i++)
-		n = mysql_rig_poll(&old, MYSQL_RIG_BATCH, 50, &e);
+		n = rig_poll(&old, RIG_BATCH, 50, &e);
 	assert_true(n == ERR_BUSY || n == ERR_NETWORK);
-	mysql_rig_clear(&old);
-	mysql_rig_stop(&old);
+	rig_clear(&old);
+	rig_stop(&old);
 	value_buf_free(&old.position);
-	mysql_rig_close(&rig);
-}
-
-/* The server keeps a binlog that somebody reads, or that a recovery needs, and
- * learns late that it is so no more. */
-static void purge(void)
-{
-	struct clock clock = clock_system();
-	int64_t end_us = clock_mono_us(&clock) + 10000000;
-	char last[64];
-
-	mysql_rig_run(&rig, "flush binary logs; flush binary logs");
-	snprintf(last, sizeof last, "%s",
-		 mysql_rig_text(&rig, "show master status"));
-	while (strcmp(mysql_rig_text(&rig, "show binary logs"), last) != 0) {
-		assert_true(clock_mono_us(&clock) < end_us);
-		mysql_rig_run(&rig, "purge binary logs before now() + "
-				    "interval 1 day");
-	}
+	rig_close(&rig);
 }
 
 static void test_capture_says_that_history_is_gone(void **state)
 {
-	mysql_rig_open(&rig, "gaps");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
-	mysql_rig_stop(&rig);
+	rig_open(&rig, "gaps");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_stop(&rig);
 
 	/* Purged while we were away. */
-	mysql_rig_run(&rig, "insert into t values (2)");
-	purge();
-	mysql_rig_expect_gap(&rig, 12, "was purged");
+	rig_run(&rig, "insert into t values (2)");
+	mysql_rig_purge(&rig);
+	rig_expect_gap(&rig, 12, "was purged");
 	/* Reset: what comes then has numbers that we know already. */
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
-	mysql_rig_start(&rig, 13);
-	mysql_rig_run(&rig, "insert into t values (5)");
-	mysql_rig_expect(&rig, "local put 7 5\n");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "reset master");
-	mysql_rig_run(&rig, "insert into t values (6)");
-	mysql_rig_expect_gap(&rig, 14, "reset or restored");
-	mysql_rig_close(&rig);
+	rig_start(&rig, 13);
+	rig_run(&rig, "insert into t values (5)");
+	rig_expect(&rig, "local put 7 5\n");
+	rig_stop(&rig);
+	rig_run(&rig, "reset master");
+	rig_run(&rig, "insert into t values (6)");
+	rig_expect_gap(&rig, 14, "reset or restored");
+	rig_close(&rig);
 }
 
 static void test_capture_heals_behind_a_gap(void **state)
 {
-	mysql_rig_open(&rig, "heals");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_run(&rig, "insert into t values (1, 1), (2, 2)");
-	mysql_rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
-	mysql_rig_stop(&rig);
+	rig_open(&rig, "heals");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_run(&rig, "insert into t values (1, 1), (2, 2)");
+	rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
+	rig_stop(&rig);
 
 	/* Purged: what the server has is newer. */
-	mysql_rig_run(&rig, "insert into t values (3, 3); delete from t where "
-			    "id = 1");
-	purge();
-	mysql_rig_expect_gap(&rig, 11, "was purged");
-	assert_false(mysql_rig_leave_gap(&rig, 12));
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_run(&rig, "insert into t values (4, 4)");
-	mysql_rig_probe(&rig, 7, (int64_t[]){1, 3}, 2, false);
-	mysql_rig_expect(&rig, "local put 7 4,4\n"
-			       "heal absent 7 1 read 7 3,3\n");
-	mysql_rig_probe(&rig, 7, NULL, 0, true);
-	while (mysql_rig_healing(&rig))
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, NULL) >=
-			    0);
-	mysql_rig_start(&rig, 13); /* and the position says so */
-	assert_int_equal(mysql_rig_healing(&rig), 0);
+	rig_run(&rig, "insert into t values (3, 3); delete from t where "
+		      "id = 1");
+	mysql_rig_purge(&rig);
+	rig_expect_gap(&rig, 11, "was purged");
+	assert_false(rig_leave_gap(&rig, 12));
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_run(&rig, "insert into t values (4, 4)");
+	rig_probe(&rig, 7, (int64_t[]){1, 3}, 2, false);
+	rig_expect(&rig, "local put 7 4,4\n"
+			 "heal absent 7 1 read 7 3,3\n");
+	rig_probe(&rig, 7, NULL, 0, true);
+	while (rig_healing(&rig))
+		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
+	rig_start(&rig, 13); /* and the position says so */
+	assert_int_equal(rig_healing(&rig), 0);
 
 	/* Rows alone move the position, or nobody would take them. */
 	assert_int_equal(rig.n_lines, 0);
 	/* A server that goes on without its binlog has what it had. */
-	mysql_rig_run(&rig, "insert into t values (5, 5)");
-	mysql_rig_expect(&rig, "local put 7 5,5\n");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "create table _synod_checkpoint(cluster char(32), "
-			    "task bigint, epoch bigint, applied_index bigint, "
-			    "session bigint); insert into _synod_checkpoint "
-			    "values ('0123456789abcdef0123456789abcdef', 99, "
-			    "1, 55, 0), ('another', 99, 1, 66, 0)");
-	mysql_rig_run(&rig, "reset master");
-	mysql_rig_expect_gap(&rig, 14, "reset or restored");
-	assert_false(mysql_rig_leave_gap(&rig, 15));
-	mysql_rig_expect(&rig, "echo 99 55\n");
-	mysql_rig_probe(&rig, 7, (int64_t[]){2}, 1, false);
+	rig_run(&rig, "insert into t values (5, 5)");
+	rig_expect(&rig, "local put 7 5,5\n");
+	rig_stop(&rig);
+	rig_run(&rig, "create table _synod_checkpoint(cluster char(32), "
+		      "task bigint, epoch bigint, applied_index bigint, "
+		      "session bigint); insert into _synod_checkpoint "
+		      "values ('0123456789abcdef0123456789abcdef', 99, "
+		      "1, 55, 0), ('another', 99, 1, 66, 0)");
+	rig_run(&rig, "reset master");
+	rig_expect_gap(&rig, 14, "reset or restored");
+	assert_false(rig_leave_gap(&rig, 15));
+	rig_expect(&rig, "echo 99 55\n");
+	rig_probe(&rig, 7, (int64_t[]){2}, 1, false);
 	struct value_buf was = {0};
 	value_buf_put(&was, rig.position.data, rig.position.len);
-	mysql_rig_expect(&rig, "heal read 7 2,2\n");
+	rig_expect(&rig, "heal read 7 2,2\n");
 	assert_true(was.len != rig.position.len ||
 		    memcmp(was.data, rig.position.data, was.len) != 0);
 	value_buf_free(&was);
-	mysql_rig_probe(&rig, 7, NULL, 0, true);
-	while (mysql_rig_healing(&rig))
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, NULL) >=
-			    0);
-	mysql_rig_close(&rig);
+	rig_probe(&rig, 7, NULL, 0, true);
+	while (rig_healing(&rig))
+		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
+	rig_close(&rig);
 }
 
 /* Less than it had, behind a new start: what others have is newer. */
@@ -421,25 +397,25 @@ static void test_capture_tells_another_server(void **state)
 {
 	struct err e;
 
-	mysql_rig_open(&rig, "restored");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "insert into t values (2, 2)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_expect(&rig, "load read 7 2,2\n");
-	mysql_rig_run(&rig, "insert into t values (1, 1)");
-	mysql_rig_expect(&rig, "local put 7 1,1\n");
-	mysql_rig_stop(&rig);
+	rig_open(&rig, "restored");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_run(&rig, "insert into t values (2, 2)");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_expect(&rig, "load read 7 2,2\n");
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_expect(&rig, "local put 7 1,1\n");
+	rig_stop(&rig);
 	if (my_server_stop(rig.server, &e) ||
 	    my_server_start(rig.server, NULL, &e))
 		fail_msg("%s", e.text);
-	mysql_rig_run(&rig, "reset master");
-	mysql_rig_expect_gap(&rig, 14, "reset or restored");
-	assert_true(mysql_rig_leave_gap(&rig, 15));
-	mysql_rig_probe(&rig, 7, (int64_t[]){2}, 1, true);
-	mysql_rig_expect(&rig, "restore read 7 2,2\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "reset master");
+	rig_expect_gap(&rig, 14, "reset or restored");
+	assert_true(rig_leave_gap(&rig, 15));
+	rig_probe(&rig, 7, (int64_t[]){2}, 1, true);
+	rig_expect(&rig, "restore read 7 2,2\n");
+	rig_close(&rig);
 }
 
 /* The last binlog of a server that died has no end, and may lack some bytes. */
@@ -450,9 +426,9 @@ static void crash(off_t lacks)
 	struct err e;
 
 	size_t len = (size_t)snprintf(path, sizeof path, "%s",
-				      mysql_rig_text(&rig, "select @@datadir"));
+				      rig_text(&rig, "select @@datadir"));
 	snprintf(path + len, sizeof path - len, "%s",
-		 mysql_rig_text(&rig, "show master status"));
+		 rig_text(&rig, "show master status"));
 	if (my_server_crash(rig.server, &e))
 		fail_msg("%s", e.text);
 	assert_int_equal(stat(path, &file), 0);
@@ -465,28 +441,28 @@ static void test_capture_passes_the_end_of_a_crashed_binlog(void **state)
 {
 	if (my_server_is_mysql())
 		skip(); /* it repairs the end itself */
-	mysql_rig_open(&rig, "crashed");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_stop(&rig);
+	rig_open(&rig, "crashed");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_stop(&rig);
 
-	mysql_rig_run(&rig, "insert into t values (1)");
+	rig_run(&rig, "insert into t values (1)");
 	crash(0);
-	mysql_rig_run(&rig, "insert into t values (2)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 1\nlocal put 7 2\n");
-	mysql_rig_stop(&rig);
+	rig_run(&rig, "insert into t values (2)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 1\nlocal put 7 2\n");
+	rig_stop(&rig);
 
-	mysql_rig_run(&rig, "insert into t values (3)");
-	mysql_rig_run(&rig, "insert into t values (4)");
+	rig_run(&rig, "insert into t values (3)");
+	rig_run(&rig, "insert into t values (4)");
 	crash(10);
-	mysql_rig_start(&rig, 12);
-	mysql_rig_await_gap(&rig, "truncated");
-	assert_false(mysql_rig_leave_gap(&rig, 13));
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_close(&rig);
+	rig_start(&rig, 12);
+	rig_await_error(&rig, ERR_GAP, "truncated");
+	assert_false(rig_leave_gap(&rig, 13));
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_close(&rig);
 }
 
 /* An UPDATE has both images, so its event may be larger than any packet of a
@@ -496,65 +472,64 @@ static void test_capture_goes_on_behind_a_large_event(void **state)
 	char file[MY_SERVER_TEXT_MAX];
 	struct err e;
 
-	mysql_rig_open(&rig, "large");
-	mysql_rig_run(&rig, "set global max_allowed_packet = 1048576");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int, "
-			    "b longtext)");
-	mysql_rig_run(&rig, "insert into t values (1, 1, repeat('x', 800000))");
-	mysql_rig_run(&rig, "update t set a = 2");
+	rig_open(&rig, "large");
+	rig_run(&rig, "set global max_allowed_packet = 1048576");
+	rig_run(&rig, "create table t(id int primary key, a int, "
+		      "b longtext)");
+	rig_run(&rig, "insert into t values (1, 1, repeat('x', 800000))");
+	rig_run(&rig, "update t set a = 2");
 
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_wait(&rig, 1);
-	mysql_rig_clear(&rig);
-	mysql_rig_run(&rig, "update t set a = 3");
-	mysql_rig_wait(&rig, 1);
-	mysql_rig_clear(&rig);
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_wait(&rig, 1);
+	rig_clear(&rig);
+	rig_run(&rig, "update t set a = 3");
+	rig_wait(&rig, 1);
+	rig_clear(&rig);
 
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "insert into t values (2, 2, null)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 2,2,null\n");
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
+	rig_run(&rig, "insert into t values (2, 2, null)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 2,2,null\n");
+	rig_stop(&rig);
 	if (my_server_stop(rig.server, &e) ||
 	    my_server_start(rig.server, NULL, &e))
 		fail_msg("%s", e.text);
-	mysql_rig_run(&rig, "set global max_allowed_packet = 1048576");
-	mysql_rig_run(&rig, "insert into t values (3, 3, null)");
-	mysql_rig_start(&rig, 12);
-	mysql_rig_expect(&rig, "local put 7 3,3,null\n");
-	mysql_rig_stop(&rig);
+	rig_run(&rig, "set global max_allowed_packet = 1048576");
+	rig_run(&rig, "insert into t values (3, 3, null)");
+	rig_start(&rig, 12);
+	rig_expect(&rig, "local put 7 3,3,null\n");
+	rig_stop(&rig);
 
 	/* Another file of that name begins in another second. */
-	snprintf(file, sizeof file, "%s",
-		 mysql_rig_text(&rig, "show master status"));
-	mysql_rig_text(&rig, "select sleep(1.1)");
-	mysql_rig_run(&rig, "reset master");
-	while (strcmp(mysql_rig_text(&rig, "show master status"), file) != 0)
-		mysql_rig_run(&rig, "flush binary logs");
-	mysql_rig_run(&rig, "update t set a = 4");
-	mysql_rig_expect_gap(&rig, 13, "reset or restored");
-	assert_false(mysql_rig_leave_gap(&rig, 14));
-	mysql_rig_run(&rig, "set global max_allowed_packet = default");
-	mysql_rig_close(&rig);
+	snprintf(file, sizeof file, "%s", rig_text(&rig, "show master status"));
+	rig_text(&rig, "select sleep(1.1)");
+	rig_run(&rig, "reset master");
+	while (strcmp(rig_text(&rig, "show master status"), file) != 0)
+		rig_run(&rig, "flush binary logs");
+	rig_run(&rig, "update t set a = 4");
+	rig_expect_gap(&rig, 13, "reset or restored");
+	assert_false(rig_leave_gap(&rig, 14));
+	rig_run(&rig, "set global max_allowed_packet = default");
+	rig_close(&rig);
 }
 
 /* What was purged had been read. */
 static void test_capture_passes_a_purge_of_what_it_had(void **state)
 {
-	mysql_rig_open(&rig, "purges");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1, 1)");
-	mysql_rig_expect(&rig, "local put 7 1,1\n");
-	mysql_rig_stop(&rig);
-	purge();
-	mysql_rig_run(&rig, "insert into t values (2, 2)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 2,2\n");
-	mysql_rig_close(&rig);
+	rig_open(&rig, "purges");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_expect(&rig, "local put 7 1,1\n");
+	rig_stop(&rig);
+	mysql_rig_purge(&rig);
+	rig_run(&rig, "insert into t values (2, 2)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 2,2\n");
+	rig_close(&rig);
 }
 
 /* MySQL, from 8.3 on: a kind of event that the client library does not know. */
@@ -562,40 +537,40 @@ static void test_capture_passes_gtids_with_tags(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) < 80300)
 		skip();
-	mysql_rig_open(&rig, "tagged");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "set gtid_next = 'AUTOMATIC:blue'; insert into t "
-			    "values (1, 1); set gtid_next = 'AUTOMATIC'; "
-			    "insert into t values (2, 2)");
-	mysql_rig_expect(&rig, "local put 7 1,1\nlocal put 7 2,2\n");
-	mysql_rig_close(&rig);
+	rig_open(&rig, "tagged");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "set gtid_next = 'AUTOMATIC:blue'; insert into t "
+		      "values (1, 1); set gtid_next = 'AUTOMATIC'; "
+		      "insert into t values (2, 2)");
+	rig_expect(&rig, "local put 7 1,1\nlocal put 7 2,2\n");
+	rig_close(&rig);
 }
 
 static void test_capture_goes_on_when_a_domain_was_deleted(void **state)
 {
 	if (my_server_is_mysql())
 		skip();
-	mysql_rig_open(&rig, "domains");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "set gtid_domain_id = 5; insert into t values (1, "
-			    "1); set gtid_domain_id = 0; insert into t values "
-			    "(2, 2)");
-	mysql_rig_expect(&rig, "local put 7 1,1\nlocal put 7 2,2\n");
-	mysql_rig_stop(&rig);
-	purge();
-	mysql_rig_run(&rig, "flush binary logs delete_domain_id = (5); insert "
-			    "into t values (3, 3)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 3,3\n");
-	mysql_rig_stop(&rig);
-	mysql_rig_start(&rig, 12);
-	mysql_rig_run(&rig, "insert into t values (4, 4)");
-	mysql_rig_expect(&rig, "local put 7 4,4\n");
-	mysql_rig_close(&rig);
+	rig_open(&rig, "domains");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "set gtid_domain_id = 5; insert into t values (1, "
+		      "1); set gtid_domain_id = 0; insert into t values "
+		      "(2, 2)");
+	rig_expect(&rig, "local put 7 1,1\nlocal put 7 2,2\n");
+	rig_stop(&rig);
+	mysql_rig_purge(&rig);
+	rig_run(&rig, "flush binary logs delete_domain_id = (5); insert "
+		      "into t values (3, 3)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 3,3\n");
+	rig_stop(&rig);
+	rig_start(&rig, 12);
+	rig_run(&rig, "insert into t values (4, 4)");
+	rig_expect(&rig, "local put 7 4,4\n");
+	rig_close(&rig);
 }
 
 static int begin_server(void **state)

@@ -1,5 +1,5 @@
 /* Each code of each charset that we know, converted by the server and by us. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/session.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 static struct my_session session;
 
 static MYSQL_RES *ask(const char *sql)
@@ -72,7 +72,7 @@ static void try_charset(const char *name)
 			 "sql_mode = ''; insert ignore into c select x, x from "
 			 "(select %s) as t",
 			 name, codes[i]);
-		mysql_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 		MYSQL_RES *rows =
 			ask("select b, convert(v using utf8mb4), hex(b) from c "
 			    "where cast(v as binary) = b and char_length(v) = "
@@ -88,15 +88,15 @@ static void test_charsets_are_what_the_server_has(void **state)
 	struct my_options options;
 	struct err e = {0};
 
-	mysql_rig_open(&rig, "charsets");
+	rig_open(&rig, "charsets");
 	if (my_options_read(&options, &rig.target, &e) ||
 	    my_session_open(&session,
 			    &(struct my_session_plan){.options = &options,
 						      .name = "test"},
 			    &e))
 		fail_msg("%s", e.text);
-	mysql_rig_run(&rig, "create table n(n int primary key); insert into n "
-			    "select seq - 1 from seq_1_to_65536");
+	rig_run(&rig, "create table n(n int primary key); insert into n "
+		      "select seq - 1 from seq_1_to_65536");
 	MYSQL_RES *names = ask("select character_set_name from "
 			       "information_schema.character_sets");
 	for (MYSQL_ROW row; (row = mysql_fetch_row(names));)
@@ -104,7 +104,7 @@ static void test_charsets_are_what_the_server_has(void **state)
 	mysql_free_result(names);
 	my_session_close(&session);
 	my_options_clear(&options);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end(void **state)

@@ -1,6 +1,6 @@
 /* Our decoder of the binlog against mariadb-binlog, over a workload of every
  * type: the same file, the same values, line by line. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <inttypes.h>
 #include <spawn.h>
@@ -29,7 +29,7 @@ enum {
 	DIFFERENTIAL_SQL_BYTES = 1 << 16,
 };
 
-static struct mysql_rig rig;
+static struct rig rig;
 static struct rng rng;
 
 /* -- the workload ----------------------------------------------------------
@@ -182,7 +182,7 @@ static void write_rows(void)
 		} else {
 			add_rows(sql, sizeof sql);
 		}
-		mysql_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 	}
 }
 
@@ -488,23 +488,23 @@ static void test_differential_every_type(void **state)
 	char path[512];
 
 	rng_init(&rng, 4711);
-	mysql_rig_open(&rig, "differ");
-	mysql_rig_run(&rig, create);
-	mysql_rig_run(&rig, "flush binary logs");
-	const char *file = mysql_rig_text(
+	rig_open(&rig, "differ");
+	rig_run(&rig, create);
+	rig_run(&rig, "flush binary logs");
+	const char *file = rig_text(
 		&rig, "select concat(regexp_replace(@@log_bin_basename, "
 		      "'[^/]*$', ''), variable_value) from "
 		      "information_schema.session_status where variable_name "
 		      "= 'binlog_snapshot_file'");
 	snprintf(path, sizeof path, "%s", file);
 	write_rows();
-	mysql_rig_run(&rig, "flush binary logs");
+	rig_run(&rig, "flush binary logs");
 	char *a = ours(path), *b = theirs(path);
 	assert_true(strlen(a) > 1000000);
 	compare_lines(a, b);
 	free(a);
 	free(b);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The changes of all lines, one a line, without what they came in. */
@@ -532,30 +532,30 @@ static void test_differential_rows_are_those_of_a_load(void **state)
 	static char sql[DIFFERENTIAL_SQL_BYTES];
 
 	rng_init(&rng, 815);
-	mysql_rig_open(&rig, "loads");
-	mysql_rig_run(&rig, create);
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, "loads");
+	rig_run(&rig, create);
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 	for (int i = 0; i < DIFFERENTIAL_STATEMENTS / 4; i++) {
 		sql[0] = 0;
 		add_rows(sql, sizeof sql);
-		mysql_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 	}
-	mysql_rig_wait(&rig, DIFFERENTIAL_STATEMENTS / 4);
+	rig_wait(&rig, DIFFERENTIAL_STATEMENTS / 4);
 	char *told = rows_of(rig.lines, " put 7 ");
-	mysql_rig_clear(&rig);
-	mysql_rig_stop(&rig);
+	rig_clear(&rig);
+	rig_stop(&rig);
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
 	rig.tables[0].wants_load = true;
-	mysql_rig_start(&rig, 11);
-	mysql_rig_await_loaded(&rig);
+	rig_start(&rig, 11);
+	rig_await_loaded(&rig);
 	char *loaded = rows_of(rig.lines, " read 7 ");
 	assert_true(strlen(told) > 100000);
 	compare_lines(told, loaded);
 	free(told);
 	free(loaded);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end_server(void **state)

@@ -1,7 +1,7 @@
 /* Columns come and grow: the MariaDB connector gives its tables the columns of
  * other systems, and its capture stops in front of what nobody has told it of,
  * with everything before given. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 /* -- types -----------------------------------------------------------------
  */
@@ -81,12 +81,6 @@ static int alter(const char *column, const char *native, const char *preset,
 	return connector_mariadb.alter.column(&rig.target, &a, e);
 }
 
-static void must(int error, const struct err *e)
-{
-	if (error)
-		fail_msg("%s: %s", err_name(error), e->text);
-}
-
 /* MySQL shows fewer quotes, widths and NULLs. */
 static const char *shown(const char *mariadb, const char *mysql)
 {
@@ -103,26 +97,26 @@ static void expect_column(const char *name, const char *wanted)
 		 "information_schema.columns where table_schema = '%s' and "
 		 "table_name = 't' and column_name = '%s'",
 		 rig.database, name);
-	assert_string_equal(mysql_rig_text(&rig, sql), wanted);
+	assert_string_equal(rig_text(&rig, sql), wanted);
 }
 
 static void test_columns_are_added_once(void **state)
 {
 	struct err e;
 
-	mysql_rig_open(&rig, "adds");
-	mysql_rig_run(&rig, "create table t(id int primary key) character set "
-			    "latin1; insert into t values (1)");
+	rig_open(&rig, "adds");
+	rig_run(&rig, "create table t(id int primary key) character set "
+		      "latin1; insert into t values (1)");
 	for (int i = 0; i < 2; i++) {
-		must(alter("odd `name", "varchar(30)", "'it''s'", true, &e),
-		     &e);
-		must(alter("n", "decimal(9,2)", "-1.50", true, &e), &e);
-		must(alter("ts", "timestamp(3)", NULL, true, &e), &e);
+		rig_must(alter("odd `name", "varchar(30)", "'it''s'", true, &e),
+			 &e);
+		rig_must(alter("n", "decimal(9,2)", "-1.50", true, &e), &e);
+		rig_must(alter("ts", "timestamp(3)", NULL, true, &e), &e);
 	}
 	expect_column("odd `name", shown("varchar(30) utf8mb4 YES 'it''s' ",
 					 "varchar(30) utf8mb4 YES it's "));
 	expect_column("n", "decimal(9,2) YES -1.50 ");
-	assert_string_equal(mysql_rig_text(&rig, "select n from t"), "-1.50");
+	assert_string_equal(rig_text(&rig, "select n from t"), "-1.50");
 	/* One that is there and holds less is not ours to change. */
 	assert_int_equal(alter("n", "decimal(9,3)", NULL, true, &e),
 			 ERR_SCHEMA);
@@ -130,7 +124,7 @@ static void test_columns_are_added_once(void **state)
 			 ERR_INVALID);
 	assert_int_equal(alter("x", "int", "1; drop table t", true, &e),
 			 ERR_INVALID);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* MySQL and MariaDB give each other's types, with collations of their own. */
@@ -138,52 +132,51 @@ static void test_a_collation_that_is_not_known_is_left_out(void **state)
 {
 	struct err e = {0};
 
-	mysql_rig_open(&rig, "collations");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	must(alter("a",
-		   "varchar(20) character set utf8mb4 collate "
-		   "utf8mb4_klingon_ci",
-		   NULL, true, &e),
-	     &e);
-	must(alter("b",
-		   "varchar(20) character set latin1 collate latin1_qapla_bin",
-		   NULL, true, &e),
-	     &e);
-	must(alter("c",
-		   "varchar(20) character set utf8mb4 collate "
-		   "utf8mb4_unicode_ci",
-		   NULL, true, &e),
-	     &e);
+	rig_open(&rig, "collations");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_must(alter("a",
+		       "varchar(20) character set utf8mb4 collate "
+		       "utf8mb4_klingon_ci",
+		       NULL, true, &e),
+		 &e);
+	rig_must(alter("b",
+		       "varchar(20) character set latin1 collate "
+		       "latin1_qapla_bin",
+		       NULL, true, &e),
+		 &e);
+	rig_must(alter("c",
+		       "varchar(20) character set utf8mb4 collate "
+		       "utf8mb4_unicode_ci",
+		       NULL, true, &e),
+		 &e);
 	assert_string_equal(
-		mysql_rig_text(&rig,
-			       "select group_concat(collation_name order by "
+		rig_text(&rig, "select group_concat(collation_name order by "
 			       "column_name) from information_schema.columns "
 			       "where table_schema = 'collations' and "
 			       "column_name in ('b', 'c')"),
 		"latin1_bin,utf8mb4_unicode_ci");
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_columns_grow_and_keep_the_rest(void **state)
 {
 	struct err e;
 
-	mysql_rig_open(&rig, "grows");
-	mysql_rig_run(&rig,
-		      "create table t(id int primary key, a varchar(10) "
+	rig_open(&rig, "grows");
+	rig_run(&rig, "create table t(id int primary key, a varchar(10) "
 		      "character set latin1 not null default 'x,y' comment "
 		      "'it''s (a)' check (a <> 'no'), b enum('p','q') default "
 		      "'q', c int unsigned, d int generated always as (c + 1), "
 		      "s varchar(5) character set latin1)");
 	for (int i = 0; i < 2; i++) {
-		must(alter("a", "varchar(60)", NULL, false, &e), &e);
-		must(alter("b", "enum('p','q','r')", NULL, false, &e), &e);
-		must(alter("c", "bigint unsigned", NULL, false, &e), &e);
-		must(alter("s",
-			   "varchar(5) character set utf8mb4 collate "
-			   "utf8mb4_bin",
-			   NULL, false, &e),
-		     &e);
+		rig_must(alter("a", "varchar(60)", NULL, false, &e), &e);
+		rig_must(alter("b", "enum('p','q','r')", NULL, false, &e), &e);
+		rig_must(alter("c", "bigint unsigned", NULL, false, &e), &e);
+		rig_must(alter("s",
+			       "varchar(5) character set utf8mb4 collate "
+			       "utf8mb4_bin",
+			       NULL, false, &e),
+			 &e);
 	}
 	expect_column("a", shown("varchar(60) latin1 NO 'x,y' it's (a)",
 				 "varchar(60) latin1 NO x,y it's (a)"));
@@ -198,47 +191,46 @@ static void test_columns_grow_and_keep_the_rest(void **state)
 				       &e),
 			 ERR_DATA); /* the check is there */
 	/* Narrower is wide enough; others are not for us. */
-	must(alter("a", "varchar(20)", NULL, false, &e), &e);
+	rig_must(alter("a", "varchar(20)", NULL, false, &e), &e);
 	expect_column("a", shown("varchar(60) latin1 NO 'x,y' it's (a)",
 				 "varchar(60) latin1 NO x,y it's (a)"));
 	assert_int_equal(alter("d", "bigint", NULL, false, &e), ERR_SCHEMA);
 	assert_int_equal(alter("zz", "bigint", NULL, false, &e), ERR_SCHEMA);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_a_locked_table_is_not_waited_for(void **state)
 {
 	struct err e;
 
-	mysql_rig_open(&rig, "locked");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_run(&rig, "create event hold on schedule at now() do begin "
-			    "start transaction; insert into t values (1); "
-			    "do sleep(20); commit; end; "
-			    "set global event_scheduler = on");
-	while (strcmp(mysql_rig_text(&rig,
-				     "select count(*) from "
+	rig_open(&rig, "locked");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_run(&rig, "create event hold on schedule at now() do begin "
+		      "start transaction; insert into t values (1); "
+		      "do sleep(20); commit; end; "
+		      "set global event_scheduler = on");
+	while (strcmp(rig_text(&rig, "select count(*) from "
 				     "information_schema.processlist where "
 				     "info like '%sleep(20)%' and state = "
 				     "'User sleep'"),
 		      "0") == 0)
 		;
 	assert_int_equal(alter("n", "int", NULL, true, &e), ERR_BUSY);
-	mysql_rig_run(&rig, "set global event_scheduler = off");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "set global event_scheduler = off");
+	rig_close(&rig);
 }
 
 /* -- capture ---------------------------------------------------------------
  */
 static void begin(const char *database)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, "create table t(id int primary key, a varchar(5), "
-			    "n int)");
-	mysql_rig_plan(&rig, 7, "t", false)->stops_at_news = true;
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (0, null, null)");
-	mysql_rig_expect(&rig, "local put 7 0,null,null\n");
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key, a varchar(5), "
+		      "n int)");
+	rig_plan(&rig, 7, "t", false)->stops_at_news = true;
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (0, null, null)");
+	rig_expect(&rig, "local put 7 0,null,null\n");
 }
 
 static void expect_stop(const char *lines, const char *text)
@@ -247,92 +239,90 @@ static void expect_stop(const char *lines, const char *text)
 	int n = 0;
 
 	for (int i = 0; n >= 0 && i < 200; i++)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, &e);
+		n = rig_poll(&rig, RIG_BATCH, 20, &e);
 	if (n != ERR_SCHEMA || !strstr(e.text, text))
 		fail_msg("%s: %s instead of %s", err_name(n), e.text, text);
 	assert_string_equal(rig.lines ? rig.lines : "", lines);
-	mysql_rig_clear(&rig);
+	rig_clear(&rig);
 }
 
 /* As a plan that has heard of them. */
 static void plan_anew(uint64_t epoch)
 {
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
 	rig.n_tables = 0;
-	mysql_rig_plan(&rig, 7, "t", false)->stops_at_news = true;
-	mysql_rig_start(&rig, epoch);
+	rig_plan(&rig, 7, "t", false)->stops_at_news = true;
+	rig_start(&rig, epoch);
 }
 
 static void test_capture_stops_at_a_new_column(void **state)
 {
 	begin("news");
-	mysql_rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
-			    "add column c int; insert into t values (2, 'b', "
-			    "2, 22)");
+	rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
+		      "add column c int; insert into t values (2, 'b', "
+		      "2, 22)");
 	expect_stop("local put 7 1,\"a\",1\n", "table t: column c is new");
 	plan_anew(11);
-	mysql_rig_expect(&rig, "local put 7 2,\"b\",2,22\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 2,\"b\",2,22\n");
+	rig_close(&rig);
 }
 
 static void test_capture_stops_at_a_wider_column(void **state)
 {
 	begin("wider");
-	mysql_rig_run(&rig, "alter table t modify a varchar(9); insert into t "
-			    "values (1, 'a', 1)");
+	rig_run(&rig, "alter table t modify a varchar(9); insert into t "
+		      "values (1, 'a', 1)");
 	expect_stop("", "table t: column a is wider");
 	plan_anew(11);
-	mysql_rig_expect(&rig, "local put 7 1,\"a\",1\n");
+	rig_expect(&rig, "local put 7 1,\"a\",1\n");
 	/* While we are away, with rows before and behind. */
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "insert into t values (2, 'b', 2); alter table t "
-			    "modify n bigint; insert into t values (3, 'c', "
-			    "3)");
-	mysql_rig_start(&rig, 12);
+	rig_stop(&rig);
+	rig_run(&rig, "insert into t values (2, 'b', 2); alter table t "
+		      "modify n bigint; insert into t values (3, 'c', "
+		      "3)");
+	rig_start(&rig, 12);
 	expect_stop("local put 7 2,\"b\",2\n", "table t: column n is wider");
 	plan_anew(13);
-	mysql_rig_expect(&rig, "local put 7 3,\"c\",3\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 3,\"c\",3\n");
+	rig_close(&rig);
 }
 
 /* It was wide for a while; the other sides are asked for what it is. */
 static void test_capture_passes_a_column_that_was_wider(void **state)
 {
 	begin("narrower");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig,
-		      "alter table t modify a text; insert into t values (1, "
+	rig_stop(&rig);
+	rig_run(&rig, "alter table t modify a text; insert into t values (1, "
 		      "'a', 1); alter table t modify a varchar(5); insert into "
 		      "t values (2, 'b', 2)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 1,\"a\",1\n"
-			       "local put 7 2,\"b\",2\n");
-	mysql_rig_close(&rig);
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 1,\"a\",1\n"
+			 "local put 7 2,\"b\",2\n");
+	rig_close(&rig);
 }
 
 static void test_rows_older_than_their_column_say_nothing_of_it(void **state)
 {
 	begin("older");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(
-		&rig,
+	rig_stop(&rig);
+	rig_run(&rig,
 		"insert into t values (1, 'a', 1); update t set n "
 		"= 2 where id = 1; alter table t add column c int; insert into "
 		"t values (2, 'b', 2, 22)");
 	plan_anew(11);
-	mysql_rig_expect(&rig, "local put 7 1,\"a\",1\n"
-			       "local put 7 1,\"a\",2\n"
-			       "local put 7 2,\"b\",2,22\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 1,\"a\",1\n"
+			 "local put 7 1,\"a\",2\n"
+			 "local put 7 2,\"b\",2,22\n");
+	rig_close(&rig);
 }
 
 static void test_a_column_that_was_made_anew_is_told(void **state)
 {
 	begin("anew");
-	mysql_rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
-			    "drop column n, add column n int");
+	rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
+		      "drop column n, add column n int");
 	expect_stop("local put 7 1,\"a\",1\n", "table t: column n was dropped");
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end_server(void **state)

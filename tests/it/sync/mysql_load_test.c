@@ -1,6 +1,6 @@
 /* The initial load of the MariaDB connector: exact under writers, resumable,
  * and the reader's type of every value. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #include "base/rng.h"
 #include "base/thread.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 enum { LOAD_ROWS = 4000, LOAD_WRITERS = 3 };
 
@@ -183,7 +183,7 @@ static void write_while_loading(struct mirror *m)
 		mirror_poll(m);
 		if (figures().n_loaded < 500)
 			continue;
-		mysql_rig_start(&rig, epoch++); /* another node goes on */
+		rig_start(&rig, epoch++); /* another node goes on */
 		assert_true(epoch < 100);
 	}
 	atomic_store(&is_over, true);
@@ -198,14 +198,14 @@ static void test_load_is_exact_while_others_write(void **state)
 	static struct mirror mirror;
 	struct clock clock = clock_system();
 
-	mysql_rig_open(&rig, "loading");
-	mysql_rig_run(&rig, "create table t(id int primary key, n bigint, a "
-			    "text)");
-	mysql_rig_run(&rig, "insert into t select seq, seq, 'old' from "
-			    "seq_1_to_4000");
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", true);
+	rig_open(&rig, "loading");
+	rig_run(&rig, "create table t(id int primary key, n bigint, a "
+		      "text)");
+	rig_run(&rig, "insert into t select seq, seq, 'old' from "
+		      "seq_1_to_4000");
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	t->load_chunk = 100;
-	mysql_rig_start(&rig, 10);
+	rig_start(&rig, 10);
 	write_while_loading(&mirror);
 	int64_t end_us = clock_mono_us(&clock) + 10000000;
 	while (mirror_differs(&mirror) && clock_mono_us(&clock) < end_us)
@@ -213,37 +213,35 @@ static void test_load_is_exact_while_others_write(void **state)
 	assert_int_equal(mirror_differs(&mirror), 0);
 	/* What a READ says is never older than what the stream said. */
 	assert_int_equal(mirror.n_odd, 0);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_load_resumes_at_the_chunk(void **state)
 {
 	unsigned n = 0;
 
-	mysql_rig_open(&rig, "again");
-	mysql_rig_run(&rig,
-		      "create table t(a varchar(9), b int, primary key (a, "
+	rig_open(&rig, "again");
+	rig_run(&rig, "create table t(a varchar(9), b int, primary key (a, "
 		      "b))");
-	mysql_rig_run(&rig,
-		      "insert into t select concat('k', seq % 7), seq from "
+	rig_run(&rig, "insert into t select concat('k', seq % 7), seq from "
 		      "seq_1_to_1000");
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", true);
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	t->load_chunk = 90;
 	for (uint64_t epoch = 10; n < 1000; epoch++) {
 		assert_true(epoch < 100);
-		mysql_rig_start(&rig, epoch);
+		rig_start(&rig, epoch);
 		do
-			assert_true(mysql_rig_poll(&rig, 1000, 100, NULL) >= 0);
+			assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
 		while (rig.n_lines == 0);
 		for (const char *at = rig.lines; (at = strstr(at, " read "));)
 			at++, n++;
-		mysql_rig_clear(&rig);
+		rig_clear(&rig);
 	}
 	assert_int_equal(n, 1000);
-	mysql_rig_start(&rig, 200);
-	mysql_rig_run(&rig, "insert into t values ('a', 0)");
-	mysql_rig_expect(&rig, "local put 7 \"a\",0\n");
-	mysql_rig_close(&rig);
+	rig_start(&rig, 200);
+	rig_run(&rig, "insert into t values ('a', 0)");
+	rig_expect(&rig, "local put 7 \"a\",0\n");
+	rig_close(&rig);
 }
 
 static void test_load_obeys_where(void **state)
@@ -252,10 +250,10 @@ static void test_load_obeys_where(void **state)
 	static Synod__Definition__Comparison *list[] = {&where};
 	struct value_buf value = {0};
 
-	mysql_rig_open(&rig, "filter");
-	mysql_rig_run(&rig, "create table t(id int primary key, a text); "
-			    "insert into t values (1, 'de'), (2, 'fr')");
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", true);
+	rig_open(&rig, "filter");
+	rig_run(&rig, "create table t(id int primary key, a text); "
+		      "insert into t values (1, 'de'), (2, 'fr')");
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	Synod__Definition__Side *side =
 		(Synod__Definition__Side *)(uintptr_t)t->side;
 	synod__definition__comparison__init(&where);
@@ -268,19 +266,19 @@ static void test_load_obeys_where(void **state)
 	where.value.len = value.len;
 	side->where = list;
 	side->n_where = 1;
-	mysql_rig_start(&rig, 10);
-	mysql_rig_expect(&rig, "load read 7 1,\"de\"\n");
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 7 1,\"de\"\n");
 
-	mysql_rig_run(&rig, "insert into t values (3, 'fr')");
-	mysql_rig_run(&rig, "update t set a = 'de' where id = 2");
-	mysql_rig_run(&rig, "update t set a = 'fr' where id = 1");
-	mysql_rig_run(&rig, "delete from t where id = 3");
-	mysql_rig_run(&rig, "delete from t where id = 2");
-	mysql_rig_expect(&rig, "local put 7 2,\"de\"\n"
-			       "local delete 7 1\n"
-			       "local delete 7 2\n");
+	rig_run(&rig, "insert into t values (3, 'fr')");
+	rig_run(&rig, "update t set a = 'de' where id = 2");
+	rig_run(&rig, "update t set a = 'fr' where id = 1");
+	rig_run(&rig, "delete from t where id = 3");
+	rig_run(&rig, "delete from t where id = 2");
+	rig_expect(&rig, "local put 7 2,\"de\"\n"
+			 "local delete 7 1\n"
+			 "local delete 7 2\n");
 	value_buf_free(&value);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* -- a reader --------------------------------------------------------------
@@ -312,11 +310,11 @@ static void test_reader_gives_the_table_in_order(void **state)
 	struct err e;
 	int n;
 
-	mysql_rig_open(&rig, "reader");
-	mysql_rig_run(&rig, "create table t(a varchar(5), b int, primary key "
-			    "(a, b)); insert into t select concat('k', seq % "
-			    "3), seq from seq_1_to_200");
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", false);
+	rig_open(&rig, "reader");
+	rig_run(&rig, "create table t(a varchar(5), b int, primary key "
+		      "(a, b)); insert into t select concat('k', seq % "
+		      "3), seq from seq_1_to_200");
+	struct connector_table *t = rig_plan(&rig, 7, "t", false);
 	if (connector_mariadb.read.open(&rig.target, t, &r, &e))
 		fail_msg("%s", e.text);
 	assert_true(connector_mariadb.read.estimate(r) > 100);
@@ -340,7 +338,7 @@ static void test_reader_gives_the_table_in_order(void **state)
 	assert_string_equal(seen.text, "\"k1\",4 ");
 	connector_mariadb.read.close(r);
 	value_buf_free(&key);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The rest of an answer that nobody waited for is not that of the next call. */
@@ -351,10 +349,10 @@ static void test_reader_ends_with_a_call_that_was_interrupted(void **state)
 	const struct reader_sink sink = {.ctx = &seen, .row = see};
 	struct err e;
 
-	mysql_rig_open(&rig, "interrupt");
-	mysql_rig_run(&rig, "create table t(a int primary key, b varchar(9), "
-			    "c int); insert into t values (1, 'x', 2)");
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", false);
+	rig_open(&rig, "interrupt");
+	rig_run(&rig, "create table t(a int primary key, b varchar(9), "
+		      "c int); insert into t values (1, 'x', 2)");
+	struct connector_table *t = rig_plan(&rig, 7, "t", false);
 	if (connector_mariadb.read.open(&rig.target, t, &r, &e))
 		fail_msg("%s", e.text);
 
@@ -364,7 +362,7 @@ static void test_reader_ends_with_a_call_that_was_interrupted(void **state)
 			 ERR_NETWORK);
 	assert_int_equal(seen.n, 0);
 	connector_mariadb.read.close(r);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* A MySQL tells its replicas of a transaction before others see it: here for a

@@ -1,6 +1,6 @@
 /* Changes that the binlog does not tell: sessions that write statements, by
  * every way that a statement can reach a table, and what becomes of it. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,14 +12,13 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 /* t is synced; it can be reached through v, p, f and the trigger of other. */
 static void begin(const char *database)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig,
-		      "create table t(id int primary key, a int); "
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key, a int); "
 		      "create table u(id int primary key); "
 		      "create table other(id int primary key); "
 		      "create view v as select * from t; "
@@ -28,19 +27,18 @@ static void begin(const char *database)
 		      "create procedure p() update t set a = 8; "
 		      "create function f() returns int begin update t set a = "
 		      "9; return 1; end");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_plan(&rig, 8, "u", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_run(&rig, "insert into t values (1, 1), (2, 2)");
-	mysql_rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
+	rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 8, "u", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_run(&rig, "insert into t values (1, 1), (2, 2)");
+	rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
 }
 
 static void await_healed(void)
 {
-	while (mysql_rig_healing(&rig))
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, NULL) >=
-			    0);
+	while (rig_healing(&rig))
+		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
 }
 
 /* Every table heals, the source wins, and the stream is whole: what came before
@@ -50,24 +48,23 @@ static void heals(const char *database, const char *sql, const char *row)
 	char expect[64];
 
 	begin(database);
-	mysql_rig_run(&rig, "insert into u values (1)");
-	mysql_rig_run(&rig, sql);
-	mysql_rig_run(&rig, "insert into u values (2)");
-	mysql_rig_await_gap(&rig, "binlog_format");
-	assert_int_equal(mysql_rig_healing(&rig), 0);
-	assert_false(mysql_rig_leave_gap(&rig, 11));
-	assert_int_equal(mysql_rig_healing(&rig), 2);
-	mysql_rig_expect(&rig, "local put 8 1\nlocal put 8 2\n");
-	mysql_rig_probe(&rig, 7, (int64_t[]){2}, 1, false);
+	rig_run(&rig, "insert into u values (1)");
+	rig_run(&rig, sql);
+	rig_run(&rig, "insert into u values (2)");
+	rig_await_error(&rig, ERR_GAP, "binlog_format");
+	assert_int_equal(rig_healing(&rig), 0);
+	assert_false(rig_leave_gap(&rig, 11));
+	assert_int_equal(rig_healing(&rig), 2);
+	rig_expect(&rig, "local put 8 1\nlocal put 8 2\n");
+	rig_probe(&rig, 7, (int64_t[]){2}, 1, false);
 	snprintf(expect, sizeof expect, "heal read 7 %s\n", row);
-	mysql_rig_expect(&rig, expect);
-	mysql_rig_probe(&rig, 7, NULL, 0, true);
-	while (mysql_rig_healing(&rig) > 1)
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 20, NULL) >=
-			    0);
-	mysql_rig_probe(&rig, 8, NULL, 0, true);
+	rig_expect(&rig, expect);
+	rig_probe(&rig, 7, NULL, 0, true);
+	while (rig_healing(&rig) > 1)
+		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
+	rig_probe(&rig, 8, NULL, 0, true);
 	await_healed();
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_missed_changes_heal_whoever_made_them(void **state)
@@ -111,43 +108,42 @@ static void test_unreadable_changes_heal(void **state)
 	heals("packed",
 	      "set binlog_transaction_compression = on; update t set a = 3",
 	      "2,3");
-	mysql_rig_open(&rig, "parts");
-	mysql_rig_run(&rig,
-		      "create table j(id int primary key, d json); insert into "
+	rig_open(&rig, "parts");
+	rig_run(&rig, "create table j(id int primary key, d json); insert into "
 		      "j values (1, json_object('a', repeat('x', 1000), 'b', "
 		      "1)); create table other like j; insert into other "
 		      "select * from j; create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_plan(&rig, 8, "j", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_run(&rig, "set binlog_row_value_options = partial_json; "
-			    "update other set d = json_set(d, '$.b', 2); "
-			    "update j set d = json_set(d, '$.b', 2)");
-	mysql_rig_await_gap(&rig, "all changes of j");
-	assert_false(mysql_rig_leave_gap(&rig, 11));
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_close(&rig);
+	rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 8, "j", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_run(&rig, "set binlog_row_value_options = partial_json; "
+		      "update other set d = json_set(d, '$.b', 2); "
+		      "update j set d = json_set(d, '$.b', 2)");
+	rig_await_error(&rig, ERR_GAP, "all changes of j");
+	assert_false(rig_leave_gap(&rig, 11));
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_close(&rig);
 }
 
 /* While the tables heal there is more of it: compared once more. */
 static void test_missed_changes_heal_again(void **state)
 {
 	begin("again");
-	mysql_rig_run(&rig, "set binlog_format = statement; update t set a = "
-			    "3");
-	mysql_rig_await_gap(&rig, "binlog_format");
-	assert_false(mysql_rig_leave_gap(&rig, 11));
-	mysql_rig_run(&rig, "set binlog_format = statement; update t set a = "
-			    "4");
-	mysql_rig_run(&rig, "insert into u values (1)");
-	mysql_rig_expect(&rig, "local put 8 1\n");
+	rig_run(&rig, "set binlog_format = statement; update t set a = "
+		      "3");
+	rig_await_error(&rig, ERR_GAP, "binlog_format");
+	assert_false(rig_leave_gap(&rig, 11));
+	rig_run(&rig, "set binlog_format = statement; update t set a = "
+		      "4");
+	rig_run(&rig, "insert into u values (1)");
+	rig_expect(&rig, "local put 8 1\n");
 	/* It was compared, but before that. */
-	mysql_rig_probe(&rig, 7, NULL, 0, true);
-	mysql_rig_await_gap(&rig, "binlog_format");
-	assert_false(mysql_rig_leave_gap(&rig, 12));
-	assert_int_equal(mysql_rig_healing(&rig), 2);
-	mysql_rig_close(&rig);
+	rig_probe(&rig, 7, NULL, 0, true);
+	rig_await_error(&rig, ERR_GAP, "binlog_format");
+	assert_false(rig_leave_gap(&rig, 12));
+	assert_int_equal(rig_healing(&rig), 2);
+	rig_close(&rig);
 }
 
 /* Without a load nobody knows what was equal: a person decides. */
@@ -158,13 +154,12 @@ static void test_missed_changes_pause_what_was_never_loaded(void **state)
 
 	begin("unloaded");
 	rig.tables[1].wants_load = false;
-	mysql_rig_run(&rig, "set binlog_format = statement; update t set a = "
-			    "3");
-	mysql_rig_await_gap(&rig, "binlog_format");
-	assert_int_equal(mysql_rig_try_leave_gap(&rig, &is_restore, &e),
-			 ERR_SCHEMA);
+	rig_run(&rig, "set binlog_format = statement; update t set a = "
+		      "3");
+	rig_await_error(&rig, ERR_GAP, "binlog_format");
+	assert_int_equal(rig_try_leave_gap(&rig, &is_restore, &e), ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "table u: changes of it were missed"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* A table that is being loaded is loaded again, and heals behind. */
@@ -174,23 +169,23 @@ static void test_missed_changes_heal_behind_a_load(void **state)
 
 	begin("loading");
 	rig.tables[0].is_two_way = true;
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
-	mysql_rig_start(&rig, 11);
-	mysql_rig_run(&rig, "set binlog_format = statement; delete from t "
-			    "where id = 1");
-	for (uint64_t epoch = 12; mysql_rig_healing(&rig) < 2; epoch++) {
+	rig_start(&rig, 11);
+	rig_run(&rig, "set binlog_format = statement; delete from t "
+		      "where id = 1");
+	for (uint64_t epoch = 12; rig_healing(&rig) < 2; epoch++) {
 		assert_true(epoch < 15);
-		mysql_rig_await_gap(&rig, "binlog_format");
-		assert_false(mysql_rig_leave_gap(&rig, epoch));
+		rig_await_error(&rig, ERR_GAP, "binlog_format");
+		assert_false(rig_leave_gap(&rig, epoch));
 	}
 	assert_non_null(strstr(rig.lines, "load read 7 2,2"));
 	assert_int_equal(
 		connector_mariadb.capture.healing(rig.capture, list, 2), 2);
 	for (int i = 0; i < 2; i++)
 		assert_false(list[i].is_restore);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* Rows that a load has read go with their parent, and nothing tells of it. They
@@ -199,9 +194,8 @@ static void test_rows_that_go_behind_a_load_are_missed(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
 		skip();
-	mysql_rig_open(&rig, "cascades");
-	mysql_rig_run(
-		&rig,
+	rig_open(&rig, "cascades");
+	rig_run(&rig,
 		"create table t(id int primary key); create table child(id int "
 		"primary key, t int, foreign key (t) references t (id) on "
 		"delete cascade); create table grandchild(id int primary key, "
@@ -212,42 +206,42 @@ static void test_rows_that_go_behind_a_load_are_missed(void **state)
 		"references t (id)); insert into t values (1), (2); insert "
 		"into child values (1, 1); insert into grandchild values (1, "
 		"1); insert into kept values (1, 2)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_plan(&rig, 8, "child", true);
-	mysql_rig_plan(&rig, 9, "grandchild", true);
-	mysql_rig_plan(&rig, 10, "none", true);
-	mysql_rig_plan(&rig, 11, "kept", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
-	mysql_rig_clear(&rig);
-	mysql_rig_run(&rig, "delete from t where id = 1");
-	mysql_rig_expect(&rig, "local delete 7 1\n");
+	rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 8, "child", true);
+	rig_plan(&rig, 9, "grandchild", true);
+	rig_plan(&rig, 10, "none", true);
+	rig_plan(&rig, 11, "kept", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
+	rig_clear(&rig);
+	rig_run(&rig, "delete from t where id = 1");
+	rig_expect(&rig, "local delete 7 1\n");
 	/* It waits for more of them, and a new start for nothing. */
-	mysql_rig_stop(&rig);
-	mysql_rig_start(&rig, 11);
-	mysql_rig_await_gap(&rig, "does not tell all changes of child");
-	assert_false(mysql_rig_leave_gap(&rig, 12));
-	assert_int_equal(mysql_rig_healing(&rig), 2);
-	mysql_rig_close(&rig);
+	rig_stop(&rig);
+	rig_start(&rig, 11);
+	rig_await_error(&rig, ERR_GAP, "does not tell all changes of child");
+	assert_false(rig_leave_gap(&rig, 12));
+	assert_int_equal(rig_healing(&rig), 2);
+	rig_close(&rig);
 }
 
 /* People change it when they add a replica. The binlog is the one that it was,
  * also where no GTIDs say so (MySQL by default). */
 static void test_nothing_is_missed_under_another_server_id(void **state)
 {
-	mysql_rig_open(&rig, "numbered");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1, 1)");
-	mysql_rig_expect(&rig, "local put 7 1,1\n");
-	mysql_rig_stop(&rig);
-	mysql_rig_run(&rig, "insert into t values (2, 2); set global server_id "
-			    "= 85; insert into t values (3, 3)");
-	mysql_rig_start(&rig, 11);
-	mysql_rig_expect(&rig, "local put 7 2,2\nlocal put 7 3,3\n");
-	mysql_rig_run(&rig, "set global server_id = 1");
-	mysql_rig_close(&rig);
+	rig_open(&rig, "numbered");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_expect(&rig, "local put 7 1,1\n");
+	rig_stop(&rig);
+	rig_run(&rig, "insert into t values (2, 2); set global server_id "
+		      "= 85; insert into t values (3, 3)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 2,2\nlocal put 7 3,3\n");
+	rig_run(&rig, "set global server_id = 1");
+	rig_close(&rig);
 }
 
 static int end_server(void **state)

@@ -1,6 +1,6 @@
 /* Names as a person or a session writes them, and as the server has them: in
  * another case, in another charset. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,36 +10,35 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 /* As on Windows and on Azure: the server writes all names small. */
 static void test_own_writes_are_known_whatever_the_case(void **state)
 {
-	mysql_rig_open(&rig, "Shop");
-	mysql_rig_run(&rig, "create table Items(id int primary key); create "
-			    "table _synod_checkpoint(cluster char(32) "
-			    "character set ascii, task bigint unsigned, epoch "
-			    "bigint unsigned, applied_index bigint unsigned, "
-			    "session bigint unsigned, primary key (cluster, "
-			    "task))");
-	mysql_rig_plan(&rig, 7, "Items", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig,
-		      "begin; insert into _synod_checkpoint values ("
+	rig_open(&rig, "Shop");
+	rig_run(&rig, "create table Items(id int primary key); create "
+		      "table _synod_checkpoint(cluster char(32) "
+		      "character set ascii, task bigint unsigned, epoch "
+		      "bigint unsigned, applied_index bigint unsigned, "
+		      "session bigint unsigned, primary key (cluster, "
+		      "task))");
+	rig_plan(&rig, 7, "Items", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "begin; insert into _synod_checkpoint values ("
 		      "'0123456789abcdef0123456789abcdef', 129, 1, 5, 0); "
 		      "insert into Items values (1); commit; insert into ITEMS "
 		      "values (2)");
-	mysql_rig_expect(&rig, "echo 129 5\nlocal put 7 2\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "echo 129 5\nlocal put 7 2\n");
+	rig_close(&rig);
 }
 
 static void test_grants_are_known_whatever_the_case(void **state)
 {
 	struct err e = {0};
 
-	mysql_rig_open(&rig, "Depot");
-	mysql_rig_run(&rig, "create table Items(id int primary key)");
-	mysql_rig_plan(&rig, 7, "Items", false);
+	rig_open(&rig, "Depot");
+	rig_run(&rig, "create table Items(id int primary key)");
+	rig_plan(&rig, 7, "Items", false);
 	struct connector_findings findings = {.arena = &rig.arena};
 
 	assert_int_equal(connector_mariadb.check(&rig.target, rig.tables, 1,
@@ -47,7 +46,7 @@ static void test_grants_are_known_whatever_the_case(void **state)
 			 0);
 
 	assert_int_equal(findings.n, 0);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_ddl_is_known_in_any_charset_and_case(void **state)
@@ -60,15 +59,15 @@ static void test_ddl_is_known_in_any_charset_and_case(void **state)
 		"set names latin1; truncate table \xd6L",
 	};
 
-	mysql_rig_open(&rig, "charset");
-	mysql_rig_run(&rig, "create table `\u00f6l`(id int primary key)");
-	mysql_rig_plan(&rig, 7, "\u00f6l", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, "charset");
+	rig_run(&rig, "create table `\u00f6l`(id int primary key)");
+	rig_plan(&rig, 7, "\u00f6l", false);
+	rig_start(&rig, 10);
 	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
-		mysql_rig_run(&rig, list[i]);
-		mysql_rig_expect(&rig, "local truncate 7 \n");
+		rig_run(&rig, list[i]);
+		rig_expect(&rig, "local truncate 7 \n");
 	}
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end(void **state)

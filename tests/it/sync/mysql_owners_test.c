@@ -1,7 +1,8 @@
 /* Those that write to a MariaDB: the older one is fenced, wherever it stands;
  * who waits can be interrupted; and what was there may be another thing when
  * they come back. */
-#include "tests/it/sync/mysql_sink.h"
+#include "tests/it/connector/mysql_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +37,7 @@ static void test_apply_fences_an_older_epoch(void **state)
 	sink_add(&w, CHANGE_PUT, 2, "zombie");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
 			 ERR_FENCED);
-	sink_expect("1=old");
+	sink_expect_rows("1=old");
 	/* Nor may a place be left out or written twice. */
 	sink.applied = 7;
 	sink_begin(&w);
@@ -72,11 +73,11 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 	sink_add(&w, CHANGE_PUT, 2, "zombie");
 	int error = sink_write_piece(sink.apply, &w, SINK_LAST, &rejects);
 	assert_int_equal(error, ERR_NETWORK);
-	sink_expect("");
+	sink_expect_rows("");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 3, "new");
 	sink_must(sink_write(newer, &w, true, &rejects));
-	sink_expect("3=new");
+	sink_expect_rows("3=new");
 	connector_mariadb.apply.close(newer);
 	sink_close();
 }
@@ -89,8 +90,7 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 	MYSQL *other = mysql_init(NULL);
 
 	sink_open("stranger", "");
-	mysql_rig_run(&sink.target,
-		      "grant super, process on *.* to u_stranger");
+	rig_run(&sink.target, "grant super, process on *.* to u_stranger");
 	assert_non_null(mysql_real_connect(
 		other, NULL, MY_SERVER_USER, "", "stranger", 0,
 		my_server_socket(sink.target.server), CLIENT_MULTI_STATEMENTS));
@@ -121,7 +121,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	struct change_writer w;
 
 	sink_open("drift", "");
-	mysql_rig_run(&sink.target, "alter table t drop column a");
+	rig_run(&sink.target, "alter table t drop column a");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
@@ -129,7 +129,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	assert_non_null(strstr(sink.why.text, "table t"));
 	struct apply_handle *again = NULL;
 	assert_int_equal(sink_open_apply(11, &again), ERR_SCHEMA);
-	mysql_rig_run(&sink.target, "alter table t add column a varchar(100)");
+	rig_run(&sink.target, "alter table t add column a varchar(100)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	sink_must(sink_open_apply(12, &again));
@@ -149,14 +149,14 @@ static void *blocked_run(void *ctx)
 {
 	struct blocked *b = ctx;
 	struct apply_rejects rejects;
-	struct mysql_rig_group g;
+	struct rig_group g;
 	struct change_writer w;
 
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "late");
 	change_end(&w);
-	mysql_rig_group(&sink.target, (struct bytes){w.buf.data, w.buf.len},
-			true, &g);
+	rig_group(&sink.target, (struct bytes){w.buf.data, w.buf.len}, true,
+		  &g);
 	g.group.to_index = 1;
 	b->error = connector_mariadb.apply.write(b->handle, &g.group, &rejects,
 						 &b->why);
@@ -172,7 +172,7 @@ static void test_apply_can_be_interrupted(void **state)
 	struct err e;
 
 	sink_open("interrupt", "");
-	mysql_rig_run(&sink.target, "insert into t values (1, 'held')");
+	rig_run(&sink.target, "insert into t values (1, 'held')");
 	b.handle = sink.apply;
 	/* The administrator holds the row, and waits for it to be known. */
 	MYSQL *c = mysql_init(NULL);
@@ -188,10 +188,10 @@ static void test_apply_can_be_interrupted(void **state)
 	do {
 		nanosleep(&nap, NULL);
 		assert_true(clock_mono_us(&clock) < end_us);
-	} while (strcmp(mysql_rig_text(&sink.target,
-				       "select count(*) from "
-				       "information_schema.innodb_trx where "
-				       "trx_state = 'LOCK WAIT'"),
+	} while (strcmp(rig_text(&sink.target,
+				 "select count(*) from "
+				 "information_schema.innodb_trx where "
+				 "trx_state = 'LOCK WAIT'"),
 			"1") != 0);
 	int64_t before_us = clock_mono_us(&clock);
 	connector_mariadb.apply.interrupt(sink.apply);
@@ -200,7 +200,7 @@ static void test_apply_can_be_interrupted(void **state)
 		fail_msg("%s: %s", err_name(b.error), b.why.text);
 	assert_true(clock_mono_us(&clock) - before_us < 1000000);
 	mysql_close(c);
-	sink_expect("1=held");
+	sink_expect_rows("1=held");
 	sink_close();
 }
 
@@ -231,9 +231,9 @@ static void test_apply_tasks_may_begin_together(void **state)
 {
 	static struct opener openers[6];
 
-	mysql_rig_open(&sink.target, "together");
-	mysql_rig_run(&sink.target, "create table t(id bigint primary key)");
-	mysql_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "together");
+	rig_run(&sink.target, "create table t(id bigint primary key)");
+	rig_plan(&sink.target, 1, "t", false);
 	for (int round = 0; round < 3; round++) {
 		for (uint32_t i = 0; i < 6; i++) {
 			openers[i] = (struct opener){.task_id = 65 + i * 64};
@@ -246,9 +246,9 @@ static void test_apply_tasks_may_begin_together(void **state)
 		for (size_t i = 0; i < 6; i++)
 			if (openers[i].error)
 				fail_msg("%s", openers[i].why.text);
-		mysql_rig_run(&sink.target, "drop table _synod_checkpoint");
+		rig_run(&sink.target, "drop table _synod_checkpoint");
 	}
-	mysql_rig_close(&sink.target);
+	rig_close(&sink.target);
 }
 
 static void test_apply_survives_a_restart_of_the_server(void **state)
@@ -270,7 +270,7 @@ static void test_apply_survives_a_restart_of_the_server(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("1=x");
+	sink_expect_rows("1=x");
 	sink_close();
 }
 

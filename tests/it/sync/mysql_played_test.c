@@ -1,6 +1,6 @@
 /* What cannot be installed here is played by a relay in front of a real server:
  * proxies, and the settings of MariaDB 12. Nor is a binlog of 4 GiB written. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -29,7 +29,7 @@ struct part {
 	bool spares_transactions; /* not within one */
 };
 
-static struct mysql_rig rig;
+static struct rig rig;
 static struct connector_findings findings;
 static struct err why;
 /* The relay's thread reads them while it runs. */
@@ -120,10 +120,10 @@ static int check_behind(const char *database, struct part played)
 	socklen_t len = sizeof at;
 	struct thread thread = {0};
 
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 1, "t", false);
-	mysql_rig_option(&rig, "tls", "disable");
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 1, "t", false);
+	rig_option(&rig, "tls", "disable");
 	part = played;
 	listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	assert_int_equal(bind(listener, (struct sockaddr *)&at, len), 0);
@@ -150,7 +150,7 @@ static void test_one_that_passes_bytes_on_is_no_matter(void **state)
 	assert_int_equal(check_behind("wire", (struct part){0}), 0);
 
 	assert_int_equal(findings.n, 0);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_proxysql_is_refused_by_name(void **state)
@@ -164,7 +164,7 @@ static void test_proxysql_is_refused_by_name(void **state)
 	assert_non_null(strstr(why.text, "this is ProxySQL"));
 	assert_non_null(
 		strstr(why.text, "name the host and port of the server"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_one_that_lets_a_replica_answer_is_refused(void **state)
@@ -179,7 +179,7 @@ static void test_one_that_lets_a_replica_answer_is_refused(void **state)
 	assert_int_equal(check_behind("split", proxy), ERR_INVALID);
 
 	assert_non_null(strstr(why.text, "spreads statements"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_another_proxy_is_warned_of(void **state)
@@ -191,7 +191,7 @@ static void test_another_proxy_is_warned_of(void **state)
 	assert_int_equal(findings.n, 1);
 	assert_false(findings.list[0].is_fatal);
 	assert_non_null(strstr(findings.list[0].text, "a proxy answers"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_a_binlog_within_innodb_is_refused(void **state)
@@ -206,7 +206,7 @@ static void test_a_binlog_within_innodb_is_refused(void **state)
 	assert_true(findings.list[0].is_fatal);
 	assert_non_null(
 		strstr(findings.list[0].repair, "binlog_storage_engine"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_a_place_behind_4_gib_is_a_gap(void **state)
@@ -218,7 +218,7 @@ static void test_a_place_behind_4_gib_is_a_gap(void **state)
 					     .name = "far"};
 	struct stream stream;
 
-	mysql_rig_open(&rig, "far");
+	rig_open(&rig, "far");
 	assert_int_equal(my_options_read(&options, &rig.target, &why), 0);
 	assert_int_equal(my_stream_open(&stream, &plan, &why), 0);
 
@@ -226,7 +226,7 @@ static void test_a_place_behind_4_gib_is_a_gap(void **state)
 
 	my_stream_close(&stream);
 	my_options_clear(&options);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

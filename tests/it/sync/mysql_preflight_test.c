@@ -1,7 +1,7 @@
 /* The MariaDB connector looks before it leaps: each thing that stands in the
  * way is named, the SQL beside it repairs it, and an account with no more than
  * what was asked for can then do everything. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-static struct mysql_rig rig;
+static struct rig rig;
 static struct arena arena;
 static struct connector_findings findings;
 static struct err why;
@@ -80,15 +80,15 @@ static void assert_repairs(const char *part, bool is_fatal)
 	assert_int_equal(f->is_fatal, is_fatal);
 	assert_int_equal(findings.n, 1);
 	assert_non_null(f->repair);
-	mysql_rig_run(&rig, f->repair);
+	rig_run(&rig, f->repair);
 	assert_clean();
 }
 
 static void open_with(const char *name, const char *tables)
 {
-	mysql_rig_open(&rig, name);
-	mysql_rig_run(&rig, tables);
-	mysql_rig_plan(&rig, 1, "t", false);
+	rig_open(&rig, name);
+	rig_run(&rig, tables);
+	rig_plan(&rig, 1, "t", false);
 }
 
 static void test_preflight_repairs_settings(void **state)
@@ -115,42 +115,41 @@ static void test_preflight_repairs_settings(void **state)
 	open_with("settings", "create table t(id int primary key, a int)");
 	assert_clean();
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		mysql_rig_run(&rig, cases[i].sql);
+		rig_run(&rig, cases[i].sql);
 		assert_repairs(cases[i].text, cases[i].is_fatal);
 	}
-	mysql_rig_run(&rig, "set global read_only = 1");
+	rig_run(&rig, "set global read_only = 1");
 	assert_fatal(1);
 	assert_false(find("log_slave_updates")->is_fatal);
-	mysql_rig_run(&rig, find("read only; name the primary")->repair);
+	rig_run(&rig, find("read only; name the primary")->repair);
 	assert_clean();
-	mysql_rig_run(&rig, "set global binlog_format = 'STATEMENT'");
+	rig_run(&rig, "set global binlog_format = 'STATEMENT'");
 	assert_fatal(2);
 	find("binlog_format is STATEMENT");
-	mysql_rig_run(&rig, find("binlog_format is not ROW")->repair);
+	rig_run(&rig, find("binlog_format is not ROW")->repair);
 	assert_clean();
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* As Amazon RDS has it: what the server's own setting says does not count. */
 static void test_preflight_sees_how_long_rds_keeps_the_binlog(void **state)
 {
 	open_with("managed", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig,
-		      "create table mysql.rds_configuration(name varchar(60), "
+	rig_run(&rig, "create table mysql.rds_configuration(name varchar(60), "
 		      "value int); insert into mysql.rds_configuration values "
 		      "('binlog retention hours', null); grant select on "
 		      "mysql.rds_configuration to u_managed; create procedure "
 		      "mysql.rds_set_configuration(n varchar(60), v int) "
 		      "update mysql.rds_configuration set value = v");
 	assert_repairs("for no hours", false);
-	mysql_rig_run(&rig, "set global binlog_row_image = minimal");
+	rig_run(&rig, "set global binlog_row_image = minimal");
 	check();
-	mysql_rig_run(&rig, "set global binlog_row_image = full");
+	rig_run(&rig, "set global binlog_row_image = full");
 	assert_non_null(strstr(find("binlog_row_image")->repair,
 			       "to FULL in the parameter group of the RDS"));
-	mysql_rig_run(&rig, "drop table mysql.rds_configuration; drop "
-			    "procedure mysql.rds_set_configuration");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "drop table mysql.rds_configuration; drop "
+		      "procedure mysql.rds_set_configuration");
+	rig_close(&rig);
 }
 
 static void test_preflight_repairs_tables(void **state)
@@ -182,23 +181,23 @@ static void test_preflight_repairs_tables(void **state)
 		snprintf(name, sizeof name, "tables%zu", i);
 		open_with(name, cases[i].table);
 		assert_repairs(cases[i].text, cases[i].is_fatal);
-		mysql_rig_close(&rig);
+		rig_close(&rig);
 	}
 }
 
 static void test_preflight_names_what_nobody_can_repair(void **state)
 {
 	open_with("odd", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "alter table t add b int not null, drop primary "
-			    "key, add primary key (a)");
+	rig_run(&rig, "alter table t add b int not null, drop primary "
+		      "key, add primary key (a)");
 	check();
 	assert_true(find("column id: the key")->is_fatal);
 	assert_non_null(strstr(find("column b is not synced")->repair,
 			       "MODIFY `b` int"));
-	mysql_rig_run(&rig, "drop table t");
+	rig_run(&rig, "drop table t");
 	assert_fatal(1);
 	find("there is no table t");
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* Both sides count, and no number is given twice. */
@@ -208,7 +207,7 @@ static void test_preflight_parts_the_numbers_of_sides(void **state)
 			     "key, a int)");
 	rig.tables[0].is_two_way = true;
 	assert_repairs("numbers its rows for itself", false);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 	/* The application asks for them, 50 at a time. */
 	open_with("asked", "create table t(id bigint primary key, a int); "
 			   "create table t_seq(next_val bigint); insert into "
@@ -216,15 +215,14 @@ static void test_preflight_parts_the_numbers_of_sides(void **state)
 	rig.tables[0].is_two_way = true;
 	assert_repairs("numbers its rows for itself", false);
 	if (!my_server_is_mysql()) {
-		mysql_rig_run(&rig, "drop table t_seq; create sequence t_seq "
-				    "increment by 50; do nextval(t_seq)");
+		rig_run(&rig, "drop table t_seq; create sequence t_seq "
+			      "increment by 50; do nextval(t_seq)");
 		assert_repairs("numbers its rows for itself", false);
-		mysql_rig_run(&rig, "insert into t select nextval(t_seq), 1");
+		rig_run(&rig, "insert into t select nextval(t_seq), 1");
 		assert_string_equal(
-			mysql_rig_text(&rig, "select id > 1000000 from t"),
-			"1");
+			rig_text(&rig, "select id > 1000000 from t"), "1");
 	}
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* Who stamps what is synced passes over rows that arrive, and still runs for
@@ -239,53 +237,52 @@ static void test_preflight_guards_triggers_that_stamp(void **state)
 
 	open_with("triggers", "create table t(id int primary key, a int); "
 			      "create table seen(id int)");
-	mysql_rig_run(&rig, "create trigger x before insert on t for each row "
-			    "begin if new.a = 0 then set new.a = 1; end if; "
-			    "end");
-	mysql_rig_run(&rig, "create trigger y after insert on t for each row "
-			    "insert into seen values (-new.id)");
+	rig_run(&rig, "create trigger x before insert on t for each row "
+		      "begin if new.a = 0 then set new.a = 1; end if; "
+		      "end");
+	rig_run(&rig, "create trigger y after insert on t for each row "
+		      "insert into seen values (-new.id)");
 	check();
 	assert_int_equal(findings.n, 1);
 	assert_repairs("trigger x changes what is synced (a)", false);
 	snprintf(sql, sizeof sql,
 		 "insert into t values (1, 0); %s; insert into t values (2, 0)",
 		 mark);
-	mysql_rig_run(&rig, sql);
-	assert_string_equal(
-		mysql_rig_text(&rig, "select group_concat(id) from seen"),
-		"-1,-2");
-	assert_string_equal(
-		mysql_rig_text(&rig, "select group_concat(a) from t"), "1,0");
-	mysql_rig_close(&rig);
+	rig_run(&rig, sql);
+	assert_string_equal(rig_text(&rig, "select group_concat(id) from seen"),
+			    "-1,-2");
+	assert_string_equal(rig_text(&rig, "select group_concat(a) from t"),
+			    "1,0");
+	rig_close(&rig);
 }
 
 static void test_preflight_leaves_what_a_person_has_to_part(void **state)
 {
 	open_with("parted", "create table t(id int primary key, a int); create "
 			    "table seen(id int)");
-	mysql_rig_run(&rig, "create trigger x before insert on t for each row "
-			    "begin insert into seen values (new.id); set new.a "
-			    "= 1; end");
+	rig_run(&rig, "create trigger x before insert on t for each row "
+		      "begin insert into seen values (new.id); set new.a "
+		      "= 1; end");
 	check();
 	assert_int_equal(findings.n, 1);
 	assert_null(find("changes what is synced (a) and fills what is not "
 			 "(seen): let it do the former only IF")
 			    ->repair);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The server takes the row, for the trigger comes first. */
 static void test_preflight_sees_who_fills_a_column(void **state)
 {
 	open_with("filled", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "alter table t add w varchar(9) not null");
+	rig_run(&rig, "alter table t add w varchar(9) not null");
 	check();
 	assert_true(find("column w is not synced")->is_fatal);
-	mysql_rig_run(&rig, "create trigger x before insert on t for each row "
-			    "set new.w = 'x'");
+	rig_run(&rig, "create trigger x before insert on t for each row "
+		      "set new.w = 'x'");
 	assert_clean();
-	mysql_rig_run(&rig, "insert into t (id, a) values (1, 1)");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t (id, a) values (1, 1)");
+	rig_close(&rig);
 }
 
 static void test_preflight_sees_who_has_our_id(void **state)
@@ -295,8 +292,7 @@ static void test_preflight_sees_who_has_our_id(void **state)
 
 	open_with("ids", "create table t(id int primary key, a int)");
 	assert_clean();
-	snprintf(id, sizeof id, "%s",
-		 mysql_rig_text(&rig, "select @@server_id"));
+	snprintf(id, sizeof id, "%s", rig_text(&rig, "select @@server_id"));
 	option = &rig.options[rig.connection.n_options];
 	synod__definition__option__init(option);
 	option->name = arena_strdup(&rig.arena, "server_id");
@@ -307,7 +303,7 @@ static void test_preflight_sees_who_has_our_id(void **state)
 	snprintf(sql, sizeof sql, "%u", 77u);
 	option->value = sql;
 	assert_clean();
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_tells_mysql_from_mariadb(void **state)
@@ -323,32 +319,32 @@ static void test_preflight_tells_mysql_from_mariadb(void **state)
 	snprintf(text, sizeof text, "give the connection type: %s",
 		 types[is_mysql]);
 	find(text);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_adds_a_key(void **state)
 {
-	mysql_rig_open(&rig, "nokey");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
-	mysql_rig_plan(&rig, 1, "t", false);
-	mysql_rig_run(&rig, "alter table t drop primary key");
+	rig_open(&rig, "nokey");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 1, "t", false);
+	rig_run(&rig, "alter table t drop primary key");
 	assert_repairs("no primary key", true);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_sees_prepared_transactions(void **state)
 {
 	open_with("xa", "create table t(id int primary key, a int)");
 	if (my_server_is_mysql()) /* others are not told */
-		mysql_rig_run(&rig, "grant xa_recover_admin on *.* to u_xa");
-	mysql_rig_run(&rig, "xa start 'x'; insert into t values (1, 1); xa end "
-			    "'x'; xa prepare 'x'");
+		rig_run(&rig, "grant xa_recover_admin on *.* to u_xa");
+	rig_run(&rig, "xa start 'x'; insert into t values (1, 1); xa end "
+		      "'x'; xa prepare 'x'");
 	assert_int_equal(check(), 0);
 	assert_non_null(
 		strstr(find("1 XA transactions")->repair, "XA RECOVER"));
-	mysql_rig_run(&rig, "xa rollback 'x'");
+	rig_run(&rig, "xa rollback 'x'");
 	assert_clean();
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The script of the findings, and nothing else. */
@@ -363,8 +359,8 @@ static void test_preflight_grants_are_enough(void **state)
 	rig.tables[0].wants_load = true;
 	/* A test of the connection knows no tables. */
 	assert_clean_server();
-	mysql_rig_run(&rig, "revoke all privileges, grant option from u_plain; "
-			    "grant select on plain.other to u_plain");
+	rig_run(&rig, "revoke all privileges, grant option from u_plain; "
+		      "grant select on plain.other to u_plain");
 	check_server();
 	const char *grant =
 		my_server_is_mysql()
@@ -376,14 +372,14 @@ static void test_preflight_grants_are_enough(void **state)
 	check();
 	find("; CREATE, SELECT, INSERT, UPDATE, DELETE on _synod_checkpoint; "
 	     "SELECT, INSERT, UPDATE, DELETE on t;");
-	mysql_rig_run(&rig, find("lacks")->repair);
+	rig_run(&rig, find("lacks")->repair);
 	assert_clean();
 
-	mysql_rig_start(&rig, 10);
-	mysql_rig_expect(&rig, "load read 1 1,1\n");
-	mysql_rig_run(&rig, "update t set a = 2; delete from t");
-	mysql_rig_expect(&rig, "local put 1 1,2\nlocal delete 1 1\n");
-	mysql_rig_stop(&rig);
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 1 1,1\n");
+	rig_run(&rig, "update t set a = 2; delete from t");
+	rig_expect(&rig, "local put 1 1,2\nlocal delete 1 1\n");
+	rig_stop(&rig);
 	const struct apply_setup setup = {.target = rig.target,
 					  .tables = rig.tables,
 					  .n_tables = 1,
@@ -394,7 +390,7 @@ static void test_preflight_grants_are_enough(void **state)
 	connector_mariadb.apply.close(apply);
 	if (connector_mariadb.forget(&rig.target, 65, &why))
 		fail_msg("%s", why.text);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* Who may do nothing in the database cannot log in to it: the first step says
@@ -404,9 +400,9 @@ static void test_preflight_opens_the_database(void **state)
 	static const char run[] = "run: ";
 	char line[512];
 
-	mysql_rig_open(&rig, "closed");
-	mysql_rig_run(&rig, "revoke all privileges, grant option from "
-			    "u_closed");
+	rig_open(&rig, "closed");
+	rig_run(&rig, "revoke all privileges, grant option from "
+		      "u_closed");
 	assert_int_equal(
 		connector_mariadb.test(&rig.target, line, sizeof line, &why),
 		ERR_PERMISSION);
@@ -414,16 +410,16 @@ static void test_preflight_opens_the_database(void **state)
 	assert_non_null(grant);
 	snprintf(line, sizeof line, "%.*s",
 		 (int)strcspn(grant + strlen(run), ";"), grant + strlen(run));
-	mysql_rig_run(&rig, line);
+	rig_run(&rig, line);
 	if (connector_mariadb.test(&rig.target, line, sizeof line, &why))
 		fail_msg("%s", why.text);
 	/* Who makes the account as we say is spared that step. */
-	mysql_rig_run(&rig, "revoke all privileges, grant option from "
-			    "u_closed");
-	mysql_rig_run(&rig, connector_mariadb.account(&rig.target, &arena));
+	rig_run(&rig, "revoke all privileges, grant option from "
+		      "u_closed");
+	rig_run(&rig, connector_mariadb.account(&rig.target, &arena));
 	if (connector_mariadb.test(&rig.target, line, sizeof line, &why))
 		fail_msg("%s", why.text);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* What makes a text JSON in MariaDB stands in a view that such an account finds
@@ -434,26 +430,26 @@ static void test_preflight_knows_json_by_the_least_account(void **state)
 
 	if (my_server_is_mysql()) /* where it is a type */
 		skip();
-	mysql_rig_open(&rig, "leastj");
-	mysql_rig_run(&rig, "create table t(id int primary key, j json, `x``y` "
-			    "json not null, l longtext); revoke all "
-			    "privileges, grant option from u_leastj; grant "
-			    "select on leastj.t to u_leastj");
+	rig_open(&rig, "leastj");
+	rig_run(&rig, "create table t(id int primary key, j json, `x``y` "
+		      "json not null, l longtext); revoke all "
+		      "privileges, grant option from u_leastj; grant "
+		      "select on leastj.t to u_leastj");
 	if (connector_mariadb.describe(&rig.target, "t", &rig.arena, &schema,
 				       &why))
 		fail_msg("%s", why.text);
 	assert_string_equal(schema.columns[1].native, "json");
 	assert_string_equal(schema.columns[2].native, "json");
 	assert_string_not_equal(schema.columns[3].native, "json");
-	mysql_rig_plan(&rig, 1, "t", false);
+	rig_plan(&rig, 1, "t", false);
 	/* As it was planned when that was not seen. */
 	rig.tables[0].table->fields[1]->type = VALUE_TEXT;
-	mysql_rig_run(&rig, "grant replication slave, binlog monitor on *.* to "
-			    "u_leastj");
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1, '[1]', '[ 2]', '[3]')");
-	mysql_rig_expect(&rig, "local put 1 1,\"[1]\",\"[ 2]\",\"[3]\"\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "grant replication slave, binlog monitor on *.* to "
+		      "u_leastj");
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1, '[1]', '[ 2]', '[3]')");
+	rig_expect(&rig, "local put 1 1,\"[1]\",\"[ 2]\",\"[3]\"\n");
+	rig_close(&rig);
 }
 
 /* MariaDB's information_schema shows such an account no foreign key. */
@@ -471,7 +467,7 @@ static void test_preflight_sees_cascades_by_the_least_account(void **state)
 	check();
 
 	assert_true(find("foreign key kin cascades")->is_fatal);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_names_a_charset_that_is_not_read(void **state)
@@ -482,7 +478,7 @@ static void test_preflight_names_a_charset_that_is_not_read(void **state)
 	check();
 
 	assert_false(find("changes in charset keybcs2")->is_fatal);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_lets_our_former_table_be_dropped(void **state)
@@ -492,18 +488,17 @@ static void test_preflight_lets_our_former_table_be_dropped(void **state)
 		  "_synod_checkpoint(task int); revoke drop on former.* from "
 		  "u_former; grant all on apart.* to u_former");
 	assert_clean();
-	mysql_rig_option(&rig, "schema", "apart");
+	rig_option(&rig, "schema", "apart");
 	assert_repairs("may not drop the one that is left in former", false);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_counts_what_roles_may(void **state)
 {
 	open_with("roles", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "revoke all privileges, grant option from u_roles; "
-			    "create role reader");
-	mysql_rig_run(&rig,
-		      my_server_is_mysql()
+	rig_run(&rig, "revoke all privileges, grant option from u_roles; "
+		      "create role reader");
+	rig_run(&rig, my_server_is_mysql()
 			      ? "grant replication slave, replication client "
 				"on *.* to reader; grant all on `ro_es`.* to "
 				"reader; grant reader to u_roles; set default "
@@ -513,7 +508,7 @@ static void test_preflight_counts_what_roles_may(void **state)
 				"reader; grant reader to u_roles; set default "
 				"role reader for u_roles");
 	assert_clean();
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* MariaDB's server here has no TLS, MySQL's has: encrypted, or not at all. */
@@ -521,36 +516,36 @@ static void test_login_is_encrypted_where_that_is_asked_for(void **state)
 {
 	char text[256];
 
-	mysql_rig_open(&rig, "encrypted");
+	rig_open(&rig, "encrypted");
 	/* A first try with TLS that failed leaves no trace. */
 	why = (struct err){0};
 	assert_int_equal(
 		connector_mariadb.test(&rig.target, text, sizeof text, &why),
 		0);
 	assert_int_equal(why.code, 0);
-	mysql_rig_option(&rig, "tls", "require");
+	rig_option(&rig, "tls", "require");
 	int error =
 		connector_mariadb.test(&rig.target, text, sizeof text, &why);
 	/* MariaDB makes itself a certificate from 11.4 on. */
 	if (my_server_is_mysql() ||
-	    strcmp(mysql_rig_text(&rig, "select @@have_ssl"), "YES") == 0) {
+	    strcmp(rig_text(&rig, "select @@have_ssl"), "YES") == 0) {
 		assert_int_equal(error, 0);
 		assert_non_null(strstr(text, ", TLS"));
 	} else {
 		assert_int_equal(error, ERR_PERMISSION);
 		assert_non_null(strstr(why.text, "the server has no TLS"));
 	}
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The closer host wins, whatever the name. */
 static void test_preflight_sees_an_anonymous_account(void **state)
 {
 	open_with("shadow", "create table t(id int primary key, a int)");
-	mysql_rig_run(&rig, "create user ''@'127.0.0.1' identified by "
-			    "'secret'; grant all on *.* to ''@'127.0.0.1'");
+	rig_run(&rig, "create user ''@'127.0.0.1' identified by "
+		      "'secret'; grant all on *.* to ''@'127.0.0.1'");
 	assert_repairs("the anonymous account", true);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_preflight_wants_a_binlog(void **state)
@@ -573,7 +568,7 @@ static void test_preflight_wants_a_binlog(void **state)
 		fail_msg("%s", why.text);
 	assert_fatal(1);
 	find("leaves database dark out");
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static long opened(void)
@@ -585,7 +580,7 @@ static long opened(void)
 		 "variable_name = 'OPENED_TABLE_DEFINITIONS'",
 		 my_server_is_mysql() ? "performance_schema"
 				      : "information_schema");
-	return strtol(mysql_rig_text(&rig, sql), NULL, 10);
+	return strtol(rig_text(&rig, sql), NULL, 10);
 }
 
 /* A server may have thousands of tables that are nobody's business. */
@@ -594,20 +589,20 @@ static void test_preflight_opens_no_other_table(void **state)
 	enum { OTHERS = 100 };
 	char sql[80];
 
-	mysql_rig_open(&rig, "others");
-	mysql_rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_open(&rig, "others");
+	rig_run(&rig, "create table t(id int primary key, a int)");
 	for (int i = 0; i < OTHERS; i++) {
 		snprintf(sql, sizeof sql,
 			 "create table t%d(id int primary key, a int)", i);
-		mysql_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 	}
-	mysql_rig_run(&rig, "flush tables");
+	rig_run(&rig, "flush tables");
 	long before = opened();
-	mysql_rig_plan(&rig, 1, "t", false);
+	rig_plan(&rig, 1, "t", false);
 	assert_true(opened() - before < OTHERS);
 	check();
 	assert_true(opened() - before < OTHERS);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int set_up(void **state)

@@ -3,7 +3,7 @@
  * second reading finds every row equal; and a row is found again by a key of
  * any type.
  */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 
 #include "connectors/mysql/flavour.h"
 
-static struct mysql_rig source, target;
+static struct rig source, target;
 static struct apply_handle *apply;
 static uint64_t applied;
 static struct err why;
@@ -35,13 +35,13 @@ static void open_pair(const char *name, const char *create)
 	char text[32];
 
 	snprintf(text, sizeof text, "%s_from", name);
-	mysql_rig_open(&source, text);
+	rig_open(&source, text);
 	snprintf(text, sizeof text, "%s_into", name);
-	mysql_rig_open(&target, text);
-	mysql_rig_run(&source, create);
-	mysql_rig_run(&target, create);
-	mysql_rig_plan(&source, 1, "t", true);
-	mysql_rig_plan(&target, 1, "t", false);
+	rig_open(&target, text);
+	rig_run(&source, create);
+	rig_run(&target, create);
+	rig_plan(&source, 1, "t", true);
+	rig_plan(&target, 1, "t", false);
 	const struct apply_setup setup = {.target = target.target,
 					  .tables = target.tables,
 					  .n_tables = 1,
@@ -53,16 +53,16 @@ static void open_pair(const char *name, const char *create)
 static void close_pair(void)
 {
 	connector_mariadb.apply.close(apply);
-	mysql_rig_close(&source);
-	mysql_rig_close(&target);
+	rig_close(&source);
+	rig_close(&target);
 }
 
 static int write_changes(struct bytes changes, bool is_authority,
 			 struct apply_rejects *rejects)
 {
-	struct mysql_rig_group g;
+	struct rig_group g;
 
-	mysql_rig_group(&target, changes, is_authority, &g);
+	rig_group(&target, changes, is_authority, &g);
 	g.group.from_index = applied;
 	g.group.to_index = applied + 1;
 	int error =
@@ -103,7 +103,7 @@ static void carry(unsigned n)
 }
 
 /* As the server shows it, whatever it is. */
-static void digest(struct mysql_rig *r, const char *columns, char *buf)
+static void digest(struct rig *r, const char *columns, char *buf)
 {
 	char sql[2048];
 
@@ -112,7 +112,7 @@ static void digest(struct mysql_rig *r, const char *columns, char *buf)
 		 "sha2(group_concat(concat_ws('|', %s) order by id), 256) "
 		 "from t",
 		 columns);
-	snprintf(buf, MY_SERVER_TEXT_MAX, "%s", mysql_rig_text(r, sql));
+	snprintf(buf, MY_SERVER_TEXT_MAX, "%s", rig_text(r, sql));
 }
 
 static void assert_same(const char *columns)
@@ -132,8 +132,7 @@ static void test_roundtrip_numbers(void **state)
 		  "smallint unsigned, c int, d bigint, e bigint unsigned, f "
 		  "float, g double, h decimal(20,6), i decimal(65,0), j year, "
 		  "k bit(13), l bool, m mediumint, n bit(64))");
-	mysql_rig_run(
-		&source,
+	rig_run(&source,
 		"set sql_mode = 'NO_UNSIGNED_SUBTRACTION'; "
 		"insert into t select seq, rand(seq) * 255 - 128, "
 		"rand(seq + 1) * 65535, rand(seq + 2) * 4e9 - 2e9, "
@@ -143,8 +142,7 @@ static void test_roundtrip_numbers(void **state)
 		"(rand(seq + 7) - 0.5) * 1e13, concat(seq, "
 		"repeat('9', seq % 60)), 1901 + seq % 255, seq * 7 % 8192, "
 		"seq % 2, seq, rand(seq + 8) * 1.8e19 from seq_1_to_1000");
-	mysql_rig_run(
-		&source,
+	rig_run(&source,
 		"insert into t(id) values (0), (18446744073709551615); insert "
 		"into t values (5000, -128, 65535, -2147483648, "
 		"-9223372036854775808, 18446744073709551615, -3.4028234e38, "
@@ -153,7 +151,7 @@ static void test_roundtrip_numbers(void **state)
 		"(5001, 127, 0, 2147483647, 9223372036854775807, 0, 1.1754944e-"
 		"38, -0e0, 0.000001, 0, 2155, b'1111111111111', 0, 8388607, "
 		"b'1')");
-	mysql_rig_start(&source, 1);
+	rig_start(&source, 1);
 	carry(1004);
 	assert_same("id, coalesce(a,'-'), coalesce(b,'-'), coalesce(c,'-'), "
 		    "coalesce(d,'-'), coalesce(e,'-'), coalesce(f + 0e0,'-'), "
@@ -169,8 +167,7 @@ static void test_roundtrip_times(void **state)
 		  "create table t(id int primary key, a date, b datetime, c "
 		  "datetime(6), d timestamp null, e timestamp(6) null, f time, "
 		  "g time(6), h datetime(3), i time(2))");
-	mysql_rig_run(
-		&source,
+	rig_run(&source,
 		"set time_zone = '+05:30', sql_mode = "
 		"'NO_UNSIGNED_SUBTRACTION'; insert into t select seq, "
 		"adddate('0001-01-01', seq * 3650), adddate('1000-01-01 "
@@ -187,7 +184,7 @@ static void test_roundtrip_times(void **state)
 		"'9999-12-31 23:59:59.999999', '2038-01-19 08:44:07', "
 		"'2038-01-19 08:44:07.999999', '-838:59:59', "
 		"'838:59:58.999999', '0001-01-01', '-00:00:00.01')");
-	mysql_rig_start(&source, 1);
+	rig_start(&source, 1);
 	carry(1002);
 	assert_same("id, coalesce(a,'-'), coalesce(b,'-'), coalesce(c,'-'), "
 		    "coalesce(d,'-'), coalesce(e,'-'), coalesce(f,'-'), "
@@ -205,8 +202,7 @@ static void test_roundtrip_texts_and_bytes(void **state)
 		"g json, h enum('a', 'b c', 'd''e', ''), i set('x', 'y', 'z'), "
 		"j uuid, k inet4, l inet6, m point, n geometry, o varchar(50) "
 		"character set ucs2, p mediumtext compressed)");
-	mysql_rig_run(
-		&source,
+	rig_run(&source,
 		"insert into t select seq, concat('caf', char(233 using "
 		"latin1), '\\\\', seq, '''\"\\n\\0\\Z%_'), "
 		"concat(char(0x1f600 + seq % 60 using utf32), seq, "
@@ -223,12 +219,11 @@ static void test_roundtrip_texts_and_bytes(void **state)
 		"concat('u', seq), repeat(concat('long', seq), seq) from "
 		"seq_1_to_500; insert into t(id) values (0)");
 	/* Each byte that there is, alone and among others. */
-	mysql_rig_run(&source,
-		      "insert into t(id, c, e) select 1000 + seq, "
-		      "unhex(lpad(hex(seq), 2, '0')), concat(unhex('c3'), "
-		      "unhex(lpad(hex(seq), 2, '0')), unhex('5c27')) from "
-		      "seq_0_to_255");
-	mysql_rig_start(&source, 1);
+	rig_run(&source, "insert into t(id, c, e) select 1000 + seq, "
+			 "unhex(lpad(hex(seq), 2, '0')), concat(unhex('c3'), "
+			 "unhex(lpad(hex(seq), 2, '0')), unhex('5c27')) from "
+			 "seq_0_to_255");
+	rig_start(&source, 1);
 	carry(757);
 	assert_same("id, coalesce(hex(a),'-'), coalesce(hex(b),'-'), "
 		    "coalesce(hex(c),'-'), coalesce(hex(d),'-'), "
@@ -245,13 +240,13 @@ static void test_roundtrip_texts_and_bytes(void **state)
 static void test_roundtrip_json(void **state)
 {
 	open_pair("jsons", "create table t(id int primary key, g json)");
-	mysql_rig_run(&source,
-		      "insert into t select seq, json_array(rand(seq), "
-		      "-rand(seq + 1) * 180, (rand(seq + 2) - 0.5) * pow(10, "
-		      "cast(seq % 600 as signed) - 300), seq, concat('\\\"1.', "
-		      "seq)) from "
-		      "seq_1_to_1000");
-	mysql_rig_start(&source, 1);
+	rig_run(&source,
+		"insert into t select seq, json_array(rand(seq), "
+		"-rand(seq + 1) * 180, (rand(seq + 2) - 0.5) * pow(10, "
+		"cast(seq % 600 as signed) - 300), seq, concat('\\\"1.', "
+		"seq)) from "
+		"seq_1_to_1000");
+	rig_start(&source, 1);
 	carry(1000);
 	assert_same("id, hex(g)");
 	close_pair();
@@ -270,10 +265,10 @@ static bool is_as_new_as(unsigned mariadb, unsigned mysql)
 /* The first row by the load, the second one by the stream. */
 static void carry_two(const char *first, const char *second)
 {
-	mysql_rig_run(&source, first);
-	mysql_rig_start(&source, 1);
+	rig_run(&source, first);
+	rig_start(&source, 1);
 	carry(1);
-	mysql_rig_run(&source, second);
+	rig_run(&source, second);
 	carry(1);
 }
 
@@ -354,18 +349,18 @@ static void test_roundtrip_keys(void **state)
 		snprintf(sql, sizeof sql,
 			 "insert into t values (%s, 1, 1), (%s, 2, 2)",
 			 keys[i].first, keys[i].second);
-		mysql_rig_run(&source, sql);
-		mysql_rig_start(&source, 1);
+		rig_run(&source, sql);
+		rig_start(&source, 1);
 		carry(2);
 		snprintf(sql, sizeof sql,
 			 "update t set a = 9 where id = 1; delete from t where "
 			 "id = 2");
-		mysql_rig_run(&source, sql);
+		rig_run(&source, sql);
 		carry(2);
-		assert_string_equal(
-			mysql_rig_text(&target, "select concat(count(*), ' ', "
-						"sum(a)) from t"),
-			"1 9");
+		assert_string_equal(rig_text(&target,
+					     "select concat(count(*), ' ', "
+					     "sum(a)) from t"),
+				    "1 9");
 		assert_same("coalesce(hex(k), ''), id, a");
 		close_pair();
 	}

@@ -1,6 +1,6 @@
 /* A replica takes over from its primary: what it has of it is not read again,
  * and what it lacks is a gap. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <arpa/inet.h>
 #include <pthread.h>
@@ -20,7 +20,7 @@
 
 #include "connectors/mysql/session.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 /* The second is made here, the first is the rig's. */
 static struct my_server *servers[2];
 
@@ -164,15 +164,14 @@ static void *write_on(void *arg)
 static void read_on(const struct writer *w, int n)
 {
 	for (int until = w->n + n; w->n < until;)
-		assert_true(mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 5, NULL) >=
-			    0);
+		assert_true(rig_poll(&rig, RIG_BATCH, 5, NULL) >= 0);
 }
 
 static void expect_all(int n)
 {
 	char line[64];
 
-	mysql_rig_wait(&rig, (size_t)n);
+	rig_wait(&rig, (size_t)n);
 	const char *at = rig.lines;
 	for (int i = 1; i <= n; i++) {
 		int len = snprintf(line, sizeof line, "local put 7 %d\n", i);
@@ -185,11 +184,11 @@ static void expect_all(int n)
 
 static void begin_table(const char *database)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", true);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_await_loaded(&rig);
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_await_loaded(&rig);
 }
 
 /* The capture is behind when its server dies: the rest of the old history comes
@@ -202,7 +201,7 @@ static void test_takeover_goes_on_where_it_was(void **state)
 	w.at = rig.server;
 	assert_int_equal(pthread_create(&w.thread, NULL, write_on, &w), 0);
 	read_on(&w, 50);
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
 	for (int until = w.n + 50; w.n < until; nap())
 		;
 	pthread_mutex_lock(&w.lock);
@@ -210,15 +209,15 @@ static void test_takeover_goes_on_where_it_was(void **state)
 	promote_and_lead(1);
 	w.at = servers[1];
 	pthread_mutex_unlock(&w.lock);
-	mysql_rig_start(&rig, 11);
+	rig_start(&rig, 11);
 	read_on(&w, 50);
 	/* Another node goes on: the place is one of the new server. */
-	mysql_rig_start(&rig, 12);
+	rig_start(&rig, 12);
 	read_on(&w, 20);
 	w.is_ended = true;
 	pthread_join(w.thread, NULL);
 	expect_all(w.n);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The first server is the primary again, the second one copies it. */
@@ -242,22 +241,21 @@ static void test_takeover_of_an_idle_server(void **state)
 {
 	turn_back();
 	begin_table("idle");
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
-	mysql_rig_stop(&rig);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_stop(&rig);
 	await_copy(1);
 	promote_and_lead(1);
-	mysql_rig_start(&rig, 11);
+	rig_start(&rig, 11);
 	for (int i = 0; i < 30; i++) /* it says that it lives */
-		assert_int_equal(
-			mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 50, NULL), 0);
-	mysql_rig_start(&rig, 12);
-	mysql_rig_run(&rig, "insert into t values (2)");
-	mysql_rig_expect(&rig, "local put 7 2\n");
-	mysql_rig_start(&rig, 13);
-	mysql_rig_run(&rig, "insert into t values (3)");
-	mysql_rig_expect(&rig, "local put 7 3\n");
-	mysql_rig_close(&rig);
+		assert_int_equal(rig_poll(&rig, RIG_BATCH, 50, NULL), 0);
+	rig_start(&rig, 12);
+	rig_run(&rig, "insert into t values (2)");
+	rig_expect(&rig, "local put 7 2\n");
+	rig_start(&rig, 13);
+	rig_run(&rig, "insert into t values (3)");
+	rig_expect(&rig, "local put 7 3\n");
+	rig_close(&rig);
 }
 
 /* What the old primary had and the new one lacks was given already: the others
@@ -266,18 +264,18 @@ static void test_takeover_without_the_tail_is_a_gap(void **state)
 {
 	turn_back();
 	begin_table("tail");
-	mysql_rig_run(&rig, "insert into t values (1)");
+	rig_run(&rig, "insert into t values (1)");
 	await_copy(1);
 	on(servers[1], my_server_is_mysql() ? "stop replica" : "stop slave");
-	mysql_rig_run(&rig, "insert into t values (2)");
-	mysql_rig_expect(&rig, "local put 7 1\nlocal put 7 2\n");
-	mysql_rig_stop(&rig);
+	rig_run(&rig, "insert into t values (2)");
+	rig_expect(&rig, "local put 7 1\nlocal put 7 2\n");
+	rig_stop(&rig);
 	promote_and_lead(1);
-	mysql_rig_run(&rig, "insert into t values (3)");
-	mysql_rig_expect_gap(&rig, 21, "lacks some of what that one had");
-	assert_true(mysql_rig_leave_gap(&rig, 22));
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t values (3)");
+	rig_expect_gap(&rig, 21, "lacks some of what that one had");
+	assert_true(rig_leave_gap(&rig, 22));
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_close(&rig);
 }
 
 /* We would end its stream, and it ours. */
@@ -308,7 +306,7 @@ static void test_takeover_names_a_replica_with_our_id(void **state)
 				   "127.0.0.1 has server_id 2") != NULL;
 	assert_true(is_named);
 	promote(1);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* The replica is named first. A primary that is set aside is left. */
@@ -318,28 +316,28 @@ static void test_of_several_hosts_the_primary_is_read(void **state)
 	struct err e = {0};
 	int n = 0;
 
-	mysql_rig_open(&rig, "hosts");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
+	rig_open(&rig, "hosts");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
 	await_copy(1);
 	on(servers[1], "set global read_only = 1");
 	snprintf(hosts, sizeof hosts, "127.0.0.1:%u, 127.0.0.1",
 		 my_server_port(servers[1]));
 	rig.options[0].value = hosts;
 
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
 	on(servers[0], "set global read_only = 1");
-	for (int i = 0; n >= 0 && i < MYSQL_RIG_WAIT_MS / 100; i++)
-		n = mysql_rig_poll(&rig, MYSQL_RIG_BATCH, 100, &e);
+	for (int i = 0; n >= 0 && i < RIG_WAIT_MS / 100; i++)
+		n = rig_poll(&rig, RIG_BATCH, 100, &e);
 
 	assert_int_equal(n, ERR_NETWORK);
-	assert_int_equal(mysql_rig_try_start(&rig, 11, &e), ERR_NETWORK);
+	assert_int_equal(rig_try_start(&rig, 11, &e), ERR_NETWORK);
 	assert_non_null(strstr(e.text, "no host is the primary"));
 	for (int i = 0; i < 2; i++)
 		on(servers[i], "set global read_only = 0");
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void expect_given_up(uint16_t port)
@@ -369,19 +367,19 @@ static void test_a_silent_host_is_passed_over(void **state)
 	assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
 	assert_int_equal(listen(fd, 16), 0);
 	assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-	mysql_rig_open(&rig, "silent");
-	mysql_rig_run(&rig, "create table t(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", false);
+	rig_open(&rig, "silent");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
 	expect_given_up(ntohs(at.sin_port));
 	snprintf(hosts, sizeof hosts, "127.0.0.1:%u, 127.0.0.1",
 		 ntohs(at.sin_port));
 	rig.options[0].value = hosts;
 
-	mysql_rig_start(&rig, 10);
+	rig_start(&rig, 10);
 
-	mysql_rig_run(&rig, "insert into t values (1)");
-	mysql_rig_expect(&rig, "local put 7 1\n");
-	mysql_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_close(&rig);
 	close(fd);
 }
 

@@ -1,6 +1,7 @@
 /* A group that is written and not committed yet: does the log have what others
  * had committed there by then? */
-#include "tests/it/sync/mysql_sink.h"
+#include "tests/it/connector/mysql_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,9 +39,8 @@ static struct value_buf position_now(void)
 
 	snprintf(p.file, sizeof p.file, "binlog.000001");
 	assert_int_equal(
-		my_gtid_parse(
-			&p.gtids,
-			mysql_rig_text(&sink.target,
+		my_gtid_parse(&p.gtids,
+			      rig_text(&sink.target,
 				       "select @@global.gtid_binlog_pos")),
 		0);
 	my_position_write(&p, &out);
@@ -61,24 +61,24 @@ static void test_what_others_committed_has_to_be_told(void **state)
 
 	sink_open("told", "");
 	struct value_buf before = position_now();
-	mysql_rig_run(&sink.target, "insert into t values (1, 'mine')");
+	rig_run(&sink.target, "insert into t values (1, 'mine')");
 	struct value_buf behind = position_now();
 
 	write_waiting("new");
-	sink_expect("1=mine"); /* nobody sees it yet */
+	sink_expect_rows("1=mine"); /* nobody sees it yet */
 	assert_int_equal(is_told(&nothing), 0);
 	assert_int_equal(is_told(&before), 0);
 	assert_int_equal(is_told(&behind), 1);
 	commit();
-	sink_expect("1=new");
+	sink_expect_rows("1=new");
 
 	/* Nobody wrote since but we. */
 	write_waiting("newer");
 	assert_int_equal(is_told(&nothing), 1);
 	commit();
-	sink_expect("1=newer");
+	sink_expect_rows("1=newer");
 
-	mysql_rig_run(&sink.target, "update t set a = 'mine'");
+	rig_run(&sink.target, "update t set a = 'mine'");
 	write_waiting("newest");
 	assert_int_equal(is_told(&behind), 0);
 	value_buf_free(&before);
@@ -96,7 +96,7 @@ static void test_another_write_gives_up_the_one_that_waits(void **state)
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "second");
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("2=second");
+	sink_expect_rows("2=second");
 	sink_close();
 }
 

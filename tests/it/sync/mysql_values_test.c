@@ -1,6 +1,6 @@
 /* Every type of column: what the binlog tells of a row is what SELECT tells of
  * it, value for value, byte for byte. */
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 
 #include "base/map.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 
 /* Key -> values, of all rows that came as op. */
 static void collect(struct map *rows, enum change_op op, size_t n)
@@ -90,24 +90,24 @@ static void compare_ways(const char *database, const char *create,
 {
 	struct map *told = map_new(), *read = map_new();
 
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig, create);
-	struct connector_table *t = mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
+	rig_open(&rig, database);
+	rig_run(&rig, create);
+	struct connector_table *t = rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 	for (size_t i = 0; inserts[i]; i++)
-		mysql_rig_run(&rig, inserts[i]);
+		rig_run(&rig, inserts[i]);
 	collect(told, CHANGE_PUT, n_rows);
-	mysql_rig_stop(&rig);
+	rig_stop(&rig);
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
 	t->wants_load = true;
-	mysql_rig_start(&rig, 11);
+	rig_start(&rig, 11);
 	collect(read, CHANGE_READ, n_rows);
 	assert_int_equal(differing(told, read), 0);
 	assert_int_equal(map_count(told), map_count(read));
 	map_free(told);
 	map_free(read);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_values_numbers(void **state)
@@ -276,16 +276,16 @@ static void test_values_json(void **state)
 /* What has no value of ours costs its row alone, whichever way it comes. */
 static void test_values_tells_what_is_no_value(void **state)
 {
-	mysql_rig_open(&rig, "zero");
-	mysql_rig_run(&rig, "create table t(id int primary key, d date)");
-	mysql_rig_plan(&rig, 7, "t", false);
-	mysql_rig_start(&rig, 10);
-	mysql_rig_run(&rig, "set sql_mode = ''; insert into t values (1, "
-			    "'0000-00-00'), (2, '2024-01-01')");
-	mysql_rig_wait(&rig, 1);
+	rig_open(&rig, "zero");
+	rig_run(&rig, "create table t(id int primary key, d date)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "set sql_mode = ''; insert into t values (1, "
+		      "'0000-00-00'), (2, '2024-01-01')");
+	rig_wait(&rig, 1);
 	assert_non_null(strstr(rig.lines, "unread"));
 	assert_non_null(strstr(rig.lines, "put"));
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end_server(void **state)

@@ -1,5 +1,5 @@
 /* XA transactions count where they are committed, wherever they were prepared.
- * Each call of mysql_rig_run is a session of its own. */
+ * Each call of rig_run is a session of its own. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,25 +13,24 @@
 #include "connectors/mysql/position.h"
 #include "proto/level.h"
 #include "proto/limits.h"
-#include "tests/it/sync/mysql_rig.h"
+#include "tests/it/connector/mysql_rig.h"
 
-static struct mysql_rig rig;
+static struct rig rig;
 static uint64_t epoch;
 
 static void make(const char *database, uint32_t level)
 {
-	mysql_rig_open(&rig, database);
-	mysql_rig_run(&rig,
-		      "create table t(id int primary key, a text); create "
+	rig_open(&rig, database);
+	rig_run(&rig, "create table t(id int primary key, a text); create "
 		      "table other(id int primary key)");
-	mysql_rig_plan(&rig, 7, "t", true);
+	rig_plan(&rig, 7, "t", true);
 	rig.level = level;
 }
 
 static void start(void)
 {
-	mysql_rig_start(&rig, ++epoch);
-	mysql_rig_await_loaded(&rig);
+	rig_start(&rig, ++epoch);
+	rig_await_loaded(&rig);
 }
 
 /* Until the server has noticed that its session is gone, nobody else may end
@@ -43,12 +42,12 @@ static void prepare(const char *xid, const char *statements)
 	(void)snprintf(sql, sizeof sql,
 		       "xa start %s; %s; xa end %s; xa prepare %s", xid,
 		       statements, xid, xid);
-	mysql_rig_run(&rig, sql);
-	for (int i = 0; i < MYSQL_RIG_WAIT_MS; i++)
-		if (strcmp(mysql_rig_text(
-				   &rig, "select count(*) + sleep(0.001) from "
-					 "information_schema.processlist where "
-					 "user = 'root'"),
+	rig_run(&rig, sql);
+	for (int i = 0; i < RIG_WAIT_MS; i++)
+		if (strcmp(rig_text(&rig,
+				    "select count(*) + sleep(0.001) from "
+				    "information_schema.processlist where "
+				    "user = 'root'"),
 			   "1") == 0)
 			return;
 	fail_msg("the session of %s stays", xid);
@@ -57,10 +56,10 @@ static void prepare(const char *xid, const char *statements)
 /* The position is behind all that was written. */
 static void pass(void)
 {
-	mysql_rig_run(&rig, "replace into t values (0, null); delete from t "
-			    "where id = 0");
-	mysql_rig_wait(&rig, 2);
-	mysql_rig_clear(&rig);
+	rig_run(&rig, "replace into t values (0, null); delete from t "
+		      "where id = 0");
+	rig_wait(&rig, 2);
+	rig_clear(&rig);
 }
 
 static void test_rows_come_in_the_order_of_the_commits(void **state)
@@ -74,18 +73,17 @@ static void test_rows_come_in_the_order_of_the_commits(void **state)
 	prepare("'a', 'branch', 7", "insert into t values (3, 'b')");
 	prepare("'never'", "insert into t values (4, 'c')");
 	prepare("'theirs'", "insert into other values (2)");
-	mysql_rig_run(&rig, "insert into t values (5, 'plain')");
-	mysql_rig_run(&rig,
-		      "xa commit 'a', 'branch', 7; xa rollback 'never'; xa "
+	rig_run(&rig, "insert into t values (5, 'plain')");
+	rig_run(&rig, "xa commit 'a', 'branch', 7; xa rollback 'never'; xa "
 		      "commit 'theirs'; xa commit 'a'");
-	mysql_rig_run(&rig, "xa start 'a'; delete from t where id = 1; xa end "
-			    "'a'; xa commit 'a' one phase");
+	rig_run(&rig, "xa start 'a'; delete from t where id = 1; xa end "
+		      "'a'; xa commit 'a' one phase");
 
-	mysql_rig_expect(&rig, "local put 7 5,\"plain\"\n"
-			       "local put 7 3,\"b\"\n"
-			       "local put 7 1,\"a\" put 7 2,\"a\"\n"
-			       "local delete 7 1\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 5,\"plain\"\n"
+			 "local put 7 3,\"b\"\n"
+			 "local put 7 1,\"a\" put 7 2,\"a\"\n"
+			 "local delete 7 1\n");
+	rig_close(&rig);
 }
 
 static uint64_t prepared_pos(void)
@@ -107,20 +105,20 @@ static void take_over_between(const char *database, uint32_t level)
 	make(database, level);
 	start();
 	prepare("'x'", "insert into t values (1, 'ended')");
-	mysql_rig_run(&rig, "xa rollback 'x'");
+	rig_run(&rig, "xa rollback 'x'");
 	prepare("'x'", "insert into t values (2, 'x')");
 	prepare("'y'", "insert into t values (3, 'y')");
 	pass();
 	/* A node of the release could not read it. */
 	assert_int_equal(prepared_pos() != 0, level >= LEVEL_PREPARED);
 
-	mysql_rig_start(&rig, ++epoch);
-	mysql_rig_run(&rig, "xa commit 'y'; xa commit 'x'");
+	rig_start(&rig, ++epoch);
+	rig_run(&rig, "xa commit 'y'; xa commit 'x'");
 
-	mysql_rig_expect(&rig, "local put 7 3,\"y\"\n"
-			       "local put 7 2,\"x\"\n");
+	rig_expect(&rig, "local put 7 3,\"y\"\n"
+			 "local put 7 2,\"x\"\n");
 	assert_int_equal(prepared_pos(), 0);
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_another_owner_goes_on_between_the_phases(void **state)
@@ -133,17 +131,17 @@ static void test_one_that_was_prepared_before_the_sync_is_found(void **state)
 {
 	make("early", LEVEL_NOW);
 	prepare("'old'", "insert into t values (1, 'old')");
-	mysql_rig_run(&rig, "flush binary logs; flush binary logs");
+	rig_run(&rig, "flush binary logs; flush binary logs");
 	prepare("'new'", "insert into t values (2, 'new')");
 	/* A load of MySQL would wait for their rows. */
 	rig.tables[0].wants_load = false;
-	mysql_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 
-	mysql_rig_run(&rig, "xa commit 'old'; xa commit 'new'");
+	rig_run(&rig, "xa commit 'old'; xa commit 'new'");
 
-	mysql_rig_expect(&rig, "local put 7 1,\"old\"\n"
-			       "local put 7 2,\"new\"\n");
-	mysql_rig_close(&rig);
+	rig_expect(&rig, "local put 7 1,\"old\"\n"
+			 "local put 7 2,\"new\"\n");
+	rig_close(&rig);
 }
 
 static void test_one_that_cannot_be_found_is_a_gap(void **state)
@@ -151,15 +149,15 @@ static void test_one_that_cannot_be_found_is_a_gap(void **state)
 	make("lost", LEVEL_NOW);
 	prepare("'far'", "insert into t values (1, 'far')");
 	for (int i = 0; i <= LIMIT_PREPARED_FILES; i++)
-		mysql_rig_run(&rig, "flush binary logs");
-	mysql_rig_start(&rig, ++epoch);
+		rig_run(&rig, "flush binary logs");
+	rig_start(&rig, ++epoch);
 
-	mysql_rig_run(&rig, "xa commit 'far'");
+	rig_run(&rig, "xa commit 'far'");
 
-	mysql_rig_await_gap(&rig, "XA");
-	assert_false(mysql_rig_leave_gap(&rig, ++epoch));
-	assert_int_equal(mysql_rig_healing(&rig), 1);
-	mysql_rig_close(&rig);
+	rig_await_error(&rig, ERR_GAP, "XA");
+	assert_false(rig_leave_gap(&rig, ++epoch));
+	assert_int_equal(rig_healing(&rig), 1);
+	rig_close(&rig);
 }
 
 static void test_a_large_one_is_cut_and_given_once(void **state)
@@ -173,12 +171,12 @@ static void test_a_large_one_is_cut_and_given_once(void **state)
 		"insert into t select seq, repeat('z', 100) from "
 		"seq_1_to_150; insert into other values (1); insert into "
 		"t select seq + 150, repeat('z', 100) from seq_1_to_150");
-	mysql_rig_run(&rig, "xa commit 'l'");
+	rig_run(&rig, "xa commit 'l'");
 
 	for (int i = 0; !rig.lines || !strstr(rig.lines, "local"); i++) {
 		assert_true(i < 100);
-		assert_true(mysql_rig_poll(&rig, 4096, 1000, &e) >= 0);
-		mysql_rig_start(&rig, ++epoch);
+		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
+		rig_start(&rig, ++epoch);
 	}
 
 	assert_true(rig.n_lines >= 6);
@@ -189,7 +187,7 @@ static void test_a_large_one_is_cut_and_given_once(void **state)
 		assert_non_null(at);
 		assert_null(strstr(at + 1, row));
 	}
-	mysql_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

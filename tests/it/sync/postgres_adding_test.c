@@ -10,7 +10,7 @@
 #include <cmocka.h>
 #include <libpq-fe.h>
 
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 static void run(PGconn *c, const char *sql)
 {
@@ -22,35 +22,35 @@ static void run(PGconn *c, const char *sql)
 
 static void test_changes_behind_an_open_transaction_are_told(void **state)
 {
-	static struct postgres_rig rig;
+	static struct rig rig;
 	struct err e = {0};
 
-	postgres_rig_open(&rig, "adding");
-	postgres_rig_run(&rig, "create table t(id int primary key); create "
-			       "table late(id int primary key)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 1 1\n");
+	rig_open(&rig, "adding");
+	rig_run(&rig, "create table t(id int primary key); create "
+		      "table late(id int primary key)");
+	rig_plan(&rig, 1, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 1 1\n");
 	PGconn *open = PQconnectdb(pg_server_conninfo(rig.server, "adding"));
 	run(open, "begin; insert into late values (1)");
 
-	postgres_rig_plan(&rig, 2, "late", false);
-	int error = postgres_rig_try_start(&rig, 11, &e);
+	rig_plan(&rig, 2, "late", false);
+	int error = rig_try_start(&rig, 11, &e);
 	run(open, "insert into late values (2); commit");
 	PQfinish(open);
 	/* A server that would miss them has us wait. */
 	if (error) {
 		assert_int_equal(error, ERR_BUSY);
-		postgres_rig_start(&rig, 11);
+		rig_start(&rig, 11);
 	}
-	postgres_rig_run(&rig, "insert into late values (3); insert into t "
-			       "values (2)");
+	rig_run(&rig, "insert into late values (3); insert into t "
+		      "values (2)");
 
 	while (!rig.lines || !strstr(rig.lines, "put 1 2"))
-		postgres_rig_wait(&rig, rig.n_lines + 1);
+		rig_wait(&rig, rig.n_lines + 1);
 	assert_non_null(strstr(rig.lines, "put 2 3"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 	postgres_rig_end();
 }
 

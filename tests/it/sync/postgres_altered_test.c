@@ -1,7 +1,7 @@
 /* An ALTER that gives rows other values, which no change tells: the table
  * heals, whether it was read meanwhile or not. One that leaves them alone costs
  * nothing. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,35 +15,29 @@
 
 #include "proto/level.h"
 
-static struct postgres_rig rig;
+static struct rig rig;
 static uint64_t epoch;
 static int last_id;
 
-static void must(int error, const struct err *e)
-{
-	if (error)
-		fail_msg("%s: %s", err_name(error), e->text);
-}
-
 static void settle(void)
 {
-	postgres_rig_await_loaded(&rig);
-	postgres_rig_clear(&rig);
+	rig_await_loaded(&rig);
+	rig_clear(&rig);
 }
 
 static void open_rig(const char *name)
 {
 	epoch = 10;
 	last_id = 2;
-	postgres_rig_open(&rig, name);
-	postgres_rig_run(&rig, "create table t(id int primary key, a int, b "
-			       "int, n numeric(10,2), v varchar(20)); "
-			       "create table calm(id int primary key); "
-			       "insert into t values (1, 1, 2, 3.14, 'x'), "
-			       "(2, 3, 4, 2.72, 'y')");
-	postgres_rig_plan(&rig, 1, "t", true);
-	postgres_rig_plan(&rig, 2, "calm", true);
-	postgres_rig_start(&rig, ++epoch);
+	rig_open(&rig, name);
+	rig_run(&rig, "create table t(id int primary key, a int, b "
+		      "int, n numeric(10,2), v varchar(20)); "
+		      "create table calm(id int primary key); "
+		      "insert into t values (1, 1, 2, 3.14, 'x'), "
+		      "(2, 3, 4, 2.72, 'y')");
+	rig_plan(&rig, 1, "t", true);
+	rig_plan(&rig, 2, "calm", true);
+	rig_start(&rig, ++epoch);
 	settle();
 }
 
@@ -66,9 +60,9 @@ static void heal(void)
 	struct err e;
 
 	const struct capture_probe probe = {.table_id = 1, .is_last = true};
-	must(connector_postgres.capture.probe(rig.capture, &probe, &e), &e);
+	rig_must(connector_postgres.capture.probe(rig.capture, &probe, &e), &e);
 	while (n_healing())
-		assert_true(postgres_rig_poll(&rig, 1 << 18, 20, &e) >= 0);
+		assert_true(rig_poll(&rig, 1 << 18, 20, &e) >= 0);
 	settle();
 }
 
@@ -81,12 +75,12 @@ static int poll_past_row(void)
 	int n = 0;
 
 	snprintf(sql, sizeof sql, "insert into t(id) values (%d)", ++last_id);
-	postgres_rig_run(&rig, sql);
+	rig_run(&rig, sql);
 	while (n >= 0 && rig.n_lines == 0)
-		n = postgres_rig_poll(&rig, 1 << 18, 100, &e);
+		n = rig_poll(&rig, 1 << 18, 100, &e);
 	if (n >= 0)
-		n = postgres_rig_poll(&rig, 1 << 18, 0, &e);
-	postgres_rig_clear(&rig);
+		n = rig_poll(&rig, 1 << 18, 0, &e);
+	rig_clear(&rig);
 	return n < 0 ? n : 0;
 }
 
@@ -116,52 +110,52 @@ static void test_a_column_made_anew_is_filled_by_the_others(void **state)
 	struct capture_healing list[4];
 
 	open_rig("refilled");
-	postgres_rig_run(&rig, "alter table t drop column v; alter table t "
-			       "add column v varchar(20)");
+	rig_run(&rig, "alter table t drop column v; alter table t "
+		      "add column v varchar(20)");
 	assert_int_equal(poll_past_row(), ERR_BUSY);
-	postgres_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(
 		connector_postgres.capture.healing(rig.capture, list, 4), 1);
 	assert_true(list[0].is_restore);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_other_values_are_noticed_while_it_is_read(void **state)
 {
 	open_rig("running");
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-		postgres_rig_run(&rig, changes[i].sql);
+		rig_run(&rig, changes[i].sql);
 		int error = poll_past_row();
 		if (error != (changes[i].is_healed ? ERR_BUSY : 0))
 			fail_msg("%s: %s", changes[i].sql, err_name(error));
 		if (error) {
-			postgres_rig_start(&rig, ++epoch);
+			rig_start(&rig, ++epoch);
 			assert_int_equal(n_healing(), 1);
 			heal();
 		}
 		assert_int_equal(n_healing(), 0);
 	}
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_other_values_are_noticed_by_the_next_start(void **state)
 {
 	open_rig("stopped");
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-		postgres_rig_stop(&rig);
-		postgres_rig_run(&rig, changes[i].sql);
+		rig_stop(&rig);
+		rig_run(&rig, changes[i].sql);
 		/* Who died before the log had its first position was nobody. */
-		postgres_rig_start(&rig, ++epoch);
-		postgres_rig_start(&rig, ++epoch);
+		rig_start(&rig, ++epoch);
+		rig_start(&rig, ++epoch);
 		if ((n_healing() == 1) != changes[i].is_healed)
 			fail_msg("%s", changes[i].sql);
 		if (changes[i].is_healed)
 			heal();
 		settle();
-		postgres_rig_start(&rig, ++epoch);
+		rig_start(&rig, ++epoch);
 		assert_int_equal(n_healing(), 0);
 	}
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* A VACUUM FULL leaves other files, and what comes behind it another
@@ -171,11 +165,11 @@ static void test_new_files_alone_are_no_other_values(void **state)
 	open_rig("files");
 	postgres_rig_super(&rig, "vacuum full t");
 	assert_int_equal(poll_past_row(), 0);
-	postgres_rig_run(&rig, "alter table t alter b set default 1");
+	rig_run(&rig, "alter table t alter b set default 1");
 	assert_int_equal(poll_past_row(), 0);
-	postgres_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(n_healing(), 0);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* What another side had made wider is made wider here, by us: every row is
@@ -188,21 +182,22 @@ static void test_a_column_that_we_make_wider_has_its_values(void **state)
 
 	open_rig("ours");
 	for (int i = 0; i < 2; i++) {
-		must(connector_postgres.alter.column(&rig.target, &wider, &e),
-		     &e);
+		rig_must(connector_postgres.alter.column(&rig.target, &wider,
+							 &e),
+			 &e);
 		assert_int_equal(poll_past_row(), 0);
-		postgres_rig_start(&rig, ++epoch);
+		rig_start(&rig, ++epoch);
 		assert_int_equal(n_healing(), 0);
 	}
 	/* And one of somebody else does not hide behind ours. */
-	postgres_rig_stop(&rig);
-	postgres_rig_run(&rig, "alter table t alter b type int using b * 100");
+	rig_stop(&rig);
+	rig_run(&rig, "alter table t alter b type int using b * 100");
 	const struct connector_alter too = {
 		.table = "t", .column = "b", .native = "bigint"};
-	must(connector_postgres.alter.column(&rig.target, &too, &e), &e);
-	postgres_rig_start(&rig, ++epoch);
+	rig_must(connector_postgres.alter.column(&rig.target, &too, &e), &e);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(n_healing(), 1);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* What comes into a partition is told; what comes or goes with one is not. */
@@ -225,9 +220,8 @@ static void open_partitioned(const char *name)
 {
 	epoch = 10;
 	last_id = 0;
-	postgres_rig_open(&rig, name);
-	postgres_rig_run(
-		&rig,
+	rig_open(&rig, name);
+	rig_run(&rig,
 		"create table t(id int primary key) partition by range (id); "
 		"create table p0 partition of t for values from (0) to (100); "
 		"create table p1 partition of t for values from (100) to "
@@ -236,8 +230,8 @@ static void open_partitioned(const char *name)
 		"(300); "
 		"insert into t values (100), (200)");
 	rig.level = LEVEL_NOW;
-	postgres_rig_plan(&rig, 1, "t", true);
-	postgres_rig_start(&rig, ++epoch);
+	rig_plan(&rig, 1, "t", true);
+	rig_start(&rig, ++epoch);
 	settle();
 }
 
@@ -248,47 +242,47 @@ static void test_rows_that_go_with_a_partition_are_noticed(void **state)
 	int n = 0;
 
 	open_partitioned("partitions");
-	postgres_rig_run(&rig, "truncate p1");
+	rig_run(&rig, "truncate p1");
 	while (n >= 0)
-		n = postgres_rig_poll(&rig, 1 << 18, 100, &e);
+		n = rig_poll(&rig, 1 << 18, 100, &e);
 	assert_int_equal(n, ERR_BUSY);
-	postgres_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(n_healing(), 1);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_the_next_start_knows_of_partitions(void **state)
 {
 	open_partitioned("partitions_stopped");
 	for (size_t i = 0; i < sizeof partitions / sizeof *partitions; i++) {
-		postgres_rig_stop(&rig);
-		postgres_rig_run(&rig, partitions[i].sql);
-		postgres_rig_start(&rig, ++epoch);
-		postgres_rig_start(&rig, ++epoch);
+		rig_stop(&rig);
+		rig_run(&rig, partitions[i].sql);
+		rig_start(&rig, ++epoch);
+		rig_start(&rig, ++epoch);
 		if ((n_healing() == 1) != partitions[i].is_healed)
 			fail_msg("%s", partitions[i].sql);
 		if (partitions[i].is_healed)
 			heal();
 		settle();
 	}
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* Its sides may differ on purpose. */
 static void test_a_table_without_a_load_is_left_alone(void **state)
 {
 	open_rig("unloaded");
-	postgres_rig_stop(&rig);
+	rig_stop(&rig);
 	value_buf_free(&rig.position);
 	rig.position = (struct value_buf){0};
 	rig.tables[0].wants_load = false;
-	postgres_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	settle();
-	postgres_rig_run(&rig, "alter table t alter a type int using -a");
+	rig_run(&rig, "alter table t alter a type int using -a");
 	assert_int_equal(poll_past_row(), 0);
-	postgres_rig_start(&rig, ++epoch);
+	rig_start(&rig, ++epoch);
 	assert_int_equal(n_healing(), 0);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int end(void **state)

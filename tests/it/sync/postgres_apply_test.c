@@ -1,6 +1,7 @@
 /* The PostgreSQL connector writes: what one database did, in another; all or
  * nothing; fenced; and which rows stand in the way. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,8 +27,7 @@ static void test_apply_reads_leave_or_win(void **state)
 	struct change_writer w;
 
 	sink_open("reads", "");
-	postgres_rig_run(&sink.target,
-			 "insert into t values (1, 'same'), (2, 'mine')");
+	rig_run(&sink.target, "insert into t values (1, 'same'), (2, 'mine')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_READ, 1, "same");
 	sink_add(&w, CHANGE_READ, 2, "theirs");
@@ -65,8 +65,7 @@ static void test_apply_tells_rows_that_should_be_absent(void **state)
 	struct change_writer w;
 
 	sink_open("absent", "");
-	postgres_rig_run(&sink.target,
-			 "insert into t values (1, 'mine'), (2, 'two')");
+	rig_run(&sink.target, "insert into t values (1, 'mine'), (2, 'two')");
 	for (int n_more = 0; n_more < 60; n_more += 50) { /* and in sets */
 		sink_begin(&w);
 		for (int i = 0; i < n_more; i++)
@@ -138,8 +137,10 @@ static void test_apply_names_rows_of_deferred_constraints(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	sink_open("deferred", ", foreign key (a) references names deferrable "
-			      "initially deferred");
+	sink_open("deferred",
+		  "); create table names(name text primary key); alter table t "
+		  "add foreign key (a) references names deferrable initially "
+		  "deferred; insert into names values ('known'");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "known");
 	sink_add(&w, CHANGE_PUT, 2, "unknown");
@@ -201,8 +202,7 @@ static void test_apply_refuses_what_breaks_a_rule_together(void **state)
 	struct change_writer w;
 
 	sink_open("pairs", "");
-	postgres_rig_run(
-		&sink.target,
+	rig_run(&sink.target,
 		"create function pairs() returns trigger language plpgsql as "
 		"$$ begin if (select count(*) from t where a = new.a) <> 2 "
 		"then raise 'no pair of %', new.a; end if; return null; end "
@@ -288,10 +288,10 @@ static void test_apply_leaves_nothing_of_a_row_with_an_heir(void **state)
 			   "invoice(t bigint references t on delete cascade); "
 			   "create table note(t bigint references t on delete "
 			   "set null on update set null");
-	postgres_rig_run(&sink.target, "insert into t values (1, 'one', 1), "
-				       "(2, 'two', 1), (3, 'three', 3); insert "
-				       "into invoice values (1), (2), (3); "
-				       "insert into note values (1), (2), (3)");
+	rig_run(&sink.target, "insert into t values (1, 'one', 1), "
+			      "(2, 'two', 1), (3, 'three', 3); insert "
+			      "into invoice values (1), (2), (3); "
+			      "insert into note values (1), (2), (3)");
 	sink_begin(&w);
 	add_heir(&w, 1, 2);
 	add_heir(&w, 3, 4);
@@ -311,8 +311,8 @@ static void test_apply_leaves_tables_that_inherit_alone(void **state)
 	struct change_writer w;
 
 	sink_open("inherited", "");
-	postgres_rig_run(&sink.target, "create table part() inherits (t); "
-				       "insert into part values (1, 'its')");
+	rig_run(&sink.target, "create table part() inherits (t); "
+			      "insert into part values (1, 'its')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "ours");
 	sink_add(&w, CHANGE_PUT, 2, "ours");
@@ -371,7 +371,7 @@ static void test_apply_keeps_few_statements(void **state)
 
 	sink_open("many", ", b text, c text, d text, e text, f text, g text, "
 			  "h text, i text, j text");
-	postgres_rig_run(&sink.target, "insert into t values (1)");
+	rig_run(&sink.target, "insert into t values (1)");
 	for (unsigned set = 1; set < SETS;) {
 		sink_begin(&w);
 		for (unsigned i = 0; i < EACH && set < SETS; i++, set++) {
@@ -432,10 +432,9 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 
 	sink_open("frozen", "");
 	sink_close();
-	postgres_rig_open(&sink.target, "frozen2");
-	postgres_rig_run(&sink.target,
-			 "create table t(id bigint primary key, a text)");
-	postgres_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "frozen2");
+	rig_run(&sink.target, "create table t(id bigint primary key, a text)");
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	connector_postgres.apply.close(sink.apply);
 	snprintf(info, sizeof info,
@@ -470,8 +469,7 @@ static void test_apply_gives_way_to_the_application(void **state)
 	char info[256];
 
 	sink_open("way", "");
-	postgres_rig_run(
-		&sink.target,
+	rig_run(&sink.target,
 		"insert into t values (1, 'a'), (2, 'a'); create function "
 		"late() "
 		"returns trigger language plpgsql as $$ begin perform "
@@ -505,7 +503,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	struct change_writer w;
 
 	sink_open("drift", "");
-	postgres_rig_run(&sink.target, "alter table t drop column a");
+	rig_run(&sink.target, "alter table t drop column a");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
@@ -513,7 +511,7 @@ static void test_apply_says_when_the_table_changed(void **state)
 	assert_non_null(strstr(sink.why.text, "public.t"));
 	struct apply_handle *again = NULL;
 	assert_int_equal(sink_open_apply(11, &again), ERR_SCHEMA);
-	postgres_rig_run(&sink.target, "alter table t add column a text");
+	rig_run(&sink.target, "alter table t add column a text");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
 	sink_must(sink_open_apply(12, &again));
@@ -612,9 +610,9 @@ static void test_apply_tasks_may_begin_together(void **state)
 {
 	static struct opener openers[6];
 
-	postgres_rig_open(&sink.target, "together");
-	postgres_rig_run(&sink.target, "create table t(id bigint primary key)");
-	postgres_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "together");
+	rig_run(&sink.target, "create table t(id bigint primary key)");
+	rig_plan(&sink.target, 1, "t", false);
 	for (int round = 0; round < 5; round++) {
 		for (uint32_t i = 0; i < 6; i++) {
 			openers[i] = (struct opener){.task_id = 65 + i * 64};
@@ -627,9 +625,9 @@ static void test_apply_tasks_may_begin_together(void **state)
 		for (size_t i = 0; i < 6; i++)
 			if (openers[i].error)
 				fail_msg("%s", openers[i].why.text);
-		postgres_rig_run(&sink.target, "drop schema synod cascade");
+		rig_run(&sink.target, "drop schema synod cascade");
 	}
-	postgres_rig_close(&sink.target);
+	rig_close(&sink.target);
 }
 
 int main(void)

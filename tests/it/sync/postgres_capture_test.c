@@ -1,6 +1,6 @@
 /* The PostgreSQL connector reads: order, resume, marks of our own, identities,
  * and what becomes of odd tables. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,51 +17,51 @@
 #include "base/thread.h"
 #include "proto/level.h"
 
-static struct postgres_rig rig;
+static struct rig rig;
 
 static void test_capture_gives_transactions_in_order(void **state)
 {
-	postgres_rig_open(&rig, "orders");
-	postgres_rig_run(&rig, "create table t(id int primary key, a text)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
+	rig_open(&rig, "orders");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 
-	postgres_rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
-	postgres_rig_run(&rig, "update t set a = 'y' where id = 2");
-	postgres_rig_run(&rig, "delete from t where id = 1");
-	postgres_rig_run(&rig, "update t set id = 3");
-	postgres_rig_run(&rig, "truncate t");
+	rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
+	rig_run(&rig, "update t set a = 'y' where id = 2");
+	rig_run(&rig, "delete from t where id = 1");
+	rig_run(&rig, "update t set id = 3");
+	rig_run(&rig, "truncate t");
 
-	postgres_rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
-				  "local put 7 2,\"y\"\n"
-				  "local delete 7 1\n"
-				  "local delete 7 2 put 7 3,\"y\"\n"
-				  "local truncate 7 \n");
-	postgres_rig_close(&rig);
+	rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
+			 "local put 7 2,\"y\"\n"
+			 "local delete 7 1\n"
+			 "local delete 7 2 put 7 3,\"y\"\n"
+			 "local truncate 7 \n");
+	rig_close(&rig);
 }
 
 static void test_capture_resumes_behind_the_position(void **state)
 {
-	postgres_rig_open(&rig, "resume");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 7 1\n");
+	rig_open(&rig, "resume");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
 
 	/* Not confirmed, and read again: from where the log stands. */
-	postgres_rig_run(&rig, "insert into t values (2)");
+	rig_run(&rig, "insert into t values (2)");
 	struct value_buf before = {0};
 	value_buf_put(&before, rig.position.data, rig.position.len);
 	while (rig.n_lines < 1)
-		assert_true(postgres_rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
-	postgres_rig_clear(&rig);
+		assert_true(rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
+	rig_clear(&rig);
 	value_buf_free(&rig.position);
 	rig.position = before;
-	postgres_rig_run(&rig, "insert into t values (3)");
-	postgres_rig_start(&rig, 11);
-	postgres_rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "insert into t values (3)");
+	rig_start(&rig, 11);
+	rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
+	rig_close(&rig);
 }
 
 /* A transaction larger than a batch: parts, each resumable by another owner,
@@ -71,19 +71,19 @@ static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
 	char expect[64];
 	struct err e;
 
-	postgres_rig_open(&rig, "cut");
-	postgres_rig_run(&rig, "create table t(id int primary key, a text)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t select i, repeat('z', 100) from "
-			       "generate_series(1, 300) i");
+	rig_open(&rig, "cut");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t select i, repeat('z', 100) from "
+		      "generate_series(1, 300) i");
 
 	/* Its last part is a whole transaction again. */
 	for (uint64_t epoch = 11; !rig.lines || !strstr(rig.lines, "local");
 	     epoch++) {
 		assert_true(epoch < 100);
-		assert_true(postgres_rig_poll(&rig, 4096, 1000, &e) >= 0);
-		postgres_rig_start(&rig, epoch); /* killed, taken over */
+		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
+		rig_start(&rig, epoch); /* killed, taken over */
 	}
 	assert_true(rig.n_lines >= 6);
 	const char *at = rig.lines;
@@ -94,10 +94,10 @@ static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
 		assert_null(strstr(at + 1, expect));
 	}
 	assert_true(strncmp(rig.lines, "part", 4) == 0);
-	postgres_rig_clear(&rig);
-	postgres_rig_run(&rig, "delete from t where id = 5");
-	postgres_rig_expect(&rig, "local delete 7 5\n");
-	postgres_rig_close(&rig);
+	rig_clear(&rig);
+	rig_run(&rig, "delete from t where id = 5");
+	rig_expect(&rig, "local delete 7 5\n");
+	rig_close(&rig);
 }
 
 /* Who gets a part can write nothing before the rest has come. */
@@ -106,126 +106,121 @@ static void test_capture_cuts_no_small_transaction(void **state)
 	char sql[128];
 	struct err e;
 
-	postgres_rig_open(&rig, "small");
-	postgres_rig_run(&rig, "create table t(id int primary key, a text)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
+	rig_open(&rig, "small");
+	rig_run(&rig, "create table t(id int primary key, a text)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 	for (int i = 0; i < 40; i++) {
 		snprintf(sql, sizeof sql,
 			 "insert into t select %d + i, repeat('z', 100) from "
 			 "generate_series(1, 10) i",
 			 10 * i);
-		postgres_rig_run(&rig, sql);
+		rig_run(&rig, sql);
 	}
 	while (!rig.lines || !strstr(rig.lines, "put 7 400,"))
-		assert_true(postgres_rig_poll(&rig, 4096, 1000, &e) >= 0);
+		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
 	assert_null(strstr(rig.lines, "part"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_capture_knows_our_own_writes(void **state)
 {
-	postgres_rig_open(&rig, "echo");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
+	rig_open(&rig, "echo");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
 
-	postgres_rig_run(&rig,
-			 "begin; insert into synod.checkpoint values ("
-			 "'0123456789abcdef0123456789abcdef', 129, 1, 5); "
-			 "insert into t values (1); commit");
-	postgres_rig_run(&rig,
-			 "begin; update synod.checkpoint set applied_index = "
-			 "6; insert into t values (2); commit");
-	postgres_rig_run(&rig, "begin; insert into synod.checkpoint values ("
-			       "'another cluster', 129, 1, 5); insert into t "
-			       "values (3); commit");
-	postgres_rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "begin; insert into synod.checkpoint values ("
+		      "'0123456789abcdef0123456789abcdef', 129, 1, 5); "
+		      "insert into t values (1); commit");
+	rig_run(&rig, "begin; update synod.checkpoint set applied_index = "
+		      "6; insert into t values (2); commit");
+	rig_run(&rig, "begin; insert into synod.checkpoint values ("
+		      "'another cluster', 129, 1, 5); insert into t "
+		      "values (3); commit");
+	rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
+	rig_close(&rig);
 }
 
 static void test_capture_fills_large_values_or_says_unchanged(void **state)
 {
-	postgres_rig_open(&rig, "toast");
-	postgres_rig_run(&rig, "create table t(id int primary key, n int, big "
-			       "text); alter table t alter big set storage "
-			       "external; create table f(like t including all)"
-			       "; alter table f replica identity full");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_plan(&rig, 2, "f", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1, 1, repeat('q', 9000))"
-			       "; insert into f select * from t");
-	postgres_rig_wait(&rig, 1);
-	postgres_rig_clear(&rig);
+	rig_open(&rig, "toast");
+	rig_run(&rig, "create table t(id int primary key, n int, big "
+		      "text); alter table t alter big set storage "
+		      "external; create table f(like t including all)"
+		      "; alter table f replica identity full");
+	rig_plan(&rig, 1, "t", false);
+	rig_plan(&rig, 2, "f", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1, 1, repeat('q', 9000))"
+		      "; insert into f select * from t");
+	rig_wait(&rig, 1);
+	rig_clear(&rig);
 
-	postgres_rig_run(&rig, "update t set n = 2");
-	postgres_rig_run(&rig, "update t set id = 2");
-	postgres_rig_expect(&rig, "local patch 1 1,2,unchanged\n"
-				  "local move 1 1 to 2,2,unchanged\n");
-	postgres_rig_run(&rig, "update f set n = 2");
-	postgres_rig_wait(&rig, 1);
+	rig_run(&rig, "update t set n = 2");
+	rig_run(&rig, "update t set id = 2");
+	rig_expect(&rig, "local patch 1 1,2,unchanged\n"
+			 "local move 1 1 to 2,2,unchanged\n");
+	rig_run(&rig, "update f set n = 2");
+	rig_wait(&rig, 1);
 	assert_non_null(strstr(rig.lines, "local put 2 1,2,\"qqq"));
-	postgres_rig_clear(&rig);
-	postgres_rig_run(&rig, "delete from f");
-	postgres_rig_expect(&rig, "local delete 2 1\n");
-	postgres_rig_close(&rig);
+	rig_clear(&rig);
+	rig_run(&rig, "delete from f");
+	rig_expect(&rig, "local delete 2 1\n");
+	rig_close(&rig);
 }
 
 static void test_capture_sees_partitions_by_their_root(void **state)
 {
-	postgres_rig_open(&rig, "parts");
-	postgres_rig_run(&rig, "create table t(id int, d int, primary key (id,"
-			       " d), g int generated always as (id * 2) "
-			       "stored) partition by list (d); create table "
-			       "t1 partition of t for values in (1); create "
-			       "table t2 partition of t for values in (2)");
-	struct connector_table *t = postgres_rig_plan(&rig, 3, "t", true);
+	rig_open(&rig, "parts");
+	rig_run(&rig, "create table t(id int, d int, primary key (id,"
+		      " d), g int generated always as (id * 2) "
+		      "stored) partition by list (d); create table "
+		      "t1 partition of t for values in (1); create "
+		      "table t2 partition of t for values in (2)");
+	struct connector_table *t = rig_plan(&rig, 3, "t", true);
 	assert_int_equal(t->table->n_fields, 2); /* g is generated */
-	postgres_rig_run(&rig, "insert into t values (9, 1), (8, 2)");
-	postgres_rig_start(&rig, 10);
-	postgres_rig_expect(&rig, "load read 3 8,2 read 3 9,1\n");
+	rig_run(&rig, "insert into t values (9, 1), (8, 2)");
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 3 8,2 read 3 9,1\n");
 
-	postgres_rig_run(&rig, "insert into t values (1, 1)");
-	postgres_rig_run(&rig, "update t set d = 2 where id = 1");
-	postgres_rig_run(&rig, "truncate t1");
-	postgres_rig_expect(&rig, "local put 3 1,1\n"
-				  "local delete 3 1,1 put 3 1,2\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_run(&rig, "update t set d = 2 where id = 1");
+	rig_run(&rig, "truncate t1");
+	rig_expect(&rig, "local put 3 1,1\n"
+			 "local delete 3 1,1 put 3 1,2\n");
+	rig_close(&rig);
 }
 
 /* The server tells it as a row that goes and another that comes. What refers to
  * it went along, and must elsewhere, too. */
 static void test_capture_knows_a_row_in_another_partition(void **state)
 {
-	postgres_rig_open(&rig, "walks");
-	postgres_rig_run(&rig,
-			 "create table t(id int primary key, a text, b text) "
-			 "partition by range (id); create table t1 "
-			 "partition of t for values from (0) to (100); "
-			 "create table t2 partition of t for values from "
-			 "(100) to (200); alter table t replica identity "
-			 "full; alter table t1 replica identity full; "
-			 "alter table t2 replica identity full");
+	rig_open(&rig, "walks");
+	rig_run(&rig, "create table t(id int primary key, a text, b text) "
+		      "partition by range (id); create table t1 "
+		      "partition of t for values from (0) to (100); "
+		      "create table t2 partition of t for values from "
+		      "(100) to (200); alter table t replica identity "
+		      "full; alter table t1 replica identity full; "
+		      "alter table t2 replica identity full");
 	rig.level = LEVEL_NOW;
-	postgres_rig_plan(&rig, 3, "t", true);
-	postgres_rig_run(&rig, "insert into t values (1, 'x', null), (2, 'y', "
-			       "null), (3, null, null)");
-	postgres_rig_start(&rig, 10);
-	postgres_rig_expect(&rig,
-			    "load read 3 1,\"x\",null read 3 2,\"y\",null "
-			    "read 3 3,null,null\n");
-	postgres_rig_run(&rig, "update t set id = 101 where id = 1");
+	rig_plan(&rig, 3, "t", true);
+	rig_run(&rig, "insert into t values (1, 'x', null), (2, 'y', "
+		      "null), (3, null, null)");
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 3 1,\"x\",null read 3 2,\"y\",null "
+			 "read 3 3,null,null\n");
+	rig_run(&rig, "update t set id = 101 where id = 1");
 	/* Others, or they may be. */
-	postgres_rig_run(&rig, "begin; delete from t where id = 2; insert into "
-			       "t values (102, 'z', null); commit");
-	postgres_rig_run(&rig, "update t set id = 103 where id = 3");
-	postgres_rig_expect(&rig,
-			    "local delete 3 1 moved to 101 put 3 101,\"x\","
-			    "null\n"
-			    "local delete 3 2 put 3 102,\"z\",null\n"
-			    "local delete 3 3 put 3 103,null,null\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "begin; delete from t where id = 2; insert into "
+		      "t values (102, 'z', null); commit");
+	rig_run(&rig, "update t set id = 103 where id = 3");
+	rig_expect(&rig, "local delete 3 1 moved to 101 put 3 101,\"x\","
+			 "null\n"
+			 "local delete 3 2 put 3 102,\"z\",null\n"
+			 "local delete 3 3 put 3 103,null,null\n");
+	rig_close(&rig);
 }
 
 /* Nobody made the event trigger, and the tables are ours. */
@@ -236,55 +231,54 @@ static void test_capture_takes_care_of_new_partitions(void **state)
 		"pg_class where relname like 't_'";
 	struct err e;
 
-	postgres_rig_open(&rig, "months");
-	postgres_rig_run(&rig,
-			 "create table t(id int not null, unique (id)) "
-			 "partition by range (id); create table t1 partition "
-			 "of t for values from (0) to (100); alter table t "
-			 "replica identity full; alter table t1 replica "
-			 "identity full");
-	postgres_rig_plan(&rig, 3, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "create table t2 partition of t for values from "
-			       "(100) to (200)");
-	while (strcmp(postgres_rig_text(&rig, has_all), "t") != 0)
-		if (postgres_rig_poll(&rig, 1000, 100, &e) < 0)
+	rig_open(&rig, "months");
+	rig_run(&rig, "create table t(id int not null, unique (id)) "
+		      "partition by range (id); create table t1 partition "
+		      "of t for values from (0) to (100); alter table t "
+		      "replica identity full; alter table t1 replica "
+		      "identity full");
+	rig_plan(&rig, 3, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "create table t2 partition of t for values from "
+		      "(100) to (200)");
+	while (strcmp(rig_text(&rig, has_all), "t") != 0)
+		if (rig_poll(&rig, 1000, 100, &e) < 0)
 			fail_msg("%s", e.text);
-	postgres_rig_run(&rig, "insert into t values (100); update t set id = "
-			       "101");
-	postgres_rig_wait(&rig, 1);
-	postgres_rig_close(&rig);
+	rig_run(&rig, "insert into t values (100); update t set id = "
+		      "101");
+	rig_wait(&rig, 1);
+	rig_close(&rig);
 }
 
 /* What stands in a table that inherits is that table's own, in the load as in
  * the stream. It may have no key, and its writers must not fail for that. */
 static void test_capture_leaves_tables_that_inherit_alone(void **state)
 {
-	postgres_rig_open(&rig, "inherited");
-	postgres_rig_run(&rig, "create table t(id int primary key); create "
-			       "table part(n int) inherits (t); insert into t "
-			       "values (1); insert into part values (2, 0)");
-	postgres_rig_plan(&rig, 7, "t", true);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_expect(&rig, "load read 7 1\n");
-	postgres_rig_run(&rig, "update part set n = 1; delete from part");
-	postgres_rig_run(&rig, "insert into t values (3)");
-	postgres_rig_expect(&rig, "local put 7 3\n");
-	postgres_rig_close(&rig);
+	rig_open(&rig, "inherited");
+	rig_run(&rig, "create table t(id int primary key); create "
+		      "table part(n int) inherits (t); insert into t "
+		      "values (1); insert into part values (2, 0)");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 7 1\n");
+	rig_run(&rig, "update part set n = 1; delete from part");
+	rig_run(&rig, "insert into t values (3)");
+	rig_expect(&rig, "local put 7 3\n");
+	rig_close(&rig);
 }
 
 static void test_capture_takes_over_and_fences_the_older(void **state)
 {
 	struct clock clock = clock_system();
-	struct postgres_rig old;
+	struct rig old;
 	struct err e;
 
-	postgres_rig_open(&rig, "takeover");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 7 1\n");
+	rig_open(&rig, "takeover");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
 
 	/* The old one stands still, as a frozen process, and keeps its slot
 	 * until it is thrown out. */
@@ -293,35 +287,35 @@ static void test_capture_takes_over_and_fences_the_older(void **state)
 	rig.position = (struct value_buf){0};
 	value_buf_put(&rig.position, old.position.data, old.position.len);
 	int64_t before_us = clock_mono_us(&clock);
-	postgres_rig_start(&rig, 11);
-	postgres_rig_run(&rig, "insert into t values (2)");
-	postgres_rig_expect(&rig, "local put 7 2\n");
+	rig_start(&rig, 11);
+	rig_run(&rig, "insert into t values (2)");
+	rig_expect(&rig, "local put 7 2\n");
 	assert_true(clock_mono_us(&clock) - before_us < 1000000);
 
 	/* It wakes, is told, and cannot take the slot back. */
 	int n = 0;
 	while (n >= 0)
-		n = postgres_rig_poll(&old, 1 << 18, 100, &e);
+		n = rig_poll(&old, 1 << 18, 100, &e);
 	assert_int_equal(n, ERR_NETWORK);
-	assert_int_equal(postgres_rig_try_start(&old, 10, &e), ERR_FENCED);
-	postgres_rig_run(&rig, "insert into t values (3)");
-	postgres_rig_expect(&rig, "local put 7 3\n");
+	assert_int_equal(rig_try_start(&old, 10, &e), ERR_FENCED);
+	rig_run(&rig, "insert into t values (3)");
+	rig_expect(&rig, "local put 7 3\n");
 	value_buf_free(&old.position);
-	postgres_rig_clear(&old);
-	postgres_rig_close(&rig);
+	rig_clear(&old);
+	rig_close(&rig);
 }
 
 static void test_capture_says_when_there_is_a_gap(void **state)
 {
 	struct err e;
 
-	postgres_rig_open(&rig, "gap");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 7 1\n");
-	postgres_rig_stop(&rig);
+	rig_open(&rig, "gap");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_stop(&rig);
 
 	/* Dropped. */
 	const char *drop = "do $$ begin while exists (select from "
@@ -329,21 +323,21 @@ static void test_capture_says_when_there_is_a_gap(void **state)
 			   "'synod_01234567_gap' and active) loop end loop; "
 			   "perform pg_drop_replication_slot("
 			   "'synod_01234567_gap'); end $$";
-	postgres_rig_run(&rig, drop);
-	postgres_rig_run(&rig, "insert into t values (2)");
-	assert_int_equal(postgres_rig_try_start(&rig, 11, &e), ERR_GAP);
+	rig_run(&rig, drop);
+	rig_run(&rig, "insert into t values (2)");
+	assert_int_equal(rig_try_start(&rig, 11, &e), ERR_GAP);
 	assert_non_null(strstr(e.text, "is gone"));
 	/* Made anew, behind our back. */
-	postgres_rig_run(&rig, "select pg_create_logical_replication_slot("
-			       "'synod_01234567_gap', 'pgoutput')");
-	assert_int_equal(postgres_rig_try_start(&rig, 12, &e), ERR_GAP);
+	rig_run(&rig, "select pg_create_logical_replication_slot("
+		      "'synod_01234567_gap', 'pgoutput')");
+	assert_int_equal(rig_try_start(&rig, 12, &e), ERR_GAP);
 	assert_non_null(strstr(e.text, "made anew"));
 	/* From the beginning it goes, and the left-over is no harm. */
 	value_buf_free(&rig.position);
-	postgres_rig_start(&rig, 13);
-	postgres_rig_run(&rig, "insert into t values (3)");
-	postgres_rig_expect(&rig, "local put 7 3\n");
-	postgres_rig_close(&rig);
+	rig_start(&rig, 13);
+	rig_run(&rig, "insert into t values (3)");
+	rig_expect(&rig, "local put 7 3\n");
+	rig_close(&rig);
 }
 
 static void test_capture_stops_at_a_table_that_changed(void **state)
@@ -351,34 +345,34 @@ static void test_capture_stops_at_a_table_that_changed(void **state)
 	struct err e;
 	int n = 0;
 
-	postgres_rig_open(&rig, "alter");
-	postgres_rig_run(&rig, "create table t(id int primary key, a int); "
-			       "create table u(id int primary key)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_plan(&rig, 2, "u", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "alter table t add column extra text");
-	postgres_rig_run(&rig, "insert into t values (1, 1, 'more')");
-	postgres_rig_expect(&rig, "local put 1 1,1\n");
+	rig_open(&rig, "alter");
+	rig_run(&rig, "create table t(id int primary key, a int); "
+		      "create table u(id int primary key)");
+	rig_plan(&rig, 1, "t", false);
+	rig_plan(&rig, 2, "u", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "alter table t add column extra text");
+	rig_run(&rig, "insert into t values (1, 1, 'more')");
+	rig_expect(&rig, "local put 1 1,1\n");
 
-	postgres_rig_run(&rig, "alter table t drop column a");
-	postgres_rig_run(&rig, "insert into t values (2, 'x')");
-	postgres_rig_run(&rig, "insert into u values (5)");
+	rig_run(&rig, "alter table t drop column a");
+	rig_run(&rig, "insert into t values (2, 'x')");
+	rig_run(&rig, "insert into u values (5)");
 	while (n >= 0)
-		n = postgres_rig_poll(&rig, 1 << 18, 100, &e);
+		n = rig_poll(&rig, 1 << 18, 100, &e);
 	assert_int_equal(n, ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "public.t"));
-	assert_int_equal(postgres_rig_try_start(&rig, 11, &e), ERR_SCHEMA);
+	assert_int_equal(rig_try_start(&rig, 11, &e), ERR_SCHEMA);
 	/* Without it the others go on. */
 	rig.tables[0] = rig.tables[1];
 	rig.n_tables = 1;
-	postgres_rig_start(&rig, 12);
-	postgres_rig_expect(&rig, "local put 2 5\n");
+	rig_start(&rig, 12);
+	rig_expect(&rig, "local put 2 5\n");
 	/* And it can come back, as if it were new. */
-	postgres_rig_plan(&rig, 3, "t", true);
-	postgres_rig_start(&rig, 13);
-	postgres_rig_expect(&rig, "load read 3 1,\"more\" read 3 2,\"x\"\n");
-	postgres_rig_close(&rig);
+	rig_plan(&rig, 3, "t", true);
+	rig_start(&rig, 13);
+	rig_expect(&rig, "load read 3 1,\"more\" read 3 2,\"x\"\n");
+	rig_close(&rig);
 }
 
 static void *ring(void *ctx)
@@ -393,50 +387,48 @@ static void test_capture_can_be_interrupted(void **state)
 	struct thread thread;
 	struct err e;
 
-	postgres_rig_open(&rig, "bell");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	assert_int_equal(postgres_rig_poll(&rig, 1 << 18, 10, &e), 0);
+	rig_open(&rig, "bell");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	assert_int_equal(rig_poll(&rig, 1 << 18, 10, &e), 0);
 	assert_int_equal(thread_start(&thread, "ring", ring, NULL, &e), 0);
 	int64_t before_us = clock_mono_us(&clock);
-	assert_int_equal(postgres_rig_poll(&rig, 1 << 18, 5000, &e),
-			 ERR_CLOSED);
+	assert_int_equal(rig_poll(&rig, 1 << 18, 5000, &e), ERR_CLOSED);
 	assert_true(clock_mono_us(&clock) - before_us < 2000000);
 	thread_join(&thread);
 	/* And then it goes on where it was. */
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 7 1\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_close(&rig);
 }
 
 /* WAL of others, in another database: it must not hang on our slot. */
 static void test_capture_lets_idle_databases_go(void **state)
 {
-	struct postgres_rig other;
+	struct rig other;
 	const char *held = "select pg_current_wal_lsn() - confirmed_flush_lsn "
 			   "< 6000000 from pg_replication_slots where "
 			   "slot_name = 'synod_01234567_idle'";
 
-	postgres_rig_open(&rig, "idle");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_open(&other, "busy");
-	postgres_rig_run(&other, "create table b as select repeat('x', 1000) "
-				 "from generate_series(1, 16000) i");
-	for (int i = 0; i < 200 && postgres_rig_text(&rig, held)[0] != 't';
-	     i++) {
-		assert_true(postgres_rig_poll(&rig, 1 << 18, 20, NULL) == 0);
+	rig_open(&rig, "idle");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_open(&other, "busy");
+	rig_run(&other, "create table b as select repeat('x', 1000) "
+			"from generate_series(1, 16000) i");
+	for (int i = 0; i < 200 && rig_text(&rig, held)[0] != 't'; i++) {
+		assert_true(rig_poll(&rig, 1 << 18, 20, NULL) == 0);
 		connector_postgres.capture.confirm(
 			rig.capture,
 			(struct bytes){rig.position.data, rig.position.len},
 			NULL);
 	}
-	assert_string_equal(postgres_rig_text(&rig, held), "t");
+	assert_string_equal(rig_text(&rig, held), "t");
 	assert_int_equal(rig.n_lines, 0);
-	postgres_rig_close(&other);
-	postgres_rig_close(&rig);
+	rig_close(&other);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

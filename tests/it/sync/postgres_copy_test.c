@@ -1,6 +1,7 @@
 /* Rows that are read first of all go in by COPY, and the result is that of any
  * other way: the same tables, the same rejects, all or nothing. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -80,9 +81,8 @@ static void test_copy_tells_reads_that_differ(void **state)
 	struct apply_rejects rejects;
 
 	sink_open("met", "");
-	postgres_rig_run(&sink.target,
-			 "insert into t values (3, 'mine'), (5, 'same'), "
-			 "(230, null)");
+	rig_run(&sink.target, "insert into t values (3, 'mine'), (5, 'same'), "
+			      "(230, null)");
 	assert_int_equal(write_reads(0, "same", false, &rejects), ERR_DATA);
 	assert_int_equal(rejects.n, 2);
 	assert_int_equal(rejects.list[0].row, 3);
@@ -131,8 +131,10 @@ static void test_copy_names_the_rows_that_are_refused(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	sink_open("refused", " check (a <> 'bad'), foreign key (a) references "
-			     "names deferrable initially deferred");
+	sink_open("refused", " check (a <> 'bad')); create table names(name "
+			     "text primary key); alter table t add foreign key "
+			     "(a) references names deferrable initially "
+			     "deferred; insert into names values ('known'");
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_READ, i, i == 123 ? "bad" : "known");
@@ -168,8 +170,10 @@ static void test_copy_keeps_its_place_among_other_rows(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	sink_open("place", " references names");
-	postgres_rig_plan(&sink.target, 2, "names", false);
+	sink_open("place", "); create table names(name text primary key); "
+			   "alter table t add foreign key (a) references "
+			   "names; insert into names values ('known'");
+	rig_plan(&sink.target, 2, "names", false);
 	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	const struct value name = {.state = VALUE_SET,
@@ -222,7 +226,7 @@ static void test_copy_notices_that_a_column_has_another_type(void **state)
 	struct change_writer w;
 
 	sink_open("altered", ", n bigint");
-	postgres_rig_run(&sink.target, "alter table t alter n type float8");
+	rig_run(&sink.target, "alter table t alter n type float8");
 	for (int round = 0; round < 2; round++) {
 		sink_begin(&w);
 		for (int i = 0; i < MANY; i++) {
@@ -249,18 +253,18 @@ static void test_copy_that_breaks_off_leaves_nothing(void **state)
 	struct apply_rejects rejects;
 
 	sink_open("broken", "");
-	postgres_rig_run(&sink.target,
-			 "create function fatal(bigint) returns bool language "
-			 "sql as 'select $1 <> 200 or "
-			 "pg_terminate_backend(pg_backend_pid())'; alter table "
-			 "t add constraint fatal check (public.fatal(id))");
+	rig_run(&sink.target,
+		"create function fatal(bigint) returns bool language "
+		"sql as 'select $1 <> 200 or "
+		"pg_terminate_backend(pg_backend_pid())'; alter table "
+		"t add constraint fatal check (public.fatal(id))");
 	assert_int_equal(write_reads(0, "x", true, &rejects), ERR_NETWORK);
 	assert_int_equal(rejects.n, 0);
 	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	assert_int_equal(sink.applied, 0);
 	sink_expect("select count(*) from t", "0");
-	postgres_rig_run(&sink.target, "alter table t drop constraint fatal");
+	rig_run(&sink.target, "alter table t drop constraint fatal");
 	sink_must(write_reads(0, "x", true, &rejects));
 	expect_copied(MANY, 0);
 	sink_expect("select count(*) from t", "250");

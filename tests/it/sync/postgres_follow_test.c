@@ -1,6 +1,7 @@
 /* From one PostgreSQL into another, through capture and apply: every type, and
  * every kind of change. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 
 #include "connectors/postgres/apply.h"
 
-static struct postgres_rig source;
+static struct rig source;
 
 /* What the source did, into the target, until it did no more. */
 static void carry(bool is_authority)
@@ -44,17 +45,16 @@ static void carry(bool is_authority)
 
 static void both(const char *sql)
 {
-	postgres_rig_run(&source, sql);
-	postgres_rig_run(&sink.target, sql);
+	rig_run(&source, sql);
+	rig_run(&sink.target, sql);
 }
 
 static void assert_same(const char *sql)
 {
 	char there[4096];
 
-	snprintf(there, sizeof there, "%s",
-		 postgres_rig_text(&sink.target, sql));
-	assert_string_equal(postgres_rig_text(&source, sql), there);
+	snprintf(there, sizeof there, "%s", rig_text(&sink.target, sql));
+	assert_string_equal(rig_text(&source, sql), there);
 }
 
 static void open_pair(const char *name)
@@ -63,22 +63,22 @@ static void open_pair(const char *name)
 
 	snprintf(a, sizeof a, "%s_a", name);
 	snprintf(b, sizeof b, "%s_b", name);
-	postgres_rig_open(&source, a);
-	postgres_rig_open(&sink.target, b);
+	rig_open(&source, a);
+	rig_open(&sink.target, b);
 }
 
 static void plan_both(uint32_t id, const char *table, bool wants_load)
 {
-	postgres_rig_plan(&source, id, table, wants_load);
-	postgres_rig_plan(&sink.target, id, table, false);
+	rig_plan(&source, id, table, wants_load);
+	rig_plan(&sink.target, id, table, false);
 }
 
 static void close_pair(void)
 {
 	connector_postgres.apply.close(sink.apply);
 	sink.apply = NULL;
-	postgres_rig_close(&source);
-	postgres_rig_close(&sink.target);
+	rig_close(&source);
+	rig_close(&sink.target);
 }
 
 static const char all_types[] =
@@ -150,10 +150,10 @@ static void test_apply_carries_every_type_there_and_back(void **state)
 			   "role_types_b set standard_conforming_strings = "
 			   "off");
 	both(all_types);
-	postgres_rig_run(&source, edge_rows);
-	postgres_rig_run(&source, more_rows);
+	rig_run(&source, edge_rows);
+	rig_run(&source, more_rows);
 	plan_both(1, "t", true);
-	postgres_rig_start(&source, 10);
+	rig_start(&source, 10);
 	sink_must(sink_open_apply(10, &sink.apply));
 	carry(true);
 	const char *fixed = "set datestyle = ISO; set timezone = 'UTC'; set "
@@ -164,8 +164,8 @@ static void test_apply_carries_every_type_there_and_back(void **state)
 	assert_same(fixed); /* by the load */
 	assert_int_equal(sink.apply->n_copied, 232);
 
-	postgres_rig_run(&sink.target, "truncate t");
-	postgres_rig_run(&source, "update t set b = not b");
+	rig_run(&sink.target, "truncate t");
+	rig_run(&source, "update t set b = not b");
 	carry(true);
 	assert_same(fixed); /* by the stream */
 	assert_int_equal(sink.apply->n_again, 0);
@@ -179,13 +179,12 @@ static void test_apply_copies_every_binary_type(void **state)
 {
 	open_pair("binary");
 	both(all_types);
-	postgres_rig_run(&source, edge_rows);
+	rig_run(&source, edge_rows);
 	both("create table p as select id, b, i2, i4, i8, n, np, f4, f8, tx, "
 	     "vc, ch, \"by\", d, tm, ts, tz, iv, js, jb, en from t; alter "
 	     "table "
 	     "p add primary key (id); drop table t");
-	postgres_rig_run(
-		&source,
+	rig_run(&source,
 		"insert into p(id, n, f8, tz, d) select overlay(md5(i::text) "
 		"placing case when i <= 251 then '01' else '3' end from 1)"
 		"::uuid, (1 - i % 2 * 2) * round(i * 7919.987654321 * "
@@ -193,7 +192,7 @@ static void test_apply_copies_every_binary_type(void **state)
 		"23:59:59.9+00'::timestamptz + i * interval '1 ms', "
 		"'1999-12-01'::date + i from generate_series(1, 448) i");
 	plan_both(1, "p", true);
-	postgres_rig_start(&source, 10);
+	rig_start(&source, 10);
 	sink_must(sink_open_apply(10, &sink.apply));
 	assert_true(sink.apply->targets[0].has_binary);
 	carry(true);
@@ -218,28 +217,26 @@ static void test_apply_does_what_the_source_did(void **state)
 	both("create table i(id int generated always as identity primary key, "
 	     "a text)");
 	plan_both(4, "i", false);
-	postgres_rig_start(&source, 10);
+	rig_start(&source, 10);
 	sink_must(sink_open_apply(10, &sink.apply));
-	postgres_rig_run(&source,
-			 "insert into t(id, a) select i, 'a' || i from "
+	rig_run(&source, "insert into t(id, a) select i, 'a' || i from "
 			 "generate_series(1, 500) i");
-	postgres_rig_run(&source, "update t set a = null where id % 3 = 0");
-	postgres_rig_run(&source, "update t set id = id + 1000 where id < 9");
-	postgres_rig_run(&source, "delete from t where id % 5 = 0");
-	postgres_rig_run(&source, "insert into k values (1, 'x'), (2, 'y')");
-	postgres_rig_run(&source, "update k set b = 'z' where a = 1");
-	postgres_rig_run(&source,
-			 "insert into w values (1, 1, repeat('w', 9000))");
-	postgres_rig_run(&source, "update w set n = 2");
-	postgres_rig_run(&source, "update w set id = 5");
-	postgres_rig_run(&source, "insert into i(a) values ('x'), ('y')");
-	postgres_rig_run(&source, "update i set a = 'z' where id = 2");
+	rig_run(&source, "update t set a = null where id % 3 = 0");
+	rig_run(&source, "update t set id = id + 1000 where id < 9");
+	rig_run(&source, "delete from t where id % 5 = 0");
+	rig_run(&source, "insert into k values (1, 'x'), (2, 'y')");
+	rig_run(&source, "update k set b = 'z' where a = 1");
+	rig_run(&source, "insert into w values (1, 1, repeat('w', 9000))");
+	rig_run(&source, "update w set n = 2");
+	rig_run(&source, "update w set id = 5");
+	rig_run(&source, "insert into i(a) values ('x'), ('y')");
+	rig_run(&source, "update i set a = 'z' where id = 2");
 	carry(true);
 	assert_same(digest);
 	assert_same("select string_agg(k::text, ',' order by k) from k");
 	assert_same("select w::text from w");
 	assert_same("select string_agg(i::text, ',' order by id) from i");
-	postgres_rig_run(&source, "truncate k");
+	rig_run(&source, "truncate k");
 	carry(true);
 	assert_same("select count(*) from k");
 	close_pair();

@@ -16,45 +16,43 @@
 static void test_a_slot_that_is_gone_heals(void **state)
 {
 	gap_open("gone");
-	postgres_rig_stop(&gap_rig);
-	gap_drop_slot();
-	postgres_rig_run(&gap_rig,
-			 "insert into t values (2, 'gap'); delete from t "
-			 "where id = 1");
+	rig_stop(&gap_rig);
+	postgres_rig_drop_slot(&gap_rig);
+	rig_run(&gap_rig, "insert into t values (2, 'gap'); delete from t "
+			  "where id = 1");
 	gap_expect("is gone");
 	gap_leave(false);
 	gap_expect_healing(2, false);
 	/* The stream goes on at once, whatever heals. */
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
-	postgres_rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	gap_must_probe(1, (const int64_t[]){1, 2, 9}, 3);
-	postgres_rig_expect(&gap_rig,
-			    "heal absent 1 1 read 1 2,\"gap\" absent 1 9\n");
-	gap_end_table(1);
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
+	rig_probe(&gap_rig, 1, (const int64_t[]){1, 2, 9}, 3, false);
+	rig_expect(&gap_rig, "heal absent 1 1 read 1 2,\"gap\" absent 1 9\n");
+	rig_heal(&gap_rig, 1);
 	gap_expect_healing(1, false);
 	/* And the next start knows that. */
 	gap_start();
 	gap_expect_healing(1, false);
-	gap_end_table(2);
+	rig_heal(&gap_rig, 2);
 	gap_expect_healing(0, false);
 	gap_start();
 	gap_expect_healing(0, false);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 static void test_a_slot_made_anew_heals(void **state)
 {
 	gap_open("anew");
-	postgres_rig_stop(&gap_rig);
-	gap_drop_slot();
-	postgres_rig_run(&gap_rig, "update t set a = 'gap'");
-	gap_create_slot();
+	rig_stop(&gap_rig);
+	postgres_rig_drop_slot(&gap_rig);
+	rig_run(&gap_rig, "update t set a = 'gap'");
+	postgres_rig_create_slot(&gap_rig);
 	gap_expect("made anew");
 	gap_leave(false);
 	gap_expect_healing(2, false);
-	gap_must_probe(1, (const int64_t[]){1}, 1);
-	postgres_rig_expect(&gap_rig, "heal read 1 1,\"gap\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_probe(&gap_rig, 1, (const int64_t[]){1}, 1, false);
+	rig_expect(&gap_rig, "heal read 1 1,\"gap\"\n");
+	rig_close(&gap_rig);
 }
 
 static void test_a_slot_that_lost_its_wal_heals(void **state)
@@ -62,7 +60,7 @@ static void test_a_slot_that_lost_its_wal_heals(void **state)
 	char sql[256];
 
 	gap_open("lost");
-	postgres_rig_stop(&gap_rig);
+	rig_stop(&gap_rig);
 	postgres_rig_super(&gap_rig,
 			   "alter system set max_slot_wal_keep_size = '1MB'");
 	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
@@ -70,10 +68,10 @@ static void test_a_slot_that_lost_its_wal_heals(void **state)
 		 "select wal_status = 'lost' from pg_replication_slots where "
 		 "slot_name = 'synod_01234567_lost'");
 	for (int i = 0; i < 10; i++) {
-		postgres_rig_run(&gap_rig, "update t set a = a || 'y'");
+		rig_run(&gap_rig, "update t set a = a || 'y'");
 		postgres_rig_super(&gap_rig, "select pg_switch_wal()");
 		postgres_rig_super(&gap_rig, "checkpoint");
-		if (strcmp(postgres_rig_text(&gap_rig, sql), "t") == 0)
+		if (strcmp(rig_text(&gap_rig, sql), "t") == 0)
 			break;
 	}
 	gap_expect("max_slot_wal_keep_size");
@@ -82,20 +80,20 @@ static void test_a_slot_that_lost_its_wal_heals(void **state)
 	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
 	gap_leave(false);
 	gap_expect_healing(2, false);
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
-	postgres_rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
+	rig_close(&gap_rig);
 }
 
 static void test_a_slot_that_was_idle_names_the_setting(void **state)
 {
 	gap_open("idle");
-	if (strcmp(postgres_rig_text(&gap_rig, "show server_version_num"),
-		   "180000") < 0) {
-		postgres_rig_close(&gap_rig);
+	if (strcmp(rig_text(&gap_rig, "show server_version_num"), "180000") <
+	    0) {
+		rig_close(&gap_rig);
 		skip();
 	}
-	postgres_rig_stop(&gap_rig);
+	rig_stop(&gap_rig);
 	postgres_rig_super(
 		&gap_rig, "alter system set idle_replication_slot_timeout = 1");
 	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
@@ -111,7 +109,7 @@ static void test_a_slot_that_was_idle_names_the_setting(void **state)
 			   "alter system reset idle_replication_slot_timeout");
 	postgres_rig_super(&gap_rig, "select pg_reload_conf()");
 	gap_expect("idle_replication_slot_timeout");
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* While it is read: whoever drops it ends us first. */
@@ -125,35 +123,34 @@ static void test_a_slot_dropped_between_polls_is_a_gap(void **state)
 			   "select pg_terminate_backend(active_pid) from "
 			   "pg_replication_slots where slot_name = "
 			   "'synod_01234567_polls'");
-	gap_drop_slot();
+	postgres_rig_drop_slot(&gap_rig);
 	while (error >= 0)
-		error = postgres_rig_poll(&gap_rig, 1 << 18, 100, &e);
+		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
 	assert_int_equal(error, ERR_NETWORK);
 	gap_expect("is gone");
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 static void test_a_table_left_out_of_the_publication_heals(void **state)
 {
 	gap_open("taken");
-	postgres_rig_stop(&gap_rig);
-	postgres_rig_run(&gap_rig,
-			 "alter publication synod_01234567_taken drop table t");
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'gap')");
-	postgres_rig_run(&gap_rig, "insert into u values (1)");
+	rig_stop(&gap_rig);
+	rig_run(&gap_rig,
+		"alter publication synod_01234567_taken drop table t");
+	rig_run(&gap_rig, "insert into t values (2, 'gap')");
+	rig_run(&gap_rig, "insert into u values (1)");
 	gap_expect("public.t was taken out of publication");
 	/* And put back, as if nothing had been. */
-	postgres_rig_run(&gap_rig,
-			 "alter publication synod_01234567_taken add table t");
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_run(&gap_rig, "alter publication synod_01234567_taken add table t");
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
 	gap_expect("public.t was taken out of publication");
 	gap_leave(false);
 	/* Of the other nothing was missed, and it is told as ever. */
 	gap_expect_healing(1, false);
-	postgres_rig_expect(&gap_rig, "local put 2 1\nlocal put 1 3,\"on\"\n");
-	gap_must_probe(1, (const int64_t[]){2}, 1);
-	postgres_rig_expect(&gap_rig, "heal read 1 2,\"gap\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_expect(&gap_rig, "local put 2 1\nlocal put 1 3,\"on\"\n");
+	rig_probe(&gap_rig, 1, (const int64_t[]){2}, 1, false);
+	rig_expect(&gap_rig, "heal read 1 2,\"gap\"\n");
+	rig_close(&gap_rig);
 }
 
 /* What went out with the load may be gone since: it begins anew, and the table
@@ -162,37 +159,35 @@ static void test_a_load_that_missed_changes_begins_anew(void **state)
 {
 	struct err e;
 
-	postgres_rig_open(&gap_rig, "begun");
-	postgres_rig_run(&gap_rig,
-			 "create table t(id int primary key, a text); "
-			 "create table u(id int primary key); "
-			 "insert into t select i, 'x' from "
-			 "generate_series(1, 3000) i");
-	postgres_rig_plan(&gap_rig, 1, "t", true);
-	postgres_rig_plan(&gap_rig, 2, "u", true);
+	rig_open(&gap_rig, "begun");
+	rig_run(&gap_rig, "create table t(id int primary key, a text); "
+			  "create table u(id int primary key); "
+			  "insert into t select i, 'x' from "
+			  "generate_series(1, 3000) i");
+	rig_plan(&gap_rig, 1, "t", true);
+	rig_plan(&gap_rig, 2, "u", true);
 	gap_start();
 	while (gap_rig.n_lines == 0)
-		assert_true(postgres_rig_poll(&gap_rig, 1 << 10, 20, &e) >= 0);
+		assert_true(rig_poll(&gap_rig, 1 << 10, 20, &e) >= 0);
 	assert_non_null(strstr(gap_rig.lines, "read 1 2,\"x\""));
 	assert_null(strstr(gap_rig.lines, "read 1 3000,"));
-	postgres_rig_clear(&gap_rig);
-	postgres_rig_stop(&gap_rig);
-	postgres_rig_run(&gap_rig,
-			 "alter publication synod_01234567_begun drop table t");
-	postgres_rig_run(&gap_rig,
-			 "delete from t where id = 1; update t set a = "
-			 "'gap' where id = 2");
+	rig_clear(&gap_rig);
+	rig_stop(&gap_rig);
+	rig_run(&gap_rig,
+		"alter publication synod_01234567_begun drop table t");
+	rig_run(&gap_rig, "delete from t where id = 1; update t set a = "
+			  "'gap' where id = 2");
 	gap_expect("public.t was taken out of publication");
 	gap_leave(false);
 	gap_expect_healing(1, false);
-	postgres_rig_await_loaded(&gap_rig);
+	rig_await_loaded(&gap_rig);
 	assert_non_null(strstr(gap_rig.lines, "read 1 2,\"gap\""));
 	assert_non_null(strstr(gap_rig.lines, "read 1 3000,"));
 	gap_expect_healing(1, false);
-	postgres_rig_clear(&gap_rig);
-	gap_must_probe(1, (const int64_t[]){1}, 1);
-	postgres_rig_expect(&gap_rig, "heal absent 1 1\n");
-	postgres_rig_close(&gap_rig);
+	rig_clear(&gap_rig);
+	rig_probe(&gap_rig, 1, (const int64_t[]){1}, 1, false);
+	rig_expect(&gap_rig, "heal absent 1 1\n");
+	rig_close(&gap_rig);
 }
 
 /* The others may have rows of it that were told before the load, or that are
@@ -202,30 +197,29 @@ static void test_a_table_paused_before_its_load_heals_behind_it(void **state)
 	const uint32_t paused[] = {1};
 	struct err e;
 
-	postgres_rig_open(&gap_rig, "early");
-	postgres_rig_run(&gap_rig,
-			 "create table t(id int primary key, a text); "
-			 "create table u(id int primary key)");
-	postgres_rig_plan(&gap_rig, 2, "u", true);
-	postgres_rig_plan(&gap_rig, 1, "t", true);
+	rig_open(&gap_rig, "early");
+	rig_run(&gap_rig, "create table t(id int primary key, a text); "
+			  "create table u(id int primary key)");
+	rig_plan(&gap_rig, 2, "u", true);
+	rig_plan(&gap_rig, 1, "t", true);
 	gap_start();
 	while (gap_rig.position.len == 0)
-		assert_true(postgres_rig_poll(&gap_rig, 1 << 10, 0, &e) >= 0);
+		assert_true(rig_poll(&gap_rig, 1 << 10, 0, &e) >= 0);
 	assert_false(connector_postgres.capture.has_loaded(
 		(struct bytes){gap_rig.position.data, gap_rig.position.len},
 		1));
 	gap_rig.n_tables = 1;
 	gap_rig.paused = paused;
 	gap_rig.n_paused = 1;
-	postgres_rig_start(&gap_rig, 2);
-	postgres_rig_run(&gap_rig, "insert into u values (7)");
-	postgres_rig_wait(&gap_rig, 1);
+	rig_start(&gap_rig, 2);
+	rig_run(&gap_rig, "insert into u values (7)");
+	rig_wait(&gap_rig, 1);
 	gap_rig.n_tables = 2;
 	gap_rig.n_paused = 0;
-	postgres_rig_start(&gap_rig, 3);
-	postgres_rig_await_loaded(&gap_rig);
+	rig_start(&gap_rig, 3);
+	rig_await_loaded(&gap_rig);
 	gap_expect_healing(1, false);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* Who took it out of the publication ended before the position was kept: it was
@@ -234,29 +228,28 @@ static void test_a_table_paused_twice_is_no_other_table(void **state)
 {
 	const uint32_t paused[] = {1};
 
-	postgres_rig_open(&gap_rig, "twice");
-	postgres_rig_run(&gap_rig,
-			 "create table t(id int primary key, a text); "
-			 "create table u(id int primary key); "
-			 "insert into t values (1, 'x')");
-	postgres_rig_plan(&gap_rig, 2, "u", true);
-	postgres_rig_plan(&gap_rig, 1, "t", true);
+	rig_open(&gap_rig, "twice");
+	rig_run(&gap_rig, "create table t(id int primary key, a text); "
+			  "create table u(id int primary key); "
+			  "insert into t values (1, 'x')");
+	rig_plan(&gap_rig, 2, "u", true);
+	rig_plan(&gap_rig, 1, "t", true);
 	gap_start();
-	postgres_rig_await_loaded(&gap_rig);
-	postgres_rig_clear(&gap_rig);
+	rig_await_loaded(&gap_rig);
+	rig_clear(&gap_rig);
 	gap_rig.n_tables = 1;
 	gap_rig.paused = paused;
 	gap_rig.n_paused = 1;
-	postgres_rig_start(&gap_rig, 2);
-	postgres_rig_stop(&gap_rig);
-	postgres_rig_start(&gap_rig, 3);
-	postgres_rig_run(&gap_rig, "insert into u values (7)");
-	postgres_rig_wait(&gap_rig, 1);
+	rig_start(&gap_rig, 2);
+	rig_stop(&gap_rig);
+	rig_start(&gap_rig, 3);
+	rig_run(&gap_rig, "insert into u values (7)");
+	rig_wait(&gap_rig, 1);
 	gap_rig.n_tables = 2;
 	gap_rig.n_paused = 0;
-	postgres_rig_start(&gap_rig, 4);
+	rig_start(&gap_rig, 4);
 	gap_expect_healing(1, false);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* While it is read, too: what is missing comes from nowhere else. */
@@ -266,20 +259,18 @@ static void test_a_table_taken_out_between_polls_is_a_gap(void **state)
 	int error = 0;
 
 	gap_open("slipped");
-	postgres_rig_run(&gap_rig,
-			 "alter publication synod_01234567_slipped drop "
-			 "table t");
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'gap')");
-	postgres_rig_run(&gap_rig,
-			 "alter publication synod_01234567_slipped add "
-			 "table t");
+	rig_run(&gap_rig, "alter publication synod_01234567_slipped drop "
+			  "table t");
+	rig_run(&gap_rig, "insert into t values (2, 'gap')");
+	rig_run(&gap_rig, "alter publication synod_01234567_slipped add "
+			  "table t");
 	for (int i = 0; i < 200 && error >= 0; i++)
-		error = postgres_rig_poll(&gap_rig, 1 << 18, 100, &e);
+		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
 	assert_int_equal(error, ERR_GAP);
 	assert_non_null(strstr(e.text, "table public.t was taken out"));
 	gap_leave(false);
 	gap_expect_healing(1, false);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* Filled beside the old one, which stays: the publication still has that. */
@@ -289,43 +280,41 @@ static void test_a_table_that_took_the_name_is_a_gap(void **state)
 	int error = 0;
 
 	gap_open("swapped");
-	postgres_rig_run(
-		&gap_rig,
+	rig_run(&gap_rig,
 		"create table n(like t including all); "
 		"insert into n values (2, 'new'); "
 		"alter table t rename to o; alter table n rename to t");
-	postgres_rig_run(&gap_rig, "insert into o values (9, 'old')");
+	rig_run(&gap_rig, "insert into o values (9, 'old')");
 	for (int i = 0; i < 200 && error >= 0; i++)
-		error = postgres_rig_poll(&gap_rig, 1 << 18, 100, &e);
+		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
 	assert_int_equal(error, ERR_GAP);
 	assert_non_null(strstr(e.text, "is another one now"));
 	gap_leave(false);
 	gap_expect_healing(1, false);
-	gap_must_probe(1, (const int64_t[]){1, 2}, 2);
-	postgres_rig_expect(&gap_rig, "heal absent 1 1 read 1 2,\"new\"\n");
-	postgres_rig_run(&gap_rig, "insert into o values (10, 'old')");
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
-	postgres_rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_probe(&gap_rig, 1, (const int64_t[]){1, 2}, 2, false);
+	rig_expect(&gap_rig, "heal absent 1 1 read 1 2,\"new\"\n");
+	rig_run(&gap_rig, "insert into o values (10, 'old')");
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
+	rig_close(&gap_rig);
 }
 
 static void test_a_publication_made_anew_heals(void **state)
 {
 	gap_open("pub");
-	postgres_rig_stop(&gap_rig);
-	postgres_rig_run(&gap_rig, "drop publication synod_01234567_pub");
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'gap')");
+	rig_stop(&gap_rig);
+	rig_run(&gap_rig, "drop publication synod_01234567_pub");
+	rig_run(&gap_rig, "insert into t values (2, 'gap')");
 	gap_expect("was removed");
-	postgres_rig_run(&gap_rig,
-			 "create publication synod_01234567_pub for table t, "
-			 "u, synod.checkpoint with "
-			 "(publish_via_partition_root = true)");
+	rig_run(&gap_rig, "create publication synod_01234567_pub for table t, "
+			  "u, synod.checkpoint with "
+			  "(publish_via_partition_root = true)");
 	gap_expect("was removed and made anew");
 	gap_leave(false);
 	gap_expect_healing(2, false);
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
-	postgres_rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
+	rig_close(&gap_rig);
 }
 
 static void test_a_publication_that_tells_less_is_a_gap(void **state)
@@ -334,20 +323,20 @@ static void test_a_publication_that_tells_less_is_a_gap(void **state)
 	int error = 0;
 
 	gap_open("less");
-	postgres_rig_run(&gap_rig, "alter publication synod_01234567_less set "
-				   "(publish = 'insert')");
-	postgres_rig_run(&gap_rig, "update t set a = 'gap'");
+	rig_run(&gap_rig, "alter publication synod_01234567_less set "
+			  "(publish = 'insert')");
+	rig_run(&gap_rig, "update t set a = 'gap'");
 	for (int i = 0; i < 200 && error >= 0; i++)
-		error = postgres_rig_poll(&gap_rig, 1 << 18, 100, &e);
+		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
 	assert_int_equal(error, ERR_GAP);
 	assert_non_null(strstr(e.text, "told not all that was done"));
 	gap_leave(false);
 	gap_expect_healing(2, false);
-	gap_must_probe(1, (const int64_t[]){1}, 1);
-	postgres_rig_expect(&gap_rig, "heal read 1 1,\"gap\"\n");
-	postgres_rig_run(&gap_rig, "update t set a = 'on'");
-	postgres_rig_expect(&gap_rig, "local put 1 1,\"on\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_probe(&gap_rig, 1, (const int64_t[]){1}, 1, false);
+	rig_expect(&gap_rig, "heal read 1 1,\"gap\"\n");
+	rig_run(&gap_rig, "update t set a = 'on'");
+	rig_expect(&gap_rig, "local put 1 1,\"on\"\n");
+	rig_close(&gap_rig);
 }
 
 static void test_an_older_state_of_the_server_is_a_restore(void **state)
@@ -355,34 +344,34 @@ static void test_an_older_state_of_the_server_is_a_restore(void **state)
 	struct err e;
 
 	gap_open("older");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_backup(gap_rig.server, &e), &e);
+	rig_stop(&gap_rig);
+	rig_must(pg_server_backup(gap_rig.server, &e), &e);
 	gap_start();
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'lost')");
-	postgres_rig_expect(&gap_rig, "local put 1 2,\"lost\"\n");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_restore(gap_rig.server, &e), &e);
+	rig_run(&gap_rig, "insert into t values (2, 'lost')");
+	rig_expect(&gap_rig, "local put 1 2,\"lost\"\n");
+	rig_stop(&gap_rig);
+	rig_must(pg_server_restore(gap_rig.server, &e), &e);
 	/* Its WAL is longer than what we know of it: only what happened says
 	 * that it is another one. */
 	postgres_rig_super(&gap_rig, "select pg_switch_wal()");
-	postgres_rig_run(&gap_rig, "insert into t values (4, 'new')");
+	rig_run(&gap_rig, "insert into t values (4, 'new')");
 	gap_expect("another history");
 	gap_leave(true);
 	gap_expect_healing(2, true);
-	gap_must_probe(1, (const int64_t[]){1, 2}, 2);
-	postgres_rig_expect(&gap_rig, "restore read 1 1,\"x\" absent 1 2\n");
-	gap_end_table(1);
+	rig_probe(&gap_rig, 1, (const int64_t[]){1, 2}, 2, false);
+	rig_expect(&gap_rig, "restore read 1 1,\"x\" absent 1 2\n");
+	rig_heal(&gap_rig, 1);
 	gap_expect_healing(1, true);
 	/* And once more, without any WAL behind it. */
-	postgres_rig_run(&gap_rig, "insert into t select i, 'more' from "
-				   "generate_series(100, 40000) i");
-	postgres_rig_wait(&gap_rig, 1);
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_restore(gap_rig.server, &e), &e);
+	rig_run(&gap_rig, "insert into t select i, 'more' from "
+			  "generate_series(100, 40000) i");
+	rig_wait(&gap_rig, 1);
+	rig_stop(&gap_rig);
+	rig_must(pg_server_restore(gap_rig.server, &e), &e);
 	gap_expect("restored to an older state");
 	gap_leave(true);
 	gap_expect_healing(2, true);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* It has all that it told us: nothing of it is taken back. */
@@ -391,20 +380,20 @@ static void test_a_promoted_server_goes_on(void **state)
 	struct err e;
 
 	gap_open("prom");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_promote(gap_rig.server, &e), &e);
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'on')");
+	rig_stop(&gap_rig);
+	rig_must(pg_server_promote(gap_rig.server, &e), &e);
+	rig_run(&gap_rig, "insert into t values (3, 'on')");
 	gap_start();
-	postgres_rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_promote(gap_rig.server, &e), &e);
+	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
+	rig_stop(&gap_rig);
+	rig_must(pg_server_promote(gap_rig.server, &e), &e);
 	postgres_rig_super(&gap_rig,
 			   "select pg_drop_replication_slot(slot_name) from "
 			   "pg_replication_slots");
 	gap_expect("was promoted and has all that was told");
 	gap_leave(false);
 	gap_expect_healing(2, false);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* What the old one had told, and the standby had not got by then. */
@@ -413,20 +402,20 @@ static void test_a_promoted_server_without_the_last_changes(void **state)
 	struct err e;
 
 	gap_open("tail");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_backup(gap_rig.server, &e), &e);
+	rig_stop(&gap_rig);
+	rig_must(pg_server_backup(gap_rig.server, &e), &e);
 	gap_start();
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'lost')");
-	postgres_rig_expect(&gap_rig, "local put 1 2,\"lost\"\n");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_restore(gap_rig.server, &e), &e);
-	gap_must(pg_server_promote(gap_rig.server, &e), &e);
-	postgres_rig_run(&gap_rig, "insert into t select i, 'more' from "
-				   "generate_series(100, 400) i");
+	rig_run(&gap_rig, "insert into t values (2, 'lost')");
+	rig_expect(&gap_rig, "local put 1 2,\"lost\"\n");
+	rig_stop(&gap_rig);
+	rig_must(pg_server_restore(gap_rig.server, &e), &e);
+	rig_must(pg_server_promote(gap_rig.server, &e), &e);
+	rig_run(&gap_rig, "insert into t select i, 'more' from "
+			  "generate_series(100, 400) i");
 	gap_expect("without the last changes");
 	gap_leave(true);
 	gap_expect_healing(2, true);
-	postgres_rig_close(&gap_rig);
+	rig_close(&gap_rig);
 }
 
 /* A crash of the server forgets what it was told of us: what comes again is
@@ -436,17 +425,16 @@ static void test_a_crash_of_the_server_is_no_gap(void **state)
 	struct err e;
 
 	gap_open("crash");
-	postgres_rig_run(&gap_rig, "insert into t values (2, 'a'); ");
-	postgres_rig_run(&gap_rig, "insert into t values (3, 'b')");
-	postgres_rig_expect(&gap_rig,
-			    "local put 1 2,\"a\"\nlocal put 1 3,\"b\"\n");
-	postgres_rig_stop(&gap_rig);
-	gap_must(pg_server_crash(gap_rig.server, &e), &e);
-	gap_must(pg_server_start(gap_rig.server, &e), &e);
+	rig_run(&gap_rig, "insert into t values (2, 'a'); ");
+	rig_run(&gap_rig, "insert into t values (3, 'b')");
+	rig_expect(&gap_rig, "local put 1 2,\"a\"\nlocal put 1 3,\"b\"\n");
+	rig_stop(&gap_rig);
+	rig_must(pg_server_crash(gap_rig.server, &e), &e);
+	rig_must(pg_server_start(gap_rig.server, &e), &e);
 	gap_start();
-	postgres_rig_run(&gap_rig, "insert into t values (4, 'c')");
-	postgres_rig_expect(&gap_rig, "local put 1 4,\"c\"\n");
-	postgres_rig_close(&gap_rig);
+	rig_run(&gap_rig, "insert into t values (4, 'c')");
+	rig_expect(&gap_rig, "local put 1 4,\"c\"\n");
+	rig_close(&gap_rig);
 }
 
 static int tear_down(void **state)

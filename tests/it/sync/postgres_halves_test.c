@@ -1,6 +1,7 @@
 /* A large group goes in two transactions at once, and whoever reads the tables
  * sees what one transaction after the other would leave; or it goes in one. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,8 +163,8 @@ static void test_dependent_rows_go_in_one(void **state)
 	close_halves();
 
 	open_halves("captured", "");
-	postgres_rig_run(&sink.target, "create publication somebody for table "
-				       "synod.checkpoint");
+	rig_run(&sink.target, "create publication somebody for table "
+			      "synod.checkpoint");
 	sink_begin(&w);
 	add_rows(&w, 1, 2 * HALF, "new");
 	write_well(&w);

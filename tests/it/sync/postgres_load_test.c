@@ -1,6 +1,6 @@
 /* The initial load of the PostgreSQL connector: exact under writers, resumable,
  * and the reader's type of every value. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #include "base/rng.h"
 #include "base/thread.h"
 
-static struct postgres_rig rig;
+static struct rig rig;
 
 enum { LOAD_ROWS = 4000, LOAD_WRITERS = 3 };
 
@@ -182,7 +182,7 @@ static void write_while_loading(struct mirror *m)
 		mirror_poll(m);
 		if (figures().n_loaded < 500)
 			continue;
-		postgres_rig_start(&rig, epoch++); /* another node goes on */
+		rig_start(&rig, epoch++); /* another node goes on */
 		assert_true(epoch < 100);
 	}
 	atomic_store(&is_over, true);
@@ -197,14 +197,14 @@ static void test_load_is_exact_while_others_write(void **state)
 	static struct mirror mirror;
 	struct clock clock = clock_system();
 
-	postgres_rig_open(&rig, "load");
-	postgres_rig_run(&rig, "create table t(id int primary key, n bigint, a "
-			       "text)");
-	postgres_rig_run(&rig, "insert into t select i, i, 'old' from "
-			       "generate_series(1, 4000) i; analyze t");
-	struct connector_table *t = postgres_rig_plan(&rig, 7, "t", true);
+	rig_open(&rig, "load");
+	rig_run(&rig, "create table t(id int primary key, n bigint, a "
+		      "text)");
+	rig_run(&rig, "insert into t select i, i, 'old' from "
+		      "generate_series(1, 4000) i; analyze t");
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	t->load_chunk = 100;
-	postgres_rig_start(&rig, 10);
+	rig_start(&rig, 10);
 	write_while_loading(&mirror);
 	int64_t end_us = clock_mono_us(&clock) + 10000000;
 	while (mirror_differs(&mirror) && clock_mono_us(&clock) < end_us)
@@ -212,36 +212,35 @@ static void test_load_is_exact_while_others_write(void **state)
 	assert_int_equal(mirror_differs(&mirror), 0);
 	/* What a READ says is never older than what the stream said. */
 	assert_int_equal(mirror.n_odd, 0);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_load_resumes_at_the_chunk(void **state)
 {
 	unsigned n = 0;
 
-	postgres_rig_open(&rig, "again");
-	postgres_rig_run(&rig, "create table t(a text, b int, primary key (a, "
-			       "b))");
-	postgres_rig_run(&rig, "insert into t select 'k' || i % 7, i from "
-			       "generate_series(1, 1000) i");
-	struct connector_table *t = postgres_rig_plan(&rig, 7, "t", true);
+	rig_open(&rig, "again");
+	rig_run(&rig, "create table t(a text, b int, primary key (a, "
+		      "b))");
+	rig_run(&rig, "insert into t select 'k' || i % 7, i from "
+		      "generate_series(1, 1000) i");
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	t->load_chunk = 90;
 	for (uint64_t epoch = 10; n < 1000; epoch++) {
 		assert_true(epoch < 100);
-		postgres_rig_start(&rig, epoch);
+		rig_start(&rig, epoch);
 		do
-			assert_true(postgres_rig_poll(&rig, 1000, 100, NULL) >=
-				    0);
+			assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
 		while (rig.n_lines == 0);
 		for (const char *at = rig.lines; (at = strstr(at, " read "));)
 			at++, n++;
-		postgres_rig_clear(&rig);
+		rig_clear(&rig);
 	}
 	assert_int_equal(n, 1000);
-	postgres_rig_start(&rig, 200);
-	postgres_rig_run(&rig, "insert into t values ('a', 0)");
-	postgres_rig_expect(&rig, "local put 7 \"a\",0\n");
-	postgres_rig_close(&rig);
+	rig_start(&rig, 200);
+	rig_run(&rig, "insert into t values ('a', 0)");
+	rig_expect(&rig, "local put 7 \"a\",0\n");
+	rig_close(&rig);
 }
 
 /* Names that our own statement might use for something else. */
@@ -249,23 +248,22 @@ static void test_load_reads_columns_of_any_name(void **state)
 {
 	unsigned n = 0;
 
-	postgres_rig_open(&rig, "names");
-	postgres_rig_run(&rig,
-			 "create table t(c1 int primary key, c2 int, c0 int, r "
-			 "int, t int, x int); insert into t select i, -i, -i "
-			 "from generate_series(1, 200) i");
-	postgres_rig_plan(&rig, 7, "t", true);
-	postgres_rig_start(&rig, 10);
+	rig_open(&rig, "names");
+	rig_run(&rig, "create table t(c1 int primary key, c2 int, c0 int, r "
+		      "int, t int, x int); insert into t select i, -i, -i "
+		      "from generate_series(1, 200) i");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
 	while (figures().n_tables_loading > 0)
-		assert_true(postgres_rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
+		assert_true(rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
 	for (int i = 1; i <= 200; i++) {
 		char row[64];
 		snprintf(row, sizeof row, "read 7 %d,%d,%d,", i, -i, -i);
 		n += strstr(rig.lines, row) != NULL;
 	}
 	assert_int_equal(n, 200);
-	postgres_rig_clear(&rig);
-	postgres_rig_close(&rig);
+	rig_clear(&rig);
+	rig_close(&rig);
 }
 
 /* A transaction that wrote before the table was published, and ends after: its
@@ -274,26 +272,26 @@ static void test_load_waits_for_open_transactions(void **state)
 {
 	char info[256];
 
-	postgres_rig_open(&rig, "gate");
-	postgres_rig_run(&rig, "create table t(id int primary key); create "
-			       "table u(id int primary key)");
-	postgres_rig_plan(&rig, 1, "u", false);
-	postgres_rig_start(&rig, 10);
-	assert_true(postgres_rig_poll(&rig, 1000, 100, NULL) >= 0);
+	rig_open(&rig, "gate");
+	rig_run(&rig, "create table t(id int primary key); create "
+		      "table u(id int primary key)");
+	rig_plan(&rig, 1, "u", false);
+	rig_start(&rig, 10);
+	assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
 	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
 		 pg_server_dir(rig.server), rig.port, rig.database, rig.user);
 	PGconn *c = PQconnectdb(info);
 	PQclear(PQexec(c, "begin"));
 	PQclear(PQexec(c, "insert into t values (1)"));
 
-	postgres_rig_plan(&rig, 2, "t", true);
-	postgres_rig_start(&rig, 11);
+	rig_plan(&rig, 2, "t", true);
+	rig_start(&rig, 11);
 	for (int i = 0; i < 10; i++)
-		assert_int_equal(postgres_rig_poll(&rig, 1000, 20, NULL), 0);
+		assert_int_equal(rig_poll(&rig, 1000, 20, NULL), 0);
 	PQclear(PQexec(c, "commit"));
 	PQfinish(c);
-	postgres_rig_expect(&rig, "load read 2 1\n");
-	postgres_rig_close(&rig);
+	rig_expect(&rig, "load read 2 1\n");
+	rig_close(&rig);
 }
 
 /* Told to stop blocking when a change was read already: the caller has nothing
@@ -308,21 +306,21 @@ static void test_load_interrupted_loses_no_change(void **state)
 	struct err e;
 	char info[256];
 
-	postgres_rig_open(&rig, "halt");
-	postgres_rig_run(&rig, "create table t(id int primary key); create "
-			       "table u(id int primary key)");
+	rig_open(&rig, "halt");
+	rig_run(&rig, "create table t(id int primary key); create "
+		      "table u(id int primary key)");
 	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
 		 pg_server_dir(rig.server), rig.port, rig.database, rig.user);
-	postgres_rig_plan(&rig, 1, "u", false);
-	postgres_rig_start(&rig, 10);
-	assert_true(postgres_rig_poll(&rig, 1000, 100, NULL) >= 0);
+	rig_plan(&rig, 1, "u", false);
+	rig_start(&rig, 10);
+	assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
 	PGconn *c = PQconnectdb(info); /* so that the load has to wait */
 	PQclear(PQexec(c, "begin"));
 	PQclear(PQexec(c, "insert into t values (1)"));
-	postgres_rig_plan(&rig, 2, "t", true);
-	postgres_rig_start(&rig, 11);
-	assert_int_equal(postgres_rig_poll(&rig, 1000, 20, NULL), 0);
-	postgres_rig_run(&rig, "insert into u values (5)");
+	rig_plan(&rig, 2, "t", true);
+	rig_start(&rig, 11);
+	assert_int_equal(rig_poll(&rig, 1000, 20, NULL), 0);
+	rig_run(&rig, "insert into u values (5)");
 	for (int i = 0; i < 100 && text[0] != 't'; i++)
 		assert_int_equal(pg_server_text(rig.server, rig.database,
 						is_sent, text, &e),
@@ -330,12 +328,12 @@ static void test_load_interrupted_loses_no_change(void **state)
 	assert_string_equal(text, "t");
 
 	connector_postgres.capture.interrupt(rig.capture);
-	assert_int_equal(postgres_rig_poll(&rig, 1000, 20, &e), ERR_CLOSED);
-	if (postgres_rig_poll(&rig, 1000, 200, &e) < 0)
-		postgres_rig_start(&rig, 12);
-	postgres_rig_expect(&rig, "local put 1 5\n");
+	assert_int_equal(rig_poll(&rig, 1000, 20, &e), ERR_CLOSED);
+	if (rig_poll(&rig, 1000, 200, &e) < 0)
+		rig_start(&rig, 12);
+	rig_expect(&rig, "local put 1 5\n");
 	PQfinish(c);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_load_obeys_where(void **state)
@@ -344,11 +342,11 @@ static void test_load_obeys_where(void **state)
 	static Synod__Definition__Comparison *list[] = {&where};
 	struct value_buf value = {0};
 
-	postgres_rig_open(&rig, "filter");
-	postgres_rig_run(&rig, "create table t(id int primary key, a text); "
-			       "insert into t values (1, 'de'), (2, 'fr'); "
-			       "alter table t replica identity full");
-	struct connector_table *t = postgres_rig_plan(&rig, 7, "t", true);
+	rig_open(&rig, "filter");
+	rig_run(&rig, "create table t(id int primary key, a text); "
+		      "insert into t values (1, 'de'), (2, 'fr'); "
+		      "alter table t replica identity full");
+	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	Synod__Definition__Side *side =
 		(Synod__Definition__Side *)(uintptr_t)t->side;
 	synod__definition__comparison__init(&where);
@@ -361,19 +359,19 @@ static void test_load_obeys_where(void **state)
 	where.value.len = value.len;
 	side->where = list;
 	side->n_where = 1;
-	postgres_rig_start(&rig, 10);
-	postgres_rig_expect(&rig, "load read 7 1,\"de\"\n");
+	rig_start(&rig, 10);
+	rig_expect(&rig, "load read 7 1,\"de\"\n");
 
-	postgres_rig_run(&rig, "insert into t values (3, 'fr')");
-	postgres_rig_run(&rig, "update t set a = 'de' where id = 2");
-	postgres_rig_run(&rig, "update t set a = 'fr' where id = 1");
-	postgres_rig_run(&rig, "delete from t where id = 3");
-	postgres_rig_run(&rig, "delete from t where id = 2");
-	postgres_rig_expect(&rig, "local put 7 2,\"de\"\n"
-				  "local delete 7 1\n"
-				  "local delete 7 2\n");
+	rig_run(&rig, "insert into t values (3, 'fr')");
+	rig_run(&rig, "update t set a = 'de' where id = 2");
+	rig_run(&rig, "update t set a = 'fr' where id = 1");
+	rig_run(&rig, "delete from t where id = 3");
+	rig_run(&rig, "delete from t where id = 2");
+	rig_expect(&rig, "local put 7 2,\"de\"\n"
+			 "local delete 7 1\n"
+			 "local delete 7 2\n");
 	value_buf_free(&value);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* A commit waits for a standby that never answers: the stream tells of it, and
@@ -399,9 +397,8 @@ static PGconn *commit_unseen(const char *sql)
 	PQclear(PQexec(c, "set statement_timeout = 0"));
 	assert_int_equal(PQsendQuery(c, sql), 1);
 	int64_t end_us = clock_mono_us(&clock) + 5000000;
-	while (strcmp(postgres_rig_text(&rig,
-					"select count(*) from pg_stat_activity "
-					"where wait_event = 'SyncRep'"),
+	while (strcmp(rig_text(&rig, "select count(*) from pg_stat_activity "
+				     "where wait_event = 'SyncRep'"),
 		      "1") != 0)
 		assert_true(clock_mono_us(&clock) < end_us);
 	return c;
@@ -409,21 +406,21 @@ static PGconn *commit_unseen(const char *sql)
 
 static void test_load_leaves_out_what_the_stream_knows_better(void **state)
 {
-	postgres_rig_open(&rig, "unseen");
-	postgres_rig_run(&rig, "create table t(id int primary key, a text); "
-			       "create table d(n int); insert into t values "
-			       "(1, 'old'), (2, 'old')");
-	postgres_rig_plan(&rig, 7, "t", true);
-	postgres_rig_start(&rig, 10);
+	rig_open(&rig, "unseen");
+	rig_run(&rig, "create table t(id int primary key, a text); "
+		      "create table d(n int); insert into t values "
+		      "(1, 'old'), (2, 'old')");
+	rig_plan(&rig, 7, "t", true);
+	rig_start(&rig, 10);
 	postgres_rig_super(&rig, "alter system set synchronous_standby_names "
 				 "= 'nobody'");
 	postgres_rig_super(&rig, "select pg_reload_conf()");
 	PGconn *c = commit_unseen("update t set a = 'new' where id = 1");
-	assert_string_equal(
-		postgres_rig_text(&rig, "select a from t where id = 1"), "old");
+	assert_string_equal(rig_text(&rig, "select a from t where id = 1"),
+			    "old");
 
-	postgres_rig_expect(&rig, "local put 7 1,\"new\"\n"
-				  "load read 7 2,\"old\"\n");
+	rig_expect(&rig, "local put 7 1,\"new\"\n"
+			 "load read 7 2,\"old\"\n");
 	assert_int_equal(figures().n_tables_loading, 0);
 
 	postgres_rig_super(&rig, "alter system reset "
@@ -431,7 +428,7 @@ static void test_load_leaves_out_what_the_stream_knows_better(void **state)
 	postgres_rig_super(&rig, "select pg_reload_conf()");
 	PQclear(PQgetResult(c)); /* let go */
 	PQfinish(c);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

@@ -1,7 +1,8 @@
 /* The PostgreSQL connector does not write over what somebody has just changed
  * and the log does not have; and what an apply task keeps for that comes back
  * with the capture. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdlib.h>
 
@@ -21,9 +22,9 @@ static void open_watching(const char *name)
 {
 	sink.may_mark = true;
 	sink_open(name, "");
-	postgres_rig_run(&sink.target, "insert into t select i, 'old' from "
-				       "generate_series(1, 100) i");
-	postgres_rig_start(&sink.target, 1);
+	rig_run(&sink.target, "insert into t select i, 'old' from "
+			      "generate_series(1, 100) i");
+	rig_start(&sink.target, 1);
 	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	assert_true(connector_postgres.apply.has_marks(sink.apply));
@@ -33,17 +34,17 @@ static void close_watching(void)
 {
 	sink.may_mark = sink.writes_over = sink.are_there = false;
 	sink.mark = (struct bytes){0};
-	postgres_rig_stop(&sink.target);
+	rig_stop(&sink.target);
 	sink_close();
 }
 
 /* As the apply task does when it reads the log. */
 static void learn(size_t n_lines)
 {
-	struct postgres_rig *r = &sink.target;
+	struct rig *r = &sink.target;
 
-	postgres_rig_wait(r, n_lines);
-	postgres_rig_clear(r);
+	rig_wait(r, n_lines);
+	rig_clear(r);
 	connector_postgres.apply.learn(
 		sink.apply, (struct bytes){r->writers.data, r->writers.len});
 	r->writers.len = 0;
@@ -85,7 +86,7 @@ static void test_rows_changed_just_now_are_told(void **state)
 					     CHANGE_DELETE};
 
 	open_watching("newer");
-	postgres_rig_run(&sink.target, "update t set a = 'mine' where id = 7");
+	rig_run(&sink.target, "update t set a = 'mine' where id = 7");
 	for (size_t i = 0; i < 3; i++) {
 		expect_newer(ops[i], 7, 1, 0);
 		expect_newer(ops[i], 5, IN_SETS, 2);
@@ -107,7 +108,7 @@ static void test_rows_deleted_just_now_are_told(void **state)
 	sink.are_there = true;
 	expect_written(CHANGE_PUT, 1, 1);
 	expect_written(CHANGE_PUT, 1, IN_SETS);
-	postgres_rig_run(&sink.target, "delete from t where id = 7");
+	rig_run(&sink.target, "delete from t where id = 7");
 	expect_newer(CHANGE_PUT, 7, 1, 0);
 	expect_newer(CHANGE_PUT, 5, IN_SETS, 2);
 	sink_expect("select count(*) from t where id = 7", "0");
@@ -121,7 +122,7 @@ static void test_rows_deleted_just_now_are_told(void **state)
 static void test_rows_that_the_log_has_are_written(void **state)
 {
 	open_watching("known");
-	postgres_rig_run(&sink.target, "update t set a = 'mine' where id = 7");
+	rig_run(&sink.target, "update t set a = 'mine' where id = 7");
 	expect_newer(CHANGE_PUT, 7, 1, 0);
 	learn(1);
 	expect_written(CHANGE_PUT, 7, 1);
@@ -136,9 +137,9 @@ static void test_rows_that_the_log_has_are_written(void **state)
 static void test_whoever_was_before_us_is_known_when_we_come_back(void **state)
 {
 	open_watching("before");
-	postgres_rig_run(&sink.target,
-			 "begin; savepoint s; update t set a = 'mine' where id "
-			 "= 7; release s; commit");
+	rig_run(&sink.target,
+		"begin; savepoint s; update t set a = 'mine' where id "
+		"= 7; release s; commit");
 	learn(1);
 	expect_newer(CHANGE_PUT, 7, 1, 0);
 	expect_written(CHANGE_PUT, 8, 1);
@@ -152,9 +153,9 @@ static void test_whoever_was_before_us_is_known_when_we_come_back(void **state)
 static void test_rows_of_long_ago_are_written(void **state)
 {
 	open_watching("ancient");
-	postgres_rig_run(&sink.target, "truncate t; insert into t values (7, "
-				       "'old')");
-	postgres_rig_run(&sink.target, "vacuum freeze t");
+	rig_run(&sink.target, "truncate t; insert into t values (7, "
+			      "'old')");
+	rig_run(&sink.target, "vacuum freeze t");
 	postgres_rig_super(
 		&sink.target,
 		"checkpoint; set ignore_checksum_failure = on; set "
@@ -165,7 +166,7 @@ static void test_rows_of_long_ago_are_written(void **state)
 		"lo_export(1, pg_relation_filepath('t')); reindex table t");
 	sink_expect("select age(xmin) < -16000000 from t", "t");
 
-	postgres_rig_run(&sink.target, "insert into t values (8, 'mine')");
+	rig_run(&sink.target, "insert into t values (8, 'mine')");
 	expect_newer(CHANGE_PUT, 7, 2, 1);
 	expect_written(CHANGE_PUT, 7, 1);
 
@@ -202,8 +203,7 @@ static void test_an_older_checkpoint_gets_marks(void **state)
 {
 	open_watching("older");
 	connector_postgres.apply.close(sink.apply);
-	postgres_rig_run(&sink.target,
-			 "alter table synod.checkpoint drop column mark");
+	rig_run(&sink.target, "alter table synod.checkpoint drop column mark");
 	sink.may_mark = false;
 	sink_must(sink_open_apply(12, &sink.apply));
 	assert_false(connector_postgres.apply.has_marks(sink.apply));

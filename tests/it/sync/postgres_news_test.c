@@ -1,6 +1,6 @@
 /* Tables that change while they are captured: where the stream stops, what it
  * says of rows of the past, and columns that come from other systems. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-static struct postgres_rig rig;
+static struct rig rig;
 static uint64_t epoch = 10;
 static struct err why;
 
@@ -25,10 +25,10 @@ static void must(int error)
 
 static void open_rig(const char *name, const char *sql)
 {
-	postgres_rig_open(&rig, name);
-	postgres_rig_run(&rig, sql);
-	postgres_rig_plan(&rig, 1, "t", false)->stops_at_news = true;
-	postgres_rig_start(&rig, ++epoch);
+	rig_open(&rig, name);
+	rig_run(&rig, sql);
+	rig_plan(&rig, 1, "t", false)->stops_at_news = true;
+	rig_start(&rig, ++epoch);
 }
 
 /* Polls until it is refused, with what was given before in the lines. */
@@ -37,48 +37,48 @@ static void expect_stop(const char *lines, const char *text)
 	int n = 0;
 
 	for (int i = 0; i < 100 && n >= 0; i++)
-		n = postgres_rig_poll(&rig, 1 << 18, 100, &why);
+		n = rig_poll(&rig, 1 << 18, 100, &why);
 	assert_int_equal(n, ERR_SCHEMA);
 	assert_string_equal(rig.lines ? rig.lines : "", lines);
 	if (!strstr(why.text, text))
 		fail_msg("%s is not in: %s", text, why.text);
-	postgres_rig_clear(&rig);
+	rig_clear(&rig);
 }
 
 /* The same position, with the table as it is now. */
 static void go_on(bool stops)
 {
-	postgres_rig_stop(&rig);
+	rig_stop(&rig);
 	rig.n_tables = 0;
-	postgres_rig_plan(&rig, 1, "t", false)->stops_at_news = stops;
-	postgres_rig_start(&rig, ++epoch);
+	rig_plan(&rig, 1, "t", false)->stops_at_news = stops;
+	rig_start(&rig, ++epoch);
 }
 
 static void test_a_new_column_stops_the_stream_in_front_of_it(void **state)
 {
 	open_rig("news1", "create table t(id int primary key, a text)");
-	postgres_rig_run(&rig, "insert into t values (1, 'x')");
-	postgres_rig_run(&rig, "alter table t add column b int");
+	rig_run(&rig, "insert into t values (1, 'x')");
+	rig_run(&rig, "alter table t add column b int");
 	/* No change has it yet: that is no news of a row. */
-	postgres_rig_run(&rig, "insert into t values (2, 'y', 5)");
-	postgres_rig_run(&rig, "insert into t values (3, 'z', 6)");
+	rig_run(&rig, "insert into t values (2, 'y', 5)");
+	rig_run(&rig, "insert into t values (3, 'z', 6)");
 	expect_stop("local put 1 1,\"x\"\n", "table public.t: column b is new");
 	go_on(true);
-	postgres_rig_expect(&rig, "local put 1 2,\"y\",5\n"
-				  "local put 1 3,\"z\",6\n");
-	postgres_rig_close(&rig);
+	rig_expect(&rig, "local put 1 2,\"y\",5\n"
+			 "local put 1 3,\"z\",6\n");
+	rig_close(&rig);
 }
 
 static void test_a_new_column_within_a_transaction_cuts_it(void **state)
 {
 	open_rig("news2", "create table t(id int primary key, a text)");
-	postgres_rig_run(&rig, "insert into t values (1, 'x'); alter table t "
-			       "add column b int; insert into t values (2, "
-			       "'y', 5)");
+	rig_run(&rig, "insert into t values (1, 'x'); alter table t "
+		      "add column b int; insert into t values (2, "
+		      "'y', 5)");
 	expect_stop("part put 1 1,\"x\"\n", "column b is new");
 	go_on(true);
-	postgres_rig_expect(&rig, "local put 1 2,\"y\",5\n");
-	postgres_rig_close(&rig);
+	rig_expect(&rig, "local put 1 2,\"y\",5\n");
+	rig_close(&rig);
 }
 
 static void test_an_ignored_column_is_no_news(void **state)
@@ -86,64 +86,62 @@ static void test_an_ignored_column_is_no_news(void **state)
 	char name[] = "b", *ignored = name;
 
 	open_rig("news3", "create table t(id int primary key, a text)");
-	Synod__Definition__Side *side =
-		(Synod__Definition__Side *)(uintptr_t)rig.tables[0].side;
+	Synod__Definition__Side *side = rig_side(&rig.tables[0]);
 	side->ignored = &ignored;
 	side->n_ignored = 1;
-	postgres_rig_run(&rig, "alter table t add column b int");
-	postgres_rig_run(&rig, "insert into t values (2, 'y', 5)");
-	postgres_rig_expect(&rig, "local put 1 2,\"y\"\n");
+	rig_run(&rig, "alter table t add column b int");
+	rig_run(&rig, "insert into t values (2, 'y', 5)");
+	rig_expect(&rig, "local put 1 2,\"y\"\n");
 	/* Nor one that came and went. */
-	postgres_rig_stop(&rig);
-	postgres_rig_run(&rig, "alter table t add column c int");
-	postgres_rig_run(&rig, "insert into t values (3, 'z', 5, 6)");
-	postgres_rig_run(&rig, "alter table t drop column c");
-	postgres_rig_start(&rig, ++epoch);
-	postgres_rig_expect(&rig, "local put 1 3,\"z\"\n");
+	rig_stop(&rig);
+	rig_run(&rig, "alter table t add column c int");
+	rig_run(&rig, "insert into t values (3, 'z', 5, 6)");
+	rig_run(&rig, "alter table t drop column c");
+	rig_start(&rig, ++epoch);
+	rig_expect(&rig, "local put 1 3,\"z\"\n");
 	side->n_ignored = 0;
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_a_wider_column_stops_the_stream(void **state)
 {
 	open_rig("news4", "create table t(id int primary key, a varchar(4), n "
 			  "numeric(5,2), i int)");
-	postgres_rig_run(&rig, "alter table t alter column a type varchar(9)");
-	postgres_rig_run(&rig, "insert into t values (1, 'too long')");
+	rig_run(&rig, "alter table t alter column a type varchar(9)");
+	rig_run(&rig, "insert into t values (1, 'too long')");
 	expect_stop("", "column a is wider: it was character varying(4)");
 	go_on(true);
-	postgres_rig_expect(&rig, "local put 1 1,\"too long\",null,null\n");
-	postgres_rig_run(&rig,
-			 "alter table t alter column n type numeric(6,2)");
-	postgres_rig_run(&rig, "insert into t values (2, '', 1000, 1)");
+	rig_expect(&rig, "local put 1 1,\"too long\",null,null\n");
+	rig_run(&rig, "alter table t alter column n type numeric(6,2)");
+	rig_run(&rig, "insert into t values (2, '', 1000, 1)");
 	expect_stop("", "column n is wider");
 	go_on(true);
-	postgres_rig_expect(&rig, "local put 1 2,\"\",1000.00,1\n");
-	postgres_rig_run(&rig, "alter table t alter column i type bigint");
-	postgres_rig_run(&rig, "insert into t values (3, '', 1, 10000000000)");
+	rig_expect(&rig, "local put 1 2,\"\",1000.00,1\n");
+	rig_run(&rig, "alter table t alter column i type bigint");
+	rig_run(&rig, "insert into t values (3, '', 1, 10000000000)");
 	expect_stop("", "column i is wider");
 	/* Who does not ask is not told. */
 	go_on(false);
-	postgres_rig_run(&rig, "alter table t alter column a type text");
-	postgres_rig_run(&rig, "insert into t values (4, 'x', 1, 1)");
-	postgres_rig_expect(&rig, "local put 1 3,\"\",1.00,10000000000\n"
-				  "local put 1 4,\"x\",1.00,1\n");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "alter table t alter column a type text");
+	rig_run(&rig, "insert into t values (4, 'x', 1, 1)");
+	rig_expect(&rig, "local put 1 3,\"\",1.00,10000000000\n"
+			 "local put 1 4,\"x\",1.00,1\n");
+	rig_close(&rig);
 }
 
 static void test_rows_of_the_past_say_nothing_of_columns_to_come(void **state)
 {
 	open_rig("news5", "create table t(id int primary key, a text)");
-	postgres_rig_poll(&rig, 1 << 18, 100, &why);
-	postgres_rig_stop(&rig);
-	postgres_rig_run(&rig, "insert into t values (1, 'x')");
-	postgres_rig_run(&rig, "update t set a = 'y'");
-	postgres_rig_run(&rig, "alter table t add column b int default 7");
-	postgres_rig_run(&rig, "insert into t values (2, 'z', null)");
+	rig_poll(&rig, 1 << 18, 100, &why);
+	rig_stop(&rig);
+	rig_run(&rig, "insert into t values (1, 'x')");
+	rig_run(&rig, "update t set a = 'y'");
+	rig_run(&rig, "alter table t add column b int default 7");
+	rig_run(&rig, "insert into t values (2, 'z', null)");
 	go_on(true);
-	postgres_rig_expect(&rig, "local put 1 1,\"x\"\nlocal put 1 1,\"y\"\n"
-				  "local put 1 2,\"z\",null\n");
-	postgres_rig_close(&rig);
+	rig_expect(&rig, "local put 1 1,\"x\"\nlocal put 1 1,\"y\"\n"
+			 "local put 1 2,\"z\",null\n");
+	rig_close(&rig);
 }
 
 /* b came behind c and stands in front of it. */
@@ -153,22 +151,21 @@ static void expect_hole(const char *database, const char *b, const char *lines)
 
 	snprintf(sql, sizeof sql, "alter table t add column b text %s", b);
 	open_rig(database, "create table t(id int primary key, a text)");
-	postgres_rig_poll(&rig, 1 << 18, 100, &why);
-	postgres_rig_stop(&rig);
-	postgres_rig_run(&rig, "alter table t add column c text");
-	postgres_rig_run(&rig, "insert into t values (1, 'x', 'c')");
-	postgres_rig_run(&rig, "update t set id = 2");
-	postgres_rig_run(&rig, sql);
+	rig_poll(&rig, 1 << 18, 100, &why);
+	rig_stop(&rig);
+	rig_run(&rig, "alter table t add column c text");
+	rig_run(&rig, "insert into t values (1, 'x', 'c')");
+	rig_run(&rig, "update t set id = 2");
+	rig_run(&rig, sql);
 	rig.n_tables = 0;
-	postgres_rig_plan(&rig, 1, "t", false)->stops_at_news = true;
-	Synod__Definition__Side *side =
-		(Synod__Definition__Side *)(uintptr_t)rig.tables[0].side;
+	rig_plan(&rig, 1, "t", false)->stops_at_news = true;
+	Synod__Definition__Side *side = rig_side(&rig.tables[0]);
 	char *last = side->columns[3];
 	side->columns[3] = side->columns[2];
 	side->columns[2] = last;
-	postgres_rig_start(&rig, ++epoch);
-	postgres_rig_expect(&rig, lines);
-	postgres_rig_close(&rig);
+	rig_start(&rig, ++epoch);
+	rig_expect(&rig, lines);
+	rig_close(&rig);
 }
 
 static void test_a_hole_in_the_middle_was_null_or_is_a_patch(void **state)
@@ -186,16 +183,15 @@ static void test_a_hole_in_the_middle_was_null_or_is_a_patch(void **state)
 static void test_a_column_made_anew_is_gone(void **state)
 {
 	open_rig("news7", "create table t(id int primary key, a text)");
-	postgres_rig_run(&rig, "insert into t values (1, 'x')");
-	postgres_rig_expect(&rig, "local put 1 1,\"x\"\n");
-	postgres_rig_run(&rig, "alter table t drop column a");
-	postgres_rig_run(&rig, "insert into t values (2)");
-	postgres_rig_run(&rig, "alter table t add column a text");
+	rig_run(&rig, "insert into t values (1, 'x')");
+	rig_expect(&rig, "local put 1 1,\"x\"\n");
+	rig_run(&rig, "alter table t drop column a");
+	rig_run(&rig, "insert into t values (2)");
+	rig_run(&rig, "alter table t add column a text");
 	expect_stop("", "table public.t: column a is gone");
-	assert_int_equal(postgres_rig_try_start(&rig, ++epoch, &why),
-			 ERR_SCHEMA);
+	assert_int_equal(rig_try_start(&rig, ++epoch, &why), ERR_SCHEMA);
 	assert_non_null(strstr(why.text, "public.t"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 /* -- columns of others -----------------------------------------------------
@@ -258,16 +254,16 @@ static int alter(const char *column, const char *native, const char *preset,
 
 static void test_columns_are_added_and_widened_and_again(void **state)
 {
-	postgres_rig_open(&rig, "alter1");
-	postgres_rig_run(&rig, "create table t(id int primary key); insert "
-			       "into t values (1)");
+	rig_open(&rig, "alter1");
+	rig_run(&rig, "create table t(id int primary key); insert "
+		      "into t values (1)");
 	for (int i = 0; i < 2; i++) {
 		must(alter("odd \" name", "character varying(5)", "'it''s'",
 			   true));
 		must(alter("n", "numeric(5,2)", "1.5", true));
 		must(alter("n", "numeric(9,3)", NULL, false));
 	}
-	assert_string_equal(postgres_rig_text(&rig, "select t::text from t"),
+	assert_string_equal(rig_text(&rig, "select t::text from t"),
 			    "(1,it's,1.500)");
 	/* Nothing else can hide in there. */
 	assert_int_equal(alter("x", "int; drop table t", NULL, true),
@@ -278,7 +274,7 @@ static void test_columns_are_added_and_widened_and_again(void **state)
 			 ERR_INVALID);
 	assert_int_equal(alter("x", "int", "'a", true), ERR_INVALID);
 	assert_int_equal(alter("x", "no_such_type", NULL, true), ERR_SCHEMA);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

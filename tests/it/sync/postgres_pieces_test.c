@@ -1,6 +1,7 @@
 /* A transaction that is too large for one call: several calls, one transaction
  * of the target. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -196,11 +197,10 @@ static void test_pieces_end_with_a_newer_epoch(void **state)
 static void test_pieces_begin_with_the_fence(void **state)
 {
 	sink_open("begin_piece", "");
-	postgres_rig_run(&sink.target,
-			 "update synod.checkpoint set epoch = 99");
+	rig_run(&sink.target, "update synod.checkpoint set epoch = 99");
 	assert_int_equal(write_piece(1, 100, SINK_FIRST), ERR_FENCED);
-	postgres_rig_run(&sink.target, "update synod.checkpoint set epoch = 10,"
-				       " applied_index = 5");
+	rig_run(&sink.target, "update synod.checkpoint set epoch = 10,"
+			      " applied_index = 5");
 	assert_int_equal(write_piece(1, 100, SINK_FIRST), ERR_FENCED);
 	sink_expect(all_rows, "0,0");
 	sink_close();
@@ -209,16 +209,15 @@ static void test_pieces_begin_with_the_fence(void **state)
 /* Settings of the customer that would end a session between two calls. */
 static void test_pieces_outlast_the_settings_of_the_role(void **state)
 {
-	postgres_rig_open(&sink.target, "settings");
-	postgres_rig_run(&sink.target,
-			 "create table t(id bigint primary key, a text)");
+	rig_open(&sink.target, "settings");
+	rig_run(&sink.target, "create table t(id bigint primary key, a text)");
 	postgres_rig_super(
 		&sink.target,
 		"alter role role_settings set "
 		"idle_in_transaction_session_timeout = 100; alter database "
 		"settings set statement_timeout = 100; alter role "
 		"role_settings set idle_session_timeout = 100");
-	postgres_rig_plan(&sink.target, 1, "t", false);
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_must(write_piece(1, 10, SINK_FIRST));
 	/* Three times as long as each of them: by the server's clock. */

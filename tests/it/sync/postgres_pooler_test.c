@@ -11,9 +11,9 @@
 #include <libpq-fe.h>
 
 #include "bench/service.h"
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
-static struct postgres_rig rig;
+static struct rig rig;
 
 static bool answers(void *ctx)
 {
@@ -32,7 +32,7 @@ static void refused_behind(const char *database, const char *setting)
 	struct service pooler = {0};
 	struct err e = {0};
 
-	postgres_rig_open(&rig, database);
+	rig_open(&rig, database);
 	assert_int_equal(service_open(&pooler, "postgres", "KILL", &e), 0);
 	(void)snprintf(path, sizeof path, "%s/pooler.ini", pooler.scratch.path);
 	FILE *ini = fopen(path, "we");
@@ -57,7 +57,7 @@ static void refused_behind(const char *database, const char *setting)
 	assert_int_equal(error, ERR_INVALID);
 	assert_non_null(strstr(e.text, "name the host and port of the server"));
 	service_close(&pooler);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_one_that_knows_no_options_is_named(void **state)

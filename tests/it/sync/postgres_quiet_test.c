@@ -1,6 +1,6 @@
 /* A server says nothing while it passes over changes that are not published,
  * for longer than any call of ours may take. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -32,7 +32,7 @@ static void *slow_down(void *ctx)
 	const struct timespec rest = {.tv_nsec = 990000000};
 	pid_t sender = 0;
 
-	for (int i = 0; !sender && i < POSTGRES_RIG_WAIT_MS / 10; i++) {
+	for (int i = 0; !sender && i < RIG_WAIT_MS / 10; i++) {
 		PGresult *r = PQexec(b->conn, b->sql);
 		if (PQntuples(r) > 0)
 			sender = (pid_t)strtol(PQgetvalue(r, 0, 0), NULL, 10);
@@ -51,38 +51,37 @@ static void *slow_down(void *ctx)
 
 static void test_a_long_part_that_is_not_ours_is_waited_for(void **state)
 {
-	struct postgres_rig rig;
+	struct rig rig;
 	struct thread thread = {0};
 	static struct brake brake;
 
 	/* At the commit little is left to do before the first row is sent. */
 	postgres_rig_server("logical_decoding_work_mem = 1MB");
-	postgres_rig_open(&rig, "quiet");
-	postgres_rig_run(&rig,
-			 "create table t(id int primary key); create "
-			 "table beside(n int) with (autovacuum_enabled = off)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_start(&rig, 1);
-	postgres_rig_run(&rig, "insert into t values (0)");
-	postgres_rig_expect(&rig, "local put 1 0\n");
-	postgres_rig_stop(&rig);
+	rig_open(&rig, "quiet");
+	rig_run(&rig, "create table t(id int primary key); create "
+		      "table beside(n int) with (autovacuum_enabled = off)");
+	rig_plan(&rig, 1, "t", false);
+	rig_start(&rig, 1);
+	rig_run(&rig, "insert into t values (0)");
+	rig_expect(&rig, "local put 1 0\n");
+	rig_stop(&rig);
 
-	postgres_rig_run(&rig, "insert into t values (1); insert into beside "
-			       "select generate_series(1, 4000000); insert "
-			       "into t values (2)");
+	rig_run(&rig, "insert into t values (1); insert into beside "
+		      "select generate_series(1, 4000000); insert "
+		      "into t values (2)");
 	(void)snprintf(
 		brake.sql, sizeof brake.sql,
 		"select pid from pg_stat_replication where sent_lsn > '%.32s'",
-		postgres_rig_text(&rig, "select pg_current_wal_lsn() - 50000"));
+		rig_text(&rig, "select pg_current_wal_lsn() - 50000"));
 	brake.conn = PQconnectdb(pg_server_conninfo(rig.server, rig.database));
-	postgres_rig_start(&rig, 2);
+	rig_start(&rig, 2);
 	assert_int_equal(
 		thread_start(&thread, "brake", slow_down, &brake, NULL), 0);
 
-	postgres_rig_expect(&rig, "local put 1 1 put 1 2\n");
+	rig_expect(&rig, "local put 1 1 put 1 2\n");
 	thread_join(&thread);
 	PQfinish(brake.conn);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

@@ -1,5 +1,5 @@
 /* A table read in the order of its key, and rows of it found. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-static struct postgres_rig rig;
+static struct rig rig;
 static struct reader_handle *reader;
 static struct err why;
 
@@ -63,9 +63,9 @@ static void forget(void)
 
 static void open_reader(const char *database, const char *sql)
 {
-	postgres_rig_open(&rig, database);
-	postgres_rig_run(&rig, sql);
-	postgres_rig_plan(&rig, 1, "t", false);
+	rig_open(&rig, database);
+	rig_run(&rig, sql);
+	rig_plan(&rig, 1, "t", false);
 	must(connector_postgres.read.open(&rig.target, &rig.tables[0], &reader,
 					  &why));
 }
@@ -75,7 +75,7 @@ static void close_reader(void)
 	connector_postgres.read.close(reader);
 	reader = NULL;
 	forget();
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void read_all(size_t max)
@@ -137,7 +137,7 @@ static void test_reader_finds_rows_by_their_keys(void **state)
 	find_seen();
 	assert_int_equal(n_seen, 3);
 	assert_non_null(strstr(seen, "\"odd\""));
-	postgres_rig_run(&rig, "delete from t where v = 'words'");
+	rig_run(&rig, "delete from t where v = 'words'");
 	find_seen();
 	assert_int_equal(n_seen, 2);
 	close_reader();
@@ -175,8 +175,7 @@ static void test_reader_says_what_is_outside_of_where(void **state)
 	where.value.data = raw;
 	where.value.len = two.len;
 	value_buf_free(&two);
-	Synod__Definition__Side *side =
-		(Synod__Definition__Side *)(uintptr_t)rig.tables[0].side;
+	Synod__Definition__Side *side = rig_side(&rig.tables[0]);
 	side->where = &list;
 	side->n_where = 1;
 	read_all(10);
@@ -187,15 +186,15 @@ static void test_reader_says_what_is_outside_of_where(void **state)
 
 static void test_reader_names_a_table_that_is_gone(void **state)
 {
-	postgres_rig_open(&rig, "nothing");
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_run(&rig, "drop table t");
+	rig_open(&rig, "nothing");
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 1, "t", false);
+	rig_run(&rig, "drop table t");
 	assert_int_equal(connector_postgres.read.open(
 				 &rig.target, &rig.tables[0], &reader, &why),
 			 ERR_SCHEMA);
 	assert_non_null(strstr(why.text, "public.t"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int tear_down(void **state)

@@ -1,6 +1,6 @@
 /* Each misconfiguration of a PostgreSQL that we know of is named, and what is
  * printed as its repair repairs it: it is run, and the finding is gone. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-static struct postgres_rig rig;
+static struct rig rig;
 static struct arena arena;
 static struct connector_findings findings;
 static struct err why;
@@ -61,7 +61,7 @@ static void assert_gone(const char *part)
 	struct timespec pause = {.tv_nsec = 20000000};
 
 	/* A setting that is loaded anew is so a moment later. */
-	for (int i = 0; i < POSTGRES_RIG_WAIT_MS / 20; i++) {
+	for (int i = 0; i < RIG_WAIT_MS / 20; i++) {
 		check();
 		if (!find(part))
 			return;
@@ -97,12 +97,12 @@ static void test_repairs_of_settings_that_need_a_restart(void **state)
 
 	postgres_rig_server("wal_level = replica\nmax_wal_senders = 0\n"
 			    "max_replication_slots = 0\n");
-	postgres_rig_open(&rig, "bare");
-	postgres_rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_open(&rig, "bare");
+	rig_run(&rig, "create table t(id int primary key, a int)");
 	/* It is said before a table is named, too. */
 	check();
 	assert_non_null(find("wal_level is not logical"));
-	postgres_rig_plan(&rig, 1, "t", false);
+	rig_plan(&rig, 1, "t", false);
 	check();
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		run_repair(parts[i]);
@@ -112,14 +112,14 @@ static void test_repairs_of_settings_that_need_a_restart(void **state)
 		assert_null(find(parts[i]));
 	for (size_t i = 0; i < findings.n; i++)
 		assert_false(findings.list[i].is_fatal);
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static void test_repairs_of_settings_that_will_hurt(void **state)
 {
-	postgres_rig_open(&rig, "hurt");
-	postgres_rig_run(&rig, "create table t(id int primary key, a int)");
-	postgres_rig_plan(&rig, 1, "t", false);
+	rig_open(&rig, "hurt");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 1, "t", false);
 	check();
 	assert_null(find("max_slot_wal_keep_size"));
 	assert_null(find("synchronous_standby_names"));
@@ -133,8 +133,8 @@ static void test_repairs_of_settings_that_will_hurt(void **state)
 	for (int i = 0; i < 100 && !find("synchronous_standby_names"); i++)
 		check();
 	assert_repairs("synchronous_standby_names has a *", false);
-	postgres_rig_run(&rig, "insert into t values (1, 1)");
-	postgres_rig_close(&rig);
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_close(&rig);
 }
 
 /* -- tables ----------------------------------------------------------------
@@ -188,8 +188,7 @@ static const struct trap {
  */
 static void plan(const struct trap *t)
 {
-	struct connector_table *planned =
-		postgres_rig_plan(&rig, 1, "t", false);
+	struct connector_table *planned = rig_plan(&rig, 1, "t", false);
 	Synod__Definition__Side *side =
 		(Synod__Definition__Side *)(uintptr_t)planned->side;
 	Synod__Definition__Table *table =
@@ -206,30 +205,30 @@ static void plan(const struct trap *t)
 static void test_repairs_of_tables(void **state)
 {
 	for (size_t i = 0; i < sizeof traps / sizeof *traps; i++) {
-		postgres_rig_open(&rig, traps[i].name);
-		postgres_rig_run(&rig, traps[i].sql);
+		rig_open(&rig, traps[i].name);
+		rig_run(&rig, traps[i].sql);
 		plan(&traps[i]);
 		if (traps[i].later)
-			postgres_rig_run(&rig, traps[i].later);
+			rig_run(&rig, traps[i].later);
 		assert_repairs(traps[i].part, traps[i].is_fatal);
 		for (size_t k = 0; k < findings.n; k++)
 			if (findings.list[k].is_fatal)
 				fail_msg("%s: %s", traps[i].name,
 					 findings.list[k].text);
-		postgres_rig_close(&rig);
+		rig_close(&rig);
 	}
 }
 
 static void test_a_view_is_called_one(void **state)
 {
-	postgres_rig_open(&rig, "view");
-	postgres_rig_run(&rig, "create table t(id int primary key, a int)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_run(&rig, "alter table t rename to u; create view t as "
-			       "select * from u");
+	rig_open(&rig, "view");
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 1, "t", false);
+	rig_run(&rig, "alter table t rename to u; create view t as "
+		      "select * from u");
 	check();
 	assert_non_null(find("it is a view"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int set_up(void **state)

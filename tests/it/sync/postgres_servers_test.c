@@ -1,7 +1,8 @@
 /* PostgreSQL is not the same everywhere: versions, systems, languages and
  * encodings. What is too new for the server at hand is skipped; what cannot be
  * installed here is played. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@
 #include "base/thread.h"
 #include "connectors/postgres/session.h"
 
-static struct postgres_rig *const rig = &sink.target;
+static struct rig *const rig = &sink.target;
 static struct connector_findings findings;
 
 static void needs_version(long major)
@@ -35,9 +36,9 @@ static void needs_version(long major)
 
 static void open_with(const char *name, const char *tables)
 {
-	postgres_rig_open(rig, name);
-	postgres_rig_run(rig, tables);
-	postgres_rig_plan(rig, 1, "t", false);
+	rig_open(rig, name);
+	rig_run(rig, tables);
+	rig_plan(rig, 1, "t", false);
 }
 
 static void set_option(const char *name, const char *value)
@@ -109,13 +110,12 @@ static void restart(void)
 static void test_a_stored_column_stops_no_application(void **state)
 {
 	sink_open("stored", ", len int generated always as (length(a)) stored");
-	postgres_rig_run(rig, "alter table t replica identity full");
-	postgres_rig_start(rig, 1);
+	rig_run(rig, "alter table t replica identity full");
+	rig_start(rig, 1);
 
-	postgres_rig_run(rig, "insert into t values (1, 'x'); update t set a = "
-			      "'yy'; delete from t");
-	postgres_rig_expect(rig,
-			    "local put 1 1,\"x\" put 1 1,\"yy\" delete 1 1\n");
+	rig_run(rig, "insert into t values (1, 'x'); update t set a = "
+		     "'yy'; delete from t");
+	rig_expect(rig, "local put 1 1,\"x\" put 1 1,\"yy\" delete 1 1\n");
 	sink_must(put(2, "abc"));
 	sink_must(put(2, "abcd"));
 
@@ -129,15 +129,15 @@ static void test_a_virtual_column_is_a_generated_one(void **state)
 	sink_open("virt", ", len int generated always as (length(a)) virtual");
 	assert_int_equal(rig->tables[0].side->n_columns, 2);
 	sink_must(put(1, "abc"));
-	postgres_rig_run(rig, "alter table t replica identity full");
+	rig_run(rig, "alter table t replica identity full");
 
 	const struct connector_finding *f = find("that is not stored");
 	assert_true(f->is_fatal);
-	postgres_rig_run(rig, f->repair);
+	rig_run(rig, f->repair);
 
 	assert_null(said("that is not stored"));
-	postgres_rig_start(rig, 1);
-	postgres_rig_run(rig, "update t set a = 'z'");
+	rig_start(rig, 1);
+	rig_run(rig, "update t set a = 'z'");
 	sink_expect("select len from t", "1");
 	sink_close();
 }
@@ -150,16 +150,15 @@ static void test_a_virtual_column_that_comes_later_pauses(void **state)
 	needs_version(18);
 	open_with("later", "create table t(id int primary key, a int); alter "
 			   "table t replica identity full");
-	postgres_rig_start(rig, 1);
-	postgres_rig_run(rig,
-			 "alter table t add b int generated always as (a)");
+	rig_start(rig, 1);
+	rig_run(rig, "alter table t add b int generated always as (a)");
 	for (int i = 0; n >= 0 && i < 1200; i++)
-		n = postgres_rig_poll(rig, 1 << 16, 100, &e);
+		n = rig_poll(rig, 1 << 16, 100, &e);
 
 	assert_int_equal(n, ERR_SCHEMA);
 	assert_string_equal(e.about.table, "public.t");
 	assert_non_null(strstr(e.text, "column b a STORED one"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_slot_says_what_it_waits_for(void **state)
@@ -173,18 +172,18 @@ static void test_a_slot_says_what_it_waits_for(void **state)
 	postgres_rig_super(
 		rig, "begin; select txid_current(); prepare transaction 'p'");
 
-	int error = postgres_rig_try_start(rig, 1, &e);
+	int error = rig_try_start(rig, 1, &e);
 	postgres_rig_super(rig, "commit prepared 'p'");
 	assert_true(error < 0);
 	assert_non_null(strstr(e.text, "pg_prepared_xacts"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_slot_of_another_cluster_is_named(void **state)
 {
 	open_with("orphan", "create table t(id int primary key)");
-	postgres_rig_start(rig, 1);
-	postgres_rig_stop(rig);
+	rig_start(rig, 1);
+	rig_stop(rig);
 	assert_null(said("of another cluster"));
 	postgres_rig_super(rig, "select pg_create_logical_replication_slot("
 				"'synod_0badc0de_crm', 'pgoutput')");
@@ -196,7 +195,7 @@ static void test_a_slot_of_another_cluster_is_named(void **state)
 	postgres_rig_super(rig, f->repair);
 
 	assert_null(said("of another cluster"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_temporal_key_is_none(void **state)
@@ -209,22 +208,22 @@ static void test_a_temporal_key_is_none(void **state)
 
 	assert_true(find("no primary key")->is_fatal);
 
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_an_infinite_interval_stops_nothing(void **state)
 {
 	needs_version(17);
 	open_with("endless", "create table t(id int primary key, a interval)");
-	postgres_rig_start(rig, 1);
+	rig_start(rig, 1);
 
-	postgres_rig_run(rig, "insert into t values (1, '-infinity')");
-	postgres_rig_run(rig, "insert into t values (2, null)");
+	rig_run(rig, "insert into t values (1, '-infinity')");
+	rig_run(rig, "insert into t values (2, null)");
 
-	postgres_rig_wait(rig, 2);
+	rig_wait(rig, 2);
 	assert_non_null(strstr(rig->lines, "local put 1 2,null"));
 	assert_non_null(strstr(rig->lines, "local unread 1 "));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 /* A stream decodes within a transaction, too. */
@@ -237,7 +236,7 @@ static void test_no_session_has_the_role_s_time_limit(void **state)
 	struct session s;
 
 	needs_version(17);
-	postgres_rig_open(rig, "limited");
+	rig_open(rig, "limited");
 	postgres_rig_super(rig, "alter role role_limited set "
 				"transaction_timeout = '1h'");
 	sink_must(pg_options_read(&options, &rig->target, &sink.why));
@@ -250,7 +249,7 @@ static void test_no_session_has_the_role_s_time_limit(void **state)
 				 &sink.why));
 	pg_session_close(&s);
 	pg_options_clear(&options);
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_slot_that_may_not_rest_is_warned_of(void **state)
@@ -271,7 +270,7 @@ static void test_a_slot_that_may_not_rest_is_warned_of(void **state)
 	restart();
 
 	assert_null(said("idle_replication_slot_timeout"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_publication_that_leaves_out_is_made_whole(void **state)
@@ -281,8 +280,8 @@ static void test_a_publication_that_leaves_out_is_made_whole(void **state)
 
 	needs_version(15);
 	open_with("cut", "create table t(id int primary key, a int)");
-	postgres_rig_start(rig, 1);
-	postgres_rig_stop(rig);
+	rig_start(rig, 1);
+	rig_stop(rig);
 	postgres_rig_super(rig, "alter publication synod_01234567_cut owner to "
 				"postgres");
 	for (size_t i = 0; i < sizeof cuts / sizeof *cuts; i++) {
@@ -296,7 +295,7 @@ static void test_a_publication_that_leaves_out_is_made_whole(void **state)
 
 		assert_null(said("does not tell all"));
 	}
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_publication_of_partitions_is_repaired(void **state)
@@ -304,8 +303,8 @@ static void test_a_publication_of_partitions_is_repaired(void **state)
 	open_with("leaves",
 		  "create table t(id int primary key) partition by "
 		  "range (id); create table p partition of t default");
-	postgres_rig_start(rig, 1);
-	postgres_rig_stop(rig);
+	rig_start(rig, 1);
+	rig_stop(rig);
 	postgres_rig_super(rig, "alter publication synod_01234567_leaves owner "
 				"to postgres; alter publication "
 				"synod_01234567_leaves set "
@@ -314,7 +313,7 @@ static void test_a_publication_of_partitions_is_repaired(void **state)
 	postgres_rig_super(rig, find("does not tell all")->repair);
 
 	assert_null(said("does not tell all"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 /* -- played ----------------------------------------------------------------
@@ -334,14 +333,14 @@ static void test_a_server_that_is_too_old_is_called_so(void **state)
 
 	assert_true(find("PostgreSQL 13 is the oldest")->is_fatal);
 
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 /* As Windows does, and each system that tells nobody of a closed socket. */
 static void test_a_server_that_cannot_watch_us_is_used(void **state)
 {
 	needs_version(14);
-	postgres_rig_open(rig, "blind");
+	rig_open(rig, "blind");
 	postgres_rig_super(
 		rig,
 		"alter function set_config rename to true_config; create "
@@ -349,14 +348,14 @@ static void test_a_server_that_cannot_watch_us_is_used(void **state)
 		"text language plpgsql as $$ begin if $1 ~ 'check_interval' "
 		"and $2 <> '0' then raise invalid_parameter_value; end if; "
 		"return true_config($1, $2, $3); end $$");
-	postgres_rig_run(rig, "create table t(id int primary key)");
+	rig_run(rig, "create table t(id int primary key)");
 
-	postgres_rig_plan(rig, 1, "t", false);
-	postgres_rig_start(rig, 1);
+	rig_plan(rig, 1, "t", false);
+	rig_start(rig, 1);
 
-	postgres_rig_run(rig, "insert into t values (1)");
-	postgres_rig_expect(rig, "local put 1 1\n");
-	postgres_rig_close(rig);
+	rig_run(rig, "insert into t values (1)");
+	rig_expect(rig, "local put 1 1\n");
+	rig_close(rig);
 }
 
 /* No TLS, and then no log-in. */
@@ -385,7 +384,7 @@ static void test_a_wrong_password_is_one_in_any_language(void **state)
 	struct thread thread = {0};
 	char port[8];
 
-	postgres_rig_open(rig, "french");
+	rig_open(rig, "french");
 	assert_int_equal(bind(fd, (struct sockaddr *)&at, len), 0);
 	assert_int_equal(listen(fd, 1), 0);
 	assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
@@ -402,35 +401,34 @@ static void test_a_wrong_password_is_one_in_any_language(void **state)
 	assert_non_null(strstr(sink.why.text, "the secret of password"));
 	assert_non_null(strstr(sink.why.text, "mot de passe incorrect"));
 	assert_null(strstr(sink.why.text, "auth.c"));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 /* -- databases -------------------------------------------------------------
  */
 static void test_a_byte_without_an_encoding_stops_nothing(void **state)
 {
-	postgres_rig_open(rig, "bytes");
+	rig_open(rig, "bytes");
 	postgres_rig_super(rig, "update pg_database set encoding = 0, datctype "
 				"= 'C', datcollate = 'C' where datname = "
 				"'bytes'");
-	postgres_rig_run(rig, "create table t(id int primary key, a text)");
-	postgres_rig_plan(rig, 1, "t", false);
-	postgres_rig_start(rig, 1);
+	rig_run(rig, "create table t(id int primary key, a text)");
+	rig_plan(rig, 1, "t", false);
+	rig_start(rig, 1);
 
-	postgres_rig_run(rig, "insert into t values (1, E'gr\\xfcn')");
-	postgres_rig_run(rig, "insert into t values (2, E'gr\\xc3\\xbcn')");
+	rig_run(rig, "insert into t values (1, E'gr\\xfcn')");
+	rig_run(rig, "insert into t values (2, E'gr\\xc3\\xbcn')");
 
-	postgres_rig_wait(rig, 2);
+	rig_wait(rig, 2);
 	assert_non_null(strstr(rig->lines, "local put 1 2,"));
 	assert_non_null(strstr(rig->lines, "local unread 1 "));
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_function_in_an_index_finds_its_names(void **state)
 {
 	sink_open("indexed", "");
-	postgres_rig_run(
-		rig, "create function inner_f(text) returns text immutable "
+	rig_run(rig, "create function inner_f(text) returns text immutable "
 		     "language sql as 'select upper($1)'; create function "
 		     "outer_f(text) returns text immutable language plpgsql as "
 		     "'begin return inner_f($1); end'; create index on t "
@@ -466,44 +464,44 @@ static void test_large_objects_are_said_to_stay(void **state)
 	open_with("objects", "create table t(id int primary key, scan oid)");
 	assert_null(said("large objects"));
 
-	postgres_rig_run(rig, "insert into t values (1, lo_create(0))");
+	rig_run(rig, "insert into t values (1, lo_create(0))");
 
 	assert_false(find("column scan: the large objects")->is_fatal);
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_key_that_ignores_case_is_warned_of(void **state)
 {
-	postgres_rig_open(rig, "anycase");
-	if (strcmp(postgres_rig_text(rig, "select bool_or(collname = "
-					  "'und-x-icu') from pg_collation"),
+	rig_open(rig, "anycase");
+	if (strcmp(rig_text(rig, "select bool_or(collname = "
+				 "'und-x-icu') from pg_collation"),
 		   "t") != 0) {
-		postgres_rig_close(rig);
+		rig_close(rig);
 		skip(); /* built without ICU */
 	}
-	postgres_rig_run(rig, "create collation loose (provider = icu, locale "
-			      "= 'und-u-ks-level2', deterministic = false); "
-			      "create table t(id text collate loose primary "
-			      "key)");
+	rig_run(rig, "create collation loose (provider = icu, locale "
+		     "= 'und-u-ks-level2', deterministic = false); "
+		     "create table t(id text collate loose primary "
+		     "key)");
 
-	postgres_rig_plan(rig, 1, "t", false)->is_two_way = true;
+	rig_plan(rig, 1, "t", false)->is_two_way = true;
 
 	find("its collation is not deterministic");
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 static void test_a_schema_that_is_shut_is_opened(void **state)
 {
-	postgres_rig_open(rig, "shut");
+	rig_open(rig, "shut");
 	postgres_rig_super(rig, "create schema s; create table s.t(id int "
 				"primary key); grant all on s.t to role_shut");
-	postgres_rig_plan(rig, 1, "s.t", false);
+	rig_plan(rig, 1, "s.t", false);
 
 	postgres_rig_super(rig, find("may not write it")->repair);
 
 	assert_null(said("may not write it"));
 	sink_expect("select count(*) from s.t", "0");
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 /* The last one: the server stays a standby. */
@@ -524,7 +522,7 @@ static void test_a_standby_is_no_target_and_no_choice(void **state)
 	set_option("host", "127.0.0.1");
 	assert_true(find("the server is a standby")->is_fatal);
 
-	postgres_rig_close(rig);
+	rig_close(rig);
 }
 
 int main(void)

@@ -1,6 +1,7 @@
 /* Many rows of a group are written by one statement, and the result is that of
  * the rows in order: the same tables, the same rejects. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,12 +35,12 @@ static struct value text_value(const char *text)
 /* How the rows would be written: sets, and how many rows they have. */
 static struct apply_plan plan_of(struct change_writer *w)
 {
-	struct postgres_rig_group g;
+	struct rig_group g;
 	struct apply_plan plan;
 
 	change_end(w);
-	postgres_rig_group(&sink.target,
-			   (struct bytes){w->buf.data, w->buf.len}, false, &g);
+	rig_group(&sink.target, (struct bytes){w->buf.data, w->buf.len}, false,
+		  &g);
 	sink_must(pg_apply_plan(sink.apply, &g.group, &plan, &sink.why));
 	free(g.rows); /* the sets are counted, not read */
 	change_writer_free(w);
@@ -84,13 +85,13 @@ static void test_sets_gather_rows_of_parents_and_children(void **s)
 {
 	struct change_writer w;
 
-	postgres_rig_open(&sink.target, "family");
-	postgres_rig_run(&sink.target,
-			 "create table parent(id bigint primary key); create "
-			 "table child(id bigint primary key, up bigint "
-			 "references parent)");
-	postgres_rig_plan(&sink.target, 1, "parent", false);
-	postgres_rig_plan(&sink.target, 2, "child", false);
+	rig_open(&sink.target, "family");
+	rig_run(&sink.target,
+		"create table parent(id bigint primary key); create "
+		"table child(id bigint primary key, up bigint "
+		"references parent)");
+	rig_plan(&sink.target, 1, "parent", false);
+	rig_plan(&sink.target, 2, "child", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	for (int round = 0; round < 2; round++) {
 		struct apply_rejects rejects;
@@ -172,35 +173,34 @@ static void write_random(uint64_t seed, int n_rows, const char *name,
 
 	m = (struct model){.is_there = {{false}}};
 	rng_init(&m.rng, seed);
-	postgres_rig_open(&sink.target, name);
-	postgres_rig_run(
-		&sink.target,
+	rig_open(&sink.target, name);
+	rig_run(&sink.target,
 		"create table t(id bigint primary key, a text default 'd', n "
 		"int, b bytea, r int[]); create table v(id bigint primary key,"
 		" a varchar, n numeric(9,2), b bytea, r int[])");
-	postgres_rig_plan(&sink.target, 1, "t", false);
-	postgres_rig_plan(&sink.target, 2, "v", false);
+	rig_plan(&sink.target, 1, "t", false);
+	rig_plan(&sink.target, 2, "v", false);
 	/* A column that nobody tells. */
-	postgres_rig_run(&sink.target,
-			 "alter table v add more int default 7; insert into v "
-			 "select i, 'old', i, null, null, 1 from "
-			 "generate_series(0, 59) i");
+	rig_run(&sink.target,
+		"alter table v add more int default 7; insert into v "
+		"select i, 'old', i, null, null, 1 from "
+		"generate_series(0, 59) i");
 	for (int i = 0; i < KEYS; i++)
 		m.is_there[1][i] = true;
 	sink_must(sink_open_apply(10, &sink.apply));
 	for (int i = 0; i < GROUPS * 100 / n_rows; i++) {
 		/* What a row that comes anew does not have. */
 		if (i * n_rows % 100 == 0)
-			postgres_rig_run(&sink.target, "update v set more = 1");
+			rig_run(&sink.target, "update v set more = 1");
 		sink_begin(&w);
 		for (int j = 0; j < n_rows; j++)
 			add_random(&m, &w);
 		sink_must(sink_write(sink.apply, &w, true, &rejects));
 	}
 	assert_int_equal(sink.apply->n_again, 0);
-	snprintf(digest, cap, "%s",
-		 postgres_rig_text(
-			 &sink.target,
+	snprintf(
+		digest, cap, "%s",
+		rig_text(&sink.target,
 			 "select md5((select string_agg(t::text, '|' order by "
 			 "id) from t) || (select string_agg(v::text, '|' order "
 			 "by id) from v)) || (select count(*) from t)"));
@@ -275,8 +275,8 @@ static void test_sets_name_the_rows_that_are_refused(void **state)
 	sink_expect("select count(*) from t", "0");
 
 	/* One that is missing among many that are there. */
-	postgres_rig_run(&sink.target, "insert into t select i, 'x' from "
-				       "generate_series(0, 99) i where i <> 5");
+	rig_run(&sink.target, "insert into t select i, 'x' from "
+			      "generate_series(0, 99) i where i <> 5");
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_PATCH, i, "changed");
@@ -296,8 +296,8 @@ static void test_sets_refuse_a_patch_behind_a_delete(void **state)
 	struct change_writer w;
 
 	sink_open("behind", "");
-	postgres_rig_run(&sink.target, "insert into t select i, 'x' from "
-				       "generate_series(0, 99) i");
+	rig_run(&sink.target, "insert into t select i, 'x' from "
+			      "generate_series(0, 99) i");
 	sink_begin(&w);
 	for (int i = 0; i < MANY; i++)
 		sink_add(&w, CHANGE_DELETE, i, NULL);
@@ -319,8 +319,7 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 	struct change_writer w;
 
 	sink_open("watched", "");
-	postgres_rig_run(
-		&sink.target,
+	rig_run(&sink.target,
 		"create table seen(n serial, id bigint, a text); create "
 		"function see() returns trigger language plpgsql as $$ begin "
 		"insert into seen(id, a) values (new.id, new.a); return "
@@ -335,10 +334,10 @@ static void test_sets_hide_nothing_from_triggers(void **state)
 	sink_expect("select count(*) || ',' || sum(id * n) from seen",
 		    "48,1776");
 	/* Its names are looked for where they are looked for there. */
-	postgres_rig_run(&sink.target,
-			 "create schema aside; create table aside.seen(like "
-			 "seen including defaults); alter database watched set "
-			 "search_path = aside, public");
+	rig_run(&sink.target,
+		"create schema aside; create table aside.seen(like "
+		"seen including defaults); alter database watched set "
+		"search_path = aside, public");
 	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(12, &sink.apply));
 	sink_begin(&w);
@@ -354,17 +353,17 @@ static void test_sets_keep_deletions_that_spread_in_their_place(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	postgres_rig_open(&sink.target, "cascade");
-	postgres_rig_run(&sink.target,
-			 "create table parent(id bigint primary key); create "
-			 "table child(id bigint primary key, up bigint "
-			 "references parent on delete cascade)");
-	postgres_rig_plan(&sink.target, 1, "parent", false);
-	postgres_rig_plan(&sink.target, 2, "child", false);
-	postgres_rig_run(&sink.target,
-			 "alter table child add kept int default 1; insert "
-			 "into parent values (1), (2); insert into child "
-			 "select i, 1, 2 from generate_series(1, 100) i");
+	rig_open(&sink.target, "cascade");
+	rig_run(&sink.target,
+		"create table parent(id bigint primary key); create "
+		"table child(id bigint primary key, up bigint "
+		"references parent on delete cascade)");
+	rig_plan(&sink.target, 1, "parent", false);
+	rig_plan(&sink.target, 2, "child", false);
+	rig_run(&sink.target,
+		"alter table child add kept int default 1; insert "
+		"into parent values (1), (2); insert into child "
+		"select i, 1, 2 from generate_series(1, 100) i");
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_begin(&w);
 	for (int i = 1; i <= MANY; i++) { /* these go to the other one */
@@ -393,10 +392,9 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
 	struct change_writer w;
 	char text[32];
 
-	postgres_rig_open(&sink.target, "equal");
-	postgres_rig_run(&sink.target,
-			 "create table t(id numeric primary key, n int)");
-	postgres_rig_plan(&sink.target, 1, "t", false);
+	rig_open(&sink.target, "equal");
+	rig_run(&sink.target, "create table t(id numeric primary key, n int)");
+	rig_plan(&sink.target, 1, "t", false);
 	sink_must(sink_open_apply(10, &sink.apply));
 	/* Were the deletions behind the rows that come, nothing would be left.
 	 */
@@ -423,11 +421,11 @@ static void test_sets_tell_reads_that_differ(void **state)
 	struct change_writer w;
 
 	sink_open("reads", "");
-	postgres_rig_run(&sink.target,
-			 "insert into t select i, case when i in (3, 40) then "
-			 "'mine' when i = 4 then null else 'same' end from "
-			 "generate_series(0, 99, 1) i where i % 2 = 0 or i = "
-			 "3");
+	rig_run(&sink.target,
+		"insert into t select i, case when i in (3, 40) then "
+		"'mine' when i = 4 then null else 'same' end from "
+		"generate_series(0, 99, 1) i where i % 2 = 0 or i = "
+		"3");
 	sink_begin(&w);
 	for (int i = MANY; i-- > 0;) /* the set has them in another order */
 		sink_add(&w, CHANGE_READ, i, "same");

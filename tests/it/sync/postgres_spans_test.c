@@ -1,7 +1,8 @@
 /* Rows of a large load go from one server to the other, and the log has only
  * which ones: all of them arrive, and where that is not possible they come
  * through the log. */
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -24,7 +25,7 @@ enum { WAIT_US = 20 * 1000 * 1000 };
 
 /* What the log would have had. */
 static struct flow {
-	struct postgres_rig source;
+	struct rig source;
 	uint64_t epoch;
 	struct value_buf span; /* told, and not written yet */
 	unsigned n_spans, n_refused;
@@ -39,7 +40,7 @@ static int64_t now_us(void)
 	return clock_mono_us(&clock);
 }
 
-static PGconn *dial(const struct postgres_rig *r)
+static PGconn *dial(const struct rig *r)
 {
 	char info[256];
 
@@ -50,7 +51,7 @@ static PGconn *dial(const struct postgres_rig *r)
 
 static void start(void)
 {
-	postgres_rig_start(&flow.source, ++flow.epoch);
+	rig_start(&flow.source, ++flow.epoch);
 }
 
 /* A table of about so many megabytes on one side, an empty one on the other. */
@@ -59,16 +60,15 @@ static void open_flow(const char *name, const char *columns, unsigned mb)
 	char sql[256], sink_name[32];
 
 	flow = (struct flow){.epoch = 10, .wait_ms = 20};
-	postgres_rig_open(&flow.source, name);
+	rig_open(&flow.source, name);
 	snprintf(sql, sizeof sql, "create table t(%s)", columns);
-	postgres_rig_run(&flow.source, sql);
+	rig_run(&flow.source, sql);
 	snprintf(sql, sizeof sql,
 		 "insert into t select i, repeat(md5(i::text), 7) from "
 		 "generate_series(1, %u) i",
 		 mb * 4000);
-	postgres_rig_run(&flow.source, sql);
-	struct connector_table *t =
-		postgres_rig_plan(&flow.source, 1, "t", true);
+	rig_run(&flow.source, sql);
+	struct connector_table *t = rig_plan(&flow.source, 1, "t", true);
 	t->may_span = true;
 	t->load_chunk = 10000;
 	snprintf(sink_name, sizeof sink_name, "%s_to", name);
@@ -78,7 +78,7 @@ static void open_flow(const char *name, const char *columns, unsigned mb)
 static void close_flow(void)
 {
 	sink_close();
-	postgres_rig_close(&flow.source);
+	rig_close(&flow.source);
 	value_buf_free(&flow.span);
 }
 
@@ -128,9 +128,8 @@ static int poll_source(struct err *e)
 	struct change c;
 
 	change_writer_init(&w);
-	int error = connector_postgres.capture.poll(flow.source.capture,
-						    POSTGRES_RIG_BATCH,
-						    flow.wait_ms, &w, &to, e);
+	int error = connector_postgres.capture.poll(
+		flow.source.capture, RIG_BATCH, flow.wait_ms, &w, &to, e);
 	struct bytes changes = {w.buf.data, w.buf.len};
 	if (!error && to.len) {
 		value_buf_free(&flow.source.position);
@@ -219,8 +218,7 @@ static void must_be_equal(void)
 				  "hashtext(a)::numeric) from t";
 	char there[128];
 
-	snprintf(there, sizeof there, "%s",
-		 postgres_rig_text(&flow.source, sum));
+	snprintf(there, sizeof there, "%s", rig_text(&flow.source, sum));
 	sink_expect(sum, there);
 }
 
@@ -237,10 +235,10 @@ static void test_spans_bring_rows_past_the_log(void **state)
 	assert_int_equal(flow.n_copied, 200000);
 	must_be_equal();
 	/* Nobody stays there. */
-	while (strcmp(postgres_rig_text(&flow.source,
-					"select count(*) from pg_stat_activity "
-					"where application_name = "
-					"'synod:load'"),
+	while (strcmp(rig_text(&flow.source,
+			       "select count(*) from pg_stat_activity "
+			       "where application_name = "
+			       "'synod:load'"),
 		      "0") != 0)
 		assert_true(now_us() < end_us);
 	close_flow();
@@ -249,24 +247,24 @@ static void test_spans_bring_rows_past_the_log(void **state)
 static void test_spans_go_over_what_is_there(void **state)
 {
 	open_flow("over", "id bigint primary key, a text", 10);
-	postgres_rig_run(&sink.target, "insert into t select i, 'old' from "
-				       "generate_series(1, 50000, 7) i");
+	rig_run(&sink.target, "insert into t select i, 'old' from "
+			      "generate_series(1, 50000, 7) i");
 	start();
 	await_span();
 	/* Behind the span in the log. */
-	postgres_rig_run(&flow.source, "update t set a = 'new' where id < 10");
-	postgres_rig_run(&flow.source, "delete from t where id = 11");
+	rig_run(&flow.source, "update t set a = 'new' where id < 10");
+	rig_run(&flow.source, "delete from t where id = 11");
 	write_span();
 	load_all();
-	postgres_rig_run(&flow.source, "insert into t values (0, 'last')");
+	rig_run(&flow.source, "insert into t values (0, 'last')");
 	for (int64_t end_us = now_us() + WAIT_US;
-	     strcmp(postgres_rig_text(&sink.target,
-				      "select count(*) from t where id = 0"),
+	     strcmp(rig_text(&sink.target,
+			     "select count(*) from t where id = 0"),
 		    "1") != 0;
 	     turn())
 		assert_true(now_us() < end_us);
 	/* What only the target has is its own. */
-	postgres_rig_run(&sink.target, "delete from t where id > 40000");
+	rig_run(&sink.target, "delete from t where id > 40000");
 	assert_int_equal(flow.n_refused, 0);
 	must_be_equal();
 	close_flow();
@@ -289,8 +287,8 @@ static void test_spans_hold_no_lock_on_the_table(void **state)
 	open_flow("lock", "id bigint primary key, a text", 10);
 	start();
 	await_span();
-	postgres_rig_run(&flow.source,
-			 "set lock_timeout = 1000; alter table t add b int");
+	rig_run(&flow.source,
+		"set lock_timeout = 1000; alter table t add b int");
 	write_span();
 	load_all();
 	assert_int_equal(flow.n_refused, 0);
@@ -304,9 +302,9 @@ static void test_spans_notice_rows_that_were_written_anew(void **state)
 	open_flow("anew", "id bigint primary key, a text", 10);
 	start();
 	await_span();
-	postgres_rig_run(&flow.source,
-			 "alter table t add b timestamptz not null default "
-			 "clock_timestamp()");
+	rig_run(&flow.source,
+		"alter table t add b timestamptz not null default "
+		"clock_timestamp()");
 	write_span();
 	assert_int_equal(flow.n_refused, 1);
 	load_all();
@@ -333,13 +331,13 @@ static void test_spans_are_done_without_where_no_session_is_left(void **state)
 /* A slot would wait, too. */
 static void begin_without_the_table(void)
 {
-	struct postgres_rig *r = &flow.source;
+	struct rig *r = &flow.source;
 	const struct connector_table t = r->tables[0];
 	struct err e;
 
-	postgres_rig_run(r, "create table u(id int primary key)");
+	rig_run(r, "create table u(id int primary key)");
 	r->n_tables = 0;
-	postgres_rig_plan(r, 2, "u", false);
+	rig_plan(r, 2, "u", false);
 	start();
 	assert_int_equal(poll_source(&e), 0);
 	r->tables[1] = r->tables[0];
@@ -361,11 +359,11 @@ static void test_spans_wait_in_one_session(void **state)
 	PQclear(PQexec(c, "update t set a = 'late' where id = 1"));
 	start();
 	int64_t end_us = now_us() + 2 * 1000 * 1000;
-	long n = strtol(postgres_rig_text(&flow.source, count), NULL, 10);
+	long n = strtol(rig_text(&flow.source, count), NULL, 10);
 	while (now_us() < end_us)
 		assert_int_equal(poll_source(&e), 0);
 	assert_int_equal(flow.n_spans, 0);
-	long more = strtol(postgres_rig_text(&flow.source, count), NULL, 10);
+	long more = strtol(rig_text(&flow.source, count), NULL, 10);
 	assert_in_range(more - n, 0, 5);
 	PQclear(PQexec(c, "commit"));
 	PQfinish(c);
@@ -422,10 +420,10 @@ static PGconn *lock_in_front_of_a_span(void)
 	do {
 		assert_true(now_us() < end_us);
 		assert_int_equal(poll_source(&e), 0);
-	} while (strcmp(postgres_rig_text(&flow.source,
-					  "select count(*) from "
-					  "pg_stat_activity where "
-					  "application_name = 'synod:load'"),
+	} while (strcmp(rig_text(&flow.source,
+				 "select count(*) from "
+				 "pg_stat_activity where "
+				 "application_name = 'synod:load'"),
 			"0") == 0);
 	assert_int_equal(flow.span.len, 0);
 	PQclear(PQexec(c, "begin"));

@@ -1,7 +1,7 @@
 /* PostgreSQL over TLS with a password, as it is run: certificates of a CA of
  * its own, scram-sha-256, hostssl only. Who answers is checked, what is wrong
  * says the way out, and the password is in no text and no log. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <pwd.h>
 #include <setjmp.h>
@@ -30,7 +30,7 @@ static const char password[] = "pa55-of-the-role";
 static const char wrong[] = "pa55-of-yesterday";
 
 static struct certs certs;
-static struct postgres_rig rig, copy;
+static struct rig rig, copy;
 static struct err why;
 
 /* -- the server ------------------------------------------------------------ */
@@ -90,16 +90,16 @@ static int start_server(void **state)
 		 certs_path(&certs, "server.pem"),
 		 certs_path(&certs, "server.key"), certs_path(&certs, "hba"));
 	postgres_rig_server(conf);
-	postgres_rig_open(&rig, "tls");
-	postgres_rig_open(&copy, "copy");
+	rig_open(&rig, "tls");
+	rig_open(&copy, "copy");
 	set_passwords(password);
 	return 0;
 }
 
 static int stop_server(void **state)
 {
-	postgres_rig_close(&rig);
-	postgres_rig_close(&copy);
+	rig_close(&rig);
+	rig_close(&copy);
 	postgres_rig_end();
 	certs_free(&certs);
 	return 0;
@@ -119,7 +119,7 @@ struct login {
 	const char *host, *tls, *ca, *password;
 };
 
-static void put(struct postgres_rig *r, const char *name, const char *value)
+static void put(struct rig *r, const char *name, const char *value)
 {
 	size_t i = 0;
 
@@ -165,12 +165,12 @@ static void test_verify_full_logs_in_and_captures(void **state)
 	if (try_login(&good, text))
 		fail_msg("%s", why.text);
 	assert_non_null(strstr(text, ", TLS"));
-	postgres_rig_run(&rig, "create table t(id int primary key)");
-	postgres_rig_plan(&rig, 7, "t", false);
-	postgres_rig_start(&rig, 10);
-	postgres_rig_run(&rig, "insert into t values (1)");
-	postgres_rig_expect(&rig, "local put 7 1\n");
-	postgres_rig_stop(&rig);
+	rig_run(&rig, "create table t(id int primary key)");
+	rig_plan(&rig, 7, "t", false);
+	rig_start(&rig, 10);
+	rig_run(&rig, "insert into t values (1)");
+	rig_expect(&rig, "local put 7 1\n");
+	rig_stop(&rig);
 }
 
 static void test_what_is_wrong_says_the_way_out(void **state)
@@ -256,11 +256,10 @@ static bool log_holds(struct fleet *f, const char *wanted, int wait_ms)
 static void wait_rows(const char *wanted)
 {
 	struct clock clock = clock_system();
-	int64_t until = clock_mono_us(&clock) + POSTGRES_RIG_WAIT_MS * 1000LL;
+	int64_t until = clock_mono_us(&clock) + RIG_WAIT_MS * 1000LL;
 	const struct timespec nap = {.tv_nsec = 20000000};
 
-	while (strcmp(postgres_rig_text(&copy, "select count(*) from u"),
-		      wanted) != 0) {
+	while (strcmp(rig_text(&copy, "select count(*) from u"), wanted) != 0) {
 		if (clock_mono_us(&clock) > until)
 			fail_msg("there are no %s rows", wanted);
 		nanosleep(&nap, NULL);
@@ -273,8 +272,8 @@ static void test_a_node_reads_the_secret_and_never_tells_it(void **state)
 	char line[256], path[160];
 	unsigned leader;
 
-	postgres_rig_run(&rig, "create table u(id int primary key)");
-	postgres_rig_run(&copy, "create table u(id int primary key)");
+	rig_run(&rig, "create table u(id int primary key)");
+	rig_run(&copy, "create table u(id int primary key)");
 	snprintf(path, sizeof path, "%s", certs_path(&certs, "pg"));
 	write_file(path, password);
 	assert_int_equal(chmod(path, 0600), 0);
@@ -285,18 +284,17 @@ static void test_a_node_reads_the_secret_and_never_tells_it(void **state)
 	    fleet_wait_ready(f, FLEET_START_MS, &leader, &why))
 		fail_msg("%s", why.text);
 	define(f);
-	postgres_rig_run(&rig, "insert into u values (1)");
+	rig_run(&rig, "insert into u values (1)");
 	wait_rows("1");
 	/* The password is another one: the node says so, and goes on when it
 	 * has the new one. */
 	set_passwords(wrong);
 	must_super("postgres", "select pg_terminate_backend(pid) from "
 			       "pg_stat_activity where usename like 'role%'");
-	if (!log_holds(f, "must hold what the server knows",
-		       POSTGRES_RIG_WAIT_MS))
+	if (!log_holds(f, "must hold what the server knows", RIG_WAIT_MS))
 		fail_msg("the node does not say what is wrong");
 	write_file(path, wrong);
-	postgres_rig_run(&rig, "insert into u values (2)");
+	rig_run(&rig, "insert into u values (2)");
 	wait_rows("2");
 	assert_false(log_holds(f, password, 0));
 	assert_false(log_holds(f, wrong, 0));

@@ -1,7 +1,7 @@
 /* Triggers and rules of the application on a table that rows arrive in: what is
  * said of each, and that it does what it should for the application and for
  * us. */
-#include "tests/it/sync/postgres_rig.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <string.h>
 
@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-static struct postgres_rig rig;
+static struct rig rig;
 static struct arena arena;
 static struct connector_findings findings;
 
@@ -53,17 +53,17 @@ static void check(void)
 /* Table 1: what is synced of t. */
 static void open_with(const char *name, const char *sql)
 {
-	postgres_rig_open(&rig, name);
-	postgres_rig_run(&rig, "create table t(id int primary key, a int)");
-	postgres_rig_plan(&rig, 1, "t", false);
-	postgres_rig_run(&rig, sql);
+	rig_open(&rig, name);
+	rig_run(&rig, "create table t(id int primary key, a int)");
+	rig_plan(&rig, 1, "t", false);
+	rig_run(&rig, sql);
 }
 
 static void write_as_application_and_as_us(void)
 {
-	postgres_rig_run(&rig, "insert into t (id, a) values (1, 0)");
-	postgres_rig_run(&rig, "set application_name = 'synod:x:69:1'; insert "
-			       "into t (id, a) values (2, 0)");
+	rig_run(&rig, "insert into t (id, a) values (1, 0)");
+	rig_run(&rig, "set application_name = 'synod:x:69:1'; insert "
+		      "into t (id, a) values (2, 0)");
 }
 
 static void test_who_stamps_passes_over_rows_that_arrive(void **state)
@@ -74,15 +74,15 @@ static void test_who_stamps_passes_over_rows_that_arrive(void **state)
 		"'begin new.a := 7; return new; end'; create trigger x before "
 		"insert on t for each row execute function f()");
 	check();
-	postgres_rig_run(&rig, repair_of("changes what is synced (a)"));
+	rig_run(&rig, repair_of("changes what is synced (a)"));
 	check();
 	assert_unsaid("trigger x");
 	write_as_application_and_as_us();
-	assert_string_equal(
-		postgres_rig_text(&rig, "select string_agg(a::text, ',' order "
-					"by id) from t"),
-		"7,0");
-	postgres_rig_close(&rig);
+	assert_string_equal(rig_text(&rig,
+				     "select string_agg(a::text, ',' order "
+				     "by id) from t"),
+			    "7,0");
+	rig_close(&rig);
 }
 
 /* A column of its own and a search table: only the trigger can fill them. */
@@ -103,9 +103,8 @@ static void test_who_fills_runs_for_rows_that_arrive(void **state)
 	assert_unsaid("trigger");
 	assert_unsaid("column w");
 	write_as_application_and_as_us();
-	assert_string_equal(
-		postgres_rig_text(&rig, "select count(*) from seen"), "2");
-	postgres_rig_close(&rig);
+	assert_string_equal(rig_text(&rig, "select count(*) from seen"), "2");
+	rig_close(&rig);
 }
 
 static void test_who_does_both_is_for_a_person(void **state)
@@ -127,7 +126,7 @@ static void test_who_does_both_is_for_a_person(void **state)
 		repair_of("trigger y does what its text does not tell (h)"),
 		"WHEN (current_setting('application_name') NOT LIKE "
 		"'synod:%')"));
-	postgres_rig_close(&rig);
+	rig_close(&rig);
 }
 
 static int set_up(void **state)

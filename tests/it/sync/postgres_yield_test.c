@@ -10,7 +10,8 @@
 
 #include <cmocka.h>
 
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/postgres_rig.h"
+#include "tests/it/connector/sink.h"
 
 /* The text of the row that is in the way of reject i. */
 static void expect_there(const struct apply_rejects *rejects, size_t i,
@@ -35,9 +36,9 @@ static void test_a_row_that_cannot_go_is_told_as_it_was(void **state)
 	struct change_writer w;
 
 	sink_open("stays", " not null unique");
-	postgres_rig_run(&sink.target, "insert into t values (1, 'rock'); "
-				       "create table c(t bigint references t); "
-				       "insert into c values (1)");
+	rig_run(&sink.target, "insert into t values (1, 'rock'); "
+			      "create table c(t bigint references t); "
+			      "insert into c values (1)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_DELETE, 1, NULL);
 	sink_add(&w, CHANGE_PUT, 2, "rock");
@@ -67,8 +68,8 @@ static void test_rows_give_up_only_what_they_get_anew(void **state)
 	struct change_writer w;
 
 	sink_open("keeps", " not null unique, b int not null unique");
-	postgres_rig_run(&sink.target,
-			 "insert into t values (1, 'x', 10), (2, 'y', 20)");
+	rig_run(&sink.target,
+		"insert into t values (1, 'x', 10), (2, 'y', 20)");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PATCH, 1, "y");
 	sink_add(&w, CHANGE_PATCH, 2, "x");
@@ -85,7 +86,7 @@ static void test_a_row_keeps_what_its_change_leaves_it(void **state)
 	struct change_writer w;
 
 	sink_open("leaves", " not null unique");
-	postgres_rig_run(&sink.target, "insert into t values (1, 'rock')");
+	rig_run(&sink.target, "insert into t values (1, 'rock')");
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 2, "rock");
 	sink_add(&w, CHANGE_PUT, 1, "rock");
@@ -105,10 +106,9 @@ static void test_a_row_keeps_the_key_by_which_it_is_found(void **state)
 	struct change_writer w;
 
 	sink_open("found", " not null unique");
-	postgres_rig_run(&sink.target,
-			 "alter table t drop constraint t_pkey, "
-			 "add unique (id), add n serial primary key; "
-			 "insert into t values (1, 'x'), (2, 'y')");
+	rig_run(&sink.target, "alter table t drop constraint t_pkey, "
+			      "add unique (id), add n serial primary key; "
+			      "insert into t values (1, 'x'), (2, 'y')");
 	connector_postgres.apply.close(sink.apply);
 	sink_must(sink_open_apply(11, &sink.apply));
 	sink_begin(&w);

@@ -1,4 +1,4 @@
-#include "tests/it/sync/postgres_sink.h"
+#include "tests/it/connector/sink.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +17,7 @@ static struct value_buf key;
 
 void sink_must(int error)
 {
-	if (error)
-		fail_msg("%s: %s", err_name(error), sink.why.text);
+	rig_must(error, &sink.why);
 }
 
 int sink_open_apply(uint64_t epoch, struct apply_handle **out)
@@ -30,11 +29,24 @@ int sink_open_apply(uint64_t epoch, struct apply_handle **out)
 					  .epoch = epoch,
 					  .may_mark = sink.may_mark};
 
-	return connector_postgres.apply.open(&setup, out, &sink.applied,
-					     &sink.why);
+	return rig_kind.connector->apply.open(&setup, out, &sink.applied,
+					      &sink.why);
 }
 
-static int write_group(struct apply_handle *h, struct postgres_rig_group *g,
+void sink_close_apply(struct apply_handle *h)
+{
+	rig_kind.connector->apply.close(h);
+}
+
+static void make_move(struct change *c)
+{
+	c->op = CHANGE_MOVE;
+	c->old_key = c->key;
+	c->key = c->heir;
+	c->heir = (struct bytes){0};
+}
+
+static int write_group(struct apply_handle *h, struct rig_group *g,
 		       struct apply_rejects *rejects)
 {
 	uint64_t n = sink.middle ? 2 : 1;
@@ -44,6 +56,9 @@ static int write_group(struct apply_handle *h, struct postgres_rig_group *g,
 	for (size_t i = 0; i < g->group.n; i++) {
 		g->rows[i].index = sink.applied + (i < sink.middle ? 1 : n);
 		g->rows[i].is_end = i + 1 == sink.middle;
+		g->rows[i].is_update = sink.are_updates;
+		if (sink.are_moves && g->rows[i].change.heir.len)
+			make_move(&g->rows[i].change);
 		if (sink.per_txn)
 			g->rows[i].txn =
 				1 + (uint32_t)i / (uint32_t)sink.per_txn;
@@ -53,9 +68,9 @@ static int write_group(struct apply_handle *h, struct postgres_rig_group *g,
 	for (size_t i = 0; i < g->group.n; i++)
 		g->rows[i].is_there =
 			sink.are_there && g->rows[i].change.op == CHANGE_PUT;
-	int error = connector_postgres.apply.write(h, &g->group, rejects,
-						   &sink.why);
-	if (!error && !g->group.goes_on)
+	int error = rig_kind.connector->apply.write(h, &g->group, rejects,
+						    &sink.why);
+	if (!error && !g->group.goes_on && !g->group.waits)
 		sink.applied += n;
 	free(g->rows);
 	return error;
@@ -64,34 +79,31 @@ static int write_group(struct apply_handle *h, struct postgres_rig_group *g,
 int sink_write_bytes(struct apply_handle *h, struct bytes changes,
 		     bool is_authority, struct apply_rejects *rejects)
 {
-	struct postgres_rig_group g;
+	struct rig_group g;
 
-	postgres_rig_group(&sink.target, changes, is_authority, &g);
+	rig_group(&sink.target, changes, is_authority, &g);
 	return write_group(h, &g, rejects);
 }
 
 void sink_open(const char *name, const char *more)
 {
-	char sql[512];
+	char sql[1024];
 
-	postgres_rig_open(&sink.target, name);
-	postgres_rig_run(&sink.target,
-			 "create table names(name text primary key); "
-			 "insert into names values ('known')");
+	rig_open(&sink.target, name);
 	snprintf(sql, sizeof sql,
-		 "create table t(id bigint primary key, a text%s)", more);
-	postgres_rig_run(&sink.target, sql);
-	postgres_rig_plan(&sink.target, 1, "t", false)->is_two_way =
-		sink.may_mark;
+		 "create table t(id bigint primary key, a %s%s)",
+		 rig_kind.sql.text_type, more);
+	rig_run(&sink.target, sql);
+	rig_plan(&sink.target, 1, "t", false)->is_two_way = sink.may_mark;
 	sink_must(sink_open_apply(10, &sink.apply));
 	assert_int_equal(sink.applied, 0);
 }
 
 void sink_close(void)
 {
-	connector_postgres.apply.close(sink.apply);
+	sink_close_apply(sink.apply);
 	sink.apply = NULL;
-	postgres_rig_close(&sink.target);
+	rig_close(&sink.target);
 }
 
 void sink_begin(struct change_writer *w)
@@ -115,16 +127,23 @@ void sink_add_values(struct change_writer *w, uint32_t table_id,
 	change_add(w, &row);
 }
 
+void sink_add_text(struct change_writer *w, enum change_op op, int64_t id,
+		   struct bytes a)
+{
+	const struct value values[2] = {
+		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = id},
+		{.state = a.data ? VALUE_SET : VALUE_NULL,
+		 .type = VALUE_TEXT,
+		 .bytes = a}};
+
+	sink_add_values(w, 1, op, values, 2);
+}
+
 void sink_add(struct change_writer *w, enum change_op op, int64_t id,
 	      const char *a)
 {
-	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = id},
-		{.state = a ? VALUE_SET : VALUE_NULL, .type = VALUE_TEXT}};
-
-	if (a)
-		values[1].bytes = (struct bytes){(const uint8_t *)a, strlen(a)};
-	sink_add_values(w, 1, op, values, 2);
+	sink_add_text(w, op, id,
+		      (struct bytes){(const uint8_t *)a, a ? strlen(a) : 0});
 }
 
 int sink_write(struct apply_handle *h, struct change_writer *w,
@@ -140,13 +159,14 @@ int sink_write(struct apply_handle *h, struct change_writer *w,
 int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 		     enum sink_piece piece, struct apply_rejects *rejects)
 {
-	struct postgres_rig_group g;
+	struct rig_group g;
 
 	change_end(w);
-	postgres_rig_group(&sink.target,
-			   (struct bytes){w->buf.data, w->buf.len}, true, &g);
-	g.group.has_begun = piece != SINK_FIRST;
-	g.group.goes_on = piece != SINK_LAST;
+	rig_group(&sink.target, (struct bytes){w->buf.data, w->buf.len}, true,
+		  &g);
+	g.group.has_begun = piece == SINK_NEXT || piece == SINK_LAST;
+	g.group.goes_on = piece == SINK_FIRST || piece == SINK_NEXT;
+	g.group.waits = piece == SINK_WAITING;
 	int error = write_group(h, &g, rejects);
 	change_writer_free(w);
 	return error;
@@ -154,12 +174,20 @@ int sink_write_piece(struct apply_handle *h, struct change_writer *w,
 
 void sink_expect(const char *sql, const char *text)
 {
-	assert_string_equal(postgres_rig_text(&sink.target, sql), text);
+	assert_string_equal(rig_text(&sink.target, sql), text);
+}
+
+void sink_expect_rows(const char *rows)
+{
+	assert_string_equal(
+		rig_rows(&sink.target,
+			 "select id, coalesce(a, 'null') from t order by id"),
+		rows);
 }
 
 int sink_tear_down(void **state)
 {
 	value_buf_free(&key);
-	postgres_rig_end();
+	rig_kind.end();
 	return 0;
 }
