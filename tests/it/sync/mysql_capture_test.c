@@ -1,5 +1,5 @@
-/* The MariaDB connector reads: order, resume, marks of our own, and what
- * becomes of what the binlog does not tell. */
+/* The MariaDB connector reads, beyond the suite: old values, and what becomes
+ * of what the binlog does not tell or has lost. */
 #include "tests/it/connector/mysql_rig.h"
 
 #include <stdio.h>
@@ -18,27 +18,6 @@
 #include "base/clock.h"
 
 static struct rig rig;
-
-static void test_capture_gives_transactions_in_order(void **state)
-{
-	rig_open(&rig, "orders");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-
-	rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
-	rig_run(&rig, "update t set a = 'y' where id = 2");
-	rig_run(&rig, "delete from t where id = 1");
-	rig_run(&rig, "update t set id = 3");
-	rig_run(&rig, "truncate t");
-
-	rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
-			 "local put 7 2,\"y\"\n"
-			 "local delete 7 1\n"
-			 "local delete 7 2 put 7 3,\"y\"\n"
-			 "local truncate 7 \n");
-	rig_close(&rig);
-}
 
 static int64_t next_stamp(void)
 {
@@ -79,115 +58,6 @@ static void test_capture_believes_no_session_that_it_is_yesterday(void **state)
 		      "insert into t values (2); set timestamp = default");
 
 	assert_true(next_stamp() > first_us - hour_us);
-	rig_close(&rig);
-}
-
-static void test_capture_resumes_behind_the_position(void **state)
-{
-	rig_open(&rig, "resume");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t values (1)");
-	rig_expect(&rig, "local put 7 1\n");
-
-	/* Not taken by the log, and read again: from where the log stands. */
-	rig_run(&rig, "insert into t values (2)");
-	struct value_buf before = {0};
-	value_buf_put(&before, rig.position.data, rig.position.len);
-	while (rig.n_lines < 1)
-		assert_true(rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
-	rig_clear(&rig);
-	value_buf_free(&rig.position);
-	rig.position = before;
-	rig_run(&rig, "flush binary logs");
-	rig_run(&rig, "insert into t values (3)");
-	rig_start(&rig, 11);
-	rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
-	rig_close(&rig);
-}
-
-/* A transaction larger than a batch: parts, each resumable by another owner,
- * and not a change lost or twice. */
-static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
-{
-	char expect[64];
-	struct err e;
-
-	rig_open(&rig, "cut");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t select seq, repeat('z', 100) from "
-		      "seq_1_to_300");
-
-	/* Its last part is a whole transaction again. */
-	for (uint64_t epoch = 11; !rig.lines || !strstr(rig.lines, "local");
-	     epoch++) {
-		assert_true(epoch < 100);
-		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
-		rig_start(&rig, epoch); /* killed, taken over */
-	}
-	assert_true(rig.n_lines >= 6);
-	const char *at = rig.lines;
-	for (int i = 1; i <= 300; i++) {
-		snprintf(expect, sizeof expect, "put 7 %d,", i);
-		at = strstr(at, expect);
-		assert_non_null(at);
-		assert_null(strstr(at + 1, expect));
-	}
-	assert_true(strncmp(rig.lines, "part", 4) == 0);
-	rig_clear(&rig);
-	rig_run(&rig, "delete from t where id = 5");
-	rig_expect(&rig, "local delete 7 5\n");
-	rig_close(&rig);
-}
-
-/* Who gets a part can write nothing before the rest has come. */
-static void test_capture_cuts_no_small_transaction(void **state)
-{
-	char sql[128];
-	struct err e;
-
-	rig_open(&rig, "small");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	for (int i = 0; i < 40; i++) {
-		snprintf(sql, sizeof sql,
-			 "insert into t select %d + seq, repeat('z', 100) from "
-			 "seq_1_to_10",
-			 10 * i);
-		rig_run(&rig, sql);
-	}
-	while (!rig.lines || !strstr(rig.lines, "put 7 400,"))
-		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
-	assert_null(strstr(rig.lines, "part"));
-	rig_close(&rig);
-}
-
-#define CHECKPOINT_COLUMNS                                                     \
-	"_synod_checkpoint(cluster char(32) character set ascii, task bigint " \
-	"unsigned, epoch bigint unsigned, applied_index bigint unsigned, "     \
-	"session bigint unsigned, primary key (cluster, task))"
-
-static void test_capture_knows_our_own_writes(void **state)
-{
-	rig_open(&rig, "echo");
-	rig_run(&rig, "create table t(id int primary key); create table "
-		      "if not exists " CHECKPOINT_COLUMNS);
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-
-	rig_run(&rig, "begin; insert into _synod_checkpoint values ("
-		      "'0123456789abcdef0123456789abcdef', 129, 1, 5, 0); "
-		      "insert into t values (1); commit");
-	rig_run(&rig, "begin; update _synod_checkpoint set applied_index = "
-		      "6; insert into t values (2); commit");
-	rig_run(&rig, "begin; insert into _synod_checkpoint values ("
-		      "'another cluster', 129, 1, 5, 0); insert into t "
-		      "values (3); commit");
-	rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
 	rig_close(&rig);
 }
 
@@ -274,38 +144,6 @@ static void test_capture_passes_what_is_not_ours(void **state)
 		      " commit; drop table other, old");
 	rig_expect(&rig, "local put 7 3,4,5 new\n"
 			 "local put 7 7,8,9 new\n");
-	rig_close(&rig);
-}
-
-static void test_capture_takes_over_and_ends_the_older(void **state)
-{
-	struct rig old;
-	struct err e;
-
-	rig_open(&rig, "takeover");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t values (1)");
-	rig_expect(&rig, "local put 7 1\n");
-
-	old = rig;
-	rig.capture = NULL;
-	rig.lines = NULL;
-	rig.position = (struct value_buf){0};
-	value_buf_put(&rig.position, old.position.data, old.position.len);
-	rig_start(&rig, 11);
-	rig_run(&rig, "insert into t values (2)");
-	rig_expect(&rig, "local put 7 2\n");
-
-	/* It wakes and is told. */
-	int n = 0;
-	for (int i = 0; n >= 0 && i < 200; i++)
-		n = rig_poll(&old, RIG_BATCH, 50, &e);
-	assert_true(n == ERR_BUSY || n == ERR_NETWORK);
-	rig_clear(&old);
-	rig_stop(&old);
-	value_buf_free(&old.position);
 	rig_close(&rig);
 }
 
@@ -573,6 +411,35 @@ static void test_capture_goes_on_when_a_domain_was_deleted(void **state)
 	rig_close(&rig);
 }
 
+static void begin_two_way(const char *database, const char *sql)
+{
+	rig_open(&rig, database);
+	rig_run(&rig, sql);
+	rig_plan(&rig, 7, "t", false)->is_two_way = true;
+	rig_start(&rig, 10);
+}
+
+static void test_before_tells_a_replace_as_an_update(void **state)
+{
+	begin_two_way("replaced", "create table t(id int primary key, a text, "
+				  "n int); insert into t values (1, 'x', 6)");
+	rig_run(&rig, "replace into t values (1, 'z', 6)");
+	rig_expect(&rig, "local put 7 1,\"z\",6 was 1:\"x\"\n");
+	rig_close(&rig);
+}
+
+/* A session may keep the old values to itself; what it changes all the same is
+ * told whole when it writes every column. */
+static void test_before_is_untold_where_the_session_hides_it(void **state)
+{
+	begin_two_way("minimal", "create table t(id int primary key, a int)");
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_run(&rig, "set binlog_row_image = 'MINIMAL'; "
+		      "update t set a = 2 where id = 1");
+	rig_expect(&rig, "local put 7 1,1 new\nlocal put 7 1,2\n");
+	rig_close(&rig);
+}
+
 static int begin_server(void **state)
 {
 	mysql_rig_server(my_server_is_mysql() ? MYSQL_RIG_GTIDS : NULL);
@@ -588,19 +455,15 @@ static int end_server(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_capture_gives_transactions_in_order),
+		cmocka_unit_test(
+			test_before_is_untold_where_the_session_hides_it),
+		cmocka_unit_test(test_before_tells_a_replace_as_an_update),
 		cmocka_unit_test(
 			test_capture_believes_no_session_that_it_is_yesterday),
-		cmocka_unit_test(test_capture_resumes_behind_the_position),
-		cmocka_unit_test(
-			test_capture_cuts_and_resumes_within_a_transaction),
-		cmocka_unit_test(test_capture_cuts_no_small_transaction),
-		cmocka_unit_test(test_capture_knows_our_own_writes),
 		cmocka_unit_test(test_capture_loads_and_follows),
 		cmocka_unit_test(
 			test_capture_names_tables_that_it_cannot_follow),
 		cmocka_unit_test(test_capture_passes_what_is_not_ours),
-		cmocka_unit_test(test_capture_takes_over_and_ends_the_older),
 		cmocka_unit_test(test_capture_says_that_history_is_gone),
 		cmocka_unit_test(
 			test_capture_passes_the_end_of_a_crashed_binlog),

@@ -1,5 +1,5 @@
-/* The PostgreSQL connector reads: order, resume, marks of our own, identities,
- * and what becomes of odd tables. */
+/* The PostgreSQL connector reads, beyond the suite: large values, identities,
+ * and what becomes of odd tables and of its slot. */
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
@@ -18,129 +18,6 @@
 #include "proto/level.h"
 
 static struct rig rig;
-
-static void test_capture_gives_transactions_in_order(void **state)
-{
-	rig_open(&rig, "orders");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-
-	rig_run(&rig, "insert into t values (1, 'x'), (2, null)");
-	rig_run(&rig, "update t set a = 'y' where id = 2");
-	rig_run(&rig, "delete from t where id = 1");
-	rig_run(&rig, "update t set id = 3");
-	rig_run(&rig, "truncate t");
-
-	rig_expect(&rig, "local put 7 1,\"x\" put 7 2,null\n"
-			 "local put 7 2,\"y\"\n"
-			 "local delete 7 1\n"
-			 "local delete 7 2 put 7 3,\"y\"\n"
-			 "local truncate 7 \n");
-	rig_close(&rig);
-}
-
-static void test_capture_resumes_behind_the_position(void **state)
-{
-	rig_open(&rig, "resume");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t values (1)");
-	rig_expect(&rig, "local put 7 1\n");
-
-	/* Not confirmed, and read again: from where the log stands. */
-	rig_run(&rig, "insert into t values (2)");
-	struct value_buf before = {0};
-	value_buf_put(&before, rig.position.data, rig.position.len);
-	while (rig.n_lines < 1)
-		assert_true(rig_poll(&rig, 1 << 18, 100, NULL) >= 0);
-	rig_clear(&rig);
-	value_buf_free(&rig.position);
-	rig.position = before;
-	rig_run(&rig, "insert into t values (3)");
-	rig_start(&rig, 11);
-	rig_expect(&rig, "local put 7 2\nlocal put 7 3\n");
-	rig_close(&rig);
-}
-
-/* A transaction larger than a batch: parts, each resumable by another owner,
- * and not a change lost or twice. */
-static void test_capture_cuts_and_resumes_within_a_transaction(void **state)
-{
-	char expect[64];
-	struct err e;
-
-	rig_open(&rig, "cut");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t select i, repeat('z', 100) from "
-		      "generate_series(1, 300) i");
-
-	/* Its last part is a whole transaction again. */
-	for (uint64_t epoch = 11; !rig.lines || !strstr(rig.lines, "local");
-	     epoch++) {
-		assert_true(epoch < 100);
-		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
-		rig_start(&rig, epoch); /* killed, taken over */
-	}
-	assert_true(rig.n_lines >= 6);
-	const char *at = rig.lines;
-	for (int i = 1; i <= 300; i++) {
-		snprintf(expect, sizeof expect, "put 7 %d,", i);
-		at = strstr(at, expect);
-		assert_non_null(at);
-		assert_null(strstr(at + 1, expect));
-	}
-	assert_true(strncmp(rig.lines, "part", 4) == 0);
-	rig_clear(&rig);
-	rig_run(&rig, "delete from t where id = 5");
-	rig_expect(&rig, "local delete 7 5\n");
-	rig_close(&rig);
-}
-
-/* Who gets a part can write nothing before the rest has come. */
-static void test_capture_cuts_no_small_transaction(void **state)
-{
-	char sql[128];
-	struct err e;
-
-	rig_open(&rig, "small");
-	rig_run(&rig, "create table t(id int primary key, a text)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	for (int i = 0; i < 40; i++) {
-		snprintf(sql, sizeof sql,
-			 "insert into t select %d + i, repeat('z', 100) from "
-			 "generate_series(1, 10) i",
-			 10 * i);
-		rig_run(&rig, sql);
-	}
-	while (!rig.lines || !strstr(rig.lines, "put 7 400,"))
-		assert_true(rig_poll(&rig, 4096, 1000, &e) >= 0);
-	assert_null(strstr(rig.lines, "part"));
-	rig_close(&rig);
-}
-
-static void test_capture_knows_our_own_writes(void **state)
-{
-	rig_open(&rig, "echo");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-
-	rig_run(&rig, "begin; insert into synod.checkpoint values ("
-		      "'0123456789abcdef0123456789abcdef', 129, 1, 5); "
-		      "insert into t values (1); commit");
-	rig_run(&rig, "begin; update synod.checkpoint set applied_index = "
-		      "6; insert into t values (2); commit");
-	rig_run(&rig, "begin; insert into synod.checkpoint values ("
-		      "'another cluster', 129, 1, 5); insert into t "
-		      "values (3); commit");
-	rig_expect(&rig, "echo 129 5\necho 129 6\nlocal put 7 3\n");
-	rig_close(&rig);
-}
 
 static void test_capture_fills_large_values_or_says_unchanged(void **state)
 {
@@ -267,44 +144,6 @@ static void test_capture_leaves_tables_that_inherit_alone(void **state)
 	rig_close(&rig);
 }
 
-static void test_capture_takes_over_and_fences_the_older(void **state)
-{
-	struct clock clock = clock_system();
-	struct rig old;
-	struct err e;
-
-	rig_open(&rig, "takeover");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	rig_run(&rig, "insert into t values (1)");
-	rig_expect(&rig, "local put 7 1\n");
-
-	/* The old one stands still, as a frozen process, and keeps its slot
-	 * until it is thrown out. */
-	old = rig;
-	rig.capture = NULL;
-	rig.position = (struct value_buf){0};
-	value_buf_put(&rig.position, old.position.data, old.position.len);
-	int64_t before_us = clock_mono_us(&clock);
-	rig_start(&rig, 11);
-	rig_run(&rig, "insert into t values (2)");
-	rig_expect(&rig, "local put 7 2\n");
-	assert_true(clock_mono_us(&clock) - before_us < 1000000);
-
-	/* It wakes, is told, and cannot take the slot back. */
-	int n = 0;
-	while (n >= 0)
-		n = rig_poll(&old, 1 << 18, 100, &e);
-	assert_int_equal(n, ERR_NETWORK);
-	assert_int_equal(rig_try_start(&old, 10, &e), ERR_FENCED);
-	rig_run(&rig, "insert into t values (3)");
-	rig_expect(&rig, "local put 7 3\n");
-	value_buf_free(&old.position);
-	rig_clear(&old);
-	rig_close(&rig);
-}
-
 static void test_capture_says_when_there_is_a_gap(void **state)
 {
 	struct err e;
@@ -375,34 +214,6 @@ static void test_capture_stops_at_a_table_that_changed(void **state)
 	rig_close(&rig);
 }
 
-static void *ring(void *ctx)
-{
-	connector_postgres.capture.interrupt(rig.capture);
-	return NULL;
-}
-
-static void test_capture_can_be_interrupted(void **state)
-{
-	struct clock clock = clock_system();
-	struct thread thread;
-	struct err e;
-
-	rig_open(&rig, "bell");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 7, "t", false);
-	rig_start(&rig, 10);
-	assert_int_equal(rig_poll(&rig, 1 << 18, 10, &e), 0);
-	assert_int_equal(thread_start(&thread, "ring", ring, NULL, &e), 0);
-	int64_t before_us = clock_mono_us(&clock);
-	assert_int_equal(rig_poll(&rig, 1 << 18, 5000, &e), ERR_CLOSED);
-	assert_true(clock_mono_us(&clock) - before_us < 2000000);
-	thread_join(&thread);
-	/* And then it goes on where it was. */
-	rig_run(&rig, "insert into t values (1)");
-	rig_expect(&rig, "local put 7 1\n");
-	rig_close(&rig);
-}
-
 /* WAL of others, in another database: it must not hang on our slot. */
 static void test_capture_lets_idle_databases_go(void **state)
 {
@@ -431,6 +242,45 @@ static void test_capture_lets_idle_databases_go(void **state)
 	rig_close(&rig);
 }
 
+static struct connector_table *begin_two_way(const char *database,
+					     const char *sql)
+{
+	rig_open(&rig, database);
+	rig_run(&rig, sql);
+	struct connector_table *t = rig_plan(&rig, 7, "t", false);
+	t->is_two_way = true;
+	rig_start(&rig, 10);
+	return t;
+}
+
+/* A value that is kept outside of the row is in the old row alone. */
+static void test_before_knows_large_values_that_stayed(void **state)
+{
+	begin_two_way("large",
+		      "create table t(id int primary key, n int, big text); "
+		      "alter table t alter big set storage external; alter "
+		      "table t replica identity full");
+	rig_run(&rig, "insert into t values (1, 1, repeat('q', 9000))"
+		      "; update t set n = 2; update t set big = 'q'");
+	rig_wait(&rig, 1);
+	assert_non_null(strstr(rig.lines, " was 1:1 put"));
+	assert_non_null(strstr(rig.lines, " put 7 1,2,\"q\" was 2:\"qqqq"));
+	rig_close(&rig);
+}
+
+static void test_before_is_untold_without_the_identity(void **state)
+{
+	begin_two_way("identity", "create table t(id int primary key, n int)");
+	rig_run(&rig, "insert into t values (1, 1)");
+	rig_run(&rig, "update t set n = 2");
+	rig_run(&rig, "update t set id = 2");
+	rig_expect(&rig, "local put 7 1,1 new\n"
+			 "local put 7 1,2\n"
+			 "local delete 7 1 moved "
+			 "put 7 2,2 new moved\n");
+	rig_close(&rig);
+}
+
 static int tear_down(void **state)
 {
 	postgres_rig_end();
@@ -440,22 +290,16 @@ static int tear_down(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_capture_gives_transactions_in_order),
-		cmocka_unit_test(test_capture_resumes_behind_the_position),
-		cmocka_unit_test(
-			test_capture_cuts_and_resumes_within_a_transaction),
-		cmocka_unit_test(test_capture_cuts_no_small_transaction),
-		cmocka_unit_test(test_capture_knows_our_own_writes),
+		cmocka_unit_test(test_before_is_untold_without_the_identity),
+		cmocka_unit_test(test_before_knows_large_values_that_stayed),
 		cmocka_unit_test(
 			test_capture_fills_large_values_or_says_unchanged),
 		cmocka_unit_test(test_capture_sees_partitions_by_their_root),
 		cmocka_unit_test(test_capture_takes_care_of_new_partitions),
 		cmocka_unit_test(test_capture_knows_a_row_in_another_partition),
 		cmocka_unit_test(test_capture_leaves_tables_that_inherit_alone),
-		cmocka_unit_test(test_capture_takes_over_and_fences_the_older),
 		cmocka_unit_test(test_capture_says_when_there_is_a_gap),
 		cmocka_unit_test(test_capture_stops_at_a_table_that_changed),
-		cmocka_unit_test(test_capture_can_be_interrupted),
 		cmocka_unit_test(test_capture_lets_idle_databases_go),
 	};
 

@@ -122,26 +122,6 @@ static void test_apply_checkpoint_is_the_fence(void **state)
 	end(&f, new);
 }
 
-/* Our own rows are not captured; the checkpoint is, at its place. */
-static void test_apply_is_an_echo(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_handle *a = begin(&f, people, "p");
-	struct capture_handle *h = fixture_capture(&f, 1, NULL);
-
-	(void)fixture_poll(&f, h, 0);
-	fixture_exec(&f, "INSERT INTO p VALUES (1, 'x', 'one')");
-	person(&f, &r, CHANGE_PUT, 2, "two");
-	expect_written(a, &r, 7, 8);
-	fixture_exec(&f, "INSERT INTO p VALUES (3, 'x', 'three')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"x\", \"one\")] @69:8 "
-			    "[put 1 (3, \"x\", \"three\")]");
-	connector_sqlite.capture.close(h);
-	end(&f, a);
-}
-
 static int64_t key_of(const struct value_buf *change)
 {
 	struct change c;
@@ -676,7 +656,6 @@ int main(void)
 		cmocka_unit_test(test_apply_put_patch_delete),
 		cmocka_unit_test(test_apply_keeps_to_numbers_of_its_own),
 		cmocka_unit_test(test_apply_checkpoint_is_the_fence),
-		cmocka_unit_test(test_apply_is_an_echo),
 		cmocka_unit_test(
 			test_apply_poison_is_named_and_nothing_written),
 		cmocka_unit_test(test_apply_unique_values_are_exchanged),

@@ -22,24 +22,6 @@ static void end(struct fixture *f, struct capture_handle *h)
 	fixture_close(f);
 }
 
-static void test_before_tells_what_was_changed(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, true);
-
-	fixture_exec(&f, "UPDATE p SET n = n + 5");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"a\", 6) was 2:1 "
-			    "put 1 (2, NULL, 7) was 2:2]");
-	fixture_exec(&f, "UPDATE p SET name = 'b', n = NULL WHERE id = 2;"
-			 "UPDATE p SET name = name WHERE id = 1;"
-			 "DELETE FROM p WHERE id = 1");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (2, \"b\", NULL) was 1:null 2:7 "
-			    "put 1 (1, \"a\", 6) was delete 1 {1}]");
-	end(&f, h);
-}
-
 /* REPLACE takes the place of a row without a word, so an insert is not told to
  * be one. */
 static void test_before_says_nothing_of_an_insert(void **state)
@@ -54,18 +36,6 @@ static void test_before_says_nothing_of_an_insert(void **state)
 	assert_string_equal(fixture_poll(&f, h, 1000),
 			    "[put 1 (3, \"c\", 3) put 1 (1, \"d\", 4) "
 			    "put 1 (3, \"c\", 9) was 2:3]");
-	end(&f, h);
-}
-
-static void test_before_tells_of_a_new_key(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, true);
-
-	fixture_exec(&f, "UPDATE p SET id = 7, n = 8 WHERE id = 1");
-	assert_string_equal(
-		fixture_poll(&f, h, 1000),
-		"[delete 1 {1} moved to 7 put 1 (7, \"a\", 8) new moved]");
 	end(&f, h);
 }
 
@@ -202,9 +172,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_before_keeps_records_from_before_where),
-		cmocka_unit_test(test_before_tells_what_was_changed),
 		cmocka_unit_test(test_before_says_nothing_of_an_insert),
-		cmocka_unit_test(test_before_tells_of_a_new_key),
 		cmocka_unit_test(test_before_knows_who_came_into_where),
 		cmocka_unit_test(test_before_replaces_older_triggers),
 		cmocka_unit_test(test_before_passes_over_a_value_that_was_none),

@@ -28,39 +28,6 @@ static void end(struct fixture *f, struct capture_handle *h)
 	fixture_close(f);
 }
 
-static void test_capture_insert_update_delete(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', 'a@x')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"a\", \"a@x\")]");
-	fixture_exec(&f, "UPDATE p SET name = 'b'");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"b\", \"a@x\")]");
-	fixture_exec(&f, "DELETE FROM p");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[delete 1 {1}]");
-	assert_string_equal(fixture_poll(&f, h, 0), "");
-	end(&f, h);
-}
-
-static void test_capture_transaction_stays_whole(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "BEGIN; INSERT INTO p VALUES (1, 'a', NULL);"
-			 "INSERT INTO p VALUES (2, 'b', NULL)");
-	assert_string_equal(fixture_poll(&f, h, 0), "");
-	fixture_exec(&f, "COMMIT");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"a\", NULL) put 1 (2, \"b\", NULL)]");
-	fixture_exec(&f, "BEGIN; DELETE FROM p; ROLLBACK");
-	assert_string_equal(fixture_poll(&f, h, 0), "");
-	end(&f, h);
-}
-
 static void test_capture_key_change_is_delete_and_put(void **state)
 {
 	struct fixture f;
@@ -213,34 +180,6 @@ static void test_capture_row_that_another_trigger_changes(void **state)
 	fixture_exec(&f, "UPDATE p SET name = 'gone'");
 	text = fixture_poll(&f, h, 1000);
 	assert_string_equal(text, "[delete 1 {1}]");
-	end(&f, h);
-}
-
-static void test_capture_large_transaction_is_cut(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
-	int n_parts = 0, n_puts = 0;
-
-	fixture_exec(&f,
-		     "BEGIN; WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT"
-		     " x + 1 FROM c WHERE x < 100) INSERT INTO p SELECT x,"
-		     " 'a name of some length', 'e' || x FROM c; COMMIT");
-	for (;;) {
-		const char *text = fixture_poll_bytes(&f, h, 1000, 1000);
-
-		for (const char *p = text; (p = strstr(p, "put")); p++)
-			n_puts++;
-		/* Whoever goes on elsewhere goes on in the middle. */
-		connector_sqlite.capture.close(h);
-		h = fixture_capture(&f, 1, &f.position);
-		if (text[0] == '[')
-			break;
-		assert_int_equal(text[0], '<');
-		n_parts++;
-	}
-	assert_int_equal(n_puts, 100);
-	assert_in_range(n_parts, 3, 10);
 	end(&f, h);
 }
 
@@ -429,8 +368,6 @@ static void test_capture_names_a_text_that_is_not_utf8(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_capture_insert_update_delete),
-		cmocka_unit_test(test_capture_transaction_stays_whole),
 		cmocka_unit_test(test_capture_key_change_is_delete_and_put),
 		cmocka_unit_test(test_capture_replace_deletes_the_other_row),
 		cmocka_unit_test(test_capture_replace_knows_no_key_to_come),
@@ -438,7 +375,6 @@ int main(void)
 		cmocka_unit_test(test_capture_ignored_conflict_deletes_nothing),
 		cmocka_unit_test(test_capture_cascades),
 		cmocka_unit_test(test_capture_row_that_another_trigger_changes),
-		cmocka_unit_test(test_capture_large_transaction_is_cut),
 		cmocka_unit_test(
 			test_capture_misfit_names_row_and_not_the_value),
 		cmocka_unit_test(test_capture_loads_past_rows_without_a_key),
