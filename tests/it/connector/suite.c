@@ -11,7 +11,7 @@
 
 enum { SUITE_CASES_MAX = 256 };
 
-static const struct CMUnitTest *const subjects[] = {suite_capture};
+static const struct CMUnitTest *const subjects[] = {suite_capture, suite_apply};
 
 struct rig *const rig = &sink.target;
 static uint64_t epoch;

@@ -14,54 +14,6 @@
 
 #include <cmocka.h>
 
-/* The row gets another key, and nothing else. */
-static void sink_add_move(struct change_writer *w, int64_t from, int64_t to)
-{
-	const struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = to},
-		{.state = VALUE_UNCHANGED}};
-	const struct change_row row = {.op = CHANGE_MOVE,
-				       .table_id = 1,
-				       .key = rig_key(&sink.target, to),
-				       .old_key = rig_key(&sink.target, from),
-				       .values = values,
-				       .n_values = 2};
-
-	change_add(w, &row);
-}
-
-static void test_apply_writes_every_kind_of_change(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("kinds", "");
-	sink_begin(&w);
-	for (int64_t id = 1; id <= 6; id++)
-		sink_add(&w, CHANGE_PUT, id, "first");
-	sink_add(&w, CHANGE_PUT, 2, "again");
-	sink_add(&w, CHANGE_PATCH, 3, NULL);
-	sink_add(&w, CHANGE_DELETE, 4, NULL);
-	sink_add(&w, CHANGE_DELETE, 99, NULL);
-	sink_add(&w, CHANGE_DELETE, 5, NULL);
-	sink_add(&w, CHANGE_PUT, 5, "it's \\ back\n");
-	sink_add_move(&w, 6, 60);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("1=first,2=again,3=null,5=it's \\ back\n,60=first");
-	assert_string_equal(
-		rig_text(&sink.target,
-			 "select applied_index from _synod_checkpoint"),
-		"1");
-
-	sink_begin(&w);
-	const struct change_row all = {.op = CHANGE_TRUNCATE, .table_id = 1};
-	change_add(&w, &all);
-	sink_add(&w, CHANGE_PUT, 8, "");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("8=");
-	sink_close();
-}
-
 /* To empty a table takes as long as it is large: longer than any other call may
  * take, and whoever gives up on it never gets behind it. */
 static void test_apply_waits_while_a_table_is_emptied(void **state)
@@ -82,101 +34,6 @@ static void test_apply_waits_while_a_table_is_emptied(void **state)
 	change_add(&w, &all);
 	sink_must(sink_write(sink.apply, &w, true, &rejects));
 	sink_expect_rows("");
-	sink_close();
-}
-
-static void test_apply_reads_leave_or_win(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("d_reads", "");
-	rig_run(&sink.target, "insert into t values (1, 'same'), (2, 'mine')");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 1, "same");
-	sink_add(&w, CHANGE_READ, 2, "theirs");
-	sink_add(&w, CHANGE_READ, 3, "new");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[0].verdict, APPLY_DIFFERS);
-	struct change c;
-	struct value values[2];
-	struct value_buf *there = &rejects.list[0].existing;
-	assert_int_equal(
-		change_decode((struct bytes){there->data, there->len}, &c), 0);
-	assert_int_equal(change_values(&c, values), 0);
-	assert_memory_equal(values[1].bytes.data, "mine", 4);
-	apply_rejects_clear(&rejects);
-	sink_expect_rows("1=same,2=mine");
-
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 1, "same");
-	sink_add(&w, CHANGE_READ, 3, "new");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 2, "theirs");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("1=same,2=theirs,3=new");
-	sink_close();
-}
-
-/* A row that was looked for at the source, and was not there. */
-static void test_apply_absent_reports_or_deletes(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("absent", "");
-	rig_run(&sink.target, "insert into t values (1, 'mine'), (2, 'too')");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_ABSENT, 7, NULL);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_ABSENT, 7, NULL);
-	sink_add(&w, CHANGE_ABSENT, 1, NULL);
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[0].verdict, APPLY_DIFFERS);
-	assert_true(rejects.list[0].existing.len > 0);
-	apply_rejects_clear(&rejects);
-	sink_begin(&w);
-	sink_add(&w, CHANGE_ABSENT, 1, NULL);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("2=too");
-	sink_close();
-}
-
-static void test_apply_names_all_rows_that_are_refused(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("poison", ", check (a <> 'bad'), unique (a)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "good");
-	sink_add(&w, CHANGE_PUT, 2, "bad");
-	sink_add(&w, CHANGE_PATCH, 9, "not there");
-	sink_add(&w, CHANGE_PUT, 4, "fine");
-	sink_add(&w, CHANGE_PUT, 5, "good");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 3);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[1].row, 2);
-	assert_int_equal(rejects.list[2].row, 4);
-	assert_non_null(strcasestr(rejects.list[0].text, "constraint"));
-	assert_non_null(strstr(rejects.list[1].text, "not there"));
-	assert_non_null(strstr(rejects.list[2].text, "Duplicate entry"));
-	apply_rejects_clear(&rejects);
-	sink_expect_rows("");
-	/* Without them the same session goes on. */
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "good");
-	sink_add(&w, CHANGE_DELETE, 77, NULL);
-	sink_add(&w, CHANGE_PUT, 4, "fine");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("1=good,4=fine");
 	sink_close();
 }
 
@@ -458,40 +315,6 @@ static void test_apply_lives_with_warnings(void **state)
 	sink_close();
 }
 
-static void test_apply_takes_a_group_in_several_calls(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("calls", ", unique (a)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "one");
-	sink_must(sink_write_piece(sink.apply, &w, SINK_FIRST, &rejects));
-	sink_expect_rows("");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 2, "two");
-	sink_must(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects));
-	sink_expect_rows("1=one,2=two");
-	/* An error in a later call undoes all of it. */
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 3, "three");
-	sink_must(sink_write_piece(sink.apply, &w, SINK_FIRST, &rejects));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 4, "four");
-	sink_add(&w, CHANGE_PUT, 5, "one");
-	assert_int_equal(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects),
-			 ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	apply_rejects_clear(&rejects);
-	sink_expect_rows("1=one,2=two");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 4, "four");
-	assert_true(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects) != 0);
-	sink_expect_rows("1=one,2=two");
-	sink_close();
-}
-
 static int64_t insert_three(void)
 {
 	rig_run(&sink.target, "insert into t (a) values (uuid()), "
@@ -645,14 +468,33 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	sink_close();
 }
 
+static void test_apply_goes_on_with_no_group_that_was_undone(void **state)
+{
+	struct apply_rejects rejects;
+	struct change_writer w;
+
+	sink_open("calls", ", check (a <> 'bad')");
+	sink_begin(&w);
+	sink_add(&w, CHANGE_PUT, 3, "three");
+	sink_must(sink_write_piece(sink.apply, &w, SINK_FIRST, &rejects));
+	sink_begin(&w);
+	sink_add(&w, CHANGE_PUT, 5, "bad");
+	assert_int_equal(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects),
+			 ERR_DATA);
+	apply_rejects_clear(&rejects);
+	sink_begin(&w);
+	sink_add(&w, CHANGE_PUT, 4, "four");
+	assert_true(sink_write_piece(sink.apply, &w, SINK_LAST, &rejects) != 0);
+	sink_expect_rows("");
+	sink_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_apply_writes_every_kind_of_change),
+		cmocka_unit_test(
+			test_apply_goes_on_with_no_group_that_was_undone),
 		cmocka_unit_test(test_apply_waits_while_a_table_is_emptied),
-		cmocka_unit_test(test_apply_reads_leave_or_win),
-		cmocka_unit_test(test_apply_absent_reports_or_deletes),
-		cmocka_unit_test(test_apply_names_all_rows_that_are_refused),
 		cmocka_unit_test(test_apply_refuses_rows_without_a_new_column),
 		cmocka_unit_test(test_apply_never_writes_over_another_row),
 		cmocka_unit_test(test_apply_tells_a_row_that_stays_as_it_was),
@@ -666,7 +508,6 @@ int main(void)
 		cmocka_unit_test(test_apply_parts_a_bad_row_from_a_bad_server),
 		cmocka_unit_test(test_apply_knows_a_column_that_was_made_wider),
 		cmocka_unit_test(test_apply_lives_with_warnings),
-		cmocka_unit_test(test_apply_takes_a_group_in_several_calls),
 		cmocka_unit_test(test_apply_writes_many_and_large_rows),
 		cmocka_unit_test(test_apply_keeps_to_numbers_of_its_own),
 		cmocka_unit_test(test_apply_writes_enums_without_a_label),

@@ -115,29 +115,6 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 	sink_close();
 }
 
-static void test_apply_says_when_the_table_changed(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("drift", "");
-	rig_run(&sink.target, "alter table t drop column a");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-			 ERR_SCHEMA);
-	assert_non_null(strstr(sink.why.text, "table t"));
-	struct apply_handle *again = NULL;
-	assert_int_equal(sink_open_apply(11, &again), ERR_SCHEMA);
-	rig_run(&sink.target, "alter table t add column a varchar(100)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	sink_must(sink_open_apply(12, &again));
-	sink_must(sink_write(again, &w, true, &rejects));
-	connector_mariadb.apply.close(again);
-	sink_close();
-}
-
 struct blocked {
 	struct thread thread;
 	struct apply_handle *handle;
@@ -280,7 +257,6 @@ int main(void)
 		cmocka_unit_test(test_apply_fences_an_older_epoch),
 		cmocka_unit_test(test_apply_ends_an_owner_that_stands_still),
 		cmocka_unit_test(test_apply_ends_nobody_of_another_account),
-		cmocka_unit_test(test_apply_says_when_the_table_changed),
 		cmocka_unit_test(test_apply_can_be_interrupted),
 		cmocka_unit_test(test_apply_tasks_may_begin_together),
 		cmocka_unit_test(test_apply_survives_a_restart_of_the_server),

@@ -19,119 +19,6 @@
 #include "base/thread.h"
 #include "connectors/postgres/apply.h"
 
-/* -- tests -----------------------------------------------------------------
- */
-static void test_apply_reads_leave_or_win(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("reads", "");
-	rig_run(&sink.target, "insert into t values (1, 'same'), (2, 'mine')");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 1, "same");
-	sink_add(&w, CHANGE_READ, 2, "theirs");
-	sink_add(&w, CHANGE_READ, 3, "new");
-	assert_int_equal(sink_write(sink.apply, &w, false, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[0].verdict, APPLY_DIFFERS);
-	struct change c;
-	struct value values[2];
-	struct value_buf *there = &rejects.list[0].existing;
-	assert_int_equal(
-		change_decode((struct bytes){there->data, there->len}, &c), 0);
-	assert_int_equal(change_values(&c, values), 0);
-	assert_memory_equal(values[1].bytes.data, "mine", 4);
-	apply_rejects_clear(&rejects);
-	sink_expect("select count(*) from t", "2");
-
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 1, "same");
-	sink_add(&w, CHANGE_READ, 3, "new");
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_READ, 2, "theirs");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("select string_agg(a, ',' order by "
-		    "id) from t",
-		    "same,theirs,new");
-	sink_close();
-}
-
-static void test_apply_tells_rows_that_should_be_absent(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("absent", "");
-	rig_run(&sink.target, "insert into t values (1, 'mine'), (2, 'two')");
-	for (int n_more = 0; n_more < 60; n_more += 50) { /* and in sets */
-		sink_begin(&w);
-		for (int i = 0; i < n_more; i++)
-			sink_add(&w, CHANGE_PUT, 100 + i, "more");
-		sink_add(&w, CHANGE_ABSENT, 1, NULL);
-		sink_add(&w, CHANGE_ABSENT, 9, NULL);
-		assert_int_equal(sink_write(sink.apply, &w, false, &rejects),
-				 ERR_DATA);
-		assert_int_equal(rejects.n, 1);
-		assert_int_equal(rejects.list[0].row, n_more);
-		assert_int_equal(rejects.list[0].verdict, APPLY_DIFFERS);
-		struct change c;
-		const struct value_buf *there = &rejects.list[0].existing;
-		assert_int_equal(
-			change_decode((struct bytes){there->data, there->len},
-				      &c),
-			0);
-		assert_int_equal(c.op, CHANGE_READ);
-		assert_int_equal(c.n_values, 2);
-		apply_rejects_clear(&rejects);
-	}
-	sink_expect("select count(*) from t", "2");
-
-	sink_begin(&w);
-	sink_add(&w, CHANGE_ABSENT, 9, NULL);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_ABSENT, 1, NULL);
-	sink_add(&w, CHANGE_ABSENT, 9, NULL);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("select string_agg(a, ',') from t", "two");
-	sink_close();
-}
-
-static void test_apply_names_all_rows_that_are_refused(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("poison", " check (a <> 'bad'), unique (a)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "good");
-	sink_add(&w, CHANGE_PUT, 2, "bad");
-	sink_add(&w, CHANGE_PATCH, 9, "not there");
-	sink_add(&w, CHANGE_PUT, 4, "fine");
-	sink_add(&w, CHANGE_PUT, 5, "good");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 3);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[1].row, 2);
-	assert_int_equal(rejects.list[2].row, 4);
-	assert_non_null(strstr(rejects.list[0].text, "check constraint"));
-	assert_non_null(strstr(rejects.list[1].text, "not there"));
-	assert_non_null(strstr(rejects.list[2].text, "duplicate key"));
-	apply_rejects_clear(&rejects);
-	sink_expect("select count(*) from t", "0");
-	/* Without them the same session goes on. */
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "good");
-	sink_add(&w, CHANGE_DELETE, 77, NULL);
-	sink_add(&w, CHANGE_PUT, 4, "fine");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect("select count(*) from t", "2");
-	sink_close();
-}
-
 static void test_apply_names_rows_of_deferred_constraints(void **state)
 {
 	struct apply_rejects rejects;
@@ -497,29 +384,6 @@ static void test_apply_gives_way_to_the_application(void **state)
 	sink_close();
 }
 
-static void test_apply_says_when_the_table_changed(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("drift", "");
-	rig_run(&sink.target, "alter table t drop column a");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-			 ERR_SCHEMA);
-	assert_non_null(strstr(sink.why.text, "public.t"));
-	struct apply_handle *again = NULL;
-	assert_int_equal(sink_open_apply(11, &again), ERR_SCHEMA);
-	rig_run(&sink.target, "alter table t add column a text");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	sink_must(sink_open_apply(12, &again));
-	sink_must(sink_write(again, &w, true, &rejects));
-	connector_postgres.apply.close(again);
-	sink_close();
-}
-
 static void test_apply_survives_a_restart_of_the_server(void **state)
 {
 	struct apply_rejects rejects;
@@ -633,9 +497,6 @@ static void test_apply_tasks_may_begin_together(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_apply_reads_leave_or_win),
-		cmocka_unit_test(test_apply_tells_rows_that_should_be_absent),
-		cmocka_unit_test(test_apply_names_all_rows_that_are_refused),
 		cmocka_unit_test(test_apply_names_rows_of_deferred_constraints),
 		cmocka_unit_test(test_apply_says_what_to_grant),
 		cmocka_unit_test(
@@ -649,7 +510,6 @@ int main(void)
 		cmocka_unit_test(test_apply_fences_an_older_epoch),
 		cmocka_unit_test(test_apply_ends_an_owner_that_stands_still),
 		cmocka_unit_test(test_apply_gives_way_to_the_application),
-		cmocka_unit_test(test_apply_says_when_the_table_changed),
 		cmocka_unit_test(test_apply_keeps_what_was_flushed),
 		cmocka_unit_test(test_apply_tasks_may_begin_together),
 		cmocka_unit_test(test_apply_survives_a_restart_of_the_server),

@@ -50,60 +50,6 @@ static void expect_checkpoint(const char *index)
 	sink_expect("select applied_index from synod.checkpoint", index);
 }
 
-static void test_pieces_are_seen_at_the_end_and_together(void **state)
-{
-	sink_open("together", "");
-	sink_must(write_piece(1, 100, SINK_FIRST));
-	sink_expect(all_rows, "0,0");
-	expect_checkpoint("0");
-	sink_must(write_piece(101, 3, SINK_NEXT));
-	sink_must(write_piece(50, 100, SINK_NEXT)); /* the same rows again */
-	sink_expect(all_rows, "0,0");
-	expect_checkpoint("0");
-	sink_must(write_piece(200, 1, SINK_LAST));
-	sink_expect(all_rows, "150,11375");
-	expect_checkpoint("1");
-	/* And what follows is a transaction like any other. */
-	sink_must(write_piece(1000, 1, SINK_FIRST));
-	sink_must(write_piece(1001, 20, SINK_LAST));
-	sink_expect("select count(*) from t", "171");
-	expect_checkpoint("2");
-	sink_close();
-}
-
-static void test_pieces_name_the_rows_of_the_call_that_is_refused(void **state)
-{
-	static const int sizes[] = {3, 100}; /* row by row, and as a set */
-
-	sink_open("refused", " check (a <> 'bad')");
-	for (size_t i = 0; i < 2; i++) {
-		struct apply_rejects rejects;
-		struct change_writer w;
-		int n = sizes[i];
-		sink_must(write_piece(1, n, SINK_FIRST));
-		sink_must(write_piece(1 + n, n, SINK_NEXT));
-		add_rows(&w, 1000, n);
-		sink_add(&w, CHANGE_PUT, 5000, "bad");
-		sink_add(&w, CHANGE_PATCH, 1, "of the first call");
-		sink_add(&w, CHANGE_PATCH, 6000, "not there");
-		assert_int_equal(
-			sink_write_piece(sink.apply, &w, SINK_NEXT, &rejects),
-			ERR_DATA);
-		assert_int_equal(rejects.n, 2);
-		assert_int_equal(rejects.list[0].row, n);
-		assert_int_equal(rejects.list[1].row, n + 2);
-		assert_non_null(strstr(rejects.list[1].text, "not there"));
-		apply_rejects_clear(&rejects);
-		sink_expect(all_rows, "0,0");
-		expect_checkpoint("0");
-	}
-	/* The session is whole: without them it is written. */
-	sink_must(write_piece(1, 10, SINK_FIRST));
-	sink_must(write_piece(11, 10, SINK_LAST));
-	sink_expect(all_rows, "20,210");
-	sink_close();
-}
-
 /* What cannot be sent is refused without the rows of the calls before being
  * lost in the search. */
 static void test_pieces_refuse_a_text_with_a_nul(void **state)
@@ -252,18 +198,6 @@ static void test_pieces_are_gone_when_the_connection_breaks(void **state)
 	sink_close();
 }
 
-/* A caller that gives up begins anew. */
-static void test_pieces_may_be_given_up(void **state)
-{
-	sink_open("given_up", "");
-	sink_must(write_piece(1, 100, SINK_FIRST));
-	sink_must(write_piece(500, 10, SINK_FIRST));
-	sink_must(write_piece(510, 10, SINK_LAST));
-	sink_expect(all_rows, "20,10190");
-	expect_checkpoint("1");
-	sink_close();
-}
-
 /* Nothing is kept of a call once it is over. */
 static void test_pieces_need_no_memory_of_those_before(void **state)
 {
@@ -290,9 +224,6 @@ static void test_pieces_need_no_memory_of_those_before(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_pieces_are_seen_at_the_end_and_together),
-		cmocka_unit_test(
-			test_pieces_name_the_rows_of_the_call_that_is_refused),
 		cmocka_unit_test(test_pieces_refuse_a_text_with_a_nul),
 		cmocka_unit_test(
 			test_pieces_leave_deferred_constraints_to_the_end),
@@ -301,7 +232,6 @@ int main(void)
 		cmocka_unit_test(test_pieces_outlast_the_settings_of_the_role),
 		cmocka_unit_test(
 			test_pieces_are_gone_when_the_connection_breaks),
-		cmocka_unit_test(test_pieces_may_be_given_up),
 		cmocka_unit_test(test_pieces_need_no_memory_of_those_before),
 	};
 

@@ -66,31 +66,6 @@ static void end(struct fixture *f, struct apply_handle *h)
 	fixture_close(f);
 }
 
-static void test_apply_put_patch_delete(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-
-	person(&f, &r, CHANGE_PUT, 1, "a");
-	person(&f, &r, CHANGE_PUT, 2, "b");
-	person(&f, &r, CHANGE_PUT, 1, "c");
-	person(&f, &r, CHANGE_DELETE, 2, "");
-	person(&f, &r, CHANGE_DELETE, 3, ""); /* not there: nothing */
-	expect_written(h, &r, 10, 20);
-	assert_string_equal(fixture_query(&f, "SELECT group_concat(id || code)"
-					      " FROM p"),
-			    "1c");
-	struct value v[] = {
-		fixture_int(1), {.state = VALUE_UNCHANGED}, fixture_str("d")};
-	struct rows patch = {.n = 1};
-	patch.list[0] = fixture_row(&f, &f.tables[0], CHANGE_PATCH, v);
-	expect_written(h, &patch, 20, 21);
-	assert_string_equal(fixture_query(&f, "SELECT name || code FROM p"),
-			    "xd");
-	end(&f, h);
-}
-
 static void test_apply_checkpoint_is_the_fence(void **state)
 {
 	struct fixture f;
@@ -120,59 +95,6 @@ static void test_apply_checkpoint_is_the_fence(void **state)
 	expect_written(new, &r, 20, 30);
 	connector_sqlite.apply.close(old);
 	end(&f, new);
-}
-
-static int64_t key_of(const struct value_buf *change)
-{
-	struct change c;
-	struct value key;
-
-	assert_int_equal(
-		change_decode((struct bytes){change->data, change->len}, &c),
-		0);
-	assert_int_equal(change_key_values(c.key, &key, 1), 1);
-	return key.i64;
-}
-
-static void test_apply_poison_is_named_and_nothing_written(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_rejects rejects = {0};
-	struct apply_handle *h =
-		begin(&f,
-		      "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
-		      " code TEXT UNIQUE CHECK (code <> 'bad'))",
-		      "p");
-
-	fixture_exec(&f, "INSERT INTO p VALUES (9, 'x', 'taken')");
-	person(&f, &r, CHANGE_PUT, 1, "a");
-	person(&f, &r, CHANGE_PUT, 2, "bad");
-	person(&f, &r, CHANGE_PUT, 3, "taken");
-	person(&f, &r, CHANGE_PATCH, 4, "not there");
-	person(&f, &r, CHANGE_PUT, 5, "e");
-	assert_int_equal(write_rows(h, &r, 1, 2, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 3);
-	bool is_named[16] = {0};
-	for (size_t i = 0; i < rejects.n; i++) {
-		is_named[rejects.list[i].row] = true;
-		assert_int_equal(rejects.list[i].verdict, APPLY_REFUSED);
-		assert_true(rejects.list[i].text[0] != '\0');
-		/* Who has the value that must be unique is told. */
-		const struct value_buf *there = &rejects.list[i].existing;
-		assert_int_equal(there->len > 0, rejects.list[i].row == 2);
-		if (there->len)
-			assert_int_equal(key_of(there), 9);
-	}
-	assert_true(is_named[1] && is_named[2] && is_named[3]);
-	apply_rejects_clear(&rejects);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 1);
-	/* Without them it goes through: the checkpoint stood still. */
-	struct rows rest = {0};
-	rest.list[rest.n++] = r.list[0];
-	rest.list[rest.n++] = r.list[4];
-	expect_written(h, &rest, 1, 2);
-	end(&f, h);
 }
 
 static void test_apply_unique_values_are_exchanged(void **state)
@@ -346,8 +268,7 @@ static int write_call(struct apply_handle *h, const struct rows *r,
 	return connector_sqlite.apply.write(h, &g, out, e);
 }
 
-static const struct call FIRST = {false, true}, MIDDLE = {true, true},
-			 LAST = {true, false};
+static const struct call FIRST = {false, true}, LAST = {true, false};
 
 static void expect_call(struct apply_handle *h, const struct rows *r,
 			const struct call *call)
@@ -357,49 +278,6 @@ static void expect_call(struct apply_handle *h, const struct rows *r,
 
 	if (write_call(h, r, call, &rejects, &e))
 		fail_msg("%s", e.text);
-}
-
-static void test_apply_pieces_are_one_transaction(void **state)
-{
-	struct fixture f;
-	struct rows one = {0}, two = {0}, none = {0};
-	struct apply_handle *a = begin(&f, people, "p");
-	struct capture_handle *h = fixture_capture(&f, 1, NULL);
-
-	(void)fixture_poll(&f, h, 0);
-	person(&f, &one, CHANGE_PUT, 1, "a");
-	person(&f, &two, CHANGE_PUT, 2, "b");
-	expect_call(a, &one, &FIRST);
-	expect_call(a, &two, &MIDDLE);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 0);
-	expect_call(a, &none, &LAST);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 2);
-	assert_string_equal(fixture_poll(&f, h, 1000), "@69:20");
-	connector_sqlite.capture.close(h);
-	end(&f, a);
-}
-
-static void test_apply_pieces_are_undone_with_one_of_them(void **state)
-{
-	struct fixture f;
-	struct rows one = {0}, bad = {0};
-	struct apply_rejects rejects = {0};
-	struct err e = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-
-	person(&f, &one, CHANGE_PUT, 1, "a");
-	person(&f, &bad, CHANGE_PUT, 2, "b");
-	person(&f, &bad, CHANGE_PUT, 3, "a"); /* has another's code */
-	expect_call(h, &one, &FIRST);
-	assert_int_equal(write_call(h, &bad, &MIDDLE, &rejects, &e), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	apply_rejects_clear(&rejects);
-	bad.n = 1;
-	expect_call(h, &one, &FIRST); /* from its beginning */
-	expect_call(h, &bad, &LAST);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 2);
-	end(&f, h);
 }
 
 static void test_apply_pieces_go_with_their_owner(void **state)
@@ -442,67 +320,6 @@ static void test_apply_pieces_keep_foreign_keys(void **state)
 	expect_call(h, &one, &FIRST);
 	expect_call(h, &two, &LAST);
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 3);
-	end(&f, h);
-}
-
-static void test_apply_read_inserts_keeps_or_differs(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_rejects rejects = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "INSERT INTO p VALUES (1, 'x', 'same'),"
-			 " (2, 'x', 'here')");
-	person(&f, &r, CHANGE_READ, 1, "same");
-	person(&f, &r, CHANGE_READ, 2, "there");
-	person(&f, &r, CHANGE_READ, 3, "new");
-	assert_int_equal(write_rows(h, &r, 1, 2, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 1);
-	assert_int_equal(rejects.list[0].verdict, APPLY_DIFFERS);
-	struct change c;
-	struct value v[3];
-	assert_int_equal(
-		change_decode((struct bytes){rejects.list[0].existing.data,
-					     rejects.list[0].existing.len},
-			      &c),
-		0);
-	assert_int_equal(c.op, CHANGE_READ);
-	assert_int_equal(change_values(&c, v), 0);
-	assert_memory_equal(v[2].bytes.data, "here", 4);
-	apply_rejects_clear(&rejects);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 2);
-	r.list[1].is_authority = true;
-	expect_written(h, &r, 1, 2);
-	assert_string_equal(fixture_query(&f, "SELECT group_concat(code)"
-					      " FROM (SELECT * FROM p"
-					      " ORDER BY id)"),
-			    "same,there,new");
-	end(&f, h);
-}
-
-static void test_apply_truncate_and_move(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "INSERT INTO p VALUES (1, 'x', 'a'), (2, 'x', 'b')");
-	person(&f, &r, CHANGE_MOVE, 5, "moved");
-	struct value old[] = {fixture_int(2)};
-	struct value_buf key = {0};
-	change_key(&key, old, 1);
-	r.list[0].change.old_key = (struct bytes){key.data, key.len};
-	expect_written(h, &r, 1, 2);
-	assert_string_equal(fixture_query(&f, "SELECT group_concat(id || code)"
-					      " FROM p"),
-			    "1a,5moved");
-	value_buf_free(&key);
-	r.list[0].change =
-		(struct change){.op = CHANGE_TRUNCATE, .table_id = 1};
-	expect_written(h, &r, 2, 3);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 0);
 	end(&f, h);
 }
 
@@ -587,27 +404,6 @@ static void test_apply_interrupt_ends_the_wait(void **state)
 	end(&f, h);
 }
 
-static void test_apply_column_that_went_is_schema(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-	struct apply_group g = {.rows = r.list, .from_index = 1, .to_index = 2};
-	struct apply_rejects rejects = {0};
-	struct err e = {0};
-
-	person(&f, &r, CHANGE_PUT, 1, "a");
-	g.n = r.n;
-	fixture_exec(&f, "ALTER TABLE p RENAME COLUMN name TO label");
-	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
-			 ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "\"p\""));
-	fixture_exec(&f, "DROP TABLE p");
-	assert_int_equal(connector_sqlite.apply.write(h, &g, &rejects, &e),
-			 ERR_SCHEMA);
-	end(&f, h);
-}
-
 /* Rows of another side take AUTOINCREMENT along to where that side goes on
  * itself. */
 static void test_apply_keeps_to_numbers_of_its_own(void **state)
@@ -653,27 +449,19 @@ static void test_apply_keeps_to_numbers_of_its_own(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_apply_put_patch_delete),
 		cmocka_unit_test(test_apply_keeps_to_numbers_of_its_own),
 		cmocka_unit_test(test_apply_checkpoint_is_the_fence),
-		cmocka_unit_test(
-			test_apply_poison_is_named_and_nothing_written),
 		cmocka_unit_test(test_apply_unique_values_are_exchanged),
 		cmocka_unit_test(test_apply_exchanges_only_what_it_brings),
 		cmocka_unit_test(test_apply_tells_a_rival_as_it_was),
 		cmocka_unit_test(test_apply_leaves_a_value_to_who_keeps_it),
 		cmocka_unit_test(test_apply_foreign_keys_hold_at_the_commit),
-		cmocka_unit_test(test_apply_pieces_are_one_transaction),
-		cmocka_unit_test(test_apply_pieces_are_undone_with_one_of_them),
 		cmocka_unit_test(test_apply_pieces_go_with_their_owner),
 		cmocka_unit_test(test_apply_pieces_keep_foreign_keys),
-		cmocka_unit_test(test_apply_read_inserts_keeps_or_differs),
-		cmocka_unit_test(test_apply_truncate_and_move),
 		cmocka_unit_test(test_apply_refuses_what_sqlite_would_change),
 		cmocka_unit_test(test_apply_survives_a_rollback_of_the_target),
 		cmocka_unit_test(test_apply_waits_for_a_writer_only_so_long),
 		cmocka_unit_test(test_apply_interrupt_ends_the_wait),
-		cmocka_unit_test(test_apply_column_that_went_is_schema),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
