@@ -11,7 +11,8 @@
 
 enum { SUITE_CASES_MAX = 256 };
 
-static const struct CMUnitTest *const subjects[] = {suite_capture, suite_apply};
+static const struct CMUnitTest *const subjects[] = {suite_capture, suite_apply,
+						    suite_fence};
 
 struct rig *const rig = &sink.target;
 static uint64_t epoch;

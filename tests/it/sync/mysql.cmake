@@ -9,7 +9,7 @@ synod_test(sync.my_side LABELS it TIMEOUT 300
   SOURCES my_side_test.c NEEDS synod_my_server synod_sides)
 
 foreach(noun altered apply capture differential evolve load missed names
-        owners preflight roundtrip played takeover told values xa)
+        preflight roundtrip played takeover told values xa)
   synod_test(sync.mysql_${noun} LABELS it TIMEOUT 300
     SOURCES mysql_${noun}_test.c NEEDS synod_mysql_rig)
 endforeach()
@@ -45,15 +45,15 @@ foreach(noun capture load values xa)
 endforeach()
 synod_test_mysql(sync.mysql8_preflight test_sync_mysql_preflight LABELS it
   FILTER "test_preflight_g*")
-foreach(noun altered apply charsets evolve missed owners preflight roundtrip
+foreach(noun altered apply charsets evolve missed preflight roundtrip
         takeover)
   synod_test_mysql(sync.mysql8_${noun}_nightly test_sync_mysql_${noun}
     LABELS it nightly)
 endforeach()
 
 foreach(version 80 9)
-  foreach(noun altered apply capture evolve load missed owners preflight
-          roundtrip takeover values xa)
+  foreach(noun altered apply capture evolve load missed preflight roundtrip
+          takeover values xa)
     synod_test_mysql(sync.mysql${version}_${noun}_nightly test_sync_mysql_${noun}
       LABELS it nightly SERVER mysql${version}/bin/mysqld)
   endforeach()
@@ -63,7 +63,7 @@ endforeach()
 synod_test_mysql(sync.mariadb11_xa test_sync_mysql_xa LABELS it
   SERVER mariadb11/bin/mariadbd)
 foreach(noun altered apply capture charsets differential evolve load missed
-        names owners preflight roundtrip takeover told values)
+        names preflight roundtrip takeover told values)
   synod_test_mysql(sync.mariadb11_${noun}_nightly test_sync_mysql_${noun}
     LABELS it nightly SERVER mariadb11/bin/mariadbd)
 endforeach()

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,6 +14,10 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <mysql.h>
+
+#include "base/clock.h"
+#include "base/thread.h"
 
 /* To empty a table takes as long as it is large: longer than any other call may
  * take, and whoever gives up on it never gets behind it. */
@@ -489,9 +494,110 @@ static void test_apply_goes_on_with_no_group_that_was_undone(void **state)
 	sink_close();
 }
 
+struct blocked {
+	struct thread thread;
+	struct apply_handle *handle;
+	int error;
+	struct err why;
+};
+
+static void *blocked_run(void *ctx)
+{
+	struct blocked *b = ctx;
+	struct apply_rejects rejects;
+	struct rig_group g;
+	struct change_writer w;
+
+	sink_begin(&w);
+	sink_add(&w, CHANGE_PUT, 1, "late");
+	change_end(&w);
+	rig_group(&sink.target, (struct bytes){w.buf.data, w.buf.len}, true,
+		  &g);
+	g.group.to_index = 1;
+	b->error = connector_mariadb.apply.write(b->handle, &g.group, &rejects,
+						 &b->why);
+	free(g.rows);
+	change_writer_free(&w);
+	return NULL;
+}
+
+static void test_apply_can_be_interrupted(void **state)
+{
+	struct clock clock = clock_system();
+	struct blocked b = {0};
+	struct err e;
+
+	sink_open("interrupt", "");
+	rig_run(&sink.target, "insert into t values (1, 'held')");
+	b.handle = sink.apply;
+	/* The administrator holds the row, and waits for it to be known. */
+	MYSQL *c = mysql_init(NULL);
+	assert_non_null(mysql_real_connect(
+		c, NULL, MY_SERVER_USER, "", sink.target.database, 0,
+		my_server_socket(sink.target.server), 0));
+	assert_int_equal(mysql_query(c, "begin"), 0);
+	assert_int_equal(mysql_query(c, "update t set a = 'mine'"), 0);
+	sink_must(thread_start(&b.thread, "blocked", blocked_run, &b, &e));
+	/* The server looks for new waits only if nobody asked for 100 ms. */
+	const struct timespec nap = {.tv_nsec = 150000000};
+	int64_t end_us = clock_mono_us(&clock) + 4000000;
+	do {
+		nanosleep(&nap, NULL);
+		assert_true(clock_mono_us(&clock) < end_us);
+	} while (strcmp(rig_text(&sink.target,
+				 "select count(*) from "
+				 "information_schema.innodb_trx where "
+				 "trx_state = 'LOCK WAIT'"),
+			"1") != 0);
+	int64_t before_us = clock_mono_us(&clock);
+	connector_mariadb.apply.interrupt(sink.apply);
+	thread_join(&b.thread);
+	if (b.error != ERR_CLOSED)
+		fail_msg("%s: %s", err_name(b.error), b.why.text);
+	assert_true(clock_mono_us(&clock) - before_us < 1000000);
+	mysql_close(c);
+	sink_expect_rows("1=held");
+	sink_close();
+}
+
+/* Its number stands in the checkpoint, as it may behind a restart. */
+static void test_apply_ends_nobody_of_another_account(void **state)
+{
+	static const char let_go[] = "do sleep(2); commit";
+	struct apply_handle *newer = NULL;
+	MYSQL *other = mysql_init(NULL);
+
+	sink_open("stranger", "");
+	rig_run(&sink.target, "grant super, process on *.* to u_stranger");
+	assert_non_null(mysql_real_connect(
+		other, NULL, MY_SERVER_USER, "", "stranger", 0,
+		my_server_socket(sink.target.server), CLIENT_MULTI_STATEMENTS));
+	assert_int_equal(mysql_query(other, "update _synod_checkpoint set "
+					    "session = connection_id()"),
+			 0);
+	assert_int_equal(mysql_query(other, "begin"), 0);
+	assert_int_equal(
+		mysql_query(other,
+			    "update _synod_checkpoint set epoch = epoch"),
+		0);
+	assert_int_equal(mysql_send_query(other, let_go, sizeof let_go - 1), 0);
+
+	int error = sink_open_apply(11, &newer);
+
+	assert_true(error == 0 || error == ERR_BUSY);
+	assert_int_equal(mysql_read_query_result(other), 0);
+	assert_int_equal(mysql_next_result(other), 0);
+	mysql_close(other);
+	if (newer)
+		connector_mariadb.apply.close(newer);
+	sink_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_apply_ends_nobody_of_another_account),
+		cmocka_unit_test(test_apply_can_be_interrupted),
 		cmocka_unit_test(
 			test_apply_goes_on_with_no_group_that_was_undone),
 		cmocka_unit_test(test_apply_waits_while_a_table_is_emptied),

@@ -16,7 +16,6 @@
 #include <libpq-fe.h>
 
 #include "base/clock.h"
-#include "base/thread.h"
 #include "connectors/postgres/apply.h"
 
 static void test_apply_names_rows_of_deferred_constraints(void **state)
@@ -278,39 +277,6 @@ static void test_apply_keeps_few_statements(void **state)
 	sink_close();
 }
 
-static void test_apply_fences_an_older_epoch(void **state)
-{
-	struct apply_handle *newer;
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("fence", "");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "old");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_must(sink_open_apply(11, &newer));
-	assert_int_equal(sink.applied, 1);
-
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 2, "zombie");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-			 ERR_FENCED);
-	sink_expect("select count(*) from t", "1");
-	/* Nor may a place be left out or written twice. */
-	sink.applied = 7;
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 2, "hole");
-	assert_int_equal(sink_write(newer, &w, true, &rejects), ERR_FENCED);
-	struct apply_handle *again = NULL;
-	assert_int_equal(sink_open_apply(10, &again), ERR_FENCED);
-	assert_null(again);
-	sink_must(sink_open_apply(12, &again));
-	assert_int_equal(sink.applied, 1);
-	connector_postgres.apply.close(again);
-	connector_postgres.apply.close(newer);
-	sink_close();
-}
-
 /* A frozen owner in the middle of its transaction holds the checkpoint. */
 static void test_apply_ends_an_owner_that_stands_still(void **state)
 {
@@ -384,28 +350,6 @@ static void test_apply_gives_way_to_the_application(void **state)
 	sink_close();
 }
 
-static void test_apply_survives_a_restart_of_the_server(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("restart", "");
-	sink_must(pg_server_crash(sink.target.server, &sink.why));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects),
-			 ERR_NETWORK);
-	connector_postgres.apply.close(sink.apply);
-	sink.apply = NULL;
-	assert_int_equal(sink_open_apply(11, &sink.apply), ERR_NETWORK);
-	sink_must(pg_server_start(sink.target.server, &sink.why));
-	sink_must(sink_open_apply(11, &sink.apply));
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_close();
-}
-
 static void write_one(int64_t id)
 {
 	struct apply_rejects rejects;
@@ -447,53 +391,6 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	sink_close();
 }
 
-struct opener {
-	struct thread thread;
-	uint32_t task_id;
-	int error;
-	struct err why;
-};
-
-static void *opener_run(void *ctx)
-{
-	struct opener *o = ctx;
-	const struct apply_setup setup = {.target = sink.target.target,
-					  .tables = sink.target.tables,
-					  .n_tables = sink.target.n_tables,
-					  .task_id = o->task_id,
-					  .epoch = 1};
-	struct apply_handle *h = NULL;
-	uint64_t index;
-
-	o->error = connector_postgres.apply.open(&setup, &h, &index, &o->why);
-	connector_postgres.apply.close(h);
-	return NULL;
-}
-
-static void test_apply_tasks_may_begin_together(void **state)
-{
-	static struct opener openers[6];
-
-	rig_open(&sink.target, "together");
-	rig_run(&sink.target, "create table t(id bigint primary key)");
-	rig_plan(&sink.target, 1, "t", false);
-	for (int round = 0; round < 5; round++) {
-		for (uint32_t i = 0; i < 6; i++) {
-			openers[i] = (struct opener){.task_id = 65 + i * 64};
-			sink_must(thread_start(&openers[i].thread, "opener",
-					       opener_run, &openers[i],
-					       &sink.why));
-		}
-		for (size_t i = 0; i < 6; i++)
-			thread_join(&openers[i].thread);
-		for (size_t i = 0; i < 6; i++)
-			if (openers[i].error)
-				fail_msg("%s", openers[i].why.text);
-		rig_run(&sink.target, "drop schema synod cascade");
-	}
-	rig_close(&sink.target);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -507,12 +404,9 @@ int main(void)
 		cmocka_unit_test(test_apply_leaves_tables_that_inherit_alone),
 		cmocka_unit_test(test_apply_writes_a_table_with_rules),
 		cmocka_unit_test(test_apply_keeps_few_statements),
-		cmocka_unit_test(test_apply_fences_an_older_epoch),
 		cmocka_unit_test(test_apply_ends_an_owner_that_stands_still),
 		cmocka_unit_test(test_apply_gives_way_to_the_application),
 		cmocka_unit_test(test_apply_keeps_what_was_flushed),
-		cmocka_unit_test(test_apply_tasks_may_begin_together),
-		cmocka_unit_test(test_apply_survives_a_restart_of_the_server),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, sink_tear_down);

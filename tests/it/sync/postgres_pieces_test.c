@@ -14,7 +14,6 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "connectors/postgres/apply.h"
 
 static const char all_rows[] =
@@ -113,45 +112,6 @@ static void test_pieces_leave_deferred_constraints_to_the_end(void **state)
 	sink_close();
 }
 
-/* The owner before, idle between two calls, holds the checkpoint. */
-static void test_pieces_end_with_a_newer_epoch(void **state)
-{
-	struct clock clock = clock_system();
-	struct apply_handle *newer = NULL;
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("fence_piece", "");
-	sink_must(write_piece(1, 100, SINK_FIRST));
-	int64_t before_us = clock_mono_us(&clock);
-	sink_must(sink_open_apply(11, &newer));
-	assert_true(clock_mono_us(&clock) - before_us < 2000000);
-	assert_int_equal(sink.applied, 0);
-	int error = write_piece(101, 100, SINK_NEXT);
-	assert_true(error == ERR_NETWORK || error == ERR_FENCED);
-	error = write_piece(201, 100, SINK_LAST);
-	assert_true(error == ERR_NETWORK || error == ERR_FENCED);
-	sink_expect(all_rows, "0,0");
-	add_rows(&w, 1, 10);
-	sink_must(sink_write(newer, &w, true, &rejects));
-	sink_expect(all_rows, "10,55");
-	connector_postgres.apply.close(newer);
-	sink_close();
-}
-
-/* A stale owner is told at the first call. */
-static void test_pieces_begin_with_the_fence(void **state)
-{
-	sink_open("begin_piece", "");
-	rig_run(&sink.target, "update synod.checkpoint set epoch = 99");
-	assert_int_equal(write_piece(1, 100, SINK_FIRST), ERR_FENCED);
-	rig_run(&sink.target, "update synod.checkpoint set epoch = 10,"
-			      " applied_index = 5");
-	assert_int_equal(write_piece(1, 100, SINK_FIRST), ERR_FENCED);
-	sink_expect(all_rows, "0,0");
-	sink_close();
-}
-
 /* Settings of the customer that would end a session between two calls. */
 static void test_pieces_outlast_the_settings_of_the_role(void **state)
 {
@@ -227,8 +187,6 @@ int main(void)
 		cmocka_unit_test(test_pieces_refuse_a_text_with_a_nul),
 		cmocka_unit_test(
 			test_pieces_leave_deferred_constraints_to_the_end),
-		cmocka_unit_test(test_pieces_end_with_a_newer_epoch),
-		cmocka_unit_test(test_pieces_begin_with_the_fence),
 		cmocka_unit_test(test_pieces_outlast_the_settings_of_the_role),
 		cmocka_unit_test(
 			test_pieces_are_gone_when_the_connection_breaks),

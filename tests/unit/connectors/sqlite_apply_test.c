@@ -66,37 +66,6 @@ static void end(struct fixture *f, struct apply_handle *h)
 	fixture_close(f);
 }
 
-static void test_apply_checkpoint_is_the_fence(void **state)
-{
-	struct fixture f;
-	struct rows r = {0};
-	struct apply_rejects rejects = {0};
-	uint64_t applied = 0;
-	struct apply_handle *old = begin(&f, people, "p"), *new = NULL;
-	struct apply_setup stale = {.target = f.target,
-				    .tables = f.tables,
-				    .n_tables = 1,
-				    .task_id = FIXTURE_APPLY,
-				    .epoch = 1};
-
-	person(&f, &r, CHANGE_PUT, 1, "a");
-	expect_written(old, &r, 10, 20);
-	assert_int_equal(write_rows(old, &r, 10, 20, &rejects), ERR_FENCED);
-	assert_int_equal(write_rows(old, &r, 19, 30, &rejects), ERR_FENCED);
-	new = fixture_apply(&f, 2, &applied);
-	assert_int_equal(applied, 20);
-	person(&f, &r, CHANGE_PUT, 2, "b");
-	assert_int_equal(write_rows(old, &r, 20, 30, &rejects), ERR_FENCED);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 1);
-	struct apply_handle *none = NULL;
-	assert_int_equal(
-		connector_sqlite.apply.open(&stale, &none, &applied, NULL),
-		ERR_FENCED);
-	expect_written(new, &r, 20, 30);
-	connector_sqlite.apply.close(old);
-	end(&f, new);
-}
-
 static void test_apply_unique_values_are_exchanged(void **state)
 {
 	struct fixture f;
@@ -280,22 +249,6 @@ static void expect_call(struct apply_handle *h, const struct rows *r,
 		fail_msg("%s", e.text);
 }
 
-static void test_apply_pieces_go_with_their_owner(void **state)
-{
-	struct fixture f;
-	struct rows one = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-	uint64_t applied = 99;
-
-	person(&f, &one, CHANGE_PUT, 1, "a");
-	expect_call(h, &one, &FIRST);
-	connector_sqlite.apply.close(h);
-	h = fixture_apply(&f, 2, &applied);
-	assert_int_equal(applied, 0);
-	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 0);
-	end(&f, h);
-}
-
 /* A parent may come with a later piece; without one the last call says who
  * misses it. */
 static void test_apply_pieces_keep_foreign_keys(void **state)
@@ -450,13 +403,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_apply_keeps_to_numbers_of_its_own),
-		cmocka_unit_test(test_apply_checkpoint_is_the_fence),
 		cmocka_unit_test(test_apply_unique_values_are_exchanged),
 		cmocka_unit_test(test_apply_exchanges_only_what_it_brings),
 		cmocka_unit_test(test_apply_tells_a_rival_as_it_was),
 		cmocka_unit_test(test_apply_leaves_a_value_to_who_keeps_it),
 		cmocka_unit_test(test_apply_foreign_keys_hold_at_the_commit),
-		cmocka_unit_test(test_apply_pieces_go_with_their_owner),
 		cmocka_unit_test(test_apply_pieces_keep_foreign_keys),
 		cmocka_unit_test(test_apply_refuses_what_sqlite_would_change),
 		cmocka_unit_test(test_apply_survives_a_rollback_of_the_target),
