@@ -118,7 +118,8 @@ static bool does_insert(const struct apply_row *row)
 	       (row->change.op == CHANGE_PUT && !row->is_there);
 }
 
-/* 1: rows that refer to each other are written together. */
+/* 1: rows that refer to each other are written together. One that wants a value
+ * is not among them: it would be refused there, before anybody has yielded. */
 static int join(struct settling *x, struct err *e)
 {
 	size_t *rows = mem_zero(x->n + 1, sizeof *rows);
@@ -127,6 +128,7 @@ static int join(struct settling *x, struct err *e)
 
 	for (size_t i = 0; i < x->n; i++)
 		if (does_insert(&x->s->g->rows[x->waiting[i]]) &&
+		    !x->rows[x->waiting[i]].wants_value &&
 		    !bonds_hold(x->bonds, x->waiting[i]))
 			rows[n++] = x->waiting[i];
 	if (n > 1)
