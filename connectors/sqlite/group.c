@@ -15,6 +15,7 @@ enum { HUNT_US = 3000000 };
 struct step {
 	size_t row;
 	bool is_yield;
+	bool is_refused; /* when it was replayed, and by no foreign key */
 };
 
 struct group {
@@ -46,7 +47,7 @@ static void reject(struct group *x, size_t row, const struct apply_reject *why)
 
 static void note(struct group *x, size_t row, bool is_yield)
 {
-	x->steps[x->n_steps++] = (struct step){row, is_yield};
+	x->steps[x->n_steps++] = (struct step){row, is_yield, false};
 }
 
 /* 1: done with it, one way or the other; 0: it has to wait. */
@@ -203,6 +204,7 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 		rc = replay(x, &x->steps[i], e);
 		if (rc < 0)
 			return rc;
+		x->steps[i].is_refused = rc == 0;
 		if (rc == 0 && i == first)
 			break;
 		i++;
@@ -298,8 +300,13 @@ static int find_orphans(struct group *x, struct err *e)
 		n_bad = retry(x, (size_t)n_bad, e);
 	}
 	rc = n_bad < 0 ? n_bad : 0;
+	/* A row that only fails without the others is not to blame. */
+	bool has_culprit = false;
+	for (int i = 0; i < n_bad; i++)
+		has_culprit |= !x->steps[i].is_yield && !x->steps[i].is_refused;
 	for (int i = 0; i < n_bad && rc == 0; i++)
-		if (!x->steps[i].is_yield)
+		if (!x->steps[i].is_yield &&
+		    !(has_culprit && x->steps[i].is_refused))
 			rc = reject_bound(x, x->steps[i].row, &why, e);
 	return rc ? rc : tell_again(x, "rows", e);
 }
