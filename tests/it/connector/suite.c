@@ -11,8 +11,8 @@
 
 enum { SUITE_CASES_MAX = 256 };
 
-static const struct CMUnitTest *const subjects[] = {suite_capture, suite_apply,
-						    suite_fence};
+static const struct CMUnitTest *const subjects[] = {
+	suite_capture, suite_apply, suite_fence, suite_references};
 
 struct rig *const rig = &sink.target;
 static uint64_t epoch;

@@ -15,7 +15,8 @@
 #include "tests/it/connector/sink.h"
 
 /* The cases of each subject, up to an empty one. */
-extern const struct CMUnitTest suite_capture[], suite_apply[], suite_fence[];
+extern const struct CMUnitTest suite_capture[], suite_apply[], suite_fence[],
+	suite_references[];
 
 /* The database of the case: it is read, and the sink writes to it. */
 extern struct rig *const rig;

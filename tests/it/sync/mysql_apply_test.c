@@ -73,75 +73,6 @@ static void test_apply_never_writes_over_another_row(void **state)
 	sink_close();
 }
 
-/* A row that cannot go had let go of its unique value for a moment. */
-static void test_apply_tells_a_row_that_stays_as_it_was(void **state)
-{
-	struct apply_rejects rejects;
-	struct value values[2];
-	struct change_writer w;
-	struct change c;
-
-	sink_open("d_stays", " not null, unique key by_name (a)");
-	rig_run(&sink.target, "insert into t values (1, 'x')");
-	rig_run(&sink.target, "create table c(t bigint, foreign key (t) "
-			      "references t (id))");
-	rig_run(&sink.target, "insert into c values (1)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_DELETE, 1, NULL);
-	sink_add(&w, CHANGE_PUT, 2, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].code, ERR_BUSY);
-	const struct value_buf *there = &rejects.list[0].existing;
-	assert_int_equal(
-		change_decode((struct bytes){there->data, there->len}, &c), 0);
-	assert_int_equal(change_values(&c, values), 0);
-	assert_int_equal(values[1].bytes.len, 1);
-	assert_memory_equal(values[1].bytes.data, "x", 1);
-	apply_rejects_clear(&rejects);
-	sink_expect_rows("1=x");
-	sink_close();
-}
-
-/* What the changes do not tell of a row is as it was, also if it is unique. */
-static void test_apply_exchanges_only_what_it_brings(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("d_keeps", " not null, b int not null, unique key (a), "
-			     "unique key (b)");
-	rig_run(&sink.target,
-		"insert into t values (1, 'x', 10), (2, 'y', 20)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PATCH, 1, "y");
-	sink_add(&w, CHANGE_PATCH, 2, "x");
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("1=y,2=x");
-	rig_run(&sink.target, "update t set a = b");
-	sink_expect_rows("1=10,2=20");
-	sink_close();
-}
-
-/* A change that leaves the value to its row takes it from nobody. */
-static void test_apply_leaves_a_value_to_who_keeps_it(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("d_leaves", " not null, unique key by_name (a)");
-	rig_run(&sink.target, "insert into t values (1, 'x')");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_PUT, 2, "x");
-	sink_add(&w, CHANGE_PUT, 1, "x");
-	assert_int_equal(sink_write(sink.apply, &w, true, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 0);
-	assert_int_equal(rejects.list[0].code, ERR_EXISTS);
-	apply_rejects_clear(&rejects);
-	sink_close();
-}
-
 /* Keys that take a NULL for a value of the server's own. */
 static void test_apply_never_writes_over_a_numbered_row(void **state)
 {
@@ -185,25 +116,6 @@ static void test_apply_never_writes_over_a_row_of_a_moment(void **state)
 	apply_rejects_clear(&rejects);
 	sink_expect_rows("2020-01-01 00:00:00.000000=x");
 	value_buf_free(&key);
-	sink_close();
-}
-
-/* A list is deleted in the server's order, which a foreign key may not like;
- * one by one it is ours. */
-static void test_apply_keeps_the_order_of_deletes(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("d_order", ", up bigint, foreign key (up) references t (id)");
-	rig_run(&sink.target, "insert into t values (1, 'p', null), "
-			      "(2, 'c', 1), (3, 'g', 2)");
-	sink_begin(&w);
-	sink_add(&w, CHANGE_DELETE, 3, NULL);
-	sink_add(&w, CHANGE_DELETE, 2, NULL);
-	sink_add(&w, CHANGE_DELETE, 1, NULL);
-	sink_must(sink_write(sink.apply, &w, true, &rejects));
-	sink_expect_rows("");
 	sink_close();
 }
 
@@ -603,13 +515,9 @@ int main(void)
 		cmocka_unit_test(test_apply_waits_while_a_table_is_emptied),
 		cmocka_unit_test(test_apply_refuses_rows_without_a_new_column),
 		cmocka_unit_test(test_apply_never_writes_over_another_row),
-		cmocka_unit_test(test_apply_tells_a_row_that_stays_as_it_was),
-		cmocka_unit_test(test_apply_exchanges_only_what_it_brings),
-		cmocka_unit_test(test_apply_leaves_a_value_to_who_keeps_it),
 		cmocka_unit_test(test_apply_never_writes_over_a_numbered_row),
 		cmocka_unit_test(
 			test_apply_never_writes_over_a_row_of_a_moment),
-		cmocka_unit_test(test_apply_keeps_the_order_of_deletes),
 		cmocka_unit_test(test_apply_fails_of_values_are_told),
 		cmocka_unit_test(test_apply_parts_a_bad_row_from_a_bad_server),
 		cmocka_unit_test(test_apply_knows_a_column_that_was_made_wider),

@@ -142,54 +142,6 @@ static void test_apply_refuses_a_text_with_a_nul(void **state)
 	sink_close();
 }
 
-/* Each set of columns is a statement of its own; the server must not keep them
- * all. */
-static void add_heir(struct change_writer *w, int64_t from, int64_t to)
-{
-	const struct value old = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = from};
-	const struct value now = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = to};
-	struct value_buf old_key = {0}, key = {0};
-
-	change_key(&old_key, &old, 1);
-	change_key(&key, &now, 1);
-	change_add(w, &(struct change_row){.op = CHANGE_DELETE,
-					   .table_id = 1,
-					   .key = {old_key.data, old_key.len},
-					   .is_key_changed = true,
-					   .heir = {key.data, key.len}});
-	value_buf_free(&old_key);
-	value_buf_free(&key);
-}
-
-/* The row that has its place by now gets what refers to it, whatever the
- * foreign keys say; without such a row it goes with what refers to it. */
-static void test_apply_leaves_nothing_of_a_row_with_an_heir(void **state)
-{
-	struct apply_rejects rejects;
-	struct change_writer w;
-
-	sink_open("heirs", ", boss bigint references t); create table "
-			   "invoice(t bigint references t on delete cascade); "
-			   "create table note(t bigint references t on delete "
-			   "set null on update set null");
-	rig_run(&sink.target, "insert into t values (1, 'one', 1), "
-			      "(2, 'two', 1), (3, 'three', 3); insert "
-			      "into invoice values (1), (2), (3); "
-			      "insert into note values (1), (2), (3)");
-	sink_begin(&w);
-	add_heir(&w, 1, 2);
-	add_heir(&w, 3, 4);
-	sink_must(sink_write(sink.apply, &w, false, &rejects));
-	sink_expect("select string_agg(id || a || boss, ',') from t", "2two2");
-	sink_expect("select string_agg(t::text, ',') from invoice", "2,2");
-	sink_expect("select string_agg(coalesce(t::text, '-'), ',' order by t) "
-		    "from note",
-		    "2,2,-");
-	sink_close();
-}
-
 /* One that inherits has rows and keys of its own. */
 static void test_apply_leaves_tables_that_inherit_alone(void **state)
 {
@@ -391,16 +343,37 @@ static void test_apply_keeps_what_was_flushed(void **state)
 	sink_close();
 }
 
+/* The key of the definition need not be the primary one. */
+static void test_a_row_keeps_the_key_by_which_it_is_found(void **state)
+{
+	struct apply_rejects rejects;
+	struct change_writer w;
+
+	sink_open("found", " not null unique");
+	rig_run(&sink.target, "alter table t drop constraint t_pkey, "
+			      "add unique (id), add n serial primary key; "
+			      "insert into t values (1, 'x'), (2, 'y')");
+	connector_postgres.apply.close(sink.apply);
+	sink_must(sink_open_apply(11, &sink.apply));
+	sink_begin(&w);
+	sink_add(&w, CHANGE_PUT, 1, "y");
+	sink_add(&w, CHANGE_PUT, 2, "x");
+	sink_must(sink_write(sink.apply, &w, true, &rejects));
+	sink_expect("select string_agg(n || ':' || id || a, ',' order by n) "
+		    "from t",
+		    "1:1y,2:2x");
+	sink_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_row_keeps_the_key_by_which_it_is_found),
 		cmocka_unit_test(test_apply_names_rows_of_deferred_constraints),
 		cmocka_unit_test(test_apply_says_what_to_grant),
 		cmocka_unit_test(
 			test_apply_refuses_what_breaks_a_rule_together),
 		cmocka_unit_test(test_apply_refuses_a_text_with_a_nul),
-		cmocka_unit_test(
-			test_apply_leaves_nothing_of_a_row_with_an_heir),
 		cmocka_unit_test(test_apply_leaves_tables_that_inherit_alone),
 		cmocka_unit_test(test_apply_writes_a_table_with_rules),
 		cmocka_unit_test(test_apply_keeps_few_statements),

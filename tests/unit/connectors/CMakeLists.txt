@@ -9,7 +9,7 @@ target_include_directories(test_sqlite_fixture
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_sqlite_fixture
   PUBLIC synod_sqlite test_told PkgConfig::CMOCKA m PRIVATE synod_strict)
-foreach(noun apply before capture drop grow heal heir history link load many newer
+foreach(noun apply before capture drop grow heal history link load many newer
     probe restore types)
   synod_test(connectors.sqlite_${noun} LABELS unit
     SOURCES sqlite_${noun}_test.c NEEDS test_sqlite_fixture)

@@ -66,56 +66,10 @@ static void end(struct fixture *f, struct apply_handle *h)
 	fixture_close(f);
 }
 
-static void test_apply_unique_values_are_exchanged(void **state)
-{
-	struct fixture f;
-	struct rows r = {0}, chain = {0};
-	struct apply_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "INSERT INTO p VALUES (1, 'x', 'a'), (2, 'x', 'b'),"
-			 " (3, 'x', 'c')");
-	person(&f, &r, CHANGE_PUT, 1, "b");
-	person(&f, &r, CHANGE_PUT, 2, "c");
-	person(&f, &r, CHANGE_PUT, 3, "a");
-	expect_written(h, &r, 1, 2);
-	assert_string_equal(fixture_query(&f, "SELECT group_concat(id || code)"
-					      " FROM (SELECT * FROM p"
-					      " ORDER BY id)"),
-			    "1b,2c,3a");
-	/* What frees the value comes later. */
-	person(&f, &chain, CHANGE_PUT, 4, "b");
-	person(&f, &chain, CHANGE_PUT, 1, "z");
-	person(&f, &chain, CHANGE_PUT, 4, "y");
-	expect_written(h, &chain, 2, 3);
-	assert_string_equal(
-		fixture_query(&f, "SELECT code FROM p WHERE id = 4"), "y");
-	end(&f, h);
-}
-
 static const char pairs[] =
 	"CREATE TABLE p(id INTEGER PRIMARY KEY, a TEXT NOT NULL UNIQUE,"
 	" b TEXT NOT NULL UNIQUE); INSERT INTO p VALUES (1, 'a1', 'b1'),"
 	" (2, 'a2', 'b2'), (3, 'a3', 'b3')";
-
-/* What the changes do not tell of a row is as it was, also if it is unique. */
-static void test_apply_exchanges_only_what_it_brings(void **state)
-{
-	struct fixture f;
-	struct rows r = {.n = 2};
-	struct apply_handle *h = begin(&f, pairs, "p");
-	struct value v[] = {
-		fixture_int(1), fixture_str("a2"), {.state = VALUE_UNCHANGED}};
-
-	r.list[0] = fixture_row(&f, &f.tables[0], CHANGE_PATCH, v);
-	v[0] = fixture_int(2);
-	v[1] = fixture_str("a1");
-	r.list[1] = fixture_row(&f, &f.tables[0], CHANGE_PATCH, v);
-	expect_written(h, &r, 1, 2);
-	assert_string_equal(fixture_query(&f, "SELECT group_concat(a || b) FROM"
-					      " (SELECT * FROM p ORDER BY id)"),
-			    "a2b1,a1b2,a3b3");
-	end(&f, h);
-}
 
 /* Row 1 lets go of its a, in vain, and has the b that row 4 wants. */
 static void test_apply_tells_a_rival_as_it_was(void **state)
@@ -143,27 +97,6 @@ static void test_apply_tells_a_rival_as_it_was(void **state)
 	assert_int_equal(v[0].i64, 1);
 	assert_int_equal(v[1].bytes.len, 2);
 	assert_memory_equal(v[1].bytes.data, "a1", 2);
-	apply_rejects_clear(&rejects);
-	end(&f, h);
-}
-
-/* Rows 1 and 2 exchange their b; the a of row 1 is not free for that. */
-static void test_apply_leaves_a_value_to_who_keeps_it(void **state)
-{
-	struct fixture f;
-	struct rows r = {.n = 3};
-	struct apply_rejects rejects = {0};
-	struct apply_handle *h = begin(&f, pairs, "p");
-	const struct value v[][3] = {
-		{fixture_int(4), fixture_str("a1"), fixture_str("b4")},
-		{fixture_int(1), fixture_str("a1"), fixture_str("b2")},
-		{fixture_int(2), fixture_str("a2"), fixture_str("b1")}};
-
-	for (size_t i = 0; i < r.n; i++)
-		r.list[i] = fixture_row(&f, &f.tables[0], CHANGE_PUT, v[i]);
-	assert_int_equal(write_rows(h, &r, 1, 2, &rejects), ERR_DATA);
-	assert_int_equal(rejects.n, 1);
-	assert_int_equal(rejects.list[0].row, 0);
 	apply_rejects_clear(&rejects);
 	end(&f, h);
 }
@@ -403,10 +336,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_apply_keeps_to_numbers_of_its_own),
-		cmocka_unit_test(test_apply_unique_values_are_exchanged),
-		cmocka_unit_test(test_apply_exchanges_only_what_it_brings),
 		cmocka_unit_test(test_apply_tells_a_rival_as_it_was),
-		cmocka_unit_test(test_apply_leaves_a_value_to_who_keeps_it),
 		cmocka_unit_test(test_apply_foreign_keys_hold_at_the_commit),
 		cmocka_unit_test(test_apply_pieces_keep_foreign_keys),
 		cmocka_unit_test(test_apply_refuses_what_sqlite_would_change),
