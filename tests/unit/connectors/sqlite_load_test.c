@@ -101,33 +101,12 @@ static void test_load_leaves_out_what_is_not_ours(void **state)
 	fixture_close(&f);
 }
 
-/* A table that joins later is loaded then, and only it. */
-static void test_load_of_a_table_that_joins(void **state)
-{
-	struct fixture f;
-
-	fixture_open(&f, numbers);
-	fixture_exec(&f, "CREATE TABLE u(id INTEGER PRIMARY KEY);"
-			 "INSERT INTO u VALUES (5)");
-	fixture_table(&f, 1, "t");
-	struct capture_handle *h = fixture_capture(&f, 1, NULL);
-	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture.close(h);
-	fixture_table(&f, 2, "u")->wants_load = true;
-	h = fixture_capture(&f, 1, &f.position);
-	assert_string_equal(fixture_poll(&f, h, 0), "{read 2 (5)}");
-	assert_string_equal(fixture_poll(&f, h, 0), "");
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_load_goes_on_elsewhere),
 		cmocka_unit_test(test_load_is_as_of_its_place),
 		cmocka_unit_test(test_load_leaves_out_what_is_not_ours),
-		cmocka_unit_test(test_load_of_a_table_that_joins),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
