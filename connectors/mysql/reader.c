@@ -40,6 +40,11 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 	h->at.len = 0;
 	int error = my_schema_read(&h->session, t->side->table, &h->arena,
 				   &h->schema, e);
+	if (error == ERR_NOTFOUND)
+		return err_about(e,
+				 err_set(e, ERR_SCHEMA, "table %s is gone",
+					 t->side->table),
+				 t->side->table, NULL);
 	if (!error)
 		error = my_schema_match(&h->schema, t, e);
 	if (!error)
