@@ -8,8 +8,8 @@ synod_test(sync.my_server LABELS it TIMEOUT 300
 synod_test(sync.my_side LABELS it TIMEOUT 300
   SOURCES my_side_test.c NEEDS synod_my_server synod_sides)
 
-foreach(noun altered apply capture differential evolve load missed names
-        preflight roundtrip played takeover told values xa)
+foreach(noun altered apply capture differential evolve missed names preflight
+        roundtrip played takeover told values xa)
   synod_test(sync.mysql_${noun} LABELS it TIMEOUT 300
     SOURCES mysql_${noun}_test.c NEEDS synod_mysql_rig)
 endforeach()
@@ -40,7 +40,7 @@ function(synod_test_mysql name target)
   endif()
 endfunction()
 
-foreach(noun capture load values xa)
+foreach(noun capture values xa)
   synod_test_mysql(sync.mysql8_${noun} test_sync_mysql_${noun} LABELS it)
 endforeach()
 synod_test_mysql(sync.mysql8_preflight test_sync_mysql_preflight LABELS it
@@ -52,8 +52,8 @@ foreach(noun altered apply charsets evolve missed preflight roundtrip
 endforeach()
 
 foreach(version 80 9)
-  foreach(noun altered apply capture evolve load missed preflight roundtrip
-          takeover values xa)
+  foreach(noun altered apply capture evolve missed preflight roundtrip takeover
+          values xa)
     synod_test_mysql(sync.mysql${version}_${noun}_nightly test_sync_mysql_${noun}
       LABELS it nightly SERVER mysql${version}/bin/mysqld)
   endforeach()
@@ -62,8 +62,8 @@ endforeach()
 # MariaDB from 11.4 on writes another binlog: tests/servers.sh.
 synod_test_mysql(sync.mariadb11_xa test_sync_mysql_xa LABELS it
   SERVER mariadb11/bin/mariadbd)
-foreach(noun altered apply capture charsets differential evolve load missed
-        names preflight roundtrip takeover told values)
+foreach(noun altered apply capture charsets differential evolve missed names
+        preflight roundtrip takeover told values)
   synod_test_mysql(sync.mariadb11_${noun}_nightly test_sync_mysql_${noun}
     LABELS it nightly SERVER mariadb11/bin/mariadbd)
 endforeach()

@@ -440,6 +440,33 @@ static void test_before_is_untold_where_the_session_hides_it(void **state)
 	rig_close(&rig);
 }
 
+static void see_nothing(void *ctx, const struct reader_row *row)
+{
+	fail_msg("a row came");
+}
+
+/* The rest of an answer that nobody waited for is not that of the next call. */
+static void test_reader_ends_with_a_call_that_was_interrupted(void **state)
+{
+	struct reader_handle *r = NULL;
+	const struct reader_sink sink = {.row = see_nothing};
+	struct err e;
+
+	rig_open(&rig, "interrupt");
+	rig_run(&rig, "create table t(a int primary key, b varchar(9), "
+		      "c int); insert into t values (1, 'x', 2)");
+	struct connector_table *t = rig_plan(&rig, 7, "t", false);
+	if (connector_mariadb.read.open(&rig.target, t, &r, &e))
+		fail_msg("%s", e.text);
+
+	connector_mariadb.read.interrupt(r);
+	assert_int_equal(connector_mariadb.read.estimate(r), 0);
+	assert_int_equal(connector_mariadb.read.next(r, 30, &sink, &e),
+			 ERR_NETWORK);
+	connector_mariadb.read.close(r);
+	rig_close(&rig);
+}
+
 static int begin_server(void **state)
 {
 	mysql_rig_server(my_server_is_mysql() ? MYSQL_RIG_GTIDS : NULL);
@@ -455,6 +482,8 @@ static int end_server(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(
+			test_reader_ends_with_a_call_that_was_interrupted),
 		cmocka_unit_test(
 			test_before_is_untold_where_the_session_hides_it),
 		cmocka_unit_test(test_before_tells_a_replace_as_an_update),

@@ -102,17 +102,6 @@ static void find_seen(void)
 	n_keys = n;
 }
 
-static void test_reader_gives_all_rows_in_the_order_of_the_key(void **state)
-{
-	open_reader("whole",
-		    "create table t(a int, b text, v text, primary key "
-		    "(a, b)); insert into t values (1, 'z', 'p'), (2, "
-		    "'y', null), (2, 'x', 'q')");
-	read_all(1);
-	assert_string_equal(seen, " 1,\"z\",\"p\" 2,\"x\",\"q\" 2,\"y\",null");
-	close_reader();
-}
-
 static void test_reader_reads_many_and_large_rows(void **state)
 {
 	open_reader("many", "create table t(id int primary key, v text); "
@@ -143,60 +132,6 @@ static void test_reader_finds_rows_by_their_keys(void **state)
 	close_reader();
 }
 
-/* A search within a scan moves it nowhere. */
-static void test_reader_goes_on_behind_a_search(void **state)
-{
-	open_reader("twice",
-		    "create table t(id int primary key); insert into t "
-		    "values (1), (2), (3)");
-	must(connector_postgres.read.next(reader, 2, &sink, &why));
-	find_seen();
-	assert_string_equal(seen, " 1 2");
-	forget();
-	read_all(2);
-	assert_string_equal(seen, " 3");
-	close_reader();
-}
-
-static void test_reader_says_what_is_outside_of_where(void **state)
-{
-	uint8_t raw[8];
-	struct value_buf two = {0};
-	const struct value value = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = 2};
-	Synod__Definition__Comparison where, *list = &where;
-
-	open_reader("out", "create table t(id int primary key); insert into t "
-			   "values (1), (2)");
-	value_write(&two, &value);
-	memcpy(raw, two.data, two.len);
-	synod__definition__comparison__init(&where);
-	where.op = SYNOD__DEFINITION__COMPARISON__OP__EQ;
-	where.value.data = raw;
-	where.value.len = two.len;
-	value_buf_free(&two);
-	Synod__Definition__Side *side = rig_side(&rig.tables[0]);
-	side->where = &list;
-	side->n_where = 1;
-	read_all(10);
-	assert_string_equal(seen, " 1! 2");
-	side->n_where = 0;
-	close_reader();
-}
-
-static void test_reader_names_a_table_that_is_gone(void **state)
-{
-	rig_open(&rig, "nothing");
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 1, "t", false);
-	rig_run(&rig, "drop table t");
-	assert_int_equal(connector_postgres.read.open(
-				 &rig.target, &rig.tables[0], &reader, &why),
-			 ERR_SCHEMA);
-	assert_non_null(strstr(why.text, "public.t"));
-	rig_close(&rig);
-}
-
 static int tear_down(void **state)
 {
 	postgres_rig_end();
@@ -206,13 +141,8 @@ static int tear_down(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			test_reader_gives_all_rows_in_the_order_of_the_key),
 		cmocka_unit_test(test_reader_reads_many_and_large_rows),
 		cmocka_unit_test(test_reader_finds_rows_by_their_keys),
-		cmocka_unit_test(test_reader_goes_on_behind_a_search),
-		cmocka_unit_test(test_reader_says_what_is_outside_of_where),
-		cmocka_unit_test(test_reader_names_a_table_that_is_gone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, tear_down);

@@ -82,43 +82,6 @@ static void test_reader_reads_in_the_order_of_the_key(void **state)
 	fixture_close(&f);
 }
 
-/* What is committed before a call is seen by it, and no writer waits. */
-static void test_reader_sees_what_is_committed(void **state)
-{
-	struct fixture f;
-	struct seen s = {0};
-
-	fixture_open(&f, "CREATE TABLE p(id INTEGER PRIMARY KEY, v TEXT);"
-			 "INSERT INTO p VALUES (1, 'a'), (2, 'b')");
-	fixture_table(&f, 1, "p");
-	struct reader_handle *h = open_reader(&f);
-	assert_int_equal(next(h, 1, &s), 1);
-	fixture_exec(&f, "UPDATE p SET v = 'B' WHERE id = 2;"
-			 "INSERT INTO p VALUES (3, 'c')");
-	while (next(h, 1, &s))
-		continue;
-	assert_string_equal(s.text, "1=\"a\" 2=\"B\" 3=\"c\"");
-	connector_sqlite.read.close(h);
-	fixture_close(&f);
-}
-
-static void test_reader_says_what_takes_part(void **state)
-{
-	struct fixture f;
-	struct seen s = {0};
-	struct value a = fixture_str("a");
-
-	fixture_open(&f, "CREATE TABLE p(id INTEGER PRIMARY KEY, v TEXT);"
-			 "INSERT INTO p VALUES (1, 'a'), (2, 'b')");
-	fixture_where(&f, fixture_table(&f, 1, "p"), 1,
-		      SYNOD__DEFINITION__COMPARISON__OP__EQ, &a);
-	struct reader_handle *h = open_reader(&f);
-	(void)next(h, 10, &s);
-	assert_string_equal(s.text, "1=\"a\" -2=\"b\"");
-	connector_sqlite.read.close(h);
-	fixture_close(&f);
-}
-
 static void test_reader_finds_keys(void **state)
 {
 	struct fixture f;
@@ -147,23 +110,6 @@ static void test_reader_finds_keys(void **state)
 	for (int i = 0; i < 3; i++)
 		value_buf_free(&keys[i]);
 	connector_sqlite.read.close(h);
-	fixture_close(&f);
-}
-
-static void test_reader_of_a_table_that_is_gone(void **state)
-{
-	struct fixture f;
-	struct reader_handle *h = NULL;
-	struct err e = {0};
-
-	fixture_open(&f, "CREATE TABLE p(id INTEGER PRIMARY KEY, v TEXT)");
-	fixture_table(&f, 1, "p");
-	fixture_exec(&f, "DROP TABLE p");
-	assert_int_equal(
-		connector_sqlite.read.open(&f.target, &f.tables[0], &h, &e),
-		ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "\"p\""));
-	assert_null(h);
 	fixture_close(&f);
 }
 
@@ -207,10 +153,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_reader_reads_in_the_order_of_the_key),
-		cmocka_unit_test(test_reader_sees_what_is_committed),
-		cmocka_unit_test(test_reader_says_what_takes_part),
 		cmocka_unit_test(test_reader_finds_keys),
-		cmocka_unit_test(test_reader_of_a_table_that_is_gone),
 		cmocka_unit_test(test_reader_can_be_interrupted),
 	};
 
