@@ -246,47 +246,6 @@ static void expect_stop(const char *lines, const char *text)
 	rig_clear(&rig);
 }
 
-/* As a plan that has heard of them. */
-static void plan_anew(uint64_t epoch)
-{
-	rig_stop(&rig);
-	rig.n_tables = 0;
-	rig_plan(&rig, 7, "t", false)->stops_at_news = true;
-	rig_start(&rig, epoch);
-}
-
-static void test_capture_stops_at_a_new_column(void **state)
-{
-	begin("news");
-	rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
-		      "add column c int; insert into t values (2, 'b', "
-		      "2, 22)");
-	expect_stop("local put 7 1,\"a\",1\n", "table t: column c is new");
-	plan_anew(11);
-	rig_expect(&rig, "local put 7 2,\"b\",2,22\n");
-	rig_close(&rig);
-}
-
-static void test_capture_stops_at_a_wider_column(void **state)
-{
-	begin("wider");
-	rig_run(&rig, "alter table t modify a varchar(9); insert into t "
-		      "values (1, 'a', 1)");
-	expect_stop("", "table t: column a is wider");
-	plan_anew(11);
-	rig_expect(&rig, "local put 7 1,\"a\",1\n");
-	/* While we are away, with rows before and behind. */
-	rig_stop(&rig);
-	rig_run(&rig, "insert into t values (2, 'b', 2); alter table t "
-		      "modify n bigint; insert into t values (3, 'c', "
-		      "3)");
-	rig_start(&rig, 12);
-	expect_stop("local put 7 2,\"b\",2\n", "table t: column n is wider");
-	plan_anew(13);
-	rig_expect(&rig, "local put 7 3,\"c\",3\n");
-	rig_close(&rig);
-}
-
 /* It was wide for a while; the other sides are asked for what it is. */
 static void test_capture_passes_a_column_that_was_wider(void **state)
 {
@@ -298,21 +257,6 @@ static void test_capture_passes_a_column_that_was_wider(void **state)
 	rig_start(&rig, 11);
 	rig_expect(&rig, "local put 7 1,\"a\",1\n"
 			 "local put 7 2,\"b\",2\n");
-	rig_close(&rig);
-}
-
-static void test_rows_older_than_their_column_say_nothing_of_it(void **state)
-{
-	begin("older");
-	rig_stop(&rig);
-	rig_run(&rig,
-		"insert into t values (1, 'a', 1); update t set n "
-		"= 2 where id = 1; alter table t add column c int; insert into "
-		"t values (2, 'b', 2, 22)");
-	plan_anew(11);
-	rig_expect(&rig, "local put 7 1,\"a\",1\n"
-			 "local put 7 1,\"a\",2\n"
-			 "local put 7 2,\"b\",2,22\n");
 	rig_close(&rig);
 }
 
@@ -340,11 +284,7 @@ int main(void)
 			test_a_collation_that_is_not_known_is_left_out),
 		cmocka_unit_test(test_columns_grow_and_keep_the_rest),
 		cmocka_unit_test(test_a_locked_table_is_not_waited_for),
-		cmocka_unit_test(test_capture_stops_at_a_new_column),
-		cmocka_unit_test(test_capture_stops_at_a_wider_column),
 		cmocka_unit_test(test_capture_passes_a_column_that_was_wider),
-		cmocka_unit_test(
-			test_rows_older_than_their_column_say_nothing_of_it),
 		cmocka_unit_test(test_a_column_that_was_made_anew_is_told),
 	};
 

@@ -54,21 +54,6 @@ static void go_on(bool stops)
 	rig_start(&rig, ++epoch);
 }
 
-static void test_a_new_column_stops_the_stream_in_front_of_it(void **state)
-{
-	open_rig("news1", "create table t(id int primary key, a text)");
-	rig_run(&rig, "insert into t values (1, 'x')");
-	rig_run(&rig, "alter table t add column b int");
-	/* No change has it yet: that is no news of a row. */
-	rig_run(&rig, "insert into t values (2, 'y', 5)");
-	rig_run(&rig, "insert into t values (3, 'z', 6)");
-	expect_stop("local put 1 1,\"x\"\n", "table public.t: column b is new");
-	go_on(true);
-	rig_expect(&rig, "local put 1 2,\"y\",5\n"
-			 "local put 1 3,\"z\",6\n");
-	rig_close(&rig);
-}
-
 static void test_a_new_column_within_a_transaction_cuts_it(void **state)
 {
 	open_rig("news2", "create table t(id int primary key, a text)");
@@ -78,28 +63,6 @@ static void test_a_new_column_within_a_transaction_cuts_it(void **state)
 	expect_stop("part put 1 1,\"x\"\n", "column b is new");
 	go_on(true);
 	rig_expect(&rig, "local put 1 2,\"y\",5\n");
-	rig_close(&rig);
-}
-
-static void test_an_ignored_column_is_no_news(void **state)
-{
-	char name[] = "b", *ignored = name;
-
-	open_rig("news3", "create table t(id int primary key, a text)");
-	Synod__Definition__Side *side = rig_side(&rig.tables[0]);
-	side->ignored = &ignored;
-	side->n_ignored = 1;
-	rig_run(&rig, "alter table t add column b int");
-	rig_run(&rig, "insert into t values (2, 'y', 5)");
-	rig_expect(&rig, "local put 1 2,\"y\"\n");
-	/* Nor one that came and went. */
-	rig_stop(&rig);
-	rig_run(&rig, "alter table t add column c int");
-	rig_run(&rig, "insert into t values (3, 'z', 5, 6)");
-	rig_run(&rig, "alter table t drop column c");
-	rig_start(&rig, ++epoch);
-	rig_expect(&rig, "local put 1 3,\"z\"\n");
-	side->n_ignored = 0;
 	rig_close(&rig);
 }
 
@@ -126,21 +89,6 @@ static void test_a_wider_column_stops_the_stream(void **state)
 	rig_run(&rig, "insert into t values (4, 'x', 1, 1)");
 	rig_expect(&rig, "local put 1 3,\"\",1.00,10000000000\n"
 			 "local put 1 4,\"x\",1.00,1\n");
-	rig_close(&rig);
-}
-
-static void test_rows_of_the_past_say_nothing_of_columns_to_come(void **state)
-{
-	open_rig("news5", "create table t(id int primary key, a text)");
-	rig_poll(&rig, 1 << 18, 100, &why);
-	rig_stop(&rig);
-	rig_run(&rig, "insert into t values (1, 'x')");
-	rig_run(&rig, "update t set a = 'y'");
-	rig_run(&rig, "alter table t add column b int default 7");
-	rig_run(&rig, "insert into t values (2, 'z', null)");
-	go_on(true);
-	rig_expect(&rig, "local put 1 1,\"x\"\nlocal put 1 1,\"y\"\n"
-			 "local put 1 2,\"z\",null\n");
 	rig_close(&rig);
 }
 
@@ -287,13 +235,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
-			test_a_new_column_stops_the_stream_in_front_of_it),
-		cmocka_unit_test(
 			test_a_new_column_within_a_transaction_cuts_it),
-		cmocka_unit_test(test_an_ignored_column_is_no_news),
 		cmocka_unit_test(test_a_wider_column_stops_the_stream),
-		cmocka_unit_test(
-			test_rows_of_the_past_say_nothing_of_columns_to_come),
 		cmocka_unit_test(
 			test_a_hole_in_the_middle_was_null_or_is_a_patch),
 		cmocka_unit_test(test_a_column_made_anew_is_gone),

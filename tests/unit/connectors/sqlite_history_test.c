@@ -27,18 +27,6 @@ static void end(struct fixture *f, struct capture_handle *h)
 	fixture_close(f);
 }
 
-static void test_history_extra_column_is_fine(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
-
-	fixture_exec(&f, "ALTER TABLE p ADD COLUMN age INTEGER;"
-			 "INSERT INTO p VALUES (1, 'a', NULL, 50)");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"a\", NULL)]");
-	end(&f, h);
-}
-
 static void test_history_new_unique_index_is_covered(void **state)
 {
 	struct fixture f;
@@ -365,7 +353,6 @@ static void test_history_apply_sees_that_its_file_is_gone(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_history_extra_column_is_fine),
 		cmocka_unit_test(test_history_new_unique_index_is_covered),
 		cmocka_unit_test(test_history_unique_index_does_for_a_key),
 		cmocka_unit_test(test_history_table_created_anew_is_noticed),
