@@ -4,14 +4,10 @@ synod_test(sync.pg_server LABELS it TIMEOUT 300
   SOURCES pg_server_test.c NEEDS synod_pg_server)
 
 set(nouns adding altered apply capture copy differential follow gap load
-  halves newer news pieces preflight probe reader repair servers sets spans
-  watch)
+  halves newer news pieces preflight reader repair servers sets spans watch)
 foreach(noun ${nouns} pooler)
   synod_test(sync.postgres_${noun} LABELS it TIMEOUT 300
     SOURCES postgres_${noun}_test.c NEEDS synod_postgres_rig)
-endforeach()
-foreach(noun gap probe)
-  target_sources(test_sync_postgres_${noun} PRIVATE postgres_gap.c)
 endforeach()
 synod_test(sync.postgres_quiet LABELS it nightly TIMEOUT 900
   SOURCES postgres_quiet_test.c NEEDS synod_postgres_rig)

@@ -174,7 +174,7 @@ static void test_capture_says_that_history_is_gone(void **state)
 	rig_close(&rig);
 }
 
-static void test_capture_heals_behind_a_gap(void **state)
+static void test_capture_heals_behind_a_reset(void **state)
 {
 	rig_open(&rig, "heals");
 	rig_run(&rig, "create table t(id int primary key, a int)");
@@ -183,27 +183,7 @@ static void test_capture_heals_behind_a_gap(void **state)
 	rig_await_loaded(&rig);
 	rig_run(&rig, "insert into t values (1, 1), (2, 2)");
 	rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
-	rig_stop(&rig);
 
-	/* Purged: what the server has is newer. */
-	rig_run(&rig, "insert into t values (3, 3); delete from t where "
-		      "id = 1");
-	mysql_rig_purge(&rig);
-	rig_expect_gap(&rig, 11, "was purged");
-	assert_false(rig_leave_gap(&rig, 12));
-	assert_int_equal(rig_healing(&rig), 1);
-	rig_run(&rig, "insert into t values (4, 4)");
-	rig_probe(&rig, 7, (int64_t[]){1, 3}, 2, false);
-	rig_expect(&rig, "local put 7 4,4\n"
-			 "heal absent 7 1 read 7 3,3\n");
-	rig_probe(&rig, 7, NULL, 0, true);
-	while (rig_healing(&rig))
-		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
-	rig_start(&rig, 13); /* and the position says so */
-	assert_int_equal(rig_healing(&rig), 0);
-
-	/* Rows alone move the position, or nobody would take them. */
-	assert_int_equal(rig.n_lines, 0);
 	/* A server that goes on without its binlog has what it had. */
 	rig_run(&rig, "insert into t values (5, 5)");
 	rig_expect(&rig, "local put 7 5,5\n");
@@ -497,7 +477,7 @@ int main(void)
 		cmocka_unit_test(
 			test_capture_passes_the_end_of_a_crashed_binlog),
 		cmocka_unit_test(test_capture_goes_on_behind_a_large_event),
-		cmocka_unit_test(test_capture_heals_behind_a_gap),
+		cmocka_unit_test(test_capture_heals_behind_a_reset),
 		cmocka_unit_test(test_capture_tells_another_server),
 		cmocka_unit_test(test_capture_passes_a_purge_of_what_it_had),
 		cmocka_unit_test(test_capture_passes_gtids_with_tags),

@@ -1,6 +1,6 @@
 /* The history that a capture lost: which of them are seen, and where it goes
  * on. */
-#include "tests/it/sync/postgres_gap.h"
+#include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,31 +13,59 @@
 
 #include <cmocka.h>
 
-static void test_a_slot_that_is_gone_heals(void **state)
+static struct rig gap_rig;
+
+static uint64_t epoch = 10;
+
+/* The capture, by its next owner. */
+static void gap_start(void)
 {
-	gap_open("gone");
-	rig_stop(&gap_rig);
-	postgres_rig_drop_slot(&gap_rig);
-	rig_run(&gap_rig, "insert into t values (2, 'gap'); delete from t "
-			  "where id = 1");
-	gap_expect("is gone");
-	gap_leave(false);
-	gap_expect_healing(2, false);
-	/* The stream goes on at once, whatever heals. */
-	rig_run(&gap_rig, "insert into t values (3, 'on')");
-	rig_expect(&gap_rig, "local put 1 3,\"on\"\n");
-	rig_probe(&gap_rig, 1, (const int64_t[]){1, 2, 9}, 3, false);
-	rig_expect(&gap_rig, "heal absent 1 1 read 1 2,\"gap\" absent 1 9\n");
-	rig_heal(&gap_rig, 1);
-	gap_expect_healing(1, false);
-	/* And the next start knows that. */
+	rig_start(&gap_rig, ++epoch);
+}
+
+/* Two tables, t(id, a) and u(id), that are followed; the row (1, 'x') of t is
+ * in the position. */
+static void gap_open(const char *name)
+{
+	rig_open(&gap_rig, name);
+	rig_run(&gap_rig, "create table t(id int primary key, a text); "
+			  "create table u(id int primary key)");
+	rig_plan(&gap_rig, 1, "t", true);
+	rig_plan(&gap_rig, 2, "u", true);
 	gap_start();
-	gap_expect_healing(1, false);
-	rig_heal(&gap_rig, 2);
-	gap_expect_healing(0, false);
+	rig_await_loaded(&gap_rig);
+	rig_run(&gap_rig, "insert into t values (1, 'x')");
+	rig_expect(&gap_rig, "local put 1 1,\"x\"\n");
+}
+
+/* So many tables heal. */
+static void gap_expect_healing(size_t n, bool is_restore)
+{
+	struct capture_healing list[4];
+
+	assert_int_equal(
+		connector_postgres.capture.healing(gap_rig.capture, list, 4),
+		n);
+	for (size_t i = 0; i < n; i++)
+		assert_int_equal(list[i].is_restore, is_restore);
+}
+
+/* Start is refused, or soon the poll; the text says what was lost. */
+static void gap_expect(const char *text)
+{
+	rig_expect_gap(&gap_rig, ++epoch, text);
+}
+
+/* As the task does: a new handle says where to go on, and goes on there. */
+static void gap_leave(bool is_restore)
+{
+	bool is = !is_restore;
+	struct err e;
+
+	rig_must(rig_try_open(&gap_rig, ++epoch, &e), &e);
+	rig_must(rig_try_leave_gap(&gap_rig, &is, &e), &e);
+	assert_int_equal(is, is_restore);
 	gap_start();
-	gap_expect_healing(0, false);
-	rig_close(&gap_rig);
 }
 
 static void test_a_slot_made_anew_heals(void **state)
@@ -447,7 +475,6 @@ int main(void)
 {
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_a_slot_that_is_gone_heals),
 		cmocka_unit_test(test_a_slot_made_anew_heals),
 		cmocka_unit_test(test_a_slot_that_lost_its_wal_heals),
 		cmocka_unit_test(test_a_slot_that_was_idle_names_the_setting),

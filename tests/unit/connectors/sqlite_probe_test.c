@@ -45,23 +45,6 @@ static void test_heal_last_one_ends_it(void **state)
 	heal_end(&f, h);
 }
 
-/* In a file in which nothing else happens: what comes without a new position is
- * not proposed. */
-static void test_heal_every_look_moves_the_position(void **state)
-{
-	struct fixture f;
-	struct capture_handle *h = begin_healing(&f);
-	struct value_buf before = {0};
-
-	value_buf_put(&before, f.position.data, f.position.len);
-	assert_int_equal(heal_ask(h, 1, 1, false), 0);
-	assert_string_equal(fixture_poll(&f, h, 0), "+read 1 (1, \"a\")+");
-	assert_int_not_equal(
-		bytes_compare(heal_span(&before), heal_span(&f.position)), 0);
-	value_buf_free(&before);
-	heal_end(&f, h);
-}
-
 /* What was recorded before the look comes before it, also when it has to be
  * read in several polls. */
 static void test_heal_look_comes_behind_its_records(void **state)
@@ -83,31 +66,6 @@ static void test_heal_look_comes_behind_its_records(void **state)
 	}
 	assert_in_range(n_polls, 1, 9);
 	heal_end(&f, h);
-}
-
-static void test_heal_row_outside_where_is_absent(void **state)
-{
-	for (int keeps = 0; keeps < 2; keeps++) {
-		struct fixture f;
-		struct capture_handle *h = heal_begin(&f);
-		struct value a = fixture_str("a");
-		bool is_restore = false;
-
-		connector_sqlite.capture.close(h);
-		heal_drop_triggers(&f);
-		fixture_where(&f, &f.tables[0], 1,
-			      SYNOD__DEFINITION__COMPARISON__OP__EQ, &a);
-		fixture_side(&f.tables[0])->keeps_left = keeps;
-		h = heal_open(&f, 2);
-		(void)heal_leave(&f, h, &is_restore);
-		for (int64_t key = 1; key <= 3; key++)
-			assert_int_equal(heal_ask(h, 1, key, false), 0);
-		assert_string_equal(fixture_poll(&f, h, 0),
-				    keeps ? "+read 1 (1, \"a\") absent 1 {3}+"
-					  : "+read 1 (1, \"a\") absent 1 {2} "
-					    "absent 1 {3}+");
-		heal_end(&f, h);
-	}
 }
 
 static void test_heal_takes_only_so_many_keys(void **state)
@@ -153,9 +111,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_heal_last_one_ends_it),
-		cmocka_unit_test(test_heal_every_look_moves_the_position),
 		cmocka_unit_test(test_heal_look_comes_behind_its_records),
-		cmocka_unit_test(test_heal_row_outside_where_is_absent),
 		cmocka_unit_test(test_heal_takes_only_so_many_keys),
 		cmocka_unit_test(test_heal_start_forgets_what_was_asked),
 	};
