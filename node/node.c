@@ -329,6 +329,8 @@ int node_run(struct node *n)
 /* A thread or a socket that does not end must not keep the process. */
 static void give_up(int signum)
 {
+	/* It is one write. */
+	/* NOLINTNEXTLINE(bugprone-signal-handler,cert-sig30-c) */
 	log_last_words("synodd: closing took too long\n");
 	_exit(EX_SOFTWARE);
 }

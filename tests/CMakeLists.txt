@@ -37,3 +37,6 @@ endforeach()
 add_test(NAME tidy COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tidy.sh)
 set_tests_properties(tidy PROPERTIES LABELS unit TIMEOUT 180
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+add_test(NAME tidy.lint
+  COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(tidy.lint PROPERTIES LABELS unit TIMEOUT 900)

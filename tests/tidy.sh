@@ -17,7 +17,7 @@ check_top() {
 		base | bench | cluster | connectors | docs | node) ;;
 		proto | tests) ;;
 		CMakeLists.txt | CMakePresets.json | README.md) ;;
-		.ci | .clang-format | .gitignore) ;;
+		.ci | .clang-format | .clang-tidy | .gitignore) ;;
 		.git | .cache | build | compile_commands.json) ;;
 		'*' | '.[!.]*') ;; # none of that kind
 		*)

@@ -101,7 +101,8 @@ static void shorten(char *native)
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		size_t len = strlen(native), cut = strlen(names[i].tail);
 		size_t from = strlen(names[i].from);
-		if (len < cut || strcmp(native + len - cut, names[i].tail) ||
+		if (len < cut ||
+		    strcmp(native + len - cut, names[i].tail) != 0 ||
 		    strncmp(native, names[i].from, from) != 0)
 			continue;
 		snprintf(text, sizeof text, "%s%.*s", names[i].to,

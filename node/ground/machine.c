@@ -7,10 +7,9 @@
 #include "cluster/core/command.h"
 
 /* The store knows no proto: what it commits at once is named there, too. */
-_Static_assert(STATE_COMMIT_RECORDS == LIMIT_APPLY_RECORDS &&
-		       STATE_COMMIT_BYTES == LIMIT_APPLY_BYTES &&
-		       STATE_COMMIT_WRITES == LIMIT_APPLY_WRITES,
-	       "one commit of the state is bounded by limits.h");
+_Static_assert(STATE_COMMIT_RECORDS == LIMIT_APPLY_RECORDS, "as limits.h says");
+_Static_assert(STATE_COMMIT_BYTES == LIMIT_APPLY_BYTES, "as limits.h says");
+_Static_assert(STATE_COMMIT_WRITES == LIMIT_APPLY_WRITES, "as limits.h says");
 
 /* What only the outcome of an entry, and not its effect on the kv, shows. */
 static void show_batch(struct machine *m, uint64_t index,

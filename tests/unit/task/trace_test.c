@@ -65,8 +65,8 @@ static void put(struct rig *r, uint8_t key, uint64_t value)
 static void begin(struct rig *r)
 {
 	*r = (struct rig){0};
-	for (uint8_t i = 0; i < ROWS; i++)
-		put(r, i, 1);
+	for (int i = 0; i < ROWS; i++)
+		put(r, (uint8_t)i, 1);
 	assert_int_equal(look(r), TRACE_WHOLE);
 	r->n_finds = r->n_counts = 0;
 }

@@ -1,0 +1,36 @@
+#!/bin/sh
+# sh tests/lint.sh BUILD [FILE...]   clang-tidy, with the checks of .clang-tidy
+#
+# BUILD is a folder that was built, such as build/release. Without a FILE: every
+# .c file that is built there and that tests/lint.older does not name.
+set -eu
+build=$(cd "${1:?usage: sh tests/lint.sh BUILD [FILE...]}" && pwd)
+shift
+cd "$(dirname "$0")/.."
+
+# A line of lint.older is a folder and names in it.
+older() {
+	awk '!/^#/ { for (i = 2; i <= NF; i++) print $1 $i ".c" }' tests/lint.older
+}
+
+built() {
+	sed -n 's/^ *"file": "\(.*\.c\)",*$/\1/p' "$build/compile_commands.json" |
+		xargs -d '\n' realpath -m --relative-base=. |
+		grep -v '^/\|^build/' | sort -u
+}
+
+status=0
+if [ $# -eq 0 ]; then
+	for file in $(older); do
+		[ -e "$file" ] && continue
+		echo "tests/lint.older:1: there is no $file; take its name out"
+		status=1
+	done
+	# shellcheck disable=SC2046 # no name has a blank
+	set -- $(built | grep -vxF "$(older)")
+fi
+# On stderr it counts what it has found in the headers of libraries.
+printf '%s\n' "$@" | xargs -n 8 clang-tidy-14 -p "$build" --quiet \
+	2>"$build/lint.log" || status=1
+[ $status -eq 0 ] || grep -v ' generated\.$' "$build/lint.log" >&2 || true
+exit $status
