@@ -54,7 +54,9 @@
 	  "The target has a rule about several rows, and it does not hold.")   \
 	X(ERR_UNFIT, "unfit",                                                  \
 	  "A column of the target does not hold the value, as it is "          \
-	  "declared.")
+	  "declared.")                                                         \
+	X(ERR_REFERRED, "referred",                                            \
+	  "Other rows of the target still refer to the row.")
 
 enum err_code {
 	ERR_NONE = 0,

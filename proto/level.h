@@ -27,13 +27,13 @@ enum { LEVEL_FIRST = 1, LEVEL_NOW = 3 };
  * of PostgreSQL tell which partitions a table has; large values of a row stand
  * apart from it (proto/cargo.h); a row that is gone says which one took its
  * place, also where a table goes by one way; a dead letter may say that its row
- * waits for another one (ERR_NOTFOUND), and no event tells of it, that it broke
- * a rule with others (ERR_RULE), or that a column does not hold it (ERR_UNFIT);
- * fields that are chosen for a row that is gone change nothing; objects of JSON
- * are united name by name; conflicts go with their sync; of two rows that were
- * there before, one that the other has values for gives way; a definition says
- * which keys are numbers of 64 bits, and given by a server, and which copies no
- * sync keeps any more. */
+ * waits for another one (ERR_NOTFOUND, ERR_REFERRED), and no event tells of it,
+ * that it broke a rule with others (ERR_RULE), or that a column does not hold
+ * it (ERR_UNFIT); fields that are chosen for a row that is gone change nothing;
+ * objects of JSON are united name by name; conflicts go with their sync; of two
+ * rows that were there before, one that the other has values for gives way; a
+ * definition says which keys are numbers of 64 bits, and given by a server, and
+ * which copies no sync keeps any more. */
 enum {
 	LEVEL_CHANGE_TIMES = 2,
 	LEVEL_RIVALS = 2,

@@ -199,7 +199,9 @@ void control_take_letter(struct control_turn *t,
 	note.about.n_rows = now;
 	/* What the target said may name values of the row: that stays in the
 	 * letter, which has the row anyway. */
-	bool is_quiet = in->code == ERR_NOTFOUND && world.level >= LEVEL_WAITS;
+	bool is_quiet =
+		(in->code == ERR_NOTFOUND || in->code == ERR_REFERRED) &&
+		world.level >= LEVEL_WAITS;
 	if (is_milestone(before, now) && !is_quiet)
 		control_say(t, &note, "%s: %" PRIu64 " refused change%s (%s)",
 			    name, now, now == 1 ? "" : "s", err_name(in->code));

@@ -140,7 +140,8 @@ static bool does_wait(const struct runner_task *t, const struct kv *kv,
 		      struct ledger_letter *l)
 {
 	bool is_waiting = ((l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
-			    l->code == ERR_BUSY || l->code == ERR_UNFIT) &&
+			    l->code == ERR_BUSY || l->code == ERR_UNFIT ||
+			    l->code == ERR_REFERRED) &&
 			   l->behind_id == 0) ||
 			  is_mended(kv, l);
 	const struct catalog_table *table =
@@ -184,6 +185,19 @@ static bool tell_rule(const struct waiting_read *r, const struct kv *kv,
 	return true;
 }
 
+/* A delete is over when its row has come back behind it. */
+static bool is_referred(const struct ledger_letter *l,
+			const struct value_buf *changes)
+{
+	struct value_reader in =
+		value_reader((struct bytes){changes->data, changes->len});
+
+	if (l->code != ERR_REFERRED || changes->len == 0)
+		return false;
+	return change_op_of(l->change) != CHANGE_DELETE ||
+	       change_op_of(value_read_bytes(&in)) == CHANGE_DELETE;
+}
+
 static void read_waiting(const struct kv *kv, void *ctx)
 {
 	struct waiting_read *r = ctx;
@@ -205,6 +219,7 @@ static void read_waiting(const struct kv *kv, void *ctx)
 				.id = l.id,
 				.lacks_value = l.code == ERR_EXISTS,
 				.is_unfit = l.code == ERR_UNFIT,
+				.is_referred = is_referred(&l, &r->changes),
 				.is_early = (l.code == ERR_BUSY ||
 					     l.code == ERR_UNFIT) &&
 					    l.time_us >= r->before_us,

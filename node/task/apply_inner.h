@@ -173,7 +173,12 @@ struct waits {
 	 * behind it, and its end. */
 	size_t n_unfit;
 	int64_t unfit_rest_us, unfit_due_us;
-	bool is_on; /* there may be some */
+	/* Letters of ERR_REFERRED: how many waited at their last replay, when
+	 * that was, and the rest behind it. */
+	size_t n_referred;
+	int64_t referred_at_us, referred_rest_us;
+	bool is_stirred; /* rows were written since */
+	bool is_on;      /* there may be some */
 	int64_t due_us, patience_us;
 	uint64_t applied; /* the checkpoint when it was looked last */
 	/* The replay that is under way. */
@@ -468,6 +473,9 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e);
 void waits_begin(struct waits *w);
 /* A row has become one that waits. */
 void waits_expect(struct apply *a);
+/* Rows were written: what referred to one that waits may have been among them.
+ */
+void waits_stir(struct apply *a);
 /* Between two groups. An error is the connector's. */
 int waits_step(struct apply *a, struct err *e);
 void waits_fate(struct waits *w, const struct task_fate *fate);

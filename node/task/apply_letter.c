@@ -286,7 +286,8 @@ static void name_rival(const struct apply *a, struct letter *l,
 
 /* It cannot be deleted, for others refer to it. They may be on their way to
  * somewhere else: it is tried once more, later. Then the ledger hears what the
- * target has, and the row stays. */
+ * target has, and the row stays. Where it does not, in a copy or at a side that
+ * the row has left, the letter goes on waiting: apply_wait.c. */
 static void refer(const struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
@@ -296,7 +297,7 @@ static void refer(const struct apply *a, struct letter *l)
 	if (!row->is_replay || !row->table->is_two_way)
 		l->existing.len = 0;
 	if (row->is_replay)
-		l->code = ERR_DATA;
+		l->code = ERR_REFERRED;
 }
 
 /* It cannot have its new key, for that refers to what is not there. If nothing
@@ -381,7 +382,7 @@ static bool waits(const struct letter *l)
 {
 	return l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
 	       l->code == ERR_BUSY || l->code == ERR_RULE ||
-	       l->code == ERR_UNFIT;
+	       l->code == ERR_UNFIT || l->code == ERR_REFERRED;
 }
 
 /* -- proposing ------------------------------------------------------------- */

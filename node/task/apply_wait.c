@@ -10,7 +10,11 @@
  *
  * Rows that broke a rule about several of them (ERR_RULE) are tried together,
  * all that the target said the same of, when one more has come or one of them
- * was changed: when their letters are not all of one entry. */
+ * was changed: when their letters are not all of one entry.
+ *
+ * Only a try tells whether others still refer to a row that is to be deleted
+ * (ERR_REFERRED), for they may be of any table. Such rows are tried without
+ * end, more and more seldom, and sooner when the task has written something. */
 #include <stdlib.h>
 
 #include "base/check.h"
@@ -28,6 +32,12 @@ enum {
 	WAIT_SHARE = 10,
 	UNFIT_US_MIN = 2 * 1000 * 1000,
 	UNFIT_US_MAX = 120 * 1000 * 1000,
+	REFERRED_US_MIN = 3 * 1000 * 1000,
+	REFERRED_US_MAX = 300 * 1000 * 1000,
+	/* The rest is so many times shorter when rows were written. */
+	REFERRED_HASTE = 10,
+	/* A try costs an entry of the log for each row: many rest longer. */
+	REFERRED_US_EACH = 20 * 1000,
 };
 
 /* A letter that waits for others of its rule. */
@@ -37,7 +47,7 @@ struct broken {
 
 struct waiter {
 	uint64_t id;
-	bool is_unfit;
+	bool is_unfit, is_referred;
 };
 
 /* A look at all that wait, some at a time. */
@@ -51,8 +61,8 @@ struct looking {
 	size_t n_waiters, cap_waiters;
 	struct broken *broken;
 	size_t n_broken, cap_broken;
-	size_t n_unfit;
-	bool has_early, do_unfit_rest;
+	size_t n_unfit, n_referred;
+	bool has_early, do_unfit_rest, do_referred_rest;
 	bool is_asked, do_others_heal;
 };
 
@@ -70,6 +80,32 @@ void waits_expect(struct apply *a)
 	w->is_on = true;
 	w->patience_us = WAIT_US_MIN;
 	w->due_us = a->ports->now_us(a->ports->ctx) + WAIT_US_MIN;
+}
+
+static int64_t referred_due_us(const struct waits *w)
+{
+	const int64_t least_us =
+		REFERRED_US_MIN + (int64_t)w->n_referred * REFERRED_US_EACH;
+	const int64_t us =
+		w->referred_rest_us / (w->is_stirred ? REFERRED_HASTE : 1);
+
+	return w->referred_at_us + (us > least_us ? us : least_us);
+}
+
+/* The next look is no later than the end of their rest. */
+static void mind_referred(struct waits *w)
+{
+	if (w->n_referred && w->state == LETTER_WANTED &&
+	    referred_due_us(w) < w->due_us)
+		w->due_us = referred_due_us(w);
+}
+
+void waits_stir(struct apply *a)
+{
+	if (a->waits.is_stirred)
+		return;
+	a->waits.is_stirred = true;
+	mind_referred(&a->waits);
 }
 
 /* -- which ones ------------------------------------------------------------ */
@@ -148,9 +184,11 @@ static void take(void *arg, const struct task_waiting *w)
 	struct apply_row row;
 	struct change change;
 
-	bool is_early = w->is_early || (w->is_unfit && l->do_unfit_rest);
+	bool is_early = w->is_early || (w->is_unfit && l->do_unfit_rest) ||
+			(w->is_referred && l->do_referred_rest);
 	l->has_early |= is_early;
 	l->n_unfit += w->is_unfit;
+	l->n_referred += w->is_referred;
 	if (w->rule) {
 		note_broken(l, w);
 		return;
@@ -181,7 +219,8 @@ static void take(void *arg, const struct task_waiting *w)
 		l->waiters = mem_grow(l->waiters,
 				      l->cap_waiters * sizeof *l->waiters);
 	}
-	l->waiters[l->n_waiters++] = (struct waiter){w->id, w->is_unfit};
+	l->waiters[l->n_waiters++] =
+		(struct waiter){w->id, w->is_unfit, w->is_referred};
 }
 
 static int look(struct looking *l, struct err *e)
@@ -309,17 +348,33 @@ static void rest_unfit(const struct looking *l)
 	w->n_unfit = l->n_unfit;
 }
 
+/* They are tried now, or there are none. */
+static void rest_referred(const struct looking *l)
+{
+	struct waits *w = &l->a->waits;
+	bool was_in_vain = w->n_referred > 0 && l->n_referred >= w->n_referred;
+	int64_t us = was_in_vain ? 2 * w->referred_rest_us : REFERRED_US_MIN;
+
+	w->referred_rest_us = us < REFERRED_US_MAX ? us : REFERRED_US_MAX;
+	w->referred_at_us = l->a->ports->now_us(l->a->ports->ctx);
+	w->n_referred = l->n_referred;
+	w->is_stirred = false;
+}
+
 static int send_ready(struct looking *l)
 {
 	size_t *places = mem_zero(l->n_waiters + 1, sizeof *places);
 	uint64_t *ids = mem_zero(l->n_waiters + l->n_broken + 1, sizeof *ids);
 	size_t n = refs_ready(l->refs, places);
-	bool has_unfit = false;
+	bool has_unfit = false, has_referred = false;
 
 	for (size_t i = 0; i < n; i++) {
 		ids[i] = l->waiters[places[i]].id;
 		has_unfit |= l->waiters[places[i]].is_unfit;
+		has_referred |= l->waiters[places[i]].is_referred;
 	}
+	if (has_referred || l->n_referred == 0)
+		rest_referred(l);
 	if (has_unfit || l->n_unfit == 0)
 		rest_unfit(l);
 	if (n == 0)
@@ -355,13 +410,16 @@ int waits_step(struct apply *a, struct err *e)
 		return 0;
 	struct looking l = {.a = a,
 			    .refs = refs_new(),
-			    .do_unfit_rest = from_us < w->unfit_due_us};
+			    .do_unfit_rest = from_us < w->unfit_due_us,
+			    .do_referred_rest = from_us < referred_due_us(w)};
 	arena_init(&l.arena, 4096);
 	w->state = LETTER_WANTED;
 	int rc = look(&l, e);
 	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
 	if (rc == 0 && !send_ready(&l))
 		rest(a, a->ports->now_us(a->ports->ctx) - from_us);
+	if (rc == 0 && l.do_referred_rest)
+		mind_referred(w);
 	arena_free(&l.arena);
 	refs_free(l.refs);
 	free(l.rows);

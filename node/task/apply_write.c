@@ -109,6 +109,8 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 	task_retry_succeeded(&a->retry);
 	count_applied(a, &count, apply_now(a) - from_us);
 	count_replayed(a);
+	if (count.n)
+		waits_stir(a);
 	if (l->told_us || a->is_slow)
 		a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
 	if (l->told_us || a->is_slow)

@@ -89,14 +89,15 @@ struct task_count {
 	const Synod__Definition__Quality *rule; /* failed: which */
 };
 
-/* A dead letter whose row waits for others (ERR_NOTFOUND, ERR_EXISTS; ERR_BUSY:
- * they refer to it) or for a column that holds its values (ERR_UNFIT), or was
- * refused and has been changed since. */
+/* A dead letter whose row waits for others (ERR_NOTFOUND, ERR_EXISTS; ERR_BUSY
+ * and ERR_REFERRED: they refer to it) or for a column that holds its values
+ * (ERR_UNFIT), or was refused and has been changed since. */
 struct task_waiting {
 	uint64_t id;
-	bool lacks_value;     /* another row had one that it wants */
-	bool is_unfit;        /* a column did not hold one of its own */
-	bool is_early;        /* it is tried again, and not yet */
+	bool lacks_value; /* another row had one that it wants */
+	bool is_unfit;    /* a column did not hold one of its own */
+	bool is_referred; /* it was tried again, and others still refer to it */
+	bool is_early;    /* it is tried again, and not yet */
 	struct bytes changes; /* what its chain comes to, as by ledger_replay */
 	/* Refused for a rule about several rows (ERR_RULE): a digest of what
 	 * was said, and the entry of this letter, or of one behind it. */

@@ -19,7 +19,7 @@ enum { LETTERS = 4 };
 static struct {
 	size_t n, n_asked;
 	int64_t needs[LETTERS];
-	bool are_early;
+	bool are_early, are_referred;
 	/* They broke a rule together, as these entries of the log tell. */
 	uint64_t entries[LETTERS];
 } waiting;
@@ -47,6 +47,7 @@ rig_waiting(void *ctx, uint64_t from_id,
 		take(arg,
 		     &(struct task_waiting){.id = id,
 					    .is_early = waiting.are_early,
+					    .is_referred = waiting.are_referred,
 					    .rule = waiting.entries[id - 1] > 0,
 					    .index = waiting.entries[id - 1],
 					    .changes = {list.data, list.len}});
@@ -165,6 +166,39 @@ static void test_a_row_that_cannot_go_is_tried_again_later(void **state)
 	assert_replayed(r, 0, 1, (const uint64_t[]){1});
 }
 
+/* How many replays there are in so many seconds; each is refused again. */
+static size_t count_tries(struct rig *r, unsigned seconds)
+{
+	const size_t before = r->n_proposed;
+
+	rig_steps(r, 1000 * seconds);
+	return r->n_proposed - before;
+}
+
+static void test_a_row_that_never_goes_is_tried_ever_more_seldom(void **state)
+{
+	struct rig *r = *state;
+
+	waiting.n = 1;
+	waiting.are_referred = true;
+	assert_in_range(count_tries(r, 400), 4, 9);
+	assert_in_range(count_tries(r, 600), 1, 2);
+}
+
+static void test_a_row_is_tried_sooner_when_others_were_written(void **state)
+{
+	struct rig *r = *state;
+
+	waiting.n = 1;
+	waiting.are_referred = true;
+	count_tries(r, 400);
+	for (unsigned i = 0; count_tries(r, 1) == 0; i++)
+		assert_true(i < 300);
+	assert_int_equal(count_tries(r, 40), 0);
+	RIG_TXN(r, 50, 2);
+	assert_int_equal(count_tries(r, 1), 1);
+}
+
 /* Nothing has changed as long as one entry tells of all of them. */
 static void test_rows_that_broke_a_rule_are_tried_with_the_next(void **state)
 {
@@ -209,6 +243,8 @@ int main(void)
 		TEST(test_rows_that_refer_to_each_other_are_replayed_at_once),
 		TEST(test_target_is_asked_ever_more_seldom),
 		TEST(test_a_row_that_cannot_go_is_tried_again_later),
+		TEST(test_a_row_that_never_goes_is_tried_ever_more_seldom),
+		TEST(test_a_row_is_tried_sooner_when_others_were_written),
 		TEST(test_rows_that_broke_a_rule_are_tried_with_the_next),
 		TEST(test_nobody_is_asked_where_nothing_waits),
 #undef TEST
