@@ -192,6 +192,15 @@ static void check_condition(struct check *c, struct define_where *w,
 	if (!rc)
 		return;
 	struct config_place place = define_place(node, where.end);
+	if (where.has_subquery) {
+		config_problem_add(
+			c->problems, place, PROBLEM_BAD_VALUE,
+			"a condition sees one row, and takes no subquery");
+		config_problem_note(c->problems,
+				    "the table needs a column of its own for "
+				    "it, such as till in the lines of a sale");
+		return;
+	}
 	config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
 			   "the condition does not read: %.200s", e.text);
 	config_problem_note(c->problems,

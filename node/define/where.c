@@ -195,6 +195,22 @@ static int take_comparison(struct scan *s, struct where *w)
 	return take_literal(s, w);
 }
 
+/* Is there a "(select" outside of quotes? */
+static bool has_subquery(struct scan s)
+{
+	s.at = s.text;
+	s.e = NULL;
+	while (*s.at) {
+		if (*s.at == '\'' || *s.at == '"') {
+			if (!take_quoted(&s))
+				return false;
+		} else if (*s.at++ == '(' && take_word(&s, "select")) {
+			return true;
+		}
+	}
+	return false;
+}
+
 int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		struct err *e)
 {
@@ -218,7 +234,8 @@ int where_parse(const char *text, struct arena *arena, struct where_text *out,
 	}
 	skip(&s);
 	out->end = (size_t)(s.at - text);
-	if (rc || !*s.at)
-		return rc;
-	return expected(&s, "'and', 'or' or the end");
+	if (!rc && *s.at)
+		rc = expected(&s, "'and', 'or' or the end");
+	out->has_subquery = rc && has_subquery(s);
+	return rc;
 }

@@ -29,10 +29,11 @@ struct where {
 struct where_text {
 	struct where *list; /* in the arena; at most LIMIT_COMPARISONS */
 	size_t n;
+	bool has_subquery; /* at a failure: that is what is wrong */
 	size_t end; /* where reading stopped: at a failure, what is wrong */
 };
 
-/* 0, or ERR_INVALID with the reason; only end counts then. */
+/* 0, or ERR_INVALID with the reason; only the last two count then. */
 int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		struct err *e);
 

@@ -381,6 +381,19 @@ static void test_where_problem_points_into_the_text(void **state)
 		    expected);
 }
 
+static void test_a_subquery_is_told_what_to_do(void **state)
+{
+	static const char *const expected[] = {
+		"error: a condition sees one row, and takes no subquery",
+		NULL,
+	};
+
+	assert_says(HEAD "    between: [a, b]\n    tables:\n"
+			 "      - table: t\n"
+			 "        holds: { b: 'o in ( SELECT id from o)' }\n",
+		    expected);
+}
+
 /* -- explain --------------------------------------------------------------- */
 
 static void test_explain_knows_paths_with_and_without_names(void **state)
@@ -419,6 +432,7 @@ int main(void)
 		cmocka_unit_test(test_where_is_a_list_of_comparisons),
 		cmocka_unit_test(test_where_says_what_is_wrong),
 		cmocka_unit_test(test_where_problem_points_into_the_text),
+		cmocka_unit_test(test_a_subquery_is_told_what_to_do),
 		cmocka_unit_test(
 			test_explain_knows_paths_with_and_without_names),
 	};
