@@ -57,6 +57,7 @@ synod_room(synod_core
     ledger/letter/unread.c
     ledger/part/departure.c
     ledger/part/join.c
+    ledger/part/leftover.c
     ledger/part/part.c
     ledger/part/register.c
     ledger/part/rival.c

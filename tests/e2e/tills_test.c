@@ -391,12 +391,72 @@ static void test_a_till_that_is_away_holds_up_no_review(void **state)
 	close_shop(&s);
 }
 
+static bool was_refused_again(struct shop *s)
+{
+	return acts_metric(
+		       &s->rig.stage,
+		       "synod_dlq_total{sync=\"sales\",side=\"tills-1\"}") >= 4;
+}
+
+/* The till's own notes keep two sales from leaving it. */
+static void test_a_leftover_goes_late_and_takes_nothing_along(void **state)
+{
+	struct shop s;
+
+	open_shop(&s, 2);
+	define(&s, "till = $site");
+	wait_parts(&s);
+	run(&s, 1,
+	    "CREATE TABLE note (sale text REFERENCES sale); INSERT INTO note "
+	    "VALUES ('sale-2'), ('sale-4')");
+	run(&s, 0, "UPDATE sale SET till = 2 WHERE id IN ('sale-2', 'sale-4')");
+	for (int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	     !was_refused_again(&s); stage_nap_ms(50))
+		if (stage_now_ms() > until_ms)
+			stage_fail(&s.rig.stage, "nothing is tried again");
+
+	run(&s, 1, "DELETE FROM note; DELETE FROM sale WHERE id = 'sale-2'");
+
+	wait_parts(&s);
+	acts_wait_letters(&s.rig.stage, 0);
+	close_shop(&s);
+}
+
+static void test_a_leftover_that_was_given_up_takes_nothing_along(void **state)
+{
+	struct shop s;
+
+	open_shop(&s, 2);
+	define(&s, "till = $site");
+	wait_parts(&s);
+	run(&s, 1,
+	    "CREATE TRIGGER stay BEFORE DELETE ON sale BEGIN SELECT "
+	    "RAISE(ABORT, 'no'); END");
+	run(&s, 0, "UPDATE sale SET till = 2 WHERE id = 'sale-2'");
+	acts_wait_letters(&s.rig.stage, 1);
+	wait_part(&s, 2);
+	/* The ledger has heard of the hand-over from both when these arrive. */
+	run(&s, 1, "UPDATE sale SET n = 1 WHERE id = 'sale-4'");
+	run(&s, 2, "UPDATE sale SET n = 1 WHERE id = 'sale-1'");
+	acts_wait_number(&s.rig.stage, &s.rig.a, "SELECT sum(n) FROM sale", 2);
+	acts_on_letters(&s.rig.stage, "sales", false);
+
+	run(&s, 1, "DROP TRIGGER stay; DELETE FROM sale WHERE id = 'sale-2'");
+
+	assert_int_equal(wait_rest(&s).n_conflicts, 1);
+	close_shop(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_till_ends_with_its_part),
 		cmocka_unit_test(test_another_filter_is_made_right),
 		cmocka_unit_test(test_a_till_that_is_away_holds_up_no_review),
+		cmocka_unit_test(
+			test_a_leftover_goes_late_and_takes_nothing_along),
+		cmocka_unit_test(
+			test_a_leftover_that_was_given_up_takes_nothing_along),
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));

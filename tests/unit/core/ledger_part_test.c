@@ -210,6 +210,136 @@ static void test_another_filter_moves_what_is_told_again(void **state)
 	assert_int_equal(sent(r, r->index, SOUTH), NOTHING);
 }
 
+/* The row goes from east to north, and east refuses to let it go. */
+static void park_removal(struct rig *r)
+{
+	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__DeadLetter letter;
+	struct change gone;
+
+	insert(r, EAST, 20);
+	rest(r);
+	synod__command__dead_letter__init(&letter);
+	letter.index = put(r, HUB, 30, 100);
+	assert_int_equal(rig_delivered(r, letter.index, EAST, 1, &gone), 1);
+	letter.task_id = task_apply_id(RIG_PAIR, EAST);
+	letter.epoch = rig_epoch(r, letter.task_id);
+	letter.change.data = (uint8_t *)(uintptr_t)gone.whole.data;
+	letter.change.len = gone.whole.len;
+	letter.code = ERR_REFERRED;
+	c.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
+	c.dead_letter = &letter;
+	assert_true(rig_take(r, &c));
+	rest(r);
+	assert_int_equal(figures(r).n_letters, 1);
+}
+
+static void discard_removal(struct rig *r)
+{
+	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__Letters letters;
+	uint64_t id = 1;
+
+	park_removal(r);
+	synod__command__letters__init(&letters);
+	letters.ids = &id;
+	letters.n_ids = 1;
+	c.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
+	c.letters = &letters;
+	assert_true(rig_take(r, &c));
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+static void test_deleting_a_leftover_ends_its_removal(void **state)
+{
+	struct rig *r = *state;
+
+	park_removal(r);
+	erase(r, EAST, 1000);
+	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
+	assert_int_equal(figures(r).n_letters, 0);
+	rest(r);
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+static void test_a_delete_that_crosses_a_hand_over_loses(void **state)
+{
+	struct rig *r = *state;
+	struct ledger_conflict c;
+
+	insert(r, EAST, 20);
+	rest(r);
+	put(r, HUB, 30, 100);
+	erase(r, EAST, 1000);
+	EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
+	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	assert_string_equal(c.kind, "update_delete");
+	assert_true(c.is_a_winner);
+	rest(r);
+	assert_int_equal(figures(r).n_rows, 0);
+}
+
+static void test_who_gave_a_row_away_cannot_delete_it(void **state)
+{
+	struct rig *r = *state;
+
+	insert(r, EAST, 20);
+	rest(r);
+	put(r, EAST, 30, 100);
+	erase(r, EAST, 1000);
+	EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
+	erase(r, NORTH, 2000);
+	assert_int_equal(sent(r, r->index, HUB), DELETE);
+}
+
+static void test_a_changed_leftover_asks_a_person(void **state)
+{
+	struct rig *r = *state;
+
+	park_removal(r);
+	put(r, EAST, 21, 1000);
+	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_a_leftover_takes_nothing_back_from_a_heal(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row found = row(30);
+
+	insert(r, EAST, 20);
+	rest(r);
+	assert_true(rig_read(r, HUB, TXN_HEAL, &found));
+	put(r, EAST, 21, 1000);
+	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_a_leftover_at_rest_is_deleted_there_alone(void **state)
+{
+	struct rig *r = *state;
+	struct change c;
+
+	discard_removal(r);
+	erase(r, EAST, 1000);
+	for (uint32_t id = HUB; id <= NORTH; id += NORTH - HUB) {
+		assert_int_equal(rig_delivered(r, r->index, id, 1, &c), 1);
+		assert_int_equal(c.op, CHANGE_ABSENT);
+	}
+}
+
+static void test_a_changed_leftover_at_rest_is_only_offered(void **state)
+{
+	struct rig *r = *state;
+	struct change c;
+
+	discard_removal(r);
+	put(r, EAST, 21, 1000);
+	assert_int_equal(sent(r, r->index, NORTH), NOTHING);
+	assert_int_equal(rig_delivered(r, r->index, HUB, 1, &c), 1);
+	assert_int_equal(c.op, CHANGE_READ);
+}
+
 static void copy(struct rig *r, enum change_op op, int64_t uid)
 {
 	const struct rig_row w = row(uid);
@@ -279,6 +409,13 @@ int main(void)
 		TEST(test_what_a_row_takes_along_is_looked_for),
 		TEST(test_a_site_that_is_emptied_deletes_its_own),
 		TEST(test_another_filter_moves_what_is_told_again),
+		TEST(test_deleting_a_leftover_ends_its_removal),
+		TEST(test_a_delete_that_crosses_a_hand_over_loses),
+		TEST(test_who_gave_a_row_away_cannot_delete_it),
+		TEST(test_a_changed_leftover_asks_a_person),
+		TEST(test_a_leftover_takes_nothing_back_from_a_heal),
+		TEST(test_a_leftover_at_rest_is_deleted_there_alone),
+		TEST(test_a_changed_leftover_at_rest_is_only_offered),
 		TEST(test_copies_get_their_parts),
 		TEST(test_the_register_has_only_rows_that_are_there),
 	};

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "cluster/core/ledger/conflict/merge.h"
 #include "cluster/core/ledger/internal.h"
+#include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
@@ -384,6 +385,28 @@ static void decide(struct ledger_turn *t, struct row *r,
 	merge_decide(&in, &t->m->arena, out);
 }
 
+/* No rule gives a row back to a side that has only not let go of it yet. */
+static void stay_handed_over(struct ledger_turn *t, const struct row *r,
+			     const struct ledger_claim *c, struct bytes base,
+			     struct merge_outcome *out)
+{
+	if (!out->is_of_both && out->verdict.is_a_winner)
+		return;
+	if (!leftover_returns(t, r, c, base,
+			      out->is_of_both ? out->result : c->image))
+		return;
+	*out = (struct merge_outcome){
+		.verdict = {.is_a_winner = true,
+			    .is_open = true,
+			    .a_stamp_us = r->stamp_us,
+			    .rule = "queue",
+			    .reason = "a side changed a row that it no longer "
+				      "holds; the row stays where it is until "
+				      "a person decides"},
+		.is_contested = true,
+		.result = r->image};
+}
+
 void fight_head(struct ledger_turn *t, struct row *r,
 		const struct ledger_claim *c)
 {
@@ -394,6 +417,7 @@ void fight_head(struct ledger_turn *t, struct row *r,
 
 	if (!is_dismissed(t, r, c, &out))
 		decide(t, r, c, &d, &out);
+	stay_handed_over(t, r, c, base, &out);
 	claim_vector(t, r, c, &vector);
 	if (out.is_contested ||
 	    vvec_compare(&r->vector, &vector) == VVEC_CONCURRENT)

@@ -91,4 +91,19 @@ connection_set rival_offer(struct ledger_turn *t, struct row *r,
 bool rival_refute(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
 
+/* -- ledger_leftover.c: a side writes a row that it no longer holds -------- */
+/* True: the claim deletes such a row, which stays its maker's own affair, and
+ * this is done with. */
+bool leftover_delete(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c);
+/* Into the journal: of the head and the claim one is such a delete, and loses.
+ */
+void leftover_write_down(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c);
+/* Would the result of the claim bring such a row back to its maker, who did not
+ * ask for that? base: what the claim was made from, or empty. */
+bool leftover_returns(struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c, struct bytes base,
+		      struct bytes result);
+
 #endif

@@ -106,6 +106,8 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
 		return true;
 	if (!image_is_delete(r->image))
 		write_down(t, r, c, &(struct policy_verdict){.is_open = true});
+	else if (!image_is_delete(c->image))
+		leftover_write_down(t, r, c);
 	there.is_read = there.is_own = false;
 	verdict_crown(t, r, &there, t->table->targets);
 	if (homes_of(t, r->image).in & catalog_bit(rival))
@@ -113,13 +115,21 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
+/* It changed a leftover, of which the hub has told behind a gap. */
+static bool is_first_word(const struct hearing *h)
+{
+	return h->r->is_read && h->r->origin == ORIGIN_HEAL &&
+	       !h->claim.is_read && h->r->n_open == 0;
+}
+
 /* A person is asked once; what it made of its row since is only kept. */
 static void lose(struct hearing *h)
 {
 	if (!image_is_delete(h->claim.image))
 		write_down(h->t, h->r, &h->claim,
-			   &(struct policy_verdict){.is_a_winner = true,
-						    .is_open = is_new(h)});
+			   &(struct policy_verdict){
+				   .is_a_winner = true,
+				   .is_open = is_new(h) || is_first_word(h)});
 	verdict_dismiss(h->t, h->r, &h->claim);
 	if (!h->is_foreign && !h->claim.is_read)
 		restored_note_rival(h->r, h->claim.maker, h->claim.image);
@@ -132,14 +142,18 @@ static bool is_at_rest(const struct row *r)
 				image_is_delete(r->image));
 }
 
-/* Has its maker made, or found behind a gap, a row that it did not have? */
+/* Has its maker made, or found behind a gap, a row that it did not have? Or has
+ * it changed or deleted a leftover, whose removal was discarded? */
 static bool is_unheld(const struct hearing *h)
 {
 	const struct ledger_claim *c = &h->claim;
 	const bool is_holder = h->holding.holders & h->bit;
 
+	if (!c->is_read && !is_new(h))
+		return !is_holder && !(h->holding.leavers & h->bit) &&
+		       c->told->op != CHANGE_PATCH;
 	if (!c->is_read)
-		return is_new(h) && (!is_holder || h->t->is_restoring);
+		return !is_holder || h->t->is_restoring;
 	return !is_holder && c->origin == ORIGIN_HEAL &&
 	       !image_is_delete(c->image) &&
 	       (homes_of(h->t, c->image).in & h->bit);
@@ -167,6 +181,10 @@ static bool is_rival(const struct hearing *h)
 		return true;
 	if (!h->is_foreign)
 		return false;
+	/* A change would win over what was read, without a word. */
+	if (r->is_read && r->origin == ORIGIN_HEAL &&
+	    leftover_returns(h->t, r, c, (struct bytes){0}, c->image))
+		return true;
 	if (c->is_read)
 		return c->origin == ORIGIN_LOAD && !r->is_read &&
 		       (homes_of(h->t, c->image).in & h->bit);
@@ -251,6 +269,8 @@ void rival_claim(struct ledger_turn *t, struct row *r,
 	const bool may_refute = r->maker != c->maker && !c->is_read;
 	bool is_saved = false;
 
+	if (!is_a_rival && leftover_delete(t, r, c))
+		return;
 	if (c->is_read)
 		discount_read(&h);
 	note_maker(&h, is_a_rival);

@@ -1,0 +1,97 @@
+/* Leftovers: a row has ceased to belong to a side, which still has it. Its
+ * removal is on its way, or parked, or was discarded. The row is another side's
+ * by now, so what is done to the leftover neither deletes it nor takes it back.
+ * Whether its maker could know of that makes no difference: nobody can tell. */
+#include "base/check.h"
+#include "cluster/core/ledger/part/part.h"
+
+static bool is_foreign(struct ledger_turn *t, struct bytes image,
+		       connection_set bit)
+{
+	struct change c;
+
+	CHECK(!change_decode(image, &c));
+	const struct comparison_homes homes = part_homes(t, &c);
+
+	return !((homes.in | homes.unknown) & bit);
+}
+
+/* A head that was read may be an old copy: then the register says whose the row
+ * is. Of a row at rest the hub is asked (ledger_rival.c). */
+static bool is_leftover(struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *c)
+{
+	if (!t->table->parts || c->is_read || !c->told || t->is_emptied ||
+	    !r->is_known || image_is_delete(r->image))
+		return false;
+	const connection_set bit = catalog_bit(c->maker) & t->table->parts;
+
+	return bit && is_foreign(t, r->image, bit) &&
+	       (!r->is_read || !(register_get(t, c->told->key).holders & bit));
+}
+
+/* -- it is deleted --------------------------------------------------------- */
+void leftover_write_down(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c)
+{
+	const struct policy_verdict v = {
+		.is_a_winner = image_is_delete(c->image),
+		.a_stamp_us = r->stamp_us,
+		.rule = "holds",
+		.reason = "a side deleted a row that it does not hold; it is "
+			  "deleted nowhere else"};
+	struct vvec vector = {.n = 0};
+
+	vvec_raise(&vector, c->maker, t->w->index);
+	journal_add(t, r, c,
+		    &(struct journal_verdict){
+			    .kind = v.is_a_winner ? CONFLICT_NO_KIND
+						  : CONFLICT_DELETE_UPDATE,
+			    .verdict = &v,
+			    .vector = &vector});
+}
+
+/* The removal goes once more, for an older version that was on its way may have
+ * been written behind the side's own delete. */
+static void end_removal(struct ledger_turn *t, struct row *r,
+			const struct ledger_claim *c)
+{
+	const struct bytes key = c->told->key;
+
+	if (paused_is_on(t) ||
+	    !ledger_parked(t->w->kv, c->maker, t->table->table->id, key))
+		return;
+	replay_withdraw(t, r, c->maker, key);
+	verdict_resend(t, r, catalog_bit(c->maker));
+	replay_end(t, c->maker, key);
+}
+
+bool leftover_delete(struct ledger_turn *t, struct row *r,
+		     const struct ledger_claim *c)
+{
+	if (!image_is_delete(c->image) || !is_leftover(t, r, c))
+		return false;
+	doubt_claim(t, c);
+	turn_emit(t, 0, (struct bytes){0});
+	leftover_write_down(t, r, c);
+	row_note(r, ROW_LACKS, catalog_bit(c->maker));
+	end_removal(t, r, c);
+	turn_save(t, r);
+	return true;
+}
+
+/* -- it is changed --------------------------------------------------------- */
+bool leftover_returns(struct ledger_turn *t, const struct row *r,
+		      const struct ledger_claim *c, struct bytes base,
+		      struct bytes result)
+{
+	const connection_set bit = catalog_bit(c->maker);
+	struct change won;
+
+	if (!is_leftover(t, r, c))
+		return false;
+	CHECK(!change_decode(result, &won));
+	/* Who changes a row that says it is another side's means to take it. */
+	return (part_homes(t, &won).in & bit) &&
+	       !(base.len && is_foreign(t, base, bit));
+}
