@@ -24,7 +24,7 @@
 #ifndef CONNECTORS_CONNECTOR_H
 #define CONNECTORS_CONNECTOR_H
 
-#include "connectors/kinds.h"
+#include "connectors/kinds.h" /* written by kinds.cmake */
 #include "connectors/native.h"
 #include "connectors/seam/alter.h"
 #include "connectors/seam/apply.h"
@@ -46,7 +46,8 @@ struct connector_option {
 };
 
 /* What a kind of system is like. Nobody outside of its folder asks for its
- * name: who has to tell kinds apart adds a trait. */
+ * name: who has to tell kinds apart adds a trait. Only code that writes SQL
+ * or knows its types asks for the dialect, `kind`. */
 struct connector_traits {
 	/* -- as a source -- */
 	/* Its changes say which rows were not there before. */
@@ -113,7 +114,8 @@ struct connector {
 		      struct err *e);
 
 	/* A group is there when its first function is. Then all others are,
-	 * save those whose comment says what NULL means. */
+	 * save those whose comment says what NULL means; connector_flaw knows
+	 * which of these come together. */
 	struct connector_capture capture;
 	struct connector_apply apply;
 	struct connector_read read;

@@ -8,9 +8,9 @@
  *                            follows from the databases by itself
  *   ground/  struct ground   node file, clock, stores, members, metrics
  *
- * node.c opens and closes all of it in order, and makes the turn. Only it and
- * loop/ include this file. Everything here belongs to the loop thread unless it
- * says otherwise. */
+ * node.c opens and closes all of it in order, and makes the turn. No room
+ * below loop/ includes this file. Everything here belongs to the loop thread
+ * unless it says otherwise. */
 #ifndef NODE_NODE_H
 #define NODE_NODE_H
 
@@ -58,7 +58,7 @@ struct node {
 	uint64_t state_wanted;           /* given to the state */
 	uint64_t disk_wanted, disk_done; /* requests given and completed */
 	int64_t disk_moved_us;           /* when the last one completed */
-	uint8_t *read_buf;               /* what port_disk_read lends */
+	uint8_t *read_buf;               /* lent by loop/port_disk.c */
 	size_t read_cap;
 
 	int signal; /* the one that asked to stop, 0: none */
@@ -84,15 +84,16 @@ bool node_take_notes(struct node *n);
 /* The loop has ended: give back what nobody will look at. */
 void node_drop_note(struct note *note);
 
-/* -- start.c --------------------------------------------------------------- */
-/* Blank: decide with what is known now. */
+/* -- loop/start.c ---------------------------------------------------------- */
+/* A node without a log: found the cluster, join it, or wait for more members.
+ */
 void start_consider(struct node *n);
 /* Entry 1 is durable. */
 void start_written(struct node *n);
 /* Open and run the replica on what the disk holds. */
 int start_replica(struct node *n, struct err *e);
 
-/* -- lead.c ---------------------------------------------------------------- */
+/* -- loop/lead.c ----------------------------------------------------------- */
 /* State, term or leader changed; view is fresh. */
 void lead_changed(struct node *n, const struct replica_view *before);
 void lead_peer_up(struct node *n, uint64_t peer);
@@ -102,17 +103,17 @@ void lead_propose(struct node *n);
 int64_t lead_tidy(struct node *n);
 void lead_fate(struct node *n, uint64_t tag, int code);
 
-/* -- stop.c ---------------------------------------------------------------- */
+/* -- loop/stop.c ----------------------------------------------------------- */
 void stop_asked(struct node *n, int signum);
 void stop_transferred(struct node *n, int code);
 /* Leaving: is it time to go? */
 void stop_consider(struct node *n);
 
-/* -- reload.c -------------------------------------------------------------- */
+/* -- loop/reload.c --------------------------------------------------------- */
 void reload_config(struct node *n);
 void reload_dump(struct node *n);
 
-/* -- retention.c ----------------------------------------------------------- */
+/* -- loop/retention.c ------------------------------------------------------ */
 void retention_turn(struct node *n);
 
 /* -- ports ----------------------------------------------------------------- */

@@ -3,12 +3,13 @@
  * true of the target may not be so any more; only an open transaction (LATCH)
  * comes first. An error in any phase closes the target, and OPEN follows.
  *
- *   OPEN ─▶ ANNOUNCE ─▶ CHECK ─▶ PARK ◀─▶ GATHER
- *                                 │
- *                                 ▼
- *                     SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH
+ *   closed:  OPEN
+ *   open:    ANNOUNCE ─▶ CHECK ─▶ PARK ◀─▶ GATHER
+ *                                  │
+ *                                  ▼
+ *                      SPAN ◀── REPLAY ─▶ WRITE ─▶ LATCH
  *
- * A transaction that is too large to be held is no machine of its own: GATHER
+ * A transaction that is too large for memory is no machine of its own: GATHER
  * gives it piece by piece, and WRITE leaves the target's transaction open. */
 #include "node/task/apply.h"
 
@@ -214,7 +215,8 @@ static bool is_watched(struct apply *a)
 	return is_there;
 }
 
-/* One of them goes on: what comes now is for the target again. */
+/* A table that was passed over while it was paused goes on: what comes now is
+ * for the target again. */
 static bool let_in(struct apply *a)
 {
 	const struct task_ports *p = a->ports;
@@ -267,7 +269,7 @@ static struct apply_turn phase_gather(struct apply *a)
 	return apply_goes_to(APPLY_PARK);
 }
 
-/* The chains that are replayed in this group take their places. */
+/* Dead letters that are tried again take their places among the rows. */
 static struct apply_turn phase_replay(struct apply *a)
 {
 	struct err e = {0};
@@ -322,7 +324,8 @@ static int64_t walk_from(struct apply *a, enum apply_phase phase)
 	}
 	/* Rows that wait are looked at in GATHER. Where the way there is shut,
 	 * that they are due is no reason to come back at once. */
-	if (phase < APPLY_PARK || phase == APPLY_LATCH)
+	if (phase == APPLY_OPEN || phase == APPLY_ANNOUNCE ||
+	    phase == APPLY_CHECK || phase == APPLY_LATCH)
 		return turn.wait_us;
 	return waits_due_us(a, turn.wait_us);
 }

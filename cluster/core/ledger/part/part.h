@@ -91,7 +91,7 @@ connection_set rival_offer(struct ledger_turn *t, struct row *r,
 bool rival_refute(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c);
 
-/* -- ledger_leftover.c: a side writes a row that it no longer holds -------- */
+/* -- leftover.c: a side writes a row that it no longer holds --------------- */
 /* True: the claim deletes such a row, which stays its maker's own affair, and
  * this is done with. */
 bool leftover_delete(struct ledger_turn *t, struct row *r,

@@ -1,17 +1,16 @@
-/* The life of a row in flight: all that changes its head, or what a side is
- * known to have of it. Nobody else writes these members of struct row.
+/* The life of a row in flight: which version is its head, and what each side is
+ * known to have of it. Others may complete a head's image or stamp; only this
+ * file replaces it, or writes the four sets of sides:
  *
- * Four things are known of each side, and a new head begins them anew:
- *
- *   has     its row is the head
- *   sent    it made the head or was sent it: it is owed nothing
- *   spared  it had the head until our delete of an older version came, and has
- *           it still if that delete found no row
+ *   has     the side's row is the head
+ *   sent    the side made the head or was sent it; else it is owed the head
+ *   spared  the side had the head, and then we deleted an older version there:
+ *           if that delete met no row, the side has the head still
  *   judged  the row that was read there has been held against the head
  *
- *   owed ─SENT─▶ sent ─GOT─▶ has ─LACKS─▶ sent ─OWED─▶ owed
- *
- * When which event happens is the business of docs/why/versions.md. Pure. */
+ * The sets are independent. The usual way of a side is SENT, then GOT; the
+ * table in row_life.c says what each event does to each set, and
+ * docs/why/versions.md when it happens. Pure. */
 #ifndef CLUSTER_CORE_LEDGER_ROW_ROW_LIFE_H
 #define CLUSTER_CORE_LEDGER_ROW_ROW_LIFE_H
 
@@ -27,14 +26,15 @@ struct row_head {
 	bool is_insert, is_key_changed;
 	struct bytes image; /* borrowed until the row is saved */
 };
-/* Another version is the head. Its maker has it, and all others are owed it. */
+/* Another version is the head. Its maker has it, and all others are owed it.
+ * Sides stay judged only while one read row replaces another. */
 void row_crown(struct row *r, const struct row_head *head);
 /* The head was read, and counts as a change that somebody made from now on. */
 void row_confirm(struct row *r);
 
 enum row_event {
 	ROW_SENT,      /* the head is on its way to them */
-	ROW_OWED,      /* it has to go to them again, and may not now */
+	ROW_OWED,      /* it has to be sent to them (again) */
 	ROW_GOT,       /* their row is the head */
 	ROW_LACKS,     /* their row is another one */
 	ROW_AGREES,    /* they have it without being sent it, or need no row */
