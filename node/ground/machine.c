@@ -8,6 +8,7 @@
 
 /* The store knows no proto: what it commits at once is named there, too. */
 _Static_assert(STATE_COMMIT_RECORDS == LIMIT_APPLY_RECORDS, "as limits.h says");
+/* NOLINTNEXTLINE(misc-redundant-expression) */
 _Static_assert(STATE_COMMIT_BYTES == LIMIT_APPLY_BYTES, "as limits.h says");
 _Static_assert(STATE_COMMIT_WRITES == LIMIT_APPLY_WRITES, "as limits.h says");
 

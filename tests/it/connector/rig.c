@@ -86,14 +86,14 @@ static int translate_one(const struct rig_word *words, const char *sql,
 			 FILE *out)
 {
 	const char *form = rig_kind.numbers();
-	unsigned first, last;
+	char first[16], last[16];
 	int n = 0;
 
 	if (form && strncmp(sql, "seq_", 4) == 0 &&
-	    sscanf(sql, "seq_%u_to_%u%n", &first, &last, &n) == 2) {
+	    sscanf(sql, "seq_%15[0-9]_to_%15[0-9]%n", first, last, &n) == 2) {
 		const char *a = strstr(form, "FIRST"),
 			   *b = strstr(form, "LAST");
-		fprintf(out, "%.*s%u%.*s%u%s", (int)(a - form), form, first,
+		fprintf(out, "%.*s%s%.*s%s%s", (int)(a - form), form, first,
 			(int)(b - a - 5), a + 5, last, b + 4);
 		return n;
 	}

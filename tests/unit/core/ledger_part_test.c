@@ -273,7 +273,7 @@ static void test_a_delete_that_crosses_a_hand_over_loses(void **state)
 	erase(r, EAST, 1000);
 	EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_string_equal(c.kind, "update_delete");
+	assert_int_equal(c.kind, CONFLICT_UPDATE_DELETE);
 	assert_true(c.is_a_winner);
 	rest(r);
 	assert_int_equal(figures(r).n_rows, 0);
