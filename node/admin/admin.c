@@ -17,7 +17,6 @@ void admin_open(struct admin *a, struct running *run, struct admin_ports ports)
 
 void admin_close(struct admin *admin)
 {
-
 	deeds_close(admin->ground);
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
 		struct append_call *call = &admin->appends[i];
@@ -25,6 +24,7 @@ void admin_close(struct admin *admin)
 			admin_refuse(call->request, ERR_UNKNOWN_FATE,
 				     "the node stops", NULL);
 		free(call->fates);
+		*call = (struct append_call){0};
 	}
 	while (admin->waiting) {
 		struct waiting_call *call = admin->waiting;
@@ -35,9 +35,11 @@ void admin_close(struct admin *admin)
 	if (admin->transfer)
 		admin_refuse(admin->transfer, ERR_CLOSED, "the node stops",
 			     NULL);
+	admin->transfer = NULL;
 	free(admin->scratch);
+	admin->scratch = NULL;
+	admin->scratch_cap = 0;
 	arena_free(&admin->arena);
-	*admin = (struct admin){0};
 }
 
 /* -- answers --------------------------------------------------------------- */

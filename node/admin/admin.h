@@ -72,7 +72,8 @@ struct admin {
 };
 
 void admin_open(struct admin *a, struct running *run, struct admin_ports ports);
-/* Drops what waits: the door is closing. */
+/* Drops what waits: the door is closing. Comparisons and jobs still run, and
+ * may use the context. */
 void admin_close(struct admin *admin);
 
 /* Takes the request. */
