@@ -359,7 +359,6 @@ void node_close(struct node *n)
 	referee_close(&n->run);
 	worker_close(&n->ground.definer);
 	errands_close(&n->run);
-	runner_forget_close(&n->run);
 	worker_close(&n->ground.reader);
 	worker_close(&n->imager);
 	images_close(&n->images);
@@ -381,6 +380,7 @@ void node_close(struct node *n)
 		}
 		mailbox_destroy(&n->ground.mailbox);
 	}
+	runner_forget_close(&n->run); /* one may have been among the notes */
 	store_dir_close(n->dir);
 	members_clear(&n->ground.members);
 	figures_clear(&n->run.figures);
