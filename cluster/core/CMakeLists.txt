@@ -27,6 +27,7 @@ synod_room(synod_core
     ledger/memory.c
     ledger/tidy.c
     ledger/turn.c
+    ledger/conflict/amend.c
     ledger/conflict/authority.c
     ledger/conflict/clash.c
     ledger/conflict/clash_resolve.c

@@ -340,6 +340,17 @@ static void test_a_changed_leftover_at_rest_is_only_offered(void **state)
 	assert_int_equal(c.op, CHANGE_READ);
 }
 
+static void test_a_forgotten_leftover_has_not_seen_the_head(void **state)
+{
+	struct rig *r = *state;
+
+	discard_removal(r);
+	put(r, NORTH, 31, 500);
+	put(r, EAST, 21, 1000);
+	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
 static void copy(struct rig *r, enum change_op op, int64_t uid)
 {
 	const struct rig_row w = row(uid);
@@ -416,6 +427,7 @@ int main(void)
 		TEST(test_a_leftover_takes_nothing_back_from_a_heal),
 		TEST(test_a_leftover_at_rest_is_deleted_there_alone),
 		TEST(test_a_changed_leftover_at_rest_is_only_offered),
+		TEST(test_a_forgotten_leftover_has_not_seen_the_head),
 		TEST(test_copies_get_their_parts),
 		TEST(test_the_register_has_only_rows_that_are_there),
 	};

@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -124,8 +125,10 @@ static bool is_found(struct rig *r, uint64_t index)
 	return txn.kind == TXN_RESTORE;
 }
 
-/* East is offered the row by the entry, has another one, and is seen there. */
-static void answer(struct rig *r, uint64_t index, struct two has)
+/* A side is offered the row by the entry, has another one, and is seen there.
+ */
+static void answer_by(struct rig *r, uint32_t id, uint64_t index,
+		      struct two has)
 {
 	Synod__Command__Difference d;
 	Synod__Command__Command command;
@@ -134,12 +137,12 @@ static void answer(struct rig *r, uint64_t index, struct two has)
 	struct value_buf existing = {0};
 	struct change came;
 
-	assert_int_equal(rig_delivered(r, index, EAST, 1, &came), 1);
+	assert_int_equal(rig_delivered(r, index, id, 1, &came), 1);
 	assert_true(came.op == CHANGE_READ || came.op == CHANGE_ABSENT);
 	rig_encode(&existing, CHANGE_READ, 1, &there);
 	synod__command__difference__init(&d);
 	synod__command__command__init(&command);
-	d.task_id = task_apply_id(RIG_PAIR, EAST);
+	d.task_id = task_apply_id(RIG_PAIR, id);
 	d.epoch = rig_epoch(r, d.task_id);
 	d.index = index;
 	if (is_found(r, index))
@@ -152,7 +155,12 @@ static void answer(struct rig *r, uint64_t index, struct two has)
 	assert_true(rig_take(r, &command));
 	value_buf_free(&existing);
 	rig_reload(r);
-	echo(r, EAST, index);
+	echo(r, id, index);
+}
+
+static void answer(struct rig *r, uint64_t index, struct two has)
+{
+	answer_by(r, EAST, index, has);
 }
 
 /* The last entry writes this row there. */
@@ -192,6 +200,14 @@ static void expect_journal(struct rig *r, const char *kind, int64_t theirs,
 	assert_int_equal(change_decode(c.b.change, &change), 0);
 	rig_decode(&change, &got, &has_note);
 	assert_int_equal(got.uid, own);
+}
+
+static void expect_reason(struct rig *r, const char *part)
+{
+	struct ledger_conflict c;
+
+	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	assert_non_null(strstr(c.reason, part));
 }
 
 static void expect_rest(struct rig *r)
@@ -304,7 +320,10 @@ static void test_a_key_that_is_given_twice_waits_for_a_person(void **state)
 	/* It is still its own row that west changes and deletes. */
 	update(r, WEST, TWO(2, 2), TWO(3, 2));
 	assert_int_equal(sent(r, r->index, EAST), NOTHING);
+	expect_journal(r, "insert_insert", 5, 3);
 	write_anew(r, DELETE);
+	expect_reason(r, "has deleted it since");
+	expect_journal(r, "insert_insert", 5, 3);
 	assert_int_equal(sent(r, r->index, EAST), NOTHING);
 	assert_int_equal(figures(r).n_conflicts, 2);
 	assert_int_equal(figures(r).n_conflicts_open, 1);
@@ -417,6 +436,149 @@ static void test_a_hub_asks_the_site_that_a_row_leaves(void **state)
 	expect_rest(r);
 }
 
+/* Here east is the restored one. It tells no old values. */
+static uint64_t write_in_the_east(struct rig *r, int64_t uid, bool is_new)
+{
+	struct rig_row w = row(uid);
+
+	w.is_new = is_new;
+	r->restoring_id = 1;
+	assert_true(rig_write(r, EAST, uid ? CHANGE_PUT : CHANGE_DELETE, &w,
+			      1000 + (int64_t)r->index));
+	r->restoring_id = 0;
+	return r->index;
+}
+
+static void hand_over(struct rig *r)
+{
+	sell_in_the_east(r);
+	put(r, WEST, 30, 200);
+	expect_rest(r);
+}
+
+/* East's heal tells its old copy of the row, so the register names it again. */
+static void find_old_copy(struct rig *r)
+{
+	const struct rig_row old = row(20);
+
+	hand_over(r);
+	assert_true(rig_read(r, EAST, TXN_RESTORE, &old));
+}
+
+static void test_an_old_copy_is_deleted_nowhere_else(void **state)
+{
+	struct rig *r = *state;
+
+	hand_over(r);
+	answer_by(r, WEST, write_in_the_east(r, DELETE, false), TWO(30, 30));
+
+	expect(r, NORTH, TWO(30, 30));
+	expect_reason(r, "deleted nowhere else");
+	expect_rest(r);
+}
+
+static void test_nor_is_one_that_the_heal_has_told(void **state)
+{
+	struct rig *r = *state;
+
+	find_old_copy(r);
+	answer_by(r, WEST, write_in_the_east(r, DELETE, false), TWO(30, 30));
+
+	expect(r, WEST, TWO(30, 30));
+	expect(r, NORTH, TWO(30, 30));
+	expect_reason(r, "deleted nowhere else");
+	expect_rest(r);
+}
+
+static void test_a_change_by_the_holder_answers_for_it(void **state)
+{
+	struct rig *r = *state;
+
+	find_old_copy(r);
+	write_in_the_east(r, DELETE, false);
+	put(r, NORTH, 31, 300);
+
+	expect(r, WEST, TWO(31, 31));
+	expect_reason(r, "deleted nowhere else");
+	expect_rest(r);
+}
+
+static void test_a_site_still_deletes_what_it_holds(void **state)
+{
+	struct rig *r = *state;
+
+	sell_in_the_east(r);
+	answer_by(r, WEST, write_in_the_east(r, DELETE, false), TWO(21, 21));
+
+	assert_int_equal(sent(r, r->index, WEST), DELETE);
+	expect_rest(r);
+}
+
+static void test_an_old_copy_takes_no_row_back(void **state)
+{
+	struct rig *r = *state;
+
+	find_old_copy(r);
+	answer_by(r, WEST, write_in_the_east(r, 21, false), TWO(30, 30));
+
+	expect(r, NORTH, TWO(30, 30));
+	assert_int_equal(sent(r, r->index, EAST), DELETE);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_nor_one_that_is_in_flight(void **state)
+{
+	struct rig *r = *state;
+
+	hand_over(r);
+	put(r, NORTH, 31, 300);
+	put(r, NORTH, 30, 400);
+	write_in_the_east(r, 21, false);
+
+	assert_int_equal(sent(r, r->index, NORTH), NOTHING);
+	assert_int_equal(sent(r, r->index, EAST), DELETE);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+/* The heal is over, and the removal of the old copy has not arrived. */
+static void test_nor_one_that_the_hub_has_told(void **state)
+{
+	struct rig *r = *state;
+
+	find_old_copy(r);
+	answer_by(r, WEST, r->index, TWO(30, 30));
+	put(r, EAST, 21, 1000);
+
+	assert_int_equal(sent(r, r->index, WEST), NOTHING);
+	assert_int_equal(sent(r, r->index, NORTH), NOTHING);
+	assert_int_equal(figures(r).n_conflicts_open, 1);
+}
+
+static void test_a_person_sees_what_a_site_has_corrected(void **state)
+{
+	struct rig *r = *state;
+	const int64_t uids[] = {20, 21};
+	struct ledger_conflict c = {0};
+	struct change change;
+	struct rig_row got;
+	bool has_note;
+
+	hand_over(r);
+	answer_by(r, WEST, write_in_the_east(r, 21, true), TWO(30, 30));
+	expect_reason(r, "refer");
+	write_in_the_east(r, 20, false);
+
+	/* The open one has the newest values, a decided one the first. */
+	for (size_t i = 0; i < 2; i++) {
+		assert_true(ledger_next_conflict(&r->kv, c.id + 1, &c));
+		assert_int_equal(conflict_is_open(c.state), i == 0);
+		assert_int_equal(change_decode(c.a.change, &change), 0);
+		rig_decode(&change, &got, &has_note);
+		assert_int_equal(got.uid, uids[i]);
+	}
+	assert_int_equal(figures(r).n_conflicts, 2);
+}
+
 #define HUB_CASE(test) \
 	cmocka_unit_test_setup_teardown(test, setup_hub, pair_teardown)
 #define SUM_CASE(test) \
@@ -442,6 +604,14 @@ int main(void)
 		SUM_CASE(test_a_row_like_the_offer_is_not_made_from_it),
 		HUB_CASE(test_a_hub_takes_no_key_from_a_site),
 		HUB_CASE(test_a_hub_asks_the_site_that_a_row_leaves),
+		HUB_CASE(test_an_old_copy_is_deleted_nowhere_else),
+		HUB_CASE(test_nor_is_one_that_the_heal_has_told),
+		HUB_CASE(test_a_change_by_the_holder_answers_for_it),
+		HUB_CASE(test_a_site_still_deletes_what_it_holds),
+		HUB_CASE(test_an_old_copy_takes_no_row_back),
+		HUB_CASE(test_nor_one_that_is_in_flight),
+		HUB_CASE(test_nor_one_that_the_hub_has_told),
+		HUB_CASE(test_a_person_sees_what_a_site_has_corrected),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

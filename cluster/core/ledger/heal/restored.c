@@ -182,7 +182,13 @@ static bool has_rival(const struct row *r, uint32_t maker)
 	return false;
 }
 
-/* A person is asked once; what became of the new row since is only kept. */
+static void dismiss_rival(struct ledger_turn *t, struct row *r,
+			  const struct ledger_claim *c)
+{
+	verdict_dismiss(t, r, c);
+	restored_note_rival(r, c->maker, c->image);
+}
+
 static void lose_key(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c, bool is_asked)
 {
@@ -191,16 +197,27 @@ static void lose_key(struct ledger_turn *t, struct row *r,
 				   .rule = is_asked ? "queue" : "restore"};
 
 	snprintf(v.reason, sizeof v.reason,
-		 "a side that was restored made a row under the key of one "
+		 "a restored side made a row under the key of one "
 		 "that it had lost; the one that was there stays%s",
-		 is_asked ? " until a person decides" : "");
+		 is_asked ? " until a person decides" AMEND_ADVICE : "");
 	if (!image_is_delete(c->image))
 		write_down(
 			t, r, c,
 			(struct journal_verdict){.kind = CONFLICT_INSERT_INSERT,
 						 .verdict = &v});
-	verdict_dismiss(t, r, c);
-	restored_note_rival(r, c->maker, c->image);
+	dismiss_rival(t, r, c);
+}
+
+/* A person is asked once about a new row, whatever its maker does to it. */
+static void lose_again(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c)
+{
+	const bool is_new = fight_is_insert(t, c);
+
+	if (!is_new && amend_rival(t, c))
+		dismiss_rival(t, r, c);
+	else
+		lose_key(t, r, c, is_new);
 }
 
 /* A delete does not tell which row it met, nor does every update. Mostly that
@@ -294,7 +311,10 @@ static void decide(struct ledger_turn *t, struct row *r,
 	c.told = tell(t, &e, &told) ? &told : NULL;
 	if (e.is_new)
 		lose_key(t, r, &c, !image_is_delete(e.image));
-	else if (c.told || !there->is_read)
+	else if (leftover_is_deleted(t, r, &c))
+		leftover_dismiss(t, r, &c);
+	else if (c.told || !there->is_read ||
+		 leftover_returns(t, r, &c, (struct bytes){0}, c.image))
 		fight(t, r, &c);
 	else
 		prevail(t, r, &c);
@@ -465,7 +485,7 @@ bool restored_take(struct ledger_turn *t, struct row *r,
 		offer_again(t, r, c);
 	else if (!has_head && has_rival(r, c->maker) &&
 		 !image_is_delete(r->image))
-		lose_key(t, r, c, fight_is_insert(t, c));
+		lose_again(t, r, c);
 	else if (!t->is_restoring)
 		return false;
 	else if (is_at_rest(r, c->maker))

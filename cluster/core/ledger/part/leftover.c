@@ -17,17 +17,19 @@ static bool is_foreign(struct ledger_turn *t, struct bytes image,
 }
 
 /* A head that was read may be an old copy: then the register says whose the row
- * is. Of a row at rest the hub is asked (ledger_rival.c). */
+ * is. Of a row at rest the hub is asked (rival.c). */
 static bool is_leftover(struct ledger_turn *t, const struct row *r,
 			const struct ledger_claim *c)
 {
-	if (!t->table->parts || c->is_read || !c->told || t->is_emptied ||
-	    !r->is_known || image_is_delete(r->image))
+	if (!t->table->parts || c->is_read || t->is_emptied || !r->is_known ||
+	    image_is_delete(r->image))
 		return false;
 	const connection_set bit = catalog_bit(c->maker) & t->table->parts;
+	struct change head;
 
+	CHECK(!change_decode(r->image, &head));
 	return bit && is_foreign(t, r->image, bit) &&
-	       (!r->is_read || !(register_get(t, c->told->key).holders & bit));
+	       (!r->is_read || !(register_get(t, head.key).holders & bit));
 }
 
 /* -- it is deleted --------------------------------------------------------- */
@@ -66,10 +68,23 @@ static void end_removal(struct ledger_turn *t, struct row *r,
 	replay_end(t, c->maker, key);
 }
 
+bool leftover_is_deleted(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c)
+{
+	return image_is_delete(c->image) && is_leftover(t, r, c);
+}
+
+void leftover_dismiss(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c)
+{
+	leftover_write_down(t, r, c);
+	verdict_dismiss(t, r, c);
+}
+
 bool leftover_delete(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c)
 {
-	if (!image_is_delete(c->image) || !is_leftover(t, r, c))
+	if (!leftover_is_deleted(t, r, c))
 		return false;
 	doubt_claim(t, c);
 	turn_emit(t, 0, (struct bytes){0});
@@ -81,6 +96,23 @@ bool leftover_delete(struct ledger_turn *t, struct row *r,
 }
 
 /* -- it is changed --------------------------------------------------------- */
+/* A side that hears nothing of a row counts as having each of its versions. If
+ * it changes the row all the same, it has an older one: it was restored, or the
+ * removal was discarded. */
+void leftover_distrust(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c)
+{
+	const connection_set bit = catalog_bit(c->maker);
+
+	if (!is_leftover(t, r, c) ||
+	    (!t->is_restoring && (part_holders(t, c->told->key) & bit)))
+		return;
+	row_note(r, ROW_LACKS, bit);
+	for (size_t i = 0; i < r->n_olds; i++)
+		if (r->olds[i].index != ROW_RIVAL)
+			r->olds[i].mask &= ~bit;
+}
+
 bool leftover_returns(struct ledger_turn *t, const struct row *r,
 		      const struct ledger_claim *c, struct bytes base,
 		      struct bytes result)

@@ -96,6 +96,16 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
  * this is done with. */
 bool leftover_delete(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c);
+/* Is the claim a delete of such a row? */
+bool leftover_is_deleted(struct ledger_turn *t, const struct row *r,
+			 const struct ledger_claim *c);
+/* Such a delete was offered, and loses: the head goes to those that lack it. */
+void leftover_dismiss(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c);
+/* If the claim changes such a row, the ledger forgets which version it took the
+ * maker to have. */
+void leftover_distrust(struct ledger_turn *t, struct row *r,
+		       const struct ledger_claim *c);
 /* Into the journal: of the head and the claim one is such a delete, and loses.
  */
 void leftover_write_down(struct ledger_turn *t, const struct row *r,

@@ -45,7 +45,7 @@ static void write_down(struct ledger_turn *t, struct row *r,
 	snprintf(v->reason, sizeof v->reason,
 		 "a side made a row under the key of one that it does not "
 		 "hold; the one that was there stays%s",
-		 v->is_open ? " until a person decides" : "");
+		 v->is_open ? " until a person decides" AMEND_ADVICE : "");
 	vvec_raise(&vector, c->maker, t->w->index);
 	r->n_open += v->is_open;
 	journal_add(t, r, c,
@@ -115,17 +115,31 @@ bool rival_refute(struct ledger_turn *t, struct row *r,
 	return true;
 }
 
-/* It changed a leftover, of which the hub has told behind a gap. */
-static bool is_first_word(const struct hearing *h)
+/* The head was read behind a gap, by a load, or in answer to an old copy, and
+ * any change would win over it. While its maker is being restored, a change has
+ * a verdict of its own (heal/restored.c). */
+static bool is_only_found(const struct hearing *h)
 {
-	return h->r->is_read && h->r->origin == ORIGIN_HEAL &&
-	       !h->claim.is_read && h->r->n_open == 0;
+	const struct row *r = h->r;
+
+	return r->is_read && (r->origin == ORIGIN_HEAL ||
+			      (r->origin == ORIGIN_LOAD && !r->is_insert &&
+			       !h->t->is_restoring));
 }
 
-/* A person is asked once; what it made of its row since is only kept. */
+/* It changed a leftover, whose newer version was only found. */
+static bool is_first_word(const struct hearing *h)
+{
+	return is_only_found(h) && !h->claim.is_read && h->r->n_open == 0;
+}
+
+/* A person is asked once; that conflict shows what it made of its row since. */
 static void lose(struct hearing *h)
 {
-	if (!image_is_delete(h->claim.image))
+	const bool is_amended =
+		!h->claim.is_read && !is_new(h) && amend_rival(h->t, &h->claim);
+
+	if (!is_amended && !image_is_delete(h->claim.image))
 		write_down(h->t, h->r, &h->claim,
 			   &(struct policy_verdict){
 				   .is_a_winner = true,
@@ -182,7 +196,7 @@ static bool is_rival(const struct hearing *h)
 	if (!h->is_foreign)
 		return false;
 	/* A change would win over what was read, without a word. */
-	if (r->is_read && r->origin == ORIGIN_HEAL &&
+	if (is_only_found(h) &&
 	    leftover_returns(h->t, r, c, (struct bytes){0}, c->image))
 		return true;
 	if (c->is_read)
@@ -273,6 +287,8 @@ void rival_claim(struct ledger_turn *t, struct row *r,
 		return;
 	if (c->is_read)
 		discount_read(&h);
+	else if (!is_a_rival && !is_new(&h))
+		leftover_distrust(t, r, c);
 	note_maker(&h, is_a_rival);
 	if (is_a_rival && (is_at_rest(r) || (is_offered(r) && !may_refute))) {
 		offer(&h);
