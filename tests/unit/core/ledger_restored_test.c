@@ -309,6 +309,28 @@ static void test_a_delete_goes_on_and_the_journal_has_the_row(void **state)
 	expect_rest(r);
 }
 
+static void test_a_delete_of_a_row_in_flight_reaches_all(void **state)
+{
+	struct rig *r = *state;
+
+	leave_in_flight(r, 5);
+	write_anew(r, DELETE);
+
+	for (uint32_t id = WEST; id <= NORTH; id++)
+		assert_int_equal(sent(r, r->index, id), DELETE);
+	expect_journal(r, "gap", 5, DELETE);
+}
+
+static void test_an_edit_that_wins_in_flight_reaches_all(void **state)
+{
+	struct rig *r = *state;
+
+	leave_in_flight(r, 5);
+	update(r, WEST, TWO(1, 1), TWO(2, 2));
+
+	expect_all(r, TWO(2, 2));
+}
+
 static void test_a_key_that_is_given_twice_waits_for_a_person(void **state)
 {
 	struct rig *r = *state;
@@ -595,6 +617,8 @@ int main(void)
 		CASE(test_an_edit_that_was_written_over_still_counts),
 		CASE(test_a_side_lacks_the_head_that_it_was_seen_with),
 		CASE(test_a_delete_goes_on_and_the_journal_has_the_row),
+		CASE(test_a_delete_of_a_row_in_flight_reaches_all),
+		CASE(test_an_edit_that_wins_in_flight_reaches_all),
 		CASE(test_a_key_that_is_given_twice_waits_for_a_person),
 		CASE(test_a_key_in_flight_is_not_given_twice),
 		CASE(test_a_new_row_is_no_rival_of_itself),

@@ -158,12 +158,17 @@ static void write_down(struct ledger_turn *t, struct row *r,
 /* The maker gets the head by this entry. What it was sent before may have been
  * written there once more, over its change, and the ledger does not hear of
  * that. */
-static void send_back(struct ledger_turn *t, struct row *r, uint32_t maker)
+static void send_back(struct ledger_turn *t, struct row *r,
+		      const struct ledger_claim *c)
 {
-	const connection_set bit = catalog_bit(maker) & t->table->targets;
+	const connection_set bit = catalog_bit(c->maker) & t->table->targets;
 
-	if (bit && row_last(r, maker) != t->w->index)
-		verdict_resend(t, r, bit);
+	if (!bit || row_last(r, c->maker) == t->w->index)
+		return;
+	/* What is sent here would take the place of a claim that has won. */
+	if (c->is_own)
+		turn_speak_own(t);
+	verdict_resend(t, r, bit);
 }
 
 /* -- verdicts: the head is a row that the edit's maker may not have had ---- */
@@ -234,7 +239,7 @@ static void prevail(struct ledger_turn *t, struct row *r,
 		t, r, c,
 		(struct journal_verdict){.kind = CONFLICT_GAP, .verdict = &v});
 	verdict_crown(t, r, c, verdict_audience(t, r, c));
-	send_back(t, r, c->maker);
+	send_back(t, r, c);
 }
 
 static void fight(struct ledger_turn *t, struct row *r,
@@ -243,7 +248,7 @@ static void fight(struct ledger_turn *t, struct row *r,
 	row_confirm(r);
 	row_note(r, ROW_LACKS, catalog_bit(c->maker));
 	fight_head(t, r, c);
-	send_back(t, r, c->maker);
+	send_back(t, r, c);
 }
 
 /* The edit as one change that tells its old values, if it knows them. */
@@ -304,7 +309,7 @@ static void decide(struct ledger_turn *t, struct row *r,
 	     (e.is_new || image_is_delete(e.image)))) {
 		verdict_crown(t, r, &c, verdict_audience(t, r, &c));
 		if (!has_own)
-			send_back(t, r, e.maker);
+			send_back(t, r, &c);
 		return;
 	}
 	set_head(t, r, there);
