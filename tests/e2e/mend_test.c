@@ -266,13 +266,17 @@ static void test_related_rows_come_and_go_in_their_order(void **state)
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
 	rig_run_both(&r, "CREATE TABLE bill(id INTEGER PRIMARY KEY);"
 			 "CREATE TABLE line(id INTEGER PRIMARY KEY, bill "
-			 "INTEGER REFERENCES bill(id))");
+			 "INTEGER REFERENCES bill(id));"
+			 "CREATE TABLE bell(id INTEGER PRIMARY KEY)");
 	stage_define_pair(&r.stage, &r.a, &r.b,
-			  ONE_WAY "    tables: [line, bill]\n");
+			  ONE_WAY "    tables: [line, bill, bell]\n");
 	stage_wait_running(&r.stage);
 	link_once(&r.a, "INSERT INTO bill VALUES (1);"
-			"INSERT INTO line VALUES (1, 1)");
+			"INSERT INTO line VALUES (1, 1);"
+			"INSERT INTO bell VALUES (1)");
 	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	/* A loss between the looks at the two would be found in two rounds. */
+	wait_looked(&r);
 
 	link_once(&r.b, "BEGIN IMMEDIATE; DELETE FROM line; DELETE FROM bill;"
 			"INSERT INTO bill VALUES (2);"

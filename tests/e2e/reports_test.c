@@ -264,9 +264,12 @@ static void change(struct rig *r)
 /* What is put back into the definition is compared with its source. */
 static void heal(struct rig *r)
 {
+	/* Else the copy may notice the damage, and mend it first. */
+	acts_pause(&r->stage, "pair", "", true);
 	run(&r->b, "UPDATE people SET mail = 'clear' WHERE id = 1");
 	run(&r->b, "UPDATE parts SET day = '2020-01-01' WHERE id = 9");
 	must_say(r, "sync compare pair", DIFFERENT, "2 rows differ");
+	acts_pause(&r->stage, "pair", "", false);
 	acts_define_all(&r->stage,
 			write_text(r, "from: a, to: b, tables: [other]"));
 	run_all(&r->a, "UPDATE", "SET day = '2027-01-01' WHERE id IN (7, 200)");
