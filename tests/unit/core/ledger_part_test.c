@@ -141,6 +141,24 @@ static void test_an_old_copy_takes_nothing_from_the_new_owner(void **state)
 	EXPECT(r, 20, NOTHING, NOTHING, NOTHING);
 }
 
+/* Each site is asked for a row that waits at the hub. */
+static void test_that_a_site_lacks_a_foreign_row_is_no_conflict(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row own = row(20);
+	struct rig_row none = own;
+
+	none.is_there = false;
+	assert_true(rig_read(r, EAST, TXN_LOAD, &own));
+	for (uint32_t id = NORTH; id <= SOUTH; id++) {
+		assert_true(rig_read(r, id, TXN_RESTORE, &none));
+		EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
+	}
+	assert_int_equal(figures(r).n_conflicts, 0);
+	assert_true(rig_read(r, HUB, TXN_RESTORE, &none));
+	assert_int_equal(figures(r).n_conflicts, 1);
+}
+
 static void test_a_restored_site_may_give_a_key_twice(void **state)
 {
 	struct rig *r = *state;
@@ -415,6 +433,7 @@ int main(void)
 		TEST(test_a_key_in_flight_is_not_written_over),
 		TEST(test_a_key_at_rest_is_only_offered),
 		TEST(test_an_old_copy_takes_nothing_from_the_new_owner),
+		TEST(test_that_a_site_lacks_a_foreign_row_is_no_conflict),
 		TEST(test_a_restored_site_may_give_a_key_twice),
 		TEST(test_a_row_found_behind_a_gap_takes_no_key),
 		TEST(test_what_a_row_takes_along_is_looked_for),

@@ -341,6 +341,21 @@ static bool is_one_number(const struct ledger_turn *t, const struct row *r,
 					      there.key);
 }
 
+/* Does a side say that it lacks a row which it was never to have? */
+static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
+			       const struct ledger_claim *c)
+{
+	struct change head;
+
+	if (!(t->table->parts & bit_of(c->maker)) ||
+	    !image_is_delete(c->image) || image_is_delete(r->image))
+		return false;
+	CHECK(!change_decode(r->image, &head));
+	const struct comparison_homes homes = part_homes(t, &head);
+
+	return !((homes.in | homes.unknown) & bit_of(c->maker));
+}
+
 bool verdict_initial(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *c)
 {
@@ -356,6 +371,8 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 	policy_initial(t->w->catalog, t->table->sync, &head, &read, &v);
 	if (r->origin == ORIGIN_HEAL && is_one_number(t, r, c))
 		policy_queue(&v, policy_one_number);
+	if (v.is_a_winner && is_rightly_lacking(t, r, c))
+		v.is_silent = true;
 	r->n_open += v.is_open;
 	vvec_raise(&vector, c->maker, t->w->index);
 	row_note(r, ROW_JUDGED, bit_of(c->maker) | bit_of(r->maker));
