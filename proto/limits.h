@@ -270,6 +270,9 @@ enum {
 	LIMIT_REFILL_RIVALS = 100,
 	/* Between two hints of how far an apply task is. */
 	LIMIT_CHECKPOINT_MS = 1000,
+	/* Likewise, when the comparison of a copy has just begun to wait for
+	   it. */
+	LIMIT_CHECKPOINT_HASTE_MS = 50,
 	/* Between two looks whether all sides of a sync have got a table that
 	 * its text means. */
 	LIMIT_JOIN_MS = 15000,

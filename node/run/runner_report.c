@@ -102,6 +102,50 @@ static bool is_compared(struct runner_task *t)
 	return is;
 }
 
+/* The time of the report by which a capture says that it compares a copy, if
+ * this task writes one of the two sides; else 0. */
+static int64_t find_comparison(struct runner_task *t)
+{
+	struct view *view = decided_view(&t->run->ground->machine.decided);
+	int64_t stamp_us = 0;
+
+	for (size_t i = 0; view && i < view->tasks.n; i++) {
+		const struct task *task = &view->tasks.list[i];
+		const bool is_own =
+			task_connection(task->id) == task_connection(t->id);
+
+		if (task_kind(task->id) == TASK_CAPTURE &&
+		    task->code == ERR_GAP && task->reported_us > stamp_us &&
+		    capture_names_copy(
+			    task->text,
+			    is_own ? NULL : t->spec.target.connection->name))
+			stamp_us = task->reported_us;
+	}
+	view_unref(view);
+	return stamp_us;
+}
+
+/* A comparison waits several times for word that all has arrived, which is all
+ * the time that a small table takes. So that word comes quickly at first, and
+ * more seldom the longer the table takes anyway. */
+static int64_t find_interval_us(struct runner_task *t, int64_t now_us)
+{
+	enum { HASTE_SHARE = 16 };
+	const int64_t usual_us = (int64_t)LIMIT_CHECKPOINT_MS * 1000;
+	const int64_t stamp_us = find_comparison(t);
+
+	if (stamp_us == 0)
+		return usual_us;
+	if (stamp_us != t->compared_stamp_us) {
+		t->compared_stamp_us = stamp_us;
+		t->compared_us = now_us;
+	}
+	const int64_t us = (int64_t)LIMIT_CHECKPOINT_HASTE_MS * 1000 +
+			   (now_us - t->compared_us) / HASTE_SHARE;
+
+	return us < usual_us ? us : usual_us;
+}
+
 /* What was told may be lost, and nothing more may ever have to be written:
  * letters that were replayed wait for it. */
 static bool is_known(struct runner_task *t, uint64_t applied)
@@ -138,22 +182,20 @@ static bool is_waited_for(struct runner_task *t, uint64_t upto)
 	return is;
 }
 
-void runner_checkpoint(struct runner_task *t)
+static void tell_progress(struct runner_task *t, int64_t now_us,
+			  int64_t interval_us)
 {
-	int64_t now_us = ground_now_us(t->run->ground);
 	uint64_t applied, upto;
 
-	if (apply_state(t->apply) != TASK_RUNNING)
-		return;
 	apply_progress(t->apply, &applied, &upto);
 	pthread_mutex_lock(&t->lock);
 	t->applied = applied;
 	t->upto = upto;
 	pthread_mutex_unlock(&t->lock);
 	bool is_awaited = apply_awaited(t->apply) > t->told_upto;
-	if (now_us < t->checkpoint_due_us && !is_awaited)
+	if (now_us < t->checkpoint_us + interval_us && !is_awaited)
 		return;
-	t->checkpoint_due_us = now_us + (int64_t)LIMIT_CHECKPOINT_MS * 1000;
+	t->checkpoint_us = now_us;
 	uint64_t worth =
 		is_log_held(t->run) || is_compared(t) ? 1 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&
@@ -162,6 +204,19 @@ void runner_checkpoint(struct runner_task *t)
 		return;
 	if (apply_settle(t->apply))
 		propose_checkpoint(t, applied, upto);
+}
+
+int64_t runner_checkpoint(struct runner_task *t)
+{
+	if (apply_state(t->apply) != TASK_RUNNING)
+		return INT64_MAX;
+	const int64_t now_us = ground_now_us(t->run->ground);
+	const int64_t interval_us = find_interval_us(t, now_us);
+
+	tell_progress(t, now_us, interval_us);
+	return interval_us < (int64_t)LIMIT_CHECKPOINT_MS * 1000
+		       ? t->checkpoint_us + interval_us - now_us
+		       : INT64_MAX;
 }
 
 /* -- on the loop ------------------------------------------------------------

@@ -164,8 +164,8 @@ static int64_t work(struct runner_task *t)
 	int64_t wait_us = apply_step(t->apply, 0);
 	if (apply_state(t->apply) == TASK_ENDED)
 		return -1;
-	runner_checkpoint(t);
-	return wait_us;
+	int64_t due_us = runner_checkpoint(t);
+	return due_us < wait_us ? due_us : wait_us;
 }
 
 /* -- opening: not all at once ----------------------------------------------

@@ -75,7 +75,10 @@ struct runner_task {
 
 	/* -- the task's thread -- */
 	struct runner_window window;
-	int64_t checkpoint_due_us;
+	int64_t checkpoint_us; /* when one was last considered */
+	/* The last report of a comparison that waits for it: its time, and when
+	 * the task first saw it. */
+	int64_t compared_stamp_us, compared_us;
 	uint64_t told_applied, told_upto;
 	uint64_t n_rows; /* since the last checkpoint */
 	uint64_t lags[RUNNER_LAGS];
@@ -171,8 +174,9 @@ void runner_window_free(struct runner_window *w);
 
 /* -- runner_report.c: what the cluster hears of it ---------------------------
  */
-/* On its thread, between two steps: how far it is. */
-void runner_checkpoint(struct runner_task *t);
+/* On its thread, between two steps: how far it is. Returns the microseconds
+ * until it has to be called again for a comparison; INT64_MAX: none waits. */
+int64_t runner_checkpoint(struct runner_task *t);
 /* On the loop: reports, reach, figures. */
 void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
 

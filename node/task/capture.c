@@ -412,6 +412,8 @@ static int64_t poll(struct capture *c, int wait_ms)
 
 	if ((c->window.n || c->n_spans) && wait_ms > CAPTURE_POLL_MS)
 		wait_ms = CAPTURE_POLL_MS;
+	if (capture_mend_is_busy(c) && wait_ms > CAPTURE_MEND_POLL_MS)
+		wait_ms = CAPTURE_MEND_POLL_MS;
 	change_writer_clear(&c->writer);
 	c->writer.is_apart_later = c->convert != NULL;
 	c->writer.tells_unread = c->spec->level >= LEVEL_UNREAD;

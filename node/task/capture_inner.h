@@ -92,6 +92,8 @@ enum {
 	CAPTURE_BUSY_US = 5 * 1000,
 	/* While batches are under way their fates come between short polls. */
 	CAPTURE_POLL_MS = 10,
+	/* A comparison of a copy takes one step between two polls. */
+	CAPTURE_MEND_POLL_MS = 50,
 	/* Small batches under way at once. */
 	CAPTURE_GATHER_COUNT = 2,
 	CAPTURE_BATCH_MIN = 16 << 10,
@@ -273,6 +275,8 @@ void capture_review_end(struct capture *c);
 /* -- capture_mend.c: copies that are not what they should be --------------- */
 /* Likewise. */
 int capture_mend_step(struct capture *c, struct err *e);
+/* Is a copy compared, or the next one about to be? */
+bool capture_mend_is_busy(const struct capture *c);
 void capture_mend_end(struct capture *c);
 
 /* -- capture_sift.c: loads of sites that join, and for them ---------------- */

@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
@@ -176,6 +177,20 @@ static const char *name_of(const struct mend *m)
 	return k ? k->name : "";
 }
 
+/* A report begins so, and the copy's task knows by it that it is waited for. */
+#define COPY_WORD "copy "
+#define COPY_FORMAT COPY_WORD "%s: "
+
+bool capture_names_copy(const char *text, const char *connection)
+{
+	char head[TASK_TEXT_MAX];
+
+	if (!connection)
+		return strncmp(text, COPY_WORD, strlen(COPY_WORD)) == 0;
+	snprintf(head, sizeof head, COPY_FORMAT, connection);
+	return strncmp(text, head, strlen(head)) == 0;
+}
+
 /* why: what stands in the way; NULL: nothing. */
 static void report(const struct mend *m, const struct err *why)
 {
@@ -183,7 +198,8 @@ static void report(const struct mend *m, const struct err *why)
 	struct err e = {0};
 
 	err_set(&e, why ? why->code : ERR_GAP,
-		"copy %s: table %s may not be what its source says, and %s%.*s",
+		COPY_FORMAT
+		"table %s may not be what its source says, and %s%.*s",
 		name_of(m), m->table->table->name,
 		why ? "cannot be compared yet: " : "is compared with it",
 		TASK_TEXT_MAX / 2, why ? why->text : "");
@@ -401,6 +417,14 @@ static int step_ending(struct mend *m, struct err *e)
 	if (has_arrived(m, m->mark))
 		end_table(m);
 	return 0;
+}
+
+bool capture_mend_is_busy(const struct capture *c)
+{
+	const struct capture_mend *x = &c->mend;
+
+	return !c->gap &&
+	       (x->at_hand || (x->is_told && capture_now(c) >= x->due_us));
 }
 
 int capture_mend_step(struct capture *c, struct err *e)
