@@ -9,7 +9,8 @@
  *
  * What this side has lost shows against each other one by itself. So sites that
  * are away are left out, and the review is said to be done only when it was
- * made with all that count.
+ * made with all that count. So is a site that has returned, until it has been
+ * compared: what it has and this side lacks was deleted while it was out.
  *
  * Nothing is kept but the entry at its end: another owner begins anew. */
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 #include "cluster/core/command.h"
 #include "cluster/core/definition.h"
+#include "cluster/core/ledger/heal/copy.h"
 #include "node/task/capture_inner.h"
 #include "node/task/family.h"
 #include "node/task/heal.h"
@@ -46,9 +48,10 @@ struct review {
 	struct capture *c;
 	const Synod__Definition__Sync *sync;
 	struct ledger_review last, now;
-	connection_set heeded; /* the sides that count, with this one */
-	connection_set needed; /* of these: it cannot do without them */
-	connection_set sides;  /* of these: they are compared */
+	connection_set heeded;   /* the sides that count, with this one */
+	connection_set needed;   /* of these: it cannot do without them */
+	connection_set sides;    /* of these: they are compared */
+	connection_set returned; /* see find_returned */
 	bool has_moved_silently;
 	struct ledger_doubt *doubts; /* one a table of the capture */
 
@@ -71,9 +74,28 @@ static bool is_of_sync(const struct review *r, const struct connector_table *t)
 		       r->sync->id;
 }
 
+/* The other sides that may still have rows from before they were removed. */
+static connection_set find_returned(const struct kv *kv, const struct review *r)
+{
+	const struct task_spec *spec = r->c->spec;
+	struct ledger_copy copy = {0};
+	connection_set returned = 0;
+
+	while (ledger_copy_next(kv, &copy)) {
+		const struct catalog_table *t =
+			catalog_table(spec->catalog, copy.table_id);
+		const Synod__Definition__Side *side =
+			t ? catalog_side(t, copy.connection_id) : NULL;
+
+		if (side && side->inventory_id && t->sync->id == r->sync->id)
+			returned |= catalog_bit(copy.connection_id);
+	}
+	return returned & ~catalog_bit(task_connection(spec->id));
+}
+
 /* -- on the thread of the comparison --------------------------------------- */
 struct arrival {
-	const Synod__Definition__Sync *sync;
+	const struct review *r;
 	uint64_t mark;
 	connection_set lagging;
 };
@@ -82,14 +104,17 @@ static void read_arrival(const struct kv *kv, void *arg)
 {
 	struct arrival *a = arg;
 
-	a->lagging = ledger_lagging(kv, a->sync, a->mark);
+	/* The state that the review began with may have been older than a
+	 * return. */
+	a->lagging = ledger_lagging(kv, a->r->sync, a->mark) |
+		     find_returned(kv, a->r);
 }
 
 /* The sides that are compared, and have all up to the mark. */
 static connection_set arrived(const struct review *r, uint64_t mark)
 {
 	const struct task_ports *p = r->c->ports;
-	struct arrival a = {.sync = r->sync, .mark = mark};
+	struct arrival a = {.r = r, .mark = mark};
 
 	if (p->state(p->ctx, read_arrival, &a) < mark)
 		return 0;
@@ -158,6 +183,7 @@ static void read_doubts(const struct kv *kv, void *arg)
 		return;
 	r->has_moved_silently = ledger_has_moved_silently(
 		kv, r->sync->id, task_connection(r->c->spec->id));
+	r->returned = find_returned(kv, r);
 	r->doubts = mem_zero(t->n + 1, sizeof *r->doubts);
 	for (size_t i = 0; i < t->n; i++)
 		r->doubts[i] = ledger_doubt_of(kv, t->list[i].table->id);
@@ -186,8 +212,8 @@ static void find_sides(struct review *r)
 		if (id == own_id || !definition_is_site(catalog, id))
 			r->needed |= catalog_bit(id);
 	}
-	r->sides =
-		r->heeded & r->c->ports->heard(r->c->ports->ctx, r->sync->id);
+	r->sides = r->heeded & ~r->returned &
+		   r->c->ports->heard(r->c->ports->ctx, r->sync->id);
 }
 
 static struct review_part *part_of(const struct review *r)

@@ -13,13 +13,15 @@
 
 enum { TILLS = 5, PRICES = 300, SALES = 50, SQL_MAX = 1024 };
 
-#define TABLES                                                              \
-	"CREATE TABLE sale (id bigint PRIMARY KEY, till bigint NOT NULL, "  \
-	"n bigint); CREATE TABLE price (id bigint PRIMARY KEY, n bigint); " \
-	"CREATE TABLE client (id bigint PRIMARY KEY, n bigint); "
+#define TABLES                                                                \
+	"CREATE TABLE sale (id bigint PRIMARY KEY, till bigint NOT NULL, "    \
+	"n bigint); CREATE TABLE price (id bigint PRIMARY KEY, n bigint); "   \
+	"CREATE TABLE client (id bigint PRIMARY KEY, n bigint); "             \
+	"CREATE TABLE note (id bigint PRIMARY KEY, client bigint REFERENCES " \
+	"client (id) ON DELETE SET NULL); "
 
 static struct rig rig;
-static struct side tills[TILLS + 1]; /* from 1 */
+static struct side tills[TILLS + 2]; /* from 1; the last one has no sales */
 
 static void folder_of(unsigned till, const char *end, char *buf, size_t cap)
 {
@@ -38,7 +40,7 @@ static void define(const char *sites)
 		 "  sales:\n    between: [a, tills]\n"
 		 "    initial: { chunk: 100 }\n    tables:\n"
 		 "      - { table: sale, holds: { tills: till = $site } }\n"
-		 "      - client\n"
+		 "      - client\n      - note\n"
 		 "  prices: { from: a, to: tills, tables: [price], "
 		 "initial: { chunk: 100 } }\n",
 		 rig.a.yaml, rig.dir, sites);
@@ -118,7 +120,7 @@ static void wait_served(void)
 	body.count = 1000;
 	question.body_case = SYNOD__ADMIN__REQUEST__BODY_TAIL;
 	question.tail = &body;
-	while (n < 3) {
+	while (n < 4) {
 		if (stage_now_ms() > until)
 			stage_fail(&rig.stage, "no load is said to be over");
 		stage_nap_ms(50);
@@ -226,10 +228,36 @@ static void move_folder(unsigned till, const char *from_end, const char *to_end)
 	assert_int_equal(rename(from, to), 0);
 }
 
+/* Till 1 writes while a delete is on its way to it, so the hub reviews its
+ * notes. Nothing tells of a review that has found nothing: it is given its
+ * time. */
+static void expect_review_to_regain_no_note(void)
+{
+	enum { REVIEW_MS = 4000 };
+	struct side_link *lock = link_dial(&tills[1]);
+
+	link_must(lock, "BEGIN IMMEDIATE");
+	link_once(&rig.a, "DELETE FROM client WHERE id = 3");
+	acts_wait_number(&rig.stage, &tills[3],
+			 "SELECT count(*) FROM client WHERE id = 3", 0);
+	link_must(lock, "UPDATE client SET n = 0 WHERE id = 4; COMMIT");
+	side_hang_up(lock);
+	const int64_t until = stage_now_ms() + REVIEW_MS;
+
+	while (stage_now_ms() < until) {
+		assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM note"),
+				 0);
+		stage_nap_ms(200);
+	}
+}
+
 /* Till 2 is removed while it is away, and a delete is on its way to it. Sales
- * 11, 16, 21, ... are its own. */
+ * 11, 16, 21, ... are its own. It returns beside till 6, which is locked: so
+ * it is not compared yet when the hub's review is due. */
 static void test_a_site_that_returns_brings_nothing_back(void **state)
 {
+	link_once(&rig.a, "INSERT INTO note VALUES (1, 5)");
+	acts_wait_number(&rig.stage, &tills[2], "SELECT count(*) FROM note", 1);
 	move_folder(2, "", ".away");
 	stage_wait_logged(&rig.stage, "task=tills-2/capture state=retrying");
 	link_once(&rig.a, "DELETE FROM sale WHERE id = 41");
@@ -238,7 +266,7 @@ static void test_a_site_that_returns_brings_nothing_back(void **state)
 	link_once(&rig.a, "DELETE FROM sale WHERE id IN (11, 16); "
 			  "UPDATE sale SET till = 4 WHERE id = 21; "
 			  "UPDATE sale SET n = 9 WHERE id = 26; "
-			  "DELETE FROM client WHERE id = 2; "
+			  "DELETE FROM client WHERE id = 2; DELETE FROM note; "
 			  "DELETE FROM price WHERE id = 2");
 	wait_part(4);
 	wait_in_flight(false);
@@ -248,11 +276,19 @@ static void test_a_site_that_returns_brings_nothing_back(void **state)
 			     "DELETE FROM sale WHERE id = 36; "
 			     "INSERT INTO client VALUES (2001, 0)");
 
-	define("1..5");
-
+	struct side_link *lock = link_dial(&tills[6]);
+	link_must(lock, "BEGIN IMMEDIATE");
+	define("1..6");
 	acts_wait_number(&rig.stage, &rig.a,
 			 "SELECT count(*) FROM sale WHERE id IN (16, 2001)", 2);
+	stage_wait_logged(&rig.stage, "tills-2: table public.price agrees");
+	expect_review_to_regain_no_note();
+	define("1..5");
+	side_hang_up(lock);
+
 	pass_through(5);
+	acts_wait_number(&rig.stage, &tills[2], "SELECT count(*) FROM note", 0);
+	assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM note"), 0);
 	assert_int_equal(
 		number_at(&rig.a,
 			  "SELECT count(*) FROM sale WHERE id IN (11, 41)"),
@@ -287,7 +323,7 @@ static int begin(void **state)
 			"generate_series(1, %d) i",
 		 PRICES, SALES, TILLS, TILLS * SALES);
 	link_once(&rig.a, text);
-	for (unsigned i = 1; i <= TILLS; i++) {
+	for (unsigned i = 1; i <= TILLS + 1; i++) {
 		folder_of(i, "", text, sizeof text);
 		assert_int_equal(mkdir(text, 0700), 0);
 		side_sqlite(&tills[i], "till", text);
