@@ -104,7 +104,7 @@ bool control_member(const struct kv *kv, uint64_t id,
 }
 
 /* The next record of a table behind *id (or at it, first time). */
-static bool table_next(const struct kv *kv, char table, bool after,
+static bool table_next(const struct kv *kv, enum key_letter table, bool after,
 		       uint64_t *id, struct bytes *value)
 {
 	struct key key = key_of_u64(table, *id);
