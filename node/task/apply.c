@@ -187,11 +187,16 @@ static struct apply_turn phase_park(struct apply *a)
 				     : APPLY_GATHER);
 }
 
-/* A copy for which the log does not reach back far enough is compared. */
+/* A target for which the log does not reach back far enough is compared. */
 static struct apply_turn fail_to_read(struct apply *a, const struct err *e)
 {
 	if (e->code == ERR_NOTFOUND && copy_gives_up(a))
 		return apply_waits(0);
+	if (e->code == ERR_NOTFOUND && older_gives_up(a)) {
+		apply_close_target(a);
+		a->state = TASK_STARTING;
+		return apply_waits(0);
+	}
 	return apply_waits(apply_fail(a, e));
 }
 

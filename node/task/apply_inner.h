@@ -204,12 +204,16 @@ struct older {
 	/* Until then its capture may find out what it is; 0: it has. */
 	int64_t until_us;
 	uint64_t looked; /* for that, in the log */
+	uint64_t sought; /* likewise, by older_gives_up */
 };
 /* It was opened, and has this checkpoint. */
 void older_begin(struct apply *a, uint64_t applied);
 /* 1: nothing is written yet; ERR_CLOSED: open it anew. */
 int older_step(struct apply *a, struct err *e);
-/* Likewise, of an entry that is read. */
+/* The log has no more what the target lacks. True: its capture has it compared
+ * with the other sides, and the task goes on from there. */
+bool older_gives_up(struct apply *a);
+/* As older_step, of an entry that is read. */
 int older_take(struct apply *a, const struct task_entry *entry, struct err *e);
 
 /* -- apply_copy.c: is a one-way target what it was left as? ----------------

@@ -84,6 +84,38 @@ int older_step(struct apply *a, struct err *e)
 	return o->until_us ? 1 : open_behind(a, o->looked, e);
 }
 
+struct restore_look {
+	uint32_t capture_id;
+	bool is_found;
+};
+
+static void take_restore(void *arg, const Synod__Command__Batch *b)
+{
+	struct restore_look *l = arg;
+
+	l->is_found = b->task_id == l->capture_id && b->is_behind_gap &&
+		      b->n_restoring_ids > 0;
+}
+
+/* Only where the others win: their rows then have all that came before the gap,
+ * and the heal brings it. Rows that they have deleted since stay, and come back
+ * to them, as those do that the log never had. */
+bool older_gives_up(struct apply *a)
+{
+	const struct task_ports *p = a->ports;
+	struct older *o = &a->older;
+	struct restore_look l = {task_capture_id(apply_connection(a)), false};
+
+	if (!p->batch || a->applied >= a->lost)
+		return false;
+	o->sought = max_of(o->sought, max_of(a->lost, a->upto));
+	while (!l.is_found && o->sought < p->decided(p->ctx))
+		(void)p->batch(p->ctx, ++o->sought, take_restore, &l);
+	if (l.is_found)
+		a->upto = o->sought - 1;
+	return l.is_found;
+}
+
 int older_take(struct apply *a, const struct task_entry *entry, struct err *e)
 {
 	return entry->is_own_gap && entry->index > a->older.gap_index

@@ -128,6 +128,16 @@ static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
 	return rc;
 }
 
+static void note_restoring(struct capture *c, uint32_t table_id)
+{
+	for (size_t i = 0; i < c->n_restoring; i++)
+		if (c->restoring_ids[i] == table_id)
+			return;
+	c->restoring_ids = mem_grow(c->restoring_ids,
+				    (c->n_restoring + 1) * sizeof table_id);
+	c->restoring_ids[c->n_restoring++] = table_id;
+}
+
 static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 {
 	bool is_restore = false;
@@ -136,7 +146,15 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 		c->handle, capture_span(&c->proposed), to, &is_restore, e);
 	if (rc)
 		return rc;
+	const int64_t restored_us = c->restored_us;
+
+	/* This very batch says so: apply_older.c goes by it. */
+	for (size_t i = 0; is_restore && i < c->tables.n; i++) {
+		note_restoring(c, c->tables.list[i].table->id);
+		c->restored_us = INT64_MAX;
+	}
 	capture_batch_reset(c, to, (struct bytes){0});
+	c->restored_us = restored_us;
 	tell_left(c, is_restore ? GAP_GOES_ON
 			     "the others win: it is an older or "
 			     "another system than before"
@@ -177,16 +195,6 @@ static void tell_promoted(const struct capture *c)
 
 /* -- tables, one after the other --------------------------------------------
  */
-static void note_restoring(struct capture *c, uint32_t table_id)
-{
-	for (size_t i = 0; i < c->n_restoring; i++)
-		if (c->restoring_ids[i] == table_id)
-			return;
-	c->restoring_ids = mem_grow(c->restoring_ids,
-				    (c->n_restoring + 1) * sizeof table_id);
-	c->restoring_ids[c->n_restoring++] = table_id;
-}
-
 void capture_gap_begin(struct capture *c)
 {
 	const struct connector *k = c->spec->connector;

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/rng.h"
+#include "cluster/core/control.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
@@ -130,7 +131,8 @@ static void wait_parts(struct shop *s)
 
 struct tally {
 	uint64_t n_open, n_conflicts;
-	int64_t written; /* another one when a sale of the hub was */
+	int64_t written;        /* another one when a sale of the hub was */
+	uint64_t applied_least; /* of the checkpoints that the cluster knows */
 };
 
 static struct tally take_tally(struct shop *s)
@@ -145,6 +147,13 @@ static struct tally take_tally(struct shop *s)
 	question.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
 	question.overview = &body;
 	Synod__Admin__Response *answer = stage_ask(&s->rig.stage, &question);
+	t.applied_least = UINT64_MAX;
+	for (size_t i = 0; i < answer->overview->n_tasks; i++) {
+		const Synod__Admin__TaskInfo *task = answer->overview->tasks[i];
+
+		if (task->sync[0] && task->applied_index < t.applied_least)
+			t.applied_least = task->applied_index;
+	}
 	for (size_t i = 0; i < answer->overview->n_syncs; i++) {
 		t.n_open += answer->overview->syncs[i]->conflicts_open;
 		t.n_conflicts += answer->overview->syncs[i]->conflicts;
@@ -318,6 +327,56 @@ static void test_each_till_ends_with_its_part(void **state)
 	close_shop(&s);
 }
 
+/* Until the cluster has forgotten what it decided up to now. */
+static void let_time_pass(struct shop *s)
+{
+	static ProtobufCBinaryData values[LIMIT_APPEND_VALUES];
+	static uint8_t value[] = "x";
+	const int64_t until_ms = stage_now_ms() + STAGE_WAIT_MS;
+	Synod__Admin__AppendRequest body;
+	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
+
+	synod__admin__append_request__init(&body);
+	for (size_t i = 0; i < LIMIT_APPEND_VALUES; i++)
+		values[i] = (ProtobufCBinaryData){1, value};
+	body.values = values;
+	body.n_values = LIMIT_APPEND_VALUES;
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_APPEND;
+	question.append = &body;
+	for (int i = 0; i < 2 * CONTROL_SLACK / LIMIT_APPEND_VALUES; i++)
+		answer_free(stage_ask(&s->rig.stage, &question));
+	run(s, 0, "UPDATE sale SET n = n + 1; UPDATE price SET cents = 1");
+	run(s, s->n, "INSERT INTO sale VALUES ('late', %u, 0)", s->n);
+	while (take_tally(s).applied_least < 2 * CONTROL_SLACK) {
+		if (stage_now_ms() > until_ms)
+			stage_fail(&s->rig.stage, "a task stays behind");
+		stage_nap_ms(50);
+	}
+}
+
+static void test_tills_come_back_from_further_than_the_log(void **state)
+{
+	struct shop s;
+
+	open_shop(&s, 2);
+	define(&s, "till = $site");
+	wait_parts(&s);
+	run(&s, 2, "VACUUM INTO '%s/backup'", s.tills[2].dir);
+	let_time_pass(&s);
+
+	wipe(&s, 1);
+	make_tables(&s, 1);
+	restore(&s, 2);
+
+	wait_parts(&s);
+	trade(&s);
+	assert_int_equal(
+		link_number(s.hub,
+			    "SELECT count(*) FROM sale WHERE id = 'late'"),
+		1);
+	close_shop(&s);
+}
+
 static void test_another_filter_is_made_right(void **state)
 {
 	struct shop s;
@@ -451,6 +510,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_till_ends_with_its_part),
+		cmocka_unit_test(
+			test_tills_come_back_from_further_than_the_log),
 		cmocka_unit_test(test_another_filter_is_made_right),
 		cmocka_unit_test(test_a_till_that_is_away_holds_up_no_review),
 		cmocka_unit_test(
