@@ -22,6 +22,7 @@ enum { ROWS = 3000, WAIT_MS = 60000 };
 struct rig {
 	struct declare declare;
 	struct ground ground;
+	struct running run;
 	struct admin admin;
 	char dir[40], paths[2][64];
 };
@@ -86,7 +87,8 @@ static int setup(void **state)
 	declare_table(&r->declare, pair, 4, "d");
 	struct view_catalog *catalog =
 		view_catalog_new(catalog_of(&r->declare.d), 1);
-	r->admin.ground = &r->ground;
+	r->admin.ground = r->run.ground = &r->ground;
+	r->admin.run = &r->run;
 	r->ground.clock = clock_system();
 	r->ground.config.data = r->dir;
 	decided_init(&r->ground.machine.decided, 1000);

@@ -276,6 +276,14 @@ static void test_sites_come_and_go_and_their_tables_stay(void **state)
 	fake_plan_clear(&a);
 }
 
+static void assert_plan_says(const struct fake_plan *p, const char *words)
+{
+	char *lines = fake_lines(p);
+
+	assert_has(lines, words);
+	free(lines);
+}
+
 #define HUB_FIRST(sites) \
 	TILLS(sites)     \
 	"syncs:\n  sales: { between: [hub, tills], tables: [sale] }\n" PRICES
@@ -297,8 +305,8 @@ static void test_a_site_that_returns_is_an_older_copy(void **state)
 	assert_int_equal(sale[3]->inventory_id, 0);
 	assert_int_equal(price[2]->load, CONNECTOR_COMPARE);
 	assert_int_equal(price[3]->load, 0);
-	assert_has(fake_lines(&c), "is an older copy");
-	assert_has(fake_lines(&c), "what the source does not have is deleted");
+	assert_plan_says(&c, "is an older copy");
+	assert_plan_says(&c, "what the source does not have is deleted");
 	assert_int_equal(back->departures[0]->n_sites, 1);
 	assert_string_equal(back->departures[0]->sites[0], "tills-2");
 	assert_plan(&d, "");
@@ -318,8 +326,8 @@ static void test_the_plan_says_where_old_rows_come_back(void **state)
 		next(&c, HUB_FIRST("1..2"), &b);
 
 	assert_int_equal(back->syncs[0]->tables[0]->sides[2]->inventory_id, 0);
-	assert_has(fake_lines(&c), "what the hub had then is not known");
-	assert_has(fake_lines(&c), "empty the table there before you apply");
+	assert_plan_says(&c, "what the hub had then is not known");
+	assert_plan_says(&c, "empty the table there before you apply");
 	assert_int_equal(back->n_departures, 0);
 	fake_plan_clear(&c);
 	fake_plan_clear(&b);
