@@ -5,10 +5,10 @@
 #include "node/loop/notify.h"
 #include "node/node.h"
 
-/* Leaving, in this order: the tasks go to other nodes (plan.c proposes it while
- * this node is NODE_LEAVING), so that they run there before they end here;
- * a leader hands over, so that nobody waits for an election; then proposals
- * made here get a moment to learn their fate. */
+/* Leaving, in this order: the tasks go to other nodes (run/assign.c proposes it
+ * while this node is NODE_LEAVING), so that they run there before they end
+ * here; a leader hands over, so that nobody waits for an election; then
+ * proposals made here get a moment to learn their fate. */
 
 /* For the tasks; the rest of the time to leave is for the leadership. */
 enum { DRAIN_MS = LIMIT_HANDOVER_MS / 2 };
