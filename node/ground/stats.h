@@ -1,6 +1,6 @@
-/* Stats: the metrics of the node and the figures of its process. Updated once
- * in a while from what the rooms count themselves; histograms are fed where
- * things happen. Loop thread, except the histograms. */
+/* Stats: the metrics of the node and the figures of its process. loop/gauges.h
+ * fills in what the rooms count themselves; histograms are fed where things
+ * happen. Loop thread, except the histograms. */
 #ifndef NODE_GROUND_STATS_H
 #define NODE_GROUND_STATS_H
 

@@ -1,6 +1,7 @@
 /* HTTP: metrics and health for machines, by libmicrohttpd on a thread of its
- * own. The loop leaves a snapshot once a second; a handler only copies from the
- * newest one, so nobody who asks can hold up the node.
+ * own. The loop leaves a snapshot once a second; a handler answers from the
+ * newest one, and prints its metrics itself, so nobody who asks can hold up the
+ * node.
  *
  *   GET /metrics           Prometheus text exposition
  *   GET /livez             200 while the loop turns

@@ -153,7 +153,7 @@ void runner_task_fate(struct runner_task *t, const struct task_fate *fate);
 bool runner_task_is_over(struct runner_task *t);
 /* Says so to the loop. Its thread, last of all. */
 void runner_task_ended(struct runner_task *t);
-/* Joins the thread, which has ended or never began. */
+/* Joins its last thread, which has ended or never began. */
 void runner_task_free(struct runner_task *t);
 
 /* -- runner_ports.c: what it may ask ----------------------------------------

@@ -2,10 +2,10 @@
  * moment ago is not in the log yet, and would be written over. So the group is
  * written, which locks its rows, and before the commit the log is awaited until
  * it has all that was committed there by then. If that changed a row of the
- * group, the group is given up and written again without the row (keep).
+ * group, the group is given up and written again without the row.
  *
  *   write ─▶ latched ─the log has it─▶ commit
- *              │ └─of a row of ours─▶ keep it, write again
+ *              │ └─of a row of ours─▶ omit it, write again
  *              └─not in time─▶ commit: in doubt a row is written
  *
  * The rows are locked for as long as a change takes into the log, some
