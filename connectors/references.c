@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "connectors/trigger.h"
 
 static const char *const actions[] = {"NO ACTION", "CASCADE", "SET NULL",

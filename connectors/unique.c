@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "connectors/part.h"
+#include "connectors/slice.h"
 
 static int compare_names(const void *a, const void *b)
 {

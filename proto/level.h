@@ -20,7 +20,7 @@ enum { LEVEL_FIRST = 1, LEVEL_NOW = 3 };
 /* From this level on: what a batch holds is no message and has no line there,
  * its changes may have times of their own (proto/change.h); a dead letter tells
  * which row has a value that must be unique; an apply task leaves rows as they
- * are and says so (proto/kept.h); a patch may come before its row; rows of a
+ * are and says so (proto/omitted.h); a patch may come before its row; rows of a
  * load may be read by their targets; a row that was read is the head, too, when
  * it has got empty columns since, or lost some; a change is held against what
  * others made of the row, and not against its maker's own part in it; positions

@@ -16,7 +16,7 @@ synod_room(synod_core
     definition_rule.c
     depot.c
     outcome.c
-    planner.c
+    placement.c
     revision.c
     tasks.c
     tasks_obstacle.c

@@ -92,7 +92,7 @@ struct apply_handle {
 	struct arena schema_arena;
 	size_t packet_max; /* bytes of a statement that the server takes */
 	bool is_in_txn;
-	bool has_marks; /* the checkpoint takes them: proto/kept.h */
+	bool has_marks; /* the checkpoint takes them: proto/omitted.h */
 	struct my_apply_told told;
 	const char *at_work; /* the table whose statement runs; or NULL */
 	/* Foreign keys of the tables, once they were asked for; the parent of

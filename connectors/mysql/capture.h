@@ -123,7 +123,7 @@ struct capture_handle {
 	bool wants_echoes;
 	MYSQL_RES *echoes;
 	uint64_t echoes_place;
-	struct value_buf mark; /* of the echo at hand: proto/kept.h */
+	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
 	int64_t echoed_ms;     /* when the last echo was read */
 	struct capture_figures figures;
 };

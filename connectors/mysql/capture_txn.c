@@ -6,9 +6,9 @@
 #include "base/endian.h"
 #include "connectors/before.h"
 #include "connectors/mysql/capture.h"
-#include "proto/kept.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/omitted.h"
 
 enum {
 	/* A source's clock may be ahead of ours by so much; beyond, its stamps

@@ -19,7 +19,7 @@
  */
 int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
 			 struct err *e);
-/* Give it the column for marks (proto/kept.h) where an older one has none.
+/* Give it the column for marks (proto/omitted.h) where an older one has none.
  * *out: it has one. That it may not be altered, or not now, is no error. */
 int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 			     bool *out, struct err *e);

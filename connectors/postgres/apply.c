@@ -5,13 +5,13 @@
 
 #include "base/check.h"
 #include "connectors/contract.h"
-#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/history.h"
 #include "connectors/postgres/key.h"
 #include "connectors/postgres/numbers.h"
 #include "connectors/postgres/partition.h"
+#include "connectors/postgres/sets.h"
 
 /* -- opening --------------------------------------------------------------- */
 static void on_slow(void *ctx)

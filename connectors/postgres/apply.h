@@ -5,7 +5,7 @@
  *   apply_write.c   a group, and what it means when it is refused
  *   apply_pipe.c    its rows as one pipeline
  *   apply_halves.c  a large one in two sessions
- *   apply_plan.c    the rows of a group as sets
+ *   sets.c    the rows of a group as sets
  *   apply_set.c     a set as one statement over arrays
  *   apply_copy.c    a set of rows that were read, by COPY
  *   apply_span.c    rows of a load that are read from their source
@@ -89,7 +89,7 @@ struct apply_target {
 	const struct schema_column **columns; /* one a field */
 	struct limit *limits;                 /* what each of them holds */
 	bool can_truncate;
-	/* See apply_plan.h. */
+	/* See sets.h. */
 	bool has_sets;      /* its rows may be written in sets */
 	bool has_exact_key; /* one key has one encoding */
 	bool has_net;       /* several changes of a row may become one */
@@ -122,7 +122,7 @@ struct apply_handle {
 		*arrays; /* of one set; as many as a table has fields */
 	size_t n_arrays;
 
-	bool has_marks; /* the checkpoint takes them: proto/kept.h */
+	bool has_marks; /* the checkpoint takes them: proto/omitted.h */
 	struct writers writers;
 	struct writers_own own; /* the transaction at hand */
 

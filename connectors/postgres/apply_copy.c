@@ -1,7 +1,7 @@
 #include <string.h>
 
-#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
+#include "connectors/postgres/sets.h"
 
 /* Handed to libpq at once: the server writes while the next rows are made. */
 #define APPLY_COPY_BYTES ((size_t)32 << 10)

@@ -3,7 +3,7 @@
 #ifndef CONNECTORS_POSTGRES_APPLY_PIPE_H
 #define CONNECTORS_POSTGRES_APPLY_PIPE_H
 
-#include "connectors/postgres/apply_plan.h"
+#include "connectors/postgres/sets.h"
 
 /* What was sent, in order, and so what the results are of. */
 enum step {

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
+#include "connectors/postgres/sets.h"
 
 /* A column of the rows on their way, an array. */
 struct member {

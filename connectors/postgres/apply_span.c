@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "connectors/postgres/apply_plan.h"
 #include "connectors/postgres/binary.h"
 #include "connectors/postgres/checkpoint.h"
+#include "connectors/postgres/sets.h"
 #include "connectors/postgres/span.h"
 
 #define SPAN_TEMP "pg_temp.synod_span"

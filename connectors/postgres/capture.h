@@ -76,7 +76,7 @@ struct capture_handle {
 	int64_t given_ms, asked_ms, looked_ms, heard_ms;
 	struct capture_txn txn;
 	struct moved moved;
-	struct value_buf mark; /* of the echo at hand: proto/kept.h */
+	struct value_buf mark; /* of the echo at hand: proto/omitted.h */
 	/* Ids of transactions since the last position, for apply_learn. */
 	struct value_buf writers;
 	bool has_two_way; /* somebody listens */

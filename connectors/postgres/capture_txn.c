@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "connectors/before.h"
 #include "connectors/text.h"
-#include "proto/kept.h"
 #include "proto/level.h"
+#include "proto/omitted.h"
 
 enum {
 	/* A source's clock may be ahead of ours by so much; beyond, its stamps

@@ -13,7 +13,7 @@
  * to be run. */
 int pg_checkpoint_ensure(struct session *s, const struct options *o,
 			 struct err *e);
-/* Give it a column for marks (proto/kept.h) where it has none. *out: it has
+/* Give it a column for marks (proto/omitted.h) where it has none. *out: it has
  * one. That it may not be altered, or not now, is no error. */
 int pg_checkpoint_take_marks(struct session *s, const struct options *o,
 			     bool *out, struct err *e);

@@ -14,7 +14,7 @@ struct apply_setup {
 	size_t n_tables;
 	uint32_t task_id;
 	uint64_t epoch;
-	bool may_mark; /* every node can read marks: proto/kept.h */
+	bool may_mark; /* every node can read marks: proto/omitted.h */
 	/* Its capture had one: it may get rows back that it had numbered. */
 	bool is_behind_gap;
 	/* Not 0, capture_past.writer: who wrote behind it did so just now. */

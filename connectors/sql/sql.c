@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 
 void sql_reserve(struct sql *s, size_t more)
 {

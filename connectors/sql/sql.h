@@ -48,7 +48,7 @@ struct sql_dialect {
 	uint32_t bare_types; /* a bit for each value_type that has no quotes */
 };
 /* Appends `begin` and the condition that the rows of a side with constants meet
- * (connectors/part.h); nothing where the side has no constant. */
+ * (connectors/slice.h); nothing where the side has no constant. */
 void sql_part(struct sql *s, const struct sql_dialect *d, const char *begin,
 	      const Synod__Definition__Side *side);
 

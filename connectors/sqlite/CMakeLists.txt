@@ -1,7 +1,7 @@
 # One room: SQLite.
 synod_room(synod_sqlite
   SOURCES sqlite.c options.c db.c ear.c gate.c writer.c
-          sql.c listing.c table.c key.c types.c marks.c triggers.c
+          sql.c listing.c table.c key.c types.c bookkeeping.c triggers.c
           triggers_text.c position.c wake.c capture.c captured.c changes.c
           load.c start.c gap.c probe.c
           verify.c remade.c reader.c alter.c purge.c apply.c applied.c

@@ -1,10 +1,10 @@
 /* Apply to a SQLite file: what its parts share.
  *
  * One BEGIN IMMEDIATE transaction: the checkpoint moves by a conditional
- * update, the mark of marks.h is set, the rows are written in their order, the
- * mark is cleared, COMMIT, which is on the disk when the call returns. Foreign
- * keys are enforced, all of them at the commit (defer_foreign_keys), unless the
- * connection says foreign_keys: off.
+ * update, the mark of bookkeeping.h is set, the rows are written in their
+ * order, the mark is cleared, COMMIT, which is on the disk when the call
+ * returns. Foreign keys are enforced, all of them at the commit
+ * (defer_foreign_keys), unless the connection says foreign_keys: off.
  *
  * A row that a constraint refuses is tried again behind the others: what frees
  * its unique value, or brings its parent, may come later in the group. When
@@ -21,7 +21,7 @@
 #include "base/map.h"
 #include "connectors/numbers.h"
 #include "connectors/refs.h"
-#include "connectors/sqlite/marks.h"
+#include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/types.h"
 #include "connectors/sqlite/writer.h"
 

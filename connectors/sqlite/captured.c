@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/triggers.h"

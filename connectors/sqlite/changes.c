@@ -4,8 +4,8 @@
 #include "connectors/before.h"
 #include "connectors/sqlite/capture.h"
 #include "connectors/where.h"
-#include "proto/kept.h"
 #include "proto/level.h"
+#include "proto/omitted.h"
 
 enum {
 	COLUMN_SEQ,

@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
-#include "connectors/sqlite/marks.h"
+#include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/token.h"
 #include "connectors/trigger.h"

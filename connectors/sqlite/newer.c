@@ -3,7 +3,8 @@
  * writer, so within our transaction this is exact.
  *
  * Rows that stay as they are for it are told in the record that our checkpoint
- * leaves there, in the place of its index (proto/kept.h begins with that). */
+ * leaves there, in the place of its index (proto/omitted.h begins with that).
+ */
 #include <stdio.h>
 #include <string.h>
 

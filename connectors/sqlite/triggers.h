@@ -35,8 +35,8 @@
 #ifndef CONNECTORS_SQLITE_TRIGGERS_H
 #define CONNECTORS_SQLITE_TRIGGERS_H
 
+#include "connectors/sqlite/bookkeeping.h"
 #include "connectors/sqlite/listing.h"
-#include "connectors/sqlite/marks.h"
 #include "connectors/sqlite/sql.h"
 #include "connectors/sqlite/table.h"
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "connectors/mapping.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/admin/admin.h"
 #include "node/admin/define.h"
 #include "node/define/before.h"

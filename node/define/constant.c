@@ -1,12 +1,12 @@
 /* Constants: a column of a one-way target that has one value in all rows of a
  * table, written as { office: shop, value: berlin } among its fields. Once they
- * are taken the side's table is the part that has them (connectors/part.h). */
+ * are taken the side's table is the part that has them (connectors/slice.h). */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "connectors/part.h"
 #include "connectors/references.h"
+#include "connectors/slice.h"
 #include "connectors/text.h"
 #include "node/config/nearest.h"
 #include "node/define/table_inner.h"

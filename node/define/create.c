@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "connectors/create.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/define/errand.h"
 #include "node/define/table_inner.h"
 

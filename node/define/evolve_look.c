@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "connectors/mapping.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/define/compare.h"
 #include "proto/limits.h"
 #include "proto/value.h"

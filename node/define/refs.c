@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "connectors/create.h"
-#include "connectors/part.h"
 #include "connectors/references.h"
+#include "connectors/slice.h"
 #include "node/define/compile.h"
 
 const struct connector_table *

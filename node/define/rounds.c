@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
-#include "connectors/part.h"
 #include "connectors/references.h"
+#include "connectors/slice.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
 

@@ -8,7 +8,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/create.h"
 #include "connectors/limit.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/config/nearest.h"
 #include "node/define/compare.h"
 #include "node/define/names.h"

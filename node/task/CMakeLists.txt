@@ -9,7 +9,7 @@ synod_room(synod_task
     apply_copy.c
     apply_emptied.c
     apply_group.c
-    apply_keep.c apply_pair.c apply_part.c
+    apply_omit.c apply_pair.c apply_slice.c
     apply_large.c
     apply_latch.c
     apply_letter.c
@@ -26,7 +26,7 @@ synod_room(synod_task
     capture_form.c capture_full.c
     capture_gap.c
     capture_healed.c
-    capture_hold.c
+    capture_halt.c
     capture_mend.c
     capture_pause.c
     capture_retell.c

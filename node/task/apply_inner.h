@@ -39,7 +39,7 @@ struct group {
 	size_t n, cap;
 	size_t most;      /* so many are enough (group_pace) */
 	size_t n_changes; /* of them: those that were not read */
-	/* See apply_keep.c. */
+	/* See apply_omit.c. */
 	struct value_buf mark; /* rows that the target keeps as they are */
 	size_t *kept, n_kept;  /* their places; is_out, too */
 	unsigned n_newer;      /* how often it told of such */
@@ -150,7 +150,7 @@ struct whole {
 	uint64_t end; /* the entry by which all is loaded; UINT64_MAX: later */
 };
 
-/* -- apply_keep.c: rows that stay as they are --------------------------------
+/* -- apply_omit.c: rows that stay as they are --------------------------------
  * A row that was kept lately. */
 struct keep {
 	uint64_t digest, upto; /* of its name; the log had so much then */
@@ -274,7 +274,7 @@ enum {
 	APPLY_WAIT_US = 10 * 1000,
 };
 
-/* The tables as the target has them, with their constants: apply_part.c. */
+/* The tables as the target has them, with their constants: apply_slice.c. */
 struct parts {
 	const struct connector_table *tables;
 	struct arena arena, rows; /* of the tables; of one call */
@@ -496,7 +496,7 @@ int numbers_step(struct apply *a, struct err *e);
 bool announce_step(struct apply *a);
 void announce_fate(struct announcement *x, const struct task_fate *fate);
 
-/* -- apply_keep.c -----------------------------------------------------------
+/* -- apply_omit.c -----------------------------------------------------------
  */
 /* Before the group is written: rows that the log knows a newer change of, made
  * in the target. */
@@ -559,7 +559,8 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 /* What the target has instead, into the form of the log. */
 void rejects_convert(struct apply *a, struct apply_rejects *rejects);
 
-/* -- apply_part.c: tables and rows with the target's constants ------------- */
+/* -- apply_slice.c: tables and rows with the target's constants -------------
+ */
 /* The tables for apply_open, until it is closed. */
 const struct connector_table *parts_open(struct apply *a);
 void parts_close(struct parts *p);

@@ -252,7 +252,7 @@ void capture_healed_step(struct capture *c);
 /* Between two polls. */
 void capture_stall_step(struct capture *c);
 
-/* -- capture_hold.c: a table has something new ----------------------------- */
+/* -- capture_halt.c: a table has something new ----------------------------- */
 /* Behind ERR_SCHEMA. True: the stream waits for the other sides to get it;
  * false: the table pauses. */
 bool capture_hold_begin(struct capture *c, const struct err *e);

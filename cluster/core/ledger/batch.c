@@ -9,7 +9,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 /* What the first walk found. */
 struct survey {

@@ -95,7 +95,7 @@ struct ledger_turn {
 	bool is_unchecked; /* its deletes took nothing along at their source */
 	bool is_restoring; /* its source may lack rows that the table had */
 	bool has_lost;     /* TXN_LOST came in this entry */
-	struct bytes kept; /* of the batch: proto/kept.h */
+	struct bytes kept; /* of the batch: proto/omitted.h */
 	struct doubt_notes notes;
 };
 

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "connectors/postgres/apply_plan.h"
+#include "connectors/postgres/sets.h"
 
 enum { MANY = APPLY_COPY_ROWS_MIN + 50 };
 

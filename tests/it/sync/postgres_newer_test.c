@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 enum { IN_SETS = 40 };
 

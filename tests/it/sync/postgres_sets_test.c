@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "base/rng.h"
-#include "connectors/postgres/apply_plan.h"
+#include "connectors/postgres/sets.h"
 
 enum { MANY = 3 * APPLY_SET_ROWS_MIN };
 

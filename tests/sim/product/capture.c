@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/endian.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 #include "tests/sim/product/link.h"
 
 struct capture_handle {

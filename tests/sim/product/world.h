@@ -10,7 +10,7 @@
 #include "base/rng.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control.h"
-#include "cluster/core/planner.h"
+#include "cluster/core/placement.h"
 #include "node/task/apply.h"
 #include "node/task/capture.h"
 
@@ -76,7 +76,7 @@ struct commit {
 	int64_t stamp_us;
 	uint32_t echo_task; /* 0: a local one */
 	uint64_t echo_index;
-	struct bytes mark; /* with the echo: proto/kept.h */
+	struct bytes mark; /* with the echo: proto/omitted.h */
 	struct op *ops;
 	size_t n;
 };

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 static const char people[] =
 	"CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT)";

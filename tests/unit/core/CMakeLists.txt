@@ -8,7 +8,7 @@ target_include_directories(test_core_fixture
   PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(test_core_fixture
   PUBLIC synod_core PkgConfig::CMOCKA PRIVATE synod_strict)
-foreach(test planner catalog definition revision tasks control control_work inventory merge)
+foreach(test placement catalog definition revision tasks control control_work inventory merge)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS test_core_fixture)
 endforeach()
@@ -38,7 +38,7 @@ if(NOT SYNOD_SANITIZE)
   set_tests_properties(core.merge_million PROPERTIES LABELS prop TIMEOUT 1200
     ENVIRONMENT SYNOD_MERGE_RUNS=1000000)
 endif()
-foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal ledger_join ledger_kept ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
+foreach(test depot ledger ledger_authority ledger_clash ledger_doubt ledger_heal ledger_join ledger_omitted ledger_letter ledger_many ledger_merge ledger_part ledger_resolve ledger_restored ledger_settle ledger_unread vvec)
   synod_test(core.${test} LABELS unit
     SOURCES ${test}_test.c NEEDS core_ledger_rig)
 endforeach()

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "ledger_model_inner.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 bool model_draw(struct model *m, unsigned percent)
 {

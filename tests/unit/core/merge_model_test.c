@@ -15,7 +15,7 @@
 
 #include "base/rng.h"
 #include "ledger_rig.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 enum { SIDES = 3, RUNS_PER_RIG = 400, STEPS = 10, EVENTS = 128, WRITES = 256 };
 enum { KEY, LAST_A, LAST_B, SUM, MOST, FIELDS }; /* of a row */

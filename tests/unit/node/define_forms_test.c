@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "define_fake.h"
 #include "proto/level.h"
 

@@ -1,4 +1,4 @@
-foreach(noun cargo codec comparison ids kept level limits)
+foreach(noun cargo codec comparison ids omitted level limits)
   synod_test(proto.${noun} LABELS unit
     SOURCES ${noun}_test.c NEEDS synod_proto)
 endforeach()

@@ -13,8 +13,8 @@ synod_test(task.capture LABELS unit
   SOURCES capture_test.c ports.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
-synod_test(task.hold LABELS unit
-  SOURCES hold_test.c ports.c
+synod_test(task.halt LABELS unit
+  SOURCES halt_test.c ports.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
 synod_test(task.tail LABELS unit
@@ -27,8 +27,8 @@ synod_test(task.apply LABELS unit
   SOURCES apply_test.c apply_rig.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
-synod_test(task.keep LABELS unit
-  SOURCES keep_test.c apply_rig.c
+synod_test(task.omit LABELS unit
+  SOURCES omit_test.c apply_rig.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
 synod_test(task.numbers LABELS unit
@@ -71,7 +71,7 @@ synod_test(task.heal LABELS unit threads
   SOURCES heal_test.c heal_sides.c ports.c
     ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
   NEEDS synod_task)
-foreach(test cargo convert heal capture hold apply hint keep letter large
+foreach(test cargo convert heal capture halt apply hint omit letter large
     alike numbers pair quality span wait wake)
   target_include_directories(test_task_${test}
     PRIVATE ${PROJECT_SOURCE_DIR}/tests/unit/core)

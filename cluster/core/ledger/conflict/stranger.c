@@ -5,7 +5,7 @@
  * of such versions, and what is made from one of them is decided as one, too.
  *
  * By the values, and not by who has what: a side may have got the row that lost
- * from a third one, and may leave out what is sent to it (proto/kept.h). */
+ * from a third one, and may leave out what is sent to it (proto/omitted.h). */
 #include "base/check.h"
 #include "base/digest.h"
 #include "cluster/core/ledger/row/credits.h"

@@ -1,13 +1,13 @@
 /* Rows that a target transaction of ours left as they were, for its users had
- * changed them and the log did not know (proto/kept.h). It tells so in its own
- * stream: all that was committed there before has its verdict by now. So
+ * changed them and the log did not know (proto/omitted.h). It tells so in its
+ * own stream: all that was committed there before has its verdict by now. So
  * nothing is left to guess. What was under way to the connection for such a row
  * up to that entry was not written, and whether it has the head is as it was.
  * If it has not, and no more is under way to it, the head goes to it again. */
 #include <stdlib.h>
 
 #include "cluster/core/ledger/internal.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 		     struct bytes key)

@@ -9,8 +9,8 @@
  *
  * A mark "cluster/connection" names a side: its own rows are not captured by
  * that connection, only by others. Within a transaction of the caller. */
-#ifndef CONNECTORS_SQLITE_MARKS_H
-#define CONNECTORS_SQLITE_MARKS_H
+#ifndef CONNECTORS_SQLITE_BOOKKEEPING_H
+#define CONNECTORS_SQLITE_BOOKKEEPING_H
 
 #include "connectors/sqlite/db.h"
 

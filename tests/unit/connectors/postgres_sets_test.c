@@ -1,5 +1,5 @@
 /* Rows of a group as sets: which stay apart, and in order. */
-#include "connectors/postgres/apply_plan.h"
+#include "connectors/postgres/sets.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "connectors/part.h"
+#include "connectors/slice.h"
 
 #include <string.h>
 

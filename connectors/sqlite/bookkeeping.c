@@ -1,4 +1,4 @@
-#include "connectors/sqlite/marks.h"
+#include "connectors/sqlite/bookkeeping.h"
 
 #include <stdio.h>
 

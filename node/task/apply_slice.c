@@ -1,9 +1,9 @@
-/* Rows on the last step to a target that has constants (connectors/part.h).
+/* Rows on the last step to a target that has constants (connectors/slice.h).
  * Nothing else of the task knows that its table is a part of a larger one. */
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "connectors/part.h"
+#include "connectors/slice.h"
 #include "node/task/apply_inner.h"
 
 const struct connector_table *parts_open(struct apply *a)

@@ -1,5 +1,5 @@
 /* The planner: every rule of its header, and what no mixture of them may do. */
-#include "cluster/core/planner.h"
+#include "cluster/core/placement.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

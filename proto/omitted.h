@@ -11,8 +11,8 @@
  *          Batch.kept holds it
  *
  * Pure; any thread; lends from its input and trusts no length in it. */
-#ifndef PROTO_KEPT_H
-#define PROTO_KEPT_H
+#ifndef PROTO_OMITTED_H
+#define PROTO_OMITTED_H
 
 #include "proto/value.h"
 

@@ -9,8 +9,8 @@
  * keeps the constants: a statement that names no key has to name these.
  *
  * Pure; any thread. What is new lives in the arena. */
-#ifndef CONNECTORS_PART_H
-#define CONNECTORS_PART_H
+#ifndef CONNECTORS_SLICE_H
+#define CONNECTORS_SLICE_H
 
 #include "connectors/connector.h"
 

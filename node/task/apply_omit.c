@@ -1,7 +1,7 @@
 /* Rows that the target keeps as they are. Somebody changed them there, and what
  * is to be written is older than the log's last word on that: it would take the
  * change back for a moment, until the verdict brings it again. So they are left
- * out, and the mark says so (proto/kept.h): the ledger sends what they lack.
+ * out, and the mark says so (proto/omitted.h): the ledger sends what they lack.
  *
  * Who knows of such a change: the log, when the task is behind; else the
  * target, if its rows say who wrote them (APPLY_NEWER); else the log again,
@@ -15,7 +15,7 @@
 
 #include "base/digest.h"
 #include "node/task/apply_inner.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 enum {
 	KEEP_TURNS = 100,           /* changes of one row in a row */

@@ -15,8 +15,8 @@
  * that a set seldom fails.
  *
  * Pure; one thread; all of it lives in the caller's arena. */
-#ifndef CONNECTORS_POSTGRES_APPLY_PLAN_H
-#define CONNECTORS_POSTGRES_APPLY_PLAN_H
+#ifndef CONNECTORS_POSTGRES_SETS_H
+#define CONNECTORS_POSTGRES_SETS_H
 
 #include "connectors/postgres/apply.h"
 

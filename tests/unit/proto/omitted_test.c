@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 static struct bytes span(const struct value_buf *b)
 {

@@ -1,4 +1,4 @@
-#include "cluster/core/planner.h"
+#include "cluster/core/placement.h"
 
 #include <stdlib.h>
 

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "cluster/core/command.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 static int setup(void **state)
 {

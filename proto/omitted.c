@@ -1,4 +1,4 @@
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 void kept_mark_begin(struct value_buf *mark, uint64_t index)
 {

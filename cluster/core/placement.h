@@ -16,8 +16,8 @@
  *   lowest id.
  * - When no node reaches a connection the task stays with its owner, who
  *   retries. */
-#ifndef CLUSTER_CORE_PLANNER_H
-#define CLUSTER_CORE_PLANNER_H
+#ifndef CLUSTER_CORE_PLACEMENT_H
+#define CLUSTER_CORE_PLACEMENT_H
 
 #include "cluster/core/tasks.h"
 

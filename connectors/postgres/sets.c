@@ -1,4 +1,4 @@
-#include "connectors/postgres/apply_plan.h"
+#include "connectors/postgres/sets.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "ledger_pair.h"
-#include "proto/kept.h"
+#include "proto/omitted.h"
 
 static struct value_buf key_of_row(void)
 {
