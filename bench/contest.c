@@ -115,7 +115,7 @@ int heat_take(struct heat *h, struct reading *out, struct err *e)
 	out->v[GAUGE_ALL_CPU] =
 		out->v[GAUGE_SOURCE_CPU] + out->v[GAUGE_TARGET_CPU];
 	/* The others are processes of the servers. */
-	if (h->relay.plan.kind == RELAY_SYNOD)
+	if (h->relay.spec.kind == RELAY_SYNOD)
 		out->v[GAUGE_ALL_CPU] += use.cpu_s;
 	if (use.own_mib > 0) {
 		out->v[GAUGE_OWN_MIB] = use.own_mib;
@@ -153,7 +153,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	 * a try, and on a busy machine this takes long.) */
 	if (c->args->runs > 1)
 		sync();
-	const struct relay_plan plan = {
+	const struct relay_spec spec = {
 		.kind = kind,
 		.servers = {c->servers[0], c->servers[1]},
 		.database = name,
@@ -163,7 +163,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	for (int i = 0; i < 2 && rc == 0; i++)
 		rc = pg_server_run(c->servers[i], name, churn_schema, e);
 	if (rc == 0)
-		rc = relay_open(&h.relay, &plan, e);
+		rc = relay_open(&h.relay, &spec, e);
 	if (rc == 0)
 		rc = k->run(&h, out, e);
 	relay_close(&h.relay);

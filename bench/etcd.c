@@ -60,8 +60,8 @@ static int node_start(struct etcd *t, unsigned i, const char *members,
 	for (unsigned k = 0; k < n; k++)
 		argv[k + 1] = flags[k];
 	snprintf(log, sizeof log, "%s/e%u.log", t->dir.path, i + 1);
-	const struct process_plan plan = {.argv = argv, .log_path = log};
-	return process_start(&node->process, &plan, e);
+	const struct process_spec spec = {.argv = argv, .log_path = log};
+	return process_start(&node->process, &spec, e);
 }
 
 /* Ask node i who leads: true when it is itself. */

@@ -176,9 +176,9 @@ int fleet_start(struct fleet *f, unsigned i, struct err *e)
 	struct fleet_node *node = fleet_node(f, i);
 	const char *synodd = node->synodd ? node->synodd : f->synodd;
 	const char *argv[] = {synodd, "--config", node->file, NULL};
-	const struct process_plan plan = {.argv = argv, .log_path = node->log};
+	const struct process_spec spec = {.argv = argv, .log_path = node->log};
 
-	if (process_start(&node->process, &plan, e))
+	if (process_start(&node->process, &spec, e))
 		return err_wrap(e, node->name);
 	node->should_run = true;
 	return 0;

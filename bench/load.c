@@ -6,9 +6,9 @@
 #include "base/check.h"
 #include "base/rng.h"
 
-uint8_t *load_value(const struct load_plan *plan)
+uint8_t *load_value(const struct load_spec *spec)
 {
-	size_t len = (size_t)plan->size;
+	size_t len = (size_t)spec->size;
 	uint8_t *value = mem_alloc(len + 8);
 	struct rng rng;
 

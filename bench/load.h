@@ -25,7 +25,7 @@ struct load_line {
 void load_line_push(struct load_line *l, uint32_t client);
 uint32_t load_line_pop(struct load_line *l); /* not empty */
 
-struct load_plan {
+struct load_spec {
 	uint64_t size; /* bytes of a value, random */
 	unsigned concurrency;
 	double warm_s, measure_s; /* what happens in warm_s is not counted */
@@ -44,18 +44,18 @@ struct load_result {
 };
 
 /* An incompressible value of plan->size bytes; free() it. */
-uint8_t *load_value(const struct load_plan *plan);
+uint8_t *load_value(const struct load_spec *spec);
 
 /* Puts to etcd's leader, on one thread over as many connections as serve etcd
  * best (see load_etcd.c). Any failed put ends the run with its reason. */
-int load_etcd(const struct load_plan *plan, uint16_t leader_port,
+int load_etcd(const struct load_spec *spec, uint16_t leader_port,
 	      struct load_result *out, struct err *e);
 
 /* Appends through one node's door. One dispatcher packs whatever values wait
  * into one AppendRequest (within LIMIT_APPEND_VALUES and the frame), several
  * requests are under way at once. A refused value ("busy") is submitted again
  * and its time runs on; any other failure ends the run with its reason. */
-int load_synod(const struct load_plan *plan, const char *url,
+int load_synod(const struct load_spec *spec, const char *url,
 	       struct load_result *out, struct err *e);
 
 /* One sentence for the output: how clients share connections. */

@@ -31,7 +31,7 @@ struct etcd_client {
 };
 
 struct etcd_load {
-	const struct load_plan *plan;
+	const struct load_spec *spec;
 	struct load_result *result;
 	struct clock clock;
 	struct grpc *grpc;
@@ -53,15 +53,15 @@ static void client_put(struct etcd_load *l, struct etcd_client *c)
 
 	snprintf(key, sizeof key, "bench/%04u",
 		 (unsigned)(l->n_put++ % ETCD_KEYS));
-	size_t head_len = etcd_put_head(key, (size_t)l->plan->size, c->head);
+	size_t head_len = etcd_put_head(key, (size_t)l->spec->size, c->head);
 	const struct grpc_call call = {
 		.path = "/etcdserverpb.KV/Put",
 		.message = {.head = {c->head, head_len},
-			    .tail = {l->value, (size_t)l->plan->size}},
+			    .tail = {l->value, (size_t)l->spec->size}},
 		.done = client_done,
 		.ctx = c};
 	l->n_open++;
-	l->flying_bytes += (size_t)l->plan->size;
+	l->flying_bytes += (size_t)l->spec->size;
 	grpc_start(l->grpc, c->number, &call);
 }
 
@@ -70,7 +70,7 @@ static void line_put(struct etcd_load *l)
 {
 	while (l->line.n > 0 &&
 	       (l->n_open == 0 ||
-		l->flying_bytes + l->plan->size <= LOAD_FLYING_BYTES))
+		l->flying_bytes + l->spec->size <= LOAD_FLYING_BYTES))
 		client_put(l, &l->clients[load_line_pop(&l->line)]);
 }
 
@@ -87,7 +87,7 @@ static void client_done(void *ctx, int status, struct bytes reply)
 	int64_t now_us = clock_mono_us(&l->clock);
 
 	l->n_open--;
-	l->flying_bytes -= (size_t)l->plan->size;
+	l->flying_bytes -= (size_t)l->spec->size;
 	if (status != 0) {
 		l->failed_status = status;
 		return;
@@ -105,17 +105,17 @@ static void client_done(void *ctx, int status, struct bytes reply)
 
 /* What served etcd best in trials with 1, 2, 4, 8 and 16 connections: one for
  * small values, two when there is more to carry; more only cost it time. */
-static unsigned connections_for(const struct load_plan *plan)
+static unsigned connections_for(const struct load_spec *spec)
 {
-	return plan->concurrency > 1 && plan->size > 1024 ? 2 : 1;
+	return spec->concurrency > 1 && spec->size > 1024 ? 2 : 1;
 }
 
 static int load_run(struct etcd_load *l, struct err *e)
 {
-	const struct load_plan *plan = l->plan;
+	const struct load_spec *spec = l->spec;
 	bool has_begun = false;
 
-	for (unsigned i = 0; i < plan->concurrency; i++) {
+	for (unsigned i = 0; i < spec->concurrency; i++) {
 		l->clients[i] = (struct etcd_client){.load = l, .number = i};
 		client_submit(&l->clients[i], clock_mono_us(&l->clock));
 	}
@@ -124,8 +124,8 @@ static int load_run(struct etcd_load *l, struct err *e)
 		int64_t now_us = clock_mono_us(&l->clock);
 		if (!has_begun && now_us >= l->begin_us) {
 			has_begun = true;
-			if (plan->mark)
-				plan->mark(plan->ctx, 0);
+			if (spec->mark)
+				spec->mark(spec->ctx, 0);
 		}
 		if (now_us > l->end_us + ETCD_DRAIN_MS * 1000LL)
 			return err_set(e, ERR_TIMEOUT,
@@ -139,26 +139,26 @@ static int load_run(struct etcd_load *l, struct err *e)
 				       "etcd refused a put: grpc status %d",
 				       l->failed_status);
 	}
-	if (plan->mark)
-		plan->mark(plan->ctx, 1);
+	if (spec->mark)
+		spec->mark(spec->ctx, 1);
 	return 0;
 }
 
-int load_etcd(const struct load_plan *plan, uint16_t leader_port,
+int load_etcd(const struct load_spec *spec, uint16_t leader_port,
 	      struct load_result *out, struct err *e)
 {
 	struct etcd_load l = {
-		.plan = plan, .result = out, .clock = clock_system()};
+		.spec = spec, .result = out, .clock = clock_system()};
 
 	memset(out, 0, sizeof *out);
-	int rc = grpc_dial(&l.grpc, leader_port, connections_for(plan), e);
+	int rc = grpc_dial(&l.grpc, leader_port, connections_for(spec), e);
 	if (rc)
 		return rc;
-	l.value = load_value(plan);
-	l.clients = mem_zero(plan->concurrency, sizeof *l.clients);
-	l.begin_us = clock_mono_us(&l.clock) + (int64_t)(plan->warm_s * 1e6);
-	l.end_us = l.begin_us + (int64_t)(plan->measure_s * 1e6);
-	out->seconds = plan->measure_s;
+	l.value = load_value(spec);
+	l.clients = mem_zero(spec->concurrency, sizeof *l.clients);
+	l.begin_us = clock_mono_us(&l.clock) + (int64_t)(spec->warm_s * 1e6);
+	l.end_us = l.begin_us + (int64_t)(spec->measure_s * 1e6);
+	out->seconds = spec->measure_s;
 	rc = load_run(&l, e);
 	grpc_close(l.grpc);
 	free(l.value);

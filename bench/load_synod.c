@@ -40,7 +40,7 @@ const char load_synod_note[] =
 	"each; each value has its own fate and its own latency";
 
 struct synod_load {
-	const struct load_plan *plan;
+	const struct load_spec *spec;
 	struct load_result *result;
 	struct clock clock;
 	struct door_client *door;
@@ -82,7 +82,7 @@ static void fate_note(struct synod_load *l, uint32_t client, int code,
 		latency_add(&l->result->latency,
 			    (uint64_t)(now_us - l->since_us[client]) * 1000);
 		l->result->n_entries++;
-		if (l->result->n_entries == l->plan->n_entries_max)
+		if (l->result->n_entries == l->spec->n_entries_max)
 			l->end_us = now_us;
 	}
 	l->since_us[client] = now_us;
@@ -134,7 +134,7 @@ static struct blob *request_pack(struct synod_load *l, unsigned n)
 	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
 
 	for (unsigned i = 0; i < n; i++)
-		values[i] = (ProtobufCBinaryData){.len = (size_t)l->plan->size,
+		values[i] = (ProtobufCBinaryData){.len = (size_t)l->spec->size,
 						  .data = l->value};
 	append.n_values = n;
 	append.values = values;
@@ -147,10 +147,10 @@ static struct blob *request_pack(struct synod_load *l, unsigned n)
 /* How many values the next request may carry. */
 static unsigned shipment_limit(const struct synod_load *l)
 {
-	size_t size = (size_t)l->plan->size;
+	size_t size = (size_t)l->spec->size;
 	size_t fit = (LIMIT_FRAME_BYTES - (64 << 10)) / (size + 16);
 	/* A share each, so that all requests can be under way. */
-	size_t n = (l->plan->concurrency + SYNOD_REQUESTS - 1) / SYNOD_REQUESTS;
+	size_t n = (l->spec->concurrency + SYNOD_REQUESTS - 1) / SYNOD_REQUESTS;
 
 	if (n < SYNOD_SHIP_BYTES / size)
 		n = SYNOD_SHIP_BYTES / size;
@@ -165,7 +165,7 @@ static unsigned shipment_limit(const struct synod_load *l)
 static void ship(struct synod_load *l)
 {
 	const unsigned limit = shipment_limit(l);
-	size_t size = (size_t)l->plan->size;
+	size_t size = (size_t)l->spec->size;
 
 	while (l->line.n > 0 && l->n_requests < SYNOD_REQUESTS &&
 	       !l->failed.code) {
@@ -209,12 +209,12 @@ static void wait_change(struct synod_load *l)
 
 static void load_run(struct synod_load *l)
 {
-	const struct load_plan *plan = l->plan;
+	const struct load_spec *spec = l->spec;
 	bool has_begun = false;
 	int64_t now_us = clock_mono_us(&l->clock);
 
 	pthread_mutex_lock(&l->lock);
-	for (uint32_t i = 0; i < plan->concurrency; i++) {
+	for (uint32_t i = 0; i < spec->concurrency; i++) {
 		l->since_us[i] = now_us;
 		load_line_push(&l->line, i);
 	}
@@ -222,8 +222,8 @@ static void load_run(struct synod_load *l)
 		if (!has_begun && now_us >= l->begin_us) {
 			has_begun = true;
 			pthread_mutex_unlock(&l->lock);
-			if (plan->mark)
-				plan->mark(plan->ctx, 0);
+			if (spec->mark)
+				spec->mark(spec->ctx, 0);
 			pthread_mutex_lock(&l->lock);
 		}
 		if (now_us < l->end_us)
@@ -238,8 +238,8 @@ static void load_run(struct synod_load *l)
 		now_us = clock_mono_us(&l->clock);
 	}
 	pthread_mutex_unlock(&l->lock);
-	if (plan->mark)
-		plan->mark(plan->ctx, 1);
+	if (spec->mark)
+		spec->mark(spec->ctx, 1);
 }
 
 static void load_init(struct synod_load *l)
@@ -251,23 +251,23 @@ static void load_init(struct synod_load *l)
 	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
 	pthread_cond_init(&l->changed, &attr);
 	pthread_condattr_destroy(&attr);
-	l->value = load_value(l->plan);
+	l->value = load_value(l->spec);
 	l->begin_us =
-		clock_mono_us(&l->clock) + (int64_t)(l->plan->warm_s * 1e6);
-	l->end_us = l->begin_us + (int64_t)(l->plan->measure_s * 1e6);
+		clock_mono_us(&l->clock) + (int64_t)(l->spec->warm_s * 1e6);
+	l->end_us = l->begin_us + (int64_t)(l->spec->measure_s * 1e6);
 }
 
-int load_synod(const struct load_plan *plan, const char *url,
+int load_synod(const struct load_spec *spec, const char *url,
 	       struct load_result *out, struct err *e)
 {
-	CHECK(plan->concurrency <= LOAD_CLIENTS_MAX);
+	CHECK(spec->concurrency <= LOAD_CLIENTS_MAX);
 	const struct door_client_config cfg = {.url = url,
 					       .n_parallel = SYNOD_REQUESTS,
 					       .timeout_ms = SYNOD_DIAL_MS};
 	struct synod_load *l = mem_zero(1, sizeof *l);
 
 	memset(out, 0, sizeof *out);
-	l->plan = plan;
+	l->spec = spec;
 	l->result = out;
 	l->clock = clock_system();
 	int rc = door_dial(&l->door, &cfg, e);

@@ -10,7 +10,7 @@
 #include "base/thread.h"
 
 struct writer {
-	const struct pace *plan;
+	const struct pace *spec;
 	struct thread thread;
 	int64_t begin_us;
 	_Atomic int64_t *confirmed_us;
@@ -21,7 +21,7 @@ struct writer {
 
 static int64_t due_us(const struct writer *w, uint64_t i)
 {
-	return w->begin_us + (int64_t)(i * 1000000 / w->plan->rate);
+	return w->begin_us + (int64_t)(i * 1000000 / w->spec->rate);
 }
 
 static void sleep_until(int64_t at_us)
@@ -41,7 +41,7 @@ static bool is_over(const struct pace *p)
 static void *write_rows(void *ctx)
 {
 	struct writer *w = ctx;
-	const struct pace *p = w->plan;
+	const struct pace *p = w->spec;
 	const struct clock clock = clock_system();
 	char sql[256];
 
@@ -76,7 +76,7 @@ static int watch_rows(const struct writer *w, struct latency *out,
 		      struct err *e)
 {
 	const struct clock clock = clock_system();
-	const struct pace *p = w->plan;
+	const struct pace *p = w->spec;
 	int64_t until = due_us(w, p->n) + PACE_LATE_MS * 1000LL;
 	uint64_t n_seen = 0;
 
@@ -113,7 +113,7 @@ int pace_run(const struct pace *p, struct latency *out, uint64_t *n_written,
 	     struct err *e)
 {
 	const struct clock clock = clock_system();
-	struct writer w = {.plan = p,
+	struct writer w = {.spec = p,
 			   .begin_us = clock_mono_us(&clock) + 100000};
 
 	latency_clear(out);

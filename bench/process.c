@@ -50,7 +50,7 @@ void process_kill_all(void)
 
 /* Between fork and exec only calls that are safe after a fork of a process
  * with threads. */
-__attribute__((noreturn)) static void child_run(const struct process_plan *plan,
+__attribute__((noreturn)) static void child_run(const struct process_spec *spec,
 						pid_t parent, int log_fd)
 {
 	static const char sorry[] = "cannot execute the program\n";
@@ -64,25 +64,25 @@ __attribute__((noreturn)) static void child_run(const struct process_plan *plan,
 		_exit(127);
 	dup2(log_fd, STDOUT_FILENO);
 	dup2(log_fd, STDERR_FILENO);
-	execvp(plan->argv[0], (char *const *)(uintptr_t)plan->argv);
+	execvp(spec->argv[0], (char *const *)(uintptr_t)spec->argv);
 	if (write(STDERR_FILENO, sorry, sizeof sorry - 1) < 0)
 		_exit(126);
 	_exit(127);
 }
 
-int process_start(struct process *p, const struct process_plan *plan,
+int process_start(struct process *p, const struct process_spec *spec,
 		  struct err *e)
 {
 	CHECK(p->pid == 0);
-	int log_fd = open(plan->log_path,
+	int log_fd = open(spec->log_path,
 			  O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	if (log_fd < 0)
-		return err_set(e, ERR_IO, "open %s: %s", plan->log_path,
+		return err_set(e, ERR_IO, "open %s: %s", spec->log_path,
 			       strerror(errno));
 	pid_t parent = getpid();
 	pid_t pid = fork();
 	if (pid == 0)
-		child_run(plan, parent, log_fd);
+		child_run(spec, parent, log_fd);
 	int fork_errno = errno;
 	close(log_fd);
 	if (pid < 0)

@@ -17,14 +17,14 @@ struct process {
 	bool is_frozen;
 };
 
-struct process_plan {
+struct process_spec {
 	const char *const *argv; /* argv[0] is a path or found in PATH */
 	const char *log_path;    /* gets stdout and stderr, appended */
 };
 
 /* ERR_SYSTEM: nothing runs. A program that cannot be executed ends at once
  * with status 127 and says so in its log. */
-int process_start(struct process *p, const struct process_plan *plan,
+int process_start(struct process *p, const struct process_spec *spec,
 		  struct err *e);
 bool process_is_running(struct process *p); /* reaps one that has ended */
 /* The process must run. SIGSTOP and SIGCONT are remembered. */

@@ -48,17 +48,17 @@ const char *relay_conf(enum relay_kind kind)
 
 static const struct relay_calls *calls_of(const struct relay *r)
 {
-	return relays[r->plan.kind].calls;
+	return relays[r->spec.kind].calls;
 }
 
-int relay_open(struct relay *r, const struct relay_plan *plan, struct err *e)
+int relay_open(struct relay *r, const struct relay_spec *spec, struct err *e)
 {
 	static const char *const names[] = {"a", "b"};
 	int rc = 0;
 
-	*r = (struct relay){.plan = *plan};
+	*r = (struct relay){.spec = *spec};
 	for (int i = 0; i < 2 && rc == 0; i++) {
-		database_side(plan->servers[i], plan->database, names[i],
+		database_side(spec->servers[i], spec->database, names[i],
 			      &r->sides[i]);
 		rc = side_open(&r->sides[i], &r->links[i], e);
 	}
@@ -66,7 +66,7 @@ int relay_open(struct relay *r, const struct relay_plan *plan, struct err *e)
 		rc = calls_of(r)->open(r, e);
 	if (rc) {
 		relay_close(r);
-		return err_wrap(e, relay_name(plan->kind));
+		return err_wrap(e, relay_name(spec->kind));
 	}
 	return 0;
 }

@@ -31,7 +31,7 @@ const char *relay_durability(enum relay_kind kind);
 /* More lines that a server needs for it, or "". */
 const char *relay_conf(enum relay_kind kind);
 
-struct relay_plan {
+struct relay_spec {
 	enum relay_kind kind;
 	struct pg_server *servers[2];
 	const char *database;
@@ -41,7 +41,7 @@ struct relay_plan {
 };
 
 struct relay {
-	struct relay_plan plan;
+	struct relay_spec spec;
 	struct side sides[2];
 	struct side_link *links[2];
 	struct fleet *fleet; /* RELAY_SYNOD */
@@ -52,7 +52,7 @@ struct relay {
 };
 
 /* Ready, and nothing flows yet. */
-int relay_open(struct relay *r, const struct relay_plan *plan, struct err *e);
+int relay_open(struct relay *r, const struct relay_spec *spec, struct err *e);
 /* Ends it and takes away what it left in the servers. Accepts a half-open one.
  */
 void relay_close(struct relay *r);

@@ -7,10 +7,10 @@
 /* The source as the target's server connects to it. */
 static void dsn_of(const struct relay *r, int side, char text[256])
 {
-	const struct pg_server *s = r->plan.servers[side];
+	const struct pg_server *s = r->spec.servers[side];
 
 	snprintf(text, 256, "host=%s port=%u dbname=%s user=%s",
-		 pg_server_host(s), pg_server_port(s), r->plan.database,
+		 pg_server_host(s), pg_server_port(s), r->spec.database,
 		 PG_SERVER_USER);
 }
 
@@ -36,7 +36,7 @@ static int workers_use(struct relay *r, struct relay_use *out, struct err *e)
 {
 	int rc = 0;
 
-	for (int i = 0; i <= (int)r->plan.is_two_way && rc == 0; i++) {
+	for (int i = 0; i <= (int)r->spec.is_two_way && rc == 0; i++) {
 		rc = add_use(r->links[i],
 			     "SELECT active_pid FROM pg_replication_slots "
 			     "WHERE active AND database = current_database()",
@@ -73,7 +73,7 @@ static int use(struct relay *r, struct relay_use *out, struct err *e)
 /* -- native ---------------------------------------------------------------- */
 static int native_open(struct relay *r, struct err *e)
 {
-	if (r->plan.is_two_way)
+	if (r->spec.is_two_way)
 		return err_set(e, ERR_INVALID,
 			       "PostgreSQL 15 sends back what it applied");
 	return side_run(r->links[0], "CREATE PUBLICATION p FOR TABLE item", e);
@@ -93,7 +93,7 @@ static int native_begin(struct relay *r, struct err *e)
 	snprintf(sql, sizeof(sql),
 		 "CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p "
 		 "WITH (slot_name = 'native_%s')",
-		 dsn, r->plan.database);
+		 dsn, r->spec.database);
 	return side_run(r->links[1], sql, e);
 }
 
@@ -151,7 +151,7 @@ static int pglogical_begin(struct relay *r, struct err *e)
 {
 	int rc = subscribe(r, 0, true, e);
 
-	return rc || !r->plan.is_two_way ? rc : subscribe(r, 1, false, e);
+	return rc || !r->spec.is_two_way ? rc : subscribe(r, 1, false, e);
 }
 
 static int pglogical_wait_loaded(struct relay *r, struct err *e)

@@ -6,9 +6,9 @@
 
 static int open_fleet(struct relay *r, struct err *e)
 {
-	const struct fleet_config cfg = {.synodd = r->plan.synodd,
+	const struct fleet_config cfg = {.synodd = r->spec.synodd,
 					 .n_nodes = RELAY_NODES,
-					 .keep_files = r->plan.keep_files};
+					 .keep_files = r->spec.keep_files};
 	unsigned leader;
 	int rc = fleet_open(&r->fleet, &cfg, e);
 
@@ -45,7 +45,7 @@ static int begin(struct relay *r, struct err *e)
 	char text[4096];
 
 	/* Two-way syncs need whole rows of tables with large columns. */
-	for (int i = 0; i < 2 && r->plan.is_two_way; i++) {
+	for (int i = 0; i < 2 && r->spec.is_two_way; i++) {
 		int rc = side_run(r->links[i],
 				  "ALTER TABLE item REPLICA IDENTITY FULL", e);
 		if (rc)
@@ -55,7 +55,7 @@ static int begin(struct relay *r, struct err *e)
 		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n"
 		 "    %s\n    tables: [item]\n",
 		 r->sides[0].yaml, r->sides[1].yaml,
-		 r->plan.is_two_way ? "between: [a, b]" : "from: a\n    to: b");
+		 r->spec.is_two_way ? "between: [a, b]" : "from: a\n    to: b");
 	return work_define(r->fleet, text, e);
 }
 
@@ -73,7 +73,7 @@ static int measure(struct relay *r, struct err *e)
 	int rc = watch_start(&r->watch, pids, RELAY_NODES, e);
 	r->has_watch = rc == 0;
 	if (r->has_watch)
-		watch_mark(&r->watch, 0);
+		watch_label(&r->watch, 0);
 	return rc;
 }
 
@@ -84,7 +84,7 @@ static double larger(double a, double b)
 
 static int use(struct relay *r, struct relay_use *out, struct err *e)
 {
-	watch_mark(&r->watch, 1);
+	watch_label(&r->watch, 1);
 	watch_stop(&r->watch);
 	r->has_watch = false;
 	for (unsigned i = 0; i < RELAY_NODES; i++) {

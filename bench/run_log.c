@@ -22,11 +22,11 @@ struct log_case {
 	struct figures ours[FIGURES_RUNS_MAX], theirs[FIGURES_RUNS_MAX];
 };
 
-static struct load_plan plan_of(const struct log_case *c)
+static struct load_spec plan_of(const struct log_case *c)
 {
 	double warm_s = c->args->seconds / 4;
 
-	return (struct load_plan){.size = c->size,
+	return (struct load_spec){.size = c->size,
 				  .concurrency = c->concurrency,
 				  .warm_s = warm_s < 1 ? warm_s : 1,
 				  .measure_s = c->args->seconds};
@@ -37,7 +37,7 @@ static int run_ours(struct log_case *c, struct target *t, struct figures *out,
 {
 	static struct load_result result;
 	struct target_watch watch;
-	struct load_plan plan = plan_of(c);
+	struct load_spec spec = plan_of(c);
 
 	/* What others wrote is not for this run to pay; nor below. */
 	sync();
@@ -46,9 +46,9 @@ static int run_ours(struct log_case *c, struct target *t, struct figures *out,
 		rc = target_watch_start(&watch, t, e);
 	if (rc)
 		return rc;
-	plan.mark = target_watch_mark;
-	plan.ctx = &watch;
-	rc = load_synod(&plan, target_url(t), &result, e);
+	spec.mark = target_watch_label;
+	spec.ctx = &watch;
+	rc = load_synod(&spec, target_url(t), &result, e);
 	target_watch_stop(&watch);
 	*out = figures_of(&result, c->size, watch.use, t->n_nodes);
 	return rc;
@@ -59,7 +59,7 @@ static int run_theirs(struct log_case *c, struct etcd *etcd,
 {
 	static struct load_result result;
 	struct watch watch;
-	struct load_plan plan = plan_of(c);
+	struct load_spec spec = plan_of(c);
 	pid_t pids[ETCD_NODES];
 
 	for (unsigned i = 0; i < ETCD_NODES; i++)
@@ -68,9 +68,9 @@ static int run_theirs(struct log_case *c, struct etcd *etcd,
 	int rc = watch_start(&watch, pids, ETCD_NODES, e);
 	if (rc)
 		return rc;
-	plan.mark = watch_mark;
-	plan.ctx = &watch;
-	rc = load_etcd(&plan, etcd_leader_port(etcd), &result, e);
+	spec.mark = watch_label;
+	spec.ctx = &watch;
+	rc = load_etcd(&spec, etcd_leader_port(etcd), &result, e);
 	watch_stop(&watch);
 	*out = figures_of(&result, c->size, watch.use, ETCD_NODES);
 	return rc;

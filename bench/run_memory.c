@@ -56,12 +56,12 @@ static int measure_busy(struct memory *m, struct err *e)
 	const struct args *a = m->args;
 	struct target_watch watch;
 	uint64_t index, digest;
-	struct load_plan plan = {.size = a->sizes[0],
+	struct load_spec spec = {.size = a->sizes[0],
 				 .concurrency = (unsigned)a->concurrency[0],
 				 .measure_s = 86400,
 				 .n_entries_max = (a->bytes + a->sizes[0] - 1) /
 						  a->sizes[0],
-				 .mark = target_watch_mark,
+				 .mark = target_watch_label,
 				 .ctx = &watch};
 
 	int rc = target_find_leader(&m->target, e);
@@ -69,7 +69,7 @@ static int measure_busy(struct memory *m, struct err *e)
 		rc = target_watch_start(&watch, &m->target, e);
 	if (rc)
 		return rc;
-	rc = load_synod(&plan, target_url(&m->target), &m->result, e);
+	rc = load_synod(&spec, target_url(&m->target), &m->result, e);
 	m->write_s = m->result.seconds;
 	/* Followers may still be catching up; their memory counts too. */
 	if (rc == 0)

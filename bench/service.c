@@ -80,8 +80,8 @@ static int run(struct service *s, const char *const *command, struct process *p,
 		argv[n++] = *command;
 	}
 	argv[n] = NULL;
-	const struct process_plan plan = {.argv = argv, .log_path = s->log};
-	return process_start(p, &plan, e);
+	const struct process_spec spec = {.argv = argv, .log_path = s->log};
+	return process_start(p, &spec, e);
 }
 
 /* The error with the end of the log. */

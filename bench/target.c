@@ -147,12 +147,12 @@ static void endpoints_mark(struct target_watch *w, int is_end)
 	}
 }
 
-void target_watch_mark(void *ctx, int is_end)
+void target_watch_label(void *ctx, int is_end)
 {
 	struct target_watch *w = ctx;
 
 	if (w->target->fleet)
-		watch_mark(&w->watch, is_end);
+		watch_label(&w->watch, is_end);
 	else
 		endpoints_mark(w, is_end);
 }

@@ -31,14 +31,14 @@ int target_find_leader(struct target *t, struct err *e);
 /* The door to drive: the leader's, or the first endpoint's. */
 const char *target_url(const struct target *t);
 
-/* What the nodes use during one load. mark and ctx fit struct load_plan. */
+/* What the nodes use during one load. mark and ctx fit struct load_spec. */
 struct target_watch {
 	struct target *target;
 	struct watch watch; /* of a fleet */
 	struct watch_use use[LIMIT_NODES];
 };
 int target_watch_start(struct target_watch *w, struct target *t, struct err *e);
-void target_watch_mark(void *w, int is_end);
+void target_watch_label(void *w, int is_end);
 void target_watch_stop(struct target_watch *w);
 
 #endif

@@ -49,7 +49,7 @@ int watch_start(struct watch *w, const pid_t *pids, unsigned n, struct err *e)
 	return thread_start(&w->thread, "watch", watch_run, w, e);
 }
 
-void watch_mark(void *ctx, int is_end)
+void watch_label(void *ctx, int is_end)
 {
 	struct watch *w = ctx;
 

@@ -30,7 +30,7 @@ struct watch {
 
 int watch_start(struct watch *w, const pid_t *pids, unsigned n, struct err *e);
 /* is_end 0: CPU counts from now; 1: until now. Any thread. */
-void watch_mark(void *w, int is_end);
+void watch_label(void *w, int is_end);
 void watch_stop(struct watch *w);
 
 #endif

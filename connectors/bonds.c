@@ -325,7 +325,7 @@ static bool holds(const struct bonds *b, size_t place)
 	return false;
 }
 
-bool bonds_hold(const struct bonds *b, size_t row)
+bool bonds_block(const struct bonds *b, size_t row)
 {
 	for (size_t i = b->first[row]; i < b->first[row + 1]; i++)
 		if (holds(b, b->places[i]))

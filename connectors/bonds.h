@@ -15,7 +15,7 @@ struct bonds *bonds_new(const struct apply_group *g,
 			const struct refs_key *keys, size_t n_keys);
 void bonds_free(struct bonds *b);
 /* Does an earlier row that is not done hold this one back? */
-bool bonds_hold(const struct bonds *b, size_t row);
+bool bonds_block(const struct bonds *b, size_t row);
 /* Nothing goes on: some bonds give way. The first time a parent no longer waits
  * for what went along with it, then what is taken away no longer waits for all
  * that refer to anything, at last a child no longer for its parent's new key.

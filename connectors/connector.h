@@ -55,7 +55,7 @@ struct connector_traits {
 	/* They say which rows went, or changed, by its foreign keys. */
 	bool tells_cascades;
 	/* Its capture may tell several transactions as one. */
-	bool merges_txns;
+	bool joins_txns;
 
 	/* -- as a target -- */
 	/* A group is written as a whole or not at all. Without: each row has

@@ -260,17 +260,17 @@ static bool pass_constants(const struct reference *r, struct reference_fact *f)
 		const Synod__Definition__Side *child = r->child->side;
 		const Synod__Definition__Side *parent = r->parent->side;
 		bool is_one =
-			part_constant(child, child->columns[f->fields[i]]);
+			slice_constant(child, child->columns[f->fields[i]]);
 
 		if (is_one !=
-		    !!part_constant(parent,
-				    parent->columns[f->parent_fields[i]]))
+		    !!slice_constant(parent,
+				     parent->columns[f->parent_fields[i]]))
 			return false;
 		if (is_one)
 			continue;
-		f->fields[n] = part_field(r->child, f->fields[i]);
+		f->fields[n] = slice_field(r->child, f->fields[i]);
 		f->parent_fields[n++] =
-			part_field(r->parent, f->parent_fields[i]);
+			slice_field(r->parent, f->parent_fields[i]);
 	}
 	f->n = n;
 	return n > 0;

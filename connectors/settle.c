@@ -39,7 +39,7 @@ static void done(struct settling *x, size_t row)
 /* Above 0: it has to wait. */
 static int write(struct settling *x, size_t row, bool is_last, struct err *e)
 {
-	if (!is_last && bonds_hold(x->bonds, row))
+	if (!is_last && bonds_block(x->bonds, row))
 		return SETTLE_WAITS;
 	x->n_tries++;
 	int rc = x->s->write(x->s->ctx, row, is_last, e);
@@ -64,7 +64,7 @@ static int run(struct settling *x, size_t i, size_t *n, struct err *e)
 {
 	if (x->free_end < i)
 		x->free_end = i;
-	while (x->free_end < x->s->g->n && !bonds_hold(x->bonds, x->free_end))
+	while (x->free_end < x->s->g->n && !bonds_block(x->bonds, x->free_end))
 		x->free_end++;
 	*n = x->free_end - i;
 	if (*n < 2 || !x->s->run) {
@@ -129,7 +129,7 @@ static int join(struct settling *x, struct err *e)
 	for (size_t i = 0; i < x->n; i++)
 		if (does_insert(&x->s->g->rows[x->waiting[i]]) &&
 		    !x->rows[x->waiting[i]].wants_value &&
-		    !bonds_hold(x->bonds, x->waiting[i]))
+		    !bonds_block(x->bonds, x->waiting[i]))
 			rows[n++] = x->waiting[i];
 	if (n > 1)
 		rc = x->s->join(x->s->ctx, rows, n, e);

@@ -6,7 +6,7 @@
 #include "connectors/references.h"
 #include "connectors/text.h"
 
-struct value part_value(const Synod__Definition__Constant *c)
+struct value slice_value(const Synod__Definition__Constant *c)
 {
 	struct value_reader in =
 		value_reader((struct bytes){c->value.data, c->value.len});
@@ -17,9 +17,10 @@ struct value part_value(const Synod__Definition__Constant *c)
 	return v;
 }
 
-const char *part_text(const Synod__Definition__Constant *c, struct arena *arena)
+const char *slice_text(const Synod__Definition__Constant *c,
+		       struct arena *arena)
 {
-	const struct value v = part_value(c);
+	const struct value v = slice_value(c);
 	struct value_buf buf = {0};
 
 	(void)value_to_text(&v, &buf, NULL); /* it was made of a text */
@@ -30,7 +31,7 @@ const char *part_text(const Synod__Definition__Constant *c, struct arena *arena)
 }
 
 const Synod__Definition__Constant *
-part_constant(const Synod__Definition__Side *side, const char *column)
+slice_constant(const Synod__Definition__Side *side, const char *column)
 {
 	for (size_t i = 0; i < side->n_constants; i++)
 		if (strcmp(side->constants[i]->column, column) == 0)
@@ -38,8 +39,8 @@ part_constant(const Synod__Definition__Side *side, const char *column)
 	return NULL;
 }
 
-void part_hide(const Synod__Definition__Side *side,
-	       struct connector_schema *schema, struct arena *arena)
+void slice_hide(const Synod__Definition__Side *side,
+		struct connector_schema *schema, struct arena *arena)
 {
 	const struct connector_schema whole = *schema;
 
@@ -49,19 +50,19 @@ void part_hide(const Synod__Definition__Side *side,
 		arena_alloc(arena, (whole.n + 1) * sizeof *whole.columns);
 	schema->n = 0;
 	for (size_t i = 0; i < whole.n; i++)
-		if (!part_constant(side, whole.columns[i].name))
+		if (!slice_constant(side, whole.columns[i].name))
 			schema->columns[schema->n++] = whole.columns[i];
 }
 
-bool part_refer(const Synod__Definition__Side *child,
-		const Synod__Definition__Side *parent, struct reference *r)
+bool slice_refer(const Synod__Definition__Side *child,
+		 const Synod__Definition__Side *parent, struct reference *r)
 {
 	for (size_t i = parent->n_constants; i-- > 0;) {
 		const char *column = parent->constants[i]->column;
 
 		if (!parent->constants[i]->is_key)
 			continue;
-		if (!part_constant(child, column) || r->n == REFS_COLUMNS)
+		if (!slice_constant(child, column) || r->n == REFS_COLUMNS)
 			return false;
 		memmove(r->columns + 1, r->columns, r->n * sizeof column);
 		memmove(r->parent_columns + 1, r->parent_columns,
@@ -97,7 +98,7 @@ static Synod__Definition__Field *field_of(const Synod__Definition__Constant *c,
 
 	synod__definition__field__init(f);
 	f->name = c->column;
-	f->type = (uint32_t)part_value(c).type;
+	f->type = (uint32_t)slice_value(c).type;
 	f->native = c->native;
 	f->is_key = c->is_key;
 	return f;
@@ -126,8 +127,8 @@ static void widen(struct connector_table *ct, struct arena *arena)
 	ct->side = s;
 }
 
-const struct connector_table *part_widen(const struct connector_table *tables,
-					 size_t n, struct arena *arena)
+const struct connector_table *slice_widen(const struct connector_table *tables,
+					  size_t n, struct arena *arena)
 {
 	struct connector_table *out = NULL;
 
@@ -146,12 +147,12 @@ static size_t place_of(const Synod__Definition__Side *wide)
 {
 	size_t at = 0;
 
-	while (at < wide->n_columns && !part_constant(wide, wide->columns[at]))
+	while (at < wide->n_columns && !slice_constant(wide, wide->columns[at]))
 		at++;
 	return at;
 }
 
-uint32_t part_field(const struct connector_table *wide, uint32_t field)
+uint32_t slice_field(const struct connector_table *wide, uint32_t field)
 {
 	return field < place_of(wide->side)
 		       ? field
@@ -177,8 +178,8 @@ static struct bytes add_constants(const Synod__Definition__Side *s,
 	return key;
 }
 
-void part_widen_row(const struct connector_table *wide, struct apply_row *row,
-		    struct arena *arena)
+void slice_widen_row(const struct connector_table *wide, struct apply_row *row,
+		     struct arena *arena)
 {
 	const Synod__Definition__Side *s = wide->side;
 	struct change *c = &row->change;
@@ -196,7 +197,7 @@ void part_widen_row(const struct connector_table *wide, struct apply_row *row,
 	struct value *values =
 		spread(&gap, row->values, c->n_values, sizeof *values);
 	for (size_t i = 0; i < s->n_constants; i++)
-		values[gap.at + i] = part_value(s->constants[i]);
+		values[gap.at + i] = slice_value(s->constants[i]);
 	row->values = values;
 	c->n_values += (uint32_t)s->n_constants;
 }
@@ -230,8 +231,8 @@ static void narrow(const Synod__Definition__Side *s, const struct change *c,
 					       (uint32_t)s->n_constants});
 }
 
-void part_narrow_change(const struct connector_table *wide,
-			struct value_buf *change, struct arena *arena)
+void slice_narrow_change(const struct connector_table *wide,
+			 struct value_buf *change, struct arena *arena)
 {
 	struct value_buf out = {0};
 	struct change c;

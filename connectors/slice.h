@@ -1,10 +1,10 @@
-/* Part: the rows of a one-way target that have its side's constants
+/* Slice: the rows of a one-way target that have its side's constants
  * (Side.constants), as those of one shop among the sales of all. The log knows
- * nothing of these columns, and a task only in its last step: to both the part
+ * nothing of these columns, and a task only in its last step: to both the slice
  * is the table.
  *
- * A reader takes the table as the log has it, and gives the part alone. What is
- * written or checked gets it widened, with a field for each constant behind
+ * A reader takes the table as the log has it, and gives the slice alone. What
+ * is written or checked gets it widened, with a field for each constant behind
  * those of the key, so that a key means one row of the whole table. Its side
  * keeps the constants: a statement that names no key has to name these.
  *
@@ -15,35 +15,36 @@
 #include "connectors/connector.h"
 
 /* Set; lends from c. */
-struct value part_value(const Synod__Definition__Constant *c);
-const char *part_text(const Synod__Definition__Constant *c,
-		      struct arena *arena);
+struct value slice_value(const Synod__Definition__Constant *c);
+const char *slice_text(const Synod__Definition__Constant *c,
+		       struct arena *arena);
 /* The constant of this column; NULL: it has none. */
 const Synod__Definition__Constant *
-part_constant(const Synod__Definition__Side *side, const char *column);
+slice_constant(const Synod__Definition__Side *side, const char *column);
 
 /* The table without the columns of the constants. */
-void part_hide(const Synod__Definition__Side *side,
-	       struct connector_schema *schema, struct arena *arena);
+void slice_hide(const Synod__Definition__Side *side,
+		struct connector_schema *schema, struct arena *arena);
 
-/* A foreign key between two parts names the parent's constants of the key, too:
- * they are put in front of its columns. False: the child has not all of them.
+/* A foreign key between two slices names the parent's constants of the key,
+ * too: they are put in front of its columns. False: the child has not all of
+ * them.
  */
-bool part_refer(const Synod__Definition__Side *child,
-		const Synod__Definition__Side *parent, struct reference *r);
+bool slice_refer(const Synod__Definition__Side *child,
+		 const Synod__Definition__Side *parent, struct reference *r);
 
 /* The same tables in the same order; themselves where none has a constant. */
-const struct connector_table *part_widen(const struct connector_table *tables,
-					 size_t n, struct arena *arena);
+const struct connector_table *slice_widen(const struct connector_table *tables,
+					  size_t n, struct arena *arena);
 /* A row of the log becomes one of that widened table. Its encoded forms
  * (change.values, change.whole) stay those of the log. */
-void part_widen_row(const struct connector_table *wide, struct apply_row *row,
-		    struct arena *arena);
+void slice_widen_row(const struct connector_table *wide, struct apply_row *row,
+		     struct arena *arena);
 /* The place in the log of a field of it that is no constant. */
-uint32_t part_field(const struct connector_table *wide, uint32_t field);
+uint32_t slice_field(const struct connector_table *wide, uint32_t field);
 /* An encoded change of it becomes one of the log; empty: it is of another part.
  */
-void part_narrow_change(const struct connector_table *wide,
-			struct value_buf *change, struct arena *arena);
+void slice_narrow_change(const struct connector_table *wide,
+			 struct value_buf *change, struct arena *arena);
 
 #endif

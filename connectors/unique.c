@@ -101,8 +101,8 @@ bool unique_is_wider(const struct unique *u,
 			field_of(planned, u->columns[i]);
 
 		/* Rows with another constant there are another source's. */
-		if (!f ||
-		    (!f->is_key && part_constant(planned->side, u->columns[i])))
+		if (!f || (!f->is_key &&
+			   slice_constant(planned->side, u->columns[i])))
 			return false;
 		n_found += unique_is_key(planned, u->columns[i]);
 	}

@@ -12,8 +12,8 @@ static bool is_unread(const struct value *values, uint32_t n)
 	return false;
 }
 
-int where_holds(const struct connector_table *t, const struct value *values,
-		uint32_t n, struct err *e)
+int where_is_met(const struct connector_table *t, const struct value *values,
+		 uint32_t n, struct err *e)
 {
 	const Synod__Definition__Side *side = t->side;
 

@@ -11,7 +11,7 @@
 /* values: n of them, in the order of the table's fields. A where_verdict, or
  * ERR_SCHEMA, with the table's name: a comparison names no field, is none, or
  * has another type than the value; or the expression takes too much. */
-int where_holds(const struct connector_table *t, const struct value *values,
-		uint32_t n, struct err *e);
+int where_is_met(const struct connector_table *t, const struct value *values,
+		 uint32_t n, struct err *e);
 
 #endif

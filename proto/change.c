@@ -61,8 +61,8 @@ void change_begin(struct change_writer *w, enum txn_kind kind, int64_t stamp_us)
 {
 	CHECK(!w->is_open);
 	CHECK(kind >= TXN_LOCAL && kind < TXN__N && kind != TXN_ECHO &&
-	      kind != TXN_PART);
-	CHECK(w->kind != TXN_PART); /* nothing may stand behind a part */
+	      kind != TXN_SEGMENT);
+	CHECK(w->kind != TXN_SEGMENT); /* nothing may stand behind a part */
 	w->is_open = true;
 	w->kind = kind;
 	w->stamp_us = stamp_us;
@@ -391,12 +391,12 @@ void change_abort(struct change_writer *w)
 	close_txn(w);
 }
 
-void change_part(struct change_writer *w)
+void change_segment(struct change_writer *w)
 {
 	CHECK(w->is_open && w->kind == TXN_LOCAL && w->n_txn_changes > 0);
-	put_txn(w, TXN_PART);
+	put_txn(w, TXN_SEGMENT);
 	close_txn(w);
-	w->kind = TXN_PART;
+	w->kind = TXN_SEGMENT;
 }
 
 void change_echo(struct change_writer *w, uint32_t task_id,
@@ -404,7 +404,7 @@ void change_echo(struct change_writer *w, uint32_t task_id,
 {
 	uint8_t byte = TXN_ECHO;
 
-	CHECK(!w->is_open && w->kind != TXN_PART);
+	CHECK(!w->is_open && w->kind != TXN_SEGMENT);
 	value_buf_put(&w->buf, &byte, 1);
 	value_buf_varint(&w->buf, task_id);
 	value_buf_varint(&w->buf, applied_index);

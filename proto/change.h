@@ -8,7 +8,7 @@
  *                       changes, at least one
  *     flag 16: times stand there: runs of varint n changes and zigzag how long
  *     before stamp_us they were written; together n_changes
- *   A transaction too large for one entry is cut: parts (TXN_PART), each the
+ *   A transaction too large for one entry is cut: parts (TXN_SEGMENT), each the
  *   last of its entry, and the rest as TXN_LOCAL, first in the next batch of
  *   the same task. Targets get them as one.
  *   change       u8 op and flags, varint table id, key, [old key], varint
@@ -67,7 +67,7 @@ enum txn_kind {
 	TXN_LOCAL = 1,
 	TXN_ECHO,
 	TXN_LOAD,
-	TXN_PART,
+	TXN_SEGMENT,
 	TXN_HEAL,
 	TXN_RESTORE,
 	TXN_LOST,
@@ -188,7 +188,7 @@ void change_abort(struct change_writer *w);
  * of it: the rest must not be empty. Nothing may follow in this buffer; the
  * same transaction goes on (change_begin) in another writer, or in this one
  * once it is cleared. */
-void change_part(struct change_writer *w);
+void change_segment(struct change_writer *w);
 /* About what values take, and may a change of that size follow here, or is it
  * for the next entry? One that is too large for any has room in an empty
  * writer. */

@@ -331,7 +331,7 @@ int change_check(struct bytes changes)
 				return ERR_CORRUPT;
 		if (rc < 0)
 			return rc;
-		if (t.kind == TXN_PART && r.in.at != r.in.end)
+		if (t.kind == TXN_SEGMENT && r.in.at != r.in.end)
 			return ERR_CORRUPT;
 	}
 	return rc;

@@ -1,12 +1,12 @@
 #include "proto/omitted.h"
 
-void kept_mark_begin(struct value_buf *mark, uint64_t index)
+void mark_begin(struct value_buf *mark, uint64_t index)
 {
 	mark->len = 0;
 	value_buf_varint(mark, index);
 }
 
-void kept_mark_add(struct value_buf *mark, uint32_t table_id, struct bytes key)
+void mark_add(struct value_buf *mark, uint32_t table_id, struct bytes key)
 {
 	value_buf_varint(mark, table_id);
 	value_buf_bytes(mark, key);
@@ -26,7 +26,7 @@ static struct bytes rows_of(struct bytes mark, uint64_t index)
 	return in.is_bad || of != index ? (struct bytes){0} : rest(&in);
 }
 
-bool kept_next(struct bytes *rows, uint32_t *table_id, struct bytes *key)
+bool omitted_next(struct bytes *rows, uint32_t *table_id, struct bytes *key)
 {
 	struct value_reader in = value_reader(*rows);
 
@@ -41,13 +41,13 @@ bool kept_next(struct bytes *rows, uint32_t *table_id, struct bytes *key)
 	return true;
 }
 
-void kept_list_add(struct value_buf *list, uint32_t task_id, uint64_t index,
-		   struct bytes mark)
+void omitted_list_add(struct value_buf *list, uint32_t task_id, uint64_t index,
+		      struct bytes mark)
 {
 	struct bytes rows = rows_of(mark, index), key;
 	uint32_t table_id;
 
-	while (kept_next(&rows, &table_id, &key))
+	while (omitted_next(&rows, &table_id, &key))
 		;
 	/* What somebody else wrote there is no mark. */
 	if (rows.len || rows_of(mark, index).len == 0)
@@ -72,7 +72,7 @@ static bool next_echo(struct value_reader *in, struct echo *out)
 	return !in->is_bad;
 }
 
-bool kept_list_check(struct bytes list)
+bool omitted_list_check(struct bytes list)
 {
 	struct value_reader in = value_reader(list);
 	struct echo e;
@@ -81,7 +81,7 @@ bool kept_list_check(struct bytes list)
 
 	while (next_echo(&in, &e)) {
 		struct bytes rows = rows_of(e.mark, e.index);
-		while (kept_next(&rows, &table_id, &key))
+		while (omitted_next(&rows, &table_id, &key))
 			;
 		if (rows.len)
 			return false;
@@ -89,7 +89,8 @@ bool kept_list_check(struct bytes list)
 	return !in.is_bad;
 }
 
-struct bytes kept_list_rows(struct bytes list, uint32_t task_id, uint64_t index)
+struct bytes omitted_list_rows(struct bytes list, uint32_t task_id,
+			       uint64_t index)
 {
 	struct value_reader in = value_reader(list);
 	struct echo e;

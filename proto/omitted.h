@@ -1,6 +1,6 @@
-/* Kept: rows that a target transaction of ours left as they were, although what
- * it applied has them: its users changed them, and the log did not have that
- * yet (docs/why/versions.md). The apply task says so in the target's
+/* Omitted: rows that a target transaction of ours left as they were, although
+ * what it applied has them: its users changed them, and the log did not have
+ * that yet (docs/why/versions.md). The apply task says so in the target's
  * checkpoint, in that transaction; the capture of the same connection finds it
  * there behind all that was committed before, and tells the ledger beside the
  * echo.
@@ -18,22 +18,22 @@
 
 /* A mark that would be longer keeps no more rows: it is written once more by
  * every copy of the target's own log. */
-enum { KEPT_MARK_MAX = 32 << 10 };
+enum { MARK_MAX = 32 << 10 };
 
-void kept_mark_begin(struct value_buf *mark, uint64_t index);
-void kept_mark_add(struct value_buf *mark, uint32_t table_id, struct bytes key);
+void mark_begin(struct value_buf *mark, uint64_t index);
+void mark_add(struct value_buf *mark, uint32_t table_id, struct bytes key);
 
 /* What a capture found beside the checkpoint of a task that moved to index. A
  * mark of another entry is an old one, from before a program that does not know
  * of marks: it says nothing. */
-void kept_list_add(struct value_buf *list, uint32_t task_id, uint64_t index,
-		   struct bytes mark);
+void omitted_list_add(struct value_buf *list, uint32_t task_id, uint64_t index,
+		      struct bytes mark);
 /* Is it one? */
-bool kept_list_check(struct bytes list);
+bool omitted_list_check(struct bytes list);
 /* The rows of this echo; empty: there are none. */
-struct bytes kept_list_rows(struct bytes list, uint32_t task_id,
-			    uint64_t index);
+struct bytes omitted_list_rows(struct bytes list, uint32_t task_id,
+			       uint64_t index);
 /* The next row, which goes off the front. False: that was all. */
-bool kept_next(struct bytes *rows, uint32_t *table_id, struct bytes *key);
+bool omitted_next(struct bytes *rows, uint32_t *table_id, struct bytes *key);
 
 #endif

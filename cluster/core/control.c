@@ -230,10 +230,10 @@ void control_flush(struct control *c, const struct kv *kv)
 {
 	const struct control_summary *s = &c->summary;
 	const uint64_t fields[] = {
-		CONTROL_FORMAT, s->applied_index, s->digest,
-		s->n_appends,   s->append_bytes,  s->n_events,
-		s->n_members,   s->n_clusters,    s->n_others,
-		s->n_bad,       s->n_events_kept,
+		CONTROL_FORMAT, s->applied_index,     s->digest,
+		s->n_appends,   s->append_bytes,      s->n_events,
+		s->n_members,   s->n_clusters,        s->n_others,
+		s->n_bad,       s->n_events_retained,
 	};
 	uint8_t buf[CONTROL_SUMMARY_BYTES];
 

@@ -76,7 +76,7 @@ struct control_summary {
 	uint64_t n_events, n_members, n_clusters; /* commands, by kind */
 	uint64_t n_others; /* barriers and configurations */
 	uint64_t n_bad;    /* did not parse or was refused */
-	uint64_t n_events_kept;
+	uint64_t n_events_retained;
 };
 
 struct control {

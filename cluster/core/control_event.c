@@ -63,12 +63,12 @@ void control_event_put(struct control_turn *t,
 	size_t len = synod__command__event__pack(event, buf);
 	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, len});
 	t->changed |= CONTROL_CHANGED_EVENTS;
-	s->n_events_kept++;
-	if (s->n_events_kept <= LIMIT_EVENTS)
+	s->n_events_retained++;
+	if (s->n_events_retained <= LIMIT_EVENTS)
 		return;
 	CHECK(key_next(kv, &oldest, CONTROL_TABLE_KEY, &value));
 	kv->del(kv->ctx, key_bytes(&oldest));
-	s->n_events_kept--;
+	s->n_events_retained--;
 }
 
 void control_take_event(struct control_turn *t,

@@ -132,8 +132,8 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 	t->c->has_outcome = true;
 	if (decided(t, ledger_batch(&t->c->ledger, &world, in),
 		    "another epoch or another position")) {
-		depot_hold(depot, t->kv, t->index,
-			   (struct bytes){in->cargo.data, in->cargo.len});
+		depot_pin(depot, t->kv, t->index,
+			  (struct bytes){in->cargo.data, in->cargo.len});
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
 		say_unread(t, was.n_letters, in);

@@ -38,7 +38,7 @@ void control_summary(const struct kv *kv, struct control_summary *out)
 	out->n_clusters = get_u64(v.data + 56);
 	out->n_others = get_u64(v.data + 64);
 	out->n_bad = get_u64(v.data + 72);
-	out->n_events_kept = get_u64(v.data + 80);
+	out->n_events_retained = get_u64(v.data + 80);
 }
 
 uint64_t control_floor(const struct kv *kv)

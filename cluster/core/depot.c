@@ -247,8 +247,8 @@ bool depot_has(const struct kv *kv, struct bytes names)
 	return true;
 }
 
-void depot_hold(struct depot *d, const struct kv *kv, uint64_t index,
-		struct bytes names)
+void depot_pin(struct depot *d, const struct kv *kv, uint64_t index,
+	       struct bytes names)
 {
 	struct key key = key_of_u64(KEY_CARGO_OF_ENTRY, index);
 	struct value_buf copy = {0};

@@ -40,8 +40,8 @@ bool depot_take(struct depot *d, const struct kv *kv,
 /* Are all of these there, whole? names: fingerprints one behind the other. */
 bool depot_has(const struct kv *kv, struct bytes names);
 /* The entry's changes name these. */
-void depot_hold(struct depot *d, const struct kv *kv, uint64_t index,
-		struct bytes names);
+void depot_pin(struct depot *d, const struct kv *kv, uint64_t index,
+	       struct bytes names);
 /* What the task has brought is named by others now, or by nobody. */
 void depot_release(struct depot *d, const struct kv *kv, uint32_t task_id);
 /* Nobody reads entries up to index any more; a few a call. */

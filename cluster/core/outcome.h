@@ -54,7 +54,7 @@ struct delivery_reader {
 	const struct catalog *catalog;
 	uint32_t connection_id;
 	/* Behind the last delivery: the last transaction of the entry.
-	 * TXN_PART: it goes on in the next batch of the task. */
+	 * TXN_SEGMENT: it goes on in the next batch of the task. */
 	struct change_txn at;
 	/* The rest is its own. */
 	struct change_reader changes;

@@ -4,18 +4,18 @@
 
 #include "base/check.h"
 
-/* A node as this plan sees it: with what the plan has given and taken. */
+/* A node with what this round has given and taken. */
 struct seat {
-	const struct planner_node *node;
+	const struct placement_node *node;
 	bool is_open;               /* may be given tasks */
-	size_t n_tasks;             /* its own, with those of this plan */
+	size_t n_tasks;             /* its own, with those of this round */
 	connection_set connections; /* of its tasks */
 };
 
-struct plan {
-	const struct planner_input *in;
+struct placing {
+	const struct placement_input *in;
 	struct seat *seats;
-	struct planner_move *moves;
+	struct placement_move *moves;
 	size_t n_moves;
 };
 
@@ -24,7 +24,7 @@ static const char disk_full[] = "disk_full";
 /* How well a node reaches a connection. */
 enum reach { REACH_NO, REACH_RETRY, REACH_YES };
 
-static struct seat *seat_of(const struct plan *p, uint64_t node_id)
+static struct seat *seat_of(const struct placing *p, uint64_t node_id)
 {
 	for (size_t i = 0; i < p->in->n_nodes; i++) {
 		if (p->seats[i].node->id == node_id)
@@ -40,7 +40,7 @@ static bool is_within(int64_t now_us, int64_t then_us, int64_t span_us)
 	return now_us - then_us < span_us && then_us - now_us < span_us;
 }
 
-static enum reach reach_of(const struct planner_input *in, uint64_t node_id,
+static enum reach reach_of(const struct placement_input *in, uint64_t node_id,
 			   uint32_t connection_id)
 {
 	for (size_t i = 0; i < in->tasks->n_reach; i++) {
@@ -48,20 +48,20 @@ static enum reach reach_of(const struct planner_input *in, uint64_t node_id,
 
 		if (r->node_id == node_id && r->connection_id == connection_id)
 			return is_within(in->now_wall_us, r->time_us,
-					 PLANNER_REACH_US)
+					 PLACEMENT_REACH_US)
 				       ? REACH_NO
 				       : REACH_RETRY;
 	}
 	return REACH_YES;
 }
 
-static void seats_init(struct plan *p)
+static void seats_init(struct placing *p)
 {
-	const struct planner_input *in = p->in;
+	const struct placement_input *in = p->in;
 
 	p->seats = mem_zero(in->n_nodes + 1, sizeof(*p->seats));
 	for (size_t i = 0; i < in->n_nodes; i++) {
-		const struct planner_node *node = &in->nodes[i];
+		const struct placement_node *node = &in->nodes[i];
 
 		p->seats[i].node = node;
 		p->seats[i].is_open = node->is_well && node->has_log &&
@@ -94,7 +94,7 @@ static bool is_better(const struct seat *a, const struct seat *b,
 
 /* The node with the fewest tasks among those that reach the connection so
  * well. */
-static struct seat *seat_find(const struct plan *p, uint32_t connection_id,
+static struct seat *seat_find(const struct placing *p, uint32_t connection_id,
 			      enum reach at_least)
 {
 	connection_set bit = catalog_bit(connection_id);
@@ -111,7 +111,7 @@ static struct seat *seat_find(const struct plan *p, uint32_t connection_id,
 	return best;
 }
 
-static void move(struct plan *p, const struct task *t, struct seat *to,
+static void move(struct placing *p, const struct task *t, struct seat *to,
 		 const char *reason)
 {
 	struct seat *from = t->node_id ? seat_of(p, t->node_id) : NULL;
@@ -121,14 +121,15 @@ static void move(struct plan *p, const struct task *t, struct seat *to,
 	to->n_tasks++;
 	to->connections |= catalog_bit(task_connection(t->id));
 	p->moves[p->n_moves++] =
-		(struct planner_move){.task_id = t->id,
-				      .node_id = to->node->id,
-				      .expected_epoch = t->epoch,
-				      .reason = reason};
+		(struct placement_move){.task_id = t->id,
+					.node_id = to->node->id,
+					.expected_epoch = t->epoch,
+					.reason = reason};
 }
 
 /* Why the task cannot stay, or NULL. */
-static const char *reason_to_leave(const struct plan *p, const struct task *t)
+static const char *reason_to_leave(const struct placing *p,
+				   const struct task *t)
 {
 	const struct seat *s = t->node_id ? seat_of(p, t->node_id) : NULL;
 
@@ -143,7 +144,7 @@ static const char *reason_to_leave(const struct plan *p, const struct task *t)
 	return s->node->is_full ? disk_full : NULL;
 }
 
-static void place(struct plan *p, const struct task *t)
+static void place(struct placing *p, const struct task *t)
 {
 	const char *reason = reason_to_leave(p, t);
 	uint32_t connection = task_connection(t->id);
@@ -167,7 +168,7 @@ static void place(struct plan *p, const struct task *t)
 /* The task of a node that the least loaded one takes best: with a connection
  * that it has already, else the first. Only where it surely gets through. */
 static const struct task *
-task_to_give(const struct plan *p, const struct seat *from, struct seat **to)
+task_to_give(const struct placing *p, const struct seat *from, struct seat **to)
 {
 	const struct task *best = NULL;
 	bool best_is_warm = false;
@@ -191,7 +192,7 @@ task_to_give(const struct plan *p, const struct seat *from, struct seat **to)
 	return best;
 }
 
-static void balance(struct plan *p)
+static void balance(struct placing *p)
 {
 	const struct task *best = NULL;
 	const struct seat *best_from = NULL;
@@ -214,16 +215,17 @@ static void balance(struct plan *p)
 		move(p, best, best_to, "balance");
 }
 
-static bool is_calm(const struct planner_input *in)
+static bool is_calm(const struct placement_input *in)
 {
 	return in->last_assigned_us == 0 ||
 	       !is_within(in->now_wall_us, in->last_assigned_us,
-			  PLANNER_CALM_US);
+			  PLACEMENT_CALM_US);
 }
 
-size_t planner_plan(const struct planner_input *in, struct planner_move *out)
+size_t placement_moves(const struct placement_input *in,
+		       struct placement_move *out)
 {
-	struct plan p = {.in = in, .moves = out};
+	struct placing p = {.in = in, .moves = out};
 
 	seats_init(&p);
 	for (size_t i = 0; i < in->tasks->n; i++)
@@ -235,11 +237,11 @@ size_t planner_plan(const struct planner_input *in, struct planner_move *out)
 	return p.n_moves;
 }
 
-const char *planner_refuse_move(const struct planner_input *in,
-				uint32_t task_id, uint64_t node_id)
+const char *placement_refuse_move(const struct placement_input *in,
+				  uint32_t task_id, uint64_t node_id)
 {
 	const struct task *t = tasks_find(in->tasks, task_id);
-	const struct planner_node *node = NULL;
+	const struct placement_node *node = NULL;
 
 	for (size_t i = 0; i < in->n_nodes; i++) {
 		if (in->nodes[i].id == node_id)

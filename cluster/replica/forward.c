@@ -2,10 +2,11 @@
 
 #include <string.h>
 
-static struct forward_mark *mark_of(struct forward_marks *m, uint64_t boot)
+static struct forward_watermark *mark_of(struct forward_watermarks *m,
+					 uint64_t boot)
 {
 	for (size_t i = 0; i < FORWARD_BOOTS; i++) {
-		struct forward_mark *mark = &m->marks[i];
+		struct forward_watermark *mark = &m->marks[i];
 
 		if (mark->boot == 0)
 			mark->boot = boot;
@@ -14,13 +15,14 @@ static struct forward_mark *mark_of(struct forward_marks *m, uint64_t boot)
 	}
 	memmove(&m->marks[0], &m->marks[1],
 		(FORWARD_BOOTS - 1) * sizeof(m->marks[0]));
-	m->marks[FORWARD_BOOTS - 1] = (struct forward_mark){.boot = boot};
+	m->marks[FORWARD_BOOTS - 1] = (struct forward_watermark){.boot = boot};
 	return &m->marks[FORWARD_BOOTS - 1];
 }
 
-bool forward_marks_take(struct forward_marks *m, uint64_t boot, uint64_t seq)
+bool forward_watermarks_take(struct forward_watermarks *m, uint64_t boot,
+			     uint64_t seq)
 {
-	struct forward_mark *mark;
+	struct forward_watermark *mark;
 
 	if (boot == 0 || seq == 0)
 		return false; /* no process of ours says that */

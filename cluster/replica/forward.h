@@ -24,14 +24,15 @@
 enum { FORWARD_BOOTS = 16 };
 
 /* In the order in which the starts appeared; boot 0: free, none behind it. */
-struct forward_marks {
-	struct forward_mark {
+struct forward_watermarks {
+	struct forward_watermark {
 		uint64_t boot, seq;
 	} marks[FORWARD_BOOTS];
 };
 
 /* Is this proposal new? Then it is marked as taken. boot is not 0, seq counts
  * from 1. */
-bool forward_marks_take(struct forward_marks *m, uint64_t boot, uint64_t seq);
+bool forward_watermarks_take(struct forward_watermarks *m, uint64_t boot,
+			     uint64_t seq);
 
 #endif

@@ -111,7 +111,7 @@ struct peer {
 	/* AppendEntries were cut short: the last entry really sent. */
 	raft_index cut;
 	bool is_cut;
-	struct forward_marks forwards; /* taken in the term that we lead */
+	struct forward_watermarks forwards; /* taken in the term that we lead */
 	/* The disk reads older entries for it; with the one it named? */
 	bool is_read_for, is_join_wanted;
 };
@@ -170,14 +170,14 @@ struct proposals {
 };
 
 /* Bytes handed to the state machine and not yet durable there. */
-struct lag_mark {
+struct lag_watermark {
 	raft_index index;
 	uint64_t bytes;
 };
-enum { LAG_MARKS = 1024 };
+enum { LAG_WATERMARKS = 1024 };
 
 struct lag {
-	struct lag_mark marks[LAG_MARKS];
+	struct lag_watermark marks[LAG_WATERMARKS];
 	unsigned head, n;
 	uint64_t total, applied; /* cumulative bytes */
 };
@@ -318,7 +318,7 @@ struct peer *replica_peer(struct replica *r, uint64_t id); /* NULL: no slot */
  * GUARD_HOLD: libraft 0.15 mixes up terms, votes and indexes when messages and
  * ticks come between a write and its completion. Waiting costs nothing: what
  * waits is the next group. */
-bool replica_is_held(const struct replica *r);
+bool replica_is_writing(const struct replica *r);
 void replica_after_event(struct replica *r);
 void replica_fatal(struct replica *r, const char *why);
 uint64_t replica_leader(const struct replica *r); /* 0: none known */

@@ -8,14 +8,14 @@ void lag_add(struct replica *r, raft_index to, uint64_t bytes)
 	struct lag *l = &r->lag;
 
 	l->total += bytes;
-	if (l->n == LAG_MARKS) {
+	if (l->n == LAG_WATERMARKS) {
 		/* Coarser at the newest end: counted as applied a bit later. */
-		l->marks[(l->head + l->n - 1) % LAG_MARKS] =
-			(struct lag_mark){to, l->total};
+		l->marks[(l->head + l->n - 1) % LAG_WATERMARKS] =
+			(struct lag_watermark){to, l->total};
 		return;
 	}
-	l->marks[(l->head + l->n++) % LAG_MARKS] =
-		(struct lag_mark){to, l->total};
+	l->marks[(l->head + l->n++) % LAG_WATERMARKS] =
+		(struct lag_watermark){to, l->total};
 }
 
 void lag_applied(struct replica *r, raft_index index)
@@ -24,7 +24,7 @@ void lag_applied(struct replica *r, raft_index index)
 
 	while (l->n > 0 && l->marks[l->head].index <= index) {
 		l->applied = l->marks[l->head].bytes;
-		l->head = (l->head + 1) % LAG_MARKS;
+		l->head = (l->head + 1) % LAG_WATERMARKS;
 		l->n--;
 	}
 }

@@ -101,7 +101,7 @@ void proposals_take_forward(struct replica *r, struct peer *p,
 
 	if (!is_leader(r) || f->term != r->raft.current_term)
 		return;
-	if (!forward_marks_take(&p->forwards, f->boot, f->seq))
+	if (!forward_watermarks_take(&p->forwards, f->boot, f->seq))
 		return;
 	struct proposals *ps = &r->proposals;
 	size_t queued = ps->waiting.bytes + ps->appended.bytes;
@@ -232,7 +232,7 @@ void proposals_new_term(struct replica *r)
 
 	drop_forwards(r);
 	for (size_t i = 0; i < REPLICA_PEERS; i++)
-		r->peers[i].forwards = (struct forward_marks){0};
+		r->peers[i].forwards = (struct forward_watermarks){0};
 	while (ps->appended.n > 0) {
 		struct proposal p = proposals_pop(&ps->appended);
 		if (p.origin == 0 && !p.is_decided)

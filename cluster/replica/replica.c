@@ -37,7 +37,7 @@ void replica_fatal(struct replica *r, const char *why)
 	r->cfg.events.fatal(r->cfg.events.ctx, why);
 }
 
-bool replica_is_held(const struct replica *r)
+bool replica_is_writing(const struct replica *r)
 {
 	if (r->must_recreate || r->client.is_installing || r->is_fatal)
 		return true;

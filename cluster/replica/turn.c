@@ -6,7 +6,7 @@ static bool deliver_waiting(struct replica *r)
 {
 	bool any = false;
 
-	while (!replica_is_held(r) && receive_one(r)) {
+	while (!replica_is_writing(r) && receive_one(r)) {
 		any = true;
 		replica_after_event(r);
 	}
@@ -19,7 +19,7 @@ static bool tick_if_due(struct replica *r)
 {
 	int64_t now = replica_now(r);
 
-	if (now < r->next_tick_us || replica_is_held(r))
+	if (now < r->next_tick_us || replica_is_writing(r))
 		return false;
 	r->next_tick_us = now + REPLICA_TICK_US;
 	if (r->is_self_quarantined && r->raft.state != RAFT_LEADER)
@@ -40,11 +40,11 @@ static bool work_once(struct replica *r)
 	}
 	any |= deliver_waiting(r);
 	any |= tick_if_due(r);
-	if (!replica_is_held(r))
+	if (!replica_is_writing(r))
 		any |= replica_propose_barrier(r);
 	wants_start_transfer(r);
 	wants_start_assign(r);
-	if (!replica_is_held(r))
+	if (!replica_is_writing(r))
 		any |= proposals_submit(r);
 	any |= feed_turn(r);
 	image_turn(r);
@@ -120,7 +120,7 @@ int64_t replica_turn(struct replica *r)
 	replica_harden(r);
 	send_flush(r);
 	r->is_turning = false;
-	if (replica_is_held(r)) /* the disk's completion comes first */
+	if (replica_is_writing(r)) /* the disk's completion comes first */
 		return tell;
 	int64_t wait = r->next_tick_us - replica_now(r);
 	if (tell < wait)

@@ -12,7 +12,7 @@ static void transfer_ended(struct raft_transfer *req)
 
 void wants_start_transfer(struct replica *r)
 {
-	if (r->transfer_state != TRANSFER_WANTED || replica_is_held(r))
+	if (r->transfer_state != TRANSFER_WANTED || replica_is_writing(r))
 		return;
 	r->transfer = (struct raft_transfer){.data = r};
 	r->transfer_state = TRANSFER_RUNS;
@@ -31,7 +31,7 @@ static void change_ended(struct raft_change *req, int status)
 
 void wants_start_assign(struct replica *r)
 {
-	if (!r->is_assign_wanted || replica_is_held(r))
+	if (!r->is_assign_wanted || replica_is_writing(r))
 		return;
 	r->is_assign_wanted = false;
 	if (!is_leader(r)) {

@@ -188,7 +188,7 @@ void file_seal(uint8_t *buf, size_t len)
 	put_u64(buf, digest64(buf + 8, len - 8));
 }
 
-int file_seal_holds(const uint8_t *buf, size_t len)
+int file_seal_is_right(const uint8_t *buf, size_t len)
 {
 	return len > 8 && get_u64(buf) == digest64(buf + 8, len - 8);
 }

@@ -52,6 +52,6 @@ int file_exists(const char *path);
 
 /* Sealed records: a u64 checksum over everything behind it comes first. */
 void file_seal(uint8_t *buf, size_t len);
-int file_seal_holds(const uint8_t *buf, size_t len);
+int file_seal_is_right(const uint8_t *buf, size_t len);
 
 #endif

@@ -102,7 +102,7 @@ static int choose(struct hard_state *h, const uint8_t *image, struct err *e)
 	bool is_found = false;
 	for (size_t at = 0; at < FILE_BYTES; at += COPY_BYTES) {
 		const uint8_t *p = image + at;
-		if (!file_seal_holds(p, RECORD_BYTES))
+		if (!file_seal_is_right(p, RECORD_BYTES))
 			continue;
 		if (get_u32(p + 8) != FORMAT)
 			return err_set(e, ERR_FORMAT,

@@ -75,7 +75,7 @@ static int place_check(const char *dir, const struct place *was,
 static int head_check(const char *path, const uint8_t *buf, size_t len,
 		      const uint8_t magic[8], struct err *e)
 {
-	if (len < HEAD_BYTES || !file_seal_holds(buf, len) ||
+	if (len < HEAD_BYTES || !file_seal_is_right(buf, len) ||
 	    memcmp(buf + 8, magic, 8) != 0)
 		return err_set(e, ERR_CORRUPT,
 			       "%s fails its check; the data directory cannot "

@@ -85,7 +85,7 @@ static size_t record_at(const uint8_t *file, size_t at, uint64_t generation)
 
 	if (get_u64(p + AT_GENERATION) != generation || len == 0 ||
 	    len > INTAKE_BYTES - at - INTAKE_HEADER_BYTES ||
-	    !file_seal_holds(p, INTAKE_HEADER_BYTES + len))
+	    !file_seal_is_right(p, INTAKE_HEADER_BYTES + len))
 		return 0;
 	return INTAKE_HEADER_BYTES + len;
 }

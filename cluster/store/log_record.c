@@ -161,7 +161,7 @@ size_t log_meta_write(uint8_t buf[LOG_META_BYTES], const struct log_meta *meta)
 
 int log_meta_read(struct bytes record, struct log_meta *out, struct err *e)
 {
-	if (!file_seal_holds(record.data, record.len) || record.len < 16)
+	if (!file_seal_is_right(record.data, record.len) || record.len < 16)
 		return err_set(e, ERR_CORRUPT,
 			       "the log's own record fails its checksum");
 	uint32_t format = get_u32(record.data + 8);

@@ -23,7 +23,7 @@ int state_point_read(MDB_txn *txn, MDB_dbi meta, struct state_point *out,
 	if (rc)
 		return env_error(e, rc, "state");
 	const uint8_t *p = v.mv_data;
-	if (v.mv_size < 16 || !file_seal_holds(p, v.mv_size))
+	if (v.mv_size < 16 || !file_seal_is_right(p, v.mv_size))
 		return err_set(e, ERR_CORRUPT,
 			       "the state's own record fails its checksum");
 	uint32_t conf_len = v.mv_size < HEAD_BYTES ? 0 : get_u32(p + 12);

@@ -59,7 +59,8 @@ int install_prepare(const char *dir, const char *image, struct err *e)
 	return file_sync_dir(dir, e);
 }
 
-int install_mark(const char *dir, uint64_t index, uint64_t term, struct err *e)
+int install_marker(const char *dir, uint64_t index, uint64_t term,
+		   struct err *e)
 {
 	uint8_t buf[MARKER_BYTES] = {0};
 	memcpy(buf + 8, MAGIC, sizeof(MAGIC));
@@ -123,7 +124,7 @@ static int marker_read(const char *path, uint64_t *index, uint64_t *term,
 	int rc = file_read(path, buf, sizeof(buf), &len, e);
 	if (rc)
 		return rc;
-	if (len != sizeof(buf) || !file_seal_holds(buf, len) ||
+	if (len != sizeof(buf) || !file_seal_is_right(buf, len) ||
 	    memcmp(buf + 8, MAGIC, sizeof(MAGIC)) != 0)
 		return err_set(e, ERR_CORRUPT,
 			       "%s fails its check; move the data directory "
@@ -261,7 +262,7 @@ int state_image_adopt(struct state_store *s, const char *path, uint64_t index,
 		return rc;
 	/* From the marker on there is no way back: what cannot be finished now
 	 * is finished by the next start. */
-	rc = install_mark(dir, index, term, e);
+	rc = install_marker(dir, index, term, e);
 	if (!rc)
 		rc = replace_state(s, dir, e);
 	if (!rc) {

@@ -24,7 +24,8 @@
 
 /* The image, which is synced, is moved. ERR_IO when it is on another disk. */
 int install_prepare(const char *dir, const char *image, struct err *e);
-int install_mark(const char *dir, uint64_t index, uint64_t term, struct err *e);
+int install_marker(const char *dir, uint64_t index, uint64_t term,
+		   struct err *e);
 /* The environment of the state must be closed. */
 int install_swap(const char *dir, struct err *e);
 int install_finish(const char *dir, struct err *e);

@@ -64,11 +64,11 @@ static int dial(struct apply_handle *h, struct err *e)
 
 	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":%" PRIu64,
 		 h->options.cluster, h->setup.task_id, h->setup.epoch);
-	const struct my_session_plan plan = {.options = &h->options,
+	const struct my_session_spec spec = {.options = &h->options,
 					     .bell = &h->bell,
 					     .name = name,
 					     .is_marked = true};
-	int error = my_primary_open(&h->session, &plan, e);
+	int error = my_primary_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	if (!error)

@@ -30,7 +30,7 @@ static const char *parent_sql(struct apply_handle *h, const char *path)
 static int read_keys(struct apply_handle *h, struct err *e)
 {
 	struct references found = {.arena = &h->schema_arena};
-	const struct my_foreign_plan plan = {.session = &h->session,
+	const struct my_foreign_spec spec = {.session = &h->session,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
@@ -41,7 +41,7 @@ static int read_keys(struct apply_handle *h, struct err *e)
 		return 0;
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
 		const struct my_apply_target *t = &h->targets[i];
-		error = my_foreign_read(&plan, &t->schema, &found, e);
+		error = my_foreign_read(&spec, &t->schema, &found, e);
 		if (!error && t->schema.n_uniques > 1)
 			error = my_foreign_unique(&h->session, &t->schema,
 						  t->table, &found, e);

@@ -383,7 +383,7 @@ static int single(struct my_apply_writing *w, const struct my_apply_target *t,
 	/* TRUNCATE TABLE would commit. */
 	if (is_all) {
 		my_apply_sql_delete(t, &h->packet);
-		my_sql_part(&h->packet, " WHERE ", t->table->side);
+		my_sql_slice(&h->packet, " WHERE ", t->table->side);
 	} else {
 		error = my_apply_sql_update(t, row, &h->packet, e);
 	}

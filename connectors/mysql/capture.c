@@ -16,9 +16,9 @@ int my_capture_side(struct capture_handle *h, struct err *e)
 		return 0;
 	snprintf(name, sizeof name, "synod:%s:capture:%llu", h->options.cluster,
 		 (unsigned long long)h->setup.epoch);
-	const struct my_session_plan plan = {
+	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = name};
-	int error = my_primary_open(&h->side, &plan, e);
+	int error = my_primary_open(&h->side, &spec, e);
 	if (!error)
 		error = my_primary_settle(&h->side, &h->options, e);
 	if (error)

@@ -94,7 +94,7 @@ struct capture_handle {
 	struct arena schema_arena;
 	struct charset_numbers charsets;
 	struct table_set tables;
-	struct table_plan plan;
+	struct table_spec spec;
 	struct load load;
 	struct probe probe;
 	struct arena event_arena, arena; /* of one event, of one row */
@@ -214,7 +214,7 @@ int my_capture_heal_all(const struct capture_handle *h, struct position *p,
 int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
 			    struct err *e);
 /* Is everything before the position in the history of this server, wherever? */
-int my_capture_holds(struct capture_handle *h, const struct position *at,
+int my_capture_halts(struct capture_handle *h, const struct position *at,
 		     bool *out, struct err *e);
 /* Is the place of the position there, with its GTIDs? ERR_GAP: it has others,
  * or is gone. */

@@ -58,7 +58,7 @@ static int judge(struct capture_handle *h, const struct position *was,
 	if (was->server_id != now->server_id) {
 		/* A replica that has all that we gave is as good as it was. */
 		bool is_held = false;
-		int error = my_capture_holds(h, was, &is_held, e);
+		int error = my_capture_halts(h, was, &is_held, e);
 		*is_restore = !is_held;
 		return error;
 	}

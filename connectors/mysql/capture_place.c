@@ -278,7 +278,7 @@ int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
 	return error;
 }
 
-int my_capture_holds(struct capture_handle *h, const struct position *at,
+int my_capture_halts(struct capture_handle *h, const struct position *at,
 		     bool *out, struct err *e)
 {
 	struct gtid_set there;
@@ -296,7 +296,7 @@ static int take_over(struct capture_handle *h, struct position *at,
 {
 	bool is_held;
 
-	int error = my_capture_holds(h, at, &is_held, e);
+	int error = my_capture_halts(h, at, &is_held, e);
 	if (error)
 		return error;
 	if (!is_held)

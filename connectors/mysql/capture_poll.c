@@ -148,14 +148,14 @@ static void order_load(struct capture_handle *h)
 {
 	struct references found = {.arena = &h->schema_arena};
 	size_t n = h->setup.n_tables;
-	const struct my_foreign_plan plan = {.session = &h->side,
+	const struct my_foreign_spec spec = {.session = &h->side,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = n};
 	int error = 0;
 
 	for (size_t i = 0; i < n && !error; i++)
-		error = my_foreign_read(&plan, &h->schemas[i], &found, NULL);
+		error = my_foreign_read(&spec, &h->schemas[i], &found, NULL);
 	for (size_t i = 0; i < n; i++)
 		ask_triggers(h, i, &found);
 	h->load_order =

@@ -126,7 +126,7 @@ static int read_head(struct stream *s, uint32_t *time_s, struct err *e)
 int my_capture_check_head(struct capture_handle *h, const struct position *at,
 			  struct err *e)
 {
-	const struct my_session_plan plan = {
+	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = "synod:head"};
 	struct position head = {0};
 	struct stream s;
@@ -135,7 +135,7 @@ int my_capture_check_head(struct capture_handle *h, const struct position *at,
 	if (!at->file_time_s)
 		return 0;
 	stand_at(&head, at->file);
-	int error = my_stream_open(&s, &plan, e);
+	int error = my_stream_open(&s, &spec, e);
 	if (!error)
 		error = my_stream_start(&s, &head, h->options.server_id, e);
 	if (!error)

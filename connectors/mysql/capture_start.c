@@ -22,14 +22,14 @@ static int check_foreign(struct capture_handle *h, size_t i, struct err *e)
 {
 	struct references *found = &h->references;
 	size_t from = found->n;
-	const struct my_foreign_plan plan = {.session = &h->side,
+	const struct my_foreign_spec spec = {.session = &h->side,
 					     .home = h->options.database,
 					     .tables = h->setup.tables,
 					     .n = h->setup.n_tables};
 
 	if (my_foreign_is_told(&h->side.flavour))
 		return 0;
-	int error = my_foreign_read(&plan, &h->schemas[i], found, e);
+	int error = my_foreign_read(&spec, &h->schemas[i], found, e);
 	for (size_t j = from; j < found->n && !error; j++) {
 		const struct reference *r = &found->list[j];
 		if (r->parent || (!r->on_delete && !r->on_update))
@@ -123,7 +123,7 @@ static int read_schemas(struct capture_handle *h, struct err *e)
 			return error;
 		widths[i] = widths_of(h, i);
 	}
-	h->plan = (struct table_plan){
+	h->spec = (struct table_spec){
 		.tables = h->setup.tables,
 		.names = h->names,
 		.schemas = h->schemas,
@@ -172,14 +172,14 @@ static int open_stream(struct capture_handle *h, struct err *e)
 
 	snprintf(name, sizeof name, "synod:%s:stream:%" PRIu64,
 		 h->options.cluster, h->setup.epoch);
-	const struct my_session_plan plan = {
+	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = name};
 	struct position from = h->at; /* borrows */
 	int error = 0;
 	if (!from.file[0] && !my_flavour_has_places(&h->side.flavour))
 		error = my_capture_find_file(h, &from, e);
 	if (!error)
-		error = my_stream_open(&h->stream, &plan, e);
+		error = my_stream_open(&h->stream, &spec, e);
 	if (!error)
 		error = my_stream_start(&h->stream, &from, h->options.server_id,
 					e);

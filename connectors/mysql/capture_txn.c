@@ -225,8 +225,8 @@ void my_capture_commit(struct capture_handle *h, struct change_writer *w)
 		change_end(w);
 	if (h->txn.is_echo && h->txn.echo_index) {
 		change_echo(w, h->txn.echo_task, h->txn.echo_index);
-		kept_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
-			      (struct bytes){h->mark.data, h->mark.len});
+		omitted_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
+				 (struct bytes){h->mark.data, h->mark.len});
 	}
 	h->txn.is_open = false;
 	if (h->txn.gtid.seq)
@@ -314,7 +314,7 @@ static int make_room(struct capture_handle *h, size_t size,
 
 	if (!load_has_room(room, size)) {
 		if (w->is_open && w->n_txn_changes) {
-			change_part(w);
+			change_segment(w);
 			h->txn.is_given = true;
 			h->at.cut = h->txn.gtid;
 			h->at.cut_pos = h->txn.pos;
@@ -458,7 +458,7 @@ static int take_rows(struct capture_handle *h, const struct load_room *room,
 static int take_map(struct capture_handle *h, const struct binlog_event *event,
 		    struct err *e)
 {
-	int error = my_table_take(&h->tables, &h->plan, event, e);
+	int error = my_table_take(&h->tables, &h->spec, event, e);
 	const struct table *t =
 		error ? NULL : my_table_find(&h->tables, event->map.table_id);
 
@@ -525,8 +525,8 @@ int my_capture_take_event(struct capture_handle *h,
 		my_capture_commit(h, room->w);
 		return 0;
 	case BINLOG_TABLE_MAP:
-		h->plan.is_old = order_of(&h->now) <= h->looked_at;
-		h->plan.is_seen = order_of(&h->now) <= h->looked_from;
+		h->spec.is_old = order_of(&h->now) <= h->looked_at;
+		h->spec.is_seen = order_of(&h->now) <= h->looked_from;
 		return take_map(h, event, e);
 	case BINLOG_ROWS:
 		return take_rows(h, room, e);

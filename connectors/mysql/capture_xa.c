@@ -36,7 +36,7 @@ static uint64_t place_of(const char *file, uint64_t pos)
 	return place;
 }
 
-static void search_take(struct search *s, const struct table_plan *plan,
+static void search_take(struct search *s, const struct table_spec *spec,
 			const struct binlog_event *event, struct bytes bytes)
 {
 	struct prepared *p = s->found;
@@ -57,7 +57,7 @@ static void search_take(struct search *s, const struct table_plan *plan,
 		   said.kind == STATEMENT_XA_ROLLBACK) {
 		t = my_prepared_find(p, said.names);
 	} else if (p->is_open) {
-		my_prepared_take(p, plan, event, bytes);
+		my_prepared_take(p, spec, event, bytes);
 	}
 	if (t)
 		my_prepared_drop(p, t);
@@ -98,7 +98,7 @@ static int search_events(struct capture_handle *h, struct stream *stream,
 					s->from.file);
 		if (error || is_behind_end(s, &event, bytes.len))
 			break;
-		search_take(s, &h->plan, &event, bytes);
+		search_take(s, &h->spec, &event, bytes);
 		/* An idle server would not say so for a while. */
 		if (event.next_pos == s->end && !s->found->is_open)
 			break;
@@ -111,7 +111,7 @@ static int search_events(struct capture_handle *h, struct stream *stream,
 /* ERR_GAP: the server has it no more. */
 static int search(struct capture_handle *h, struct search *s, struct err *e)
 {
-	const struct my_session_plan plan = {
+	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = "synod:xa"};
 	const uint32_t id =
 		SEARCH_SERVER_ID | (h->options.server_id & 0xffffff);
@@ -119,7 +119,7 @@ static int search(struct capture_handle *h, struct search *s, struct err *e)
 
 	s->pos = s->from.pos;
 	s->format = (struct binlog_format){.has_checksum = true};
-	int error = my_stream_open(&stream, &plan, e);
+	int error = my_stream_open(&stream, &spec, e);
 	if (!error)
 		error = my_stream_start(&stream, &s->from, id, e);
 	if (!error)
@@ -271,7 +271,7 @@ void my_capture_xa_take(struct capture_handle *h, struct bytes bytes,
 	} else if (said == STATEMENT_COMMIT || event->kind == BINLOG_XID) {
 		commit(h, my_prepared_end(p));
 	} else {
-		my_prepared_take(p, &h->plan, event, bytes);
+		my_prepared_take(p, &h->spec, event, bytes);
 	}
 }
 

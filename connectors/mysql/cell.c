@@ -55,7 +55,7 @@ static void read_year(struct bytes data, struct value *out)
 }
 
 /* A zero has no sign: MySQL keeps one, and MariaDB has none. */
-static void read_float(const struct cell_plan *p, struct bytes data,
+static void read_float(const struct cell_spec *p, struct bytes data,
 		       struct value *out)
 {
 	uint32_t bits32;
@@ -132,7 +132,7 @@ static uint64_t number_of(struct bytes data)
 	return n;
 }
 
-static int label_text(const struct cell_plan *p, uint64_t place,
+static int label_text(const struct cell_spec *p, uint64_t place,
 		      struct arena *arena, struct bytes *out, struct err *e)
 {
 	if (place >= p->column->n_labels)
@@ -145,7 +145,7 @@ static int label_text(const struct cell_plan *p, uint64_t place,
 }
 
 /* 0 stands for what was not among the labels when it was written: ''. */
-static int read_enum(const struct cell_plan *p, struct bytes data,
+static int read_enum(const struct cell_spec *p, struct bytes data,
 		     struct arena *arena, struct value *out, struct err *e)
 {
 	uint64_t n = number_of(data);
@@ -157,7 +157,7 @@ static int read_enum(const struct cell_plan *p, struct bytes data,
 	return error;
 }
 
-static int read_set(const struct cell_plan *p, struct bytes data,
+static int read_set(const struct cell_spec *p, struct bytes data,
 		    struct arena *arena, struct value *out, struct err *e)
 {
 	struct value_buf text = {0};
@@ -224,7 +224,7 @@ static struct bytes pad(struct bytes data, size_t len, struct arena *arena)
 	return (struct bytes){to, len};
 }
 
-static bool is_named(const struct cell_plan *p, const char *name)
+static bool is_named(const struct cell_spec *p, const char *name)
 {
 	return p->native && strcmp(p->native, name) == 0;
 }
@@ -240,7 +240,7 @@ static void read_inet(struct bytes data, struct arena *arena, struct value *out)
 }
 
 /* Types that are bytes to the binlog: only the plan knows what they are. */
-static void read_fixed(const struct cell_plan *p, struct bytes data,
+static void read_fixed(const struct cell_spec *p, struct bytes data,
 		       struct arena *arena, struct value *out)
 {
 	size_t len = p->column->size;
@@ -258,7 +258,7 @@ static void read_fixed(const struct cell_plan *p, struct bytes data,
 	}
 }
 
-static int read_string(const struct cell_plan *p, struct bytes data,
+static int read_string(const struct cell_spec *p, struct bytes data,
 		       struct arena *arena, struct value *out, struct err *e)
 {
 	const struct binlog_column *c = p->column;
@@ -320,7 +320,7 @@ static int read_time(const struct binlog_column *c, struct bytes data,
 	return 0;
 }
 
-static int read_own(const struct cell_plan *p, struct bytes data,
+static int read_own(const struct cell_spec *p, struct bytes data,
 		    struct arena *arena, struct value *out, struct err *e)
 {
 	const struct binlog_column *c = p->column;
@@ -465,7 +465,7 @@ static bool text_may_be(enum value_type type)
 	}
 }
 
-static const char *string_refuses(const struct cell_plan *p)
+static const char *string_refuses(const struct cell_spec *p)
 {
 	const struct binlog_column *c = p->column;
 
@@ -483,7 +483,7 @@ static const char *string_refuses(const struct cell_plan *p)
 	return text_may_be(p->type) ? NULL : "it holds text now";
 }
 
-static const char *labels_refuse(const struct cell_plan *p)
+static const char *labels_refuse(const struct cell_spec *p)
 {
 	if (!p->column->labels)
 		return "the binlog does not tell its labels";
@@ -496,7 +496,7 @@ static const char *labels_refuse(const struct cell_plan *p)
 		       : "it has another type than it was planned with";
 }
 
-static bool is_int_fit(const struct cell_plan *p, bool is_large)
+static bool is_int_fit(const struct cell_spec *p, bool is_large)
 {
 	if (is_large)
 		return p->type == VALUE_UINT64 || p->type == VALUE_INT64 ||
@@ -505,7 +505,7 @@ static bool is_int_fit(const struct cell_plan *p, bool is_large)
 	       p->type == VALUE_UINT64;
 }
 
-static bool is_fit(const struct cell_plan *p)
+static bool is_fit(const struct cell_spec *p)
 {
 	const struct binlog_column *c = p->column;
 
@@ -544,7 +544,7 @@ static bool is_fit(const struct cell_plan *p)
 	}
 }
 
-const char *my_cell_refuses(const struct cell_plan *p)
+const char *my_cell_refuses(const struct cell_spec *p)
 {
 	switch (p->column->type) {
 	case BINLOG_JSON:
@@ -569,7 +569,7 @@ const char *my_cell_refuses(const struct cell_plan *p)
 	}
 }
 
-int my_cell_read(const struct cell_plan *p, struct bytes data,
+int my_cell_read(const struct cell_spec *p, struct bytes data,
 		 struct arena *arena, struct value *out, struct err *e)
 {
 	struct value v;

@@ -9,7 +9,7 @@
 #include "proto/value.h"
 
 /* How a column is read: borrowed. */
-struct cell_plan {
+struct cell_spec {
 	const struct binlog_column *column;
 	/* NULL: bytes; or it is not known: then charset_name says which. */
 	const struct charset *charset;
@@ -24,11 +24,11 @@ struct cell_plan {
 
 /* Can such a column give values of such a field at all, or has it become
  * another one? NULL: it can; else why not. */
-const char *my_cell_refuses(const struct cell_plan *p);
+const char *my_cell_refuses(const struct cell_spec *p);
 
 /* A cell that is set. Lends from it or the arena. ERR_DATA and a text: no value
  * of the field is like it ("0000-00-00", a number that is no bool). */
-int my_cell_read(const struct cell_plan *p, struct bytes data,
+int my_cell_read(const struct cell_spec *p, struct bytes data,
 		 struct arena *arena, struct value *out, struct err *e);
 
 /* A value as another type, where both mean the same: what my_cell_read does

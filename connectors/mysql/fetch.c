@@ -41,8 +41,8 @@ void my_fetch_select(const struct fetch *f, struct sql *sql)
 	sql_add(sql, " FROM ");
 	my_sql_table(sql, f->schema->database, f->schema->name);
 	/* As a join it holds whatever condition follows. */
-	my_sql_part(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
-		    f->table->side);
+	my_sql_slice(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
+		     f->table->side);
 }
 
 /* Of a key that is an ENUM the order of the table is that of the numbers, and

@@ -83,18 +83,18 @@ const char *my_flavour_settings(const struct my_flavour *f)
 			     : ", max_execution_time = 0";
 }
 
-const char *my_flavour_mark(const struct my_flavour *f)
+const char *my_flavour_label(const struct my_flavour *f)
 {
 	return f->is_mariadb ? "skip_replication = 1" : "@synod_applies = 1";
 }
 
-const char *my_flavour_unmarked(const struct my_flavour *f)
+const char *my_flavour_unlabelled(const struct my_flavour *f)
 {
 	return f->is_mariadb ? "@@skip_replication = 0"
 			     : "@synod_applies IS NULL";
 }
 
-const char *my_flavour_mark_name(const struct my_flavour *f)
+const char *my_flavour_label_name(const struct my_flavour *f)
 {
 	return f->is_mariadb ? "@@skip_replication" : "@synod_applies";
 }

@@ -34,9 +34,9 @@ bool my_flavour_is_target(const struct my_flavour *f, const char **oldest);
 const char *my_flavour_settings(const struct my_flavour *f);
 /* What marks a session that applies, for triggers (and on MariaDB for other
  * replicas); what a trigger asks to know that it is none; and the variable. */
-const char *my_flavour_mark(const struct my_flavour *f);
-const char *my_flavour_unmarked(const struct my_flavour *f);
-const char *my_flavour_mark_name(const struct my_flavour *f);
+const char *my_flavour_label(const struct my_flavour *f);
+const char *my_flavour_unlabelled(const struct my_flavour *f);
+const char *my_flavour_label_name(const struct my_flavour *f);
 /* CREATE OR REPLACE TRIGGER is known. */
 bool my_flavour_replaces(const struct my_flavour *f);
 /* It runs events unless it is told not to: that it does says nothing. */

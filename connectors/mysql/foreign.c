@@ -68,7 +68,7 @@ static enum reference_action take_action(const char *line, const char *mark)
 }
 
 /* The database of the connection is not named in a path. */
-static const char *path_of(const struct my_foreign_plan *p,
+static const char *path_of(const struct my_foreign_spec *p,
 			   const char *database, const char *name,
 			   struct arena *arena)
 {
@@ -128,7 +128,7 @@ static const char *table_sql(const char *database, const char *name,
 	return text;
 }
 
-static void take_line(const struct my_foreign_plan *p,
+static void take_line(const struct my_foreign_spec *p,
 		      const struct my_schema_table *t, const char *line,
 		      struct references *out)
 {
@@ -158,7 +158,7 @@ static void take_line(const struct my_foreign_plan *p,
 		*references_add(out) = r;
 }
 
-void my_foreign_parse(const struct my_foreign_plan *p,
+void my_foreign_parse(const struct my_foreign_spec *p,
 		      const struct my_schema_table *t, const char *text,
 		      struct references *out)
 {
@@ -177,7 +177,7 @@ void my_foreign_parse(const struct my_foreign_plan *p,
 	}
 }
 
-int my_foreign_read(const struct my_foreign_plan *p,
+int my_foreign_read(const struct my_foreign_spec *p,
 		    const struct my_schema_table *t, struct references *out,
 		    struct err *e)
 {
@@ -236,10 +236,10 @@ int my_foreign_describe(struct my_session *s, const struct my_schema_table *t,
 			struct arena *arena, struct connector_schema *out,
 			struct err *e)
 {
-	const struct my_foreign_plan plan = {.session = s, .home = t->database};
+	const struct my_foreign_spec spec = {.session = s, .home = t->database};
 	struct references found = {.arena = arena};
 
-	int error = my_foreign_read(&plan, t, &found, e);
+	int error = my_foreign_read(&spec, t, &found, e);
 	if (!error)
 		error = my_foreign_unique(s, t, NULL, &found, e);
 	out->keys = found.list;

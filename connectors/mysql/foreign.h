@@ -7,18 +7,18 @@
 #include "connectors/mysql/schema.h"
 #include "connectors/references.h"
 
-struct my_foreign_plan {
+struct my_foreign_spec {
 	struct my_session *session;
 	const char *home;                     /* database of the connection */
 	const struct connector_table *tables; /* NULL: all are meant */
 	size_t n;
 };
 /* Those of one table are added. */
-int my_foreign_read(const struct my_foreign_plan *p,
+int my_foreign_read(const struct my_foreign_spec *p,
 		    const struct my_schema_table *t, struct references *out,
 		    struct err *e);
 /* Likewise from the text. */
-void my_foreign_parse(const struct my_foreign_plan *p,
+void my_foreign_parse(const struct my_foreign_spec *p,
 		      const struct my_schema_table *t, const char *text,
 		      struct references *out);
 /* What no two rows of the table have alike, beside its key; no parent. */

@@ -178,7 +178,7 @@ static int give_next(struct load *l, const struct load_room *room,
 		mysql_row_seek(l->rows, before);
 		return 0;
 	}
-	int where = where_holds(l->table, values, n, e);
+	int where = where_is_met(l->table, values, n, e);
 	if (where < 0)
 		return where;
 	fold_key(l->table->table, values, &key);

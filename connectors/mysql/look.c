@@ -70,7 +70,7 @@ static void put_end(struct sql *s, const struct my_apply_target *t,
 	put_keys(s, t, "CAST(", " AS BINARY)");
 	sql_add(s, ") FROM ");
 	my_sql_table(s, t->schema.database, t->schema.name);
-	my_sql_part(s, " WHERE ", t->table->side);
+	my_sql_slice(s, " WHERE ", t->table->side);
 	sql_add(s, " ORDER BY ");
 	put_keys(s, t, "", order);
 	sql_add(s, " LIMIT 1)");
@@ -162,7 +162,7 @@ int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	sql_init(&sql);
 	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
 	my_sql_table(&sql, t->schema.database, t->schema.name);
-	my_sql_part(&sql, " WHERE ", t->table->side);
+	my_sql_slice(&sql, " WHERE ", t->table->side);
 	sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
 	int error = ask(h, &sql, &r, e);
 	sql_free(&sql);

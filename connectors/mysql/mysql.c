@@ -25,8 +25,8 @@ static int dial(const struct connector_target *t, struct my_options *o,
 	int error = my_options_read(o, t, e);
 	if (error)
 		return error;
-	const struct my_session_plan plan = {.options = o, .name = "synod"};
-	error = my_primary_open(s, &plan, e);
+	const struct my_session_spec spec = {.options = o, .name = "synod"};
+	error = my_primary_open(s, &spec, e);
 	if (!error)
 		error = my_primary_settle(s, o, e);
 	if (error) {

@@ -171,12 +171,12 @@ static int check_foreign(const struct my_preflight *p,
 			 const struct my_schema_table *t, struct err *e)
 {
 	struct references found = {.arena = p->findings->arena};
-	const struct my_foreign_plan plan = {.session = p->session,
+	const struct my_foreign_spec spec = {.session = p->session,
 					     .home = p->options->database,
 					     .tables = p->tables,
 					     .n = p->n};
 
-	int error = my_foreign_read(&plan, t, &found, e);
+	int error = my_foreign_read(&spec, t, &found, e);
 	if (!error)
 		references_check(&found,
 				 !my_foreign_is_told(&p->session->flavour),

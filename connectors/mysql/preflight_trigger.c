@@ -41,7 +41,7 @@ static const char *guard(const struct my_preflight *p,
 	my_sql_table(&sql, t->database, row[TRIGGER_NAME]);
 	sql_add(&sql, " %s %s ON ", row[TRIGGER_TIMING], row[TRIGGER_EVENT]);
 	my_sql_table(&sql, t->database, t->name);
-	sql_add(&sql, " FOR EACH ROW IF %s THEN ", my_flavour_unmarked(f));
+	sql_add(&sql, " FOR EACH ROW IF %s THEN ", my_flavour_unlabelled(f));
 	sql_put(&sql, row[TRIGGER_BODY], strlen(row[TRIGGER_BODY]));
 	sql_add(&sql, "; END IF");
 	return my_preflight_finish(p, &sql);
@@ -50,7 +50,7 @@ static const char *guard(const struct my_preflight *p,
 static void tell(const struct my_preflight *p, const struct my_schema_table *t,
 		 const struct trigger_look *look, MYSQL_ROW row)
 {
-	const char *condition = my_flavour_unmarked(&p->session->flavour);
+	const char *condition = my_flavour_unlabelled(&p->session->flavour);
 	char text[TRIGGER_TEXT_MAX];
 
 	trigger_text(look, text);
@@ -100,7 +100,7 @@ int my_preflight_triggers(const struct my_preflight *p,
 			  const struct connector_table *planned,
 			  struct my_schema_table *t, struct err *e)
 {
-	const char *mark = my_flavour_mark_name(&p->session->flavour);
+	const char *mark = my_flavour_label_name(&p->session->flavour);
 	const char *asked = mark + strspn(mark, "@"); /* @@session.it, too */
 	const struct trigger_place place = {
 		.table = planned, .tables = p->tables, .n_tables = p->n};

@@ -76,12 +76,12 @@ static void take_query(struct prepared_txn *t, const struct binlog_event *event)
 		s.kind == STATEMENT_CHANGE || s.kind == STATEMENT_ROLLBACK_TO;
 }
 
-void my_prepared_take(struct prepared *p, const struct table_plan *plan,
+void my_prepared_take(struct prepared *p, const struct table_spec *spec,
 		      const struct binlog_event *event, struct bytes bytes)
 {
 	switch (event->kind) {
 	case BINLOG_TABLE_MAP:
-		if (!my_table_is_ours(plan, event))
+		if (!my_table_is_ours(spec, event))
 			return;
 		if (!is_ours(p, event->map.table_id))
 			value_buf_varint(&p->table_ids, event->map.table_id);

@@ -35,7 +35,7 @@ void my_prepared_free(struct prepared *p); /* zeroed: nothing to do */
 void my_prepared_begin(struct prepared *p, uint64_t place,
 		       struct binlog_format format);
 /* An event of the open one; bytes: as it came. */
-void my_prepared_take(struct prepared *p, const struct table_plan *plan,
+void my_prepared_take(struct prepared *p, const struct table_spec *spec,
 		      const struct binlog_event *event, struct bytes bytes);
 /* It is prepared, in place of any other of its xid. Transactions are lent until
  * the next one ends or is dropped. */

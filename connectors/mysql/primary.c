@@ -24,20 +24,20 @@ static int read_id(struct my_session *s, char id[16], struct err *e)
 
 /* A former primary that is started again may take writes, too. Nothing says
  * which of the two the applications use. */
-static int check_alone(struct my_session *s, const struct my_session_plan *plan,
+static int check_alone(struct my_session *s, const struct my_session_spec *spec,
 		       struct err *e)
 {
 	struct my_options first, one;
-	const struct my_session_plan quick = {.options = &one,
-					      .bell = plan->bell,
-					      .name = plan->name,
+	const struct my_session_spec quick = {.options = &one,
+					      .bell = spec->bell,
+					      .name = spec->name,
 					      .is_quick = true};
 	char id[16], other_id[16];
 
-	(void)my_options_host(plan->options, s->host_place, &first);
+	(void)my_options_host(spec->options, s->host_place, &first);
 	int error = read_id(s, id, e);
 	for (size_t i = s->host_place + 1;
-	     !error && my_options_host(plan->options, i, &one); i++) {
+	     !error && my_options_host(spec->options, i, &one); i++) {
 		struct my_session other;
 		int rc = my_session_open(&other, &quick, NULL);
 		if (rc == ERR_CLOSED)
@@ -58,18 +58,18 @@ static int check_alone(struct my_session *s, const struct my_session_plan *plan,
 	return error;
 }
 
-static int open_first(struct my_session *s, const struct my_session_plan *plan,
+static int open_first(struct my_session *s, const struct my_session_spec *spec,
 		      bool *was_silent, struct err *e)
 {
 	struct my_options one;
-	struct my_session_plan of_one = *plan;
+	struct my_session_spec of_one = *spec;
 	struct sql whys;
 	int error = ERR_NETWORK;
 
 	of_one.options = &one;
 	sql_init(&whys);
 	for (size_t i = 0; error && error != ERR_CLOSED &&
-			   my_options_host(plan->options, i, &one);
+			   my_options_host(spec->options, i, &one);
 	     i++) {
 		struct err why = {0};
 		error = my_session_open(s, &of_one, &why);
@@ -89,26 +89,26 @@ static int open_first(struct my_session *s, const struct my_session_plan *plan,
 }
 
 /* A silent host is waited for only where no other one is the primary. */
-static int open_among(struct my_session *s, const struct my_session_plan *plan,
+static int open_among(struct my_session *s, const struct my_session_spec *spec,
 		      struct err *e)
 {
-	struct my_session_plan quick = *plan;
+	struct my_session_spec quick = *spec;
 	struct err why = {0};
 	bool was_silent = false;
 
 	quick.is_quick = true;
 	int error = open_first(s, &quick, &was_silent, &why);
 	if (error && error != ERR_CLOSED && was_silent)
-		error = open_first(s, plan, &was_silent, &why);
+		error = open_first(s, spec, &was_silent, &why);
 	return error ? err_set(e, error, "%s", why.text)
-		     : check_alone(s, plan, e);
+		     : check_alone(s, spec, e);
 }
 
-int my_primary_open(struct my_session *s, const struct my_session_plan *plan,
+int my_primary_open(struct my_session *s, const struct my_session_spec *spec,
 		    struct err *e)
 {
-	return strchr(plan->options->host, ',') ? open_among(s, plan, e)
-						: my_session_open(s, plan, e);
+	return strchr(spec->options->host, ',') ? open_among(s, spec, e)
+						: my_session_open(s, spec, e);
 }
 
 int my_primary_settle(struct my_session *s, struct my_options *o, struct err *e)

@@ -7,7 +7,7 @@
 #include "connectors/mysql/session.h"
 
 /* A session with it. A failure says of each host why it is not the one. */
-int my_primary_open(struct my_session *s, const struct my_session_plan *plan,
+int my_primary_open(struct my_session *s, const struct my_session_spec *spec,
 		    struct err *e);
 /* From now on the options name this host alone, for places of one binlog say
  * nothing of another; and the database as it calls it: where names have no case

@@ -59,7 +59,7 @@ int my_reader_open(const struct connector_target *t,
 		   struct reader_handle **out, struct err *e)
 {
 	struct reader_handle *h = mem_zero(1, sizeof *h);
-	const struct my_session_plan plan = {.options = &h->options,
+	const struct my_session_spec spec = {.options = &h->options,
 					     .bell = &h->bell,
 					     .name = "synod:compare"};
 
@@ -70,7 +70,7 @@ int my_reader_open(const struct connector_target *t,
 	if (!error)
 		error = wait_bell_open(&h->bell, e);
 	if (!error)
-		error = my_primary_open(&h->session, &plan, e);
+		error = my_primary_open(&h->session, &spec, e);
 	if (!error)
 		error = my_reader_turn(h, table, e);
 	if (error) {
@@ -122,7 +122,7 @@ static int64_t pour(struct reader_handle *h, MYSQL_RES *r,
 			continue;
 		h->at.len = 0;
 		value_buf_put(&h->at, h->key.data, h->key.len);
-		int where = where_holds(t, values, n, e);
+		int where = where_is_met(t, values, n, e);
 		if (where < 0)
 			return where;
 		const struct reader_row row = {.key = {h->at.data, h->at.len},

@@ -4,13 +4,13 @@
 
 /* Apart from those that succeed: an error takes its time to be made. */
 static __attribute__((noinline)) void say_unread(const struct rows_source *s,
-						 const struct cell_plan *plan,
+						 const struct cell_spec *spec,
 						 struct bytes data,
 						 struct value *out)
 {
 	struct err why = {0};
 
-	(void)my_cell_read(plan, data, s->of.arena, out, &why);
+	(void)my_cell_read(spec, data, s->of.arena, out, &why);
 	*out = value_unread(arena_strdup(s->of.arena, why.text));
 }
 
@@ -19,10 +19,10 @@ static __attribute__((noinline)) void say_unread(const struct rows_source *s,
 static void value_of(const struct rows_source *s, size_t field,
 		     const struct binlog_cell *cells, struct value *out)
 {
-	const struct cell_plan *plan = &s->use->cells[field];
+	const struct cell_spec *spec = &s->use->cells[field];
 
 	*out = (struct value){.state = VALUE_NULL};
-	if (!plan->column) {
+	if (!spec->column) {
 		if (s->use->places[field] == TABLE_NOT_YET)
 			out->state = VALUE_ABSENT;
 		return;
@@ -31,9 +31,9 @@ static void value_of(const struct rows_source *s, size_t field,
 	if (cell->state == BINLOG_CELL_ABSENT)
 		out->state = VALUE_UNCHANGED;
 	if (cell->state == BINLOG_CELL_SET &&
-	    (my_cell_read(plan, cell->data, s->of.arena, out, NULL) ||
+	    (my_cell_read(spec, cell->data, s->of.arena, out, NULL) ||
 	     connector_table_takes(s->of.table, out, NULL)))
-		say_unread(s, plan, cell->data, out);
+		say_unread(s, spec, cell->data, out);
 }
 
 /* Values that are not told (binlog_row_image=MINIMAL) are those of the other
@@ -61,7 +61,7 @@ static int read_image(const struct rows_source *s,
 	int error = rows_find_key(&s->of, out, "is NULL or not told", e);
 	if (error)
 		return error;
-	out->where = where_holds(s->of.table, out->values, (uint32_t)n, e);
+	out->where = where_is_met(s->of.table, out->values, (uint32_t)n, e);
 	return out->where < 0 ? out->where : 0;
 }
 

@@ -169,9 +169,9 @@ static void set_tls(MYSQL *conn, const struct my_options *o, enum my_tls tls)
 		mysql_optionsv(conn, MYSQL_OPT_SSL_CA, o->ca);
 }
 
-static MYSQL *prepare(const struct my_session_plan *plan, enum my_tls tls)
+static MYSQL *prepare(const struct my_session_spec *spec, enum my_tls tls)
 {
-	const struct my_options *o = plan->options;
+	const struct my_options *o = spec->options;
 	unsigned wait_s = CONNECTOR_CALL_MS / 1000, no = 0;
 	size_t stack = SESSION_STACK_BYTES, packet = SESSION_PACKET_BYTES;
 	int protocol =
@@ -190,7 +190,7 @@ static MYSQL *prepare(const struct my_session_plan *plan, enum my_tls tls)
 	/* A server must not read our files. */
 	mysql_optionsv(conn, MYSQL_OPT_LOCAL_INFILE, &no);
 	mysql_optionsv(conn, MYSQL_OPT_CONNECT_ATTR_ADD, "program_name",
-		       plan->name);
+		       spec->name);
 	set_tls(conn, o, tls);
 	return conn;
 }
@@ -315,7 +315,7 @@ void my_session_block(struct my_session *s)
 	set_blocking(s, true);
 }
 
-static int set_up(struct my_session *s, const struct my_session_plan *plan,
+static int set_up(struct my_session *s, const struct my_session_spec *spec,
 		  struct err *e)
 {
 	struct sql sql;
@@ -323,8 +323,8 @@ static int set_up(struct my_session *s, const struct my_session_plan *plan,
 	s->flavour = my_flavour_of(mysql_get_server_info(s->conn));
 	sql_init(&sql);
 	sql_add(&sql, "%s%s", settings, my_flavour_settings(&s->flavour));
-	if (plan->is_marked)
-		sql_add(&sql, ", %s", my_flavour_mark(&s->flavour));
+	if (spec->is_marked)
+		sql_add(&sql, ", %s", my_flavour_label(&s->flavour));
 	sql_add(&sql, "; SET NAMES utf8mb4; SET SESSION TRANSACTION ISOLATION "
 		      "LEVEL READ COMMITTED, READ WRITE");
 	int error = my_session_run(s, sql.text, e);
@@ -332,42 +332,42 @@ static int set_up(struct my_session *s, const struct my_session_plan *plan,
 	return error;
 }
 
-static int open_with(struct my_session *s, const struct my_session_plan *plan,
+static int open_with(struct my_session *s, const struct my_session_spec *spec,
 		     enum my_tls tls, struct err *e)
 {
-	*s = (struct my_session){.bell = plan->bell,
-				 .silent_ms = plan->is_quick
+	*s = (struct my_session){.bell = spec->bell,
+				 .silent_ms = spec->is_quick
 						      ? CONNECTOR_QUICK_MS
 						      : CONNECTOR_CALL_MS};
-	s->conn = prepare(plan, tls);
-	int error = connect_wait(s, plan->options, tls, e);
+	s->conn = prepare(spec, tls);
+	int error = connect_wait(s, spec->options, tls, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
 	if (!error) {
 		keep_alive(s);
 		set_blocking(s, false);
-		error = my_proxy_check(s, plan->options->host, e);
+		error = my_proxy_check(s, spec->options->host, e);
 	}
-	return error ? error : set_up(s, plan, e);
+	return error ? error : set_up(s, spec, e);
 }
 
-int my_session_open(struct my_session *s, const struct my_session_plan *plan,
+int my_session_open(struct my_session *s, const struct my_session_spec *spec,
 		    struct err *e)
 {
-	enum my_tls tls = plan->options->tls;
+	enum my_tls tls = spec->options->tls;
 	bool prefers = tls == MY_TLS_PREFER;
 
 	/* Through a unix socket nobody listens. */
-	if (prefers && plan->options->host[0] == '/') {
+	if (prefers && spec->options->host[0] == '/') {
 		tls = MY_TLS_DISABLE;
 		prefers = false;
 	}
-	int error = open_with(s, plan, tls, e);
+	int error = open_with(s, spec, tls, e);
 	if (error && prefers &&
 	    (s->lacks_tls || mysql_errno(s->conn) == 2026)) {
 		my_session_close(s);
 		if (e) /* what follows is another try */
 			*e = (struct err){0};
-		error = open_with(s, plan, MY_TLS_DISABLE, e);
+		error = open_with(s, spec, MY_TLS_DISABLE, e);
 	}
 	if (error)
 		my_session_close(s);

@@ -30,18 +30,18 @@ struct my_session {
 };
 
 /* name: what the server shows as program_name. */
-struct my_session_plan {
+struct my_session_spec {
 	const struct my_options *options;
 	const struct wait_bell *bell; /* or NULL */
 	const char *name;
-	/* What it writes has the mark of my_flavour_mark. */
+	/* What it writes has the mark of my_flavour_label. */
 	bool is_marked;
 	bool is_quick; /* the host has CONNECTOR_QUICK_MS to let us in */
 };
 /* Affected rows are those that were found, not those that changed; several
  * statements may stand in one text; READ COMMITTED; strict; UTC. The options
  * name one host: see primary.h. */
-int my_session_open(struct my_session *s, const struct my_session_plan *plan,
+int my_session_open(struct my_session *s, const struct my_session_spec *spec,
 		    struct err *e);
 void my_session_close(struct my_session *s); /* zeroed: nothing to do */
 bool my_session_is_open(const struct my_session *s);

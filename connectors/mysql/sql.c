@@ -71,12 +71,12 @@ void my_sql_path_add(struct sql *s, const char *database, const char *name)
 }
 
 /* A number in quotes would be compared as a float, or as a label. */
-void my_sql_part(struct sql *s, const char *begin,
-		 const Synod__Definition__Side *side)
+void my_sql_slice(struct sql *s, const char *begin,
+		  const Synod__Definition__Side *side)
 {
 	static const struct sql_dialect dialect = {
 		'`', " AND ", my_sql_text,
 		1u << VALUE_INT64 | 1u << VALUE_UINT64 | 1u << VALUE_DECIMAL};
 
-	sql_part(s, &dialect, begin, side);
+	sql_slice(s, &dialect, begin, side);
 }

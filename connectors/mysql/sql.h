@@ -15,9 +15,9 @@ void my_sql_literal(struct sql *s, const char *text, size_t len);
 void my_sql_text(struct sql *s, const char *text);
 /* Bytes, whatever they are. */
 void my_sql_bytes(struct sql *s, const void *bytes, size_t len);
-/* As sql_part. */
-void my_sql_part(struct sql *s, const char *begin,
-		 const Synod__Definition__Side *side);
+/* As sql_slice. */
+void my_sql_slice(struct sql *s, const char *begin,
+		  const Synod__Definition__Side *side);
 
 /* -- names as people write them -------------------------------------------- */
 /* "shop.orders", "orders", "`odd.name`.`x`". The schema is the database. */

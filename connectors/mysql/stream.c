@@ -18,11 +18,11 @@ enum {
 	STREAM_FILE_BEGIN = 4, /* behind the magic number of a file */
 };
 
-int my_stream_open(struct stream *s, const struct my_session_plan *plan,
+int my_stream_open(struct stream *s, const struct my_session_spec *spec,
 		   struct err *e)
 {
 	*s = (struct stream){0};
-	return my_primary_open(&s->session, plan, e);
+	return my_primary_open(&s->session, spec, e);
 }
 
 void my_stream_close(struct stream *s)

@@ -17,7 +17,7 @@ struct stream {
 	MARIADB_RPL *rpl;
 };
 
-int my_stream_open(struct stream *s, const struct my_session_plan *plan,
+int my_stream_open(struct stream *s, const struct my_session_spec *spec,
 		   struct err *e);
 void my_stream_close(struct stream *s); /* zeroed: nothing to do */
 /* Begin behind the position. Whether the server still has it is told with the

@@ -39,13 +39,13 @@ static bool find_column(const struct binlog_map *m, const char *name,
 }
 
 /* Of a double(16,4): the binlog does not tell it. */
-static void set_scale(const struct table_plan *plan,
+static void set_scale(const struct table_spec *spec,
 		      const struct table_use *use, size_t field)
 {
-	struct cell_plan *cell = &use->cells[field];
+	struct cell_spec *cell = &use->cells[field];
 	const struct my_schema_column *c =
-		my_schema_find(&plan->schemas[use->table],
-			       plan->tables[use->table].side->columns[field]);
+		my_schema_find(&spec->schemas[use->table],
+			       spec->tables[use->table].side->columns[field]);
 
 	if (!c || cell->column->type != BINLOG_DOUBLE)
 		return;
@@ -56,7 +56,7 @@ static void set_scale(const struct table_plan *plan,
 /* Rows of before an ALTER that the definition has followed are read as a cast
  * by way of text would have them. */
 static bool was_type(const Synod__Definition__Table *t, size_t field,
-		     struct cell_plan cell)
+		     struct cell_spec cell)
 {
 	const size_t was = connector_forerunner(t, field, field);
 
@@ -65,16 +65,16 @@ static bool was_type(const Synod__Definition__Table *t, size_t field,
 	return was < field && !my_cell_refuses(&cell);
 }
 
-static int match_field(struct table *t, const struct table_plan *plan,
+static int match_field(struct table *t, const struct table_spec *spec,
 		       struct table_use *use, size_t field, struct err *e)
 {
-	const struct connector_table *planned = &plan->tables[use->table];
+	const struct connector_table *planned = &spec->tables[use->table];
 	const char *path = planned->side->table;
 	const char *name = planned->side->columns[field];
 	const char *former = planned->table->fields[field]->former;
-	struct cell_plan *cell = &use->cells[field];
+	struct cell_spec *cell = &use->cells[field];
 
-	*cell = (struct cell_plan){
+	*cell = (struct cell_spec){
 		.type = (enum value_type)planned->table->fields[field]->type,
 		.native = planned->table->fields[field]->native};
 	use->places[field] = 0;
@@ -84,7 +84,7 @@ static int match_field(struct table *t, const struct table_plan *plan,
 	if (!find_column(&t->map, name, NULL) && former[0] &&
 	    find_column(&t->map, former, NULL))
 		name = former;
-	if (plan->is_old && !is_key && !find_column(&t->map, name, NULL)) {
+	if (spec->is_old && !is_key && !find_column(&t->map, name, NULL)) {
 		use->places[field] = TABLE_NOT_YET;
 		return 0;
 	}
@@ -96,12 +96,12 @@ static int match_field(struct table *t, const struct table_plan *plan,
 				 path, name);
 	cell->column = &t->map.columns[use->places[field]];
 	const struct charset_number *number =
-		my_charset_number(plan->charsets, cell->column->collation);
+		my_charset_number(spec->charsets, cell->column->collation);
 	cell->charset = number ? number->charset : NULL;
 	cell->charset_name = number ? number->name : NULL;
-	set_scale(plan, use, field);
+	set_scale(spec, use, field);
 	const char *why = my_cell_refuses(cell);
-	if (why && plan->is_old && was_type(planned->table, field, *cell))
+	if (why && spec->is_old && was_type(planned->table, field, *cell))
 		return 0;
 	return why ? err_about(e,
 			       err_set(e, ERR_SCHEMA, "table %s: column %s: %s",
@@ -128,31 +128,31 @@ static bool is_planned(const struct connector_table *t, struct bytes name)
 
 /* Rows of before may be of a column that was wider and was cut since: the other
  * sides need what it holds by now. */
-static struct width width_of(const struct table_plan *plan,
+static struct width width_of(const struct table_spec *spec,
 			     const struct table_use *use, size_t field)
 {
 	const struct width told = my_width_of_map(use->cells[field].column);
 	const struct my_schema_column *c =
-		my_schema_find(&plan->schemas[use->table],
-			       plan->tables[use->table].side->columns[field]);
+		my_schema_find(&spec->schemas[use->table],
+			       spec->tables[use->table].side->columns[field]);
 
-	if (!plan->is_seen || !c)
+	if (!spec->is_seen || !c)
 		return told;
 	const struct width seen = my_width_of_schema(c);
 	return my_width_exceeds(&told, &seen) ? seen : told;
 }
 
 /* A column that became wider, by the rows before or since it was looked at. */
-static int look_for_width(const struct table_plan *plan,
+static int look_for_width(const struct table_spec *spec,
 			  const struct table_use *use, struct err *e)
 {
-	const struct connector_table *planned = &plan->tables[use->table];
-	struct width *widths = plan->widths[use->table];
+	const struct connector_table *planned = &spec->tables[use->table];
+	struct width *widths = spec->widths[use->table];
 
 	for (size_t i = 0; i < planned->table->n_fields; i++) {
 		if (!use->cells[i].column)
 			continue;
-		const struct width now = width_of(plan, use, i);
+		const struct width now = width_of(spec, use, i);
 		if (my_width_exceeds(&now, &widths[i]))
 			return err_about(
 				e,
@@ -190,16 +190,16 @@ static int is_new(const struct connector_table *planned, struct bytes name,
 			      planned->side->table, column);
 }
 
-static int look_for_news(const struct table *t, const struct table_plan *plan,
+static int look_for_news(const struct table *t, const struct table_spec *spec,
 			 struct table_use *use, struct err *e)
 {
-	const struct connector_table *planned = &plan->tables[use->table];
+	const struct connector_table *planned = &spec->tables[use->table];
 
 	for (uint32_t i = 0; i < t->map.n; i++) {
 		struct bytes name = t->map.columns[i].name;
 		if (is_planned(planned, name))
 			continue;
-		if (plan->is_old && !is_there(&plan->schemas[use->table], name))
+		if (spec->is_old && !is_there(&spec->schemas[use->table], name))
 			use->has_lost = true;
 		else
 			return is_new(planned, name, e);
@@ -210,10 +210,10 @@ static int look_for_news(const struct table *t, const struct table_plan *plan,
 /* Columns that come are fields at the end: rows of before are shorter. Where
  * both sides got some at once, one stands behind it that they have: they had
  * NULL there, unless it came with a default. */
-static bool is_shorter(const struct table_plan *plan, struct table_use *use,
+static bool is_shorter(const struct table_spec *spec, struct table_use *use,
 		       size_t n)
 {
-	const struct connector_table *planned = &plan->tables[use->table];
+	const struct connector_table *planned = &spec->tables[use->table];
 
 	while (n > 0 && use->places[n - 1] == TABLE_NOT_YET)
 		n--;
@@ -221,7 +221,7 @@ static bool is_shorter(const struct table_plan *plan, struct table_use *use,
 		if (use->places[i] != TABLE_NOT_YET)
 			continue;
 		const struct my_schema_column *c = my_schema_find(
-			&plan->schemas[use->table], planned->side->columns[i]);
+			&spec->schemas[use->table], planned->side->columns[i]);
 		if (!c || (c->preset && strcasecmp(c->preset, "NULL") != 0))
 			return false;
 		use->places[i] = 0;
@@ -229,10 +229,10 @@ static bool is_shorter(const struct table_plan *plan, struct table_use *use,
 	return true;
 }
 
-static int match_use(struct table *t, const struct table_plan *plan,
+static int match_use(struct table *t, const struct table_spec *spec,
 		     struct table_use *use, struct err *e)
 {
-	const struct connector_table *planned = &plan->tables[use->table];
+	const struct connector_table *planned = &spec->tables[use->table];
 	size_t n = planned->table->n_fields;
 
 	if (!t->map.has_names)
@@ -247,11 +247,11 @@ static int match_use(struct table *t, const struct table_plan *plan,
 	use->cells = arena_alloc(&t->arena, (n + 1) * sizeof *use->cells);
 	use->places = arena_alloc(&t->arena, (n + 1) * sizeof *use->places);
 	for (size_t i = 0; i < n; i++) {
-		int error = match_field(t, plan, use, i, e);
+		int error = match_field(t, spec, use, i, e);
 		if (error)
 			return error;
 	}
-	if (!is_shorter(plan, use, n))
+	if (!is_shorter(spec, use, n))
 		return err_about(
 			e,
 			err_set(e, ERR_SCHEMA,
@@ -260,10 +260,10 @@ static int match_use(struct table *t, const struct table_plan *plan,
 			planned->side->table, NULL);
 	if (!planned->stops_at_news)
 		return 0;
-	int error = look_for_news(t, plan, use, e);
+	int error = look_for_news(t, spec, use, e);
 	if (error || planned->is_width_free)
 		return error;
-	return look_for_width(plan, use, e);
+	return look_for_width(spec, use, e);
 }
 
 static bool is_of(const struct binlog_map *m, const struct table_name *name)
@@ -276,12 +276,12 @@ static bool is_of(const struct binlog_map *m, const struct table_name *name)
 /* In whatever database: an apply task may have been told another one before we
  * are. */
 static bool is_checkpoint(const struct binlog_map *m,
-			  const struct table_plan *plan)
+			  const struct table_spec *spec)
 {
-	return is_name(m->table, plan->checkpoint.name);
+	return is_name(m->table, spec->checkpoint.name);
 }
 
-static int match_checkpoint(struct table *t, const struct table_plan *plan,
+static int match_checkpoint(struct table *t, const struct table_spec *spec,
 			    struct err *e)
 {
 	if (!find_column(&t->map, "mark", &t->mark_at))
@@ -290,44 +290,44 @@ static int match_checkpoint(struct table *t, const struct table_plan *plan,
 		find_column(&t->map, "cluster", &t->cluster_at) &&
 		find_column(&t->map, "task", &t->task_at) &&
 		find_column(&t->map, "applied_index", &t->applied_at);
-	t->is_elsewhere = !is_of(&t->map, &plan->checkpoint);
+	t->is_elsewhere = !is_of(&t->map, &spec->checkpoint);
 	return t->is_checkpoint || t->is_elsewhere
 		       ? 0
 		       : err_set(e, ERR_SCHEMA,
 				 "table %s.%s is not as we made it, or "
 				 "binlog_row_metadata is not FULL",
-				 plan->checkpoint.database,
-				 plan->checkpoint.name);
+				 spec->checkpoint.database,
+				 spec->checkpoint.name);
 }
 
-static bool is_ours(const struct binlog_map *m, const struct table_plan *plan)
+static bool is_ours(const struct binlog_map *m, const struct table_spec *spec)
 {
-	bool is = is_checkpoint(m, plan);
+	bool is = is_checkpoint(m, spec);
 
-	for (size_t i = 0; i < plan->n && !is; i++)
-		is = is_of(m, &plan->names[i]);
+	for (size_t i = 0; i < spec->n && !is; i++)
+		is = is_of(m, &spec->names[i]);
 	return is;
 }
 
-bool my_table_is_ours(const struct table_plan *plan,
+bool my_table_is_ours(const struct table_spec *spec,
 		      const struct binlog_event *map)
 {
 	struct binlog_map names = {0};
 
-	return binlog_map_read_names(map, &names) || is_ours(&names, plan);
+	return binlog_map_read_names(map, &names) || is_ours(&names, spec);
 }
 
-static int match(struct table *t, const struct table_plan *plan, struct err *e)
+static int match(struct table *t, const struct table_spec *spec, struct err *e)
 {
-	if (is_checkpoint(&t->map, plan))
-		return match_checkpoint(t, plan, e);
-	t->uses = arena_alloc(&t->arena, (plan->n + 1) * sizeof *t->uses);
-	for (size_t i = 0; i < plan->n; i++) {
-		if (!is_of(&t->map, &plan->names[i]))
+	if (is_checkpoint(&t->map, spec))
+		return match_checkpoint(t, spec, e);
+	t->uses = arena_alloc(&t->arena, (spec->n + 1) * sizeof *t->uses);
+	for (size_t i = 0; i < spec->n; i++) {
+		if (!is_of(&t->map, &spec->names[i]))
 			continue;
 		struct table_use *use = &t->uses[t->n_uses++];
 		*use = (struct table_use){.table = i};
-		int error = match_use(t, plan, use, e);
+		int error = match_use(t, spec, use, e);
 		if (error)
 			return error;
 	}
@@ -355,7 +355,7 @@ static void drop(struct table_set *set, uint64_t id)
 		}
 }
 
-int my_table_take(struct table_set *set, const struct table_plan *plan,
+int my_table_take(struct table_set *set, const struct table_spec *spec,
 		  const struct binlog_event *map, struct err *e)
 {
 	const struct table *known = my_table_find(set, map->map.table_id);
@@ -368,14 +368,14 @@ int my_table_take(struct table_set *set, const struct table_plan *plan,
 	struct binlog_event kept = *map;
 	kept.map.body = t->body;
 	int error = binlog_map_read_names(&kept, &t->map);
-	bool is_other = !error && !is_ours(&t->map, plan);
+	bool is_other = !error && !is_ours(&t->map, spec);
 	if (!error && !is_other)
 		error = binlog_map_read(&kept, &t->arena, &t->map);
 	if (error)
 		error = err_set(e, error,
 				"the binlog describes a table as none can be");
 	else if (!is_other)
-		error = match(t, plan, e);
+		error = match(t, spec, e);
 	if (error) {
 		table_free(t);
 		return error;

@@ -16,7 +16,7 @@ struct table_use {
 	bool has_lost;
 	/* A plan a field; of one that has no column column is NULL. places: the
 	 * columns; TABLE_NOT_YET: the rows are older than their column. */
-	struct cell_plan *cells;
+	struct cell_spec *cells;
 	uint32_t *places;
 };
 enum { TABLE_NOT_YET = UINT32_MAX };
@@ -41,7 +41,7 @@ struct table_set {
 };
 
 /* What a table is matched with. Borrowed. */
-struct table_plan {
+struct table_spec {
 	const struct connector_table *tables;
 	const struct table_name {
 		const char *database, *name;
@@ -66,10 +66,10 @@ struct table_plan {
 void my_table_free_all(struct table_set *set);
 /* Takes a TABLE_MAP. ERR_SCHEMA names a table that is no longer as it was
  * planned, and the column. */
-int my_table_take(struct table_set *set, const struct table_plan *plan,
+int my_table_take(struct table_set *set, const struct table_spec *spec,
 		  const struct binlog_event *map, struct err *e);
 /* Is a TABLE_MAP of a table of the plan? So it is when that cannot be told. */
-bool my_table_is_ours(const struct table_plan *plan,
+bool my_table_is_ours(const struct table_spec *spec,
 		      const struct binlog_event *map);
 /* NULL: the stream has not described it. */
 const struct table *my_table_find(struct table_set *set, uint64_t id);

@@ -182,7 +182,7 @@ static int statement(const struct options *o, const struct connector_alter *a,
 					 "table %s: there is no column %s",
 					 table->path, a->column),
 				 table->path, a->column);
-	const struct altered_mark mark = {
+	const struct altered_label mark = {
 		.options = o, .table = table->oid, .number = c->number};
 	sql_add(sql, "lock table ");
 	pg_sql_table(sql, table->schema, table->name);

@@ -23,13 +23,13 @@ static void add_mark_key(struct sql *sql)
 		mark_cluster);
 }
 
-static void add_column(const struct altered_mark *m, struct sql *sql)
+static void add_column(const struct altered_label *m, struct sql *sql)
 {
 	sql_add(sql, "a.attrelid = %" PRIu32 " and a.attnum = %" PRIu16,
 		m->table, m->number);
 }
 
-void pg_altered_before(const struct altered_mark *m, struct sql *sql)
+void pg_altered_before(const struct altered_label *m, struct sql *sql)
 {
 	sql_add(sql, "insert into ");
 	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
@@ -47,7 +47,7 @@ void pg_altered_before(const struct altered_mark *m, struct sql *sql)
 		     "applied_index = excluded.applied_index; ");
 }
 
-void pg_altered_behind(const struct altered_mark *m, struct sql *sql)
+void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 {
 	sql_add(sql, "; update ");
 	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
@@ -60,7 +60,7 @@ void pg_altered_behind(const struct altered_mark *m, struct sql *sql)
 
 /* -- the catalog -----------------------------------------------------------
  */
-static int call(struct session *s, const struct altered_plan *p,
+static int call(struct session *s, const struct altered_spec *p,
 		const char *text, PGresult **out, struct err *e)
 {
 	struct sql list;
@@ -76,7 +76,7 @@ static int call(struct session *s, const struct altered_plan *p,
 	return error;
 }
 
-int pg_altered_sum(struct session *s, const struct altered_plan *p,
+int pg_altered_sum(struct session *s, const struct altered_spec *p,
 		   uint64_t *out, struct err *e)
 {
 	PGresult *r;
@@ -99,7 +99,7 @@ int pg_altered_sum(struct session *s, const struct altered_plan *p,
 	return 0;
 }
 
-static void columns_sql(const struct altered_plan *p, struct sql *sql)
+static void columns_sql(const struct altered_spec *p, struct sql *sql)
 {
 	sql_add(sql,
 		"select a.attrelid, a.attnum, a.attname, "
@@ -178,7 +178,7 @@ static void leaves_of(const PGresult *r, uint32_t oid, struct arena *arena,
 }
 
 /* A partition without a page has no row. */
-static int read_leaves(struct session *s, const struct altered_plan *p,
+static int read_leaves(struct session *s, const struct altered_spec *p,
 		       struct arena *arena, struct altered_table *list,
 		       struct err *e)
 {
@@ -201,7 +201,7 @@ static int read_leaves(struct session *s, const struct altered_plan *p,
 	return 0;
 }
 
-int pg_altered_read(struct session *s, const struct altered_plan *p,
+int pg_altered_read(struct session *s, const struct altered_spec *p,
 		    struct arena *arena, struct altered_table **out,
 		    struct err *e)
 {

@@ -30,17 +30,17 @@ struct altered_table {
 	size_t n_leaves;
 };
 
-struct altered_plan {
+struct altered_spec {
 	const struct options *options;
 	const struct schema_table *tables;
 	size_t n;
 };
 /* One a table of the plan, in the arena. */
-int pg_altered_read(struct session *s, const struct altered_plan *p,
+int pg_altered_read(struct session *s, const struct altered_spec *p,
 		    struct arena *arena, struct altered_table **out,
 		    struct err *e);
 /* Cheaper: another number when something of it was altered since. */
-int pg_altered_sum(struct session *s, const struct altered_plan *p,
+int pg_altered_sum(struct session *s, const struct altered_spec *p,
 		   uint64_t *out, struct err *e);
 
 /* What a position remembers of the first n fields. */
@@ -62,13 +62,13 @@ enum altered pg_altered_judge(const struct position_shape *was,
 
 /* SQL around an ALTER of ours that changes no value: what is said before it,
  * and behind it, in its transaction. */
-struct altered_mark {
+struct altered_label {
 	const struct options *options;
 	uint32_t table;  /* its oid */
 	uint16_t number; /* of the column */
 };
 struct sql;
-void pg_altered_before(const struct altered_mark *m, struct sql *sql);
-void pg_altered_behind(const struct altered_mark *m, struct sql *sql);
+void pg_altered_before(const struct altered_label *m, struct sql *sql);
+void pg_altered_behind(const struct altered_label *m, struct sql *sql);
 
 #endif

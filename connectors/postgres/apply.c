@@ -27,11 +27,11 @@ static int dial(struct apply_handle *h, struct err *e)
 	char name[CHECKPOINT_NAME_BYTES];
 
 	pg_checkpoint_name(h, name);
-	const struct session_plan plan = {.options = &h->options,
+	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
 					  .name = name};
-	int error = pg_session_open(&h->session, &plan, e);
+	int error = pg_session_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	return error;
@@ -109,7 +109,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	t->can_truncate = t->table->is_two_way && t->schema.can_truncate &&
 			  !t->schema.is_referenced;
 	h->has_deferrable |= t->schema.has_deferrable;
-	pg_apply_plan_target(t);
+	pg_apply_sets_target(t);
 	while (h->n_arrays < n) {
 		h->arrays = mem_grow(h->arrays,
 				     (h->n_arrays + 1) * sizeof *h->arrays);

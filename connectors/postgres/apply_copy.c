@@ -199,8 +199,7 @@ static int feed_set(void *ctx, struct err *e)
 
 	if (is_binary)
 		value_buf_put(&f->h->copy, binary_head, sizeof binary_head);
-	for (const struct apply_planned *p = f->s->first; p && !error;
-	     p = p->next) {
+	for (const struct sets_row *p = f->s->first; p && !error; p = p->next) {
 		if (!p->is_gone)
 			error = is_binary ? add_binary(f->h, f->s, p->row, e)
 					  : add_texts(f->h, f->s, p->row, e);

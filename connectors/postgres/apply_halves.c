@@ -127,11 +127,11 @@ static void part_rows(struct halves *x)
 }
 
 /* -- writing --------------------------------------------------------------- */
-static int plan(struct writing *w, struct err *e)
+static int make_sets(struct writing *w, struct err *e)
 {
 	w->h->may_copy = false;
-	int error = pg_apply_plan(w->h, w->g, &w->plan, e);
-	w->way = w->plan.n_in_sets ? WAY_SETS : WAY_ROWS;
+	int error = pg_sets_make(w->h, w->g, &w->sets, e);
+	w->way = w->sets.n_in_sets ? WAY_SETS : WAY_ROWS;
 	return error;
 }
 
@@ -139,12 +139,12 @@ static int plan(struct writing *w, struct err *e)
 static int write_both(struct writing *first, struct writing *last,
 		      struct err *e)
 {
-	int error = plan(last, e);
+	int error = make_sets(last, e);
 
 	if (!error)
 		error = pg_pipe_send(last, e);
 	if (!error)
-		error = plan(first, e);
+		error = make_sets(first, e);
 	if (!error)
 		error = pg_pipe_send(first, e);
 	if (!error)

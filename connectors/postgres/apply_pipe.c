@@ -90,7 +90,7 @@ const char *pg_pipe_end(const struct writing *w)
  */
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
-	const struct apply_planned *p;
+	const struct sets_row *p;
 	size_t place = 1; /* of p */
 
 	if (s->step == STEP_ROW) {
@@ -128,7 +128,7 @@ static bool has_expected(const struct sent *s)
 		return s->row->is_there;
 	if (s->step != STEP_SET)
 		return false;
-	for (const struct apply_planned *p = s->set->first; p; p = p->next)
+	for (const struct sets_row *p = s->set->first; p; p = p->next)
 		if (p->row->is_there)
 			return true;
 	return false;
@@ -307,7 +307,7 @@ static int send_set(struct writing *w, const struct apply_set *s, struct err *e)
 	if (pg_apply_set_copies(s))
 		return copy_set(w, s, e);
 	if (!pg_apply_set_pays(s)) {
-		for (const struct apply_planned *p = s->first; p && !error;
+		for (const struct sets_row *p = s->first; p && !error;
 		     p = p->next)
 			if (!p->is_gone)
 				error = send_row(w, p->row, e);
@@ -324,8 +324,8 @@ static int send_rows(struct writing *w, struct err *e)
 	int error = 0;
 
 	if (w->way != WAY_ROWS)
-		for (size_t i = 0; i < w->plan.n && !error && !w->code; i++)
-			error = send_set(w, &w->plan.sets[i], e);
+		for (size_t i = 0; i < w->sets.n && !error && !w->code; i++)
+			error = send_set(w, &w->sets.sets[i], e);
 	else
 		for (size_t i = 0; i < w->g->n && !error; i++)
 			error = send_row(w, &w->g->rows[i], e);
@@ -394,7 +394,7 @@ int pg_pipe_run(struct writing *w, struct err *e)
 int pg_pipe_undo(struct writing *w, struct err *e)
 {
 	pg_apply_forget_statements(w->h);
-	pg_session_forget_kept(&w->h->session);
+	pg_session_forget_cached(&w->h->session);
 	return pg_session_run(&w->h->session,
 			      w->g->has_begun
 				      ? "rollback to synod_call; release "

@@ -35,7 +35,7 @@ enum share {
 struct writing {
 	struct apply_handle *h;
 	const struct apply_group *g;
-	struct apply_plan plan;
+	struct sets sets;
 	enum way way;
 	enum share share;
 	struct sent *sent;

@@ -17,13 +17,13 @@ static int read_table(struct apply_handle *h, const struct apply_target *t,
 		      struct err *e)
 {
 	struct references found = {.arena = &h->schema_arena};
-	const struct foreign_plan plan = {.session = &h->session,
+	const struct foreign_spec sets = {.session = &h->session,
 					  .tables = h->setup.tables,
 					  .n = h->setup.n_tables,
 					  .name = t->table->side->table};
 	struct refs_key key;
 
-	int error = pg_foreign_read(&plan, t->schema.oid, &found, e);
+	int error = pg_foreign_read(&sets, t->schema.oid, &found, e);
 	if (!error && t->schema.has_unique)
 		error = pg_foreign_unique(&h->session, t->schema.oid, t->table,
 					  &found, e);

@@ -256,7 +256,7 @@ int pg_apply_limit_statements(struct apply_handle *h, struct err *e)
 	if (map_count(h->statements) < APPLY_STATEMENTS_MAX)
 		return 0;
 	pg_apply_forget_statements(h);
-	pg_session_forget_kept(&h->session);
+	pg_session_forget_cached(&h->session);
 	return pg_session_run(&h->session, "deallocate all", e);
 }
 

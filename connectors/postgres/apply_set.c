@@ -153,7 +153,7 @@ static int add_row(struct filling *f, const struct apply_row *row,
 static int fill_arrays(struct filling *f, struct err *e)
 {
 	find_members(f);
-	for (const struct apply_planned *p = f->s->first; p; p = p->next) {
+	for (const struct sets_row *p = f->s->first; p; p = p->next) {
 		int error = p->is_gone ? 0 : add_row(f, p->row, e);
 		if (error)
 			return error;

@@ -56,13 +56,13 @@ static int open_source(struct spanning *x, struct err *e)
 	h->source = mem_zero(1, sizeof *h->source);
 	h->source->connection_id = id;
 	int error = pg_options_read(&h->source->options, &x->s->source, e);
-	const struct session_plan plan = {.options = &h->source->options,
+	const struct session_spec sets = {.options = &h->source->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod:load",
 					  .is_local = true};
 	if (!error)
-		error = pg_session_open(&h->source->session, &plan, e);
+		error = pg_session_open(&h->source->session, &sets, e);
 	if (!error)
 		h->source->session.silent_ms = CONNECTOR_LONG_CALL_MS;
 	return error;

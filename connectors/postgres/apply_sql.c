@@ -288,7 +288,7 @@ static void truncate_table(const struct apply_target *t, struct sql *out)
 
 	sql_add(out, is_all ? "truncate table " : "delete from ");
 	rows(t, out);
-	pg_sql_part(out, " where ", t->table->side);
+	pg_sql_slice(out, " where ", t->table->side);
 }
 
 static void select_row(const struct apply_target *t, struct sql *out)

@@ -101,7 +101,7 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 		note_deferred(h);
 	if (w->code == ERR_DATA && step == STEP_END && !is_one_call(w->g)) {
 		pg_apply_forget_statements(h);
-		pg_session_forget_kept(&h->session);
+		pg_session_forget_cached(&h->session);
 		int error = pg_session_run(&h->session,
 					   "rollback; deallocate all", e);
 		return error ? error : refuse_end(w, &w->why, e);
@@ -135,18 +135,18 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 /* -- a call ----------------------------------------------------------------
  */
 /* The simplest way that has something for the rows to gain. */
-static int plan(struct writing *w, struct err *e)
+static int make_sets(struct writing *w, struct err *e)
 {
 	bool has_copy = false;
 
 	if (w->way == WAY_ROWS)
 		return 0;
 	w->h->may_copy = w->way == WAY_COPY;
-	int error = pg_apply_plan(w->h, w->g, &w->plan, e);
-	for (size_t i = 0; i < w->plan.n && !error; i++)
-		has_copy |= pg_apply_set_copies(&w->plan.sets[i]);
+	int error = pg_sets_make(w->h, w->g, &w->sets, e);
+	for (size_t i = 0; i < w->sets.n && !error; i++)
+		has_copy |= pg_apply_set_copies(&w->sets.sets[i]);
 	if (!has_copy)
-		w->way = w->plan.n_in_sets ? WAY_SETS : WAY_ROWS;
+		w->way = w->sets.n_in_sets ? WAY_SETS : WAY_ROWS;
 	return error;
 }
 
@@ -265,7 +265,7 @@ static int look_for_parents(struct writing *w, struct apply_group *over,
 		arrange(w, order, over);
 	else
 		w->way--;
-	error = plan(w, e);
+	error = make_sets(w, e);
 	return error ? error : run(w, e);
 }
 
@@ -278,7 +278,7 @@ static int try_simpler(struct writing *w, struct err *e)
 	w->h->n_again++;
 	w->way--;
 	if (!error)
-		error = plan(w, e);
+		error = make_sets(w, e);
 	return error ? error : run(w, e);
 }
 
@@ -313,7 +313,7 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 	w->way = WAY_COPY;
 	int error = check_call(w, rejects, e);
 	if (!error)
-		error = plan(w, e);
+		error = make_sets(w, e);
 	if (!error)
 		error = run(w, e);
 	while (!error && w->code &&

@@ -16,12 +16,12 @@ int pg_capture_side(struct capture_handle *h, struct err *e)
 	if (pg_session_is_open(&h->side))
 		return 0;
 	pg_slot_reader_name(name, &h->options, h->setup.epoch);
-	const struct session_plan plan = {.options = &h->options,
+	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
 					  .name = name,
 					  .is_local = true};
-	return pg_session_open(&h->side, &plan, e);
+	return pg_session_open(&h->side, &spec, e);
 }
 
 /* A standby decodes nothing (PostgreSQL 15), and its slots are not ours. */

@@ -57,7 +57,7 @@ struct capture_handle {
 	bool is_heal_due;
 	struct arena schema_arena;
 	struct relation_set relations;
-	struct relation_plan plan;
+	struct relation_spec spec;
 	struct load load;
 	struct spans spans;
 	struct probe probe;

@@ -4,9 +4,9 @@
  * now and then while the stream flows. Such a table heals. */
 #include "connectors/postgres/capture.h"
 
-static struct altered_plan altered_of(const struct capture_handle *h)
+static struct altered_spec altered_of(const struct capture_handle *h)
 {
-	return (struct altered_plan){.options = &h->options,
+	return (struct altered_spec){.options = &h->options,
 				     .tables = h->schemas,
 				     .n = h->setup.n_tables};
 }
@@ -85,9 +85,9 @@ void pg_capture_heal_one(struct capture_handle *h, size_t i)
 
 int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 {
-	const struct altered_plan plan = altered_of(h);
+	const struct altered_spec spec = altered_of(h);
 
-	int error = pg_altered_read(&h->side, &plan, &h->schema_arena,
+	int error = pg_altered_read(&h->side, &spec, &h->schema_arena,
 				    &h->altered, e);
 	return error ? error : check_columns(h, e);
 }
@@ -151,7 +151,7 @@ static int look_at(struct capture_handle *h, size_t i,
 
 int pg_capture_look_altered(struct capture_handle *h, struct err *e)
 {
-	const struct altered_plan plan = altered_of(h);
+	const struct altered_spec spec = altered_of(h);
 	struct altered_table *now;
 	uint64_t sum;
 	int error = 0;
@@ -162,9 +162,9 @@ int pg_capture_look_altered(struct capture_handle *h, struct err *e)
 			"not all of what changed in a table was told: it "
 			"is compared");
 	arena_clear(&h->look_arena);
-	if (pg_altered_sum(&h->side, &plan, &sum, NULL) ||
+	if (pg_altered_sum(&h->side, &spec, &sum, NULL) ||
 	    sum == h->altered_sum ||
-	    pg_altered_read(&h->side, &plan, &h->look_arena, &now, NULL))
+	    pg_altered_read(&h->side, &spec, &h->look_arena, &now, NULL))
 		return 0;
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
 		error = look_at(h, i, &now[i], e);

@@ -83,7 +83,7 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 			     const struct position_table *was, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
-	const struct altered_plan plan = {
+	const struct altered_spec spec = {
 		.options = &h->options, .tables = &h->schemas[i], .n = 1};
 	struct altered_table *now;
 
@@ -92,7 +92,7 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 	int rc = is_kept(h, was->member, e);
 	if (rc)
 		return rc < 0 ? rc : 0;
-	rc = pg_altered_read(&h->side, &plan, &h->schema_arena, &now, e);
+	rc = pg_altered_read(&h->side, &spec, &h->schema_arena, &now, e);
 	if (rc)
 		return rc;
 	const struct position_shape shape =

@@ -20,13 +20,13 @@ static int make_heal(const struct capture_handle *h, struct position_table *t,
 static int leave_tables(struct capture_handle *h, struct position *p,
 			struct err *e)
 {
-	const struct publication_plan plan = {.options = &h->options,
+	const struct publication_spec spec = {.options = &h->options,
 					      .tables = h->schemas,
 					      .n = h->setup.n_tables};
 	struct publication_members now;
 
 	int error =
-		pg_publication_look(&h->side, &plan, &h->schema_arena, &now, e);
+		pg_publication_look(&h->side, &spec, &h->schema_arena, &now, e);
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++) {
 		struct position_table *t =
 			position_find(&p->tables, h->setup.tables[i].table->id);

@@ -61,7 +61,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 		if (n < 0)
 			return n;
 		if (n == 0) {
-			pg_stream_hold(&h->stream);
+			pg_stream_unread(&h->stream);
 			return DRAINED_FULL;
 		}
 	}
@@ -101,13 +101,13 @@ static void order_load(struct capture_handle *h)
 	int error = 0;
 
 	for (size_t i = 0; i < n && !error; i++) {
-		const struct foreign_plan plan = {
+		const struct foreign_spec spec = {
 			.session = &h->side,
 			.tables = h->setup.tables,
 			.n = n,
 			.name = h->setup.tables[i].side->table};
 		if (h->schemas[i].refers)
-			error = pg_foreign_read(&plan, h->schemas[i].oid,
+			error = pg_foreign_read(&spec, h->schemas[i].oid,
 						&found, NULL);
 	}
 	for (size_t i = 0; i < n; i++)

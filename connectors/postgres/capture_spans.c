@@ -68,7 +68,7 @@ void pg_spans_free(struct spans *s)
 static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 {
 	struct session *s = &h->spans.session;
-	const struct session_plan plan = {.options = &h->options,
+	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod:load",
@@ -84,7 +84,7 @@ static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 		"set idle_in_transaction_session_timeout = %d; begin isolation "
 		"level repeatable read read only",
 		SPANS_IDLE_MS);
-	int error = pg_session_is_open(s) ? 0 : pg_session_open(s, &plan, e);
+	int error = pg_session_is_open(s) ? 0 : pg_session_open(s, &spec, e);
 	/* By itself: statements that are sent together are one transaction. */
 	if (!error)
 		error = pg_session_run(s, sql, e);

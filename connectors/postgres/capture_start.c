@@ -74,16 +74,16 @@ int pg_capture_schemas(struct capture_handle *h, struct position *at,
 		if (error)
 			return error;
 	}
-	h->plan = (struct relation_plan){.tables = h->setup.tables,
+	h->spec = (struct relation_spec){.tables = h->setup.tables,
 					 .schemas = h->schemas,
 					 .n = n,
 					 .own_schema = h->options.schema};
 	return 0;
 }
 
-static struct publication_plan publication_of(struct capture_handle *h)
+static struct publication_spec publication_of(struct capture_handle *h)
 {
-	return (struct publication_plan){.options = &h->options,
+	return (struct publication_spec){.options = &h->options,
 					 .tables = h->schemas,
 					 .n = h->setup.n_tables};
 }
@@ -91,11 +91,11 @@ static struct publication_plan publication_of(struct capture_handle *h)
 /* What tells the next start that nothing was changed meanwhile. */
 static int learn(struct capture_handle *h, struct err *e)
 {
-	const struct publication_plan plan = publication_of(h);
+	const struct publication_spec spec = publication_of(h);
 	struct publication_members now;
 
 	int error =
-		pg_publication_look(&h->side, &plan, &h->schema_arena, &now, e);
+		pg_publication_look(&h->side, &spec, &h->schema_arena, &now, e);
 	if (error)
 		return error;
 	h->at.publication = now.oid;
@@ -134,10 +134,10 @@ static int begin_first(struct capture_handle *h,
 int pg_capture_look_gap(struct capture_handle *h, const struct position *at,
 			const struct stream_identity *now, struct err *e)
 {
-	const struct publication_plan plan = publication_of(h);
-	const struct gap_plan gap = {.at = at,
+	const struct publication_spec spec = publication_of(h);
+	const struct gap_spec gap = {.at = at,
 				     .now = now,
-				     .publication = &plan,
+				     .publication = &spec,
 				     .tables = h->setup.tables,
 				     .arena = &h->schema_arena};
 
@@ -166,9 +166,9 @@ static int look_for_gone(struct capture_handle *h, struct err *e)
 
 int pg_capture_look_published(struct capture_handle *h, struct err *e)
 {
-	const struct publication_plan plan = publication_of(h);
-	const struct gap_plan gap = {.at = &h->at,
-				     .publication = &plan,
+	const struct publication_spec spec = publication_of(h);
+	const struct gap_spec gap = {.at = &h->at,
+				     .publication = &spec,
 				     .tables = h->setup.tables,
 				     .arena = &h->look_arena};
 	struct err why;
@@ -209,12 +209,12 @@ int pg_capture_stream(struct capture_handle *h, const struct position *at,
 	char name[SLOT_NAME_BYTES];
 
 	pg_slot_reader_name(name, &h->options, h->setup.epoch);
-	const struct session_plan plan = {.options = &h->options,
+	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_REPLICATION,
 					  .name = name,
 					  .is_local = true};
-	int error = pg_stream_open(&h->stream, &plan, now, e);
+	int error = pg_stream_open(&h->stream, &spec, now, e);
 	if (!error && at->lsn && at->system_id == now->system_id)
 		error = pg_stream_branch(&h->stream, at->timeline, now, e);
 	return error;
@@ -267,7 +267,7 @@ static int prepare(struct capture_handle *h, struct bytes position,
 static int begin_stream(struct capture_handle *h,
 			const struct stream_identity *now, struct err *e)
 {
-	const struct publication_plan plan = publication_of(h);
+	const struct publication_spec spec = publication_of(h);
 	bool is_first = h->at.lsn == 0;
 	uint64_t from = 0;
 	int error = 0;
@@ -281,7 +281,7 @@ static int begin_stream(struct capture_handle *h,
 	if (!error)
 		error = pg_capture_note_dropped(h, e);
 	if (!error)
-		error = pg_publication_ensure(&h->side, &plan, e);
+		error = pg_publication_ensure(&h->side, &spec, e);
 	if (!error && is_first) {
 		error = begin_first(h, now, e);
 		from = h->at.lsn;

@@ -77,8 +77,8 @@ static void commit(struct capture_handle *h, const struct pgoutput_message *m,
 		change_end(w);
 	if (h->txn.is_echo && h->txn.echo_index) {
 		change_echo(w, h->txn.echo_task, h->txn.echo_index);
-		kept_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
-			      (struct bytes){h->mark.data, h->mark.len});
+		omitted_list_add(&w->kept, h->txn.echo_task, h->txn.echo_index,
+				 (struct bytes){h->mark.data, h->mark.len});
 	}
 	if (h->has_two_way && h->txn.n_rows &&
 	    h->writers.len < CAPTURE_WRITERS_BYTES)
@@ -213,7 +213,7 @@ static void note_row(struct capture_handle *h, size_t table,
 
 static void end_part(struct capture_handle *h, struct change_writer *w)
 {
-	change_part(w);
+	change_segment(w);
 	h->txn.is_given = true;
 	h->at.cut_lsn = h->txn.final_lsn;
 	h->at.n_cut = h->txn.n_rows;
@@ -404,7 +404,7 @@ static int take_counted(struct capture_handle *h,
 static int take_relation(struct capture_handle *h,
 			 const struct pgoutput_message *m, struct err *e)
 {
-	struct relation *r = pg_relation_take(&h->relations, &h->plan, m);
+	struct relation *r = pg_relation_take(&h->relations, &h->spec, m);
 
 	/* It is told anew when it was altered. */
 	h->looked_ms = 0;
@@ -424,7 +424,7 @@ static int take_relation(struct capture_handle *h,
 		}
 		if (error)
 			return error;
-		pg_relation_settle(r, use, &h->plan, m, &now);
+		pg_relation_settle(r, use, &h->spec, m, &now);
 		if (use->has_lost && !r->why)
 			pg_capture_heal_one(h, use->table);
 	}

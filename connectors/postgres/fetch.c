@@ -43,7 +43,7 @@ static void add_fields(const struct fetch *f, struct sql *sql)
 	pg_schema_rows(f->schema, sql);
 	sql_add(sql, " as r");
 	/* As a join it holds whatever condition follows. */
-	pg_sql_part(sql, " join (select) as part on ", f->table->side);
+	pg_sql_slice(sql, " join (select) as part on ", f->table->side);
 }
 
 /* An answer without a row names its snapshot, too. */

@@ -116,7 +116,7 @@ static const char *replace(const PGresult *r, int row,
 }
 
 /* The rows of one key; behind them. */
-static int take_key(const struct foreign_plan *p, const PGresult *r, int row,
+static int take_key(const struct foreign_spec *p, const PGresult *r, int row,
 		    struct references *out)
 {
 	struct reference *k = references_add(out);
@@ -148,7 +148,7 @@ static int take_key(const struct foreign_plan *p, const PGresult *r, int row,
 	return next;
 }
 
-int pg_foreign_read(const struct foreign_plan *p, uint32_t oid,
+int pg_foreign_read(const struct foreign_spec *p, uint32_t oid,
 		    struct references *out, struct err *e)
 {
 	char number[16];
@@ -160,7 +160,7 @@ int pg_foreign_read(const struct foreign_plan *p, uint32_t oid,
 	PGresult *r;
 
 	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_kept(p->session, &call, &r, e);
+	int error = pg_session_call_cached(p->session, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r);) {
@@ -198,7 +198,7 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 	PGresult *r;
 
 	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++) {
@@ -217,10 +217,10 @@ int pg_foreign_unique(struct session *s, uint32_t oid,
 int pg_foreign_describe(struct session *s, uint32_t oid, struct arena *arena,
 			struct connector_schema *out, struct err *e)
 {
-	const struct foreign_plan plan = {.session = s};
+	const struct foreign_spec spec = {.session = s};
 	struct references found = {.arena = arena};
 
-	int error = pg_foreign_read(&plan, oid, &found, e);
+	int error = pg_foreign_read(&spec, oid, &found, e);
 	if (!error)
 		error = pg_foreign_unique(s, oid, NULL, &found, e);
 	out->keys = found.list;

@@ -5,7 +5,7 @@
 #include "connectors/postgres/session.h"
 #include "connectors/references.h"
 
-struct foreign_plan {
+struct foreign_spec {
 	struct session *session;
 	const struct connector_table *tables;
 	size_t n;
@@ -16,7 +16,7 @@ struct foreign_plan {
 	bool wants_hidden;
 };
 /* Those of one table are added. */
-int pg_foreign_read(const struct foreign_plan *p, uint32_t oid,
+int pg_foreign_read(const struct foreign_spec *p, uint32_t oid,
 		    struct references *out, struct err *e);
 /* What no two rows of the table have alike, beside its key; no parent. of: also
  * what only some rows do not. */

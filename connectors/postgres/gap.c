@@ -18,7 +18,7 @@ bool pg_gap_has_all(const struct position *at,
 	       (now->branch_lsn && given <= now->branch_lsn);
 }
 
-static int look_identity(const char *host, const struct gap_plan *p,
+static int look_identity(const char *host, const struct gap_spec *p,
 			 struct err *e)
 {
 	const struct stream_identity *now = p->now;
@@ -57,7 +57,7 @@ static const char *why_lost(const struct slot_state *slot)
 }
 
 /* The server would go on behind what it has forgotten without a word. */
-static int look_slot(struct session *s, const struct gap_plan *p, struct err *e)
+static int look_slot(struct session *s, const struct gap_spec *p, struct err *e)
 {
 	const struct options *o = p->publication->options;
 	struct slot_state slot;
@@ -101,24 +101,24 @@ bool pg_gap_is_member(const struct position_table *t,
 	return now->is_in[i] && (!t->member || t->member == now->list[i]);
 }
 
-int pg_gap_look_publication(struct session *s, const struct gap_plan *p,
+int pg_gap_look_publication(struct session *s, const struct gap_spec *p,
 			    struct err *e)
 {
-	const struct publication_plan *plan = p->publication;
+	const struct publication_spec *spec = p->publication;
 	struct publication_members now;
 
-	int error = pg_publication_look(s, plan, p->arena, &now, e);
+	int error = pg_publication_look(s, spec, p->arena, &now, e);
 	if (error)
 		return error;
 	if (p->at->publication && p->at->publication != now.oid) {
 		err_set(e, ERR_GAP,
 			"publication %s was %s: changes were missed meanwhile",
-			plan->options->publication,
+			spec->options->publication,
 			now.oid ? "removed and made anew"
 				: "removed, or told not all that was done");
 		return GAP_PUBLICATION;
 	}
-	for (size_t i = 0; i < plan->n; i++) {
+	for (size_t i = 0; i < spec->n; i++) {
 		const struct position_table *t =
 			position_find(&p->at->tables, p->tables[i].table->id);
 		if (!t || pg_gap_is_member(t, &now, i))
@@ -126,13 +126,13 @@ int pg_gap_look_publication(struct session *s, const struct gap_plan *p,
 		err_set(e, ERR_GAP,
 			"table %s was taken out of publication %s, or is "
 			"another one now: changes of it were missed",
-			plan->tables[i].path, plan->options->publication);
+			spec->tables[i].path, spec->options->publication);
 		return GAP_TABLES;
 	}
 	return GAP_NONE;
 }
 
-int pg_gap_look(struct session *s, const struct gap_plan *p, struct err *e)
+int pg_gap_look(struct session *s, const struct gap_spec *p, struct err *e)
 {
 	int kind = p->at->system_id == p->now->system_id
 			   ? 0

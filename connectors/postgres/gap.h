@@ -18,16 +18,16 @@ enum gap_kind {
 	GAP_TABLES, /* some were not in the publication for a while */
 };
 
-struct gap_plan {
+struct gap_spec {
 	const struct position *at;
 	const struct stream_identity *now;
-	const struct publication_plan *publication;
+	const struct publication_spec *publication;
 	const struct connector_table *tables; /* one a table of it */
 	struct arena *arena;
 };
 /* A gap_kind or an error; what was lost is in e, as ERR_GAP. Changes nothing.
  * GAP_NONE: as far as it can be told before the stream is read. */
-int pg_gap_look(struct session *s, const struct gap_plan *p, struct err *e);
+int pg_gap_look(struct session *s, const struct gap_spec *p, struct err *e);
 
 /* Is the server on our timeline, or did it leave that behind all that it had
  * told us? */
@@ -36,7 +36,7 @@ bool pg_gap_has_all(const struct position *at,
 
 /* The part of it that may happen while the stream flows: GAP_PUBLICATION,
  * GAP_TABLES or none. */
-int pg_gap_look_publication(struct session *s, const struct gap_plan *p,
+int pg_gap_look_publication(struct session *s, const struct gap_spec *p,
 			    struct err *e);
 
 /* Has this table, i of the plan, been in the publication all the time? One that

@@ -134,7 +134,7 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);
 	const struct session_call call = {references_sql, 1, {oid}};
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	struct heir_reference *list =

@@ -30,7 +30,7 @@ int pg_identity_is_ours(struct session *s, const struct schema_table *t,
 	    t->identity != 'd' || !t->identity_has_key)
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	bool is_listed = PQntuples(r) > 0;

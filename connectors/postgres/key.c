@@ -28,7 +28,7 @@ static int ask(struct session *s, const char *sql, const struct schema_table *t,
 	const struct session_call call = {sql, 1, {oid}};
 
 	snprintf(oid, sizeof oid, "%u", t->oid);
-	return pg_session_call_kept(s, &call, out, e);
+	return pg_session_call_cached(s, &call, out, e);
 }
 
 static bool is_own(const struct schema_table *t,

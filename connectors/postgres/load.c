@@ -181,7 +181,7 @@ static int give_next(struct load *l, const struct load_room *room,
 	pg_fetch_row(&l->fetch, &from, &values);
 	if (!load_has_room(room, change_size(values, n)))
 		return 0;
-	int where = where_holds(l->fetch.table, values, n, e);
+	int where = where_is_met(l->fetch.table, values, n, e);
 	if (where < 0)
 		return where;
 	struct value_buf key = {0};

@@ -42,7 +42,7 @@ static void put_end(struct sql *s, const struct apply_target *t,
 	put_keys(s, t->table, "");
 	sql_add(s, ")::text from ");
 	pg_schema_rows(&t->schema, s);
-	pg_sql_part(s, " where ", t->table->side);
+	pg_sql_slice(s, " where ", t->table->side);
 	sql_add(s, " order by ");
 	put_keys(s, t->table, order);
 	sql_add(s, " limit 1)");
@@ -119,7 +119,7 @@ int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	sql_init(&sql);
 	sql_add(&sql, "select count(*) from (select from ");
 	pg_schema_rows(&t->schema, &sql);
-	pg_sql_part(&sql, " where ", t->table->side);
+	pg_sql_slice(&sql, " where ", t->table->side);
 	sql_add(&sql, " limit %d) counted", LIMIT_COUNT_ROWS);
 	int error = pg_session_number(&h->session, sql.text, n, e);
 	sql_free(&sql);

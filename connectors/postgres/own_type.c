@@ -52,7 +52,7 @@ int pg_own_type_read(struct session *s, uint32_t oid, struct arena *arena,
 	PGresult *r;
 
 	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

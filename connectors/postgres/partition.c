@@ -23,7 +23,7 @@ int pg_partition_lacks(struct session *s, const struct schema_table *t,
 	if (t->kind != 'p')
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	bool has_trigger = PQgetvalue(r, 0, 0)[0] == 't';
@@ -100,7 +100,7 @@ void pg_partition_follow(struct session *s, const struct schema_table *tables,
 		"'f' and pg_has_role(c.relowner, 'USAGE') order by x.level",
 		1,
 		{oids.text}};
-	int error = has_any ? pg_session_call_kept(s, &call, &r, NULL) : 0;
+	int error = has_any ? pg_session_call_cached(s, &call, &r, NULL) : 0;
 	for (int i = 0; !error && i < PQntuples(r); i++)
 		pg_session_run(s, PQgetvalue(r, i, 0), NULL);
 	PQclear(r);

@@ -27,9 +27,9 @@ static int dial(const struct connector_target *t, struct options *o,
 	int error = pg_options_read(o, t, e);
 	if (error)
 		return error;
-	const struct session_plan plan = {
+	const struct session_spec spec = {
 		.options = o, .kind = SESSION_PLAIN, .name = "synod"};
-	error = pg_session_open(s, &plan, e);
+	error = pg_session_open(s, &spec, e);
 	if (error)
 		pg_options_clear(o);
 	return error;
@@ -102,7 +102,7 @@ static int describe_ties(struct session *s, uint32_t table,
 	PGresult *r;
 
 	snprintf(oid, sizeof oid, "%u", table);
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

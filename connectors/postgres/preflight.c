@@ -509,7 +509,7 @@ static int check_table(const struct preflight *p, size_t i,
 /* We can bring what is missing if the tables are ours, and the publication. */
 static int may_publish(const struct preflight *p,
 		       const struct preflight_server *s,
-		       const struct publication_plan *plan, bool *out,
+		       const struct publication_spec *spec, bool *out,
 		       struct err *e)
 {
 	struct session_call call = {
@@ -525,24 +525,24 @@ static int may_publish(const struct preflight *p,
 	*out = PQntuples(r) > 0 ? PQgetvalue(r, 0, 0)[0] == 't' : s->can_create;
 	PQclear(r);
 	*out &= p->options->is_own_publication;
-	for (size_t i = 0; i < plan->n; i++)
-		*out &= plan->tables[i].is_owned;
+	for (size_t i = 0; i < spec->n; i++)
+		*out &= spec->tables[i].is_owned;
 	return 0;
 }
 
 static int check_publication(const struct preflight *p,
 			     const struct preflight_server *s,
-			     const struct publication_plan *plan, struct err *e)
+			     const struct publication_spec *spec, struct err *e)
 {
 	const char *sql = NULL;
 	bool may = false;
 	struct sql repair;
 
-	int error = pg_publication_missing(p->session, plan, p->findings->arena,
+	int error = pg_publication_missing(p->session, spec, p->findings->arena,
 					   &sql, e);
 	if (error || !sql)
 		return error;
-	error = may_publish(p, s, plan, &may, e);
+	error = may_publish(p, s, spec, &may, e);
 	if (error || may)
 		return error;
 	/* Our own table has to be there before it can be published. */
@@ -568,7 +568,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 	struct preflight known = *of;
 	const struct preflight *p = &known;
 	struct schema_table *sources = mem_zero(p->n + 1, sizeof *sources);
-	struct publication_plan plan = {.options = p->options,
+	struct publication_spec spec = {.options = p->options,
 					.tables = sources};
 	struct pg_numbers_place *numbered =
 		mem_zero(p->n + 1, sizeof *numbered);
@@ -587,7 +587,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 		/* One that cannot be published yet has a repair of its own,
 		 * which comes first. */
 		if (!error && is_there && p->tables[i].side->is_source)
-			sources[plan.n++] = t;
+			sources[spec.n++] = t;
 		if (!error && is_there && p->tables[i].side->is_target &&
 		    p->tables[i].is_two_way)
 			numbered[n_numbered++] = (struct pg_numbers_place){
@@ -598,7 +598,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 	if (!error)
 		error = pg_preflight_numbers(p, numbered, n_numbered, e);
 	if (!error && p->n && has_source(p) && !server.is_too_old)
-		error = check_publication(p, &server, &plan, e);
+		error = check_publication(p, &server, &spec, e);
 	free(sources);
 	free(numbered);
 	return error;

@@ -17,7 +17,7 @@ static int ask(const struct preflight *p, const struct schema_table *t,
 
 	snprintf(oid, sizeof oid, "%u", t->oid);
 	struct session_call call = {sql, 1, {oid}};
-	return pg_session_call_kept(p->session, &call, out, e);
+	return pg_session_call_cached(p->session, &call, out, e);
 }
 
 const char *pg_preflight_key_name(const struct preflight *p,
@@ -314,7 +314,7 @@ static int check_foreign(const struct preflight *p,
 			 const struct connector_table *planned, struct err *e)
 {
 	struct references found = {.arena = p->findings->arena};
-	const struct foreign_plan plan = {.session = p->session,
+	const struct foreign_spec spec = {.session = p->session,
 					  .tables = p->tables,
 					  .n = p->n,
 					  .name = planned->side->table,
@@ -322,7 +322,7 @@ static int check_foreign(const struct preflight *p,
 						  planned->side->is_target,
 					  .wants_hidden = true};
 
-	int error = pg_foreign_read(&plan, t->oid, &found, e);
+	int error = pg_foreign_read(&spec, t->oid, &found, e);
 	if (!error)
 		references_check(&found, false, p->findings);
 	return error;

@@ -70,7 +70,7 @@ static int check_sequences(struct asking *a, const char *oid,
 		1,
 		{oid}};
 	PGresult *r = NULL;
-	int error = pg_session_call_kept(a->p->session, &call, &r, a->e);
+	int error = pg_session_call_cached(a->p->session, &call, &r, a->e);
 
 	for (int i = 0; !error && i < PQntuples(r); i++)
 		if (!is_written(planned, PQgetvalue(r, i, 2)))
@@ -152,7 +152,7 @@ int pg_preflight_rights(const struct preflight *p, const struct schema_table *t,
 		{oid}};
 	a.error = check_sequences(&a, oid, planned);
 	if (!a.error)
-		a.error = pg_session_call_kept(p->session, &call, &r, e);
+		a.error = pg_session_call_cached(p->session, &call, &r, e);
 	for (int i = 0; !a.error && i < PQntuples(r); i++) {
 		a.trigger = PQgetvalue(r, i, 0);
 		trigger_needs(PQgetvalue(r, i, 1), take, &a);

@@ -301,7 +301,7 @@ int pg_preflight_zone(const struct preflight *p, const char **out,
 		"month') as t where extract(timezone from t) <> 0)",
 		0,
 		{NULL}};
-	const struct session_plan plan = {.options = p->options,
+	const struct session_spec spec = {.options = p->options,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod",
 					  .keeps_zone = true};
@@ -311,7 +311,7 @@ int pg_preflight_zone(const struct preflight *p, const char **out,
 	*out = NULL;
 	if (!has_moments(p))
 		return 0;
-	int error = pg_session_open(&s, &plan, e);
+	int error = pg_session_open(&s, &spec, e);
 	if (!error)
 		error = pg_session_call(&s, &call, &r, e);
 	if (!error) {

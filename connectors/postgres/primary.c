@@ -21,14 +21,14 @@ static const char timeline_sql[] =
 	"select ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), "
 	"8))::bit(32)::bigint";
 
-static void try_host(struct choice *c, const struct session_plan *plan,
+static void try_host(struct choice *c, const struct session_spec *spec,
 		     const struct session_host *at)
 {
 	uint64_t timeline = 0;
 	struct err why = {0};
 	struct session s;
 
-	int error = pg_session_open_at(&s, plan, at, &why);
+	int error = pg_session_open_at(&s, spec, at, &why);
 	if (!error)
 		error = pg_session_number(&s, timeline_sql, &timeline, &why);
 	if (error) {
@@ -48,34 +48,34 @@ static void try_host(struct choice *c, const struct session_plan *plan,
 	(void)snprintf(c->host, sizeof c->host, "%s", at->name);
 }
 
-static void choose(struct choice *c, struct session_plan plan, int64_t wait_ms)
+static void choose(struct choice *c, struct session_spec spec, int64_t wait_ms)
 {
 	char list[OPTIONS_TEXT_MAX], *rest = NULL;
 
-	plan.kind = SESSION_PLAIN;
+	spec.kind = SESSION_PLAIN;
 	c->error = 0;
 	sql_clear(&c->whys);
-	(void)snprintf(list, sizeof list, "%s", plan.options->host);
+	(void)snprintf(list, sizeof list, "%s", spec.options->host);
 	for (char *name = strtok_r(list, ",", &rest);
 	     name && c->error != ERR_CLOSED; name = strtok_r(NULL, ",", &rest))
-		try_host(c, &plan,
+		try_host(c, &spec,
 			 &(struct session_host){name + strspn(name, " "),
 						c->timeline ? CONNECTOR_QUICK_MS
 							    : wait_ms});
 }
 
-int pg_session_open(struct session *s, const struct session_plan *plan,
+int pg_session_open(struct session *s, const struct session_spec *spec,
 		    struct err *e)
 {
-	struct session_host at = {plan->options->host, CONNECTOR_CALL_MS};
+	struct session_host at = {spec->options->host, CONNECTOR_CALL_MS};
 	struct choice c = {0};
 
 	if (!strchr(at.name, ','))
-		return pg_session_open_at(s, plan, &at, e);
+		return pg_session_open_at(s, spec, &at, e);
 	sql_init(&c.whys);
-	choose(&c, *plan, CONNECTOR_QUICK_MS);
+	choose(&c, *spec, CONNECTOR_QUICK_MS);
 	if (!c.timeline && c.was_silent && c.error != ERR_CLOSED)
-		choose(&c, *plan, CONNECTOR_CALL_MS);
+		choose(&c, *spec, CONNECTOR_CALL_MS);
 	int error = c.timeline && c.error != ERR_CLOSED
 			    ? 0
 			    : err_set(e, c.error ? c.error : ERR_INVALID,
@@ -83,9 +83,9 @@ int pg_session_open(struct session *s, const struct session_plan *plan,
 				      c.whys.text);
 	sql_free(&c.whys);
 	*s = c.session;
-	if (!error && plan->kind == SESSION_PLAIN)
+	if (!error && spec->kind == SESSION_PLAIN)
 		return 0;
 	pg_session_close(s);
 	at.name = c.host;
-	return error ? error : pg_session_open_at(s, plan, &at, e);
+	return error ? error : pg_session_open_at(s, spec, &at, e);
 }

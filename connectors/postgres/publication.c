@@ -103,7 +103,7 @@ static bool has(const struct found *f, const char *schema, const char *name)
 }
 
 /* A table may be planned twice, for two syncs. */
-static bool is_repeated(const struct publication_plan *p, size_t i)
+static bool is_repeated(const struct publication_spec *p, size_t i)
 {
 	for (size_t j = 0; j < i; j++)
 		if (p->tables[j].oid == p->tables[i].oid)
@@ -125,7 +125,7 @@ static const char *settings_of(const struct found *f)
 }
 
 /* Tables of which it leaves rows or columns out: they begin anew. */
-static size_t list_cut(const struct publication_plan *p, const struct found *f,
+static size_t list_cut(const struct publication_spec *p, const struct found *f,
 		       struct sql *sql)
 {
 	size_t n = 0;
@@ -145,7 +145,7 @@ static size_t list_cut(const struct publication_plan *p, const struct found *f,
 }
 
 /* Where all but tables is there, the first one that is not; else NULL. */
-static const char *first_missing(const struct publication_plan *p,
+static const char *first_missing(const struct publication_spec *p,
 				 const struct found *f)
 {
 	bool is_ready = f->is_there && f->is_whole &&
@@ -157,7 +157,7 @@ static const char *first_missing(const struct publication_plan *p,
 	return NULL;
 }
 
-static size_t list_missing(const struct publication_plan *p,
+static size_t list_missing(const struct publication_spec *p,
 			   const struct found *f, struct sql *sql)
 {
 	size_t n = 0;
@@ -178,7 +178,7 @@ static size_t list_missing(const struct publication_plan *p,
 	return n;
 }
 
-static void alter(const struct publication_plan *p, struct sql *sql)
+static void alter(const struct publication_spec *p, struct sql *sql)
 {
 	sql_add(sql, "%salter publication ", sql->len ? "; " : "");
 	pg_sql_name(sql, p->options->publication);
@@ -187,7 +187,7 @@ static void alter(const struct publication_plan *p, struct sql *sql)
 /* Such a server goes on taking a table for not published when a transaction
  * that wrote to it before the ALTER commits behind that. So none may be open:
  * one table at a time, and writers wait for a moment at most. */
-static void add_locked(const struct publication_plan *p, const struct found *f,
+static void add_locked(const struct publication_spec *p, const struct found *f,
 		       struct sql *sql)
 {
 	for (size_t i = 0; i < p->n; i++) {
@@ -207,7 +207,7 @@ static void add_locked(const struct publication_plan *p, const struct found *f,
 }
 
 /* What brings what is missing; false: nothing is. */
-static bool repair(const struct publication_plan *p, const struct found *f,
+static bool repair(const struct publication_spec *p, const struct found *f,
 		   struct sql *sql)
 {
 	struct sql list, cut;
@@ -242,7 +242,7 @@ static bool repair(const struct publication_plan *p, const struct found *f,
 	return sql->len > 0;
 }
 
-int pg_publication_missing(struct session *s, const struct publication_plan *p,
+int pg_publication_missing(struct session *s, const struct publication_spec *p,
 			   struct arena *arena, const char **out, struct err *e)
 {
 	struct found f;
@@ -271,7 +271,7 @@ static bool is_named(const PGresult *r, int row, const struct schema_table *t)
 	       strcmp(PQgetvalue(r, row, 4), t->name) == 0;
 }
 
-int pg_publication_look(struct session *s, const struct publication_plan *p,
+int pg_publication_look(struct session *s, const struct publication_spec *p,
 			struct arena *arena, struct publication_members *out,
 			struct err *e)
 {
@@ -316,7 +316,7 @@ int pg_publication_look(struct session *s, const struct publication_plan *p,
  * names them, and those before, as far as there is room. */
 enum { TAKEN_OUT_BEFORE = 2000 };
 
-static void note_taken_out(const struct publication_plan *p,
+static void note_taken_out(const struct publication_spec *p,
 			   const struct found *f, const char *members,
 			   struct sql *sql)
 {
@@ -354,7 +354,7 @@ int pg_publication_took_out(struct session *s, uint32_t member, struct err *e)
 
 /* What is no longer captured costs decoding for nothing; and a table without
  * an identity must not stay, its own writers would fail. */
-static int drop_surplus(struct session *s, const struct publication_plan *p,
+static int drop_surplus(struct session *s, const struct publication_spec *p,
 			const struct found *f, struct err *e)
 {
 	struct sql sql, members;
@@ -391,7 +391,7 @@ static int drop_surplus(struct session *s, const struct publication_plan *p,
 	return error == ERR_PERMISSION ? 0 : error;
 }
 
-int pg_publication_ensure(struct session *s, const struct publication_plan *p,
+int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 			  struct err *e)
 {
 	struct found f;

@@ -5,7 +5,7 @@
 
 #include "connectors/postgres/schema.h"
 
-struct publication_plan {
+struct publication_spec {
 	const struct options *options;
 	const struct schema_table *tables;
 	size_t n;
@@ -19,13 +19,13 @@ struct publication_members {
 	uint32_t *list; /* one a table of the plan */
 	bool *is_in;
 };
-int pg_publication_look(struct session *s, const struct publication_plan *p,
+int pg_publication_look(struct session *s, const struct publication_spec *p,
 			struct arena *arena, struct publication_members *out,
 			struct err *e);
 
 /* Everything is in it when this returns 0. ERR_PERMISSION says what has to be
  * run. */
-int pg_publication_ensure(struct session *s, const struct publication_plan *p,
+int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 			  struct err *e);
 /* Was this membership ended by us? 1: yes, lately; 0: nobody knows of it. */
 int pg_publication_took_out(struct session *s, uint32_t member, struct err *e);
@@ -33,7 +33,7 @@ int pg_publication_drop(struct session *s, const struct options *o,
 			struct err *e);
 
 /* What is missing, as SQL for somebody who may; NULL: nothing. */
-int pg_publication_missing(struct session *s, const struct publication_plan *p,
+int pg_publication_missing(struct session *s, const struct publication_spec *p,
 			   struct arena *arena, const char **sql,
 			   struct err *e);
 

@@ -28,14 +28,14 @@ struct reader_handle {
 
 static int log_in(struct reader_handle *h, struct err *e)
 {
-	const struct session_plan plan = {.options = &h->options,
+	const struct session_spec spec = {.options = &h->options,
 					  .bell = &h->bell,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod:compare",
 					  .is_local = true};
 
 	int error = wait_bell_open(&h->bell, e);
-	return error ? error : pg_session_open(&h->session, &plan, e);
+	return error ? error : pg_session_open(&h->session, &spec, e);
 }
 
 int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
@@ -109,7 +109,7 @@ static int give(struct reader_handle *h, const PGresult *r,
 		struct value *values;
 		arena_clear(&h->arena);
 		pg_fetch_row(&h->fetch, &from, &values);
-		int where = where_holds(t, values, n, e);
+		int where = where_is_met(t, values, n, e);
 		if (where < 0)
 			return where;
 		h->key.len = 0;

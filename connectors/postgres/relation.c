@@ -124,11 +124,11 @@ static bool stops_at_width(const struct connector_table *t)
 }
 
 static int match_field(const struct pgoutput_message *m,
-		       const struct relation_plan *plan,
+		       const struct relation_spec *spec,
 		       struct relation_use *use, size_t i, struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
-	const struct schema_table *now = &plan->schemas[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
+	const struct schema_table *now = &spec->schemas[use->table];
 	const Synod__Definition__Field *field = t->table->fields[i];
 	const char *name = t->side->columns[i];
 	struct pgoutput_column c;
@@ -171,14 +171,14 @@ static int match_field(const struct pgoutput_message *m,
 }
 
 static int match(const struct pgoutput_message *m,
-		 const struct relation_plan *plan, struct relation_use *use,
+		 const struct relation_spec *spec, struct relation_use *use,
 		 struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
 	int error = 0;
 
 	for (size_t i = 0; i < t->table->n_fields && !error; i++)
-		error = match_field(m, plan, use, i, e);
+		error = match_field(m, spec, use, i, e);
 	use->is_doubtful |= t->stops_at_news && has_unknown(m, t);
 	for (size_t i = 0; i < use->n_told; i++)
 		use->has_hole |= use->places[i] == RELATION_NONE;
@@ -196,11 +196,11 @@ void pg_relation_refuse(struct relation *r, const struct err *why)
 /* A column that the stream does not know yet is there now, and the same that
  * was there when the capture began; else it was dropped. */
 static int settle_fields(const struct relation_use *use,
-			 const struct relation_plan *plan,
+			 const struct relation_spec *spec,
 			 const struct schema_table *now, struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
-	const struct schema_table *was = &plan->schemas[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
+	const struct schema_table *was = &spec->schemas[use->table];
 
 	for (size_t i = 0; i < t->table->n_fields; i++) {
 		const char *name = t->side->columns[i];
@@ -220,10 +220,10 @@ static int settle_fields(const struct relation_use *use,
 
 /* The former type is one of the past, unless a column has got it back. */
 static int settle_types(const struct relation_use *use,
-			const struct relation_plan *plan,
+			const struct relation_spec *spec,
 			const struct schema_table *now, struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
 
 	for (size_t i = 0; i < t->table->n_fields && use->is_retyped; i++) {
 		const char *name = t->side->columns[i];
@@ -237,11 +237,11 @@ static int settle_types(const struct relation_use *use,
 
 /* What the stream tells may be how wide it was before the capture began. */
 static int settle_width(const struct relation_use *use,
-			const struct relation_plan *plan,
+			const struct relation_spec *spec,
 			const struct schema_table *now, struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
-	const struct schema_table *was = &plan->schemas[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
+	const struct schema_table *was = &spec->schemas[use->table];
 
 	for (size_t i = 0; i < t->table->n_fields && stops_at_width(t); i++) {
 		const char *name = t->side->columns[i];
@@ -261,11 +261,11 @@ static int settle_width(const struct relation_use *use,
 
 /* One that came and went again is no news. */
 static int settle_news(struct relation_use *use,
-		       const struct relation_plan *plan,
+		       const struct relation_spec *spec,
 		       const struct pgoutput_message *m,
 		       const struct schema_table *now, struct err *e)
 {
-	const struct connector_table *t = &plan->tables[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
 	struct pgoutput_column c;
 	struct bytes at = m->columns;
 
@@ -290,10 +290,10 @@ static int settle_news(struct relation_use *use,
 /* One that came with no default: rows that were there got NULL. What stands
  * behind it may be told then, as of a whole row. */
 static void fill_holes(struct relation_use *use,
-		       const struct relation_plan *plan,
+		       const struct relation_spec *spec,
 		       const struct schema_table *now)
 {
-	const struct connector_table *t = &plan->tables[use->table];
+	const struct connector_table *t = &spec->tables[use->table];
 
 	use->has_hole = false;
 	for (size_t i = 0; i < use->n_told; i++) {
@@ -307,21 +307,21 @@ static void fill_holes(struct relation_use *use,
 }
 
 void pg_relation_settle(struct relation *r, struct relation_use *use,
-			const struct relation_plan *plan,
+			const struct relation_spec *spec,
 			const struct pgoutput_message *m,
 			const struct schema_table *now)
 {
 	struct err why;
 
-	int error = settle_fields(use, plan, now, &why);
+	int error = settle_fields(use, spec, now, &why);
 	if (!error)
-		error = settle_types(use, plan, now, &why);
+		error = settle_types(use, spec, now, &why);
 	if (!error)
-		error = settle_news(use, plan, m, now, &why);
+		error = settle_news(use, spec, m, now, &why);
 	if (!error)
-		error = settle_width(use, plan, now, &why);
+		error = settle_width(use, spec, now, &why);
 	if (!error)
-		fill_holes(use, plan, now);
+		fill_holes(use, spec, now);
 	if (error)
 		pg_relation_refuse(r, &why);
 }
@@ -355,11 +355,11 @@ static int match_checkpoint(const struct pgoutput_message *m,
 					  m->schema, m->name);
 }
 
-static int add_use(struct relation *r, const struct relation_plan *plan,
+static int add_use(struct relation *r, const struct relation_spec *spec,
 		   size_t table, const struct pgoutput_message *m,
 		   struct err *e)
 {
-	size_t n = plan->tables[table].table->n_fields;
+	size_t n = spec->tables[table].table->n_fields;
 
 	r->uses = mem_grow(r->uses, (r->n_uses + 1) * sizeof *r->uses);
 	struct relation_use *use = &r->uses[r->n_uses++];
@@ -368,7 +368,7 @@ static int add_use(struct relation *r, const struct relation_plan *plan,
 		.places = mem_zero(n + 1, sizeof *use->places),
 		.is_in_key = mem_zero(n + 1, sizeof *use->is_in_key),
 	};
-	return match(m, plan, use, e);
+	return match(m, spec, use, e);
 }
 
 /* By what it is, whatever it was called then; or by its name, for another one
@@ -382,7 +382,7 @@ static bool is_table(const struct schema_table *now,
 }
 
 struct relation *pg_relation_take(struct relation_set *set,
-				  const struct relation_plan *plan,
+				  const struct relation_spec *spec,
 				  const struct pgoutput_message *m)
 {
 	struct relation *r = slot_of(set, m->relation);
@@ -392,12 +392,12 @@ struct relation *pg_relation_take(struct relation_set *set,
 	r->oid = m->relation;
 	r->is_full = m->identity == 'f';
 	r->n_columns = m->n_columns;
-	if (strcmp(m->schema, plan->own_schema) == 0 &&
+	if (strcmp(m->schema, spec->own_schema) == 0 &&
 	    strcmp(m->name, CHECKPOINT_TABLE) == 0)
 		error = match_checkpoint(m, r, &why);
-	for (size_t i = 0; i < plan->n && !error && !r->is_checkpoint; i++) {
-		if (is_table(&plan->schemas[i], m))
-			error = add_use(r, plan, i, m, &why);
+	for (size_t i = 0; i < spec->n && !error && !r->is_checkpoint; i++) {
+		if (is_table(&spec->schemas[i], m))
+			error = add_use(r, spec, i, m, &why);
 	}
 	if (error)
 		pg_relation_refuse(r, &why);

@@ -49,7 +49,7 @@ struct relation_set {
 };
 
 /* What a relation is matched with. Borrowed. */
-struct relation_plan {
+struct relation_spec {
 	const struct connector_table *tables;
 	const struct schema_table *schemas; /* one a table */
 	size_t n;
@@ -61,12 +61,12 @@ void pg_relation_free_all(struct relation_set *set);
  * wrong with it is told with its first row
  * (`why`): ERR_SCHEMA names a table that is no longer as it was planned. */
 struct relation *pg_relation_take(struct relation_set *set,
-				  const struct relation_plan *plan,
+				  const struct relation_spec *spec,
 				  const struct pgoutput_message *m);
 /* A use that is doubtful, of the relation that was taken last; now: the table
  * as it is now. */
 void pg_relation_settle(struct relation *r, struct relation_use *use,
-			const struct relation_plan *plan,
+			const struct relation_spec *spec,
 			const struct pgoutput_message *m,
 			const struct schema_table *now);
 /* Why no row of it can be told, see above. */

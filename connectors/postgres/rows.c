@@ -61,8 +61,8 @@ static int old_image(const struct rows_source *s,
 	out->is_there = true;
 	out->is_key_only = m->is_key_only;
 	int where = out->is_key_only ? WHERE_UNKNOWN
-				     : where_holds(s->of.table, out->values,
-						   (uint32_t)n, e);
+				     : where_is_met(s->of.table, out->values,
+						    (uint32_t)n, e);
 	if (where < 0)
 		return where;
 	out->where = where;
@@ -100,7 +100,7 @@ static int new_image(const struct rows_source *s,
 		out->is_whole &= v->state >= VALUE_NULL;
 	}
 	out->is_there = true;
-	int where = where_holds(s->of.table, out->values, (uint32_t)n, e);
+	int where = where_is_met(s->of.table, out->values, (uint32_t)n, e);
 	if (where < 0)
 		return where;
 	out->where = where;

@@ -254,7 +254,7 @@ static int find(struct session *s, const char *name, char *oid, size_t cap,
 	} else {
 		struct session_call call = {
 			find_sql, 2, {path.schema, path.name}};
-		error = pg_session_call_kept(s, &call, &r, e);
+		error = pg_session_call_cached(s, &call, &r, e);
 	}
 	if (!error && PQntuples(r) == 0)
 		error = err_set(e, ERR_NOTFOUND, "there is no table %s", name);
@@ -275,7 +275,7 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 	if (error)
 		return error;
 	struct session_call call = {table_sql, 1, {oid}};
-	error = pg_session_call_kept(s, &call, &r, e);
+	error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) == 0) {
@@ -287,7 +287,7 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 	struct session_call columns = {
 		columns_sql, 2, {oid, text_at(arena, r, 0, 16)}};
 	PQclear(r);
-	error = pg_session_call_kept(s, &columns, &r, e);
+	error = pg_session_call_cached(s, &columns, &r, e);
 	if (error)
 		return error;
 	columns_of(r, arena, has_toast, out);

@@ -77,10 +77,10 @@ int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,
 
 /* -- opening ---------------------------------------------------------------
  */
-static void start(struct session *s, const struct session_plan *plan,
+static void start(struct session *s, const struct session_spec *spec,
 		  const char *host)
 {
-	const struct options *o = plan->options;
+	const struct options *o = spec->options;
 	const char *commit = strcmp(o->synchronous_commit, "auto") == 0
 				     ? "on"
 				     : o->synchronous_commit;
@@ -92,9 +92,9 @@ static void start(struct session *s, const struct session_plan *plan,
 	/* A database that takes no writes may have been frozen for a move: what
 	 * was written until then is still told, and nothing else comes in. */
 	snprintf(options, sizeof options, "%s%s%s -c synchronous_commit=%s",
-		 settings, plan->keeps_zone ? "" : " -c timezone=UTC",
-		 plan->is_local ? " -c default_transaction_read_only=off" : "",
-		 plan->is_local ? "local" : commit);
+		 settings, spec->keeps_zone ? "" : " -c timezone=UTC",
+		 spec->is_local ? " -c default_transaction_read_only=off" : "",
+		 spec->is_local ? "local" : commit);
 	PUT("host", host);
 	PUT("port", o->port);
 	PUT("dbname", o->database);
@@ -104,7 +104,7 @@ static void start(struct session *s, const struct session_plan *plan,
 	PUT("sslmode", o->sslmode);
 	if (o->ca[0])
 		PUT("sslrootcert", o->ca);
-	PUT("application_name", plan->name);
+	PUT("application_name", spec->name);
 	PUT("options", options);
 	PUT("client_encoding", "UTF8");
 	/* A peer that vanished without a word. */
@@ -115,7 +115,7 @@ static void start(struct session *s, const struct session_plan *plan,
 	/* Of several, the first that answers may be a standby. */
 	if (strchr(o->host, ','))
 		PUT("target_session_attrs", "primary");
-	if (plan->kind == SESSION_REPLICATION)
+	if (spec->kind == SESSION_REPLICATION)
 		PUT("replication", "database");
 	keys[n] = values[n] = NULL;
 #undef PUT
@@ -276,11 +276,11 @@ static void ignore_notice(void *ctx, const PGresult *r)
 {
 }
 
-int pg_session_open_at(struct session *s, const struct session_plan *plan,
+int pg_session_open_at(struct session *s, const struct session_spec *spec,
 		       const struct session_host *at, struct err *e)
 {
-	*s = (struct session){.bell = plan->bell, .silent_ms = at->wait_ms};
-	start(s, plan, at->name);
+	*s = (struct session){.bell = spec->bell, .silent_ms = at->wait_ms};
+	start(s, spec, at->name);
 	int error = connect_wait(s, at->name, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
 	(void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
@@ -289,7 +289,7 @@ int pg_session_open_at(struct session *s, const struct session_plan *plan,
 				  PQerrorMessage(s->conn), e);
 	if (!error)
 		PQsetNoticeReceiver(s->conn, ignore_notice, NULL);
-	if (!error && plan->kind != SESSION_REPLICATION)
+	if (!error && spec->kind != SESSION_REPLICATION)
 		error = check_own(s, at->name, e);
 	if (!error)
 		error = set_encoding(s, e);
@@ -494,7 +494,7 @@ static int keep(struct session *s, const struct session_call *call,
 	for (*at = 0; *at < s->n_kept; (*at)++)
 		if (s->kept[*at] == call->sql)
 			return 0;
-	if (s->n_kept == SESSION_KEPT_MAX)
+	if (s->n_kept == SESSION_CACHED_MAX)
 		return 0;
 	name_kept(*at, name);
 	if (!PQsendPrepare(s->conn, name, call->sql, 0, NULL))
@@ -517,8 +517,8 @@ int pg_session_call(struct session *s, const struct session_call *call,
 	return collect(s, what, out, e);
 }
 
-int pg_session_call_kept(struct session *s, const struct session_call *call,
-			 PGresult **out, struct err *e)
+int pg_session_call_cached(struct session *s, const struct session_call *call,
+			   PGresult **out, struct err *e)
 {
 	char what[80], name[16];
 	size_t at;

@@ -17,12 +17,12 @@
 
 enum session_kind { SESSION_PLAIN, SESSION_REPLICATION };
 
-enum { SESSION_KEPT_MAX = 32 };
+enum { SESSION_CACHED_MAX = 32 };
 struct session {
 	PGconn *conn;
 	const struct wait_bell *bell; /* or NULL */
 	int64_t silent_ms;            /* the server may be silent so long */
-	const char *kept[SESSION_KEPT_MAX]; /* statements that are prepared */
+	const char *kept[SESSION_CACHED_MAX]; /* statements that are prepared */
 	size_t n_kept;
 	bool is_reference; /* a foreign key refused the last call */
 	/* What the server said of the last right that was missing, and of the
@@ -34,7 +34,7 @@ struct session {
 };
 
 /* name: what the server shows as application_name. */
-struct session_plan {
+struct session_spec {
 	const struct options *options;
 	const struct wait_bell *bell; /* or NULL */
 	enum session_kind kind;
@@ -48,14 +48,14 @@ struct session_plan {
 	bool keeps_zone;
 };
 /* With the primary, where the options name several hosts: primary.c. */
-int pg_session_open(struct session *s, const struct session_plan *plan,
+int pg_session_open(struct session *s, const struct session_spec *spec,
 		    struct err *e);
 /* With one of them, which has so long to let us in. */
 struct session_host {
 	const char *name;
 	int64_t wait_ms;
 };
-int pg_session_open_at(struct session *s, const struct session_plan *plan,
+int pg_session_open_at(struct session *s, const struct session_spec *spec,
 		       const struct session_host *at, struct err *e);
 void pg_session_close(struct session *s); /* zeroed: nothing to do */
 bool pg_session_is_open(const struct session *s);
@@ -72,10 +72,10 @@ int pg_session_call(struct session *s, const struct session_call *call,
 /* The same, where the text is a literal that is asked for one table after the
  * other: the server plans it once a session. Planning a look into the catalog
  * takes several times as long as the look. */
-int pg_session_call_kept(struct session *s, const struct session_call *call,
-			 PGresult **out, struct err *e);
+int pg_session_call_cached(struct session *s, const struct session_call *call,
+			   PGresult **out, struct err *e);
 /* Behind "deallocate all". */
-static inline void pg_session_forget_kept(struct session *s)
+static inline void pg_session_forget_cached(struct session *s)
 {
 	s->n_kept = 0;
 }

@@ -7,15 +7,15 @@
 #include "base/digest.h"
 #include "connectors/postgres/binary.h"
 
-struct planner {
+struct sorter {
 	const struct apply_handle *h;
 	struct arena *arena;
-	struct apply_plan *plan;
-	struct apply_planned *rows; /* as many as the group has */
+	struct sets *sets;
+	struct sets_row *rows; /* as many as the group has */
 	size_t n_rows;
-	struct apply_planned **keys; /* a table of hashes: the last of a key */
-	size_t n_keys;               /* a power of two */
-	size_t floor;                /* sets before it are closed */
+	struct sets_row **keys; /* a table of hashes: the last of a key */
+	size_t n_keys;          /* a power of two */
+	size_t floor;           /* sets before it are closed */
 };
 
 /* -- what a table allows ---------------------------------------------------
@@ -39,7 +39,7 @@ static bool is_exact_type(enum value_type type)
 	}
 }
 
-void pg_apply_plan_target(struct apply_target *t)
+void pg_apply_sets_target(struct apply_target *t)
 {
 	const Synod__Definition__Table *table = t->table->table;
 	size_t n_written = 0, n_fields = 0;
@@ -96,7 +96,7 @@ struct item {
 	const uint8_t *fields;
 };
 
-static void look_at_fields(struct planner *p, struct item *item)
+static void look_at_fields(struct sorter *p, struct item *item)
 {
 	size_t n = item->target->table->table->n_fields;
 
@@ -162,7 +162,7 @@ static bool is_set(const struct apply_row *row, size_t i)
 }
 
 /* What the second tells, and of the first what it does not. */
-static const struct apply_row *join(struct planner *p,
+static const struct apply_row *join(struct sorter *p,
 				    const struct apply_row *first,
 				    const struct apply_row *second,
 				    enum change_op op)
@@ -198,7 +198,7 @@ static bool is_whole(const struct item *item)
 /* The row that does what both do, or NULL. A PATCH is not joined with what
  * follows unless that is a PATCH, too: it is refused when its row is missing.
  */
-static const struct apply_row *net(struct planner *p, enum apply_op before,
+static const struct apply_row *net(struct sorter *p, enum apply_op before,
 				   const struct apply_row *first,
 				   const struct item *item)
 {
@@ -227,8 +227,7 @@ static const struct apply_row *net(struct planner *p, enum apply_op before,
 /* -- planning --------------------------------------------------------------
  */
 /* The place of the last row of this key; NULL there: none. */
-static struct apply_planned **find_key(struct planner *p,
-				       const struct apply_row *row)
+static struct sets_row **find_key(struct sorter *p, const struct apply_row *row)
 {
 	const struct change *c = &row->change;
 	uint64_t hash =
@@ -236,7 +235,7 @@ static struct apply_planned **find_key(struct planner *p,
 
 	for (size_t i = hash & (p->n_keys - 1);;
 	     i = (i + 1) & (p->n_keys - 1)) {
-		struct apply_planned *there = p->keys[i];
+		struct sets_row *there = p->keys[i];
 		if (!there ||
 		    (there->row->table->table->id == row->table->table->id &&
 		     bytes_compare(there->row->change.key, c->key) == 0))
@@ -244,11 +243,11 @@ static struct apply_planned **find_key(struct planner *p,
 	}
 }
 
-static size_t new_set(struct planner *p, const struct item *item)
+static size_t new_set(struct sorter *p, const struct item *item)
 {
-	size_t i = p->plan->n++;
+	size_t i = p->sets->n++;
 
-	p->plan->sets[i] =
+	p->sets->sets[i] =
 		(struct apply_set){.target = item->target,
 				   .op = item->op,
 				   .fields = item->fields,
@@ -258,26 +257,26 @@ static size_t new_set(struct planner *p, const struct item *item)
 }
 
 /* The set for the row, not before `floor`. */
-static size_t find_set(struct planner *p, const struct item *item, size_t floor)
+static size_t find_set(struct sorter *p, const struct item *item, size_t floor)
 {
-	struct apply_plan *plan = p->plan;
+	struct sets *sets = p->sets;
 
 	if (is_fixed(item->target, item->op)) {
 		/* It may follow its like and nothing else. */
 		struct apply_set *s =
-			plan->n > floor ? &plan->sets[plan->n - 1] : NULL;
+			sets->n > floor ? &sets->sets[sets->n - 1] : NULL;
 		size_t i = s && s->is_fixed && item->target->has_sets &&
 					   is_kind(s, item) && has_room(s)
-				   ? plan->n - 1
+				   ? sets->n - 1
 				   : new_set(p, item);
-		p->floor = plan->n;
+		p->floor = sets->n;
 		return i;
 	}
 	if (floor < p->floor)
 		floor = p->floor;
-	size_t last = plan->n > APPLY_SETS_BACK ? plan->n - APPLY_SETS_BACK : 0;
-	for (size_t i = plan->n; i > floor && i > last; i--) {
-		struct apply_set *s = &plan->sets[i - 1];
+	size_t last = sets->n > APPLY_SETS_BACK ? sets->n - APPLY_SETS_BACK : 0;
+	for (size_t i = sets->n; i > floor && i > last; i--) {
+		struct apply_set *s = &sets->sets[i - 1];
 		if (is_kind(s, item) && has_room(s))
 			return i - 1;
 		if (!may_pass(item, s))
@@ -291,15 +290,14 @@ static size_t weight(const struct apply_row *row)
 	return row->change.whole.len;
 }
 
-static struct apply_planned *add(struct planner *p, const struct item *item,
-				 size_t floor)
+static struct sets_row *add(struct sorter *p, const struct item *item,
+			    size_t floor)
 {
 	size_t i = find_set(p, item, floor);
-	struct apply_set *s = &p->plan->sets[i];
-	struct apply_planned *row = &p->rows[p->n_rows++];
+	struct apply_set *s = &p->sets->sets[i];
+	struct sets_row *row = &p->rows[p->n_rows++];
 
-	*row = (struct apply_planned){
-		.row = item->row, .set = i, .floor = floor};
+	*row = (struct sets_row){.row = item->row, .set = i, .floor = floor};
 	if (s->last)
 		s->last->next = row;
 	else
@@ -310,9 +308,9 @@ static struct apply_planned *add(struct planner *p, const struct item *item,
 	return row;
 }
 
-static void take_out(struct planner *p, struct apply_planned *row)
+static void take_out(struct sorter *p, struct sets_row *row)
 {
-	struct apply_set *s = &p->plan->sets[row->set];
+	struct apply_set *s = &p->sets->sets[row->set];
 
 	row->is_gone = true;
 	s->n--;
@@ -321,7 +319,7 @@ static void take_out(struct planner *p, struct apply_planned *row)
 
 /* Where nothing refers to the row, nobody looks on and it is told whole, it may
  * as well go and come again: many of them in one statement. */
-static void simplify(struct planner *p, struct item *item)
+static void simplify(struct sorter *p, struct item *item)
 {
 	const struct schema_table *t = &item->target->schema;
 	const struct change *c = &item->row->change;
@@ -338,17 +336,17 @@ static void simplify(struct planner *p, struct item *item)
 	item->op = APPLY_DELETE;
 }
 
-static void add_row(struct planner *p, struct item *item)
+static void add_row(struct sorter *p, struct item *item)
 {
 	simplify(p, item);
-	struct apply_planned **key = find_key(p, item->row), *before = *key;
+	struct sets_row **key = find_key(p, item->row), *before = *key;
 	size_t floor = before ? before->set + 1 : 0;
 	const struct apply_row *row = NULL;
 
 	look_at_fields(p, item);
 	if (before && before->set >= p->floor &&
 	    !is_fixed(item->target, item->op))
-		row = net(p, p->plan->sets[before->set].op, before->row, item);
+		row = net(p, p->sets->sets[before->set].op, before->row, item);
 	if (row) {
 		take_out(p, before);
 		floor = before->floor;
@@ -364,7 +362,7 @@ static void add_row(struct planner *p, struct item *item)
  * values. */
 struct ranked {
 	uint64_t rank[2];
-	struct apply_planned *row;
+	struct sets_row *row;
 };
 
 static uint64_t rank_of(const struct value *v)
@@ -408,14 +406,14 @@ static int by_rank(const void *a, const void *b)
 
 /* Rows that are neighbours in the index are found sooner one behind the other:
  * the pages on the way to them are still near the CPU. */
-static void sort_set(struct planner *p, struct apply_set *s)
+static void sort_set(struct sorter *p, struct apply_set *s)
 {
 	uint32_t n_fields = (uint32_t)s->target->table->table->n_fields;
 	struct ranked *rows = arena_alloc(p->arena, s->n * sizeof *rows);
 	struct value *key = arena_alloc(p->arena, (n_fields + 1) * sizeof *key);
 	size_t n = 0;
 
-	for (struct apply_planned *row = s->first; row; row = row->next) {
+	for (struct sets_row *row = s->first; row; row = row->next) {
 		if (row->is_gone)
 			continue;
 		int n_key =
@@ -444,13 +442,13 @@ bool pg_apply_set_copies(const struct apply_set *s)
 	return s->may_copy && s->n >= APPLY_COPY_ROWS_MIN;
 }
 
-int pg_apply_plan(struct apply_handle *h, const struct apply_group *g,
-		  struct apply_plan *out, struct err *e)
+int pg_sets_make(struct apply_handle *h, const struct apply_group *g,
+		 struct sets *out, struct err *e)
 {
-	struct planner p = {
-		.h = h, .arena = &h->arena, .plan = out, .n_keys = 16};
+	struct sorter p = {
+		.h = h, .arena = &h->arena, .sets = out, .n_keys = 16};
 
-	*out = (struct apply_plan){0};
+	*out = (struct sets){0};
 	if (g->n < APPLY_SET_ROWS_MIN)
 		return 0;
 	while (p.n_keys < 2 * g->n)

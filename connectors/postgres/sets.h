@@ -1,4 +1,4 @@
-/* Plan: the rows of a group as sets. A set has rows of one table, one operation
+/* Sets: the rows of a group, sorted. A set has rows of one table, one operation
  * and one choice of fields, each key once, and is written by one statement.
  * Written one after the other the sets leave the tables as the rows in order
  * do, if both succeed; when a set fails, the rows in order are what counts.
@@ -36,9 +36,9 @@ enum {
 /* Encoded changes of one statement. Beyond: another set. */
 #define APPLY_SET_BYTES ((size_t)1 << 20)
 
-struct apply_planned {
+struct sets_row {
 	const struct apply_row *row; /* of the group, or several in one */
-	struct apply_planned *next;
+	struct sets_row *next;
 	size_t set, floor; /* where it stands; not before this one */
 	bool is_gone;      /* another one has taken its place */
 };
@@ -47,13 +47,13 @@ struct apply_set {
 	struct apply_target *target;
 	enum apply_op op;
 	const uint8_t *fields; /* which are written: one byte a field */
-	struct apply_planned *first, *last;
+	struct sets_row *first, *last;
 	size_t n, n_bytes; /* without those that are gone */
 	bool is_fixed;     /* nothing passes it */
 	bool may_copy;     /* then it is as large as it likes */
 };
 
-struct apply_plan {
+struct sets {
 	struct apply_set *sets;
 	size_t n;
 	/* Rows of sets that are worth a statement. 0: write the rows in order.
@@ -66,9 +66,9 @@ bool pg_apply_set_pays(const struct apply_set *s);
 /* And is that a COPY? */
 bool pg_apply_set_copies(const struct apply_set *s);
 /* ERR_SCHEMA: a row of a table that the setup does not have. */
-int pg_apply_plan(struct apply_handle *h, const struct apply_group *g,
-		  struct apply_plan *out, struct err *e);
+int pg_sets_make(struct apply_handle *h, const struct apply_group *g,
+		 struct sets *out, struct err *e);
 /* What may be done with rows of the target, from its schema. */
-void pg_apply_plan_target(struct apply_target *t);
+void pg_apply_sets_target(struct apply_target *t);
 
 #endif

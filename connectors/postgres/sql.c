@@ -44,11 +44,11 @@ void pg_sql_path_add(struct sql *s, const char *schema, const char *name)
 	path_part(s, name);
 }
 
-void pg_sql_part(struct sql *s, const char *begin,
-		 const Synod__Definition__Side *side)
+void pg_sql_slice(struct sql *s, const char *begin,
+		  const Synod__Definition__Side *side)
 {
 	static const struct sql_dialect dialect = {'"', " and ", pg_sql_text,
 						   0};
 
-	sql_part(s, &dialect, begin, side);
+	sql_slice(s, &dialect, begin, side);
 }

@@ -11,9 +11,9 @@ void pg_sql_name(struct sql *s, const char *name);
 void pg_sql_text(struct sql *s, const char *text);
 /* "schema"."name"; schema may be NULL. */
 void pg_sql_table(struct sql *s, const char *schema, const char *name);
-/* As sql_part. */
-void pg_sql_part(struct sql *s, const char *begin,
-		 const Synod__Definition__Side *side);
+/* As sql_slice. */
+void pg_sql_slice(struct sql *s, const char *begin,
+		  const Synod__Definition__Side *side);
 
 /* The schemas in which extensions have made their types and operators, as a
  * search path. */

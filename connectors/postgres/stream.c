@@ -107,11 +107,11 @@ int pg_stream_branch(struct stream *s, uint32_t timeline,
 		       : 0;
 }
 
-int pg_stream_open(struct stream *s, const struct session_plan *plan,
+int pg_stream_open(struct stream *s, const struct session_spec *spec,
 		   struct stream_identity *out, struct err *e)
 {
 	*s = (struct stream){0};
-	int error = pg_session_open(&s->session, plan, e);
+	int error = pg_session_open(&s->session, spec, e);
 	if (!error)
 		error = identify(s, out, e);
 	if (error)
@@ -236,7 +236,7 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 	return 1;
 }
 
-void pg_stream_hold(struct stream *s)
+void pg_stream_unread(struct stream *s)
 {
 	s->is_held = true;
 }

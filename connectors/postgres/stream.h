@@ -32,7 +32,7 @@ struct stream_identity {
 };
 
 /* Connect; says who the server is. */
-int pg_stream_open(struct stream *s, const struct session_plan *plan,
+int pg_stream_open(struct stream *s, const struct session_spec *spec,
 		   struct stream_identity *out, struct err *e);
 /* What became of a timeline: out->branch_lsn. */
 int pg_stream_branch(struct stream *s, uint32_t timeline,
@@ -44,7 +44,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 /* 1: a frame, which stays until the next call; 0: none now. */
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e);
 /* The next call gives the same frame again. */
-void pg_stream_hold(struct stream *s);
+void pg_stream_unread(struct stream *s);
 /* Wait until there is something to read; as session_wait. */
 int pg_stream_wait(struct stream *s, int64_t wait_ms, struct err *e);
 /* The server may forget what ends at or before lsn. Told soon. */

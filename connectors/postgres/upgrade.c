@@ -13,10 +13,10 @@
 /* Among which one is looked for that has a row from before. */
 enum { UPGRADE_TABLES = 16, UPGRADE_ROWS = 1000 };
 
-int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
+int pg_upgrade_is_behind(struct session *s, const struct gap_spec *p,
 			 struct err *e)
 {
-	const struct publication_plan *plan = p->publication;
+	const struct publication_spec *spec = p->publication;
 	struct sql sql;
 
 	if (p->now->lsn < p->at->lsn)
@@ -31,11 +31,11 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
 		"'::xid)) and (false",
 		p->at->anchor.xid, p->at->anchor.xid);
 	/* Rows of a dump are younger than the cluster that it was read into. */
-	for (size_t i = 0; i < plan->n && i < UPGRADE_TABLES; i++) {
-		if (!plan->tables[i].can_select)
+	for (size_t i = 0; i < spec->n && i < UPGRADE_TABLES; i++) {
+		if (!spec->tables[i].can_select)
 			continue;
 		sql_add(&sql, " or exists (select from (select xmin from ");
-		pg_schema_rows(&plan->tables[i], &sql);
+		pg_schema_rows(&spec->tables[i], &sql);
 		sql_add(&sql, " limit %d) r where age(r.xmin) > u.age)",
 			UPGRADE_ROWS);
 	}

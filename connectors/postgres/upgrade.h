@@ -10,7 +10,7 @@
 
 /* 1: the server was made so of the one that the position is of, behind its last
  * transaction; 0: it was not, or nobody can tell. */
-int pg_upgrade_is_behind(struct session *s, const struct gap_plan *p,
+int pg_upgrade_is_behind(struct session *s, const struct gap_spec *p,
 			 struct err *e);
 
 #endif

@@ -90,7 +90,7 @@ int pg_watch_read(struct session *s, const struct watch_place *p,
 
 	snprintf(oid, sizeof oid, "%u", p->schema->oid);
 	const struct session_call call = {watchers_sql, 1, {oid}};
-	int error = pg_session_call_kept(s, &call, &r, e);
+	int error = pg_session_call_cached(s, &call, &r, e);
 	if (error)
 		return error;
 	size_t n = (size_t)PQntuples(r);

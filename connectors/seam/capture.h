@@ -111,8 +111,8 @@ struct connector_capture {
 	/* Whole transactions, echoes and parts of the load, about bytes_max of
 	 * them, into w. A transaction in which a checkpoint of ours moved is an
 	 * echo of that task and nothing else of it counts. One that is larger
-	 * than bytes_max is cut (change_part), and position then stands within
-	 * it. position (appended to an empty buf) is where the source
+	 * than bytes_max is cut (change_segment), and position then stands
+	 * within it. position (appended to an empty buf) is where the source
 	 * stands behind them. Waits up to wait_ms for the first. Nothing new: 0
 	 * with an unchanged w; a position without changes is worth proposing
 	 * (the source would keep too much otherwise). */

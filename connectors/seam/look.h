@@ -67,7 +67,7 @@ struct connector_finding {
 	/* The text with "..." for what is of this table alone: those of one
 	 * kind have one. */
 	const char *shape;
-	unsigned marks; /* enum finding_mark */
+	unsigned marks; /* enum finding_label */
 	/* A fact about the tables (connectors/references.h), or NULL.
 	 * needs_fact: nothing is wrong where each side that the table is
 	 * written to has it, too; else it is told for that, and not for a
@@ -78,7 +78,7 @@ struct connector_finding {
 	const char *lacks;
 };
 /* Of a repair. */
-enum finding_mark {
+enum finding_label {
 	/* It parts the numbers that sides give (connectors/numbers.h): at any
 	 * time, and again. */
 	FINDING_NUMBERS = 1,

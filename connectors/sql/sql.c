@@ -139,8 +139,8 @@ bool sql_parse_path(const char *text, char quote, struct arena *arena,
 	return true;
 }
 
-void sql_part(struct sql *s, const struct sql_dialect *d, const char *begin,
-	      const Synod__Definition__Side *side)
+void sql_slice(struct sql *s, const struct sql_dialect *d, const char *begin,
+	       const Synod__Definition__Side *side)
 {
 	struct arena arena;
 
@@ -153,10 +153,10 @@ void sql_part(struct sql *s, const struct sql_dialect *d, const char *begin,
 		sql_add(s, "%s", i ? d->and_word : begin);
 		sql_quote(s, c->column, d->name_quote);
 		sql_add(s, " = ");
-		if (d->bare_types & 1u << part_value(c).type)
-			sql_add(s, "%s", part_text(c, &arena));
+		if (d->bare_types & 1u << slice_value(c).type)
+			sql_add(s, "%s", slice_text(c, &arena));
 		else
-			d->text(s, part_text(c, &arena));
+			d->text(s, slice_text(c, &arena));
 	}
 	arena_free(&arena);
 }

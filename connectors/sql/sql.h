@@ -49,7 +49,7 @@ struct sql_dialect {
 };
 /* Appends `begin` and the condition that the rows of a side with constants meet
  * (connectors/slice.h); nothing where the side has no constant. */
-void sql_part(struct sql *s, const struct sql_dialect *d, const char *begin,
-	      const Synod__Definition__Side *side);
+void sql_slice(struct sql *s, const struct sql_dialect *d, const char *begin,
+	       const Synod__Definition__Side *side);
 
 #endif

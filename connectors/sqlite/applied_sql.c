@@ -188,7 +188,7 @@ void sqlite_applied_sql(struct sql *s, const struct applied *t,
 		if (kind == STATEMENT_DELETE)
 			where_key(s, t, t->n + 1);
 		else
-			sqlite_sql_part(s, " WHERE ", t->ct->side);
+			sqlite_sql_slice(s, " WHERE ", t->ct->side);
 		break;
 	case STATEMENT_HEIR:
 		CHECK(false);

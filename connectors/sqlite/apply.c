@@ -136,7 +136,7 @@ static int set_up(struct apply_handle *h, uint64_t *applied_index,
 	int rc = sqlite_db_begin(h->db, e);
 
 	if (rc == 0)
-		rc = sqlite_marks_create(h->db, e);
+		rc = sqlite_bookkeeping_create(h->db, e);
 	if (rc == 0)
 		rc = sqlite_checkpoint_take(h, applied_index, e);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++)
@@ -172,7 +172,7 @@ int sqlite_apply_open(const struct apply_setup *setup,
 	}
 	h->keys = mem_zero(n_fields_max, sizeof(*h->keys));
 	h->statements = map_new();
-	sqlite_marks_name(&h->target, h->mark);
+	sqlite_bookkeeping_name(&h->target, h->mark);
 	int rc = sqlite_writer_join(&setup->target, &h->seat, &h->db, e);
 	if (rc == 0)
 		rc = set_up(h, &index, e);

@@ -58,7 +58,7 @@ struct apply_handle {
 	struct writer_seat *seat;
 	struct db *db; /* within a turn of the seat */
 	struct connector_target target;
-	char mark[MARKS_NAME_MAX];
+	char mark[BOOKKEEPING_NAME_MAX];
 	uint32_t task_id;
 	uint64_t epoch;
 	const struct connector_table *setup_tables;
@@ -74,7 +74,7 @@ struct apply_handle {
 	struct value *keys;     /* room for the widest row */
 	/* See newer.c: the capture of this connection, and up to which record,
 	 * of which set-up, the log has what it gave. */
-	struct marks_capture capture; /* id 0: none yet */
+	struct bookkeeping_capture capture; /* id 0: none yet */
 	int64_t known, known_of;
 	bool may_mark;
 	sqlite3_stmt *newer;

@@ -4,7 +4,7 @@
 
 #include "base/rng.h"
 
-static const char schema[] = MARKS_STATE_SQL
+static const char schema[] = BOOKKEEPING_STATE_SQL
 	"CREATE TABLE IF NOT EXISTS \"_synod_checkpoint\"("
 	"cluster TEXT NOT NULL, task INTEGER NOT NULL, epoch INTEGER NOT NULL,"
 	" applied_index INTEGER NOT NULL, PRIMARY KEY (cluster, task))"
@@ -15,12 +15,12 @@ static const char schema[] = MARKS_STATE_SQL
 	" purged INTEGER NOT NULL DEFAULT 0,"
 	" generation INTEGER NOT NULL DEFAULT 0)";
 
-int sqlite_marks_create(struct db *db, struct err *e)
+int sqlite_bookkeeping_create(struct db *db, struct err *e)
 {
 	return sqlite_db_exec(db, schema, e);
 }
 
-int sqlite_marks_exist(struct db *db, bool *exist, struct err *e)
+int sqlite_bookkeeping_exist(struct db *db, bool *exist, struct err *e)
 {
 	int64_t n = 0;
 	int rc = sqlite_db_number(
@@ -35,20 +35,20 @@ int sqlite_marks_exist(struct db *db, bool *exist, struct err *e)
 	return rc;
 }
 
-void sqlite_marks_name(const struct connector_target *t,
-		       char name[MARKS_NAME_MAX])
+void sqlite_bookkeeping_name(const struct connector_target *t,
+			     char name[BOOKKEEPING_NAME_MAX])
 {
-	(void)snprintf(name, MARKS_NAME_MAX, "%.64s/%u", t->cluster,
+	(void)snprintf(name, BOOKKEEPING_NAME_MAX, "%.64s/%u", t->cluster,
 		       t->connection->id);
 }
 
-int sqlite_marks_find(struct db *db, const struct connector_target *t,
-		      struct marks_capture *out, struct err *e)
+int sqlite_bookkeeping_find(struct db *db, const struct connector_target *t,
+			    struct bookkeeping_capture *out, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	char name[MARKS_NAME_MAX];
+	char name[BOOKKEEPING_NAME_MAX];
 
-	sqlite_marks_name(t, name);
+	sqlite_bookkeeping_name(t, name);
 	int rc = sqlite_db_prepare(db,
 				   "SELECT id, incarnation, epoch FROM"
 				   " \"_synod_capture\" WHERE side = ?1",
@@ -60,7 +60,7 @@ int sqlite_marks_find(struct db *db, const struct connector_target *t,
 	if (rc == 0)
 		rc = err_set(e, ERR_NOTFOUND, "nothing is set up for %s", name);
 	if (rc == 1) {
-		*out = (struct marks_capture){
+		*out = (struct bookkeeping_capture){
 			.id = sqlite3_column_int64(stmt, 0),
 			.incarnation = sqlite3_column_int64(stmt, 1),
 			.epoch = (uint64_t)sqlite3_column_int64(stmt, 2)};
@@ -70,14 +70,15 @@ int sqlite_marks_find(struct db *db, const struct connector_target *t,
 	return rc;
 }
 
-int sqlite_marks_take(struct db *db, const struct connector_target *t,
-		      uint64_t epoch, struct marks_capture *out, struct err *e)
+int sqlite_bookkeeping_take(struct db *db, const struct connector_target *t,
+			    uint64_t epoch, struct bookkeeping_capture *out,
+			    struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	char name[MARKS_NAME_MAX];
+	char name[BOOKKEEPING_NAME_MAX];
 	uint64_t incarnation = 0;
 
-	sqlite_marks_name(t, name);
+	sqlite_bookkeeping_name(t, name);
 	rng_entropy(&incarnation, sizeof(incarnation));
 	int rc = sqlite_db_prepare(
 		db,
@@ -99,5 +100,5 @@ int sqlite_marks_take(struct db *db, const struct connector_target *t,
 			       "%s: a newer owner captures it (epoch above "
 			       "%llu)",
 			       name, (unsigned long long)epoch);
-	return sqlite_marks_find(db, t, out, e);
+	return sqlite_bookkeeping_find(db, t, out, e);
 }

@@ -67,7 +67,7 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 			 struct err *e)
 {
 	int64_t was = 0, before = 0, behind = 0;
-	struct marks_capture mark = {0};
+	struct bookkeeping_capture mark = {0};
 	int rc = read_version(h, &was, e);
 
 	if (rc == 0)
@@ -80,7 +80,8 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 	if (rc == 0)
 		rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
-		rc = sqlite_marks_take(&h->db, &h->target, h->epoch, &mark, e);
+		rc = sqlite_bookkeeping_take(&h->db, &h->target, h->epoch,
+					     &mark, e);
 	if (rc == 0 && mark.incarnation != h->mark.incarnation)
 		rc = err_set(e, ERR_NETWORK, "%s: our set-up was removed",
 			     h->db.options.path);
@@ -128,13 +129,13 @@ static int set_up(struct capture_handle *h, struct err *e)
 	int rc = sqlite_remade_count(h, &n, e);
 
 	if (rc == 0)
-		rc = sqlite_marks_create(&h->db, e);
+		rc = sqlite_bookkeeping_create(&h->db, e);
 
 	for (size_t i = 0; i < h->n_tables; i++)
 		list[i] = h->tables[i].ct;
 	if (rc == 0)
-		rc = sqlite_marks_take(&h->db, &h->target, h->epoch, &h->mark,
-				       e);
+		rc = sqlite_bookkeeping_take(&h->db, &h->target, h->epoch,
+					     &h->mark, e);
 	h->triggers.id = h->mark.id;
 	if (rc == 0)
 		rc = sqlite_triggers_prepare(&h->triggers, h->n_fields_max,

@@ -82,7 +82,7 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 	if (rc == 0)
 		rc = read_fields(t, table, arena, e);
 	return rc ? rc
-		  : sqlite_key_check(part_widen(&t->ct, 1, arena), table, e);
+		  : sqlite_key_check(slice_widen(&t->ct, 1, arena), table, e);
 }
 
 /* -- statements ------------------------------------------------------------
@@ -113,7 +113,7 @@ static void build(struct sql *s, const struct captured *t,
 	}
 	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->ct.side->table);
-	sqlite_sql_part(s, " WHERE ", t->ct.side);
+	sqlite_sql_slice(s, " WHERE ", t->ct.side);
 	if (which != CAPTURED_FIRST) {
 		sql_add(s, " %s (", t->ct.side->n_constants ? "AND" : "WHERE");
 		key_list(s, t, false);
@@ -178,7 +178,7 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 
 	sql_add(&s, "SELECT %s FROM ", is_exact ? "count(*)" : "max(rowid)");
 	sqlite_sql_name(&s, t->ct.side->table);
-	sqlite_sql_part(&s, " WHERE ", t->ct.side);
+	sqlite_sql_slice(&s, " WHERE ", t->ct.side);
 	/* Without a rowid, nothing cheap tells. */
 	if (sqlite_db_number(db, s.text, 0, &n, NULL) || n < 0)
 		n = 0;
@@ -249,7 +249,7 @@ void sqlite_captured_values(const struct captured *t, sqlite3_stmt *row,
 int sqlite_captured_holds(const struct captured *t, const struct value *values,
 			  struct err *e)
 {
-	int verdict = where_holds(&t->ct, values, t->n, e);
+	int verdict = where_is_met(&t->ct, values, t->n, e);
 
 	return verdict < 0 ? verdict : verdict == WHERE_TRUE;
 }

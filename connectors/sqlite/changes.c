@@ -46,7 +46,7 @@ struct reading {
 	int64_t stamp_max_us;
 	/* Where the open transaction began, to go back to. */
 	int64_t txn_seq, txn_at;
-	uint64_t txn_part_bytes;
+	uint64_t txn_segment_bytes;
 	bool is_full;
 };
 
@@ -85,12 +85,12 @@ static void cut(struct reading *x, const struct record *next)
 		change_abort(x->w);
 		x->p->seq = x->txn_seq;
 		x->p->at = x->txn_at;
-		x->p->part_bytes = x->txn_part_bytes;
+		x->p->part_bytes = x->txn_segment_bytes;
 		return;
 	}
 	x->p->part_bytes += change_writer_bytes(x->w);
 	if (x->p->part_bytes < CAPTURE_GROUP_BYTES || is_one_statement) {
-		change_part(x->w);
+		change_segment(x->w);
 		return;
 	}
 	log_event(LOG_WARN, "sqlite_group_cut", "seq=%lld bytes=%llu",
@@ -134,7 +134,7 @@ static void open_txn(struct reading *x, const struct record *r)
 		change_begin(x->w, TXN_LOCAL, stamp_us);
 		x->txn_seq = x->p->seq;
 		x->txn_at = x->p->at;
-		x->txn_part_bytes = x->p->part_bytes;
+		x->txn_segment_bytes = x->p->part_bytes;
 	}
 	if (x->w->stamp_us < stamp_us)
 		x->w->stamp_us = stamp_us; /* that of the last: the commit */
@@ -205,7 +205,7 @@ static int read_row(struct reading *x, struct captured *t,
 	x->n_told = image.n;
 	if (!image.is_whole && t->ct.is_two_way) {
 		/* It may be older than `where`: in doubt the row took part. */
-		rc = where_holds(&t->ct, h->values, t->n, e);
+		rc = where_is_met(&t->ct, h->values, t->n, e);
 		return rc < 0 ? rc : rc != WHERE_FALSE;
 	}
 	if (image.is_whole && !is_whole(t, h->values, image.n))
@@ -389,7 +389,7 @@ static void on_echo(struct reading *x, const struct record *r)
 	if (!has_room(x, r, 0))
 		return;
 	change_echo(x->w, (uint32_t)r->tab, index);
-	kept_list_add(&x->w->kept, (uint32_t)r->tab, index, mark);
+	omitted_list_add(&x->w->kept, (uint32_t)r->tab, index, mark);
 }
 
 /* Does the record belong to what is held? */

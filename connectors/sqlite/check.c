@@ -357,8 +357,8 @@ static int check_foreign(struct checking *x, const struct connector_table *ct,
 			 struct err *e)
 {
 	struct references found = {.arena = x->out->arena};
-	const struct foreign_plan plan = {x->db, x->place.tables, x->place.n};
-	int rc = sqlite_foreign_read(&plan, ct, &found, e);
+	const struct foreign_spec spec = {x->db, x->place.tables, x->place.n};
+	int rc = sqlite_foreign_read(&spec, ct, &found, e);
 
 	if (rc == 0)
 		references_check(&found, false, x->out);

@@ -38,17 +38,17 @@ static const char *guard(const struct check_place *x, const char *name,
 {
 	struct sql s = {0};
 
-	sql_add(&s, "BEGIN; " MARKS_STATE_SQL " DROP TRIGGER ");
+	sql_add(&s, "BEGIN; " BOOKKEEPING_STATE_SQL " DROP TRIGGER ");
 	sqlite_sql_name(&s, name);
 	sql_add(&s, "; ");
 	if (at->when.len)
 		sql_add(&s, "%.*sWHEN (%.*s) AND %s ",
 			(int)(at->when.at - text), text,
 			(int)(at->begin.at - at->when.at) - (int)at->when.len,
-			at->when.at + at->when.len, MARKS_CONDITION);
+			at->when.at + at->when.len, BOOKKEEPING_CONDITION);
 	else
 		sql_add(&s, "%.*sWHEN %s ", (int)(at->begin.at - text), text,
-			MARKS_CONDITION);
+			BOOKKEEPING_CONDITION);
 	sql_add(&s, "%s; COMMIT;", at->begin.at);
 	const char *out = arena_strdup(x->out->arena, s.text);
 	sql_free(&s);
@@ -79,7 +79,7 @@ static void tell(const struct check_place *x, const struct connector_table *ct,
 			x->out, false, table, NULL,
 			"trigger \"%s\" %s: make two of it, and give the "
 			"one that does the former WHEN %s",
-			name, does, MARKS_CONDITION);
+			name, does, BOOKKEEPING_CONDITION);
 	if (look.kind != TRIGGER_GUARD)
 		return;
 	connector_find(

@@ -35,7 +35,7 @@ static const char *text_of(sqlite3_stmt *stmt, int i, struct arena *arena)
 	return arena_strdup(arena, text ? text : "");
 }
 
-static struct reference *begin(const struct foreign_plan *p,
+static struct reference *begin(const struct foreign_spec *p,
 			       const struct connector_table *of,
 			       sqlite3_stmt *stmt, struct references *out)
 {
@@ -56,7 +56,7 @@ static struct reference *begin(const struct foreign_plan *p,
 	return r;
 }
 
-int sqlite_foreign_read(const struct foreign_plan *p,
+int sqlite_foreign_read(const struct foreign_spec *p,
 			const struct connector_table *of,
 			struct references *out, struct err *e)
 {
@@ -107,14 +107,14 @@ int sqlite_foreign_describe(struct db *db, const struct table *t,
 			    struct arena *arena, struct connector_schema *out,
 			    struct err *e)
 {
-	const struct foreign_plan plan = {.db = db};
+	const struct foreign_spec spec = {.db = db};
 	struct references found = {.arena = arena};
 	Synod__Definition__Side side;
 
 	synod__definition__side__init(&side);
 	side.table = (char *)(uintptr_t)t->name;
 	const struct connector_table of = {.side = &side};
-	int rc = sqlite_foreign_read(&plan, &of, &found, e);
+	int rc = sqlite_foreign_read(&spec, &of, &found, e);
 	sqlite_foreign_unique(t, NULL, &found);
 	/* Nobody may look at a side that ends here. */
 	for (size_t i = 0; i < found.n; i++)

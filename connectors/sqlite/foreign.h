@@ -7,13 +7,13 @@
 #include "connectors/sqlite/db.h"
 #include "connectors/sqlite/table.h"
 
-struct foreign_plan {
+struct foreign_spec {
 	struct db *db;
 	const struct connector_table *tables;
 	size_t n;
 };
 /* Those of the planned table are added. */
-int sqlite_foreign_read(const struct foreign_plan *p,
+int sqlite_foreign_read(const struct foreign_spec *p,
 			const struct connector_table *of,
 			struct references *out, struct err *e);
 /* What no two rows of the table have alike, beside its key; no parent. of: also

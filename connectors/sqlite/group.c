@@ -56,7 +56,7 @@ static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
 	struct apply_reject why = {0};
 	enum applied_fate fate = APPLIED_DONE;
 
-	if (!is_last && bonds_hold(x->bonds, row))
+	if (!is_last && bonds_block(x->bonds, row))
 		return 0;
 	int rc = sqlite_applied_row(x->h, &x->g->rows[row], &fate, &why, e);
 	if (rc)

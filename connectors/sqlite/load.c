@@ -128,10 +128,10 @@ bool sqlite_load_is_due(const struct captured *t, struct position *at)
 static void order_load(struct capture_handle *h)
 {
 	struct references found = {.arena = &h->arena};
-	const struct foreign_plan plan = {&h->db, h->setup.tables, h->n_tables};
+	const struct foreign_spec spec = {&h->db, h->setup.tables, h->n_tables};
 
 	for (size_t i = 0; i < h->n_tables; i++)
-		if (sqlite_foreign_read(&plan, &h->setup.tables[i], &found,
+		if (sqlite_foreign_read(&spec, &h->setup.tables[i], &found,
 					NULL))
 			break;
 	h->load_order = mem_zero(h->n_tables + 1, sizeof(*h->load_order));

@@ -77,7 +77,7 @@ static void put_end(struct sql *s, const struct applied *t, const char *order)
 	sql_add(s, " FROM ");
 	sqlite_sql_name(s, t->name);
 	sql_add(s, " AS t");
-	sqlite_sql_part(s, " WHERE ", t->ct->side);
+	sqlite_sql_slice(s, " WHERE ", t->ct->side);
 	sql_add(s, " ORDER BY ");
 	for (uint32_t i = 0; i < t->n_key; i++) {
 		sql_add(s, "%st.", i ? ", " : "");
@@ -139,7 +139,7 @@ int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
 	sqlite_sql_name(&sql, t->name);
 	sql_add(&sql, " AS t");
-	sqlite_sql_part(&sql, " WHERE ", t->ct->side);
+	sqlite_sql_slice(&sql, " WHERE ", t->ct->side);
 	sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)

@@ -22,7 +22,7 @@ static int find_capture(struct apply_handle *h, struct err *e)
 
 	if (h->capture.id || !h->may_mark)
 		return 0;
-	int rc = sqlite_marks_find(h->db, &h->target, &h->capture, &none);
+	int rc = sqlite_bookkeeping_find(h->db, &h->target, &h->capture, &none);
 	return rc == ERR_NOTFOUND || rc == 0 ? 0
 					     : err_set(e, rc, "%s", none.text);
 }

@@ -9,9 +9,9 @@
 static int read_table(struct apply_handle *h, const struct connector_table *of,
 		      struct references *out, struct err *e)
 {
-	const struct foreign_plan plan = {h->db, h->setup_tables, h->n_tables};
+	const struct foreign_spec spec = {h->db, h->setup_tables, h->n_tables};
 	struct table table;
-	int rc = sqlite_foreign_read(&plan, of, out, e);
+	int rc = sqlite_foreign_read(&spec, of, out, e);
 
 	if (rc == 0)
 		rc = sqlite_table_read(h->db, of->side->table, &h->arena,

@@ -11,11 +11,11 @@ void sqlite_sql_literal(struct sql *s, const char *text)
 }
 
 /* A column without affinity tells a number from its text. */
-void sqlite_sql_part(struct sql *s, const char *begin,
-		     const Synod__Definition__Side *side)
+void sqlite_sql_slice(struct sql *s, const char *begin,
+		      const Synod__Definition__Side *side)
 {
 	static const struct sql_dialect dialect = {
 		'"', " AND ", sqlite_sql_literal, 1u << VALUE_INT64};
 
-	sql_part(s, &dialect, begin, side);
+	sql_slice(s, &dialect, begin, side);
 }

@@ -7,8 +7,8 @@
 
 void sqlite_sql_name(struct sql *s, const char *name);    /* "a ""b""" */
 void sqlite_sql_literal(struct sql *s, const char *text); /* 'it''s' */
-/* As sql_part. */
-void sqlite_sql_part(struct sql *s, const char *begin,
-		     const Synod__Definition__Side *side);
+/* As sql_slice. */
+void sqlite_sql_slice(struct sql *s, const char *begin,
+		      const Synod__Definition__Side *side);
 
 #endif

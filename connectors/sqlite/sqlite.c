@@ -193,8 +193,8 @@ static int forget_checkpoint(struct db *db, const struct connector_target *t,
 static int forget_capture(struct db *db, const struct connector_target *t,
 			  struct err *e)
 {
-	struct marks_capture mark;
-	int rc = sqlite_marks_find(db, t, &mark, e);
+	struct bookkeeping_capture mark;
+	int rc = sqlite_bookkeeping_find(db, t, &mark, e);
 
 	if (rc == ERR_NOTFOUND)
 		return 0;
@@ -250,7 +250,7 @@ static int forget(const struct connector_target *t, uint32_t task_id,
 		return rc;
 	rc = sqlite_db_begin(&db, e);
 	if (rc == 0)
-		rc = sqlite_marks_exist(&db, &exist, e);
+		rc = sqlite_bookkeeping_exist(&db, &exist, e);
 	if (rc == 0 && exist) {
 		rc = task_kind(task_id) == TASK_CAPTURE
 			     ? forget_capture(&db, t, e)
@@ -271,7 +271,7 @@ const struct connector connector_sqlite = {
 	.traits = {.has_transactions = true,
 		   .keeps_checkpoint = true,
 		   .tells_cascades = true,
-		   .merges_txns = true,
+		   .joins_txns = true,
 		   .is_on_one_host = true},
 	.options = sqlite_options_list,
 	.test = test,

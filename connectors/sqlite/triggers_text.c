@@ -168,9 +168,9 @@ static void record(struct sql *s, const struct maker *m, enum triggers_op op,
 
 static void head(struct sql *s, const struct maker *m, const char *event)
 {
-	char side[MARKS_NAME_MAX];
+	char side[BOOKKEEPING_NAME_MAX];
 
-	sqlite_marks_name(m->g->target, side);
+	sqlite_bookkeeping_name(m->g->target, side);
 	sql_add(s, " %s ON ", event);
 	sqlite_sql_name(s, m->table->name);
 	sql_add(s, " WHEN (SELECT applying FROM \"_synod_state\") IS NOT ");

@@ -75,7 +75,7 @@ int healing_row(const struct connector_table *t, struct bytes key,
 		struct err *e)
 {
 	uint32_t n = (uint32_t)t->table->n_fields;
-	int where = values ? where_holds(t, values, n, e) : WHERE_FALSE;
+	int where = values ? where_is_met(t, values, n, e) : WHERE_FALSE;
 	bool is_in = where == WHERE_TRUE;
 
 	if (where < 0)

@@ -129,7 +129,7 @@ static int begin_table(struct comparison *c, size_t *at, struct compared *t)
 	const struct catalog_table *table;
 
 	while ((table = catalog_at(c->view->catalog, (*at)++))) {
-		const struct differ_plan plan = {.spec = &c->spec,
+		const struct differ_spec plan = {.spec = &c->spec,
 						 .ports = &c->ports,
 						 .table = table,
 						 .report = &c->report};

@@ -84,7 +84,7 @@ static int test(struct connection_job *j, const struct connector *c,
 	const struct connector_table *tables = tables_of(j, &n);
 	j->findings.arena = &j->arena;
 	/* The log-in went well: that is an answer, too. */
-	if (c->check(target, part_widen(tables, n, &j->arena), n, &j->findings,
+	if (c->check(target, slice_widen(tables, n, &j->arena), n, &j->findings,
 		     &why))
 		connector_find(&j->findings, true, NULL, NULL,
 			       "it could not be looked through: %s", why.text);

@@ -30,7 +30,7 @@ struct seen {
 };
 
 struct differ {
-	struct differ_plan plan;
+	struct differ_spec spec;
 	struct compare_sides sides;
 	struct compare *compare;
 	/* Given by the comparison, and not looked at yet. */
@@ -52,7 +52,7 @@ struct differ {
 /* -- the plan of the comparison -------------------------------------------- */
 static uint64_t plan_mark(void *ctx)
 {
-	const struct task_ports *p = ((struct differ *)ctx)->plan.ports;
+	const struct task_ports *p = ((struct differ *)ctx)->spec.ports;
 
 	return p->decided(p->ctx);
 }
@@ -60,14 +60,14 @@ static uint64_t plan_mark(void *ctx)
 static bool plan_has_arrived(void *ctx, uint64_t mark)
 {
 	const struct differ *d = ctx;
-	const struct task_ports *p = d->plan.ports;
+	const struct task_ports *p = d->spec.ports;
 
-	return p->arrived(p->ctx, d->plan.table->sync->id) >= mark;
+	return p->arrived(p->ctx, d->spec.table->sync->id) >= mark;
 }
 
 static int64_t plan_now_us(void *ctx)
 {
-	const struct task_ports *p = ((struct differ *)ctx)->plan.ports;
+	const struct task_ports *p = ((struct differ *)ctx)->spec.ports;
 
 	return p->now_us(p->ctx);
 }
@@ -78,24 +78,24 @@ static void plan_alike(void *ctx, size_t side, struct reader_row *row)
 }
 
 /* -- life ------------------------------------------------------------------ */
-int differ_new(const struct differ_plan *plan, struct differ **out,
+int differ_new(const struct differ_spec *spec, struct differ **out,
 	       struct err *e)
 {
 	struct differ *d = mem_zero(1, sizeof *d);
 
-	d->plan = *plan;
+	d->spec = *spec;
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
 	arena_init(&d->arena, 65536);
-	int rc = compare_sides_open_table(&d->sides, plan->spec, plan->ports,
-					  plan->table, e);
+	int rc = compare_sides_open_table(&d->sides, spec->spec, spec->ports,
+					  spec->table, e);
 	if (rc) {
 		differ_free(d);
 		return rc;
 	}
-	const struct compare_plan to = {
+	const struct compare_spec to = {
 		.sides = d->sides.list,
 		.n_sides = d->sides.n,
-		.folder = plan->spec->scratch,
+		.folder = spec->spec->scratch,
 		.ctx = d,
 		.mark = plan_mark,
 		.has_arrived = plan_has_arrived,
@@ -142,7 +142,7 @@ static void set_open(struct differ *d, struct reader_handle *h)
 static void take_values(struct differ *d, const struct reader_row *row,
 			const struct reader_row *alike, struct seen *out)
 {
-	const Synod__Definition__Table *t = d->plan.table->table;
+	const Synod__Definition__Table *t = d->spec.table->table;
 	size_t n = row->n_values < t->n_fields ? row->n_values : t->n_fields;
 	uint64_t *digests = arena_alloc(&d->arena, (n + 1) * sizeof *digests);
 	const char **texts = arena_alloc(&d->arena, (n + 1) * sizeof *texts);
@@ -217,7 +217,7 @@ static const char *name_of(const struct differ *d, size_t side)
 
 static void *list_of(struct differ *d, size_t n)
 {
-	return arena_alloc(&d->plan.report->arena, (n + 1) * sizeof(void *));
+	return arena_alloc(&d->spec.report->arena, (n + 1) * sizeof(void *));
 }
 
 /* Where the first side has the row, the others must, whatever their `where`
@@ -232,7 +232,7 @@ static bool has(const struct seen *row, size_t side)
 static void tell_field(struct differ *d, const struct seen *row, size_t field,
 		       Synod__Admin__CompareRow *out)
 {
-	struct arena *arena = &d->plan.report->arena;
+	struct arena *arena = &d->spec.report->arena;
 	const struct seen *one = NULL;
 	bool differs = false;
 
@@ -246,7 +246,7 @@ static void tell_field(struct differ *d, const struct seen *row, size_t field,
 		return;
 	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
 	synod__admin__compare_field__init(f);
-	f->name = command_text(admin_field(arena, d->plan.table, field));
+	f->name = command_text(admin_field(arena, d->spec.table, field));
 	f->values = list_of(d, d->sides.n);
 	for (size_t i = 0; i < d->sides.n; i++) {
 		char text[TEXT_MAX + LIMIT_NAME_BYTES + 4];
@@ -264,7 +264,7 @@ static void tell_field(struct differ *d, const struct seen *row, size_t field,
 static void tell_strays(struct differ *d, const struct seen *row,
 			Synod__Admin__CompareRow *out)
 {
-	struct arena *arena = &d->plan.report->arena;
+	struct arena *arena = &d->spec.report->arena;
 	Synod__Admin__CompareField *f = arena_alloc(arena, sizeof *f);
 	char text[LIMIT_NAME_BYTES + 32];
 
@@ -283,8 +283,8 @@ static void tell_strays(struct differ *d, const struct seen *row,
 
 static void tell(struct differ *d, struct bytes key, const struct seen *row)
 {
-	struct differ_report *r = d->plan.report;
-	const struct catalog_table *t = d->plan.table;
+	struct differ_report *r = d->spec.report;
+	const struct catalog_table *t = d->spec.table;
 	Synod__Admin__CompareRow *out = arena_alloc(&r->arena, sizeof *out);
 	connection_set foreign = 0;
 
@@ -328,7 +328,7 @@ static void judge(struct differ *d)
 		compare_parts(cells, d->sides.list, d->sides.n);
 		if (!compare_differs(cells, d->sides.n, &d->sides.tables[0]))
 			d->n_equal++;
-		else if (room_of(d->plan.report))
+		else if (room_of(d->spec.report))
 			tell(d, d->keys[d->at + i], row);
 	}
 }
@@ -343,7 +343,7 @@ static int fail(struct differ *d, size_t side, struct err *e)
 /* The next few; what the report has no room for is counted as it is. */
 static int look(struct differ *d, struct err *e)
 {
-	size_t room = room_of(d->plan.report), left = d->n_keys - d->at;
+	size_t room = room_of(d->spec.report), left = d->n_keys - d->at;
 
 	if (room == 0) {
 		d->at = d->n_keys;
@@ -397,7 +397,7 @@ void differ_progress(const struct differ *d, uint64_t *n_read,
 
 void differ_result(struct differ *d, Synod__Admin__CompareTable *out)
 {
-	struct arena *arena = &d->plan.report->arena;
+	struct arena *arena = &d->spec.report->arena;
 	struct compare_figures f;
 
 	compare_figures_of(d->compare, &f);

@@ -27,7 +27,7 @@ struct differ_report {
 	size_t n, max; /* room for max of them */
 };
 
-struct differ_plan {
+struct differ_spec {
 	/* As of a task; connector and connection are found here. */
 	const struct task_spec *spec;
 	/* connector, decided, arrived and now_us. */
@@ -39,7 +39,7 @@ struct differ_plan {
 struct differ;
 
 /* Borrows what the plan points to. ERR_INVALID: it cannot be compared. */
-int differ_new(const struct differ_plan *plan, struct differ **out,
+int differ_new(const struct differ_spec *spec, struct differ **out,
 	       struct err *e);
 void differ_free(struct differ *d); /* NULL is allowed */
 /* 1: go on, after *wait_us; 0: that was all of it. An error names the

@@ -94,13 +94,13 @@ static struct member *member_named(struct members *m, const char *name)
 static const char *refuse_move(struct admin *admin, const struct task *task,
 			       const struct member *to)
 {
-	struct planner_node nodes[LIMIT_NODES];
-	struct planner_input in;
+	struct placement_node nodes[LIMIT_NODES];
+	struct placement_input in;
 
 	if (!admin->ground->replica)
 		return "this node waits for the others";
 	in = plan_input(admin->run, nodes);
-	return planner_refuse_move(&in, task->id, to->facts.id);
+	return placement_refuse_move(&in, task->id, to->facts.id);
 }
 
 void admin_move(struct admin *admin, struct door_request *request,

@@ -107,7 +107,7 @@ static int ask(struct ctl *c, uint64_t after, uint32_t wait_ms,
 	return 0;
 }
 
-int events_read(struct ctl *c, struct events_kept *k,
+int events_read(struct ctl *c, struct events_retained *k,
 		struct link_answer *failed)
 {
 	size_t max = sizeof(k->answers) / sizeof(k->answers[0]);
@@ -129,14 +129,14 @@ int events_read(struct ctl *c, struct events_kept *k,
 	return 0;
 }
 
-void events_clear(struct events_kept *k)
+void events_clear(struct events_retained *k)
 {
 	for (size_t i = 0; i < k->n_answers; i++)
 		link_answer_clear(&k->answers[i]);
 	k->n_answers = 0;
 }
 
-static void show_last(struct ctl *c, const struct events_kept *k)
+static void show_last(struct ctl *c, const struct events_retained *k)
 {
 	size_t n = 0;
 	for (size_t i = 0; i < k->n_answers; i++) {
@@ -183,7 +183,7 @@ static int follow(struct ctl *c, uint64_t last, struct stop *stop,
 
 static int run_all(struct ctl *c, struct stop *stop)
 {
-	struct events_kept *k = mem_zero(1, sizeof *k);
+	struct events_retained *k = mem_zero(1, sizeof *k);
 	struct link_answer failed = {0};
 	int rc = events_read(c, k, &failed);
 	if (rc == 0)

@@ -5,7 +5,7 @@
 #include "node/ctl/ctl.h"
 
 /* The nodes keep LIMIT_EVENTS of them: a few answers hold them all. */
-struct events_kept {
+struct events_retained {
 	struct link_answer answers[LIMIT_EVENTS / LIMIT_TAIL_ENTRIES + 2];
 	size_t n_answers, n_events;
 	uint64_t last_index;
@@ -13,8 +13,8 @@ struct events_kept {
 
 /* All of them, oldest first. 0, or an error, and failed says which. Clear in
  * any case. */
-int events_read(struct ctl *c, struct events_kept *k,
+int events_read(struct ctl *c, struct events_retained *k,
 		struct link_answer *failed);
-void events_clear(struct events_kept *k);
+void events_clear(struct events_retained *k);
 
 #endif

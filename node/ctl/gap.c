@@ -25,7 +25,7 @@ struct gap {
 };
 
 struct gaps {
-	struct events_kept kept;
+	struct events_retained kept;
 	struct gap *list; /* oldest first */
 	size_t n;
 };

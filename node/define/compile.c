@@ -289,7 +289,7 @@ static bool has_table(const Synod__Definition__Sync *s, uint32_t id)
 /* True: it goes on under its id. */
 static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t,
-			 const struct grow_plan *plan)
+			 const struct grow_spec *plan)
 {
 	static char none[] = "";
 
@@ -321,7 +321,7 @@ static bool has_new_field(const Synod__Definition__Table *was,
  * changes that were not read yet. So it keeps its own also where fields only
  * go. */
 static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
-			 Synod__Definition__Table *t, struct grow_plan plan)
+			 Synod__Definition__Table *t, struct grow_spec plan)
 {
 	plan.may_retire = plan.may_filter && !has_new_field(was, t);
 	return compile_grow(c->arena, was, t, &plan);
@@ -332,7 +332,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 		    const Synod__Definition__Sync *new,
 		    Synod__Definition__Table *t)
 {
-	const struct grow_plan plan = {
+	const struct grow_spec plan = {
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
 		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,

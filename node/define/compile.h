@@ -262,7 +262,7 @@ const struct connector_column *
 compile_find_column(const struct connector_schema *schema, const char *name);
 
 /* -- grow.c --------------------------------------------------------- */
-struct grow_plan {
+struct grow_spec {
 	/* Connections that have something of the new fields to tell; 0: all.
 	 */
 	connection_set givers;
@@ -285,7 +285,7 @@ bool compile_is_same(const Synod__Definition__Field *was,
  * where rows have to be brought over for a new field or a new side. False: it
  * is another one; t is as it was. */
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
-		  Synod__Definition__Table *t, const struct grow_plan *plan);
+		  Synod__Definition__Table *t, const struct grow_spec *plan);
 
 /* -- condition.c ---------------------------------------------------- */
 /* The conditions of the text become those of the sides. False: problems say

@@ -212,7 +212,7 @@ static const char *refusal(const struct table_work *w,
 	if (w->c->env->level < LEVEL_SITES)
 		return "a constant needs a cluster whose nodes are all "
 		       "upgraded";
-	if (part_constant(part, c->column))
+	if (slice_constant(part, c->column))
 		return "the column has two constants";
 	_Static_assert(LIMIT_CONSTANTS == 4, "as the text says");
 	if (part->n_constants == LIMIT_CONSTANTS)
@@ -306,7 +306,7 @@ bool table_take_constants(struct table_work *w, size_t side)
 				w->c->arena, LIMIT_CONSTANTS * sizeof c);
 		insert(&s->part, c);
 	}
-	part_hide(&s->part, &s->schema, w->c->arena);
+	slice_hide(&s->part, &s->schema, w->c->arena);
 	return is_whole && find_unique(w, s);
 }
 

@@ -80,7 +80,7 @@ static void name_part(struct arena *arena, const Synod__Definition__Side *into,
 	for (size_t i = 0; i < into->n_constants && into->constants[i]->is_key;
 	     i++)
 		line_put(&l, "%s = '%s';", into->constants[i]->column,
-			 part_text(into->constants[i], arena));
+			 slice_text(into->constants[i], arena));
 	if (l.len == 0)
 		return;
 	copy->source_id = into->connection_id;

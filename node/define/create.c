@@ -244,7 +244,7 @@ static bool find_synced(const struct compile_lack *l, struct reference *r)
 			return false;
 	}
 	r->parent_name = into->side->table;
-	return part_refer(&l->part, into->side, r);
+	return slice_refer(&l->part, into->side, r);
 }
 
 /* The one that is made there, too; NULL: none is. */
@@ -276,7 +276,7 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 			return false;
 	/* What is unique at a source is so in its part. */
 	if (!of->parent_name)
-		return part_refer(&l->part, &l->part, out);
+		return slice_refer(&l->part, &l->part, out);
 	*parent = find_lack(c, l, of->parent_name);
 	if (!*parent)
 		return find_synced(l, out);
@@ -285,7 +285,7 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 		if (!(out->parent_columns[i] =
 			      renamed(*parent, of->parent_columns[i])))
 			return false;
-	return part_refer(&l->part, &(*parent)->part, out);
+	return slice_refer(&l->part, &(*parent)->part, out);
 }
 
 /* -- the statements -------------------------------------------------------- */

@@ -326,7 +326,7 @@ static void leave_news(const struct evolve *v, Synod__Definition__Table *t)
 }
 
 static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
-		       struct grow_plan *plan)
+		       struct grow_spec *plan)
 {
 	plan->is_told = take_new_fields(v, t);
 	if (!v->follows) {
@@ -341,7 +341,7 @@ static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
 int evolve_compile(struct evolve *v, struct err *e)
 {
 	const Synod__Definition__Initial *initial = v->sync->initial;
-	struct grow_plan plan = {
+	struct grow_spec plan = {
 		.authority_id = initial ? initial->authority_id : 0,
 		.is_load_off = initial && initial->is_off,
 		.may_retire = v->follows || v->ask->goal == EVOLVE_APPROVE,

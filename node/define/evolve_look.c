@@ -46,7 +46,7 @@ static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 				    &s->schema, e);
 	if (rc)
 		return err_wrap(e, s->connection->name);
-	part_hide(s->was, &s->schema, &v->out->arena);
+	slice_hide(s->was, &s->schema, &v->out->arena);
 	return 0;
 }
 

@@ -207,7 +207,7 @@ static bool holds_otherwise(const Synod__Definition__Table *was,
 
 static void raise_loads(const Synod__Definition__Table *was,
 			Synod__Definition__Table *t,
-			const struct grow_plan *plan)
+			const struct grow_spec *plan)
 {
 	bool has_fields = t->n_fields > was->n_fields && !plan->is_told;
 	connection_set givers =
@@ -270,7 +270,7 @@ static void forget_retired(Synod__Definition__Table *t, size_t n)
 }
 
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
-		  Synod__Definition__Table *t, const struct grow_plan *plan)
+		  Synod__Definition__Table *t, const struct grow_spec *plan)
 {
 	size_t n = t->n_fields, cap = n + was->n_fields + 1;
 	size_t *to = arena_alloc(arena, cap * sizeof(to[0]));

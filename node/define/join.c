@@ -240,7 +240,7 @@ static Synod__Definition__Table **find_heir(Synod__Definition__Sync *from,
 static bool inherit(struct join *j, const Synod__Definition__Table *was,
 		    Synod__Definition__Table *t)
 {
-	const struct grow_plan plan = {.is_told = true};
+	const struct grow_spec plan = {.is_told = true};
 
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i]->former = was->sides[i]->table;

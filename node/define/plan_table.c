@@ -328,10 +328,10 @@ static void put_left(struct line *l, const Synod__Definition__Table *a,
 			const Synod__Definition__Constant *c =
 				was->constants[j];
 			const Synod__Definition__Constant *now =
-				part_constant(s, c->column);
-			const char *text = part_text(c, arena);
+				slice_constant(s, c->column);
+			const char *text = slice_text(c, arena);
 			if (c->is_key &&
-			    (!now || strcmp(text, part_text(now, arena)) != 0))
+			    (!now || strcmp(text, slice_text(now, arena)) != 0))
 				line_put(l,
 					 "%srows with %s = %s stay as they are",
 					 l->len > 0 ? ", " : "", c->column,

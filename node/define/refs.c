@@ -79,7 +79,7 @@ static const char *missing_key(const struct compile *c,
 		r.parent_columns[i] =
 			parent->side->columns[f->parent_fields[i]];
 	}
-	if (!part_refer(child->side, parent->side, &r))
+	if (!slice_refer(child->side, parent->side, &r))
 		return NULL;
 	return create_reference(k->connector, child->side->table, &r, c->arena);
 }

@@ -33,7 +33,7 @@ static int ask(const struct rounds *r, const struct connector_table *tables,
 				.arena = c->arena,
 				.node = r->k->node};
 
-	tables = part_widen(tables, n, c->arena);
+	tables = slice_widen(tables, n, c->arena);
 	return r->k->node ? errand_check(&errand, tables, n, out, e)
 			  : r->k->connector->check(&target, tables, n, out, e);
 }

@@ -39,7 +39,7 @@ void table_report_column(struct table_work *w, const struct table_side *s,
 			 const char *name, struct config_place place)
 {
 	struct config_nearest near = config_nearest_init(name);
-	if (part_constant(&s->part, name)) {
+	if (slice_constant(&s->part, name)) {
 		table_report(w, place, PROBLEM_CONFLICT,
 			     "the column has a constant, and is no field");
 		return;

@@ -40,7 +40,7 @@ void use_take_constants(struct use *u, const Synod__Definition__Side *side,
 	for (size_t i = 0; i < side->n_constants; i++) {
 		const Synod__Definition__Constant *c = side->constants[i];
 
-		list[i] = (struct use_constant){c->column, part_text(c, arena),
+		list[i] = (struct use_constant){c->column, slice_text(c, arena),
 						c->is_key};
 	}
 	u->constants = list;

@@ -28,7 +28,7 @@ enum node_phase {
 /* Proposals of the node itself carry such tags; the rest are the door's. */
 #define NODE_TAG_OWN ((uint64_t)1 << 63)
 
-/* Those of tasks, of the planner, of people's commands. */
+/* Those of tasks, of the placement, of people's commands. */
 #define NODE_TAG_TASK ((uint64_t)1 << 62)
 #define NODE_TAG_PLAN ((uint64_t)1 << 61)
 #define NODE_TAG_ADMIN ((uint64_t)1 << 60)

@@ -1,6 +1,6 @@
 /* View: who shall run what, as of one decided entry: tasks and catalog, counted
  * and immutable. The state thread makes one when they change; the loop, the
- * planner and the tasks' threads read it without a lock for as long as they
+ * placement and the tasks' threads read it without a lock for as long as they
  * hold a reference.
  *
  * Several views share a catalog that did not change between them. */

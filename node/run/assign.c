@@ -52,7 +52,7 @@ static bool is_well(struct running *run, struct member *m)
 
 static int by_id(const void *a, const void *b)
 {
-	const struct planner_node *x = a, *y = b;
+	const struct placement_node *x = a, *y = b;
 
 	return (x->id > y->id) - (x->id < y->id);
 }
@@ -70,12 +70,13 @@ static int64_t last_assigned_us(const struct running *run)
 	return last;
 }
 
-struct planner_input plan_input(struct running *run, struct planner_node *nodes)
+struct placement_input plan_input(struct running *run,
+				  struct placement_node *nodes)
 {
 	struct members *m = &run->ground->members;
 
 	for (size_t i = 0; i < m->n; i++) {
-		nodes[i] = (struct planner_node){
+		nodes[i] = (struct placement_node){
 			.id = m->list[i].facts.id,
 			.is_well = is_well(run, &m->list[i]),
 			.has_log = has_log(run, m->list[i].facts.id),
@@ -83,7 +84,7 @@ struct planner_input plan_input(struct running *run, struct planner_node *nodes)
 		};
 	}
 	qsort(nodes, m->n, sizeof(nodes[0]), by_id);
-	return (struct planner_input){
+	return (struct placement_input){
 		.tasks = &run->runner.view->tasks,
 		.nodes = nodes,
 		.n_nodes = m->n,
@@ -190,7 +191,7 @@ static void end_loss(struct running *run, struct assign_loss *l)
 /* -- proposals --------------------------------------------------------------
  */
 static bool is_proposed(const struct assigner *p,
-			const struct planner_move *move)
+			const struct placement_move *move)
 {
 	for (size_t i = 0; p->n_used && i < LIMIT_TASKS; i++) {
 		const struct assign_move *m = &p->moves[i];
@@ -210,7 +211,8 @@ static struct assign_move *take_place(struct assigner *p)
 	return NULL;
 }
 
-static int propose_assign(struct running *run, const struct planner_move *move,
+static int propose_assign(struct running *run,
+			  const struct placement_move *move,
 			  const struct assign_loss *loss, uint64_t tag)
 {
 	Synod__Command__Assign body;
@@ -241,12 +243,12 @@ static bool is_leaving_move(const struct running *run, const struct task *t)
 	       t->node_id == run->ground->config.id;
 }
 
-static void propose(struct running *run, const struct planner_move *move)
+static void propose(struct running *run, const struct placement_move *move)
 {
 	struct assigner *p = &run->assigner;
 	const struct task *t =
 		tasks_find(&run->runner.view->tasks, move->task_id);
-	struct planner_move told = *move;
+	struct placement_move told = *move;
 	struct assign_loss *loss = NULL;
 
 	if (is_proposed(p, move))
@@ -354,7 +356,7 @@ int64_t assign_turn(struct running *run, unsigned changed)
 {
 	struct assigner *p = &run->assigner;
 	int64_t now_us = ground_now_us(run->ground);
-	struct planner_node nodes[LIMIT_NODES];
+	struct placement_node nodes[LIMIT_NODES];
 	const unsigned of_tasks =
 		CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 
@@ -364,11 +366,11 @@ int64_t assign_turn(struct running *run, unsigned changed)
 	if (!(changed & of_tasks) && now_us < p->look_us)
 		return p->look_us - now_us;
 	p->look_us = next_due_us(run, now_us);
-	struct planner_input in = plan_input(run, nodes);
+	struct placement_input in = plan_input(run, nodes);
 	if (in.tasks->n == 0)
 		return p->look_us - now_us;
-	struct planner_move *moves = mem_zero(in.tasks->n, sizeof(*moves));
-	size_t count = planner_plan(&in, moves);
+	struct placement_move *moves = mem_zero(in.tasks->n, sizeof(*moves));
+	size_t count = placement_moves(&in, moves);
 	for (size_t i = 0; i < count; i++) {
 		const struct task *t = tasks_find(in.tasks, moves[i].task_id);
 		if (run->ground->phase != NODE_LEAVING ||

@@ -1,4 +1,4 @@
-/* Plan: the leader gives tasks to nodes: asks the planner (cluster/core) at
+/* Assign: the leader gives tasks to nodes: asks the placement (cluster/core) at
  * each change of tasks or of the nodes' health and once a second, and proposes
  * what it says. A node that leaves does the same for its own tasks, so that
  * they run elsewhere before it is gone. Loop thread. */
@@ -56,9 +56,9 @@ void assign_fate(struct running *run, uint64_t tag, int code);
 /* Is it connected, and was it heard within LIMIT_SILENT_MS? One that does not
  * run yet says nothing, and need not. This node itself always is. */
 bool assign_is_heard(struct running *run, const struct member *m);
-/* What the planner is asked with; nodes: room for LIMIT_NODES. */
-struct planner_input plan_input(struct running *run,
-				struct planner_node *nodes);
+/* What the placement is asked with; nodes: room for LIMIT_NODES. */
+struct placement_input plan_input(struct running *run,
+				  struct placement_node *nodes);
 /* Leaving: are tasks of this node on their way to others, or is it worth
  * waiting for them? */
 bool assign_is_leaving(struct running *run);

@@ -197,7 +197,7 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 	bool is_rest = d->txn == 0 && (g->open & catalog_bit(entry->source_id));
 
 	if (!entry->is_batch || entry->index <= a->cut_upto ||
-	    (d->kind != TXN_LOCAL && d->kind != TXN_PART))
+	    (d->kind != TXN_LOCAL && d->kind != TXN_SEGMENT))
 		return;
 	if (!is_rest &&
 	    (g->txn_nth != d->txn || g->txn_index != entry->index)) {
@@ -206,7 +206,7 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 		g->txn_index = entry->index;
 	}
 	row->txn = *txn;
-	row->is_cut = is_rest || d->kind == TXN_PART;
+	row->is_cut = is_rest || d->kind == TXN_SEGMENT;
 }
 
 static int take_row(struct apply *a, const struct task_entry *entry,
@@ -251,7 +251,7 @@ static void follow_part(struct group *g, const struct task_entry *entry,
 	if (!entry->is_batch || r->is_void)
 		return;
 	g->open &= ~bit;
-	if (r->at.kind == TXN_PART && (was_open || has_rows))
+	if (r->at.kind == TXN_SEGMENT && (was_open || has_rows))
 		g->open |= bit;
 }
 

@@ -152,7 +152,7 @@ struct whole {
 
 /* -- apply_omit.c: rows that stay as they are --------------------------------
  * A row that was kept lately. */
-struct keep {
+struct omit {
 	uint64_t digest, upto; /* of its name; the log had so much then */
 	int64_t last_us;
 	unsigned n; /* changes, one after the other */
@@ -275,7 +275,7 @@ enum {
 };
 
 /* The tables as the target has them, with their constants: apply_slice.c. */
-struct parts {
+struct slices {
 	const struct connector_table *tables;
 	struct arena arena, rows; /* of the tables; of one call */
 };
@@ -294,7 +294,7 @@ struct apply {
 	struct task_tables tables; /* lent to the handle while it is open */
 	struct convert *convert;   /* likewise of these tables */
 	struct quality *quality;   /* likewise */
-	struct parts parts;        /* likewise */
+	struct slices slices;      /* likewise */
 	uint64_t applied;          /* the target's checkpoint */
 	uint64_t lost;             /* it was seen to have all up to here */
 	struct older older;
@@ -309,7 +309,7 @@ struct apply {
 	struct letters letters;
 	struct apply_row *sent; /* rows of the group without those left out */
 	size_t *sent_row, sent_cap;
-	struct keep *keeps; /* KEEP_ROWS of them, once a row was kept */
+	struct omit *keeps; /* KEEP_ROWS of them, once a row was kept */
 	struct latch latch;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;
@@ -500,20 +500,20 @@ void announce_fate(struct announcement *x, const struct task_fate *fate);
  */
 /* Before the group is written: rows that the log knows a newer change of, made
  * in the target. */
-void keep_look(struct apply *a);
+void omit_look(struct apply *a);
 /* The group was not written. True: it goes again, without the rows that the
  * target has newer ones of, or with all that were kept. */
-bool keep_again(struct apply *a, const struct apply_rejects *rejects);
+bool omit_again(struct apply *a, const struct apply_rejects *rejects);
 
 /* These rows of the group have newer changes in the target. True: there are
  * any, and the group goes again, without them or with all that were kept. */
-bool keep_rows(struct apply *a, const size_t *rows, size_t n);
+bool omit_rows(struct apply *a, const size_t *rows, size_t n);
 /* May a row of the group be kept at all; may this one? */
-bool keep_is_on(const struct apply *a);
-bool keep_may(const struct apply *a, const struct apply_row *row);
+bool omit_is_on(const struct apply *a);
+bool omit_may(const struct apply *a, const struct apply_row *row);
 /* Rows that are about to be written, in order: which of them should be there
  * (apply_row.is_there)? */
-void keep_expect(const struct apply *a, struct apply_row *rows, size_t n);
+void omit_expect(const struct apply *a, struct apply_row *rows, size_t n);
 
 /* -- apply_past.c ---------------------------------------------------------- */
 /* Before the group is written: read rows that the log knows to be past. */
@@ -562,14 +562,14 @@ void rejects_convert(struct apply *a, struct apply_rejects *rejects);
 /* -- apply_slice.c: tables and rows with the target's constants -------------
  */
 /* The tables for apply_open, until it is closed. */
-const struct connector_table *parts_open(struct apply *a);
-void parts_close(struct parts *p);
+const struct connector_table *slices_open(struct apply *a);
+void slices_close(struct slices *p);
 /* Rows as the connector takes them, until the next call. */
-const struct apply_row *parts_rows(struct apply *a,
-				   const struct apply_row *rows, size_t n);
+const struct apply_row *slices_rows(struct apply *a,
+				    const struct apply_row *rows, size_t n);
 /* The connector's apply_write, of rows and rejects as the task has them. */
-int parts_write(struct apply *a, const struct apply_group *g,
-		struct apply_rejects *rejects, struct err *e);
+int slices_write(struct apply *a, const struct apply_group *g,
+		 struct apply_rejects *rejects, struct err *e);
 
 /* -- apply_pair.c ----------------------------------------------------------
  * The n rows that are to be written, in the form of the target: those that get
@@ -580,7 +580,7 @@ size_t pairs_join(struct apply *a, size_t n);
 void pairs_look(struct apply *a);
 /* Was a first half refused where a kept row may have its new key? Its second
  * half is the next row of the group, and must not be written over that one. */
-bool pairs_meets_kept(const struct apply *a, const struct apply_reject *r);
+bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r);
 
 /* -- apply_replay.c: chains in place of the rows that mark them -------------
  * Only when all letters of the group are decided: then what is in front of the

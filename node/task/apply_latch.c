@@ -60,10 +60,10 @@ bool latch_wants(const struct apply *a)
 	const struct group *g = &a->group;
 
 	if (!a->spec->connector->apply.is_told || !a->ports->told ||
-	    !keep_is_on(a) || stands_still(a))
+	    !omit_is_on(a) || stands_still(a))
 		return false;
 	for (size_t i = 0; i < g->n_whole; i++)
-		if (!g->is_out[i] && keep_may(a, &g->rows[i]))
+		if (!g->is_out[i] && omit_may(a, &g->rows[i]))
 			return true;
 	return false;
 }
@@ -99,7 +99,7 @@ static void index_rows(struct latched *l, struct apply *a)
 	l->met = arena_alloc(&g->arena, g->n_whole * sizeof *l->met);
 	for (size_t i = 0; i < g->n_whole; i++) {
 		const struct change *c = &g->rows[i].change;
-		if (!g->is_out[i] && keep_may(a, &g->rows[i]))
+		if (!g->is_out[i] && omit_may(a, &g->rows[i]))
 			l->list[l->n++] = (struct latched_row){
 				digest_of(c->table_id, c->key), i};
 	}
@@ -145,7 +145,7 @@ static void take_batch(void *arg, struct bytes changes)
 
 	change_reader_init(&r, changes);
 	while (change_next_txn(&r, &txn) > 0) {
-		if (txn.kind != TXN_LOCAL && txn.kind != TXN_PART)
+		if (txn.kind != TXN_LOCAL && txn.kind != TXN_SEGMENT)
 			continue;
 		while (change_next(&r, &c) > 0) {
 			if (c.op == CHANGE_TRUNCATE) {
@@ -159,7 +159,7 @@ static void take_batch(void *arg, struct bytes changes)
 	}
 }
 
-/* What the state knew was asked for in front of the write (keep_look). */
+/* What the state knew was asked for in front of the write (omit_look). */
 static bool has_newer(struct apply *a, uint64_t upto)
 {
 	uint64_t after = a->latch.looked;
@@ -171,7 +171,7 @@ static bool has_newer(struct apply *a, uint64_t upto)
 		return false;
 	index_rows(&l, a);
 	a->ports->told(a->ports->ctx, after, upto, take_batch, &l);
-	return keep_rows(a, l.met, l.n_met);
+	return omit_rows(a, l.met, l.n_met);
 }
 
 /* -- the wait -------------------------------------------------------------- */

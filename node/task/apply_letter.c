@@ -343,7 +343,7 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 		size_t row = a->sent_row[r->row];
 		bool differs = r->verdict == APPLY_DIFFERS;
 
-		if (pairs_meets_kept(a, r)) {
+		if (pairs_meets_omitted(a, r)) {
 			if (!has[row + 1])
 				refuse_key(a, row + 1, r);
 			has[row + 1] = true;

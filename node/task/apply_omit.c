@@ -38,7 +38,7 @@ static bool is_change(const struct apply_row *row)
 }
 
 /* Only of a table that is captured there does the ledger hear. */
-bool keep_may(const struct apply *a, const struct apply_row *row)
+bool omit_may(const struct apply *a, const struct apply_row *row)
 {
 	const struct connector_table *t = row->table;
 
@@ -46,7 +46,7 @@ bool keep_may(const struct apply *a, const struct apply_row *row)
 	       !a->group.writes_over;
 }
 
-bool keep_is_on(const struct apply *a)
+bool omit_is_on(const struct apply *a)
 {
 	const struct connector *c = a->spec->connector;
 
@@ -86,15 +86,15 @@ static void note_gone(struct gone *g, const struct apply_row *row)
 
 /* What the group itself deletes or brings before is not there, and nobody else
  * deleted it. In doubt a row is written. */
-void keep_expect(const struct apply *a, struct apply_row *rows, size_t n)
+void omit_expect(const struct apply *a, struct apply_row *rows, size_t n)
 {
 	struct gone gone = {0};
-	bool is_on = keep_is_on(a);
+	bool is_on = omit_is_on(a);
 
 	for (size_t i = 0; i < n; i++) {
 		struct apply_row *row = &rows[i];
 		enum change_op op = row->change.op;
-		bool may_keep = is_on && keep_may(a, row);
+		bool may_keep = is_on && omit_may(a, row);
 
 		row->may_stay &= may_keep;
 		row->is_there &= may_keep;
@@ -119,12 +119,12 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 
 	if (!a->keeps)
 		a->keeps = mem_zero(KEEP_ROWS, sizeof(*a->keeps));
-	struct keep *k = &a->keeps[digest % KEEP_ROWS];
+	struct omit *k = &a->keeps[digest % KEEP_ROWS];
 	int64_t now_us = a->ports->now_us(a->ports->ctx);
 	uint64_t decided = a->ports->decided(a->ports->ctx);
 
 	if (k->digest != digest || now_us - k->last_us > KEEP_REST_US)
-		*k = (struct keep){.digest = digest, .upto = decided};
+		*k = (struct omit){.digest = digest, .upto = decided};
 	k->last_us = now_us;
 	/* What was newer then has its verdict, and that is written now. */
 	if (a->group.whole_index > k->upto) {
@@ -133,7 +133,7 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 	}
 	if (k->n < KEEP_TURNS)
 		return true;
-	*k = (struct keep){0};
+	*k = (struct omit){0};
 	return false;
 }
 
@@ -174,14 +174,14 @@ static bool keep_row(struct apply *a, const struct apply_row *row)
 {
 	struct group *g = &a->group;
 
-	if (!keep_may(a, row) || g->mark.len > KEPT_MARK_MAX ||
-	    !is_plain(a, row) || !is_patient(a, row))
+	if (!omit_may(a, row) || g->mark.len > MARK_MAX || !is_plain(a, row) ||
+	    !is_patient(a, row))
 		return false;
 	if (!g->kept)
 		g->kept = arena_alloc(&g->arena, g->n_whole * sizeof *g->kept);
 	if (g->mark.len == 0)
-		kept_mark_begin(&g->mark, g->whole_index);
-	kept_mark_add(&g->mark, row->change.table_id, row->change.key);
+		mark_begin(&g->mark, g->whole_index);
+	mark_add(&g->mark, row->change.table_id, row->change.key);
 	for (size_t i = 0; i < g->n_whole; i++) {
 		if (!is_same_row(&g->rows[i], row))
 			continue;
@@ -203,7 +203,7 @@ static bool is_behind(const struct apply *a)
 		       a->group.whole_index + (is_late ? 0 : KEEP_BEHIND);
 }
 
-void keep_look(struct apply *a)
+void omit_look(struct apply *a)
 {
 	struct group *g = &a->group;
 	bool is_late = is_behind(a);
@@ -211,7 +211,7 @@ void keep_look(struct apply *a)
 
 	a->latch.looked = 0;
 	pairs_look(a);
-	if (!keep_is_on(a) || g->n_whole == 0 || !a->ports->overtaken)
+	if (!omit_is_on(a) || g->n_whole == 0 || !a->ports->overtaken)
 		return;
 	struct ledger_place *places =
 		arena_alloc(&g->arena, g->n_whole * sizeof *places);
@@ -221,7 +221,7 @@ void keep_look(struct apply *a)
 		const struct apply_row *row = &g->rows[i];
 		/* What refers to a row that moves goes along, and would not
 		 * come back with it. */
-		bool is_asked = keep_may(a, row) && (is_late || row->may_stay);
+		bool is_asked = omit_may(a, row) && (is_late || row->may_stay);
 		if (g->is_out[i] || !is_asked)
 			continue;
 		places[n] = apply_place(a, row, row->change.key);
@@ -264,7 +264,7 @@ static void write_all(struct group *g)
 	g->writes_over = true;
 }
 
-bool keep_rows(struct apply *a, const size_t *rows, size_t n)
+bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 {
 	struct group *g = &a->group;
 
@@ -281,7 +281,7 @@ bool keep_rows(struct apply *a, const size_t *rows, size_t n)
 /* A row that is refused may want what one that was kept has: a value that must
  * be unique, or the place of a row that others refer to. So all is written, and
  * what the target calls newer beside it is not refused: it comes again. */
-bool keep_again(struct apply *a, const struct apply_rejects *rejects)
+bool omit_again(struct apply *a, const struct apply_rejects *rejects)
 {
 	struct group *g = &a->group;
 	bool had_kept = g->n_kept > 0;
@@ -294,5 +294,5 @@ bool keep_again(struct apply *a, const struct apply_rejects *rejects)
 	size_t *rows = arena_alloc(&g->arena, rejects->n * sizeof *rows);
 	for (size_t i = 0; i < rejects->n; i++)
 		rows[i] = a->sent_row[rejects->list[i].row];
-	return keep_rows(a, rows, rejects->n);
+	return omit_rows(a, rows, rejects->n);
 }

@@ -19,7 +19,7 @@ void apply_close_target(struct apply *a)
 	a->convert = NULL;
 	quality_free(a->quality);
 	a->quality = NULL;
-	parts_close(&a->parts);
+	slices_close(&a->slices);
 	letters_clear(&a->letters);
 	a->announcement = (struct announcement){0};
 	a->latch.is_on = false;
@@ -190,11 +190,11 @@ static int64_t open_target(struct apply *a)
 	task_tables_read(&a->tables, a->spec, a->ports);
 	setup = (struct apply_setup){
 		.target = a->spec->target,
-		.tables = parts_open(a),
+		.tables = slices_open(a),
 		.n_tables = a->tables.n,
 		.task_id = a->spec->id,
 		.epoch = a->spec->epoch,
-		.may_mark = a->spec->level >= LEVEL_KEPT,
+		.may_mark = a->spec->level >= LEVEL_OMITTED,
 		.is_behind_gap = a->older.gap_index != 0,
 		.writer = a->older.writer,
 		.is_slow = is_slow,

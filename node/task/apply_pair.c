@@ -116,7 +116,7 @@ static struct bytes find_heir(struct puts *x, size_t at, size_t n)
 	return (struct bytes){0};
 }
 
-bool pairs_meets_kept(const struct apply *a, const struct apply_reject *r)
+bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r)
 {
 	const struct group *g = &a->group;
 	size_t place = a->sent_row[r->row];

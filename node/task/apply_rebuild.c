@@ -513,7 +513,7 @@ static bool has_swept(const struct apply *a,
 
 /* Each such row would have all of a large transaction begin again; and where
  * keys are checked at its end, nobody says which one it is. */
-bool rebuild_parts(struct apply *a, const struct apply_rejects *rejects)
+bool rebuild_buckets(struct apply *a, const struct apply_rejects *rejects)
 {
 	struct rebuild *r = &a->rebuild;
 

@@ -142,7 +142,7 @@ void rebuild_spare(struct apply *a, size_t n);
 /* True: the window begins anew, and is written in another way. */
 bool rebuild_refused(struct apply *a, const struct apply_rejects *rejects);
 /* Likewise, where that may be for a row of a sweep: one that must not go. */
-bool rebuild_parts(struct apply *a, const struct apply_rejects *rejects);
+bool rebuild_buckets(struct apply *a, const struct apply_rejects *rejects);
 /* The window is in the target. is_hushed: status has said something else. */
 void rebuild_written(struct apply *a, bool is_hushed);
 

@@ -77,7 +77,7 @@ static bool is_compared(const struct apply *a, size_t place)
 	       task_owes(a->spec, a->ports, id, side);
 }
 
-static bool merges_txns(const struct apply *a, uint32_t source_id)
+static bool joins_txns(const struct apply *a, uint32_t source_id)
 {
 	const Synod__Definition__Connection *from =
 		catalog_connection(a->spec->catalog, source_id);
@@ -86,7 +86,7 @@ static bool merges_txns(const struct apply *a, uint32_t source_id)
 			? a->ports->connector(a->ports->ctx, from->type)
 			: NULL;
 
-	return c && c->traits.merges_txns;
+	return c && c->traits.joins_txns;
 }
 
 /* Time counts as far as the log was read to its end: the refill may stand in
@@ -145,7 +145,7 @@ static int is_held(struct apply *a, size_t place, struct err *e)
 	bool is_still = is_again && t->counted_us >= t->emptied_us;
 
 	if (!t->is_read || !refill_may_wait(a, place) ||
-	    (s->is_whole && !merges_txns(a, s->source_id)))
+	    (s->is_whole && !joins_txns(a, s->source_id)))
 		return 0;
 	if (!is_new && !is_again && !is_quiet(a, t) && !is_over(a, t))
 		return 1;
@@ -209,7 +209,7 @@ void refill_wait(struct apply *a, struct rebuilt *t)
 	if (!t->counted_us)
 		t->counted_us = now_us;
 	t->signs.is_emptied = t->signs.is_filled = false;
-	sweep_mark(t->sweep);
+	sweep_watermark(t->sweep);
 }
 
 /* -- what status says ------------------------------------------------------ */

@@ -53,7 +53,8 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 	if (entry->is_batch && !in.is_void &&
 	    (r->txn_index == entry->index ||
 	     r->open_source == entry->source_id))
-		r->open_source = in.at.kind == TXN_PART ? entry->source_id : 0;
+		r->open_source =
+			in.at.kind == TXN_SEGMENT ? entry->source_id : 0;
 	return 0;
 }
 

@@ -6,22 +6,22 @@
 #include "connectors/slice.h"
 #include "node/task/apply_inner.h"
 
-const struct connector_table *parts_open(struct apply *a)
+const struct connector_table *slices_open(struct apply *a)
 {
-	struct parts *p = &a->parts;
+	struct slices *p = &a->slices;
 
-	parts_close(p);
+	slices_close(p);
 	arena_init(&p->arena, 4096);
 	arena_init(&p->rows, 65536);
-	p->tables = part_widen(a->tables.list, a->tables.n, &p->arena);
+	p->tables = slice_widen(a->tables.list, a->tables.n, &p->arena);
 	return p->tables;
 }
 
-void parts_close(struct parts *p)
+void slices_close(struct slices *p)
 {
 	arena_free(&p->arena);
 	arena_free(&p->rows);
-	*p = (struct parts){0};
+	*p = (struct slices){0};
 }
 
 static const struct connector_table *wide_of(const struct apply *a,
@@ -31,32 +31,32 @@ static const struct connector_table *wide_of(const struct apply *a,
 		task_tables_find(&a->tables, t->table->id);
 
 	CHECK(own);
-	return &a->parts.tables[own - a->tables.list];
+	return &a->slices.tables[own - a->tables.list];
 }
 
-const struct apply_row *parts_rows(struct apply *a,
-				   const struct apply_row *rows, size_t n)
+const struct apply_row *slices_rows(struct apply *a,
+				    const struct apply_row *rows, size_t n)
 {
-	struct parts *p = &a->parts;
+	struct slices *p = &a->slices;
 
 	if (p->tables == a->tables.list || n == 0)
 		return rows;
 	arena_clear(&p->rows);
 	struct apply_row *out = arena_copy(&p->rows, rows, n * sizeof *rows);
 	for (size_t i = 0; i < n; i++)
-		part_widen_row(i && rows[i].table == rows[i - 1].table
-				       ? out[i - 1].table
-				       : wide_of(a, rows[i].table),
-			       &out[i], &p->rows);
+		slice_widen_row(i && rows[i].table == rows[i - 1].table
+					? out[i - 1].table
+					: wide_of(a, rows[i].table),
+				&out[i], &p->rows);
 	return out;
 }
 
-int parts_write(struct apply *a, const struct apply_group *g,
-		struct apply_rejects *rejects, struct err *e)
+int slices_write(struct apply *a, const struct apply_group *g,
+		 struct apply_rejects *rejects, struct err *e)
 {
 	struct apply_group wide = *g;
 
-	wide.rows = parts_rows(a, g->rows, g->n);
+	wide.rows = slices_rows(a, g->rows, g->n);
 	if (!a->spec->connector->traits.has_transactions)
 		wide.is_written = mem_zero(g->n + 1, sizeof *wide.is_written);
 	int rc = a->spec->connector->apply.write(a->handle, &wide, rejects, e);
@@ -68,8 +68,8 @@ int parts_write(struct apply *a, const struct apply_group *g,
 	for (size_t i = 0; i < rejects->n; i++) {
 		struct apply_reject *r = &rejects->list[i];
 
-		part_narrow_change(wide.rows[r->row].table, &r->existing,
-				   &a->parts.rows);
+		slice_narrow_change(wide.rows[r->row].table, &r->existing,
+				    &a->slices.rows);
 	}
 	return rc;
 }

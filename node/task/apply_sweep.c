@@ -51,12 +51,12 @@ void sweeps_rewind(struct rebuild *r)
 
 bool sweeps_are_first(const struct rebuild *r)
 {
-	return r->n_first < r->n_order * SWEEP_PARTS;
+	return r->n_first < r->n_order * SWEEP_BUCKETS;
 }
 
 bool sweeps_go_on(const struct rebuild *r)
 {
-	return r->n_last < r->n_order * SWEEP_PARTS;
+	return r->n_last < r->n_order * SWEEP_BUCKETS;
 }
 
 bool sweeps_are_apart(const struct rebuild *r)
@@ -102,15 +102,15 @@ static int fill(struct apply *a, bool is_first, size_t *n_parts, struct err *e)
 	const size_t n_most = a->group.n + LIMIT_APPLY_GROUP_ROWS;
 	int rc = 0;
 
-	for (; rc == 0 && *n_parts < r->n_order * SWEEP_PARTS &&
+	for (; rc == 0 && *n_parts < r->n_order * SWEEP_BUCKETS &&
 	       a->group.n < n_most;
 	     ++*n_parts) {
-		x.place = r->order[*n_parts / SWEEP_PARTS];
+		x.place = r->order[*n_parts / SWEEP_BUCKETS];
 		const struct rebuilt *t = &r->tables[x.place];
 		x.has_first = !r->is_apart && a->upto < t->lesson.first_upto;
 		if (x.has_first || !is_first)
-			rc = sweep_part(t->sweep, *n_parts % SWEEP_PARTS, &sink,
-					e);
+			rc = sweep_bucket(t->sweep, *n_parts % SWEEP_BUCKETS,
+					  &sink, e);
 	}
 	value_buf_free(&x.buf);
 	return rc;

@@ -20,7 +20,7 @@ static int find_row(void *ctx, struct bytes key, uint64_t *digest)
 	struct err e = {0};
 
 	int rc = a->spec->connector->apply.find(
-		a->handle, parts_rows(a, &row, 1), digest, &e);
+		a->handle, slices_rows(a, &row, 1), digest, &e);
 	if (rc != ERR_DATA)
 		return rc;
 	*digest = 0; /* its column takes no such key */

@@ -235,7 +235,7 @@ static int look(struct looking *l, struct err *e)
 		from = a->ports->waiting(a->ports->ctx, from, take, l);
 		if (l->n)
 			rc = a->spec->connector->apply.refer(
-				a->handle, parts_rows(a, l->rows, l->n), l->n,
+				a->handle, slices_rows(a, l->rows, l->n), l->n,
 				l->refs, e);
 	}
 	return rc;

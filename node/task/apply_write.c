@@ -32,7 +32,7 @@ static void fill_sent(struct apply *a, struct apply_group *out)
 		a->sent_row[out->n] = i;
 		a->sent[out->n++] = g->rows[i];
 	}
-	keep_expect(a, a->sent, out->n);
+	omit_expect(a, a->sent, out->n);
 }
 
 static void count_applied(struct apply *a, struct task_count *count,
@@ -67,7 +67,7 @@ static int64_t refused(struct apply *a, const struct apply_rejects *rejects,
 {
 	for (size_t i = 0; i < rejects->n; i++)
 		CHECK(rejects->list[i].row < a->group.n_whole);
-	if (rebuild_refused(a, rejects) || rebuild_parts(a, rejects))
+	if (rebuild_refused(a, rejects) || rebuild_buckets(a, rejects))
 		return 0;
 	if (rejects->n == 0 && (whole_is_in_vain(a) || large_may_check(a) ||
 				large_is_refused(a, e)))
@@ -164,7 +164,7 @@ struct apply_turn phase_write(struct apply *a)
 		a->converted_us = 0; /* of an attempt that failed */
 	letters_clear(&a->letters);
 	past_look(a);
-	keep_look(a);
+	omit_look(a);
 	fill_sent(a, &group);
 	group.is_arranged = arrange(a, group.n);
 	int rc = large_refuse(a, group.n, &rejects);
@@ -180,7 +180,7 @@ struct apply_turn phase_write(struct apply *a)
 	if (rc == 0)
 		copy_send(a, &group);
 	if (rc == 0)
-		rc = parts_write(a, &group, &rejects, &e);
+		rc = slices_write(a, &group, &rejects, &e);
 	if (rc == 0 && group.waits) {
 		latch_begin(a, group.n, from_us);
 		return apply_goes_to(APPLY_LATCH);
@@ -193,7 +193,7 @@ struct apply_turn phase_write(struct apply *a)
 	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
 		a->group.keeps_order = true;
 	else if (rc == ERR_DATA &&
-		 (past_take(a, &rejects) || keep_again(a, &rejects) ||
+		 (past_take(a, &rejects) || omit_again(a, &rejects) ||
 		  opens_again(a, &rejects)))
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&

@@ -151,7 +151,7 @@ static int64_t failed(struct capture *c, const struct err *e)
 	/* Told to stop blocking: whoever told it decides what comes now. */
 	if (e->code == ERR_CLOSED)
 		return 0;
-	if (e->code == ERR_SCHEMA && capture_hold_begin(c, e))
+	if (e->code == ERR_SCHEMA && capture_halt_begin(c, e))
 		return 0;
 	if (task_is_of_table(e->code) && capture_pause_named(c, e)) {
 		close_handle(c);
@@ -438,7 +438,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 		return failed(c, &e);
 	}
 	if (has_moved && convert(c)) {
-		capture_hold_forget(c);
+		capture_halt_forget(c);
 		capture_gap_judge(c);
 		capture_sift(c);
 		capture_batch_propose(c);
@@ -513,8 +513,8 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	int64_t wait_us;
 
 	capture_pause_step(c);
-	if (c->hold.is_on) {
-		if (capture_hold_waits(c))
+	if (c->halt.is_on) {
+		if (capture_halt_waits(c))
 			return CAPTURE_POLL_MS * 1000;
 		close_handle(c);
 		c->state = TASK_STARTING;

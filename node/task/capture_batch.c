@@ -22,7 +22,7 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 			change_echo(&out, txn.task_id, txn.applied_index);
 			continue;
 		}
-		bool is_part = txn.kind == TXN_PART;
+		bool is_part = txn.kind == TXN_SEGMENT;
 		change_begin(&out, is_part ? TXN_LOCAL : txn.kind,
 			     txn.stamp_us > limit_us ? limit_us : txn.stamp_us);
 		while (change_next(&r, &c) > 0) {
@@ -31,7 +31,7 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 			change_add_again(&out, &c);
 		}
 		if (is_part)
-			change_part(&out);
+			change_segment(&out);
 		else
 			change_end(&out);
 	}
@@ -72,7 +72,7 @@ static struct blob *seal(struct capture *c, struct bytes to,
 	}
 	/* Marks are only where every node can read them. */
 	batch.kept = lend(capture_span(&c->writer.kept));
-	if (c->spec->level >= LEVEL_KEPT)
+	if (c->spec->level >= LEVEL_OMITTED)
 		batch.writers = lend(capture_span(&c->writer.writers));
 	for (size_t i = 0; i < c->cargo.n; i++)
 		value_buf_put(&names, c->cargo.items[i].digest,

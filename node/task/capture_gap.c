@@ -384,7 +384,7 @@ static void begin_table(struct capture *c)
 	g->is_settled &= !g->turn.is_behind;
 	g->settles_all = g->is_settled || are_all_loaded(c);
 	const struct inventory *inventory = &g->turn.inventory;
-	const struct heal_plan plan = {
+	const struct heal_spec spec = {
 		.spec = c->spec,
 		.ports = c->ports,
 		.first = {.table = t,
@@ -393,7 +393,7 @@ static void begin_table(struct capture *c)
 				  t->is_two_way && !g->list[g->at].is_restore,
 			  .inventory = inventory_count(inventory) ? inventory
 								  : NULL}};
-	if (heal_begin(&plan, &g->heal, &e)) {
+	if (heal_begin(&spec, &g->heal, &e)) {
 		put_off(c, &e);
 		return;
 	}

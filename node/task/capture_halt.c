@@ -6,7 +6,7 @@ enum { FOLLOW_TIMES = 12 };
 
 /* A hold that began anew, with nothing of the stream between, is the same one:
  * a source that stops at the same change for ever ends as a pause. */
-static bool is_same(const struct capture_hold *h, uint32_t table_id,
+static bool is_same(const struct capture_halt *h, uint32_t table_id,
 		    int64_t now_us)
 {
 	return h->table_id == table_id &&
@@ -66,10 +66,10 @@ static const struct connector_table *next_form(const struct capture *c,
 	return t;
 }
 
-bool capture_hold_begin(struct capture *c, const struct err *e)
+bool capture_halt_begin(struct capture *c, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&c->tables, e);
-	struct capture_hold *h = &c->hold;
+	struct capture_halt *h = &c->halt;
 	int64_t now_us = capture_now(c);
 
 	if (named)
@@ -86,9 +86,9 @@ bool capture_hold_begin(struct capture *c, const struct err *e)
 	return true;
 }
 
-bool capture_hold_waits(struct capture *c)
+bool capture_halt_waits(struct capture *c)
 {
-	struct capture_hold *h = &c->hold;
+	struct capture_halt *h = &c->halt;
 	const struct connector_table *table =
 		task_tables_find(&c->tables, h->asked_id);
 	struct err e = {0};
@@ -122,12 +122,12 @@ bool capture_hold_waits(struct capture *c)
 			 "the other sides did not get it within %d s",
 			 LIMIT_EVOLVE_MS / 1000);
 	give_up(c, table, &h->why, e.text);
-	capture_hold_forget(c);
+	capture_halt_forget(c);
 	return false;
 }
 
-void capture_hold_forget(struct capture *c)
+void capture_halt_forget(struct capture *c)
 {
-	c->hold.is_on = false;
-	c->hold.table_id = 0;
+	c->halt.is_on = false;
+	c->halt.table_id = 0;
 }

@@ -21,7 +21,7 @@ struct capture_pause {
 
 /* The stream stands in front of a change of a table that its definition does
  * not know. */
-struct capture_hold {
+struct capture_halt {
 	bool is_on;
 	uint32_t table_id; /* of the last one; 0: none */
 	uint32_t asked_id; /* that one, or a later form of its table */
@@ -144,7 +144,7 @@ struct capture {
 	int64_t clock_look_us; /* not before */
 	bool is_stalled;       /* it was said of a load */
 	int64_t stall_look_us; /* not before */
-	struct capture_hold hold;
+	struct capture_halt halt;
 	struct capture_span spans[CAPTURE_SPANS]; /* oldest first */
 	size_t n_spans;
 	struct capture_retell retell;
@@ -255,12 +255,12 @@ void capture_stall_step(struct capture *c);
 /* -- capture_halt.c: a table has something new ----------------------------- */
 /* Behind ERR_SCHEMA. True: the stream waits for the other sides to get it;
  * false: the table pauses. */
-bool capture_hold_begin(struct capture *c, const struct err *e);
+bool capture_halt_begin(struct capture *c, const struct err *e);
 /* True: it waits. False: it is over, the source is to be opened anew; a table
  * that did not get on is left out then. */
-bool capture_hold_waits(struct capture *c);
+bool capture_halt_waits(struct capture *c);
 /* It went on. */
-void capture_hold_forget(struct capture *c);
+void capture_halt_forget(struct capture *c);
 
 /* -- capture_retell.c: rows that wait elsewhere ---------------------------- */
 /* Between two polls. */

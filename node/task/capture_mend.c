@@ -324,7 +324,7 @@ static void begin(struct capture *c)
 	m->task_id = writer_of(c, m->copy);
 	c->ports->state(c->ports->ctx, read_doubt, m);
 	m->begun = c->ports->decided(c->ports->ctx);
-	const struct heal_plan plan = {
+	const struct heal_spec spec = {
 		.spec = c->spec,
 		.ports = c->ports,
 		.first = {.table = m->table,
@@ -334,7 +334,7 @@ static void begin(struct capture *c)
 			  .is_settled = is_settled(m)},
 		.ctx = m,
 		.has_arrived = has_arrived};
-	if (heal_begin(&plan, &m->heal, &e))
+	if (heal_begin(&spec, &m->heal, &e))
 		put_off(m, &e);
 	else
 		report(m, NULL);

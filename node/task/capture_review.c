@@ -475,7 +475,7 @@ static void stop_waiting(struct review *r)
 
 static void step_settling(struct review *r)
 {
-	const struct heal_plan plan = {.spec = r->c->spec,
+	const struct heal_spec spec = {.spec = r->c->spec,
 				       .ports = r->c->ports,
 				       .ctx = r,
 				       .next = next_table,
@@ -485,7 +485,7 @@ static void step_settling(struct review *r)
 	if (!has_arrived(r, r->mark)) {
 		if (capture_now(r->c) - r->mark_us > REVIEW_SETTLE_US)
 			stop_waiting(r);
-	} else if (heal_begin(&plan, &r->heal, &e)) {
+	} else if (heal_begin(&spec, &r->heal, &e)) {
 		put_off(r, &e);
 	}
 }

@@ -170,7 +170,7 @@ static void sift_row(const struct capture *c, const struct sieve *s,
 static void sift_txn(struct capture *c, struct change_reader *r,
 		     const struct change_txn *txn, struct change_writer *out)
 {
-	const bool is_part = txn->kind == TXN_PART;
+	const bool is_part = txn->kind == TXN_SEGMENT;
 	struct change change;
 
 	change_begin(out, is_part ? TXN_LOCAL : txn->kind, txn->stamp_us);
@@ -185,7 +185,7 @@ static void sift_txn(struct capture *c, struct change_reader *r,
 			change_add_again(out, &change);
 	}
 	if (is_part)
-		change_part(out);
+		change_segment(out);
 	else
 		change_end(out);
 }

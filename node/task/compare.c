@@ -43,7 +43,7 @@ struct candidate {
 };
 
 struct compare {
-	struct compare_plan plan;
+	struct compare_spec spec;
 	pthread_mutex_t lock;        /* of open: interrupt is any thread's */
 	struct reader_handle **open; /* one a side */
 	enum phase phase;
@@ -71,20 +71,20 @@ struct compare {
 
 static void mark(struct compare *c)
 {
-	c->mark = c->plan.mark(c->plan.ctx);
-	c->mark_us = c->plan.now_us(c->plan.ctx);
+	c->mark = c->spec.mark(c->spec.ctx);
+	c->mark_us = c->spec.now_us(c->spec.ctx);
 }
 
-struct compare *compare_new(const struct compare_plan *plan)
+struct compare *compare_new(const struct compare_spec *spec)
 {
 	struct compare *c = mem_zero(1, sizeof *c);
 
-	CHECK(plan->n_sides >= 2 && plan->n_sides <= UINT8_MAX);
-	c->plan = *plan;
+	CHECK(spec->n_sides >= 2 && spec->n_sides <= UINT8_MAX);
+	c->spec = *spec;
 	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
-	c->open = mem_zero(plan->n_sides, sizeof(struct reader_handle *));
-	c->rows = mem_zero(plan->n_sides, sizeof *c->rows);
-	c->phase = plan->still_us || plan->is_settled ? SCAN : SETTLE;
+	c->open = mem_zero(spec->n_sides, sizeof(struct reader_handle *));
+	c->rows = mem_zero(spec->n_sides, sizeof *c->rows);
+	c->phase = spec->still_us || spec->is_settled ? SCAN : SETTLE;
 	mark(c);
 	return c;
 }
@@ -99,12 +99,12 @@ static void close_side(struct compare *c, size_t i)
 	c->open[i] = NULL;
 	pthread_mutex_unlock(&c->lock);
 	if (h)
-		c->plan.sides[i].connector->read.close(h);
+		c->spec.sides[i].connector->read.close(h);
 }
 
 static int open_side(struct compare *c, size_t i, struct err *e)
 {
-	const struct compare_side *s = &c->plan.sides[i];
+	const struct compare_side *s = &c->spec.sides[i];
 	struct reader_handle *h = NULL;
 
 	c->figures.side = i;
@@ -122,9 +122,9 @@ static int open_side(struct compare *c, size_t i, struct err *e)
 void compare_interrupt(struct compare *c)
 {
 	pthread_mutex_lock(&c->lock);
-	for (size_t i = 0; i < c->plan.n_sides; i++)
+	for (size_t i = 0; i < c->spec.n_sides; i++)
 		if (c->open[i])
-			c->plan.sides[i].connector->read.interrupt(c->open[i]);
+			c->spec.sides[i].connector->read.interrupt(c->open[i]);
 	pthread_mutex_unlock(&c->lock);
 }
 
@@ -132,7 +132,7 @@ void compare_free(struct compare *c)
 {
 	if (!c)
 		return;
-	for (size_t i = 0; i < c->plan.n_sides; i++)
+	for (size_t i = 0; i < c->spec.n_sides; i++)
 		close_side(c, i);
 	spool_close(c->spool);
 	value_buf_free(&c->part_buf);
@@ -166,7 +166,7 @@ uint64_t compare_rows(const struct compare *c, size_t side)
  * what a pause had held back, what the source had not told yet. */
 static int settle(struct compare *c, int64_t *wait_us)
 {
-	if (!c->plan.has_arrived(c->plan.ctx, c->mark)) {
+	if (!c->spec.has_arrived(c->spec.ctx, c->mark)) {
 		*wait_us = LOOK_US;
 		return 1;
 	}
@@ -189,11 +189,11 @@ static uint64_t digest_of(struct compare *c, size_t side,
 {
 	struct reader_row alike = *row;
 
-	if (c->plan.alike)
-		c->plan.alike(c->plan.ctx, side, &alike);
-	if (c->plan.refers && !c->plan.lacks_values)
-		return compare_digest_refs(&alike, c->plan.refers, &c->row_buf);
-	return compare_digest(c->plan.sides[side].table->table, &alike,
+	if (c->spec.alike)
+		c->spec.alike(c->spec.ctx, side, &alike);
+	if (c->spec.refers && !c->spec.lacks_values)
+		return compare_digest_refs(&alike, c->spec.refers, &c->row_buf);
+	return compare_digest(c->spec.sides[side].table->table, &alike,
 			      &c->row_buf);
 }
 
@@ -214,7 +214,7 @@ static void spool_row(void *ctx, const struct reader_row *row)
 	record->len = 0;
 	value_buf_put(record, head, sizeof head);
 	connection_set_write(record,
-			     compare_foreign(&c->plan.sides[c->side], row));
+			     compare_foreign(&c->spec.sides[c->side], row));
 	value_buf_put(record, row->key.data, row->key.len);
 	if (!c->error)
 		c->error = spool_put(c->spool, part_of(c, head + 6),
@@ -225,13 +225,13 @@ static void spool_row(void *ctx, const struct reader_row *row)
 /* The number of parts follows from the first side. */
 static int open_spool(struct compare *c, struct err *e)
 {
-	const struct compare_side *s = &c->plan.sides[0];
+	const struct compare_side *s = &c->spec.sides[0];
 	uint64_t rows = s->connector->read.estimate(c->open[0]);
 
 	c->n_parts = (size_t)(rows / PART_ROWS) + 1;
 	if (c->n_parts > PARTS_MAX)
 		c->n_parts = PARTS_MAX;
-	return spool_open(&c->spool, c->plan.folder, c->n_parts, e);
+	return spool_open(&c->spool, c->spec.folder, c->n_parts, e);
 }
 
 /* What this side gave before it failed does not count: it begins anew. */
@@ -246,7 +246,7 @@ static int scan_failed(struct compare *c, int rc)
 
 static int begin_side(struct compare *c, struct err *e)
 {
-	const struct compare_side *s = &c->plan.sides[c->side];
+	const struct compare_side *s = &c->spec.sides[c->side];
 
 	int rc = open_side(c, c->side, e);
 	if (rc == 0 && !c->spool)
@@ -260,7 +260,7 @@ static int begin_side(struct compare *c, struct err *e)
 static int scan(struct compare *c, struct err *e)
 {
 	const struct reader_sink sink = {.ctx = c, .row = spool_row};
-	const struct compare_side *s = &c->plan.sides[c->side];
+	const struct compare_side *s = &c->spec.sides[c->side];
 
 	int rc = begin_side(c, e);
 	if (rc)
@@ -276,7 +276,7 @@ static int scan(struct compare *c, struct err *e)
 	close_side(c, c->side);
 	c->side_read = 0;
 	c->attempt = 0;
-	if (++c->side == c->plan.n_sides)
+	if (++c->side == c->spec.n_sides)
 		c->phase = JOIN;
 	return 1;
 }
@@ -304,12 +304,12 @@ static int by_key(const void *a, const void *b)
 
 static struct compare_cell *cells_of(const struct compare *c, size_t i)
 {
-	return &c->cells[i * c->plan.n_sides];
+	return &c->cells[i * c->spec.n_sides];
 }
 
 static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
-	const struct compare_plan *p = &c->plan;
+	const struct compare_spec *p = &c->spec;
 
 	if (p->spares_others &&
 	    (!cells[0].is_there ||
@@ -325,7 +325,7 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 
 static void grow(struct compare *c)
 {
-	size_t n_sides = c->plan.n_sides;
+	size_t n_sides = c->spec.n_sides;
 
 	if (c->n < c->cap)
 		return;
@@ -340,7 +340,7 @@ static void grow(struct compare *c)
  * of them. */
 static void take_group(struct compare *c, const struct entry *list, size_t n)
 {
-	size_t n_sides = c->plan.n_sides;
+	size_t n_sides = c->spec.n_sides;
 	uint32_t *attempts = mem_zero(n_sides, sizeof *attempts);
 	struct bytes key = {0};
 
@@ -362,7 +362,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 		key = key_of(&list[i], &cells[r[0]].foreign);
 	}
 	free(attempts);
-	compare_parts(cells, c->plan.sides, n_sides);
+	compare_parts(cells, c->spec.sides, n_sides);
 	if (!differs(c, cells))
 		return;
 	c->list[c->n++] =
@@ -455,9 +455,9 @@ static void take_found(void *ctx, const struct reader_row *row)
 	for (size_t i = a->from; i < a->from + a->n; i++) {
 		if (compare_keys(c, &c->list[i], row->key) != 0)
 			continue;
-		c->found[i * c->plan.n_sides + a->side] = (struct compare_cell){
+		c->found[i * c->spec.n_sides + a->side] = (struct compare_cell){
 			.foreign =
-				compare_foreign(&c->plan.sides[a->side], row),
+				compare_foreign(&c->spec.sides[a->side], row),
 			.digest = digest_of(c, a->side, row),
 			.is_there = true,
 			.is_in = row->is_in,
@@ -473,13 +473,13 @@ static bool give_key(struct compare *c, size_t side, const struct candidate *k,
 	struct bytes key = {c->keys.data + k->key_at, k->key_len};
 
 	c->given[at] = key;
-	return odd_may_be_key(key, c->plan.sides[side].connector->kind);
+	return odd_may_be_key(key, c->spec.sides[side].connector->kind);
 }
 
 static int find_some(struct compare *c, size_t side, size_t from, size_t n,
 		     struct err *e)
 {
-	const struct compare_side *s = &c->plan.sides[side];
+	const struct compare_side *s = &c->spec.sides[side];
 	struct asking asking = {.c = c, .side = side, .from = from, .n = n};
 	const struct reader_sink sink = {.ctx = &asking, .row = take_found};
 	size_t n_given = 0;
@@ -505,30 +505,30 @@ static int find_all(struct compare *c, size_t side, struct err *e)
 
 static unsigned rounds_of(const struct compare *c)
 {
-	return c->plan.still_us ? COMPARE_STILL_ROUNDS : COMPARE_ROUNDS;
+	return c->spec.still_us ? COMPARE_STILL_ROUNDS : COMPARE_ROUNDS;
 }
 
 /* What is equal by now goes; what is the same pair as before is real, for
  * people only if nothing was on its way that would have changed it. */
 static void sift(struct compare *c, bool has_arrived)
 {
-	size_t n_sides = c->plan.n_sides, n = 0;
+	size_t n_sides = c->spec.n_sides, n = 0;
 	bool is_last = c->round + 1 >= rounds_of(c);
-	bool is_still = !c->plan.still_us || has_arrived;
+	bool is_still = !c->spec.still_us || has_arrived;
 
 	for (size_t i = 0; i < c->n; i++) {
 		struct compare_cell *now = &c->found[i * n_sides];
 		struct compare_cell *was = cells_of(c, i);
 		struct candidate k = c->list[i];
 
-		compare_parts(now, c->plan.sides, n_sides);
-		bool is_given = k.is_real && !c->plan.still_us;
+		compare_parts(now, c->spec.sides, n_sides);
+		bool is_given = k.is_real && !c->spec.still_us;
 		if (!is_given && !differs(c, now)) {
 			c->figures.n_differing--;
 			continue;
 		}
 		k.is_real |= is_still && compare_same_cells(was, now, n_sides);
-		if (is_last && !k.is_real && c->plan.still_us) {
+		if (is_last && !k.is_real && c->spec.still_us) {
 			c->figures.n_differing--;
 			c->figures.n_moving++;
 			continue;
@@ -550,16 +550,16 @@ static bool are_all_real(const struct compare *c)
 
 static int again(struct compare *c, int64_t *wait_us, struct err *e)
 {
-	int64_t waited_us = c->plan.now_us(c->plan.ctx) - c->mark_us;
-	bool has_arrived = c->plan.has_arrived(c->plan.ctx, c->mark);
+	int64_t waited_us = c->spec.now_us(c->spec.ctx) - c->mark_us;
+	bool has_arrived = c->spec.has_arrived(c->spec.ctx, c->mark);
 	int rc = 0;
 
-	if (waited_us < (has_arrived ? c->plan.still_us : ARRIVE_US)) {
+	if (waited_us < (has_arrived ? c->spec.still_us : ARRIVE_US)) {
 		*wait_us = LOOK_US;
 		return 1;
 	}
-	memset(c->found, 0, c->n * c->plan.n_sides * sizeof *c->found);
-	for (size_t i = 0; i < c->plan.n_sides && rc == 0; i++)
+	memset(c->found, 0, c->n * c->spec.n_sides * sizeof *c->found);
+	for (size_t i = 0; i < c->spec.n_sides && rc == 0; i++)
 		rc = find_all(c, i, e);
 	if (rc)
 		return rc;
@@ -567,7 +567,7 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 	c->round++;
 	if (are_all_real(c)) {
 		c->next = 0;
-		c->gives_missing = c->plan.is_parted;
+		c->gives_missing = c->spec.is_parted;
 		c->phase = GIVE;
 	} else {
 		mark(c);
@@ -583,9 +583,9 @@ static bool is_missing(const struct compare *c, size_t i)
 	const struct compare_cell *first = cells_of(c, i);
 
 	return !first->is_there ||
-	       (!first->is_in && !c->plan.sides[0].table->is_two_way) ||
-	       (c->plan.is_of_copy &&
-		compare_is_stray(first, &c->plan.sides[1]));
+	       (!first->is_in && !c->spec.sides[0].table->is_two_way) ||
+	       (c->spec.is_of_copy &&
+		compare_is_stray(first, &c->spec.sides[1]));
 }
 
 static size_t take_some(struct compare *c, size_t bytes_max)
@@ -595,7 +595,7 @@ static size_t take_some(struct compare *c, size_t bytes_max)
 	for (; c->next < c->n && (n == 0 || bytes < bytes_max); c->next++) {
 		const struct candidate *k = &c->list[c->next];
 
-		if (c->plan.is_parted &&
+		if (c->spec.is_parted &&
 		    is_missing(c, c->next) != c->gives_missing)
 			continue;
 		n += give_key(c, 0, k, n);

@@ -39,7 +39,7 @@ struct compare_side {
 	const struct connector_table *table;
 };
 
-struct compare_plan {
+struct compare_spec {
 	const struct compare_side *sides; /* [0]: the one in question */
 	size_t n_sides;
 	const char *folder; /* of the spool */
@@ -87,7 +87,7 @@ struct compare_figures {
 struct compare;
 
 /* Borrows all of the plan for as long as it lives. Opens nothing yet. */
-struct compare *compare_new(const struct compare_plan *plan);
+struct compare *compare_new(const struct compare_spec *spec);
 void compare_free(struct compare *c); /* NULL is allowed */
 /* The next bit of work. 1: go on, after *wait_us; 0: all is told when
  * compare_take gives nothing more. An error: it may be called again, and goes

@@ -1,6 +1,6 @@
 /* Condition: which rows of a side take part, as an expression of the row
  * (Side.condition) with the side's own columns and values. Connectors ask it
- * through where_holds.
+ * through where_is_met.
  *
  * One that fails for a row does not hold, as a comparison with NULL does not in
  * SQL: it says the same of that row each time. What is beyond a limit might say

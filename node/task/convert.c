@@ -290,7 +290,7 @@ static int add_change(struct rewrite *r, const struct change *change,
 static int add_txn(struct rewrite *r, struct change_reader *in,
 		   const struct change_txn *txn, struct err *e)
 {
-	bool is_part = txn->kind == TXN_PART;
+	bool is_part = txn->kind == TXN_SEGMENT;
 	struct change change;
 	int rc = 0;
 
@@ -304,7 +304,7 @@ static int add_txn(struct rewrite *r, struct change_reader *in,
 	if (rc)
 		change_abort(&r->out);
 	else if (is_part)
-		change_part(&r->out);
+		change_segment(&r->out);
 	else
 		change_end(&r->out);
 	return rc;

@@ -15,7 +15,7 @@ enum { HEAL_END_US = 50 * 1000 };
 struct heal {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
-	struct heal_plan plan;
+	struct heal_spec asked;
 	uint32_t sync_id;
 	struct compare_sides sides;
 	struct task_retry retry;
@@ -38,7 +38,7 @@ struct heal {
 	struct err problem;
 };
 
-/* -- the plan ---------------------------------------------------------------
+/* -- the spec ---------------------------------------------------------------
  */
 static uint64_t plan_mark(void *ctx)
 {
@@ -47,12 +47,12 @@ static uint64_t plan_mark(void *ctx)
 	return h->ports->decided(h->ports->ctx);
 }
 
-static bool plan_has_arrived(void *ctx, uint64_t mark)
+static bool asked_has_arrived(void *ctx, uint64_t mark)
 {
 	struct heal *h = ctx;
 
-	if (h->plan.has_arrived)
-		return h->plan.has_arrived(h->plan.ctx, mark);
+	if (h->asked.has_arrived)
+		return h->asked.has_arrived(h->asked.ctx, mark);
 	return h->ports->arrived(h->ports->ctx, h->sync_id) >= mark;
 }
 
@@ -95,13 +95,13 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		compare_sides_close(&h->sides);
 		return ERR_INVALID;
 	}
-	const struct compare_plan plan = {
+	const struct compare_spec spec = {
 		.sides = h->sides.list,
 		.n_sides = h->sides.n,
 		.folder = h->spec->scratch,
 		.ctx = h,
 		.mark = plan_mark,
-		.has_arrived = plan_has_arrived,
+		.has_arrived = asked_has_arrived,
 		.now_us = plan_now_us,
 		.alike = h->sides.alike ? plan_alike : NULL,
 		.still_us = t->still_us,
@@ -113,7 +113,7 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		.lacks_values = t->lacks_values,
 		.inventory = t->inventory,
 	};
-	struct compare *compare = compare_new(&plan);
+	struct compare *compare = compare_new(&spec);
 	pthread_mutex_lock(&h->lock);
 	h->compare = compare;
 	h->table_id = known->table->id;
@@ -127,10 +127,10 @@ static int work(struct heal *h, int64_t *wait_us, struct err *e)
 	struct heal_table next;
 	int rc = h->compare ? compare_step(h->compare, wait_us, e) : 0;
 
-	if (rc || !h->plan.next)
+	if (rc || !h->asked.next)
 		return rc;
 	end_table(h);
-	rc = h->plan.next(h->plan.ctx, &next, e);
+	rc = h->asked.next(h->asked.ctx, &next, e);
 	if (rc <= 0)
 		return rc;
 	rc = begin_table(h, &next, e);
@@ -246,13 +246,13 @@ static void free_all(struct heal *h)
 	free(h);
 }
 
-int heal_begin(const struct heal_plan *p, struct heal **out, struct err *e)
+int heal_begin(const struct heal_spec *p, struct heal **out, struct err *e)
 {
 	struct heal *h = mem_zero(1, sizeof *h);
 
 	h->spec = p->spec;
 	h->ports = p->ports;
-	h->plan = *p;
+	h->asked = *p;
 	init_sync(h);
 	task_retry_init(&h->retry, p->spec->seed);
 	int rc = p->first.table ? begin_table(h, &p->first, e) : 0;

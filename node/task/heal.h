@@ -29,7 +29,7 @@ struct heal_table {
 	const struct inventory *inventory;
 };
 /* Borrowed as long as the comparison lives. */
-struct heal_plan {
+struct heal_spec {
 	const struct task_spec *spec;
 	const struct task_ports *ports;
 	struct heal_table first; /* may have no table */
@@ -41,7 +41,7 @@ struct heal_plan {
 	bool (*has_arrived)(void *ctx, uint64_t mark);
 };
 /* ERR_INVALID: there is nobody to compare with; ERR_SYSTEM. */
-int heal_begin(const struct heal_plan *plan, struct heal **out, struct err *e);
+int heal_begin(const struct heal_spec *spec, struct heal **out, struct err *e);
 /* Ends a call that blocks, and the thread. NULL is allowed. */
 void heal_end(struct heal *h);
 

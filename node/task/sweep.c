@@ -31,7 +31,7 @@ struct story {
 int sweep_open(struct sweep **out, const char *folder, struct err *e)
 {
 	struct spool *spool;
-	int rc = spool_open(&spool, folder, SWEEP_PARTS, e);
+	int rc = spool_open(&spool, folder, SWEEP_BUCKETS, e);
 
 	if (rc)
 		return rc;
@@ -56,7 +56,7 @@ int sweep_note(struct sweep *s, enum sweep_note note, struct bytes key,
 	value_buf_varint(&s->buf, note);
 	value_buf_varint(&s->buf, note == SWEEP_THERE ? 0 : ++s->last);
 	value_buf_put(&s->buf, key.data, key.len);
-	return spool_put(s->spool, digest64(key.data, key.len) % SWEEP_PARTS,
+	return spool_put(s->spool, digest64(key.data, key.len) % SWEEP_BUCKETS,
 			 (struct bytes){s->buf.data, s->buf.len}, e);
 }
 
@@ -70,7 +70,7 @@ void sweep_complete(struct sweep *s)
 	s->is_complete = true;
 }
 
-void sweep_mark(struct sweep *s)
+void sweep_watermark(struct sweep *s)
 {
 	s->mark = s->last;
 }
@@ -167,15 +167,15 @@ int sweep_count(struct sweep *s, struct sweep_counts *out, struct err *e)
 	struct sweep_counts counts = {0};
 	int rc = 0;
 
-	for (size_t i = 0; i < SWEEP_PARTS && rc == 0; i++)
+	for (size_t i = 0; i < SWEEP_BUCKETS && rc == 0; i++)
 		rc = walk(s, i, NULL, &counts, e);
 	if (rc == 0)
 		*out = counts;
 	return rc;
 }
 
-int sweep_part(struct sweep *s, size_t part, const struct sweep_sink *sink,
-	       struct err *e)
+int sweep_bucket(struct sweep *s, size_t part, const struct sweep_sink *sink,
+		 struct err *e)
 {
 	return walk(s, part, sink, &(struct sweep_counts){0}, e);
 }

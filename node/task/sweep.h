@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 
-enum { SWEEP_PARTS = 256 };
+enum { SWEEP_BUCKETS = 256 };
 
 enum sweep_note {
 	SWEEP_THERE,   /* the table has it; at any time */
@@ -32,7 +32,7 @@ void sweep_empty(struct sweep *s);
 /* Every key of the table was told: one that was not need not go. */
 void sweep_complete(struct sweep *s);
 /* What was noted so far is in the table; what follows is not yet. */
-void sweep_mark(struct sweep *s);
+void sweep_watermark(struct sweep *s);
 
 struct sweep_counts {
 	uint64_t n_going;
@@ -48,7 +48,7 @@ struct sweep_sink {
 	void *ctx;
 	void (*take)(void *ctx, struct bytes key, bool is_needed);
 };
-int sweep_part(struct sweep *s, size_t part, const struct sweep_sink *sink,
-	       struct err *e);
+int sweep_bucket(struct sweep *s, size_t part, const struct sweep_sink *sink,
+		 struct err *e);
 
 #endif

@@ -111,12 +111,12 @@ static int meaning(const struct tail *t, bool is_own, enum txn_kind kind)
 		    t->index <= (is_own ? p->lost_after : p->redone_after))
 			continue;
 		if (kind == TXN_RESTORE ||
-		    (is_own && kind == TXN_PART && p->cut_from &&
+		    (is_own && kind == TXN_SEGMENT && p->cut_from &&
 		     t->index >= p->cut_from))
 			return -1;
 		return is_own ? ROW_LOST : ROW_REDONE;
 	}
-	if (kind != TXN_LOCAL && kind != TXN_PART)
+	if (kind != TXN_LOCAL && kind != TXN_SEGMENT)
 		return -1;
 	return is_own && t->index > t->ends[t->n - 1] ? ROW_TOLD : 0;
 }
@@ -137,7 +137,7 @@ static void take_rows(void *arg, const Synod__Command__Batch *b)
 	while (change_next_txn(&r, &txn) > 0) {
 		const int what = meaning(t, is_own, txn.kind);
 		tail_note_echo(t, &txn);
-		t->is_cut |= is_own && txn.kind == TXN_PART;
+		t->is_cut |= is_own && txn.kind == TXN_SEGMENT;
 		while (what >= 0 && change_next(&r, &c) > 0) {
 			tail_note(t, &c, (unsigned)what);
 			/* Large values are not kept for so long. */

@@ -51,7 +51,7 @@ static void take_batch(void *arg, const Synod__Command__Batch *b)
 	while (change_next_txn(&r, &txn) > 0) {
 		const bool is_whole =
 			txn.kind == TXN_LOCAL ||
-			(txn.kind == TXN_PART &&
+			(txn.kind == TXN_SEGMENT &&
 			 (!p->cut_from || x->index < p->cut_from));
 		while (change_next(&r, &c) > 0)
 			take_change(x, &c, is_own && is_whole && !b->cargo.len);

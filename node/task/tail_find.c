@@ -71,8 +71,8 @@ static void take_changes(struct search *s, const Synod__Command__Batch *b)
 		if (s->is_found)
 			continue;
 		s->n_changes += txn.n_changes;
-		has_whole |= txn.kind != TXN_PART;
-		if (txn.kind == TXN_PART && !s->is_whole)
+		has_whole |= txn.kind != TXN_SEGMENT;
+		if (txn.kind == TXN_SEGMENT && !s->is_whole)
 			s->place.cut_from = s->index;
 	}
 	s->is_whole |= has_whole;

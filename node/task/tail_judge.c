@@ -148,7 +148,8 @@ static void add_judged(struct telling *x, const struct change_txn *txn,
 static void take_txn(struct telling *x, struct change_reader *r,
 		     const struct change_txn *txn)
 {
-	const bool is_local = txn->kind == TXN_LOCAL || txn->kind == TXN_PART;
+	const bool is_local =
+		txn->kind == TXN_LOCAL || txn->kind == TXN_SEGMENT;
 	struct change c;
 
 	if (is_local)
@@ -163,9 +164,9 @@ static void take_txn(struct telling *x, struct change_reader *r,
 			    txn->stamp_us);
 		change_add_again(&x->out, &c);
 	}
-	x->tail->is_cut = txn->kind == TXN_PART;
+	x->tail->is_cut = txn->kind == TXN_SEGMENT;
 	if (x->tail->is_cut)
-		change_part(&x->out);
+		change_segment(&x->out);
 	else
 		change_end(&x->out);
 }

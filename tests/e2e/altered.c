@@ -66,7 +66,7 @@ void altered_write(struct altered *x, enum load_kind kind)
 	static const char *const prefixes[] = {"ai-", "bi-", "ac-", "bc-"};
 
 	for (unsigned i = 0; i < ALTERED_WRITERS; i++) {
-		const struct load_plan plan = {
+		const struct load_spec plan = {
 			.side = i % 2 ? &x->rig.b : &x->rig.a,
 			.table = i < 2 ? "item" : "calm",
 			.kind = i < 2 ? kind : LOAD_APPEND,

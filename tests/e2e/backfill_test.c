@@ -145,7 +145,7 @@ static void test_the_log_outlives_every_disk(void **state)
 	stage_define_pair(&r.stage, &r.a, &r.b,
 			  "    between: [a, b]\n    tables: [item, ballast]\n");
 	stage_wait_running(&r.stage);
-	struct load *writer = load_start(&(struct load_plan){
+	struct load *writer = load_start(&(struct load_spec){
 		.side = &r.a,
 		.table = "item",
 		.kind = LOAD_APPEND,

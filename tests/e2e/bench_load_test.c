@@ -56,7 +56,7 @@ static struct process start(const char *seconds)
 				    "--postgres", places[0],
 				    "--postgres", places[1],
 				    NULL};
-	const struct process_plan plan = {.argv = argv, .log_path = log_path};
+	const struct process_spec plan = {.argv = argv, .log_path = log_path};
 	if (process_start(&p, &plan, &e))
 		fail_msg("%s", e.text);
 	return p;

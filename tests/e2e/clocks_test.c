@@ -104,7 +104,7 @@ static void write_all(struct rig *r, struct load **list, uint64_t n_writes)
 						      "b1-"};
 
 	for (unsigned i = 0; i < WRITERS; i++)
-		list[i] = load_start(&(struct load_plan){
+		list[i] = load_start(&(struct load_spec){
 			.side = i < WRITERS / 2 ? &r->a : &r->b,
 			.table = "item",
 			.kind = LOAD_REGISTER,

@@ -35,7 +35,7 @@ static json_t *compare(struct rig *r, int wanted)
 		       "sync compare pair >%s",
 		       SYNODCTL_PATH, fleet_url(r->stage.fleet, 0), out);
 	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_plan plan = {.argv = argv,
+	const struct process_spec plan = {.argv = argv,
 					  .log_path = "/dev/null"};
 	if (process_start(&p, &plan, &e) ||
 	    process_wait(&p, STAGE_WAIT_MS, &status))

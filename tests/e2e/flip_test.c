@@ -88,7 +88,7 @@ static void write_both(struct rig *r)
 	struct load *list[2 * WRITERS];
 
 	for (size_t i = 0; i < 2 * WRITERS; i++) {
-		const struct load_plan plan = {
+		const struct load_spec plan = {
 			.side = i < WRITERS ? &r->a : &r->b,
 			.table = "item",
 			.kind = LOAD_REGISTER,

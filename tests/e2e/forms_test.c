@@ -131,7 +131,7 @@ static void must_compare(struct world *w, const char *sync, int n_rows)
 		"--timeout",   "60s",        "-o",
 		"json",        "sync",       "compare",
 		sync,          NULL};
-	const struct process_plan plan = {.argv = argv, .log_path = out};
+	const struct process_spec plan = {.argv = argv, .log_path = out};
 	struct process p = {0};
 	struct err e = {0};
 	int status;

@@ -80,7 +80,7 @@ void gap_change(struct gap_round *r)
 /* -- writers --------------------------------------------------------------- */
 static void start_writer(struct gap_round *r, int which)
 {
-	const struct load_plan plan = {
+	const struct load_spec plan = {
 		.side = which ? &r->rig.b : &r->rig.a,
 		.table = "item",
 		.kind = LOAD_APPEND,

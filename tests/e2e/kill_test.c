@@ -113,7 +113,7 @@ static void freeze_owner(struct round *r)
 
 static void start_writers(struct round *r)
 {
-	const struct load_plan plans[] = {
+	const struct load_spec plans[] = {
 		{.side = &r->rig.a,
 		 .table = "item",
 		 .kind = LOAD_APPEND,

@@ -63,7 +63,7 @@ static void life_begin(struct life *l, enum side_kind a, enum side_kind b,
 	create_ballast(&l->rig.b);
 	stage_define_pair(&l->rig.stage, &l->rig.a, &l->rig.b, BOTH_TABLES);
 	stage_wait_running(&l->rig.stage);
-	const struct load_plan plans[] = {
+	const struct load_spec plans[] = {
 		{.side = &l->rig.a,
 		 .table = "item",
 		 .kind = LOAD_APPEND,

@@ -23,7 +23,7 @@ enum {
 };
 
 struct load {
-	struct load_plan plan;
+	struct load_spec plan;
 	struct rng rng;
 	pthread_t thread;
 	atomic_bool is_stopping;
@@ -383,7 +383,7 @@ static void *load_main(void *ctx)
 	return NULL;
 }
 
-struct load *load_start(const struct load_plan *plan)
+struct load *load_start(const struct load_spec *plan)
 {
 	struct load *l = mem_zero(1, sizeof(*l));
 

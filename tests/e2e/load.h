@@ -27,7 +27,7 @@ enum load_kind {
 	LOAD_APPEND,   /* inserts of new rows: one a transaction */
 };
 
-struct load_plan {
+struct load_spec {
 	const struct side *side;
 	const char *table;
 	enum load_kind kind;
@@ -40,7 +40,7 @@ struct load_plan {
 };
 
 struct load;
-struct load *load_start(const struct load_plan *plan);
+struct load *load_start(const struct load_spec *plan);
 /* Confirmed transactions so far. Any thread. */
 uint64_t load_confirmed(struct load *l);
 /* Until each has confirmed so many, however long that takes; the test fails

@@ -42,7 +42,7 @@ static size_t write_all(const struct side *const *sides, size_t n,
 					       "b1-", "c0-", "c1-"};
 
 	for (size_t i = 0; i < 2 * n; i++) {
-		struct load_plan plan = {
+		struct load_spec plan = {
 			.side = sides[i / 2],
 			.table = "item",
 			.kind = kind,
@@ -267,7 +267,7 @@ static void write_and_kill(struct three *t, enum load_kind kind)
 
 	rng_init(&rng, rig_seed());
 	for (size_t i = 0; i < 3; i++) {
-		const struct load_plan plan = {
+		const struct load_spec plan = {
 			.side = t->sides[i],
 			.table = "item",
 			.kind = kind,

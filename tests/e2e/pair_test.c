@@ -27,7 +27,7 @@ static void write_both(struct rig *r, enum load_kind kind, struct load **list,
 	static const char *const prefixes[] = {"a0-", "a1-", "b0-", "b1-"};
 
 	for (size_t i = 0; i < 2 * WRITERS; i++) {
-		struct load_plan plan = {
+		struct load_spec plan = {
 			.side = i < WRITERS ? &r->a : &r->b,
 			.table = "item",
 			.kind = kind,

@@ -121,7 +121,7 @@ static struct said run_once(struct world *w, const char *synodctl,
 		       fleet_url(w->rig.stage.fleet, 1),
 		       fleet_url(w->rig.stage.fleet, 2));
 	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_plan plan = {.argv = argv,
+	const struct process_spec plan = {.argv = argv,
 					  .log_path = "/dev/null"};
 	if (process_start(&p, &plan, &e) ||
 	    process_wait(&p, STAGE_WAIT_MS, &status))
@@ -308,7 +308,7 @@ static void begin_to_write(struct world *w)
 
 	for (int i = 0; i < WRITERS; i++) {
 		bool is_once = i < SIDES;
-		w->writers[i] = load_start(&(struct load_plan){
+		w->writers[i] = load_start(&(struct load_spec){
 			.side = w->sides[i % SIDES],
 			.table = is_once ? "entry" : "item",
 			.kind = is_once ? LOAD_APPEND : LOAD_CHURN,

@@ -145,7 +145,7 @@ static void must_say(struct rig *r, const char *words, int code,
 		r->dir, SYNODCTL_PATH, fleet_url(r->stage.fleet, 0), words,
 		out);
 	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_plan plan = {.argv = argv,
+	const struct process_spec plan = {.argv = argv,
 					  .log_path = "/dev/null"};
 	if (process_start(&p, &plan, &e) ||
 	    process_wait(&p, STAGE_WAIT_MS, &status))

@@ -17,7 +17,7 @@
 enum { SCRIBE_PAUSE_MS = 8 };
 
 struct scribe {
-	struct scribe_plan plan;
+	struct scribe_spec plan;
 	struct side side;
 	struct side_link *link;
 	struct thread thread;
@@ -97,7 +97,7 @@ static void *run(void *ctx)
 	return NULL;
 }
 
-struct scribe *scribe_start(const struct scribe_plan *plan)
+struct scribe *scribe_start(const struct scribe_spec *plan)
 {
 	struct scribe *s = mem_zero(1, sizeof *s);
 	struct err e = {0};

@@ -13,7 +13,7 @@ enum {
 	SCRIBE_ROWS = (SCRIBE_SIDES + 1) * SCRIBE_KEYS
 };
 
-struct scribe_plan {
+struct scribe_spec {
 	const struct side *side; /* copied */
 	unsigned nth;            /* its keys begin at nth * SCRIBE_KEYS */
 	/* Not 0: each transaction sets n of this row to its own number, from 1
@@ -27,7 +27,7 @@ struct scribe_write {
 };
 
 struct scribe;
-struct scribe *scribe_start(const struct scribe_plan *plan);
+struct scribe *scribe_start(const struct scribe_spec *plan);
 /* Until it has made so many more transactions. */
 void scribe_await(struct scribe *s, size_t n);
 /* Its transactions, lent until scribe_free. Where its server went, nobody knows

@@ -87,7 +87,7 @@ static unsigned count_lines(const char *one, const char *other)
 	return n;
 }
 
-/* Of the first till's tasks; the planner may move one for balance. */
+/* Of the first till's tasks; the placement may move one for balance. */
 static unsigned count_starts(void)
 {
 	return count_lines("takeover=no", "tills-1/");

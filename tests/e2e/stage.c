@@ -37,7 +37,7 @@ void stage_fail(struct stage *s, const char *fmt, ...)
 	for (unsigned i = 0; i < STAGE_NODES; i++) {
 		const char *const argv[] = {"tail", "-n", "25",
 					    fleet_log(s->fleet, i), NULL};
-		struct process_plan plan = {.argv = argv,
+		struct process_spec plan = {.argv = argv,
 					    .log_path = "/dev/stderr"};
 		struct process p = {0};
 		struct err e = {0};

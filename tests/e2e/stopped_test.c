@@ -129,7 +129,7 @@ static void test_the_source_never_waits(void **state)
 	stage_define_pair(&r.stage, &r.a, &r.b,
 			  "    from: a\n    to: b\n    tables: [item]\n");
 	stage_wait_running(&r.stage);
-	struct load_plan plan = {.side = &r.a,
+	struct load_spec plan = {.side = &r.a,
 				 .table = "item",
 				 .kind = LOAD_APPEND,
 				 .prefix = "a-",

@@ -198,7 +198,7 @@ static void await_right(struct campaign *c, unsigned nth)
 static struct scribe *start(struct campaign *c, unsigned nth, int64_t tally_id)
 {
 	return scribe_start(
-		&(struct scribe_plan){.side = nth ? &c->rig.b : &c->rig.a,
+		&(struct scribe_spec){.side = nth ? &c->rig.b : &c->rig.a,
 				      .nth = nth,
 				      .tally_id = tally_id,
 				      .seed = rng_u64(&c->rng)});

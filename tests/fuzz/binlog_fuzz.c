@@ -28,7 +28,7 @@ static void read_cell(const struct binlog_column *column, size_t seed,
 {
 	static const char *const charsets[] = {"latin1", "utf8mb4", "ucs2",
 					       "cp1251", "gbk"};
-	const struct cell_plan plan = {
+	const struct cell_spec plan = {
 		.column = column,
 		.charset = my_charset_find(charsets[seed % 5]),
 		.type = types[seed % (sizeof types / sizeof *types)],

@@ -49,13 +49,14 @@ static void copy_txn(struct change_reader *r, const struct change_txn *t,
 		change_echo(w, t->task_id, t->applied_index);
 		return;
 	}
-	change_begin(w, t->kind == TXN_PART ? TXN_LOCAL : t->kind, t->stamp_us);
+	change_begin(w, t->kind == TXN_SEGMENT ? TXN_LOCAL : t->kind,
+		     t->stamp_us);
 	while (change_next(r, &c) > 0) {
 		CHECK(change_decode(c.whole, &alone) == 0);
 		write_again(w, &c);
 	}
-	if (t->kind == TXN_PART)
-		change_part(w);
+	if (t->kind == TXN_SEGMENT)
+		change_segment(w);
 	else
 		change_end(w);
 }

@@ -72,7 +72,7 @@ static bool survey_batch(const struct catalog *catalog, connection_set source,
 		s->has_more |= txn.kind == TXN_ECHO;
 		if (survey_txn(catalog, source, txn.kind, &r, s) < 0)
 			return false;
-		if (txn.kind == TXN_PART && r.in.at != r.in.end)
+		if (txn.kind == TXN_SEGMENT && r.in.at != r.in.end)
 			return false;
 	}
 	return rc == 0;
@@ -361,7 +361,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 				   .kept = {c->kept.data, c->kept.len}};
 	struct survey s = {0};
 
-	if (!is_next(w, c) || !kept_list_check(turn.kept) ||
+	if (!is_next(w, c) || !omitted_list_check(turn.kept) ||
 	    !depot_has(w->kv, (struct bytes){c->cargo.data, c->cargo.len}) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;

@@ -81,7 +81,7 @@ static bool ends_with_part(const struct entry *entry)
 			   (struct bytes){entry->changes, entry->changes_len});
 	while (change_next_txn(&reader, &txn) == 1)
 		continue;
-	return txn.kind == TXN_PART;
+	return txn.kind == TXN_SEGMENT;
 }
 
 /* Entries up to the end of a transaction are a group, and each is a call. */

@@ -116,7 +116,7 @@ static void must_like(struct fleet *f, const char *command)
 
 	snprintf(log, sizeof log, "%s/promtool.log", fleet_dir(f));
 	remove(log);
-	const struct process_plan plan = {.argv = argv, .log_path = log};
+	const struct process_spec plan = {.argv = argv, .log_path = log};
 	must(process_start(&p, &plan, &why), &why);
 	must(process_wait(&p, TOOL_MS, &status), &why);
 	FILE *file = fopen(log, "re");

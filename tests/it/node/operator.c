@@ -66,7 +66,7 @@ int operator_run(struct fleet *f, unsigned i, const char *words)
 	}
 	join(path, sizeof(path), fleet_dir(f), "/synodctl.out");
 	unlink(path);
-	must(process_start(&p, &(struct process_plan){argv, path}, &e), &e);
+	must(process_start(&p, &(struct process_spec){argv, path}, &e), &e);
 	assert_int_equal(process_wait(&p, WAIT_MS, &status), 0);
 	read_file(path, seen);
 	if (!WIFEXITED(status))

@@ -67,7 +67,7 @@ static void begin(struct place *p, struct process *process, const char *option,
 		  const char *argument)
 {
 	const char *const argv[] = {SYNODD, option, argument, NULL};
-	struct process_plan plan = {.argv = argv, .log_path = p->log};
+	struct process_spec plan = {.argv = argv, .log_path = p->log};
 	struct err e = {0};
 
 	unlink(p->log);
@@ -161,7 +161,7 @@ static void test_wrong_node_file_and_a_log_that_nobody_reads(void **state)
 	struct place *p = *state;
 	struct process process = {0};
 	const char *const argv[] = {SYNODD, "--config", p->file, NULL};
-	struct process_plan plan = {.argv = argv, .log_path = p->log};
+	struct process_spec plan = {.argv = argv, .log_path = p->log};
 	struct err e = {0};
 	int status = -1;
 

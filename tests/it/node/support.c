@@ -268,7 +268,7 @@ void remove_tree(const char *path)
 void copy_tree(const char *from, const char *to)
 {
 	const char *const argv[] = {"cp", "-a", from, to, NULL};
-	struct process_plan plan = {.argv = argv, .log_path = "/dev/null"};
+	struct process_spec plan = {.argv = argv, .log_path = "/dev/null"};
 	struct process p = {0};
 	struct err e = {0};
 	int status = -1;

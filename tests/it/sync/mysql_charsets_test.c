@@ -91,7 +91,7 @@ static void test_charsets_are_what_the_server_has(void **state)
 	rig_open(&rig, "charsets");
 	if (my_options_read(&options, &rig.target, &e) ||
 	    my_session_open(&session,
-			    &(struct my_session_plan){.options = &options,
+			    &(struct my_session_spec){.options = &options,
 						      .name = "test"},
 			    &e))
 		fail_msg("%s", e.text);

@@ -303,7 +303,7 @@ static void print_float(struct bytes data, FILE *out)
 static void print_cell(const struct binlog_column *c, struct bytes data,
 		       struct arena *arena, FILE *out)
 {
-	const struct cell_plan plan = {.column = c, .type = type_of(c)};
+	const struct cell_spec plan = {.column = c, .type = type_of(c)};
 	struct value v;
 	struct err e;
 

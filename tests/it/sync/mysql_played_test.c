@@ -214,7 +214,7 @@ static void test_a_place_behind_4_gib_is_a_gap(void **state)
 	const struct position at = {.file = "binlog.000001",
 				    .pos = (UINT64_C(1) << 32) + 4};
 	struct my_options options;
-	const struct my_session_plan plan = {.options = &options,
+	const struct my_session_spec plan = {.options = &options,
 					     .name = "far"};
 	struct stream stream;
 

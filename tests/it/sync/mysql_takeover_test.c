@@ -343,7 +343,7 @@ static void test_of_several_hosts_the_primary_is_read(void **state)
 static void expect_given_up(uint16_t port)
 {
 	struct my_options options;
-	const struct my_session_plan plan = {
+	const struct my_session_spec plan = {
 		.options = &options, .name = "quick", .is_quick = true};
 	struct my_session s;
 	struct err e = {0};

@@ -181,19 +181,19 @@ static void test_marks_come_with_the_echo(void **state)
 	uint32_t table_id;
 
 	open_watching("marks");
-	kept_mark_begin(&mark, sink.applied + 1);
-	kept_mark_add(&mark, 9, (struct bytes){(const uint8_t *)"k\0'", 3});
+	mark_begin(&mark, sink.applied + 1);
+	mark_add(&mark, 9, (struct bytes){(const uint8_t *)"k\0'", 3});
 	sink.mark = (struct bytes){mark.data, mark.len};
 	expect_written(CHANGE_PUT, 1, 1);
 	sink.mark = (struct bytes){0};
 	expect_written(CHANGE_PUT, 1, 1);
 	learn(2);
 	struct bytes kept = {sink.target.kept.data, sink.target.kept.len};
-	struct bytes rows = kept_list_rows(kept, SINK_TASK, 1);
-	assert_true(kept_next(&rows, &table_id, &key));
+	struct bytes rows = omitted_list_rows(kept, SINK_TASK, 1);
+	assert_true(omitted_next(&rows, &table_id, &key));
 	assert_int_equal(table_id, 9);
 	assert_memory_equal(key.data, "k\0'", 3);
-	assert_int_equal(kept_list_rows(kept, SINK_TASK, 2).len, 0);
+	assert_int_equal(omitted_list_rows(kept, SINK_TASK, 2).len, 0);
 	value_buf_free(&mark);
 	close_watching();
 }

@@ -230,7 +230,7 @@ static void test_an_infinite_interval_stops_nothing(void **state)
 static void test_no_session_has_the_role_s_time_limit(void **state)
 {
 	struct options options;
-	struct session_plan plan = {.options = &options,
+	struct session_spec plan = {.options = &options,
 				    .kind = SESSION_REPLICATION,
 				    .name = "limited"};
 	struct session s;

@@ -33,21 +33,21 @@ static struct value text_value(const char *text)
 }
 
 /* How the rows would be written: sets, and how many rows they have. */
-static struct apply_plan plan_of(struct change_writer *w)
+static struct sets plan_of(struct change_writer *w)
 {
 	struct rig_group g;
-	struct apply_plan plan;
+	struct sets plan;
 
 	change_end(w);
 	rig_group(&sink.target, (struct bytes){w->buf.data, w->buf.len}, false,
 		  &g);
-	sink_must(pg_apply_plan(sink.apply, &g.group, &plan, &sink.why));
+	sink_must(pg_sets_make(sink.apply, &g.group, &plan, &sink.why));
 	free(g.rows); /* the sets are counted, not read */
 	change_writer_free(w);
 	return plan;
 }
 
-static size_t n_planned(const struct apply_plan *plan)
+static size_t n_planned(const struct sets *plan)
 {
 	size_t n = 0;
 
@@ -72,7 +72,7 @@ static void test_sets_have_the_net_change_of_each_row(void **state)
 		sink_add(&w, CHANGE_PUT, 2000 + i, "in between");
 		sink_add(&w, CHANGE_DELETE, 2000 + i, NULL);
 	}
-	struct apply_plan plan = plan_of(&w);
+	struct sets plan = plan_of(&w);
 	size_t n_used = 0;
 	for (size_t i = 0; i < plan.n; i++)
 		n_used += plan.sets[i].n > 0;

@@ -215,7 +215,7 @@ static void gather(struct pipe_files *p, struct gathered *g,
 				.values = v,
 				.is_authority = true};
 		}
-		if (t.kind == TXN_PART)
+		if (t.kind == TXN_SEGMENT)
 			return;
 	}
 }
@@ -228,7 +228,7 @@ static bool ends_with_part(struct bytes changes)
 	change_reader_init(&r, changes);
 	while (change_next_txn(&r, &t) == 1)
 		;
-	return t.kind == TXN_PART;
+	return t.kind == TXN_SEGMENT;
 }
 
 /* The entries from applied + 1 on up to the end of a transaction; 0: none. */

@@ -115,8 +115,8 @@ static bool read_commit(struct capture_handle *h, struct change_writer *w)
 	if (c->echo_task && !sim->off.echo) {
 		change_echo(w, c->echo_task, c->echo_index);
 		if (!sim->off.mark)
-			kept_list_add(&w->kept, c->echo_task, c->echo_index,
-				      c->mark);
+			omitted_list_add(&w->kept, c->echo_task, c->echo_index,
+					 c->mark);
 		h->seq++;
 		return false;
 	}
@@ -128,7 +128,7 @@ static bool read_commit(struct capture_handle *h, struct change_writer *w)
 		add_captured(h, w, &c->ops[i]);
 	h->offset = 0;
 	if (last < c->n && w->n_txn_changes) {
-		change_part(w);
+		change_segment(w);
 		h->offset = last;
 		sim->counts.parts++;
 		return true;

@@ -16,7 +16,8 @@ static const char help[] =
 	"       synod-sim-product --seed S [--without RULE]... [--trace]\n"
 	"       synod-sim-product --rules\n"
 	"\n"
-	"Runs control state, ledger, planner and tasks of three nodes over a\n"
+	"Runs control state, ledger, placement and tasks of three nodes over "
+	"a\n"
 	"simulated log and three simulated databases; one seed is one run.\n"
 	"--covered: fail also when a kind of event never happened.\n"
 	"exit code: 0 no violation, 1 violations, 64 usage\n";

@@ -210,7 +210,7 @@ static bool is_well(const struct world *w, const struct member *m)
 	return since_us <= w->now_us + SILENT_US;
 }
 
-static void assign(struct world *w, const struct planner_move *move)
+static void assign(struct world *w, const struct placement_move *move)
 {
 	Synod__Command__Assign a;
 	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
@@ -239,8 +239,8 @@ static void tidy(struct world *w)
 
 static void plan(struct world *w)
 {
-	static struct planner_move moves[LIMIT_TASKS]; /* large */
-	struct planner_node nodes[WORLD_NODES];
+	static struct placement_move moves[LIMIT_TASKS]; /* large */
+	struct placement_node nodes[WORLD_NODES];
 	struct member *m = &w->members[w->leader];
 
 	if (w->leader == 0 || w->plan_us > w->now_us)
@@ -249,19 +249,19 @@ static void plan(struct world *w)
 	if (ledger_is_behind(&m->control.ledger))
 		tidy(w);
 	for (uint64_t id = 1; id <= WORLD_NODES; id++)
-		nodes[id - 1] = (struct planner_node){
+		nodes[id - 1] = (struct placement_node){
 			.id = id,
 			.is_well = is_well(w, &w->members[id]),
 			.has_log = true,
 		};
-	struct planner_input in = {
+	struct placement_input in = {
 		.tasks = &m->control.tasks,
 		.nodes = nodes,
 		.n_nodes = WORLD_NODES,
 		.now_wall_us = world_wall(w),
 		.last_assigned_us = m->last_assigned_us,
 	};
-	size_t n = planner_plan(&in, moves);
+	size_t n = placement_moves(&in, moves);
 	for (size_t i = 0; i < n; i++)
 		assign(w, &moves[i]);
 	if (n)

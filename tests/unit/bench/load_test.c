@@ -30,7 +30,7 @@ static void test_line_is_first_come_first_served(void **state)
 
 static void test_value_cannot_be_compressed(void **state)
 {
-	const struct load_plan plan = {.size = 65537};
+	const struct load_spec plan = {.size = 65537};
 	unsigned seen[256] = {0};
 
 	uint8_t *value = load_value(&plan);

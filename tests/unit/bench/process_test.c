@@ -17,7 +17,7 @@ enum { LONG_MS = 20000 };
 
 static struct process start(const char *const *argv)
 {
-	const struct process_plan plan = {.argv = argv,
+	const struct process_spec plan = {.argv = argv,
 					  .log_path = "/dev/null"};
 	struct process p = {0};
 	struct err e = {0};
@@ -77,7 +77,7 @@ static void test_process_dies_with_its_starter(void **state)
 	assert_int_equal(pipe(fds), 0);
 	pid_t starter = fork();
 	if (starter == 0) {
-		const struct process_plan plan = {.argv = argv,
+		const struct process_spec plan = {.argv = argv,
 						  .log_path = "/dev/null"};
 		struct process p = {0};
 		close(fds[0]);

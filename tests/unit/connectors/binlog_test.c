@@ -79,7 +79,7 @@ static const char *print(struct fixture *f, uint32_t column,
 			 const struct binlog_cell *cell, enum value_type type)
 {
 	static char text[128];
-	struct cell_plan plan = {.column = &f->map.columns[column],
+	struct cell_spec plan = {.column = &f->map.columns[column],
 				 .type = type,
 				 .charset = my_charset_find("latin1")};
 	struct value v;
@@ -651,7 +651,7 @@ static void test_charset_is_what_the_server_means(void **state)
 static void test_a_double_with_digits_is_what_a_select_says(void **state)
 {
 	const struct binlog_column column = {.type = BINLOG_DOUBLE};
-	struct cell_plan plan = {.column = &column, .type = VALUE_F64};
+	struct cell_spec plan = {.column = &column, .type = VALUE_F64};
 	const double kept = 1 + 0.57;
 	uint8_t data[sizeof kept];
 	struct value v;

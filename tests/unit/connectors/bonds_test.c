@@ -97,10 +97,10 @@ static void expect(struct made *m, bool is_held)
 
 	for (size_t i = 1; i + 1 < m->g.n; i++)
 		bonds_done(b, i);
-	assert_false(bonds_hold(b, 0));
-	assert_int_equal(bonds_hold(b, m->g.n - 1), is_held);
+	assert_false(bonds_block(b, 0));
+	assert_int_equal(bonds_block(b, m->g.n - 1), is_held);
 	bonds_done(b, 0);
-	assert_false(bonds_hold(b, m->g.n - 1));
+	assert_false(bonds_block(b, m->g.n - 1));
 	bonds_free(b);
 	arena_free(&m->arena);
 }
@@ -129,11 +129,11 @@ static void test_what_is_taken_away_waits_for_all_that_refer(void **state)
 	add(&m, LINE, CHANGE_PUT, 1, 7);
 	add(&m, CUSTOMER, CHANGE_DELETE, 8, 0);
 	struct bonds *b = bonds_new(&m.g, keys, 2);
-	assert_true(bonds_hold(b, 1));
+	assert_true(bonds_block(b, 1));
 	bonds_loosen(b);
-	assert_true(bonds_hold(b, 1));
+	assert_true(bonds_block(b, 1));
 	bonds_loosen(b);
-	assert_false(bonds_hold(b, 1));
+	assert_false(bonds_block(b, 1));
 	bonds_free(b);
 	arena_free(&m.arena);
 }
@@ -172,9 +172,9 @@ static void test_a_parent_passes_the_child_that_went_along(void **state)
 	m.rows[0].change.key = key_of_two(&m, 1, 8);
 	add(&m, CUSTOMER, CHANGE_MOVE, 8, 0)->old_key = key_of(&m, 7);
 	struct bonds *b = bonds_new(&m.g, keys, 2);
-	assert_true(bonds_hold(b, 1));
+	assert_true(bonds_block(b, 1));
 	bonds_loosen(b);
-	assert_false(bonds_hold(b, 1));
+	assert_false(bonds_block(b, 1));
 	bonds_free(b);
 	arena_free(&m.arena);
 }
@@ -193,9 +193,9 @@ static void test_a_child_goes_only_behind_its_parents_new_key(void **state)
 	struct bonds *b = bonds_new(&m.g, keys, 2);
 	for (int i = 0; i + 1 < BONDS_LOOSE; i++) {
 		bonds_loosen(b);
-		assert_true(bonds_hold(b, 2));
+		assert_true(bonds_block(b, 2));
 	}
-	assert_false(bonds_hold(b, 1));
+	assert_false(bonds_block(b, 1));
 	bonds_free(b);
 	arena_free(&m.arena);
 }
@@ -212,7 +212,7 @@ static void test_a_parent_keeps_its_key_for_a_child_that_leaves(void **state)
 	struct bonds *b = bonds_new(&m.g, keys, 2);
 	for (int i = 0; i < BONDS_LOOSE; i++)
 		bonds_loosen(b);
-	assert_true(bonds_hold(b, 1));
+	assert_true(bonds_block(b, 1));
 	bonds_free(b);
 	arena_free(&m.arena);
 }

@@ -227,7 +227,7 @@ struct capture_handle *events_capture(const struct events *s,
 	h->setup.n_tables = 1;
 	h->names = &name;
 	h->schemas = &schema;
-	h->plan = (struct table_plan){
+	h->spec = (struct table_spec){
 		.tables = &planned,
 		.names = &name,
 		.schemas = &schema,

@@ -27,7 +27,7 @@ static struct rig {
 	struct value values[ROWS_MAX][2];
 	struct value_buf keys[ROWS_MAX];
 	size_t n;
-	struct apply_plan plan;
+	struct sets sets;
 } rig;
 
 static void open_rig(enum value_type key, size_t n_columns)
@@ -58,7 +58,7 @@ static void open_rig(enum value_type key, size_t n_columns)
 		.table = &rig.planned,
 		.schema = {.columns = rig.columns, .n = n_columns},
 		.columns = rig.used};
-	pg_apply_plan_target(&rig.target);
+	pg_apply_sets_target(&rig.target);
 	rig.h.targets = &rig.target;
 	rig.h.setup.n_tables = 1;
 	arena_init(&rig.h.arena, 4096);
@@ -107,14 +107,14 @@ static void make_plan(void)
 {
 	const struct apply_group group = {.rows = rig.rows, .n = rig.n};
 
-	assert_int_equal(pg_apply_plan(&rig.h, &group, &rig.plan, NULL), 0);
+	assert_int_equal(pg_sets_make(&rig.h, &group, &rig.sets, NULL), 0);
 }
 
 /* The set where row i of the group stands, or -1: another one does for it. */
 static int set_of(size_t i)
 {
-	for (size_t k = 0; k < rig.plan.n; k++)
-		for (const struct apply_planned *p = rig.plan.sets[k].first; p;
+	for (size_t k = 0; k < rig.sets.n; k++)
+		for (const struct sets_row *p = rig.sets.sets[k].first; p;
 		     p = p->next)
 			if (!p->is_gone &&
 			    p->row->ordinal == rig.rows[i].ordinal)
@@ -210,10 +210,10 @@ static void test_plan_sets_follow_the_index(void **state)
 		add(CHANGE_PUT, number(keys[i]), 2);
 	add(CHANGE_PUT, number(100), 2); /* for the first of them */
 	make_plan();
-	assert_int_equal(rig.plan.n, 1);
-	assert_int_equal(rig.plan.sets[0].n, FILLERS + n);
+	assert_int_equal(rig.sets.n, 1);
+	assert_int_equal(rig.sets.sets[0].n, FILLERS + n);
 	size_t n_rows = 0;
-	for (const struct apply_planned *p = rig.plan.sets[0].first; p;
+	for (const struct sets_row *p = rig.sets.sets[0].first; p;
 	     p = p->next, n_rows++)
 		assert_true(!p->next || p->row->values[0].i64 <
 						p->next->row->values[0].i64);

@@ -114,8 +114,8 @@ static void test_marks_come_with_the_echo(void **state)
 	begin(&p);
 	assert_int_equal(write_both(&p, &(struct apply_group){0}, &rejects), 0);
 	assert_true(connector_sqlite.apply.has_marks(p.apply));
-	kept_mark_begin(&mark, p.applied + 1);
-	kept_mark_add(&mark, 1, (struct bytes){(const uint8_t *)"k\0", 2});
+	mark_begin(&mark, p.applied + 1);
+	mark_add(&mark, 1, (struct bytes){(const uint8_t *)"k\0", 2});
 	struct apply_group g = {.mark = {mark.data, mark.len}};
 	assert_int_equal(write_both(&p, &g, &rejects), 0);
 	value_buf_free(&mark);
@@ -123,12 +123,12 @@ static void test_marks_come_with_the_echo(void **state)
 	assert_string_equal(fixture_poll(&p.f, p.capture, 1000),
 			    "@69:1 @69:2 @69:3");
 	const struct value_buf *kept = &p.f.writer.kept;
-	struct bytes rows = kept_list_rows(
+	struct bytes rows = omitted_list_rows(
 		(struct bytes){kept->data, kept->len}, FIXTURE_APPLY, 2);
-	assert_true(kept_next(&rows, &table_id, &key));
+	assert_true(omitted_next(&rows, &table_id, &key));
 	assert_int_equal(table_id, 1);
 	assert_int_equal(key.len, 2);
-	assert_false(kept_next(&rows, &table_id, &key));
+	assert_false(omitted_next(&rows, &table_id, &key));
 	end(&p);
 }
 

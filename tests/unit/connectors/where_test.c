@@ -76,7 +76,7 @@ static int ask(const Synod__Definition__Side *side, const struct value *values,
 {
 	const struct connector_table t = {.side = side};
 
-	return where_holds(&t, values, n, NULL);
+	return where_is_met(&t, values, n, NULL);
 }
 
 static int one(int op, struct value v, struct value operand)
@@ -219,10 +219,10 @@ static void test_where_asks_the_condition_for_whole_rows(void **state)
 	r.side.table = text;
 	const struct connector_table t = {.side = &r.side,
 					  .condition = &condition};
-	assert_int_equal(where_holds(&t, &five, 1, &e), WHERE_TRUE);
-	assert_int_equal(where_holds(&t, &four, 1, &e), WHERE_FALSE);
-	assert_int_equal(where_holds(&t, &unchanged, 1, &e), WHERE_UNKNOWN);
-	assert_int_equal(where_holds(&t, &bad, 1, &e), ERR_SCHEMA);
+	assert_int_equal(where_is_met(&t, &five, 1, &e), WHERE_TRUE);
+	assert_int_equal(where_is_met(&t, &four, 1, &e), WHERE_FALSE);
+	assert_int_equal(where_is_met(&t, &unchanged, 1, &e), WHERE_UNKNOWN);
+	assert_int_equal(where_is_met(&t, &bad, 1, &e), ERR_SCHEMA);
 	assert_string_equal(e.text, "table row.n > 4: `where`: too long");
 	/* Nobody can say. */
 	assert_int_equal(ask(&r.side, &five, 1), ERR_SCHEMA);

@@ -242,7 +242,7 @@ static void test_member_twice_is_one(void **state)
 	assert_int_equal(m->changed, 0);
 	assert_true(control_member(&m->kv, 9, &got));
 	assert_int_equal(got.index, 1);
-	assert_int_equal(summary(m).n_events_kept, 1);
+	assert_int_equal(summary(m).n_events_retained, 1);
 }
 
 static void test_replaced_incarnation_never_comes_back(void **state)
@@ -361,7 +361,7 @@ static void test_oldest_events_go_first(void **state)
 
 	for (int i = 0; i < LIMIT_EVENTS + 25; i++)
 		give_event(m, "tick", "");
-	assert_int_equal(summary(m).n_events_kept, LIMIT_EVENTS);
+	assert_int_equal(summary(m).n_events_retained, LIMIT_EVENTS);
 	assert_int_equal(summary(m).n_events, LIMIT_EVENTS + 25);
 	assert_int_equal(control_events(&m->kv, 0, &got, 1), 1);
 	assert_int_equal(got.index, 26);

@@ -96,7 +96,7 @@ static void test_a_value_goes_when_nobody_names_it(void **state)
 
 	begin(&f);
 	bring(&f, WEST, 0, SIZE);
-	depot_hold(&f.depot, &f.kv, 7, name(&f));
+	depot_pin(&f.depot, &f.kv, 7, name(&f));
 	depot_release(&f.depot, &f.kv, WEST);
 	depot_forget(&f.depot, &f.kv, 6);
 	assert_int_equal(f.depot.n, 1);

@@ -103,19 +103,18 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 {
 	struct value_buf mark = {0};
 
-	kept_mark_begin(&mark, e->index);
+	mark_begin(&mark, e->index);
 	for (int64_t i = 0; i < KEYS; i++) {
 		struct value v = {
 			.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
 		struct value_buf key = {0};
 		change_key(&key, &v, 1);
 		if (e->kept >> i & 1)
-			kept_mark_add(&mark, 1,
-				      (struct bytes){key.data, key.len});
+			mark_add(&mark, 1, (struct bytes){key.data, key.len});
 		value_buf_free(&key);
 	}
-	kept_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
-		      (struct bytes){mark.data, mark.len});
+	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
+			 (struct bytes){mark.data, mark.len});
 	value_buf_free(&mark);
 }
 

@@ -24,10 +24,10 @@ static void echo_kept(struct rig *r, uint64_t index)
 {
 	struct value_buf mark = {0}, key = key_of_row();
 
-	kept_mark_begin(&mark, index);
-	kept_mark_add(&mark, 1, (struct bytes){key.data, key.len});
-	kept_list_add(&r->kept, task_apply_id(RIG_PAIR, EAST), index,
-		      (struct bytes){mark.data, mark.len});
+	mark_begin(&mark, index);
+	mark_add(&mark, 1, (struct bytes){key.data, key.len});
+	omitted_list_add(&r->kept, task_apply_id(RIG_PAIR, EAST), index,
+			 (struct bytes){mark.data, mark.len});
 	value_buf_free(&mark);
 	value_buf_free(&key);
 	echo(r, EAST, index);

@@ -123,8 +123,8 @@ static bool take_batch(struct rig *r, const Synod__Command__Batch *b)
 	bool is_taken = ledger_batch(&r->ledger, &w, b);
 
 	if (is_taken)
-		depot_hold(&r->depot, &r->kv, r->index,
-			   (struct bytes){b->cargo.data, b->cargo.len});
+		depot_pin(&r->depot, &r->kv, r->index,
+			  (struct bytes){b->cargo.data, b->cargo.len});
 	depot_release(&r->depot, &r->kv, b->task_id);
 	if (r->index > BEHIND)
 		depot_forget(&r->depot, &r->kv, r->index - BEHIND);

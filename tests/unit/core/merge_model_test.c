@@ -134,10 +134,10 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 
 	values_of(&m->sides[id].row, now);
 	change_key(&key, now, 1);
-	kept_mark_begin(&credit, e->index);
-	kept_mark_add(&credit, 1, (struct bytes){key.data, key.len});
-	kept_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
-		      (struct bytes){credit.data, credit.len});
+	mark_begin(&credit, e->index);
+	mark_add(&credit, 1, (struct bytes){key.data, key.len});
+	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
+			 (struct bytes){credit.data, credit.len});
 	value_buf_free(&key);
 	value_buf_free(&credit);
 }

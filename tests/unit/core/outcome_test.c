@@ -339,7 +339,7 @@ static void test_delivery_shows_that_a_part_goes_on(void **state)
 	setup(&r);
 	change_begin(&r.changes, TXN_LOCAL, 4);
 	change(&r, ONE_WAY, 4);
-	change_part(&r.changes);
+	change_segment(&r.changes);
 	/* Its own source gets nothing, and knows all the same. */
 	struct delivery_source source = {
 		.connection_id = 1,
@@ -347,7 +347,7 @@ static void test_delivery_shows_that_a_part_goes_on(void **state)
 		.changes = {r.changes.buf.data, r.changes.buf.len}};
 	assert_int_equal(delivery_begin(&reader, r.catalog, &source), 0);
 	assert_int_equal(delivery_next(&reader, &d), 0);
-	assert_int_equal(reader.at.kind, TXN_PART);
+	assert_int_equal(reader.at.kind, TXN_SEGMENT);
 	assert_int_equal(delivery_next(&reader, &d), 0); /* and stays there */
 	teardown(&r);
 }

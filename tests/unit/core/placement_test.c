@@ -1,4 +1,5 @@
-/* The planner: every rule of its header, and what no mixture of them may do. */
+/* The placement: every rule of its header, and what no mixture of them may do.
+ */
 #include "cluster/core/placement.h"
 
 #include <setjmp.h>
@@ -11,7 +12,7 @@
 #include "base/rng.h"
 
 #define NOW ((int64_t)1000000000000)
-#define LONG_AGO (NOW - 2 * (int64_t)PLANNER_CALM_US)
+#define LONG_AGO (NOW - 2 * (int64_t)PLACEMENT_CALM_US)
 
 /* -- a plan in a table ----------------------------------------------------- */
 enum { NODES = 4, TASKS = 8, REACHES = 6 };
@@ -94,11 +95,11 @@ static const struct row rows[] = {
 };
 
 struct world {
-	struct planner_node nodes[NODES];
+	struct placement_node nodes[NODES];
 	struct tasks tasks;
 	struct task list[TASKS];
 	struct tasks_reach reach[REACHES];
-	struct planner_input in;
+	struct placement_input in;
 };
 
 static void world_nodes(struct world *w, const char *nodes)
@@ -107,10 +108,10 @@ static void world_nodes(struct world *w, const char *nodes)
 		uint64_t id = i + 1;
 
 		w->nodes[w->in.n_nodes++] =
-			(struct planner_node){.id = id,
-					      .is_well = nodes[i] != 'L',
-					      .has_log = nodes[i] != 'S',
-					      .is_full = nodes[i] == 'F'};
+			(struct placement_node){.id = id,
+						.is_well = nodes[i] != 'L',
+						.has_log = nodes[i] != 'S',
+						.is_full = nodes[i] == 'F'};
 		if (nodes[i] == 'D')
 			w->tasks.drained[w->tasks.n_drained++] = id;
 	}
@@ -122,8 +123,9 @@ static void world_reach(struct world *w, const char *text)
 		w->reach[w->tasks.n_reach++] = (struct tasks_reach){
 			.node_id = (uint64_t)(text[0] - '0'),
 			.connection_id = (uint32_t)(text[2] - '0'),
-			.time_us = text[4] == 'f' ? NOW - 1000
-						  : NOW - 2 * PLANNER_REACH_US};
+			.time_us = text[4] == 'f'
+					   ? NOW - 1000
+					   : NOW - 2 * PLACEMENT_REACH_US};
 	}
 }
 
@@ -152,12 +154,12 @@ static void test_rules(void **state)
 {
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const struct row *r = &rows[i];
-		struct planner_move moves[TASKS];
+		struct placement_move moves[TASKS];
 		struct world w;
 		char after[TASKS + 1] = "";
 
 		world_make(&w, r);
-		size_t n = planner_plan(&w.in, moves);
+		size_t n = placement_moves(&w.in, moves);
 		memcpy(after, r->owners, strlen(r->owners));
 		for (size_t j = 0; j < n; j++) {
 			size_t at = moves[j].task_id - 1;
@@ -178,7 +180,7 @@ static void test_rules(void **state)
 /* Tasks of one connection, two syncs: a tie goes to where its pages are. */
 static void test_a_tie_goes_to_the_node_that_has_the_connection(void **state)
 {
-	struct planner_move moves[TASKS];
+	struct placement_move moves[TASKS];
 	struct world w;
 
 	world_make(&w, &(struct row){.nodes = "WWW",
@@ -186,18 +188,18 @@ static void test_a_tie_goes_to_the_node_that_has_the_connection(void **state)
 				     .unreachable = ""});
 	w.list[3] = (struct task){.id = task_apply_id(7, 2)};
 	w.tasks.n = 4;
-	assert_int_equal(planner_plan(&w.in, moves), 1);
+	assert_int_equal(placement_moves(&w.in, moves), 1);
 	assert_int_equal(moves[0].task_id, task_apply_id(7, 2));
 	assert_int_equal(moves[0].node_id, 2);
 	/* Fewer counts for more. */
 	w.list[0].node_id = 2;
-	assert_int_equal(planner_plan(&w.in, moves), 1);
+	assert_int_equal(placement_moves(&w.in, moves), 1);
 	assert_int_equal(moves[0].node_id, 1);
 }
 
 static void test_balance_moves_what_its_taker_is_warm_for(void **state)
 {
-	struct planner_move moves[TASKS];
+	struct placement_move moves[TASKS];
 	struct world w;
 
 	world_make(&w, &(struct row){.nodes = "WW",
@@ -206,7 +208,7 @@ static void test_balance_moves_what_its_taker_is_warm_for(void **state)
 				     .is_calm = true});
 	w.list[4] = (struct task){.id = task_apply_id(7, 4), .node_id = 1};
 	w.tasks.n = 5;
-	assert_int_equal(planner_plan(&w.in, moves), 1);
+	assert_int_equal(placement_moves(&w.in, moves), 1);
 	assert_int_equal(moves[0].task_id, task_apply_id(7, 4));
 	assert_int_equal(moves[0].node_id, 2);
 }
@@ -214,19 +216,19 @@ static void test_balance_moves_what_its_taker_is_warm_for(void **state)
 /* The clock of another leader was ahead: that is calm again at some time. */
 static void test_clocks_may_differ(void **state)
 {
-	struct planner_move moves[TASKS];
+	struct placement_move moves[TASKS];
 	struct world w;
 
 	world_make(&w, &(struct row){.nodes = "WW",
 				     .owners = "111",
 				     .unreachable = "",
 				     .is_calm = true});
-	w.in.last_assigned_us = NOW + PLANNER_CALM_US / 2;
-	assert_int_equal(planner_plan(&w.in, moves), 0);
-	w.in.last_assigned_us = NOW + 100 * (int64_t)PLANNER_CALM_US;
-	assert_int_equal(planner_plan(&w.in, moves), 1);
+	w.in.last_assigned_us = NOW + PLACEMENT_CALM_US / 2;
+	assert_int_equal(placement_moves(&w.in, moves), 0);
+	w.in.last_assigned_us = NOW + 100 * (int64_t)PLACEMENT_CALM_US;
+	assert_int_equal(placement_moves(&w.in, moves), 1);
 	w.in.last_assigned_us = 0;
-	assert_int_equal(planner_plan(&w.in, moves), 1);
+	assert_int_equal(placement_moves(&w.in, moves), 1);
 }
 
 static void test_a_move_on_request_is_looked_at(void **state)
@@ -236,31 +238,31 @@ static void test_a_move_on_request_is_looked_at(void **state)
 	world_make(&w, &(struct row){.nodes = "WLSD",
 				     .owners = "1",
 				     .unreachable = ""});
-	assert_non_null(planner_refuse_move(&w.in, 9, 1));
-	assert_non_null(planner_refuse_move(&w.in, 1, 9));
-	assert_non_null(strstr(planner_refuse_move(&w.in, 1, 1), "already"));
-	assert_non_null(strstr(planner_refuse_move(&w.in, 1, 2), "well"));
-	assert_non_null(strstr(planner_refuse_move(&w.in, 1, 3), "spare"));
-	assert_non_null(strstr(planner_refuse_move(&w.in, 1, 4), "drained"));
+	assert_non_null(placement_refuse_move(&w.in, 9, 1));
+	assert_non_null(placement_refuse_move(&w.in, 1, 9));
+	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 1), "already"));
+	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 2), "well"));
+	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 3), "spare"));
+	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 4), "drained"));
 	world_make(&w, &(struct row){.nodes = "WW",
 				     .owners = "1",
 				     .unreachable = "2 1 f"});
-	assert_non_null(strstr(planner_refuse_move(&w.in, 1, 2), "reach"));
+	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 2), "reach"));
 	world_make(&w, &(struct row){.nodes = "WW",
 				     .owners = "1",
 				     .unreachable = "2 1 o"});
-	assert_null(planner_refuse_move(&w.in, 1, 2));
+	assert_null(placement_refuse_move(&w.in, 1, 2));
 }
 
 /* -- whatever happens ------------------------------------------------------ */
 enum { MANY_NODES = 5, MANY_TASKS = 30, MANY_CONNECTIONS = 6 };
 
 struct random_world {
-	struct planner_node nodes[MANY_NODES];
+	struct placement_node nodes[MANY_NODES];
 	struct task list[MANY_TASKS];
 	struct tasks_reach reach[MANY_NODES * MANY_CONNECTIONS];
 	struct tasks tasks;
-	struct planner_input in;
+	struct placement_input in;
 };
 
 static void random_world(struct random_world *w, struct rng *r)
@@ -268,16 +270,17 @@ static void random_world(struct random_world *w, struct rng *r)
 	*w = (struct random_world){0};
 	w->tasks.list = w->list;
 	w->tasks.reach = w->reach;
-	w->in = (struct planner_input){.tasks = &w->tasks,
-				       .nodes = w->nodes,
-				       .n_nodes = 1 + rng_below(r, MANY_NODES),
-				       .now_wall_us = NOW,
-				       .last_assigned_us = LONG_AGO};
+	w->in = (struct placement_input){.tasks = &w->tasks,
+					 .nodes = w->nodes,
+					 .n_nodes =
+						 1 + rng_below(r, MANY_NODES),
+					 .now_wall_us = NOW,
+					 .last_assigned_us = LONG_AGO};
 	for (uint64_t id = 1; id <= w->in.n_nodes; id++) {
 		w->nodes[id - 1] =
-			(struct planner_node){.id = id,
-					      .is_well = rng_chance(r, 0.8),
-					      .has_log = rng_chance(r, 0.9)};
+			(struct placement_node){.id = id,
+						.is_well = rng_chance(r, 0.8),
+						.has_log = rng_chance(r, 0.9)};
 		if (rng_chance(r, 0.1))
 			w->tasks.drained[w->tasks.n_drained++] = id;
 		for (uint32_t c = 1; c <= MANY_CONNECTIONS; c++) {
@@ -296,15 +299,15 @@ static void random_world(struct random_world *w, struct rng *r)
 			.node_id = rng_below(r, w->in.n_nodes + 2)};
 }
 
-static const struct planner_node *node_of(const struct random_world *w,
-					  uint64_t id)
+static const struct placement_node *node_of(const struct random_world *w,
+					    uint64_t id)
 {
 	return id && id <= w->in.n_nodes ? &w->nodes[id - 1] : NULL;
 }
 
 static bool is_well(const struct random_world *w, uint64_t id)
 {
-	const struct planner_node *n = node_of(w, id);
+	const struct placement_node *n = node_of(w, id);
 
 	return n && n->is_well;
 }
@@ -312,7 +315,7 @@ static bool is_well(const struct random_world *w, uint64_t id)
 static bool may_have(const struct random_world *w, uint64_t node,
 		     uint32_t task_id)
 {
-	const struct planner_node *n = node_of(w, node);
+	const struct placement_node *n = node_of(w, node);
 
 	return n && n->is_well && n->has_log &&
 	       !tasks_is_drained(&w->tasks, node) &&
@@ -338,7 +341,7 @@ static bool somebody_lives(const struct random_world *w)
 	return false;
 }
 
-static void take(struct random_world *w, const struct planner_move *moves,
+static void take(struct random_world *w, const struct placement_move *moves,
 		 size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
@@ -352,7 +355,7 @@ static void take(struct random_world *w, const struct planner_move *moves,
 /* Of the tasks that must move each moves once; the others do not, but for one
  * when nothing must. */
 static void check_moves(const struct random_world *w,
-			const struct planner_move *moves, size_t n)
+			const struct placement_move *moves, size_t n)
 {
 	size_t n_forced = 0, n_free = 0;
 
@@ -408,7 +411,7 @@ static void check_balanced(const struct random_world *w)
 
 static void test_random_worlds_settle(void **state)
 {
-	struct planner_move moves[MANY_TASKS], again[MANY_TASKS];
+	struct placement_move moves[MANY_TASKS], again[MANY_TASKS];
 	struct random_world w;
 	struct rng r;
 
@@ -417,11 +420,11 @@ static void test_random_worlds_settle(void **state)
 		random_world(&w, &r);
 		size_t rounds = 0, n;
 
-		while ((n = planner_plan(&w.in, moves)) > 0) {
+		while ((n = placement_moves(&w.in, moves)) > 0) {
 			check_moves(&w, moves, n);
 			/* Another leader, asked at the same time, says the
 			 * same; one that comes later moves nothing back. */
-			assert_int_equal(planner_plan(&w.in, again), n);
+			assert_int_equal(placement_moves(&w.in, again), n);
 			for (size_t k = 0; k < n; k++) {
 				assert_int_equal(moves[k].task_id,
 						 again[k].task_id);
@@ -436,7 +439,7 @@ static void test_random_worlds_settle(void **state)
 			if (rounds++ == 0)
 				check_settled(&w);
 			w.in.last_assigned_us = NOW;
-			assert_int_equal(planner_plan(&w.in, again), 0);
+			assert_int_equal(placement_moves(&w.in, again), 0);
 			w.in.last_assigned_us = LONG_AGO;
 			assert_true(rounds <= 1 + MANY_TASKS);
 		}

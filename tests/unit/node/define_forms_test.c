@@ -77,7 +77,7 @@ static void test_a_constant_has_the_type_of_its_column(void **state)
 		assert_int_equal(t->sides[0]->n_constants, 0);
 		assert_int_equal(t->sides[1]->n_constants, 1);
 		assert_true(t->sides[1]->constants[0]->is_key);
-		assert_int_equal(part_value(t->sides[1]->constants[0]).type,
+		assert_int_equal(slice_value(t->sides[1]->constants[0]).type,
 				 i ? VALUE_INT64 : VALUE_TEXT);
 	}
 	fake_plan_clear(&p);

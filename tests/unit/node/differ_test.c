@@ -99,7 +99,7 @@ static int teardown(void **state)
 /* To the end, or to an error. */
 static int run(struct rig *r, struct err *e)
 {
-	const struct differ_plan plan = {
+	const struct differ_spec plan = {
 		.spec = &r->spec,
 		.ports = &r->ports,
 		.table = catalog_table(r->catalog, 1),

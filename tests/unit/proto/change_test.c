@@ -188,12 +188,12 @@ static void test_change_a_transaction_goes_on_behind_a_part(void **state)
 	change_writer_init(&w);
 	change_begin(&w, TXN_LOCAL, 5);
 	add(&w, CHANGE_PUT, 1);
-	change_part(&w);
+	change_segment(&w);
 	assert_false(w.is_open);
 	assert_int_equal(change_check(written(&w)), 0);
 	change_reader_init(&r, written(&w));
 	assert_int_equal(change_next_txn(&r, &t), 1);
-	assert_int_equal(t.kind, TXN_PART);
+	assert_int_equal(t.kind, TXN_SEGMENT);
 	assert_int_equal(t.stamp_us, 5);
 	assert_int_equal(t.n_changes, 1);
 
@@ -216,7 +216,7 @@ static void test_change_nothing_stands_behind_a_part(void **state)
 	change_writer_init(&w);
 	change_begin(&w, TXN_LOCAL, 5);
 	add(&w, CHANGE_PUT, 1);
-	change_part(&w);
+	change_segment(&w);
 	value_buf_put(&buf, w.buf.data, w.buf.len);
 	change_writer_clear(&w);
 	change_echo(&w, 1, 1);
@@ -267,7 +267,7 @@ static void copy_all(struct bytes from, struct change_writer *to)
 			change_echo(to, t.task_id, t.applied_index);
 			continue;
 		}
-		change_begin(to, t.kind == TXN_PART ? TXN_LOCAL : t.kind,
+		change_begin(to, t.kind == TXN_SEGMENT ? TXN_LOCAL : t.kind,
 			     t.stamp_us);
 		while (change_next(&r, &c) > 0) {
 			assert_int_equal(r.ordinal, ++n);
@@ -275,8 +275,8 @@ static void copy_all(struct bytes from, struct change_writer *to)
 			assert_int_equal(alone.op, c.op);
 			write_again(to, &c);
 		}
-		if (t.kind == TXN_PART)
-			change_part(to);
+		if (t.kind == TXN_SEGMENT)
+			change_segment(to);
 		else
 			change_end(to);
 	}

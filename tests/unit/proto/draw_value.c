@@ -203,7 +203,7 @@ void draw_changes(struct rng *r, struct arena *arena, struct change_writer *w)
 		for (uint64_t k = 0; k < n; k++)
 			add_change(r, arena, w);
 		if (n && !is_load && i + 1 == n_txns && rng_chance(r, 0.5))
-			change_part(w);
+			change_segment(w);
 		else if (rng_chance(r, 0.1))
 			change_abort(w);
 		else

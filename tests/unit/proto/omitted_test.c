@@ -25,7 +25,7 @@ static void assert_next(struct bytes *rows, uint32_t table_id, const char *key)
 	struct bytes found;
 	uint32_t id;
 
-	assert_true(kept_next(rows, &id, &found));
+	assert_true(omitted_next(rows, &id, &found));
 	assert_int_equal(id, table_id);
 	assert_int_equal(bytes_compare(found, text(key)), 0);
 }
@@ -36,23 +36,23 @@ static void test_rows_are_found_by_their_echo(void **state)
 	struct bytes key;
 	uint32_t id;
 
-	kept_mark_begin(&mark, 300);
-	kept_mark_add(&mark, 7, text("one"));
-	kept_mark_add(&mark, 8, text("two"));
-	kept_list_add(&list, 65, 300, span(&mark));
-	kept_mark_begin(&mark, 301);
-	kept_mark_add(&mark, 7, text("three"));
-	kept_list_add(&list, 65, 301, span(&mark));
-	assert_true(kept_list_check(span(&list)));
+	mark_begin(&mark, 300);
+	mark_add(&mark, 7, text("one"));
+	mark_add(&mark, 8, text("two"));
+	omitted_list_add(&list, 65, 300, span(&mark));
+	mark_begin(&mark, 301);
+	mark_add(&mark, 7, text("three"));
+	omitted_list_add(&list, 65, 301, span(&mark));
+	assert_true(omitted_list_check(span(&list)));
 
-	struct bytes rows = kept_list_rows(span(&list), 65, 300);
+	struct bytes rows = omitted_list_rows(span(&list), 65, 300);
 	assert_next(&rows, 7, "one");
 	assert_next(&rows, 8, "two");
-	assert_false(kept_next(&rows, &id, &key));
-	rows = kept_list_rows(span(&list), 65, 301);
+	assert_false(omitted_next(&rows, &id, &key));
+	rows = omitted_list_rows(span(&list), 65, 301);
 	assert_next(&rows, 7, "three");
-	assert_int_equal(kept_list_rows(span(&list), 66, 300).len, 0);
-	assert_int_equal(kept_list_rows(span(&list), 65, 302).len, 0);
+	assert_int_equal(omitted_list_rows(span(&list), 66, 300).len, 0);
+	assert_int_equal(omitted_list_rows(span(&list), 65, 302).len, 0);
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }
@@ -61,13 +61,13 @@ static void test_marks_of_other_entries_say_nothing(void **state)
 {
 	struct value_buf mark = {0}, list = {0};
 
-	kept_list_add(&list, 65, 300, (struct bytes){0});
-	kept_mark_begin(&mark, 300);
-	kept_list_add(&list, 65, 300, span(&mark)); /* no row */
-	kept_mark_add(&mark, 7, text("one"));
-	kept_list_add(&list, 65, 299, span(&mark)); /* an old one */
+	omitted_list_add(&list, 65, 300, (struct bytes){0});
+	mark_begin(&mark, 300);
+	omitted_list_add(&list, 65, 300, span(&mark)); /* no row */
+	mark_add(&mark, 7, text("one"));
+	omitted_list_add(&list, 65, 299, span(&mark)); /* an old one */
 	value_buf_put(&mark, "\xff", 1);
-	kept_list_add(&list, 65, 300, span(&mark)); /* not ours */
+	omitted_list_add(&list, 65, 300, span(&mark)); /* not ours */
 	assert_int_equal(list.len, 0);
 	value_buf_free(&mark);
 }
@@ -77,14 +77,14 @@ static void test_lists_are_whole_or_none(void **state)
 {
 	struct value_buf mark = {0}, list = {0};
 
-	kept_mark_begin(&mark, 300);
-	kept_mark_add(&mark, 7, text("one"));
-	kept_list_add(&list, 65, 300, span(&mark));
-	assert_true(kept_list_check((struct bytes){0}));
+	mark_begin(&mark, 300);
+	mark_add(&mark, 7, text("one"));
+	omitted_list_add(&list, 65, 300, span(&mark));
+	assert_true(omitted_list_check((struct bytes){0}));
 	for (size_t i = 1; i < list.len; i++)
-		assert_false(kept_list_check((struct bytes){list.data, i}));
+		assert_false(omitted_list_check((struct bytes){list.data, i}));
 	list.data[list.len - 4]++; /* the key's length */
-	assert_false(kept_list_check(span(&list)));
+	assert_false(omitted_list_check(span(&list)));
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }

@@ -243,7 +243,8 @@ static void run_steps(const struct fixture *f, int n)
 	if (n >= 1)
 		assert_int_equal(install_prepare(f->dir, image, NULL), 0);
 	if (n >= 2)
-		assert_int_equal(install_mark(f->dir, SOURCE_LAST, 7, NULL), 0);
+		assert_int_equal(install_marker(f->dir, SOURCE_LAST, 7, NULL),
+				 0);
 	if (n == 3) {
 		/* Between the two renames of the swap. */
 		path_in(a, f, "state");
@@ -322,7 +323,7 @@ static void test_a_damaged_marker_is_refused(void **state)
 	struct fixture *f = *state;
 	char path[FIXTURE_PATH_MAX + 32];
 	struct err e = {0};
-	assert_int_equal(install_mark(f->dir, 5, 1, &e), 0);
+	assert_int_equal(install_marker(f->dir, 5, 1, &e), 0);
 	path_in(path, f, "installing");
 	FILE *file = fopen(path, "r+");
 	fseek(file, 25, SEEK_SET);

@@ -611,7 +611,7 @@ void rig_txn(struct rig *r, const struct rig_txn *t)
 		value_buf_free(&key);
 	}
 	if (t->is_part)
-		change_part(&w);
+		change_segment(&w);
 	else
 		change_end(&w);
 	value_buf_put(&entry->changes, w.buf.data, w.buf.len);

@@ -122,7 +122,7 @@ struct rig {
 	Synod__Definition__Table table;
 	struct connector_table tables[SIDES];
 	struct compare_side compared[SIDES];
-	struct compare_plan plan;
+	struct compare_spec plan;
 	int64_t now_us;
 	bool has_arrived;
 	/* What arrives when it is waited for: before anything is read, and
@@ -193,7 +193,7 @@ static void rig_init(struct rig *r, size_t n)
 			rows[s][k] = (int64_t)k + 1;
 	}
 	describe(r);
-	r->plan = (struct compare_plan){
+	r->plan = (struct compare_spec){
 		.sides = r->compared,
 		.n_sides = SIDES,
 		.folder = "/tmp",

@@ -37,11 +37,11 @@ static void assert_kept(struct rig *r, uint64_t index, int64_t wanted)
 	struct value v;
 	uint32_t table_id;
 
-	kept_list_add(&list, r->spec.id, index,
-		      (struct bytes){r->mark.data, r->mark.len});
-	struct bytes rows = kept_list_rows((struct bytes){list.data, list.len},
-					   r->spec.id, index);
-	assert_int_equal(kept_next(&rows, &table_id, &key), wanted != 0);
+	omitted_list_add(&list, r->spec.id, index,
+			 (struct bytes){r->mark.data, r->mark.len});
+	struct bytes rows = omitted_list_rows(
+		(struct bytes){list.data, list.len}, r->spec.id, index);
+	assert_int_equal(omitted_next(&rows, &table_id, &key), wanted != 0);
 	if (wanted) {
 		assert_int_equal(table_id, RIG_TWO_WAY);
 		assert_int_equal(change_key_values(key, &v, 1), 1);

@@ -172,18 +172,18 @@ static void test_a_condition_says_which_rows_take_part(void **state)
 	assert_null(t.condition);
 	side.condition = condition;
 	condition_open(&t, &meters);
-	assert_int_equal(where_holds(&t, row, 2, &e), WHERE_FALSE);
+	assert_int_equal(where_is_met(&t, row, 2, &e), WHERE_FALSE);
 	row[1] = (struct value){.state = VALUE_SET,
 				.type = VALUE_TEXT,
 				.bytes = {(const uint8_t *)"Bonn", 4}};
-	assert_int_equal(where_holds(&t, row, 2, &e), WHERE_TRUE);
+	assert_int_equal(where_is_met(&t, row, 2, &e), WHERE_TRUE);
 	row[1].bytes.data = (const uint8_t *)"Rome";
-	assert_int_equal(where_holds(&t, row, 2, &e), WHERE_FALSE);
+	assert_int_equal(where_is_met(&t, row, 2, &e), WHERE_FALSE);
 	condition_close(&t);
 	static char endless[] = "(function() while row.city do end end)()";
 	side.condition = endless;
 	condition_open(&t, &meters);
-	assert_int_equal(where_holds(&t, row, 2, &e), ERR_SCHEMA);
+	assert_int_equal(where_is_met(&t, row, 2, &e), ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "too many instructions"));
 	condition_close(&t);
 	/* That it fails for a row is an answer. */

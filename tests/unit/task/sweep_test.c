@@ -32,7 +32,7 @@ static struct sweep *told(const char *story)
 		else if (*story == 'C')
 			sweep_complete(s);
 		else
-			sweep_mark(s);
+			sweep_watermark(s);
 	}
 	return s;
 }
@@ -57,8 +57,8 @@ static struct gone gone_of(struct sweep *s)
 	const struct sweep_sink sink = {&g, take};
 	struct sweep_counts counts;
 
-	for (size_t i = 0; i < SWEEP_PARTS; i++)
-		assert_int_equal(sweep_part(s, i, &sink, NULL), 0);
+	for (size_t i = 0; i < SWEEP_BUCKETS; i++)
+		assert_int_equal(sweep_bucket(s, i, &sink, NULL), 0);
 	assert_int_equal(sweep_count(s, &counts, NULL), 0);
 	assert_int_equal(counts.n_going, g.n);
 	sweep_close(s);

@@ -280,12 +280,12 @@ static void test_half_a_transaction_is_not_brought_back(void **state)
 	struct change_writer *out = &append(w, OWN)->changes;
 
 	add(out, TXN_LOCAL, "u1");
-	change_part(out);
+	change_segment(out);
 	out = &append(w, OWN)->changes;
 	add(out, TXN_LOCAL, "u3");
 	change_end(out);
 	add(out, TXN_LOCAL, "u2");
-	change_part(out);
+	change_segment(out);
 	assert_int_equal(promote(w), 1);
 	expect(w, TXN_RESTORE, "r1r2r3", "oso");
 }
