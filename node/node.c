@@ -114,7 +114,7 @@ static int64_t node_turn(void *ctx)
 		retention_turn(n);
 	if (n->ground.replica)
 		mapped_start(&n->ground);
-	mapped_look(&n->ground);
+	mapped_glance(&n->ground);
 	if (n->ground.replica)
 		http_turn(n);
 	stop_consider(n);

@@ -7,7 +7,7 @@
 
 #include "node/ground/ground.h"
 
-enum { MAPPED_US = 5 * 1000 };
+enum { MAPPED_US = 5 * 1000, CALM_US = 100 * 1000 };
 
 /* Third number of statm: pages that are mapped from files. The file stays open:
  * to open one there costs more than all else that an idle turn does. */
@@ -47,9 +47,20 @@ void mapped_look(struct ground *ground)
 
 	if (!atomic_load(&ground->mapped.is_on) || now_us < due_us ||
 	    !atomic_compare_exchange_strong(&ground->mapped.due_us, &due_us,
-					    now_us + MAPPED_US) ||
-	    mapped_bytes(&ground->mapped) < LIMIT_MAPPED_BYTES)
+					    now_us + MAPPED_US))
+		return;
+	size_t bytes = mapped_bytes(&ground->mapped);
+	bool is_same = atomic_exchange(&ground->mapped.bytes, bytes) == bytes;
+
+	atomic_store(&ground->mapped.calm_us, is_same ? now_us + CALM_US : 0);
+	if (bytes < LIMIT_MAPPED_BYTES)
 		return;
 	log_let_go(ground->log);
 	state_let_go(ground->state);
+}
+
+void mapped_glance(struct ground *ground)
+{
+	if (ground_now_us(ground) >= atomic_load(&ground->mapped.calm_us))
+		mapped_look(ground);
 }

@@ -14,7 +14,8 @@ struct ground;
 struct mapped {
 	atomic_bool is_on;
 	int fd; /* of our memory's sizes, written once before is_on */
-	atomic_llong due_us;
+	atomic_llong due_us, calm_us;
+	atomic_size_t bytes; /* at the last look */
 };
 
 /* The stores are there, from now on until all threads that call mapped_look
@@ -25,5 +26,8 @@ void mapped_close(struct ground *ground);
 /* Whoever reads much calls it often: it looks every few milliseconds at most.
  * Nothing before mapped_start. Any thread. */
 void mapped_look(struct ground *ground);
+/* The same for a turn that may have read nothing: ten times a second, as long
+ * as the map does not change. */
+void mapped_glance(struct ground *ground);
 
 #endif
