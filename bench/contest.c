@@ -45,21 +45,12 @@ int contest_open(struct contest *c, const struct args *a, struct err *e)
 	char conf[1024];
 	int rc = 0;
 
-	*c = (struct contest){.args = a};
+	*c = (struct contest){.args = a, .cases = json_array()};
 	snprintf(conf, sizeof(conf), CONTEST_CONF "%s",
 		 a->has_rival ? relay_conf(a->rival) : "");
 	for (int i = 0; i < 2 && rc == 0; i++)
 		rc = pg_server_open(&c->servers[i], conf, e);
-	if (rc)
-		contest_close(c);
 	return rc;
-}
-
-void contest_close(struct contest *c)
-{
-	for (int i = 0; i < 2; i++)
-		pg_server_close(c->servers[i]);
-	*c = (struct contest){0};
 }
 
 /* -- what a run may ask for ------------------------------------------------ */
@@ -253,8 +244,7 @@ static void report(const struct contest *c, const struct contest_case *k,
 	fflush(out);
 }
 
-int contest_run(struct contest *c, const struct contest_case *k, json_t *cases,
-		struct err *e)
+int contest_run(struct contest *c, const struct contest_case *k, struct err *e)
 {
 	static struct outcome o;
 	const struct args *a = c->args;
@@ -268,13 +258,13 @@ int contest_run(struct contest *c, const struct contest_case *k, json_t *cases,
 	}
 	if (rc == 0) {
 		report(c, k, &o, runs);
-		json_array_append(cases, k->row);
+		json_array_append(c->cases, k->row);
 	}
 	json_decref(k->row);
 	return rc;
 }
 
-void contest_print(const struct contest *c, json_t *cases)
+static void print_result(const struct contest *c)
 {
 	const struct args *a = c->args;
 
@@ -287,7 +277,7 @@ void contest_print(const struct contest *c, json_t *cases)
 		return;
 	}
 	json_t *line = result_json(a, a->runs ? a->runs : 1,
-				   relay_durability(RELAY_SYNOD), cases);
+				   relay_durability(RELAY_SYNOD), c->cases);
 	if (a->has_rival) {
 		json_object_set_new(line, "vs",
 				    json_string(relay_name(a->rival)));
@@ -295,4 +285,13 @@ void contest_print(const struct contest *c, json_t *cases)
 				    json_string(relay_durability(a->rival)));
 	}
 	json_print_line(line);
+}
+
+void contest_close(struct contest *c, bool is_done)
+{
+	if (is_done)
+		print_result(c);
+	for (int i = 0; i < 2; i++)
+		pg_server_close(c->servers[i]);
+	json_decref(c->cases);
 }

@@ -59,15 +59,15 @@ struct contest {
 	const struct args *args;
 	struct pg_server *servers[2];
 	unsigned n_databases;
+	json_t *cases; /* the rows of those that have run */
 };
 
+/* It has to be closed, also when this fails. */
 int contest_open(struct contest *c, const struct args *a, struct err *e);
-void contest_close(struct contest *c);
-/* All runs of one case; prints them, and adds row to cases. */
-int contest_run(struct contest *c, const struct contest_case *k, json_t *cases,
-		struct err *e);
-/* The last line of a scenario. */
-void contest_print(const struct contest *c, json_t *cases);
+/* All runs of one case; prints them, and takes its row. */
+int contest_run(struct contest *c, const struct contest_case *k, struct err *e);
+/* is_done: prints the last line of a scenario first. */
+void contest_close(struct contest *c, bool is_done);
 
 /* For the runs: the source has n_rows, the relay has begun, and all of them
  * have arrived. */

@@ -43,7 +43,6 @@ int run_drain(const struct args *a)
 {
 	struct contest contest;
 	struct err e = {0};
-	json_t *cases = json_array();
 	int rc = contest_open(&contest, a, &e);
 
 	for (unsigned i = 0; rc == 0 && i < a->n_per_transaction; i++) {
@@ -63,11 +62,8 @@ int run_drain(const struct args *a)
 					 "changes", (json_int_t)churn.n_changes,
 					 "per_transaction",
 					 (json_int_t)churn.per_transaction)};
-		rc = contest_run(&contest, &k, cases, &e);
+		rc = contest_run(&contest, &k, &e);
 	}
-	if (rc == 0)
-		contest_print(&contest, cases);
-	contest_close(&contest);
-	json_decref(cases);
+	contest_close(&contest, rc == 0);
 	return rc ? run_error(&e) : RUN_OK;
 }

@@ -77,7 +77,6 @@ int run_latency(const struct args *a)
 {
 	struct contest contest;
 	struct err e = {0};
-	json_t *cases = json_array();
 	int rc = contest_open(&contest, a, &e);
 
 	for (unsigned i = 0; rc == 0 && i < a->n_rates; i++) {
@@ -93,11 +92,8 @@ int run_latency(const struct args *a)
 			.title = title,
 			.row = json_pack("{s:s, s:I}", "scenario", "latency",
 					 "commits_s", (json_int_t)tempo.rate)};
-		rc = contest_run(&contest, &k, cases, &e);
+		rc = contest_run(&contest, &k, &e);
 	}
-	if (rc == 0)
-		contest_print(&contest, cases);
-	contest_close(&contest);
-	json_decref(cases);
+	contest_close(&contest, rc == 0);
 	return rc ? run_error(&e) : RUN_OK;
 }

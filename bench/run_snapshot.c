@@ -33,7 +33,6 @@ int run_snapshot(const struct args *a)
 	struct contest contest;
 	struct err e = {0};
 	char title[96];
-	json_t *cases = json_array();
 	int rc = contest_open(&contest, a, &e);
 
 	snprintf(title, sizeof(title), "snapshot: %" PRIu64 " rows of 150 B",
@@ -46,11 +45,8 @@ int run_snapshot(const struct args *a)
 			.title = title,
 			.row = json_pack("{s:s, s:I}", "scenario", "snapshot",
 					 "rows", (json_int_t)a->n_rows)};
-		rc = contest_run(&contest, &k, cases, &e);
+		rc = contest_run(&contest, &k, &e);
 	}
-	if (rc == 0)
-		contest_print(&contest, cases);
-	contest_close(&contest);
-	json_decref(cases);
+	contest_close(&contest, rc == 0);
 	return rc ? run_error(&e) : RUN_OK;
 }

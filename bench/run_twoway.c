@@ -132,7 +132,6 @@ int run_twoway(const struct args *a)
 	static const char *const keys[] = {"spread", "hot"};
 	struct contest contest;
 	struct err e = {0};
-	json_t *cases = json_array();
 	int rc = contest_open(&contest, a, &e);
 
 	for (unsigned i = 0; rc == 0 && i < 2; i++) {
@@ -149,11 +148,8 @@ int run_twoway(const struct args *a)
 			.row = json_pack("{s:s, s:s, s:I}", "scenario",
 					 "twoway", "keys", keys[i], "changes",
 					 (json_int_t)(n * SIDES))};
-		rc = contest_run(&contest, &k, cases, &e);
+		rc = contest_run(&contest, &k, &e);
 	}
-	if (rc == 0)
-		contest_print(&contest, cases);
-	contest_close(&contest);
-	json_decref(cases);
+	contest_close(&contest, rc == 0);
 	return rc ? run_error(&e) : RUN_OK;
 }
