@@ -16,7 +16,7 @@ static const struct err_entry entries[] = {
 #undef ERR_ENTRY
 };
 
-static const struct err_entry *find(int code)
+static const struct err_entry *find_entry(int code)
 {
 	if (code <= ERR__BASE || code >= ERR__END)
 		return NULL;
@@ -39,7 +39,7 @@ int err_set(struct err *e, int code, const char *fmt, ...)
 {
 	va_list args;
 
-	CHECK(find(code) != NULL);
+	CHECK(find_entry(code) != NULL);
 	if (!e)
 		return code;
 	va_start(args, fmt);
@@ -55,7 +55,7 @@ int err_reword(struct err *e, int code, const char *fmt, ...)
 {
 	va_list args;
 
-	CHECK(find(code) != NULL);
+	CHECK(find_entry(code) != NULL);
 	if (!e)
 		return code;
 	va_start(args, fmt);
@@ -66,7 +66,7 @@ int err_reword(struct err *e, int code, const char *fmt, ...)
 
 /* A name that is too long is cut where a character begins, and err_is_about()
  * compares what is left. */
-static void say(char *dst, size_t cap, const char *src)
+static void copy_text(char *dst, size_t cap, const char *src)
 {
 	size_t len = src ? strnlen(src, cap - 1) : 0;
 
@@ -82,8 +82,8 @@ int err_about(struct err *e, int code, const char *table, const char *column)
 {
 	if (!e)
 		return code;
-	say(e->about.table, sizeof e->about.table, table);
-	say(e->about.column, sizeof e->about.column, column);
+	copy_text(e->about.table, sizeof e->about.table, table);
+	copy_text(e->about.column, sizeof e->about.column, column);
 	return code;
 }
 
@@ -105,7 +105,7 @@ int err_about_news(struct err *e, int code, const char *table,
 int err_about_row(struct err *e, int code, const char *key)
 {
 	if (e)
-		say(e->about.key, sizeof e->about.key, key);
+		copy_text(e->about.key, sizeof e->about.key, key);
 	return code;
 }
 
@@ -139,7 +139,7 @@ int err_wrap(struct err *e, const char *what)
 
 const char *err_name(int code)
 {
-	const struct err_entry *entry = find(code);
+	const struct err_entry *entry = find_entry(code);
 
 	if (entry)
 		return entry->name;
@@ -148,7 +148,7 @@ const char *err_name(int code)
 
 const char *err_sentence(int code)
 {
-	const struct err_entry *entry = find(code);
+	const struct err_entry *entry = find_entry(code);
 
 	if (entry)
 		return entry->sentence;

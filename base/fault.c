@@ -57,7 +57,7 @@ static const char *find_file(uintptr_t at, char line[MAPS_LINE_MAX],
 
 /* A fault comes where a map is touched, never inside the log: so the log may be
  * used, which another signal's handler must not. */
-static void tell(uintptr_t at)
+static void tell_fault(uintptr_t at)
 {
 	char line[MAPS_LINE_MAX];
 	uintptr_t offset = 0;
@@ -76,12 +76,12 @@ static void on_fault(int signum, siginfo_t *info, void *context)
 	if (is_of_kernel && way_out)
 		siglongjmp(*way_out, 1);
 	if (is_of_kernel)
-		tell((uintptr_t)info->si_addr);
+		tell_fault((uintptr_t)info->si_addr);
 	signal(SIGBUS, SIG_DFL);
 	raise(SIGBUS);
 }
 
-static void handle(struct sigaction *before)
+static void install_handler(struct sigaction *before)
 {
 	struct sigaction ours = {.sa_sigaction = on_fault,
 				 .sa_flags = SA_SIGINFO};
@@ -91,10 +91,10 @@ static void handle(struct sigaction *before)
 
 void fault_watch(void)
 {
-	handle(NULL);
+	install_handler(NULL);
 }
 
-static bool run(void (*fn)(void *ctx), void *ctx, sigjmp_buf *back)
+static bool run_guarded(void (*fn)(void *ctx), void *ctx, sigjmp_buf *back)
 {
 	if (sigsetjmp(*back, 1))
 		return false;
@@ -108,8 +108,8 @@ bool fault_try(void (*fn)(void *ctx), void *ctx)
 	struct sigaction before;
 	sigjmp_buf back;
 
-	handle(&before);
-	bool is_whole = run(fn, ctx, &back);
+	install_handler(&before);
+	bool is_whole = run_guarded(fn, ctx, &back);
 	way_out = NULL;
 	CHECK(sigaction(SIGBUS, &before, NULL) == 0);
 	return is_whole;

@@ -139,7 +139,7 @@ static void line_begin(struct line *l, enum log_level level, const char *event)
 }
 
 /* O_NONBLOCK would hold for every process that shares the terminal. */
-static bool has_room(int wait_ms)
+static bool stderr_has_room(int wait_ms)
 {
 	struct pollfd out = {.fd = STDERR_FILENO, .events = POLLOUT};
 	int n = poll(&out, 1, wait_ms);
@@ -158,7 +158,7 @@ static bool line_write(struct line *l, int wait_ms)
 		if ((unsigned char)l->text[i] < ' ')
 			l->text[i] = ' ';
 	l->text[l->len++] = '\n';
-	if (!has_room(wait_ms))
+	if (!stderr_has_room(wait_ms))
 		return false;
 	do
 		n = write(STDERR_FILENO, l->text, l->len);
@@ -222,7 +222,7 @@ void log_lines(const char *text)
 
 void log_last_words(const char *text)
 {
-	if (!has_room(LOG_WAIT_MS))
+	if (!stderr_has_room(LOG_WAIT_MS))
 		return;
 	ssize_t written = write(STDERR_FILENO, text, strlen(text));
 	(void)written;

@@ -38,7 +38,7 @@ static unsigned character_len(const uint8_t *s)
 	return 4;
 }
 
-static bool is_plain(uint8_t c)
+static bool is_plain_byte(uint8_t c)
 {
 	return c > ' ' && c < 0x7f && c != '"' && c != '=' && c != '\\';
 }
@@ -48,7 +48,7 @@ static bool needs_quotes(const char *text)
 	if (!text[0])
 		return true;
 	for (const char *p = text; *p; p++)
-		if (!is_plain((uint8_t)*p))
+		if (!is_plain_byte((uint8_t)*p))
 			return true;
 	return strlen(text) >= LOG_QUOTE_MAX;
 }

@@ -2,12 +2,12 @@
 
 #include "base/check.h"
 
-static void lock(struct mailbox *m)
+static void mailbox_lock(struct mailbox *m)
 {
 	CHECK(pthread_mutex_lock(&m->lock) == 0);
 }
 
-static void unlock(struct mailbox *m)
+static void mailbox_unlock(struct mailbox *m)
 {
 	CHECK(pthread_mutex_unlock(&m->lock) == 0);
 }
@@ -24,17 +24,17 @@ void mailbox_init(struct mailbox *m, size_t bytes_max, void (*wake)(void *),
 	CHECK(pthread_mutex_init(&m->lock, NULL) == 0);
 }
 
-static bool fits(const struct mailbox *m, const struct note *n)
+static bool note_fits(const struct mailbox *m, const struct note *n)
 {
 	return m->bytes <= m->bytes_max &&
 	       n->size_bytes <= m->bytes_max - m->bytes;
 }
 
-static bool post(struct mailbox *m, struct note *n, bool is_bounded)
+static bool post_note(struct mailbox *m, struct note *n, bool is_bounded)
 {
-	lock(m);
-	if (m->is_closed || (is_bounded && !fits(m, n))) {
-		unlock(m);
+	mailbox_lock(m);
+	if (m->is_closed || (is_bounded && !note_fits(m, n))) {
+		mailbox_unlock(m);
 		return false;
 	}
 	bool was_empty = m->head == NULL;
@@ -46,44 +46,44 @@ static bool post(struct mailbox *m, struct note *n, bool is_bounded)
 	 * mailbox_close has returned, and its ctx may die. */
 	if (was_empty && m->wake)
 		m->wake(m->wake_ctx);
-	unlock(m);
+	mailbox_unlock(m);
 	return true;
 }
 
 bool mailbox_post(struct mailbox *m, struct note *n)
 {
-	return post(m, n, true);
+	return post_note(m, n, true);
 }
 
 bool mailbox_post_always(struct mailbox *m, struct note *n)
 {
-	return post(m, n, false);
+	return post_note(m, n, false);
 }
 
 struct note *mailbox_take(struct mailbox *m)
 {
-	lock(m);
+	mailbox_lock(m);
 	struct note *notes = m->head;
 	m->head = NULL;
 	m->tail = &m->head;
 	m->bytes = 0;
-	unlock(m);
+	mailbox_unlock(m);
 	return notes;
 }
 
 void mailbox_close(struct mailbox *m)
 {
-	lock(m);
+	mailbox_lock(m);
 	m->is_closed = true;
-	unlock(m);
+	mailbox_unlock(m);
 }
 
 void mailbox_destroy(struct mailbox *m)
 {
 	/* A poster may still be inside its unlock: let it out first. */
-	lock(m);
+	mailbox_lock(m);
 	CHECK(m->is_closed);
 	CHECK(m->head == NULL);
-	unlock(m);
+	mailbox_unlock(m);
 	CHECK(pthread_mutex_destroy(&m->lock) == 0);
 }

@@ -54,12 +54,12 @@ size_t map_count(const struct map *m)
 	return m->count;
 }
 
-static struct bytes key_of(const struct map_node *n)
+static struct bytes node_key(const struct map_node *n)
 {
 	return (struct bytes){n->key, n->key_len};
 }
 
-static struct bytes value_of(const struct map_node *n)
+static struct bytes node_value(const struct map_node *n)
 {
 	return (struct bytes){n->value, n->value_len};
 }
@@ -99,7 +99,7 @@ static struct map_node *rotate_left(struct map_node *n)
 }
 
 /* Both subtrees are balanced and differ by at most 2; gives the new top. */
-static struct map_node *balance(struct map_node *n)
+static struct map_node *balance_node(struct map_node *n)
 {
 	int lean = height_of(n->left) - height_of(n->right);
 
@@ -150,28 +150,28 @@ static void set_value(struct map_node *n, struct bytes value)
 	n->value_len = value.len;
 }
 
-static struct map_node *put(struct map *m, struct map_node *n, struct bytes key,
-			    struct bytes value)
+static struct map_node *put_node(struct map *m, struct map_node *n,
+				 struct bytes key, struct bytes value)
 {
 	if (!n) {
 		m->count++;
 		return node_new(key, value);
 	}
-	int order = bytes_compare(key, key_of(n));
+	int order = bytes_compare(key, node_key(n));
 	if (order == 0) {
 		set_value(n, value);
 		return n;
 	}
 	if (order < 0)
-		n->left = put(m, n->left, key, value);
+		n->left = put_node(m, n->left, key, value);
 	else
-		n->right = put(m, n->right, key, value);
-	return balance(n);
+		n->right = put_node(m, n->right, key, value);
+	return balance_node(n);
 }
 
 void map_put(struct map *m, struct bytes key, struct bytes value)
 {
-	m->root = put(m, m->root, key, value);
+	m->root = put_node(m, m->root, key, value);
 }
 
 bool map_get(const struct map *m, struct bytes key, struct bytes *value)
@@ -179,9 +179,9 @@ bool map_get(const struct map *m, struct bytes key, struct bytes *value)
 	const struct map_node *n = m->root;
 
 	while (n) {
-		int order = bytes_compare(key, key_of(n));
+		int order = bytes_compare(key, node_key(n));
 		if (order == 0) {
-			*value = value_of(n);
+			*value = node_value(n);
 			return true;
 		}
 		n = order < 0 ? n->left : n->right;
@@ -197,7 +197,7 @@ static struct map_node *take_first(struct map_node *n, struct map_node **first)
 		return n->right;
 	}
 	n->left = take_first(n->left, first);
-	return balance(n);
+	return balance_node(n);
 }
 
 /* What stands in the place of n once n is gone. */
@@ -214,7 +214,7 @@ static struct map_node *join_children(struct map_node *n)
 	struct map_node *right = take_first(n->right, &heir);
 	heir->left = n->left;
 	heir->right = right;
-	return balance(heir);
+	return balance_node(heir);
 }
 
 static struct map_node *remove_key(struct map_node *n, struct bytes key,
@@ -222,7 +222,7 @@ static struct map_node *remove_key(struct map_node *n, struct bytes key,
 {
 	if (!n)
 		return NULL;
-	int order = bytes_compare(key, key_of(n));
+	int order = bytes_compare(key, node_key(n));
 	if (order == 0) {
 		*gone = n;
 		return join_children(n);
@@ -231,7 +231,7 @@ static struct map_node *remove_key(struct map_node *n, struct bytes key,
 		n->left = remove_key(n->left, key, gone);
 	else
 		n->right = remove_key(n->right, key, gone);
-	return balance(n);
+	return balance_node(n);
 }
 
 bool map_delete(struct map *m, struct bytes key)
@@ -254,7 +254,7 @@ bool map_seek(const struct map *m, struct bytes from, bool after,
 	const struct map_node *n = m->root, *found = NULL;
 
 	while (n) {
-		int order = bytes_compare(key_of(n), from);
+		int order = bytes_compare(node_key(n), from);
 		if (order > 0 || (order == 0 && !after)) {
 			found = n;
 			n = n->left;
@@ -264,8 +264,8 @@ bool map_seek(const struct map *m, struct bytes from, bool after,
 	}
 	if (!found)
 		return false;
-	*key = key_of(found);
-	*value = value_of(found);
+	*key = node_key(found);
+	*value = node_value(found);
 	return true;
 }
 
@@ -276,7 +276,7 @@ static int check_tree(const struct map_node *n, const struct map_node **last,
 	if (!n)
 		return 0;
 	int left = check_tree(n->left, last, count);
-	CHECK(!*last || bytes_compare(key_of(*last), key_of(n)) < 0);
+	CHECK(!*last || bytes_compare(node_key(*last), node_key(n)) < 0);
 	*last = n;
 	++*count;
 	int right = check_tree(n->right, last, count);

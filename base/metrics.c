@@ -77,8 +77,9 @@ static struct metric **place_for(struct metrics *m, const char *name)
 	return place;
 }
 
-static struct metric *add(struct metrics *m, enum metric_kind kind,
-			  const char *name, const char *help, const char *label)
+static struct metric *add_metric(struct metrics *m, enum metric_kind kind,
+				 const char *name, const char *help,
+				 const char *label)
 {
 	size_t len = label ? strlen(label) : 0;
 	struct metric *fresh = mem_zero(1, sizeof *fresh + len + 1);
@@ -105,7 +106,7 @@ static struct metric *add(struct metrics *m, enum metric_kind kind,
 struct metric *metrics_counter(struct metrics *m, const char *name,
 			       const char *help, const char *label)
 {
-	return add(m, METRIC_COUNTER, name, help, label);
+	return add_metric(m, METRIC_COUNTER, name, help, label);
 }
 
 struct metric *metrics_counter_us(struct metrics *m, const char *name,
@@ -120,13 +121,14 @@ struct metric *metrics_counter_us(struct metrics *m, const char *name,
 struct metric *metrics_gauge(struct metrics *m, const char *name,
 			     const char *help, const char *label)
 {
-	return add(m, METRIC_GAUGE, name, help, label);
+	return add_metric(m, METRIC_GAUGE, name, help, label);
 }
 
 struct metric *metrics_histogram(struct metrics *m, const char *name,
 				 const char *help, const char *label)
 {
-	struct metric *metric = add(m, METRIC_HISTOGRAM, name, help, label);
+	struct metric *metric =
+		add_metric(m, METRIC_HISTOGRAM, name, help, label);
 
 	/* Pages of its own cost nothing until something is counted there, and
 	 * an idle task has five. */

@@ -22,12 +22,12 @@ struct ring {
 
 enum { NS_PER_SECOND = 1000000000, NS_PER_US = 1000, US_PER_SECOND = 1000000 };
 
-static void lock(struct ring *r)
+static void ring_lock(struct ring *r)
 {
 	CHECK(pthread_mutex_lock(&r->lock) == 0);
 }
 
-static void unlock(struct ring *r)
+static void ring_unlock(struct ring *r)
 {
 	CHECK(pthread_mutex_unlock(&r->lock) == 0);
 }
@@ -96,7 +96,7 @@ int ring_push(struct ring *r, struct blob *b, int64_t wait_us)
 
 	if (b->len > r->bytes_max)
 		return ERR_LIMIT;
-	lock(r);
+	ring_lock(r);
 	/* Look once more after the deadline: the room may have come with it. */
 	while (!r->is_closed && !has_room_for(r, b->len) && in_time)
 		in_time = wait_for(r, &r->has_room, &deadline);
@@ -110,7 +110,7 @@ int ring_push(struct ring *r, struct blob *b, int64_t wait_us)
 		r->bytes += b->len;
 		CHECK(pthread_cond_signal(&r->has_items) == 0);
 	}
-	unlock(r);
+	ring_unlock(r);
 	return rc;
 }
 
@@ -120,7 +120,7 @@ int ring_pop(struct ring *r, struct blob **out, int64_t wait_us)
 	bool in_time = wait_us > 0;
 	int rc = 0;
 
-	lock(r);
+	ring_lock(r);
 	while (!r->is_closed && r->n_items == 0 && in_time)
 		in_time = wait_for(r, &r->has_items, &deadline);
 	if (r->n_items > 0) {
@@ -135,33 +135,33 @@ int ring_pop(struct ring *r, struct blob **out, int64_t wait_us)
 	} else {
 		rc = r->is_closed ? ERR_CLOSED : ERR_TIMEOUT;
 	}
-	unlock(r);
+	ring_unlock(r);
 	return rc;
 }
 
 size_t ring_bytes(struct ring *r)
 {
-	lock(r);
+	ring_lock(r);
 	size_t bytes = r->bytes;
-	unlock(r);
+	ring_unlock(r);
 	return bytes;
 }
 
 size_t ring_items(struct ring *r)
 {
-	lock(r);
+	ring_lock(r);
 	size_t n_items = r->n_items;
-	unlock(r);
+	ring_unlock(r);
 	return n_items;
 }
 
 void ring_close(struct ring *r)
 {
-	lock(r);
+	ring_lock(r);
 	r->is_closed = true;
 	CHECK(pthread_cond_broadcast(&r->has_items) == 0);
 	CHECK(pthread_cond_broadcast(&r->has_room) == 0);
-	unlock(r);
+	ring_unlock(r);
 }
 
 void ring_free(struct ring *r)

@@ -66,7 +66,7 @@ uint64_t churn_rows(const struct churn *c)
 }
 
 /* Commits do not wait for the disk, so that it is not what is measured. */
-static int call(struct side_link *link, const char *sql, struct err *e)
+static int call_server(struct side_link *link, const char *sql, struct err *e)
 {
 	int rc = side_run(link, "SET synchronous_commit = off", e);
 
@@ -83,7 +83,7 @@ int churn_write(struct side_link *link, const struct churn *c, uint64_t n_rows,
 	snprintf(sql, sizeof(sql),
 		 "CALL churn(%" PRIu64 ", %" PRIu64 ", %" PRIu64 ")",
 		 c->n_changes, c->per_transaction, n_rows);
-	return call(link, sql, e);
+	return call_server(link, sql, e);
 }
 
 int churn_strive(struct side_link *link, const struct strife *s, int side,
@@ -94,7 +94,7 @@ int churn_strive(struct side_link *link, const struct strife *s, int side,
 	snprintf(sql, sizeof(sql),
 		 "CALL strive(%" PRIu64 ", %d, %" PRIu64 ", %s)", s->n_changes,
 		 side, s->n_keys, s->is_shared ? "true" : "false");
-	return call(link, sql, e);
+	return call_server(link, sql, e);
 }
 
 int churn_mark(struct side_link *from, unsigned mark, struct err *e)

@@ -116,8 +116,8 @@ int heat_take(struct heat *h, struct reading *out, struct err *e)
 }
 
 /* -- runs ------------------------------------------------------------------ */
-static int databases(const struct contest *c, const char *verb,
-		     const char *name, struct err *e)
+static int run_on_both(const struct contest *c, const char *verb,
+		       const char *name, struct err *e)
 {
 	char sql[128];
 	int rc = 0;
@@ -137,7 +137,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	snprintf(name, sizeof(name), "run%u", ++c->n_databases);
 	for (int g = 0; g < GAUGE__N; g++)
 		out->v[g] = NAN;
-	int rc = databases(c, "CREATE", name, e);
+	int rc = run_on_both(c, "CREATE", name, e);
 	if (rc)
 		return rc;
 	/* What the last one wrote is not for this one to pay. (A single run is
@@ -164,7 +164,7 @@ static int heat_run(struct contest *c, const struct contest_case *k,
 	 * process of the server, and it would wait for ever. */
 	if (c->args->has_rival && c->args->rival == RELAY_PGLOGICAL)
 		return 0;
-	return databases(c, "DROP", name, e);
+	return run_on_both(c, "DROP", name, e);
 }
 
 /* -- figures --------------------------------------------------------------- */
@@ -221,8 +221,8 @@ struct outcome {
 	struct reading ours[FIGURES_RUNS_MAX], theirs[FIGURES_RUNS_MAX];
 };
 
-static void report(const struct contest *c, const struct contest_case *k,
-		   const struct outcome *o, unsigned runs)
+static void report_case(const struct contest *c, const struct contest_case *k,
+			const struct outcome *o, unsigned runs)
 {
 	const struct args *a = c->args;
 	FILE *out = a->is_json ? stderr : stdout;
@@ -257,7 +257,7 @@ int contest_run(struct contest *c, const struct contest_case *k, struct err *e)
 			rc = heat_run(c, k, a->rival, &o.theirs[i], e);
 	}
 	if (rc == 0) {
-		report(c, k, &o, runs);
+		report_case(c, k, &o, runs);
 		json_array_append(c->cases, k->row);
 	}
 	json_decref(k->row);

@@ -32,7 +32,7 @@ static void nap_us(int64_t us)
 	nanosleep(&t, NULL);
 }
 
-static int prepare(const struct side *s, struct err *e)
+static int prepare_side(const struct side *s, struct err *e)
 {
 	struct side_link *link;
 	int rc = side_open(s, &link, e);
@@ -52,12 +52,12 @@ static int prepare(const struct side *s, struct err *e)
 
 int flow_prepare(const struct side *from, const struct side *to, struct err *e)
 {
-	int rc = prepare(from, e);
+	int rc = prepare_side(from, e);
 
-	return rc ? rc : prepare(to, e);
+	return rc ? rc : prepare_side(to, e);
 }
 
-static void *write_rows(void *ctx)
+static void *flow_writer(void *ctx)
 {
 	struct flow *f = ctx;
 	char sql[64];
@@ -87,7 +87,7 @@ int flow_start(struct flow **out, const struct side *from,
 	int rc = side_open(from, &f->writer, e);
 	if (rc == 0)
 		rc = side_open(to, &f->reader, e);
-	if (rc == 0 && pthread_create(&f->thread, NULL, write_rows, f))
+	if (rc == 0 && pthread_create(&f->thread, NULL, flow_writer, f))
 		rc = err_set(e, ERR_SYSTEM, "cannot start a thread");
 	f->has_thread = rc == 0;
 	if (rc)
@@ -97,7 +97,7 @@ int flow_start(struct flow **out, const struct side *from,
 	return rc;
 }
 
-static int look(struct flow *f, struct err *e)
+static int look_at_target(struct flow *f, struct err *e)
 {
 	int64_t n = 0;
 	int rc = side_number(f->reader, "SELECT coalesce(max(id), 0) FROM flow",
@@ -114,7 +114,7 @@ int flow_wait(struct flow *f, int64_t since_us, int timeout_ms, int64_t *at_us,
 	int64_t until = clock_mono_us(&f->clock) + timeout_ms * 1000LL;
 
 	for (;;) {
-		int rc = look(f, e);
+		int rc = look_at_target(f, e);
 		int64_t now = clock_mono_us(&f->clock);
 		if (rc)
 			return rc;
@@ -139,7 +139,7 @@ int flow_longest_gap(struct flow *f, int64_t from_us, int64_t to_us,
 
 	while (now < to_us) {
 		int64_t before = f->n_arrived;
-		int rc = look(f, e);
+		int rc = look_at_target(f, e);
 		if (rc)
 			return rc;
 		now = clock_mono_us(&f->clock);
@@ -153,7 +153,7 @@ int flow_longest_gap(struct flow *f, int64_t from_us, int64_t to_us,
 	return 0;
 }
 
-static void stop(struct flow *f)
+static void stop_writer(struct flow *f)
 {
 	atomic_store(&f->is_stopping, true);
 	if (f->has_thread)
@@ -166,7 +166,7 @@ int flow_finish(struct flow *f, struct flow_count *out, struct err *e)
 	int64_t until = clock_mono_us(&f->clock) + FLOW_CATCH_UP_MS * 1000LL;
 	int64_t n = 0;
 
-	stop(f);
+	stop_writer(f);
 	out->n_confirmed = atomic_load(&f->n_confirmed);
 	do {
 		int rc = side_number(f->reader, "SELECT count(*) FROM flow", &n,
@@ -184,7 +184,7 @@ void flow_free(struct flow *f)
 {
 	if (!f)
 		return;
-	stop(f);
+	stop_writer(f);
 	side_hang_up(f->writer);
 	side_hang_up(f->reader);
 	free(f->confirmed_us);

@@ -44,7 +44,7 @@ static struct sockaddr_in loopback(uint16_t port)
 }
 
 /* -- connections ----------------------------------------------------------- */
-static void drop(struct link *l, size_t pair)
+static void drop_pair(struct link *l, size_t pair)
 {
 	close(l->pipes[pair]->from);
 	close(l->pipes[pair]->to);
@@ -89,7 +89,7 @@ static void take_in(struct link *l, int port)
 }
 
 /* False: the connection has ended. */
-static bool move(struct pipe *p)
+static bool move_bytes(struct pipe *p)
 {
 	if (p->len == 0) {
 		ssize_t n = read(p->from, p->data, sizeof(p->data));
@@ -109,7 +109,7 @@ static bool move(struct pipe *p)
 }
 
 /* -- the thread ------------------------------------------------------------ */
-static void turn(struct link *l)
+static void link_turn(struct link *l)
 {
 	struct pollfd fds[PORTS + PIPES_MAX];
 	struct pipe *of[PORTS + PIPES_MAX] = {0};
@@ -129,8 +129,8 @@ static void turn(struct link *l)
 		return;
 	for (nfds_t i = PORTS; i < n; i++) {
 		for (size_t k = 0; fds[i].revents && k < PIPES_MAX; k++) {
-			if (l->pipes[k] == of[i] && of[i] && !move(of[i]))
-				drop(l, k & ~(size_t)1);
+			if (l->pipes[k] == of[i] && of[i] && !move_bytes(of[i]))
+				drop_pair(l, k & ~(size_t)1);
 		}
 	}
 	for (int i = 0; i < PORTS; i++) {
@@ -139,7 +139,7 @@ static void turn(struct link *l)
 	}
 }
 
-static void *run(void *arg)
+static void *link_main(void *arg)
 {
 	struct link *l = arg;
 
@@ -147,7 +147,7 @@ static void *run(void *arg)
 		if (atomic_load(&l->is_cut))
 			poll(NULL, 0, TICK_MS);
 		else
-			turn(l);
+			link_turn(l);
 	}
 	return NULL;
 }
@@ -179,7 +179,7 @@ int link_open(struct link **out, uint16_t from, uint16_t to, struct err *e)
 		link_close(l);
 		return ERR_NETWORK;
 	}
-	l->has_thread = pthread_create(&l->thread, NULL, run, l) == 0;
+	l->has_thread = pthread_create(&l->thread, NULL, link_main, l) == 0;
 	*out = l;
 	return 0;
 }
@@ -202,7 +202,7 @@ void link_close(struct link *l)
 	}
 	for (size_t i = 0; i < PIPES_MAX; i += 2) {
 		if (l->pipes[i])
-			drop(l, i);
+			drop_pair(l, i);
 	}
 	free(l);
 }

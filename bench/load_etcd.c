@@ -110,7 +110,7 @@ static unsigned connections_for(const struct load_spec *spec)
 	return spec->concurrency > 1 && spec->size > 1024 ? 2 : 1;
 }
 
-static int load_run(struct etcd_load *l, struct err *e)
+static int etcd_load_run(struct etcd_load *l, struct err *e)
 {
 	const struct load_spec *spec = l->spec;
 	bool has_begun = false;
@@ -159,7 +159,7 @@ int load_etcd(const struct load_spec *spec, uint16_t leader_port,
 	l.begin_us = clock_mono_us(&l.clock) + (int64_t)(spec->warm_s * 1e6);
 	l.end_us = l.begin_us + (int64_t)(spec->measure_s * 1e6);
 	out->seconds = spec->measure_s;
-	rc = load_run(&l, e);
+	rc = etcd_load_run(&l, e);
 	grpc_close(l.grpc);
 	free(l.value);
 	free(l.clients);

@@ -207,7 +207,7 @@ static void wait_change(struct synod_load *l)
 	pthread_cond_timedwait(&l->changed, &l->lock, &until);
 }
 
-static void load_run(struct synod_load *l)
+static void synod_load_run(struct synod_load *l)
 {
 	const struct load_spec *spec = l->spec;
 	bool has_begun = false;
@@ -274,7 +274,7 @@ int load_synod(const struct load_spec *spec, const char *url,
 	if (rc)
 		goto done;
 	load_init(l);
-	load_run(l);
+	synod_load_run(l);
 	door_hang_up(l->door);
 	pthread_cond_destroy(&l->changed);
 	pthread_mutex_destroy(&l->lock);

@@ -33,12 +33,12 @@ static void sleep_until(int64_t at_us)
 		;
 }
 
-static bool is_over(const struct pace *p)
+static bool pace_is_over(const struct pace *p)
 {
 	return p->is_over && atomic_load(p->is_over);
 }
 
-static void *write_rows(void *ctx)
+static void *pace_writer(void *ctx)
 {
 	struct writer *w = ctx;
 	const struct pace *p = w->spec;
@@ -49,7 +49,7 @@ static void *write_rows(void *ctx)
 		snprintf(sql, sizeof(sql), "%s%" PRIu64 "%s", p->insert,
 			 p->first_id + i, p->rest);
 		sleep_until(due_us(w, i));
-		if (is_over(p) || side_run(p->from, sql, &w->why))
+		if (pace_is_over(p) || side_run(p->from, sql, &w->why))
 			break;
 		atomic_store(&w->confirmed_us[i], clock_mono_us(&clock));
 		atomic_store(&w->n_confirmed, i + 1);
@@ -119,7 +119,7 @@ int pace_run(const struct pace *p, struct latency *out, uint64_t *n_written,
 	latency_clear(out);
 	*n_written = 0;
 	w.confirmed_us = mem_zero(p->n, sizeof(*w.confirmed_us));
-	int rc = thread_start(&w.thread, "pace", write_rows, &w, e);
+	int rc = thread_start(&w.thread, "pace", pace_writer, &w, e);
 	if (rc == 0)
 		rc = watch_rows(&w, out, e);
 	thread_join(&w.thread);

@@ -148,7 +148,7 @@ int pg_server_crash(struct pg_server *s, struct err *e)
 
 /* -- backups ---------------------------------------------------------------
  */
-static int copy(struct pg_server *s, bool is_back, struct err *e)
+static int copy_data(struct pg_server *s, bool is_back, struct err *e)
 {
 	int error = pg_server_stop(s, e);
 
@@ -159,12 +159,12 @@ static int copy(struct pg_server *s, bool is_back, struct err *e)
 
 int pg_server_backup(struct pg_server *s, struct err *e)
 {
-	return copy(s, false, e);
+	return copy_data(s, false, e);
 }
 
 int pg_server_restore(struct pg_server *s, struct err *e)
 {
-	return copy(s, true, e);
+	return copy_data(s, true, e);
 }
 
 int pg_server_promote(struct pg_server *s, struct err *e)
@@ -242,7 +242,7 @@ int pg_server_upgrade(struct pg_server *s, const char *programs, struct err *e)
 	return pg_server_start(s, e);
 }
 
-static bool answers(void *ctx)
+static bool server_answers(void *ctx)
 {
 	return PQping(pg_server_conninfo(ctx, "postgres")) == PQPING_OK;
 }
@@ -253,11 +253,11 @@ int pg_server_start(struct pg_server *s, struct err *e)
 
 	snprintf(program, sizeof program, "%s/postgres", s->bin);
 	const char *const argv[] = {program, "-D", s->service.data, NULL};
-	return service_start(&s->service, argv, answers, s, e);
+	return service_start(&s->service, argv, server_answers, s, e);
 }
 
-static int query(struct pg_server *s, const char *database, const char *sql,
-		 PGresult **out, struct err *e)
+static int query_server(struct pg_server *s, const char *database,
+			const char *sql, PGresult **out, struct err *e)
 {
 	PGconn *c = PQconnectdb(pg_server_conninfo(s, database));
 
@@ -287,7 +287,7 @@ int pg_server_run(struct pg_server *s, const char *database, const char *sql,
 {
 	PGresult *r;
 
-	int error = query(s, database, sql, &r, e);
+	int error = query_server(s, database, sql, &r, e);
 	if (error == 0)
 		PQclear(r);
 	return error;
@@ -298,7 +298,7 @@ int pg_server_text(struct pg_server *s, const char *database, const char *sql,
 {
 	PGresult *r;
 
-	int error = query(s, database, sql, &r, e);
+	int error = query_server(s, database, sql, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) < 1 || PQnfields(r) < 1)

@@ -53,7 +53,7 @@ static int workers_use(struct relay *r, struct relay_use *out, struct err *e)
 	return rc;
 }
 
-static int measure(struct relay *r, struct err *e)
+static int measure_native(struct relay *r, struct err *e)
 {
 	struct relay_use now = {0};
 	int rc = workers_use(r, &now, e);
@@ -62,7 +62,7 @@ static int measure(struct relay *r, struct err *e)
 	return rc;
 }
 
-static int use(struct relay *r, struct relay_use *out, struct err *e)
+static int use_of_native(struct relay *r, struct relay_use *out, struct err *e)
 {
 	int rc = workers_use(r, out, e);
 
@@ -105,9 +105,9 @@ static int native_wait_loaded(struct relay *r, struct err *e)
 			       e);
 }
 
-const struct relay_calls relay_native = {native_open,  native_close,
-					 native_begin, native_wait_loaded,
-					 measure,      use};
+const struct relay_calls relay_native = {native_open,    native_close,
+					 native_begin,   native_wait_loaded,
+					 measure_native, use_of_native};
 
 /* -- pglogical ------------------------------------------------------------- */
 static int pglogical_open(struct relay *r, struct err *e)
@@ -165,4 +165,4 @@ static int pglogical_wait_loaded(struct relay *r, struct err *e)
 
 const struct relay_calls relay_pglogical = {
 	pglogical_open,        pglogical_close, pglogical_begin,
-	pglogical_wait_loaded, measure,         use};
+	pglogical_wait_loaded, measure_native,  use_of_native};

@@ -40,7 +40,7 @@ static void close_fleet(struct relay *r)
 	}
 }
 
-static int begin(struct relay *r, struct err *e)
+static int begin_nodes(struct relay *r, struct err *e)
 {
 	char text[4096];
 
@@ -64,7 +64,7 @@ static int wait_loaded(struct relay *r, struct err *e)
 	return work_wait_running_for(r->fleet, RELAY_WAIT_MS, e);
 }
 
-static int measure(struct relay *r, struct err *e)
+static int measure_nodes(struct relay *r, struct err *e)
 {
 	pid_t pids[RELAY_NODES];
 
@@ -82,7 +82,7 @@ static double larger(double a, double b)
 	return a > b ? a : b;
 }
 
-static int use(struct relay *r, struct relay_use *out, struct err *e)
+static int use_of_nodes(struct relay *r, struct relay_use *out, struct err *e)
 {
 	watch_label(&r->watch, 1);
 	watch_stop(&r->watch);
@@ -98,5 +98,6 @@ static int use(struct relay *r, struct relay_use *out, struct err *e)
 	return fleet_check_alive(r->fleet, e);
 }
 
-const struct relay_calls relay_synod = {open_fleet,  close_fleet, begin,
-					wait_loaded, measure,     use};
+const struct relay_calls relay_synod = {open_fleet,    close_fleet,
+					begin_nodes,   wait_loaded,
+					measure_nodes, use_of_nodes};

@@ -71,7 +71,7 @@ static int place_owner(struct failover *f, struct err *e)
 	return work_move(f->fleet, FAILOVER_TASK, f->victim, e);
 }
 
-static int inject(struct failover *f, struct err *e)
+static int inject_fault(struct failover *f, struct err *e)
 {
 	if (f->kind == FAIL_DRAIN)
 		return work_drain(f->fleet, f->victim, true, e);
@@ -84,7 +84,7 @@ static int inject(struct failover *f, struct err *e)
 	return 0;
 }
 
-static int heal(struct failover *f, struct err *e)
+static int undo_fault(struct failover *f, struct err *e)
 {
 	unsigned leader;
 	int rc = 0;
@@ -100,7 +100,7 @@ static int heal(struct failover *f, struct err *e)
 	return rc ? rc : fleet_wait_ready(f->fleet, FLEET_START_MS, &leader, e);
 }
 
-static int measure(struct failover *f, struct err *e)
+static int measure_failover(struct failover *f, struct err *e)
 {
 	int64_t at_us, begin_us = clock_mono_us(&f->clock);
 	int rc = flow_wait(f->flow, begin_us + FAILOVER_BEFORE_MS * 1000LL,
@@ -109,7 +109,7 @@ static int measure(struct failover *f, struct err *e)
 	if (rc)
 		return rc;
 	int64_t fault_us = clock_mono_us(&f->clock);
-	rc = inject(f, e);
+	rc = inject_fault(f, e);
 	if (rc)
 		return rc;
 	/* A drain is no outage: the longest pause is the figure. Else the time
@@ -179,9 +179,9 @@ static int run_kind(struct failover *f, const struct args *a,
 	for (unsigned i = 0; i < runs && rc == 0; i++) {
 		rc = place_owner(f, e);
 		if (rc == 0)
-			rc = measure(f, e);
+			rc = measure_failover(f, e);
 		if (rc == 0)
-			rc = heal(f, e);
+			rc = undo_fault(f, e);
 	}
 	if (rc == 0)
 		rc = flow_finish(f->flow, &f->count, e);
@@ -195,7 +195,7 @@ static int run_kind(struct failover *f, const struct args *a,
 }
 
 /* -- results --------------------------------------------------------------- */
-static void report(const struct failover *f, FILE *out, json_t *cases)
+static void report_failover(const struct failover *f, FILE *out, json_t *cases)
 {
 	const struct latency *l = &f->time;
 
@@ -234,7 +234,7 @@ static int run_kinds(const struct args *a, struct pg_server *server,
 		int rc = run_kind(&f, a, server, e);
 		if (rc)
 			return rc;
-		report(&f, out, cases);
+		report_failover(&f, out, cases);
 	}
 	return 0;
 }

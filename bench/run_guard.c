@@ -56,7 +56,7 @@ static double find_figure(const json_t *results, const json_t *ratio)
 }
 
 /* 0: as good as it was, or better. */
-static int judge(json_t *ratio, double now, double margin, struct err *e)
+static int judge_ratio(json_t *ratio, double now, double margin, struct err *e)
 {
 	const char *better =
 		json_string_value(json_object_get(ratio, "better"));
@@ -92,8 +92,8 @@ static int write_baseline(const char *path, const json_t *baseline,
 	return fclose(out) ? err_set(e, ERR_IO, "cannot write %s", path) : 0;
 }
 
-static int run(const struct args *a, json_t *baseline, const json_t *results,
-	       struct err *e)
+static int run_baseline(const struct args *a, json_t *baseline,
+			const json_t *results, struct err *e)
 {
 	double margin =
 		json_number_value(json_object_get(baseline, "margin_percent"));
@@ -106,7 +106,7 @@ static int run(const struct args *a, json_t *baseline, const json_t *results,
 	{
 		double now = find_figure(results, ratio);
 		if (!a->is_written)
-			judge(ratio, now, margin / 100, e);
+			judge_ratio(ratio, now, margin / 100, e);
 		else if (isnan(now))
 			return err_set(e, ERR_NOTFOUND,
 				       "ratio %zu was not measured", i + 1);
@@ -130,7 +130,7 @@ int run_guard(const struct args *a)
 		err_set(&e, ERR_NOTFOUND, "%s:%d: %s", a->baseline, why.line,
 			why.text);
 	else if (result_read(a->input, &results, &e) == 0)
-		run(a, baseline, results, &e);
+		run_baseline(a, baseline, results, &e);
 	json_decref(baseline);
 	json_decref(results);
 	return e.code ? run_error(&e) : RUN_OK;

@@ -51,7 +51,7 @@ static int floor_of(struct heat *h, struct reading *out, struct err *e)
 	return rc;
 }
 
-static int run(struct heat *h, struct reading *out, struct err *e)
+static int measure_latency(struct heat *h, struct reading *out, struct err *e)
 {
 	static struct latency l;
 	const struct pace p = pace_of(h);
@@ -86,7 +86,7 @@ int run_latency(const struct args *a)
 			 "latency: %" PRIu64 " commits of one row a second",
 			 tempo.rate);
 		const struct contest_case k = {
-			.run = run,
+			.run = measure_latency,
 			.param = &tempo,
 			.gauge = GAUGE_P50,
 			.title = title,

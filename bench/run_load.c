@@ -117,7 +117,7 @@ static int ask_cluster(struct load_test *t, struct err *e)
 }
 
 /* -- the scratch table ----------------------------------------------------- */
-static int count(struct load_test *t, int side, int64_t *n, struct err *e)
+static int count_rows(struct load_test *t, int side, int64_t *n, struct err *e)
 {
 	char sql[320];
 
@@ -134,7 +134,7 @@ static int open_tables(struct load_test *t, struct err *e)
 		side_postgres_at(&t->sides[i], names[i], t->args->databases[i]);
 		int rc = side_open(&t->sides[i], &t->links[i], e);
 		if (rc == 0)
-			rc = count(t, i, &n, e);
+			rc = count_rows(t, i, &n, e);
 		if (rc)
 			return rc;
 		if (n)
@@ -158,7 +158,7 @@ static int empty_tables(struct load_test *t, struct err *e)
 	snprintf(sql, sizeof(sql), "DELETE FROM %s", t->tables[0]);
 	int rc = side_run(t->links[0], sql, e);
 	while (rc == 0 && n) {
-		rc = count(t, 1, &n, e);
+		rc = count_rows(t, 1, &n, e);
 		if (rc == 0 && n && clock_mono_us(&clock) > until)
 			rc = err_set(e, ERR_TIMEOUT,
 				     "%" PRId64 " rows are left in %s", n,
@@ -201,7 +201,7 @@ static int run_rows(struct load_test *t, struct err *e)
 	return rc;
 }
 
-static void report(const struct load_test *t)
+static void report_load(const struct load_test *t)
 {
 	const struct args *a = t->args;
 	const struct latency *l = &t->latency;
@@ -241,7 +241,7 @@ int run_load(const struct args *a)
 	if (rc == 0)
 		rc = run_rows(&t, &e);
 	if (rc == 0)
-		report(&t);
+		report_load(&t);
 	for (int i = 0; i < SIDES; i++)
 		side_hang_up(t.links[i]);
 	return rc ? run_error(&e) : RUN_OK;

@@ -142,7 +142,7 @@ static void put_sites(const struct scale *s, FILE *out)
 		s->sides[0].yaml, s->dir.path, s->n_sites);
 }
 
-static int define(struct scale *s, struct err *e)
+static int define_case(struct scale *s, struct err *e)
 {
 	char *text = NULL;
 	size_t len;
@@ -161,7 +161,7 @@ static int define(struct scale *s, struct err *e)
 	return rc;
 }
 
-static int look(struct scale *s, struct process_use *out, struct err *e)
+static int read_use(struct scale *s, struct process_use *out, struct err *e)
 {
 	int rc = 0;
 
@@ -170,17 +170,17 @@ static int look(struct scale *s, struct process_use *out, struct err *e)
 	return rc;
 }
 
-static int measure(struct scale *s, struct err *e)
+static int measure_rest(struct scale *s, struct err *e)
 {
 	struct process_use before[LIMIT_NODES], after[LIMIT_NODES];
 	double seconds = s->args->seconds;
 
 	pause_ms(SCALE_SETTLE_MS);
-	int rc = look(s, before, e);
+	int rc = read_use(s, before, e);
 	if (rc)
 		return rc;
 	pause_ms((int64_t)(seconds * 1000));
-	rc = look(s, after, e);
+	rc = read_use(s, after, e);
 	for (unsigned i = 0; i < s->n_nodes && rc == 0; i++) {
 		s->cpu[i] = (double)(after[i].cpu_us - before[i].cpu_us) /
 			    (seconds * 1e4);
@@ -206,19 +206,19 @@ static int run_case(struct scale *s, struct err *e)
 		rc = fleet_wait_ready(s->fleet, FLEET_START_MS, &leader, e);
 	int64_t begin_us = clock_mono_us(&clock);
 	if (rc == 0)
-		rc = define(s, e);
+		rc = define_case(s, e);
 	if (rc == 0)
 		rc = work_wait_running_for(s->fleet, SCALE_START_MS, e);
 	s->start_s = (double)(clock_mono_us(&clock) - begin_us) / 1e6;
 	if (rc == 0)
-		rc = measure(s, e);
+		rc = measure_rest(s, e);
 	fleet_close(s->fleet);
 	s->fleet = NULL;
 	scratch_remove(&s->dir);
 	return rc;
 }
 
-static void report(const struct scale *s, FILE *out, json_t *cases)
+static void report_scale(const struct scale *s, FILE *out, json_t *cases)
 {
 	struct spread cpu = spread_of(s->cpu, s->n_nodes);
 	struct spread rss = spread_of(s->rss, s->n_nodes);
@@ -271,7 +271,7 @@ int run_scale(const struct args *a)
 					    : 0;
 			rc = run_case(&s, &e);
 			if (rc == 0)
-				report(&s, out, cases);
+				report_scale(&s, out, cases);
 		}
 	pg_server_close(s.server);
 	if (rc == 0 && a->is_json)

@@ -96,7 +96,7 @@ static int write_one(struct writer *w)
 	return rc;
 }
 
-static void *write_rows(void *ctx)
+static void *soak_writer(void *ctx)
 {
 	struct writer *w = ctx;
 
@@ -114,7 +114,7 @@ static int start_writers(struct soak *s, struct err *e)
 		w->side = i;
 		rc = side_open(&s->sides[i], &w->link, e);
 		if (rc == 0)
-			rc = thread_start(&w->thread, "writer", write_rows, w,
+			rc = thread_start(&w->thread, "writer", soak_writer, w,
 					  e);
 	}
 	return rc;
@@ -136,7 +136,7 @@ static int stop_writers(struct soak *s, struct err *e)
 }
 
 /* -- faults ---------------------------------------------------------------- */
-static int fault(struct soak *s, struct err *e)
+static int inject_fault(struct soak *s, struct err *e)
 {
 	unsigned leader, i = (unsigned)rng_below(&s->rng, s->args->nodes);
 	bool is_kill = rng_chance(&s->rng, 0.5);
@@ -164,7 +164,7 @@ static int run_faults(struct soak *s, struct err *e)
 
 	while (rc == 0 && clock_mono_us(&s->clock) < until) {
 		pause_ms(rng_below(&s->rng, SOAK_QUIET_MS));
-		rc = fault(s, e);
+		rc = inject_fault(s, e);
 	}
 	int stopped = stop_writers(s, rc ? NULL : e);
 	double took_s = (double)(clock_mono_us(&s->clock) - begin_us) / 1e6;
@@ -174,8 +174,8 @@ static int run_faults(struct soak *s, struct err *e)
 }
 
 /* -- the verdict ----------------------------------------------------------- */
-static int expect(struct soak *s, int side, int64_t want, const char *sql,
-		  struct err *e)
+static int expect_number(struct soak *s, int side, int64_t want,
+			 const char *sql, struct err *e)
 {
 	int64_t n = 0;
 	int rc = side_number(s->links[side], sql, &n, e);
@@ -191,25 +191,27 @@ static int judge_side(struct soak *s, int side, struct err *e)
 {
 	int64_t ours = (int64_t)s->writers[0].n_confirmed;
 	int64_t theirs = (int64_t)s->writers[1].n_confirmed;
-	int rc = expect(s, side, ours,
-			"SELECT count(*) FROM note WHERE id % 2 = 0", e);
+	int rc = expect_number(s, side, ours,
+			       "SELECT count(*) FROM note WHERE id % 2 = 0", e);
 
 	if (rc == 0)
-		rc = expect(s, side, theirs,
-			    "SELECT count(*) FROM note WHERE id % 2 = 1", e);
+		rc = expect_number(s, side, theirs,
+				   "SELECT count(*) FROM note WHERE id % 2 = 1",
+				   e);
 	if (rc == 0)
-		rc = expect(s, side, 0,
-			    "SELECT count(*) FROM account a WHERE points <> "
-			    "(SELECT coalesce(sum(delta), 0) FROM note "
-			    "WHERE account = a.id)",
-			    e);
+		rc = expect_number(
+			s, side, 0,
+			"SELECT count(*) FROM account a WHERE points <> "
+			"(SELECT coalesce(sum(delta), 0) FROM note "
+			"WHERE account = a.id)",
+			e);
 	return rc ? rc
-		  : expect(s, side, ours + theirs, "SELECT count(*) FROM hit",
-			   e);
+		  : expect_number(s, side, ours + theirs,
+				  "SELECT count(*) FROM hit", e);
 }
 
 /* Everything comes to rest; what holds then must hold. */
-static int judge(struct soak *s, struct err *e)
+static int judge_soak(struct soak *s, struct err *e)
 {
 	int64_t until = clock_mono_us(&s->clock) + SOAK_REST_MS * 1000LL;
 
@@ -226,14 +228,14 @@ static int judge(struct soak *s, struct err *e)
 /* A last transaction of each side goes behind all that was on its way. */
 static int judge_twice(struct soak *s, struct err *e)
 {
-	int rc = judge(s, e);
+	int rc = judge_soak(s, e);
 
 	for (int i = 0; i < SIDES && rc == 0; i++) {
 		rc = write_one(&s->writers[i]);
 		if (rc)
 			err_set(e, rc, "%s", s->writers[i].why.text);
 	}
-	return rc ? rc : judge(s, e);
+	return rc ? rc : judge_soak(s, e);
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -281,7 +283,7 @@ static void clear_stage(struct soak *s)
 	pg_server_close(s->server);
 }
 
-static void report(const struct soak *s)
+static void report_soak(const struct soak *s)
 {
 	static const char durability[] = "fsync on a quorum";
 	uint64_t n = s->writers[0].n_confirmed + s->writers[1].n_confirmed;
@@ -328,7 +330,7 @@ int run_soak(const struct args *a)
 	if (rc == 0)
 		rc = judge_twice(&s, &e);
 	if (rc == 0)
-		report(&s);
+		report_soak(&s);
 	else
 		fprintf(stderr, "seed %" PRIu64 "\n", s.seed);
 	clear_stage(&s);

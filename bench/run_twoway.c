@@ -24,7 +24,7 @@ struct match {
 	unsigned mark; /* the next one that is free */
 };
 
-static void *write_rows(void *ctx)
+static void *twoway_writer(void *ctx)
 {
 	struct writer *w = ctx;
 
@@ -34,7 +34,7 @@ static void *write_rows(void *ctx)
 
 /* A row of each side, and when both have arrived another one: what the changes
  * before the first pair brought about stands before the second arrives. */
-static int settle(struct match *m, struct err *e)
+static int wait_settled(struct match *m, struct err *e)
 {
 	struct side_link *const *links = m->heat->relay.links;
 	int rc = 0;
@@ -63,7 +63,7 @@ static int strive(struct match *m, const struct strife *s, unsigned n_sides,
 		writers[i] = (struct writer){.link = m->heat->relay.links[i],
 					     .strife = s,
 					     .side = (int)i};
-		rc = thread_start(&writers[i].thread, "writer", write_rows,
+		rc = thread_start(&writers[i].thread, "writer", twoway_writer,
 				  &writers[i], e);
 	}
 	for (unsigned i = 0; i < n_sides; i++) {
@@ -73,14 +73,14 @@ static int strive(struct match *m, const struct strife *s, unsigned n_sides,
 				     writers[i].why.text);
 	}
 	if (rc == 0)
-		rc = settle(m, e);
+		rc = wait_settled(m, e);
 	int64_t took_us = clock_mono_us(&clock) - begin_us;
 	*rate = (double)(s->n_changes * n_sides) * 1e6 / (double)took_us;
 	return rc;
 }
 
 /* The others may end with sides that differ, and it is said; ours may not. */
-static int judge(struct heat *h, struct reading *out, struct err *e)
+static int judge_match(struct heat *h, struct reading *out, struct err *e)
 {
 	uint64_t n;
 	int rc = churn_differing(h->relay.links[0], h->relay.links[1], &n, e);
@@ -120,7 +120,7 @@ static int twoway(struct heat *h, struct reading *out, struct err *e)
 	if (h->relay.spec.kind == RELAY_SYNOD)
 		out->v[GAUGE_CONFLICTS] =
 			(double)(n_conflicts - n_before) / seconds;
-	return judge(h, out, e);
+	return judge_match(h, out, e);
 }
 
 int run_twoway(const struct args *a)

@@ -61,8 +61,8 @@ void service_close(struct service *s)
 
 /* Another user loses the death signal that process_start has set: setpriv sets
  * it again behind the change. */
-static int run(struct service *s, const char *const *command, struct process *p,
-	       struct err *e)
+static int run_command(struct service *s, const char *const *command,
+		       struct process *p, struct err *e)
 {
 	const char *argv[SERVICE_ARGS];
 	size_t n = 0;
@@ -85,8 +85,8 @@ static int run(struct service *s, const char *const *command, struct process *p,
 }
 
 /* The error with the end of the log. */
-static int fail(const struct service *s, int code, const char *what,
-		struct err *e)
+static int fail_service(const struct service *s, int code, const char *what,
+			struct err *e)
 {
 	char text[400] = "";
 
@@ -105,16 +105,18 @@ int service_start(struct service *s, const char *const *argv,
 		  bool (*answers)(void *ctx), void *ctx, struct err *e)
 {
 	const struct clock clock = clock_system();
-	int rc = run(s, argv, &s->process, e);
+	int rc = run_command(s, argv, &s->process, e);
 
 	if (rc)
 		return rc;
 	int64_t until = clock_mono_us(&clock) + SERVICE_WAIT_MS * 1000LL;
 	while (!answers(ctx)) {
 		if (clock_mono_us(&clock) > until)
-			return fail(s, ERR_TIMEOUT, "it does not answer", e);
+			return fail_service(s, ERR_TIMEOUT,
+					    "it does not answer", e);
 		if (process_wait(&s->process, SERVICE_LOOK_MS, NULL) == 0)
-			return fail(s, ERR_CLOSED, "it ended by itself", e);
+			return fail_service(s, ERR_CLOSED, "it ended by itself",
+					    e);
 	}
 	return 0;
 }
@@ -125,7 +127,7 @@ int service_end(struct service *s, int sig, struct err *e)
 		return 0;
 	process_signal(&s->process, sig);
 	if (process_wait(&s->process, SERVICE_STOP_MS, NULL))
-		return fail(s, ERR_TIMEOUT, "it does not stop", e);
+		return fail_service(s, ERR_TIMEOUT, "it does not stop", e);
 	return 0;
 }
 
@@ -134,16 +136,16 @@ int service_finish(struct service *s, const char *const *argv, const char *what,
 {
 	struct process p = {0};
 	int status = 0;
-	int rc = run(s, argv, &p, e);
+	int rc = run_command(s, argv, &p, e);
 
 	if (rc)
 		return rc;
 	if (process_wait(&p, SERVICE_WAIT_MS, &status)) {
 		process_kill(&p);
-		return fail(s, ERR_TIMEOUT, what, e);
+		return fail_service(s, ERR_TIMEOUT, what, e);
 	}
 	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-		return fail(s, ERR_CLOSED, what, e);
+		return fail_service(s, ERR_CLOSED, what, e);
 	return 0;
 }
 

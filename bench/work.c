@@ -59,7 +59,7 @@ int work_ask(struct fleet *f, const Synod__Admin__Request *question,
 }
 
 /* The problems of the text, or the first check that failed. */
-static int refused(const Synod__Admin__DefineResponse *r, struct err *e)
+static int say_refused(const Synod__Admin__DefineResponse *r, struct err *e)
 {
 	if (!r)
 		return err_set(e, ERR_FORMAT, "not the answer to a definition");
@@ -90,13 +90,13 @@ int work_define(struct fleet *f, const char *text, struct err *e)
 		return rc;
 	const Synod__Admin__DefineResponse *r = answer->define;
 	if (!r || r->n_problems || r->n_failed)
-		rc = refused(r, e);
+		rc = say_refused(r, e);
 	answer_free(answer);
 	return rc;
 }
 
-static int overview(struct fleet *f, Synod__Admin__Response **answer,
-		    struct err *e)
+static int ask_overview(struct fleet *f, Synod__Admin__Response **answer,
+			struct err *e)
 {
 	Synod__Admin__OverviewRequest body;
 	Synod__Admin__Request question;
@@ -134,7 +134,7 @@ int work_wait_running_for(struct fleet *f, int timeout_ms, struct err *e)
 
 	for (;;) {
 		Synod__Admin__Response *answer;
-		int rc = overview(f, &answer, e);
+		int rc = ask_overview(f, &answer, e);
 		if (rc)
 			return rc;
 		bool is_good = is_running(answer->overview, e);
@@ -150,7 +150,7 @@ int work_wait_running_for(struct fleet *f, int timeout_ms, struct err *e)
 int work_conflicts(struct fleet *f, uint64_t *out, struct err *e)
 {
 	Synod__Admin__Response *answer;
-	int rc = overview(f, &answer, e);
+	int rc = ask_overview(f, &answer, e);
 
 	if (rc)
 		return rc;
@@ -164,7 +164,7 @@ int work_conflicts(struct fleet *f, uint64_t *out, struct err *e)
 int work_owner(struct fleet *f, const char *task, unsigned *out, struct err *e)
 {
 	Synod__Admin__Response *answer;
-	int rc = overview(f, &answer, e);
+	int rc = ask_overview(f, &answer, e);
 
 	if (rc)
 		return rc;

@@ -53,7 +53,7 @@ void cargo_list_free(struct cargo_list *l)
 	*l = (struct cargo_list){0};
 }
 
-static struct cargo_item *push(struct cargo_list *l)
+static struct cargo_item *push_item(struct cargo_list *l)
 {
 	if (l->n == l->cap) {
 		l->cap = l->cap ? 2 * l->cap : 8;
@@ -65,19 +65,19 @@ static struct cargo_item *push(struct cargo_list *l)
 void cargo_list_join(struct cargo_list *to, struct cargo_list *from)
 {
 	for (size_t i = 0; i < from->n; i++)
-		*push(to) = from->items[i];
+		*push_item(to) = from->items[i];
 	to->bytes += from->bytes;
 	from->n = from->bytes = 0;
 	cargo_list_free(from);
 }
 
-static void add(struct cargo_list *l, const uint8_t *digest,
-		struct bytes content)
+static void add_item(struct cargo_list *l, const uint8_t *digest,
+		     struct bytes content)
 {
 	for (size_t i = 0; i < l->n; i++)
 		if (memcmp(l->items[i].digest, digest, FINGERPRINT_BYTES) == 0)
 			return;
-	struct cargo_item *item = push(l);
+	struct cargo_item *item = push_item(l);
 	memcpy(item->digest, digest, FINGERPRINT_BYTES);
 	item->content = blob_copy(content.data, content.len);
 	l->bytes += content.len;
@@ -139,7 +139,7 @@ struct value *cargo_take(struct cargo_list *list, const struct value *values,
 		put_u64(name + AT_LEN, v->bytes.len);
 		fingerprint(v->bytes.data, v->bytes.len, name + AT_DIGEST);
 		if (list)
-			add(list, name + AT_DIGEST, v->bytes);
+			add_item(list, name + AT_DIGEST, v->bytes);
 		out[i].type = VALUE_CARGO;
 		out[i].bytes = (struct bytes){name, VALUE_CARGO_BYTES};
 		name += VALUE_CARGO_BYTES;

@@ -186,8 +186,8 @@ static bool is_large(const struct change_row *row, size_t apart_min)
 /* A key that takes more says nothing to anybody. */
 enum { UNREAD_KEY_MAX = 4096 };
 
-static void refuse(struct change_writer *w, const struct change_row *row,
-		   const struct change_unread *why)
+static void refuse_row(struct change_writer *w, const struct change_row *row,
+		       const struct change_unread *why)
 {
 	if (w->refused_table)
 		return;
@@ -211,7 +211,7 @@ void change_add_unread(struct change_writer *w, const struct change_row *row,
 
 	CHECK(w->is_open);
 	if (!w->tells_unread) {
-		refuse(w, row, why);
+		refuse_row(w, row, why);
 		return;
 	}
 	if (row->op == CHANGE_MOVE) {

@@ -5,7 +5,7 @@
 #include "proto/change_form.h"
 #include "proto/change_times.h"
 
-static struct bytes span(const uint8_t *from, const uint8_t *to)
+static struct bytes bytes_between(const uint8_t *from, const uint8_t *to)
 {
 	return (struct bytes){from, (size_t)(to - from)};
 }
@@ -51,7 +51,7 @@ static void read_before(struct value_reader *r, struct change *c)
 		     value_equal(&was, &now)))
 			r->is_bad = true;
 	}
-	c->before = span(from, r->at);
+	c->before = bytes_between(from, r->at);
 }
 
 static void read_behind(struct value_reader *r, struct change *c)
@@ -120,10 +120,10 @@ static bool read_change(struct value_reader *r, struct change *c)
 	}
 	const uint8_t *values = r->at;
 	read_values(r, c);
-	c->values = span(values, r->at);
+	c->values = bytes_between(values, r->at);
 	if (c->has_before && !r->is_bad)
 		read_behind(r, c);
-	c->whole = span(from, r->at);
+	c->whole = bytes_between(from, r->at);
 	return !r->is_bad;
 }
 
@@ -227,8 +227,8 @@ int change_decode(struct bytes whole, struct change *out)
 	return 0;
 }
 
-static struct bytes moved(struct bytes part, struct bytes whole,
-			  const uint8_t *copy)
+static struct bytes moved_bytes(struct bytes part, struct bytes whole,
+				const uint8_t *copy)
 {
 	if (part.len == 0)
 		return (struct bytes){0};
@@ -239,12 +239,12 @@ void change_move(struct change *c, const uint8_t *copy)
 {
 	struct bytes whole = c->whole;
 
-	c->key = moved(c->key, whole, copy);
-	c->old_key = moved(c->old_key, whole, copy);
-	c->values = moved(c->values, whole, copy);
-	c->before = moved(c->before, whole, copy);
-	c->heir = moved(c->heir, whole, copy);
-	c->whole = moved(whole, whole, copy);
+	c->key = moved_bytes(c->key, whole, copy);
+	c->old_key = moved_bytes(c->old_key, whole, copy);
+	c->values = moved_bytes(c->values, whole, copy);
+	c->before = moved_bytes(c->before, whole, copy);
+	c->heir = moved_bytes(c->heir, whole, copy);
+	c->whole = moved_bytes(whole, whole, copy);
 }
 
 int change_values(const struct change *c, struct value *out)

@@ -66,8 +66,8 @@ static int is_among(const Synod__Definition__Comparison *c,
 	return WHERE_FALSE;
 }
 
-static int compare(const Synod__Definition__Comparison *c,
-		   const struct value *v)
+static int compare_value(const Synod__Definition__Comparison *c,
+			 const struct value *v)
 {
 	struct value operand;
 
@@ -116,8 +116,9 @@ int comparison_all(Synod__Definition__Comparison *const *list, size_t n,
 	/* All are looked at, so that a wrong one never depends on the row. */
 	for (size_t i = 0; i < n; i++) {
 		const Synod__Definition__Comparison *c = list[i];
-		int rc = c->field < row->n ? compare(c, &row->values[c->field])
-					   : ERR_INVALID;
+		int rc = c->field < row->n
+				 ? compare_value(c, &row->values[c->field])
+				 : ERR_INVALID;
 
 		if (rc < 0)
 			return rc;

@@ -32,7 +32,7 @@ static bool is_all_zero(struct bytes b)
 	return true;
 }
 
-static bool split(struct bytes b, struct parts *out)
+static bool split_decimal(struct bytes b, struct parts *out)
 {
 	struct parts p = {0};
 	size_t at = 0;
@@ -60,12 +60,12 @@ static bool split(struct bytes b, struct parts *out)
 	return true;
 }
 
-static bool parse(struct bytes b, struct parts *out)
+static bool parse_decimal(struct bytes b, struct parts *out)
 {
 	if (b.len == 0)
 		return false;
 	if (b.data[b.len - 1] <= '9') /* none of the words */
-		return split(b, out);
+		return split_decimal(b, out);
 	if (text_is(b, "NaN"))
 		*out = (struct parts){.rank = 2};
 	else if (text_is(b, "Infinity"))
@@ -73,7 +73,7 @@ static bool parse(struct bytes b, struct parts *out)
 	else if (text_is(b, "-Infinity"))
 		*out = (struct parts){.rank = -1};
 	else
-		return split(b, out);
+		return split_decimal(b, out);
 	return true;
 }
 
@@ -81,7 +81,7 @@ bool decimal_is_canonical(struct bytes text)
 {
 	struct parts p;
 
-	return parse(text, &p);
+	return parse_decimal(text, &p);
 }
 
 /* Digits behind the point; missing ones are zeros. */
@@ -113,8 +113,8 @@ int decimal_compare(struct bytes a, struct bytes b)
 	struct parts x = {0}, y = {0};
 
 	/* What is not canonical counts as 0: an order, whatever comes in. */
-	(void)parse(a, &x);
-	(void)parse(b, &y);
+	(void)parse_decimal(a, &x);
+	(void)parse_decimal(b, &y);
 	if (x.rank != y.rank)
 		return x.rank < y.rank ? -1 : 1;
 	if (x.rank)
@@ -186,7 +186,7 @@ size_t decimal_sum(struct bytes a, struct bytes b, bool is_minus, uint8_t *out)
 {
 	struct parts x, y;
 
-	if (!parse(a, &x) || !parse(b, &y) || x.rank || y.rank)
+	if (!parse_decimal(a, &x) || !parse_decimal(b, &y) || x.rank || y.rank)
 		return 0;
 	y.is_negative ^= is_minus;
 	bool is_larger = compare_sizes(&x, &y) >= 0;

@@ -14,7 +14,7 @@ static uint64_t lower_of(connection_set s)
 	return (uint64_t)s | (upper_of(s) ? HAS_UPPER : 0);
 }
 
-static connection_set join(uint64_t lower, uint64_t upper)
+static connection_set join_halves(uint64_t lower, uint64_t upper)
 {
 	return (connection_set)upper << 64 | (lower & ~(uint64_t)HAS_UPPER);
 }
@@ -30,7 +30,7 @@ connection_set connection_set_read(struct value_reader *r)
 {
 	uint64_t lower = value_read_varint(r);
 
-	return join(lower, lower & HAS_UPPER ? value_read_varint(r) : 0);
+	return join_halves(lower, lower & HAS_UPPER ? value_read_varint(r) : 0);
 }
 
 size_t connection_set_put(uint8_t *at, connection_set s)
@@ -46,13 +46,13 @@ size_t connection_set_get(const uint8_t *at, connection_set *out)
 {
 	uint64_t lower = get_u64(at);
 
-	*out = join(lower, lower & HAS_UPPER ? get_u64(at + 8) : 0);
+	*out = join_halves(lower, lower & HAS_UPPER ? get_u64(at + 8) : 0);
 	return lower & HAS_UPPER ? CONNECTION_SET_BYTES : 8;
 }
 
 connection_set connection_set_padded(const Synod__Definition__Field *f)
 {
-	return join(f->padded_ids, f->padded_high_ids);
+	return join_halves(f->padded_ids, f->padded_high_ids);
 }
 
 void connection_set_pad(Synod__Definition__Field *f, connection_set s)

@@ -12,7 +12,7 @@ void mark_add(struct value_buf *mark, uint32_t table_id, struct bytes key)
 	value_buf_bytes(mark, key);
 }
 
-static struct bytes rest(const struct value_reader *in)
+static struct bytes unread_bytes(const struct value_reader *in)
 {
 	return (struct bytes){in->at, (size_t)(in->end - in->at)};
 }
@@ -23,7 +23,7 @@ static struct bytes rows_of(struct bytes mark, uint64_t index)
 	struct value_reader in = value_reader(mark);
 	uint64_t of = value_read_varint(&in);
 
-	return in.is_bad || of != index ? (struct bytes){0} : rest(&in);
+	return in.is_bad || of != index ? (struct bytes){0} : unread_bytes(&in);
 }
 
 bool omitted_next(struct bytes *rows, uint32_t *table_id, struct bytes *key)
@@ -37,7 +37,7 @@ bool omitted_next(struct bytes *rows, uint32_t *table_id, struct bytes *key)
 	if (in.is_bad || id > UINT32_MAX || key->len == 0)
 		return false;
 	*table_id = (uint32_t)id;
-	*rows = rest(&in);
+	*rows = unread_bytes(&in);
 	return true;
 }
 

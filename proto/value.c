@@ -238,15 +238,15 @@ struct value_reader value_reader(struct bytes b)
 	return r;
 }
 
-static size_t left(const struct value_reader *r)
+static size_t bytes_left(const struct value_reader *r)
 {
 	return r->is_bad ? 0 : (size_t)(r->end - r->at);
 }
 
 /* The next len bytes, or NULL and bad. */
-static const uint8_t *take(struct value_reader *r, size_t len)
+static const uint8_t *take_bytes(struct value_reader *r, size_t len)
 {
-	if (left(r) < len || len == 0) {
+	if (bytes_left(r) < len || len == 0) {
 		r->is_bad = true;
 		return NULL;
 	}
@@ -305,11 +305,11 @@ struct bytes value_read_bytes(struct value_reader *r)
 
 	if (r->is_bad || len == 0)
 		return (struct bytes){0};
-	if (len > left(r)) {
+	if (len > bytes_left(r)) {
 		r->is_bad = true;
 		return (struct bytes){0};
 	}
-	return (struct bytes){take(r, (size_t)len), (size_t)len};
+	return (struct bytes){take_bytes(r, (size_t)len), (size_t)len};
 }
 
 static bool read_i32(struct value_reader *r, int32_t *out)
@@ -325,7 +325,7 @@ static bool read_i32(struct value_reader *r, int32_t *out)
 
 static bool read_f32(struct value_reader *r, struct value *v)
 {
-	const uint8_t *p = take(r, 4);
+	const uint8_t *p = take_bytes(r, 4);
 
 	if (!p)
 		return false;
@@ -336,7 +336,7 @@ static bool read_f32(struct value_reader *r, struct value *v)
 
 static bool read_f64(struct value_reader *r, struct value *v)
 {
-	const uint8_t *p = take(r, 8);
+	const uint8_t *p = take_bytes(r, 8);
 
 	if (!p)
 		return false;
@@ -347,7 +347,7 @@ static bool read_f64(struct value_reader *r, struct value *v)
 
 static bool read_bool(struct value_reader *r, struct value *v)
 {
-	const uint8_t *p = take(r, 1);
+	const uint8_t *p = take_bytes(r, 1);
 
 	if (!p || *p > 1)
 		return false;
@@ -357,7 +357,7 @@ static bool read_bool(struct value_reader *r, struct value *v)
 
 static bool read_cargo(struct value_reader *r, struct value *v)
 {
-	const uint8_t *p = take(r, VALUE_CARGO_BYTES);
+	const uint8_t *p = take_bytes(r, VALUE_CARGO_BYTES);
 
 	if (!p)
 		return false;
@@ -400,7 +400,7 @@ static bool read_body(struct value_reader *r, struct value *v)
 	case VALUE_CARGO:
 		return read_cargo(r, v);
 	case VALUE_UUID:
-		p = take(r, sizeof v->uuid);
+		p = take_bytes(r, sizeof v->uuid);
 		if (p)
 			memcpy(v->uuid, p, sizeof v->uuid);
 		return p != NULL;
@@ -451,7 +451,7 @@ static __attribute__((noinline)) bool read_any(struct value_reader *r,
 					       struct value *out)
 {
 	struct value v = {0};
-	const uint8_t *tag = take(r, 1);
+	const uint8_t *tag = take_bytes(r, 1);
 
 	if (!tag)
 		return false;
@@ -478,5 +478,5 @@ static __attribute__((noinline)) bool read_any(struct value_reader *r,
 
 bool value_read(struct value_reader *r, struct value *out)
 {
-	return (left(r) > 0 && read_common(r, out)) || read_any(r, out);
+	return (bytes_left(r) > 0 && read_common(r, out)) || read_any(r, out);
 }

@@ -36,7 +36,7 @@ __attribute__((format(printf, 2, 3))) static void put(struct out *o,
 }
 
 /* Make room for the dots, and do not leave half a UTF-8 sequence before. */
-static void cut(struct out *o)
+static void cut_text(struct out *o)
 {
 	static const char dots[] = "...";
 
@@ -251,6 +251,6 @@ char *value_print(const struct value *v, char *buf, size_t cap)
 	else
 		put(&o, "%s", words[v->state]);
 	if (o.is_cut)
-		cut(&o);
+		cut_text(&o);
 	return buf;
 }
