@@ -141,6 +141,21 @@ static void test_an_old_copy_takes_nothing_from_the_new_owner(void **state)
 	EXPECT(r, 20, NOTHING, NOTHING, NOTHING);
 }
 
+static void test_a_restored_hub_asks_the_new_owner(void **state)
+{
+	struct rig *r = *state;
+	const struct rig_row old = row(20), newer = row(30);
+	struct change c;
+
+	insert(r, NORTH, 30);
+	rest(r);
+	assert_true(rig_read(r, HUB, TXN_RESTORE, &old));
+	assert_int_equal(rig_delivered(r, r->index, NORTH, 1, &c), 1);
+	assert_int_equal(c.op, CHANGE_ABSENT);
+	assert_true(rig_read(r, NORTH, TXN_LOAD, &newer));
+	EXPECT(r, 30, DELETE, NOTHING, NOTHING);
+}
+
 /* Each site is asked for a row that waits at the hub. */
 static void test_that_a_site_lacks_a_foreign_row_is_no_conflict(void **state)
 {
@@ -433,6 +448,7 @@ int main(void)
 		TEST(test_a_key_in_flight_is_not_written_over),
 		TEST(test_a_key_at_rest_is_only_offered),
 		TEST(test_an_old_copy_takes_nothing_from_the_new_owner),
+		TEST(test_a_restored_hub_asks_the_new_owner),
 		TEST(test_that_a_site_lacks_a_foreign_row_is_no_conflict),
 		TEST(test_a_restored_site_may_give_a_key_twice),
 		TEST(test_a_row_found_behind_a_gap_takes_no_key),

@@ -122,7 +122,8 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	bool is_lacking =
 		(image.data != c->image.data && !(r->has & r->sent & bit)) ||
 		row_last(r, c->maker) == t->w->index;
-	const struct part_ways ways = part_send(t, image, mask, part_way_of(c));
+	const struct part_ways ways =
+		part_send(t, image, mask, part_way_of(t, c));
 	/* Of a row at rest, who has had a load before has what this one reads.
 	 */
 	const connection_set having =

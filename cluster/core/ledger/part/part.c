@@ -63,17 +63,21 @@ static void emit_gone(struct ledger_turn *t, connection_set mask,
 }
 
 /* -- two ways -------------------------------------------------------------- */
-enum part_way part_way_of(const struct ledger_claim *c)
+enum part_way part_way_of(const struct ledger_turn *t,
+			  const struct ledger_claim *c)
 {
 	if (!c->is_read || !c->is_own)
 		return PART_CHANGE;
+	if (c->origin == ORIGIN_RESTORE &&
+	    !(t->table->parts & catalog_bit(c->maker)))
+		return PART_RESTORED;
 	return c->origin == ORIGIN_HEAL ? PART_HEAL : PART_OFFER;
 }
 
 struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 			   connection_set mask, enum part_way how)
 {
-	const bool is_offer = how == PART_OFFER;
+	const bool is_offer = how == PART_OFFER || how == PART_RESTORED;
 	struct change c;
 
 	/* A TRUNCATE goes to all. */
@@ -88,9 +92,13 @@ struct part_ways part_send(struct ledger_turn *t, struct bytes image,
 	 */
 	ways.is_asked = how == PART_HEAL &&
 			ledger_put_back_of(t->w->kv, c.table_id).owing;
-	/* It may be an old copy, of a row that has changed hands since. */
+	/* It may be an old copy, of a row that has changed hands since. Behind
+	 * a site the hub says so; behind the hub only the new owner can. */
+	ways.is_asked |= how == PART_RESTORED && h.is_known;
+	if (is_offer && !ways.is_asked)
+		ways.left = 0;
 	if (is_offer)
-		ways.left = ways.spared = 0;
+		ways.spared = 0;
 	/* As its source told it, it would be taken for a row that somebody has
 	 * just deleted there. */
 	if (!is_offer)

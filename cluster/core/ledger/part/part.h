@@ -50,10 +50,12 @@ struct part_ways {
 };
 enum part_way {
 	PART_CHANGE,
-	PART_HEAL, /* it was read where it is newest */
-	PART_OFFER /* it was read, and may be old */
+	PART_HEAL,    /* it was read where it is newest */
+	PART_OFFER,   /* it was read, and may be old */
+	PART_RESTORED /* likewise, at a hub that is an older state */
 };
-enum part_way part_way_of(const struct ledger_claim *c);
+enum part_way part_way_of(const struct ledger_turn *t,
+			  const struct ledger_claim *c);
 /* An image is for the mask. In front of the caller's own emit; part_deliver
  * when it is the row's head. */
 struct part_ways part_send(struct ledger_turn *t, struct bytes image,
