@@ -68,7 +68,8 @@ static void put_touch(struct sql *s, const struct apply_target *t)
 				      : "(select $1::regclass)");
 }
 
-/* TRUNCATE gives a table another file; so does VACUUM FULL. */
+/* TRUNCATE gives a table another file; so does VACUUM FULL. A partition that is
+ * still in its first file says nothing: new ones come every day. */
 int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
 {
@@ -80,7 +81,13 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	pg_sql_table(&name, t->schema.schema, t->schema.name);
 	sql_init(&sql);
 	sql_add(&sql, "select concat($1::regclass::oid, ' ', "
-		      "pg_relation_filenode($1::regclass))");
+		      "pg_relation_filenode($1::regclass)");
+	if (t->schema.kind == 'p')
+		sql_add(&sql,
+			", (select sum(f::bigint) from "
+			"pg_partition_tree($1::regclass), "
+			"pg_relation_filenode(relid) f where f <> relid)");
+	sql_add(&sql, ")");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " desc");
 	put_touch(&sql, t);

@@ -365,12 +365,36 @@ static void test_a_row_keeps_the_key_by_which_it_is_found(void **state)
 	sink_close();
 }
 
+static uint64_t stamp_behind(const char *sql)
+{
+	struct apply_sight sight;
+
+	rig_run(&sink.target, sql);
+	assert_int_equal(pg_apply_look(sink.apply, 0, &sight, NULL), 0);
+	return sight.stamp;
+}
+
+static void test_a_look_sees_that_a_partition_was_emptied(void **state)
+{
+	sink_open("emptied", ") partition by list (id); create table one "
+			     "partition of t for values in (1");
+	const uint64_t was = stamp_behind("insert into t values (1, 'a')");
+
+	assert_int_equal(
+		stamp_behind(
+			"create table two partition of t for values in (2)"),
+		was);
+	assert_int_not_equal(stamp_behind("truncate one"), was);
+	sink_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_row_keeps_the_key_by_which_it_is_found),
 		cmocka_unit_test(test_apply_names_rows_of_deferred_constraints),
 		cmocka_unit_test(test_apply_says_what_to_grant),
+		cmocka_unit_test(test_a_look_sees_that_a_partition_was_emptied),
 		cmocka_unit_test(
 			test_apply_refuses_what_breaks_a_rule_together),
 		cmocka_unit_test(test_apply_refuses_a_text_with_a_nul),
