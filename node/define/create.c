@@ -96,6 +96,42 @@ static bool is_counted_there(const struct table_work *w,
 	       table_holds_long(from->connection->connector->kind, c->native);
 }
 
+static bool is_mapped(const struct table_work *w, const char *column,
+		      const char *from, const char *into)
+{
+	const struct define_table *t = w->text;
+
+	for (size_t i = 0; i < t->n_keys + t->n_fields; i++) {
+		const struct define_field *f =
+			i < t->n_keys ? &t->keys[i] : &t->fields[i - t->n_keys];
+		const char *here =
+			f->is_all ? NULL : define_column(f, from, NULL);
+		if (here && strcasecmp(here, column) == 0)
+			return define_mapping(w->sync, f, into, true) ||
+			       define_mapping(w->sync, f, from, false);
+	}
+	return false;
+}
+
+/* How long a text is that an expression makes, its source does not say. */
+static struct connector_schema widen_mapped(struct table_work *w,
+					    struct connector_schema s,
+					    const char *from, const char *into)
+{
+	s.columns = arena_copy(w->c->arena, s.columns,
+			       (s.n + 1) * sizeof s.columns[0]);
+	for (struct connector_column *c = s.columns; c < s.columns + s.n; c++) {
+		const char *type = c->declared ? c->declared : c->native;
+
+		if (c->type != VALUE_TEXT || !strchr(type, '(') ||
+		    !is_mapped(w, c->name, from, into))
+			continue;
+		c->native = "text";
+		c->declared = NULL;
+	}
+	return s;
+}
+
 /* What becomes of them there. */
 static int take_schema(struct table_work *w, const struct table_side *from,
 		       const struct table_side *into, struct compile_lack *out,
@@ -110,9 +146,11 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 		return err_set(e, ERR_INVALID,
 			       "Synod makes none in a system of type %s",
 			       into->connection->connector->type);
+	const struct connector_schema wide =
+		widen_mapped(w, here, from->name, into->name);
 	const struct connector_schema *schema = create_schema(
 		into->connection->connector, from->connection->connector->kind,
-		&here, arena, e);
+		&wide, arena, e);
 
 	if (!schema)
 		return e->code;

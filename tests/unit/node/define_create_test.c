@@ -54,6 +54,11 @@ static const struct fake_column numbers[] = {
 	KEY("p", "public.child", "id"),
 	{"p", "public.child", "up", "integer", VALUE_INT64,
 	 .is_nullable = true},
+	KEY("p", "public.mail", "id"),
+	{"p", "public.mail", "hid", "character varying(9)", VALUE_TEXT,
+	 .is_nullable = true},
+	{"p", "public.mail", "plain", "character varying(9)", VALUE_TEXT,
+	 .is_nullable = true},
 	{"p", "public.parent", "id", "bigint", VALUE_INT64, .is_key = true},
 	KEY("a", "other", "id"),
 	{.table = NULL},
@@ -133,6 +138,17 @@ static void test_what_is_referred_to_comes_first(void **state)
 	       "\"chief\" text, PRIMARY KEY (\"id\"), "
 	       "FOREIGN KEY (\"chief\") "
 	       "REFERENCES \"chief\" (\"id\"));\n");
+}
+
+static void test_a_hash_is_longer_than_its_source(void **state)
+{
+	fake_world.columns = numbers;
+	expect(TEXT_OF("postgresql, database: b", "from: p\n    to: a",
+		       "[{ table: mail, fields: [all, { column: hid, to_a: "
+		       "sha256(v) }] }]"),
+	       MADE
+	       "\"public\".\"mail\" (\"id\" integer NOT NULL, \"hid\" text, "
+	       "\"plain\" character varying(9), PRIMARY KEY (\"id\"));\n");
 }
 
 /* PostgreSQL has foreign keys of an integer to a bigint. */
@@ -379,6 +395,8 @@ int main(void)
 		cmocka_unit_test_setup(test_a_circle_is_closed_at_the_end,
 				       setup),
 		cmocka_unit_test_setup(test_a_source_gets_nothing, setup),
+		cmocka_unit_test_setup(test_a_hash_is_longer_than_its_source,
+				       setup),
 		cmocka_unit_test_setup(test_named_as_the_text_says, setup),
 		cmocka_unit_test_setup(test_only_when_it_is_wanted, setup),
 		cmocka_unit_test_setup(test_a_plan_tells_them, setup),
