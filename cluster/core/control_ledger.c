@@ -169,7 +169,8 @@ void control_take_resolve(struct control_turn *t,
 				    .time_us = in->time_us};
 
 	if (decided(t, ledger_resolve(&t->c->ledger, &world, in),
-		    "it is not open, or the row has moved on"))
+		    "it is not open, has no version of that side, or the row "
+		    "has moved on"))
 		control_say(t, &note, "conflict %" PRIu64 "%s%s: %s",
 			    in->conflict_id, in->author[0] ? " by " : "",
 			    in->author, what);
