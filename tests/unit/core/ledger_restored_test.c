@@ -72,9 +72,8 @@ static struct value number(int64_t i)
 		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
 }
 
-/* Only what west writes is behind the restore. */
-static uint64_t update(struct rig *r, uint32_t id, struct two was,
-		       struct two now)
+static uint64_t update_of(struct rig *r, uint32_t id, struct two was,
+			  struct two now)
 {
 	const struct value before[] = {number(1), number(was.uid),
 				       number(was.note)};
@@ -93,11 +92,19 @@ static uint64_t update(struct rig *r, uint32_t id, struct two was,
 					    .before = before,
 					    .n_values = 3});
 	change_end(&w);
-	r->restoring_id = id == WEST;
 	assert_true(rig_batch(r, id, &w));
-	r->restoring_id = 0;
 	change_writer_free(&w);
 	value_buf_free(&key);
+	return r->index;
+}
+
+/* Only what west writes is behind the restore. */
+static uint64_t update(struct rig *r, uint32_t id, struct two was,
+		       struct two now)
+{
+	r->restoring_id = id == WEST;
+	update_of(r, id, was, now);
+	r->restoring_id = 0;
 	return r->index;
 }
 
@@ -562,6 +569,63 @@ static void test_nor_one_that_is_in_flight(void **state)
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 }
 
+/* East changes the note of its old copy, and tells what that was. */
+static uint64_t edit_in_the_east(struct rig *r, int64_t was)
+{
+	return update_of(r, EAST, TWO(20, was), TWO(20, was + 1));
+}
+
+/* North keeps the row, with east's note; nobody is asked. */
+static void expect_merged(struct rig *r, int64_t note)
+{
+	expect(r, WEST, TWO(30, note));
+	expect(r, NORTH, TWO(30, note));
+	assert_int_equal(sent(r, r->index, EAST), DELETE);
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+	expect_rest(r);
+}
+
+static void test_an_edit_of_an_old_copy_is_no_new_row(void **state)
+{
+	struct rig *r = *state;
+
+	hand_over(r);
+	r->restoring_id = 1;
+	const uint64_t first = edit_in_the_east(r, 20);
+	edit_in_the_east(r, 21);
+	answer_by(r, WEST, first, TWO(30, 20));
+
+	expect_merged(r, 22);
+}
+
+/* So it is when a removal was discarded: nobody is being restored. */
+static void test_nor_is_that_of_another_leftover(void **state)
+{
+	struct rig *r = *state;
+
+	hand_over(r);
+	edit_in_the_east(r, 20);
+	update(r, NORTH, TWO(30, 20), TWO(31, 20));
+
+	expect(r, WEST, TWO(31, 21));
+	assert_int_equal(sent(r, r->index, EAST), DELETE);
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+}
+
+/* East had deleted the copy, and the log has written it there once more. */
+static void test_nor_that_of_a_copy_that_came_again(void **state)
+{
+	struct rig *r = *state;
+
+	hand_over(r);
+	const uint64_t first = write_in_the_east(r, DELETE, false);
+	r->restoring_id = 1;
+	edit_in_the_east(r, 20);
+	answer_by(r, WEST, first, TWO(30, 20));
+
+	expect_merged(r, 21);
+}
+
 /* The heal is over, and the removal of the old copy has not arrived. */
 static void test_nor_one_that_the_hub_has_told(void **state)
 {
@@ -634,6 +698,9 @@ int main(void)
 		HUB_CASE(test_a_site_still_deletes_what_it_holds),
 		HUB_CASE(test_an_old_copy_takes_no_row_back),
 		HUB_CASE(test_nor_one_that_is_in_flight),
+		HUB_CASE(test_an_edit_of_an_old_copy_is_no_new_row),
+		HUB_CASE(test_nor_is_that_of_another_leftover),
+		HUB_CASE(test_nor_that_of_a_copy_that_came_again),
 		HUB_CASE(test_nor_one_that_the_hub_has_told),
 		HUB_CASE(test_a_person_sees_what_a_site_has_corrected),
 	};

@@ -417,6 +417,19 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 		row_note(r, ROW_LACKS, bit);
 }
 
+void restored_offer(struct ledger_turn *t, struct row *r,
+		    const struct ledger_claim *c)
+{
+	const struct edit e = edit_of_claim(t, c);
+
+	/* Nobody answers to a READ of the row that he has; but where both added
+	 * the same to a number, it counts twice. */
+	if (fight_is_sum(t, r, c))
+		ask(t, r, c,
+		    find_asked(t, c) & ~find_unoffered(t, c, c->image));
+	offer(t, r, c, &e);
+}
+
 bool restored_answer(struct ledger_turn *t, struct row *r,
 		     const struct ledger_claim *there, bool may_be_own)
 {
@@ -432,17 +445,12 @@ bool restored_answer(struct ledger_turn *t, struct row *r,
 static bool take_at_rest(struct ledger_turn *t, struct row *r,
 			 const struct ledger_claim *c)
 {
-	const struct edit e = edit_of_claim(t, c);
-	const connection_set asked = find_asked(t, c);
-
-	if (!asked || !image_is_whole(c->image) || c->told->is_key_changed ||
-	    (e.is_new && (t->table->parts & catalog_bit(c->maker))))
+	if (!find_asked(t, c) || !image_is_whole(c->image) ||
+	    c->told->is_key_changed ||
+	    (fight_is_insert(t, c) &&
+	     (t->table->parts & catalog_bit(c->maker))))
 		return false;
-	/* Nobody answers to a READ of the row that he has; but where both added
-	 * the same to a number, it counts twice. */
-	if (fight_is_sum(t, r, c))
-		ask(t, r, c, asked & ~find_unoffered(t, c, c->image));
-	offer(t, r, c, &e);
+	restored_offer(t, r, c);
 	return true;
 }
 

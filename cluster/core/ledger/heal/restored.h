@@ -14,6 +14,10 @@
  * saves the row. */
 bool restored_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c);
+/* The claim tells a whole row, and may be made from an old one. It goes out as
+ * if it was read, and has its verdict when a side answers. */
+void restored_offer(struct ledger_turn *t, struct row *r,
+		    const struct ledger_claim *c);
 /* A side tells that it has another row than the one that came. True: the head
  * was such a change, and is decided now. may_be_own: an earlier offer may have
  * put that row there. The caller saves the row. */

@@ -173,6 +173,21 @@ static bool is_unheld(const struct hearing *h)
 	       (homes_of(h->t, c->image).in & h->bit);
 }
 
+/* An update that tells what it was made from is no new row, and can be merged
+ * once the hub has answered. Its maker may have deleted the leftover before,
+ * and got it from the log once more. */
+static bool is_leftover_edit(const struct hearing *h)
+{
+	const struct ledger_claim *c = &h->claim;
+	const struct row *r = h->r;
+
+	if (c->is_read || !c->told->has_before || is_new(h) ||
+	    image_is_delete(c->image) || !image_is_whole(c->image))
+		return false;
+	return is_at_rest(r) || (is_offered(r) && r->maker == c->maker &&
+				 image_is_delete(r->image));
+}
+
 /* Does its maker tell of another row than the one that has the key? */
 static bool is_rival(const struct hearing *h)
 {
@@ -280,6 +295,7 @@ void rival_claim(struct ledger_turn *t, struct row *r,
 		h.is_foreign = !((homes.in | homes.unknown) & h.bit);
 	}
 	const bool is_a_rival = is_rival(&h);
+	const bool is_edit = is_a_rival && is_leftover_edit(&h);
 	const bool may_refute = r->maker != c->maker && !c->is_read;
 	bool is_saved = false;
 
@@ -289,8 +305,11 @@ void rival_claim(struct ledger_turn *t, struct row *r,
 		discount_read(&h);
 	else if (!is_a_rival && !is_new(&h))
 		leftover_distrust(t, r, c);
-	note_maker(&h, is_a_rival);
-	if (is_a_rival && (is_at_rest(r) || (is_offered(r) && !may_refute))) {
+	note_maker(&h, is_a_rival && !is_edit);
+	if (is_edit) {
+		restored_offer(t, r, c);
+	} else if (is_a_rival &&
+		   (is_at_rest(r) || (is_offered(r) && !may_refute))) {
 		offer(&h);
 	} else if (is_a_rival) {
 		lose(&h);
