@@ -626,6 +626,27 @@ static void test_nor_that_of_a_copy_that_came_again(void **state)
 	expect_merged(r, 21);
 }
 
+/* North has only east's offer, and so has not seen the hub's note either. */
+static void test_a_site_that_got_an_offer_goes_on_with_it(void **state)
+{
+	struct rig *r = *state;
+
+	sell_in_the_east(r);
+	put(r, WEST, 40, 200);
+	expect_rest(r);
+	r->restoring_id = 1;
+	const uint64_t first = update_of(r, EAST, TWO(20, 20), TWO(31, 20));
+	r->restoring_id = 0;
+	echo(r, NORTH, first);
+	update(r, NORTH, TWO(31, 20), TWO(30, 20));
+	answer_by(r, WEST, first, TWO(40, 40));
+
+	expect(r, WEST, TWO(30, 40));
+	expect(r, NORTH, TWO(30, 40));
+	assert_int_equal(figures(r).n_conflicts_open, 0);
+	expect_rest(r);
+}
+
 /* The heal is over, and the removal of the old copy has not arrived. */
 static void test_nor_one_that_the_hub_has_told(void **state)
 {
@@ -701,6 +722,7 @@ int main(void)
 		HUB_CASE(test_an_edit_of_an_old_copy_is_no_new_row),
 		HUB_CASE(test_nor_is_that_of_another_leftover),
 		HUB_CASE(test_nor_that_of_a_copy_that_came_again),
+		HUB_CASE(test_a_site_that_got_an_offer_goes_on_with_it),
 		HUB_CASE(test_nor_one_that_the_hub_has_told),
 		HUB_CASE(test_a_person_sees_what_a_site_has_corrected),
 	};

@@ -397,7 +397,7 @@ static struct bytes combine(struct ledger_turn *t, struct row *r,
 	return out.result;
 }
 
-/* Its maker goes on before the answer is here. */
+/* A side goes on from the offer before the answer is here. */
 static void offer_again(struct ledger_turn *t, struct row *r,
 			const struct ledger_claim *c)
 {
@@ -407,6 +407,7 @@ static void offer_again(struct ledger_turn *t, struct row *r,
 	const bool has_own = (r->has & bit) && !is_torn;
 	struct edit e = edit_of_head(r);
 
+	e.maker = c->maker;
 	e.image = is_torn ? combine(t, r, c, base) : c->image;
 	/* What refers to a row that is not ours must not follow an heir. */
 	if (image_is_delete(e.image))
@@ -484,6 +485,16 @@ static bool is_at_rest(const struct row *r, uint32_t maker)
 	       (r->is_read && r->origin == ORIGIN_RESTORE && r->maker == maker);
 }
 
+/* The claim is made from the offer, which no witness has yet: by its maker, or
+ * by a site that the offer gave the row to. */
+static bool goes_on(const struct ledger_turn *t, const struct row *r,
+		    const struct ledger_claim *c)
+{
+	const connection_set whole = witnesses(t, r->maker);
+
+	return !(r->has & whole) && (whole || r->maker == c->maker);
+}
+
 bool restored_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
 {
@@ -493,8 +504,7 @@ bool restored_take(struct ledger_turn *t, struct row *r,
 
 	if (row_is_edit(r) && r->maker != c->maker && !has_head)
 		decide(t, r, c, false);
-	else if (row_is_edit(r) && r->maker == c->maker &&
-		 !(r->has & witnesses(t, c->maker)))
+	else if (row_is_edit(r) && goes_on(t, r, c))
 		offer_again(t, r, c);
 	else if (!has_head && has_rival(r, c->maker) &&
 		 !image_is_delete(r->image))
