@@ -647,6 +647,28 @@ static void test_a_site_that_got_an_offer_goes_on_with_it(void **state)
 	expect_rest(r);
 }
 
+/* What east makes of its own offer is no answer to north's. */
+static void test_so_does_the_site_that_made_it(void **state)
+{
+	struct rig *r = *state;
+
+	sell_in_the_east(r);
+	put(r, WEST, 40, 200);
+	expect_rest(r);
+	r->restoring_id = 1;
+	const uint64_t first = update_of(r, EAST, TWO(20, 20), TWO(31, 20));
+	r->restoring_id = 0;
+	echo(r, NORTH, first);
+	update(r, NORTH, TWO(31, 20), TWO(30, 20));
+	r->restoring_id = 1;
+	update_of(r, EAST, TWO(31, 20), TWO(32, 20));
+	r->restoring_id = 0;
+	answer_by(r, WEST, first, TWO(40, 40));
+
+	expect(r, WEST, TWO(32, 40));
+	expect_rest(r);
+}
+
 /* The heal is over, and the removal of the old copy has not arrived. */
 static void test_nor_one_that_the_hub_has_told(void **state)
 {
@@ -723,6 +745,7 @@ int main(void)
 		HUB_CASE(test_nor_is_that_of_another_leftover),
 		HUB_CASE(test_nor_that_of_a_copy_that_came_again),
 		HUB_CASE(test_a_site_that_got_an_offer_goes_on_with_it),
+		HUB_CASE(test_so_does_the_site_that_made_it),
 		HUB_CASE(test_nor_one_that_the_hub_has_told),
 		HUB_CASE(test_a_person_sees_what_a_site_has_corrected),
 	};

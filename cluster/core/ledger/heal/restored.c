@@ -495,6 +495,14 @@ static bool goes_on(const struct ledger_turn *t, const struct row *r,
 	return !(r->has & whole) && (whole || r->maker == c->maker);
 }
 
+/* Its maker began the offer that another site has gone on from: what it has is
+ * no answer. */
+static bool has_offered(const struct ledger_turn *t, const struct row *r,
+			const struct ledger_claim *c)
+{
+	return goes_on(t, r, c) && vvec_get(&r->vector, c->maker) != 0;
+}
+
 bool restored_take(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
 {
@@ -502,7 +510,8 @@ bool restored_take(struct ledger_turn *t, struct row *r,
 		return false;
 	const bool has_head = r->has & catalog_bit(c->maker);
 
-	if (row_is_edit(r) && r->maker != c->maker && !has_head)
+	if (row_is_edit(r) && r->maker != c->maker && !has_head &&
+	    !has_offered(t, r, c))
 		decide(t, r, c, false);
 	else if (row_is_edit(r) && goes_on(t, r, c))
 		offer_again(t, r, c);
