@@ -258,12 +258,7 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "file",
-	 .letter = 'f',
-	 .kind = FLAG_TEXT,
-	 .value = "FILE",
-	 .doc = "the values, one a line",
-	 .offset = offsetof(struct ctl_options, file)},
+	OPTION_TEXT("file", 'f', "FILE", file, "the values, one a line"),
 	{0},
 };
 

@@ -41,12 +41,7 @@ static int run_validate(struct ctl *c)
 }
 
 static const struct ctl_flag file_flags[] = {
-	{.name = "file",
-	 .letter = 'f',
-	 .kind = FLAG_TEXT,
-	 .value = "FILE",
-	 .doc = "the definition; - is standard input",
-	 .offset = offsetof(struct ctl_options, file)},
+	OPTION_DEFINITION,
 	{0},
 };
 
@@ -151,12 +146,7 @@ static int run_history(struct ctl *c)
 }
 
 static const struct ctl_flag history_flags[] = {
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many of the newest (default 20)",
-	 .offset = offsetof(struct ctl_options, count)},
+	OPTION_COUNT("so many of the newest (default 20)"),
 	{0},
 };
 
@@ -318,10 +308,8 @@ static int run_export(struct ctl *c)
 }
 
 static const struct ctl_flag export_flags[] = {
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "all that is in force, as one text without comments",
-	 .offset = offsetof(struct ctl_options, is_all)},
+	OPTION_SWITCH("all", 0, is_all,
+		      "all that is in force, as one text without comments"),
 	{0},
 };
 

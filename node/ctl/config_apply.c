@@ -112,46 +112,24 @@ static int run_plan(struct ctl *c)
 	return rc;
 }
 
-#define AT(member) offsetof(struct ctl_options, member)
-#define FLAG_FILE                                                              \
-	{                                                                      \
-		.name = "file", .letter = 'f', .kind = FLAG_TEXT,              \
-		.value = "FILE", .doc = "the definition; - is standard input", \
-		.offset = AT(file)                                             \
-	}
-#define FLAG_PRUNE                                                             \
-	{                                                                      \
-		.name = "prune", .kind = FLAG_SWITCH,                          \
-		.doc = "what the text does not name goes (default: it stays)", \
-		.offset = AT(is_prune)                                         \
-	}
-#define FLAG_CREATE                                               \
-	{                                                         \
-		.name = "create", .kind = FLAG_SWITCH,            \
-		.doc = "tables that a side lacks are made there", \
-		.offset = AT(is_create)                           \
-	}
-#define FLAG_PLAN                                                      \
-	{                                                              \
-		.name = "plan", .kind = FLAG_TEXT, .value = "HASH",    \
-		.doc = "only if that is still the plan; asks nothing", \
-		.offset = AT(plan)                                     \
-	}
-#define FLAG_MESSAGE                                                 \
-	{                                                            \
-		.name = "message", .letter = 'm', .kind = FLAG_TEXT, \
-		.value = "TEXT", .doc = "why, for the history",      \
-		.offset = AT(message)                                \
-	}
+#define OPTION_PRUNE                        \
+	OPTION_SWITCH("prune", 0, is_prune, \
+		      "what the text does not name goes (default: it stays)")
+#define OPTION_CREATE                         \
+	OPTION_SWITCH("create", 0, is_create, \
+		      "tables that a side lacks are made there")
+#define OPTION_PLAN                          \
+	OPTION_TEXT("plan", 0, "HASH", plan, \
+		    "only if that is still the plan; asks nothing")
+#define OPTION_MESSAGE \
+	OPTION_TEXT("message", 'm', "TEXT", message, "why, for the history")
 
 static const struct ctl_flag plan_flags[] = {
-	FLAG_FILE,
-	FLAG_PRUNE,
-	FLAG_CREATE,
-	{.name = "exit-code",
-	 .kind = FLAG_SWITCH,
-	 .doc = "exit with 6 when something would change",
-	 .offset = AT(has_exit_code)},
+	OPTION_DEFINITION,
+	OPTION_PRUNE,
+	OPTION_CREATE,
+	OPTION_SWITCH("exit-code", 0, has_exit_code,
+		      "exit with 6 when something would change"),
 	{0},
 };
 
@@ -275,7 +253,8 @@ static int run_apply(struct ctl *c)
 }
 
 static const struct ctl_flag apply_flags[] = {
-	FLAG_FILE, FLAG_PLAN, FLAG_PRUNE, FLAG_CREATE, FLAG_MESSAGE, {0},
+	OPTION_DEFINITION, OPTION_PLAN,    OPTION_PRUNE,
+	OPTION_CREATE,     OPTION_MESSAGE, {0},
 };
 
 static const char *const apply_examples[] = {
@@ -323,9 +302,9 @@ static int run_rollback(struct ctl *c)
 }
 
 static const struct ctl_flag rollback_flags[] = {
-	FLAG_PLAN,
-	FLAG_PRUNE,
-	FLAG_MESSAGE,
+	OPTION_PLAN,
+	OPTION_PRUNE,
+	OPTION_MESSAGE,
 	{0},
 };
 

@@ -10,8 +10,6 @@
 #include "node/ctl/command.h"
 #include "node/ctl/pages.h"
 
-#define AT(member) offsetof(struct ctl_options, member)
-
 /* -- list ------------------------------------------------------------------ */
 
 static const struct column list_columns[] = {
@@ -133,59 +131,27 @@ static int run_list(struct ctl *c)
 }
 
 static const struct ctl_flag list_flags[] = {
-	{.name = "open",
-	 .kind = FLAG_SWITCH,
-	 .doc = "only those that wait for a person",
-	 .offset = AT(is_open)},
-	{.name = "kind",
-	 .kind = FLAG_TEXT,
-	 .value = "KIND",
-	 .doc = "only of this kind: update_update, insert_insert, "
-		"update_delete, delete_update, key_update, update_key, "
-		"unique, authority, initial (the sides differed when the sync "
-		"began), gap (they differed behind a gap)",
-	 .offset = AT(kind)},
-	{.name = "state",
-	 .kind = FLAG_TEXT,
-	 .value = "STATE",
-	 .doc = "only in this state: open, script (its script is asked), "
-		"decided, resolved (by hand), undone",
-	 .offset = AT(state)},
-	{.name = "rule",
-	 .kind = FLAG_TEXT,
-	 .value = "RULE",
-	 .doc = "only decided by this rule, such as merge or last-write-wins",
-	 .offset = AT(rule)},
-	{.name = "since",
-	 .kind = FLAG_AGE,
-	 .value = "AGO",
-	 .doc = "only detected since then, such as 30m or 48h",
-	 .offset = AT(since_ms)},
-	{.name = "row",
-	 .kind = FLAG_TEXT,
-	 .value = "KEY",
-	 .doc = "only of this row: 7, or \"id=7 region=EU\"",
-	 .offset = AT(row)},
-	{.name = "sync",
-	 .kind = FLAG_TEXT,
-	 .value = "NAME",
-	 .doc = "only of this sync, as the argument",
-	 .offset = AT(sync)},
-	{.name = "table",
-	 .kind = FLAG_TEXT,
-	 .value = "TABLE",
-	 .doc = "only rows of this table",
-	 .offset = AT(table)},
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many of the newest (default 100)",
-	 .offset = AT(count)},
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "as many as are kept",
-	 .offset = AT(is_all)},
+	OPTION_SWITCH("open", 0, is_open, "only those that wait for a person"),
+	OPTION_TEXT("kind", 0, "KIND", kind,
+		    "only of this kind: update_update, insert_insert, "
+		    "update_delete, delete_update, key_update, update_key, "
+		    "unique, authority, initial (the sides differed when the "
+		    "sync began), gap (they differed behind a gap)"),
+	OPTION_TEXT("state", 0, "STATE", state,
+		    "only in this state: open, script (its script is asked), "
+		    "decided, resolved (by hand), undone"),
+	OPTION_TEXT(
+		"rule", 0, "RULE", rule,
+		"only decided by this rule, such as merge or last-write-wins"),
+	OPTION_AGE("since", 0, "AGO", since_ms,
+		   "only detected since then, such as 30m or 48h"),
+	OPTION_TEXT("row", 0, "KEY", row,
+		    "only of this row: 7, or \"id=7 region=EU\""),
+	OPTION_TEXT("sync", 0, "NAME", sync,
+		    "only of this sync, as the argument"),
+	OPTION_TEXT("table", 0, "TABLE", table, "only rows of this table"),
+	OPTION_COUNT("so many of the newest (default 100)"),
+	OPTION_SWITCH("all", 0, is_all, "as many as are kept"),
 	{0},
 };
 

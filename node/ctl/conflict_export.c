@@ -8,8 +8,6 @@
 #include "node/ctl/command.h"
 #include "node/ctl/pages.h"
 
-#define AT(member) offsetof(struct ctl_options, member)
-
 /* -- one line -------------------------------------------------------------- */
 
 /* What is not told of a row is not there. */
@@ -179,11 +177,7 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "sync",
-	 .kind = FLAG_TEXT,
-	 .value = "NAME",
-	 .doc = "only of this sync",
-	 .offset = AT(sync)},
+	OPTION_TEXT("sync", 0, "NAME", sync, "only of this sync"),
 	{0},
 };
 

@@ -12,8 +12,6 @@
 #include "node/ctl/conflict_advice.h"
 #include "node/ctl/pages.h"
 
-#define AT(member) offsetof(struct ctl_options, member)
-
 enum { EFFECTS_MAX = 10 };
 
 /* -- what would be written --------------------------------------------------
@@ -298,36 +296,23 @@ static int run_resolve(struct ctl *c)
 	return rc;
 }
 
-#define FLAG_FORCE                                                           \
-	{                                                                    \
-		.name = "force", .kind = FLAG_SWITCH,                        \
-		.doc = "though the row has been changed since: that change " \
-		       "is written over",                                    \
-		.offset = AT(is_force)                                       \
-	}
+#define OPTION_FORCE                                                           \
+	OPTION_SWITCH("force", 0, is_force,                                    \
+		      "though the row has been changed since: that change is " \
+		      "written over")
 
 static const struct ctl_flag resolve_flags[] = {
-	{.name = "pick",
-	 .kind = FLAG_TEXT,
-	 .value = "CONNECTION",
-	 .doc = "the side whose version all shall have",
-	 .offset = AT(pick)},
-	{.name = "set",
-	 .kind = FLAG_TEXTS,
-	 .value = "FIELD=VALUE",
-	 .doc = "give a field another value, as its type is written; may be "
-		"repeated; without --pick in the row as it stands",
-	 .offset = AT(values)},
-	{.name = "null",
-	 .kind = FLAG_TEXTS,
-	 .value = "FIELD",
-	 .doc = "the same, and the value is NULL",
-	 .offset = AT(nulls)},
-	{.name = "keep",
-	 .kind = FLAG_SWITCH,
-	 .doc = "leave the row as it is by now, also when it was changed since",
-	 .offset = AT(is_keep)},
-	FLAG_FORCE,
+	OPTION_TEXT("pick", 0, "CONNECTION", pick,
+		    "the side whose version all shall have"),
+	OPTION_TEXTS("set", 0, "FIELD=VALUE", values,
+		     "give a field another value, as its type is written; may "
+		     "be repeated; without --pick in the row as it stands"),
+	OPTION_TEXTS("null", 0, "FIELD", nulls,
+		     "the same, and the value is NULL"),
+	OPTION_SWITCH("keep", 0, is_keep,
+		      "leave the row as it is by now, also when it was changed "
+		      "since"),
+	OPTION_FORCE,
 	{0},
 };
 
@@ -377,13 +362,10 @@ static int run_undo(struct ctl *c)
 }
 
 static const struct ctl_flag undo_flags[] = {
-	{.name = "pick",
-	 .kind = FLAG_TEXT,
-	 .value = "CONNECTION",
-	 .doc = "the side whose values come back; default: of each field those "
-		"that lost",
-	 .offset = AT(pick)},
-	FLAG_FORCE,
+	OPTION_TEXT("pick", 0, "CONNECTION", pick,
+		    "the side whose values come back; default: of each field "
+		    "those that lost"),
+	OPTION_FORCE,
 	{0},
 };
 

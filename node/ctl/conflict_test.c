@@ -106,10 +106,8 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "exit-code",
-	 .kind = FLAG_SWITCH,
-	 .doc = "end with 6 when one would come out otherwise",
-	 .offset = offsetof(struct ctl_options, has_exit_code)},
+	OPTION_SWITCH("exit-code", 0, has_exit_code,
+		      "end with 6 when one would come out otherwise"),
 	{0},
 };
 

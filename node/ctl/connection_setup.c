@@ -285,20 +285,11 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "sql",
-	 .kind = FLAG_SWITCH,
-	 .doc = "as SQL; there is no other form yet",
-	 .offset = offsetof(struct ctl_options, is_sql)},
-	{.name = "file",
-	 .letter = 'f',
-	 .kind = FLAG_TEXT,
-	 .value = "FILE",
-	 .doc = "of this definition, which need not be in force",
-	 .offset = offsetof(struct ctl_options, file)},
-	{.name = "create",
-	 .kind = FLAG_SWITCH,
-	 .doc = "with -f: first the tables that it lacks",
-	 .offset = offsetof(struct ctl_options, is_create)},
+	OPTION_SWITCH("sql", 0, is_sql, "as SQL; there is no other form yet"),
+	OPTION_TEXT("file", 'f', "FILE", file,
+		    "of this definition, which need not be in force"),
+	OPTION_SWITCH("create", 0, is_create,
+		      "with -f: first the tables that it lacks"),
 	{0},
 };
 

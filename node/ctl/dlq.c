@@ -10,8 +10,6 @@
 #include "node/ctl/command.h"
 #include "node/ctl/pages.h"
 
-#define AT(member) offsetof(struct ctl_options, member)
-
 enum { EFFECTS_MAX = 10 };
 
 /* -- list ------------------------------------------------------------------ */
@@ -78,16 +76,8 @@ static int run_list(struct ctl *c)
 }
 
 static const struct ctl_flag list_flags[] = {
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many of the newest (default 100)",
-	 .offset = AT(count)},
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "all of them",
-	 .offset = AT(is_all)},
+	OPTION_COUNT("so many of the newest (default 100)"),
+	OPTION_SWITCH("all", 0, is_all, "all of them"),
 	{0},
 };
 
@@ -378,15 +368,9 @@ static int run_act(struct ctl *c)
 }
 
 static const struct ctl_flag act_flags[] = {
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "every one there is",
-	 .offset = AT(is_all)},
-	{.name = "sync",
-	 .kind = FLAG_TEXT,
-	 .value = "NAME",
-	 .doc = "with --all: only those of this sync",
-	 .offset = AT(sync)},
+	OPTION_SWITCH("all", 0, is_all, "every one there is"),
+	OPTION_TEXT("sync", 0, "NAME", sync,
+		    "with --all: only those of this sync"),
 	{0},
 };
 

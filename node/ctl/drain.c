@@ -183,7 +183,7 @@ static const struct ctl_flag drain_flags[] = {
 	 .preset = "60s",
 	 .doc = "until it owns no task, at most TIME (default 60s); exit 7 "
 		"when that ran out",
-	 .offset = offsetof(struct ctl_options, wait_ms)},
+	 .offset = OPTION_AT(wait_ms)},
 	{0},
 };
 

@@ -216,22 +216,10 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many of the last ones (default 20)",
-	 .offset = offsetof(struct ctl_options, count)},
-	{.name = "follow",
-	 .letter = 'f',
-	 .kind = FLAG_SWITCH,
-	 .doc = "go on with new ones until Ctrl-C",
-	 .offset = offsetof(struct ctl_options, is_follow)},
-	{.name = "type",
-	 .kind = FLAG_TEXT,
-	 .value = "A[,B]",
-	 .doc = "only events of these types",
-	 .offset = offsetof(struct ctl_options, types)},
+	OPTION_COUNT("so many of the last ones (default 20)"),
+	OPTION_SWITCH("follow", 'f', is_follow,
+		      "go on with new ones until Ctrl-C"),
+	OPTION_TEXT("type", 0, "A[,B]", types, "only events of these types"),
 	{0},
 };
 

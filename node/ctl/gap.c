@@ -15,7 +15,6 @@ enum {
 	TAIL_ENTRIES = 4096
 };
 
-#define AT(member) offsetof(struct ctl_options, member)
 #define N_OF(array) (sizeof(array) / sizeof((array)[0]))
 
 struct gap {
@@ -206,16 +205,8 @@ static int run_list(struct ctl *c)
 }
 
 static const struct ctl_flag list_flags[] = {
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many of the newest (default 100)",
-	 .offset = AT(count)},
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "as many as are kept",
-	 .offset = AT(is_all)},
+	OPTION_COUNT("so many of the newest (default 100)"),
+	OPTION_SWITCH("all", 0, is_all, "as many as are kept"),
 	{0},
 };
 
@@ -420,22 +411,11 @@ static int run_show(struct ctl *c)
 }
 
 static const struct ctl_flag show_flags[] = {
-	{.name = "from",
-	 .kind = FLAG_NUMBER,
-	 .value = "INDEX",
-	 .doc = "of the gap that was found at this entry; without it the "
-		"newest",
-	 .offset = AT(from)},
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many rows (default 100)",
-	 .offset = AT(count)},
-	{.name = "all",
-	 .kind = FLAG_SWITCH,
-	 .doc = "every row",
-	 .offset = AT(is_all)},
+	OPTION_NUMBER("from", 0, "INDEX", from,
+		      "of the gap that was found at this entry; without it the "
+		      "newest"),
+	OPTION_COUNT("so many rows (default 100)"),
+	OPTION_SWITCH("all", 0, is_all, "every row"),
 	{0},
 };
 

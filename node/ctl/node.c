@@ -32,13 +32,7 @@ static int run_list(struct ctl *c)
 }
 
 static const struct ctl_flag list_flags[] = {
-	{.name = "watch",
-	 .letter = 'w',
-	 .kind = FLAG_DURATION,
-	 .value = "TIME",
-	 .preset = "1s",
-	 .doc = "again every TIME (default 1s) until Ctrl-C",
-	 .offset = offsetof(struct ctl_options, watch_ms)},
+	OPTION_WATCH,
 	{0},
 };
 
@@ -139,11 +133,8 @@ static int run_transfer(struct ctl *c)
 }
 
 static const struct ctl_flag transfer_flags[] = {
-	{.name = "to",
-	 .kind = FLAG_TEXT,
-	 .value = "NAME",
-	 .doc = "the member that is to lead (default: the best one)",
-	 .offset = offsetof(struct ctl_options, to)},
+	OPTION_TEXT("to", 0, "NAME", to,
+		    "the member that is to lead (default: the best one)"),
 	{0},
 };
 

@@ -62,6 +62,34 @@ struct ctl_options {
 	uint64_t from, count, limit;
 };
 
+/* Rows of a table of flags: name, letter or 0, what help calls the value, the
+ * member of struct ctl_options that gets it, and the help. */
+#define OPTION_AT(member) offsetof(struct ctl_options, member)
+#define OPTION(kind, name, letter, value, member, doc)                        \
+	{                                                                     \
+		name, letter, kind, value, NULL, doc, OPTION_AT(member), NULL \
+	}
+#define OPTION_SWITCH(name, letter, member, doc) \
+	OPTION(FLAG_SWITCH, name, letter, NULL, member, doc)
+#define OPTION_TEXT(...) OPTION(FLAG_TEXT, __VA_ARGS__)
+#define OPTION_TEXTS(...) OPTION(FLAG_TEXTS, __VA_ARGS__)
+#define OPTION_NUMBER(...) OPTION(FLAG_NUMBER, __VA_ARGS__)
+#define OPTION_DURATION(...) OPTION(FLAG_DURATION, __VA_ARGS__)
+#define OPTION_AGE(...) OPTION(FLAG_AGE, __VA_ARGS__)
+
+/* Flags that the commands of several nouns have. */
+#define OPTION_COUNT(doc) OPTION_NUMBER("count", 'n', "COUNT", count, doc)
+#define OPTION_DEFINITION                      \
+	OPTION_TEXT("file", 'f', "FILE", file, \
+		    "the definition; - is standard input")
+#define OPTION_WATCH                                                   \
+	{                                                              \
+		.name = "watch", .letter = 'w', .kind = FLAG_DURATION, \
+		.value = "TIME", .preset = "1s",                       \
+		.doc = "again every TIME (default 1s) until Ctrl-C",   \
+		.offset = OPTION_AT(watch_ms)                          \
+	}
+
 enum color_mode { COLOR_AUTO, COLOR_ALWAYS, COLOR_NEVER };
 
 extern const struct ctl_flag options_global[];

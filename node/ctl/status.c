@@ -232,17 +232,9 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "watch",
-	 .letter = 'w',
-	 .kind = FLAG_DURATION,
-	 .value = "TIME",
-	 .preset = "1s",
-	 .doc = "again every TIME (default 1s) until Ctrl-C",
-	 .offset = offsetof(struct ctl_options, watch_ms)},
-	{.name = "exit-code",
-	 .kind = FLAG_SWITCH,
-	 .doc = "exit with 5 when anything is wrong",
-	 .offset = offsetof(struct ctl_options, has_exit_code)},
+	OPTION_WATCH,
+	OPTION_SWITCH("exit-code", 0, has_exit_code,
+		      "exit with 5 when anything is wrong"),
 	{0},
 };
 

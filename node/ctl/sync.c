@@ -8,13 +8,7 @@
 #include "node/ctl/work.h"
 
 static const struct ctl_flag watch_flags[] = {
-	{.name = "watch",
-	 .letter = 'w',
-	 .kind = FLAG_DURATION,
-	 .value = "TIME",
-	 .preset = "1s",
-	 .doc = "again every TIME (default 1s) until Ctrl-C",
-	 .offset = offsetof(struct ctl_options, watch_ms)},
+	OPTION_WATCH,
 	{0},
 };
 

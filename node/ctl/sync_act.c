@@ -6,8 +6,6 @@
 #include "node/ctl/command.h"
 #include "node/ctl/moves.h"
 
-#define AT(member) offsetof(struct ctl_options, member)
-
 /* -- pause and resume ------------------------------------------------------ */
 
 static int set_pause(struct ctl *c, bool is_paused)
@@ -70,23 +68,17 @@ static int run_resume(struct ctl *c)
 	return set_pause(c, false);
 }
 
-#define FLAG_TABLE                                                  \
-	{                                                           \
-		.name = "table", .kind = FLAG_TEXT, .value = "T",   \
-		.doc = "only this table of it", .offset = AT(table) \
-	}
+#define OPTION_TABLE \
+	OPTION_TEXT("table", 0, "T", table, "only this table of it")
 
 static const struct ctl_flag pause_flags[] = {
-	FLAG_TABLE,
-	{.name = "reason",
-	 .kind = FLAG_TEXT,
-	 .value = "TEXT",
-	 .doc = "why, for those who look at it",
-	 .offset = AT(reason)},
+	OPTION_TABLE,
+	OPTION_TEXT("reason", 0, "TEXT", reason,
+		    "why, for those who look at it"),
 	{0},
 };
 
-static const struct ctl_flag resume_flags[] = {FLAG_TABLE, {0}};
+static const struct ctl_flag resume_flags[] = {OPTION_TABLE, {0}};
 
 static const char *const pause_examples[] = {
 	"synodctl sync pause stock --reason \"Paris is being repaired\"",
@@ -195,17 +187,13 @@ static int run_move(struct ctl *c)
 }
 
 static const struct ctl_flag move_flags[] = {
-	{.name = "to",
-	 .kind = FLAG_TEXT,
-	 .value = "NODE",
-	 .doc = "who shall own it",
-	 .offset = AT(to)},
+	OPTION_TEXT("to", 0, "NODE", to, "who shall own it"),
 	{.name = "wait",
 	 .kind = FLAG_DURATION,
 	 .value = "TIME",
 	 .preset = "60s",
 	 .doc = "until it runs there, at most TIME (default 60s)",
-	 .offset = AT(wait_ms)},
+	 .offset = OPTION_AT(wait_ms)},
 	{0},
 };
 

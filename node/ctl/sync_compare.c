@@ -20,7 +20,6 @@ enum {
 	AWAY_MAX = 20
 };
 
-#define AT(member) offsetof(struct ctl_options, member)
 #define N_OF(array) (sizeof(array) / sizeof((array)[0]))
 
 /* -- asking ---------------------------------------------------------------- */
@@ -323,16 +322,9 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "table",
-	 .kind = FLAG_TEXT,
-	 .value = "T",
-	 .doc = "only this table of it",
-	 .offset = AT(table)},
-	{.name = "limit",
-	 .kind = FLAG_NUMBER,
-	 .value = "N",
-	 .doc = "show so many rows (default 100), count the others",
-	 .offset = AT(limit)},
+	OPTION_TEXT("table", 0, "T", table, "only this table of it"),
+	OPTION_NUMBER("limit", 0, "N", limit,
+		      "show so many rows (default 100), count the others"),
 	{0},
 };
 

@@ -224,22 +224,12 @@ static int run(struct ctl *c)
 }
 
 static const struct ctl_flag flags[] = {
-	{.name = "from",
-	 .kind = FLAG_NUMBER,
-	 .value = "INDEX",
-	 .doc = "begin there and go on to the end (default: the last ones)",
-	 .offset = offsetof(struct ctl_options, from)},
-	{.name = "count",
-	 .letter = 'n',
-	 .kind = FLAG_NUMBER,
-	 .value = "COUNT",
-	 .doc = "so many entries (default 10; with --from all)",
-	 .offset = offsetof(struct ctl_options, count)},
-	{.name = "follow",
-	 .letter = 'f',
-	 .kind = FLAG_SWITCH,
-	 .doc = "go on with new entries until Ctrl-C",
-	 .offset = offsetof(struct ctl_options, is_follow)},
+	OPTION_NUMBER(
+		"from", 0, "INDEX", from,
+		"begin there and go on to the end (default: the last ones)"),
+	OPTION_COUNT("so many entries (default 10; with --from all)"),
+	OPTION_SWITCH("follow", 'f', is_follow,
+		      "go on with new entries until Ctrl-C"),
 	{0},
 };
 
