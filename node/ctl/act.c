@@ -27,7 +27,7 @@ void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
 {
 	struct cell cells[] = {cell_text(name), cell_text(action),
 			       cell_some(done->index), cell_filled(done->text)};
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	output_row(&c->output, cells);
 }
 

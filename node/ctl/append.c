@@ -244,7 +244,7 @@ static int run(struct ctl *c)
 	struct append *a = mem_zero(1, sizeof *a);
 	a->ctl = c;
 	arena_init(&a->arena, BATCH_BYTES / 4);
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	if (c->options.file)
 		append_file(a, c->options.file);
 	else if (is_stdin)
@@ -262,13 +262,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl log append hello world",
-	"seq 1 1000 | synodctl log append -",
-	"synodctl log append --file values.txt -o json",
-	NULL,
-};
-
 const struct ctl_command command_log_append = {
 	.noun = "log",
 	.verb = "append",
@@ -279,7 +272,9 @@ const struct ctl_command command_log_append = {
 		  "unknown may be: look before you repeat it. With '-' values "
 		  "are read from standard input, one a line.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl log append hello world",
+		     "seq 1 1000 | synodctl log append -",
+		     "synodctl log append --file values.txt -o json"},
 	.risk = RISK_SAFE,
 	.args_max = -1,
 	.run = run,

@@ -16,6 +16,8 @@ enum ctl_risk {
 	RISK_DESTRUCTIVE /* may lose something: asks for the name */
 };
 
+enum { COMMAND_EXAMPLES_MAX = 5 };
+
 struct ctl_command {
 	const char *noun;
 	const char *verb;             /* NULL: the noun stands alone */
@@ -23,9 +25,12 @@ struct ctl_command {
 	const char *summary;          /* one line, no full stop */
 	const char *detail;           /* more lines, or NULL */
 	const struct ctl_flag *flags; /* NULL: only the global ones */
-	const char *const *examples;  /* at least one; NULL ends them */
+				      /* At least one; NULL ends them. */
+	const char *examples[COMMAND_EXAMPLES_MAX + 1];
 	enum ctl_risk risk;
 	int args_max; /* -1: any number */
+	/* What is asked of who gives no argument; NULL: it needs none. */
+	const char *without_args;
 	int (*run)(struct ctl *c);
 };
 

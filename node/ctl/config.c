@@ -9,8 +9,6 @@
 
 enum { COUNT_DEFAULT = 20 };
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 /* -- validate -------------------------------------------------------------- */
 
 static const struct column validate_columns[] = {
@@ -45,12 +43,6 @@ static const struct ctl_flag file_flags[] = {
 	{0},
 };
 
-static const char *const validate_examples[] = {
-	"synodctl config validate stock.yaml",
-	"synodctl config validate -f - < stock.yaml",
-	NULL,
-};
-
 const struct ctl_command command_config_validate = {
 	.noun = "config",
 	.verb = "validate",
@@ -59,7 +51,8 @@ const struct ctl_command command_config_validate = {
 	.detail = "Needs no node. What only the databases know (tables, "
 		  "columns, types, privileges) is checked by config plan.",
 	.flags = file_flags,
-	.examples = validate_examples,
+	.examples = {"synodctl config validate stock.yaml",
+		     "synodctl config validate -f - < stock.yaml"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_validate,
@@ -150,19 +143,14 @@ static const struct ctl_flag history_flags[] = {
 	{0},
 };
 
-static const char *const history_examples[] = {
-	"synodctl config history",
-	"synodctl config history -n 100 -o json",
-	NULL,
-};
-
 const struct ctl_command command_config_history = {
 	.noun = "config",
 	.verb = "history",
 	.args = "",
 	.summary = "who declared what, and when",
 	.flags = history_flags,
-	.examples = history_examples,
+	.examples = {"synodctl config history",
+		     "synodctl config history -n 100 -o json"},
 	.risk = RISK_READ,
 	.run = run_history,
 };
@@ -313,12 +301,6 @@ static const struct ctl_flag export_flags[] = {
 	{0},
 };
 
-static const char *const export_examples[] = {
-	"synodctl config export --all > cluster.yaml",
-	"synodctl config export 35",
-	NULL,
-};
-
 const struct ctl_command command_config_export = {
 	.noun = "config",
 	.verb = "export",
@@ -328,7 +310,8 @@ const struct ctl_command command_config_export = {
 		  "was applied without --prune may have left more in force "
 		  "than its text names: --all has that, too.",
 	.flags = export_flags,
-	.examples = export_examples,
+	.examples = {"synodctl config export --all > cluster.yaml",
+		     "synodctl config export 35"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_export,

@@ -133,13 +133,6 @@ static const struct ctl_flag plan_flags[] = {
 	{0},
 };
 
-static const char *const plan_examples[] = {
-	"synodctl config plan -f stock.yaml",
-	"synodctl config plan stock.yaml --exit-code -o json",
-	"synodctl config plan -f stock.yaml --create",
-	NULL,
-};
-
 const struct ctl_command command_config_plan = {
 	.noun = "config",
 	.verb = "plan",
@@ -152,7 +145,9 @@ const struct ctl_command command_config_plan = {
 		  "the rows are brought over again; destructive: what is "
 		  "known of it goes.",
 	.flags = plan_flags,
-	.examples = plan_examples,
+	.examples = {"synodctl config plan -f stock.yaml",
+		     "synodctl config plan stock.yaml --exit-code -o json",
+		     "synodctl config plan -f stock.yaml --create"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_plan,
@@ -257,14 +252,6 @@ static const struct ctl_flag apply_flags[] = {
 	OPTION_CREATE,     OPTION_MESSAGE, {0},
 };
 
-static const char *const apply_examples[] = {
-	"synodctl config apply -f stock.yaml",
-	"synodctl config apply -f stock.yaml --plan 9f3a2c7119d04b5e",
-	"synodctl config apply -f stock.yaml --create",
-	"synodctl config apply -f all.yaml --prune -m \"retire the old shop\"",
-	NULL,
-};
-
 const struct ctl_command command_config_apply = {
 	.noun = "config",
 	.verb = "apply",
@@ -278,7 +265,12 @@ const struct ctl_command command_config_apply = {
 		  "from "
 		  "the folder of FILE.",
 	.flags = apply_flags,
-	.examples = apply_examples,
+	.examples =
+		{"synodctl config apply -f stock.yaml",
+		 "synodctl config apply -f stock.yaml --plan 9f3a2c7119d04b5e",
+		 "synodctl config apply -f stock.yaml --create",
+		 "synodctl config apply -f all.yaml --prune -m \"retire the "
+		 "old shop\""},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
 	.run = run_apply,
@@ -290,8 +282,6 @@ static int run_rollback(struct ctl *c)
 {
 	struct config_wanted w = {0};
 	char *end = NULL;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which revision?");
 	unsigned long number = strtoul(c->args[0], &end, 10);
 	if (*c->args[0] < '0' || *c->args[0] > '9' || *end || number == 0 ||
 	    number > UINT32_MAX)
@@ -308,12 +298,6 @@ static const struct ctl_flag rollback_flags[] = {
 	{0},
 };
 
-static const char *const rollback_examples[] = {
-	"synodctl config rollback 35",
-	"synodctl config rollback 35 --prune -m \"36 was too early\"",
-	NULL,
-};
-
 const struct ctl_command command_config_rollback = {
 	.noun = "config",
 	.verb = "rollback",
@@ -323,8 +307,11 @@ const struct ctl_command command_config_rollback = {
 		  "What that text does not name stays unless --prune is "
 		  "given.",
 	.flags = rollback_flags,
-	.examples = rollback_examples,
+	.examples =
+		{"synodctl config rollback 35",
+		 "synodctl config rollback 35 --prune -m \"36 was too early\""},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which revision?",
 	.run = run_rollback,
 };

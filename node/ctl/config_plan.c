@@ -16,8 +16,6 @@ enum {
 	REPAIRS_BYTES = 400,
 };
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 /* -- asking ---------------------------------------------------------------- */
 
 int config_plan_ask(struct ctl *c, const struct config_wanted *w,

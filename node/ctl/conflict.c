@@ -49,9 +49,7 @@ static void put_conflict(struct output *o, const Synod__Admin__ConflictInfo *k)
 		cell_time(k->resolved_us),
 		cell_filled(k->resolved_by),
 	};
-	_Static_assert(sizeof(cells) / sizeof(cells[0]) ==
-			       sizeof(list_columns) / sizeof(list_columns[0]),
-		       "one cell a column");
+	_Static_assert(N_OF(cells) == N_OF(list_columns), "one cell a column");
 	output_row(o, cells);
 }
 
@@ -78,8 +76,7 @@ static void ask_list(struct ctl *c, uint64_t from,
 static void put_pages(struct ctl *c, const struct pages *p)
 {
 	size_t at = 0;
-	output_begin(&c->output, list_columns,
-		     sizeof(list_columns) / sizeof(list_columns[0]));
+	output_begin(&c->output, list_columns, N_OF(list_columns));
 	for (size_t i = 0; i < p->n; i++) {
 		const Synod__Admin__ConflictsResponse *r =
 			p->list[i].response->conflicts;
@@ -155,15 +152,6 @@ static const struct ctl_flag list_flags[] = {
 	{0},
 };
 
-static const char *const list_examples[] = {
-	"synodctl conflict list",
-	"synodctl conflict list stock --open",
-	"synodctl conflict list --kind gap --table items",
-	"synodctl conflict list stock --row A-1001 --since 24h",
-	"synodctl conflict list -o name --all",
-	NULL,
-};
-
 const struct ctl_command command_conflict_list = {
 	.noun = "conflict",
 	.verb = "list",
@@ -172,7 +160,11 @@ const struct ctl_command command_conflict_list = {
 	.detail = "Open ones wait for a person (policy queue); until then all "
 		  "sides keep the WINNER. Decided ones are history.",
 	.flags = list_flags,
-	.examples = list_examples,
+	.examples = {"synodctl conflict list",
+		     "synodctl conflict list stock --open",
+		     "synodctl conflict list --kind gap --table items",
+		     "synodctl conflict list stock --row A-1001 --since 24h",
+		     "synodctl conflict list -o name --all"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_list,

@@ -181,12 +181,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl conflict export conflicts.jsonl",
-	"synodctl conflict export --sync stock | jq .rule",
-	NULL,
-};
-
 const struct ctl_command command_conflict_export = {
 	.noun = "conflict",
 	.verb = "export",
@@ -195,7 +189,8 @@ const struct ctl_command command_conflict_export = {
 	.detail = "Values stand as texts of their types, NULL as null; what is "
 		  "not known of a row is not there.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl conflict export conflicts.jsonl",
+		     "synodctl conflict export --sync stock | jq .rule"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run,

@@ -275,8 +275,6 @@ static int run_resolve(struct ctl *c)
 {
 	struct decision d = {0};
 	const struct ctl_options *o = &c->options;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which conflicts?");
 	bool has_version = o->pick || o->values.n + o->nulls.n > 0;
 	if (!has_version && !o->is_keep)
 		return ctl_usage(c, "whose version? --pick CONNECTION, or "
@@ -316,14 +314,6 @@ static const struct ctl_flag resolve_flags[] = {
 	{0},
 };
 
-static const char *const resolve_examples[] = {
-	"synodctl conflict resolve 41 --pick paris",
-	"synodctl conflict resolve 41 42 43 --pick paris --yes",
-	"synodctl conflict resolve 41 --set qty=9 --set name=Anvil",
-	"synodctl conflict resolve 41 --keep",
-	NULL,
-};
-
 const struct ctl_command command_conflict_resolve = {
 	.noun = "conflict",
 	.verb = "resolve",
@@ -336,9 +326,14 @@ const struct ctl_command command_conflict_resolve = {
 		  "refused "
 		  "when the row was changed since; --yes is no --force.",
 	.flags = resolve_flags,
-	.examples = resolve_examples,
+	.examples =
+		{"synodctl conflict resolve 41 --pick paris",
+		 "synodctl conflict resolve 41 42 43 --pick paris --yes",
+		 "synodctl conflict resolve 41 --set qty=9 --set name=Anvil",
+		 "synodctl conflict resolve 41 --keep"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,
+	.without_args = "which conflicts?",
 	.run = run_resolve,
 };
 
@@ -348,8 +343,6 @@ static int run_undo(struct ctl *c)
 {
 	struct decision d = {0};
 	uint64_t id = 0;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which conflict?");
 	int rc = act_ids(c, 'c', &id);
 	if (rc == 0)
 		rc = open_decision(c, &id, &d);
@@ -369,12 +362,6 @@ static const struct ctl_flag undo_flags[] = {
 	{0},
 };
 
-static const char *const undo_examples[] = {
-	"synodctl conflict undo 41",
-	"synodctl conflict undo 41 --pick berlin --yes",
-	NULL,
-};
-
 const struct ctl_command command_conflict_undo = {
 	.noun = "conflict",
 	.verb = "undo",
@@ -385,8 +372,10 @@ const struct ctl_command command_conflict_undo = {
 		  "What somebody has changed since stays, and is named. "
 		  "Before it asks it shows what would be written.",
 	.flags = undo_flags,
-	.examples = undo_examples,
+	.examples = {"synodctl conflict undo 41",
+		     "synodctl conflict undo 41 --pick berlin --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which conflict?",
 	.run = run_undo,
 };

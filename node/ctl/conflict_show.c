@@ -216,7 +216,7 @@ static void summarise(struct output *o, const Synod__Admin__ConflictInfo *k)
 	};
 	output_summary(o, "id", json_integer((json_int_t)k->id));
 	output_summary(o, "index", json_integer((json_int_t)k->index));
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (size_t i = 0; i < N_OF(texts); i++)
 		output_summary(o, texts[i].key, json_string(texts[i].text));
 	conflict_summarise(k, o);
 	output_put_raw(COLUMN_TIME, (uint64_t)k->time_us, when);
@@ -238,13 +238,12 @@ static void show(struct output *o, const Synod__Admin__ConflictInfo *k)
 		{"choice", "BY", COLUMN_TEXT, COLUMN_IS_SPARSE},
 		{"key", NULL, COLUMN_BOOL, COLUMN_IS_HIDDEN},
 	};
-	output_begin(o, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(o, columns, N_OF(columns));
 	summarise(o, k);
 	if (output_is_table(o))
 		put_head(o->file, k);
 	output_aside_begin(o, "versions", version_columns,
-			   sizeof(version_columns) /
-				   sizeof(version_columns[0]));
+			   N_OF(version_columns));
 	put_version(o, "a", k->a, k->winner);
 	put_version(o, "b", k->b, k->winner);
 	output_aside_end(o);
@@ -261,8 +260,6 @@ static int run(struct ctl *c)
 	Synod__Admin__Request request;
 	struct link_answer answer = {0};
 	uint64_t id = 0;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which conflict?");
 	int rc = act_ids(c, 'c', &id);
 	if (rc)
 		return rc;
@@ -286,12 +283,6 @@ static int run(struct ctl *c)
 	return rc;
 }
 
-static const char *const examples[] = {
-	"synodctl conflict show 41",
-	"synodctl conflict show 41 -o json",
-	NULL,
-};
-
 const struct ctl_command command_conflict_show = {
 	.noun = "conflict",
 	.verb = "show",
@@ -300,8 +291,10 @@ const struct ctl_command command_conflict_show = {
 	.detail = "KNEW is what each version had seen when it was made: a "
 		  "connection and the newest entry of it. Neither knew the "
 		  "other's INDEX: that makes it a conflict.",
-	.examples = examples,
+	.examples = {"synodctl conflict show 41",
+		     "synodctl conflict show 41 -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which conflict?",
 	.run = run,
 };

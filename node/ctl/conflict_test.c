@@ -50,7 +50,7 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 			r->n_problems, r->n_problems == 1 ? "" : "s");
 		return ctl_fail(c, &e, NULL);
 	}
-	output_begin(&c->output, columns, sizeof columns / sizeof columns[0]);
+	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < r->n_tests; i++)
 		put_test(&c->output, r->tests[i]);
 	output_flush(&c->output);
@@ -111,11 +111,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl conflict policy-test customers.yaml",
-	NULL,
-};
-
 const struct ctl_command command_conflict_policy_test = {
 	.noun = "conflict",
 	.verb = "policy-test",
@@ -126,7 +121,7 @@ const struct ctl_command command_conflict_policy_test = {
 		  "What would come out otherwise is listed, the newest 1000. "
 		  "Nothing is written. Scripts are not asked.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl conflict policy-test customers.yaml"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run,

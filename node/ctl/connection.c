@@ -8,8 +8,6 @@
 /* A database is asked meanwhile. */
 enum { ASK_TIMEOUT_MS = 30000 };
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 /* -- list ------------------------------------------------------------------ */
 
 static const struct column list_columns[] = {
@@ -79,18 +77,13 @@ static int run_list(struct ctl *c)
 	return rc;
 }
 
-static const char *const list_examples[] = {
-	"synodctl connection list",
-	"synodctl connection list -o name",
-	NULL,
-};
-
 const struct ctl_command command_connection_list = {
 	.noun = "connection",
 	.verb = "list",
 	.args = "",
 	.summary = "the systems that are kept in step",
-	.examples = list_examples,
+	.examples = {"synodctl connection list",
+		     "synodctl connection list -o name"},
 	.risk = RISK_READ,
 	.run = run_list,
 };
@@ -188,8 +181,6 @@ static void put_findings(struct output *o,
 static int run_test(struct ctl *c)
 {
 	struct link_answer answer = {0};
-	if (c->n_args == 0)
-		return ctl_usage(c, "which connection?");
 	/* Findings are no rows: jsonl must carry them too. */
 	c->output.has_whole_lines = true;
 	int rc = ask_connection(
@@ -213,11 +204,6 @@ static int run_test(struct ctl *c)
 	return rc;
 }
 
-static const char *const test_examples[] = {
-	"synodctl connection test crm",
-	NULL,
-};
-
 const struct ctl_command command_connection_test = {
 	.noun = "connection",
 	.verb = "test",
@@ -228,9 +214,10 @@ const struct ctl_command command_connection_test = {
 		  "synced there is told with the SQL or the command that "
 		  "repairs it; nothing is changed. Without a table, only the "
 		  "server is looked at.",
-	.examples = test_examples,
+	.examples = {"synodctl connection test crm"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which connection?",
 	.run = run_test,
 };
 
@@ -268,8 +255,6 @@ static int run_schema(struct ctl *c)
 {
 	struct link_answer answer = {0};
 	bool has_table = c->n_args > 1;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which connection?");
 	int rc = ask_connection(
 		c,
 		has_table ? SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__SCHEMA
@@ -290,19 +275,15 @@ static int run_schema(struct ctl *c)
 	return rc;
 }
 
-static const char *const schema_examples[] = {
-	"synodctl connection schema crm",
-	"synodctl connection schema crm public.customer",
-	NULL,
-};
-
 const struct ctl_command command_connection_schema = {
 	.noun = "connection",
 	.verb = "schema",
 	.args = "NAME [TABLE]",
 	.summary = "its tables, or the columns of one",
-	.examples = schema_examples,
+	.examples = {"synodctl connection schema crm",
+		     "synodctl connection schema crm public.customer"},
 	.risk = RISK_READ,
 	.args_max = 2,
+	.without_args = "which connection?",
 	.run = run_schema,
 };

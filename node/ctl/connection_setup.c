@@ -178,7 +178,7 @@ static void put_rows(struct ctl *c, const struct items *all)
 		[SECTION_HAND] = "by hand",
 	};
 
-	output_begin(&c->output, columns, sizeof columns / sizeof columns[0]);
+	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < all->n; i++) {
 		const struct item *x = &all->list[i];
 		struct cell cells[] = {
@@ -260,8 +260,6 @@ static int run(struct ctl *c)
 	struct items items = {0};
 	int rc = 0;
 
-	if (c->n_args == 0)
-		return ctl_usage(c, "which connection?");
 	if (c->options.is_create && !c->options.file)
 		return ctl_usage(c, "--create is about a definition: -f FILE");
 	if (c->options.file)
@@ -293,13 +291,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl connection setup crm --sql -f stock.yaml",
-	"synodctl connection setup crm --sql --create -f stock.yaml",
-	"synodctl connection setup crm --sql | psql -d crm",
-	NULL,
-};
-
 const struct ctl_command command_connection_setup = {
 	.noun = "connection",
 	.verb = "setup",
@@ -311,8 +302,12 @@ const struct ctl_command command_connection_setup = {
 		  "about the tables in force, and good to be run again behind "
 		  "whatever sets numbers back. Nothing is changed.",
 	.flags = flags,
-	.examples = examples,
+	.examples =
+		{"synodctl connection setup crm --sql -f stock.yaml",
+		 "synodctl connection setup crm --sql --create -f stock.yaml",
+		 "synodctl connection setup crm --sql | psql -d crm"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which connection?",
 	.run = run,
 };

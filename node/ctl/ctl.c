@@ -358,6 +358,17 @@ static int read_line(struct ctl *c, int argc, char **argv)
 	return read_command(c, argc - skip, argv + skip);
 }
 
+static int run_command(struct ctl *c)
+{
+	int rc = setup_link(c);
+
+	if (rc)
+		return rc;
+	if (c->n_args == 0 && c->command->without_args)
+		return ctl_usage(c, "%s", c->command->without_args);
+	return c->command->run(c);
+}
+
 static int run(struct ctl *c)
 {
 	FILE *out = c->world->out;
@@ -369,10 +380,9 @@ static int run(struct ctl *c)
 		help_command(c->command, out);
 	else if (c->options.is_help)
 		help_overview(out);
-	else if (c->command) {
-		int rc = setup_link(c);
-		return rc ? rc : c->command->run(c);
-	} else {
+	else if (c->command)
+		return run_command(c);
+	else {
 		help_overview(c->world->err);
 		return EXIT_USAGE;
 	}

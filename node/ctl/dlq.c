@@ -38,9 +38,7 @@ static void put_letter(struct output *o, const Synod__Admin__LetterInfo *l)
 		cell_filled(l->code),     cell_filled(l->text),
 		cell_number(l->index),
 	};
-	_Static_assert(sizeof(cells) / sizeof(cells[0]) ==
-			       sizeof(list_columns) / sizeof(list_columns[0]),
-		       "one cell a column");
+	_Static_assert(N_OF(cells) == N_OF(list_columns), "one cell a column");
 	output_row(o, cells);
 }
 
@@ -59,8 +57,7 @@ static void ask_list(struct ctl *c, uint64_t from,
 static void put_pages(struct ctl *c, const struct pages *p)
 {
 	size_t at = 0;
-	output_begin(&c->output, list_columns,
-		     sizeof(list_columns) / sizeof(list_columns[0]));
+	output_begin(&c->output, list_columns, N_OF(list_columns));
 	for (size_t i = 0; i < p->n; i++) {
 		const Synod__Admin__LettersResponse *r =
 			p->list[i].response->letters;
@@ -81,12 +78,6 @@ static const struct ctl_flag list_flags[] = {
 	{0},
 };
 
-static const char *const list_examples[] = {
-	"synodctl dlq list",
-	"synodctl dlq list stock -o json",
-	NULL,
-};
-
 const struct ctl_command command_dlq_list = {
 	.noun = "dlq",
 	.verb = "list",
@@ -98,7 +89,7 @@ const struct ctl_command command_dlq_list = {
 		  "the letter of the same row that a later "
 		  "change waits for; that one has no code of its own.",
 	.flags = list_flags,
-	.examples = list_examples,
+	.examples = {"synodctl dlq list", "synodctl dlq list stock -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_list,
@@ -163,10 +154,8 @@ static void put_head(FILE *out, const Synod__Admin__LetterInfo *l)
 
 static void show(struct output *o, const Synod__Admin__LetterInfo *l)
 {
-	output_begin(o, show_columns,
-		     sizeof(show_columns) / sizeof(show_columns[0]));
-	output_aside_begin(o, "letter", list_columns,
-			   sizeof(list_columns) / sizeof(list_columns[0]));
+	output_begin(o, show_columns, N_OF(show_columns));
+	output_aside_begin(o, "letter", list_columns, N_OF(list_columns));
 	if (!output_is_table(o))
 		put_letter(o, l);
 	output_aside_end(o);
@@ -184,8 +173,6 @@ static int run_show(struct ctl *c)
 {
 	struct link_answer answer = {0};
 	uint64_t id = 0;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which dead letter?");
 	int rc = act_ids(c, 'd', &id);
 	if (rc)
 		return rc;
@@ -197,19 +184,15 @@ static int run_show(struct ctl *c)
 	return rc;
 }
 
-static const char *const show_examples[] = {
-	"synodctl dlq show 17",
-	NULL,
-};
-
 const struct ctl_command command_dlq_show = {
 	.noun = "dlq",
 	.verb = "show",
 	.args = "ID",
 	.summary = "one refused change, field by field",
-	.examples = show_examples,
+	.examples = {"synodctl dlq show 17"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which dead letter?",
 	.run = run_show,
 };
 
@@ -374,12 +357,6 @@ static const struct ctl_flag act_flags[] = {
 	{0},
 };
 
-static const char *const replay_examples[] = {
-	"synodctl dlq replay 17",
-	"synodctl dlq replay --all --sync stock",
-	NULL,
-};
-
 const struct ctl_command command_dlq_replay = {
 	.noun = "dlq",
 	.verb = "replay",
@@ -389,16 +366,11 @@ const struct ctl_command command_dlq_replay = {
 		  "again becomes a dead letter again. A row that its source "
 		  "cannot tell is not replayed: it is changed there.",
 	.flags = act_flags,
-	.examples = replay_examples,
+	.examples = {"synodctl dlq replay 17",
+		     "synodctl dlq replay --all --sync stock"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = -1,
 	.run = run_act,
-};
-
-static const char *const discard_examples[] = {
-	"synodctl dlq discard 17",
-	"synodctl dlq discard --all --sync stock",
-	NULL,
 };
 
 const struct ctl_command command_dlq_discard = {
@@ -409,7 +381,8 @@ const struct ctl_command command_dlq_discard = {
 	.detail = "With a letter goes what waits behind it. The target keeps "
 		  "what it has in these rows.",
 	.flags = act_flags,
-	.examples = discard_examples,
+	.examples = {"synodctl dlq discard 17",
+		     "synodctl dlq discard --all --sync stock"},
 	.risk = RISK_DESTRUCTIVE,
 	.args_max = -1,
 	.run = run_act,

@@ -376,7 +376,7 @@ static int examine(struct doctor *d)
 	overview_try_everyone(d->c, NULL, &d->overview);
 	health_judge(&d->health, &d->ask.view);
 	health_judge_work(&d->health, &d->overview);
-	output_begin(o, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(o, columns, N_OF(columns));
 	check_endpoints(d);
 	check_cluster(d);
 	check_work(d);
@@ -404,13 +404,6 @@ static int run(struct ctl *c)
 	return rc;
 }
 
-static const char *const examples[] = {
-	"synodctl doctor",
-	"synodctl doctor --endpoint ipc:///run/n1.sock,ipc:///run/n2.sock",
-	"synodctl doctor -o json",
-	NULL,
-};
-
 const struct ctl_command command_doctor = {
 	.noun = "doctor",
 	.args = "",
@@ -419,7 +412,10 @@ const struct ctl_command command_doctor = {
 		  "each connection, compares digests, versions and clocks. "
 		  "Exit 5 when something fails; a warning is not a failure. "
 		  "Changes nothing.",
-	.examples = examples,
+	.examples = {"synodctl doctor",
+		     "synodctl doctor --endpoint "
+		     "ipc:///run/n1.sock,ipc:///run/n2.sock",
+		     "synodctl doctor -o json"},
 	.risk = RISK_READ,
 	.run = run,
 };

@@ -156,8 +156,6 @@ static int run_drain(struct ctl *c)
 {
 	struct moves m;
 	struct overview o = {0};
-	if (c->n_args == 0)
-		return ctl_usage(c, "which node?");
 	const char *node = c->args[0];
 	int rc = moves_begin(c, &m);
 	if (rc == 0)
@@ -187,12 +185,6 @@ static const struct ctl_flag drain_flags[] = {
 	{0},
 };
 
-static const char *const drain_examples[] = {
-	"synodctl node drain n1 --wait",
-	"synodctl node drain n1 --yes",
-	NULL,
-};
-
 const struct ctl_command command_node_drain = {
 	.noun = "node",
 	.verb = "drain",
@@ -201,9 +193,11 @@ const struct ctl_command command_node_drain = {
 	.detail = "It stays a member, votes and stores the log. Before a "
 		  "restart or an upgrade; it lasts until undrain.",
 	.flags = drain_flags,
-	.examples = drain_examples,
+	.examples = {"synodctl node drain n1 --wait",
+		     "synodctl node drain n1 --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which node?",
 	.run = run_drain,
 };
 
@@ -213,8 +207,6 @@ static int run_undrain(struct ctl *c)
 {
 	Synod__Admin__DrainRequest body;
 	Synod__Admin__Request request;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which node?");
 	synod__admin__drain_request__init(&body);
 	synod__admin__request__init(&request);
 	body.node = c->args[0];
@@ -223,11 +215,6 @@ static int run_undrain(struct ctl *c)
 	return act_run(c, &request, c->args[0], "undrained");
 }
 
-static const char *const undrain_examples[] = {
-	"synodctl node undrain n1",
-	NULL,
-};
-
 const struct ctl_command command_node_undrain = {
 	.noun = "node",
 	.verb = "undrain",
@@ -235,8 +222,9 @@ const struct ctl_command command_node_undrain = {
 	.summary = "let a node have tasks again",
 	.detail = "Nothing moves at once: it gets what is new, and what others "
 		  "give up.",
-	.examples = undrain_examples,
+	.examples = {"synodctl node undrain n1"},
 	.risk = RISK_SAFE,
 	.args_max = 1,
+	.without_args = "which node?",
 	.run = run_undrain,
 };

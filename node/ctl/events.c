@@ -110,7 +110,7 @@ static int ask(struct ctl *c, uint64_t after, uint32_t wait_ms,
 int events_read(struct ctl *c, struct events_retained *k,
 		struct link_answer *failed)
 {
-	size_t max = sizeof(k->answers) / sizeof(k->answers[0]);
+	size_t max = N_OF(k->answers);
 	while (k->n_answers < max) {
 		struct link_answer *answer = &k->answers[k->n_answers];
 		if (ask(c, k->last_index, 0, answer)) {
@@ -208,7 +208,7 @@ static int run(struct ctl *c)
 		c->options.count = COUNT_DEFAULT;
 	if (c->options.is_follow && stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	int rc = run_all(c, &stop);
 	if (c->options.is_follow)
 		stop_end(&stop);
@@ -223,14 +223,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl events",
-	"synodctl events -n 100 -o json",
-	"synodctl events --follow",
-	"synodctl events --type leader_elected,task_working",
-	NULL,
-};
-
 const struct ctl_command command_events = {
 	.noun = "events",
 	.args = "",
@@ -240,7 +232,9 @@ const struct ctl_command command_events = {
 		  "ASSIGN from there until its tasks had new owners, FIRST "
 		  "from there to the first change that a new owner brought.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl events", "synodctl events -n 100 -o json",
+		     "synodctl events --follow",
+		     "synodctl events --type leader_elected,task_working"},
 	.risk = RISK_READ,
 	.run = run,
 };

@@ -21,7 +21,7 @@ static const struct {
 	{"pending", "The wait ran out; the work goes on in the cluster."},
 };
 
-enum { N_OWN = sizeof(own_codes) / sizeof(own_codes[0]) };
+enum { N_OWN = N_OF(own_codes) };
 
 struct search {
 	const char *wanted; /* NULL: all */
@@ -89,7 +89,7 @@ static int run(struct ctl *c)
 	struct search s = {.wanted = wanted, .output = &c->output};
 	if (wanted)
 		s.near = config_nearest_init(wanted);
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	offer_codes(&s);
 	if (!wanted || s.n > 0 || offer_setting(&s))
 		return EXIT_DONE;
@@ -102,14 +102,6 @@ static int run(struct ctl *c)
 			      "no code or setting '%.64s'", wanted);
 }
 
-static const char *const examples[] = {
-	"synodctl explain",
-	"synodctl explain not_leader",
-	"synodctl explain raft.election",
-	"synodctl explain syncs.conflicts",
-	NULL,
-};
-
 const struct ctl_command command_explain = {
 	.noun = "explain",
 	.args = "[CODE | SETTING]",
@@ -118,7 +110,9 @@ const struct ctl_command command_explain = {
 		  "by their path, such as admin.socket or members.n1 of the "
 		  "node file, syncs.conflicts or connections.sqlite of "
 		  "definitions.",
-	.examples = examples,
+	.examples = {"synodctl explain", "synodctl explain not_leader",
+		     "synodctl explain raft.election",
+		     "synodctl explain syncs.conflicts"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run,

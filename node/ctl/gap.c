@@ -15,8 +15,6 @@ enum {
 	TAIL_ENTRIES = 4096
 };
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 struct gap {
 	const Synod__Admin__Event *found, *left, *healed; /* or NULL */
 	char name[LIMIT_NAME_BYTES + 1]; /* of the connection */
@@ -210,12 +208,6 @@ static const struct ctl_flag list_flags[] = {
 	{0},
 };
 
-static const char *const list_examples[] = {
-	"synodctl gap list",
-	"synodctl gap list crm -o wide",
-	NULL,
-};
-
 const struct ctl_command command_gap_list = {
 	.noun = "gap",
 	.verb = "list",
@@ -228,7 +220,7 @@ const struct ctl_command command_gap_list = {
 		  "sides, then healed. ROWS were told again. As far back as "
 		  "events are kept.",
 	.flags = list_flags,
-	.examples = list_examples,
+	.examples = {"synodctl gap list", "synodctl gap list crm -o wide"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_list,
@@ -391,8 +383,6 @@ static int run_show(struct ctl *c)
 {
 	struct gaps g;
 	const struct gap *next = NULL;
-	if (c->n_args == 0)
-		return ctl_usage(c, "of which connection?");
 	int rc = read_gaps(c, &g);
 	const struct gap *gap = rc == 0 ? choose(c, &g, &next) : NULL;
 	if (gap) {
@@ -419,12 +409,6 @@ static const struct ctl_flag show_flags[] = {
 	{0},
 };
 
-static const char *const show_examples[] = {
-	"synodctl gap show crm",
-	"synodctl gap show crm --all -o jsonl",
-	NULL,
-};
-
 const struct ctl_command command_gap_show = {
 	.noun = "gap",
 	.verb = "show",
@@ -435,8 +419,10 @@ const struct ctl_command command_gap_show = {
 		  "there (THERE no). What became of it where the other side "
 		  "had changed it, too: synodctl conflict list --kind gap.",
 	.flags = show_flags,
-	.examples = show_examples,
+	.examples = {"synodctl gap show crm",
+		     "synodctl gap show crm --all -o jsonl"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "of which connection?",
 	.run = run_show,
 };

@@ -176,18 +176,12 @@ static int run_help(struct ctl *c)
 	return EXIT_DONE;
 }
 
-static const char *const examples[] = {
-	"synodctl help",
-	"synodctl help node transfer-leader",
-	"synodctl help exit-codes",
-	NULL,
-};
-
 const struct ctl_command command_help = {
 	.noun = "help",
 	.args = "[NOUN [VERB]]",
 	.summary = "what synodctl can do, and how",
-	.examples = examples,
+	.examples = {"synodctl help", "synodctl help node transfer-leader",
+		     "synodctl help exit-codes"},
 	.risk = RISK_READ,
 	.args_max = 2,
 	.run = run_help,

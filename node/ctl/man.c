@@ -214,7 +214,7 @@ static const struct {
 
 bool man_page(const char *name, const char *date, FILE *out)
 {
-	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+	for (size_t i = 0; i < N_OF(pages); i++) {
 		struct config_man_head head = pages[i].head;
 		if (strcmp(head.name, name) != 0)
 			continue;

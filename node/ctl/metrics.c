@@ -68,26 +68,19 @@ static int run(struct ctl *c)
 	} else if (c->options.output == OUTPUT_AUTO) {
 		fputs(answer.response->metrics->text, c->world->out);
 	} else {
-		output_begin(&c->output, columns,
-			     sizeof(columns) / sizeof(columns[0]));
+		output_begin(&c->output, columns, N_OF(columns));
 		put_samples(c, answer.response->metrics->text);
 	}
 	link_answer_clear(&answer);
 	return rc;
 }
 
-static const char *const examples[] = {
-	"synodctl metrics",
-	"synodctl metrics -o table",
-	NULL,
-};
-
 const struct ctl_command command_metrics = {
 	.noun = "metrics",
 	.args = "",
 	.summary = "the figures of one node, in Prometheus' text form",
 	.detail = "With -o they are shown as rows of name, labels and value.",
-	.examples = examples,
+	.examples = {"synodctl metrics", "synodctl metrics -o table"},
 	.risk = RISK_READ,
 	.run = run,
 };

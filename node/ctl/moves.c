@@ -60,7 +60,7 @@ enum { COLUMN_TASK = 1 };
 
 void moves_output(struct ctl *c, const struct moves *m)
 {
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0, width = 0; i < m->n; i++) {
 		size_t len = strlen(m->list[i].name);
 		width = len > width ? len : width;

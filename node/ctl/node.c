@@ -36,13 +36,6 @@ static const struct ctl_flag list_flags[] = {
 	{0},
 };
 
-static const char *const list_examples[] = {
-	"synodctl node list",
-	"synodctl node list -o wide",
-	"synodctl node list -o name",
-	NULL,
-};
-
 const struct ctl_command command_node_list = {
 	.noun = "node",
 	.verb = "list",
@@ -52,7 +45,8 @@ const struct ctl_command command_node_list = {
 		  "know; name more endpoints to see the figures of more "
 		  "nodes.",
 	.flags = list_flags,
-	.examples = list_examples,
+	.examples = {"synodctl node list", "synodctl node list -o wide",
+		     "synodctl node list -o name"},
 	.risk = RISK_READ,
 	.run = run_list,
 };
@@ -138,12 +132,6 @@ static const struct ctl_flag transfer_flags[] = {
 	{0},
 };
 
-static const char *const transfer_examples[] = {
-	"synodctl node transfer-leader",
-	"synodctl node transfer-leader --to n2 --yes",
-	NULL,
-};
-
 const struct ctl_command command_node_transfer_leader = {
 	.noun = "node",
 	.verb = "transfer-leader",
@@ -152,7 +140,8 @@ const struct ctl_command command_node_transfer_leader = {
 	.detail = "Only the leader can hand over. With several endpoints it "
 		  "is found among them.",
 	.flags = transfer_flags,
-	.examples = transfer_examples,
+	.examples = {"synodctl node transfer-leader",
+		     "synodctl node transfer-leader --to n2 --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.run = run_transfer,
 };

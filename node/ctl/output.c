@@ -98,7 +98,7 @@ static const char *color_of(const char *word)
 		{"stopped", "red"},       {"fail", "red"},
 		{"unknown_fate", "red"},  {"refused", "red"},
 	};
-	for (size_t i = 0; i < sizeof(colors) / sizeof(colors[0]); i++)
+	for (size_t i = 0; i < N_OF(colors); i++)
 		if (strcmp(colors[i].word, word) == 0)
 			return colors[i].color;
 	return NULL;

@@ -24,6 +24,9 @@
 
 #include "base/err.h"
 
+/* Columns, cells and other tables are arrays. */
+#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
+
 enum output_format {
 	OUTPUT_AUTO, /* table on a terminal, else tsv without header */
 	OUTPUT_TABLE,

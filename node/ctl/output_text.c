@@ -22,7 +22,7 @@ void output_put_bytes(uint64_t bytes, char *buf)
 	}
 	double value = (double)bytes / 1024;
 	size_t i = 0;
-	while (value >= 1023.95 && i + 1 < sizeof(units) / sizeof(units[0])) {
+	while (value >= 1023.95 && i + 1 < N_OF(units)) {
 		value /= 1024;
 		i++;
 	}

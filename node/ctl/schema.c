@@ -58,9 +58,7 @@ static void put_change(struct output *o, const Synod__Admin__SchemaChange *k)
 		cell_filled(k->problem),
 		cell_text(k->reason),
 	};
-	_Static_assert(sizeof(cells) / sizeof(cells[0]) ==
-			       sizeof(list_columns) / sizeof(list_columns[0]),
-		       "one cell a column");
+	_Static_assert(N_OF(cells) == N_OF(list_columns), "one cell a column");
 	output_row(o, cells);
 }
 
@@ -71,20 +69,13 @@ static int run_pending(struct ctl *c)
 		     &answer);
 	if (rc == 0) {
 		const Synod__Admin__SchemaResponse *r = answer.response->schema;
-		output_begin(&c->output, list_columns,
-			     sizeof(list_columns) / sizeof(list_columns[0]));
+		output_begin(&c->output, list_columns, N_OF(list_columns));
 		for (size_t i = 0; i < r->n_changes; i++)
 			put_change(&c->output, r->changes[i]);
 	}
 	link_answer_clear(&answer);
 	return rc;
 }
-
-static const char *const pending_examples[] = {
-	"synodctl schema pending",
-	"synodctl schema pending -o json",
-	NULL,
-};
 
 const struct ctl_command command_schema_pending = {
 	.noun = "schema",
@@ -93,7 +84,8 @@ const struct ctl_command command_schema_pending = {
 	.summary = "tables that wait because a database changed them",
 	.detail = "ID is the number of the table. What the sides have is "
 		  "looked up now.",
-	.examples = pending_examples,
+	.examples = {"synodctl schema pending",
+		     "synodctl schema pending -o json"},
 	.risk = RISK_READ,
 	.run = run_pending,
 };
@@ -140,10 +132,8 @@ static void put_head(FILE *out, const Synod__Admin__SchemaChange *k)
 
 static void show(struct output *o, const Synod__Admin__SchemaChange *k)
 {
-	output_begin(o, show_columns,
-		     sizeof(show_columns) / sizeof(show_columns[0]));
-	output_aside_begin(o, "change", list_columns,
-			   sizeof(list_columns) / sizeof(list_columns[0]));
+	output_begin(o, show_columns, N_OF(show_columns));
+	output_aside_begin(o, "change", list_columns, N_OF(list_columns));
 	if (!output_is_table(o))
 		put_change(o, k);
 	output_aside_end(o);
@@ -157,8 +147,6 @@ static int run_show(struct ctl *c)
 {
 	struct link_answer answer = {0};
 	uint64_t id = 0;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which table? Its number");
 	int rc = act_ids(c, 't', &id);
 	if (rc)
 		return rc;
@@ -172,19 +160,15 @@ static int run_show(struct ctl *c)
 	return rc;
 }
 
-static const char *const show_examples[] = {
-	"synodctl schema show 3",
-	NULL,
-};
-
 const struct ctl_command command_schema_show = {
 	.noun = "schema",
 	.verb = "show",
 	.args = "ID",
 	.summary = "what its sides have otherwise, and what approve would do",
-	.examples = show_examples,
+	.examples = {"synodctl schema show 3"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which table? Its number",
 	.run = run_show,
 };
 
@@ -225,8 +209,6 @@ static int act(struct ctl *c, bool is_approval)
 	char who[LIMIT_NAME_BYTES + 1];
 	char name[32];
 	uint64_t id = 0;
-	if (c->n_args == 0)
-		return ctl_usage(c, "which table? Its number");
 	int rc = act_ids(c, 't', &id);
 	if (rc == 0 && is_approval)
 		rc = confirm(c, id);
@@ -256,12 +238,6 @@ static int run_reject(struct ctl *c)
 	return act(c, false);
 }
 
-static const char *const approve_examples[] = {
-	"synodctl schema approve 3",
-	"synodctl schema approve 3 --yes",
-	NULL,
-};
-
 const struct ctl_command command_schema_approve = {
 	.noun = "schema",
 	.verb = "approve",
@@ -269,15 +245,12 @@ const struct ctl_command command_schema_approve = {
 	.summary = "take the table as its sides have it, and go on",
 	.detail = "New columns are added where they lack, what is gone is no "
 		  "longer synced, and what was missed is brought over.",
-	.examples = approve_examples,
+	.examples = {"synodctl schema approve 3",
+		     "synodctl schema approve 3 --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which table? Its number",
 	.run = run_approve,
-};
-
-static const char *const reject_examples[] = {
-	"synodctl schema reject 3",
-	NULL,
 };
 
 const struct ctl_command command_schema_reject = {
@@ -286,8 +259,9 @@ const struct ctl_command command_schema_reject = {
 	.args = "ID",
 	.summary = "go on without the new column",
 	.detail = "It stays where it is and is not synced.",
-	.examples = reject_examples,
+	.examples = {"synodctl schema reject 3"},
 	.risk = RISK_SAFE,
 	.args_max = 1,
+	.without_args = "which table? Its number",
 	.run = run_reject,
 };

@@ -238,14 +238,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl status",
-	"synodctl status --watch=2s",
-	"synodctl status --endpoint ipc:///run/n1.sock,ipc:///run/n2.sock",
-	"synodctl status --exit-code -o json",
-	NULL,
-};
-
 const struct ctl_command command_status = {
 	.noun = "status",
 	.args = "",
@@ -255,7 +247,10 @@ const struct ctl_command command_status = {
 		  "conflicts that wait for a person, DLQ changes that a "
 		  "target refused.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl status", "synodctl status --watch=2s",
+		     "synodctl status --endpoint "
+		     "ipc:///run/n1.sock,ipc:///run/n2.sock",
+		     "synodctl status --exit-code -o json"},
 	.risk = RISK_READ,
 	.run = run,
 };

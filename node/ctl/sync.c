@@ -38,12 +38,6 @@ static int run_list(struct ctl *c)
 	return watch_run(c, draw_list);
 }
 
-static const char *const list_examples[] = {
-	"synodctl sync list",
-	"synodctl sync list -o wide --watch",
-	NULL,
-};
-
 const struct ctl_command command_sync_list = {
 	.noun = "sync",
 	.verb = "list",
@@ -56,7 +50,8 @@ const struct ctl_command command_sync_list = {
 		  "tables are compared because a source had lost our place, "
 		  "and gap when something stands in the way of that.",
 	.flags = watch_flags,
-	.examples = list_examples,
+	.examples = {"synodctl sync list",
+		     "synodctl sync list -o wide --watch"},
 	.risk = RISK_READ,
 	.run = run_list,
 };
@@ -160,18 +155,10 @@ static int draw_show(struct ctl *c)
 
 static int run_show(struct ctl *c)
 {
-	if (c->n_args == 0)
-		return ctl_usage(c, "which sync?");
 	/* Its tables are no rows: jsonl must carry them too. */
 	c->output.has_whole_lines = true;
 	return watch_run(c, draw_show);
 }
-
-static const char *const show_examples[] = {
-	"synodctl sync show stock",
-	"synodctl sync show stock -o tsv --no-headers",
-	NULL,
-};
 
 const struct ctl_command command_sync_show = {
 	.noun = "sync",
@@ -186,9 +173,11 @@ const struct ctl_command command_sync_show = {
 		  "An apply task that has not got on for 5 s says its phase. "
 		  "In tsv: a line a task.",
 	.flags = watch_flags,
-	.examples = show_examples,
+	.examples = {"synodctl sync show stock",
+		     "synodctl sync show stock -o tsv --no-headers"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which sync?",
 	.run = run_show,
 };
 
@@ -224,8 +213,7 @@ static int draw_lag(struct ctl *c)
 	if (rc == 0 && only && !overview_sync(&o, only))
 		rc = overview_no_sync(c, &o, only);
 	if (rc == 0) {
-		output_begin(&c->output, lag_columns,
-			     sizeof(lag_columns) / sizeof(lag_columns[0]));
+		output_begin(&c->output, lag_columns, N_OF(lag_columns));
 		for (size_t i = 0; i < o.all->n_tasks; i++) {
 			const Synod__Admin__TaskInfo *t = o.all->tasks[i];
 			if (strcmp(t->kind, "apply") == 0 &&
@@ -243,19 +231,13 @@ static int run_lag(struct ctl *c)
 	return watch_run(c, draw_lag);
 }
 
-static const char *const lag_examples[] = {
-	"synodctl sync lag",
-	"synodctl sync lag stock --watch",
-	NULL,
-};
-
 const struct ctl_command command_sync_lag = {
 	.noun = "sync",
 	.verb = "lag",
 	.args = "[NAME]",
 	.summary = "how far each target is behind its sources",
 	.flags = watch_flags,
-	.examples = lag_examples,
+	.examples = {"synodctl sync lag", "synodctl sync lag stock --watch"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run_lag,

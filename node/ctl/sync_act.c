@@ -41,8 +41,6 @@ static int check_sync(struct ctl *c, const char *name)
 static int run_pause(struct ctl *c)
 {
 	char effect[512];
-	if (c->n_args == 0)
-		return ctl_usage(c, "which sync?");
 	const char *name = c->args[0];
 	int rc = check_sync(c, name);
 	if (rc)
@@ -63,8 +61,6 @@ static int run_pause(struct ctl *c)
 
 static int run_resume(struct ctl *c)
 {
-	if (c->n_args == 0)
-		return ctl_usage(c, "which sync?");
 	return set_pause(c, false);
 }
 
@@ -80,12 +76,6 @@ static const struct ctl_flag pause_flags[] = {
 
 static const struct ctl_flag resume_flags[] = {OPTION_TABLE, {0}};
 
-static const char *const pause_examples[] = {
-	"synodctl sync pause stock --reason \"Paris is being repaired\"",
-	"synodctl sync pause stock --table items --yes",
-	NULL,
-};
-
 const struct ctl_command command_sync_pause = {
 	.noun = "sync",
 	.verb = "pause",
@@ -95,16 +85,13 @@ const struct ctl_command command_sync_pause = {
 		  "which grows meanwhile. Of a single table that is paused "
 		  "what was inserted, changed and deleted comes at its resume.",
 	.flags = pause_flags,
-	.examples = pause_examples,
+	.examples = {"synodctl sync pause stock --reason \"Paris is being "
+		     "repaired\"",
+		     "synodctl sync pause stock --table items --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which sync?",
 	.run = run_pause,
-};
-
-static const char *const resume_examples[] = {
-	"synodctl sync resume stock",
-	"synodctl sync resume stock --table items",
-	NULL,
 };
 
 const struct ctl_command command_sync_resume = {
@@ -113,9 +100,11 @@ const struct ctl_command command_sync_resume = {
 	.args = "NAME",
 	.summary = "go on with a sync or table that was paused",
 	.flags = resume_flags,
-	.examples = resume_examples,
+	.examples = {"synodctl sync resume stock",
+		     "synodctl sync resume stock --table items"},
 	.risk = RISK_SAFE,
 	.args_max = 1,
+	.without_args = "which sync?",
 	.run = run_resume,
 };
 
@@ -158,8 +147,6 @@ static int run_move(struct ctl *c)
 	struct moves m;
 	struct overview o = {0};
 	char effect[512];
-	if (c->n_args == 0)
-		return ctl_usage(c, "which task?");
 	if (!c->options.to)
 		return ctl_usage(c, "where to? --to NODE");
 	int rc = moves_begin(c, &m);
@@ -197,12 +184,6 @@ static const struct ctl_flag move_flags[] = {
 	{0},
 };
 
-static const char *const move_examples[] = {
-	"synodctl sync move stock/paris/apply --to n2",
-	"synodctl sync move berlin/capture --to n3 --wait --yes",
-	NULL,
-};
-
 const struct ctl_command command_sync_move = {
 	.noun = "sync",
 	.verb = "move",
@@ -211,8 +192,10 @@ const struct ctl_command command_sync_move = {
 	.detail = "Tasks: synodctl sync show NAME. It stays there until a "
 		  "reason moves it again.",
 	.flags = move_flags,
-	.examples = move_examples,
+	.examples = {"synodctl sync move stock/paris/apply --to n2",
+		     "synodctl sync move berlin/capture --to n3 --wait --yes"},
 	.risk = RISK_DISRUPTIVE,
 	.args_max = 1,
+	.without_args = "which task?",
 	.run = run_move,
 };

@@ -20,8 +20,6 @@ enum {
 	AWAY_MAX = 20
 };
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 /* -- asking ---------------------------------------------------------------- */
 
 struct asking {
@@ -294,8 +292,6 @@ static int run(struct ctl *c)
 	struct asking a = {0};
 	struct stop stop;
 	struct err e = {0};
-	if (c->n_args == 0)
-		return ctl_usage(c, "which sync?");
 	if (c->options.limit > LIMIT_COMPARE_ROWS)
 		return ctl_usage(c, "--limit is at most %d",
 				 LIMIT_COMPARE_ROWS);
@@ -328,12 +324,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl sync compare stock",
-	"synodctl sync compare stock --table items -o json",
-	NULL,
-};
-
 const struct ctl_command command_sync_compare = {
 	.noun = "sync",
 	.verb = "compare",
@@ -346,8 +336,10 @@ const struct ctl_command command_sync_compare = {
 		  "row, or says that its table is paused or loading. In tsv: "
 		  "a line a difference.",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl sync compare stock",
+		     "synodctl sync compare stock --table items -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
+	.without_args = "which sync?",
 	.run = run,
 };

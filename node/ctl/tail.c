@@ -216,7 +216,7 @@ static int run(struct ctl *c)
 			c->options.from > 0 ? UINT64_MAX : COUNT_DEFAULT;
 	if (c->options.is_follow && stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
-	output_begin(&c->output, columns, sizeof(columns) / sizeof(columns[0]));
+	output_begin(&c->output, columns, N_OF(columns));
 	int rc = run_all(&t, &stop);
 	if (c->options.is_follow)
 		stop_end(&stop);
@@ -233,13 +233,6 @@ static const struct ctl_flag flags[] = {
 	{0},
 };
 
-static const char *const examples[] = {
-	"synodctl log tail",
-	"synodctl log tail --from 1 -n 100 -o jsonl",
-	"synodctl log tail --follow",
-	NULL,
-};
-
 const struct ctl_command command_log_tail = {
 	.noun = "log",
 	.verb = "tail",
@@ -248,7 +241,9 @@ const struct ctl_command command_log_tail = {
 	.detail = "Only committed entries are shown. Values that are not UTF-8 "
 		  "text are shown in hex (value_hex in json).",
 	.flags = flags,
-	.examples = examples,
+	.examples = {"synodctl log tail",
+		     "synodctl log tail --from 1 -n 100 -o jsonl",
+		     "synodctl log tail --follow"},
 	.risk = RISK_READ,
 	.run = run,
 };

@@ -63,7 +63,7 @@ static int run(struct ctl *c)
 		if (rc)
 			return rc;
 	}
-	output_begin(&c->output, columns, sizeof columns / sizeof columns[0]);
+	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < n; i++)
 		if (!kind || rows[i].kind == kind->kind)
 			put_row(c, native_kind_name(rows[i].kind), &rows[i]);
@@ -74,13 +74,6 @@ static int run(struct ctl *c)
 	return EXIT_DONE;
 }
 
-static const char *const examples[] = {
-	"synodctl connection types",
-	"synodctl connection types postgresql",
-	"synodctl connection types crm",
-	NULL,
-};
-
 const struct ctl_command command_connection_types = {
 	.noun = "connection",
 	.verb = "types",
@@ -90,7 +83,9 @@ const struct ctl_command command_connection_types = {
 		  "as a source and as a target: lossless, or under a condition "
 		  "(all else is refused, value by value, and never changed). A "
 		  "type that is not listed is refused when it is planned.",
-	.examples = examples,
+	.examples = {"synodctl connection types",
+		     "synodctl connection types postgresql",
+		     "synodctl connection types crm"},
 	.risk = RISK_READ,
 	.args_max = 1,
 	.run = run,

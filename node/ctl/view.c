@@ -233,7 +233,7 @@ const struct column view_columns[] = {
 	{"id", NULL, COLUMN_NUMBER, COLUMN_IS_HIDDEN},
 	{"told_by", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 };
-const size_t view_n_columns = sizeof(view_columns) / sizeof(view_columns[0]);
+const size_t view_n_columns = N_OF(view_columns);
 
 static struct cell known(const struct view_node *n, uint64_t number)
 {
@@ -282,9 +282,7 @@ static void row(const struct view_node *n, struct output *o)
 		cell_number(s->id),
 		cell_text(n->is_own ? "itself" : "a peer"),
 	};
-	_Static_assert(sizeof(cells) / sizeof(cells[0]) ==
-			       sizeof(view_columns) / sizeof(view_columns[0]),
-		       "one cell a column");
+	_Static_assert(N_OF(cells) == N_OF(view_columns), "one cell a column");
 	output_row(o, cells);
 }
 

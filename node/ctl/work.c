@@ -8,8 +8,6 @@
 
 #include "base/check.h"
 
-#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
-
 char *work_lines(char *const *texts, size_t n)
 {
 	char *lines = NULL;

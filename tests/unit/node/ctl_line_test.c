@@ -206,6 +206,7 @@ static void test_every_flag_has_a_text_and_a_place(void **state)
 	for (size_t i = 0; commands[i]; i++) {
 		assert_flags(commands[i]->flags);
 		assert_non_null(commands[i]->examples[0]);
+		assert_null(commands[i]->examples[COMMAND_EXAMPLES_MAX]);
 		assert_non_null(commands[i]->run);
 		assert_null(strchr(commands[i]->summary, '\n'));
 	}
