@@ -30,6 +30,14 @@ void *mem_grow(void *p, size_t len)
 	return grown;
 }
 
+void *mem_room(void *list, size_t n, size_t *cap, size_t size)
+{
+	if (n < *cap)
+		return list;
+	*cap = *cap ? 2 * *cap : 16;
+	return mem_grow(list, *cap * size);
+}
+
 char *mem_strdup(const char *s)
 {
 	size_t len = strlen(s) + 1;

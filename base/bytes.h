@@ -37,6 +37,8 @@ void *mem_alloc(size_t len);
 void *mem_zero(size_t n, size_t len);
 void *mem_grow(void *p, size_t len);
 char *mem_strdup(const char *s);
+/* Gives the list of n items, each of size bytes, with room for one more. */
+void *mem_room(void *list, size_t n, size_t *cap, size_t size);
 
 int bytes_compare(struct bytes a, struct bytes b); /* memcmp order */
 

@@ -1,6 +1,7 @@
 #include "proto/codec.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/digest.h"
@@ -45,6 +46,18 @@ struct blob *codec_seal(enum codec_kind kind, const ProtobufCMessage *message)
 	CHECK(packed == len); /* somebody changed the message meanwhile */
 	codec_seal_in_place(kind, frame->data, len);
 	return frame;
+}
+
+void codec_wrap(ProtobufCMessage *message, const ProtobufCMessage *body)
+{
+	const ProtobufCFieldDescriptor *f = message->descriptor->fields;
+	const ProtobufCFieldDescriptor *end = f + message->descriptor->n_fields;
+
+	while (f < end && f->descriptor != body->descriptor)
+		f++;
+	CHECK(f < end && (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF));
+	memcpy((char *)message + f->quantifier_offset, &f->id, sizeof f->id);
+	memcpy((char *)message + f->offset, &body, sizeof(void *));
 }
 
 /* Version first: the rest of a header that we do not know means nothing. */

@@ -38,6 +38,9 @@ enum codec_kind {
 /* Pack and seal. Gives a blob with one reference. */
 struct blob *codec_seal(enum codec_kind kind, const ProtobufCMessage *message);
 
+/* The body becomes the one member of the message's oneof that has its type. */
+void codec_wrap(ProtobufCMessage *message, const ProtobufCMessage *body);
+
 /* Write the header for a payload that already stands at buf + 16. */
 void codec_seal_in_place(enum codec_kind kind, uint8_t *buf,
 			 size_t payload_len);
@@ -53,5 +56,35 @@ int codec_open(enum codec_kind kind, struct bytes frame, size_t len_max,
  * protobuf_c_message_free_unpacked(m, NULL). */
 ProtobufCMessage *codec_unpack(const ProtobufCMessageDescriptor *type,
 			       struct bytes payload, struct err *e);
+
+static inline struct bytes codec_bytes(ProtobufCBinaryData b)
+{
+	return (struct bytes){b.data, b.len};
+}
+
+/* protobuf-c declares its bytes writable and never writes them. */
+static inline ProtobufCBinaryData codec_lend(struct bytes b)
+{
+	return (ProtobufCBinaryData){b.len, (uint8_t *)(uintptr_t)b.data};
+}
+
+/* For those who pack by hand, to spare a copy. */
+static inline size_t codec_varint_size(uint64_t v)
+{
+	size_t n = 1;
+
+	for (; v >= 0x80; v >>= 7)
+		n++;
+	return n;
+}
+
+/* Gives the place behind it. */
+static inline uint8_t *codec_varint_put(uint8_t *at, uint64_t v)
+{
+	for (; v >= 0x80; v >>= 7)
+		*at++ = (uint8_t)(v | 0x80);
+	*at++ = (uint8_t)v;
+	return at;
+}
 
 #endif

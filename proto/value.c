@@ -92,6 +92,20 @@ void value_buf_free(struct value_buf *buf)
 	*buf = (struct value_buf){0};
 }
 
+void value_buf_set(struct value_buf *buf, struct bytes b)
+{
+	buf->len = 0;
+	value_buf_put(buf, b.data, b.len);
+}
+
+struct bytes value_buf_end(struct value_buf *buf, struct arena *arena)
+{
+	struct bytes copy = {arena_copy(arena, buf->data, buf->len), buf->len};
+
+	value_buf_free(buf);
+	return copy;
+}
+
 static uint32_t f32_bits(float f)
 {
 	uint32_t bits;

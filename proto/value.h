@@ -21,6 +21,7 @@
 
 #include <stdbool.h>
 
+#include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
 
@@ -124,7 +125,18 @@ void value_buf_varint(struct value_buf *buf, uint64_t n);
 void value_buf_zigzag(struct value_buf *buf, int64_t n);
 /* A length and the bytes. */
 void value_buf_bytes(struct value_buf *buf, struct bytes b);
+/* These bytes in place of what it held. */
+void value_buf_set(struct value_buf *buf, struct bytes b);
 void value_buf_free(struct value_buf *buf);
+/* Frees it, and gives what it held as a copy in the arena. */
+struct bytes value_buf_end(struct value_buf *buf, struct arena *arena);
+
+/* What it holds, lent until the next write. */
+static inline struct bytes value_buf_view(const struct value_buf *buf)
+{
+	return (struct bytes){buf->data, buf->len};
+}
+
 /* A DECIMAL or BIT must be canonical: what is not is a bug of the caller. */
 void value_write(struct value_buf *buf, const struct value *v);
 /* At most what value_write appends. */

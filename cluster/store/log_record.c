@@ -21,12 +21,6 @@ enum {
 	AT_GROUP = 30
 };
 
-static void put_u32_be(uint8_t *p, uint32_t v)
-{
-	for (int i = 0; i < 4; i++)
-		p[i] = (uint8_t)(v >> (8 * (3 - i)));
-}
-
 void log_key_write(uint8_t key[LOG_KEY_BYTES], uint64_t index)
 {
 	put_u32_be(key, GROUP);

@@ -10,12 +10,6 @@
 enum { CHAIN_VALUE = 6 * 8 + 4, PASSED_KEY = 1 + 4 + 8 + 4 + CHAIN_DIGEST };
 
 /* -- keys ------------------------------------------------------------------ */
-static void put_u32_be(uint8_t *out, uint32_t v)
-{
-	for (int i = 0; i < 4; i++)
-		out[i] = (uint8_t)(v >> (24 - 8 * i));
-}
-
 struct chain_key chain_of(uint32_t connection_id, uint32_t table_id,
 			  struct bytes key)
 {
