@@ -10,16 +10,13 @@ static const struct column columns[] = {
 	{"text", "TEXT", COLUMN_TEXT, COLUMN_IS_SPARSE | COLUMN_IS_LONG},
 };
 
-int act_ask(struct ctl *c, const Synod__Admin__Request *request,
-	    struct link_answer *answer)
+int act_ask(struct ctl *c, const ProtobufCMessage *body)
 {
-	*answer = (struct link_answer){0};
-	if (link_call_any(&c->link, request, (int)c->options.timeout_ms,
-			  answer))
-		return ctl_fail(c, &answer->e, answer->hint);
-	if (answer->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_DONE)
-		return ctl_fail_answer(c, "that it is done");
-	return 0;
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_DONE,
+				    .otherwise = "not that it is done"};
+
+	return ctl_ask(c, body, &due);
 }
 
 void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
@@ -31,14 +28,13 @@ void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
 	output_row(&c->output, cells);
 }
 
-int act_run(struct ctl *c, const Synod__Admin__Request *request,
-	    const char *name, const char *action)
+int act_run(struct ctl *c, const ProtobufCMessage *body, const char *name,
+	    const char *action)
 {
-	struct link_answer answer;
-	int rc = act_ask(c, request, &answer);
+	int rc = act_ask(c, body);
+
 	if (rc == 0)
-		act_show(c, answer.response->done, name, action);
-	link_answer_clear(&answer);
+		act_show(c, c->response->done, name, action);
 	return rc;
 }
 

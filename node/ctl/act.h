@@ -4,16 +4,14 @@
 
 #include "node/ctl/ctl.h"
 
-/* Ask any node. 0: answer holds a DoneResponse; else the exit code. Clear it in
- * any case. */
-int act_ask(struct ctl *c, const Synod__Admin__Request *request,
-	    struct link_answer *answer);
+/* Ask any node. 0: c->response is a DoneResponse; else the exit code. */
+int act_ask(struct ctl *c, const ProtobufCMessage *body);
 /* As a row: what it was done to, what was done. */
 void act_show(struct ctl *c, const Synod__Admin__DoneResponse *done,
 	      const char *name, const char *action);
 /* Both. */
-int act_run(struct ctl *c, const Synod__Admin__Request *request,
-	    const char *name, const char *action);
+int act_run(struct ctl *c, const ProtobufCMessage *body, const char *name,
+	    const char *action);
 
 /* Numbers of an argument list, "41" or with that letter in front, "c-41". Into
  * ids (c->n_args of them). 0, or the exit code. */

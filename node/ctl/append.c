@@ -111,18 +111,13 @@ static void send_batch(struct append *a)
 	if (a->n == 0)
 		return;
 	struct ctl *c = a->ctl;
-	Synod__Admin__AppendRequest append;
-	synod__admin__append_request__init(&append);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
+	Synod__Admin__AppendRequest append = SYNOD__ADMIN__APPEND_REQUEST__INIT;
 	int timeout_ms = (int)c->options.timeout_ms;
 	append.n_values = a->n;
 	append.values = a->values;
 	append.timeout_ms = (uint32_t)timeout_ms;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_APPEND;
-	request.append = &append;
 	struct link_answer answer;
-	if (link_call_any(&c->link, &request, timeout_ms + ANSWER_SLACK_MS,
+	if (link_call_any(&c->link, &append.base, timeout_ms + ANSWER_SLACK_MS,
 			  &answer))
 		on_failure(a, &answer);
 	else

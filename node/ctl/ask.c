@@ -8,15 +8,10 @@ enum { SHORT_MS = 1000 };
 static void ask_all(struct ctl *c, int timeout_ms, struct ask *a)
 {
 	*a = (struct ask){0};
-	Synod__Admin__StatusRequest status;
-	synod__admin__status_request__init(&status);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
+	Synod__Admin__StatusRequest status = SYNOD__ADMIN__STATUS_REQUEST__INIT;
 	status.with_nodes = true;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_STATUS;
-	request.status = &status;
 	a->n_answers = c->link.n_ends;
-	link_call_all(&c->link, &request, timeout_ms, a->answers);
+	link_call_all(&c->link, &status.base, timeout_ms, a->answers);
 	for (size_t i = 0; i < a->n_answers; i++) {
 		struct link_answer *answer = &a->answers[i];
 		ctl_detail(c, "%s: %s", c->link.ends[i].url,

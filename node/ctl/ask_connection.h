@@ -4,9 +4,10 @@
 
 #include "node/ctl/ctl.h"
 
-/* 0, or the exit code. table may be "". Clear answer in any case. */
+/* 0: c->response is a ConnectionResponse; else the exit code. table may be "".
+ */
 int ask_connection(struct ctl *c,
 		   Synod__Admin__ConnectionRequest__Action action,
-		   const char *table, struct link_answer *answer);
+		   const char *table);
 
 #endif

@@ -70,21 +70,14 @@ static bool read_number(const char *text, uint32_t *number)
 	return true;
 }
 
-static int ask(struct ctl *c, const Synod__Admin__RevisionsRequest *body,
-	       struct link_answer *answer)
+static int ask_revisions(struct ctl *c,
+			 const Synod__Admin__RevisionsRequest *body)
 {
-	Synod__Admin__RevisionsRequest wanted = *body;
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_REVISIONS;
-	request.revisions = &wanted;
-	int rc = link_call_any(&c->link, &request, (int)c->options.timeout_ms,
-			       answer);
-	if (rc == 0 && answer->response->body_case !=
-			       SYNOD__ADMIN__RESPONSE__BODY_REVISIONS)
-		rc = err_set(&answer->e, ERR_FORMAT,
-			     "the answer is not a history");
-	return rc ? ctl_fail(c, &answer->e, answer->hint) : 0;
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_REVISIONS,
+		.otherwise = "not a history"};
+
+	return ctl_ask(c, &body->base, &due);
 }
 
 static const struct column history_columns[] = {
@@ -117,25 +110,22 @@ static void put_revision(struct ctl *c, const Synod__Admin__RevisionInfo *r)
 
 static int run_history(struct ctl *c)
 {
-	Synod__Admin__RevisionsRequest body;
-	struct link_answer answer = {0};
-	synod__admin__revisions_request__init(&body);
+	Synod__Admin__RevisionsRequest body =
+		SYNOD__ADMIN__REVISIONS_REQUEST__INIT;
 	body.count = c->options.count > 0 && c->options.count < LIMIT_REVISIONS
 			     ? (uint32_t)c->options.count
 			     : COUNT_DEFAULT;
-	int rc = ask(c, &body, &answer);
-	if (rc == 0) {
-		const Synod__Admin__RevisionsResponse *r =
-			answer.response->revisions;
-		output_begin(&c->output, history_columns,
-			     N_OF(history_columns));
-		for (size_t i = 0; i < r->n_revisions; i++)
-			put_revision(c, r->revisions[i]);
-		if (r->n_revisions == 0)
-			ctl_note(c, "nothing was ever declared");
-	}
-	link_answer_clear(&answer);
-	return rc;
+	int rc = ask_revisions(c, &body);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__RevisionsResponse *r = c->response->revisions;
+	output_begin(&c->output, history_columns, N_OF(history_columns));
+	for (size_t i = 0; i < r->n_revisions; i++)
+		put_revision(c, r->revisions[i]);
+	if (r->n_revisions == 0)
+		ctl_note(c, "nothing was ever declared");
+	return 0;
 }
 
 static const struct ctl_flag history_flags[] = {
@@ -158,25 +148,19 @@ const struct ctl_command command_config_history = {
 /* All that are kept, from this one back. 0, or the exit code. */
 static int read_texts(struct ctl *c, uint32_t newest, struct config_combine *m)
 {
-	Synod__Admin__RevisionsRequest body;
-	bool is_kept = true;
-	int rc = 0;
-	synod__admin__revisions_request__init(&body);
+	Synod__Admin__RevisionsRequest body =
+		SYNOD__ADMIN__REVISIONS_REQUEST__INIT;
+
 	body.count = 1;
 	body.with_text = true;
-	for (body.revision = newest; is_kept && body.revision;
-	     body.revision--) {
-		struct link_answer answer = {0};
-		rc = ask(c, &body, &answer);
-		is_kept =
-			rc == 0 && answer.response->revisions->n_revisions > 0;
-		if (is_kept)
-			config_combine_add(
-				m,
-				answer.response->revisions->revisions[0]->text);
-		link_answer_clear(&answer);
+	for (body.revision = newest; body.revision; body.revision--) {
+		int rc = ask_revisions(c, &body);
+		if (rc || c->response->revisions->n_revisions == 0)
+			return rc;
+		config_combine_add(m,
+				   c->response->revisions->revisions[0]->text);
 	}
-	return rc;
+	return 0;
 }
 
 /* 0, or the exit code: a part of it would be taken for the whole. */
@@ -263,36 +247,35 @@ static int run_export_all(struct ctl *c)
 
 static int run_export(struct ctl *c)
 {
-	Synod__Admin__RevisionsRequest body;
-	struct link_answer answer = {0};
+	Synod__Admin__RevisionsRequest body =
+		SYNOD__ADMIN__REVISIONS_REQUEST__INIT;
 	if (c->options.is_all)
 		return run_export_all(c);
-	synod__admin__revisions_request__init(&body);
 	if (c->n_args > 0 && !read_number(c->args[0], &body.revision))
 		return ctl_usage(c, "'%.32s' is no number of a revision",
 				 c->args[0]);
 	body.count = 1;
 	body.with_text = true;
-	int rc = ask(c, &body, &answer);
-	if (rc == 0 && answer.response->revisions->n_revisions == 0) {
-		struct err e;
-		err_set(&e, ERR_NOTFOUND, "%s",
-			body.revision ? "there is no such revision, or it is "
-					"no longer kept"
-				      : "nothing was ever declared");
-		rc = ctl_fail(c, &e, "synodctl config history");
-	} else if (rc == 0 && (output_is_table(&c->output) ||
-			       c->output.format == OUTPUT_TSV)) {
-		fputs(answer.response->revisions->revisions[0]->text,
-		      c->world->out);
+	int rc = ask_revisions(c, &body);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__RevisionsResponse *r = c->response->revisions;
+	if (r->n_revisions == 0)
+		return ctl_error(c, ERR_NOTFOUND, "synodctl config history",
+				 "%s",
+				 body.revision ? "there is no such revision, "
+						 "or it is no longer kept"
+					       : "nothing was ever declared");
+	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
+		fputs(r->revisions[0]->text, c->world->out);
 		output_finish(&c->output);
-	} else if (rc == 0) {
+	} else {
 		output_begin(&c->output, history_columns,
 			     N_OF(history_columns));
-		put_revision(c, answer.response->revisions->revisions[0]);
+		put_revision(c, r->revisions[0]);
 	}
-	link_answer_clear(&answer);
-	return rc;
+	return 0;
 }
 
 static const struct ctl_flag export_flags[] = {

@@ -88,18 +88,17 @@ static void note_plan(struct ctl *c, const struct config_wanted *w,
 
 static int plan(struct ctl *c, const struct config_wanted *w)
 {
-	struct link_answer answer = {0};
-	int rc = config_plan_ask(
-		c, w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN, &answer);
+	int rc = config_plan_ask(c, w,
+				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
+
 	if (rc == 0)
-		rc = show(c, w, answer.response->define);
-	if (rc == 0)
-		note_plan(c, w, answer.response->define);
-	if (rc == 0 && c->options.has_exit_code &&
-	    has_changes(answer.response->define))
-		rc = EXIT_DIFFERENT;
-	link_answer_clear(&answer);
-	return rc;
+		rc = show(c, w, c->response->define);
+	if (rc)
+		return rc;
+	note_plan(c, w, c->response->define);
+	return c->options.has_exit_code && has_changes(c->response->define)
+		       ? EXIT_DIFFERENT
+		       : 0;
 }
 
 static int run_plan(struct ctl *c)
@@ -194,47 +193,42 @@ static int confirm(struct ctl *c, const struct config_wanted *w,
 
 static int commit(struct ctl *c, const struct config_wanted *w)
 {
-	struct link_answer answer = {0};
-	int rc = config_plan_ask(
-		c, w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY, &answer);
-	if (rc == 0) {
-		const Synod__Admin__DefineResponse *r = answer.response->define;
-		/* After a plan of our own its rows are on the screen. */
-		if (c->options.plan || r->n_problems > 0 || r->n_failed > 0)
-			rc = show(c, w, r);
-		else
-			summarise(c, r);
-		if (rc == 0 && r->index == 0)
-			ctl_note(c, "nothing to change: revision %u stays",
-				 r->revision);
-		else if (rc == 0)
-			ctl_note(c,
-				 "revision %u is in force (index %" PRIu64 ")",
-				 r->revision, r->index);
-	}
-	link_answer_clear(&answer);
+	int rc = config_plan_ask(c, w,
+				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__DefineResponse *r = c->response->define;
+	/* After a plan of our own its rows are on the screen. */
+	if (c->options.plan || r->n_problems > 0 || r->n_failed > 0)
+		rc = show(c, w, r);
+	else
+		summarise(c, r);
+	if (rc == 0 && r->index == 0)
+		ctl_note(c, "nothing to change: revision %u stays",
+			 r->revision);
+	else if (rc == 0)
+		ctl_note(c, "revision %u is in force (index %" PRIu64 ")",
+			 r->revision, r->index);
 	return rc;
 }
 
 static int apply(struct ctl *c, struct config_wanted *w)
 {
-	struct link_answer answer = {0};
 	if (c->options.plan) {
 		w->hash = c->options.plan;
 		return commit(c, w);
 	}
-	int rc = config_plan_ask(
-		c, w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN, &answer);
+	int rc = config_plan_ask(c, w,
+				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 	if (rc == 0)
-		rc = show(c, w, answer.response->define);
+		rc = show(c, w, c->response->define);
 	if (rc == 0)
-		rc = confirm(c, w, answer.response->define);
-	if (rc == 0) {
-		w->hash = answer.response->define->plan_hash;
-		rc = commit(c, w);
-	}
-	link_answer_clear(&answer);
-	return rc;
+		rc = confirm(c, w, c->response->define);
+	if (rc)
+		return rc;
+	w->hash = c->response->define->plan_hash;
+	return commit(c, w);
 }
 
 static int run_apply(struct ctl *c)

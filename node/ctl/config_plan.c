@@ -19,18 +19,16 @@ enum {
 /* -- asking ---------------------------------------------------------------- */
 
 int config_plan_ask(struct ctl *c, const struct config_wanted *w,
-		    Synod__Admin__DefineRequest__Action action,
-		    struct link_answer *answer)
+		    Synod__Admin__DefineRequest__Action action)
 {
 	Synod__Admin__DefineRequest body;
-	Synod__Admin__Request request;
 	char who[LIMIT_NAME_BYTES + 1];
-	int timeout_ms = c->options.timeout_ms > PLAN_TIMEOUT_MS
-				 ? (int)c->options.timeout_ms
-				 : PLAN_TIMEOUT_MS;
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
+				    .otherwise = "no plan",
+				    .timeout_min_ms = PLAN_TIMEOUT_MS};
 
 	synod__admin__define_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = action;
 	body.text = ctl_text(w->file.text);
 	body.file = ctl_text(w->file.name);
@@ -40,13 +38,7 @@ int config_plan_ask(struct ctl *c, const struct config_wanted *w,
 	body.prune = c->options.is_prune;
 	body.create = w->creates;
 	body.rollback_to = w->rollback_to;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
-	request.define = &body;
-	int rc = link_call_any(&c->link, &request, timeout_ms, answer);
-	if (rc == 0 &&
-	    answer->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_DEFINE)
-		rc = err_set(&answer->e, ERR_FORMAT, "the answer is no plan");
-	return rc ? ctl_fail(c, &answer->e, answer->hint) : 0;
+	return ctl_ask(c, &body.base, &due);
 }
 
 static void put_problems(struct ctl *c, const Synod__Admin__DefineResponse *r)

@@ -14,10 +14,9 @@ struct config_wanted {
 	bool creates;         /* tables that a side lacks are made */
 };
 
-/* 0, or the exit code. Clear answer in any case. */
+/* 0: c->response is a DefineResponse; else the exit code. */
 int config_plan_ask(struct ctl *c, const struct config_wanted *w,
-		    Synod__Admin__DefineRequest__Action action,
-		    struct link_answer *answer);
+		    Synod__Admin__DefineRequest__Action action);
 
 /* Problems of the text are shown. 0, or the exit code when there are any. */
 int config_plan_refused(struct ctl *c, const struct config_wanted *w,

@@ -30,8 +30,10 @@ static const struct column list_columns[] = {
 	{"resolved_by", "BY", COLUMN_TEXT, COLUMN_IS_WIDE},
 };
 
-static void put_conflict(struct output *o, const Synod__Admin__ConflictInfo *k)
+static void put_conflict(struct output *o, const Synod__Admin__Response *page,
+			 size_t i)
 {
+	const Synod__Admin__ConflictInfo *k = page->conflicts->conflicts[i];
 	struct cell cells[] = {
 		cell_number(k->id),
 		cell_text(k->sync),
@@ -53,13 +55,12 @@ static void put_conflict(struct output *o, const Synod__Admin__ConflictInfo *k)
 	output_row(o, cells);
 }
 
-static void ask_list(struct ctl *c, uint64_t from,
-		     Synod__Admin__Request *request)
+static int ask_list(struct ctl *c, uint64_t from, uint64_t newest)
 {
-	static Synod__Admin__ConflictsRequest body;
+	Synod__Admin__ConflictsRequest body;
 	synod__admin__conflicts_request__init(&body);
 	body.from_id = from;
-	body.newest = pages_count(c);
+	body.newest = newest;
 	body.sync = ctl_text(c->n_args > 0 ? c->args[0] : c->options.sync);
 	body.only_open = c->options.is_open;
 	body.kind = ctl_text(c->options.kind);
@@ -69,22 +70,11 @@ static void ask_list(struct ctl *c, uint64_t from,
 	body.key = ctl_text(c->options.row);
 	if (c->options.since_ms > 0)
 		body.since_us = ctl_now_us(c) - c->options.since_ms * 1000;
-	request->body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	request->conflicts = &body;
+	return pages_ask_conflicts(c, &body);
 }
 
-static void put_pages(struct ctl *c, const struct pages *p)
-{
-	size_t at = 0;
-	output_begin(&c->output, list_columns, N_OF(list_columns));
-	for (size_t i = 0; i < p->n; i++) {
-		const Synod__Admin__ConflictsResponse *r =
-			p->list[i].response->conflicts;
-		for (size_t j = 0; j < r->n_conflicts; j++)
-			if (at++ >= p->n_skip)
-				put_conflict(&c->output, r->conflicts[j]);
-	}
-}
+static const struct pages_kind listed = {ask_list, put_conflict, list_columns,
+					 N_OF(list_columns)};
 
 static const char kinds[] = "update_update, insert_insert, update_delete, "
 			    "delete_update, key_update, update_key, unique, "
@@ -122,7 +112,7 @@ static int run_list(struct ctl *c)
 		rc = check_word(c, "state", states, c->options.state);
 	if (rc)
 		return rc;
-	return pages_list(c, ask_list, put_pages,
+	return pages_list(c, &listed,
 			  c->options.is_open ? "none is open"
 					     : "there was none");
 }

@@ -114,27 +114,19 @@ static void put_all(struct export *x, const Synod__Admin__ConflictsResponse *r)
 static int export_all(struct ctl *c, struct export *x)
 {
 	Synod__Admin__ConflictsRequest body;
-	int rc = 0;
 	synod__admin__conflicts_request__init(&body);
 	body.sync = ctl_text(c->options.sync);
 	body.is_whole = true;
 	do {
-		struct link_answer answer = {0};
-		Synod__Admin__Request request;
-		uint64_t next = 0;
-		synod__admin__request__init(&request);
-		request.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-		request.conflicts = &body;
-		rc = pages_one(c, &request, &answer);
-		if (rc == 0) {
-			put_all(x, answer.response->conflicts);
-			next = answer.response->conflicts->next_id;
-		}
+		int rc = pages_ask_conflicts(c, &body);
+		if (rc)
+			return rc;
+		put_all(x, c->response->conflicts);
 		/* A node that does not move on would be asked for ever. */
+		uint64_t next = c->response->conflicts->next_id;
 		body.from_id = next > body.from_id ? next : 0;
-		link_answer_clear(&answer);
-	} while (rc == 0 && body.from_id);
-	return rc;
+	} while (body.from_id);
+	return 0;
 }
 
 static int fail_file(struct ctl *c, const char *path)

@@ -17,19 +17,6 @@ enum { EFFECTS_MAX = 10 };
 /* -- what would be written --------------------------------------------------
  */
 
-static int ask_one(struct ctl *c, uint64_t id, struct link_answer *answer)
-{
-	Synod__Admin__ConflictsRequest body;
-	Synod__Admin__Request request;
-	*answer = (struct link_answer){0};
-	synod__admin__conflicts_request__init(&body);
-	synod__admin__request__init(&request);
-	body.id = id;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	request.conflicts = &body;
-	return pages_one(c, &request, answer);
-}
-
 static void put_key(const Synod__Admin__Version *v, FILE *out)
 {
 	for (size_t i = 0; i < v->n_cells; i++)
@@ -169,27 +156,18 @@ static int open_decision(struct ctl *c, uint64_t *ids, struct decision *d)
 	return 0;
 }
 
-static void wrap(struct decision *d, Synod__Admin__Request *request)
-{
-	synod__admin__request__init(request);
-	request->body_case = SYNOD__ADMIN__REQUEST__BODY_RESOLVE;
-	request->resolve = &d->body;
-}
-
 /* What the node would write, field by field. */
 static int ask_effects(struct ctl *c, const struct decision *d, uint64_t id,
 		       FILE *out)
 {
-	struct decision one = *d;
-	struct link_answer answer;
-	Synod__Admin__Request request;
-	one.body.ids = &id;
-	one.body.n_ids = 1;
-	one.body.is_dry_run = true;
-	wrap(&one, &request);
-	int rc = act_ask(c, &request, &answer);
+	Synod__Admin__ResolveRequest one = d->body;
+
+	one.ids = &id;
+	one.n_ids = 1;
+	one.is_dry_run = true;
+	int rc = act_ask(c, &one.base);
 	const Synod__Admin__DoneResponse *done =
-		rc == 0 ? answer.response->done : NULL;
+		rc == 0 ? c->response->done : NULL;
 	fprintf(out, "%" PRIu64 ":", id);
 	for (size_t i = 0; done && i < done->n_effects; i++) {
 		const Synod__Admin__FieldEffect *f = done->effects[i];
@@ -205,28 +183,25 @@ static int ask_effects(struct ctl *c, const struct decision *d, uint64_t id,
 			d->body.is_undo ? "the row is deleted again"
 					: "nothing");
 	fputs("\n", out);
-	link_answer_clear(&answer);
 	return rc;
 }
 
 static int ask_version(struct ctl *c, uint64_t id, FILE *out)
 {
-	struct link_answer answer;
-	int rc = ask_one(c, id, &answer);
-	const Synod__Admin__ConflictInfo *k = NULL;
-	if (rc == 0 && answer.response->conflicts->n_conflicts > 0)
-		k = answer.response->conflicts->conflicts[0];
-	if (k && k->a && k->b) {
-		const char *pick = c->options.pick;
-		const Synod__Admin__Version *v =
-			pick ? find_pick(k, pick) : NULL;
-		if (pick && !v)
-			rc = refuse_pick(c, k);
-		else
-			tell_effect(k, v, out);
-	}
-	link_answer_clear(&answer);
-	return rc;
+	const char *pick = c->options.pick;
+	int rc = pages_ask_conflict(c, id);
+
+	if (rc || c->response->conflicts->n_conflicts == 0)
+		return rc;
+	const Synod__Admin__ConflictInfo *k =
+		c->response->conflicts->conflicts[0];
+	if (!k->a || !k->b)
+		return 0;
+	const Synod__Admin__Version *v = pick ? find_pick(k, pick) : NULL;
+	if (pick && !v)
+		return refuse_pick(c, k);
+	tell_effect(k, v, out);
+	return 0;
 }
 
 static int confirm(struct ctl *c, const struct decision *d)
@@ -259,14 +234,12 @@ static int confirm(struct ctl *c, const struct decision *d)
 
 static int send_it(struct ctl *c, struct decision *d, const char *action)
 {
-	Synod__Admin__Request request;
 	char name[64];
-	wrap(d, &request);
 	if (d->body.n_ids == 1)
 		snprintf(name, sizeof name, "%" PRIu64, d->body.ids[0]);
 	else
 		snprintf(name, sizeof name, "%zu conflicts", d->body.n_ids);
-	return act_run(c, &request, name, action);
+	return act_run(c, &d->body.base, name, action);
 }
 
 /* -- resolve --------------------------------------------------------------- */

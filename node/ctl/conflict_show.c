@@ -256,31 +256,21 @@ static void show(struct output *o, const Synod__Admin__ConflictInfo *k)
 
 static int run(struct ctl *c)
 {
-	Synod__Admin__ConflictsRequest body;
-	Synod__Admin__Request request;
-	struct link_answer answer = {0};
 	uint64_t id = 0;
 	int rc = act_ids(c, 'c', &id);
+
 	if (rc)
 		return rc;
 	c->output.has_whole_lines = true;
-	synod__admin__conflicts_request__init(&body);
-	synod__admin__request__init(&request);
-	body.id = id;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	request.conflicts = &body;
-	rc = pages_one(c, &request, &answer);
-	if (rc == 0) {
-		const Synod__Admin__ConflictsResponse *r =
-			answer.response->conflicts;
-		if (r->n_conflicts == 1 && r->conflicts[0]->a &&
-		    r->conflicts[0]->b)
-			show(&c->output, r->conflicts[0]);
-		else
-			rc = ctl_fail_answer(c, "that conflict");
-	}
-	link_answer_clear(&answer);
-	return rc;
+	rc = pages_ask_conflict(c, id);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__ConflictsResponse *r = c->response->conflicts;
+	if (r->n_conflicts != 1 || !r->conflicts[0]->a || !r->conflicts[0]->b)
+		return ctl_fail_answer(c, "that conflict");
+	show(&c->output, r->conflicts[0]);
+	return 0;
 }
 
 const struct ctl_command command_conflict_show = {

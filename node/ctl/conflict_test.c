@@ -69,28 +69,16 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 static int ask(struct ctl *c, const struct config_file *f)
 {
 	Synod__Admin__DefineRequest body;
-	Synod__Admin__Request request;
-	struct link_answer answer = {0};
-	int timeout_ms = c->options.timeout_ms > TEST_TIMEOUT_MS
-				 ? (int)c->options.timeout_ms
-				 : TEST_TIMEOUT_MS;
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
+				    .otherwise = "not a definition",
+				    .timeout_min_ms = TEST_TIMEOUT_MS};
 	synod__admin__define_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST;
 	body.text = ctl_text(f->text);
 	body.file = ctl_text(f->name);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
-	request.define = &body;
-	int rc = link_call_any(&c->link, &request, timeout_ms, &answer);
-	if (rc)
-		rc = ctl_fail(c, &answer.e, answer.hint);
-	else if (answer.response->body_case !=
-		 SYNOD__ADMIN__RESPONSE__BODY_DEFINE)
-		rc = ctl_fail_answer(c, "a definition");
-	else
-		rc = show(c, answer.response->define);
-	link_answer_clear(&answer);
-	return rc;
+	int rc = ctl_ask(c, &body.base, &due);
+	return rc ? rc : show(c, c->response->define);
 }
 
 static int run(struct ctl *c)

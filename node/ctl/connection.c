@@ -48,33 +48,22 @@ static void put_connection(struct ctl *c, const Synod__Admin__ConnectionInfo *k)
 static int run_list(struct ctl *c)
 {
 	Synod__Admin__OverviewRequest body;
-	Synod__Admin__Request request;
-	struct link_answer answer = {0};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_OVERVIEW,
+		.otherwise = "no overview"};
 	synod__admin__overview_request__init(&body);
-	synod__admin__request__init(&request);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
-	request.overview = &body;
-	int rc = link_call_any(&c->link, &request, (int)c->options.timeout_ms,
-			       &answer);
-	if (rc == 0 &&
-	    answer.response->body_case != SYNOD__ADMIN__RESPONSE__BODY_OVERVIEW)
-		rc = err_set(&answer.e, ERR_FORMAT,
-			     "the answer is no overview");
-	if (rc) {
-		rc = ctl_fail(c, &answer.e, answer.hint);
-	} else {
-		const Synod__Admin__OverviewResponse *r =
-			answer.response->overview;
-		output_begin(&c->output, list_columns, N_OF(list_columns));
-		for (size_t i = 0; i < r->n_connections; i++)
-			put_connection(c, r->connections[i]);
-		if (r->n_connections == 0)
-			ctl_note(c, "there are none; describe them in a file "
-				    "and apply it: synodctl help config "
-				    "apply");
-	}
-	link_answer_clear(&answer);
-	return rc;
+	int rc = ctl_ask(c, &body.base, &due);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__OverviewResponse *r = c->response->overview;
+	output_begin(&c->output, list_columns, N_OF(list_columns));
+	for (size_t i = 0; i < r->n_connections; i++)
+		put_connection(c, r->connections[i]);
+	if (r->n_connections == 0)
+		ctl_note(c, "there are none; describe them in a file and apply "
+			    "it: synodctl help config apply");
+	return 0;
 }
 
 const struct ctl_command command_connection_list = {
@@ -92,29 +81,21 @@ const struct ctl_command command_connection_list = {
 
 int ask_connection(struct ctl *c,
 		   Synod__Admin__ConnectionRequest__Action action,
-		   const char *table, struct link_answer *answer)
+		   const char *table)
 {
 	Synod__Admin__ConnectionRequest body;
-	Synod__Admin__Request request;
-	int timeout_ms = c->options.timeout_ms > ASK_TIMEOUT_MS
-				 ? (int)c->options.timeout_ms
-				 : ASK_TIMEOUT_MS;
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONNECTION,
+		.otherwise = "about no connection",
+		.timeout_min_ms = ASK_TIMEOUT_MS};
 	synod__admin__connection_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = action;
 	/* Who asks for a test wants to know what it is good for. */
 	body.with_check =
 		action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST;
 	body.name = c->args[0];
-	body.table = (char *)(uintptr_t)table;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_CONNECTION;
-	request.connection = &body;
-	int rc = link_call_any(&c->link, &request, timeout_ms, answer);
-	if (rc == 0 && answer->response->body_case !=
-			       SYNOD__ADMIN__RESPONSE__BODY_CONNECTION)
-		rc = err_set(&answer->e, ERR_FORMAT,
-			     "the answer is about no connection");
-	return rc ? ctl_fail(c, &answer->e, answer->hint) : 0;
+	body.table = ctl_text(table);
+	return ctl_ask(c, &body.base, &due);
 }
 
 static const struct column test_columns[] = {
@@ -180,28 +161,25 @@ static void put_findings(struct output *o,
 
 static int run_test(struct ctl *c)
 {
-	struct link_answer answer = {0};
 	/* Findings are no rows: jsonl must carry them too. */
 	c->output.has_whole_lines = true;
 	int rc = ask_connection(
-		c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "", &answer);
-	if (rc == 0) {
-		const Synod__Admin__ConnectionResponse *r =
-			answer.response->connection;
-		struct cell cells[] = {
-			cell_text(c->args[0]), cell_text(r->node),
-			cell_number(r->took_us), cell_text(r->text)};
-		output_begin(&c->output, test_columns, N_OF(test_columns));
-		put_findings(&c->output, r);
-		output_row(&c->output, cells);
-		output_flush(&c->output);
-		if (output_is_table(&c->output))
-			tell_findings(c->output.file, r);
-		else
-			note_findings(c, r);
-	}
-	link_answer_clear(&answer);
-	return rc;
+		c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "");
+	if (rc)
+		return rc;
+
+	const Synod__Admin__ConnectionResponse *r = c->response->connection;
+	struct cell cells[] = {cell_text(c->args[0]), cell_text(r->node),
+			       cell_number(r->took_us), cell_text(r->text)};
+	output_begin(&c->output, test_columns, N_OF(test_columns));
+	put_findings(&c->output, r);
+	output_row(&c->output, cells);
+	output_flush(&c->output);
+	if (output_is_table(&c->output))
+		tell_findings(c->output.file, r);
+	else
+		note_findings(c, r);
+	return 0;
 }
 
 const struct ctl_command command_connection_test = {
@@ -253,26 +231,26 @@ static void put_schema(struct ctl *c, const Synod__Admin__ConnectionResponse *r)
 
 static int run_schema(struct ctl *c)
 {
-	struct link_answer answer = {0};
 	bool has_table = c->n_args > 1;
 	int rc = ask_connection(
 		c,
 		has_table ? SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__SCHEMA
 			  : SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TABLES,
-		has_table ? c->args[1] : "", &answer);
-	if (rc == 0 && has_table) {
-		put_schema(c, answer.response->connection);
-	} else if (rc == 0) {
-		const Synod__Admin__ConnectionResponse *r =
-			answer.response->connection;
-		output_begin(&c->output, table_columns, N_OF(table_columns));
-		for (size_t i = 0; i < r->n_tables; i++) {
-			struct cell cell = cell_text(r->tables[i]);
-			output_row(&c->output, &cell);
-		}
+		has_table ? c->args[1] : "");
+	if (rc)
+		return rc;
+
+	const Synod__Admin__ConnectionResponse *r = c->response->connection;
+	if (has_table) {
+		put_schema(c, r);
+		return 0;
 	}
-	link_answer_clear(&answer);
-	return rc;
+	output_begin(&c->output, table_columns, N_OF(table_columns));
+	for (size_t i = 0; i < r->n_tables; i++) {
+		struct cell cell = cell_text(r->tables[i]);
+		output_row(&c->output, &cell);
+	}
+	return 0;
 }
 
 const struct ctl_command command_connection_schema = {

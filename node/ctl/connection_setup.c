@@ -237,39 +237,36 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 }
 
 /* Of a definition that need not be in force yet. */
-static int plan(struct ctl *c, struct link_answer *answer, struct items *out)
+static int plan(struct ctl *c, struct items *out)
 {
 	struct config_wanted w = {.creates = c->options.is_create};
 	int rc = config_file_open(c, c->options.file, &w.file);
 
 	if (rc == 0)
-		rc = config_plan_ask(c, &w,
-				     SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN,
-				     answer);
+		rc = config_plan_ask(
+			c, &w, SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 	if (rc == 0)
-		rc = config_plan_refused(c, &w, answer->response->define);
+		rc = config_plan_refused(c, &w, c->response->define);
 	if (rc == 0)
-		take_plan(answer->response->define, c->args[0], out);
+		take_plan(c->response->define, c->args[0], out);
 	config_file_clear(&w.file);
 	return rc;
 }
 
 static int run(struct ctl *c)
 {
-	struct link_answer answer = {0};
 	struct items items = {0};
 	int rc = 0;
 
 	if (c->options.is_create && !c->options.file)
 		return ctl_usage(c, "--create is about a definition: -f FILE");
 	if (c->options.file)
-		rc = plan(c, &answer, &items);
+		rc = plan(c, &items);
 	else
 		rc = ask_connection(
-			c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "",
-			&answer);
+			c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "");
 	if (rc == 0 && !c->options.file)
-		take_findings(answer.response->connection, &items);
+		take_findings(c->response->connection, &items);
 	if (rc == 0 && (c->output.format == OUTPUT_JSON ||
 			c->output.format == OUTPUT_JSONL)) {
 		put_rows(c, &items);
@@ -278,7 +275,6 @@ static int run(struct ctl *c)
 		output_finish(&c->output);
 	}
 	free(items.list);
-	link_answer_clear(&answer);
 	return rc;
 }
 

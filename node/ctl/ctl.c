@@ -56,6 +56,17 @@ int ctl_fail(struct ctl *c, const struct err *e, const char *hint)
 	return ctl_exit_of(e->code);
 }
 
+int ctl_error(struct ctl *c, int code, const char *hint, const char *fmt, ...)
+{
+	struct err e = {.code = code};
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(e.text, sizeof e.text, fmt, args);
+	va_end(args);
+	return ctl_fail(c, &e, hint);
+}
+
 static void usage_hint(const struct ctl *c, char *buf, size_t len)
 {
 	char name[COMMAND_NAME_MAX] = "";
@@ -101,9 +112,7 @@ int ctl_pending(struct ctl *c, const char *hint, const char *fmt, ...)
 
 int ctl_fail_answer(struct ctl *c, const char *what)
 {
-	struct err e;
-	err_set(&e, ERR_FORMAT, "the answer is not %s", what);
-	return ctl_fail(c, &e, NULL);
+	return ctl_error(c, ERR_FORMAT, NULL, "the answer is not %s", what);
 }
 
 /* Texts of a node end up on a terminal. */
@@ -126,6 +135,40 @@ static void show_failure(const struct ctl *c)
 	fputs("hint: ", err);
 	put_safe(c->failure.hint, err);
 	fputc('\n', err);
+}
+
+/* -- asking ---------------------------------------------------------------- */
+
+int ctl_timeout_ms(const struct ctl *c, int64_t min_ms)
+{
+	return (int)(c->options.timeout_ms > min_ms ? c->options.timeout_ms
+						    : min_ms);
+}
+
+int ctl_ask(struct ctl *c, const ProtobufCMessage *body,
+	    const struct ctl_due *due)
+{
+	int timeout_ms = ctl_timeout_ms(c, due->timeout_min_ms) + due->wait_ms;
+	struct link_answer answer = {0};
+	int rc = link_call_any(&c->link, body, timeout_ms, &answer);
+
+	/* Not before: the request may borrow from the last response. */
+	synod__admin__response__free_unpacked(c->response, NULL);
+	c->response = answer.response;
+	if (rc)
+		return ctl_fail(c, &answer.e, answer.hint);
+	if (c->response->body_case != due->body_case)
+		return ctl_error(c, ERR_FORMAT, NULL, "the answer is %s",
+				 due->otherwise);
+	return 0;
+}
+
+Synod__Admin__Response *ctl_take_response(struct ctl *c)
+{
+	Synod__Admin__Response *response = c->response;
+
+	c->response = NULL;
+	return response;
 }
 
 /* -- what people read ------------------------------------------------------ */
@@ -441,6 +484,7 @@ int ctl_main(const struct ctl_world *w, int argc, char **argv)
 	if (rc == 0)
 		rc = run(&c);
 	rc = finish(&c, rc);
+	synod__admin__response__free_unpacked(c.response, NULL);
 	link_close(&c.link);
 	output_clear(&c.output);
 	return rc;

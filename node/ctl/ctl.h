@@ -61,6 +61,7 @@ struct ctl {
 	struct link link;
 	struct output output;
 	struct ctl_failure failure;
+	Synod__Admin__Response *response; /* of the last ctl_ask; or NULL */
 };
 
 /* Run one command line. Returns the exit code. */
@@ -69,6 +70,9 @@ int ctl_main(const struct ctl_world *w, int argc, char **argv);
 /* Say why it failed, once; shown at the end. hint may be NULL. Returns the exit
  * code that belongs to the error. */
 int ctl_fail(struct ctl *c, const struct err *e, const char *hint);
+/* The same for an error that is made here. */
+__attribute__((format(printf, 4, 5))) int
+ctl_error(struct ctl *c, int code, const char *hint, const char *fmt, ...);
 /* The command line is wrong: exit code 2. */
 __attribute__((format(printf, 2, 3))) int ctl_usage(struct ctl *c,
 						    const char *fmt, ...);
@@ -81,6 +85,24 @@ __attribute__((format(printf, 3, 4))) int
 ctl_pending(struct ctl *c, const char *hint, const char *fmt, ...);
 /* An answer to another question than `what`. */
 int ctl_fail_answer(struct ctl *c, const char *what);
+
+/* What a request is to be answered with. */
+struct ctl_due {
+	Synod__Admin__Response__BodyCase body_case;
+	const char *otherwise;  /* what another answer is: "not a history" */
+	int64_t timeout_min_ms; /* a database is asked: --timeout may be less */
+	int wait_ms;            /* the node was told to wait so long for news */
+};
+
+/* Ask the first node that can be reached; body is that of a Request. 0:
+ * c->response is of the kind that is due, and stays until the next call or the
+ * end of the run. Else the exit code. */
+int ctl_ask(struct ctl *c, const ProtobufCMessage *body,
+	    const struct ctl_due *due);
+/* c->response becomes the caller's, who frees it. */
+Synod__Admin__Response *ctl_take_response(struct ctl *c);
+/* --timeout, but no less than min_ms. */
+int ctl_timeout_ms(const struct ctl *c, int64_t min_ms);
 
 /* One line on err for the reader; silent with --quiet. */
 __attribute__((format(printf, 2, 3))) void ctl_note(struct ctl *c,

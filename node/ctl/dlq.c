@@ -42,34 +42,28 @@ static void put_letter(struct output *o, const Synod__Admin__LetterInfo *l)
 	output_row(o, cells);
 }
 
-static void ask_list(struct ctl *c, uint64_t from,
-		     Synod__Admin__Request *request)
+static int ask_list(struct ctl *c, uint64_t from, uint64_t newest)
 {
-	static Synod__Admin__LettersRequest body;
+	Synod__Admin__LettersRequest body;
 	synod__admin__letters_request__init(&body);
 	body.from_id = from;
-	body.newest = pages_count(c);
+	body.newest = newest;
 	body.sync = ctl_text(c->n_args > 0 ? c->args[0] : NULL);
-	request->body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS;
-	request->letters = &body;
+	return pages_ask_letters(c, &body);
 }
 
-static void put_pages(struct ctl *c, const struct pages *p)
+static void put_listed(struct output *o, const Synod__Admin__Response *page,
+		       size_t i)
 {
-	size_t at = 0;
-	output_begin(&c->output, list_columns, N_OF(list_columns));
-	for (size_t i = 0; i < p->n; i++) {
-		const Synod__Admin__LettersResponse *r =
-			p->list[i].response->letters;
-		for (size_t j = 0; j < r->n_letters; j++)
-			if (at++ >= p->n_skip)
-				put_letter(&c->output, r->letters[j]);
-	}
+	put_letter(o, page->letters->letters[i]);
 }
+
+static const struct pages_kind listed = {ask_list, put_listed, list_columns,
+					 N_OF(list_columns)};
 
 static int run_list(struct ctl *c)
 {
-	return pages_list(c, ask_list, put_pages, "there are none");
+	return pages_list(c, &listed, "there are none");
 }
 
 static const struct ctl_flag list_flags[] = {
@@ -97,18 +91,15 @@ const struct ctl_command command_dlq_list = {
 
 /* -- show ------------------------------------------------------------------ */
 
-static int ask_one(struct ctl *c, uint64_t id, struct link_answer *answer)
+/* 0: c->response has this letter alone; else the exit code. */
+static int ask_letter(struct ctl *c, uint64_t id)
 {
 	Synod__Admin__LettersRequest body;
-	Synod__Admin__Request request;
-	*answer = (struct link_answer){0};
+
 	synod__admin__letters_request__init(&body);
-	synod__admin__request__init(&request);
 	body.id = id;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS;
-	request.letters = &body;
-	int rc = pages_one(c, &request, answer);
-	if (rc == 0 && answer->response->letters->n_letters != 1)
+	int rc = pages_ask_letters(c, &body);
+	if (rc == 0 && c->response->letters->n_letters != 1)
 		rc = ctl_fail_answer(c, "that dead letter");
 	return rc;
 }
@@ -171,16 +162,14 @@ static void show(struct output *o, const Synod__Admin__LetterInfo *l)
 
 static int run_show(struct ctl *c)
 {
-	struct link_answer answer = {0};
 	uint64_t id = 0;
 	int rc = act_ids(c, 'd', &id);
 	if (rc)
 		return rc;
 	c->output.has_whole_lines = true;
-	rc = ask_one(c, id, &answer);
+	rc = ask_letter(c, id);
 	if (rc == 0)
-		show(&c->output, answer.response->letters->letters[0]);
-	link_answer_clear(&answer);
+		show(&c->output, c->response->letters->letters[0]);
 	return rc;
 }
 
@@ -203,25 +192,20 @@ static int tell_effect(struct ctl *c, const uint64_t *ids, FILE *out,
 		       char *sync)
 {
 	for (int i = 0; i < c->n_args; i++) {
-		struct link_answer answer;
-		int rc = ask_one(c, ids[i], &answer);
-		if (rc == 0) {
-			const Synod__Admin__LetterInfo *l =
-				answer.response->letters->letters[0];
-			if (i == 0)
-				snprintf(sync, LIMIT_NAME_BYTES + 1, "%s",
-					 l->sync);
-			else if (strcmp(sync, l->sync) != 0)
-				sync[0] = '\0';
-			if (i < EFFECTS_MAX)
-				fprintf(out,
-					"%" PRIu64 " %s -> %s: %s %s %s.\n",
-					l->id, l->sync, l->connection, l->op,
-					l->table, l->key);
-		}
-		link_answer_clear(&answer);
+		int rc = ask_letter(c, ids[i]);
 		if (rc)
 			return rc;
+
+		const Synod__Admin__LetterInfo *l =
+			c->response->letters->letters[0];
+		if (i == 0)
+			snprintf(sync, LIMIT_NAME_BYTES + 1, "%s", l->sync);
+		else if (strcmp(sync, l->sync) != 0)
+			sync[0] = '\0';
+		if (i < EFFECTS_MAX)
+			fprintf(out, "%" PRIu64 " %s -> %s: %s %s %s.\n", l->id,
+				l->sync, l->connection, l->op, l->table,
+				l->key);
 	}
 	return 0;
 }
@@ -268,37 +252,33 @@ static int confirm(struct ctl *c, const uint64_t *ids)
 
 /* A node does some at a time, and says where to go on. One of an earlier
  * version does not: then its own words are shown. */
-static int act_on_all(struct ctl *c, const Synod__Admin__Request *request,
+static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
 		      const char *action)
 {
-	Synod__Admin__LettersActRequest *body = request->letters_act;
 	Synod__Admin__DoneResponse all;
 	char text[128];
 	int rc = 0;
 	synod__admin__done_response__init(&all);
 	all.text = text;
 	do {
-		struct link_answer answer;
-		rc = act_ask(c, request, &answer);
-		if (rc == 0) {
-			const Synod__Admin__DoneResponse *done =
-				answer.response->done;
-			all.n_done += done->n_done;
-			all.index = done->index ? done->index : all.index;
-			if (done->upto_id)
-				snprintf(text, sizeof text, "%" PRIu64 " %s",
-					 all.n_done, action);
-			else
-				snprintf(text, sizeof text, "%s", done->text);
-			/* A node that does not move on would be asked for ever.
-			 */
-			body->from_id = done->next_id > body->from_id
-						? done->next_id
-						: 0;
-			body->upto_id = done->upto_id;
-		}
-		link_answer_clear(&answer);
-	} while (rc == 0 && body->from_id);
+		rc = act_ask(c, &body->base);
+		if (rc)
+			break;
+
+		const Synod__Admin__DoneResponse *done = c->response->done;
+		all.n_done += done->n_done;
+		all.index = done->index ? done->index : all.index;
+		if (done->upto_id)
+			snprintf(text, sizeof text, "%" PRIu64 " %s",
+				 all.n_done, action);
+		else
+			snprintf(text, sizeof text, "%s", done->text);
+		/* A node that does not move on would be asked for ever.
+		 */
+		body->from_id =
+			done->next_id > body->from_id ? done->next_id : 0;
+		body->upto_id = done->upto_id;
+	} while (body->from_id);
 	if (rc == 0)
 		act_show(c, &all, "all", action);
 	else if (all.n_done)
@@ -310,27 +290,23 @@ static int act(struct ctl *c, uint64_t *ids)
 {
 	bool is_replay = c->command->risk != RISK_DESTRUCTIVE;
 	Synod__Admin__LettersActRequest body;
-	Synod__Admin__Request request;
 	char who[LIMIT_NAME_BYTES + 1];
 	char name[64];
 	synod__admin__letters_act_request__init(&body);
-	synod__admin__request__init(&request);
 	body.ids = ids;
 	body.n_ids = (size_t)c->n_args;
 	body.all = c->options.is_all;
 	body.sync = ctl_text(c->options.sync);
 	body.is_replay = is_replay;
 	body.author = ctl_text(ctl_author(who, sizeof who));
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT;
-	request.letters_act = &body;
 	const char *action = is_replay ? "replayed" : "discarded";
 	if (c->options.is_all)
-		return act_on_all(c, &request, action);
+		return act_on_all(c, &body, action);
 	if (c->n_args == 1)
 		snprintf(name, sizeof name, "%" PRIu64, ids[0]);
 	else
 		snprintf(name, sizeof name, "%d letters", c->n_args);
-	return act_run(c, &request, name, action);
+	return act_run(c, &body.base, name, action);
 }
 
 static int run_act(struct ctl *c)

@@ -291,12 +291,12 @@ static void check_setup(struct doctor *d, const Synod__Admin__ConnectionInfo *k,
 /* By one node that reaches it: that takes longer than to log in. */
 static void look_through(struct doctor *d,
 			 const Synod__Admin__ConnectionInfo *k,
-			 Synod__Admin__Request *request, int timeout_ms)
+			 Synod__Admin__ConnectionRequest *body, int timeout_ms)
 {
 	struct link_answer answer = {0};
 
-	request->connection->with_check = true;
-	if (link_call_any(&d->c->link, request, timeout_ms, &answer) == 0 &&
+	body->with_check = true;
+	if (link_call_any(&d->c->link, &body->base, timeout_ms, &answer) == 0 &&
 	    answer.response->body_case ==
 		    SYNOD__ADMIN__RESPONSE__BODY_CONNECTION)
 		check_setup(d, k, answer.response->connection);
@@ -308,21 +308,15 @@ static void check_connection(struct doctor *d,
 {
 	struct link_answer answers[LIMIT_NODES] = {0};
 	Synod__Admin__ConnectionRequest body;
-	Synod__Admin__Request request;
-	int timeout_ms = d->c->options.timeout_ms > ASK_TIMEOUT_MS
-				 ? (int)d->c->options.timeout_ms
-				 : ASK_TIMEOUT_MS;
+	int timeout_ms = ctl_timeout_ms(d->c, ASK_TIMEOUT_MS);
 	synod__admin__connection_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST;
 	body.name = k->name;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_CONNECTION;
-	request.connection = &body;
-	link_call_all(&d->c->link, &request, timeout_ms, answers);
+	link_call_all(&d->c->link, &body.base, timeout_ms, answers);
 	judge_connection(d, k, answers);
 	for (size_t i = 0; i < d->c->link.n_ends; i++)
 		link_answer_clear(&answers[i]);
-	look_through(d, k, &request, timeout_ms);
+	look_through(d, k, &body, timeout_ms);
 }
 
 /* -- work ------------------------------------------------------------------ */

@@ -43,18 +43,13 @@ static int confirm(struct ctl *c, const struct moves *m, const char *node)
 	return ctl_confirm(c, effect);
 }
 
-static int ask_drain(struct ctl *c, const char *node, bool is_drained,
-		     struct link_answer *answer)
+static int ask_drain(struct ctl *c, const char *node, bool is_drained)
 {
 	Synod__Admin__DrainRequest body;
-	Synod__Admin__Request request;
 	synod__admin__drain_request__init(&body);
-	synod__admin__request__init(&request);
 	body.node = ctl_text(node);
 	body.is_drained = is_drained;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_DRAIN;
-	request.drain = &body;
-	return act_ask(c, &request, answer);
+	return act_ask(c, &body.base);
 }
 
 /* Tasks are one thing, the leadership is another one. */
@@ -74,22 +69,17 @@ static void note_leader(struct ctl *c, const char *node)
 
 static int drain(struct ctl *c, struct moves *m, const char *node)
 {
-	struct link_answer answer;
 	int64_t begin_us = ctl_now_us(c);
 	char took[OUTPUT_TEXT_MAX];
-	int rc = ask_drain(c, node, true, &answer);
-	if (rc == 0) {
-		moves_output(c, m);
-		output_summary(&c->output, "node", json_string(node));
-		output_summary(
-			&c->output, "index",
-			json_integer((json_int_t)answer.response->done->index));
-		output_summary(&c->output, "tasks",
-			       json_integer((json_int_t)m->n));
-	}
-	link_answer_clear(&answer);
+	int rc = ask_drain(c, node, true);
+
 	if (rc)
 		return rc;
+	moves_output(c, m);
+	output_summary(&c->output, "node", json_string(node));
+	output_summary(&c->output, "index",
+		       json_integer((json_int_t)c->response->done->index));
+	output_summary(&c->output, "tasks", json_integer((json_int_t)m->n));
 	if (!m->has_stop) {
 		moves_put_planned(c, m);
 		ctl_note(c,
@@ -205,14 +195,11 @@ const struct ctl_command command_node_drain = {
 
 static int run_undrain(struct ctl *c)
 {
-	Synod__Admin__DrainRequest body;
-	Synod__Admin__Request request;
-	synod__admin__drain_request__init(&body);
-	synod__admin__request__init(&request);
-	body.node = c->args[0];
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_DRAIN;
-	request.drain = &body;
-	return act_run(c, &request, c->args[0], "undrained");
+	int rc = ask_drain(c, c->args[0], false);
+
+	if (rc == 0)
+		act_show(c, c->response->done, c->args[0], "undrained");
+	return rc;
 }
 
 const struct ctl_command command_node_undrain = {

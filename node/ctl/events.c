@@ -86,40 +86,28 @@ static void put_event(struct ctl *c, const Synod__Admin__Event *event)
 	output_row(&c->output, cells);
 }
 
-static int ask(struct ctl *c, uint64_t after, uint32_t wait_ms,
-	       struct link_answer *answer)
+static int ask_events(struct ctl *c, uint64_t after, int wait_ms)
 {
-	Synod__Admin__EventsRequest events;
-	synod__admin__events_request__init(&events);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
-	events.after_index = after;
-	events.count = LIMIT_TAIL_ENTRIES;
-	events.wait_ms = wait_ms;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
-	request.events = &events;
-	if (link_call_any(&c->link, &request,
-			  (int)c->options.timeout_ms + (int)wait_ms, answer))
-		return answer->e.code;
-	if (answer->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_EVENTS)
-		return err_set(&answer->e, ERR_FORMAT,
-			       "the answer is not a list of events");
-	return 0;
+	Synod__Admin__EventsRequest body = SYNOD__ADMIN__EVENTS_REQUEST__INIT;
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_EVENTS,
+				    .otherwise = "not a list of events",
+				    .wait_ms = wait_ms};
+
+	body.after_index = after;
+	body.count = LIMIT_TAIL_ENTRIES;
+	body.wait_ms = (uint32_t)wait_ms;
+	return ctl_ask(c, &body.base, &due);
 }
 
-int events_read(struct ctl *c, struct events_retained *k,
-		struct link_answer *failed)
+int events_read(struct ctl *c, struct events_retained *k)
 {
-	size_t max = N_OF(k->answers);
-	while (k->n_answers < max) {
-		struct link_answer *answer = &k->answers[k->n_answers];
-		if (ask(c, k->last_index, 0, answer)) {
-			*failed = *answer;
-			return failed->e.code;
-		}
-		k->n_answers++;
-		const Synod__Admin__EventsResponse *r =
-			answer->response->events;
+	while (k->n_answers < N_OF(k->answers)) {
+		int rc = ask_events(c, k->last_index, 0);
+		if (rc)
+			return rc;
+		const Synod__Admin__EventsResponse *r = c->response->events;
+		k->answers[k->n_answers++] = ctl_take_response(c);
 		k->n_events += r->n_events;
 		if (r->n_events > 0)
 			k->last_index = r->events[r->n_events - 1]->index;
@@ -132,7 +120,7 @@ int events_read(struct ctl *c, struct events_retained *k,
 void events_clear(struct events_retained *k)
 {
 	for (size_t i = 0; i < k->n_answers; i++)
-		link_answer_clear(&k->answers[i]);
+		synod__admin__response__free_unpacked(k->answers[i], NULL);
 	k->n_answers = 0;
 }
 
@@ -140,15 +128,13 @@ static void show_last(struct ctl *c, const struct events_retained *k)
 {
 	size_t n = 0;
 	for (size_t i = 0; i < k->n_answers; i++) {
-		const Synod__Admin__EventsResponse *r =
-			k->answers[i].response->events;
+		const Synod__Admin__EventsResponse *r = k->answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++)
 			n += is_wanted(c, r->events[j]->type);
 	}
 	size_t skip = n > c->options.count ? n - (size_t)c->options.count : 0;
 	for (size_t i = 0; i < k->n_answers; i++) {
-		const Synod__Admin__EventsResponse *r =
-			k->answers[i].response->events;
+		const Synod__Admin__EventsResponse *r = k->answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++) {
 			if (!is_wanted(c, r->events[j]->type))
 				continue;
@@ -160,46 +146,26 @@ static void show_last(struct ctl *c, const struct events_retained *k)
 	}
 }
 
-static int follow(struct ctl *c, uint64_t last, struct stop *stop,
-		  struct link_answer *failed)
+static int follow(struct ctl *c, uint64_t last, struct stop *stop)
 {
 	output_flush(&c->output);
 	while (!ferror(c->world->out) && !stop_wait(stop, 0)) {
-		struct link_answer answer;
-		if (ask(c, last, FOLLOW_WAIT_MS, &answer)) {
-			*failed = answer;
-			return failed->e.code;
-		}
-		const Synod__Admin__EventsResponse *r = answer.response->events;
+		int rc = ask_events(c, last, FOLLOW_WAIT_MS);
+		if (rc)
+			return rc;
+		const Synod__Admin__EventsResponse *r = c->response->events;
 		for (size_t i = 0; i < r->n_events; i++) {
 			put_event(c, r->events[i]);
 			last = r->events[i]->index;
 		}
 		output_flush(&c->output);
-		link_answer_clear(&answer);
 	}
 	return 0;
 }
 
-static int run_all(struct ctl *c, struct stop *stop)
-{
-	struct events_retained *k = mem_zero(1, sizeof *k);
-	struct link_answer failed = {0};
-	int rc = events_read(c, k, &failed);
-	if (rc == 0)
-		show_last(c, k);
-	if (rc == 0 && c->options.is_follow)
-		rc = follow(c, k->last_index, stop, &failed);
-	if (rc)
-		rc = ctl_fail(c, &failed.e, failed.hint);
-	link_answer_clear(&failed);
-	events_clear(k);
-	free(k);
-	return rc;
-}
-
 static int run(struct ctl *c)
 {
+	struct events_retained events = {0};
 	struct stop stop;
 	struct err e = {0};
 	if (c->options.is_follow && c->output.format == OUTPUT_JSON)
@@ -209,7 +175,12 @@ static int run(struct ctl *c)
 	if (c->options.is_follow && stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
 	output_begin(&c->output, columns, N_OF(columns));
-	int rc = run_all(c, &stop);
+	int rc = events_read(c, &events);
+	if (rc == 0)
+		show_last(c, &events);
+	if (rc == 0 && c->options.is_follow)
+		rc = follow(c, events.last_index, &stop);
+	events_clear(&events);
 	if (c->options.is_follow)
 		stop_end(&stop);
 	return rc;

@@ -6,15 +6,14 @@
 
 /* The nodes keep LIMIT_EVENTS of them: a few answers hold them all. */
 struct events_retained {
-	struct link_answer answers[LIMIT_EVENTS / LIMIT_TAIL_ENTRIES + 2];
+	Synod__Admin__Response *answers[LIMIT_EVENTS / LIMIT_TAIL_ENTRIES + 2];
 	size_t n_answers, n_events;
 	uint64_t last_index;
 };
 
-/* All of them, oldest first. 0, or an error, and failed says which. Clear in
+/* All of them, oldest first. 0, or the exit code. Clear in
  * any case. */
-int events_read(struct ctl *c, struct events_retained *k,
-		struct link_answer *failed);
+int events_read(struct ctl *c, struct events_retained *k);
 void events_clear(struct events_retained *k);
 
 #endif

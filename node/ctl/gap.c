@@ -93,15 +93,11 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 /* 0, or the exit code. Clear in any case. */
 static int read_gaps(struct ctl *c, struct gaps *g)
 {
-	struct link_answer failed = {0};
 	*g = (struct gaps){0};
-	int rc = events_read(c, &g->kept, &failed);
-	if (rc)
-		rc = ctl_fail(c, &failed.e, failed.hint);
-	link_answer_clear(&failed);
+	int rc = events_read(c, &g->kept);
 	for (size_t i = 0; rc == 0 && i < g->kept.n_answers; i++) {
 		const Synod__Admin__EventsResponse *r =
-			g->kept.answers[i].response->events;
+			g->kept.answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++)
 			take_event(g, r->events[j]);
 	}
@@ -274,27 +270,19 @@ struct range {
 	uint32_t ordinal;
 };
 
-static int ask_page(struct ctl *c, const struct range *r,
-		    struct link_answer *answer)
+static int ask_page(struct ctl *c, const struct range *r)
 {
 	Synod__Admin__GapRequest body;
-	Synod__Admin__Request request;
-	*answer = (struct link_answer){0};
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_GAP,
+				    .otherwise = "not rows of a gap"};
 	synod__admin__gap_request__init(&body);
-	synod__admin__request__init(&request);
 	body.connection = ctl_text(r->connection);
 	body.from_index = r->from;
 	body.from_ordinal = r->ordinal;
 	body.to_index = r->to;
 	body.count = r->n_left < UINT32_MAX ? (uint32_t)r->n_left : 0;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_GAP;
-	request.gap = &body;
-	if (link_call_any(&c->link, &request, (int)c->options.timeout_ms,
-			  answer))
-		return ctl_fail(c, &answer->e, answer->hint);
-	if (answer->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_GAP)
-		return ctl_fail_answer(c, "rows of a gap");
-	return 0;
+	return ctl_ask(c, &body.base, &due);
 }
 
 /* One page. False: it was the last one. */
@@ -318,15 +306,11 @@ static int show_rows(struct ctl *c, struct range *r)
 	bool goes_on = true;
 	output_begin(&c->output, row_columns, N_OF(row_columns));
 	while (goes_on && r->n_left > 0) {
-		struct link_answer answer;
-		int rc = ask_page(c, r, &answer);
-		if (rc) {
-			link_answer_clear(&answer);
+		int rc = ask_page(c, r);
+		if (rc)
 			return rc;
-		}
-		oldest = answer.response->gap->first_index;
-		goes_on = take_page(c, answer.response->gap, r);
-		link_answer_clear(&answer);
+		oldest = c->response->gap->first_index;
+		goes_on = take_page(c, c->response->gap, r);
 	}
 	output_flush(&c->output);
 	if (oldest > begin)

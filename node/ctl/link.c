@@ -315,7 +315,7 @@ static int open_response(const struct blob *frame, struct link_answer *out)
 	return err_wrap(&out->e, "the answer");
 }
 
-int link_call(struct link *l, size_t end, const Synod__Admin__Request *request,
+int link_call(struct link *l, size_t end, const ProtobufCMessage *body,
 	      int timeout_ms, struct link_answer *out)
 {
 	CHECK(end < l->n_ends);
@@ -324,7 +324,9 @@ int link_call(struct link *l, size_t end, const Synod__Admin__Request *request,
 	int dial_ms = timeout_ms < l->timeout_ms ? timeout_ms : l->timeout_ms;
 	if (dial(l, to, dial_ms, out))
 		return out->e.code;
-	struct blob *frame = codec_seal(CODEC_REQUEST, &request->base);
+	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
+	codec_wrap(&request.base, body);
+	struct blob *frame = codec_seal(CODEC_REQUEST, &request.base);
 	struct blob *response = NULL;
 	struct clock clock = clock_system();
 	int64_t begin_us = clock_wall_us(&clock);
@@ -355,8 +357,8 @@ static bool is_unsent(const struct link_answer *a)
 		a->e.code == ERR_CLOSED || a->e.code == ERR_PERMISSION);
 }
 
-int link_call_any(struct link *l, const Synod__Admin__Request *request,
-		  int timeout_ms, struct link_answer *out)
+int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
+		  struct link_answer *out)
 {
 	size_t first = l->current;
 	char others[sizeof out->e.text / 2] = "";
@@ -369,7 +371,7 @@ int link_call_any(struct link *l, const Synod__Admin__Request *request,
 		l->current = (first + i) % l->n_ends;
 		if (i > 0)
 			link_answer_clear(out);
-		rc = link_call(l, l->current, request, timeout_ms, out);
+		rc = link_call(l, l->current, body, timeout_ms, out);
 		if (rc == 0 || !is_unsent(out))
 			return rc;
 	}
@@ -390,7 +392,7 @@ struct parallel {
 	struct thread thread;
 	struct link *link;
 	size_t end;
-	const Synod__Admin__Request *request;
+	const ProtobufCMessage *body;
 	int timeout_ms;
 	struct link_answer *out;
 };
@@ -399,19 +401,19 @@ struct parallel {
 static void *run_parallel(void *arg)
 {
 	struct parallel *p = arg;
-	link_call(p->link, p->end, p->request, p->timeout_ms, p->out);
+	link_call(p->link, p->end, p->body, p->timeout_ms, p->out);
 	return NULL;
 }
 
-void link_call_all(struct link *l, const Synod__Admin__Request *request,
-		   int timeout_ms, struct link_answer *out)
+void link_call_all(struct link *l, const ProtobufCMessage *body, int timeout_ms,
+		   struct link_answer *out)
 {
 	struct parallel parallel[LIMIT_NODES] = {0};
 	for (size_t i = 0; i < l->n_ends; i++) {
 		struct parallel *p = &parallel[i];
 		*p = (struct parallel){.link = l,
 				       .end = i,
-				       .request = request,
+				       .body = body,
 				       .timeout_ms = timeout_ms,
 				       .out = &out[i]};
 		/* One endpoint, or no thread to be had: one after another. */

@@ -62,16 +62,17 @@ int link_init(struct link *l, const char *urls, const char *server_names,
 	      struct err *e);
 void link_close(struct link *l);
 
-/* Ask one endpoint. Free the answer in any case. Returns its code. */
-int link_call(struct link *l, size_t end, const Synod__Admin__Request *request,
+/* Ask one endpoint; body is that of a Request: a StatusRequest, and so on. Free
+ * the answer in any case. Returns its code. */
+int link_call(struct link *l, size_t end, const ProtobufCMessage *body,
 	      int timeout_ms, struct link_answer *out);
 /* Ask the first endpoint that can be reached. A request that went out is never
  * given to another one: it may have happened. */
-int link_call_any(struct link *l, const Synod__Admin__Request *request,
-		  int timeout_ms, struct link_answer *out);
+int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
+		  struct link_answer *out);
 /* Ask all at once; out has n_ends answers. */
-void link_call_all(struct link *l, const Synod__Admin__Request *request,
-		   int timeout_ms, struct link_answer *out);
+void link_call_all(struct link *l, const ProtobufCMessage *body, int timeout_ms,
+		   struct link_answer *out);
 /* A code of a node: one that this build does not know is still an error. */
 int link_code(int code);
 /* An endpoint that just failed is left alone for a moment; not after this. */

@@ -50,29 +50,21 @@ static void put_samples(struct ctl *c, const char *text)
 
 static int run(struct ctl *c)
 {
-	Synod__Admin__MetricsRequest metrics;
-	synod__admin__metrics_request__init(&metrics);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
-	struct link_answer answer;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_METRICS;
-	request.metrics = &metrics;
-	int rc = link_call_any(&c->link, &request, (int)c->options.timeout_ms,
-			       &answer);
-	if (rc == 0 &&
-	    answer.response->body_case != SYNOD__ADMIN__RESPONSE__BODY_METRICS)
-		rc = err_set(&answer.e, ERR_FORMAT,
-			     "the answer is not a list of metrics");
-	if (rc) {
-		rc = ctl_fail(c, &answer.e, answer.hint);
-	} else if (c->options.output == OUTPUT_AUTO) {
-		fputs(answer.response->metrics->text, c->world->out);
+	Synod__Admin__MetricsRequest body = SYNOD__ADMIN__METRICS_REQUEST__INIT;
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_METRICS,
+		.otherwise = "not a list of metrics"};
+	int rc = ctl_ask(c, &body.base, &due);
+
+	if (rc)
+		return rc;
+	if (c->options.output == OUTPUT_AUTO) {
+		fputs(c->response->metrics->text, c->world->out);
 	} else {
 		output_begin(&c->output, columns, N_OF(columns));
-		put_samples(c, answer.response->metrics->text);
+		put_samples(c, c->response->metrics->text);
 	}
-	link_answer_clear(&answer);
-	return rc;
+	return 0;
 }
 
 const struct ctl_command command_metrics = {

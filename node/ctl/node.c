@@ -59,12 +59,12 @@ static const struct column transfer_columns[] = {
 };
 
 /* Ask one endpoint after the other until the leader was among them. */
-static int transfer(struct ctl *c, const Synod__Admin__Request *request,
+static int transfer(struct ctl *c, const ProtobufCMessage *body,
 		    struct link_answer *answer)
 {
 	struct link_answer last = {0};
 	for (size_t i = 0; i < c->link.n_ends; i++) {
-		int rc = link_call(&c->link, i, request,
+		int rc = link_call(&c->link, i, body,
 				   (int)c->options.timeout_ms, answer);
 		ctl_detail(c, "%s: %s", c->link.ends[i].url,
 			   rc ? answer->e.text : "done");
@@ -93,16 +93,12 @@ static int run_transfer(struct ctl *c)
 	if (rc)
 		return rc;
 	Synod__Admin__TransferRequest move;
-	synod__admin__transfer_request__init(&move);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
 	char name[LIMIT_NAME_BYTES + 1];
 	snprintf(name, sizeof name, "%s", to ? to : "");
+	synod__admin__transfer_request__init(&move);
 	move.to = name;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_TRANSFER;
-	request.transfer = &move;
 	struct link_answer answer = {0};
-	if (transfer(c, &request, &answer)) {
+	if (transfer(c, &move.base, &answer)) {
 		bool is_lost =
 			answer.e.code == ERR_NOT_LEADER && !answer.hint[0];
 		rc = ctl_fail(c, &answer.e,
@@ -118,9 +114,7 @@ static int run_transfer(struct ctl *c)
 		output_begin(&c->output, transfer_columns, 2);
 		output_row(&c->output, cells);
 	} else {
-		struct err e;
-		err_set(&e, ERR_FORMAT, "the answer is not a transfer");
-		rc = ctl_fail(c, &e, NULL);
+		rc = ctl_fail_answer(c, "a transfer");
 	}
 	link_answer_clear(&answer);
 	return rc;

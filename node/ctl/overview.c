@@ -114,19 +114,15 @@ static int try(struct ctl *c, const char *sync, bool is_everyone,
 	       struct overview *o)
 {
 	Synod__Admin__OverviewRequest body;
-	Synod__Admin__Request request;
 	*o = (struct overview){0};
 	synod__admin__overview_request__init(&body);
-	synod__admin__request__init(&request);
 	body.sync = ctl_text(sync);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
-	request.overview = &body;
 	o->n_answers = is_everyone ? c->link.n_ends : 1;
 	if (is_everyone)
-		link_call_all(&c->link, &request, (int)c->options.timeout_ms,
+		link_call_all(&c->link, &body.base, (int)c->options.timeout_ms,
 			      o->answers);
 	else
-		link_call_any(&c->link, &request, (int)c->options.timeout_ms,
+		link_call_any(&c->link, &body.base, (int)c->options.timeout_ms,
 			      o->answers);
 	choose(o);
 	return o->all ? 0 : o->answers[0].e.code;

@@ -8,117 +8,120 @@
 
 enum { COUNT_DEFAULT = 100 };
 
-/* False: the answer is no such list. */
-static bool look(const struct link_answer *a, size_t *n, uint64_t *next)
+struct pages {
+	Synod__Admin__Response **list;
+	size_t n;
+	size_t n_items; /* on all these pages */
+};
+
+int pages_ask_conflicts(struct ctl *c,
+			const Synod__Admin__ConflictsRequest *body)
 {
-	const Synod__Admin__Response *r = a->response;
-	switch (r->body_case) {
-	case SYNOD__ADMIN__RESPONSE__BODY_CONFLICTS:
-		*n = r->conflicts->n_conflicts;
-		*next = r->conflicts->next_id;
-		return true;
-	case SYNOD__ADMIN__RESPONSE__BODY_LETTERS:
-		*n = r->letters->n_letters;
-		*next = r->letters->next_id;
-		return true;
-	default:
-		return false;
-	}
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONFLICTS,
+		.otherwise = "not such a list"};
+
+	return ctl_ask(c, &body->base, &due);
 }
 
-int pages_one(struct ctl *c, const Synod__Admin__Request *request,
-	      struct link_answer *answer)
+int pages_ask_letters(struct ctl *c, const Synod__Admin__LettersRequest *body)
 {
-	size_t n = 0;
-	uint64_t next = 0;
-	if (link_call_any(&c->link, request, (int)c->options.timeout_ms,
-			  answer))
-		return ctl_fail(c, &answer->e, answer->hint);
-	return look(answer, &n, &next) ? 0 : ctl_fail_answer(c, "such a list");
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_LETTERS,
+		.otherwise = "not such a list"};
+
+	return ctl_ask(c, &body->base, &due);
+}
+
+int pages_ask_conflict(struct ctl *c, uint64_t id)
+{
+	Synod__Admin__ConflictsRequest body;
+
+	synod__admin__conflicts_request__init(&body);
+	body.id = id;
+	return pages_ask_conflicts(c, &body);
+}
+
+static size_t count_items(const Synod__Admin__Response *page)
+{
+	return page->body_case == SYNOD__ADMIN__RESPONSE__BODY_CONFLICTS
+		       ? page->conflicts->n_conflicts
+		       : page->letters->n_letters;
+}
+
+static uint64_t next_id_of(const Synod__Admin__Response *page)
+{
+	return page->body_case == SYNOD__ADMIN__RESPONSE__BODY_CONFLICTS
+		       ? page->conflicts->next_id
+		       : page->letters->next_id;
 }
 
 /* Only the last pages are wanted: the first ones go as soon as those behind
  * them hold more than enough. */
 static void drop_first(struct pages *p, uint64_t count)
 {
-	size_t n = 0;
-	uint64_t next = 0;
-	while (p->n > 0 && look(&p->list[0], &n, &next) &&
-	       p->n_items - n > count) {
-		link_answer_clear(&p->list[0]);
+	while (p->n > 0 && p->n_items - count_items(p->list[0]) > count) {
 		p->n--;
-		p->n_items -= n;
+		p->n_items -= count_items(p->list[0]);
+		synod__admin__response__free_unpacked(p->list[0], NULL);
 		memmove(p->list, p->list + 1, p->n * sizeof p->list[0]);
 	}
 }
 
-/* The newest `count` of all there are, 0: all. 0, or the exit code; p is
- * cleared by the caller in any case. */
-static int read_pages(struct ctl *c, pages_question question, uint64_t count,
-		      struct pages *p)
+/* The newest `count` of all there are, 0: all. 0, or the exit code. */
+static int read_pages(struct ctl *c, const struct pages_kind *kind,
+		      uint64_t count, struct pages *p)
 {
+	/* One more than is wanted tells whether there are others. */
+	uint64_t newest = count && count < UINT64_MAX ? count + 1 : count;
 	uint64_t from = 0;
-	*p = (struct pages){0};
+
 	do {
-		Synod__Admin__Request request;
-		size_t n = 0;
-		uint64_t next = 0;
-		synod__admin__request__init(&request);
-		question(c, from, &request);
-		p->list = mem_grow(p->list, (p->n + 1) * sizeof p->list[0]);
-		struct link_answer *answer = &p->list[p->n];
-		*answer = (struct link_answer){0};
-		int rc = pages_one(c, &request, answer);
-		if (rc) {
-			link_answer_clear(answer);
+		int rc = kind->ask(c, from, newest);
+		if (rc)
 			return rc;
-		}
-		look(answer, &n, &next);
-		p->n++;
-		p->n_items += n;
+		Synod__Admin__Response *page = ctl_take_response(c);
+		p->list = mem_grow(p->list, (p->n + 1) * sizeof p->list[0]);
+		p->list[p->n++] = page;
+		p->n_items += count_items(page);
 		/* A node that does not move on would be asked for ever. */
-		from = next > from ? next : 0;
+		from = next_id_of(page) > from ? next_id_of(page) : 0;
 		if (count)
 			drop_first(p, count);
 	} while (from);
-	p->n_skip =
-		count && p->n_items > count ? p->n_items - (size_t)count : 0;
 	return 0;
 }
 
-static void clear(struct pages *p)
+static void show_pages(struct ctl *c, const struct pages_kind *kind,
+		       const struct pages *p, size_t n_skip)
 {
+	size_t at = 0;
+
+	output_begin(&c->output, kind->columns, kind->n_columns);
 	for (size_t i = 0; i < p->n; i++)
-		link_answer_clear(&p->list[i]);
-	free(p->list);
-	*p = (struct pages){0};
+		for (size_t j = 0; j < count_items(p->list[i]); j++)
+			if (at++ >= n_skip)
+				kind->put(&c->output, p->list[i], j);
 }
 
-static uint64_t count_shown(const struct ctl *c)
+int pages_list(struct ctl *c, const struct pages_kind *kind, const char *none)
 {
-	if (c->options.is_all)
-		return 0;
-	return c->options.count ? c->options.count : COUNT_DEFAULT;
-}
+	struct pages p = {0};
+	uint64_t count = c->options.is_all  ? 0
+			 : c->options.count ? c->options.count
+					    : COUNT_DEFAULT;
+	int rc = read_pages(c, kind, count, &p);
+	size_t n_skip =
+		count && p.n_items > count ? p.n_items - (size_t)count : 0;
 
-uint64_t pages_count(const struct ctl *c)
-{
-	uint64_t count = count_shown(c);
-	return count && count < UINT64_MAX ? count + 1 : count;
-}
-
-int pages_list(struct ctl *c, pages_question question, pages_show show,
-	       const char *none)
-{
-	struct pages p;
-	uint64_t count = count_shown(c);
-	int rc = read_pages(c, question, count, &p);
 	if (rc == 0)
-		show(c, &p);
+		show_pages(c, kind, &p, n_skip);
 	if (rc == 0 && p.n_items == 0)
 		ctl_note(c, "%s", none);
-	else if (rc == 0 && p.n_skip > 0)
+	else if (rc == 0 && n_skip > 0)
 		ctl_note(c, "the newest %" PRIu64 "; --all shows all", count);
-	clear(&p);
+	for (size_t i = 0; i < p.n; i++)
+		synod__admin__response__free_unpacked(p.list[i], NULL);
+	free(p.list);
 	return rc;
 }

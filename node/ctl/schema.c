@@ -11,24 +11,17 @@
 /* -- asking ---------------------------------------------------------------- */
 
 static int ask(struct ctl *c, Synod__Admin__SchemaRequest__Action action,
-	       uint64_t id, struct link_answer *answer)
+	       uint64_t id)
 {
 	Synod__Admin__SchemaRequest body;
-	Synod__Admin__Request request;
-	*answer = (struct link_answer){0};
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_SCHEMA,
+				    .otherwise = "not schema changes"};
+
 	synod__admin__schema_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = action;
 	body.id = (uint32_t)id;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_SCHEMA;
-	request.schema = &body;
-	if (link_call_any(&c->link, &request, (int)c->options.timeout_ms,
-			  answer))
-		return ctl_fail(c, &answer->e, answer->hint);
-	return answer->response->body_case ==
-			       SYNOD__ADMIN__RESPONSE__BODY_SCHEMA
-		       ? 0
-		       : ctl_fail_answer(c, "schema changes");
+	return ctl_ask(c, &body.base, &due);
 }
 
 /* -- pending --------------------------------------------------------------- */
@@ -64,17 +57,15 @@ static void put_change(struct output *o, const Synod__Admin__SchemaChange *k)
 
 static int run_pending(struct ctl *c)
 {
-	struct link_answer answer;
-	int rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING, 0,
-		     &answer);
-	if (rc == 0) {
-		const Synod__Admin__SchemaResponse *r = answer.response->schema;
-		output_begin(&c->output, list_columns, N_OF(list_columns));
-		for (size_t i = 0; i < r->n_changes; i++)
-			put_change(&c->output, r->changes[i]);
-	}
-	link_answer_clear(&answer);
-	return rc;
+	int rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING, 0);
+	if (rc)
+		return rc;
+
+	const Synod__Admin__SchemaResponse *r = c->response->schema;
+	output_begin(&c->output, list_columns, N_OF(list_columns));
+	for (size_t i = 0; i < r->n_changes; i++)
+		put_change(&c->output, r->changes[i]);
+	return 0;
 }
 
 const struct ctl_command command_schema_pending = {
@@ -145,18 +136,16 @@ static void show(struct output *o, const Synod__Admin__SchemaChange *k)
 
 static int run_show(struct ctl *c)
 {
-	struct link_answer answer = {0};
 	uint64_t id = 0;
 	int rc = act_ids(c, 't', &id);
 	if (rc)
 		return rc;
 	c->output.has_whole_lines = true;
-	rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id, &answer);
-	if (rc == 0 && answer.response->schema->n_changes != 1)
+	rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
+	if (rc == 0 && c->response->schema->n_changes != 1)
 		rc = ctl_fail_answer(c, "that schema change");
 	if (rc == 0)
-		show(&c->output, answer.response->schema->changes[0]);
-	link_answer_clear(&answer);
+		show(&c->output, c->response->schema->changes[0]);
 	return rc;
 }
 
@@ -176,19 +165,17 @@ const struct ctl_command command_schema_show = {
 
 static int confirm(struct ctl *c, uint64_t id)
 {
-	struct link_answer answer;
 	char *effect = NULL;
 	size_t len = 0;
 	if (c->options.is_yes)
 		return 0;
-	int rc =
-		ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id, &answer);
-	FILE *out = rc == 0 && answer.response->schema->n_changes == 1
+	int rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
+	FILE *out = rc == 0 && c->response->schema->n_changes == 1
 			    ? open_memstream(&effect, &len)
 			    : NULL;
 	if (out) {
 		const Synod__Admin__SchemaChange *k =
-			answer.response->schema->changes[0];
+			c->response->schema->changes[0];
 		fprintf(out, "%s of %s.\n", k->table, k->sync);
 		for (size_t i = 0; i < k->n_statements; i++)
 			fprintf(out, "%s: %s\n", k->statements[i]->connection,
@@ -198,14 +185,12 @@ static int confirm(struct ctl *c, uint64_t id)
 		rc = ctl_confirm(c, effect);
 		free(effect);
 	}
-	link_answer_clear(&answer);
 	return rc;
 }
 
 static int act(struct ctl *c, bool is_approval)
 {
 	Synod__Admin__SchemaRequest body;
-	Synod__Admin__Request request;
 	char who[LIMIT_NAME_BYTES + 1];
 	char name[32];
 	uint64_t id = 0;
@@ -215,16 +200,13 @@ static int act(struct ctl *c, bool is_approval)
 	if (rc)
 		return rc;
 	synod__admin__schema_request__init(&body);
-	synod__admin__request__init(&request);
 	body.action = is_approval
 			      ? SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__APPROVE
 			      : SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT;
 	body.id = (uint32_t)id;
 	body.author = ctl_text(ctl_author(who, sizeof who));
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_SCHEMA;
-	request.schema = &body;
 	snprintf(name, sizeof name, "%" PRIu64, id);
-	return act_run(c, &request, name,
+	return act_run(c, &body.base, name,
 		       is_approval ? "approved" : "rejected");
 }
 

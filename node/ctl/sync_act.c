@@ -11,20 +11,16 @@
 static int set_pause(struct ctl *c, bool is_paused)
 {
 	Synod__Admin__PauseRequest body;
-	Synod__Admin__Request request;
 	char name[2 * LIMIT_ADDRESS_BYTES];
 	const char *table = c->options.table;
 	synod__admin__pause_request__init(&body);
-	synod__admin__request__init(&request);
 	body.sync = c->args[0];
 	body.table = ctl_text(table);
 	body.is_paused = is_paused;
 	body.reason = ctl_text(c->options.reason);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_PAUSE;
-	request.pause = &body;
 	snprintf(name, sizeof name, "%.64s%s%.255s", c->args[0],
 		 table ? "/" : "", table ? table : "");
-	return act_run(c, &request, name, is_paused ? "paused" : "resumed");
+	return act_run(c, &body.base, name, is_paused ? "paused" : "resumed");
 }
 
 /* Before somebody is asked whether he is sure. */
@@ -110,32 +106,19 @@ const struct ctl_command command_sync_resume = {
 
 /* -- move ------------------------------------------------------------------ */
 
-static int ask_move(struct ctl *c, struct link_answer *answer)
-{
-	Synod__Admin__MoveRequest body;
-	Synod__Admin__Request request;
-	synod__admin__move_request__init(&body);
-	synod__admin__request__init(&request);
-	body.task = c->args[0];
-	body.node = ctl_text(c->options.to);
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_MOVE;
-	request.move = &body;
-	return act_ask(c, &request, answer);
-}
-
 static int move(struct ctl *c, struct moves *m)
 {
-	struct link_answer answer;
-	int rc = ask_move(c, &answer);
-	if (rc == 0) {
-		moves_output(c, m);
-		output_summary(
-			&c->output, "index",
-			json_integer((json_int_t)answer.response->done->index));
-	}
-	link_answer_clear(&answer);
+	Synod__Admin__MoveRequest body;
+
+	synod__admin__move_request__init(&body);
+	body.task = c->args[0];
+	body.node = ctl_text(c->options.to);
+	int rc = act_ask(c, &body.base);
 	if (rc)
 		return rc;
+	moves_output(c, m);
+	output_summary(&c->output, "index",
+		       json_integer((json_int_t)c->response->done->index));
 	if (m->has_stop)
 		return moves_wait(c, m);
 	moves_put_planned(c, m);

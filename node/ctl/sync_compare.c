@@ -24,7 +24,6 @@ enum {
 
 struct asking {
 	Synod__Admin__CompareRequest body;
-	Synod__Admin__Request request;
 	struct link_answer answer;
 	bool is_shown; /* a line of progress stands on the terminal */
 	unsigned n_away;
@@ -36,11 +35,10 @@ static int ask(struct ctl *c, struct asking *a)
 {
 	int timeout_ms = (int)c->options.timeout_ms;
 	link_answer_clear(&a->answer);
-	a->answer = (struct link_answer){0};
 	if (a->body.id == 0)
-		link_call_any(&c->link, &a->request, timeout_ms, &a->answer);
+		link_call_any(&c->link, &a->body.base, timeout_ms, &a->answer);
 	else
-		link_call(&c->link, c->link.current, &a->request, timeout_ms,
+		link_call(&c->link, c->link.current, &a->body.base, timeout_ms,
 			  &a->answer);
 	if (a->answer.e.code)
 		return a->answer.e.code;
@@ -298,13 +296,10 @@ static int run(struct ctl *c)
 	if (stop_begin(&stop, &e))
 		return ctl_fail(c, &e, NULL);
 	synod__admin__compare_request__init(&a.body);
-	synod__admin__request__init(&a.request);
 	a.body.sync = c->args[0];
 	a.body.table = ctl_text(c->options.table);
 	a.body.limit =
 		c->options.limit ? (uint32_t)c->options.limit : LIMIT_DEFAULT;
-	a.request.body_case = SYNOD__ADMIN__REQUEST__BODY_COMPARE;
-	a.request.compare = &a.body;
 	int rc = wait_for_end(c, &a, &stop);
 	stop_end(&stop);
 	if (a.is_shown)

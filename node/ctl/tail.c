@@ -81,30 +81,25 @@ static void put_entry(struct tail *t, const Synod__Admin__LogEntry *entry)
 	free(hex);
 }
 
-static int ask(struct tail *t, uint64_t from, uint64_t count, uint32_t wait_ms,
-	       struct link_answer *answer)
+static int ask(struct tail *t, uint64_t from, uint64_t count, int wait_ms)
 {
 	struct ctl *c = t->ctl;
-	Synod__Admin__TailRequest tail;
-	synod__admin__tail_request__init(&tail);
-	Synod__Admin__Request request;
-	synod__admin__request__init(&request);
+	Synod__Admin__TailRequest tail = SYNOD__ADMIN__TAIL_REQUEST__INIT;
+	const struct ctl_due due = {.body_case =
+					    SYNOD__ADMIN__RESPONSE__BODY_TAIL,
+				    .otherwise = "not a piece of the log",
+				    .wait_ms = wait_ms};
 	tail.from_index = from;
 	tail.count =
 		(uint32_t)(count < LIMIT_TAIL_ENTRIES ? count
 						      : LIMIT_TAIL_ENTRIES);
-	tail.wait_ms = wait_ms;
+	tail.wait_ms = (uint32_t)wait_ms;
 	tail.with_values = true;
-	request.body_case = SYNOD__ADMIN__REQUEST__BODY_TAIL;
-	request.tail = &tail;
-	if (link_call_any(&c->link, &request,
-			  (int)c->options.timeout_ms + (int)wait_ms, answer))
-		return answer->e.code;
-	if (answer->response->body_case != SYNOD__ADMIN__RESPONSE__BODY_TAIL)
-		return err_set(&answer->e, ERR_FORMAT,
-			       "the answer is not a piece of the log");
-	t->commit_index = answer->response->tail->commit_index;
-	t->first_index = answer->response->tail->first_index;
+	int rc = ctl_ask(c, &tail.base, &due);
+	if (rc)
+		return rc;
+	t->commit_index = c->response->tail->commit_index;
+	t->first_index = c->response->tail->first_index;
 	return 0;
 }
 
@@ -131,52 +126,48 @@ static size_t take(struct tail *t, const Synod__Admin__TailResponse *r)
 
 /* Where the last `count` entries begin: a node may answer with fewer than were
  * asked for, so only the position of the end is believed. */
-static int find_start(struct tail *t, struct link_answer *answer)
+static int find_start(struct tail *t)
 {
 	uint64_t count = t->ctl->options.count;
-	int rc = ask(t, 0, 1, 0, answer);
+	int rc = ask(t, 0, 1, 0);
 	if (rc)
 		return rc;
 	uint64_t first = t->first_index > 0 ? t->first_index : 1;
 	t->next = t->commit_index >= count ? t->commit_index - count + 1 : 1;
 	if (t->next < first)
 		t->next = first;
-	link_answer_clear(answer);
 	return 0;
 }
 
 /* Everything that is there now. */
-static int show(struct tail *t, struct link_answer *answer)
+static int show(struct tail *t)
 {
 	int rc = 0;
 	uint64_t end = 0;
 	while (t->left > 0) {
-		rc = ask(t, t->next, t->left, 0, answer);
+		rc = ask(t, t->next, t->left, 0);
 		if (rc)
 			return rc;
 		/* What is written meanwhile is left to --follow. */
 		if (end == 0)
 			end = t->commit_index;
-		size_t n = take(t, answer->response->tail);
-		link_answer_clear(answer);
+		size_t n = take(t, t->ctl->response->tail);
 		if (n == 0 || t->next > end)
 			break;
 	}
 	return 0;
 }
 
-static int follow(struct tail *t, struct stop *stop, struct link_answer *answer)
+static int follow(struct tail *t, struct stop *stop)
 {
 	output_flush(&t->ctl->output);
 	t->left = UINT64_MAX;
 	while (!ferror(t->ctl->world->out) && !stop_wait(stop, 0)) {
-		int rc = ask(t, t->next, LIMIT_TAIL_ENTRIES, FOLLOW_WAIT_MS,
-			     answer);
+		int rc = ask(t, t->next, LIMIT_TAIL_ENTRIES, FOLLOW_WAIT_MS);
 		if (rc)
 			return rc;
-		take(t, answer->response->tail);
+		take(t, t->ctl->response->tail);
 		output_flush(&t->ctl->output);
-		link_answer_clear(answer);
 	}
 	return 0;
 }
@@ -184,19 +175,15 @@ static int follow(struct tail *t, struct stop *stop, struct link_answer *answer)
 static int run_all(struct tail *t, struct stop *stop)
 {
 	struct ctl *c = t->ctl;
-	struct link_answer answer = {0};
 	int rc = 0;
 	t->left = c->options.count;
 	t->next = c->options.from;
 	if (t->next == 0)
-		rc = find_start(t, &answer);
+		rc = find_start(t);
 	if (rc == 0)
-		rc = show(t, &answer);
+		rc = show(t);
 	if (rc == 0 && c->options.is_follow)
-		rc = follow(t, stop, &answer);
-	if (rc)
-		rc = ctl_fail(c, &answer.e, answer.hint);
-	link_answer_clear(&answer);
+		rc = follow(t, stop);
 	output_summary(&c->output, "first_index",
 		       json_integer((json_int_t)t->first_index));
 	output_summary(&c->output, "commit_index",
