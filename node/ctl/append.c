@@ -209,19 +209,18 @@ static int conclude(struct append *a)
 	if (!a->first.code)
 		return EXIT_DONE;
 	if (n_bad == 0) {
-		ctl_fail(c, &a->first, a->hint[0] ? a->hint : NULL);
+		ctl_fail(c, &a->first, a->hint);
 		return a->exit;
 	}
-	struct err e;
-	err_set(&e, a->n_unknown ? ERR_UNKNOWN_FATE : a->first.code,
+	ctl_error(
+		c, a->n_unknown ? ERR_UNKNOWN_FATE : a->first.code,
+		a->n_unknown ? "synodctl log tail   (see what arrived before "
+			       "you repeat it)"
+		: a->hint[0] ? a->hint
+			     : "synodctl status",
 		"%" PRIu64 " of %" PRIu64 " values were not committed (%" PRIu64
 		" refused, %" PRIu64 " unknown): %.300s",
 		n_bad, a->n_values, a->n_refused, a->n_unknown, a->first.text);
-	ctl_fail(c, &e,
-		 a->n_unknown ? "synodctl log tail   (see what arrived before "
-				"you repeat it)"
-		 : a->hint[0] ? a->hint
-			      : "synodctl status");
 	/* No leader, no quorum: that is the environment, unless some arrived.
 	 */
 	return a->exit && a->n_unknown == 0 && n_bad == a->n_values

@@ -166,13 +166,12 @@ static int read_texts(struct ctl *c, uint32_t newest, struct config_combine *m)
 /* 0, or the exit code: a part of it would be taken for the whole. */
 static int lack(struct ctl *c, const char *section, const char *name)
 {
-	struct err e;
-	err_set(&e, ERR_NOTFOUND,
-		"%s.%s is in force, but its text is older than the %d "
-		"revisions "
-		"that are kept",
-		section, name, LIMIT_REVISIONS);
-	return ctl_fail(c, &e, "apply the text that names it once more");
+	return ctl_error(c, ERR_NOTFOUND,
+			 "apply the text that names it once more",
+			 "%s.%s is in force, but its text is older than the %d "
+			 "revisions "
+			 "that are kept",
+			 section, name, LIMIT_REVISIONS);
 }
 
 static int take(struct ctl *c, struct config_combine *m, const char *section,
@@ -191,12 +190,9 @@ static int show_merged(struct ctl *c, uint32_t revision,
 	};
 	char *text = NULL;
 	size_t len = 0;
-	struct err e;
 	FILE *out = open_memstream(&text, &len);
-	if (!out) {
-		err_set(&e, ERR_NOMEM, "no memory for the text");
-		return ctl_fail(c, &e, NULL);
-	}
+	if (!out)
+		return ctl_error(c, ERR_NOMEM, NULL, "no memory for the text");
 	config_combine_print(m, out);
 	fclose(out);
 	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
@@ -213,11 +209,9 @@ static int show_merged(struct ctl *c, uint32_t revision,
 
 static int export_all(struct ctl *c, const Synod__Admin__OverviewResponse *all)
 {
-	struct err e;
-	if (all->revision == 0) {
-		err_set(&e, ERR_NOTFOUND, "nothing was ever declared");
-		return ctl_fail(c, &e, "synodctl config history");
-	}
+	if (all->revision == 0)
+		return ctl_error(c, ERR_NOTFOUND, "synodctl config history",
+				 "nothing was ever declared");
 	struct config_combine *m = config_combine_new();
 	int rc = read_texts(c, all->revision, m);
 	for (size_t i = 0; rc == 0 && i < all->n_connections; i++)

@@ -42,7 +42,6 @@ static void summarise(struct ctl *c, const Synod__Admin__DefineResponse *r)
 static int show(struct ctl *c, const struct config_wanted *w,
 		const Synod__Admin__DefineResponse *r)
 {
-	struct err e;
 	int rc = config_plan_refused(c, w, r);
 	if (rc)
 		return rc;
@@ -50,13 +49,13 @@ static int show(struct ctl *c, const struct config_wanted *w,
 	summarise(c, r);
 	if (r->n_failed == 0)
 		return 0;
-	err_set(&e, ERR_REFUSED, "%u check%s failed; %s", r->n_failed,
-		r->n_failed == 1 ? "" : "s",
-		w->creates ? "the definition stays as it was"
-			   : "nothing was done");
-	return ctl_fail(c, &e,
-			"repair what the lines with ! say, or ask "
-			"another node: --endpoint URL");
+	return ctl_error(c, ERR_REFUSED,
+			 "repair what the lines with ! say, or ask "
+			 "another node: --endpoint URL",
+			 "%u check%s failed; %s", r->n_failed,
+			 r->n_failed == 1 ? "" : "s",
+			 w->creates ? "the definition stays as it was"
+				    : "nothing was done");
 }
 
 static void note_plan(struct ctl *c, const struct config_wanted *w,

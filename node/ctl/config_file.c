@@ -117,7 +117,6 @@ void config_file_list(json_t *list, const struct config_file_problem *p)
 
 static int show_problems(struct ctl *c, struct config_problems *problems)
 {
-	struct err e;
 	size_t n = problems->n + problems->n_hidden;
 	char hint[128];
 	json_t *list = json_array();
@@ -133,9 +132,9 @@ static int show_problems(struct ctl *c, struct config_problems *problems)
 	output_summary(&c->output, "problems", list);
 	snprintf(hint, sizeof hint, "synodctl explain %s",
 		 config_problem_name(problems->items[0].code));
-	err_set(&e, ERR_INVALID, "%.200s: %zu problem%s; nothing was done",
-		problems->path, n, n == 1 ? "" : "s");
-	return ctl_fail(c, &e, hint);
+	return ctl_error(c, ERR_INVALID, hint,
+			 "%.200s: %zu problem%s; nothing was done",
+			 problems->path, n, n == 1 ? "" : "s");
 }
 
 static int check(struct ctl *c, struct config_file *f, const char *path)

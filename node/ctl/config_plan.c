@@ -58,17 +58,14 @@ static void put_problems(struct ctl *c, const Synod__Admin__DefineResponse *r)
 int config_plan_refused(struct ctl *c, const struct config_wanted *w,
 			const Synod__Admin__DefineResponse *r)
 {
-	struct err e;
-
 	if (r->n_problems == 0)
 		return 0;
 	put_problems(c, r);
-	err_set(&e, ERR_INVALID, "%.200s: %u problem%s; %s",
-		w->file.name ? w->file.name : "the text", r->n_problems,
-		r->n_problems == 1 ? "" : "s",
-		w->creates ? "the definition stays as it was"
-			   : "nothing was done");
-	return ctl_fail(c, &e, NULL);
+	return ctl_error(c, ERR_INVALID, NULL, "%.200s: %u problem%s; %s",
+			 w->file.name ? w->file.name : "the text",
+			 r->n_problems, r->n_problems == 1 ? "" : "s",
+			 w->creates ? "the definition stays as it was"
+				    : "nothing was done");
 }
 
 /* -- lines ----------------------------------------------------------------- */

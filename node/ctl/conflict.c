@@ -97,12 +97,10 @@ static bool is_listed(const char *list, const char *name)
 static int check_word(struct ctl *c, const char *what, const char *list,
 		      const char *name)
 {
-	struct err e;
 	if (!name || is_listed(list, name))
 		return 0;
-	err_set(&e, ERR_INVALID, "there is no %s '%.64s'", what, name);
-	ctl_fail(c, &e, list);
-	return EXIT_USAGE;
+	return ctl_error(c, ERR_INVALID, list, "there is no %s '%.64s'", what,
+			 name);
 }
 
 static int run_list(struct ctl *c)

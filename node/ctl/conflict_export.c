@@ -131,9 +131,7 @@ static int export_all(struct ctl *c, struct export *x)
 
 static int fail_file(struct ctl *c, const char *path)
 {
-	struct err e;
-	err_set(&e, ERR_IO, "%.200s: %s", path, strerror(errno));
-	return ctl_fail(c, &e, NULL);
+	return ctl_error(c, ERR_IO, NULL, "%.200s: %s", path, strerror(errno));
 }
 
 static int export_file(struct ctl *c, struct export *x, const char *path)

@@ -51,14 +51,13 @@ find_pick(const Synod__Admin__ConflictInfo *k, const char *pick)
 
 static int refuse_pick(struct ctl *c, const Synod__Admin__ConflictInfo *k)
 {
-	struct err e;
 	char hint[64], sides[CONFLICT_SIDES_TEXT];
 	conflict_sides(k, " or ", sides);
-	err_set(&e, ERR_INVALID,
-		"'%.64s' has no version in conflict %" PRIu64 ": pick %s",
-		c->options.pick, k->id, sides);
 	snprintf(hint, sizeof hint, "synodctl conflict show %" PRIu64, k->id);
-	return ctl_fail(c, &e, hint);
+	return ctl_error(c, ERR_INVALID, hint,
+			 "'%.64s' has no version in conflict %" PRIu64
+			 ": pick %s",
+			 c->options.pick, k->id, sides);
 }
 
 /* Some version has another value in this field. */

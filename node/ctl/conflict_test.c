@@ -43,12 +43,11 @@ static void put_test(struct output *o, const Synod__Admin__ConflictTest *t)
 
 static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 {
-	struct err e;
 	if (r->n_problems > 0) {
 		config_file_problems(c, r->problems);
-		err_set(&e, ERR_INVALID, "%u problem%s; nothing was tested",
-			r->n_problems, r->n_problems == 1 ? "" : "s");
-		return ctl_fail(c, &e, NULL);
+		return ctl_error(c, ERR_INVALID, NULL,
+				 "%u problem%s; nothing was tested",
+				 r->n_problems, r->n_problems == 1 ? "" : "s");
 	}
 	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < r->n_tests; i++)

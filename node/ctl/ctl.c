@@ -38,75 +38,68 @@ int ctl_exit_of(int err_code)
 	}
 }
 
-static void fail(struct ctl *c, const char *code, const struct err *e,
-		 const char *hint)
+__attribute__((format(printf, 4, 0))) static void
+fail_with(struct ctl *c, const char *code, const char *hint, const char *fmt,
+	  va_list args)
 {
 	struct ctl_failure *f = &c->failure;
+
 	CHECK(!f->is_set);
 	f->is_set = true;
-	f->e = *e;
+	vsnprintf(f->text, sizeof f->text, fmt, args);
 	snprintf(f->code, sizeof f->code, "%s", code);
 	snprintf(f->hint, sizeof f->hint, "%s", hint ? hint : "");
 }
 
-int ctl_fail(struct ctl *c, const struct err *e, const char *hint)
-{
-	CHECK(e->code);
-	fail(c, err_name(e->code), e, hint);
-	return ctl_exit_of(e->code);
-}
-
 int ctl_error(struct ctl *c, int code, const char *hint, const char *fmt, ...)
 {
-	struct err e = {.code = code};
 	va_list args;
 
+	CHECK(code);
 	va_start(args, fmt);
-	vsnprintf(e.text, sizeof e.text, fmt, args);
+	fail_with(c, err_name(code), hint, fmt, args);
 	va_end(args);
-	return ctl_fail(c, &e, hint);
+	return ctl_exit_of(code);
 }
 
-static void usage_hint(const struct ctl *c, char *buf, size_t len)
+int ctl_fail(struct ctl *c, const struct err *e, const char *hint)
 {
-	char name[COMMAND_NAME_MAX] = "";
-	if (c->command)
-		command_name(c->command, ' ', name);
-	snprintf(buf, len, "synodctl help%s%s", name[0] ? " " : "", name);
+	return ctl_error(c, e->code, hint, "%s", e->text);
 }
 
 int ctl_usage(struct ctl *c, const char *fmt, ...)
 {
-	struct err e = {.code = ERR_INVALID};
+	char name[COMMAND_NAME_MAX] = "";
 	char hint[COMMAND_NAME_MAX + 32];
 	va_list args;
+
+	if (c->command)
+		command_name(c->command, ' ', name);
+	snprintf(hint, sizeof hint, "synodctl help%s%s", name[0] ? " " : "",
+		 name);
 	va_start(args, fmt);
-	vsnprintf(e.text, sizeof e.text, fmt, args);
+	fail_with(c, "usage", hint, fmt, args);
 	va_end(args);
-	usage_hint(c, hint, sizeof hint);
-	fail(c, "usage", &e, hint);
 	return EXIT_USAGE;
 }
 
 int ctl_usage_hint(struct ctl *c, const char *hint, const char *fmt, ...)
 {
-	struct err e = {.code = ERR_INVALID};
 	va_list args;
+
 	va_start(args, fmt);
-	vsnprintf(e.text, sizeof e.text, fmt, args);
+	fail_with(c, "usage", hint, fmt, args);
 	va_end(args);
-	fail(c, "usage", &e, hint);
 	return EXIT_USAGE;
 }
 
 int ctl_pending(struct ctl *c, const char *hint, const char *fmt, ...)
 {
-	struct err e = {.code = ERR_TIMEOUT};
 	va_list args;
+
 	va_start(args, fmt);
-	vsnprintf(e.text, sizeof e.text, fmt, args);
+	fail_with(c, "pending", hint, fmt, args);
 	va_end(args);
-	fail(c, "pending", &e, hint);
 	return EXIT_PENDING;
 }
 
@@ -128,7 +121,7 @@ static void show_failure(const struct ctl *c)
 {
 	FILE *err = c->world->err;
 	fputs("synodctl: error: ", err);
-	put_safe(c->failure.e.text, err);
+	put_safe(c->failure.text, err);
 	fprintf(err, "  [%s]\n", c->failure.code);
 	if (!c->failure.hint[0])
 		return;
@@ -228,9 +221,8 @@ static int refuse_unasked(struct ctl *c, const char *effect)
 
 static int refuse_unconfirmed(struct ctl *c)
 {
-	struct err e;
-	err_set(&e, ERR_REFUSED, "not confirmed; nothing was done");
-	return ctl_fail(c, &e, NULL);
+	return ctl_error(c, ERR_REFUSED, NULL,
+			 "not confirmed; nothing was done");
 }
 
 int ctl_confirm(struct ctl *c, const char *effect)
@@ -438,7 +430,7 @@ static int finish(struct ctl *c, int rc)
 	if (c->command)
 		command_name(c->command, '.', name);
 	const struct ctl_failure *f = &c->failure;
-	struct output_error error = {f->code, f->e.text,
+	struct output_error error = {f->code, f->text,
 				     f->hint[0] ? f->hint : NULL};
 	bool has_answer =
 		f->is_set || (c->command && c->command != &command_help &&
@@ -448,9 +440,8 @@ static int finish(struct ctl *c, int rc)
 			   f->is_set ? &error : NULL);
 	/* A full disk behind a pipe must not look like success. */
 	if ((fflush(c->world->out) || ferror(c->world->out)) && !f->is_set) {
-		struct err e;
-		err_set(&e, ERR_IO, "writing the output: %s", strerror(errno));
-		rc = ctl_fail(c, &e, NULL);
+		rc = ctl_error(c, ERR_IO, NULL, "writing the output: %s",
+			       strerror(errno));
 	}
 	if (f->is_set)
 		show_failure(c);

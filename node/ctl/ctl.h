@@ -46,7 +46,7 @@ enum { CTL_LINE_MAX = 384 };
 struct ctl_failure {
 	bool is_set;
 	char code[48]; /* as in "[not_leader]" */
-	struct err e;
+	char text[ERR_TEXT_MAX];
 	char hint[LINK_HINT_MAX];
 };
 

@@ -103,7 +103,6 @@ static int check_takers(struct ctl *c, const struct overview *o,
 			const char *node)
 {
 	struct ask a;
-	struct err e;
 	int rc = ask_status(c, &a);
 	size_t n = 0;
 	for (size_t i = 0; rc == 0 && i < a.view.n_nodes; i++) {
@@ -115,11 +114,11 @@ static int check_takers(struct ctl *c, const struct overview *o,
 	ask_clear(&a);
 	if (rc || n > 0)
 		return rc;
-	err_set(&e, ERR_REFUSED,
+	return ctl_error(
+		c, ERR_REFUSED, "synodctl node undrain NAME",
 		"no other node can take what %.64s does: they are drained, or "
 		"away",
 		node);
-	return ctl_fail(c, &e, "synodctl node undrain NAME");
 }
 
 /* Else whoever mistypes a name is told that it owns no task. */

@@ -373,12 +373,11 @@ static int run_show(struct ctl *c)
 		struct range r = range_of(c, gap, next);
 		rc = show_rows(c, &r);
 	} else if (rc == 0) {
-		struct err e;
-		err_set(&e, ERR_NOTFOUND,
+		rc = ctl_error(
+			c, ERR_NOTFOUND, "synodctl gap list",
 			"no gap of %.63s is known, as far back as events are "
 			"kept",
 			c->args[0]);
-		rc = ctl_fail(c, &e, "synodctl gap list");
 	}
 	clear_gaps(&g);
 	return rc;

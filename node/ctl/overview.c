@@ -185,13 +185,12 @@ const Synod__Admin__TaskInfo *overview_task(const struct overview *o,
 static int no_such(struct ctl *c, const char *noun, const char *name,
 		   const struct config_nearest *near)
 {
-	struct err e;
-	err_set(&e, ERR_NOTFOUND, "there is no %s '%.64s'%s%s%s", noun, name,
-		near->best ? "; did you mean '" : "",
-		near->best ? near->best : "", near->best ? "'?" : "");
-	return ctl_fail(c, &e,
-			strcmp(noun, "task") == 0 ? "synodctl sync show SYNC"
-						  : "synodctl sync list");
+	return ctl_error(c, ERR_NOTFOUND,
+			 strcmp(noun, "task") == 0 ? "synodctl sync show SYNC"
+						   : "synodctl sync list",
+			 "there is no %s '%.64s'%s%s%s", noun, name,
+			 near->best ? "; did you mean '" : "",
+			 near->best ? near->best : "", near->best ? "'?" : "");
 }
 
 int overview_no_sync(struct ctl *c, const struct overview *o, const char *name)

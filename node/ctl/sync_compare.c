@@ -65,12 +65,11 @@ static void show_progress(struct ctl *c, struct asking *a)
 
 static int interrupted(struct ctl *c, struct asking *a)
 {
-	struct err e;
 	a->body.is_over = true;
 	(void)ask(c, a);
-	err_set(&e, ERR_UNKNOWN_FATE,
+	return ctl_error(
+		c, ERR_UNKNOWN_FATE, NULL,
 		"it was interrupted: whether the sides are equal is not known");
-	return ctl_fail(c, &e, NULL);
 }
 
 /* Behind an error: is it worth to ask again? The next endpoint may reach a side
@@ -253,7 +252,6 @@ static int judge(struct ctl *c, const Synod__Admin__CompareResponse *r)
 {
 	uint64_t n_differing = 0, n_moving = 0;
 	const Synod__Admin__CompareTable *bad = NULL;
-	struct err e;
 	for (size_t i = 0; i < r->n_tables; i++) {
 		n_differing += r->tables[i]->n_differing;
 		n_moving += r->tables[i]->n_moving;
@@ -271,11 +269,10 @@ static int judge(struct ctl *c, const Synod__Admin__CompareResponse *r)
 				 : "");
 		return EXIT_DIFFERENT;
 	}
-	if (bad) {
-		err_set(&e, ERR_SCHEMA, "table %s was not compared: %s",
-			bad->name, bad->problem);
-		return ctl_fail(c, &e, "synodctl connection test NAME");
-	}
+	if (bad)
+		return ctl_error(c, ERR_SCHEMA, "synodctl connection test NAME",
+				 "table %s was not compared: %s", bad->name,
+				 bad->problem);
 	if (n_moving)
 		return ctl_pending(c, "synodctl sync lag",
 				   "%" PRIu64 " rows did not come to rest: "

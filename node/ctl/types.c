@@ -37,7 +37,6 @@ static int ask_kind(struct ctl *c, const char *name,
 		    const struct connector **out)
 {
 	struct overview o;
-	struct err e;
 
 	int rc = overview_ask(c, NULL, &o);
 	for (size_t i = 0; rc == 0 && i < o.all->n_connections; i++)
@@ -46,9 +45,9 @@ static int ask_kind(struct ctl *c, const char *name,
 	overview_clear(&o);
 	if (rc || *out)
 		return rc;
-	err_set(&e, ERR_NOTFOUND,
-		"there is no connection or kind of system '%.64s'", name);
-	return ctl_fail(c, &e, "synodctl connection list");
+	return ctl_error(c, ERR_NOTFOUND, "synodctl connection list",
+			 "there is no connection or kind of system '%.64s'",
+			 name);
 }
 
 static int run(struct ctl *c)

@@ -32,7 +32,7 @@ static void put_failure(struct ctl *c, FILE *file)
 {
 	if (!c->failure.is_set)
 		return;
-	fprintf(file, "synodctl: error: %s  [%s]\n", c->failure.e.text,
+	fprintf(file, "synodctl: error: %s  [%s]\n", c->failure.text,
 		c->failure.code);
 	if (c->failure.hint[0])
 		fprintf(file, "hint: %s\n", c->failure.hint);
