@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "connectors/native.h"
 #include "connectors/text.h"
@@ -146,18 +147,13 @@ char *admin_key(struct arena *arena, const struct catalog_table *table,
 {
 	struct value values[KEY_FIELDS_MAX];
 	char buf[CELL_TEXT_MAX], text[KEY_TEXT_MAX] = "";
-	size_t used = 0;
 	int n = change_key_values(key, values, KEY_FIELDS_MAX);
 
 	for (int i = 0; i < n; i++) {
 		const struct value v = known(table, (size_t)i, &values[i]);
-		int len = snprintf(text + used, sizeof(text) - used, "%s%s=%s",
-				   i ? " " : "",
-				   admin_field(arena, table, (size_t)i),
-				   admin_value(&v, buf, sizeof(buf)));
-		if (len < 0 || (size_t)len >= sizeof(text) - used)
-			break;
-		used += (size_t)len;
+		phrase_add(text, sizeof(text), "%s%s=%s", i ? " " : "",
+			   admin_field(arena, table, (size_t)i),
+			   admin_value(&v, buf, sizeof(buf)));
 	}
 	return arena_strdup(arena, text);
 }

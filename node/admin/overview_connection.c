@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "node/admin/overview.h"
 
@@ -14,7 +15,6 @@ static char *address_text(struct overview *o,
 	static const char *const shown[] = {"path", "host",     "port",
 					    "user", "database", "dbname"};
 	char buf[512] = "";
-	size_t used = 0;
 
 	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
 		for (size_t j = 0; j < c->n_options; j++) {
@@ -22,12 +22,9 @@ static char *address_text(struct overview *o,
 			if (strcmp(option->name, shown[i]) != 0 ||
 			    strncmp(option->value, "secret://", 9) == 0)
 				continue;
-			int n = snprintf(buf + used, sizeof(buf) - used,
-					 "%s%s=%s", used ? " " : "",
-					 option->name, option->value);
-			if (n < 0 || (size_t)n >= sizeof(buf) - used)
-				return arena_strdup(o->arena, buf);
-			used += (size_t)n;
+			phrase_add(buf, sizeof(buf), "%s%s=%s",
+				   buf[0] ? " " : "", option->name,
+				   option->value);
 		}
 	}
 	return arena_strdup(o->arena, buf);

@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/admin/overview.h"
@@ -41,7 +42,6 @@ static size_t count_sites(const struct catalog *catalog,
 static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
 {
 	char buf[1024] = "";
-	size_t used = 0;
 
 	for (size_t i = 0; i < sync->n_connection_ids; i++) {
 		const Synod__Definition__Connection *c = catalog_connection(
@@ -50,18 +50,14 @@ static char *sides_text(struct overview *o, const Synod__Definition__Sync *sync)
 				    : i == 1         ? " -> "
 						     : ", ";
 		size_t n_sites = count_sites(o->view->catalog, sync, i);
-		int n = c && n_sites > 1
-				? snprintf(buf + used, sizeof(buf) - used,
-					   "%s%s (%zu %s)", i ? arrow : "",
-					   c->list, n_sites, c->type)
-				: snprintf(buf + used, sizeof(buf) - used,
-					   "%s%s (%s)", i ? arrow : "",
-					   c ? c->name : "?",
-					   c ? c->type : "?");
+		if (c && n_sites > 1)
+			phrase_add(buf, sizeof(buf), "%s%s (%zu %s)",
+				   i ? arrow : "", c->list, n_sites, c->type);
+		else
+			phrase_add(buf, sizeof(buf), "%s%s (%s)",
+				   i ? arrow : "", c ? c->name : "?",
+				   c ? c->type : "?");
 		i += n_sites > 1 ? n_sites - 1 : 0;
-		if (n < 0 || (size_t)n >= sizeof(buf) - used)
-			break;
-		used += (size_t)n;
 	}
 	return arena_strdup(o->arena, buf);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
 
@@ -53,7 +54,7 @@ static int show(struct ctl *c, const struct config_wanted *w,
 			 "repair what the lines with ! say, or ask "
 			 "another node: --endpoint URL",
 			 "%u check%s failed; %s", r->n_failed,
-			 r->n_failed == 1 ? "" : "s",
+			 phrase_s(r->n_failed),
 			 w->creates ? "the definition stays as it was"
 				    : "nothing was done");
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/phrase.h"
 #include "node/config/problem.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
@@ -87,7 +88,7 @@ static int make_absolute(struct ctl *c, struct config_file *f,
 		free(absolute);
 		return 0;
 	}
-	ctl_note(c, "%zu relative path%s: taken from %s", n, n == 1 ? "" : "s",
+	ctl_note(c, "%zu relative path%s: taken from %s", n, phrase_s(n),
 		 folder);
 	free(f->text);
 	f->text = absolute;
@@ -134,7 +135,7 @@ static int show_problems(struct ctl *c, struct config_problems *problems)
 		 config_problem_name(problems->items[0].code));
 	return ctl_error(c, ERR_INVALID, hint,
 			 "%.200s: %zu problem%s; nothing was done",
-			 problems->path, n, n == 1 ? "" : "s");
+			 problems->path, n, phrase_s(n));
 }
 
 static int check(struct ctl *c, struct config_file *f, const char *path)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/phrase.h"
 #include "node/define/define.h"
 
 enum {
@@ -63,7 +64,7 @@ int config_plan_refused(struct ctl *c, const struct config_wanted *w,
 	put_problems(c, r);
 	return ctl_error(c, ERR_INVALID, NULL, "%.200s: %u problem%s; %s",
 			 w->file.name ? w->file.name : "the text",
-			 r->n_problems, r->n_problems == 1 ? "" : "s",
+			 r->n_problems, phrase_s(r->n_problems),
 			 w->creates ? "the definition stays as it was"
 				    : "nothing was done");
 }
@@ -281,7 +282,7 @@ static void put_group(struct ctl *c, const struct config_wanted *w,
 	FILE *out = open_memstream(&text, &len);
 
 	CHECK(out);
-	fprintf(out, "%zu table%s: ", g->n_tables, g->n_tables == 1 ? "" : "s");
+	fprintf(out, "%zu table%s: ", g->n_tables, phrase_s(g->n_tables));
 	put_text(g, out);
 	fputs(" (", out);
 	put_names(g, out);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/pages.h"
 
@@ -162,7 +163,7 @@ static int run(struct ctl *c)
 			output_finish(&c->output);
 	}
 	if (rc == 0)
-		ctl_note(c, "%" PRIu64 " conflict%s", x.n, x.n == 1 ? "" : "s");
+		ctl_note(c, "%" PRIu64 " conflict%s", x.n, phrase_s(x.n));
 	return rc;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "node/ctl/conflict_advice.h"
@@ -22,26 +23,16 @@ static const struct column version_columns[] = {
 	{"won", "WON", COLUMN_BOOL, 0},
 };
 
-/* "berlin 812", a line each. */
-static void put_vector(const Synod__Admin__Version *v, char *buf, size_t cap)
-{
-	size_t used = 0;
-	buf[0] = '\0';
-	for (size_t i = 0; i < v->n_vector; i++) {
-		int n = snprintf(buf + used, cap - used, "%s%s %" PRIu64,
-				 i > 0 ? "\n" : "", v->vector[i]->key,
-				 v->vector[i]->value);
-		if (n < 0 || (size_t)n >= cap - used)
-			return;
-		used += (size_t)n;
-	}
-}
-
 static void put_version(struct output *o, const char *name,
 			const Synod__Admin__Version *v, const char *winner)
 {
-	char vector[VECTOR_TEXT_MAX];
-	put_vector(v, vector, sizeof vector);
+	char vector[VECTOR_TEXT_MAX] = "";
+
+	/* "berlin 812", a line each. */
+	for (size_t i = 0; i < v->n_vector; i++)
+		phrase_add(vector, sizeof vector, "%s%s %" PRIu64,
+			   i > 0 ? "\n" : "", v->vector[i]->key,
+			   v->vector[i]->value);
 	struct cell cells[] = {
 		cell_text(name),
 		cell_text(v->connection),

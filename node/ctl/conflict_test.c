@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"
 
@@ -47,7 +48,7 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 		config_file_problems(c, r->problems);
 		return ctl_error(c, ERR_INVALID, NULL,
 				 "%u problem%s; nothing was tested",
-				 r->n_problems, r->n_problems == 1 ? "" : "s");
+				 r->n_problems, phrase_s(r->n_problems));
 	}
 	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < r->n_tests; i++)

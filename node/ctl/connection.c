@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/ask_connection.h"
 #include "node/ctl/command.h"
 
@@ -18,28 +19,14 @@ static const struct column list_columns[] = {
 	{"unreachable_from", "UNREACHABLE FROM", COLUMN_TEXT, 0},
 };
 
-/* "a, b"; NULL: there is none. The caller frees it. */
-static char *join(char *const *names, size_t n)
-{
-	char *text = NULL;
-	size_t len = 0;
-	if (n == 0)
-		return NULL;
-	FILE *out = open_memstream(&text, &len);
-	for (size_t i = 0; out && i < n; i++)
-		fprintf(out, "%s%s", i > 0 ? ", " : "", names[i]);
-	if (out)
-		fclose(out);
-	return text;
-}
-
 static void put_connection(struct ctl *c, const Synod__Admin__ConnectionInfo *k)
 {
-	char *syncs = join(k->syncs, k->n_syncs);
-	char *nodes = join(k->unreachable_from, k->n_unreachable_from);
+	char *syncs = phrase_join(k->syncs, k->n_syncs, ", ");
+	char *nodes =
+		phrase_join(k->unreachable_from, k->n_unreachable_from, ", ");
 	struct cell cells[] = {cell_text(k->name), cell_text(k->type),
-			       cell_text(k->address), cell_text(syncs),
-			       cell_text(nodes)};
+			       cell_text(k->address), cell_filled(syncs),
+			       cell_filled(nodes)};
 	output_row(&c->output, cells);
 	free(syncs);
 	free(nodes);

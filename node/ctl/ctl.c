@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 
 /* -- what went wrong ------------------------------------------------------- */
@@ -451,17 +452,13 @@ static int finish(struct ctl *c, int rc)
 /* The words as typed, quoted where a shell would take them apart. */
 static void keep_line(struct ctl *c, int argc, char **argv)
 {
-	size_t used = 0;
 	for (int i = 1; i < argc; i++) {
 		bool is_plain =
 			argv[i][0] && !strpbrk(argv[i], " \t\n'\"\\$`"
 							"*?[]#~&|;<>()");
-		int n = snprintf(c->line + used, sizeof c->line - used,
-				 is_plain ? "%s%s" : "%s'%s'", i > 1 ? " " : "",
-				 argv[i]);
-		if (n < 0 || (size_t)n >= sizeof c->line - used)
-			return;
-		used += (size_t)n;
+		phrase_add(c->line, sizeof c->line,
+			   is_plain ? "%s%s" : "%s'%s'", i > 1 ? " " : "",
+			   argv[i]);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
@@ -118,7 +119,7 @@ static void check_node(struct doctor *d, const struct view_node *n)
 	output_put_bytes(s->log_limit_bytes, limit);
 	put_found(d, check, "%s, log %s of %s, %" PRIu64 " peer%s", n->state,
 		  used, limit, s->peers_connected,
-		  s->peers_connected == 1 ? "" : "s");
+		  phrase_s(s->peers_connected));
 }
 
 static void check_versions(struct doctor *d)
@@ -234,7 +235,7 @@ static void judge_connection(struct doctor *d,
 	}
 	if (!failed) {
 		put_found(d, check, "%s, tried from %zu node%s", k->type,
-			  n_good, n_good == 1 ? "" : "s");
+			  n_good, phrase_s(n_good));
 		return;
 	}
 	if (connectors_is_on_one_host(k->type) && is_at_work(d, k->name)) {
@@ -246,7 +247,7 @@ static void judge_connection(struct doctor *d,
 	if (n_good > 0)
 		snprintf(text, sizeof text,
 			 "%zu node%s can use it, not %.80s: %.250s", n_good,
-			 n_good == 1 ? "" : "s", d->c->link.ends[at].url,
+			 phrase_s(n_good), d->c->link.ends[at].url,
 			 failed->e.text);
 	else
 		snprintf(text, sizeof text, "no node can use it: %.250s",
@@ -277,11 +278,10 @@ static void check_setup(struct doctor *d, const Synod__Admin__ConnectionInfo *k,
 	}
 	if (!first)
 		return;
-	int len = snprintf(text, sizeof text, "%.80s%s%.250s", first->table,
-			   first->table[0] ? ": " : "", first->text);
-	if (n > 1 && len > 0 && (size_t)len < sizeof text)
-		snprintf(text + len, sizeof text - (size_t)len,
-			 "; and %zu more", n - 1);
+	snprintf(text, sizeof text, "%.80s%s%.250s", first->table,
+		 first->table[0] ? ": " : "", first->text);
+	if (n > 1)
+		phrase_add(text, sizeof text, "; and %zu more", n - 1);
 	snprintf(check, sizeof check, "setup %s", k->name);
 	snprintf(next, sizeof next, "synodctl connection setup %.63s --sql",
 		 k->name);
@@ -326,8 +326,7 @@ static void check_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
 	char check[HEALTH_SUBJECT_MAX];
 	snprintf(check, sizeof check, "sync %s", s->name);
 	put_found(d, check, "%s, %zu task%s, %zu table%s", s->state, s->n_tasks,
-		  s->n_tasks == 1 ? "" : "s", s->n_tables,
-		  s->n_tables == 1 ? "" : "s");
+		  phrase_s(s->n_tasks), s->n_tables, phrase_s(s->n_tables));
 }
 
 static void check_work(struct doctor *d)
@@ -345,8 +344,8 @@ static void check_work(struct doctor *d)
 		snprintf(text, sizeof text,
 			 "revision %u by %.63s: %zu connection%s, %zu sync%s",
 			 all->revision, all->revision_author,
-			 all->n_connections, all->n_connections == 1 ? "" : "s",
-			 all->n_syncs, all->n_syncs == 1 ? "" : "s");
+			 all->n_connections, phrase_s(all->n_connections),
+			 all->n_syncs, phrase_s(all->n_syncs));
 	put(d, "config", HEALTH_OK, text, NULL);
 	for (size_t i = 0; i < all->n_connections; i++)
 		check_connection(d, all->connections[i]);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/config/nearest.h"
 #include "node/ctl/act.h"
 #include "node/ctl/ask.h"
@@ -11,27 +12,14 @@
 
 /* -- drain ----------------------------------------------------------------- */
 
-/* "a/capture, stock/b/apply" or so many of them. */
-static void name_tasks(const struct moves *m, char *buf, size_t cap)
-{
-	size_t used = 0;
-	buf[0] = '\0';
-	for (size_t i = 0; i < m->n; i++) {
-		int n = snprintf(buf + used, cap - used, "%s%s",
-				 i > 0 ? ", " : "", m->list[i].name);
-		if (n < 0 || (size_t)n >= cap - used) {
-			snprintf(buf, cap, "synodctl node list");
-			return;
-		}
-		used += (size_t)n;
-	}
-}
-
 static int confirm(struct ctl *c, const struct moves *m, const char *node)
 {
-	char tasks[160];
+	char tasks[160] = "";
+	bool is_whole = true;
 	char effect[320];
-	name_tasks(m, tasks, sizeof tasks);
+	for (size_t i = 0; i < m->n; i++)
+		is_whole &= phrase_add(tasks, sizeof tasks, "%s%s",
+				       i > 0 ? ", " : "", m->list[i].name);
 	if (m->n == 0)
 		snprintf(effect, sizeof effect,
 			 "%.64s owns no task and will get none.", node);
@@ -39,7 +27,8 @@ static int confirm(struct ctl *c, const struct moves *m, const char *node)
 		snprintf(effect, sizeof effect,
 			 "%.64s owns %zu task%s (%s). They move to other "
 			 "nodes, each pauses for a moment; nothing is lost.",
-			 node, m->n, m->n == 1 ? "" : "s", tasks);
+			 node, m->n, phrase_s(m->n),
+			 is_whole ? tasks : "synodctl node list");
 	return ctl_confirm(c, effect);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "proto/limits.h"
 
 enum {
@@ -120,19 +121,12 @@ static void judge_shunned(struct health *h, const Synod__Admin__NodeStatus *s)
 /* "n1, n3": the voters nobody reaches. */
 static void list_lost(const struct view *v, char *buf, size_t len)
 {
-	size_t used = 0;
 	buf[0] = '\0';
-	for (size_t i = 0; i < v->n_nodes; i++) {
-		if (view_is_reachable(&v->nodes[i]) ||
-		    !view_is_member(&v->nodes[i]))
-			continue;
-		int n = snprintf(buf + used, len - used, "%s%s",
-				 used > 0 ? ", " : "",
-				 v->nodes[i].status->name);
-		if (n < 0 || (size_t)n >= len - used)
-			return;
-		used += (size_t)n;
-	}
+	for (size_t i = 0; i < v->n_nodes; i++)
+		if (!view_is_reachable(&v->nodes[i]) &&
+		    view_is_member(&v->nodes[i]))
+			phrase_add(buf, len, "%s%s", buf[0] ? ", " : "",
+				   v->nodes[i].status->name);
 }
 
 /* Both are harmless while everybody is reached: a cluster on one host, a

@@ -1,25 +1,13 @@
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/health.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/work.h"
 #include "node/define/define.h"
-
-/* "n1, n3" */
-static void list_names(char *const *names, size_t n, char *buf, size_t cap)
-{
-	size_t used = 0;
-	buf[0] = '\0';
-	for (size_t i = 0; i < n; i++) {
-		int len = snprintf(buf + used, cap - used, "%s%s",
-				   i > 0 ? ", " : "", names[i]);
-		if (len < 0 || (size_t)len >= cap - used)
-			return;
-		used += (size_t)len;
-	}
-}
 
 /* -- connections ----------------------------------------------------------- */
 
@@ -52,7 +40,6 @@ static const char *cause_of(const struct overview *o, const char *connection)
 static void judge_connection(struct health *h, const struct overview *o,
 			     const Synod__Admin__ConnectionInfo *k)
 {
-	char nodes[HEALTH_TEXT_MAX / 2];
 	char next[HEALTH_TEXT_MAX];
 	if (k->n_unreachable_from == 0)
 		return;
@@ -60,13 +47,14 @@ static void judge_connection(struct health *h, const struct overview *o,
 	/* A file is on one host, and its tasks go there. */
 	if (connectors_is_on_one_host(k->type) && !cause[0])
 		return;
-	list_names(k->unreachable_from, k->n_unreachable_from, nodes,
-		   sizeof nodes);
+	char *nodes =
+		phrase_join(k->unreachable_from, k->n_unreachable_from, ", ");
 	snprintf(next, sizeof next, "synodctl connection test %.63s", k->name);
 	health_about(h, "connection %s", k->name);
 	health_add(h, HEALTH_WARN, next,
 		   "%.63s is not reached from %.100s%s%.140s", k->name, nodes,
 		   cause[0] ? ": " : "", cause);
+	free(nodes);
 }
 
 /* -- tasks ----------------------------------------------------------------- */
@@ -217,7 +205,7 @@ static void note_lossy(struct health *h, const Synod__Admin__SyncInfo *s)
 	health_add(h, HEALTH_OK, next,
 		   "%.63s: lossy: allow lets values of %" PRIu32
 		   " field%s be rounded, padded or cut",
-		   s->name, n, n == 1 ? "" : "s");
+		   s->name, n, phrase_s(n));
 }
 
 /* Likewise: they come by themselves. */
@@ -262,8 +250,8 @@ static void note_left_out(struct health *h, const Synod__Admin__SyncInfo *s)
 	health_add(h, HEALTH_OK,
 		   "synodctl config export | synodctl config plan -f -",
 		   "%.63s leaves %zu table%s out: %.300s%s", s->name,
-		   s->n_left_out, s->n_left_out == 1 ? "" : "s",
-		   s->left_out[at], s->n_left_out > 1 ? "; ..." : "");
+		   s->n_left_out, phrase_s(s->n_left_out), s->left_out[at],
+		   s->n_left_out > 1 ? "; ..." : "");
 }
 
 static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
@@ -278,14 +266,14 @@ static void judge_letters(struct health *h, const Synod__Admin__SyncInfo *s)
 			   "%.63s: %" PRIu64
 			   " change%s in the dead letter queue: the target "
 			   "refused %s",
-			   s->name, n_refused, n_refused == 1 ? "" : "s",
+			   s->name, n_refused, phrase_s(n_refused),
 			   n_refused == 1 ? "it" : "them");
 	if (s->unread > 0)
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s: %" PRIu64
 			   " row%s cannot be read at the source; everything "
 			   "else flows",
-			   s->name, s->unread, s->unread == 1 ? "" : "s");
+			   s->name, s->unread, phrase_s(s->unread));
 }
 
 static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
@@ -339,6 +327,6 @@ void health_judge_work(struct health *h, const struct overview *o)
 		health_about(h, "node %s", name);
 		health_add(h, HEALTH_OK, next,
 			   "%.63s is drained and has %zu task%s", name, n,
-			   n == 1 ? "" : "s");
+			   phrase_s(n));
 	}
 }

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/phrase.h"
 #include "base/thread.h"
 #include "proto/codec.h"
 
@@ -364,10 +365,9 @@ int link_call_any(struct link *l, const ProtobufCMessage *body, int timeout_ms,
 	char others[sizeof out->e.text / 2] = "";
 	int rc = 0;
 	for (size_t i = 0; i < l->n_ends; i++) {
-		size_t len = strlen(others);
 		if (i > 0)
-			snprintf(others + len, sizeof others - len, "; %.200s",
-				 out->e.text);
+			phrase_add(others, sizeof others, "; %.200s",
+				   out->e.text);
 		l->current = (first + i) % l->n_ends;
 		if (i > 0)
 			link_answer_clear(out);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/phrase.h"
 #include "node/config/nearest.h"
 #include "node/config/value.h"
 #include "node/ctl/link.h"
@@ -82,12 +83,10 @@ static void scan_add(struct scan *s, const struct ctl_flag *table)
 		s->n++;
 		if (!f->letter)
 			continue;
-		size_t used = strlen(s->letters);
-		snprintf(s->letters + used, sizeof s->letters - used, "%c%s",
-			 f->letter,
-			 has_arg == no_argument         ? ""
-			 : has_arg == optional_argument ? "::"
-							: ":");
+		phrase_add(s->letters, sizeof s->letters, "%c%s", f->letter,
+			   has_arg == no_argument         ? ""
+			   : has_arg == optional_argument ? "::"
+							  : ":");
 	}
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/ask.h"
 #include "node/ctl/command.h"
 #include "node/ctl/health.h"
@@ -46,7 +47,7 @@ static void put_head(struct ctl *c, const struct screen *s)
 	size_t n = health_count(&s->health);
 	fprintf(out, "cluster  %s   %zu node%s   ",
 		v->cluster[0] ? v->cluster : "-", v->n_nodes,
-		v->n_nodes == 1 ? "" : "s");
+		phrase_s(v->n_nodes));
 	if (v->leader)
 		fprintf(out, "leader %s (term %" PRIu64 ")",
 			v->leader->status->name, v->term);
@@ -57,7 +58,7 @@ static void put_head(struct ctl *c, const struct screen *s)
 	fprintf(out, "\nhealth   %s%s%s", color_of(o, s->health.level),
 		health_name(s->health.level), o->has_color ? "\x1b[0m" : "");
 	if (n > 0)
-		fprintf(out, "   %zu problem%s", n, n == 1 ? "" : "s");
+		fprintf(out, "   %zu problem%s", n, phrase_s(n));
 	fputs("\n\n", out);
 }
 

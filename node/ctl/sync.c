@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/watch.h"
@@ -97,10 +98,9 @@ static void put_head(FILE *out, const Synod__Admin__SyncInfo *s)
 			"policy   %s   %llu conflict%s, %llu open   %llu dead "
 			"letter%s\n",
 			s->policy, (unsigned long long)s->conflicts,
-			s->conflicts == 1 ? "" : "s",
+			phrase_s(s->conflicts),
 			(unsigned long long)s->conflicts_open,
-			(unsigned long long)s->letters,
-			s->letters == 1 ? "" : "s");
+			(unsigned long long)s->letters, phrase_s(s->letters));
 	else
 		fprintf(out, "letters  %llu\n", (unsigned long long)s->letters);
 	put_progress(out, s);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/phrase.h"
 #include "node/ctl/command.h"
 #include "node/ctl/overview.h"
 #include "node/ctl/stop.h"
@@ -128,18 +129,6 @@ static const struct column columns[] = {
 	{"reason", "WHY", COLUMN_TEXT, COLUMN_IS_SPARSE | COLUMN_IS_LONG},
 };
 
-/* Lines of a COLUMN_LIST; free it. */
-static char *join(char *const *list, size_t n)
-{
-	struct value_buf buf = {0};
-	for (size_t i = 0; i < n; i++) {
-		value_buf_put(&buf, "\n", i > 0);
-		value_buf_put(&buf, list[i], strlen(list[i]));
-	}
-	value_buf_put(&buf, "", 1);
-	return (char *)buf.data;
-}
-
 /* How the table is by now, as `sync show` has it; NULL: nobody told. */
 static const Synod__Admin__TableInfo *
 info_of(const struct overview *o, const char *sync, const char *table)
@@ -197,7 +186,7 @@ static void put_row(struct output *o, const Synod__Admin__CompareRow *row,
 		    const char *reason)
 {
 	if (row->n_lacking) {
-		char *lacking = join(row->lacking, row->n_lacking);
+		char *lacking = phrase_join(row->lacking, row->n_lacking, "\n");
 		struct cell cells[] = {
 			cell_text(row->table), cell_text(row->key),
 			cell_text(lacking),    cell_none(),
@@ -208,7 +197,7 @@ static void put_row(struct output *o, const Synod__Admin__CompareRow *row,
 	}
 	for (size_t i = 0; i < row->n_fields; i++) {
 		const Synod__Admin__CompareField *f = row->fields[i];
-		char *values = join(f->values, f->n_values);
+		char *values = phrase_join(f->values, f->n_values, "\n");
 		struct cell cells[] = {
 			cell_text(row->table), cell_text(row->key),
 			cell_none(),           cell_text(f->name),

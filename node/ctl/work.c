@@ -1,36 +1,14 @@
 #include "node/ctl/work.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-
-char *work_lines(char *const *texts, size_t n)
-{
-	char *lines = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&lines, &len);
-	CHECK(out);
-	for (size_t i = 0; i < n; i++)
-		fprintf(out, "%s%s", i > 0 ? "\n" : "", texts[i]);
-	fclose(out);
-	return lines;
-}
+#include "base/phrase.h"
 
 /* -- progress -------------------------------------------------------------- */
-
-__attribute__((format(printf, 2, 3))) static void add(char *buf,
-						      const char *fmt, ...)
-{
-	size_t used = strlen(buf);
-	va_list args;
-	va_start(args, fmt);
-	vsnprintf(buf + used, WORK_PROGRESS_MAX - used, fmt, args);
-	va_end(args);
-}
 
 void work_put_progress(const Synod__Admin__TableProgress *p, char *buf)
 {
@@ -38,23 +16,25 @@ void work_put_progress(const Synod__Admin__TableProgress *p, char *buf)
 	char text[OUTPUT_TEXT_MAX];
 	buf[0] = '\0';
 	if (p->n_estimate == 0 && p->n_done == 0)
-		add(buf, "waits");
+		phrase_add(buf, WORK_PROGRESS_MAX, "waits");
 	else if (p->n_estimate >= p->n_done)
-		add(buf, "about %" PRIu64 " of %" PRIu64 " rows", p->n_done,
-		    p->n_estimate);
+		phrase_add(buf, WORK_PROGRESS_MAX,
+			   "about %" PRIu64 " of %" PRIu64 " rows", p->n_done,
+			   p->n_estimate);
 	else /* the estimate was too low */
-		add(buf, "%" PRIu64 " rows", p->n_done);
+		phrase_add(buf, WORK_PROGRESS_MAX, "%" PRIu64 " rows",
+			   p->n_done);
 	if (p->per_second > 0) {
 		output_put_shown(&rate, cell_rate(p->per_second).number, text);
-		add(buf, ", %s/s", text);
+		phrase_add(buf, WORK_PROGRESS_MAX, ", %s/s", text);
 	}
 	if (p->left_us > 0) {
 		output_put_duration(p->left_us, text);
-		add(buf, ", %s left", text);
+		phrase_add(buf, WORK_PROGRESS_MAX, ", %s left", text);
 	}
 	if (strcmp(p->state, "loading") != 0 && p->n_done > 0)
-		add(buf, ", %" PRIu64 " differ%s", p->n_differing,
-		    p->n_differing == 1 ? "s" : "");
+		phrase_add(buf, WORK_PROGRESS_MAX, ", %" PRIu64 " differ%s",
+			   p->n_differing, p->n_differing == 1 ? "s" : "");
 }
 
 static char loading[] = "loading", healing[] = "healing";
@@ -269,8 +249,8 @@ static Synod__Admin__TableProgress sum_of(const Synod__Admin__TableInfo *table)
 
 void work_table_row(struct output *o, const Synod__Admin__TableInfo *table)
 {
-	char *sides = work_lines(table->sides, table->n_sides);
-	char *fields = work_lines(table->fields, table->n_fields);
+	char *sides = phrase_join(table->sides, table->n_sides, "\n");
+	char *fields = phrase_join(table->fields, table->n_fields, "\n");
 	char *progress = progress_lines(table);
 	const Synod__Admin__TableProgress sum = sum_of(table);
 	bool has_any = table->n_progress > 0;

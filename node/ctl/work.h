@@ -28,7 +28,4 @@ bool work_loading(const Synod__Admin__TaskInfo *t,
 bool work_healing(const Synod__Admin__TaskInfo *t,
 		  Synod__Admin__TableProgress *out);
 
-/* A list of texts as a cell of COLUMN_LIST; the caller frees it. */
-char *work_lines(char *const *texts, size_t n);
-
 #endif

@@ -1,0 +1,30 @@
+#include "base/phrase.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/bytes.h"
+
+bool phrase_add(char *buf, size_t cap, const char *fmt, ...)
+{
+	size_t used = strlen(buf);
+	va_list args;
+
+	va_start(args, fmt);
+	int n = vsnprintf(buf + used, cap - used, fmt, args);
+	va_end(args);
+	return n >= 0 && (size_t)n < cap - used;
+}
+
+char *phrase_join(char *const *texts, size_t n, const char *between)
+{
+	size_t cap = 1;
+
+	for (size_t i = 0; i < n; i++)
+		cap += strlen(between) + strlen(texts[i]);
+	char *text = mem_zero(cap, 1), *end = text;
+	for (size_t i = 0; i < n; i++)
+		end = stpcpy(stpcpy(end, i > 0 ? between : ""), texts[i]);
+	return text;
+}
