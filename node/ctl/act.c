@@ -53,3 +53,15 @@ int act_ids(struct ctl *c, char letter, uint64_t *ids)
 	}
 	return 0;
 }
+
+int act_revision(struct ctl *c, uint32_t *revision)
+{
+	const char *text = c->args[0];
+	char *end = NULL;
+	unsigned long n = strtoul(text, &end, 10);
+
+	if (*text < '0' || *text > '9' || *end || n == 0 || n > UINT32_MAX)
+		return ctl_usage(c, "'%.32s' is no number of a revision", text);
+	*revision = (uint32_t)n;
+	return 0;
+}

@@ -202,10 +202,9 @@ static int conclude(struct append *a)
 	struct ctl *c = a->ctl;
 	struct output *o = &c->output;
 	uint64_t n_bad = a->n_refused + a->n_unknown;
-	output_summary(o, "committed",
-		       json_integer((json_int_t)(a->n_values - n_bad)));
-	output_summary(o, "refused", json_integer((json_int_t)a->n_refused));
-	output_summary(o, "unknown", json_integer((json_int_t)a->n_unknown));
+	output_summary_number(o, "committed", a->n_values - n_bad);
+	output_summary_number(o, "refused", a->n_refused);
+	output_summary_number(o, "unknown", a->n_unknown);
 	if (!a->first.code)
 		return EXIT_DONE;
 	if (n_bad == 0) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/config/combine.h"
+#include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_file.h"
 #include "node/ctl/overview.h"
@@ -60,16 +61,6 @@ const struct ctl_command command_config_validate = {
 
 /* -- history, export ------------------------------------------------------- */
 
-static bool read_number(const char *text, uint32_t *number)
-{
-	char *end = NULL;
-	unsigned long n = strtoul(text, &end, 10);
-	if (*text < '0' || *text > '9' || *end || n == 0 || n > UINT32_MAX)
-		return false;
-	*number = (uint32_t)n;
-	return true;
-}
-
 static int ask_revisions(struct ctl *c,
 			 const Synod__Admin__RevisionsRequest *body)
 {
@@ -95,15 +86,11 @@ static const struct column history_columns[] = {
 static void put_revision(struct ctl *c, const Synod__Admin__RevisionInfo *r)
 {
 	struct cell cells[] = {
-		cell_number(r->revision),
-		cell_number((uint64_t)r->time_us),
-		cell_text(r->author),
-		cell_number(r->n_connections),
-		cell_number(r->n_syncs),
-		cell_text(r->change),
-		r->message[0] ? cell_text(r->message) : cell_none(),
-		cell_number(r->index),
-		r->text[0] ? cell_text(r->text) : cell_none(),
+		cell_number(r->revision), cell_number((uint64_t)r->time_us),
+		cell_text(r->author),     cell_number(r->n_connections),
+		cell_number(r->n_syncs),  cell_text(r->change),
+		cell_filled(r->message),  cell_number(r->index),
+		cell_filled(r->text),
 	};
 	output_row(&c->output, cells);
 }
@@ -195,7 +182,7 @@ static int show_merged(struct ctl *c, uint32_t revision,
 		return ctl_error(c, ERR_NOMEM, NULL, "no memory for the text");
 	config_combine_print(m, out);
 	fclose(out);
-	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
+	if (output_takes_text(&c->output)) {
 		fputs(text, c->world->out);
 		output_finish(&c->output);
 	} else {
@@ -245,9 +232,8 @@ static int run_export(struct ctl *c)
 		SYNOD__ADMIN__REVISIONS_REQUEST__INIT;
 	if (c->options.is_all)
 		return run_export_all(c);
-	if (c->n_args > 0 && !read_number(c->args[0], &body.revision))
-		return ctl_usage(c, "'%.32s' is no number of a revision",
-				 c->args[0]);
+	if (c->n_args > 0 && act_revision(c, &body.revision))
+		return EXIT_USAGE;
 	body.count = 1;
 	body.with_text = true;
 	int rc = ask_revisions(c, &body);
@@ -261,7 +247,7 @@ static int run_export(struct ctl *c)
 				 body.revision ? "there is no such revision, "
 						 "or it is no longer kept"
 					       : "nothing was ever declared");
-	if (output_is_table(&c->output) || c->output.format == OUTPUT_TSV) {
+	if (output_takes_text(&c->output)) {
 		fputs(r->revisions[0]->text, c->world->out);
 		output_finish(&c->output);
 	} else {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/phrase.h"
+#include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
 
@@ -23,20 +24,15 @@ static bool has_changes(const Synod__Admin__DefineResponse *r)
 
 static void summarise(struct ctl *c, const Synod__Admin__DefineResponse *r)
 {
-	json_int_t n = 0;
-	output_summary(&c->output, "base_revision",
-		       json_integer(r->base_revision));
+	output_summary_number(&c->output, "base_revision", r->base_revision);
 	output_summary(&c->output, "revision",
 		       r->revision ? json_integer(r->revision) : json_null());
-	output_summary(&c->output, "index", json_integer((json_int_t)r->index));
+	output_summary_number(&c->output, "index", r->index);
 	output_summary(&c->output, "plan", json_string(r->plan_hash));
-	n = (json_int_t)count(r, "+");
-	output_summary(&c->output, "to_add", json_integer(n));
-	n = (json_int_t)count(r, "~");
-	output_summary(&c->output, "to_change", json_integer(n));
-	n = (json_int_t)count(r, "-");
-	output_summary(&c->output, "to_delete", json_integer(n));
-	output_summary(&c->output, "checks_failed", json_integer(r->n_failed));
+	output_summary_number(&c->output, "to_add", count(r, "+"));
+	output_summary_number(&c->output, "to_change", count(r, "~"));
+	output_summary_number(&c->output, "to_delete", count(r, "-"));
+	output_summary_number(&c->output, "checks_failed", r->n_failed);
 }
 
 /* The rows and the figures. 0, or the exit code when it cannot be done. */
@@ -275,14 +271,9 @@ const struct ctl_command command_config_apply = {
 static int run_rollback(struct ctl *c)
 {
 	struct config_wanted w = {0};
-	char *end = NULL;
-	unsigned long number = strtoul(c->args[0], &end, 10);
-	if (*c->args[0] < '0' || *c->args[0] > '9' || *end || number == 0 ||
-	    number > UINT32_MAX)
-		return ctl_usage(c, "'%.32s' is no number of a revision",
-				 c->args[0]);
-	w.rollback_to = (uint32_t)number;
-	return apply(c, &w);
+	int rc = act_revision(c, &w.rollback_to);
+
+	return rc ? rc : apply(c, &w);
 }
 
 static const struct ctl_flag rollback_flags[] = {

@@ -126,17 +126,11 @@ static bool is_alike(const Synod__Admin__DefineChange *a,
 	       strcmp(finding_of(a), finding_of(b)) == 0;
 }
 
-/* Programs get an item for each table and each site. */
-static bool is_each(const struct ctl *c)
-{
-	return c->output.format == OUTPUT_JSON ||
-	       c->output.format == OUTPUT_JSONL;
-}
-
 static void put_one(struct ctl *c, const Synod__Admin__DefineChange *d,
 		    const char *text, const char *repair)
 {
-	bool is_of_all = d->likewise[0] && !is_each(c);
+	/* Programs get an item for each table and each site. */
+	bool is_of_all = d->likewise[0] && !output_is_json(&c->output);
 	struct cell cells[] = {cell_text(d->mark),
 			       cell_text(is_of_all ? d->likewise : d->what),
 			       cell_text(d->class_name),
@@ -408,7 +402,7 @@ void config_plan_show(struct ctl *c, const struct config_wanted *w,
 
 	output_begin(&c->output, is_plain ? plain_columns : columns,
 		     is_plain ? N_OF(plain_columns) : N_OF(columns));
-	if (is_each(c))
+	if (output_is_json(&c->output))
 		for (size_t i = 0; i < r->n_changes; i++)
 			put_single(c, r->changes[i]);
 	else

@@ -205,8 +205,8 @@ static void summarise(struct output *o, const Synod__Admin__ConflictInfo *k)
 		{"rule", k->rule},      {"reason", k->reason},
 		{"by", k->resolved_by},
 	};
-	output_summary(o, "id", json_integer((json_int_t)k->id));
-	output_summary(o, "index", json_integer((json_int_t)k->index));
+	output_summary_number(o, "id", k->id);
+	output_summary_number(o, "index", k->index);
 	for (size_t i = 0; i < N_OF(texts); i++)
 		output_summary(o, texts[i].key, json_string(texts[i].text));
 	conflict_summarise(k, o);

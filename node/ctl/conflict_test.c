@@ -54,10 +54,9 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 	for (size_t i = 0; i < r->n_tests; i++)
 		put_test(&c->output, r->tests[i]);
 	output_flush(&c->output);
-	output_summary(&c->output, "tested", json_integer(r->n_tested));
-	output_summary(&c->output, "otherwise", json_integer(r->n_otherwise));
-	output_summary(&c->output, "passed_over",
-		       json_integer(r->n_passed_over));
+	output_summary_number(&c->output, "tested", r->n_tested);
+	output_summary_number(&c->output, "otherwise", r->n_otherwise);
+	output_summary_number(&c->output, "passed_over", r->n_passed_over);
 	ctl_note(c,
 		 "%u conflicts decided anew, %u would come out otherwise; %u "
 		 "passed over. Nothing was written.",

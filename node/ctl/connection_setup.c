@@ -267,8 +267,7 @@ static int run(struct ctl *c)
 			c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "");
 	if (rc == 0 && !c->options.file)
 		take_findings(c->response->connection, &items);
-	if (rc == 0 && (c->output.format == OUTPUT_JSON ||
-			c->output.format == OUTPUT_JSONL)) {
+	if (rc == 0 && output_is_json(&c->output)) {
 		put_rows(c, &items);
 	} else if (rc == 0) {
 		put_script(c, &items);

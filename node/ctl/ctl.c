@@ -277,6 +277,16 @@ int64_t ctl_now_us(const struct ctl *c)
 	return c->world->now_us ? c->world->now_us : clock_wall_us(&clock);
 }
 
+struct ctl_meant ctl_meant(const char *near)
+{
+	struct ctl_meant meant = {""};
+
+	if (near)
+		snprintf(meant.text, sizeof meant.text, "; did you mean '%s'?",
+			 near);
+	return meant;
+}
+
 char *ctl_text(const char *s)
 {
 	return (char *)(uintptr_t)(s ? s : "");
@@ -324,9 +334,8 @@ static int find_command(struct ctl *c, const char *noun, const char *verb)
 		return 0;
 	if (!command_is_noun(noun)) {
 		const char *near = command_nearest(noun, NULL);
-		return ctl_usage(c, "there is no command '%.40s'%s%s%s", noun,
-				 near ? "; did you mean '" : "",
-				 near ? near : "", near ? "'?" : "");
+		return ctl_usage(c, "there is no command '%.40s'%s", noun,
+				 ctl_meant(near).text);
 	}
 	char hint[COMMAND_NAME_MAX + 32];
 	snprintf(hint, sizeof hint, "synodctl help %s", noun);
@@ -336,9 +345,8 @@ static int find_command(struct ctl *c, const char *noun, const char *verb)
 	if (c->command)
 		return 0;
 	const char *near = command_nearest(noun, verb);
-	return ctl_usage_hint(c, hint, "'%s' has no verb '%.40s'%s%s%s", noun,
-			      verb, near ? "; did you mean '" : "",
-			      near ? near : "", near ? "'?" : "");
+	return ctl_usage_hint(c, hint, "'%s' has no verb '%.40s'%s", noun, verb,
+			      ctl_meant(near).text);
 }
 
 static bool is_flag(const char *word)

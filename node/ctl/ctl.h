@@ -118,6 +118,12 @@ int ctl_confirm_name(struct ctl *c, const char *effect, const char *name);
 /* Who does it, for the history: the user of this host. Returns buf. */
 const char *ctl_author(char *buf, size_t cap);
 int64_t ctl_now_us(const struct ctl *c);
+/* "; did you mean 'near'?", or "" when near is NULL. */
+struct ctl_meant {
+	char text[CTL_LINE_MAX];
+};
+struct ctl_meant ctl_meant(const char *near);
+
 /* protobuf-c declares its strings writable and never writes them. NULL: "". */
 char *ctl_text(const char *s);
 

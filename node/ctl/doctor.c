@@ -374,12 +374,9 @@ static int examine(struct doctor *d)
 	check_cluster(d);
 	check_work(d);
 	put_rest(d);
-	output_summary(o, "ok",
-		       json_integer((json_int_t)d->n_level[HEALTH_OK]));
-	output_summary(o, "warn",
-		       json_integer((json_int_t)d->n_level[HEALTH_WARN]));
-	output_summary(o, "fail",
-		       json_integer((json_int_t)d->n_level[HEALTH_CRITICAL]));
+	output_summary_number(o, "ok", d->n_level[HEALTH_OK]);
+	output_summary_number(o, "warn", d->n_level[HEALTH_WARN]);
+	output_summary_number(o, "fail", d->n_level[HEALTH_CRITICAL]);
 	output_flush(o);
 	ctl_note(d->c, "%zu ok, %zu warn, %zu fail", d->n_level[HEALTH_OK],
 		 d->n_level[HEALTH_WARN], d->n_level[HEALTH_CRITICAL]);

@@ -66,9 +66,8 @@ static int drain(struct ctl *c, struct moves *m, const char *node)
 		return rc;
 	moves_output(c, m);
 	output_summary(&c->output, "node", json_string(node));
-	output_summary(&c->output, "index",
-		       json_integer((json_int_t)c->response->done->index));
-	output_summary(&c->output, "tasks", json_integer((json_int_t)m->n));
+	output_summary_number(&c->output, "index", c->response->done->index);
+	output_summary_number(&c->output, "tasks", m->n);
 	if (!m->has_stop) {
 		moves_put_planned(c, m);
 		ctl_note(c,
@@ -123,9 +122,8 @@ static int check_member(struct ctl *c, const char *node)
 		is_member |= strcmp(name, node) == 0;
 		config_nearest_try(&near, name);
 	}
-	err_set(&e, ERR_NOTFOUND, "no member has this name%s%s%s",
-		near.best ? "; did you mean '" : "", near.best ? near.best : "",
-		near.best ? "'?" : "");
+	err_set(&e, ERR_NOTFOUND, "no member has this name%s",
+		ctl_meant(near.best).text);
 	ask_clear(&a);
 	return rc || is_member ? rc : ctl_fail(c, &e, "synodctl node list");
 }

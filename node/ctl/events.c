@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "node/ctl/command.h"
-#include "node/ctl/stop.h"
+#include "node/ctl/watch.h"
 
 enum {
 	COUNT_DEFAULT = 20,
@@ -56,31 +56,18 @@ static bool is_wanted(const struct ctl *c, const char *type)
 	return false;
 }
 
-static struct cell cell_said(const char *text)
-{
-	return text[0] ? cell_text(text) : cell_none();
-}
-
 static void put_event(struct ctl *c, const Synod__Admin__Event *event)
 {
 	if (!is_wanted(c, event->type))
 		return;
 	struct cell cells[] = {
-		cell_number(event->index),
-		event->time_us > 0 ? cell_number((uint64_t)event->time_us)
-				   : cell_none(),
-		cell_text(event->type),
-		cell_said(event->node),
-		cell_some(event->detect_us),
-		cell_some(event->elect_us),
-		cell_some(event->assign_us),
-		cell_some(event->first_change_us),
-		cell_said(event->text),
-		cell_said(event->connection),
-		cell_said(event->sync),
-		cell_said(event->table),
-		cell_said(event->column),
-		cell_said(event->key),
+		cell_number(event->index),   cell_time(event->time_us),
+		cell_text(event->type),      cell_filled(event->node),
+		cell_some(event->detect_us), cell_some(event->elect_us),
+		cell_some(event->assign_us), cell_some(event->first_change_us),
+		cell_filled(event->text),    cell_filled(event->connection),
+		cell_filled(event->sync),    cell_filled(event->table),
+		cell_filled(event->column),  cell_filled(event->key),
 		cell_some(event->n_rows),
 	};
 	output_row(&c->output, cells);
@@ -163,27 +150,25 @@ static int follow(struct ctl *c, uint64_t last, struct stop *stop)
 	return 0;
 }
 
-static int run(struct ctl *c)
+static int show_events(struct ctl *c, struct stop *stop)
 {
 	struct events_retained events = {0};
-	struct stop stop;
-	struct err e = {0};
-	if (c->options.is_follow && c->output.format == OUTPUT_JSON)
-		return ctl_usage(c, "--follow gives a stream: use -o jsonl");
-	if (c->options.count == 0)
-		c->options.count = COUNT_DEFAULT;
-	if (c->options.is_follow && stop_begin(&stop, &e))
-		return ctl_fail(c, &e, NULL);
+
 	output_begin(&c->output, columns, N_OF(columns));
 	int rc = events_read(c, &events);
 	if (rc == 0)
 		show_last(c, &events);
-	if (rc == 0 && c->options.is_follow)
-		rc = follow(c, events.last_index, &stop);
+	if (rc == 0 && stop)
+		rc = follow(c, events.last_index, stop);
 	events_clear(&events);
-	if (c->options.is_follow)
-		stop_end(&stop);
 	return rc;
+}
+
+static int run(struct ctl *c)
+{
+	if (c->options.count == 0)
+		c->options.count = COUNT_DEFAULT;
+	return watch_follow(c, show_events);
 }
 
 static const struct ctl_flag flags[] = {

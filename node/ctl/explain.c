@@ -61,8 +61,7 @@ static bool offer_definition(struct search *s)
 	bool is_known = out && define_explain(s->wanted, connectors_at, out);
 	if (out)
 		fclose(out);
-	if (is_known &&
-	    (output_is_table(s->output) || s->output->format == OUTPUT_TSV))
+	if (is_known && output_takes_text(s->output))
 		fputs(text, s->output->file);
 	else if (is_known)
 		offer(s, s->wanted, text);
@@ -76,7 +75,7 @@ static bool offer_setting(struct search *s)
 		config_schema_find(node_config_fields(), s->wanted);
 	if (!field)
 		return offer_definition(s);
-	if (output_is_table(s->output) || s->output->format == OUTPUT_TSV)
+	if (output_takes_text(s->output))
 		config_schema_explain(field, s->wanted, s->output->file);
 	else
 		offer(s, s->wanted, field->doc);
@@ -93,13 +92,9 @@ static int run(struct ctl *c)
 	offer_codes(&s);
 	if (!wanted || s.n > 0 || offer_setting(&s))
 		return EXIT_DONE;
-	if (s.near.best)
-		return ctl_usage_hint(c, "synodctl explain",
-				      "no code or setting '%.64s'; did you "
-				      "mean '%s'?",
-				      wanted, s.near.best);
 	return ctl_usage_hint(c, "synodctl explain",
-			      "no code or setting '%.64s'", wanted);
+			      "no code or setting '%.64s'%s", wanted,
+			      ctl_meant(s.near.best).text);
 }
 
 const struct ctl_command command_explain = {

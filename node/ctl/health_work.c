@@ -11,18 +11,9 @@
 
 /* -- connections ----------------------------------------------------------- */
 
-static const Synod__Admin__ConnectionInfo *
-connection_of(const struct overview *o, const char *name)
-{
-	for (size_t i = 0; i < o->all->n_connections; i++)
-		if (strcmp(o->all->connections[i]->name, name) == 0)
-			return o->all->connections[i];
-	return NULL;
-}
-
 static bool is_unreachable(const struct overview *o, const char *name)
 {
-	const Synod__Admin__ConnectionInfo *k = connection_of(o, name);
+	const Synod__Admin__ConnectionInfo *k = overview_connection(o, name);
 	return k && k->n_unreachable_from > 0;
 }
 
@@ -140,7 +131,8 @@ static void judge_running(struct health *h, const Synod__Admin__TaskInfo *t)
 static const char *sync_of(const struct overview *o,
 			   const Synod__Admin__TaskInfo *t)
 {
-	const Synod__Admin__ConnectionInfo *k = connection_of(o, t->connection);
+	const Synod__Admin__ConnectionInfo *k =
+		overview_connection(o, t->connection);
 
 	return !t->sync[0] && k && k->n_syncs ? k->syncs[0] : t->sync;
 }

@@ -33,10 +33,20 @@ bool output_is_table(const struct output *o)
 	return o->format == OUTPUT_TABLE || o->format == OUTPUT_WIDE;
 }
 
+bool output_takes_text(const struct output *o)
+{
+	return output_is_table(o) || o->format == OUTPUT_TSV;
+}
+
+bool output_is_json(const struct output *o)
+{
+	return o->format == OUTPUT_JSON || o->format == OUTPUT_JSONL;
+}
+
 /* Is the column part of this format? */
 static bool is_shown(const struct output *o, const struct column *column)
 {
-	if (o->format == OUTPUT_JSON || o->format == OUTPUT_JSONL)
+	if (output_is_json(o))
 		return true;
 	if (column->flags & COLUMN_IS_HIDDEN)
 		return false;
@@ -458,6 +468,11 @@ void output_aside_end(struct output *o)
 void output_summary(struct output *o, const char *key, json_t *value)
 {
 	CHECK(json_object_set_new(o->summary, key, value) == 0);
+}
+
+void output_summary_number(struct output *o, const char *key, uint64_t number)
+{
+	output_summary(o, key, json_integer((json_int_t)number));
 }
 
 void output_end(struct output *o, const char *command,

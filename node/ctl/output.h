@@ -92,6 +92,10 @@ struct output {
 void output_init(struct output *o, FILE *file);
 void output_clear(struct output *o);
 bool output_is_table(const struct output *o); /* table or wide */
+/* table, wide or tsv: a text of many lines is written as it is, not as a row.
+ */
+bool output_takes_text(const struct output *o);
+bool output_is_json(const struct output *o); /* json or jsonl */
 
 void output_begin(struct output *o, const struct column *columns, size_t n);
 /* One cell a column. jsonl, tsv and name are written at once. */
@@ -110,6 +114,7 @@ void output_aside_begin(struct output *o, const char *key,
 void output_aside_end(struct output *o);
 /* A fact about the whole answer; json only. Takes value. */
 void output_summary(struct output *o, const char *key, json_t *value);
+void output_summary_number(struct output *o, const char *key, uint64_t number);
 
 struct output_error {
 	const char *code, *text, *hint; /* hint may be NULL */

@@ -182,15 +182,23 @@ const Synod__Admin__TaskInfo *overview_task(const struct overview *o,
 	return NULL;
 }
 
+const Synod__Admin__ConnectionInfo *
+overview_connection(const struct overview *o, const char *name)
+{
+	for (size_t i = 0; i < o->all->n_connections; i++)
+		if (strcmp(o->all->connections[i]->name, name) == 0)
+			return o->all->connections[i];
+	return NULL;
+}
+
 static int no_such(struct ctl *c, const char *noun, const char *name,
 		   const struct config_nearest *near)
 {
 	return ctl_error(c, ERR_NOTFOUND,
 			 strcmp(noun, "task") == 0 ? "synodctl sync show SYNC"
 						   : "synodctl sync list",
-			 "there is no %s '%.64s'%s%s%s", noun, name,
-			 near->best ? "; did you mean '" : "",
-			 near->best ? near->best : "", near->best ? "'?" : "");
+			 "there is no %s '%.64s'%s", noun, name,
+			 ctl_meant(near->best).text);
 }
 
 int overview_no_sync(struct ctl *c, const struct overview *o, const char *name)

@@ -30,6 +30,8 @@ const Synod__Admin__SyncInfo *overview_sync(const struct overview *o,
 					    const char *name);
 const Synod__Admin__TaskInfo *overview_task(const struct overview *o,
 					    const char *name);
+const Synod__Admin__ConnectionInfo *
+overview_connection(const struct overview *o, const char *name);
 /* It does not exist: says so, with the nearest name. Returns the exit code. */
 int overview_no_sync(struct ctl *c, const struct overview *o, const char *name);
 int overview_no_task(struct ctl *c, const struct overview *o, const char *name);

@@ -144,7 +144,7 @@ static void put_summary(struct output *o, const struct screen *s)
 	output_summary(o, "leader",
 		       v->leader ? json_string(v->leader->status->name)
 				 : json_null());
-	output_summary(o, "term", json_integer((json_int_t)v->term));
+	output_summary_number(o, "term", v->term);
 	output_summary(o, "health", json_string(health_name(s->health.level)));
 	output_summary(o, "problems", json_problems(&s->health));
 	output_summary(o, "revision",

@@ -117,8 +117,7 @@ static int move(struct ctl *c, struct moves *m)
 	if (rc)
 		return rc;
 	moves_output(c, m);
-	output_summary(&c->output, "index",
-		       json_integer((json_int_t)c->response->done->index));
+	output_summary_number(&c->output, "index", c->response->done->index);
 	if (m->has_stop)
 		return moves_wait(c, m);
 	moves_put_planned(c, m);

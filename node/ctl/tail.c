@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "node/ctl/command.h"
-#include "node/ctl/stop.h"
+#include "node/ctl/watch.h"
 
 enum {
 	COUNT_DEFAULT = 10,
@@ -66,15 +66,10 @@ static void put_entry(struct tail *t, const Synod__Admin__LogEntry *entry)
 	if (is_append)
 		text = value ? value : hex;
 	struct cell cells[] = {
-		cell_number(entry->index),
-		cell_number(entry->term),
-		cell_text(entry->type),
-		entry->time_us > 0 ? cell_number((uint64_t)entry->time_us)
-				   : cell_none(),
-		cell_number(entry->size),
-		cell_text(text),
-		cell_text(value),
-		cell_text(hex),
+		cell_number(entry->index), cell_number(entry->term),
+		cell_text(entry->type),    cell_time(entry->time_us),
+		cell_number(entry->size),  cell_text(text),
+		cell_text(value),          cell_text(hex),
 	};
 	output_row(&t->ctl->output, cells);
 	free(value);
@@ -172,42 +167,28 @@ static int follow(struct tail *t, struct stop *stop)
 	return 0;
 }
 
-static int run_all(struct tail *t, struct stop *stop)
+static int show_tail(struct ctl *c, struct stop *stop)
 {
-	struct ctl *c = t->ctl;
-	int rc = 0;
-	t->left = c->options.count;
-	t->next = c->options.from;
-	if (t->next == 0)
-		rc = find_start(t);
+	struct tail t = {
+		.ctl = c, .next = c->options.from, .left = c->options.count};
+
+	output_begin(&c->output, columns, N_OF(columns));
+	int rc = t.next == 0 ? find_start(&t) : 0;
 	if (rc == 0)
-		rc = show(t);
-	if (rc == 0 && c->options.is_follow)
-		rc = follow(t, stop);
-	output_summary(&c->output, "first_index",
-		       json_integer((json_int_t)t->first_index));
-	output_summary(&c->output, "commit_index",
-		       json_integer((json_int_t)t->commit_index));
+		rc = show(&t);
+	if (rc == 0 && stop)
+		rc = follow(&t, stop);
+	output_summary_number(&c->output, "first_index", t.first_index);
+	output_summary_number(&c->output, "commit_index", t.commit_index);
 	return rc;
 }
 
 static int run(struct ctl *c)
 {
-	struct tail t = {.ctl = c};
-	struct stop stop;
-	struct err e = {0};
-	if (c->options.is_follow && c->output.format == OUTPUT_JSON)
-		return ctl_usage(c, "--follow gives a stream: use -o jsonl");
 	if (c->options.count == 0)
 		c->options.count =
 			c->options.from > 0 ? UINT64_MAX : COUNT_DEFAULT;
-	if (c->options.is_follow && stop_begin(&stop, &e))
-		return ctl_fail(c, &e, NULL);
-	output_begin(&c->output, columns, N_OF(columns));
-	int rc = run_all(&t, &stop);
-	if (c->options.is_follow)
-		stop_end(&stop);
-	return rc;
+	return watch_follow(c, show_tail);
 }
 
 static const struct ctl_flag flags[] = {

@@ -39,9 +39,11 @@ static int ask_kind(struct ctl *c, const char *name,
 	struct overview o;
 
 	int rc = overview_ask(c, NULL, &o);
-	for (size_t i = 0; rc == 0 && i < o.all->n_connections; i++)
-		if (strcmp(o.all->connections[i]->name, name) == 0)
-			*out = connectors_find(o.all->connections[i]->type);
+	const Synod__Admin__ConnectionInfo *k =
+		rc ? NULL : overview_connection(&o, name);
+
+	if (k)
+		*out = connectors_find(k->type);
 	overview_clear(&o);
 	if (rc || *out)
 		return rc;

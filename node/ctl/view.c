@@ -278,7 +278,7 @@ static void row(const struct view_node *n, struct output *o)
 		known(n, s->state_bytes),
 		known(n, s->state_limit_bytes),
 		s->data[0] ? cell_number(s->disk_free_bytes) : cell_none(),
-		s->tls_until_us ? cell_time(s->tls_until_us) : cell_none(),
+		cell_time(s->tls_until_us),
 		cell_number(s->id),
 		cell_text(n->is_own ? "itself" : "a peer"),
 	};

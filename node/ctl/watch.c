@@ -96,3 +96,19 @@ int watch_run(struct ctl *c, int (*draw)(struct ctl *c))
 {
 	return c->options.watch_ms > 0 ? watch(c, draw) : draw(c);
 }
+
+int watch_follow(struct ctl *c, int (*show)(struct ctl *c, struct stop *stop))
+{
+	struct stop stop;
+	struct err e = {0};
+
+	if (!c->options.is_follow)
+		return show(c, NULL);
+	if (c->output.format == OUTPUT_JSON)
+		return ctl_usage(c, "--follow gives a stream: use -o jsonl");
+	if (stop_begin(&stop, &e))
+		return ctl_fail(c, &e, NULL);
+	int rc = show(c, &stop);
+	stop_end(&stop);
+	return rc;
+}

@@ -7,9 +7,14 @@
 #include <stdio.h>
 
 #include "node/ctl/ctl.h"
+#include "node/ctl/stop.h"
 
 /* Runs draw(c, file) once, or, with --watch, every watch_ms. draw writes one
  * whole answer through c->output, which it begins. Returns the exit code. */
 int watch_run(struct ctl *c, int (*draw)(struct ctl *c));
+
+/* Runs a command that has --follow. It asks stop between two steps; stop is
+ * NULL without that flag. Returns the exit code. */
+int watch_follow(struct ctl *c, int (*show)(struct ctl *c, struct stop *stop));
 
 #endif
