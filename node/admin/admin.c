@@ -53,11 +53,40 @@ static void answer(struct door_request *request, struct blob *frame,
 	door_reply(request, frame);
 }
 
-void admin_reply(struct door_request *request,
-		 const Synod__Admin__Response *response)
+static struct blob *seal_at(uint64_t index, const ProtobufCMessage *body)
 {
-	answer(request, codec_seal(CODEC_RESPONSE, &response->base),
-	       response->problem);
+	Synod__Admin__Response response = SYNOD__ADMIN__RESPONSE__INIT;
+
+	response.index = index;
+	codec_wrap(&response.base, body);
+	return codec_seal(CODEC_RESPONSE, &response.base);
+}
+
+struct blob *admin_seal(const ProtobufCMessage *body)
+{
+	return seal_at(0, body);
+}
+
+void admin_reply(struct door_request *request, const ProtobufCMessage *body)
+{
+	admin_reply_at(request, 0, body);
+}
+
+void admin_reply_at(struct door_request *request, uint64_t index,
+		    const ProtobufCMessage *body)
+{
+	answer(request, seal_at(index, body), false);
+}
+
+void admin_reply_done(struct door_request *request, uint64_t index,
+		      const char *text)
+{
+	Synod__Admin__DoneResponse body;
+
+	synod__admin__done_response__init(&body);
+	body.index = index;
+	body.text = command_text(text);
+	admin_reply_at(request, index, &body.base);
 }
 
 void admin_reply_packed(struct door_request *request, struct blob *frame)
@@ -69,16 +98,15 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 		  const char *hint)
 {
 	Synod__Admin__Problem problem;
-	Synod__Admin__Response response;
+	Synod__Admin__Response response = SYNOD__ADMIN__RESPONSE__INIT;
 
 	synod__admin__problem__init(&problem);
-	synod__admin__response__init(&response);
 	problem.code = code;
 	problem.name = command_text(err_name(code));
 	problem.text = command_text(text);
 	problem.hint = command_text(hint ? hint : "");
 	response.problem = &problem;
-	admin_reply(request, &response);
+	answer(request, codec_seal(CODEC_RESPONSE, &response.base), true);
 }
 
 /* -- requests -------------------------------------------------------------- */

@@ -82,9 +82,17 @@ void admin_request(struct admin *admin, struct door_request *request);
 void admin_turn(struct admin *admin);
 
 /* -- between the files of the admin ---------------------------------------- */
-/* Answer with a body; takes the request. */
-void admin_reply(struct door_request *request,
-		 const Synod__Admin__Response *response);
+/* Answer with the body of a Response: a StatusResponse, and so on. Takes the
+ * request. */
+void admin_reply(struct door_request *request, const ProtobufCMessage *body);
+/* The same for a change that stands in the log at index; 0: none does. */
+void admin_reply_at(struct door_request *request, uint64_t index,
+		    const ProtobufCMessage *body);
+/* The same with a DoneResponse that has nothing but a text. */
+void admin_reply_done(struct door_request *request, uint64_t index,
+		      const char *text);
+/* The frame of such an answer. Any thread. */
+struct blob *admin_seal(const ProtobufCMessage *body);
 /* The same with a frame that is packed already; takes it, too. */
 void admin_reply_packed(struct door_request *request, struct blob *frame);
 /* Answer that it failed. hint may be NULL. */
@@ -92,13 +100,15 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 		  const char *hint);
 
 /* -- propose.c ------------------------------------------------------- */
+/* Propose the body of a Command: a Pause, and so on. As deeds_propose. */
+int admin_propose(struct admin *admin, const ProtobufCMessage *body,
+		  struct deed deed, struct err *e);
+/* Within the done of a deed that failed: why. */
+const char *admin_why(const struct admin *admin, int code);
 /* Propose and answer "done" with that text; takes the request. hint: a literal,
  * for a refusal. */
-struct admin_deed {
-	const char *text, *hint;
-};
 void admin_do(struct admin *admin, struct door_request *request,
-	      const Synod__Command__Command *c, const struct admin_deed *deed);
+	      const ProtobufCMessage *body, const char *text, const char *hint);
 
 /* -- overview.c ------------------------------------------------------ */
 void admin_overview(struct admin *admin, struct door_request *request,

@@ -57,14 +57,11 @@ static struct append_call *take_place(struct admin *a, size_t n)
 static void answer(struct admin *admin, struct append_call *call)
 {
 	struct arena *arena = &admin->arena;
-	Synod__Admin__AppendResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__AppendResponse body = SYNOD__ADMIN__APPEND_RESPONSE__INIT;
 	Synod__Admin__Fate *fates =
 		arena_alloc(arena, call->n * sizeof(*fates));
 	Synod__Admin__Fate **list = arena_alloc(arena, call->n * sizeof(*list));
 
-	synod__admin__append_response__init(&body);
-	synod__admin__response__init(&response);
 	for (size_t i = 0; i < call->n; i++) {
 		synod__admin__fate__init(&fates[i]);
 		fates[i].code = call->fates[i].code;
@@ -73,9 +70,7 @@ static void answer(struct admin *admin, struct append_call *call)
 	}
 	body.n_fates = call->n;
 	body.fates = list;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_APPEND;
-	response.append = &body;
-	admin_reply(call->request, &response);
+	admin_reply(call->request, &body.base);
 	call->request = NULL;
 	arena_clear(arena);
 }

@@ -76,10 +76,8 @@ static void answer(struct admin *admin, struct door_request *request,
 		   uint64_t id, const struct comparison_state *s)
 {
 	Synod__Admin__CompareResponse body;
-	Synod__Admin__Response response;
 
 	synod__admin__compare_response__init(&body);
-	synod__admin__response__init(&response);
 	body.id = id;
 	body.is_done = s->is_done;
 	body.table = command_text(s->table);
@@ -94,9 +92,7 @@ static void answer(struct admin *admin, struct door_request *request,
 		for (size_t i = 0; i < s->report->n; i++)
 			body.rows[body.n_rows++] = s->report->rows[i].row;
 	}
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_COMPARE;
-	response.compare = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 }
 
 static void look(struct admin *admin, struct door_request *request, uint64_t id)

@@ -269,8 +269,8 @@ void admin_conflicts(struct admin *admin, struct door_request *request,
 		.sync_id = sync ? sync->id : 0,
 		.max = in->count && in->count < LIST_MAX ? in->count : LIST_MAX,
 	};
-	Synod__Admin__ConflictsResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__ConflictsResponse body =
+		SYNOD__ADMIN__CONFLICTS_RESPONSE__INIT;
 
 	if (in->sync[0] && !sync) {
 		admin_refuse(request, ERR_NOTFOUND,
@@ -287,12 +287,8 @@ void admin_conflicts(struct admin *admin, struct door_request *request,
 			     "synodctl conflict list");
 		return;
 	}
-	synod__admin__conflicts_response__init(&body);
-	synod__admin__response__init(&response);
 	body.n_conflicts = r.n;
 	body.conflicts = r.list;
 	body.next_id = r.next_id;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONFLICTS;
-	response.conflicts = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 }

@@ -208,13 +208,11 @@ static void fill_findings(struct connection_job *j,
 static void answer(struct connection_job *j)
 {
 	Synod__Admin__ConnectionResponse body;
-	Synod__Admin__Response response;
 	size_t n = j->schema.n;
 	Synod__Admin__ColumnInfo *columns = mem_zero(n + 1, sizeof(*columns));
 	Synod__Admin__ColumnInfo **list = mem_zero(n + 1, sizeof(*list));
 
 	synod__admin__connection_response__init(&body);
-	synod__admin__response__init(&response);
 	for (size_t i = 0; i < n; i++) {
 		fill_column(&j->schema.columns[i], &columns[i]);
 		list[i] = &columns[i];
@@ -229,9 +227,7 @@ static void answer(struct connection_job *j)
 	body.node = command_text(
 		j->by ? members_name(&j->admin->ground->members, j->by)
 		      : j->admin->ground->config.name);
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_CONNECTION;
-	response.connection = &body;
-	admin_reply(j->request, &response);
+	admin_reply(j->request, &body.base);
 	free(list);
 	free(columns);
 }

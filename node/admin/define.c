@@ -241,7 +241,6 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 {
 	struct define_plan *p = &j->plan;
 	Synod__Admin__DefineResponse body;
-	Synod__Admin__Response response;
 	Synod__Admin__DefineChange *changes =
 		mem_zero(p->n_changes + 1, sizeof(*changes));
 	Synod__Admin__DefineChange **list =
@@ -249,7 +248,6 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 	char(*marks)[2] = mem_zero(p->n_changes + 1, sizeof(*marks));
 
 	synod__admin__define_response__init(&body);
-	synod__admin__response__init(&response);
 	for (size_t i = 0; i < p->n_changes; i++) {
 		fill_change(&p->changes[i], marks[i], &changes[i]);
 		list[i] = &changes[i];
@@ -266,10 +264,7 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 	body.n_problems = (uint32_t)j->n_problems;
 	if (j->test)
 		admin_test_tell(j->test, &body);
-	response.index = index;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DEFINE;
-	response.define = &body;
-	admin_reply(j->request, &response);
+	admin_reply_at(j->request, index, &body.base);
 	free(marks);
 	free(list);
 	free(changes);
@@ -300,13 +295,12 @@ static void applied(void *room, void *ctx, int code, uint64_t index)
 {
 	struct admin *admin = room;
 	struct plan_job *j = ctx;
-	const char *why = deeds_refusal(admin->ground);
 
 	count(admin, code == 0 ? "result=\"applied\"" : "result=\"refused\"");
 	if (code == 0)
 		answer(j, j->base_revision + 1, index);
 	else
-		refuse(j, code, why[0] ? why : err_sentence(code),
+		refuse(j, code, admin_why(admin, code),
 		       code == ERR_UNKNOWN_FATE
 			       ? "synodctl config history   (see whether it is "
 				 "there before you repeat it)"
@@ -316,16 +310,14 @@ static void applied(void *room, void *ctx, int code, uint64_t index)
 static void propose(struct admin *admin, struct plan_job *j)
 {
 	Synod__Command__Revision revision;
-	Synod__Command__Command command;
 	struct err e = {0};
 	char message[64];
 	size_t len = synod__definition__definition__get_packed_size(
 		j->plan.definition);
 	uint8_t *packed = mem_alloc(len + 1);
 
-	synod__definition__definition__pack(j->plan.definition, packed);
 	synod__command__revision__init(&revision);
-	synod__command__command__init(&command);
+	synod__definition__definition__pack(j->plan.definition, packed);
 	revision.base_revision = j->base_revision;
 	revision.author = j->wanted->author;
 	revision.message = j->wanted->message;
@@ -339,9 +331,7 @@ static void propose(struct admin *admin, struct plan_job *j)
 	revision.text.len = strlen(j->wanted->text);
 	revision.definition.data = packed;
 	revision.definition.len = len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
-	command.revision = &revision;
-	if (deeds_propose(admin->ground, &command,
+	if (admin_propose(admin, &revision.base,
 			  (struct deed){applied, admin, j}, &e))
 		refuse(j, e.code, e.text, ground_propose_hint(e.code));
 	free(packed);
@@ -352,13 +342,10 @@ static void propose_piece(void *room, void *ctx, int code, uint64_t index)
 {
 	struct admin *admin = room;
 	struct plan_job *j = ctx;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	Synod__Command__Inventory piece;
 
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_INVENTORY;
-	command.inventory = &piece;
 	if (code == 0 && stocktaking_next(j->stocktaking, &piece)) {
-		code = deeds_propose(admin->ground, &command,
+		code = admin_propose(admin, &piece.base,
 				     (struct deed){propose_piece, admin, j},
 				     NULL);
 		if (code == 0)
@@ -561,22 +548,18 @@ static void fill_revision(struct revision *r, char *text,
 static void answer_revisions(struct door_request *request,
 			     const struct revisions_read *r)
 {
-	Synod__Admin__RevisionsResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__RevisionsResponse body =
+		SYNOD__ADMIN__REVISIONS_RESPONSE__INIT;
 	Synod__Admin__RevisionInfo *infos = mem_zero(r->n + 1, sizeof(*infos));
 	Synod__Admin__RevisionInfo **list = mem_zero(r->n + 1, sizeof(*list));
 
-	synod__admin__revisions_response__init(&body);
-	synod__admin__response__init(&response);
 	for (size_t i = 0; i < r->n; i++) {
 		fill_revision(&r->list[i], r->texts[i], &infos[i]);
 		list[i] = &infos[i];
 	}
 	body.n_revisions = r->n;
 	body.revisions = list;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_REVISIONS;
-	response.revisions = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 	free(list);
 	free(infos);
 }

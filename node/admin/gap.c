@@ -171,11 +171,9 @@ static void run(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
 	struct runner *r = &j->admin->run->runner;
-	Synod__Admin__Response response;
 	struct log_bounds bounds;
 	struct log_reader reader;
 
-	synod__admin__response__init(&response);
 	synod__admin__gap_response__init(&j->body);
 	pthread_rwlock_rdlock(&r->stores);
 	log_bounds(j->admin->ground->log, &bounds);
@@ -191,10 +189,8 @@ static void run(struct job *job)
 	}
 	pthread_rwlock_unlock(&r->stores);
 	j->body.rows = j->list;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_GAP;
-	response.gap = &j->body;
 	if (!j->e.code)
-		j->response = codec_seal(CODEC_RESPONSE, &response.base);
+		j->response = admin_seal(&j->body.base);
 }
 
 /* -- the request ----------------------------------------------------------- */

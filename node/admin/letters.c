@@ -136,8 +136,8 @@ void admin_letters(struct admin *admin, struct door_request *request,
 		.newest = in->newest,
 		.max = in->count && in->count < LIST_MAX ? in->count : LIST_MAX,
 	};
-	Synod__Admin__LettersResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__LettersResponse body =
+		SYNOD__ADMIN__LETTERS_RESPONSE__INIT;
 
 	if (!is_sync(admin, request, in->sync))
 		return;
@@ -149,14 +149,10 @@ void admin_letters(struct admin *admin, struct door_request *request,
 			     "synodctl dlq list");
 		return;
 	}
-	synod__admin__letters_response__init(&body);
-	synod__admin__response__init(&response);
 	body.n_letters = r.n;
 	body.letters = r.list;
 	body.next_id = r.next_id;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_LETTERS;
-	response.letters = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 }
 
 /* -- replay, discard ---------------------------------------------------------
@@ -208,21 +204,17 @@ static void find_rest(const struct kv *kv, void *ctx)
 static void answer_round(const struct round *r)
 {
 	Synod__Admin__DoneResponse body;
-	Synod__Admin__Response response;
 	char text[128];
 
+	synod__admin__done_response__init(&body);
 	snprintf(text, sizeof(text), "%zu %s%s", r->n, deed_of(r->is_replay),
 		 r->next_id ? "; there are more: repeat it" : "");
-	synod__admin__done_response__init(&body);
-	synod__admin__response__init(&response);
-	body.index = response.index = r->index;
+	body.index = r->index;
 	body.text = text;
 	body.n_done = r->n;
 	body.next_id = r->next_id;
 	body.upto_id = r->upto_id;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
-	response.done = &body;
-	admin_reply(r->request, &response);
+	admin_reply_at(r->request, r->index, &body.base);
 }
 
 /* One round of several may find that all its letters have gone with others. */
@@ -230,12 +222,11 @@ static void round_done(void *room, void *ctx, int code, uint64_t index)
 {
 	struct admin *admin = room;
 	struct round *r = ctx;
-	const char *why = deeds_refusal(admin->ground);
 	bool is_only = r->is_first && !r->next_id;
 
 	if (code && (is_only || !index || code == ERR_UNKNOWN_FATE)) {
-		admin_refuse(r->request, code,
-			     why[0] ? why : err_sentence(code), list_hint);
+		admin_refuse(r->request, code, admin_why(admin, code),
+			     list_hint);
 		free(r);
 		return;
 	}
@@ -248,10 +239,10 @@ static void round_done(void *room, void *ctx, int code, uint64_t index)
 	free(r);
 }
 
-/* command: all of it but the ids. */
+/* body: all of it but the ids. */
 static void act_on_all(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *in,
-		       Synod__Command__Command *command)
+		       Synod__Command__Letters *body)
 {
 	struct round *r = mem_zero(1, sizeof(*r));
 	struct letters_read found = {.catalog = runner_catalog(admin->run),
@@ -270,8 +261,8 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 	r->is_first = !in->from_id;
 	r->next_id = found.next_id;
 	r->upto_id = found.upto_id;
-	command->letters->ids = r->ids;
-	command->letters->n_ids = r->n = found.n;
+	body->ids = r->ids;
+	body->n_ids = r->n = found.n;
 	if (!r->n && r->is_first && !r->next_id)
 		admin_refuse(request, ERR_NOTFOUND,
 			     in->is_replay ? "there are no dead letters that "
@@ -280,7 +271,7 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 			     list_hint);
 	else if (!r->n)
 		answer_round(r);
-	else if (deeds_propose(admin->ground, command,
+	else if (admin_propose(admin, &body->base,
 			       (struct deed){round_done, admin, r}, &e))
 		admin_refuse(request, e.code, e.text,
 			     ground_propose_hint(e.code));
@@ -293,20 +284,16 @@ void admin_letters_act(struct admin *admin, struct door_request *request,
 		       const Synod__Admin__LettersActRequest *in)
 {
 	Synod__Command__Letters body;
-	Synod__Command__Command command;
 	char text[128];
 
+	synod__command__letters__init(&body);
 	if (!is_sync(admin, request, in->sync))
 		return;
-	synod__command__letters__init(&body);
-	synod__command__command__init(&command);
 	body.is_replay = in->is_replay;
 	body.author = in->author;
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	command.letters = &body;
 	if (in->all) {
-		act_on_all(admin, request, in, &command);
+		act_on_all(admin, request, in, &body);
 		return;
 	}
 	if (in->n_ids == 0 || in->n_ids > ACT_MAX) {
@@ -318,6 +305,5 @@ void admin_letters_act(struct admin *admin, struct door_request *request,
 	body.n_ids = in->n_ids;
 	snprintf(text, sizeof(text), "%zu %s", body.n_ids,
 		 deed_of(in->is_replay));
-	admin_do(admin, request, &command,
-		 &(struct admin_deed){text, list_hint});
+	admin_do(admin, request, &body.base, text, list_hint);
 }

@@ -128,9 +128,9 @@ void admin_overview(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__OverviewRequest *in)
 {
 	Synod__Admin__OverviewResponse body;
-	Synod__Admin__Response response;
 	struct overview o = {.admin = admin, .arena = &admin->arena};
 
+	synod__admin__overview_response__init(&body);
 	if (in->sync[0] &&
 	    !catalog_sync_named(runner_catalog(admin->run), in->sync)) {
 		admin_refuse(request, ERR_NOTFOUND,
@@ -138,8 +138,6 @@ void admin_overview(struct admin *admin, struct door_request *request,
 			     "synodctl sync list");
 		return;
 	}
-	synod__admin__overview_response__init(&body);
-	synod__admin__response__init(&response);
 	o.view = decided_view(&admin->ground->machine.decided);
 	o.all = catalog_definition(o.view->catalog);
 	size_t n_syncs = o.all ? o.all->n_syncs : 0;
@@ -150,8 +148,6 @@ void admin_overview(struct admin *admin, struct door_request *request,
 	o.waiting = overview_list(&o, n_syncs + 1, sizeof(uint64_t));
 	state_read(admin->ground->state, count_ledger, &o);
 	fill_all(&o, &body, in->sync);
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_OVERVIEW;
-	response.overview = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 	view_unref(o.view);
 }

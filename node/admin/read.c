@@ -138,12 +138,9 @@ static size_t read_entries(struct tail *t, uint64_t index,
 static void tail_run(struct job *job)
 {
 	struct tail *t = (struct tail *)job;
-	Synod__Admin__TailResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__TailResponse body = SYNOD__ADMIN__TAIL_RESPONSE__INIT;
 	struct log_bounds bounds;
 
-	synod__admin__tail_response__init(&body);
-	synod__admin__response__init(&response);
 	log_bounds(t->admin->ground->log, &bounds);
 	Synod__Admin__LogEntry *entries = mem_zero(t->count, sizeof(*entries));
 	Synod__Admin__LogEntry **list = mem_zero(t->count, sizeof(*list));
@@ -154,10 +151,8 @@ static void tail_run(struct job *job)
 	body.entries = list;
 	body.first_index = bounds.first_index;
 	body.commit_index = t->commit_index;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_TAIL;
-	response.tail = &body;
 	if (!t->e.code)
-		t->response = codec_seal(CODEC_RESPONSE, &response.base);
+		t->response = admin_seal(&body.base);
 	free(list);
 	free(entries);
 }
@@ -224,13 +219,10 @@ static void read_events(const struct kv *kv, void *ctx)
 static void answer_events(struct door_request *request,
 			  const struct events_read *r)
 {
-	Synod__Admin__EventsResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__EventsResponse body = SYNOD__ADMIN__EVENTS_RESPONSE__INIT;
 	Synod__Admin__Event *events = mem_zero(r->n + 1, sizeof(*events));
 	Synod__Admin__Event **list = mem_zero(r->n + 1, sizeof(*list));
 
-	synod__admin__events_response__init(&body);
-	synod__admin__response__init(&response);
 	for (size_t i = 0; i < r->n; i++) {
 		struct control_event *from = &r->list[i];
 		synod__admin__event__init(&events[i]);
@@ -253,9 +245,7 @@ static void answer_events(struct door_request *request,
 	}
 	body.n_events = r->n;
 	body.events = list;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_EVENTS;
-	response.events = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 	free(list);
 	free(events);
 }

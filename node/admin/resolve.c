@@ -20,40 +20,39 @@ static char *value_text(struct arena *arena, const struct value *v)
 	return arena_strdup(arena, admin_value(v, buf, sizeof(buf)));
 }
 
-size_t admin_effects(struct arena *arena, const struct catalog_table *table,
-		     const struct amend_result *from,
-		     Synod__Admin__FieldEffect ***out)
+Synod__Admin__FieldEffect **admin_effects(struct arena *arena,
+					  const struct catalog_table *table,
+					  const struct amend_effect *effects,
+					  size_t n)
 {
-	*out = arena_alloc(arena, (from->n_effects + 1) * sizeof(**out));
-	for (size_t i = 0; i < from->n_effects; i++) {
-		const struct amend_effect *a = &from->effects[i];
+	Synod__Admin__FieldEffect **list =
+		arena_alloc(arena, (n + 1) * sizeof(*list));
+
+	for (size_t i = 0; i < n; i++) {
+		const struct amend_effect *a = &effects[i];
 		Synod__Admin__FieldEffect *f = arena_alloc(arena, sizeof(*f));
 		synod__admin__field_effect__init(f);
 		f->field = command_text(admin_field(arena, table, a->field));
 		f->now = value_text(arena, &a->now);
 		f->then = value_text(arena, &a->then);
 		f->reason = command_text(a->reason ? a->reason : "");
-		(*out)[i] = f;
+		list[i] = f;
 	}
-	return from->n_effects;
+	return list;
 }
 
 void admin_tell_effects(struct door_request *request,
-			const struct admin_told *told)
+			const struct admin_told *told, struct arena *arena)
 {
 	Synod__Admin__DoneResponse body;
-	Synod__Admin__Response response;
 
 	synod__admin__done_response__init(&body);
-	synod__admin__response__init(&response);
 	body.index = told->index;
 	body.text = command_text(told->text);
-	body.n_effects = told->n_effects;
-	body.effects = told->effects;
-	response.index = told->index;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
-	response.done = &body;
-	admin_reply(request, &response);
+	body.n_effects = told->result->n_effects;
+	body.effects = admin_effects(arena, told->table, told->result->effects,
+				     body.n_effects);
+	admin_reply_at(request, told->index, &body.base);
 }
 
 /* -- several conflicts, one answer ------------------------------------------
@@ -67,36 +66,29 @@ struct resolve_call {
 	char why[256];
 };
 
-static void resolve_end(struct admin *admin, struct resolve_call *call)
+/* One less is waited for; the last one answers and frees the call. */
+static void release_call(struct resolve_call *call)
 {
-	Synod__Admin__DoneResponse body;
-	Synod__Admin__Response response;
 	char text[320];
 
-	if (!call->n_done) {
-		admin_refuse(
-			call->request, call->code,
-			call->why[0] ? call->why : err_sentence(call->code),
-			"synodctl conflict show ID says what is left to do");
+	if (--call->n_left)
 		return;
-	}
-	synod__admin__done_response__init(&body);
-	synod__admin__response__init(&response);
 	if (call->n_refused)
 		snprintf(text, sizeof(text), "%zu resolved, %zu not: %.200s",
 			 call->n_done, call->n_refused, call->why);
 	else
 		snprintf(text, sizeof(text), "%zu resolved", call->n_done);
-	body.index = call->index;
-	body.text = text;
-	response.index = call->index;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
-	response.done = &body;
-	admin_reply(call->request, &response);
+	if (call->n_done)
+		admin_reply_done(call->request, call->index, text);
+	else
+		admin_refuse(
+			call->request, call->code,
+			call->why[0] ? call->why : err_sentence(call->code),
+			"synodctl conflict show ID says what is left to do");
+	free(call);
 }
 
-static void resolve_count(struct admin *admin, struct resolve_call *call,
-			  int code, const char *why)
+static void resolve_count(struct resolve_call *call, int code, const char *why)
 {
 	call->n_done += code == 0;
 	call->n_refused += code != 0;
@@ -105,10 +97,7 @@ static void resolve_count(struct admin *admin, struct resolve_call *call,
 		snprintf(call->why, sizeof(call->why), "%.255s",
 			 why[0] ? why : err_sentence(code));
 	}
-	if (--call->n_left)
-		return;
-	resolve_end(admin, call);
-	free(call);
+	release_call(call);
 }
 
 static void resolved(void *room, void *ctx, int code, uint64_t index)
@@ -118,7 +107,7 @@ static void resolved(void *room, void *ctx, int code, uint64_t index)
 
 	if (!code)
 		call->index = index;
-	resolve_count(admin, call, code, deeds_refusal(admin->ground));
+	resolve_count(call, code, deeds_refusal(admin->ground));
 }
 
 /* -- one of them ----------------------------------------------------------- */
@@ -213,10 +202,8 @@ static int propose_one(struct admin *admin, const struct resolve_amend *r,
 		       struct resolve_call *call, struct err *e)
 {
 	Synod__Command__Resolve body;
-	Synod__Command__Command command;
 
 	synod__command__resolve__init(&body);
-	synod__command__command__init(&command);
 	body.conflict_id = r->id;
 	body.is_forced = r->in->is_forced;
 	body.is_kept = r->in->is_kept;
@@ -226,20 +213,8 @@ static int propose_one(struct admin *admin, const struct resolve_amend *r,
 		body.connection_id = r->connection_id;
 	body.change.data = (uint8_t *)(uintptr_t)r->result.change.data;
 	body.change.len = r->result.change.len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
-	command.resolve = &body;
-	return deeds_propose(admin->ground, &command,
+	return admin_propose(admin, &body.base,
 			     (struct deed){resolved, admin, call}, e);
-}
-
-static void tell_only(struct admin *admin, struct door_request *request,
-		      const struct resolve_amend *r)
-{
-	struct admin_told told = {.text = "nothing was written"};
-
-	told.n_effects = admin_effects(&admin->arena, r->table, &r->result,
-				       &told.effects);
-	admin_tell_effects(request, &told);
 }
 
 static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,
@@ -294,7 +269,11 @@ void admin_resolve(struct admin *admin, struct door_request *request,
 		if (r.code)
 			admin_refuse(request, r.code, e.text, NULL);
 		else
-			tell_only(admin, request, &r);
+			admin_tell_effects(
+				request,
+				&(struct admin_told){0, "nothing was written",
+						     r.table, &r.result},
+				&admin->arena);
 		return;
 	}
 	struct resolve_call *call = mem_zero(1, sizeof(*call));
@@ -305,11 +284,8 @@ void admin_resolve(struct admin *admin, struct door_request *request,
 		r.id = in->ids[i];
 		r.code = 0;
 		if (resolve_one(admin, &r, call))
-			resolve_count(admin, call, e.code, e.text);
+			resolve_count(call, e.code, e.text);
 	}
 	/* The one more: neither done nor refused. */
-	if (--call->n_left)
-		return;
-	resolve_end(admin, call);
-	free(call);
+	release_call(call);
 }

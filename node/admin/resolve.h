@@ -8,19 +8,20 @@
 #include "node/admin/amend.h"
 #include "node/admin/cells.h"
 
-/* For people; lives in the arena. Returns how many. */
-size_t admin_effects(struct arena *arena, const struct catalog_table *table,
-		     const struct amend_result *from,
-		     Synod__Admin__FieldEffect ***out);
+/* The n effects for people; the list lives in the arena. */
+Synod__Admin__FieldEffect **admin_effects(struct arena *arena,
+					  const struct catalog_table *table,
+					  const struct amend_effect *effects,
+					  size_t n);
 /* Answer what was done, or would be (index 0). Takes the request. */
 struct admin_told {
 	uint64_t index;
 	const char *text;
-	Synod__Admin__FieldEffect **effects;
-	size_t n_effects;
+	const struct catalog_table *table;
+	const struct amend_result *result;
 };
 void admin_tell_effects(struct door_request *request,
-			const struct admin_told *told);
+			const struct admin_told *told, struct arena *arena);
 
 /* -- undo.c ---------------------------------------------------------- */
 /* Take a verdict back. Takes the request. */

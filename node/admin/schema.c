@@ -114,8 +114,7 @@ static void fill(const struct schema_item *item, struct arena *arena,
 static void answer(struct schema_job *j)
 {
 	struct arena arena;
-	Synod__Admin__SchemaResponse body;
-	Synod__Admin__Response response;
+	Synod__Admin__SchemaResponse body = SYNOD__ADMIN__SCHEMA_RESPONSE__INIT;
 
 	arena_init(&arena, 16384);
 	Synod__Admin__SchemaChange *changes =
@@ -126,13 +125,9 @@ static void answer(struct schema_job *j)
 		fill(&j->items[i], &arena, &changes[i]);
 		list[i] = &changes[i];
 	}
-	synod__admin__schema_response__init(&body);
-	synod__admin__response__init(&response);
 	body.n_changes = j->n;
 	body.changes = list;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_SCHEMA;
-	response.schema = &body;
-	admin_reply(j->request, &response);
+	admin_reply(j->request, &body.base);
 	arena_free(&arena);
 	free_job(j);
 }
@@ -140,31 +135,19 @@ static void answer(struct schema_job *j)
 /* -- approve, reject ------------------------------------------------------- */
 static void finish(struct schema_job *j, uint64_t index)
 {
-	const struct schema_item *item = &j->items[0];
-	Synod__Admin__DoneResponse body;
-	Synod__Admin__Response response;
 	char text[LIMIT_MESSAGE_BYTES + 1];
 
-	evolve_work_text(item->work, text, sizeof(text));
-	synod__admin__done_response__init(&body);
-	synod__admin__response__init(&response);
-	body.index = index;
-	body.text = text;
-	response.index = index;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE;
-	response.done = &body;
-	admin_reply(j->request, &response);
+	evolve_work_text(j->items[0].work, text, sizeof(text));
+	admin_reply_done(j->request, index, text);
 	free_job(j);
 }
 
 static void resumed(void *room, void *ctx, int code, uint64_t index)
 {
-	struct admin *admin = room;
 	struct schema_job *j = ctx;
-	const char *why = deeds_refusal(admin->ground);
 
 	if (code)
-		refuse(j, code, why[0] ? why : err_sentence(code),
+		refuse(j, code, admin_why(room, code),
 		       "synodctl schema pending");
 	else
 		finish(j, index);
@@ -176,30 +159,24 @@ static void resume(struct schema_job *j)
 {
 	const struct schema_item *item = &j->items[0];
 	Synod__Command__Pause body;
-	Synod__Command__Command command;
 	struct err e = {0};
 
 	synod__command__pause__init(&body);
-	synod__command__command__init(&command);
 	body.sync_id = item->sync_id;
 	body.table_id = item->work->ask.table_id;
 	body.time_us = clock_wall_us(&j->admin->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	command.pause = &body;
-	if (deeds_propose(j->admin->ground, &command,
+	if (admin_propose(j->admin, &body.base,
 			  (struct deed){resumed, j->admin, j}, &e))
 		refuse(j, e.code, e.text, "try again");
 }
 
 static void revised(void *room, void *ctx, int code, uint64_t index)
 {
-	struct admin *admin = room;
 	struct schema_job *j = ctx;
 	const struct evolve_work *w = j->items[0].work;
-	const char *why = deeds_refusal(admin->ground);
 
 	if (code) {
-		refuse(j, code, why[0] ? why : err_sentence(code),
+		refuse(j, code, admin_why(room, code),
 		       "synodctl schema pending");
 		return;
 	}

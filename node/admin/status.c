@@ -224,12 +224,10 @@ void admin_status(struct admin *admin, struct door_request *request,
 	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
 	struct replica_member in_force[LIMIT_NODES];
 	Synod__Admin__StatusResponse body;
-	Synod__Admin__Response response;
 	char cluster_id[2 * CONTROL_ID_BYTES + 1] = "";
 	struct members *m = &admin->ground->members;
 
 	synod__admin__status_response__init(&body);
-	synod__admin__response__init(&response);
 	if (m->has_cluster)
 		hex(m->cluster.id, CONTROL_ID_BYTES, cluster_id);
 	body.cluster = command_text(admin->ground->config.cluster);
@@ -249,23 +247,17 @@ void admin_status(struct admin *admin, struct door_request *request,
 		qsort(list, body.n_nodes, sizeof(list[0]), by_id);
 		body.nodes = list;
 	}
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_STATUS;
-	response.status = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 }
 
 void admin_metrics(struct admin *admin, struct door_request *request)
 {
 	Synod__Admin__MetricsResponse body;
-	Synod__Admin__Response response;
 	size_t len;
 
 	synod__admin__metrics_response__init(&body);
-	synod__admin__response__init(&response);
 	admin->ports.read_gauges(admin->ports.node);
 	body.text = metrics_expose(&admin->ground->stats.registry, &len);
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_METRICS;
-	response.metrics = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 	free(body.text);
 }

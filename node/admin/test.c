@@ -6,9 +6,10 @@
 #include "node/admin/anew.h"
 #include "node/admin/cells.h"
 #include "node/admin/define.h"
+#include "node/admin/resolve.h"
 
 /* PIECE: conflicts that are read at once, while the state waits. */
-enum { PIECE = 200, LIST_MAX = 1000, VALUE_TEXT_MAX = 256 };
+enum { PIECE = 200, LIST_MAX = 1000 };
 
 /* One that would come out otherwise, with all that it says. */
 struct kept {
@@ -23,13 +24,6 @@ struct admin_test {
 	size_t n_tested, n_otherwise, n_passed_over;
 	uint64_t next_id; /* 0: that was all */
 };
-
-static char *value_text(struct arena *arena, const struct value *v)
-{
-	char buf[VALUE_TEXT_MAX];
-
-	return arena_strdup(arena, admin_value(v, buf, sizeof(buf)));
-}
 
 static void keep(struct admin_test *t, const struct ledger_conflict *c,
 		 const struct anew_verdict *v)
@@ -50,17 +44,8 @@ static void keep(struct admin_test *t, const struct ledger_conflict *c,
 	out->key = admin_key(arena, table, c->key);
 	out->was = arena_strdup(arena, v->was);
 	out->becomes = arena_strdup(arena, v->becomes);
-	out->effects =
-		arena_alloc(arena, (v->n_effects + 1) * sizeof(*out->effects));
-	for (size_t i = 0; i < v->n_effects; i++) {
-		Synod__Admin__FieldEffect *f = arena_alloc(arena, sizeof(*f));
-		synod__admin__field_effect__init(f);
-		f->field = command_text(
-			admin_field(arena, table, v->effects[i].field));
-		f->now = value_text(arena, &v->effects[i].now);
-		f->then = value_text(arena, &v->effects[i].then);
-		out->effects[out->n_effects++] = f;
-	}
+	out->n_effects = v->n_effects;
+	out->effects = admin_effects(arena, table, v->effects, v->n_effects);
 	place->test = out;
 	t->n_otherwise++;
 }

@@ -8,16 +8,12 @@
 static void answer(struct admin *admin, struct door_request *request)
 {
 	Synod__Admin__TransferResponse body;
-	Synod__Admin__Response response;
 
 	synod__admin__transfer_response__init(&body);
-	synod__admin__response__init(&response);
 	body.to = command_text(members_name(&admin->ground->members,
 					    admin->ground->view.leader_id));
 	body.term = admin->ground->view.term;
-	response.body_case = SYNOD__ADMIN__RESPONSE__BODY_TRANSFER;
-	response.transfer = &body;
-	admin_reply(request, &response);
+	admin_reply(request, &body.base);
 }
 
 /* Only the leader can give leadership away. */

@@ -171,25 +171,24 @@ static void run_undo(struct job *job)
 /* -- the answer ------------------------------------------------------------ */
 static void answer(struct undo_job *j, uint64_t index)
 {
-	struct admin_told told = {.index = index};
+	const char *text = index ? "the verdict is taken back"
+			   : !j->result.change.len
+				   ? "nothing is left to take back"
+				   : "nothing was written";
 
-	told.text = index                   ? "the verdict is taken back"
-		    : !j->result.change.len ? "nothing is left to take back"
-					    : "nothing was written";
-	told.n_effects =
-		admin_effects(&j->arena, j->table, &j->result, &told.effects);
-	admin_tell_effects(j->request, &told);
+	admin_tell_effects(
+		j->request,
+		&(struct admin_told){index, text, j->table, &j->result},
+		&j->arena);
 	free_job(j);
 }
 
 static void undone(void *room, void *ctx, int code, uint64_t index)
 {
-	struct admin *admin = room;
 	struct undo_job *j = ctx;
-	const char *why = deeds_refusal(admin->ground);
 
 	if (code)
-		refuse(j, code, why[0] ? why : err_sentence(code),
+		refuse(j, code, admin_why(room, code),
 		       "synodctl conflict show ID");
 	else
 		answer(j, index);
@@ -198,11 +197,9 @@ static void undone(void *room, void *ctx, int code, uint64_t index)
 static void propose(struct undo_job *j)
 {
 	Synod__Command__Resolve body;
-	Synod__Command__Command command;
 	struct err e = {0};
 
 	synod__command__resolve__init(&body);
-	synod__command__command__init(&command);
 	body.conflict_id = j->id;
 	body.is_undo = true;
 	body.is_forced = j->is_forced;
@@ -210,9 +207,7 @@ static void propose(struct undo_job *j)
 	body.time_us = clock_wall_us(&j->admin->ground->clock);
 	body.change.data = (uint8_t *)(uintptr_t)j->result.change.data;
 	body.change.len = j->result.change.len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
-	command.resolve = &body;
-	if (deeds_propose(j->admin->ground, &command,
+	if (admin_propose(j->admin, &body.base,
 			  (struct deed){undone, j->admin, j}, &e))
 		refuse(j, e.code, e.text, "try again, or ask another node");
 }

@@ -35,9 +35,9 @@ void admin_pause(struct admin *admin, struct door_request *request,
 		catalog_sync_named(runner_catalog(admin->run), in->sync);
 	const Synod__Definition__Table *table = NULL;
 	Synod__Command__Pause body;
-	Synod__Command__Command command;
 	char text[256];
 
+	synod__command__pause__init(&body);
 	if (!sync) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     "there is no sync of this name",
@@ -50,20 +50,15 @@ void admin_pause(struct admin *admin, struct door_request *request,
 			     "synodctl sync show NAME");
 		return;
 	}
-	synod__command__pause__init(&body);
-	synod__command__command__init(&command);
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;
 	body.is_paused = in->is_paused;
 	body.reason = in->reason;
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	command.pause = &body;
 	snprintf(text, sizeof(text), "%s%s%s is %s", in->sync,
 		 table ? " table " : "", table ? in->table : "",
 		 in->is_paused ? "paused" : "no longer paused");
-	admin_do(admin, request, &command,
-		 &(struct admin_deed){text, "synodctl sync list"});
+	admin_do(admin, request, &body.base, text, "synodctl sync list");
 }
 
 /* -- move --------------------------------------------------------------------
@@ -109,9 +104,9 @@ void admin_move(struct admin *admin, struct door_request *request,
 	const struct task *task = task_named(admin, in->task);
 	struct member *to = member_named(&admin->ground->members, in->node);
 	Synod__Command__Assign body;
-	Synod__Command__Command command;
 	char text[256];
 
+	synod__command__assign__init(&body);
 	if (!task || !to) {
 		admin_refuse(request, ERR_NOTFOUND,
 			     task ? "no member has this name"
@@ -124,18 +119,13 @@ void admin_move(struct admin *admin, struct door_request *request,
 		admin_refuse(request, ERR_REFUSED, why, "synodctl node list");
 		return;
 	}
-	synod__command__assign__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = task->id;
 	body.node_id = to->facts.id;
 	body.expected_epoch = task->epoch;
 	body.reason = command_text("move");
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
-	command.assign = &body;
 	snprintf(text, sizeof(text), "%s runs on %s now", in->task, in->node);
-	admin_do(admin, request, &command,
-		 &(struct admin_deed){text, "synodctl status"});
+	admin_do(admin, request, &body.base, text, "synodctl status");
 }
 
 /* -- drain -------------------------------------------------------------------
@@ -144,8 +134,7 @@ void admin_drain(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__DrainRequest *in)
 {
 	struct member *member = member_named(&admin->ground->members, in->node);
-	Synod__Command__Drain body;
-	Synod__Command__Command command;
+	Synod__Command__Drain body = SYNOD__COMMAND__DRAIN__INIT;
 	char text[256];
 
 	if (!member) {
@@ -153,17 +142,12 @@ void admin_drain(struct admin *admin, struct door_request *request,
 			     "synodctl node list");
 		return;
 	}
-	synod__command__drain__init(&body);
-	synod__command__command__init(&command);
 	body.node_id = member->facts.id;
 	body.is_drained = in->is_drained;
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DRAIN;
-	command.drain = &body;
 	snprintf(text, sizeof(text),
 		 in->is_drained ? "%s gives its tasks away and gets no more"
 				: "%s may have tasks again",
 		 in->node);
-	admin_do(admin, request, &command,
-		 &(struct admin_deed){text, "synodctl node list"});
+	admin_do(admin, request, &body.base, text, "synodctl node list");
 }
