@@ -22,6 +22,7 @@ synod_room(synod_node
     admin/differ.c
     admin/gap.c
     admin/letters.c
+    admin/named.c
     admin/newest.c
     admin/overview.c
     admin/overview_connection.c

@@ -109,6 +109,18 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 	answer(request, codec_seal(CODEC_RESPONSE, &response.base), true);
 }
 
+void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n)
+{
+	void **list = mem_zero(n + 1, sizeof(*list) + type->sizeof_message);
+	char *messages = (char *)&list[n + 1];
+
+	for (size_t i = 0; i < n; i++) {
+		list[i] = messages + i * type->sizeof_message;
+		protobuf_c_message_init(type, list[i]);
+	}
+	return list;
+}
+
 /* -- requests -------------------------------------------------------------- */
 static void *from_arena(void *ctx, size_t size)
 {

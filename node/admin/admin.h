@@ -99,6 +99,27 @@ void admin_reply_packed(struct door_request *request, struct blob *frame);
 void admin_refuse(struct door_request *request, int code, const char *text,
 		  const char *hint);
 
+/* n messages of that type, each as its init leaves it, for a list of an answer.
+ * The caller frees the list, and they go with it. */
+void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n);
+
+/* -- named.c: what a request names ----------------------------------- */
+
+/* NULL: there is none of this name, and the request was refused. */
+const Synod__Definition__Sync *admin_find_sync(struct admin *admin,
+					       struct door_request *request,
+					       const char *name);
+const Synod__Definition__Connection *
+admin_find_connection(struct admin *admin, struct door_request *request,
+		      const char *name);
+/* As a definition may call it, too: without its schema, if one table alone is
+ * called so. */
+const Synod__Definition__Table *
+admin_find_table(const Synod__Definition__Sync *sync,
+		 struct door_request *request, const char *name);
+/* NULL: there is none; nothing is refused. */
+struct member *admin_member_named(struct admin *admin, const char *name);
+
 /* -- propose.c ------------------------------------------------------- */
 /* Propose the body of a Command: a Pause, and so on. As deeds_propose. */
 int admin_propose(struct admin *admin, const ProtobufCMessage *body,
@@ -115,10 +136,6 @@ void admin_overview(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__OverviewRequest *body);
 
 /* -- work.c ---------------------------------------------------------- */
-/* As a definition may call it, too: without its schema, if one table alone is
- * called so. NULL: none. */
-const Synod__Definition__Table *
-admin_table_named(const Synod__Definition__Sync *sync, const char *name);
 void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__PauseRequest *body);
 void admin_move(struct admin *admin, struct door_request *request,

@@ -119,10 +119,8 @@ static void look(struct admin *admin, struct door_request *request, uint64_t id)
 void admin_compare(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__CompareRequest *in)
 {
-	struct comparison_wish wish = {
-		.sync = catalog_sync_named(runner_catalog(admin->run),
-					   in->sync),
-		.n_rows = in->limit < LIMIT_COMPARE_ROWS ? in->limit
+	struct comparison_wish wish = {.n_rows = in->limit < LIMIT_COMPARE_ROWS
+							 ? in->limit
 							 : LIMIT_COMPARE_ROWS};
 	uint64_t id = in->id;
 	struct err e = {0};
@@ -133,19 +131,12 @@ void admin_compare(struct admin *admin, struct door_request *request,
 			comparison_end(admin, id);
 		return;
 	}
-	if (!wish.sync) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no sync of this name",
-			     "synodctl sync list");
+	wish.sync = admin_find_sync(admin, request, in->sync);
+	if (!wish.sync)
 		return;
-	}
 	if (in->table[0] &&
-	    !(wish.table = admin_table_named(wish.sync, in->table))) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the sync has no table of this name",
-			     "synodctl sync show NAME");
+	    !(wish.table = admin_find_table(wish.sync, request, in->table)))
 		return;
-	}
 	if (comparison_begin(admin, &wish, &id, &e))
 		admin_refuse(request, e.code, e.text,
 			     "wait for one of them, or ask another node: "

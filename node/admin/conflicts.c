@@ -259,9 +259,7 @@ void admin_conflicts(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__ConflictsRequest *in)
 {
 	const Synod__Definition__Sync *sync =
-		in->sync[0] ? catalog_sync_named(runner_catalog(admin->run),
-						 in->sync)
-			    : NULL;
+		in->sync[0] ? admin_find_sync(admin, request, in->sync) : NULL;
 	struct conflicts_read r = {
 		.in = in,
 		.catalog = runner_catalog(admin->run),
@@ -272,12 +270,8 @@ void admin_conflicts(struct admin *admin, struct door_request *request,
 	Synod__Admin__ConflictsResponse body =
 		SYNOD__ADMIN__CONFLICTS_RESPONSE__INIT;
 
-	if (in->sync[0] && !sync) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no sync of this name",
-			     "synodctl sync list");
+	if (in->sync[0] && !sync)
 		return;
-	}
 	r.list = arena_alloc(r.arena, (r.max + 1) * sizeof(r.list[0]));
 	state_read(admin->ground->state, read_conflicts, &r);
 	if (in->id && !r.n) {

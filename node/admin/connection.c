@@ -158,7 +158,6 @@ static void fill_column(const struct connector_column *c,
 {
 	const char *type = value_type_name(c->type);
 
-	synod__admin__column_info__init(out);
 	out->name = command_text(c->name);
 	out->type = command_text(type ? type : "");
 	out->native = command_text(c->native ? c->native : "");
@@ -208,28 +207,23 @@ static void fill_findings(struct connection_job *j,
 static void answer(struct connection_job *j)
 {
 	Synod__Admin__ConnectionResponse body;
-	size_t n = j->schema.n;
-	Synod__Admin__ColumnInfo *columns = mem_zero(n + 1, sizeof(*columns));
-	Synod__Admin__ColumnInfo **list = mem_zero(n + 1, sizeof(*list));
 
 	synod__admin__connection_response__init(&body);
-	for (size_t i = 0; i < n; i++) {
-		fill_column(&j->schema.columns[i], &columns[i]);
-		list[i] = &columns[i];
-	}
+	body.n_columns = j->schema.n;
+	body.columns = admin_messages(&synod__admin__column_info__descriptor,
+				      body.n_columns);
+	for (size_t i = 0; i < body.n_columns; i++)
+		fill_column(&j->schema.columns[i], body.columns[i]);
 	body.text = j->text;
 	body.n_tables = j->n_tables > 0 ? (size_t)j->n_tables : 0;
 	body.tables = (char **)(uintptr_t)j->tables;
-	body.n_columns = n;
-	body.columns = list;
 	fill_findings(j, &body);
 	body.took_us = (uint64_t)j->took_us;
 	body.node = command_text(
 		j->by ? members_name(&j->admin->ground->members, j->by)
 		      : j->admin->ground->config.name);
 	admin_reply(j->request, &body.base);
-	free(list);
-	free(columns);
+	free(body.columns);
 }
 
 static const char *hint_of(const struct connection_job *j)
@@ -290,15 +284,11 @@ copy_of(const Synod__Definition__Connection *c)
 void admin_connection(struct admin *admin, struct door_request *request,
 		      const Synod__Admin__ConnectionRequest *body)
 {
-	const Synod__Definition__Connection *c = catalog_connection_named(
-		runner_catalog(admin->run), body->name);
+	const Synod__Definition__Connection *c =
+		admin_find_connection(admin, request, body->name);
 
-	if (!c) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no connection of this name",
-			     "synodctl connection list");
+	if (!c)
 		return;
-	}
 	struct connection_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run_ask, .done = asked, .drop = dropped};
 	j->admin = admin;

@@ -196,7 +196,6 @@ static bool is_told(const struct define_change *c)
 static void fill_change(const struct define_change *from, char mark[2],
 			Synod__Admin__DefineChange *out)
 {
-	synod__admin__define_change__init(out);
 	mark[0] = from->mark;
 	mark[1] = '\0';
 	out->mark = mark;
@@ -241,23 +240,18 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 {
 	struct define_plan *p = &j->plan;
 	Synod__Admin__DefineResponse body;
-	Synod__Admin__DefineChange *changes =
-		mem_zero(p->n_changes + 1, sizeof(*changes));
-	Synod__Admin__DefineChange **list =
-		mem_zero(p->n_changes + 1, sizeof(*list));
 	char(*marks)[2] = mem_zero(p->n_changes + 1, sizeof(*marks));
 
 	synod__admin__define_response__init(&body);
-	for (size_t i = 0; i < p->n_changes; i++) {
-		fill_change(&p->changes[i], marks[i], &changes[i]);
-		list[i] = &changes[i];
-	}
+	body.n_changes = p->n_changes;
+	body.changes = admin_messages(&synod__admin__define_change__descriptor,
+				      p->n_changes);
+	for (size_t i = 0; i < p->n_changes; i++)
+		fill_change(&p->changes[i], marks[i], body.changes[i]);
 	body.base_revision = j->base_revision;
 	body.revision = revision;
 	body.index = index;
 	body.plan_hash = p->hash;
-	body.n_changes = p->n_changes;
-	body.changes = list;
 	body.n_failed = (uint32_t)p->n_failed;
 	body.problems = command_text(j->shown ? j->shown : "");
 	fill_problems(j, &body);
@@ -266,8 +260,7 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 		admin_test_tell(j->test, &body);
 	admin_reply_at(j->request, index, &body.base);
 	free(marks);
-	free(list);
-	free(changes);
+	free(body.changes);
 	free_job(j);
 }
 
@@ -532,7 +525,6 @@ static void read_revisions(const struct kv *kv, void *ctx)
 static void fill_revision(struct revision *r, char *text,
 			  Synod__Admin__RevisionInfo *out)
 {
-	synod__admin__revision_info__init(out);
 	out->revision = r->number;
 	out->index = r->index;
 	out->time_us = r->time_us;
@@ -550,18 +542,14 @@ static void answer_revisions(struct door_request *request,
 {
 	Synod__Admin__RevisionsResponse body =
 		SYNOD__ADMIN__REVISIONS_RESPONSE__INIT;
-	Synod__Admin__RevisionInfo *infos = mem_zero(r->n + 1, sizeof(*infos));
-	Synod__Admin__RevisionInfo **list = mem_zero(r->n + 1, sizeof(*list));
 
-	for (size_t i = 0; i < r->n; i++) {
-		fill_revision(&r->list[i], r->texts[i], &infos[i]);
-		list[i] = &infos[i];
-	}
 	body.n_revisions = r->n;
-	body.revisions = list;
+	body.revisions =
+		admin_messages(&synod__admin__revision_info__descriptor, r->n);
+	for (size_t i = 0; i < r->n; i++)
+		fill_revision(&r->list[i], r->texts[i], body.revisions[i]);
 	admin_reply(request, &body.base);
-	free(list);
-	free(infos);
+	free(body.revisions);
 }
 
 void admin_revisions(struct admin *admin, struct door_request *request,

@@ -222,16 +222,12 @@ static void drop(struct job *job)
 void admin_gap(struct admin *admin, struct door_request *request,
 	       const Synod__Admin__GapRequest *in)
 {
-	const Synod__Definition__Connection *c = catalog_connection_named(
-		runner_catalog(admin->run), in->connection);
+	const Synod__Definition__Connection *c =
+		admin_find_connection(admin, request, in->connection);
 	uint64_t decided = atomic_load(&admin->ground->machine.decided.index);
 
-	if (!c) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no connection of this name",
-			     "synodctl connection list");
+	if (!c)
 		return;
-	}
 	struct gap_job *j = mem_zero(1, sizeof(*j));
 	j->job = (struct job){.run = run, .done = done, .drop = drop};
 	j->admin = admin;

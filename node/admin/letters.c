@@ -114,16 +114,6 @@ static void read_letters(const struct kv *kv, void *ctx)
 	}
 }
 
-static bool is_sync(struct admin *admin, struct door_request *request,
-		    const char *name)
-{
-	if (!name[0] || catalog_sync_named(runner_catalog(admin->run), name))
-		return true;
-	admin_refuse(request, ERR_NOTFOUND, "there is no sync of this name",
-		     "synodctl sync list");
-	return false;
-}
-
 void admin_letters(struct admin *admin, struct door_request *request,
 		   const Synod__Admin__LettersRequest *in)
 {
@@ -139,7 +129,7 @@ void admin_letters(struct admin *admin, struct door_request *request,
 	Synod__Admin__LettersResponse body =
 		SYNOD__ADMIN__LETTERS_RESPONSE__INIT;
 
-	if (!is_sync(admin, request, in->sync))
+	if (in->sync[0] && !admin_find_sync(admin, request, in->sync))
 		return;
 	r.list = arena_alloc(r.arena, (r.max + 1) * sizeof(r.list[0]));
 	state_read(admin->ground->state, read_letters, &r);
@@ -287,7 +277,7 @@ void admin_letters_act(struct admin *admin, struct door_request *request,
 	char text[128];
 
 	synod__command__letters__init(&body);
-	if (!is_sync(admin, request, in->sync))
+	if (in->sync[0] && !admin_find_sync(admin, request, in->sync))
 		return;
 	body.is_replay = in->is_replay;
 	body.author = in->author;

@@ -131,13 +131,8 @@ void admin_overview(struct admin *admin, struct door_request *request,
 	struct overview o = {.admin = admin, .arena = &admin->arena};
 
 	synod__admin__overview_response__init(&body);
-	if (in->sync[0] &&
-	    !catalog_sync_named(runner_catalog(admin->run), in->sync)) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no sync of this name",
-			     "synodctl sync list");
+	if (in->sync[0] && !admin_find_sync(admin, request, in->sync))
 		return;
-	}
 	o.view = decided_view(&admin->ground->machine.decided);
 	o.all = catalog_definition(o.view->catalog);
 	size_t n_syncs = o.all ? o.all->n_syncs : 0;

@@ -91,7 +91,6 @@ static void fill_entry(struct tail *t, const struct log_entry *entry,
 {
 	struct bytes payload = {entry->data, entry->len};
 
-	synod__admin__log_entry__init(out);
 	out->index = entry->index;
 	out->term = entry->term;
 	out->time_us = entry->time_us;
@@ -115,7 +114,7 @@ static uint64_t first_of(const struct tail *t, uint64_t oldest)
 }
 
 static size_t read_entries(struct tail *t, uint64_t index,
-			   Synod__Admin__LogEntry *out)
+			   Synod__Admin__LogEntry **out)
 {
 	struct log_reader reader;
 	struct log_entry entry;
@@ -127,7 +126,7 @@ static size_t read_entries(struct tail *t, uint64_t index,
 	       t->arena.used_bytes < LIMIT_TAIL_BYTES) {
 		if (log_read(&reader, index + n, &entry, &t->e))
 			break;
-		fill_entry(t, &entry, &out[n++]);
+		fill_entry(t, &entry, out[n++]);
 	}
 	log_read_end(&reader);
 	if (t->e.code == ERR_NOTFOUND)
@@ -142,19 +141,15 @@ static void tail_run(struct job *job)
 	struct log_bounds bounds;
 
 	log_bounds(t->admin->ground->log, &bounds);
-	Synod__Admin__LogEntry *entries = mem_zero(t->count, sizeof(*entries));
-	Synod__Admin__LogEntry **list = mem_zero(t->count, sizeof(*list));
+	body.entries =
+		admin_messages(&synod__admin__log_entry__descriptor, t->count);
 	body.n_entries =
-		read_entries(t, first_of(t, bounds.first_index), entries);
-	for (size_t i = 0; i < body.n_entries; i++)
-		list[i] = &entries[i];
-	body.entries = list;
+		read_entries(t, first_of(t, bounds.first_index), body.entries);
 	body.first_index = bounds.first_index;
 	body.commit_index = t->commit_index;
 	if (!t->e.code)
 		t->response = admin_seal(&body.base);
-	free(list);
-	free(entries);
+	free(body.entries);
 }
 
 static void tail_drop(struct job *job)
@@ -220,34 +215,30 @@ static void answer_events(struct door_request *request,
 			  const struct events_read *r)
 {
 	Synod__Admin__EventsResponse body = SYNOD__ADMIN__EVENTS_RESPONSE__INIT;
-	Synod__Admin__Event *events = mem_zero(r->n + 1, sizeof(*events));
-	Synod__Admin__Event **list = mem_zero(r->n + 1, sizeof(*list));
 
+	body.n_events = r->n;
+	body.events = admin_messages(&synod__admin__event__descriptor, r->n);
 	for (size_t i = 0; i < r->n; i++) {
 		struct control_event *from = &r->list[i];
-		synod__admin__event__init(&events[i]);
-		events[i].index = from->index;
-		events[i].time_us = from->time_us;
-		events[i].type = from->type;
-		events[i].node = from->node;
-		events[i].text = from->text;
-		events[i].detect_us = from->detect_us;
-		events[i].elect_us = from->elect_us;
-		events[i].assign_us = from->assign_us;
-		events[i].first_change_us = from->first_change_us;
-		events[i].connection = from->connection;
-		events[i].sync = from->sync;
-		events[i].table = from->table;
-		events[i].column = from->column;
-		events[i].key = from->key;
-		events[i].n_rows = from->n_rows;
-		list[i] = &events[i];
+		Synod__Admin__Event *to = body.events[i];
+		to->index = from->index;
+		to->time_us = from->time_us;
+		to->type = from->type;
+		to->node = from->node;
+		to->text = from->text;
+		to->detect_us = from->detect_us;
+		to->elect_us = from->elect_us;
+		to->assign_us = from->assign_us;
+		to->first_change_us = from->first_change_us;
+		to->connection = from->connection;
+		to->sync = from->sync;
+		to->table = from->table;
+		to->column = from->column;
+		to->key = from->key;
+		to->n_rows = from->n_rows;
 	}
-	body.n_events = r->n;
-	body.events = list;
 	admin_reply(request, &body.base);
-	free(list);
-	free(events);
+	free(body.events);
 }
 
 /* True: answered. A handful of small records from the state: bounded by

@@ -66,7 +66,6 @@ static void run_all(struct job *job)
 static void fill_line(Synod__Admin__SchemaLine *out, const char *mark,
 		      const char *connection, const char *text)
 {
-	synod__admin__schema_line__init(out);
 	out->mark = command_text(mark);
 	out->connection = command_text(connection);
 	out->text = command_text(text);
@@ -77,25 +76,20 @@ static const char *mark_text(char mark)
 	return mark == '+' ? "+" : mark == '-' ? "-" : "~";
 }
 
-static void fill(const struct schema_item *item, struct arena *arena,
+/* The caller frees out->differences. */
+static void fill(const struct schema_item *item,
 		 Synod__Admin__SchemaChange *out)
 {
 	const struct evolution *v = &item->work->evolution;
-	size_t n = v->n_lines + v->n_ddl;
-	Synod__Admin__SchemaLine *lines =
-		arena_alloc(arena, (n + 1) * sizeof(*lines));
-	Synod__Admin__SchemaLine **list =
-		arena_alloc(arena, (n + 1) * sizeof(*list));
+	Synod__Admin__SchemaLine **list = admin_messages(
+		&synod__admin__schema_line__descriptor, v->n_lines + v->n_ddl);
 
-	for (size_t i = 0; i < n; i++)
-		list[i] = &lines[i];
 	for (size_t i = 0; i < v->n_lines; i++)
-		fill_line(&lines[i], mark_text(v->lines[i].mark),
+		fill_line(list[i], mark_text(v->lines[i].mark),
 			  v->lines[i].connection, v->lines[i].text);
 	for (size_t i = 0; i < v->n_ddl; i++)
-		fill_line(&lines[v->n_lines + i], "+", v->ddl[i].connection,
+		fill_line(list[v->n_lines + i], "+", v->ddl[i].connection,
 			  v->ddl[i].text);
-	synod__admin__schema_change__init(out);
 	out->id = item->work->ask.table_id;
 	out->sync = item->sync;
 	out->table = item->table;
@@ -113,22 +107,17 @@ static void fill(const struct schema_item *item, struct arena *arena,
 
 static void answer(struct schema_job *j)
 {
-	struct arena arena;
 	Synod__Admin__SchemaResponse body = SYNOD__ADMIN__SCHEMA_RESPONSE__INIT;
 
-	arena_init(&arena, 16384);
-	Synod__Admin__SchemaChange *changes =
-		arena_alloc(&arena, (j->n + 1) * sizeof(*changes));
-	Synod__Admin__SchemaChange **list =
-		arena_alloc(&arena, (j->n + 1) * sizeof(*list));
-	for (size_t i = 0; i < j->n; i++) {
-		fill(&j->items[i], &arena, &changes[i]);
-		list[i] = &changes[i];
-	}
 	body.n_changes = j->n;
-	body.changes = list;
+	body.changes =
+		admin_messages(&synod__admin__schema_change__descriptor, j->n);
+	for (size_t i = 0; i < j->n; i++)
+		fill(&j->items[i], body.changes[i]);
 	admin_reply(j->request, &body.base);
-	arena_free(&arena);
+	for (size_t i = 0; i < j->n; i++)
+		free(body.changes[i]->differences);
+	free(body.changes);
 	free_job(j);
 }
 

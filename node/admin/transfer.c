@@ -34,29 +34,16 @@ static void refuse_follower(struct admin *admin, struct door_request *request)
 	admin_refuse(request, ERR_NOT_LEADER, "this node does not lead", hint);
 }
 
-static struct member *find_by_name(struct members *m, const char *name)
-{
-	for (size_t i = 0; i < m->n; i++) {
-		if (strcmp(m->list[i].name, name) == 0)
-			return &m->list[i];
-	}
-	return NULL;
-}
-
 void admin_transfer(struct admin *admin, struct door_request *request,
 		    const Synod__Admin__TransferRequest *body)
 {
 	struct member *to = NULL;
 	struct err e = {0};
 
-	if (body->to[0]) {
-		to = find_by_name(&admin->ground->members, body->to);
-		if (!to) {
-			admin_refuse(request, ERR_NOTFOUND,
-				     "no member has this name",
-				     "see `synodctl node list`");
-			return;
-		}
+	if (body->to[0] && !(to = admin_member_named(admin, body->to))) {
+		admin_refuse(request, ERR_NOTFOUND, "no member has this name",
+			     "see `synodctl node list`");
+		return;
 	}
 	if (admin->ground->phase != NODE_RUNNING ||
 	    admin->ground->view.state != REPLICA_LEADER) {

@@ -5,51 +5,21 @@
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 
-/* -- pause and resume --------------------------------------------------------
- */
-const Synod__Definition__Table *
-admin_table_named(const Synod__Definition__Sync *sync, const char *name)
-{
-	const Synod__Definition__Table *found = NULL;
-	size_t n = 0;
-
-	for (size_t i = 0; i < sync->n_tables; i++) {
-		const char *is = sync->tables[i]->name;
-		const char *dot = strrchr(is, '.');
-
-		if (strcmp(is, name) == 0)
-			return sync->tables[i];
-		if (strcasecmp(is, name) != 0 &&
-		    !(dot && strcasecmp(dot + 1, name) == 0))
-			continue;
-		found = sync->tables[i];
-		n++;
-	}
-	return n == 1 ? found : NULL;
-}
-
 void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__PauseRequest *in)
 {
 	const Synod__Definition__Sync *sync =
-		catalog_sync_named(runner_catalog(admin->run), in->sync);
+		admin_find_sync(admin, request, in->sync);
 	const Synod__Definition__Table *table = NULL;
 	Synod__Command__Pause body;
 	char text[256];
 
 	synod__command__pause__init(&body);
-	if (!sync) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "there is no sync of this name",
-			     "synodctl sync list");
+	if (!sync)
 		return;
-	}
-	if (in->table[0] && !(table = admin_table_named(sync, in->table))) {
-		admin_refuse(request, ERR_NOTFOUND,
-			     "the sync has no table of this name",
-			     "synodctl sync show NAME");
+	if (in->table[0] &&
+	    !(table = admin_find_table(sync, request, in->table)))
 		return;
-	}
 	body.sync_id = sync->id;
 	body.table_id = table ? table->id : 0;
 	body.is_paused = in->is_paused;
@@ -77,15 +47,6 @@ static const struct task *task_named(struct admin *admin, const char *name)
 	return NULL;
 }
 
-static struct member *member_named(struct members *m, const char *name)
-{
-	for (size_t i = 0; i < m->n; i++) {
-		if (strcmp(m->list[i].name, name) == 0)
-			return &m->list[i];
-	}
-	return NULL;
-}
-
 static const char *refuse_move(struct admin *admin, const struct task *task,
 			       const struct member *to)
 {
@@ -102,7 +63,7 @@ void admin_move(struct admin *admin, struct door_request *request,
 		const Synod__Admin__MoveRequest *in)
 {
 	const struct task *task = task_named(admin, in->task);
-	struct member *to = member_named(&admin->ground->members, in->node);
+	struct member *to = admin_member_named(admin, in->node);
 	Synod__Command__Assign body;
 	char text[256];
 
@@ -133,7 +94,7 @@ void admin_move(struct admin *admin, struct door_request *request,
 void admin_drain(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__DrainRequest *in)
 {
-	struct member *member = member_named(&admin->ground->members, in->node);
+	struct member *member = admin_member_named(admin, in->node);
 	Synod__Command__Drain body = SYNOD__COMMAND__DRAIN__INIT;
 	char text[256];
 
