@@ -34,54 +34,61 @@ struct ctl_command {
 	int (*run)(struct ctl *c);
 };
 
-extern const struct ctl_command command_status;
-extern const struct ctl_command command_node_list;
-extern const struct ctl_command command_node_transfer_leader;
-extern const struct ctl_command command_node_drain;
-extern const struct ctl_command command_node_undrain;
-extern const struct ctl_command command_doctor;
-extern const struct ctl_command command_sync_list;
-extern const struct ctl_command command_sync_show;
-extern const struct ctl_command command_sync_lag;
-extern const struct ctl_command command_sync_compare;
-extern const struct ctl_command command_sync_pause;
-extern const struct ctl_command command_sync_resume;
-extern const struct ctl_command command_sync_move;
-extern const struct ctl_command command_conflict_list;
-extern const struct ctl_command command_conflict_show;
-extern const struct ctl_command command_conflict_resolve;
-extern const struct ctl_command command_conflict_undo;
-extern const struct ctl_command command_conflict_export;
-extern const struct ctl_command command_conflict_policy_test;
-extern const struct ctl_command command_gap_list;
-extern const struct ctl_command command_gap_show;
-extern const struct ctl_command command_dlq_list;
-extern const struct ctl_command command_dlq_show;
-extern const struct ctl_command command_dlq_replay;
-extern const struct ctl_command command_dlq_discard;
-extern const struct ctl_command command_schema_pending;
-extern const struct ctl_command command_schema_show;
-extern const struct ctl_command command_schema_approve;
-extern const struct ctl_command command_schema_reject;
-extern const struct ctl_command command_log_append;
-extern const struct ctl_command command_log_tail;
-extern const struct ctl_command command_events;
-extern const struct ctl_command command_metrics;
-extern const struct ctl_command command_config_validate;
-extern const struct ctl_command command_config_plan;
-extern const struct ctl_command command_config_apply;
-extern const struct ctl_command command_config_rollback;
-extern const struct ctl_command command_config_history;
-extern const struct ctl_command command_config_export;
-extern const struct ctl_command command_connection_list;
-extern const struct ctl_command command_connection_test;
-extern const struct ctl_command command_connection_schema;
-extern const struct ctl_command command_connection_setup;
-extern const struct ctl_command command_connection_types;
-extern const struct ctl_command command_explain;
-extern const struct ctl_command command_help;
+/* The entries, in the order of help. A new one is named here, and nowhere else.
+ */
+#define COMMAND_LIST(X)                 \
+	X(command_status)               \
+	X(command_doctor)               \
+	X(command_sync_list)            \
+	X(command_sync_show)            \
+	X(command_sync_lag)             \
+	X(command_sync_compare)         \
+	X(command_sync_pause)           \
+	X(command_sync_resume)          \
+	X(command_sync_move)            \
+	X(command_conflict_list)        \
+	X(command_conflict_show)        \
+	X(command_conflict_resolve)     \
+	X(command_conflict_undo)        \
+	X(command_conflict_export)      \
+	X(command_conflict_policy_test) \
+	X(command_gap_list)             \
+	X(command_gap_show)             \
+	X(command_dlq_list)             \
+	X(command_dlq_show)             \
+	X(command_dlq_replay)           \
+	X(command_dlq_discard)          \
+	X(command_schema_pending)       \
+	X(command_schema_show)          \
+	X(command_schema_approve)       \
+	X(command_schema_reject)        \
+	X(command_config_validate)      \
+	X(command_config_plan)          \
+	X(command_config_apply)         \
+	X(command_config_rollback)      \
+	X(command_config_history)       \
+	X(command_config_export)        \
+	X(command_connection_list)      \
+	X(command_connection_test)      \
+	X(command_connection_schema)    \
+	X(command_connection_setup)     \
+	X(command_connection_types)     \
+	X(command_node_list)            \
+	X(command_node_drain)           \
+	X(command_node_undrain)         \
+	X(command_node_transfer_leader) \
+	X(command_events)               \
+	X(command_metrics)              \
+	X(command_log_append)           \
+	X(command_log_tail)             \
+	X(command_explain)              \
+	X(command_help)
 
-/* All of them in the order of help; NULL ends them. */
+#define COMMAND_DECLARE(command) extern const struct ctl_command command;
+COMMAND_LIST(COMMAND_DECLARE)
+#undef COMMAND_DECLARE
+
+/* All of them; NULL ends them. */
 extern const struct ctl_command *const commands[];
 
 /* verb may be NULL. NULL: no such command. */
