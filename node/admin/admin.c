@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "node/admin/define.h"
 #include "proto/codec.h"
 
 enum { ARENA_BLOCK_BYTES = 64 << 10 };
@@ -156,87 +155,39 @@ static Synod__Admin__Request *open_request(struct admin *a, struct blob *frame,
 	return r;
 }
 
-/* What runs, and what came of it. */
-static void dispatch_work(struct admin *admin, struct door_request *request,
-			  const Synod__Admin__Request *r)
-{
-	switch (r->body_case) {
-	case SYNOD__ADMIN__REQUEST__BODY_OVERVIEW:
-		admin_overview(admin, request, r->overview);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_PAUSE:
-		admin_pause(admin, request, r->pause);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_MOVE:
-		admin_move(admin, request, r->move);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_DRAIN:
-		admin_drain(admin, request, r->drain);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_CONFLICTS:
-		admin_conflicts(admin, request, r->conflicts);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_RESOLVE:
-		admin_resolve(admin, request, r->resolve);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_LETTERS:
-		admin_letters(admin, request, r->letters);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT:
-		admin_letters_act(admin, request, r->letters_act);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_GAP:
-		admin_gap(admin, request, r->gap);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_COMPARE:
-		admin_compare(admin, request, r->compare);
-		break;
-	default:
-		admin_refuse(request, ERR_INVALID,
-			     "this node does not know the request",
-			     "use a synodctl of the same version");
-		break;
-	}
-}
-
 static void dispatch(struct admin *admin, struct door_request *request,
 		     const Synod__Admin__Request *r)
 {
-	switch (r->body_case) {
-	case SYNOD__ADMIN__REQUEST__BODY_STATUS:
-		admin_status(admin, request, r->status);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_APPEND:
-		admin_append(admin, request, r->append);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_TAIL:
-		admin_tail(admin, request, r->tail);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_EVENTS:
-		admin_events(admin, request, r->events);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_TRANSFER:
-		admin_transfer(admin, request, r->transfer);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_METRICS:
-		admin_metrics(admin, request);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_DEFINE:
-		admin_define(admin, request, r->define);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_REVISIONS:
-		admin_revisions(admin, request, r->revisions);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_CONNECTION:
-		admin_connection(admin, request, r->connection);
-		break;
-	case SYNOD__ADMIN__REQUEST__BODY_SCHEMA:
-		admin_schema(admin, request, r->schema);
-		break;
-	default:
-		dispatch_work(admin, request, r);
-		break;
-	}
+	static admin_handler *const handlers[] = {
+		[SYNOD__ADMIN__REQUEST__BODY_STATUS] = admin_status,
+		[SYNOD__ADMIN__REQUEST__BODY_APPEND] = admin_append,
+		[SYNOD__ADMIN__REQUEST__BODY_TAIL] = admin_tail,
+		[SYNOD__ADMIN__REQUEST__BODY_EVENTS] = admin_events,
+		[SYNOD__ADMIN__REQUEST__BODY_TRANSFER] = admin_transfer,
+		[SYNOD__ADMIN__REQUEST__BODY_METRICS] = admin_metrics,
+		[SYNOD__ADMIN__REQUEST__BODY_DEFINE] = admin_define,
+		[SYNOD__ADMIN__REQUEST__BODY_REVISIONS] = admin_revisions,
+		[SYNOD__ADMIN__REQUEST__BODY_CONNECTION] = admin_connection,
+		[SYNOD__ADMIN__REQUEST__BODY_SCHEMA] = admin_schema,
+		[SYNOD__ADMIN__REQUEST__BODY_OVERVIEW] = admin_overview,
+		[SYNOD__ADMIN__REQUEST__BODY_PAUSE] = admin_pause,
+		[SYNOD__ADMIN__REQUEST__BODY_MOVE] = admin_move,
+		[SYNOD__ADMIN__REQUEST__BODY_DRAIN] = admin_drain,
+		[SYNOD__ADMIN__REQUEST__BODY_CONFLICTS] = admin_conflicts,
+		[SYNOD__ADMIN__REQUEST__BODY_RESOLVE] = admin_resolve,
+		[SYNOD__ADMIN__REQUEST__BODY_LETTERS] = admin_letters,
+		[SYNOD__ADMIN__REQUEST__BODY_LETTERS_ACT] = admin_letters_act,
+		[SYNOD__ADMIN__REQUEST__BODY_GAP] = admin_gap,
+		[SYNOD__ADMIN__REQUEST__BODY_COMPARE] = admin_compare,
+	};
+	size_t kind = r->body_case;
+
+	if (kind < sizeof(handlers) / sizeof(handlers[0]) && handlers[kind])
+		handlers[kind](admin, request, r);
+	else
+		admin_refuse(request, ERR_INVALID,
+			     "this node does not know the request",
+			     "use a synodctl of the same version");
 }
 
 /* r: NULL when it does not decode. */

@@ -131,59 +131,38 @@ const char *admin_why(const struct admin *admin, int code);
 void admin_do(struct admin *admin, struct door_request *request,
 	      const ProtobufCMessage *body, const char *text, const char *hint);
 
-/* -- overview.c ------------------------------------------------------ */
-void admin_overview(struct admin *admin, struct door_request *request,
-		    const Synod__Admin__OverviewRequest *body);
+/* -- the requests, one file a noun ----------------------------------------- */
 
-/* -- work.c ---------------------------------------------------------- */
-void admin_pause(struct admin *admin, struct door_request *request,
-		 const Synod__Admin__PauseRequest *body);
-void admin_move(struct admin *admin, struct door_request *request,
-		const Synod__Admin__MoveRequest *body);
-void admin_drain(struct admin *admin, struct door_request *request,
-		 const Synod__Admin__DrainRequest *body);
+/* Takes the request. asked is what its frame says, and has the body that is
+ * this handler's; it is lent for the call. */
+typedef void admin_handler(struct admin *admin, struct door_request *request,
+			   const Synod__Admin__Request *asked);
 
-/* -- conflicts.c ----------------------------------------------------- */
-void admin_conflicts(struct admin *admin, struct door_request *request,
-		     const Synod__Admin__ConflictsRequest *body);
-void admin_resolve(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__ResolveRequest *body);
+admin_handler admin_status, admin_metrics;          /* status.c */
+admin_handler admin_overview;                       /* overview.c */
+admin_handler admin_pause, admin_move, admin_drain; /* work.c */
+admin_handler admin_conflicts;                      /* conflicts.c */
+admin_handler admin_resolve;                        /* resolve.c */
+admin_handler admin_letters, admin_letters_act;     /* letters.c */
+admin_handler admin_gap;                            /* gap.c */
+admin_handler admin_compare;                        /* compare.c */
 
-/* -- letters.c ------------------------------------------------------- */
-void admin_letters(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__LettersRequest *body);
-void admin_letters_act(struct admin *admin, struct door_request *request,
-		       const Synod__Admin__LettersActRequest *body);
+/* About definitions and connections. What may block in a database runs as a job
+ * on the worker `definer`, one after the other; the answer, or the proposal of
+ * a new revision, is made on the loop. A plan that is applied is answered when
+ * the revision is in force here. */
+admin_handler admin_define, admin_revisions; /* define.c */
+admin_handler admin_connection;              /* connection.c */
+admin_handler admin_schema;                  /* schema.c */
 
-/* -- gap.c ----------------------------------------------------------- */
-void admin_gap(struct admin *admin, struct door_request *request,
-	       const Synod__Admin__GapRequest *body);
-
-/* -- compare.c ------------------------------------------------------- */
-void admin_compare(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__CompareRequest *body);
-
-/* -- append.c -------------------------------------------------------- */
-void admin_append(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__AppendRequest *body);
+admin_handler admin_append; /* append.c */
 void admin_fate(struct admin *admin, uint64_t tag, int code, uint64_t index);
 void admin_append_turn(struct admin *admin, int64_t now_us);
 
-/* -- read.c ---------------------------------------------------------- */
-void admin_tail(struct admin *admin, struct door_request *request,
-		const Synod__Admin__TailRequest *body);
-void admin_events(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__EventsRequest *body);
+admin_handler admin_tail, admin_events; /* read.c */
 void admin_read_turn(struct admin *admin, int64_t now_us);
 
-/* -- status.c -------------------------------------------------------- */
-void admin_status(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__StatusRequest *body);
-void admin_metrics(struct admin *admin, struct door_request *request);
-
-/* -- transfer.c ------------------------------------------------------ */
-void admin_transfer(struct admin *admin, struct door_request *request,
-		    const Synod__Admin__TransferRequest *body);
+admin_handler admin_transfer; /* transfer.c */
 void admin_transferred(struct admin *admin, int code);
 
 #endif

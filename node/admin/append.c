@@ -127,8 +127,9 @@ static const char *unready(const struct admin *admin)
 }
 
 void admin_append(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__AppendRequest *body)
+		  const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__AppendRequest *body = asked->append;
 	const char *why = unready(admin);
 	uint32_t timeout_ms = body->timeout_ms;
 

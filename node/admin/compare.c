@@ -117,8 +117,9 @@ static void look(struct admin *admin, struct door_request *request, uint64_t id)
 /* -- the request -------------------------------------------------------------
  */
 void admin_compare(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__CompareRequest *in)
+		   const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__CompareRequest *in = asked->compare;
 	struct comparison_wish wish = {.n_rows = in->limit < LIMIT_COMPARE_ROWS
 							 ? in->limit
 							 : LIMIT_COMPARE_ROWS};

@@ -256,8 +256,9 @@ static void read_conflicts(const struct kv *kv, void *ctx)
 }
 
 void admin_conflicts(struct admin *admin, struct door_request *request,
-		     const Synod__Admin__ConflictsRequest *in)
+		     const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__ConflictsRequest *in = asked->conflicts;
 	const Synod__Definition__Sync *sync =
 		in->sync[0] ? admin_find_sync(admin, request, in->sync) : NULL;
 	struct conflicts_read r = {

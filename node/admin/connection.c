@@ -7,7 +7,6 @@
 #include "connectors/mapping.h"
 #include "connectors/slice.h"
 #include "node/admin/admin.h"
-#include "node/admin/define.h"
 #include "node/define/before.h"
 #include "node/define/define.h"
 
@@ -242,7 +241,7 @@ static const char *hint_of(const struct connection_job *j)
 	}
 }
 
-static void asked(struct job *job)
+static void end_asking(struct job *job)
 {
 	struct connection_job *j = (struct connection_job *)job;
 
@@ -282,15 +281,17 @@ copy_of(const Synod__Definition__Connection *c)
 }
 
 void admin_connection(struct admin *admin, struct door_request *request,
-		      const Synod__Admin__ConnectionRequest *body)
+		      const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__ConnectionRequest *body = asked->connection;
 	const Synod__Definition__Connection *c =
 		admin_find_connection(admin, request, body->name);
 
 	if (!c)
 		return;
 	struct connection_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run_ask, .done = asked, .drop = dropped};
+	j->job = (struct job){
+		.run = run_ask, .done = end_asking, .drop = dropped};
 	j->admin = admin;
 	j->request = request;
 	j->action = body->action;

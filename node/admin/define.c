@@ -1,4 +1,4 @@
-#include "node/admin/define.h"
+#include "node/admin/test.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -472,8 +472,9 @@ static const char *too_long(const Synod__Admin__DefineRequest *body)
 }
 
 void admin_define(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__DefineRequest *body)
+		  const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__DefineRequest *body = asked->define;
 	const char *why = too_long(body);
 
 	if (admin->ground->phase != NODE_RUNNING) {
@@ -553,8 +554,9 @@ static void answer_revisions(struct door_request *request,
 }
 
 void admin_revisions(struct admin *admin, struct door_request *request,
-		     const Synod__Admin__RevisionsRequest *body)
+		     const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__RevisionsRequest *body = asked->revisions;
 	struct revisions_read r = {.wanted = body->revision,
 				   .max = body->count,
 				   .with_text = body->with_text};

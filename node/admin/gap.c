@@ -220,8 +220,9 @@ static void drop(struct job *job)
 }
 
 void admin_gap(struct admin *admin, struct door_request *request,
-	       const Synod__Admin__GapRequest *in)
+	       const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__GapRequest *in = asked->gap;
 	const Synod__Definition__Connection *c =
 		admin_find_connection(admin, request, in->connection);
 	uint64_t decided = atomic_load(&admin->ground->machine.decided.index);

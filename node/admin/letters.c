@@ -115,8 +115,9 @@ static void read_letters(const struct kv *kv, void *ctx)
 }
 
 void admin_letters(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__LettersRequest *in)
+		   const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__LettersRequest *in = asked->letters;
 	struct letters_read r = {
 		.catalog = runner_catalog(admin->run),
 		.arena = &admin->arena,
@@ -271,8 +272,9 @@ static void act_on_all(struct admin *admin, struct door_request *request,
 }
 
 void admin_letters_act(struct admin *admin, struct door_request *request,
-		       const Synod__Admin__LettersActRequest *in)
+		       const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__LettersActRequest *in = asked->letters_act;
 	Synod__Command__Letters body;
 	char text[128];
 

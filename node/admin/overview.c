@@ -125,8 +125,9 @@ static void fill_all(struct overview *o, Synod__Admin__OverviewResponse *body,
 }
 
 void admin_overview(struct admin *admin, struct door_request *request,
-		    const Synod__Admin__OverviewRequest *in)
+		    const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__OverviewRequest *in = asked->overview;
 	Synod__Admin__OverviewResponse body;
 	struct overview o = {.admin = admin, .arena = &admin->arena};
 

@@ -303,8 +303,10 @@ static void begin(struct admin *admin, struct waiting_call call,
 }
 
 void admin_tail(struct admin *admin, struct door_request *request,
-		const Synod__Admin__TailRequest *body)
+		const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__TailRequest *body = asked->tail;
+
 	begin(admin,
 	      (struct waiting_call){.request = request,
 				    .from_index = body->from_index,
@@ -314,8 +316,10 @@ void admin_tail(struct admin *admin, struct door_request *request,
 }
 
 void admin_events(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__EventsRequest *body)
+		  const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__EventsRequest *body = asked->events;
+
 	begin(admin,
 	      (struct waiting_call){.request = request,
 				    .from_index = body->after_index,

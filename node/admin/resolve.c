@@ -243,8 +243,9 @@ static int resolve_one(struct admin *admin, struct resolve_amend *r,
 }
 
 void admin_resolve(struct admin *admin, struct door_request *request,
-		   const Synod__Admin__ResolveRequest *in)
+		   const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__ResolveRequest *in = asked->resolve;
 	const Synod__Definition__Connection *c = catalog_connection_named(
 		runner_catalog(admin->run), in->connection);
 	const char *why = refuse_resolve(in, c);

@@ -6,7 +6,6 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
-#include "node/admin/define.h"
 #include "node/run/evolve.h"
 
 /* One table of them. */
@@ -240,8 +239,9 @@ static void add(struct schema_job *j, const struct tasks_pause *p)
 }
 
 void admin_schema(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__SchemaRequest *body)
+		  const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__SchemaRequest *body = asked->schema;
 	const struct view *view = admin->run->runner.view;
 
 	if (admin->ground->phase != NODE_RUNNING || !view) {

@@ -219,8 +219,9 @@ static void hex(const uint8_t *in, size_t n, char *out)
 }
 
 void admin_status(struct admin *admin, struct door_request *request,
-		  const Synod__Admin__StatusRequest *in)
+		  const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__StatusRequest *in = asked->status;
 	Synod__Admin__NodeStatus nodes[2 * LIMIT_NODES], *list[2 * LIMIT_NODES];
 	struct replica_member in_force[LIMIT_NODES];
 	Synod__Admin__StatusResponse body;
@@ -250,7 +251,8 @@ void admin_status(struct admin *admin, struct door_request *request,
 	admin_reply(request, &body.base);
 }
 
-void admin_metrics(struct admin *admin, struct door_request *request)
+void admin_metrics(struct admin *admin, struct door_request *request,
+		   const Synod__Admin__Request *asked)
 {
 	Synod__Admin__MetricsResponse body;
 	size_t len;

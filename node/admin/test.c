@@ -1,11 +1,12 @@
-/* Other rules, tried on the journal: conflict policy-test. */
+#include "node/admin/test.h"
+
 #include <stdlib.h>
 
 #include "cluster/core/command.h"
 #include "cluster/store/state.h"
+#include "node/admin/admin.h"
 #include "node/admin/anew.h"
 #include "node/admin/cells.h"
-#include "node/admin/define.h"
 #include "node/admin/resolve.h"
 
 /* PIECE: conflicts that are read at once, while the state waits. */

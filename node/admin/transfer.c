@@ -35,8 +35,9 @@ static void refuse_follower(struct admin *admin, struct door_request *request)
 }
 
 void admin_transfer(struct admin *admin, struct door_request *request,
-		    const Synod__Admin__TransferRequest *body)
+		    const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__TransferRequest *body = asked->transfer;
 	struct member *to = NULL;
 	struct err e = {0};
 

@@ -6,8 +6,9 @@
 #include "node/admin/admin.h"
 
 void admin_pause(struct admin *admin, struct door_request *request,
-		 const Synod__Admin__PauseRequest *in)
+		 const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__PauseRequest *in = asked->pause;
 	const Synod__Definition__Sync *sync =
 		admin_find_sync(admin, request, in->sync);
 	const Synod__Definition__Table *table = NULL;
@@ -60,8 +61,9 @@ static const char *refuse_move(struct admin *admin, const struct task *task,
 }
 
 void admin_move(struct admin *admin, struct door_request *request,
-		const Synod__Admin__MoveRequest *in)
+		const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__MoveRequest *in = asked->move;
 	const struct task *task = task_named(admin, in->task);
 	struct member *to = admin_member_named(admin, in->node);
 	Synod__Command__Assign body;
@@ -92,8 +94,9 @@ void admin_move(struct admin *admin, struct door_request *request,
 /* -- drain -------------------------------------------------------------------
  */
 void admin_drain(struct admin *admin, struct door_request *request,
-		 const Synod__Admin__DrainRequest *in)
+		 const Synod__Admin__Request *asked)
 {
+	const Synod__Admin__DrainRequest *in = asked->drain;
 	struct member *member = admin_member_named(admin, in->node);
 	Synod__Command__Drain body = SYNOD__COMMAND__DRAIN__INIT;
 	char text[256];
