@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "proto/codec.h"
@@ -118,6 +119,19 @@ void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n)
 		protobuf_c_message_init(type, list[i]);
 	}
 	return list;
+}
+
+void *admin_copy_message(const ProtobufCMessage *m)
+{
+	size_t len = protobuf_c_message_get_packed_size(m);
+	uint8_t *buf = mem_alloc(len + 1);
+
+	protobuf_c_message_pack(m, buf);
+	ProtobufCMessage *copy =
+		protobuf_c_message_unpack(m->descriptor, NULL, len, buf);
+	free(buf);
+	CHECK(copy);
+	return copy;
 }
 
 /* -- requests -------------------------------------------------------------- */

@@ -102,6 +102,8 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 /* n messages of that type, each as its init leaves it, for a list of an answer.
  * The caller frees the list, and they go with it. */
 void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n);
+/* A copy that lives on its own, until protobuf_c_message_free_unpacked. */
+void *admin_copy_message(const ProtobufCMessage *m);
 
 /* -- named.c: what a request names ----------------------------------- */
 

@@ -133,12 +133,6 @@ static bool is_listed(const struct amend_set *in, size_t field)
 int amend_set(const struct amend_set *in, struct arena *arena,
 	      struct amend_result *out, struct err *e)
 {
-	return amend_set_some(in, NULL, arena, out, e);
-}
-
-int amend_set_some(const struct amend_set *in, const struct question *only,
-		   struct arena *arena, struct amend_result *out, struct err *e)
-{
 	const Synod__Definition__Table *t = in->table->table;
 	struct change c;
 	const struct value *was = open_row(in->table, in->from, arena);
@@ -154,12 +148,12 @@ int amend_set_some(const struct amend_set *in, const struct question *only,
 		if (rc)
 			return rc;
 	}
-	bool is_put = !only && is_whole(in->table, values);
+	bool is_put = !in->only && is_whole(in->table, values);
 	for (uint32_t i = 0; i < t->n_fields; i++) {
 		if (is_listed(in, i))
 			note(out, i, &was[i], &values[i], NULL);
 		else if (!is_put && !t->fields[i]->is_key &&
-			 !(only && only->fields[i]))
+			 !(in->only && in->only->fields[i]))
 			values[i] = absent;
 	}
 	const struct place place = {in->table, c.key};

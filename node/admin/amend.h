@@ -35,6 +35,9 @@ struct amend_set {
 	struct bytes from; /* the row that gets the values, a change */
 	const struct amend_value *list;
 	size_t n;
+	/* A PATCH in any case: of the row only these fields count beside those
+	 * that are listed. NULL: all of them. */
+	const struct question *only;
 };
 /* A PUT of the whole row, or a PATCH of these fields where not all of it is
  * known. ERR_INVALID, ERR_DATA: a field that is not there, or of the
@@ -42,11 +45,6 @@ struct amend_set {
  * in. */
 int amend_set(const struct amend_set *in, struct arena *arena,
 	      struct amend_result *out, struct err *e);
-/* The same, but a PATCH in any case: of the row only these fields count beside
- * those that are listed. NULL: as amend_set. */
-int amend_set_some(const struct amend_set *in, const struct question *only,
-		   struct arena *arena, struct amend_result *out,
-		   struct err *e);
 
 /* -- back ------------------------------------------------------------------ */
 struct amend_undo {

@@ -65,43 +65,38 @@ static char *whole_text(struct arena *arena, const struct value *v)
 	return copy;
 }
 
-/* A row that is made into cells. */
-struct cells {
-	struct arena *arena;
-	const struct catalog_table *table;
-	bool is_whole;
-};
-
-static Synod__Admin__Cell **fill(const struct cells *c,
+static Synod__Admin__Cell **fill(struct arena *arena,
+				 const struct catalog_table *table,
+				 enum cells_form form,
 				 const struct value *values, size_t n)
 {
-	Synod__Admin__Cell **list =
-		arena_alloc(c->arena, (n + 1) * sizeof(*list));
+	Synod__Admin__Cell **list = arena_alloc(arena, (n + 1) * sizeof(*list));
 	char buf[CELL_TEXT_MAX];
 
 	for (size_t i = 0; i < n; i++) {
-		Synod__Admin__Cell *cell = arena_alloc(c->arena, sizeof(*cell));
-		const struct value whole = values[i],
-				   told = known(c->table, i, &whole),
-				   *v = c->is_whole ? &whole : &told;
+		Synod__Admin__Cell *cell = arena_alloc(arena, sizeof(*cell));
+		const struct value v = form == CELLS_WHOLE
+					       ? values[i]
+					       : known(table, i, &values[i]);
 		synod__admin__cell__init(cell);
-		cell->name = command_text(admin_field(c->arena, c->table, i));
-		cell->value = c->is_whole
-				      ? whole_text(c->arena, v)
-				      : arena_strdup(c->arena,
-						     admin_value(v, buf,
-								 sizeof(buf)));
-		cell->is_key = is_key(c->table, i);
-		cell->is_null = v->state == VALUE_NULL;
+		cell->name = command_text(admin_field(arena, table, i));
+		cell->value =
+			form == CELLS_WHOLE
+				? whole_text(arena, &v)
+				: arena_strdup(arena, admin_value(&v, buf,
+								  sizeof(buf)));
+		cell->is_key = is_key(table, i);
+		cell->is_null = v.state == VALUE_NULL;
 		cell->is_absent =
-			v->state == VALUE_ABSENT || v->state == VALUE_UNCHANGED;
+			v.state == VALUE_ABSENT || v.state == VALUE_UNCHANGED;
 		list[i] = cell;
 	}
 	return list;
 }
 
-static size_t make_cells(const struct cells *to, struct bytes change,
-			 Synod__Admin__Cell ***out)
+size_t admin_cells(struct arena *arena, const struct catalog_table *table,
+		   struct bytes change, enum cells_form form,
+		   Synod__Admin__Cell ***out)
 {
 	struct change c;
 
@@ -121,25 +116,9 @@ static size_t make_cells(const struct cells *to, struct bytes change,
 	if (rc < 0)
 		n = 0;
 	else
-		*out = fill(to, values, n);
+		*out = fill(arena, table, form, values, n);
 	free(values);
 	return n;
-}
-
-size_t admin_cells(struct arena *arena, const struct catalog_table *table,
-		   struct bytes change, Synod__Admin__Cell ***out)
-{
-	const struct cells to = {arena, table, false};
-
-	return make_cells(&to, change, out);
-}
-
-size_t admin_cells_whole(struct arena *arena, const struct catalog_table *table,
-			 struct bytes change, Synod__Admin__Cell ***out)
-{
-	const struct cells to = {arena, table, true};
-
-	return make_cells(&to, change, out);
 }
 
 char *admin_key(struct arena *arena, const struct catalog_table *table,

@@ -11,14 +11,18 @@
 /* What a field is called; table NULL (it is no longer known): by number. */
 const char *admin_field(struct arena *arena, const struct catalog_table *table,
 			size_t i);
+enum cells_form {
+	CELLS_SHORT, /* as people see values */
+	/* All of each value's text (connectors/text.h), however long, and what
+	 * is no text told apart. */
+	CELLS_WHOLE
+};
+
 /* The cells of a change; table NULL (it is no longer known): by number. Returns
  * how many; 0 when it does not decode. */
 size_t admin_cells(struct arena *arena, const struct catalog_table *table,
-		   struct bytes change, Synod__Admin__Cell ***out);
-/* The same with all of each value's text (connectors/text.h), however long, and
- * what is no text told apart. */
-size_t admin_cells_whole(struct arena *arena, const struct catalog_table *table,
-			 struct bytes change, Synod__Admin__Cell ***out);
+		   struct bytes change, enum cells_form form,
+		   Synod__Admin__Cell ***out);
 /* Does a person mean this key by "7", "7 EU" or "id=7 region=EU"? */
 bool admin_key_is(struct arena *arena, const struct catalog_table *table,
 		  struct bytes key, const char *typed);

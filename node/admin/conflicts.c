@@ -38,8 +38,8 @@ static size_t cells_of(struct conflicts_read *r,
 		       const struct catalog_table *table, struct bytes change,
 		       Synod__Admin__Cell ***out)
 {
-	return r->in->is_whole ? admin_cells_whole(r->arena, table, change, out)
-			       : admin_cells(r->arena, table, change, out);
+	return admin_cells(r->arena, table, change,
+			   r->in->is_whole ? CELLS_WHOLE : CELLS_SHORT, out);
 }
 
 static Synod__Admin__Version *version_of(struct conflicts_read *r,

@@ -265,21 +265,6 @@ static void dropped(struct job *job)
 
 /* -- the request ----------------------------------------------------------- */
 
-/* A copy that outlives the catalog it was found in. */
-static Synod__Definition__Connection *
-copy_of(const Synod__Definition__Connection *c)
-{
-	size_t len = synod__definition__connection__get_packed_size(c);
-	uint8_t *buf = mem_alloc(len + 1);
-
-	synod__definition__connection__pack(c, buf);
-	Synod__Definition__Connection *copy =
-		synod__definition__connection__unpack(NULL, len, buf);
-	free(buf);
-	CHECK(copy);
-	return copy;
-}
-
 void admin_connection(struct admin *admin, struct door_request *request,
 		      const Synod__Admin__Request *asked)
 {
@@ -295,7 +280,7 @@ void admin_connection(struct admin *admin, struct door_request *request,
 	j->admin = admin;
 	j->request = request;
 	j->action = body->action;
-	j->connection = copy_of(c);
+	j->connection = admin_copy_message(&c->base);
 	j->table = mem_strdup(body->table);
 	j->with_check = body->with_check;
 	j->view = decided_view(&admin->ground->machine.decided);

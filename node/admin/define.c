@@ -53,20 +53,6 @@ static void free_job(struct plan_job *j)
 	free(j);
 }
 
-/* A copy of a message that lives on its own. */
-static void *copy_message(const ProtobufCMessage *m)
-{
-	size_t len = protobuf_c_message_get_packed_size(m);
-	uint8_t *buf = mem_alloc(len + 1);
-
-	protobuf_c_message_pack(m, buf);
-	ProtobufCMessage *copy =
-		protobuf_c_message_unpack(m->descriptor, NULL, len, buf);
-	free(buf);
-	CHECK(copy);
-	return copy;
-}
-
 /* -- on the definer -------------------------------------------------------- */
 
 static void show_problems(struct plan_job *j)
@@ -493,10 +479,10 @@ void admin_define(struct admin *admin, struct door_request *request,
 		(struct job){.run = run_plan, .done = planned, .drop = dropped};
 	j->admin = admin;
 	j->request = request;
-	j->wanted = copy_message(&body->base);
+	j->wanted = admin_copy_message(&body->base);
 	j->base_revision = catalog_revision(c);
 	if (j->base_revision > 0)
-		j->current = copy_message(&catalog_definition(c)->base);
+		j->current = admin_copy_message(&catalog_definition(c)->base);
 	if (take_text(admin, j))
 		worker_give(&admin->ground->definer, &j->job);
 }

@@ -60,8 +60,8 @@ static void add_row(struct gap_job *j, const struct change_txn *txn,
 	row->is_there = c->op != CHANGE_ABSENT;
 	row->is_restore = txn->kind == TXN_RESTORE;
 	if (c->op == CHANGE_READ)
-		row->n_cells =
-			admin_cells(&j->arena, table, c->whole, &row->cells);
+		row->n_cells = admin_cells(&j->arena, table, c->whole,
+					   CELLS_SHORT, &row->cells);
 	j->list[j->body.n_rows++] = row;
 }
 

@@ -46,7 +46,8 @@ static Synod__Admin__LetterInfo *info_of(struct letters_read *r,
 	out->op = command_text(change_decode(l->change, &change)
 				       ? "?"
 				       : change_op_name(change.op));
-	out->n_cells = admin_cells(r->arena, table, l->change, &out->cells);
+	out->n_cells = admin_cells(r->arena, table, l->change, CELLS_SHORT,
+				   &out->cells);
 	out->behind_id = l->behind_id;
 	out->code = command_text(l->code ? err_name(l->code) : "");
 	out->text = arena_strdup(r->arena, l->text);

@@ -181,7 +181,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 	r->table = catalog_table(runner_catalog(r->admin->run), c->table_id);
 	struct amend_set set = {
 		.table = r->table, .list = list, .n = in->n_values};
-	const struct question *only = find_row(kv, r, c, &set.from);
+	set.only = find_row(kv, r, c, &set.from);
 	if (!r->table || set.from.len == 0) {
 		r->code = err_set(r->e, ERR_INVALID,
 				  r->table ? "that connection has no version "
@@ -195,7 +195,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 		list[i] = (struct amend_value){
 			in->values[i]->field,
 			in->values[i]->is_null ? NULL : in->values[i]->value};
-	r->code = amend_set_some(&set, only, arena, &r->result, r->e);
+	r->code = amend_set(&set, arena, &r->result, r->e);
 }
 
 static int propose_one(struct admin *admin, const struct resolve_amend *r,

@@ -15,7 +15,7 @@ static int set(struct conflict_rig *r, struct bytes from,
 	       const struct amend_value *list, size_t n,
 	       struct amend_result *out)
 {
-	const struct amend_set in = {rig_table(r), from, list, n};
+	const struct amend_set in = {rig_table(r), from, list, n, NULL};
 	struct err e;
 
 	return amend_set(&in, &r->arena, out, &e);
@@ -44,7 +44,7 @@ static void assert_refused(struct conflict_rig *r, struct bytes from,
 			   const char *field, const char *text, const char *why)
 {
 	const struct amend_value list = {field, text};
-	const struct amend_set in = {rig_table(r), from, &list, 1};
+	const struct amend_set in = {rig_table(r), from, &list, 1, NULL};
 	struct amend_result out;
 	struct err e = {0};
 
