@@ -219,7 +219,7 @@ static int run_export_all(struct ctl *c)
 	struct overview o;
 	if (c->n_args > 0)
 		return ctl_usage(c, "--all is of now, not of a revision");
-	int rc = overview_ask(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_ANYONE, &o);
 	if (rc == 0)
 		rc = export_all(c, o.all);
 	overview_clear(&o);

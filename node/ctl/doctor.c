@@ -366,7 +366,7 @@ static void put_rest(struct doctor *d)
 static int examine(struct doctor *d)
 {
 	struct output *o = &d->c->output;
-	overview_try_everyone(d->c, NULL, &d->overview);
+	overview_try(d->c, NULL, OVERVIEW_EVERYONE, &d->overview);
 	health_judge(&d->health, &d->ask.view);
 	health_judge_work(&d->health, &d->overview);
 	output_begin(o, columns, N_OF(columns));

@@ -135,7 +135,7 @@ static int run_drain(struct ctl *c)
 	const char *node = c->args[0];
 	int rc = moves_begin(c, &m);
 	if (rc == 0)
-		rc = overview_ask(c, NULL, &o);
+		rc = overview_ask(c, OVERVIEW_ANYONE, &o);
 	if (rc == 0) {
 		moves_take_node(&m, &o, node);
 		rc = m.n > 0 ? check_takers(c, &o, node)

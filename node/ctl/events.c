@@ -95,7 +95,6 @@ int events_read(struct ctl *c, struct events_retained *k)
 			return rc;
 		const Synod__Admin__EventsResponse *r = c->response->events;
 		k->answers[k->n_answers++] = ctl_take_response(c);
-		k->n_events += r->n_events;
 		if (r->n_events > 0)
 			k->last_index = r->events[r->n_events - 1]->index;
 		if (r->n_events < LIMIT_TAIL_ENTRIES)

@@ -7,7 +7,7 @@
 /* The nodes keep LIMIT_EVENTS of them: a few answers hold them all. */
 struct events_retained {
 	Synod__Admin__Response *answers[LIMIT_EVENTS / LIMIT_TAIL_ENTRIES + 2];
-	size_t n_answers, n_events;
+	size_t n_answers;
 	uint64_t last_index;
 };
 

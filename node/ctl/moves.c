@@ -106,7 +106,7 @@ static bool look(struct ctl *c, struct moves *m)
 {
 	struct overview o;
 	/* A node that is away for a moment is asked again. */
-	bool is_done = overview_try(c, NULL, &o) == 0;
+	bool is_done = overview_try(c, NULL, OVERVIEW_ANYONE, &o) == 0;
 	for (size_t i = 0; o.all && i < m->n; i++) {
 		struct moves_task *t = &m->list[i];
 		const Synod__Admin__TaskInfo *now = overview_task(&o, t->name);

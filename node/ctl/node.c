@@ -15,7 +15,7 @@ static int draw_list(struct ctl *c)
 	struct overview o = {0};
 	int rc = ask_status(c, &a);
 	if (rc == 0) {
-		overview_try(c, NULL, &o);
+		overview_try(c, NULL, OVERVIEW_ANYONE, &o);
 		overview_to_view(&o, &a.view);
 		output_begin(&c->output, view_columns, view_n_columns);
 		view_rows(&a.view, &c->output);

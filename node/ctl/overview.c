@@ -110,15 +110,15 @@ static void choose(struct overview *o)
 	o->all = best;
 }
 
-static int try(struct ctl *c, const char *sync, bool is_everyone,
-	       struct overview *o)
+int overview_try(struct ctl *c, const char *sync, enum overview_whom whom,
+		 struct overview *o)
 {
 	Synod__Admin__OverviewRequest body;
 	*o = (struct overview){0};
 	synod__admin__overview_request__init(&body);
 	body.sync = ctl_text(sync);
-	o->n_answers = is_everyone ? c->link.n_ends : 1;
-	if (is_everyone)
+	o->n_answers = whom == OVERVIEW_EVERYONE ? c->link.n_ends : 1;
+	if (whom == OVERVIEW_EVERYONE)
 		link_call_all(&c->link, &body.base, (int)c->options.timeout_ms,
 			      o->answers);
 	else
@@ -128,31 +128,10 @@ static int try(struct ctl *c, const char *sync, bool is_everyone,
 	return o->all ? 0 : o->answers[0].e.code;
 }
 
-int overview_try(struct ctl *c, const char *sync, struct overview *o)
+int overview_ask(struct ctl *c, enum overview_whom whom, struct overview *o)
 {
-	return try(c, sync, false, o);
-}
-
-int overview_try_everyone(struct ctl *c, const char *sync, struct overview *o)
-{
-	return try(c, sync, true, o);
-}
-
-static int fail_unless_told(struct ctl *c, const struct overview *o)
-{
+	overview_try(c, NULL, whom, o);
 	return o->all ? 0 : ctl_fail(c, &o->answers[0].e, o->answers[0].hint);
-}
-
-int overview_ask(struct ctl *c, const char *sync, struct overview *o)
-{
-	try(c, sync, false, o);
-	return fail_unless_told(c, o);
-}
-
-int overview_ask_everyone(struct ctl *c, const char *sync, struct overview *o)
-{
-	try(c, sync, true, o);
-	return fail_unless_told(c, o);
 }
 
 void overview_clear(struct overview *o)

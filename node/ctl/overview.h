@@ -15,14 +15,18 @@ struct overview {
 	const Synod__Admin__OverviewResponse *all;
 };
 
-/* One node, the first that answers; is_everyone: all endpoints at once. sync:
- * only that one, or NULL. 0, or the exit code. Clear it in any case. */
-int overview_ask(struct ctl *c, const char *sync, struct overview *o);
-int overview_ask_everyone(struct ctl *c, const char *sync, struct overview *o);
+enum overview_whom {
+	OVERVIEW_ANYONE,  /* the first node that answers */
+	OVERVIEW_EVERYONE /* all endpoints at once */
+};
+
+/* 0, or the exit code. Clear it in any case. */
+int overview_ask(struct ctl *c, enum overview_whom whom, struct overview *o);
 /* The same for those to whom it is one part of several: no failure is set.
- * Returns a code, its text in the first answer. */
-int overview_try(struct ctl *c, const char *sync, struct overview *o);
-int overview_try_everyone(struct ctl *c, const char *sync, struct overview *o);
+ * Returns a code, its text in the first answer. sync: only that one, or NULL.
+ */
+int overview_try(struct ctl *c, const char *sync, enum overview_whom whom,
+		 struct overview *o);
 void overview_clear(struct overview *o);
 
 /* NULL: there is none. */

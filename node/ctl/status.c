@@ -207,7 +207,7 @@ static int draw(struct ctl *c)
 	struct screen s = {0};
 	int rc = ask_status(c, &s.ask);
 	if (rc == 0) {
-		overview_try_everyone(c, NULL, &s.overview);
+		overview_try(c, NULL, OVERVIEW_EVERYONE, &s.overview);
 		overview_to_view(&s.overview, &s.ask.view);
 		judge(c, &s);
 		show(c, &s);

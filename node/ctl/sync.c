@@ -18,7 +18,7 @@ static const struct ctl_flag watch_flags[] = {
 static int draw_list(struct ctl *c)
 {
 	struct overview o;
-	int rc = overview_ask_everyone(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_EVERYONE, &o);
 	if (rc == 0) {
 		output_begin(&c->output, work_sync_columns,
 			     work_n_sync_columns);
@@ -141,7 +141,7 @@ static void show(struct output *o, const Synod__Admin__SyncInfo *s)
 static int draw_show(struct ctl *c)
 {
 	struct overview o;
-	int rc = overview_ask_everyone(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_EVERYONE, &o);
 	if (rc == 0) {
 		const Synod__Admin__SyncInfo *s = overview_sync(&o, c->args[0]);
 		if (s)
@@ -209,7 +209,7 @@ static int draw_lag(struct ctl *c)
 {
 	struct overview o;
 	const char *only = c->n_args > 0 ? c->args[0] : NULL;
-	int rc = overview_ask_everyone(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_EVERYONE, &o);
 	if (rc == 0 && only && !overview_sync(&o, only))
 		rc = overview_no_sync(c, &o, only);
 	if (rc == 0) {

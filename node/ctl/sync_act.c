@@ -27,7 +27,7 @@ static int set_pause(struct ctl *c, bool is_paused)
 static int check_sync(struct ctl *c, const char *name)
 {
 	struct overview o = {0};
-	int rc = overview_ask(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_ANYONE, &o);
 	if (rc == 0 && !overview_sync(&o, name))
 		rc = overview_no_sync(c, &o, name);
 	overview_clear(&o);
@@ -133,7 +133,7 @@ static int run_move(struct ctl *c)
 		return ctl_usage(c, "where to? --to NODE");
 	int rc = moves_begin(c, &m);
 	if (rc == 0)
-		rc = overview_ask(c, NULL, &o);
+		rc = overview_ask(c, OVERVIEW_ANYONE, &o);
 	const Synod__Admin__TaskInfo *t =
 		rc == 0 ? overview_task(&o, c->args[0]) : NULL;
 	if (rc == 0 && !t)

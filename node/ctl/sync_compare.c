@@ -213,7 +213,7 @@ static void show(struct ctl *c, const Synod__Admin__CompareResponse *r)
 	struct output *o = &c->output;
 	struct overview all = {0};
 	char reason[1024];
-	overview_try(c, c->args[0], &all);
+	overview_try(c, c->args[0], OVERVIEW_ANYONE, &all);
 	output_begin(o, columns, N_OF(columns));
 	output_aside_begin(o, "tables", table_columns, N_OF(table_columns));
 	for (size_t i = 0; i < r->n_tables; i++)

@@ -38,7 +38,7 @@ static int ask_kind(struct ctl *c, const char *name,
 {
 	struct overview o;
 
-	int rc = overview_ask(c, NULL, &o);
+	int rc = overview_ask(c, OVERVIEW_ANYONE, &o);
 	const Synod__Admin__ConnectionInfo *k =
 		rc ? NULL : overview_connection(&o, name);
 
