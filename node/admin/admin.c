@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/log.h"
 #include "cluster/core/command.h"
 #include "proto/codec.h"
 

@@ -1,5 +1,3 @@
-#include <stdlib.h>
-
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"

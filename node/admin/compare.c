@@ -1,5 +1,4 @@
 #include <stdio.h>
-#include <string.h>
 
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"

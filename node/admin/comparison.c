@@ -1,13 +1,9 @@
 #include "node/admin/comparison.h"
 
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "base/log.h"
-#include "cluster/core/command.h"
 #include "node/admin/admin.h"
 
 enum {

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "cluster/core/command.h"
 #include "connectors/mapping.h"
 #include "connectors/slice.h"

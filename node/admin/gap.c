@@ -1,12 +1,10 @@
 /* Rows that were told again behind a gap, read from the log: READ and ABSENT of
  * the transactions that heal, of one connection, page by page. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 #include "node/admin/cells.h"
-#include "proto/codec.h"
 
 enum {
 	GAP_ROWS_MAX = 500,

@@ -1,6 +1,3 @@
-#include <stdio.h>
-#include <string.h>
-
 #include "cluster/core/command.h"
 #include "node/admin/overview.h"
 #include "node/run/rate.h"

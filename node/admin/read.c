@@ -1,11 +1,9 @@
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
-#include "proto/codec.h"
 
 enum { READ_WAIT_MS_MAX = 60000 };
 

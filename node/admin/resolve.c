@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/ledger/row/image.h"
 #include "node/admin/admin.h"

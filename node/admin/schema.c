@@ -1,9 +1,7 @@
 /* Tables that a database changed and that wait for a person. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 #include "node/run/evolve.h"

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "cluster/core/command.h"
 #include "cluster/store/state.h"
 #include "node/admin/admin.h"
 #include "node/admin/anew.h"

@@ -1,7 +1,5 @@
 #include <stdio.h>
-#include <string.h>
 
-#include "base/log.h"
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 

@@ -4,7 +4,6 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "node/admin/resolve.h"
 #include "node/define/define.h"

@@ -1,6 +1,5 @@
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"

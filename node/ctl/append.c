@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/check.h"
 #include "node/ctl/command.h"
 #include "node/ctl/lines.h"
 

@@ -1,7 +1,5 @@
 #include "node/ctl/ask.h"
 
-#include <stdio.h>
-
 /* For an endpoint whose node the others have lost already. */
 enum { SHORT_MS = 1000 };
 

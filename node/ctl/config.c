@@ -1,6 +1,5 @@
 /* synodctl config: definitions, looked at. What changes them: config_apply.c */
 #include <stdlib.h>
-#include <string.h>
 
 #include "node/config/combine.h"
 #include "node/ctl/act.h"

@@ -1,7 +1,6 @@
 /* synodctl config plan, apply and rollback: what would change, and the change
  * itself, which is refused when it is no longer the one that was shown. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/phrase.h"

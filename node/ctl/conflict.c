@@ -1,12 +1,7 @@
 /* synodctl conflict list: rows that were changed on two sides, where neither
  * had seen the other. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "node/ctl/act.h"
 #include "node/ctl/command.h"
 #include "node/ctl/pages.h"
 

@@ -1,8 +1,6 @@
 /* synodctl conflict policy-test: the journal under the rules of a file. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/phrase.h"
 #include "node/ctl/command.h"

@@ -1,6 +1,5 @@
 /* synodctl connection: the systems that are kept in step. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/phrase.h"
 #include "node/ctl/ask_connection.h"

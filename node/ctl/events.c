@@ -3,10 +3,8 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
 #include "node/ctl/command.h"
 #include "node/ctl/watch.h"
 

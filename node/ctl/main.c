@@ -1,5 +1,4 @@
 #include <locale.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 

@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "node/config/config.h"
 #include "node/config/man.h"
 #include "node/ctl/command.h"

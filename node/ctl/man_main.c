@@ -1,6 +1,5 @@
 /* synod-man PAGE DATE: a page of the manual on stdout; runs in the build. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "node/ctl/command.h"
 

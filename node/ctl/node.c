@@ -1,5 +1,4 @@
 /* synodctl node: the members, and who leads them. */
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "node/ctl/ask.h"

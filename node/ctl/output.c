@@ -1,6 +1,5 @@
 #include "node/ctl/output.h"
 
-#include <inttypes.h>
 #include <libsmartcols.h>
 #include <stdlib.h>
 #include <string.h>

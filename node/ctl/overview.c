@@ -1,6 +1,5 @@
 #include "node/ctl/overview.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "node/config/nearest.h"

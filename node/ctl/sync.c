@@ -1,5 +1,4 @@
 /* synodctl sync list, show and lag: what is kept in step, and how well. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/phrase.h"

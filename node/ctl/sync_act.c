@@ -1,6 +1,5 @@
 /* synodctl sync pause, resume and move. */
 #include <stdio.h>
-#include <string.h>
 
 #include "node/ctl/act.h"
 #include "node/ctl/command.h"

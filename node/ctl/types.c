@@ -1,5 +1,4 @@
 /* synodctl connection types: which types each kind of system carries. */
-#include <string.h>
 
 #include "connectors/contract.h"
 #include "node/ctl/command.h"

@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-
 static struct view_node *find(struct view *v, const char *name)
 {
 	for (size_t i = 0; i < v->n_nodes; i++)

@@ -1,7 +1,6 @@
 #include "node/ctl/watch.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "node/ctl/command.h"
