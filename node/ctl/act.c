@@ -12,9 +12,10 @@ static const struct column columns[] = {
 
 int act_ask(struct ctl *c, const ProtobufCMessage *body)
 {
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_DONE,
-				    .otherwise = "not that it is done"};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_DONE,
+		.otherwise = "not that it is done",
+	};
 
 	return ctl_ask(c, body, &due);
 }

@@ -222,6 +222,7 @@ static int apply(struct ctl *c, struct config_wanted *w)
 		rc = confirm(c, w, c->response->define);
 	if (rc)
 		return rc;
+	/* It stays until the next request has left. */
 	w->hash = c->response->define->plan_hash;
 	return commit(c, w);
 }

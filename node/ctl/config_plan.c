@@ -24,10 +24,11 @@ int config_plan_ask(struct ctl *c, const struct config_wanted *w,
 {
 	Synod__Admin__DefineRequest body;
 	char who[LIMIT_NAME_BYTES + 1];
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
-				    .otherwise = "no plan",
-				    .timeout_min_ms = PLAN_TIMEOUT_MS};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
+		.otherwise = "no plan",
+		.timeout_min_ms = PLAN_TIMEOUT_MS,
+	};
 
 	synod__admin__define_request__init(&body);
 	body.action = action;

@@ -66,10 +66,11 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 static int ask(struct ctl *c, const struct config_file *f)
 {
 	Synod__Admin__DefineRequest body;
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
-				    .otherwise = "not a definition",
-				    .timeout_min_ms = TEST_TIMEOUT_MS};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_DEFINE,
+		.otherwise = "not a definition",
+		.timeout_min_ms = TEST_TIMEOUT_MS,
+	};
 	synod__admin__define_request__init(&body);
 	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST;
 	body.text = ctl_text(f->text);

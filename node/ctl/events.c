@@ -74,10 +74,11 @@ static void put_event(struct ctl *c, const Synod__Admin__Event *event)
 static int ask_events(struct ctl *c, uint64_t after, int wait_ms)
 {
 	Synod__Admin__EventsRequest body = SYNOD__ADMIN__EVENTS_REQUEST__INIT;
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_EVENTS,
-				    .otherwise = "not a list of events",
-				    .wait_ms = wait_ms};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_EVENTS,
+		.otherwise = "not a list of events",
+		.wait_ms = wait_ms,
+	};
 
 	body.after_index = after;
 	body.count = LIMIT_TAIL_ENTRIES;

@@ -273,9 +273,10 @@ struct range {
 static int ask_page(struct ctl *c, const struct range *r)
 {
 	Synod__Admin__GapRequest body;
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_GAP,
-				    .otherwise = "not rows of a gap"};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_GAP,
+		.otherwise = "not rows of a gap",
+	};
 	synod__admin__gap_request__init(&body);
 	body.connection = ctl_text(r->connection);
 	body.from_index = r->from;

@@ -13,9 +13,10 @@ static int ask(struct ctl *c, Synod__Admin__SchemaRequest__Action action,
 	       uint64_t id)
 {
 	Synod__Admin__SchemaRequest body;
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_SCHEMA,
-				    .otherwise = "not schema changes"};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_SCHEMA,
+		.otherwise = "not schema changes",
+	};
 
 	synod__admin__schema_request__init(&body);
 	body.action = action;

@@ -80,10 +80,11 @@ static int ask(struct tail *t, uint64_t from, uint64_t count, int wait_ms)
 {
 	struct ctl *c = t->ctl;
 	Synod__Admin__TailRequest tail = SYNOD__ADMIN__TAIL_REQUEST__INIT;
-	const struct ctl_due due = {.body_case =
-					    SYNOD__ADMIN__RESPONSE__BODY_TAIL,
-				    .otherwise = "not a piece of the log",
-				    .wait_ms = wait_ms};
+	const struct ctl_due due = {
+		.body_case = SYNOD__ADMIN__RESPONSE__BODY_TAIL,
+		.otherwise = "not a piece of the log",
+		.wait_ms = wait_ms,
+	};
 	tail.from_index = from;
 	tail.count =
 		(uint32_t)(count < LIMIT_TAIL_ENTRIES ? count
