@@ -42,8 +42,8 @@ void admin_close(struct admin *admin)
 }
 
 /* -- answers --------------------------------------------------------------- */
-static void answer(struct door_request *request, struct blob *frame,
-		   bool is_refused)
+static void send_answer(struct door_request *request, struct blob *frame,
+			bool is_refused)
 {
 	const struct stats_answers *of = request->mark;
 
@@ -74,7 +74,7 @@ void admin_reply(struct door_request *request, const ProtobufCMessage *body)
 void admin_reply_at(struct door_request *request, uint64_t index,
 		    const ProtobufCMessage *body)
 {
-	answer(request, seal_at(index, body), false);
+	send_answer(request, seal_at(index, body), false);
 }
 
 void admin_reply_done(struct door_request *request, uint64_t index,
@@ -90,7 +90,7 @@ void admin_reply_done(struct door_request *request, uint64_t index,
 
 void admin_reply_packed(struct door_request *request, struct blob *frame)
 {
-	answer(request, frame, false);
+	send_answer(request, frame, false);
 }
 
 void admin_refuse(struct door_request *request, int code, const char *text,
@@ -105,7 +105,7 @@ void admin_refuse(struct door_request *request, int code, const char *text,
 	problem.text = command_text(text);
 	problem.hint = command_text(hint ? hint : "");
 	response.problem = &problem;
-	answer(request, codec_seal(CODEC_RESPONSE, &response.base), true);
+	send_answer(request, codec_seal(CODEC_RESPONSE, &response.base), true);
 }
 
 void *admin_messages(const ProtobufCMessageDescriptor *type, size_t n)
@@ -134,7 +134,7 @@ void *admin_copy_message(const ProtobufCMessage *m)
 }
 
 /* -- requests -------------------------------------------------------------- */
-static void *from_arena(void *ctx, size_t size)
+static void *alloc_in_arena(void *ctx, size_t size)
 {
 	struct arena *arena = ctx;
 
@@ -145,7 +145,7 @@ static void *from_arena(void *ctx, size_t size)
 	return arena_alloc(arena, size);
 }
 
-static void keep(void *ctx, void *p)
+static void leave_to_arena(void *ctx, void *p)
 {
 	/* It dies with the arena. */
 }
@@ -155,7 +155,8 @@ static void keep(void *ctx, void *p)
 static Synod__Admin__Request *open_request(struct admin *a, struct blob *frame,
 					   struct err *e)
 {
-	ProtobufCAllocator allocator = {from_arena, keep, &a->arena};
+	ProtobufCAllocator allocator = {alloc_in_arena, leave_to_arena,
+					&a->arena};
 	struct bytes body;
 
 	if (codec_open(CODEC_REQUEST, blob_bytes(frame), LIMIT_FRAME_BYTES,
@@ -168,8 +169,8 @@ static Synod__Admin__Request *open_request(struct admin *a, struct blob *frame,
 	return r;
 }
 
-static void dispatch(struct admin *admin, struct door_request *request,
-		     const Synod__Admin__Request *r)
+static void dispatch_request(struct admin *admin, struct door_request *request,
+			     const Synod__Admin__Request *r)
 {
 	static admin_handler *const handlers[] = {
 		[SYNOD__ADMIN__REQUEST__BODY_STATUS] = admin_status,
@@ -204,8 +205,8 @@ static void dispatch(struct admin *admin, struct door_request *request,
 }
 
 /* r: NULL when it does not decode. */
-static struct stats_answers *counted(struct stats *s,
-				     const Synod__Admin__Request *r)
+static struct stats_answers *counters_of_request(struct stats *s,
+						 const Synod__Admin__Request *r)
 {
 	const ProtobufCMessageDescriptor *all =
 		&synod__admin__request__descriptor;
@@ -222,9 +223,9 @@ void admin_request(struct admin *admin, struct door_request *request)
 	struct err e = {0};
 	Synod__Admin__Request *r = open_request(admin, request->frame, &e);
 
-	request->mark = counted(&admin->ground->stats, r);
+	request->mark = counters_of_request(&admin->ground->stats, r);
 	if (r)
-		dispatch(admin, request, r);
+		dispatch_request(admin, request, r);
 	else
 		admin_refuse(request, e.code, e.text, NULL);
 	arena_clear(&admin->arena);

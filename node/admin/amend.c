@@ -53,8 +53,8 @@ static void write_change(struct arena *arena, enum change_op op,
 	value_buf_free(&buf);
 }
 
-static bool is_whole(const struct catalog_table *table,
-		     const struct value *values)
+static bool is_whole_row(const struct catalog_table *table,
+			 const struct value *values)
 {
 	for (size_t i = 0; i < table->table->n_fields; i++)
 		if (!value_is_told(&values[i]))
@@ -62,9 +62,9 @@ static bool is_whole(const struct catalog_table *table,
 	return true;
 }
 
-static void note(struct amend_result *out, uint32_t field,
-		 const struct value *now, const struct value *then,
-		 const char *reason)
+static void note_effect(struct amend_result *out, uint32_t field,
+			const struct value *now, const struct value *then,
+			const char *reason)
 {
 	out->effects[out->n_effects++] =
 		(struct amend_effect){field, *now, *then, reason};
@@ -79,7 +79,8 @@ static void open_result(const struct catalog_table *table, struct arena *arena,
 }
 
 /* -- other values ---------------------------------------------------------- */
-static size_t find_field(const struct catalog_table *table, const char *name)
+static size_t find_named_field(const struct catalog_table *table,
+			       const char *name)
 {
 	size_t i = 0;
 
@@ -90,11 +91,11 @@ static size_t find_field(const struct catalog_table *table, const char *name)
 	return i;
 }
 
-static int read_value(const struct catalog_table *table,
-		      const struct amend_value *from, struct arena *arena,
-		      struct value *values, struct err *e)
+static int read_typed_value(const struct catalog_table *table,
+			    const struct amend_value *from, struct arena *arena,
+			    struct value *values, struct err *e)
 {
-	size_t i = find_field(table, from->field);
+	size_t i = find_named_field(table, from->field);
 	struct err why = {0};
 
 	if (i == table->table->n_fields)
@@ -122,10 +123,10 @@ static int read_value(const struct catalog_table *table,
 	return 0;
 }
 
-static bool is_listed(const struct amend_set *in, size_t field)
+static bool is_listed_field(const struct amend_set *in, size_t field)
 {
 	for (size_t i = 0; i < in->n; i++)
-		if (find_field(in->table, in->list[i].field) == field)
+		if (find_named_field(in->table, in->list[i].field) == field)
 			return true;
 	return false;
 }
@@ -144,14 +145,15 @@ int amend_set(const struct amend_set *in, struct arena *arena,
 			       "the row is deleted there: its fields have no "
 			       "values");
 	for (size_t i = 0; i < in->n; i++) {
-		int rc = read_value(in->table, &in->list[i], arena, values, e);
+		int rc = read_typed_value(in->table, &in->list[i], arena,
+					  values, e);
 		if (rc)
 			return rc;
 	}
-	bool is_put = !in->only && is_whole(in->table, values);
+	bool is_put = !in->only && is_whole_row(in->table, values);
 	for (uint32_t i = 0; i < t->n_fields; i++) {
-		if (is_listed(in, i))
-			note(out, i, &was[i], &values[i], NULL);
+		if (is_listed_field(in, i))
+			note_effect(out, i, &was[i], &values[i], NULL);
 		else if (!is_put && !t->fields[i]->is_key &&
 			 !(in->only && in->only->fields[i]))
 			values[i] = absent;
@@ -164,8 +166,8 @@ int amend_set(const struct amend_set *in, struct arena *arena,
 
 /* -- the same value -------------------------------------------------------- */
 /* What a field may lose does not count. */
-static bool is_same(const Synod__Definition__Field *f, const struct value *a,
-		    const struct value *b)
+static bool is_same_value(const Synod__Definition__Field *f,
+			  const struct value *a, const struct value *b)
 {
 	if (a->state != VALUE_SET || b->state != VALUE_SET)
 		return a->state == b->state;
@@ -200,7 +202,7 @@ static int find_target(struct undo *u, struct err *e)
 	return 0;
 }
 
-static bool is_there(const struct undo *u)
+static bool is_row_there(const struct undo *u)
 {
 	return u->in->now.len > 0;
 }
@@ -212,7 +214,7 @@ static bool is_untouched(const struct undo *u)
 
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (value_is_told(&u->left[i]) &&
-		    !is_same(t->fields[i], &u->left[i], &u->now[i]))
+		    !is_same_value(t->fields[i], &u->left[i], &u->now[i]))
 			return false;
 	return true;
 }
@@ -222,14 +224,14 @@ static int put_back(struct undo *u, struct err *e)
 {
 	const struct value *was = u->is_a ? u->a : u->b;
 
-	if (is_there(u) && !u->in->is_forced)
+	if (is_row_there(u) && !u->in->is_forced)
 		return err_set(e, ERR_CHANGED,
 			       "somebody has put the row back since");
-	if (!is_whole(u->in->table, was))
+	if (!is_whole_row(u->in->table, was))
 		return err_set(e, ERR_INVALID,
 			       "not every value of the deleted row is known");
 	for (uint32_t i = 0; i < u->in->table->table->n_fields; i++)
-		note(u->out, i, &u->now[i], &was[i], NULL);
+		note_effect(u->out, i, &u->now[i], &was[i], NULL);
 	write_change(u->arena, CHANGE_PUT, &u->place, was, u->out);
 	return 0;
 }
@@ -237,7 +239,7 @@ static int put_back(struct undo *u, struct err *e)
 /* The verdict kept a row that one side had deleted. */
 static int delete_again(struct undo *u, struct err *e)
 {
-	if (!is_there(u))
+	if (!is_row_there(u))
 		return 0;
 	if (!is_untouched(u) && !u->in->is_forced)
 		return err_set(e, ERR_CHANGED, "the row was changed since");
@@ -259,7 +261,7 @@ find_choice(const struct undo *u, uint32_t field, struct ledger_choice *buf)
 }
 
 /* What field i is to have again; NULL: it keeps what it has. */
-static const struct value *wanted(struct undo *u, uint32_t i)
+static const struct value *wanted_value(struct undo *u, uint32_t i)
 {
 	struct ledger_choice buf;
 	const struct ledger_choice *c = find_choice(u, i, &buf);
@@ -271,19 +273,19 @@ static const struct value *wanted(struct undo *u, uint32_t i)
 		return u->is_a ? &u->a[i] : &u->b[i];
 	if (c->from != LEDGER_BOTH)
 		return c->from == LEDGER_A ? &u->b[i] : &u->a[i];
-	note(u->out, i, &u->now[i], &u->now[i],
-	     "made of both: say whose value it shall have");
+	note_effect(u->out, i, &u->now[i], &u->now[i],
+		    "made of both: say whose value it shall have");
 	return NULL;
 }
 
-static int take_back(struct undo *u, struct err *e)
+static int take_fields_back(struct undo *u, struct err *e)
 {
 	const Synod__Definition__Table *t = u->in->table->table;
 	struct value *values =
 		arena_alloc(u->arena, (t->n_fields + 1) * sizeof values[0]);
 	size_t n = 0;
 
-	if (!is_there(u))
+	if (!is_row_there(u))
 		return err_set(e, ERR_CHANGED, "the row was deleted since");
 	if (!u->in->is_forced && !is_untouched(u) &&
 	    merge_was_unmet(u->in->table, u->in->conflict))
@@ -292,18 +294,19 @@ static int take_back(struct undo *u, struct err *e)
 			       "comes back as a whole or not at all");
 	for (uint32_t i = 0; i < t->n_fields; i++) {
 		const struct value *then =
-			t->fields[i]->is_key ? NULL : wanted(u, i);
+			t->fields[i]->is_key ? NULL : wanted_value(u, i);
 		values[i] = t->fields[i]->is_key ? u->now[i] : absent;
 		if (!then || !value_is_told(then) ||
-		    is_same(t->fields[i], then, &u->now[i]))
+		    is_same_value(t->fields[i], then, &u->now[i]))
 			continue;
 		if (!u->in->is_forced &&
-		    !is_same(t->fields[i], &u->left[i], &u->now[i])) {
-			note(u->out, i, &u->now[i], then, "changed since");
+		    !is_same_value(t->fields[i], &u->left[i], &u->now[i])) {
+			note_effect(u->out, i, &u->now[i], then,
+				    "changed since");
 			continue;
 		}
 		values[i] = *then;
-		note(u->out, i, &u->now[i], then, NULL);
+		note_effect(u->out, i, &u->now[i], then, NULL);
 		n++;
 	}
 	if (n > 0)
@@ -331,5 +334,5 @@ int amend_undo(const struct amend_undo *in, struct arena *arena,
 	if (image_is_delete(u.target))
 		return delete_again(&u, e);
 	return image_is_delete(question_outcome(c)) ? put_back(&u, e)
-						    : take_back(&u, e);
+						    : take_fields_back(&u, e);
 }

@@ -14,7 +14,7 @@ struct outcome {
 	const char *rule;
 };
 
-static const char *name_of(const struct catalog *catalog, uint32_t id)
+static const char *name_of_winner(const struct catalog *catalog, uint32_t id)
 {
 	const Synod__Definition__Connection *c =
 		id ? catalog_connection(catalog, id) : NULL;
@@ -22,13 +22,13 @@ static const char *name_of(const struct catalog *catalog, uint32_t id)
 	return c ? c->name : "(decided)";
 }
 
-static void tell(const struct catalog *catalog, const struct outcome *o,
-		 char *buf)
+static void tell_outcome(const struct catalog *catalog, const struct outcome *o,
+			 char *buf)
 {
 	snprintf(buf, ANEW_TEXT_MAX, "%.32s: %s", o->rule,
 		 o->is_open      ? "open"
 		 : o->is_of_both ? "made of both"
-				 : name_of(catalog, o->winner_id));
+				 : name_of_winner(catalog, o->winner_id));
 }
 
 static struct outcome outcome_was(const struct ledger_conflict *c)
@@ -61,8 +61,8 @@ static struct outcome outcome_now(const struct catalog *other,
 }
 
 /* -- what differs ---------------------------------------------------------- */
-static struct value *values_of(struct bytes image, struct arena *arena,
-			       uint32_t *n)
+static struct value *values_of_image(struct bytes image, struct arena *arena,
+				     uint32_t *n)
 {
 	struct value *out =
 		arena_alloc(arena, CHANGE_VALUES_MAX * sizeof out[0]);
@@ -73,12 +73,12 @@ static struct value *values_of(struct bytes image, struct arena *arena,
 	return out;
 }
 
-static void compare(struct bytes was, struct bytes now, struct arena *arena,
-		    struct anew_verdict *out)
+static void compare_images(struct bytes was, struct bytes now,
+			   struct arena *arena, struct anew_verdict *out)
 {
 	uint32_t n_was, n_now;
-	const struct value *a = values_of(was, arena, &n_was);
-	const struct value *b = values_of(now, arena, &n_now);
+	const struct value *a = values_of_image(was, arena, &n_was);
+	const struct value *b = values_of_image(now, arena, &n_now);
 
 	out->effects = arena_alloc(arena, (n_now + 1) * sizeof out->effects[0]);
 	for (uint32_t i = 0; i < n_was && i < n_now; i++)
@@ -115,9 +115,9 @@ void anew_decide(const struct catalog *other, const struct ledger_conflict *c,
 	}
 	struct outcome was = outcome_was(c);
 	struct outcome now = outcome_now(other, table, c, arena);
-	tell(other, &was, out->was);
-	tell(other, &now, out->becomes);
-	compare(was.image, now.image, arena, out);
+	tell_outcome(other, &was, out->was);
+	tell_outcome(other, &now, out->becomes);
+	compare_images(was.image, now.image, arena, out);
 	/* What a person decided was open, and would be again. */
 	if (now.is_open)
 		out->is_otherwise = !was_open(c);

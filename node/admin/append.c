@@ -12,7 +12,8 @@ enum { LOOK_US = 5000 };
 _Static_assert(LIMIT_APPEND_VALUES < 1 << TAG_VALUE_BITS, "a value fits");
 _Static_assert(ADMIN_APPENDS < 1 << TAG_PLACE_BITS, "a place fits");
 
-static uint64_t tag_of(const struct admin *a, const struct append_call *call)
+static uint64_t tag_of_call(const struct admin *a,
+			    const struct append_call *call)
 {
 	uint64_t place = (uint64_t)(call - a->appends);
 
@@ -21,18 +22,18 @@ static uint64_t tag_of(const struct admin *a, const struct append_call *call)
 	       place << TAG_VALUE_BITS;
 }
 
-static struct append_call *find(struct admin *a, uint64_t tag)
+static struct append_call *find_call(struct admin *a, uint64_t tag)
 {
 	size_t place = tag >> TAG_VALUE_BITS & ((1 << TAG_PLACE_BITS) - 1);
 	uint64_t mask = ((uint64_t)1 << TAG_VALUE_BITS) - 1;
 
 	CHECK(place < ADMIN_APPENDS);
 	struct append_call *call = &a->appends[place];
-	CHECK(call->is_used && tag_of(a, call) == (tag & ~mask));
+	CHECK(call->is_used && tag_of_call(a, call) == (tag & ~mask));
 	return call;
 }
 
-static struct append_call *take_place(struct admin *a, size_t n)
+static struct append_call *take_call_place(struct admin *a, size_t n)
 {
 	for (size_t i = 0; i < ADMIN_APPENDS; i++) {
 		struct append_call *call = &a->appends[i];
@@ -52,7 +53,7 @@ static struct append_call *take_place(struct admin *a, size_t n)
 }
 
 /* Answer with what is known now; what is not may still happen. */
-static void answer(struct admin *admin, struct append_call *call)
+static void answer_append(struct admin *admin, struct append_call *call)
 {
 	struct arena *arena = &admin->arena;
 	Synod__Admin__AppendResponse body = SYNOD__ADMIN__APPEND_RESPONSE__INIT;
@@ -73,14 +74,15 @@ static void answer(struct admin *admin, struct append_call *call)
 	arena_clear(arena);
 }
 
-static void finish(struct admin *admin, struct append_call *call)
+static void finish_append(struct admin *admin, struct append_call *call)
 {
 	if (call->request)
-		answer(admin, call);
+		answer_append(admin, call);
 	call->is_used = false;
 }
 
-static void settle(struct append_call *call, size_t i, int code, uint64_t index)
+static void settle_fate(struct append_call *call, size_t i, int code,
+			uint64_t index)
 {
 	CHECK(i < call->n && call->n_left > 0);
 	call->fates[i].code = code;
@@ -91,7 +93,7 @@ static void settle(struct append_call *call, size_t i, int code, uint64_t index)
 static void propose_all(struct admin *admin, struct append_call *call,
 			const Synod__Admin__AppendRequest *body)
 {
-	uint64_t tag = tag_of(admin, call);
+	uint64_t tag = tag_of_call(admin, call);
 	struct err e;
 
 	/* Until its fate is heard it is unknown. */
@@ -111,11 +113,11 @@ static void propose_all(struct admin *admin, struct append_call *call,
 					 (struct bytes){admin->scratch, len},
 					 tag | i, &e);
 		if (rc)
-			settle(call, i, rc, 0);
+			settle_fate(call, i, rc, 0);
 	}
 }
 
-static const char *unready(const struct admin *admin)
+static const char *why_unready(const struct admin *admin)
 {
 	if (admin->ground->phase == NODE_RUNNING)
 		return NULL;
@@ -128,7 +130,7 @@ void admin_append(struct admin *admin, struct door_request *request,
 		  const Synod__Admin__Request *asked)
 {
 	const Synod__Admin__AppendRequest *body = asked->append;
-	const char *why = unready(admin);
+	const char *why = why_unready(admin);
 	uint32_t timeout_ms = body->timeout_ms;
 
 	if (why) {
@@ -141,7 +143,7 @@ void admin_append(struct admin *admin, struct door_request *request,
 			     "an append takes 1 to 1024 values", NULL);
 		return;
 	}
-	struct append_call *call = take_place(admin, body->n_values);
+	struct append_call *call = take_call_place(admin, body->n_values);
 	if (!call) {
 		admin_refuse(request, ERR_BUSY, "too many appends are waiting",
 			     "try again");
@@ -158,16 +160,16 @@ void admin_append(struct admin *admin, struct door_request *request,
 	blob_unref(request->frame);
 	request->frame = NULL;
 	if (call->n_left == 0)
-		finish(admin, call);
+		finish_append(admin, call);
 }
 
 void admin_fate(struct admin *admin, uint64_t tag, int code, uint64_t index)
 {
-	struct append_call *call = find(admin, tag);
+	struct append_call *call = find_call(admin, tag);
 
-	settle(call, tag & ((1 << TAG_VALUE_BITS) - 1), code, index);
+	settle_fate(call, tag & ((1 << TAG_VALUE_BITS) - 1), code, index);
 	if (call->n_left == 0)
-		finish(admin, call);
+		finish_append(admin, call);
 }
 
 void admin_append_turn(struct admin *admin, int64_t now_us)
@@ -179,6 +181,7 @@ void admin_append_turn(struct admin *admin, int64_t now_us)
 		struct append_call *call = &admin->appends[i];
 		if (call->is_used && call->request &&
 		    now_us >= call->deadline_us)
-			answer(admin, call); /* its place waits for the rest */
+			answer_append(admin,
+				      call); /* its place waits for the rest */
 	}
 }

@@ -23,15 +23,15 @@ const char *admin_field(struct arena *arena, const struct catalog_table *table,
 	return arena_strdup(arena, buf);
 }
 
-static struct value known(const struct catalog_table *table, size_t i,
-			  const struct value *v)
+static struct value bare_value(const struct catalog_table *table, size_t i,
+			       const struct value *v)
 {
 	if (!table || i >= table->table->n_fields)
 		return *v;
 	return native_bare(v, table->table->fields[i]->native);
 }
 
-static bool is_key(const struct catalog_table *table, size_t i)
+static bool is_key_field(const struct catalog_table *table, size_t i)
 {
 	return table && i < table->table->n_fields &&
 	       table->table->fields[i]->is_key;
@@ -65,19 +65,19 @@ static char *whole_text(struct arena *arena, const struct value *v)
 	return copy;
 }
 
-static Synod__Admin__Cell **fill(struct arena *arena,
-				 const struct catalog_table *table,
-				 enum cells_form form,
-				 const struct value *values, size_t n)
+static Synod__Admin__Cell **fill_cells(struct arena *arena,
+				       const struct catalog_table *table,
+				       enum cells_form form,
+				       const struct value *values, size_t n)
 {
 	Synod__Admin__Cell **list = arena_alloc(arena, (n + 1) * sizeof(*list));
 	char buf[CELL_TEXT_MAX];
 
 	for (size_t i = 0; i < n; i++) {
 		Synod__Admin__Cell *cell = arena_alloc(arena, sizeof(*cell));
-		const struct value v = form == CELLS_WHOLE
-					       ? values[i]
-					       : known(table, i, &values[i]);
+		const struct value v =
+			form == CELLS_WHOLE ? values[i]
+					    : bare_value(table, i, &values[i]);
 		synod__admin__cell__init(cell);
 		cell->name = command_text(admin_field(arena, table, i));
 		cell->value =
@@ -85,7 +85,7 @@ static Synod__Admin__Cell **fill(struct arena *arena,
 				? whole_text(arena, &v)
 				: arena_strdup(arena, admin_value(&v, buf,
 								  sizeof(buf)));
-		cell->is_key = is_key(table, i);
+		cell->is_key = is_key_field(table, i);
 		cell->is_null = v.state == VALUE_NULL;
 		cell->is_absent =
 			v.state == VALUE_ABSENT || v.state == VALUE_UNCHANGED;
@@ -116,7 +116,7 @@ size_t admin_cells(struct arena *arena, const struct catalog_table *table,
 	if (rc < 0)
 		n = 0;
 	else
-		*out = fill(arena, table, form, values, n);
+		*out = fill_cells(arena, table, form, values, n);
 	free(values);
 	return n;
 }
@@ -129,7 +129,7 @@ char *admin_key(struct arena *arena, const struct catalog_table *table,
 	int n = change_key_values(key, values, KEY_FIELDS_MAX);
 
 	for (int i = 0; i < n; i++) {
-		const struct value v = known(table, (size_t)i, &values[i]);
+		const struct value v = bare_value(table, (size_t)i, &values[i]);
 		phrase_add(text, sizeof(text), "%s%s=%s", i ? " " : "",
 			   admin_field(arena, table, (size_t)i),
 			   admin_value(&v, buf, sizeof(buf)));
@@ -146,7 +146,7 @@ bool admin_key_is(struct arena *arena, const struct catalog_table *table,
 
 	for (int i = 0; i < n; i++) {
 		const char *name = admin_field(arena, table, (size_t)i);
-		const struct value v = known(table, (size_t)i, &values[i]);
+		const struct value v = bare_value(table, (size_t)i, &values[i]);
 		const char *text = whole_text(arena, &v);
 		value_buf_put(&bare, " ", i > 0);
 		value_buf_put(&named, " ", i > 0);

@@ -45,8 +45,8 @@ static bool reaches_all(const struct view *view,
 }
 
 /* Who could be asked instead. */
-static void refuse(struct admin *admin, struct door_request *request,
-		   const struct comparison_state *s)
+static void refuse_comparison(struct admin *admin, struct door_request *request,
+			      const struct comparison_state *s)
 {
 	const struct view *view = admin->run->runner.view;
 	const Synod__Definition__Sync *sync =
@@ -71,8 +71,8 @@ static void refuse(struct admin *admin, struct door_request *request,
 	admin_refuse(request, s->e.code, s->e.text, hint);
 }
 
-static void answer(struct admin *admin, struct door_request *request,
-		   uint64_t id, const struct comparison_state *s)
+static void answer_comparison(struct admin *admin, struct door_request *request,
+			      uint64_t id, const struct comparison_state *s)
 {
 	Synod__Admin__CompareResponse body;
 
@@ -94,7 +94,8 @@ static void answer(struct admin *admin, struct door_request *request,
 	admin_reply(request, &body.base);
 }
 
-static void look(struct admin *admin, struct door_request *request, uint64_t id)
+static void look_at_comparison(struct admin *admin,
+			       struct door_request *request, uint64_t id)
 {
 	struct comparison_state s;
 
@@ -106,9 +107,9 @@ static void look(struct admin *admin, struct door_request *request, uint64_t id)
 		return;
 	}
 	if (s.is_done && s.e.code)
-		refuse(admin, request, &s);
+		refuse_comparison(admin, request, &s);
 	else
-		answer(admin, request, id, &s);
+		answer_comparison(admin, request, id, &s);
 	if (s.is_done)
 		comparison_end(admin, id);
 }
@@ -126,7 +127,7 @@ void admin_compare(struct admin *admin, struct door_request *request,
 	struct err e = {0};
 
 	if (id) {
-		look(admin, request, id);
+		look_at_comparison(admin, request, id);
 		if (in->is_over)
 			comparison_end(admin, id);
 		return;
@@ -142,5 +143,5 @@ void admin_compare(struct admin *admin, struct door_request *request,
 			     "wait for one of them, or ask another node: "
 			     "--endpoint URL");
 	else
-		look(admin, request, id);
+		look_at_comparison(admin, request, id);
 }

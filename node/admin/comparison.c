@@ -74,13 +74,13 @@ static int64_t port_now_us(void *ctx)
 	return ground_now_us(c->admin->ground);
 }
 
-static const struct connector *port_connector(void *ctx, const char *type)
+static const struct connector *comparison_connector(void *ctx, const char *type)
 {
 	return connectors_find(type);
 }
 
 /* -- its thread ------------------------------------------------------------ */
-static bool wait_for(struct comparison *c, int64_t wait_us)
+static bool wait_unless_stopped(struct comparison *c, int64_t wait_us)
 {
 	struct timespec until;
 	int rc = 0;
@@ -97,7 +97,8 @@ static bool wait_for(struct comparison *c, int64_t wait_us)
 	return !is_stopping;
 }
 
-static void show(struct comparison *c, struct differ *d, const char *table)
+static void show_progress_of(struct comparison *c, struct differ *d,
+			     const char *table)
 {
 	uint64_t n_read = 0, n_estimate = 0;
 
@@ -112,20 +113,21 @@ static void show(struct comparison *c, struct differ *d, const char *table)
 }
 
 /* Of that table alone: the next ones may well be compared. */
-static bool is_of_table(int code)
+static bool is_error_of_table(int code)
 {
 	return code == ERR_SCHEMA || code == ERR_INVALID ||
 	       code == ERR_NOTFOUND || code == ERR_DATA || code == ERR_LIMIT;
 }
 
 /* The next one that can be; 0: it was the last. */
-static int begin_table(struct comparison *c, size_t *at, struct compared *t)
+static int begin_next_table(struct comparison *c, size_t *at,
+			    struct compared *t)
 {
 	struct arena *arena = &c->report.arena;
 	const struct catalog_table *table;
 
 	while ((table = catalog_at(c->view->catalog, (*at)++))) {
-		const struct differ_spec plan = {.spec = &c->spec,
+		const struct differ_spec spec = {.spec = &c->spec,
 						 .ports = &c->ports,
 						 .table = table,
 						 .report = &c->report};
@@ -137,10 +139,10 @@ static int begin_table(struct comparison *c, size_t *at, struct compared *t)
 		synod__admin__compare_table__init(t->out);
 		t->out->name = arena_strdup(arena, t->name);
 		c->tables[c->n_tables++] = t->out;
-		int rc = differ_new(&plan, &t->differ, &c->e);
+		int rc = differ_new(&spec, &t->differ, &c->e);
 		if (rc == 0)
 			return 1;
-		if (!is_of_table(rc))
+		if (!is_error_of_table(rc))
 			return rc;
 		t->out->problem = arena_strdup(arena, c->e.text);
 	}
@@ -153,23 +155,23 @@ static int step_table(struct comparison *c, struct compared *t)
 {
 	int64_t wait_us = 0;
 
-	show(c, t->differ, t->name);
+	show_progress_of(c, t->differ, t->name);
 	int rc = differ_step(t->differ, &wait_us, &c->e);
 	t->n_failed = rc < 0 ? t->n_failed + 1 : 0;
 	t->due_us = port_now_us(c) + (rc < 0 ? AGAIN_US : wait_us);
-	show(c, t->differ, t->name);
-	if (rc > 0 || (rc < 0 && !is_of_table(rc) && t->n_failed < TRIES))
+	show_progress_of(c, t->differ, t->name);
+	if (rc > 0 || (rc < 0 && !is_error_of_table(rc) && t->n_failed < TRIES))
 		return 1;
 	if (rc == 0)
 		differ_result(t->differ, t->out);
 	else
 		c->connection_id = differ_failed(t->differ);
-	if (is_of_table(rc))
+	if (is_error_of_table(rc))
 		t->out->problem = arena_strdup(&c->report.arena, c->e.text);
-	show(c, NULL, t->name);
+	show_progress_of(c, NULL, t->name);
 	differ_free(t->differ);
 	t->differ = NULL;
-	return is_of_table(rc) ? 0 : rc;
+	return is_error_of_table(rc) ? 0 : rc;
 }
 
 static struct compared *next_due(struct compared *list)
@@ -182,7 +184,7 @@ static struct compared *next_due(struct compared *list)
 	return next;
 }
 
-static int compare_tables(struct comparison *c, struct compared *list)
+static int compare_all_tables(struct comparison *c, struct compared *list)
 {
 	size_t at = 0;
 	int rc = 1;
@@ -190,11 +192,11 @@ static int compare_tables(struct comparison *c, struct compared *list)
 	for (;;) {
 		for (size_t i = 0; i < TABLES && rc > 0; i++)
 			if (!list[i].differ)
-				rc = begin_table(c, &at, &list[i]);
+				rc = begin_next_table(c, &at, &list[i]);
 		struct compared *t = next_due(list);
 		if (rc < 0 || !t)
 			return rc < 0 ? rc : 0;
-		if (!wait_for(c, t->due_us - port_now_us(c)))
+		if (!wait_unless_stopped(c, t->due_us - port_now_us(c)))
 			return err_set(&c->e, ERR_CLOSED, "it was ended");
 		rc = step_table(c, t);
 		if (rc < 0)
@@ -209,8 +211,8 @@ static void *comparison_main(void *ctx)
 	struct compared list[TABLES] = {0};
 
 	thread_be_patient();
-	int rc = compare_tables(c, list);
-	show(c, NULL, c->table);
+	int rc = compare_all_tables(c, list);
+	show_progress_of(c, NULL, c->table);
 	for (size_t i = 0; i < TABLES; i++)
 		differ_free(list[i].differ);
 	if (rc == 0)
@@ -234,7 +236,7 @@ static void free_one(struct comparison *c)
 	free(c);
 }
 
-static void init_sync(struct comparison *c)
+static void init_lock(struct comparison *c)
 {
 	pthread_condattr_t attr;
 
@@ -273,8 +275,8 @@ static struct comparison *new_one(struct admin *admin,
 				       .decided = port_decided,
 				       .arrived = port_arrived,
 				       .now_us = port_now_us,
-				       .connector = port_connector};
-	init_sync(c);
+				       .connector = comparison_connector};
+	init_lock(c);
 	return c;
 }
 
@@ -367,7 +369,7 @@ static uint64_t arrived_of(struct admin *admin, uint32_t sync_id)
 }
 
 /* True: it is over. A call that is just being made is told again. */
-static bool stop(struct comparison *c)
+static bool stop_comparison(struct comparison *c)
 {
 	pthread_mutex_lock(&c->lock);
 	bool is_over = c->is_over;
@@ -390,7 +392,7 @@ void comparisons_turn(struct admin *admin, int64_t now_us)
 		bool is_wanted =
 			c->asked_us >
 			now_us - (int64_t)1000 * LIMIT_COMPARE_QUIET_MS;
-		if (is_wanted || !stop(c)) {
+		if (is_wanted || !stop_comparison(c)) {
 			at = &c->next;
 			continue;
 		}
@@ -407,7 +409,7 @@ bool comparisons_close(struct admin *admin)
 	while (admin->comparisons.list) {
 		struct comparison *c = admin->comparisons.list;
 
-		if (stop(c)) {
+		if (stop_comparison(c)) {
 			admin->comparisons.list = c->next;
 			free_one(c);
 		} else if (++n_looks == STOP_LOOKS) {

@@ -40,9 +40,9 @@ static size_t cells_of(struct conflicts_read *r,
 			   r->in->is_whole ? CELLS_WHOLE : CELLS_SHORT, out);
 }
 
-static Synod__Admin__Version *version_of(struct conflicts_read *r,
-					 const struct catalog_table *table,
-					 const struct ledger_version *from)
+static Synod__Admin__Version *version_info_of(struct conflicts_read *r,
+					      const struct catalog_table *table,
+					      const struct ledger_version *from)
 {
 	Synod__Admin__Version *out = arena_alloc(r->arena, sizeof(*out));
 	struct change change;
@@ -129,7 +129,7 @@ static void add_pick(struct conflicts_read *r, const struct ledger_conflict *c,
 	    !question_pick(r->kv, c, connection_id, r->arena, &pick))
 		return;
 	v.change = pick.image;
-	out->picks[out->n_picks++] = version_of(r, table, &v);
+	out->picks[out->n_picks++] = version_info_of(r, table, &v);
 }
 
 static void add_advice(struct conflicts_read *r,
@@ -174,8 +174,8 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 	out->key = admin_key(r->arena, table, c->key);
 	out->kind = arena_strdup(r->arena, conflict_kind_name(c->kind));
 	out->state = command_text(state_name(c->state));
-	out->a = version_of(r, table, &c->a);
-	out->b = version_of(r, table, &c->b);
+	out->a = version_info_of(r, table, &c->a);
+	out->b = version_info_of(r, table, &c->b);
 	admin_cells_compare(out->a->cells, out->a->n_cells, out->b->cells,
 			    out->b->n_cells);
 	out->winner = c->is_a_winner ? out->a->connection : out->b->connection;
@@ -193,13 +193,13 @@ static Synod__Admin__ConflictInfo *info_of(struct conflicts_read *r,
 	return out;
 }
 
-static bool is_of_table(const struct catalog_table *t, const char *name)
+static bool is_table_called(const struct catalog_table *t, const char *name)
 {
 	return t && strcmp(t->table->name, name) == 0;
 }
 
-static bool is_wanted(const struct conflicts_read *r,
-		      const struct ledger_conflict *c)
+static bool is_wanted_conflict(const struct conflicts_read *r,
+			       const struct ledger_conflict *c)
 {
 	const Synod__Admin__ConflictsRequest *in = r->in;
 	const struct catalog_table *t = catalog_table(r->catalog, c->table_id);
@@ -213,7 +213,7 @@ static bool is_wanted(const struct conflicts_read *r,
 	       (!in->kind[0] || conflict_kind_named(in->kind) == c->kind) &&
 	       (!in->rule[0] || strcmp(in->rule, c->rule) == 0) &&
 	       c->time_us >= in->since_us &&
-	       (!in->table[0] || is_of_table(t, in->table)) &&
+	       (!in->table[0] || is_table_called(t, in->table)) &&
 	       (!in->key[0] || admin_key_is(r->arena, t, c->key, in->key));
 }
 
@@ -224,7 +224,7 @@ static uint64_t next_conflict(void *ctx, uint64_t from, bool *is_asked)
 
 	if (!ledger_next_conflict(r->kv, from, &c))
 		return 0;
-	*is_asked = is_wanted(r, &c);
+	*is_asked = is_wanted_conflict(r, &c);
 	return c.id;
 }
 
@@ -247,7 +247,7 @@ static void read_conflicts(const struct kv *kv, void *ctx)
 			return;
 		}
 		from = c->id + 1;
-		if (is_wanted(r, c))
+		if (is_wanted_conflict(r, c))
 			r->list[r->n++] = info_of(r, c);
 		r->next_id = i + 1 == SCAN_MAX ? from : 0;
 	}

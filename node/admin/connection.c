@@ -32,7 +32,7 @@ struct connection_job {
 	struct err e;
 };
 
-static void free_job(struct connection_job *j)
+static void free_connection_job(struct connection_job *j)
 {
 	protobuf_c_message_free_unpacked(&j->connection->base, NULL);
 	arena_free(&j->arena);
@@ -69,8 +69,8 @@ static struct connector_table *tables_of(struct connection_job *j, size_t *n)
 	return list;
 }
 
-static int test(struct connection_job *j, const struct connector *c,
-		const struct connector_target *target)
+static int test_connection(struct connection_job *j, const struct connector *c,
+			   const struct connector_target *target)
 {
 	struct err why = {0};
 	size_t n = 0;
@@ -89,8 +89,8 @@ static int test(struct connection_job *j, const struct connector *c,
 	return 0;
 }
 
-static int look(struct connection_job *j, const struct connector *c,
-		const struct connector_target *target)
+static int look_at_tables(struct connection_job *j, const struct connector *c,
+			  const struct connector_target *target)
 {
 	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__SCHEMA)
 		return c->describe(target, j->table, &j->arena, &j->schema,
@@ -119,7 +119,7 @@ static int look_elsewhere(struct connection_job *j,
 	return j->n_tables < 0 ? j->n_tables : 0;
 }
 
-static int ask(struct connection_job *j)
+static int ask_connector(struct connection_job *j)
 {
 	const struct connector *c = connectors_find(j->connection->type);
 	struct connector_target target = {
@@ -134,10 +134,10 @@ static int ask(struct connection_job *j)
 			       j->connection->type);
 	/* A test is of this very node. */
 	if (j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
-		return test(j, c, &target);
+		return test_connection(j, c, &target);
 	j->tables =
 		arena_alloc(&j->arena, ERRAND_NAMES_MAX * sizeof(j->tables[0]));
-	return look(j, c, &target) ? look_elsewhere(j, &target) : 0;
+	return look_at_tables(j, c, &target) ? look_elsewhere(j, &target) : 0;
 }
 
 static void run_ask(struct job *job)
@@ -145,7 +145,7 @@ static void run_ask(struct job *job)
 	struct connection_job *j = (struct connection_job *)job;
 	int64_t begin_us = clock_mono_us(&j->admin->ground->clock);
 
-	j->code = ask(j);
+	j->code = ask_connector(j);
 	j->took_us = clock_mono_us(&j->admin->ground->clock) - begin_us;
 }
 
@@ -165,7 +165,7 @@ static void fill_column(const struct connector_column *c,
 }
 
 /* Two syncs may have one table: what is found twice is told once. */
-static bool is_told(const struct connector_findings *f, size_t at)
+static bool is_finding_told(const struct connector_findings *f, size_t at)
 {
 	const struct connector_finding *a = &f->list[at];
 
@@ -190,7 +190,7 @@ static void fill_findings(struct connection_job *j,
 		const struct connector_finding *from = &f->list[i];
 		Synod__Admin__Finding *to = arena_alloc(&j->arena, sizeof(*to));
 		/* Whether all sides do the same, the plan of them says. */
-		if (is_told(f, i) || from->fact)
+		if (is_finding_told(f, i) || from->fact)
 			continue;
 		synod__admin__finding__init(to);
 		to->is_fatal = from->is_fatal;
@@ -202,7 +202,7 @@ static void fill_findings(struct connection_job *j,
 	}
 }
 
-static void answer(struct connection_job *j)
+static void answer_connection(struct connection_job *j)
 {
 	Synod__Admin__ConnectionResponse body;
 
@@ -224,7 +224,7 @@ static void answer(struct connection_job *j)
 	free(body.columns);
 }
 
-static const char *hint_of(const struct connection_job *j)
+static const char *hint_of_failure(const struct connection_job *j)
 {
 	switch (j->code) {
 	case ERR_NOTFOUND:
@@ -248,18 +248,19 @@ static void end_asking(struct job *job)
 	    j->action == SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST)
 		runner_reached(j->admin->run, j->connection->id);
 	if (j->code)
-		admin_refuse(j->request, j->code, j->e.text, hint_of(j));
+		admin_refuse(j->request, j->code, j->e.text,
+			     hint_of_failure(j));
 	else
-		answer(j);
-	free_job(j);
+		answer_connection(j);
+	free_connection_job(j);
 }
 
-static void dropped(struct job *job)
+static void drop_connection_job(struct job *job)
 {
 	struct connection_job *j = (struct connection_job *)job;
 
 	admin_refuse(j->request, ERR_CLOSED, "the node stops", NULL);
-	free_job(j);
+	free_connection_job(j);
 }
 
 /* -- the request ----------------------------------------------------------- */
@@ -274,8 +275,9 @@ void admin_connection(struct admin *admin, struct door_request *request,
 	if (!c)
 		return;
 	struct connection_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){
-		.run = run_ask, .done = end_asking, .drop = dropped};
+	j->job = (struct job){.run = run_ask,
+			      .done = end_asking,
+			      .drop = drop_connection_job};
 	j->admin = admin;
 	j->request = request;
 	j->action = body->action;

@@ -39,7 +39,7 @@ struct plan_job {
 	struct stocktaking *stocktaking; /* NULL: it has not come so far */
 };
 
-static void free_job(struct plan_job *j)
+static void free_plan_job(struct plan_job *j)
 {
 	if (j->wanted)
 		protobuf_c_message_free_unpacked(&j->wanted->base, NULL);
@@ -100,7 +100,7 @@ static int find_cluster(struct plan_job *j)
 }
 
 /* Is it to be put in force, and nothing stands in the way? */
-static bool is_wanted(const struct plan_job *j)
+static bool is_to_be_applied(const struct plan_job *j)
 {
 	const char *hash = j->wanted->plan_hash;
 
@@ -111,10 +111,10 @@ static bool is_wanted(const struct plan_job *j)
 }
 
 /* Sides get the tables that they lack, and are looked at again. */
-static void create(struct plan_job *j, const struct define_text *d,
-		   struct define_env *env)
+static void create_tables(struct plan_job *j, const struct define_text *d,
+			  struct define_env *env)
 {
-	if (j->plan.n_creates == 0 || !is_wanted(j))
+	if (j->plan.n_creates == 0 || !is_to_be_applied(j))
 		return;
 	define_create(env, &j->plan);
 	if (j->plan.n_failed > 0)
@@ -154,10 +154,10 @@ static void run_plan(struct job *job)
 	if (d)
 		j->code = define_plan(d, &env, &j->plan, &j->problems, &j->e);
 	if (d && j->code == 0)
-		create(j, d, &env);
+		create_tables(j, d, &env);
 	define_text_free(d);
 	show_problems(j);
-	if (j->current && j->plan.definition && is_wanted(j))
+	if (j->current && j->plan.definition && is_to_be_applied(j))
 		stocktaking_take(j->stocktaking, j->current,
 				 j->plan.definition);
 	if (j->wanted->action == SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST &&
@@ -170,7 +170,7 @@ static void run_plan(struct job *job)
 
 /* "TABLE: SHAPE" is the text: a plan of thousands of tables has to fit into a
  * frame. */
-static bool is_told(const struct define_change *c)
+static bool is_shape_told(const struct define_change *c)
 {
 	size_t len = c->table ? strlen(c->table) : 0;
 
@@ -190,7 +190,7 @@ static void fill_change(const struct define_change *from, char mark[2],
 	out->text = command_text(from->text);
 	out->repair = command_text(from->repair ? from->repair : "");
 	out->table = command_text(from->table ? from->table : "");
-	if (!is_told(from))
+	if (!is_shape_told(from))
 		out->shape = command_text(from->shape ? from->shape : "");
 	out->marks = from->marks;
 	out->likewise = command_text(from->likewise ? from->likewise : "");
@@ -222,7 +222,7 @@ static void fill_problems(struct plan_job *j,
 }
 
 /* revision and index 0: nothing was put in force. */
-static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
+static void answer_plan(struct plan_job *j, uint32_t revision, uint64_t index)
 {
 	struct define_plan *p = &j->plan;
 	Synod__Admin__DefineResponse body;
@@ -247,20 +247,20 @@ static void answer(struct plan_job *j, uint32_t revision, uint64_t index)
 	admin_reply_at(j->request, index, &body.base);
 	free(marks);
 	free(body.changes);
-	free_job(j);
+	free_plan_job(j);
 }
 
-static void refuse(struct plan_job *j, int code, const char *text,
-		   const char *hint)
+static void refuse_plan(struct plan_job *j, int code, const char *text,
+			const char *hint)
 {
 	admin_refuse(j->request, code, text, hint);
-	free_job(j);
+	free_plan_job(j);
 }
 
 /* -- apply ----------------------------------------------------------------- */
 
 /* result: a label, literal. */
-static void count(struct admin *admin, const char *result)
+static void count_apply(struct admin *admin, const char *result)
 {
 	metric_add(stats_series(&admin->ground->stats, METRIC_COUNTER,
 				"synod_config_apply_total",
@@ -270,23 +270,25 @@ static void count(struct admin *admin, const char *result)
 		   1);
 }
 
-static void applied(void *room, void *ctx, int code, uint64_t index)
+static void hear_revision_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct admin *admin = room;
 	struct plan_job *j = ctx;
 
-	count(admin, code == 0 ? "result=\"applied\"" : "result=\"refused\"");
+	count_apply(admin,
+		    code == 0 ? "result=\"applied\"" : "result=\"refused\"");
 	if (code == 0)
-		answer(j, j->base_revision + 1, index);
+		answer_plan(j, j->base_revision + 1, index);
 	else
-		refuse(j, code, admin_why(admin, code),
-		       code == ERR_UNKNOWN_FATE
-			       ? "synodctl config history   (see whether it is "
-				 "there before you repeat it)"
-			       : "synodctl config plan");
+		refuse_plan(j, code, admin_why(admin, code),
+			    code == ERR_UNKNOWN_FATE
+				    ? "synodctl config history   (see whether "
+				      "it is "
+				      "there before you repeat it)"
+				    : "synodctl config plan");
 }
 
-static void propose(struct admin *admin, struct plan_job *j)
+static void propose_revision(struct admin *admin, struct plan_job *j)
 {
 	Synod__Command__Revision revision;
 	struct err e = {0};
@@ -311,8 +313,8 @@ static void propose(struct admin *admin, struct plan_job *j)
 	revision.definition.data = packed;
 	revision.definition.len = len;
 	if (admin_propose(admin, &revision.base,
-			  (struct deed){applied, admin, j}, &e))
-		refuse(j, e.code, e.text, ground_propose_hint(e.code));
+			  (struct deed){hear_revision_fate, admin, j}, &e))
+		refuse_plan(j, e.code, e.text, ground_propose_hint(e.code));
 	free(packed);
 }
 
@@ -332,7 +334,7 @@ static void propose_piece(void *room, void *ctx, int code, uint64_t index)
 	}
 	if (code)
 		stocktaking_give_up(j->stocktaking, j->plan.definition);
-	propose(admin, j);
+	propose_revision(admin, j);
 }
 
 static bool has_changes(const struct define_plan *p)
@@ -343,7 +345,7 @@ static bool has_changes(const struct define_plan *p)
 	return false;
 }
 
-static void apply(struct admin *admin, struct plan_job *j)
+static void apply_plan(struct admin *admin, struct plan_job *j)
 {
 	const char *hash = j->wanted->plan_hash;
 	const char *why = NULL;
@@ -356,35 +358,36 @@ static void apply(struct admin *admin, struct plan_job *j)
 	else if (!j->is_made && hash[0] && strcmp(hash, j->plan.hash) != 0)
 		why = "the plan is another one now; nothing was done";
 	if (j->n_problems > 0 || j->plan.n_failed > 0) {
-		count(admin, "result=\"invalid\"");
-		answer(j, 0, 0);
+		count_apply(admin, "result=\"invalid\"");
+		answer_plan(j, 0, 0);
 	} else if (why) {
-		count(admin, "result=\"stale\"");
-		refuse(j, ERR_CHANGED, why, "synodctl config plan");
+		count_apply(admin, "result=\"stale\"");
+		refuse_plan(j, ERR_CHANGED, why, "synodctl config plan");
 	} else if (!has_changes(&j->plan) && j->is_same_text) {
-		answer(j, j->base_revision, 0);
+		answer_plan(j, j->base_revision, 0);
 	} else {
 		propose_piece(admin, j, 0, 0);
 	}
 }
 
-static void planned(struct job *job)
+static void end_planning(struct job *job)
 {
 	struct plan_job *j = (struct plan_job *)job;
 
 	if (j->code)
-		refuse(j, j->code, j->e.text,
-		       j->code == ERR_NO_LEADER ? "synodctl status" : NULL);
+		refuse_plan(j, j->code, j->e.text,
+			    j->code == ERR_NO_LEADER ? "synodctl status"
+						     : NULL);
 	else if (j->wanted->action ==
 		 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY)
-		apply(j->admin, j);
+		apply_plan(j->admin, j);
 	else
-		answer(j, 0, 0);
+		answer_plan(j, 0, 0);
 }
 
-static void dropped(struct job *job)
+static void drop_plan_job(struct job *job)
 {
-	refuse((struct plan_job *)job, ERR_CLOSED, "the node stops", NULL);
+	refuse_plan((struct plan_job *)job, ERR_CLOSED, "the node stops", NULL);
 }
 
 /* -- the request ----------------------------------------------------------- */
@@ -416,7 +419,7 @@ static void read_texts(const struct kv *kv, void *ctx)
 }
 
 /* In a message that protobuf-c has unpacked: an empty text is not its own. */
-static void replace(char **field, char *text)
+static void replace_text(char **field, char *text)
 {
 	if (*field != protobuf_c_empty_string)
 		free(*field);
@@ -433,17 +436,17 @@ static bool take_text(struct admin *admin, struct plan_job *j)
 	if (r.wanted_text) {
 		char name[32];
 		snprintf(name, sizeof(name), "revision %u", r.wanted);
-		replace(&j->wanted->text, r.wanted_text);
-		replace(&j->wanted->file, mem_strdup(name));
+		replace_text(&j->wanted->text, r.wanted_text);
+		replace_text(&j->wanted->file, mem_strdup(name));
 	}
 	j->is_same_text =
 		r.newest_text && strcmp(r.newest_text, j->wanted->text) == 0;
 	free(r.newest_text);
 	if (r.wanted == 0 || r.wanted_text)
 		return true;
-	refuse(j, ERR_NOTFOUND,
-	       "there is no such revision, or it is no longer kept",
-	       "synodctl config history");
+	refuse_plan(j, ERR_NOTFOUND,
+		    "there is no such revision, or it is no longer kept",
+		    "synodctl config history");
 	return false;
 }
 
@@ -475,8 +478,8 @@ void admin_define(struct admin *admin, struct door_request *request,
 	}
 	struct plan_job *j = mem_zero(1, sizeof(*j));
 	const struct catalog *c = runner_catalog(admin->run);
-	j->job =
-		(struct job){.run = run_plan, .done = planned, .drop = dropped};
+	j->job = (struct job){
+		.run = run_plan, .done = end_planning, .drop = drop_plan_job};
 	j->admin = admin;
 	j->request = request;
 	j->wanted = admin_copy_message(&body->base);

@@ -49,30 +49,30 @@ struct differ {
 	const struct connector *connector; /* of open */
 };
 
-/* -- the plan of the comparison -------------------------------------------- */
-static uint64_t plan_mark(void *ctx)
+/* -- ports of the comparison ----------------------------------------------- */
+static uint64_t differ_watermark(void *ctx)
 {
 	const struct task_ports *p = ((struct differ *)ctx)->spec.ports;
 
 	return p->decided(p->ctx);
 }
 
-static bool plan_has_arrived(void *ctx, uint64_t mark)
+static bool differ_has_arrived(void *ctx, uint64_t watermark)
 {
 	const struct differ *d = ctx;
 	const struct task_ports *p = d->spec.ports;
 
-	return p->arrived(p->ctx, d->spec.table->sync->id) >= mark;
+	return p->arrived(p->ctx, d->spec.table->sync->id) >= watermark;
 }
 
-static int64_t plan_now_us(void *ctx)
+static int64_t differ_now_us(void *ctx)
 {
 	const struct task_ports *p = ((struct differ *)ctx)->spec.ports;
 
 	return p->now_us(p->ctx);
 }
 
-static void plan_alike(void *ctx, size_t side, struct reader_row *row)
+static void differ_alike(void *ctx, size_t side, struct reader_row *row)
 {
 	alike_row(((struct differ *)ctx)->sides.alike, side, row);
 }
@@ -97,10 +97,10 @@ int differ_new(const struct differ_spec *spec, struct differ **out,
 		.n_sides = d->sides.n,
 		.folder = spec->spec->scratch,
 		.ctx = d,
-		.mark = plan_mark,
-		.has_arrived = plan_has_arrived,
-		.now_us = plan_now_us,
-		.alike = d->sides.alike ? plan_alike : NULL,
+		.mark = differ_watermark,
+		.has_arrived = differ_has_arrived,
+		.now_us = differ_now_us,
+		.alike = d->sides.alike ? differ_alike : NULL,
 		.still_us = DIFFER_STILL_US,
 	};
 	d->compare = compare_new(&to);
@@ -162,7 +162,7 @@ static void take_values(struct differ *d, const struct reader_row *row,
 	out->texts = texts;
 }
 
-static void take_row(void *ctx, const struct reader_row *row)
+static void take_seen_row(void *ctx, const struct reader_row *row)
 {
 	struct differ *d = ctx;
 	struct reader_row alike = *row;
@@ -188,7 +188,7 @@ static void take_row(void *ctx, const struct reader_row *row)
 static int look_on(struct differ *d, struct err *e)
 {
 	const struct compare_side *s = &d->sides.list[d->side];
-	const struct reader_sink sink = {.ctx = d, .row = take_row};
+	const struct reader_sink sink = {.ctx = d, .row = take_seen_row};
 	struct bytes keys[LOOK_ROWS];
 	struct reader_handle *h = NULL;
 	size_t n = 0;
@@ -210,7 +210,7 @@ static int look_on(struct differ *d, struct err *e)
 }
 
 /* -- telling --------------------------------------------------------------- */
-static const char *name_of(const struct differ *d, size_t side)
+static const char *name_of_side(const struct differ *d, size_t side)
 {
 	return d->sides.list[side].target.connection->name;
 }
@@ -222,7 +222,7 @@ static void *list_of(struct differ *d, size_t n)
 
 /* Where the first side has the row, the others must, whatever their `where`
  * says; where it has not, those count that take part. */
-static bool has(const struct seen *row, size_t side)
+static bool side_has_row(const struct seen *row, size_t side)
 {
 	const struct compare_cell *first = &row[0].cell, *c = &row[side].cell;
 
@@ -237,7 +237,7 @@ static void tell_field(struct differ *d, const struct seen *row, size_t field,
 	bool differs = false;
 
 	for (size_t i = 0; i < d->sides.n; i++) {
-		if (!has(row, i) || field >= row[i].n)
+		if (!side_has_row(row, i) || field >= row[i].n)
 			continue;
 		differs |= one && one->digests[field] != row[i].digests[field];
 		one = &row[i];
@@ -251,9 +251,9 @@ static void tell_field(struct differ *d, const struct seen *row, size_t field,
 	for (size_t i = 0; i < d->sides.n; i++) {
 		char text[TEXT_MAX + LIMIT_NAME_BYTES + 4];
 
-		if (!has(row, i) || field >= row[i].n)
+		if (!side_has_row(row, i) || field >= row[i].n)
 			continue;
-		snprintf(text, sizeof text, "%s: %s", name_of(d, i),
+		snprintf(text, sizeof text, "%s: %s", name_of_side(d, i),
 			 row[i].texts[field]);
 		f->values[f->n_values++] = arena_strdup(arena, text);
 	}
@@ -274,14 +274,16 @@ static void tell_strays(struct differ *d, const struct seen *row,
 	for (size_t i = 0; i < d->sides.n; i++) {
 		if (!compare_is_stray(&row[i].cell, &d->sides.list[i]))
 			continue;
-		snprintf(text, sizeof text, "%s: not its row", name_of(d, i));
+		snprintf(text, sizeof text, "%s: not its row",
+			 name_of_side(d, i));
 		f->values[f->n_values++] = arena_strdup(arena, text);
 	}
 	if (f->n_values)
 		out->fields[out->n_fields++] = f;
 }
 
-static void tell(struct differ *d, struct bytes key, const struct seen *row)
+static void tell_difference(struct differ *d, struct bytes key,
+			    const struct seen *row)
 {
 	struct differ_report *r = d->spec.report;
 	const struct catalog_table *t = d->spec.table;
@@ -296,11 +298,11 @@ static void tell(struct differ *d, struct bytes key, const struct seen *row)
 	for (size_t i = 0; i < d->sides.n; i++)
 		foreign |= row[i].cell.foreign;
 	for (size_t i = 0; i < d->sides.n; i++)
-		if (!has(row, i) &&
+		if (!side_has_row(row, i) &&
 		    !(foreign &
 		      catalog_bit(d->sides.list[i].table->side->connection_id)))
 			out->lacking[out->n_lacking++] =
-				arena_strdup(&r->arena, name_of(d, i));
+				arena_strdup(&r->arena, name_of_side(d, i));
 	for (size_t i = 0; i < t->table->n_fields; i++)
 		tell_field(d, row, i, out);
 	tell_strays(d, row, out);
@@ -315,7 +317,7 @@ static size_t room_of(const struct differ_report *r)
 	return r->arena.used_bytes < LIMIT_TAIL_BYTES ? r->max - r->n : 0;
 }
 
-static void judge(struct differ *d)
+static void judge_seen_rows(struct differ *d)
 {
 	struct compare_cell *cells =
 		arena_alloc(&d->arena, d->sides.n * sizeof *cells);
@@ -329,19 +331,19 @@ static void judge(struct differ *d)
 		if (!compare_differs(cells, d->sides.n, &d->sides.tables[0]))
 			d->n_equal++;
 		else if (room_of(d->spec.report))
-			tell(d, d->keys[d->at + i], row);
+			tell_difference(d, d->keys[d->at + i], row);
 	}
 }
 
 /* -- steps ----------------------------------------------------------------- */
-static int fail(struct differ *d, size_t side, struct err *e)
+static int fail_at_side(struct differ *d, size_t side, struct err *e)
 {
 	d->failed = side;
-	return err_wrap(e, name_of(d, side));
+	return err_wrap(e, name_of_side(d, side));
 }
 
 /* The next few; what the report has no room for is counted as it is. */
-static int look(struct differ *d, struct err *e)
+static int look_at_rows(struct differ *d, struct err *e)
 {
 	size_t room = room_of(d->spec.report), left = d->n_keys - d->at;
 
@@ -356,9 +358,9 @@ static int look(struct differ *d, struct err *e)
 	for (d->side = 0; d->side < d->sides.n; d->side++) {
 		int rc = look_on(d, e);
 		if (rc)
-			return fail(d, d->side, e);
+			return fail_at_side(d, d->side, e);
 	}
-	judge(d);
+	judge_seen_rows(d);
 	d->at += d->n;
 	return 1;
 }
@@ -374,11 +376,11 @@ int differ_step(struct differ *d, int64_t *wait_us, struct err *e)
 
 	*wait_us = 0;
 	if (d->at < d->n_keys)
-		return look(d, e);
+		return look_at_rows(d, e);
 	int rc = compare_step(d->compare, wait_us, e);
 	if (rc < 0) {
 		compare_figures_of(d->compare, &f);
-		return fail(d, f.side, e);
+		return fail_at_side(d, f.side, e);
 	}
 	d->at = 0;
 	d->n_keys = compare_take(d->compare, &d->keys, KEYS_BYTES);
@@ -408,7 +410,7 @@ void differ_result(struct differ *d, Synod__Admin__CompareTable *out)
 		Synod__Admin__CompareSide *s = arena_alloc(arena, sizeof *s);
 
 		synod__admin__compare_side__init(s);
-		s->connection = arena_strdup(arena, name_of(d, i));
+		s->connection = arena_strdup(arena, name_of_side(d, i));
 		s->n_rows = compare_rows(d->compare, i);
 		out->sides[out->n_sides++] = s;
 	}

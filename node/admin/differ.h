@@ -38,7 +38,7 @@ struct differ_spec {
 
 struct differ;
 
-/* Borrows what the plan points to. ERR_INVALID: it cannot be compared. */
+/* Borrows what the spec points to. ERR_INVALID: it cannot be compared. */
 int differ_new(const struct differ_spec *spec, struct differ **out,
 	       struct err *e);
 void differ_free(struct differ *d); /* NULL is allowed */

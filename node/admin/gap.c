@@ -31,7 +31,7 @@ struct gap_job {
 	struct err e;
 };
 
-static void free_job(struct gap_job *j)
+static void free_gap_job(struct gap_job *j)
 {
 	view_unref(j->view);
 	arena_free(&j->arena);
@@ -41,8 +41,8 @@ static void free_job(struct gap_job *j)
 
 /* -- on the reader --------------------------------------------------------- */
 
-static void add_row(struct gap_job *j, const struct change_txn *txn,
-		    const struct change *c)
+static void add_gap_row(struct gap_job *j, const struct change_txn *txn,
+			const struct change *c)
 {
 	const struct catalog_table *table =
 		catalog_table(j->view->catalog, c->table_id);
@@ -63,7 +63,7 @@ static void add_row(struct gap_job *j, const struct change_txn *txn,
 	j->list[j->body.n_rows++] = row;
 }
 
-static bool is_full(const struct gap_job *j)
+static bool is_page_full(const struct gap_job *j)
 {
 	return j->body.n_rows == j->max ||
 	       j->arena.used_bytes > LIMIT_TAIL_BYTES;
@@ -80,9 +80,9 @@ static bool take_txn(struct gap_job *j, struct change_reader *r,
 		if (!is_heal ||
 		    (j->at == j->from_index && j->ordinal < j->from_ordinal))
 			continue;
-		if (is_full(j))
+		if (is_page_full(j))
 			return false;
-		add_row(j, txn, &c);
+		add_gap_row(j, txn, &c);
 	}
 	return true;
 }
@@ -123,7 +123,7 @@ static bool is_void(const struct gap_job *j)
 	return v.is_void;
 }
 
-static bool take_entry(struct gap_job *j, const struct log_entry *entry)
+static bool take_gap_entry(struct gap_job *j, const struct log_entry *entry)
 {
 	struct command_view v;
 	bool has_room = true;
@@ -143,7 +143,7 @@ static bool take_entry(struct gap_job *j, const struct log_entry *entry)
 	return has_room;
 }
 
-static void look(struct gap_job *j, struct log_reader *reader)
+static void scan_log(struct gap_job *j, struct log_reader *reader)
 {
 	uint64_t last = j->to_index;
 	struct log_entry entry;
@@ -153,7 +153,7 @@ static void look(struct gap_job *j, struct log_reader *reader)
 	for (j->at = j->from_index; j->at <= last; j->at++) {
 		if (log_read(reader, j->at, &entry, &j->e))
 			break;
-		if (!take_entry(j, &entry)) {
+		if (!take_gap_entry(j, &entry)) {
 			j->body.next_index = j->at;
 			j->body.next_ordinal = j->ordinal;
 			return;
@@ -165,7 +165,7 @@ static void look(struct gap_job *j, struct log_reader *reader)
 		j->body.next_index = last + 1;
 }
 
-static void run(struct job *job)
+static void run_gap_job(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
 	struct runner *r = &j->admin->run->runner;
@@ -182,7 +182,7 @@ static void run(struct job *job)
 	}
 	if (j->from_index <= j->to_index &&
 	    !log_read_begin(j->admin->ground->log, &reader, &j->e)) {
-		look(j, &reader);
+		scan_log(j, &reader);
 		log_read_end(&reader);
 	}
 	pthread_rwlock_unlock(&r->stores);
@@ -193,7 +193,7 @@ static void run(struct job *job)
 
 /* -- the request ----------------------------------------------------------- */
 
-static void done(struct job *job)
+static void end_gap_job(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
 	struct admin *admin = j->admin;
@@ -206,15 +206,15 @@ static void done(struct job *job)
 	if (j->e.code == ERR_CORRUPT)
 		ground_fatal(admin->ground, ground_exit_code(j->e.code), "%s",
 			     j->e.text);
-	free_job(j);
+	free_gap_job(j);
 }
 
-static void drop(struct job *job)
+static void drop_gap_job(struct job *job)
 {
 	struct gap_job *j = (struct gap_job *)job;
 
 	admin_refuse(j->request, ERR_CLOSED, "the node stops", NULL);
-	free_job(j);
+	free_gap_job(j);
 }
 
 void admin_gap(struct admin *admin, struct door_request *request,
@@ -228,7 +228,8 @@ void admin_gap(struct admin *admin, struct door_request *request,
 	if (!c)
 		return;
 	struct gap_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run, .done = done, .drop = drop};
+	j->job = (struct job){
+		.run = run_gap_job, .done = end_gap_job, .drop = drop_gap_job};
 	j->admin = admin;
 	j->request = request;
 	j->view = decided_view(&admin->ground->machine.decided);

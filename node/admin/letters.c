@@ -61,8 +61,8 @@ static bool can_be_replayed(const struct kv *kv, const struct ledger_letter *l)
 	return !ledger_untold(kv, l->connection_id, l->table_id, l->key);
 }
 
-static bool is_wanted(const struct letters_read *r, const struct kv *kv,
-		      const struct ledger_letter *l)
+static bool is_wanted_letter(const struct letters_read *r, const struct kv *kv,
+			     const struct ledger_letter *l)
 {
 	const struct catalog_table *table =
 		catalog_table(r->catalog, l->table_id);
@@ -80,7 +80,7 @@ static uint64_t next_letter(void *ctx, uint64_t from, bool *is_asked)
 
 	if (!ledger_next_letter(r->kv, from, &l))
 		return 0;
-	*is_asked = is_wanted(r, r->kv, &l);
+	*is_asked = is_wanted_letter(r, r->kv, &l);
 	return l.id;
 }
 
@@ -106,7 +106,7 @@ static void read_letters(const struct kv *kv, void *ctx)
 		}
 		from = l->id + 1;
 		r->next_id = i + 1 == SCAN_MAX ? from : 0;
-		if (!is_wanted(r, kv, l))
+		if (!is_wanted_letter(r, kv, l))
 			continue;
 		if (r->ids)
 			r->ids[r->n++] = l->id;

@@ -31,7 +31,7 @@ void *overview_list(struct overview *o, size_t n, size_t size)
 /* Enough for a screen; beyond it the count stops. */
 enum { COUNT_MAX = 10000 };
 
-static size_t place_of(const struct overview *o, uint32_t sync_id)
+static size_t place_of_sync(const struct overview *o, uint32_t sync_id)
 {
 	size_t i = 0;
 
@@ -53,7 +53,7 @@ static void count_letters(const struct kv *kv, struct overview *o, uint64_t n)
 	     i++, n--) {
 		const struct catalog_table *t =
 			catalog_table(o->view->catalog, l->table_id);
-		size_t at = t ? place_of(o, t->sync->id) : o->all->n_syncs;
+		size_t at = t ? place_of_sync(o, t->sync->id) : o->all->n_syncs;
 		from = l->id + 1;
 		waits = ledger_letter_waits(kv, l, now_us);
 		(waits ? o->waiting : o->letters)[is_one ? 0 : at]++;
@@ -84,7 +84,7 @@ static void count_ledger(const struct kv *kv, void *ctx)
 	for (int i = 0; i < COUNT_MAX && figures.n_conflicts &&
 			ledger_next_conflict(kv, from, c);
 	     i++, from = c->id + 1) {
-		size_t at = place_of(o, c->sync_id);
+		size_t at = place_of_sync(o, c->sync_id);
 		o->conflicts[at]++;
 		o->conflicts_open[at] += c->state == CONFLICT_OPEN;
 	}

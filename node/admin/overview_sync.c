@@ -97,7 +97,7 @@ static bool take_gap(struct overview *o, Synod__Admin__SyncInfo *out,
 }
 
 /* The worst that its tasks say decides. */
-static void judge(struct overview *o, Synod__Admin__SyncInfo *out)
+static void judge_sync_state(struct overview *o, Synod__Admin__SyncInfo *out)
 {
 	bool is_loading = false;
 
@@ -283,7 +283,7 @@ Synod__Admin__SyncInfo *overview_sync(struct overview *o, size_t at)
 		out->tables[out->n_tables++] =
 			overview_table(o, sync, sync->tables[i]);
 	add_tasks(o, sync, out);
-	judge(o, out);
+	judge_sync_state(o, out);
 	add_problems(o, out);
 	add_left_out(o, sync, out);
 	return out;

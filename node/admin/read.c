@@ -20,7 +20,8 @@ struct tail {
 	struct err e;
 };
 
-static const char *text_of(struct tail *t, const Synod__Command__Command *c)
+static const char *text_of_command(struct tail *t,
+				   const Synod__Command__Command *c)
 {
 	char text[CONTROL_EVENT_TEXT_MAX + 256];
 
@@ -74,7 +75,7 @@ static void fill_command(struct tail *t, struct bytes payload,
 		out->size = value.len;
 	} else {
 		out->type = command_text(type_of(command));
-		out->text = command_text(text_of(t, command));
+		out->text = command_text(text_of_command(t, command));
 	}
 	if (is_append && t->with_values && value.len) {
 		out->value.data = arena_copy(&t->arena, value.data, value.len);
@@ -102,7 +103,7 @@ static void fill_entry(struct tail *t, const struct log_entry *entry,
 }
 
 /* Where to begin, given what the log still holds. */
-static uint64_t first_of(const struct tail *t, uint64_t oldest)
+static uint64_t first_of_tail(const struct tail *t, uint64_t oldest)
 {
 	uint64_t from = t->from_index;
 
@@ -141,8 +142,8 @@ static void tail_run(struct job *job)
 	log_bounds(t->admin->ground->log, &bounds);
 	body.entries =
 		admin_messages(&synod__admin__log_entry__descriptor, t->count);
-	body.n_entries =
-		read_entries(t, first_of(t, bounds.first_index), body.entries);
+	body.n_entries = read_entries(t, first_of_tail(t, bounds.first_index),
+				      body.entries);
 	body.first_index = bounds.first_index;
 	body.commit_index = t->commit_index;
 	if (!t->e.code)
@@ -274,8 +275,8 @@ static uint32_t clamp_count(uint32_t count)
 							: count;
 }
 
-static void begin(struct admin *admin, struct waiting_call call,
-		  uint32_t wait_ms)
+static void begin_call(struct admin *admin, struct waiting_call call,
+		       uint32_t wait_ms)
 {
 	if (wait_ms > READ_WAIT_MS_MAX)
 		wait_ms = READ_WAIT_MS_MAX;
@@ -294,10 +295,10 @@ static void begin(struct admin *admin, struct waiting_call call,
 			     "end one of them, or ask another node");
 		return;
 	}
-	struct waiting_call *kept = mem_alloc(sizeof(*kept));
-	*kept = call;
-	kept->next = admin->waiting;
-	admin->waiting = kept;
+	struct waiting_call *waiting = mem_alloc(sizeof(*waiting));
+	*waiting = call;
+	waiting->next = admin->waiting;
+	admin->waiting = waiting;
 }
 
 void admin_tail(struct admin *admin, struct door_request *request,
@@ -305,12 +306,12 @@ void admin_tail(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__TailRequest *body = asked->tail;
 
-	begin(admin,
-	      (struct waiting_call){.request = request,
-				    .from_index = body->from_index,
-				    .count = body->count,
-				    .with_values = body->with_values},
-	      body->wait_ms);
+	begin_call(admin,
+		   (struct waiting_call){.request = request,
+					 .from_index = body->from_index,
+					 .count = body->count,
+					 .with_values = body->with_values},
+		   body->wait_ms);
 }
 
 void admin_events(struct admin *admin, struct door_request *request,
@@ -318,12 +319,12 @@ void admin_events(struct admin *admin, struct door_request *request,
 {
 	const Synod__Admin__EventsRequest *body = asked->events;
 
-	begin(admin,
-	      (struct waiting_call){.request = request,
-				    .from_index = body->after_index,
-				    .count = body->count,
-				    .is_events = true},
-	      body->wait_ms);
+	begin_call(admin,
+		   (struct waiting_call){.request = request,
+					 .from_index = body->after_index,
+					 .count = body->count,
+					 .is_events = true},
+		   body->wait_ms);
 }
 
 void admin_read_turn(struct admin *admin, int64_t now_us)

@@ -99,7 +99,7 @@ static void resolve_count(struct resolve_call *call, int code, const char *why)
 	release_call(call);
 }
 
-static void resolved(void *room, void *ctx, int code, uint64_t index)
+static void hear_resolve_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct admin *admin = room;
 	struct resolve_call *call = ctx;
@@ -123,8 +123,8 @@ struct resolve_amend {
 };
 
 /* Whose row the values are put into. Empty: that side has none. */
-static struct bytes version_of(const struct ledger_conflict *c,
-			       uint32_t connection_id)
+static struct bytes change_of_side(const struct ledger_conflict *c,
+				   uint32_t connection_id)
 {
 	if (!connection_id)
 		return question_outcome(c);
@@ -137,10 +137,10 @@ static struct bytes version_of(const struct ledger_conflict *c,
 /* The row that gets the values. The journal's may be older than what a third
  * side or another decision has made of other fields: these are not written
  * then. Gives those that are; NULL: all. */
-static const struct question *find_row(const struct kv *kv,
-				       const struct resolve_amend *r,
-				       const struct ledger_conflict *c,
-				       struct bytes *out)
+static const struct question *find_amended_row(const struct kv *kv,
+					       const struct resolve_amend *r,
+					       const struct ledger_conflict *c,
+					       struct bytes *out)
 {
 	static const struct question none = {0};
 	struct arena *arena = &r->admin->arena;
@@ -148,12 +148,12 @@ static const struct question *find_row(const struct kv *kv,
 	struct question_pick pick;
 
 	question_of(c, q);
-	*out = version_of(c, r->connection_id);
+	*out = change_of_side(c, r->connection_id);
 	if (r->connection_id == 0) {
-		bool is_part =
+		bool is_partial =
 			c->kind == CONFLICT_UNIQUE || question_is_narrowed(c) ||
 			(!q->is_of_row && !question_has_moved(kv, c->id));
-		return is_part ? &none : NULL;
+		return is_partial ? &none : NULL;
 	}
 	if (!question_pick(kv, c, r->connection_id, arena, &pick) ||
 	    (pick.id == c->id && !question_is_narrowed(c)))
@@ -180,7 +180,7 @@ static void read_amend(const struct kv *kv, void *ctx)
 	r->table = catalog_table(runner_catalog(r->admin->run), c->table_id);
 	struct amend_set set = {
 		.table = r->table, .list = list, .n = in->n_values};
-	set.only = find_row(kv, r, c, &set.from);
+	set.only = find_amended_row(kv, r, c, &set.from);
 	if (!r->table || set.from.len == 0) {
 		r->code = err_set(r->e, ERR_INVALID,
 				  r->table ? "that connection has no version "
@@ -213,7 +213,7 @@ static int propose_one(struct admin *admin, const struct resolve_amend *r,
 	body.change.data = (uint8_t *)(uintptr_t)r->result.change.data;
 	body.change.len = r->result.change.len;
 	return admin_propose(admin, &body.base,
-			     (struct deed){resolved, admin, call}, e);
+			     (struct deed){hear_resolve_fate, admin, call}, e);
 }
 
 static const char *refuse_resolve(const Synod__Admin__ResolveRequest *in,

@@ -26,7 +26,7 @@ struct schema_job {
 	size_t n;
 };
 
-static void free_job(struct schema_job *j)
+static void free_schema_job(struct schema_job *j)
 {
 	for (size_t i = 0; i < j->n; i++) {
 		evolve_work_free(j->items[i].work);
@@ -37,11 +37,11 @@ static void free_job(struct schema_job *j)
 	free(j);
 }
 
-static void refuse(struct schema_job *j, int code, const char *text,
-		   const char *hint)
+static void refuse_schema_job(struct schema_job *j, int code, const char *text,
+			      const char *hint)
 {
 	admin_refuse(j->request, code, text, hint);
-	free_job(j);
+	free_schema_job(j);
 }
 
 static bool is_look(const struct schema_job *j)
@@ -51,7 +51,7 @@ static bool is_look(const struct schema_job *j)
 }
 
 /* -- on the definer -------------------------------------------------------- */
-static void run_all(struct job *job)
+static void run_schema_job(struct job *job)
 {
 	struct schema_job *j = (struct schema_job *)job;
 
@@ -68,21 +68,21 @@ static void fill_line(Synod__Admin__SchemaLine *out, const char *mark,
 	out->text = command_text(text);
 }
 
-static const char *mark_text(char mark)
+static const char *sign_text(char mark)
 {
 	return mark == '+' ? "+" : mark == '-' ? "-" : "~";
 }
 
 /* The caller frees out->differences. */
-static void fill(const struct schema_item *item,
-		 Synod__Admin__SchemaChange *out)
+static void fill_schema_change(const struct schema_item *item,
+			       Synod__Admin__SchemaChange *out)
 {
 	const struct evolution *v = &item->work->evolution;
 	Synod__Admin__SchemaLine **list = admin_messages(
 		&synod__admin__schema_line__descriptor, v->n_lines + v->n_ddl);
 
 	for (size_t i = 0; i < v->n_lines; i++)
-		fill_line(list[i], mark_text(v->lines[i].mark),
+		fill_line(list[i], sign_text(v->lines[i].mark),
 			  v->lines[i].connection, v->lines[i].text);
 	for (size_t i = 0; i < v->n_ddl; i++)
 		fill_line(list[v->n_lines + i], "+", v->ddl[i].connection,
@@ -102,7 +102,7 @@ static void fill(const struct schema_item *item,
 	out->problem = command_text(item->work->code ? item->work->e.text : "");
 }
 
-static void answer(struct schema_job *j)
+static void answer_schema(struct schema_job *j)
 {
 	Synod__Admin__SchemaResponse body = SYNOD__ADMIN__SCHEMA_RESPONSE__INIT;
 
@@ -110,38 +110,38 @@ static void answer(struct schema_job *j)
 	body.changes =
 		admin_messages(&synod__admin__schema_change__descriptor, j->n);
 	for (size_t i = 0; i < j->n; i++)
-		fill(&j->items[i], body.changes[i]);
+		fill_schema_change(&j->items[i], body.changes[i]);
 	admin_reply(j->request, &body.base);
 	for (size_t i = 0; i < j->n; i++)
 		free(body.changes[i]->differences);
 	free(body.changes);
-	free_job(j);
+	free_schema_job(j);
 }
 
 /* -- approve, reject ------------------------------------------------------- */
-static void finish(struct schema_job *j, uint64_t index)
+static void finish_decision(struct schema_job *j, uint64_t index)
 {
 	char text[LIMIT_MESSAGE_BYTES + 1];
 
 	evolve_work_text(j->items[0].work, text, sizeof(text));
 	admin_reply_done(j->request, index, text);
-	free_job(j);
+	free_schema_job(j);
 }
 
-static void resumed(void *room, void *ctx, int code, uint64_t index)
+static void hear_resume_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct schema_job *j = ctx;
 
 	if (code)
-		refuse(j, code, admin_why(room, code),
-		       "synodctl schema pending");
+		refuse_schema_job(j, code, admin_why(room, code),
+				  "synodctl schema pending");
 	else
-		finish(j, index);
+		finish_decision(j, index);
 }
 
 /* Behind the revision: whoever dies between the two finds it pending, and
  * nothing left to do but this. */
-static void resume(struct schema_job *j)
+static void resume_table(struct schema_job *j)
 {
 	const struct schema_item *item = &j->items[0];
 	Synod__Command__Pause body;
@@ -152,64 +152,68 @@ static void resume(struct schema_job *j)
 	body.table_id = item->work->ask.table_id;
 	body.time_us = clock_wall_us(&j->admin->ground->clock);
 	if (admin_propose(j->admin, &body.base,
-			  (struct deed){resumed, j->admin, j}, &e))
-		refuse(j, e.code, e.text, "try again");
+			  (struct deed){hear_resume_fate, j->admin, j}, &e))
+		refuse_schema_job(j, e.code, e.text, "try again");
 }
 
-static void revised(void *room, void *ctx, int code, uint64_t index)
+static void hear_revision_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct schema_job *j = ctx;
 	const struct evolve_work *w = j->items[0].work;
 
 	if (code) {
-		refuse(j, code, admin_why(room, code),
-		       "synodctl schema pending");
+		refuse_schema_job(j, code, admin_why(room, code),
+				  "synodctl schema pending");
 		return;
 	}
 	evolve_work_say(w);
 	/* The pause was that of the table that it is no more. */
 	if (w->evolution.is_another)
-		finish(j, index);
+		finish_decision(j, index);
 	else
-		resume(j);
+		resume_table(j);
 }
 
-static void act(struct schema_job *j)
+static void decide_table(struct schema_job *j)
 {
 	struct evolve_work *w = j->items[0].work;
+	bool is_rejection =
+		j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT;
 	const struct evolve_revision revision = {
-		.author = j->author, .deed = {revised, j->admin, j}};
+		.author = j->author, .deed = {hear_revision_fate, j->admin, j}};
 	struct err e = {0};
 
 	if (w->code)
-		refuse(j, w->code, w->e.text,
-		       j->action == SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__REJECT
-			       ? "synodctl schema approve ID"
-			       : "repair it there, or write it down: synodctl "
-				 "config plan FILE");
+		refuse_schema_job(
+			j, w->code, w->e.text,
+			is_rejection
+				? "synodctl schema approve ID"
+				: "repair it there, or write it down: synodctl "
+				  "config plan FILE");
 	else if (!w->evolution.definition)
-		resume(j);
+		resume_table(j);
 	else if (evolve_work_propose(w, &revision, &e))
-		refuse(j, e.code, e.text, "try again");
+		refuse_schema_job(j, e.code, e.text, "try again");
 }
 
-static void worked(struct job *job)
+static void end_schema_job(struct job *job)
 {
 	struct schema_job *j = (struct schema_job *)job;
 
 	if (is_look(j))
-		answer(j);
+		answer_schema(j);
 	else
-		act(j);
+		decide_table(j);
 }
 
-static void dropped(struct job *job)
+static void drop_schema_job(struct job *job)
 {
-	refuse((struct schema_job *)job, ERR_CLOSED, "the node stops", NULL);
+	refuse_schema_job((struct schema_job *)job, ERR_CLOSED,
+			  "the node stops", NULL);
 }
 
 /* -- the request ----------------------------------------------------------- */
-static void add(struct schema_job *j, const struct tasks_pause *p)
+static void add_pending_table(struct schema_job *j, const struct tasks_pause *p)
 {
 	const struct catalog_table *t =
 		catalog_table(runner_catalog(j->admin->run), p->table_id);
@@ -249,7 +253,9 @@ void admin_schema(struct admin *admin, struct door_request *request,
 		return;
 	}
 	struct schema_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run_all, .done = worked, .drop = dropped};
+	j->job = (struct job){.run = run_schema_job,
+			      .done = end_schema_job,
+			      .drop = drop_schema_job};
 	j->admin = admin;
 	j->request = request;
 	j->action = body->action;
@@ -258,13 +264,14 @@ void admin_schema(struct admin *admin, struct door_request *request,
 	for (size_t i = 0; i < view->tasks.n_pauses; i++) {
 		const struct tasks_pause *p = &view->tasks.pauses[i];
 		if (body->id == 0 || p->table_id == body->id)
-			add(j, p);
+			add_pending_table(j, p);
 	}
 	if (body->action != SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING &&
 	    (body->id == 0 || j->n != 1))
-		refuse(j, ERR_NOTFOUND,
-		       "no table of this number waits for a decision",
-		       "synodctl schema pending");
+		refuse_schema_job(
+			j, ERR_NOTFOUND,
+			"no table of this number waits for a decision",
+			"synodctl schema pending");
 	else
 		worker_give(&admin->ground->definer, &j->job);
 }

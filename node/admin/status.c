@@ -199,14 +199,14 @@ static size_t fill_unnamed(struct admin *admin, struct replica_member *list,
 	return n_out;
 }
 
-static int by_id(const void *a, const void *b)
+static int compare_node_ids(const void *a, const void *b)
 {
 	const Synod__Admin__NodeStatus *const *x = a, *const *y = b;
 
 	return ((*x)->id > (*y)->id) - ((*x)->id < (*y)->id);
 }
 
-static void hex(const uint8_t *in, size_t n, char *out)
+static void put_hex(const uint8_t *in, size_t n, char *out)
 {
 	static const char digits[] = "0123456789abcdef";
 
@@ -229,7 +229,7 @@ void admin_status(struct admin *admin, struct door_request *request,
 
 	synod__admin__status_response__init(&body);
 	if (m->has_cluster)
-		hex(m->cluster.id, CONTROL_ID_BYTES, cluster_id);
+		put_hex(m->cluster.id, CONTROL_ID_BYTES, cluster_id);
 	body.cluster = command_text(admin->ground->config.cluster);
 	body.cluster_id = cluster_id;
 	for (size_t i = 0; i < m->n; i++) {
@@ -244,7 +244,7 @@ void admin_status(struct admin *admin, struct door_request *request,
 			m->n + fill_unnamed(admin, in_force, &nodes[m->n]);
 		for (size_t i = 0; i < body.n_nodes; i++)
 			list[i] = &nodes[i];
-		qsort(list, body.n_nodes, sizeof(list[0]), by_id);
+		qsort(list, body.n_nodes, sizeof(list[0]), compare_node_ids);
 		body.nodes = list;
 	}
 	admin_reply(request, &body.base);

@@ -35,7 +35,8 @@ struct stocktaking {
 	uint32_t next_piece;
 };
 
-static const struct connector *port_connector(void *ctx, const char *type)
+static const struct connector *stocktaking_connector(void *ctx,
+						     const char *type)
 {
 	return connectors_find(type);
 }
@@ -53,7 +54,7 @@ struct stocktaking *stocktaking_new(struct admin *admin, const char *cluster,
 		.level = level,
 		.scripts = &admin->ground->stats.scripts,
 	};
-	s->ports.connector = port_connector;
+	s->ports.connector = stocktaking_connector;
 	return s;
 }
 
@@ -145,7 +146,8 @@ static int may_go_on(struct stocktaking *s, const struct count *c,
 	return 0;
 }
 
-static int read_side(struct stocktaking *s, struct count *c, struct err *e)
+static int read_whole_side(struct stocktaking *s, struct count *c,
+			   struct err *e)
 {
 	const struct compare_side *side = &c->sides->list[c->side];
 	const struct reader_sink sink = {.ctx = c, .row = count_row};
@@ -171,7 +173,7 @@ static int count_side(struct stocktaking *s, struct count *c, struct err *e)
 
 	if (s->silent & catalog_bit(k->id))
 		return err_set(e, ERR_NETWORK, "%s does not answer", k->name);
-	int rc = read_side(s, c, e);
+	int rc = read_whole_side(s, c, e);
 	value_buf_free(&c->buf);
 	if (rc == ERR_NETWORK || rc == ERR_TIMEOUT)
 		s->silent |= catalog_bit(k->id);
@@ -193,8 +195,9 @@ static void read_wanted(const struct kv *kv, void *ctx)
 
 /* Whoever took a table out to empty it, or to make it anew, does not want it
  * emptied on the other sides. */
-static int judge(struct stocktaking *s, const struct compare_sides *sides,
-		 const struct inventory *inventory, struct err *e)
+static int judge_inventory(struct stocktaking *s,
+			   const struct compare_sides *sides,
+			   const struct inventory *inventory, struct err *e)
 {
 	const uint64_t n_all =
 		inventory_count(inventory) /
@@ -226,8 +229,8 @@ static int judge(struct stocktaking *s, const struct compare_sides *sides,
 				  "other columns");
 }
 
-static int fit(void *ctx, const struct catalog *catalog, uint32_t table_id,
-	       struct err *e)
+static int fit_inventory(void *ctx, const struct catalog *catalog,
+			 uint32_t table_id, struct err *e)
 {
 	struct stocktaking *s = ctx;
 	const struct catalog_table *t = catalog_table(catalog, table_id);
@@ -242,7 +245,7 @@ static int fit(void *ctx, const struct catalog *catalog, uint32_t table_id,
 	s->spec.catalog = catalog;
 	int rc = compare_sides_open_table(&sides, &s->spec, &s->ports, t, e);
 	if (!rc)
-		rc = judge(s, &sides, &w.inventory, e);
+		rc = judge_inventory(s, &sides, &w.inventory, e);
 	compare_sides_close(&sides);
 	inventory_clear(&w.inventory);
 	return rc;
@@ -250,7 +253,7 @@ static int fit(void *ctx, const struct catalog *catalog, uint32_t table_id,
 
 struct define_inventories stocktaking_port(struct stocktaking *s)
 {
-	return (struct define_inventories){.ctx = s, .fit = fit};
+	return (struct define_inventories){.ctx = s, .fit = fit_inventory};
 }
 
 /* -- tables that are taken out --------------------------------------------- */
@@ -343,8 +346,8 @@ static void add_taken(struct stocktaking *s, const struct taken *taken)
 	s->n_rows += inventory_count(&taken->inventory);
 }
 
-static void take_table(struct stocktaking *s, const struct catalog_table *t,
-		       Synod__Definition__Definition *next)
+static void take_inventory(struct stocktaking *s, const struct catalog_table *t,
+			   Synod__Definition__Definition *next)
 {
 	struct taken taken = {.table_id = t->table->id};
 	struct err e = {0};
@@ -500,7 +503,7 @@ void stocktaking_take(struct stocktaking *s,
 	for (size_t i = 0; (t = catalog_at(before, i)); i++)
 		if (t->is_two_way && !catalog_table(after, t->table->id) &&
 		    has_copy(next, t))
-			take_table(s, t, next);
+			take_inventory(s, t, next);
 	for (size_t i = 0; i < next->n_departures; i++)
 		if (catalog_table(after, next->departures[i]->table_id))
 			take_departure(s, next->departures[i], next);

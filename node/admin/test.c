@@ -12,25 +12,25 @@
 enum { PIECE = 200, LIST_MAX = 1000 };
 
 /* One that would come out otherwise, with all that it says. */
-struct kept {
+struct retained {
 	struct arena arena;
 	Synod__Admin__ConflictTest *test; /* NULL: none yet */
 };
 
 struct admin_test {
 	struct catalog *other;
-	struct kept ring[LIST_MAX];                 /* the newest ones */
+	struct retained ring[LIST_MAX];             /* the newest ones */
 	Synod__Admin__ConflictTest *list[LIST_MAX]; /* the same, oldest first */
 	size_t n_tested, n_otherwise, n_passed_over;
 	uint64_t next_id; /* 0: that was all */
 };
 
-static void keep(struct admin_test *t, const struct ledger_conflict *c,
-		 const struct anew_verdict *v)
+static void retain_test(struct admin_test *t, const struct ledger_conflict *c,
+			const struct anew_verdict *v)
 {
 	const struct catalog_table *table =
 		catalog_table(t->other, c->table_id);
-	struct kept *place = &t->ring[t->n_otherwise % LIST_MAX];
+	struct retained *place = &t->ring[t->n_otherwise % LIST_MAX];
 	struct arena *arena = &place->arena;
 
 	if (place->test)
@@ -67,7 +67,7 @@ static void read_piece(const struct kv *kv, void *ctx)
 			t->n_passed_over += v.is_passed_over;
 		}
 		if (is_there && v.is_otherwise)
-			keep(t, c, &v);
+			retain_test(t, c, &v);
 		arena_free(&arena);
 		if (!is_there)
 			return;

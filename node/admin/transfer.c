@@ -3,7 +3,7 @@
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 
-static void answer(struct admin *admin, struct door_request *request)
+static void answer_transfer(struct admin *admin, struct door_request *request)
 {
 	Synod__Admin__TransferResponse body;
 
@@ -50,7 +50,7 @@ void admin_transfer(struct admin *admin, struct door_request *request,
 		return;
 	}
 	if (to && to == members_self(&admin->ground->members)) {
-		answer(admin, request); /* it leads already */
+		answer_transfer(admin, request); /* it leads already */
 		return;
 	}
 	if (to && (!to->is_connected || to->is_quarantined)) {
@@ -84,5 +84,5 @@ void admin_transferred(struct admin *admin, int code)
 		return;
 	}
 	replica_view(admin->ground->replica, &admin->ground->view);
-	answer(admin, request);
+	answer_transfer(admin, request);
 }

@@ -31,7 +31,7 @@ struct undo_job {
 	struct err e;
 };
 
-static void free_job(struct undo_job *j)
+static void free_undo_job(struct undo_job *j)
 {
 	view_unref(j->view);
 	value_buf_free(&j->now);
@@ -39,15 +39,15 @@ static void free_job(struct undo_job *j)
 	free(j);
 }
 
-static void refuse(struct undo_job *j, int code, const char *text,
-		   const char *hint)
+static void refuse_undo(struct undo_job *j, int code, const char *text,
+			const char *hint)
 {
 	admin_refuse(j->request, code, text, hint);
-	free_job(j);
+	free_undo_job(j);
 }
 
 /* -- the journal ----------------------------------------------------------- */
-static void own(struct arena *arena, struct bytes *b)
+static void own_bytes(struct arena *arena, struct bytes *b)
 {
 	b->data = b->len > 0 ? arena_copy(arena, b->data, b->len) : NULL;
 }
@@ -59,12 +59,12 @@ static void read_conflict(const struct kv *kv, void *ctx)
 
 	if (!ledger_next_conflict(kv, j->id, c) || c->id != j->id)
 		return;
-	own(&j->arena, &c->key);
-	own(&j->arena, &c->a.change);
-	own(&j->arena, &c->b.change);
-	own(&j->arena, &c->base);
-	own(&j->arena, &c->result);
-	own(&j->arena, &c->choices);
+	own_bytes(&j->arena, &c->key);
+	own_bytes(&j->arena, &c->a.change);
+	own_bytes(&j->arena, &c->b.change);
+	own_bytes(&j->arena, &c->base);
+	own_bytes(&j->arena, &c->result);
+	own_bytes(&j->arena, &c->choices);
 	j->conflict = c;
 }
 
@@ -85,7 +85,7 @@ static const char *refuse_state(const struct undo_job *j)
 }
 
 /* -- on the definer: the row as it is -------------------------------------- */
-static void take_row(void *ctx, const struct reader_row *row)
+static void take_present_row(void *ctx, const struct reader_row *row)
 {
 	struct undo_job *j = ctx;
 
@@ -115,7 +115,7 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 		.side = side,
 		.is_two_way = j->table->sync->is_two_way,
 		.may_odd = j->admin->ground->members.level >= LEVEL_ODD};
-	const struct reader_sink sink = {j, take_row};
+	const struct reader_sink sink = {j, take_present_row};
 	struct reader_handle *h = NULL;
 
 	if (!c || !c->read.open)
@@ -133,7 +133,7 @@ static int look_on(struct undo_job *j, const Synod__Definition__Side *side)
 
 /* Any side that answers: all of them end with the same row. Whose version won
  * had it first, the others may still wait for it. */
-static int look(struct undo_job *j)
+static int look_at_row(struct undo_job *j)
 {
 	const Synod__Definition__Table *t = j->table->table;
 	const struct ledger_conflict *c = j->conflict;
@@ -154,7 +154,7 @@ static void run_undo(struct job *job)
 {
 	struct undo_job *j = (struct undo_job *)job;
 
-	j->code = look(j);
+	j->code = look_at_row(j);
 	if (j->code)
 		return;
 	const struct amend_undo in = {
@@ -168,7 +168,7 @@ static void run_undo(struct job *job)
 }
 
 /* -- the answer ------------------------------------------------------------ */
-static void answer(struct undo_job *j, uint64_t index)
+static void answer_undo(struct undo_job *j, uint64_t index)
 {
 	const char *text = index ? "the verdict is taken back"
 			   : !j->result.change.len
@@ -179,21 +179,21 @@ static void answer(struct undo_job *j, uint64_t index)
 		j->request,
 		&(struct admin_told){index, text, j->table, &j->result},
 		&j->arena);
-	free_job(j);
+	free_undo_job(j);
 }
 
-static void undone(void *room, void *ctx, int code, uint64_t index)
+static void hear_undo_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct undo_job *j = ctx;
 
 	if (code)
-		refuse(j, code, admin_why(room, code),
-		       "synodctl conflict show ID");
+		refuse_undo(j, code, admin_why(room, code),
+			    "synodctl conflict show ID");
 	else
-		answer(j, index);
+		answer_undo(j, index);
 }
 
-static void propose(struct undo_job *j)
+static void propose_undo(struct undo_job *j)
 {
 	Synod__Command__Resolve body;
 	struct err e = {0};
@@ -207,29 +207,31 @@ static void propose(struct undo_job *j)
 	body.change.data = (uint8_t *)(uintptr_t)j->result.change.data;
 	body.change.len = j->result.change.len;
 	if (admin_propose(j->admin, &body.base,
-			  (struct deed){undone, j->admin, j}, &e))
-		refuse(j, e.code, e.text, "try again, or ask another node");
+			  (struct deed){hear_undo_fate, j->admin, j}, &e))
+		refuse_undo(j, e.code, e.text,
+			    "try again, or ask another node");
 }
 
-static void looked(struct job *job)
+static void end_looking(struct job *job)
 {
 	struct undo_job *j = (struct undo_job *)job;
 
 	if (j->code == ERR_CHANGED)
-		refuse(j, j->code, j->e.text,
-		       "look at the row; --force writes over it");
+		refuse_undo(j, j->code, j->e.text,
+			    "look at the row; --force writes over it");
 	else if (j->code)
-		refuse(j, j->code, j->e.text,
-		       "synodctl connection test NAME, or ask another node");
+		refuse_undo(
+			j, j->code, j->e.text,
+			"synodctl connection test NAME, or ask another node");
 	else if (j->is_dry_run || !j->result.change.len)
-		answer(j, 0);
+		answer_undo(j, 0);
 	else
-		propose(j);
+		propose_undo(j);
 }
 
-static void dropped(struct job *job)
+static void drop_undo_job(struct job *job)
 {
-	refuse((struct undo_job *)job, ERR_CLOSED, "the node stops", NULL);
+	refuse_undo((struct undo_job *)job, ERR_CLOSED, "the node stops", NULL);
 }
 
 /* -- the request ----------------------------------------------------------- */
@@ -249,7 +251,8 @@ void admin_undo(struct admin *admin, struct door_request *request,
 		return;
 	}
 	struct undo_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = run_undo, .done = looked, .drop = dropped};
+	j->job = (struct job){
+		.run = run_undo, .done = end_looking, .drop = drop_undo_job};
 	j->admin = admin;
 	j->request = request;
 	j->id = in->ids[0];
@@ -268,8 +271,8 @@ void admin_undo(struct admin *admin, struct door_request *request,
 			catalog_table(j->view->catalog, j->conflict->table_id);
 	const char *why = refuse_state(j);
 	if (why)
-		refuse(j, j->conflict ? ERR_REFUSED : ERR_NOTFOUND, why,
-		       "synodctl conflict list");
+		refuse_undo(j, j->conflict ? ERR_REFUSED : ERR_NOTFOUND, why,
+			    "synodctl conflict list");
 	else
 		worker_give(&admin->ground->definer, &j->job);
 }

@@ -132,7 +132,7 @@ static void send_batch(struct append *a)
 	a->bytes = 0;
 }
 
-static void add_value(struct append *a, struct bytes value)
+static void add_to_batch(struct append *a, struct bytes value)
 {
 	if (a->n == LIMIT_APPEND_VALUES ||
 	    (a->n > 0 && a->bytes + value.len > BATCH_BYTES))
@@ -152,7 +152,7 @@ static int append_lines(struct append *a, int fd)
 	struct err e = {0};
 	lines_init(&lines, fd, LIMIT_ENTRY_BYTES);
 	while (!a->is_stopped && lines_next(&lines, &line, &e)) {
-		add_value(a, line);
+		add_to_batch(a, line);
 		/* Somebody types, or a log is followed: do not let it wait. */
 		if (lines_would_wait(&lines))
 			send_batch(a);
@@ -188,15 +188,15 @@ static int append_args(struct append *a)
 			return ctl_usage(c, "value %d is longer than %zu bytes",
 					 i + 1, LIMIT_ENTRY_BYTES);
 	for (int i = 0; i < c->n_args && !a->is_stopped; i++)
-		add_value(a, (struct bytes){(const uint8_t *)c->args[i],
-					    strlen(c->args[i])});
+		add_to_batch(a, (struct bytes){(const uint8_t *)c->args[i],
+					       strlen(c->args[i])});
 	if (!a->is_stopped)
 		send_batch(a);
 	return 0;
 }
 
 /* The summary, and what is to be said of values that were not committed. */
-static int conclude(struct append *a)
+static int conclude_append(struct append *a)
 {
 	struct ctl *c = a->ctl;
 	struct output *o = &c->output;
@@ -226,7 +226,7 @@ static int conclude(struct append *a)
 		       : EXIT_FAILED;
 }
 
-static int run(struct ctl *c)
+static int run_log_append(struct ctl *c)
 {
 	bool is_stdin = c->n_args == 1 && strcmp(c->args[0], "-") == 0;
 	if (c->options.file && c->n_args > 0)
@@ -243,7 +243,7 @@ static int run(struct ctl *c)
 		append_lines(a, c->world->in_fd);
 	else
 		append_args(a);
-	int rc = c->failure.is_set ? EXIT_USAGE : conclude(a);
+	int rc = c->failure.is_set ? EXIT_USAGE : conclude_append(a);
 	arena_free(&a->arena);
 	free(a);
 	return rc;
@@ -269,5 +269,5 @@ const struct ctl_command command_log_append = {
 		     "synodctl log append --file values.txt -o json"},
 	.risk = RISK_SAFE,
 	.args_max = -1,
-	.run = run,
+	.run = run_log_append,
 };

@@ -3,7 +3,7 @@
 /* For an endpoint whose node the others have lost already. */
 enum { SHORT_MS = 1000 };
 
-static void ask_all(struct ctl *c, int timeout_ms, struct ask *a)
+static void ask_all_endpoints(struct ctl *c, int timeout_ms, struct ask *a)
 {
 	*a = (struct ask){0};
 	Synod__Admin__StatusRequest status = SYNOD__ADMIN__STATUS_REQUEST__INIT;
@@ -30,7 +30,7 @@ static void ask_all(struct ctl *c, int timeout_ms, struct ask *a)
 }
 
 /* No more endpoints are silent than nodes are known to be lost. */
-static bool is_whole(const struct ask *a)
+static bool has_heard_all(const struct ask *a)
 {
 	size_t n = a->n_good;
 	for (size_t i = 0; i < a->view.n_nodes; i++)
@@ -43,11 +43,11 @@ int ask_status(struct ctl *c, struct ask *a)
 {
 	int timeout_ms = (int)c->options.timeout_ms;
 	bool is_short = c->link.n_ends > 1 && timeout_ms > 2 * SHORT_MS;
-	ask_all(c, is_short ? SHORT_MS : timeout_ms, a);
-	if (is_short && !is_whole(a)) {
+	ask_all_endpoints(c, is_short ? SHORT_MS : timeout_ms, a);
+	if (is_short && !has_heard_all(a)) {
 		ask_clear(a);
 		link_forgive(&c->link);
-		ask_all(c, timeout_ms - SHORT_MS, a);
+		ask_all_endpoints(c, timeout_ms - SHORT_MS, a);
 	}
 	if (a->n_good > 0)
 		return 0;

@@ -9,7 +9,7 @@ const struct ctl_command *const commands[] = {
 	COMMAND_LIST(COMMAND_ADDRESS) NULL,
 };
 
-static bool is_same(const char *a, const char *b)
+static bool is_same_word(const char *a, const char *b)
 {
 	return a == b || (a && b && strcmp(a, b) == 0);
 }
@@ -17,8 +17,8 @@ static bool is_same(const char *a, const char *b)
 const struct ctl_command *command_find(const char *noun, const char *verb)
 {
 	for (size_t i = 0; commands[i]; i++)
-		if (is_same(commands[i]->noun, noun) &&
-		    is_same(commands[i]->verb, verb))
+		if (is_same_word(commands[i]->noun, noun) &&
+		    is_same_word(commands[i]->verb, verb))
 			return commands[i];
 	return NULL;
 }
@@ -26,7 +26,7 @@ const struct ctl_command *command_find(const char *noun, const char *verb)
 bool command_is_noun(const char *noun)
 {
 	for (size_t i = 0; commands[i]; i++)
-		if (is_same(commands[i]->noun, noun))
+		if (is_same_word(commands[i]->noun, noun))
 			return true;
 	return false;
 }
@@ -37,7 +37,8 @@ const char *command_nearest(const char *noun, const char *verb)
 	for (size_t i = 0; commands[i]; i++) {
 		if (!verb)
 			config_nearest_try(&near, commands[i]->noun);
-		else if (is_same(commands[i]->noun, noun) && commands[i]->verb)
+		else if (is_same_word(commands[i]->noun, noun) &&
+			 commands[i]->verb)
 			config_nearest_try(&near, commands[i]->verb);
 	}
 	return near.best;

@@ -82,7 +82,7 @@ static const struct column history_columns[] = {
 	{"text", NULL, COLUMN_TEXT, COLUMN_IS_HIDDEN},
 };
 
-static void put_revision(struct ctl *c, const Synod__Admin__RevisionInfo *r)
+static void put_revision_row(struct ctl *c, const Synod__Admin__RevisionInfo *r)
 {
 	struct cell cells[] = {
 		cell_number(r->revision), cell_number((uint64_t)r->time_us),
@@ -108,7 +108,7 @@ static int run_history(struct ctl *c)
 	const Synod__Admin__RevisionsResponse *r = c->response->revisions;
 	output_begin(&c->output, history_columns, N_OF(history_columns));
 	for (size_t i = 0; i < r->n_revisions; i++)
-		put_revision(c, r->revisions[i]);
+		put_revision_row(c, r->revisions[i]);
 	if (r->n_revisions == 0)
 		ctl_note(c, "nothing was ever declared");
 	return 0;
@@ -150,7 +150,7 @@ static int read_texts(struct ctl *c, uint32_t newest, struct config_combine *m)
 }
 
 /* 0, or the exit code: a part of it would be taken for the whole. */
-static int lack(struct ctl *c, const char *section, const char *name)
+static int fail_lost_text(struct ctl *c, const char *section, const char *name)
 {
 	return ctl_error(c, ERR_NOTFOUND,
 			 "apply the text that names it once more",
@@ -160,15 +160,16 @@ static int lack(struct ctl *c, const char *section, const char *name)
 			 section, name, LIMIT_REVISIONS);
 }
 
-static int take(struct ctl *c, struct config_combine *m, const char *section,
-		const char *name)
+static int take_declared(struct ctl *c, struct config_combine *m,
+			 const char *section, const char *name)
 {
-	return config_combine_take(m, section, name) ? 0
-						     : lack(c, section, name);
+	return config_combine_take(m, section, name)
+		       ? 0
+		       : fail_lost_text(c, section, name);
 }
 
-static int show_merged(struct ctl *c, uint32_t revision,
-		       struct config_combine *m)
+static int show_combined(struct ctl *c, uint32_t revision,
+			 struct config_combine *m)
 {
 	static const struct column columns[] = {
 		{"revision", "REV", COLUMN_NUMBER, 0},
@@ -201,14 +202,15 @@ static int export_all(struct ctl *c, const Synod__Admin__OverviewResponse *all)
 	struct config_combine *m = config_combine_new();
 	int rc = read_texts(c, all->revision, m);
 	for (size_t i = 0; rc == 0 && i < all->n_connections; i++)
-		rc = take(c, m, "connections", all->connections[i]->name);
+		rc = take_declared(c, m, "connections",
+				   all->connections[i]->name);
 	for (size_t i = 0; rc == 0 && i < all->n_syncs; i++)
-		rc = take(c, m, "syncs", all->syncs[i]->name);
+		rc = take_declared(c, m, "syncs", all->syncs[i]->name);
 	const char *script = rc ? NULL : config_combine_take_scripts(m);
 	if (script)
-		rc = lack(c, "scripts", script);
+		rc = fail_lost_text(c, "scripts", script);
 	if (rc == 0)
-		rc = show_merged(c, all->revision, m);
+		rc = show_combined(c, all->revision, m);
 	config_combine_free(m);
 	return rc;
 }
@@ -252,7 +254,7 @@ static int run_export(struct ctl *c)
 	} else {
 		output_begin(&c->output, history_columns,
 			     N_OF(history_columns));
-		put_revision(c, r->revisions[0]);
+		put_revision_row(c, r->revisions[0]);
 	}
 	return 0;
 }

@@ -8,7 +8,8 @@
 #include "node/ctl/command.h"
 #include "node/ctl/config_plan.h"
 
-static size_t count(const Synod__Admin__DefineResponse *r, const char *mark)
+static size_t count_changes(const Synod__Admin__DefineResponse *r,
+			    const char *mark)
 {
 	size_t n = 0;
 	for (size_t i = 0; i < r->n_changes; i++)
@@ -18,31 +19,33 @@ static size_t count(const Synod__Admin__DefineResponse *r, const char *mark)
 
 static bool has_changes(const Synod__Admin__DefineResponse *r)
 {
-	return count(r, "+") + count(r, "~") + count(r, "-") > 0;
+	return count_changes(r, "+") + count_changes(r, "~") +
+		       count_changes(r, "-") >
+	       0;
 }
 
-static void summarise(struct ctl *c, const Synod__Admin__DefineResponse *r)
+static void summarise_plan(struct ctl *c, const Synod__Admin__DefineResponse *r)
 {
 	output_summary_number(&c->output, "base_revision", r->base_revision);
 	output_summary(&c->output, "revision",
 		       r->revision ? json_integer(r->revision) : json_null());
 	output_summary_number(&c->output, "index", r->index);
 	output_summary(&c->output, "plan", json_string(r->plan_hash));
-	output_summary_number(&c->output, "to_add", count(r, "+"));
-	output_summary_number(&c->output, "to_change", count(r, "~"));
-	output_summary_number(&c->output, "to_delete", count(r, "-"));
+	output_summary_number(&c->output, "to_add", count_changes(r, "+"));
+	output_summary_number(&c->output, "to_change", count_changes(r, "~"));
+	output_summary_number(&c->output, "to_delete", count_changes(r, "-"));
 	output_summary_number(&c->output, "checks_failed", r->n_failed);
 }
 
 /* The rows and the figures. 0, or the exit code when it cannot be done. */
-static int show(struct ctl *c, const struct config_wanted *w,
-		const Synod__Admin__DefineResponse *r)
+static int show_plan(struct ctl *c, const struct config_wanted *w,
+		     const Synod__Admin__DefineResponse *r)
 {
 	int rc = config_plan_refused(c, w, r);
 	if (rc)
 		return rc;
 	config_plan_show(c, w, r);
-	summarise(c, r);
+	summarise_plan(c, r);
 	if (r->n_failed == 0)
 		return 0;
 	return ctl_error(c, ERR_REFUSED,
@@ -68,7 +71,8 @@ static void note_plan(struct ctl *c, const struct config_wanted *w,
 	ctl_note(c,
 		 "%s: %zu to add, %zu to change, %zu to delete. Nothing was "
 		 "changed.",
-		 base, count(r, "+"), count(r, "~"), count(r, "-"));
+		 base, count_changes(r, "+"), count_changes(r, "~"),
+		 count_changes(r, "-"));
 	if (w->rollback_to)
 		ctl_note(c, "plan %s", r->plan_hash);
 	else
@@ -81,13 +85,13 @@ static void note_plan(struct ctl *c, const struct config_wanted *w,
 
 /* -- plan ------------------------------------------------------------------ */
 
-static int plan(struct ctl *c, const struct config_wanted *w)
+static int ask_for_plan(struct ctl *c, const struct config_wanted *w)
 {
 	int rc = config_plan_ask(c, w,
 				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 
 	if (rc == 0)
-		rc = show(c, w, c->response->define);
+		rc = show_plan(c, w, c->response->define);
 	if (rc)
 		return rc;
 	note_plan(c, w, c->response->define);
@@ -101,7 +105,7 @@ static int run_plan(struct ctl *c)
 	struct config_wanted w = {.creates = c->options.is_create};
 	int rc = config_file_read(c, &w.file);
 	if (rc == 0)
-		rc = plan(c, &w);
+		rc = ask_for_plan(c, &w);
 	config_file_clear(&w.file);
 	return rc;
 }
@@ -150,7 +154,7 @@ const struct ctl_command command_config_plan = {
 /* -- apply ----------------------------------------------------------------- */
 
 /* Additions and rules that count from now on disturb nobody. */
-static bool is_harmless(const Synod__Admin__DefineResponse *r)
+static bool is_harmless_plan(const Synod__Admin__DefineResponse *r)
 {
 	for (size_t i = 0; i < r->n_changes; i++) {
 		const Synod__Admin__DefineChange *d = r->changes[i];
@@ -161,16 +165,17 @@ static bool is_harmless(const Synod__Admin__DefineResponse *r)
 	return true;
 }
 
-static int confirm(struct ctl *c, const struct config_wanted *w,
-		   const Synod__Admin__DefineResponse *r)
+static int confirm_plan(struct ctl *c, const struct config_wanted *w,
+			const Synod__Admin__DefineResponse *r)
 {
 	char effect[256];
 	char hint[LINK_HINT_MAX];
-	if (c->options.is_yes || is_harmless(r))
+	if (c->options.is_yes || is_harmless_plan(r))
 		return 0;
 	snprintf(effect, sizeof effect,
-		 "%zu to add, %zu to change, %zu to delete.", count(r, "+"),
-		 count(r, "~"), count(r, "-"));
+		 "%zu to add, %zu to change, %zu to delete.",
+		 count_changes(r, "+"), count_changes(r, "~"),
+		 count_changes(r, "-"));
 	if (c->world->is_in_tty)
 		return ctl_confirm(c, effect);
 	if (w->rollback_to)
@@ -186,7 +191,7 @@ static int confirm(struct ctl *c, const struct config_wanted *w,
 			      effect);
 }
 
-static int commit(struct ctl *c, const struct config_wanted *w)
+static int commit_plan(struct ctl *c, const struct config_wanted *w)
 {
 	int rc = config_plan_ask(c, w,
 				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY);
@@ -196,9 +201,9 @@ static int commit(struct ctl *c, const struct config_wanted *w)
 	const Synod__Admin__DefineResponse *r = c->response->define;
 	/* After a plan of our own its rows are on the screen. */
 	if (c->options.plan || r->n_problems > 0 || r->n_failed > 0)
-		rc = show(c, w, r);
+		rc = show_plan(c, w, r);
 	else
-		summarise(c, r);
+		summarise_plan(c, r);
 	if (rc == 0 && r->index == 0)
 		ctl_note(c, "nothing to change: revision %u stays",
 			 r->revision);
@@ -208,23 +213,23 @@ static int commit(struct ctl *c, const struct config_wanted *w)
 	return rc;
 }
 
-static int apply(struct ctl *c, struct config_wanted *w)
+static int apply_definition(struct ctl *c, struct config_wanted *w)
 {
 	if (c->options.plan) {
 		w->hash = c->options.plan;
-		return commit(c, w);
+		return commit_plan(c, w);
 	}
 	int rc = config_plan_ask(c, w,
 				 SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN);
 	if (rc == 0)
-		rc = show(c, w, c->response->define);
+		rc = show_plan(c, w, c->response->define);
 	if (rc == 0)
-		rc = confirm(c, w, c->response->define);
+		rc = confirm_plan(c, w, c->response->define);
 	if (rc)
 		return rc;
 	/* It stays until the next request has left. */
 	w->hash = c->response->define->plan_hash;
-	return commit(c, w);
+	return commit_plan(c, w);
 }
 
 static int run_apply(struct ctl *c)
@@ -232,7 +237,7 @@ static int run_apply(struct ctl *c)
 	struct config_wanted w = {.creates = c->options.is_create};
 	int rc = config_file_read(c, &w.file);
 	if (rc == 0)
-		rc = apply(c, &w);
+		rc = apply_definition(c, &w);
 	config_file_clear(&w.file);
 	return rc;
 }
@@ -273,7 +278,7 @@ static int run_rollback(struct ctl *c)
 	struct config_wanted w = {0};
 	int rc = act_revision(c, &w.rollback_to);
 
-	return rc ? rc : apply(c, &w);
+	return rc ? rc : apply_definition(c, &w);
 }
 
 static const struct ctl_flag rollback_flags[] = {

@@ -13,7 +13,7 @@
 #include "proto/limits.h"
 
 /* One byte more than is allowed: the reader says what is wrong with that. */
-static int read_all(int fd, char **text, size_t *len, struct err *e)
+static int read_whole_file(int fd, char **text, size_t *len, struct err *e)
 {
 	size_t cap = 16384;
 	*text = mem_alloc(cap);
@@ -35,15 +35,15 @@ static int read_all(int fd, char **text, size_t *len, struct err *e)
 	return 0;
 }
 
-static int load(struct ctl *c, struct config_file *f, const char *path,
-		struct err *e)
+static int load_definition(struct ctl *c, struct config_file *f,
+			   const char *path, struct err *e)
 {
 	bool is_stdin = strcmp(path, "-") == 0;
 	int fd = is_stdin ? c->world->in_fd : open(path, O_RDONLY | O_CLOEXEC);
 	f->name = is_stdin ? "stdin" : path;
 	if (fd < 0)
 		return err_set(e, ERR_INVALID, "%s: %s", path, strerror(errno));
-	int rc = read_all(fd, &f->text, &f->len, e);
+	int rc = read_whole_file(fd, &f->text, &f->len, e);
 	/* A byte-order mark is no part of the text: places would be off. */
 	if (f->len >= 3 && memcmp(f->text, "\xef\xbb\xbf", 3) == 0) {
 		f->len -= 3;
@@ -138,7 +138,8 @@ static int show_problems(struct ctl *c, struct config_problems *problems)
 			 problems->path, n, phrase_s(n));
 }
 
-static int check(struct ctl *c, struct config_file *f, const char *path)
+static int check_definition(struct ctl *c, struct config_file *f,
+			    const char *path)
 {
 	struct config_problems problems;
 	struct err e = {0};
@@ -163,9 +164,9 @@ int config_file_open(struct ctl *c, const char *path, struct config_file *f)
 {
 	struct err e = {0};
 	*f = (struct config_file){0};
-	if (load(c, f, path, &e))
+	if (load_definition(c, f, path, &e))
 		return ctl_fail(c, &e, NULL);
-	return check(c, f, path);
+	return check_definition(c, f, path);
 }
 
 int config_file_read(struct ctl *c, struct config_file *f)

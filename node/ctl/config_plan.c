@@ -112,16 +112,16 @@ static const char *finding_of(const Synod__Admin__DefineChange *d)
 	return d->shape[0] ? d->shape : said_of(d);
 }
 
-static bool is_kept(const Synod__Admin__DefineChange *d)
+static bool is_kept_change(const Synod__Admin__DefineChange *d)
 {
 	return strcmp(d->class_name, "kept") == 0;
 }
 
-static bool is_alike(const Synod__Admin__DefineChange *a,
-		     const Synod__Admin__DefineChange *b)
+static bool is_alike_change(const Synod__Admin__DefineChange *a,
+			    const Synod__Admin__DefineChange *b)
 {
 	return strcmp(a->class_name, b->class_name) == 0 &&
-	       (is_kept(a) ||
+	       (is_kept_change(a) ||
 		(a->table[0] && b->table[0] && strcmp(a->what, b->what) == 0 &&
 		 strcmp(a->likewise, b->likewise) == 0)) &&
 	       strcmp(finding_of(a), finding_of(b)) == 0;
@@ -182,7 +182,7 @@ struct group {
 	size_t n, n_tables;
 };
 
-static bool is_repeated(const struct group *g, size_t at)
+static bool is_table_repeated(const struct group *g, size_t at)
 {
 	for (size_t i = at; i > 0; i--)
 		if (strcmp(g->list[i - 1]->table, g->list[at]->table) == 0)
@@ -195,7 +195,7 @@ static void put_names(const struct group *g, FILE *out)
 	size_t used = 0, n = 0;
 
 	for (size_t i = 0; i < g->n && used < NAMES_BYTES; i++) {
-		if (is_repeated(g, i))
+		if (is_table_repeated(g, i))
 			continue;
 		used += strlen(g->list[i]->table) + 2;
 		fprintf(out, "%s%s", n++ ? ", " : "", g->list[i]->table);
@@ -231,7 +231,7 @@ static bool put_common(const struct group *g, FILE *out)
 	return is_alike;
 }
 
-static void put_text(const struct group *g, FILE *out)
+static void put_group_text(const struct group *g, FILE *out)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -278,7 +278,7 @@ static void put_group(struct ctl *c, const struct config_wanted *w,
 
 	CHECK(out);
 	fprintf(out, "%zu table%s: ", g->n_tables, phrase_s(g->n_tables));
-	put_text(g, out);
+	put_group_text(g, out);
 	fputs(" (", out);
 	put_names(g, out);
 	fputc(')', out);
@@ -289,17 +289,18 @@ static void put_group(struct ctl *c, const struct config_wanted *w,
 }
 
 /* From the first of its kind on, all of them. */
-static void gather(const Synod__Admin__DefineResponse *r, size_t from,
-		   bool *is_done, struct group *g)
+static void gather_group(const Synod__Admin__DefineResponse *r, size_t from,
+			 bool *is_done, struct group *g)
 {
 	g->n = g->n_tables = 0;
 	for (size_t i = from; i < r->n_changes; i++) {
 		if (is_done[i] ||
-		    (i > from && !is_alike(r->changes[from], r->changes[i])))
+		    (i > from &&
+		     !is_alike_change(r->changes[from], r->changes[i])))
 			continue;
 		is_done[i] = true;
 		g->list[g->n++] = r->changes[i];
-		g->n_tables += !is_repeated(g, g->n - 1);
+		g->n_tables += !is_table_repeated(g, g->n - 1);
 	}
 }
 
@@ -334,15 +335,15 @@ static void put_groups(struct ctl *c, const struct config_wanted *w,
 		.list = mem_zero(r->n_changes + 1, sizeof(g.list[0]))};
 
 	for (size_t i = 0; i < r->n_changes; i++)
-		is_done[i] =
-			r->changes[i]->is_repeated && !is_kept(r->changes[i]);
+		is_done[i] = r->changes[i]->is_repeated &&
+			     !is_kept_change(r->changes[i]);
 	for (size_t i = 0; i < r->n_changes; i++) {
 		if (is_done[i])
 			continue;
-		gather(r, i, is_done, &g);
+		gather_group(r, i, is_done, &g);
 		if (g.n == 1)
 			put_single(c, g.list[0]);
-		else if (is_kept(g.list[0]))
+		else if (is_kept_change(g.list[0]))
 			put_kept(c, &g);
 		else
 			put_group(c, w, &g);

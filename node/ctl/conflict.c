@@ -76,7 +76,7 @@ static const char kinds[] = "update_update, insert_insert, update_delete, "
 			    "authority, initial, gap";
 static const char states[] = "open, script, decided, resolved, undone";
 
-static bool is_listed(const char *list, const char *name)
+static bool is_listed_word(const char *list, const char *name)
 {
 	size_t len = strlen(name);
 	for (const char *at = list; *at; at += strspn(at, ", ")) {
@@ -92,13 +92,13 @@ static bool is_listed(const char *list, const char *name)
 static int check_word(struct ctl *c, const char *what, const char *list,
 		      const char *name)
 {
-	if (!name || is_listed(list, name))
+	if (!name || is_listed_word(list, name))
 		return 0;
 	return ctl_error(c, ERR_INVALID, list, "there is no %s '%.64s'", what,
 			 name);
 }
 
-static int run_list(struct ctl *c)
+static int run_conflict_list(struct ctl *c)
 {
 	int rc = check_word(c, "kind", kinds, c->options.kind);
 	if (rc == 0)
@@ -150,5 +150,5 @@ const struct ctl_command command_conflict_list = {
 		     "synodctl conflict list -o name --all"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run_list,
+	.run = run_conflict_list,
 };

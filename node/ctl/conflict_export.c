@@ -11,7 +11,7 @@
 /* -- one line -------------------------------------------------------------- */
 
 /* What is not told of a row is not there. */
-static json_t *image(Synod__Admin__Cell *const *cells, size_t n)
+static json_t *json_of_image(Synod__Admin__Cell *const *cells, size_t n)
 {
 	json_t *out = json_object();
 	for (size_t i = 0; i < n; i++)
@@ -24,14 +24,14 @@ static json_t *image(Synod__Admin__Cell *const *cells, size_t n)
 	return out;
 }
 
-static void put_time(json_t *out, const char *key, int64_t us)
+static void set_time_member(json_t *out, const char *key, int64_t us)
 {
 	char text[OUTPUT_TEXT_MAX];
 	output_put_raw(COLUMN_TIME, (uint64_t)us, text);
 	json_object_set_new(out, key, us > 0 ? json_string(text) : json_null());
 }
 
-static json_t *version(const Synod__Admin__Version *v)
+static json_t *json_of_version(const Synod__Admin__Version *v)
 {
 	json_t *out = json_object();
 	json_t *vector = json_object();
@@ -39,18 +39,18 @@ static json_t *version(const Synod__Admin__Version *v)
 		return json_null();
 	json_object_set_new(out, "connection", json_string(v->connection));
 	json_object_set_new(out, "index", json_integer((json_int_t)v->index));
-	put_time(out, "written", v->stamp_us);
+	set_time_member(out, "written", v->stamp_us);
 	json_object_set_new(out, "deleted", json_boolean(v->is_delete));
 	for (size_t i = 0; i < v->n_vector; i++)
 		json_object_set_new(
 			vector, v->vector[i]->key,
 			json_integer((json_int_t)v->vector[i]->value));
 	json_object_set_new(out, "knew", vector);
-	json_object_set_new(out, "row", image(v->cells, v->n_cells));
+	json_object_set_new(out, "row", json_of_image(v->cells, v->n_cells));
 	return out;
 }
 
-static json_t *choices(const Synod__Admin__ConflictInfo *k)
+static json_t *json_of_choices(const Synod__Admin__ConflictInfo *k)
 {
 	json_t *out = json_array();
 	for (size_t i = 0; i < k->n_choices; i++) {
@@ -72,17 +72,18 @@ static json_t *line_of(const Synod__Admin__ConflictInfo *k)
 			  k->table, "key", k->key, "kind", k->kind, "state",
 			  k->state, "winner", k->winner, "rule", k->rule,
 			  "reason", k->reason, "resolved_by", k->resolved_by);
-	put_time(out, "detected", k->time_us);
-	put_time(out, "resolved", k->resolved_us);
-	json_object_set_new(out, "a", version(k->a));
-	json_object_set_new(out, "b", version(k->b));
-	json_object_set_new(out, "base",
-			    k->n_made_from ? image(k->made_from, k->n_made_from)
-					   : json_null());
+	set_time_member(out, "detected", k->time_us);
+	set_time_member(out, "resolved", k->resolved_us);
+	json_object_set_new(out, "a", json_of_version(k->a));
+	json_object_set_new(out, "b", json_of_version(k->b));
+	json_object_set_new(
+		out, "base",
+		k->n_made_from ? json_of_image(k->made_from, k->n_made_from)
+			       : json_null());
 	json_object_set_new(out, "result",
-			    k->n_result ? image(k->result, k->n_result)
+			    k->n_result ? json_of_image(k->result, k->n_result)
 					: json_null());
-	json_object_set_new(out, "fields", choices(k));
+	json_object_set_new(out, "fields", json_of_choices(k));
 	return out;
 }
 
@@ -146,7 +147,7 @@ static int export_file(struct ctl *c, struct export *x, const char *path)
 	return rc;
 }
 
-static int run(struct ctl *c)
+static int run_conflict_export(struct ctl *c)
 {
 	struct export x = {.out = c->output.file};
 	int rc;
@@ -183,5 +184,5 @@ const struct ctl_command command_conflict_export = {
 		     "synodctl conflict export --sync stock | jq .rule"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run,
+	.run = run_conflict_export,
 };

@@ -17,7 +17,7 @@ enum { EFFECTS_MAX = 10 };
 /* -- what would be written --------------------------------------------------
  */
 
-static void put_key(const Synod__Admin__Version *v, FILE *out)
+static void put_version_key(const Synod__Admin__Version *v, FILE *out)
 {
 	for (size_t i = 0; i < v->n_cells; i++)
 		if (v->cells[i]->is_key)
@@ -30,9 +30,9 @@ static void tell_deletion(const Synod__Admin__Version *stays,
 			  const Synod__Admin__Version *goes, FILE *out)
 {
 	fputs(" the row", out);
-	put_key(goes, out);
+	put_version_key(goes, out);
 	fputs(" is deleted on all sides, the row", out);
-	put_key(stays, out);
+	put_version_key(stays, out);
 	fputs(" stays.\n", out);
 }
 
@@ -119,7 +119,8 @@ struct decision {
 	char who[LIMIT_NAME_BYTES + 1];
 };
 
-static void add_value(struct decision *d, const char *field, const char *value)
+static void add_field_value(struct decision *d, const char *field,
+			    const char *value)
 {
 	Synod__Admin__FieldValue *v = &d->values[d->body.n_values];
 	synod__admin__field_value__init(v);
@@ -148,10 +149,10 @@ static int open_decision(struct ctl *c, uint64_t *ids, struct decision *d)
 			return ctl_usage(c, "--set %.64s: not FIELD=VALUE",
 					 text);
 		memcpy(d->names[i], text, len);
-		add_value(d, d->names[i], text + len + 1);
+		add_field_value(d, d->names[i], text + len + 1);
 	}
 	for (size_t i = 0; i < o->nulls.n; i++)
-		add_value(d, o->nulls.list[i], NULL);
+		add_field_value(d, o->nulls.list[i], NULL);
 	return 0;
 }
 
@@ -203,7 +204,7 @@ static int ask_version(struct ctl *c, uint64_t id, FILE *out)
 	return 0;
 }
 
-static int confirm(struct ctl *c, const struct decision *d)
+static int confirm_decision(struct ctl *c, const struct decision *d)
 {
 	char *effect = NULL;
 	size_t len = 0;
@@ -231,7 +232,7 @@ static int confirm(struct ctl *c, const struct decision *d)
 	return rc;
 }
 
-static int send_it(struct ctl *c, struct decision *d, const char *action)
+static int send_decision(struct ctl *c, struct decision *d, const char *action)
 {
 	char name[64];
 	if (d->body.n_ids == 1)
@@ -259,9 +260,9 @@ static int run_resolve(struct ctl *c)
 	if (rc == 0)
 		rc = open_decision(c, ids, &d);
 	if (rc == 0)
-		rc = confirm(c, &d);
+		rc = confirm_decision(c, &d);
 	if (rc == 0)
-		rc = send_it(c, &d, "resolved");
+		rc = send_decision(c, &d, "resolved");
 	free(ids);
 	return rc;
 }
@@ -320,9 +321,9 @@ static int run_undo(struct ctl *c)
 		rc = open_decision(c, &id, &d);
 	d.body.is_undo = true;
 	if (rc == 0)
-		rc = confirm(c, &d);
+		rc = confirm_decision(c, &d);
 	if (rc == 0)
-		rc = send_it(c, &d, "undone");
+		rc = send_decision(c, &d, "undone");
 	return rc;
 }
 

@@ -47,8 +47,8 @@ static void put_version(struct output *o, const char *name,
 
 /* -- fields ---------------------------------------------------------------- */
 
-static const Synod__Admin__Cell *find(const Synod__Admin__Version *v,
-				      const char *name)
+static const Synod__Admin__Cell *find_cell(const Synod__Admin__Version *v,
+					   const char *name)
 {
 	for (size_t i = 0; i < v->n_cells; i++)
 		if (strcmp(v->cells[i]->name, name) == 0)
@@ -56,9 +56,10 @@ static const Synod__Admin__Cell *find(const Synod__Admin__Version *v,
 	return NULL;
 }
 
-static const char *value_of(const Synod__Admin__Version *v, const char *name)
+static const char *shown_value_of(const Synod__Admin__Version *v,
+				  const char *name)
 {
-	const Synod__Admin__Cell *cell = find(v, name);
+	const Synod__Admin__Cell *cell = find_cell(v, name);
 	return v->is_delete ? "(deleted)" : cell ? cell->value : NULL;
 }
 
@@ -97,12 +98,12 @@ static const char *put_choice(const Synod__Admin__ConflictInfo *k,
 	return NULL;
 }
 
-static void put_field(struct output *o, const Synod__Admin__ConflictInfo *k,
-		      const Synod__Admin__Cell *cell)
+static void put_field_row(struct output *o, const Synod__Admin__ConflictInfo *k,
+			  const Synod__Admin__Cell *cell)
 {
 	char choice[2 * LIMIT_NAME_BYTES];
-	const char *a = value_of(k->a, cell->name);
-	const char *b = value_of(k->b, cell->name);
+	const char *a = shown_value_of(k->a, cell->name);
+	const char *b = shown_value_of(k->b, cell->name);
 	bool is_shared = cell->is_key && !is_of_two_rows(k);
 	if (is_shared)
 		a = b = cell->value;
@@ -124,10 +125,10 @@ static void put_field(struct output *o, const Synod__Admin__ConflictInfo *k,
 static void put_fields(struct output *o, const Synod__Admin__ConflictInfo *k)
 {
 	for (size_t i = 0; i < k->a->n_cells; i++)
-		put_field(o, k, k->a->cells[i]);
+		put_field_row(o, k, k->a->cells[i]);
 	for (size_t i = 0; i < k->b->n_cells; i++)
-		if (!find(k->a, k->b->cells[i]->name))
-			put_field(o, k, k->b->cells[i]);
+		if (!find_cell(k->a, k->b->cells[i]->name))
+			put_field_row(o, k, k->b->cells[i]);
 }
 
 /* -- all of it ------------------------------------------------------------- */
@@ -162,7 +163,7 @@ static void put_verdict(FILE *out, const Synod__Admin__ConflictInfo *k)
 }
 
 /* Where it comes from, when nobody saw both changes happen. */
-static const char *origin_of(const char *kind)
+static const char *origin_of_kind(const char *kind)
 {
 	if (strcmp(kind, "gap") == 0)
 		return "a source had lost our place; its rows were compared "
@@ -177,7 +178,7 @@ static const char *origin_of(const char *kind)
 	return NULL;
 }
 
-static void put_head(FILE *out, const Synod__Admin__ConflictInfo *k)
+static void put_conflict_head(FILE *out, const Synod__Admin__ConflictInfo *k)
 {
 	char when[OUTPUT_TEXT_MAX];
 	struct column fine = {.kind = COLUMN_TIME, .flags = COLUMN_IS_FINE};
@@ -186,14 +187,15 @@ static void put_head(FILE *out, const Synod__Admin__ConflictInfo *k)
 		"conflict  %" PRIu64 "   %s/%s   %s   %s\n"
 		"detected  %s at index %" PRIu64 "\n",
 		k->id, k->sync, k->table, k->key, k->kind, when, k->index);
-	const char *origin = origin_of(k->kind);
+	const char *origin = origin_of_kind(k->kind);
 	if (origin)
 		fprintf(out, "origin    %s\n", origin);
 	put_verdict(out, k);
 	fputc('\n', out);
 }
 
-static void summarise(struct output *o, const Synod__Admin__ConflictInfo *k)
+static void summarise_conflict(struct output *o,
+			       const Synod__Admin__ConflictInfo *k)
 {
 	char when[OUTPUT_TEXT_MAX];
 	const struct {
@@ -217,7 +219,7 @@ static void summarise(struct output *o, const Synod__Admin__ConflictInfo *k)
 		       k->resolved_us > 0 ? json_string(when) : json_null());
 }
 
-static void show(struct output *o, const Synod__Admin__ConflictInfo *k)
+static void show_conflict(struct output *o, const Synod__Admin__ConflictInfo *k)
 {
 	const struct column columns[] = {
 		{"field", "FIELD", COLUMN_TEXT, 0},
@@ -230,9 +232,9 @@ static void show(struct output *o, const Synod__Admin__ConflictInfo *k)
 		{"key", NULL, COLUMN_BOOL, COLUMN_IS_HIDDEN},
 	};
 	output_begin(o, columns, N_OF(columns));
-	summarise(o, k);
+	summarise_conflict(o, k);
 	if (output_is_table(o))
-		put_head(o->file, k);
+		put_conflict_head(o->file, k);
 	output_aside_begin(o, "versions", version_columns,
 			   N_OF(version_columns));
 	put_version(o, "a", k->a, k->winner);
@@ -245,7 +247,7 @@ static void show(struct output *o, const Synod__Admin__ConflictInfo *k)
 	output_flush(o);
 }
 
-static int run(struct ctl *c)
+static int run_conflict_show(struct ctl *c)
 {
 	uint64_t id = 0;
 	int rc = act_ids(c, 'c', &id);
@@ -260,7 +262,7 @@ static int run(struct ctl *c)
 	const Synod__Admin__ConflictsResponse *r = c->response->conflicts;
 	if (r->n_conflicts != 1 || !r->conflicts[0]->a || !r->conflicts[0]->b)
 		return ctl_fail_answer(c, "that conflict");
-	show(&c->output, r->conflicts[0]);
+	show_conflict(&c->output, r->conflicts[0]);
 	return 0;
 }
 
@@ -277,5 +279,5 @@ const struct ctl_command command_conflict_show = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which conflict?",
-	.run = run,
+	.run = run_conflict_show,
 };

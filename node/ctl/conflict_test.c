@@ -40,7 +40,7 @@ static void put_test(struct output *o, const Synod__Admin__ConflictTest *t)
 	free(fields);
 }
 
-static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
+static int show_tests(struct ctl *c, const Synod__Admin__DefineResponse *r)
 {
 	if (r->n_problems > 0) {
 		config_file_problems(c, r->problems);
@@ -63,7 +63,7 @@ static int show(struct ctl *c, const Synod__Admin__DefineResponse *r)
 							      : 0;
 }
 
-static int ask(struct ctl *c, const struct config_file *f)
+static int ask_for_test(struct ctl *c, const struct config_file *f)
 {
 	Synod__Admin__DefineRequest body;
 	const struct ctl_due due = {
@@ -76,17 +76,17 @@ static int ask(struct ctl *c, const struct config_file *f)
 	body.text = ctl_text(f->text);
 	body.file = ctl_text(f->name);
 	int rc = ctl_ask(c, &body.base, &due);
-	return rc ? rc : show(c, c->response->define);
+	return rc ? rc : show_tests(c, c->response->define);
 }
 
-static int run(struct ctl *c)
+static int run_conflict_policy_test(struct ctl *c)
 {
 	struct config_file file = {0};
 	if (c->n_args == 0 && !c->options.file)
 		return ctl_usage(c, "the rules of which file?");
 	int rc = config_file_read(c, &file);
 	if (rc == 0)
-		rc = ask(c, &file);
+		rc = ask_for_test(c, &file);
 	config_file_clear(&file);
 	return rc;
 }
@@ -110,5 +110,5 @@ const struct ctl_command command_conflict_policy_test = {
 	.examples = {"synodctl conflict policy-test customers.yaml"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run,
+	.run = run_conflict_policy_test,
 };

@@ -31,7 +31,7 @@ static void put_connection(struct ctl *c, const Synod__Admin__ConnectionInfo *k)
 	free(nodes);
 }
 
-static int run_list(struct ctl *c)
+static int run_connection_list(struct ctl *c)
 {
 	Synod__Admin__OverviewRequest body;
 	const struct ctl_due due = {
@@ -60,7 +60,7 @@ const struct ctl_command command_connection_list = {
 	.examples = {"synodctl connection list",
 		     "synodctl connection list -o name"},
 	.risk = RISK_READ,
-	.run = run_list,
+	.run = run_connection_list,
 };
 
 /* -- test and schema ------------------------------------------------------- */

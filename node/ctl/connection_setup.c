@@ -13,7 +13,7 @@
 /* A finding, whoever told it. */
 struct item {
 	const char *table, *text, *repair; /* "": none */
-	unsigned marks;
+	unsigned labels;
 	bool is_fatal;
 };
 struct items {
@@ -28,9 +28,9 @@ enum section { SECTION_NOW, SECTION_CHOICE, SECTION_HAND };
 
 static enum section section_of(const struct item *i)
 {
-	if (!i->repair[0] || i->marks & FINDING_BY_HAND)
+	if (!i->repair[0] || i->labels & FINDING_BY_HAND)
 		return SECTION_HAND;
-	return i->marks & FINDING_CHOICE ? SECTION_CHOICE : SECTION_NOW;
+	return i->labels & FINDING_CHOICE ? SECTION_CHOICE : SECTION_NOW;
 }
 
 /* Why, over lines that fit. */
@@ -66,7 +66,7 @@ static void put_statement(FILE *out, const char *sql)
 }
 
 /* A statement that is not to be run with the others. */
-static void put_quoted(FILE *out, const char *sql)
+static void put_commented_out(FILE *out, const char *sql)
 {
 	char *text = NULL;
 	size_t len = 0;
@@ -91,11 +91,11 @@ static void put_item(FILE *out, const struct item *i, enum section section,
 	else if (i->repair[0] && is_live)
 		put_statement(out, i->repair);
 	else if (i->repair[0])
-		put_quoted(out, i->repair);
+		put_commented_out(out, i->repair);
 }
 
 /* Two syncs may need the same, and a server is one for all its tables. */
-static bool is_repeated(const struct items *all, size_t at)
+static bool is_repeated_item(const struct items *all, size_t at)
 {
 	const struct item *a = &all->list[at];
 
@@ -119,7 +119,7 @@ static size_t put_section(FILE *out, const struct items *all,
 	for (size_t i = 0; i < all->n; i++) {
 		const struct item *x = &all->list[i];
 		/* A warning without a repair is no work of the owner's. */
-		if (section_of(x) != section || is_repeated(all, i) ||
+		if (section_of(x) != section || is_repeated_item(all, i) ||
 		    (!x->repair[0] && !x->is_fatal))
 			continue;
 		if (n++ == 0 && head) {
@@ -217,7 +217,7 @@ static void take_plan(const Synod__Admin__DefineResponse *r, const char *name,
 			.table = d->table,
 			.text = without_table(d->text, d->table),
 			.repair = d->repair,
-			.marks = d->marks,
+			.labels = d->marks,
 			.is_fatal = strcmp(d->class_name, "check failed") == 0};
 	}
 }
@@ -231,13 +231,13 @@ static void take_findings(const Synod__Admin__ConnectionResponse *r,
 		out->list[out->n++] = (struct item){.table = f->table,
 						    .text = f->text,
 						    .repair = f->repair,
-						    .marks = f->marks,
+						    .labels = f->marks,
 						    .is_fatal = f->is_fatal};
 	}
 }
 
 /* Of a definition that need not be in force yet. */
-static int plan(struct ctl *c, struct items *out)
+static int ask_for_findings(struct ctl *c, struct items *out)
 {
 	struct config_wanted w = {.creates = c->options.is_create};
 	int rc = config_file_open(c, c->options.file, &w.file);
@@ -253,7 +253,7 @@ static int plan(struct ctl *c, struct items *out)
 	return rc;
 }
 
-static int run(struct ctl *c)
+static int run_connection_setup(struct ctl *c)
 {
 	struct items items = {0};
 	int rc = 0;
@@ -261,7 +261,7 @@ static int run(struct ctl *c)
 	if (c->options.is_create && !c->options.file)
 		return ctl_usage(c, "--create is about a definition: -f FILE");
 	if (c->options.file)
-		rc = plan(c, &items);
+		rc = ask_for_findings(c, &items);
 	else
 		rc = ask_connection(
 			c, SYNOD__ADMIN__CONNECTION_REQUEST__ACTION__TEST, "");
@@ -304,5 +304,5 @@ const struct ctl_command command_connection_setup = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which connection?",
-	.run = run,
+	.run = run_connection_setup,
 };

@@ -168,7 +168,7 @@ Synod__Admin__Response *ctl_take_response(struct ctl *c)
 /* -- what people read ------------------------------------------------------ */
 
 __attribute__((format(printf, 2, 0))) static void
-say(const struct ctl *c, const char *fmt, va_list args)
+say_on_stderr(const struct ctl *c, const char *fmt, va_list args)
 {
 	char text[1024];
 	vsnprintf(text, sizeof text, fmt, args);
@@ -182,7 +182,7 @@ void ctl_note(struct ctl *c, const char *fmt, ...)
 	va_list args;
 	va_start(args, fmt);
 	if (!c->options.is_quiet)
-		say(c, fmt, args);
+		say_on_stderr(c, fmt, args);
 	va_end(args);
 }
 
@@ -191,7 +191,7 @@ void ctl_detail(struct ctl *c, const char *fmt, ...)
 	va_list args;
 	va_start(args, fmt);
 	if (c->options.is_verbose)
-		say(c, fmt, args);
+		say_on_stderr(c, fmt, args);
 	va_end(args);
 }
 
@@ -375,7 +375,7 @@ static int read_command(struct ctl *c, int argc, char **argv)
 static int read_line(struct ctl *c, int argc, char **argv)
 {
 	struct options_line line = {
-		.argc = argc, .argv = argv, .is_first_part = true};
+		.argc = argc, .argv = argv, .is_before_command = true};
 	struct err e = {0};
 	if (options_init(&c->options, &e))
 		return ctl_usage(c, "%s", e.text);
@@ -413,7 +413,7 @@ static int run_command(struct ctl *c)
 	return c->command->run(c);
 }
 
-static int run(struct ctl *c)
+static int run_line(struct ctl *c)
 {
 	FILE *out = c->world->out;
 	if (c->options.is_version)
@@ -433,7 +433,7 @@ static int run(struct ctl *c)
 	return EXIT_DONE;
 }
 
-static int finish(struct ctl *c, int rc)
+static int finish_run(struct ctl *c, int rc)
 {
 	char name[COMMAND_NAME_MAX] = "";
 	if (c->command)
@@ -458,7 +458,7 @@ static int finish(struct ctl *c, int rc)
 }
 
 /* The words as typed, quoted where a shell would take them apart. */
-static void keep_line(struct ctl *c, int argc, char **argv)
+static void record_line(struct ctl *c, int argc, char **argv)
 {
 	for (int i = 1; i < argc; i++) {
 		bool is_plain =
@@ -473,13 +473,13 @@ static void keep_line(struct ctl *c, int argc, char **argv)
 int ctl_main(const struct ctl_world *w, int argc, char **argv)
 {
 	struct ctl c = {.world = w};
-	keep_line(&c, argc, argv);
+	record_line(&c, argc, argv);
 	output_init(&c.output, w->out);
 	int rc = read_line(&c, argc, argv);
 	setup_output(&c);
 	if (rc == 0)
-		rc = run(&c);
-	rc = finish(&c, rc);
+		rc = run_line(&c);
+	rc = finish_run(&c, rc);
 	synod__admin__response__free_unpacked(c.response, NULL);
 	link_close(&c.link);
 	output_clear(&c.output);

@@ -61,7 +61,7 @@ static void put_listed(struct output *o, const Synod__Admin__Response *page,
 static const struct pages_kind listed = {ask_list, put_listed, list_columns,
 					 N_OF(list_columns)};
 
-static int run_list(struct ctl *c)
+static int run_dlq_list(struct ctl *c)
 {
 	return pages_list(c, &listed, "there are none");
 }
@@ -86,7 +86,7 @@ const struct ctl_command command_dlq_list = {
 	.examples = {"synodctl dlq list", "synodctl dlq list stock -o json"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run_list,
+	.run = run_dlq_list,
 };
 
 /* -- show ------------------------------------------------------------------ */
@@ -111,25 +111,26 @@ static const struct column show_columns[] = {
 };
 
 /* Its source has it, and cannot tell it to the others. */
-static bool is_unread(const Synod__Admin__LetterInfo *l)
+static bool is_unread_letter(const Synod__Admin__LetterInfo *l)
 {
 	return strcmp(l->op, "unread") == 0;
 }
 
-static void put_head(FILE *out, const Synod__Admin__LetterInfo *l)
+static void put_letter_head(FILE *out, const Synod__Admin__LetterInfo *l)
 {
 	fprintf(out,
 		"letter   %" PRIu64 "   %s %s %s   %s   %s   %s\n"
 		"entry    %" PRIu64 "\n",
-		l->id, l->sync, is_unread(l) ? "<-" : "->", l->connection,
-		l->table, l->key, l->op, l->index);
+		l->id, l->sync, is_unread_letter(l) ? "<-" : "->",
+		l->connection, l->table, l->key, l->op, l->index);
 	if (l->behind_id)
 		fprintf(out, "waits    behind letter %" PRIu64 "\n",
 			l->behind_id);
 	else
 		fprintf(out, "%s  %s  [%s]\n",
-			is_unread(l) ? "unread " : "refused", l->text, l->code);
-	if (is_unread(l)) {
+			is_unread_letter(l) ? "unread " : "refused", l->text,
+			l->code);
+	if (is_unread_letter(l)) {
 		fprintf(out,
 			"next     change the row in %s so that it can be "
 			"carried: it follows by itself. Or give it up: "
@@ -143,7 +144,7 @@ static void put_head(FILE *out, const Synod__Admin__LetterInfo *l)
 		l->behind_id ? l->behind_id : l->id);
 }
 
-static void show(struct output *o, const Synod__Admin__LetterInfo *l)
+static void show_letter(struct output *o, const Synod__Admin__LetterInfo *l)
 {
 	output_begin(o, show_columns, N_OF(show_columns));
 	output_aside_begin(o, "letter", list_columns, N_OF(list_columns));
@@ -151,7 +152,7 @@ static void show(struct output *o, const Synod__Admin__LetterInfo *l)
 		put_letter(o, l);
 	output_aside_end(o);
 	if (output_is_table(o))
-		put_head(o->file, l);
+		put_letter_head(o->file, l);
 	for (size_t i = 0; i < l->n_cells; i++) {
 		struct cell cells[] = {cell_text(l->cells[i]->name),
 				       cell_text(l->cells[i]->value),
@@ -160,7 +161,7 @@ static void show(struct output *o, const Synod__Admin__LetterInfo *l)
 	}
 }
 
-static int run_show(struct ctl *c)
+static int run_dlq_show(struct ctl *c)
 {
 	uint64_t id = 0;
 	int rc = act_ids(c, 'd', &id);
@@ -169,7 +170,7 @@ static int run_show(struct ctl *c)
 	c->output.has_whole_lines = true;
 	rc = ask_letter(c, id);
 	if (rc == 0)
-		show(&c->output, c->response->letters->letters[0]);
+		show_letter(&c->output, c->response->letters->letters[0]);
 	return rc;
 }
 
@@ -182,7 +183,7 @@ const struct ctl_command command_dlq_show = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which dead letter?",
-	.run = run_show,
+	.run = run_dlq_show,
 };
 
 /* -- replay and discard ---------------------------------------------------- */
@@ -218,7 +219,7 @@ static void tell_all(struct ctl *c, FILE *out, char *sync)
 		only ? only : "");
 }
 
-static int confirm(struct ctl *c, const uint64_t *ids)
+static int confirm_letters(struct ctl *c, const uint64_t *ids)
 {
 	bool is_discard = c->command->risk == RISK_DESTRUCTIVE;
 	char sync[LIMIT_NAME_BYTES + 1] = "";
@@ -286,7 +287,7 @@ static int act_on_all(struct ctl *c, Synod__Admin__LettersActRequest *body,
 	return rc;
 }
 
-static int act(struct ctl *c, uint64_t *ids)
+static int act_on_letters(struct ctl *c, uint64_t *ids)
 {
 	bool is_replay = c->command->risk != RISK_DESTRUCTIVE;
 	Synod__Admin__LettersActRequest body;
@@ -319,9 +320,9 @@ static int run_act(struct ctl *c)
 	uint64_t *ids = mem_zero((size_t)c->n_args + 1, sizeof *ids);
 	int rc = act_ids(c, 'd', ids);
 	if (rc == 0)
-		rc = confirm(c, ids);
+		rc = confirm_letters(c, ids);
 	if (rc == 0)
-		rc = act(c, ids);
+		rc = act_on_letters(c, ids);
 	free(ids);
 	return rc;
 }

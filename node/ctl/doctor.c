@@ -40,8 +40,9 @@ struct doctor {
 
 /* -- rows ------------------------------------------------------------------ */
 
-static void put(struct doctor *d, const char *check, enum health_level level,
-		const char *text, const char *next)
+static void put_check(struct doctor *d, const char *check,
+		      enum health_level level, const char *text,
+		      const char *next)
 {
 	static const char *const words[] = {"ok", "warn", "fail"};
 	struct cell cells[] = {cell_text(check), cell_text(words[level]),
@@ -65,7 +66,7 @@ put_found(struct doctor *d, const char *check, const char *fmt, ...)
 			continue;
 		d->is_shown[i] = true;
 		is_well = false;
-		put(d, check, p->level, p->text, p->next);
+		put_check(d, check, p->level, p->text, p->next);
 	}
 	if (!is_well)
 		return;
@@ -73,7 +74,7 @@ put_found(struct doctor *d, const char *check, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text, sizeof text, fmt, args);
 	va_end(args);
-	put(d, check, HEALTH_OK, text, NULL);
+	put_check(d, check, HEALTH_OK, text, NULL);
 }
 
 /* -- nodes ----------------------------------------------------------------- */
@@ -88,7 +89,7 @@ static void check_endpoints(struct doctor *d)
 		snprintf(check, sizeof check, "endpoint %s",
 			 d->c->link.ends[i].url);
 		if (a->e.code) {
-			put(d, check, HEALTH_WARN, a->e.text, a->hint);
+			put_check(d, check, HEALTH_WARN, a->e.text, a->hint);
 			continue;
 		}
 		output_put_duration((uint64_t)a->took_us, took);
@@ -97,7 +98,7 @@ static void check_endpoints(struct doctor *d)
 				 ? a->response->status->self->name
 				 : "a node",
 			 took);
-		put(d, check, HEALTH_OK, text, NULL);
+		put_check(d, check, HEALTH_OK, text, NULL);
 	}
 }
 
@@ -135,11 +136,12 @@ static void check_versions(struct doctor *d)
 		is_same &= strcmp(first, version) == 0;
 	}
 	if (is_same)
-		put(d, "versions", HEALTH_OK, first ? first : "unknown", NULL);
+		put_check(d, "versions", HEALTH_OK, first ? first : "unknown",
+			  NULL);
 	else
-		put(d, "versions", HEALTH_WARN,
-		    "the nodes run different versions",
-		    "end the upgrade: synodctl node list -o wide");
+		put_check(d, "versions", HEALTH_WARN,
+			  "the nodes run different versions",
+			  "end the upgrade: synodctl node list -o wide");
 }
 
 /* Half of the way there and back is not known: it is taken off. */
@@ -163,8 +165,9 @@ static void check_clocks(struct doctor *d)
 		n++;
 	}
 	if (n < 2) {
-		put(d, "clocks", HEALTH_OK,
-		    "not compared: name the endpoints of all nodes", NULL);
+		put_check(d, "clocks", HEALTH_OK,
+			  "not compared: name the endpoints of all nodes",
+			  NULL);
 		return;
 	}
 	int64_t apart = high > low ? high - low : 0;
@@ -175,15 +178,15 @@ static void check_clocks(struct doctor *d)
 	else
 		snprintf(text, sizeof text, "%zu clocks are at least %s apart",
 			 n, by);
-	put(d, "clocks",
-	    apart > CLOCK_FAIL_US   ? HEALTH_CRITICAL
-	    : apart > CLOCK_WARN_US ? HEALTH_WARN
-				    : HEALTH_OK,
-	    text,
-	    apart > CLOCK_WARN_US
-		    ? "chronyc tracking   (on each node; last-write-wins goes "
-		      "by them)"
-		    : NULL);
+	put_check(d, "clocks",
+		  apart > CLOCK_FAIL_US   ? HEALTH_CRITICAL
+		  : apart > CLOCK_WARN_US ? HEALTH_WARN
+					  : HEALTH_OK,
+		  text,
+		  apart > CLOCK_WARN_US ? "chronyc tracking   (on each node; "
+					  "last-write-wins goes "
+					  "by them)"
+					: NULL);
 }
 
 static void check_cluster(struct doctor *d)
@@ -256,8 +259,8 @@ static void judge_connection(struct doctor *d,
 		 "synodctl connection test %.63s "
 		 "--endpoint %.255s",
 		 k->name, d->c->link.ends[at].url);
-	put(d, check, n_good > 0 ? HEALTH_WARN : HEALTH_CRITICAL, text,
-	    failed->hint[0] ? failed->hint : next);
+	put_check(d, check, n_good > 0 ? HEALTH_WARN : HEALTH_CRITICAL, text,
+		  failed->hint[0] ? failed->hint : next);
 }
 
 /* What its owner has to run there: what stands in the way by now, and what
@@ -285,7 +288,7 @@ static void check_setup(struct doctor *d, const Synod__Admin__ConnectionInfo *k,
 	snprintf(check, sizeof check, "setup %s", k->name);
 	snprintf(next, sizeof next, "synodctl connection setup %.63s --sql",
 		 k->name);
-	put(d, check, HEALTH_WARN, text, next);
+	put_check(d, check, HEALTH_WARN, text, next);
 }
 
 /* By one node that reaches it: that takes longer than to log in. */
@@ -321,7 +324,7 @@ static void check_connection(struct doctor *d,
 
 /* -- work ------------------------------------------------------------------ */
 
-static void check_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
+static void check_one_sync(struct doctor *d, const Synod__Admin__SyncInfo *s)
 {
 	char check[HEALTH_SUBJECT_MAX];
 	snprintf(check, sizeof check, "sync %s", s->name);
@@ -334,8 +337,9 @@ static void check_work(struct doctor *d)
 	const Synod__Admin__OverviewResponse *all = d->overview.all;
 	char text[TEXT_MAX];
 	if (!all) {
-		put(d, "config", HEALTH_WARN, d->overview.answers[0].e.text,
-		    "synodctl node list -o wide");
+		put_check(d, "config", HEALTH_WARN,
+			  d->overview.answers[0].e.text,
+			  "synodctl node list -o wide");
 		return;
 	}
 	if (all->revision == 0)
@@ -346,11 +350,11 @@ static void check_work(struct doctor *d)
 			 all->revision, all->revision_author,
 			 all->n_connections, phrase_s(all->n_connections),
 			 all->n_syncs, phrase_s(all->n_syncs));
-	put(d, "config", HEALTH_OK, text, NULL);
+	put_check(d, "config", HEALTH_OK, text, NULL);
 	for (size_t i = 0; i < all->n_connections; i++)
 		check_connection(d, all->connections[i]);
 	for (size_t i = 0; i < all->n_syncs; i++)
-		check_sync(d, all->syncs[i]);
+		check_one_sync(d, all->syncs[i]);
 }
 
 /* Of what had no check of its own: tasks. */
@@ -359,11 +363,11 @@ static void put_rest(struct doctor *d)
 	for (size_t i = 0; i < d->health.n_problems; i++) {
 		const struct health_problem *p = &d->health.problems[i];
 		if (!d->is_shown[i])
-			put(d, p->subject, p->level, p->text, p->next);
+			put_check(d, p->subject, p->level, p->text, p->next);
 	}
 }
 
-static int examine(struct doctor *d)
+static int examine_cluster(struct doctor *d)
 {
 	struct output *o = &d->c->output;
 	overview_try(d->c, NULL, OVERVIEW_EVERYONE, &d->overview);
@@ -383,12 +387,12 @@ static int examine(struct doctor *d)
 	return d->n_level[HEALTH_CRITICAL] > 0 ? EXIT_UNHEALTHY : EXIT_DONE;
 }
 
-static int run(struct ctl *c)
+static int run_doctor(struct ctl *c)
 {
 	struct doctor d = {.c = c};
 	int rc = ask_status(c, &d.ask);
 	if (rc == 0)
-		rc = examine(&d);
+		rc = examine_cluster(&d);
 	overview_clear(&d.overview);
 	ask_clear(&d.ask);
 	return rc;
@@ -407,5 +411,5 @@ const struct ctl_command command_doctor = {
 		     "ipc:///run/n1.sock,ipc:///run/n2.sock",
 		     "synodctl doctor -o json"},
 	.risk = RISK_READ,
-	.run = run,
+	.run = run_doctor,
 };

@@ -12,7 +12,7 @@
 
 /* -- drain ----------------------------------------------------------------- */
 
-static int confirm(struct ctl *c, const struct moves *m, const char *node)
+static int confirm_drain(struct ctl *c, const struct moves *m, const char *node)
 {
 	char tasks[160] = "";
 	bool is_whole = true;
@@ -56,7 +56,7 @@ static void note_leader(struct ctl *c, const char *node)
 	ask_clear(&a);
 }
 
-static int drain(struct ctl *c, struct moves *m, const char *node)
+static int drain_node(struct ctl *c, struct moves *m, const char *node)
 {
 	int64_t begin_us = ctl_now_us(c);
 	char took[OUTPUT_TEXT_MAX];
@@ -69,7 +69,7 @@ static int drain(struct ctl *c, struct moves *m, const char *node)
 	output_summary_number(&c->output, "index", c->response->done->index);
 	output_summary_number(&c->output, "tasks", m->n);
 	if (!m->has_stop) {
-		moves_put_planned(c, m);
+		moves_put_expected(c, m);
 		ctl_note(c,
 			 "%s gives its tasks away. Look: synodctl node "
 			 "list. Undo: synodctl node undrain %s",
@@ -142,9 +142,9 @@ static int run_drain(struct ctl *c)
 			     : check_member(c, node);
 	}
 	if (rc == 0)
-		rc = confirm(c, &m, node);
+		rc = confirm_drain(c, &m, node);
 	if (rc == 0)
-		rc = drain(c, &m, node);
+		rc = drain_node(c, &m, node);
 	overview_clear(&o);
 	moves_end(&m);
 	return rc;

@@ -32,7 +32,7 @@ static const struct column columns[] = {
 };
 
 /* As people type it: Leader-Elected is leader_elected. */
-static bool is_type(const char *word, size_t len, const char *type)
+static bool is_typed_as(const char *word, size_t len, const char *type)
 {
 	for (size_t i = 0; i < len; i++) {
 		int c = word[i] == '-' ? '_' : tolower((unsigned char)word[i]);
@@ -43,20 +43,20 @@ static bool is_type(const char *word, size_t len, const char *type)
 }
 
 /* Is the type one of "a,b"? */
-static bool is_wanted(const struct ctl *c, const char *type)
+static bool is_wanted_type(const struct ctl *c, const char *type)
 {
 	const char *at = c->options.types;
 	if (!at)
 		return true;
 	for (; *at; at += strcspn(at, ","), at += *at == ',')
-		if (is_type(at, strcspn(at, ","), type))
+		if (is_typed_as(at, strcspn(at, ","), type))
 			return true;
 	return false;
 }
 
 static void put_event(struct ctl *c, const Synod__Admin__Event *event)
 {
-	if (!is_wanted(c, event->type))
+	if (!is_wanted_type(c, event->type))
 		return;
 	struct cell cells[] = {
 		cell_number(event->index),   cell_time(event->time_us),
@@ -115,13 +115,13 @@ static void show_last(struct ctl *c, const struct events_retained *k)
 	for (size_t i = 0; i < k->n_answers; i++) {
 		const Synod__Admin__EventsResponse *r = k->answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++)
-			n += is_wanted(c, r->events[j]->type);
+			n += is_wanted_type(c, r->events[j]->type);
 	}
 	size_t skip = n > c->options.count ? n - (size_t)c->options.count : 0;
 	for (size_t i = 0; i < k->n_answers; i++) {
 		const Synod__Admin__EventsResponse *r = k->answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++) {
-			if (!is_wanted(c, r->events[j]->type))
+			if (!is_wanted_type(c, r->events[j]->type))
 				continue;
 			if (skip == 0)
 				put_event(c, r->events[j]);
@@ -131,7 +131,7 @@ static void show_last(struct ctl *c, const struct events_retained *k)
 	}
 }
 
-static int follow(struct ctl *c, uint64_t last, struct stop *stop)
+static int follow_events(struct ctl *c, uint64_t last, struct stop *stop)
 {
 	output_flush(&c->output);
 	while (!ferror(c->world->out) && !stop_wait(stop, 0)) {
@@ -157,12 +157,12 @@ static int show_events(struct ctl *c, struct stop *stop)
 	if (rc == 0)
 		show_last(c, &events);
 	if (rc == 0 && stop)
-		rc = follow(c, events.last_index, stop);
+		rc = follow_events(c, events.last_index, stop);
 	events_clear(&events);
 	return rc;
 }
 
-static int run(struct ctl *c)
+static int run_events(struct ctl *c)
 {
 	if (c->options.count == 0)
 		c->options.count = COUNT_DEFAULT;
@@ -190,5 +190,5 @@ const struct ctl_command command_events = {
 		     "synodctl events --follow",
 		     "synodctl events --type leader_elected,task_working"},
 	.risk = RISK_READ,
-	.run = run,
+	.run = run_events,
 };

@@ -30,7 +30,8 @@ struct search {
 	size_t n;
 };
 
-static void offer(struct search *s, const char *code, const char *sentence)
+static void offer_meaning(struct search *s, const char *code,
+			  const char *sentence)
 {
 	if (s->wanted)
 		config_nearest_try(&s->near, code);
@@ -44,12 +45,12 @@ static void offer(struct search *s, const char *code, const char *sentence)
 static void offer_codes(struct search *s)
 {
 	for (int code = ERR__BASE + 1; code < ERR__END; code++)
-		offer(s, err_name(code), err_sentence(code));
+		offer_meaning(s, err_name(code), err_sentence(code));
 	for (int code = 0; code < PROBLEM__N; code++)
-		offer(s, config_problem_name((enum problem_code)code),
-		      config_problem_sentence((enum problem_code)code));
+		offer_meaning(s, config_problem_name((enum problem_code)code),
+			      config_problem_sentence((enum problem_code)code));
 	for (size_t i = 0; i < N_OWN; i++)
-		offer(s, own_codes[i].name, own_codes[i].sentence);
+		offer_meaning(s, own_codes[i].name, own_codes[i].sentence);
 }
 
 /* A setting of definitions, such as syncs.conflicts. */
@@ -64,7 +65,7 @@ static bool offer_definition(struct search *s)
 	if (is_known && output_takes_text(s->output))
 		fputs(text, s->output->file);
 	else if (is_known)
-		offer(s, s->wanted, text);
+		offer_meaning(s, s->wanted, text);
 	free(text);
 	return is_known;
 }
@@ -78,11 +79,11 @@ static bool offer_setting(struct search *s)
 	if (output_takes_text(s->output))
 		config_schema_explain(field, s->wanted, s->output->file);
 	else
-		offer(s, s->wanted, field->doc);
+		offer_meaning(s, s->wanted, field->doc);
 	return true;
 }
 
-static int run(struct ctl *c)
+static int run_explain(struct ctl *c)
 {
 	const char *wanted = c->n_args > 0 ? c->args[0] : NULL;
 	struct search s = {.wanted = wanted, .output = &c->output};
@@ -110,5 +111,5 @@ const struct ctl_command command_explain = {
 		     "synodctl explain syncs.conflicts"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run,
+	.run = run_explain,
 };

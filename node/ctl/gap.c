@@ -22,7 +22,7 @@ struct gap {
 };
 
 struct gaps {
-	struct events_retained kept;
+	struct events_retained events;
 	struct gap *list; /* oldest first */
 	size_t n;
 };
@@ -39,15 +39,15 @@ static size_t name_before(const char *text)
 
 static uint64_t rows_before(const char *text)
 {
-	static const char mark[] = " rows were told again";
-	const char *end = strstr(text, mark), *at = end;
+	static const char ending[] = " rows were told again";
+	const char *end = strstr(text, ending), *at = end;
 	while (at && at > text && at[-1] >= '0' && at[-1] <= '9')
 		at--;
 	return end ? strtoull(at, NULL, 10) : 0;
 }
 
-static void name_of(const Synod__Admin__Event *event,
-		    char name[LIMIT_NAME_BYTES + 1])
+static void connection_of_event(const Synod__Admin__Event *event,
+				char name[LIMIT_NAME_BYTES + 1])
 {
 	if (event->connection[0])
 		snprintf(name, LIMIT_NAME_BYTES + 1, "%s", event->connection);
@@ -69,7 +69,7 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 	struct gap now = {.found = event};
 	if (strncmp(event->type, "gap_", 4) != 0)
 		return;
-	name_of(event, now.name);
+	connection_of_event(event, now.name);
 	struct gap *last = newest_of(g, now.name);
 	if (strcmp(event->type, "gap_found") == 0) {
 		/* Another owner met the same one. */
@@ -94,10 +94,10 @@ static void take_event(struct gaps *g, const Synod__Admin__Event *event)
 static int read_gaps(struct ctl *c, struct gaps *g)
 {
 	*g = (struct gaps){0};
-	int rc = events_read(c, &g->kept);
-	for (size_t i = 0; rc == 0 && i < g->kept.n_answers; i++) {
+	int rc = events_read(c, &g->events);
+	for (size_t i = 0; rc == 0 && i < g->events.n_answers; i++) {
 		const Synod__Admin__EventsResponse *r =
-			g->kept.answers[i]->events;
+			g->events.answers[i]->events;
 		for (size_t j = 0; j < r->n_events; j++)
 			take_event(g, r->events[j]);
 	}
@@ -106,11 +106,11 @@ static int read_gaps(struct ctl *c, struct gaps *g)
 
 static void clear_gaps(struct gaps *g)
 {
-	events_clear(&g->kept);
+	events_clear(&g->events);
 	free(g->list);
 }
 
-static bool is_of(const struct gap *gap, const char *connection)
+static bool is_gap_of(const struct gap *gap, const char *connection)
 {
 	return !connection || strcmp(connection, gap->name) == 0;
 }
@@ -130,7 +130,7 @@ static const struct column list_columns[] = {
 	{"rule", "WHO WINS", COLUMN_TEXT, COLUMN_IS_WIDE},
 };
 
-static const char *state_of(const struct gap *gap)
+static const char *state_of_gap(const struct gap *gap)
 {
 	if (gap->healed)
 		return "healed";
@@ -157,7 +157,7 @@ static void put_gap(struct output *o, const struct gap *gap)
 	struct cell cells[] = {
 		cell_text(gap->name),
 		cell_time(gap->found->time_us),
-		cell_text(state_of(gap)),
+		cell_text(state_of_gap(gap)),
 		end ? cell_number(gap->n_rows) : cell_none(),
 		took_us > 0 ? cell_number((uint64_t)took_us) : cell_none(),
 		cell_text(behind_name(gap, gap->found)),
@@ -170,7 +170,7 @@ static void put_gap(struct output *o, const struct gap *gap)
 	output_row(o, cells);
 }
 
-static int run_list(struct ctl *c)
+static int run_gap_list(struct ctl *c)
 {
 	struct gaps g;
 	const char *only = c->n_args > 0 ? c->args[0] : NULL;
@@ -178,13 +178,13 @@ static int run_list(struct ctl *c)
 	uint64_t max = c->options.count ? c->options.count : COUNT_DEFAULT;
 	int rc = read_gaps(c, &g);
 	for (size_t i = 0; i < g.n; i++)
-		n += is_of(&g.list[i], only);
+		n += is_gap_of(&g.list[i], only);
 	if (!c->options.is_all && n > max)
 		skip = n - (size_t)max;
 	if (rc == 0) {
 		output_begin(&c->output, list_columns, N_OF(list_columns));
 		for (size_t i = 0; i < g.n; i++) {
-			if (!is_of(&g.list[i], only))
+			if (!is_gap_of(&g.list[i], only))
 				continue;
 			if (skip == 0)
 				put_gap(&c->output, &g.list[i]);
@@ -219,7 +219,7 @@ const struct ctl_command command_gap_list = {
 	.examples = {"synodctl gap list", "synodctl gap list crm -o wide"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run_list,
+	.run = run_gap_list,
 };
 
 /* -- show ------------------------------------------------------------------ */
@@ -235,7 +235,7 @@ static const struct column row_columns[] = {
 	{"others_win", NULL, COLUMN_BOOL, COLUMN_IS_HIDDEN},
 };
 
-static char *values_of(const Synod__Admin__GapRow *row)
+static char *values_of_row(const Synod__Admin__GapRow *row)
 {
 	char *lines = NULL;
 	size_t len = 0, n = 0;
@@ -249,9 +249,9 @@ static char *values_of(const Synod__Admin__GapRow *row)
 	return lines;
 }
 
-static void put_row(struct output *o, const Synod__Admin__GapRow *row)
+static void put_gap_row(struct output *o, const Synod__Admin__GapRow *row)
 {
-	char *values = values_of(row);
+	char *values = values_of_row(row);
 	struct cell cells[] = {
 		cell_number(row->index), cell_time(row->time_us),
 		cell_text(row->sync),    cell_text(row->table),
@@ -291,7 +291,7 @@ static bool take_page(struct ctl *c, const Synod__Admin__GapResponse *page,
 		      struct range *r)
 {
 	for (size_t i = 0; i < page->n_rows; i++)
-		put_row(&c->output, page->rows[i]);
+		put_gap_row(&c->output, page->rows[i]);
 	r->n_left -= page->n_rows < r->n_left ? page->n_rows : r->n_left;
 	bool goes_on =
 		page->next_index > r->from || (page->next_index == r->from &&
@@ -328,14 +328,14 @@ static int show_rows(struct ctl *c, struct range *r)
 }
 
 /* The newest of this connection, or the one that was found at --from. */
-static const struct gap *choose(struct ctl *c, const struct gaps *g,
-				const struct gap **next)
+static const struct gap *choose_gap(struct ctl *c, const struct gaps *g,
+				    const struct gap **next)
 {
 	const struct gap *found = NULL;
 	*next = NULL;
 	for (size_t i = 0; i < g->n; i++) {
 		const struct gap *gap = &g->list[i];
-		if (!is_of(gap, c->args[0]))
+		if (!is_gap_of(gap, c->args[0]))
 			continue;
 		if (found && c->options.from &&
 		    found->found->index == c->options.from) {
@@ -364,12 +364,12 @@ static struct range range_of(struct ctl *c, const struct gap *gap,
 	return r;
 }
 
-static int run_show(struct ctl *c)
+static int run_gap_show(struct ctl *c)
 {
 	struct gaps g;
 	const struct gap *next = NULL;
 	int rc = read_gaps(c, &g);
-	const struct gap *gap = rc == 0 ? choose(c, &g, &next) : NULL;
+	const struct gap *gap = rc == 0 ? choose_gap(c, &g, &next) : NULL;
 	if (gap) {
 		struct range r = range_of(c, gap, next);
 		rc = show_rows(c, &r);
@@ -408,5 +408,5 @@ const struct ctl_command command_gap_show = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "of which connection?",
-	.run = run_show,
+	.run = run_gap_show,
 };

@@ -36,8 +36,8 @@ void health_about(struct health *h, const char *fmt, ...)
 
 /* Behind the last one that is at least as bad; when all places are taken, the
  * last one goes. */
-static struct health_problem *make_room(struct health *h,
-					enum health_level level)
+static struct health_problem *place_problem(struct health *h,
+					    enum health_level level)
 {
 	size_t at = h->n_problems;
 	for (; at > 0 && h->problems[at - 1].level < level; at--)
@@ -59,7 +59,7 @@ void health_add(struct health *h, enum health_level level, const char *next,
 {
 	if (level > h->level)
 		h->level = level;
-	struct health_problem *p = make_room(h, level);
+	struct health_problem *p = place_problem(h, level);
 	if (!p)
 		return;
 	*p = (struct health_problem){.level = level};

@@ -215,7 +215,7 @@ static void note_waiting(struct health *h, const Synod__Admin__SyncInfo *s)
 }
 
 /* What the node found has a sentence of its own here. */
-static bool is_told(const Synod__Admin__SyncInfo *s)
+static bool is_problem_told(const Synod__Admin__SyncInfo *s)
 {
 	for (size_t i = 0; i < s->n_tasks; i++)
 		if (strcmp(s->tasks[i]->state, "running") != 0 ||
@@ -278,7 +278,7 @@ static void judge_sync(struct health *h, const Synod__Admin__SyncInfo *s)
 		health_add(h, HEALTH_WARN, next,
 			   "%.63s is %.360s; its changes wait in the log",
 			   s->name, s->problem[0] ? s->problem : "paused");
-	} else if (s->problem[0] && !is_told(s)) {
+	} else if (s->problem[0] && !is_problem_told(s)) {
 		snprintf(next, sizeof next, "synodctl sync show %.63s",
 			 s->name);
 		health_add(h, HEALTH_WARN, s->hint[0] ? s->hint : next,

@@ -54,7 +54,7 @@ static void put_words(const char *text, size_t column, size_t indent, FILE *out)
 }
 
 /* A name and its text beside it, or below when the name is long. */
-static void put_entry(const char *name, const char *text, FILE *out)
+static void put_help_entry(const char *name, const char *text, FILE *out)
 {
 	int used = fprintf(out, "  %-*s", NAME_WIDTH, name);
 	if (used >= TEXT_COLUMN) {
@@ -74,7 +74,7 @@ static void put_flag(const struct ctl_flag *f, FILE *out)
 	snprintf(text, sizeof text, "%-3s --%s%s%s%s%s", letter, f->name,
 		 f->preset ? "[" : "", f->value ? (f->preset ? "=" : " ") : "",
 		 f->value ? f->value : "", f->preset ? "]" : "");
-	put_entry(text, f->doc, out);
+	put_help_entry(text, f->doc, out);
 }
 
 static void put_flags(const char *title, const struct ctl_flag *table,
@@ -91,7 +91,7 @@ static void put_summary(const struct ctl_command *command, FILE *out)
 	char line[COMMAND_NAME_MAX + 64];
 	command_name(command, ' ', name);
 	snprintf(line, sizeof line, "%s %s", name, command->args);
-	put_entry(line, command->summary, out);
+	put_help_entry(line, command->summary, out);
 }
 
 void help_overview(FILE *out)

@@ -23,7 +23,7 @@ void lines_clear(struct lines *l)
 }
 
 /* Room for one more read behind what is not given out yet. */
-static void make_room(struct lines *l)
+static void make_room_to_read(struct lines *l)
 {
 	memmove(l->buf, l->buf + l->begin, l->end - l->begin);
 	l->end -= l->begin;
@@ -34,10 +34,10 @@ static void make_room(struct lines *l)
 	l->buf = mem_grow(l->buf, l->room);
 }
 
-static int fill(struct lines *l, struct err *e)
+static int fill_buffer(struct lines *l, struct err *e)
 {
 	if (l->room - l->end < READ_BYTES)
-		make_room(l);
+		make_room_to_read(l);
 	ssize_t n = 0;
 	do
 		n = read(l->fd, l->buf + l->end, READ_BYTES);
@@ -50,7 +50,7 @@ static int fill(struct lines *l, struct err *e)
 	return 0;
 }
 
-static const uint8_t *newline(const struct lines *l, size_t from)
+static const uint8_t *find_newline(const struct lines *l, size_t from)
 {
 	return memchr(l->buf + l->begin + from, '\n', l->end - l->begin - from);
 }
@@ -59,7 +59,7 @@ bool lines_next(struct lines *l, struct bytes *line, struct err *e)
 {
 	size_t seen = 0; /* bytes without a newline: not looked at again */
 	for (;;) {
-		const uint8_t *stop = newline(l, seen);
+		const uint8_t *stop = find_newline(l, seen);
 		seen = l->end - l->begin;
 		size_t len = stop ? (size_t)(stop - l->buf) - l->begin : seen;
 		if (len > l->line_max) {
@@ -69,7 +69,7 @@ bool lines_next(struct lines *l, struct bytes *line, struct err *e)
 			return false;
 		}
 		if (!stop && !l->is_at_end) {
-			if (fill(l, e))
+			if (fill_buffer(l, e))
 				return false;
 			continue;
 		}
@@ -84,7 +84,7 @@ bool lines_next(struct lines *l, struct bytes *line, struct err *e)
 
 bool lines_would_wait(const struct lines *l)
 {
-	if (l->is_at_end || newline(l, 0))
+	if (l->is_at_end || find_newline(l, 0))
 		return false;
 	struct pollfd p = {.fd = l->fd, .events = POLLIN};
 	return poll(&p, 1, 0) == 0;

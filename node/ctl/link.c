@@ -40,7 +40,7 @@ static int check_socket(const char *url, struct err *e)
 
 /* What the system says of a connection: nng would try again and again until the
  * time is over, even when nobody can be there. 0 or errno. */
-static int probe(const char *url)
+static int probe_socket(const char *url)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int n = snprintf(address.sun_path, sizeof address.sun_path, "%s",
@@ -71,7 +71,7 @@ static int dial_ipc(const struct door_client_config *cfg,
 	rc = door_dial(client, &first, e);
 	if (rc != ERR_NETWORK || first.timeout_ms == cfg->timeout_ms)
 		return rc;
-	int error = probe(cfg->url);
+	int error = probe_socket(cfg->url);
 	if (error)
 		return err_set(e,
 			       error == EACCES ? ERR_PERMISSION : ERR_NETWORK,
@@ -120,7 +120,7 @@ static bool has_scheme(const char *url)
 }
 
 /* The next part of a comma-separated list. False: too long. */
-static bool take_part(const char **list, char *buf, size_t len)
+static bool take_list_item(const char **list, char *buf, size_t len)
 {
 	size_t n = strcspn(*list, ",");
 	if (n >= len)
@@ -140,7 +140,7 @@ static int add_end(struct link *l, const char **urls, struct err *e)
 			       "more than %d endpoints were given",
 			       LIMIT_NODES);
 	struct link_end *end = &l->ends[l->n_ends];
-	if (!take_part(urls, end->url, sizeof end->url))
+	if (!take_list_item(urls, end->url, sizeof end->url))
 		return err_set(e, ERR_INVALID,
 			       "an endpoint is longer than %d bytes",
 			       LIMIT_ADDRESS_BYTES);
@@ -159,8 +159,8 @@ static int add_names(struct link *l, const char *names, struct err *e)
 	for (size_t i = 0; i < l->n_ends; i++) {
 		/* One name serves all endpoints. */
 		const char *one = strchr(all, ',') ? names : all;
-		if (!take_part(&one, l->ends[i].server_name,
-			       sizeof l->ends[i].server_name))
+		if (!take_list_item(&one, l->ends[i].server_name,
+				    sizeof l->ends[i].server_name))
 			return err_set(e, ERR_INVALID,
 				       "a server name is too long");
 		if (strchr(all, ','))
@@ -186,7 +186,7 @@ int link_init(struct link *l, const char *urls, const char *server_names,
 	return server_names ? add_names(l, server_names, e) : 0;
 }
 
-static void drop(struct link *l, struct link_end *end)
+static void hang_up_end(struct link *l, struct link_end *end)
 {
 	if (end->connection)
 		l->ops->hang_up(end->connection);
@@ -196,7 +196,7 @@ static void drop(struct link *l, struct link_end *end)
 void link_close(struct link *l)
 {
 	for (size_t i = 0; i < l->n_ends; i++)
-		drop(l, &l->ends[i]);
+		hang_up_end(l, &l->ends[i]);
 	l->n_ends = 0;
 }
 
@@ -260,8 +260,8 @@ static int dial_anew(struct link *l, struct link_end *end, int timeout_ms,
 	return rc;
 }
 
-static int dial(struct link *l, struct link_end *end, int timeout_ms,
-		struct link_answer *out)
+static int dial_end(struct link *l, struct link_end *end, int timeout_ms,
+		    struct link_answer *out)
 {
 	if (end->connection)
 		return 0;
@@ -323,7 +323,7 @@ int link_call(struct link *l, size_t end, const ProtobufCMessage *body,
 	*out = (struct link_answer){0};
 	struct link_end *to = &l->ends[end];
 	int dial_ms = timeout_ms < l->timeout_ms ? timeout_ms : l->timeout_ms;
-	if (dial(l, to, dial_ms, out))
+	if (dial_end(l, to, dial_ms, out))
 		return out->e.code;
 	Synod__Admin__Request request = SYNOD__ADMIN__REQUEST__INIT;
 	codec_wrap(&request.base, body);
@@ -339,7 +339,7 @@ int link_call(struct link *l, size_t end, const ProtobufCMessage *body,
 	out->middle_us = begin_us + out->took_us / 2;
 	if (rc) {
 		/* The next call begins with a connection of its own. */
-		drop(l, to);
+		hang_up_end(l, to);
 		out->is_local = true;
 		char text[sizeof out->e.text];
 		snprintf(text, sizeof text, "%s", out->e.text);

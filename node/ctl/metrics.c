@@ -13,7 +13,7 @@ static const struct column columns[] = {
 };
 
 /* name{labels} value, in place. False: a remark, or no sample. */
-static bool split(char *line, char **labels, char **value)
+static bool split_sample(char *line, char **labels, char **value)
 {
 	char *space = strrchr(line, ' ');
 	if (line[0] == '#' || !space || space == line)
@@ -39,7 +39,7 @@ static void put_samples(struct ctl *c, const char *text)
 	     line = strtok_r(NULL, "\n", &rest)) {
 		char *labels = NULL;
 		char *value = NULL;
-		if (!split(line, &labels, &value))
+		if (!split_sample(line, &labels, &value))
 			continue;
 		struct cell cells[] = {cell_text(line), cell_text(labels),
 				       cell_text(value)};
@@ -48,7 +48,7 @@ static void put_samples(struct ctl *c, const char *text)
 	free(copy);
 }
 
-static int run(struct ctl *c)
+static int run_metrics(struct ctl *c)
 {
 	Synod__Admin__MetricsRequest body = SYNOD__ADMIN__METRICS_REQUEST__INIT;
 	const struct ctl_due due = {
@@ -74,5 +74,5 @@ const struct ctl_command command_metrics = {
 	.detail = "With -o they are shown as rows of name, labels and value.",
 	.examples = {"synodctl metrics", "synodctl metrics -o table"},
 	.risk = RISK_READ,
-	.run = run,
+	.run = run_metrics,
 };

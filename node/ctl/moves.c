@@ -68,7 +68,7 @@ void moves_output(struct ctl *c, const struct moves *m)
 	}
 }
 
-void moves_put_planned(struct ctl *c, const struct moves *m)
+void moves_put_expected(struct ctl *c, const struct moves *m)
 {
 	for (size_t i = 0; i < m->n; i++) {
 		struct cell cells[] = {cell_none(), cell_text(m->list[i].name),
@@ -92,8 +92,8 @@ static void put_done(struct ctl *c, struct moves_task *t,
 /* -- waiting --------------------------------------------------------------- */
 
 /* Somebody has taken it over, and begun with it. */
-static bool has_arrived(const struct moves *m, const struct moves_task *t,
-			const Synod__Admin__TaskInfo *now)
+static bool has_task_arrived(const struct moves *m, const struct moves_task *t,
+			     const Synod__Admin__TaskInfo *now)
 {
 	if (m->to ? strcmp(now->node, m->to) != 0
 		  : !now->node[0] || strcmp(now->node, t->from) == 0)
@@ -102,7 +102,7 @@ static bool has_arrived(const struct moves *m, const struct moves_task *t,
 }
 
 /* True: nothing is left to come. */
-static bool look(struct ctl *c, struct moves *m)
+static bool look_at_moves(struct ctl *c, struct moves *m)
 {
 	struct overview o;
 	/* A node that is away for a moment is asked again. */
@@ -112,7 +112,7 @@ static bool look(struct ctl *c, struct moves *m)
 		const Synod__Admin__TaskInfo *now = overview_task(&o, t->name);
 		if (t->is_shown || !now) /* undeclared meanwhile */
 			continue;
-		if (has_arrived(m, t, now))
+		if (has_task_arrived(m, t, now))
 			put_done(c, t, now);
 		else
 			is_done = false;
@@ -133,7 +133,7 @@ int moves_wait(struct ctl *c, struct moves *m)
 {
 	struct clock clock = clock_system();
 	int64_t end_us = clock_mono_us(&clock) + c->options.wait_ms * US_PER_MS;
-	while (!look(c, m)) {
+	while (!look_at_moves(c, m)) {
 		size_t left = count_left(m);
 		const char *word = left == 1 ? "task is" : "tasks are";
 		if (stop_wait(&m->stop, LOOK_MS))

@@ -31,7 +31,7 @@ void moves_take_task(struct moves *m, const Synod__Admin__TaskInfo *task);
 /* Rows: a move each. */
 void moves_output(struct ctl *c, const struct moves *m);
 /* What is still to come, for those who do not wait. */
-void moves_put_planned(struct ctl *c, const struct moves *m);
+void moves_put_expected(struct ctl *c, const struct moves *m);
 /* Show each move as it happens, until all are done: 0. EXIT_PENDING when
  * --wait ran out or Ctrl-C came. */
 int moves_wait(struct ctl *c, struct moves *m);

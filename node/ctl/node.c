@@ -25,7 +25,7 @@ static int draw_list(struct ctl *c)
 	return rc;
 }
 
-static int run_list(struct ctl *c)
+static int run_node_list(struct ctl *c)
 {
 	return watch_run(c, draw_list);
 }
@@ -47,7 +47,7 @@ const struct ctl_command command_node_list = {
 	.examples = {"synodctl node list", "synodctl node list -o wide",
 		     "synodctl node list -o name"},
 	.risk = RISK_READ,
-	.run = run_list,
+	.run = run_node_list,
 };
 
 /* -- transfer-leader ------------------------------------------------------- */
@@ -58,8 +58,8 @@ static const struct column transfer_columns[] = {
 };
 
 /* Ask one endpoint after the other until the leader was among them. */
-static int transfer(struct ctl *c, const ProtobufCMessage *body,
-		    struct link_answer *answer)
+static int ask_for_transfer(struct ctl *c, const ProtobufCMessage *body,
+			    struct link_answer *answer)
 {
 	struct link_answer last = {0};
 	for (size_t i = 0; i < c->link.n_ends; i++) {
@@ -97,7 +97,7 @@ static int run_transfer(struct ctl *c)
 	synod__admin__transfer_request__init(&move);
 	move.to = name;
 	struct link_answer answer = {0};
-	if (transfer(c, &move.base, &answer)) {
+	if (ask_for_transfer(c, &move.base, &answer)) {
 		bool is_lost =
 			answer.e.code == ERR_NOT_LEADER && !answer.hint[0];
 		rc = ctl_fail(c, &answer.e,

@@ -160,8 +160,8 @@ static int put_texts(struct ctl_options *o, const struct ctl_flag *f,
 	return 0;
 }
 
-static int put_number(struct ctl_options *o, const struct ctl_flag *f,
-		      const char *text, struct err *e)
+static int put_flag_number(struct ctl_options *o, const struct ctl_flag *f,
+			   const char *text, struct err *e)
 {
 	int64_t number = 0;
 	if (!config_value_integer(text, &number) || number < 0)
@@ -171,8 +171,8 @@ static int put_number(struct ctl_options *o, const struct ctl_flag *f,
 	return 0;
 }
 
-static int put(struct ctl_options *o, const struct ctl_flag *f,
-	       const char *text, struct err *e)
+static int put_flag_value(struct ctl_options *o, const struct ctl_flag *f,
+			  const char *text, struct err *e)
 {
 	bool is_on = true;
 	switch (f->kind) {
@@ -194,7 +194,7 @@ static int put(struct ctl_options *o, const struct ctl_flag *f,
 	case FLAG_TEXTS:
 		return put_texts(o, f, text, e);
 	default:
-		return put_number(o, f, text, e);
+		return put_flag_number(o, f, text, e);
 	}
 }
 
@@ -230,7 +230,7 @@ int options_read(struct ctl_options *o, const struct ctl_flag *local,
 	char **argv = line->argv;
 	struct scan s = {.letters = ""};
 	snprintf(s.letters, sizeof s.letters, "%s",
-		 line->is_first_part ? "+:" : ":");
+		 line->is_before_command ? "+:" : ":");
 	scan_add(&s, options_global);
 	scan_add(&s, local);
 	optind = 0; /* glibc: begin anew */
@@ -252,7 +252,7 @@ int options_read(struct ctl_options *o, const struct ctl_flag *local,
 				       argv[optind - 1]);
 		const struct ctl_flag *f = scan_find(&s, value);
 		CHECK(f);
-		int rc = put(o, f, optarg, e);
+		int rc = put_flag_value(o, f, optarg, e);
 		if (rc)
 			return rc;
 	}
@@ -276,7 +276,7 @@ int options_init(struct ctl_options *o, struct err *e)
 		env_name(f, name, sizeof name);
 		const char *value =
 			f->kind == FLAG_SWITCH ? NULL : getenv(name);
-		if (value && *value && put(o, f, value, e))
+		if (value && *value && put_flag_value(o, f, value, e))
 			return err_wrap(e, name);
 	}
 	return 0;

@@ -100,9 +100,9 @@ int options_init(struct ctl_options *o, struct err *e);
 /* A command line, or the part of it behind noun and verb. */
 struct options_line {
 	int argc;
-	char **argv;        /* begins with a program name; may be reordered */
-	bool is_first_part; /* stop at the first word that is no flag */
-	int index;          /* out: the first word that is no flag */
+	char **argv; /* begins with a program name; may be reordered */
+	bool is_before_command; /* stop at the first word that is no flag */
+	int index;              /* out: the first word that is no flag */
 };
 
 /* Take the flags of the global table and of local (may be NULL) out of line. */

@@ -52,7 +52,7 @@ static bool is_shown(const struct output *o, const struct column *column)
 	return o->format == OUTPUT_WIDE || !(column->flags & COLUMN_IS_WIDE);
 }
 
-static bool is_text(const struct column *column)
+static bool is_text_column(const struct column *column)
 {
 	return column->kind == COLUMN_TEXT || column->kind == COLUMN_LIST;
 }
@@ -79,7 +79,7 @@ static void table_begin(struct output *o)
 		const struct column *column = &o->columns[i];
 		if (!is_shown(o, column))
 			continue;
-		bool is_right = !is_text(column) &&
+		bool is_right = !is_text_column(column) &&
 				column->kind != COLUMN_TIME &&
 				column->kind != COLUMN_BOOL;
 		int flags = is_right ? SCOLS_FL_RIGHT : 0;
@@ -139,9 +139,9 @@ static void table_cell(struct output *o, struct libscols_line *line,
 	char *joined = NULL;
 	if (cell->is_set && column->kind == COLUMN_LIST)
 		text = joined = join_lines(cell->text);
-	else if (cell->is_set && is_text(column))
+	else if (cell->is_set && is_text_column(column))
 		text = cell->text;
-	if (cell->is_set && !is_text(column)) {
+	if (cell->is_set && !is_text_column(column)) {
 		output_put_shown(column, cell->number, buf);
 		text = buf;
 	}
@@ -199,7 +199,7 @@ static void set_width(struct libscols_column *column, size_t width)
 }
 
 /* A stream's later rows get columns at least as wide as those above them. */
-static void keep_widths(struct output *o)
+static void retain_widths(struct output *o)
 {
 	struct libscols_iter *i = scols_new_iter(SCOLS_ITER_FORWARD);
 	struct libscols_column *column = NULL;
@@ -226,7 +226,7 @@ void output_flush(struct output *o)
 	    scols_table_get_nlines(o->table) > 0) {
 		hide_sparse(o);
 		scols_print_table(o->table);
-		keep_widths(o);
+		retain_widths(o);
 		scols_table_remove_lines(o->table);
 		scols_table_enable_noheadings(o->table, 1);
 	}
@@ -344,7 +344,7 @@ static void raw_cell(struct output *o, const struct column *column,
 	char buf[OUTPUT_TEXT_MAX];
 	if (!cell->is_set)
 		return;
-	if (is_text(column)) {
+	if (is_text_column(column)) {
 		char *joined = column->kind == COLUMN_LIST
 				       ? join_lines(cell->text)
 				       : NULL;
@@ -372,8 +372,8 @@ static void tsv_row(struct output *o, const struct cell *cells)
 
 /* -- all of them ----------------------------------------------------------- */
 
-static void take_columns(struct output *o, const struct column *columns,
-			 size_t n)
+static void begin_columns(struct output *o, const struct column *columns,
+			  size_t n)
 {
 	CHECK(n > 0 && n <= COLUMNS_MAX);
 	o->columns = columns;
@@ -391,7 +391,7 @@ void output_begin(struct output *o, const struct column *columns, size_t n)
 	CHECK(!o->aside);
 	json_array_clear(o->rows);
 	json_object_clear(o->summary);
-	take_columns(o, columns, n);
+	begin_columns(o, columns, n);
 	if (o->format == OUTPUT_TSV && o->has_header && !o->is_header_done) {
 		tsv_header(o);
 		o->is_header_done = true;
@@ -450,7 +450,7 @@ void output_aside_begin(struct output *o, const char *key,
 	o->table = NULL;
 	o->rows = json_array();
 	CHECK(o->rows);
-	take_columns(o, columns, n);
+	begin_columns(o, columns, n);
 }
 
 void output_aside_end(struct output *o)

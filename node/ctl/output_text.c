@@ -69,7 +69,7 @@ void output_put_raw(enum column_kind kind, uint64_t number, char *buf)
 }
 
 /* 2026-11-20 08:19:02: to the second, or the millisecond, without T. */
-static void put_time(uint64_t number, bool is_fine, char *buf)
+static void put_shown_time(uint64_t number, bool is_fine, char *buf)
 {
 	size_t len = is_fine ? 23 : 19;
 	clock_format((int64_t)number, buf);
@@ -101,7 +101,7 @@ void output_put_shown(const struct column *column, uint64_t number, char *buf)
 		output_put_duration(number, buf);
 		break;
 	case COLUMN_TIME:
-		put_time(number, column->flags & COLUMN_IS_FINE, buf);
+		put_shown_time(number, column->flags & COLUMN_IS_FINE, buf);
 		break;
 	case COLUMN_RATE:
 		put_rate(number, buf);

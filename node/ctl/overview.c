@@ -12,13 +12,13 @@ static bool is_overview(const struct link_answer *a)
 	       a->response->body_case == SYNOD__ADMIN__RESPONSE__BODY_OVERVIEW;
 }
 
-static void check(struct link_answer *a)
+static void check_answer(struct link_answer *a)
 {
 	if (a->e.code == 0 && !is_overview(a))
 		err_set(&a->e, ERR_FORMAT, "the answer is not an overview");
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
+static uint64_t larger_of(uint64_t a, uint64_t b)
 {
 	return a > b ? a : b;
 }
@@ -28,7 +28,8 @@ static uint64_t larger(uint64_t a, uint64_t b)
 static void take_figures(Synod__Admin__TaskInfo *to,
 			 const Synod__Admin__TaskInfo *from)
 {
-	to->retained_bytes = larger(to->retained_bytes, from->retained_bytes);
+	to->retained_bytes =
+		larger_of(to->retained_bytes, from->retained_bytes);
 	if (from->n_to_load > to->n_to_load) {
 		to->n_to_load = from->n_to_load;
 		to->n_loaded = from->n_loaded;
@@ -53,16 +54,16 @@ static void sum_up(Synod__Admin__SyncInfo *sync)
 		if (strcmp(t->kind, "apply") != 0)
 			continue;
 		sync->per_second += t->per_second;
-		sync->lag_p50_us = larger(sync->lag_p50_us, t->lag_p50_us);
-		sync->lag_p99_us = larger(sync->lag_p99_us, t->lag_p99_us);
+		sync->lag_p50_us = larger_of(sync->lag_p50_us, t->lag_p50_us);
+		sync->lag_p99_us = larger_of(sync->lag_p99_us, t->lag_p99_us);
 	}
 }
 
 /* Tasks of an answer that had decided so many entries less. Each node knows a
  * place behind which the task is not; its owner knows the best one. */
-static void merge_tasks(Synod__Admin__TaskInfo **to, size_t n_to,
-			Synod__Admin__TaskInfo *const *from, size_t n_from,
-			uint64_t n_older)
+static void combine_tasks(Synod__Admin__TaskInfo **to, size_t n_to,
+			  Synod__Admin__TaskInfo *const *from, size_t n_from,
+			  uint64_t n_older)
 {
 	/* Both are in the same order, save while one is behind. */
 	for (size_t i = 0; i < n_to && i < n_from; i++) {
@@ -74,27 +75,28 @@ static void merge_tasks(Synod__Admin__TaskInfo **to, size_t n_to,
 	}
 }
 
-static void merge(Synod__Admin__OverviewResponse *to,
-		  const Synod__Admin__OverviewResponse *from)
+static void combine_overviews(Synod__Admin__OverviewResponse *to,
+			      const Synod__Admin__OverviewResponse *from)
 {
 	uint64_t n_older = to->decided_index - from->decided_index;
-	merge_tasks(to->tasks, to->n_tasks, from->tasks, from->n_tasks,
-		    n_older);
+	combine_tasks(to->tasks, to->n_tasks, from->tasks, from->n_tasks,
+		      n_older);
 	for (size_t i = 0; i < to->n_syncs && i < from->n_syncs; i++)
 		if (to->syncs[i]->id == from->syncs[i]->id) {
-			merge_tasks(to->syncs[i]->tasks, to->syncs[i]->n_tasks,
-				    from->syncs[i]->tasks,
-				    from->syncs[i]->n_tasks, n_older);
+			combine_tasks(to->syncs[i]->tasks,
+				      to->syncs[i]->n_tasks,
+				      from->syncs[i]->tasks,
+				      from->syncs[i]->n_tasks, n_older);
 			sum_up(to->syncs[i]);
 		}
 }
 
 /* The one that has decided most, with the figures of all. */
-static void choose(struct overview *o)
+static void choose_overview(struct overview *o)
 {
 	Synod__Admin__OverviewResponse *best = NULL;
 	for (size_t i = 0; i < o->n_answers; i++) {
-		check(&o->answers[i]);
+		check_answer(&o->answers[i]);
 		if (!is_overview(&o->answers[i]))
 			continue;
 		Synod__Admin__OverviewResponse *r =
@@ -105,7 +107,8 @@ static void choose(struct overview *o)
 	for (size_t i = 0; best && i < o->n_answers; i++)
 		if (is_overview(&o->answers[i]) &&
 		    o->answers[i].response->overview != best)
-			merge(best, o->answers[i].response->overview);
+			combine_overviews(best,
+					  o->answers[i].response->overview);
 	o->all = best;
 }
 
@@ -123,7 +126,7 @@ int overview_try(struct ctl *c, const char *sync, enum overview_whom whom,
 	else
 		link_call_any(&c->link, &body.base, (int)c->options.timeout_ms,
 			      o->answers);
-	choose(o);
+	choose_overview(o);
 	return o->all ? 0 : o->answers[0].e.code;
 }
 

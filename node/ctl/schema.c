@@ -9,8 +9,8 @@
 
 /* -- asking ---------------------------------------------------------------- */
 
-static int ask(struct ctl *c, Synod__Admin__SchemaRequest__Action action,
-	       uint64_t id)
+static int ask_schema(struct ctl *c, Synod__Admin__SchemaRequest__Action action,
+		      uint64_t id)
 {
 	Synod__Admin__SchemaRequest body;
 	const struct ctl_due due = {
@@ -57,7 +57,8 @@ static void put_change(struct output *o, const Synod__Admin__SchemaChange *k)
 
 static int run_pending(struct ctl *c)
 {
-	int rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING, 0);
+	int rc =
+		ask_schema(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__PENDING, 0);
 	if (rc)
 		return rc;
 
@@ -104,7 +105,7 @@ static void put_lines(struct output *o, const char *what,
 	}
 }
 
-static void put_head(FILE *out, const Synod__Admin__SchemaChange *k)
+static void put_change_head(FILE *out, const Synod__Admin__SchemaChange *k)
 {
 	fprintf(out, "table     %s of %s, paused\nreason    %s\n", k->table,
 		k->sync, k->reason);
@@ -121,7 +122,7 @@ static void put_head(FILE *out, const Synod__Admin__SchemaChange *k)
 		k->id, k->id);
 }
 
-static void show(struct output *o, const Synod__Admin__SchemaChange *k)
+static void show_change(struct output *o, const Synod__Admin__SchemaChange *k)
 {
 	output_begin(o, show_columns, N_OF(show_columns));
 	output_aside_begin(o, "change", list_columns, N_OF(list_columns));
@@ -129,23 +130,23 @@ static void show(struct output *o, const Synod__Admin__SchemaChange *k)
 		put_change(o, k);
 	output_aside_end(o);
 	if (output_is_table(o))
-		put_head(o->file, k);
+		put_change_head(o->file, k);
 	put_lines(o, "is now", k->differences, k->n_differences);
 	put_lines(o, "approve", k->statements, k->n_statements);
 }
 
-static int run_show(struct ctl *c)
+static int run_schema_show(struct ctl *c)
 {
 	uint64_t id = 0;
 	int rc = act_ids(c, 't', &id);
 	if (rc)
 		return rc;
 	c->output.has_whole_lines = true;
-	rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
+	rc = ask_schema(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
 	if (rc == 0 && c->response->schema->n_changes != 1)
 		rc = ctl_fail_answer(c, "that schema change");
 	if (rc == 0)
-		show(&c->output, c->response->schema->changes[0]);
+		show_change(&c->output, c->response->schema->changes[0]);
 	return rc;
 }
 
@@ -158,18 +159,18 @@ const struct ctl_command command_schema_show = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which table? Its number",
-	.run = run_show,
+	.run = run_schema_show,
 };
 
 /* -- approve and reject ---------------------------------------------------- */
 
-static int confirm(struct ctl *c, uint64_t id)
+static int confirm_approval(struct ctl *c, uint64_t id)
 {
 	char *effect = NULL;
 	size_t len = 0;
 	if (c->options.is_yes)
 		return 0;
-	int rc = ask(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
+	int rc = ask_schema(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
 	FILE *out = rc == 0 && c->response->schema->n_changes == 1
 			    ? open_memstream(&effect, &len)
 			    : NULL;
@@ -188,7 +189,7 @@ static int confirm(struct ctl *c, uint64_t id)
 	return rc;
 }
 
-static int act(struct ctl *c, bool is_approval)
+static int decide_change(struct ctl *c, bool is_approval)
 {
 	Synod__Admin__SchemaRequest body;
 	char who[LIMIT_NAME_BYTES + 1];
@@ -196,7 +197,7 @@ static int act(struct ctl *c, bool is_approval)
 	uint64_t id = 0;
 	int rc = act_ids(c, 't', &id);
 	if (rc == 0 && is_approval)
-		rc = confirm(c, id);
+		rc = confirm_approval(c, id);
 	if (rc)
 		return rc;
 	synod__admin__schema_request__init(&body);
@@ -212,12 +213,12 @@ static int act(struct ctl *c, bool is_approval)
 
 static int run_approve(struct ctl *c)
 {
-	return act(c, true);
+	return decide_change(c, true);
 }
 
 static int run_reject(struct ctl *c)
 {
-	return act(c, false);
+	return decide_change(c, false);
 }
 
 const struct ctl_command command_schema_approve = {

@@ -26,8 +26,8 @@ static const char *color_of(const struct output *o, enum health_level level)
 }
 
 /* "3 (alice, 2h ago)" */
-static void put_revision(FILE *out, const struct ctl *c,
-			 const Synod__Admin__OverviewResponse *all)
+static void put_revision_age(FILE *out, const struct ctl *c,
+			     const Synod__Admin__OverviewResponse *all)
 {
 	char ago[OUTPUT_TEXT_MAX];
 	int64_t us = ctl_now_us(c) - all->revision_time_us;
@@ -39,7 +39,7 @@ static void put_revision(FILE *out, const struct ctl *c,
 		fprintf(out, " (%s, %s ago)", all->revision_author, ago);
 }
 
-static void put_head(struct ctl *c, const struct screen *s)
+static void put_status_head(struct ctl *c, const struct screen *s)
 {
 	const struct view *v = &s->ask.view;
 	const struct output *o = &c->output;
@@ -54,7 +54,7 @@ static void put_head(struct ctl *c, const struct screen *s)
 	else
 		fprintf(out, "no leader (term %" PRIu64 ")", v->term);
 	if (s->overview.all)
-		put_revision(out, c, s->overview.all);
+		put_revision_age(out, c, s->overview.all);
 	fprintf(out, "\nhealth   %s%s%s", color_of(o, s->health.level),
 		health_name(s->health.level), o->has_color ? "\x1b[0m" : "");
 	if (n > 0)
@@ -171,7 +171,7 @@ static void put_work(struct output *o,
 	output_aside_end(o);
 }
 
-static void judge(struct ctl *c, struct screen *s)
+static void judge_screen(struct ctl *c, struct screen *s)
 {
 	const struct ask *a = &s->ask;
 	const struct link_answer *silent = &s->overview.answers[0];
@@ -188,13 +188,13 @@ static void judge(struct ctl *c, struct screen *s)
 						       : "synodctl sync list");
 }
 
-static void show(struct ctl *c, struct screen *s)
+static void show_screen(struct ctl *c, struct screen *s)
 {
 	struct output *o = &c->output;
 	output_begin(o, view_columns, view_n_columns);
 	put_summary(o, s);
 	if (output_is_table(o))
-		put_head(c, s);
+		put_status_head(c, s);
 	put_work(o, s->overview.all);
 	view_rows(&s->ask.view, o);
 	output_flush(o);
@@ -202,15 +202,15 @@ static void show(struct ctl *c, struct screen *s)
 		put_problems(o->file, &s->health);
 }
 
-static int draw(struct ctl *c)
+static int draw_status(struct ctl *c)
 {
 	struct screen s = {0};
 	int rc = ask_status(c, &s.ask);
 	if (rc == 0) {
 		overview_try(c, NULL, OVERVIEW_EVERYONE, &s.overview);
 		overview_to_view(&s.overview, &s.ask.view);
-		judge(c, &s);
-		show(c, &s);
+		judge_screen(c, &s);
+		show_screen(c, &s);
 		if (c->options.has_exit_code && s.health.level != HEALTH_OK)
 			rc = EXIT_UNHEALTHY;
 	}
@@ -219,7 +219,7 @@ static int draw(struct ctl *c)
 	return rc;
 }
 
-static int run(struct ctl *c)
+static int run_status(struct ctl *c)
 {
 	/* Behind a pipe, too, somebody wants to know what is wrong: ssh, cron,
 	 * a pager. Who wants rows says so. */
@@ -229,7 +229,7 @@ static int run(struct ctl *c)
 	}
 	/* The health is no row: jsonl must carry it too. */
 	c->output.has_whole_lines = true;
-	return watch_run(c, draw);
+	return watch_run(c, draw_status);
 }
 
 static const struct ctl_flag flags[] = {
@@ -253,5 +253,5 @@ const struct ctl_command command_status = {
 		     "ipc:///run/n1.sock,ipc:///run/n2.sock",
 		     "synodctl status --exit-code -o json"},
 	.risk = RISK_READ,
-	.run = run,
+	.run = run_status,
 };

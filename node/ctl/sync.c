@@ -33,7 +33,7 @@ static int draw_list(struct ctl *c)
 	return rc;
 }
 
-static int run_list(struct ctl *c)
+static int run_sync_list(struct ctl *c)
 {
 	return watch_run(c, draw_list);
 }
@@ -53,7 +53,7 @@ const struct ctl_command command_sync_list = {
 	.examples = {"synodctl sync list",
 		     "synodctl sync list -o wide --watch"},
 	.risk = RISK_READ,
-	.run = run_list,
+	.run = run_sync_list,
 };
 
 /* -- show ------------------------------------------------------------------ */
@@ -89,7 +89,7 @@ static void put_stuck(FILE *out, const Synod__Admin__SyncInfo *s)
 	}
 }
 
-static void put_head(FILE *out, const Synod__Admin__SyncInfo *s)
+static void put_sync_head(FILE *out, const Synod__Admin__SyncInfo *s)
 {
 	fprintf(out, "sync     %s   %s   %s\n", s->name, s->sides, s->state);
 	if (s->is_two_way)
@@ -120,11 +120,11 @@ static void put_tables(struct output *o, const Synod__Admin__SyncInfo *s)
 	output_aside_end(o);
 }
 
-static void show(struct output *o, const Synod__Admin__SyncInfo *s)
+static void show_sync(struct output *o, const Synod__Admin__SyncInfo *s)
 {
 	output_begin(o, work_task_columns, work_n_task_columns);
 	if (output_is_table(o))
-		put_head(o->file, s);
+		put_sync_head(o->file, s);
 	output_aside_begin(o, "sync", work_sync_columns, work_n_sync_columns);
 	if (!output_is_table(o))
 		work_sync_row(o, s);
@@ -144,7 +144,7 @@ static int draw_show(struct ctl *c)
 	if (rc == 0) {
 		const Synod__Admin__SyncInfo *s = overview_sync(&o, c->args[0]);
 		if (s)
-			show(&c->output, s);
+			show_sync(&c->output, s);
 		else
 			rc = overview_no_sync(c, &o, c->args[0]);
 	}
@@ -152,7 +152,7 @@ static int draw_show(struct ctl *c)
 	return rc;
 }
 
-static int run_show(struct ctl *c)
+static int run_sync_show(struct ctl *c)
 {
 	/* Its tables are no rows: jsonl must carry them too. */
 	c->output.has_whole_lines = true;
@@ -177,7 +177,7 @@ const struct ctl_command command_sync_show = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which sync?",
-	.run = run_show,
+	.run = run_sync_show,
 };
 
 /* -- lag ------------------------------------------------------------------- */

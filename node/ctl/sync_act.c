@@ -23,7 +23,7 @@ static int set_pause(struct ctl *c, bool is_paused)
 }
 
 /* Before somebody is asked whether he is sure. */
-static int check_sync(struct ctl *c, const char *name)
+static int check_sync_exists(struct ctl *c, const char *name)
 {
 	struct overview o = {0};
 	int rc = overview_ask(c, OVERVIEW_ANYONE, &o);
@@ -37,7 +37,7 @@ static int run_pause(struct ctl *c)
 {
 	char effect[512];
 	const char *name = c->args[0];
-	int rc = check_sync(c, name);
+	int rc = check_sync_exists(c, name);
 	if (rc)
 		return rc;
 	if (c->options.table)
@@ -105,7 +105,7 @@ const struct ctl_command command_sync_resume = {
 
 /* -- move ------------------------------------------------------------------ */
 
-static int move(struct ctl *c, struct moves *m)
+static int move_task(struct ctl *c, struct moves *m)
 {
 	Synod__Admin__MoveRequest body;
 
@@ -119,7 +119,7 @@ static int move(struct ctl *c, struct moves *m)
 	output_summary_number(&c->output, "index", c->response->done->index);
 	if (m->has_stop)
 		return moves_wait(c, m);
-	moves_put_planned(c, m);
+	moves_put_expected(c, m);
 	return 0;
 }
 
@@ -148,7 +148,7 @@ static int run_move(struct ctl *c)
 		rc = ctl_confirm(c, effect);
 	}
 	if (rc == 0)
-		rc = move(c, &m);
+		rc = move_task(c, &m);
 	overview_clear(&o);
 	moves_end(&m);
 	return rc;

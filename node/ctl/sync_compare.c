@@ -32,7 +32,7 @@ struct asking {
 };
 
 /* 0, or the code; only the first question may go to any node. */
-static int ask(struct ctl *c, struct asking *a)
+static int ask_comparison(struct ctl *c, struct asking *a)
 {
 	int timeout_ms = (int)c->options.timeout_ms;
 	link_answer_clear(&a->answer);
@@ -64,10 +64,10 @@ static void show_progress(struct ctl *c, struct asking *a)
 	a->is_shown = true;
 }
 
-static int interrupted(struct ctl *c, struct asking *a)
+static int end_interrupted(struct ctl *c, struct asking *a)
 {
 	a->body.is_over = true;
-	(void)ask(c, a);
+	(void)ask_comparison(c, a);
 	return ctl_error(
 		c, ERR_UNKNOWN_FATE, NULL,
 		"it was interrupted: whether the sides are equal is not known");
@@ -75,7 +75,7 @@ static int interrupted(struct ctl *c, struct asking *a)
 
 /* Behind an error: is it worth to ask again? The next endpoint may reach a side
  * that this one does not. */
-static bool goes_on(struct ctl *c, struct asking *a)
+static bool is_worth_asking_again(struct ctl *c, struct asking *a)
 {
 	int code = a->answer.e.code;
 	if (a->answer.is_local)
@@ -94,8 +94,8 @@ static int wait_for_end(struct ctl *c, struct asking *a, struct stop *stop)
 {
 	int64_t wait_ms = FIRST_MS;
 	while (true) {
-		int rc = ask(c, a);
-		if (rc && !goes_on(c, a))
+		int rc = ask_comparison(c, a);
+		if (rc && !is_worth_asking_again(c, a))
 			return ctl_fail(c, &a->answer.e, a->answer.hint);
 		if (rc == 0 && a->answer.response->compare->is_done)
 			return 0;
@@ -104,7 +104,7 @@ static int wait_for_end(struct ctl *c, struct asking *a, struct stop *stop)
 			show_progress(c, a);
 		}
 		if (stop_wait(stop, rc && a->body.id ? AWAY_MS : wait_ms))
-			return interrupted(c, a);
+			return end_interrupted(c, a);
 		wait_ms = ASK_MS;
 	}
 }
@@ -141,8 +141,9 @@ info_of(const struct overview *o, const char *sync, const char *table)
 	return NULL;
 }
 
-static void put_table(struct output *o, const Synod__Admin__CompareTable *t,
-		      const Synod__Admin__TableInfo *info)
+static void put_compared_table(struct output *o,
+			       const Synod__Admin__CompareTable *t,
+			       const Synod__Admin__TableInfo *info)
 {
 	struct value_buf rows = {0};
 	for (size_t i = 0; i < t->n_sides; i++) {
@@ -182,8 +183,9 @@ static const char *reason_of(const Synod__Admin__CompareRow *row,
 }
 
 /* A line for who lacks it, and one for each field. */
-static void put_row(struct output *o, const Synod__Admin__CompareRow *row,
-		    const char *reason)
+static void put_differing_row(struct output *o,
+			      const Synod__Admin__CompareRow *row,
+			      const char *reason)
 {
 	if (row->n_lacking) {
 		char *lacking = phrase_join(row->lacking, row->n_lacking, "\n");
@@ -208,7 +210,8 @@ static void put_row(struct output *o, const Synod__Admin__CompareRow *row,
 	}
 }
 
-static void show(struct ctl *c, const Synod__Admin__CompareResponse *r)
+static void show_comparison(struct ctl *c,
+			    const Synod__Admin__CompareResponse *r)
 {
 	struct output *o = &c->output;
 	struct overview all = {0};
@@ -217,13 +220,15 @@ static void show(struct ctl *c, const Synod__Admin__CompareResponse *r)
 	output_begin(o, columns, N_OF(columns));
 	output_aside_begin(o, "tables", table_columns, N_OF(table_columns));
 	for (size_t i = 0; i < r->n_tables; i++)
-		put_table(o, r->tables[i],
-			  info_of(&all, c->args[0], r->tables[i]->name));
+		put_compared_table(
+			o, r->tables[i],
+			info_of(&all, c->args[0], r->tables[i]->name));
 	output_aside_end(o);
 	if (output_is_table(o) && r->n_rows)
 		fputc('\n', o->file);
 	for (size_t i = 0; i < r->n_rows; i++)
-		put_row(o, r->rows[i],
+		put_differing_row(
+			o, r->rows[i],
 			reason_of(r->rows[i],
 				  info_of(&all, c->args[0], r->rows[i]->table),
 				  reason, sizeof reason));
@@ -237,7 +242,8 @@ static void show(struct ctl *c, const Synod__Admin__CompareResponse *r)
 
 /* -- the verdict ----------------------------------------------------------- */
 
-static int judge(struct ctl *c, const Synod__Admin__CompareResponse *r)
+static int judge_comparison(struct ctl *c,
+			    const Synod__Admin__CompareResponse *r)
 {
 	uint64_t n_differing = 0, n_moving = 0;
 	const Synod__Admin__CompareTable *bad = NULL;
@@ -271,7 +277,7 @@ static int judge(struct ctl *c, const Synod__Admin__CompareResponse *r)
 	return EXIT_DONE;
 }
 
-static int run(struct ctl *c)
+static int run_sync_compare(struct ctl *c)
 {
 	struct asking a = {0};
 	struct stop stop;
@@ -291,8 +297,8 @@ static int run(struct ctl *c)
 	if (a.is_shown)
 		fputs("\r\033[K", c->world->err);
 	if (rc == 0) {
-		show(c, a.answer.response->compare);
-		rc = judge(c, a.answer.response->compare);
+		show_comparison(c, a.answer.response->compare);
+		rc = judge_comparison(c, a.answer.response->compare);
 	}
 	link_answer_clear(&a.answer);
 	return rc;
@@ -322,5 +328,5 @@ const struct ctl_command command_sync_compare = {
 	.risk = RISK_READ,
 	.args_max = 1,
 	.without_args = "which sync?",
-	.run = run,
+	.run = run_sync_compare,
 };

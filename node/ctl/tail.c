@@ -45,7 +45,7 @@ static char *hex_of(const ProtobufCBinaryData *value)
 	return text;
 }
 
-static char *text_of(const ProtobufCBinaryData *value)
+static char *text_of_value(const ProtobufCBinaryData *value)
 {
 	char *text = mem_alloc(value->len + 1);
 	if (value->len > 0)
@@ -54,13 +54,13 @@ static char *text_of(const ProtobufCBinaryData *value)
 	return text;
 }
 
-static void put_entry(struct tail *t, const Synod__Admin__LogEntry *entry)
+static void put_log_entry(struct tail *t, const Synod__Admin__LogEntry *entry)
 {
 	bool is_append = strcmp(entry->type, "append") == 0;
 	/* Without a NUL, or a C string would show only its beginning. */
 	bool is_plain = is_append &&
 			output_is_plain(entry->value.data, entry->value.len);
-	char *value = is_plain ? text_of(&entry->value) : NULL;
+	char *value = is_plain ? text_of_value(&entry->value) : NULL;
 	char *hex = is_append && !is_plain ? hex_of(&entry->value) : NULL;
 	const char *text = entry->text;
 	if (is_append)
@@ -76,7 +76,7 @@ static void put_entry(struct tail *t, const Synod__Admin__LogEntry *entry)
 	free(hex);
 }
 
-static int ask(struct tail *t, uint64_t from, uint64_t count, int wait_ms)
+static int ask_tail(struct tail *t, uint64_t from, uint64_t count, int wait_ms)
 {
 	struct ctl *c = t->ctl;
 	Synod__Admin__TailRequest tail = SYNOD__ADMIN__TAIL_REQUEST__INIT;
@@ -100,7 +100,7 @@ static int ask(struct tail *t, uint64_t from, uint64_t count, int wait_ms)
 }
 
 /* One answer into rows. Moves next behind what was shown. */
-static size_t take(struct tail *t, const Synod__Admin__TailResponse *r)
+static size_t take_entries(struct tail *t, const Synod__Admin__TailResponse *r)
 {
 	if (r->n_entries > 0 && r->entries[0]->index > t->next &&
 	    !t->is_forgotten_said) {
@@ -112,7 +112,7 @@ static size_t take(struct tail *t, const Synod__Admin__TailResponse *r)
 	}
 	size_t n = 0;
 	for (; n < r->n_entries && t->left > 0; n++) {
-		put_entry(t, r->entries[n]);
+		put_log_entry(t, r->entries[n]);
 		t->next = r->entries[n]->index + 1;
 		if (t->left != UINT64_MAX)
 			t->left--;
@@ -125,7 +125,7 @@ static size_t take(struct tail *t, const Synod__Admin__TailResponse *r)
 static int find_start(struct tail *t)
 {
 	uint64_t count = t->ctl->options.count;
-	int rc = ask(t, 0, 1, 0);
+	int rc = ask_tail(t, 0, 1, 0);
 	if (rc)
 		return rc;
 	uint64_t first = t->first_index > 0 ? t->first_index : 1;
@@ -136,33 +136,34 @@ static int find_start(struct tail *t)
 }
 
 /* Everything that is there now. */
-static int show(struct tail *t)
+static int show_present(struct tail *t)
 {
 	int rc = 0;
 	uint64_t end = 0;
 	while (t->left > 0) {
-		rc = ask(t, t->next, t->left, 0);
+		rc = ask_tail(t, t->next, t->left, 0);
 		if (rc)
 			return rc;
 		/* What is written meanwhile is left to --follow. */
 		if (end == 0)
 			end = t->commit_index;
-		size_t n = take(t, t->ctl->response->tail);
+		size_t n = take_entries(t, t->ctl->response->tail);
 		if (n == 0 || t->next > end)
 			break;
 	}
 	return 0;
 }
 
-static int follow(struct tail *t, struct stop *stop)
+static int follow_log(struct tail *t, struct stop *stop)
 {
 	output_flush(&t->ctl->output);
 	t->left = UINT64_MAX;
 	while (!ferror(t->ctl->world->out) && !stop_wait(stop, 0)) {
-		int rc = ask(t, t->next, LIMIT_TAIL_ENTRIES, FOLLOW_WAIT_MS);
+		int rc = ask_tail(t, t->next, LIMIT_TAIL_ENTRIES,
+				  FOLLOW_WAIT_MS);
 		if (rc)
 			return rc;
-		take(t, t->ctl->response->tail);
+		take_entries(t, t->ctl->response->tail);
 		output_flush(&t->ctl->output);
 	}
 	return 0;
@@ -176,15 +177,15 @@ static int show_tail(struct ctl *c, struct stop *stop)
 	output_begin(&c->output, columns, N_OF(columns));
 	int rc = t.next == 0 ? find_start(&t) : 0;
 	if (rc == 0)
-		rc = show(&t);
+		rc = show_present(&t);
 	if (rc == 0 && stop)
-		rc = follow(&t, stop);
+		rc = follow_log(&t, stop);
 	output_summary_number(&c->output, "first_index", t.first_index);
 	output_summary_number(&c->output, "commit_index", t.commit_index);
 	return rc;
 }
 
-static int run(struct ctl *c)
+static int run_log_tail(struct ctl *c)
 {
 	if (c->options.count == 0)
 		c->options.count =
@@ -214,5 +215,5 @@ const struct ctl_command command_log_tail = {
 		     "synodctl log tail --from 1 -n 100 -o jsonl",
 		     "synodctl log tail --follow"},
 	.risk = RISK_READ,
-	.run = run,
+	.run = run_log_tail,
 };

@@ -14,8 +14,8 @@ static const struct column columns[] = {
 	{"condition", "CONDITION", COLUMN_TEXT, 0},
 };
 
-static void put_row(struct ctl *c, const char *system,
-		    const struct contract_row *r)
+static void put_type_row(struct ctl *c, const char *system,
+			 const struct contract_row *r)
 {
 	char natives[160];
 
@@ -51,7 +51,7 @@ static int ask_kind(struct ctl *c, const char *name,
 			 name);
 }
 
-static int run(struct ctl *c)
+static int run_connection_types(struct ctl *c)
 {
 	const struct connector *kind = NULL;
 	size_t n;
@@ -66,11 +66,12 @@ static int run(struct ctl *c)
 	output_begin(&c->output, columns, N_OF(columns));
 	for (size_t i = 0; i < n; i++)
 		if (!kind || rows[i].kind == kind->kind)
-			put_row(c, native_kind_name(rows[i].kind), &rows[i]);
+			put_type_row(c, native_kind_name(rows[i].kind),
+				     &rows[i]);
 	for (const struct connector *const *k = connectors_all; *k; k++)
 		for (size_t i = 0; (!kind || kind == *k) && i < (*k)->n_types;
 		     i++)
-			put_row(c, (*k)->type, &(*k)->types[i]);
+			put_type_row(c, (*k)->type, &(*k)->types[i]);
 	return EXIT_DONE;
 }
 
@@ -88,5 +89,5 @@ const struct ctl_command command_connection_types = {
 		     "synodctl connection types crm"},
 	.risk = RISK_READ,
 	.args_max = 1,
-	.run = run,
+	.run = run_connection_types,
 };

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct view_node *find(struct view *v, const char *name)
+static struct view_node *find_node(struct view *v, const char *name)
 {
 	for (size_t i = 0; i < v->n_nodes; i++)
 		if (strcmp(v->nodes[i].status->name, name) == 0)
@@ -16,7 +16,7 @@ static struct view_node *find(struct view *v, const char *name)
 static void add_node(struct view *v, const Synod__Admin__NodeStatus *status,
 		     bool is_own)
 {
-	struct view_node *n = find(v, status->name);
+	struct view_node *n = find_node(v, status->name);
 	if (!n && v->n_nodes == VIEW_NODES_MAX)
 		return; /* an answer without bounds is not believed */
 	if (!n) {
@@ -38,7 +38,7 @@ static void take_lags(struct view *v,
 		      const Synod__Admin__StatusResponse *answer)
 {
 	for (size_t i = 0; i < answer->n_nodes; i++) {
-		struct view_node *n = find(v, answer->nodes[i]->name);
+		struct view_node *n = find_node(v, answer->nodes[i]->name);
 		if (!n)
 			continue;
 		n->has_behind = true;
@@ -68,7 +68,7 @@ static bool hears_quorum(const Synod__Admin__StatusResponse *answer)
 static void take_standing(struct view *v,
 			  const Synod__Admin__StatusResponse *answer)
 {
-	struct view_node *n = find(v, answer->self->name);
+	struct view_node *n = find_node(v, answer->self->name);
 	if (!n || answer->n_nodes == 0)
 		return;
 	n->is_cut_off = !hears_quorum(answer);
@@ -103,7 +103,7 @@ void view_add(struct view *v, const Synod__Admin__StatusResponse *answer)
 		take_lags(v, answer);
 }
 
-static int compare(const void *a, const void *b)
+static int compare_node_names(const void *a, const void *b)
 {
 	const struct view_node *x = a;
 	const struct view_node *y = b;
@@ -157,7 +157,7 @@ static const struct view_node *find_leader(const struct view *v)
 
 void view_finish(struct view *v)
 {
-	qsort(v->nodes, v->n_nodes, sizeof v->nodes[0], compare);
+	qsort(v->nodes, v->n_nodes, sizeof v->nodes[0], compare_node_names);
 	for (size_t i = 0; i < v->n_nodes; i++) {
 		struct view_node *n = &v->nodes[i];
 		n->role = role_in_force(v, n);
@@ -233,12 +233,12 @@ const struct column view_columns[] = {
 };
 const size_t view_n_columns = N_OF(view_columns);
 
-static struct cell known(const struct view_node *n, uint64_t number)
+static struct cell cell_if_own(const struct view_node *n, uint64_t number)
 {
 	return n->is_own ? cell_number(number) : cell_none();
 }
 
-static void row(const struct view_node *n, struct output *o)
+static void put_node_row(const struct view_node *n, struct output *o)
 {
 	const Synod__Admin__NodeStatus *s = n->status;
 	char digest[17];
@@ -251,30 +251,30 @@ static void row(const struct view_node *n, struct output *o)
 		cell_filled(n->state),
 		n->has_tasks ? cell_number(n->n_tasks) : cell_none(),
 		n->has_tasks ? cell_bool(n->is_drained) : cell_none(),
-		known(n, s->term),
-		known(n, s->applied_index),
+		cell_if_own(n, s->term),
+		cell_if_own(n, s->applied_index),
 		n->has_behind ? cell_number(n->behind) : cell_none(),
-		known(n, s->log_bytes),
-		known(n, s->uptime_us),
+		cell_if_own(n, s->log_bytes),
+		cell_if_own(n, s->uptime_us),
 		cell_filled(s->address),
-		known(n, s->commit_index),
-		known(n, s->first_index),
-		known(n, s->log_missing),
-		known(n, s->last_index),
-		known(n, s->log_limit_bytes),
-		known(n, s->rss_bytes),
-		known(n, s->cpu_us),
-		known(n, s->fsync_p99_us),
-		known(n, s->loop_lag_p99_us),
-		known(n, s->loop_lag_max_us),
-		known(n, s->peers_connected),
-		known(n, s->pid),
+		cell_if_own(n, s->commit_index),
+		cell_if_own(n, s->first_index),
+		cell_if_own(n, s->log_missing),
+		cell_if_own(n, s->last_index),
+		cell_if_own(n, s->log_limit_bytes),
+		cell_if_own(n, s->rss_bytes),
+		cell_if_own(n, s->cpu_us),
+		cell_if_own(n, s->fsync_p99_us),
+		cell_if_own(n, s->loop_lag_p99_us),
+		cell_if_own(n, s->loop_lag_max_us),
+		cell_if_own(n, s->peers_connected),
+		cell_if_own(n, s->pid),
 		cell_filled(n->is_own ? s->version : NULL),
 		cell_filled(n->is_own ? s->durability : NULL),
 		cell_text(has_digest ? digest : NULL),
 		has_digest ? cell_number(s->digest_index) : cell_none(),
-		known(n, s->state_bytes),
-		known(n, s->state_limit_bytes),
+		cell_if_own(n, s->state_bytes),
+		cell_if_own(n, s->state_limit_bytes),
 		s->data[0] ? cell_number(s->disk_free_bytes) : cell_none(),
 		cell_time(s->tls_until_us),
 		cell_number(s->id),
@@ -287,5 +287,5 @@ static void row(const struct view_node *n, struct output *o)
 void view_rows(const struct view *v, struct output *o)
 {
 	for (size_t i = 0; i < v->n_nodes; i++)
-		row(&v->nodes[i], o);
+		put_node_row(&v->nodes[i], o);
 }

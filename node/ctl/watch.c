@@ -14,7 +14,7 @@
 #define CLEAR_BELOW "\x1b[J"
 
 /* Each line clears what stood behind it: no flicker. */
-static void paint(FILE *out, const char *text, size_t len)
+static void paint_screen(FILE *out, const char *text, size_t len)
 {
 	fputs(SCREEN_HOME, out);
 	for (size_t i = 0; i < len; i++) {
@@ -52,7 +52,7 @@ static void tick_screen(struct ctl *c, int (*draw)(struct ctl *c))
 	put_failure(c, file);
 	fclose(file);
 	c->output.file = out;
-	paint(out, text, len);
+	paint_screen(out, text, len);
 	free(text);
 }
 
@@ -65,7 +65,7 @@ static void tick_plain(struct ctl *c, int (*draw)(struct ctl *c))
 	put_failure(c, c->world->err);
 }
 
-static int watch(struct ctl *c, int (*draw)(struct ctl *c))
+static int watch_until_stopped(struct ctl *c, int (*draw)(struct ctl *c))
 {
 	struct err e = {0};
 	struct stop stop;
@@ -93,7 +93,7 @@ static int watch(struct ctl *c, int (*draw)(struct ctl *c))
 
 int watch_run(struct ctl *c, int (*draw)(struct ctl *c))
 {
-	return c->options.watch_ms > 0 ? watch(c, draw) : draw(c);
+	return c->options.watch_ms > 0 ? watch_until_stopped(c, draw) : draw(c);
 }
 
 int watch_follow(struct ctl *c, int (*show)(struct ctl *c, struct stop *stop))
