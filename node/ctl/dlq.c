@@ -230,7 +230,7 @@ static int confirm_letters(struct ctl *c, const uint64_t *ids)
 		return 0;
 	FILE *out = open_memstream(&effect, &len);
 	if (!out)
-		return 0;
+		return ctl_error(c, ERR_NOMEM, NULL, "no memory to ask you");
 	if (c->n_args > 0)
 		rc = tell_effect(c, ids, out, sync);
 	else

@@ -171,21 +171,20 @@ static int confirm_approval(struct ctl *c, uint64_t id)
 	if (c->options.is_yes)
 		return 0;
 	int rc = ask_schema(c, SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__SHOW, id);
-	FILE *out = rc == 0 && c->response->schema->n_changes == 1
-			    ? open_memstream(&effect, &len)
-			    : NULL;
-	if (out) {
-		const Synod__Admin__SchemaChange *k =
-			c->response->schema->changes[0];
-		fprintf(out, "%s of %s.\n", k->table, k->sync);
-		for (size_t i = 0; i < k->n_statements; i++)
-			fprintf(out, "%s: %s\n", k->statements[i]->connection,
-				k->statements[i]->text);
-		fputs("What it missed is brought over.", out);
-		fclose(out);
-		rc = ctl_confirm(c, effect);
-		free(effect);
-	}
+	if (rc || c->response->schema->n_changes != 1)
+		return rc;
+	const Synod__Admin__SchemaChange *k = c->response->schema->changes[0];
+	FILE *out = open_memstream(&effect, &len);
+	if (!out)
+		return ctl_error(c, ERR_NOMEM, NULL, "no memory to ask you");
+	fprintf(out, "%s of %s.\n", k->table, k->sync);
+	for (size_t i = 0; i < k->n_statements; i++)
+		fprintf(out, "%s: %s\n", k->statements[i]->connection,
+			k->statements[i]->text);
+	fputs("What it missed is brought over.", out);
+	fclose(out);
+	rc = ctl_confirm(c, effect);
+	free(effect);
 	return rc;
 }
 
