@@ -4,6 +4,18 @@
 #include "cluster/core/command.h"
 #include "node/admin/admin.h"
 
+/* A table that was paused by itself stays so when its sync goes on. */
+static const char *find_paused_table(struct admin *admin,
+				     const Synod__Definition__Sync *sync)
+{
+	const struct tasks *tasks = &admin->run->runner.view->tasks;
+
+	for (size_t i = 0; i < sync->n_tables; i++)
+		if (tasks_pause_of(tasks, sync->id, sync->tables[i]->id))
+			return sync->tables[i]->name;
+	return NULL;
+}
+
 void admin_pause(struct admin *admin, struct door_request *request,
 		 const Synod__Admin__Request *asked)
 {
@@ -25,9 +37,13 @@ void admin_pause(struct admin *admin, struct door_request *request,
 	body.is_paused = in->is_paused;
 	body.reason = in->reason;
 	body.time_us = clock_wall_us(&admin->ground->clock);
-	snprintf(text, sizeof(text), "%s%s%s is %s", in->sync,
+	const char *left =
+		table || in->is_paused ? NULL : find_paused_table(admin, sync);
+	snprintf(text, sizeof(text), "%s%s%s is %s%s%s", in->sync,
 		 table ? " table " : "", table ? in->table : "",
-		 in->is_paused ? "paused" : "no longer paused");
+		 in->is_paused ? "paused" : "no longer paused",
+		 left ? "; a table still is: resume it with --table " : "",
+		 left ? left : "");
 	admin_do(admin, request, &body.base, text, "synodctl sync list");
 }
 
