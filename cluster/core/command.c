@@ -13,27 +13,6 @@
 /* Protobuf tags, field << 3 | wire type 2: Command.append and Append.value. */
 enum { TAG_APPEND = 3 << 3 | 2, TAG_VALUE = 1 << 3 | 2 };
 
-static size_t varint_bytes(size_t v)
-{
-	size_t n = 1;
-
-	while (v >= 0x80) {
-		v >>= 7;
-		n++;
-	}
-	return n;
-}
-
-static uint8_t *varint_put(uint8_t *p, size_t v)
-{
-	while (v >= 0x80) {
-		*p++ = (uint8_t)(v | 0x80);
-		v >>= 7;
-	}
-	*p++ = (uint8_t)v;
-	return p;
-}
-
 /* Reads a varint of at most five bytes; false at the end or beyond. */
 static bool varint_get(struct bytes *in, size_t *out)
 {
@@ -54,14 +33,14 @@ static bool varint_get(struct bytes *in, size_t *out)
 /* An empty value is not written at all, as protobuf has it. */
 static size_t append_body_bytes(size_t value_len)
 {
-	return value_len ? 1 + varint_bytes(value_len) + value_len : 0;
+	return value_len ? 1 + codec_varint_size(value_len) + value_len : 0;
 }
 
 size_t command_append_bytes(size_t value_len)
 {
 	size_t body = append_body_bytes(value_len);
 
-	return CODEC_HEADER_BYTES + 1 + varint_bytes(body) + body;
+	return CODEC_HEADER_BYTES + 1 + codec_varint_size(body) + body;
 }
 
 void command_append_write(struct bytes value, uint8_t *buf)
@@ -70,10 +49,10 @@ void command_append_write(struct bytes value, uint8_t *buf)
 	uint8_t *p = buf + CODEC_HEADER_BYTES;
 
 	*p++ = TAG_APPEND;
-	p = varint_put(p, body);
+	p = codec_varint_put(p, body);
 	if (value.len) {
 		*p++ = TAG_VALUE;
-		p = varint_put(p, value.len);
+		p = codec_varint_put(p, value.len);
 		memcpy(p, value.data, value.len);
 		p += value.len;
 	}
@@ -135,19 +114,13 @@ static bool wide_varint_get(struct bytes *in, uint64_t *out)
 	return false;
 }
 
-/* protobuf-c declares its bytes writable and never writes them. */
-static ProtobufCBinaryData lend(struct bytes in, size_t len)
-{
-	return (ProtobufCBinaryData){len, (uint8_t *)(uintptr_t)in.data};
-}
-
 static bool batch_bytes(struct bytes *in, ProtobufCBinaryData *out)
 {
 	size_t len;
 
 	if (!varint_get(in, &len) || len > in->len)
 		return false;
-	*out = lend(*in, len);
+	*out = codec_lend((struct bytes){in->data, len});
 	in->data += len;
 	in->len -= len;
 	return true;
@@ -286,8 +259,7 @@ int command_view_open(struct command_view *v, struct bytes payload,
 	v->kind = COMMAND_OTHER;
 	if (v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_APPEND) {
 		v->kind = COMMAND_APPEND;
-		v->value = (struct bytes){v->tree->append->value.data,
-					  v->tree->append->value.len};
+		v->value = codec_bytes(v->tree->append->value);
 	}
 	if (v->tree->body_case == SYNOD__COMMAND__COMMAND__BODY_BATCH) {
 		v->kind = COMMAND_BATCH;
@@ -316,7 +288,7 @@ static uint32_t definition_level(ProtobufCBinaryData packed)
 {
 	ProtobufCMessage *d =
 		codec_unpack(&synod__definition__definition__descriptor,
-			     (struct bytes){packed.data, packed.len}, NULL);
+			     codec_bytes(packed), NULL);
 	/* No definition at all is refused by every program alike. */
 	uint32_t level = d ? level_of(d) : LEVEL_FIRST;
 

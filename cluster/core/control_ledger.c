@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/heal/elder.h"
 #include "cluster/core/ledger/heal/inventory.h"
 #include "cluster/core/ledger/part/join.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 struct ledger_world control_world(const struct control_turn *t)
@@ -132,8 +133,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 	t->c->has_outcome = true;
 	if (decided(t, ledger_batch(&t->c->ledger, &world, in),
 		    "another epoch or another position")) {
-		depot_pin(depot, t->kv, t->index,
-			  (struct bytes){in->cargo.data, in->cargo.len});
+		depot_pin(depot, t->kv, t->index, codec_bytes(in->cargo));
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
 		say_unread(t, was.n_letters, in);
@@ -193,8 +193,7 @@ void control_take_letter(struct control_turn *t,
 	uint64_t now = t->c->ledger.figures.n_letters;
 	task_name(t->c->catalog, in->task_id, name, sizeof(name));
 	note.about = subject_of(t, task_connection(in->task_id), 0);
-	if (!change_decode((struct bytes){in->change.data, in->change.len},
-			   &change))
+	if (!change_decode(codec_bytes(in->change), &change))
 		note.about = subject_of(t, task_connection(in->task_id),
 					change.table_id);
 	note.about.n_rows = now;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 #include "proto/value.h"
 
@@ -159,8 +160,7 @@ static bool are_constants(const Synod__Definition__Side *s)
 {
 	for (size_t i = 0; i < s->n_constants; i++) {
 		const Synod__Definition__Constant *c = s->constants[i];
-		struct value_reader in = value_reader(
-			(struct bytes){c->value.data, c->value.len});
+		struct value_reader in = value_reader(codec_bytes(c->value));
 		struct value v;
 
 		if (s->is_source || !c->column[0] || !value_read(&in, &v) ||

@@ -145,10 +145,10 @@ void depot_rename(struct depot *d, const struct kv *kv, struct bytes key,
 		value_buf_put(&old, v.data, v.len);
 	name(kv, names);
 	if (names->len)
-		kv->put(kv->ctx, key, (struct bytes){names->data, names->len});
+		kv->put(kv->ctx, key, value_buf_view(names));
 	else if (old.len)
 		kv->del(kv->ctx, key);
-	unname(d, kv, (struct bytes){old.data, old.len});
+	unname(d, kv, value_buf_view(&old));
 	value_buf_free(&old);
 }
 
@@ -177,8 +177,7 @@ static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
 	r.n_names++;
 	save(kv, digest, &r);
 	value_buf_put(&names, digest, F);
-	kv->put(kv->ctx, key_bytes(&key),
-		(struct bytes){names.data, names.len});
+	kv->put(kv->ctx, key_bytes(&key), value_buf_view(&names));
 	value_buf_free(&names);
 }
 

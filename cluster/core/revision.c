@@ -178,8 +178,7 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 	memcpy(r.message, c->message, strlen(c->message));
 	definition_summary(before, d, r.change, sizeof(r.change));
 	put_revision(kv, &r);
-	kv->put(kv->ctx, key_bytes(&text),
-		(struct bytes){c->text.data, c->text.len});
+	kv->put(kv->ctx, key_bytes(&text), codec_bytes(c->text));
 	if (r.number > LIMIT_REVISIONS)
 		forget_revision(kv, r.number - LIMIT_REVISIONS);
 }
@@ -280,7 +279,7 @@ int revision_take(const struct kv *kv, const struct catalog *before,
 		  struct err *e)
 {
 	struct err local = {0};
-	struct bytes definition = {c->definition.data, c->definition.len};
+	struct bytes definition = codec_bytes(c->definition);
 
 	if (!e)
 		e = &local;

@@ -86,10 +86,7 @@ static struct task *task_insert(struct tasks *t, uint32_t id)
 {
 	size_t at = task_place(t, id);
 
-	if (t->n == t->cap) {
-		t->cap = t->cap ? 2 * t->cap : 16;
-		t->list = mem_grow(t->list, t->cap * sizeof(*t->list));
-	}
+	t->list = mem_room(t->list, t->n, &t->cap, sizeof(*t->list));
 	memmove(t->list + at + 1, t->list + at, (t->n - at) * sizeof(*t->list));
 	t->n++;
 	t->list[at] = (struct task){.id = id};

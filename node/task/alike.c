@@ -128,11 +128,9 @@ static void merge(struct alike *a, uint32_t field, const struct value *own,
 			value_write(&buf, &v);
 	}
 	if (buf.len)
-		*out = (struct value){
-			.state = VALUE_SET,
-			.type = VALUE_BYTES,
-			.bytes = {arena_copy(&a->arena, buf.data, buf.len),
-				  buf.len}};
+		*out = (struct value){.state = VALUE_SET,
+				      .type = VALUE_BYTES,
+				      .bytes = value_buf_end(&buf, &a->arena)};
 	value_buf_free(&buf);
 }
 

@@ -31,7 +31,7 @@ static void take(void *ctx, const struct reader_row *row)
 						   .values = row->values,
 						   .n_values = row->n_values});
 	if (convert_change(x->a->convert, &there, &x->why) == 0 &&
-	    change_decode((struct bytes){there.data, there.len}, &c) == 0)
+	    change_decode(value_buf_view(&there), &c) == 0)
 		map_put(x->keys, c.key, (struct bytes){0});
 	value_buf_free(&there);
 }
@@ -88,7 +88,7 @@ static int put_row(struct apply *a, const struct apply_row *whole,
 		      &(struct change_row){.op = CHANGE_DELETE,
 					   .table_id = whole->change.table_id,
 					   .key = key});
-	CHECK(change_decode((struct bytes){buf.data, buf.len}, &c) == 0);
+	CHECK(change_decode(value_buf_view(&buf), &c) == 0);
 	int rc = group_row(a, whole->table, &c, &g->rows[at], e);
 	value_buf_free(&buf);
 	g->rows[at].index = whole->index;

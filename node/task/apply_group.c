@@ -93,12 +93,9 @@ static void retype(struct arena *arena, const struct value *was,
 
 	if (was->state == VALUE_NULL)
 		*out = (struct value){.state = VALUE_NULL, .type = type};
-	if (was->state == VALUE_SET && !value_to_text(was, &buf, NULL)) {
-		const struct bytes text = {arena_copy(arena, buf.data, buf.len),
-					   buf.len};
-		if (!text_to_value(type, text, arena, &v, NULL))
-			*out = v;
-	}
+	if (was->state == VALUE_SET && !value_to_text(was, &buf, NULL) &&
+	    !text_to_value(type, value_buf_end(&buf, arena), arena, &v, NULL))
+		*out = v;
 	value_buf_free(&buf);
 }
 

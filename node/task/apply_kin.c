@@ -45,11 +45,8 @@ static bool add_edges(struct apply *a, const char *child, size_t parent)
 	for (size_t i = 0; i < a->tables.n; i++) {
 		if (!is_called(a, i, child))
 			continue;
-		if (k->n_edges == k->cap) {
-			k->cap = k->cap ? 2 * k->cap : 16;
-			k->edges =
-				mem_grow(k->edges, k->cap * sizeof *k->edges);
-		}
+		k->edges = mem_room(k->edges, k->n_edges, &k->cap,
+				    sizeof *k->edges);
 		k->edges[k->n_edges++] = (struct kin_edge){i, parent};
 	}
 	return k->n_edges > n;

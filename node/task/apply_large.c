@@ -65,10 +65,7 @@ static bool out_add(struct large *l, const struct large_out *row)
 {
 	if (l->n_outs == LIMIT_LETTERS)
 		return false;
-	if (l->n_outs == l->cap) {
-		l->cap = l->cap ? l->cap * 2 : 64;
-		l->outs = mem_grow(l->outs, l->cap * sizeof *l->outs);
-	}
+	l->outs = mem_room(l->outs, l->n_outs, &l->cap, sizeof *l->outs);
 	if (l->n_outs && compare(&l->outs[l->n_outs - 1], row) > 0)
 		l->is_sorted = false;
 	l->outs[l->n_outs++] = *row;

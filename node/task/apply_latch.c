@@ -183,7 +183,7 @@ static int is_told(struct apply *a, uint64_t *upto, struct err *e)
 
 	*upto = read_position(a, &position);
 	int rc = a->spec->connector->apply.is_told(
-		a->handle, (struct bytes){position.data, position.len}, e);
+		a->handle, value_buf_view(&position), e);
 	uint64_t heard = digest64(position.data, position.len);
 	value_buf_free(&position);
 	if (heard != l->heard) {

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "cluster/core/command.h"
 #include "node/task/apply_inner.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 void letters_clear(struct letters *l)
@@ -29,10 +30,7 @@ void letters_free(struct letters *l)
 static struct letter *letter_add(struct letters *l, enum letter_kind kind,
 				 size_t row)
 {
-	if (l->n == l->cap) {
-		l->cap = l->cap ? l->cap * 2 : 16;
-		l->list = mem_grow(l->list, l->cap * sizeof *l->list);
-	}
+	l->list = mem_room(l->list, l->n, &l->cap, sizeof *l->list);
 	l->list[l->n] = (struct letter){.kind = kind, .row = row};
 	return &l->list[l->n++];
 }
@@ -68,11 +66,8 @@ static bool is_same_row(const struct apply_row *a, const struct apply_row *b)
 /* In the order of the rows. */
 static void note_replay(struct letters *l, size_t row)
 {
-	if (l->n_replays == l->cap_replays) {
-		l->cap_replays = l->cap_replays ? l->cap_replays * 2 : 16;
-		l->replays = mem_grow(l->replays,
-				      l->cap_replays * sizeof *l->replays);
-	}
+	l->replays = mem_room(l->replays, l->n_replays, &l->cap_replays,
+			      sizeof *l->replays);
 	size_t at = l->n_replays++;
 	for (; at > 0 && l->replays[at - 1] > row; at--)
 		l->replays[at] = l->replays[at - 1];
@@ -271,8 +266,7 @@ static void name_rival(const struct apply *a, struct letter *l,
 	struct change there;
 
 	if (r->verdict != APPLY_REFUSED || r->code != ERR_EXISTS ||
-	    change_decode((struct bytes){r->existing.data, r->existing.len},
-			  &there))
+	    change_decode(value_buf_view(&r->existing), &there))
 		return;
 	snprintf(l->text, sizeof l->text,
 		 "row %.48s has that value: %s; %.256s",
@@ -386,12 +380,6 @@ static bool waits(const struct letter *l)
 }
 
 /* -- proposing ------------------------------------------------------------- */
-static ProtobufCBinaryData lend(struct bytes b)
-{
-	return (ProtobufCBinaryData){.len = b.len,
-				     .data = (uint8_t *)(uintptr_t)b.data};
-}
-
 static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
@@ -403,14 +391,13 @@ static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 	d.epoch = a->spec->epoch;
 	d.index = row->index;
 	d.ordinal = row->ordinal;
-	d.change = lend(row->change.whole);
+	d.change = codec_lend(row->change.whole);
 	d.code = a->spec->level < LEVEL_WAITS && waits(l) ? ERR_DATA : l->code;
 	d.text = command_text(l->text);
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.begun_index = a->announcement.index;
 	if (a->spec->level >= LEVEL_RIVALS)
-		d.existing =
-			lend((struct bytes){l->existing.data, l->existing.len});
+		d.existing = codec_lend(value_buf_view(&l->existing));
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
 	command.dead_letter = &d;
 	return command_seal(&command);
@@ -439,8 +426,8 @@ static struct blob *seal_difference(const struct apply *a,
 	d.epoch = a->spec->epoch;
 	d.index = row->index;
 	d.ordinal = row->ordinal;
-	d.change = lend(row->change.whole);
-	d.existing = lend((struct bytes){l->existing.data, l->existing.len});
+	d.change = codec_lend(row->change.whole);
+	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.origin = origin_of(row->kind);
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;

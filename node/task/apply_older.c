@@ -6,6 +6,7 @@
 
 #include "node/task/apply_inner.h"
 #include "node/task/tail.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 enum { OLDER_WAIT_US = 30 * 1000 * 1000 }; /* for the target's capture */
@@ -68,7 +69,7 @@ static void take_gap(void *arg, const Synod__Command__Batch *b)
 	    b->task_id != task_capture_id(apply_connection(a)))
 		return;
 	a->older.until_us = 0;
-	if (tail_place_read((struct bytes){b->tail.data, b->tail.len}, &place))
+	if (tail_place_read(codec_bytes(b->tail), &place))
 		a->older.writer = place.writer;
 }
 

@@ -36,10 +36,8 @@ static int by_digest(const void *a, const void *b)
 
 static void add_delete(struct past *p, const struct change *c)
 {
-	if (p->n_deletes == p->cap) {
-		p->cap = p->cap ? 2 * p->cap : 64;
-		p->deletes = mem_grow(p->deletes, p->cap * sizeof *p->deletes);
-	}
+	p->deletes =
+		mem_room(p->deletes, p->n_deletes, &p->cap, sizeof *p->deletes);
 	p->deletes[p->n_deletes++] =
 		(struct past_delete){digest_of(c->table_id, c->key), p->index};
 }

@@ -54,8 +54,7 @@ int replay_expand(struct apply *a, struct err *e)
 
 		changes.len = 0;
 		a->ports->replay(a->ports->ctx, &place, &changes);
-		rc = expand(a, at, (struct bytes){changes.data, changes.len},
-			    &n, e);
+		rc = expand(a, at, value_buf_view(&changes), &n, e);
 		if (rc == 0)
 			letters_look_replayed(a, at + 1, n);
 		shift += n;

@@ -39,8 +39,8 @@ static enum span_state state_of(const struct apply *a, uint32_t table_id,
 		return SPAN_GONE;
 	a->ports->position(a->ports->ctx, task_capture_id(a->group.span_source),
 			   &position);
-	enum span_state state = c->capture.span(
-		(struct bytes){position.data, position.len}, table_id, span);
+	enum span_state state =
+		c->capture.span(value_buf_view(&position), table_id, span);
 	value_buf_free(&position);
 	return state;
 }

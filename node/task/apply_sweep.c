@@ -86,7 +86,7 @@ static void give(void *ctx, struct bytes key, bool is_needed)
 	change_encode(&x->buf, &(struct change_row){.op = CHANGE_DELETE,
 						    .table_id = t->table->id,
 						    .key = key});
-	CHECK(!change_decode((struct bytes){x->buf.data, x->buf.len}, &c));
+	CHECK(!change_decode(value_buf_view(&x->buf), &c));
 	struct apply_row *row = group_push(&a->group);
 	CHECK(!group_row(a, t, &c, row, &e));
 	row->index = a->large.end;

@@ -142,11 +142,8 @@ static bool read_row(struct looking *l, const struct connector_table *t,
 
 static void note_broken(struct looking *l, const struct task_waiting *w)
 {
-	if (l->n_broken == l->cap_broken) {
-		l->cap_broken = l->cap_broken ? 2 * l->cap_broken : 64;
-		l->broken =
-			mem_grow(l->broken, l->cap_broken * sizeof *l->broken);
-	}
+	l->broken = mem_room(l->broken, l->n_broken, &l->cap_broken,
+			     sizeof *l->broken);
 	l->broken[l->n_broken++] = (struct broken){w->rule, w->index, w->id};
 }
 
@@ -207,18 +204,12 @@ static void take(void *arg, const struct task_waiting *w)
 	if (a->convert)
 		(void)convert_values(a->convert, CONVERT_TO_SIDE, &from,
 				     &row.values, NULL);
-	if (l->n == l->cap) {
-		l->cap = l->cap ? 2 * l->cap : 64;
-		l->rows = mem_grow(l->rows, l->cap * sizeof *l->rows);
-	}
+	l->rows = mem_room(l->rows, l->n, &l->cap, sizeof *l->rows);
 	row.lacks_value = w->lacks_value;
 	row.is_unfit = w->is_unfit;
 	l->rows[l->n++] = row;
-	if (l->n_waiters == l->cap_waiters) {
-		l->cap_waiters = l->cap_waiters ? 2 * l->cap_waiters : 64;
-		l->waiters = mem_grow(l->waiters,
-				      l->cap_waiters * sizeof *l->waiters);
-	}
+	l->waiters = mem_room(l->waiters, l->n_waiters, &l->cap_waiters,
+			      sizeof *l->waiters);
 	l->waiters[l->n_waiters++] =
 		(struct waiter){w->id, w->is_unfit, w->is_referred};
 }

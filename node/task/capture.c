@@ -90,12 +90,6 @@ int64_t capture_now(const struct capture *c)
 	return c->ports->now_us(c->ports->ctx);
 }
 
-void capture_buf_copy(struct value_buf *to, const struct value_buf *from)
-{
-	to->len = 0;
-	value_buf_put(to, from->data, from->len);
-}
-
 /* -- what goes wrong ------------------------------------------------------- */
 static int64_t wait_until(const struct capture *c, int64_t due_us)
 {
@@ -212,7 +206,7 @@ static int settle(struct capture *c, struct err *e)
 	    !is_due(window_at(w, 0), c->ports->decided(c->ports->ctx)))
 		return 0;
 	uint64_t decided = read_ledger(c);
-	size_t n = window_taken(w, capture_span(&c->ledger));
+	size_t n = window_taken(w, value_buf_view(&c->ledger));
 	if (n) {
 		for (size_t i = 0; i < n; i++) {
 			count_taken(c, window_at(w, i));
@@ -222,7 +216,7 @@ static int settle(struct capture *c, struct err *e)
 		window_pop(w, n);
 		rc = c->handle && c->ledger.len
 			     ? c->spec->connector->capture.confirm(
-				       c->handle, capture_span(&c->ledger), e)
+				       c->handle, value_buf_view(&c->ledger), e)
 			     : 0;
 		if (rc)
 			return rc;
@@ -249,7 +243,7 @@ static bool is_ledger_ready(struct capture *c, int64_t *wait_us)
 		return false;
 	}
 	window_clear(&c->window);
-	capture_buf_copy(&c->proposed, &c->ledger);
+	value_buf_set(&c->proposed, value_buf_view(&c->ledger));
 	return true;
 }
 
@@ -338,7 +332,7 @@ static int64_t start(struct capture *c)
 	capture_mend_end(c);
 	c->n_spans = 0;
 	if (c->spec->connector->capture.start(c->handle,
-					      capture_span(&c->proposed), &e))
+					      value_buf_view(&c->proposed), &e))
 		return failed(c, &e);
 	capture_gap_begin(c);
 	capture_sift_begin(c);
@@ -430,8 +424,8 @@ static int64_t poll(struct capture *c, int wait_ms)
 	if (!c->full_since_us)
 		task_retry_succeeded(&c->retry);
 	bool has_moved = c->position.len &&
-			 bytes_compare(capture_span(&c->position),
-				       capture_span(&c->proposed)) != 0;
+			 bytes_compare(value_buf_view(&c->position),
+				       value_buf_view(&c->proposed)) != 0;
 	/* The ledger could not tell them from those that it has. */
 	if (c->writer.buf.len && !has_moved) {
 		err_set(&e, ERR_SYSTEM, "changes without a new position");

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "node/task/capture_inner.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 /* -- stamps ---------------------------------------------------------------- */
@@ -16,7 +17,7 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 	struct change c;
 
 	change_writer_init(&out);
-	change_reader_init(&r, (struct bytes){w->buf.data, w->buf.len});
+	change_reader_init(&r, value_buf_view(&w->buf));
 	while (change_next_txn(&r, &txn) > 0) {
 		if (txn.kind == TXN_ECHO) {
 			change_echo(&out, txn.task_id, txn.applied_index);
@@ -39,12 +40,6 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 }
 
 /* -- proposing ------------------------------------------------------------- */
-static ProtobufCBinaryData lend(struct bytes b)
-{
-	return (ProtobufCBinaryData){.len = b.len,
-				     .data = (uint8_t *)(uintptr_t)b.data};
-}
-
 /* tail: NULL, unless it leaves a gap. */
 static struct blob *seal(struct capture *c, struct bytes to,
 			 const struct bytes *tail)
@@ -55,12 +50,12 @@ static struct blob *seal(struct capture *c, struct bytes to,
 
 	batch.task_id = c->spec->id;
 	batch.epoch = c->spec->epoch;
-	batch.from = lend(capture_span(&c->proposed));
-	batch.to = lend(to);
-	batch.changes = lend(capture_span(&c->writer.buf));
+	batch.from = codec_lend(value_buf_view(&c->proposed));
+	batch.to = codec_lend(to);
+	batch.changes = codec_lend(value_buf_view(&c->writer.buf));
 	if (tail && c->spec->level >= LEVEL_TAIL) {
 		batch.is_behind_gap = true;
-		batch.tail = lend(*tail);
+		batch.tail = codec_lend(*tail);
 	}
 	batch.time_us = c->ports->wall_us(c->ports->ctx);
 	batch.is_clock_off = c->writer.n_changes && capture_clock_is_off(c);
@@ -71,13 +66,13 @@ static struct blob *seal(struct capture *c, struct bytes to,
 		batch.n_restoring_ids = c->n_restoring;
 	}
 	/* Marks are only where every node can read them. */
-	batch.kept = lend(capture_span(&c->writer.kept));
+	batch.kept = codec_lend(value_buf_view(&c->writer.kept));
 	if (c->spec->level >= LEVEL_OMITTED)
-		batch.writers = lend(capture_span(&c->writer.writers));
+		batch.writers = codec_lend(value_buf_view(&c->writer.writers));
 	for (size_t i = 0; i < c->cargo.n; i++)
 		value_buf_put(&names, c->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);
-	batch.cargo = lend(capture_span(&names));
+	batch.cargo = codec_lend(value_buf_view(&names));
 	command.body_case = SYNOD__COMMAND__COMMAND__BODY_BATCH;
 	command.batch = &batch;
 	struct blob *sealed = command_seal(&command);
@@ -89,13 +84,13 @@ static struct blob *seal(struct capture *c, struct bytes to,
 static void launch(struct capture *c, const struct value_buf *to,
 		   const struct bytes *tail)
 {
-	const struct bytes changes = capture_span(&c->writer.buf);
+	const struct bytes changes = value_buf_view(&c->writer.buf);
 	struct change span;
 
 	CHECK(!c->unsent);
 	struct flight *f = window_push(&c->window);
 	cargo_list_join(&c->cargo, &c->writer.cargo);
-	c->unsent = seal(c, capture_span(to), tail);
+	c->unsent = seal(c, value_buf_view(to), tail);
 	f->ticket = ++c->last_ticket;
 	f->bytes = c->unsent->len + c->cargo.bytes;
 	if (c->large_us || f->bytes > TASK_LARGE_BYTES)
@@ -105,10 +100,10 @@ static void launch(struct capture *c, const struct value_buf *to,
 	f->from_us = capture_now(c);
 	f->deadline_us = INT64_MAX;
 	f->span_table = change_is_span(changes, &span) ? span.table_id : 0;
-	capture_buf_copy(&f->to, to);
+	value_buf_set(&f->to, value_buf_view(to));
 	c->window.bytes += f->bytes;
 	c->window.n_changes += f->n_changes;
-	capture_buf_copy(&c->proposed, to);
+	value_buf_set(&c->proposed, value_buf_view(to));
 	capture_batch_send(c);
 }
 

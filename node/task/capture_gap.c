@@ -108,14 +108,14 @@ static int leave_tail(struct capture *c, struct value_buf *to, struct err *e)
 		.spec = c->spec,
 		.ports = c->ports,
 		.handle = c->handle,
-		.position = capture_span(&c->proposed)};
+		.position = value_buf_view(&c->proposed)};
 	const struct tail_answer answer = {.position = to,
 					   .tail = &told,
 					   .changes = &c->writer,
 					   .n_changes = &n};
 	int rc = tail_find(&question, &answer, e);
 	if (rc > 0) {
-		capture_batch_reset(c, to, capture_span(&told));
+		capture_batch_reset(c, to, value_buf_view(&told));
 		snprintf(how, sizeof how,
 			 "a standby took over without the last %" PRIu64
 			 " changes that were read there; in two-way tables it "
@@ -143,7 +143,7 @@ static int leave_all(struct capture *c, struct value_buf *to, struct err *e)
 	bool is_restore = false;
 
 	int rc = c->spec->connector->capture.leave_gap(
-		c->handle, capture_span(&c->proposed), to, &is_restore, e);
+		c->handle, value_buf_view(&c->proposed), to, &is_restore, e);
 	if (rc)
 		return rc;
 	const int64_t restored_us = c->restored_us;

@@ -153,11 +153,6 @@ struct capture {
 	struct capture_sift sift;
 };
 
-static inline struct bytes capture_span(const struct value_buf *b)
-{
-	return (struct bytes){b->data, b->len};
-}
-void capture_buf_copy(struct value_buf *to, const struct value_buf *from);
 int64_t capture_now(const struct capture *c);
 
 /* -- capture_batch.c: what was read becomes a proposal --------------------- */

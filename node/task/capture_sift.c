@@ -198,7 +198,7 @@ static bool survey(struct capture *c)
 	struct change change;
 	bool has_any = false;
 
-	change_reader_init(&r, capture_span(&c->writer.buf));
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
 	while (change_next_txn(&r, &txn) > 0)
 		while (change_next(&r, &change) > 0) {
 			struct sieve *s =
@@ -222,7 +222,7 @@ void capture_sift(struct capture *c)
 	if (c->sift.n == 0 || !survey(c))
 		return;
 	change_writer_init(&out);
-	change_reader_init(&r, capture_span(&c->writer.buf));
+	change_reader_init(&r, value_buf_view(&c->writer.buf));
 	while (change_next_txn(&r, &txn) > 0)
 		if (txn.kind == TXN_ECHO)
 			change_echo(&out, txn.task_id, txn.applied_index);

@@ -26,7 +26,7 @@ void capture_spans_taken(struct capture *c, const struct flight *f)
 	s->table_id = f->span_table;
 	s->index = f->index;
 	s->taken_us = capture_now(c);
-	capture_buf_copy(&s->to, &f->to);
+	value_buf_set(&s->to, value_buf_view(&f->to));
 }
 
 int capture_spans_step(struct capture *c, struct err *e)
@@ -42,7 +42,7 @@ int capture_spans_step(struct capture *c, struct err *e)
 
 		if (p->arrived(p->ctx, sync_id) >= s->index) {
 			int rc = k->capture.arrived(c->handle,
-						    capture_span(&s->to), e);
+						    value_buf_view(&s->to), e);
 			if (rc)
 				return rc;
 			drop_oldest(c);

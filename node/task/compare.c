@@ -218,8 +218,7 @@ static void spool_row(void *ctx, const struct reader_row *row)
 	value_buf_put(record, row->key.data, row->key.len);
 	if (!c->error)
 		c->error = spool_put(c->spool, part_of(c, head + 6),
-				     (struct bytes){record->data, record->len},
-				     &c->err);
+				     value_buf_view(record), &c->err);
 }
 
 /* The number of parts follows from the first side. */
@@ -372,8 +371,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 
 static struct entry *read_part(struct compare *c, size_t *n)
 {
-	struct value_reader in =
-		value_reader((struct bytes){c->part_buf.data, c->part_buf.len});
+	struct value_reader in = value_reader(value_buf_view(&c->part_buf));
 	struct entry *list = NULL;
 	size_t cap = 0;
 
@@ -382,10 +380,7 @@ static struct entry *read_part(struct compare *c, size_t *n)
 		struct bytes record = value_read_bytes(&in);
 
 		CHECK(!in.is_bad && record.len >= RECORD_HEAD);
-		if (*n == cap) {
-			cap = cap ? 2 * cap : 1024;
-			list = mem_grow(list, cap * sizeof *list);
-		}
+		list = mem_room(list, *n, &cap, sizeof *list);
 		list[(*n)++] = (struct entry){record.data, record.len};
 	}
 	return list;

@@ -325,7 +325,7 @@ int convert_changes(struct convert *c, struct change_writer *w,
 	r.out.apart_min = w->apart_min;
 	r.out.tells_unread = w->tells_unread;
 	arena_init(&r.arena, 4096);
-	change_reader_init(&in, (struct bytes){w->buf.data, w->buf.len});
+	change_reader_init(&in, value_buf_view(&w->buf));
 	while (rc == 0 && change_next_txn(&in, &txn) > 0)
 		rc = add_txn(&r, &in, &txn, e);
 	arena_free(&r.arena);
@@ -347,7 +347,7 @@ int convert_change(struct convert *c, struct value_buf *change, struct err *e)
 
 	if (!c || change->len == 0)
 		return 0;
-	if (change_decode((struct bytes){change->data, change->len}, &decoded))
+	if (change_decode(value_buf_view(change), &decoded))
 		return err_set(e, ERR_CORRUPT, "a change cannot be read");
 	if (!find(c, decoded.table_id) || decoded.n_values == 0)
 		return 0;

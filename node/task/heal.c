@@ -310,8 +310,7 @@ void heal_look(struct heal *h, struct heal_look *out)
 		.problem = h->problem,
 	};
 	if (h->n_box && !h->lent) {
-		struct value_reader in =
-			value_reader((struct bytes){h->box.data, h->box.len});
+		struct value_reader in = value_reader(value_buf_view(&h->box));
 		h->lent = mem_alloc(h->n_box * sizeof *h->lent);
 		for (size_t i = 0; i < h->n_box; i++)
 			h->lent[i] = value_read_bytes(&in);

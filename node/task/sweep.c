@@ -57,7 +57,7 @@ int sweep_note(struct sweep *s, enum sweep_note note, struct bytes key,
 	value_buf_varint(&s->buf, note == SWEEP_THERE ? 0 : ++s->last);
 	value_buf_put(&s->buf, key.data, key.len);
 	return spool_put(s->spool, digest64(key.data, key.len) % SWEEP_BUCKETS,
-			 (struct bytes){s->buf.data, s->buf.len}, e);
+			 value_buf_view(&s->buf), e);
 }
 
 void sweep_empty(struct sweep *s)
@@ -89,18 +89,14 @@ static int by_key(const void *a, const void *b)
 /* Those of one key together, and in their order. They lend from all. */
 static struct record *sort(const struct value_buf *all, size_t *n)
 {
-	struct value_reader in =
-		value_reader((struct bytes){all->data, all->len});
+	struct value_reader in = value_reader(value_buf_view(all));
 	struct record *list = NULL;
 	size_t cap = 0;
 
 	for (*n = 0; in.at != in.end; ++*n) {
 		struct value_reader one = value_reader(value_read_bytes(&in));
 
-		if (*n == cap) {
-			cap = cap ? 2 * cap : 16;
-			list = mem_grow(list, cap * sizeof *list);
-		}
+		list = mem_room(list, *n, &cap, sizeof *list);
 		struct record *r = &list[*n];
 		r->note = (enum sweep_note)value_read_varint(&one);
 		r->nth = value_read_varint(&one);

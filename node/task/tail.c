@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "base/endian.h"
 #include "node/task/tail_inner.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 
 /* -- rows ------------------------------------------------------------------ */
@@ -94,7 +95,7 @@ static void take_place(void *arg, const Synod__Command__Batch *b)
 	struct tail_place *place = &t->places[t->n];
 
 	if (b->task_id != t->spec->id ||
-	    !tail_place_read((struct bytes){b->tail.data, b->tail.len}, place))
+	    !tail_place_read(codec_bytes(b->tail), place))
 		return;
 	t->is_sent |= t->n == 0 && b->changes.len;
 	t->ends[t->n++] = t->index;
@@ -133,7 +134,7 @@ static void take_rows(void *arg, const Synod__Command__Batch *b)
 		return;
 	if (is_own)
 		t->is_cut = false;
-	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	change_reader_init(&r, codec_bytes(b->changes));
 	while (change_next_txn(&r, &txn) > 0) {
 		const int what = meaning(t, is_own, txn.kind);
 		tail_note_echo(t, &txn);

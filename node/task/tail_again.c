@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "base/map.h"
 #include "node/task/tail.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 
 struct again {
@@ -47,7 +48,7 @@ static void take_batch(void *arg, const Synod__Command__Batch *b)
 
 	if (is_own && x->index <= p->lost_after)
 		return;
-	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	change_reader_init(&r, codec_bytes(b->changes));
 	while (change_next_txn(&r, &txn) > 0) {
 		const bool is_whole =
 			txn.kind == TXN_LOCAL ||

@@ -4,6 +4,7 @@
 #include "base/endian.h"
 #include "base/map.h"
 #include "node/task/tail.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 
 /* Looked at in front of the tail, for the checkpoints that the source has. */
@@ -64,7 +65,7 @@ static void take_changes(struct search *s, const Synod__Command__Batch *b)
 	struct change_txn txn;
 	bool has_whole = false;
 
-	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	change_reader_init(&r, codec_bytes(b->changes));
 	while (change_next_txn(&r, &txn) > 0) {
 		if (txn.kind == TXN_ECHO)
 			take_echo(s, &txn);
@@ -87,8 +88,7 @@ static void take_batch(void *arg, const Synod__Command__Batch *b)
 	if (b->task_id != s->q->spec->id)
 		return;
 	if (!s->is_found &&
-	    s->has(s->arg, (struct bytes){b->to.data, b->to.len},
-		   (struct bytes){b->writers.data, b->writers.len})) {
+	    s->has(s->arg, codec_bytes(b->to), codec_bytes(b->writers))) {
 		s->is_found = true;
 		s->place.is_again = b->tail.len > 0;
 		s->place.lost_after = s->place.redone_after = s->index;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/task/tail_inner.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 
 struct telling {
@@ -36,7 +37,7 @@ static void take_rival(void *arg, const Synod__Command__Batch *b)
 	struct change_txn txn;
 	struct change c;
 
-	change_reader_init(&r, (struct bytes){b->changes.data, b->changes.len});
+	change_reader_init(&r, codec_bytes(b->changes));
 	while (change_next_txn(&r, &txn) > 0)
 		while (change_next(&r, &c) > 0) {
 			if (r.ordinal - 1 != x->rival.ordinal ||
@@ -181,7 +182,7 @@ void tail_judge(struct tail *t, struct change_writer *w)
 
 	tail_follow(t);
 	change_writer_init(&x.out);
-	change_reader_init(&r, (struct bytes){w->buf.data, w->buf.len});
+	change_reader_init(&r, value_buf_view(&w->buf));
 	while (change_next_txn(&r, &txn) > 0) {
 		tail_note_echo(t, &txn);
 		if (txn.kind == TXN_ECHO)

@@ -297,8 +297,8 @@ bool task_has_loaded(const struct task_spec *spec,
 		return true;
 	*index = ports->position(ports->ctx, task_capture_id(connection_id),
 				 &position);
-	bool has = connector->capture.has_loaded(
-		(struct bytes){position.data, position.len}, table_id);
+	bool has = connector->capture.has_loaded(value_buf_view(&position),
+						 table_id);
 	value_buf_free(&position);
 	return has;
 }
@@ -315,9 +315,8 @@ bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 		return false;
 	ports->position(ports->ctx, task_capture_id(side->connection_id),
 			&position);
-	bool is_owed =
-		k->capture.owes((struct bytes){position.data, position.len},
-				table_id, side->load);
+	bool is_owed = k->capture.owes(value_buf_view(&position), table_id,
+				       side->load);
 	value_buf_free(&position);
 	return is_owed;
 }

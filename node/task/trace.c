@@ -10,11 +10,6 @@ static struct trace_row *row_at(struct trace *t, size_t i)
 			      : &t->deleted.rows[i - TRACE_ROWS];
 }
 
-static struct bytes key_of(const struct trace_row *r)
-{
-	return (struct bytes){r->key.data, r->key.len};
-}
-
 void trace_free(struct trace *t)
 {
 	for (size_t i = 0; i < ALL_ROWS; i++)
@@ -34,7 +29,8 @@ void trace_forget(struct trace *t)
 static bool outdate(struct trace_ring *ring, struct bytes key)
 {
 	for (size_t i = 0; key.len && i < TRACE_ROWS; i++)
-		if (bytes_compare(key_of(&ring->rows[i]), key) == 0) {
+		if (bytes_compare(value_buf_view(&ring->rows[i].key), key) ==
+		    0) {
 			ring->rows[i].is_read = false;
 			return true;
 		}
@@ -55,8 +51,7 @@ static void add(struct trace_ring *ring, struct bytes key)
 	ring->is_turning = true;
 	struct trace_row *r = &ring->rows[ring->next];
 	r->is_read = false;
-	r->key.len = 0;
-	value_buf_put(&r->key, key.data, key.len);
+	value_buf_set(&r->key, key);
 }
 
 static void send_row(struct trace *t, struct bytes key)
@@ -103,7 +98,8 @@ bool trace_is_hidden_by(struct trace *t, const struct change *c)
 		return false;
 	for (size_t i = 0; i < ALL_ROWS; i++)
 		if (row_at(t, i)->is_read &&
-		    bytes_compare(key_of(row_at(t, i)), c->key) == 0)
+		    bytes_compare(value_buf_view(&row_at(t, i)->key), c->key) ==
+			    0)
 			return true;
 	return false;
 }
@@ -120,7 +116,8 @@ static int read_rows(struct trace *t, const struct trace_table *table,
 
 		if (r->key.len == 0 || (r->is_read && !reads_all))
 			continue;
-		int rc = table->find(table->ctx, key_of(r), &digest);
+		int rc = table->find(table->ctx, value_buf_view(&r->key),
+				     &digest);
 		if (rc)
 			return rc;
 		if (!r->is_read)

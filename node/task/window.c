@@ -110,8 +110,7 @@ size_t window_taken(struct window *w, struct bytes position)
 	for (size_t i = w->n; i > 0; i--) {
 		const struct value_buf *to = &window_at(w, i - 1)->to;
 
-		if (bytes_compare((struct bytes){to->data, to->len},
-				  position) == 0)
+		if (bytes_compare(value_buf_view(to), position) == 0)
 			return i;
 	}
 	return 0;

@@ -3,17 +3,6 @@
 /* Among so many of the first rows one that takes part is looked for. */
 enum { FIRST_ROWS = 16 };
 
-static struct bytes bytes_of(const struct value_buf *b)
-{
-	return (struct bytes){b->data, b->len};
-}
-
-static void set(struct value_buf *b, struct bytes key)
-{
-	b->len = 0;
-	value_buf_put(b, key.data, key.len);
-}
-
 void witness_free(struct witness *w)
 {
 	value_buf_free(&w->old);
@@ -33,7 +22,8 @@ static void take_away(struct witness *w, struct bytes key)
 	struct value_buf *all[] = {&w->old, &w->newest, &w->sent};
 
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-		if (all[i]->len && bytes_compare(bytes_of(all[i]), key) == 0)
+		if (all[i]->len &&
+		    bytes_compare(value_buf_view(all[i]), key) == 0)
 			all[i]->len = 0;
 	w->expects_rows = false;
 }
@@ -55,7 +45,7 @@ void witness_send(struct witness *w, const struct change *c)
 		break;
 	case CHANGE_PUT:
 	case CHANGE_READ:
-		set(&w->sent, c->key);
+		value_buf_set(&w->sent, c->key);
 		break;
 	default:
 		break;
@@ -66,9 +56,9 @@ void witness_commit(struct witness *w)
 {
 	if (w->sent.len == 0)
 		return;
-	set(&w->newest, bytes_of(&w->sent));
+	value_buf_set(&w->newest, value_buf_view(&w->sent));
 	if (w->old.len == 0)
-		set(&w->old, bytes_of(&w->sent));
+		value_buf_set(&w->old, value_buf_view(&w->sent));
 	w->sent.len = 0;
 }
 
@@ -93,7 +83,7 @@ static void take_first(void *ctx, const struct reader_row *row)
 	struct witness *w = ctx;
 
 	if (row->is_in && w->old.len == 0)
-		set(&w->old, row->key);
+		value_buf_set(&w->old, row->key);
 }
 
 int witness_ask(struct witness *w, const struct connector *k,
@@ -105,10 +95,10 @@ int witness_ask(struct witness *w, const struct connector *k,
 	const struct reader_sink taker = {w, take_first};
 
 	if (w->old.len)
-		keys[n++] = bytes_of(&w->old);
+		keys[n++] = value_buf_view(&w->old);
 	if (w->newest.len &&
-	    (n == 0 || bytes_compare(keys[0], bytes_of(&w->newest)) != 0))
-		keys[n++] = bytes_of(&w->newest);
+	    (n == 0 || bytes_compare(keys[0], value_buf_view(&w->newest)) != 0))
+		keys[n++] = value_buf_view(&w->newest);
 	int rc = n ? k->read.find(reader, keys, n, &counter, e) : 0;
 	if (rc < 0)
 		return rc;

@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 #include "proto/omitted.h"
 
 /* What the first walk found. */
@@ -162,7 +163,7 @@ static void emit_early(struct ledger_turn *t, const struct change *c)
 	t->m->image.len = 0;
 	change_encode(&t->m->image, &row);
 	turn_emit(t, part_holders(t, c->key) & t->others,
-		  (struct bytes){t->m->image.data, t->m->image.len});
+		  value_buf_view(&t->m->image));
 }
 
 static void take_plain(struct ledger_turn *t, uint32_t source_id,
@@ -285,7 +286,7 @@ static bool is_restoring(const Synod__Command__Batch *b, uint32_t table_id)
 static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 {
 	const uint32_t source_id = task_connection(b->task_id);
-	const struct bytes changes = {b->changes.data, b->changes.len};
+	const struct bytes changes = codec_bytes(b->changes);
 	const struct catalog_table *table = NULL;
 	struct change_reader r;
 	struct change_txn txn;
@@ -331,8 +332,7 @@ static bool is_next(const struct ledger_world *w,
 	if (task_kind(c->task_id) != TASK_CAPTURE || !task ||
 	    task->epoch == 0 || task->epoch != c->epoch)
 		return false;
-	return bytes_compare(at, (struct bytes){c->from.data, c->from.len}) ==
-	       0;
+	return bytes_compare(at, codec_bytes(c->from)) == 0;
 }
 
 static void move_position(const struct ledger_world *w,
@@ -343,14 +343,13 @@ static void move_position(const struct ledger_world *w,
 	if (c->to.len == 0) /* begin anew: the source has a gap */
 		w->kv->del(w->kv->ctx, key_bytes(&key));
 	else
-		w->kv->put(w->kv->ctx, key_bytes(&key),
-			   (struct bytes){c->to.data, c->to.len});
+		w->kv->put(w->kv->ctx, key_bytes(&key), codec_bytes(c->to));
 }
 
 static bool take_batch(struct ledger *l, const struct ledger_world *w,
 		       const Synod__Command__Batch *c)
 {
-	struct bytes changes = {c->changes.data, c->changes.len};
+	struct bytes changes = codec_bytes(c->changes);
 	uint32_t source_id = task_connection(c->task_id);
 	struct ledger_turn turn = {.l = l,
 				   .m = l->memory,
@@ -362,7 +361,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 	struct survey s = {0};
 
 	if (!is_next(w, c) || !omitted_list_check(turn.kept) ||
-	    !depot_has(w->kv, (struct bytes){c->cargo.data, c->cargo.len}) ||
+	    !depot_has(w->kv, codec_bytes(c->cargo)) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;
 	move_position(w, c);

@@ -50,7 +50,7 @@ bool ledger_cargo_is_there(const struct kv *kv, struct bytes change)
 	struct value_buf names = {0};
 
 	add_names(&names, change);
-	bool is_there = depot_has(kv, (struct bytes){names.data, names.len});
+	bool is_there = depot_has(kv, value_buf_view(&names));
 	value_buf_free(&names);
 	return is_there;
 }

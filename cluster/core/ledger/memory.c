@@ -66,8 +66,7 @@ void ledger_flush(struct ledger *l, const struct kv *kv)
 	value_buf_varint(&l->scratch, FIGURES_FORMAT);
 	for (size_t i = 0; i < N_FIGURES; i++)
 		value_buf_varint(&l->scratch, *list[i]);
-	kv->put(kv->ctx, key_bytes(&key),
-		(struct bytes){l->scratch.data, l->scratch.len});
+	kv->put(kv->ctx, key_bytes(&key), value_buf_view(&l->scratch));
 	l->is_dirty = false;
 }
 
@@ -135,10 +134,8 @@ static struct ledger_seen *seen_of(struct ledger_memory *m, uint32_t task_id)
 
 	if (i < m->n_seen && m->seen[i].task_id == task_id)
 		return &m->seen[i];
-	if (m->n_seen == m->cap_seen) {
-		m->cap_seen = m->cap_seen ? 2 * m->cap_seen : 16;
-		m->seen = mem_grow(m->seen, m->cap_seen * sizeof(m->seen[0]));
-	}
+	m->seen =
+		mem_room(m->seen, m->n_seen, &m->cap_seen, sizeof(m->seen[0]));
 	memmove(m->seen + i + 1, m->seen + i,
 		(m->n_seen - i) * sizeof(m->seen[0]));
 	m->seen[i] = (struct ledger_seen){task_id, 0};

@@ -61,7 +61,7 @@ static void flush_waiters(struct ledger_memory *m, const struct ledger_world *w)
 	memcpy(key.data + QUEUE_KEY + 16, tail.data + 1, 4);
 	key.len = WAITERS_KEY;
 	w->kv->put(w->kv->ctx, waiters_bytes(&key),
-		   (struct bytes){m->waiters.data, m->waiters.len});
+		   value_buf_view(&m->waiters));
 	m->waiters.len = 0;
 }
 
@@ -235,7 +235,6 @@ static void drain_row(struct ledger_turn *t, struct bytes name,
 {
 	struct row *r = &t->m->row;
 	struct row_key key = {.len = name.len};
-	struct change c;
 
 	CHECK(name.len <= LIMIT_KEY_BYTES);
 	memcpy(key.data, name.data, name.len);
@@ -245,10 +244,9 @@ static void drain_row(struct ledger_turn *t, struct bytes name,
 	    r->wait_index != wait_index)
 		return;
 	emptied_catch_up(t, r);
-	c.key = (struct bytes){0};
-	if (t->l->figures.n_parked_keys)
-		CHECK(!change_decode(r->image, &c));
-	turn_consume(t, r, c.key);
+	turn_consume(t, r,
+		     t->l->figures.n_parked_keys ? image_decode(r->image).key
+						 : (struct bytes){0});
 	turn_save(t, r);
 }
 
@@ -259,10 +257,8 @@ static size_t drain_list(struct ledger_turn *t, struct bytes list,
 	struct value_buf *copy = &t->m->merged;
 	size_t n = 0;
 
-	copy->len = 0;
-	value_buf_put(copy, list.data, list.len);
-	struct value_reader in =
-		value_reader((struct bytes){copy->data, copy->len});
+	value_buf_set(copy, list);
+	struct value_reader in = value_reader(value_buf_view(copy));
 	for (; in.at != in.end; n++) {
 		struct bytes name = value_read_bytes(&in);
 		CHECK(!in.is_bad);

@@ -66,7 +66,6 @@ static void look(struct put_back *p, uint32_t i)
 
 static void open_change(struct put_back *p)
 {
-	struct change head;
 
 	p->values = room(p);
 	p->before = room(p);
@@ -75,10 +74,9 @@ static void open_change(struct put_back *p)
 				 (p->change.n_values + 1) * sizeof *p->choices);
 	CHECK(!change_values(&p->change, p->values));
 	CHECK(!change_before(&p->change, p->before));
-	if (!p->r->is_known || image_is_delete(p->r->image) ||
-	    !image_is_whole(p->r->image))
+	if (!p->r->is_known || !image_is_row(p->r->image))
 		return;
-	CHECK(!change_decode(p->r->image, &head));
+	const struct change head = image_decode(p->r->image);
 	p->has_head = head.n_values == p->change.n_values;
 	if (p->has_head)
 		CHECK(!change_values(&head, p->head));
@@ -86,18 +84,13 @@ static void open_change(struct put_back *p)
 
 static struct bytes write_row(struct put_back *p)
 {
-	struct value_buf buf = {0};
+	const struct change_row row = {.op = p->change.op,
+				       .table_id = p->change.table_id,
+				       .key = p->change.key,
+				       .values = p->values,
+				       .n_values = p->change.n_values};
 
-	change_encode(&buf,
-		      &(struct change_row){.op = p->change.op,
-					   .table_id = p->change.table_id,
-					   .key = p->change.key,
-					   .values = p->values,
-					   .n_values = p->change.n_values});
-	struct bytes out = {arena_copy(&p->t->m->arena, buf.data, buf.len),
-			    buf.len};
-	value_buf_free(&buf);
-	return out;
+	return image_encode(&row, &p->t->m->arena);
 }
 
 static void write_down(struct put_back *p, struct bytes image)

@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/conflict/question.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 /* Below LEVEL_SITES: conflicts that are looked through for those of a row. The
@@ -30,10 +31,7 @@ bool clash_is(const struct ledger_conflict *c)
 
 struct bytes clash_rival(const struct ledger_conflict *c)
 {
-	struct change a;
-
-	CHECK(!change_decode(c->a.change, &a));
-	return a.key;
+	return image_decode(c->a.change).key;
 }
 
 /* -- those of a row -------------------------------------------------------- */
@@ -80,12 +78,11 @@ bool clash_spares(const struct ledger_turn *t, const struct row *r,
 		  const struct ledger_claim *c)
 {
 	struct ledger_conflict found;
-	struct change absent;
 
 	if (t->w->level < LEVEL_SITES || !r->n_open ||
 	    !image_is_delete(c->image))
 		return false;
-	CHECK(!change_decode(c->image, &absent));
+	const struct change absent = image_decode(c->image);
 	struct open_walk walk = {.table_id = absent.table_id,
 				 .key = absent.key};
 	return clash_next(t, &walk, &found);
@@ -234,10 +231,8 @@ void clash_take(struct ledger *l, const struct ledger_world *w,
 	struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
 	struct change came, rival;
 
-	if (change_decode((struct bytes){c->change.data, c->change.len},
-			  &came) ||
-	    change_decode((struct bytes){c->existing.data, c->existing.len},
-			  &rival))
+	if (change_decode(codec_bytes(c->change), &came) ||
+	    change_decode(codec_bytes(c->existing), &rival))
 		return;
 	t.table = catalog_table(w->catalog, came.table_id);
 	if (!t.table->is_two_way || !t.table->is_current ||

@@ -12,6 +12,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 /* -- the rows -------------------------------------------------------------- */
@@ -48,7 +49,7 @@ static void dismiss(struct ledger_turn *t, struct bytes key,
 static void give_values(struct ledger_turn *t, struct bytes key,
 			const Synod__Command__Resolve *c)
 {
-	const struct bytes image = {c->change.data, c->change.len};
+	const struct bytes image = codec_bytes(c->change);
 	const struct row *r = verdict_load(t, key);
 	bool is_gone = r->is_known && image_is_delete(r->image);
 
@@ -140,7 +141,7 @@ void clash_settle(struct ledger_turn *t, const struct settle *in,
 static void close_it(struct ledger_turn *t, struct journal_record *j,
 		     const Synod__Command__Resolve *c)
 {
-	const struct bytes image = {c->change.data, c->change.len};
+	const struct bytes image = codec_bytes(c->change);
 	struct value_buf buf = {0};
 
 	if (image.len)
@@ -206,7 +207,7 @@ static bool is_rival_unknown(struct ledger_turn *t,
 bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
 		   const Synod__Command__Resolve *c)
 {
-	const struct bytes image = {c->change.data, c->change.len};
+	const struct bytes image = codec_bytes(c->change);
 	bool is_pick = image.len == 0 && !c->is_kept;
 	bool is_a = is_pick && c->connection_id != j->c.b.connection_id;
 	struct change change;

@@ -28,29 +28,20 @@ static bool is_merging(const struct ledger_turn *t)
 	return t->table->is_two_way && !policy_of(t->table)->is_whole;
 }
 
-static struct bytes keep_in(struct arena *arena, struct value_buf *buf)
-{
-	struct bytes out = {arena_copy(arena, buf->data, buf->len), buf->len};
-
-	value_buf_free(buf);
-	return out;
-}
-
 /* -- what a claim was made from -------------------------------------------- */
 /* The old values that a change tells, as a PATCH. */
 static struct bytes told_base(struct ledger_turn *t, const struct change *c)
 {
 	struct value *values =
 		arena_alloc(&t->m->arena, (c->n_values + 1) * sizeof *values);
-	struct value_buf buf = {0};
+	const struct change_row row = {.op = CHANGE_PATCH,
+				       .table_id = c->table_id,
+				       .key = c->key,
+				       .values = values,
+				       .n_values = c->n_values};
 
 	CHECK(!change_before(c, values));
-	change_encode(&buf, &(struct change_row){.op = CHANGE_PATCH,
-						 .table_id = c->table_id,
-						 .key = c->key,
-						 .values = values,
-						 .n_values = c->n_values});
-	return keep_in(&t->m->arena, &buf);
+	return image_encode(&row, &t->m->arena);
 }
 
 /* Empty: not known. */
@@ -65,9 +56,7 @@ static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 	if (c->told->has_before)
 		return told_base(t, c->told);
 	if (r->is_known && (r->has & bit))
-		return image_is_delete(r->image) || !image_is_whole(r->image)
-			       ? (struct bytes){0}
-			       : r->image;
+		return image_is_row(r->image) ? r->image : (struct bytes){0};
 	for (size_t i = 0; i < r->n_olds; i++)
 		if (r->olds[i].mask & bit)
 			return r->olds[i].image;
@@ -116,10 +105,10 @@ static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
 				 struct bytes base)
 {
 	bool is_descendant = r->is_known && (r->has & bit_of(c->maker));
-	struct change was, now;
+	const struct change was = image_decode(base),
+			    now = image_decode(c->image);
 	struct credits m;
 
-	CHECK(!change_decode(base, &was) && !change_decode(c->image, &now));
 	uint32_t n = now.n_values < was.n_values ? now.n_values : was.n_values;
 	struct value_reader a = value_reader(was.values);
 	struct value_reader b = value_reader(now.values);
@@ -153,8 +142,7 @@ void fight_follow(struct ledger_turn *t, struct row *r,
 	if (base.len && !stranger_is(t, r, c, base))
 		credits = credit_claim(t, r, c, base);
 	r->credits = stranger_carry(t, r, c, credits);
-	if (r->is_known && t->table->silent && !image_is_delete(r->image) &&
-	    image_is_whole(r->image))
+	if (r->is_known && t->table->silent && image_is_row(r->image))
 		row_remember(r, &(struct row_old){r->index, others, r->image});
 	row_remember(r, &(struct row_old){.mask = bit});
 }
@@ -176,7 +164,7 @@ static void remember_claim(struct ledger_turn *t, struct row *r,
 			image.len};
 	}
 	value_buf_free(&buf);
-	if (image_is_delete(image) || !image_is_whole(image))
+	if (!image_is_row(image))
 		image = (struct bytes){0};
 	row_remember(r, &(struct row_old){ROW_OWN, bit, image});
 }

@@ -177,7 +177,7 @@ static void put_record(const struct kv *kv, struct value_buf *buf,
 	struct key key = key_of_u64(KEY_CONFLICT, j->c.id);
 
 	write_record(buf, j);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf->data, buf->len});
+	kv->put(kv->ctx, key_bytes(&key), value_buf_view(buf));
 }
 
 bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out)
@@ -367,21 +367,13 @@ static void tell_reason(const struct ledger_turn *t, const struct row *r,
 			 r->index, v->reason);
 }
 
-static struct bytes key_of_image(struct bytes image)
-{
-	struct change c;
-
-	CHECK(!change_decode(image, &c));
-	return c.key;
-}
-
 /* The row that came of it, and of each field whose it is. */
 static void add_merge(struct ledger_conflict *c, const struct merge_outcome *m,
 		      struct value_buf *choices)
 {
 	for (size_t i = 0; i < m->n_choices; i++)
 		journal_choose(choices, &m->choices[i]);
-	c->choices = (struct bytes){choices->data, choices->len};
+	c->choices = value_buf_view(choices);
 	if (m->is_of_both)
 		c->result = m->result;
 }
@@ -423,7 +415,7 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 	j.c.ordinal = t->ordinal;
 	j.c.state = state_of(v);
 	j.c.is_a_winner = v->is_a_winner;
-	j.c.key = key_of_image(c->image);
+	j.c.key = image_decode(c->image).key;
 	j.c.time_us = t->time_us;
 	j.c.a = (struct ledger_version){.connection_id = r->maker,
 					.index = r->index,

@@ -46,8 +46,8 @@ static void open_rows(struct merge *m)
 {
 	struct change base = {0};
 
-	CHECK(!change_decode(m->in->a.image, &m->a));
-	CHECK(!change_decode(m->in->b.image, &m->b));
+	m->a = image_decode(m->in->a.image);
+	m->b = image_decode(m->in->b.image);
 	m->n = m->a.n_values > m->b.n_values ? m->a.n_values : m->b.n_values;
 	m->is_based = m->in->base.len > 0 &&
 		      !change_decode(m->in->base, &base) &&
@@ -274,20 +274,16 @@ static void decide_bare(struct merge *m, uint32_t i)
 /* -- the row --------------------------------------------------------------- */
 static struct bytes write_row(struct merge *m)
 {
-	struct value_buf buf = {0};
-	bool is_whole = true;
+	struct change_row row = {.op = CHANGE_PUT,
+				 .table_id = m->b.table_id,
+				 .key = m->b.key,
+				 .values = m->out,
+				 .n_values = m->n};
 
 	for (uint32_t i = 0; i < m->n; i++)
-		is_whole &= value_is_told(&m->out[i]);
-	change_encode(&buf, &(struct change_row){.op = is_whole ? CHANGE_PUT
-								: CHANGE_PATCH,
-						 .table_id = m->b.table_id,
-						 .key = m->b.key,
-						 .values = m->out,
-						 .n_values = m->n});
-	struct bytes out = {arena_copy(m->arena, buf.data, buf.len), buf.len};
-	value_buf_free(&buf);
-	return out;
+		if (!value_is_told(&m->out[i]))
+			row.op = CHANGE_PATCH;
+	return image_encode(&row, m->arena);
 }
 
 static void tell(struct merge *m, struct merge_outcome *out)
@@ -351,12 +347,6 @@ static void decide_whole(const struct merge_input *in,
 	out->result = out->verdict.is_a_winner ? in->a.image : in->b.image;
 }
 
-/* A row that is there, and all of it. */
-static bool is_row(struct bytes image)
-{
-	return !image_is_delete(image) && image_is_whole(image);
-}
-
 /* Of the fields that differ, one that belongs to either side takes its row
  * along; else one that a person decides about has him decide about the row. */
 static void decide_unmet(struct merge *m, struct merge_outcome *out)
@@ -415,8 +405,8 @@ void merge_decide(const struct merge_input *in, struct arena *arena,
 	*out = (struct merge_outcome){0};
 	if (is_one_number(in))
 		leave_open(in, out);
-	else if (policy_of(in->table)->is_whole || !is_row(in->a.image) ||
-		 !is_row(in->b.image))
+	else if (policy_of(in->table)->is_whole || !image_is_row(in->a.image) ||
+		 !image_is_row(in->b.image))
 		decide_whole(in, out);
 	else if (in->is_unmet)
 		decide_unmet(&m, out);

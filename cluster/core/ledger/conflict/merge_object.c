@@ -155,8 +155,6 @@ bool merge_objects(const struct merge_values *v, struct arena *arena,
 	bool is_united = unite(&of, arena, 0, &buf);
 
 	*out = *v->a;
-	out->bytes =
-		(struct bytes){arena_copy(arena, buf.data, buf.len), buf.len};
-	value_buf_free(&buf);
+	out->bytes = value_buf_end(&buf, arena);
 	return is_united;
 }

@@ -22,10 +22,9 @@ void question_of(const struct ledger_conflict *c, struct question *out)
 
 void question_widen(struct question *q, struct bytes image)
 {
-	struct change c;
+	const struct change c = image_decode(image);
 	struct value v;
 
-	CHECK(!change_decode(image, &c));
 	q->is_of_row |= c.op != CHANGE_PATCH;
 	struct value_reader in = value_reader(c.values);
 	for (uint32_t i = 0; i < c.n_values && value_read(&in, &v); i++)
@@ -63,11 +62,10 @@ static enum question_share share_of_fields(const struct question *q,
 static enum question_share share_of_rows(const struct question *q,
 					 const struct ledger_conflict *other)
 {
-	struct change a, b;
+	const struct change a = image_decode(other->a.change);
+	const struct change b = image_decode(other->b.change);
 	struct value x, y;
 
-	CHECK(!change_decode(other->a.change, &a));
-	CHECK(!change_decode(other->b.change, &b));
 	if (a.n_values != b.n_values)
 		return QUESTION_NONE;
 	struct value_reader left = value_reader(a.values);
@@ -113,24 +111,20 @@ static struct bytes copy(struct arena *arena, struct bytes b)
 struct bytes question_cut(const struct question *q, struct bytes image,
 			  struct arena *arena)
 {
-	struct value_buf buf = {0};
-	struct change c;
-
 	if (q->is_of_row || image_is_delete(image))
 		return image;
-	CHECK(!change_decode(image, &c));
+	const struct change c = image_decode(image);
 	struct value *values = mem_zero(c.n_values + 1, sizeof *values);
 	CHECK(!change_values(&c, values));
 	for (uint32_t i = 0; i < c.n_values; i++)
 		if (!q->fields[i])
 			values[i] = (struct value){.state = VALUE_ABSENT};
-	change_encode(&buf, &(struct change_row){.op = CHANGE_PATCH,
-						 .table_id = c.table_id,
-						 .key = c.key,
-						 .values = values,
-						 .n_values = c.n_values});
-	image = copy(arena, (struct bytes){buf.data, buf.len});
-	value_buf_free(&buf);
+	const struct change_row row = {.op = CHANGE_PATCH,
+				       .table_id = c.table_id,
+				       .key = c.key,
+				       .values = values,
+				       .n_values = c.n_values};
+	image = image_encode(&row, arena);
 	free(values);
 	return image;
 }

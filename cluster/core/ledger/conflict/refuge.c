@@ -7,6 +7,7 @@
 
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 void refuge_write_down(struct ledger_turn *t, const struct row *r,
@@ -37,10 +38,8 @@ void refuge_take(struct ledger *l, const struct ledger_world *w,
 	struct change came, there;
 
 	if (w->level < LEVEL_WAITS ||
-	    change_decode((struct bytes){c->change.data, c->change.len},
-			  &came) ||
-	    change_decode((struct bytes){c->existing.data, c->existing.len},
-			  &there) ||
+	    change_decode(codec_bytes(c->change), &came) ||
+	    change_decode(codec_bytes(c->existing), &there) ||
 	    came.op != CHANGE_DELETE || there.op != CHANGE_READ ||
 	    there.table_id != came.table_id ||
 	    bytes_compare(there.key, came.key) != 0)

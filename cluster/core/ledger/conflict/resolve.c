@@ -13,6 +13,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 
 struct resolution {
@@ -57,11 +58,10 @@ static bool take_version(struct resolution *r)
 /* A change of this very row that says what it shall be. */
 static bool take_change(struct resolution *r)
 {
-	const ProtobufCBinaryData *in = &r->command->change;
 	struct value_buf buf = {0};
 	struct change c;
 
-	if (change_decode((struct bytes){in->data, in->len}, &c) ||
+	if (change_decode(codec_bytes(r->command->change), &c) ||
 	    (c.op != CHANGE_PUT && c.op != CHANGE_PATCH &&
 	     c.op != CHANGE_DELETE) ||
 	    c.table_id != r->j.c.table_id ||

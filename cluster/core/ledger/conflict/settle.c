@@ -31,15 +31,10 @@ static void tell(const struct settle *in, char out[LEDGER_TEXT_MAX])
 	snprintf(out, LEDGER_TEXT_MAX, "%s%" PRIu64, settled, in->id);
 }
 
-static struct bytes head_of(const struct settling *s)
-{
-	return (struct bytes){s->head.data, s->head.len};
-}
-
 static void close_one(struct settling *s, struct journal_record *j)
 {
 	j->c.is_a_winner = j->c.b.connection_id != s->in->connection_id;
-	j->c.result = head_of(s);
+	j->c.result = value_buf_view(&s->head);
 	tell(s->in, j->c.reason);
 	journal_close(s->t->l, s->t->w->kv, j, &s->in->end);
 }
@@ -57,10 +52,11 @@ static void narrow(struct settling *s, struct journal_record *j)
 		}
 		journal_choose(&choices, &c);
 	}
-	j->c.choices = (struct bytes){choices.data, choices.len};
-	if (s->head.len && !image_is_delete(head_of(s))) {
-		struct bytes part = question_cut(s->in->question, head_of(s),
-						 &s->t->m->arena);
+	j->c.choices = value_buf_view(&choices);
+	if (s->head.len && !image_is_delete(value_buf_view(&s->head))) {
+		struct bytes part =
+			question_cut(s->in->question, value_buf_view(&s->head),
+				     &s->t->m->arena);
 		if (!question_is_there(was, part))
 			j->c.result = image_overlay(&laid, was, part);
 	}
@@ -107,7 +103,7 @@ void settle_row(struct ledger_turn *t, const struct settle *in)
 		turn_save(t, r);
 	}
 	tell(in, reason);
-	if (s.head.len && image_is_delete(head_of(&s)))
+	if (s.head.len && image_is_delete(value_buf_view(&s.head)))
 		clash_settle(t, in, reason);
 	value_buf_free(&s.head);
 }

@@ -13,9 +13,8 @@
 
 static int64_t digest_of(struct bytes image)
 {
-	struct change c;
+	const struct change c = image_decode(image);
 
-	CHECK(!change_decode(image, &c));
 	return (int64_t)digest64(c.values.data, c.values.len);
 }
 

@@ -346,12 +346,10 @@ static bool is_one_number(const struct ledger_turn *t, const struct row *r,
 static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
 			       const struct ledger_claim *c)
 {
-	struct change head;
-
 	if (!(t->table->parts & bit_of(c->maker)) ||
 	    !image_is_delete(c->image) || image_is_delete(r->image))
 		return false;
-	CHECK(!change_decode(r->image, &head));
+	const struct change head = image_decode(r->image);
 	const struct comparison_homes homes = part_homes(t, &head);
 
 	return !((homes.in | homes.unknown) & bit_of(c->maker));
@@ -433,14 +431,12 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 static bool is_parked_here(const struct ledger_turn *t,
 			   const struct ledger_claim *c)
 {
-	struct change change;
 
 	if (!c->is_read || c->origin == ORIGIN_LOAD ||
 	    t->l->figures.n_parked_keys == 0)
 		return false;
-	CHECK(!change_decode(c->image, &change));
 	return letter_parked_at(t->w->kv, c->maker, t->table->table->id,
-				change.key) != 0;
+				image_decode(c->image).key) != 0;
 }
 
 /* Does the head wait on every side? for_parent: for what it refers to; on some,
@@ -448,11 +444,10 @@ static bool is_parked_here(const struct ledger_turn *t,
 static bool is_refused_by_all(const struct ledger_turn *t, const struct row *r,
 			      bool for_parent)
 {
+	const struct change head = image_decode(r->image);
 	struct ledger_letter letter;
-	struct change head;
 	bool lacks_parent = false;
 
-	CHECK(!change_decode(r->image, &head));
 	for (connection_set rest = t->table->targets | t->table->sources; rest;
 	     rest &= rest - 1) {
 		uint64_t id = ledger_parked(t->w->kv, connection_first(rest),

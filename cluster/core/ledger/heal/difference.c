@@ -14,6 +14,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/part/part.h"
 #include "cluster/core/ledger/row/image.h"
+#include "proto/codec.h"
 
 static struct key waiting_key(uint32_t task_id, uint64_t index,
 			      uint32_t ordinal)
@@ -65,10 +66,8 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 				     .ordinal = t->ordinal,
 				     .is_read = true,
 				     .image = d->existing};
-	struct change c;
+	struct row *r = verdict_load(t, image_decode(d->existing).key);
 
-	CHECK(!change_decode(d->existing, &c));
-	struct row *r = verdict_load(t, c.key);
 	if (!r->is_known)
 		revive(t, r, target_id, d);
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
@@ -105,8 +104,8 @@ static void write_record(struct value_buf *buf,
 {
 	buf->len = 0;
 	value_buf_zigzag(buf, c->time_us);
-	value_buf_bytes(buf, (struct bytes){c->change.data, c->change.len});
-	value_buf_bytes(buf, (struct bytes){c->existing.data, c->existing.len});
+	value_buf_bytes(buf, codec_bytes(c->change));
+	value_buf_bytes(buf, codec_bytes(c->existing));
 	value_buf_varint(buf, (uint64_t)c->origin);
 }
 
@@ -126,17 +125,15 @@ static void wait_for_echo(struct ledger *l, const struct ledger_world *w,
 	struct value_buf *buf = &l->memory->record;
 
 	write_record(buf, c);
-	w->kv->put(w->kv->ctx, key_bytes(key),
-		   (struct bytes){buf->data, buf->len});
+	w->kv->put(w->kv->ctx, key_bytes(key), value_buf_view(buf));
 	l->memory->counts.n_waiting++;
 }
 
 /* A copy in buf of an image as versions keep it. */
 static struct bytes keep(struct value_buf *buf, struct bytes whole)
 {
-	struct change c;
+	const struct change c = image_decode(whole);
 
-	CHECK(!change_decode(whole, &c));
 	buf->len = 0;
 	return image_of(buf, &c);
 }
@@ -236,8 +233,8 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 {
 	const unsigned there = 1U << CHANGE_READ | 1U << CHANGE_PUT;
 	const unsigned read = there | 1U << CHANGE_ABSENT;
-	struct bytes came = {c->change.data, c->change.len};
-	struct bytes existing = {c->existing.data, c->existing.len};
+	struct bytes came = codec_bytes(c->change);
+	struct bytes existing = codec_bytes(c->existing);
 	const struct task *task = tasks_find(w->tasks, c->task_id);
 	const struct catalog_table *table;
 	struct key key = waiting_key(c->task_id, c->index, c->ordinal);
@@ -259,9 +256,7 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 	if (!(table->sources & catalog_bit(target_id))) {
 		struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
 		write_record(&l->memory->merged, c);
-		settle(&t, target_id,
-		       (struct bytes){l->memory->merged.data,
-				      l->memory->merged.len},
+		settle(&t, target_id, value_buf_view(&l->memory->merged),
 		       c->index);
 		return true;
 	}

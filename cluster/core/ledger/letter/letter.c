@@ -9,6 +9,7 @@
 #include "cluster/core/ledger/cargo.h"
 #include "cluster/core/ledger/internal.h"
 #include "cluster/core/ledger/letter/chain.h"
+#include "proto/codec.h"
 
 enum { RECORD_FORMAT = 1 };
 
@@ -42,9 +43,7 @@ static void read_letter(uint64_t id, struct bytes value,
 		memcpy(out->text, text.data, text.len);
 	out->change = value_read_bytes(&in);
 	CHECK(!in.is_bad && in.at == in.end);
-	struct change c;
-	CHECK(!change_decode(out->change, &c));
-	out->key = c.key;
+	out->key = image_decode(out->change).key;
 }
 
 void letter_images(struct bytes record, image_visit visit, void *ctx)
@@ -72,9 +71,8 @@ bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
 
 	if (!kv->get(kv->ctx, key_bytes(&key), &value))
 		return false;
-	buf->len = 0;
-	value_buf_put(buf, value.data, value.len);
-	read_letter(id, (struct bytes){buf->data, buf->len}, out);
+	value_buf_set(buf, value);
+	read_letter(id, value_buf_view(buf), out);
 	return true;
 }
 
@@ -123,7 +121,7 @@ void letter_put(struct ledger *l, const struct kv *kv,
 	value_buf_bytes(buf, (struct bytes){(const uint8_t *)letter->text,
 					    strlen(letter->text)});
 	value_buf_bytes(buf, letter->change);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf->data, buf->len});
+	kv->put(kv->ctx, key_bytes(&key), value_buf_view(buf));
 	l->figures.n_letters++;
 	l->memory->counts.letter_bytes +=
 		buf->len + ledger_cargo_bytes(letter->change);
@@ -146,10 +144,7 @@ void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id)
 static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
 		       uint64_t behind_id, const Synod__Command__DeadLetter *c)
 {
-	struct change change;
-
-	CHECK(!change_decode((struct bytes){c->change.data, c->change.len},
-			     &change));
+	const struct change change = image_decode(codec_bytes(c->change));
 	struct ledger_letter letter = {
 		.id = id,
 		.index = c->index,
@@ -178,8 +173,8 @@ static bool has_room(const struct ledger *l, uint64_t len)
 static bool is_due(const struct ledger *l, const struct ledger_world *w,
 		   const Synod__Command__DeadLetter *c, struct change *change)
 {
-	struct bytes whole = {c->change.data, c->change.len};
-	struct bytes existing = {c->existing.data, c->existing.len};
+	struct bytes whole = codec_bytes(c->change);
+	struct bytes existing = codec_bytes(c->existing);
 	const struct task *task = tasks_find(w->tasks, c->task_id);
 
 	if (task_kind(c->task_id) != TASK_APPLY || !task || task->epoch == 0 ||

@@ -80,15 +80,14 @@ static void essence_add(struct essence *e, struct bytes change)
 	if (!e->has_moved && image_is_whole(change)) {
 		e->done.len = e->last.len = 0;
 	} else if (e->last.len) {
-		struct bytes last = {e->last.data, e->last.len};
+		struct bytes last = value_buf_view(&e->last);
 
 		if (image_op(last) != CHANGE_MOVE)
 			next = image_overlay(&e->merged, last, change);
 		if (next.data == change.data)
 			value_buf_bytes(&e->done, last);
 	}
-	e->last.len = 0;
-	value_buf_put(&e->last, next.data, next.len);
+	value_buf_set(&e->last, next);
 	e->has_moved |= has_heir(next);
 }
 
@@ -125,7 +124,7 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
 	essence_of(kv, &key, p->index, &e);
 	value_buf_put(out, e.done.data, e.done.len);
 	if (e.last.len)
-		value_buf_bytes(out, (struct bytes){e.last.data, e.last.len});
+		value_buf_bytes(out, value_buf_view(&e.last));
 	essence_free(&e);
 }
 
@@ -238,13 +237,11 @@ static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
 
 	essence_of(t->w->kv, key, UINT64_MAX, &e);
 	bool has_any = e.last.len > 0;
-	struct value_reader in =
-		value_reader((struct bytes){e.done.data, e.done.len});
+	struct value_reader in = value_reader(value_buf_view(&e.done));
 	while (t->table->is_two_way && in.at != in.end && !in.is_bad)
 		emit_part(t, target_id, value_read_bytes(&in));
 	if (has_any) {
-		emit_part(t, target_id,
-			  (struct bytes){e.last.data, e.last.len});
+		emit_part(t, target_id, value_buf_view(&e.last));
 		t->l->figures.n_resent++;
 	}
 	essence_free(&e);

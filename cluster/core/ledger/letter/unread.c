@@ -129,7 +129,7 @@ void unread_take(struct ledger_turn *t, uint32_t source_id,
 	say_why(t, source_id, &why, letter.text);
 	t->m->image.len = 0;
 	change_encode(&t->m->image, &bare);
-	letter.change = (struct bytes){t->m->image.data, t->m->image.len};
+	letter.change = value_buf_view(&t->m->image);
 	letter_put(t->l, t->w->kv, &letter);
 	write_number(t->w->kv, chain_bytes(&name), letter.id);
 	t->l->unread = (struct ledger_unread){letter.table_id, why.field};

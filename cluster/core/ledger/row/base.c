@@ -26,8 +26,7 @@ void base_keep(struct ledger_turn *t, const struct row *r)
 	if (!t->table->sync->keeps_base || r->key.len == ROW_KEY_HEAD)
 		return;
 	struct bytes key = base_key(r, name);
-	if (!r->is_known || image_is_delete(r->image) ||
-	    !image_is_whole(r->image)) {
+	if (!r->is_known || !image_is_row(r->image)) {
 		kv->del(kv->ctx, key);
 		return;
 	}
@@ -35,7 +34,7 @@ void base_keep(struct ledger_turn *t, const struct row *r)
 	value_buf_varint(buf, t->w->index);
 	connection_set_write(buf, r->has);
 	value_buf_put(buf, r->image.data, r->image.len);
-	kv->put(kv->ctx, key, (struct bytes){buf->data, buf->len});
+	kv->put(kv->ctx, key, value_buf_view(buf));
 }
 
 void base_images(struct bytes record, image_visit visit, void *ctx)
@@ -55,10 +54,8 @@ void base_load(struct ledger_turn *t, struct row *r)
 	if (!t->table->sync->keeps_base || r->is_known ||
 	    !t->w->kv->get(t->w->kv->ctx, base_key(r, name), &value))
 		return;
-	r->buf.len = 0;
-	value_buf_put(&r->buf, value.data, value.len);
-	struct value_reader in =
-		value_reader((struct bytes){r->buf.data, r->buf.len});
+	value_buf_set(&r->buf, value);
+	struct value_reader in = value_reader(value_buf_view(&r->buf));
 	uint64_t index = value_read_varint(&in);
 	connection_set mask = connection_set_read(&in);
 	CHECK(!in.is_bad && in.at != in.end);

@@ -46,10 +46,7 @@ struct bytes credits_write(struct ledger_turn *t, const struct credits *m)
 		value_buf_varint(&buf, m->list[i].connection_id);
 		value_buf_zigzag(&buf, m->list[i].stamp_us);
 	}
-	struct bytes out = {arena_copy(&t->m->arena, buf.data, buf.len),
-			    buf.len};
-	value_buf_free(&buf);
-	return out;
+	return value_buf_end(&buf, &t->m->arena);
 }
 
 struct credit *credits_find(struct credits *m, uint32_t number,

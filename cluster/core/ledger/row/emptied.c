@@ -134,16 +134,13 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 	const struct ledger_emptied *e = emptied_of(t);
 	struct value_buf *key = &t->m->emptied_key;
 	connection_set peers = t->table->sources & t->table->targets;
-	struct change image;
 
 	if (!is_older(r, e))
 		return;
-	CHECK(!change_decode(r->image, &image));
-	key->len = 0;
-	value_buf_put(key, image.key.data, image.key.len);
+	value_buf_set(key, image_decode(r->image).key);
 	r->buf.len = 0;
-	struct bytes gone = image_delete(&r->buf, t->table->table->id,
-					 (struct bytes){key->data, key->len});
+	struct bytes gone =
+		image_delete(&r->buf, t->table->table->id, value_buf_view(key));
 	row_crown(r, &(struct row_head){.index = e->index,
 					.ordinal = e->ordinal,
 					.maker = e->maker,
@@ -227,12 +224,9 @@ static void look(struct ledger_turn *t, struct value_buf *key,
 {
 	struct row *r = &t->m->row;
 	bool stays = may_stay(t, r, c);
-	struct change image;
 
 	emptied_catch_up(t, r);
-	CHECK(!change_decode(r->image, &image));
-	key->len = 0;
-	value_buf_put(key, image.key.data, image.key.len);
+	value_buf_set(key, image_decode(r->image).key);
 	struct bytes name = {key->data, key->len};
 	turn_consume(t, r, name);
 	if (!stays || !is_plain(t, r, c, name))

@@ -4,6 +4,22 @@
 
 #include "base/check.h"
 
+struct change image_decode(struct bytes image)
+{
+	struct change c;
+
+	CHECK(!change_decode(image, &c));
+	return c;
+}
+
+struct bytes image_encode(const struct change_row *row, struct arena *arena)
+{
+	struct value_buf buf = {0};
+
+	change_encode(&buf, row);
+	return value_buf_end(&buf, arena);
+}
+
 enum change_op image_op(struct bytes image)
 {
 	return change_op_of(image);
@@ -21,6 +37,11 @@ bool image_is_whole(struct bytes image)
 	enum change_op op = image_op(image);
 
 	return op != CHANGE_PATCH && op != CHANGE_MOVE;
+}
+
+bool image_is_row(struct bytes image)
+{
+	return !image_is_delete(image) && image_is_whole(image);
 }
 
 static bool is_put(enum change_op op)
@@ -212,5 +233,5 @@ struct bytes image_overlay(struct value_buf *buf, struct bytes under,
 	value_buf_varint(buf, b.table_id);
 	value_buf_bytes(buf, b.key);
 	write_values(buf, &a, &b, is_full);
-	return (struct bytes){buf->data, buf->len};
+	return value_buf_view(buf);
 }

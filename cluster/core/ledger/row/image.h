@@ -11,10 +11,14 @@
 /* Of a record of the ledger: one after the other. */
 typedef void (*image_visit)(void *ctx, struct bytes image);
 
+/* The ledger has made it, or checked it: one that is no change is a bug. */
+struct change image_decode(struct bytes image);
 enum change_op image_op(struct bytes image);
 bool image_is_delete(struct bytes image); /* TRUNCATE is one, too */
 /* Nothing of the row is untold. */
 bool image_is_whole(struct bytes image);
+/* The row is there, and all of it is told. */
+bool image_is_row(struct bytes image);
 /* They leave the same row behind. */
 bool image_is_same(struct bytes a, struct bytes b);
 /* `now` is that row with more columns, all of them NULL: the table got them
@@ -27,7 +31,9 @@ bool image_is_shed(const Synod__Definition__Table *t, struct bytes was,
 bool image_is_filled(struct bytes was, struct bytes now);
 /* The change as a version keeps it, appended to buf; gives it back. */
 struct bytes image_of(struct value_buf *buf, const struct change *c);
-/* That of a row that is gone, appended to buf; gives it. */
+/* That of this row, in the arena. */
+struct bytes image_encode(const struct change_row *row, struct arena *arena);
+/* Appends the image of a row that is gone to buf, and gives it. */
 struct bytes image_delete(struct value_buf *buf, uint32_t table_id,
 			  struct bytes key);
 /* What `over` tells, and of the rest what `under` tells, written to buf. Both

@@ -157,14 +157,12 @@ bool paused_retains(const struct ledger_turn *t, const struct row *r)
 static void release_row(struct ledger_turn *t, const struct row_key *name)
 {
 	struct row *r = &t->m->row;
-	struct change c;
 
 	row_load(r, t->w->kv, name);
 	if (!r->is_known)
 		return;
 	emptied_catch_up(t, r);
-	CHECK(!change_decode(r->image, &c));
-	turn_consume(t, r, c.key);
+	turn_consume(t, r, image_decode(r->image).key);
 	connection_set mask = t->table->is_current && is_waiting(r)
 				      ? lacking(t->table, r)
 				      : 0;

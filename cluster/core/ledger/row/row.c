@@ -259,9 +259,8 @@ void row_load(struct row *r, const struct kv *kv, const struct row_key *key)
 void row_found(struct row *r, const struct row_key *key, struct bytes value)
 {
 	row_begin(r, key);
-	r->buf.len = 0;
-	value_buf_put(&r->buf, value.data, value.len);
-	read_record(r, (struct bytes){r->buf.data, r->buf.len});
+	value_buf_set(&r->buf, value);
+	read_record(r, value_buf_view(&r->buf));
 	if (!is_meant(r, key))
 		row_clear(r);
 	r->is_stored = true;
@@ -337,7 +336,6 @@ void row_save(struct row *r, const struct kv *kv, struct value_buf *buf)
 	write_olds(buf, r);
 	value_buf_bytes(buf, r->credits);
 	value_buf_put(buf, r->image.data, r->image.len);
-	kv->put(kv->ctx, row_key_bytes(&r->key),
-		(struct bytes){buf->data, buf->len});
+	kv->put(kv->ctx, row_key_bytes(&r->key), value_buf_view(buf));
 	r->is_known = r->is_stored = true;
 }
