@@ -8,10 +8,9 @@
 #include "base/digest.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
+#include "cluster/core/key.h"
 #include "cluster/core/ledger/cargo.h"
 #include "proto/level.h"
-
-static const struct bytes summary_key = {(const uint8_t[]){KEY_SUMMARY}, 1};
 
 void control_init(struct control *c)
 {
@@ -242,7 +241,7 @@ void control_flush(struct control *c, const struct kv *kv)
 		return;
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
 		put_u64(buf + 8 * i, fields[i]);
-	kv->put(kv->ctx, summary_key, (struct bytes){buf, sizeof(buf)});
+	key_put(kv, key_table(KEY_SUMMARY), (struct bytes){buf, sizeof(buf)});
 	ledger_flush(&c->ledger, kv);
 	c->is_dirty = false;
 }

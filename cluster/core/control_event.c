@@ -61,13 +61,13 @@ void control_event_put(struct control_turn *t,
 
 	CHECK(event_fits(event));
 	size_t len = synod__command__event__pack(event, buf);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, len});
+	key_put(kv, key, (struct bytes){buf, len});
 	t->changed |= CONTROL_CHANGED_EVENTS;
 	s->n_events_retained++;
 	if (s->n_events_retained <= LIMIT_EVENTS)
 		return;
 	CHECK(key_next(kv, &oldest, CONTROL_TABLE_KEY, &value));
-	kv->del(kv->ctx, key_bytes(&oldest));
+	key_del(kv, oldest);
 	s->n_events_retained--;
 }
 

@@ -6,8 +6,6 @@
 #include "cluster/core/ledger/conflict/open.h"
 #include "proto/level.h"
 
-static const struct bytes cluster_key = {(const uint8_t[]){KEY_CLUSTER}, 1};
-
 /* -- members --------------------------------------------------------------- */
 static bool name_is_valid(const char *name)
 {
@@ -45,7 +43,7 @@ static void member_put(const struct kv *kv, const struct control_member *m)
 	for (unsigned i = 0; i < m->n_retired; i++, at += 8)
 		put_u64(buf + at, m->retired[i]);
 	memcpy(buf + at, m->name, name_len);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, at + name_len});
+	key_put(kv, key, (struct bytes){buf, at + name_len});
 }
 
 static bool has_room(const struct kv *kv)
@@ -112,13 +110,13 @@ void control_take_cluster(struct control_turn *t,
 		return;
 	}
 	t->c->summary.n_clusters++;
-	if (kv->get(kv->ctx, cluster_key, &old))
+	if (key_get(kv, key_table(KEY_CLUSTER), &old))
 		return;
 	size_t len = strlen(in->name);
 	memcpy(buf, in->cluster_id.data, CONTROL_ID_BYTES);
 	put_u64(buf + 16, t->index);
 	memcpy(buf + 24, in->name, len);
-	kv->put(kv->ctx, cluster_key, (struct bytes){buf, 24 + len});
+	key_put(kv, key_table(KEY_CLUSTER), (struct bytes){buf, 24 + len});
 
 	event.type = command_text("cluster_founded");
 	event.text = in->name;
@@ -131,7 +129,6 @@ void control_take_cluster(struct control_turn *t,
 void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 {
 	uint8_t buf[CONTROL_LEVEL_BYTES];
-	struct key key = key_table(KEY_LEVEL);
 	struct control_note note = {.type = "level_raised",
 				    .time_us = in->time_us};
 
@@ -142,8 +139,7 @@ void control_take_level(struct control_turn *t, const Synod__Command__Level *in)
 	t->c->level = in->level;
 	put_u32(buf, in->level);
 	put_u64(buf + 4, t->index);
-	t->kv->put(t->kv->ctx, key_bytes(&key),
-		   (struct bytes){buf, sizeof(buf)});
+	key_put(t->kv, key_table(KEY_LEVEL), (struct bytes){buf, sizeof(buf)});
 	control_say(t, &note, "all nodes speak level %" PRIu32, in->level);
 	t->changed |= CONTROL_CHANGED_CLUSTER;
 }

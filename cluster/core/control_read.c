@@ -24,8 +24,7 @@ void control_summary(const struct kv *kv, struct control_summary *out)
 	struct bytes v;
 
 	*out = (struct control_summary){0};
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t[]){KEY_SUMMARY}, 1},
-		     &v))
+	if (!key_get(kv, key_table(KEY_SUMMARY), &v))
 		return;
 	CHECK(v.len == CONTROL_SUMMARY_BYTES);
 	CHECK(get_u64(v.data) == CONTROL_FORMAT);
@@ -45,7 +44,7 @@ uint64_t control_floor(const struct kv *kv)
 {
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t *)"f", 1}, &v))
+	if (!key_get(kv, key_table(KEY_FLOOR), &v))
 		return 0;
 	CHECK(v.len == sizeof(uint64_t));
 	return get_u64(v.data);
@@ -55,7 +54,7 @@ uint32_t control_level(const struct kv *kv)
 {
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t *)"p", 1}, &v))
+	if (!key_get(kv, key_table(KEY_LEVEL), &v))
 		return LEVEL_FIRST;
 	CHECK(v.len == CONTROL_LEVEL_BYTES);
 	return get_u32(v.data);
@@ -65,8 +64,7 @@ bool control_cluster(const struct kv *kv, struct control_cluster *out)
 {
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, (struct bytes){(const uint8_t[]){KEY_CLUSTER}, 1},
-		     &v))
+	if (!key_get(kv, key_table(KEY_CLUSTER), &v))
 		return false;
 	CHECK(v.len > 24);
 	memcpy(out->id, v.data, CONTROL_ID_BYTES);
@@ -94,39 +92,23 @@ static void member_read(uint64_t id, struct bytes v, struct control_member *out)
 bool control_member(const struct kv *kv, uint64_t id,
 		    struct control_member *out)
 {
-	struct key key = key_of_u64(KEY_MEMBER, id);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u64(KEY_MEMBER, id), &v))
 		return false;
 	member_read(id, v, out);
-	return true;
-}
-
-/* The next record of a table behind *id (or at it, first time). */
-static bool table_next(const struct kv *kv, enum key_letter table, bool after,
-		       uint64_t *id, struct bytes *value)
-{
-	struct key key = key_of_u64(table, *id);
-	struct bytes found;
-
-	if (!kv->seek(kv->ctx, key_bytes(&key), after, &found, value))
-		return false;
-	if (found.len != CONTROL_TABLE_KEY || found.data[0] != (uint8_t)table)
-		return false; /* the next table begins */
-	*id = get_u64_be(found.data + 1);
 	return true;
 }
 
 size_t control_members(const struct kv *kv, struct control_member *out,
 		       size_t max)
 {
-	uint64_t id = 0;
+	struct key at = key_of_u64(KEY_MEMBER, 0);
 	struct bytes v;
 	size_t n = 0;
 
-	while (n < max && table_next(kv, KEY_MEMBER, n > 0, &id, &v))
-		member_read(id, v, &out[n++]);
+	while (n < max && key_seek(kv, &at, n > 0, CONTROL_TABLE_KEY, &v))
+		member_read(get_u64_be(at.data + 1), v, &out[n++]);
 	return n;
 }
 
@@ -166,11 +148,11 @@ static void event_read(uint64_t index, struct bytes v,
 size_t control_events(const struct kv *kv, uint64_t after_index,
 		      struct control_event *out, size_t max)
 {
-	uint64_t index = after_index;
+	struct key at = key_of_u64(KEY_EVENT, after_index);
 	struct bytes v;
 	size_t n = 0;
 
-	while (n < max && table_next(kv, KEY_EVENT, true, &index, &v))
-		event_read(index, v, &out[n++]);
+	while (n < max && key_next(kv, &at, CONTROL_TABLE_KEY, &v))
+		event_read(get_u64_be(at.data + 1), v, &out[n++]);
 	return n;
 }

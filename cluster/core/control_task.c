@@ -27,7 +27,6 @@ static const char *connection_name(const struct control_turn *t, uint32_t id)
 static void move_floor(struct control_turn *t)
 {
 	struct control *c = t->c;
-	struct key key = key_table(KEY_FLOOR);
 	uint64_t low = tasks_low_index(&c->tasks);
 	uint8_t buf[8];
 
@@ -38,8 +37,7 @@ static void move_floor(struct control_turn *t)
 		return;
 	c->floor = low - slack;
 	put_u64(buf, c->floor);
-	t->kv->put(t->kv->ctx, key_bytes(&key),
-		   (struct bytes){buf, sizeof(buf)});
+	key_put(t->kv, key_table(KEY_FLOOR), (struct bytes){buf, sizeof(buf)});
 	if (c->n_old_tables && revision_purge(t->kv, c->catalog, c->floor))
 		control_reload(t);
 }

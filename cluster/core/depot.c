@@ -29,10 +29,9 @@ static struct place place_of(const uint8_t *digest)
 static struct place piece_of(const uint8_t *digest, uint64_t n)
 {
 	struct place p = place_of(digest);
-	struct key number = key_of_u32(KEY_CARGO_PIECE, (uint32_t)n);
 
 	p.data[0] = KEY_CARGO_PIECE;
-	memcpy(p.data + 1 + F, number.data + 1, 4);
+	put_u32_be(p.data + 1 + F, (uint32_t)n);
 	p.len = sizeof p.data;
 	return p;
 }
@@ -162,7 +161,7 @@ static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
 	struct record r;
 	struct bytes v;
 
-	if (kv->get(kv->ctx, key_bytes(&key), &v))
+	if (key_get(kv, key, &v))
 		value_buf_put(&names, v.data, v.len);
 	for (size_t i = 0; i < names.len; i += F) {
 		if (memcmp(names.data + i, digest, F) == 0) {
@@ -177,7 +176,7 @@ static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
 	r.n_names++;
 	save(kv, digest, &r);
 	value_buf_put(&names, digest, F);
-	kv->put(kv->ctx, key_bytes(&key), value_buf_view(&names));
+	key_put(kv, key, value_buf_view(&names));
 	value_buf_free(&names);
 }
 
@@ -229,7 +228,7 @@ bool depot_next_task(const struct kv *kv, uint32_t after, uint32_t *task_id)
 
 	if (!key_next(kv, &at, 5, &v))
 		return false;
-	*task_id = key_get_u32(key_bytes(&at), 1);
+	*task_id = key_id(&at);
 	return true;
 }
 
@@ -274,13 +273,12 @@ void depot_forget(struct depot *d, const struct kv *kv, uint64_t index)
 
 bool depot_next_conflict(const struct kv *kv, uint64_t from, uint64_t *id)
 {
-	struct key key = key_of_u64(KEY_CARGO_OF_CONFLICT, from);
-	struct bytes found, v;
+	struct key at = key_of_u64(KEY_CARGO_OF_CONFLICT, from);
+	struct bytes v;
 
-	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &v) ||
-	    found.len != key.len || found.data[0] != KEY_CARGO_OF_CONFLICT)
+	if (!key_seek(kv, &at, false, at.len, &v))
 		return false;
-	*id = get_u64_be(found.data + 1);
+	*id = get_u64_be(at.data + 1);
 	return true;
 }
 

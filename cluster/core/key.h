@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/digest.h"
 #include "base/endian.h"
 #include "base/kv.h"
 
@@ -85,8 +86,8 @@ static inline void key_u64(struct key *k, uint64_t v)
 
 static inline void key_u32(struct key *k, uint32_t v)
 {
-	for (int i = 0; i < 4; i++)
-		k->data[k->len++] = (uint8_t)(v >> (8 * (3 - i)));
+	put_u32_be(k->data + k->len, v);
+	k->len += 4;
 }
 
 static inline struct key key_of_u32(enum key_letter letter, uint32_t v)
@@ -119,20 +120,60 @@ static inline uint32_t key_get_u32(struct bytes key, size_t at)
 	       (uint32_t)p[2] << 8 | p[3];
 }
 
-/* Walk a table: *at is the letter to begin with, then the record before. False
- * behind the last record whose key is as long as len; at keeps a copy of the
- * found key, the value is lent as by seek. */
-static inline bool key_next(const struct kv *kv, struct key *at, size_t len,
-			    struct bytes *value)
+/* The first number of a key, where that has 32 bits. */
+static inline uint32_t key_id(const struct key *k)
+{
+	return key_get_u32(key_bytes(k), 1);
+}
+
+/* Stands for a key that is too long: 128 bits do not meet by chance. */
+static inline void key_digest(uint8_t out[16], struct bytes key)
+{
+	uint64_t first = digest64(key.data, key.len);
+
+	put_u64_be(out, first);
+	put_u64_be(out + 8, digest64_seed(key.data, key.len, ~first));
+}
+
+/* -- the record of a key, as struct kv has it ------------------------------ */
+static inline bool key_get(const struct kv *kv, struct key k,
+			   struct bytes *value)
+{
+	return kv->get(kv->ctx, key_bytes(&k), value);
+}
+
+static inline void key_put(const struct kv *kv, struct key k,
+			   struct bytes value)
+{
+	kv->put(kv->ctx, key_bytes(&k), value);
+}
+
+static inline void key_del(const struct kv *kv, struct key k)
+{
+	kv->del(kv->ctx, key_bytes(&k));
+}
+
+/* The first record from *at on, or behind it. False unless that is of the same
+ * table and its key as long as len; at gets a copy of the found key, the value
+ * is lent as by seek. */
+static inline bool key_seek(const struct kv *kv, struct key *at, bool after,
+			    size_t len, struct bytes *value)
 {
 	struct bytes found;
 
-	if (!kv->seek(kv->ctx, key_bytes(at), at->len > 1, &found, value) ||
+	if (!kv->seek(kv->ctx, key_bytes(at), after, &found, value) ||
 	    found.len != len || found.data[0] != at->data[0])
 		return false;
 	memcpy(at->data, found.data, len);
 	at->len = len;
 	return true;
+}
+
+/* Walk a table: *at is the letter to begin with, then the record before. */
+static inline bool key_next(const struct kv *kv, struct key *at, size_t len,
+			    struct bytes *value)
+{
+	return key_seek(kv, at, at->len > 1, len, value);
 }
 
 #endif

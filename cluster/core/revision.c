@@ -22,10 +22,9 @@ enum {
 
 bool revision_current(const struct kv *kv, struct revision_current *out)
 {
-	struct key key = key_table(KEY_DEFINITION);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_table(KEY_DEFINITION), &v))
 		return false;
 	CHECK(v.len >= CURRENT_HEAD);
 	size_t n = get_u32(v.data + 12);
@@ -49,15 +48,14 @@ uint64_t revision_born(const uint8_t *born, size_t i)
 bool revision_next_old(const struct kv *kv, uint32_t after_id,
 		       struct revision_old *out)
 {
-	struct key from = key_of_u32(KEY_OLD_TABLE, after_id);
-	struct bytes found, v;
+	struct key at = key_of_u32(KEY_OLD_TABLE, after_id);
+	struct bytes v;
 
-	if (!kv->seek(kv->ctx, key_bytes(&from), true, &found, &v) ||
-	    found.len != from.len || found.data[0] != KEY_OLD_TABLE)
+	if (!key_next(kv, &at, at.len, &v))
 		return false;
 	CHECK(v.len >= OLD_HEAD);
 	*out = (struct revision_old){
-		.table_id = key_get_u32(found, 1),
+		.table_id = key_id(&at),
 		.revision = get_u32(v.data),
 		.dropped_at = get_u64(v.data + 4),
 		.born_at = get_u64(v.data + 12),
@@ -95,10 +93,9 @@ static void revision_parse(uint32_t number, struct bytes v,
 
 bool revision_read(const struct kv *kv, uint32_t number, struct revision *out)
 {
-	struct key key = key_of_u32(KEY_REVISION, number);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u32(KEY_REVISION, number), &v))
 		return false;
 	revision_parse(number, v, out);
 	return true;
@@ -121,9 +118,7 @@ size_t revision_list(const struct kv *kv, struct revision *out, size_t max)
 
 bool revision_text(const struct kv *kv, uint32_t number, struct bytes *text)
 {
-	struct key key = key_of_u32(KEY_REVISION_TEXT, number);
-
-	return kv->get(kv->ctx, key_bytes(&key), text);
+	return key_get(kv, key_of_u32(KEY_REVISION_TEXT, number), text);
 }
 
 /* -- writing --------------------------------------------------------------- */
@@ -149,16 +144,13 @@ static void put_revision(const struct kv *kv, const struct revision *r)
 	size_t at = text_write(buf, REVISION_HEAD, r->author);
 	at = text_write(buf, at, r->message);
 	at = text_write(buf, at, r->change);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, at});
+	key_put(kv, key, (struct bytes){buf, at});
 }
 
 static void forget_revision(const struct kv *kv, uint32_t number)
 {
-	struct key record = key_of_u32(KEY_REVISION, number);
-	struct key text = key_of_u32(KEY_REVISION_TEXT, number);
-
-	kv->del(kv->ctx, key_bytes(&record));
-	kv->del(kv->ctx, key_bytes(&text));
+	key_del(kv, key_of_u32(KEY_REVISION, number));
+	key_del(kv, key_of_u32(KEY_REVISION_TEXT, number));
 }
 
 static void put_history(const struct kv *kv, const struct catalog *before,
@@ -178,7 +170,7 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 	memcpy(r.message, c->message, strlen(c->message));
 	definition_summary(before, d, r.change, sizeof(r.change));
 	put_revision(kv, &r);
-	kv->put(kv->ctx, key_bytes(&text), codec_bytes(c->text));
+	key_put(kv, text, codec_bytes(c->text));
 	if (r.number > LIMIT_REVISIONS)
 		forget_revision(kv, r.number - LIMIT_REVISIONS);
 }
@@ -212,7 +204,7 @@ static void put_old(const struct kv *kv, const struct catalog_table *t,
 	put_u64(buf + 4, index);
 	put_u64(buf + 12, t->order_at);
 	synod__definition__sync__pack(&sync, buf + OLD_HEAD);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, OLD_HEAD + len});
+	key_put(kv, key, (struct bytes){buf, OLD_HEAD + len});
 	free(buf);
 }
 
@@ -251,8 +243,7 @@ static void put_current(const struct kv *kv, const struct catalog *before,
 	}
 	if (definition.len)
 		memcpy(buf + at, definition.data, definition.len);
-	kv->put(kv->ctx, key_bytes(&key),
-		(struct bytes){buf, at + definition.len});
+	key_put(kv, key, (struct bytes){buf, at + definition.len});
 	free(buf);
 }
 
@@ -311,8 +302,7 @@ bool revision_purge(const struct kv *kv, const struct catalog *c,
 	for (size_t i = 0; (t = catalog_at(c, i)); i++) {
 		if (t->is_current || t->dropped_at > index)
 			continue;
-		struct key key = key_of_u32(KEY_OLD_TABLE, t->table->id);
-		kv->del(kv->ctx, key_bytes(&key));
+		key_del(kv, key_of_u32(KEY_OLD_TABLE, t->table->id));
 		is_changed = true;
 	}
 	return is_changed;

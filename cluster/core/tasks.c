@@ -116,7 +116,6 @@ static size_t text_read(struct bytes v, size_t at, char out[TASK_TEXT_MAX])
 static void task_put(const struct kv *kv, const struct task *t)
 {
 	uint8_t buf[TASK_BYTES];
-	struct key key = key_of_u32(KEY_TASK, t->id);
 
 	put_u64(buf, t->node_id);
 	put_u64(buf + 8, t->epoch);
@@ -137,7 +136,7 @@ static void task_put(const struct kv *kv, const struct task *t)
 	put_u64(buf + 120, t->begun_index);
 	size_t at = text_write(buf, TASK_HEAD, t->text);
 	at = text_write(buf, at, t->hint);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, at});
+	key_put(kv, key_of_u32(KEY_TASK, t->id), (struct bytes){buf, at});
 }
 
 static void task_read(struct bytes v, struct task *t)
@@ -300,8 +299,7 @@ static void drop_unwanted(struct tasks *t, const struct kv *kv,
 			n++;
 			continue;
 		}
-		struct key key = key_of_u32(KEY_TASK, id);
-		kv->del(kv->ctx, key_bytes(&key));
+		key_del(kv, key_of_u32(KEY_TASK, id));
 	}
 	t->n = n;
 }
@@ -331,7 +329,7 @@ static void load_tasks(struct tasks *t, const struct kv *kv)
 	struct bytes v;
 
 	while (key_next(kv, &at, TASK_KEY, &v))
-		task_read(v, task_insert(t, key_get_u32(key_bytes(&at), 1)));
+		task_read(v, task_insert(t, key_id(&at)));
 }
 
 void tasks_load(struct tasks *t, const struct kv *kv)

@@ -21,7 +21,7 @@ static void put_time(const struct kv *kv, const struct key *key, int64_t us)
 	uint8_t buf[TIME_BYTES];
 
 	put_u64(buf, (uint64_t)us);
-	kv->put(kv->ctx, key_bytes(key), (struct bytes){buf, sizeof(buf)});
+	key_put(kv, *key, (struct bytes){buf, sizeof(buf)});
 }
 
 static int64_t time_read(struct bytes v)
@@ -78,7 +78,7 @@ static void reach_drop(struct tasks *t, const struct kv *kv, size_t i)
 	struct key key =
 		reach_key(t->reach[i].node_id, t->reach[i].connection_id);
 
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, key);
 	t->n_reach--;
 	memmove(t->reach + i, t->reach + i + 1,
 		(t->n_reach - i) * sizeof(*t->reach));
@@ -163,7 +163,7 @@ bool tasks_take_drain(struct tasks *t, const struct kv *kv,
 	t->n_drained--;
 	memmove(t->drained + i, t->drained + i + 1,
 		(t->n_drained - i) * sizeof(t->drained[0]));
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, key);
 	return true;
 }
 
@@ -211,7 +211,7 @@ static void pause_put(const struct kv *kv, const struct tasks_pause *p)
 		memcpy(buf + len + PAUSE_CODE, p->column, strlen(p->column));
 		len += PAUSE_CODE + strlen(p->column);
 	}
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, len});
+	key_put(kv, key, (struct bytes){buf, len});
 }
 
 /* Behind the head: the reason, and what it is about behind a NUL. */
@@ -233,9 +233,7 @@ static void pause_read(struct tasks_pause *p, struct bytes text)
 
 static void pause_drop(struct tasks *t, const struct kv *kv, size_t i)
 {
-	struct key key = pause_key(t->pauses[i].sync_id, t->pauses[i].table_id);
-
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, pause_key(t->pauses[i].sync_id, t->pauses[i].table_id));
 	t->n_pauses--;
 	memmove(t->pauses + i, t->pauses + i + 1,
 		(t->n_pauses - i) * sizeof(*t->pauses));
@@ -340,10 +338,10 @@ static void load_pauses(struct tasks *t, const struct kv *kv)
 	struct bytes v;
 
 	while (key_next(kv, &at, PAUSE_KEY, &v)) {
-		struct tasks_pause p = {
-			.sync_id = key_get_u32(key_bytes(&at), 1),
-			.table_id = key_get_u32(key_bytes(&at), 5),
-			.time_us = time_read(v)};
+		struct tasks_pause p = {.sync_id = key_id(&at),
+					.table_id =
+						key_get_u32(key_bytes(&at), 5),
+					.time_us = time_read(v)};
 
 		size_t head = TIME_BYTES +
 			      connection_set_get(v.data + TIME_BYTES, &p.blind);

@@ -341,9 +341,9 @@ static void move_position(const struct ledger_world *w,
 	struct key key = key_of_u32(KEY_POSITION, c->task_id);
 
 	if (c->to.len == 0) /* begin anew: the source has a gap */
-		w->kv->del(w->kv->ctx, key_bytes(&key));
+		key_del(w->kv, key);
 	else
-		w->kv->put(w->kv->ctx, key_bytes(&key), codec_bytes(c->to));
+		key_put(w->kv, key, codec_bytes(c->to));
 }
 
 static bool take_batch(struct ledger *l, const struct ledger_world *w,

@@ -95,10 +95,9 @@ static void names_of(struct bytes key, struct bytes record,
 static struct key name_of(struct bytes key)
 {
 	struct key out = key_table(KEY_CARGO_OF_RECORD);
-	uint64_t first = digest64(key.data, key.len);
 
-	key_u64(&out, first);
-	key_u64(&out, digest64_seed(key.data, key.len, ~first));
+	key_digest(out.data + 1, key);
+	out.len += 16;
 	return out;
 }
 
@@ -110,17 +109,16 @@ static void rename_record(struct ledger_watch *w, struct bytes key,
 	static const uint8_t one = 1;
 	const struct kv *kv = w->under;
 	struct key name = name_of(key);
-	struct key named = key_of_u64(KEY_CARGO_OF_CONFLICT, 0);
-	bool is_conflict = key.data[0] == KEY_CONFLICT;
 
-	if (is_conflict)
-		named = key_of_u64(KEY_CARGO_OF_CONFLICT,
-				   get_u64_be(key.data + 1));
 	depot_rename(w->depot, kv, key_bytes(&name), names);
-	if (is_conflict && names->len)
-		kv->put(kv->ctx, key_bytes(&named), (struct bytes){&one, 1});
-	else if (is_conflict)
-		kv->del(kv->ctx, key_bytes(&named));
+	if (key.data[0] != KEY_CONFLICT)
+		return;
+	struct key named =
+		key_of_u64(KEY_CARGO_OF_CONFLICT, get_u64_be(key.data + 1));
+	if (names->len)
+		key_put(kv, named, (struct bytes){&one, 1});
+	else
+		key_del(kv, named);
 }
 
 static void watch_put(void *ctx, struct bytes key, struct bytes value)

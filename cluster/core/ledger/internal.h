@@ -3,6 +3,7 @@
 #define CLUSTER_CORE_LEDGER_INTERNAL_H
 
 #include "base/arena.h"
+#include "cluster/core/key.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "cluster/core/ledger/ledger.h"
 #include "cluster/core/ledger/row/row_life.h"
@@ -111,6 +112,13 @@ struct ledger_claim {
 	const struct change *told; /* the change as its source told it; NULL */
 	bool is_judged;            /* authorities of its fields were heard */
 };
+
+/* -- ledger.c -------------------------------------------------------------- */
+/* Deletes the record under a key that a seek lends. */
+void ledger_delete_found(const struct kv *kv, struct bytes found);
+/* Of records under this letter and a table's id, those of tables that are gone.
+ */
+void ledger_forget_tables(const struct ledger_world *w, enum key_letter letter);
 
 /* -- batch.c -------------------------------------------------------- */
 /* As verdict_claim; of a table that is paused the head is kept, and goes to

@@ -37,29 +37,25 @@ struct bytes ledger_outcome(struct ledger *l)
 
 struct bytes ledger_read_outcome(const struct kv *kv, uint64_t index)
 {
-	struct key key = key_of_u64(KEY_OUTCOME, index);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u64(KEY_OUTCOME, index), &v))
 		return (struct bytes){0};
 	return v;
 }
 
 void ledger_forget(struct ledger *l, const struct kv *kv, uint64_t index)
 {
-	struct key from = key_table(KEY_OUTCOME), key;
-	struct bytes found, v;
+	struct bytes v;
 
 	(void)l;
 	for (int i = 0; i < FORGET_MAX; i++) {
-		if (!kv->seek(kv->ctx, key_bytes(&from), false, &found, &v) ||
-		    found.len != 9 || found.data[0] != KEY_OUTCOME)
+		struct key at = key_table(KEY_OUTCOME);
+
+		if (!key_next(kv, &at, 9, &v) ||
+		    get_u64_be(at.data + 1) > index)
 			return;
-		uint64_t at = get_u64_be(found.data + 1);
-		if (at > index)
-			return;
-		key = key_of_u64(KEY_OUTCOME, at);
-		kv->del(kv->ctx, key_bytes(&key));
+		key_del(kv, at);
 	}
 }
 
@@ -74,7 +70,7 @@ static bool next_group(const struct kv *kv, const struct key *at,
 	       found->len >= 5 && found->data[0] == at->data[0];
 }
 
-static void delete_found(const struct kv *kv, struct bytes found)
+void ledger_delete_found(const struct kv *kv, struct bytes found)
 {
 	uint8_t key[LIMIT_KEY_BYTES];
 
@@ -83,7 +79,17 @@ static void delete_found(const struct kv *kv, struct bytes found)
 	kv->del(kv->ctx, (struct bytes){key, found.len});
 }
 
-static bool follow_table(const struct ledger_world *w, uint32_t table_id)
+void ledger_forget_tables(const struct ledger_world *w, enum key_letter letter)
+{
+	struct key at = key_table(letter);
+	struct bytes v;
+
+	while (key_next(w->kv, &at, 5, &v))
+		if (!catalog_table(w->catalog, key_id(&at)))
+			key_del(w->kv, at);
+}
+
+static bool has_versions(const struct ledger_world *w, uint32_t table_id)
 {
 	const struct catalog_table *t = catalog_table(w->catalog, table_id);
 
@@ -97,7 +103,7 @@ static void follow_rows(struct ledger *l, const struct ledger_world *w)
 
 	while (next_group(w->kv, &at, &found)) {
 		uint32_t table_id = key_get_u32(found, 1);
-		if (follow_table(w, table_id)) {
+		if (has_versions(w, table_id)) {
 			if (table_id == UINT32_MAX)
 				return;
 			at = key_of_u32(KEY_ROW, table_id + 1);
@@ -105,7 +111,7 @@ static void follow_rows(struct ledger *l, const struct ledger_world *w)
 		}
 		l->figures.n_rows--;
 		l->memory->counts.n_emptied -= found.len == ROW_KEY_HEAD;
-		delete_found(w->kv, found);
+		ledger_delete_found(w->kv, found);
 	}
 }
 
@@ -117,7 +123,7 @@ static void follow_touched(const struct ledger_world *w)
 	while (next_group(w->kv, &at, &found)) {
 		uint32_t sync_id = key_get_u32(found, 1);
 		if (!catalog_sync(w->catalog, sync_id)) {
-			delete_found(w->kv, found);
+			ledger_delete_found(w->kv, found);
 			continue;
 		}
 		if (sync_id == UINT32_MAX)
@@ -132,7 +138,7 @@ static void follow_tasks(struct ledger *l, const struct ledger_world *w)
 	struct bytes v;
 
 	while (key_next(w->kv, &at, 5, &v)) {
-		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		uint32_t id = key_id(&at);
 		if (tasks_find(w->tasks, id))
 			continue;
 		memory_forget_task(l, w->kv, id);

@@ -31,13 +31,12 @@ static void list_figures(struct ledger_figures *f, struct ledger_counts *m,
 static void read_figures(const struct kv *kv, struct ledger_figures *f,
 			 struct ledger_counts *m)
 {
-	struct key key = key_table(KEY_FIGURES);
 	uint64_t *list[N_FIGURES];
 	struct bytes v;
 
 	list_figures(f, m, list);
 	f->n_unread = unread_count(kv);
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_table(KEY_FIGURES), &v))
 		return;
 	struct value_reader in = value_reader(v);
 	CHECK(value_read_varint(&in) == FIGURES_FORMAT);
@@ -56,7 +55,6 @@ void ledger_figures(const struct kv *kv, struct ledger_figures *out)
 
 void ledger_flush(struct ledger *l, const struct kv *kv)
 {
-	struct key key = key_table(KEY_FIGURES);
 	uint64_t *list[N_FIGURES];
 
 	if (!l->is_dirty)
@@ -66,7 +64,7 @@ void ledger_flush(struct ledger *l, const struct kv *kv)
 	value_buf_varint(&l->scratch, FIGURES_FORMAT);
 	for (size_t i = 0; i < N_FIGURES; i++)
 		value_buf_varint(&l->scratch, *list[i]);
-	kv->put(kv->ctx, key_bytes(&key), value_buf_view(&l->scratch));
+	key_put(kv, key_table(KEY_FIGURES), value_buf_view(&l->scratch));
 	l->is_dirty = false;
 }
 
@@ -84,22 +82,20 @@ static uint64_t seen_value(struct bytes v)
 
 uint64_t ledger_seen(const struct kv *kv, uint32_t apply_task_id)
 {
-	struct key key = seen_key(apply_task_id);
 	struct bytes v;
 
 	if (task_kind(apply_task_id) != TASK_APPLY ||
-	    !kv->get(kv->ctx, key_bytes(&key), &v))
+	    !key_get(kv, seen_key(apply_task_id), &v))
 		return 0;
 	return seen_value(v);
 }
 
 struct bytes ledger_position(const struct kv *kv, uint32_t task_id)
 {
-	struct key key = seen_key(task_id);
 	struct bytes v;
 
 	if (task_kind(task_id) != TASK_CAPTURE ||
-	    !kv->get(kv->ctx, key_bytes(&key), &v))
+	    !key_get(kv, seen_key(task_id), &v))
 		return (struct bytes){0};
 	return v;
 }
@@ -147,24 +143,22 @@ bool memory_see(struct ledger *l, const struct kv *kv, uint32_t task_id,
 		uint64_t index)
 {
 	struct ledger_seen *s = seen_of(l->memory, task_id);
-	struct key key = seen_key(task_id);
 	uint8_t buf[8];
 
 	if (index <= s->index)
 		return false;
 	s->index = index;
 	put_u64(buf, index);
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){buf, sizeof(buf)});
+	key_put(kv, seen_key(task_id), (struct bytes){buf, sizeof(buf)});
 	return true;
 }
 
 void memory_forget_task(struct ledger *l, const struct kv *kv, uint32_t task_id)
 {
 	struct ledger_memory *m = l->memory;
-	struct key key = seen_key(task_id);
 	size_t i = seen_place(m, task_id);
 
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, seen_key(task_id));
 	if (i == m->n_seen || m->seen[i].task_id != task_id)
 		return;
 	memmove(m->seen + i, m->seen + i + 1,
@@ -190,7 +184,7 @@ void memory_load(struct ledger *l, const struct kv *kv)
 	l->memory->is_behind = l->figures.n_rows > 0;
 	l->memory->n_seen = 0;
 	while (key_next(kv, &at, 5, &v)) {
-		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		uint32_t id = key_id(&at);
 		if (task_kind(id) == TASK_APPLY)
 			seen_of(l->memory, id)->index = seen_value(v);
 	}

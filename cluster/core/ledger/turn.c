@@ -54,11 +54,9 @@ static void flush_waiters(struct ledger_memory *m, const struct ledger_world *w)
 	if (m->waiters.len == 0)
 		return;
 	struct waiters_key key = queue_of(m->waiters_sync, m->waiters_id);
-	struct key tail = key_table(KEY_WAITERS);
 	put_u64_be(key.data + QUEUE_KEY, m->waiters_index);
 	put_u64_be(key.data + QUEUE_KEY + 8, w->index);
-	key_u32(&tail, m->n_waiters_parts++);
-	memcpy(key.data + QUEUE_KEY + 16, tail.data + 1, 4);
+	put_u32_be(key.data + QUEUE_KEY + 16, m->n_waiters_parts++);
 	key.len = WAITERS_KEY;
 	w->kv->put(w->kv->ctx, waiters_bytes(&key),
 		   value_buf_view(&m->waiters));
@@ -67,12 +65,11 @@ static void flush_waiters(struct ledger_memory *m, const struct ledger_world *w)
 
 void turn_end(struct ledger *l, const struct ledger_world *w)
 {
-	struct key key = key_of_u64(KEY_OUTCOME, w->index);
 	struct bytes outcome = outcome_bytes(&l->outcome);
 
 	flush_waiters(l->memory, w);
 	if (outcome.len)
-		w->kv->put(w->kv->ctx, key_bytes(&key), outcome);
+		key_put(w->kv, key_of_u64(KEY_OUTCOME, w->index), outcome);
 }
 
 /* -- deliveries ------------------------------------------------------------ */

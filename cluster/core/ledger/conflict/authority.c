@@ -66,7 +66,6 @@ static void look(struct put_back *p, uint32_t i)
 
 static void open_change(struct put_back *p)
 {
-
 	p->values = room(p);
 	p->before = room(p);
 	p->head = room(p);

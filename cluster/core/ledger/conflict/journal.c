@@ -174,18 +174,15 @@ void journal_images(struct bytes record, image_visit visit, void *ctx)
 static void put_record(const struct kv *kv, struct value_buf *buf,
 		       const struct journal_record *j)
 {
-	struct key key = key_of_u64(KEY_CONFLICT, j->c.id);
-
 	write_record(buf, j);
-	kv->put(kv->ctx, key_bytes(&key), value_buf_view(buf));
+	key_put(kv, key_of_u64(KEY_CONFLICT, j->c.id), value_buf_view(buf));
 }
 
 bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out)
 {
-	struct key key = key_of_u64(KEY_CONFLICT, id);
 	struct bytes value;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &value))
+	if (!key_get(kv, key_of_u64(KEY_CONFLICT, id), &value))
 		return false;
 	read_record(id, value, out);
 	return true;
@@ -196,12 +193,11 @@ bool ledger_next_conflict(const struct kv *kv, uint64_t from,
 {
 	struct key key = key_of_u64(KEY_CONFLICT, from);
 	struct journal_record record;
-	struct bytes found, value;
+	struct bytes value;
 
-	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &value) ||
-	    found.len != key.len || found.data[0] != KEY_CONFLICT)
+	if (!key_seek(kv, &key, false, key.len, &value))
 		return false;
-	read_record(get_u64_be(found.data + 1), value, &record);
+	read_record(get_u64_be(key.data + 1), value, &record);
 	*out = record.c;
 	return true;
 }
@@ -238,10 +234,9 @@ bool journal_is_head(const struct journal_record *j, const struct row *r)
 static void remove_record(const struct kv *kv, const struct ledger_conflict *c)
 {
 	const struct open_place place = open_place_of(c);
-	struct key key = key_of_u64(KEY_CONFLICT, c->id);
 
 	open_remove(kv, &place);
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, key_of_u64(KEY_CONFLICT, c->id));
 }
 
 /* -- the limit ------------------------------------------------------------- */

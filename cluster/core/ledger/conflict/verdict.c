@@ -431,7 +431,6 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 static bool is_parked_here(const struct ledger_turn *t,
 			   const struct ledger_claim *c)
 {
-
 	if (!c->is_read || c->origin == ORIGIN_LOAD ||
 	    t->l->figures.n_parked_keys == 0)
 		return false;

@@ -45,10 +45,9 @@ static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 struct ledger_sight ledger_copy_sight(const struct kv *kv,
 				      struct ledger_copy copy)
 {
-	const struct key key = key_of(KEY_COPY, copy);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of(KEY_COPY, copy), &v))
 		return (struct ledger_sight){0};
 	CHECK(v.len == SIGHT_BYTES);
 	return (struct ledger_sight){.is_known = true,
@@ -60,10 +59,9 @@ struct ledger_sight ledger_copy_sight(const struct kv *kv,
 
 uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 {
-	const struct key key = key_of(KEY_COPY_ASKED, copy);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of(KEY_COPY_ASKED, copy), &v))
 		return 0;
 	CHECK(v.len == ASKED_BYTES);
 	return get_u64(v.data);
@@ -71,10 +69,9 @@ uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 
 bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 {
-	const struct key key = key_of(KEY_COPY_ASKED, copy);
 	struct bytes v;
 
-	return !kv->get(kv->ctx, key_bytes(&key), &v) || v.data[8];
+	return !key_get(kv, key_of(KEY_COPY_ASKED, copy), &v) || v.data[8];
 }
 
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
@@ -98,7 +95,7 @@ static void ask(const struct ledger_world *w, struct ledger_copy copy,
 
 	put_u64(v, w->index);
 	v[8] = is_doubt && ledger_copy_is_doubt(w->kv, copy);
-	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+	key_put(w->kv, key, (struct bytes){v, sizeof v});
 }
 
 static bool is_owner(const struct ledger_world *w, uint32_t task_id,
@@ -113,14 +110,13 @@ static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 		       const Synod__Command__Sight *in)
 {
 	const struct ledger_sight was = ledger_copy_sight(w->kv, copy);
-	const struct key key = key_of(KEY_COPY, copy);
 	uint8_t v[SIGHT_BYTES];
 
 	put_u64(v, in->stamp);
 	put_u64(v + 8, in->loss[0] ? w->index : was.loss_index);
 	v[16] = in->has_rows != 0;
 	v[17] = in->is_cleared || was.is_cleared;
-	w->kv->put(w->kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+	key_put(w->kv, key_of(KEY_COPY, copy), (struct bytes){v, sizeof v});
 	if (in->loss[0])
 		ask(w, copy, in->is_doubt);
 }
@@ -147,13 +143,12 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 {
 	const struct ledger_copy copy = {in->table_id, in->connection_id,
 					 in->source_id};
-	const struct key key = key_of(KEY_COPY_ASKED, copy);
 
 	if (task_kind(in->task_id) != TASK_CAPTURE ||
 	    !is_owner(w, in->task_id, in->epoch) || in->index == 0 ||
 	    ledger_copy_asked(w->kv, copy) != in->index)
 		return false;
-	w->kv->del(w->kv->ctx, key_bytes(&key));
+	key_del(w->kv, key_of(KEY_COPY_ASKED, copy));
 	return true;
 }
 
@@ -165,7 +160,7 @@ static void forget(const struct ledger_world *w, enum key_letter letter)
 
 	while (key_next(w->kv, &at, KEY_BYTES, &v))
 		if (!side_of(w->catalog, copy_of(&at)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+			key_del(w->kv, at);
 }
 
 static bool is_due(const struct catalog *before, const struct catalog_table *t,

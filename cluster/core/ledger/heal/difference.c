@@ -125,7 +125,7 @@ static void wait_for_echo(struct ledger *l, const struct ledger_world *w,
 	struct value_buf *buf = &l->memory->record;
 
 	write_record(buf, c);
-	w->kv->put(w->kv->ctx, key_bytes(key), value_buf_view(buf));
+	key_put(w->kv, *key, value_buf_view(buf));
 	l->memory->counts.n_waiting++;
 }
 
@@ -189,7 +189,7 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 	while (next_waiting(kv, &at, seen, &value)) {
 		settle(t, task_connection(task_id), value,
 		       get_u64_be(at.data + 5));
-		kv->del(kv->ctx, key_bytes(&at));
+		key_del(kv, at);
 		t->m->counts.n_waiting--;
 	}
 	t->time_us = time_us;
@@ -201,7 +201,7 @@ void difference_forget(struct ledger *l, const struct kv *kv, uint32_t task_id)
 	struct bytes value;
 
 	while (next_waiting(kv, &at, UINT64_MAX, &value)) {
-		kv->del(kv->ctx, key_bytes(&at));
+		key_del(kv, at);
 		l->memory->counts.n_waiting--;
 	}
 }
@@ -250,7 +250,7 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
 		return false;
-	if (w->kv->get(w->kv->ctx, key_bytes(&key), &old))
+	if (key_get(w->kv, key, &old))
 		return false;
 	/* Nobody tells what such a target has applied: nothing to wait for. */
 	if (!(table->sources & catalog_bit(target_id))) {

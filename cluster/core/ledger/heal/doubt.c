@@ -27,7 +27,7 @@ static uint64_t read_slot(const struct kv *kv, struct key key, enum slot slot)
 {
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key, &v))
 		return 0;
 	CHECK(v.len == 8 * SLOT__N);
 	return get_u64(v.data + 8 * slot);
@@ -39,15 +39,14 @@ static void raise_slot(const struct kv *kv, struct key key, enum slot slot,
 	uint8_t record[8 * SLOT__N] = {0};
 	struct bytes v;
 
-	if (kv->get(kv->ctx, key_bytes(&key), &v)) {
+	if (key_get(kv, key, &v)) {
 		CHECK(v.len == sizeof record);
 		memcpy(record, v.data, v.len);
 	}
 	if (get_u64(record + 8 * slot) >= index)
 		return;
 	put_u64(record + 8 * slot, index);
-	kv->put(kv->ctx, key_bytes(&key),
-		(struct bytes){record, sizeof record});
+	key_put(kv, key, (struct bytes){record, sizeof record});
 }
 
 /* -- what an entry does ---------------------------------------------------- */
@@ -157,19 +156,16 @@ void doubt_claim(struct ledger_turn *t, const struct ledger_claim *c)
 
 void doubt_forget(const struct ledger_world *w)
 {
-	struct key at = key_table(KEY_DOUBT_OF_TABLE);
+	struct key at = key_table(KEY_DOUBT_OF_TASK);
 	struct bytes v;
 
-	while (key_next(w->kv, &at, 5, &v))
-		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
-	at = key_table(KEY_DOUBT_OF_TASK);
+	ledger_forget_tables(w, KEY_DOUBT_OF_TABLE);
 	while (key_next(w->kv, &at, 5, &v)) {
-		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		uint32_t id = key_id(&at);
 		if (task_connection(id)
 			    ? !tasks_find(w->tasks, id)
 			    : !catalog_sync(w->catalog, task_sync(id)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+			key_del(w->kv, at);
 	}
 }
 

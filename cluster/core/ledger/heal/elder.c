@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "cluster/core/key.h"
+#include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
 
 static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
@@ -9,7 +10,7 @@ static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
 	struct key key = key_of_u32(KEY_ELDER, table_id);
 	const uint8_t v[] = {(uint8_t)x.connection_id, x.has_healed};
 
-	kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, sizeof v});
+	key_put(kv, key, (struct bytes){v, sizeof v});
 }
 
 static void put(const struct ledger_world *w, const struct catalog_table *t,
@@ -43,13 +44,9 @@ static uint32_t find_asked(const struct catalog_table *was,
 void ledger_elder_follow(const struct ledger_world *w,
 			 const struct catalog *before)
 {
-	struct key at = key_table(KEY_ELDER);
 	const struct catalog_table *t;
-	struct bytes v;
 
-	while (key_next(w->kv, &at, 5, &v))
-		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+	ledger_forget_tables(w, KEY_ELDER);
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++) {
 		uint32_t id =
 			find_asked(catalog_table(before, t->table->id), t);
@@ -72,10 +69,9 @@ void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
 
 struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id)
 {
-	struct key key = key_of_u32(KEY_ELDER, table_id);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u32(KEY_ELDER, table_id), &v))
 		return (struct ledger_elder){0};
 	CHECK(v.len == 2);
 	return (struct ledger_elder){v.data[0], v.data[1] != 0};

@@ -24,8 +24,7 @@ enum {
 static bool next_piece(const struct kv *kv, struct key *at, uint32_t id,
 		       struct bytes *digests)
 {
-	return key_next(kv, at, PIECE_KEY, digests) &&
-	       key_get_u32(key_bytes(at), 1) == id;
+	return key_next(kv, at, PIECE_KEY, digests) && key_id(at) == id;
 }
 
 static void drop(const struct kv *kv, uint32_t id)
@@ -34,7 +33,7 @@ static void drop(const struct kv *kv, uint32_t id)
 	struct bytes digests;
 
 	while (next_piece(kv, &at, id, &digests))
-		kv->del(kv->ctx, key_bytes(&at));
+		key_del(kv, at);
 }
 
 bool ledger_inventory_take(const struct ledger_world *w,
@@ -56,8 +55,7 @@ bool ledger_inventory_take(const struct ledger_world *w,
 	if (c->piece == 0)
 		drop(w->kv, id);
 	key_u32(&key, c->piece);
-	w->kv->put(w->kv->ctx, key_bytes(&key),
-		   (struct bytes){c->digests.data, len});
+	key_put(w->kv, key, (struct bytes){c->digests.data, len});
 	return true;
 }
 
@@ -75,11 +73,10 @@ void ledger_inventory_read(const struct kv *kv, uint32_t inventory_id,
 struct ledger_put_back ledger_put_back_of(const struct kv *kv,
 					  uint32_t table_id)
 {
-	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
 	struct ledger_put_back p = {0};
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u32(KEY_PUT_BACK, table_id), &v))
 		return p;
 	p.inventory_id = get_u32(v.data);
 	CHECK(v.len == 4 + connection_set_get(v.data + 4, &p.owing));
@@ -129,9 +126,9 @@ static void save(const struct kv *kv, uint32_t table_id,
 	put_u32(v, p->inventory_id);
 	size_t len = 4 + connection_set_put(v + 4, p->owing);
 	if (p->owing)
-		kv->put(kv->ctx, key_bytes(&key), (struct bytes){v, len});
+		key_put(kv, key, (struct bytes){v, len});
 	else
-		kv->del(kv->ctx, key_bytes(&key));
+		key_del(kv, key);
 }
 
 /* -- what nobody needs any more -------------------------------------------- */
@@ -170,7 +167,7 @@ static void drop_unnamed(const struct ledger_world *w)
 	at = key_table(KEY_INVENTORY);
 	while (key_next(w->kv, &at, PIECE_KEY, &v))
 		if (!map_get(kept, (struct bytes){at.data, TABLE_KEY}, &v))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+			key_del(w->kv, at);
 	map_free(kept);
 }
 
@@ -214,11 +211,11 @@ void ledger_inventory_follow(const struct ledger_world *w,
 	struct bytes v;
 
 	while (key_next(w->kv, &at, TABLE_KEY, &v)) {
-		uint32_t id = key_get_u32(key_bytes(&at), 1);
+		uint32_t id = key_id(&at);
 		t = catalog_table(w->catalog, id);
 		if (!t || !t->is_current ||
 		    is_loaded_again(catalog_table(before, id), t))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+			key_del(w->kv, at);
 	}
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
 		if (t->table->inventory_id && t->is_two_way &&

@@ -14,12 +14,10 @@ struct chain_key chain_of(uint32_t connection_id, uint32_t table_id,
 			  struct bytes key)
 {
 	struct chain_key out = {.data = {KEY_CHAIN}, .len = CHAIN_KEY};
-	uint64_t first = digest64(key.data, key.len);
 
 	put_u32_be(out.data + 1, connection_id);
 	put_u32_be(out.data + 5, table_id);
-	put_u64_be(out.data + 9, first);
-	put_u64_be(out.data + 17, digest64_seed(key.data, key.len, ~first));
+	key_digest(out.data + 9, key);
 	return out;
 }
 

@@ -56,20 +56,18 @@ void letter_images(struct bytes record, image_visit visit, void *ctx)
 
 void letter_get(const struct kv *kv, uint64_t id, struct ledger_letter *out)
 {
-	struct key key = key_of_u64(KEY_LETTER, id);
 	struct bytes value;
 
-	CHECK(kv->get(kv->ctx, key_bytes(&key), &value));
+	CHECK(key_get(kv, key_of_u64(KEY_LETTER, id), &value));
 	read_letter(id, value, out);
 }
 
 bool letter_find(const struct kv *kv, uint64_t id, struct value_buf *buf,
 		 struct ledger_letter *out)
 {
-	struct key key = key_of_u64(KEY_LETTER, id);
 	struct bytes value;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &value))
+	if (!key_get(kv, key_of_u64(KEY_LETTER, id), &value))
 		return false;
 	value_buf_set(buf, value);
 	read_letter(id, value_buf_view(buf), out);
@@ -80,12 +78,11 @@ bool ledger_next_letter(const struct kv *kv, uint64_t from,
 			struct ledger_letter *out)
 {
 	struct key key = key_of_u64(KEY_LETTER, from);
-	struct bytes found, value;
+	struct bytes value;
 
-	if (!kv->seek(kv->ctx, key_bytes(&key), false, &found, &value) ||
-	    found.len != key.len || found.data[0] != KEY_LETTER)
+	if (!key_seek(kv, &key, false, key.len, &value))
 		return false;
-	read_letter(get_u64_be(found.data + 1), value, out);
+	read_letter(get_u64_be(key.data + 1), value, out);
 	return true;
 }
 
@@ -107,7 +104,6 @@ void letter_put(struct ledger *l, const struct kv *kv,
 		const struct ledger_letter *letter)
 {
 	struct value_buf *buf = &l->memory->record;
-	struct key key = key_of_u64(KEY_LETTER, letter->id);
 
 	buf->len = 0;
 	value_buf_varint(buf, RECORD_FORMAT);
@@ -121,7 +117,7 @@ void letter_put(struct ledger *l, const struct kv *kv,
 	value_buf_bytes(buf, (struct bytes){(const uint8_t *)letter->text,
 					    strlen(letter->text)});
 	value_buf_bytes(buf, letter->change);
-	kv->put(kv->ctx, key_bytes(&key), value_buf_view(buf));
+	key_put(kv, key_of_u64(KEY_LETTER, letter->id), value_buf_view(buf));
 	l->figures.n_letters++;
 	l->memory->counts.letter_bytes +=
 		buf->len + ledger_cargo_bytes(letter->change);
@@ -133,12 +129,12 @@ void letter_remove(struct ledger *l, const struct kv *kv, uint64_t id)
 	struct ledger_letter letter;
 	struct bytes v;
 
-	CHECK(kv->get(kv->ctx, key_bytes(&key), &v));
+	CHECK(key_get(kv, key, &v));
 	read_letter(id, v, &letter);
 	l->memory->counts.letter_bytes -=
 		v.len + ledger_cargo_bytes(letter.change);
 	l->figures.n_letters--;
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, key);
 }
 
 static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,

@@ -23,33 +23,21 @@ void replay_emptied(struct ledger_turn *t)
 
 	put_u64(buf, t->w->index);
 	put_u32(buf + 8, t->ordinal);
-	t->w->kv->put(t->w->kv->ctx, key_bytes(&key),
-		      (struct bytes){buf, sizeof(buf)});
+	key_put(t->w->kv, key, (struct bytes){buf, sizeof(buf)});
 }
 
 static bool is_emptied_behind(const struct kv *kv, const struct chain_key *link)
 {
-	struct key key = key_of_u32(KEY_EMPTIED_COPY, chain_table(link));
 	uint64_t index = chain_link_index(link);
 	struct bytes v;
 
-	if (!kv->get(kv->ctx, key_bytes(&key), &v))
+	if (!key_get(kv, key_of_u32(KEY_EMPTIED_COPY, chain_table(link)), &v))
 		return false;
 	CHECK(v.len == 12);
 	uint64_t emptied = get_u64(v.data);
 	return index < emptied ||
 	       (index == emptied &&
 		chain_link_ordinal(link) < get_u32(v.data + 8));
-}
-
-static void forget_emptied(const struct ledger_world *w)
-{
-	struct key at = key_table(KEY_EMPTIED_COPY);
-	struct bytes v;
-
-	while (key_next(w->kv, &at, 5, &v))
-		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
 }
 
 /* -- what a chain comes to --------------------------------------------------
@@ -468,5 +456,5 @@ void replay_forget(struct ledger *l, const struct ledger_world *w)
 			remove_chain(l, w->kv, &at);
 	}
 	l->figures.n_replays -= chain_forget_expected(w->kv);
-	forget_emptied(w);
+	ledger_forget_tables(w, KEY_EMPTIED_COPY);
 }

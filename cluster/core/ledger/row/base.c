@@ -72,7 +72,6 @@ void base_forget(const struct ledger_world *w)
 {
 	struct key at = key_table(KEY_BASE);
 	struct bytes found, value;
-	uint8_t name[LIMIT_KEY_BYTES];
 
 	while (w->kv->seek(w->kv->ctx, key_bytes(&at), false, &found, &value) &&
 	       found.len > ROW_KEY_HEAD && found.data[0] == KEY_BASE) {
@@ -85,8 +84,6 @@ void base_forget(const struct ledger_world *w)
 			at = key_of_u32(KEY_BASE, id + 1);
 			continue;
 		}
-		memcpy(name, found.data,
-		       found.len); /* the delete may move it */
-		w->kv->del(w->kv->ctx, (struct bytes){name, found.len});
+		ledger_delete_found(w->kv, found);
 	}
 }

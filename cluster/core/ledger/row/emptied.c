@@ -40,13 +40,12 @@ static const struct ledger_emptied *emptied_of(struct ledger_turn *t)
 {
 	struct ledger_emptied *e = &t->m->emptied;
 	uint32_t id = t->table->table->id;
-	struct key key = key_of_u32(KEY_EMPTIED, id);
 	struct bytes v;
 
 	if (e->table_id == id)
 		return e;
 	*e = (struct ledger_emptied){.table_id = id};
-	if (t->w->kv->get(t->w->kv->ctx, key_bytes(&key), &v))
+	if (key_get(t->w->kv, key_of_u32(KEY_EMPTIED, id), &v))
 		read_emptied(e, v);
 	return e;
 }
@@ -107,8 +106,7 @@ static void note(struct ledger_turn *t, const struct ledger_claim *c)
 		at += 8 + connection_set_put(at + 8, earlier[i].mask);
 		put_u32(at, earlier[i].ordinal);
 	}
-	t->w->kv->put(t->w->kv->ctx, key_bytes(&key),
-		      (struct bytes){buf, (size_t)(at - buf)});
+	key_put(t->w->kv, key, (struct bytes){buf, (size_t)(at - buf)});
 	t->m->emptied.table_id = 0;
 }
 
@@ -160,12 +158,7 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 
 void emptied_forget(struct ledger *l, const struct ledger_world *w)
 {
-	struct key at = key_table(KEY_EMPTIED);
-	struct bytes v;
-
-	while (key_next(w->kv, &at, 5, &v))
-		if (!catalog_table(w->catalog, key_get_u32(key_bytes(&at), 1)))
-			w->kv->del(w->kv->ctx, key_bytes(&at));
+	ledger_forget_tables(w, KEY_EMPTIED);
 	l->memory->emptied.table_id = 0;
 }
 

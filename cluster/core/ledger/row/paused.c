@@ -40,9 +40,7 @@ static struct ledger_paused *add(struct ledger_memory *m, uint32_t table_id)
 static void drop(struct ledger_memory *m, const struct kv *kv,
 		 struct ledger_paused *h)
 {
-	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
-
-	kv->del(kv->ctx, key_bytes(&key));
+	key_del(kv, key_of_u32(KEY_PAUSED_HEADS, h->table_id));
 	m->n_paused--;
 	memmove(h, h + 1,
 		(size_t)(m->paused + m->n_paused - h) * sizeof(*m->paused));
@@ -55,8 +53,7 @@ void paused_load(struct ledger_memory *m, const struct kv *kv)
 
 	m->n_paused = 0;
 	while (key_next(kv, &at, TABLE_BYTES, &v))
-		add(m, key_get_u32(key_bytes(&at), 1))->is_over =
-			v.len >= TABLE_BYTES;
+		add(m, key_id(&at))->is_over = v.len >= TABLE_BYTES;
 }
 
 /* It is paused from now on; or its rows are looked at, from the first one. */
@@ -72,8 +69,7 @@ static void set(struct ledger *l, const struct ledger_world *w,
 	h = h ? h : add(m, table_id);
 	h->is_over = !is_paused;
 	m->is_behind |= !is_paused;
-	w->kv->put(w->kv->ctx, key_bytes(&key),
-		   key_bytes(is_paused ? &paused : &rows));
+	key_put(w->kv, key, key_bytes(is_paused ? &paused : &rows));
 }
 
 /* What was kept of one that is no longer in force goes like that of one that
@@ -197,8 +193,7 @@ static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
 	struct bytes v;
 	uint64_t n = 0;
 
-	CHECK(kv->get(kv->ctx, key_bytes(&key), &v) &&
-	      v.len <= sizeof(at.data));
+	CHECK(key_get(kv, key, &v) && v.len <= sizeof(at.data));
 	memcpy(at.data, v.data, v.len);
 	at.len = v.len;
 	if (at.len == TABLE_BYTES && !replay_table(t, h->table_id))
@@ -212,7 +207,7 @@ static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
 		    HOLD_BYTES)
 			n = n_max;
 	}
-	kv->put(kv->ctx, key_bytes(&key), row_key_bytes(&at));
+	key_put(kv, key, row_key_bytes(&at));
 	return n;
 }
 

@@ -5,16 +5,6 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/row.h"
 
-/* Two digests of 64 bits: 128 bits do not meet by chance, and row_load looks
- * whether it found the row that was meant. */
-static void put_digest(uint8_t *out, struct bytes key)
-{
-	uint64_t first = digest64(key.data, key.len);
-
-	put_u64_be(out, first);
-	put_u64_be(out + 8, digest64_seed(key.data, key.len, ~first));
-}
-
 static bool put(struct row_key *out, const void *data, size_t len)
 {
 	if (len > LIMIT_KEY_BYTES - out->len)
@@ -80,7 +70,8 @@ void row_key_of(struct row_key *out, uint32_t table_id, struct bytes key)
 	out->len = ROW_KEY_HEAD;
 	if (key.len && !put_direct(out, key)) {
 		out->data[5] = ROW_KEY_DIGEST;
-		put_digest(out->data + ROW_KEY_HEAD, key);
+		/* row_load looks whether it found the row that was meant. */
+		key_digest(out->data + ROW_KEY_HEAD, key);
 		out->len = ROW_KEY_HEAD + 16;
 	}
 }
