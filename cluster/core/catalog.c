@@ -199,6 +199,14 @@ const struct catalog_table *catalog_table(const struct catalog *c,
 	return NULL;
 }
 
+const struct catalog_table *catalog_current(const struct catalog *c,
+					    uint32_t table_id)
+{
+	const struct catalog_table *t = catalog_table(c, table_id);
+
+	return t && t->is_current ? t : NULL;
+}
+
 const struct catalog_table *catalog_at(const struct catalog *c, size_t i)
 {
 	return i < c->n_tables ? &c->tables[i] : NULL;
@@ -212,7 +220,7 @@ size_t catalog_old_tables(const struct catalog *c)
 const Synod__Definition__Side *catalog_side(const struct catalog_table *t,
 					    uint32_t connection_id)
 {
-	for (size_t i = 0; i < t->table->n_sides; i++) {
+	for (size_t i = 0; t && i < t->table->n_sides; i++) {
 		if (t->table->sides[i]->connection_id == connection_id)
 			return t->table->sides[i];
 	}
@@ -223,6 +231,14 @@ const Synod__Definition__Connection *catalog_connection(const struct catalog *c,
 							uint32_t id)
 {
 	return id <= CATALOG_CONNECTIONS ? c->connections[id] : NULL;
+}
+
+const char *catalog_name(const struct catalog *c, uint32_t id,
+			 const char *otherwise)
+{
+	const Synod__Definition__Connection *k = catalog_connection(c, id);
+
+	return k ? k->name : otherwise;
 }
 
 uint32_t catalog_untold(const Synod__Definition__Connection *k)

@@ -40,10 +40,17 @@ catalog_definition(const struct catalog *c);
 /* NULL when unknown. */
 const struct catalog_table *catalog_table(const struct catalog *c,
 					  uint32_t table_id);
+/* Likewise when it is no longer in force. */
+const struct catalog_table *catalog_current(const struct catalog *c,
+					    uint32_t table_id);
+/* NULL when it has none there, or t is NULL. */
 const Synod__Definition__Side *catalog_side(const struct catalog_table *t,
 					    uint32_t connection_id);
 const Synod__Definition__Connection *catalog_connection(const struct catalog *c,
 							uint32_t id);
+/* The name of a connection, or `otherwise` when it is unknown. */
+const char *catalog_name(const struct catalog *c, uint32_t id,
+			 const char *otherwise);
 /* What the changes of a connection do not say. Decisions follow from the log
  * alone, so this stands in the definition and no connector is asked. */
 enum catalog_untold { UNTOLD_INSERTS = 1, UNTOLD_CASCADES = 2 };
@@ -63,6 +70,12 @@ const struct catalog_table *catalog_at(const struct catalog *c, size_t i);
 
 /* How many of them are not in force. */
 size_t catalog_old_tables(const struct catalog *c);
+
+/* Was the sync begun without a load? */
+static inline bool catalog_is_load_off(const Synod__Definition__Sync *sync)
+{
+	return sync->initial && sync->initial->is_off;
+}
 
 static inline connection_set catalog_bit(uint32_t connection_id)
 {

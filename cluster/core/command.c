@@ -65,27 +65,24 @@ struct blob *command_seal(const Synod__Command__Command *command)
 	return codec_seal(CODEC_COMMAND, &command->base);
 }
 
+/* The input is one field with this tag, and nothing else: on to its body. */
+static bool enter_field(struct bytes *in, uint8_t tag)
+{
+	size_t len;
+
+	if (in->len == 0 || in->data[0] != tag)
+		return false;
+	in->data++;
+	in->len--;
+	return varint_get(in, &len) && len == in->len;
+}
+
 /* Exactly what command_append_write writes. Other encodings of an append are
  * right as well and take the long way. */
 static bool append_lend(struct bytes in, struct bytes *value)
 {
-	size_t len;
-
-	if (in.len == 0 || in.data[0] != TAG_APPEND)
-		return false;
-	in.data++;
-	in.len--;
-	if (!varint_get(&in, &len) || len != in.len)
-		return false;
-	if (len == 0) {
-		*value = in;
-		return true;
-	}
-	if (in.data[0] != TAG_VALUE)
-		return false;
-	in.data++;
-	in.len--;
-	if (!varint_get(&in, &len) || len != in.len)
+	if (!enter_field(&in, TAG_APPEND) ||
+	    (in.len && !enter_field(&in, TAG_VALUE)))
 		return false;
 	*value = in;
 	return true;
@@ -174,13 +171,8 @@ static bool batch_lend(struct bytes in, Synod__Command__Batch *b)
 		[10] = WIRE_BYTES,
 	};
 	unsigned last = 0;
-	size_t len;
 
-	if (in.len == 0 || in.data[0] != TAG_BATCH)
-		return false;
-	in.data++;
-	in.len--;
-	if (!varint_get(&in, &len) || len != in.len)
+	if (!enter_field(&in, TAG_BATCH))
 		return false;
 	synod__command__batch__init(b);
 	while (in.len) {

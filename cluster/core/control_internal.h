@@ -98,7 +98,5 @@ void control_forget(struct control_turn *t);
 
 /* What an entry of the ledger's may look at. */
 struct ledger_world control_world(const struct control_turn *t);
-/* The catalog is no longer what the kv says: read it, let the ledger follow. */
-void control_reload(struct control_turn *t);
 
 #endif

@@ -85,13 +85,11 @@ static struct control_subject subject_of(const struct control_turn *t,
 					 uint32_t connection_id,
 					 uint32_t table_id)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection(t->c->catalog, connection_id);
 	const struct catalog_table *table =
 		catalog_table(t->c->catalog, table_id);
 
 	return (struct control_subject){
-		.connection = c ? c->name : NULL,
+		.connection = catalog_name(t->c->catalog, connection_id, NULL),
 		.sync = table ? table->sync->name : NULL,
 		.table = table ? table->table->name : NULL};
 }
@@ -105,8 +103,7 @@ static void say_unread(struct control_turn *t, uint64_t before,
 	uint32_t source_id = task_connection(in->task_id);
 	const struct catalog_table *table =
 		catalog_table(t->c->catalog, last->table_id);
-	const Synod__Definition__Side *side =
-		table ? catalog_side(table, source_id) : NULL;
+	const Synod__Definition__Side *side = catalog_side(table, source_id);
 	struct control_note note = {
 		.type = "row_unread",
 		.time_us = in->time_us,
@@ -143,9 +140,7 @@ void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 
 void control_take_cargo(struct control_turn *t, const Synod__Command__Cargo *in)
 {
-	const struct task *task = tasks_find(&t->c->tasks, in->task_id);
-
-	if (!task || task->epoch == 0 || task->epoch != in->epoch ||
+	if (!tasks_is_owner(&t->c->tasks, in->task_id, in->epoch) ||
 	    !depot_take(&t->c->depot, t->kv, in))
 		control_refuse(t, ERR_CHANGED,
 			       "another epoch, or a piece of no value");
@@ -155,14 +150,13 @@ void control_take_resolve(struct control_turn *t,
 			  const Synod__Command__Resolve *in)
 {
 	struct ledger_world world = control_world(t);
-	const Synod__Definition__Connection *c =
-		catalog_connection(t->c->catalog, in->connection_id);
+	const char *picked =
+		catalog_name(t->c->catalog, in->connection_id, "?");
 	const char *what = in->is_given_up  ? "its script has no answer"
 			   : in->is_undo    ? "taken back"
 			   : in->is_kept    ? "the row stays as it is"
 			   : in->change.len ? "a row of its own"
-			   : c              ? c->name
-					    : "?";
+					    : picked;
 	struct control_note note = {.type = in->is_given_up
 						    ? "conflict_opened"
 						    : "conflict_resolved",
@@ -262,15 +256,14 @@ void control_take_inventory(struct control_turn *t,
 /* Its task knew what the table has come to owe since? */
 static bool is_healed(const struct control *c, const Synod__Command__Healed *in)
 {
-	const struct task *task = tasks_find(&c->tasks, in->task_id);
 	const struct catalog_table *table =
 		catalog_table(c->catalog, in->table_id);
 	const Synod__Definition__Side *side =
-		table ? catalog_side(table, task_connection(in->task_id))
-		      : NULL;
+		catalog_side(table, task_connection(in->task_id));
 
-	return task_kind(in->task_id) == TASK_CAPTURE && task && task->epoch &&
-	       task->epoch == in->epoch && side && side->load == in->load &&
+	return task_kind(in->task_id) == TASK_CAPTURE &&
+	       tasks_is_owner(&c->tasks, in->task_id, in->epoch) && side &&
+	       side->load == in->load &&
 	       !tasks_pause_of(&c->tasks, table->sync->id, in->table_id);
 }
 

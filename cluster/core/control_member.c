@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster/core/admission.h"
 #include "cluster/core/command.h"
 #include "cluster/core/control_internal.h"
 #include "cluster/core/ledger/conflict/open.h"
@@ -10,15 +11,6 @@
 static bool name_is_valid(const char *name)
 {
 	return name[0] && strlen(name) <= LIMIT_NAME_BYTES;
-}
-
-static bool is_retired(const struct control_member *m, uint64_t incarnation)
-{
-	for (unsigned i = 0; i < m->n_retired; i++) {
-		if (m->retired[i] == incarnation)
-			return true;
-	}
-	return false;
 }
 
 /* The newest first; at the limit the oldest is forgotten. */
@@ -65,7 +57,8 @@ void control_take_member(struct control_turn *t,
 
 	synod__command__event__init(&event);
 	if (in->node_id == 0 || in->incarnation == 0 ||
-	    !name_is_valid(in->name) || is_retired(&m, in->incarnation) ||
+	    !name_is_valid(in->name) ||
+	    !admission_admits(m.retired, m.n_retired, in->incarnation) ||
 	    (!is_known && !has_room(kv))) {
 		control_refuse(t, ERR_INVALID, "no proper member");
 		return;

@@ -12,12 +12,24 @@
 #include "cluster/core/ledger/part/join.h"
 #include "cluster/core/revision.h"
 
-static const char *connection_name(const struct control_turn *t, uint32_t id)
+/* The catalog is no longer what the kv says: read it, let the ledger follow. */
+static void reload_catalog(struct control_turn *t)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection(t->c->catalog, id);
+	struct control *c = t->c;
+	struct catalog *before = c->catalog;
 
-	return c ? c->name : "?";
+	c->catalog = catalog_load(t->kv);
+	c->n_old_tables = catalog_old_tables(c->catalog);
+	struct ledger_world world = control_world(t);
+	ledger_follow(&c->ledger, &world);
+	ledger_part(&c->ledger, &world, before);
+	ledger_elder_follow(&world, before);
+	ledger_copy_follow(&world, before);
+	ledger_join_follow(&world, before);
+	if (catalog_revision(before) != catalog_revision(c->catalog))
+		ledger_inventory_follow(&world, before);
+	catalog_free(before);
+	t->changed |= CONTROL_CHANGED_LEDGER;
 }
 
 /* -- the floor ------------------------------------------------------------- */
@@ -39,29 +51,10 @@ static void move_floor(struct control_turn *t)
 	put_u64(buf, c->floor);
 	key_put(t->kv, key_table(KEY_FLOOR), (struct bytes){buf, sizeof(buf)});
 	if (c->n_old_tables && revision_purge(t->kv, c->catalog, c->floor))
-		control_reload(t);
+		reload_catalog(t);
 }
 
 /* -- revisions ------------------------------------------------------------- */
-void control_reload(struct control_turn *t)
-{
-	struct control *c = t->c;
-	struct catalog *before = c->catalog;
-
-	c->catalog = catalog_load(t->kv);
-	c->n_old_tables = catalog_old_tables(c->catalog);
-	struct ledger_world world = control_world(t);
-	ledger_follow(&c->ledger, &world);
-	ledger_part(&c->ledger, &world, before);
-	ledger_elder_follow(&world, before);
-	ledger_copy_follow(&world, before);
-	ledger_join_follow(&world, before);
-	if (catalog_revision(before) != catalog_revision(c->catalog))
-		ledger_inventory_follow(&world, before);
-	catalog_free(before);
-	t->changed |= CONTROL_CHANGED_LEDGER;
-}
-
 /* What a node could not reach under another address or name may be in reach
  * now. */
 static void forget_reach(struct control_turn *t, const struct catalog *before,
@@ -104,7 +97,7 @@ void control_take_revision(struct control_turn *t,
 	tasks_follow(&c->tasks, t->kv, after, t->index);
 	follow_cargo(t);
 	catalog_free(after);
-	control_reload(t);
+	reload_catalog(t);
 	t->changed |= CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 	CHECK(revision_read(t->kv, catalog_revision(c->catalog), &r));
 	struct control_note note = {.type = "revision_applied",
@@ -215,8 +208,9 @@ void control_take_reach(struct control_turn *t, const Synod__Command__Reach *in)
 					 : "connection_unreachable",
 		.node_id = in->node_id,
 		.time_us = in->time_us,
-		.about.connection = connection_name(t, in->connection_id)};
-	control_say(t, &note, "%s", connection_name(t, in->connection_id));
+		.about.connection =
+			catalog_name(t->c->catalog, in->connection_id, "?")};
+	control_say(t, &note, "%s", note.about.connection);
 }
 
 void control_take_drain(struct control_turn *t, const Synod__Command__Drain *in)
@@ -240,35 +234,14 @@ void control_take_drain(struct control_turn *t, const Synod__Command__Drain *in)
 }
 
 /* -- pauses ---------------------------------------------------------------- */
-static bool is_declared(const struct control_turn *t,
-			const Synod__Command__Pause *in)
-{
-	const struct catalog_table *table;
-
-	if (!in->table_id)
-		return catalog_sync(t->c->catalog, in->sync_id) != NULL;
-	table = catalog_table(t->c->catalog, in->table_id);
-	return table && table->is_current && table->sync->id == in->sync_id;
-}
-
-static bool is_paused(const struct control_turn *t,
-		      const Synod__Command__Pause *in)
-{
-	const struct tasks *tasks = &t->c->tasks;
-
-	for (size_t i = 0; i < tasks->n_pauses; i++) {
-		if (tasks->pauses[i].sync_id == in->sync_id &&
-		    tasks->pauses[i].table_id == in->table_id)
-			return true;
-	}
-	return false;
-}
-
 void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 {
-	bool was = is_paused(t, in);
+	bool was = in->table_id ? tasks_pause_of(&t->c->tasks, in->sync_id,
+						 in->table_id) != NULL
+				: tasks_is_paused(&t->c->tasks, in->sync_id, 0);
 
-	if (!is_declared(t, in) || !tasks_take_pause(&t->c->tasks, t->kv, in)) {
+	if (!tasks_may_pause(t->c->catalog, in->sync_id, in->table_id) ||
+	    !tasks_take_pause(&t->c->tasks, t->kv, in)) {
 		control_refuse(t, ERR_NOTFOUND,
 			       "there is no such sync or table");
 		return;
@@ -293,7 +266,8 @@ void control_take_pause(struct control_turn *t, const Synod__Command__Pause *in)
 	note.about.sync = catalog_sync(t->c->catalog, in->sync_id)->name;
 	note.about.table = table ? table->table->name : NULL;
 	if (in->connection_id)
-		note.about.connection = connection_name(t, in->connection_id);
+		note.about.connection =
+			catalog_name(t->c->catalog, in->connection_id, "?");
 	control_say(t, &note, "%s%s%s%s%s", note.about.sync,
 		    table ? ", table " : "", table ? table->table->name : "",
 		    in->reason[0] ? ": " : "", in->reason);

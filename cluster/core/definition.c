@@ -234,9 +234,9 @@ static int check_table_id(const struct check *k,
 			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *t)
 {
-	const struct catalog_table *old = catalog_table(k->before, t->id);
+	const struct catalog_table *old = catalog_current(k->before, t->id);
 
-	if (!old || !old->is_current) {
+	if (!old) {
 		if (t->id == 0 || t->id < k->table_from ||
 		    t->id >= k->d->next_table_id)
 			return bad_table(k, t, "its id is not a new one");

@@ -24,10 +24,11 @@ static const char disk_full[] = "disk_full";
 /* How well a node reaches a connection. */
 enum reach { REACH_NO, REACH_RETRY, REACH_YES };
 
-static struct seat *seat_of(const struct placing *p, uint64_t node_id)
+/* NULL: it has no owner, or one that is no member any more. */
+static struct seat *seat_of_task(const struct placing *p, const struct task *t)
 {
-	for (size_t i = 0; i < p->in->n_nodes; i++) {
-		if (p->seats[i].node->id == node_id)
+	for (size_t i = 0; t->node_id && i < p->in->n_nodes; i++) {
+		if (p->seats[i].node->id == t->node_id)
 			return &p->seats[i];
 	}
 	return NULL;
@@ -69,7 +70,7 @@ static void seats_init(struct placing *p)
 	}
 	for (size_t i = 0; i < in->tasks->n; i++) {
 		const struct task *t = &in->tasks->list[i];
-		struct seat *s = t->node_id ? seat_of(p, t->node_id) : NULL;
+		struct seat *s = seat_of_task(p, t);
 
 		if (!s)
 			continue;
@@ -114,7 +115,7 @@ static struct seat *seat_find(const struct placing *p, uint32_t connection_id,
 static void move(struct placing *p, const struct task *t, struct seat *to,
 		 const char *reason)
 {
-	struct seat *from = t->node_id ? seat_of(p, t->node_id) : NULL;
+	struct seat *from = seat_of_task(p, t);
 
 	if (from)
 		from->n_tasks--;
@@ -131,7 +132,7 @@ static void move(struct placing *p, const struct task *t, struct seat *to,
 static const char *reason_to_leave(const struct placing *p,
 				   const struct task *t)
 {
-	const struct seat *s = t->node_id ? seat_of(p, t->node_id) : NULL;
+	const struct seat *s = seat_of_task(p, t);
 
 	if (!t->node_id)
 		return "new";
@@ -148,7 +149,7 @@ static void place(struct placing *p, const struct task *t)
 {
 	const char *reason = reason_to_leave(p, t);
 	uint32_t connection = task_connection(t->id);
-	const struct seat *owner = t->node_id ? seat_of(p, t->node_id) : NULL;
+	const struct seat *owner = seat_of_task(p, t);
 
 	if (!reason)
 		return;

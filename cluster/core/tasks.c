@@ -26,10 +26,8 @@ const char *task_kind_name(enum task_kind kind)
 char *task_name(const struct catalog *catalog, uint32_t id, char *buf,
 		size_t cap)
 {
-	const Synod__Definition__Connection *c =
-		catalog_connection(catalog, task_connection(id));
 	const Synod__Definition__Sync *s = catalog_sync(catalog, task_sync(id));
-	const char *name = c ? c->name : "?";
+	const char *name = catalog_name(catalog, task_connection(id), "?");
 
 	if (task_kind(id) == TASK_CAPTURE)
 		snprintf(buf, cap, "%s/capture", name);
@@ -68,7 +66,7 @@ static size_t task_place(const struct tasks *t, uint32_t id)
 	return from;
 }
 
-static struct task *task_get(struct tasks *t, uint32_t id)
+static struct task *task_get(const struct tasks *t, uint32_t id)
 {
 	size_t at = task_place(t, id);
 
@@ -77,9 +75,14 @@ static struct task *task_get(struct tasks *t, uint32_t id)
 
 const struct task *tasks_find(const struct tasks *t, uint32_t id)
 {
-	size_t at = task_place(t, id);
+	return task_get(t, id);
+}
 
-	return at < t->n && t->list[at].id == id ? &t->list[at] : NULL;
+bool tasks_is_owner(const struct tasks *t, uint32_t id, uint64_t epoch)
+{
+	const struct task *task = tasks_find(t, id);
+
+	return task && task->epoch && task->epoch == epoch;
 }
 
 static struct task *task_insert(struct tasks *t, uint32_t id)
@@ -323,19 +326,14 @@ void tasks_follow(struct tasks *t, const struct kv *kv,
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static void load_tasks(struct tasks *t, const struct kv *kv)
+void tasks_load(struct tasks *t, const struct kv *kv)
 {
 	struct key at = key_table(KEY_TASK);
 	struct bytes v;
 
+	*t = (struct tasks){0};
 	while (key_next(kv, &at, TASK_KEY, &v))
 		task_read(v, task_insert(t, key_id(&at)));
-}
-
-void tasks_load(struct tasks *t, const struct kv *kv)
-{
-	*t = (struct tasks){0};
-	load_tasks(t, kv);
 	obstacles_load(t, kv);
 }
 

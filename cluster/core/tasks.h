@@ -87,7 +87,12 @@ void tasks_load(struct tasks *t, const struct kv *kv);
 void tasks_clear(struct tasks *t);
 /* A deep copy, for other threads. */
 void tasks_copy(struct tasks *out, const struct tasks *t);
+/* Is this table of the sync in force; table 0: the sync? */
+bool tasks_may_pause(const struct catalog *catalog, uint32_t sync_id,
+		     uint32_t table_id);
 const struct task *tasks_find(const struct tasks *t, uint32_t id); /* or NULL */
+/* Was the task assigned, and is this the epoch of its owner? */
+bool tasks_is_owner(const struct tasks *t, uint32_t id, uint64_t epoch);
 bool tasks_is_drained(const struct tasks *t, uint64_t node_id);
 bool tasks_is_reachable(const struct tasks *t, uint64_t node_id,
 			uint32_t connection_id);

@@ -282,22 +282,21 @@ bool tasks_take_pause(struct tasks *t, const struct kv *kv,
 }
 
 /* -- coming and going ------------------------------------------------------ */
-static bool pause_is_of(const struct tasks_pause *p,
-			const struct catalog *catalog)
+bool tasks_may_pause(const struct catalog *catalog, uint32_t sync_id,
+		     uint32_t table_id)
 {
-	const struct catalog_table *t;
+	const struct catalog_table *t = catalog_current(catalog, table_id);
 
-	if (!p->table_id)
-		return catalog_sync(catalog, p->sync_id) != NULL;
-	t = catalog_table(catalog, p->table_id);
-	return t && t->is_current && t->sync->id == p->sync_id;
+	return table_id ? t && t->sync->id == sync_id
+			: catalog_sync(catalog, sync_id) != NULL;
 }
 
 void obstacles_follow(struct tasks *t, const struct kv *kv,
 		      const struct catalog *catalog)
 {
 	for (size_t i = t->n_pauses; i > 0; i--) {
-		if (!pause_is_of(&t->pauses[i - 1], catalog))
+		if (!tasks_may_pause(catalog, t->pauses[i - 1].sync_id,
+				     t->pauses[i - 1].table_id))
 			pause_drop(t, kv, i - 1);
 	}
 	for (size_t i = t->n_reach; i > 0; i--) {

@@ -168,7 +168,7 @@ bool copy_begin(struct apply *a, uint64_t applied)
 	if (!x->is_on)
 		return false;
 	/* What was begun without a load may differ on purpose. */
-	x->is_compared = !(sync->initial && sync->initial->is_off);
+	x->is_compared = !catalog_is_load_off(sync);
 	list_tables(a);
 	/* An older state gets again what it lacks. */
 	for (size_t i = 0; applied < a->applied && i < x->n; i++)

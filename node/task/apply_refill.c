@@ -70,8 +70,7 @@ static bool is_compared(const struct apply *a, size_t place)
 	const struct rebuild_signs *s = &a->rebuild.tables[place].signs;
 	const uint32_t id = a->tables.list[place].table->id;
 	const struct catalog_table *t = catalog_table(a->spec->catalog, id);
-	const Synod__Definition__Side *side =
-		t ? catalog_side(t, s->source_id) : NULL;
+	const Synod__Definition__Side *side = catalog_side(t, s->source_id);
 
 	return s->n_absents && side && a->ports->connector &&
 	       task_owes(a->spec, a->ports, id, side);

@@ -25,7 +25,7 @@ static const Synod__Definition__Side *source_side(const struct apply *a,
 	const struct catalog_table *t =
 		catalog_table(a->spec->catalog, table_id);
 
-	return t ? catalog_side(t, a->group.span_source) : NULL;
+	return catalog_side(t, a->group.span_source);
 }
 
 /* What the capture of the source says of it by now. */

@@ -85,7 +85,7 @@ static connection_set find_returned(const struct kv *kv, const struct review *r)
 		const struct catalog_table *t =
 			catalog_table(spec->catalog, copy.table_id);
 		const Synod__Definition__Side *side =
-			t ? catalog_side(t, copy.connection_id) : NULL;
+			catalog_side(t, copy.connection_id);
 
 		if (side && side->inventory_id && t->sync->id == r->sync->id)
 			returned |= catalog_bit(copy.connection_id);

@@ -47,11 +47,6 @@ static bool is_wanted(const struct task_tables *t, const struct task_spec *spec,
 	       !ports->is_blind(ports->ctx, table->table->id);
 }
 
-static bool is_load_off(const struct catalog_table *table)
-{
-	return table->sync->initial && table->sync->initial->is_off;
-}
-
 /* In-flight deliveries of the table that it replaced would be overtaken. */
 static bool is_load_too_early(struct task_tables *t,
 			      const struct task_ports *ports,
@@ -116,8 +111,8 @@ static void add(struct task_tables *t, const struct task_spec *spec,
 		catalog_side(table, task_connection(spec->id));
 	const Synod__Definition__Initial *initial = table->sync->initial;
 	uint32_t chunk = initial ? initial->chunk : 0;
-	bool wants_load =
-		task_kind(spec->id) == TASK_CAPTURE && !is_load_off(table);
+	bool wants_load = task_kind(spec->id) == TASK_CAPTURE &&
+			  !catalog_is_load_off(table->sync);
 
 	t->list = mem_grow(t->list, (t->n + 1) * sizeof *t->list);
 	t->list[t->n++] = (struct connector_table){
@@ -159,8 +154,9 @@ static void add_behind(struct task_tables *t, const struct task_spec *spec,
 
 	for (size_t i = 0; i < t->n_left_out; i++) {
 		const struct catalog_table *table =
-			catalog_table(spec->catalog, t->left_out[i]);
-		if (table && table->is_current)
+			catalog_current(spec->catalog, t->left_out[i]);
+
+		if (table)
 			add(t, spec, ports, table);
 	}
 	t->n_behind = t->n - n;

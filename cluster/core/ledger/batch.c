@@ -326,13 +326,11 @@ static void drain(struct ledger_turn *t, uint32_t source_id)
 static bool is_next(const struct ledger_world *w,
 		    const Synod__Command__Batch *c)
 {
-	const struct task *task = tasks_find(w->tasks, c->task_id);
 	struct bytes at = ledger_position(w->kv, c->task_id);
 
-	if (task_kind(c->task_id) != TASK_CAPTURE || !task ||
-	    task->epoch == 0 || task->epoch != c->epoch)
-		return false;
-	return bytes_compare(at, codec_bytes(c->from)) == 0;
+	return task_kind(c->task_id) == TASK_CAPTURE &&
+	       tasks_is_owner(w->tasks, c->task_id, c->epoch) &&
+	       bytes_compare(at, codec_bytes(c->from)) == 0;
 }
 
 static void move_position(const struct ledger_world *w,

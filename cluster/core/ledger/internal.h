@@ -143,6 +143,9 @@ void memory_forget_task(struct ledger *l, const struct kv *kv,
 void turn_begin(struct ledger *l, const struct ledger_world *w);
 /* Writes the outcome and which rows wait. */
 void turn_end(struct ledger *l, const struct ledger_world *w);
+/* The entry up to which this connection is seen to have applied the sync of the
+ * turn's table. */
+uint64_t turn_seen(const struct ledger_turn *t, uint32_t connection_id);
 /* A delivery; change: empty for the entry's own one. */
 void turn_emit(struct ledger_turn *t, connection_set mask, struct bytes change);
 /* One that stands for the change itself, and crosses nothing. */
@@ -287,6 +290,7 @@ struct journal_verdict {
 /* The head of the row against the claim. */
 void journal_add(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c, const struct journal_verdict *j);
+void journal_set_vector(struct ledger_version *out, const struct vvec *v);
 /* One choice more, appended to buf. */
 void journal_choose(struct value_buf *buf, const struct ledger_choice *c);
 struct journal_record {

@@ -124,16 +124,17 @@ static void drop_row(struct ledger *l, const struct kv *kv, struct row *r)
 	l->memory->counts.n_emptied -= is_of_table(r);
 }
 
-static uint64_t seen_of_target(const struct ledger_turn *t, uint32_t id)
+uint64_t turn_seen(const struct ledger_turn *t, uint32_t connection_id)
 {
-	return memory_seen(t->m, task_apply_id(t->table->sync->id, id));
+	return memory_seen(t->m,
+			   task_apply_id(t->table->sync->id, connection_id));
 }
 
 /* What waits behind a dead letter was not applied, whatever the echoes say. */
 static uint64_t seen_of_row(const struct ledger_turn *t, uint32_t id,
 			    struct bytes key)
 {
-	uint64_t seen = seen_of_target(t, id), parked = 0;
+	uint64_t seen = turn_seen(t, id), parked = 0;
 
 	if (t->l->figures.n_parked_keys)
 		parked = letter_parked_at(t->w->kv, id, t->table->table->id,
@@ -149,7 +150,7 @@ void turn_consume(struct ledger_turn *t, struct row *r, struct bytes key)
 		size_t n = r->n_sides;
 		uint32_t id = r->sides[i].connection_id;
 		row_consume(r, id, seen_of_row(t, id, key));
-		row_consume_part(r, id, seen_of_target(t, id));
+		row_consume_part(r, id, turn_seen(t, id));
 		i += n == r->n_sides; /* else another stands there now */
 	}
 }
@@ -163,9 +164,7 @@ static void choose_queue(const struct ledger_turn *t, struct row *r)
 	for (size_t i = 0; i < r->n_sides; i++) {
 		uint32_t id = r->sides[i].connection_id;
 		uint64_t last = row_last(r, id);
-		if (last > r->wait_index &&
-		    last > memory_seen(t->m,
-				       task_apply_id(t->table->sync->id, id))) {
+		if (last > r->wait_index && last > turn_seen(t, id)) {
 			r->wait_id = id;
 			r->wait_index = last;
 		}

@@ -106,25 +106,6 @@ bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c)
 }
 
 /* -- a target tells of it -------------------------------------------------- */
-static void take_vector(struct ledger_version *v, const struct row *r)
-{
-	for (size_t i = 0; i < r->vector.n; i++)
-		v->vector[v->n_vector++] = (struct ledger_vector_item){
-			r->vector.items[i].connection_id,
-			r->vector.items[i].index};
-}
-
-/* Who made a row that is still in flight. */
-static void take_maker(struct ledger_version *v, const struct row *r)
-{
-	if (!r->is_known)
-		return;
-	v->connection_id = r->maker;
-	v->index = r->index;
-	v->stamp_us = r->stamp_us;
-	take_vector(v, r);
-}
-
 static void write_down(struct ledger_turn *t, struct journal_record *j,
 		       const Synod__Command__DeadLetter *c)
 {
@@ -163,7 +144,12 @@ static void release_row(struct ledger_turn *t, struct bytes key)
 static void take_row(struct ledger_turn *t, const struct row *r, uint64_t index,
 		     struct ledger_version *v)
 {
-	take_maker(v, r);
+	if (r->is_known) { /* it is still in flight, with its maker */
+		v->connection_id = r->maker;
+		v->index = r->index;
+		v->stamp_us = r->stamp_us;
+		journal_set_vector(v, &r->vector);
+	}
 	if (t->w->level >= LEVEL_SITES && v->index > index &&
 	    !image_is_same(r->image, v->change))
 		v->index = index;

@@ -18,11 +18,6 @@
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 
-static connection_set bit_of(uint32_t maker)
-{
-	return maker ? catalog_bit(maker) : 0;
-}
-
 static bool is_merging(const struct ledger_turn *t)
 {
 	return t->table->is_two_way && !policy_of(t->table)->is_whole;
@@ -48,7 +43,7 @@ static struct bytes told_base(struct ledger_turn *t, const struct change *c)
 static struct bytes base_of(struct ledger_turn *t, const struct row *r,
 			    const struct ledger_claim *c)
 {
-	connection_set bit = bit_of(c->maker);
+	connection_set bit = maker_bit(c->maker);
 
 	if (!c->told || c->is_read || c->told->is_insert ||
 	    image_is_delete(c->image))
@@ -104,7 +99,7 @@ static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
 				 const struct ledger_claim *c,
 				 struct bytes base)
 {
-	bool is_descendant = r->is_known && (r->has & bit_of(c->maker));
+	bool is_descendant = r->is_known && (r->has & maker_bit(c->maker));
 	const struct change was = image_decode(base),
 			    now = image_decode(c->image);
 	struct credits m;
@@ -132,7 +127,7 @@ static struct bytes credit_claim(struct ledger_turn *t, const struct row *r,
 void fight_follow(struct ledger_turn *t, struct row *r,
 		  const struct ledger_claim *c)
 {
-	connection_set bit = bit_of(c->maker);
+	connection_set bit = maker_bit(c->maker);
 	connection_set others = r->has & t->table->silent & ~bit;
 
 	if (!is_merging(t))
@@ -151,7 +146,7 @@ void fight_follow(struct ledger_turn *t, struct row *r,
 static void remember_claim(struct ledger_turn *t, struct row *r,
 			   const struct ledger_claim *c, struct bytes base)
 {
-	connection_set bit = bit_of(c->maker);
+	connection_set bit = maker_bit(c->maker);
 	struct value_buf buf = {0};
 	struct bytes image = c->image;
 
@@ -217,8 +212,7 @@ static void crown_both(struct ledger_turn *t, struct row *r,
 static void claim_vector(const struct ledger_turn *t, const struct row *r,
 			 const struct ledger_claim *c, struct vvec *out)
 {
-	uint64_t seen =
-		memory_seen(t->m, task_apply_id(t->table->sync->id, c->maker));
+	uint64_t seen = turn_seen(t, c->maker);
 
 	out->n = 0;
 	for (size_t i = 0; i < r->vector.n; i++) {
@@ -317,7 +311,6 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 			 const struct ledger_claim *c,
 			 struct merge_outcome *out)
 {
-	uint32_t task_id = task_apply_id(t->table->sync->id, c->maker);
 	struct credits m;
 
 	if (!r->credits.len || !image_is_delete(r->image))
@@ -325,7 +318,7 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 	credits_read(t, r, 0, &m);
 	const struct credit *credit =
 		credits_find(&m, CREDIT_DISMISSED, c->maker);
-	if (!credit || memory_seen(t->m, task_id) >= (uint64_t)credit->stamp_us)
+	if (!credit || turn_seen(t, c->maker) >= (uint64_t)credit->stamp_us)
 		return false;
 	*out = (struct merge_outcome){
 		.verdict = {.is_a_winner = true,
@@ -426,7 +419,7 @@ void fight_head(struct ledger_turn *t, struct row *r,
 		verdict_dismiss(t, r, c);
 	else
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
-	if (is_merging(t) && !(r->has & bit_of(c->maker)))
+	if (is_merging(t) && !(r->has & maker_bit(c->maker)))
 		remember_claim(t, r, c, base);
 }
 

@@ -279,10 +279,8 @@ void ledger_forget_large(struct ledger *l, const struct kv *kv)
 static bool is_over(const struct ledger_world *w,
 		    const struct ledger_conflict *c)
 {
-	const struct catalog_table *t = catalog_table(w->catalog, c->table_id);
-
 	return conflict_is_open(c->state)
-		       ? !t || !t->is_current
+		       ? !catalog_current(w->catalog, c->table_id)
 		       : !catalog_sync(w->catalog, c->sync_id);
 }
 
@@ -312,7 +310,7 @@ static void count_decided(struct ledger *l, const struct kv *kv)
 }
 
 /* -- writing --------------------------------------------------------------- */
-static void copy_vector(struct ledger_version *out, const struct vvec *v)
+void journal_set_vector(struct ledger_version *out, const struct vvec *v)
 {
 	out->n_vector = v->n;
 	for (size_t i = 0; i < v->n; i++)
@@ -345,8 +343,7 @@ static void tell_reason(const struct ledger_turn *t, const struct row *r,
 			const struct ledger_claim *c,
 			const struct policy_verdict *v, char *out)
 {
-	uint64_t seen =
-		memory_seen(t->m, task_apply_id(t->table->sync->id, c->maker));
+	uint64_t seen = turn_seen(t, c->maker);
 
 	if (c->is_read)
 		snprintf(out, LEDGER_TEXT_MAX, "%s", v->reason);
@@ -420,8 +417,8 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 					.index = t->w->index,
 					.stamp_us = c->stamp_us,
 					.change = c->image};
-	copy_vector(&j.c.a, &r->vector);
-	copy_vector(&j.c.b, verdict->vector);
+	journal_set_vector(&j.c.a, &r->vector);
+	journal_set_vector(&j.c.b, verdict->vector);
 	j.c.base = verdict->base;
 	if (verdict->merge && verdict->merge->is_contested)
 		j.c.a.stamp_us = v->a_stamp_us;

@@ -5,12 +5,8 @@
 
 static const char *name_of(const struct catalog *catalog, uint32_t id)
 {
-	const Synod__Definition__Connection *c =
-		id ? catalog_connection(catalog, id) : NULL;
-
-	if (id == 0)
-		return "a person";
-	return c ? c->name : "a former connection";
+	return id ? catalog_name(catalog, id, "a former connection")
+		  : "a person";
 }
 
 /* Place in the sync's order; a person stands before all, who is no longer

@@ -38,11 +38,6 @@ static size_t read_strangers(struct ledger_turn *t, const struct row *r,
 	return n;
 }
 
-static bool has_head(const struct row *r, uint32_t id)
-{
-	return id && (r->has & catalog_bit(id));
-}
-
 bool stranger_is(struct ledger_turn *t, const struct row *r,
 		 const struct ledger_claim *c, struct bytes base)
 {
@@ -50,7 +45,7 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 	struct credits m;
 	size_t n = read_strangers(t, r, &m);
 
-	if (n == 0 || has_head(r, c->maker))
+	if (n == 0 || (r->has & maker_bit(c->maker)))
 		return false;
 	int64_t digest = digest_of(image_overlay(&buf, c->image, base));
 	value_buf_free(&buf);

@@ -10,11 +10,6 @@
 #include "cluster/core/ledger/row/image.h"
 #include "proto/level.h"
 
-static connection_set bit_of(uint32_t maker)
-{
-	return maker ? catalog_bit(maker) : 0;
-}
-
 /* Connections of which we hear what was applied there. */
 static connection_set peers(const struct ledger_turn *t)
 {
@@ -23,7 +18,7 @@ static connection_set peers(const struct ledger_turn *t)
 
 static bool is_target(const struct ledger_turn *t, uint32_t id)
 {
-	return (t->table->targets & bit_of(id)) != 0;
+	return (t->table->targets & maker_bit(id)) != 0;
 }
 
 /* -- loading --------------------------------------------------------------- */
@@ -112,7 +107,7 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c, connection_set mask)
 {
 	struct bytes image = c->image;
-	connection_set bit = bit_of(c->maker);
+	connection_set bit = maker_bit(c->maker);
 
 	fight_follow(t, r, c);
 	if (r->is_known)
@@ -196,10 +191,10 @@ connection_set verdict_audience(const struct ledger_turn *t,
 				const struct row *r,
 				const struct ledger_claim *c)
 {
-	connection_set mask = t->table->targets & ~bit_of(c->maker);
+	connection_set mask = t->table->targets & ~maker_bit(c->maker);
 
 	if (is_target(t, c->maker) && is_overwritten(t, r, c))
-		mask |= bit_of(c->maker);
+		mask |= maker_bit(c->maker);
 	return mask;
 }
 
@@ -217,9 +212,9 @@ static connection_set lacking(const struct ledger_turn *t, const struct row *r,
 {
 	connection_set mask = t->table->targets & ~r->sent;
 
-	if (is_target(t, c->maker) && !(r->has & bit_of(c->maker)) &&
+	if (is_target(t, c->maker) && !(r->has & maker_bit(c->maker)) &&
 	    (may_outlive(r, c) || !row_last(r, c->maker)))
-		mask |= bit_of(c->maker);
+		mask |= maker_bit(c->maker);
 	return mask;
 }
 
@@ -241,7 +236,7 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 {
 	connection_set mask;
 
-	row_note(r, ROW_LACKS, bit_of(c->maker));
+	row_note(r, ROW_LACKS, maker_bit(c->maker));
 	if (t->is_emptied || complete_head(t, r, c)) {
 		mask = t->table->targets;
 		row_note(r, ROW_ONLY_SENT,
@@ -262,7 +257,7 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 static void join_head(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c)
 {
-	row_note(r, ROW_AGREES, bit_of(c->maker));
+	row_note(r, ROW_AGREES, maker_bit(c->maker));
 	row_confirm(r);
 	if (c->stamp_us > r->stamp_us)
 		r->stamp_us = c->stamp_us;
@@ -305,7 +300,7 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 	connection_set mask = lacking(t, r, c);
 
 	if (!r->is_read && is_target(t, c->maker) && !is_head(t, r, c))
-		mask |= bit_of(c->maker);
+		mask |= maker_bit(c->maker);
 	/* The table got columns since the head was made, of which nobody told:
 	 * no side may take it without them. */
 	if (mask && is_short(t, r, c) && complete_head(t, r, c)) {
@@ -346,13 +341,13 @@ static bool is_one_number(const struct ledger_turn *t, const struct row *r,
 static bool is_rightly_lacking(struct ledger_turn *t, const struct row *r,
 			       const struct ledger_claim *c)
 {
-	if (!(t->table->parts & bit_of(c->maker)) ||
+	if (!(t->table->parts & maker_bit(c->maker)) ||
 	    !image_is_delete(c->image) || image_is_delete(r->image))
 		return false;
 	const struct change head = image_decode(r->image);
 	const struct comparison_homes homes = part_homes(t, &head);
 
-	return !((homes.in | homes.unknown) & bit_of(c->maker));
+	return !((homes.in | homes.unknown) & maker_bit(c->maker));
 }
 
 bool verdict_initial(struct ledger_turn *t, struct row *r,
@@ -374,7 +369,7 @@ bool verdict_initial(struct ledger_turn *t, struct row *r,
 		v.is_silent = true;
 	r->n_open += v.is_open;
 	vvec_raise(&vector, c->maker, t->w->index);
-	row_note(r, ROW_JUDGED, bit_of(c->maker) | bit_of(r->maker));
+	row_note(r, ROW_JUDGED, maker_bit(c->maker) | maker_bit(r->maker));
 	if (!v.is_silent)
 		journal_add(t, r, c,
 			    &(struct journal_verdict){.verdict = &v,
@@ -388,7 +383,7 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 				const struct row *r,
 				const struct ledger_claim *c)
 {
-	return (r->has & bit_of(c->maker)) && image_is_whole(r->image) &&
+	return (r->has & maker_bit(c->maker)) && image_is_whole(r->image) &&
 	       !is_head(t, r, c) && !clash_spares(t, r, c);
 }
 
@@ -396,7 +391,7 @@ static bool is_unwatched_change(const struct ledger_turn *t,
 static void claim_read(struct ledger_turn *t, struct row *r,
 		       const struct ledger_claim *c)
 {
-	connection_set bit = bit_of(c->maker);
+	connection_set bit = maker_bit(c->maker);
 	struct ledger_claim winner = *c;
 
 	if (c->origin == ORIGIN_RESTORE)
@@ -473,7 +468,7 @@ static bool is_nowhere(struct ledger_turn *t, struct row *r,
 		return false;
 	if (!image_is_delete(c->image))
 		return is_refused_by_all(t, r, true);
-	row_note(r, ROW_JUDGED, bit_of(c->maker));
+	row_note(r, ROW_JUDGED, maker_bit(c->maker));
 	turn_save(t, r);
 	return !((t->table->targets | t->table->sources) & ~r->judged) &&
 	       is_refused_by_all(t, r, false);
@@ -524,7 +519,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 	}
 	if (r->is_known && proves_row(t, c))
 		row_outlived(r, c->maker);
-	row_note(r, ROW_UNSPARED, bit_of(c->maker));
+	row_note(r, ROW_UNSPARED, maker_bit(c->maker));
 	if (authority_take(t, r, c))
 		return;
 	if (restored_take(t, r, c)) {
@@ -535,7 +530,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (c->is_read)
 		claim_read(t, r, c);
-	else if (r->has & bit_of(c->maker))
+	else if (r->has & maker_bit(c->maker))
 		verdict_crown(t, r, c, verdict_audience(t, r, c));
 	else if (image_is_same(r->image, c->image) && !fight_is_sum(t, r, c))
 		join_head(t, r, c);

@@ -32,9 +32,9 @@ static struct ledger_copy copy_of(const struct key *key)
 static const Synod__Definition__Side *side_of(const struct catalog *catalog,
 					      struct ledger_copy copy)
 {
-	const struct catalog_table *t = catalog_table(catalog, copy.table_id);
+	const struct catalog_table *t = catalog_current(catalog, copy.table_id);
 	const Synod__Definition__Side *side =
-		t && t->is_current ? catalog_side(t, copy.connection_id) : NULL;
+		catalog_side(t, copy.connection_id);
 
 	if (side && copy.source_id)
 		return catalog_side(t, copy.source_id) ? side : NULL;
@@ -98,14 +98,6 @@ static void ask(const struct ledger_world *w, struct ledger_copy copy,
 	key_put(w->kv, key, (struct bytes){v, sizeof v});
 }
 
-static bool is_owner(const struct ledger_world *w, uint32_t task_id,
-		     uint64_t epoch)
-{
-	const struct task *task = tasks_find(w->tasks, task_id);
-
-	return task && task->epoch && task->epoch == epoch;
-}
-
 static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 		       const Synod__Command__Sight *in)
 {
@@ -125,7 +117,7 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 			     const Synod__Command__Sights *in)
 {
 	if (task_kind(in->task_id) != TASK_APPLY ||
-	    !is_owner(w, in->task_id, in->epoch))
+	    !tasks_is_owner(w->tasks, in->task_id, in->epoch))
 		return false;
 	for (size_t i = 0; i < in->n_list; i++) {
 		const struct ledger_copy copy = {
@@ -145,8 +137,8 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 					 in->source_id};
 
 	if (task_kind(in->task_id) != TASK_CAPTURE ||
-	    !is_owner(w, in->task_id, in->epoch) || in->index == 0 ||
-	    ledger_copy_asked(w->kv, copy) != in->index)
+	    !tasks_is_owner(w->tasks, in->task_id, in->epoch) ||
+	    in->index == 0 || ledger_copy_asked(w->kv, copy) != in->index)
 		return false;
 	key_del(w->kv, key_of(KEY_COPY_ASKED, copy));
 	return true;
@@ -166,13 +158,12 @@ static void forget(const struct ledger_world *w, enum key_letter letter)
 static bool is_due(const struct catalog *before, const struct catalog_table *t,
 		   const Synod__Definition__Side *s)
 {
-	const struct catalog_table *old = catalog_table(before, t->table->id);
+	const struct catalog_table *old = catalog_current(before, t->table->id);
 	const Synod__Definition__Side *was =
-		old && old->is_current ? catalog_side(old, s->connection_id)
-				       : NULL;
+		catalog_side(old, s->connection_id);
 
 	if (was && definition_holds_otherwise(old->table, s) &&
-	    !(t->sync->initial && t->sync->initial->is_off))
+	    !catalog_is_load_off(t->sync))
 		return true;
 	if (!was && s->inventory_id)
 		return true;
@@ -188,14 +179,13 @@ static void follow_where(const struct ledger_world *w,
 			 const struct catalog_table *t,
 			 const Synod__Definition__Side *s)
 {
-	const struct catalog_table *old = catalog_table(before, t->table->id);
+	const struct catalog_table *old = catalog_current(before, t->table->id);
 	Synod__Definition__Side *const *sides = t->table->sides;
 	struct ledger_copy copy = {t->table->id, sides[0]->connection_id,
 				   s->connection_id};
 
-	if (!old || !old->is_current ||
-	    !definition_tells_otherwise(old->table, s) ||
-	    (t->sync->initial && t->sync->initial->is_off))
+	if (!old || !definition_tells_otherwise(old->table, s) ||
+	    catalog_is_load_off(t->sync))
 		return;
 	if (s != sides[0])
 		ask(w, copy, true);

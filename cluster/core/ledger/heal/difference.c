@@ -235,14 +235,14 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 	const unsigned read = there | 1U << CHANGE_ABSENT;
 	struct bytes came = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
-	const struct task *task = tasks_find(w->tasks, c->task_id);
 	const struct catalog_table *table;
 	struct key key = waiting_key(c->task_id, c->index, c->ordinal);
 	uint32_t target_id = task_connection(c->task_id);
 	struct bytes old;
 
-	if (task_kind(c->task_id) != TASK_APPLY || !task || task->epoch == 0 ||
-	    task->epoch != c->epoch || !is_row(existing, there, &table, w) ||
+	if (task_kind(c->task_id) != TASK_APPLY ||
+	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
+	    !is_row(existing, there, &table, w) ||
 	    !is_row(came, read, &table, w) ||
 	    (unsigned)c->origin > ORIGIN_RESTORE ||
 	    !is_same_row(came, existing) || c->index > w->index ||

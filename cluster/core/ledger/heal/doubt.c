@@ -172,11 +172,10 @@ void doubt_forget(const struct ledger_world *w)
 bool ledger_review(const struct ledger_world *w,
 		   const Synod__Command__Review *c)
 {
-	const struct task *task = tasks_find(w->tasks, c->task_id);
 	uint32_t id = task_connection(c->task_id);
 
-	if (task_kind(c->task_id) != TASK_CAPTURE || !task ||
-	    task->epoch == 0 || task->epoch != c->epoch ||
+	if (task_kind(c->task_id) != TASK_CAPTURE ||
+	    !tasks_is_owner(w->tasks, c->task_id, c->epoch) ||
 	    !catalog_sync(w->catalog, c->sync_id) || c->crossed >= w->index ||
 	    c->gone >= w->index)
 		return false;

@@ -39,12 +39,13 @@ static void drop(const struct kv *kv, uint32_t id)
 bool ledger_inventory_take(const struct ledger_world *w,
 			   const Synod__Command__Inventory *c)
 {
-	const struct catalog_table *t = catalog_table(w->catalog, c->table_id);
+	const struct catalog_table *t =
+		catalog_current(w->catalog, c->table_id);
 	const size_t len = c->digests.len;
 	const uint32_t id = c->inventory_id ? c->inventory_id : c->table_id;
 	struct key key = key_of_u32(KEY_INVENTORY, id);
 
-	if (!t || !t->is_current || len == 0 || len % INVENTORY_DIGEST_BYTES ||
+	if (!t || len == 0 || len % INVENTORY_DIGEST_BYTES ||
 	    len / INVENTORY_DIGEST_BYTES > LIMIT_INVENTORY_PIECE_ROWS ||
 	    c->piece >= LIMIT_INVENTORY_ROWS / LIMIT_INVENTORY_PIECE_ROWS)
 		return false;
@@ -212,9 +213,8 @@ void ledger_inventory_follow(const struct ledger_world *w,
 
 	while (key_next(w->kv, &at, TABLE_KEY, &v)) {
 		uint32_t id = key_id(&at);
-		t = catalog_table(w->catalog, id);
-		if (!t || !t->is_current ||
-		    is_loaded_again(catalog_table(before, id), t))
+		t = catalog_current(w->catalog, id);
+		if (!t || is_loaded_again(catalog_table(before, id), t))
 			key_del(w->kv, at);
 	}
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)

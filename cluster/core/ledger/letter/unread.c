@@ -213,8 +213,9 @@ void unread_forget(struct ledger *l, const struct ledger_world *w)
 
 	while (next_row(w->kv, &at, &id)) {
 		const struct catalog_table *table =
-			catalog_table(w->catalog, chain_table(&at));
-		if (!table || !table->is_current ||
+			catalog_current(w->catalog, chain_table(&at));
+
+		if (!table ||
 		    !(table->sources & catalog_bit(chain_connection(&at))))
 			drop(&t, &at, id);
 	}

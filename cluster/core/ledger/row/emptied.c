@@ -61,8 +61,7 @@ static bool is_under_way(const struct ledger_turn *t, uint64_t index,
 {
 	for (mask &= t->table->sources; mask; mask &= mask - 1) {
 		uint32_t id = connection_first(mask);
-		if (memory_seen(t->m, task_apply_id(t->table->sync->id, id)) <
-		    index)
+		if (turn_seen(t, id) < index)
 			return true;
 	}
 	return false;

@@ -106,6 +106,12 @@ struct row {
 	struct value_buf buf; /* the record as it was loaded */
 };
 
+/* A person makes versions, too, and is in no set of sides. */
+static inline connection_set maker_bit(uint32_t maker)
+{
+	return maker ? catalog_bit(maker) : 0;
+}
+
 /* The head was written on a restored side, and is only offered. */
 static inline bool row_is_edit(const struct row *r)
 {
@@ -155,8 +161,6 @@ struct row_delivery {
 };
 /* The last of it is a delete. False: nothing is under way. */
 bool row_ends_deleted(const struct row *r, uint32_t connection_id);
-void row_deliver(struct row *r, uint32_t connection_id,
-		 const struct row_delivery *d);
 /* To all of the mask. */
 void row_deliver_all(struct row *r, connection_set mask,
 		     const struct row_delivery *d);

@@ -66,7 +66,7 @@ void row_crown(struct row *r, const struct row_head *head)
 	r->is_insert = head->is_insert;
 	r->is_key_changed = head->is_key_changed;
 	r->image = head->image;
-	r->has = r->sent = head->maker ? catalog_bit(head->maker) : 0;
+	r->has = r->sent = maker_bit(head->maker);
 	r->spared = 0;
 }
 

@@ -6,11 +6,13 @@
 #include "cluster/core/ledger/row/image.h"
 #include "cluster/core/ledger/row/row_life.h"
 
-static struct row_side *side_of(struct row *r, uint32_t connection_id)
+/* NULL: nothing is under way to it. As with strchr, the result may be written
+ * only where the row may. */
+static struct row_side *side_of(const struct row *r, uint32_t connection_id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == connection_id)
-			return &r->sides[i];
+			return (struct row_side *)(uintptr_t)&r->sides[i];
 	return NULL;
 }
 
@@ -121,22 +123,16 @@ void row_outlived(struct row *r, uint32_t connection_id)
 
 uint64_t row_last(const struct row *r, uint32_t connection_id)
 {
-	for (size_t i = 0; i < r->n_sides; i++) {
-		const struct row_side *s = &r->sides[i];
-		if (s->connection_id == connection_id)
-			return s->list[s->n - 1].index;
-	}
-	return 0;
+	const struct row_side *s = side_of(r, connection_id);
+
+	return s ? s->list[s->n - 1].index : 0;
 }
 
 bool row_ends_deleted(const struct row *r, uint32_t connection_id)
 {
-	for (size_t i = 0; i < r->n_sides; i++) {
-		const struct row_side *s = &r->sides[i];
-		if (s->connection_id == connection_id)
-			return s->list[s->n - 1].is_delete;
-	}
-	return false;
+	const struct row_side *s = side_of(r, connection_id);
+
+	return s && s->list[s->n - 1].is_delete;
 }
 
 /* READs go out only where nothing else is under way, so the last of them is
@@ -144,11 +140,9 @@ bool row_ends_deleted(const struct row *r, uint32_t connection_id)
 bool row_is_only_read(const struct row *r, uint32_t connection_id)
 {
 	uint64_t last = row_last(r, connection_id);
+	const struct row_side *s = side_of(r, connection_id);
 
-	for (size_t i = 0; i < r->n_sides; i++)
-		if (r->sides[i].connection_id == connection_id)
-			return last && last <= r->sides[i].read_upto;
-	return false;
+	return s && last && last <= s->read_upto;
 }
 
 static struct row_side *open_side(struct row *r, uint32_t connection_id)
@@ -182,8 +176,8 @@ static void append(struct row_side *s, const struct row_delivery *d)
 	s->list[s->n - 1] = step;
 }
 
-void row_deliver(struct row *r, uint32_t connection_id,
-		 const struct row_delivery *d)
+static void deliver_to_side(struct row *r, uint32_t connection_id,
+			    const struct row_delivery *d)
 {
 	struct row_side *s = open_side(r, connection_id);
 
@@ -204,7 +198,7 @@ void row_deliver_all(struct row *r, connection_set mask,
 		     const struct row_delivery *d)
 {
 	for (; mask; mask &= mask - 1)
-		row_deliver(r, connection_first(mask), d);
+		deliver_to_side(r, connection_first(mask), d);
 }
 
 void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
@@ -243,12 +237,9 @@ void row_doubt_last(struct row *r, uint32_t connection_id)
 
 bool row_is_doubted(const struct row *r, uint32_t connection_id)
 {
-	for (size_t i = 0; i < r->n_sides; i++) {
-		const struct row_side *s = &r->sides[i];
-		if (s->connection_id == connection_id)
-			return s->part_at == s->list[s->n - 1].index;
-	}
-	return false;
+	const struct row_side *s = side_of(r, connection_id);
+
+	return s && s->part_at == s->list[s->n - 1].index;
 }
 
 void row_withhold(struct row *r)
