@@ -65,6 +65,14 @@ struct blob *command_seal(const Synod__Command__Command *command)
 	return codec_seal(CODEC_COMMAND, &command->base);
 }
 
+struct blob *command_seal_body(const ProtobufCMessage *body)
+{
+	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+
+	codec_wrap(&command.base, body);
+	return command_seal(&command);
+}
+
 /* The input is one field with this tag, and nothing else: on to its body. */
 static bool enter_field(struct bytes *in, uint8_t tag)
 {

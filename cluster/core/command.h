@@ -30,6 +30,8 @@ void command_append_write(struct bytes value, uint8_t *buf);
 
 /* Seal any command. Gives a blob. */
 struct blob *command_seal(const Synod__Command__Command *command);
+/* Likewise the command that has this body: a Batch, a Checkpoint, and so on. */
+struct blob *command_seal_body(const ProtobufCMessage *body);
 
 /* Open the payload of an entry. An append that was written as above lends its
  * value, *command stays NULL; anything else gives *command, to be freed with

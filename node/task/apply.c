@@ -213,8 +213,7 @@ static bool is_watched(struct apply *a)
 			     a->tables.list[i].side->is_source;
 	if (!is_source)
 		return true;
-	a->ports->position(a->ports->ctx, task_capture_id(apply_connection(a)),
-			   &position);
+	task_position(a->ports, apply_connection(a), &position);
 	bool is_there = position.len > 0;
 	value_buf_free(&position);
 	return is_there;

@@ -4,28 +4,20 @@
 static void send(struct apply *a)
 {
 	struct announcement *x = &a->announcement;
-	Synod__Command__Checkpoint body;
-	Synod__Command__Command command;
+	Synod__Command__Checkpoint body = SYNOD__COMMAND__CHECKPOINT__INIT;
 
-	synod__command__checkpoint__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = a->spec->id;
 	body.epoch = a->spec->epoch;
 	body.applied = a->applied;
 	body.upto = a->upto;
 	body.is_begin = true;
 	body.time_us = a->ports->wall_us(a->ports->ctx);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT;
-	command.checkpoint = &body;
-	struct blob *b = command_seal(&command);
-	int rc = a->ports->propose(a->ports->ctx, b, ++a->last_ticket);
-	blob_unref(b);
+	int rc = task_propose(a->ports, &body.base, ++a->last_ticket);
 	if (rc)
 		return;
 	x->state = LETTER_SENT;
 	x->ticket = a->last_ticket;
-	x->due_us = a->ports->now_us(a->ports->ctx) +
-		    letters_patience_us(x->n_sent++);
+	x->due_us = apply_now(a) + letters_patience_us(x->n_sent++);
 }
 
 bool announce_step(struct apply *a)
@@ -34,13 +26,11 @@ bool announce_step(struct apply *a)
 
 	if (x->state == LETTER_DONE)
 		return true;
-	if (x->state == LETTER_SENT &&
-	    x->due_us <= a->ports->now_us(a->ports->ctx))
+	if (x->state == LETTER_SENT && x->due_us <= apply_now(a))
 		x->state = LETTER_WANTED;
 	if (x->state == LETTER_WANTED)
 		send(a);
-	if (x->state != LETTER_COMMITTED ||
-	    x->index > a->ports->decided(a->ports->ctx))
+	if (x->state != LETTER_COMMITTED || x->index > apply_decided(a))
 		return false;
 	x->state = LETTER_DONE;
 	x->n_sent = 0;

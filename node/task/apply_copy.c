@@ -47,11 +47,6 @@ struct looking {
 	bool is_another;              /* a table is */
 };
 
-static int64_t now(const struct apply *a)
-{
-	return a->ports->now_us(a->ports->ctx);
-}
-
 bool copy_keeps(const Synod__Definition__Table *t, const struct change *c)
 {
 	return t->keeps_deleted &&
@@ -101,7 +96,7 @@ static void lose(struct apply *a, struct copy_table *t, const char *why)
 	trace_forget(&t->trace);
 	t->loss = why;
 	t->is_doubt = false;
-	t->loss_at = a->ports->decided(a->ports->ctx);
+	t->loss_at = apply_decided(a);
 	a->copy.has_loss = true;
 	a->copy.tell_us = 0;
 }
@@ -111,12 +106,12 @@ static void calm(struct apply *a, struct copy_table *t)
 {
 	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
 
-	t->rest_us = now(a) > t->calm_us + most_us || !t->rest_us
+	t->rest_us = apply_now(a) > t->calm_us + most_us || !t->rest_us
 			     ? COPY_TELL_US
 			     : 2 * t->rest_us;
 	if (t->rest_us > most_us)
 		t->rest_us = most_us;
-	t->calm_us = now(a) + t->rest_us;
+	t->calm_us = apply_now(a) + t->rest_us;
 }
 
 /* One row that is changed or missing does not say that an older table has taken
@@ -124,7 +119,7 @@ static void calm(struct apply *a, struct copy_table *t)
 static void judge_trace(struct apply *a, size_t at, uint64_t touch)
 {
 	struct copy_table *t = &a->copy.tables[at];
-	const int verdict = now(a) < t->calm_us
+	const int verdict = apply_now(a) < t->calm_us
 				    ? TRACE_WHOLE
 				    : traces_check(a, at, &t->trace, touch);
 
@@ -147,7 +142,7 @@ static bool give_up(struct apply *a, const char *why)
 	for (size_t i = 0; i < x->n; i++)
 		if (x->tables[i].is_watched)
 			lose(a, &x->tables[i], why);
-	x->skip_to = a->ports->decided(a->ports->ctx);
+	x->skip_to = apply_decided(a);
 	return true;
 }
 
@@ -159,8 +154,7 @@ bool copy_gives_up(struct apply *a)
 
 bool copy_begin(struct apply *a, uint64_t applied)
 {
-	const Synod__Definition__Sync *sync =
-		catalog_sync(a->spec->catalog, task_sync(a->spec->id));
+	const Synod__Definition__Sync *sync = apply_sync(a);
 	struct copy *x = &a->copy;
 
 	x->is_on = a->spec->level >= LEVEL_SITES && a->ports->state &&
@@ -264,19 +258,14 @@ static bool is_news(const struct copy_table *t)
 static void propose(struct apply *a, Synod__Command__Sight **list, size_t n)
 {
 	Synod__Command__Sights body = SYNOD__COMMAND__SIGHTS__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	body.task_id = a->spec->id;
 	body.epoch = a->spec->epoch;
 	body.list = list;
 	body.n_list = n;
 	body.time_us = a->ports->wall_us(a->ports->ctx);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_SIGHTS;
-	command.sights = &body;
-	struct blob *sealed = command_seal(&command);
-	a->ports->propose(a->ports->ctx, sealed, ++a->last_ticket);
-	blob_unref(sealed);
-	a->copy.tell_us = now(a) + COPY_TELL_US;
+	task_propose(a->ports, &body.base, ++a->last_ticket);
+	a->copy.tell_us = apply_now(a) + COPY_TELL_US;
 }
 
 /* What gets lost on its way is still news the next time. */
@@ -305,7 +294,7 @@ static void tell(struct apply *a)
 		x->has_loss |= t->loss != NULL;
 		n++;
 	}
-	if (n && now(a) >= x->tell_us)
+	if (n && apply_now(a) >= x->tell_us)
 		propose(a, list, n);
 	free(list);
 	free(sights);
@@ -341,7 +330,7 @@ static bool judge_ends(struct looking *l, size_t at,
 	if (s->first == t->seen.first &&
 	    (s->last == t->seen.last || t->witness.is_written))
 		return true;
-	if (l->is_first || now(l->a) < t->calm_us)
+	if (l->is_first || apply_now(l->a) < t->calm_us)
 		return false;
 	int rc = ask_witnesses(l, at);
 	if (rc > 0) {
@@ -357,14 +346,14 @@ static void take_traces(struct apply *a)
 {
 	struct copy *x = &a->copy;
 	const int64_t least_us = (int64_t)LIMIT_TRACE_MS * 1000,
-		      from_us = now(a);
+		      from_us = apply_now(a);
 	int rc = 0;
 
 	for (size_t i = 0; i < x->n && rc >= 0; i++)
 		if (x->tables[i].trace.has_news)
 			rc = traces_take(a, i, &x->tables[i].trace);
-	const int64_t rest_us = (now(a) - from_us) * LIMIT_TRACE_SHARE;
-	x->take_us = now(a) + (rest_us > least_us ? rest_us : least_us);
+	const int64_t rest_us = (apply_now(a) - from_us) * LIMIT_TRACE_SHARE;
+	x->take_us = apply_now(a) + (rest_us > least_us ? rest_us : least_us);
 	x->has_news = false;
 }
 
@@ -499,11 +488,10 @@ static void end_round(struct apply *a)
 	const struct err *p = &x->problem;
 
 	if (p->code != x->told.code || strcmp(p->text, x->told.text) != 0)
-		a->ports->report(a->ports->ctx, TASK_RUNNING,
-				 p->code ? p : NULL,
-				 p->code == ERR_SCHEMA ? problem_hint
-				 : p->code             ? task_hint(p->code)
-						       : NULL);
+		task_report(a->ports, p->code ? p : NULL,
+			    p->code == ERR_SCHEMA ? problem_hint
+			    : p->code             ? task_hint(p->code)
+						  : NULL);
 	x->told = *p;
 	x->problem = (struct err){0};
 	x->next = 0;
@@ -515,7 +503,7 @@ static int look(struct apply *a, struct err *e)
 {
 	struct copy *x = &a->copy;
 	struct looking l = {.a = a, .is_first = x->is_fresh};
-	const int64_t from_us = now(a);
+	const int64_t from_us = apply_now(a);
 	const int64_t end_us = from_us + (int64_t)LIMIT_SIGHT_TURN_MS * 1000;
 	int rc = 0;
 
@@ -528,17 +516,18 @@ static int look(struct apply *a, struct err *e)
 		rc = x->tables[at].is_watched ? look_at(&l, at, e) : 0;
 		/* Relatives of a lost table are told with it, or its rows would
 		 * come without theirs. */
-		if (!l.is_first && !x->has_loss && now(a) > end_us)
+		if (!l.is_first && !x->has_loss && apply_now(a) > end_us)
 			break;
 	}
 	a->spec->connector->read.close(l.reader);
 	if (rc)
 		return rc;
 	const int64_t least_us = (int64_t)LIMIT_SIGHT_MS * 1000;
-	int64_t rest_us = (now(a) - from_us) * LIMIT_SIGHT_SHARE;
+	int64_t rest_us = (apply_now(a) - from_us) * LIMIT_SIGHT_SHARE;
 	if (x->next == x->n && !l.is_first && rest_us < least_us)
 		rest_us = least_us;
-	x->due_us = now(a) + (rest_us < 4 * least_us ? rest_us : 4 * least_us);
+	x->due_us = apply_now(a) +
+		    (rest_us < 4 * least_us ? rest_us : 4 * least_us);
 	x->is_fresh = false;
 	if (x->next == x->n)
 		end_round(a);
@@ -556,11 +545,11 @@ int copy_step(struct apply *a, struct err *e)
 	const bool is_between = !a->group.is_prepared && !a->large.is_on;
 	if (x->has_loss && !x->is_fresh) {
 		tell(a);
-	} else if (x->is_fresh || (is_between && now(a) >= x->due_us)) {
+	} else if (x->is_fresh || (is_between && apply_now(a) >= x->due_us)) {
 		int rc = look(a, e);
 		if (rc)
 			return rc;
-	} else if (is_between && x->has_news && now(a) >= x->take_us) {
+	} else if (is_between && x->has_news && apply_now(a) >= x->take_us) {
 		take_traces(a);
 	}
 	if (x->has_loss)

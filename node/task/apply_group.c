@@ -346,8 +346,7 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 	    a->large.is_on || a->rebuild.n_open || g->is_expanded ||
 	    g->n_changes >= LIMIT_APPLY_GROUP_ROWS ||
 	    group_bytes(g) >= LIMIT_APPLY_GROUP_BYTES ||
-	    g->orphans_at == g->n_whole ||
-	    a->ports->decided(a->ports->ctx) <= g->whole_index)
+	    g->orphans_at == g->n_whole || apply_decided(a) <= g->whole_index)
 		return false;
 	g->orphans_at = g->n_whole;
 	if (g->most < 2 * g->n)
@@ -438,7 +437,7 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 					  e);
 		if (rc == 0) {
 			*has_more = false;
-			a->caught_up_us = a->ports->now_us(a->ports->ctx);
+			a->caught_up_us = apply_now(a);
 			if (upto > g->at)
 				g->at = upto;
 			if (g->n == 0 && !a->large.is_on && g->at > a->upto)

@@ -336,6 +336,17 @@ static inline int64_t apply_now(const struct apply *a)
 	return a->ports->now_us(a->ports->ctx);
 }
 
+static inline uint64_t apply_decided(const struct apply *a)
+{
+	return a->ports->decided(a->ports->ctx);
+}
+
+/* NULL: it is no longer in force. */
+static inline const Synod__Definition__Sync *apply_sync(const struct apply *a)
+{
+	return catalog_sync(a->spec->catalog, task_sync(a->spec->id));
+}
+
 static inline struct apply_turn apply_goes_to(enum apply_phase next)
 {
 	return (struct apply_turn){.next = next};

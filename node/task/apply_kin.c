@@ -73,7 +73,7 @@ int kin_read(struct apply *a, bool is_urgent, struct err *e)
 	struct kin *k = &a->rebuild.kin;
 
 	if (!is_urgent && k->read_us &&
-	    a->ports->now_us(a->ports->ctx) - k->read_us < KIN_FRESH_US)
+	    apply_now(a) - k->read_us < KIN_FRESH_US)
 		return 0;
 	kin_free(k);
 	k->is_noted = mem_zero(a->tables.n + 1, sizeof(bool));
@@ -82,7 +82,7 @@ int kin_read(struct apply *a, bool is_urgent, struct err *e)
 	if (rc)
 		return rc;
 	kin_spread_up(k, k->is_noted);
-	k->read_us = a->ports->now_us(a->ports->ctx);
+	k->read_us = apply_now(a);
 	return 0;
 }
 

@@ -36,7 +36,7 @@ void large_force(struct apply *a, uint64_t end)
 	sweeps_rewind(&a->rebuild);
 	a->large.is_on = true;
 	a->large.end = end;
-	a->large.from_us = a->ports->now_us(a->ports->ctx);
+	a->large.from_us = apply_now(a);
 	a->converted_us = 0;
 	group_begin(&a->group, a->upto);
 }
@@ -160,7 +160,7 @@ bool large_goes_on(const struct apply *a)
 static void tell(struct apply *a)
 {
 	struct large *l = &a->large;
-	int64_t now_us = a->ports->now_us(a->ports->ctx);
+	int64_t now_us = apply_now(a);
 	char text[128];
 
 	if (now_us - l->told_us < APPLY_TELL_US)
@@ -169,7 +169,7 @@ static void tell(struct apply *a)
 	snprintf(text, sizeof text,
 		 "a large transaction is being written: %llu rows so far",
 		 (unsigned long long)l->n_rows);
-	a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, text);
+	task_report(a->ports, NULL, text);
 }
 
 int large_written(struct apply *a, size_t n, struct err *e)

@@ -35,13 +35,6 @@ struct latched {
 	size_t *met, n_met; /* places of those that were changed */
 };
 
-/* The position of the connection's capture, and how far the log was read. */
-static uint64_t read_position(const struct apply *a, struct value_buf *out)
-{
-	return a->ports->position(a->ports->ctx,
-				  task_capture_id(apply_connection(a)), out);
-}
-
 /* Since it was waited for in vain. */
 static bool stands_still(const struct apply *a)
 {
@@ -49,7 +42,7 @@ static bool stands_still(const struct apply *a)
 
 	if (!a->latch.is_missed)
 		return false;
-	read_position(a, &position);
+	task_position(a->ports, apply_connection(a), &position);
 	uint64_t digest = digest64(position.data, position.len);
 	value_buf_free(&position);
 	return digest == a->latch.heard;
@@ -181,14 +174,14 @@ static int is_told(struct apply *a, uint64_t *upto, struct err *e)
 	struct latch *l = &a->latch;
 	struct value_buf position = {0};
 
-	*upto = read_position(a, &position);
+	*upto = task_position(a->ports, apply_connection(a), &position);
 	int rc = a->spec->connector->apply.is_told(
 		a->handle, value_buf_view(&position), e);
 	uint64_t heard = digest64(position.data, position.len);
 	value_buf_free(&position);
 	if (heard != l->heard) {
 		l->heard = heard;
-		l->until_us = a->ports->now_us(a->ports->ctx) +
+		l->until_us = apply_now(a) +
 			      (l->is_missed ? LATCH_AGAIN_US : LATCH_US);
 		if (l->until_us > l->from_us + LATCH_MOST_US)
 			l->until_us = l->from_us + LATCH_MOST_US;
@@ -199,7 +192,7 @@ static int is_told(struct apply *a, uint64_t *upto, struct err *e)
 int latch_step(struct apply *a, int64_t *wait_us, struct err *e)
 {
 	struct latch *l = &a->latch;
-	int64_t now_us = a->ports->now_us(a->ports->ctx);
+	int64_t now_us = apply_now(a);
 	uint64_t upto;
 
 	int rc = is_told(a, &upto, e);

@@ -99,17 +99,15 @@ static bool is_lost(const struct apply *a, const struct apply_row *row)
  * it. */
 static void tell_truncate(const struct apply *a, const struct apply_row *row)
 {
-	char text[TASK_TEXT_MAX];
-
-	snprintf(text, sizeof text,
-		 "%.100s was emptied elsewhere and could not be here: its rows "
-		 "come back; repeat TRUNCATE when it goes on",
-		 row->table->side->table);
 	struct err_subject about = {0};
+
 	snprintf(about.table, sizeof about.table, "%s",
 		 row->table->side->table);
-	if (a->ports->event)
-		a->ports->event(a->ports->ctx, "truncate_missed", text, &about);
+	task_event(
+		a->ports, "truncate_missed", &about,
+		"%.100s was emptied elsewhere and could not be here: its rows "
+		"come back; repeat TRUNCATE when it goes on",
+		row->table->side->table);
 }
 
 /* Of a two-way table the row waits in the ledger: the target lacks it, and must
@@ -383,10 +381,8 @@ static bool waits(const struct letter *l)
 static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
-	Synod__Command__DeadLetter d;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__DeadLetter d = SYNOD__COMMAND__DEAD_LETTER__INIT;
 
-	synod__command__dead_letter__init(&d);
 	d.task_id = a->spec->id;
 	d.epoch = a->spec->epoch;
 	d.index = row->index;
@@ -398,9 +394,7 @@ static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 	d.begun_index = a->announcement.index;
 	if (a->spec->level >= LEVEL_RIVALS)
 		d.existing = codec_lend(value_buf_view(&l->existing));
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	command.dead_letter = &d;
-	return command_seal(&command);
+	return command_seal_body(&d.base);
 }
 
 static Synod__Command__Difference__Origin origin_of(enum txn_kind kind)
@@ -420,7 +414,6 @@ static struct blob *seal_difference(const struct apply *a,
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	d.task_id = a->spec->id;
 	d.epoch = a->spec->epoch;
@@ -430,9 +423,7 @@ static struct blob *seal_difference(const struct apply *a,
 	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.origin = origin_of(row->kind);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;
-	command.difference = &d;
-	return command_seal(&command);
+	return command_seal_body(&d.base);
 }
 
 /* A fate may be lost. The ledger takes a letter once, so asking again early
@@ -469,8 +460,7 @@ static bool send(struct apply *a, struct letter *l)
 	l->state = LETTER_SENT;
 	l->begun_index = a->announcement.index;
 	l->ticket = a->last_ticket;
-	l->due_us = a->ports->now_us(a->ports->ctx) +
-		    letters_patience_us(l->n_sent++) +
+	l->due_us = apply_now(a) + letters_patience_us(l->n_sent++) +
 		    task_cargo_us(l->cargo.bytes);
 	return true;
 }
@@ -546,9 +536,7 @@ static void conclude(struct apply *a, struct letter *l)
 					     .n = 1,
 					     .index = row->index});
 	if (row->is_replay && l->kind == LETTER_REFUSED)
-		a->ports->count(a->ports->ctx,
-				&(struct task_count){.kind = TASK_COUNT_REFUSED,
-						     .n = 1});
+		task_count(a->ports, TASK_COUNT_REFUSED, 1);
 }
 
 bool letters_are_stuck(const struct letters *l)
@@ -559,8 +547,8 @@ bool letters_are_stuck(const struct letters *l)
 bool letters_step(struct apply *a)
 {
 	struct letters *l = &a->letters;
-	uint64_t decided = a->ports->decided(a->ports->ctx);
-	int64_t now_us = a->ports->now_us(a->ports->ctx);
+	uint64_t decided = apply_decided(a);
+	int64_t now_us = apply_now(a);
 	size_t n_sent = 0;
 
 	for (size_t i = 0; i < l->n; i++) {

@@ -23,19 +23,18 @@ int numbers_step(struct apply *a, struct err *e)
 {
 	struct numbers_look *l = &a->numbers;
 	const struct connector *c = a->spec->connector;
-	int64_t from_us = a->ports->now_us(a->ports->ctx);
+	int64_t from_us = apply_now(a);
 	struct err why = {0};
 
 	const bool heals = a->older.gap_index &&
 			   from_us - a->older.gap_us < NUMBERS_HEAL_US;
 	const int64_t least_us = heals ? NUMBERS_GAP_US : NUMBERS_US;
-	bool is_behind = !heals && a->ports->decided(a->ports->ctx) >
-					   a->upto + NUMBERS_ENTRIES;
+	bool is_behind = !heals && apply_decided(a) > a->upto + NUMBERS_ENTRIES;
 	if (!c->apply.numbers ||
 	    from_us < l->due_us + (is_behind ? NUMBERS_BUSY_US : 0))
 		return 0;
 	int n = c->apply.numbers(a->handle, &why);
-	int64_t now_us = a->ports->now_us(a->ports->ctx);
+	int64_t now_us = apply_now(a);
 	int64_t rest_us = (now_us - from_us) * NUMBERS_SHARE;
 	l->due_us = now_us + (rest_us > least_us ? rest_us : least_us);
 	if (n < 0) {
@@ -43,8 +42,7 @@ int numbers_step(struct apply *a, struct err *e)
 		return n;
 	}
 	if (n != l->n_told || (n && strcmp(why.about.table, l->table) != 0))
-		a->ports->report(a->ports->ctx, TASK_RUNNING, n ? &why : NULL,
-				 n ? hint : NULL);
+		task_report(a->ports, n ? &why : NULL, n ? hint : NULL);
 	l->n_told = n;
 	memcpy(l->table, why.about.table, sizeof l->table);
 	return 0;

@@ -22,21 +22,18 @@ static void tell(struct apply *a, uint64_t applied)
 	const uint64_t had = max_of(
 		max_of(a->lost, a->spec->hint_applied),
 		a->spec->connector->apply.flush ? a->settled : a->applied);
-	char text[TASK_TEXT_MAX];
 
 	/* A copy that was made anew is compared, and says so itself. */
 	if (applied >= had || a->older.than == had || !a->ports->event ||
 	    (applied == 0 && a->copy.is_compared))
 		return;
 	a->older.than = had;
-	(void)snprintf(
-		text, sizeof text,
-		"%s is an older state than it was: it had all up to entry "
-		"%" PRIu64 " of the log, and has it up to %" PRIu64
-		"; the rest is written again",
-		catalog_connection(a->spec->catalog, apply_connection(a))->name,
-		had, applied);
-	a->ports->event(a->ports->ctx, "target_older", text, NULL);
+	task_event(a->ports, "target_older", NULL,
+		   "%s is an older state than it was: it had all up to entry "
+		   "%" PRIu64 " of the log, and has it up to %" PRIu64
+		   "; the rest is written again",
+		   catalog_name(a->spec->catalog, apply_connection(a), ""), had,
+		   applied);
 }
 
 void older_begin(struct apply *a, uint64_t applied)
@@ -50,13 +47,13 @@ void older_begin(struct apply *a, uint64_t applied)
 	o->looked = a->lost;
 	if (is_older && o->gap_index < a->lost && a->ports->batch &&
 	    a->spec->connector->apply.learn && a->spec->level >= LEVEL_TAIL)
-		o->until_us = a->ports->now_us(a->ports->ctx) + OLDER_WAIT_US;
+		o->until_us = apply_now(a) + OLDER_WAIT_US;
 }
 
 static int open_behind(struct apply *a, uint64_t gap_index, struct err *e)
 {
 	a->older.gap_index = gap_index;
-	a->older.gap_us = a->ports->now_us(a->ports->ctx);
+	a->older.gap_us = apply_now(a);
 	return err_set(e, ERR_CLOSED, "the target had a gap");
 }
 

@@ -120,8 +120,8 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 	if (!a->keeps)
 		a->keeps = mem_zero(KEEP_ROWS, sizeof(*a->keeps));
 	struct omit *k = &a->keeps[digest % KEEP_ROWS];
-	int64_t now_us = a->ports->now_us(a->ports->ctx);
-	uint64_t decided = a->ports->decided(a->ports->ctx);
+	int64_t now_us = apply_now(a);
+	uint64_t decided = apply_decided(a);
 
 	if (k->digest != digest || now_us - k->last_us > KEEP_REST_US)
 		*k = (struct omit){.digest = digest, .upto = decided};

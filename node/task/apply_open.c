@@ -66,14 +66,13 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 static bool pause_named(struct apply *a, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&a->tables, e);
-	Synod__Command__Pause pause;
+	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
 	char reason[TASK_TEXT_MAX];
 
 	if (e->code != ERR_PERMISSION || !named)
 		return false;
 	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
 		 TASK_TEXT_MAX - 32, e->text);
-	synod__command__pause__init(&pause);
 	pause.sync_id = task_sync(a->spec->id);
 	pause.table_id = named->table->id;
 	pause.reason = reason;
@@ -117,8 +116,7 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 	/* Until the pause is in force: not for long. */
 	int code = pause_named(a, e) ? ERR_BUSY : e->code;
 	a->state = task_retry_failed(&a->retry, code, apply_now(a));
-	a->ports->count(a->ports->ctx,
-			&(struct task_count){.kind = TASK_COUNT_RETRY, .n = 1});
+	task_count(a->ports, TASK_COUNT_RETRY, 1);
 	a->ports->report(a->ports->ctx, a->state, e, hint);
 	return a->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000
 				      : apply_retry_wait_us(a);
@@ -177,7 +175,7 @@ static void is_slow(void *ctx, const char *table)
 		CONNECTOR_CALL_MS / 1000);
 	err_about(&e, ERR_BUSY, table, NULL);
 	a->is_slow = true;
-	a->ports->report(a->ports->ctx, TASK_RUNNING, &e, slow_hint);
+	task_report(a->ports, &e, slow_hint);
 }
 
 static int64_t open_target(struct apply *a)
@@ -227,9 +225,8 @@ static int64_t open_target(struct apply *a)
 	/* To be let in says nothing of a lock: it is told until rows are
 	 * written. */
 	a->is_slow = a->held_up.code != 0;
-	a->ports->report(a->ports->ctx, TASK_RUNNING,
-			 a->is_slow ? &a->held_up : NULL,
-			 a->is_slow ? held_hint : NULL);
+	task_report(a->ports, a->is_slow ? &a->held_up : NULL,
+		    a->is_slow ? held_hint : NULL);
 	a->held_up.code = 0;
 	return 0;
 }

@@ -77,8 +77,7 @@ static size_t find_twin(const struct apply *a, size_t place)
 void rebuild_begin(struct apply *a)
 {
 	struct rebuild *r = &a->rebuild;
-	const Synod__Definition__Sync *sync =
-		catalog_sync(a->spec->catalog, task_sync(a->spec->id));
+	const Synod__Definition__Sync *sync = apply_sync(a);
 
 	if (!sync || sync->is_two_way || !a->spec->scratch ||
 	    !a->spec->connector->read.open) {

@@ -16,26 +16,16 @@
 /* Counting takes at most such a part of the task's time. */
 enum { COUNT_SHARE = 10 };
 
-static int64_t now(const struct apply *a)
-{
-	return a->ports->now_us(a->ports->ctx);
-}
-
-static const Synod__Definition__Sync *sync_of(const struct apply *a)
-{
-	return catalog_sync(a->spec->catalog, task_sync(a->spec->id));
-}
-
 static int64_t wait_us(const struct apply *a)
 {
-	const Synod__Definition__Refill *f = sync_of(a)->refill;
+	const Synod__Definition__Refill *f = apply_sync(a)->refill;
 
 	return (int64_t)(f ? f->wait_ms : LIMIT_REFILL_WAIT_MS) * 1000;
 }
 
 static int64_t pause_us(const struct apply *a)
 {
-	const Synod__Definition__Refill *f = sync_of(a)->refill;
+	const Synod__Definition__Refill *f = apply_sync(a)->refill;
 
 	return (int64_t)(f ? f->pause_ms : LIMIT_REFILL_PAUSE_MS) * 1000;
 }
@@ -43,7 +33,7 @@ static int64_t pause_us(const struct apply *a)
 /* An older node that took the task over would not know what is held. */
 bool refill_may_wait(const struct apply *a, size_t place)
 {
-	const Synod__Definition__Refill *f = sync_of(a)->refill;
+	const Synod__Definition__Refill *f = apply_sync(a)->refill;
 
 	return a->spec->level >= LEVEL_SITES && wait_us(a) > 0 &&
 	       (a->rebuild.kin.is_noted[place] || (f && f->is_for_all));
@@ -52,7 +42,7 @@ bool refill_may_wait(const struct apply *a, size_t place)
 /* -- which are due --------------------------------------------------------- */
 static int count(const struct apply *a, struct rebuilt *t, struct err *e)
 {
-	const int64_t from_us = now(a);
+	const int64_t from_us = apply_now(a);
 
 	if (t->is_counted)
 		return 0;
@@ -60,7 +50,7 @@ static int count(const struct apply *a, struct rebuilt *t, struct err *e)
 		return e->code;
 	t->is_counted = true;
 	t->counted_us = 0;
-	t->count_rest_us = (now(a) - from_us) * COUNT_SHARE;
+	t->count_rest_us = (apply_now(a) - from_us) * COUNT_SHARE;
 	return 0;
 }
 
@@ -78,12 +68,8 @@ static bool is_compared(const struct apply *a, size_t place)
 
 static bool joins_txns(const struct apply *a, uint32_t source_id)
 {
-	const Synod__Definition__Connection *from =
-		catalog_connection(a->spec->catalog, source_id);
 	const struct connector *c =
-		from && a->ports->connector
-			? a->ports->connector(a->ports->ctx, from->type)
-			: NULL;
+		task_connector(a->spec, a->ports, source_id);
 
 	return c && c->traits.joins_txns;
 }
@@ -197,7 +183,7 @@ int refill_find_due(struct apply *a, struct err *e)
 
 void refill_wait(struct apply *a, struct rebuilt *t)
 {
-	const int64_t now_us = now(a);
+	const int64_t now_us = apply_now(a);
 
 	if (t->signs.is_emptied || !t->opened_us)
 		t->emptied_us = t->filled_us = now_us;
@@ -226,8 +212,7 @@ void refill_tell(struct apply *a, bool is_hushed)
 
 	if (r->n_open == 0) {
 		if (r->told)
-			a->ports->report(a->ports->ctx, TASK_RUNNING, NULL,
-					 NULL);
+			task_report(a->ports, NULL, NULL);
 		r->told = 0;
 		return;
 	}
@@ -246,7 +231,7 @@ void refill_tell(struct apply *a, bool is_hushed)
 	err_about(&e, ERR_BUSY, name, NULL);
 	const uint64_t digest = digest64(e.text, strlen(e.text));
 	if (is_hushed || r->told != digest)
-		a->ports->report(a->ports->ctx, TASK_RUNNING, &e, held_hint);
+		task_report(a->ports, &e, held_hint);
 	r->told = digest;
 }
 
@@ -254,15 +239,12 @@ void refill_tell_missed(const struct apply *a, size_t place)
 {
 	const struct rebuilt *t = &a->rebuild.tables[place];
 	struct err_subject about = {.n_rows = t->counts.n_going};
-	char text[TASK_TEXT_MAX];
 
 	snprintf(about.table, sizeof about.table, "%s",
 		 a->tables.list[place].side->table);
-	snprintf(text, sizeof text,
-		 "%.100s was emptied at its source, and %" PRIu64
-		 " rows did not come again within %" PRId64
-		 " s: they go; refill: wait, in the sync, gives more time",
-		 about.table, about.n_rows, wait_us(a) / 1000000);
-	if (a->ports->event)
-		a->ports->event(a->ports->ctx, "refill_missed", text, &about);
+	task_event(a->ports, "refill_missed", &about,
+		   "%.100s was emptied at its source, and %" PRIu64
+		   " rows did not come again within %" PRId64
+		   " s: they go; refill: wait, in the sync, gives more time",
+		   about.table, about.n_rows, wait_us(a) / 1000000);
 }

@@ -19,15 +19,6 @@ uint64_t apply_awaited(const struct apply *a)
 	return a->spanned.awaited;
 }
 
-static const Synod__Definition__Side *source_side(const struct apply *a,
-						  uint32_t table_id)
-{
-	const struct catalog_table *t =
-		catalog_table(a->spec->catalog, table_id);
-
-	return catalog_side(t, a->group.span_source);
-}
-
 /* What the capture of the source says of it by now. */
 static enum span_state state_of(const struct apply *a, uint32_t table_id,
 				struct bytes span)
@@ -37,8 +28,7 @@ static enum span_state state_of(const struct apply *a, uint32_t table_id,
 
 	if (!c->capture.span)
 		return SPAN_GONE;
-	a->ports->position(a->ports->ctx, task_capture_id(a->group.span_source),
-			   &position);
+	task_position(a->ports, a->group.span_source, &position);
 	enum span_state state =
 		c->capture.span(value_buf_view(&position), table_id, span);
 	value_buf_free(&position);
@@ -49,7 +39,7 @@ static enum span_state state_of(const struct apply *a, uint32_t table_id,
 static void pass(struct apply *a)
 {
 	if (a->spanned.refused)
-		a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
+		task_report(a->ports, NULL, NULL);
 	a->spanned.refused = 0;
 	a->spanned.awaited = a->group.whole_index;
 }
@@ -62,15 +52,16 @@ static int refuse(struct apply *a, const struct apply_row *row,
 	err_set(&e, ERR_SCHEMA, "table %s is not copied from its source: %.*s",
 		row->table->side->table, TASK_TEXT_MAX / 2, why->text);
 	a->spanned.refused = row->index;
-	a->ports->report(a->ports->ctx, TASK_RUNNING, &e, span_hint);
+	task_report(a->ports, &e, span_hint);
 	return 0;
 }
 
 static int copy(struct apply *a, const struct apply_row *row, uint64_t *n,
 		struct err *e)
 {
-	const Synod__Definition__Side *side =
-		source_side(a, row->change.table_id);
+	const Synod__Definition__Side *side = catalog_side(
+		catalog_table(a->spec->catalog, row->change.table_id),
+		a->group.span_source);
 	struct apply_span span = {
 		.table = row->table,
 		.source = a->spec->target,

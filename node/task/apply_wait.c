@@ -79,7 +79,7 @@ void waits_expect(struct apply *a)
 		return;
 	w->is_on = true;
 	w->patience_us = WAIT_US_MIN;
-	w->due_us = a->ports->now_us(a->ports->ctx) + WAIT_US_MIN;
+	w->due_us = apply_now(a) + WAIT_US_MIN;
 }
 
 static int64_t referred_due_us(const struct waits *w)
@@ -235,28 +235,20 @@ static int look(struct looking *l, struct err *e)
 /* -- and off they go ------------------------------------------------------- */
 static void replay(struct apply *a, uint64_t *ids, size_t n)
 {
-	Synod__Command__Letters body;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__Letters body = SYNOD__COMMAND__LETTERS__INIT;
 	struct waits *w = &a->waits;
 
-	synod__command__letters__init(&body);
 	body.ids = ids;
 	body.n_ids = n < LIMIT_APPLY_LOAD_ROWS ? n : LIMIT_APPLY_LOAD_ROWS;
 	body.is_replay = true;
 	body.author = command_text("");
 	body.time_us = a->ports->wall_us(a->ports->ctx);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	command.letters = &body;
-	struct blob *b = command_seal(&command);
-	int rc = a->ports->propose(a->ports->ctx, b, ++a->last_ticket);
-
-	blob_unref(b);
+	int rc = task_propose(a->ports, &body.base, ++a->last_ticket);
 	if (rc)
 		return;
 	w->state = LETTER_SENT;
 	w->ticket = a->last_ticket;
-	w->due_us = a->ports->now_us(a->ports->ctx) +
-		    (int64_t)LIMIT_PROPOSAL_MS * 1000;
+	w->due_us = apply_now(a) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
 }
 
 void waits_fate(struct waits *w, const struct task_fate *fate)
@@ -279,7 +271,7 @@ static void rest(struct apply *a, int64_t took_us)
 	if (w->patience_us < WAIT_US_MAX)
 		w->patience_us *= 2;
 	w->applied = a->applied;
-	w->due_us = a->ports->now_us(a->ports->ctx) + pause_us;
+	w->due_us = apply_now(a) + pause_us;
 }
 
 static int by_rule(const void *a, const void *b)
@@ -334,8 +326,7 @@ static void rest_unfit(const struct looking *l)
 	int64_t us = was_in_vain ? 2 * w->unfit_rest_us + UNFIT_US_MIN : 0;
 
 	w->unfit_rest_us = us < UNFIT_US_MAX ? us : UNFIT_US_MAX;
-	w->unfit_due_us =
-		l->a->ports->now_us(l->a->ports->ctx) + w->unfit_rest_us;
+	w->unfit_due_us = apply_now(l->a) + w->unfit_rest_us;
 	w->n_unfit = l->n_unfit;
 }
 
@@ -347,7 +338,7 @@ static void rest_referred(const struct looking *l)
 	int64_t us = was_in_vain ? 2 * w->referred_rest_us : REFERRED_US_MIN;
 
 	w->referred_rest_us = us < REFERRED_US_MAX ? us : REFERRED_US_MAX;
-	w->referred_at_us = l->a->ports->now_us(l->a->ports->ctx);
+	w->referred_at_us = apply_now(l->a);
 	w->n_referred = l->n_referred;
 	w->is_stirred = false;
 }
@@ -388,7 +379,7 @@ static bool is_passed(const struct apply *a)
 int waits_step(struct apply *a, struct err *e)
 {
 	struct waits *w = &a->waits;
-	int64_t from_us = a->ports->now_us(a->ports->ctx);
+	int64_t from_us = apply_now(a);
 
 	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply.refer)
 		return 0;
@@ -408,7 +399,7 @@ int waits_step(struct apply *a, struct err *e)
 	int rc = look(&l, e);
 	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
 	if (rc == 0 && !send_ready(&l))
-		rest(a, a->ports->now_us(a->ports->ctx) - from_us);
+		rest(a, apply_now(a) - from_us);
 	if (rc == 0 && l.do_referred_rest)
 		mind_referred(w);
 	arena_free(&l.arena);
@@ -421,7 +412,7 @@ int waits_step(struct apply *a, struct err *e)
 
 int64_t waits_due_us(const struct apply *a, int64_t wait_us)
 {
-	int64_t left_us = a->waits.due_us - a->ports->now_us(a->ports->ctx);
+	int64_t left_us = a->waits.due_us - apply_now(a);
 
 	if (!a->waits.is_on || left_us >= wait_us)
 		return wait_us;

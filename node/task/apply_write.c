@@ -55,9 +55,7 @@ static void count_replayed(const struct apply *a)
 	uint64_t n = a->large.n_replayed + a->group.n_replayed;
 
 	if (n)
-		a->ports->count(a->ports->ctx,
-				&(struct task_count){
-					.kind = TASK_COUNT_REPLAYED, .n = n});
+		task_count(a->ports, TASK_COUNT_REPLAYED, n);
 }
 
 /* Rows that stand in the way go to the ledger first; then the group is written
@@ -112,7 +110,7 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 	if (count.n)
 		waits_stir(a);
 	if (l->told_us || a->is_slow)
-		a->ports->report(a->ports->ctx, TASK_RUNNING, NULL, NULL);
+		task_report(a->ports, NULL, NULL);
 	if (l->told_us || a->is_slow)
 		a->numbers = (struct numbers_look){0};
 	rebuild_written(a, l->told_us || a->is_slow);

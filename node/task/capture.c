@@ -85,11 +85,6 @@ void capture_figures_of(const struct capture *c, struct capture_figures *out)
 	out->is_clock_off = c->is_clock_off;
 }
 
-int64_t capture_now(const struct capture *c)
-{
-	return c->ports->now_us(c->ports->ctx);
-}
-
 /* -- what goes wrong ------------------------------------------------------- */
 static int64_t wait_until(const struct capture *c, int64_t due_us)
 {
@@ -98,18 +93,12 @@ static int64_t wait_until(const struct capture *c, int64_t due_us)
 	return left > 0 ? left : 0;
 }
 
-static void count_retry(const struct capture *c)
-{
-	c->ports->count(c->ports->ctx,
-			&(struct task_count){.kind = TASK_COUNT_RETRY, .n = 1});
-}
-
 /* Close, and come back when it is due. */
 static int64_t fail(struct capture *c, const struct err *e, const char *hint)
 {
 	close_handle(c);
 	c->state = task_retry_failed(&c->retry, e->code, capture_now(c));
-	count_retry(c);
+	task_count(c->ports, TASK_COUNT_RETRY, 1);
 	c->ports->report(c->ports->ctx, c->state, e,
 			 hint ? hint : task_hint(e->code));
 	return c->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000
@@ -202,8 +191,7 @@ static int settle(struct capture *c, struct err *e)
 
 	window_expire(w, capture_now(c));
 	c->is_torn |= window_is_torn(w);
-	if (w->n == 0 ||
-	    !is_due(window_at(w, 0), c->ports->decided(c->ports->ctx)))
+	if (w->n == 0 || !is_due(window_at(w, 0), capture_decided(c)))
 		return 0;
 	uint64_t decided = read_ledger(c);
 	size_t n = window_taken(w, value_buf_view(&c->ledger));
@@ -342,7 +330,7 @@ static int64_t start(struct capture *c)
 	c->healed_us = capture_now(c) + CAPTURE_LOOK_US;
 	c->look_us = capture_now(c) + CAPTURE_LOOK_US;
 	if (c->state != TASK_RUNNING || c->is_stalled)
-		c->ports->report(c->ports->ctx, TASK_RUNNING, NULL, NULL);
+		task_report(c->ports, NULL, NULL);
 	c->is_stalled = false;
 	c->state = TASK_RUNNING;
 	return 0;
@@ -416,10 +404,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 					     &c->writer, &c->position, &e))
 		return failed(c, &e);
 	if (c->writer.n_left_out)
-		c->ports->count(
-			c->ports->ctx,
-			&(struct task_count){.kind = TASK_COUNT_LEFT_OUT,
-					     .n = c->writer.n_left_out});
+		task_count(c->ports, TASK_COUNT_LEFT_OUT, c->writer.n_left_out);
 	/* A source that is opened only to find the log full is no success. */
 	if (!c->full_since_us)
 		task_retry_succeeded(&c->retry);

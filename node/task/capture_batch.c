@@ -45,7 +45,6 @@ static struct blob *seal(struct capture *c, struct bytes to,
 			 const struct bytes *tail)
 {
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	struct value_buf names = {0};
 
 	batch.task_id = c->spec->id;
@@ -73,9 +72,7 @@ static struct blob *seal(struct capture *c, struct bytes to,
 		value_buf_put(&names, c->cargo.items[i].digest,
 			      FINGERPRINT_BYTES);
 	batch.cargo = codec_lend(value_buf_view(&names));
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_BATCH;
-	command.batch = &batch;
-	struct blob *sealed = command_seal(&command);
+	struct blob *sealed = command_seal_body(&batch.base);
 	value_buf_free(&names);
 	return sealed;
 }

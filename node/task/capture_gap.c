@@ -46,6 +46,8 @@ enum {
 	"it goes on from now; its tables are compared with the other " \
 	"sides, and where they differ "
 
+static const struct err_subject nothing_more;
+
 bool capture_gap_heals(const struct capture *c)
 {
 	return c->spec->connector->capture.leave_gap && c->ports->connector &&
@@ -54,44 +56,20 @@ bool capture_gap_heals(const struct capture *c)
 
 static const char *name_of(const struct capture *c)
 {
-	const Synod__Definition__Connection *k = catalog_connection(
-		c->spec->catalog, task_connection(c->spec->id));
-
-	return k ? k->name : "";
-}
-
-static void tell(const struct capture *c, const char *type, const char *text,
-		 uint64_t n_rows)
-{
-	const struct err_subject about = {.n_rows = n_rows};
-
-	if (c->ports->event)
-		c->ports->event(c->ports->ctx, type, text, &about);
-}
-
-static void count(const struct capture *c, enum task_count_kind kind,
-		  uint64_t n)
-{
-	c->ports->count(c->ports->ctx,
-			&(struct task_count){.kind = kind, .n = n});
+	return catalog_name(c->spec->catalog, capture_connection(c), "");
 }
 
 void capture_gap_met(struct capture *c, const struct err *e)
 {
-	char text[TASK_TEXT_MAX];
-
-	snprintf(text, sizeof text, "%s: %.*s", name_of(c), TASK_TEXT_MAX - 80,
-		 e->text);
-	tell(c, "gap_found", text, 0);
-	count(c, TASK_COUNT_GAP, 1);
+	task_event(c->ports, "gap_found", &nothing_more, "%s: %.*s", name_of(c),
+		   TASK_TEXT_MAX - 80, e->text);
+	task_count(c->ports, TASK_COUNT_GAP, 1);
 }
 
 static void tell_left(const struct capture *c, const char *how)
 {
-	char text[TASK_TEXT_MAX];
-
-	snprintf(text, sizeof text, "%s: %s", name_of(c), how);
-	tell(c, "gap_left", text, 0);
+	task_event(c->ports, "gap_left", &nothing_more, "%s: %s", name_of(c),
+		   how);
 }
 
 /* 1: it was a standby, and lacks no more than the log can name. */
@@ -179,18 +157,17 @@ int capture_gap_leave(struct capture *c, struct err *e)
 static void tell_promoted(const struct capture *c)
 {
 	struct capture_figures figures = {0};
-	char text[TASK_TEXT_MAX];
 
 	if (c->spec->connector->capture.leave_tail)
 		c->spec->connector->capture.figures(c->handle, &figures);
 	if (!figures.is_promoted)
 		return;
-	snprintf(text, sizeof text,
-		 "%s: another server took over; unless it was a synchronous "
-		 "standby, or the switch was planned, the last transactions of "
-		 "the former one may be missing on all sides",
-		 name_of(c));
-	tell(c, "source_promoted", text, 0);
+	task_event(
+		c->ports, "source_promoted", &nothing_more,
+		"%s: another server took over; unless it was a synchronous "
+		"standby, or the switch was planned, the last transactions of "
+		"the former one may be missing on all sides",
+		name_of(c));
 }
 
 /* -- tables, one after the other --------------------------------------------
@@ -216,12 +193,12 @@ void capture_gap_begin(struct capture *c)
 		if (list[i].is_restore)
 			note_restoring(c, list[i].table_id);
 	c->gap = mem_zero(1, sizeof *c->gap);
-	*c->gap = (struct capture_gap){
-		.list = list,
-		.n = n,
-		.is_kept_back = mem_zero(max + 1, sizeof(bool)),
-		.begun_index = c->ports->decided(c->ports->ctx),
-		.begun_us = capture_now(c)};
+	*c->gap = (struct capture_gap){.list = list,
+				       .n = n,
+				       .is_kept_back =
+					       mem_zero(max + 1, sizeof(bool)),
+				       .begun_index = capture_decided(c),
+				       .begun_us = capture_now(c)};
 	c->gap->tail = tail_read(c->spec, c->ports, list, n);
 }
 
@@ -268,8 +245,7 @@ static const char *hint_of(const struct capture_healing *table)
 
 static void report(struct capture *c, const struct err *e)
 {
-	c->ports->report(c->ports->ctx, TASK_RUNNING, e,
-			 e ? hint_of(&c->gap->list[c->gap->at]) : NULL);
+	task_report(c->ports, e, e ? hint_of(&c->gap->list[c->gap->at]) : NULL);
 }
 
 static const struct connector_table *table_at_hand(const struct capture *c)
@@ -306,8 +282,7 @@ bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
 
 		if (side->is_source &&
 		    !(without & catalog_bit(side->connection_id)) &&
-		    definition_heeds(catalog, sync_id,
-				     task_connection(c->spec->id),
+		    definition_heeds(catalog, sync_id, capture_connection(c),
 				     side->connection_id) &&
 		    !task_has_loaded(c->spec, c->ports, side->connection_id,
 				     t->table->id, &index))
@@ -407,15 +382,14 @@ static void begin_table(struct capture *c)
 static void all_healed(struct capture *c)
 {
 	const struct capture_gap *g = c->gap;
-	char text[TASK_TEXT_MAX];
+	const struct err_subject about = {.n_rows = g->n_given};
 
-	snprintf(text, sizeof text,
-		 "%s: %zu tables agree with the other sides; %" PRIu64
-		 " rows were told again, in %" PRId64 " ms",
-		 name_of(c), g->n, g->n_given,
-		 (capture_now(c) - g->begun_us) / 1000);
-	tell(c, "gap_healed", text, g->n_given);
-	count(c, TASK_COUNT_AGREED, g->n);
+	task_event(c->ports, "gap_healed", &about,
+		   "%s: %zu tables agree with the other sides; %" PRIu64
+		   " rows were told again, in %" PRId64 " ms",
+		   name_of(c), g->n, g->n_given,
+		   (capture_now(c) - g->begun_us) / 1000);
+	task_count(c->ports, TASK_COUNT_AGREED, g->n);
 	report(c, NULL);
 	capture_gap_end(c);
 }
@@ -457,7 +431,7 @@ static int give(struct capture *c, const struct heal_look *look, struct err *e)
 	if (rc)
 		return rc == ERR_BUSY ? 0 : rc;
 	g->n_given += look->n;
-	count(c, TASK_COUNT_HEALED, look->n);
+	task_count(c->ports, TASK_COUNT_HEALED, look->n);
 	heal_taken(g->heal);
 	return 0;
 }

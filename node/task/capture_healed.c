@@ -60,17 +60,12 @@ static bool is_healed(const struct capture *c, const struct connector_table *t)
 static void say(struct capture *c, const struct connector_table *t)
 {
 	Synod__Command__Healed body = SYNOD__COMMAND__HEALED__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	body.task_id = c->spec->id;
 	body.epoch = c->spec->epoch;
 	body.table_id = t->table->id;
 	body.load = t->side->load;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_HEALED;
-	command.healed = &body;
-	struct blob *sealed = command_seal(&command);
-	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
-	blob_unref(sealed);
+	task_propose(c->ports, &body.base, ++c->last_ticket);
 }
 
 void capture_healed_step(struct capture *c)

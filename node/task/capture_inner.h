@@ -153,7 +153,20 @@ struct capture {
 	struct capture_sift sift;
 };
 
-int64_t capture_now(const struct capture *c);
+static inline uint32_t capture_connection(const struct capture *c)
+{
+	return task_connection(c->spec->id);
+}
+
+static inline int64_t capture_now(const struct capture *c)
+{
+	return c->ports->now_us(c->ports->ctx);
+}
+
+static inline uint64_t capture_decided(const struct capture *c)
+{
+	return c->ports->decided(c->ports->ctx);
+}
 
 /* -- capture_batch.c: what was read becomes a proposal --------------------- */
 /* Seal what stands in writer and position behind proposed, and propose it. */

@@ -171,10 +171,7 @@ static bool choose(struct capture *c, struct mend *m)
 /* -- what people hear ------------------------------------------------------ */
 static const char *name_of(const struct mend *m)
 {
-	const Synod__Definition__Connection *k =
-		catalog_connection(m->c->spec->catalog, m->copy.connection_id);
-
-	return k ? k->name : "";
+	return catalog_name(m->c->spec->catalog, m->copy.connection_id, "");
 }
 
 /* A report begins so, and the copy's task knows by it that it is waited for. */
@@ -203,7 +200,7 @@ static void report(const struct mend *m, const struct err *why)
 		name_of(m), m->table->table->name,
 		why ? "cannot be compared yet: " : "is compared with it",
 		TASK_TEXT_MAX / 2, why ? why->text : "");
-	p->report(p->ctx, TASK_RUNNING, &e, why ? task_hint(why->code) : hint);
+	task_report(p, &e, why ? task_hint(why->code) : hint);
 	m->c->mend.is_told = true;
 }
 
@@ -212,9 +209,7 @@ static void say_done(const struct mend *m)
 {
 	struct capture *c = m->c;
 	Synod__Command__Mended body = SYNOD__COMMAND__MENDED__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	struct err_subject about = {.n_rows = m->n_given};
-	char text[TASK_TEXT_MAX];
 
 	body.task_id = c->spec->id;
 	body.epoch = c->spec->epoch;
@@ -222,17 +217,12 @@ static void say_done(const struct mend *m)
 	body.connection_id = m->copy.connection_id;
 	body.source_id = m->copy.source_id;
 	body.index = m->asked;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_MENDED;
-	command.mended = &body;
-	struct blob *sealed = command_seal(&command);
-	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
-	blob_unref(sealed);
+	task_propose(c->ports, &body.base, ++c->last_ticket);
 	snprintf(about.table, sizeof about.table, "%s", m->table->side->table);
-	snprintf(text, sizeof text,
-		 "%.63s: table %.128s agrees with its source; %" PRIu64
-		 " rows were told again",
-		 name_of(m), m->table->table->name, m->n_given);
-	c->ports->event(c->ports->ctx, "copy_mended", text, &about);
+	task_event(c->ports, "copy_mended", &about,
+		   "%.63s: table %.128s agrees with its source; %" PRIu64
+		   " rows were told again",
+		   name_of(m), m->table->table->name, m->n_given);
 }
 
 /* -- its beginning and its end --------------------------------------------- */
@@ -242,8 +232,8 @@ static bool has_arrived(void *ctx, uint64_t mark)
 {
 	const struct mend *m = ctx;
 	const struct task_ports *p = m->c->ports;
-	const uint32_t own_id = task_apply_id(task_sync(m->task_id),
-					      task_connection(m->c->spec->id));
+	const uint32_t own_id =
+		task_apply_id(task_sync(m->task_id), capture_connection(m->c));
 
 	return p->reached(p->ctx, m->task_id) >= mark &&
 	       (!m->table->is_two_way || p->reached(p->ctx, own_id) >= mark);
@@ -282,7 +272,7 @@ static void end_round(struct capture *c)
 	struct capture_mend *x = &c->mend;
 
 	if (x->is_told && !x->is_left) {
-		c->ports->report(c->ports->ctx, TASK_RUNNING, NULL, NULL);
+		task_report(c->ports, NULL, NULL);
 		x->is_told = false;
 		capture_mend_end(c);
 	}
@@ -323,7 +313,7 @@ static void begin(struct capture *c)
 	*m = next;
 	m->task_id = writer_of(c, m->copy);
 	c->ports->state(c->ports->ctx, read_doubt, m);
-	m->begun = c->ports->decided(c->ports->ctx);
+	m->begun = capture_decided(c);
 	const struct heal_spec spec = {
 		.spec = c->spec,
 		.ports = c->ports,
@@ -371,8 +361,7 @@ static int step_comparing(struct mend *m, struct err *e)
 	if (rc <= 0)
 		return rc;
 	m->n_given += look.n;
-	p->count(p->ctx,
-		 &(struct task_count){.kind = TASK_COUNT_HEALED, .n = look.n});
+	task_count(p, TASK_COUNT_HEALED, look.n);
 	heal_taken(m->heal);
 	return 0;
 }
@@ -411,7 +400,7 @@ static int step_ending(struct mend *m, struct err *e)
 		if (c->window.n &&
 		    window_at(&c->window, 0)->ticket <= m->ticket)
 			return 0;
-		m->mark = m->n_given ? c->ports->decided(c->ports->ctx) : 0;
+		m->mark = m->n_given ? capture_decided(c) : 0;
 		m->phase = MEND_ARRIVES;
 	}
 	if (has_arrived(m, m->mark))

@@ -7,23 +7,15 @@
 
 static void propose(struct capture *c, const struct capture_pause *p)
 {
-	Synod__Command__Pause pause;
+	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
 
-	synod__command__pause__init(&pause);
 	pause.sync_id = p->sync_id;
 	pause.table_id = p->table_id;
-	pause.connection_id = task_connection(c->spec->id);
+	pause.connection_id = capture_connection(c);
 	pause.reason = command_text(p->reason);
 	pause.code = p->code;
 	pause.column = command_text(p->column);
 	task_propose_pause(c->spec, c->ports, &pause, ++c->last_ticket);
-}
-
-static const char *connection_name(const struct capture *c)
-{
-	return catalog_connection(c->spec->catalog,
-				  task_connection(c->spec->id))
-		->name;
 }
 
 /* Also takes it out of what is captured until the state has it; from then on
@@ -40,15 +32,16 @@ static void add(struct capture *c, uint32_t table_id, const struct err *e)
 	memcpy(p.column, e->about.column, sizeof p.column);
 
 	/* The way out is not what gets cut. */
+	const char *name =
+		catalog_name(c->spec->catalog, capture_connection(c), "");
 	const int room =
 		TASK_TEXT_MAX -
-		(int)(strlen(connection_name(c)) +
+		(int)(strlen(name) +
 		      sizeof "schema: : ; synodctl schema show 4294967295");
 	if (e->code == ERR_SCHEMA)
 		snprintf(p.reason, sizeof p.reason,
 			 "%s: %s: %.*s; synodctl schema show %u",
-			 err_name(e->code), connection_name(c), room, e->text,
-			 table_id);
+			 err_name(e->code), name, room, e->text, table_id);
 	else
 		snprintf(p.reason, sizeof p.reason, "%s: %.*s",
 			 err_name(e->code), TASK_TEXT_MAX - 32, e->text);
@@ -117,7 +110,7 @@ bool capture_pause_step(struct capture *c)
 const char *capture_pause_hint(const struct capture *c, char *buf, size_t cap)
 {
 	const struct catalog_table *t;
-	uint32_t connection_id = task_connection(c->spec->id);
+	uint32_t connection_id = capture_connection(c);
 
 	for (size_t i = 0; (t = catalog_at(c->spec->catalog, i)); i++) {
 		const Synod__Definition__Side *side =

@@ -177,12 +177,11 @@ static void read_doubts(const struct kv *kv, void *arg)
 	struct review *r = arg;
 	const struct task_tables *t = &r->c->tables;
 
-	r->last = ledger_reviewed(kv, r->sync->id,
-				  task_connection(r->c->spec->id));
+	r->last = ledger_reviewed(kv, r->sync->id, capture_connection(r->c));
 	if (!ledger_review_is_due(kv, r->sync, &r->last, &r->now))
 		return;
 	r->has_moved_silently = ledger_has_moved_silently(
-		kv, r->sync->id, task_connection(r->c->spec->id));
+		kv, r->sync->id, capture_connection(r->c));
 	r->returned = find_returned(kv, r);
 	r->doubts = mem_zero(t->n + 1, sizeof *r->doubts);
 	for (size_t i = 0; i < t->n; i++)
@@ -193,7 +192,7 @@ static bool is_ours(const struct capture *c,
 		    const Synod__Definition__Sync *sync)
 {
 	for (size_t i = 0; sync->is_two_way && i < sync->n_connection_ids; i++)
-		if (sync->connection_ids[i] == task_connection(c->spec->id))
+		if (sync->connection_ids[i] == capture_connection(c))
 			return true;
 	return false;
 }
@@ -201,7 +200,7 @@ static bool is_ours(const struct capture *c,
 static void find_sides(struct review *r)
 {
 	const struct catalog *catalog = r->c->spec->catalog;
-	const uint32_t own_id = task_connection(r->c->spec->id);
+	const uint32_t own_id = capture_connection(r->c);
 
 	for (size_t i = 0; i < r->sync->n_connection_ids; i++) {
 		const uint32_t id = r->sync->connection_ids[i];
@@ -232,7 +231,7 @@ static bool is_worthwhile(const struct review *r)
 	const struct review_part *last = part_of(r);
 
 	if ((r->needed & ~r->sides) ||
-	    r->sides == catalog_bit(task_connection(r->c->spec->id)))
+	    r->sides == catalog_bit(capture_connection(r->c)))
 		return false;
 	return !last || last->crossed != r->now.crossed ||
 	       (r->sides & ~last->sides);
@@ -269,7 +268,7 @@ static bool has_rested(const struct review *r)
 
 static void settle(struct review *r)
 {
-	r->mark = r->c->ports->decided(r->c->ports->ctx);
+	r->mark = capture_decided(r->c);
 	r->mark_us = capture_now(r->c);
 	r->next = 0;
 }
@@ -313,7 +312,7 @@ static void look_for_work(struct capture *c)
 		if (is_ours(c, sync))
 			begin(c, sync);
 	}
-	x->looked_index = c->ports->decided(c->ports->ctx);
+	x->looked_index = capture_decided(c);
 	x->due_us = capture_now(c) + CAPTURE_LOOK_US;
 }
 
@@ -359,18 +358,13 @@ static void say_done(const struct review *r)
 {
 	struct capture *c = r->c;
 	Synod__Command__Review body = SYNOD__COMMAND__REVIEW__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	body.task_id = c->spec->id;
 	body.epoch = c->spec->epoch;
 	body.sync_id = r->sync->id;
 	body.crossed = r->now.crossed;
 	body.gone = r->now.gone;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVIEW;
-	command.review = &body;
-	struct blob *sealed = command_seal(&command);
-	c->ports->propose(c->ports->ctx, sealed, ++c->last_ticket);
-	blob_unref(sealed);
+	task_propose(c->ports, &body.base, ++c->last_ticket);
 	c->review.is_told = false;
 }
 
@@ -390,14 +384,15 @@ static void keep_part(const struct review *r)
 static void put_off(struct review *r, const struct err *why)
 {
 	struct capture *c = r->c;
-	char text[TASK_TEXT_MAX];
 
-	snprintf(text, sizeof text,
-		 "foreign keys may have taken rows along on %.40s alone; "
-		 "synodctl sync compare %.40s tells. To look failed: %.60s",
-		 c->spec->target.connection->name, r->sync->name, why->text);
 	if (!c->review.is_told)
-		c->ports->event(c->ports->ctx, "review_put_off", text, NULL);
+		task_event(c->ports, "review_put_off", NULL,
+			   "foreign keys may have taken rows along on %.40s "
+			   "alone; "
+			   "synodctl sync compare %.40s tells. To look failed: "
+			   "%.60s",
+			   c->spec->target.connection->name, r->sync->name,
+			   why->text);
 	c->review.is_told = true;
 	rest(r, REVIEW_RETRY_US);
 }
@@ -425,21 +420,17 @@ static void tell_lost(struct review *r, const struct capture_probe *probe)
 	const char *table =
 		task_tables_find(&c->tables, probe->table_id)->side->table;
 	struct err_subject about = {.n_rows = probe->n};
-	char text[TASK_TEXT_MAX];
 
 	r->n_lost += probe->n;
-	c->ports->count(
-		c->ports->ctx,
-		&(struct task_count){.kind = TASK_COUNT_HEALED, .n = probe->n});
+	task_count(c->ports, TASK_COUNT_HEALED, probe->n);
 	if (r->told_id == probe->table_id)
 		return;
 	r->told_id = probe->table_id;
 	snprintf(about.table, sizeof about.table, "%s", table);
-	snprintf(text, sizeof text,
-		 "%.63s: rows of %.63s went or changed with others that they "
-		 "refer to, and did not elsewhere: they come back",
-		 c->spec->target.connection->name, table);
-	c->ports->event(c->ports->ctx, "rows_regained", text, &about);
+	task_event(c->ports, "rows_regained", &about,
+		   "%.63s: rows of %.63s went or changed with others that they "
+		   "refer to, and did not elsewhere: they come back",
+		   c->spec->target.connection->name, table);
 }
 
 static int give(struct review *r, const struct heal_look *look, struct err *e)

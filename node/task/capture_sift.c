@@ -20,7 +20,7 @@ struct sieve {
 static bool may_be_sifted(const struct capture *c,
 			  const struct catalog_table *t)
 {
-	const uint32_t id = task_connection(c->spec->id);
+	const uint32_t id = capture_connection(c);
 
 	return catalog_side(t, id)->inventory_id ||
 	       (t->parts && ledger_join_gives(t, id));
@@ -51,14 +51,14 @@ void capture_sift_begin(struct capture *c)
 		x->list = mem_grow(x->list, (x->n + 1) * sizeof *x->list);
 		x->list[x->n++] = (struct sieve){.table = t};
 	}
-	x->awaited = x->n ? c->ports->decided(c->ports->ctx) : 0;
+	x->awaited = x->n ? capture_decided(c) : 0;
 }
 
 /* An inventory counts until the site has been compared. */
 static void read_sieves(const struct kv *kv, void *arg)
 {
 	struct capture *c = arg;
-	const uint32_t id = task_connection(c->spec->id);
+	const uint32_t id = capture_connection(c);
 
 	for (size_t i = 0; i < c->sift.n; i++) {
 		struct sieve *s = &c->sift.list[i];

@@ -25,6 +25,5 @@ void capture_stall_step(struct capture *c)
 			"table %s: its load waits for a row that a transaction "
 			"has changed and not committed",
 			t->side->table);
-	c->ports->report(c->ports->ctx, TASK_RUNNING, t ? &e : NULL,
-			 t ? figures.load_held_hint : NULL);
+	task_report(c->ports, t ? &e : NULL, t ? figures.load_held_hint : NULL);
 }

@@ -4,15 +4,6 @@
 #include "cluster/core/ledger/heal/inventory.h"
 #include "node/task/capture_inner.h"
 
-static const struct connector *connector_of(const struct capture *c,
-					    const Synod__Definition__Side *side)
-{
-	return c->ports->connector(
-		c->ports->ctx,
-		catalog_connection(c->spec->catalog, side->connection_id)
-			->type);
-}
-
 /* Has one of these connections yet to heal the table? */
 static bool any_owes(const struct capture *c, const Synod__Definition__Table *t,
 		     connection_set mask)
@@ -71,7 +62,7 @@ bool capture_turn_take(const struct capture *c,
 		       struct capture_turn *out)
 {
 	const struct task_ports *p = c->ports;
-	const uint32_t id = task_connection(c->spec->id);
+	const uint32_t id = capture_connection(c);
 	const struct catalog_table *t =
 		catalog_table(c->spec->catalog, table->table_id);
 	struct turns x = {.table_id = table->table_id,
@@ -104,14 +95,15 @@ enum capture_missing capture_turn_missing(const struct capture *c,
 					  const Synod__Definition__Table *t,
 					  int64_t waited_ms)
 {
-	const uint32_t id = task_connection(c->spec->id);
+	const uint32_t id = capture_connection(c);
 
 	if (turn->is_first || inventory_count(&turn->inventory))
 		return MISSING_DELETED;
 	if (any_owes(c, t, ~catalog_bit(id)))
 		return MISSING_UNSAID;
 	for (size_t i = 0; i < t->n_sides; i++) {
-		const struct connector *k = connector_of(c, t->sides[i]);
+		const struct connector *k = task_connector(
+			c->spec, c->ports, t->sides[i]->connection_id);
 		if (k && t->sides[i]->connection_id != id &&
 		    waited_ms < k->capture.gap_unnoticed_ms)
 			return MISSING_EARLY;

@@ -60,11 +60,6 @@ void spool_close(struct spool *s)
 	free(s);
 }
 
-uint64_t spool_bytes(const struct spool *s)
-{
-	return s->len;
-}
-
 static int write_all(struct spool *s, const uint8_t *data, size_t len,
 		     struct err *e)
 {

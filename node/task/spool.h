@@ -26,7 +26,6 @@ int spool_put(struct spool *s, size_t list, struct bytes record, struct err *e);
  */
 int spool_read(struct spool *s, size_t list, struct value_buf *out,
 	       struct err *e);
-uint64_t spool_bytes(const struct spool *s); /* in the file */
-void spool_close(struct spool *s);           /* NULL is allowed */
+void spool_close(struct spool *s); /* NULL is allowed */
 
 #endif

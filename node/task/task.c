@@ -1,5 +1,8 @@
 #include "node/task/task.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "cluster/core/command.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -78,19 +81,13 @@ void task_propose_pause(const struct task_spec *spec,
 			const struct task_ports *ports,
 			Synod__Command__Pause *p, uint64_t ticket)
 {
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
-
 	p->is_paused = true;
 	p->time_us = ports->wall_us(ports->ctx);
 	if (spec->level < LEVEL_SUBJECTS) {
 		p->code = 0;
 		p->column = command_text("");
 	}
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	command.pause = p;
-	struct blob *sealed = command_seal(&command);
-	ports->propose(ports->ctx, sealed, ticket);
-	blob_unref(sealed);
+	task_propose(ports, &p->base, ticket);
 }
 
 const char *task_hint(int code)
@@ -146,4 +143,57 @@ int64_t task_cargo_us(size_t bytes)
 	const int64_t least_per_s = 4 << 20;
 
 	return (int64_t)bytes * 1000000 / least_per_s;
+}
+
+/* -- the ports ------------------------------------------------------------- */
+int task_propose(const struct task_ports *ports, const ProtobufCMessage *body,
+		 uint64_t ticket)
+{
+	struct blob *sealed = command_seal_body(body);
+	int rc = ports->propose(ports->ctx, sealed, ticket);
+
+	blob_unref(sealed);
+	return rc;
+}
+
+void task_report(const struct task_ports *ports, const struct err *e,
+		 const char *hint)
+{
+	ports->report(ports->ctx, TASK_RUNNING, e, hint);
+}
+
+void task_event(const struct task_ports *ports, const char *type,
+		const struct err_subject *about, const char *fmt, ...)
+{
+	char text[TASK_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	(void)vsnprintf(text, sizeof text, fmt, args);
+	va_end(args);
+	if (ports->event)
+		ports->event(ports->ctx, type, text, about);
+}
+
+void task_count(const struct task_ports *ports, enum task_count_kind kind,
+		uint64_t n)
+{
+	ports->count(ports->ctx, &(struct task_count){.kind = kind, .n = n});
+}
+
+uint64_t task_position(const struct task_ports *ports, uint32_t connection_id,
+		       struct value_buf *out)
+{
+	return ports->position(ports->ctx, task_capture_id(connection_id), out);
+}
+
+const struct connector *task_connector(const struct task_spec *spec,
+				       const struct task_ports *ports,
+				       uint32_t connection_id)
+{
+	const Synod__Definition__Connection *c =
+		catalog_connection(spec->catalog, connection_id);
+
+	return c && ports->connector ? ports->connector(ports->ctx, c->type)
+				     : NULL;
 }

@@ -289,6 +289,27 @@ void task_propose_pause(const struct task_spec *spec,
 			Synod__Command__Pause *p, uint64_t ticket);
 const char *task_state_name(enum task_state state);
 
+/* -- what both kinds ask of their ports ------------------------------------ */
+/* As ports.propose, of the command that has this body. */
+int task_propose(const struct task_ports *ports, const ProtobufCMessage *body,
+		 uint64_t ticket);
+/* The task runs; e is what stands in its way, or NULL. */
+void task_report(const struct task_ports *ports, const struct err *e,
+		 const char *hint);
+/* As ports.event, if there is that port; the text is cut at TASK_TEXT_MAX. */
+__attribute__((format(printf, 4, 5))) void
+task_event(const struct task_ports *ports, const char *type,
+	   const struct err_subject *about, const char *fmt, ...);
+void task_count(const struct task_ports *ports, enum task_count_kind kind,
+		uint64_t n);
+/* As ports.position, of the capture of this connection. */
+uint64_t task_position(const struct task_ports *ports, uint32_t connection_id,
+		       struct value_buf *out);
+/* The kind of system of a connection; NULL: one of the two is unknown. */
+const struct connector *task_connector(const struct task_spec *spec,
+				       const struct task_ports *ports,
+				       uint32_t connection_id);
+
 /* -- task_hint.c ----------------------------------------------------------- */
 /* Put names where the hint of a task says NAME or TABLE: of its connection, its
  * sync, and the table that its problem is about, as the system calls it; "":

@@ -91,11 +91,9 @@ static bool wants_history(const struct task_spec *spec,
 			  const struct task_ports *ports,
 			  const Synod__Definition__Table *t)
 {
-	for (size_t i = 0; ports->connector && i < t->n_sides; i++) {
-		const Synod__Definition__Connection *c = catalog_connection(
-			spec->catalog, t->sides[i]->connection_id);
+	for (size_t i = 0; i < t->n_sides; i++) {
 		const struct connector *k =
-			c ? ports->connector(ports->ctx, c->type) : NULL;
+			task_connector(spec, ports, t->sides[i]->connection_id);
 
 		if (k && t->sides[i]->is_target && k->traits.wants_history)
 			return true;
@@ -282,17 +280,14 @@ bool task_has_loaded(const struct task_spec *spec,
 		     const struct task_ports *ports, uint32_t connection_id,
 		     uint32_t table_id, uint64_t *index)
 {
-	const Synod__Definition__Connection *k =
-		catalog_connection(spec->catalog, connection_id);
 	const struct connector *connector =
-		k ? ports->connector(ports->ctx, k->type) : NULL;
+		task_connector(spec, ports, connection_id);
 	struct value_buf position = {0};
 
 	*index = 0;
 	if (!connector || !connector->capture.has_loaded)
 		return true;
-	*index = ports->position(ports->ctx, task_capture_id(connection_id),
-				 &position);
+	*index = task_position(ports, connection_id, &position);
 	bool has = connector->capture.has_loaded(value_buf_view(&position),
 						 table_id);
 	value_buf_free(&position);
@@ -302,15 +297,13 @@ bool task_has_loaded(const struct task_spec *spec,
 bool task_owes(const struct task_spec *spec, const struct task_ports *ports,
 	       uint32_t table_id, const Synod__Definition__Side *side)
 {
-	const struct connector *k = ports->connector(
-		ports->ctx,
-		catalog_connection(spec->catalog, side->connection_id)->type);
+	const struct connector *k =
+		task_connector(spec, ports, side->connection_id);
 	struct value_buf position = {0};
 
 	if (!k || !k->capture.owes)
 		return false;
-	ports->position(ports->ctx, task_capture_id(side->connection_id),
-			&position);
+	task_position(ports, side->connection_id, &position);
 	bool is_owed = k->capture.owes(value_buf_view(&position), table_id,
 				       side->load);
 	value_buf_free(&position);
