@@ -118,9 +118,10 @@ void apply_progress(const struct apply *a, uint64_t *applied, uint64_t *upto)
 
 void apply_fate(struct apply *a, const struct task_fate *fate)
 {
-	announce_fate(&a->announcement, fate);
-	waits_fate(&a->waits, fate);
-	letters_fate(&a->letters, fate);
+	proposal_fate(&a->announcement, fate);
+	proposal_fate(&a->waits.replay, fate);
+	for (size_t i = 0; i < a->letters.n; i++)
+		proposal_fate(&a->letters.list[i].proposal, fate);
 }
 
 bool apply_is_stuck(struct apply *a, struct apply_stuck *out)

@@ -111,7 +111,6 @@ void rejects_convert(struct apply *a, struct apply_rejects *rejects)
 		if (convert_change(a->convert, &r->existing, &e) == 0)
 			continue;
 		value_buf_free(&r->existing);
-		r->existing = (struct value_buf){0};
 		r->verdict = APPLY_REFUSED;
 		r->code = e.code;
 		snprintf(r->text, sizeof r->text, "the row there: %.400s",

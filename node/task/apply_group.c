@@ -69,6 +69,35 @@ void group_make_room(struct group *g, size_t at, size_t n)
 	g->n = g->n_whole = g->n + n;
 }
 
+static int by_digest_and_row(const void *a, const void *b)
+{
+	const struct digested *x = a, *y = b;
+
+	if (x->digest != y->digest)
+		return x->digest < y->digest ? -1 : 1;
+	return x->row < y->row ? -1 : x->row > y->row;
+}
+
+void digested_sort(struct digested *list, size_t n)
+{
+	qsort(list, n, sizeof *list, by_digest_and_row);
+}
+
+size_t digested_find(const struct digested *list, size_t n, uint64_t digest)
+{
+	size_t low = 0, high = n;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (list[middle].digest < digest)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
 static int fetch(struct apply *a, struct value *v, struct err *e)
 {
 	struct cargo name;
@@ -163,17 +192,6 @@ static bool is_authority(const struct delivery *d,
 	       initial->authority_id == entry->source_id;
 }
 
-/* What a verdict sends may bring a deleted row back. */
-static bool is_there(const struct apply *a, const struct delivery *d,
-		     uint32_t source_id)
-{
-	const struct change *c = &d->change;
-
-	return c->op == CHANGE_PUT && !c->is_insert && !c->is_key_changed &&
-	       !d->is_decided &&
-	       catalog_tells_inserts(a->spec->catalog, source_id);
-}
-
 /* The row of a delivery; NULL: it is not ours. */
 static const struct connector_table *table_of(const struct apply *a,
 					      const struct delivery *d)
@@ -222,11 +240,12 @@ static int take_row(struct apply *a, const struct task_entry *entry,
 	find_txn(a, entry, d, &row);
 	row.is_replay = entry->is_replay;
 	row.is_authority = is_authority(d, entry);
-	row.is_there = is_there(a, d, entry->source_id);
 	row.is_update =
 		row.change.op == CHANGE_PUT && !row.change.is_insert &&
 		!row.change.is_key_changed &&
 		catalog_tells_inserts(a->spec->catalog, entry->source_id);
+	/* What a verdict sends may bring a deleted row back. */
+	row.is_there = row.is_update && !d->is_decided;
 	row.tells_rest =
 		entry->is_batch && !d->is_decided &&
 		catalog_tells_cascades(a->spec->catalog, entry->source_id);

@@ -30,6 +30,19 @@ struct apply_turn {
 	int64_t wait_us;       /* then: until the next step at the latest */
 };
 
+/* -- apply_proposal.c: what the task wants to have in the log -------------- */
+struct proposal {
+	enum {
+		PROPOSAL_WANTED,
+		PROPOSAL_SENT,
+		PROPOSAL_COMMITTED,
+		PROPOSAL_DONE
+	} state;
+	uint64_t ticket, index; /* of the entry */
+	unsigned n_sent;        /* how often */
+	int64_t due_us;         /* SENT: then its fate counts as lost */
+};
+
 /* -- apply_group.c: what is going to be one target transaction --------------
  */
 struct group {
@@ -64,6 +77,12 @@ struct group {
 	bool keeps_order;     /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
 	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
+};
+
+/* A row of the group, to be found by apply_row_digest. */
+struct digested {
+	uint64_t digest;
+	size_t row;
 };
 
 /* -- apply_large.c: one that is too large to be held ------------------------
@@ -105,30 +124,15 @@ enum letter_kind {
 	LETTER_FOLLOWS, /* its key is parked */
 	LETTER_DIFFERS  /* a row of the load; a Difference */
 };
-enum letter_state { LETTER_WANTED, LETTER_SENT, LETTER_COMMITTED, LETTER_DONE };
-/* What the task says whenever it has opened its target: it begins. When it has
- * heard itself, its node knows all letters that were proposed before (by
- * another process, by itself, perhaps in this very epoch), and no others of
- * them will count: none comes late, to park a row that was written meanwhile.
- */
-struct announcement {
-	enum letter_state state;
-	uint64_t ticket, index; /* of the entry */
-	unsigned n_sent;
-	int64_t due_us;
-};
 struct letter {
 	enum letter_kind kind;
-	enum letter_state state;
+	struct proposal proposal;
 	size_t row; /* of the group */
 	int code;
 	char text[CONNECTOR_TEXT_MAX];
 	struct value_buf existing;
 	struct cargo_list cargo; /* large values of existing */
-	uint64_t ticket, index;
-	uint64_t begun_index; /* of the announcement that it named */
-	unsigned n_sent;      /* how often */
-	int64_t due_us;       /* SENT: then its fate counts as lost */
+	uint64_t begun_index;    /* of the announcement that it named */
 	/* It deletes a row of which the target refused a later version: the one
 	 * that is there goes now, and not when the letters are replayed. What
 	 * it refers to may have another key by then, and so would the row. */
@@ -180,10 +184,8 @@ struct waits {
 	bool is_stirred; /* rows were written since */
 	bool is_on;      /* there may be some */
 	int64_t due_us, patience_us;
-	uint64_t applied; /* the checkpoint when it was looked last */
-	/* The replay that is under way. */
-	enum letter_state state;
-	uint64_t ticket, index;
+	uint64_t applied;       /* the checkpoint when it was looked last */
+	struct proposal replay; /* that is under way */
 };
 
 /* -- apply_numbers.c: does the target number new rows as it should? ---------
@@ -303,7 +305,7 @@ struct apply {
 	uint64_t upto;    /* nothing between these two concerns the target */
 	int64_t caught_up_us; /* when the log was last read to its end */
 	int64_t converted_us; /* what rules and transforms took so far */
-	struct announcement announcement;
+	struct proposal announcement; /* see announce_step */
 	struct group group;
 	struct large large;
 	struct letters letters;
@@ -345,6 +347,24 @@ static inline uint64_t apply_decided(const struct apply *a)
 static inline const Synod__Definition__Sync *apply_sync(const struct apply *a)
 {
 	return catalog_sync(a->spec->catalog, task_sync(a->spec->id));
+}
+
+static inline uint64_t apply_row_digest(const struct apply_row *row)
+{
+	return task_row_digest(row->change.table_id, row->change.key);
+}
+
+static inline bool apply_is_same_row(const struct apply_row *a,
+				     const struct apply_row *b)
+{
+	return a->change.table_id == b->change.table_id &&
+	       bytes_compare(a->change.key, b->change.key) == 0;
+}
+
+/* Of a change of its key. */
+static inline bool apply_is_first_half(const struct apply_row *row)
+{
+	return row->change.op == CHANGE_DELETE && row->change.is_key_changed;
 }
 
 static inline struct apply_turn apply_goes_to(enum apply_phase next)
@@ -406,6 +426,10 @@ int group_take(struct apply *a, const struct task_entry *entry, struct err *e);
  * the group takes more of it first, unless it took too long as it is. */
 bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 		    int64_t took_us);
+/* Sorts by digest, and equal ones by their place. */
+void digested_sort(struct digested *list, size_t n);
+/* Of a sorted list the first whose digest is not smaller; n: there is none. */
+size_t digested_find(const struct digested *list, size_t n, uint64_t digest);
 /* Enough for one call to the target? */
 bool group_is_full(const struct group *g);
 /* So long one of n rows took: applications wait for what it has locked, and the
@@ -413,8 +437,8 @@ bool group_is_full(const struct group *g);
 void group_pace(struct group *g, size_t n, int64_t took_us);
 
 void large_free(struct large *l);
-/* Off; keeps memory. */
-void large_clear(struct large *l);
+/* Off, and the group begins anew behind apply.upto; keeps memory. */
+void large_clear(struct apply *a);
 /* The group, whose end is not there yet, is one. */
 void large_begin(struct apply *a);
 /* Its end was found: write it. */
@@ -458,12 +482,9 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects);
 bool letters_step(struct apply *a);
 /* The ledger takes no letter that it should take. */
 bool letters_are_stuck(const struct letters *l);
-void letters_fate(struct letters *l, const struct task_fate *fate);
 /* Is this key of the row's table parked, and not on its way? */
 bool letters_has_parked(const struct apply *a, const struct apply_row *row,
 			struct bytes key);
-/* How long to wait for a fate, sent that often. */
-int64_t letters_patience_us(unsigned n_sent);
 
 /* -- apply_whole.c --------------------------------------------------------- */
 /* Before the log is read on. */
@@ -493,7 +514,6 @@ void waits_expect(struct apply *a);
 void waits_stir(struct apply *a);
 /* Between two groups. An error is the connector's. */
 int waits_step(struct apply *a, struct err *e);
-void waits_fate(struct waits *w, const struct task_fate *fate);
 /* The next step is not later than this. */
 int64_t waits_due_us(const struct apply *a, int64_t wait_us);
 
@@ -501,11 +521,21 @@ int64_t waits_due_us(const struct apply *a, int64_t wait_us);
  * Between two groups. An error is the connector's. */
 int numbers_step(struct apply *a, struct err *e);
 
-/* -- apply_announce.c -------------------------------------------------------
- */
-/* True when it is done. */
+/* -- apply_proposal.c ------------------------------------------------------ */
+/* Proposes the command that has this body. False: the node does not take it
+ * now. */
+bool proposal_send(struct apply *a, struct proposal *p,
+		   const ProtobufCMessage *body);
+/* Takes the fate, if it is this one's. */
+void proposal_fate(struct proposal *p, const struct task_fate *fate);
+
+/* -- apply_announce.c ------------------------------------------------------ */
+/* What the task says whenever it has opened its target: it begins. When it has
+ * heard itself, its node knows all letters that were proposed before (by
+ * another process, by itself, perhaps in this very epoch), and no others of
+ * them will count: none comes late, to park a row that was written meanwhile.
+ * True when it is done. */
 bool announce_step(struct apply *a);
-void announce_fate(struct announcement *x, const struct task_fate *fate);
 
 /* -- apply_omit.c -----------------------------------------------------------
  */

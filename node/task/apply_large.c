@@ -10,19 +10,27 @@ void large_free(struct large *l)
 	*l = (struct large){0};
 }
 
-void large_clear(struct large *l)
+void large_clear(struct apply *a)
 {
+	struct large *l = &a->large;
+
 	*l = (struct large){.outs = l->outs, .cap = l->cap, .is_sorted = true};
+	group_begin(&a->group, a->upto);
+}
+
+/* Empty again, in the midst of its transactions. */
+static void next_piece(struct group *g)
+{
+	connection_set open = g->open;
+
+	group_begin(g, g->at);
+	g->open = open;
 }
 
 void large_begin(struct apply *a)
 {
-	struct group *g = &a->group;
-	connection_set open = g->open;
-
 	a->large.is_on = true;
-	group_begin(g, g->at);
-	g->open = open;
+	next_piece(&a->group);
 }
 
 void large_found(struct apply *a, uint64_t end)
@@ -193,9 +201,7 @@ int large_written(struct apply *a, size_t n, struct err *e)
 	if (g->at > l->looked)
 		l->looked = g->at;
 	tell(a);
-	connection_set open = g->open;
-	group_begin(g, g->at);
-	g->open = open;
+	next_piece(g);
 	return 0;
 }
 
@@ -226,8 +232,7 @@ bool large_is_refused(struct apply *a, const struct err *why)
 	/* They would leave no room for letters of others. */
 	if (l->n_rows > LIMIT_LETTERS / 4 * 3) {
 		a->cut_upto = l->end;
-		large_clear(l);
-		group_begin(&a->group, a->upto);
+		large_clear(a);
 		return true;
 	}
 	l->is_all_refused = l->is_refused;

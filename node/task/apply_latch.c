@@ -23,14 +23,10 @@ enum {
 	LATCH_AGAIN_US = 20 * 1000, /* where it was waited for in vain */
 };
 
-struct latched_row {
-	uint64_t digest;
-	size_t row;
-};
 /* Rows of the group, by what they are called. */
 struct latched {
 	const struct apply *a;
-	struct latched_row *list;
+	struct digested *list;
 	size_t n;
 	size_t *met, n_met; /* places of those that were changed */
 };
@@ -71,18 +67,6 @@ void latch_begin(struct apply *a, size_t n, int64_t from_us)
 }
 
 /* -- which rows ------------------------------------------------------------ */
-static uint64_t digest_of(uint32_t table_id, struct bytes key)
-{
-	return digest64_seed(key.data, key.len, table_id);
-}
-
-static int compare(const void *a, const void *b)
-{
-	const struct latched_row *x = a, *y = b;
-
-	return x->digest < y->digest ? -1 : x->digest > y->digest;
-}
-
 static void index_rows(struct latched *l, struct apply *a)
 {
 	struct group *g = &a->group;
@@ -90,33 +74,24 @@ static void index_rows(struct latched *l, struct apply *a)
 	*l = (struct latched){.a = a};
 	l->list = arena_alloc(&g->arena, g->n_whole * sizeof *l->list);
 	l->met = arena_alloc(&g->arena, g->n_whole * sizeof *l->met);
-	for (size_t i = 0; i < g->n_whole; i++) {
-		const struct change *c = &g->rows[i].change;
+	for (size_t i = 0; i < g->n_whole; i++)
 		if (!g->is_out[i] && omit_may(a, &g->rows[i]))
-			l->list[l->n++] = (struct latched_row){
-				digest_of(c->table_id, c->key), i};
-	}
-	qsort(l->list, l->n, sizeof *l->list, compare);
+			l->list[l->n++] = (struct digested){
+				apply_row_digest(&g->rows[i]), i};
+	digested_sort(l->list, l->n);
 }
 
 /* Equal digests are taken for equal rows: one that is kept for nothing is late
  * and no more. */
 static void meet(struct latched *l, uint32_t table_id, struct bytes key)
 {
-	uint64_t digest = digest_of(table_id, key);
-	size_t low = 0, high = l->n;
+	uint64_t digest = task_row_digest(table_id, key);
+	size_t at = digested_find(l->list, l->n, digest);
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (l->list[middle].digest < digest)
-			low = middle + 1;
-		else
-			high = middle;
-	}
 	/* Once: what else the group has of the row goes with it. */
-	if (low < l->n && l->list[low].digest == digest &&
+	if (at < l->n && l->list[at].digest == digest &&
 	    l->n_met < l->a->group.n_whole)
-		l->met[l->n_met++] = l->list[low].row;
+		l->met[l->n_met++] = l->list[at].row;
 }
 
 /* Nothing of the table is as it was. */

@@ -57,12 +57,6 @@ static bool is_from_parked(const struct apply *a, const struct apply_row *row)
 	return letters_has_parked(a, row, row->change.old_key);
 }
 
-static bool is_same_row(const struct apply_row *a, const struct apply_row *b)
-{
-	return a->change.table_id == b->change.table_id &&
-	       bytes_compare(a->change.key, b->change.key) == 0;
-}
-
 /* In the order of the rows. */
 static void note_replay(struct letters *l, size_t row)
 {
@@ -182,44 +176,16 @@ static bool *letter_rows(const struct apply *a)
 	return has;
 }
 
-struct refused {
-	uint64_t digest;
-	size_t row;
-};
-
-static uint64_t digest_of(const struct apply_row *row)
-{
-	return digest64_seed(row->change.key.data, row->change.key.len,
-			     row->change.table_id);
-}
-
-static int by_digest(const void *a, const void *b)
-{
-	const struct refused *x = a, *y = b;
-
-	if (x->digest != y->digest)
-		return x->digest < y->digest ? -1 : 1;
-	return x->row < y->row ? -1 : x->row > y->row;
-}
-
 /* Is one of them an earlier change of row i? */
-static bool is_behind(const struct apply *a, const struct refused *list,
+static bool is_behind(const struct apply *a, const struct digested *list,
 		      size_t n, size_t i)
 {
 	const struct apply_row *rows = a->group.rows;
-	uint64_t digest = digest_of(&rows[i]);
-	size_t low = 0, high = n;
+	uint64_t digest = apply_row_digest(&rows[i]);
+	size_t at = digested_find(list, n, digest);
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (list[middle].digest < digest)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	for (; low < n && list[low].digest == digest && list[low].row < i;
-	     low++)
-		if (is_same_row(&rows[list[low].row], &rows[i]))
+	for (; at < n && list[at].digest == digest && list[at].row < i; at++)
+		if (apply_is_same_row(&rows[list[at].row], &rows[i]))
 			return true;
 	return false;
 }
@@ -233,16 +199,17 @@ static bool is_plain_delete(const struct apply_row *row)
 void letters_follow(struct apply *a)
 {
 	struct letters *l = &a->letters;
-	struct refused *list = mem_zero(l->n + 1, sizeof *list);
+	struct digested *list = mem_zero(l->n + 1, sizeof *list);
 	size_t n = 0;
 
 	for (size_t i = 0; i < l->n; i++)
 		if (l->list[i].kind == LETTER_REFUSED)
-			list[n++] = (struct refused){
-				digest_of(&a->group.rows[l->list[i].row]),
+			list[n++] = (struct digested){
+				apply_row_digest(
+					&a->group.rows[l->list[i].row]),
 				l->list[i].row};
 	if (n) {
-		qsort(list, n, sizeof *list, by_digest);
+		digested_sort(list, n);
 		bool *has = letter_rows(a);
 		for (size_t i = 0; i < a->group.n_whole; i++)
 			if (!a->group.is_out[i] && !has[i] &&
@@ -378,7 +345,7 @@ static bool waits(const struct letter *l)
 }
 
 /* -- proposing ------------------------------------------------------------- */
-static struct blob *seal_letter(const struct apply *a, const struct letter *l)
+static bool send_refused(struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 	Synod__Command__DeadLetter d = SYNOD__COMMAND__DEAD_LETTER__INIT;
@@ -394,7 +361,7 @@ static struct blob *seal_letter(const struct apply *a, const struct letter *l)
 	d.begun_index = a->announcement.index;
 	if (a->spec->level >= LEVEL_RIVALS)
 		d.existing = codec_lend(value_buf_view(&l->existing));
-	return command_seal_body(&d.base);
+	return proposal_send(a, &l->proposal, &d.base);
 }
 
 static Synod__Command__Difference__Origin origin_of(enum txn_kind kind)
@@ -409,8 +376,7 @@ static Synod__Command__Difference__Origin origin_of(enum txn_kind kind)
 	}
 }
 
-static struct blob *seal_difference(const struct apply *a,
-				    const struct letter *l)
+static bool send_difference(struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
@@ -423,18 +389,7 @@ static struct blob *seal_difference(const struct apply *a,
 	d.existing = codec_lend(value_buf_view(&l->existing));
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.origin = origin_of(row->kind);
-	return command_seal_body(&d.base);
-}
-
-/* A fate may be lost. The ledger takes a letter once, so asking again early
- * costs a few bytes of the log; the group waits meanwhile. */
-int64_t letters_patience_us(unsigned n_sent)
-{
-	int64_t ms = APPLY_LETTER_MS;
-
-	for (; n_sent > 0 && ms < LIMIT_PROPOSAL_MS; n_sent--)
-		ms *= 2;
-	return (ms < LIMIT_PROPOSAL_MS ? ms : LIMIT_PROPOSAL_MS) * 1000;
+	return proposal_send(a, &l->proposal, &d.base);
 }
 
 /* What the command names goes in front of it. */
@@ -448,20 +403,11 @@ static bool bring(struct apply *a, const struct letter *l)
 
 static bool send(struct apply *a, struct letter *l)
 {
-	if (!bring(a, l))
+	if (!bring(a, l) || !(l->kind == LETTER_DIFFERS ? send_difference(a, l)
+							: send_refused(a, l)))
 		return false;
-	struct blob *b = l->kind == LETTER_DIFFERS ? seal_difference(a, l)
-						   : seal_letter(a, l);
-	int rc = a->ports->propose(a->ports->ctx, b, ++a->last_ticket);
-
-	blob_unref(b);
-	if (rc)
-		return false;
-	l->state = LETTER_SENT;
 	l->begun_index = a->announcement.index;
-	l->ticket = a->last_ticket;
-	l->due_us = apply_now(a) + letters_patience_us(l->n_sent++) +
-		    task_cargo_us(l->cargo.bytes);
+	l->proposal.due_us += task_cargo_us(l->cargo.bytes);
 	return true;
 }
 
@@ -472,23 +418,11 @@ static bool waits_behind(const struct apply *a, size_t letter)
 	const struct apply_row *rows = a->group.rows;
 
 	for (size_t i = 0; i < letter; i++)
-		if (l->list[i].state != LETTER_DONE &&
-		    is_same_row(&rows[l->list[i].row],
-				&rows[l->list[letter].row]))
+		if (l->list[i].proposal.state != PROPOSAL_DONE &&
+		    apply_is_same_row(&rows[l->list[i].row],
+				      &rows[l->list[letter].row]))
 			return true;
 	return false;
-}
-
-void letters_fate(struct letters *l, const struct task_fate *fate)
-{
-	for (size_t i = 0; i < l->n; i++) {
-		struct letter *x = &l->list[i];
-
-		if (x->state != LETTER_SENT || x->ticket != fate->ticket)
-			continue;
-		x->state = fate->code ? LETTER_WANTED : LETTER_COMMITTED;
-		x->index = fate->index;
-	}
 }
 
 /* Perhaps an earlier claim came in late, and ours is void. */
@@ -497,7 +431,7 @@ static void ignored(struct apply *a, const struct letter *l)
 	if (l->begun_index != a->announcement.index)
 		return;
 	a->letters.n_ignored++;
-	a->announcement.state = LETTER_WANTED;
+	a->announcement.state = PROPOSAL_WANTED;
 }
 
 /* The ledger has decided. A letter that it did not take goes again as long as
@@ -518,10 +452,10 @@ static void conclude(struct apply *a, struct letter *l)
 		ignored(a, l);
 	a->letters.n_ignored++;
 	if (must_wait) {
-		l->state = LETTER_WANTED;
+		l->proposal.state = PROPOSAL_WANTED;
 		return;
 	}
-	l->state = LETTER_DONE;
+	l->proposal.state = PROPOSAL_DONE;
 	a->letters.n_done++;
 	if (where == PARKING_REPLAY)
 		note_replay(&a->letters, l->row);
@@ -554,14 +488,17 @@ bool letters_step(struct apply *a)
 	for (size_t i = 0; i < l->n; i++) {
 		struct letter *x = &l->list[i];
 
-		if (x->state == LETTER_SENT && x->due_us <= now_us)
-			x->state = LETTER_WANTED;
-		if (x->state == LETTER_COMMITTED && x->index <= decided)
+		if (x->proposal.state == PROPOSAL_SENT &&
+		    x->proposal.due_us <= now_us)
+			x->proposal.state = PROPOSAL_WANTED;
+		if (x->proposal.state == PROPOSAL_COMMITTED &&
+		    x->proposal.index <= decided)
 			conclude(a, x);
-		if (x->state == LETTER_WANTED && n_sent < APPLY_LETTERS_SENT &&
-		    !waits_behind(a, i) && !send(a, x))
+		if (x->proposal.state == PROPOSAL_WANTED &&
+		    n_sent < APPLY_LETTERS_SENT && !waits_behind(a, i) &&
+		    !send(a, x))
 			break;
-		n_sent += x->state == LETTER_SENT;
+		n_sent += x->proposal.state == PROPOSAL_SENT;
 	}
 	return l->n_done == l->n;
 }

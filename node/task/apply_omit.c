@@ -64,10 +64,7 @@ struct gone {
 
 static size_t gone_place(const struct apply_row *row)
 {
-	struct bytes key = row->change.key;
-
-	return digest64_seed(key.data, key.len, row->change.table_id) %
-	       GONE_BITS;
+	return apply_row_digest(row) % GONE_BITS;
 }
 
 static bool is_gone(const struct gone *g, const struct apply_row *row)
@@ -113,9 +110,7 @@ void omit_expect(const struct apply *a, struct apply_row *rows, size_t n)
  * would never get what the others made of it. */
 static bool is_patient(struct apply *a, const struct apply_row *row)
 {
-	struct bytes key = row->change.key;
-	uint64_t digest =
-		digest64_seed(key.data, key.len, row->change.table_id);
+	uint64_t digest = apply_row_digest(row);
 
 	if (!a->keeps)
 		a->keeps = mem_zero(KEEP_ROWS, sizeof(*a->keeps));
@@ -137,34 +132,24 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 	return false;
 }
 
-static bool is_same_row(const struct apply_row *a, const struct apply_row *b)
-{
-	return a->change.table_id == b->change.table_id &&
-	       bytes_compare(a->change.key, b->change.key) == 0;
-}
-
-/* What refers to the row goes along, and has another key, too, where that names
- * it. Whoever deletes such a one later would not find it any more. */
-static bool takes_along(const struct apply_row *row)
-{
-	return row->change.op == CHANGE_DELETE && row->change.is_key_changed;
-}
-
-/* All that the group has of the row are changes, and are to be written. */
+/* All that the group has of the row are changes, and are to be written. What
+ * refers to a row that gets another key goes along, and has another key, too,
+ * where that names it: whoever deletes such a one later would not find it. */
 static bool is_plain(const struct apply *a, const struct apply_row *row)
 {
 	const struct group *g = &a->group;
 
 	for (size_t i = 0; i < g->n_whole; i++) {
 		const struct apply_row *r = &g->rows[i];
-		if (row->change.op == CHANGE_DELETE && takes_along(r) &&
+		if (row->change.op == CHANGE_DELETE && apply_is_first_half(r) &&
 		    r != row)
 			return false;
 		if (r->change.table_id != row->change.table_id)
 			continue;
 		if (r->change.op == CHANGE_TRUNCATE)
 			return false;
-		if (is_same_row(r, row) && (g->is_out[i] || !is_change(r)))
+		if (apply_is_same_row(r, row) &&
+		    (g->is_out[i] || !is_change(r)))
 			return false;
 	}
 	return true;
@@ -183,7 +168,7 @@ static bool keep_row(struct apply *a, const struct apply_row *row)
 		mark_begin(&g->mark, g->whole_index);
 	mark_add(&g->mark, row->change.table_id, row->change.key);
 	for (size_t i = 0; i < g->n_whole; i++) {
-		if (!is_same_row(&g->rows[i], row))
+		if (!apply_is_same_row(&g->rows[i], row))
 			continue;
 		g->is_out[i] = true;
 		g->kept[g->n_kept++] = i;

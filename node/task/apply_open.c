@@ -21,7 +21,7 @@ void apply_close_target(struct apply *a)
 	a->quality = NULL;
 	slices_close(&a->slices);
 	letters_clear(&a->letters);
-	a->announcement = (struct announcement){0};
+	a->announcement = (struct proposal){0};
 	a->latch.is_on = false;
 }
 
@@ -47,13 +47,12 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 	for (size_t i = 0; i < a->tables.n; i++) {
 		uint32_t id = a->tables.list[i].table->id;
 		const struct catalog_table *t =
-			catalog_table(a->spec->catalog, id);
+			catalog_current(a->spec->catalog, id);
 
 		if (strcmp(a->tables.list[i].side->table, named->side->table) !=
 		    0)
 			continue;
-		if (t && t->is_current &&
-		    !p->is_paused(p->ctx, t->sync->id, id))
+		if (t && !p->is_paused(p->ctx, t->sync->id, id))
 			continue;
 		task_tables_leave_out(&a->tables, id);
 		has_passed = true;
@@ -105,11 +104,8 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 	a->held_up = *e;
 	a->held_up.code = is_held_up ? ERR_LOCKED : 0;
 	apply_close_target(a);
-	if (e->code == ERR_CLOSED) {
-		a->state = TASK_STARTING;
-		return 0;
-	}
-	if (task_is_of_table(e->code) && pass_over_table(a, e)) {
+	if (e->code == ERR_CLOSED ||
+	    (task_is_of_table(e->code) && pass_over_table(a, e))) {
 		a->state = TASK_STARTING;
 		return 0;
 	}
@@ -150,8 +146,7 @@ static void begin_at(struct apply *a, uint64_t applied)
 		upto = a->upto;
 	a->applied = applied;
 	a->upto = upto;
-	large_clear(&a->large);
-	group_begin(&a->group, upto);
+	large_clear(a);
 }
 
 static const char slow_hint[] =

@@ -25,6 +25,7 @@
  */
 struct puts {
 	struct apply *a;
+	size_t n_sent;
 	size_t *places;
 	size_t n; /* a power of two; 0: nobody has asked yet */
 };
@@ -33,7 +34,7 @@ struct puts {
 static size_t *find_put(const struct puts *x, uint32_t table_id,
 			struct bytes key)
 {
-	uint64_t hash = digest64_seed(key.data, key.len, table_id);
+	uint64_t hash = task_row_digest(table_id, key);
 
 	for (size_t i = hash & (x->n - 1);; i = (i + 1) & (x->n - 1)) {
 		const struct change *c =
@@ -45,9 +46,10 @@ static size_t *find_put(const struct puts *x, uint32_t table_id,
 	}
 }
 
-static void index_puts(struct puts *x, size_t n)
+static void index_puts(struct puts *x)
 {
 	struct apply *a = x->a;
+	const size_t n = x->n_sent;
 
 	x->n = 16;
 	while (x->n < 2 * n)
@@ -61,12 +63,14 @@ static void index_puts(struct puts *x, size_t n)
 	}
 }
 
-/* -- the key that a row gets ----------------------------------------------- */
-static bool is_first_half(const struct apply_row *row)
+static size_t last_put(struct puts *x, uint32_t table_id, struct bytes key)
 {
-	return row->change.op == CHANGE_DELETE && row->change.is_key_changed;
+	if (x->n == 0)
+		index_puts(x);
+	return *find_put(x, table_id, key);
 }
 
+/* -- the key that a row gets ----------------------------------------------- */
 /* Entries of before LEVEL_HEIRS do not tell the other key; there the two stand
  * side by side. */
 static bool is_pair(const struct apply_row *row, const struct apply_row *next)
@@ -92,7 +96,7 @@ static bool is_referred(const struct apply *a, const struct apply_row *row)
 /* Empty: none that it could have now. The second half beside it may be left
  * out, for the target has a newer row of that key, or has deleted it: then this
  * one must not take its place, unless others go along with it. */
-static struct bytes find_heir(struct puts *x, size_t at, size_t n)
+static struct bytes find_heir(struct puts *x, size_t at)
 {
 	const struct apply *a = x->a;
 	const struct group *g = &a->group;
@@ -108,9 +112,7 @@ static struct bytes find_heir(struct puts *x, size_t at, size_t n)
 			       : g->rows[place + 1].change.key;
 	if (row->change.heir.len == 0)
 		return (struct bytes){0};
-	if (x->n == 0)
-		index_puts(x, n);
-	if (*find_put(x, row->change.table_id, row->change.heir) > at + 1 ||
+	if (last_put(x, row->change.table_id, row->change.heir) > at + 1 ||
 	    letters_has_parked(a, row, row->change.heir))
 		return row->change.heir;
 	return (struct bytes){0};
@@ -123,7 +125,7 @@ bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r)
 	const struct apply_row *row = &g->rows[place];
 
 	return (r->code == ERR_EXISTS || r->code == ERR_DATA) &&
-	       row->table->table->keeps_deleted && is_first_half(row) &&
+	       row->table->table->keeps_deleted && apply_is_first_half(row) &&
 	       place + 1 < g->n_whole && is_pair(row, row + 1);
 }
 
@@ -150,7 +152,8 @@ void pairs_look(struct apply *a)
 
 	for (size_t i = 0; i < g->n_whole; i++) {
 		struct apply_row *row = &g->rows[i];
-		row->may_stay = is_first_half(row) && row->change.heir.len &&
+		row->may_stay = apply_is_first_half(row) &&
+				row->change.heir.len &&
 				(i + 1 == g->n_whole ||
 				 !is_pair(row, row + 1) || is_whole(row + 1));
 		if (!row->may_stay || row->tells_rest)
@@ -165,7 +168,7 @@ void pairs_look(struct apply *a)
 /* -- the whole ------------------------------------------------------------- */
 /* Is the row the second half of the one before it, and written over later? What
  * only tells a part of the row needs it to be there. */
-static bool is_spare(struct puts *x, size_t at, size_t n)
+static bool is_spare(struct puts *x, size_t at)
 {
 	const struct apply_row *row = &x->a->sent[at];
 	const struct change *before = at ? &row[-1].change : NULL;
@@ -174,9 +177,7 @@ static bool is_spare(struct puts *x, size_t at, size_t n)
 	    row->change.op != CHANGE_PUT || row->change.n_values == 0 ||
 	    bytes_compare(before->key, row->change.key) != 0)
 		return false;
-	if (x->n == 0)
-		index_puts(x, n);
-	size_t last = *find_put(x, row->change.table_id, row->change.key);
+	size_t last = last_put(x, row->change.table_id, row->change.key);
 	for (size_t i = at + 1; i < last; i++)
 		if (x->a->sent[i].change.op == CHANGE_PATCH)
 			return false;
@@ -187,7 +188,7 @@ static bool is_spare(struct puts *x, size_t at, size_t n)
  * somebody else can have brought it back: what refers to it stays, save what
  * the source tells to have gone along. Did another row get its key, that one
  * takes its place. */
-static bool is_again(struct puts *x, size_t at, size_t n)
+static bool is_again(struct puts *x, size_t at)
 {
 	const struct apply_row *row = &x->a->sent[at];
 	const struct change *c = &row->change;
@@ -196,9 +197,7 @@ static bool is_again(struct puts *x, size_t at, size_t n)
 	    (!row->tells_rest &&
 	     (row->table->is_two_way || !row->kind || c->is_key_changed)))
 		return false;
-	if (x->n == 0)
-		index_puts(x, n);
-	size_t last = *find_put(x, c->table_id, c->key);
+	size_t last = last_put(x, c->table_id, c->key);
 	return last > at + 1 &&
 	       !(c->is_key_changed &&
 		 x->a->sent[last - 1].change.is_key_changed) &&
@@ -239,9 +238,10 @@ static bool join(struct puts *x, struct apply_row *sent, size_t n)
 		struct change *c = &sent[i].change;
 		struct bytes heir = {0};
 
-		bool is_back = is_again(x, i, n);
-		if (is_first_half(&sent[i]) && !sent[i].is_apart && !is_back)
-			heir = find_heir(x, i, n);
+		bool is_back = is_again(x, i);
+		if (apply_is_first_half(&sent[i]) && !sent[i].is_apart &&
+		    !is_back)
+			heir = find_heir(x, i);
 		has_pair |= heir.len || is_back || is_kept(&sent[i]);
 		if (heir.len == 0)
 			continue;
@@ -256,15 +256,15 @@ static bool join(struct puts *x, struct apply_row *sent, size_t n)
 
 size_t pairs_join(struct apply *a, size_t n)
 {
-	struct puts puts = {.a = a};
+	struct puts puts = {.a = a, .n_sent = n};
 	size_t n_left = 0;
 
 	if (!join(&puts, a->sent, n))
 		return n;
 	bool *is_left_out = arena_alloc(&a->group.arena, n);
 	for (size_t i = 0; i < n; i++)
-		is_left_out[i] = is_spare(&puts, i, n) ||
-				 is_again(&puts, i, n) || is_kept(&a->sent[i]);
+		is_left_out[i] = is_spare(&puts, i) || is_again(&puts, i) ||
+				 is_kept(&a->sent[i]);
 	for (size_t i = 0; i < n; i++) {
 		if (is_left_out[i])
 			continue;

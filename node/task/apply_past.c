@@ -22,11 +22,6 @@ struct past {
 	uint64_t index; /* of the entry at hand */
 };
 
-static uint64_t digest_of(uint32_t table_id, struct bytes key)
-{
-	return digest64_seed(key.data, key.len, table_id);
-}
-
 static int by_digest(const void *a, const void *b)
 {
 	const struct past_delete *x = a, *y = b;
@@ -38,8 +33,8 @@ static void add_delete(struct past *p, const struct change *c)
 {
 	p->deletes =
 		mem_room(p->deletes, p->n_deletes, &p->cap, sizeof *p->deletes);
-	p->deletes[p->n_deletes++] =
-		(struct past_delete){digest_of(c->table_id, c->key), p->index};
+	p->deletes[p->n_deletes++] = (struct past_delete){
+		task_row_digest(c->table_id, c->key), p->index};
 }
 
 static void take_batch(void *arg, struct bytes changes)
@@ -73,7 +68,7 @@ static bool is_deleted(const struct past *p, const struct ledger_place *place)
 	if (p->n_deletes == 0)
 		return false;
 	const struct past_delete name = {
-		.digest = digest_of(place->table_id, place->key)};
+		.digest = task_row_digest(place->table_id, place->key)};
 	const struct past_delete *found = bsearch(
 		&name, p->deletes, p->n_deletes, sizeof name, by_digest);
 

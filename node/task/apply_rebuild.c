@@ -111,9 +111,8 @@ void rebuild_end(struct apply *a)
 /* The window is given up; what was learnt stays. */
 static void begin_anew(struct apply *a)
 {
-	large_clear(&a->large);
 	letters_clear(&a->letters);
-	group_begin(&a->group, a->upto);
+	large_clear(a);
 	read_past(a);
 }
 

@@ -95,7 +95,7 @@ static int64_t referred_due_us(const struct waits *w)
 /* The next look is no later than the end of their rest. */
 static void mind_referred(struct waits *w)
 {
-	if (w->n_referred && w->state == LETTER_WANTED &&
+	if (w->n_referred && w->replay.state == PROPOSAL_WANTED &&
 	    referred_due_us(w) < w->due_us)
 		w->due_us = referred_due_us(w);
 }
@@ -236,27 +236,15 @@ static int look(struct looking *l, struct err *e)
 static void replay(struct apply *a, uint64_t *ids, size_t n)
 {
 	Synod__Command__Letters body = SYNOD__COMMAND__LETTERS__INIT;
-	struct waits *w = &a->waits;
 
 	body.ids = ids;
 	body.n_ids = n < LIMIT_APPLY_LOAD_ROWS ? n : LIMIT_APPLY_LOAD_ROWS;
 	body.is_replay = true;
 	body.author = command_text("");
 	body.time_us = a->ports->wall_us(a->ports->ctx);
-	int rc = task_propose(a->ports, &body.base, ++a->last_ticket);
-	if (rc)
-		return;
-	w->state = LETTER_SENT;
-	w->ticket = a->last_ticket;
-	w->due_us = apply_now(a) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
-}
-
-void waits_fate(struct waits *w, const struct task_fate *fate)
-{
-	if (w->state != LETTER_SENT || w->ticket != fate->ticket)
-		return;
-	w->state = fate->code ? LETTER_WANTED : LETTER_COMMITTED;
-	w->index = fate->index;
+	if (proposal_send(a, &a->waits.replay, &body.base))
+		a->waits.due_us =
+			apply_now(a) + (int64_t)LIMIT_PROPOSAL_MS * 1000;
 }
 
 /* Nothing goes: the next look comes later than this one. */
@@ -373,7 +361,8 @@ static bool is_passed(const struct apply *a)
 {
 	const struct waits *w = &a->waits;
 
-	return w->state == LETTER_COMMITTED && a->applied >= w->index;
+	return w->replay.state == PROPOSAL_COMMITTED &&
+	       a->applied >= w->replay.index;
 }
 
 int waits_step(struct apply *a, struct err *e)
@@ -384,7 +373,7 @@ int waits_step(struct apply *a, struct err *e)
 	if (!w->is_on || !a->ports->waiting || !a->spec->connector->apply.refer)
 		return 0;
 	if (is_passed(a)) {
-		w->state = LETTER_WANTED;
+		w->replay.state = PROPOSAL_WANTED;
 		w->patience_us = WAIT_US_MIN;
 		w->due_us = from_us;
 	}
@@ -395,7 +384,7 @@ int waits_step(struct apply *a, struct err *e)
 			    .do_unfit_rest = from_us < w->unfit_due_us,
 			    .do_referred_rest = from_us < referred_due_us(w)};
 	arena_init(&l.arena, 4096);
-	w->state = LETTER_WANTED;
+	w->replay.state = PROPOSAL_WANTED;
 	int rc = look(&l, e);
 	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
 	if (rc == 0 && !send_ready(&l))

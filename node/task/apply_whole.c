@@ -85,8 +85,7 @@ bool whole_is_in_vain(struct apply *a)
 	if (a->whole.state != WHOLE_ON || !a->large.is_on)
 		return false;
 	a->whole.state = WHOLE_VAIN;
-	large_clear(&a->large);
-	group_begin(&a->group, a->upto);
+	large_clear(a);
 	return true;
 }
 

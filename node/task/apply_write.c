@@ -121,8 +121,7 @@ static void written(struct apply *a, size_t n, int64_t from_us)
 		a->large_us = apply_now(a);
 	a->applied = a->upto = a->group.whole_index;
 	apply_got_on(a);
-	large_clear(l);
-	group_begin(&a->group, a->upto);
+	large_clear(a);
 }
 
 static const char stop_hint[] =

@@ -216,20 +216,16 @@ static int settle(struct capture *c, struct err *e)
 /* -- starting -------------------------------------------------------------- */
 /* Is what the ledger says beyond all that we ever proposed, and our own
  * assignment? Then c->ledger is where to begin. */
-static bool is_ledger_ready(struct capture *c, int64_t *wait_us)
+static bool is_ledger_ready(struct capture *c)
 {
 	window_expire(&c->window, capture_now(c));
 	capture_batch_drop_unsent(c);
-	if (!window_is_known(&c->window)) {
-		*wait_us = CAPTURE_POLL_MS * 1000;
+	if (!window_is_known(&c->window))
 		return false;
-	}
 	uint64_t last = window_last_index(&c->window);
 	uint64_t decided = read_ledger(c);
-	if (decided < last || decided < c->spec->epoch) {
-		*wait_us = CAPTURE_POLL_MS * 1000;
+	if (decided < last || decided < c->spec->epoch)
 		return false;
-	}
 	window_clear(&c->window);
 	value_buf_set(&c->proposed, value_buf_view(&c->ledger));
 	return true;
@@ -303,10 +299,9 @@ static int64_t start(struct capture *c)
 {
 	struct err e = {0};
 	char hint[TASK_TEXT_MAX];
-	int64_t wait_us = 0;
 
-	if (!is_ledger_ready(c, &wait_us))
-		return wait_us;
+	if (!is_ledger_ready(c))
+		return CAPTURE_POLL_MS * 1000;
 	if (c->is_gap)
 		return leave_gap(c);
 	if (!c->handle && open_handle(c, &e)) {

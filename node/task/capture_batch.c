@@ -151,10 +151,12 @@ static int bring(struct capture *c)
 	return rc;
 }
 
-static void drop_cargo(struct capture *c)
+static void forget_unsent(struct capture *c)
 {
 	cargo_list_cut(&c->cargo, 0);
 	c->n_brought = 0;
+	blob_unref(c->unsent);
+	c->unsent = NULL;
 }
 
 /* An entry that is too large will be so for ever; everything else that the node
@@ -174,9 +176,7 @@ bool capture_batch_send(struct capture *c)
 	c->is_full = false; /* here; what the leader says comes as its fate */
 	f->deadline_us = capture_now(c) + (int64_t)LIMIT_PROPOSAL_MS * 1000 +
 			 task_cargo_us(c->cargo.bytes);
-	drop_cargo(c);
-	blob_unref(c->unsent);
-	c->unsent = NULL;
+	forget_unsent(c);
 	return true;
 }
 
@@ -184,9 +184,7 @@ void capture_batch_drop_unsent(struct capture *c)
 {
 	if (!c->unsent)
 		return;
-	drop_cargo(c);
-	blob_unref(c->unsent);
-	c->unsent = NULL;
+	forget_unsent(c);
 	struct flight *last = window_at(&c->window, c->window.n - 1);
 	c->window.bytes -= last->bytes;
 	c->window.n_changes -= last->n_changes;

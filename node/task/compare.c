@@ -306,6 +306,12 @@ static struct compare_cell *cells_of(const struct compare *c, size_t i)
 	return &c->cells[i * c->spec.n_sides];
 }
 
+static struct bytes candidate_key(const struct compare *c,
+				  const struct candidate *k)
+{
+	return (struct bytes){c->keys.data + k->key_at, k->key_len};
+}
+
 static bool differs(const struct compare *c, const struct compare_cell *cells)
 {
 	const struct compare_spec *p = &c->spec;
@@ -407,13 +413,6 @@ static int join_part(struct compare *c, struct err *e)
 	return 0;
 }
 
-static int compare_keys(const struct compare *c, const struct candidate *a,
-			struct bytes key)
-{
-	return bytes_compare(
-		(struct bytes){c->keys.data + a->key_at, a->key_len}, key);
-}
-
 static int join(struct compare *c, struct err *e)
 {
 	int rc = 0;
@@ -448,7 +447,7 @@ static void take_found(void *ctx, const struct reader_row *row)
 	struct compare *c = a->c;
 
 	for (size_t i = a->from; i < a->from + a->n; i++) {
-		if (compare_keys(c, &c->list[i], row->key) != 0)
+		if (bytes_compare(candidate_key(c, &c->list[i]), row->key) != 0)
 			continue;
 		c->found[i * c->spec.n_sides + a->side] = (struct compare_cell){
 			.foreign =
@@ -465,10 +464,9 @@ static void take_found(void *ctx, const struct reader_row *row)
 static bool give_key(struct compare *c, size_t side, const struct candidate *k,
 		     size_t at)
 {
-	struct bytes key = {c->keys.data + k->key_at, k->key_len};
-
-	c->given[at] = key;
-	return odd_may_be_key(key, c->spec.sides[side].connector->kind);
+	c->given[at] = candidate_key(c, k);
+	return odd_may_be_key(c->given[at],
+			      c->spec.sides[side].connector->kind);
 }
 
 static int find_some(struct compare *c, size_t side, size_t from, size_t n,

@@ -13,7 +13,7 @@
 static struct bytes name_of(uint8_t name[8], uint32_t table_id,
 			    struct bytes key)
 {
-	put_u64(name, digest64_seed(key.data, key.len, table_id));
+	put_u64(name, task_row_digest(table_id, key));
 	return (struct bytes){name, 8};
 }
 
@@ -180,22 +180,18 @@ struct tail *tail_read(const struct task_spec *spec,
 {
 	struct tail *t = mem_zero(1, sizeof *t);
 
-	t->spec = spec;
-	t->ports = ports;
-	t->rows = map_new();
-	for (size_t i = 0; i < n; i++)
+	*t = (struct tail){.spec = spec, .ports = ports, .rows = map_new()};
+	for (size_t i = 0; i < n; i++) {
+		const struct change table = {.table_id = tables[i].table_id};
+		const unsigned numbered =
+			tables[i].is_numbered ? TABLE_NUMBERED : 0;
+
 		if (tables[i].lacks_tail &&
-		    catalog_table(spec->catalog, tables[i].table_id)
-			    ->is_two_way)
-			put_row(t,
-				&(struct change){.table_id =
-							 tables[i].table_id},
-				&(struct tail_row){
-					.marks =
-						tables[i].is_numbered
-							? TABLE_LACKS |
-								  TABLE_NUMBERED
-							: TABLE_LACKS});
+		    catalog_table(spec->catalog, table.table_id)->is_two_way)
+			put_row(t, &table,
+				&(struct tail_row){.marks = TABLE_LACKS |
+							    numbered});
+	}
 	if (map_count(t->rows) == 0) {
 		tail_free(t);
 		return NULL;

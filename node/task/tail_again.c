@@ -21,8 +21,7 @@ static void take_change(struct again *x, const struct change *c, bool is_plain)
 {
 	const struct catalog_table *t =
 		catalog_table(x->q->spec->catalog, c->table_id);
-	const uint64_t digest =
-		digest64_seed(c->key.data, c->key.len, c->table_id);
+	const uint64_t digest = task_row_digest(c->table_id, c->key);
 	const struct bytes name = {(const uint8_t *)&digest, sizeof digest};
 	struct bytes found;
 

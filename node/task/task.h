@@ -14,6 +14,7 @@
 #define NODE_TASK_TASK_H
 
 #include "base/arena.h"
+#include "base/digest.h"
 #include "base/rng.h"
 #include "cluster/core/catalog.h"
 #include "cluster/core/ledger/ledger.h"
@@ -262,6 +263,13 @@ void task_retry_succeeded(struct task_retry *r);
 /* The state that follows from an error, and when to try again. */
 enum task_state task_retry_failed(struct task_retry *r, int code,
 				  int64_t now_us);
+/* Stands for a row where two that are taken for one do no harm, or are told
+ * apart afterwards. */
+static inline uint64_t task_row_digest(uint32_t table_id, struct bytes key)
+{
+	return digest64_seed(key.data, key.len, table_id);
+}
+
 /* Has a capture read all rows of the table? As of this entry. */
 bool task_has_loaded(const struct task_spec *spec,
 		     const struct task_ports *ports, uint32_t connection_id,
