@@ -43,16 +43,6 @@ raft_index backfill_missing(const struct replica *r)
 }
 
 /* -- server -- */
-static void answer(struct replica *r, uint64_t peer,
-		   Synod__Peer__BackfillChunk *c)
-{
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
-
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_BACKFILL_CHUNK;
-	m.backfill_chunk = c;
-	send_message(r, peer, true, &m);
-}
-
 void backfill_take_request(struct replica *r, struct peer *p,
 			   const Synod__Peer__BackfillRequest *m)
 {
@@ -68,7 +58,7 @@ void backfill_take_request(struct replica *r, struct peer *p,
 		return;
 	}
 	none.join = m->join;
-	answer(r, p->id, &none);
+	send_message(r, p->id, true, &none.base);
 }
 
 static struct blob *pack(const struct log_entry *entries, size_t n)
@@ -78,11 +68,7 @@ static struct blob *pack(const struct log_entry *entries, size_t n)
 	for (size_t i = 0; i < n; i++)
 		len += LOG_HEADER_BYTES + entries[i].len;
 	struct blob *b = blob_new(len);
-	uint8_t *at = b->data;
-	for (size_t i = 0; i < n; i++) {
-		log_record_write(at, &entries[i]);
-		at += LOG_HEADER_BYTES + entries[i].len;
-	}
+	log_run_write(b->data, entries, n);
 	return b;
 }
 
@@ -111,7 +97,7 @@ void replica_fetched_before(struct replica *r, uint64_t join, uint64_t peer,
 		c.records.data = records->data;
 		c.records.len = records->len;
 	}
-	answer(r, peer, &c);
+	send_message(r, peer, true, &c.base);
 	blob_unref(records);
 }
 
@@ -216,14 +202,11 @@ static void begin_round(struct backfill *b)
 static void ask(struct replica *r)
 {
 	struct backfill *b = &r->backfill;
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__BackfillRequest q = SYNOD__PEER__BACKFILL_REQUEST__INIT;
 
 	q.join = b->join.index;
 	q.with_join = b->join.is_wanted;
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_BACKFILL_REQUEST;
-	m.backfill_request = &q;
-	send_message(r, b->peer, true, &m);
+	send_message(r, b->peer, true, &q.base);
 	b->asked_us = replica_now(r);
 }
 

@@ -23,7 +23,6 @@
 static void send_offer(struct replica *r, struct peer *p)
 {
 	struct replica_image *image = &r->server.image;
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__InstallSnapshot s = SYNOD__PEER__INSTALL_SNAPSHOT__INIT;
 	Synod__Peer__Manifest f = SYNOD__PEER__MANIFEST__INIT;
 	uint8_t manifest[128];
@@ -42,9 +41,7 @@ static void send_offer(struct replica *r, struct peer *p)
 	s.conf.len = image->conf->len;
 	s.manifest.len = synod__peer__manifest__pack(&f, manifest);
 	s.manifest.data = manifest;
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_INSTALL_SNAPSHOT;
-	m.install_snapshot = &s;
-	send_message(r, p->id, false, &m);
+	send_message(r, p->id, false, &s.base);
 }
 
 void image_offer(struct replica *r, struct peer *p)
@@ -82,7 +79,6 @@ void image_take_request(struct replica *r, struct peer *p,
 void replica_image_read(struct replica *r, uint64_t image_id, uint64_t offset,
 			uint64_t peer, struct blob *data)
 {
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__ImageChunk c = SYNOD__PEER__IMAGE_CHUNK__INIT;
 
 	c.image_id = image_id;
@@ -94,9 +90,7 @@ void replica_image_read(struct replica *r, uint64_t image_id, uint64_t offset,
 		c.data.data = data->data;
 		c.data.len = data->len;
 	}
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_IMAGE_CHUNK;
-	m.image_chunk = &c;
-	send_message(r, peer, true, &m);
+	send_message(r, peer, true, &c.base);
 	blob_unref(data);
 }
 
@@ -104,14 +98,11 @@ void replica_image_read(struct replica *r, uint64_t image_id, uint64_t offset,
 static void ask(struct replica *r)
 {
 	struct image_client *c = &r->client;
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__ImageRequest q = SYNOD__PEER__IMAGE_REQUEST__INIT;
 
 	q.image_id = c->image.id;
 	q.offset = c->offset;
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_IMAGE_REQUEST;
-	m.image_request = &q;
-	send_message(r, c->from, true, &m);
+	send_message(r, c->from, true, &q.base);
 	c->asked_us = replica_now(r);
 }
 

@@ -290,7 +290,6 @@ struct replica {
 		TRANSFER_OVER
 	} transfer_state;
 	uint64_t transfer_to;
-	int64_t transfer_until_us;
 	struct raft_change change;
 	bool is_assign_wanted, is_changing;
 	uint64_t assign_id;
@@ -320,7 +319,6 @@ struct peer *replica_peer(struct replica *r, uint64_t id); /* NULL: no slot */
  * waits is the next group. */
 bool replica_is_writing(const struct replica *r);
 void replica_after_event(struct replica *r);
-void replica_fatal(struct replica *r, const char *why);
 uint64_t replica_leader(const struct replica *r); /* 0: none known */
 bool replica_propose_barrier(struct replica *r);
 /* Make struct raft anew from disk; all writes are done. */
@@ -339,8 +337,9 @@ bool receive_one(struct replica *r);
 void receive_clear(struct replica *r);
 
 /* -- send.c -- */
+/* The Message that has this body: a Forward, a Fate, and so on. */
 void send_message(struct replica *r, uint64_t peer, bool bulk,
-		  Synod__Peer__Message *m);
+		  const ProtobufCMessage *body);
 void send_append(struct replica *r, uint64_t peer, bool bulk,
 		 const struct send_entries *s);
 /* What libraft wants to send. */

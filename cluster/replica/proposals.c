@@ -163,7 +163,6 @@ static bool submit_here(struct replica *r)
 static void send_forward(struct replica *r, const struct proposal *p,
 			 uint64_t leader)
 {
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__Forward f = SYNOD__PEER__FORWARD__INIT;
 
 	f.term = p->term;
@@ -171,9 +170,7 @@ static void send_forward(struct replica *r, const struct proposal *p,
 	f.seq = p->seq;
 	f.payload.data = (uint8_t *)p->buf.base + REPLICA_PROPOSAL_ID_BYTES;
 	f.payload.len = p->bytes - REPLICA_PROPOSAL_ID_BYTES;
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_FORWARD;
-	m.forward = &f;
-	send_message(r, leader, false, &m);
+	send_message(r, leader, false, &f.base);
 }
 
 static bool submit_there(struct replica *r)

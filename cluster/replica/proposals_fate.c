@@ -28,16 +28,13 @@
 static void tell_origin(struct replica *r, const struct proposal *p, int code,
 			raft_index index)
 {
-	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__Fate f = SYNOD__PEER__FATE__INIT;
 
 	f.boot = p->boot;
 	f.seq = p->seq;
 	f.code = code;
 	f.index = index;
-	m.body_case = SYNOD__PEER__MESSAGE__BODY_FATE;
-	m.fate = &f;
-	send_message(r, p->origin, false, &m);
+	send_message(r, p->origin, false, &f.base);
 }
 
 void proposals_decide(struct replica *r, struct proposal *p, int code,

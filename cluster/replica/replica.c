@@ -29,7 +29,7 @@ struct peer *replica_peer(struct replica *r, uint64_t id)
 	return free_slot;
 }
 
-void replica_fatal(struct replica *r, const char *why)
+static void replica_fatal(struct replica *r, const char *why)
 {
 	if (r->is_fatal)
 		return;

@@ -14,30 +14,19 @@ enum {
 	TAG_MESSAGE = 1 << 3 | 2,        /* Envelope.messages */
 	TAG_APPEND_ENTRIES = 1 << 3 | 2, /* Message.append_entries */
 	TAG_BLOCK = 6 << 3 | 2,          /* AppendEntries.block */
-	VARINT_MAX = 10,
 };
 
-static size_t varint_size(uint64_t v)
+/* Of a field with its tag and length, whose body has len bytes. */
+static size_t field_size(size_t len)
 {
-	size_t n = 1;
-
-	while (v >= 0x80) {
-		v >>= 7;
-		n++;
-	}
-	return n;
+	return 1 + codec_varint_size(len) + len;
 }
 
-static size_t varint_put(uint8_t *p, uint64_t v)
+/* Gives where its body goes. */
+static uint8_t *field_begin(uint8_t *at, uint8_t tag, size_t len)
 {
-	size_t n = 0;
-
-	while (v >= 0x80) {
-		p[n++] = (uint8_t)(v | 0x80);
-		v >>= 7;
-	}
-	p[n++] = (uint8_t)v;
-	return n;
+	*at++ = tag;
+	return codec_varint_put(at, len);
 }
 
 static void outbox_seal(struct replica *r, struct peer *p, bool bulk)
@@ -88,17 +77,17 @@ static struct peer *recipient(struct replica *r, uint64_t id)
 }
 
 void send_message(struct replica *r, uint64_t peer, bool bulk,
-		  Synod__Peer__Message *m)
+		  const ProtobufCMessage *body)
 {
+	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
 	struct peer *p = recipient(r, peer);
 
 	if (!p)
 		return;
-	size_t len = synod__peer__message__get_packed_size(m);
-	uint8_t *at = outbox_reserve(r, p, bulk, 1 + varint_size(len) + len);
-	*at++ = TAG_MESSAGE;
-	at += varint_put(at, len);
-	synod__peer__message__pack(m, at);
+	codec_wrap(&m.base, body);
+	size_t len = synod__peer__message__get_packed_size(&m);
+	uint8_t *at = outbox_reserve(r, p, bulk, field_size(len));
+	synod__peer__message__pack(&m, field_begin(at, TAG_MESSAGE, len));
 }
 
 static size_t block_size(const struct raft_entry *entries, unsigned n)
@@ -127,7 +116,7 @@ static size_t append_size(const Synod__Peer__AppendEntries *head, size_t block)
 {
 	size_t size = synod__peer__append_entries__get_packed_size(head);
 
-	return block ? size + 1 + varint_size(block) + block : size;
+	return block ? size + field_size(block) : size;
 }
 
 /* By hand, because packing through a struct would copy each payload twice. */
@@ -136,16 +125,11 @@ static void append_put(uint8_t *at, const Synod__Peer__AppendEntries *head,
 {
 	size_t body = append_size(head, block);
 
-	*at++ = TAG_MESSAGE;
-	at += varint_put(at, 1 + varint_size(body) + body);
-	*at++ = TAG_APPEND_ENTRIES;
-	at += varint_put(at, body);
+	at = field_begin(at, TAG_MESSAGE, field_size(body));
+	at = field_begin(at, TAG_APPEND_ENTRIES, body);
 	at += synod__peer__append_entries__pack(head, at);
-	if (block == 0)
-		return;
-	*at++ = TAG_BLOCK;
-	at += varint_put(at, block);
-	block_put(at, s->entries, s->n);
+	if (block)
+		block_put(field_begin(at, TAG_BLOCK, block), s->entries, s->n);
 }
 
 /* A leader's log does not change in its term: the range says it all. */
@@ -166,9 +150,8 @@ static void send_shared(struct replica *r, struct peer *p, bool bulk,
 	outbox_seal(r, p, bulk); /* what was said before goes before */
 	if (!shared->frame || !is_same(&shared->what, s)) {
 		size_t block = block_size(s->entries, s->n);
-		size_t body = append_size(head, block);
-		size_t len = 1 + varint_size(body) + body;
-		size_t payload = 1 + varint_size(len) + len;
+		size_t payload =
+			field_size(field_size(append_size(head, block)));
 
 		blob_unref(shared->frame);
 		shared->what = *s;
@@ -220,10 +203,8 @@ void send_append(struct replica *r, uint64_t peer, bool bulk,
 		send_shared(r, p, bulk, &a, s);
 		return;
 	}
-	size_t body = append_size(&a, block);
-	size_t len = 1 + varint_size(body) + body;
-	append_put(outbox_reserve(r, p, bulk, 1 + varint_size(len) + len), &a,
-		   s, block);
+	size_t len = field_size(field_size(append_size(&a, block)));
+	append_put(outbox_reserve(r, p, bulk, len), &a, s, block);
 }
 
 /* Bytes of entries that a peer was sent and has not confirmed. */
@@ -318,7 +299,6 @@ static void send_entries_of(struct replica *r, const struct raft_message *m)
  * an acknowledged entry could be lost. Confirm what was proved, no more. */
 static void send_result(struct replica *r, const struct raft_message *m)
 {
-	Synod__Peer__Message out = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__AppendResult a = SYNOD__PEER__APPEND_RESULT__INIT;
 	const struct raft_append_entries_result *res =
 		&m->append_entries_result;
@@ -332,14 +312,11 @@ static void send_result(struct replica *r, const struct raft_message *m)
 	if (a.rejected == 0 && rule_on(r, GUARD_ACK) &&
 	    a.last_index > r->verified)
 		a.last_index = r->verified;
-	out.body_case = SYNOD__PEER__MESSAGE__BODY_APPEND_RESULT;
-	out.append_result = &a;
-	send_message(r, m->server_id, false, &out);
+	send_message(r, m->server_id, false, &a.base);
 }
 
 static void send_vote_request(struct replica *r, const struct raft_message *m)
 {
-	Synod__Peer__Message out = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__RequestVote v = SYNOD__PEER__REQUEST_VOTE__INIT;
 
 	v.term = m->request_vote.term;
@@ -348,35 +325,27 @@ static void send_vote_request(struct replica *r, const struct raft_message *m)
 	v.last_term = m->request_vote.last_log_term;
 	v.disrupt_leader = m->request_vote.disrupt_leader;
 	v.pre_vote = m->request_vote.pre_vote;
-	out.body_case = SYNOD__PEER__MESSAGE__BODY_REQUEST_VOTE;
-	out.request_vote = &v;
-	send_message(r, m->server_id, false, &out);
+	send_message(r, m->server_id, false, &v.base);
 }
 
 static void send_vote(struct replica *r, const struct raft_message *m)
 {
-	Synod__Peer__Message out = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__VoteResult v = SYNOD__PEER__VOTE_RESULT__INIT;
 
 	v.term = m->request_vote_result.term;
 	v.granted = m->request_vote_result.vote_granted;
 	v.pre_vote = (uint32_t)m->request_vote_result.pre_vote;
-	out.body_case = SYNOD__PEER__MESSAGE__BODY_VOTE_RESULT;
-	out.vote_result = &v;
-	send_message(r, m->server_id, false, &out);
+	send_message(r, m->server_id, false, &v.base);
 }
 
 static void send_timeout_now(struct replica *r, const struct raft_message *m)
 {
-	Synod__Peer__Message out = SYNOD__PEER__MESSAGE__INIT;
 	Synod__Peer__TimeoutNow t = SYNOD__PEER__TIMEOUT_NOW__INIT;
 
 	t.term = m->timeout_now.term;
 	t.last_index = m->timeout_now.last_log_index;
 	t.last_term = m->timeout_now.last_log_term;
-	out.body_case = SYNOD__PEER__MESSAGE__BODY_TIMEOUT_NOW;
-	out.timeout_now = &t;
-	send_message(r, m->server_id, false, &out);
+	send_message(r, m->server_id, false, &t.base);
 }
 
 void send_raft(struct replica *r, const struct raft_message *m)

@@ -138,6 +138,20 @@ void file_new_abort(struct file_new *f)
 	f->fd = -1;
 }
 
+int file_replace(const char *dir, const char *name, struct bytes content,
+		 struct err *e)
+{
+	struct file_new f;
+	int rc = file_new_begin(&f, dir, name, e);
+
+	if (!rc)
+		rc = file_new_write(&f, content.data, content.len, e);
+	if (!rc)
+		rc = file_new_commit(&f, e);
+	file_new_abort(&f);
+	return rc;
+}
+
 static int sync_path(const char *path, int flags, struct err *e)
 {
 	int fd = open(path, flags | O_CLOEXEC);

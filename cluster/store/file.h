@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/bytes.h"
 #include "base/err.h"
 
 enum { FILE_PATH_MAX = 4096 };
@@ -38,6 +39,9 @@ int file_new_write(struct file_new *f, const void *data, size_t len,
 /* Durable under its name on return; on failure the old file is still there. */
 int file_new_commit(struct file_new *f, struct err *e);
 void file_new_abort(struct file_new *f); /* after commit: nothing */
+/* All four steps, for a file that is written at once. */
+int file_replace(const char *dir, const char *name, struct bytes content,
+		 struct err *e);
 
 /* Make the names in a directory durable. */
 int file_sync_dir(const char *path, struct err *e);

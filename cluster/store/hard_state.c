@@ -86,14 +86,8 @@ static int create(const char *path, struct err *e)
 	uint8_t image[FILE_BYTES];
 	slot_build(image, 0, 0, 0);
 	slot_build(image + SLOT_BYTES, 1, 0, 0);
-	struct file_new f;
-	rc = file_new_begin(&f, dir, slash ? slash + 1 : path, e);
-	if (!rc)
-		rc = file_new_write(&f, image, sizeof(image), e);
-	if (!rc)
-		rc = file_new_commit(&f, e);
-	file_new_abort(&f);
-	return rc;
+	return file_replace(dir, slash ? slash + 1 : path,
+			    (struct bytes){image, sizeof(image)}, e);
 }
 
 /* The newest of the four copies. */

@@ -206,12 +206,5 @@ int peers_write(const char *dir, const struct peer_pin *pins, size_t n,
 	}
 	size_t len = HEAD_BYTES + n * PEER_BYTES;
 	file_seal(buf, len);
-	struct file_new f;
-	int rc = file_new_begin(&f, dir, "peers", e);
-	if (!rc)
-		rc = file_new_write(&f, buf, len, e);
-	if (!rc)
-		rc = file_new_commit(&f, e);
-	file_new_abort(&f);
-	return rc;
+	return file_replace(dir, "peers", (struct bytes){buf, len}, e);
 }

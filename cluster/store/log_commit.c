@@ -38,13 +38,6 @@ static uint8_t *put_value(struct commit *c, uint64_t first, size_t bytes,
 	return v.mv_data;
 }
 
-/* One run: entries of a request as one value. */
-static void put_run(struct commit *c, const struct log_entry *entries, size_t n,
-		    size_t bytes, unsigned flags)
-{
-	log_run_write(put_value(c, entries[0].index, bytes, flags), entries, n);
-}
-
 static void put_runs(struct commit *c, const struct log_entry *entries,
 		     size_t count, unsigned flags)
 {
@@ -60,7 +53,8 @@ static void put_runs(struct commit *c, const struct log_entry *entries,
 			n++;
 			i++;
 		}
-		put_run(c, first, n, bytes, flags);
+		log_run_write(put_value(c, first->index, bytes, flags), first,
+			      n);
 	}
 	c->n_records += count;
 }

@@ -68,14 +68,8 @@ int install_marker(const char *dir, uint64_t index, uint64_t term,
 	put_u64(buf + 24, index);
 	put_u64(buf + 32, term);
 	file_seal(buf, sizeof(buf));
-	struct file_new f;
-	int rc = file_new_begin(&f, dir, "installing", e);
-	if (!rc)
-		rc = file_new_write(&f, buf, sizeof(buf), e);
-	if (!rc)
-		rc = file_new_commit(&f, e);
-	file_new_abort(&f);
-	return rc;
+	return file_replace(dir, "installing", (struct bytes){buf, sizeof(buf)},
+			    e);
 }
 
 int install_swap(const char *dir, struct err *e)
