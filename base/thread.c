@@ -1,8 +1,11 @@
 #include "base/thread.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
+
+#include "base/clock.h"
 
 enum { THREAD_NAME_MAX = 15 };
 
@@ -67,4 +70,32 @@ void thread_own(struct thread_owner *o)
 bool thread_is_owner(const struct thread_owner *o)
 {
 	return !o->is_bound || pthread_equal(o->id, pthread_self());
+}
+
+int64_t thread_now_us(void)
+{
+	const struct clock system = clock_system();
+
+	return clock_mono_us(&system);
+}
+
+void thread_cond_init(pthread_cond_t *cond)
+{
+	pthread_condattr_t attr;
+
+	CHECK(pthread_condattr_init(&attr) == 0);
+	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
+	CHECK(pthread_cond_init(cond, &attr) == 0);
+	CHECK(pthread_condattr_destroy(&attr) == 0);
+}
+
+bool thread_wait_until(pthread_cond_t *cond, pthread_mutex_t *lock,
+		       int64_t at_us)
+{
+	const struct timespec at = {.tv_sec = at_us / 1000000,
+				    .tv_nsec = at_us % 1000000 * 1000};
+	int rc = pthread_cond_timedwait(cond, lock, &at);
+
+	CHECK(rc == 0 || rc == ETIMEDOUT);
+	return rc == 0;
 }

@@ -6,6 +6,7 @@
 
 #include <pthread.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -29,6 +30,26 @@ void thread_be_patient(void);
 void thread_join(struct thread *t);
 /* Instead, for one that runs: nobody will wait for it. */
 void thread_leave(struct thread *t);
+
+static inline void thread_lock(pthread_mutex_t *lock)
+{
+	CHECK(pthread_mutex_lock(lock) == 0);
+}
+
+static inline void thread_unlock(pthread_mutex_t *lock)
+{
+	CHECK(pthread_mutex_unlock(lock) == 0);
+}
+
+/* Waits go by the system's monotonic clock, so that a step of the wall clock
+ * neither cuts one short nor makes it endless. A clock that was handed in may
+ * be virtual. */
+int64_t thread_now_us(void);
+void thread_cond_init(pthread_cond_t *cond);
+/* With the lock held, on a cond of thread_cond_init. False: that time has come.
+ */
+bool thread_wait_until(pthread_cond_t *cond, pthread_mutex_t *lock,
+		       int64_t at_us);
 
 struct thread_owner {
 	pthread_t id;
