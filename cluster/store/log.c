@@ -24,17 +24,6 @@ struct env_config log_env_config(const char *path, size_t quota_bytes)
 	};
 }
 
-static void init_sync(struct log_store *s)
-{
-	CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
-	pthread_condattr_t attr;
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&s->wake, &attr) == 0);
-	pthread_condattr_destroy(&attr);
-	CHECK(pthread_cond_init(&s->done, NULL) == 0);
-}
-
 int log_open(struct log_store **out, const struct log_config *cfg,
 	     struct err *e)
 {
@@ -44,7 +33,9 @@ int log_open(struct log_store **out, const struct log_config *cfg,
 	s->commit_us = cfg->commit_us;
 	s->tail = &s->head;
 	s->intake.fd = -1;
-	init_sync(s);
+	CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
+	thread_cond_init(&s->wake);
+	CHECK(pthread_cond_init(&s->done, NULL) == 0);
 	struct env_config env = log_env_config(cfg->path, cfg->bytes_max);
 	int rc = env_open(&s->env, &env, e);
 	if (!rc)

@@ -112,10 +112,8 @@ static bool wait_for_request(struct log_store *s)
 		pthread_cond_wait(&s->wake, &s->lock);
 		return true;
 	}
-	struct timespec until;
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += ENV_RETRY_US / 1000000;
-	return pthread_cond_timedwait(&s->wake, &s->lock, &until) == 0;
+	return thread_wait_until(&s->wake, &s->lock,
+				 thread_now_us() + ENV_RETRY_US);
 }
 
 static void look_for_room(struct log_store *s)

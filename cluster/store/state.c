@@ -34,14 +34,6 @@ struct env_config state_env_config(const char *path, size_t quota_bytes)
 	};
 }
 
-/* The clock of waits; the injected one may be virtual. */
-static int64_t now_us(void)
-{
-	struct timespec t;
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (int64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
-}
-
 /* -- one transaction --------------------------------------------------- */
 
 static void batch_begin(struct state_store *s)
@@ -49,7 +41,7 @@ static void batch_begin(struct state_store *s)
 	struct state_batch *b = &s->batch;
 	/* Only this thread replaces the point; it may read it unlocked. */
 	*b = (struct state_batch){.point = s->point,
-				  .due_us = now_us() + STATE_GATHER_US};
+				  .due_us = thread_now_us() + STATE_GATHER_US};
 	if (b->point.conf)
 		blob_ref(b->point.conf);
 	int rc = mdb_txn_begin(s->env.mdb, NULL, 0, &b->txn);
@@ -160,7 +152,7 @@ static void batch_commit(struct state_store *s)
 		env_stop_rc(EVENT, rc, "write point");
 	env_measure(&s->env, b->txn);
 	env_commit(&s->env, b->txn, EVENT);
-	env_reserve(&s->env, now_us());
+	env_reserve(&s->env, thread_now_us());
 	struct state_point point = b->point;
 	*b = (struct state_batch){0};
 	/* From here on the owner may find the thread idle: what follows touches
@@ -171,23 +163,17 @@ static void batch_commit(struct state_store *s)
 
 /* -- the thread -------------------------------------------------------- */
 
-static void wait_until(struct state_store *s, int64_t deadline_us)
-{
-	struct timespec t = {.tv_sec = deadline_us / 1000000,
-			     .tv_nsec = deadline_us % 1000000 * 1000};
-	pthread_cond_timedwait(&s->wake, &s->lock, &t);
-}
-
 /* While the disk is short proposals are refused, so perhaps nothing is
  * committed any more: whether there is room again shows only if somebody looks.
  * Under lock, because an install replaces the environment of a thread that
  * waits. */
 static void wait_for_room(struct state_store *s)
 {
-	wait_until(s, now_us() + ENV_RETRY_US);
+	(void)thread_wait_until(&s->wake, &s->lock,
+				thread_now_us() + ENV_RETRY_US);
 	if (!s->is_short)
 		return;
-	env_reserve(&s->env, now_us());
+	env_reserve(&s->env, thread_now_us());
 	s->is_short = s->env.is_short;
 	s->is_full = env_is_full(&s->env);
 }
@@ -199,7 +185,7 @@ static bool is_due(const struct state_store *s)
 	const struct state_batch *b = &s->batch;
 	if (!b->txn)
 		return false;
-	int64_t late_us = now_us() - b->due_us;
+	int64_t late_us = thread_now_us() - b->due_us;
 	if (batch_is_full(b) || late_us >= LATE_US)
 		return true;
 	return s->target == b->point.index &&
@@ -216,7 +202,8 @@ static enum work wait_for_work(struct state_store *s, uint64_t *target)
 	while (!s->is_closing && s->target <= applied_index(s) && !is_due(s)) {
 		s->wake_at = applied_index(s) + 1;
 		if (s->batch.txn)
-			wait_until(s, s->batch.due_us);
+			(void)thread_wait_until(&s->wake, &s->lock,
+						s->batch.due_us);
 		else if (s->is_short)
 			wait_for_room(s);
 		else
@@ -255,12 +242,8 @@ static void *state_main(void *ctx)
 
 static void init_sync(struct state_store *s)
 {
-	pthread_condattr_t attr;
 	CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&s->wake, &attr) == 0);
-	pthread_condattr_destroy(&attr);
+	thread_cond_init(&s->wake);
 	/* An install must not wait for ever because someone always reads. */
 	pthread_rwlockattr_t prefer;
 	CHECK(pthread_rwlockattr_init(&prefer) == 0);

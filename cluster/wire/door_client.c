@@ -77,12 +77,12 @@ static struct door_end end_call(struct door_client *c, struct door_call *call,
 static void run_done(struct door_client *c, const struct door_end *end)
 {
 	end->done(end->done_ctx, end->code, end->response);
-	door_lock(c);
+	thread_lock(&c->lock);
 	CHECK(c->n_running > 0);
 	c->n_running--;
 	if (c->n_running == 0)
 		door_wake(c);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 }
 
 /* End one call that pick chooses; false when there is none (left). */
@@ -90,7 +90,7 @@ static bool end_next(struct door_client *c,
 		     int (*pick)(struct door_client *c,
 				 const struct door_call *call))
 {
-	door_lock(c);
+	thread_lock(&c->lock);
 	for (unsigned i = 0; i < c->n_calls; i++) {
 		struct door_call *call = &c->calls[i];
 		int code = call->state == CALL_FREE ? 0 : pick(c, call);
@@ -98,11 +98,11 @@ static bool end_next(struct door_client *c,
 		if (code == 0)
 			continue;
 		struct door_end end = end_call(c, call, code, NULL);
-		door_unlock(c);
+		thread_unlock(&c->lock);
 		run_done(c, &end);
 		return true;
 	}
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	return false;
 }
 
@@ -112,21 +112,21 @@ static void on_ready(void *ctx, struct wire_stream *s)
 {
 	struct door_client *c = ctx;
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	if (c->stream == s) {
 		c->is_ready = c->was_connected = true;
 		c->backoff_ms = LIMIT_RECONNECT_MS_MIN;
 		pump(c);
 		door_wake(c);
 	}
-	door_unlock(c);
+	thread_unlock(&c->lock);
 }
 
 static void on_sent(void *ctx, struct wire_stream *s)
 {
 	struct door_client *c = ctx;
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	if (c->stream == s) {
 		struct door_call *call =
 			&c->calls[c->sending_id % DOOR_PARALLEL_MAX];
@@ -137,7 +137,7 @@ static void on_sent(void *ctx, struct wire_stream *s)
 		c->is_busy = false;
 		pump(c);
 	}
-	door_unlock(c);
+	thread_unlock(&c->lock);
 }
 
 static struct door_call *find_call(struct door_client *c, struct bytes id_bytes)
@@ -160,15 +160,15 @@ static bool on_received(void *ctx, struct wire_stream *s, struct bytes id,
 {
 	struct door_client *c = ctx;
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	struct door_call *call = c->stream == s ? find_call(c, id) : NULL;
 	if (!call) { /* too late */
-		door_unlock(c);
+		thread_unlock(&c->lock);
 		blob_unref(frame);
 		return true;
 	}
 	struct door_end end = end_call(c, call, 0, frame);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	run_done(c, &end);
 	return true;
 }
@@ -193,24 +193,24 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 {
 	struct door_client *c = ctx;
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	bool is_mine = c->stream == s;
 	/* Nothing is sent before all calls of this connection have ended. */
 	if (is_mine)
 		c->is_ready = false;
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	if (!is_mine)
 		return;
 	while (end_next(c, pick_gone))
 		;
-	door_lock(c);
+	thread_lock(&c->lock);
 	wire_reaper_give(&c->reaper, c->stream);
 	c->stream = NULL;
 	c->is_busy = false;
 	c->failure = rv;
 	c->redial_us = door_next_dial_us(c);
 	door_wake(c);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 }
 
 const struct wire_stream_events door_client_events = {
@@ -274,7 +274,7 @@ int door_start(struct door_client *c, struct bytes request, int timeout_ms,
 		return ERR_LIMIT;
 	struct blob *copy = blob_copy(request.data, request.len);
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	struct door_call *call = c->free;
 	if (call) {
 		call->request = copy;
@@ -284,7 +284,7 @@ int door_start(struct door_client *c, struct bytes request, int timeout_ms,
 				    (int64_t)timeout_ms * US_PER_MS;
 		enqueue(c, call);
 	}
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	if (!call)
 		blob_unref(copy);
 	return call ? 0 : ERR_BUSY;
@@ -304,12 +304,12 @@ static void wake_waiter(void *ctx, int code, struct blob *response)
 {
 	struct waiter *wt = ctx;
 
-	CHECK(pthread_mutex_lock(&wt->lock) == 0);
+	thread_lock(&wt->lock);
 	wt->is_done = true;
 	wt->code = code;
 	wt->response = response;
 	CHECK(pthread_cond_signal(&wt->changed) == 0);
-	CHECK(pthread_mutex_unlock(&wt->lock) == 0);
+	thread_unlock(&wt->lock);
 }
 
 static int say_why(int code, int timeout_ms, struct err *e)
@@ -348,10 +348,10 @@ int door_call(struct door_client *c, struct bytes request, int timeout_ms,
 
 	if (code == 0) {
 		/* The call itself has the deadline: done always runs. */
-		CHECK(pthread_mutex_lock(&wt.lock) == 0);
+		thread_lock(&wt.lock);
 		while (!wt.is_done)
 			CHECK(pthread_cond_wait(&wt.changed, &wt.lock) == 0);
-		CHECK(pthread_mutex_unlock(&wt.lock) == 0);
+		thread_unlock(&wt.lock);
 		code = wt.code;
 	}
 	CHECK(pthread_cond_destroy(&wt.changed) == 0);

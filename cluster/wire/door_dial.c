@@ -29,7 +29,7 @@ static void dial_done(void *arg)
 
 	if (rv == 0)
 		s = wire_stream_new(nng_aio_get_output(c->dial_aio, 0), &cfg);
-	door_lock(c);
+	thread_lock(&c->lock);
 	c->is_dialing = false;
 	c->stream = s;
 	if (rv)
@@ -40,21 +40,16 @@ static void dial_done(void *arg)
 	else
 		c->redial_us = door_next_dial_us(c);
 	door_wake(c);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 }
 
 static void wait_until(struct door_client *c, int64_t at_us)
 {
-	struct timespec at = {
-		.tv_sec = at_us / 1000000,
-		.tv_nsec = at_us % 1000000 * 1000,
-	};
-
 	c->wake_us = at_us;
 	if (at_us == INT64_MAX)
 		CHECK(pthread_cond_wait(&c->changed, &c->lock) == 0);
 	else
-		(void)pthread_cond_timedwait(&c->changed, &c->lock, &at);
+		(void)thread_wait_until(&c->changed, &c->lock, at_us);
 	c->wake_us = 0;
 }
 
@@ -64,25 +59,25 @@ static void dial(struct door_client *c)
 	c->is_dialing = wire_dialer_dial(&c->dialer, c->url, c->dial_aio);
 	if (!c->is_dialing)
 		c->redial_us = door_next_dial_us(c);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	wire_dialer_sweep(&c->dialer);
-	door_lock(c);
+	thread_lock(&c->lock);
 }
 
 static void *client_main(void *arg)
 {
 	struct door_client *c = arg;
 
-	door_lock(c);
+	thread_lock(&c->lock);
 	while (!c->is_closing) {
 		int64_t now_us = clock_mono_us(&c->clock);
 		int64_t at_us = door_first_deadline_us(c);
 		bool may_dial = !c->stream && !c->is_dialing;
 
 		if (at_us <= now_us) {
-			door_unlock(c);
+			thread_unlock(&c->lock);
 			door_end_late(c);
-			door_lock(c);
+			thread_lock(&c->lock);
 			continue;
 		}
 		if (may_dial && c->redial_us <= now_us) {
@@ -93,7 +88,7 @@ static void *client_main(void *arg)
 			at_us = c->redial_us;
 		wait_until(c, at_us);
 	}
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	return NULL;
 }
 
@@ -156,26 +151,21 @@ static int wait_connected(struct door_client *c,
 {
 	int64_t at_us =
 		clock_mono_us(&c->clock) + (int64_t)cfg->timeout_ms * 1000;
-	struct timespec until = {
-		.tv_sec = at_us / 1000000,
-		.tv_nsec = at_us % 1000000 * 1000,
-	};
-	int rc = 0;
+	bool has_time = true;
 
-	door_lock(c);
-	while (!c->was_connected && rc == 0 &&
+	thread_lock(&c->lock);
+	while (!c->was_connected && has_time &&
 	       !(cfg->takes_no && door_is_no(c, cfg, c->failure)))
-		rc = pthread_cond_timedwait(&c->changed, &c->lock, &until);
+		has_time = thread_wait_until(&c->changed, &c->lock, at_us);
 	bool was_connected = c->was_connected;
 	int rv = c->failure;
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	return was_connected ? 0 : door_why(c, cfg, rv, e);
 }
 
 static struct door_client *make(const struct door_client_config *cfg)
 {
 	struct door_client *c = mem_zero(1, sizeof *c);
-	pthread_condattr_t monotonic;
 
 	c->clock = clock_system();
 	c->is_ipc = has_scheme(cfg->url, ipc_scheme);
@@ -188,10 +178,7 @@ static struct door_client *make(const struct door_client_config *cfg)
 		c->free = &c->calls[i];
 	}
 	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&monotonic) == 0);
-	CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&c->changed, &monotonic) == 0);
-	CHECK(pthread_condattr_destroy(&monotonic) == 0);
+	thread_cond_init(&c->changed);
 	return c;
 }
 
@@ -225,20 +212,20 @@ int door_dial(struct door_client **out, const struct door_client_config *cfg,
 
 static void stop(struct door_client *c)
 {
-	door_lock(c);
+	thread_lock(&c->lock);
 	while (c->n_running > 0)
 		CHECK(pthread_cond_wait(&c->changed, &c->lock) == 0);
 	c->is_closing = true;
 	door_wake(c);
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	thread_join(&c->thread);
 	wire_dialer_stop(&c->dialer);
 	if (c->dial_aio)
 		nng_aio_stop(c->dial_aio);
-	door_lock(c);
+	thread_lock(&c->lock);
 	wire_reaper_give(&c->reaper, c->stream);
 	c->stream = NULL;
-	door_unlock(c);
+	thread_unlock(&c->lock);
 	wire_reaper_stop(&c->reaper);
 }
 

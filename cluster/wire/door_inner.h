@@ -56,16 +56,6 @@ struct door_client {
 	uint32_t sending_id;
 };
 
-static inline void door_lock(struct door_client *c)
-{
-	CHECK(pthread_mutex_lock(&c->lock) == 0);
-}
-
-static inline void door_unlock(struct door_client *c)
-{
-	CHECK(pthread_mutex_unlock(&c->lock) == 0);
-}
-
 static inline void door_wake(struct door_client *c)
 {
 	CHECK(pthread_cond_broadcast(&c->changed) == 0);

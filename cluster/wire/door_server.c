@@ -75,16 +75,6 @@ struct door {
 	uint64_t n_auth_failures;
 };
 
-static void lock(struct door *d)
-{
-	CHECK(pthread_mutex_lock(&d->lock) == 0);
-}
-
-static void unlock(struct door *d)
-{
-	CHECK(pthread_mutex_unlock(&d->lock) == 0);
-}
-
 static void release(struct door *d)
 {
 	if (atomic_fetch_sub(&d->refs, 1) > 1)
@@ -221,12 +211,12 @@ static void on_ready(void *ctx, struct wire_stream *stream)
 {
 	struct door_conn *c = ctx;
 
-	lock(c->door);
+	thread_lock(&c->door->lock);
 	if (c->stream == stream) {
 		c->is_ready = true;
 		pump(c);
 	}
-	unlock(c->door);
+	thread_unlock(&c->door->lock);
 }
 
 static void park(struct door_conn *c, const uint8_t *id, struct blob *frame)
@@ -269,12 +259,12 @@ static bool on_received(void *ctx, struct wire_stream *stream, struct bytes id,
 		wire_stream_break(stream);
 		return true;
 	}
-	lock(c->door);
+	thread_lock(&c->door->lock);
 	if (c->stream == stream && !c->door->is_closed)
 		goes_on = take_request(c, id.data, frame);
 	else
 		blob_unref(frame);
-	unlock(c->door);
+	thread_unlock(&c->door->lock);
 	return goes_on;
 }
 
@@ -282,7 +272,7 @@ static void on_sent(void *ctx, struct wire_stream *stream)
 {
 	struct door_conn *c = ctx;
 
-	lock(c->door);
+	thread_lock(&c->door->lock);
 	if (c->stream == stream) {
 		struct door_slot *s = c->sending;
 
@@ -290,19 +280,19 @@ static void on_sent(void *ctx, struct wire_stream *stream)
 		free_slot(s);
 		pump(c);
 	}
-	unlock(c->door);
+	thread_unlock(&c->door->lock);
 }
 
 static void on_broken(void *ctx, struct wire_stream *stream, int rv)
 {
 	struct door_conn *c = ctx;
 
-	lock(c->door);
+	thread_lock(&c->door->lock);
 	if (c->stream == stream && !c->is_ready && wire_tls_is_refusal(rv))
 		c->door->n_auth_failures++;
 	if (c->stream == stream)
 		lose(c);
-	unlock(c->door);
+	thread_unlock(&c->door->lock);
 }
 
 static const struct wire_stream_events events = {
@@ -333,7 +323,7 @@ static void on_accepted(void *ctx, nng_stream *raw)
 		.len_max = LIMIT_FRAME_BYTES,
 	};
 
-	lock(d);
+	thread_lock(&d->lock);
 	struct door_conn *c = free_conn(d);
 	if (c) {
 		cfg.ctx = c;
@@ -342,7 +332,7 @@ static void on_accepted(void *ctx, nng_stream *raw)
 		c->stream = wire_stream_new(raw, &cfg);
 		wire_stream_start(c->stream);
 	}
-	unlock(d);
+	thread_unlock(&d->lock);
 	if (!c) {
 		nng_stream_close(raw);
 		nng_stream_free(raw);
@@ -357,7 +347,7 @@ void door_reply(struct door_request *rq, struct blob *response)
 	struct door *d = s->door;
 	struct door_conn *c;
 
-	lock(d);
+	thread_lock(&d->lock);
 	CHECK(s->state == SLOT_WORKING);
 	c = s->conn;
 	if (c && response && !d->is_closed) {
@@ -371,7 +361,7 @@ void door_reply(struct door_request *rq, struct blob *response)
 		blob_unref(response);
 		free_slot(s);
 	}
-	unlock(d);
+	thread_unlock(&d->lock);
 	blob_unref(rq->frame);
 	free(rq);
 	release(d);
@@ -382,7 +372,7 @@ bool door_set_aside(struct door_request *rq)
 	struct door_slot *s = rq->slot;
 	struct door *d = s->door;
 
-	lock(d);
+	thread_lock(&d->lock);
 	CHECK(s->state == SLOT_WORKING && !s->is_aside);
 	struct door_slot *spare = d->spare;
 	if (spare) {
@@ -391,15 +381,15 @@ bool door_set_aside(struct door_request *rq)
 		spare->is_aside = false;
 		free_slot(spare);
 	}
-	unlock(d);
+	thread_unlock(&d->lock);
 	return spare != NULL;
 }
 
 uint64_t door_auth_failures(struct door *d)
 {
-	lock(d);
+	thread_lock(&d->lock);
 	uint64_t n = d->n_auth_failures;
-	unlock(d);
+	thread_unlock(&d->lock);
 	return n;
 }
 
@@ -515,12 +505,12 @@ void door_close(struct door *d)
 		return;
 	wire_listener_close(&d->ipc.listener);
 	wire_listener_close(&d->remote.listener);
-	lock(d);
+	thread_lock(&d->lock);
 	d->is_closed = true;
 	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
 		if (d->conns[i].stream)
 			lose(&d->conns[i]);
-	unlock(d);
+	thread_unlock(&d->lock);
 	wire_reaper_stop(&d->reaper);
 	if (d->tls)
 		nng_tls_config_free(d->tls);

@@ -11,16 +11,6 @@
 #include "cluster/wire/wire_inner.h"
 #include "cluster/wire/wire_tls.h"
 
-void wire_lock(struct wire *w)
-{
-	CHECK(pthread_mutex_lock(&w->lock) == 0);
-}
-
-void wire_unlock(struct wire *w)
-{
-	CHECK(pthread_mutex_unlock(&w->lock) == 0);
-}
-
 void wire_note_free(struct wire_note *n)
 {
 	blob_unref(n->frame);
@@ -182,7 +172,6 @@ static int make_configs(struct wire *w, const struct wire_tls *tls,
 static struct wire *make(const struct wire_config *cfg)
 {
 	struct wire *w = mem_zero(1, sizeof *w);
-	pthread_condattr_t monotonic;
 
 	w->self = cfg->self;
 	snprintf(w->cluster_name, sizeof w->cluster_name, "%s",
@@ -197,10 +186,7 @@ static struct wire *make(const struct wire_config *cfg)
 	w->links = mem_zero(cfg->n_peers + 1, sizeof *w->links);
 	w->refused_us = mem_zero(cfg->n_peers + 1, sizeof *w->refused_us);
 	CHECK(pthread_mutex_init(&w->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&monotonic) == 0);
-	CHECK(pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&w->changed, &monotonic) == 0);
-	CHECK(pthread_condattr_destroy(&monotonic) == 0);
+	thread_cond_init(&w->changed);
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		w->ins[i].wire = w;
 	for (int c = 0; c < WIRE__CHANNELS; c++)
@@ -327,10 +313,10 @@ void wire_close(struct wire *w)
 {
 	if (!w)
 		return;
-	wire_lock(w);
+	thread_lock(&w->lock);
 	atomic_store(&w->is_closing, true);
 	CHECK(pthread_cond_signal(&w->changed) == 0);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	/* First what makes connections, then the connections, then what their
 	 * events touch. */
 	thread_join(&w->watch);
@@ -388,7 +374,7 @@ bool wire_is_up(struct wire *w, uint64_t peer)
 
 void wire_set_hello(struct wire *w, const struct wire_hello *hello)
 {
-	wire_lock(w);
+	thread_lock(&w->lock);
 	struct wire_hello before = w->hello;
 	w->hello = *hello;
 	/* A peer should not learn only by chance that this node is no longer
@@ -398,7 +384,7 @@ void wire_set_hello(struct wire *w, const struct wire_hello *hello)
 		for (size_t i = 0; i < w->n_links; i++)
 			for (int c = 0; c < WIRE__CHANNELS; c++)
 				wire_out_say_hello(&w->links[i].out[c]);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }
 
 void wire_set_recorded(struct wire *w, uint64_t peer, uint64_t incarnation)
@@ -407,12 +393,12 @@ void wire_set_recorded(struct wire *w, uint64_t peer, uint64_t incarnation)
 
 	if (!link)
 		return;
-	wire_lock(w);
+	thread_lock(&w->lock);
 	bool is_news = link->recorded != incarnation;
 	link->recorded = incarnation;
 	for (int c = 0; is_news && c < WIRE__CHANNELS; c++)
 		wire_out_say_hello(&link->out[c]);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }
 
 void wire_drop_peer(struct wire *w, uint64_t peer)
@@ -421,13 +407,13 @@ void wire_drop_peer(struct wire *w, uint64_t peer)
 
 	if (!link)
 		return;
-	wire_lock(w);
+	thread_lock(&w->lock);
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream && w->ins[i].link == link)
 			wire_in_lose(&w->ins[i], false);
 	for (int c = 0; c < WIRE__CHANNELS; c++)
 		wire_out_break(&link->out[c], INT64_MAX);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }
 
 int wire_reload_tls(struct wire *w, const struct wire_tls *tls, struct err *e)

@@ -213,12 +213,12 @@ static void refuse_unread(struct wire_in *in, struct wire_stream *s,
 
 	wire_verdict_set(&v, WIRE_REFUSED_FORMAT, "%.200s", e->text);
 	wire_count(&w->counters.frames_bad, 1);
-	wire_lock(w);
+	thread_lock(&w->lock);
 	if (in->stream == s) {
 		wire_report_refused(w, in->link, 0, in->channel, &v);
 		wire_in_lose(in, false);
 	}
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }
 
 void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
@@ -233,7 +233,7 @@ void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
 	}
 	bool admitted = is_admitted(w, &g.hello);
 
-	wire_lock(w);
+	thread_lock(&w->lock);
 	struct arrival a = {
 		.wire = w,
 		.in = in,
@@ -243,5 +243,5 @@ void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
 	};
 	if (in->stream == s) /* else it has broken already */
 		weigh(&a, admitted);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }

@@ -43,7 +43,7 @@ static struct wire_link *identify(struct wire_in *in, struct wire_stream *s,
 	struct wire *w = in->wire;
 	struct wire_link *link = NULL;
 
-	wire_lock(w);
+	thread_lock(&w->lock);
 	if (in->stream == s && in->is_accepted) {
 		link = in->link;
 		*channel = in->channel;
@@ -55,7 +55,7 @@ static struct wire_link *identify(struct wire_in *in, struct wire_stream *s,
 	} else if (in->stream == s) {
 		refuse_frame(in);
 	}
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	return link;
 }
 
@@ -108,12 +108,12 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 {
 	struct wire_in *in = ctx;
 
-	wire_lock(in->wire);
+	thread_lock(&in->wire->lock);
 	if (in->stream == s && !in->link && wire_tls_is_refusal(rv))
 		wire_count(&in->wire->counters.auth_failures, 1);
 	if (in->stream == s)
 		wire_in_lose(in, false);
-	wire_unlock(in->wire);
+	thread_unlock(&in->wire->lock);
 }
 
 static const struct wire_stream_events events = {
@@ -176,7 +176,7 @@ static void on_accepted(void *ctx, nng_stream *raw)
 	struct wire_port *p = ctx;
 	struct wire *w = p->wire;
 
-	wire_lock(w);
+	thread_lock(&w->lock);
 	struct wire_in *in = free_place(w);
 	if (!in) {
 		make_room(w, p->channel);
@@ -184,7 +184,7 @@ static void on_accepted(void *ctx, nng_stream *raw)
 	}
 	if (in)
 		seat(p, in, raw);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	if (!in) {
 		nng_stream_close(raw);
 		nng_stream_free(raw);
@@ -218,9 +218,9 @@ void wire_port_close(struct wire_port *p)
 
 void wire_ins_close(struct wire *w)
 {
-	wire_lock(w);
+	thread_lock(&w->lock);
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
 			wire_in_lose(&w->ins[i], true);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }

@@ -160,9 +160,6 @@ static inline void wire_count(atomic_uint_fast64_t *counter, uint64_t n)
 	atomic_fetch_add_explicit(counter, n, memory_order_relaxed);
 }
 
-void wire_lock(struct wire *w);
-void wire_unlock(struct wire *w);
-
 /* -- wire.c ---------------------------------------------------------------- */
 struct wire_link *wire_link_find(struct wire *w, uint64_t id);
 /* A fact about a peer, to the owner. Never refused: their number is bounded by

@@ -25,16 +25,6 @@ struct wire_name {
 	char address[WIRE_ADDRESS_MAX]; /* empty: not known */
 };
 
-static void lock(struct wire_name *n)
-{
-	CHECK(pthread_mutex_lock(&n->lock) == 0);
-}
-
-static void unlock(struct wire_name *n)
-{
-	CHECK(pthread_mutex_unlock(&n->lock) == 0);
-}
-
 static bool is_address(const char *host)
 {
 	struct in_addr v4;
@@ -81,11 +71,11 @@ static void answer(struct wire_name *n)
 	bool had_failed = n->has_failed;
 	struct err e;
 
-	unlock(n);
+	thread_unlock(&n->lock);
 	int rc = wire_name_look_up(n->host, address, &e);
 	if (rc && !had_failed)
 		log_event(LOG_WARN, "name_failed", "why=%s", LOG_Q(e.text));
-	lock(n);
+	thread_lock(&n->lock);
 	if (rc != ERR_NETWORK)
 		memcpy(n->address, address, sizeof address);
 	n->has_failed = rc != 0;
@@ -96,7 +86,7 @@ static void *name_main(void *arg)
 {
 	struct wire_name *n = arg;
 
-	lock(n);
+	thread_lock(&n->lock);
 	while (!n->is_closed) {
 		if (n->is_asking)
 			answer(n);
@@ -104,7 +94,7 @@ static void *name_main(void *arg)
 			CHECK(pthread_cond_wait(&n->changed, &n->lock) == 0);
 	}
 	bool is_mine = n->is_left_behind;
-	unlock(n);
+	thread_unlock(&n->lock);
 	if (is_mine)
 		destroy(n);
 	return NULL;
@@ -134,14 +124,14 @@ void wire_name_close(struct wire_name *n)
 {
 	if (!n)
 		return;
-	lock(n);
+	thread_lock(&n->lock);
 	/* Nothing interrupts getaddrinfo. */
 	bool is_left_behind = n->is_left_behind = n->is_asking;
 	if (is_left_behind)
 		thread_leave(&n->thread);
 	n->is_closed = true;
 	CHECK(pthread_cond_signal(&n->changed) == 0);
-	unlock(n);
+	thread_unlock(&n->lock);
 	if (is_left_behind)
 		return;
 	thread_join(&n->thread);
@@ -150,26 +140,26 @@ void wire_name_close(struct wire_name *n)
 
 void wire_name_ask(struct wire_name *n)
 {
-	lock(n);
+	thread_lock(&n->lock);
 	n->is_asking = !n->is_address;
 	CHECK(pthread_cond_signal(&n->changed) == 0);
-	unlock(n);
+	thread_unlock(&n->lock);
 }
 
 bool wire_name_is_asking(struct wire_name *n)
 {
-	lock(n);
+	thread_lock(&n->lock);
 	bool is_asking = n->is_asking;
-	unlock(n);
+	thread_unlock(&n->lock);
 	return is_asking;
 }
 
 bool wire_name_address(struct wire_name *n, char address[WIRE_ADDRESS_MAX])
 {
-	lock(n);
+	thread_lock(&n->lock);
 	bool is_known = n->address[0] != '\0';
 	if (is_known)
 		memcpy(address, n->address, sizeof n->address);
-	unlock(n);
+	thread_unlock(&n->lock);
 	return is_known;
 }

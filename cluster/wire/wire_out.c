@@ -22,16 +22,6 @@ enum { SHORT_LIFE_US = 1000 * WIRE_US_PER_MS };
 /* So often a dial looks whether its name has been looked up. */
 enum { LOOK_AGAIN_US = 2 * WIRE_US_PER_MS };
 
-static void lock(struct wire_out *o)
-{
-	CHECK(pthread_mutex_lock(&o->lock) == 0);
-}
-
-static void unlock(struct wire_out *o)
-{
-	CHECK(pthread_mutex_unlock(&o->lock) == 0);
-}
-
 static struct wire_link *link_of(const struct wire_out *o)
 {
 	return &o->wire->links[o->peer];
@@ -94,23 +84,23 @@ static void pump(struct wire_out *o)
 
 static void wake_watch(struct wire *w)
 {
-	wire_lock(w);
+	thread_lock(&w->lock);
 	CHECK(pthread_cond_signal(&w->changed) == 0);
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 }
 
 static void on_ready(void *ctx, struct wire_stream *s)
 {
 	struct wire_out *o = ctx;
 
-	wire_lock(o->wire);
-	lock(o);
+	thread_lock(&o->wire->lock);
+	thread_lock(&o->lock);
 	bool is_mine = o->stream == s;
 	o->is_ready = is_mine;
-	unlock(o);
+	thread_unlock(&o->lock);
 	if (is_mine)
 		wire_out_say_hello(o);
-	wire_unlock(o->wire);
+	thread_unlock(&o->wire->lock);
 }
 
 static void note_sent(struct wire_out *o, const struct wire_hello *peer_hello)
@@ -131,11 +121,11 @@ static void on_sent(void *ctx, struct wire_stream *s)
 	struct wire_out *o = ctx;
 
 	/* wire.lock comes before ours. */
-	wire_lock(o->wire);
+	thread_lock(&o->wire->lock);
 	struct wire_hello peer_hello = link_of(o)->hello;
-	wire_unlock(o->wire);
+	thread_unlock(&o->wire->lock);
 
-	lock(o);
+	thread_lock(&o->lock);
 	if (o->stream == s) {
 		CHECK(o->is_busy);
 		note_sent(o, &peer_hello);
@@ -143,7 +133,7 @@ static void on_sent(void *ctx, struct wire_stream *s)
 		o->sending_bytes = 0;
 		pump(o);
 	}
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 /* Nothing comes this way from a peer; who sends all the same is none. */
@@ -196,10 +186,10 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 {
 	struct wire_out *o = ctx;
 
-	lock(o);
+	thread_lock(&o->lock);
 	if (o->stream == s)
 		lose(o);
-	unlock(o);
+	thread_unlock(&o->lock);
 	wake_watch(o->wire);
 }
 
@@ -214,11 +204,11 @@ static const struct wire_stream_events events = {
 
 static void dial_failed(struct wire_out *o, int rv)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	wire_dialer_failed(&o->dialer, rv);
 	o->is_dialing = false;
 	o->redial_us = wire_now_us(o->wire) + wait_us(o);
-	unlock(o);
+	thread_unlock(&o->lock);
 	wake_watch(o->wire);
 }
 
@@ -240,20 +230,20 @@ static void dial_done(void *arg)
 	}
 	struct wire_stream *s =
 		wire_stream_new(nng_aio_get_output(o->dial_aio, 0), &cfg);
-	lock(o);
+	thread_lock(&o->lock);
 	CHECK(!o->stream);
 	o->is_dialing = false;
 	o->stream = s;
 	o->added_us = o->sent_us = wire_now_us(o->wire);
 	wire_stream_start(s);
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 int64_t wire_out_dial_us(struct wire_out *o)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	int64_t at_us = o->stream || o->is_dialing ? INT64_MAX : o->redial_us;
-	unlock(o);
+	thread_unlock(&o->lock);
 	return at_us;
 }
 
@@ -290,10 +280,10 @@ static void dial(struct wire_out *o, int64_t now_us)
 
 void wire_out_dial(struct wire_out *o)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	if (!o->stream && !o->is_dialing)
 		dial(o, wire_now_us(o->wire));
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 void wire_out_sweep(struct wire_out *o)
@@ -317,43 +307,43 @@ void wire_out_say_hello(struct wire_out *o)
 		g.has_token = true;
 		g.has_echo = link->has_echo;
 	}
-	lock(o);
+	thread_lock(&o->lock);
 	if (o->is_ready) {
 		blob_unref(o->hello);
 		o->hello = wire_greeting_pack(&g);
 		o->hello_is_proven = g.has_echo;
 		pump(o);
 	}
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 void wire_out_probe(struct wire_out *o, int64_t now_us)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	bool is_idle =
 		o->is_ready && !o->is_busy && !o->head &&
 		now_us - o->sent_us >= (int64_t)LIMIT_PROBE_MS * WIRE_US_PER_MS;
-	unlock(o);
+	thread_unlock(&o->lock);
 	if (is_idle)
 		wire_out_say_hello(o);
 }
 
 void wire_out_break(struct wire_out *o, int64_t before_us)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	if (o->stream && o->added_us < before_us)
 		wire_stream_break(o->stream);
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 bool wire_out_send(struct wire_out *o, struct blob *frame)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	size_t waiting = o->queued_bytes + o->sending_bytes;
 	bool fits = waiting <= LIMIT_PEER_QUEUE_BYTES &&
 		    frame->len <= LIMIT_PEER_QUEUE_BYTES - waiting;
 	if (!o->is_up || !fits) {
-		unlock(o);
+		thread_unlock(&o->lock);
 		wire_count(&o->wire->counters.frames_dropped, 1);
 		blob_unref(frame);
 		return false;
@@ -364,31 +354,31 @@ bool wire_out_send(struct wire_out *o, struct blob *frame)
 	o->tail = &q->next;
 	o->queued_bytes += frame->len;
 	pump(o);
-	unlock(o);
+	thread_unlock(&o->lock);
 	return true;
 }
 
 size_t wire_out_queued(struct wire_out *o)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	size_t bytes = o->queued_bytes + o->sending_bytes;
-	unlock(o);
+	thread_unlock(&o->lock);
 	return bytes;
 }
 
 bool wire_out_was_answered(struct wire_out *o, int64_t since_us)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	bool was = o->is_ready || (o->ready_us && o->ready_us > since_us);
-	unlock(o);
+	thread_unlock(&o->lock);
 	return was;
 }
 
 bool wire_out_is_up(struct wire_out *o)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	bool is_up = o->is_up;
-	unlock(o);
+	thread_unlock(&o->lock);
 	return is_up;
 }
 
@@ -418,9 +408,9 @@ int wire_out_open(struct wire_out *o, nng_tls_config *tls, struct err *e)
 
 void wire_out_set_tls(struct wire_out *o, nng_tls_config *tls)
 {
-	lock(o);
+	thread_lock(&o->lock);
 	wire_dialer_set_tls(&o->dialer, tls);
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 void wire_out_stop(struct wire_out *o)
@@ -430,10 +420,10 @@ void wire_out_stop(struct wire_out *o)
 		nng_aio_stop(o->dial_aio);
 	if (!o->has_lock)
 		return;
-	lock(o);
+	thread_lock(&o->lock);
 	if (o->stream)
 		lose(o);
-	unlock(o);
+	thread_unlock(&o->lock);
 }
 
 void wire_out_close(struct wire_out *o)

@@ -4,21 +4,11 @@
 
 #include "base/check.h"
 
-static void lock(struct wire_reaper *r)
-{
-	CHECK(pthread_mutex_lock(&r->lock) == 0);
-}
-
-static void unlock(struct wire_reaper *r)
-{
-	CHECK(pthread_mutex_unlock(&r->lock) == 0);
-}
-
 static void *reap(void *arg)
 {
 	struct wire_reaper *r = arg;
 
-	lock(r);
+	thread_lock(&r->lock);
 	while (r->head || !r->is_closing) {
 		struct wire_dead *dead = r->head;
 
@@ -27,12 +17,12 @@ static void *reap(void *arg)
 			continue;
 		}
 		r->head = dead->next;
-		unlock(r);
+		thread_unlock(&r->lock);
 		wire_stream_free(dead->stream);
 		free(dead);
-		lock(r);
+		thread_lock(&r->lock);
 	}
-	unlock(r);
+	thread_unlock(&r->lock);
 	return NULL;
 }
 
@@ -50,21 +40,21 @@ void wire_reaper_give(struct wire_reaper *r, struct wire_stream *s)
 	if (!s)
 		return;
 	struct wire_dead *dead = mem_alloc(sizeof *dead);
-	lock(r);
+	thread_lock(&r->lock);
 	*dead = (struct wire_dead){r->head, s};
 	r->head = dead;
 	CHECK(pthread_cond_signal(&r->changed) == 0);
-	unlock(r);
+	thread_unlock(&r->lock);
 }
 
 void wire_reaper_stop(struct wire_reaper *r)
 {
 	if (!r->has_lock)
 		return;
-	lock(r);
+	thread_lock(&r->lock);
 	r->is_closing = true;
 	CHECK(pthread_cond_signal(&r->changed) == 0);
-	unlock(r);
+	thread_unlock(&r->lock);
 	thread_join(&r->thread);
 	CHECK(!r->head);
 	CHECK(pthread_cond_destroy(&r->changed) == 0);

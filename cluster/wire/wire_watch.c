@@ -80,10 +80,10 @@ bool wire_is_shunned(struct wire *w, uint64_t peer)
 {
 	const struct wire_link *link = wire_link_find(w, peer);
 
-	wire_lock(w);
+	thread_lock(&w->lock);
 	bool is = link && link->mute_us &&
 		  wire_now_us(w) - link->mute_us > SHUNS_US;
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	return is;
 }
 
@@ -102,17 +102,6 @@ static void forgive(struct wire *w, int64_t now_us)
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
 			w->ins[i].heard_us = w->ins[i].added_us = now_us;
-}
-
-static void sleep_until(struct wire *w, int64_t at_us)
-{
-	struct timespec at = {
-		.tv_sec = at_us / 1000000,
-		.tv_nsec = at_us % 1000000 * 1000,
-	};
-	int rc = pthread_cond_timedwait(&w->changed, &w->lock, &at);
-
-	CHECK(rc == 0 || rc == ETIMEDOUT);
 }
 
 /* Dial what is due; when is the next one? */
@@ -136,18 +125,18 @@ static int64_t dial(struct wire *w, int64_t now_us)
 /* It waits for nng's threads, and they may wait for our lock. */
 static void sweep(struct wire *w)
 {
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	for (size_t i = 0; i < w->n_links; i++)
 		for (int c = 0; c < WIRE__CHANNELS; c++)
 			wire_out_sweep(&w->links[i].out[c]);
-	wire_lock(w);
+	thread_lock(&w->lock);
 }
 
 void *wire_watch_main(void *arg)
 {
 	struct wire *w = arg;
 
-	wire_lock(w);
+	thread_lock(&w->lock);
 	int64_t looked_us = wire_now_us(w);
 	while (!w->is_closing) {
 		int64_t now_us = wire_now_us(w);
@@ -161,9 +150,9 @@ void *wire_watch_main(void *arg)
 		}
 		if (next_us > looked_us + WATCH_US)
 			next_us = looked_us + WATCH_US;
-		sleep_until(w, next_us);
+		(void)thread_wait_until(&w->changed, &w->lock, next_us);
 		sweep(w);
 	}
-	wire_unlock(w);
+	thread_unlock(&w->lock);
 	return NULL;
 }

@@ -139,25 +139,14 @@ static int work(struct heal *h, int64_t *wait_us, struct err *e)
 
 /* -- its thread -------------------------------------------------------------
  */
-static struct timespec in_us(int64_t wait_us)
-{
-	struct timespec until;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	int64_t ns = until.tv_nsec + wait_us % 1000000 * 1000;
-	until.tv_sec += (time_t)(wait_us / 1000000 + ns / 1000000000);
-	until.tv_nsec = ns % 1000000000;
-	return until;
-}
-
 /* With the lock held. */
 static void wait_for(struct heal *h, int64_t wait_us)
 {
-	struct timespec until = in_us(wait_us);
-	int rc = 0;
+	const int64_t until_us = thread_now_us() + wait_us;
+	bool has_time = true;
 
-	while (!h->is_stopping && !rc)
-		rc = pthread_cond_timedwait(&h->wake, &h->lock, &until);
+	while (!h->is_stopping && has_time)
+		has_time = thread_wait_until(&h->wake, &h->lock, until_us);
 }
 
 static void fill_box(struct heal *h, const struct bytes *keys, size_t n)
@@ -225,17 +214,6 @@ static void *heal_main(void *ctx)
 
 /* -- life -------------------------------------------------------------------
  */
-static void init_sync(struct heal *h)
-{
-	pthread_condattr_t attr;
-
-	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&h->wake, &attr) == 0);
-	pthread_condattr_destroy(&attr);
-}
-
 static void free_all(struct heal *h)
 {
 	end_table(h);
@@ -253,7 +231,8 @@ int heal_begin(const struct heal_spec *p, struct heal **out, struct err *e)
 	h->spec = p->spec;
 	h->ports = p->ports;
 	h->asked = *p;
-	init_sync(h);
+	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
+	thread_cond_init(&h->wake);
 	task_retry_init(&h->retry, p->spec->seed);
 	int rc = p->first.table ? begin_table(h, &p->first, e) : 0;
 	h->has_thread = !p->spec->is_inline;
@@ -276,8 +255,8 @@ static void end_thread(struct heal *h)
 		/* Under the lock, or it might be freed meanwhile. */
 		if (h->compare)
 			compare_interrupt(h->compare);
-		struct timespec until = in_us(HEAL_END_US);
-		pthread_cond_timedwait(&h->wake, &h->lock, &until);
+		(void)thread_wait_until(&h->wake, &h->lock,
+					thread_now_us() + HEAL_END_US);
 	}
 	pthread_mutex_unlock(&h->lock);
 	thread_join(&h->thread);
