@@ -1,13 +1,11 @@
 /* Tables that a pattern of the text stands for: those that all sides have. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "node/define/compare.h"
 #include "node/define/compile.h"
 #include "node/define/names.h"
-#include "proto/limits.h"
+#include "proto/lookup.h"
 
 /* Names of tables in one line of a plan, about. */
 enum { LONE_MAX_BYTES = 800 };
@@ -588,10 +586,9 @@ define_table_of(const struct define_sync *s,
 	out->is_all = out->is_pattern = false;
 	out->called = called;
 	for (size_t i = 0; i < t->n_sides; i++)
-		for (size_t j = 0; j < d->n_connections; j++)
-			if (d->connections[j]->id == t->sides[i]->connection_id)
-				called[out->n_called++] = (struct define_named){
-					.name = d->connections[j]->name,
-					.text = t->sides[i]->table};
+		called[out->n_called++] = (struct define_named){
+			.name = lookup_connection_name(
+				d, t->sides[i]->connection_id),
+			.text = t->sides[i]->table};
 	return out;
 }

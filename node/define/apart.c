@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "connectors/worth.h"
 #include "node/define/compare.h"
+#include "proto/lookup.h"
 
 enum {
 	ROWS = 84, /* of a table that are looked at: 4, 16 and 64 */
@@ -42,26 +43,16 @@ struct sample {
 
 /* -- which tables ---------------------------------------------------------- */
 
-static bool has_sides_of(const Synod__Definition__Table *was,
-			 const Synod__Definition__Table *t)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < t->n_sides; i++)
-		for (size_t j = 0; j < was->n_sides; j++)
-			n += was->sides[j]->connection_id ==
-			     t->sides[i]->connection_id;
-	return n == t->n_sides;
-}
-
 /* Also one that gets a side. */
 static bool is_in_force(const Synod__Definition__Sync *old,
 			const Synod__Definition__Table *t)
 {
-	for (size_t i = 0; old && i < old->n_tables; i++)
-		if (old->tables[i]->id == t->id)
-			return has_sides_of(old->tables[i], t);
-	return false;
+	const Synod__Definition__Table *was = lookup_table(old, t->id);
+
+	for (size_t i = 0; i < t->n_sides; i++)
+		if (!lookup_side(was, t->sides[i]->connection_id))
+			return false;
+	return true;
 }
 
 /* Another key than a number is the same thing wherever it is. */
@@ -200,16 +191,6 @@ static bool is_telling(const struct sample *s, size_t field)
 	return n_equal * 10 <= n;
 }
 
-/* A side has it in another form. */
-static bool is_mapped(const Synod__Definition__Table *t, size_t field)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		for (size_t j = 0; j < t->sides[i]->n_mappings; j++)
-			if (t->sides[i]->mappings[j]->field == field)
-				return true;
-	return false;
-}
-
 /* Numbers count from one on both sides: they say something only where there is
  * nothing else. */
 static size_t find_telling(const struct sample *s,
@@ -219,7 +200,8 @@ static size_t find_telling(const struct sample *s,
 
 	for (int numbers = 0; numbers < 2 && n == 0; numbers++)
 		for (size_t i = 1; i < t->n_fields; i++)
-			if (!t->fields[i]->is_retired && !is_mapped(t, i) &&
+			if (!t->fields[i]->is_retired &&
+			    !lookup_is_mapped(t, i) &&
 			    is_number(t->fields[i]->type) == (numbers == 1) &&
 			    is_telling(s, i))
 				out[n++] = i;
@@ -270,7 +252,7 @@ static void tell(struct compile *c, const struct compile_meeting *m,
 	change->table = table;
 	change->shape = lost;
 	line_put(&l, "initial: { authority: %s }",
-		 compare_name(c->out, m->sync->connection_ids[0]));
+		 lookup_connection_name(c->out, m->sync->connection_ids[0]));
 	change->repair = arena_strdup(c->arena, l.text);
 	c->plan->n_failed++;
 }

@@ -6,6 +6,7 @@
 #include "connectors/create.h"
 #include "node/define/compile.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* A copy of a table that is new under its id, and what it was until now. */
 struct heir {
@@ -15,14 +16,6 @@ struct heir {
 	Synod__Definition__Side *side;
 	const Synod__Definition__Side *old;
 };
-
-static bool has_name(char *const *names, size_t n, const char *name)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
 
 static bool is_same_end(const Synod__Definition__Side *a,
 			const Synod__Definition__Side *b)
@@ -49,26 +42,18 @@ static bool is_synced(const struct heir *h, const char *column)
 		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
 			const Synod__Definition__Side *s =
 				end_of(d->syncs[i]->tables[j], h->side);
-			if (s && has_name(s->columns, s->n_columns, column))
+			if (lookup_is_synced(s, column))
 				return true;
 		}
 	return false;
-}
-
-static const struct compile_connection *
-connection_of(const struct compile *c, const Synod__Definition__Side *s)
-{
-	for (size_t i = 0; i < c->out->n_connections; i++)
-		if (c->connections[i].definition->id == s->connection_id)
-			return &c->connections[i];
-	return NULL;
 }
 
 /* As it is now; NULL: it is gone. */
 static const struct connector_column *
 column_of(struct compile *c, const Synod__Definition__Side *s, size_t field)
 {
-	const struct compile_connection *k = connection_of(c, s);
+	const struct compile_connection *k =
+		compile_connection_of(c, s->connection_id);
 	struct connector_schema schema;
 	struct err e = {0};
 
@@ -97,7 +82,8 @@ static const char *why_they_stay(const struct heir *h, size_t field,
 static void take_column(const struct heir *h, size_t field)
 {
 	struct compile *c = h->c;
-	const struct compile_connection *k = connection_of(c, h->side);
+	const struct compile_connection *k =
+		compile_connection_of(c, h->side->connection_id);
 	char *name = h->old->columns[field];
 	struct define_change *change;
 
@@ -182,8 +168,7 @@ void compile_keep_cleared(struct arena *arena,
 			arena_alloc(arena, old->n_cleared * sizeof(char *));
 		s->n_cleared = 0;
 		for (size_t j = 0; j < old->n_cleared; j++)
-			if (!has_name(s->columns, s->n_columns,
-				      old->cleared[j]))
+			if (!lookup_is_synced(s, old->cleared[j]))
 				s->cleared[s->n_cleared++] = old->cleared[j];
 	}
 }

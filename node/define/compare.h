@@ -27,8 +27,6 @@ void compare_add(struct compare *k, char mark, const char *class_name,
 /* "setting  was  ->  now", unless both are the same. */
 void compare_setting(struct compare *k, const char *what, const char *setting,
 		     const struct line *was, const struct line *now);
-/* What the connection is called there. */
-const char *compare_name(const Synod__Definition__Definition *d, uint32_t id);
 
 /* -- plan_rules.c --------------------------------------------------- */
 /* Rules of conflicts: of a sync, of a table that was there before and of its

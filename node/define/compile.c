@@ -2,7 +2,6 @@
 #include "node/define/before.h"
 #include "node/define/compare.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +10,7 @@
 #include "connectors/mapping.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 static char *text(const char *s)
 {
@@ -19,27 +19,13 @@ static char *text(const char *s)
 
 /* -- connections ----------------------------------------------------------- */
 
-static const Synod__Definition__Connection *
-find_connection(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; d && i < d->n_connections; i++)
-		if (strcmp(d->connections[i]->name, name) == 0)
-			return d->connections[i];
-	return NULL;
-}
-
 /* An id in force is not given to another name, nor to another kind of system:
  * positions and checkpoints are kept by id. */
 static uint32_t free_id(const struct compile *c)
 {
-	const Synod__Definition__Definition *lists[] = {c->env->current,
-							c->out};
-	connection_set taken = 0;
-	for (size_t i = 0; i < 2; i++)
-		for (size_t j = 0; lists[i] && j < lists[i]->n_connections; j++)
-			taken |= catalog_bit(lists[i]->connections[j]->id);
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++)
-		if (!(taken & catalog_bit(id)))
+		if (!lookup_connection(c->env->current, id) &&
+		    !lookup_connection(c->out, id))
 			return id;
 	return 0;
 }
@@ -95,7 +81,7 @@ static void take_connection(struct compile *c,
 {
 	Synod__Definition__Connection *out = arena_alloc(c->arena, sizeof *out);
 	const Synod__Definition__Connection *old =
-		find_connection(c->env->current, k->name);
+		lookup_connection_named(c->env->current, k->name);
 	synod__definition__connection__init(out);
 	out->name = text(k->name);
 	out->type = text(k->type);
@@ -136,7 +122,8 @@ static void take_connections(struct compile *c)
 	/* A text without connections means those in force. */
 	bool is_pruned = c->env->prune && d->connections_key;
 	for (size_t i = 0; old && i < old->n_connections && !is_pruned; i++)
-		if (!find_connection(c->out, old->connections[i]->name) &&
+		if (!lookup_connection_named(c->out,
+					     old->connections[i]->name) &&
 		    !compile_is_off_list(c, old->connections[i]))
 			add_connection(c, old->connections[i],
 				       (struct config_place){0});
@@ -152,6 +139,14 @@ struct compile_connection *compile_connection(struct compile *c,
 {
 	for (size_t i = 0; i < c->out->n_connections; i++)
 		if (strcmp(c->connections[i].definition->name, name) == 0)
+			return &c->connections[i];
+	return NULL;
+}
+
+struct compile_connection *compile_connection_of(struct compile *c, uint32_t id)
+{
+	for (size_t i = 0; i < c->out->n_connections; i++)
+		if (c->connections[i].definition->id == id)
 			return &c->connections[i];
 	return NULL;
 }
@@ -193,15 +188,6 @@ static void mark_used(struct compile *c)
 
 /* -- syncs ----------------------------------------------------------------- */
 
-static const Synod__Definition__Sync *
-find_sync(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; d && i < d->n_syncs; i++)
-		if (strcmp(d->syncs[i]->name, name) == 0)
-			return d->syncs[i];
-	return NULL;
-}
-
 static Synod__Definition__Initial *make_initial(struct compile *c,
 						const struct define_sync *s)
 {
@@ -242,15 +228,13 @@ static const char *last_name(const char *table)
 static bool is_gone(struct compile *c, uint32_t connection_id,
 		    const char *table)
 {
+	const struct compile_connection *k =
+		compile_connection_of(c, connection_id);
 	struct connector_schema schema;
 	struct err e = {0};
 
-	for (size_t i = 0; i < c->out->n_connections; i++)
-		if (c->connections[i].definition->id == connection_id)
-			return !c->connections[i].is_down &&
-			       compile_describe(c, &c->connections[i], table,
-						&schema, &e) == ERR_NOTFOUND;
-	return false;
+	return k && !k->is_down &&
+	       compile_describe(c, k, table, &schema, &e) == ERR_NOTFOUND;
 }
 
 /* Was it that one, and is only called otherwise on some sides? There the old
@@ -276,14 +260,6 @@ static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
 		is_called_so &= strcmp(last_name(name), last_name(now)) == 0;
 	}
 	return has_kept || is_called_so;
-}
-
-static bool has_table(const Synod__Definition__Sync *s, uint32_t id)
-{
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i]->id == id)
-			return true;
-	return false;
 }
 
 /* True: it goes on under its id. */
@@ -347,7 +323,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 			return;
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (old->is_two_way == new->is_two_way &&
-		    !has_table(new, old->tables[i]->id) &&
+		    !lookup_table(new, old->tables[i]->id) &&
 		    follow_moved(c, old->tables[i], t, &plan))
 			return;
 	t->id = c->out->next_table_id++;
@@ -421,7 +397,7 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 {
 	Synod__Definition__Sync *out = arena_alloc(c->arena, sizeof *out);
 	const Synod__Definition__Sync *old =
-		find_sync(c->env->current, s->name);
+		lookup_sync_named(c->env->current, s->name);
 
 	synod__definition__sync__init(out);
 	out->name = text(s->name);
@@ -552,11 +528,7 @@ static void check_kept(struct compile *c)
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		const Synod__Definition__Sync *s = c->out->syncs[i];
 		for (size_t j = 0; j < s->n_connection_ids; j++) {
-			bool is_there = false;
-			for (size_t k = 0; k < c->out->n_connections; k++)
-				is_there |= c->out->connections[k]->id ==
-					    s->connection_ids[j];
-			if (is_there)
+			if (lookup_connection(c->out, s->connection_ids[j]))
 				continue;
 			config_problem_add(
 				c->problems, (struct config_place){0},

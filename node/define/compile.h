@@ -70,6 +70,8 @@ void define_order(struct define_plan *p);
 /* -- compile.c ------------------------------------------------------ */
 struct compile_connection *compile_connection(struct compile *c,
 					      const char *name);
+struct compile_connection *compile_connection_of(struct compile *c,
+						 uint32_t id);
 /* Room for one more table that is looked at there. */
 struct connector_table *compile_table_on(struct compile_connection *k);
 /* A sync of the text while it is compiled: first the tables that are written,

@@ -8,6 +8,7 @@
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 /* The condition that is being compiled. */
 struct work {
@@ -205,22 +206,13 @@ static void compile_condition(struct work *w, bool keeps_left)
 	w->side->n_where = w->from->n;
 }
 
-static bool is_mapped(const Synod__Definition__Table *t, uint32_t field)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		for (size_t j = 0; j < t->sides[i]->n_mappings; j++)
-			if (t->sides[i]->mappings[j]->field == field)
-				return true;
-	return false;
-}
-
 /* Each side's rows are asked where they belong, as they stand there. */
 static void check_unmapped(struct work *w)
 {
 	for (size_t i = 0; i < w->side->n_holds && !w->is_bad; i++) {
 		const struct where *from = &w->from->list[i];
 
-		if (!is_mapped(w->table, w->side->holds[i]->field))
+		if (!lookup_is_mapped(w->table, w->side->holds[i]->field))
 			continue;
 		config_problem_add(w->c->problems,
 				   define_place(w->from->node, from->column_at),

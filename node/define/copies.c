@@ -13,6 +13,7 @@
 #include "node/define/compare.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 static const char put_back[] =
 	"it was synced before, and is a copy of its source again: what the "
@@ -130,22 +131,13 @@ static struct copies kept_by(struct compile *c,
 	return out;
 }
 
-static const Synod__Definition__Connection *
-connection_of(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i];
-	return NULL;
-}
-
 /* Under another address it may be another database. */
 static bool stays(const struct compile *c, uint32_t connection_id)
 {
 	const Synod__Definition__Connection *old =
-		connection_of(c->env->current, connection_id);
+		lookup_connection(c->env->current, connection_id);
 	const Synod__Definition__Connection *now =
-		connection_of(c->out, connection_id);
+		lookup_connection(c->out, connection_id);
 
 	return old && now && definition_same(&old->base, &now->base);
 }
@@ -165,8 +157,8 @@ static void add_gone(struct compile *c, Synod__Definition__Copy *const *list,
 
 	for (size_t i = 0; i < n; i++) {
 		if (find(now, list[i]) ||
-		    !connection_of(out, list[i]->source_id) ||
-		    !connection_of(out, list[i]->target_id))
+		    !lookup_connection(out, list[i]->source_id) ||
+		    !lookup_connection(out, list[i]->target_id))
 			continue;
 		Synod__Definition__Copy copy = *list[i];
 		copy.inventory_id = inventory_of(c, &copy);

@@ -2,31 +2,15 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "node/define/compile.h"
+#include "proto/lookup.h"
 
 /* -- what is meant --------------------------------------------------------- */
-static int find_table(struct evolve *v, struct err *e)
-{
-	const Synod__Definition__Definition *d = v->env->current;
-
-	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
-			if (d->syncs[i]->tables[j]->id != v->ask->table_id)
-				continue;
-			v->sync = d->syncs[i];
-			v->was = d->syncs[i]->tables[j];
-			return 0;
-		}
-	return err_set(e, ERR_NOTFOUND, "table %u is not in force",
-		       v->ask->table_id);
-}
-
 const struct define_sync *evolve_sync(const struct define_text *d,
 				      const char *name)
 {
@@ -147,15 +131,6 @@ static bool has_field(const Synod__Definition__Table *t,
 	return false;
 }
 
-static bool has_name(const Synod__Definition__Table *t, const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (!t->fields[i]->is_retired &&
-		    strcmp(t->fields[i]->name, name) == 0)
-			return true;
-	return false;
-}
-
 static const Synod__Definition__Field *
 find_heir(const Synod__Definition__Table *t, const char *name)
 {
@@ -208,7 +183,7 @@ static void describe(struct evolve *v, const Synod__Definition__Table *t)
 	for (size_t i = 0; i < v->was->n_fields; i++) {
 		const char *name = v->was->fields[i]->name;
 		const Synod__Definition__Field *f = find_heir(t, name);
-		if (v->was->fields[i]->is_retired || has_name(t, name))
+		if (v->was->fields[i]->is_retired || lookup_field(t, name))
 			continue;
 		put(v->out, &used, "%s %s%.60s%s%.60s", is_any ? "," : "",
 		    f ? "" : "- ", name, f ? " is called " : "",
@@ -216,7 +191,7 @@ static void describe(struct evolve *v, const Synod__Definition__Table *t)
 		is_any = true;
 	}
 	for (size_t i = 0; i < v->n_news && !is_any; i++)
-		if (!has_name(t, v->news[i].column->name))
+		if (!lookup_field(t, v->news[i].column->name))
 			put(v->out, &used, "%s %.60s %s", i ? "," : "",
 			    v->news[i].column->name, fate);
 	if (v->n_news == 0 && !is_any)
@@ -387,10 +362,8 @@ static Synod__Definition__Side *know_columns(struct evolve *v,
 		side->ignored[side->n_ignored++] = none;
 	for (size_t i = 0; i < s->schema.n; i++) {
 		const char *name = s->schema.columns[i].name;
-		bool is_synced = false;
-		for (size_t j = 0; j < side->n_columns; j++)
-			is_synced |= strcmp(side->columns[j], name) == 0;
-		if (!is_synced)
+
+		if (!lookup_is_synced(side, name))
 			side->ignored[side->n_ignored++] =
 				(char *)(uintptr_t)name;
 	}
@@ -440,10 +413,12 @@ static void foretell(struct evolve *v)
 
 static int evolve(struct evolve *v, struct err *e)
 {
-	int rc = find_table(v, e);
-
-	if (!rc)
-		rc = evolve_look(v, e);
+	v->sync = lookup_sync_of(v->env->current, v->ask->table_id);
+	v->was = lookup_table(v->sync, v->ask->table_id);
+	if (!v->was)
+		return err_set(e, ERR_NOTFOUND, "table %u is not in force",
+			       v->ask->table_id);
+	int rc = evolve_look(v, e);
 	if (rc)
 		return rc;
 	if (v->ask->goal == EVOLVE_REJECT) {

@@ -6,6 +6,7 @@
 #include "connectors/preset.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "proto/lookup.h"
 
 enum { NATIVE_MAX_BYTES = 256, PRESET_MAX_BYTES = 200, TEXT_MAX_BYTES = 700 };
 
@@ -105,9 +106,8 @@ static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
 			compile_find_column(&s->schema, c->name);
 		if (other) {
 			news->is_told &= !preset_is(other);
-			for (size_t j = 0; j < s->was->n_ignored; j++)
-				news->is_told &= strcmp(s->was->ignored[j],
-							other->name) != 0;
+			news->is_told &=
+				!lookup_is_ignored(s->was, other->name);
 			continue;
 		}
 		const struct wanted wanted = {i, news->from, c};

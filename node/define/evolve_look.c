@@ -7,23 +7,16 @@
 #include "connectors/slice.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "proto/lookup.h"
 
 enum { TEXT_MAX_BYTES = 400 };
-
-static const Synod__Definition__Connection *
-find_connection(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i];
-	return NULL;
-}
 
 static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 {
 	int rc;
 
-	s->connection = find_connection(v->env->current, s->was->connection_id);
+	s->connection =
+		lookup_connection(v->env->current, s->was->connection_id);
 	s->connector = s->connection ? connector_in(v->env->connector,
 						    s->connection->type)
 				     : NULL;
@@ -62,18 +55,10 @@ static void add_line(struct evolve *v, const struct evolve_side *s, char mark,
 	};
 }
 
-static bool is_in(char *const *names, size_t n, const char *name)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
-
 static bool is_known(const struct evolve_side *s, const char *name)
 {
-	return is_in(s->was->columns, s->was->n_columns, name) ||
-	       is_in(s->was->ignored, s->was->n_ignored, name);
+	return lookup_is_synced(s->was, name) ||
+	       lookup_is_ignored(s->was, name);
 }
 
 static bool is_told_already(const struct evolve *v, const char *name)

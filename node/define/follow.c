@@ -8,6 +8,7 @@
 #include "connectors/preset.h"
 #include "node/define/compile.h"
 #include "node/define/evolve.h"
+#include "proto/lookup.h"
 
 static bool is_new(const struct evolve *v, const Synod__Definition__Field *f)
 {
@@ -15,14 +16,6 @@ static bool is_new(const struct evolve *v, const Synod__Definition__Field *f)
 		if (compile_is_same(v->was->fields[i], f))
 			return false;
 	return true;
-}
-
-static bool was_ignored(const Synod__Definition__Side *was, const char *column)
-{
-	for (size_t i = 0; i < was->n_ignored; i++)
-		if (strcmp(was->ignored[i], column) == 0)
-			return true;
-	return false;
 }
 
 /* Rows that are there got a value by the ALTER, and nobody tells of them. */
@@ -48,7 +41,7 @@ connection_set evolve_elders(const struct evolve *v,
 		for (size_t j = 0; j < t->n_fields; j++) {
 			if (!is_new(v, t->fields[j]))
 				continue;
-			if (was_ignored(v->sides[i].was, s->columns[j]))
+			if (lookup_is_ignored(v->sides[i].was, s->columns[j]))
 				elders |= bit;
 			is_told &= !has_values(&v->sides[i], s->columns[j]);
 		}
@@ -62,10 +55,8 @@ connection_set evolve_elders(const struct evolve *v,
 
 static bool is_known(const Synod__Definition__Side *was, const char *column)
 {
-	for (size_t i = 0; i < was->n_columns; i++)
-		if (was->columns[i][0] && strcmp(was->columns[i], column) == 0)
-			return true;
-	return was_ignored(was, column);
+	return (column[0] && lookup_is_synced(was, column)) ||
+	       lookup_is_ignored(was, column);
 }
 
 /* Stands a column behind it, on every side, that was there before? */

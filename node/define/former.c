@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/digest.h"
-#include "cluster/core/definition.h"
 #include "node/define/compare.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 #define BEFORE "it was a site of this table before, "
 static const char copy_back[] =
@@ -32,33 +32,6 @@ static const char way_out[] =
 	"all go to the others, also those that were deleted meanwhile. To "
 	"avoid that, empty the table there before you apply, and enter "
 	"afterwards what was written there";
-
-static const Synod__Definition__Connection *
-connection_of(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i];
-	return NULL;
-}
-
-static const Synod__Definition__Table *
-table_of(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
-			if (d->syncs[i]->tables[j]->id == id)
-				return d->syncs[i]->tables[j];
-	return NULL;
-}
-
-static bool has_side(const Synod__Definition__Table *t, uint32_t id)
-{
-	for (size_t i = 0; t && i < t->n_sides; i++)
-		if (t->sides[i]->connection_id == id)
-			return true;
-	return false;
-}
 
 /* What the digest of a row depends on, beside its values. */
 static uint64_t form_of(const Synod__Definition__Table *t)
@@ -90,8 +63,9 @@ static void tell(const struct returning *r, const char *text)
 	struct define_change *change = define_change_add(
 		plan, '!', "warning", "%s: %s", r->table->name, text);
 
-	define_change_what(plan, change, "connection %s",
-			   compare_name(r->c->out, r->side->connection_id));
+	define_change_what(
+		plan, change, "connection %s",
+		lookup_connection_name(r->c->out, r->side->connection_id));
 	change->table = r->table->name;
 	change->shape = text;
 }
@@ -147,8 +121,8 @@ static Synod__Definition__Side *find_new(const struct compile *c,
 		const uint32_t id = t->sides[i]->connection_id;
 
 		if (t->sides[i]->is_target &&
-		    strcmp(compare_name(c->out, id), site) == 0 &&
-		    !has_side(table_of(c->env->current, t->id), id))
+		    strcmp(lookup_connection_name(c->out, id), site) == 0 &&
+		    !lookup_side(lookup_any_table(c->env->current, t->id), id))
 			return t->sides[i];
 	}
 	return NULL;
@@ -198,7 +172,7 @@ static void keep_others(struct compile *c,
 static void add_departure(struct compile *c,
 			  const Synod__Definition__Table *was)
 {
-	const Synod__Definition__Table *t = table_of(c->out, was->id);
+	const Synod__Definition__Table *t = lookup_any_table(c->out, was->id);
 	Synod__Definition__Departure d;
 
 	synod__definition__departure__init(&d);
@@ -207,10 +181,10 @@ static void add_departure(struct compile *c,
 		const Synod__Definition__Side *s = was->sides[i];
 		const uint32_t id = s->connection_id;
 		const Synod__Definition__Connection *k =
-			connection_of(c->env->current, id);
+			lookup_connection(c->env->current, id);
 
 		if (k && s->is_site && s->is_target &&
-		    (t ? !has_side(t, id) : !connection_of(c->out, id)))
+		    (t ? !lookup_side(t, id) : !lookup_connection(c->out, id)))
 			d.sites[d.n_sites++] = k->name;
 	}
 	if (d.n_sites == 0)

@@ -5,6 +5,7 @@
 #include "cluster/core/definition.h"
 #include "node/define/compile.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 #include "proto/value.h"
 
 /* -- the order of the fields ------------------------------------------------
@@ -150,21 +151,12 @@ static void keep_forms(const Synod__Definition__Table *was,
 
 /* -- what has to be brought over --------------------------------------------
  */
-static const Synod__Definition__Side *
-find_side(const Synod__Definition__Table *t, uint32_t connection_id)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		if (t->sides[i]->connection_id == connection_id)
-			return t->sides[i];
-	return NULL;
-}
-
 static bool has_new_target(const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++)
 		if (t->sides[i]->is_target &&
-		    !find_side(was, t->sides[i]->connection_id))
+		    !lookup_side(was, t->sides[i]->connection_id))
 			return true;
 	return false;
 }
@@ -178,7 +170,7 @@ static uint32_t giver(const Synod__Definition__Table *was,
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		const Synod__Definition__Side *s = t->sides[i];
-		if (!s->is_source || !find_side(was, s->connection_id))
+		if (!s->is_source || !lookup_side(was, s->connection_id))
 			continue;
 		if (s->connection_id == authority_id)
 			return authority_id;
@@ -196,7 +188,7 @@ static bool holds_otherwise(const Synod__Definition__Table *was,
 			    const Synod__Definition__Table *t,
 			    const Synod__Definition__Side *s)
 {
-	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
 	for (size_t i = 0; old && i < old->n_columns; i++)
 		if (s->columns[i][0] && !t->fields[i]->former[0] &&
@@ -218,7 +210,7 @@ static void raise_loads(const Synod__Definition__Table *was,
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
 		const Synod__Definition__Side *old =
-			find_side(was, s->connection_id);
+			lookup_side(was, s->connection_id);
 		if (!old)
 			continue;
 		s->load = old->load;

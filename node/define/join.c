@@ -1,11 +1,11 @@
 /* Tables that a pattern of the text means by now: those that all sides have got
  * since the last revision join their sync. What is in force stays as it is. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/define/compare.h"
 #include "node/define/evolve.h"
+#include "proto/lookup.h"
 
 /* A database with more tables is not searched for one that was renamed, where
  * the text has no pattern: a person says what it is called. */
@@ -23,36 +23,8 @@ struct join {
 	size_t n_renamed, n_dropped;
 };
 
-static const Synod__Definition__Sync *
-find_sync(const Synod__Definition__Definition *d, uint32_t table_id)
-{
-	for (size_t i = 0; i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
-			if (d->syncs[i]->tables[j]->id == table_id)
-				return d->syncs[i];
-	return NULL;
-}
-
 /* -- a compilation that goes on from what is in force -----------------------
  */
-
-static const char *connection_name(const struct join *j, uint32_t id)
-{
-	const Synod__Definition__Definition *d = j->env->current;
-
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i]->name;
-	return "";
-}
-
-static bool is_member(const Synod__Definition__Sync *s, uint32_t id)
-{
-	for (size_t i = 0; i < s->n_connection_ids; i++)
-		if (s->connection_ids[i] == id)
-			return true;
-	return false;
-}
 
 static void open_connections(struct join *j)
 {
@@ -71,7 +43,8 @@ static void open_connections(struct join *j)
 			.definition = d->connections[i],
 			.connector = connector_in(j->env->connector,
 						  d->connections[i]->type),
-			.is_used = is_member(j->was, d->connections[i]->id)};
+			.is_used = lookup_takes_part(j->was,
+						     d->connections[i]->id)};
 }
 
 static void use_tables(struct join *j)
@@ -183,8 +156,8 @@ static bool is_listed(const struct compile_connection *k, const char *table)
 
 static bool has_table(struct join *j, const Synod__Definition__Side *side)
 {
-	struct compile_connection *k = compile_connection(
-		&j->c, connection_name(j, side->connection_id));
+	struct compile_connection *k =
+		compile_connection_of(&j->c, side->connection_id);
 	struct connector_schema schema;
 	struct err e = {0};
 
@@ -282,8 +255,8 @@ static void follow_written(struct join *j)
 
 	for (size_t i = 0; i < j->was->n_tables; i++) {
 		const Synod__Definition__Table *t = j->was->tables[i];
-		struct compile_connection *k = compile_connection(
-			&j->c, connection_name(j, t->sides[0]->connection_id));
+		struct compile_connection *k = compile_connection_of(
+			&j->c, t->sides[0]->connection_id);
 		if (count_gone(j, t) < t->n_sides)
 			continue;
 		if (!compile_names(&j->c, k) || k->n_names > HEIRS_MAX)
@@ -334,9 +307,10 @@ static void tell_gone(struct join *j)
 			char why[LINE_MAX_BYTES];
 			if (has_table(j, t->sides[k]))
 				continue;
-			snprintf(
-				why, sizeof why, "%s has it no more",
-				connection_name(j, t->sides[k]->connection_id));
+			snprintf(why, sizeof why, "%s has it no more",
+				 lookup_connection_name(
+					 j->env->current,
+					 t->sides[k]->connection_id));
 			leave_out(j, t->name, why);
 		}
 		s->tables[n++] = s->tables[i];
@@ -371,20 +345,12 @@ static bool was_left_out(const Synod__Definition__Sync *s,
 	return false;
 }
 
-static const Synod__Definition__Table *find_table(const struct join *j,
-						  uint32_t id)
-{
-	for (size_t i = 0; i < j->w.out->n_tables; i++)
-		if (j->w.out->tables[i]->id == id)
-			return j->w.out->tables[i];
-	return NULL;
-}
-
 static void describe_old(const struct join *j, struct line *l)
 {
 	for (size_t i = 0; i < j->was->n_tables; i++) {
 		const Synod__Definition__Table *was = j->was->tables[i];
-		const Synod__Definition__Table *t = find_table(j, was->id);
+		const Synod__Definition__Table *t =
+			lookup_table(j->w.out, was->id);
 		const char *comma = l->len ? ", " : "";
 		if (!t)
 			line_put(l, "%sno side has %s any more", comma,
@@ -452,7 +418,7 @@ int define_join(const struct define_text *d, const struct define_env *env,
 {
 	struct join j = {.env = env,
 			 .out = out,
-			 .was = find_sync(env->current, ask->table_id)};
+			 .was = lookup_sync_of(env->current, ask->table_id)};
 	const struct define_sync *text =
 		j.was ? evolve_sync(d, j.was->name) : NULL;
 

@@ -7,6 +7,7 @@
 #include "connectors/references.h"
 #include "node/define/compare.h"
 #include "node/define/compile.h"
+#include "proto/lookup.h"
 
 struct orphans {
 	struct compile *c;
@@ -109,21 +110,12 @@ static bool leave_out(struct orphans *o, Synod__Definition__Sync *s)
 	return n < n_before;
 }
 
-static bool is_synced(const struct compile *c, uint32_t id)
-{
-	for (size_t i = 0; i < c->out->n_syncs; i++)
-		for (size_t j = 0; j < c->out->syncs[i]->n_tables; j++)
-			if (c->out->syncs[i]->tables[j]->id == id)
-				return true;
-	return false;
-}
-
 static void forget(struct compile *c, struct compile_connection *k)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < k->n_tables; i++)
-		if (is_synced(c, k->tables[i].table->id))
+		if (lookup_any_table(c->out, k->tables[i].table->id))
 			k->tables[n++] = k->tables[i];
 	k->n_tables = n;
 }

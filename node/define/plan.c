@@ -18,6 +18,7 @@
 #include "cluster/core/definition.h"
 #include "node/define/compare.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 /* -- lines ----------------------------------------------------------------- */
 
@@ -74,14 +75,6 @@ void line_put(struct line *l, const char *fmt, ...)
 
 /* -- names ----------------------------------------------------------------- */
 
-const char *compare_name(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i]->name;
-	return "?";
-}
-
 static void put_members(struct line *l, const Synod__Definition__Definition *d,
 			const Synod__Definition__Sync *s)
 {
@@ -101,15 +94,6 @@ static void put_option(struct line *l, const Synod__Definition__Option *o)
 }
 
 /* -- connections ----------------------------------------------------------- */
-
-static const Synod__Definition__Connection *
-find_connection(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (strcmp(d->connections[i]->name, name) == 0)
-			return d->connections[i];
-	return NULL;
-}
 
 static const Synod__Definition__Option *
 find_option(const Synod__Definition__Connection *c, const char *name)
@@ -152,7 +136,7 @@ static void compare_connection(struct compare *k,
 			       const Synod__Definition__Connection *c)
 {
 	const Synod__Definition__Connection *was =
-		find_connection(k->old, c->name);
+		lookup_connection_named(k->old, c->name);
 	struct line l = {0};
 	char what[LIMIT_NAME_BYTES + 32];
 	snprintf(what, sizeof what, "connection %s", c->name);
@@ -176,15 +160,6 @@ static void compare_connection(struct compare *k,
 
 /* -- syncs ----------------------------------------------------------------- */
 
-static const Synod__Definition__Sync *
-find_sync(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; i < d->n_syncs; i++)
-		if (strcmp(d->syncs[i]->name, name) == 0)
-			return d->syncs[i];
-	return NULL;
-}
-
 void compare_setting(struct compare *k, const char *what, const char *setting,
 		     const struct line *was, const struct line *now)
 {
@@ -202,8 +177,9 @@ static void put_initial(struct line *l, const Synod__Definition__Definition *d,
 	if (i)
 		line_put(l, "%s, authority %s, chunk %" PRIu32,
 			 i->is_off ? "none" : "merge",
-			 i->authority_id ? compare_name(d, i->authority_id)
-					 : "none",
+			 i->authority_id
+				 ? lookup_connection_name(d, i->authority_id)
+				 : "none",
 			 i->chunk);
 }
 
@@ -254,7 +230,7 @@ static void compare_settings(struct compare *k,
 
 static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 {
-	const Synod__Definition__Sync *was = find_sync(k->old, s->name);
+	const Synod__Definition__Sync *was = lookup_sync_named(k->old, s->name);
 	char what[LIMIT_NAME_BYTES + 32];
 	struct line l = {0};
 	snprintf(what, sizeof what, "sync %s", s->name);
@@ -317,7 +293,7 @@ static void add_gone(struct compare *k)
 		 "its positions, open conflicts and dead letters go; rows stay "
 		 "where they are");
 	for (size_t i = 0; i < k->old->n_syncs; i++) {
-		if (find_sync(k->new, k->old->syncs[i]->name))
+		if (lookup_sync_named(k->new, k->old->syncs[i]->name))
 			continue;
 		snprintf(what, sizeof what, "sync %s", k->old->syncs[i]->name);
 		compare_add(k, '-', "destructive", what, &l);
@@ -326,7 +302,7 @@ static void add_gone(struct compare *k)
 	line_put(&l, "what was kept there for Synod is no longer read");
 	for (size_t i = 0; i < k->old->n_connections; i++) {
 		const char *name = k->old->connections[i]->name;
-		if (find_connection(k->new, name))
+		if (lookup_connection_named(k->new, name))
 			continue;
 		snprintf(what, sizeof what, "connection %s", name);
 		compare_add(k, '-', "destructive", what, &l);

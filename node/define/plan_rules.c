@@ -5,6 +5,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/define/compare.h"
+#include "proto/lookup.h"
 
 /* -- texts ----------------------------------------------------------------- */
 
@@ -14,7 +15,7 @@ static void put_rule(struct line *l, const Synod__Definition__Definition *d,
 {
 	line_put(l, "%s", policy_rule_name(p->rule));
 	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER)
-		line_put(l, " %s", compare_name(d, p->prefer_id));
+		line_put(l, " %s", lookup_connection_name(d, p->prefer_id));
 	if (p->by[0])
 		line_put(l, " by %s", p->by);
 	if (p->script[0])
@@ -53,7 +54,8 @@ static void put_field(struct line *l, const Synod__Definition__Definition *d,
 		      const Synod__Definition__Field *f)
 {
 	if (f->authority_id)
-		line_put(l, "authority %s", compare_name(d, f->authority_id));
+		line_put(l, "authority %s",
+			 lookup_connection_name(d, f->authority_id));
 	else if (f->policy)
 		put_rule(l, d, f->policy);
 	else if (f->tie[0])
@@ -120,16 +122,6 @@ void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
 
 /* -- a table and its fields ------------------------------------------------ */
 
-static const Synod__Definition__Field *
-find_field(const Synod__Definition__Table *t, const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (!t->fields[i]->is_retired &&
-		    strcmp(t->fields[i]->name, name) == 0)
-			return t->fields[i];
-	return NULL;
-}
-
 void compare_table_rules(struct compare *k, const char *what,
 			 const Synod__Definition__Table *was,
 			 const Synod__Definition__Table *t)
@@ -146,7 +138,8 @@ void compare_table_rules(struct compare *k, const char *what,
 	compare_setting(k, what, "quality", &a, &b);
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const Synod__Definition__Field *f = t->fields[i];
-		const Synod__Definition__Field *old = find_field(was, f->name);
+		const Synod__Definition__Field *old =
+			lookup_field(was, f->name);
 		struct line setting = {0};
 
 		a = b = (struct line){0};
@@ -207,15 +200,6 @@ bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
 
 /* -- scripts --------------------------------------------------------------- */
 
-static const Synod__Definition__Script *
-find_script(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; i < d->n_scripts; i++)
-		if (strcmp(d->scripts[i]->name, name) == 0)
-			return d->scripts[i];
-	return NULL;
-}
-
 static void add_script(struct compare *k, char mark, const char *name,
 		       const char *text)
 {
@@ -232,7 +216,7 @@ void compare_scripts(struct compare *k)
 	for (size_t i = 0; i < k->new->n_scripts; i++) {
 		const Synod__Definition__Script *s = k->new->scripts[i];
 		const Synod__Definition__Script *was =
-			find_script(k->old, s->name);
+			lookup_script(k->old, s->name);
 
 		if (!was)
 			add_script(k, '+', s->name,
@@ -242,7 +226,7 @@ void compare_scripts(struct compare *k)
 			add_script(k, '~', s->name, "another text");
 	}
 	for (size_t i = 0; i < k->old->n_scripts; i++)
-		if (!find_script(k->new, k->old->scripts[i]->name))
+		if (!lookup_script(k->new, k->old->scripts[i]->name))
 			add_script(k, '-', k->old->scripts[i]->name,
 				   "no rule names it");
 }

@@ -6,7 +6,7 @@
 #include "cluster/core/definition.h"
 #include "connectors/slice.h"
 #include "node/define/compare.h"
-#include "proto/limits.h"
+#include "proto/lookup.h"
 #include "proto/value.h"
 
 static void put_fields(struct line *l, const Synod__Definition__Table *t)
@@ -14,24 +14,6 @@ static void put_fields(struct line *l, const Synod__Definition__Table *t)
 	for (size_t i = 0; i < t->n_fields; i++)
 		line_put(l, "%s%s%s", i > 0 ? ", " : "", t->fields[i]->name,
 			 t->fields[i]->is_key ? " (key)" : "");
-}
-
-static const Synod__Definition__Table *
-find_table(const Synod__Definition__Sync *s, uint32_t id)
-{
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i]->id == id)
-			return s->tables[i];
-	return NULL;
-}
-
-static const Synod__Definition__Side *
-find_side(const Synod__Definition__Table *t, uint32_t connection_id)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		if (t->sides[i]->connection_id == connection_id)
-			return t->sides[i];
-	return NULL;
 }
 
 /* What a table that has another id now was before. */
@@ -42,18 +24,8 @@ find_former(const Synod__Definition__Sync *old,
 {
 	for (size_t i = 0; i < old->n_tables; i++)
 		if (strcmp(old->tables[i]->name, t->name) == 0 &&
-		    !find_table(new, old->tables[i]->id))
+		    !lookup_table(new, old->tables[i]->id))
 			return old->tables[i];
-	return NULL;
-}
-
-static const Synod__Definition__Field *
-find_field(const Synod__Definition__Table *t, const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (!t->fields[i]->is_retired &&
-		    strcmp(t->fields[i]->name, name) == 0)
-			return t->fields[i];
 	return NULL;
 }
 
@@ -63,7 +35,7 @@ static void put_table(struct line *l, const Synod__Definition__Table *a,
 {
 	for (size_t i = 0; i < b->n_fields; i++) {
 		const Synod__Definition__Field *f = b->fields[i];
-		const Synod__Definition__Field *was = find_field(a, f->name);
+		const Synod__Definition__Field *was = lookup_field(a, f->name);
 		const char *comma = l->len > 0 ? ", " : "";
 		if (f->is_retired)
 			continue;
@@ -81,12 +53,12 @@ static void put_table(struct line *l, const Synod__Definition__Table *a,
 	}
 	for (size_t i = 0; i < a->n_fields; i++)
 		if (!a->fields[i]->is_retired &&
-		    !find_field(b, a->fields[i]->name))
+		    !lookup_field(b, a->fields[i]->name))
 			line_put(l, "%s- %s", l->len > 0 ? ", " : "",
 				 a->fields[i]->name);
 	for (size_t i = 0; i < b->n_sides; i++)
 		if (!b->sides[i]->is_site &&
-		    !find_side(a, b->sides[i]->connection_id))
+		    !lookup_side(a, b->sides[i]->connection_id))
 			line_put(l, "%s+ side %s", l->len > 0 ? ", " : "",
 				 b->sides[i]->table);
 	compare_put_sites(l, a, b);
@@ -98,7 +70,7 @@ static bool is_loaded(const Synod__Definition__Table *a,
 {
 	for (size_t i = 0; i < b->n_sides; i++) {
 		const Synod__Definition__Side *was =
-			find_side(a, b->sides[i]->connection_id);
+			lookup_side(a, b->sides[i]->connection_id);
 		if (was && !was->is_source == !is_source &&
 		    was->load != b->sides[i]->load)
 			return true;
@@ -112,7 +84,7 @@ static bool has_other_names(const Synod__Definition__Table *a,
 	for (size_t i = 0; i < b->n_sides; i++) {
 		const Synod__Definition__Side *s = b->sides[i];
 		const Synod__Definition__Side *was =
-			find_side(a, s->connection_id);
+			lookup_side(a, s->connection_id);
 		for (size_t j = 0; was && j < was->n_columns; j++)
 			if (strcmp(was->columns[j], s->columns[j]) != 0)
 				return true;
@@ -127,7 +99,7 @@ static void put_before(struct line *l, const Synod__Definition__Table *a,
 	for (size_t i = 0; i < b->n_sides; i++) {
 		const Synod__Definition__Side *s = b->sides[i];
 		const Synod__Definition__Side *was =
-			find_side(a, s->connection_id);
+			lookup_side(a, s->connection_id);
 		if (was && was->tells_before != s->tells_before)
 			line_put(l, "%supdates of side %s %s what they changed",
 				 l->len > 0 ? ", " : "", s->table,
@@ -142,7 +114,7 @@ static void put_moved(struct line *l, const Synod__Definition__Table *a,
 	for (size_t i = 0; i < b->n_sides; i++) {
 		const Synod__Definition__Side *s = b->sides[i];
 		const Synod__Definition__Side *was =
-			find_side(a, s->connection_id);
+			lookup_side(a, s->connection_id);
 		if (was && strcmp(was->table, s->table) != 0)
 			line_put(l, "%s%s is called %s by now",
 				 l->len > 0 ? ", " : "", was->table, s->table);
@@ -175,7 +147,7 @@ static bool lacks_field(const Synod__Definition__Table *was,
 {
 	for (size_t i = 0; i < was->n_fields; i++)
 		if (!was->fields[i]->is_retired &&
-		    !find_field(t, was->fields[i]->name))
+		    !lookup_field(t, was->fields[i]->name))
 			return true;
 	return false;
 }
@@ -232,7 +204,7 @@ static bool put_others(struct compare *k, struct line *l,
 	if (!first)
 		return false;
 	line_put(l, "%s%s of %s", l->len > 0 ? ", " : "", o->setting,
-		 compare_name(k->new, first->connection_id));
+		 lookup_connection_name(k->new, first->connection_id));
 	if (n > 1)
 		line_put(l, " and %zu more", n - 1);
 	line_put(l, " is another one; ");
@@ -323,7 +295,7 @@ static void put_left(struct line *l, const Synod__Definition__Table *a,
 	for (size_t i = 0; i < a->n_sides; i++) {
 		const Synod__Definition__Side *was = a->sides[i];
 		const Synod__Definition__Side *s =
-			find_side(b, was->connection_id);
+			lookup_side(b, was->connection_id);
 		for (size_t j = 0; s && j < was->n_constants; j++) {
 			const Synod__Definition__Constant *c =
 				was->constants[j];
@@ -353,9 +325,9 @@ static const char *form_of(const Synod__Definition__Table *t,
 static bool has_other_form(const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t, const char *field)
 {
-	for (size_t i = 0; find_field(was, field) && i < t->n_sides; i++) {
+	for (size_t i = 0; lookup_field(was, field) && i < t->n_sides; i++) {
 		const Synod__Definition__Side *old =
-			find_side(was, t->sides[i]->connection_id);
+			lookup_side(was, t->sides[i]->connection_id);
 		if (old && strcmp(form_of(was, old, field),
 				  form_of(t, t->sides[i], field)) != 0)
 			return true;
@@ -392,9 +364,9 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	struct line l = {0};
 	char what[LINE_MAX_BYTES];
 	snprintf(what, sizeof what, "table %s/%.300s", s->name, t->name);
-	warn_kept(k, what, former ? former : find_table(was, t->id), t);
-	if (find_table(was, t->id)) {
-		compare_grown(k, what, s, find_table(was, t->id), t);
+	warn_kept(k, what, former ? former : lookup_table(was, t->id), t);
+	if (lookup_table(was, t->id)) {
+		compare_grown(k, what, s, lookup_table(was, t->id), t);
 		return;
 	}
 	if (former) {
@@ -414,12 +386,9 @@ static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
 {
 	for (size_t i = 0; i < was->n_tables; i++) {
 		const Synod__Definition__Table *t = was->tables[i];
-		bool is_kept = find_table(s, t->id) != NULL;
-		for (size_t j = 0; j < s->n_tables; j++)
-			is_kept |= strcmp(s->tables[j]->name, t->name) == 0;
 		struct line l = {0};
 		char what[LINE_MAX_BYTES];
-		if (is_kept)
+		if (lookup_table(s, t->id) || lookup_table_named(s, t->name))
 			continue;
 		snprintf(what, sizeof what, "table %s/%.300s", s->name,
 			 t->name);

@@ -9,6 +9,7 @@
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 /* -- one rule -------------------------------------------------------------- */
 
@@ -102,15 +103,6 @@ struct work {
 	bool is_bad;
 };
 
-static Synod__Definition__Field *find_field(const Synod__Definition__Table *t,
-					    const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (strcmp(t->fields[i]->name, name) == 0)
-			return t->fields[i];
-	return NULL;
-}
-
 static void note_fields(struct compile *c, const Synod__Definition__Table *t,
 			const char *typed)
 {
@@ -159,7 +151,7 @@ static void check_rule(struct work *w, const struct define_rule *r,
 		why = "not before all nodes run this version";
 	if (!why)
 		return;
-	if (by && p->by[0] && !find_field(w->table, p->by)) {
+	if (by && p->by[0] && !lookup_field(w->table, p->by)) {
 		report_field(w, by->place, p->by);
 		return;
 	}
@@ -171,19 +163,11 @@ static void check_rule(struct work *w, const struct define_rule *r,
 	w->is_bad = true;
 }
 
-static bool is_script(const Synod__Definition__Definition *d, const char *name)
-{
-	for (size_t i = 0; d && i < d->n_scripts; i++)
-		if (strcmp(d->scripts[i]->name, name) == 0)
-			return true;
-	return false;
-}
-
 /* A text without scripts means those in force. */
 static void check_script(struct work *w, const struct define_rule *r)
 {
 	if (!r->script || w->c->text->scripts_key ||
-	    is_script(w->c->env->current, r->script))
+	    lookup_script(w->c->env->current, r->script))
 		return;
 	config_problem_add(w->c->problems, r->script_key->value->place,
 			   PROBLEM_REFERENCE, "there is no script '%.64s'",
@@ -230,7 +214,7 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 
 	for (size_t i = 0; i < own->n_fields; i++) {
 		const struct define_rule *r = &own->fields[i];
-		Synod__Definition__Field *f = find_field(w->table, r->name);
+		Synod__Definition__Field *f = lookup_field(w->table, r->name);
 
 		if (f)
 			take_field_rule(w, r, f);
@@ -239,7 +223,7 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 	}
 	for (size_t i = 0; i < all->n_fields; i++) {
 		const struct define_rule *r = &all->fields[i];
-		Synod__Definition__Field *f = find_field(w->table, r->name);
+		Synod__Definition__Field *f = lookup_field(w->table, r->name);
 
 		if (f && !is_named(own, r->name) && (!is_whole || r->authority))
 			take_field_rule(w, r, f);
@@ -298,11 +282,13 @@ bool compile_rules(struct compile *c, const struct define_sync *s,
 
 /* -- what no table has ----------------------------------------------------- */
 
+/* One that is retired counts, too. */
 static bool has_field(const Synod__Definition__Sync *s, const char *name)
 {
 	for (size_t i = 0; i < s->n_tables; i++)
-		if (find_field(s->tables[i], name))
-			return true;
+		for (size_t j = 0; j < s->tables[i]->n_fields; j++)
+			if (strcmp(s->tables[i]->fields[j]->name, name) == 0)
+				return true;
 	return false;
 }
 

@@ -10,6 +10,7 @@
 #include "connectors/slice.h"
 #include "node/define/compile.h"
 #include "node/define/errand.h"
+#include "proto/lookup.h"
 
 struct rounds {
 	struct compile *c;
@@ -62,15 +63,6 @@ static bool find_names(struct rounds *r)
 	return has_twice;
 }
 
-static bool has_table(const Synod__Definition__Sync *s,
-		      const struct connector_table *t)
-{
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i]->id == t->table->id)
-			return true;
-	return false;
-}
-
 /* Behind the last round that has one of its names. last: by `first`. */
 static void place(struct rounds *r, const Synod__Definition__Sync *s,
 		  size_t *last)
@@ -78,11 +70,11 @@ static void place(struct rounds *r, const Synod__Definition__Sync *s,
 	size_t round = 1;
 
 	for (size_t i = 0; i < r->k->n_tables; i++)
-		if (has_table(s, &r->k->tables[i]) &&
+		if (lookup_table(s, r->k->tables[i].table->id) &&
 		    last[r->first[i]] >= round)
 			round = last[r->first[i]] + 1;
 	for (size_t i = 0; i < r->k->n_tables; i++)
-		if (has_table(s, &r->k->tables[i]))
+		if (lookup_table(s, r->k->tables[i].table->id))
 			r->round[i] = last[r->first[i]] = round;
 	r->n = round > r->n ? round : r->n;
 }

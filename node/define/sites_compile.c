@@ -6,24 +6,16 @@
 #include "node/define/compile.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 /* -- ids ------------------------------------------------------------------- */
-
-static const Synod__Definition__Connection *
-find_connection(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; d && i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i];
-	return NULL;
-}
 
 uint32_t compile_site_id(struct compile *c)
 {
 	for (uint32_t i = 0; i < LIMIT_CONNECTIONS; i++) {
 		uint32_t id = c->out->last_site_id++ % LIMIT_CONNECTIONS + 1;
-		if (!find_connection(c->env->current, id) &&
-		    !find_connection(c->out, id))
+		if (!lookup_connection(c->env->current, id) &&
+		    !lookup_connection(c->out, id))
 			return id;
 	}
 	return 0;
@@ -60,7 +52,7 @@ bool compile_is_spent_share(const struct compile *c,
 			    const Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Connection *from =
-		find_connection(c->env->current, s->connection_ids[0]);
+		lookup_connection(c->env->current, s->connection_ids[0]);
 
 	if (!s->share_of[0])
 		return false;
@@ -73,20 +65,12 @@ bool compile_is_spent_share(const struct compile *c,
 	return compile_is_off_list(c, from);
 }
 
-static bool takes_part(const Synod__Definition__Sync *s, uint32_t id)
-{
-	for (size_t i = 0; i < s->n_connection_ids; i++)
-		if (s->connection_ids[i] == id)
-			return true;
-	return false;
-}
-
 static bool has_grown(const struct compile *c, const char *list)
 {
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		const Synod__Definition__Connection *k = c->out->connections[i];
 		if (strcmp(k->list, list) == 0 &&
-		    !find_connection(c->env->current, k->id))
+		    !lookup_connection(c->env->current, k->id))
 			return true;
 	}
 	return false;
@@ -100,7 +84,7 @@ static bool has_all(const struct compile *c, const Synod__Definition__Sync *s,
 
 	for (size_t i = 0; i < d->n_connections; i++)
 		if (strcmp(d->connections[i]->list, list) == 0 &&
-		    !takes_part(s, d->connections[i]->id))
+		    !lookup_takes_part(s, d->connections[i]->id))
 			return false;
 	return true;
 }
@@ -110,8 +94,8 @@ static const char *find_changed(const struct compile *c,
 				const Synod__Definition__Sync *s)
 {
 	for (size_t i = 0; i < s->n_connection_ids; i++) {
-		const Synod__Definition__Connection *k =
-			find_connection(c->env->current, s->connection_ids[i]);
+		const Synod__Definition__Connection *k = lookup_connection(
+			c->env->current, s->connection_ids[i]);
 		bool is_share = i == 0 && s->share_of[0];
 		if (k->list[0] && (compile_is_off_list(c, k) ||
 				   (has_grown(c, k->list) &&
@@ -152,7 +136,7 @@ bool compile_may_be_away(const struct compile *c,
 			 const struct compile_connection *k, int code)
 {
 	const Synod__Definition__Connection *was =
-		find_connection(c->env->current, k->definition->id);
+		lookup_connection(c->env->current, k->definition->id);
 
 	return (code == ERR_NETWORK || code == ERR_TIMEOUT) &&
 	       k->definition->list[0] && was &&
@@ -171,7 +155,7 @@ find_stand_in(struct compile *c, const struct compile_connection *k)
 		    other->connector != k->connector ||
 		    strcmp(other->definition->list, k->definition->list) != 0)
 			continue;
-		if (find_connection(c->env->current, other->definition->id))
+		if (lookup_connection(c->env->current, other->definition->id))
 			return other;
 		found = found ? found : other;
 	}
@@ -204,18 +188,6 @@ void compile_stand_in(struct compile *c)
 
 /* -- tables ---------------------------------------------------------------- */
 
-static const Synod__Definition__Side *
-find_side(const Synod__Definition__Sync *s, uint32_t table_id, uint32_t id)
-{
-	for (size_t i = 0; s && i < s->n_tables; i++)
-		for (size_t j = 0;
-		     s->tables[i]->id == table_id && j < s->tables[i]->n_sides;
-		     j++)
-			if (s->tables[i]->sides[j]->connection_id == id)
-				return s->tables[i]->sides[j];
-	return NULL;
-}
-
 static void warn(struct compile *c, const struct sync_work *w,
 		 const Synod__Definition__Table *t, const char *text)
 {
@@ -243,8 +215,8 @@ void compile_take_sites(struct compile *c, const struct sync_work *w,
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *side = t->sides[i];
-		const Synod__Definition__Side *was =
-			find_side(w->old, t->id, side->connection_id);
+		const Synod__Definition__Side *was = lookup_side(
+			lookup_table(w->old, t->id), side->connection_id);
 		has_new |= side->is_site && !was;
 		if (!was ||
 		    !compile_connection(c, w->text->members[i].text)->stand_in)

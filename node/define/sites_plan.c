@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/define/compare.h"
+#include "proto/lookup.h"
 
 /* Sites that a line names, about. */
 enum { NAMES_BYTES = 40 };
@@ -13,10 +14,9 @@ enum { NAMES_BYTES = 40 };
 
 static const char *list_of(const Synod__Definition__Definition *d, uint32_t id)
 {
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i]->list;
-	return "";
+	const Synod__Definition__Connection *k = lookup_connection(d, id);
+
+	return k ? k->list : "";
 }
 
 const char *compare_member(const Synod__Definition__Definition *d,
@@ -34,7 +34,7 @@ const char *compare_member(const Synod__Definition__Definition *d,
 		n_before += i < at;
 	}
 	if (!list[0] || n_members < n_sites || (at == 0 && s->share_of[0]))
-		return compare_name(d, s->connection_ids[at]);
+		return lookup_connection_name(d, s->connection_ids[at]);
 	return n_before ? NULL : list;
 }
 
@@ -43,13 +43,9 @@ static size_t count_own(const Synod__Definition__Table *t,
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < t->n_sides; i++) {
-		bool is_own = t->sides[i]->is_site;
-		for (size_t j = 0; j < other->n_sides; j++)
-			is_own &= other->sides[j]->connection_id !=
-				  t->sides[i]->connection_id;
-		n += is_own;
-	}
+	for (size_t i = 0; i < t->n_sides; i++)
+		n += t->sides[i]->is_site &&
+		     !lookup_side(other, t->sides[i]->connection_id);
 	return n;
 }
 

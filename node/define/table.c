@@ -1,11 +1,11 @@
 /* One table of a sync: described on every side; then, with its fields paired,
  * put together. */
-#include <stdio.h>
 #include <string.h>
 
 #include "node/config/nearest.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 void table_report(struct table_work *w, struct config_place place,
 		  enum problem_code code, const char *text)
@@ -263,21 +263,6 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	return t;
 }
 
-static const Synod__Definition__Table *find_was(const struct table_work *w)
-{
-	const Synod__Definition__Definition *d = w->c->env->current;
-
-	for (size_t i = 0; d && i < d->n_syncs; i++)
-		for (size_t j = 0;
-		     strcmp(d->syncs[i]->name, w->sync->name) == 0 &&
-		     j < d->syncs[i]->n_tables;
-		     j++)
-			if (strcmp(d->syncs[i]->tables[j]->name,
-				   w->sides[0].schema.table) == 0)
-				return d->syncs[i]->tables[j];
-	return NULL;
-}
-
 Synod__Definition__Table *compile_table(struct compile *c,
 					const struct define_sync *s,
 					const struct define_table *t)
@@ -292,7 +277,8 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	table_use(&w);
 	if (!is_everywhere(&w) || w.is_bad)
 		return NULL;
-	w.was = find_was(&w);
+	w.was = lookup_table_named(lookup_sync_named(c->env->current, s->name),
+				   w.sides[0].schema.table);
 	table_take_fields(&w);
 	if (!w.is_bad)
 		table_adopt_key(&w);

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "cluster/core/catalog.h"
-#include "cluster/core/definition.h"
 #include "connectors/create.h"
 #include "connectors/limit.h"
 #include "connectors/slice.h"
@@ -15,6 +14,7 @@
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 /* -- pairs ----------------------------------------------------------------- */
 
@@ -443,17 +443,6 @@ static void report_types(struct table_work *w, const struct table_field *f,
 	w->is_bad = true;
 }
 
-/* The field in force. */
-static const Synod__Definition__Field *find_was(const struct table_work *w,
-						const char *name)
-{
-	for (size_t i = 0; w->was && i < w->was->n_fields; i++)
-		if (!w->was->fields[i]->is_retired &&
-		    strcmp(w->was->fields[i]->name, name) == 0)
-			return w->was->fields[i];
-	return NULL;
-}
-
 /* Where all are declared alike, all give the same blanks. */
 static void find_padded(const struct table_work *w, const struct table_field *f,
 			Synod__Definition__Field *out)
@@ -572,13 +561,14 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		columns[n] = table_column_of(w, f, i);
 		side_of[n++] = i;
 	}
-	const struct compile_field field = {.columns = columns,
-					    .n = n,
-					    .is_two_way = w->sync->is_two_way,
-					    .is_key = f->is_key,
-					    .is_lossy = f->is_lossy,
-					    .was = find_was(w, out->name),
-					    .arena = w->c->arena};
+	const struct compile_field field = {
+		.columns = columns,
+		.n = n,
+		.is_two_way = w->sync->is_two_way,
+		.is_key = f->is_key,
+		.is_lossy = f->is_lossy,
+		.was = lookup_field(w->was, out->name),
+		.arena = w->c->arena};
 	bool is_found = compile_type(&field, out, &types);
 	for (size_t i = 0; i < types.n_notes; i++)
 		types.notes[i].into = side_of[types.notes[i].into];

@@ -8,6 +8,7 @@
 #include "node/define/table_inner.h"
 #include "node/define/use.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 struct used {
 	struct use use;
@@ -51,14 +52,6 @@ static void add(struct compile *c, struct used *u)
 
 /* -- in force -------------------------------------------------------------- */
 
-static const char *name_of(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (d->connections[i]->id == id)
-			return d->connections[i]->name;
-	return "";
-}
-
 static void use_table(struct compile *c, const char *sync,
 		      const Synod__Definition__Table *t)
 {
@@ -68,8 +61,8 @@ static void use_table(struct compile *c, const char *sync,
 		const Synod__Definition__Side *s = t->sides[i];
 
 		sides[i] = (struct used){
-			.use = {.connection = name_of(c->env->current,
-						      s->connection_id),
+			.use = {.connection = lookup_connection_name(
+					c->env->current, s->connection_id),
 				.table = s->table,
 				.sync = sync,
 				.is_source = s->is_source,

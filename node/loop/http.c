@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "node/node.h"
+#include "proto/lookup.h"
 
 enum { SNAPSHOT_US = 1000 * 1000 };
 
@@ -65,11 +66,7 @@ static bool is_task_of(const Synod__Definition__Sync *sync, uint32_t task_id)
 {
 	if (task_kind(task_id) == TASK_APPLY)
 		return task_sync(task_id) == sync->id;
-	for (size_t i = 0; i < sync->n_connection_ids; i++) {
-		if (sync->connection_ids[i] == task_connection(task_id))
-			return true;
-	}
-	return false;
+	return lookup_takes_part(sync, task_connection(task_id));
 }
 
 static void fill_sync(const struct view *view,

@@ -8,6 +8,7 @@
 #include "cluster/core/revision.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
+#include "proto/lookup.h"
 
 /* -- on the worker --------------------------------------------------------- */
 struct text_read {
@@ -49,12 +50,10 @@ static struct define_text *parse(const struct evolve_work *w, const char *text)
 
 static const char *sync_name(const struct evolve_work *w)
 {
-	for (size_t i = 0; i < w->current->n_syncs; i++)
-		for (size_t j = 0; j < w->current->syncs[i]->n_tables; j++)
-			if (w->current->syncs[i]->tables[j]->id ==
-			    w->ask.table_id)
-				return w->current->syncs[i]->name;
-	return "";
+	const Synod__Definition__Sync *s =
+		lookup_sync_of(w->current, w->ask.table_id);
+
+	return s ? s->name : "";
 }
 
 /* A text may leave out what stays: the newest one that has the sync counts. */
@@ -80,11 +79,9 @@ static struct define_text *find_text(struct evolve_work *w)
 
 static const char *name_in(const Synod__Definition__Definition *d, uint32_t id)
 {
-	for (size_t i = 0; d && i < d->n_syncs; i++)
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
-			if (d->syncs[i]->tables[j]->id == id)
-				return d->syncs[i]->tables[j]->name;
-	return "";
+	const Synod__Definition__Table *t = lookup_any_table(d, id);
+
+	return t ? t->name : "";
 }
 
 /* It is not there under its name: perhaps all sides have renamed it. Else the

@@ -1,11 +1,10 @@
 #include "node/run/goal.h"
 
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/check.h"
 #include "base/digest.h"
 #include "proto/limits.h"
+#include "proto/lookup.h"
 
 static void add_message(struct digest *d, const ProtobufCMessage *m)
 {
@@ -16,15 +15,6 @@ static void add_message(struct digest *d, const ProtobufCMessage *m)
 	digest_add(d, &len, sizeof(len));
 	digest_add(d, buf, len);
 	free(buf);
-}
-
-static bool takes_part(const Synod__Definition__Sync *sync, uint32_t id)
-{
-	for (size_t i = 0; i < sync->n_connection_ids; i++) {
-		if (sync->connection_ids[i] == id)
-			return true;
-	}
-	return false;
 }
 
 /* Single tables only: a paused sync goes on being captured. */
@@ -126,7 +116,7 @@ static struct goal goal_of(const struct view *view, uint32_t task_id,
 		struct summary *s = &summaries[i];
 		if (task_kind(task_id) == TASK_APPLY
 			    ? sync->id != task_sync(task_id)
-			    : !takes_part(sync, connection_id))
+			    : !lookup_takes_part(sync, connection_id))
 			continue;
 		if (!s->is_made)
 			*s = summarize(sync);

@@ -3,6 +3,7 @@
 
 #include "node/run/referee.h"
 #include "node/script/script.h"
+#include "proto/lookup.h"
 
 /* One conflict while its scripts are asked. */
 struct call {
@@ -32,16 +33,6 @@ static struct value *open_row(struct call *k, struct bytes change)
 	for (size_t i = 0; i < n; i++)
 		out[i] = is_read && i < c.n_values ? all[i] : absent;
 	return out;
-}
-
-static const char *text_of(const struct catalog *catalog, const char *name)
-{
-	const Synod__Definition__Definition *d = catalog_definition(catalog);
-
-	for (size_t i = 0; d && i < d->n_scripts; i++)
-		if (strcmp(d->scripts[i]->name, name) == 0)
-			return d->scripts[i]->text;
-	return NULL;
 }
 
 static struct script_version version_of(const struct call *k,
@@ -76,11 +67,13 @@ static int ask(struct call *k, uint32_t i, struct err *e)
 {
 	const Synod__Definition__Field *f = k->table->table->fields[i];
 	const char *name = f->policy ? f->policy->script : "";
-	const struct script_source source = {.name = name,
-					     .text = text_of(k->catalog, name),
-					     .parameters =
-						     SCRIPT_RESOLVE_PARAMETERS,
-					     .is_body = true};
+	const Synod__Definition__Script *script =
+		lookup_script(catalog_definition(k->catalog), name);
+	const struct script_source source = {
+		.name = name,
+		.text = script ? script->text : NULL,
+		.parameters = SCRIPT_RESOLVE_PARAMETERS,
+		.is_body = true};
 	const struct script_row a = {k->names, k->a}, b = {k->names, k->b},
 				base = {k->names, k->base};
 	struct script_conflict conflict = {

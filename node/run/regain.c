@@ -5,9 +5,9 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
-#include "cluster/core/definition.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
+#include "proto/lookup.h"
 
 enum {
 	/* Between two looks; both have to find the table whole: whoever makes
@@ -299,18 +299,9 @@ static void add_paused(struct looking *l, const struct tasks_pause *p)
 		add(l, t, p->sync_id);
 }
 
-static bool has_name(char *const *names, size_t n, const char *name)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
-
 static bool has_column(const Synod__Definition__Side *s, const char *name)
 {
-	return has_name(s->columns, s->n_columns, name) ||
-	       has_name(s->ignored, s->n_ignored, name);
+	return lookup_is_synced(s, name) || lookup_is_ignored(s, name);
 }
 
 /* A column that some sides have, as far as is known, and some have not. */

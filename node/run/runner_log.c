@@ -4,6 +4,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/outcome.h"
 #include "node/run/runner_task.h"
+#include "proto/lookup.h"
 
 enum {
 	/* One look into the log: what it copies, and what it passes over. */
@@ -101,11 +102,7 @@ static bool is_of_our_sync(const struct runner_task *t, uint32_t source_id)
 	/* Of a site that came behind our catalog, or has gone before it. */
 	if (sync && sync->is_two_way && sync->has_sites)
 		return true;
-	for (size_t i = 0; sync && i < sync->n_connection_ids; i++) {
-		if (sync->connection_ids[i] == source_id)
-			return true;
-	}
-	return false;
+	return lookup_takes_part(sync, source_id);
 }
 
 static void take_entry(struct runner_task *t, const struct log_entry *from)
