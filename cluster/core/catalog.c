@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "cluster/core/revision.h"
 #include "proto/comparison.h"
+#include "proto/lookup.h"
 
 struct catalog {
 	const Synod__Definition__Definition *d; /* NULL: nothing is declared */
@@ -44,7 +45,7 @@ static struct catalog_table *table_add(struct catalog *c,
 	return t;
 }
 
-static size_t count_tables(const Synod__Definition__Definition *d)
+size_t catalog_count_tables(const Synod__Definition__Definition *d)
 {
 	size_t n = 0;
 
@@ -132,7 +133,7 @@ struct catalog *catalog_load(const struct kv *kv)
 		c->owned = synod__definition__definition__unpack(
 			NULL, now.definition.len, now.definition.data);
 		CHECK(c->owned); /* it was checked when it came */
-		n = count_tables(c->owned);
+		n = catalog_count_tables(c->owned);
 		CHECK(n == now.n_born);
 	}
 	c->tables = mem_zero(n + n_old + 1, sizeof(*c->tables));
@@ -150,7 +151,7 @@ struct catalog *catalog_of(const Synod__Definition__Definition *d)
 {
 	struct catalog *c = mem_zero(1, sizeof(*c));
 
-	c->tables = mem_zero(count_tables(d) + 1, sizeof(*c->tables));
+	c->tables = mem_zero(catalog_count_tables(d) + 1, sizeof(*c->tables));
 	add_definition(c, d, NULL);
 	sort_tables(c);
 	return c;
@@ -298,9 +299,5 @@ const Synod__Definition__Sync *catalog_sync(const struct catalog *c,
 const Synod__Definition__Sync *catalog_sync_named(const struct catalog *c,
 						  const char *name)
 {
-	for (size_t i = 0; c->d && i < c->d->n_syncs; i++) {
-		if (strcmp(c->d->syncs[i]->name, name) == 0)
-			return c->d->syncs[i];
-	}
-	return NULL;
+	return lookup_sync_named(c->d, name);
 }

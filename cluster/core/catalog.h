@@ -33,6 +33,7 @@ struct catalog *catalog_load(const struct kv *kv);
 /* Of one definition alone: for plans and tests. Takes nothing. */
 struct catalog *catalog_of(const Synod__Definition__Definition *d);
 void catalog_free(struct catalog *c);
+size_t catalog_count_tables(const Synod__Definition__Definition *d);
 
 uint32_t catalog_revision(const struct catalog *c); /* 0: none */
 const Synod__Definition__Definition *

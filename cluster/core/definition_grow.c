@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "cluster/core/definition.h"
+#include "proto/lookup.h"
 #include "proto/value.h"
 
 /* -- fields ---------------------------------------------------------------- */
@@ -35,15 +36,6 @@ static const char *check_fields(const Synod__Definition__Table *was,
 }
 
 /* -- sides ----------------------------------------------------------------- */
-static const Synod__Definition__Side *
-find_side(const Synod__Definition__Table *t, uint32_t connection_id)
-{
-	for (size_t i = 0; i < t->n_sides; i++)
-		if (t->sides[i]->connection_id == connection_id)
-			return t->sides[i];
-	return NULL;
-}
-
 static bool are_same(Synod__Definition__Comparison *const *a,
 		     Synod__Definition__Comparison *const *b, size_t n)
 {
@@ -64,7 +56,7 @@ static bool is_same_where(const Synod__Definition__Side *a,
 bool definition_tells_otherwise(const Synod__Definition__Table *was,
 				const Synod__Definition__Side *s)
 {
-	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
 	return old && !is_same_where(old, s);
 }
@@ -72,7 +64,7 @@ bool definition_tells_otherwise(const Synod__Definition__Table *was,
 bool definition_holds_otherwise(const Synod__Definition__Table *was,
 				const Synod__Definition__Side *s)
 {
-	const Synod__Definition__Side *old = find_side(was, s->connection_id);
+	const Synod__Definition__Side *old = lookup_side(was, s->connection_id);
 
 	return old && (old->n_holds != s->n_holds ||
 		       !are_same(old->holds, s->holds, s->n_holds));
@@ -135,7 +127,7 @@ static const char *check_sides(const Synod__Definition__Table *was,
 	for (size_t i = 0; i < was->n_sides; i++) {
 		const Synod__Definition__Side *old = was->sides[i];
 		const Synod__Definition__Side *s =
-			find_side(t, old->connection_id);
+			lookup_side(t, old->connection_id);
 
 		if (!s && old->is_site)
 			continue;

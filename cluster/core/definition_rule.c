@@ -4,6 +4,7 @@
 
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/conflict/merge.h"
+#include "proto/lookup.h"
 #include "proto/value.h"
 
 #define TYPE(name) (UINT32_C(1) << VALUE_##name)
@@ -60,20 +61,10 @@ static const char *type_refused(Synod__Definition__Policy__Rule rule,
 }
 
 /* -- the field that holds the time ----------------------------------------- */
-static const Synod__Definition__Field *
-find_field(const Synod__Definition__Table *t, const char *name)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (!t->fields[i]->is_retired &&
-		    strcmp(t->fields[i]->name, name) == 0)
-			return t->fields[i];
-	return NULL;
-}
-
 static const char *time_refused(const Synod__Definition__Policy *p,
 				const Synod__Definition__Table *t)
 {
-	const Synod__Definition__Field *f = find_field(t, p->by);
+	const Synod__Definition__Field *f = lookup_field(t, p->by);
 
 	if (p->rule != SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS &&
 	    p->rule != SYNOD__DEFINITION__POLICY__RULE__FIRST_WRITE_WINS)
@@ -115,22 +106,6 @@ struct check {
 	struct err *e;
 };
 
-static bool is_member(const struct check *k, uint32_t id)
-{
-	for (size_t i = 0; i < k->sync->n_connection_ids; i++)
-		if (k->sync->connection_ids[i] == id)
-			return true;
-	return false;
-}
-
-static bool is_script(const struct check *k, const char *name)
-{
-	for (size_t i = 0; i < k->d->n_scripts; i++)
-		if (strcmp(k->d->scripts[i]->name, name) == 0)
-			return true;
-	return false;
-}
-
 static bool has_known_choices(const Synod__Definition__Policy *p)
 {
 	unsigned last = SYNOD__DEFINITION__POLICY__DELETE_RULE__DELETE_QUEUE;
@@ -146,10 +121,10 @@ static const char *names_refused(const struct check *k,
 	if ((unsigned)p->rule >= IS_RULE_N || !has_known_choices(p))
 		return "unknown policy";
 	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__PREFER &&
-	    !is_member(k, p->prefer_id))
+	    !lookup_takes_part(k->sync, p->prefer_id))
 		return "it prefers a connection that is not its own";
 	if (p->rule == SYNOD__DEFINITION__POLICY__RULE__SCRIPT &&
-	    !is_script(k, p->script))
+	    !lookup_script(k->d, p->script))
 		return "it names a script that is not there";
 	return NULL;
 }
@@ -179,7 +154,7 @@ static int check_table(const struct check *k, const Synod__Definition__Table *t)
 
 		rc = check_rule(k, f->policy, t, f);
 		if (!rc && f->authority_id &&
-		    (!is_member(k, f->authority_id) || f->is_key))
+		    (!lookup_takes_part(k->sync, f->authority_id) || f->is_key))
 			rc = err_set(k->e, ERR_INVALID,
 				     "sync %s, table %s, field %s: its "
 				     "authority is not a connection of the "

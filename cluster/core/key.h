@@ -1,5 +1,6 @@
 /* Key: how the tables of the control state name a record: the letter of the
- * table, then numbers in big-endian, so that the order of bytes is theirs.
+ * table, then numbers in big-endian, so that the order of bytes is theirs; and
+ * how a record is reached by it.
  *
  * Pure; any thread; holds no state. */
 #ifndef CLUSTER_CORE_KEY_H
@@ -8,6 +9,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
 #include "base/kv.h"
@@ -174,6 +176,30 @@ static inline bool key_next(const struct kv *kv, struct key *at, size_t len,
 			    struct bytes *value)
 {
 	return key_seek(kv, at, at->len > 1, len, value);
+}
+
+/* -- a text in a record: u16 length, then its bytes. Both give where it ends.
+ */
+static inline size_t key_text_write(uint8_t *record, size_t at,
+				    const char *text)
+{
+	size_t len = strlen(text);
+
+	put_u16(record + at, (uint16_t)len);
+	memcpy(record + at + 2, text, len);
+	return at + 2 + len;
+}
+
+/* out has room for max bytes and a NUL. */
+static inline size_t key_text_read(struct bytes record, size_t at, char *out,
+				   size_t max)
+{
+	CHECK(record.len >= at + 2);
+	size_t len = get_u16(record.data + at);
+	CHECK(len <= max && record.len >= at + 2 + len);
+	memset(out, 0, max + 1);
+	memcpy(out, record.data + at + 2, len);
+	return at + 2 + len;
 }
 
 #endif

@@ -8,6 +8,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/key.h"
 #include "proto/codec.h"
+#include "proto/lookup.h"
 
 enum {
 	CURRENT_HEAD = 16,
@@ -64,16 +65,6 @@ bool revision_next_old(const struct kv *kv, uint32_t after_id,
 	return true;
 }
 
-static size_t text_read(struct bytes v, size_t at, char *out, size_t max)
-{
-	CHECK(v.len >= at + 2);
-	size_t len = get_u16(v.data + at);
-	CHECK(len <= max && v.len >= at + 2 + len);
-	memcpy(out, v.data + at + 2, len);
-	out[len] = '\0';
-	return at + 2 + len;
-}
-
 static void revision_parse(uint32_t number, struct bytes v,
 			   struct revision *out)
 {
@@ -86,9 +77,10 @@ static void revision_parse(uint32_t number, struct bytes v,
 		.n_connections = get_u32(v.data + 20),
 		.n_tables = get_u32(v.data + 24),
 	};
-	size_t at = text_read(v, REVISION_HEAD, out->author, LIMIT_NAME_BYTES);
-	at = text_read(v, at, out->message, LIMIT_MESSAGE_BYTES);
-	text_read(v, at, out->change, REVISION_CHANGE_MAX - 1);
+	size_t at =
+		key_text_read(v, REVISION_HEAD, out->author, LIMIT_NAME_BYTES);
+	at = key_text_read(v, at, out->message, LIMIT_MESSAGE_BYTES);
+	key_text_read(v, at, out->change, REVISION_CHANGE_MAX - 1);
 }
 
 bool revision_read(const struct kv *kv, uint32_t number, struct revision *out)
@@ -122,15 +114,6 @@ bool revision_text(const struct kv *kv, uint32_t number, struct bytes *text)
 }
 
 /* -- writing --------------------------------------------------------------- */
-static size_t text_write(uint8_t *buf, size_t at, const char *text)
-{
-	size_t len = strlen(text);
-
-	put_u16(buf + at, (uint16_t)len);
-	memcpy(buf + at + 2, text, len);
-	return at + 2 + len;
-}
-
 static void put_revision(const struct kv *kv, const struct revision *r)
 {
 	uint8_t buf[REVISION_BYTES];
@@ -141,9 +124,9 @@ static void put_revision(const struct kv *kv, const struct revision *r)
 	put_u32(buf + 16, r->n_syncs);
 	put_u32(buf + 20, r->n_connections);
 	put_u32(buf + 24, r->n_tables);
-	size_t at = text_write(buf, REVISION_HEAD, r->author);
-	at = text_write(buf, at, r->message);
-	at = text_write(buf, at, r->change);
+	size_t at = key_text_write(buf, REVISION_HEAD, r->author);
+	at = key_text_write(buf, at, r->message);
+	at = key_text_write(buf, at, r->change);
 	key_put(kv, key, (struct bytes){buf, at});
 }
 
@@ -161,11 +144,10 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 			     .index = index,
 			     .time_us = c->time_us,
 			     .n_syncs = (uint32_t)d->n_syncs,
+			     .n_tables = (uint32_t)catalog_count_tables(d),
 			     .n_connections = (uint32_t)d->n_connections};
 	struct key text = key_of_u32(KEY_REVISION_TEXT, r.number);
 
-	for (size_t i = 0; i < d->n_syncs; i++)
-		r.n_tables += (uint32_t)d->syncs[i]->n_tables;
 	memcpy(r.author, c->author, strlen(c->author));
 	memcpy(r.message, c->message, strlen(c->message));
 	definition_summary(before, d, r.change, sizeof(r.change));
@@ -173,17 +155,6 @@ static void put_history(const struct kv *kv, const struct catalog *before,
 	key_put(kv, text, codec_bytes(c->text));
 	if (r.number > LIMIT_REVISIONS)
 		forget_revision(kv, r.number - LIMIT_REVISIONS);
-}
-
-static bool has_table(const Synod__Definition__Definition *d, uint32_t id)
-{
-	for (size_t i = 0; i < d->n_syncs; i++) {
-		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
-			if (d->syncs[i]->tables[j]->id == id)
-				return true;
-		}
-	}
-	return false;
 }
 
 /* The sync as it was, with this table only: policy and order of connections
@@ -214,7 +185,7 @@ static void keep_dropped(const struct kv *kv, const struct catalog *before,
 	const struct catalog_table *t;
 
 	for (size_t i = 0; (t = catalog_at(before, i)); i++) {
-		if (t->is_current && !has_table(d, t->table->id))
+		if (t->is_current && !lookup_any_table(d, t->table->id))
 			put_old(kv, t, catalog_revision(before) + 1, index);
 	}
 }
@@ -224,10 +195,7 @@ static void put_current(const struct kv *kv, const struct catalog *before,
 			struct bytes definition)
 {
 	struct key key = key_table(KEY_DEFINITION);
-	size_t n = 0;
-
-	for (size_t i = 0; i < d->n_syncs; i++)
-		n += d->syncs[i]->n_tables;
+	size_t n = catalog_count_tables(d);
 	size_t at = CURRENT_HEAD;
 	uint8_t *buf = mem_alloc(at + 8 * n + definition.len);
 	put_u32(buf, catalog_revision(before) + 1);

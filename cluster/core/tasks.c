@@ -97,25 +97,6 @@ static struct task *task_insert(struct tasks *t, uint32_t id)
 }
 
 /* -- in the kv ------------------------------------------------------------- */
-static size_t text_write(uint8_t *buf, size_t at, const char *text)
-{
-	size_t len = strlen(text);
-
-	put_u16(buf + at, (uint16_t)len);
-	memcpy(buf + at + 2, text, len);
-	return at + 2 + len;
-}
-
-static size_t text_read(struct bytes v, size_t at, char out[TASK_TEXT_MAX])
-{
-	CHECK(v.len >= at + 2);
-	size_t len = get_u16(v.data + at);
-	CHECK(len < TASK_TEXT_MAX && v.len >= at + 2 + len);
-	memset(out, 0, TASK_TEXT_MAX);
-	memcpy(out, v.data + at + 2, len);
-	return at + 2 + len;
-}
-
 static void task_put(const struct kv *kv, const struct task *t)
 {
 	uint8_t buf[TASK_BYTES];
@@ -137,8 +118,8 @@ static void task_put(const struct kv *kv, const struct task *t)
 	put_u64(buf + 104, t->elect_us);
 	put_u64(buf + 112, t->first_change_us);
 	put_u64(buf + 120, t->begun_index);
-	size_t at = text_write(buf, TASK_HEAD, t->text);
-	at = text_write(buf, at, t->hint);
+	size_t at = key_text_write(buf, TASK_HEAD, t->text);
+	at = key_text_write(buf, at, t->hint);
 	key_put(kv, key_of_u32(KEY_TASK, t->id), (struct bytes){buf, at});
 }
 
@@ -162,7 +143,8 @@ static void task_read(struct bytes v, struct task *t)
 	t->elect_us = get_u64(v.data + 104);
 	t->first_change_us = get_u64(v.data + 112);
 	t->begun_index = get_u64(v.data + 120);
-	text_read(v, text_read(v, TASK_HEAD, t->text), t->hint);
+	size_t at = key_text_read(v, TASK_HEAD, t->text, TASK_TEXT_MAX - 1);
+	key_text_read(v, at, t->hint, TASK_TEXT_MAX - 1);
 }
 
 /* -- what the owners say --------------------------------------------------- */

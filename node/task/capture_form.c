@@ -5,13 +5,7 @@
 
 #include "node/task/capture_inner.h"
 
-static bool is_among(char *const *names, size_t n, const char *name)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(names[i], name) == 0)
-			return true;
-	return false;
-}
+#include "proto/lookup.h"
 
 /* It has that column; or has not heard of it, and stops at what is new. */
 static bool minds_column(const struct connector_table *t, const struct err *e)
@@ -19,9 +13,9 @@ static bool minds_column(const struct connector_table *t, const struct err *e)
 	const Synod__Definition__Side *s = t->side;
 	const char *column = e->about.column;
 
-	if (is_among(s->columns, s->n_columns, column))
+	if (lookup_is_synced(s, column))
 		return !e->about.is_news;
-	return t->stops_at_news && !is_among(s->ignored, s->n_ignored, column);
+	return t->stops_at_news && !lookup_is_ignored(s, column);
 }
 
 const struct connector_table *

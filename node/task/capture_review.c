@@ -23,6 +23,7 @@
 #include "node/task/family.h"
 #include "node/task/heal.h"
 #include "proto/level.h"
+#include "proto/lookup.h"
 
 enum {
 	REVIEW_REST_US = 3 * 1000 * 1000,   /* at least, between two */
@@ -188,15 +189,6 @@ static void read_doubts(const struct kv *kv, void *arg)
 		r->doubts[i] = ledger_doubt_of(kv, t->list[i].table->id);
 }
 
-static bool is_ours(const struct capture *c,
-		    const Synod__Definition__Sync *sync)
-{
-	for (size_t i = 0; sync->is_two_way && i < sync->n_connection_ids; i++)
-		if (sync->connection_ids[i] == capture_connection(c))
-			return true;
-	return false;
-}
-
 static void find_sides(struct review *r)
 {
 	const struct catalog *catalog = r->c->spec->catalog;
@@ -309,7 +301,8 @@ static void look_for_work(struct capture *c)
 	for (size_t i = 0; i < d->n_syncs && !x->at_hand; i++) {
 		const Synod__Definition__Sync *sync =
 			d->syncs[x->next_sync++ % d->n_syncs];
-		if (is_ours(c, sync))
+		if (sync->is_two_way &&
+		    lookup_takes_part(sync, capture_connection(c)))
 			begin(c, sync);
 	}
 	x->looked_index = capture_decided(c);
