@@ -426,7 +426,7 @@ struct summary {
 	bool is_cut;
 };
 
-static void say(struct summary *s, char mark, const char *name)
+static void say(struct summary *s, char sign, const char *name)
 {
 	static const size_t room = sizeof(" ...");
 	size_t need = strlen(name) + 2;
@@ -436,7 +436,7 @@ static void say(struct summary *s, char mark, const char *name)
 		return;
 	}
 	s->len += (size_t)snprintf(s->buf + s->len, s->cap - s->len, "%s%c%s",
-				   s->len ? " " : "", mark, name);
+				   s->len ? " " : "", sign, name);
 }
 
 static void say_connections(struct summary *s, const struct catalog *before,

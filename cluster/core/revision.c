@@ -179,8 +179,9 @@ static void put_old(const struct kv *kv, const struct catalog_table *t,
 	free(buf);
 }
 
-static void keep_dropped(const struct kv *kv, const struct catalog *before,
-			 const Synod__Definition__Definition *d, uint64_t index)
+static void retain_dropped(const struct kv *kv, const struct catalog *before,
+			   const Synod__Definition__Definition *d,
+			   uint64_t index)
 {
 	const struct catalog_table *t;
 
@@ -254,7 +255,7 @@ int revision_take(const struct kv *kv, const struct catalog *before,
 	rc = definition_check(before, d, e);
 	if (!rc) {
 		put_history(kv, before, index, c, d);
-		keep_dropped(kv, before, d, index);
+		retain_dropped(kv, before, d, index);
 		put_current(kv, before, index, d, definition);
 	}
 	protobuf_c_message_free_unpacked(m, NULL);

@@ -2,33 +2,33 @@
 
 #include <string.h>
 
-static struct forward_watermark *mark_of(struct forward_watermarks *m,
-					 uint64_t boot)
+static struct forward_watermark *watermark_of(struct forward_watermarks *m,
+					      uint64_t boot)
 {
 	for (size_t i = 0; i < FORWARD_BOOTS; i++) {
-		struct forward_watermark *mark = &m->marks[i];
+		struct forward_watermark *w = &m->list[i];
 
-		if (mark->boot == 0)
-			mark->boot = boot;
-		if (mark->boot == boot)
-			return mark;
+		if (w->boot == 0)
+			w->boot = boot;
+		if (w->boot == boot)
+			return w;
 	}
-	memmove(&m->marks[0], &m->marks[1],
-		(FORWARD_BOOTS - 1) * sizeof(m->marks[0]));
-	m->marks[FORWARD_BOOTS - 1] = (struct forward_watermark){.boot = boot};
-	return &m->marks[FORWARD_BOOTS - 1];
+	memmove(&m->list[0], &m->list[1],
+		(FORWARD_BOOTS - 1) * sizeof(m->list[0]));
+	m->list[FORWARD_BOOTS - 1] = (struct forward_watermark){.boot = boot};
+	return &m->list[FORWARD_BOOTS - 1];
 }
 
 bool forward_watermarks_take(struct forward_watermarks *m, uint64_t boot,
 			     uint64_t seq)
 {
-	struct forward_watermark *mark;
+	struct forward_watermark *w;
 
 	if (boot == 0 || seq == 0)
 		return false; /* no process of ours says that */
-	mark = mark_of(m, boot);
-	if (seq <= mark->seq)
+	w = watermark_of(m, boot);
+	if (seq <= w->seq)
 		return false;
-	mark->seq = seq;
+	w->seq = seq;
 	return true;
 }

@@ -7,14 +7,14 @@
  *
  * There is room for FORWARD_BOOTS starts. One more takes the place of the start
  * that appeared first: a node may be started as often as it likes, and is
- * heard. What is forgotten with the mark is a proposal of a process that has
- * been followed by FORWARD_BOOTS others which each were admitted and forwarded
- * something to us. None of its messages can still come: when a hello with
- * another start is accepted, the wire ends every connection of the former one
- * (wire_accept.c, replace_older), and what it had delivered before that is in
- * our inbox in order, before anything of the new one. Two processes of one node
- * at the same time do not pass the hello either. One mark back would be enough;
- * the others are for networks that behave worse than ours. */
+ * heard. What is forgotten with the watermark is a proposal of a process that
+ * has been followed by FORWARD_BOOTS others which each were admitted and
+ * forwarded something to us. None of its messages can still come: when a hello
+ * with another start is accepted, the wire ends every connection of the former
+ * one (wire_accept.c, replace_older), and what it had delivered before that is
+ * in our inbox in order, before anything of the new one. Two processes of one
+ * node at the same time do not pass the hello either. One watermark back would
+ * be enough; the others are for networks that behave worse than ours. */
 #ifndef CLUSTER_REPLICA_FORWARD_H
 #define CLUSTER_REPLICA_FORWARD_H
 
@@ -27,7 +27,7 @@ enum { FORWARD_BOOTS = 16 };
 struct forward_watermarks {
 	struct forward_watermark {
 		uint64_t boot, seq;
-	} marks[FORWARD_BOOTS];
+	} list[FORWARD_BOOTS];
 };
 
 /* Is this proposal new? Then it is marked as taken. boot is not 0, seq counts

@@ -177,7 +177,7 @@ struct lag_watermark {
 enum { LAG_WATERMARKS = 1024 };
 
 struct lag {
-	struct lag_watermark marks[LAG_WATERMARKS];
+	struct lag_watermark list[LAG_WATERMARKS];
 	unsigned head, n;
 	uint64_t total, applied; /* cumulative bytes */
 };

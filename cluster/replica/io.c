@@ -298,7 +298,7 @@ static int io_method_truncate(struct raft_io *io, raft_index index)
 	return 0;
 }
 
-/* A snapshot is only a mark behind which libraft may forget: the state is
+/* A snapshot is only a watermark behind which libraft may forget: the state is
  * durable by its own applied index, the log stays on disk by its own retention,
  * and what a restart needs is load()ed from those two. */
 static int io_method_snapshot_put(struct raft_io *io, unsigned trailing,
@@ -406,7 +406,7 @@ void io_run_done(struct replica *r)
 }
 
 /* What sendSnapshot asks for; what it sends is only a sign for the feed. */
-static struct raft_snapshot *snapshot_mark(struct replica *r)
+static struct raft_snapshot *snapshot_watermark(struct replica *r)
 {
 	struct raft_snapshot *s = raft_calloc(1, sizeof(*s));
 
@@ -432,7 +432,7 @@ void io_run_deferred(struct replica *r)
 		if (d.put_cb)
 			d.put_cb(d.put, 0);
 		if (d.get_cb)
-			d.get_cb(d.get, snapshot_mark(r), 0);
+			d.get_cb(d.get, snapshot_watermark(r), 0);
 	}
 	r->deferred.n = 0;
 }

@@ -92,16 +92,16 @@ static size_t record_at(const uint8_t *file, size_t at, uint64_t generation)
 
 /* The run of a record that is in the file, right behind the others: beyond the
  * n that readers know of. */
-static void keep_run(struct intake *in, const uint8_t *record)
+static void retain_run(struct intake *in, const uint8_t *record)
 {
 	struct intake_runs *runs = in->runs;
 	const struct intake_run run = {get_u64(record + AT_FIRST),
-				       (uint32_t)in->kept,
+				       (uint32_t)in->retained,
 				       get_u32(record + AT_LEN)};
 
 	memmove(runs->bytes + run.at, record + INTAKE_HEADER_BYTES, run.len);
 	runs->run[runs->n] = run;
-	in->kept += run.len;
+	in->retained += run.len;
 	in->end += whole_pages(INTAKE_HEADER_BYTES + run.len);
 }
 
@@ -110,7 +110,7 @@ static int find_runs(struct intake *in, const uint8_t *file, struct err *e)
 	const uint64_t generation = in->runs->generation;
 
 	while (in->end < INTAKE_BYTES && record_at(file, in->end, generation)) {
-		keep_run(in, file + in->end);
+		retain_run(in, file + in->end);
 		in->runs->n++;
 	}
 	/* One record is written at a time, so only the last one can be torn. */
@@ -204,7 +204,7 @@ bool intake_has_room(const struct intake *in, size_t len)
  * so what fits there fits here. */
 static uint8_t *next_record(const struct intake *in)
 {
-	return in->runs->bytes + whole_pages(in->kept);
+	return in->runs->bytes + whole_pages(in->retained);
 }
 
 uint8_t *intake_begin(struct intake *in, uint64_t first, size_t len)
@@ -244,7 +244,7 @@ int intake_commit(struct intake *in)
 	memset(p + size, 0, full - size);
 	file_seal(p, size);
 	int rc = write_at(in->fd, p, full, in->end);
-	keep_run(in, p);
+	retain_run(in, p);
 	return rc;
 }
 
@@ -257,7 +257,7 @@ void intake_restart(struct intake *in, uint64_t generation)
 	}
 	in->runs->generation = generation;
 	in->runs->n = 0;
-	in->end = in->kept = 0;
+	in->end = in->retained = 0;
 }
 
 void intake_unref(struct intake_runs *runs)

@@ -58,8 +58,8 @@ struct intake_runs {
 
 struct intake {
 	int fd;
-	size_t end;  /* where the next record begins in the file */
-	size_t kept; /* bytes of all runs */
+	size_t end;      /* where the next record begins in the file */
+	size_t retained; /* bytes of all runs */
 	struct intake_runs *runs;
 };
 

@@ -100,8 +100,8 @@ static void delete_here(struct commit *c)
 }
 
 /* What a run holds before the entry at which it is cut. */
-static void keep_front(struct commit *c, uint64_t first, struct bytes run,
-		       uint64_t index)
+static void retain_front(struct commit *c, uint64_t first, struct bytes run,
+			 uint64_t index)
 {
 	struct bytes rest = run;
 	if (!log_run_skip(&rest, index - first))
@@ -159,7 +159,7 @@ static void do_truncate(struct commit *c, uint64_t index)
 		if (!n)
 			stop_damaged(index - 1);
 		if (n > index - first)
-			keep_front(c, first, run, index);
+			retain_front(c, first, run, index);
 	}
 	c->last_index = index - 1;
 }

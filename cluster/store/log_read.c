@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "cluster/store/log_internal.h"
 
-static void hold_intake(struct log_reader *r)
+static void pin_intake(struct log_reader *r)
 {
 	struct log_store *s = r->store;
 	pthread_mutex_lock(&s->lock);
@@ -55,7 +55,7 @@ int log_read_begin(struct log_store *s, struct log_reader *r, struct err *e)
 {
 	*r = (struct log_reader){.store = s,
 				 .since_us = clock_mono_us(&s->clock)};
-	hold_intake(r);
+	pin_intake(r);
 	int rc = begin(r, e);
 	if (rc) {
 		if (r->txn)

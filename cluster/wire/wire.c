@@ -126,7 +126,7 @@ int wire_check_tls(const struct wire_tls *tls, const char *node,
 	return wire_pem_check(tls, name, e ? e : &local);
 }
 
-static void keep_config(struct wire *w, nng_tls_config *cfg)
+static void retain_config(struct wire *w, nng_tls_config *cfg)
 {
 	w->tls_configs =
 		mem_grow(w->tls_configs,
@@ -154,12 +154,12 @@ static int make_configs(struct wire *w, const struct wire_tls *tls,
 			  LOG_Q(why.text));
 	rc = wire_pem_server(&pem, &cfg, e);
 	if (rc == 0)
-		keep_config(w, cfg);
+		retain_config(w, cfg);
 	for (size_t i = 0; i < w->n_links && rc == 0; i++) {
 		server_name(name, w->links[i].peer.name, w->cluster_name);
 		rc = wire_pem_client(&pem, name, &cfg, e);
 		if (rc == 0)
-			keep_config(w, cfg);
+			retain_config(w, cfg);
 	}
 	if (rc == 0) {
 		w->ca_until_s = pem.ca_until_s;

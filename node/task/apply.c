@@ -73,7 +73,7 @@ void apply_free(struct apply *a)
 	large_free(&a->large);
 	group_free(&a->group);
 	task_tables_free(&a->tables);
-	free(a->keeps);
+	free(a->omits);
 	free(a->sent);
 	free(a->sent_row);
 	pthread_mutex_destroy(&a->lock);

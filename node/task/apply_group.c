@@ -258,8 +258,8 @@ static int take_row(struct apply *a, const struct task_entry *entry,
 
 /* Is the last transaction of the entry cut, and are rows of it ours? The next
  * batch of the source goes on with it, or ends it. */
-static void follow_part(struct group *g, const struct task_entry *entry,
-			const struct delivery_reader *r, bool has_rows)
+static void follow_segment(struct group *g, const struct task_entry *entry,
+			   const struct delivery_reader *r, bool has_rows)
 {
 	connection_set bit = catalog_bit(entry->source_id);
 	bool was_open = g->open & bit;
@@ -288,7 +288,7 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 		      struct err *e)
 {
 	struct group *g = &a->group;
-	bool is_kept = !a->large.is_on || a->large.end;
+	bool stores_rows = !a->large.is_on || a->large.end;
 	struct delivery_reader r;
 	struct delivery d;
 	int n = 0;
@@ -300,12 +300,12 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 			continue;
 		n++;
 		rebuild_see(a, &d.change);
-		if (is_kept)
+		if (stores_rows)
 			rc = take_row(a, entry, &d, e);
 	}
 	if (rc)
 		return rc;
-	follow_part(g, entry, &r, n > 0);
+	follow_segment(g, entry, &r, n > 0);
 	if (entry->index <= a->cut_upto)
 		g->open = 0;
 	g->at = g->last = entry->index;
@@ -370,7 +370,7 @@ bool group_may_grow(struct apply *a, const struct apply_rejects *rejects,
 	g->orphans_at = g->n_whole;
 	if (g->most < 2 * g->n)
 		g->most = 2 * g->n;
-	g->kept = NULL; /* all is written */
+	g->omitted = NULL; /* all is written */
 	g->is_prepared = false;
 	return true;
 }

@@ -291,13 +291,13 @@ bool past_take(struct apply *a, const struct apply_rejects *rejects);
  * in the target. */
 void omit_look(struct apply *a);
 /* The group was not written. True: it goes again, without the rows that the
- * target has newer ones of, or with all that were kept. */
+ * target has newer ones of, or with all that were omitted. */
 bool omit_again(struct apply *a, const struct apply_rejects *rejects);
 
 /* These rows of the group have newer changes in the target. True: there are
- * any, and the group goes again, without them or with all that were kept. */
+ * any, and the group goes again, without them or with all that were omitted. */
 bool omit_rows(struct apply *a, const size_t *rows, size_t n);
-/* May a row of the group be kept at all; may this one? */
+/* May a row of the group be omitted at all; may this one? */
 bool omit_is_on(const struct apply *a);
 bool omit_may(const struct apply *a, const struct apply_row *row);
 /* Rows that are about to be written, in order: which of them should be there

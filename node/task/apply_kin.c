@@ -86,7 +86,7 @@ int kin_read(struct apply *a, bool is_urgent, struct err *e)
 	return 0;
 }
 
-static void spread(const struct kin *k, bool is_up, bool *marks)
+static void spread(const struct kin *k, bool is_up, bool *is_reached)
 {
 	for (bool has_more = true; has_more;) {
 		has_more = false;
@@ -95,20 +95,20 @@ static void spread(const struct kin *k, bool is_up, bool *marks)
 			size_t from = is_up ? x->child : x->parent;
 			size_t to = is_up ? x->parent : x->child;
 
-			has_more |= marks[from] && !marks[to];
-			marks[to] |= marks[from];
+			has_more |= is_reached[from] && !is_reached[to];
+			is_reached[to] |= is_reached[from];
 		}
 	}
 }
 
-void kin_spread_up(const struct kin *k, bool *marks)
+void kin_spread_up(const struct kin *k, bool *is_reached)
 {
-	spread(k, true, marks);
+	spread(k, true, is_reached);
 }
 
-void kin_spread_down(const struct kin *k, bool *marks)
+void kin_spread_down(const struct kin *k, bool *is_reached)
 {
-	spread(k, false, marks);
+	spread(k, false, is_reached);
 }
 
 static size_t count_keys(const Synod__Definition__Table *t)

@@ -106,7 +106,7 @@ static void leave_out(struct apply *a)
 /* What became a letter in this piece. Of what the ledger sent itself (no kind
  * of a transaction) the ledger is asked again: chains are replayed there, and
  * the rows are not in their places. */
-static int keep_outs(struct apply *a, struct err *e)
+static int note_outs(struct apply *a, struct err *e)
 {
 	struct group *g = &a->group;
 	struct large *l = &a->large;
@@ -184,7 +184,7 @@ int large_written(struct apply *a, size_t n, struct err *e)
 {
 	struct group *g = &a->group;
 	struct large *l = &a->large;
-	int rc = keep_outs(a, e);
+	int rc = note_outs(a, e);
 
 	if (rc)
 		return rc;
@@ -260,7 +260,7 @@ int large_refuse(struct apply *a, size_t n, struct apply_rejects *rejects)
 int large_again(struct apply *a, struct err *e)
 {
 	struct large *l = &a->large;
-	int rc = keep_outs(a, e);
+	int rc = note_outs(a, e);
 
 	if (rc)
 		return rc;

@@ -81,8 +81,8 @@ static void index_rows(struct latched *l, struct apply *a)
 	digested_sort(l->list, l->n);
 }
 
-/* Equal digests are taken for equal rows: one that is kept for nothing is late
- * and no more. */
+/* Equal digests are taken for equal rows: one that is omitted for nothing is
+ * late and no more. */
 static void meet(struct latched *l, uint32_t table_id, struct bytes key)
 {
 	uint64_t digest = task_row_digest(table_id, key);

@@ -425,7 +425,7 @@ static bool waits_behind(const struct apply *a, size_t letter)
 	return false;
 }
 
-/* Perhaps an earlier claim came in late, and ours is void. */
+/* Perhaps an earlier announcement came in late, and ours is void. */
 static void ignored(struct apply *a, const struct letter *l)
 {
 	if (l->begun_index != a->announcement.index)

@@ -1,4 +1,4 @@
-/* Rows that the target keeps as they are. Somebody changed them there, and what
+/* Rows that a target transaction omits. Somebody changed them there, and what
  * is to be written is older than the log's last word on that: it would take the
  * change back for a moment, until the verdict brings it again. So they are left
  * out, and the mark says so (proto/omitted.h): the ledger sends what they lack.
@@ -7,7 +7,7 @@
  * target, if its rows say who wrote them (APPLY_NEWER); else the log again,
  * when it is waited for (apply_latch.c).
  *
- * Keeping one is never wrong, only late for it, and what came with it is there
+ * Omitting one is never wrong, only late for it, and what came with it is there
  * without it meanwhile. So a row that is changed all the time is written now
  * and then; and where anything else of the group is odd, all of it is written.
  */
@@ -18,14 +18,14 @@
 #include "proto/omitted.h"
 
 enum {
-	KEEP_TURNS = 100,           /* changes of one row in a row */
-	KEEP_REST_US = 1000 * 1000, /* then it begins anew */
+	OMIT_TURNS = 100,           /* changes of one row in a row */
+	OMIT_REST_US = 1000 * 1000, /* then it begins anew */
 	/* Entries that a target is behind which says itself what is newer: by
 	 * then it may have forgotten some of it. */
-	KEEP_BEHIND = 256,
+	OMIT_BEHIND = 256,
 	/* Likewise: it was not at the log's end for so long. */
-	KEEP_LATE_US = 1000 * 1000,
-	KEEP_NEWER = 16, /* times that the target may tell */
+	OMIT_LATE_US = 1000 * 1000,
+	OMIT_NEWER = 16, /* times that the target may tell */
 };
 
 static bool is_change(const struct apply_row *row)
@@ -91,14 +91,14 @@ void omit_expect(const struct apply *a, struct apply_row *rows, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		struct apply_row *row = &rows[i];
 		enum change_op op = row->change.op;
-		bool may_keep = is_on && omit_may(a, row);
+		bool may_omit = is_on && omit_may(a, row);
 
-		row->may_stay &= may_keep;
-		row->is_there &= may_keep;
+		row->may_stay &= may_omit;
+		row->is_there &= may_omit;
 		if (row->is_there)
 			row->is_there = !is_gone(&gone, row);
 		if (op == CHANGE_DELETE || op == CHANGE_ABSENT ||
-		    (op == CHANGE_PUT && may_keep && !row->is_there))
+		    (op == CHANGE_PUT && may_omit && !row->is_there))
 			note_gone(&gone, row);
 		if (op == CHANGE_TRUNCATE)
 			memset(&gone, 0xff, sizeof gone);
@@ -112,13 +112,13 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 {
 	uint64_t digest = apply_row_digest(row);
 
-	if (!a->keeps)
-		a->keeps = mem_zero(KEEP_ROWS, sizeof(*a->keeps));
-	struct omit *k = &a->keeps[digest % KEEP_ROWS];
+	if (!a->omits)
+		a->omits = mem_zero(OMIT_ROWS, sizeof(*a->omits));
+	struct omit *k = &a->omits[digest % OMIT_ROWS];
 	int64_t now_us = apply_now(a);
 	uint64_t decided = apply_decided(a);
 
-	if (k->digest != digest || now_us - k->last_us > KEEP_REST_US)
+	if (k->digest != digest || now_us - k->last_us > OMIT_REST_US)
 		*k = (struct omit){.digest = digest, .upto = decided};
 	k->last_us = now_us;
 	/* What was newer then has its verdict, and that is written now. */
@@ -126,7 +126,7 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 		k->upto = decided;
 		k->n++;
 	}
-	if (k->n < KEEP_TURNS)
+	if (k->n < OMIT_TURNS)
 		return true;
 	*k = (struct omit){0};
 	return false;
@@ -155,15 +155,16 @@ static bool is_plain(const struct apply *a, const struct apply_row *row)
 	return true;
 }
 
-static bool keep_row(struct apply *a, const struct apply_row *row)
+static bool omit_row(struct apply *a, const struct apply_row *row)
 {
 	struct group *g = &a->group;
 
 	if (!omit_may(a, row) || g->mark.len > MARK_MAX || !is_plain(a, row) ||
 	    !is_patient(a, row))
 		return false;
-	if (!g->kept)
-		g->kept = arena_alloc(&g->arena, g->n_whole * sizeof *g->kept);
+	if (!g->omitted)
+		g->omitted =
+			arena_alloc(&g->arena, g->n_whole * sizeof *g->omitted);
 	if (g->mark.len == 0)
 		mark_begin(&g->mark, g->whole_index);
 	mark_add(&g->mark, row->change.table_id, row->change.key);
@@ -171,7 +172,7 @@ static bool keep_row(struct apply *a, const struct apply_row *row)
 		if (!apply_is_same_row(&g->rows[i], row))
 			continue;
 		g->is_out[i] = true;
-		g->kept[g->n_kept++] = i;
+		g->omitted[g->n_omitted++] = i;
 	}
 	return true;
 }
@@ -181,11 +182,11 @@ static bool is_behind(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
 	bool is_late = !a->spec->connector->apply.learn ||
-		       p->now_us(p->ctx) - a->caught_up_us > KEEP_LATE_US;
+		       p->now_us(p->ctx) - a->caught_up_us > OMIT_LATE_US;
 
 	return p->overtaken &&
 	       p->decided(p->ctx) >
-		       a->group.whole_index + (is_late ? 0 : KEEP_BEHIND);
+		       a->group.whole_index + (is_late ? 0 : OMIT_BEHIND);
 }
 
 void omit_look(struct apply *a)
@@ -221,7 +222,7 @@ void omit_look(struct apply *a)
 	a->latch.looked = is_late ? looked : 0;
 	for (size_t i = 0; i < n; i++)
 		if (is_newer[i] && !g->is_out[rows[i]])
-			keep_row(a, &g->rows[rows[i]]);
+			omit_row(a, &g->rows[rows[i]]);
 }
 
 /* -- what the target knows ------------------------------------------------- */
@@ -243,8 +244,8 @@ static bool has_newer(const struct apply_rejects *rejects)
 
 static void write_all(struct group *g)
 {
-	while (g->n_kept)
-		g->is_out[g->kept[--g->n_kept]] = false;
+	while (g->n_omitted)
+		g->is_out[g->omitted[--g->n_omitted]] = false;
 	g->mark.len = 0;
 	g->writes_over = true;
 }
@@ -255,26 +256,28 @@ bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 
 	if (n == 0)
 		return false;
-	bool is_kept = g->n_newer++ < KEEP_NEWER;
-	for (size_t i = 0; is_kept && i < n; i++)
-		is_kept = g->is_out[rows[i]] || keep_row(a, &g->rows[rows[i]]);
-	if (!is_kept)
+	bool is_omitted = g->n_newer++ < OMIT_NEWER;
+	for (size_t i = 0; is_omitted && i < n; i++)
+		is_omitted =
+			g->is_out[rows[i]] || omit_row(a, &g->rows[rows[i]]);
+	if (!is_omitted)
 		write_all(g);
 	return true;
 }
 
-/* A row that is refused may want what one that was kept has: a value that must
- * be unique, or the place of a row that others refer to. So all is written, and
- * what the target calls newer beside it is not refused: it comes again. */
+/* A row that is refused may want what one that was omitted has: a value that
+ * must be unique, or the place of a row that others refer to. So all is
+ * written, and what the target calls newer beside it is not refused: it comes
+ * again. */
 bool omit_again(struct apply *a, const struct apply_rejects *rejects)
 {
 	struct group *g = &a->group;
-	bool had_kept = g->n_kept > 0;
+	bool had_omitted = g->n_omitted > 0;
 
 	if (!are_newer(rejects)) {
 		bool is_spared = !g->writes_over && has_newer(rejects);
 		write_all(g);
-		return had_kept || is_spared;
+		return had_omitted || is_spared;
 	}
 	size_t *rows = arena_alloc(&g->arena, rejects->n * sizeof *rows);
 	for (size_t i = 0; i < rejects->n; i++)

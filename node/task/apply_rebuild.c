@@ -186,7 +186,7 @@ static int open_table(struct apply *a, size_t place, struct err *e)
 	struct rebuilt *t = &r->tables[place];
 	const struct rebuild_signs *s = &t->signs;
 
-	t->keeps_deletes =
+	t->writes_deletes =
 		r->kin.takes_along[place] &&
 		!catalog_tells_cascades(a->spec->catalog, s->source_id);
 	int rc = sweep_open(&t->sweep, a->spec->scratch, e);
@@ -284,7 +284,7 @@ static int decide(struct apply *a, struct err *e)
 	if (r->n_open && refill_find_due(a, e))
 		return e->code;
 	close_ordinary(r);
-	sweeps_plan(a);
+	sweeps_order(a);
 	r->phase = REBUILD_READY;
 	r->is_decided = true;
 	return 0;
@@ -445,21 +445,21 @@ static bool is_our_doing(const struct apply *a, const struct apply_reject *x)
 static void teach(struct apply *a, size_t place, bool is_plain)
 {
 	struct rebuild *r = &a->rebuild;
-	bool *marks = mem_zero(r->n, sizeof *marks);
+	bool *is_reached = mem_zero(r->n, sizeof *is_reached);
 
-	marks[place] = true;
-	kin_spread_down(&r->kin, marks);
+	is_reached[place] = true;
+	kin_spread_down(&r->kin, is_reached);
 	for (size_t i = 0; i < r->n; i++) {
 		struct rebuild_lesson *l = &r->tables[i].lesson;
 
-		if (marks[i] && is_plain) {
+		if (is_reached[i] && is_plain) {
 			l->plain_upto = r->end;
 			l->is_forced = r->tables[i].opened_us != 0;
-		} else if (marks[i]) {
+		} else if (is_reached[i]) {
 			l->first_upto = r->end;
 		}
 	}
-	free(marks);
+	free(is_reached);
 	r->n_rivals = 0;
 	begin_anew(a);
 }
@@ -524,7 +524,7 @@ bool rebuild_buckets(struct apply *a, const struct apply_rejects *rejects)
 		r->tables[i].is_late = r->tables[i].is_due;
 		r->tables[i].is_due = false;
 	}
-	sweeps_plan(a);
+	sweeps_order(a);
 	large_undone(a);
 	return true;
 }

@@ -60,11 +60,11 @@ struct rebuilt {
 	struct sweep *sweep; /* NULL: it is not open */
 	uint64_t floor, floor_applied; /* the progress in front of it */
 	uint64_t noted;                /* up to this entry */
-	bool keeps_deletes; /* they are written: others go along, untold */
-	bool wants_keys;    /* those of the target are still to be read */
-	bool is_read;       /* all of them were */
-	uint64_t n_before;  /* so many */
-	bool is_counted;    /* nothing has come since */
+	bool writes_deletes; /* they are written: others go along, untold */
+	bool wants_keys;     /* those of the target are still to be read */
+	bool is_read;        /* all of them were */
+	uint64_t n_before;   /* so many */
+	bool is_counted;     /* nothing has come since */
 	struct sweep_counts counts;
 	int64_t counted_us, count_rest_us; /* since; until it may be again */
 	int64_t opened_us, emptied_us, filled_us; /* 0: it is not written yet */
@@ -110,11 +110,11 @@ struct rebuild {
 	uint32_t txn_nth, open_source;
 	struct reader_handle *reader;
 	/* Places of the tables that have rows to go, those that refer to others
-	 * first; and how many of their parts were given, in front of the
+	 * first; and how many of their buckets were given, in front of the
 	 * window's rows and behind them. */
 	size_t *order, n_order, n_first, n_last;
 	/* Each piece of the sweep is a transaction, behind the window; so many
-	 * parts are done with. */
+	 * buckets are done with. */
 	bool is_apart;
 	size_t n_done;
 	size_t n_rivals; /* refused for a unique value, in this window */
@@ -168,10 +168,10 @@ bool scout_is_deferred(const struct rebuilt *t, const struct change *c);
 /* As they are now; unless is_urgent, as they were a moment ago. */
 int kin_read(struct apply *a, bool is_urgent, struct err *e);
 void kin_free(struct kin *k);
-/* Marks, one a table, spread to all that these refer to; or to all that refer
+/* Flags, one a table, spread to all that these refer to; or to all that refer
  * to these. */
-void kin_spread_up(const struct kin *k, bool *marks);
-void kin_spread_down(const struct kin *k, bool *marks);
+void kin_spread_up(const struct kin *k, bool *is_reached);
+void kin_spread_down(const struct kin *k, bool *is_reached);
 /* A definition that changes a table gives it another id. The place of the
  * newest one that has the same rows of the target by the same keys, and takes
  * over what is held; or this place. */
@@ -183,7 +183,7 @@ bool kin_is_alone(struct apply *a, const struct connector_table *t);
 /* Of each of them: behind every change of the window's last entry. */
 enum { SWEPT_ORDINAL = INT32_MAX };
 /* Of the tables that are due; from the beginning. */
-void sweeps_plan(struct apply *a);
+void sweeps_order(struct apply *a);
 void sweeps_rewind(struct rebuild *r);
 /* In front of the window's own rows, and behind them: as many as fit. */
 int sweeps_first(struct apply *a, struct err *e);

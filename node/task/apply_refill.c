@@ -107,7 +107,7 @@ static bool is_refilled(const struct apply *a, size_t place)
 	const struct rebuilt *t = &a->rebuild.tables[place];
 
 	return 2 * t->counts.n_written >= t->n_before ||
-	       ((t->signs.is_whole || t->counts.n_kept) &&
+	       ((t->signs.is_whole || t->counts.n_staying) &&
 		!is_compared(a, place));
 }
 
@@ -115,12 +115,13 @@ static bool is_refilled(const struct apply *a, size_t place)
 static bool was_emptied(const struct rebuilt *t)
 {
 	return t->signs.has_truncate || t->signs.n_absents ||
-	       (t->counts.n_kept == 0 && t->n_before >= LIMIT_REFILL_ROWS_MIN);
+	       (t->counts.n_staying == 0 &&
+		t->n_before >= LIMIT_REFILL_ROWS_MIN);
 }
 
 /* 1: it waits for its refill. Counting takes as long as the table is large: it
  * is done when something may follow from it. */
-static int is_held(struct apply *a, size_t place, struct err *e)
+static int awaits_refill(struct apply *a, size_t place, struct err *e)
 {
 	struct rebuilt *t = &a->rebuild.tables[place];
 	const struct rebuild_signs *s = &t->signs;
@@ -156,28 +157,28 @@ static bool is_urgent(const struct apply *a, const struct rebuilt *t)
 int refill_find_due(struct apply *a, struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
-	bool *held = mem_zero(2 * r->n + 1, sizeof *held),
-	     *urgent = held + r->n;
+	bool *waiting = mem_zero(2 * r->n + 1, sizeof *waiting),
+	     *urgent = waiting + r->n;
 	int rc = 0;
 
 	for (size_t i = 0; i < r->n && rc >= 0; i++) {
 		if (!r->tables[i].sweep)
 			continue;
 		urgent[i] = is_urgent(a, &r->tables[i]);
-		rc = r->is_past ? 1 : is_held(a, i, e);
-		held[i] = rc > 0;
+		rc = r->is_past ? 1 : awaits_refill(a, i, e);
+		waiting[i] = rc > 0;
 	}
-	kin_spread_up(&r->kin, held);
+	kin_spread_up(&r->kin, waiting);
 	kin_spread_down(&r->kin, urgent);
 	for (size_t i = 0; i < r->n && rc >= 0; i++) {
 		struct rebuilt *t = &r->tables[i];
 
-		t->is_due = t->sweep && (urgent[i] || !held[i]);
+		t->is_due = t->sweep && (urgent[i] || !waiting[i]);
 		if (t->is_due || (t->sweep && r->is_past))
 			rc = count(a, t, e);
 		t->is_due |= t->sweep && r->is_past && t->counts.n_going == 0;
 	}
-	free(held);
+	free(waiting);
 	return rc < 0 ? rc : 0;
 }
 

@@ -6,7 +6,7 @@ static int expand(struct apply *a, size_t at, struct bytes list, size_t *n,
 		  struct err *e)
 {
 	struct group *g = &a->group;
-	const struct apply_row mark = g->rows[at];
+	const struct apply_row stand_in = g->rows[at];
 	struct value_reader in = value_reader(list);
 	int rc = 0;
 
@@ -19,18 +19,18 @@ static int expand(struct apply *a, size_t at, struct bytes list, size_t *n,
 		if (change_decode(value_read_bytes(&in), &change) || in.is_bad)
 			rc = ERR_CORRUPT;
 		else
-			rc = group_row(a, mark.table, &change, &row, e);
+			rc = group_row(a, stand_in.table, &change, &row, e);
 		if (rc == ERR_NOTFOUND)
 			return rc;
 		if (rc)
 			return err_set(e, ERR_CORRUPT,
 				       "dead letters replayed at entry %llu "
 				       "cannot be read",
-				       (unsigned long long)mark.index);
-		row.index = mark.index;
-		row.ordinal = mark.ordinal + (uint32_t)(*n)++;
-		row.is_replay = mark.is_replay;
-		row.is_authority = mark.is_authority;
+				       (unsigned long long)stand_in.index);
+		row.index = stand_in.index;
+		row.ordinal = stand_in.ordinal + (uint32_t)(*n)++;
+		row.is_replay = stand_in.is_replay;
+		row.is_authority = stand_in.is_authority;
 		group_make_room(g, at + *n, 1);
 		g->rows[at + *n] = row;
 		g->is_out[at + *n] = false;

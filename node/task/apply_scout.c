@@ -214,7 +214,7 @@ bool scout_is_deferred(const struct rebuilt *t, const struct change *c)
 {
 	return c->op == CHANGE_TRUNCATE || c->op == CHANGE_ABSENT ||
 	       (c->op == CHANGE_DELETE && !c->is_key_changed &&
-		!t->keeps_deletes);
+		!t->writes_deletes);
 }
 
 /* A letter that is replayed was noted where it came from. */

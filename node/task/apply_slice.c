@@ -1,5 +1,5 @@
 /* Rows on the last step to a target that has constants (connectors/slice.h).
- * Nothing else of the task knows that its table is a part of a larger one. */
+ * Nothing else of the task knows that its table is a slice of a larger one. */
 #include <stdlib.h>
 
 #include "base/check.h"

@@ -54,13 +54,13 @@ struct group {
 	size_t most;      /* so many are enough (group_pace) */
 	size_t n_changes; /* of them: those that were not read */
 	/* See apply_omit.c. */
-	struct value_buf mark; /* rows that the target keeps as they are */
-	size_t *kept, n_kept;  /* their places; is_out, too */
-	unsigned n_newer;      /* how often it told of such */
+	struct value_buf mark;      /* rows that are omitted */
+	size_t *omitted, n_omitted; /* their places; is_out, too */
+	unsigned n_newer;           /* how often it told of such */
 	size_t n_written;  /* are out because a target without transactions has
 			      them */
 	size_t n_replayed; /* rows of letters among those that are sent */
-	bool writes_over;  /* and keeps none */
+	bool writes_over;  /* and omits none */
 	uint64_t at;       /* the last entry that was looked at */
 	connection_set open; /* connections whose transaction goes on */
 	/* apply_row.txn: the last that was given, and that of each source. */
@@ -75,7 +75,7 @@ struct group {
 	int64_t stamp_us;     /* of the newest of these rows */
 	uint32_t span_source; /* it is a span of this connection; 0: rows */
 	bool is_prepared;     /* parked keys have been looked for */
-	bool keeps_order;     /* it was refused in another one */
+	bool is_order_fixed;  /* it was refused in another one */
 	bool is_expanded;     /* and chains stand in their places */
 	size_t orphans_at;    /* n_whole when a row lacked what it refers to */
 };
@@ -154,7 +154,7 @@ struct whole {
 };
 
 /* -- apply_omit.c: rows that stay as they are --------------------------------
- * A row that was kept lately. */
+ * A row that was omitted lately. */
 struct omit {
 	uint64_t digest, upto; /* of its name; the log had so much then */
 	int64_t last_us;
@@ -233,7 +233,7 @@ struct latch {
 };
 
 enum {
-	KEEP_ROWS = 256,          /* that are remembered */
+	OMIT_ROWS = 256,          /* that are remembered */
 	APPLY_LETTERS_SENT = 512, /* at once */
 	APPLY_LETTERS_IGNORED = 5,
 	APPLY_LETTER_MS = 1000,    /* for its fate; twice as long each time */
@@ -278,7 +278,7 @@ struct apply {
 	struct letters letters;
 	struct apply_row *sent; /* rows of the group without those left out */
 	size_t *sent_row, sent_cap;
-	struct omit *keeps; /* KEEP_ROWS of them, once a row was kept */
+	struct omit *omits; /* OMIT_ROWS of them, once a row was omitted */
 	struct latch latch;
 	bool is_fresh; /* the target was opened for the group at hand */
 	struct spanned spanned;

@@ -11,18 +11,18 @@
 /* One that refers to another has more above it than that one. */
 static size_t count_above(const struct rebuild *r, size_t place)
 {
-	bool *marks = mem_zero(r->n, sizeof *marks);
+	bool *is_reached = mem_zero(r->n, sizeof *is_reached);
 	size_t n = 0;
 
-	marks[place] = true;
-	kin_spread_up(&r->kin, marks);
+	is_reached[place] = true;
+	kin_spread_up(&r->kin, is_reached);
 	for (size_t i = 0; i < r->n; i++)
-		n += marks[i];
-	free(marks);
+		n += is_reached[i];
+	free(is_reached);
 	return n;
 }
 
-void sweeps_plan(struct apply *a)
+void sweeps_order(struct apply *a)
 {
 	struct rebuild *r = &a->rebuild;
 	size_t *above = mem_zero(r->n + 1, sizeof *above);
@@ -94,7 +94,8 @@ static void give(void *ctx, struct bytes key, bool is_needed)
 }
 
 /* Pieces are not paced: what they lock stays locked until the end anyway. */
-static int fill(struct apply *a, bool is_first, size_t *n_parts, struct err *e)
+static int fill(struct apply *a, bool is_first, size_t *n_buckets,
+		struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 	struct giving x = {.a = a, .is_first = is_first};
@@ -102,14 +103,14 @@ static int fill(struct apply *a, bool is_first, size_t *n_parts, struct err *e)
 	const size_t n_most = a->group.n + LIMIT_APPLY_GROUP_ROWS;
 	int rc = 0;
 
-	for (; rc == 0 && *n_parts < r->n_order * SWEEP_BUCKETS &&
+	for (; rc == 0 && *n_buckets < r->n_order * SWEEP_BUCKETS &&
 	       a->group.n < n_most;
-	     ++*n_parts) {
-		x.place = r->order[*n_parts / SWEEP_BUCKETS];
+	     ++*n_buckets) {
+		x.place = r->order[*n_buckets / SWEEP_BUCKETS];
 		const struct rebuilt *t = &r->tables[x.place];
 		x.has_first = !r->is_apart && a->upto < t->lesson.first_upto;
 		if (x.has_first || !is_first)
-			rc = sweep_bucket(t->sweep, *n_parts % SWEEP_BUCKETS,
+			rc = sweep_bucket(t->sweep, *n_buckets % SWEEP_BUCKETS,
 					  &sink, e);
 	}
 	value_buf_free(&x.buf);

@@ -188,7 +188,7 @@ struct apply_turn phase_write(struct apply *a)
 		written(a, group.n, from_us);
 	rejects_convert(a, &rejects);
 	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
-		a->group.keeps_order = true;
+		a->group.is_order_fixed = true;
 	else if (rc == ERR_DATA &&
 		 (past_take(a, &rejects) || omit_again(a, &rejects) ||
 		  opens_again(a, &rejects)))

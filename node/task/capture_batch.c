@@ -23,15 +23,15 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 			change_echo(&out, txn.task_id, txn.applied_index);
 			continue;
 		}
-		bool is_part = txn.kind == TXN_SEGMENT;
-		change_begin(&out, is_part ? TXN_LOCAL : txn.kind,
+		bool is_segment = txn.kind == TXN_SEGMENT;
+		change_begin(&out, is_segment ? TXN_LOCAL : txn.kind,
 			     txn.stamp_us > limit_us ? limit_us : txn.stamp_us);
 		while (change_next(&r, &c) > 0) {
 			if (c.stamp_us > limit_us)
 				c.stamp_us = limit_us;
 			change_add_again(&out, &c);
 		}
-		if (is_part)
+		if (is_segment)
 			change_segment(&out);
 		else
 			change_end(&out);

@@ -26,9 +26,9 @@ struct capture_gap {
 	int64_t begun_us, due_us;
 	struct capture_turn turn; /* of the one at hand */
 	/* Read when the first rows are missing. Then one a table of the
-	 * capture: its deletes were kept back, and it is compared again. */
+	 * capture: its deletes were deferred, and it is compared again. */
 	struct family *family;
-	bool *is_kept_back;
+	bool *is_deferred;
 	bool is_told; /* what stands in its way */
 	/* What was on its way to any of the tables has arrived, or will have
 	 * when the one at hand is healed. */
@@ -195,7 +195,7 @@ void capture_gap_begin(struct capture *c)
 	c->gap = mem_zero(1, sizeof *c->gap);
 	*c->gap = (struct capture_gap){.list = list,
 				       .n = n,
-				       .is_kept_back =
+				       .is_deferred =
 					       mem_zero(max + 1, sizeof(bool)),
 				       .begun_index = capture_decided(c),
 				       .begun_us = capture_now(c)};
@@ -226,7 +226,7 @@ void capture_gap_end(struct capture *c)
 	tail_free(c->gap->tail);
 	inventory_clear(&c->gap->turn.inventory);
 	family_close(c->gap->family);
-	free(c->gap->is_kept_back);
+	free(c->gap->is_deferred);
 	free(c->gap->list);
 	free(c->gap);
 	c->gap = NULL;
@@ -349,13 +349,13 @@ static void begin_table(struct capture *c)
 		g->due_us = capture_now(c) + GAP_LOOK_US;
 		return;
 	}
-	bool *is_kept_back = &g->is_kept_back[place_of(c, g->at)];
-	if ((*is_kept_back && has_children(c)) ||
+	bool *is_deferred = &g->is_deferred[place_of(c, g->at)];
+	if ((*is_deferred && has_children(c)) ||
 	    !capture_turn_take(c, &g->list[g->at], g->begun_index, &g->turn)) {
 		give_way(c);
 		return;
 	}
-	*is_kept_back = false;
+	*is_deferred = false;
 	g->is_settled &= !g->turn.is_behind;
 	g->settles_all = g->is_settled || are_all_loaded(c);
 	const struct inventory *inventory = &g->turn.inventory;
@@ -400,7 +400,7 @@ static int end_table(struct capture *c, struct err *e)
 	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
 					    .is_last = true};
 
-	bool is_healed = !g->is_kept_back[place_of(c, g->at)];
+	bool is_healed = !g->is_deferred[place_of(c, g->at)];
 	int rc = is_healed ? c->spec->connector->capture.probe(c->handle,
 							       &probe, e)
 			   : 0;
@@ -453,7 +453,7 @@ static int give_missing(struct capture *c, const struct heal_look *look,
 			return e->code;
 		if (!has_children(c))
 			return give(c, look, e);
-		g->is_kept_back[place_of(c, g->at)] = true;
+		g->is_deferred[place_of(c, g->at)] = true;
 	}
 	heal_taken(g->heal);
 	return 0;

@@ -4,7 +4,7 @@
 
 enum { FOLLOW_TIMES = 12 };
 
-/* A hold that began anew, with nothing of the stream between, is the same one:
+/* A halt that began anew, with nothing of the stream between, is the same one:
  * a source that stops at the same change for ever ends as a pause. */
 static bool is_same(const struct capture_halt *h, uint32_t table_id,
 		    int64_t now_us)

@@ -56,8 +56,9 @@ struct capture_review {
 	int64_t rested_us;      /* by then it has made up for its reading */
 	size_t next_sync;       /* place in the definition */
 	bool is_told;           /* that it cannot be done */
-	struct review_part *parts; /* one a sync that was reviewed in part */
-	size_t n_parts;
+	struct partial_review
+		*partials; /* one a sync that was reviewed in part */
+	size_t n_partials;
 };
 
 /* Copies that are compared with their source: capture_mend.c. */

@@ -36,10 +36,11 @@ struct mend {
 	enum mend_phase phase;
 	struct heal *heal;
 	bool has_children; /* that are still to be compared */
-	bool keeps_back;   /* rows for them */
+	bool defers_rows;  /* rows for them */
 	uint64_t begun;    /* what was decided then */
 	uint64_t n_given;
-	uint64_t ticket, mark; /* the last batch with its rows, and its entry */
+	uint64_t ticket,
+		watermark; /* the last batch with its rows, and its entry */
 };
 
 static const char hint[] =
@@ -228,15 +229,16 @@ static void say_done(const struct mend *m)
 /* -- its beginning and its end --------------------------------------------- */
 /* On the thread of the comparison, too. Of two ways a row that is on its way
  * here would be taken for one that is gone. */
-static bool has_arrived(void *ctx, uint64_t mark)
+static bool has_arrived(void *ctx, uint64_t watermark)
 {
 	const struct mend *m = ctx;
 	const struct task_ports *p = m->c->ports;
 	const uint32_t own_id =
 		task_apply_id(task_sync(m->task_id), capture_connection(m->c));
 
-	return p->reached(p->ctx, m->task_id) >= mark &&
-	       (!m->table->is_two_way || p->reached(p->ctx, own_id) >= mark);
+	return p->reached(p->ctx, m->task_id) >= watermark &&
+	       (!m->table->is_two_way ||
+		p->reached(p->ctx, own_id) >= watermark);
 }
 
 static void rest(struct capture *c, int64_t rest_us)
@@ -353,7 +355,7 @@ static int step_comparing(struct mend *m, struct err *e)
 	else if (look.n == 0 && look.is_done)
 		m->phase = MEND_GIVES;
 	if (look.n && look.are_missing) {
-		m->keeps_back = true;
+		m->defers_rows = true;
 		heal_taken(m->heal);
 		return 0;
 	}
@@ -373,7 +375,7 @@ static void end_table(struct mend *m)
 	if (x->settled_id != m->task_id || x->settled < m->asked)
 		x->settled = m->begun;
 	x->settled_id = m->task_id;
-	if (m->keeps_back) {
+	if (m->defers_rows) {
 		x->filled = mem_grow(x->filled,
 				     (x->n_filled + 1) * sizeof *x->filled);
 		x->filled[x->n_filled++] = m->copy;
@@ -400,10 +402,10 @@ static int step_ending(struct mend *m, struct err *e)
 		if (c->window.n &&
 		    window_at(&c->window, 0)->ticket <= m->ticket)
 			return 0;
-		m->mark = m->n_given ? capture_decided(c) : 0;
+		m->watermark = m->n_given ? capture_decided(c) : 0;
 		m->phase = MEND_ARRIVES;
 	}
-	if (has_arrived(m, m->mark))
+	if (has_arrived(m, m->watermark))
 		end_table(m);
 	return 0;
 }

@@ -38,7 +38,7 @@ enum {
 };
 
 /* The last review of a sync that had to leave sites out. */
-struct review_part {
+struct partial_review {
 	uint32_t sync_id;
 	uint64_t crossed;
 	connection_set sides;
@@ -60,8 +60,8 @@ struct review {
 	size_t next;
 	bool has_compared;
 
-	uint64_t mark; /* what has to arrive first */
-	int64_t mark_us, worked_us;
+	uint64_t watermark; /* what has to arrive first */
+	int64_t watermark_us, worked_us;
 	struct heal *heal;
 	bool is_again;
 	uint64_t n_lost;
@@ -97,7 +97,7 @@ static connection_set find_returned(const struct kv *kv, const struct review *r)
 /* -- on the thread of the comparison --------------------------------------- */
 struct arrival {
 	const struct review *r;
-	uint64_t mark;
+	uint64_t watermark;
 	connection_set lagging;
 };
 
@@ -107,26 +107,26 @@ static void read_arrival(const struct kv *kv, void *arg)
 
 	/* The state that the review began with may have been older than a
 	 * return. */
-	a->lagging = ledger_lagging(kv, a->r->sync, a->mark) |
+	a->lagging = ledger_lagging(kv, a->r->sync, a->watermark) |
 		     find_returned(kv, a->r);
 }
 
-/* The sides that are compared, and have all up to the mark. */
-static connection_set arrived(const struct review *r, uint64_t mark)
+/* The sides that are compared, and have all up to the watermark. */
+static connection_set arrived(const struct review *r, uint64_t watermark)
 {
 	const struct task_ports *p = r->c->ports;
-	struct arrival a = {.r = r, .mark = mark};
+	struct arrival a = {.r = r, .watermark = watermark};
 
-	if (p->state(p->ctx, read_arrival, &a) < mark)
+	if (p->state(p->ctx, read_arrival, &a) < watermark)
 		return 0;
 	return r->sides & ~a.lagging;
 }
 
-static bool has_arrived(void *ctx, uint64_t mark)
+static bool has_arrived(void *ctx, uint64_t watermark)
 {
 	const struct review *r = ctx;
 
-	return arrived(r, mark) == r->sides;
+	return arrived(r, watermark) == r->sides;
 }
 
 static int next_table(void *ctx, struct heal_table *out, struct err *e)
@@ -207,20 +207,20 @@ static void find_sides(struct review *r)
 		   r->c->ports->heard(r->c->ports->ctx, r->sync->id);
 }
 
-static struct review_part *part_of(const struct review *r)
+static struct partial_review *partial_of(const struct review *r)
 {
 	const struct capture_review *x = &r->c->review;
 
-	for (size_t i = 0; i < x->n_parts; i++)
-		if (x->parts[i].sync_id == r->sync->id)
-			return &x->parts[i];
+	for (size_t i = 0; i < x->n_partials; i++)
+		if (x->partials[i].sync_id == r->sync->id)
+			return &x->partials[i];
 	return NULL;
 }
 
 /* Are its sides enough, and can they tell more than they did last time? */
 static bool is_worthwhile(const struct review *r)
 {
-	const struct review_part *last = part_of(r);
+	const struct partial_review *last = partial_of(r);
 
 	if ((r->needed & ~r->sides) ||
 	    r->sides == catalog_bit(capture_connection(r->c)))
@@ -260,8 +260,8 @@ static bool has_rested(const struct review *r)
 
 static void settle(struct review *r)
 {
-	r->mark = capture_decided(r->c);
-	r->mark_us = capture_now(r->c);
+	r->watermark = capture_decided(r->c);
+	r->watermark_us = capture_now(r->c);
 	r->next = 0;
 }
 
@@ -341,9 +341,9 @@ void capture_review_end(struct capture *c)
 	if (c->review.at_hand)
 		rest(c->review.at_hand, 0);
 	forget_family(c);
-	free(c->review.parts);
-	c->review.parts = NULL;
-	c->review.n_parts = 0;
+	free(c->review.partials);
+	c->review.partials = NULL;
+	c->review.n_partials = 0;
 }
 
 /* If it is lost on its way, the review is made once more. */
@@ -362,16 +362,18 @@ static void say_done(const struct review *r)
 }
 
 /* It stays due, for those that were left out. */
-static void keep_part(const struct review *r)
+static void note_partial(const struct review *r)
 {
 	struct capture_review *x = &r->c->review;
-	struct review_part *part = part_of(r);
+	struct partial_review *partial = partial_of(r);
 
-	if (!part) {
-		x->parts = mem_grow(x->parts, (x->n_parts + 1) * sizeof *part);
-		part = &x->parts[x->n_parts++];
+	if (!partial) {
+		x->partials = mem_grow(x->partials,
+				       (x->n_partials + 1) * sizeof *partial);
+		partial = &x->partials[x->n_partials++];
 	}
-	*part = (struct review_part){r->sync->id, r->now.crossed, r->sides};
+	*partial =
+		(struct partial_review){r->sync->id, r->now.crossed, r->sides};
 }
 
 static void put_off(struct review *r, const struct err *why)
@@ -452,7 +454,7 @@ static int give(struct review *r, const struct heal_look *look, struct err *e)
  */
 static void stop_waiting(struct review *r)
 {
-	r->sides = arrived(r, r->mark);
+	r->sides = arrived(r, r->watermark);
 	if (!is_worthwhile(r))
 		rest(r, 0);
 }
@@ -466,8 +468,8 @@ static void step_settling(struct review *r)
 				       .has_arrived = has_arrived};
 	struct err e = {0};
 
-	if (!has_arrived(r, r->mark)) {
-		if (capture_now(r->c) - r->mark_us > REVIEW_SETTLE_US)
+	if (!has_arrived(r, r->watermark)) {
+		if (capture_now(r->c) - r->watermark_us > REVIEW_SETTLE_US)
 			stop_waiting(r);
 	} else if (heal_begin(&spec, &r->heal, &e)) {
 		put_off(r, &e);
@@ -493,7 +495,7 @@ static int step_comparing(struct review *r, struct err *e)
 		/* Of rows that did not stand still nothing is known. */
 		if (look.n_moving == 0 && r->has_compared &&
 		    r->sides != r->heeded)
-			keep_part(r);
+			note_partial(r);
 		else if (look.n_moving == 0)
 			say_done(r);
 		rest(r, REVIEW_REST_US);

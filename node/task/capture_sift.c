@@ -170,10 +170,10 @@ static void sift_row(const struct capture *c, const struct sieve *s,
 static void sift_txn(struct capture *c, struct change_reader *r,
 		     const struct change_txn *txn, struct change_writer *out)
 {
-	const bool is_part = txn->kind == TXN_SEGMENT;
+	const bool is_segment = txn->kind == TXN_SEGMENT;
 	struct change change;
 
-	change_begin(out, is_part ? TXN_LOCAL : txn->kind, txn->stamp_us);
+	change_begin(out, is_segment ? TXN_LOCAL : txn->kind, txn->stamp_us);
 	while (change_next(r, &change) > 0) {
 		const struct sieve *s =
 			txn->kind == TXN_LOAD && change.op == CHANGE_READ
@@ -184,7 +184,7 @@ static void sift_txn(struct capture *c, struct change_reader *r,
 		else
 			change_add_again(out, &change);
 	}
-	if (is_part)
+	if (is_segment)
 		change_segment(out);
 	else
 		change_end(out);

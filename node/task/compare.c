@@ -12,9 +12,9 @@
 #include "node/task/spool.h"
 
 enum {
-	/* Rows of a part, about: what a join has in memory at once. */
-	PART_ROWS = 32768,
-	PARTS_MAX = 1024,
+	/* Rows of a bucket, about: what a join has in memory at once. */
+	BUCKET_ROWS = 32768,
+	BUCKETS_MAX = 1024,
 	/* For what is on its way. Beyond: looked at as it is. */
 	ARRIVE_US = 5 * 1000 * 1000,
 	LOOK_US = 50 * 1000,
@@ -48,12 +48,12 @@ struct compare {
 	struct reader_handle **open; /* one a side */
 	enum phase phase;
 	struct spool *spool;
-	size_t n_parts, side, part;
+	size_t n_buckets, side, bucket;
 	uint32_t attempt;
 	struct compare_figures figures;
 	uint64_t side_read; /* rows of the scan that is under way */
 	uint64_t *rows;     /* of each side: those that take part */
-	struct value_buf part_buf, row_buf;
+	struct value_buf bucket_buf, row_buf;
 
 	/* The batch that is looked at. cells: n_sides for each candidate. */
 	struct value_buf keys;
@@ -62,17 +62,17 @@ struct compare {
 	size_t n, cap, next;
 	bool gives_missing; /* first; then the others */
 	unsigned round;
-	uint64_t mark;
-	int64_t mark_us;
+	uint64_t watermark;
+	int64_t watermark_us;
 	struct bytes *given;
 	int error; /* of a sink */
 	struct err err;
 };
 
-static void mark(struct compare *c)
+static void set_watermark(struct compare *c)
 {
-	c->mark = c->spec.mark(c->spec.ctx);
-	c->mark_us = c->spec.now_us(c->spec.ctx);
+	c->watermark = c->spec.watermark(c->spec.ctx);
+	c->watermark_us = c->spec.now_us(c->spec.ctx);
 }
 
 struct compare *compare_new(const struct compare_spec *spec)
@@ -85,7 +85,7 @@ struct compare *compare_new(const struct compare_spec *spec)
 	c->open = mem_zero(spec->n_sides, sizeof(struct reader_handle *));
 	c->rows = mem_zero(spec->n_sides, sizeof *c->rows);
 	c->phase = spec->still_us || spec->is_settled ? SCAN : SETTLE;
-	mark(c);
+	set_watermark(c);
 	return c;
 }
 
@@ -135,7 +135,7 @@ void compare_free(struct compare *c)
 	for (size_t i = 0; i < c->spec.n_sides; i++)
 		close_side(c, i);
 	spool_close(c->spool);
-	value_buf_free(&c->part_buf);
+	value_buf_free(&c->bucket_buf);
 	value_buf_free(&c->row_buf);
 	value_buf_free(&c->keys);
 	free(c->open);
@@ -166,12 +166,12 @@ uint64_t compare_rows(const struct compare *c, size_t side)
  * what a pause had held back, what the source had not told yet. */
 static int settle(struct compare *c, int64_t *wait_us)
 {
-	if (!c->spec.has_arrived(c->spec.ctx, c->mark)) {
+	if (!c->spec.has_arrived(c->spec.ctx, c->watermark)) {
 		*wait_us = LOOK_US;
 		return 1;
 	}
 	if (++c->round < SETTLE_ROUNDS)
-		mark(c);
+		set_watermark(c);
 	else
 		c->phase = SCAN;
 	return 1;
@@ -179,9 +179,9 @@ static int settle(struct compare *c, int64_t *wait_us)
 
 /* -- scan -------------------------------------------------------------------
  */
-static size_t part_of(const struct compare *c, const uint8_t *key_digest)
+static size_t bucket_of(const struct compare *c, const uint8_t *key_digest)
 {
-	return (size_t)(get_u64(key_digest) % c->n_parts);
+	return (size_t)(get_u64(key_digest) % c->n_buckets);
 }
 
 static uint64_t digest_of(struct compare *c, size_t side,
@@ -201,7 +201,7 @@ static void spool_row(void *ctx, const struct reader_row *row)
 {
 	struct compare *c = ctx;
 	uint8_t head[RECORD_HEAD];
-	struct value_buf *record = &c->part_buf;
+	struct value_buf *record = &c->bucket_buf;
 
 	c->figures.n_read++;
 	c->side_read++;
@@ -217,20 +217,20 @@ static void spool_row(void *ctx, const struct reader_row *row)
 			     compare_foreign(&c->spec.sides[c->side], row));
 	value_buf_put(record, row->key.data, row->key.len);
 	if (!c->error)
-		c->error = spool_put(c->spool, part_of(c, head + 6),
+		c->error = spool_put(c->spool, bucket_of(c, head + 6),
 				     value_buf_view(record), &c->err);
 }
 
-/* The number of parts follows from the first side. */
+/* The number of buckets follows from the first side. */
 static int open_spool(struct compare *c, struct err *e)
 {
 	const struct compare_side *s = &c->spec.sides[0];
 	uint64_t rows = s->connector->read.estimate(c->open[0]);
 
-	c->n_parts = (size_t)(rows / PART_ROWS) + 1;
-	if (c->n_parts > PARTS_MAX)
-		c->n_parts = PARTS_MAX;
-	return spool_open(&c->spool, c->spec.folder, c->n_parts, e);
+	c->n_buckets = (size_t)(rows / BUCKET_ROWS) + 1;
+	if (c->n_buckets > BUCKETS_MAX)
+		c->n_buckets = BUCKETS_MAX;
+	return spool_open(&c->spool, c->spec.folder, c->n_buckets, e);
 }
 
 /* What this side gave before it failed does not count: it begins anew. */
@@ -375,9 +375,9 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 	value_buf_put(&c->keys, key.data, key.len);
 }
 
-static struct entry *read_part(struct compare *c, size_t *n)
+static struct entry *read_bucket(struct compare *c, size_t *n)
 {
-	struct value_reader in = value_reader(value_buf_view(&c->part_buf));
+	struct value_reader in = value_reader(value_buf_view(&c->bucket_buf));
 	struct entry *list = NULL;
 	size_t cap = 0;
 
@@ -392,15 +392,15 @@ static struct entry *read_part(struct compare *c, size_t *n)
 	return list;
 }
 
-static int join_part(struct compare *c, struct err *e)
+static int join_bucket(struct compare *c, struct err *e)
 {
 	size_t n, end;
 
-	c->part_buf.len = 0;
-	int rc = spool_read(c->spool, c->part, &c->part_buf, e);
+	c->bucket_buf.len = 0;
+	int rc = spool_read(c->spool, c->bucket, &c->bucket_buf, e);
 	if (rc)
 		return rc;
-	struct entry *list = read_part(c, &n);
+	struct entry *list = read_bucket(c, &n);
 	if (n > 1)
 		qsort(list, n, sizeof *list, by_key);
 	for (size_t i = 0; i < n; i = end) {
@@ -409,7 +409,7 @@ static int join_part(struct compare *c, struct err *e)
 		take_group(c, &list[i], end - i);
 	}
 	free(list);
-	c->part++;
+	c->bucket++;
 	return 0;
 }
 
@@ -417,24 +417,24 @@ static int join(struct compare *c, struct err *e)
 {
 	int rc = 0;
 
-	while (rc == 0 && c->part < c->n_parts && c->keys.len < BATCH_BYTES)
-		rc = join_part(c, e);
+	while (rc == 0 && c->bucket < c->n_buckets && c->keys.len < BATCH_BYTES)
+		rc = join_bucket(c, e);
 	if (rc)
 		return rc;
 	if (c->n == 0) {
-		c->phase = c->part < c->n_parts ? JOIN : DONE;
+		c->phase = c->bucket < c->n_buckets ? JOIN : DONE;
 		return c->phase == DONE ? 0 : 1;
 	}
 	c->figures.n_differing += c->n;
 	c->round = 0;
-	mark(c);
+	set_watermark(c);
 	c->phase = AGAIN;
 	return 1;
 }
 
 /* -- again ------------------------------------------------------------------
  */
-/* Candidates stand in the order of their parts; a key is found by looking at
+/* Candidates stand in the order of their buckets; a key is found by looking at
  * all of those that were asked for. */
 struct asking {
 	struct compare *c;
@@ -543,8 +543,8 @@ static bool are_all_real(const struct compare *c)
 
 static int again(struct compare *c, int64_t *wait_us, struct err *e)
 {
-	int64_t waited_us = c->spec.now_us(c->spec.ctx) - c->mark_us;
-	bool has_arrived = c->spec.has_arrived(c->spec.ctx, c->mark);
+	int64_t waited_us = c->spec.now_us(c->spec.ctx) - c->watermark_us;
+	bool has_arrived = c->spec.has_arrived(c->spec.ctx, c->watermark);
 	int rc = 0;
 
 	if (waited_us < (has_arrived ? c->spec.still_us : ARRIVE_US)) {
@@ -563,7 +563,7 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 		c->gives_missing = c->spec.is_parted;
 		c->phase = GIVE;
 	} else {
-		mark(c);
+		set_watermark(c);
 	}
 	return 1;
 }
@@ -633,7 +633,7 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 		if (c->next < c->n || c->gives_missing)
 			return 1; /* nobody has taken them */
 		c->n = c->keys.len = 0;
-		c->phase = c->part < c->n_parts ? JOIN : DONE;
+		c->phase = c->bucket < c->n_buckets ? JOIN : DONE;
 		return c->phase == DONE ? 0 : 1;
 	default:
 		return 0;

@@ -5,7 +5,7 @@
  *           may be equal on all sides only until then
  *   scan    every row of every side, in the order of its own key; of each the
  *           digests of key and values go to a spool, by the key's digest
- *   join    part by part: keys whose values differ, or that one side lacks
+ *   join    bucket by bucket: keys whose values differ, or that one side lacks
  *   again   what differed was read at different times, while changes were on
  *           their way: when all that was decided by then has arrived
  *           (has_arrived), the rows are read once more, up to COMPARE_ROUNDS
@@ -44,10 +44,10 @@ struct compare_spec {
 	size_t n_sides;
 	const char *folder; /* of the spool */
 	void *ctx;
-	/* A mark that is reached when everything that is on its way between
-	 * the sides now has arrived; and is it? */
-	uint64_t (*mark)(void *ctx);
-	bool (*has_arrived)(void *ctx, uint64_t mark);
+	/* A watermark that is reached when everything that is on its way
+	 * between the sides now has arrived; and is it? */
+	uint64_t (*watermark)(void *ctx);
+	bool (*has_arrived)(void *ctx, uint64_t watermark);
 	int64_t (*now_us)(void *ctx);
 	/* Gives a row of that side the values that it is compared by; NULL:
 	 * those that it has. */
@@ -86,7 +86,7 @@ struct compare_figures {
 
 struct compare;
 
-/* Borrows all of the plan for as long as it lives. Opens nothing yet. */
+/* Borrows all of the spec for as long as it lives. Opens nothing yet. */
 struct compare *compare_new(const struct compare_spec *spec);
 void compare_free(struct compare *c); /* NULL is allowed */
 /* The next bit of work. 1: go on, after *wait_us; 0: all is told when

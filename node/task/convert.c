@@ -290,7 +290,7 @@ static int add_change(struct rewrite *r, const struct change *change,
 static int add_txn(struct rewrite *r, struct change_reader *in,
 		   const struct change_txn *txn, struct err *e)
 {
-	bool is_part = txn->kind == TXN_SEGMENT;
+	bool is_segment = txn->kind == TXN_SEGMENT;
 	struct change change;
 	int rc = 0;
 
@@ -298,12 +298,13 @@ static int add_txn(struct rewrite *r, struct change_reader *in,
 		change_echo(&r->out, txn->task_id, txn->applied_index);
 		return 0;
 	}
-	change_begin(&r->out, is_part ? TXN_LOCAL : txn->kind, txn->stamp_us);
+	change_begin(&r->out, is_segment ? TXN_LOCAL : txn->kind,
+		     txn->stamp_us);
 	while (rc == 0 && change_next(in, &change) > 0)
 		rc = add_change(r, &change, e);
 	if (rc)
 		change_abort(&r->out);
-	else if (is_part)
+	else if (is_segment)
 		change_segment(&r->out);
 	else
 		change_end(&r->out);

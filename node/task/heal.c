@@ -40,30 +40,30 @@ struct heal {
 
 /* -- the spec ---------------------------------------------------------------
  */
-static uint64_t plan_mark(void *ctx)
+static uint64_t take_watermark(void *ctx)
 {
 	struct heal *h = ctx;
 
 	return h->ports->decided(h->ports->ctx);
 }
 
-static bool asked_has_arrived(void *ctx, uint64_t mark)
+static bool asked_has_arrived(void *ctx, uint64_t watermark)
 {
 	struct heal *h = ctx;
 
 	if (h->asked.has_arrived)
-		return h->asked.has_arrived(h->asked.ctx, mark);
-	return h->ports->arrived(h->ports->ctx, h->sync_id) >= mark;
+		return h->asked.has_arrived(h->asked.ctx, watermark);
+	return h->ports->arrived(h->ports->ctx, h->sync_id) >= watermark;
 }
 
-static int64_t plan_now_us(void *ctx)
+static int64_t heal_now_us(void *ctx)
 {
 	struct heal *h = ctx;
 
 	return h->ports->now_us(h->ports->ctx);
 }
 
-static void plan_alike(void *ctx, size_t side, struct reader_row *row)
+static void make_row_alike(void *ctx, size_t side, struct reader_row *row)
 {
 	struct heal *h = ctx;
 
@@ -100,10 +100,10 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 		.n_sides = h->sides.n,
 		.folder = h->spec->scratch,
 		.ctx = h,
-		.mark = plan_mark,
+		.watermark = take_watermark,
 		.has_arrived = asked_has_arrived,
-		.now_us = plan_now_us,
-		.alike = h->sides.alike ? plan_alike : NULL,
+		.now_us = heal_now_us,
+		.alike = h->sides.alike ? make_row_alike : NULL,
 		.still_us = t->still_us,
 		.is_settled = t->is_settled,
 		.is_parted = t->is_parted,
@@ -164,7 +164,7 @@ static int64_t step(struct heal *h)
 {
 	const struct bytes *keys;
 	struct err e = {0};
-	int64_t now_us = plan_now_us(h), wait_us = 0;
+	int64_t now_us = heal_now_us(h), wait_us = 0;
 
 	if (now_us < h->due_us)
 		return h->due_us - now_us;
@@ -183,7 +183,7 @@ static int64_t step(struct heal *h)
 		fill_box(h, keys, n);
 	h->is_done = rc == 0;
 	h->problem = rc < 0 ? e : (struct err){0};
-	h->worked_us += plan_now_us(h) - now_us;
+	h->worked_us += heal_now_us(h) - now_us;
 	if (h->compare)
 		compare_figures_of(h->compare, &h->figures);
 	pthread_mutex_unlock(&h->lock);

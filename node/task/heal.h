@@ -38,7 +38,7 @@ struct heal_spec {
 	/* 1: one more table; 0: that was all. */
 	int (*next)(void *ctx, struct heal_table *out, struct err *e);
 	/* In place of ports->arrived. */
-	bool (*has_arrived)(void *ctx, uint64_t mark);
+	bool (*has_arrived)(void *ctx, uint64_t watermark);
 };
 /* ERR_INVALID: there is nobody to compare with; ERR_SYSTEM. */
 int heal_begin(const struct heal_spec *spec, struct heal **out, struct err *e);

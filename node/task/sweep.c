@@ -16,7 +16,7 @@ struct record {
 struct sweep {
 	struct spool *spool;
 	/* Notes are numbered from 1; SWEEP_THERE is in front of all. */
-	uint64_t last, emptied, mark;
+	uint64_t last, emptied, watermark;
 	bool is_complete;
 	struct value_buf buf;
 };
@@ -72,10 +72,10 @@ void sweep_complete(struct sweep *s)
 
 void sweep_watermark(struct sweep *s)
 {
-	s->mark = s->last;
+	s->watermark = s->last;
 }
 
-/* -- one part -------------------------------------------------------------- */
+/* -- one bucket ------------------------------------------------------------ */
 static int by_key(const void *a, const void *b)
 {
 	const struct record *x = a, *y = b;
@@ -113,7 +113,7 @@ static void tell(const struct sweep *s, const struct record *r, struct story *x)
 {
 	x->was_there |= r->note == SWEEP_THERE || r->note == SWEEP_WRITTEN;
 	x->was_removed |= r->note == SWEEP_REMOVED;
-	x->is_needed |= r->nth > s->mark && r->note != SWEEP_REMOVED;
+	x->is_needed |= r->nth > s->watermark && r->note != SWEEP_REMOVED;
 	if (r->note == SWEEP_TOUCHED)
 		return;
 	x->end = r->note;
@@ -126,7 +126,7 @@ static bool judge(const struct sweep *s, const struct story *x,
 {
 	if (x->end_nth < s->emptied || x->end == SWEEP_REMOVED)
 		return x->was_there || (x->was_removed && !s->is_complete);
-	counts->n_kept += x->end == SWEEP_THERE && x->was_there;
+	counts->n_staying += x->end == SWEEP_THERE && x->was_there;
 	counts->n_written += x->end == SWEEP_WRITTEN;
 	counts->n_again +=
 		x->end == SWEEP_WRITTEN && (x->was_removed || s->emptied);
@@ -134,13 +134,13 @@ static bool judge(const struct sweep *s, const struct story *x,
 }
 
 /* sink may be NULL. */
-static int walk(struct sweep *s, size_t part, const struct sweep_sink *sink,
+static int walk(struct sweep *s, size_t bucket, const struct sweep_sink *sink,
 		struct sweep_counts *counts, struct err *e)
 {
 	struct value_buf all = {0};
 	struct story story = {0};
 	size_t n = 0;
-	int rc = spool_read(s->spool, part, &all, e);
+	int rc = spool_read(s->spool, bucket, &all, e);
 	struct record *list = rc || !all.len ? NULL : sort(&all, &n);
 
 	for (size_t i = 0; i < n; i++) {
@@ -170,8 +170,8 @@ int sweep_count(struct sweep *s, struct sweep_counts *out, struct err *e)
 	return rc;
 }
 
-int sweep_bucket(struct sweep *s, size_t part, const struct sweep_sink *sink,
+int sweep_bucket(struct sweep *s, size_t bucket, const struct sweep_sink *sink,
 		 struct err *e)
 {
-	return walk(s, part, sink, &(struct sweep_counts){0}, e);
+	return walk(s, bucket, sink, &(struct sweep_counts){0}, e);
 }

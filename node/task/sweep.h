@@ -2,8 +2,8 @@
  * source was, and some of its rows have come again. It is told the keys that
  * the table has, and what the source did to keys, in order.
  *
- * Keys stand in a spool, in parts by their digest: memory is that of one part.
- * One thread. Errors are those of spool.h. */
+ * Keys stand in a spool, in buckets by their digest: memory is that of one
+ * bucket. One thread. Errors are those of spool.h. */
 #ifndef NODE_TASK_SWEEP_H
 #define NODE_TASK_SWEEP_H
 
@@ -38,17 +38,17 @@ struct sweep_counts {
 	uint64_t n_going;
 	uint64_t n_written; /* and not removed behind that */
 	uint64_t n_again;   /* of these: they were removed before */
-	uint64_t n_kept;    /* there, and neither written nor removed */
+	uint64_t n_staying; /* there, and neither written nor removed */
 };
 int sweep_count(struct sweep *s, struct sweep_counts *out, struct err *e);
 
 /* Is given a row that goes; the key is lent for the call. is_needed: by a
- * change behind the mark, so it cannot go in front of these. */
+ * change behind the watermark, so it cannot go in front of these. */
 struct sweep_sink {
 	void *ctx;
 	void (*take)(void *ctx, struct bytes key, bool is_needed);
 };
-int sweep_bucket(struct sweep *s, size_t part, const struct sweep_sink *sink,
+int sweep_bucket(struct sweep *s, size_t bucket, const struct sweep_sink *sink,
 		 struct err *e);
 
 #endif

@@ -29,9 +29,9 @@ struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 	return row;
 }
 
-unsigned tail_table_marks(const struct tail *t, uint32_t table_id)
+unsigned tail_table_facts(const struct tail *t, uint32_t table_id)
 {
-	return tail_row_of(t, table_id, (struct bytes){0}).marks;
+	return tail_row_of(t, table_id, (struct bytes){0}).facts;
 }
 
 static void put_row(struct tail *t, const struct change *c,
@@ -51,24 +51,24 @@ static bool finds_row(const struct change *c)
 
 void tail_note(struct tail *t, const struct change *c, unsigned what)
 {
-	const unsigned table = tail_table_marks(t, c->table_id);
+	const unsigned table = tail_table_facts(t, c->table_id);
 	const bool is_news = what & (ROW_LOST | ROW_REDONE);
 
 	if (!(table & TABLE_LACKS))
 		return;
-	unsigned marks = tail_row_of(t, c->table_id, c->key).marks;
+	unsigned facts = tail_row_of(t, c->table_id, c->key).facts;
 	if (!is_news &&
-	    (c->key.len == 0 || (!marks && !(table & (ROW_LOST | ROW_REDONE)))))
+	    (c->key.len == 0 || (!facts && !(table & (ROW_LOST | ROW_REDONE)))))
 		return;
-	if (what == ROW_LOST && !(marks & ROW_LOST) && finds_row(c))
-		marks |= ROW_WAS_THERE;
+	if (what == ROW_LOST && !(facts & ROW_LOST) && finds_row(c))
+		facts |= ROW_WAS_THERE;
 	if (what == ROW_LOST)
-		marks &= ~(unsigned)ROW_TOLD;
-	marks &= ~(unsigned)ROW_GONE;
+		facts &= ~(unsigned)ROW_TOLD;
+	facts &= ~(unsigned)ROW_GONE;
 	if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT ||
 	    c->op == CHANGE_TRUNCATE)
-		marks |= ROW_GONE;
-	put_row(t, c, &(struct tail_row){.marks = marks | what});
+		facts |= ROW_GONE;
+	put_row(t, c, &(struct tail_row){.facts = facts | what});
 }
 
 void tail_note_echo(struct tail *t, const struct change_txn *txn)
@@ -82,10 +82,10 @@ void tail_note_echo(struct tail *t, const struct change_txn *txn)
 static void note_version(struct tail *t, const struct change *c,
 			 uint32_t ordinal)
 {
-	const unsigned marks = tail_row_of(t, c->table_id, c->key).marks;
+	const unsigned facts = tail_row_of(t, c->table_id, c->key).facts;
 
-	if (marks)
-		put_row(t, c, &(struct tail_row){marks, ordinal, t->index});
+	if (facts)
+		put_row(t, c, &(struct tail_row){facts, ordinal, t->index});
 }
 
 /* -- from the log ---------------------------------------------------------- */
@@ -189,7 +189,7 @@ struct tail *tail_read(const struct task_spec *spec,
 		if (tables[i].lacks_tail &&
 		    catalog_table(spec->catalog, table.table_id)->is_two_way)
 			put_row(t, &table,
-				&(struct tail_row){.marks = TABLE_LACKS |
+				&(struct tail_row){.facts = TABLE_LACKS |
 							    numbered});
 	}
 	if (map_count(t->rows) == 0) {

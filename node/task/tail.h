@@ -12,7 +12,7 @@
 /* Batch.tail: all is about entries in front of that batch. */
 struct tail_place {
 	uint64_t lost_after; /* the source lacks its own batches behind it */
-	uint64_t cut_from;   /* from here on their parts have no end; or 0 */
+	uint64_t cut_from;   /* from here on their segments have no end; or 0 */
 	/* What others did behind it is written to the source once more. */
 	uint64_t redone_after;
 	uint64_t writer; /* capture_past */

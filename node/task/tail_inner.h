@@ -16,7 +16,7 @@ enum {
 	TABLE_NUMBERED = 64 /* capture_healing */
 };
 struct tail_row {
-	uint32_t marks;
+	uint32_t facts;
 	/* Where the whole row stands as all but the source have it; index 0:
 	 * nowhere, or it is on its way there. */
 	uint32_t ordinal;
@@ -43,7 +43,7 @@ struct tail {
 
 struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 			    struct bytes key);
-unsigned tail_table_marks(const struct tail *t, uint32_t table_id);
+unsigned tail_table_facts(const struct tail *t, uint32_t table_id);
 /* what: ROW_LOST, ROW_REDONE, ROW_TOLD; 0: it gets to the source otherwise. */
 void tail_note(struct tail *t, const struct change *c, unsigned what);
 void tail_note_echo(struct tail *t, const struct change_txn *txn);

@@ -46,7 +46,7 @@ static void take_rival(void *arg, const Synod__Command__Batch *b)
 			x->room -= c.whole.len;
 			change_turn(&x->out, TXN_LOST, c.stamp_us);
 			add_put(&x->out, &c,
-				tail_table_marks(x->tail, c.table_id) &
+				tail_table_facts(x->tail, c.table_id) &
 					TABLE_NUMBERED);
 			change_end(&x->out);
 			return;
@@ -85,35 +85,35 @@ enum verdict {
 
 /* kind: as the source gave it, see capture_probe.writer. */
 static bool is_lost(const struct tail *t, const struct change *c,
-		    enum txn_kind kind, unsigned marks)
+		    enum txn_kind kind, unsigned facts)
 {
-	if (c->op == CHANGE_READ && kind == TXN_RESTORE && (marks & ROW_REDONE))
+	if (c->op == CHANGE_READ && kind == TXN_RESTORE && (facts & ROW_REDONE))
 		return true;    /* it was kept, and nobody had written it */
-	if (marks & ROW_REDONE) /* we wrote it last, maybe over what is newer */
-		return marks & (ROW_LOST | ROW_TOLD);
-	if (!(marks & ROW_LOST) || (marks & ROW_TOLD))
+	if (facts & ROW_REDONE) /* we wrote it last, maybe over what is newer */
+		return facts & (ROW_LOST | ROW_TOLD);
+	if (!(facts & ROW_LOST) || (facts & ROW_TOLD))
 		return false;
 	if (c->op == CHANGE_READ)
 		return kind == TXN_RESTORE || !tail_writer(t);
-	return !(marks & ROW_WAS_THERE);
+	return !(facts & ROW_WAS_THERE);
 }
 
 static enum verdict judge(const struct tail *t, const struct change *c,
 			  enum txn_kind kind)
 {
-	const unsigned table = tail_table_marks(t, c->table_id);
+	const unsigned table = tail_table_facts(t, c->table_id);
 	const struct tail_row row = tail_row_of(t, c->table_id, c->key);
-	const unsigned marks =
-		row.marks ? row.marks | (table & ~(unsigned)ROW_GONE) : table;
+	const unsigned facts =
+		row.facts ? row.facts | (table & ~(unsigned)ROW_GONE) : table;
 	const bool is_there = c->op == CHANGE_READ;
 
 	if (!t->is_known)
 		return IS_LOST;
-	if (is_lost(t, c, kind, marks))
-		return is_there && (marks & ROW_GONE) && !t->places[0].is_old
+	if (is_lost(t, c, kind, facts))
+		return is_there && (facts & ROW_GONE) && !t->places[0].is_old
 			       ? IS_DELETED
 			       : IS_LOST;
-	return is_there && row.index && !(marks & ROW_WAS_THERE) &&
+	return is_there && row.index && !(facts & ROW_WAS_THERE) &&
 			       (table & TABLE_NUMBERED)
 		       ? IS_ANOTHER
 		       : IS_NEWER;
@@ -157,7 +157,7 @@ static void take_txn(struct telling *x, struct change_reader *r,
 		note_changes(x, *r);
 	while (change_next(r, &c) > 0) {
 		if (!is_local && txn->kind != TXN_LOAD &&
-		    (tail_table_marks(x->tail, c.table_id) & TABLE_LACKS)) {
+		    (tail_table_facts(x->tail, c.table_id) & TABLE_LACKS)) {
 			add_judged(x, txn, &c);
 			continue;
 		}

@@ -93,9 +93,9 @@ void batch_claim(struct ledger_turn *t, struct row *r,
 	const struct catalog_table *table = t->table;
 
 	if (!c->is_read && paused_is_on(t)) {
-		t->m->held = *table;
-		t->m->held.targets = 0;
-		t->table = &t->m->held;
+		t->m->paused_table = *table;
+		t->m->paused_table.targets = 0;
+		t->table = &t->m->paused_table;
 	}
 	verdict_claim(t, r, c);
 	t->table = table;
@@ -355,10 +355,10 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 				   .time_us = c->time_us,
 				   .is_clock_off = c->is_clock_off,
 				   .is_unchecked = c->is_unchecked,
-				   .kept = {c->kept.data, c->kept.len}};
+				   .omitted = codec_bytes(c->kept)};
 	struct survey s = {0};
 
-	if (!is_next(w, c) || !omitted_list_check(turn.kept) ||
+	if (!is_next(w, c) || !omitted_list_check(turn.omitted) ||
 	    !depot_has(w->kv, codec_bytes(c->cargo)) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;

@@ -59,7 +59,7 @@ struct ledger_memory {
 
 	/* Of the entry that is being applied. */
 	struct row row, table_row;
-	struct catalog_table held; /* without targets */
+	struct catalog_table paused_table; /* without targets */
 	struct value_buf record, image, merged, emptied_key;
 	struct arena arena;       /* of the row at hand */
 	struct value_buf waiters; /* of one queue, not yet written */
@@ -96,7 +96,7 @@ struct ledger_turn {
 	bool is_unchecked; /* its deletes took nothing along at their source */
 	bool is_restoring; /* its source may lack rows that the table had */
 	bool has_lost;     /* TXN_LOST came in this entry */
-	struct bytes kept; /* of the batch: proto/omitted.h */
+	struct bytes omitted; /* of the batch: proto/omitted.h */
 	struct doubt_notes notes;
 };
 

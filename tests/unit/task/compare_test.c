@@ -198,7 +198,7 @@ static void rig_init(struct rig *r, size_t n)
 		.n_sides = SIDES,
 		.folder = "/tmp",
 		.ctx = r,
-		.mark = take_mark,
+		.watermark = take_mark,
 		.has_arrived = has_arrived,
 		.now_us = now_us,
 	};

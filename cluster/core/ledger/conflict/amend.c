@@ -31,7 +31,7 @@ static uint64_t find_open(const struct ledger_turn *t,
 	return id;
 }
 
-static void keep_earlier(struct ledger_turn *t, struct journal_record j)
+static void journal_earlier(struct ledger_turn *t, struct journal_record j)
 {
 	j.c.state = CONFLICT_DECIDED;
 	j.c.ordinal = t->ordinal;
@@ -62,7 +62,7 @@ bool amend_rival(struct ledger_turn *t, const struct ledger_claim *c)
 	} else {
 		struct ledger_version *own = loser_of(&j.c);
 
-		keep_earlier(t, j);
+		journal_earlier(t, j);
 		own->change = image_overlay(&buf, own->change, c->image);
 		own->stamp_us = c->stamp_us;
 	}

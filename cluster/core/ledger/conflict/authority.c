@@ -19,7 +19,8 @@ struct put_back {
 	struct change change;
 	struct value *values, *before, *head;
 	bool has_head;
-	size_t n_back, n_kept; /* fields that were changed: put back, and not */
+	size_t n_back,
+		n_passed; /* fields that were changed: put back, and not */
 	struct ledger_choice *choices;
 };
 
@@ -56,7 +57,7 @@ static void look(struct put_back *p, uint32_t i)
 	if (!old)
 		return;
 	if (id == 0 || id == p->c->maker) {
-		p->n_kept++;
+		p->n_passed++;
 		return;
 	}
 	p->values[i] = *old;
@@ -169,7 +170,7 @@ bool authority_take(struct ledger_turn *t, struct row *r,
 		return false;
 	struct bytes image = write_row(&p);
 	write_down(&p, image);
-	if (p.n_kept)
+	if (p.n_passed)
 		pass_on(&p, r, image);
 	else
 		refuse(&p, r, image);

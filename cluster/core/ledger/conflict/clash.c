@@ -123,7 +123,7 @@ static void write_down(struct ledger_turn *t, struct journal_record *j,
 }
 
 /* As long as it is open it is known whether the row goes on. */
-static void paused_row(struct ledger_turn *t, struct row *r)
+static void pin_row(struct ledger_turn *t, struct row *r)
 {
 	r->n_open++;
 	turn_save(t, r);
@@ -203,10 +203,10 @@ static void open_clash(struct ledger_turn *t,
 		j.b_ordinal = r->ordinal;
 		j.c.key = came->key;
 		write_down(t, &j, c);
-		paused_row(t, r);
+		pin_row(t, r);
 		r = verdict_load(t, rival->key);
 		if (r->is_known)
-			paused_row(t, r);
+			pin_row(t, r);
 	}
 	value_buf_free(&there);
 }

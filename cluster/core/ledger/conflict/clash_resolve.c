@@ -67,8 +67,8 @@ static bool is_of_row(const struct change *c, const struct ledger_conflict *of)
 }
 
 /* A letter that was discarded left a side without the row, which gets it now;
- * and it is held no more, if it was. */
-static void let_go(struct ledger_turn *t, struct bytes key, bool is_held)
+ * and it is pinned no more, if it was. */
+static void let_go(struct ledger_turn *t, struct bytes key, bool is_pinned)
 {
 	struct row *r = verdict_load(t, key);
 	connection_set mask = 0;
@@ -83,20 +83,20 @@ static void let_go(struct ledger_turn *t, struct bytes key, bool is_held)
 		verdict_resend(t, r, mask);
 		t->ordinal++;
 	}
-	r->n_open -= is_held && r->n_open > 0;
+	r->n_open -= is_pinned && r->n_open > 0;
 	turn_save(t, r);
 }
 
 /* What waited for the value: where the two still want the same one, the target
- * tells again. is_held: by the conflict, up to now. */
+ * tells again. is_pinned: by the conflict, up to now. */
 static void send_again(struct ledger_turn *t, const struct ledger_conflict *of,
-		       bool is_held)
+		       bool is_pinned)
 {
 	replay_row(t, of->table_id, clash_rival(of));
 	replay_row(t, of->table_id, of->key);
 	t->table = catalog_table(t->w->catalog, of->table_id);
-	let_go(t, clash_rival(of), is_held && of->a.index != 0);
-	let_go(t, of->key, is_held);
+	let_go(t, clash_rival(of), is_pinned && of->a.index != 0);
+	let_go(t, of->key, is_pinned);
 }
 
 static struct bytes loser_of(const struct ledger_conflict *c)

@@ -133,43 +133,43 @@ static void save(const struct kv *kv, uint32_t table_id,
 }
 
 /* -- what nobody needs any more -------------------------------------------- */
-static void keep(struct map *kept, uint32_t inventory_id)
+static void name_inventory(struct map *named, uint32_t inventory_id)
 {
 	struct key key = key_of_u32(KEY_INVENTORY, inventory_id);
 
-	map_put(kept, key_bytes(&key), (struct bytes){0});
+	map_put(named, key_bytes(&key), (struct bytes){0});
 }
 
-static void keep_returned(const struct ledger_world *w, struct map *kept)
+static void name_returned(const struct ledger_world *w, struct map *named)
 {
 	struct ledger_copy copy = {0};
 
 	while (ledger_copy_next(w->kv, &copy))
-		keep(kept,
-		     catalog_side(catalog_table(w->catalog, copy.table_id),
-				  copy.connection_id)
-			     ->inventory_id);
+		name_inventory(named, catalog_side(catalog_table(w->catalog,
+								 copy.table_id),
+						   copy.connection_id)
+					      ->inventory_id);
 }
 
 static void drop_unnamed(const struct ledger_world *w)
 {
 	const Synod__Definition__Definition *d = catalog_definition(w->catalog);
-	struct map *kept = map_new();
+	struct map *named = map_new();
 	struct key at = key_table(KEY_PUT_BACK);
 	struct bytes v;
 
 	for (size_t i = 0; d && i < d->n_copies; i++)
-		keep(kept, d->copies[i]->inventory_id);
+		name_inventory(named, d->copies[i]->inventory_id);
 	for (size_t i = 0; d && i < d->n_departures; i++)
-		keep(kept, d->departures[i]->inventory_id);
-	keep_returned(w, kept);
+		name_inventory(named, d->departures[i]->inventory_id);
+	name_returned(w, named);
 	while (key_next(w->kv, &at, TABLE_KEY, &v))
-		keep(kept, get_u32(v.data));
+		name_inventory(named, get_u32(v.data));
 	at = key_table(KEY_INVENTORY);
 	while (key_next(w->kv, &at, PIECE_KEY, &v))
-		if (!map_get(kept, (struct bytes){at.data, TABLE_KEY}, &v))
+		if (!map_get(named, (struct bytes){at.data, TABLE_KEY}, &v))
 			key_del(w->kv, at);
-	map_free(kept);
+	map_free(named);
 }
 
 void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,

@@ -117,7 +117,7 @@ void ledger_replay(const struct kv *kv, const struct ledger_place *p,
 }
 
 /* -- chains go ------------------------------------------------------------- */
-enum remove_what { REMOVE_MARKS = 1, REMOVE_LETTERS = 2, LEAVE_MARKS = 4 };
+enum remove_what { REMOVE_STUBS = 1, REMOVE_LETTERS = 2, LEAVE_STUBS = 4 };
 
 /* What is in front of that entry. */
 static void remove_links(struct ledger *l, const struct kv *kv,
@@ -129,11 +129,11 @@ static void remove_links(struct ledger *l, const struct kv *kv,
 
 	while (chain_next(kv, chain, &at, &id) &&
 	       chain_link_index(&at) < before) {
-		if (id ? !(what & REMOVE_LETTERS) : !(what & REMOVE_MARKS))
+		if (id ? !(what & REMOVE_LETTERS) : !(what & REMOVE_STUBS))
 			continue;
 		if (id)
 			letter_remove(l, kv, id);
-		if (id && (what & LEAVE_MARKS))
+		if (id && (what & LEAVE_STUBS))
 			chain_link_write(kv, &at, 0);
 		else
 			kv->del(kv->ctx, chain_bytes(&at));
@@ -146,7 +146,7 @@ static void remove_chain(struct ledger *l, const struct kv *kv,
 	struct chain c;
 
 	CHECK(chain_read(kv, key, &c));
-	remove_links(l, kv, key, UINT64_MAX, REMOVE_MARKS | REMOVE_LETTERS);
+	remove_links(l, kv, key, UINT64_MAX, REMOVE_STUBS | REMOVE_LETTERS);
 	chain_delete(kv, key);
 	l->figures.n_parked_keys -= c.first_id != 0;
 }
@@ -170,7 +170,7 @@ static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 		return;
 	}
 	remove_links(t->l, t->w->kv, key, UINT64_MAX,
-		     REMOVE_LETTERS | LEAVE_MARKS);
+		     REMOVE_LETTERS | LEAVE_STUBS);
 	*c = (struct chain){.stubs_upto = t->w->index};
 	chain_write(t->w->kv, key, c);
 	expect(t->l, t->w, t->table, key);
@@ -208,8 +208,8 @@ void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
 		end_chain(t, &name, &c);
 }
 
-static void emit_part(struct ledger_turn *t, uint32_t target_id,
-		      struct bytes change)
+static void emit_replayed(struct ledger_turn *t, uint32_t target_id,
+			  struct bytes change)
 {
 	turn_emit(t, catalog_bit(target_id), change);
 	t->ordinal++;
@@ -227,9 +227,9 @@ static bool emit_chain(struct ledger_turn *t, const struct chain_key *key)
 	bool has_any = e.last.len > 0;
 	struct value_reader in = value_reader(value_buf_view(&e.done));
 	while (t->table->is_two_way && in.at != in.end && !in.is_bad)
-		emit_part(t, target_id, value_read_bytes(&in));
+		emit_replayed(t, target_id, value_read_bytes(&in));
 	if (has_any) {
-		emit_part(t, target_id, value_buf_view(&e.last));
+		emit_replayed(t, target_id, value_buf_view(&e.last));
 		t->l->figures.n_resent++;
 	}
 	essence_free(&e);
@@ -403,7 +403,7 @@ bool replay_table(struct ledger_turn *t, uint32_t table_id)
 static void pass(struct ledger *l, const struct kv *kv, uint64_t index,
 		 const struct chain_key *key)
 {
-	unsigned what = REMOVE_MARKS;
+	unsigned what = REMOVE_STUBS;
 	struct chain c;
 
 	if (!chain_read(kv, key, &c))

@@ -37,7 +37,7 @@ static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
 
 void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 {
-	struct bytes rows = omitted_list_rows(t->kept, task_id, index), key;
+	struct bytes rows = omitted_list_rows(t->omitted, task_id, index), key;
 	uint32_t id = task_connection(task_id), table_id;
 
 	while (omitted_next(&rows, &table_id, &key)) {

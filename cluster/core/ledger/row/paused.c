@@ -14,7 +14,7 @@
 
 enum { TABLE_BYTES = 5 }; /* of a row's name: "l" and the table */
 /* What one entry sends; one row at the least. */
-#define HOLD_BYTES ((size_t)1 << 20)
+#define RELEASE_BYTES ((size_t)1 << 20)
 
 static struct ledger_paused *find(struct ledger_memory *m, uint32_t table_id)
 {
@@ -204,7 +204,7 @@ static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
 			release_row(t, &at);
 		n++;
 		if (t->l->outcome.items.len + t->l->outcome.cargo_bytes >=
-		    HOLD_BYTES)
+		    RELEASE_BYTES)
 			n = n_max;
 	}
 	key_put(kv, key, row_key_bytes(&at));
