@@ -36,7 +36,7 @@ void control_reset(struct control *c)
 	c->speaks = speaks;
 }
 
-static void load(struct control *c, const struct kv *kv)
+static void load_control(struct control *c, const struct kv *kv)
 {
 	control_summary(kv, &c->summary);
 	c->floor = control_floor(kv);
@@ -61,7 +61,7 @@ void control_refuse(struct control_turn *t, int code, const char *fmt, ...)
 }
 
 /* -- every entry ----------------------------------------------------------- */
-static uint64_t chain(uint64_t digest, const struct control_entry *entry)
+static uint64_t chain_digest(uint64_t digest, const struct control_entry *entry)
 {
 	uint8_t head[24];
 
@@ -210,11 +210,11 @@ unsigned control_apply(struct control *c, const struct kv *kv,
 	struct ledger_watch watch;
 
 	if (!c->is_loaded)
-		load(c, kv);
+		load_control(c, kv);
 	t.kv = ledger_watch(&watch, &c->depot, kv);
 	CHECK(entry->index == c->summary.applied_index + 1);
 	c->summary.applied_index = entry->index;
-	c->summary.digest = chain(c->summary.digest, entry);
+	c->summary.digest = chain_digest(c->summary.digest, entry);
 	c->is_dirty = true;
 	c->has_outcome = false;
 	c->refusal.code = 0;

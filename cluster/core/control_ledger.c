@@ -24,7 +24,7 @@ struct ledger_world control_world(const struct control_turn *t)
 
 /* As they are before this entry, whether the ledger has read them already or
  * not: a node that has just started must say the same as the others. */
-static struct ledger_figures figures(const struct control_turn *t)
+static struct ledger_figures figures_before(const struct control_turn *t)
 {
 	struct ledger_figures f = t->c->ledger.figures;
 
@@ -46,7 +46,8 @@ static bool is_milestone(uint64_t before, uint64_t now)
 	return before < step && now >= step;
 }
 
-static bool decided(struct control_turn *t, bool is_accepted, const char *why)
+static bool note_decision(struct control_turn *t, bool is_accepted,
+			  const char *why)
 {
 	if (!is_accepted) {
 		control_refuse(t, ERR_CHANGED, "%s", why);
@@ -123,13 +124,13 @@ static void say_unread(struct control_turn *t, uint64_t before,
 void control_take_batch(struct control_turn *t, const Synod__Command__Batch *in)
 {
 	struct ledger_world world = control_world(t);
-	const struct ledger_figures was = figures(t);
+	const struct ledger_figures was = figures_before(t);
 	struct depot *depot = &t->c->depot;
 
 	/* A refused batch has an outcome as well: nothing of it counts. */
 	t->c->has_outcome = true;
-	if (decided(t, ledger_batch(&t->c->ledger, &world, in),
-		    "another epoch or another position")) {
+	if (note_decision(t, ledger_batch(&t->c->ledger, &world, in),
+			  "another epoch or another position")) {
 		depot_pin(depot, t->kv, t->index, codec_bytes(in->cargo));
 		depot_release(depot, t->kv, in->task_id);
 		say_conflicts(t, was.n_conflicts_open, in->time_us);
@@ -162,7 +163,8 @@ void control_take_resolve(struct control_turn *t,
 						    : "conflict_resolved",
 				    .time_us = in->time_us};
 
-	if (decided(t, ledger_resolve(&t->c->ledger, &world, in),
+	if (note_decision(
+		    t, ledger_resolve(&t->c->ledger, &world, in),
 		    "it is not open, has no version of that side, or the row "
 		    "has moved on"))
 		control_say(t, &note, "conflict %" PRIu64 "%s%s: %s",
@@ -174,14 +176,15 @@ void control_take_letter(struct control_turn *t,
 			 const Synod__Command__DeadLetter *in)
 {
 	struct ledger_world world = control_world(t);
-	uint64_t before = figures(t).n_letters;
+	uint64_t before = figures_before(t).n_letters;
 	char name[CONTROL_TASK_NAME_MAX];
 	struct control_note note = {.type = "dead_letter",
 				    .time_us = in->time_us};
 	struct change change;
 
-	if (!decided(t, ledger_dead_letter(&t->c->ledger, &world, in),
-		     "another epoch, or it is no change of a known table"))
+	if (!note_decision(
+		    t, ledger_dead_letter(&t->c->ledger, &world, in),
+		    "another epoch, or it is no change of a known table"))
 		return;
 	depot_release(&t->c->depot, t->kv, in->task_id);
 	uint64_t now = t->c->ledger.figures.n_letters;
@@ -205,10 +208,10 @@ void control_take_difference(struct control_turn *t,
 			     const Synod__Command__Difference *in)
 {
 	struct ledger_world world = control_world(t);
-	uint64_t before = figures(t).n_conflicts_open;
+	uint64_t before = figures_before(t).n_conflicts_open;
 
-	if (!decided(t, ledger_difference(&t->c->ledger, &world, in),
-		     "another epoch, or it is known already"))
+	if (!note_decision(t, ledger_difference(&t->c->ledger, &world, in),
+			   "another epoch, or it is known already"))
 		return;
 	depot_release(&t->c->depot, t->kv, in->task_id);
 	say_conflicts(t, before, in->time_us);
@@ -225,7 +228,8 @@ void control_take_letters(struct control_turn *t,
 
 	/* Those that waited for another row go by themselves. */
 	bool is_quiet = !in->author[0] && world.level >= LEVEL_WAITS;
-	if (decided(t, ledger_letters(&t->c->ledger, &world, in),
+	if (note_decision(
+		    t, ledger_letters(&t->c->ledger, &world, in),
 		    "there are no such dead letters, their replay is on its "
 		    "way, or only their source can repair them") &&
 	    !is_quiet)

@@ -38,7 +38,7 @@ static void member_put(const struct kv *kv, const struct control_member *m)
 	key_put(kv, key, (struct bytes){buf, at + name_len});
 }
 
-static bool has_room(const struct kv *kv)
+static bool has_room_for_member(const struct kv *kv)
 {
 	struct control_member members[CONTROL_MEMBERS];
 
@@ -59,7 +59,7 @@ void control_take_member(struct control_turn *t,
 	if (in->node_id == 0 || in->incarnation == 0 ||
 	    !name_is_valid(in->name) ||
 	    !admission_admits(m.retired, m.n_retired, in->incarnation) ||
-	    (!is_known && !has_room(kv))) {
+	    (!is_known && !has_room_for_member(kv))) {
 		control_refuse(t, ERR_INVALID, "no proper member");
 		return;
 	}

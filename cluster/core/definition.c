@@ -13,7 +13,7 @@
 /* A task's id is its sync's times 64, and a connection's. */
 #define SYNC_ID_MAX ((uint32_t)TASK_SYNC_MAX)
 
-static struct bytes packed(const ProtobufCMessage *m, uint8_t **buf)
+static struct bytes pack_message(const ProtobufCMessage *m, uint8_t **buf)
 {
 	size_t len = protobuf_c_message_get_packed_size(m);
 
@@ -25,7 +25,7 @@ static struct bytes packed(const ProtobufCMessage *m, uint8_t **buf)
 bool definition_same(const ProtobufCMessage *a, const ProtobufCMessage *b)
 {
 	uint8_t *x, *y;
-	struct bytes p = packed(a, &x), q = packed(b, &y);
+	struct bytes p = pack_message(a, &x), q = pack_message(b, &y);
 	bool is_same = bytes_compare(p, q) == 0;
 
 	free(x);
@@ -426,7 +426,7 @@ struct summary {
 	bool is_cut;
 };
 
-static void say(struct summary *s, char sign, const char *name)
+static void summary_add(struct summary *s, char sign, const char *name)
 {
 	static const size_t room = sizeof(" ...");
 	size_t need = strlen(name) + 2;
@@ -449,16 +449,16 @@ static void say_connections(struct summary *s, const struct catalog *before,
 			c ? catalog_connection_named(before, c->name) : NULL;
 
 		if (c && !old)
-			say(s, '+', c->name);
+			summary_add(s, '+', c->name);
 		else if (c && !definition_same(&c->base, &old->base))
-			say(s, '~', c->name);
+			summary_add(s, '~', c->name);
 	}
 	for (uint32_t id = 1; id <= CATALOG_CONNECTIONS; id++) {
 		const Synod__Definition__Connection *old =
 			catalog_connection(before, id);
 
 		if (old && !catalog_connection_named(after, old->name))
-			say(s, '-', old->name);
+			summary_add(s, '-', old->name);
 	}
 }
 
@@ -474,13 +474,13 @@ static void say_syncs(struct summary *s, const struct catalog *before,
 			catalog_sync_named(before, now->name);
 
 		if (!old)
-			say(s, '+', now->name);
+			summary_add(s, '+', now->name);
 		else if (!definition_same(&now->base, &old->base))
-			say(s, '~', now->name);
+			summary_add(s, '~', now->name);
 	}
 	for (size_t i = 0; was && i < was->n_syncs; i++) {
 		if (!catalog_sync_named(after, was->syncs[i]->name))
-			say(s, '-', was->syncs[i]->name);
+			summary_add(s, '-', was->syncs[i]->name);
 	}
 }
 

@@ -20,8 +20,8 @@ static bool is_same_field(const Synod__Definition__Field *was,
 	       (f->type != VALUE_NATIVE || strcmp(was->native, f->native) == 0);
 }
 
-static const char *check_fields(const Synod__Definition__Table *was,
-				const Synod__Definition__Table *t)
+static const char *fields_refused(const Synod__Definition__Table *was,
+				  const Synod__Definition__Table *t)
 {
 	if (t->n_fields < was->n_fields)
 		return "a field is gone";
@@ -102,8 +102,8 @@ static bool is_same_constants(const Synod__Definition__Side *a,
 	return true;
 }
 
-static const char *check_side(const Synod__Definition__Side *was,
-			      const Synod__Definition__Side *s)
+static const char *side_refused(const Synod__Definition__Side *was,
+				const Synod__Definition__Side *s)
 {
 	if (!is_called(was->table, s->table, s->former))
 		return "a side has another table";
@@ -121,8 +121,8 @@ static const char *check_side(const Synod__Definition__Side *was,
 }
 
 /* A site alone may go: the ledger stops waiting for it (ledger_part). */
-static const char *check_sides(const Synod__Definition__Table *was,
-			       const Synod__Definition__Table *t)
+static const char *sides_refused(const Synod__Definition__Table *was,
+				 const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < was->n_sides; i++) {
 		const Synod__Definition__Side *old = was->sides[i];
@@ -131,7 +131,7 @@ static const char *check_sides(const Synod__Definition__Table *was,
 
 		if (!s && old->is_site)
 			continue;
-		const char *why = s ? check_side(old, s) : "a side is gone";
+		const char *why = s ? side_refused(old, s) : "a side is gone";
 		if (why)
 			return why;
 	}
@@ -141,7 +141,7 @@ static const char *check_sides(const Synod__Definition__Table *was,
 const char *definition_grow_refused(const Synod__Definition__Table *was,
 				    const Synod__Definition__Table *t)
 {
-	const char *why = check_fields(was, t);
+	const char *why = fields_refused(was, t);
 
-	return why ? why : check_sides(was, t);
+	return why ? why : sides_refused(was, t);
 }

@@ -19,7 +19,7 @@ static const uint32_t texts =
 	TYPE(TEXT) | TYPE(JSON) | TYPE(BYTES) | TYPE(NATIVE);
 
 /* -- types ----------------------------------------------------------------- */
-static bool is_of(const Synod__Definition__Field *f, uint32_t types)
+static bool is_of_types(const Synod__Definition__Field *f, uint32_t types)
 {
 	return f->type < VALUE__N && (types >> f->type & 1);
 }
@@ -31,7 +31,7 @@ static bool is_list(const Synod__Definition__Field *f)
 	size_t len = strlen(f->native);
 
 	if (f->type != VALUE_NATIVE)
-		return is_of(f, TYPE(JSON) | TYPE(TEXT));
+		return is_of_types(f, TYPE(JSON) | TYPE(TEXT));
 	return strncmp(f->native, "set(", 4) == 0 ||
 	       strcmp(f->native, MERGE_TAGGED) == 0 ||
 	       (len > 2 && strcmp(f->native + len - 2, "[]") == 0);
@@ -42,19 +42,19 @@ static const char *type_refused(Synod__Definition__Policy__Rule rule,
 {
 	switch (rule) {
 	case SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS:
-		return is_of(f, numbers) ? NULL : "it takes numbers";
+		return is_of_types(f, numbers) ? NULL : "it takes numbers";
 	case SYNOD__DEFINITION__POLICY__RULE__UNION:
 		return is_list(f) ? NULL
 				  : "it takes JSON, lists, sets and texts with "
 				    "commas";
 	case SYNOD__DEFINITION__POLICY__RULE__MIN:
 	case SYNOD__DEFINITION__POLICY__RULE__MAX:
-		return is_of(f, numbers | times | TYPE(BOOL) | TYPE(TEXT))
+		return is_of_types(f, numbers | times | TYPE(BOOL) | TYPE(TEXT))
 			       ? NULL
 			       : "it takes what has an order: numbers, dates, "
 				 "times, texts";
 	case SYNOD__DEFINITION__POLICY__RULE__LONGEST:
-		return is_of(f, texts) ? NULL : "it takes texts";
+		return is_of_types(f, texts) ? NULL : "it takes texts";
 	default:
 		return NULL;
 	}
@@ -71,7 +71,8 @@ static const char *time_refused(const Synod__Definition__Policy *p,
 		return "it goes by no field";
 	if (!f)
 		return "the table has no such field to go by";
-	if (!is_of(f, numbers | TYPE(DATE) | TYPE(DATETIME) | TYPE(TIMESTAMP)))
+	if (!is_of_types(f, numbers | TYPE(DATE) | TYPE(DATETIME) |
+				    TYPE(TIMESTAMP)))
 		return "it goes by a date, a time with its date, or a number";
 	return NULL;
 }
@@ -144,7 +145,8 @@ static int check_rule(const struct check *k, const Synod__Definition__Policy *p,
 		       f ? f->name : "", why);
 }
 
-static int check_table(const struct check *k, const Synod__Definition__Table *t)
+static int check_table_rules(const struct check *k,
+			     const Synod__Definition__Table *t)
 {
 	int rc =
 		check_rule(k, t->policy ? t->policy : k->sync->policy, t, NULL);
@@ -172,6 +174,6 @@ int definition_check_rules(const Synod__Definition__Definition *d,
 	int rc = why ? err_set(e, ERR_INVALID, "sync %s: %s", s->name, why) : 0;
 
 	for (size_t i = 0; i < s->n_tables && !rc; i++)
-		rc = check_table(&k, s->tables[i]);
+		rc = check_table_rules(&k, s->tables[i]);
 	return rc;
 }

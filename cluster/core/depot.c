@@ -18,7 +18,7 @@ struct place {
 	size_t len;
 };
 
-static struct place place_of(const uint8_t *digest)
+static struct place cargo_key(const uint8_t *digest)
 {
 	struct place p = {.data = {KEY_CARGO}, .len = 1 + F};
 
@@ -28,7 +28,7 @@ static struct place place_of(const uint8_t *digest)
 
 static struct place piece_of(const uint8_t *digest, uint64_t n)
 {
-	struct place p = place_of(digest);
+	struct place p = cargo_key(digest);
 
 	p.data[0] = KEY_CARGO_PIECE;
 	put_u32_be(p.data + 1 + F, (uint32_t)n);
@@ -42,28 +42,29 @@ static struct bytes place_bytes(const struct place *p)
 }
 
 /* -- records --------------------------------------------------------------- */
-static struct record read_record(struct bytes v)
+static struct record read_cargo_record(struct bytes v)
 {
 	CHECK(v.len == RECORD_BYTES);
 	return (struct record){get_u64(v.data), get_u64(v.data + 8),
 			       get_u64(v.data + 16), get_u64(v.data + 24)};
 }
 
-static bool find(const struct kv *kv, const uint8_t *digest, struct record *out)
+static bool find_cargo(const struct kv *kv, const uint8_t *digest,
+		       struct record *out)
 {
-	struct place at = place_of(digest);
+	struct place at = cargo_key(digest);
 	struct bytes v;
 
 	if (!kv->get(kv->ctx, place_bytes(&at), &v))
 		return false;
-	*out = read_record(v);
+	*out = read_cargo_record(v);
 	return true;
 }
 
-static void save(const struct kv *kv, const uint8_t *digest,
-		 const struct record *r)
+static void save_cargo(const struct kv *kv, const uint8_t *digest,
+		       const struct record *r)
 {
-	struct place at = place_of(digest);
+	struct place at = cargo_key(digest);
 	uint8_t buf[RECORD_BYTES];
 
 	put_u64(buf, r->size);
@@ -84,14 +85,14 @@ void depot_load(struct depot *d, const struct kv *kv)
 		memcpy(at.data, found.data, found.len);
 		at.len = found.len;
 		d->n++;
-		d->bytes += read_record(v).bytes;
+		d->bytes += read_cargo_record(v).bytes;
 	}
 }
 
-static void drop(struct depot *d, const struct kv *kv, const uint8_t *digest,
-		 const struct record *r)
+static void drop_cargo(struct depot *d, const struct kv *kv,
+		       const uint8_t *digest, const struct record *r)
 {
-	struct place at = place_of(digest);
+	struct place at = cargo_key(digest);
 
 	for (uint64_t i = 0; i < r->n_pieces; i++) {
 		struct place piece = piece_of(digest, i);
@@ -103,31 +104,32 @@ static void drop(struct depot *d, const struct kv *kv, const uint8_t *digest,
 }
 
 /* -- names ----------------------------------------------------------------- */
-static void unname(struct depot *d, const struct kv *kv, struct bytes names)
+static void release_names(struct depot *d, const struct kv *kv,
+			  struct bytes names)
 {
 	struct record r;
 
 	CHECK(names.len % F == 0);
 	for (size_t i = 0; i < names.len; i += F) {
-		CHECK(find(kv, names.data + i, &r) && r.n_names > 0);
+		CHECK(find_cargo(kv, names.data + i, &r) && r.n_names > 0);
 		if (--r.n_names)
-			save(kv, names.data + i, &r);
+			save_cargo(kv, names.data + i, &r);
 		else
-			drop(d, kv, names.data + i, &r);
+			drop_cargo(d, kv, names.data + i, &r);
 	}
 }
 
 /* Only what is there can be named: fewer may be left. */
-static void name(const struct kv *kv, struct value_buf *names)
+static void take_names(const struct kv *kv, struct value_buf *names)
 {
 	size_t len = 0;
 	struct record r;
 
 	for (size_t i = 0; i < names->len; i += F) {
-		if (!find(kv, names->data + i, &r))
+		if (!find_cargo(kv, names->data + i, &r))
 			continue;
 		r.n_names++;
-		save(kv, names->data + i, &r);
+		save_cargo(kv, names->data + i, &r);
 		memmove(names->data + len, names->data + i, F);
 		len += F;
 	}
@@ -142,19 +144,20 @@ void depot_rename(struct depot *d, const struct kv *kv, struct bytes key,
 
 	if (kv->get(kv->ctx, key, &v))
 		value_buf_put(&old, v.data, v.len);
-	name(kv, names);
+	take_names(kv, names);
 	if (names->len)
 		kv->put(kv->ctx, key, value_buf_view(names));
 	else if (old.len)
 		kv->del(kv->ctx, key);
-	unname(d, kv, value_buf_view(&old));
+	release_names(d, kv, value_buf_view(&old));
 	value_buf_free(&old);
 }
 
 /* -- tasks ----------------------------------------------------------------- */
 /* The task names it, and so it is in the depot, if only as a name. */
-static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
-		  const uint8_t *digest, uint64_t size)
+static void bring_for_task(struct depot *d, const struct kv *kv,
+			   uint32_t task_id, const uint8_t *digest,
+			   uint64_t size)
 {
 	struct key key = key_of_u32(KEY_CARGO_OF_TASK, task_id);
 	struct value_buf names = {0};
@@ -169,12 +172,12 @@ static void bring(struct depot *d, const struct kv *kv, uint32_t task_id,
 			return;
 		}
 	}
-	if (!find(kv, digest, &r)) {
+	if (!find_cargo(kv, digest, &r)) {
 		r = (struct record){.size = size};
 		d->n++;
 	}
 	r.n_names++;
-	save(kv, digest, &r);
+	save_cargo(kv, digest, &r);
 	value_buf_put(&names, digest, F);
 	key_put(kv, key, value_buf_view(&names));
 	value_buf_free(&names);
@@ -188,10 +191,10 @@ bool depot_take(struct depot *d, const struct kv *kv,
 	if (c->digest.len != F || c->size == 0 || c->size > LIMIT_ROW_BYTES ||
 	    c->at > c->size || c->data.len > c->size - c->at)
 		return false;
-	if (find(kv, c->digest.data, &r) && r.size != c->size)
+	if (find_cargo(kv, c->digest.data, &r) && r.size != c->size)
 		return false;
-	bring(d, kv, c->task_id, c->digest.data, c->size);
-	CHECK(find(kv, c->digest.data, &r));
+	bring_for_task(d, kv, c->task_id, c->digest.data, c->size);
+	CHECK(find_cargo(kv, c->digest.data, &r));
 	/* What is there already came before: from another task, or again. */
 	if (c->at > r.bytes || c->at + c->data.len <= r.bytes)
 		return c->at <= r.bytes;
@@ -201,11 +204,12 @@ bool depot_take(struct depot *d, const struct kv *kv,
 		(struct bytes){c->data.data + from, c->data.len - from});
 	r.bytes += c->data.len - from;
 	d->bytes += c->data.len - from;
-	save(kv, c->digest.data, &r);
+	save_cargo(kv, c->digest.data, &r);
 	return true;
 }
 
-static void release(struct depot *d, const struct kv *kv, struct bytes key)
+static void release_record(struct depot *d, const struct kv *kv,
+			   struct bytes key)
 {
 	struct value_buf none = {0};
 
@@ -218,7 +222,7 @@ void depot_release(struct depot *d, const struct kv *kv, uint32_t task_id)
 	struct key key = key_of_u32(KEY_CARGO_OF_TASK, task_id);
 
 	if (d->n)
-		release(d, kv, key_bytes(&key));
+		release_record(d, kv, key_bytes(&key));
 }
 
 bool depot_next_task(const struct kv *kv, uint32_t after, uint32_t *task_id)
@@ -240,7 +244,7 @@ bool depot_has(const struct kv *kv, struct bytes names)
 	if (names.len % F)
 		return false;
 	for (size_t i = 0; i < names.len; i += F)
-		if (!find(kv, names.data + i, &r) || r.bytes < r.size)
+		if (!find_cargo(kv, names.data + i, &r) || r.bytes < r.size)
 			return false;
 	return true;
 }
@@ -267,7 +271,7 @@ void depot_forget(struct depot *d, const struct kv *kv, uint64_t index)
 		if (!key_next(kv, &at, 9, &v) ||
 		    get_u64_be(at.data + 1) > index)
 			return;
-		release(d, kv, key_bytes(&at));
+		release_record(d, kv, key_bytes(&at));
 	}
 }
 
@@ -288,7 +292,7 @@ uint64_t depot_bytes(const struct kv *kv, const uint8_t digest[F],
 {
 	struct record r = {0};
 
-	find(kv, digest, &r);
+	find_cargo(kv, digest, &r);
 	*size = r.size;
 	return r.bytes;
 }
@@ -299,7 +303,7 @@ bool depot_read(const struct kv *kv, const uint8_t digest[F], uint64_t size,
 	struct record r;
 	size_t len = 0;
 
-	if (!find(kv, digest, &r) || r.size != size || r.bytes < size)
+	if (!find_cargo(kv, digest, &r) || r.size != size || r.bytes < size)
 		return false;
 	for (uint64_t i = 0; i < r.n_pieces; i++) {
 		struct place at = piece_of(digest, i);

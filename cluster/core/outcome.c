@@ -109,7 +109,7 @@ static int load_exception(struct delivery_reader *r)
 	return 0;
 }
 
-static int read_head(struct delivery_reader *r)
+static int read_outcome_head(struct delivery_reader *r)
 {
 	if (r->exceptions.at == r->exceptions.end)
 		return 0;
@@ -134,7 +134,7 @@ int delivery_begin(struct delivery_reader *r, const struct catalog *catalog,
 		.exceptions = value_reader(source->outcome),
 	};
 	change_reader_init(&r->changes, source->changes);
-	return read_head(r);
+	return read_outcome_head(r);
 }
 
 /* The next change of the entry itself. Echoes are no transactions of the
@@ -155,8 +155,8 @@ static int next_own(struct delivery_reader *r)
 }
 
 /* 1 when the change goes out, 0 when its table is not known. */
-static int deliver(const struct delivery_reader *r, uint32_t ordinal,
-		   const struct change *c, struct delivery *out)
+static int fill_delivery(const struct delivery_reader *r, uint32_t ordinal,
+			 const struct change *c, struct delivery *out)
 {
 	const struct catalog_table *table =
 		catalog_table(r->catalog, c->table_id);
@@ -190,7 +190,7 @@ static int deliver_exception(struct delivery_reader *r, struct delivery *out)
 	int rc = load_exception(r);
 	if (rc)
 		return rc;
-	if (!is_ours || deliver(r, ordinal, &c, out) == 0)
+	if (!is_ours || fill_delivery(r, ordinal, &c, out) == 0)
 		return 0;
 	out->is_decided = !is_own;
 	return 1;
@@ -200,7 +200,7 @@ static int deliver_exception(struct delivery_reader *r, struct delivery *out)
 static int deliver_own(struct delivery_reader *r, struct delivery *out)
 {
 	if (r->connection_id == r->source_id ||
-	    deliver(r, r->changes.ordinal - 1, &r->own, out) == 0)
+	    fill_delivery(r, r->changes.ordinal - 1, &r->own, out) == 0)
 		return 0;
 	connection_set bit = catalog_bit(r->connection_id);
 	return (out->table->targets & bit) != 0;
@@ -213,7 +213,8 @@ static bool has_exception(const struct delivery_reader *r)
 }
 
 /* 1: one in out; 0: nothing for this connection at this place. */
-static int step(struct delivery_reader *r, struct delivery *out, bool *is_end)
+static int step_delivery(struct delivery_reader *r, struct delivery *out,
+			 bool *is_end)
 {
 	if (has_exception(r))
 		return deliver_exception(r, out);
@@ -237,7 +238,7 @@ int delivery_next(struct delivery_reader *r, struct delivery *out)
 	int rc = 0;
 
 	while (!is_end && rc == 0)
-		rc = step(r, &d, &is_end);
+		rc = step_delivery(r, &d, &is_end);
 	if (rc > 0)
 		*out = d;
 	return rc;

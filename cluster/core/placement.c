@@ -81,8 +81,8 @@ static void seats_init(struct placing *p)
 
 /* Is a the better one for a task of this connection? The lowest id comes first
  * in the list, so a tie stays with the one found before. */
-static bool is_better(const struct seat *a, const struct seat *b,
-		      connection_set connection)
+static bool is_better_seat(const struct seat *a, const struct seat *b,
+			   connection_set connection)
 {
 	if (!b)
 		return true;
@@ -106,14 +106,14 @@ static struct seat *seat_find(const struct placing *p, uint32_t connection_id,
 
 		if (s->is_open &&
 		    reach_of(p->in, s->node->id, connection_id) >= at_least &&
-		    is_better(s, best, bit))
+		    is_better_seat(s, best, bit))
 			best = s;
 	}
 	return best;
 }
 
-static void move(struct placing *p, const struct task *t, struct seat *to,
-		 const char *reason)
+static void move_task(struct placing *p, const struct task *t, struct seat *to,
+		      const char *reason)
 {
 	struct seat *from = seat_of_task(p, t);
 
@@ -145,7 +145,7 @@ static const char *reason_to_leave(const struct placing *p,
 	return s->node->is_full ? disk_full : NULL;
 }
 
-static void place(struct placing *p, const struct task *t)
+static void place_task(struct placing *p, const struct task *t)
 {
 	const char *reason = reason_to_leave(p, t);
 	uint32_t connection = task_connection(t->id);
@@ -162,7 +162,7 @@ static void place(struct placing *p, const struct task *t)
 	if (!to && (!owner || !owner->node->is_well || !owner->node->has_log))
 		to = seat_find(p, connection, REACH_NO);
 	if (to && to != owner)
-		move(p, t, to, reason);
+		move_task(p, t, to, reason);
 }
 
 /* -- balance --------------------------------------------------------------- */
@@ -193,7 +193,7 @@ task_to_give(const struct placing *p, const struct seat *from, struct seat **to)
 	return best;
 }
 
-static void balance(struct placing *p)
+static void balance_seats(struct placing *p)
 {
 	const struct task *best = NULL;
 	const struct seat *best_from = NULL;
@@ -213,7 +213,7 @@ static void balance(struct placing *p)
 		best_to = to;
 	}
 	if (best)
-		move(p, best, best_to, "balance");
+		move_task(p, best, best_to, "balance");
 }
 
 static bool is_calm(const struct placement_input *in)
@@ -230,9 +230,9 @@ size_t placement_moves(const struct placement_input *in,
 
 	seats_init(&p);
 	for (size_t i = 0; i < in->tasks->n; i++)
-		place(&p, &in->tasks->list[i]);
+		place_task(&p, &in->tasks->list[i]);
 	if (p.n_moves == 0 && is_calm(in))
-		balance(&p);
+		balance_seats(&p);
 	free(p.seats);
 	CHECK(p.n_moves <= in->tasks->n);
 	return p.n_moves;

@@ -327,7 +327,7 @@ void tasks_clear(struct tasks *t)
 	*t = (struct tasks){0};
 }
 
-static void *copy(const void *from, size_t n, size_t size)
+static void *copy_list(const void *from, size_t n, size_t size)
 {
 	if (n == 0)
 		return NULL;
@@ -339,8 +339,8 @@ static void *copy(const void *from, size_t n, size_t size)
 void tasks_copy(struct tasks *out, const struct tasks *t)
 {
 	*out = *t;
-	out->list = copy(t->list, t->n, sizeof(*t->list));
+	out->list = copy_list(t->list, t->n, sizeof(*t->list));
 	out->cap = t->n;
-	out->reach = copy(t->reach, t->n_reach, sizeof(*t->reach));
-	out->pauses = copy(t->pauses, t->n_pauses, sizeof(*t->pauses));
+	out->reach = copy_list(t->reach, t->n_reach, sizeof(*t->reach));
+	out->pauses = copy_list(t->pauses, t->n_pauses, sizeof(*t->pauses));
 }

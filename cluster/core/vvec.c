@@ -5,7 +5,7 @@
 #include "base/check.h"
 
 /* Where the connection is, or would be. */
-static size_t place(const struct vvec *v, uint32_t connection_id)
+static size_t vvec_place(const struct vvec *v, uint32_t connection_id)
 {
 	size_t i = 0;
 
@@ -16,7 +16,7 @@ static size_t place(const struct vvec *v, uint32_t connection_id)
 
 uint64_t vvec_get(const struct vvec *v, uint32_t connection_id)
 {
-	size_t i = place(v, connection_id);
+	size_t i = vvec_place(v, connection_id);
 
 	if (i == v->n || v->items[i].connection_id != connection_id)
 		return 0;
@@ -25,7 +25,7 @@ uint64_t vvec_get(const struct vvec *v, uint32_t connection_id)
 
 void vvec_raise(struct vvec *v, uint32_t connection_id, uint64_t index)
 {
-	size_t i = place(v, connection_id);
+	size_t i = vvec_place(v, connection_id);
 
 	if (index == 0)
 		return;
@@ -49,7 +49,7 @@ void vvec_join(struct vvec *v, const struct vvec *other)
 }
 
 /* Has a something that b has not? */
-static bool exceeds(const struct vvec *a, const struct vvec *b)
+static bool vvec_exceeds(const struct vvec *a, const struct vvec *b)
 {
 	for (size_t i = 0; i < a->n; i++)
 		if (a->items[i].index > vvec_get(b, a->items[i].connection_id))
@@ -59,7 +59,7 @@ static bool exceeds(const struct vvec *a, const struct vvec *b)
 
 enum vvec_order vvec_compare(const struct vvec *a, const struct vvec *b)
 {
-	bool is_more = exceeds(a, b), is_less = exceeds(b, a);
+	bool is_more = vvec_exceeds(a, b), is_less = vvec_exceeds(b, a);
 
 	if (is_more && is_less)
 		return VVEC_CONCURRENT;

@@ -30,7 +30,7 @@
 
 enum { PROGRESS_US = 5 * 1000 * 1000 };
 
-static bool is_short(const struct backfill *b)
+static bool is_log_short(const struct backfill *b)
 {
 	return b->need != 0 && b->first > b->need;
 }
@@ -39,7 +39,7 @@ raft_index backfill_missing(const struct replica *r)
 {
 	const struct backfill *b = &r->backfill;
 
-	return is_short(b) ? b->first - b->need : 0;
+	return is_log_short(b) ? b->first - b->need : 0;
 }
 
 /* -- server -- */
@@ -61,7 +61,7 @@ void backfill_take_request(struct replica *r, struct peer *p,
 	send_message(r, p->id, true, &none.base);
 }
 
-static struct blob *pack(const struct log_entry *entries, size_t n)
+static struct blob *pack_records(const struct log_entry *entries, size_t n)
 {
 	size_t len = 0;
 
@@ -92,7 +92,7 @@ void replica_fetched_before(struct replica *r, uint64_t join, uint64_t peer,
 		n -= p->is_join_wanted ? 0 : 1;
 	}
 	if (n > 0) {
-		records = pack(entries, n);
+		records = pack_records(entries, n);
 		c.first = entries[0].index;
 		c.records.data = records->data;
 		c.records.len = records->len;
@@ -128,7 +128,7 @@ void replica_need_log(struct replica *r, uint64_t need, uint64_t first)
 	b->first = first;
 }
 
-static void learn(struct replica *r)
+static void learn_join(struct replica *r)
 {
 	struct backfill *b = &r->backfill;
 
@@ -199,7 +199,7 @@ static void begin_round(struct backfill *b)
 	b->peer = 0;
 }
 
-static void ask(struct replica *r)
+static void ask_for_chunk(struct replica *r)
 {
 	struct backfill *b = &r->backfill;
 	Synod__Peer__BackfillRequest q = SYNOD__PEER__BACKFILL_REQUEST__INIT;
@@ -211,7 +211,7 @@ static void ask(struct replica *r)
 }
 
 /* Nobody has more, for now: perhaps a node that has it is away. */
-static void rest(struct backfill *b, int64_t now)
+static void pause_backfill(struct backfill *b, int64_t now)
 {
 	unsigned before_ms = b->pause_ms;
 
@@ -233,9 +233,9 @@ static void ask_next(struct replica *r)
 
 	b->peer = next_peer(r);
 	if (b->peer == 0)
-		rest(b, replica_now(r));
+		pause_backfill(b, replica_now(r));
 	else
-		ask(r);
+		ask_for_chunk(r);
 }
 
 /* -- client: what comes back -- */
@@ -266,7 +266,7 @@ void backfill_take_chunk(struct replica *r, struct peer *p,
 	size_t n = 0;
 
 	if (b->is_writing || b->peer != p->id || !b->is_join_known ||
-	    m->join != b->join.index || !is_short(b) ||
+	    m->join != b->join.index || !is_log_short(b) ||
 	    r->client.is_installing || r->must_recreate)
 		return;
 	if (m->records.len == 0) {
@@ -289,7 +289,7 @@ void backfill_take_chunk(struct replica *r, struct peer *p,
 	ask_next(r);
 }
 
-static void say(struct replica *r, const char *event, int64_t now)
+static void log_progress(struct replica *r, const char *event, int64_t now)
 {
 	struct backfill *b = &r->backfill;
 
@@ -329,8 +329,8 @@ void replica_prepended(struct replica *r, uint64_t first)
 	b->run_entries += b->n_writing;
 	b->run_bytes += bytes;
 	r->n_backfilled += b->n_writing;
-	if (is_short(b) && b->peer != 0)
-		ask(r);
+	if (is_log_short(b) && b->peer != 0)
+		ask_for_chunk(r);
 }
 
 void backfill_turn(struct replica *r)
@@ -340,9 +340,9 @@ void backfill_turn(struct replica *r)
 
 	if (b->is_writing || b->first == 0)
 		return;
-	if (!is_short(b)) {
+	if (!is_log_short(b)) {
 		if (b->is_running)
-			say(r, "log_backfilled", now);
+			log_progress(r, "log_backfilled", now);
 		b->is_running = false;
 		b->pause_ms = 0;
 		b->resume_us = 0;
@@ -357,12 +357,12 @@ void backfill_turn(struct replica *r)
 		b->is_running = true;
 		b->since_us = now;
 		b->run_entries = b->run_bytes = 0;
-		say(r, "log_backfill", now);
+		log_progress(r, "log_backfill", now);
 	} else if (now - b->said_us > PROGRESS_US) {
-		say(r, "log_backfill", now);
+		log_progress(r, "log_backfill", now);
 	}
 	if (!b->is_join_known)
-		learn(r);
+		learn_join(r);
 	else if (b->peer == 0 ||
 		 now - b->asked_us > (int64_t)LIMIT_BACKFILL_SILENCE_MS * 1000)
 		ask_next(r);

@@ -12,7 +12,8 @@ uint64_t backfill_digest(const struct log_entry *e)
 	return digest64_seed(e->data, e->len, e->type);
 }
 
-static struct log_entry *unpack(struct bytes bytes, uint64_t first, size_t *n)
+static struct log_entry *unpack_records(struct bytes bytes, uint64_t first,
+					size_t *n)
 {
 	uint64_t count = log_run_count(bytes), term = 0;
 
@@ -34,8 +35,9 @@ static struct log_entry *unpack(struct bytes bytes, uint64_t first, size_t *n)
 	return list;
 }
 
-static bool joins(const struct backfill_join *j, const struct log_entry *last,
-		  const Synod__Peer__BackfillChunk *chunk)
+static bool chunk_joins(const struct backfill_join *j,
+			const struct log_entry *last,
+			const Synod__Peer__BackfillChunk *chunk)
 {
 	if (chunk->term != j->term)
 		return false;
@@ -54,8 +56,8 @@ struct log_entry *backfill_open(const struct backfill_join *join,
 
 	if (chunk->first == 0 || chunk->join != join->index)
 		return NULL;
-	list = unpack(records, chunk->first, &count);
-	if (!list || !joins(join, &list[count - 1], chunk)) {
+	list = unpack_records(records, chunk->first, &count);
+	if (!list || !chunk_joins(join, &list[count - 1], chunk)) {
 		free(list);
 		return NULL;
 	}

@@ -8,8 +8,8 @@
 
 enum { CONF_FORMAT = 1, CONF_HEAD_BYTES = 9, CONF_MEMBER_FIXED_BYTES = 10 };
 
-static bool is_known(const struct replica_member *members, size_t n,
-		     uint64_t id)
+static bool has_member(const struct replica_member *members, size_t n,
+		       uint64_t id)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (members[i].id == id)
@@ -37,7 +37,7 @@ int conf_decode(struct bytes payload, struct replica_member *out, size_t *n)
 		if (!nul || nul + 1 >= end || nul == p ||
 		    (size_t)(nul - p) >= sizeof(out->name))
 			return ERR_CORRUPT;
-		if (id == 0 || is_known(out, i, id) || nul[1] > RAFT_SPARE)
+		if (id == 0 || has_member(out, i, id) || nul[1] > RAFT_SPARE)
 			return ERR_CORRUPT;
 		out[i].id = id;
 		memcpy(out[i].name, p, (size_t)(nul - p) + 1);

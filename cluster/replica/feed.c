@@ -117,7 +117,7 @@ void feed_heartbeat(struct replica *r, struct peer *p)
 }
 
 /* -- what comes back -- */
-static void confirm(struct replica *r, struct peer *p, raft_index last)
+static void confirm_chunks(struct replica *r, struct peer *p, raft_index last)
 {
 	struct feed *f = &p->feed;
 	unsigned n = 0;
@@ -191,7 +191,7 @@ bool feed_result(struct replica *r, struct peer *p,
 			return true;
 		feed_probe(r, p, result->last_log_index + 1);
 	}
-	confirm(r, p, result->last_log_index);
+	confirm_chunks(r, p, result->last_log_index);
 	if (f->mode == FEED_PROBE && f->match != 0 && f->match_term != 0 &&
 	    f->match + 1 == f->next)
 		f->mode = FEED_STREAM;
@@ -207,7 +207,7 @@ bool feed_result(struct replica *r, struct peer *p,
 }
 
 /* -- reading -- */
-static void fetch(struct replica *r, struct peer *p)
+static void fetch_next_chunk(struct replica *r, struct peer *p)
 {
 	struct feed *f = &p->feed;
 	raft_index from = f->next;
@@ -308,7 +308,7 @@ static bool feed_peer(struct replica *r, struct peer *p, int64_t now)
 	if (f->in_flight_bytes >= LIMIT_FEED_WINDOW_BYTES ||
 	    f->n_chunks >= FEED_CHUNKS)
 		return false;
-	fetch(r, p);
+	fetch_next_chunk(r, p);
 	return true;
 }
 

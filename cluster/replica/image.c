@@ -95,7 +95,7 @@ void replica_image_read(struct replica *r, uint64_t image_id, uint64_t offset,
 }
 
 /* -- follower -- */
-static void ask(struct replica *r)
+static void ask_for_piece(struct replica *r)
 {
 	struct image_client *c = &r->client;
 	Synod__Peer__ImageRequest q = SYNOD__PEER__IMAGE_REQUEST__INIT;
@@ -106,7 +106,7 @@ static void ask(struct replica *r)
 	c->asked_us = replica_now(r);
 }
 
-static void give_up(struct replica *r)
+static void give_up_image(struct replica *r)
 {
 	blob_unref(r->client.image.conf);
 	r->client = (struct image_client){0};
@@ -193,7 +193,7 @@ void image_take_offer(struct replica *r, struct peer *p,
 		blob_unref(image.conf);
 		return; /* offered again */
 	}
-	give_up(r);
+	give_up_image(r);
 	c->is_active = true;
 	c->image = image;
 	c->from = p->id;
@@ -201,7 +201,7 @@ void image_take_offer(struct replica *r, struct peer *p,
 	log_event(LOG_INFO, "image_fetch", "from=%llu index=%llu bytes=%llu",
 		  (unsigned long long)p->id, (unsigned long long)image.index,
 		  (unsigned long long)image.size);
-	ask(r);
+	ask_for_piece(r);
 }
 
 void image_take_chunk(struct replica *r, struct peer *p,
@@ -214,7 +214,7 @@ void image_take_chunk(struct replica *r, struct peer *p,
 	    c->offset != m->offset)
 		return;
 	if (m->data.len == 0 || m->data.len > c->image.size - c->offset) {
-		give_up(r); /* it is gone there: wait for another offer */
+		give_up_image(r); /* it is gone there: wait for another offer */
 		return;
 	}
 	c->is_writing = true;
@@ -238,12 +238,12 @@ void replica_image_written(struct replica *r, uint64_t offset)
 
 /* All is here. Not before our own writes are done: the install replaces the
  * log that they go to. */
-static void install(struct replica *r)
+static void install_image(struct replica *r)
 {
 	struct image_client *c = &r->client;
 
 	if (!is_needed(r, c->image.index, c->image.term)) {
-		give_up(r);
+		give_up_image(r);
 		return;
 	}
 	c->is_installing = true;
@@ -259,11 +259,11 @@ void image_turn(struct replica *r)
 		return;
 	if (c->is_whole) {
 		if (r->n_ops == 0)
-			install(r);
+			install_image(r);
 	} else if (now - c->moved_us > (int64_t)LIMIT_IMAGE_GIVE_UP_MS * 1000) {
-		give_up(r);
+		give_up_image(r);
 	} else if (now - c->asked_us > (int64_t)LIMIT_IMAGE_SILENCE_MS * 1000) {
-		ask(r);
+		ask_for_piece(r);
 	}
 }
 
@@ -272,7 +272,7 @@ void replica_installed(struct replica *r, bool ok)
 	CHECK(r->client.is_installing);
 	log_event(ok ? LOG_INFO : LOG_WARN, "image_install", "index=%llu ok=%s",
 		  (unsigned long long)r->client.image.index, ok ? "yes" : "no");
-	give_up(r);
+	give_up_image(r);
 	if (!ok)
 		return; /* digest: it is offered again */
 	r->n_installs++;
@@ -285,5 +285,5 @@ void image_clear(struct replica *r)
 {
 	blob_unref(r->server.image.conf);
 	r->server = (struct image_server){0};
-	give_up(r);
+	give_up_image(r);
 }

@@ -54,7 +54,7 @@ static struct raft_heap heap = {
 	.aligned_free = heap_aligned_free,
 };
 
-static struct replica *of(struct raft_io *io)
+static struct replica *replica_of(struct raft_io *io)
 {
 	return io->impl;
 }
@@ -66,7 +66,7 @@ static int io_method_init(struct raft_io *io, raft_id id, const char *address)
 
 static void io_method_close(struct raft_io *io, raft_io_close_cb cb)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 
 	/* Callbacks of a closed instance would touch freed memory. */
 	CHECK(r->n_ops == 0 && r->deferred.n == 0);
@@ -77,8 +77,8 @@ static void io_method_close(struct raft_io *io, raft_io_close_cb cb)
 static int io_method_start(struct raft_io *io, unsigned msecs,
 			   raft_io_tick_cb tick, raft_io_recv_cb recv)
 {
-	of(io)->tick = tick;
-	of(io)->recv = recv;
+	replica_of(io)->tick = tick;
+	replica_of(io)->recv = recv;
 	return 0;
 }
 
@@ -141,7 +141,7 @@ static int io_method_load(struct raft_io *io, raft_term *term,
 			  raft_index *start_index, struct raft_entry *entries[],
 			  size_t *n_entries)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 	struct replica_loaded l = {0};
 
 	r->cfg.disk.load(r->cfg.disk.ctx, &l);
@@ -192,7 +192,7 @@ static int io_method_bootstrap(struct raft_io *io,
  * of the two that an election costs. */
 static int io_method_set_term(struct raft_io *io, raft_term term)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 
 	r->term = term;
 	r->vote = 0;
@@ -202,14 +202,14 @@ static int io_method_set_term(struct raft_io *io, raft_term term)
 
 static int io_method_set_vote(struct raft_io *io, raft_id server_id)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 
 	r->vote = server_id;
 	r->is_hard_dirty = true;
 	return 0;
 }
 
-static struct deferred *defer(struct replica *r)
+static struct deferred *defer_call(struct replica *r)
 {
 	struct deferred_list *d = &r->deferred;
 
@@ -227,12 +227,12 @@ static struct deferred *defer(struct replica *r)
 static int io_method_send(struct raft_io *io, struct raft_io_send *req,
 			  const struct raft_message *m, raft_io_send_cb cb)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 
 	if (m->server_id != 0 && m->server_address != NULL)
 		send_raft(r, m);
 	if (cb) { /* without one the request may be gone by then */
-		struct deferred *d = defer(r);
+		struct deferred *d = defer_call(r);
 		d->send = req;
 		d->send_cb = cb;
 	}
@@ -260,7 +260,7 @@ static int io_method_append(struct raft_io *io, struct raft_io_append *req,
 			    const struct raft_entry entries[], unsigned n,
 			    raft_io_append_cb cb)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 	struct log_entry few[64];
 	struct log_entry *list = n <= 64 ? few : mem_zero(n, sizeof(*list));
 	int64_t now_us = clock_wall_us(&r->cfg.clock);
@@ -289,7 +289,7 @@ static int io_method_append(struct raft_io *io, struct raft_io_append *req,
 
 static int io_method_truncate(struct raft_io *io, raft_index index)
 {
-	struct replica *r = of(io);
+	struct replica *r = replica_of(io);
 	struct disk_op *op = op_push(r);
 
 	r->append_next = index;
@@ -307,7 +307,7 @@ static int io_method_snapshot_put(struct raft_io *io, unsigned trailing,
 				  raft_io_snapshot_put_cb cb)
 {
 	CHECK(trailing > 0); /* images never pass through libraft (image.c) */
-	struct deferred *d = defer(of(io));
+	struct deferred *d = defer_call(replica_of(io));
 	d->put = req;
 	d->put_cb = cb;
 	return 0;
@@ -317,7 +317,7 @@ static int io_method_snapshot_get(struct raft_io *io,
 				  struct raft_io_snapshot_get *req,
 				  raft_io_snapshot_get_cb cb)
 {
-	struct deferred *d = defer(of(io));
+	struct deferred *d = defer_call(replica_of(io));
 
 	d->get = req;
 	d->get_cb = cb;
@@ -326,12 +326,12 @@ static int io_method_snapshot_get(struct raft_io *io,
 
 static raft_time io_method_time(struct raft_io *io)
 {
-	return (raft_time)(replica_now(of(io)) / 1000);
+	return (raft_time)(replica_now(replica_of(io)) / 1000);
 }
 
 static int io_method_random(struct raft_io *io, int min, int max)
 {
-	return (int)rng_range(&of(io)->rng, min, max);
+	return (int)rng_range(&replica_of(io)->rng, min, max);
 }
 
 /* -- the state machine lives elsewhere -- */

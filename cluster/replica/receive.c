@@ -112,7 +112,8 @@ static void entries_free(struct raft_append_entries *a, void *batch)
 	a->n_entries = 0;
 }
 
-static void deliver(struct replica *r, struct peer *p, struct raft_message *m)
+static void hand_to_raft(struct replica *r, struct peer *p,
+			 struct raft_message *m)
 {
 	char name[24];
 	unsigned at = guard_server(&r->raft, p->id);
@@ -132,7 +133,7 @@ static void cut_and_recreate(struct replica *r, raft_index index)
 	r->must_recreate = true; /* when the cut is durable */
 }
 
-static void refuse(const struct peer *p, const char *why)
+static void refuse_message(const struct peer *p, const char *why)
 {
 	log_event(LOG_WARN, "message_refused", "peer=%llu why=%s",
 		  (unsigned long long)p->id, LOG_Q(why));
@@ -160,8 +161,8 @@ static Synod__Peer__Message **next_message(struct replica *r, struct peer *p)
 /* Group commit on a follower: messages that waited for the disk and go on right
  * where this one ends are written with it. Only when all of it is new here, at
  * the very end of our log: then libraft frees each batch. */
-static void gather(struct replica *r, struct peer *p,
-		   struct raft_append_entries *a)
+static void gather_entries(struct replica *r, struct peer *p,
+			   struct raft_append_entries *a)
 {
 	size_t bytes = 0;
 
@@ -211,7 +212,7 @@ static void receive_append(struct replica *r, struct peer *p,
 	struct raft_append_entries *a = &m.append_entries;
 
 	if (!block_is_valid(in)) {
-		refuse(p, "entries do not decode");
+		refuse_message(p, "entries do not decode");
 		return;
 	}
 	a->term = in->term;
@@ -222,7 +223,7 @@ static void receive_append(struct replica *r, struct peer *p,
 	a->entries = block_take(in);
 	void *batch = a->entries ? a->entries[0].batch : NULL;
 	if (is_new_at_end(r, a))
-		gather(r, p, a);
+		gather_entries(r, p, a);
 
 	raft_index last = a->prev_log_index + a->n_entries;
 	if (a->term >= r->raft.current_term) {
@@ -244,7 +245,7 @@ static void receive_append(struct replica *r, struct peer *p,
 	/* What a success may confirm: the end of this message, or what is
 	 * committed here, which every later leader has. */
 	r->verified = last > r->raft.commit_index ? last : r->raft.commit_index;
-	deliver(r, p, &m);
+	hand_to_raft(r, p, &m);
 }
 
 /* -- the other messages -- */
@@ -291,13 +292,13 @@ static void receive_result(struct replica *r, struct peer *p,
 	if (last > guard_last_index(&r->raft))
 		last = guard_last_index(&r->raft);
 	if (!may_count(r, res) || !rule_on(r, GUARD_COMMIT)) {
-		deliver(r, p, &m);
+		hand_to_raft(r, p, &m);
 		return;
 	}
 	/* libraft counts at last_stored: let it see the index to count at. */
 	raft_index stored = r->raft.last_stored;
 	r->raft.last_stored = guard_quorum_index(&r->raft, p->id, last);
-	deliver(r, p, &m);
+	hand_to_raft(r, p, &m);
 	r->raft.last_stored = stored;
 }
 
@@ -331,7 +332,7 @@ static void receive_vote_request(struct replica *r, struct peer *p,
 	bool is_lent = rule_on(r, GUARD_ROLE) && self < n && role != RAFT_VOTER;
 	if (is_lent)
 		r->raft.configuration.servers[self].role = RAFT_VOTER;
-	deliver(r, p, &m);
+	hand_to_raft(r, p, &m);
 	if (is_lent)
 		r->raft.configuration.servers[self].role = role;
 }
@@ -345,7 +346,7 @@ static void receive_vote(struct replica *r, struct peer *p,
 	m.request_vote_result.vote_granted = in->granted;
 	m.request_vote_result.pre_vote =
 		in->pre_vote == 1 ? raft_tribool_true : raft_tribool_false;
-	deliver(r, p, &m);
+	hand_to_raft(r, p, &m);
 }
 
 static void receive_timeout_now(struct replica *r, struct peer *p,
@@ -358,7 +359,7 @@ static void receive_timeout_now(struct replica *r, struct peer *p,
 	m.timeout_now.term = in->term;
 	m.timeout_now.last_log_index = in->last_index;
 	m.timeout_now.last_log_term = in->last_term;
-	deliver(r, p, &m);
+	hand_to_raft(r, p, &m);
 }
 
 static void receive_message(struct replica *r, struct peer *p,

@@ -69,7 +69,7 @@ static uint8_t *outbox_reserve(struct replica *r, struct peer *p, bool bulk,
 }
 
 /* A peer that may be sent to, or NULL. */
-static struct peer *recipient(struct replica *r, uint64_t id)
+static struct peer *find_recipient(struct replica *r, uint64_t id)
 {
 	struct peer *p = replica_peer(r, id);
 
@@ -80,7 +80,7 @@ void send_message(struct replica *r, uint64_t peer, bool bulk,
 		  const ProtobufCMessage *body)
 {
 	Synod__Peer__Message m = SYNOD__PEER__MESSAGE__INIT;
-	struct peer *p = recipient(r, peer);
+	struct peer *p = find_recipient(r, peer);
 
 	if (!p)
 		return;
@@ -133,7 +133,8 @@ static void append_put(uint8_t *at, const Synod__Peer__AppendEntries *head,
 }
 
 /* A leader's log does not change in its term: the range says it all. */
-static bool is_same(const struct send_entries *a, const struct send_entries *b)
+static bool is_same_range(const struct send_entries *a,
+			  const struct send_entries *b)
 {
 	return a->prev == b->prev && a->prev_term == b->prev_term &&
 	       a->term == b->term && a->commit == b->commit && a->n == b->n;
@@ -148,7 +149,7 @@ static void send_shared(struct replica *r, struct peer *p, bool bulk,
 	struct shared_frame *shared = &r->shared;
 
 	outbox_seal(r, p, bulk); /* what was said before goes before */
-	if (!shared->frame || !is_same(&shared->what, s)) {
+	if (!shared->frame || !is_same_range(&shared->what, s)) {
 		size_t block = block_size(s->entries, s->n);
 		size_t payload =
 			field_size(field_size(append_size(head, block)));
@@ -181,7 +182,7 @@ static void begin_trip(struct replica *r, struct round_trip *trip,
 void send_append(struct replica *r, uint64_t peer, bool bulk,
 		 const struct send_entries *s)
 {
-	struct peer *p = recipient(r, peer);
+	struct peer *p = find_recipient(r, peer);
 	Synod__Peer__AppendEntries a = SYNOD__PEER__APPEND_ENTRIES__INIT;
 
 	if (!p)

@@ -86,19 +86,19 @@ static int take_lock(struct store_dir *d, struct err *e)
 	return 0;
 }
 
-static bool has(const struct store_dir *d, const char *name)
+static bool dir_has(const struct store_dir *d, const char *name)
 {
 	char path[FILE_PATH_MAX];
 	return !file_path(path, d->path, name, NULL) && file_exists(path);
 }
 
 /* No identity: new, unless data without an owner lies there. */
-static int create(struct store_dir *d, const struct store_identity *want,
-		  struct err *e)
+static int create_identity(struct store_dir *d,
+			   const struct store_identity *want, struct err *e)
 {
 	static const char *const names[] = {"hard", "peers", "log", "state"};
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (has(d, names[i]))
+		if (dir_has(d, names[i]))
 			return err_set(
 				e, ERR_CORRUPT,
 				"%s holds %s but no identity: nobody knows "
@@ -116,8 +116,8 @@ static int create(struct store_dir *d, const struct store_identity *want,
 	return identity_write(d->path, &d->id, e);
 }
 
-static int check(struct store_dir *d, const struct store_identity *want,
-		 struct err *e)
+static int check_identity(struct store_dir *d,
+			  const struct store_identity *want, struct err *e)
 {
 	if (strcmp(d->id.cluster_name, want->cluster_name) != 0)
 		return err_set(e, ERR_IDENTITY,
@@ -139,7 +139,7 @@ static int check(struct store_dir *d, const struct store_identity *want,
 	/* A node that has voted must not be opened without its memory of it. */
 	static const char *const names[] = {"hard", "log"};
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (!has(d, names[i]))
+		if (!dir_has(d, names[i]))
 			return err_set(
 				e, ERR_CORRUPT,
 				"%s/%s is gone; move the directory away and "
@@ -150,8 +150,8 @@ static int check(struct store_dir *d, const struct store_identity *want,
 	return 0;
 }
 
-static int load(struct store_dir *d, const struct store_identity *want,
-		struct err *e)
+static int load_dir(struct store_dir *d, const struct store_identity *want,
+		    struct err *e)
 {
 	struct err why = {0};
 	/* A killed process may have left names that can be seen and are not on
@@ -163,11 +163,11 @@ static int load(struct store_dir *d, const struct store_identity *want,
 		return rc;
 	rc = identity_read(d->path, &d->id, &why);
 	if (rc == ERR_NOTFOUND)
-		rc = create(d, want, e);
+		rc = create_identity(d, want, e);
 	else if (rc)
 		rc = err_set(e, rc, "%s", why.text);
 	else
-		rc = check(d, want, e);
+		rc = check_identity(d, want, e);
 	if (!rc)
 		rc = peers_read(d->path, d->pins, &d->n_pins, e);
 	if (rc)
@@ -194,8 +194,8 @@ int store_dir_open(struct store_dir **out, const char *path,
 	snprintf(d->path, sizeof(d->path), "%s", path);
 	if ((rc = make_dir(path, e)))
 		goto fail;
-	disk_write_in_place(path, !has(d, "identity"));
-	if ((rc = take_lock(d, e)) || (rc = load(d, want, e)))
+	disk_write_in_place(path, !dir_has(d, "identity"));
+	if ((rc = take_lock(d, e)) || (rc = load_dir(d, want, e)))
 		goto fail;
 	*out = d;
 	return 0;
@@ -214,8 +214,8 @@ const struct store_identity *store_dir_identity(const struct store_dir *d)
 	return &d->id;
 }
 
-static int replace(struct store_dir *d, const struct store_identity *id,
-		   struct err *e)
+static int replace_identity(struct store_dir *d,
+			    const struct store_identity *id, struct err *e)
 {
 	ON_THREAD(&d->owner);
 	int rc = identity_write(d->path, id, e);
@@ -239,7 +239,7 @@ int store_dir_set_cluster(struct store_dir *d,
 			d->path);
 	struct store_identity next = d->id;
 	memcpy(next.cluster_id, id, CLUSTER_ID_BYTES);
-	return replace(d, &next, e);
+	return replace_identity(d, &next, e);
 }
 
 int store_dir_set_in_use(struct store_dir *d, struct err *e)
@@ -248,7 +248,7 @@ int store_dir_set_in_use(struct store_dir *d, struct err *e)
 		return 0;
 	struct store_identity next = d->id;
 	next.is_blank = false;
-	return replace(d, &next, e);
+	return replace_identity(d, &next, e);
 }
 
 uint64_t store_dir_peer(const struct store_dir *d, uint64_t node_id)

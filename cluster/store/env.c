@@ -39,7 +39,8 @@ int env_error(struct err *e, int rc, const char *what)
 	return err_set(e, code, "%s: %s", what, mdb_strerror(rc));
 }
 
-_Noreturn static void stop(const char *event, const char *text, int code)
+_Noreturn static void stop_process(const char *event, const char *text,
+				   int code)
 {
 	log_event(LOG_ERROR, event, "reason=%s exit=%d", LOG_Q(text), code);
 	_exit(code);
@@ -52,12 +53,13 @@ void env_stop(const char *event, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	stop(event, text, EX_IOERR);
+	stop_process(event, text, EX_IOERR);
 }
 
 void env_stop_err(const char *event, const struct err *e)
 {
-	stop(event, e->text, e->code == ERR_FULL ? EX_TEMPFAIL : EX_IOERR);
+	stop_process(event, e->text,
+		     e->code == ERR_FULL ? EX_TEMPFAIL : EX_IOERR);
 }
 
 void env_stop_rc(const char *event, int rc, const char *what)
@@ -226,7 +228,7 @@ static size_t step_bytes(size_t quota)
 }
 
 /* LMDB does not say where its map is; anything that it lends lies within. */
-static const uint8_t *lent(struct env *v)
+static const uint8_t *any_lent_byte(struct env *v)
 {
 	MDB_cursor *cursor;
 	MDB_txn *txn;
@@ -248,7 +250,7 @@ static const uint8_t *lent(struct env *v)
 /* Without it nothing is let go. */
 static void find_map(struct env *v)
 {
-	uintptr_t at = (uintptr_t)lent(v);
+	uintptr_t at = (uintptr_t)any_lent_byte(v);
 	uintptr_t first, end;
 	char line[FILE_PATH_MAX + 128];
 	FILE *f = at ? fopen("/proc/self/maps", "re") : NULL;

@@ -76,7 +76,7 @@ static int slot_write(struct hard_state *h, uint64_t sequence, uint64_t term,
 	return 0;
 }
 
-static int create(const char *path, struct err *e)
+static int create_slots(const char *path, struct err *e)
 {
 	char dir[FILE_PATH_MAX];
 	int rc = file_parent(dir, path, e);
@@ -91,7 +91,8 @@ static int create(const char *path, struct err *e)
 }
 
 /* The newest of the four copies. */
-static int choose(struct hard_state *h, const uint8_t *image, struct err *e)
+static int choose_newest(struct hard_state *h, const uint8_t *image,
+			 struct err *e)
 {
 	bool is_found = false;
 	for (size_t at = 0; at < FILE_BYTES; at += COPY_BYTES) {
@@ -119,7 +120,7 @@ static int choose(struct hard_state *h, const uint8_t *image, struct err *e)
 		       h->path);
 }
 
-static int load(struct hard_state *h, struct err *e)
+static int load_slots(struct hard_state *h, struct err *e)
 {
 	uint8_t image[FILE_BYTES];
 	size_t len = 0;
@@ -129,7 +130,7 @@ static int load(struct hard_state *h, struct err *e)
 	if (len != sizeof(image))
 		return err_set(e, ERR_CORRUPT, "%s has %zu bytes, not %d",
 			       h->path, len, FILE_BYTES);
-	if ((rc = choose(h, image, e)))
+	if ((rc = choose_newest(h, image, e)))
 		return rc;
 	/* What was read may be a write whose sync never happened (a killed
 	 * process), or the only good copy of it: write it again before anybody
@@ -147,14 +148,14 @@ int hard_state_open(struct hard_state **out, const char *path, struct err *e)
 		goto fail;
 	}
 	snprintf(h->path, sizeof(h->path), "%s", path);
-	if (!file_exists(path) && (rc = create(path, e)))
+	if (!file_exists(path) && (rc = create_slots(path, e)))
 		goto fail;
 	h->fd = open(path, O_RDWR | O_CLOEXEC);
 	if (h->fd < 0) {
 		rc = file_error(e, "open", path);
 		goto fail;
 	}
-	if ((rc = load(h, e)))
+	if ((rc = load_slots(h, e)))
 		goto fail;
 	*out = h;
 	return 0;

@@ -35,7 +35,8 @@ struct place {
 	uint32_t birth_ns;
 };
 
-static int place_of(int fd, const char *path, struct place *out, struct err *e)
+static int place_of_file(int fd, const char *path, struct place *out,
+			 struct err *e)
 {
 	struct statx st;
 	if (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &st))
@@ -113,7 +114,7 @@ int identity_read(const char *dir, struct store_identity *out, struct err *e)
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return file_error(e, "open", path);
-	rc = place_of(fd, path, &is, e);
+	rc = place_of_file(fd, path, &is, e);
 	close(fd);
 	if (!rc)
 		rc = place_check(dir, &was, &is, e);
@@ -138,7 +139,7 @@ int identity_write(const char *dir, const struct store_identity *id,
 	struct place place;
 	int rc = file_new_begin(&f, dir, "identity", e);
 	if (!rc)
-		rc = place_of(f.fd, f.path, &place, e);
+		rc = place_of_file(f.fd, f.path, &place, e);
 	if (rc)
 		goto out;
 	memcpy(buf + 8, ID_MAGIC, sizeof(ID_MAGIC));

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "cluster/store/log_internal.h"
 
-static int create(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
+static int create_log(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
 {
 	int rc = log_meta_put(txn, dbi[LOG_DBI_META],
 			      &(struct log_meta){.first_index = 1});
@@ -20,7 +20,7 @@ struct env_config log_env_config(const char *path, size_t quota_bytes)
 		.path = path,
 		.quota_bytes = quota_bytes,
 		.dbi = {[LOG_DBI_LOG] = "log", [LOG_DBI_META] = "meta"},
-		.create = create,
+		.create = create_log,
 	};
 }
 
@@ -96,7 +96,7 @@ static void owner_check(struct log_store *s)
 	ON_THREAD(&s->owner_thread);
 }
 
-static void enqueue(struct log_store *s, struct log_request *r)
+static void enqueue_request(struct log_store *s, struct log_request *r)
 {
 	pthread_mutex_lock(&s->lock);
 	CHECK(!s->is_closing);
@@ -139,14 +139,15 @@ void log_append(struct log_store *s, const struct log_entry *entries, size_t n,
 
 	CHECK(entries[0].index == s->queued_last + 1);
 	s->queued_last += n;
-	enqueue(s, r);
+	enqueue_request(s, r);
 }
 
 void log_prepend(struct log_store *s, const struct log_entry *entries, size_t n,
 		 uint64_t ticket)
 {
 	CHECK(n > 0 && entries[0].index > 0);
-	enqueue(s, entries_request(s, REQUEST_PREPEND, entries, n, ticket));
+	enqueue_request(
+		s, entries_request(s, REQUEST_PREPEND, entries, n, ticket));
 }
 
 void log_truncate(struct log_store *s, uint64_t index, uint64_t ticket)
@@ -156,7 +157,7 @@ void log_truncate(struct log_store *s, uint64_t index, uint64_t ticket)
 	struct log_request *r = request_new(REQUEST_TRUNCATE, 0, ticket);
 	r->index = index;
 	s->queued_last = index - 1;
-	enqueue(s, r);
+	enqueue_request(s, r);
 }
 
 static struct log_request *reset_request(struct log_store *s, uint64_t index,
@@ -173,7 +174,7 @@ static struct log_request *reset_request(struct log_store *s, uint64_t index,
 void log_reset(struct log_store *s, uint64_t index, uint64_t term,
 	       uint64_t ticket)
 {
-	enqueue(s, reset_request(s, index, term, ticket));
+	enqueue_request(s, reset_request(s, index, term, ticket));
 }
 
 void log_reset_wait(struct log_store *s, uint64_t index, uint64_t term)
@@ -181,7 +182,7 @@ void log_reset_wait(struct log_store *s, uint64_t index, uint64_t term)
 	bool is_done = false;
 	struct log_request *r = reset_request(s, index, term, 0);
 	r->is_done = &is_done;
-	enqueue(s, r);
+	enqueue_request(s, r);
 	pthread_mutex_lock(&s->lock);
 	/* Its deadline is the writer's: it commits or it stops the process. */
 	while (!is_done)
@@ -194,7 +195,7 @@ void log_forget(struct log_store *s, uint64_t index)
 	owner_check(s);
 	struct log_request *r = request_new(REQUEST_FORGET, 0, 0);
 	r->index = index;
-	enqueue(s, r);
+	enqueue_request(s, r);
 }
 
 /* -- any thread -------------------------------------------------------- */

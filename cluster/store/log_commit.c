@@ -27,8 +27,8 @@ static MDB_val key_val(uint8_t key[LOG_KEY_BYTES], uint64_t index)
 
 /* Room for a run. RESERVE: its records are built in their pages, without a
  * copy. */
-static uint8_t *put_value(struct commit *c, uint64_t first, size_t bytes,
-			  unsigned flags)
+static uint8_t *reserve_run(struct commit *c, uint64_t first, size_t bytes,
+			    unsigned flags)
 {
 	uint8_t key[LOG_KEY_BYTES];
 	MDB_val k = key_val(key, first), v = {bytes, NULL};
@@ -53,7 +53,7 @@ static void put_runs(struct commit *c, const struct log_entry *entries,
 			n++;
 			i++;
 		}
-		log_run_write(put_value(c, first->index, bytes, flags), first,
+		log_run_write(reserve_run(c, first->index, bytes, flags), first,
 			      n);
 	}
 	c->n_records += count;
@@ -250,7 +250,7 @@ static void put_intake(struct commit *c, const struct intake_runs *runs)
 	while (i < runs->n) {
 		size_t end = i + count_joined(runs, i, &bytes);
 		uint8_t *at =
-			put_value(c, runs->run[i].first, bytes, MDB_APPEND);
+			reserve_run(c, runs->run[i].first, bytes, MDB_APPEND);
 		for (; i < end; i++) {
 			struct bytes run = intake_run_bytes(runs, i);
 			memcpy(at, run.data, run.len);
@@ -261,7 +261,7 @@ static void put_intake(struct commit *c, const struct intake_runs *runs)
 }
 
 /* From this commit on the intake's runs are old. */
-static void take_over(struct commit *c, const struct intake_runs *runs)
+static void take_over_intake(struct commit *c, const struct intake_runs *runs)
 {
 	if (runs->n == 0 && c->meta.generation > 0)
 		return;
@@ -281,7 +281,7 @@ static void commit_begin(struct log_store *s, struct commit *c)
 				     &c->cursor);
 	if (rc)
 		env_stop_rc(LOG_WRITE_FAILED, rc, "begin");
-	take_over(c, s->intake.runs);
+	take_over_intake(c, s->intake.runs);
 }
 
 static void commit_request(struct log_store *s, struct commit *c,

@@ -29,7 +29,7 @@ static void drop_intake(struct log_reader *r)
 	r->n_intake = 0;
 }
 
-static int begin(struct log_reader *r, struct err *e)
+static int begin_reader(struct log_reader *r, struct err *e)
 {
 	struct log_store *s = r->store;
 	struct log_meta meta;
@@ -56,7 +56,7 @@ int log_read_begin(struct log_store *s, struct log_reader *r, struct err *e)
 	*r = (struct log_reader){.store = s,
 				 .since_us = clock_mono_us(&s->clock)};
 	pin_intake(r);
-	int rc = begin(r, e);
+	int rc = begin_reader(r, e);
 	if (rc) {
 		if (r->txn)
 			mdb_txn_abort(r->txn);
@@ -67,7 +67,7 @@ int log_read_begin(struct log_store *s, struct log_reader *r, struct err *e)
 }
 
 /* Not there. Is that right, or does the tree hide it? */
-static int missing(struct log_reader *r, uint64_t index, struct err *e)
+static int fail_missing(struct log_reader *r, uint64_t index, struct err *e)
 {
 	MDB_val k, v;
 	uint64_t first;
@@ -120,7 +120,7 @@ static int find_run(struct log_reader *r, uint64_t index, uint64_t *first,
 			 memcmp(k.mv_data, key, sizeof(key)) != 0))
 		rc = mdb_cursor_get(r->cursor, &k, &v, MDB_PREV);
 	if (rc == MDB_NOTFOUND)
-		return missing(r, index, e);
+		return fail_missing(r, index, e);
 	if (rc)
 		return env_error(e, rc, "read log");
 	rc = log_key_read((struct bytes){k.mv_data, k.mv_size}, first, e);
@@ -147,7 +147,7 @@ static bool next_run(struct log_reader *r, uint64_t index)
 	return true;
 }
 
-static int seek(struct log_reader *r, uint64_t index, struct err *e)
+static int seek_entry(struct log_reader *r, uint64_t index, struct err *e)
 {
 	bool is_next = r->next_index && index == r->next_index;
 	if (is_next && (r->rest.len || next_run(r, index)))
@@ -158,7 +158,7 @@ static int seek(struct log_reader *r, uint64_t index, struct err *e)
 		return rc;
 	/* Too short: the entry is missing, or a length on the way is rotten. */
 	if (!log_run_skip(&r->rest, index - first) || !r->rest.len)
-		return missing(r, index, e);
+		return fail_missing(r, index, e);
 	return 0;
 }
 
@@ -169,7 +169,7 @@ int log_read(struct log_reader *r, uint64_t index, struct log_entry *out,
 	if (index < r->first_index)
 		return err_set(e, ERR_NOTFOUND, "the log has no entry %" PRIu64,
 			       index);
-	int rc = seek(r, index, e);
+	int rc = seek_entry(r, index, e);
 	r->next_index = 0;
 	if (rc)
 		return rc;
@@ -214,7 +214,7 @@ int log_read_start(struct log_reader *r, uint64_t last, size_t bytes,
 	if (rc)
 		return rc;
 	if (log_run_count(r->rest) <= last - at)
-		return missing(r, last, e);
+		return fail_missing(r, last, e);
 	size_t total = r->rest.len;
 	while (at > r->first_index && (total < bytes || at == last)) {
 		rc = run_before(r, &at, e);

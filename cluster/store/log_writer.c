@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "cluster/store/log_internal.h"
 
-static void complete(struct log_store *s, struct log_request *batch)
+static void complete_requests(struct log_store *s, struct log_request *batch)
 {
 	while (batch) {
 		struct log_request *r = batch;
@@ -72,7 +72,7 @@ static void write_batch(struct log_store *s, struct log_request *batch)
 	else
 		log_commit(s, batch);
 	int64_t took_us = clock_mono_us(&s->clock) - start_us;
-	complete(s, batch);
+	complete_requests(s, batch);
 	if (s->commit_us && took_us >= 0)
 		histogram_add(s->commit_us, (uint64_t)took_us);
 	bool was_short = s->env.is_short;
@@ -84,7 +84,7 @@ static void write_batch(struct log_store *s, struct log_request *batch)
 /* -- the thread -------------------------------------------------------- */
 
 /* Detach what fits into one commit, at least one request. Under lock. */
-static struct log_request *take(struct log_store *s)
+static struct log_request *take_requests(struct log_store *s)
 {
 	struct log_request *batch = s->head, **end = &batch;
 	size_t bytes = 0, n_records = 0;
@@ -137,7 +137,7 @@ void *log_writer_main(void *ctx)
 			is_due = wait_for_request(s);
 		}
 		s->is_writer_waiting = false;
-		struct log_request *batch = take(s);
+		struct log_request *batch = take_requests(s);
 		bool is_over = !batch && s->is_closing;
 		pthread_mutex_unlock(&s->lock);
 		if (is_over)

@@ -25,7 +25,8 @@ static int take_line(const char *line, void *ctx)
 	return 0;
 }
 
-static void look(struct readers *r, const struct env *env, int64_t now_us)
+static void look_at_readers(struct readers *r, const struct env *env,
+			    int64_t now_us)
 {
 	struct look l = {0};
 	MDB_envinfo info;
@@ -44,7 +45,7 @@ static void look(struct readers *r, const struct env *env, int64_t now_us)
 
 void readers_of_log(struct readers *r, struct log_store *s, int64_t now_us)
 {
-	look(r, &s->env, now_us);
+	look_at_readers(r, &s->env, now_us);
 }
 
 void readers_of_state(struct readers *r, struct state_store *s, int64_t now_us)
@@ -52,6 +53,6 @@ void readers_of_state(struct readers *r, struct state_store *s, int64_t now_us)
 	/* An install replaces the environment. */
 	if (pthread_rwlock_tryrdlock(&s->readers))
 		return;
-	look(r, &s->env, now_us);
+	look_at_readers(r, &s->env, now_us);
 	pthread_rwlock_unlock(&s->readers);
 }

@@ -17,7 +17,7 @@ static const char EVENT[] = "state_write_failed";
 /* A commit that is due waits for entries that are there, but not longer. */
 enum { LATE_US = 3 * STATE_GATHER_US };
 
-static int create(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
+static int create_state(MDB_txn *txn, const MDB_dbi *dbi, struct err *e)
 {
 	int rc = state_point_write(txn, dbi[STATE_DBI_META],
 				   &(struct state_point){0});
@@ -30,7 +30,7 @@ struct env_config state_env_config(const char *path, size_t quota_bytes)
 		.path = path,
 		.quota_bytes = quota_bytes,
 		.dbi = {[STATE_DBI_KV] = "kv", [STATE_DBI_META] = "meta"},
-		.create = create,
+		.create = create_state,
 	};
 }
 
@@ -113,7 +113,8 @@ static void apply_step(struct state_store *s, uint64_t target)
 		s->cfg.machine.applied(s->cfg.machine.ctx, b->point.index);
 }
 
-static void publish(struct state_store *s, const struct state_point *point)
+static void publish_point(struct state_store *s,
+			  const struct state_point *point)
 {
 	pthread_mutex_lock(&s->lock);
 	struct blob *old = s->point.conf;
@@ -127,7 +128,7 @@ static void publish(struct state_store *s, const struct state_point *point)
 	blob_unref(old);
 }
 
-static void tell(struct state_store *s, uint64_t index)
+static void tell_applied(struct state_store *s, uint64_t index)
 {
 	if (s->cfg.machine.committed)
 		s->cfg.machine.committed(s->cfg.machine.ctx, index);
@@ -157,8 +158,8 @@ static void batch_commit(struct state_store *s)
 	*b = (struct state_batch){0};
 	/* From here on the owner may find the thread idle: what follows touches
 	 * neither the environment nor the batch. */
-	publish(s, &point);
-	tell(s, point.index);
+	publish_point(s, &point);
+	tell_applied(s, point.index);
 }
 
 /* -- the thread -------------------------------------------------------- */
@@ -180,7 +181,7 @@ static void wait_for_room(struct state_store *s)
 
 /* Enough has gathered, or for long enough. What is there already is applied
  * first, one commit for all, as long as that takes no longer than a few. */
-static bool is_due(const struct state_store *s)
+static bool is_commit_due(const struct state_store *s)
 {
 	const struct state_batch *b = &s->batch;
 	if (!b->txn)
@@ -199,7 +200,8 @@ static enum work wait_for_work(struct state_store *s, uint64_t *target)
 {
 	enum work work = WORK_APPLY;
 	pthread_mutex_lock(&s->lock);
-	while (!s->is_closing && s->target <= applied_index(s) && !is_due(s)) {
+	while (!s->is_closing && s->target <= applied_index(s) &&
+	       !is_commit_due(s)) {
 		s->wake_at = applied_index(s) + 1;
 		if (s->batch.txn)
 			(void)thread_wait_until(&s->wake, &s->lock,
@@ -213,7 +215,7 @@ static enum work wait_for_work(struct state_store *s, uint64_t *target)
 	s->wake_at = UINT64_MAX;
 	if (s->is_closing)
 		work = WORK_END;
-	else if (is_due(s))
+	else if (is_commit_due(s))
 		work = WORK_COMMIT;
 	*target = s->target;
 	pthread_mutex_unlock(&s->lock);
@@ -240,7 +242,7 @@ static void *state_main(void *ctx)
 
 /* -- open and close ---------------------------------------------------- */
 
-static void init_sync(struct state_store *s)
+static void init_locks(struct state_store *s)
 {
 	CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
 	thread_cond_init(&s->wake);
@@ -264,7 +266,7 @@ int state_load(struct state_store *s, struct err *e)
 	rc = state_point_read(txn, s->env.dbi[STATE_DBI_META], &point, e);
 	mdb_txn_abort(txn);
 	if (!rc)
-		publish(s, &point);
+		publish_point(s, &point);
 	return rc;
 }
 
@@ -273,7 +275,7 @@ int state_open(struct state_store **out, const struct state_config *cfg,
 {
 	struct state_store *s = mem_zero(1, sizeof(*s));
 	s->cfg = *cfg;
-	init_sync(s);
+	init_locks(s);
 	int rc = 0;
 	if (strlen(cfg->path) >= sizeof(s->path)) {
 		rc = err_set(e, ERR_LIMIT, "path too long: %s", cfg->path);

@@ -132,7 +132,7 @@ int state_image_verify(const char *path, struct state_point *out, struct err *e)
 	return rc && e ? err_wrap(e, path) : rc;
 }
 
-static int copy(struct state_store *s, const char *path, struct err *e)
+static int copy_env(struct state_store *s, const char *path, struct err *e)
 {
 	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (fd < 0)
@@ -150,7 +150,7 @@ int state_image_write(struct state_store *s, const char *path,
 		      struct state_point *point, struct err *e)
 {
 	pthread_rwlock_rdlock(&s->readers);
-	int rc = copy(s, path, e);
+	int rc = copy_env(s, path, e);
 	pthread_rwlock_unlock(&s->readers);
 	/* The copy took its own read transaction: only it knows its point. A
 	 * rotten value must not reach a node that is to be rebuilt by it. */

@@ -8,7 +8,7 @@
 #include "base/endian.h"
 #include "cluster/store/state_internal.h"
 
-static uint64_t checksum(struct bytes key, const void *value, size_t len)
+static uint64_t value_checksum(struct bytes key, const void *value, size_t len)
 {
 	return digest64_seed(value, len, digest64(key.data, key.len));
 }
@@ -16,9 +16,9 @@ static uint64_t checksum(struct bytes key, const void *value, size_t len)
 int state_kv_check(struct bytes key, struct bytes stored, struct err *e)
 {
 	if (stored.len >= STATE_CHECK_BYTES &&
-	    get_u64(stored.data) == checksum(key,
-					     stored.data + STATE_CHECK_BYTES,
-					     stored.len - STATE_CHECK_BYTES))
+	    get_u64(stored.data) ==
+		    value_checksum(key, stored.data + STATE_CHECK_BYTES,
+				   stored.len - STATE_CHECK_BYTES))
 		return 0;
 	return err_set(e, ERR_CORRUPT,
 		       "a value of the state (%zu bytes, key "
@@ -26,7 +26,8 @@ int state_kv_check(struct bytes key, struct bytes stored, struct err *e)
 		       stored.len, key.len);
 }
 
-static struct bytes verified(struct state_kv *k, struct bytes key, MDB_val v)
+static struct bytes verified_value(struct state_kv *k, struct bytes key,
+				   MDB_val v)
 {
 	struct bytes stored = {v.mv_data, v.mv_size};
 	struct err e = {0};
@@ -57,7 +58,7 @@ static MDB_val val_of(struct bytes b)
 enum { LET_GO_TOUCHED = 1024 };
 #define LET_GO_BYTES ((size_t)32 << 20)
 
-static void touch(struct state_kv *k)
+static void count_touch(struct state_kv *k)
 {
 	if (k->env && ++k->n_touched % LET_GO_TOUCHED == 0 &&
 	    k->env->used_bytes > LET_GO_BYTES)
@@ -67,7 +68,7 @@ static void touch(struct state_kv *k)
 static bool kv_get(void *ctx, struct bytes key, struct bytes *value)
 {
 	struct state_kv *k = ctx;
-	touch(k);
+	count_touch(k);
 	key_check(key);
 	MDB_val mk = val_of(key), v;
 	int rc = mdb_get(k->txn, k->dbi, &mk, &v);
@@ -75,7 +76,7 @@ static bool kv_get(void *ctx, struct bytes key, struct bytes *value)
 		return false;
 	if (rc)
 		env_stop_rc("state_read_failed", rc, k->path);
-	*value = verified(k, key, v);
+	*value = verified_value(k, key, v);
 	return true;
 }
 
@@ -84,7 +85,7 @@ static void kv_put(void *ctx, struct bytes key, struct bytes value)
 	struct state_kv *k = ctx;
 	CHECK(k->is_writable);
 	k->n_writes++;
-	touch(k);
+	count_touch(k);
 	key_check(key);
 	size_t len = STATE_CHECK_BYTES + value.len;
 	if (len > k->scratch_bytes) {
@@ -98,7 +99,7 @@ static void kv_put(void *ctx, struct bytes key, struct bytes value)
 	if (value.len)
 		memcpy(k->scratch + STATE_CHECK_BYTES, value.data, value.len);
 	put_u64(k->scratch,
-		checksum(key, k->scratch + STATE_CHECK_BYTES, value.len));
+		value_checksum(key, k->scratch + STATE_CHECK_BYTES, value.len));
 	MDB_val mk = {key.len, key_copy}, v = {len, k->scratch};
 	int rc = mdb_put(k->txn, k->dbi, &mk, &v, 0);
 	if (rc)
@@ -110,7 +111,7 @@ static void kv_del(void *ctx, struct bytes key)
 	struct state_kv *k = ctx;
 	CHECK(k->is_writable);
 	k->n_writes++;
-	touch(k);
+	count_touch(k);
 	key_check(key);
 	uint8_t key_copy[STATE_KEY_BYTES_MAX];
 	memcpy(key_copy, key.data, key.len);
@@ -124,7 +125,7 @@ static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
 		    struct bytes *value)
 {
 	struct state_kv *k = ctx;
-	touch(k);
+	count_touch(k);
 	CHECK(from.len <= STATE_KEY_BYTES_MAX);
 	int rc = 0;
 	if (!k->cursor)
@@ -142,7 +143,7 @@ static bool kv_seek(void *ctx, struct bytes from, bool after, struct bytes *key,
 	if (rc)
 		env_stop_rc("state_read_failed", rc, k->path);
 	struct bytes found = {mk.mv_data, mk.mv_size};
-	*value = verified(k, found, v);
+	*value = verified_value(k, found, v);
 	*key = found;
 	return true;
 }

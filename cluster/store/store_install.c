@@ -165,7 +165,7 @@ static int check_image(const char *path, uint64_t index, uint64_t term,
 
 /* What the marker promises is there: swap, look, and only then empty the log.
  */
-static int resume(const char *dir, const struct paths *p, struct err *e)
+static int resume_install(const char *dir, const struct paths *p, struct err *e)
 {
 	uint64_t index = 0, term = 0;
 	char data[FILE_PATH_MAX];
@@ -192,7 +192,7 @@ int store_install_finish(const char *dir, struct err *e)
 	struct paths p;
 	int rc = paths_of(&p, dir, e);
 	if (!rc && file_exists(p.marker))
-		rc = resume(dir, &p, e);
+		rc = resume_install(dir, &p, e);
 	if (rc)
 		return rc;
 	/* Without a marker only what no install ever needed is swept. */

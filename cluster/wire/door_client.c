@@ -18,7 +18,7 @@ enum { US_PER_MS = 1000 };
 
 /* -- calls: under lock ----------------------------------------------------- */
 
-static void pump(struct door_client *c)
+static void send_next_call(struct door_client *c)
 {
 	struct door_call *call = c->head;
 	uint8_t id[DOOR_ID_BYTES];
@@ -38,7 +38,7 @@ static void pump(struct door_client *c)
 	wire_stream_send(c->stream, (struct bytes){id, DOOR_ID_BYTES}, request);
 }
 
-static void unqueue(struct door_client *c, struct door_call *call)
+static void unqueue_call(struct door_client *c, struct door_call *call)
 {
 	struct door_call **at = &c->head;
 
@@ -66,7 +66,7 @@ static struct door_end end_call(struct door_client *c, struct door_call *call,
 	struct door_end end = {call->done, call->done_ctx, code, response};
 
 	if (call->state == CALL_QUEUED)
-		unqueue(c, call);
+		unqueue_call(c, call);
 	call->state = CALL_FREE;
 	call->next = c->free;
 	c->free = call;
@@ -116,7 +116,7 @@ static void on_ready(void *ctx, struct wire_stream *s)
 	if (c->stream == s) {
 		c->is_ready = c->was_connected = true;
 		c->backoff_ms = LIMIT_RECONNECT_MS_MIN;
-		pump(c);
+		send_next_call(c);
 		door_wake(c);
 	}
 	thread_unlock(&c->lock);
@@ -135,7 +135,7 @@ static void on_sent(void *ctx, struct wire_stream *s)
 		if (call->state == CALL_SENDING && call->id == c->sending_id)
 			call->state = CALL_WAITING;
 		c->is_busy = false;
-		pump(c);
+		send_next_call(c);
 	}
 	thread_unlock(&c->lock);
 }
@@ -248,7 +248,7 @@ int64_t door_first_deadline_us(const struct door_client *c)
 
 /* -- calling --------------------------------------------------------------- */
 
-static void enqueue(struct door_client *c, struct door_call *call)
+static void enqueue_call(struct door_client *c, struct door_call *call)
 {
 	c->free = call->next;
 	call->next = NULL;
@@ -262,7 +262,7 @@ static void enqueue(struct door_client *c, struct door_call *call)
 	c->n_running++;
 	if (call->deadline_us < c->wake_us)
 		door_wake(c);
-	pump(c);
+	send_next_call(c);
 }
 
 int door_start(struct door_client *c, struct bytes request, int timeout_ms,
@@ -282,7 +282,7 @@ int door_start(struct door_client *c, struct bytes request, int timeout_ms,
 		call->done_ctx = ctx;
 		call->deadline_us = clock_mono_us(&c->clock) +
 				    (int64_t)timeout_ms * US_PER_MS;
-		enqueue(c, call);
+		enqueue_call(c, call);
 	}
 	thread_unlock(&c->lock);
 	if (!call)

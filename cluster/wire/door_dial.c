@@ -43,7 +43,7 @@ static void dial_done(void *arg)
 	thread_unlock(&c->lock);
 }
 
-static void wait_until(struct door_client *c, int64_t at_us)
+static void sleep_client(struct door_client *c, int64_t at_us)
 {
 	c->wake_us = at_us;
 	if (at_us == INT64_MAX)
@@ -54,7 +54,7 @@ static void wait_until(struct door_client *c, int64_t at_us)
 }
 
 /* Lets go of the lock for a moment. */
-static void dial(struct door_client *c)
+static void dial_door(struct door_client *c)
 {
 	c->is_dialing = wire_dialer_dial(&c->dialer, c->url, c->dial_aio);
 	if (!c->is_dialing)
@@ -81,12 +81,12 @@ static void *client_main(void *arg)
 			continue;
 		}
 		if (may_dial && c->redial_us <= now_us) {
-			dial(c);
+			dial_door(c);
 			continue;
 		}
 		if (may_dial && c->redial_us < at_us)
 			at_us = c->redial_us;
-		wait_until(c, at_us);
+		sleep_client(c, at_us);
 	}
 	thread_unlock(&c->lock);
 	return NULL;
@@ -163,7 +163,7 @@ static int wait_connected(struct door_client *c,
 	return was_connected ? 0 : door_why(c, cfg, rv, e);
 }
 
-static struct door_client *make(const struct door_client_config *cfg)
+static struct door_client *new_client(const struct door_client_config *cfg)
 {
 	struct door_client *c = mem_zero(1, sizeof *c);
 
@@ -189,7 +189,7 @@ int door_dial(struct door_client **out, const struct door_client_config *cfg,
 	int rc = check_url(cfg, e);
 	if (rc)
 		return rc;
-	struct door_client *c = make(cfg);
+	struct door_client *c = new_client(cfg);
 	if (has_scheme(cfg->url, tls_scheme))
 		rc = make_tls(c, cfg, e);
 	if (rc == 0)
@@ -210,7 +210,7 @@ int door_dial(struct door_client **out, const struct door_client_config *cfg,
 
 /* -- closing --------------------------------------------------------------- */
 
-static void stop(struct door_client *c)
+static void stop_client(struct door_client *c)
 {
 	thread_lock(&c->lock);
 	while (c->n_running > 0)
@@ -233,7 +233,7 @@ void door_hang_up(struct door_client *c)
 {
 	if (!c)
 		return;
-	stop(c);
+	stop_client(c);
 	nng_aio_free(c->dial_aio);
 	wire_dialer_clear(&c->dialer);
 	if (c->tls)

@@ -75,7 +75,7 @@ struct door {
 	uint64_t n_auth_failures;
 };
 
-static void release(struct door *d)
+static void unref_door(struct door *d)
 {
 	if (atomic_fetch_sub(&d->refs, 1) > 1)
 		return;
@@ -87,8 +87,8 @@ static void release(struct door *d)
 
 /* Give the request to the owner. False when its mailbox is full: only the owner
  * can write an answer, so the client is told in the one way that is left. */
-static bool hand_over(struct door_slot *s, struct door_conn *c,
-		      const uint8_t id[ID_BYTES], struct blob *frame)
+static bool hand_to_owner(struct door_slot *s, struct door_conn *c,
+			  const uint8_t id[ID_BYTES], struct blob *frame)
 {
 	struct door *d = s->door;
 	struct door_request *rq = mem_zero(1, sizeof *rq);
@@ -113,7 +113,7 @@ static bool hand_over(struct door_slot *s, struct door_conn *c,
 	return false;
 }
 
-static struct door_conn *unpark(struct door *d)
+static struct door_conn *unpark_conn(struct door *d)
 {
 	struct door_conn *c = d->parked;
 
@@ -137,11 +137,11 @@ static void free_slot(struct door_slot *s)
 		return;
 	}
 	while (d->parked && !d->is_closed) {
-		struct door_conn *c = unpark(d);
+		struct door_conn *c = unpark_conn(d);
 		struct blob *frame = c->parked;
 
 		c->parked = NULL;
-		bool is_taken = hand_over(s, c, c->parked_id, frame);
+		bool is_taken = hand_to_owner(s, c, c->parked_id, frame);
 		wire_stream_resume(c->stream);
 		if (is_taken)
 			return;
@@ -150,7 +150,7 @@ static void free_slot(struct door_slot *s)
 	d->free = s;
 }
 
-static void pump(struct door_conn *c)
+static void send_next_answer(struct door_conn *c)
 {
 	struct door_slot *s = c->head;
 
@@ -182,7 +182,7 @@ static void forget_parked(struct door_conn *c)
 	c->parked = NULL;
 }
 
-static void lose(struct door_conn *c)
+static void lose_conn(struct door_conn *c)
 {
 	struct door *d = c->door;
 
@@ -214,12 +214,13 @@ static void on_ready(void *ctx, struct wire_stream *stream)
 	thread_lock(&c->door->lock);
 	if (c->stream == stream) {
 		c->is_ready = true;
-		pump(c);
+		send_next_answer(c);
 	}
 	thread_unlock(&c->door->lock);
 }
 
-static void park(struct door_conn *c, const uint8_t *id, struct blob *frame)
+static void park_request(struct door_conn *c, const uint8_t *id,
+			 struct blob *frame)
 {
 	struct door *d = c->door;
 
@@ -238,12 +239,12 @@ static bool take_request(struct door_conn *c, const uint8_t *id,
 	struct door_slot *s = d->free;
 
 	if (!s) {
-		park(c, id, frame);
+		park_request(c, id, frame);
 		return false;
 	}
 	d->free = s->next;
 	s->next = NULL;
-	if (!hand_over(s, c, id, frame))
+	if (!hand_to_owner(s, c, id, frame))
 		free_slot(s);
 	return true;
 }
@@ -278,7 +279,7 @@ static void on_sent(void *ctx, struct wire_stream *stream)
 
 		c->sending = NULL;
 		free_slot(s);
-		pump(c);
+		send_next_answer(c);
 	}
 	thread_unlock(&c->door->lock);
 }
@@ -291,7 +292,7 @@ static void on_broken(void *ctx, struct wire_stream *stream, int rv)
 	if (c->stream == stream && !c->is_ready && wire_tls_is_refusal(rv))
 		c->door->n_auth_failures++;
 	if (c->stream == stream)
-		lose(c);
+		lose_conn(c);
 	thread_unlock(&c->door->lock);
 }
 
@@ -356,7 +357,7 @@ void door_reply(struct door_request *rq, struct blob *response)
 		s->next = NULL;
 		*c->tail = s;
 		c->tail = &s->next;
-		pump(c);
+		send_next_answer(c);
 	} else {
 		blob_unref(response);
 		free_slot(s);
@@ -364,7 +365,7 @@ void door_reply(struct door_request *rq, struct blob *response)
 	thread_unlock(&d->lock);
 	blob_unref(rq->frame);
 	free(rq);
-	release(d);
+	unref_door(d);
 }
 
 bool door_set_aside(struct door_request *rq)
@@ -463,7 +464,7 @@ static int open_remote(struct door *d, const struct door_config *cfg,
 	return rv ? wire_listener_why(url, rv, e) : 0;
 }
 
-static struct door *make(struct mailbox *owner)
+static struct door *new_door(struct mailbox *owner)
 {
 	struct door *d = mem_zero(1, sizeof *d);
 
@@ -484,7 +485,7 @@ static struct door *make(struct mailbox *owner)
 
 int door_open(struct door **out, const struct door_config *cfg, struct err *e)
 {
-	struct door *d = make(cfg->owner);
+	struct door *d = new_door(cfg->owner);
 	int rc = wire_reaper_start(&d->reaper, e);
 
 	if (rc == 0 && cfg->ipc_path)
@@ -509,10 +510,10 @@ void door_close(struct door *d)
 	d->is_closed = true;
 	for (size_t i = 0; i < LIMIT_DOOR_CLIENTS; i++)
 		if (d->conns[i].stream)
-			lose(&d->conns[i]);
+			lose_conn(&d->conns[i]);
 	thread_unlock(&d->lock);
 	wire_reaper_stop(&d->reaper);
 	if (d->tls)
 		nng_tls_config_free(d->tls);
-	release(d);
+	unref_door(d);
 }

@@ -49,8 +49,8 @@ static bool shakes_hands(const struct door_client_config *cfg,
 }
 
 /* With no name asked for; mode says whether the authority is. */
-static bool passes(const struct door_client_config *cfg,
-		   const struct wire_pem *pem, nng_tls_auth_mode mode)
+static bool passes_handshake(const struct door_client_config *cfg,
+			     const struct wire_pem *pem, nng_tls_auth_mode mode)
 {
 	nng_tls_config *tls;
 
@@ -72,12 +72,12 @@ static int why_not_believed(const struct door_client_config *cfg, struct err *e)
 
 	if (rc)
 		return rc;
-	if (passes(cfg, &pem, NNG_TLS_AUTH_MODE_REQUIRED))
+	if (passes_handshake(cfg, &pem, NNG_TLS_AUTH_MODE_REQUIRED))
 		rc = err_set(
 			e, ERR_NETWORK,
 			"%s: its certificate is not for the server name %s",
 			cfg->url, cfg->server_name);
-	else if (passes(cfg, &pem, NNG_TLS_AUTH_MODE_NONE))
+	else if (passes_handshake(cfg, &pem, NNG_TLS_AUTH_MODE_NONE))
 		rc = err_set(
 			e, ERR_NETWORK,
 			"%s: its certificate is not signed by an authority "

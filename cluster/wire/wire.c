@@ -27,7 +27,7 @@ struct wire_link *wire_link_find(struct wire *w, uint64_t id)
 
 /* -- notes ----------------------------------------------------------------- */
 
-static void post(struct wire *w, struct wire_note *n)
+static void post_note(struct wire *w, struct wire_note *n)
 {
 	n->note.size_bytes = sizeof *n;
 	if (atomic_load(&w->is_closing) ||
@@ -45,7 +45,7 @@ void wire_post(struct wire *w, enum wire_note_kind kind, uint64_t peer,
 	n->channel = channel;
 	if (hello)
 		n->hello = *hello;
-	post(w, n);
+	post_note(w, n);
 }
 
 void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
@@ -66,7 +66,7 @@ void wire_report_refused(struct wire *w, struct wire_link *link, uint64_t id,
 	n->peer = link ? link->peer.id : id;
 	n->channel = channel;
 	snprintf(n->text, sizeof n->text, "%s", verdict->text);
-	post(w, n);
+	post_note(w, n);
 }
 
 /* -- opening --------------------------------------------------------------- */
@@ -169,7 +169,7 @@ static int make_configs(struct wire *w, const struct wire_tls *tls,
 	return rc;
 }
 
-static struct wire *make(const struct wire_config *cfg)
+static struct wire *new_wire(const struct wire_config *cfg)
 {
 	struct wire *w = mem_zero(1, sizeof *w);
 
@@ -275,7 +275,7 @@ int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e)
 	int rc = check_config(cfg, e);
 	if (rc)
 		return rc;
-	struct wire *w = make(cfg);
+	struct wire *w = new_wire(cfg);
 	if (w->is_tls)
 		rc = make_configs(w, &cfg->tls, e);
 	if (rc == 0)
@@ -297,7 +297,7 @@ int wire_open(struct wire **out, const struct wire_config *cfg, struct err *e)
 
 /* -- closing --------------------------------------------------------------- */
 
-static void destroy(struct wire *w)
+static void free_wire(struct wire *w)
 {
 	for (size_t i = 0; i < w->n_tls_configs; i++)
 		nng_tls_config_free(w->tls_configs[i]);
@@ -332,7 +332,7 @@ void wire_close(struct wire *w)
 			wire_out_close(&w->links[i].out[c]);
 		wire_name_close(w->links[i].name);
 	}
-	destroy(w);
+	free_wire(w);
 }
 
 /* -- the owner's questions ------------------------------------------------- */

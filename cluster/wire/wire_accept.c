@@ -15,7 +15,7 @@ struct arrival {
 	int64_t now_us;
 };
 
-static void refuse(struct arrival *a, const struct wire_verdict *v)
+static void refuse_hello(struct arrival *a, const struct wire_verdict *v)
 {
 	wire_report_refused(a->wire, a->link, a->greeting->hello.node_id,
 			    a->in->channel, v);
@@ -24,7 +24,7 @@ static void refuse(struct arrival *a, const struct wire_verdict *v)
 
 /* An accepted connection of this peer, other than the one at hand, that was
  * heard of lately: the process behind it lives. */
-static struct wire_in *living(struct arrival *a)
+static struct wire_in *find_living(struct arrival *a)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++) {
 		struct wire_in *in = &a->wire->ins[i];
@@ -60,7 +60,7 @@ static void learn_token(struct arrival *a)
 	if (!g->has_token ||
 	    (link->has_echo && is_same_token(link->echo, g->token)))
 		return;
-	if (!a->in->is_accepted && living(a))
+	if (!a->in->is_accepted && find_living(a))
 		return;
 	memcpy(link->echo, g->token, sizeof link->echo);
 	link->has_echo = true;
@@ -85,7 +85,7 @@ static bool is_proven(struct arrival *a)
  * said before it has lasted. */
 static bool is_clone(struct arrival *a)
 {
-	struct wire_in *other = living(a);
+	struct wire_in *other = find_living(a);
 	struct wire_link *link = a->link;
 	struct wire_verdict v;
 
@@ -107,7 +107,7 @@ static bool is_clone(struct arrival *a)
 			 "copied and both copies run; stop one and give it an "
 			 "empty directory",
 			 link->peer.name);
-	refuse(a, &v);
+	refuse_hello(a, &v);
 	return true;
 }
 
@@ -169,7 +169,7 @@ static bool is_admitted(struct wire *w, const struct wire_hello *hello)
 	return !w->admit || w->admit(w->admit_ctx, hello);
 }
 
-static void weigh(struct arrival *a, bool admitted)
+static void weigh_hello(struct arrival *a, bool admitted)
 {
 	struct wire_verdict v;
 	struct wire_judge judge = {
@@ -181,11 +181,11 @@ static void weigh(struct arrival *a, bool admitted)
 		wire_verdict_set(&v, WIRE_REFUSED_NODE,
 				 "%s speaks on the connection of %s",
 				 a->greeting->name, a->in->link->peer.name);
-		refuse(a, &v);
+		refuse_hello(a, &v);
 		return;
 	}
 	if (!wire_greeting_judge(a->greeting, &judge, &v)) {
-		refuse(a, &v);
+		refuse_hello(a, &v);
 		return;
 	}
 	if (!admitted) {
@@ -194,7 +194,7 @@ static void weigh(struct arrival *a, bool admitted)
 			"%s comes with another data directory "
 			"(incarnation %016" PRIx64 ") than the cluster knows",
 			a->greeting->name, a->greeting->hello.incarnation);
-		refuse(a, &v);
+		refuse_hello(a, &v);
 		return;
 	}
 	a->in->link = a->link;
@@ -242,6 +242,6 @@ void wire_accept(struct wire_in *in, struct wire_stream *s, struct bytes frame)
 		.now_us = wire_now_us(w),
 	};
 	if (in->stream == s) /* else it has broken already */
-		weigh(&a, admitted);
+		weigh_hello(&a, admitted);
 	thread_unlock(&w->lock);
 }

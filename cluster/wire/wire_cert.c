@@ -159,7 +159,7 @@ static int64_t two_digits(const uint8_t *p)
 }
 
 /* YYMMDDHHMMSSZ or YYYYMMDDHHMMSSZ (RFC 5280, 4.1.2.5); 0: not understood. */
-static int64_t read_time(uint8_t tag, struct bytes t)
+static int64_t read_der_time(uint8_t tag, struct bytes t)
 {
 	int64_t part[7] = {0};
 	size_t n = tag == DER_GENERALIZED_TIME ? 7 : 6;
@@ -186,9 +186,9 @@ static void read_validity(struct bytes validity, struct wire_cert *c)
 	uint8_t tag;
 
 	if (der_take(&validity, &tag, &t))
-		c->not_before_s = read_time(tag, t);
+		c->not_before_s = read_der_time(tag, t);
 	if (der_take(&validity, &tag, &t))
-		c->not_after_s = read_time(tag, t);
+		c->not_after_s = read_der_time(tag, t);
 }
 
 /* The part of a public key that its private key repeats byte for byte: the
@@ -317,7 +317,7 @@ bool wire_cert_has_name(const struct wire_cert *c, const char *name)
 }
 
 /* mbedTLS minds neither the case of a name nor which of two strings it is. */
-static int fold(uint8_t byte)
+static int fold_name_byte(uint8_t byte)
 {
 	return byte == DER_PRINTABLE_STRING ? DER_UTF8_STRING : tolower(byte);
 }
@@ -327,7 +327,8 @@ bool wire_cert_may_be_of(const struct wire_cert *c, const struct wire_cert *ca)
 	if (c->issuer.len != ca->subject.len)
 		return false;
 	for (size_t i = 0; i < c->issuer.len; i++)
-		if (fold(c->issuer.data[i]) != fold(ca->subject.data[i]))
+		if (fold_name_byte(c->issuer.data[i]) !=
+		    fold_name_byte(ca->subject.data[i]))
 			return false;
 	return !c->issuer_key_id.len || !ca->key_id.len ||
 	       bytes_compare(c->issuer_key_id, ca->key_id) == 0;

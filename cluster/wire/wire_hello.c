@@ -56,7 +56,7 @@ static int take_fixed(const ProtobufCBinaryData *field, uint8_t *out,
 	return 0;
 }
 
-static bool is_name(const char *s)
+static bool is_node_name(const char *s)
 {
 	size_t len = strlen(s);
 
@@ -85,7 +85,7 @@ static int take_fields(const Synod__Peer__Hello *m, struct wire_greeting *g,
 	h->recorded = m->recorded;
 	h->level = m->level;
 	h->cluster_level = m->cluster_level;
-	if (!is_name(m->node_name))
+	if (!is_node_name(m->node_name))
 		return err_set(e, ERR_CORRUPT,
 			       "a hello without a proper node name");
 	snprintf(g->name, sizeof g->name, "%s", m->node_name);

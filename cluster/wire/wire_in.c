@@ -37,8 +37,9 @@ static void refuse_frame(struct wire_in *in)
 }
 
 /* Who sent it; NULL when nobody who may. */
-static struct wire_link *identify(struct wire_in *in, struct wire_stream *s,
-				  enum wire_channel *channel)
+static struct wire_link *identify_sender(struct wire_in *in,
+					 struct wire_stream *s,
+					 enum wire_channel *channel)
 {
 	struct wire *w = in->wire;
 	struct wire_link *link = NULL;
@@ -60,8 +61,8 @@ static struct wire_link *identify(struct wire_in *in, struct wire_stream *s,
 }
 
 /* Takes frame. */
-static void deliver(struct wire *w, uint64_t peer, enum wire_channel channel,
-		    struct blob *frame)
+static void post_frame(struct wire *w, uint64_t peer, enum wire_channel channel,
+		       struct blob *frame)
 {
 	struct wire_counters *c = &w->counters;
 	struct wire_note *n = mem_zero(1, sizeof *n);
@@ -96,9 +97,9 @@ static bool on_received(void *ctx, struct wire_stream *s, struct bytes prefix,
 		blob_unref(frame);
 		return true;
 	}
-	struct wire_link *link = identify(in, s, &channel);
+	struct wire_link *link = identify_sender(in, s, &channel);
 	if (link)
-		deliver(in->wire, link->peer.id, channel, frame);
+		post_frame(in->wire, link->peer.id, channel, frame);
 	else
 		blob_unref(frame);
 	return true;
@@ -133,7 +134,7 @@ static struct wire_in *free_place(struct wire *w)
 
 /* All places taken: the stranger that waits longest makes room, so that nobody
  * keeps a peer out by opening connections and saying nothing. */
-static void make_room(struct wire *w, enum wire_channel channel)
+static void evict_stranger(struct wire *w, enum wire_channel channel)
 {
 	struct wire_in *oldest = NULL;
 	struct wire_verdict v;
@@ -155,7 +156,8 @@ static void make_room(struct wire *w, enum wire_channel channel)
 	wire_in_lose(oldest, true);
 }
 
-static void seat(struct wire_port *p, struct wire_in *in, nng_stream *raw)
+static void seat_stream(struct wire_port *p, struct wire_in *in,
+			nng_stream *raw)
 {
 	struct wire_stream_config cfg = {
 		.events = &events,
@@ -179,11 +181,11 @@ static void on_accepted(void *ctx, nng_stream *raw)
 	thread_lock(&w->lock);
 	struct wire_in *in = free_place(w);
 	if (!in) {
-		make_room(w, p->channel);
+		evict_stranger(w, p->channel);
 		in = free_place(w);
 	}
 	if (in)
-		seat(p, in, raw);
+		seat_stream(p, in, raw);
 	thread_unlock(&w->lock);
 	if (!in) {
 		nng_stream_close(raw);

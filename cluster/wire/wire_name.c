@@ -56,7 +56,7 @@ int wire_name_look_up(const char *host, char address[WIRE_ADDRESS_MAX],
 	return 0;
 }
 
-static void destroy(struct wire_name *n)
+static void free_name(struct wire_name *n)
 {
 	CHECK(pthread_cond_destroy(&n->changed) == 0);
 	CHECK(pthread_mutex_destroy(&n->lock) == 0);
@@ -65,7 +65,7 @@ static void destroy(struct wire_name *n)
 }
 
 /* Under lock, which it gives up meanwhile. */
-static void answer(struct wire_name *n)
+static void look_up_unlocked(struct wire_name *n)
 {
 	char address[WIRE_ADDRESS_MAX] = "";
 	bool had_failed = n->has_failed;
@@ -89,14 +89,14 @@ static void *name_main(void *arg)
 	thread_lock(&n->lock);
 	while (!n->is_closed) {
 		if (n->is_asking)
-			answer(n);
+			look_up_unlocked(n);
 		else
 			CHECK(pthread_cond_wait(&n->changed, &n->lock) == 0);
 	}
 	bool is_mine = n->is_left_behind;
 	thread_unlock(&n->lock);
 	if (is_mine)
-		destroy(n);
+		free_name(n);
 	return NULL;
 }
 
@@ -114,7 +114,7 @@ int wire_name_open(struct wire_name **out, const char *host, struct err *e)
 	else
 		rc = thread_start(&n->thread, "wire-name", name_main, n, e);
 	if (rc)
-		destroy(n);
+		free_name(n);
 	else
 		*out = n;
 	return rc;
@@ -135,7 +135,7 @@ void wire_name_close(struct wire_name *n)
 	if (is_left_behind)
 		return;
 	thread_join(&n->thread);
-	destroy(n);
+	free_name(n);
 }
 
 void wire_name_ask(struct wire_name *n)

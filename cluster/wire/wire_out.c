@@ -27,7 +27,7 @@ static struct wire_link *link_of(const struct wire_out *o)
 	return &o->wire->links[o->peer];
 }
 
-static struct blob *pop(struct wire_out *o)
+static struct blob *pop_frame(struct wire_out *o)
 {
 	struct wire_queued *q = o->head;
 	struct blob *frame = q->frame;
@@ -44,7 +44,7 @@ static struct blob *pop(struct wire_out *o)
 static void drop_queue(struct wire_out *o)
 {
 	while (o->head) {
-		blob_unref(pop(o));
+		blob_unref(pop_frame(o));
 		wire_count(&o->wire->counters.frames_dropped, 1);
 	}
 	CHECK(o->queued_bytes == 0);
@@ -64,11 +64,11 @@ static struct blob *take_next(struct wire_out *o)
 	if (!o->is_up || !o->head)
 		return NULL;
 	o->is_hello_sent = false;
-	return pop(o);
+	return pop_frame(o);
 }
 
 /* Send the next frame when the connection can take one. Under lock. */
-static void pump(struct wire_out *o)
+static void send_next_frame(struct wire_out *o)
 {
 	if (!o->is_ready || o->is_busy)
 		return;
@@ -131,7 +131,7 @@ static void on_sent(void *ctx, struct wire_stream *s)
 		note_sent(o, &peer_hello);
 		o->is_busy = false;
 		o->sending_bytes = 0;
-		pump(o);
+		send_next_frame(o);
 	}
 	thread_unlock(&o->lock);
 }
@@ -158,7 +158,7 @@ static int64_t wait_us(struct wire_out *o)
 	return (int64_t)(us / 2 + part % (us / 2));
 }
 
-static void lose(struct wire_out *o)
+static void lose_stream(struct wire_out *o)
 {
 	struct wire *w = o->wire;
 	int64_t now_us = wire_now_us(w);
@@ -188,7 +188,7 @@ static void on_broken(void *ctx, struct wire_stream *s, int rv)
 
 	thread_lock(&o->lock);
 	if (o->stream == s)
-		lose(o);
+		lose_stream(o);
 	thread_unlock(&o->lock);
 	wake_watch(o->wire);
 }
@@ -263,7 +263,7 @@ static bool awaits_name(struct wire_out *o, int64_t now_us)
 	return false;
 }
 
-static void dial(struct wire_out *o, int64_t now_us)
+static void dial_peer(struct wire_out *o, int64_t now_us)
 {
 	char address[WIRE_ADDRESS_MAX], url[WIRE_URL_MAX];
 
@@ -282,7 +282,7 @@ void wire_out_dial(struct wire_out *o)
 {
 	thread_lock(&o->lock);
 	if (!o->stream && !o->is_dialing)
-		dial(o, wire_now_us(o->wire));
+		dial_peer(o, wire_now_us(o->wire));
 	thread_unlock(&o->lock);
 }
 
@@ -312,7 +312,7 @@ void wire_out_say_hello(struct wire_out *o)
 		blob_unref(o->hello);
 		o->hello = wire_greeting_pack(&g);
 		o->hello_is_proven = g.has_echo;
-		pump(o);
+		send_next_frame(o);
 	}
 	thread_unlock(&o->lock);
 }
@@ -353,7 +353,7 @@ bool wire_out_send(struct wire_out *o, struct blob *frame)
 	*o->tail = q;
 	o->tail = &q->next;
 	o->queued_bytes += frame->len;
-	pump(o);
+	send_next_frame(o);
 	thread_unlock(&o->lock);
 	return true;
 }
@@ -422,7 +422,7 @@ void wire_out_stop(struct wire_out *o)
 		return;
 	thread_lock(&o->lock);
 	if (o->stream)
-		lose(o);
+		lose_stream(o);
 	thread_unlock(&o->lock);
 }
 

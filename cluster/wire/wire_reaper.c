@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-static void *reap(void *arg)
+static void *reaper_main(void *arg)
 {
 	struct wire_reaper *r = arg;
 
@@ -32,7 +32,7 @@ int wire_reaper_start(struct wire_reaper *r, struct err *e)
 	CHECK(pthread_mutex_init(&r->lock, NULL) == 0);
 	CHECK(pthread_cond_init(&r->changed, NULL) == 0);
 	r->has_lock = true;
-	return thread_start(&r->thread, "wire-reaper", reap, r, e);
+	return thread_start(&r->thread, "wire-reaper", reaper_main, r, e);
 }
 
 void wire_reaper_give(struct wire_reaper *r, struct wire_stream *s)

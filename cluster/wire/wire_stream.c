@@ -40,7 +40,7 @@ struct wire_stream {
 	size_t rx_at;
 };
 
-static void fail(struct wire_stream *s, int rv)
+static void fail_stream(struct wire_stream *s, int rv)
 {
 	if (atomic_exchange(&s->is_broken, true))
 		return;
@@ -85,7 +85,7 @@ static void send_done(void *arg)
 	int rv = nng_aio_result(s->tx);
 
 	if (rv) {
-		fail(s, rv);
+		fail_stream(s, rv);
 		return;
 	}
 	s->tx_at += nng_aio_count(s->tx);
@@ -224,7 +224,7 @@ static bool take_part(struct wire_stream *s)
 	if (rv == NNG_EAGAIN)
 		read_more(s);
 	else if (rv)
-		fail(s, rv);
+		fail_stream(s, rv);
 	return rv == 0;
 }
 
@@ -234,7 +234,7 @@ static void receive_done(void *arg)
 	int rv = nng_aio_result(s->rx);
 
 	if (rv) {
-		fail(s, rv);
+		fail_stream(s, rv);
 		return;
 	}
 	/* After wire_stream_resume it was a pause, of no bytes. */
@@ -258,7 +258,7 @@ void wire_stream_resume(struct wire_stream *s)
 
 static void end_done(void *arg)
 {
-	fail(arg, NNG_ECLOSED);
+	fail_stream(arg, NNG_ECLOSED);
 }
 
 struct wire_stream *wire_stream_new(nng_stream *raw,

@@ -10,7 +10,7 @@
 #include "cluster/wire/wire_cert.h"
 #include "proto/limits.h"
 
-static int read_text(FILE *f, const char *path, char **out, struct err *e)
+static int read_pem_text(FILE *f, const char *path, char **out, struct err *e)
 {
 	char *text = mem_alloc(LIMIT_TLS_FILE_BYTES + 1);
 	size_t len = fread(text, 1, LIMIT_TLS_FILE_BYTES + 1, f);
@@ -41,7 +41,7 @@ static int read_pem(const char *path, char **out, struct err *e)
 			       strerror(errno));
 	/* stdio must keep no copy of a private key. */
 	setvbuf(f, NULL, _IONBF, 0);
-	int rc = read_text(f, path, out, e);
+	int rc = read_pem_text(f, path, out, e);
 	fclose(f);
 	return rc;
 }
@@ -123,8 +123,9 @@ static int check_ca(struct wire_pem *pem, struct bytes issuer, struct err *e)
 	return 0;
 }
 
-static int check_key(const struct wire_cert *cert, const struct wire_pem *pem,
-		     const char *key_file, struct err *e)
+static int check_private_key(const struct wire_cert *cert,
+			     const struct wire_pem *pem, const char *key_file,
+			     struct err *e)
 {
 	struct blob *key = wire_pem_decode(pem->key, "PRIVATE KEY");
 	int rc = 0;
@@ -146,8 +147,8 @@ static int check_key(const struct wire_cert *cert, const struct wire_pem *pem,
 	return rc;
 }
 
-static int check_own(struct wire_pem *pem, const struct wire_tls *tls,
-		     const char *own_name, struct err *e)
+static int check_own_cert(struct wire_pem *pem, const struct wire_tls *tls,
+			  const char *own_name, struct err *e)
 {
 	struct wire_cert cert = {0};
 	struct blob *der = NULL;
@@ -155,7 +156,7 @@ static int check_own(struct wire_pem *pem, const struct wire_tls *tls,
 
 	pem->cert_until_s = cert.not_after_s;
 	if (rc == 0 && pem->key)
-		rc = check_key(&cert, pem, tls->key_file, e);
+		rc = check_private_key(&cert, pem, tls->key_file, e);
 	if (rc == 0 && own_name && !wire_cert_has_name(&cert, own_name))
 		rc = err_set(e, ERR_TLS,
 			     "%s is not for %s: peers would refuse it; issue "
@@ -167,8 +168,8 @@ static int check_own(struct wire_pem *pem, const struct wire_tls *tls,
 	return rc;
 }
 
-static int load(struct wire_pem *pem, const struct wire_tls *tls,
-		const char *own_name, struct err *e)
+static int load_pem_files(struct wire_pem *pem, const struct wire_tls *tls,
+			  const char *own_name, struct err *e)
 {
 	if (!tls->ca_file)
 		return err_set(e, ERR_TLS, "TLS needs a CA file");
@@ -181,7 +182,7 @@ static int load(struct wire_pem *pem, const struct wire_tls *tls,
 	if (read_pem(tls->cert_file, &pem->cert, e) ||
 	    (tls->key_file && read_pem(tls->key_file, &pem->key, e)))
 		return e->code;
-	return check_own(pem, tls, own_name, e);
+	return check_own_cert(pem, tls, own_name, e);
 }
 
 int wire_pem_load(struct wire_pem *pem, const struct wire_tls *tls,
@@ -194,7 +195,7 @@ int wire_pem_load(struct wire_pem *pem, const struct wire_tls *tls,
 	if (tls->ca_file && !tls->cert_file != !tls->key_file)
 		return err_set(e, ERR_TLS,
 			       "TLS needs a certificate and its key");
-	int rc = load(pem, tls, own_name, e);
+	int rc = load_pem_files(pem, tls, own_name, e);
 	if (rc)
 		wire_pem_clear(pem);
 	return rc;
@@ -264,7 +265,7 @@ int wire_pem_check(const struct wire_tls *tls, const char *own_name,
 {
 	struct wire_pem pem = {0};
 	nng_tls_config *cfg = NULL;
-	int rc = load(&pem, tls, own_name, e);
+	int rc = load_pem_files(&pem, tls, own_name, e);
 
 	if (rc == 0)
 		rc = wire_pem_check_issuer(&pem, e);
@@ -288,7 +289,8 @@ void wire_pem_clear(struct wire_pem *pem)
 	*pem = (struct wire_pem){0};
 }
 
-static int fill(nng_tls_config *cfg, const struct wire_pem *pem, struct err *e)
+static int fill_config(nng_tls_config *cfg, const struct wire_pem *pem,
+		       struct err *e)
 {
 	int rv = nng_tls_config_ca_chain(cfg, pem->ca, NULL);
 
@@ -312,15 +314,15 @@ static int fill(nng_tls_config *cfg, const struct wire_pem *pem, struct err *e)
 	return 0;
 }
 
-static int make(nng_tls_mode mode, const struct wire_pem *pem,
-		nng_tls_config **out, struct err *e)
+static int make_config(nng_tls_mode mode, const struct wire_pem *pem,
+		       nng_tls_config **out, struct err *e)
 {
 	nng_tls_config *cfg;
 	int rv = nng_tls_config_alloc(&cfg, mode);
 
 	if (rv)
 		return err_set(e, ERR_TLS, "TLS: %s", nng_strerror(rv));
-	int rc = fill(cfg, pem, e);
+	int rc = fill_config(cfg, pem, e);
 	if (rc)
 		nng_tls_config_free(cfg);
 	else
@@ -334,14 +336,14 @@ int wire_pem_server(const struct wire_pem *pem, nng_tls_config **out,
 	if (!pem->cert)
 		return err_set(e, ERR_TLS,
 			       "a node needs a certificate and its key");
-	return make(NNG_TLS_MODE_SERVER, pem, out, e);
+	return make_config(NNG_TLS_MODE_SERVER, pem, out, e);
 }
 
 int wire_pem_client(const struct wire_pem *pem, const char *server_name,
 		    nng_tls_config **out, struct err *e)
 {
 	nng_tls_config *cfg;
-	int rc = make(NNG_TLS_MODE_CLIENT, pem, &cfg, e);
+	int rc = make_config(NNG_TLS_MODE_CLIENT, pem, &cfg, e);
 
 	if (rc)
 		return rc;

@@ -19,7 +19,7 @@ enum {
 	SHUNS_US = 2 * ANSWERED_US,
 };
 
-static bool is_over(int64_t since_us, int64_t now_us, int64_t limit_ms)
+static bool is_older_than(int64_t since_us, int64_t now_us, int64_t limit_ms)
 {
 	return now_us - since_us > limit_ms * WIRE_US_PER_MS;
 }
@@ -46,18 +46,18 @@ static void refuse_stranger(struct wire *w, struct wire_in *in)
 static void look_at_in(struct wire *w, struct wire_in *in, int64_t now_us)
 {
 	if (!in->is_accepted) {
-		if (is_over(in->added_us, now_us, LIMIT_HELLO_MS))
+		if (is_older_than(in->added_us, now_us, LIMIT_HELLO_MS))
 			refuse_stranger(w, in);
 		return;
 	}
-	if (!is_over(in->heard_us, now_us, LIMIT_SILENCE_MS))
+	if (!is_older_than(in->heard_us, now_us, LIMIT_SILENCE_MS))
 		return;
 	/* What we send does not arrive either, most likely: dial anew. */
 	wire_out_break(&in->link->out[in->channel], now_us);
 	wire_in_lose(in, false);
 }
 
-static bool speaks(const struct wire *w, const struct wire_link *link)
+static bool peer_speaks(const struct wire *w, const struct wire_link *link)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].is_accepted && w->ins[i].link == link)
@@ -67,7 +67,7 @@ static bool speaks(const struct wire *w, const struct wire_link *link)
 
 static void look_at_link(struct wire *w, struct wire_link *link, int64_t now_us)
 {
-	if (speaks(w, link) ||
+	if (peer_speaks(w, link) ||
 	    !wire_out_was_answered(&link->out[WIRE_RAFT], now_us - ANSWERED_US))
 		link->mute_us = 0;
 	else if (!link->mute_us)
@@ -87,7 +87,7 @@ bool wire_is_shunned(struct wire *w, uint64_t peer)
 	return is;
 }
 
-static void look(struct wire *w, int64_t now_us)
+static void look_at_ins(struct wire *w, int64_t now_us)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
@@ -97,7 +97,7 @@ static void look(struct wire *w, int64_t now_us)
 }
 
 /* Frames that came while we were stopped are still unread. */
-static void forgive(struct wire *w, int64_t now_us)
+static void forgive_silence(struct wire *w, int64_t now_us)
 {
 	for (size_t i = 0; i < LIMIT_WIRE_CONNECTIONS; i++)
 		if (w->ins[i].stream)
@@ -105,7 +105,7 @@ static void forgive(struct wire *w, int64_t now_us)
 }
 
 /* Dial what is due; when is the next one? */
-static int64_t dial(struct wire *w, int64_t now_us)
+static int64_t dial_due(struct wire *w, int64_t now_us)
 {
 	int64_t next_us = INT64_MAX;
 
@@ -123,7 +123,7 @@ static int64_t dial(struct wire *w, int64_t now_us)
 }
 
 /* It waits for nng's threads, and they may wait for our lock. */
-static void sweep(struct wire *w)
+static void sweep_dialers(struct wire *w)
 {
 	thread_unlock(&w->lock);
 	for (size_t i = 0; i < w->n_links; i++)
@@ -140,18 +140,18 @@ void *wire_watch_main(void *arg)
 	int64_t looked_us = wire_now_us(w);
 	while (!w->is_closing) {
 		int64_t now_us = wire_now_us(w);
-		int64_t next_us = dial(w, now_us);
+		int64_t next_us = dial_due(w, now_us);
 
 		if (now_us - looked_us > OVERSLEPT_US)
-			forgive(w, now_us);
+			forgive_silence(w, now_us);
 		if (now_us - looked_us >= WATCH_US) {
-			look(w, now_us);
+			look_at_ins(w, now_us);
 			looked_us = now_us;
 		}
 		if (next_us > looked_us + WATCH_US)
 			next_us = looked_us + WATCH_US;
 		(void)thread_wait_until(&w->changed, &w->lock, next_us);
-		sweep(w);
+		sweep_dialers(w);
 	}
 	thread_unlock(&w->lock);
 	return NULL;

@@ -111,8 +111,8 @@ static bool is_aside(const struct alike *a, size_t side, uint32_t field)
 
 /* What each side that maps the field would have there. own: what all of them
  * would; or NULL. */
-static void merge(struct alike *a, uint32_t field, const struct value *own,
-		  struct value *out)
+static void join_forms(struct alike *a, uint32_t field, const struct value *own,
+		       struct value *out)
 {
 	struct value_buf buf = {0};
 
@@ -134,7 +134,7 @@ static void merge(struct alike *a, uint32_t field, const struct value *own,
 	value_buf_free(&buf);
 }
 
-static bool is_mapped(const struct alike *a, uint32_t field)
+static bool is_mapped_anywhere(const struct alike *a, uint32_t field)
 {
 	for (size_t i = 0; i < a->n; i++)
 		if (mapping_of(&a->sides[i], field))
@@ -171,9 +171,10 @@ static bool make_alike(struct alike *a, size_t side,
 		if (a->ways[i] == WAY_NONE)
 			out[i] = (struct value){.state = VALUE_NULL};
 		else
-			merge(a, i,
-			      is_aside(a, side, i) ? &row->values[i] : NULL,
-			      &out[i]);
+			join_forms(a, i,
+				   is_aside(a, side, i) ? &row->values[i]
+							: NULL,
+				   &out[i]);
 	}
 	return true;
 }
@@ -188,7 +189,7 @@ void alike_row(struct alike *a, size_t side, struct reader_row *row)
 	/* One by one, so that only the field which fails differs. */
 	if (!make_alike(a, side, row, (struct fields){0, n}, values))
 		for (uint32_t i = 0; i < n; i++)
-			if (is_mapped(a, i))
+			if (is_mapped_anywhere(a, i))
 				(void)make_alike(a, side, row,
 						 (struct fields){i, i + 1},
 						 values);

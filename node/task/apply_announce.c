@@ -1,7 +1,7 @@
 #include "cluster/core/command.h"
 #include "node/task/apply_inner.h"
 
-static void send(struct apply *a)
+static void send_announcement(struct apply *a)
 {
 	Synod__Command__Checkpoint body = SYNOD__COMMAND__CHECKPOINT__INIT;
 
@@ -23,7 +23,7 @@ bool announce_step(struct apply *a)
 	if (x->state == PROPOSAL_SENT && x->due_us <= apply_now(a))
 		x->state = PROPOSAL_WANTED;
 	if (x->state == PROPOSAL_WANTED)
-		send(a);
+		send_announcement(a);
 	if (x->state != PROPOSAL_COMMITTED || x->index > apply_decided(a))
 		return false;
 	x->state = PROPOSAL_DONE;

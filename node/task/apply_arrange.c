@@ -23,7 +23,7 @@ static bool may_move(const struct apply_row *row)
 }
 
 /* As an index has them: value by value. */
-static int compare_keys(struct bytes a, struct bytes b)
+static int order_of_keys(struct bytes a, struct bytes b)
 {
 	struct value_reader x = value_reader(a), y = value_reader(b);
 	struct value v, w;
@@ -36,18 +36,18 @@ static int compare_keys(struct bytes a, struct bytes b)
 	return order ? order : bytes_compare(a, b);
 }
 
-static int by_key(const void *a, const void *b)
+static int by_table_and_key(const void *a, const void *b)
 {
 	const struct place *x = a, *y = b;
 
 	if (x->table_id != y->table_id)
 		return x->table_id < y->table_id ? -1 : 1;
-	int order = compare_keys(x->key, y->key);
+	int order = order_of_keys(x->key, y->key);
 	return order ? order : (x->at > y->at) - (x->at < y->at);
 }
 
 /* False: they are in order. */
-static bool sort(struct apply *a, size_t from, size_t n)
+static bool sort_stretch(struct apply *a, size_t from, size_t n)
 {
 	struct arena *arena = &a->group.arena;
 	struct place *places = arena_alloc(arena, n * sizeof *places);
@@ -61,7 +61,7 @@ static bool sort(struct apply *a, size_t from, size_t n)
 		places[i] = (struct place){
 			.key = c->key, .table_id = c->table_id, .at = i};
 	}
-	qsort(places, n, sizeof *places, by_key);
+	qsort(places, n, sizeof *places, by_table_and_key);
 	bool has_moved = false;
 	for (size_t i = 0; i < n; i++) {
 		has_moved |= places[i].at != i;
@@ -83,7 +83,7 @@ bool arrange(struct apply *a, size_t n)
 		if (i < n && may_move(&a->sent[i]))
 			continue;
 		if (i > from + 1)
-			has_moved |= sort(a, from, i - from);
+			has_moved |= sort_stretch(a, from, i - from);
 		from = i + 1;
 	}
 	return has_moved;

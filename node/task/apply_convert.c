@@ -7,8 +7,8 @@
 #include "connectors/native.h"
 #include "node/task/apply_inner.h"
 
-static void reject(struct apply_rejects *rejects, size_t row,
-		   const struct err *e)
+static void reject_row(struct apply_rejects *rejects, size_t row,
+		       const struct err *e)
 {
 	rejects->list = mem_grow(rejects->list,
 				 (rejects->n + 1) * sizeof *rejects->list);
@@ -79,7 +79,7 @@ int sent_ask(struct apply *a, size_t n, struct apply_rejects *rejects,
 			quality_ask(a->quality, &from, &row->values, e);
 
 		if (verdict == QUALITY_LETTER)
-			reject(rejects, i, e);
+			reject_row(rejects, i, e);
 		if (verdict != QUALITY_STOP)
 			continue;
 		apply_rejects_clear(rejects);
@@ -97,7 +97,7 @@ int sent_convert(struct apply *a, size_t n, struct apply_rejects *rejects,
 
 		if (convert_values(a->convert, CONVERT_TO_SIDE, &from,
 				   &row->values, e))
-			reject(rejects, i, e);
+			reject_row(rejects, i, e);
 	}
 	return rejects->n ? ERR_DATA : 0;
 }

@@ -90,7 +90,7 @@ static void list_tables(struct apply *a)
 	x->n = a->tables.n;
 }
 
-static void lose(struct apply *a, struct copy_table *t, const char *why)
+static void note_loss(struct apply *a, struct copy_table *t, const char *why)
 {
 	witness_forget(&t->witness);
 	trace_forget(&t->trace);
@@ -102,7 +102,7 @@ static void lose(struct apply *a, struct copy_table *t, const char *why)
 }
 
 /* The target's own foreign keys may take rows along, again and again. */
-static void calm(struct apply *a, struct copy_table *t)
+static void calm_table(struct apply *a, struct copy_table *t)
 {
 	const int64_t most_us = (int64_t)LIMIT_SIGHT_CALM_MS * 1000;
 
@@ -125,15 +125,16 @@ static void judge_trace(struct apply *a, size_t at, uint64_t touch)
 
 	if (verdict <= TRACE_WHOLE)
 		return;
-	lose(a, t,
-	     verdict == TRACE_UNDONE ? "what was written last is undone"
-				     : "somebody has changed or deleted rows");
+	note_loss(a, t,
+		  verdict == TRACE_UNDONE
+			  ? "what was written last is undone"
+			  : "somebody has changed or deleted rows");
 	t->is_doubt = verdict != TRACE_UNDONE;
-	calm(a, t);
+	calm_table(a, t);
 }
 
 /* The log is not written once more from its beginning, or it cannot be. */
-static bool give_up(struct apply *a, const char *why)
+static bool compare_instead(struct apply *a, const char *why)
 {
 	struct copy *x = &a->copy;
 
@@ -141,7 +142,7 @@ static bool give_up(struct apply *a, const char *why)
 		return false;
 	for (size_t i = 0; i < x->n; i++)
 		if (x->tables[i].is_watched)
-			lose(a, &x->tables[i], why);
+			note_loss(a, &x->tables[i], why);
 	x->skip_to = apply_decided(a);
 	return true;
 }
@@ -149,7 +150,8 @@ static bool give_up(struct apply *a, const char *why)
 bool copy_gives_up(struct apply *a)
 {
 	a->copy.applied = a->applied;
-	return give_up(a, "its database is an older state than the log knows");
+	return compare_instead(
+		a, "its database is an older state than the log knows");
 }
 
 bool copy_begin(struct apply *a, uint64_t applied)
@@ -175,7 +177,7 @@ bool copy_begin(struct apply *a, uint64_t applied)
 	x->problem = x->told = (struct err){0};
 	x->applied = applied;
 	if (applied == 0 && a->applied > 0 && !x->skip_to)
-		give_up(a, "its database was made anew");
+		compare_instead(a, "its database was made anew");
 	return x->skip_to != 0;
 }
 
@@ -248,14 +250,15 @@ static void read_told(const struct kv *kv, void *arg)
 	}
 }
 
-static bool is_news(const struct copy_table *t)
+static bool has_news_to_tell(const struct copy_table *t)
 {
 	return t->loss || t->is_cleared != t->told.is_cleared ||
 	       (t->seen.stamp && (t->seen.stamp != t->told.stamp ||
 				  t->has_rows != t->told.has_rows));
 }
 
-static void propose(struct apply *a, Synod__Command__Sight **list, size_t n)
+static void propose_sights(struct apply *a, Synod__Command__Sight **list,
+			   size_t n)
 {
 	Synod__Command__Sights body = SYNOD__COMMAND__SIGHTS__INIT;
 
@@ -269,7 +272,7 @@ static void propose(struct apply *a, Synod__Command__Sight **list, size_t n)
 }
 
 /* What gets lost on its way is still news the next time. */
-static void tell(struct apply *a)
+static void tell_sights(struct apply *a)
 {
 	struct copy *x = &a->copy;
 	Synod__Command__Sight *sights = mem_zero(x->n + 1, sizeof *sights);
@@ -281,7 +284,7 @@ static void tell(struct apply *a)
 	x->has_loss = false;
 	for (size_t i = 0; i < x->n; i++) {
 		const struct copy_table *t = &x->tables[i];
-		if (!is_news(t))
+		if (!has_news_to_tell(t))
 			continue;
 		Synod__Command__Sight *s = list[n] = &sights[n];
 		synod__command__sight__init(s);
@@ -295,7 +298,7 @@ static void tell(struct apply *a)
 		n++;
 	}
 	if (n && apply_now(a) >= x->tell_us)
-		propose(a, list, n);
+		propose_sights(a, list, n);
 	free(list);
 	free(sights);
 }
@@ -334,8 +337,9 @@ static bool judge_ends(struct looking *l, size_t at,
 		return false;
 	int rc = ask_witnesses(l, at);
 	if (rc > 0) {
-		lose(l->a, t, "rows are gone that the source did not delete");
-		calm(l->a, t);
+		note_loss(l->a, t,
+			  "rows are gone that the source did not delete");
+		calm_table(l->a, t);
 	}
 	return rc >= 0;
 }
@@ -368,7 +372,8 @@ static bool may_be_compacted(const struct copy_table *t,
 	       (s->last == t->last.last || t->witness.is_written);
 }
 
-static void judge(struct looking *l, size_t at, const struct apply_sight *s)
+static void judge_sight(struct looking *l, size_t at,
+			const struct apply_sight *s)
 {
 	struct copy_table *t = &l->a->copy.tables[at];
 	struct witness *w = &t->witness;
@@ -384,7 +389,7 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 				      traces_check(l->a, at, &t->trace,
 						   s->touch) != TRACE_UNDONE;
 
-		lose(l->a, t, "it was made anew, emptied or rebuilt");
+		note_loss(l->a, t, "it was made anew, emptied or rebuilt");
 		t->is_doubt = is_doubt;
 		l->is_another |= !l->is_first;
 	} else if (s->first) {
@@ -392,7 +397,7 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 		if (!t->loss && !l->is_first)
 			judge_trace(l->a, at, s->touch);
 	} else if (witness_expects_rows(w) && t->n_vain < COPY_VAIN) {
-		lose(l->a, t, "it was emptied");
+		note_loss(l->a, t, "it was emptied");
 		t->n_vain++;
 	}
 	if (are_ends_known || t->loss)
@@ -406,7 +411,7 @@ static void judge(struct looking *l, size_t at, const struct apply_sight *s)
 }
 
 /* Once nothing of the table's former shape is left to be written. */
-static int clear(struct apply *a, size_t at, struct err *e)
+static int clear_columns(struct apply *a, size_t at, struct err *e)
 {
 	const struct connector *k = a->spec->connector;
 	const Synod__Definition__Side *side = a->tables.list[at].side;
@@ -438,7 +443,7 @@ static bool is_of_session(int code)
 }
 
 /* What stands in the way of one table holds up no other. */
-static int look_at(struct looking *l, size_t at, struct err *e)
+static int look_at_table(struct looking *l, size_t at, struct err *e)
 {
 	struct apply *a = l->a;
 	const char *name = a->tables.list[at].side->table;
@@ -448,9 +453,9 @@ static int look_at(struct looking *l, size_t at, struct err *e)
 
 	int rc = a->spec->connector->apply.look(a->handle, at, &sight, &why);
 	if (rc == 0)
-		judge(l, at, &sight);
+		judge_sight(l, at, &sight);
 	if (rc == 0 && !l->is_first)
-		rc = clear(a, at, &why);
+		rc = clear_columns(a, at, &why);
 	if (is_of_session(rc))
 		return err_set(e, rc, "%s", why.text);
 	if (rc == 0 || rc == ERR_BUSY || p->code)
@@ -499,7 +504,7 @@ static void end_round(struct apply *a)
 
 /* Behind the opening all tables at once: a row that is written hides that its
  * table was empty. */
-static int look(struct apply *a, struct err *e)
+static int look_at_copy(struct apply *a, struct err *e)
 {
 	struct copy *x = &a->copy;
 	struct looking l = {.a = a, .is_first = x->is_fresh};
@@ -513,7 +518,7 @@ static int look(struct apply *a, struct err *e)
 		rc = look_at_checkpoint(a, e);
 	while (rc == 0 && x->next < x->n) {
 		size_t at = x->next++;
-		rc = x->tables[at].is_watched ? look_at(&l, at, e) : 0;
+		rc = x->tables[at].is_watched ? look_at_table(&l, at, e) : 0;
 		/* Relatives of a lost table are told with it, or its rows would
 		 * come without theirs. */
 		if (!l.is_first && !x->has_loss && apply_now(a) > end_us)
@@ -531,7 +536,7 @@ static int look(struct apply *a, struct err *e)
 	x->is_fresh = false;
 	if (x->next == x->n)
 		end_round(a);
-	tell(a);
+	tell_sights(a);
 	return l.is_another ? err_set(e, ERR_CLOSED, "a table is another one")
 			    : 0;
 }
@@ -544,9 +549,9 @@ int copy_step(struct apply *a, struct err *e)
 		return 0;
 	const bool is_between = !a->group.is_prepared && !a->large.is_on;
 	if (x->has_loss && !x->is_fresh) {
-		tell(a);
+		tell_sights(a);
 	} else if (x->is_fresh || (is_between && apply_now(a) >= x->due_us)) {
-		int rc = look(a, e);
+		int rc = look_at_copy(a, e);
 		if (rc)
 			return rc;
 	} else if (is_between && x->has_news && apply_now(a) >= x->take_us) {

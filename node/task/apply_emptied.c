@@ -17,7 +17,7 @@ struct reading {
 	struct err why; /* a row that cannot be told */
 };
 
-static void take(void *ctx, const struct reader_row *row)
+static void take_target_key(void *ctx, const struct reader_row *row)
 {
 	struct reading *x = ctx;
 	struct value_buf there = {0};
@@ -36,11 +36,11 @@ static void take(void *ctx, const struct reader_row *row)
 	value_buf_free(&there);
 }
 
-static int read_keys(struct reading *x, const struct connector_table *table,
-		     struct err *e)
+static int read_target_keys(struct reading *x,
+			    const struct connector_table *table, struct err *e)
 {
 	const struct task_spec *spec = x->a->spec;
-	const struct reader_sink sink = {x, take};
+	const struct reader_sink sink = {x, take_target_key};
 	struct reader_handle *h = NULL;
 	int rc = spec->connector->read.open(&spec->target, table, &h, e);
 
@@ -77,8 +77,8 @@ static void add_written(struct reading *x, size_t at)
 }
 
 /* -- in its place ---------------------------------------------------------- */
-static int put_row(struct apply *a, const struct apply_row *whole,
-		   struct bytes key, size_t at, struct err *e)
+static int put_delete(struct apply *a, const struct apply_row *whole,
+		      struct bytes key, size_t at, struct err *e)
 {
 	struct group *g = &a->group;
 	struct value_buf buf = {0};
@@ -98,13 +98,13 @@ static int put_row(struct apply *a, const struct apply_row *whole,
 	return rc;
 }
 
-static int expand(struct apply *a, size_t at, struct err *e)
+static int expand_truncate(struct apply *a, size_t at, struct err *e)
 {
 	const struct apply_row whole = a->group.rows[at];
 	struct reading x = {
 		.a = a, .table_id = whole.change.table_id, .keys = map_new()};
 	struct bytes key = {0}, none;
-	int rc = read_keys(&x, whole.table, e);
+	int rc = read_target_keys(&x, whole.table, e);
 
 	if (rc == 0) {
 		add_written(&x, at);
@@ -114,7 +114,7 @@ static int expand(struct apply *a, size_t at, struct err *e)
 	}
 	for (size_t i = at + 1;
 	     rc == 0 && map_seek(x.keys, key, i > at + 1, &key, &none); i++)
-		rc = put_row(a, &whole, key, i, e);
+		rc = put_delete(a, &whole, key, i, e);
 	if (rc == 0)
 		letters_look_replayed(a, at + 1, map_count(x.keys));
 	map_free(x.keys);
@@ -130,7 +130,7 @@ int emptied_expand(struct apply *a, const struct apply_rejects *rejects,
 		size_t at = a->sent_row[rejects->list[i].row];
 
 		if (a->group.rows[at].change.op == CHANGE_TRUNCATE)
-			return expand(a, at, e);
+			return expand_truncate(a, at, e);
 	}
 	return 0;
 }

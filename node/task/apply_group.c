@@ -43,7 +43,7 @@ void group_begin(struct group *g, uint64_t after)
 	};
 }
 
-static void reserve(struct group *g, size_t n)
+static void reserve_rows(struct group *g, size_t n)
 {
 	if (g->n + n <= g->cap)
 		return;
@@ -54,7 +54,7 @@ static void reserve(struct group *g, size_t n)
 
 struct apply_row *group_push(struct group *g)
 {
-	reserve(g, 1);
+	reserve_rows(g, 1);
 	g->is_out[g->n] = false;
 	return &g->rows[g->n++];
 }
@@ -62,7 +62,7 @@ struct apply_row *group_push(struct group *g)
 void group_make_room(struct group *g, size_t at, size_t n)
 {
 	CHECK(at <= g->n && g->n == g->n_whole);
-	reserve(g, n);
+	reserve_rows(g, n);
 	memmove(g->rows + at + n, g->rows + at, (g->n - at) * sizeof(*g->rows));
 	memmove(g->is_out + at + n, g->is_out + at,
 		(g->n - at) * sizeof(*g->is_out));
@@ -98,7 +98,7 @@ size_t digested_find(const struct digested *list, size_t n, uint64_t digest)
 	return low;
 }
 
-static int fetch(struct apply *a, struct value *v, struct err *e)
+static int fetch_cargo(struct apply *a, struct value *v, struct err *e)
 {
 	struct cargo name;
 
@@ -114,8 +114,8 @@ static int fetch(struct apply *a, struct value *v, struct err *e)
 }
 
 /* As a cast by way of text would. What has no such form is not told. */
-static void retype(struct arena *arena, const struct value *was,
-		   enum value_type type, struct value *out)
+static void retype_value(struct arena *arena, const struct value *was,
+			 enum value_type type, struct value *out)
 {
 	struct value_buf buf = {0};
 	struct value v;
@@ -130,8 +130,8 @@ static void retype(struct arena *arena, const struct value *was,
 
 /* A column that got another type is a new field. What was written into it on a
  * side that had still the old type stands in the field that has retired. */
-static int inherit(struct apply *a, const Synod__Definition__Table *t,
-		   struct change *c, struct value *values, struct err *e)
+static int inherit_values(struct apply *a, const Synod__Definition__Table *t,
+			  struct change *c, struct value *values, struct err *e)
 {
 	const size_t n_told = c->n_values;
 
@@ -142,11 +142,11 @@ static int inherit(struct apply *a, const Synod__Definition__Table *t,
 		if (j == n_told || t->fields[i]->is_retired ||
 		    t->fields[j]->type == t->fields[i]->type)
 			continue;
-		int rc = fetch(a, &values[j], e);
+		int rc = fetch_cargo(a, &values[j], e);
 		if (rc)
 			return rc;
-		retype(&a->group.arena, &values[j],
-		       (enum value_type)t->fields[i]->type, &values[i]);
+		retype_value(&a->group.arena, &values[j],
+			     (enum value_type)t->fields[i]->type, &values[i]);
 		c->n_values = (uint32_t)i + 1;
 	}
 	return 0;
@@ -166,12 +166,12 @@ int group_row(struct apply *a, const struct connector_table *table,
 		&g->arena, (table->table->n_fields + 1) * sizeof *values);
 	if (change_values(&c, values))
 		return ERR_CORRUPT;
-	int rc = inherit(a, table->table, &c, values, e);
+	int rc = inherit_values(a, table->table, &c, values, e);
 	for (size_t i = 0; i < c.n_values && rc == 0; i++)
 		if (table->table->fields[i]->is_retired)
 			values[i] = (struct value){.state = VALUE_ABSENT};
 		else
-			rc = fetch(a, &values[i], e);
+			rc = fetch_cargo(a, &values[i], e);
 	if (rc)
 		return rc;
 	*out = (struct apply_row){
@@ -193,8 +193,8 @@ static bool is_authority(const struct delivery *d,
 }
 
 /* The row of a delivery; NULL: it is not ours. */
-static const struct connector_table *table_of(const struct apply *a,
-					      const struct delivery *d)
+static const struct connector_table *table_of_delivery(const struct apply *a,
+						       const struct delivery *d)
 {
 	const struct connector_table *t =
 		task_tables_find(&a->tables, d->change.table_id);
@@ -224,13 +224,13 @@ static void find_txn(struct apply *a, const struct task_entry *entry,
 	row->is_cut = is_rest || d->kind == TXN_SEGMENT;
 }
 
-static int take_row(struct apply *a, const struct task_entry *entry,
-		    const struct delivery *d, struct err *e)
+static int take_delivery(struct apply *a, const struct task_entry *entry,
+			 const struct delivery *d, struct err *e)
 {
 	struct group *g = &a->group;
 	struct apply_row row;
 
-	int rc = group_row(a, table_of(a, d), &d->change, &row, e);
+	int rc = group_row(a, table_of_delivery(a, d), &d->change, &row, e);
 	if (rc)
 		return rc;
 	row.index = entry->index;
@@ -284,8 +284,8 @@ int group_deliveries(const struct apply *a, const struct task_entry *entry,
 	return delivery_begin(out, a->spec->catalog, &source);
 }
 
-static int take_entry(struct apply *a, const struct task_entry *entry,
-		      struct err *e)
+static int take_deliveries(struct apply *a, const struct task_entry *entry,
+			   struct err *e)
 {
 	struct group *g = &a->group;
 	bool stores_rows = !a->large.is_on || a->large.end;
@@ -296,12 +296,13 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 
 	while (rc == 0 && (rc = delivery_next(&r, &d)) > 0) {
 		rc = 0;
-		if (!table_of(a, &d) || copy_keeps(d.table->table, &d.change))
+		if (!table_of_delivery(a, &d) ||
+		    copy_keeps(d.table->table, &d.change))
 			continue;
 		n++;
 		rebuild_see(a, &d.change);
 		if (stores_rows)
-			rc = take_row(a, entry, &d, e);
+			rc = take_delivery(a, entry, &d, e);
 	}
 	if (rc)
 		return rc;
@@ -320,7 +321,7 @@ static int take_entry(struct apply *a, const struct task_entry *entry,
 
 int group_take(struct apply *a, const struct task_entry *entry, struct err *e)
 {
-	int n = take_entry(a, entry, e);
+	int n = take_deliveries(a, entry, e);
 
 	if (n < 0 && e->code != n)
 		return err_set(e, n, "entry %llu of the log cannot be read",
@@ -435,7 +436,7 @@ static void end_load(struct apply *a, uint64_t upto)
 }
 
 /* Of what is going to be written; it may be nothing. */
-static uint64_t end_of(const struct apply *a)
+static uint64_t end_of_window(const struct apply *a)
 {
 	if (a->large.end)
 		return a->large.end;
@@ -477,7 +478,7 @@ int group_gather(struct apply *a, bool *has_more, struct err *e)
 		g->at = g->whole_index;
 		g->open = 0;
 	}
-	rc = rebuild_step(a, end_of(a), e);
+	rc = rebuild_step(a, end_of_window(a), e);
 	*has_more |= rc == 0;
 	if (rc <= 0)
 		return rc;

@@ -17,13 +17,14 @@ void kin_free(struct kin *k)
 	*k = (struct kin){0};
 }
 
-static bool is_called(const struct apply *a, size_t place, const char *name)
+static bool is_table_called(const struct apply *a, size_t place,
+			    const char *name)
 {
 	return strcmp(a->tables.list[place].side->table, name) == 0;
 }
 
 /* By any sync. */
-static bool is_synced(const struct apply *a, const char *name)
+static bool is_written_by_any(const struct apply *a, const char *name)
 {
 	const struct catalog_table *t;
 
@@ -43,7 +44,7 @@ static bool add_edges(struct apply *a, const char *child, size_t parent)
 	const size_t n = k->n_edges;
 
 	for (size_t i = 0; i < a->tables.n; i++) {
-		if (!is_called(a, i, child))
+		if (!is_table_called(a, i, child))
 			continue;
 		k->edges = mem_room(k->edges, k->n_edges, &k->cap,
 				    sizeof *k->edges);
@@ -52,24 +53,25 @@ static bool add_edges(struct apply *a, const char *child, size_t parent)
 	return k->n_edges > n;
 }
 
-static void take(void *ctx, const char *child, const char *parent,
-		 bool is_taken_along)
+static void take_reference(void *ctx, const char *child, const char *parent,
+			   bool is_taken_along)
 {
 	struct apply *a = ctx;
 	struct kin *k = &a->rebuild.kin;
 
 	for (size_t i = 0; i < a->tables.n; i++) {
-		if (!is_called(a, i, parent))
+		if (!is_table_called(a, i, parent))
 			continue;
 		k->is_noted[i] |= !add_edges(a, child, i);
-		k->takes_along[i] |= is_taken_along && is_synced(a, child);
+		k->takes_along[i] |=
+			is_taken_along && is_written_by_any(a, child);
 	}
 }
 
 int kin_read(struct apply *a, bool is_urgent, struct err *e)
 {
 	const struct connector *c = a->spec->connector;
-	const struct apply_referrers to = {a, take};
+	const struct apply_referrers to = {a, take_reference};
 	struct kin *k = &a->rebuild.kin;
 
 	if (!is_urgent && k->read_us &&
@@ -86,7 +88,8 @@ int kin_read(struct apply *a, bool is_urgent, struct err *e)
 	return 0;
 }
 
-static void spread(const struct kin *k, bool is_up, bool *is_reached)
+static void spread_along_edges(const struct kin *k, bool is_up,
+			       bool *is_reached)
 {
 	for (bool has_more = true; has_more;) {
 		has_more = false;
@@ -103,15 +106,15 @@ static void spread(const struct kin *k, bool is_up, bool *is_reached)
 
 void kin_spread_up(const struct kin *k, bool *is_reached)
 {
-	spread(k, true, is_reached);
+	spread_along_edges(k, true, is_reached);
 }
 
 void kin_spread_down(const struct kin *k, bool *is_reached)
 {
-	spread(k, false, is_reached);
+	spread_along_edges(k, false, is_reached);
 }
 
-static size_t count_keys(const Synod__Definition__Table *t)
+static size_t count_key_fields(const Synod__Definition__Table *t)
 {
 	size_t n = 0;
 
@@ -123,9 +126,9 @@ static size_t count_keys(const Synod__Definition__Table *t)
 static bool has_same_keys(const struct connector_table *a,
 			  const struct connector_table *b)
 {
-	const size_t n = count_keys(a->table);
+	const size_t n = count_key_fields(a->table);
 
-	if (n != count_keys(b->table))
+	if (n != count_key_fields(b->table))
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		const Synod__Definition__Field *f = a->table->fields[i],

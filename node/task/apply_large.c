@@ -50,7 +50,7 @@ void large_force(struct apply *a, uint64_t end)
 }
 
 /* -- rows that are left out ------------------------------------------------ */
-static int compare(const void *a, const void *b)
+static int by_place(const void *a, const void *b)
 {
 	const struct large_out *x = a, *y = b;
 
@@ -64,9 +64,9 @@ static bool is_out(struct large *l, const struct large_out *row)
 	if (l->n_outs == 0)
 		return false;
 	if (!l->is_sorted)
-		qsort(l->outs, l->n_outs, sizeof *l->outs, compare);
+		qsort(l->outs, l->n_outs, sizeof *l->outs, by_place);
 	l->is_sorted = true;
-	return bsearch(row, l->outs, l->n_outs, sizeof *row, compare);
+	return bsearch(row, l->outs, l->n_outs, sizeof *row, by_place);
 }
 
 static bool out_add(struct large *l, const struct large_out *row)
@@ -74,15 +74,15 @@ static bool out_add(struct large *l, const struct large_out *row)
 	if (l->n_outs == LIMIT_LETTERS)
 		return false;
 	l->outs = mem_room(l->outs, l->n_outs, &l->cap, sizeof *l->outs);
-	if (l->n_outs && compare(&l->outs[l->n_outs - 1], row) > 0)
+	if (l->n_outs && by_place(&l->outs[l->n_outs - 1], row) > 0)
 		l->is_sorted = false;
 	l->outs[l->n_outs++] = *row;
 	return true;
 }
 
 /* Place of a row of the piece, which holds whole entries. */
-static struct large_out place_of(const struct group *g, size_t row,
-				 const struct large_out *before)
+static struct large_out place_in_piece(const struct group *g, size_t row,
+				       const struct large_out *before)
 {
 	const struct apply_row *r = &g->rows[row];
 	uint64_t index = r->ordinal == SWEPT_ORDINAL ? 0 : r->index;
@@ -91,13 +91,13 @@ static struct large_out place_of(const struct group *g, size_t row,
 	return (struct large_out){index, is_next ? before->nth + 1 : 0};
 }
 
-static void leave_out(struct apply *a)
+static void leave_out_letters(struct apply *a)
 {
 	struct group *g = &a->group;
 	struct large_out at = {0};
 
 	for (size_t i = 0; i < g->n; i++) {
-		at = place_of(g, i, &at);
+		at = place_in_piece(g, i, &at);
 		if (g->rows[i].kind)
 			g->is_out[i] = is_out(&a->large, &at);
 	}
@@ -114,9 +114,9 @@ static int note_outs(struct apply *a, struct err *e)
 	size_t n = l->n_outs;
 
 	for (size_t i = 0; i < g->n; i++) {
-		at = place_of(g, i, &at);
+		at = place_in_piece(g, i, &at);
 		if (!g->is_out[i] || !g->rows[i].kind ||
-		    (n && bsearch(&at, l->outs, n, sizeof at, compare)))
+		    (n && bsearch(&at, l->outs, n, sizeof at, by_place)))
 			continue;
 		if (!out_add(l, &at))
 			return err_set(e, ERR_LIMIT,
@@ -154,7 +154,7 @@ int large_piece(struct apply *a, struct err *e)
 		return e->code;
 	g->n_whole = g->n;
 	g->whole_index = a->large.end;
-	leave_out(a);
+	leave_out_letters(a);
 	return 1;
 }
 
@@ -165,7 +165,7 @@ bool large_goes_on(const struct apply *a)
 }
 
 /* So that who looks sees that it moves. */
-static void tell(struct apply *a)
+static void tell_progress(struct apply *a)
 {
 	struct large *l = &a->large;
 	int64_t now_us = apply_now(a);
@@ -200,7 +200,7 @@ int large_written(struct apply *a, size_t n, struct err *e)
 		l->stamp_us = g->stamp_us;
 	if (g->at > l->looked)
 		l->looked = g->at;
-	tell(a);
+	tell_progress(a);
 	next_piece(g);
 	return 0;
 }

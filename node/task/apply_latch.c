@@ -67,7 +67,7 @@ void latch_begin(struct apply *a, size_t n, int64_t from_us)
 }
 
 /* -- which rows ------------------------------------------------------------ */
-static void index_rows(struct latched *l, struct apply *a)
+static void index_latched(struct latched *l, struct apply *a)
 {
 	struct group *g = &a->group;
 
@@ -83,7 +83,7 @@ static void index_rows(struct latched *l, struct apply *a)
 
 /* Equal digests are taken for equal rows: one that is omitted for nothing is
  * late and no more. */
-static void meet(struct latched *l, uint32_t table_id, struct bytes key)
+static void meet_row(struct latched *l, uint32_t table_id, struct bytes key)
 {
 	uint64_t digest = task_row_digest(table_id, key);
 	size_t at = digested_find(l->list, l->n, digest);
@@ -104,7 +104,7 @@ static void meet_all(struct latched *l, uint32_t table_id)
 			l->met[l->n_met++] = l->list[i].row;
 }
 
-static void take_batch(void *arg, struct bytes changes)
+static void meet_batch(void *arg, struct bytes changes)
 {
 	struct latched *l = arg;
 	struct change_reader r;
@@ -120,9 +120,9 @@ static void take_batch(void *arg, struct bytes changes)
 				meet_all(l, c.table_id);
 				continue;
 			}
-			meet(l, c.table_id, c.key);
+			meet_row(l, c.table_id, c.key);
 			if (c.op == CHANGE_MOVE)
-				meet(l, c.table_id, c.old_key);
+				meet_row(l, c.table_id, c.old_key);
 		}
 	}
 }
@@ -137,14 +137,14 @@ static bool has_newer(struct apply *a, uint64_t upto)
 		after = a->group.whole_index;
 	if (after >= upto)
 		return false;
-	index_rows(&l, a);
-	a->ports->told(a->ports->ctx, after, upto, take_batch, &l);
+	index_latched(&l, a);
+	a->ports->told(a->ports->ctx, after, upto, meet_batch, &l);
 	return omit_rows(a, l.met, l.n_met);
 }
 
 /* -- the wait -------------------------------------------------------------- */
 /* 1: the log has it; 0: not yet, *upto is how far it was read. */
-static int is_told(struct apply *a, uint64_t *upto, struct err *e)
+static int has_log_heard(struct apply *a, uint64_t *upto, struct err *e)
 {
 	struct latch *l = &a->latch;
 	struct value_buf position = {0};
@@ -170,7 +170,7 @@ int latch_step(struct apply *a, int64_t *wait_us, struct err *e)
 	int64_t now_us = apply_now(a);
 	uint64_t upto;
 
-	int rc = is_told(a, &upto, e);
+	int rc = has_log_heard(a, &upto, e);
 	if (rc < 0)
 		return rc;
 	if (rc == 0 && now_us < l->until_us) {

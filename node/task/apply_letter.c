@@ -36,8 +36,9 @@ static struct letter *letter_add(struct letters *l, enum letter_kind kind,
 }
 
 /* -- which rows ------------------------------------------------------------ */
-static enum ledger_parking
-parking(const struct apply *a, const struct apply_row *row, struct bytes key)
+static enum ledger_parking parking_of_key(const struct apply *a,
+					  const struct apply_row *row,
+					  struct bytes key)
 {
 	struct ledger_place place = apply_place(a, row, key);
 
@@ -49,7 +50,7 @@ parking(const struct apply *a, const struct apply_row *row, struct bytes key)
 bool letters_has_parked(const struct apply *a, const struct apply_row *row,
 			struct bytes key)
 {
-	return parking(a, row, key) == PARKING_WAITS;
+	return parking_of_key(a, row, key) == PARKING_WAITS;
 }
 
 static bool is_from_parked(const struct apply *a, const struct apply_row *row)
@@ -68,7 +69,8 @@ static void note_replay(struct letters *l, size_t row)
 	l->replays[at] = row;
 }
 
-static void refuse(struct letters *l, size_t row, int code, const char *text)
+static void refuse_row(struct letters *l, size_t row, int code,
+		       const char *text)
 {
 	struct letter *x = letter_add(l, LETTER_REFUSED, row);
 
@@ -112,18 +114,19 @@ static void pass_over(struct apply *a, size_t i)
 	const struct apply_row *row = &a->group.rows[i];
 
 	if (row->table->is_two_way && row->change.key.len)
-		refuse(&a->letters, i, ERR_SCHEMA,
-		       "its table is paused, and the target cannot take it");
+		refuse_row(
+			&a->letters, i, ERR_SCHEMA,
+			"its table is paused, and the target cannot take it");
 	else
 		a->group.is_out[i] = true;
 	if (row->table->is_two_way && row->change.op == CHANGE_TRUNCATE)
 		tell_truncate(a, row);
 }
 
-static void look(struct apply *a, size_t i, bool is_replayed)
+static void look_at_parking(struct apply *a, size_t i, bool is_replayed)
 {
 	const struct apply_row *row = &a->group.rows[i];
-	enum ledger_parking where = parking(a, row, row->change.key);
+	enum ledger_parking where = parking_of_key(a, row, row->change.key);
 
 	if (where == PARKING_TAKEN ||
 	    (is_lost(a, row) &&
@@ -135,8 +138,8 @@ static void look(struct apply *a, size_t i, bool is_replayed)
 	else if (where == PARKING_WAITS)
 		letter_add(&a->letters, LETTER_FOLLOWS, i);
 	else if (is_from_parked(a, row))
-		refuse(&a->letters, i, ERR_DATA,
-		       "the key that it comes from is parked");
+		refuse_row(&a->letters, i, ERR_DATA,
+			   "the key that it comes from is parked");
 	else if (where == PARKING_REPLAY && !is_replayed)
 		note_replay(&a->letters, i);
 }
@@ -156,14 +159,14 @@ void letters_look(struct apply *a)
 	a->letters.n_replays = 0;
 	for (size_t i = 0; i < a->group.n_whole; i++)
 		if (!is_looked_at(a, i))
-			look(a, i, false);
+			look_at_parking(a, i, false);
 	letters_follow(a);
 }
 
 void letters_look_replayed(struct apply *a, size_t first, size_t n)
 {
 	for (size_t i = first; i < first + n; i++)
-		look(a, i, true);
+		look_at_parking(a, i, true);
 }
 
 /* Which rows of the group have one. */
@@ -177,8 +180,8 @@ static bool *letter_rows(const struct apply *a)
 }
 
 /* Is one of them an earlier change of row i? */
-static bool is_behind(const struct apply *a, const struct digested *list,
-		      size_t n, size_t i)
+static bool is_behind_refused(const struct apply *a,
+			      const struct digested *list, size_t n, size_t i)
 {
 	const struct apply_row *rows = a->group.rows;
 	uint64_t digest = apply_row_digest(&rows[i]);
@@ -213,7 +216,7 @@ void letters_follow(struct apply *a)
 		bool *has = letter_rows(a);
 		for (size_t i = 0; i < a->group.n_whole; i++)
 			if (!a->group.is_out[i] && !has[i] &&
-			    is_behind(a, list, n, i))
+			    is_behind_refused(a, list, n, i))
 				letter_add(l, LETTER_FOLLOWS, i)->is_written =
 					is_plain_delete(&a->group.rows[i]) &&
 					!is_passed_over(a, &a->group.rows[i]);
@@ -247,7 +250,7 @@ static void name_rival(const struct apply *a, struct letter *l,
  * somewhere else: it is tried once more, later. Then the ledger hears what the
  * target has, and the row stays. Where it does not, in a copy or at a side that
  * the row has left, the letter goes on waiting: apply_wait.c. */
-static void refer(const struct apply *a, struct letter *l)
+static void note_referred(const struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 
@@ -277,7 +280,7 @@ static bool goes_apart(struct apply *a, const struct apply_reject *r)
 static bool was_in_vain(const struct apply *a, const struct apply_row *row)
 {
 	return is_plain_delete(row) &&
-	       parking(a, row, row->change.key) == PARKING_TAKEN;
+	       parking_of_key(a, row, row->change.key) == PARKING_TAKEN;
 }
 
 /* It does not wait: tried again by itself, it would go over the kept row. */
@@ -290,7 +293,7 @@ static void refuse_key(struct apply *a, size_t row,
 		 "if a kept row has this key, give it another one: a replay or "
 		 "the next change writes over it; %.256s",
 		 r->text);
-	refuse(&a->letters, row, ERR_DATA, text);
+	refuse_row(&a->letters, row, ERR_DATA, text);
 }
 
 void letters_take(struct apply *a, const struct apply_rejects *rejects)
@@ -325,7 +328,7 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 					   : ERR_DATA;
 		snprintf(l->text, sizeof l->text, "%s", r->text);
 		value_buf_put(&l->existing, r->existing.data, r->existing.len);
-		refer(a, l);
+		note_referred(a, l);
 		change_take_cargo(&l->existing, task_apart_min(a->spec),
 				  &l->cargo);
 		if (r->existing.len)
@@ -337,7 +340,7 @@ void letters_take(struct apply *a, const struct apply_rejects *rejects)
 
 /* Another row may come, go, change, or give up its value, and a column be
  * declared otherwise: apply_wait.c. */
-static bool waits(const struct letter *l)
+static bool letter_waits(const struct letter *l)
 {
 	return l->code == ERR_NOTFOUND || l->code == ERR_EXISTS ||
 	       l->code == ERR_BUSY || l->code == ERR_RULE ||
@@ -355,7 +358,8 @@ static bool send_refused(struct apply *a, struct letter *l)
 	d.index = row->index;
 	d.ordinal = row->ordinal;
 	d.change = codec_lend(row->change.whole);
-	d.code = a->spec->level < LEVEL_WAITS && waits(l) ? ERR_DATA : l->code;
+	d.code = a->spec->level < LEVEL_WAITS && letter_waits(l) ? ERR_DATA
+								 : l->code;
 	d.text = command_text(l->text);
 	d.time_us = a->ports->wall_us(a->ports->ctx);
 	d.begun_index = a->announcement.index;
@@ -393,7 +397,7 @@ static bool send_difference(struct apply *a, struct letter *l)
 }
 
 /* What the command names goes in front of it. */
-static bool bring(struct apply *a, const struct letter *l)
+static bool bring_letter_cargo(struct apply *a, const struct letter *l)
 {
 	for (size_t i = 0; i < l->cargo.n; i++)
 		if (a->ports->bring(a->ports->ctx, &l->cargo.items[i]))
@@ -401,10 +405,11 @@ static bool bring(struct apply *a, const struct letter *l)
 	return true;
 }
 
-static bool send(struct apply *a, struct letter *l)
+static bool send_letter(struct apply *a, struct letter *l)
 {
-	if (!bring(a, l) || !(l->kind == LETTER_DIFFERS ? send_difference(a, l)
-							: send_refused(a, l)))
+	if (!bring_letter_cargo(a, l) ||
+	    !(l->kind == LETTER_DIFFERS ? send_difference(a, l)
+					: send_refused(a, l)))
 		return false;
 	l->begun_index = a->announcement.index;
 	l->proposal.due_us += task_cargo_us(l->cargo.bytes);
@@ -426,7 +431,7 @@ static bool waits_behind(const struct apply *a, size_t letter)
 }
 
 /* Perhaps an earlier announcement came in late, and ours is void. */
-static void ignored(struct apply *a, const struct letter *l)
+static void note_ignored(struct apply *a, const struct letter *l)
 {
 	if (l->begun_index != a->announcement.index)
 		return;
@@ -438,18 +443,18 @@ static void ignored(struct apply *a, const struct letter *l)
  * its key is parked (there are too many letters). Else the row stays in the
  * group (its chain is gone, the epoch is another one): it is written, or the
  * target is asked again. */
-static void conclude(struct apply *a, struct letter *l)
+static void conclude_letter(struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
 	enum ledger_parking where = PARKING_TAKEN;
 
 	if (l->kind != LETTER_DIFFERS)
-		where = parking(a, row, row->change.key);
+		where = parking_of_key(a, row, row->change.key);
 	bool must_wait = where == PARKING_WAITS ||
 			 (where != PARKING_TAKEN && is_passed_over(a, row)) ||
 			 (where != PARKING_TAKEN && is_from_parked(a, row));
 	if (must_wait || (where != PARKING_TAKEN && l->kind == LETTER_REFUSED))
-		ignored(a, l);
+		note_ignored(a, l);
 	a->letters.n_ignored++;
 	if (must_wait) {
 		l->proposal.state = PROPOSAL_WANTED;
@@ -463,7 +468,7 @@ static void conclude(struct apply *a, struct letter *l)
 		return;
 	a->letters.n_ignored = 0;
 	a->group.is_out[l->row] = !l->is_written;
-	if (waits(l) || l->kind == LETTER_FOLLOWS)
+	if (letter_waits(l) || l->kind == LETTER_FOLLOWS)
 		waits_expect(a);
 	a->ports->count(a->ports->ctx,
 			&(struct task_count){.kind = TASK_COUNT_LETTER,
@@ -493,10 +498,10 @@ bool letters_step(struct apply *a)
 			x->proposal.state = PROPOSAL_WANTED;
 		if (x->proposal.state == PROPOSAL_COMMITTED &&
 		    x->proposal.index <= decided)
-			conclude(a, x);
+			conclude_letter(a, x);
 		if (x->proposal.state == PROPOSAL_WANTED &&
 		    n_sent < APPLY_LETTERS_SENT && !waits_behind(a, i) &&
-		    !send(a, x))
+		    !send_letter(a, x))
 			break;
 		n_sent += x->proposal.state == PROPOSAL_SENT;
 	}

@@ -17,7 +17,7 @@ static uint64_t max_of(uint64_t a, uint64_t b)
 }
 
 /* What was not flushed may go with any crash. */
-static void tell(struct apply *a, uint64_t applied)
+static void tell_older(struct apply *a, uint64_t applied)
 {
 	const uint64_t had = max_of(
 		max_of(a->lost, a->spec->hint_applied),
@@ -41,7 +41,7 @@ void older_begin(struct apply *a, uint64_t applied)
 	struct older *o = &a->older;
 	const bool is_older = applied < a->lost;
 
-	tell(a, applied);
+	tell_older(a, applied);
 	o->writer = 0; /* it says nothing of the next server */
 	o->until_us = 0;
 	o->looked = a->lost;

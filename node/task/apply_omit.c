@@ -67,7 +67,7 @@ static size_t gone_place(const struct apply_row *row)
 	return apply_row_digest(row) % GONE_BITS;
 }
 
-static bool is_gone(const struct gone *g, const struct apply_row *row)
+static bool may_be_gone(const struct gone *g, const struct apply_row *row)
 {
 	size_t at = gone_place(row);
 
@@ -96,7 +96,7 @@ void omit_expect(const struct apply *a, struct apply_row *rows, size_t n)
 		row->may_stay &= may_omit;
 		row->is_there &= may_omit;
 		if (row->is_there)
-			row->is_there = !is_gone(&gone, row);
+			row->is_there = !may_be_gone(&gone, row);
 		if (op == CHANGE_DELETE || op == CHANGE_ABSENT ||
 		    (op == CHANGE_PUT && may_omit && !row->is_there))
 			note_gone(&gone, row);
@@ -135,7 +135,7 @@ static bool is_patient(struct apply *a, const struct apply_row *row)
 /* All that the group has of the row are changes, and are to be written. What
  * refers to a row that gets another key goes along, and has another key, too,
  * where that names it: whoever deletes such a one later would not find it. */
-static bool is_plain(const struct apply *a, const struct apply_row *row)
+static bool has_only_changes(const struct apply *a, const struct apply_row *row)
 {
 	const struct group *g = &a->group;
 
@@ -159,8 +159,8 @@ static bool omit_row(struct apply *a, const struct apply_row *row)
 {
 	struct group *g = &a->group;
 
-	if (!omit_may(a, row) || g->mark.len > MARK_MAX || !is_plain(a, row) ||
-	    !is_patient(a, row))
+	if (!omit_may(a, row) || g->mark.len > MARK_MAX ||
+	    !has_only_changes(a, row) || !is_patient(a, row))
 		return false;
 	if (!g->omitted)
 		g->omitted =
@@ -178,7 +178,7 @@ static bool omit_row(struct apply *a, const struct apply_row *row)
 }
 
 /* -- what the log knows ---------------------------------------------------- */
-static bool is_behind(const struct apply *a)
+static bool is_behind_log(const struct apply *a)
 {
 	const struct task_ports *p = a->ports;
 	bool is_late = !a->spec->connector->apply.learn ||
@@ -192,7 +192,7 @@ static bool is_behind(const struct apply *a)
 void omit_look(struct apply *a)
 {
 	struct group *g = &a->group;
-	bool is_late = is_behind(a);
+	bool is_late = is_behind_log(a);
 	size_t n = 0;
 
 	a->latch.looked = 0;
@@ -242,7 +242,7 @@ static bool has_newer(const struct apply_rejects *rejects)
 	return false;
 }
 
-static void write_all(struct group *g)
+static void omit_nothing(struct group *g)
 {
 	while (g->n_omitted)
 		g->is_out[g->omitted[--g->n_omitted]] = false;
@@ -261,7 +261,7 @@ bool omit_rows(struct apply *a, const size_t *rows, size_t n)
 		is_omitted =
 			g->is_out[rows[i]] || omit_row(a, &g->rows[rows[i]]);
 	if (!is_omitted)
-		write_all(g);
+		omit_nothing(g);
 	return true;
 }
 
@@ -276,7 +276,7 @@ bool omit_again(struct apply *a, const struct apply_rejects *rejects)
 
 	if (!are_newer(rejects)) {
 		bool is_spared = !g->writes_over && has_newer(rejects);
-		write_all(g);
+		omit_nothing(g);
 		return had_omitted || is_spared;
 	}
 	size_t *rows = arena_alloc(&g->arena, rejects->n * sizeof *rows);

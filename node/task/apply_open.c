@@ -80,7 +80,7 @@ static bool pause_named(struct apply *a, const struct err *e)
 	return true;
 }
 
-static const char *hint_of(int code)
+static const char *hint_of_failure(int code)
 {
 	if (code == ERR_SCHEMA)
 		return "synodctl config plan and config apply take the table "
@@ -120,7 +120,7 @@ int64_t apply_fail_with(struct apply *a, const struct err *e, const char *hint)
 
 int64_t apply_fail(struct apply *a, const struct err *e)
 {
-	return apply_fail_with(a, e, hint_of(e->code));
+	return apply_fail_with(a, e, hint_of_failure(e->code));
 }
 
 int64_t apply_fail_letters(struct apply *a, const char *why)

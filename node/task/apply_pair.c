@@ -84,7 +84,8 @@ static bool is_pair(const struct apply_row *row, const struct apply_row *next)
 			    : next->change.is_key_changed);
 }
 
-static bool is_referred(const struct apply *a, const struct apply_row *row)
+static bool is_table_referred(const struct apply *a,
+			      const struct apply_row *row)
 {
 	const struct connector *c = a->spec->connector;
 	struct err e = {0};
@@ -107,7 +108,7 @@ static struct bytes find_heir(struct puts *x, size_t at)
 	    is_pair(&g->rows[place], &g->rows[place + 1]))
 		return g->is_out[place + 1] &&
 				       (row->table->table->keeps_deleted ||
-					!is_referred(a, row))
+					!is_table_referred(a, row))
 			       ? (struct bytes){0}
 			       : g->rows[place + 1].change.key;
 	if (row->change.heir.len == 0)
@@ -130,7 +131,7 @@ bool pairs_meets_omitted(const struct apply *a, const struct apply_reject *r)
 }
 
 /* -- a row that stays ------------------------------------------------------ */
-static bool is_whole(const struct apply_row *row)
+static bool tells_all_fields(const struct apply_row *row)
 {
 	const Synod__Definition__Table *t = row->table->table;
 
@@ -152,14 +153,14 @@ void pairs_look(struct apply *a)
 
 	for (size_t i = 0; i < g->n_whole; i++) {
 		struct apply_row *row = &g->rows[i];
-		row->may_stay = apply_is_first_half(row) &&
-				row->change.heir.len &&
-				(i + 1 == g->n_whole ||
-				 !is_pair(row, row + 1) || is_whole(row + 1));
+		row->may_stay =
+			apply_is_first_half(row) && row->change.heir.len &&
+			(i + 1 == g->n_whole || !is_pair(row, row + 1) ||
+			 tells_all_fields(row + 1));
 		if (!row->may_stay || row->tells_rest)
 			continue;
 		if (asked != row->table)
-			was_referred = is_referred(a, row);
+			was_referred = is_table_referred(a, row);
 		asked = row->table;
 		row->may_stay = !was_referred;
 	}
@@ -223,14 +224,14 @@ static void tell_key(struct apply *a, struct apply_row *row)
 }
 
 /* The first half alone, in a copy where no row ever goes. */
-static bool is_kept(const struct apply_row *row)
+static bool is_kept_delete(const struct apply_row *row)
 {
 	return row->change.op == CHANGE_DELETE &&
 	       row->table->table->keeps_deleted;
 }
 
 /* True when there is any, or a row that is there again or kept. */
-static bool join(struct puts *x, struct apply_row *sent, size_t n)
+static bool join_halves(struct puts *x, struct apply_row *sent, size_t n)
 {
 	bool has_pair = false;
 
@@ -242,7 +243,7 @@ static bool join(struct puts *x, struct apply_row *sent, size_t n)
 		if (apply_is_first_half(&sent[i]) && !sent[i].is_apart &&
 		    !is_back)
 			heir = find_heir(x, i);
-		has_pair |= heir.len || is_back || is_kept(&sent[i]);
+		has_pair |= heir.len || is_back || is_kept_delete(&sent[i]);
 		if (heir.len == 0)
 			continue;
 		c->op = CHANGE_MOVE;
@@ -259,12 +260,12 @@ size_t pairs_join(struct apply *a, size_t n)
 	struct puts puts = {.a = a, .n_sent = n};
 	size_t n_left = 0;
 
-	if (!join(&puts, a->sent, n))
+	if (!join_halves(&puts, a->sent, n))
 		return n;
 	bool *is_left_out = arena_alloc(&a->group.arena, n);
 	for (size_t i = 0; i < n; i++)
 		is_left_out[i] = is_spare(&puts, i) || is_again(&puts, i) ||
-				 is_kept(&a->sent[i]);
+				 is_kept_delete(&a->sent[i]);
 	for (size_t i = 0; i < n; i++) {
 		if (is_left_out[i])
 			continue;

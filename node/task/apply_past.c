@@ -37,7 +37,7 @@ static void add_delete(struct past *p, const struct change *c)
 		task_row_digest(c->table_id, c->key), p->index};
 }
 
-static void take_batch(void *arg, struct bytes changes)
+static void take_deletes(void *arg, struct bytes changes)
 {
 	struct change_reader r;
 	struct change_txn txn;
@@ -58,7 +58,8 @@ static void read_deletes(struct past *p, const struct task_ports *ports,
 	if (after < p->places[0].index)
 		after = p->places[0].index;
 	for (p->index = after + 1; p->index <= upto; p->index++)
-		ports->told(ports->ctx, p->index - 1, p->index, take_batch, p);
+		ports->told(ports->ctx, p->index - 1, p->index, take_deletes,
+			    p);
 	if (p->n_deletes)
 		qsort(p->deletes, p->n_deletes, sizeof *p->deletes, by_digest);
 }
@@ -75,7 +76,7 @@ static bool is_deleted(const struct past *p, const struct ledger_place *place)
 	return found && found->index > place->index;
 }
 
-static void leave_out(struct past *p, const struct task_ports *ports)
+static void leave_out_past(struct past *p, const struct task_ports *ports)
 {
 	bool *is_past = mem_zero(p->n, sizeof *is_past);
 
@@ -104,7 +105,7 @@ void past_look(struct apply *a)
 		p.rows[p.n++] = i;
 	}
 	if (p.n)
-		leave_out(&p, a->ports);
+		leave_out_past(&p, a->ports);
 	free(p.places);
 	free(p.rows);
 	free(p.deletes);

@@ -222,7 +222,7 @@ static int read_kin(struct apply *a, struct err *e)
 
 /* Rows that are left for later still refer to theirs, which have to wait, too.
  */
-static int open_tables(struct apply *a, struct err *e)
+static int open_rebuilt_tables(struct apply *a, struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 	int rc = read_kin(a, e);
@@ -277,7 +277,7 @@ static void close_ordinary(struct rebuild *r)
 	find_floor(r);
 }
 
-static int decide(struct apply *a, struct err *e)
+static int decide_window(struct apply *a, struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 
@@ -337,7 +337,7 @@ static int read_on(struct apply *a, struct err *e)
 	if (r->phase == REBUILD_SIGNS && (rc = scout_signs(a, e)) > 0) {
 		if (meets_strangers(a))
 			return 0;
-		if (open_tables(a, e))
+		if (open_rebuilt_tables(a, e))
 			return e->code;
 		r->phase = REBUILD_KEYS;
 		scout_rewind(r);
@@ -346,7 +346,7 @@ static int read_on(struct apply *a, struct err *e)
 		r->phase = REBUILD_NOTES;
 	if (r->phase == REBUILD_NOTES && r->n_open)
 		rc = scout_notes(a, e);
-	if (rc > 0 && decide(a, e))
+	if (rc > 0 && decide_window(a, e))
 		return e->code;
 	return rc;
 }
@@ -399,8 +399,8 @@ int rebuild_step(struct apply *a, uint64_t end, struct err *e)
 
 /* -- its rows -------------------------------------------------------------- */
 /* NULL: it is not open. */
-static struct rebuilt *table_of(const struct apply *a,
-				const struct apply_row *row)
+static struct rebuilt *open_table_of(const struct apply *a,
+				     const struct apply_row *row)
 {
 	const struct rebuild *r = &a->rebuild;
 	const size_t place = (size_t)(row->table - a->tables.list);
@@ -413,7 +413,7 @@ static struct rebuilt *table_of(const struct apply *a,
 
 bool rebuild_defers(const struct apply *a, const struct apply_row *row)
 {
-	const struct rebuilt *t = table_of(a, row);
+	const struct rebuilt *t = open_table_of(a, row);
 
 	return t && row->kind && scout_is_deferred(t, &row->change);
 }
@@ -424,7 +424,7 @@ void rebuild_spare(struct apply *a, size_t n)
 		struct apply_row *row = &a->sent[i];
 
 		if (row->change.op == CHANGE_PUT && row->kind &&
-		    !row->change.is_key_changed && table_of(a, row))
+		    !row->change.is_key_changed && open_table_of(a, row))
 			row->change.op = CHANGE_READ;
 	}
 }
@@ -435,14 +435,14 @@ static bool is_our_doing(const struct apply *a, const struct apply_reject *x)
 {
 	const struct apply_row *row = &a->sent[x->row];
 
-	return table_of(a, row) &&
+	return open_table_of(a, row) &&
 	       (x->code == ERR_EXISTS ||
 		(x->code == ERR_BUSY && !row->kind && !row->is_replay &&
 		 !a->rebuild.kin.is_noted[row->table - a->tables.list]));
 }
 
 /* For the table, and all that refer to it. */
-static void teach(struct apply *a, size_t place, bool is_plain)
+static void teach_lesson(struct apply *a, size_t place, bool is_plain)
 {
 	struct rebuild *r = &a->rebuild;
 	bool *is_reached = mem_zero(r->n, sizeof *is_reached);
@@ -487,9 +487,9 @@ bool rebuild_refused(struct apply *a, const struct apply_rejects *rejects)
 
 	if (is_noted && a->upto >= t->lesson.first_upto &&
 	    (t->is_due || are_many))
-		teach(a, place, false);
+		teach_lesson(a, place, false);
 	else if (are_many || (!is_noted && t->is_due))
-		teach(a, place, true);
+		teach_lesson(a, place, true);
 	else
 		return false;
 	return true;
@@ -500,8 +500,9 @@ static bool has_swept(const struct apply *a,
 {
 	for (size_t i = 0; i < rejects->n; i++) {
 		const struct apply_row *row = &a->sent[rejects->list[i].row];
-		const struct rebuilt *t =
-			row->ordinal == SWEPT_ORDINAL ? table_of(a, row) : NULL;
+		const struct rebuilt *t = row->ordinal == SWEPT_ORDINAL
+						  ? open_table_of(a, row)
+						  : NULL;
 
 		if (t && a->upto >= t->lesson.first_upto)
 			return true;

@@ -40,7 +40,7 @@ bool refill_may_wait(const struct apply *a, size_t place)
 }
 
 /* -- which are due --------------------------------------------------------- */
-static int count(const struct apply *a, struct rebuilt *t, struct err *e)
+static int count_sweep(const struct apply *a, struct rebuilt *t, struct err *e)
 {
 	const int64_t from_us = apply_now(a);
 
@@ -76,7 +76,7 @@ static bool joins_txns(const struct apply *a, uint32_t source_id)
 
 /* Time counts as far as the log was read to its end: the refill may stand in
  * it. Who is emptied again and again is not waited for for ever. */
-static bool is_over(const struct apply *a, const struct rebuilt *t)
+static bool is_wait_over(const struct apply *a, const struct rebuilt *t)
 {
 	return t->opened_us &&
 	       (a->caught_up_us - t->opened_us > 2 * wait_us(a) ||
@@ -133,16 +133,16 @@ static int awaits_refill(struct apply *a, size_t place, struct err *e)
 	if (!t->is_read || !refill_may_wait(a, place) ||
 	    (s->is_whole && !joins_txns(a, s->source_id)))
 		return 0;
-	if (!is_new && !is_again && !is_quiet(a, t) && !is_over(a, t))
+	if (!is_new && !is_again && !is_quiet(a, t) && !is_wait_over(a, t))
 		return 1;
-	if (count(a, t, e))
+	if (count_sweep(a, t, e))
 		return e->code;
 	is_still &= was.n_written == t->counts.n_written &&
 		    was.n_going == t->counts.n_going;
 	if (t->counts.n_going == 0 || (is_new && !was_emptied(t)) ||
 	    ((is_still || is_quiet(a, t)) && is_refilled(a, place)))
 		return 0;
-	t->is_missed = is_over(a, t);
+	t->is_missed = is_wait_over(a, t);
 	return !t->is_missed;
 }
 
@@ -175,7 +175,7 @@ int refill_find_due(struct apply *a, struct err *e)
 
 		t->is_due = t->sweep && (urgent[i] || !waiting[i]);
 		if (t->is_due || (t->sweep && r->is_past))
-			rc = count(a, t, e);
+			rc = count_sweep(a, t, e);
 		t->is_due |= t->sweep && r->is_past && t->counts.n_going == 0;
 	}
 	free(waiting);

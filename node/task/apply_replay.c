@@ -2,8 +2,8 @@
 #include "node/task/apply_inner.h"
 
 /* In place of one row those of the list: *n. */
-static int expand(struct apply *a, size_t at, struct bytes list, size_t *n,
-		  struct err *e)
+static int expand_chain(struct apply *a, size_t at, struct bytes list,
+			size_t *n, struct err *e)
 {
 	struct group *g = &a->group;
 	const struct apply_row stand_in = g->rows[at];
@@ -54,7 +54,7 @@ int replay_expand(struct apply *a, struct err *e)
 
 		changes.len = 0;
 		a->ports->replay(a->ports->ctx, &place, &changes);
-		rc = expand(a, at, value_buf_view(&changes), &n, e);
+		rc = expand_chain(a, at, value_buf_view(&changes), &n, e);
 		if (rc == 0)
 			letters_look_replayed(a, at + 1, n);
 		shift += n;

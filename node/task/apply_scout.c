@@ -58,7 +58,7 @@ static int read_entry(struct apply *a, const struct task_entry *entry,
 	return 0;
 }
 
-static int read_log(struct apply *a, scout_fn *take, struct err *e)
+static int scout_log(struct apply *a, scout_fn *take, struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 	struct task_entry entry;
@@ -109,8 +109,8 @@ static void see_write(const struct rebuild *r, struct rebuild_signs *s)
 	s->is_whole |= s->emptied_txn == r->txn;
 }
 
-static int see(struct apply *a, size_t place, const struct delivery *d,
-	       const struct task_entry *entry, struct err *e)
+static int see_change(struct apply *a, size_t place, const struct delivery *d,
+		      const struct task_entry *entry, struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 	struct rebuild_signs *s = &r->tables[place].signs;
@@ -142,7 +142,7 @@ static int see(struct apply *a, size_t place, const struct delivery *d,
 
 int scout_signs(struct apply *a, struct err *e)
 {
-	return read_log(a, see, e);
+	return scout_log(a, see_change, e);
 }
 
 /* -- keys of the target ---------------------------------------------------- */
@@ -154,7 +154,7 @@ struct reading {
 
 /* All rows that the table has count as its source's: these are the rows that a
  * TRUNCATE stands for. */
-static void take_key(void *ctx, const struct reader_row *row)
+static void note_target_key(void *ctx, const struct reader_row *row)
 {
 	struct reading *x = ctx;
 
@@ -171,13 +171,13 @@ static uint64_t most_of(const struct rebuild *r, const struct rebuild_signs *s)
 	return s->n_deletes + (r->is_past ? s->n_writes : 0);
 }
 
-static int read_keys(struct apply *a, size_t place, struct err *e)
+static int scout_table_keys(struct apply *a, size_t place, struct err *e)
 {
 	const struct connector *c = a->spec->connector;
 	struct rebuild *r = &a->rebuild;
 	struct rebuilt *t = &r->tables[place];
 	struct reading x = {.t = t, .e = e};
-	const struct reader_sink sink = {&x, take_key};
+	const struct reader_sink sink = {&x, note_target_key};
 	const uint64_t most = most_of(r, &t->signs);
 	const uint64_t n = most + 1 - t->n_before;
 	int rc = r->reader
@@ -205,7 +205,7 @@ int scout_keys(struct apply *a, struct err *e)
 {
 	for (size_t i = 0; i < a->rebuild.n; i++)
 		if (a->rebuild.tables[i].wants_keys)
-			return read_keys(a, i, e);
+			return scout_table_keys(a, i, e);
 	return 1;
 }
 
@@ -230,8 +230,8 @@ static enum sweep_note note_of(const struct rebuilt *t,
 	return c->op == CHANGE_DELETE ? SWEEP_LEFT : SWEEP_WRITTEN;
 }
 
-static int note(struct apply *a, size_t place, const struct delivery *d,
-		const struct task_entry *entry, struct err *e)
+static int note_change(struct apply *a, size_t place, const struct delivery *d,
+		       const struct task_entry *entry, struct err *e)
 {
 	struct rebuilt *t = &a->rebuild.tables[place];
 	const struct change *c = &d->change;
@@ -251,5 +251,5 @@ static int note(struct apply *a, size_t place, const struct delivery *d,
 
 int scout_notes(struct apply *a, struct err *e)
 {
-	return read_log(a, note, e);
+	return scout_log(a, note_change, e);
 }

@@ -20,8 +20,8 @@ uint64_t apply_awaited(const struct apply *a)
 }
 
 /* What the capture of the source says of it by now. */
-static enum span_state state_of(const struct apply *a, uint32_t table_id,
-				struct bytes span)
+static enum span_state state_of_span(const struct apply *a, uint32_t table_id,
+				     struct bytes span)
 {
 	const struct connector *c = a->spec->connector;
 	struct value_buf position = {0};
@@ -36,7 +36,7 @@ static enum span_state state_of(const struct apply *a, uint32_t table_id,
 }
 
 /* It is behind us, with its rows or without. */
-static void pass(struct apply *a)
+static void pass_span(struct apply *a)
 {
 	if (a->spanned.refused)
 		task_report(a->ports, NULL, NULL);
@@ -44,8 +44,8 @@ static void pass(struct apply *a)
 	a->spanned.awaited = a->group.whole_index;
 }
 
-static int refuse(struct apply *a, const struct apply_row *row,
-		  const struct err *why)
+static int refuse_span(struct apply *a, const struct apply_row *row,
+		       const struct err *why)
 {
 	struct err e;
 
@@ -56,8 +56,8 @@ static int refuse(struct apply *a, const struct apply_row *row,
 	return 0;
 }
 
-static int copy(struct apply *a, const struct apply_row *row, uint64_t *n,
-		struct err *e)
+static int copy_span(struct apply *a, const struct apply_row *row, uint64_t *n,
+		     struct err *e)
 {
 	const Synod__Definition__Side *side = catalog_side(
 		catalog_table(a->spec->catalog, row->change.table_id),
@@ -89,7 +89,7 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)
 	*wait_us = 0;
 	if (span->state != VALUE_SET || span->type != VALUE_BYTES)
 		return err_set(e, ERR_CORRUPT, "a span that is none");
-	switch (state_of(a, row->change.table_id, span->bytes)) {
+	switch (state_of_span(a, row->change.table_id, span->bytes)) {
 	case SPAN_GONE:
 		/* No other node knows more of it than we do. */
 		return err_set(e, ERR_GAP,
@@ -98,7 +98,7 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)
 			       row->table->side->table);
 	case SPAN_VOID:
 		a->upto = a->group.whole_index;
-		pass(a);
+		pass_span(a);
 		group_begin(&a->group, a->upto);
 		return 0;
 	case SPAN_OFFERED:
@@ -107,11 +107,11 @@ int span_write(struct apply *a, uint64_t *n, int64_t *wait_us, struct err *e)
 	*wait_us = SPAN_LOOK_US;
 	if (a->spanned.refused == row->index)
 		return 0;
-	int rc = copy(a, row, n, e);
+	int rc = copy_span(a, row, n, e);
 	if (rc > 0)
-		return refuse(a, row, e);
+		return refuse_span(a, row, e);
 	if (rc < 0)
 		return rc;
-	pass(a);
+	pass_span(a);
 	return 1;
 }

@@ -72,7 +72,7 @@ struct giving {
 	struct value_buf buf;
 };
 
-static void give(void *ctx, struct bytes key, bool is_needed)
+static void give_delete(void *ctx, struct bytes key, bool is_needed)
 {
 	struct giving *x = ctx;
 	struct apply *a = x->a;
@@ -94,12 +94,12 @@ static void give(void *ctx, struct bytes key, bool is_needed)
 }
 
 /* Pieces are not paced: what they lock stays locked until the end anyway. */
-static int fill(struct apply *a, bool is_first, size_t *n_buckets,
-		struct err *e)
+static int fill_piece(struct apply *a, bool is_first, size_t *n_buckets,
+		      struct err *e)
 {
 	struct rebuild *r = &a->rebuild;
 	struct giving x = {.a = a, .is_first = is_first};
-	const struct sweep_sink sink = {&x, give};
+	const struct sweep_sink sink = {&x, give_delete};
 	const size_t n_most = a->group.n + LIMIT_APPLY_GROUP_ROWS;
 	int rc = 0;
 
@@ -119,10 +119,10 @@ static int fill(struct apply *a, bool is_first, size_t *n_buckets,
 
 int sweeps_first(struct apply *a, struct err *e)
 {
-	return fill(a, true, &a->rebuild.n_first, e);
+	return fill_piece(a, true, &a->rebuild.n_first, e);
 }
 
 int sweeps_last(struct apply *a, struct err *e)
 {
-	return fill(a, false, &a->rebuild.n_last, e);
+	return fill_piece(a, false, &a->rebuild.n_last, e);
 }

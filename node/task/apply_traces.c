@@ -8,7 +8,7 @@ struct tracing {
 	size_t at;
 };
 
-static int find_row(void *ctx, struct bytes key, uint64_t *digest)
+static int find_traced_row(void *ctx, struct bytes key, uint64_t *digest)
 {
 	const struct tracing *t = ctx;
 	struct apply *a = t->a;
@@ -35,17 +35,18 @@ static int count_rows(void *ctx, uint64_t *n)
 	return t->a->spec->connector->apply.count(t->a->handle, t->at, n, &e);
 }
 
-static struct trace_table table_of(struct tracing *t)
+static struct trace_table trace_table_of(struct tracing *t)
 {
 	const struct task_ports *p = t->a->ports;
 
-	return (struct trace_table){t, find_row, count_rows, p->now_us(p->ctx)};
+	return (struct trace_table){t, find_traced_row, count_rows,
+				    p->now_us(p->ctx)};
 }
 
 int traces_check(struct apply *a, size_t at, struct trace *t, uint64_t touch)
 {
 	struct tracing tracing = {a, at};
-	const struct trace_table table = table_of(&tracing);
+	const struct trace_table table = trace_table_of(&tracing);
 
 	return trace_check(t, &table, touch);
 }
@@ -53,7 +54,7 @@ int traces_check(struct apply *a, size_t at, struct trace *t, uint64_t touch)
 int traces_take(struct apply *a, size_t at, struct trace *t)
 {
 	struct tracing tracing = {a, at};
-	const struct trace_table table = table_of(&tracing);
+	const struct trace_table table = trace_table_of(&tracing);
 
 	return trace_take(t, &table);
 }

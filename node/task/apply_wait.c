@@ -110,7 +110,7 @@ void waits_stir(struct apply *a)
 
 /* -- which ones ------------------------------------------------------------ */
 /* The last change of a chain is what the row is going to be. */
-static bool last_of(struct bytes changes, struct change *out)
+static bool last_of_chain(struct bytes changes, struct change *out)
 {
 	struct value_reader in = value_reader(changes);
 	bool has_any = false;
@@ -121,8 +121,8 @@ static bool last_of(struct bytes changes, struct change *out)
 }
 
 /* Large values stay where they are: nothing refers by them. */
-static bool read_row(struct looking *l, const struct connector_table *t,
-		     const struct change *change, struct apply_row *out)
+static bool read_waiting_row(struct looking *l, const struct connector_table *t,
+			     const struct change *change, struct apply_row *out)
 {
 	struct change c = *change;
 	size_t n = t->table->n_fields;
@@ -174,7 +174,7 @@ static bool is_premature(struct looking *l, const struct connector_table *t,
 	return l->do_others_heal;
 }
 
-static void take(void *arg, const struct task_waiting *w)
+static void take_waiting(void *arg, const struct task_waiting *w)
 {
 	struct looking *l = arg;
 	struct apply *a = l->a;
@@ -190,11 +190,12 @@ static void take(void *arg, const struct task_waiting *w)
 		note_broken(l, w);
 		return;
 	}
-	if (is_early || !last_of(w->changes, &change))
+	if (is_early || !last_of_chain(w->changes, &change))
 		return;
 	const struct connector_table *t =
 		task_tables_find(&a->tables, change.table_id);
-	if (!t || is_premature(l, t, &change) || !read_row(l, t, &change, &row))
+	if (!t || is_premature(l, t, &change) ||
+	    !read_waiting_row(l, t, &change, &row))
 		return;
 	const struct convert_row from = {.table_id = change.table_id,
 					 .values = row.values,
@@ -214,7 +215,7 @@ static void take(void *arg, const struct task_waiting *w)
 		(struct waiter){w->id, w->is_unfit, w->is_referred};
 }
 
-static int look(struct looking *l, struct err *e)
+static int look_at_waiting(struct looking *l, struct err *e)
 {
 	struct apply *a = l->a;
 	uint64_t from = 1;
@@ -223,7 +224,7 @@ static int look(struct looking *l, struct err *e)
 	while (from && rc == 0) {
 		arena_clear(&l->arena);
 		l->n = 0;
-		from = a->ports->waiting(a->ports->ctx, from, take, l);
+		from = a->ports->waiting(a->ports->ctx, from, take_waiting, l);
 		if (l->n)
 			rc = a->spec->connector->apply.refer(
 				a->handle, slices_rows(a, l->rows, l->n), l->n,
@@ -233,7 +234,7 @@ static int look(struct looking *l, struct err *e)
 }
 
 /* -- and off they go ------------------------------------------------------- */
-static void replay(struct apply *a, uint64_t *ids, size_t n)
+static void propose_replay(struct apply *a, uint64_t *ids, size_t n)
 {
 	Synod__Command__Letters body = SYNOD__COMMAND__LETTERS__INIT;
 
@@ -248,7 +249,7 @@ static void replay(struct apply *a, uint64_t *ids, size_t n)
 }
 
 /* Nothing goes: the next look comes later than this one. */
-static void rest(struct apply *a, int64_t took_us)
+static void put_off_look(struct apply *a, int64_t took_us)
 {
 	struct waits *w = &a->waits;
 	int64_t most_us = a->applied == w->applied ? WAIT_US_MAX : WAIT_US_BUSY;
@@ -350,7 +351,7 @@ static int send_ready(struct looking *l)
 	if (n == 0)
 		n = find_broken(l, ids);
 	if (n)
-		replay(l->a, ids, n);
+		propose_replay(l->a, ids, n);
 	free(places);
 	free(ids);
 	return n > 0;
@@ -385,10 +386,10 @@ int waits_step(struct apply *a, struct err *e)
 			    .do_referred_rest = from_us < referred_due_us(w)};
 	arena_init(&l.arena, 4096);
 	w->replay.state = PROPOSAL_WANTED;
-	int rc = look(&l, e);
+	int rc = look_at_waiting(&l, e);
 	w->is_on = l.n_waiters > 0 || l.n_broken > 0 || l.has_early;
 	if (rc == 0 && !send_ready(&l))
-		rest(a, apply_now(a) - from_us);
+		put_off_look(a, apply_now(a) - from_us);
 	if (rc == 0 && l.do_referred_rest)
 		mind_referred(w);
 	arena_free(&l.arena);

@@ -60,8 +60,9 @@ static void count_replayed(const struct apply *a)
 
 /* Rows that stand in the way go to the ledger first; then the group is written
  * without them. */
-static int64_t refused(struct apply *a, const struct apply_rejects *rejects,
-		       int64_t took_us, struct err *e)
+static int64_t take_refusal(struct apply *a,
+			    const struct apply_rejects *rejects,
+			    int64_t took_us, struct err *e)
 {
 	for (size_t i = 0; i < rejects->n; i++)
 		CHECK(rejects->list[i].row < a->group.n_whole);
@@ -88,7 +89,7 @@ static int64_t refused(struct apply *a, const struct apply_rejects *rejects,
 }
 
 /* All of it is there: behind it comes what is next. */
-static void written(struct apply *a, size_t n, int64_t from_us)
+static void end_written_group(struct apply *a, size_t n, int64_t from_us)
 {
 	struct large *l = &a->large;
 	struct task_count count = {
@@ -185,7 +186,7 @@ struct apply_turn phase_write(struct apply *a)
 	if (rc == 0 && large_goes_on(a))
 		rc = piece_written(a, group.n, &e);
 	else if (rc == 0)
-		written(a, group.n, from_us);
+		end_written_group(a, group.n, from_us);
 	rejects_convert(a, &rejects);
 	if (rc == ERR_DATA && group.is_arranged && rejects.n == 0)
 		a->group.is_order_fixed = true;
@@ -195,7 +196,7 @@ struct apply_turn phase_write(struct apply *a)
 		wait_us = 0;
 	else if (rc == ERR_DATA && !whole_begins(a, &rejects) &&
 		 !group_may_grow(a, &rejects, apply_now(a) - from_us))
-		wait_us = refused(a, &rejects, apply_now(a) - from_us, &e);
+		wait_us = take_refusal(a, &rejects, apply_now(a) - from_us, &e);
 	else if (rc && rc != ERR_DATA)
 		wait_us = apply_fail(a, &e);
 	apply_rejects_clear(&rejects);
@@ -211,7 +212,7 @@ struct apply_turn phase_latch(struct apply *a)
 	if (rc < 0)
 		return apply_waits(apply_fail(a, &e));
 	if (rc > 0)
-		written(a, a->latch.n, a->latch.from_us);
+		end_written_group(a, a->latch.n, a->latch.from_us);
 	return apply_waits(wait_us);
 }
 
@@ -227,6 +228,6 @@ struct apply_turn phase_span(struct apply *a)
 	if (rc < 0)
 		return apply_waits(apply_fail(a, &e));
 	if (rc > 0)
-		written(a, n, from_us);
+		end_written_group(a, n, from_us);
 	return apply_waits(wait_us);
 }

@@ -86,7 +86,7 @@ void capture_figures_of(const struct capture *c, struct capture_figures *out)
 }
 
 /* -- what goes wrong ------------------------------------------------------- */
-static int64_t wait_until(const struct capture *c, int64_t due_us)
+static int64_t wait_left_us(const struct capture *c, int64_t due_us)
 {
 	int64_t left = due_us - capture_now(c);
 
@@ -94,7 +94,8 @@ static int64_t wait_until(const struct capture *c, int64_t due_us)
 }
 
 /* Close, and come back when it is due. */
-static int64_t fail(struct capture *c, const struct err *e, const char *hint)
+static int64_t fail_and_retry(struct capture *c, const struct err *e,
+			      const char *hint)
 {
 	close_handle(c);
 	c->state = task_retry_failed(&c->retry, e->code, capture_now(c));
@@ -102,7 +103,7 @@ static int64_t fail(struct capture *c, const struct err *e, const char *hint)
 	c->ports->report(c->ports->ctx, c->state, e,
 			 hint ? hint : task_hint(e->code));
 	return c->state == TASK_ENDED ? (int64_t)TASK_IDLE_MS * 1000
-				      : wait_until(c, c->retry.due_us);
+				      : wait_left_us(c, c->retry.due_us);
 }
 
 /* The ledger's position is given up. Where the source cannot heal its tables
@@ -117,11 +118,11 @@ static int64_t fail_gap(struct capture *c, const struct err *e)
 		capture_pause_all(c, e);
 	c->is_gap = true;
 	c->n_gap_tables = c->tables.n;
-	int64_t wait_us =
-		fail(c, e,
-		     heals ? "its tables are compared with the other sides and "
-			     "healed by themselves"
-			   : capture_pause_hint(c, hint, sizeof hint));
+	int64_t wait_us = fail_and_retry(
+		c, e,
+		heals ? "its tables are compared with the other sides and "
+			"healed by themselves"
+		      : capture_pause_hint(c, hint, sizeof hint));
 	capture_pause_step(c);
 	/* None of it needs a person: go on with it. */
 	c->retry.due_us = 0;
@@ -129,7 +130,7 @@ static int64_t fail_gap(struct capture *c, const struct err *e)
 						: CAPTURE_POLL_MS * 1000;
 }
 
-static int64_t failed(struct capture *c, const struct err *e)
+static int64_t handle_error(struct capture *c, const struct err *e)
 {
 	/* Told to stop blocking: whoever told it decides what comes now. */
 	if (e->code == ERR_CLOSED)
@@ -143,7 +144,7 @@ static int64_t failed(struct capture *c, const struct err *e)
 	}
 	if (e->code == ERR_GAP && c->proposed.len)
 		return fail_gap(c, e);
-	return fail(c, e, NULL);
+	return fail_and_retry(c, e, NULL);
 }
 
 /* -- fates ----------------------------------------------------------------- */
@@ -177,21 +178,22 @@ static uint64_t read_ledger(struct capture *c)
 	return c->ports->position(c->ports->ctx, c->spec->id, &c->ledger);
 }
 
-static bool is_due(const struct flight *f, uint64_t decided)
+static bool is_flight_decided(const struct flight *f, uint64_t decided)
 {
 	return f->is_known && f->code == 0 && f->index <= decided;
 }
 
 /* What the ledger has taken is confirmed; a batch that it has decided about and
  * not taken tears the chain, and so does one that did not get into the log. */
-static int settle(struct capture *c, struct err *e)
+static int settle_window(struct capture *c, struct err *e)
 {
 	struct window *w = &c->window;
 	int rc;
 
 	window_expire(w, capture_now(c));
 	c->is_torn |= window_is_torn(w);
-	if (w->n == 0 || !is_due(window_at(w, 0), capture_decided(c)))
+	if (w->n == 0 ||
+	    !is_flight_decided(window_at(w, 0), capture_decided(c)))
 		return 0;
 	uint64_t decided = read_ledger(c);
 	size_t n = window_taken(w, value_buf_view(&c->ledger));
@@ -209,7 +211,7 @@ static int settle(struct capture *c, struct err *e)
 		if (rc)
 			return rc;
 	}
-	c->is_torn |= w->n && is_due(window_at(w, 0), decided);
+	c->is_torn |= w->n && is_flight_decided(window_at(w, 0), decided);
 	return 0;
 }
 
@@ -285,17 +287,17 @@ static int64_t leave_gap(struct capture *c)
 		capture_batch_reset(c, &nowhere, (struct bytes){0});
 	} else {
 		if (!c->handle && open_handle(c, &e))
-			return failed(c, &e);
+			return handle_error(c, &e);
 		/* It may have been the gap of a table that has paused since:
 		 * the next start finds what is left of it. */
 		if (c->tables.n == c->n_gap_tables && capture_gap_leave(c, &e))
-			return failed(c, &e);
+			return handle_error(c, &e);
 	}
 	c->is_gap = false;
 	return CAPTURE_POLL_MS * 1000;
 }
 
-static int64_t start(struct capture *c)
+static int64_t start_source(struct capture *c)
 {
 	struct err e = {0};
 	char hint[TASK_TEXT_MAX];
@@ -306,9 +308,10 @@ static int64_t start(struct capture *c)
 		return leave_gap(c);
 	if (!c->handle && open_handle(c, &e)) {
 		if (e.code == ERR_INVALID && c->tables.n == 0)
-			return fail(c, &e,
-				    capture_pause_hint(c, hint, sizeof hint));
-		return failed(c, &e);
+			return fail_and_retry(
+				c, &e,
+				capture_pause_hint(c, hint, sizeof hint));
+		return handle_error(c, &e);
 	}
 	capture_gap_end(c);
 	capture_review_end(c);
@@ -316,7 +319,7 @@ static int64_t start(struct capture *c)
 	c->n_spans = 0;
 	if (c->spec->connector->capture.start(c->handle,
 					      value_buf_view(&c->proposed), &e))
-		return failed(c, &e);
+		return handle_error(c, &e);
 	capture_gap_begin(c);
 	capture_sift_begin(c);
 	c->retell = (struct capture_retell){0};
@@ -347,8 +350,8 @@ static int64_t start_again(struct capture *c)
 		c->n_torn++;
 	}
 	if (now_us < c->torn_due_us)
-		return wait_until(c, c->torn_due_us);
-	int64_t wait_us = start(c);
+		return wait_left_us(c, c->torn_due_us);
+	int64_t wait_us = start_source(c);
 	if (!c->is_torn || c->state != TASK_RUNNING)
 		c->torn_due_us = 0;
 	return wait_us;
@@ -357,7 +360,7 @@ static int64_t start_again(struct capture *c)
 /* -- running --------------------------------------------------------------- */
 /* Into the form of the log. A table whose expression fails for a row stops
  * there; the others go on from the same place without it. */
-static bool convert(struct capture *c)
+static bool convert_polled(struct capture *c)
 {
 	struct err e = {0};
 	uint32_t table_id = 0;
@@ -383,7 +386,7 @@ static bool convert(struct capture *c)
 	return false;
 }
 
-static int64_t poll(struct capture *c, int wait_ms)
+static int64_t poll_source(struct capture *c, int wait_ms)
 {
 	struct err e = {0};
 
@@ -397,7 +400,7 @@ static int64_t poll(struct capture *c, int wait_ms)
 	c->position.len = 0;
 	if (c->spec->connector->capture.poll(c->handle, c->batch_bytes, wait_ms,
 					     &c->writer, &c->position, &e))
-		return failed(c, &e);
+		return handle_error(c, &e);
 	if (c->writer.n_left_out)
 		task_count(c->ports, TASK_COUNT_LEFT_OUT, c->writer.n_left_out);
 	/* A source that is opened only to find the log full is no success. */
@@ -409,9 +412,9 @@ static int64_t poll(struct capture *c, int wait_ms)
 	/* The ledger could not tell them from those that it has. */
 	if (c->writer.buf.len && !has_moved) {
 		err_set(&e, ERR_SYSTEM, "changes without a new position");
-		return failed(c, &e);
+		return handle_error(c, &e);
 	}
-	if (has_moved && convert(c)) {
+	if (has_moved && convert_polled(c)) {
 		capture_halt_forget(c);
 		capture_gap_judge(c);
 		capture_sift(c);
@@ -452,14 +455,14 @@ static bool may_gather(struct capture *c)
 	       window_at(&c->window, n - 1)->bytes < c->batch_bytes / 2;
 }
 
-static int64_t run(struct capture *c, int wait_ms)
+static int64_t run_capture(struct capture *c, int wait_ms)
 {
 	struct err e = {0};
 
-	if (settle(c, &e))
-		return failed(c, &e);
+	if (settle_window(c, &e))
+		return handle_error(c, &e);
 	if (capture_full_is_long(c, &e))
-		return fail(c, &e, capture_full_hint);
+		return fail_and_retry(c, &e, capture_full_hint);
 	if (c->is_torn)
 		return start_again(c);
 	if (wants_to_shrink(c) || wants_reopen(c)) {
@@ -478,8 +481,8 @@ static int64_t run(struct capture *c, int wait_ms)
 	if (capture_gap_step(c, &e) || capture_retell_step(c, &e) ||
 	    capture_review_step(c, &e) || capture_spans_step(c, &e) ||
 	    capture_mend_step(c, &e))
-		return failed(c, &e);
-	return poll(c, wait_ms);
+		return handle_error(c, &e);
+	return poll_source(c, wait_ms);
 }
 
 int64_t capture_step(struct capture *c, int wait_ms)
@@ -495,14 +498,15 @@ int64_t capture_step(struct capture *c, int wait_ms)
 	}
 	switch (c->state) {
 	case TASK_STARTING:
-		return start(c);
+		return start_source(c);
 	case TASK_RUNNING:
-		return run(c, wait_ms);
+		return run_capture(c, wait_ms);
 	case TASK_RETRYING:
 	case TASK_BLOCKED:
 		if (capture_now(c) < c->retry.due_us)
-			return wait_until(c, c->retry.due_us);
-		return capture_full_is_over(c, &wait_us) ? start(c) : wait_us;
+			return wait_left_us(c, c->retry.due_us);
+		return capture_full_is_over(c, &wait_us) ? start_source(c)
+							 : wait_us;
 	default:
 		return (int64_t)TASK_IDLE_MS * 1000;
 	}

@@ -41,8 +41,8 @@ static void clamp_stamps(struct change_writer *w, int64_t limit_us)
 
 /* -- proposing ------------------------------------------------------------- */
 /* tail: NULL, unless it leaves a gap. */
-static struct blob *seal(struct capture *c, struct bytes to,
-			 const struct bytes *tail)
+static struct blob *seal_batch(struct capture *c, struct bytes to,
+			       const struct bytes *tail)
 {
 	Synod__Command__Batch batch = SYNOD__COMMAND__BATCH__INIT;
 	struct value_buf names = {0};
@@ -78,8 +78,8 @@ static struct blob *seal(struct capture *c, struct bytes to,
 }
 
 /* The batch stands in the window from now on; to is its position. */
-static void launch(struct capture *c, const struct value_buf *to,
-		   const struct bytes *tail)
+static void launch_batch(struct capture *c, const struct value_buf *to,
+			 const struct bytes *tail)
 {
 	const struct bytes changes = value_buf_view(&c->writer.buf);
 	struct change span;
@@ -87,7 +87,7 @@ static void launch(struct capture *c, const struct value_buf *to,
 	CHECK(!c->unsent);
 	struct flight *f = window_push(&c->window);
 	cargo_list_join(&c->cargo, &c->writer.cargo);
-	c->unsent = seal(c, value_buf_view(to), tail);
+	c->unsent = seal_batch(c, value_buf_view(to), tail);
 	f->ticket = ++c->last_ticket;
 	f->bytes = c->unsent->len + c->cargo.bytes;
 	if (c->large_us || f->bytes > TASK_LARGE_BYTES)
@@ -106,7 +106,7 @@ static void launch(struct capture *c, const struct value_buf *to,
 
 /* The ledger's work goes by changes and not by bytes: whatever was proposed
  * behind a batch waits until each of them has its verdict. */
-static void measure(struct capture *c)
+static void size_next_batch(struct capture *c)
 {
 	size_t len = c->writer.buf.len, n = c->writer.n_changes;
 
@@ -124,10 +124,10 @@ void capture_batch_propose(struct capture *c)
 	int64_t limit_us = c->ports->wall_us(c->ports->ctx) + CAPTURE_AHEAD_US;
 
 	CHECK(!c->writer.is_open);
-	measure(c);
+	size_next_batch(c);
 	if (c->writer.latest_us > limit_us)
 		clamp_stamps(&c->writer, limit_us);
-	launch(c, &c->position, NULL);
+	launch_batch(c, &c->position, NULL);
 }
 
 void capture_batch_reset(struct capture *c, const struct value_buf *to,
@@ -135,11 +135,11 @@ void capture_batch_reset(struct capture *c, const struct value_buf *to,
 {
 	if (tail.len == 0)
 		change_writer_clear(&c->writer);
-	launch(c, to, &tail);
+	launch_batch(c, to, &tail);
 }
 
 /* What the batch names goes in front of it. */
-static int bring(struct capture *c)
+static int bring_batch_cargo(struct capture *c)
 {
 	int rc = 0;
 
@@ -166,7 +166,7 @@ bool capture_batch_send(struct capture *c)
 	if (!c->unsent)
 		return true;
 	struct flight *f = window_at(&c->window, c->window.n - 1);
-	int rc = bring(c);
+	int rc = bring_batch_cargo(c);
 	if (rc == 0)
 		rc = c->ports->propose(c->ports->ctx, c->unsent, f->ticket);
 	if (rc == ERR_FULL)

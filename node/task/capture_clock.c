@@ -9,12 +9,12 @@
 
 enum { CLOCK_OFF_US = LIMIT_CLOCK_MS * 1000 };
 
-static int64_t distance(int64_t us)
+static int64_t distance_us(int64_t us)
 {
 	return us < 0 ? -us : us;
 }
 
-static void say(struct capture *c, int64_t ahead_us)
+static void tell_clock(struct capture *c, int64_t ahead_us)
 {
 	const Synod__Definition__Connection *of = c->spec->target.connection;
 	char text[CONNECTOR_TEXT_MAX];
@@ -24,8 +24,8 @@ static void say(struct capture *c, int64_t ahead_us)
 			 "the clock of %s is %" PRId64 ".%03" PRId64
 			 " s %s: its times decide no conflict until it is "
 			 "set",
-			 of->name, distance(ahead_us) / 1000000,
-			 distance(ahead_us) / 1000 % 1000,
+			 of->name, distance_us(ahead_us) / 1000000,
+			 distance_us(ahead_us) / 1000 % 1000,
 			 ahead_us < 0 ? "behind" : "ahead");
 	else
 		snprintf(text, sizeof text, "the clock of %s is right again",
@@ -51,10 +51,10 @@ bool capture_clock_is_off(struct capture *c)
 		ahead_us += c->ports->clock_ahead_us(c->ports->ctx);
 	/* It has to come well within the limit to be believed again. */
 	int64_t limit_us = c->is_clock_off ? CLOCK_OFF_US / 2 : CLOCK_OFF_US;
-	bool is_off = distance(ahead_us) > limit_us;
+	bool is_off = distance_us(ahead_us) > limit_us;
 	if (is_off != c->is_clock_off) {
 		c->is_clock_off = is_off;
-		say(c, ahead_us);
+		tell_clock(c, ahead_us);
 	}
 	return is_off;
 }

@@ -54,22 +54,22 @@ bool capture_gap_heals(const struct capture *c)
 	       c->spec->scratch;
 }
 
-static const char *name_of(const struct capture *c)
+static const char *name_of_source(const struct capture *c)
 {
 	return catalog_name(c->spec->catalog, capture_connection(c), "");
 }
 
 void capture_gap_met(struct capture *c, const struct err *e)
 {
-	task_event(c->ports, "gap_found", &nothing_more, "%s: %.*s", name_of(c),
-		   TASK_TEXT_MAX - 80, e->text);
+	task_event(c->ports, "gap_found", &nothing_more, "%s: %.*s",
+		   name_of_source(c), TASK_TEXT_MAX - 80, e->text);
 	task_count(c->ports, TASK_COUNT_GAP, 1);
 }
 
 static void tell_left(const struct capture *c, const char *how)
 {
-	task_event(c->ports, "gap_left", &nothing_more, "%s: %s", name_of(c),
-		   how);
+	task_event(c->ports, "gap_left", &nothing_more, "%s: %s",
+		   name_of_source(c), how);
 }
 
 /* 1: it was a standby, and lacks no more than the log can name. */
@@ -167,7 +167,7 @@ static void tell_promoted(const struct capture *c)
 		"%s: another server took over; unless it was a synchronous "
 		"standby, or the switch was planned, the last transactions of "
 		"the former one may be missing on all sides",
-		name_of(c));
+		name_of_source(c));
 }
 
 /* -- tables, one after the other --------------------------------------------
@@ -232,7 +232,7 @@ void capture_gap_end(struct capture *c)
 	c->gap = NULL;
 }
 
-static const char *hint_of(const struct capture_healing *table)
+static const char *hint_of_healing(const struct capture_healing *table)
 {
 	if (table->is_restore)
 		return "it is an older copy, or another system: where it "
@@ -243,9 +243,10 @@ static const char *hint_of(const struct capture_healing *table)
 	return "synodctl gap list";
 }
 
-static void report(struct capture *c, const struct err *e)
+static void report_healing(struct capture *c, const struct err *e)
 {
-	task_report(c->ports, e, e ? hint_of(&c->gap->list[c->gap->at]) : NULL);
+	task_report(c->ports, e,
+		    e ? hint_of_healing(&c->gap->list[c->gap->at]) : NULL);
 }
 
 static const struct connector_table *table_at_hand(const struct capture *c)
@@ -254,7 +255,7 @@ static const struct connector_table *table_at_hand(const struct capture *c)
 }
 
 /* It goes on without: what stands in its way is told, and tried again. */
-static void put_off(struct capture *c, const struct err *e)
+static void put_off_healing(struct capture *c, const struct err *e)
 {
 	struct capture_gap *g = c->gap;
 	const struct connector_table *t = table_at_hand(c);
@@ -267,7 +268,7 @@ static void put_off(struct capture *c, const struct err *e)
 	err_set(&told, e->code,
 		"behind a gap: table %s is not healed yet: %.*s",
 		t ? t->side->table : "", TASK_TEXT_MAX / 2, e->text);
-	report(c, &told);
+	report_healing(c, &told);
 }
 
 bool capture_is_loaded(const struct capture *c, const struct connector_table *t,
@@ -304,7 +305,7 @@ static bool are_all_loaded(const struct capture *c)
 	return true;
 }
 
-static size_t place_of(const struct capture *c, size_t at)
+static size_t place_of_table(const struct capture *c, size_t at)
 {
 	return (size_t)(task_tables_find(&c->tables,
 					 c->gap->list[at].table_id) -
@@ -319,8 +320,8 @@ static bool has_children(const struct capture *c)
 	const struct capture_gap *g = c->gap;
 
 	for (size_t i = g->at + 1; g->family && i < g->n; i++)
-		if (family_goes_before(g->family, place_of(c, i),
-				       place_of(c, g->at)))
+		if (family_goes_before(g->family, place_of_table(c, i),
+				       place_of_table(c, g->at)))
 			return true;
 	return false;
 }
@@ -337,7 +338,7 @@ static void give_way(struct capture *c)
 	g->due_us = capture_now(c) + GAP_LOOK_US;
 }
 
-static void begin_table(struct capture *c)
+static void begin_healing(struct capture *c)
 {
 	struct capture_gap *g = c->gap;
 	const struct connector_table *t = table_at_hand(c);
@@ -349,7 +350,7 @@ static void begin_table(struct capture *c)
 		g->due_us = capture_now(c) + GAP_LOOK_US;
 		return;
 	}
-	bool *is_deferred = &g->is_deferred[place_of(c, g->at)];
+	bool *is_deferred = &g->is_deferred[place_of_table(c, g->at)];
 	if ((*is_deferred && has_children(c)) ||
 	    !capture_turn_take(c, &g->list[g->at], g->begun_index, &g->turn)) {
 		give_way(c);
@@ -369,14 +370,14 @@ static void begin_table(struct capture *c)
 			  .inventory = inventory_count(inventory) ? inventory
 								  : NULL}};
 	if (heal_begin(&spec, &g->heal, &e)) {
-		put_off(c, &e);
+		put_off_healing(c, &e);
 		return;
 	}
 	g->is_told = false;
 	err_set(&e, ERR_GAP,
 		"behind a gap: table %s is compared with the other sides",
 		t->side->table);
-	report(c, &e);
+	report_healing(c, &e);
 }
 
 static void all_healed(struct capture *c)
@@ -387,20 +388,20 @@ static void all_healed(struct capture *c)
 	task_event(c->ports, "gap_healed", &about,
 		   "%s: %zu tables agree with the other sides; %" PRIu64
 		   " rows were told again, in %" PRId64 " ms",
-		   name_of(c), g->n, g->n_given,
+		   name_of_source(c), g->n, g->n_given,
 		   (capture_now(c) - g->begun_us) / 1000);
 	task_count(c->ports, TASK_COUNT_AGREED, g->n);
-	report(c, NULL);
+	report_healing(c, NULL);
 	capture_gap_end(c);
 }
 
-static int end_table(struct capture *c, struct err *e)
+static int end_healing(struct capture *c, struct err *e)
 {
 	struct capture_gap *g = c->gap;
 	const struct capture_probe probe = {.table_id = g->list[g->at].table_id,
 					    .is_last = true};
 
-	bool is_healed = !g->is_deferred[place_of(c, g->at)];
+	bool is_healed = !g->is_deferred[place_of_table(c, g->at)];
 	int rc = is_healed ? c->spec->connector->capture.probe(c->handle,
 							       &probe, e)
 			   : 0;
@@ -417,7 +418,8 @@ static int end_table(struct capture *c, struct err *e)
 	return 0;
 }
 
-static int give(struct capture *c, const struct heal_look *look, struct err *e)
+static int probe_differing(struct capture *c, const struct heal_look *look,
+			   struct err *e)
 {
 	struct capture_gap *g = c->gap;
 	const struct capture_healing *table = &g->list[g->at];
@@ -452,8 +454,8 @@ static int give_missing(struct capture *c, const struct heal_look *look,
 		    family_open(c->spec, &c->tables, true, &g->family, e))
 			return e->code;
 		if (!has_children(c))
-			return give(c, look, e);
-		g->is_deferred[place_of(c, g->at)] = true;
+			return probe_differing(c, look, e);
+		g->is_deferred[place_of_table(c, g->at)] = true;
 	}
 	heal_taken(g->heal);
 	return 0;
@@ -467,17 +469,17 @@ int capture_gap_step(struct capture *c, struct err *e)
 	if (!g)
 		return 0;
 	if (!g->heal) {
-		begin_table(c);
+		begin_healing(c);
 		return 0;
 	}
 	heal_look(g->heal, &look);
 	g->figures = look.figures;
 	if (look.problem.code && !g->is_told)
-		put_off(c, &look.problem);
+		put_off_healing(c, &look.problem);
 	if (look.n)
 		return look.are_missing ? give_missing(c, &look, e)
-					: give(c, &look, e);
-	return look.is_done ? end_table(c, e) : 0;
+					: probe_differing(c, &look, e);
+	return look.is_done ? end_healing(c, e) : 0;
 }
 
 void capture_gap_judge(struct capture *c)

@@ -6,16 +6,16 @@ enum { FOLLOW_TIMES = 12 };
 
 /* A halt that began anew, with nothing of the stream between, is the same one:
  * a source that stops at the same change for ever ends as a pause. */
-static bool is_same(const struct capture_halt *h, uint32_t table_id,
-		    int64_t now_us)
+static bool is_same_halt(const struct capture_halt *h, uint32_t table_id,
+			 int64_t now_us)
 {
 	return h->table_id == table_id &&
 	       now_us < h->until_us + (int64_t)LIMIT_EVOLVE_MS * 1000;
 }
 
 /* The stream has to go on without it; the state says why. */
-static void give_up(struct capture *c, const struct connector_table *table,
-		    const struct err *why, const char *further)
+static void pause_halted(struct capture *c, const struct connector_table *table,
+			 const struct err *why, const char *further)
 {
 	struct err e = *why;
 
@@ -76,7 +76,7 @@ bool capture_halt_begin(struct capture *c, const struct err *e)
 		named = next_form(c, named->side->table, e, NULL);
 	if (!named)
 		return false;
-	if (!is_same(h, named->table->id, now_us)) {
+	if (!is_same_halt(h, named->table->id, now_us)) {
 		h->until_us = now_us + patience_us(c, named, e);
 		h->lacks_nothing = false;
 	}
@@ -121,7 +121,7 @@ bool capture_halt_waits(struct capture *c)
 		snprintf(e.text, sizeof e.text,
 			 "the other sides did not get it within %d s",
 			 LIMIT_EVOLVE_MS / 1000);
-	give_up(c, table, &h->why, e.text);
+	pause_halted(c, table, &h->why, e.text);
 	capture_halt_forget(c);
 	return false;
 }

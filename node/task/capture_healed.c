@@ -57,7 +57,7 @@ static bool is_healed(const struct capture *c, const struct connector_table *t)
 	       !task_owes(c->spec, c->ports, t->table->id, t->side);
 }
 
-static void say(struct capture *c, const struct connector_table *t)
+static void propose_healed(struct capture *c, const struct connector_table *t)
 {
 	Synod__Command__Healed body = SYNOD__COMMAND__HEALED__INIT;
 
@@ -78,5 +78,5 @@ void capture_healed_step(struct capture *c)
 	c->ports->state(c->ports->ctx, find_awaited, &a);
 	for (size_t i = 0; i < a.n; i++)
 		if (is_healed(c, a.list[i]))
-			say(c, a.list[i]);
+			propose_healed(c, a.list[i]);
 }

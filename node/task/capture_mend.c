@@ -54,7 +54,7 @@ static uint32_t writer_of(const struct capture *c, struct ledger_copy copy)
 		copy.connection_id);
 }
 
-static bool is_written(const struct capture *c, struct ledger_copy copy)
+static bool is_copy_written(const struct capture *c, struct ledger_copy copy)
 {
 	const struct task_ports *p = c->ports;
 	const uint32_t task_id = writer_of(c, copy);
@@ -96,7 +96,7 @@ static void read_due(const struct kv *kv, void *arg)
 	}
 }
 
-static bool is_behind(struct ledger_copy a, struct ledger_copy b)
+static bool is_later_copy(struct ledger_copy a, struct ledger_copy b)
 {
 	return a.table_id != b.table_id ? a.table_id > b.table_id
 					: a.connection_id > b.connection_id;
@@ -126,7 +126,8 @@ static bool take_turn(struct mend *m, const struct due *d,
 			continue;
 		bool is_parent = family_goes_before(f, it->place, other->place);
 		bool is_child = family_goes_before(f, other->place, it->place);
-		if ((!is_parent && !is_child) || !is_written(m->c, other->copy))
+		if ((!is_parent && !is_child) ||
+		    !is_copy_written(m->c, other->copy))
 			continue;
 		if (is_parent && !is_filled(x, other->copy))
 			return false;
@@ -137,7 +138,7 @@ static bool take_turn(struct mend *m, const struct due *d,
 
 /* In turns, so that one which cannot be read holds up no other. Where the
  * foreign keys cannot be had, rows wait for each other as letters. */
-static bool choose(struct capture *c, struct mend *m)
+static bool choose_copy(struct capture *c, struct mend *m)
 {
 	struct capture_mend *x = &c->mend;
 	struct due d = {.c = c};
@@ -148,7 +149,8 @@ static bool choose(struct capture *c, struct mend *m)
 	for (size_t i = 0; i < d.n && !m->asked; i++) {
 		const struct due_copy *it = &d.list[i];
 		m->table = &c->tables.list[it->place];
-		if (!is_behind(it->copy, x->last) || !is_written(c, it->copy) ||
+		if (!is_later_copy(it->copy, x->last) ||
+		    !is_copy_written(c, it->copy) ||
 		    !capture_is_loaded(c, m->table, 0) ||
 		    task_owes(c->spec, c->ports, it->copy.table_id,
 			      m->table->side))
@@ -170,7 +172,7 @@ static bool choose(struct capture *c, struct mend *m)
 }
 
 /* -- what people hear ------------------------------------------------------ */
-static const char *name_of(const struct mend *m)
+static const char *name_of_copy(const struct mend *m)
 {
 	return catalog_name(m->c->spec->catalog, m->copy.connection_id, "");
 }
@@ -190,7 +192,7 @@ bool capture_names_copy(const char *text, const char *connection)
 }
 
 /* why: what stands in the way; NULL: nothing. */
-static void report(const struct mend *m, const struct err *why)
+static void report_mend(const struct mend *m, const struct err *why)
 {
 	const struct task_ports *p = m->c->ports;
 	struct err e = {0};
@@ -198,7 +200,7 @@ static void report(const struct mend *m, const struct err *why)
 	err_set(&e, why ? why->code : ERR_GAP,
 		COPY_FORMAT
 		"table %s may not be what its source says, and %s%.*s",
-		name_of(m), m->table->table->name,
+		name_of_copy(m), m->table->table->name,
 		why ? "cannot be compared yet: " : "is compared with it",
 		TASK_TEXT_MAX / 2, why ? why->text : "");
 	task_report(p, &e, why ? task_hint(why->code) : hint);
@@ -223,13 +225,13 @@ static void say_done(const struct mend *m)
 	task_event(c->ports, "copy_mended", &about,
 		   "%.63s: table %.128s agrees with its source; %" PRIu64
 		   " rows were told again",
-		   name_of(m), m->table->table->name, m->n_given);
+		   name_of_copy(m), m->table->table->name, m->n_given);
 }
 
 /* -- its beginning and its end --------------------------------------------- */
 /* On the thread of the comparison, too. Of two ways a row that is on its way
  * here would be taken for one that is gone. */
-static bool has_arrived(void *ctx, uint64_t watermark)
+static bool has_copy_arrived(void *ctx, uint64_t watermark)
 {
 	const struct mend *m = ctx;
 	const struct task_ports *p = m->c->ports;
@@ -241,7 +243,7 @@ static bool has_arrived(void *ctx, uint64_t watermark)
 		p->reached(p->ctx, own_id) >= watermark);
 }
 
-static void rest(struct capture *c, int64_t rest_us)
+static void rest_mend(struct capture *c, int64_t rest_us)
 {
 	if (c->mend.at_hand)
 		heal_end(c->mend.at_hand->heal);
@@ -254,18 +256,18 @@ void capture_mend_end(struct capture *c)
 {
 	struct capture_mend *x = &c->mend;
 
-	rest(c, 0);
+	rest_mend(c, 0);
 	family_close(x->families[0]);
 	family_close(x->families[1]);
 	free(x->filled);
 	*x = (struct capture_mend){.is_told = x->is_told};
 }
 
-static void put_off(struct mend *m, const struct err *why)
+static void put_off_mend(struct mend *m, const struct err *why)
 {
-	report(m, why);
+	report_mend(m, why);
 	m->c->mend.is_left = true;
-	rest(m->c, MEND_RETRY_US);
+	rest_mend(m->c, MEND_RETRY_US);
 }
 
 /* All have had their turn. */
@@ -279,7 +281,7 @@ static void end_round(struct capture *c)
 		capture_mend_end(c);
 	}
 	x->is_left = false;
-	rest(c, CAPTURE_LOOK_US);
+	rest_mend(c, CAPTURE_LOOK_US);
 }
 
 static void read_doubt(const struct kv *kv, void *arg)
@@ -302,12 +304,12 @@ static bool is_settled(const struct mend *m)
 	       !(side && side->inventory_id);
 }
 
-static void begin(struct capture *c)
+static void begin_mend(struct capture *c)
 {
 	struct mend next;
 	struct err e = {0};
 
-	if (!choose(c, &next)) {
+	if (!choose_copy(c, &next)) {
 		end_round(c);
 		return;
 	}
@@ -325,17 +327,17 @@ static void begin(struct capture *c)
 			  .spares_others = m->is_doubt,
 			  .is_settled = is_settled(m)},
 		.ctx = m,
-		.has_arrived = has_arrived};
+		.has_arrived = has_copy_arrived};
 	if (heal_begin(&spec, &m->heal, &e))
-		put_off(m, &e);
+		put_off_mend(m, &e);
 	else
-		report(m, NULL);
+		report_mend(m, NULL);
 }
 
 /* -- step by step ---------------------------------------------------------- */
 /* 1: the source has taken them; 0: not yet. */
-static int give(struct mend *m, const struct bytes *keys, size_t n,
-		struct err *e)
+static int probe_keys(struct mend *m, const struct bytes *keys, size_t n,
+		      struct err *e)
 {
 	const struct capture_probe probe = {
 		.table_id = m->copy.table_id, .keys = keys, .n = n};
@@ -351,7 +353,7 @@ static int step_comparing(struct mend *m, struct err *e)
 
 	heal_look(m->heal, &look);
 	if (look.n == 0 && look.problem.code)
-		put_off(m, &look.problem);
+		put_off_mend(m, &look.problem);
 	else if (look.n == 0 && look.is_done)
 		m->phase = MEND_GIVES;
 	if (look.n && look.are_missing) {
@@ -359,7 +361,7 @@ static int step_comparing(struct mend *m, struct err *e)
 		heal_taken(m->heal);
 		return 0;
 	}
-	int rc = look.n ? give(m, look.keys, look.n, e) : 0;
+	int rc = look.n ? probe_keys(m, look.keys, look.n, e) : 0;
 	if (rc <= 0)
 		return rc;
 	m->n_given += look.n;
@@ -368,7 +370,7 @@ static int step_comparing(struct mend *m, struct err *e)
 	return 0;
 }
 
-static void end_table(struct mend *m)
+static void end_mend(struct mend *m)
 {
 	struct capture_mend *x = &m->c->mend;
 
@@ -383,7 +385,7 @@ static void end_table(struct mend *m)
 	} else {
 		say_done(m);
 	}
-	rest(m->c, 0);
+	rest_mend(m->c, 0);
 }
 
 /* A batch that does not count begins the source anew, and this with it. */
@@ -392,7 +394,7 @@ static int step_ending(struct mend *m, struct err *e)
 	struct capture *c = m->c;
 
 	if (m->phase == MEND_GIVES) {
-		int rc = give(m, NULL, 0, e);
+		int rc = probe_keys(m, NULL, 0, e);
 		if (rc <= 0)
 			return rc;
 		m->ticket = c->last_ticket;
@@ -405,8 +407,8 @@ static int step_ending(struct mend *m, struct err *e)
 		m->watermark = m->n_given ? capture_decided(c) : 0;
 		m->phase = MEND_ARRIVES;
 	}
-	if (has_arrived(m, m->watermark))
-		end_table(m);
+	if (has_copy_arrived(m, m->watermark))
+		end_mend(m);
 	return 0;
 }
 
@@ -426,9 +428,9 @@ int capture_mend_step(struct capture *c, struct err *e)
 	    !c->ports->reached || !capture_gap_heals(c) || c->gap)
 		return 0;
 	if (!m && capture_now(c) >= c->mend.due_us)
-		begin(c);
-	else if (m && !is_written(c, m->copy))
-		rest(c, 0);
+		begin_mend(c);
+	else if (m && !is_copy_written(c, m->copy))
+		rest_mend(c, 0);
 	else if (m && m->phase == MEND_COMPARES)
 		return step_comparing(m, e);
 	else if (m)

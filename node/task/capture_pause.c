@@ -5,7 +5,7 @@
 #include "cluster/core/command.h"
 #include "node/task/capture_inner.h"
 
-static void propose(struct capture *c, const struct capture_pause *p)
+static void propose_pause(struct capture *c, const struct capture_pause *p)
 {
 	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
 
@@ -20,7 +20,8 @@ static void propose(struct capture *c, const struct capture_pause *p)
 
 /* Also takes it out of what is captured until the state has it; from then on
  * the state says what is. */
-static void add(struct capture *c, uint32_t table_id, const struct err *e)
+static void want_pause(struct capture *c, uint32_t table_id,
+		       const struct err *e)
 {
 	const struct catalog_table *t =
 		catalog_table(c->spec->catalog, table_id);
@@ -72,17 +73,17 @@ void capture_pause_table(struct capture *c, const struct connector_table *table,
 
 	/* What becomes of a new column each sync says for itself. */
 	if (e->about.is_news) {
-		add(c, table->table->id, e);
+		want_pause(c, table->table->id, e);
 		return;
 	}
 	while ((t = capture_form_next(c, table->side->table, e, t)))
-		add(c, t->table->id, e);
+		want_pause(c, t->table->id, e);
 }
 
 void capture_pause_all(struct capture *c, const struct err *e)
 {
 	for (size_t i = 0; i < c->tables.n; i++)
-		add(c, c->tables.list[i].table->id, e);
+		want_pause(c, c->tables.list[i].table->id, e);
 }
 
 bool capture_pause_step(struct capture *c)
@@ -98,7 +99,7 @@ bool capture_pause_step(struct capture *c)
 			continue;
 		}
 		if (p.due_us <= now_us) {
-			propose(c, &p);
+			propose_pause(c, &p);
 			p.due_us = now_us + (int64_t)LIMIT_PROPOSAL_MS * 1000;
 		}
 		c->pauses[n++] = p;

@@ -23,7 +23,7 @@ struct asking {
 };
 
 /* False: that is enough for now. */
-static bool take(void *arg, const struct task_stranded *s)
+static bool take_stranded(void *arg, const struct task_stranded *s)
 {
 	struct asking *a = arg;
 
@@ -70,7 +70,7 @@ int capture_retell_step(struct capture *c, struct err *e)
 	arena_init(&arena, 1024);
 	struct asking a = {.arena = &arena,
 			   .table_id = c->tables.list[r->table].table->id};
-	c->ports->stranded(c->ports->ctx, r->upto, take, &a);
+	c->ports->stranded(c->ports->ctx, r->upto, take_stranded, &a);
 	const struct capture_probe probe = {
 		.table_id = a.table_id, .keys = a.keys, .n = a.n};
 	if (a.n)

@@ -112,7 +112,7 @@ static void read_arrival(const struct kv *kv, void *arg)
 }
 
 /* The sides that are compared, and have all up to the watermark. */
-static connection_set arrived(const struct review *r, uint64_t watermark)
+static connection_set arrived_sides(const struct review *r, uint64_t watermark)
 {
 	const struct task_ports *p = r->c->ports;
 	struct arrival a = {.r = r, .watermark = watermark};
@@ -122,14 +122,14 @@ static connection_set arrived(const struct review *r, uint64_t watermark)
 	return r->sides & ~a.lagging;
 }
 
-static bool has_arrived(void *ctx, uint64_t watermark)
+static bool have_all_arrived(void *ctx, uint64_t watermark)
 {
 	const struct review *r = ctx;
 
-	return arrived(r, watermark) == r->sides;
+	return arrived_sides(r, watermark) == r->sides;
 }
 
-static int next_table(void *ctx, struct heal_table *out, struct err *e)
+static int next_doubted_table(void *ctx, struct heal_table *out, struct err *e)
 {
 	struct review *r = ctx;
 	struct capture *c = r->c;
@@ -230,7 +230,7 @@ static bool is_worthwhile(const struct review *r)
 }
 
 /* Else rows are missing for reasons of their own. */
-static bool is_whole(const struct review *r)
+static bool is_sync_whole(const struct review *r)
 {
 	const struct task_ports *p = r->c->ports;
 
@@ -258,7 +258,7 @@ static bool has_rested(const struct review *r)
 	       x->rested_us;
 }
 
-static void settle(struct review *r)
+static void begin_settling(struct review *r)
 {
 	r->watermark = capture_decided(r->c);
 	r->watermark_us = capture_now(r->c);
@@ -271,7 +271,7 @@ static void forget_family(struct capture *c)
 	c->review.family = NULL;
 }
 
-static void begin(struct capture *c, const Synod__Definition__Sync *sync)
+static void begin_review(struct capture *c, const Synod__Definition__Sync *sync)
 {
 	struct review r = {.c = c, .sync = sync};
 
@@ -279,7 +279,7 @@ static void begin(struct capture *c, const Synod__Definition__Sync *sync)
 	if (!r.doubts)
 		return;
 	find_sides(&r);
-	if (!has_rested(&r) || !is_worthwhile(&r) || !is_whole(&r) ||
+	if (!has_rested(&r) || !is_worthwhile(&r) || !is_sync_whole(&r) ||
 	    !is_loaded(&r)) {
 		free(r.doubts);
 		return;
@@ -287,7 +287,7 @@ static void begin(struct capture *c, const Synod__Definition__Sync *sync)
 	if (capture_now(c) - c->review.family_us > REVIEW_FAMILY_US)
 		forget_family(c);
 	r.verdicts = mem_zero(c->tables.n + 1, sizeof *r.verdicts);
-	settle(&r);
+	begin_settling(&r);
 	c->review.at_hand = mem_alloc(sizeof r);
 	*c->review.at_hand = r;
 }
@@ -303,7 +303,7 @@ static void look_for_work(struct capture *c)
 			d->syncs[x->next_sync++ % d->n_syncs];
 		if (sync->is_two_way &&
 		    lookup_takes_part(sync, capture_connection(c)))
-			begin(c, sync);
+			begin_review(c, sync);
 	}
 	x->looked_index = capture_decided(c);
 	x->due_us = capture_now(c) + CAPTURE_LOOK_US;
@@ -321,7 +321,7 @@ static void end_pass(struct review *r)
 	r->heal = NULL;
 }
 
-static void rest(struct review *r, int64_t least_us)
+static void rest_review(struct review *r, int64_t least_us)
 {
 	struct capture *c = r->c;
 
@@ -339,7 +339,7 @@ static void rest(struct review *r, int64_t least_us)
 void capture_review_end(struct capture *c)
 {
 	if (c->review.at_hand)
-		rest(c->review.at_hand, 0);
+		rest_review(c->review.at_hand, 0);
 	forget_family(c);
 	free(c->review.partials);
 	c->review.partials = NULL;
@@ -376,7 +376,7 @@ static void note_partial(const struct review *r)
 		(struct partial_review){r->sync->id, r->now.crossed, r->sides};
 }
 
-static void put_off(struct review *r, const struct err *why)
+static void put_off_review(struct review *r, const struct err *why)
 {
 	struct capture *c = r->c;
 
@@ -389,13 +389,13 @@ static void put_off(struct review *r, const struct err *why)
 			   c->spec->target.connection->name, r->sync->name,
 			   why->text);
 	c->review.is_told = true;
-	rest(r, REVIEW_RETRY_US);
+	rest_review(r, REVIEW_RETRY_US);
 }
 
 /* -- what it finds --------------------------------------------------------- */
 /* Sides differ in such a row, and its letter says so. */
-static bool is_parked(const struct review *r, uint32_t table_id,
-		      struct bytes key)
+static bool is_parked_at_any(const struct review *r, uint32_t table_id,
+			     struct bytes key)
 {
 	const struct task_ports *p = r->c->ports;
 	struct ledger_place end = {
@@ -428,7 +428,8 @@ static void tell_lost(struct review *r, const struct capture_probe *probe)
 		   c->spec->target.connection->name, table);
 }
 
-static int give(struct review *r, const struct heal_look *look, struct err *e)
+static int probe_lost(struct review *r, const struct heal_look *look,
+		      struct err *e)
 {
 	struct capture *c = r->c;
 	struct bytes *keys = mem_zero(look->n, sizeof *keys);
@@ -437,7 +438,7 @@ static int give(struct review *r, const struct heal_look *look, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; i < look->n; i++)
-		if (!is_parked(r, look->table_id, look->keys[i]))
+		if (!is_parked_at_any(r, look->table_id, look->keys[i]))
 			keys[probe.n++] = look->keys[i];
 	if (probe.n)
 		rc = c->spec->connector->capture.probe(c->handle, &probe, e);
@@ -454,9 +455,9 @@ static int give(struct review *r, const struct heal_look *look, struct err *e)
  */
 static void stop_waiting(struct review *r)
 {
-	r->sides = arrived(r, r->watermark);
+	r->sides = arrived_sides(r, r->watermark);
 	if (!is_worthwhile(r))
-		rest(r, 0);
+		rest_review(r, 0);
 }
 
 static void step_settling(struct review *r)
@@ -464,15 +465,15 @@ static void step_settling(struct review *r)
 	const struct heal_spec spec = {.spec = r->c->spec,
 				       .ports = r->c->ports,
 				       .ctx = r,
-				       .next = next_table,
-				       .has_arrived = has_arrived};
+				       .next = next_doubted_table,
+				       .has_arrived = have_all_arrived};
 	struct err e = {0};
 
-	if (!has_arrived(r, r->watermark)) {
+	if (!have_all_arrived(r, r->watermark)) {
 		if (capture_now(r->c) - r->watermark_us > REVIEW_SETTLE_US)
 			stop_waiting(r);
 	} else if (heal_begin(&spec, &r->heal, &e)) {
-		put_off(r, &e);
+		put_off_review(r, &e);
 	}
 }
 
@@ -482,14 +483,14 @@ static int step_comparing(struct review *r, struct err *e)
 
 	heal_look(r->heal, &look);
 	if (look.n)
-		return give(r, &look, e);
+		return probe_lost(r, &look, e);
 	if (look.problem.code) {
-		put_off(r, &look.problem);
+		put_off_review(r, &look.problem);
 	} else if (look.is_done && r->n_lost && !r->is_again) {
 		/* What was found is not in the log yet, and may be lost with
 		 * us. */
 		end_pass(r);
-		settle(r);
+		begin_settling(r);
 		r->is_again = true;
 	} else if (look.is_done) {
 		/* Of rows that did not stand still nothing is known. */
@@ -498,7 +499,7 @@ static int step_comparing(struct review *r, struct err *e)
 			note_partial(r);
 		else if (look.n_moving == 0)
 			say_done(r);
-		rest(r, REVIEW_REST_US);
+		rest_review(r, REVIEW_REST_US);
 	}
 	return 0;
 }
@@ -512,8 +513,8 @@ int capture_review_step(struct capture *c, struct err *e)
 		return 0;
 	if (!r && capture_now(c) >= c->review.due_us)
 		look_for_work(c);
-	else if (r && !is_whole(r))
-		rest(r, 0);
+	else if (r && !is_sync_whole(r))
+		rest_review(r, 0);
 	else if (r && !r->heal)
 		step_settling(r);
 	else if (r)

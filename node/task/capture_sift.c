@@ -106,7 +106,8 @@ static struct sieve *sieve_of(const struct capture *c, uint32_t table_id)
 	return NULL;
 }
 
-static bool is_wanted(const struct sieve *s, const struct comparison_row *row)
+static bool is_for_joining(const struct sieve *s,
+			   const struct comparison_row *row)
 {
 	const struct comparison_homes homes =
 		comparison_homes(s->table->table, row);
@@ -115,7 +116,7 @@ static bool is_wanted(const struct sieve *s, const struct comparison_row *row)
 }
 
 /* A digest is made of a large value itself, not of its name. */
-static void unpack(const struct cargo_list *cargo, struct value *v)
+static void unpack_cargo(const struct cargo_list *cargo, struct value *v)
 {
 	struct cargo name;
 
@@ -142,7 +143,7 @@ static bool is_old(const struct capture *c, const struct sieve *s,
 	if (inventory_count(&s->old) == 0)
 		return false;
 	for (uint32_t i = 0; i < change->n_values; i++)
-		unpack(&c->writer.cargo, &values[i]);
+		unpack_cargo(&c->writer.cargo, &values[i]);
 	const uint64_t digest = compare_digest(s->table->table, &row, &buf);
 	value_buf_free(&buf);
 	return inventory_has(&s->old, digest) ||
@@ -162,7 +163,7 @@ static void sift_row(const struct capture *c, const struct sieve *s,
 			   &(struct change_row){.op = CHANGE_ABSENT,
 						.table_id = change->table_id,
 						.key = change->key});
-	else if (is_wanted(s, &row))
+	else if (is_for_joining(s, &row))
 		change_add_again(out, change);
 	free(values);
 }
@@ -191,7 +192,7 @@ static void sift_txn(struct capture *c, struct change_reader *r,
 }
 
 /* False: nothing of what was polled is to be sifted. */
-static bool survey(struct capture *c)
+static bool survey_polled(struct capture *c)
 {
 	struct change_reader r;
 	struct change_txn txn;
@@ -219,7 +220,7 @@ void capture_sift(struct capture *c)
 	struct change_reader r;
 	struct change_txn txn;
 
-	if (c->sift.n == 0 || !survey(c))
+	if (c->sift.n == 0 || !survey_polled(c))
 		return;
 	change_writer_init(&out);
 	change_reader_init(&r, value_buf_view(&c->writer.buf));

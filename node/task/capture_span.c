@@ -5,7 +5,7 @@
 /* What a target refuses may be void by now, and it has not said so yet. */
 enum { REFUSED_US = 1000 * 1000 };
 
-static void drop_oldest(struct capture *c)
+static void drop_oldest_span(struct capture *c)
 {
 	const struct capture_span oldest = c->spans[0];
 
@@ -21,7 +21,7 @@ void capture_spans_taken(struct capture *c, const struct flight *f)
 	/* A connector tells few ahead, and gives them up where nobody comes to
 	 * them: of more than these the oldest are void. */
 	if (c->n_spans == CAPTURE_SPANS)
-		drop_oldest(c);
+		drop_oldest_span(c);
 	struct capture_span *s = &c->spans[c->n_spans++];
 	s->table_id = f->span_table;
 	s->index = f->index;
@@ -45,7 +45,7 @@ int capture_spans_step(struct capture *c, struct err *e)
 						    value_buf_view(&s->to), e);
 			if (rc)
 				return rc;
-			drop_oldest(c);
+			drop_oldest_span(c);
 		} else if (capture_now(c) - s->taken_us > REFUSED_US &&
 			   p->is_hindered(p->ctx, sync_id)) {
 			k->capture.withdraw(c->handle, s->table_id);

@@ -164,7 +164,7 @@ uint64_t compare_rows(const struct compare *c, size_t side)
  * it is on its way, and on one of them from then on. So all of that has to be
  * there first, however long it takes; then what came into the log meanwhile:
  * what a pause had held back, what the source had not told yet. */
-static int settle(struct compare *c, int64_t *wait_us)
+static int step_settle(struct compare *c, int64_t *wait_us)
 {
 	if (!c->spec.has_arrived(c->spec.ctx, c->watermark)) {
 		*wait_us = LOOK_US;
@@ -184,8 +184,8 @@ static size_t bucket_of(const struct compare *c, const uint8_t *key_digest)
 	return (size_t)(get_u64(key_digest) % c->n_buckets);
 }
 
-static uint64_t digest_of(struct compare *c, size_t side,
-			  const struct reader_row *row)
+static uint64_t digest_of_row(struct compare *c, size_t side,
+			      const struct reader_row *row)
 {
 	struct reader_row alike = *row;
 
@@ -210,7 +210,7 @@ static void spool_row(void *ctx, const struct reader_row *row)
 	put_u32(head + 1, c->attempt);
 	head[5] = row->is_in;
 	compare_key_digest(row->key, head + 6);
-	put_u64(head + 6 + COMPARE_KEY_BYTES, digest_of(c, c->side, row));
+	put_u64(head + 6 + COMPARE_KEY_BYTES, digest_of_row(c, c->side, row));
 	record->len = 0;
 	value_buf_put(record, head, sizeof head);
 	connection_set_write(record,
@@ -256,7 +256,7 @@ static int begin_side(struct compare *c, struct err *e)
 	return rc;
 }
 
-static int scan(struct compare *c, struct err *e)
+static int step_scan(struct compare *c, struct err *e)
 {
 	const struct reader_sink sink = {.ctx = c, .row = spool_row};
 	const struct compare_side *s = &c->spec.sides[c->side];
@@ -287,7 +287,8 @@ static const uint8_t *key_digest_of(const struct entry *e)
 	return e->record + 6;
 }
 
-static struct bytes key_of(const struct entry *e, connection_set *foreign)
+static struct bytes key_of_record(const struct entry *e,
+				  connection_set *foreign)
 {
 	struct value_reader in = value_reader(
 		(struct bytes){e->record + RECORD_HEAD, e->len - RECORD_HEAD});
@@ -296,7 +297,7 @@ static struct bytes key_of(const struct entry *e, connection_set *foreign)
 	return (struct bytes){in.at, (size_t)(in.end - in.at)};
 }
 
-static int by_key(const void *a, const void *b)
+static int by_key_digest(const void *a, const void *b)
 {
 	return memcmp(key_digest_of(a), key_digest_of(b), COMPARE_KEY_BYTES);
 }
@@ -312,7 +313,8 @@ static struct bytes candidate_key(const struct compare *c,
 	return (struct bytes){c->keys.data + k->key_at, k->key_len};
 }
 
-static bool differs(const struct compare *c, const struct compare_cell *cells)
+static bool cells_differ(const struct compare *c,
+			 const struct compare_cell *cells)
 {
 	const struct compare_spec *p = &c->spec;
 
@@ -328,7 +330,7 @@ static bool differs(const struct compare *c, const struct compare_cell *cells)
 		       : compare_differs(cells, p->n_sides, p->sides[0].table);
 }
 
-static void grow(struct compare *c)
+static void grow_candidates(struct compare *c)
 {
 	size_t n_sides = c->spec.n_sides;
 
@@ -349,7 +351,7 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 	uint32_t *attempts = mem_zero(n_sides, sizeof *attempts);
 	struct bytes key = {0};
 
-	grow(c);
+	grow_candidates(c);
 	struct compare_cell *cells = cells_of(c, c->n);
 	memset(cells, 0, n_sides * sizeof *cells);
 	for (size_t i = 0; i < n; i++) {
@@ -364,11 +366,11 @@ static void take_group(struct compare *c, const struct entry *list, size_t n)
 			.is_there = true,
 			.is_in = r[5],
 		};
-		key = key_of(&list[i], &cells[r[0]].foreign);
+		key = key_of_record(&list[i], &cells[r[0]].foreign);
 	}
 	free(attempts);
 	compare_parts(cells, c->spec.sides, n_sides);
-	if (!differs(c, cells))
+	if (!cells_differ(c, cells))
 		return;
 	c->list[c->n++] =
 		(struct candidate){.key_at = c->keys.len, .key_len = key.len};
@@ -402,9 +404,10 @@ static int join_bucket(struct compare *c, struct err *e)
 		return rc;
 	struct entry *list = read_bucket(c, &n);
 	if (n > 1)
-		qsort(list, n, sizeof *list, by_key);
+		qsort(list, n, sizeof *list, by_key_digest);
 	for (size_t i = 0; i < n; i = end) {
-		for (end = i + 1; end < n && !by_key(&list[i], &list[end]);)
+		for (end = i + 1;
+		     end < n && !by_key_digest(&list[i], &list[end]);)
 			end++;
 		take_group(c, &list[i], end - i);
 	}
@@ -413,7 +416,7 @@ static int join_bucket(struct compare *c, struct err *e)
 	return 0;
 }
 
-static int join(struct compare *c, struct err *e)
+static int step_join(struct compare *c, struct err *e)
 {
 	int rc = 0;
 
@@ -452,7 +455,7 @@ static void take_found(void *ctx, const struct reader_row *row)
 		c->found[i * c->spec.n_sides + a->side] = (struct compare_cell){
 			.foreign =
 				compare_foreign(&c->spec.sides[a->side], row),
-			.digest = digest_of(c, a->side, row),
+			.digest = digest_of_row(c, a->side, row),
 			.is_there = true,
 			.is_in = row->is_in,
 		};
@@ -469,8 +472,8 @@ static bool give_key(struct compare *c, size_t side, const struct candidate *k,
 			      c->spec.sides[side].connector->kind);
 }
 
-static int find_some(struct compare *c, size_t side, size_t from, size_t n,
-		     struct err *e)
+static int find_candidates(struct compare *c, size_t side, size_t from,
+			   size_t n, struct err *e)
 {
 	const struct compare_side *s = &c->spec.sides[side];
 	struct asking asking = {.c = c, .side = side, .from = from, .n = n};
@@ -489,8 +492,9 @@ static int find_all(struct compare *c, size_t side, struct err *e)
 	int rc = open_side(c, side, e);
 
 	for (size_t i = 0; i < c->n && rc == 0; i += FIND_KEYS)
-		rc = find_some(c, side, i,
-			       c->n - i < FIND_KEYS ? c->n - i : FIND_KEYS, e);
+		rc = find_candidates(
+			c, side, i, c->n - i < FIND_KEYS ? c->n - i : FIND_KEYS,
+			e);
 	/* A reader reads a table once; to find anew is to open anew. */
 	close_side(c, side);
 	return rc;
@@ -503,7 +507,7 @@ static unsigned rounds_of(const struct compare *c)
 
 /* What is equal by now goes; what is the same pair as before is real, for
  * people only if nothing was on its way that would have changed it. */
-static void sift(struct compare *c, bool has_arrived)
+static void sift_candidates(struct compare *c, bool has_arrived)
 {
 	size_t n_sides = c->spec.n_sides, n = 0;
 	bool is_last = c->round + 1 >= rounds_of(c);
@@ -516,7 +520,7 @@ static void sift(struct compare *c, bool has_arrived)
 
 		compare_parts(now, c->spec.sides, n_sides);
 		bool is_given = k.is_real && !c->spec.still_us;
-		if (!is_given && !differs(c, now)) {
+		if (!is_given && !cells_differ(c, now)) {
 			c->figures.n_differing--;
 			continue;
 		}
@@ -541,7 +545,7 @@ static bool are_all_real(const struct compare *c)
 	return true;
 }
 
-static int again(struct compare *c, int64_t *wait_us, struct err *e)
+static int step_again(struct compare *c, int64_t *wait_us, struct err *e)
 {
 	int64_t waited_us = c->spec.now_us(c->spec.ctx) - c->watermark_us;
 	bool has_arrived = c->spec.has_arrived(c->spec.ctx, c->watermark);
@@ -556,7 +560,7 @@ static int again(struct compare *c, int64_t *wait_us, struct err *e)
 		rc = find_all(c, i, e);
 	if (rc)
 		return rc;
-	sift(c, has_arrived);
+	sift_candidates(c, has_arrived);
 	c->round++;
 	if (are_all_real(c)) {
 		c->next = 0;
@@ -622,13 +626,13 @@ int compare_step(struct compare *c, int64_t *wait_us, struct err *e)
 	*wait_us = 0;
 	switch (c->phase) {
 	case SETTLE:
-		return settle(c, wait_us);
+		return step_settle(c, wait_us);
 	case SCAN:
-		return scan(c, e);
+		return step_scan(c, e);
 	case JOIN:
-		return join(c, e);
+		return step_join(c, e);
 	case AGAIN:
-		return again(c, wait_us, e);
+		return step_again(c, wait_us, e);
 	case GIVE:
 		if (c->next < c->n || c->gives_missing)
 			return 1; /* nobody has taken them */

@@ -14,7 +14,7 @@ void compare_key_digest(struct bytes key, uint8_t out[COMPARE_KEY_BYTES])
 	put_u64(out + 8, digest64_seed(key.data, key.len, ~first));
 }
 
-static void put(struct value_buf *buf, const struct value *value)
+static void put_worth(struct value_buf *buf, const struct value *value)
 {
 	struct arena arena;
 
@@ -51,16 +51,17 @@ static void put_lossy(struct value_buf *buf, const struct value *value)
 	default:
 		v = (struct value){.state = VALUE_SET, .type = VALUE_BOOL};
 	}
-	put(buf, &v);
+	put_worth(buf, &v);
 }
 
-static void put_field(struct value_buf *buf, const Synod__Definition__Field *f,
-		      const struct value *value)
+static void put_compared(struct value_buf *buf,
+			 const Synod__Definition__Field *f,
+			 const struct value *value)
 {
 	if (f->is_lossy)
 		put_lossy(buf, value);
 	else
-		put(buf, value);
+		put_worth(buf, value);
 }
 
 uint64_t compare_digest(const Synod__Definition__Table *t,
@@ -68,7 +69,7 @@ uint64_t compare_digest(const Synod__Definition__Table *t,
 {
 	buf->len = 0;
 	for (uint32_t i = 0; i < row->n_values && i < t->n_fields; i++)
-		put_field(buf, t->fields[i], &row->values[i]);
+		put_compared(buf, t->fields[i], &row->values[i]);
 	return digest64(buf->data, buf->len);
 }
 
@@ -76,7 +77,7 @@ uint64_t compare_digest_value(const Synod__Definition__Field *f,
 			      const struct value *v, struct value_buf *buf)
 {
 	buf->len = 0;
-	put_field(buf, f, v);
+	put_compared(buf, f, v);
 	return digest64(buf->data, buf->len);
 }
 
@@ -125,7 +126,7 @@ uint64_t compare_digest_refs(const struct reader_row *row, const bool *refers,
 		if (!refers[i])
 			continue;
 		n_set += row->values[i].state != VALUE_NULL;
-		put(buf, &row->values[i]);
+		put_worth(buf, &row->values[i]);
 	}
 	return n_set << (64 - COUNT_BITS) |
 	       digest64(buf->data, buf->len) >> COUNT_BITS;

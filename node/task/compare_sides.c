@@ -16,7 +16,8 @@ struct asker {
 	connection_set without;
 };
 
-static void init(struct compare_sides *s, const Synod__Definition__Table *t)
+static void init_sides(struct compare_sides *s,
+		       const Synod__Definition__Table *t)
 {
 	*s = (struct compare_sides){0};
 	arena_init(&s->arena, 4096);
@@ -25,8 +26,8 @@ static void init(struct compare_sides *s, const Synod__Definition__Table *t)
 }
 
 /* In all else it is like the first one. */
-static int add(struct compare_sides *s, const struct asker *a,
-	       const Synod__Definition__Side *side, struct err *e)
+static int add_side(struct compare_sides *s, const struct asker *a,
+		    const Synod__Definition__Side *side, struct err *e)
 {
 	const Synod__Definition__Connection *c =
 		catalog_connection(a->spec->catalog, side->connection_id);
@@ -73,7 +74,7 @@ static int add_others(struct compare_sides *s, const struct asker *a,
 	for (size_t i = 0; i < t->n_sides && rc == 0; i++)
 		if (t->sides[i] != s->tables[0].side &&
 		    t->sides[i]->is_target && is_heeded(s, a, t->sides[i]))
-			rc = add(s, a, t->sides[i], e);
+			rc = add_side(s, a, t->sides[i], e);
 	if (rc)
 		return rc;
 	if (s->n == 1)
@@ -93,7 +94,7 @@ int compare_sides_open(struct compare_sides *s, const struct task_spec *spec,
 		catalog_table(spec->catalog, first->table->id)->table,
 		of->only_id, of->without};
 
-	init(s, a.table);
+	init_sides(s, a.table);
 	s->tables[0] = *first;
 	s->list[0] = (struct compare_side){spec->connector, spec->target,
 					   &s->tables[0]};
@@ -109,7 +110,7 @@ int compare_sides_open_table(struct compare_sides *s,
 	const struct asker a = {spec, ports, t->table, 0, 0};
 	size_t i = 0;
 
-	init(s, a.table);
+	init_sides(s, a.table);
 	s->owns_first = true;
 	s->tables[0].is_two_way = t->sync->is_two_way;
 	s->tables[0].may_odd = spec->level >= LEVEL_ODD;
@@ -118,7 +119,7 @@ int compare_sides_open_table(struct compare_sides *s,
 	if (i == a.table->n_sides)
 		return err_set(e, ERR_INVALID, "table %s has no source",
 			       a.table->name);
-	int rc = add(s, &a, a.table->sides[i], e);
+	int rc = add_side(s, &a, a.table->sides[i], e);
 	return rc ? rc : add_others(s, &a, e);
 }
 

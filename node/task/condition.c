@@ -15,8 +15,8 @@ struct condition {
 	struct err problem; /* it does not compile */
 };
 
-static int holds(const struct connector_condition *seam,
-		 const struct value *values, struct err *e)
+static int is_condition_met(const struct connector_condition *seam,
+			    const struct value *values, struct err *e)
 {
 	struct condition *c = (struct condition *)(uintptr_t)seam;
 	const struct script_row row = {c->names, values};
@@ -47,7 +47,7 @@ void condition_open(struct connector_table *t,
 	struct condition *c = mem_zero(1, sizeof *c);
 	const struct script_source source = {
 		.name = "it", .text = side->condition, .parameters = "row"};
-	c->seam.holds = holds;
+	c->seam.holds = is_condition_met;
 	CHECK(pthread_mutex_init(&c->lock, NULL) == 0);
 	c->script = script_new();
 	if (meters) {

@@ -43,8 +43,8 @@ static enum value_type log_type(const struct task_spec *spec,
 	return (enum value_type)found->table->fields[field]->type;
 }
 
-static int compile(struct convert *c, const struct source *s, int *function,
-		   struct err *e)
+static int compile_expression(struct convert *c, const struct source *s,
+			      int *function, struct err *e)
 {
 	char name[256];
 
@@ -59,8 +59,8 @@ static int compile(struct convert *c, const struct source *s, int *function,
 	return script_compile(c->script, &source, function, NULL, e);
 }
 
-static int add_table(struct convert *c, const struct task_spec *spec,
-		     const struct connector_table *t, struct err *e)
+static int add_mapped_table(struct convert *c, const struct task_spec *spec,
+			    const struct connector_table *t, struct err *e)
 {
 	const char *connection = spec->target.connection->name;
 	const Synod__Definition__Side *side = t->side;
@@ -80,9 +80,11 @@ static int add_table(struct convert *c, const struct task_spec *spec,
 		f->may_odd = t->may_odd;
 		f->type[CONVERT_TO_SIDE] = (enum value_type)m->type;
 		f->type[CONVERT_TO_LOG] = log_type(spec, t, m->field);
-		int rc = compile(c, &to, &f->function[CONVERT_TO_SIDE], e);
+		int rc = compile_expression(c, &to,
+					    &f->function[CONVERT_TO_SIDE], e);
 		if (rc == 0)
-			rc = compile(c, &from, &f->function[CONVERT_TO_LOG], e);
+			rc = compile_expression(
+				c, &from, &f->function[CONVERT_TO_LOG], e);
 		if (rc)
 			return rc;
 	}
@@ -106,7 +108,7 @@ int convert_new(const struct task_spec *spec,
 			script_secrets(c->script, spec->target.secrets);
 			c->tables = mem_zero(n, sizeof *c->tables);
 		}
-		rc = add_table(c, spec, &tables[i], e);
+		rc = add_mapped_table(c, spec, &tables[i], e);
 	}
 	if (rc) {
 		convert_free(c);
@@ -129,7 +131,8 @@ void convert_free(struct convert *c)
 
 /* -- values ---------------------------------------------------------------- */
 
-static const struct converted_table *find(const struct convert *c, uint32_t id)
+static const struct converted_table *find_mapped(const struct convert *c,
+						 uint32_t id)
 {
 	for (size_t i = 0; c && i < c->n; i++)
 		if (c->tables[i].id == id)
@@ -174,7 +177,7 @@ int convert_values(struct convert *c, enum convert_way way,
 		   const struct convert_row *row, const struct value **out,
 		   struct err *e)
 {
-	const struct converted_table *t = find(c, row->table_id);
+	const struct converted_table *t = find_mapped(c, row->table_id);
 
 	*out = row->values;
 	if (!t || row->n == 0)
@@ -266,7 +269,7 @@ static int add_change(struct rewrite *r, const struct change *change,
 
 	r->table_id = change->table_id;
 	if (change->op == CHANGE_UNREAD ||
-	    (is_small && !find(r->convert, change->table_id)) ||
+	    (is_small && !find_mapped(r->convert, change->table_id)) ||
 	    change->n_values == 0) {
 		change_add_again(&r->out, change);
 		return 0;
@@ -350,7 +353,7 @@ int convert_change(struct convert *c, struct value_buf *change, struct err *e)
 		return 0;
 	if (change_decode(value_buf_view(change), &decoded))
 		return err_set(e, ERR_CORRUPT, "a change cannot be read");
-	if (!find(c, decoded.table_id) || decoded.n_values == 0)
+	if (!find_mapped(c, decoded.table_id) || decoded.n_values == 0)
 		return 0;
 	arena_init(&arena, 4096);
 	int rc = convert_one(c, &decoded, &arena, &row, e);

@@ -70,7 +70,7 @@ static void make_row_alike(void *ctx, size_t side, struct reader_row *row)
 	alike_row(h->sides.alike, side, row);
 }
 
-static void end_table(struct heal *h)
+static void end_comparison(struct heal *h)
 {
 	struct compare *compare = h->compare;
 
@@ -82,8 +82,8 @@ static void end_table(struct heal *h)
 	compare_sides_close(&h->sides);
 }
 
-static int begin_table(struct heal *h, const struct heal_table *t,
-		       struct err *e)
+static int begin_comparison(struct heal *h, const struct heal_table *t,
+			    struct err *e)
 {
 	const struct catalog_table *known =
 		catalog_table(h->spec->catalog, t->table->table->id);
@@ -122,25 +122,25 @@ static int begin_table(struct heal *h, const struct heal_table *t,
 }
 
 /* As compare_step, of one table after the other. */
-static int work(struct heal *h, int64_t *wait_us, struct err *e)
+static int compare_on(struct heal *h, int64_t *wait_us, struct err *e)
 {
 	struct heal_table next;
 	int rc = h->compare ? compare_step(h->compare, wait_us, e) : 0;
 
 	if (rc || !h->asked.next)
 		return rc;
-	end_table(h);
+	end_comparison(h);
 	rc = h->asked.next(h->asked.ctx, &next, e);
 	if (rc <= 0)
 		return rc;
-	rc = begin_table(h, &next, e);
+	rc = begin_comparison(h, &next, e);
 	return rc ? rc : 1;
 }
 
 /* -- its thread -------------------------------------------------------------
  */
 /* With the lock held. */
-static void wait_for(struct heal *h, int64_t wait_us)
+static void sleep_heal(struct heal *h, int64_t wait_us)
 {
 	const int64_t until_us = thread_now_us() + wait_us;
 	bool has_time = true;
@@ -160,7 +160,7 @@ static void fill_box(struct heal *h, const struct bytes *keys, size_t n)
 
 /* One step; keys that it found go into the box, which is empty. Gives how long
  * to wait. The lock is not held. */
-static int64_t step(struct heal *h)
+static int64_t step_heal(struct heal *h)
 {
 	const struct bytes *keys;
 	struct err e = {0};
@@ -168,7 +168,7 @@ static int64_t step(struct heal *h)
 
 	if (now_us < h->due_us)
 		return h->due_us - now_us;
-	int rc = work(h, &wait_us, &e);
+	int rc = compare_on(h, &wait_us, &e);
 	if (rc < 0) {
 		task_retry_failed(&h->retry, rc, now_us);
 		h->due_us = h->retry.due_us;
@@ -201,10 +201,10 @@ static void *heal_main(void *ctx)
 			continue;
 		}
 		pthread_mutex_unlock(&h->lock);
-		int64_t wait_us = step(h);
+		int64_t wait_us = step_heal(h);
 		pthread_mutex_lock(&h->lock);
 		if (wait_us > 0)
-			wait_for(h, wait_us);
+			sleep_heal(h, wait_us);
 	}
 	h->is_over = true;
 	pthread_cond_signal(&h->wake);
@@ -216,7 +216,7 @@ static void *heal_main(void *ctx)
  */
 static void free_all(struct heal *h)
 {
-	end_table(h);
+	end_comparison(h);
 	value_buf_free(&h->box);
 	free(h->lent);
 	pthread_cond_destroy(&h->wake);
@@ -234,7 +234,7 @@ int heal_begin(const struct heal_spec *p, struct heal **out, struct err *e)
 	CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
 	thread_cond_init(&h->wake);
 	task_retry_init(&h->retry, p->spec->seed);
-	int rc = p->first.table ? begin_table(h, &p->first, e) : 0;
+	int rc = p->first.table ? begin_comparison(h, &p->first, e) : 0;
 	h->has_thread = !p->spec->is_inline;
 	if (rc == 0 && h->has_thread)
 		rc = thread_start(&h->thread, "heal", heal_main, h, e);
@@ -276,7 +276,7 @@ void heal_end(struct heal *h)
 void heal_look(struct heal *h, struct heal_look *out)
 {
 	if (!h->has_thread && !h->is_done && h->n_box == 0)
-		step(h);
+		step_heal(h);
 	pthread_mutex_lock(&h->lock);
 	*out = (struct heal_look){
 		.n = h->n_box,

@@ -23,8 +23,8 @@ struct quality {
 	void *ctx;
 };
 
-static int add_table(struct quality *q, const Synod__Definition__Table *t,
-		     struct err *e)
+static int add_ruled_table(struct quality *q, const Synod__Definition__Table *t,
+			   struct err *e)
 {
 	struct table *out = &q->tables[q->n++];
 	const char **names = mem_zero(t->n_fields, sizeof names[0]);
@@ -65,7 +65,7 @@ int quality_new(const struct task_spec *spec,
 			script_meter(q->script, spec->scripts);
 			q->tables = mem_zero(n, sizeof q->tables[0]);
 		}
-		rc = add_table(q, tables[i].table, e);
+		rc = add_ruled_table(q, tables[i].table, e);
 	}
 	if (rc) {
 		quality_free(q);
@@ -94,7 +94,7 @@ void quality_hear(struct quality *q, quality_failed failed, void *ctx)
 
 /* -- asking ---------------------------------------------------------------- */
 
-static const struct table *find(const struct quality *q, uint32_t id)
+static const struct table *find_ruled(const struct quality *q, uint32_t id)
 {
 	for (size_t i = 0; q && i < q->n; i++)
 		if (q->tables[i].definition->id == id)
@@ -103,9 +103,9 @@ static const struct table *find(const struct quality *q, uint32_t id)
 }
 
 /* 1: it holds; 0: it does not, or fails, and e says so. */
-static bool holds(struct quality *q, const struct table *t,
-		  const struct rule *rule, const struct value *values,
-		  struct err *e)
+static bool is_rule_met(struct quality *q, const struct table *t,
+			const struct rule *rule, const struct value *values,
+			struct err *e)
 {
 	const struct script_row row = {t->names, values};
 	const struct script_call call = {.function = rule->function,
@@ -126,8 +126,9 @@ static bool holds(struct quality *q, const struct table *t,
 	return false;
 }
 
-static void clear(const struct table *t, const Synod__Definition__Quality *rule,
-		  struct value *values, uint32_t n)
+static void clear_fields(const struct table *t,
+			 const Synod__Definition__Quality *rule,
+			 struct value *values, uint32_t n)
 {
 	for (size_t i = 0; i < rule->n_fields; i++)
 		for (uint32_t j = 0; j < n; j++)
@@ -140,7 +141,7 @@ enum quality_verdict quality_ask(struct quality *q,
 				 const struct convert_row *row,
 				 const struct value **out, struct err *e)
 {
-	const struct table *t = find(q, row->table_id);
+	const struct table *t = find_ruled(q, row->table_id);
 	struct value *values = NULL;
 
 	*out = row->values;
@@ -149,7 +150,7 @@ enum quality_verdict quality_ask(struct quality *q,
 	for (size_t i = 0; i < t->definition->n_quality; i++) {
 		const struct rule *rule = &t->rules[i];
 
-		if (holds(q, t, rule, *out, e))
+		if (is_rule_met(q, t, rule, *out, e))
 			continue;
 		if (q->failed)
 			q->failed(q->ctx, rule->definition);
@@ -162,7 +163,7 @@ enum quality_verdict quality_ask(struct quality *q,
 		if (!values)
 			values = arena_copy(row->arena, row->values,
 					    row->n * sizeof values[0]);
-		clear(t, rule->definition, values, row->n);
+		clear_fields(t, rule->definition, values, row->n);
 		*out = values;
 	}
 	return QUALITY_GOOD;

@@ -25,7 +25,7 @@ struct spool {
 	size_t n;
 };
 
-static int failed(struct err *e, const char *verb)
+static int fail_spool(struct err *e, const char *verb)
 {
 	return err_set(
 		e, errno == ENOSPC || errno == EDQUOT ? ERR_FULL : ERR_IO,
@@ -60,8 +60,8 @@ void spool_close(struct spool *s)
 	free(s);
 }
 
-static int write_all(struct spool *s, const uint8_t *data, size_t len,
-		     struct err *e)
+static int append_bytes(struct spool *s, const uint8_t *data, size_t len,
+			struct err *e)
 {
 	while (len > 0) {
 		ssize_t n = pwrite(s->fd, data, len, (off_t)s->len);
@@ -69,7 +69,7 @@ static int write_all(struct spool *s, const uint8_t *data, size_t len,
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n <= 0)
-			return failed(e, "write");
+			return fail_spool(e, "write");
 		s->len += (uint64_t)n;
 		data += n;
 		len -= (size_t)n;
@@ -78,14 +78,14 @@ static int write_all(struct spool *s, const uint8_t *data, size_t len,
 }
 
 /* What was written in vain lies behind no end, and is never read. */
-static int flush(struct spool *s, struct list *l, struct err *e)
+static int flush_list(struct spool *s, struct list *l, struct err *e)
 {
 	uint8_t foot[FOOT_BYTES];
 
 	put_u64(foot, l->end);
 	put_u64(foot + 8, l->block.len);
 	value_buf_put(&l->block, foot, sizeof foot);
-	int rc = write_all(s, l->block.data, l->block.len, e);
+	int rc = append_bytes(s, l->block.data, l->block.len, e);
 	if (rc == 0)
 		l->end = s->len;
 	l->block.len = 0;
@@ -100,7 +100,7 @@ int spool_put(struct spool *s, size_t list, struct bytes record, struct err *e)
 	struct list *l = &s->lists[list];
 
 	if (l->block.len && l->block.len + record.len > SPOOL_BLOCK_BYTES) {
-		int rc = flush(s, l, e);
+		int rc = flush_list(s, l, e);
 		if (rc)
 			return rc;
 	}
@@ -117,7 +117,7 @@ static int read_at(struct spool *s, uint64_t at, uint8_t *data, size_t len,
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return failed(e, "read");
+			return fail_spool(e, "read");
 		if (n == 0)
 			return err_set(e, ERR_IO,
 				       "the file of a comparison was cut");

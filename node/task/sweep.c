@@ -76,7 +76,7 @@ void sweep_watermark(struct sweep *s)
 }
 
 /* -- one bucket ------------------------------------------------------------ */
-static int by_key(const void *a, const void *b)
+static int by_key_and_number(const void *a, const void *b)
 {
 	const struct record *x = a, *y = b;
 
@@ -87,7 +87,7 @@ static int by_key(const void *a, const void *b)
 }
 
 /* Those of one key together, and in their order. They lend from all. */
-static struct record *sort(const struct value_buf *all, size_t *n)
+static struct record *sort_records(const struct value_buf *all, size_t *n)
 {
 	struct value_reader in = value_reader(value_buf_view(all));
 	struct record *list = NULL;
@@ -105,11 +105,12 @@ static struct record *sort(const struct value_buf *all, size_t *n)
 		r->digest = digest64(r->key.data, r->key.len);
 	}
 	if (*n)
-		qsort(list, *n, sizeof *list, by_key);
+		qsort(list, *n, sizeof *list, by_key_and_number);
 	return list;
 }
 
-static void tell(const struct sweep *s, const struct record *r, struct story *x)
+static void add_to_story(const struct sweep *s, const struct record *r,
+			 struct story *x)
 {
 	x->was_there |= r->note == SWEEP_THERE || r->note == SWEEP_WRITTEN;
 	x->was_removed |= r->note == SWEEP_REMOVED;
@@ -121,8 +122,8 @@ static void tell(const struct sweep *s, const struct record *r, struct story *x)
 }
 
 /* True: it goes. */
-static bool judge(const struct sweep *s, const struct story *x,
-		  struct sweep_counts *counts)
+static bool judge_story(const struct sweep *s, const struct story *x,
+			struct sweep_counts *counts)
 {
 	if (x->end_nth < s->emptied || x->end == SWEEP_REMOVED)
 		return x->was_there || (x->was_removed && !s->is_complete);
@@ -134,20 +135,21 @@ static bool judge(const struct sweep *s, const struct story *x,
 }
 
 /* sink may be NULL. */
-static int walk(struct sweep *s, size_t bucket, const struct sweep_sink *sink,
-		struct sweep_counts *counts, struct err *e)
+static int walk_bucket(struct sweep *s, size_t bucket,
+		       const struct sweep_sink *sink,
+		       struct sweep_counts *counts, struct err *e)
 {
 	struct value_buf all = {0};
 	struct story story = {0};
 	size_t n = 0;
 	int rc = spool_read(s->spool, bucket, &all, e);
-	struct record *list = rc || !all.len ? NULL : sort(&all, &n);
+	struct record *list = rc || !all.len ? NULL : sort_records(&all, &n);
 
 	for (size_t i = 0; i < n; i++) {
-		tell(s, &list[i], &story);
+		add_to_story(s, &list[i], &story);
 		if (i + 1 < n && !bytes_compare(list[i].key, list[i + 1].key))
 			continue;
-		bool goes = judge(s, &story, counts);
+		bool goes = judge_story(s, &story, counts);
 		counts->n_going += goes;
 		if (goes && sink)
 			sink->take(sink->ctx, list[i].key, story.is_needed);
@@ -164,7 +166,7 @@ int sweep_count(struct sweep *s, struct sweep_counts *out, struct err *e)
 	int rc = 0;
 
 	for (size_t i = 0; i < SWEEP_BUCKETS && rc == 0; i++)
-		rc = walk(s, i, NULL, &counts, e);
+		rc = walk_bucket(s, i, NULL, &counts, e);
 	if (rc == 0)
 		*out = counts;
 	return rc;
@@ -173,5 +175,5 @@ int sweep_count(struct sweep *s, struct sweep_counts *out, struct err *e)
 int sweep_bucket(struct sweep *s, size_t bucket, const struct sweep_sink *sink,
 		 struct err *e)
 {
-	return walk(s, bucket, sink, &(struct sweep_counts){0}, e);
+	return walk_bucket(s, bucket, sink, &(struct sweep_counts){0}, e);
 }

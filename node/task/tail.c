@@ -10,8 +10,8 @@
 #include "proto/limits.h"
 
 /* -- rows ------------------------------------------------------------------ */
-static struct bytes name_of(uint8_t name[8], uint32_t table_id,
-			    struct bytes key)
+static struct bytes name_of_row(uint8_t name[8], uint32_t table_id,
+				struct bytes key)
 {
 	put_u64(name, task_row_digest(table_id, key));
 	return (struct bytes){name, 8};
@@ -24,7 +24,7 @@ struct tail_row tail_row_of(const struct tail *t, uint32_t table_id,
 	uint8_t name[8];
 	struct bytes value;
 
-	if (map_get(t->rows, name_of(name, table_id, key), &value))
+	if (map_get(t->rows, name_of_row(name, table_id, key), &value))
 		memcpy(&row, value.data, sizeof row);
 	return row;
 }
@@ -34,12 +34,12 @@ unsigned tail_table_facts(const struct tail *t, uint32_t table_id)
 	return tail_row_of(t, table_id, (struct bytes){0}).facts;
 }
 
-static void put_row(struct tail *t, const struct change *c,
-		    const struct tail_row *row)
+static void put_tail_row(struct tail *t, const struct change *c,
+			 const struct tail_row *row)
 {
 	uint8_t name[8];
 
-	map_put(t->rows, name_of(name, c->table_id, c->key),
+	map_put(t->rows, name_of_row(name, c->table_id, c->key),
 		(struct bytes){(const uint8_t *)row, sizeof *row});
 }
 
@@ -68,7 +68,7 @@ void tail_note(struct tail *t, const struct change *c, unsigned what)
 	if (c->op == CHANGE_DELETE || c->op == CHANGE_ABSENT ||
 	    c->op == CHANGE_TRUNCATE)
 		facts |= ROW_GONE;
-	put_row(t, c, &(struct tail_row){.facts = facts | what});
+	put_tail_row(t, c, &(struct tail_row){.facts = facts | what});
 }
 
 void tail_note_echo(struct tail *t, const struct change_txn *txn)
@@ -85,11 +85,12 @@ static void note_version(struct tail *t, const struct change *c,
 	const unsigned facts = tail_row_of(t, c->table_id, c->key).facts;
 
 	if (facts)
-		put_row(t, c, &(struct tail_row){facts, ordinal, t->index});
+		put_tail_row(t, c,
+			     &(struct tail_row){facts, ordinal, t->index});
 }
 
 /* -- from the log ---------------------------------------------------------- */
-static void take_place(void *arg, const Synod__Command__Batch *b)
+static void take_tail_place(void *arg, const Synod__Command__Batch *b)
 {
 	struct tail *t = arg;
 	struct tail_place *place = &t->places[t->n];
@@ -104,7 +105,7 @@ static void take_place(void *arg, const Synod__Command__Batch *b)
 
 /* What a transaction of the entry at hand means for its rows; -1: nothing. Half
  * of one is better taken back than brought to a source that has none of it. */
-static int meaning(const struct tail *t, bool is_own, enum txn_kind kind)
+static int meaning_of_txn(const struct tail *t, bool is_own, enum txn_kind kind)
 {
 	for (size_t i = 0; i < t->n; i++) {
 		const struct tail_place *p = &t->places[i];
@@ -122,7 +123,7 @@ static int meaning(const struct tail *t, bool is_own, enum txn_kind kind)
 	return is_own && t->index > t->ends[t->n - 1] ? ROW_TOLD : 0;
 }
 
-static void take_rows(void *arg, const Synod__Command__Batch *b)
+static void note_batch(void *arg, const Synod__Command__Batch *b)
 {
 	struct tail *t = arg;
 	const bool is_own = b->task_id == t->spec->id;
@@ -136,7 +137,7 @@ static void take_rows(void *arg, const Synod__Command__Batch *b)
 		t->is_cut = false;
 	change_reader_init(&r, codec_bytes(b->changes));
 	while (change_next_txn(&r, &txn) > 0) {
-		const int what = meaning(t, is_own, txn.kind);
+		const int what = meaning_of_txn(t, is_own, txn.kind);
 		tail_note_echo(t, &txn);
 		t->is_cut |= is_own && txn.kind == TXN_SEGMENT;
 		while (what >= 0 && change_next(&r, &c) > 0) {
@@ -155,18 +156,19 @@ void tail_follow(struct tail *t)
 	const uint64_t last = p->decided(p->ctx);
 
 	while (t->is_known && t->index < last)
-		t->is_known = p->batch(p->ctx, ++t->index, take_rows, t) == 0 &&
-			      map_count(t->rows) <= 2 * LIMIT_TAIL_CHANGES;
+		t->is_known =
+			p->batch(p->ctx, ++t->index, note_batch, t) == 0 &&
+			map_count(t->rows) <= 2 * LIMIT_TAIL_CHANGES;
 	t->is_polled = true;
 }
 
-static void read_log(struct tail *t)
+static void read_tails(struct tail *t)
 {
 	const struct task_ports *p = t->ports;
 
 	for (t->index = p->decided(p->ctx); !t->is_known; t->index--)
 		if (t->index == 0 || t->n == TAILS_MAX ||
-		    p->batch(p->ctx, t->index, take_place, t))
+		    p->batch(p->ctx, t->index, take_tail_place, t))
 			return;
 	for (size_t i = 0; i < t->n; i++)
 		if (t->places[i].redone_after < t->index)
@@ -188,15 +190,15 @@ struct tail *tail_read(const struct task_spec *spec,
 
 		if (tables[i].lacks_tail &&
 		    catalog_table(spec->catalog, table.table_id)->is_two_way)
-			put_row(t, &table,
-				&(struct tail_row){.facts = TABLE_LACKS |
-							    numbered});
+			put_tail_row(t, &table,
+				     &(struct tail_row){.facts = TABLE_LACKS |
+								 numbered});
 	}
 	if (map_count(t->rows) == 0) {
 		tail_free(t);
 		return NULL;
 	}
-	read_log(t);
+	read_tails(t);
 	return t;
 }
 

@@ -17,7 +17,8 @@ struct again {
 	struct change_writer *out; /* NULL: these are looked for */
 };
 
-static void take_change(struct again *x, const struct change *c, bool is_plain)
+static void take_lost_change(struct again *x, const struct change *c,
+			     bool is_plain)
 {
 	const struct catalog_table *t =
 		catalog_table(x->q->spec->catalog, c->table_id);
@@ -36,7 +37,7 @@ static void take_change(struct again *x, const struct change *c, bool is_plain)
 	}
 }
 
-static void take_batch(void *arg, const Synod__Command__Batch *b)
+static void take_lost_batch(void *arg, const Synod__Command__Batch *b)
 {
 	struct again *x = arg;
 	const struct tail_place *p = x->place;
@@ -54,20 +55,21 @@ static void take_batch(void *arg, const Synod__Command__Batch *b)
 			(txn.kind == TXN_SEGMENT &&
 			 (!p->cut_from || x->index < p->cut_from));
 		while (change_next(&r, &c) > 0)
-			take_change(x, &c, is_own && is_whole && !b->cargo.len);
+			take_lost_change(x, &c,
+					 is_own && is_whole && !b->cargo.len);
 		if (x->out && x->out->is_open)
 			change_end(x->out);
 	}
 }
 
 /* False: it is too much, or the log has lost some of it. */
-static bool read_log(struct again *x, uint64_t last)
+static bool read_lost(struct again *x, uint64_t last)
 {
 	const struct task_ports *p = x->q->ports;
 
 	for (x->index = x->place->redone_after + 1; x->index <= last;
 	     x->index++)
-		if (p->batch(p->ctx, x->index, take_batch, x) ||
+		if (p->batch(p->ctx, x->index, take_lost_batch, x) ||
 		    map_count(x->others) > LIMIT_TAIL_CHANGES ||
 		    (x->out && x->out->buf.len > LIMIT_LOST_BYTES))
 			return false;
@@ -80,9 +82,9 @@ void tail_again(const struct tail_question *q, const struct tail_place *place,
 	const uint64_t last = q->ports->decided(q->ports->ctx);
 	struct again x = {.q = q, .place = place, .others = map_new()};
 
-	if (read_log(&x, last)) {
+	if (read_lost(&x, last)) {
 		x.out = out;
-		if (!read_log(&x, last))
+		if (!read_lost(&x, last))
 			change_writer_clear(out);
 	}
 	map_free(x.others);

@@ -81,7 +81,7 @@ static void take_changes(struct search *s, const Synod__Command__Batch *b)
 
 /* Behind a gap, or at the very beginning, the batches do not tell all that the
  * source lacks. */
-static void take_batch(void *arg, const Synod__Command__Batch *b)
+static void search_batch(void *arg, const Synod__Command__Batch *b)
 {
 	struct search *s = arg;
 
@@ -121,7 +121,7 @@ static bool look_back(void *ctx,
 	s->arg = arg;
 	s->index = p->decided(p->ctx);
 	while (s->index && wants_more(s) &&
-	       p->batch(p->ctx, s->index, take_batch, s) == 0)
+	       p->batch(p->ctx, s->index, search_batch, s) == 0)
 		s->index--;
 	if (map_count(s->tasks) && s->index < s->place.redone_after)
 		s->place.redone_after = s->index;

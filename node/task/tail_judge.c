@@ -98,8 +98,8 @@ static bool is_lost(const struct tail *t, const struct change *c,
 	return !(facts & ROW_WAS_THERE);
 }
 
-static enum verdict judge(const struct tail *t, const struct change *c,
-			  enum txn_kind kind)
+static enum verdict judge_row(const struct tail *t, const struct change *c,
+			      enum txn_kind kind)
 {
 	const unsigned table = tail_table_facts(t, c->table_id);
 	const struct tail_row row = tail_row_of(t, c->table_id, c->key);
@@ -125,7 +125,7 @@ static enum verdict judge(const struct tail *t, const struct change *c,
 static void add_judged(struct telling *x, const struct change_txn *txn,
 		       const struct change *c)
 {
-	const enum verdict verdict = judge(x->tail, c, txn->kind);
+	const enum verdict verdict = judge_row(x->tail, c, txn->kind);
 	struct change_writer *out = &x->out;
 
 	if (verdict == IS_ANOTHER) {

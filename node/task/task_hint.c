@@ -5,8 +5,8 @@
 
 /* "connection test NAME" -> "connection test paris": word, where it stands
  * behind before. */
-static void put(char hint[TASK_TEXT_MAX], const char *before, const char *word,
-		const char *name)
+static void put_name(char hint[TASK_TEXT_MAX], const char *before,
+		     const char *word, const char *name)
 {
 	char *at = strstr(hint, before);
 	char rest[TASK_TEXT_MAX];
@@ -38,8 +38,8 @@ const struct catalog_table *task_table_called(const struct catalog *catalog,
 	return NULL;
 }
 
-static const struct catalog_table *first_of(const struct catalog *catalog,
-					    uint32_t task_id)
+static const struct catalog_table *first_table_of(const struct catalog *catalog,
+						  uint32_t task_id)
 {
 	const struct catalog_table *t;
 
@@ -59,18 +59,18 @@ void task_hint_name(char hint[TASK_TEXT_MAX], const struct catalog *catalog,
 	const struct catalog_table *t =
 		task_table_called(catalog, task_id, table);
 
-	t = t ? t : first_of(catalog, task_id);
+	t = t ? t : first_table_of(catalog, task_id);
 	/* A capture serves several syncs: that of the table is meant. */
 	if (!s && t)
 		s = t->sync;
 	if (c) {
-		put(hint, "connection test ", "NAME", c->name);
-		put(hint, "connection setup ", "NAME", c->name);
+		put_name(hint, "connection test ", "NAME", c->name);
+		put_name(hint, "connection setup ", "NAME", c->name);
 	}
 	if (s) {
-		put(hint, "sync resume ", "NAME", s->name);
-		put(hint, "sync pause ", "NAME", s->name);
+		put_name(hint, "sync resume ", "NAME", s->name);
+		put_name(hint, "sync pause ", "NAME", s->name);
 	}
 	if (t)
-		put(hint, "--table ", "TABLE", t->table->name);
+		put_name(hint, "--table ", "TABLE", t->table->name);
 }

@@ -31,9 +31,10 @@ static bool is_resting(const struct task_tables *t,
 		ports->is_blind(ports->ctx, table->table->id));
 }
 
-static bool is_wanted(const struct task_tables *t, const struct task_spec *spec,
-		      const struct task_ports *ports,
-		      const struct catalog_table *table)
+static bool is_table_wanted(const struct task_tables *t,
+			    const struct task_spec *spec,
+			    const struct task_ports *ports,
+			    const struct catalog_table *table)
 {
 	const Synod__Definition__Side *side =
 		catalog_side(table, task_connection(spec->id));
@@ -101,9 +102,9 @@ static bool wants_history(const struct task_spec *spec,
 	return false;
 }
 
-static void add(struct task_tables *t, const struct task_spec *spec,
-		const struct task_ports *ports,
-		const struct catalog_table *table)
+static void add_to_list(struct task_tables *t, const struct task_spec *spec,
+			const struct task_ports *ports,
+			const struct catalog_table *table)
 {
 	const Synod__Definition__Side *side =
 		catalog_side(table, task_connection(spec->id));
@@ -135,7 +136,7 @@ static void add(struct task_tables *t, const struct task_spec *spec,
 		condition_open(&t->list[t->n - 1], spec->scripts);
 }
 
-static void clear(struct task_tables *t)
+static void clear_list(struct task_tables *t)
 {
 	for (size_t i = 0; i < t->n + t->n_behind; i++)
 		condition_close(&t->list[i]);
@@ -155,14 +156,14 @@ static void add_behind(struct task_tables *t, const struct task_spec *spec,
 			catalog_current(spec->catalog, t->left_out[i]);
 
 		if (table)
-			add(t, spec, ports, table);
+			add_to_list(t, spec, ports, table);
 	}
 	t->n_behind = t->n - n;
 	t->n = n;
 }
 
-static void rest(struct task_tables *t, const struct task_spec *spec,
-		 const struct catalog_table *table)
+static void add_resting(struct task_tables *t, const struct task_spec *spec,
+			const struct catalog_table *table)
 {
 	t->paused = mem_grow(t->paused, (t->n_paused + 1) * sizeof *t->paused);
 	t->paused_names = mem_grow(t->paused_names,
@@ -177,16 +178,16 @@ void task_tables_read(struct task_tables *t, const struct task_spec *spec,
 {
 	const struct catalog_table *table;
 
-	clear(t);
+	clear_list(t);
 	if (t->arena.block_bytes == 0)
 		arena_init(&t->arena, 4096);
 	arena_clear(&t->arena);
 	t->is_load_put_off = false;
 	for (size_t i = 0; (table = catalog_at(spec->catalog, i)); i++) {
-		if (is_wanted(t, spec, ports, table))
-			add(t, spec, ports, table);
+		if (is_table_wanted(t, spec, ports, table))
+			add_to_list(t, spec, ports, table);
 		else if (is_resting(t, spec, ports, table))
-			rest(t, spec, table);
+			add_resting(t, spec, table);
 	}
 	if (task_kind(spec->id) == TASK_APPLY)
 		add_behind(t, spec, ports);
@@ -200,7 +201,7 @@ bool task_tables_is_stale(const struct task_tables *t,
 	size_t n = 0;
 
 	for (size_t i = 0; (table = catalog_at(spec->catalog, i)); i++) {
-		if (!is_wanted(t, spec, ports, table))
+		if (!is_table_wanted(t, spec, ports, table))
 			continue;
 		if (!task_tables_find(t, table->table->id))
 			return true;
@@ -221,7 +222,7 @@ bool task_tables_may_load_more(const struct task_tables *t,
 
 void task_tables_free(struct task_tables *t)
 {
-	clear(t);
+	clear_list(t);
 	free(t->left_out);
 	arena_free(&t->arena);
 	free(t->paused);

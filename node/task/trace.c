@@ -26,7 +26,7 @@ void trace_forget(struct trace *t)
 
 /* -- what is written ------------------------------------------------------- */
 /* True: the ring has the key. */
-static bool outdate(struct trace_ring *ring, struct bytes key)
+static bool outdate_key(struct trace_ring *ring, struct bytes key)
 {
 	for (size_t i = 0; key.len && i < TRACE_ROWS; i++)
 		if (bytes_compare(value_buf_view(&ring->rows[i].key), key) ==
@@ -39,11 +39,11 @@ static bool outdate(struct trace_ring *ring, struct bytes key)
 
 /* Only the newest gives way until all were read again: else the rows that come
  * behind a restore would push out those that can tell of it. */
-static void add(struct trace_ring *ring, struct bytes key)
+static void add_to_ring(struct trace_ring *ring, struct bytes key)
 {
 	const size_t behind = (ring->next + 1) % TRACE_ROWS;
 
-	if (outdate(ring, key))
+	if (outdate_key(ring, key))
 		return;
 	if (ring->rows[ring->next].key.len &&
 	    (!ring->is_turning || ring->rows[behind].key.len == 0))
@@ -58,14 +58,14 @@ static void send_row(struct trace *t, struct bytes key)
 {
 	if (key.len == 0)
 		return;
-	(void)outdate(&t->deleted, key);
-	add(&t->written, key);
+	(void)outdate_key(&t->deleted, key);
+	add_to_ring(&t->written, key);
 }
 
 static void send_delete(struct trace *t, struct bytes key)
 {
-	(void)outdate(&t->written, key);
-	add(&t->deleted, key);
+	(void)outdate_key(&t->written, key);
+	add_to_ring(&t->deleted, key);
 	t->n_least -= t->n_least > 0;
 }
 
@@ -105,8 +105,8 @@ bool trace_is_hidden_by(struct trace *t, const struct change *c)
 }
 
 /* -- what is there --------------------------------------------------------- */
-static int read_rows(struct trace *t, const struct trace_table *table,
-		     bool reads_all)
+static int read_traced_rows(struct trace *t, const struct trace_table *table,
+			    bool reads_all)
 {
 	size_t n_others = 0;
 
@@ -160,7 +160,7 @@ int trace_check(struct trace *t, const struct trace_table *table,
 
 	t->has_news = false;
 	t->wants_count |= is_touched;
-	int rc = is_touched ? read_rows(t, table, true) : TRACE_WHOLE;
+	int rc = is_touched ? read_traced_rows(t, table, true) : TRACE_WHOLE;
 	if (rc == TRACE_WHOLE)
 		rc = count_rows(t, table);
 	if (rc != TRACE_WHOLE)
@@ -173,5 +173,5 @@ int trace_check(struct trace *t, const struct trace_table *table,
 int trace_take(struct trace *t, const struct trace_table *table)
 {
 	t->has_news = false;
-	return read_rows(t, table, false);
+	return read_traced_rows(t, table, false);
 }

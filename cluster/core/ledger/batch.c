@@ -19,16 +19,17 @@ struct survey {
 };
 
 /* The table of a change; changes of one table mostly come together. */
-static const struct catalog_table *table_of(const struct catalog *catalog,
-					    const struct catalog_table *last,
-					    uint32_t table_id)
+static const struct catalog_table *
+table_of_change(const struct catalog *catalog, const struct catalog_table *last,
+		uint32_t table_id)
 {
 	if (last && last->table->id == table_id)
 		return last;
 	return catalog_table(catalog, table_id);
 }
 
-static bool is_plain(const struct catalog_table *table, connection_set source)
+static bool needs_no_verdict(const struct catalog_table *table,
+			     connection_set source)
 {
 	return !table || (!table->is_two_way && !table->parts &&
 			  (table->sources & source));
@@ -48,10 +49,10 @@ static int survey_txn(const struct catalog *catalog, connection_set source,
 	int rc;
 
 	while ((rc = change_next(r, &c)) > 0) {
-		table = table_of(catalog, table, c.table_id);
+		table = table_of_change(catalog, table, c.table_id);
 		s->n_changes++;
 		s->n_reads += is_read(&c);
-		s->has_more |= !is_plain(table, source) ||
+		s->has_more |= !needs_no_verdict(table, source) ||
 			       c.op == CHANGE_TRUNCATE || c.op == CHANGE_UNREAD;
 		/* A load may be for some sites alone. */
 		s->has_more |= table && table->sync->has_sites &&
@@ -224,8 +225,9 @@ static void take_old(struct ledger_turn *t, uint32_t source_id,
 	turn_emit(t, 0, (struct bytes){0});
 }
 
-static void take_change(struct ledger_turn *t, uint32_t source_id,
-			const struct change *c, const struct change_txn *txn)
+static void take_batch_change(struct ledger_turn *t, uint32_t source_id,
+			      const struct change *c,
+			      const struct change_txn *txn)
 {
 	if (!t->table)
 		return;
@@ -298,10 +300,11 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
 		if (txn.kind == TXN_ECHO)
 			take_echo(t, source_id, &txn);
 		while (t->ordinal = r.ordinal, change_next(&r, &c) > 0) {
-			table = table_of(t->w->catalog, table, c.table_id);
+			table = table_of_change(t->w->catalog, table,
+						c.table_id);
 			t->table = table;
 			t->is_restoring = is_restoring(b, c.table_id);
-			take_change(t, source_id, &c, &txn);
+			take_batch_change(t, source_id, &c, &txn);
 		}
 	}
 }
@@ -311,7 +314,7 @@ static void take_all(struct ledger_turn *t, const Synod__Command__Batch *b)
  * enough for one entry. */
 enum { DRAIN_MIN = 1024, DRAIN_PER_SAVE = 4 };
 
-static void drain(struct ledger_turn *t, uint32_t source_id)
+static void drain_syncs(struct ledger_turn *t, uint32_t source_id)
 {
 	const Synod__Definition__Definition *d =
 		catalog_definition(t->w->catalog);
@@ -323,8 +326,8 @@ static void drain(struct ledger_turn *t, uint32_t source_id)
 }
 
 /* -- the batch ------------------------------------------------------------- */
-static bool is_next(const struct ledger_world *w,
-		    const Synod__Command__Batch *c)
+static bool is_next_batch(const struct ledger_world *w,
+			  const Synod__Command__Batch *c)
 {
 	struct bytes at = ledger_position(w->kv, c->task_id);
 
@@ -344,8 +347,8 @@ static void move_position(const struct ledger_world *w,
 		key_put(w->kv, key, codec_bytes(c->to));
 }
 
-static bool take_batch(struct ledger *l, const struct ledger_world *w,
-		       const Synod__Command__Batch *c)
+static bool take_checked_batch(struct ledger *l, const struct ledger_world *w,
+			       const Synod__Command__Batch *c)
 {
 	struct bytes changes = codec_bytes(c->changes);
 	uint32_t source_id = task_connection(c->task_id);
@@ -358,7 +361,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 				   .omitted = codec_bytes(c->kept)};
 	struct survey s = {0};
 
-	if (!is_next(w, c) || !omitted_list_check(turn.omitted) ||
+	if (!is_next_batch(w, c) || !omitted_list_check(turn.omitted) ||
 	    !depot_has(w->kv, codec_bytes(c->cargo)) ||
 	    !survey_batch(w->catalog, catalog_bit(source_id), changes, &s))
 		return false;
@@ -372,7 +375,7 @@ static bool take_batch(struct ledger *l, const struct ledger_world *w,
 	/* A row of a letter may be told now. */
 	if (s.has_more || (s.n_changes && l->figures.n_unread)) {
 		take_all(&turn, c);
-		drain(&turn, source_id);
+		drain_syncs(&turn, source_id);
 	}
 	return true;
 }
@@ -381,7 +384,7 @@ bool ledger_batch(struct ledger *l, const struct ledger_world *w,
 		  const Synod__Command__Batch *c)
 {
 	turn_begin(l, w);
-	bool is_taken = take_batch(l, w, c);
+	bool is_taken = take_checked_batch(l, w, c);
 	if (!is_taken) {
 		l->figures.n_refused++;
 		outcome_void(&l->outcome);

@@ -92,7 +92,7 @@ static void names_of(struct bytes key, struct bytes record,
 }
 
 /* -- the kv ---------------------------------------------------------------- */
-static struct key name_of(struct bytes key)
+static struct key cargo_key_of_record(struct bytes key)
 {
 	struct key out = key_table(KEY_CARGO_OF_RECORD);
 
@@ -108,7 +108,7 @@ static void rename_record(struct ledger_watch *w, struct bytes key,
 {
 	static const uint8_t one = 1;
 	const struct kv *kv = w->under;
-	struct key name = name_of(key);
+	struct key name = cargo_key_of_record(key);
 
 	depot_rename(w->depot, kv, key_bytes(&name), names);
 	if (key.data[0] != KEY_CONFLICT)

@@ -109,7 +109,7 @@ void turn_emit_own(struct ledger_turn *t)
 }
 
 /* -- rows ------------------------------------------------------------------ */
-static bool is_of_table(const struct row *r)
+static bool is_table_record(const struct row *r)
 {
 	return r->key.len == ROW_KEY_HEAD;
 }
@@ -121,7 +121,7 @@ static void drop_row(struct ledger *l, const struct kv *kv, struct row *r)
 	kv->del(kv->ctx, row_key_bytes(&r->key));
 	r->is_stored = false;
 	l->figures.n_rows--;
-	l->memory->counts.n_emptied -= is_of_table(r);
+	l->memory->counts.n_emptied -= is_table_record(r);
 }
 
 uint64_t turn_seen(const struct ledger_turn *t, uint32_t connection_id)
@@ -171,7 +171,7 @@ static void choose_queue(const struct ledger_turn *t, struct row *r)
 	}
 }
 
-static void enqueue(struct ledger_turn *t, const struct row *r)
+static void enqueue_waiter(struct ledger_turn *t, const struct row *r)
 {
 	struct ledger_memory *m = t->m;
 	uint32_t sync_id = t->table->sync->id;
@@ -199,12 +199,12 @@ void turn_save(struct ledger_turn *t, struct row *r)
 	}
 	if (!r->is_stored) {
 		t->l->figures.n_rows++;
-		t->m->counts.n_emptied += is_of_table(r);
+		t->m->counts.n_emptied += is_table_record(r);
 	}
 	choose_queue(t, r);
 	if (r->wait_id &&
 	    (r->wait_id != wait_id || r->wait_index != wait_index))
-		enqueue(t, r);
+		enqueue_waiter(t, r);
 	r->saved_index = t->w->index;
 	row_save(r, t->w->kv, &t->m->record);
 }
@@ -220,7 +220,7 @@ void turn_save_until(struct ledger_turn *t, struct row *r, uint32_t id,
 	t->l->figures.n_rows += !r->is_stored;
 	r->wait_id = id;
 	r->wait_index = index;
-	enqueue(t, r);
+	enqueue_waiter(t, r);
 	r->saved_index = t->w->index;
 	row_save(r, t->w->kv, &t->m->record);
 }

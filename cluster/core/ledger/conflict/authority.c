@@ -32,7 +32,7 @@ static bool has_authorities(const struct catalog_table *t)
 	return false;
 }
 
-static struct value *room(struct put_back *p)
+static struct value *alloc_values(struct put_back *p)
 {
 	return arena_alloc(&p->t->m->arena,
 			   (p->change.n_values + 1) * sizeof(struct value));
@@ -48,7 +48,7 @@ static const struct value *old_value(const struct put_back *p, uint32_t i)
 	return &p->before[i];
 }
 
-static void look(struct put_back *p, uint32_t i)
+static void judge_field(struct put_back *p, uint32_t i)
 {
 	const Synod__Definition__Table *t = p->t->table->table;
 	uint32_t id = i < t->n_fields ? t->fields[i]->authority_id : 0;
@@ -67,9 +67,9 @@ static void look(struct put_back *p, uint32_t i)
 
 static void open_change(struct put_back *p)
 {
-	p->values = room(p);
-	p->before = room(p);
-	p->head = room(p);
+	p->values = alloc_values(p);
+	p->before = alloc_values(p);
+	p->head = alloc_values(p);
 	p->choices = arena_alloc(&p->t->m->arena,
 				 (p->change.n_values + 1) * sizeof *p->choices);
 	CHECK(!change_values(&p->change, p->values));
@@ -82,7 +82,7 @@ static void open_change(struct put_back *p)
 		CHECK(!change_values(&head, p->head));
 }
 
-static struct bytes write_row(struct put_back *p)
+static struct bytes encode_put_back(struct put_back *p)
 {
 	const struct change_row row = {.op = p->change.op,
 				       .table_id = p->change.table_id,
@@ -93,7 +93,7 @@ static struct bytes write_row(struct put_back *p)
 	return image_encode(&row, &p->t->m->arena);
 }
 
-static void write_down(struct put_back *p, struct bytes image)
+static void journal_put_back(struct put_back *p, struct bytes image)
 {
 	const struct policy_verdict v = {
 		.is_a_winner = true,
@@ -119,7 +119,7 @@ static void write_down(struct put_back *p, struct bytes image)
 }
 
 /* Nothing of the change is left: its maker alone gets the row as it was. */
-static void refuse(struct put_back *p, struct row *r, struct bytes image)
+static void put_all_back(struct put_back *p, struct row *r, struct bytes image)
 {
 	connection_set bit = catalog_bit(p->c->maker);
 	connection_set peers = p->t->table->sources & p->t->table->targets;
@@ -165,14 +165,14 @@ bool authority_take(struct ledger_turn *t, struct row *r,
 	p.change = *c->told;
 	open_change(&p);
 	for (uint32_t i = 0; i < p.change.n_values; i++)
-		look(&p, i);
+		judge_field(&p, i);
 	if (p.n_back == 0)
 		return false;
-	struct bytes image = write_row(&p);
-	write_down(&p, image);
+	struct bytes image = encode_put_back(&p);
+	journal_put_back(&p, image);
 	if (p.n_passed)
 		pass_on(&p, r, image);
 	else
-		refuse(&p, r, image);
+		put_all_back(&p, r, image);
 	return true;
 }

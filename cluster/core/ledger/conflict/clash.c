@@ -63,7 +63,8 @@ bool clash_next(const struct ledger_turn *t, struct open_walk *walk,
 	return false;
 }
 
-static bool is_known(struct ledger_turn *t, struct bytes x, struct bytes y)
+static bool is_known_clash(struct ledger_turn *t, struct bytes x,
+			   struct bytes y)
 {
 	struct open_walk walk = {.table_id = t->table->table->id, .key = x};
 	struct ledger_conflict c;
@@ -106,8 +107,8 @@ bool clash_has_moved(struct ledger_turn *t, const struct ledger_conflict *c)
 }
 
 /* -- a target tells of it -------------------------------------------------- */
-static void write_down(struct ledger_turn *t, struct journal_record *j,
-		       const Synod__Command__DeadLetter *c)
+static void journal_clash(struct ledger_turn *t, struct journal_record *j,
+			  const Synod__Command__DeadLetter *c)
 {
 	j->c.state = CONFLICT_OPEN;
 	j->c.time_us = c->time_us;
@@ -141,8 +142,8 @@ static void release_row(struct ledger_turn *t, struct bytes key)
 
 /* A row as the target met it at that entry. Where it has gone on since, perhaps
  * to another value, a decision must not take the two for one. */
-static void take_row(struct ledger_turn *t, const struct row *r, uint64_t index,
-		     struct ledger_version *v)
+static void take_met_row(struct ledger_turn *t, const struct row *r,
+			 uint64_t index, struct ledger_version *v)
 {
 	if (r->is_known) { /* it is still in flight, with its maker */
 		v->connection_id = r->maker;
@@ -184,7 +185,7 @@ static void open_clash(struct ledger_turn *t,
 	struct row *r = verdict_load(t, rival->key);
 	/* Its delete is on the way: a replay of the letter will do. */
 	bool is_over = r->is_known && image_is_delete(r->image);
-	take_row(t, r, c->index, &j.c.a);
+	take_met_row(t, r, c->index, &j.c.a);
 	r = verdict_load(t, came->key);
 	if (!is_over && r->is_known && r->is_stored &&
 	    !image_is_delete(r->image)) {
@@ -194,7 +195,7 @@ static void open_clash(struct ledger_turn *t,
 			j.c.b.change =
 				image_overlay(&t->m->merged, r->image,
 					      image_of(&t->m->image, came));
-		take_row(t, r, c->index, &j.c.b);
+		take_met_row(t, r, c->index, &j.c.b);
 		/* One side may have made both, and another one keeps values
 		 * unique: a person names the rows by two sides. */
 		if (!j.c.a.connection_id ||
@@ -202,7 +203,7 @@ static void open_clash(struct ledger_turn *t,
 			j.c.a.connection_id = task_connection(c->task_id);
 		j.b_ordinal = r->ordinal;
 		j.c.key = came->key;
-		write_down(t, &j, c);
+		journal_clash(t, &j, c);
 		pin_row(t, r);
 		r = verdict_load(t, rival->key);
 		if (r->is_known)
@@ -224,7 +225,7 @@ void clash_take(struct ledger *l, const struct ledger_world *w,
 	if (!t.table->is_two_way || !t.table->is_current ||
 	    rival.op != CHANGE_READ || rival.table_id != came.table_id ||
 	    bytes_compare(rival.key, came.key) == 0 ||
-	    is_known(&t, came.key, rival.key) ||
+	    is_known_clash(&t, came.key, rival.key) ||
 	    clash_carry_out(&t, c, &came, &rival))
 		return;
 	/* The refused one comes once more, behind all that is under way. */
@@ -246,8 +247,9 @@ void clash_release(struct ledger_turn *t, const struct ledger_conflict *c)
 
 /* One side has room for the row, a file that was made anew, say; but both rows
  * are what they were, and another side still refuses one of them. */
-static bool goes_on(struct ledger_turn *t, const struct ledger_conflict *c,
-		    uint32_t connection_id)
+static bool clash_goes_on(struct ledger_turn *t,
+			  const struct ledger_conflict *c,
+			  uint32_t connection_id)
 {
 	const Synod__Definition__Table *table = t->table->table;
 	bool is_refused = false;
@@ -292,6 +294,6 @@ void clash_end(struct ledger_turn *t, const struct ledger_letter *letter,
 	if (!t->table || !t->table->is_two_way || !t->table->is_current)
 		return;
 	while (clash_next(t, &walk, &c))
-		if (!goes_on(t, &c, letter->connection_id))
+		if (!clash_goes_on(t, &c, letter->connection_id))
 			end_one(t, c.id, reason);
 }

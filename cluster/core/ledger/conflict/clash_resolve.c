@@ -17,8 +17,8 @@
 
 /* -- the rows -------------------------------------------------------------- */
 /* The row becomes this, everywhere. */
-static void crown(struct ledger_turn *t, struct bytes key, struct bytes image,
-		  int64_t time_us)
+static void crown_image(struct ledger_turn *t, struct bytes key,
+			struct bytes image, int64_t time_us)
 {
 	const struct ledger_claim claim = {.stamp_us = time_us, .image = image};
 
@@ -29,13 +29,14 @@ static void crown(struct ledger_turn *t, struct bytes key, struct bytes image,
 
 /* The row that was not picked. The side that had it when it refused the other
  * one, at that entry, may have yet to tell of it: that is no news then. */
-static void dismiss(struct ledger_turn *t, struct bytes key,
-		    uint32_t connection_id, uint64_t index)
+static void dismiss_row(struct ledger_turn *t, struct bytes key,
+			uint32_t connection_id, uint64_t index)
 {
 	struct value_buf buf = {0};
 	bool is_told = verdict_load(t, key)->is_known;
 
-	crown(t, key, image_delete(&buf, t->table->table->id, key), t->time_us);
+	crown_image(t, key, image_delete(&buf, t->table->table->id, key),
+		    t->time_us);
 	if (!is_told && t->w->level >= LEVEL_SITES) {
 		credits_add(t, &t->m->row,
 			    &(struct credit){CREDIT_DISMISSED, connection_id,
@@ -54,7 +55,7 @@ static void give_values(struct ledger_turn *t, struct bytes key,
 	bool is_gone = r->is_known && image_is_delete(r->image);
 
 	if (!is_gone || image_op(image) != CHANGE_PATCH)
-		crown(t, key, image, c->time_us);
+		crown_image(t, key, image, c->time_us);
 }
 
 /* Other values for b, the row that was refused. */
@@ -68,7 +69,7 @@ static bool is_of_row(const struct change *c, const struct ledger_conflict *of)
 
 /* A letter that was discarded left a side without the row, which gets it now;
  * and it is pinned no more, if it was. */
-static void let_go(struct ledger_turn *t, struct bytes key, bool is_pinned)
+static void unpin_row(struct ledger_turn *t, struct bytes key, bool is_pinned)
 {
 	struct row *r = verdict_load(t, key);
 	connection_set mask = 0;
@@ -95,8 +96,8 @@ static void send_again(struct ledger_turn *t, const struct ledger_conflict *of,
 	replay_row(t, of->table_id, clash_rival(of));
 	replay_row(t, of->table_id, of->key);
 	t->table = catalog_table(t->w->catalog, of->table_id);
-	let_go(t, clash_rival(of), is_pinned && of->a.index != 0);
-	let_go(t, of->key, is_pinned);
+	unpin_row(t, clash_rival(of), is_pinned && of->a.index != 0);
+	unpin_row(t, of->key, is_pinned);
 }
 
 static struct bytes loser_of(const struct ledger_conflict *c)
@@ -168,12 +169,13 @@ static void await_target(struct ledger_turn *t, const struct ledger_conflict *c)
 		open_put(t->w->kv, &place, t->w->index);
 }
 
-static void pick(struct ledger_turn *t, const struct ledger_conflict *of)
+static void carry_out_pick(struct ledger_turn *t,
+			   const struct ledger_conflict *of)
 {
 	bool is_moved = clash_has_moved(t, of);
 
 	if (!is_moved)
-		dismiss(t, loser_of(of), of->a.connection_id, of->b.index);
+		dismiss_row(t, loser_of(of), of->a.connection_id, of->b.index);
 	send_again(t, of, true);
 	if (is_moved)
 		await_target(t, of);
@@ -181,8 +183,9 @@ static void pick(struct ledger_turn *t, const struct ledger_conflict *of)
 		settle_loser(t, of);
 }
 
-static void decide(struct ledger_turn *t, const struct ledger_conflict *of,
-		   const Synod__Command__Resolve *c)
+static void decide_clash(struct ledger_turn *t,
+			 const struct ledger_conflict *of,
+			 const Synod__Command__Resolve *c)
 {
 	if (c->is_kept) {
 		clash_release(t, of);
@@ -190,7 +193,7 @@ static void decide(struct ledger_turn *t, const struct ledger_conflict *of,
 		give_values(t, of->key, c);
 		send_again(t, of, true);
 	} else {
-		pick(t, of);
+		carry_out_pick(t, of);
 	}
 }
 
@@ -225,7 +228,7 @@ bool clash_resolve(struct ledger_turn *t, struct journal_record *j,
 	j->c.is_a_winner = is_a;
 	close_it(t, j, c);
 	if (is_current)
-		decide(t, &j->c, c);
+		decide_clash(t, &j->c, c);
 	return true;
 }
 
@@ -286,7 +289,7 @@ bool clash_carry_out(struct ledger_turn *t, const Synod__Command__DeadLetter *c,
 	t->time_us = c->time_us;
 	open_remove(t->w->kv, &place);
 	note_loser(t, &j, rival);
-	dismiss(t, loser_of(&j.c), target_id, c->index);
+	dismiss_row(t, loser_of(&j.c), target_id, c->index);
 	send_again(t, &j.c, false);
 	settle_loser(t, &j.c);
 	arena_free(&arena);

@@ -330,9 +330,9 @@ static bool is_dismissed(struct ledger_turn *t, const struct row *r,
 	return true;
 }
 
-static void decide(struct ledger_turn *t, struct row *r,
-		   const struct ledger_claim *c, const struct descent *d,
-		   struct merge_outcome *out)
+static void decide_fight(struct ledger_turn *t, struct row *r,
+			 const struct ledger_claim *c, const struct descent *d,
+			 struct merge_outcome *out)
 {
 	struct merge_input in = {
 		.catalog = t->w->catalog,
@@ -397,7 +397,7 @@ void fight_head(struct ledger_turn *t, struct row *r,
 	struct vvec vector;
 
 	if (!is_dismissed(t, r, c, &out))
-		decide(t, r, c, &d, &out);
+		decide_fight(t, r, c, &d, &out);
 	stay_handed_over(t, r, c, base, &out);
 	claim_vector(t, r, c, &vector);
 	if (out.is_contested ||

@@ -63,7 +63,7 @@ static void write_record(struct value_buf *buf, const struct journal_record *j)
 	value_buf_bytes(buf, c->choices);
 }
 
-static void read_text(struct value_reader *in, char *out, size_t cap)
+static void read_record_text(struct value_reader *in, char *out, size_t cap)
 {
 	struct bytes b = value_read_bytes(in);
 
@@ -77,7 +77,7 @@ static enum conflict_kind read_kind(struct value_reader *in)
 {
 	char name[32];
 
-	read_text(in, name, sizeof(name));
+	read_record_text(in, name, sizeof(name));
 	return conflict_kind_named(name);
 }
 
@@ -102,8 +102,8 @@ static void read_version(struct value_reader *in, struct ledger_version *v,
 	v->change = value_read_bytes(in);
 }
 
-static void read_record(uint64_t id, struct bytes value,
-			struct journal_record *out)
+static void read_conflict(uint64_t id, struct bytes value,
+			  struct journal_record *out)
 {
 	struct value_reader in = value_reader(value);
 	struct ledger_conflict *c = &out->c;
@@ -118,10 +118,10 @@ static void read_record(uint64_t id, struct bytes value,
 	c->is_a_winner = value_read_varint(&in) != 0;
 	c->time_us = value_read_zigzag(&in);
 	c->resolved_us = value_read_zigzag(&in);
-	read_text(&in, c->resolved_by, sizeof(c->resolved_by));
+	read_record_text(&in, c->resolved_by, sizeof(c->resolved_by));
 	c->kind = read_kind(&in);
-	read_text(&in, c->rule, sizeof(c->rule));
-	read_text(&in, c->reason, sizeof(c->reason));
+	read_record_text(&in, c->rule, sizeof(c->rule));
+	read_record_text(&in, c->reason, sizeof(c->reason));
 	c->key = value_read_bytes(&in);
 	read_version(&in, &c->a, &out->a_ordinal);
 	read_version(&in, &c->b, &out->b_ordinal);
@@ -154,7 +154,7 @@ bool ledger_next_choice(struct bytes *choices, struct ledger_choice *out)
 	uint8_t from = *in.at++;
 	out->from = (enum ledger_side)(from & ~CHOICE_OPEN);
 	out->is_open = from & CHOICE_OPEN;
-	read_text(&in, out->rule, sizeof(out->rule));
+	read_record_text(&in, out->rule, sizeof(out->rule));
 	CHECK(!in.is_bad);
 	*choices = (struct bytes){in.at, (size_t)(in.end - in.at)};
 	return true;
@@ -164,7 +164,7 @@ void journal_images(struct bytes record, image_visit visit, void *ctx)
 {
 	struct journal_record j;
 
-	read_record(0, record, &j);
+	read_conflict(0, record, &j);
 	visit(ctx, j.c.a.change);
 	visit(ctx, j.c.b.change);
 	visit(ctx, j.c.base);
@@ -184,7 +184,7 @@ bool journal_read(const struct kv *kv, uint64_t id, struct journal_record *out)
 
 	if (!key_get(kv, key_of_u64(KEY_CONFLICT, id), &value))
 		return false;
-	read_record(id, value, out);
+	read_conflict(id, value, out);
 	return true;
 }
 
@@ -197,24 +197,24 @@ bool ledger_next_conflict(const struct kv *kv, uint64_t from,
 
 	if (!key_seek(kv, &key, false, key.len, &value))
 		return false;
-	read_record(get_u64_be(key.data + 1), value, &record);
+	read_conflict(get_u64_be(key.data + 1), value, &record);
 	*out = record.c;
 	return true;
 }
 
-static void own(struct arena *arena, struct bytes *b)
+static void own_bytes(struct arena *arena, struct bytes *b)
 {
 	b->data = b->len ? arena_copy(arena, b->data, b->len) : NULL;
 }
 
 void journal_own(struct journal_record *j, struct arena *arena)
 {
-	own(arena, &j->c.key);
-	own(arena, &j->c.a.change);
-	own(arena, &j->c.b.change);
-	own(arena, &j->c.base);
-	own(arena, &j->c.result);
-	own(arena, &j->c.choices);
+	own_bytes(arena, &j->c.key);
+	own_bytes(arena, &j->c.a.change);
+	own_bytes(arena, &j->c.b.change);
+	own_bytes(arena, &j->c.base);
+	own_bytes(arena, &j->c.result);
+	own_bytes(arena, &j->c.choices);
 }
 
 bool journal_is_head(const struct journal_record *j, const struct row *r)
@@ -242,7 +242,7 @@ static void remove_record(const struct kv *kv, const struct ledger_conflict *c)
 /* -- the limit ------------------------------------------------------------- */
 /* The oldest that is not open goes. What is below low_conflict_id is open: it
  * is not looked at again. */
-static void drop_oldest(struct ledger *l, const struct kv *kv)
+static void drop_oldest_conflict(struct ledger *l, const struct kv *kv)
 {
 	struct ledger_memory *m = l->memory;
 	struct ledger_conflict c;
@@ -276,8 +276,8 @@ void ledger_forget_large(struct ledger *l, const struct kv *kv)
 
 /* Nobody can decide an open one of a table that takes part no more; what was
  * decided is told as long as there is its sync. */
-static bool is_over(const struct ledger_world *w,
-		    const struct ledger_conflict *c)
+static bool is_conflict_over(const struct ledger_world *w,
+			     const struct ledger_conflict *c)
 {
 	return conflict_is_open(c->state)
 		       ? !catalog_current(w->catalog, c->table_id)
@@ -292,7 +292,7 @@ void journal_forget(struct ledger *l, const struct ledger_world *w)
 	while (w->level >= LEVEL_OVER &&
 	       ledger_next_conflict(w->kv, from, &c)) {
 		from = c.id + 1;
-		if (!is_over(w, &c))
+		if (!is_conflict_over(w, &c))
 			continue;
 		if (conflict_is_open(c.state))
 			l->figures.n_conflicts_open--;
@@ -306,7 +306,7 @@ static void count_decided(struct ledger *l, const struct kv *kv)
 {
 	l->memory->counts.n_decided++;
 	if (l->memory->counts.n_decided > LIMIT_CONFLICTS)
-		drop_oldest(l, kv);
+		drop_oldest_conflict(l, kv);
 }
 
 /* -- writing --------------------------------------------------------------- */
@@ -318,8 +318,8 @@ void journal_set_vector(struct ledger_version *out, const struct vvec *v)
 			v->items[i].connection_id, v->items[i].index};
 }
 
-static enum conflict_kind kind_of(const struct row *r,
-				  const struct ledger_claim *c)
+static enum conflict_kind kind_of_conflict(const struct row *r,
+					   const struct ledger_claim *c)
 {
 	bool is_key_changed = c->told && c->told->is_key_changed;
 
@@ -370,7 +370,7 @@ static void add_merge(struct ledger_conflict *c, const struct merge_outcome *m,
 		c->result = m->result;
 }
 
-static enum conflict_state state_of(const struct policy_verdict *v)
+static enum conflict_state state_of_verdict(const struct policy_verdict *v)
 {
 	if (!v->is_open)
 		return CONFLICT_DECIDED;
@@ -405,7 +405,7 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 				   .b_ordinal = c->ordinal};
 
 	j.c.ordinal = t->ordinal;
-	j.c.state = state_of(v);
+	j.c.state = state_of_verdict(v);
 	j.c.is_a_winner = v->is_a_winner;
 	j.c.key = image_decode(c->image).key;
 	j.c.time_us = t->time_us;
@@ -424,7 +424,7 @@ void journal_add(struct ledger_turn *t, const struct row *r,
 		j.c.a.stamp_us = v->a_stamp_us;
 	if (verdict->merge)
 		add_merge(&j.c, verdict->merge, &choices);
-	j.c.kind = verdict->kind ? verdict->kind : kind_of(r, c);
+	j.c.kind = verdict->kind ? verdict->kind : kind_of_conflict(r, c);
 	snprintf(j.c.rule, RULE_MAX, "%s", v->rule);
 	if (verdict->kind)
 		snprintf(j.c.reason, LEDGER_TEXT_MAX, "%s", v->reason);

@@ -32,7 +32,7 @@ struct merge {
 };
 
 /* n values; those that the change does not have are absent. */
-static struct value *values_of(struct merge *m, const struct change *c)
+static struct value *values_of_version(struct merge *m, const struct change *c)
 {
 	struct value *list = arena_alloc(m->arena, (m->n + 1) * sizeof *list);
 
@@ -52,9 +52,9 @@ static void open_rows(struct merge *m)
 	m->is_based = m->in->base.len > 0 &&
 		      !change_decode(m->in->base, &base) &&
 		      base.n_values <= m->n;
-	m->a_values = values_of(m, &m->a);
-	m->b_values = values_of(m, &m->b);
-	m->was = m->is_based ? values_of(m, &base) : NULL;
+	m->a_values = values_of_version(m, &m->a);
+	m->b_values = values_of_version(m, &m->b);
+	m->was = m->is_based ? values_of_version(m, &base) : NULL;
 	m->out = arena_alloc(m->arena, (m->n + 1) * sizeof m->out[0]);
 	m->choices = arena_alloc(m->arena, (m->n + 1) * sizeof m->choices[0]);
 	m->is_a_all = m->is_b_all = true;
@@ -95,8 +95,9 @@ static const struct credit *credit_of(const struct merge *m, uint32_t field)
 }
 
 /* field: UINT32_MAX: of the row. */
-static void choose(const struct merge *m, const Synod__Definition__Policy *p,
-		   uint32_t field, struct policy_verdict *out)
+static void choose_by_policy(const struct merge *m,
+			     const Synod__Definition__Policy *p, uint32_t field,
+			     struct policy_verdict *out)
 {
 	const struct merge_input *in = m->in;
 	const struct policy_case k = {in->catalog, in->table->sync, p};
@@ -116,8 +117,8 @@ static void choose(const struct merge *m, const Synod__Definition__Policy *p,
 }
 
 /* -- one field ------------------------------------------------------------- */
-static void note(struct merge *m, uint32_t i, enum ledger_side from,
-		 const struct policy_verdict *v)
+static void note_choice(struct merge *m, uint32_t i, enum ledger_side from,
+			const struct policy_verdict *v)
 {
 	struct ledger_choice *c = &m->choices[m->n_choices++];
 
@@ -152,11 +153,15 @@ static bool is_combined(struct merge *m, uint32_t i,
 	bool is_a = value_equal(&m->out[i], v.a),
 	     is_b = value_equal(&m->out[i], v.b);
 	verdict.is_a_winner = is_a;
-	note(m, i, is_a ? LEDGER_A : is_b ? LEDGER_B : LEDGER_BOTH, &verdict);
+	note_choice(m, i,
+		    is_a   ? LEDGER_A
+		    : is_b ? LEDGER_B
+			   : LEDGER_BOTH,
+		    &verdict);
 	return true;
 }
 
-static void fight(struct merge *m, uint32_t i)
+static void contest_field(struct merge *m, uint32_t i)
 {
 	const Synod__Definition__Policy *own = field_policy(m, i);
 	const Synod__Definition__Policy *p =
@@ -167,9 +172,9 @@ static void fight(struct merge *m, uint32_t i)
 	if (is_combined(m, i, p))
 		return;
 	if (m->is_based || own)
-		choose(m, p, i, &v);
+		choose_by_policy(m, p, i, &v);
 	m->out[i] = v.is_a_winner ? m->a_values[i] : m->b_values[i];
-	note(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
+	note_choice(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
 }
 
 /* Both added the same to a number: it counts twice. */
@@ -194,11 +199,11 @@ static void decide_based(struct merge *m, uint32_t i)
 	}
 	if (!value_is_told(a) || (value_equal(a, was) && !is_sum(m, i))) {
 		m->out[i] = *b;
-		note(m, i, LEDGER_B, NULL);
+		note_choice(m, i, LEDGER_B, NULL);
 	} else if (value_equal(a, b) && !is_sum(m, i)) {
 		m->out[i] = *a;
 	} else {
-		fight(m, i);
+		contest_field(m, i);
 	}
 	m->is_a_all &= value_equal(&m->out[i], a);
 	m->is_b_all &= value_equal(&m->out[i], b);
@@ -246,9 +251,9 @@ static bool decide_tied(struct merge *m, uint32_t i)
 
 	if (!is_torn(m, i, &of_a) || value_equal(a, b))
 		return false;
-	choose(m, policy_of(m->in->table), of_a, &v);
+	choose_by_policy(m, policy_of(m->in->table), of_a, &v);
 	m->out[i] = v.is_a_winner ? *a : *b;
-	note(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
+	note_choice(m, i, v.is_a_winner ? LEDGER_A : LEDGER_B, &v);
 	m->is_a_all &= v.is_a_winner;
 	m->is_b_all &= !v.is_a_winner;
 	return true;
@@ -266,13 +271,13 @@ static void decide_bare(struct merge *m, uint32_t i)
 	if (value_equal(a, b))
 		m->out[i] = *a;
 	else
-		fight(m, i);
+		contest_field(m, i);
 	m->is_a_all &= value_equal(&m->out[i], a);
 	m->is_b_all &= value_equal(&m->out[i], b);
 }
 
 /* -- the row --------------------------------------------------------------- */
-static struct bytes write_row(struct merge *m)
+static struct bytes encode_merged(struct merge *m)
 {
 	struct change_row row = {.op = CHANGE_PUT,
 				 .table_id = m->b.table_id,
@@ -286,7 +291,7 @@ static struct bytes write_row(struct merge *m)
 	return image_encode(&row, m->arena);
 }
 
-static void tell(struct merge *m, struct merge_outcome *out)
+static void tell_outcome(struct merge *m, struct merge_outcome *out)
 {
 	struct policy_verdict *v = &out->verdict;
 
@@ -307,7 +312,7 @@ static void tell(struct merge *m, struct merge_outcome *out)
 static void decide_fields(struct merge *m, struct merge_outcome *out)
 {
 	open_rows(m);
-	choose(m, policy_of(m->in->table), UINT32_MAX, &m->row);
+	choose_by_policy(m, policy_of(m->in->table), UINT32_MAX, &m->row);
 	for (uint32_t i = 0; i < m->n; i++) {
 		if (!m->is_based)
 			decide_bare(m, i);
@@ -317,12 +322,12 @@ static void decide_fields(struct merge *m, struct merge_outcome *out)
 	out->is_contested = m->is_contested;
 	out->is_of_both = !m->is_a_all && !m->is_b_all;
 	if (m->is_based || m->has_own)
-		tell(m, out);
+		tell_outcome(m, out);
 	else
 		out->verdict = m->row;
 	if (m->is_a_all != m->is_b_all)
 		out->verdict.is_a_winner = m->is_a_all;
-	out->result = out->is_of_both            ? write_row(m)
+	out->result = out->is_of_both            ? encode_merged(m)
 		      : out->verdict.is_a_winner ? m->in->a.image
 						 : m->in->b.image;
 }
@@ -366,7 +371,7 @@ static void decide_unmet(struct merge *m, struct merge_outcome *out)
 		is_asked |=
 			p && p->rule == SYNOD__DEFINITION__POLICY__RULE__QUEUE;
 	}
-	choose(m, policy_of(in->table), UINT32_MAX, &out->verdict);
+	choose_by_policy(m, policy_of(in->table), UINT32_MAX, &out->verdict);
 	if (for_a != for_b)
 		out->verdict = (struct policy_verdict){
 			.is_a_winner = for_a,

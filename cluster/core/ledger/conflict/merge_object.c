@@ -68,7 +68,7 @@ static bool read_object(struct bytes b, struct arena *arena, struct object *out)
 }
 
 /* Empty: it has none of that name. */
-static struct bytes value_of(const struct object *o, struct bytes name)
+static struct bytes member_value(const struct object *o, struct bytes name)
 {
 	for (size_t i = 0; i < o->n; i++)
 		if (bytes_compare(o->list[i].name, name) == 0)
@@ -77,7 +77,7 @@ static struct bytes value_of(const struct object *o, struct bytes name)
 }
 
 /* -- what both come to ----------------------------------------------------- */
-static void put(struct value_buf *out, struct bytes b)
+static void put_text(struct value_buf *out, struct bytes b)
 {
 	value_buf_put(out, b.data, b.len);
 }
@@ -86,38 +86,38 @@ struct three {
 	struct bytes was, a, b;
 };
 
-static bool unite(const struct three *v, struct arena *arena, int depth,
-		  struct value_buf *out);
+static bool unite_objects(const struct three *v, struct arena *arena, int depth,
+			  struct value_buf *out);
 
 /* Each may be empty: it is not there. */
-static void choose(const struct three *v, struct arena *arena, int depth,
-		   struct value_buf *out)
+static void choose_value(const struct three *v, struct arena *arena, int depth,
+			 struct value_buf *out)
 {
 	if (bytes_compare(v->b, v->was) == 0)
-		put(out, v->a);
+		put_text(out, v->a);
 	else if (bytes_compare(v->a, v->was) == 0 || v->a.len == 0 ||
-		 v->b.len == 0 || !unite(v, arena, depth + 1, out))
-		put(out, v->b.len ? v->b : v->a);
+		 v->b.len == 0 || !unite_objects(v, arena, depth + 1, out))
+		put_text(out, v->b.len ? v->b : v->a);
 }
 
-static void add(const struct three *v, struct bytes name, struct arena *arena,
-		int depth, struct value_buf *out)
+static void add_member(const struct three *v, struct bytes name,
+		       struct arena *arena, int depth, struct value_buf *out)
 {
 	size_t begin = out->len;
 
 	if (out->data[begin - 1] != '{')
-		put(out, (struct bytes){(const uint8_t *)",", 1});
-	put(out, name);
-	put(out, (struct bytes){(const uint8_t *)":", 1});
+		put_text(out, (struct bytes){(const uint8_t *)",", 1});
+	put_text(out, name);
+	put_text(out, (struct bytes){(const uint8_t *)":", 1});
 	size_t value = out->len;
 	if (v->b.len || bytes_compare(v->a, v->was) != 0)
-		choose(v, arena, depth, out);
+		choose_value(v, arena, depth, out);
 	if (out->len == value) /* one of them took it out */
 		out->len = begin;
 }
 
-static bool unite(const struct three *v, struct arena *arena, int depth,
-		  struct value_buf *out)
+static bool unite_objects(const struct three *v, struct arena *arena, int depth,
+			  struct value_buf *out)
 {
 	struct object was, a, b;
 
@@ -126,21 +126,22 @@ static bool unite(const struct three *v, struct arena *arena, int depth,
 		return false;
 	if (!read_object(v->was, arena, &was))
 		was = (struct object){0};
-	put(out, (struct bytes){(const uint8_t *)"{", 1});
+	put_text(out, (struct bytes){(const uint8_t *)"{", 1});
 	for (size_t i = 0; i < a.n; i++) {
 		struct bytes name = a.list[i].name;
-		const struct three of = {value_of(&was, name), a.list[i].value,
-					 value_of(&b, name)};
-		add(&of, name, arena, depth, out);
+		const struct three of = {member_value(&was, name),
+					 a.list[i].value,
+					 member_value(&b, name)};
+		add_member(&of, name, arena, depth, out);
 	}
 	for (size_t i = 0; i < b.n; i++) {
 		struct bytes name = b.list[i].name;
 		const struct three of = {
-			value_of(&was, name), {0}, b.list[i].value};
-		if (value_of(&a, name).len == 0)
-			add(&of, name, arena, depth, out);
+			member_value(&was, name), {0}, b.list[i].value};
+		if (member_value(&a, name).len == 0)
+			add_member(&of, name, arena, depth, out);
 	}
-	put(out, (struct bytes){(const uint8_t *)"}", 1});
+	put_text(out, (struct bytes){(const uint8_t *)"}", 1});
 	return true;
 }
 
@@ -152,7 +153,7 @@ bool merge_objects(const struct merge_values *v, struct arena *arena,
 		has_was ? merge_trim(v->was->bytes) : (struct bytes){0},
 		merge_trim(v->a->bytes), merge_trim(v->b->bytes)};
 	struct value_buf buf = {0};
-	bool is_united = unite(&of, arena, 0, &buf);
+	bool is_united = unite_objects(&of, arena, 0, &buf);
 
 	*out = *v->a;
 	out->bytes = value_buf_end(&buf, arena);

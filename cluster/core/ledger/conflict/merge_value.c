@@ -5,7 +5,7 @@
 #include "cluster/core/ledger/conflict/merge.h"
 #include "proto/decimal.h"
 
-static bool is_set(const struct value *v, enum value_type type)
+static bool is_set_as(const struct value *v, enum value_type type)
 {
 	return v->state == VALUE_SET && v->type == type;
 }
@@ -69,7 +69,8 @@ static bool add_deltas(const struct merge_values *v, struct arena *arena,
 {
 	enum value_type type = v->a->type;
 
-	if (!is_set(v->a, type) || !is_set(v->b, type) || !is_set(v->was, type))
+	if (!is_set_as(v->a, type) || !is_set_as(v->b, type) ||
+	    !is_set_as(v->was, type))
 		return false;
 	switch (type) {
 	case VALUE_INT64:
@@ -135,7 +136,7 @@ size_t merge_element_end(struct bytes b, size_t at)
 	return b.len;
 }
 
-static void split(struct list *l, struct bytes inner, struct arena *arena)
+static void split_list(struct list *l, struct bytes inner, struct arena *arena)
 {
 	size_t n = 1;
 
@@ -172,11 +173,11 @@ static bool read_list(const struct value *v, struct arena *arena,
 		out->close = last;
 		b = merge_trim((struct bytes){b.data + 1, b.len - 2});
 	}
-	split(out, b, arena);
+	split_list(out, b, arena);
 	return true;
 }
 
-static bool has(const struct list *l, struct bytes item)
+static bool list_has(const struct list *l, struct bytes item)
 {
 	for (size_t i = 0; i < l->n; i++)
 		if (bytes_compare(l->items[i], item) == 0)
@@ -204,13 +205,13 @@ static size_t text_len(const struct value *v)
 	return v->state == VALUE_SET ? v->bytes.len : 0;
 }
 
-static bool unite(const struct merge_values *v, struct arena *arena,
-		  struct value *out)
+static bool unite_values(const struct merge_values *v, struct arena *arena,
+			 struct value *out)
 {
 	struct list was, a, b;
 
-	if (v->has_objects && is_set(v->a, VALUE_JSON) &&
-	    is_set(v->b, VALUE_JSON) && v->was->state != VALUE_ABSENT &&
+	if (v->has_objects && is_set_as(v->a, VALUE_JSON) &&
+	    is_set_as(v->b, VALUE_JSON) && v->was->state != VALUE_ABSENT &&
 	    merge_objects(v, arena, out))
 		return true;
 	if (v->was->state == VALUE_ABSENT || !read_list(v->was, arena, &was) ||
@@ -223,10 +224,10 @@ static bool unite(const struct merge_values *v, struct arena *arena,
 	if (form->open)
 		j.data[j.len++] = form->open;
 	for (size_t i = 0; i < a.n; i++)
-		if (has(&b, a.items[i]) || !has(&was, a.items[i]))
+		if (list_has(&b, a.items[i]) || !list_has(&was, a.items[i]))
 			join_item(&j, a.items[i]);
 	for (size_t i = 0; i < b.n; i++)
-		if (!has(&a, b.items[i]) && !has(&was, b.items[i]))
+		if (!list_has(&a, b.items[i]) && !list_has(&was, b.items[i]))
 			join_item(&j, b.items[i]);
 	if (form->close)
 		j.data[j.len++] = form->close;
@@ -236,7 +237,7 @@ static bool unite(const struct merge_values *v, struct arena *arena,
 }
 
 /* False: it is no text. */
-static bool untag(struct value *v)
+static bool untag_json(struct value *v)
 {
 	if (v->state != VALUE_SET)
 		return true;
@@ -254,8 +255,8 @@ static bool unite_tagged(const struct merge_values *v, struct arena *arena,
 	struct value was = *v->was, a = *v->a, b = *v->b;
 	const struct merge_values json = {&was, &a, &b, .has_objects = true};
 
-	if (!untag(&was) || !untag(&a) || !untag(&b) ||
-	    !unite(&json, arena, out))
+	if (!untag_json(&was) || !untag_json(&a) || !untag_json(&b) ||
+	    !unite_values(&json, arena, out))
 		return false;
 	uint8_t *text = arena_alloc(arena, out->bytes.len + 1);
 	text[0] = 't';
@@ -275,8 +276,8 @@ static size_t n_characters(struct bytes utf8)
 	return n;
 }
 
-static bool choose(Synod__Definition__Policy__Rule rule,
-		   const struct merge_values *v, struct value *out)
+static bool choose_extreme(Synod__Definition__Policy__Rule rule,
+			   const struct merge_values *v, struct value *out)
 {
 	bool is_a_set = v->a->state == VALUE_SET;
 	int order;
@@ -302,7 +303,7 @@ static bool choose(Synod__Definition__Policy__Rule rule,
 	return true;
 }
 
-static bool is_text(const struct value *v)
+static bool may_have_length(const struct value *v)
 {
 	return v->state != VALUE_SET || v->type == VALUE_TEXT ||
 	       v->type == VALUE_JSON || v->type == VALUE_BYTES ||
@@ -312,7 +313,7 @@ static bool is_text(const struct value *v)
 /* Only its name is here: it can be passed on, and not looked into. */
 static bool is_cargo(const struct value *v)
 {
-	return is_set(v, VALUE_CARGO);
+	return is_set_as(v, VALUE_CARGO);
 }
 
 bool merge_value(Synod__Definition__Policy__Rule rule,
@@ -327,12 +328,13 @@ bool merge_value(Synod__Definition__Policy__Rule rule,
 	case SYNOD__DEFINITION__POLICY__RULE__UNION:
 		return v->is_tagged && v->has_objects
 			       ? unite_tagged(v, arena, out)
-			       : unite(v, arena, out);
+			       : unite_values(v, arena, out);
 	case SYNOD__DEFINITION__POLICY__RULE__LONGEST:
-		return is_text(v->a) && is_text(v->b) && choose(rule, v, out);
+		return may_have_length(v->a) && may_have_length(v->b) &&
+		       choose_extreme(rule, v, out);
 	case SYNOD__DEFINITION__POLICY__RULE__MIN:
 	case SYNOD__DEFINITION__POLICY__RULE__MAX:
-		return choose(rule, v, out);
+		return choose_extreme(rule, v, out);
 	default:
 		return false;
 	}

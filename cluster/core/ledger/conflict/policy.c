@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static const char *name_of(const struct catalog *catalog, uint32_t id)
+static const char *name_of_maker(const struct catalog *catalog, uint32_t id)
 {
 	return id ? catalog_name(catalog, id, "a former connection")
 		  : "a person";
@@ -11,7 +11,7 @@ static const char *name_of(const struct catalog *catalog, uint32_t id)
 
 /* Place in the sync's order; a person stands before all, who is no longer
  * there behind all. */
-static size_t place(const Synod__Definition__Sync *sync, uint32_t id)
+static size_t place_in_sync(const Synod__Definition__Sync *sync, uint32_t id)
 {
 	if (id == 0)
 		return 0;
@@ -96,15 +96,15 @@ static void by_order(const struct policy_case *k, const struct policy_side *a,
 		out->is_a_winner = false;
 		snprintf(out->reason, sizeof(out->reason),
 			 "%s: what came later from %s", why,
-			 name_of(k->catalog, b->connection_id));
+			 name_of_maker(k->catalog, b->connection_id));
 		return;
 	}
-	out->is_a_winner = place(k->sync, a->connection_id) <=
-			   place(k->sync, b->connection_id);
-	snprintf(
-		out->reason, sizeof(out->reason),
-		"%s: %s stands first in the sync", why,
-		name_of(k->catalog, (out->is_a_winner ? a : b)->connection_id));
+	out->is_a_winner = place_in_sync(k->sync, a->connection_id) <=
+			   place_in_sync(k->sync, b->connection_id);
+	snprintf(out->reason, sizeof(out->reason),
+		 "%s: %s stands first in the sync", why,
+		 name_of_maker(k->catalog,
+			       (out->is_a_winner ? a : b)->connection_id));
 }
 
 static void by_time(const struct policy_case *k, const struct policy_side *a,
@@ -124,13 +124,16 @@ static void by_time(const struct policy_case *k, const struct policy_side *a,
 	}
 	out->is_a_winner = is_first ? order < 0 : order > 0;
 	snprintf(out->reason, sizeof(out->reason), "%.63s is %s by %.80s",
-		 name_of(k->catalog, (out->is_a_winner ? a : b)->connection_id),
+		 name_of_maker(k->catalog,
+			       (out->is_a_winner ? a : b)->connection_id),
 		 is_first ? "earlier" : "later", by);
 }
 
 /* -- the other rules ------------------------------------------------------- */
-static void prefer(const struct policy_case *k, const struct policy_side *a,
-		   const struct policy_side *b, struct policy_verdict *out)
+static void by_preference(const struct policy_case *k,
+			  const struct policy_side *a,
+			  const struct policy_side *b,
+			  struct policy_verdict *out)
 {
 	uint32_t id = k->policy->prefer_id;
 
@@ -141,7 +144,7 @@ static void prefer(const struct policy_case *k, const struct policy_side *a,
 	out->rule = rules[SYNOD__DEFINITION__POLICY__RULE__PREFER];
 	out->is_a_winner = a->connection_id == id;
 	snprintf(out->reason, sizeof(out->reason), "%s is preferred",
-		 name_of(k->catalog, id));
+		 name_of_maker(k->catalog, id));
 }
 
 const char policy_one_number[] = "two new rows got one number";
@@ -156,7 +159,7 @@ void policy_queue(struct policy_verdict *out, const char *why)
 		 why[0] ? ": " : "");
 }
 
-static void script(const struct policy_case *k, struct policy_verdict *out)
+static void by_script(const struct policy_case *k, struct policy_verdict *out)
 {
 	out->rule = rules[SYNOD__DEFINITION__POLICY__RULE__SCRIPT];
 	out->is_a_winner = true;
@@ -175,10 +178,10 @@ void policy_choose(const struct policy_case *k, const struct policy_side *a,
 		policy_queue(out, "");
 		break;
 	case SYNOD__DEFINITION__POLICY__RULE__PREFER:
-		prefer(k, a, b, out);
+		by_preference(k, a, b, out);
 		break;
 	case SYNOD__DEFINITION__POLICY__RULE__SCRIPT:
-		script(k, out);
+		by_script(k, out);
 		break;
 	default:
 		by_time(k, a, b, out);
@@ -243,7 +246,7 @@ void policy_decide(const struct catalog *catalog, const struct catalog_table *t,
 
 /* -- rows that were read --------------------------------------------------- */
 /* How much a row that was read is worth against another one. */
-static int rank(enum policy_origin origin)
+static int rank_of_origin(enum policy_origin origin)
 {
 	switch (origin) {
 	case ORIGIN_HEAL:
@@ -261,8 +264,9 @@ static bool by_gap(const struct catalog *catalog, const struct policy_read *a,
 {
 	const struct policy_read *winner;
 
-	if (rank(a->origin) != rank(b->origin)) {
-		out->is_a_winner = rank(a->origin) > rank(b->origin);
+	if (rank_of_origin(a->origin) != rank_of_origin(b->origin)) {
+		out->is_a_winner =
+			rank_of_origin(a->origin) > rank_of_origin(b->origin);
 		out->rule = a->origin == ORIGIN_HEAL || b->origin == ORIGIN_HEAL
 				    ? "heal"
 				    : "restore";
@@ -276,7 +280,7 @@ static bool by_gap(const struct catalog *catalog, const struct policy_read *a,
 	snprintf(out->reason, sizeof(out->reason),
 		 "they differed behind a gap in what was read of a source: %s "
 		 "by %s",
-		 name_of(catalog, winner->connection_id), out->rule);
+		 name_of_maker(catalog, winner->connection_id), out->rule);
 	return true;
 }
 
@@ -308,10 +312,12 @@ void policy_initial(const struct catalog *catalog,
 		out->is_a_winner = a->is_fuller;
 	} else {
 		out->rule = "order";
-		out->is_a_winner = place(sync, a_id) <= place(sync, b_id);
+		out->is_a_winner =
+			place_in_sync(sync, a_id) <= place_in_sync(sync, b_id);
 	}
 	snprintf(out->reason, sizeof(out->reason), "%s: %s by %s",
 		 a->origin == ORIGIN_LOAD ? "both were there before the sync"
 					  : "both were read behind gaps",
-		 name_of(catalog, out->is_a_winner ? a_id : b_id), out->rule);
+		 name_of_maker(catalog, out->is_a_winner ? a_id : b_id),
+		 out->rule);
 }

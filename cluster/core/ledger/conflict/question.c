@@ -103,7 +103,7 @@ struct bytes question_outcome(const struct ledger_conflict *c)
 	return c->is_a_winner ? c->a.change : c->b.change;
 }
 
-static struct bytes copy(struct arena *arena, struct bytes b)
+static struct bytes copy_image(struct arena *arena, struct bytes b)
 {
 	return (struct bytes){arena_copy(arena, b.data, b.len), b.len};
 }
@@ -166,7 +166,7 @@ static void lay_over(struct question_pick *p, struct bytes image, uint64_t id,
 	p->id = id;
 	if (p->image.len)
 		image = image_overlay(&buf, p->image, image);
-	p->image = buf.len ? copy(arena, image) : image;
+	p->image = buf.len ? copy_image(arena, image) : image;
 	value_buf_free(&buf);
 }
 
@@ -195,7 +195,7 @@ bool question_pick(const struct kv *kv, const struct ledger_conflict *c,
 				 other.id, arena);
 	if (p.image.len == 0)
 		return false;
-	*out = (struct question_pick){copy(arena, p.image), p.id};
+	*out = (struct question_pick){copy_image(arena, p.image), p.id};
 	return true;
 }
 

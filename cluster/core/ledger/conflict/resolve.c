@@ -28,7 +28,7 @@ struct resolution {
 };
 
 /* -- what was chosen ------------------------------------------------------- */
-static struct bytes copy(struct resolution *r, struct bytes b)
+static struct bytes copy_image(struct resolution *r, struct bytes b)
 {
 	return (struct bytes){arena_copy(&r->arena, b.data, b.len), b.len};
 }
@@ -56,7 +56,7 @@ static bool take_version(struct resolution *r)
 }
 
 /* A change of this very row that says what it shall be. */
-static bool take_change(struct resolution *r)
+static bool take_given_change(struct resolution *r)
 {
 	struct value_buf buf = {0};
 	struct change c;
@@ -67,7 +67,7 @@ static bool take_change(struct resolution *r)
 	    c.table_id != r->j.c.table_id ||
 	    bytes_compare(c.key, r->j.c.key) != 0)
 		return false;
-	r->image = copy(r, image_of(&buf, &c));
+	r->image = copy_image(r, image_of(&buf, &c));
 	value_buf_free(&buf);
 	return true;
 }
@@ -86,7 +86,7 @@ static bool is_still(const struct resolution *r, const struct row *row)
 }
 
 /* The row has these values already. */
-static bool is_there(const struct row *r, struct bytes image)
+static bool has_values(const struct row *r, struct bytes image)
 {
 	return r->is_known && question_is_there(r->image, image);
 }
@@ -100,12 +100,12 @@ static bool is_too_late(const struct resolution *r, const struct row *row)
 	       image_op(r->image) == CHANGE_PATCH;
 }
 
-static void enthrone(struct resolution *r, struct row *row)
+static void crown_choice(struct resolution *r, struct row *row)
 {
 	struct ledger_claim claim = {.stamp_us = r->command->time_us,
 				     .image = r->image};
 
-	if (is_there(row, r->image) || is_too_late(r, row))
+	if (has_values(row, r->image) || is_too_late(r, row))
 		return;
 	stranger_choose(&r->turn, row, r->image);
 	verdict_crown(&r->turn, row, &claim, r->turn.table->targets);
@@ -126,7 +126,7 @@ static struct bytes result_of(const struct ledger_conflict *c,
 				    : image_overlay(buf, was, image);
 }
 
-static struct journal_end end_of(const Synod__Command__Resolve *c)
+static struct journal_end end_of_command(const Synod__Command__Resolve *c)
 {
 	return (struct journal_end){.state = c->is_undo ? CONFLICT_UNDONE
 							: CONFLICT_RESOLVED,
@@ -137,7 +137,7 @@ static struct journal_end end_of(const Synod__Command__Resolve *c)
 static void close_it(struct resolution *r)
 {
 	const Synod__Command__Resolve *c = r->command;
-	const struct journal_end end = end_of(c);
+	const struct journal_end end = end_of_command(c);
 	struct value_buf buf = {0};
 	struct journal_record j = r->j;
 
@@ -166,11 +166,11 @@ static void settle_others(struct resolution *r)
 				    .connection_id = r->command->connection_id,
 				    .key = r->j.c.key,
 				    .question = &q,
-				    .end = end_of(r->command)});
+				    .end = end_of_command(r->command)});
 }
 
 /* The script has no answer: a person decides. */
-static bool give_up(struct resolution *r)
+static bool leave_to_person(struct resolution *r)
 {
 	if (r->j.c.state != CONFLICT_SCRIPT)
 		return false;
@@ -188,19 +188,20 @@ static bool is_possible(struct resolution *r, const struct row *row)
 	bool is_gone = row->is_known && image_is_delete(row->image);
 
 	if (r->command->change.len)
-		return take_change(r) &&
+		return take_given_change(r) &&
 		       !(is_gone && image_op(r->image) == CHANGE_PATCH);
 	/* A part of a row is no row, where it is not laid over a merged one. */
 	return is_merged(&r->j.c) || image_is_whole(r->image) ||
-	       is_there(row, r->image) || (r->from_id != r->j.c.id && !is_gone);
+	       has_values(row, r->image) ||
+	       (r->from_id != r->j.c.id && !is_gone);
 }
 
 /* False: nothing was done. */
-static bool write_row(struct resolution *r, struct row *row)
+static bool write_choice(struct resolution *r, struct row *row)
 {
 	if (r->command->is_kept) {
 		if (row->is_known)
-			r->image = copy(r, row->image);
+			r->image = copy_image(r, row->image);
 		return true;
 	}
 	if (!is_possible(r, row))
@@ -209,15 +210,15 @@ static bool write_row(struct resolution *r, struct row *row)
 	if (conflict_is_open(r->j.c.state) && !is_still(r, row) &&
 	    !r->command->is_forced && image_op(r->image) != CHANGE_PATCH)
 		return false;
-	enthrone(r, row);
+	crown_choice(r, row);
 	return true;
 }
 
-static bool decide(struct resolution *r)
+static bool decide_row(struct resolution *r)
 {
 	struct row *row = verdict_load(&r->turn, r->j.c.key);
 
-	if (!write_row(r, row))
+	if (!write_choice(r, row))
 		return false;
 	if (conflict_is_open(r->j.c.state) && row->n_open)
 		row->n_open--;
@@ -230,7 +231,7 @@ static bool decide(struct resolution *r)
 
 /* Who answers all that he has listed meets those that his first answer closed.
  * The same answer again is no mistake. */
-static bool is_repeated(struct resolution *r)
+static bool is_same_answer(struct resolution *r)
 {
 	const Synod__Command__Resolve *c = r->command;
 	const struct ledger_conflict *of = &r->j.c;
@@ -247,17 +248,17 @@ static bool is_repeated(struct resolution *r)
 	       question_is_there(question_outcome(of), r->image);
 }
 
-static bool resolve(struct resolution *r)
+static bool resolve_conflict(struct resolution *r)
 {
 	const Synod__Command__Resolve *c = r->command;
 	bool is_open = conflict_is_open(r->j.c.state);
 
 	if (c->is_given_up)
-		return give_up(r);
+		return leave_to_person(r);
 	if (c->is_kept && (c->is_undo || c->change.len || c->connection_id))
 		return false;
 	if (!c->is_undo && !is_open)
-		return is_repeated(r);
+		return is_same_answer(r);
 	if (c->is_undo &&
 	    (is_open || r->j.c.state == CONFLICT_UNDONE || c->change.len == 0))
 		return false;
@@ -267,7 +268,7 @@ static bool resolve(struct resolution *r)
 		return false;
 	r->turn.table = catalog_table(r->turn.w->catalog, r->j.c.table_id);
 	if (r->turn.table && r->turn.table->is_current)
-		return decide(r);
+		return decide_row(r);
 	/* The table is gone: there is no row to decide about. */
 	r->image = (struct bytes){0};
 	if (!c->is_undo)
@@ -289,7 +290,7 @@ bool ledger_resolve(struct ledger *l, const struct ledger_world *w,
 	if (journal_read(w->kv, c->conflict_id, &r.j)) {
 		journal_own(&r.j, &r.arena);
 		r.is_a = r.j.c.is_a_winner;
-		is_taken = resolve(&r);
+		is_taken = resolve_conflict(&r);
 	}
 	arena_free(&r.arena);
 	turn_end(l, w);

@@ -26,7 +26,7 @@ bool settle_was(const struct ledger_conflict *c)
 	       strncmp(c->reason, settled, sizeof settled - 1) == 0;
 }
 
-static void tell(const struct settle *in, char out[LEDGER_TEXT_MAX])
+static void tell_settled(const struct settle *in, char out[LEDGER_TEXT_MAX])
 {
 	snprintf(out, LEDGER_TEXT_MAX, "%s%" PRIu64, settled, in->id);
 }
@@ -35,11 +35,11 @@ static void close_one(struct settling *s, struct journal_record *j)
 {
 	j->c.is_a_winner = j->c.b.connection_id != s->in->connection_id;
 	j->c.result = value_buf_view(&s->head);
-	tell(s->in, j->c.reason);
+	tell_settled(s->in, j->c.reason);
 	journal_close(s->t->l, s->t->w->kv, j, &s->in->end);
 }
 
-static void narrow(struct settling *s, struct journal_record *j)
+static void narrow_conflict(struct settling *s, struct journal_record *j)
 {
 	struct value_buf choices = {0}, laid = {0};
 	const struct bytes was = question_outcome(&j->c);
@@ -79,7 +79,7 @@ static uint32_t settle_versions(struct settling *s)
 			question_share(s->in->question, &j.c);
 		CHECK(journal_read(kv, walk.id, &j));
 		if (share == QUESTION_SOME)
-			narrow(s, &j);
+			narrow_conflict(s, &j);
 		if (share == QUESTION_ALL)
 			close_one(s, &j);
 		n += share == QUESTION_ALL;
@@ -102,7 +102,7 @@ void settle_row(struct ledger_turn *t, const struct settle *in)
 		r->n_open -= n < r->n_open ? n : r->n_open;
 		turn_save(t, r);
 	}
-	tell(in, reason);
+	tell_settled(in, reason);
 	if (s.head.len && image_is_delete(value_buf_view(&s.head)))
 		clash_settle(t, in, reason);
 	value_buf_free(&s.head);

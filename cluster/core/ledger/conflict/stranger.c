@@ -11,7 +11,7 @@
 #include "cluster/core/ledger/row/credits.h"
 #include "cluster/core/ledger/row/image.h"
 
-static int64_t digest_of(struct bytes image)
+static int64_t digest_of_values(struct bytes image)
 {
 	const struct change c = image_decode(image);
 
@@ -47,7 +47,7 @@ bool stranger_is(struct ledger_turn *t, const struct row *r,
 
 	if (n == 0 || (r->has & maker_bit(c->maker)))
 		return false;
-	int64_t digest = digest_of(image_overlay(&buf, c->image, base));
+	int64_t digest = digest_of_values(image_overlay(&buf, c->image, base));
 	value_buf_free(&buf);
 	for (size_t i = 0; i < n; i++)
 		if (m.list[i].stamp_us == digest &&
@@ -62,22 +62,23 @@ void stranger_depose(struct ledger_turn *t, struct row *r)
 	if (!image_is_delete(r->image))
 		credits_add(t, r,
 			    &(struct credit){CREDIT_DEPOSED, r->maker,
-					     digest_of(r->image)});
+					     digest_of_values(r->image)});
 }
 
 void stranger_lose(struct ledger_turn *t, struct row *r,
 		   const struct ledger_claim *c)
 {
-	credits_add(
-		t, r,
-		&(struct credit){CREDIT_LOST, c->maker, digest_of(c->image)});
+	credits_add(t, r,
+		    &(struct credit){CREDIT_LOST, c->maker,
+				     digest_of_values(c->image)});
 }
 
 /* Who has those very values has the head; and who makes the head has left the
  * row that lost behind. */
-static bool is_over(const struct credit *m, const struct ledger_claim *c)
+static bool is_stranger_over(const struct credit *m,
+			     const struct ledger_claim *c)
 {
-	return m->stamp_us == digest_of(c->image) ||
+	return m->stamp_us == digest_of_values(c->image) ||
 	       (m->field == CREDIT_LOST && m->connection_id == c->maker);
 }
 
@@ -95,7 +96,7 @@ struct bytes stranger_carry(struct ledger_turn *t, const struct row *r,
 			m.list[n_others++] = m.list[i];
 	m.n = n_others;
 	for (size_t i = 0; i < n; i++)
-		if (!is_over(&was.list[i], c))
+		if (!is_stranger_over(&was.list[i], c))
 			m.list[m.n++] = was.list[i];
 	return credits_write(t, &m);
 }
@@ -108,7 +109,7 @@ void stranger_choose(struct ledger_turn *t, struct row *r, struct bytes image)
 
 	if (n == 0)
 		return;
-	int64_t digest = digest_of(image_overlay(&buf, r->image, image));
+	int64_t digest = digest_of_values(image_overlay(&buf, r->image, image));
 	value_buf_free(&buf);
 	for (size_t i = 0; i < n; i++)
 		if (m.list[i].stamp_us == digest) {

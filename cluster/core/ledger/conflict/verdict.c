@@ -11,7 +11,7 @@
 #include "proto/level.h"
 
 /* Connections of which we hear what was applied there. */
-static connection_set peers(const struct ledger_turn *t)
+static connection_set peers_of_table(const struct ledger_turn *t)
 {
 	return t->table->sources & t->table->targets;
 }
@@ -66,14 +66,14 @@ struct row *verdict_load(struct ledger_turn *t, struct bytes key)
 }
 
 /* -- what happens to the head ---------------------------------------------- */
-static void deliver(struct ledger_turn *t, struct row *r, connection_set mask,
-		    bool is_read)
+static void note_delivery(struct ledger_turn *t, struct row *r,
+			  connection_set mask, bool is_read)
 {
 	struct row_delivery d = {t->w->index, t->ordinal, is_read,
 				 image_is_delete(r->image) && !t->is_emptied};
 
-	row_deliver_all(r, mask & peers(t), &d);
-	doubt_deliver(t, r, mask & peers(t), is_read);
+	row_deliver_all(r, mask & peers_of_table(t), &d);
+	doubt_deliver(t, r, mask & peers_of_table(t), is_read);
 	row_note(r, ROW_SENT, mask);
 }
 
@@ -141,12 +141,12 @@ void verdict_crown(struct ledger_turn *t, struct row *r,
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->table->targets == 0)
 		row_withhold(r);
-	deliver(t, r, ways.in & ~having, c->is_read && c->is_own);
+	note_delivery(t, r, ways.in & ~having, c->is_read && c->is_own);
 	part_deliver(t, r, &ways);
 }
 
 /* The claim goes to nobody. */
-static void withhold(struct ledger_turn *t, const struct ledger_claim *c)
+static void withhold_claim(struct ledger_turn *t, const struct ledger_claim *c)
 {
 	if (c->is_own && !t->is_emptied)
 		turn_emit(t, 0, (struct bytes){0});
@@ -158,7 +158,7 @@ void verdict_send(struct ledger_turn *t, struct row *r, connection_set mask)
 		part_send(t, r->image, rival_offer(t, r, mask), PART_CHANGE);
 
 	turn_emit(t, ways.in, r->image);
-	deliver(t, r, ways.in, false);
+	note_delivery(t, r, ways.in, false);
 	part_deliver(t, r, &ways);
 }
 
@@ -207,8 +207,9 @@ static bool may_outlive(const struct row *r, const struct ledger_claim *c)
 
 /* The maker of a claim that is not the head needs the head; mostly it is under
  * way to it already: the last of what is under way always carries the head. */
-static connection_set lacking(const struct ledger_turn *t, const struct row *r,
-			      const struct ledger_claim *c)
+static connection_set who_lacks_head(const struct ledger_turn *t,
+				     const struct row *r,
+				     const struct ledger_claim *c)
 {
 	connection_set mask = t->table->targets & ~r->sent;
 
@@ -242,14 +243,14 @@ void verdict_dismiss(struct ledger_turn *t, struct row *r,
 		row_note(r, ROW_ONLY_SENT,
 			 mask); /* nobody, while the table is paused */
 	} else
-		mask = lacking(t, r, c);
+		mask = who_lacks_head(t, r, c);
 	/* Held back now, and then it is looked up who lacks the head. */
 	if (!is_target(t, c->maker) && may_outlive(r, c))
 		row_doubt_last(r, c->maker);
 	if (mask)
 		verdict_resend(t, r, mask);
 	else
-		withhold(t, c);
+		withhold_claim(t, c);
 }
 
 /* -- real changes ---------------------------------------------------------- */
@@ -263,9 +264,9 @@ static void join_head(struct ledger_turn *t, struct row *r,
 		r->stamp_us = c->stamp_us;
 	vvec_raise(&r->vector, c->maker, t->w->index);
 	if (t->is_emptied)
-		deliver(t, r, t->others, false); /* by the TRUNCATE */
+		note_delivery(t, r, t->others, false); /* by the TRUNCATE */
 	else
-		withhold(t, c);
+		withhold_claim(t, c);
 }
 
 /* -- rows of an initial load ----------------------------------------------- */
@@ -279,8 +280,8 @@ static bool is_head(const struct ledger_turn *t, const struct row *r,
 		image_is_shed(t->table->table, r->image, read->image));
 }
 
-static bool is_short(const struct ledger_turn *t, const struct row *r,
-		     const struct ledger_claim *read)
+static bool is_head_short(const struct ledger_turn *t, const struct row *r,
+			  const struct ledger_claim *read)
 {
 	struct change head, there;
 
@@ -297,13 +298,13 @@ static bool is_short(const struct ledger_turn *t, const struct row *r,
 static void drop_read(struct ledger_turn *t, struct row *r,
 		      const struct ledger_claim *c)
 {
-	connection_set mask = lacking(t, r, c);
+	connection_set mask = who_lacks_head(t, r, c);
 
 	if (!r->is_read && is_target(t, c->maker) && !is_head(t, r, c))
 		mask |= maker_bit(c->maker);
 	/* The table got columns since the head was made, of which nobody told:
 	 * no side may take it without them. */
-	if (mask && is_short(t, r, c) && complete_head(t, r, c)) {
+	if (mask && is_head_short(t, r, c) && complete_head(t, r, c)) {
 		mask = t->table->targets;
 		row_note(r, ROW_ONLY_SENT, mask);
 	}
@@ -311,7 +312,7 @@ static void drop_read(struct ledger_turn *t, struct row *r,
 	if (mask)
 		verdict_resend(t, r, mask);
 	else
-		withhold(t, c);
+		withhold_claim(t, c);
 }
 
 /* Has one of two loaded rows what the other one lacks: a column that both
@@ -414,7 +415,7 @@ static void claim_read(struct ledger_turn *t, struct row *r,
 		if (is_target(t, c->maker))
 			verdict_resend(t, r, bit);
 		else
-			withhold(t, c);
+			withhold_claim(t, c);
 	} else {
 		winner.is_own = false; /* as a PUT: it writes over the loser */
 		verdict_crown(t, r, &winner, verdict_audience(t, r, c));
@@ -481,7 +482,7 @@ static void claim_parked(struct ledger_turn *t, struct row *r,
 
 	t->l->figures.n_reads_dropped++;
 	if (!is_nowhere(t, r, c)) {
-		withhold(t, c);
+		withhold_claim(t, c);
 		return;
 	}
 	there.is_read = there.is_own = false;
@@ -513,7 +514,7 @@ void verdict_claim(struct ledger_turn *t, struct row *r,
 {
 	doubt_claim(t, c);
 	/* Of columns that the head lacks it says what is there all the same. */
-	if (is_parked_here(t, c) && !(c->is_read && is_short(t, r, c))) {
+	if (is_parked_here(t, c) && !(c->is_read && is_head_short(t, r, c))) {
 		claim_parked(t, r, c);
 		return;
 	}

@@ -11,7 +11,7 @@ enum {
 	SIGHT_BYTES = 8 + 8 + 1 + 1
 };
 
-static struct key key_of(enum key_letter letter, struct ledger_copy copy)
+static struct key copy_key(enum key_letter letter, struct ledger_copy copy)
 {
 	struct key key = key_of_u32(letter, copy.table_id);
 
@@ -29,8 +29,8 @@ static struct ledger_copy copy_of(const struct key *key)
 
 /* NULL: it is none of a table in force, or the one that others are held
  * against. */
-static const Synod__Definition__Side *side_of(const struct catalog *catalog,
-					      struct ledger_copy copy)
+static const Synod__Definition__Side *
+side_of_copy(const struct catalog *catalog, struct ledger_copy copy)
 {
 	const struct catalog_table *t = catalog_current(catalog, copy.table_id);
 	const Synod__Definition__Side *side =
@@ -47,7 +47,7 @@ struct ledger_sight ledger_copy_sight(const struct kv *kv,
 {
 	struct bytes v;
 
-	if (!key_get(kv, key_of(KEY_COPY, copy), &v))
+	if (!key_get(kv, copy_key(KEY_COPY, copy), &v))
 		return (struct ledger_sight){0};
 	CHECK(v.len == SIGHT_BYTES);
 	return (struct ledger_sight){.is_known = true,
@@ -61,7 +61,7 @@ uint64_t ledger_copy_asked(const struct kv *kv, struct ledger_copy copy)
 {
 	struct bytes v;
 
-	if (!key_get(kv, key_of(KEY_COPY_ASKED, copy), &v))
+	if (!key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v))
 		return 0;
 	CHECK(v.len == ASKED_BYTES);
 	return get_u64(v.data);
@@ -71,12 +71,12 @@ bool ledger_copy_is_doubt(const struct kv *kv, struct ledger_copy copy)
 {
 	struct bytes v;
 
-	return !key_get(kv, key_of(KEY_COPY_ASKED, copy), &v) || v.data[8];
+	return !key_get(kv, copy_key(KEY_COPY_ASKED, copy), &v) || v.data[8];
 }
 
 uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 {
-	struct key at = key_of(KEY_COPY_ASKED, *copy);
+	struct key at = copy_key(KEY_COPY_ASKED, *copy);
 	struct bytes v;
 
 	if (!key_next(kv, &at, KEY_BYTES, &v))
@@ -87,10 +87,10 @@ uint64_t ledger_copy_next(const struct kv *kv, struct ledger_copy *copy)
 }
 
 /* -- commands -------------------------------------------------------------- */
-static void ask(const struct ledger_world *w, struct ledger_copy copy,
-		bool is_doubt)
+static void ask_comparison(const struct ledger_world *w,
+			   struct ledger_copy copy, bool is_doubt)
 {
-	const struct key key = key_of(KEY_COPY_ASKED, copy);
+	const struct key key = copy_key(KEY_COPY_ASKED, copy);
 	uint8_t v[ASKED_BYTES];
 
 	put_u64(v, w->index);
@@ -108,9 +108,9 @@ static void take_sight(const struct ledger_world *w, struct ledger_copy copy,
 	put_u64(v + 8, in->loss[0] ? w->index : was.loss_index);
 	v[16] = in->has_rows != 0;
 	v[17] = in->is_cleared || was.is_cleared;
-	key_put(w->kv, key_of(KEY_COPY, copy), (struct bytes){v, sizeof v});
+	key_put(w->kv, copy_key(KEY_COPY, copy), (struct bytes){v, sizeof v});
 	if (in->loss[0])
-		ask(w, copy, in->is_doubt);
+		ask_comparison(w, copy, in->is_doubt);
 }
 
 bool ledger_copy_take_sights(const struct ledger_world *w,
@@ -123,7 +123,7 @@ bool ledger_copy_take_sights(const struct ledger_world *w,
 		const struct ledger_copy copy = {
 			.table_id = in->list[i]->table_id,
 			.connection_id = task_connection(in->task_id)};
-		if (side_of(w->catalog, copy))
+		if (side_of_copy(w->catalog, copy))
 			take_sight(w, copy, in->list[i]);
 	}
 	return true;
@@ -140,23 +140,24 @@ bool ledger_copy_take_mended(const struct ledger_world *w,
 	    !tasks_is_owner(w->tasks, in->task_id, in->epoch) ||
 	    in->index == 0 || ledger_copy_asked(w->kv, copy) != in->index)
 		return false;
-	key_del(w->kv, key_of(KEY_COPY_ASKED, copy));
+	key_del(w->kv, copy_key(KEY_COPY_ASKED, copy));
 	return true;
 }
 
 /* -- revisions ------------------------------------------------------------- */
-static void forget(const struct ledger_world *w, enum key_letter letter)
+static void forget_copies(const struct ledger_world *w, enum key_letter letter)
 {
 	struct key at = key_table(letter);
 	struct bytes v;
 
 	while (key_next(w->kv, &at, KEY_BYTES, &v))
-		if (!side_of(w->catalog, copy_of(&at)))
+		if (!side_of_copy(w->catalog, copy_of(&at)))
 			key_del(w->kv, at);
 }
 
-static bool is_due(const struct catalog *before, const struct catalog_table *t,
-		   const Synod__Definition__Side *s)
+static bool is_comparison_due(const struct catalog *before,
+			      const struct catalog_table *t,
+			      const Synod__Definition__Side *s)
 {
 	const struct catalog_table *old = catalog_current(before, t->table->id);
 	const Synod__Definition__Side *was =
@@ -188,11 +189,11 @@ static void follow_where(const struct ledger_world *w,
 	    catalog_is_load_off(t->sync))
 		return;
 	if (s != sides[0])
-		ask(w, copy, true);
+		ask_comparison(w, copy, true);
 	copy.source_id = 0;
 	for (size_t i = 1; s == sides[0] && i < t->table->n_sides; i++) {
 		copy.connection_id = sides[i]->connection_id;
-		ask(w, copy, true);
+		ask_comparison(w, copy, true);
 	}
 }
 
@@ -203,8 +204,8 @@ void ledger_copy_follow(const struct ledger_world *w,
 
 	if (w->level < LEVEL_SITES)
 		return;
-	forget(w, KEY_COPY_ASKED);
-	forget(w, KEY_COPY);
+	forget_copies(w, KEY_COPY_ASKED);
+	forget_copies(w, KEY_COPY);
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
 		for (size_t j = 0; t->is_current && j < t->table->n_sides;
 		     j++) {
@@ -212,8 +213,8 @@ void ledger_copy_follow(const struct ledger_world *w,
 			const struct ledger_copy copy = {
 				.table_id = t->table->id,
 				.connection_id = s->connection_id};
-			if (is_due(before, t, s))
-				ask(w, copy, false);
+			if (is_comparison_due(before, t, s))
+				ask_comparison(w, copy, false);
 			follow_where(w, before, t, s);
 		}
 }

@@ -36,8 +36,8 @@ struct difference {
 
 /* The row that came, when no record of it is left. Its maker is the other
  * connection; of several, the first in the order of the sync. */
-static void revive(struct ledger_turn *t, struct row *r, uint32_t target_id,
-		   const struct difference *d)
+static void revive_row(struct ledger_turn *t, struct row *r, uint32_t target_id,
+		       const struct difference *d)
 {
 	const Synod__Definition__Sync *sync = t->table->sync;
 	uint32_t maker = 0;
@@ -58,8 +58,8 @@ static void revive(struct ledger_turn *t, struct row *r, uint32_t target_id,
 		vvec_raise(&r->vector, maker, d->index);
 }
 
-static void decide(struct ledger_turn *t, uint32_t target_id,
-		   const struct difference *d)
+static void decide_difference(struct ledger_turn *t, uint32_t target_id,
+			      const struct difference *d)
 {
 	connection_set bit = catalog_bit(target_id);
 	struct ledger_claim claim = {.maker = target_id,
@@ -69,7 +69,7 @@ static void decide(struct ledger_turn *t, uint32_t target_id,
 	struct row *r = verdict_load(t, image_decode(d->existing).key);
 
 	if (!r->is_known)
-		revive(t, r, target_id, d);
+		revive_row(t, r, target_id, d);
 	if (!r->is_read || r->maker == target_id || (r->judged & bit))
 		return;
 	/* What a heal found, and a mere question, go in front of any offer. */
@@ -130,7 +130,7 @@ static void wait_for_echo(struct ledger *l, const struct ledger_world *w,
 }
 
 /* A copy in buf of an image as versions keep it. */
-static struct bytes keep(struct value_buf *buf, struct bytes whole)
+static struct bytes copy_image(struct value_buf *buf, struct bytes whole)
 {
 	const struct change c = image_decode(whole);
 
@@ -138,8 +138,8 @@ static struct bytes keep(struct value_buf *buf, struct bytes whole)
 	return image_of(buf, &c);
 }
 
-static void settle(struct ledger_turn *t, uint32_t target_id,
-		   struct bytes value, uint64_t index)
+static void settle_difference(struct ledger_turn *t, uint32_t target_id,
+			      struct bytes value, uint64_t index)
 {
 	struct value_buf came = {0}, existing = {0};
 	struct value_reader in = value_reader(value);
@@ -147,8 +147,8 @@ static void settle(struct ledger_turn *t, uint32_t target_id,
 
 	t->time_us = value_read_zigzag(&in);
 	struct difference d = {.index = index};
-	d.came = keep(&came, value_read_bytes(&in));
-	d.existing = keep(&existing, value_read_bytes(&in));
+	d.came = copy_image(&came, value_read_bytes(&in));
+	d.existing = copy_image(&existing, value_read_bytes(&in));
 	d.origin = (enum policy_origin)value_read_varint(&in);
 	CHECK(!in.is_bad && !change_decode(d.came, &c));
 	t->table = catalog_table(t->w->catalog, c.table_id);
@@ -156,7 +156,7 @@ static void settle(struct ledger_turn *t, uint32_t target_id,
 	 */
 	if (t->table && t->table->is_current) {
 		t->others = t->table->targets & ~catalog_bit(target_id);
-		decide(t, target_id, &d);
+		decide_difference(t, target_id, &d);
 	}
 	value_buf_free(&came);
 	value_buf_free(&existing);
@@ -187,8 +187,8 @@ void difference_settle(struct ledger_turn *t, uint32_t task_id, uint64_t seen)
 		return;
 	struct key at = key_of_u32(KEY_DIFFERENCE, task_id);
 	while (next_waiting(kv, &at, seen, &value)) {
-		settle(t, task_connection(task_id), value,
-		       get_u64_be(at.data + 5));
+		settle_difference(t, task_connection(task_id), value,
+				  get_u64_be(at.data + 5));
 		key_del(kv, at);
 		t->m->counts.n_waiting--;
 	}
@@ -220,7 +220,7 @@ static bool is_row(struct bytes whole, unsigned of,
 	return *table != NULL;
 }
 
-static bool is_same_row(struct bytes a, struct bytes b)
+static bool are_of_one_row(struct bytes a, struct bytes b)
 {
 	struct change x, y;
 
@@ -228,8 +228,8 @@ static bool is_same_row(struct bytes a, struct bytes b)
 	       x.table_id == y.table_id && bytes_compare(x.key, y.key) == 0;
 }
 
-static bool difference(struct ledger *l, const struct ledger_world *w,
-		       const Synod__Command__Difference *c)
+static bool take_difference(struct ledger *l, const struct ledger_world *w,
+			    const Synod__Command__Difference *c)
 {
 	const unsigned there = 1U << CHANGE_READ | 1U << CHANGE_PUT;
 	const unsigned read = there | 1U << CHANGE_ABSENT;
@@ -245,7 +245,7 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 	    !is_row(existing, there, &table, w) ||
 	    !is_row(came, read, &table, w) ||
 	    (unsigned)c->origin > ORIGIN_RESTORE ||
-	    !is_same_row(came, existing) || c->index > w->index ||
+	    !are_of_one_row(came, existing) || c->index > w->index ||
 	    !ledger_cargo_is_there(w->kv, existing) ||
 	    table->sync->id != task_sync(c->task_id) ||
 	    !(table->targets & catalog_bit(target_id)))
@@ -256,8 +256,8 @@ static bool difference(struct ledger *l, const struct ledger_world *w,
 	if (!(table->sources & catalog_bit(target_id))) {
 		struct ledger_turn t = {.l = l, .m = l->memory, .w = w};
 		write_record(&l->memory->merged, c);
-		settle(&t, target_id, value_buf_view(&l->memory->merged),
-		       c->index);
+		settle_difference(&t, target_id,
+				  value_buf_view(&l->memory->merged), c->index);
 		return true;
 	}
 	if (memory_seen(l->memory, c->task_id) >= c->index)
@@ -270,7 +270,7 @@ bool ledger_difference(struct ledger *l, const struct ledger_world *w,
 		       const Synod__Command__Difference *c)
 {
 	turn_begin(l, w);
-	bool is_taken = difference(l, w, c);
+	bool is_taken = take_difference(l, w, c);
 	turn_end(l, w);
 	return is_taken;
 }

@@ -5,7 +5,8 @@
 #include "cluster/core/ledger/internal.h"
 #include "proto/level.h"
 
-static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
+static void save_elder(const struct kv *kv, uint32_t table_id,
+		       struct ledger_elder x)
 {
 	struct key key = key_of_u32(KEY_ELDER, table_id);
 	const uint8_t v[] = {(uint8_t)x.connection_id, x.has_healed};
@@ -13,18 +14,19 @@ static void save(const struct kv *kv, uint32_t table_id, struct ledger_elder x)
 	key_put(kv, key, (struct bytes){v, sizeof v});
 }
 
-static void put(const struct ledger_world *w, const struct catalog_table *t,
-		uint32_t connection_id)
+static void appoint_elder(const struct ledger_world *w,
+			  const struct catalog_table *t, uint32_t connection_id)
 {
 	if (w->level >= LEVEL_ELDER && t->is_two_way && connection_id)
-		save(w->kv, t->table->id,
-		     (struct ledger_elder){.connection_id = connection_id});
+		save_elder(
+			w->kv, t->table->id,
+			(struct ledger_elder){.connection_id = connection_id});
 }
 
 void ledger_elder_pause(const struct ledger_world *w, uint32_t table_id,
 			uint32_t connection_id)
 {
-	put(w, catalog_table(w->catalog, table_id), connection_id);
+	appoint_elder(w, catalog_table(w->catalog, table_id), connection_id);
 }
 
 /* The first whose rows are asked for once more; 0: none. */
@@ -55,7 +57,7 @@ void ledger_elder_follow(const struct ledger_world *w,
 			   : NULL;
 		/* Whole rows that were not told count more than a column. */
 		if (!p || !p->blind)
-			put(w, t, id);
+			appoint_elder(w, t, id);
 	}
 }
 
@@ -63,8 +65,9 @@ void ledger_elder_end(const struct ledger_world *w, uint32_t table_id,
 		      uint32_t connection_id)
 {
 	if (ledger_elder_of(w->kv, table_id).connection_id == connection_id)
-		save(w->kv, table_id,
-		     (struct ledger_elder){connection_id, .has_healed = true});
+		save_elder(w->kv, table_id,
+			   (struct ledger_elder){connection_id,
+						 .has_healed = true});
 }
 
 struct ledger_elder ledger_elder_of(const struct kv *kv, uint32_t table_id)

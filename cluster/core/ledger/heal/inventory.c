@@ -27,7 +27,7 @@ static bool next_piece(const struct kv *kv, struct key *at, uint32_t id,
 	return key_next(kv, at, PIECE_KEY, digests) && key_id(at) == id;
 }
 
-static void drop(const struct kv *kv, uint32_t id)
+static void drop_inventory(const struct kv *kv, uint32_t id)
 {
 	struct key at = key_of_u32(KEY_INVENTORY, id);
 	struct bytes digests;
@@ -54,7 +54,7 @@ bool ledger_inventory_take(const struct ledger_world *w,
 	    id < catalog_definition(w->catalog)->next_table_id)
 		return false;
 	if (c->piece == 0)
-		drop(w->kv, id);
+		drop_inventory(w->kv, id);
 	key_u32(&key, c->piece);
 	key_put(w->kv, key, (struct bytes){c->digests.data, len});
 	return true;
@@ -118,8 +118,8 @@ bool ledger_inventory_is_new_number(const struct kv *kv,
 	return true;
 }
 
-static void save(const struct kv *kv, uint32_t table_id,
-		 const struct ledger_put_back *p)
+static void save_put_back(const struct kv *kv, uint32_t table_id,
+			  const struct ledger_put_back *p)
 {
 	struct key key = key_of_u32(KEY_PUT_BACK, table_id);
 	uint8_t v[PUT_BACK_BYTES];
@@ -181,13 +181,13 @@ void ledger_inventory_end(const struct ledger_world *w, uint32_t table_id,
 	if (!p.inventory_id)
 		return;
 	p.owing &= ~catalog_bit(connection_id);
-	save(w->kv, table_id, &p);
+	save_put_back(w->kv, table_id, &p);
 	/* A third side may be put back later. */
 	for (size_t i = 0; i < d->n_copies; i++)
 		if (d->copies[i]->inventory_id == p.inventory_id)
 			return;
 	if (!p.owing)
-		drop(w->kv, p.inventory_id);
+		drop_inventory(w->kv, p.inventory_id);
 }
 
 /* A load that somebody asks for is one. */
@@ -220,8 +220,9 @@ void ledger_inventory_follow(const struct ledger_world *w,
 	for (size_t i = 0; (t = catalog_at(w->catalog, i)); i++)
 		if (t->table->inventory_id && t->is_two_way &&
 		    !catalog_table(before, t->table->id))
-			save(w->kv, t->table->id,
-			     &(struct ledger_put_back){t->table->inventory_id,
-						       t->sources});
+			save_put_back(
+				w->kv, t->table->id,
+				&(struct ledger_put_back){
+					t->table->inventory_id, t->sources});
 	drop_unnamed(w);
 }

@@ -157,7 +157,7 @@ static void put_letter(struct ledger *l, const struct kv *kv, uint64_t id,
 }
 
 /* In memory it would grow without end, were it only for the number of them. */
-static bool has_room(const struct ledger *l, uint64_t len)
+static bool has_room_for_letter(const struct ledger *l, uint64_t len)
 {
 	return l->figures.n_letters < LIMIT_LETTERS &&
 	       l->memory->counts.letter_bytes + len < LIMIT_LETTERS_BYTES;
@@ -166,8 +166,10 @@ static bool has_room(const struct ledger *l, uint64_t len)
 /* From the owner of the task, about a row of its sync, before its target has
  * gone beyond that entry: a letter that comes late would park a row that was
  * written meanwhile. So an owner that begins anew voids what is under way. */
-static bool is_due(const struct ledger *l, const struct ledger_world *w,
-		   const Synod__Command__DeadLetter *c, struct change *change)
+static bool is_letter_valid(const struct ledger *l,
+			    const struct ledger_world *w,
+			    const Synod__Command__DeadLetter *c,
+			    struct change *change)
 {
 	struct bytes whole = codec_bytes(c->change);
 	struct bytes existing = codec_bytes(c->existing);
@@ -178,7 +180,7 @@ static bool is_due(const struct ledger *l, const struct ledger_world *w,
 	    c->index > w->index || task->upto >= c->index ||
 	    memory_seen(l->memory, c->task_id) >= c->index ||
 	    change_decode(whole, change) ||
-	    !has_room(l, whole.len + ledger_cargo_bytes(whole)) ||
+	    !has_room_for_letter(l, whole.len + ledger_cargo_bytes(whole)) ||
 	    !ledger_cargo_is_there(w->kv, existing))
 		return false;
 	const struct catalog_table *table =
@@ -233,7 +235,7 @@ static bool dead_letter(struct ledger *l, const struct ledger_world *w,
 	struct chain chain = {0};
 	struct change change;
 
-	if (!is_due(l, w, c, &change))
+	if (!is_letter_valid(l, w, c, &change))
 		return false;
 	struct ledger_place place = {
 		.connection_id = task_connection(c->task_id),

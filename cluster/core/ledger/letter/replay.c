@@ -151,9 +151,9 @@ static void remove_chain(struct ledger *l, const struct kv *kv,
 	l->figures.n_parked_keys -= c.first_id != 0;
 }
 
-static void expect(struct ledger *l, const struct ledger_world *w,
-		   const struct catalog_table *table,
-		   const struct chain_key *key)
+static void expect_passing(struct ledger *l, const struct ledger_world *w,
+			   const struct catalog_table *table,
+			   const struct chain_key *key)
 {
 	chain_expect(w->kv,
 		     task_apply_id(table->sync->id, chain_connection(key)),
@@ -173,13 +173,13 @@ static void end_chain(struct ledger_turn *t, const struct chain_key *key,
 		     REMOVE_LETTERS | LEAVE_STUBS);
 	*c = (struct chain){.stubs_upto = t->w->index};
 	chain_write(t->w->kv, key, c);
-	expect(t->l, t->w, t->table, key);
+	expect_passing(t->l, t->w, t->table, key);
 	t->l->figures.n_parked_keys--;
 }
 
 /* What the chain holds was never applied: the row's lists must not say so. */
-static void withdraw(struct ledger_turn *t, struct row *r, uint32_t target_id,
-		     const struct chain_key *chain)
+static void withdraw_chain(struct ledger_turn *t, struct row *r,
+			   uint32_t target_id, const struct chain_key *chain)
 {
 	struct chain_key at = *chain;
 	uint64_t id;
@@ -195,7 +195,7 @@ void replay_withdraw(struct ledger_turn *t, struct row *r,
 	struct chain_key name =
 		chain_of(connection_id, t->table->table->id, key);
 
-	withdraw(t, r, connection_id, &name);
+	withdraw_chain(t, r, connection_id, &name);
 }
 
 void replay_end(struct ledger_turn *t, uint32_t connection_id, struct bytes key)
@@ -242,7 +242,7 @@ static void begin_replay(struct ledger_turn *t, const struct chain_key *key,
 {
 	c->replay_at = t->w->index;
 	chain_write(t->w->kv, key, c);
-	expect(t->l, t->w, t->table, key);
+	expect_passing(t->l, t->w, t->table, key);
 }
 
 /* A two-way row has a head: that is sent, and the chain is over. */
@@ -251,7 +251,7 @@ static void release_head(struct ledger_turn *t, struct row *r,
 {
 	uint32_t target_id = chain_connection(key);
 
-	withdraw(t, r, target_id, key);
+	withdraw_chain(t, r, target_id, key);
 	if (is_replay)
 		verdict_resend(t, r, catalog_bit(target_id));
 	t->ordinal += is_replay;
@@ -260,8 +260,8 @@ static void release_head(struct ledger_turn *t, struct row *r,
 
 /* Of a table that is no longer in force nothing is written: the one in its
  * place was loaded, and the letter is older than that. */
-static bool release(struct ledger_turn *t, const struct ledger_letter *letter,
-		    bool is_replay)
+static bool release_chain(struct ledger_turn *t,
+			  const struct ledger_letter *letter, bool is_replay)
 {
 	struct chain_key key =
 		chain_of(letter->connection_id, letter->table_id, letter->key);
@@ -307,7 +307,7 @@ static bool release_unread(struct ledger_turn *t,
 	if (!first)
 		return true;
 	CHECK(letter_find(t->w->kv, first, &buf, &letter));
-	bool is_released = release(t, &letter, is_replay);
+	bool is_released = release_chain(t, &letter, is_replay);
 	value_buf_free(&buf);
 	return is_released;
 }
@@ -332,11 +332,11 @@ static bool release_any(struct ledger_turn *t,
 {
 	return change_op_of(letter->change) == CHANGE_UNREAD
 		       ? release_unread(t, letter, is_replay)
-		       : release(t, letter, is_replay);
+		       : release_chain(t, letter, is_replay);
 }
 
 /* What is sent at once is bounded: of the rest nothing happens. */
-static bool is_full(const struct ledger_turn *t)
+static bool is_outcome_full(const struct ledger_turn *t)
 {
 	return t->ordinal >= UINT32_MAX - CHAIN_ORDINALS ||
 	       t->l->outcome.items.len + t->l->outcome.cargo_bytes >=
@@ -353,7 +353,7 @@ bool ledger_letters(struct ledger *l, const struct ledger_world *w,
 	turn_begin(l, w);
 	struct ledger_turn t = {
 		.l = l, .m = l->memory, .w = w, .time_us = c->time_us};
-	for (size_t i = 0; i < c->n_ids && !is_full(&t); i++)
+	for (size_t i = 0; i < c->n_ids && !is_outcome_full(&t); i++)
 		/* The id may be gone with an earlier one of its chain. */
 		if (letter_find(w->kv, c->ids[i], &buf, &letter)) {
 			end_clash(&t, c, &letter);
@@ -372,7 +372,7 @@ void replay_row_to(struct ledger_turn *t, uint32_t connection_id,
 	struct value_buf buf = {0};
 
 	if (first && letter_find(t->w->kv, first, &buf, &letter))
-		release(t, &letter, true);
+		release_chain(t, &letter, true);
 	value_buf_free(&buf);
 }
 
@@ -388,20 +388,20 @@ bool replay_table(struct ledger_turn *t, uint32_t table_id)
 	struct value_buf buf = {0};
 	uint64_t id = 0;
 
-	while (t->l->figures.n_letters && !is_full(t) &&
+	while (t->l->figures.n_letters && !is_outcome_full(t) &&
 	       ledger_next_letter(t->w->kv, id, &letter)) {
 		id = letter.id + 1;
 		if (letter.table_id == table_id && letter.code == ERR_SCHEMA &&
 		    letter_find(t->w->kv, letter.id, &buf, &letter))
-			release(t, &letter, true);
+			release_chain(t, &letter, true);
 	}
 	value_buf_free(&buf);
-	return !is_full(t);
+	return !is_outcome_full(t);
 }
 
 /* -- what the target has passed -------------------------------------------- */
-static void pass(struct ledger *l, const struct kv *kv, uint64_t index,
-		 const struct chain_key *key)
+static void pass_chain(struct ledger *l, const struct kv *kv, uint64_t index,
+		       const struct chain_key *key)
 {
 	unsigned what = REMOVE_STUBS;
 	struct chain c;
@@ -437,7 +437,7 @@ void ledger_checkpoint(struct ledger *l, const struct ledger_world *w,
 	       chain_passed(w->kv, task_id, upto, &index, &key)) {
 		chain_unexpect(w->kv, task_id, index, &key);
 		l->figures.n_replays--;
-		pass(l, w->kv, index, &key);
+		pass_chain(l, w->kv, index, &key);
 	}
 	turn_end(l, w);
 }

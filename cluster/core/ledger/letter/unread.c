@@ -53,7 +53,7 @@ uint64_t unread_count(const struct kv *kv)
 	return read_number(kv, key_bytes(&all));
 }
 
-static void count(struct ledger_turn *t, bool is_more)
+static void count_unread(struct ledger_turn *t, bool is_more)
 {
 	struct key all = key_table(KEY_UNREAD);
 
@@ -123,7 +123,7 @@ void unread_take(struct ledger_turn *t, uint32_t source_id,
 	if (id)
 		letter_remove(t->l, t->w->kv, id);
 	else
-		count(t, true);
+		count_unread(t, true);
 	letter.id = id ? id : ++t->m->counts.last_letter_id;
 	letter.code = why.code;
 	say_why(t, source_id, &why, letter.text);
@@ -148,11 +148,11 @@ bool unread_end(struct ledger_turn *t, uint32_t connection_id,
 		return false;
 	letter_remove(t->l, t->w->kv, id);
 	write_number(t->w->kv, chain_bytes(&name), 0);
-	count(t, false);
+	count_unread(t, false);
 	return true;
 }
 
-static bool is_parked(const struct kv *kv, const struct chain_key *name)
+static bool has_waiting_chain(const struct kv *kv, const struct chain_key *name)
 {
 	struct chain_key chain = *name;
 	struct chain c;
@@ -162,7 +162,7 @@ static bool is_parked(const struct kv *kv, const struct chain_key *name)
 }
 
 /* The next row behind at (of length 1: the first), and its letter. */
-static bool next_row(const struct kv *kv, struct chain_key *at, uint64_t *id)
+static bool next_unread(const struct kv *kv, struct chain_key *at, uint64_t *id)
 {
 	struct bytes found, v;
 
@@ -177,12 +177,12 @@ static bool next_row(const struct kv *kv, struct chain_key *at, uint64_t *id)
 	return true;
 }
 
-static void drop(struct ledger_turn *t, const struct chain_key *name,
-		 uint64_t id)
+static void drop_unread(struct ledger_turn *t, const struct chain_key *name,
+			uint64_t id)
 {
 	letter_remove(t->l, t->w->kv, id);
 	t->w->kv->del(t->w->kv->ctx, chain_bytes(name));
-	count(t, false);
+	count_unread(t, false);
 }
 
 /* One for which changes of others wait stays: a person says what becomes of
@@ -198,11 +198,11 @@ void unread_emptied(struct ledger_turn *t, uint32_t source_id)
 	write_number(t->w->kv, key_bytes(&from), 0);
 	memcpy(at.data, from.data, from.len);
 	at.len = from.len;
-	while (t->l->figures.n_unread && next_row(t->w->kv, &at, &id) &&
+	while (t->l->figures.n_unread && next_unread(t->w->kv, &at, &id) &&
 	       chain_connection(&at) == source_id &&
 	       chain_table(&at) == table_id)
-		if (!is_parked(t->w->kv, &at))
-			drop(t, &at, id);
+		if (!has_waiting_chain(t->w->kv, &at))
+			drop_unread(t, &at, id);
 }
 
 void unread_forget(struct ledger *l, const struct ledger_world *w)
@@ -211,12 +211,12 @@ void unread_forget(struct ledger *l, const struct ledger_world *w)
 	struct chain_key at = {.data = {KEY_UNREAD}, .len = 1};
 	uint64_t id;
 
-	while (next_row(w->kv, &at, &id)) {
+	while (next_unread(w->kv, &at, &id)) {
 		const struct catalog_table *table =
 			catalog_current(w->catalog, chain_table(&at));
 
 		if (!table ||
 		    !(table->sources & catalog_bit(chain_connection(&at))))
-			drop(&t, &at, id);
+			drop_unread(&t, &at, id);
 	}
 }

@@ -56,8 +56,8 @@ uint64_t emptied_index(struct ledger_turn *t)
 }
 
 /* Somebody was sent it and is not seen behind it. */
-static bool is_under_way(const struct ledger_turn *t, uint64_t index,
-			 connection_set mask)
+static bool is_emptying_under_way(const struct ledger_turn *t, uint64_t index,
+				  connection_set mask)
 {
 	for (mask &= t->table->sources; mask; mask &= mask - 1) {
 		uint32_t id = connection_first(mask);
@@ -77,15 +77,16 @@ static uint32_t list_earlier(struct ledger_turn *t, uint32_t maker,
 	if (!e->index || e->maker != maker)
 		return 0;
 	for (uint32_t i = 0; i < e->n_earlier; i++)
-		if (is_under_way(t, e->earlier[i].index, e->earlier[i].mask))
+		if (is_emptying_under_way(t, e->earlier[i].index,
+					  e->earlier[i].mask))
 			out[n++] = e->earlier[i];
-	if (is_under_way(t, e->index, e->mask))
+	if (is_emptying_under_way(t, e->index, e->mask))
 		out[n++] =
 			(struct ledger_emptying){e->mask, e->index, e->ordinal};
 	return n;
 }
 
-static void note(struct ledger_turn *t, const struct ledger_claim *c)
+static void write_emptied(struct ledger_turn *t, const struct ledger_claim *c)
 {
 	struct key key = key_of_u32(KEY_EMPTIED, t->table->table->id);
 	struct ledger_emptying earlier[EARLIER_MAX + 1];
@@ -115,8 +116,8 @@ static bool is_older(const struct row *r, const struct ledger_emptied *e)
 	       r->saved_index < e->index;
 }
 
-static void deliver(struct row *r, connection_set mask,
-		    const struct ledger_emptying *e)
+static void deliver_emptying(struct row *r, connection_set mask,
+			     const struct ledger_emptying *e)
 {
 	const struct row_delivery d = {.index = e->index,
 				       .ordinal = e->ordinal};
@@ -150,8 +151,10 @@ void emptied_catch_up(struct ledger_turn *t, struct row *r)
 	vvec_raise(&r->vector, e->maker, e->index);
 	for (uint32_t i = 0; i < e->n_earlier; i++)
 		if (e->earlier[i].index > r->saved_index)
-			deliver(r, e->earlier[i].mask & peers, &e->earlier[i]);
-	deliver(r, e->mask & peers,
+			deliver_emptying(r, e->earlier[i].mask & peers,
+					 &e->earlier[i]);
+	deliver_emptying(
+		r, e->mask & peers,
 		&(struct ledger_emptying){e->mask, e->index, e->ordinal});
 }
 
@@ -162,7 +165,7 @@ void emptied_forget(struct ledger *l, const struct ledger_world *w)
 }
 
 /* -- rows in flight -------------------------------------------------------- */
-static bool is_parked(const struct ledger_turn *t, struct bytes key)
+static bool is_parked_anywhere(const struct ledger_turn *t, struct bytes key)
 {
 	connection_set mask = t->table->targets;
 
@@ -177,12 +180,12 @@ static bool is_parked(const struct ledger_turn *t, struct bytes key)
 
 /* It becomes a delete, later than the row and known to its maker, that goes
  * nowhere but with the TRUNCATE. */
-static bool is_plain(const struct ledger_turn *t, const struct row *r,
-		     const struct ledger_claim *c, struct bytes key)
+static bool goes_with_truncate(const struct ledger_turn *t, const struct row *r,
+			       const struct ledger_claim *c, struct bytes key)
 {
 	return (r->has & catalog_bit(c->maker)) && !row_last(r, c->maker) &&
 	       r->n_open == 0 && r->wait_id && r->stamp_us < c->stamp_us &&
-	       !is_parked(t, key);
+	       !is_parked_anywhere(t, key);
 }
 
 static void empty_row(struct ledger_turn *t, struct bytes key,
@@ -211,8 +214,8 @@ static bool may_stay(struct ledger_turn *t, const struct row *r,
 		 list_earlier(t, c->maker, earlier) <= EARLIER_MAX));
 }
 
-static void look(struct ledger_turn *t, struct value_buf *key,
-		 const struct ledger_claim *c)
+static void look_at_row(struct ledger_turn *t, struct value_buf *key,
+			const struct ledger_claim *c)
 {
 	struct row *r = &t->m->row;
 	bool stays = may_stay(t, r, c);
@@ -221,7 +224,7 @@ static void look(struct ledger_turn *t, struct value_buf *key,
 	value_buf_set(key, image_decode(r->image).key);
 	struct bytes name = {key->data, key->len};
 	turn_consume(t, r, name);
-	if (!stays || !is_plain(t, r, c, name))
+	if (!stays || !goes_with_truncate(t, r, c, name))
 		empty_row(t, name, c);
 }
 
@@ -242,7 +245,7 @@ static void empty_rows(struct ledger_turn *t, const struct ledger_claim *c)
 		at.len = found.len;
 		at.whole = (struct bytes){0};
 		row_found(&t->m->row, &at, value);
-		look(t, &key, c);
+		look_at_row(t, &key, c);
 	}
 	value_buf_free(&key);
 }
@@ -260,5 +263,5 @@ void emptied_take(struct ledger_turn *t, const struct ledger_claim *c)
 	turn_save(t, r);
 	empty_rows(t, c);
 	t->is_emptied = false;
-	note(t, c);
+	write_emptied(t, c);
 }

@@ -9,8 +9,8 @@
 #include "cluster/core/ledger/internal.h"
 #include "proto/omitted.h"
 
-static void take_row(struct ledger_turn *t, uint32_t id, uint64_t index,
-		     struct bytes key)
+static void take_omitted_row(struct ledger_turn *t, uint32_t id, uint64_t index,
+			     struct bytes key)
 {
 	connection_set bit = catalog_bit(id);
 	struct row *r = verdict_load(t, key);
@@ -47,7 +47,7 @@ void omitted_take(struct ledger_turn *t, uint32_t task_id, uint64_t index)
 		    t->table->sync->id != task_sync(task_id))
 			continue;
 		t->others = t->table->targets & ~catalog_bit(id);
-		take_row(t, id, index, key);
+		take_omitted_row(t, id, index, key);
 	}
 }
 

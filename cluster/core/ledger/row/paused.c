@@ -16,7 +16,8 @@ enum { TABLE_BYTES = 5 }; /* of a row's name: "l" and the table */
 /* What one entry sends; one row at the least. */
 #define RELEASE_BYTES ((size_t)1 << 20)
 
-static struct ledger_paused *find(struct ledger_memory *m, uint32_t table_id)
+static struct ledger_paused *find_paused(struct ledger_memory *m,
+					 uint32_t table_id)
 {
 	for (size_t i = 0; i < m->n_paused; i++)
 		if (m->paused[i].table_id == table_id)
@@ -26,7 +27,8 @@ static struct ledger_paused *find(struct ledger_memory *m, uint32_t table_id)
 
 /* In the order of their ids, as a node finds them that has just started: their
  * rows go out in it. */
-static struct ledger_paused *add(struct ledger_memory *m, uint32_t table_id)
+static struct ledger_paused *add_paused(struct ledger_memory *m,
+					uint32_t table_id)
 {
 	size_t at = m->n_paused++;
 
@@ -37,8 +39,8 @@ static struct ledger_paused *add(struct ledger_memory *m, uint32_t table_id)
 	return &m->paused[at];
 }
 
-static void drop(struct ledger_memory *m, const struct kv *kv,
-		 struct ledger_paused *h)
+static void drop_paused(struct ledger_memory *m, const struct kv *kv,
+			struct ledger_paused *h)
 {
 	key_del(kv, key_of_u32(KEY_PAUSED_HEADS, h->table_id));
 	m->n_paused--;
@@ -53,20 +55,20 @@ void paused_load(struct ledger_memory *m, const struct kv *kv)
 
 	m->n_paused = 0;
 	while (key_next(kv, &at, TABLE_BYTES, &v))
-		add(m, key_id(&at))->is_over = v.len >= TABLE_BYTES;
+		add_paused(m, key_id(&at))->is_over = v.len >= TABLE_BYTES;
 }
 
 /* It is paused from now on; or its rows are looked at, from the first one. */
-static void set(struct ledger *l, const struct ledger_world *w,
-		uint32_t table_id, bool is_paused)
+static void set_paused(struct ledger *l, const struct ledger_world *w,
+		       uint32_t table_id, bool is_paused)
 {
 	struct ledger_memory *m = l->memory;
-	struct ledger_paused *h = find(m, table_id);
+	struct ledger_paused *h = find_paused(m, table_id);
 	struct key key = key_of_u32(KEY_PAUSED_HEADS, table_id);
 	struct key rows = key_of_u32(KEY_ROW, table_id),
 		   paused = key_table(KEY_PAUSED_HEADS);
 
-	h = h ? h : add(m, table_id);
+	h = h ? h : add_paused(m, table_id);
 	h->is_over = !is_paused;
 	m->is_behind |= !is_paused;
 	key_put(w->kv, key, key_bytes(is_paused ? &paused : &rows));
@@ -82,9 +84,9 @@ void paused_forget(struct ledger *l, const struct ledger_world *w)
 		const struct catalog_table *t =
 			catalog_table(w->catalog, m->paused[i].table_id);
 		if (!t)
-			drop(m, w->kv, &m->paused[i]);
+			drop_paused(m, w->kv, &m->paused[i]);
 		else if (!t->is_current && !m->paused[i].is_over)
-			set(l, w, m->paused[i].table_id, false);
+			set_paused(l, w, m->paused[i].table_id, false);
 	}
 }
 
@@ -92,17 +94,17 @@ void paused_late(struct ledger *l, const struct ledger_world *w,
 		 uint32_t table_id)
 {
 	const struct catalog_table *table = catalog_table(w->catalog, table_id);
-	const struct ledger_paused *h = find(l->memory, table_id);
+	const struct ledger_paused *h = find_paused(l->memory, table_id);
 
 	if (table && table->is_two_way && (!h || h->is_over))
-		set(l, w, table_id, false);
+		set_paused(l, w, table_id, false);
 }
 
 /* -- while it is paused ---------------------------------------------------- */
 bool paused_is_on(const struct ledger_turn *t)
 {
 	const struct ledger_paused *h =
-		t->m->n_paused ? find(t->m, t->table->table->id) : NULL;
+		t->m->n_paused ? find_paused(t->m, t->table->table->id) : NULL;
 
 	return h && !h->is_over;
 }
@@ -122,8 +124,8 @@ static bool ends_with_head(const struct row *r, uint32_t id)
 
 /* To whom the head has still to be sent. Of a mere target only what was sent is
  * known. */
-static connection_set lacking(const struct catalog_table *table,
-			      const struct row *r)
+static connection_set who_still_lacks(const struct catalog_table *table,
+				      const struct row *r)
 {
 	connection_set mask = table->targets & ~r->sent;
 
@@ -144,9 +146,9 @@ bool paused_retains(const struct ledger_turn *t, const struct row *r)
 	/* As it is declared: what is paused has no targets for its verdicts. */
 	uint32_t table_id = t->table->table->id;
 
-	return t->m->n_paused && t->table->is_current && find(t->m, table_id) &&
-	       is_waiting(r) &&
-	       lacking(catalog_table(t->w->catalog, table_id), r);
+	return t->m->n_paused && t->table->is_current &&
+	       find_paused(t->m, table_id) && is_waiting(r) &&
+	       who_still_lacks(catalog_table(t->w->catalog, table_id), r);
 }
 
 /* -- when it goes on ------------------------------------------------------- */
@@ -160,7 +162,7 @@ static void release_row(struct ledger_turn *t, const struct row_key *name)
 	emptied_catch_up(t, r);
 	turn_consume(t, r, image_decode(r->image).key);
 	connection_set mask = t->table->is_current && is_waiting(r)
-				      ? lacking(t->table, r)
+				      ? who_still_lacks(t->table, r)
 				      : 0;
 	if (mask) {
 		verdict_resend(t, r, mask);
@@ -169,7 +171,7 @@ static void release_row(struct ledger_turn *t, const struct row_key *name)
 	turn_save(t, r);
 }
 
-static bool next_row(const struct kv *kv, struct row_key *at)
+static bool next_row_of_table(const struct kv *kv, struct row_key *at)
 {
 	struct bytes found, v;
 
@@ -184,8 +186,8 @@ static bool next_row(const struct kv *kv, struct row_key *at)
 }
 
 /* Some of its rows. Gives how many; fewer than n_max: that was all. */
-static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
-			uint64_t n_max)
+static uint64_t release_table(struct ledger_turn *t,
+			      const struct ledger_paused *h, uint64_t n_max)
 {
 	struct key key = key_of_u32(KEY_PAUSED_HEADS, h->table_id);
 	const struct kv *kv = t->w->kv;
@@ -199,7 +201,7 @@ static uint64_t release(struct ledger_turn *t, const struct ledger_paused *h,
 	if (at.len == TABLE_BYTES && !replay_table(t, h->table_id))
 		return n_max;
 	t->table = catalog_table(t->w->catalog, h->table_id);
-	while (n < n_max && next_row(kv, &at)) {
+	while (n < n_max && next_row_of_table(kv, &at)) {
 		if (at.len > ROW_KEY_HEAD)
 			release_row(t, &at);
 		n++;
@@ -220,9 +222,9 @@ uint64_t paused_release(struct ledger_turn *t, uint64_t n_max)
 		struct ledger_paused *h = &m->paused[i];
 		if (!h->is_over)
 			continue;
-		n += release(t, h, n_max - n);
+		n += release_table(t, h, n_max - n);
 		if (n < n_max)
-			drop(m, t->w->kv, h);
+			drop_paused(m, t->w->kv, h);
 	}
 	return n;
 }
@@ -235,7 +237,7 @@ void ledger_paused(struct ledger *l, const struct ledger_world *w,
 
 	turn_begin(l, w);
 	if (table && table->is_two_way &&
-	    (is_paused || find(l->memory, table_id)))
-		set(l, w, table_id, is_paused);
+	    (is_paused || find_paused(l->memory, table_id)))
+		set_paused(l, w, table_id, is_paused);
 	turn_end(l, w);
 }

@@ -162,7 +162,7 @@ static void read_olds(struct value_reader *in, struct row *r)
 }
 
 /* What is read here was written by row_save and checked by the store. */
-static void read_record(struct row *r, struct bytes value)
+static void read_row_record(struct row *r, struct bytes value)
 {
 	struct value_reader in = value_reader(value);
 
@@ -196,7 +196,7 @@ static void read_record(struct row *r, struct bytes value)
 	r->image = (struct bytes){in.at, (size_t)(in.end - in.at)};
 }
 
-static void skip(struct value_reader *in, unsigned n)
+static void skip_varints(struct value_reader *in, unsigned n)
 {
 	while (n--)
 		value_read_varint(in);
@@ -209,16 +209,16 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 	struct vvec vector;
 
 	in.at++; /* flags */
-	skip(&in, NUMBERS);
+	skip_varints(&in, NUMBERS);
 	for (int i = 0; i < SETS; i++)
 		connection_set_read(&in);
 	CHECK(vvec_read(&in, &vector));
 	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
-		skip(&in, SIDE_NUMBERS);
-		skip(&in, 2 * (unsigned)value_read_varint(&in));
+		skip_varints(&in, SIDE_NUMBERS);
+		skip_varints(&in, 2 * (unsigned)value_read_varint(&in));
 	}
 	for (uint64_t n = value_read_varint(&in); n > 0; n--) {
-		skip(&in, 1);
+		skip_varints(&in, 1);
 		connection_set_read(&in);
 		visit(ctx, value_read_bytes(&in));
 	}
@@ -228,7 +228,7 @@ void row_images(struct bytes record, image_visit visit, void *ctx)
 }
 
 /* Two keys of one digest: the record of the other row gives way. */
-static bool is_meant(const struct row *r, const struct row_key *key)
+static bool is_row_of_key(const struct row *r, const struct row_key *key)
 {
 	struct change c;
 
@@ -260,8 +260,8 @@ void row_found(struct row *r, const struct row_key *key, struct bytes value)
 {
 	row_begin(r, key);
 	value_buf_set(&r->buf, value);
-	read_record(r, value_buf_view(&r->buf));
-	if (!is_meant(r, key))
+	read_row_record(r, value_buf_view(&r->buf));
+	if (!is_row_of_key(r, key))
 		row_clear(r);
 	r->is_stored = true;
 }

@@ -5,7 +5,7 @@
 #include "cluster/core/key.h"
 #include "cluster/core/ledger/row/row.h"
 
-static bool put(struct row_key *out, const void *data, size_t len)
+static bool put_key_bytes(struct row_key *out, const void *data, size_t len)
 {
 	if (len > LIMIT_KEY_BYTES - out->len)
 		return false;
@@ -14,7 +14,7 @@ static bool put(struct row_key *out, const void *data, size_t len)
 	return true;
 }
 
-static bool put_number(struct row_key *out, uint8_t tag, uint64_t n)
+static bool put_key_number(struct row_key *out, uint8_t tag, uint64_t n)
 {
 	uint8_t buf[8], head[2];
 	size_t skip = 0;
@@ -24,8 +24,8 @@ static bool put_number(struct row_key *out, uint8_t tag, uint64_t n)
 		skip++;
 	head[0] = tag;
 	head[1] = (uint8_t)(sizeof buf - skip);
-	return put(out, head, sizeof head) &&
-	       put(out, buf + skip, sizeof buf - skip);
+	return put_key_bytes(out, head, sizeof head) &&
+	       put_key_bytes(out, buf + skip, sizeof buf - skip);
 }
 
 static bool is_varint(enum value_type type)
@@ -49,12 +49,12 @@ static bool put_direct(struct row_key *out, struct bytes key)
 			return false;
 		size_t len = (size_t)(in.at - from);
 		if (v.state != VALUE_SET || !is_varint(v.type)) {
-			if (!put(out, from, len))
+			if (!put_key_bytes(out, from, len))
 				return false;
 			continue;
 		}
 		body = value_reader((struct bytes){from + 1, len - 1});
-		if (!put_number(out, *from, value_read_varint(&body)))
+		if (!put_key_number(out, *from, value_read_varint(&body)))
 			return false;
 	}
 	return true;

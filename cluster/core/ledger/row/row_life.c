@@ -75,7 +75,7 @@ void row_confirm(struct row *r)
 	r->is_read = false;
 }
 
-static void check_side(const struct row_side *s)
+static void check_row_side(const struct row_side *s)
 {
 	/* A side with nothing under way has no list. */
 	CHECK(s->n > 0);
@@ -98,6 +98,6 @@ void row_check(const struct row *r)
 	for (size_t i = 0; i < r->n_sides; i++) {
 		CHECK(!(listed & catalog_bit(r->sides[i].connection_id)));
 		listed |= catalog_bit(r->sides[i].connection_id);
-		check_side(&r->sides[i]);
+		check_row_side(&r->sides[i]);
 	}
 }

@@ -8,7 +8,7 @@
 
 /* NULL: nothing is under way to it. As with strchr, the result may be written
  * only where the row may. */
-static struct row_side *side_of(const struct row *r, uint32_t connection_id)
+static struct row_side *side_of_row(const struct row *r, uint32_t connection_id)
 {
 	for (size_t i = 0; i < r->n_sides; i++)
 		if (r->sides[i].connection_id == connection_id)
@@ -72,7 +72,7 @@ static void take_applied(struct row *r, const struct row_side *s, uint32_t n)
 
 bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 	connection_set bit = catalog_bit(connection_id);
 	uint32_t n = s ? row_step_from(s, seen + 1) : 0;
 
@@ -92,7 +92,7 @@ bool row_consume(struct row *r, uint32_t connection_id, uint64_t seen)
 
 uint64_t row_forgo(struct row *r, uint32_t connection_id, uint64_t upto)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 	uint32_t n = s ? row_step_from(s, upto + 1) : 0;
 
 	if (n == 0)
@@ -123,14 +123,14 @@ void row_outlived(struct row *r, uint32_t connection_id)
 
 uint64_t row_last(const struct row *r, uint32_t connection_id)
 {
-	const struct row_side *s = side_of(r, connection_id);
+	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s ? s->list[s->n - 1].index : 0;
 }
 
 bool row_ends_deleted(const struct row *r, uint32_t connection_id)
 {
-	const struct row_side *s = side_of(r, connection_id);
+	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s && s->list[s->n - 1].is_delete;
 }
@@ -140,14 +140,14 @@ bool row_ends_deleted(const struct row *r, uint32_t connection_id)
 bool row_is_only_read(const struct row *r, uint32_t connection_id)
 {
 	uint64_t last = row_last(r, connection_id);
-	const struct row_side *s = side_of(r, connection_id);
+	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s && last && last <= s->read_upto;
 }
 
 static struct row_side *open_side(struct row *r, uint32_t connection_id)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 
 	if (s)
 		return s;
@@ -161,7 +161,7 @@ static struct row_side *open_side(struct row *r, uint32_t connection_id)
 	return s;
 }
 
-static void append(struct row_side *s, const struct row_delivery *d)
+static void append_step(struct row_side *s, const struct row_delivery *d)
 {
 	struct row_step step = {d->index, d->ordinal, false, d->is_delete};
 
@@ -190,7 +190,7 @@ static void deliver_to_side(struct row *r, uint32_t connection_id,
 		last->is_double = true;
 		last->is_delete = d->is_delete;
 	} else {
-		append(s, d);
+		append_step(s, d);
 	}
 }
 
@@ -203,7 +203,7 @@ void row_deliver_all(struct row *r, connection_set mask,
 
 void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 	uint32_t i = s ? row_step_from(s, index) : 0;
 
 	if (!s || i == s->n || s->list[i].index != index || s->part_at == index)
@@ -217,7 +217,7 @@ void row_withdraw(struct row *r, uint32_t connection_id, uint64_t index)
 void row_doubt(struct row *r, uint32_t connection_id, uint64_t index,
 	       uint32_t ordinal)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 
 	for (uint32_t i = 0; s && i < s->n; i++) {
 		const struct row_step *step = &s->list[i];
@@ -229,7 +229,7 @@ void row_doubt(struct row *r, uint32_t connection_id, uint64_t index,
 
 void row_doubt_last(struct row *r, uint32_t connection_id)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 
 	if (s)
 		s->part_at = s->list[s->n - 1].index;
@@ -237,7 +237,7 @@ void row_doubt_last(struct row *r, uint32_t connection_id)
 
 bool row_is_doubted(const struct row *r, uint32_t connection_id)
 {
-	const struct row_side *s = side_of(r, connection_id);
+	const struct row_side *s = side_of_row(r, connection_id);
 
 	return s && s->part_at == s->list[s->n - 1].index;
 }
@@ -253,7 +253,7 @@ void row_withhold(struct row *r)
 
 void row_consume_part(struct row *r, uint32_t connection_id, uint64_t seen)
 {
-	struct row_side *s = side_of(r, connection_id);
+	struct row_side *s = side_of_row(r, connection_id);
 
 	if (!s || s->part_at == 0 || seen < s->part_at)
 		return;
