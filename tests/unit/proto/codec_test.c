@@ -260,6 +260,40 @@ static void test_codec_unpack_takes_nothing_as_defaults(void **state)
 	protobuf_c_message_free_unpacked(m, NULL);
 }
 
+/* Two members of one type would make it take the first for both. */
+static void wrap_each_body(const ProtobufCMessageDescriptor *type)
+{
+	for (unsigned i = 0; i < type->n_fields; i++) {
+		const ProtobufCMessageDescriptor *of =
+			type->fields[i].descriptor;
+		ProtobufCMessage *message = mem_alloc(type->sizeof_message);
+		ProtobufCMessage *body = mem_alloc(of->sizeof_message);
+
+		protobuf_c_message_init(type, message);
+		protobuf_c_message_init(of, body);
+		codec_wrap(message, body);
+		struct blob *sealed = codec_seal(CODEC_COMMAND, message);
+
+		/* The tag of the field, and a body of no bytes. */
+		uint8_t want[8];
+		uint8_t *end =
+			codec_varint_put(want, type->fields[i].id << 3 | 2);
+		*end++ = 0;
+		assert_int_equal(sealed->len - CODEC_HEADER_BYTES, end - want);
+		assert_memory_equal(sealed->data + CODEC_HEADER_BYTES, want,
+				    (size_t)(end - want));
+		blob_unref(sealed);
+		free(body);
+		free(message);
+	}
+}
+
+static void test_codec_wraps_each_body_in_its_own_field(void **state)
+{
+	wrap_each_body(&synod__command__command__descriptor);
+	wrap_each_body(&synod__peer__message__descriptor);
+}
+
 /* Two bytes on the wire ask for one struct: a frame of the largest size would
  * take a hundred times its size. */
 static void test_codec_unpack_has_a_memory_limit(void **state)
@@ -345,6 +379,7 @@ int main(void)
 			test_codec_refuses_a_wrong_length_even_when_sealed),
 		cmocka_unit_test(test_codec_unpack_refuses_what_is_no_message),
 		cmocka_unit_test(test_codec_unpack_takes_nothing_as_defaults),
+		cmocka_unit_test(test_codec_wraps_each_body_in_its_own_field),
 		cmocka_unit_test(test_codec_unpack_has_a_memory_limit),
 		cmocka_unit_test(test_codec_unpack_takes_the_largest_entry),
 		cmocka_unit_test(test_codec_unpack_takes_the_most_messages),
