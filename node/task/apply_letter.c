@@ -351,8 +351,9 @@ static bool letter_waits(const struct letter *l)
 static bool send_refused(struct apply *a, struct letter *l)
 {
 	const struct apply_row *row = &a->group.rows[l->row];
-	Synod__Command__DeadLetter d = SYNOD__COMMAND__DEAD_LETTER__INIT;
+	Synod__Command__DeadLetter d;
 
+	synod__command__dead_letter__init(&d);
 	d.task_id = a->spec->id;
 	d.epoch = a->spec->epoch;
 	d.index = row->index;

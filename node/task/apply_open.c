@@ -65,13 +65,14 @@ static bool pass_over_table(struct apply *a, const struct err *e)
 static bool pause_named(struct apply *a, const struct err *e)
 {
 	const struct connector_table *named = task_tables_about(&a->tables, e);
-	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause pause;
 	char reason[TASK_TEXT_MAX];
 
 	if (e->code != ERR_PERMISSION || !named)
 		return false;
 	snprintf(reason, sizeof reason, "%s: %.*s", err_name(e->code),
 		 TASK_TEXT_MAX - 32, e->text);
+	synod__command__pause__init(&pause);
 	pause.sync_id = task_sync(a->spec->id);
 	pause.table_id = named->table->id;
 	pause.reason = reason;

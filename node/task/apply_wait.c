@@ -236,8 +236,9 @@ static int look_at_waiting(struct looking *l, struct err *e)
 /* -- and off they go ------------------------------------------------------- */
 static void propose_replay(struct apply *a, uint64_t *ids, size_t n)
 {
-	Synod__Command__Letters body = SYNOD__COMMAND__LETTERS__INIT;
+	Synod__Command__Letters body;
 
+	synod__command__letters__init(&body);
 	body.ids = ids;
 	body.n_ids = n < LIMIT_APPLY_LOAD_ROWS ? n : LIMIT_APPLY_LOAD_ROWS;
 	body.is_replay = true;

@@ -7,8 +7,9 @@
 
 static void propose_pause(struct capture *c, const struct capture_pause *p)
 {
-	Synod__Command__Pause pause = SYNOD__COMMAND__PAUSE__INIT;
+	Synod__Command__Pause pause;
 
+	synod__command__pause__init(&pause);
 	pause.sync_id = p->sync_id;
 	pause.table_id = p->table_id;
 	pause.connection_id = capture_connection(c);
