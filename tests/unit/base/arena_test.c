@@ -2,14 +2,8 @@
 
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/rng.h"
+#include "tests/unit/unit.h"
 
 enum { N_ALLOCS = 2000 };
 

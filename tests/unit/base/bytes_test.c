@@ -4,16 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "base/thread.h"
 #include "death.h"
+#include "tests/unit/unit.h"
 
 static struct bytes bytes_of(const char *s)
 {
@@ -106,7 +100,6 @@ static void test_blob_is_counted_between_threads(void **state)
 
 static void ask_for_everything(void *ctx)
 {
-	(void)ctx;
 	free(blob_new(SIZE_MAX - 4));
 }
 

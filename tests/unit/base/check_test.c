@@ -2,14 +2,8 @@
 
 #include <stdio.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "death.h"
+#include "tests/unit/unit.h"
 
 enum { LINE_OF_CLAIM = __LINE__ + 5 };
 
@@ -41,7 +35,6 @@ static void test_check_evaluates_its_claim_once(void **state)
 
 static void fail_with_long_claim(void *ctx)
 {
-	(void)ctx;
 	char claim[2000];
 
 	for (size_t i = 0; i < sizeof claim; i++)

@@ -2,15 +2,9 @@
 
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/endian.h"
 #include "base/rng.h"
+#include "tests/unit/unit.h"
 
 /* Published values of XXH3: the format on disk must not depend on the build. */
 static void test_digest_is_xxh3(void **state)

@@ -3,14 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "death.h"
+#include "tests/unit/unit.h"
 
 static void test_err_set_gives_code_and_text(void **state)
 {

@@ -7,15 +7,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/thread.h"
 #include "death.h"
+#include "tests/unit/unit.h"
 
 enum { MAP_BYTES = 1 << 20, BEHIND_THE_END = 500000 };
 

@@ -2,15 +2,9 @@
 
 #include <stdlib.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "base/thread.h"
+#include "tests/unit/unit.h"
 
 static struct histogram histogram;
 

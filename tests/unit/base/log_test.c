@@ -11,16 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/thread.h"
 #include "death.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 _Static_assert((int)LOG_WAIT_MS == (int)LIMIT_LOG_WAIT_MS, "it repeats it");
 
@@ -105,7 +99,6 @@ static void test_log_levels_have_names(void **state)
 
 static void log_three_lines(void *ctx)
 {
-	(void)ctx;
 	log_event(LOG_INFO, "started", "n=%d path=%s", 3, LOG_Q("a b"));
 	log_set_node("n1");
 	log_event(LOG_DEBUG, "unseen", "n=1");
@@ -148,7 +141,6 @@ static void log_long_line(void *ctx)
 {
 	static char longer[3 * PIPE_BUF];
 
-	(void)ctx;
 	memset(longer, 'x', sizeof longer - 1);
 	log_event(LOG_INFO, "long", "text=%s", longer);
 	log_event(LOG_INFO, "next", "n=1");
@@ -215,7 +207,6 @@ static void log_from_threads(void *ctx)
 	static char names[3][2] = {"a", "b", "c"};
 	struct thread threads[3];
 
-	(void)ctx;
 	for (int i = 0; i < 3; i++)
 		if (thread_start(&threads[i], "log", log_many, names[i], NULL))
 			abort();

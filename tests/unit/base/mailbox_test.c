@@ -5,16 +5,10 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "base/thread.h"
 #include "death.h"
+#include "tests/unit/unit.h"
 
 static void count_wake(void *ctx)
 {

@@ -3,16 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/endian.h"
 #include "base/kv.h"
 #include "base/rng.h"
+#include "tests/unit/unit.h"
 
 /* The naive model: a sorted array, searched from its beginning. */
 enum { MODEL_MAX = 4096, ITEM_MAX = 24 };

@@ -7,16 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "base/thread.h"
 #include "death.h"
+#include "tests/unit/unit.h"
 
 static void test_metrics_exposes_counters_and_gauges(void **state)
 {

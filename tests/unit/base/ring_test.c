@@ -3,18 +3,12 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/clock.h"
 #include "base/endian.h"
 #include "base/err.h"
 #include "base/rng.h"
 #include "base/thread.h"
+#include "tests/unit/unit.h"
 
 enum { SHORT_US = 20000, LONG_US = 20000000 };
 

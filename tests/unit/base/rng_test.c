@@ -2,14 +2,8 @@
 
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "death.h"
+#include "tests/unit/unit.h"
 
 /* The numbers are part of every stored seed: they must never change. The first
  * outputs of xoshiro256** for the state {1, 2, 3, 4} are those of the authors'

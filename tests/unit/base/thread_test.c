@@ -5,14 +5,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "death.h"
+#include "tests/unit/unit.h"
 
 struct report {
 	sigset_t mask;

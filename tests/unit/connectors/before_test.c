@@ -1,15 +1,10 @@
 #include "connectors/before.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 static const struct connector_table one_piece = {.is_one_piece = true};
 

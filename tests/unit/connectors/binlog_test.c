@@ -6,18 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "connectors/mysql/cell.h"
 #include "connectors/mysql/flavour.h"
 #include "connectors/mysql/history.h"
 #include "connectors/mysql/position.h"
 #include "connectors/mysql/statement.h"
+#include "tests/unit/unit.h"
 
 /* app.t3(id int primary key, a varchar(20), b decimal(10,2), c datetime(6), e
  * enum('a','b'), s set('x','y'), g bit(5)) of MariaDB 10.11. */

@@ -1,14 +1,8 @@
 /* Which rows of a group have to keep their order. */
 #include "connectors/bonds.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/arena.h"
+#include "tests/unit/unit.h"
 
 /* customer (id, mark) with a unique mark, and line (id, customer). */
 enum { CUSTOMER = 1, LINE = 2, ROWS_MAX = 4 };

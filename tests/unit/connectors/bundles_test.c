@@ -1,12 +1,7 @@
 /* Which rows of a group belong together. */
 #include "connectors/bundles.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { ROWS = 6, FIELDS = 3 };
 

@@ -2,14 +2,10 @@
  * with a path to write the page there. */
 #include "connectors/contract.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 #ifndef SYNOD_DOCS
 #error "the build says where the documents are"

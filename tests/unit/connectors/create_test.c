@@ -1,15 +1,10 @@
 /* Tables of one system as statements of another one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/create.h"
 #include "sqlite_fixture.h"
+#include "tests/unit/unit.h"
 
 static struct connector_column of_postgres[] = {
 	{.name = "id",

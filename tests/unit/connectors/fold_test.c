@@ -2,13 +2,9 @@
  * have it. */
 #include "connectors/fold.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* As utf8mb4_unicode_ci has them: two bytes for each part. */
 static const struct {

@@ -2,16 +2,11 @@
  * types are taken apart; JSON texts that mean the same are the same. */
 #include "connectors/limit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "connectors/json.h"
 #include "connectors/text.h"
+#include "tests/unit/unit.h"
 
 enum { PG = NATIVE_POSTGRES, MY = NATIVE_MARIADB, LITE = NATIVE_SQLITE };
 

@@ -3,14 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/endian.h"
+#include "tests/unit/unit.h"
 
 enum {
 	EVENTS_TABLE = 1,

@@ -1,12 +1,7 @@
 /* Transactions of a binlog, cut into batches, without a server. */
 #include "mysql_events.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { ROWS = 12, ROW_BYTES = 3000, BATCH_BYTES = 7000 };
 

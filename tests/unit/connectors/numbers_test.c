@@ -1,14 +1,8 @@
 /* Which numbers a side gives its new rows. */
 #include "connectors/numbers.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 enum { SIDES = 3 };
 

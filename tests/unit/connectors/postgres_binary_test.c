@@ -5,14 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/calendar.h"
+#include "tests/unit/unit.h"
 
 #define TEXT(text)                                        \
 	{                                                 \

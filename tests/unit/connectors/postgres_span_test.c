@@ -5,17 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/position.h"
 #include "proto/change.h"
+#include "tests/unit/unit.h"
 
 enum { TABLE = 7 };
 

@@ -6,17 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "connectors/contract.h"
 #include "connectors/postgres/history.h"
 #include "connectors/postgres/options.h"
 #include "connectors/postgres/position.h"
+#include "tests/unit/unit.h"
 
 static enum contract_verdict judge(enum value_type type, const char *into,
 				   const char *from)

@@ -1,11 +1,7 @@
 /* Writers of PostgreSQL: whose changes of a row the log has. */
 #include "connectors/postgres/writers.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static void learn(struct writers *w, uint64_t id)
 {

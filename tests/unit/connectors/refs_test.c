@@ -5,16 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/arena.h"
 #include "connectors/references.h"
 #include "connectors/settle.h"
+#include "tests/unit/unit.h"
 
 static const struct refs_key key = {.parent = "t", .n = 1, .columns = {"id"}};
 

@@ -4,17 +4,13 @@
 #ifndef TESTS_UNIT_CONNECTORS_SQLITE_FIXTURE_H
 #define TESTS_UNIT_CONNECTORS_SQLITE_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
-#include <cmocka.h>
 #include <sqlite3.h>
 
 #include "base/arena.h"
 #include "connectors/connector.h"
+#include "tests/unit/unit.h"
 
 enum {
 	FIXTURE_TABLES = 8,

@@ -2,13 +2,7 @@
  * behind a gap, and the size of chunks. */
 #include "connectors/stream/healing.h"
 #include "connectors/stream/load.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { TABLE = 7, PAUSED = 8, GONE = 9 };
 

@@ -1,18 +1,13 @@
 #include "connectors/text.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "proto/calendar.h"
 #include "proto/decimal.h"
+#include "tests/unit/unit.h"
 
 static struct bytes text(const char *s)
 {

@@ -1,12 +1,7 @@
 /* Which columns the CHECKs of a table tie together. */
 #include "connectors/ties.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* wanted: the tie of id, a, b, c and date, a digit each. */
 static void expect(const char *sql, const char *wanted)

@@ -1,15 +1,10 @@
 /* What a trigger of the application does, by its text. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/token.h"
 #include "connectors/trigger.h"
+#include "tests/unit/unit.h"
 
 static char id[] = "id", title[] = "title", updated_at[] = "updated_at";
 static char n[] = "n", film_path[] = "public.film",

@@ -1,12 +1,7 @@
 /* Which unique index is the key of a table. */
 #include "connectors/unique.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { COLUMNS = 3 };
 

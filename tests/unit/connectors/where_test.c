@@ -1,13 +1,9 @@
 #include "connectors/where.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum {
 	EQ = SYNOD__DEFINITION__COMPARISON__OP__EQ,

@@ -1,13 +1,9 @@
 /* What counts as the same value, however a column gives it back. */
 #include "connectors/worth.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static struct value of(enum value_type type, const char *text)
 {

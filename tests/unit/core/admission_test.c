@@ -1,11 +1,9 @@
 #include "cluster/core/admission.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { HASH = 42, SELF_INCARNATION = 100, NO_TIME = 0, LONG_TIME = 5000 };
 

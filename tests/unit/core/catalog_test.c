@@ -1,14 +1,11 @@
 /* The catalog of one definition: lookups and masks. */
 #include "cluster/core/catalog.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "declare.h"
+#include "tests/unit/unit.h"
 
 static void test_masks_say_who_takes_part(void **state)
 {

@@ -1,14 +1,11 @@
 #include "cluster/core/command.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 /* An entry's payload: an id and a sealed command. */
 static struct bytes entry(const void *sealed, size_t len, uint8_t *buf)

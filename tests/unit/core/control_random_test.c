@@ -2,18 +2,15 @@
  * noise. Two nodes get the same entries; one is restarted at random places and
  * cuts its transactions elsewhere. They must say the same at every entry, and
  * their states must be equal, key by key. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "draw.h"
 #include "entries.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 enum { CONNECTIONS = 3, SYNCS = 2, KEYS = 6, ENTRIES = 6000, SEEDS = 4 };
 enum { STOCK = 1, OUT = 2, CAPTURES = CONNECTIONS };

@@ -1,12 +1,8 @@
 #include "cluster/core/control.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "cluster/core/command.h"
@@ -14,6 +10,7 @@
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static void give_append(struct machine *m, size_t len)
 {

@@ -1,16 +1,13 @@
 /* Control: what is declared, who works on it, and what the ledger is asked. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "cluster/core/revision.h"
 #include "entries.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { BERLIN = 1, PARIS = 2, STOCK = 1, ITEMS = 1 };
 enum { NODE_1 = 11, NODE_2 = 22 };

@@ -1,17 +1,14 @@
 /* Definitions: what is refused, one mistake at a time, and the summary. */
 #include "cluster/core/definition.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "declare.h"
 #include "proto/limits.h"
 #include "proto/value.h"
+#include "tests/unit/unit.h"
 
 /* Two connections, a two-way sync of two tables. */
 static void good(struct declare *a)

@@ -2,16 +2,10 @@
 
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "cluster/core/key.h"
 #include "depot_audit.h"
 #include "ledger_rig.h"
+#include "tests/unit/unit.h"
 
 enum { WEST = 1, EAST = 2 }; /* captures */
 

@@ -1,11 +1,9 @@
 /* Images of versions laid over each other: what one of them leaves untold. */
 #include "cluster/core/ledger/row/image.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* A digit is a value, '-' NULL, '.' untold. */
 static void image(struct value_buf *buf, enum change_op op, const char *row)

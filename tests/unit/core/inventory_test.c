@@ -1,16 +1,10 @@
 /* For how long the state keeps an inventory, and who is the elder. */
 #include "cluster/core/ledger/heal/inventory.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "cluster/core/ledger/heal/elder.h"
 #include "entries.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { WEST = 1, EAST = 2, OLD = 1, CALM = 2, BACK = 3 };
 

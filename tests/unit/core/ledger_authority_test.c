@@ -1,12 +1,7 @@
 /* Fields that belong to one connection: west's name, anybody's note. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 static int setup(void **state)
 {

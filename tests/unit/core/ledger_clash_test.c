@@ -1,14 +1,9 @@
 /* Rows of different keys that want one value: west made row 1, east row 2, and
  * each refuses the other's. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 static const struct rig_row ones = {.is_there = true, .key = 1, .uid = 7};
 static const struct rig_row twos = {.is_there = true, .key = 2, .uid = 7};

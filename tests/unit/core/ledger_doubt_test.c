@@ -1,15 +1,9 @@
 /* When a review is due, and when it is not. */
 #include "cluster/core/ledger/heal/doubt.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "ledger_pair.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static bool is_due(struct rig *r, uint32_t id, struct ledger_review *now)
 {

@@ -1,13 +1,10 @@
 /* Behind a gap: rows that were read at the source, and rows that were looked
  * for and not found. West is connection 1 and has the gap, east 2. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ledger_rig.h"
+#include "tests/unit/unit.h"
 
 enum { WEST = 1, EAST = 2 };
 

@@ -1,13 +1,10 @@
 /* A hub and three sites, of which the last one joins: whom a load is sent to.
  */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/ledger/part/join.h"
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1 };
 

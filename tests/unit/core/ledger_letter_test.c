@@ -1,12 +1,9 @@
 /* Dead letters, one rule each: west is connection 1, east 2. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 static struct ledger_place place(uint32_t sync_id, uint64_t index,
 				 uint32_t ordinal, struct value_buf *key)

@@ -1,13 +1,9 @@
 /* Very many rows in flight: what one entry costs does not depend on them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/ledger/row/row.h"
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 enum { ROWS = 20000, IN_BATCH = 1000, WRITES_MAX = 16, TIDIES_MAX = 64 };
 

@@ -1,14 +1,10 @@
 /* A row that was merged of what both made of it, and what one of them does next
  * without having seen that: in the same transaction, or before it arrives. What
  * he had made himself is no rival of it; what the other one made is. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "ledger_pair.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static struct value number(int64_t i)
 {

@@ -1,16 +1,13 @@
 #include "ledger_model.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "cluster/core/command.h"
 #include "ledger_model_inner.h"
 #include "proto/omitted.h"
+#include "tests/unit/unit.h"
 
 bool model_draw(struct model *m, unsigned percent)
 {

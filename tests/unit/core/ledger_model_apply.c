@@ -2,11 +2,9 @@
  * met by something else. */
 #include "ledger_model_inner.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* True: the ledger took it, and now and then it comes twice. */
 static bool tell(struct model *m, const Synod__Command__Command *c)

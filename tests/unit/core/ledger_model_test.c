@@ -1,14 +1,11 @@
 /* The ledger against the model: whatever happens, all sides end equal, nothing
  * stays in flight, and the journal says exactly who did not know of whom. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "depot_audit.h"
 #include "ledger_model.h"
+#include "tests/unit/unit.h"
 
 /* -- what must hold -------------------------------------------------------- */
 static void check_equal(struct model *m)

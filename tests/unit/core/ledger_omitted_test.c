@@ -1,13 +1,9 @@
 /* Rows that a target left as they were, for its users had just changed them:
  * what the ledger makes of the mark that says so. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "ledger_pair.h"
 #include "proto/omitted.h"
+#include "tests/unit/unit.h"
 
 static struct value_buf key_of_row(void)
 {

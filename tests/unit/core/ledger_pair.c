@@ -1,10 +1,8 @@
 #include "ledger_pair.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 int pair_setup(void **state)
 {

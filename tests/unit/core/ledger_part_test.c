@@ -1,13 +1,10 @@
 /* A hub and three sites that each hold a part: who hears of what. The second
  * value of a row says whose it is: 20 to 22 of east, 30 to 32 of north. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/ledger/heal/doubt.h"
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 enum { HUB = WEST, NORTH = 3, SOUTH = 4, NOTHING = -1, DELETE = 0 };
 

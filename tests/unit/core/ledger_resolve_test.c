@@ -1,12 +1,7 @@
 /* Decisions about conflicts: by a person, by a script, and taken back. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 struct decision {
 	Synod__Command__Resolve body;

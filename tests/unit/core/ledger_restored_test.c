@@ -1,13 +1,10 @@
 /* West is restored from an older copy, and written to before it has its rows
  * back. East and north have what it has lost. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 enum { NORTH = 3, NOTHING = -1, DELETE = 0 };
 

@@ -1,16 +1,12 @@
 /* Four sides change one row, and a person decides once; and rows of one key
  * that never met. A row is its uid and its note. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"
 #include "ledger_pair.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { NORTH = 3, SOUTH = 4, KEEP = 0 };
 

@@ -1,11 +1,7 @@
 /* The rules of the ledger, one example each: west is connection 1, east 2. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 static void test_ledger_change_goes_to_the_others_only(void **state)
 {

@@ -1,14 +1,11 @@
 /* Rows that their source has and cannot tell: west has one, and east goes on.
  */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
+#include "tests/unit/unit.h"
 
 static const char odd[] = "a blob is no date";
 

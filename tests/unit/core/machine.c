@@ -1,13 +1,10 @@
 #include "machine.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cluster/core/command.h"
+#include "tests/unit/unit.h"
 
 int machine_setup(void **state)
 {

@@ -5,17 +5,13 @@
  * had seen them. Who deletes the row wins over all that was written before.
  *
  * SYNOD_MERGE_RUNS says how many interleavings. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "ledger_rig.h"
 #include "proto/omitted.h"
+#include "tests/unit/unit.h"
 
 enum { SIDES = 3, RUNS_PER_RIG = 400, STEPS = 10, EVENTS = 128, WRITES = 256 };
 enum { KEY, LAST_A, LAST_B, SUM, MOST, FIELDS }; /* of a row */

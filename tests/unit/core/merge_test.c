@@ -1,16 +1,12 @@
 /* What rules make of two versions of a row, case by case. */
 #include "cluster/core/ledger/conflict/merge.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "declare.h"
 #include "proto/decimal.h"
+#include "tests/unit/unit.h"
 
 #define RULE(name) SYNOD__DEFINITION__POLICY__RULE__##name
 

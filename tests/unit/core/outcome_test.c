@@ -1,13 +1,9 @@
 #include "cluster/core/outcome.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* Table 1: one way, from connection 1 to 2 and 3. Table 2: two-way between 1,
  * 2 and 3. Table 9 is not known. */

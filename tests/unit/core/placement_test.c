@@ -2,14 +2,11 @@
  */
 #include "cluster/core/placement.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/rng.h"
+#include "tests/unit/unit.h"
 
 #define NOW ((int64_t)1000000000000)
 #define LONG_AGO (NOW - 2 * (int64_t)PLACEMENT_CALM_US)

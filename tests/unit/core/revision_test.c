@@ -1,16 +1,13 @@
 /* Revisions and the catalog that is read from them. */
 #include "cluster/core/revision.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cluster/core/command.h"
 #include "declare.h"
+#include "tests/unit/unit.h"
 
 struct world {
 	struct map *map;

@@ -1,13 +1,8 @@
 /* What each event makes of what is known of a row's sides. */
 #include "cluster/core/ledger/row/row_life.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "cluster/core/catalog.h"
+#include "tests/unit/unit.h"
 
 enum { MAKER = 1, OTHER = 2, THIRD = 100 };
 

@@ -1,16 +1,13 @@
 /* Tasks: who owns what, as the entries say, in memory and in the kv alike. */
 #include "cluster/core/tasks.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "cluster/core/command.h"
 #include "declare.h"
+#include "tests/unit/unit.h"
 
 enum { STOCK = 1, OUT = 2, BERLIN = 1, PARIS = 2, ROME = 3 };
 

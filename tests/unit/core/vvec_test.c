@@ -1,14 +1,11 @@
 /* The laws of version vectors, on drawn ones. */
 #include "cluster/core/vvec.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/rng.h"
+#include "tests/unit/unit.h"
 
 enum { ROUNDS = 20000 };
 

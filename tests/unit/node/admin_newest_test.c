@@ -1,11 +1,7 @@
 /* The newest of a list are found without walking all of it. */
 #include "node/admin/newest.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { LOOKS_MAX = 5000 };
 

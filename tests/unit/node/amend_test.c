@@ -1,14 +1,11 @@
 /* What a person wants of a row becomes one change; verdicts are taken back, and
  * decided anew. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "conflict_rig.h"
 #include "node/admin/anew.h"
+#include "tests/unit/unit.h"
 
 /* -- other values ---------------------------------------------------------- */
 static int set(struct conflict_rig *r, struct bytes from,

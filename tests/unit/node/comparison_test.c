@@ -2,20 +2,18 @@
  * them, and that they end when nobody asks any more. */
 #include "node/admin/comparison.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <sqlite3.h>
 
 #include "base/check.h"
 #include "declare.h"
 #include "node/admin/admin.h"
+#include "tests/unit/unit.h"
 
 enum { ROWS = 3000, WAIT_MS = 60000 };
 

@@ -1,15 +1,12 @@
 /* The node file as a file. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "node/config/config.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 #define GOOD                                            \
 	"synod: 1\nname: n1\ncluster: demo\ndata: /d\n" \

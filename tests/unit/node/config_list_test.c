@@ -2,12 +2,10 @@
  * keys that are known and not built: what definitions are made of. */
 #include "node/config/schema.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 struct point {
 	const char *label; /* the plain form, too */

@@ -1,12 +1,9 @@
 /* Texts of definitions become one that says the same. */
 #include "node/config/combine.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* Frees m. */
 static void assert_prints(struct config_combine *m, const char *expected)

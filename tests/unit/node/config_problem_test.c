@@ -1,14 +1,11 @@
 #include "node/config/problem.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "node/config/nearest.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 /* What an operator would see; free() it. */
 static char *print(struct config_problems *p)

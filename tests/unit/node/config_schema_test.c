@@ -2,12 +2,10 @@
  * in blocks, as connections and syncs will be. */
 #include "node/config/schema.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 struct retry {
 	int64_t first_ms, max_ms;

@@ -1,13 +1,10 @@
 #include "node/config/config.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 #define MEMBERS                   \
 	"members:\n"              \

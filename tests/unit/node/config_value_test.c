@@ -1,11 +1,9 @@
 #include "node/config/value.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static void test_only_true_and_false_are_booleans(void **state)
 {

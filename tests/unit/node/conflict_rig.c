@@ -1,11 +1,9 @@
 #include "conflict_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static void declare(struct conflict_rig *r)
 {

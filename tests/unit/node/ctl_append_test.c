@@ -1,14 +1,11 @@
 /* synodctl log append. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_log_node.h"
+#include "tests/unit/unit.h"
 
 static void stdin_of(struct fake *f, const char *text)
 {

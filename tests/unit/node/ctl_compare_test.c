@@ -1,15 +1,12 @@
 /* synodctl sync compare: what it prints, and how it ends. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_work_node.h"
+#include "tests/unit/unit.h"
 
 #define ONE "--endpoint ipc:///n1 "
 

@@ -1,15 +1,12 @@
 /* synodctl config and connection, as an operator sees them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "ctl_fixture.h"
+#include "tests/unit/unit.h"
 
 static const char good[] = "synod: 1\n"
 			   "connections:\n"

@@ -1,7 +1,5 @@
 /* synodctl through a real door: sockets, frames, and a node that answers. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,12 +7,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "cluster/wire/door.h"
 #include "node/ctl/ctl.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 enum { MAILBOX_BYTES = 1 << 20 };
 

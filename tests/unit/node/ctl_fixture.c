@@ -1,15 +1,12 @@
 #include "ctl_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 enum { WORDS_MAX = 64 };
 

@@ -1,14 +1,11 @@
 /* What people see of loads and gaps: how far a table is, what was lost, which
  * rows were told again, and which conflicts came of it. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ctl_work_node.h"
+#include "tests/unit/unit.h"
 
 #define ONE "--endpoint ipc:///n1 "
 

@@ -1,14 +1,11 @@
 /* conflict and dlq: lists, both versions, decisions that ask first. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_work_node.h"
+#include "tests/unit/unit.h"
 
 #define ONE "--endpoint ipc:///n1 "
 

@@ -1,16 +1,13 @@
 /* Every command with -o json: the keys are a promise to scripts. They stand in
  * ctl_keys.txt, a line a key; whoever changes them changes that file. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_work_node.h"
 #include "node/ctl/command.h"
+#include "tests/unit/unit.h"
 
 /* How to call what needs arguments; the others are called bare. */
 static const struct {

@@ -1,13 +1,10 @@
 /* The command line: flags, help, errors and their exit codes. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ctl_fixture.h"
 #include "node/ctl/command.h"
+#include "tests/unit/unit.h"
 
 static void no_node(struct fake *f, const char *url,
 		    const Synod__Admin__Request *request,

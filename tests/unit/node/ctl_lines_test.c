@@ -1,12 +1,10 @@
 #include "node/ctl/lines.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 struct scene {
 	int fds[2];

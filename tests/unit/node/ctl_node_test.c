@@ -1,15 +1,12 @@
 /* node transfer-leader, metrics and --watch. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_fixture.h"
+#include "tests/unit/unit.h"
 
 /* n2 leads; the others say so. */
 static void transfer(struct fake *f, const char *url,

@@ -1,11 +1,9 @@
 #include "node/ctl/output.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static const struct column columns[] = {
 	{"name", "NODE", COLUMN_TEXT, 0},

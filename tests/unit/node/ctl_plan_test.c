@@ -1,16 +1,13 @@
 /* The plan of a schema with many tables, and the script that it comes to. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "ctl_fixture.h"
 #include "node/define/define.h"
+#include "tests/unit/unit.h"
 
 static const char text[] = "synod: 1\n"
 			   "connections:\n"

@@ -1,15 +1,12 @@
 /* status and node list: several nodes tell of one cluster. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "ctl_fixture.h"
 #include "node/ctl/health.h"
 #include "node/ctl/view.h"
+#include "tests/unit/unit.h"
 
 enum { NODES = 3, GIB = 1 << 30 };
 

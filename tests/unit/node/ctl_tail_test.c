@@ -1,14 +1,11 @@
 /* synodctl log tail, and events. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "ctl_log_node.h"
+#include "tests/unit/unit.h"
 
 static void test_the_last_entries_are_shown(void **state)
 {

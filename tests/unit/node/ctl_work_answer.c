@@ -1,12 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "ctl_work_node.h"
+#include "tests/unit/unit.h"
 
 /* -- answers --------------------------------------------------------------- */
 

@@ -1,14 +1,11 @@
 #include "ctl_work_node.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
+#include "tests/unit/unit.h"
 
 enum { INDEX = 900, GIB = 1 << 30 };
 

@@ -1,15 +1,12 @@
 /* status, sync, drain, doctor: what runs, and what is wrong with it. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "connectors/connector.h"
 #include "ctl_work_node.h"
+#include "tests/unit/unit.h"
 
 #define ALL "--endpoint ipc:///n1,ipc:///n2,ipc:///n3 "
 #define ONE "--endpoint ipc:///n1 "

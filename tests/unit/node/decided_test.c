@@ -1,14 +1,11 @@
 /* What the state thread shows and others read at the same time. */
 #include "node/ground/decided.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/thread.h"
+#include "tests/unit/unit.h"
 
 static struct bytes text(const char *s)
 {

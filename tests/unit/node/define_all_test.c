@@ -1,15 +1,12 @@
 /* Tables and columns that a text means without naming each of them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/arena.h"
 #include "define_fake.h"
 #include "node/define/evolve.h"
 #include "node/define/names.h"
+#include "tests/unit/unit.h"
 
 #define KEY(side, table, name)                                              \
 	{                                                                   \

@@ -1,14 +1,11 @@
 /* Two databases that were filled apart: one number is two things. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "customer", "id", "INTEGER", VALUE_INT64, .is_key = true,

@@ -1,12 +1,7 @@
 /* Which tables need to know what an update changed. */
 #include "node/define/before.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* A two-way sync of a table with one field. */
 struct rig {

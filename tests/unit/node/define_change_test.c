@@ -1,16 +1,13 @@
 /* A definition compared with the one in force: the lines of the plan, ids that
  * stay, the hash. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cluster/core/definition.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},

@@ -1,16 +1,13 @@
 /* Copies that are put back, and keys that servers number. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "connectors/connector.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "ev", "id", "INTEGER", VALUE_INT64, .is_key = true,

@@ -1,15 +1,12 @@
 /* Tables that a side lacks: what the plan says of them, and in which order they
  * are made. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 #define KEY(side, table, name)                                   \
 	{                                                        \

@@ -1,15 +1,12 @@
 /* The samples of docs/DEFINITIONS.md are definitions, by the connectors that
  * this is built with. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "node/define/define.h"
+#include "tests/unit/unit.h"
 
 #ifndef SYNOD_DOCS
 #error "the build says where the documents are"

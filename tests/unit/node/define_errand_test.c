@@ -1,15 +1,12 @@
 /* A plan that is made on a node which does not reach every database: another
  * one is asked, and the plan is the same. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "define_fake.h"
 #include "node/define/errand.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},

@@ -1,15 +1,12 @@
 /* One table that goes on with what its sides have now. */
 #include "node/define/evolve.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
+#include "tests/unit/unit.h"
 
 #define ITEMS                                                              \
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},         \

@@ -1,16 +1,13 @@
 /* A table whose sides are migrated one after the other. */
 #include "node/define/evolve.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cluster/core/definition.h"
 #include "define_fake.h"
+#include "tests/unit/unit.h"
 
 #define SKU(side)                                                        \
 	{                                                                \

@@ -1,15 +1,12 @@
 /* Constants, and tables that several syncs have. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/slice.h"
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "sale", "id", "INTEGER", VALUE_INT64, .is_key = true},

@@ -1,13 +1,10 @@
 /* Fields that a side holds in another form: what is wrong with an expression is
  * shown at its place, and what is right becomes a mapping with both types. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "define_fake.h"
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"p", "public.t", "id", "integer", VALUE_INT64, .is_key = true},

@@ -1,13 +1,10 @@
 /* Definitions compiled against fake databases. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "define_fake.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},

@@ -1,13 +1,10 @@
 /* Quality rules in definitions: what may be written, which tables they are of,
  * and what a plan says when they change. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
+#include "tests/unit/unit.h"
 
 #define COLUMN(table, name, type, key)                       \
 	{"a", table, name, "X", type, .is_key = (key)},      \

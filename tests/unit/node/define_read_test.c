@@ -1,15 +1,12 @@
 /* Definitions as they are read: what is wrong with them, all in one pass. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "define_fake.h"
 #include "node/define/where.h"
+#include "tests/unit/unit.h"
 
 static struct define_text *read_text(const char *text, char **shown)
 {

@@ -1,13 +1,10 @@
 /* Rules of conflicts in definitions: what may be written, what becomes of it,
  * and what a plan says when it changes. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
+#include "tests/unit/unit.h"
 
 #define BOTH(name, native, type)                                      \
 	{"a", "items", name, native, type, .is_nullable = true},      \

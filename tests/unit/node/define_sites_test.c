@@ -1,15 +1,12 @@
 /* A connection with `sites` stands for many; they come and go one by one. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
 #include "node/define/text.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { SITES = 110, SHOP = 5 };
 

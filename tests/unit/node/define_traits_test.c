@@ -1,14 +1,11 @@
 /* A kind of system that nobody knows by name is planned by its table alone. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "define_fake.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},

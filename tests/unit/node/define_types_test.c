@@ -1,14 +1,11 @@
 /* What a plan says of columns that do not hold the same: refused with both
  * types, the reason and the way out, all at once; warned of; allowed by
  * lossy: allow. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "define_fake.h"
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static const struct fake_column columns[] = {
 	{"p", "public.t", "id", "integer", VALUE_INT64, .is_key = true},

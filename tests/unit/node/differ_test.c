@@ -2,17 +2,14 @@
  * which values differ; but not of a row that is under way. */
 #include "node/admin/differ.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "declare.h"
 #include "heal_sides.h"
+#include "tests/unit/unit.h"
 
 enum { ROWS_MAX = 50 };
 

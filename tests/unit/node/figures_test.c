@@ -1,14 +1,11 @@
 /* What a node believes of captures that other nodes run. */
 #include "node/run/figures.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "node/node.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 enum { OWNER = 2, EPOCH = 7, START_US = 60 * 1000 * 1000 };
 

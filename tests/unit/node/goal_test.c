@@ -1,16 +1,13 @@
 /* What shall run, against what runs. */
 #include "node/run/goal.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "cluster/core/command.h"
 #include "proto/value.h"
+#include "tests/unit/unit.h"
 
 /* Two connections, a two-way sync 1 of them with one table. */
 struct world {

@@ -1,14 +1,11 @@
 /* What a path is answered with. */
 #include "node/loop/http.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/metrics.h"
+#include "tests/unit/unit.h"
 
 static struct http_sync syncs[] = {
 	{.name = "pair", .state = "running", .lag_us = 7000},

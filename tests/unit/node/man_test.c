@@ -1,17 +1,14 @@
 /* The manual says all that the tables know: settings with their defaults,
  * options of each kind of system, commands and their flags. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "node/config/config.h"
 #include "node/config/man.h"
 #include "node/ctl/command.h"
 #include "node/define/text.h"
+#include "tests/unit/unit.h"
 
 struct page {
 	char *text;

@@ -1,13 +1,7 @@
 #include "node/ground/pulse.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 enum { MS = 1000 };
 

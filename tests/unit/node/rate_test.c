@@ -1,11 +1,6 @@
 #include "node/run/rate.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 enum { SECOND = 1000 * 1000 };
 

@@ -1,13 +1,10 @@
 /* What the scripts of a definition make of a conflict. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "conflict_rig.h"
 #include "node/run/referee.h"
+#include "tests/unit/unit.h"
 
 static void call(struct conflict_rig *r, const char *script,
 		 struct referee_verdict *out)

@@ -1,13 +1,10 @@
 #include "node/loop/retention.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 static struct log_bounds bounds(uint64_t first, uint64_t last, size_t used)
 {

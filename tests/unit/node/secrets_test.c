@@ -1,17 +1,14 @@
 /* Secrets: where they are looked for, and what is refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "node/define/define.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 enum { PATH_BYTES = 512 };
 

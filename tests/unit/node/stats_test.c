@@ -1,16 +1,13 @@
 #include "node/ground/stats.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
-#include <cmocka.h>
-
 #include "node/ground/ground.h"
 #include "node/loop/gauges.h"
 #include "proto/admin.pb-c.h"
+#include "tests/unit/unit.h"
 
 /* Memory that the program itself holds is counted, and falls when given back:
  * the figure is not the peak. */

@@ -1,14 +1,11 @@
 #include "node/ground/worker.h"
 
 #include <semaphore.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "base/bytes.h"
+#include "tests/unit/unit.h"
 
 /* A worker, its owner's mailbox, and what its jobs left. */
 struct scene {

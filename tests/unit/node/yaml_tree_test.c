@@ -1,14 +1,11 @@
 #include "node/config/yaml_tree.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 struct read {
 	struct yaml_tree tree;

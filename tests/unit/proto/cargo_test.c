@@ -3,14 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/change.h"
+#include "tests/unit/unit.h"
 
 enum { MOST = 64 };
 

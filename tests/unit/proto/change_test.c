@@ -1,16 +1,11 @@
 #include "proto/change.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "draw_value.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 enum { ROUNDS = 2000 };
 

@@ -3,13 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/digest.h"
 #include "base/endian.h"
 #include "base/rng.h"
@@ -17,6 +10,7 @@
 #include "proto/command.pb-c.h"
 #include "proto/limits.h"
 #include "proto/peer.pb-c.h"
+#include "tests/unit/unit.h"
 
 enum { LEN_MAX = 1 << 20 };
 

@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/err.h"
 #include "proto/comparison.h"
+#include "tests/unit/unit.h"
 
 static const struct value null = {.state = VALUE_NULL, .type = VALUE_INT64};
 static const struct value untold = {.state = VALUE_UNCHANGED};

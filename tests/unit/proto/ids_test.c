@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/endian.h"
 #include "proto/ids.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 static connection_set pair_of(uint32_t a, uint32_t b)
 {

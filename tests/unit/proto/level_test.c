@@ -1,17 +1,12 @@
 /* Levels: no message that an entry can hold has a field or a value without a
  * level, and a message is as new as the newest thing that it says. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "proto/command.pb-c.h"
 #include "proto/definition.pb-c.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static int check_number(const void *descriptor, const char *of,
 			const char *name, int64_t number)
@@ -51,7 +46,6 @@ static int check_message(const ProtobufCMessageDescriptor *d)
 
 static void test_level_of_everything_that_an_entry_can_hold(void **state)
 {
-	(void)state;
 	assert_int_equal(check_message(&synod__command__command__descriptor),
 			 0);
 	assert_int_equal(
@@ -64,7 +58,6 @@ static void test_level_is_that_of_the_newest_field(void **state)
 	synod__command__resolve__init(&resolve);
 	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
-	(void)state;
 	assert_int_equal(level_of(&c.base), 1);
 	c.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
 	c.resolve = &resolve;
@@ -79,7 +72,6 @@ static void test_level_is_that_of_the_newest_command(void **state)
 	Synod__Command__Level level = SYNOD__COMMAND__LEVEL__INIT;
 	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
-	(void)state;
 	c.body_case = SYNOD__COMMAND__COMMAND__BODY_LEVEL;
 	c.level = &level;
 	assert_int_equal(level_of(&c.base), 2);
@@ -94,7 +86,6 @@ static void test_level_is_that_of_the_newest_value_deep_inside(void **state)
 	Synod__Definition__Sync *syncs[] = {&sync};
 	Synod__Definition__Definition d = SYNOD__DEFINITION__DEFINITION__INIT;
 
-	(void)state;
 	d.syncs = syncs;
 	d.n_syncs = 1;
 	sync.policy = &policy;
@@ -113,7 +104,6 @@ static void test_level_of_an_unknown_field_is_beyond(void **state)
 	Synod__Command__Drain *d =
 		synod__command__drain__unpack(NULL, sizeof(drain), drain);
 
-	(void)state;
 	assert_non_null(d);
 	assert_true(level_of(&d->base) == LEVEL_BEYOND);
 	synod__command__drain__free_unpacked(d, NULL);

@@ -1,16 +1,10 @@
 #include "proto/limits.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "cluster/store/intake.h"
 #include "cluster/store/log.h"
 #include "cluster/store/state.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 /* The limits lean on each other; a change of one must not starve another. */
 static void test_limits_an_entry_fits_every_queue_it_passes(void **state)

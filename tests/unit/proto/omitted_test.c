@@ -1,14 +1,9 @@
 /* Marks of rows that were kept: what an apply task says comes to the ledger,
  * and nothing else does. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/omitted.h"
+#include "tests/unit/unit.h"
 
 static struct bytes span(const struct value_buf *b)
 {

@@ -1,17 +1,12 @@
 #include "proto/value.h"
 
 #include <math.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "draw_value.h"
 #include "proto/decimal.h"
+#include "tests/unit/unit.h"
 
 enum { ROUNDS = 20000 };
 

@@ -1,14 +1,10 @@
 /* Nothing gets in front of a log but what stood there. */
 #include "cluster/replica/backfill_chunk.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "cluster/store/log_record.h"
+#include "tests/unit/unit.h"
 
 enum { N = 3, LEN = 5, SIZE = LOG_HEADER_BYTES + LEN, FIRST = 40 };
 

@@ -2,16 +2,12 @@
  * and nothing broken may get past us. */
 #include "cluster/replica/conf.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/rng.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 static const struct replica_member three[] = {
 	{.id = 1, .name = "n1", .role = REPLICA_VOTER},

@@ -2,11 +2,7 @@
  * heard all the same. */
 #include "cluster/replica/forward.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static void test_forward_takes_each_number_once_and_rising(void **state)
 {

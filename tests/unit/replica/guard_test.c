@@ -2,12 +2,9 @@
  * together are enough is the simulator's business (tests/sim). */
 #include "cluster/replica/guard.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* A struct raft with a log in memory: terms[i] is the term of offset + 1 + i.
  */

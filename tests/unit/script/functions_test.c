@@ -1,16 +1,11 @@
 /* Hashes, texts, dates and JSON. What is expected of hashes is that of FIPS
  * 180-2 and RFC 4231; of dates, what PostgreSQL says. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/connector.h"
 #include "script_fixture.h"
+#include "tests/unit/unit.h"
 
 struct sample {
 	const char *text, *result; /* as tostring has it */

@@ -1,17 +1,12 @@
 /* What a text does to last, to grow or to get out: each ends with an error that
  * names it, soon, and the next one runs as if nothing had been. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "proto/limits.h"
 #include "script_fixture.h"
+#include "tests/unit/unit.h"
 
 /* Processor time of this thread: another one may have the machine. */
 static double used_ms(void)

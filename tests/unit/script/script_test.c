@@ -1,15 +1,10 @@
 #include "node/script/script.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "script_fixture.h"
+#include "tests/unit/unit.h"
 
 static void test_script_changes_texts(void **state)
 {

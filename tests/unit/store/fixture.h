@@ -4,16 +4,11 @@
 #ifndef TESTS_UNIT_STORE_FIXTURE_H
 #define TESTS_UNIT_STORE_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "cluster/store/log.h"
 #include "cluster/store/state.h"
+#include "tests/unit/unit.h"
 
 enum { FIXTURE_PATH_MAX = 512, FIXTURE_ENTRY_MAX = 1 << 20 };
 

@@ -14,7 +14,6 @@ enum { SOURCE_LAST = 3000, OWN_LAST = 40 };
 static void rows_apply(void *ctx, const struct kv *kv,
 		       const struct log_entry *entry)
 {
-	(void)ctx;
 	char key[32];
 	int len = snprintf(key, sizeof(key), "row%" PRIu64, entry->index % 500);
 	kv->put(kv->ctx, (struct bytes){(const uint8_t *)key, (size_t)len},
@@ -281,7 +280,6 @@ static void test_a_crash_between_any_two_steps_is_healed(void **state)
 		void *done = f;
 		fixture_teardown(&done);
 	}
-	(void)state;
 }
 
 static void die_in_install(void *ctx)

@@ -20,7 +20,6 @@ static void make(uint8_t buf[TOTAL])
 
 static void test_layout_is_the_documented_one(void **state)
 {
-	(void)state;
 	uint8_t buf[TOTAL];
 	make(buf);
 	assert_int_equal(get_u64(buf), digest64_seed(buf + 8, TOTAL - 8, 77));
@@ -34,7 +33,6 @@ static void test_layout_is_the_documented_one(void **state)
 
 static void test_gives_back_what_was_written(void **state)
 {
-	(void)state;
 	uint8_t buf[TOTAL];
 	struct log_entry out;
 	make(buf);
@@ -48,7 +46,6 @@ static void test_gives_back_what_was_written(void **state)
 
 static void test_every_flipped_bit_is_seen(void **state)
 {
-	(void)state;
 	uint8_t buf[TOTAL];
 	struct log_entry out;
 	make(buf);
@@ -63,7 +60,6 @@ static void test_every_flipped_bit_is_seen(void **state)
 
 static void test_a_record_in_another_place_is_seen(void **state)
 {
-	(void)state;
 	uint8_t buf[TOTAL];
 	struct log_entry out;
 	make(buf);
@@ -74,7 +70,6 @@ static void test_a_record_in_another_place_is_seen(void **state)
 
 static void test_every_cut_is_seen(void **state)
 {
-	(void)state;
 	uint8_t buf[TOTAL];
 	struct log_entry out;
 	make(buf);
@@ -91,7 +86,6 @@ static void test_every_cut_is_seen(void **state)
 
 static void test_unknown_kinds_are_refused(void **state)
 {
-	(void)state;
 	static const struct {
 		size_t at;
 		uint8_t value;
@@ -110,7 +104,6 @@ static void test_unknown_kinds_are_refused(void **state)
 
 static void test_keys_sort_as_their_indexes(void **state)
 {
-	(void)state;
 	static const uint64_t indexes[] = {0,   1,          255,
 					   256, UINT32_MAX, UINT64_MAX - 1};
 	uint8_t last[LOG_KEY_BYTES] = {0}, key[LOG_KEY_BYTES];
@@ -134,7 +127,6 @@ static void test_keys_sort_as_their_indexes(void **state)
 
 static void test_meta_is_sealed_and_versioned(void **state)
 {
-	(void)state;
 	struct log_meta meta = {7, 6, 3, 9}, out;
 	uint8_t buf[LOG_META_BYTES];
 	log_meta_write(buf, &meta);
@@ -158,7 +150,6 @@ static void test_meta_is_sealed_and_versioned(void **state)
 /* What a node has that was not upgraded yet, and may have again. */
 static void test_a_log_without_an_intake_is_of_the_first_format(void **state)
 {
-	(void)state;
 	struct log_meta meta = {7, 6, 3, 0}, out;
 	uint8_t buf[LOG_META_BYTES];
 	assert_int_equal(log_meta_write(buf, &meta), 40);

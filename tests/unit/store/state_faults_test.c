@@ -21,7 +21,6 @@ static struct bytes text_key(const char *s)
 static void rows_apply(void *ctx, const struct kv *kv,
 		       const struct log_entry *entry)
 {
-	(void)ctx;
 	char key[32];
 	uint8_t count[8];
 	struct bytes value;
@@ -62,7 +61,6 @@ static void get_row(const struct kv *kv, void *ctx)
 static void walk_rows(const struct kv *kv, void *ctx)
 {
 	struct bytes key = {0}, value;
-	(void)ctx;
 	while (kv->seek(kv->ctx, key, key.len > 0, &key, &value))
 		continue;
 }

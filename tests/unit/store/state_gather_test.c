@@ -227,7 +227,6 @@ struct pair {
 static void pair_apply(void *ctx, const struct kv *kv,
 		       const struct log_entry *entry)
 {
-	(void)ctx;
 	uint8_t buf[8];
 	put_u64(buf, entry->index);
 	kv->put(kv->ctx, (struct bytes){(const uint8_t *)"a", 1},

@@ -306,7 +306,6 @@ static void test_the_kv_is_the_one_in_memory(void **state)
 static void move_apply(void *ctx, const struct kv *kv,
 		       const struct log_entry *entry)
 {
-	(void)ctx;
 	char from[16], to[16];
 	struct bytes value;
 	snprintf(from, sizeof(from), "%06" PRIu64, entry->index - 1);

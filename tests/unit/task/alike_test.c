@@ -2,16 +2,11 @@
  */
 #include "node/task/alike.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "declare.h"
 #include "node/task/compare_row.h"
+#include "tests/unit/unit.h"
 
 enum { SIDES = 3 };
 

@@ -1,13 +1,10 @@
 /* Apply: what becomes one target transaction, and what its end means. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static int setup(void **state)
 {

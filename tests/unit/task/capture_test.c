@@ -1,19 +1,15 @@
 /* Capture over a source that says what the test wants. */
 #include "node/task/capture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "declare.h"
 #include "ports.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 struct rig {
 	struct declare declare;

@@ -1,14 +1,9 @@
 /* An apply task and rows whose large values stand apart (proto/cargo.h). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "apply_rig.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { LARGE = 5000, APART = 100 };
 

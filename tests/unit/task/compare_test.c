@@ -2,19 +2,16 @@
  * changes while it is under way. */
 #include "node/task/compare.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "cluster/core/catalog.h"
 #include "node/task/compare_part.h"
 #include "node/task/compare_row.h"
 #include "node/task/spool.h"
+#include "tests/unit/unit.h"
 
 enum { SIDES = 2, ROWS_MAX = 300000 };
 

@@ -1,18 +1,13 @@
 #include "node/task/convert.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "connectors/mapping.h"
 #include "declare.h"
 #include "node/task/alike.h"
 #include "node/task/compare_row.h"
+#include "tests/unit/unit.h"
 
 /* crm has status 'A' or 'I', shop a boolean. */
 struct fixture {

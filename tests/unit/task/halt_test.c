@@ -2,18 +2,14 @@
  * the other sides, and does not wait for ever. A load that waits says so. */
 #include "node/task/capture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "cluster/core/command.h"
 #include "declare.h"
 #include "ports.h"
+#include "tests/unit/unit.h"
 
 enum { STEP_US = 1000 };
 

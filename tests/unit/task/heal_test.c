@@ -1,16 +1,11 @@
 /* A capture that met a gap, from the event to the healed table: over a source
  * and another side that are tables in memory and do what the test wants, with
  * the comparison on its real thread. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "cluster/core/command.h"
@@ -18,6 +13,7 @@
 #include "heal_sides.h"
 #include "node/task/capture.h"
 #include "ports.h"
+#include "tests/unit/unit.h"
 
 enum { TEXTS_MAX = 8192 };
 

@@ -1,15 +1,11 @@
 /* What a task advises can be typed: it has the names of the task's own. */
 #include "node/task/task.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "declare.h"
+#include "tests/unit/unit.h"
 
 struct rig {
 	struct declare declare;

@@ -1,15 +1,11 @@
 /* Apply: a source transaction that is too large for one call to the target. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum {
 	ROWS = 10, /* of an entry, about 1 MB */

@@ -1,15 +1,11 @@
 /* Apply: rows that stand in the way become letters first. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static int setup(void **state)
 {

@@ -1,14 +1,10 @@
 /* Apply: does the target give new rows numbers of its own? */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/numbers.h"
+#include "tests/unit/unit.h"
 
 enum { SECOND = 1000 * 1000 };
 

@@ -2,15 +2,11 @@
  * checkpoint says so. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "proto/omitted.h"
+#include "tests/unit/unit.h"
 
 static int setup(void **state)
 {

@@ -2,15 +2,11 @@
  * and another that comes. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 static int setup(void **state)
 {

@@ -2,17 +2,13 @@
  * and conditions that say which rows of a side take part. */
 #include "node/task/quality.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "apply_rig.h"
 #include "connectors/where.h"
 #include "node/task/condition.h"
+#include "tests/unit/unit.h"
 
 /* One rule of the table, of which the task is not there yet. */
 static void add_rule(struct rig *r, const char *check,

@@ -1,11 +1,7 @@
 /* What follows from an error, and when it is tried again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "node/task/task.h"
+#include "tests/unit/unit.h"
 
 static enum task_state after(int code)
 {

@@ -1,12 +1,9 @@
 /* Apply comes to rows that the target reads from their source. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 /* What the source's capture says of them, and what becomes of them here. */
 static struct {

@@ -1,14 +1,9 @@
 /* Which rows a sweep lets go. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/endian.h"
 #include "node/task/sweep.h"
+#include "tests/unit/unit.h"
 
 /* Of one key, by letters: there, written, patched, removed, left; the table is
  * emptied, its keys are complete, the mark. */

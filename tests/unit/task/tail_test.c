@@ -1,15 +1,11 @@
 /* Tail: where it is in a log, and whose version of a row wins. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "node/task/tail.h"
 #include "proto/limits.h"
 #include "tests/unit/core/declare.h"
+#include "tests/unit/unit.h"
 
 enum { OWN = 1, OTHER = 2, TABLE = 1, ENTRIES = 16, WRITER = 7 };
 

@@ -2,13 +2,8 @@
  * for our own doing, and what that costs. */
 #include "node/task/trace.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 enum { ROWS = 100, LOOK_US = LIMIT_SIGHT_MS * 1000 };
 

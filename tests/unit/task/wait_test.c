@@ -1,16 +1,12 @@
 /* Apply: rows that wait for rows that they refer to come by themselves. */
 #include "apply_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "connectors/refs.h"
 #include "proto/level.h"
+#include "tests/unit/unit.h"
 
 enum { LETTERS = 4 };
 

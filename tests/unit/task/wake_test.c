@@ -1,19 +1,15 @@
 /* A stop: another thread makes a step return that blocks in the connector. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/thread.h"
 #include "declare.h"
 #include "node/task/apply.h"
 #include "node/task/capture.h"
 #include "ports.h"
+#include "tests/unit/unit.h"
 
 enum { DEADLINE_S = 5 };
 

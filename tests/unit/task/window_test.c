@@ -2,11 +2,7 @@
  */
 #include "node/task/window.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static void push(struct window *w, uint64_t ticket, const char *to)
 {

@@ -1,17 +1,13 @@
 #include "certs.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
+#include "tests/unit/unit.h"
 
 /* Run a program in the directory, quietly; its failure is ours. */
 static void run(const struct certs *c, const char *const argv[])

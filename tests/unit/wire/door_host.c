@@ -1,18 +1,14 @@
 #include "door_host.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static void woken(void *ctx)
 {

@@ -5,9 +5,6 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,13 +12,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "base/endian.h"
 #include "bench/ports.h"
 #include "proto/codec.h"
 #include "proto/limits.h"
+#include "tests/unit/unit.h"
 
 uint16_t rig_free_ports(void)
 {

@@ -1,17 +1,13 @@
 /* Calls through the door, from both sides. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "door_host.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static void test_call_is_answered(void **state)
 {

@@ -1,18 +1,14 @@
 /* How a door is opened and found: its socket, its port, and TLS. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "certs.h"
 #include "door_host.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static int open_code(struct host *h, struct door_config cfg, struct err *e)
 {

@@ -1,8 +1,5 @@
 /* Whoever comes to the door and misbehaves harms nobody else. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,10 +7,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "door_host.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 /* Whoever connects and hangs up at once must not shut the door for others:
  * nng 1.5.2's own sockets stop listening then. */

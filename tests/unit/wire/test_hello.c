@@ -1,15 +1,11 @@
 /* The hello as bytes and its verdicts, without sockets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/wire/wire_hello.h"
 #include "proto/codec.h"
 #include "proto/peer.pb-c.h"
+#include "tests/unit/unit.h"
 
 static struct wire_greeting sample(void)
 {

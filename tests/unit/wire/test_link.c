@@ -1,16 +1,12 @@
 /* Two and three nodes that get on with each other. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "proto/limits.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static int64_t now_ms(void)
 {

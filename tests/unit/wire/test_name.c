@@ -2,22 +2,18 @@
  * is the getaddrinfo of this program: no question leaves it. */
 #include <dlfcn.h>
 #include <netdb.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "cluster/wire/door.h"
 #include "cluster/wire/wire_address.h"
 #include "cluster/wire/wire_dialer.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 enum server { SERVER_ANSWERS, SERVER_MOVED, SERVER_FAILS, SERVER_SILENT };
 

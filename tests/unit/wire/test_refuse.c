@@ -1,19 +1,15 @@
 /* Strangers, impostors, copies and garbage: refused, and the others go on. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "cluster/wire/wire_hello.h"
 #include "proto/codec.h"
 #include "proto/limits.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static void expect_talk(struct rig_node *from, struct rig_node *to)
 {

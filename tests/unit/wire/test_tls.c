@@ -1,20 +1,16 @@
 /* Nodes that know each other by certificates, and those that should not. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "certs.h"
 #include "cluster/wire/wire_cert.h"
 #include "cluster/wire/wire_tls.h"
 #include "proto/limits.h"
 #include "rig.h"
+#include "tests/unit/unit.h"
 
 static struct certs certs;
 
