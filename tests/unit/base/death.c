@@ -1,7 +1,6 @@
 #include "death.h"
 
 #include <signal.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -53,6 +52,5 @@ void death_expect(void (*body)(void *ctx), void *ctx, const char *words)
 
 	assert_true(WIFSIGNALED(status));
 	assert_int_equal(WTERMSIG(status), SIGABRT);
-	if (!strstr(text, words))
-		fail_msg("\"%s\" is not in \"%s\"", words, text);
+	assert_contains(text, words);
 }

@@ -2,7 +2,6 @@
 
 #include <signal.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -58,8 +57,8 @@ static void test_fault_names_file_and_place_and_ends(void **state)
 
 	assert_true(WIFSIGNALED(status));
 	assert_int_equal(WTERMSIG(status), SIGBUS);
-	assert_non_null(strstr(text, "event=page_failed file=\"/memfd:cut s"));
-	assert_non_null(strstr(text, " offset=500000 "));
+	assert_contains(text, "event=page_failed file=\"/memfd:cut s");
+	assert_contains(text, " offset=500000 ");
 }
 
 static void test_fault_ends_only_what_was_tried(void **state)

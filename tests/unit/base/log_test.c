@@ -155,7 +155,7 @@ static void test_log_cuts_a_long_line(void **state)
 	char *next = strchr(text, '\n');
 	assert_non_null(next);
 	assert_true(next - text < PIPE_BUF);
-	assert_non_null(strstr(next, "event=next n=1\n"));
+	assert_contains(next, "event=next n=1\n");
 }
 
 static void log_as_journal(void *ctx)
@@ -182,9 +182,9 @@ static void test_log_has_priorities_for_the_journal(void **state)
 
 	death_run(log_as_journal, &stranger, text, sizeof text);
 	assert_memory_equal(text, "<7>ts=", 6);
-	assert_non_null(strstr(text, "\n<6>ts="));
-	assert_non_null(strstr(text, "\n<4>ts="));
-	assert_non_null(strstr(text, "\n<3>ts="));
+	assert_contains(text, "\n<6>ts=");
+	assert_contains(text, "\n<4>ts=");
+	assert_contains(text, "\n<3>ts=");
 
 	/* The variable is inherited, but stderr is not the journal's. */
 	stranger = 1;
@@ -273,8 +273,8 @@ static void expect_lines_counted(int ends[2])
 	assert_int_equal(status, 0);
 	snprintf(words, sizeof words, "event=log_lost lines=%ld\n",
 		 strtol(text, NULL, 10));
-	assert_non_null(strstr(text, words));
-	assert_non_null(strstr(text, "event=read"));
+	assert_contains(text, words);
+	assert_contains(text, "event=read");
 	close(ends[0]);
 	close(ends[1]);
 }

@@ -78,8 +78,8 @@ static void test_metrics_exposes_counted_time_in_seconds(void **state)
 	metric_set(offset, -1500000);
 	char *text = metrics_expose(&m, NULL);
 
-	assert_non_null(strstr(text, "\nsynod_cpu_seconds_total 12.000034\n"));
-	assert_non_null(strstr(text, "\nsynod_offset_seconds -1.500000\n"));
+	assert_contains(text, "\nsynod_cpu_seconds_total 12.000034\n");
+	assert_contains(text, "\nsynod_offset_seconds -1.500000\n");
 	free(text);
 	metrics_clear(&m);
 }
@@ -150,7 +150,7 @@ static void test_metrics_exposes_histograms_in_seconds(void **state)
 		 "\nsynod_wait_seconds_sum{peer=\"x\"} %" PRIu64 ".%06" PRIu64
 		 "\nsynod_wait_seconds_count{peer=\"x\"} 500\n",
 		 sum / 1000000, sum % 1000000);
-	assert_non_null(strstr(text, line));
+	assert_contains(text, line);
 	free(text);
 	metrics_clear(&m);
 }
@@ -167,12 +167,12 @@ static void test_metrics_exposes_sizes_as_they_are(void **state)
 	histogram_add(h->histogram, 4000);
 	char *text = metrics_expose(&m, NULL);
 
-	assert_non_null(strstr(text, "\nsynod_rows_bucket{le=\"1\"} 1\n"
-				     "synod_rows_bucket{le=\"3\"} 2\n"));
-	assert_non_null(strstr(text, "{le=\"2047\"} 2\n"));
-	assert_non_null(strstr(text, "{le=\"4095\"} 3\n"));
-	assert_non_null(strstr(text, "\nsynod_rows_sum 4004\n"
-				     "synod_rows_count 3\n"));
+	assert_contains(text, "\nsynod_rows_bucket{le=\"1\"} 1\n"
+			      "synod_rows_bucket{le=\"3\"} 2\n");
+	assert_contains(text, "{le=\"2047\"} 2\n");
+	assert_contains(text, "{le=\"4095\"} 3\n");
+	assert_contains(text, "\nsynod_rows_sum 4004\n"
+			      "synod_rows_count 3\n");
 	free(text);
 	metrics_clear(&m);
 }

@@ -173,12 +173,12 @@ static void test_args_help_names_every_option_of_a_scenario(void **state)
 		FILE *out = open_memstream(&text, &len);
 		args_help(out, (enum scenario)s);
 		fclose(out);
-		assert_non_null(strstr(text, "Usage: synod-bench"));
-		assert_non_null(strstr(text, "--help"));
+		assert_contains(text, "Usage: synod-bench");
+		assert_contains(text, "--help");
 		if (s == SCENARIO_LOG)
-			assert_non_null(strstr(text, "--vs etcd"));
+			assert_contains(text, "--vs etcd");
 		else
-			assert_null(strstr(text, "--vs etcd"));
+			assert_lacks(text, "--vs etcd");
 		free(text);
 	}
 	assert_int_equal(parse("memory -h"), 0);

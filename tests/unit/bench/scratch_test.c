@@ -57,7 +57,7 @@ static void test_scratch_says_what_is_wrong_with_tmpdir(void **state)
 
 	setenv("TMPDIR", "/nonexistent", 1);
 	assert_int_equal(scratch_make(&s, &e), ERR_IO);
-	assert_non_null(strstr(e.text, "/nonexistent"));
+	assert_contains(e.text, "/nonexistent");
 	memset(lengthy, 'x', sizeof lengthy - 1);
 	lengthy[sizeof lengthy - 1] = 0;
 	setenv("TMPDIR", lengthy, 1);

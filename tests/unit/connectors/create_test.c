@@ -1,6 +1,5 @@
 /* Tables of one system as statements of another one. */
 #include <stdio.h>
-#include <string.h>
 
 #include "connectors/create.h"
 #include "sqlite_fixture.h"
@@ -253,7 +252,7 @@ static void test_no_type_names_the_column(void **state)
 
 	assert_int_equal(try_column("postgresql", &connector_mariadb, &odd, &e),
 			 ERR_INVALID);
-	assert_non_null(strstr(e.text, "column size"));
+	assert_contains(e.text, "column size");
 	/* Numbers and texts in one column. */
 	odd = (struct connector_column){.name = "size",
 					.type = VALUE_NATIVE,
@@ -261,7 +260,7 @@ static void test_no_type_names_the_column(void **state)
 					.declared = "STRING"};
 	assert_int_equal(try_column("sqlite", &connector_postgres, &odd, &e),
 			 ERR_INVALID);
-	assert_non_null(strstr(e.text, "STRING"));
+	assert_contains(e.text, "STRING");
 	assert_int_equal(try_column("sqlite", &connector_mariadb, &odd, &e),
 			 ERR_INVALID);
 	/* Labels are texts. */

@@ -136,7 +136,7 @@ static void test_apply_foreign_keys_hold_at_the_commit(void **state)
 	assert_int_equal(rejects.list[0].row, 1);
 	assert_int_equal(rejects.list[1].row, 4);
 	assert_int_equal(rejects.list[1].code, ERR_NOTFOUND);
-	assert_non_null(strstr(rejects.list[1].text, "id = 998 of p"));
+	assert_contains(rejects.list[1].text, "id = 998 of p");
 	apply_rejects_clear(&rejects);
 	bad.list[1] = child(&f, 30, 1);
 	bad.n = 4;
@@ -201,7 +201,7 @@ static void test_apply_pieces_keep_foreign_keys(void **state)
 	expect_call(h, &one, &FIRST);
 	assert_int_equal(write_call(h, &none, &LAST, &rejects, &e), ERR_DATA);
 	assert_int_equal(rejects.n, 0);
-	assert_non_null(strstr(e.text, "row 11 of table \"p\""));
+	assert_contains(e.text, "row 11 of table \"p\"");
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 1);
 	expect_call(h, &one, &FIRST);
 	expect_call(h, &two, &LAST);

@@ -1,8 +1,6 @@
 /* What was changed comes out of a SQLite file as well, for two-way tables. */
 #include "sqlite_fixture.h"
 
-#include <string.h>
-
 static const char people[] =
 	"CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT, n INTEGER);"
 	"INSERT INTO p VALUES (1, 'a', 1), (2, NULL, 2)";
@@ -129,9 +127,9 @@ static void test_before_with_a_trigger_on_the_same_row(void **state)
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, "UPDATE p SET name = 'z' WHERE id = 1");
 	const char *text = fixture_poll(&f, h, 1000);
-	assert_non_null(strstr(text, "1:\"a\""));
-	assert_non_null(strstr(text, "2:1"));
-	assert_non_null(strstr(text, "put 1 (1, \"z\", 99) was"));
+	assert_contains(text, "1:\"a\"");
+	assert_contains(text, "2:1");
+	assert_contains(text, "put 1 (1, \"z\", 99) was");
 	end(&f, h);
 }
 

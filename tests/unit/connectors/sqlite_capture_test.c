@@ -151,12 +151,12 @@ static void test_capture_cascades(void **state)
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, "UPDATE a SET id = 2");
 	const char *text = fixture_poll(&f, h, 1000);
-	assert_non_null(strstr(text, "delete 1 {1}"));
-	assert_non_null(strstr(text, "put 2 (10, 2)"));
+	assert_contains(text, "delete 1 {1}");
+	assert_contains(text, "put 2 (10, 2)");
 	fixture_exec(&f, "DELETE FROM a");
 	text = fixture_poll(&f, h, 1000);
-	assert_non_null(strstr(text, "delete 2 {10}"));
-	assert_non_null(strstr(text, "delete 1 {2}"));
+	assert_contains(text, "delete 2 {10}");
+	assert_contains(text, "delete 1 {2}");
 	end(&f, h);
 }
 

@@ -105,7 +105,7 @@ static void test_check_lists_tables_without_ours(void **state)
 	assert_string_equal(names[1], "b");
 	assert_int_equal(
 		connector_sqlite.test(&f.target, text, sizeof(text), &e), 0);
-	assert_non_null(strstr(text, "2 tables"));
+	assert_contains(text, "2 tables");
 	fixture_close(&f);
 }
 
@@ -340,14 +340,14 @@ static void test_check_options_are_checked(void **state)
 	assert_int_equal(
 		connector_sqlite.test(&f.target, text, sizeof(text), &e),
 		ERR_INVALID);
-	assert_non_null(strstr(e.text, "busy_timeout_ms"));
+	assert_contains(e.text, "busy_timeout_ms");
 	f.busy_option.value = arena_strdup(&f.arena, "100");
 	f.path_option.value = arena_strdup(&f.arena, "nowhere/at/all.db");
 	f.target.base_dir = f.dir;
 	assert_int_equal(
 		connector_sqlite.test(&f.target, text, sizeof(text), &e),
 		ERR_NETWORK);
-	assert_non_null(strstr(e.text, f.dir));
+	assert_contains(e.text, f.dir);
 	f.path_option.value = arena_strdup(&f.arena, "a.db");
 	assert_int_equal(
 		connector_sqlite.test(&f.target, text, sizeof(text), &e), 0);

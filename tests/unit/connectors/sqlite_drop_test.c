@@ -2,8 +2,6 @@
  * no statement is refused, and nothing is lost behind it. */
 #include "sqlite_heal.h"
 
-#include <string.h>
-
 static struct capture_handle *begin(struct fixture *f, bool is_two_way)
 {
 	fixture_open(f, "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
@@ -35,7 +33,7 @@ static void drop(bool is_two_way, const char *expected)
 			 "INSERT INTO p VALUES (3, 'd', 30);"
 			 "DELETE FROM p WHERE id = 1");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "note"));
+	assert_contains(e.text, "note");
 	connector_sqlite.capture.close(h);
 
 	/* The other side has dropped it, too. */
@@ -126,7 +124,7 @@ static void test_drop_and_again_heals(void **state)
 	fixture_exec(&f, again);
 	fixture_exec(&f, "UPDATE p SET name = 'new' WHERE id = 1");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_non_null(strstr(e.text, "\"p\""));
+	assert_contains(e.text, "\"p\"");
 	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_heals(&f, h);

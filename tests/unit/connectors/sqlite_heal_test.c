@@ -2,8 +2,6 @@
  * which tables heal. */
 #include "sqlite_heal.h"
 
-#include <string.h>
-
 static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 {
 	struct fixture f;
@@ -17,7 +15,7 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 			 "UPDATE p SET name = 'x' WHERE id = 1;"
 			 "DELETE FROM p WHERE id = 2");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_non_null(strstr(e.text, "\"p\""));
+	assert_contains(e.text, "\"p\"");
 	connector_sqlite.capture.close(h);
 	/* It is not forgotten by whoever comes next. */
 	h = heal_open(&f, 2);
@@ -191,7 +189,7 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 		connector_sqlite.capture.leave_gap(h, heal_span(&f.position),
 						   &to, &is_restore, &e),
 		ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "\"p\""));
+	assert_contains(e.text, "\"p\"");
 	assert_int_equal(to.len, 0);
 	value_buf_free(&to);
 	heal_end(&f, h);

@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 static const char people[] = "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
 			     " email TEXT UNIQUE)";
@@ -66,7 +65,7 @@ static void test_history_unique_index_does_for_a_key(void **state)
 	fixture_exec(&f, "DROP INDEX both");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
 	assert_true(e.about.is_away);
-	assert_non_null(strstr(e.text, "unique index of its key is gone"));
+	assert_contains(e.text, "unique index of its key is gone");
 	fixture_exec(&f, "CREATE UNIQUE INDEX again ON p(tag, post)");
 	assert_int_equal(fixture_poll_code(&f, h, &e), 0);
 	end(&f, h);
@@ -82,7 +81,7 @@ static void test_history_table_created_anew_is_noticed(void **state)
 			 " email TEXT UNIQUE); DROP TABLE p;"
 			 "ALTER TABLE q RENAME TO p");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_non_null(strstr(e.text, "\"p\""));
+	assert_contains(e.text, "\"p\"");
 	/* Another node finds the same. */
 	connector_sqlite.capture.close(h);
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
@@ -91,7 +90,7 @@ static void test_history_table_created_anew_is_noticed(void **state)
 		connector_sqlite.capture.start(
 			h, (struct bytes){f.position.data, f.position.len}, &e),
 		ERR_GAP);
-	assert_non_null(strstr(e.text, "\"p\""));
+	assert_contains(e.text, "\"p\"");
 	/* Paused, then resumed: it is loaded again. */
 	connector_sqlite.capture.close(h);
 	f.n_tables = 0;
@@ -115,7 +114,7 @@ static void test_history_retyped_column_is_noticed(void **state)
 
 	fixture_exec(&f, "ALTER TABLE p RENAME COLUMN name TO label");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "\"name\""));
+	assert_contains(e.text, "\"name\"");
 	end(&f, h);
 }
 
@@ -148,8 +147,8 @@ static void test_history_stops_in_front_of_a_new_column(void **state)
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
 		assert_int_equal(f.writer.buf.len, 0);
-		assert_non_null(strstr(e.text, "\"p\""));
-		assert_non_null(strstr(e.text, "\"age\""));
+		assert_contains(e.text, "\"p\"");
+		assert_contains(e.text, "\"age\"");
 	}
 	connector_sqlite.capture.close(h);
 	/* It is not wanted: what stood behind it comes. */
@@ -175,8 +174,8 @@ static void test_history_stops_at_another_declaration(void **state)
 			 "PRAGMA writable_schema=OFF;"
 			 "CREATE TABLE other(x)");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "\"p\""));
-	assert_non_null(strstr(e.text, "\"name\""));
+	assert_contains(e.text, "\"p\"");
+	assert_contains(e.text, "\"name\"");
 	end(&f, h);
 }
 

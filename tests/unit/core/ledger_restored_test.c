@@ -1,7 +1,6 @@
 /* West is restored from an older copy, and written to before it has its rows
  * back. East and north have what it has lost. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
@@ -211,7 +210,7 @@ static void expect_reason(struct rig *r, const char *part)
 	struct ledger_conflict c;
 
 	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	assert_non_null(strstr(c.reason, part));
+	assert_contains(c.reason, part);
 }
 
 static void expect_rest(struct rig *r)

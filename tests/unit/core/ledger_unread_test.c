@@ -1,6 +1,5 @@
 /* Rows that their source has and cannot tell: west has one, and east goes on.
  */
-#include <string.h>
 
 #include "base/check.h"
 #include "cluster/core/ledger/internal.h"
@@ -122,7 +121,7 @@ static void test_unread_row_is_a_letter_of_its_source(void **state)
 	assert_int_equal(l.connection_id, WEST);
 	assert_int_equal(l.table_id, 2);
 	assert_int_equal(l.code, ERR_DATA);
-	assert_non_null(strstr(l.text, odd));
+	assert_contains(l.text, odd);
 	assert_int_equal(l.key.len, 2);
 	assert_int_equal(rig_delivered(r, index, EAST, 1, &c), 0);
 }

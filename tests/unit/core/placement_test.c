@@ -237,14 +237,14 @@ static void test_a_move_on_request_is_looked_at(void **state)
 				     .unreachable = ""});
 	assert_non_null(placement_refuse_move(&w.in, 9, 1));
 	assert_non_null(placement_refuse_move(&w.in, 1, 9));
-	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 1), "already"));
-	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 2), "well"));
-	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 3), "spare"));
-	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 4), "drained"));
+	assert_contains(placement_refuse_move(&w.in, 1, 1), "already");
+	assert_contains(placement_refuse_move(&w.in, 1, 2), "well");
+	assert_contains(placement_refuse_move(&w.in, 1, 3), "spare");
+	assert_contains(placement_refuse_move(&w.in, 1, 4), "drained");
 	world_make(&w, &(struct row){.nodes = "WW",
 				     .owners = "1",
 				     .unreachable = "2 1 f"});
-	assert_non_null(strstr(placement_refuse_move(&w.in, 1, 2), "reach"));
+	assert_contains(placement_refuse_move(&w.in, 1, 2), "reach");
 	world_make(&w, &(struct row){.nodes = "WW",
 				     .owners = "1",
 				     .unreachable = "2 1 o"});

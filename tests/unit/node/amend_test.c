@@ -1,7 +1,6 @@
 /* What a person wants of a row becomes one change; verdicts are taken back, and
  * decided anew. */
 #include <stdio.h>
-#include <string.h>
 
 #include "conflict_rig.h"
 #include "node/admin/anew.h"
@@ -46,7 +45,7 @@ static void assert_refused(struct conflict_rig *r, struct bytes from,
 	struct err e = {0};
 
 	assert_true(amend_set(&in, &r->arena, &out, &e) < 0);
-	assert_non_null(strstr(e.text, why));
+	assert_contains(e.text, why);
 }
 
 static void test_values_that_cannot_be(void **state)

@@ -215,7 +215,7 @@ static void test_a_file_that_is_away_is_named(void **state)
 	struct comparison_state s = finish(r, id);
 	assert_int_equal(s.e.code, ERR_NETWORK);
 	assert_int_equal(s.connection_id, 2);
-	assert_non_null(strstr(s.e.text, "rome: "));
+	assert_contains(s.e.text, "rome: ");
 }
 
 static void test_it_ends_when_nobody_asks(void **state)

@@ -170,8 +170,8 @@ static void test_problems_beyond_the_limit_are_counted(void **state)
 	assert_int_equal(p.n_hidden, 5);
 	assert_string_equal(p.items[p.n - 1].note, "note 99");
 	char *text = print(&p);
-	assert_non_null(strstr(text, "demo.yaml: 105 problems, the first 100 "
-				     "are shown\n"));
+	assert_contains(text,
+			"demo.yaml: 105 problems, the first 100 are shown\n");
 	free(text);
 	config_problems_clear(&p);
 }

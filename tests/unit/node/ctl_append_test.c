@@ -120,7 +120,7 @@ static void test_an_unknown_fate_says_look_first(void **state)
 	assert_string_equal(json_string_value(json_object_get(row, "fate")),
 			    "unknown_fate");
 	json_decref(all);
-	assert_non_null(strstr(f.err, "hint: synodctl log tail"));
+	assert_contains(f.err, "hint: synodctl log tail");
 	node_stop(&f, n);
 }
 
@@ -156,7 +156,7 @@ static void test_what_was_never_sent_goes_to_the_next_endpoint(void **state)
 				      "tcp://a:1,tcp://b:1"),
 			 EXIT_ENVIRONMENT);
 	assert_out(&f, "");
-	assert_non_null(strstr(f.err, "none of 2 endpoints answers"));
+	assert_contains(f.err, "none of 2 endpoints answers");
 	node_stop(&f, n);
 }
 
@@ -175,7 +175,7 @@ static void test_a_request_that_failed_as_a_whole_is_refused(void **state)
 	fake_init(&f, no_leader);
 	assert_int_equal(fake_run(&f, "log append a"), EXIT_ENVIRONMENT);
 	assert_out(&f, "\tno_leader\t1\n");
-	assert_non_null(strstr(f.err, "[no_leader]\nhint: synodctl status\n"));
+	assert_contains(f.err, "[no_leader]\nhint: synodctl status\n");
 	fake_clear(&f);
 }
 
@@ -188,7 +188,7 @@ static void test_bad_input_is_refused_before_it_is_sent(void **state)
 	assert_int_equal(fake_run(&f, "log append a --file b"), EXIT_USAGE);
 	assert_int_equal(fake_run(&f, "log append --file /nonexistent"),
 			 EXIT_USAGE);
-	assert_non_null(strstr(f.err, "/nonexistent: No such file"));
+	assert_contains(f.err, "/nonexistent: No such file");
 	assert_int_equal(f.n_calls, 0);
 	node_stop(&f, n);
 }

@@ -57,7 +57,7 @@ static void test_what_is_paused_says_so(void **state)
 	work_text(&w.table.reason, "repairs");
 	assert_int_equal(fake_run(&f, ONE "-o tsv sync compare stock"),
 			 EXIT_DIFFERENT);
-	assert_non_null(strstr(f.out, "\tpaused: repairs\n"));
+	assert_contains(f.out, "\tpaused: repairs\n");
 	end(&f, &w);
 }
 
@@ -97,7 +97,7 @@ static void test_a_table_that_was_not_compared_is_not_equal(void **state)
 	w.is_equal = true;
 	w.compare_problem = "paris: column qty is gone";
 	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "paris: column qty is gone"));
+	assert_contains(f.err, "paris: column qty is gone");
 	end(&f, &w);
 }
 
@@ -127,8 +127,8 @@ static void test_the_next_endpoint_may_reach_all_sides(void **state)
 			 EXIT_DONE);
 	assert_int_equal(fake_run(&f, ONE "sync compare stock"),
 			 EXIT_ENVIRONMENT);
-	assert_non_null(strstr(f.err, "paris: no route"));
-	assert_non_null(strstr(f.err, "ask n2"));
+	assert_contains(f.err, "paris: no route");
+	assert_contains(f.err, "ask n2");
 	end(&f, &w);
 }
 
@@ -154,7 +154,7 @@ static void test_an_interrupt_ends_it_on_the_node(void **state)
 	w.compare_done_at = 1000;
 	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_FAILED);
 	assert_true(w.is_compare_over);
-	assert_non_null(strstr(f.err, "it was interrupted"));
+	assert_contains(f.err, "it was interrupted");
 	end(&f, &w);
 }
 

@@ -230,12 +230,6 @@ static int run(struct scene *s, const char *line)
 	return fake_run(&s->fake, all);
 }
 
-static void assert_has(const char *text, const char *part)
-{
-	if (!strstr(text, part))
-		fail_msg("'%s' is missing in:\n%s", part, text);
-}
-
 /* -- validate -------------------------------------------------------------- */
 
 static void test_validate_counts_and_asks_no_node(void **state)
@@ -291,9 +285,10 @@ static void test_a_mark_and_capitals_are_no_mistakes(void **state)
 		      "connections:\n"
 		      "  a: { type: SQLITE, path: /a.db }\n");
 	assert_int_equal(run(s, "config validate @"), EXIT_USAGE);
-	assert_has(s->fake.err, ":3:14: error: there is no connector 'SQLITE'");
-	assert_has(s->fake.err, "did you mean 'sqlite'?");
-	assert_has(s->fake.err, ": 1 problem\n");
+	assert_contains(s->fake.err,
+			":3:14: error: there is no connector 'SQLITE'");
+	assert_contains(s->fake.err, "did you mean 'sqlite'?");
+	assert_contains(s->fake.err, ": 1 problem\n");
 }
 
 static void test_file_that_is_not_there(void **state)
@@ -301,9 +296,9 @@ static void test_file_that_is_not_there(void **state)
 	struct scene *s = *state;
 
 	assert_int_equal(run(s, "config plan -f /nowhere/t.yaml"), EXIT_USAGE);
-	assert_has(s->fake.err, "/nowhere/t.yaml: No such file");
+	assert_contains(s->fake.err, "/nowhere/t.yaml: No such file");
 	assert_int_equal(run(s, "config plan"), EXIT_USAGE);
-	assert_has(s->fake.err, "which file?");
+	assert_contains(s->fake.err, "which file?");
 	assert_int_equal(s->fake.n_calls, 0);
 }
 
@@ -338,8 +333,8 @@ static void test_plan_sends_absolute_paths(void **state)
 
 	snprintf(expected, sizeof expected,
 		 "  a: { type: sqlite, path: \"%s/a.db\" }\n", s->folder);
-	assert_has(s->told.text, expected);
-	assert_has(s->told.text, "path: /b.db }");
+	assert_contains(s->told.text, expected);
+	assert_contains(s->told.text, "path: /b.db }");
 	assert_true(s->told.is_pruned);
 }
 
@@ -362,7 +357,7 @@ static void test_failed_check_shows_its_repair(void **state)
 		"+     sync stock    new           a <-> b, 1 table\n"
 		"!     connection a  check failed  items: no images; repair: "
 		"ALTER TABLE items\n");
-	assert_has(s->fake.err, "1 check failed; nothing was done");
+	assert_contains(s->fake.err, "1 check failed; nothing was done");
 
 	run(s, "config plan -f @ -o json");
 	json_t *all = fake_json(&s->fake);
@@ -385,8 +380,8 @@ static void test_problems_of_the_node_are_shown(void **state)
 
 	s->told.n_problems = 1;
 	assert_int_equal(run(s, "config plan -f @"), EXIT_USAGE);
-	assert_has(s->fake.err, "t.yaml:1:1: error: x\n");
-	assert_has(s->fake.err, "1 problem; nothing was done  [invalid]");
+	assert_contains(s->fake.err, "t.yaml:1:1: error: x\n");
+	assert_contains(s->fake.err, "1 problem; nothing was done  [invalid]");
 }
 
 /* The first one, as json has it: "LINE:COLUMN CODE TEXT HINT". */
@@ -438,7 +433,7 @@ static void test_apply_does_what_it_has_shown(void **state)
 	assert_string_equal(s->told.hash, "00112233aabbccdd");
 	assert_string_equal(s->told.message, "why");
 	assert_string_not_equal(s->told.author, "");
-	assert_has(s->fake.err, "revision 8 is in force (index 91)");
+	assert_contains(s->fake.err, "revision 8 is in force (index 91)");
 }
 
 static void test_apply_asks_before_it_disturbs(void **state)
@@ -448,8 +443,8 @@ static void test_apply_asks_before_it_disturbs(void **state)
 	s->told.class_name = "restart";
 	assert_int_equal(run(s, "config apply -f @"), EXIT_USAGE);
 	assert_int_equal(s->told.n_applies, 0);
-	assert_has(s->fake.err, "Nobody is there to confirm it.");
-	assert_has(s->fake.err, "--plan 00112233aabbccdd");
+	assert_contains(s->fake.err, "Nobody is there to confirm it.");
+	assert_contains(s->fake.err, "--plan 00112233aabbccdd");
 
 	assert_int_equal(run(s, "config apply -f @ --yes"), EXIT_DONE);
 	assert_int_equal(s->told.n_applies, 1);
@@ -467,7 +462,7 @@ static void test_apply_of_a_stale_plan_is_4(void **state)
 	assert_int_equal(run(s, "config apply -f @ --plan 0011"), EXIT_CHANGED);
 	assert_int_equal(s->told.n_plans, 0);
 	assert_string_equal(s->told.hash, "0011");
-	assert_has(s->fake.err, "[changed]\nhint: synodctl config plan\n");
+	assert_contains(s->fake.err, "[changed]\nhint: synodctl config plan\n");
 }
 
 static void test_apply_with_failed_checks_fails(void **state)

@@ -2,7 +2,6 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -156,8 +155,8 @@ static void assert_unreachable(const char *url, const char *says)
 	char *err = NULL;
 
 	assert_int_equal(run(url, &err), EXIT_ENVIRONMENT);
-	assert_non_null(strstr(err, says));
-	assert_non_null(strstr(err, "[network]\nhint: systemctl status"));
+	assert_contains(err, says);
+	assert_contains(err, "[network]\nhint: systemctl status");
 	free(err);
 }
 

@@ -2,7 +2,6 @@
  * rows were told again, and which conflicts came of it. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "ctl_work_node.h"
 #include "tests/unit/unit.h"
@@ -20,12 +19,6 @@ static void end(struct fake *f, struct work *w)
 {
 	fake_clear(f);
 	work_clear(w);
-}
-
-static void assert_says(struct fake *f, const char *part)
-{
-	if (!strstr(f->out, part))
-		fail_msg("nothing says: %s\nin:\n%s", part, f->out);
 }
 
 /* -- progress -------------------------------------------------------------- */
@@ -68,11 +61,11 @@ static void test_healing_is_shown_table_by_table(void **state)
 	w.table.progress = list;
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o table"),
 			 EXIT_DONE);
-	assert_says(&f, "healing  berlin/capture: table items: about 120000 of "
-			"800000 rows, ");
-	assert_says(&f, "/s, 57 s left, 3 differ\n");
-	assert_says(&f, "items  healing  berlin: healing: about 120000 of "
-			"800000 rows, ");
+	assert_contains(f.out, "healing  berlin/capture: table items: about "
+			       "120000 of 800000 rows, ");
+	assert_contains(f.out, "/s, 57 s left, 3 differ\n");
+	assert_contains(f.out, "items  healing  berlin: healing: about 120000 "
+			       "of 800000 rows, ");
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o json"),
 			 EXIT_DONE);
 	json_t *all = fake_json(&f);
@@ -90,11 +83,11 @@ static void test_healing_is_shown_table_by_table(void **state)
 	assert_true(json_number_value(json_object_get(table, "left_s")) == 57);
 	json_decref(all);
 	assert_int_equal(fake_run(&f, ONE "status -o table"), EXIT_DONE);
-	assert_says(&f, "health   WARN");
-	assert_says(&f,
-		    "problem  berlin did not tell all changes and heals: table "
-		    "items: about 120000 of 800000 rows, ");
-	assert_says(&f, "next     synodctl gap list\n");
+	assert_contains(f.out, "health   WARN");
+	assert_contains(f.out,
+			"problem  berlin did not tell all changes and heals: "
+			"table items: about 120000 of 800000 rows, ");
+	assert_contains(f.out, "next     synodctl gap list\n");
 	end(&f, &w);
 }
 
@@ -109,10 +102,11 @@ static void test_what_cannot_heal_says_why(void **state)
 		  "NETWORK: behind a gap: table items is not healed yet");
 	work_text(&w.tasks[0].hint, "synodctl connection test paris");
 	assert_int_equal(fake_run(&f, ONE "status -o table"), EXIT_DONE);
-	assert_says(&f,
-		    "problem  berlin did not tell all changes and cannot heal: "
-		    "NETWORK: behind a gap: table items is not healed "
-		    "yet\nnext     synodctl connection test paris\n");
+	assert_contains(
+		f.out,
+		"problem  berlin did not tell all changes and cannot heal: "
+		"NETWORK: behind a gap: table items is not healed "
+		"yet\nnext     synodctl connection test paris\n");
 	end(&f, &w);
 }
 
@@ -128,8 +122,8 @@ static void test_time_left_is_left_out_when_nobody_knows(void **state)
 	w.tasks[0].load_per_second = 300;
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o table"),
 			 EXIT_DONE);
-	assert_says(&f, "loading  berlin/capture: 900 rows, ");
-	assert_null(strstr(f.out, "left"));
+	assert_contains(f.out, "loading  berlin/capture: 900 rows, ");
+	assert_lacks(f.out, "left");
 	end(&f, &w);
 }
 
@@ -175,12 +169,11 @@ static void test_rows_behind_a_gap_come_in_pages(void **state)
 		       "sku='A-2'\tyes\tqty=7\n"
 		       "817\t2026-11-21T05:30:00.000000Z\tstock\titems\t"
 		       "sku='A-3'\tno\t\n");
-	assert_non_null(strstr(f.err, "the log reaches back to entry 815, and "
-				      "the gap was found at 810: older rows "
-				      "are not kept"));
+	assert_contains(f.err, "the log reaches back to entry 815, and the gap "
+			       "was found at 810: older rows are not kept");
 	assert_int_equal(fake_run(&f, ONE "gap show berlin --from 810 -n 2"),
 			 EXIT_DONE);
-	assert_non_null(strstr(f.err, "there are more; --all shows all"));
+	assert_contains(f.err, "there are more; --all shows all");
 	end(&f, &w);
 }
 
@@ -191,7 +184,7 @@ static void test_a_gap_that_nobody_knows_is_an_error(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "gap show rome"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "no gap of rome is known"));
+	assert_contains(f.err, "no gap of rome is known");
 	assert_int_equal(fake_run(&f, ONE "gap show berlin --from 3"),
 			 EXIT_FAILED);
 	assert_int_equal(fake_run(&f, ONE "gap show"), EXIT_USAGE);
@@ -218,11 +211,11 @@ static void test_conflicts_of_a_gap_can_be_chosen(void **state)
 	assert_out(&f, "43\n");
 	assert_int_equal(fake_run(&f, ONE "conflict list --kind gpa"),
 			 EXIT_USAGE);
-	assert_non_null(strstr(f.err, "update_update, insert_insert"));
+	assert_contains(f.err, "update_update, insert_insert");
 	assert_int_equal(fake_run(&f, ONE "conflict show 41 -o table"),
 			 EXIT_DONE);
-	assert_says(&f, "origin    a source had lost our place; its rows were "
-			"compared");
+	assert_contains(f.out, "origin    a source had lost our place; its "
+			       "rows were compared");
 	end(&f, &w);
 }
 

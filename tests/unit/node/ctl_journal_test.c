@@ -73,14 +73,14 @@ static void test_the_newest_are_shown_whatever_the_page(void **state)
 	assert_int_equal(fake_run(&f, ONE "conflict list -n 3 -o name"),
 			 EXIT_DONE);
 	assert_out(&f, "42\n43\n44\n");
-	assert_non_null(strstr(f.err, "the newest 3; --all shows all"));
+	assert_contains(f.err, "the newest 3; --all shows all");
 	assert_int_equal(fake_run(&f, ONE "conflict list --all -o name"),
 			 EXIT_DONE);
 	char all[64];
 	snprintf(all, sizeof all, ONE "conflict list -n %d",
 		 (int)count_lines(f.out));
 	assert_int_equal(fake_run(&f, all), EXIT_DONE);
-	assert_null(strstr(f.err, "--all shows all"));
+	assert_lacks(f.err, "--all shows all");
 	assert_int_equal(fake_run(&f, ONE "conflict list -n 2 -o name"),
 			 EXIT_DONE);
 	assert_out(&f, "43\n44\n");
@@ -90,7 +90,7 @@ static void test_the_newest_are_shown_whatever_the_page(void **state)
 	w.n_conflicts = 0;
 	assert_int_equal(fake_run(&f, ONE "conflict list"), EXIT_DONE);
 	assert_out(&f, "");
-	assert_non_null(strstr(f.err, "there was none"));
+	assert_contains(f.err, "there was none");
 	end(&f, &w);
 }
 
@@ -123,8 +123,9 @@ static void test_both_versions_stand_side_by_side(void **state)
 	/* An open one says how to decide it. */
 	assert_int_equal(fake_run(&f, ONE "conflict show c-44 -o table"),
 			 EXIT_DONE);
-	assert_non_null(strstr(f.out, "next      synodctl conflict resolve 44 "
-				      "--pick berlin|paris\n"));
+	assert_contains(
+		f.out,
+		"next      synodctl conflict resolve 44 --pick berlin|paris\n");
 	end(&f, &w);
 }
 
@@ -157,10 +158,10 @@ static void test_two_rows_that_want_one_value(void **state)
 	work_text(&w.cells[1][0].value, "B-7");
 	assert_int_equal(fake_run(&f, ONE "conflict show 44 -o tsv"),
 			 EXIT_DONE);
-	assert_non_null(strstr(f.out, "\nsku\tA-1001\tB-7\tyes\t"));
+	assert_contains(f.out, "\nsku\tA-1001\tB-7\tyes\t");
 	assert_int_equal(run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "the row sku=A-1001 is deleted on all "
-				      "sides, the row sku=B-7 stays."));
+	assert_contains(f.err, "the row sku=A-1001 is deleted on all sides, "
+			       "the row sku=B-7 stays.");
 	end(&f, &w);
 }
 
@@ -172,8 +173,9 @@ static void test_a_side_without_a_version(void **state)
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "conflict resolve 44 --pick oslo"),
 			 EXIT_USAGE);
-	assert_non_null(strstr(f.err, "'oslo' has no version in conflict 44: "
-				      "pick berlin or paris"));
+	assert_contains(
+		f.err,
+		"'oslo' has no version in conflict 44: pick berlin or paris");
 	assert_int_equal(w.n_acts, 0);
 	end(&f, &w);
 }
@@ -185,8 +187,7 @@ static void test_a_conflict_that_is_not_there(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "conflict show 7"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "[notfound]\nhint: synodctl conflict "
-				      "list\n"));
+	assert_contains(f.err, "[notfound]\nhint: synodctl conflict list\n");
 	static const char *const wrong[] = {"0", "x", "4x", "-", "c-"};
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
 		char line[64];
@@ -204,11 +205,10 @@ static void test_a_decision_shows_what_it_writes(void **state)
 
 	start(&f, &w);
 	assert_int_equal(run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_non_null(strstr(f.err,
-			       "44 stock/items sku=A-1001: name = Anvil XL.\n"
+	assert_contains(f.err, "44 stock/items sku=A-1001: name = Anvil XL.\n"
 			       "41 stock/items sku=A-1001: name = Anvil XL.\n"
 			       "The version of berlin is written to all sides."
-			       "\nGo on? [y/N] "));
+			       "\nGo on? [y/N] ");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_equal(run_with_answer(&f, line, "y\n"), EXIT_DONE);
 	assert_out(&f, "2 conflicts\tresolved\t902\tit is done\n");
@@ -234,17 +234,17 @@ static void test_a_row_that_went_on_is_best_kept(void **state)
 	w.conflicts[4].n_settles = 2;
 	assert_int_equal(fake_run(&f, ONE "conflict show 44 -o table"),
 			 EXIT_DONE);
-	assert_non_null(strstr(f.out,
-			       "next      synodctl conflict resolve 44 --keep\n"
-			       "closes    also conflicts 45 46 of this row\n"));
+	assert_contains(f.out, "next      synodctl conflict resolve 44 --keep\n"
+			       "closes    also conflicts 45 46 of this row\n");
 	assert_int_equal(fake_run(&f, ONE "conflict resolve 44 --keep --pick "
 					  "paris -y"),
 			 EXIT_USAGE);
 	assert_int_equal(
 		run_with_answer(&f, ONE "conflict resolve 44 --keep", "y\n"),
 		EXIT_DONE);
-	assert_non_null(strstr(f.err, "the row stays as it is.\n  it also "
-				      "closes conflicts 45 46"));
+	assert_contains(
+		f.err,
+		"the row stays as it is.\n  it also closes conflicts 45 46");
 	Synod__Admin__Request *asked = work_asked(&w);
 	assert_true(asked->resolve->is_kept);
 	synod__admin__request__free_unpacked(asked, NULL);
@@ -309,14 +309,13 @@ static void test_a_merge_says_what_became_of_each_field(void **state)
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "conflict show 43 -o table"),
 			 EXIT_DONE);
-	assert_non_null(
-		strstr(f.out, "state     decided: the row was made of both\n"));
-	assert_non_null(strstr(
+	assert_contains(f.out, "state     decided: the row was made of both\n");
+	assert_contains(
 		f.out,
 		"FIELD  berlin    paris   DIFFERS  BEFORE  BECAME    BY\n"
 		"sku    A-1001    A-1001  no       A-1001  A-1001    -\n"
 		"name   Anvil XL  Amboss  yes      Amboss  Anvil XL  both: "
-		"longest\n"));
+		"longest\n");
 	end(&f, &w);
 }
 
@@ -329,10 +328,10 @@ static void test_fields_get_the_values_that_are_typed(void **state)
 
 	start(&f, &w);
 	assert_int_equal(run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "44:\n"
-				      "  qty 9 -> 7\n"
-				      "  name stays Anvil: changed since\n"
-				      "This is written to all sides."));
+	assert_contains(f.err, "44:\n"
+			       "  qty 9 -> 7\n"
+			       "  name stays Anvil: changed since\n"
+			       "This is written to all sides.");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_equal(run_with_answer(&f, line, "y\n"), EXIT_DONE);
 	Synod__Admin__Request *asked = work_asked(&w);
@@ -360,7 +359,7 @@ static void test_undo_shows_what_comes_back(void **state)
 	assert_int_equal(fake_run(&f, ONE "conflict undo 41"), EXIT_USAGE);
 	assert_int_equal(run_with_answer(&f, ONE "conflict undo 41", "n\n"),
 			 EXIT_FAILED);
-	assert_non_null(strstr(f.err, "  qty 9 -> 7\n"));
+	assert_contains(f.err, "  qty 9 -> 7\n");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_equal(fake_run(&f, ONE "conflict undo 41 --yes"), EXIT_DONE);
 	assert_out(&f, "41\tundone\t902\tit is done\n");
@@ -405,11 +404,11 @@ static void test_letters_say_what_the_target_said(void **state)
 		       "18\tstock\tparis\titems\tsku=A-1001\tupdate\t"
 		       "2026-11-21T05:30:00.000000Z\t17\t\t\n");
 	assert_int_equal(fake_run(&f, ONE "dlq show 17 -o table"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "refused  CHECK constraint failed: qty  "
-				      "[data]\n"));
+	assert_contains(f.out,
+			"refused  CHECK constraint failed: qty  [data]\n");
 	assert_int_equal(fake_run(&f, ONE "dlq show 18 -o table"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "waits    behind letter 17\n"));
-	assert_non_null(strstr(f.out, "then: synodctl dlq replay 17\n"));
+	assert_contains(f.out, "waits    behind letter 17\n");
+	assert_contains(f.out, "then: synodctl dlq replay 17\n");
 	end(&f, &w);
 }
 
@@ -422,14 +421,14 @@ static void test_schema_changes_say_what_approve_does(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "schema pending"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "3\tstock\titems\tberlin\t"));
+	assert_contains(f.out, "3\tstock\titems\tberlin\t");
 	assert_int_equal(fake_run(&f, ONE "schema show 3 -o table"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "revision \"items: + colour\""));
-	assert_non_null(strstr(f.out, "ALTER TABLE items ADD COLUMN colour"));
+	assert_contains(f.out, "revision \"items: + colour\"");
+	assert_contains(f.out, "ALTER TABLE items ADD COLUMN colour");
 	assert_int_equal(run_with_answer(&f, ONE "schema approve 3", "n\n"),
 			 EXIT_FAILED);
 	assert_int_equal(w.n_acts, 0);
-	assert_non_null(strstr(f.err, "paris: ALTER TABLE items"));
+	assert_contains(f.err, "paris: ALTER TABLE items");
 	assert_int_equal(run_with_answer(&f, ONE "schema approve 3", "y\n"),
 			 EXIT_DONE);
 	Synod__Admin__Request *asked = work_asked(&w);
@@ -455,9 +454,9 @@ static void test_to_discard_the_name_must_be_typed(void **state)
 				 EXIT_FAILED);
 		assert_int_equal(w.n_acts, 0);
 	}
-	assert_non_null(strstr(f.err, "17 stock -> paris: update items "
-				      "sku=A-1001.\nThese changes, and"));
-	assert_non_null(strstr(f.err, "are lost for that target"));
+	assert_contains(f.err, "17 stock -> paris: update items "
+			       "sku=A-1001.\nThese changes, and");
+	assert_contains(f.err, "are lost for that target");
 	assert_int_equal(run_with_answer(&f, line, "stock\n"), EXIT_DONE);
 	Synod__Admin__Request *asked = work_asked(&w);
 	assert_false(asked->letters_act->is_replay);
@@ -465,8 +464,7 @@ static void test_to_discard_the_name_must_be_typed(void **state)
 	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody at the terminal: the line to type. */
 	assert_int_equal(fake_run(&f, line), EXIT_USAGE);
-	assert_non_null(
-		strstr(f.err, "hint: synodctl " ONE "dlq discard 17 --yes\n"));
+	assert_contains(f.err, "hint: synodctl " ONE "dlq discard 17 --yes\n");
 	end(&f, &w);
 }
 
@@ -512,8 +510,8 @@ static void test_events_can_be_chosen_by_type(void **state)
 					  "-o table"),
 			 EXIT_DONE);
 	/* No phase of a task's fail-over: no column for it. */
-	assert_null(strstr(f.out, "ASSIGN"));
-	assert_null(strstr(f.out, "task_working"));
+	assert_lacks(f.out, "ASSIGN");
+	assert_lacks(f.out, "task_working");
 	end(&f, &w);
 }
 

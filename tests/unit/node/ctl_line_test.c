@@ -84,7 +84,7 @@ static void test_streams_need_a_format_for_streams(void **state)
 
 	fake_init(&f, no_node);
 	assert_int_equal(fake_run(&f, "log tail --follow -o json"), EXIT_USAGE);
-	assert_non_null(strstr(f.err, "use -o jsonl"));
+	assert_contains(f.err, "use -o jsonl");
 	assert_int_equal(fake_run(&f, "events --follow -o json"), EXIT_USAGE);
 	assert_int_equal(fake_run(&f, "status --watch -o json"), EXIT_USAGE);
 	fake_clear(&f);
@@ -122,7 +122,7 @@ static void test_the_environment_stands_in_for_flags(void **state)
 	unsetenv("SYNODCTL_ENDPOINT");
 	setenv("SYNODCTL_TIMEOUT", "soon", 1);
 	assert_int_equal(fake_run(&f, "status"), EXIT_USAGE);
-	assert_non_null(strstr(f.err, "SYNODCTL_TIMEOUT: --timeout: 'soon'"));
+	assert_contains(f.err, "SYNODCTL_TIMEOUT: --timeout: 'soon'");
 	unsetenv("SYNODCTL_TIMEOUT");
 	fake_clear(&f);
 }
@@ -133,19 +133,19 @@ static void test_help_goes_to_out_and_a_bare_call_to_err(void **state)
 
 	fake_init(&f, no_node);
 	assert_int_equal(fake_run(&f, "--help"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "Usage: synodctl"));
+	assert_contains(f.out, "Usage: synodctl");
 	assert_err(&f, "");
 	assert_int_equal(fake_run(&f, "help"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "node transfer-leader"));
+	assert_contains(f.out, "node transfer-leader");
 	assert_int_equal(fake_run(&f, "node --help"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "Usage: synodctl node VERB"));
+	assert_contains(f.out, "Usage: synodctl node VERB");
 	assert_int_equal(fake_run(&f, "help exit-codes"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "  5  reachable but unhealthy"));
+	assert_contains(f.out, "  5  reachable but unhealthy");
 	assert_int_equal(fake_run(&f, ""), EXIT_USAGE);
 	assert_out(&f, "");
-	assert_non_null(strstr(f.err, "Usage: synodctl"));
+	assert_contains(f.err, "Usage: synodctl");
 	assert_int_equal(fake_run(&f, "--version"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "synodctl " SYNOD_VERSION "\njansson "));
+	assert_contains(f.out, "synodctl " SYNOD_VERSION "\njansson ");
 	assert_int_equal(fake_run(&f, "help nothing"), EXIT_USAGE);
 	fake_clear(&f);
 }
@@ -172,10 +172,10 @@ static void test_every_command_has_help_with_an_example(void **state)
 		command_name(c, ' ', name);
 		snprintf(line, sizeof line, "%s --help", name);
 		assert_int_equal(fake_run(&f, line), EXIT_DONE);
-		assert_non_null(strstr(f.out, c->summary));
+		assert_contains(f.out, c->summary);
 		const char *examples = strstr(f.out, "\nExamples:\n  ");
 		assert_non_null(examples);
-		assert_non_null(strstr(examples, c->examples[0]));
+		assert_contains(examples, c->examples[0]);
 		assert_narrow(f.out);
 		/* The same by the other way. */
 		char *first = strdup(f.out);
@@ -232,10 +232,10 @@ static void test_codes_and_settings_are_explained(void **state)
 	assert_int_equal(fake_run(&f, "explain config.unknown_key"), EXIT_DONE);
 	assert_out(&f, "config.unknown_key\tNo setting has this name.\n");
 	assert_int_equal(fake_run(&f, "explain raft.heartbeat"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "allowed  10ms to 20s\n"));
+	assert_contains(f.out, "allowed  10ms to 20s\n");
 	assert_int_equal(fake_run(&f, "explain"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "unknown_fate\t"));
-	assert_non_null(strstr(f.out, "\nusage\t"));
+	assert_contains(f.out, "unknown_fate\t");
+	assert_contains(f.out, "\nusage\t");
 	assert_int_equal(fake_run(&f, "explain not_leadr"), EXIT_USAGE);
 	assert_err(&f, "synodctl: error: no code or setting 'not_leadr'; did "
 		       "you mean 'not_leader'?  [usage]\n"
@@ -270,7 +270,7 @@ static void test_output_that_cannot_be_written_is_an_error(void **state)
 	assert_int_equal(ctl_main(&f.world, 2, words), EXIT_FAILED);
 	fclose(f.world.out);
 	fclose(f.world.err);
-	assert_non_null(strstr(f.err, "writing the output: No space left"));
+	assert_contains(f.err, "writing the output: No space left");
 	fake_clear(&f);
 }
 

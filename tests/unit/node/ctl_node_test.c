@@ -69,7 +69,7 @@ static void test_a_follower_alone_says_who_leads(void **state)
 	f.ctx = NULL;
 	assert_int_equal(fake_run(&f, "--endpoint ipc:///n1 -y " MOVE),
 			 EXIT_FAILED);
-	assert_non_null(strstr(f.err, "hint: name the endpoints of all"));
+	assert_contains(f.err, "hint: name the endpoints of all");
 	fake_clear(&f);
 }
 
@@ -92,8 +92,8 @@ static void test_nothing_disruptive_happens_unasked(void **state)
 	fake_init(&f, transfer);
 	assert_int_equal(fake_run(&f, MOVE "--to n1 --endpoint ipc:///n2"),
 			 EXIT_USAGE);
-	assert_non_null(strstr(f.err, "\nhint: synodctl node transfer-leader "
-				      "--to n1 --endpoint ipc:///n2 --yes\n"));
+	assert_contains(f.err, "\nhint: synodctl node transfer-leader --to n1 "
+			       "--endpoint ipc:///n2 --yes\n");
 	assert_int_equal(f.n_dials, 0);
 	fake_clear(&f);
 }
@@ -118,7 +118,7 @@ static void test_only_yes_is_yes(void **state)
 
 	fake_init(&f, transfer);
 	assert_int_equal(run_with_answer(&f, "y\n"), EXIT_DONE);
-	assert_non_null(strstr(f.err, "Go on? [y/N] "));
+	assert_contains(f.err, "Go on? [y/N] ");
 	assert_int_equal(f.n_calls, 1);
 	static const char *const others[] = {"n\n", "\n", "", "yep\n", "Y"};
 	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
@@ -166,7 +166,7 @@ static void test_an_answer_to_another_question_is_refused(void **state)
 
 	fake_init(&f, metrics);
 	assert_int_equal(fake_run(&f, "events"), EXIT_ENVIRONMENT);
-	assert_non_null(strstr(f.err, "the answer is not a list of events"));
+	assert_contains(f.err, "the answer is not a list of events");
 	assert_int_equal(fake_run(&f, "log tail"), EXIT_ENVIRONMENT);
 	assert_int_equal(fake_run(&f, "status"), EXIT_ENVIRONMENT);
 	assert_int_equal(fake_run(&f, "-y " MOVE), EXIT_ENVIRONMENT);
@@ -241,7 +241,7 @@ static void test_watching_outlives_a_restart_of_the_node(void **state)
 	assert_int_equal(fake_run(&f, "node list -o name --watch=10ms"),
 			 EXIT_DONE);
 	assert_out(&f, "n1\nn1\n");
-	assert_non_null(strstr(f.err, "error: going down  [closed]"));
+	assert_contains(f.err, "error: going down  [closed]");
 	assert_int_equal(looks, 3);
 	fake_clear(&f);
 }
@@ -260,7 +260,7 @@ static void test_a_screen_is_left_as_it_was(void **state)
 	const char *end = "\x1b[J\x1b[?25h\x1b[?1049l";
 	assert_string_equal(f.out + f.out_len - strlen(end), end);
 	/* The failed look is part of the picture. */
-	assert_non_null(strstr(f.out, "error: going down  [closed]"));
+	assert_contains(f.out, "error: going down  [closed]");
 	assert_err(&f, "");
 	fake_clear(&f);
 }

@@ -112,25 +112,22 @@ static int run(struct fake *f, const char *command, const char *flags)
 	return fake_run(f, line);
 }
 
-static void assert_has(const char *in, const char *part)
-{
-	if (!strstr(in, part))
-		fail_msg("'%s' is missing in:\n%s", part, in);
-}
-
 static void test_a_finding_is_said_once_for_all_tables(void **state)
 {
 	struct fake *f = *state;
 
 	assert_int_equal(run(f, "config plan", "-o table"), EXIT_DONE);
-	assert_has(f->out, "2 tables: no images (t1, t2)\n");
-	assert_has(f->out, "2 tables: ... is numbered (t1, t2)\n");
-	assert_has(f->out, "t1: y cascades; repair: DROP y;\n");
-	assert_has(f->out, "2 tables: trigger ... stamps what is synced (t1, "
-			   "t2)\n");
-	assert_has(f->out, "(--prune removes them): sync old, connection x\n");
-	assert_has(f->err, "what a needs, as one script: synodctl connection "
-			   "setup a --sql -f /tmp/");
+	assert_contains(f->out, "2 tables: no images (t1, t2)\n");
+	assert_contains(f->out, "2 tables: ... is numbered (t1, t2)\n");
+	assert_contains(f->out, "t1: y cascades; repair: DROP y;\n");
+	assert_contains(f->out,
+			"2 tables: trigger ... stamps what is synced (t1, "
+			"t2)\n");
+	assert_contains(f->out,
+			"(--prune removes them): sync old, connection x\n");
+	assert_contains(f->err,
+			"what a needs, as one script: synodctl connection "
+			"setup a --sql -f /tmp/");
 }
 
 static void test_repairs_go_through_a_pipe(void **state)
@@ -138,8 +135,9 @@ static void test_repairs_go_through_a_pipe(void **state)
 	struct fake *f = *state;
 
 	assert_int_equal(run(f, "config plan", ""), EXIT_DONE);
-	assert_has(f->out, "2 tables: no images (t1, t2)\tALTER TABLE t1 I; "
-			   "ALTER TABLE t2 I;\n");
+	assert_contains(f->out,
+			"2 tables: no images (t1, t2)\tALTER TABLE t1 I; "
+			"ALTER TABLE t2 I;\n");
 }
 
 static void test_programs_get_an_item_a_table(void **state)
@@ -192,7 +190,7 @@ static void test_setup_is_a_script(void **state)
 		"-- DROP y;\n");
 	/* What no SQL does is not to be run. */
 	assert_int_equal(run(f, "connection setup b", "--sql"), EXIT_DONE);
-	assert_has(f->out, "-- no binlog\n-- [mysqld]\n-- log_bin\n");
+	assert_contains(f->out, "-- no binlog\n-- [mysqld]\n-- log_bin\n");
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -153,10 +153,10 @@ static void test_each_endpoint_that_fails_is_named(void **state)
 	start(&f, &c);
 	f.down = "ipc";
 	assert_int_equal(fake_run(&f, ALL "status"), EXIT_ENVIRONMENT);
-	assert_non_null(strstr(f.err, "ipc:///n1: connection refused"));
+	assert_contains(f.err, "ipc:///n1: connection refused");
 	assert_int_equal(fake_run(&f, ALL "dlq list"), EXIT_ENVIRONMENT);
-	assert_non_null(strstr(f.err, "ipc:///n1: connection refused"));
-	assert_non_null(strstr(f.err, "ipc:///n3: connection refused"));
+	assert_contains(f.err, "ipc:///n1: connection refused");
+	assert_contains(f.err, "ipc:///n3: connection refused");
 	fake_clear(&f);
 }
 
@@ -192,9 +192,8 @@ static void test_a_node_that_is_cut_off_deposes_nobody(void **state)
 	assert_int_equal(fake_run(&f, ALL "status --exit-code"),
 			 EXIT_UNHEALTHY);
 
-	assert_non_null(strstr(f.out, "leader n2 (term 14)"));
-	assert_non_null(
-		strstr(f.out, "n3 runs, but is cut off from its peers"));
+	assert_contains(f.out, "leader n2 (term 14)");
+	assert_contains(f.out, "n3 runs, but is cut off from its peers");
 	fake_clear(&f);
 }
 
@@ -229,16 +228,15 @@ static void test_a_lost_node_is_a_warning_with_a_next_step(void **state)
 	cluster_lose(&c, 2);
 	assert_int_equal(fake_run(&f, TWO "-o table status --exit-code"),
 			 EXIT_UNHEALTHY);
-	assert_non_null(strstr(f.out, "health   WARN   2 problems\n"));
-	assert_non_null(strstr(
+	assert_contains(f.out, "health   WARN   2 problems\n");
+	assert_contains(
 		f.out,
 		"\nproblem  one more lost voter stops the cluster: 2 of 3 are "
 		"reached\n"
-		"next     systemctl start synodd   (on n3)\n"));
-	assert_non_null(strstr(f.out,
-			       "\nproblem  n3 is not reached by its peers\n"
+		"next     systemctl start synodd   (on n3)\n");
+	assert_contains(f.out, "\nproblem  n3 is not reached by its peers\n"
 			       "next     systemctl status synodd   (on n3, "
-			       "127.0.0.1:41021)\n"));
+			       "127.0.0.1:41021)\n");
 	/* Without the flag it is not an error to be told so. */
 	assert_int_equal(fake_run(&f, TWO "status"), EXIT_DONE);
 	fake_clear(&f);
@@ -253,9 +251,8 @@ static void test_a_log_that_is_short_is_a_warning(void **state)
 	c.own[2].log_missing = 70;
 	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
 			 EXIT_UNHEALTHY);
-	assert_non_null(strstr(f.out,
-			       "\nproblem  the log of n3 lacks 70 older "
-			       "entries that targets have still to get"));
+	assert_contains(f.out, "\nproblem  the log of n3 lacks 70 older "
+			       "entries that targets have still to get");
 	fake_clear(&f);
 }
 
@@ -296,15 +293,14 @@ static void test_no_leader_is_critical(void **state)
 	}
 	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
 			 EXIT_UNHEALTHY);
-	assert_non_null(strstr(f.out, "no leader (term 14)\nhealth   CRIT"));
-	assert_non_null(strstr(f.out, "problem  no leader: "));
+	assert_contains(f.out, "no leader (term 14)\nhealth   CRIT");
+	assert_contains(f.out, "problem  no leader: ");
 	/* One has no vote and one is down: to wait is of no use. */
 	text(&c.seen[0][2].state, "rebuilding");
 	cluster_lose(&c, 1);
 	fake_run(&f, ONE "-o table status");
-	assert_non_null(strstr(
-		f.out,
-		"is elected\nnext     systemctl start synodd   (on n2)"));
+	assert_contains(
+		f.out, "is elected\nnext     systemctl start synodd   (on n2)");
 	fake_clear(&f);
 }
 
@@ -317,9 +313,9 @@ static void test_an_endpoint_that_is_silent_is_a_problem(void **state)
 	f.down = "n3";
 	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
 			 EXIT_UNHEALTHY);
-	assert_non_null(strstr(f.out, "problem  ipc:///n3: connection refused\n"
-				      "next     systemctl status synodd; the "
-				      "socket is admin.socket of its node "));
+	assert_contains(f.out, "problem  ipc:///n3: connection refused\n"
+			       "next     systemctl status synodd; the "
+			       "socket is admin.socket of its node ");
 	fake_clear(&f);
 }
 
@@ -349,8 +345,8 @@ static void test_what_a_node_says_of_itself_counts_more(void **state)
 	start(&f, &c);
 	text(&c.seen[0][2].state, "unreachable");
 	assert_int_equal(fake_run(&f, ALL "node list -o jsonl"), EXIT_DONE);
-	assert_null(strstr(f.out, "unreachable"));
-	assert_null(strstr(f.out, "a peer"));
+	assert_lacks(f.out, "unreachable");
+	assert_lacks(f.out, "a peer");
 	fake_clear(&f);
 }
 
@@ -365,7 +361,7 @@ static void test_an_old_leader_is_not_believed(void **state)
 	c.own[0].term = 13;
 	c.own[0].leader_id = 1;
 	assert_int_equal(fake_run(&f, ALL "-o table status"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "leader n2 (term 14)"));
+	assert_contains(f.out, "leader n2 (term 14)");
 	fake_clear(&f);
 }
 
@@ -377,7 +373,7 @@ static void assert_critical(struct cluster *c, const char *line,
 	fake_init(&f, answer);
 	f.ctx = c;
 	assert_int_equal(fake_run(&f, line), EXIT_UNHEALTHY);
-	assert_non_null(strstr(f.out, says));
+	assert_contains(f.out, says);
 	fake_clear(&f);
 }
 
@@ -460,7 +456,7 @@ static void test_an_answer_that_is_no_answer_is_refused(void **state)
 	start(&f, &c);
 	f.is_garbage = true;
 	assert_int_equal(fake_run(&f, ONE "status"), EXIT_ENVIRONMENT);
-	assert_non_null(strstr(f.err, "hint: something else than a synodd"));
+	assert_contains(f.err, "hint: something else than a synodd");
 	fake_clear(&f);
 }
 
@@ -472,7 +468,7 @@ static void test_jsonl_carries_the_health(void **state)
 	start(&f, &c);
 	assert_int_equal(fake_run(&f, ALL "-o jsonl status"), EXIT_DONE);
 	assert_ptr_equal(strchr(f.out, '\n'), f.out + strlen(f.out) - 1);
-	assert_non_null(strstr(f.out, "\"health\":\"OK\""));
+	assert_contains(f.out, "\"health\":\"OK\"");
 	fake_clear(&f);
 }
 

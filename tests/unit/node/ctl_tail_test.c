@@ -1,7 +1,6 @@
 /* synodctl log tail, and events. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "ctl_log_node.h"
@@ -77,12 +76,12 @@ static void test_bytes_that_are_no_text_are_hex(void **state)
 	n->last = 2;
 	n->is_binary = true;
 	assert_int_equal(fake_run(&f, "log tail --from 2 -o jsonl"), EXIT_DONE);
-	assert_non_null(strstr(f.out, "\"text\":\"00ff\",\"value\":null,"
-				      "\"value_hex\":\"00ff\"}"));
+	assert_contains(f.out, "\"text\":\"00ff\",\"value\":null,"
+			       "\"value_hex\":\"00ff\"}");
 	assert_int_equal(fake_run(&f, "log tail --from 1 -n 1 -o jsonl"),
 			 EXIT_DONE);
-	assert_non_null(strstr(f.out, "\"text\":\"3 voters\",\"value\":null,"
-				      "\"value_hex\":null}"));
+	assert_contains(f.out, "\"text\":\"3 voters\",\"value\":null,"
+			       "\"value_hex\":null}");
 	node_stop(&f, n);
 }
 

@@ -1,7 +1,6 @@
 /* status, sync, drain, doctor: what runs, and what is wrong with it. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "connectors/connector.h"
@@ -23,12 +22,6 @@ static void end(struct fake *f, struct work *w)
 {
 	fake_clear(f);
 	work_clear(w);
-}
-
-static void assert_says(struct fake *f, const char *text)
-{
-	if (!strstr(f->out, text))
-		fail_msg("'%s' is not in:\n%s", text, f->out);
 }
 
 /* -- status ---------------------------------------------------------------- */
@@ -71,8 +64,8 @@ static void assert_problem(struct work *w, const char *health, const char *says)
 	fake_init(&f, work_answer);
 	f.ctx = w;
 	fake_run(&f, ALL "-o table status");
-	assert_says(&f, health);
-	assert_says(&f, says);
+	assert_contains(f.out, health);
+	assert_contains(f.out, says);
 	fake_clear(&f);
 }
 
@@ -252,9 +245,9 @@ static void test_a_node_that_knows_no_work_is_no_trouble(void **state)
 	synod__admin__overview_response__init(&w.overview);
 	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
 			 EXIT_DONE);
-	assert_null(strstr(f.out, "SYNC"));
-	assert_null(strstr(f.out, "TASKS"));
-	assert_null(strstr(f.out, "config rev"));
+	assert_lacks(f.out, "SYNC");
+	assert_lacks(f.out, "TASKS");
+	assert_lacks(f.out, "config rev");
 	end(&f, &w);
 }
 
@@ -303,14 +296,14 @@ static void test_show_has_tables_for_people(void **state)
 	w.tasks[0].n_to_load = 10;
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o table"),
 			 EXIT_DONE);
-	assert_says(&f, "sync     stock   berlin (sqlite) <-> paris (sqlite)   "
-			"running\n");
-	assert_says(&f, "policy   last-write-wins   5 conflicts, 0 open   0 "
-			"dead letters\n");
-	assert_says(&f, "loading  berlin/capture: about 0 of 10 rows\n");
-	assert_says(&f, "\nTASK                NODE  STATE");
-	assert_says(
-		&f,
+	assert_contains(f.out, "sync     stock   berlin (sqlite) <-> paris "
+			       "(sqlite)   running\n");
+	assert_contains(f.out, "policy   last-write-wins   5 conflicts, 0 open "
+			       "  0 dead letters\n");
+	assert_contains(f.out, "loading  berlin/capture: about 0 of 10 rows\n");
+	assert_contains(f.out, "\nTASK                NODE  STATE");
+	assert_contains(
+		f.out,
 		"\nTABLE  STATE     SIDES                        "
 		"FIELDS\n"
 		"items  followed  berlin: items, paris: items  sku text key, "
@@ -334,11 +327,11 @@ static void test_show_says_the_phase_of_a_stuck_task(void **state)
 
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o table"),
 			 EXIT_DONE);
-	assert_says(&f, "\nstuck    stock/paris/apply for 12 s in phase write: "
-			"it writes rows\n");
+	assert_contains(f.out, "\nstuck    stock/paris/apply for 12 s in phase "
+			       "write: it writes rows\n");
 	assert_int_equal(fake_run(&f, ONE "sync show stock -o json"),
 			 EXIT_DONE);
-	assert_says(&f, "\"phase\": \"write\"");
+	assert_contains(f.out, "\"phase\": \"write\"");
 	end(&f, &w);
 }
 
@@ -369,14 +362,16 @@ static void test_behind_is_what_the_owner_says(void **state)
 	start(&f, &w);
 	w.behind_elsewhere = 101;
 	assert_int_equal(fake_run(&f, ONE "sync lag stock"), EXIT_DONE);
-	assert_says(&f, "stock/berlin/apply\tstock\tberlin\trunning\t101\t");
+	assert_contains(f.out,
+			"stock/berlin/apply\tstock\tberlin\trunning\t101\t");
 	assert_int_equal(fake_run(&f, ALL "sync lag stock"), EXIT_DONE);
-	assert_says(&f, "stock/berlin/apply\tstock\tberlin\trunning\t1\t");
-	assert_says(&f, "stock/paris/apply\tstock\tparis\trunning\t1\t");
+	assert_contains(f.out,
+			"stock/berlin/apply\tstock\tberlin\trunning\t1\t");
+	assert_contains(f.out, "stock/paris/apply\tstock\tparis\trunning\t1\t");
 	/* Its owner has decided two entries less than the others. */
 	work_text(&w.tasks[3].node, "n2");
 	assert_int_equal(fake_run(&f, ALL "sync lag stock"), EXIT_DONE);
-	assert_says(&f, "stock/paris/apply\tstock\tparis\trunning\t3\t");
+	assert_contains(f.out, "stock/paris/apply\tstock\tparis\trunning\t3\t");
 	end(&f, &w);
 }
 
@@ -388,9 +383,9 @@ static void test_a_pause_is_asked_for(void **state)
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "sync pause stock --table items"),
 			 EXIT_USAGE);
-	assert_non_null(strstr(f.err, "\nhint: synodctl --endpoint ipc:///n1 "
-				      "sync pause stock --table items "
-				      "--yes\n"));
+	assert_contains(f.err, "\nhint: synodctl --endpoint ipc:///n1 "
+			       "sync pause stock --table items "
+			       "--yes\n");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_equal(fake_run(&f, ONE "sync pause stock --table items "
 					  "--reason why -y"),
@@ -404,7 +399,7 @@ static void test_a_pause_is_asked_for(void **state)
 	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody is asked whether he is sure of a sync that is not there. */
 	assert_int_equal(fake_run(&f, ONE "sync pause stok"), EXIT_FAILED);
-	assert_non_null(strstr(f.err, "there is no sync 'stok'"));
+	assert_contains(f.err, "there is no sync 'stok'");
 	/* To resume disturbs nobody: it asks nothing. */
 	assert_int_equal(fake_run(&f, ONE "sync resume stock"), EXIT_DONE);
 	asked = work_asked(&w);
@@ -432,7 +427,7 @@ static void test_a_move_can_be_waited_for(void **state)
 	synod__admin__request__free_unpacked(asked, NULL);
 	assert_int_equal(fake_run(&f, ONE "sync move berlin/captur --to n3 -y"),
 			 EXIT_FAILED);
-	assert_non_null(strstr(f.err, "did you mean 'berlin/capture'?"));
+	assert_contains(f.err, "did you mean 'berlin/capture'?");
 	assert_int_equal(fake_run(&f, ONE "sync move berlin/capture"),
 			 EXIT_USAGE);
 	end(&f, &w);
@@ -454,8 +449,8 @@ static void test_a_drain_shows_the_moves_as_they_happen(void **state)
 		       "running\n"
 		       "2026-11-21T05:30:00.000000Z\tstock/paris/apply\tn1\t"
 		       "n2\trunning\n");
-	assert_non_null(strstr(f.err, "n1 is drained after "));
-	assert_non_null(strstr(f.err, "Undo: synodctl node undrain n1\n"));
+	assert_contains(f.err, "n1 is drained after ");
+	assert_contains(f.err, "Undo: synodctl node undrain n1\n");
 	Synod__Admin__Request *asked = work_asked(&w);
 	assert_string_equal(asked->drain->node, "n1");
 	assert_true(asked->drain->is_drained);
@@ -488,18 +483,18 @@ static void test_a_drain_tells_its_effect_first(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ONE "node drain n1"), EXIT_USAGE);
-	assert_non_null(strstr(f.err, "n1 owns 2 tasks (berlin/capture, "
-				      "stock/paris/apply). They move"));
+	assert_contains(f.err, "n1 owns 2 tasks (berlin/capture, "
+			       "stock/paris/apply). They move");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_not_equal(fake_run(&f, ONE "node drain N1"), EXIT_DONE);
-	assert_non_null(strstr(f.err, "this name; did you mean 'n1'?"));
+	assert_contains(f.err, "this name; did you mean 'n1'?");
 	/* Nobody is left to take them. */
 	work_text(&w.nodes[1].state, "unreachable");
 	work_text(&w.drained[0], "n3");
 	w.overview.n_drained = 1;
 	assert_int_equal(fake_run(&f, ONE "node drain n1 --wait -y"),
 			 EXIT_FAILED);
-	assert_non_null(strstr(f.err, "no other node can take what n1 does"));
+	assert_contains(f.err, "no other node can take what n1 does");
 	assert_int_equal(w.n_acts, 0);
 	assert_int_equal(fake_run(&f, ONE "node undrain n1"), EXIT_DONE);
 	Synod__Admin__Request *asked = work_asked(&w);
@@ -518,15 +513,19 @@ static void test_doctor_is_content_with_a_healthy_cluster(void **state)
 	start(&f, &w);
 	w.is_fit = true;
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_says(&f, "cluster\tok\tn2 leads, 3 of 3 voters are there\t\n");
-	assert_says(&f, "node n1\tok\tfollower, log 3.0 GiB of 64.0 GiB, 2 "
-			"peers\t\n");
-	assert_says(&f, "config\tok\trevision 3 by alice: 2 connections, 1 "
-			"sync\t\n");
-	assert_says(&f, "connection paris\tok\tsqlite, tried from 3 nodes\t\n");
-	assert_says(&f, "sync stock\tok\trunning, 4 tasks, 1 table\t\n");
-	assert_null(strstr(f.out, "\twarn\t"));
-	assert_null(strstr(f.out, "\tfail\t"));
+	assert_contains(f.out,
+			"cluster\tok\tn2 leads, 3 of 3 voters are there\t\n");
+	assert_contains(
+		f.out,
+		"node n1\tok\tfollower, log 3.0 GiB of 64.0 GiB, 2 peers\t\n");
+	assert_contains(
+		f.out,
+		"config\tok\trevision 3 by alice: 2 connections, 1 sync\t\n");
+	assert_contains(f.out,
+			"connection paris\tok\tsqlite, tried from 3 nodes\t\n");
+	assert_contains(f.out, "sync stock\tok\trunning, 4 tasks, 1 table\t\n");
+	assert_lacks(f.out, "\twarn\t");
+	assert_lacks(f.out, "\tfail\t");
 	end(&f, &w);
 }
 
@@ -540,16 +539,17 @@ static void test_doctor_tries_connections_from_every_node(void **state)
 	/* A file is on one host. */
 	assert_int_equal(fake_run(&f, "--endpoint ipc:///n3 doctor"),
 			 EXIT_DONE);
-	assert_says(&f, "connection paris\tok\tsqlite, a file of another "
-			"host, which does its tasks\t\n");
+	assert_contains(f.out, "connection paris\tok\tsqlite, a file of "
+			       "another host, which does its tasks\t\n");
 	work_text(&w.connections[1].type, "postgresql");
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_says(&f, "connection paris\twarn\t2 nodes can use it, not "
+	assert_contains(f.out,
+			"connection paris\twarn\t2 nodes can use it, not "
 			"ipc:///n3: unable to open database\tis the file there "
 			"on this host?\n");
 	assert_int_equal(fake_run(&f, "--endpoint ipc:///n3 doctor"),
 			 EXIT_UNHEALTHY);
-	assert_says(&f, "connection paris\tfail\tno node can use it: ");
+	assert_contains(f.out, "connection paris\tfail\tno node can use it: ");
 	end(&f, &w);
 }
 
@@ -561,12 +561,12 @@ static void test_doctor_names_what_waits_for_the_owner(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_says(&f, "setup paris\twarn\titems: no primary key\tsynodctl "
-			"connection setup paris --sql\n");
+	assert_contains(f.out, "setup paris\twarn\titems: no primary "
+			       "key\tsynodctl connection setup paris --sql\n");
 	w.finding_marks = FINDING_NUMBERS;
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_says(&f, "setup paris\twarn\titems: no primary key\tsynodctl "
-			"connection setup paris --sql\n");
+	assert_contains(f.out, "setup paris\twarn\titems: no primary "
+			       "key\tsynodctl connection setup paris --sql\n");
 	end(&f, &w);
 }
 
@@ -581,10 +581,10 @@ static void test_doctor_finds_what_status_finds(void **state)
 	work_text(&w.nodes[0].version, "0.2.0");
 	f.down = "n2";
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_UNHEALTHY);
-	assert_says(&f, "endpoint ipc:///n2\twarn\t");
-	assert_says(&f, "digests\tfail\tn1 and n3 differ at index 900");
-	assert_says(&f, "versions\twarn\t");
-	assert_says(&f, "task stock/paris/apply\tfail\t");
+	assert_contains(f.out, "endpoint ipc:///n2\twarn\t");
+	assert_contains(f.out, "digests\tfail\tn1 and n3 differ at index 900");
+	assert_contains(f.out, "versions\twarn\t");
+	assert_contains(f.out, "task stock/paris/apply\tfail\t");
 	end(&f, &w);
 }
 
@@ -595,15 +595,15 @@ static void test_doctor_compares_clocks(void **state)
 
 	start(&f, &w);
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_says(&f, "clocks\tok\tnot compared");
+	assert_contains(f.out, "clocks\tok\tnot compared");
 	/* A node an hour off; the fake world's answers take no time. */
 	w.nodes[0].time_us = w.nodes[1].time_us = WORK_NOW_US;
 	w.nodes[2].time_us = w.nodes[0].time_us - INT64_C(3600000000);
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_UNHEALTHY);
-	assert_says(&f, "clocks\tfail\t3 clocks are at least ");
+	assert_contains(f.out, "clocks\tfail\t3 clocks are at least ");
 	w.nodes[2].time_us = w.nodes[0].time_us;
 	assert_int_equal(fake_run(&f, ALL "doctor"), EXIT_DONE);
-	assert_null(strstr(f.out, "clocks\tfail"));
+	assert_lacks(f.out, "clocks\tfail");
 	end(&f, &w);
 }
 

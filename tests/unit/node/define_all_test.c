@@ -113,13 +113,12 @@ static void test_all_are_those_that_all_sides_have(void **state)
 			    "public.log_a=log_a(id) public.log_b=log_b(id)");
 	fake_plan(&p, TEXT("all"), NULL, false);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines, "= sync s | left out | not on all sides, "
-				      "so not synced: p has public.only_p, "
-				      "sales.item; a has item, only_a\n"));
-	assert_non_null(strstr(lines, "! sync s | left out | public.visit: it "
-				      "has no primary key on p: rows cannot be "
-				      "told apart without one: give it a "
-				      "primary key"));
+	assert_contains(lines, "= sync s | left out | not on all sides, "
+			       "so not synced: p has public.only_p, "
+			       "sales.item; a has item, only_a\n");
+	assert_contains(lines, "! sync s | left out | public.visit: it has no "
+			       "primary key on p: rows cannot be told apart "
+			       "without one: give it a primary key");
 	assert_int_equal(p.plan.n_failed, 0);
 	assert_int_equal(p.plan.n_lone, 4);
 	free(lines);
@@ -181,8 +180,8 @@ static void test_a_column_that_is_not_there_is_told(void **state)
 
 	fake_plan(&p, TEXT("[{ table: film, except: [fultext] }]"), NULL,
 		  false);
-	assert_non_null(strstr(p.shown, "there is no column 'fultext'"));
-	assert_non_null(strstr(p.shown, "did you mean 'fulltext'?"));
+	assert_contains(p.shown, "there is no column 'fultext'");
+	assert_contains(p.shown, "did you mean 'fulltext'?");
 	fake_plan_clear(&p);
 }
 
@@ -198,18 +197,18 @@ static void test_names_that_are_alike_pair(void **state)
 				   "InvoiceLineId UnitPrice)");
 	char *lines = fake_lines(&p);
 	/* Which of two is meant, nobody guesses. */
-	assert_non_null(strstr(lines, "which of them are one is not certain"));
-	assert_non_null(strstr(lines, "p has public.media_type; a has "
-				      "MediaType, Media_Type"));
-	assert_non_null(strstr(lines, "public.track: 'unit_price' may be "
-				      "'UnitPrice' or 'Unit_Price_'"));
+	assert_contains(lines, "which of them are one is not certain");
+	assert_contains(lines,
+			"p has public.media_type; a has MediaType, Media_Type");
+	assert_contains(lines, "public.track: 'unit_price' may be 'UnitPrice' "
+			       "or 'Unit_Price_'");
 	free(lines);
 	fake_plan_clear(&p);
 	expect(TEXT("[invoice_line]\n    names: alike"),
 	       "public.invoice_line=InvoiceLine(InvoiceLineId UnitPrice)");
 	fake_plan(&p, TEXT("[media-type]\n    names: alike"), NULL, false);
-	assert_non_null(strstr(p.shown, "several tables of 'a' are called like "
-					"'media-type'"));
+	assert_contains(p.shown,
+			"several tables of 'a' are called like 'media-type'");
 	fake_plan_clear(&p);
 }
 
@@ -218,16 +217,16 @@ static void test_a_text_that_means_nothing_is_refused(void **state)
 	struct fake_plan p;
 
 	fake_plan(&p, TEXT("nothing_*"), NULL, false);
-	assert_non_null(strstr(p.shown, "no table that all sides have"));
+	assert_contains(p.shown, "no table that all sides have");
 	fake_plan_clear(&p);
 	fake_plan(&p, TEXT("[film]\n    except: [log_*]"), NULL, false);
-	assert_non_null(strstr(p.shown, "'except' belongs to 'tables: all'"));
+	assert_contains(p.shown, "'except' belongs to 'tables: all'");
 	fake_plan_clear(&p);
 	fake_plan(&p, TEXT("[{ p: sales.*, a: item }]"), NULL, false);
-	assert_non_null(strstr(p.shown, "a pattern on one side"));
+	assert_contains(p.shown, "a pattern on one side");
 	fake_plan_clear(&p);
 	fake_plan(&p, TEXT("[{ table: all }]"), NULL, false);
-	assert_non_null(strstr(p.shown, "there is no table 'all'"));
+	assert_contains(p.shown, "there is no table 'all'");
 	fake_plan_clear(&p);
 }
 
@@ -323,17 +322,16 @@ static void test_a_table_joins_when_all_sides_have_it(void **state)
 	assert_int_equal(s->tables[0]->n_fields, 3);
 	assert_int_equal(s->n_left_out, 1);
 	assert_string_equal(s->left_out[0]->table, "public.only_a");
-	assert_non_null(strstr(next.message, "public.visit joins, "
-					     "public.only_a is left out: it "
-					     "has no primary key on a"));
+	assert_contains(next.message, "public.visit joins, public.only_a is "
+				      "left out: it has no primary key on a");
 
 	/* One that a side has no more is told, and stays. */
 	fake_world.columns = &later[4];
 	assert_int_equal(join(next.definition, &again, &e), 0);
 	s = again.definition->syncs[0];
 	assert_int_equal(s->n_tables, 2);
-	assert_non_null(strstr(again.message, "public.film is left out: p has "
-					      "it no more"));
+	assert_contains(again.message,
+			"public.film is left out: p has it no more");
 	evolution_clear(&again);
 
 	/* What stands in its way is told as well. */
@@ -343,8 +341,7 @@ static void test_a_table_joins_when_all_sides_have_it(void **state)
 	fake_world.is_finding_fatal = true;
 	assert_int_equal(join(first.plan.definition, &again, &e), 0);
 	assert_int_equal(again.definition->syncs[0]->n_tables, 1);
-	assert_non_null(
-		strstr(again.message, "public.visit is left out: no images"));
+	assert_contains(again.message, "public.visit is left out: no images");
 	evolution_clear(&again);
 	evolution_clear(&next);
 	fake_plan_clear(&first);
@@ -393,13 +390,11 @@ static void test_tables_that_are_renamed_or_gone_everywhere(void **state)
 	for (size_t i = 0; i < 3; i++)
 		if (s->tables[i]->id == id)
 			assert_string_equal(s->tables[i]->name, "public.movie");
-	assert_non_null(
-		strstr(next.message, "public.film is called public.movie"));
+	assert_contains(next.message, "public.film is called public.movie");
 	assert_int_equal(join(next.definition, &again, &e), 0);
 	s = again.definition->syncs[0];
 	assert_int_equal(s->n_tables, 2);
-	assert_non_null(
-		strstr(again.message, "no side has public.visit any more"));
+	assert_contains(again.message, "no side has public.visit any more");
 	evolution_clear(&again);
 	evolution_clear(&next);
 	fake_plan_clear(&first);
@@ -454,9 +449,9 @@ static void test_what_cannot_do_without_another_is_left_out(void **state)
 	fake_plan(&p, TEXT("all"), NULL, false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.plan.n_failed, 0);
-	assert_non_null(strstr(lines, "public.line: a foreign key to "
-				      "'customer', which takes no part"));
-	assert_non_null(strstr(lines, "public.note: a foreign key to 'line'"));
+	assert_contains(lines, "public.line: a foreign key to 'customer', "
+			       "which takes no part");
+	assert_contains(lines, "public.note: a foreign key to 'line'");
 	free(lines);
 	fake_plan_clear(&p);
 	/* Nothing would be left: then the check says why, and it ends. */
@@ -496,9 +491,9 @@ static void test_an_unlogged_table_is_left_out(void **state)
 	expect(TEXT("all"), "public.item=item(id)");
 	fake_plan(&p, TEXT("all"), NULL, false);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines, "! sync s | left out | public.basket: it "
-				      "has no changes in the log of its "
-				      "database: it is UNLOGGED on p"));
+	assert_contains(
+		lines, "! sync s | left out | public.basket: it has no changes "
+		       "in the log of its database: it is UNLOGGED on p");
 	free(lines);
 	fake_plan_clear(&p);
 }
@@ -532,9 +527,8 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 		       "django_migrations }]"),
 		  NULL, false);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines, "! sync s | warning | "
-				      "public.django_migrations: it notes "
-				      "which migrations"));
+	assert_contains(lines, "! sync s | warning | public.django_migrations: "
+			       "it notes which migrations");
 	assert_int_equal(p.plan.n_failed, 0);
 	free(lines);
 	fake_plan_clear(&p);

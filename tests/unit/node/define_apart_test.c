@@ -1,7 +1,6 @@
 /* Two databases that were filled apart: one number is two things. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "proto/level.h"
@@ -61,8 +60,9 @@ static void test_other_rows_under_the_same_numbers_stop_the_plan(void **state)
 
 	char *lines = failed(TEXT(""), rows, &n);
 	assert_int_equal(n, 1);
-	assert_non_null(strstr(lines, "customer: 2 of 2 keys that both sides "
-				      "have are other rows"));
+	assert_contains(
+		lines,
+		"customer: 2 of 2 keys that both sides have are other rows");
 	free(lines);
 	/* Somebody has said whose rows count. */
 	free(failed(TEXT(", initial: { authority: a }"), rows, &n));
@@ -86,7 +86,7 @@ static void test_a_copy_that_was_used_since_passes(void **state)
 
 	char *lines = failed(TEXT(""), rows, &n);
 	assert_int_equal(n, 0);
-	assert_null(strstr(lines, "!"));
+	assert_lacks(lines, "!");
 	free(lines);
 }
 

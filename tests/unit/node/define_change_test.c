@@ -2,7 +2,6 @@
  * stay, the hash. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/definition.h"
 #include "define_fake.h"
@@ -272,7 +271,7 @@ static void test_columns_beside_are_known_unless_follow(void **state)
 	const Synod__Definition__Side *side = s->tables[0]->sides[0];
 	assert_int_equal(s->schema, SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 	char *lines = fake_lines(&a);
-	assert_non_null(strstr(lines, "let no migration make them there"));
+	assert_contains(lines, "let no migration make them there");
 	free(lines);
 	assert_int_equal(side->n_ignored, 2);
 	assert_string_equal(side->ignored[0], "loyalty");
@@ -331,9 +330,8 @@ static void test_kept_sync_holds_its_tables(void **state)
 		      "    tables: [items]\n",
 		  a.plan.definition, false);
 
-	assert_non_null(strstr(b.shown, "table 'items' of 'a' is synced "
-					"twice"));
-	assert_non_null(strstr(b.shown, "sync 'stock' has it"));
+	assert_contains(b.shown, "table 'items' of 'a' is synced twice");
+	assert_contains(b.shown, "sync 'stock' has it");
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
 }

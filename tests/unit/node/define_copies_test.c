@@ -1,7 +1,6 @@
 /* Copies that are put back, and keys that servers number. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/bytes.h"
 #include "connectors/connector.h"
@@ -65,8 +64,8 @@ static void test_a_copy_that_is_put_back_is_compared(void **state)
 		0, load_of(next(&back, COPY("b"), &gone))));
 	assert_int_equal(back.plan.definition->n_copies, 0);
 	char *lines = fake_lines(&back);
-	assert_non_null(strstr(lines, "what the source does not have is "
-				      "deleted there"));
+	assert_contains(lines,
+			"what the source does not have is deleted there");
 	free(lines);
 	/* One of them may have rows of its own. */
 	assert_int_equal(load_of(next(&more, COPY("[b, c]"), &gone)), 0);
@@ -86,7 +85,7 @@ static void test_of_two_ways_the_plan_says_what_comes_back(void **state)
 	(void)next(&gone, THREE, &made);
 	assert_int_equal(load_of(next(&back, both, &gone)), 0);
 	char *lines = fake_lines(&back);
-	assert_non_null(strstr(lines, "comes back from the other one"));
+	assert_contains(lines, "comes back from the other one");
 	free(lines);
 	/* What b has made since is no copy. */
 	assert_int_equal(load_of(next(&copy, COPY("b"), &gone)), 0);
@@ -110,8 +109,7 @@ static void assert_says(struct fake_plan *p, const char *text)
 {
 	char *lines = fake_lines(p);
 
-	if (!strstr(lines, text))
-		fail_msg("%s", lines);
+	assert_contains(lines, text);
 	free(lines);
 }
 
@@ -167,7 +165,7 @@ static void test_deletes_are_kept_by_copies_alone(void **state)
 	assert_true(table_of(&all)->keeps_deleted);
 	assert_false(table_of(&but)->keeps_deleted);
 	assert_says(&but, "keep  ->  follow; its copies are compared");
-	assert_non_null(strstr(both.shown, "of one-way syncs only"));
+	assert_contains(both.shown, "of one-way syncs only");
 	fake_plan_clear(&both);
 	fake_plan_clear(&but);
 	fake_plan_clear(&all);
@@ -211,7 +209,7 @@ static void test_kept_rows_are_said_to_keep_their_form(void **state)
 
 	assert_says(&hashed, "keep mail in its old form");
 	char *lines = fake_lines(&less);
-	assert_null(strstr(lines, "old form"));
+	assert_lacks(lines, "old form");
 	free(lines);
 	fake_plan_clear(&less);
 	fake_plan_clear(&hashed);

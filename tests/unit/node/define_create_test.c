@@ -2,7 +2,6 @@
  * are made. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "proto/level.h"
@@ -236,12 +235,12 @@ static void test_only_when_it_is_wanted(void **state)
 
 	fake_world.creates = false;
 	fake_plan(&p, TEXT("between: [p, a]", "[team]"), NULL, false);
-	assert_non_null(strstr(p.shown, "there is no table 'team' on 'a'"));
-	assert_non_null(strstr(p.shown, "--create"));
+	assert_contains(p.shown, "there is no table 'team' on 'a'");
+	assert_contains(p.shown, "--create");
 	fake_plan_clear(&p);
 	fake_world.creates = true;
 	fake_plan(&p, TEXT("between: [p, a]", "[taem]"), NULL, false);
-	assert_non_null(strstr(p.shown, "there is no table 'taem' on 'a'"));
+	assert_contains(p.shown, "there is no table 'taem' on 'a'");
 	assert_int_equal(p.plan.n_creates, 0);
 	fake_plan_clear(&p);
 }
@@ -252,9 +251,9 @@ static void test_a_plan_tells_them(void **state)
 
 	fake_plan(&with, TEXT("between: [p, a]", "[part, team]"), NULL, false);
 	char *lines = fake_lines(&with);
-	assert_non_null(strstr(lines, "+ sync s | new | p <-> a, 2 tables\n"));
-	assert_non_null(strstr(lines, "+ connection a | create | team: it is "
-				      "not there, and is made | " MADE));
+	assert_contains(lines, "+ sync s | new | p <-> a, 2 tables\n");
+	assert_contains(lines, "+ connection a | create | team: it is not "
+			       "there, and is made | " MADE);
 	free(lines);
 	fake_world.creates = false;
 	fake_plan(&without, TEXT("between: [p, a]", "[part]"), NULL, false);
@@ -278,8 +277,8 @@ static void test_a_new_side_ends_nothing(void **state)
 	fake_plan(&then, text, first.plan.definition, false);
 	char *lines = fake_lines(&then);
 	assert_int_equal(then.plan.n_creates, 1);
-	assert_non_null(strstr(lines, " | load | goes on when the side"));
-	assert_null(strstr(lines, "destructive"));
+	assert_contains(lines, " | load | goes on when the side");
+	assert_lacks(lines, "destructive");
 	free(lines);
 	fake_plan_clear(&then);
 	fake_plan_clear(&first);
@@ -291,8 +290,9 @@ static void test_no_type_costs_its_table(void **state)
 
 	fake_world.columns = odd;
 	fake_plan(&p, TEXT("between: [p, a]", "[part]"), NULL, false);
-	assert_non_null(strstr(p.shown, "table 'part' cannot be made on 'a': "
-					"no type for geometry"));
+	assert_contains(
+		p.shown,
+		"table 'part' cannot be made on 'a': no type for geometry");
 	fake_plan_clear(&p);
 	/* What is not synced needs none. */
 	expect(TEXT("between: [p, a]", "[{ table: part, except: [place] }]"),
@@ -301,7 +301,7 @@ static void test_no_type_costs_its_table(void **state)
 	fake_plan(&p, TEXT("between: [p, a]", "all"), NULL, false);
 	char *lines = fake_lines(&p);
 	assert_string_equal(p.shown, "");
-	assert_non_null(strstr(lines, "! sync s | left out | public.part: "));
+	assert_contains(lines, "! sync s | left out | public.part: ");
 	assert_int_equal(p.plan.n_creates, 3);
 	free(lines);
 	fake_plan_clear(&p);
@@ -315,7 +315,7 @@ static void test_no_key_costs_its_table(void **state)
 	fake_world.columns = keyless;
 	fake_plan(&p, TEXT("from: p\n    to: a", "all"), NULL, false);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines, "! sync s | left out | public.note: "));
+	assert_contains(lines, "! sync s | left out | public.note: ");
 	assert_int_equal(p.plan.n_creates, 1);
 	assert_string_equal(p.plan.creates[0].table, "team");
 	free(lines);
@@ -352,10 +352,10 @@ static void test_what_may_not_be_made_is_the_owners(void **state)
 	fake_plan(&p, TEXT("between: [p, a]", "[part, team]"), NULL, false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.plan.n_failed, 1);
-	assert_non_null(strstr(lines,
-			       "! connection a | check failed | team: it "
-			       "could not be made; its owner can do it "
-			       "there: it may not be | " MADE));
+	assert_contains(
+		lines,
+		"! connection a | check failed | team: it could not be made; "
+		"its owner can do it there: it may not be | " MADE);
 	free(lines);
 	fake_plan_clear(&p);
 }

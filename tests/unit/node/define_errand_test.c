@@ -1,7 +1,6 @@
 /* A plan that is made on a node which does not reach every database: another
  * one is asked, and the plan is the same. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/bytes.h"
 #include "define_fake.h"
@@ -99,7 +98,7 @@ static void test_the_plan_is_the_same(void **state)
 	assert_non_null(there.plan.definition);
 	assert_string_equal(there.plan.hash, here.plan.hash);
 	char *a = fake_lines(&here), *b = fake_lines(&there);
-	assert_non_null(strstr(a, "slow disk | buy one"));
+	assert_contains(a, "slow disk | buy one");
 	assert_string_equal(a, b);
 	free(a);
 	free(b);
@@ -113,8 +112,8 @@ static void test_a_wrong_table_is_told_as_ever(void **state)
 
 	fake_world.down = "b";
 	fake_plan(&p, TEXT("{ a: items, b: itms }"), NULL, false);
-	assert_non_null(strstr(p.shown, "there is no table 'itms' on 'b'"));
-	assert_non_null(strstr(p.shown, "did you mean 'items'?"));
+	assert_contains(p.shown, "there is no table 'itms' on 'b'");
+	assert_contains(p.shown, "did you mean 'items'?");
 	fake_plan_clear(&p);
 }
 
@@ -128,7 +127,7 @@ static void test_nobody_reaches_it(void **state)
 	assert_null(p.plan.definition);
 	assert_int_equal(p.plan.n_failed, 1);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines, "; no other node reaches it"));
+	assert_contains(lines, "; no other node reaches it");
 	free(lines);
 	fake_plan_clear(&p);
 }

@@ -218,7 +218,7 @@ static void test_a_column_that_cannot_be_synced_is_known(void **state)
 	assert_int_equal(follow(&w, before, now), 0);
 	assert_int_equal(table_of(&w)->n_fields, 3);
 	assert_string_equal(table_of(&w)->sides[0]->ignored[1], "place");
-	assert_non_null(strstr(w.evolution.message, "not synced: column"));
+	assert_contains(w.evolution.message, "not synced: column");
 	close_world(&w);
 }
 

@@ -144,7 +144,7 @@ static void test_another_constant_is_another_table(void **state)
 				     ->id,
 			     id);
 	char *lines = fake_lines(&other);
-	assert_non_null(strstr(lines, "rows with shop = x stay"));
+	assert_contains(lines, "rows with shop = x stay");
 	free(lines);
 	fake_plan_clear(&other);
 	fake_plan_clear(&same);

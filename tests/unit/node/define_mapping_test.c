@@ -1,7 +1,6 @@
 /* Fields that a side holds in another form: what is wrong with an expression is
  * shown at its place, and what is right becomes a mapping with both types. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
@@ -39,8 +38,7 @@ static void assert_shown(const char *text, const char *said)
 	struct fake_plan p;
 
 	fake_plan(&p, text, NULL, false);
-	if (!strstr(p.shown, said))
-		fail_msg("%s", p.shown);
+	assert_contains(p.shown, said);
 	fake_plan_clear(&p);
 }
 

@@ -223,8 +223,9 @@ static void test_table_without_primary_key_is_refused(void **state)
 		      "    tables: [no_key]\n",
 		  NULL, false);
 
-	assert_non_null(strstr(p.shown, "table 'no_key' of 'a' has no primary "
-					"key [config.key]"));
+	assert_contains(
+		p.shown,
+		"table 'no_key' of 'a' has no primary key [config.key]");
 	assert_int_equal(p.problems.n, 2);
 	fake_plan_clear(&p);
 }
@@ -251,8 +252,9 @@ static void test_key_that_is_no_primary_key_is_refused(void **state)
 		      "    tables: [{ table: items, key: qty }]\n",
 		  NULL, false);
 
-	assert_non_null(strstr(p.shown, "t.yaml:8:35: error: this is not the "
-					"primary key on all sides"));
+	assert_contains(
+		p.shown,
+		"t.yaml:8:35: error: this is not the primary key on all sides");
 	fake_plan_clear(&p);
 }
 
@@ -271,15 +273,15 @@ static void test_types_that_would_lose_are_refused(void **state)
 		  NULL, false);
 
 	assert_int_equal(p.problems.n, 2);
-	assert_non_null(strstr(
+	assert_contains(
 		p.shown,
 		"t.yaml:13:13: error: column 'since' cannot be synced without "
 		"loss [config.types]\n"
 		"   13 |           - since\n"
 		"      |             ^\n"
 		"      = TEXT on 'a' cannot hold date of 'p': another type; "
-		"declare it as date\n"));
-	assert_non_null(strstr(p.shown, "column 'shape' cannot be synced"));
+		"declare it as date\n");
+	assert_contains(p.shown, "column 'shape' cannot be synced");
 	fake_plan_clear(&p);
 }
 
@@ -326,8 +328,8 @@ static void test_table_under_two_names_is_one_table(void **state)
 			"        fields: [country]\n",
 		  NULL, false);
 
-	assert_non_null(strstr(p.shown, "table 'public.customer' of 'p' is "
-					"synced twice [config.conflict]"));
+	assert_contains(p.shown, "table 'public.customer' of 'p' is synced "
+				 "twice [config.conflict]");
 	fake_plan_clear(&p);
 }
 
@@ -390,16 +392,15 @@ static void test_where_may_be_an_expression(void **state)
 		      "      - table: items\n"
 		      "        where: { a: row.qyt > 7, b: 'row.qty >' }\n",
 		  NULL, false);
-	assert_non_null(strstr(p.shown, "t.yaml:10:47: error: where: "));
+	assert_contains(p.shown, "t.yaml:10:47: error: where: ");
 	fake_plan_clear(&p);
 	fake_plan(&p,
 		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
 		      "      - table: items\n"
 		      "        where: { a: row.qyt > 7 }\n",
 		  NULL, false);
-	assert_non_null(strstr(p.shown,
-			       "t.yaml:10:25: error: 'qyt' is not a field of "
-			       "this table on 'a' [config.reference]"));
+	assert_contains(p.shown, "t.yaml:10:25: error: 'qyt' is not a field of "
+				 "this table on 'a' [config.reference]");
 	fake_plan_clear(&p);
 }
 
@@ -413,13 +414,11 @@ static void test_where_of_wrong_type_points_at_the_literal(void **state)
 		      "        where: { a: qty = 'x', b: nmae = 'y' }\n",
 		  NULL, false);
 
-	assert_non_null(strstr(p.shown,
-			       "t.yaml:10:27: error: column 'qty' is int64, "
-			       "not a text [config.bad_value]"));
-	assert_non_null(strstr(p.shown,
-			       "t.yaml:10:35: error: 'nmae' is not a field of "
-			       "this table on 'b' [config.reference]"));
-	assert_non_null(strstr(p.shown, "did you mean 'name'?"));
+	assert_contains(p.shown, "t.yaml:10:27: error: column 'qty' is int64, "
+				 "not a text [config.bad_value]");
+	assert_contains(p.shown, "t.yaml:10:35: error: 'nmae' is not a field "
+				 "of this table on 'b' [config.reference]");
+	assert_contains(p.shown, "did you mean 'name'?");
 	fake_plan_clear(&p);
 }
 
@@ -509,11 +508,10 @@ static void test_a_foreign_key_that_is_not_there_is_printed(void **state)
 			"        fields: [country]\n",
 		  NULL, false);
 	char *lines = fake_lines(&p);
-	assert_non_null(strstr(lines,
-			       "| ALTER TABLE \"public\".\"customer\" ADD "
-			       "FOREIGN KEY (\"country\") REFERENCES "
-			       "\"public\".\"customer\" (\"id\") ON DELETE "
-			       "CASCADE;"));
+	assert_contains(lines,
+			"| ALTER TABLE \"public\".\"customer\" ADD FOREIGN KEY "
+			"(\"country\") REFERENCES \"public\".\"customer\" "
+			"(\"id\") ON DELETE CASCADE;");
 	free(lines);
 	fake_plan_clear(&p);
 }

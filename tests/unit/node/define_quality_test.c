@@ -1,7 +1,6 @@
 /* Quality rules in definitions: what may be written, which tables they are of,
  * and what a plan says when they change. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
@@ -44,8 +43,7 @@ static void assert_problem(const char *text, const char *expected)
 	struct fake_plan p;
 
 	fake_plan(&p, text, NULL, false);
-	if (!strstr(p.shown, expected))
-		fail_msg("'%s' is missing in:\n%s", expected, p.shown);
+	assert_contains(p.shown, expected);
 	assert_null(p.plan.definition);
 	fake_plan_clear(&p);
 }

@@ -42,8 +42,7 @@ static void assert_says(const char *text, const char *const *expected)
 
 	define_text_free(read_text(text, &shown));
 	for (size_t i = 0; expected[i]; i++)
-		if (!strstr(shown, expected[i]))
-			fail_msg("'%s' is missing in:\n%s", expected[i], shown);
+		assert_contains(shown, expected[i]);
 	free(shown);
 }
 

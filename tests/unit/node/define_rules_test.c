@@ -70,8 +70,7 @@ static void assert_problem(const char *text, const char *expected)
 	struct fake_plan p;
 
 	fake_plan(&p, text, NULL, false);
-	if (!strstr(p.shown, expected))
-		fail_msg("'%s' is missing in:\n%s", expected, p.shown);
+	assert_contains(p.shown, expected);
 	assert_null(p.plan.definition);
 	fake_plan_clear(&p);
 }

@@ -79,17 +79,11 @@ static struct define_text *read_good(const char *text)
 	return d;
 }
 
-static void assert_has(const char *text, const char *part)
-{
-	if (!strstr(text, part))
-		fail_msg("no '%s' in:\n%s", part, text);
-}
-
 static void assert_one_problem(const char *text, const char *part)
 {
 	assert_null(read_text(text));
-	assert_has(shown, part);
-	assert_has(shown, "t.yaml: 1 problem\n");
+	assert_contains(shown, part);
+	assert_contains(shown, "t.yaml: 1 problem\n");
 }
 
 static const char *path_of(const struct define_connection *k)
@@ -171,7 +165,7 @@ static void test_a_problem_is_said_once_at_its_place(void **state)
 {
 	assert_one_problem(TILLS("1..100, pth: x"),
 			   "t.yaml:3:58: error: unknown key 'pth'");
-	assert_has(shown, "and 99 more like it");
+	assert_contains(shown, "and 99 more like it");
 	assert_one_problem(
 		TILLS("1..100") "syncs:\n  s: { between: [hub, tills], tables: "
 				"[{ hub: a }] }\n",
@@ -185,7 +179,7 @@ static void test_a_problem_is_said_once_at_its_place(void **state)
 	assert_one_problem(TILLS("[]"), "'sites' has no site");
 	assert_one_problem(TILLS("[{ a: b }]"), "a site is a name");
 	assert_null(read_text(TILLS("1..999999999")));
-	assert_has(shown, "site '128' is one too many");
+	assert_contains(shown, "site '128' is one too many");
 }
 
 static void test_the_path_of_a_list_is_made_absolute(void **state)
@@ -200,7 +194,7 @@ static void test_the_path_of_a_list_is_made_absolute(void **state)
 		&n);
 
 	assert_int_equal(n, 1);
-	assert_has(out, "path: \"/srv/t/$site.db\", sites: 1..3 }\n");
+	assert_contains(out, "path: \"/srv/t/$site.db\", sites: 1..3 }\n");
 	free(out);
 	define_text_free(d);
 }
@@ -277,7 +271,7 @@ static void assert_plan_says(const struct fake_plan *p, const char *words)
 {
 	char *lines = fake_lines(p);
 
-	assert_has(lines, words);
+	assert_contains(lines, words);
 	free(lines);
 }
 
@@ -355,9 +349,10 @@ static void test_a_sync_whose_sites_change_has_to_be_named(void **state)
 	next(&a, SHOPS("1..3"), NULL);
 	for (size_t i = 0; i < 2; i++) {
 		fake_plan(&b, texts[i], a.plan.definition, false);
-		assert_has(b.shown,
-			   "the sites of 'tills' change, and sync 'prices'");
-		assert_has(b.shown, "1 problem\n");
+		assert_contains(
+			b.shown,
+			"the sites of 'tills' change, and sync 'prices'");
+		assert_contains(b.shown, "1 problem\n");
 		fake_plan_clear(&b);
 	}
 	fake_plan_clear(&a);
@@ -399,7 +394,8 @@ static void test_a_site_that_is_away_stops_no_other(void **state)
 	assert_int_equal(b.plan.n_failed, 0);
 	assert_int_equal(d->next_table_id, 3);
 	assert_int_equal(d->syncs[0]->tables[0]->n_sides, 4);
-	assert_has(b.plan.changes[b.plan.n_changes - 1].text, "it is away");
+	assert_contains(b.plan.changes[b.plan.n_changes - 1].text,
+			"it is away");
 	/* One that was never seen may be a slip of the pen. */
 	assert_int_equal(c.plan.n_failed, 1);
 	fake_plan_clear(&c);
@@ -414,8 +410,8 @@ static void test_sites_need_an_upgraded_cluster(void **state)
 	fake_world.level = LEVEL_SITES - 1;
 	fake_plan(&p, SHOPS("1..3"), NULL, false);
 
-	assert_has(p.shown,
-		   "'sites' needs a cluster whose nodes are all upgraded");
+	assert_contains(p.shown,
+			"'sites' needs a cluster whose nodes are all upgraded");
 	fake_plan_clear(&p);
 }
 

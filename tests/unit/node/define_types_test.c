@@ -2,7 +2,6 @@
  * types, the reason and the way out, all at once; warned of; allowed by
  * lossy: allow. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
@@ -66,18 +65,16 @@ static void test_types_what_would_lose_is_refused_at_once(void **state)
 		  NULL, false);
 
 	assert_int_equal(p.problems.n, 2);
-	assert_non_null(strstr(
-		p.shown,
-		"t.yaml:10:35: error: column 'seen' cannot be synced without "
-		"loss [config.types]\n"));
-	assert_non_null(strstr(
+	assert_contains(p.shown, "t.yaml:10:35: error: column 'seen' cannot be "
+				 "synced without loss [config.types]\n");
+	assert_contains(
 		p.shown,
 		"= timestamp(0) without time zone on 'q' cannot hold timestamp "
 		"without time zone of 'p': it rounds to 0 digits of a second; "
 		"let it be timestamp there, or declare it as timestamp(0) on "
-		"'p', or allow the loss with lossy: allow\n"));
-	assert_non_null(strstr(p.shown, "bigint on 'q' cannot hold "
-					"numeric(20,0) of 'p'"));
+		"'p', or allow the loss with lossy: allow\n");
+	assert_contains(p.shown,
+			"bigint on 'q' cannot hold numeric(20,0) of 'p'");
 	fake_plan_clear(&p);
 }
 
@@ -94,8 +91,7 @@ static bool allows(const char *text)
 		assert_string_equal(t->fields[1]->name, "seen");
 		assert_true(t->fields[1]->is_lossy);
 		assert_false(t->fields[0]->is_lossy);
-		assert_non_null(strstr(lines, "are changed there (lossy: "
-					      "allow)"));
+		assert_contains(lines, "are changed there (lossy: allow)");
 		free(lines);
 	}
 	fake_plan_clear(&p);
@@ -142,7 +138,7 @@ static void test_types_a_label_may_be_missing(void **state)
 		  NULL, false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.problems.n, 0);
-	assert_non_null(strstr(lines, "it has no label 'it's'"));
+	assert_contains(lines, "it has no label 'it's'");
 	free(lines);
 	fake_plan_clear(&p);
 }
@@ -157,7 +153,7 @@ static void test_types_one_way_is_judged_one_way(void **state)
 		  NULL, false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.problems.n, 0);
-	assert_null(strstr(lines, "warning"));
+	assert_lacks(lines, "warning");
 	free(lines);
 	fake_plan_clear(&p);
 }
@@ -172,13 +168,12 @@ static void test_types_what_is_refused_by_value_is_warned_of(void **state)
 		  NULL, false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.problems.n, 0);
-	assert_non_null(strstr(
+	assert_contains(
 		lines,
 		"! connection p | warning | column price of public.t: "
 		"numeric(10,2) on 'p' does not hold all of TEXT of 'a': it "
 		"holds 8 digits before the point and 2 behind it; declare it "
-		"as numeric; other values become "
-		"dead letters"));
+		"as numeric; other values become dead letters");
 	free(lines);
 	fake_plan_clear(&p);
 }
@@ -190,7 +185,7 @@ static void test_types_keys_must_be_equal_on_both_sides(void **state)
 	fake_plan(&p, HEAD "    between: [p, a]\n    tables: [k]\n", NULL,
 		  false);
 	assert_int_equal(p.problems.n, 2); /* each way */
-	assert_non_null(strstr(p.shown, "1.0 and 1.00 are one key"));
+	assert_contains(p.shown, "1.0 and 1.00 are one key");
 	fake_plan_clear(&p);
 }
 
@@ -203,13 +198,13 @@ static void test_types_say_what_to_do(void **state)
 		  false);
 	char *lines = fake_lines(&p);
 	assert_int_equal(p.problems.n, 0);
-	assert_non_null(strstr(
-		lines, "declare it as varchar(9) character set utf8mb4"));
-	assert_non_null(strstr(lines,
-			       "column first of public.name takes no NULL, "
-			       "another side has them: such rows become dead "
-			       "letters | ALTER TABLE \"public\".\"name\" "
-			       "ALTER \"first\" DROP NOT NULL;"));
+	assert_contains(lines,
+			"declare it as varchar(9) character set utf8mb4");
+	assert_contains(
+		lines,
+		"column first of public.name takes no NULL, another side has "
+		"them: such rows become dead letters | ALTER TABLE "
+		"\"public\".\"name\" ALTER \"first\" DROP NOT NULL;");
 	/* A time without a zone may be a moment elsewhere. */
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];

@@ -34,8 +34,7 @@ static unsigned status(struct http_snapshot *s, const struct http_query *q,
 	if (body) {
 		char *text = mem_zero(1, a.body->len + 1);
 		memcpy(text, a.body->data, a.body->len);
-		if (!strstr(text, body))
-			fail_msg("'%s' is not in '%s'", body, text);
+		assert_contains(text, body);
 		free(text);
 	}
 	blob_unref(a.body);

@@ -131,7 +131,7 @@ static void test_each_command_is_there_with_its_flags(void **state)
 				fail_msg("no --%s of '%s'", f->name, name);
 		}
 	}
-	assert_non_null(strstr(p.text, ".It Ev SYNODCTL_SERVER_NAME\n"));
+	assert_contains(p.text, ".It Ev SYNODCTL_SERVER_NAME\n");
 	free(p.text);
 }
 

@@ -1,6 +1,5 @@
 /* What the scripts of a definition make of a conflict. */
 #include <stdio.h>
-#include <string.h>
 
 #include "conflict_rig.h"
 #include "node/run/referee.h"
@@ -56,8 +55,7 @@ static void assert_given_up(struct conflict_rig *r, const char *script,
 
 	call(r, script, &v);
 	assert_int_equal(v.change.len, 0);
-	if (!strstr(v.text, why))
-		fail_msg("'%s' is missing in: %s", why, v.text);
+	assert_contains(v.text, why);
 }
 
 static void test_what_fails_is_for_a_person(void **state)

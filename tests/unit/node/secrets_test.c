@@ -117,7 +117,7 @@ static void test_file_that_all_may_read_is_refused(void **state)
 	put(s, "secrets/p", "x", 0644);
 
 	assert_int_equal(get(s, "secret://p"), ERR_PERMISSION);
-	assert_non_null(strstr(s->e.text, "chmod 600"));
+	assert_contains(s->e.text, "chmod 600");
 }
 
 static void test_missing_one_names_the_places(void **state)
@@ -125,8 +125,8 @@ static void test_missing_one_names_the_places(void **state)
 	struct scene *s = *state;
 
 	assert_int_equal(get(s, "secret://p"), ERR_NOTFOUND);
-	assert_non_null(strstr(s->e.text, s->secrets.dirs[0]));
-	assert_non_null(strstr(s->e.text, s->secrets.dirs[1]));
+	assert_contains(s->e.text, s->secrets.dirs[0]);
+	assert_contains(s->e.text, s->secrets.dirs[1]);
 }
 
 static void test_names_do_not_leave_the_folder(void **state)

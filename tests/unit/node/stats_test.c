@@ -56,16 +56,16 @@ static void test_metrics_are_exposed(void **state)
 	histogram_add(ground->stats.loop_lag_us, 1500);
 	char *text = metrics_expose(&ground->stats.registry, &len);
 	assert_int_equal(strlen(text), len);
-	assert_non_null(strstr(
-		text, "synod_raft_proposals_total{result=\"committed\"} 2"));
-	assert_non_null(strstr(
-		text, "synod_raft_proposals_total{result=\"refused\"} 1"));
-	assert_non_null(strstr(
-		text, "synod_raft_proposals_total{result=\"unknown\"} 1"));
-	assert_non_null(strstr(text, "synod_loop_lag_seconds_count 1"));
+	assert_contains(text,
+			"synod_raft_proposals_total{result=\"committed\"} 2");
+	assert_contains(text,
+			"synod_raft_proposals_total{result=\"refused\"} 1");
+	assert_contains(text,
+			"synod_raft_proposals_total{result=\"unknown\"} 1");
+	assert_contains(text, "synod_loop_lag_seconds_count 1");
 	const char *family = strstr(text, "# TYPE synod_raft_proposals_total");
 	assert_non_null(family);
-	assert_null(strstr(family + 1, "# TYPE synod_raft_proposals_total"));
+	assert_lacks(family + 1, "# TYPE synod_raft_proposals_total");
 	free(text);
 	stats_close(&ground->stats);
 	free(ground);
@@ -105,10 +105,10 @@ static void test_requests_are_counted_by_command_and_result(void **state)
 				 stats_answers(&ground->stats, f->id, f->name));
 	}
 	char *text = metrics_expose(&ground->stats.registry, &len);
-	assert_non_null(strstr(text, "\nsynod_admin_requests_total{command="
-				     "\"pause\",result=\"answered\"} 1\n"));
-	assert_non_null(strstr(text, "\nsynod_admin_requests_total{command="
-				     "\"pause\",result=\"refused\"} 0\n"));
+	assert_contains(text, "\nsynod_admin_requests_total{command="
+			      "\"pause\",result=\"answered\"} 1\n");
+	assert_contains(text, "\nsynod_admin_requests_total{command="
+			      "\"pause\",result=\"refused\"} 0\n");
 	free(text);
 	stats_close(&ground->stats);
 	free(ground);

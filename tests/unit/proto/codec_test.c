@@ -238,7 +238,7 @@ static void test_codec_unpack_refuses_what_is_no_message(void **state)
 		assert_null(codec_unpack(&synod__peer__envelope__descriptor,
 					 blob_bytes(b), &e));
 		assert_int_equal(e.code, ERR_CORRUPT);
-		assert_non_null(strstr(e.text, "synod.peer.Envelope"));
+		assert_contains(e.text, "synod.peer.Envelope");
 		blob_unref(b);
 	}
 }

@@ -216,7 +216,7 @@ static void test_json_is_built(void **state)
 	      {"json.get(json.array(v), '[0]') == v", "true"},
 	      {"json.object()", "{}"});
 	assert_int_equal(fixture_run(f, "json.array(1)", NULL, VALUE_JSON), 0);
-	assert_non_null(strstr(f->text, "[1]"));
+	assert_contains(f->text, "[1]");
 	assert_fails(f, "json.object('a')", NULL, VALUE_JSON, ERR_DATA,
 		     "value");
 	assert_fails(f, "json.array(0/0)", NULL, VALUE_JSON, ERR_DATA, "JSON");

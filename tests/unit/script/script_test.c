@@ -135,7 +135,7 @@ static void test_script_gives_zero_dates(void **state)
 		int rc = fixture_run(f, cases[i].text, &v, cases[i].type);
 		assert_int_equal(rc, cases[i].body ? 0 : ERR_DATA);
 		if (cases[i].body)
-			assert_non_null(strstr(f->text, cases[i].body));
+			assert_contains(f->text, cases[i].body);
 	}
 	f->may_odd = false;
 }
@@ -157,7 +157,7 @@ static void test_script_refuses_results_of_another_type(void **state)
 	assert_gives(f, "'\\xff'", &v, VALUE_BYTES, "\\xff");
 	assert_int_equal(fixture_body(f, "local x = v", &v, VALUE_TEXT),
 			 ERR_DATA);
-	assert_non_null(strstr(f->e.text, "gives no value"));
+	assert_contains(f->e.text, "gives no value");
 }
 
 static void test_script_matches_and_replaces(void **state)

@@ -308,13 +308,13 @@ static void test_missing_permission_says_what_to_do(void **state)
 	assert_int_equal(chmod(f->dir, 0555), 0);
 	fixture_child(open_as_nobody, path, text, sizeof(text));
 	assert_ptr_equal(strstr(text, words), text);
-	assert_non_null(strstr(text, "make it writable for uid"));
+	assert_contains(text, "make it writable for uid");
 	/* May not write in it. */
 	assert_int_equal(chmod(f->dir, 0755), 0);
 	assert_int_equal(mkdir(path, 0555), 0);
 	fixture_child(open_as_nobody, path, text, sizeof(text));
 	assert_ptr_equal(strstr(text, words), text);
-	assert_non_null(strstr(text, path));
+	assert_contains(text, path);
 }
 
 static void test_the_folder_above_need_only_let_pass(void **state)

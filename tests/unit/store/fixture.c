@@ -299,7 +299,7 @@ size_t fixture_file_offset(const void *p)
 		    3)
 			continue;
 		if ((uintptr_t)p >= from && (uintptr_t)p < to) {
-			assert_non_null(strstr(line, "data.mdb"));
+			assert_contains(line, "data.mdb");
 			found = (uintptr_t)p - from + offset;
 		}
 	}

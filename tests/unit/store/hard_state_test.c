@@ -163,7 +163,7 @@ static void test_refuses_a_file_without_a_good_slot(void **state)
 	patch(f, 0, image, sizeof(image));
 	path_of(path, f);
 	assert_int_equal(hard_state_open(&h, path, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "rebuilt from its peers"));
+	assert_contains(e.text, "rebuilt from its peers");
 	assert_int_equal(truncate(path, 4096), 0);
 	assert_int_equal(hard_state_open(&h, path, &e), ERR_CORRUPT);
 }
@@ -189,7 +189,7 @@ static void test_a_missing_directory_is_an_error(void **state)
 	struct err e = {0};
 	snprintf(path, sizeof(path), "%s/none/hard", f->dir);
 	assert_int_equal(hard_state_open(&h, path, &e), ERR_IO);
-	assert_non_null(strstr(e.text, path));
+	assert_contains(e.text, path);
 }
 
 int main(void)

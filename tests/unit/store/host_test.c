@@ -216,7 +216,7 @@ static void test_a_file_that_is_cut_short_is_refused(void **state)
 	     len >= 2 * page; len -= page / 2) {
 		assert_int_equal(truncate(path, len), 0);
 		assert_int_equal(open_env(&v, f, QUOTA_BYTES, &e), ERR_CORRUPT);
-		assert_non_null(strstr(e.text, "data.mdb is cut short"));
+		assert_contains(e.text, "data.mdb is cut short");
 	}
 }
 
@@ -319,7 +319,7 @@ static void test_a_write_without_room_asks_for_another_start(void **state)
 
 	assert_true(WIFEXITED(status));
 	assert_int_equal(WEXITSTATUS(status), EX_TEMPFAIL);
-	assert_non_null(strstr(text, "the disk is full"));
+	assert_contains(text, "the disk is full");
 	fixture_open_log(*state);
 	fixture_check_log(*state, 1, 3, 1);
 	fixture_append(*state, 4, 4, 1, 100);

@@ -229,7 +229,7 @@ static void test_a_damaged_image_changes_nothing(void **state)
 	entry_free(&row);
 	assert_true(is_found);
 	assert_int_equal(install(f, path, SOURCE_LAST, 7, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "fails its checksum"));
+	assert_contains(e.text, "fails its checksum");
 	check_untouched(f);
 }
 
@@ -307,7 +307,7 @@ static void test_a_failure_behind_the_marker_stops_the_node(void **state)
 	fixture_close_state(f);
 	int status = fixture_child(die_in_install, f, text, sizeof(text));
 	assert_true(died_of_ioerr(status));
-	assert_non_null(strstr(text, "event=install_failed"));
+	assert_contains(text, "event=install_failed");
 	assert_true(exists(f, "installing"));
 	path_in(path, f, "state.old/d");
 	assert_int_equal(rmdir(path), 0);
@@ -328,7 +328,7 @@ static void test_a_damaged_marker_is_refused(void **state)
 	fputc('x', file);
 	fclose(file);
 	assert_int_equal(store_install_finish(f->dir, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "installing fails its check"));
+	assert_contains(e.text, "installing fails its check");
 }
 
 static void test_nothing_to_finish_is_fine(void **state)

@@ -174,7 +174,7 @@ static void test_damage_is_no_end(void **state)
 	     at += 1000) {
 		damage(f, at);
 		assert_int_equal(intake_open(&in, f->dir, 1, &e), ERR_CORRUPT);
-		assert_non_null(strstr(e.text, "at byte 4096"));
+		assert_contains(e.text, "at byte 4096");
 		damage(f, at);
 	}
 	assert_int_equal(intake_open(&in, f->dir, 1, NULL), 0);
@@ -189,7 +189,7 @@ static void test_a_missing_or_short_file_is_refused(void **state)
 	char path[FIXTURE_PATH_MAX + 64];
 
 	assert_int_equal(intake_open(&in, f->dir, 1, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "/intake"));
+	assert_contains(e.text, "/intake");
 	in = open_new(f, 1);
 	intake_close(&in);
 	snprintf(path, sizeof(path), "%s/intake", f->dir);

@@ -62,10 +62,10 @@ static void test_misuse_stops_the_process(void **state)
 	char text[1024];
 	int status = fixture_child(append_with_gap, f, text, sizeof(text));
 	assert_true(died_of_check(status));
-	assert_non_null(strstr(text, "queued_last + 1"));
+	assert_contains(text, "queued_last + 1");
 	status = fixture_child(append_from_two_threads, f, text, sizeof(text));
 	assert_true(died_of_check(status));
-	assert_non_null(strstr(text, "thread_is_owner"));
+	assert_contains(text, "thread_is_owner");
 }
 
 static void test_all_behind_the_forgotten_is_never_truncated(void **state)
@@ -93,7 +93,7 @@ static void test_a_damaged_record_is_not_served(void **state)
 	assert_int_equal(log_read_begin(f->log, &r, NULL), 0);
 	assert_int_equal(log_read(&r, 6, &out, &e), 0);
 	assert_int_equal(log_read(&r, 7, &out, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "entry 7 fails"));
+	assert_contains(e.text, "entry 7 fails");
 	/* The others are as good as before, also by the same reader. */
 	assert_int_equal(log_read(&r, 8, &out, &e), 0);
 	entry_check(&out, 8, 1);
@@ -213,7 +213,7 @@ static void test_an_unknown_format_is_refused(void **state)
 	tamper(f, "meta", (MDB_val){sizeof(key), key},
 	       &(MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_FORMAT);
-	assert_non_null(strstr(e.text, "format 3"));
+	assert_contains(e.text, "format 3");
 	value[30] ^= 1;
 	tamper(f, "meta", (MDB_val){sizeof(key), key},
 	       &(MDB_val){sizeof(value), value});
@@ -302,8 +302,8 @@ static void test_a_full_disk_shows_before_it_stops_the_node(void **state)
 	static char text[1 << 16];
 	int status = fixture_child(fill_disk, f, text, sizeof(text));
 	assert_true(died_of_ioerr(status));
-	assert_non_null(strstr(text, "event=log_write_failed"));
-	assert_non_null(strstr(text, "event=disk_reserve_failed"));
+	assert_contains(text, "event=log_write_failed");
+	assert_contains(text, "event=disk_reserve_failed");
 	uint64_t acked = 0, full_at = 0;
 	for (const char *p = text; (p = strstr(p, "acked=")); p++)
 		sscanf(p, "acked=%" SCNu64 " full_at=%" SCNu64, &acked,

@@ -94,8 +94,8 @@ static void test_a_damaged_value_stops_the_node(void **state)
 	struct reading bad = {f, get_row, "row00000007"};
 	int status = fixture_child(open_and_read, &bad, text, sizeof(text));
 	assert_true(died_of_ioerr(status));
-	assert_non_null(strstr(text, "event=state_corrupt"));
-	assert_non_null(strstr(text, "rebuilt from its peers"));
+	assert_contains(text, "event=state_corrupt");
+	assert_contains(text, "rebuilt from its peers");
 	struct reading walk = {f, walk_rows, ""};
 	assert_true(
 		died_of_ioerr(fixture_child(open_and_read, &walk, NULL, 0)));
@@ -165,7 +165,7 @@ static void test_a_damaged_point_is_refused(void **state)
 	tamper(f, "meta", (MDB_val){sizeof(key) - 1, key},
 	       (MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
-	assert_non_null(strstr(e.text, "checksum"));
+	assert_contains(e.text, "checksum");
 	tamper(f, "meta", (MDB_val){sizeof(key) - 1, key}, (MDB_val){3, value});
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
 }
@@ -195,7 +195,7 @@ static void test_a_damaged_log_record_stops_the_node(void **state)
 	fixture_flip(f->log_path, offset, 0);
 	int status = fixture_child(apply_damaged, f, text, sizeof(text));
 	assert_true(died_of_ioerr(status));
-	assert_non_null(strstr(text, "log entry 13 fails"));
+	assert_contains(text, "log entry 13 fails");
 	/* Nothing of that transaction stayed. */
 	fixture_open_state(f);
 	struct state_point p;
@@ -227,9 +227,9 @@ static void test_the_quota_of_the_state_shows_and_then_stops(void **state)
 	static char text[1 << 16];
 	int status = fixture_child(fill, f, text, sizeof(text));
 	assert_true(died_of_ioerr(status));
-	assert_non_null(strstr(text, "applied=8 full=1"));
-	assert_non_null(strstr(text, "event=state_write_failed"));
-	assert_non_null(strstr(text, "the quota is used up; raise it"));
+	assert_contains(text, "applied=8 full=1");
+	assert_contains(text, "event=state_write_failed");
+	assert_contains(text, "the quota is used up; raise it");
 }
 
 /* -- kill -9 ----------------------------------------------------------- */

@@ -2,7 +2,6 @@
 #include "apply_rig.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "tests/unit/unit.h"
 
@@ -330,7 +329,7 @@ static void test_apply_pauses_a_table_that_lacks_a_right(void **state)
 	assert_true(c->pause->is_paused);
 	assert_int_equal(c->pause->table_id, RIG_ONE_WAY);
 	assert_int_equal(c->pause->connection_id, 0);
-	assert_non_null(strstr(c->pause->reason, "permission: it is another"));
+	assert_contains(c->pause->reason, "permission: it is another");
 	synod__command__command__free_unpacked(c, NULL);
 	r->is_paused = true;
 	r->write_code = ERR_PERMISSION;

@@ -534,7 +534,7 @@ static void test_capture_lets_the_source_go_when_the_log_is_full(void **state)
 	assert_int_equal(capture_state(r->capture), TASK_RETRYING);
 	assert_int_equal(r->n_closed, 1);
 	assert_int_equal(r->reported_code, ERR_FULL);
-	assert_non_null(strstr(r->reported_hint, "limits.log"));
+	assert_contains(r->reported_hint, "limits.log");
 	/* It stays full: the source is left alone, and so is the log. */
 	size_t n_reported = r->n_reported;
 	for (int i = 0; i < 60; i++)

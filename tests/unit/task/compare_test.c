@@ -499,7 +499,7 @@ static void test_no_folder_is_said(void **state)
 	while (rc > 0)
 		rc = compare_step(r.c, &wait_us, &e);
 	assert_int_equal(rc, ERR_IO);
-	assert_non_null(strstr(e.text, "/nowhere/at/all"));
+	assert_contains(e.text, "/nowhere/at/all");
 	rig_free(&r);
 }
 

@@ -195,7 +195,7 @@ static void test_convert_leaves_changes_when_one_fails(void **state)
 	assert_int_equal(convert_changes(f->convert, &w, &table_id, &f->e),
 			 ERR_DATA);
 	assert_int_equal(table_id, 7);
-	assert_non_null(strstr(f->e.text, "from_shop of name: "));
+	assert_contains(f->e.text, "from_shop of name: ");
 	assert_int_equal(w.buf.len, len);
 	change_writer_free(&w);
 }

@@ -272,7 +272,7 @@ static void test_hold_ends_when_its_time_is_over(void **state)
 	pass(r, 20L * STEP_US);
 	assert_int_equal(r->n_pauses, 1);
 	assert_int_equal(r->paused_id, 1);
-	assert_non_null(strstr(r->reason, "within 5 s"));
+	assert_contains(r->reason, "within 5 s");
 	rig_free(r);
 }
 
@@ -285,7 +285,7 @@ static void test_hold_at_one_change_ends_however_often_it_opens(void **state)
 	pass(r, (int64_t)LIMIT_EVOLVE_MS * 1000 + 20L * STEP_US);
 	assert_int_equal(r->n_pauses, 1);
 	assert_int_equal(r->paused_id, 1);
-	assert_non_null(strstr(r->reason, "the other sides lack nothing"));
+	assert_contains(r->reason, "the other sides lack nothing");
 	rig_free(r);
 }
 
@@ -297,8 +297,8 @@ static void test_hold_is_none_where_a_person_decides(void **state)
 	pass(r, 5L * STEP_US);
 	assert_true(r->n_asked == 0);
 	assert_int_equal(r->n_pauses, 1);
-	assert_non_null(strstr(r->reason, "colour"));
-	assert_non_null(strstr(r->reason, "synodctl schema show 1"));
+	assert_contains(r->reason, "colour");
+	assert_contains(r->reason, "synodctl schema show 1");
 	assert_int_equal(r->n_tables, 1);
 	rig_free(r);
 }

@@ -294,7 +294,7 @@ static void test_heal_waits_for_a_side_while_the_stream_flows(void **state)
 	r->sides.stream = 20;
 	until(r, has_streamed);
 	assert_int_equal(capture_state(r->capture), TASK_RUNNING);
-	assert_null(strstr(r->texts, "gap_healed"));
+	assert_lacks(r->texts, "gap_healed");
 	capture_figures_of(r->capture, &figures);
 	assert_int_equal(figures.n_tables_healing, 1);
 	assert_int_equal(figures.table_healing, 1);
@@ -321,7 +321,7 @@ static void test_heal_goes_on_with_a_new_owner(void **state)
 	until(r, is_healed);
 	assert_equal_sides(r);
 	/* It found no gap, only what heals. */
-	assert_null(strstr(r->texts, "gap_found"));
+	assert_lacks(r->texts, "gap_found");
 	assert_int_equal(r->n_given, 3);
 }
 

@@ -2,7 +2,6 @@
 #include "apply_rig.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "proto/level.h"
 #include "tests/unit/unit.h"
@@ -378,7 +377,7 @@ static void test_large_blocks_when_no_letter_is_taken(void **state)
 	}
 	assert_int_equal(apply_state(r->apply), TASK_BLOCKED);
 	assert_int_equal(r->problem.code, ERR_LIMIT);
-	assert_non_null(strstr(r->problem.text, "dead letter"));
+	assert_contains(r->problem.text, "dead letter");
 	assert_int_equal(r->n_writes, 0);
 	assert_false(r->is_open);
 }
@@ -399,7 +398,7 @@ static void test_large_that_breaks_a_rule_is_refused_as_a_whole(void **state)
 		assert_int_equal(c->body_case,
 				 SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER);
 		assert_int_equal(c->dead_letter->code, ERR_RULE);
-		assert_non_null(strstr(c->dead_letter->text, "a rule"));
+		assert_contains(c->dead_letter->text, "a rule");
 		synod__command__command__free_unpacked(c, NULL);
 	}
 }

@@ -1,8 +1,6 @@
 /* Apply: does the target give new rows numbers of its own? */
 #include "apply_rig.h"
 
-#include <string.h>
-
 #include "connectors/numbers.h"
 #include "tests/unit/unit.h"
 
@@ -40,7 +38,7 @@ static void test_numbers_are_looked_after(void **state)
 	assert_int_equal(r.problem.code, ERR_EXISTS);
 	assert_string_equal(r.problem.text,
 			    "table item and 1 more: each side numbers id");
-	assert_non_null(strstr(r.hint, "connection setup NAME --sql"));
+	assert_contains(r.hint, "connection setup NAME --sql");
 	assert_int_equal(apply_state(r.apply), TASK_RUNNING);
 	/* Not with each step. */
 	int n = unparted.n_asked;
@@ -48,7 +46,7 @@ static void test_numbers_are_looked_after(void **state)
 	assert_int_equal(unparted.n_asked, n);
 	unparted.table = "other";
 	wait_a_moment(&r);
-	assert_non_null(strstr(r.problem.text, "other"));
+	assert_contains(r.problem.text, "other");
 	unparted.n = 0;
 	wait_a_moment(&r);
 	assert_int_equal(r.problem.code, 0);

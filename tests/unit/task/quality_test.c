@@ -81,8 +81,8 @@ static void test_an_expression_that_fails_keeps_the_row_back(void **state)
 	RIG_TXN(r, 3, 1);
 	rig_steps(r, 5);
 	Synod__Command__Command *c = rig_command(r, 0);
-	assert_non_null(strstr(c->dead_letter->text, "quality rule rule: "));
-	assert_non_null(strstr(c->dead_letter->text, "arithmetic"));
+	assert_contains(c->dead_letter->text, "quality rule rule: ");
+	assert_contains(c->dead_letter->text, "arithmetic");
 	synod__command__command__free_unpacked(c, NULL);
 }
 
@@ -100,7 +100,7 @@ static void test_a_target_stops_in_front_of_the_row(void **state)
 	assert_string_equal(r->problem.text,
 			    "table t, row 13: quality rule rule: row.id ~= 13 "
 			    "does not hold");
-	assert_non_null(strstr(r->hint, "config apply"));
+	assert_contains(r->hint, "config apply");
 	add_rule(r, "row.id ~= 14", SYNOD__DEFINITION__QUALITY__ON_FAIL__STOP);
 	rig_restart(r);
 	rig_steps(r, 5);
@@ -180,7 +180,7 @@ static void test_a_condition_says_which_rows_take_part(void **state)
 	side.condition = endless;
 	condition_open(&t, &meters);
 	assert_int_equal(where_is_met(&t, row, 2, &e), ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "too many instructions"));
+	assert_contains(e.text, "too many instructions");
 	condition_close(&t);
 	/* That it fails for a row is an answer. */
 	assert_int_equal(metric_get(meters.failed[SCRIPT_ERROR]), 0);

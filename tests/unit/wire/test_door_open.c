@@ -62,7 +62,7 @@ static void test_socket_path_is_taken_with_care(void **state)
 	path[0] = '/';
 	path[130] = '\0';
 	assert_int_equal(open_code(&h, cfg, &e), ERR_LIMIT);
-	assert_non_null(strstr(e.text, "130 bytes"));
+	assert_contains(e.text, "130 bytes");
 	cfg.ipc_path = "/nowhere/at/all.sock";
 	assert_int_not_equal(open_code(&h, cfg, &e), 0);
 	host_stop(&h);
@@ -99,7 +99,7 @@ static void test_open_door_needs_tls(void **state)
 
 	host_start(&h);
 	assert_int_equal(open_code(&h, cfg, &e), ERR_INVALID);
-	assert_non_null(strstr(e.text, "insecure: true"));
+	assert_contains(e.text, "insecure: true");
 	cfg.is_insecure = true;
 	assert_int_equal(open_code(&h, cfg, &e), 0);
 	host_stop(&h);
@@ -116,10 +116,10 @@ static void test_dial_says_what_to_check(void **state)
 	struct err e;
 
 	assert_int_equal(door_dial(&c, &cfg, &e), ERR_NETWORK);
-	assert_non_null(strstr(e.text, "is synodd running"));
+	assert_contains(e.text, "is synodd running");
 	cfg.url = "tls+tcp://127.0.0.1:1";
 	assert_int_equal(door_dial(&c, &cfg, &e), ERR_TLS);
-	assert_non_null(strstr(e.text, "CA file"));
+	assert_contains(e.text, "CA file");
 	cfg.url = "nonsense";
 	assert_int_equal(door_dial(&c, &cfg, &e), ERR_INVALID);
 }
@@ -177,8 +177,7 @@ static void expect_no(const char *url, struct wire_tls tls, const char *name,
 	struct err e;
 
 	assert_int_equal(door_dial(&c, &cfg, &e), ERR_NETWORK);
-	if (!strstr(e.text, says))
-		fail_msg("\"%s\" does not say \"%s\"", e.text, says);
+	assert_contains(e.text, says);
 }
 
 static void test_dial_names_why_it_is_refused(void **state)

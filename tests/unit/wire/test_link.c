@@ -1,6 +1,5 @@
 /* Two and three nodes that get on with each other. */
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -324,7 +323,7 @@ static void test_plain_tcp_stays_on_the_machine(void **state)
 	snprintf(nodes[0].peers[0].host, sizeof nodes[0].peers[0].host,
 		 "192.0.2.1");
 	assert_int_equal(open_code(&nodes[0], text, sizeof text), ERR_INVALID);
-	assert_non_null(strstr(text, "insecure: true"));
+	assert_contains(text, "insecure: true");
 	nodes[0].cfg.is_insecure = true;
 	assert_int_equal(open_code(&nodes[0], text, sizeof text), 0);
 	nodes[0].cfg.is_insecure = false;
@@ -357,7 +356,7 @@ static void test_taken_port_is_said(void **state)
 	rig_open(&nodes[0]);
 	nodes[1].self.port = nodes[0].self.port;
 	assert_int_equal(open_code(&nodes[1], text, sizeof text), ERR_NETWORK);
-	assert_non_null(strstr(text, "another process has the port"));
+	assert_contains(text, "another process has the port");
 	nodes[1].self.port = UINT16_MAX; /* no room for the second one */
 	assert_int_equal(open_code(&nodes[1], text, sizeof text), ERR_INVALID);
 	free_all(nodes, 2);
@@ -375,7 +374,7 @@ static void test_address_of_another_host_is_said(void **state)
 
 	assert_int_equal(open_code(&node, text, sizeof text), ERR_NETWORK);
 
-	assert_non_null(strstr(text, "not an address of this host"));
+	assert_contains(text, "not an address of this host");
 	rig_free(&node);
 }
 

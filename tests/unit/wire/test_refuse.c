@@ -1,6 +1,5 @@
 /* Strangers, impostors, copies and garbage: refused, and the others go on. */
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,8 +29,7 @@ static void expect_refused(struct rig_node *node, uint64_t peer,
 	struct wire_note *n =
 		rig_wait(node, NOTE_WIRE_REFUSED, peer, WIRE__CHANNELS);
 
-	if (!strstr(n->text, text))
-		fail_msg("\"%s\" does not say \"%s\"", n->text, text);
+	assert_contains(n->text, text);
 	wire_note_free(n);
 }
 

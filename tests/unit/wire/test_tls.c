@@ -1,6 +1,5 @@
 /* Nodes that know each other by certificates, and those that should not. */
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -198,7 +197,7 @@ static void test_impostor_is_not_believed(void **state)
 	 * never gets the token, which goes to the address of n2. */
 	struct wire_note *n =
 		rig_wait(&nodes[0], NOTE_WIRE_REFUSED, 2, WIRE__CHANNELS);
-	assert_non_null(strstr(n->text, "token"));
+	assert_contains(n->text, "token");
 	wire_note_free(n);
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_HELLO, 2));
 	/* The real one comes in beside it. */
@@ -267,8 +266,7 @@ static void expect_bad(struct wire_tls tls, const char *name, const char *text)
 	struct err e = {0};
 
 	assert_int_equal(wire_pem_load(&pem, &tls, name, &e), ERR_TLS);
-	if (!strstr(e.text, text))
-		fail_msg("\"%s\" does not say \"%s\"", e.text, text);
+	assert_contains(e.text, text);
 	assert_null(pem.key);
 }
 
@@ -395,7 +393,7 @@ static void test_ca_that_mbedtls_refuses_is_explained(void **state)
 
 	assert_int_equal(wire_pem_server(&pem, &cfg, &e), ERR_TLS);
 
-	assert_non_null(strstr(e.text, "nameConstraints"));
+	assert_contains(e.text, "nameConstraints");
 	wire_pem_clear(&pem);
 }
 
