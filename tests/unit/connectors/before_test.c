@@ -5,14 +5,9 @@
 
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static const struct connector_table one_piece = {.is_one_piece = true};
-
-static struct value i64(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
 
 static struct value text(const char *bytes, size_t len)
 {
@@ -31,8 +26,10 @@ static struct change_row row_of(const struct value *values, uint32_t n)
 
 static void test_before_is_told_where_all_of_it_is_known(void **state)
 {
-	const struct value now[] = {i64(1), i64(2), {.state = VALUE_NULL}};
-	struct value was[] = {i64(1), {.state = VALUE_NULL}, i64(3)};
+	const struct value now[] = {
+		int_value(1), int_value(2), {.state = VALUE_NULL}};
+	struct value was[] = {
+		int_value(1), {.state = VALUE_NULL}, int_value(3)};
 	struct change_row row = row_of(now, 3);
 
 	before_tell(&row, was, &one_piece);
@@ -49,8 +46,9 @@ static void test_before_is_told_where_all_of_it_is_known(void **state)
 
 static void test_before_size_is_enough(void **state)
 {
-	const struct value now[] = {i64(1), text("new", 3), i64(9)};
-	const struct value was[] = {i64(1), text("older", 5), i64(8)};
+	const struct value now[] = {int_value(1), text("new", 3), int_value(9)};
+	const struct value was[] = {int_value(1), text("older", 5),
+				    int_value(8)};
 	struct change_row row = row_of(now, 3);
 	struct value_buf without = {0}, with = {0};
 
@@ -74,9 +72,9 @@ static void test_before_leaves_out_what_no_entry_would_hold(void **state)
 	assert_true(large && other);
 	memset(large, 'a', len);
 	memset(other, 'b', len);
-	const struct value now[] = {i64(1), text(large, len)};
-	const struct value was[] = {i64(1), text(other, len)};
-	const struct value kept[] = {i64(2), text(large, len)};
+	const struct value now[] = {int_value(1), text(large, len)};
+	const struct value was[] = {int_value(1), text(other, len)};
+	const struct value kept[] = {int_value(2), text(large, len)};
 	struct change_row row = row_of(now, 2);
 
 	before_tell(&row, was, &one_piece);

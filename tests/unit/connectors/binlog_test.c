@@ -12,6 +12,7 @@
 #include "connectors/mysql/position.h"
 #include "connectors/mysql/statement.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* app.t3(id int primary key, a varchar(20), b decimal(10,2), c datetime(6), e
  * enum('a','b'), s set('x','y'), g bit(5)) of MariaDB 10.11. */
@@ -228,15 +229,15 @@ static void test_json_is_the_text_that_the_server_shows(void **state)
 	arena_free(&f.arena);
 }
 
-static struct bytes text(const char *s)
+static struct statement statement_of(const char *sql)
 {
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
+	return my_statement_read(bytes_of(sql));
 }
 
 static void expect_names(const char *sql, enum statement_kind kind,
 			 const char *names)
 {
-	struct statement s = my_statement_read(text(sql));
+	struct statement s = statement_of(sql);
 	struct bytes at = s.names;
 	struct statement_name n;
 	char all[128] = "";
@@ -278,34 +279,31 @@ static void test_statement_names_its_tables(void **state)
 	expect_names("create table u as select f()", STATEMENT_CHANGE, "");
 	expect_names("create view v as select 1", STATEMENT_OTHER, "");
 	expect_names("invent t", STATEMENT_CHANGE, "");
-	assert_true(
-		my_statement_read(text("alter table t add foreign key (a) "
-				       "references p(id) on update restrict on "
-				       "delete set null"))
-			.is_cascading);
-	assert_false(
-		my_statement_read(text("alter table t add foreign key (a) "
-				       "references p(id) on delete restrict"))
-			.is_cascading);
-	assert_false(
-		my_statement_read(text("alter table t drop column a cascade"))
-			.is_cascading);
-	assert_true(
-		my_statement_read(text("drop temporary table t")).is_temporary);
-	struct statement drops = my_statement_read(text(
-		"alter table t add n int, drop column if exists `n`, drop B, "
-		"drop index i, drop primary key"));
+	assert_true(statement_of("alter table t add foreign key (a) references "
+				 "p(id) on update restrict on delete set null")
+			    .is_cascading);
+	assert_false(statement_of("alter table t add foreign key (a) "
+				  "references p(id) on delete restrict")
+			     .is_cascading);
+	assert_false(statement_of("alter table t drop column a cascade")
+			     .is_cascading);
+	assert_true(statement_of("drop temporary table t").is_temporary);
+	struct statement drops =
+		statement_of("alter table t add n int, drop column if exists "
+			     "`n`, drop B, drop index i, drop primary key");
 	assert_true(my_statement_drops(&drops, "N"));
 	assert_true(my_statement_drops(&drops, "b"));
 	assert_false(my_statement_drops(&drops, "i"));
 	assert_false(my_statement_drops(&drops, "t"));
-	assert_true(my_statement_mentions(text("update `x`.T set a=1"), "t"));
-	assert_false(my_statement_mentions(text("update x set a='t'"), "t"));
+	assert_true(
+		my_statement_mentions(bytes_of("update `x`.T set a=1"), "t"));
+	assert_false(
+		my_statement_mentions(bytes_of("update x set a='t'"), "t"));
 }
 
 static void expect_renamed(const char *sql, const char *names)
 {
-	struct statement s = my_statement_read(text(sql));
+	struct statement s = statement_of(sql);
 	struct bytes at = s.names;
 	struct statement_renamed r;
 	char all[128] = "";
@@ -356,8 +354,7 @@ static void test_statement_says_whether_rows_come_or_go(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof list / sizeof *list; i++)
-		if (my_statement_read(text(list[i].sql)).is_moving !=
-		    list[i].is_moving)
+		if (statement_of(list[i].sql).is_moving != list[i].is_moving)
 			fail_msg("%s", list[i].sql);
 }
 
@@ -403,15 +400,15 @@ static void test_statement_knows_tables_of_the_server(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof list / sizeof *list; i++)
-		if (my_statement_is_of_server(text(list[i].sql),
-					      text(list[i].database)) !=
+		if (my_statement_is_of_server(bytes_of(list[i].sql),
+					      bytes_of(list[i].database)) !=
 		    list[i].is_of_server)
 			fail_msg("%s", list[i].sql);
 }
 
 static void expect_alter(const char *sql, bool redefines, const char *to)
 {
-	struct statement s = my_statement_read(text(sql));
+	struct statement s = statement_of(sql);
 
 	assert_int_equal(s.kind, STATEMENT_ALTER);
 	assert_int_equal(my_statement_redefines(&s), redefines);
@@ -425,7 +422,7 @@ static void expect_alter(const char *sql, bool redefines, const char *to)
 static void test_a_column_that_kept_its_values_got_no_others(void **state)
 {
 	const char *sql = "alter table t change a b int, rename column c to d";
-	const struct statement s = my_statement_read(text(sql));
+	const struct statement s = statement_of(sql);
 
 	assert_false(my_statement_renames_to(&s, "b", "a"));
 	assert_true(my_statement_renames_to(&s, "b", "c"));
@@ -445,14 +442,12 @@ static void test_statement_says_which_columns_it_changes(void **state)
 		     "ab");
 	expect_alter("alter table t rename column x to `a`", false, "a");
 	expect_alter("alter table t rename index a to b", false, "");
-	assert_true(
-		my_statement_read(text("alter ignore table t add unique (a)"))
-			.is_ignoring);
-	assert_true(my_statement_read(text("alter table t modify a "
-					   "bigint" MY_STATEMENT_WIDENS))
+	assert_true(statement_of("alter ignore table t add unique (a)")
+			    .is_ignoring);
+	assert_true(statement_of(
+			    "alter table t modify a bigint" MY_STATEMENT_WIDENS)
 			    .is_widening);
-	assert_false(my_statement_read(text("alter table t modify a bigint"))
-			     .is_widening);
+	assert_false(statement_of("alter table t modify a bigint").is_widening);
 }
 
 static void test_position_is_read_as_it_was_written(void **state)
@@ -468,16 +463,15 @@ static void test_position_is_read_as_it_was_written(void **state)
 	struct position q;
 	uint64_t one, two;
 
-	assert_true(my_position_set_file(&p, text("bin.000042")));
+	assert_true(my_position_set_file(&p, bytes_of("bin.000042")));
 	assert_int_equal(my_gtid_parse(&p.gtids, "7-1-3,0-7-18446744073709551"
 						 "615"),
 			 0);
 	position_put(&p.tables, 5, POSITION_LOADING)->load = 2;
-	position_reach(&p.tables.list[0], text("key"));
+	position_reach(&p.tables.list[0], bytes_of("key"));
 	p.tables.list[0].is_missed = true;
 	my_position_write(&p, &a);
-	assert_int_equal(
-		my_position_read(&q, (struct bytes){a.data, a.len}, NULL), 0);
+	assert_int_equal(my_position_read(&q, bytes_in(&a), NULL), 0);
 	my_position_write(&q, &b);
 	assert_int_equal(a.len, b.len);
 	assert_memory_equal(a.data, b.data, a.len);
@@ -582,16 +576,16 @@ static void test_history_knows_what_is_newer(void **state)
 	struct history h;
 
 	history_init(&h, 0);
-	my_history_note(&h, 1, text("a"), 10);
-	my_history_note(&h, 1, text("b"), 20);
-	assert_true(my_history_is_stale(&h, 1, text("a"), 9));
-	assert_false(my_history_is_stale(&h, 1, text("a"), 10));
-	assert_false(my_history_is_stale(&h, 2, text("a"), 9));
+	my_history_note(&h, 1, bytes_of("a"), 10);
+	my_history_note(&h, 1, bytes_of("b"), 20);
+	assert_true(my_history_is_stale(&h, 1, bytes_of("a"), 9));
+	assert_false(my_history_is_stale(&h, 1, bytes_of("a"), 10));
+	assert_false(my_history_is_stale(&h, 2, bytes_of("a"), 9));
 	my_history_prune(&h, 10);
-	assert_true(my_history_is_stale(&h, 1, text("b"), 19));
+	assert_true(my_history_is_stale(&h, 1, bytes_of("b"), 19));
 	my_history_note(&h, 1, (struct bytes){0}, 30); /* TRUNCATE */
-	assert_true(my_history_is_stale(&h, 1, text("z"), 29));
-	assert_false(my_history_is_stale(&h, 1, text("z"), 30));
+	assert_true(my_history_is_stale(&h, 1, bytes_of("z"), 29));
+	assert_false(my_history_is_stale(&h, 1, bytes_of("z"), 30));
 	history_free(&h);
 }
 
@@ -602,7 +596,7 @@ static void expect_utf8(const char *charset, const char *from, const char *to)
 
 	arena_init(&arena, 256);
 	assert_int_equal(my_charset_to_utf8(my_charset_find(charset),
-					    text(from), &arena, &out),
+					    bytes_of(from), &arena, &out),
 			 0);
 	assert_int_equal(out.len, strlen(to));
 	assert_memory_equal(out.data, to, out.len);
@@ -627,15 +621,17 @@ static void test_charset_is_what_the_server_means(void **state)
 
 	arena_init(&arena, 256);
 	assert_int_equal(my_charset_to_utf8(my_charset_find("latin1"),
-					    text("\x80\x81\xe9"), &arena, &out),
+					    bytes_of("\x80\x81\xe9"), &arena,
+					    &out),
 			 0);
 	assert_int_equal(out.len, 7);
 	assert_memory_equal(out.data, "\xe2\x82\xac\xc2\x81\xc3\xa9", 7);
 	assert_int_equal(my_charset_to_utf8(my_charset_find("utf8mb4"),
-					    text("\xc0\x80"), &arena, &out),
+					    bytes_of("\xc0\x80"), &arena, &out),
 			 ERR_DATA);
 	assert_int_equal(my_charset_to_utf8(my_charset_find("utf8mb4"),
-					    text("\xed\xa0\x80"), &arena, &out),
+					    bytes_of("\xed\xa0\x80"), &arena,
+					    &out),
 			 ERR_DATA);
 	assert_null(my_charset_find("klingon"));
 	arena_free(&arena);

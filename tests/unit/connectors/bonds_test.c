@@ -3,6 +3,7 @@
 
 #include "base/arena.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* customer (id, mark) with a unique mark, and line (id, customer). */
 enum { CUSTOMER = 1, LINE = 2, ROWS_MAX = 4 };
@@ -48,9 +49,7 @@ static void open_made(struct made *m)
 
 static struct bytes key_of_two(struct made *m, int64_t id, int64_t other)
 {
-	const struct value v[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = id},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = other}};
+	const struct value v[] = {int_value(id), int_value(other)};
 	struct value_buf buf = {0};
 
 	change_key(&buf, v, other ? 2 : 1);

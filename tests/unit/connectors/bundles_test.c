@@ -2,6 +2,7 @@
 #include "connectors/bundles.h"
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROWS = 6, FIELDS = 3 };
 
@@ -22,9 +23,7 @@ static void begin(struct fixture *f, const int64_t entries[ROWS])
 	for (size_t i = 0; i < ROWS; i++) {
 		const int64_t row[FIELDS] = {(int64_t)i, entries[i], 7};
 		for (size_t j = 0; j < FIELDS; j++)
-			f->values[i][j] = (struct value){.state = VALUE_SET,
-							 .type = VALUE_INT64,
-							 .i64 = row[j]};
+			f->values[i][j] = int_value(row[j]);
 		f->rows[i] = (struct apply_row){
 			.table = &f->side,
 			.change = {.op = CHANGE_READ, .n_values = FIELDS},

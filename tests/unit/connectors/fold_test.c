@@ -2,9 +2,8 @@
  * have it. */
 #include "connectors/fold.h"
 
-#include <string.h>
-
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* As utf8mb4_unicode_ci has them: two bytes for each part. */
 static const struct {
@@ -25,8 +24,7 @@ static const struct fold *make(const char *collation, bool pads)
 
 	for (size_t i = 0; i < sizeof weights / sizeof weights[0]; i++)
 		fold_weigh(f, weights[i].character,
-			   (struct bytes){(const uint8_t *)weights[i].weight,
-					  strlen(weights[i].weight)});
+			   bytes_of(weights[i].weight));
 	fold_publish(f);
 	return fold_find(collation);
 }
@@ -36,7 +34,7 @@ static void assert_folds(const struct fold *f, const char *text,
 {
 	struct value_buf out = {0};
 
-	fold_text(f, (struct bytes){(const uint8_t *)text, strlen(text)}, &out);
+	fold_text(f, bytes_of(text), &out);
 	value_buf_put(&out, "", 1);
 	assert_string_equal((const char *)out.data, wanted);
 	value_buf_free(&out);
@@ -81,11 +79,10 @@ static void test_fold_key_leaves_the_values_alone(void **state)
 	Synod__Definition__Field fields[2];
 	Synod__Definition__Field *list[] = {&fields[0], &fields[1]};
 	Synod__Definition__Table table;
-	struct value values[2] = {
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)"AB ", 3}},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7}};
+	struct value values[2] = {{.state = VALUE_SET,
+				   .type = VALUE_TEXT,
+				   .bytes = {(const uint8_t *)"AB ", 3}},
+				  int_value(7)};
 	struct value_buf key = {0};
 	struct value got;
 
@@ -99,7 +96,7 @@ static void test_fold_key_leaves_the_values_alone(void **state)
 	table.fields = list;
 	table.n_fields = 2;
 	fold_key(&table, values, &key);
-	struct value_reader r = value_reader((struct bytes){key.data, key.len});
+	struct value_reader r = value_reader(bytes_in(&key));
 	assert_true(value_read(&r, &got) && r.at == r.end);
 	assert_int_equal(got.bytes.len, 2);
 	assert_memory_equal(got.bytes.data, "ab", 2);

@@ -2,11 +2,10 @@
  * types are taken apart; JSON texts that mean the same are the same. */
 #include "connectors/limit.h"
 
-#include <string.h>
-
 #include "connectors/json.h"
 #include "connectors/text.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { PG = NATIVE_POSTGRES, MY = NATIVE_MARIADB, LITE = NATIVE_SQLITE };
 
@@ -134,8 +133,7 @@ static void test_limit_refuses_what_would_change(void **state)
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		struct native n = native_parse((enum native_kind)cases[i].kind,
 					       cases[i].native);
-		struct bytes text = {(const uint8_t *)cases[i].text,
-				     strlen(cases[i].text)};
+		struct bytes text = bytes_of(cases[i].text);
 		struct value v;
 		struct limit l;
 		struct err e = {0};
@@ -190,10 +188,8 @@ static void assert_same_json(const char *a, const char *b, bool is_same)
 	struct bytes x = {0}, y = {0};
 
 	arena_init(&arena, 4096);
-	assert_true(json_canonical(
-		(struct bytes){(const uint8_t *)a, strlen(a)}, &arena, &x));
-	assert_true(json_canonical(
-		(struct bytes){(const uint8_t *)b, strlen(b)}, &arena, &y));
+	assert_true(json_canonical(bytes_of(a), &arena, &x));
+	assert_true(json_canonical(bytes_of(b), &arena, &y));
 	if ((bytes_compare(x, y) == 0) != is_same)
 		fail_msg("%s and %s", a, b);
 	arena_free(&arena);
@@ -221,9 +217,7 @@ static void test_json_compares_by_meaning(void **state)
 	assert_same_json("{\"a\":null}", "{}", false);
 	assert_same_json("[\"a,b\"]", "[\"a\",\"b\"]", false);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-		if (json_is_kept((struct bytes){(const uint8_t *)bad[i],
-						strlen(bad[i])},
-				 &why))
+		if (json_is_kept(bytes_of(bad[i]), &why))
 			fail_msg("%s was taken", bad[i]);
 }
 
@@ -244,10 +238,8 @@ static void test_json_in_doubles_keeps_doubles(void **state)
 	const char *why;
 
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-		if (json_is_kept_in_doubles(
-			    (struct bytes){(const uint8_t *)texts[i].text,
-					   strlen(texts[i].text)},
-			    &why) != texts[i].is_kept)
+		if (json_is_kept_in_doubles(bytes_of(texts[i].text), &why) !=
+		    texts[i].is_kept)
 			fail_msg("%s: %s", texts[i].text, why ? why : "kept");
 }
 

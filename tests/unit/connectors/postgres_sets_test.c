@@ -2,9 +2,9 @@
 #include "connectors/postgres/sets.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROWS_MAX = 64, FILLERS = 20 };
 
@@ -85,17 +85,11 @@ static void add(enum change_op op, struct value key, uint32_t n_values)
 			   .n_values = n_values}};
 }
 
-static struct value number(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
 static struct value decimal(const char *text)
 {
 	return (struct value){.state = VALUE_SET,
 			      .type = VALUE_DECIMAL,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
+			      .bytes = bytes_of(text)};
 }
 
 static void make_plan(void)
@@ -120,15 +114,15 @@ static int set_of(size_t i)
 static void add_fillers(void)
 {
 	for (int64_t i = 0; i < FILLERS; i++)
-		add(CHANGE_PUT, number(100 + i), 2);
+		add(CHANGE_PUT, int_value(100 + i), 2);
 }
 
 static void test_plan_delete_and_put_of_a_whole_row_are_a_put(void **state)
 {
 	open_rig(VALUE_INT64, 2);
 	add_fillers();
-	add(CHANGE_DELETE, number(1), 0);
-	add(CHANGE_PUT, number(1), 2);
+	add(CHANGE_DELETE, int_value(1), 0);
+	add(CHANGE_PUT, int_value(1), 2);
 	make_plan();
 	assert_int_equal(set_of(FILLERS), -1);
 	assert_int_equal(set_of(FILLERS + 1), set_of(0));
@@ -141,8 +135,8 @@ static void test_plan_delete_and_put_stay_two_where_columns_hide(void **state)
 {
 	open_rig(VALUE_INT64, 3);
 	add_fillers();
-	add(CHANGE_DELETE, number(1), 0);
-	add(CHANGE_PUT, number(1), 2);
+	add(CHANGE_DELETE, int_value(1), 0);
+	add(CHANGE_PUT, int_value(1), 2);
 	make_plan();
 	assert_true(set_of(FILLERS) >= 0);
 	assert_true(set_of(FILLERS + 1) > set_of(FILLERS));
@@ -153,8 +147,8 @@ static void test_plan_delete_and_put_stay_two_where_less_is_told(void **state)
 {
 	open_rig(VALUE_INT64, 2);
 	add_fillers();
-	add(CHANGE_DELETE, number(1), 0);
-	add(CHANGE_PUT, number(1), 1);
+	add(CHANGE_DELETE, int_value(1), 0);
+	add(CHANGE_PUT, int_value(1), 1);
 	make_plan();
 	assert_true(set_of(FILLERS) >= 0);
 	assert_true(set_of(FILLERS + 1) > set_of(FILLERS));
@@ -187,8 +181,8 @@ static void test_plan_rows_of_exact_keys_find_their_set(void **state)
 	open_rig(VALUE_INT64, 2);
 	assert_true(rig.target.has_exact_key && rig.target.has_net);
 	add_fillers();
-	add(CHANGE_DELETE, number(1), 0);
-	add(CHANGE_PUT, number(2), 2);
+	add(CHANGE_DELETE, int_value(1), 0);
+	add(CHANGE_PUT, int_value(2), 2);
 	make_plan();
 	assert_int_equal(set_of(FILLERS + 1), set_of(0));
 	close_rig();
@@ -202,8 +196,8 @@ static void test_plan_sets_follow_the_index(void **state)
 	open_rig(VALUE_INT64, 2);
 	add_fillers();
 	for (size_t i = 0; i < n; i++)
-		add(CHANGE_PUT, number(keys[i]), 2);
-	add(CHANGE_PUT, number(100), 2); /* for the first of them */
+		add(CHANGE_PUT, int_value(keys[i]), 2);
+	add(CHANGE_PUT, int_value(100), 2); /* for the first of them */
 	make_plan();
 	assert_int_equal(rig.sets.n, 1);
 	assert_int_equal(rig.sets.sets[0].n, FILLERS + n);

@@ -10,18 +10,9 @@
 #include "connectors/postgres/position.h"
 #include "proto/change.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { TABLE = 7 };
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
-
-static struct bytes bytes_of(const struct value_buf *b)
-{
-	return (struct bytes){b->data, b->len};
-}
 
 static const struct span sample = {.run = 4000000000U,
 				   .number = UINT64_MAX,
@@ -48,7 +39,7 @@ static void test_span_is_the_same_again(void **state)
 	struct span s;
 
 	pg_span_write(&sample, &buf);
-	assert_int_equal(pg_span_read(&s, bytes_of(&buf), NULL), 0);
+	assert_int_equal(pg_span_read(&s, bytes_in(&buf), NULL), 0);
 	assert_true(s.run == sample.run && s.number == sample.number);
 	assert_int_equal(bytes_compare(s.token, sample.token), 0);
 	assert_int_equal(bytes_compare(s.snapshot, sample.snapshot), 0);
@@ -84,8 +75,8 @@ static void test_span_survives_damage(void **state)
 static void put_key(struct value_buf *out, const char *a, int64_t n)
 {
 	const struct value key[2] = {
-		{.state = VALUE_SET, .type = VALUE_TEXT, .bytes = text(a)},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = n}};
+		{.state = VALUE_SET, .type = VALUE_TEXT, .bytes = bytes_of(a)},
+		int_value(n)};
 
 	change_key(out, key, 2);
 }
@@ -121,9 +112,9 @@ static void test_span_asks_for_keys_of_any_text(void **state)
 	side.n_columns = 4;
 	put_key(&after, "it's \\", 5);
 	put_key(&key, "a\"'\\", -1);
-	value_buf_bytes(&without, bytes_of(&key));
-	const struct span span = {.after = bytes_of(&after),
-				  .without = bytes_of(&without)};
+	value_buf_bytes(&without, bytes_in(&key));
+	const struct span span = {.after = bytes_in(&after),
+				  .without = bytes_in(&without)};
 	arena_init(&arena, 1024);
 	sql_init(&sql);
 	const struct span_query q = {&table, &side, names, &arena};
@@ -154,7 +145,7 @@ static enum span_state state_at(const struct position *p, uint32_t run,
 	pg_position_write(p, &position);
 	pg_span_write(&span, &buf);
 	enum span_state state = connector_postgres.capture.span(
-		bytes_of(&position), TABLE, bytes_of(&buf));
+		bytes_in(&position), TABLE, bytes_in(&buf));
 	value_buf_free(&position);
 	value_buf_free(&buf);
 	return state;
@@ -169,7 +160,7 @@ static struct position_table *begin(struct position *p)
 	t->run = 10;
 	t->n_told = 2;
 	t->n_written = 1;
-	position_reach(t, text("k"));
+	position_reach(t, bytes_of("k"));
 	return t;
 }
 

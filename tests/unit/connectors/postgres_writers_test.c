@@ -2,13 +2,14 @@
 #include "connectors/postgres/writers.h"
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static void learn(struct writers *w, uint64_t id)
 {
 	struct value_buf ids = {0};
 
 	value_buf_varint(&ids, (uint32_t)id);
-	pg_writers_learn(w, (struct bytes){ids.data, ids.len});
+	pg_writers_learn(w, bytes_in(&ids));
 	value_buf_free(&ids);
 }
 

@@ -9,6 +9,7 @@
 #include "connectors/references.h"
 #include "connectors/settle.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static const struct refs_key key = {.parent = "t", .n = 1, .columns = {"id"}};
 
@@ -161,9 +162,7 @@ static struct there *open_there(void)
 	struct there *t = mem_zero(1, sizeof *t);
 
 	for (size_t i = 0; i < ROWS; i++) {
-		const struct value v = {.state = VALUE_SET,
-					.type = VALUE_INT64,
-					.i64 = (int64_t)i};
+		const struct value v = int_value((int64_t)i);
 		change_key(&t->keys[i], &v, 1);
 		t->rows[i].change.op = CHANGE_PUT;
 		t->rows[i].change.key =

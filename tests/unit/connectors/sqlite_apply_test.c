@@ -16,8 +16,7 @@ struct rows {
 static void person(struct fixture *f, struct rows *r, enum change_op op,
 		   int64_t id, const char *code)
 {
-	struct value v[] = {fixture_int(id), fixture_str("x"),
-			    fixture_str(code)};
+	struct value v[] = {int_value(id), text_value("x"), text_value(code)};
 
 	v[2].bytes.data = arena_copy(&f->arena, code, strlen(code));
 	r->list[r->n++] = fixture_row(f, &f->tables[0], op, v);
@@ -79,12 +78,12 @@ static void test_apply_tells_a_rival_as_it_was(void **state)
 	struct apply_rejects rejects = {0};
 	struct apply_handle *h = begin(&f, pairs, "p");
 	struct value v[] = {
-		fixture_int(1), fixture_str("a3"), {.state = VALUE_UNCHANGED}};
+		int_value(1), text_value("a3"), {.state = VALUE_UNCHANGED}};
 	struct change there;
 
 	r.list[0] = fixture_row(&f, &f.tables[0], CHANGE_PATCH, v);
-	const struct value new[] = {fixture_int(4), fixture_str("a4"),
-				    fixture_str("b1")};
+	const struct value new[] = {int_value(4), text_value("a4"),
+				    text_value("b1")};
 	r.list[1] = fixture_row(&f, &f.tables[0], CHANGE_PUT, new);
 	assert_int_equal(write_rows(h, &r, 1, 2, &rejects), ERR_DATA);
 	assert_int_equal(rejects.n, 2);
@@ -103,7 +102,7 @@ static void test_apply_tells_a_rival_as_it_was(void **state)
 
 static struct apply_row child(struct fixture *f, int64_t id, int64_t parent)
 {
-	struct value v[] = {fixture_int(id), fixture_int(parent)};
+	struct value v[] = {int_value(id), int_value(parent)};
 
 	return fixture_row(f, &f->tables[0], CHANGE_PUT, v);
 }
@@ -124,7 +123,7 @@ static void test_apply_foreign_keys_hold_at_the_commit(void **state)
 	r.list[2] = child(&f, 12, 12);
 	expect_written(h, &r, 1, 2);
 	assert_int_equal(fixture_number(&f, "SELECT count(*) FROM p"), 5);
-	struct value gone[] = {fixture_int(1), fixture_null()};
+	struct value gone[] = {int_value(1), fixture_null()};
 	struct rows bad = {.n = 5};
 	bad.list[0] = child(&f, 20, 21);
 	bad.list[1] = child(&f, 30, 999); /* nobody */
@@ -215,8 +214,8 @@ static void test_apply_refuses_what_sqlite_would_change(void **state)
 	struct apply_rejects rejects = {0};
 	struct apply_handle *h = begin(
 		&f, "CREATE TABLE n(id INTEGER PRIMARY KEY, r REAL)", "n");
-	struct value nan_row[] = {fixture_int(1), fixture_real(NAN)};
-	struct value zero_row[] = {fixture_int(2), fixture_real(-0.0)};
+	struct value nan_row[] = {int_value(1), fixture_real(NAN)};
+	struct value zero_row[] = {int_value(2), fixture_real(-0.0)};
 	struct rows r = {.n = 2};
 
 	r.list[0] = fixture_row(&f, &f.tables[0], CHANGE_PUT, nan_row);

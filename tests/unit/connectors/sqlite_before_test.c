@@ -39,7 +39,7 @@ static void test_before_says_nothing_of_an_insert(void **state)
 
 static void test_before_knows_who_came_into_where(void **state)
 {
-	const struct value two = fixture_int(2);
+	const struct value two = int_value(2);
 	struct fixture f;
 
 	fixture_open(&f, people);
@@ -60,7 +60,7 @@ static void test_before_knows_who_came_into_where(void **state)
 /* The triggers that made them did not know that `where` would ask for n. */
 static void test_before_keeps_records_from_before_where(void **state)
 {
-	const struct value one = fixture_int(1);
+	const struct value one = int_value(1);
 	struct fixture f;
 	struct capture_handle *h = begin(&f, true);
 
@@ -155,8 +155,7 @@ static void test_before_gives_each_change_its_time(void **state)
 	assert_string_equal(fixture_poll(&f, h, 1000),
 			    "[put 1 (1, \"a\", 10) was 2:1 delete 1 {2} "
 			    "put 1 (3, \"c\", 30)]");
-	change_reader_init(&r,
-			   (struct bytes){f.writer.buf.data, f.writer.buf.len});
+	change_reader_init(&r, bytes_in(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &t), 1);
 	assert_int_equal(t.stamp_us, 5000 * INT64_C(1000000));
 	for (size_t i = 0; i < 3; i++) {

@@ -92,7 +92,7 @@ static void test_capture_replace_knows_no_key_to_come(void **state)
 static void test_capture_where_with_replaced_rows(void **state)
 {
 	struct fixture f;
-	struct value two = fixture_int(2);
+	struct value two = int_value(2);
 
 	fixture_open(&f, "CREATE TABLE w(id INTEGER PRIMARY KEY, g INTEGER,"
 			 " u TEXT UNIQUE, v TEXT UNIQUE)");
@@ -196,8 +196,7 @@ static void test_capture_misfit_names_row_and_not_the_value(void **state)
 
 	fixture_exec(&f, "INSERT INTO n VALUES (7, 'many'), (8, 8)");
 	(void)fixture_poll(&f, h, 1000);
-	change_reader_init(&r,
-			   (struct bytes){f.writer.buf.data, f.writer.buf.len});
+	change_reader_init(&r, bytes_in(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(change_why_unread(&c, &why), 0);
@@ -236,7 +235,7 @@ static void test_capture_loads_past_rows_without_a_key(void **state)
 static void test_capture_where_with_leaving_rows(void **state)
 {
 	struct fixture f;
-	struct value two = fixture_int(2);
+	struct value two = int_value(2);
 
 	fixture_open(&f, "CREATE TABLE w(id INTEGER PRIMARY KEY, g INTEGER)");
 	fixture_where(&f, fixture_table(&f, 1, "w"), 1,
@@ -305,10 +304,7 @@ static void test_capture_endless_group_is_cut(void **state)
 	}
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '<');
 	/* As if very much of it had gone out already. */
-	assert_int_equal(sqlite_position_read(&at,
-					      (struct bytes){f.position.data,
-							     f.position.len},
-					      &e),
+	assert_int_equal(sqlite_position_read(&at, bytes_in(&f.position), &e),
 			 0);
 	assert_true(at.part_bytes > 0);
 	at.part_bytes = CAPTURE_GROUP_BYTES;
@@ -355,8 +351,7 @@ static void test_capture_names_a_text_that_is_not_utf8(void **state)
 
 	fixture_exec(&f, "INSERT INTO n VALUES (7, CAST(x'47fc' AS TEXT))");
 	(void)fixture_poll(&f, h, 1000);
-	change_reader_init(&r,
-			   (struct bytes){f.writer.buf.data, f.writer.buf.len});
+	change_reader_init(&r, bytes_in(&f.writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(change_why_unread(&c, &why), 0);

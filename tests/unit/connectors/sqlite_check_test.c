@@ -75,7 +75,7 @@ static void test_check_odd_names_work_throughout(void **state)
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, "INSERT INTO \"o'd \"\"t\" VALUES (1, 'x')");
 	assert_string_equal(fixture_poll(&f, h, 1000), "[put 1 (1, \"x\")]");
-	struct value v[] = {fixture_int(2), fixture_str("y'; DROP TABLE")};
+	struct value v[] = {int_value(2), text_value("y'; DROP TABLE")};
 	struct apply_row row = fixture_row(&f, t, CHANGE_PUT, v);
 	struct apply_group g = {.rows = &row, .n = 1, .to_index = 1};
 	struct apply_rejects rejects = {0};

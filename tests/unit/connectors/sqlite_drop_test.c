@@ -103,7 +103,7 @@ static void assert_heals(struct fixture *f, struct capture_handle *h)
 	bool is_restore = true;
 
 	assert_int_equal(
-		connector_sqlite.capture.start(h, heal_span(&f->position), &e),
+		connector_sqlite.capture.start(h, bytes_in(&f->position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(f, h, &is_restore), "1");
 	assert_false(is_restore);

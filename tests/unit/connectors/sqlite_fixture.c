@@ -294,8 +294,7 @@ const char *fixture_poll_bytes(struct fixture *f, struct capture_handle *h,
 		f->position = position;
 	}
 	free(f->text);
-	f->text = fixture_text(
-		(struct bytes){f->writer.buf.data, f->writer.buf.len});
+	f->text = fixture_text(bytes_in(&f->writer.buf));
 	return f->text;
 }
 
@@ -362,19 +361,6 @@ struct apply_row fixture_row(struct fixture *f, const struct connector_table *t,
 	row.values = copy;
 	value_buf_free(&key);
 	return row;
-}
-
-struct value fixture_int(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
-struct value fixture_str(const char *text)
-{
-	return (struct value){.state = VALUE_SET,
-			      .type = VALUE_TEXT,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
 }
 
 struct value fixture_real(double d)

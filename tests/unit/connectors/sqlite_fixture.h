@@ -11,6 +11,7 @@
 #include "base/arena.h"
 #include "connectors/connector.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum {
 	FIXTURE_TABLES = 8,
@@ -78,8 +79,6 @@ struct apply_handle *fixture_apply(struct fixture *f, uint64_t epoch,
 struct apply_row fixture_row(struct fixture *f, const struct connector_table *t,
 			     enum change_op op, const struct value *values);
 
-struct value fixture_int(int64_t n);
-struct value fixture_str(const char *text);
 struct value fixture_real(double d);
 struct value fixture_null(void);
 

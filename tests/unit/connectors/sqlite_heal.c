@@ -24,11 +24,6 @@ void heal_end(struct fixture *f, struct capture_handle *h)
 	fixture_close(f);
 }
 
-struct bytes heal_span(const struct value_buf *b)
-{
-	return (struct bytes){b->data, b->len};
-}
-
 struct capture_handle *heal_open(struct fixture *f, uint64_t epoch)
 {
 	struct capture_setup setup = fixture_capture_setup(f, epoch);
@@ -65,9 +60,9 @@ const char *heal_leave(struct fixture *f, struct capture_handle *h,
 	struct err e = {0};
 	size_t n = 0;
 
-	if (connector_sqlite.capture.leave_gap(h, heal_span(&f->position), &to,
+	if (connector_sqlite.capture.leave_gap(h, bytes_in(&f->position), &to,
 					       is_restore, &e) ||
-	    connector_sqlite.capture.start(h, heal_span(&to), &e))
+	    connector_sqlite.capture.start(h, bytes_in(&to), &e))
 		fail_msg("%s", e.text);
 	value_buf_free(&f->position);
 	f->position = to;
@@ -84,12 +79,12 @@ const char *heal_leave(struct fixture *f, struct capture_handle *h,
 int heal_ask(struct capture_handle *h, uint32_t table_id, int64_t key,
 	     bool is_last)
 {
-	struct value v = fixture_int(key);
+	struct value v = int_value(key);
 	struct value_buf buf = {0};
 	struct err e = {0};
 
 	change_key(&buf, &v, 1);
-	struct bytes list[1] = {heal_span(&buf)};
+	struct bytes list[1] = {bytes_in(&buf)};
 	const struct capture_probe probe = {.table_id = table_id,
 					    .keys = list,
 					    .n = key ? 1 : 0,

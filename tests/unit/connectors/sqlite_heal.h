@@ -12,7 +12,6 @@ extern const char heal_schema[];
 struct capture_handle *heal_begin(struct fixture *f);
 void heal_end(struct fixture *f, struct capture_handle *h);
 
-struct bytes heal_span(const struct value_buf *b);
 /* Opened, and not started. */
 struct capture_handle *heal_open(struct fixture *f, uint64_t epoch);
 /* All triggers of p, as somebody does who does not know what they are. */

@@ -20,7 +20,7 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 	/* It is not forgotten by whoever comes next. */
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1");
 	assert_false(is_restore);
@@ -85,13 +85,13 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	setup.n_paused = 1;
 	assert_int_equal(connector_sqlite.capture.open(&setup, &again, &e), 0);
 	assert_int_equal(connector_sqlite.capture.start(
-				 again, heal_span(&f.position), &e),
+				 again, bytes_in(&f.position), &e),
 			 0);
 	assert_int_equal(connector_sqlite.capture.healing(again, list, 2), 0);
 	fixture_exec(&f, "DELETE FROM q; INSERT INTO p VALUES (3, 'c')");
 	assert_string_equal(fixture_poll(&f, again, 0), "[put 1 (3, \"c\")]");
 	assert_false(
-		connector_sqlite.capture.has_loaded(heal_span(&f.position), 3));
+		connector_sqlite.capture.has_loaded(bytes_in(&f.position), 3));
 	connector_sqlite.capture.close(again);
 	f.n_tables = 2;
 	h = fixture_capture(&f, 3, &f.position);
@@ -99,7 +99,7 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	assert_int_equal(list[0].table_id, 2);
 	assert_false(list[0].is_restore);
 	assert_true(
-		connector_sqlite.capture.has_loaded(heal_span(&f.position), 2));
+		connector_sqlite.capture.has_loaded(bytes_in(&f.position), 2));
 	assert_int_equal(heal_ask(h, 2, 1, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "+absent 2 {1}+");
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
@@ -130,7 +130,7 @@ static void test_heal_a_table_paused_before_its_load(void **state)
 	setup.n_paused = 1;
 	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		0);
 	(void)fixture_poll(&f, h, 0);
 	connector_sqlite.capture.close(h);
@@ -153,7 +153,7 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 	connector_sqlite.capture.close(h);
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.leave_gap(h, heal_span(&f.position),
+		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
 						   &to, &is_restore, &e),
 		0);
 	connector_sqlite.capture.close(h);
@@ -186,7 +186,7 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	f.tables[0].wants_load = false;
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.leave_gap(h, heal_span(&f.position),
+		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
 						   &to, &is_restore, &e),
 		ERR_SCHEMA);
 	assert_contains(e.text, "\"p\"");

@@ -87,8 +87,7 @@ static void test_history_table_created_anew_is_noticed(void **state)
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
 	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture.start(
-			h, (struct bytes){f.position.data, f.position.len}, &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		ERR_GAP);
 	assert_contains(e.text, "\"p\"");
 	/* Paused, then resumed: it is loaded again. */
@@ -194,17 +193,13 @@ static void test_history_older_epoch_is_fenced(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
 	fixture_exec(&f, "INSERT INTO p VALUES (2, 'a', NULL)");
 	(void)fixture_poll(&f, new, 1000);
-	assert_int_equal(
-		connector_sqlite.capture.confirm(
-			old, (struct bytes){f.position.data, f.position.len},
-			&e),
-		ERR_FENCED);
+	assert_int_equal(connector_sqlite.capture.confirm(
+				 old, bytes_in(&f.position), &e),
+			 ERR_FENCED);
 	/* Also when the newer one has purged where the older one stands. */
-	assert_int_equal(
-		connector_sqlite.capture.confirm(
-			new, (struct bytes){f.position.data, f.position.len},
-			&e),
-		0);
+	assert_int_equal(connector_sqlite.capture.confirm(
+				 new, bytes_in(&f.position), &e),
+			 0);
 	assert_int_equal(fixture_poll_code(&f, old, &e), ERR_FENCED);
 	connector_sqlite.capture.close(old);
 	end(&f, new);
@@ -222,18 +217,15 @@ static void test_history_purges_what_is_confirmed(void **state)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
 	assert_int_equal(
-		connector_sqlite.capture.confirm(
-			h, (struct bytes){f.position.data, f.position.len}, &e),
+		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
 		0);
 	assert_int_equal(
 		fixture_number(&f, "SELECT count(*) FROM _synod_1_change"), 1);
 	/* Where we stood before can no more be gone on from. */
-	assert_int_equal(connector_sqlite.capture.start(
-				 h, (struct bytes){old.data, old.len}, &e),
+	assert_int_equal(connector_sqlite.capture.start(h, bytes_in(&old), &e),
 			 ERR_GAP);
 	assert_int_equal(
-		connector_sqlite.capture.start(
-			h, (struct bytes){f.position.data, f.position.len}, &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		0);
 	value_buf_free(&old);
 	end(&f, h);
@@ -287,8 +279,7 @@ static void test_history_older_copy_is_a_gap(void **state)
 	struct capture_setup setup = fixture_capture_setup(&f, 2);
 	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
 	assert_int_equal(
-		connector_sqlite.capture.start(
-			h, (struct bytes){f.position.data, f.position.len}, &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		ERR_GAP);
 	end(&f, h);
 }

@@ -82,7 +82,7 @@ static void test_load_is_as_of_its_place(void **state)
 static void test_load_leaves_out_what_is_not_ours(void **state)
 {
 	struct fixture f;
-	struct value k3 = fixture_str("k3");
+	struct value k3 = text_value("k3");
 	int n = 0;
 
 	fixture_open(&f, numbers);

@@ -59,7 +59,7 @@ static int write_both(struct pair *p, struct apply_group *g,
 	struct err e = {0};
 
 	for (int i = 0; i < 2; i++) {
-		struct value v[] = {fixture_int(i + 1), fixture_str("new")};
+		struct value v[] = {int_value(i + 1), text_value("new")};
 		rows[i] = fixture_row(&p->f, &p->f.tables[0], CHANGE_PUT, v);
 	}
 	g->rows = rows;

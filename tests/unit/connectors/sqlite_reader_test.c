@@ -100,7 +100,7 @@ static void test_reader_finds_keys(void **state)
 	struct reader_handle *h = open_reader(&f);
 	const char *const texts[3] = {"a", "b", "none"};
 	for (int i = 0; i < 3; i++) {
-		struct value v = fixture_str(texts[i]);
+		struct value v = text_value(texts[i]);
 
 		change_key(&keys[i], &v, 1);
 		list[i] = (struct bytes){keys[i].data, keys[i].len};

@@ -94,7 +94,7 @@ static void test_heal_writes_behind_a_restore_are_not_purged(void **state)
 	fixture_exec(&f, "DELETE FROM p WHERE id = 2");
 
 	assert_int_equal(
-		connector_sqlite.capture.confirm(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
 		0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	connector_sqlite.capture.close(h);
@@ -132,7 +132,7 @@ static void test_heal_another_file_takes_the_name(void **state)
 	assert_int_equal(sqlite3_open(f.path, &f.db), SQLITE_OK);
 	h = heal_open(&f, 2);
 	assert_int_equal(
-		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
@@ -170,12 +170,12 @@ static void test_heal_purged_records_do_not_make_the_file_old(void **state)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
 	assert_int_equal(
-		connector_sqlite.capture.confirm(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
 		0);
 	value_buf_free(&f.position);
 	f.position = old;
 	assert_int_equal(
-		connector_sqlite.capture.start(h, heal_span(&f.position), &e),
+		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
 		ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1 2");
 	assert_false(is_restore);

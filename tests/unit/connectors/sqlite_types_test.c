@@ -115,10 +115,9 @@ static void round_trip(struct fixture *f, struct connector_table *t,
 	struct err e = {0};
 
 	for (; g.n < 12 && s->texts[g.n]; g.n++) {
-		struct bytes text = {(const uint8_t *)s->texts[g.n],
-				     strlen(s->texts[g.n])};
+		struct bytes text = bytes_of(s->texts[g.n]);
 
-		v[g.n][0] = fixture_int((int64_t)g.n);
+		v[g.n][0] = int_value((int64_t)g.n);
 		if (text_to_value(s->type, text, &f->arena, &v[g.n][1], &e))
 			fail_msg("%s: %s", s->texts[g.n], e.text);
 		rows[g.n] = fixture_row(f, t, CHANGE_PUT, v[g.n]);
@@ -138,8 +137,7 @@ static void round_trip(struct fixture *f, struct connector_table *t,
 	struct change c;
 	struct value got[2];
 	size_t n = 0;
-	change_reader_init(
-		&r, (struct bytes){f->writer.buf.data, f->writer.buf.len});
+	change_reader_init(&r, bytes_in(&f->writer.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	for (; change_next(&r, &c) == 1; n++) {
 		assert_int_equal(change_values(&c, got), 0);
@@ -291,11 +289,8 @@ static void store(const struct stored *s, struct arena *arena)
 	struct value v, got;
 	struct err e = {0};
 
-	assert_int_equal(text_to_value(s->type,
-				       (struct bytes){(const uint8_t *)s->text,
-						      strlen(s->text)},
-				       arena, &v, &e),
-			 0);
+	assert_int_equal(
+		text_to_value(s->type, bytes_of(s->text), arena, &v, &e), 0);
 	int rc = sqlite_types_bind(put, 1, &f, &v, &e);
 	if ((rc != 0) != (s->sql[0] == '\0'))
 		fail_msg("%s into %s: %d, %s", s->text, s->column, rc, e.text);
@@ -417,8 +412,7 @@ static void test_types_dynamic_columns_keep_everything(void **state)
 		struct apply_row row = {.table = t};
 		struct value v[2];
 		uint64_t at = 0;
-		change_reader_init(&r, (struct bytes){f.writer.buf.data,
-						      f.writer.buf.len});
+		change_reader_init(&r, bytes_in(&f.writer.buf));
 		assert_int_equal(change_next_txn(&r, &txn), 1);
 		while (change_next(&r, &row.change) == 1) {
 			assert_int_equal(change_values(&row.change, v), 0);

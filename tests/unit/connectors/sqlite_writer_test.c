@@ -38,7 +38,7 @@ static struct apply_handle *open_task(struct fixture *f, uint32_t sync)
 
 static struct apply_row row_of(struct fixture *f, int64_t id)
 {
-	const struct value v[] = {fixture_int(id), fixture_int(1)};
+	const struct value v[] = {int_value(id), int_value(1)};
 
 	return fixture_row(f, &f->tables[0], CHANGE_PUT, v);
 }

@@ -8,11 +8,7 @@
 #include "proto/calendar.h"
 #include "proto/decimal.h"
 #include "tests/unit/unit.h"
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
+#include "tests/unit/values.h"
 
 /* Reads a copy of just that size, so that ASan sees each byte beyond. */
 static int read_exact(enum value_type type, const char *s, struct arena *arena,
@@ -135,16 +131,13 @@ static void check_bits(double d)
 	float short_back;
 
 	text_write_f64(&buf, d);
-	assert_int_equal(
-		text_read_f64((struct bytes){buf.data, buf.len}, &back), 0);
+	assert_int_equal(text_read_f64(bytes_in(&buf), &back), 0);
 	if (!isnan(d))
 		assert_memory_equal(&back, &d, sizeof d);
 	float f = (float)d;
 	buf.len = 0;
 	text_write_f32(&buf, f);
-	assert_int_equal(
-		text_read_f32((struct bytes){buf.data, buf.len}, &short_back),
-		0);
+	assert_int_equal(text_read_f32(bytes_in(&buf), &short_back), 0);
 	if (!isnan(f))
 		assert_memory_equal(&short_back, &f, sizeof f);
 	value_buf_free(&buf);
@@ -260,7 +253,7 @@ static void test_text_dates(void **state)
 	refuse(VALUE_DATE, "2024-01-01 AD", ERR_DATA);
 	refuse(VALUE_DATE, "2024-01-01 ", ERR_DATA);
 	refuse(VALUE_DATE, "01.03.2024", ERR_DATA);
-	assert_int_equal(text_read_date(text("0001-12-31 BC"), &days), 0);
+	assert_int_equal(text_read_date(bytes_of("0001-12-31 BC"), &days), 0);
 	assert_int_equal(days, -719163); /* the day before 0001-01-01 */
 }
 
@@ -392,7 +385,7 @@ static void test_text_error_says_what_was_expected(void **state)
 
 	arena_init(&arena, 4096);
 	assert_int_equal(
-		text_to_value(VALUE_DATE, text("tomorrow"), &arena, &v, &e),
+		text_to_value(VALUE_DATE, bytes_of("tomorrow"), &arena, &v, &e),
 		ERR_DATA);
 	assert_string_equal(e.text, "\"tomorrow\" is no date");
 	arena_free(&arena);

@@ -1,16 +1,8 @@
 /* What counts as the same value, however a column gives it back. */
 #include "connectors/worth.h"
 
-#include <string.h>
-
 #include "tests/unit/unit.h"
-
-static struct value of(enum value_type type, const char *text)
-{
-	return (struct value){.state = VALUE_SET,
-			      .type = type,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
-}
+#include "tests/unit/values.h"
 
 static void test_worth_does_not_see_how_it_is_written(void **state)
 {
@@ -30,8 +22,8 @@ static void test_worth_does_not_see_how_it_is_written(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-		const struct value a = of(pairs[i].type, pairs[i].a);
-		const struct value b = of(pairs[i].type, pairs[i].b);
+		const struct value a = typed_value(pairs[i].type, pairs[i].a);
+		const struct value b = typed_value(pairs[i].type, pairs[i].b);
 		assert_int_equal(worth_equal(&a, &b), pairs[i].is_same);
 	}
 }
@@ -39,8 +31,8 @@ static void test_worth_does_not_see_how_it_is_written(void **state)
 static void test_worth_keeps_kinds_apart(void **state)
 {
 	const struct value null = {.state = VALUE_NULL};
-	const struct value json = of(VALUE_JSON, "null");
-	const struct value text = of(VALUE_TEXT, "null");
+	const struct value json = typed_value(VALUE_JSON, "null");
+	const struct value text = typed_value(VALUE_TEXT, "null");
 
 	assert_false(worth_equal(&null, &json));
 	assert_false(worth_equal(&text, &json));

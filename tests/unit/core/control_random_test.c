@@ -11,6 +11,7 @@
 #include "entries.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { CONNECTIONS = 3, SYNCS = 2, KEYS = 6, ENTRIES = 6000, SEEDS = 4 };
 enum { STOCK = 1, OUT = 2, CAPTURES = CONNECTIONS };
@@ -207,9 +208,7 @@ static uint32_t pick_table(struct world *w)
 
 static void row_key(struct world *w, struct value_buf *key)
 {
-	struct value v = {.state = VALUE_SET,
-			  .type = VALUE_INT64,
-			  .i64 = (int64_t)pick(w, KEYS)};
+	struct value v = int_value((int64_t)pick(w, KEYS));
 
 	key->len = 0;
 	change_key(key, &v, 1);
@@ -324,7 +323,7 @@ static void row_read(uint32_t table_id, int64_t id, char c,
 		     struct value_buf *out)
 {
 	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = id},
+		int_value(id),
 		{.state = VALUE_SET,
 		 .type = VALUE_TEXT,
 		 .bytes = {(const uint8_t *)&c, 1}},

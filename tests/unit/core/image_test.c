@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* A digit is a value, '-' NULL, '.' untold. */
 static void image(struct value_buf *buf, enum change_op op, const char *row)
@@ -48,10 +49,8 @@ static void check(const struct overlay *o)
 	image(&over, o->over_op, o->over);
 	image(&expected, o->op, o->expected);
 	struct bytes found =
-		image_overlay(&buf, (struct bytes){under.data, under.len},
-			      (struct bytes){over.data, over.len});
-	if (bytes_compare(found, (struct bytes){expected.data, expected.len}) !=
-	    0)
+		image_overlay(&buf, bytes_in(&under), bytes_in(&over));
+	if (bytes_compare(found, bytes_in(&expected)) != 0)
 		fail_msg("%s over %s is not %s", o->over, o->under,
 			 o->expected);
 	value_buf_free(&under);

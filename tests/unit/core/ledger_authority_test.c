@@ -2,6 +2,7 @@
 
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static int setup(void **state)
 {
@@ -13,19 +14,14 @@ static int setup(void **state)
 	return rc;
 }
 
-static struct value number(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
 /* The row 1 from one name and note to others. */
 static uint64_t update(struct rig *r, uint32_t id, const int64_t from[2],
 		       const int64_t to[2])
 {
-	const struct value was[] = {number(1), number(from[0]),
-				    number(from[1])};
-	const struct value now[] = {number(1), number(to[0]), number(to[1])};
+	const struct value was[] = {int_value(1), int_value(from[0]),
+				    int_value(from[1])};
+	const struct value now[] = {int_value(1), int_value(to[0]),
+				    int_value(to[1])};
 	struct value_buf key = {0};
 	struct change_writer w;
 

@@ -5,6 +5,7 @@
 
 #include "ledger_rig.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { WEST = 1, EAST = 2 };
 
@@ -205,9 +206,7 @@ static void test_heal_of_who_has_the_head_is_a_change(void **state)
 static void add_noteless(struct change_writer *w, enum change_op op, uint32_t n)
 {
 	const struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
-		{.state = VALUE_NULL}};
+		int_value(1), int_value(7), {.state = VALUE_NULL}};
 	struct value_buf key = {0};
 
 	change_key(&key, values, 1);

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static struct ledger_place place(uint32_t sync_id, uint64_t index,
 				 uint32_t ordinal, struct value_buf *key)
@@ -13,8 +14,7 @@ static struct ledger_place place(uint32_t sync_id, uint64_t index,
 	struct change c;
 
 	rig_encode(&change, CHANGE_PUT, 1, &w);
-	assert_int_equal(
-		change_decode((struct bytes){change.data, change.len}, &c), 0);
+	assert_int_equal(change_decode(bytes_in(&change), &c), 0);
 	key->len = 0;
 	value_buf_put(key, c.key.data, c.key.len);
 	value_buf_free(&change);
@@ -48,8 +48,7 @@ static int64_t replayed(struct rig *r, uint64_t index, unsigned n)
 	bool has_note;
 
 	ledger_replay(&r->kv, &p, &list);
-	struct value_reader in =
-		value_reader((struct bytes){list.data, list.len});
+	struct value_reader in = value_reader(bytes_in(&list));
 	for (; in.at != in.end; n--) {
 		assert_int_equal(change_decode(value_read_bytes(&in), &c), 0);
 		rig_decode(&c, &got, &has_note);

@@ -4,6 +4,7 @@
 #include "cluster/core/ledger/row/row.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROWS = 20000, IN_BATCH = 1000, WRITES_MAX = 16, TIDIES_MAX = 64 };
 
@@ -167,11 +168,11 @@ static void test_a_row_of_a_later_clock_is_judged_at_once(void **state)
 /* -- the order of the keys ------------------------------------------------- */
 static void name_of(struct row_key *out, int64_t n)
 {
-	struct value v = {.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
+	struct value v = int_value(n);
 	struct value_buf key = {0};
 
 	change_key(&key, &v, 1);
-	row_key_of(out, 1, (struct bytes){key.data, key.len});
+	row_key_of(out, 1, bytes_in(&key));
 	out->whole = (struct bytes){0};
 	value_buf_free(&key);
 }
@@ -200,7 +201,7 @@ static void test_keys_of_other_types_and_lengths_have_names(void **state)
 {
 	uint8_t text[LIMIT_KEY_BYTES] = {0};
 	struct value v[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1 << 20},
+		int_value(1 << 20),
 		{.state = VALUE_SET, .type = VALUE_TEXT},
 	};
 	struct row_key name, last = {0};
@@ -210,7 +211,7 @@ static void test_keys_of_other_types_and_lengths_have_names(void **state)
 		struct value_buf key = {0};
 		v[1].bytes = (struct bytes){text, len};
 		change_key(&key, v, 2);
-		row_key_of(&name, 1, (struct bytes){key.data, key.len});
+		row_key_of(&name, 1, bytes_in(&key));
 		assert_in_range(name.len, ROW_KEY_HEAD + 1, LIMIT_KEY_BYTES);
 		assert_true(bytes_compare(row_key_bytes(&last),
 					  row_key_bytes(&name)));

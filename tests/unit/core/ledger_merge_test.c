@@ -5,20 +5,16 @@
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
-
-static struct value number(int64_t i)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
-}
+#include "tests/unit/values.h"
 
 /* Row 1 becomes another one, and the source tells what it was. */
 static void add_update(struct change_writer *w, int64_t uid_was, int64_t uid,
 		       int64_t note_was, int64_t note)
 {
-	const struct value before[] = {number(1), number(uid_was),
-				       number(note_was)};
-	const struct value values[] = {number(1), number(uid), number(note)};
+	const struct value before[] = {int_value(1), int_value(uid_was),
+				       int_value(note_was)};
+	const struct value values[] = {int_value(1), int_value(uid),
+				       int_value(note)};
 	struct value_buf key = {0};
 
 	change_key(&key, values, 1);

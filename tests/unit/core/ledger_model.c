@@ -8,6 +8,7 @@
 #include "ledger_model_inner.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 bool model_draw(struct model *m, unsigned percent)
 {
@@ -102,16 +103,15 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 
 	mark_begin(&mark, e->index);
 	for (int64_t i = 0; i < KEYS; i++) {
-		struct value v = {
-			.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
+		struct value v = int_value(i);
 		struct value_buf key = {0};
 		change_key(&key, &v, 1);
 		if (e->kept >> i & 1)
-			mark_add(&mark, 1, (struct bytes){key.data, key.len});
+			mark_add(&mark, 1, bytes_in(&key));
 		value_buf_free(&key);
 	}
 	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
-			 (struct bytes){mark.data, mark.len});
+			 bytes_in(&mark));
 	value_buf_free(&mark);
 }
 

@@ -4,11 +4,11 @@
 #include "ledger_pair.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static struct value_buf key_of_row(void)
 {
-	const struct value v = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = row(0).key};
+	const struct value v = int_value(row(0).key);
 	struct value_buf key = {0};
 
 	change_key(&key, &v, 1);

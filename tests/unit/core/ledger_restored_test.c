@@ -4,6 +4,7 @@
 
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { NORTH = 3, NOTHING = -1, DELETE = 0 };
 
@@ -62,19 +63,13 @@ static int setup_hub(void **state)
 	return 0;
 }
 
-static struct value number(int64_t i)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
-}
-
 static uint64_t update_of(struct rig *r, uint32_t id, struct two was,
 			  struct two now)
 {
-	const struct value before[] = {number(1), number(was.uid),
-				       number(was.note)};
-	const struct value values[] = {number(1), number(now.uid),
-				       number(now.note)};
+	const struct value before[] = {int_value(1), int_value(was.uid),
+				       int_value(was.note)};
+	const struct value values[] = {int_value(1), int_value(now.uid),
+				       int_value(now.note)};
 	struct value_buf key = {0};
 	struct change_writer w;
 

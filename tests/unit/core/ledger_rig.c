@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "tests/unit/values.h"
 
 /* A note is then a text that is so much longer than the number. */
 enum { NOTE_BYTES = 8 };
@@ -296,12 +297,6 @@ uint64_t rig_digest(struct rig *r)
 }
 
 /* -- changes --------------------------------------------------------------- */
-static struct value int_value(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
 /* Its length is the number: so the name alone tells it. */
 static struct value note_value(int64_t n)
 {

@@ -7,6 +7,7 @@
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { NORTH = 3, SOUTH = 4, KEEP = 0 };
 
@@ -40,21 +41,16 @@ struct pair {
 };
 #define ROW(uid, note) ((struct pair){uid, note})
 
-static struct value number(int64_t i)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = i};
-}
-
 /* Each one is later than the one before. was NULL: an insert, as SQLite tells
  * it. */
 static void change(struct rig *r, uint32_t id, const struct pair *was,
 		   struct pair now)
 {
-	const struct value before[] = {number(1), number(was ? was->uid : 0),
-				       number(was ? was->note : 0)};
-	const struct value values[] = {number(1), number(now.uid),
-				       number(now.note)};
+	const struct value before[] = {int_value(1),
+				       int_value(was ? was->uid : 0),
+				       int_value(was ? was->note : 0)};
+	const struct value values[] = {int_value(1), int_value(now.uid),
+				       int_value(now.note)};
 	struct value_buf key = {0};
 	struct change_writer w;
 

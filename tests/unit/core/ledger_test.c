@@ -2,6 +2,7 @@
 
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static void test_ledger_change_goes_to_the_others_only(void **state)
 {
@@ -72,10 +73,7 @@ static void test_ledger_older_change_of_a_later_transaction_loses(void **state)
 	newer.key = 2;
 	put(r, WEST, 7, 200);
 	rig_encode(&encoded, CHANGE_PUT, 1, &older);
-	assert_int_equal(
-		change_decode((struct bytes){encoded.data, encoded.len},
-			      &change),
-		0);
+	assert_int_equal(change_decode(bytes_in(&encoded), &change), 0);
 	change.stamp_us = 100;
 	change_writer_init(&w);
 	change_begin(&w, TXN_LOCAL, 300);
@@ -361,8 +359,8 @@ static void write_first(struct rig *r, uint32_t id, enum value_state state,
 			enum change_op op, uint32_t n)
 {
 	const struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
+		int_value(1),
+		int_value(7),
 		{.state = state, .type = VALUE_INT64, .i64 = 5}};
 	struct change_writer w;
 	struct value_buf key = {0};

@@ -5,14 +5,14 @@
 #include "cluster/core/ledger/internal.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static const char odd[] = "a blob is no date";
 
 /* West's row with this key has such a value. */
 static uint64_t unread(struct rig *r, uint32_t table_id, int64_t key)
 {
-	const struct value id = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = key};
+	const struct value id = int_value(key);
 	const struct value values[] = {id, value_unread(odd), id};
 	struct value_buf buf = {0};
 	struct change_writer w;
@@ -67,8 +67,7 @@ static bool release(struct rig *r, uint64_t id, bool is_replay)
 /* Row 1 on its way to west, as of that entry. */
 static enum ledger_parking parking(struct rig *r, uint64_t index)
 {
-	const struct value id = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1};
+	const struct value id = int_value(1);
 	struct value_buf key = {0};
 
 	change_key(&key, &id, 1);

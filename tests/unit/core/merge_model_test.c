@@ -12,6 +12,7 @@
 #include "ledger_rig.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { SIDES = 3, RUNS_PER_RIG = 400, STEPS = 10, EVENTS = 128, WRITES = 256 };
 enum { KEY, LAST_A, LAST_B, SUM, MOST, FIELDS }; /* of a row */
@@ -118,9 +119,7 @@ static void write_row(struct model *m, struct side *s)
 static void values_of(const struct row *row, struct value out[FIELDS])
 {
 	for (int i = 0; i < FIELDS; i++)
-		out[i] = (struct value){.state = VALUE_SET,
-					.type = VALUE_INT64,
-					.i64 = row->values[i]};
+		out[i] = int_value(row->values[i]);
 }
 
 static void tell_kept(struct model *m, unsigned id, const struct event *e)
@@ -131,9 +130,9 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 	values_of(&m->sides[id].row, now);
 	change_key(&key, now, 1);
 	mark_begin(&credit, e->index);
-	mark_add(&credit, 1, (struct bytes){key.data, key.len});
+	mark_add(&credit, 1, bytes_in(&key));
 	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
-			 (struct bytes){credit.data, credit.len});
+			 bytes_in(&credit));
 	value_buf_free(&key);
 	value_buf_free(&credit);
 }

@@ -7,6 +7,7 @@
 #include "declare.h"
 #include "proto/decimal.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 #define RULE(name) SYNOD__DEFINITION__POLICY__RULE__##name
 
@@ -14,8 +15,8 @@
 static void check_sum(const char *a, const char *b, bool is_minus,
 		      const char *want)
 {
-	struct bytes x = {(const uint8_t *)a, strlen(a)};
-	struct bytes y = {(const uint8_t *)b, strlen(b)};
+	struct bytes x = bytes_of(a);
+	struct bytes y = bytes_of(b);
 	char buf[128];
 
 	assert_true(decimal_sum_max(x, y) < sizeof buf);
@@ -46,9 +47,8 @@ static struct value text(enum value_type type, const char *s)
 {
 	if (!s)
 		return (struct value){.state = VALUE_NULL};
-	return (struct value){.state = VALUE_SET,
-			      .type = type,
-			      .bytes = {(const uint8_t *)s, strlen(s)}};
+	return (struct value){
+		.state = VALUE_SET, .type = type, .bytes = bytes_of(s)};
 }
 
 static void check_value(Synod__Definition__Policy__Rule rule,
@@ -139,7 +139,7 @@ static void test_merge_the_longest_counts_characters(void **state)
 
 static void test_merge_numbers_add_up_or_are_refused(void **state)
 {
-	struct value was = {.state = VALUE_SET, .type = VALUE_INT64, .i64 = 5};
+	struct value was = int_value(5);
 	struct value a = was, b = was, out;
 	const struct merge_values v = {&was, &a, &b, .has_objects = false};
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* Table 1: one way, from connection 1 to 2 and 3. Table 2: two-way between 1,
  * 2 and 3. Table 9 is not known. */
@@ -69,16 +70,10 @@ static void teardown(struct rig *r)
 	catalog_free(r->catalog);
 }
 
-static struct value number(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
 /* A change whose key and value are n. */
 static void change(struct rig *r, uint32_t table_id, int64_t n)
 {
-	struct value v = number(n);
+	struct value v = int_value(n);
 	struct value_buf key = {0};
 
 	change_key(&key, &v, 1);
@@ -93,7 +88,7 @@ static void change(struct rig *r, uint32_t table_id, int64_t n)
 /* The same as a content of an exception; valid until the next one. */
 static struct bytes content(struct rig *r, uint32_t table_id, int64_t n)
 {
-	struct value v = number(n);
+	struct value v = int_value(n);
 	struct value_buf key = {0};
 
 	r->content.len = 0;

@@ -6,6 +6,7 @@
 
 #include "base/rng.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROUNDS = 20000 };
 
@@ -90,8 +91,7 @@ static void test_vvec_reads_what_it_wrote(void **state)
 		draw(&rng, &a);
 		buf.len = 0;
 		vvec_write(&buf, &a);
-		struct value_reader r =
-			value_reader((struct bytes){buf.data, buf.len});
+		struct value_reader r = value_reader(bytes_in(&buf));
 		assert_true(vvec_read(&r, &b));
 		assert_ptr_equal(r.at, r.end);
 		assert_int_equal(vvec_compare(&a, &b), VVEC_EQUAL);

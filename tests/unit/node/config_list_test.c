@@ -3,9 +3,9 @@
 #include "node/config/schema.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 struct point {
 	const char *label; /* the plain form, too */
@@ -68,7 +68,7 @@ struct scene {
 
 static void read_text(struct scene *s, const char *text)
 {
-	struct bytes bytes = {(const uint8_t *)text, strlen(text)};
+	struct bytes bytes = bytes_of(text);
 
 	*s = (struct scene){0};
 	config_settings_init(&s->settings);

@@ -6,6 +6,7 @@
 #include "node/config/nearest.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* What an operator would see; free() it. */
 static char *print(struct config_problems *p)
@@ -23,9 +24,7 @@ static char *print(struct config_problems *p)
 static void about(struct config_problems *p, const char *source)
 {
 	config_problems_init(p);
-	config_problems_about(
-		p, "demo.yaml",
-		(struct bytes){(const uint8_t *)source, strlen(source)});
+	config_problems_about(p, "demo.yaml", bytes_of(source));
 }
 
 static void assert_printed(struct config_problems *p, const char *expected)

@@ -5,6 +5,7 @@
 
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 #define MEMBERS                   \
 	"members:\n"              \
@@ -23,9 +24,7 @@ struct scene {
 static void parse_as(struct scene *s, const char *path, const char *text)
 {
 	config_problems_init(&s->problems);
-	s->rc = node_config_parse(
-		path, (struct bytes){(const uint8_t *)text, strlen(text)},
-		&s->cfg, &s->problems);
+	s->rc = node_config_parse(path, bytes_of(text), &s->cfg, &s->problems);
 }
 
 static void parse(struct scene *s, const char *text)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static void declare(struct conflict_rig *r)
 {
@@ -86,7 +87,7 @@ const struct catalog_table *rig_table(const struct conflict_rig *r)
 struct bytes rig_row(struct conflict_rig *r, const char *name, int64_t qty)
 {
 	struct value values[RIG_FIELDS] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
+		int_value(7),
 		{.state = VALUE_SET, .type = VALUE_TEXT},
 		{.state = qty < 0 ? VALUE_NULL : VALUE_SET,
 		 .type = VALUE_INT64,
@@ -95,8 +96,7 @@ struct bytes rig_row(struct conflict_rig *r, const char *name, int64_t qty)
 	bool is_patch = name && strcmp(name, "?") == 0;
 
 	if (name)
-		values[RIG_NAME].bytes =
-			(struct bytes){(const uint8_t *)name, strlen(name)};
+		values[RIG_NAME].bytes = bytes_of(name);
 	if (is_patch)
 		values[RIG_NAME] = (struct value){.state = VALUE_ABSENT};
 	value_write(&key, &values[RIG_ID]);
@@ -174,9 +174,7 @@ void rig_choose(struct conflict_rig *r, const struct ledger_choice *list,
 			(uint8_t)(list[i].from | (list[i].is_open ? 16 : 0));
 		value_buf_varint(&buf, list[i].field);
 		value_buf_put(&buf, &from, 1);
-		value_buf_bytes(&buf,
-				(struct bytes){(const uint8_t *)list[i].rule,
-					       strlen(list[i].rule)});
+		value_buf_bytes(&buf, bytes_of(list[i].rule));
 	}
 	r->c.choices = (struct bytes){arena_copy(&r->arena, buf.data, buf.len),
 				      buf.len};

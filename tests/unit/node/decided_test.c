@@ -6,11 +6,7 @@
 
 #include "base/thread.h"
 #include "tests/unit/unit.h"
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
+#include "tests/unit/values.h"
 
 static void test_outcomes_are_found_by_index(void **state)
 {
@@ -19,8 +15,8 @@ static void test_outcomes_are_found_by_index(void **state)
 
 	decided_init(&d, 1000);
 	decided_reset(&d, 10, NULL);
-	decided_add(&d, 12, text("twelve"));
-	decided_add(&d, 15, text("fifteen"));
+	decided_add(&d, 12, bytes_of("twelve"));
+	decided_add(&d, 15, bytes_of("fifteen"));
 	decided_publish(&d, 16);
 
 	assert_true(decided_outcome(&d, 12, &blob));
@@ -43,7 +39,7 @@ static void test_only_what_is_durable_goes(void **state)
 	decided_init(&d, 10);
 	decided_reset(&d, 0, NULL);
 	for (uint64_t i = 1; i <= 5; i++)
-		decided_add(&d, i, text("12345"));
+		decided_add(&d, i, bytes_of("12345"));
 	decided_publish(&d, 5);
 	/* Over the limit, and kept: the state does not show it yet. */
 	assert_true(decided_outcome(&d, 1, &blob));
@@ -89,8 +85,8 @@ static void test_position_is_the_newest(void **state)
 	decided_reset(&d, 3, NULL);
 	assert_null(decided_position(&d, 1, &index));
 	assert_int_equal(index, 3);
-	decided_set_position(&d, 1, 4, text("p1"));
-	decided_set_position(&d, 1, 5, text("p2"));
+	decided_set_position(&d, 1, 4, bytes_of("p1"));
+	decided_set_position(&d, 1, 5, bytes_of("p2"));
 	/* Of an entry that is not published yet: who reads up to the index has
 	 * all that the position stands for. */
 	struct blob *p = decided_position(&d, 1, &index);

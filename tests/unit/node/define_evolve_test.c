@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 #define ITEMS                                                              \
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},         \
@@ -58,9 +58,8 @@ static struct define_text *read_text(const char *text)
 	struct config_problems problems;
 
 	config_problems_init(&problems);
-	struct define_text *d =
-		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
-			    "t.yaml", fake_connector, &problems);
+	struct define_text *d = define_read(bytes_of(text), "t.yaml",
+					    fake_connector, &problems);
 	assert_int_equal(problems.n, 0);
 	config_problems_clear(&problems);
 	return d;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "connectors/contract.h"
 #include "connectors/references.h"
+#include "tests/unit/values.h"
 
 enum { COLUMNS_MAX = 64 };
 
@@ -298,19 +299,16 @@ static int fake_reader_next(struct reader_handle *h, size_t max,
 			    const struct reader_sink *sink, struct err *e)
 {
 	for (const struct fake_row *r = fake_world.rows; r && r->table; r++) {
-		struct value values[1 + FAKE_TEXTS] = {{.state = VALUE_SET,
-							.type = VALUE_INT64,
-							.i64 = r->id}};
+		struct value values[1 + FAKE_TEXTS] = {int_value(r->id)};
 		struct value_buf key = {0};
 		if (strcmp(r->connection, h->connection) != 0 ||
 		    strcmp(r->table, h->table->side->table) != 0)
 			continue;
 		for (size_t i = 0; i < FAKE_TEXTS && r->texts[i]; i++)
-			values[1 + i] = (struct value){
-				.state = VALUE_SET,
-				.type = VALUE_TEXT,
-				.bytes = {(const uint8_t *)r->texts[i],
-					  strlen(r->texts[i])}};
+			values[1 + i] =
+				(struct value){.state = VALUE_SET,
+					       .type = VALUE_TEXT,
+					       .bytes = bytes_of(r->texts[i])};
 		change_key(&key, values, 1);
 		sink->row(
 			sink->ctx,
@@ -462,9 +460,9 @@ void fake_plan(struct fake_plan *p, const char *text,
 
 	*p = (struct fake_plan){0};
 	config_problems_init(&p->problems);
-	struct define_text *d = define_read_for(
-		current, (struct bytes){(const uint8_t *)text, strlen(text)},
-		"t.yaml", fake_connector, &p->problems);
+	struct define_text *d =
+		define_read_for(current, bytes_of(text), "t.yaml",
+				fake_connector, &p->problems);
 	if (d)
 		p->code = define_plan(d, &env, &p->plan, &p->problems, &p->e);
 	if (d && fake_world.makes)

@@ -3,11 +3,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/definition.h"
 #include "define_fake.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 #define SKU(side)                                                        \
 	{                                                                \
@@ -47,7 +47,7 @@ struct world {
 static struct define_text *read_text(void)
 {
 	struct config_problems problems;
-	const struct bytes b = {(const uint8_t *)text, strlen(text)};
+	const struct bytes b = bytes_of(text);
 
 	config_problems_init(&problems);
 	struct define_text *d =

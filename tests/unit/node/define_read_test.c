@@ -1,12 +1,12 @@
 /* Definitions as they are read: what is wrong with them, all in one pass. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "define_fake.h"
 #include "node/define/where.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static struct define_text *read_text(const char *text, char **shown)
 {
@@ -14,9 +14,8 @@ static struct define_text *read_text(const char *text, char **shown)
 	size_t len = 0;
 
 	config_problems_init(&problems);
-	struct define_text *d =
-		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
-			    "t.yaml", fake_connector, &problems);
+	struct define_text *d = define_read(bytes_of(text), "t.yaml",
+					    fake_connector, &problems);
 	FILE *out = open_memstream(shown, &len);
 	CHECK(out);
 	config_problems_print(&problems, out);
@@ -267,9 +266,7 @@ static void test_relative_paths_become_absolute(void **state)
 
 	struct define_text *d = read_text(text, &shown);
 	assert_string_equal(shown, "");
-	char *absolute = define_absolute(
-		d, (struct bytes){(const uint8_t *)text, strlen(text)},
-		"/home/x", &n);
+	char *absolute = define_absolute(d, bytes_of(text), "/home/x", &n);
 
 	assert_int_equal(n, 2);
 	assert_string_equal(
@@ -288,9 +285,7 @@ static void test_relative_paths_become_absolute(void **state)
 
 	/* What came out is a definition, and there is nothing left to do. */
 	d = read_text(absolute, &shown);
-	char *again = define_absolute(
-		d, (struct bytes){(const uint8_t *)absolute, strlen(absolute)},
-		"/elsewhere", &n);
+	char *again = define_absolute(d, bytes_of(absolute), "/elsewhere", &n);
 	assert_int_equal(n, 0);
 	assert_string_equal(again, absolute);
 	define_text_free(d);

@@ -7,6 +7,7 @@
 #include "node/define/text.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { SITES = 110, SHOP = 5 };
 
@@ -61,9 +62,8 @@ static struct define_text *read_text(const char *text)
 
 	shown[0] = '\0';
 	config_problems_init(&problems);
-	struct define_text *d =
-		define_read((struct bytes){(const uint8_t *)text, strlen(text)},
-			    "t.yaml", fake_connector, &problems);
+	struct define_text *d = define_read(bytes_of(text), "t.yaml",
+					    fake_connector, &problems);
 	config_problems_print(&problems, out);
 	fclose(out);
 	config_problems_clear(&problems);
@@ -189,9 +189,7 @@ static void test_the_path_of_a_list_is_made_absolute(void **state)
 		"  t: { type: sqlite, path: t/$site.db, sites: 1..3 }\n";
 	struct define_text *d = read_good(text);
 	size_t n;
-	char *out = define_absolute(
-		d, (struct bytes){(const uint8_t *)text, strlen(text)}, "/srv",
-		&n);
+	char *out = define_absolute(d, bytes_of(text), "/srv", &n);
 
 	assert_int_equal(n, 1);
 	assert_contains(out, "path: \"/srv/t/$site.db\", sites: 1..3 }\n");

@@ -5,6 +5,7 @@
 
 #include "proto/change.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { MOST = 64 };
 
@@ -42,7 +43,7 @@ static void read_one(const struct change_writer *w, struct change *c,
 	struct change_reader r;
 	struct change_txn txn;
 
-	change_reader_init(&r, (struct bytes){w->buf.data, w->buf.len});
+	change_reader_init(&r, bytes_in(&w->buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, c), 1);
 	assert_int_equal(change_values(c, values), 0);

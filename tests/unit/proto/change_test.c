@@ -6,19 +6,14 @@
 #include "draw_value.h"
 #include "proto/limits.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROUNDS = 2000 };
-
-static struct value i64(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
 
 static void add(struct change_writer *w, enum change_op op, int64_t key)
 {
 	struct value_buf buf = {0};
-	struct value v = i64(key);
+	struct value v = int_value(key);
 	bool is_bare = op == CHANGE_DELETE;
 
 	change_key(&buf, &v, 1);
@@ -32,7 +27,7 @@ static void add(struct change_writer *w, enum change_op op, int64_t key)
 
 static struct bytes written(const struct change_writer *w)
 {
-	return (struct bytes){w->buf.data, w->buf.len};
+	return bytes_in(&w->buf);
 }
 
 /* As change_check, on a copy of just that size. */
@@ -99,7 +94,7 @@ static void test_change_has_the_time_that_it_was_written(void **state)
 {
 	static const int64_t times[] = {100, 100, 0, 250, 90};
 	static const int64_t expected[] = {100, 100, 300, 250, 90};
-	struct value v = i64(1);
+	struct value v = int_value(1);
 	struct change_writer w;
 	struct change_reader r;
 	struct change_txn t;
@@ -129,8 +124,9 @@ static void test_change_has_the_time_that_it_was_written(void **state)
 /* Only what became another value is told, and the row is the same without. */
 static void test_change_tells_what_it_changed(void **state)
 {
-	struct value now[3] = {i64(1), i64(20), i64(30)};
-	struct value was[3] = {i64(1), i64(21), i64(30)}, out[3];
+	struct value now[3] = {int_value(1), int_value(20), int_value(30)};
+	struct value was[3] = {int_value(1), int_value(21), int_value(30)},
+		     out[3];
 	struct change_row row = {
 		.op = CHANGE_PUT, .table_id = 7, .values = now, .n_values = 3};
 	struct value_buf plain = {0}, told = {0}, again = {0};
@@ -140,8 +136,7 @@ static void test_change_tells_what_it_changed(void **state)
 	row.before = was;
 	row.is_insert = true;
 	change_encode(&told, &row);
-	assert_int_equal(change_decode((struct bytes){told.data, told.len}, &c),
-			 0);
+	assert_int_equal(change_decode(bytes_in(&told), &c), 0);
 	assert_int_equal(c.op, CHANGE_PUT);
 	assert_int_equal(change_op_of(c.whole), CHANGE_PUT);
 	assert_true(c.is_insert && c.has_before && !c.is_key_changed);
@@ -339,8 +334,7 @@ static void test_change_refuses_every_truncation(void **state)
 static void add_pair(struct change_writer *w, enum change_op op,
 		     const struct value *second)
 {
-	const struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7}, *second};
+	const struct value values[] = {int_value(7), *second};
 	struct value_buf key = {0};
 
 	change_key(&key, values, 1);
@@ -368,9 +362,8 @@ static void test_change_row_that_cannot_be_read_is_unread(void **state)
 	add_pair(&w, CHANGE_READ, &unread);
 	change_end(&w);
 	assert_int_equal(w.n_unread, 1);
-	assert_int_equal(change_check((struct bytes){w.buf.data, w.buf.len}),
-			 0);
-	change_reader_init(&r, (struct bytes){w.buf.data, w.buf.len});
+	assert_int_equal(change_check(bytes_in(&w.buf)), 0);
+	change_reader_init(&r, bytes_in(&w.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(c.op, CHANGE_UNREAD);
@@ -490,7 +483,7 @@ static void test_change_refuses_what_is_no_change(void **state)
 static void test_change_one_alone_is_whole(void **state)
 {
 	struct value_buf buf = {0};
-	struct value v = i64(4);
+	struct value v = int_value(4);
 	struct value_buf key = {0};
 	struct change c;
 
@@ -505,7 +498,7 @@ static void test_change_one_alone_is_whole(void **state)
 	assert_int_equal(c.op, CHANGE_PATCH);
 	assert_int_equal(bytes_compare(c.whole, whole), 0);
 	value_buf_put(&buf, "", 1);
-	whole = (struct bytes){buf.data, buf.len};
+	whole = bytes_in(&buf);
 	assert_int_equal(change_decode(whole, &c), ERR_CORRUPT);
 	assert_int_equal(change_decode((struct bytes){0}, &c), ERR_CORRUPT);
 	value_buf_free(&buf);

@@ -1,20 +1,16 @@
 #include "base/err.h"
 #include "proto/comparison.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static const struct value null = {.state = VALUE_NULL, .type = VALUE_INT64};
 static const struct value untold = {.state = VALUE_UNCHANGED};
 
-static struct value number(int64_t n)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
-}
-
 /* a in (1, 2) and b = 1 or b is null */
 static int ask(struct value a, struct value b, uint32_t n)
 {
-	const struct value row[] = {a, b}, one = number(1), two = number(2);
+	const struct value row[] = {a, b}, one = int_value(1),
+			   two = int_value(2);
 	Synod__Definition__Comparison c[3], *list[] = {&c[0], &c[1], &c[2]};
 	struct value_buf buf = {0};
 
@@ -36,20 +32,20 @@ static int ask(struct value a, struct value b, uint32_t n)
 
 static void test_and_binds_more_than_or(void **state)
 {
-	assert_int_equal(ask(number(2), number(1), 2), WHERE_TRUE);
-	assert_int_equal(ask(number(3), number(1), 2), WHERE_FALSE);
-	assert_int_equal(ask(number(1), number(2), 2), WHERE_FALSE);
-	assert_int_equal(ask(number(3), null, 2), WHERE_TRUE);
-	assert_int_equal(ask(null, number(1), 2), WHERE_FALSE);
+	assert_int_equal(ask(int_value(2), int_value(1), 2), WHERE_TRUE);
+	assert_int_equal(ask(int_value(3), int_value(1), 2), WHERE_FALSE);
+	assert_int_equal(ask(int_value(1), int_value(2), 2), WHERE_FALSE);
+	assert_int_equal(ask(int_value(3), null, 2), WHERE_TRUE);
+	assert_int_equal(ask(null, int_value(1), 2), WHERE_FALSE);
 }
 
 static void test_what_is_not_told_counts_where_it_decides(void **state)
 {
-	assert_int_equal(ask(untold, number(1), 2), WHERE_UNKNOWN);
-	assert_int_equal(ask(untold, number(2), 2), WHERE_FALSE);
+	assert_int_equal(ask(untold, int_value(1), 2), WHERE_UNKNOWN);
+	assert_int_equal(ask(untold, int_value(2), 2), WHERE_FALSE);
 	assert_int_equal(ask(untold, null, 2), WHERE_TRUE);
-	assert_int_equal(ask(number(3), untold, 2), WHERE_UNKNOWN);
-	assert_int_equal(ask(number(1), number(1), 1), ERR_INVALID);
+	assert_int_equal(ask(int_value(3), untold, 2), WHERE_UNKNOWN);
+	assert_int_equal(ask(int_value(1), int_value(1), 1), ERR_INVALID);
 }
 
 int main(void)

@@ -3,6 +3,8 @@
 #include <math.h>
 #include <string.h>
 
+#include "tests/unit/values.h"
+
 static int64_t draw_i64(struct rng *r)
 {
 	static const int64_t odd[] = {0,         1,         -1,       63,
@@ -52,7 +54,7 @@ static struct bytes draw_decimal(struct rng *r)
 		"-0.01"};
 	const char *word = words[rng_below(r, sizeof words / sizeof words[0])];
 
-	return (struct bytes){(const uint8_t *)word, strlen(word)};
+	return bytes_of(word);
 }
 
 static void draw_fixed(struct rng *r, struct value *v)

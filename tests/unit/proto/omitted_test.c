@@ -1,19 +1,9 @@
 /* Marks of rows that were kept: what an apply task says comes to the ledger,
  * and nothing else does. */
-#include <string.h>
 
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
-
-static struct bytes span(const struct value_buf *b)
-{
-	return (struct bytes){b->data, b->len};
-}
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
+#include "tests/unit/values.h"
 
 static void assert_next(struct bytes *rows, uint32_t table_id, const char *key)
 {
@@ -22,7 +12,7 @@ static void assert_next(struct bytes *rows, uint32_t table_id, const char *key)
 
 	assert_true(omitted_next(rows, &id, &found));
 	assert_int_equal(id, table_id);
-	assert_int_equal(bytes_compare(found, text(key)), 0);
+	assert_int_equal(bytes_compare(found, bytes_of(key)), 0);
 }
 
 static void test_rows_are_found_by_their_echo(void **state)
@@ -32,22 +22,22 @@ static void test_rows_are_found_by_their_echo(void **state)
 	uint32_t id;
 
 	mark_begin(&mark, 300);
-	mark_add(&mark, 7, text("one"));
-	mark_add(&mark, 8, text("two"));
-	omitted_list_add(&list, 65, 300, span(&mark));
+	mark_add(&mark, 7, bytes_of("one"));
+	mark_add(&mark, 8, bytes_of("two"));
+	omitted_list_add(&list, 65, 300, bytes_in(&mark));
 	mark_begin(&mark, 301);
-	mark_add(&mark, 7, text("three"));
-	omitted_list_add(&list, 65, 301, span(&mark));
-	assert_true(omitted_list_check(span(&list)));
+	mark_add(&mark, 7, bytes_of("three"));
+	omitted_list_add(&list, 65, 301, bytes_in(&mark));
+	assert_true(omitted_list_check(bytes_in(&list)));
 
-	struct bytes rows = omitted_list_rows(span(&list), 65, 300);
+	struct bytes rows = omitted_list_rows(bytes_in(&list), 65, 300);
 	assert_next(&rows, 7, "one");
 	assert_next(&rows, 8, "two");
 	assert_false(omitted_next(&rows, &id, &key));
-	rows = omitted_list_rows(span(&list), 65, 301);
+	rows = omitted_list_rows(bytes_in(&list), 65, 301);
 	assert_next(&rows, 7, "three");
-	assert_int_equal(omitted_list_rows(span(&list), 66, 300).len, 0);
-	assert_int_equal(omitted_list_rows(span(&list), 65, 302).len, 0);
+	assert_int_equal(omitted_list_rows(bytes_in(&list), 66, 300).len, 0);
+	assert_int_equal(omitted_list_rows(bytes_in(&list), 65, 302).len, 0);
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }
@@ -58,11 +48,11 @@ static void test_marks_of_other_entries_say_nothing(void **state)
 
 	omitted_list_add(&list, 65, 300, (struct bytes){0});
 	mark_begin(&mark, 300);
-	omitted_list_add(&list, 65, 300, span(&mark)); /* no row */
-	mark_add(&mark, 7, text("one"));
-	omitted_list_add(&list, 65, 299, span(&mark)); /* an old one */
+	omitted_list_add(&list, 65, 300, bytes_in(&mark)); /* no row */
+	mark_add(&mark, 7, bytes_of("one"));
+	omitted_list_add(&list, 65, 299, bytes_in(&mark)); /* an old one */
 	value_buf_put(&mark, "\xff", 1);
-	omitted_list_add(&list, 65, 300, span(&mark)); /* not ours */
+	omitted_list_add(&list, 65, 300, bytes_in(&mark)); /* not ours */
 	assert_int_equal(list.len, 0);
 	value_buf_free(&mark);
 }
@@ -73,13 +63,13 @@ static void test_lists_are_whole_or_none(void **state)
 	struct value_buf mark = {0}, list = {0};
 
 	mark_begin(&mark, 300);
-	mark_add(&mark, 7, text("one"));
-	omitted_list_add(&list, 65, 300, span(&mark));
+	mark_add(&mark, 7, bytes_of("one"));
+	omitted_list_add(&list, 65, 300, bytes_in(&mark));
 	assert_true(omitted_list_check((struct bytes){0}));
 	for (size_t i = 1; i < list.len; i++)
 		assert_false(omitted_list_check((struct bytes){list.data, i}));
 	list.data[list.len - 4]++; /* the key's length */
-	assert_false(omitted_list_check(span(&list)));
+	assert_false(omitted_list_check(bytes_in(&list)));
 	value_buf_free(&mark);
 	value_buf_free(&list);
 }

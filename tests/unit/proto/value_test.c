@@ -7,24 +7,9 @@
 #include "draw_value.h"
 #include "proto/decimal.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { ROUNDS = 20000 };
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
-
-static struct bytes written(const struct value_buf *buf)
-{
-	return (struct bytes){buf->data, buf->len};
-}
-
-static struct value of(enum value_type type, const char *s)
-{
-	return (struct value){
-		.state = VALUE_SET, .type = type, .bytes = text(s)};
-}
 
 /* Reads a copy of just that size, so that ASan sees each byte beyond. */
 static bool reads(const void *data, size_t len, struct value *out)
@@ -56,13 +41,13 @@ static void test_value_reads_what_it_wrote(void **state)
 		struct value v = draw_any(&rng, &arena), got;
 		value_write(&buf, &v);
 		assert_true(buf.len <= value_size(&v));
-		struct value_reader r = value_reader(written(&buf));
+		struct value_reader r = value_reader(bytes_in(&buf));
 		assert_true(value_read(&r, &got));
 		assert_ptr_equal(r.at, r.end);
 		assert_true(value_equal(&v, &got));
 		value_write(&again, &got);
-		assert_int_equal(bytes_compare(written(&buf), written(&again)),
-				 0);
+		assert_int_equal(
+			bytes_compare(bytes_in(&buf), bytes_in(&again)), 0);
 		value_buf_free(&buf);
 		value_buf_free(&again);
 		arena_clear(&arena);
@@ -106,7 +91,7 @@ static void test_value_equal_is_equal_bytes(void **state)
 		struct value b = draw_set(&rng, &arena, type);
 		value_write(&x, &a);
 		value_write(&y, &b);
-		bool is_same = bytes_compare(written(&x), written(&y)) == 0;
+		bool is_same = bytes_compare(bytes_in(&x), bytes_in(&y)) == 0;
 		assert_int_equal(is_same, value_equal(&a, &b));
 		int order = value_compare(&a, &b);
 		int back = value_compare(&b, &a);
@@ -184,21 +169,22 @@ static void test_value_a_bad_reader_stays_bad(void **state)
 
 static void test_value_odd_is_kept_as_it_is(void **state)
 {
-	struct value odd = {.state = VALUE_ODD, .bytes = text("mt0000-00-00")};
+	struct value odd = {.state = VALUE_ODD,
+			    .bytes = bytes_of("mt0000-00-00")};
 	struct value other = {.state = VALUE_ODD,
-			      .bytes = text("st0000-00-00")};
+			      .bytes = bytes_of("st0000-00-00")};
 	struct value_buf buf = {0};
 	struct value got;
 	char shown[64];
 
 	value_write(&buf, &odd);
-	struct value_reader r = value_reader(written(&buf));
+	struct value_reader r = value_reader(bytes_in(&buf));
 	assert_true(value_read(&r, &got) && r.at == r.end);
 	assert_true(value_equal(&odd, &got) && !value_equal(&odd, &other));
 	assert_true(value_is_told(&got) && buf.len <= value_size(&odd));
 	assert_string_equal(value_print(&got, shown, sizeof shown),
 			    "\"0000-00-00\"");
-	odd.bytes = text("stcaf\xe9");
+	odd.bytes = bytes_of("stcaf\xe9");
 	assert_string_equal(value_print(&odd, shown, sizeof shown),
 			    "\"caf\\xe9\"");
 	value_buf_free(&buf);
@@ -214,16 +200,17 @@ static void test_value_decimals_compare_by_size(void **state)
 
 	for (size_t i = 0; i < n; i++)
 		for (size_t j = 0; j < n; j++) {
-			struct value a = of(VALUE_DECIMAL, rising[i]);
-			struct value b = of(VALUE_DECIMAL, rising[j]);
+			struct value a = typed_value(VALUE_DECIMAL, rising[i]);
+			struct value b = typed_value(VALUE_DECIMAL, rising[j]);
 			int order = value_compare(&a, &b);
 			assert_int_equal((order > 0) - (order < 0),
 					 (i > j) - (i < j));
 		}
-	assert_int_equal(decimal_compare(text("1.0"), text("1.00")), 0);
-	assert_int_equal(decimal_compare(text("-2"), text("-2.000")), 0);
-	struct value a = of(VALUE_DECIMAL, "1.0");
-	struct value b = of(VALUE_DECIMAL, "1.00");
+	assert_int_equal(decimal_compare(bytes_of("1.0"), bytes_of("1.00")), 0);
+	assert_int_equal(decimal_compare(bytes_of("-2"), bytes_of("-2.000")),
+			 0);
+	struct value a = typed_value(VALUE_DECIMAL, "1.0");
+	struct value b = typed_value(VALUE_DECIMAL, "1.00");
 	assert_false(value_equal(&a, &b));
 }
 
@@ -276,9 +263,10 @@ static void test_value_prints_for_people(void **state)
 {
 	check_print((struct value){.state = VALUE_NULL}, "NULL");
 	check_print((struct value){.state = VALUE_ABSENT}, "(absent)");
-	check_print(of(VALUE_TEXT, "a \"b\"\n"), "\"a \\\"b\\\"\\x0a\"");
-	check_print(of(VALUE_DECIMAL, "1.50"), "1.50");
-	check_print(of(VALUE_BYTES, "\x01z"), "\\x017a");
+	check_print(typed_value(VALUE_TEXT, "a \"b\"\n"),
+		    "\"a \\\"b\\\"\\x0a\"");
+	check_print(typed_value(VALUE_DECIMAL, "1.50"), "1.50");
+	check_print(typed_value(VALUE_BYTES, "\x01z"), "\\x017a");
 	check_print(number(VALUE_INT64, INT64_MIN), "-9223372036854775808");
 	check_print(number(VALUE_DATE, 19782), "2024-02-29");
 	check_print(number(VALUE_DATE, INT64_MAX), "infinity");
@@ -293,8 +281,8 @@ static void test_value_prints_for_people(void **state)
  * half of a letter before them. */
 static void test_value_print_is_cut(void **state)
 {
-	struct value v = of(VALUE_TEXT, "gr\xc3\xbc\xc3\x9f"
-					"e");
+	struct value v = typed_value(VALUE_TEXT, "gr\xc3\xbc\xc3\x9f"
+						 "e");
 	char whole[32];
 
 	value_print(&v, whole, sizeof whole);

@@ -1,7 +1,8 @@
 #include "script_fixture.h"
 
 #include <stdlib.h>
-#include <string.h>
+
+#include "tests/unit/values.h"
 
 int fixture_open(void **state)
 {
@@ -69,9 +70,8 @@ int fixture_body(struct fixture *f, const char *text, const struct value *v,
 
 struct value value_of_text(enum value_type type, const char *text)
 {
-	return (struct value){.state = VALUE_SET,
-			      .type = type,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
+	return (struct value){
+		.state = VALUE_SET, .type = type, .bytes = bytes_of(text)};
 }
 
 struct value value_of_i64(enum value_type type, int64_t i64)

@@ -11,11 +11,7 @@
 #include "base/endian.h"
 #include "base/rng.h"
 #include "fixture.h"
-
-static struct bytes text_key(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
+#include "tests/unit/values.h"
 
 /* One row per entry, and how many there are. */
 static void rows_apply(void *ctx, const struct kv *kv,
@@ -26,12 +22,12 @@ static void rows_apply(void *ctx, const struct kv *kv,
 	struct bytes value;
 	uint64_t n = 0;
 	snprintf(key, sizeof(key), "row%08" PRIu64, entry->index);
-	kv->put(kv->ctx, text_key(key),
+	kv->put(kv->ctx, bytes_of(key),
 		(struct bytes){entry->data, entry->len});
-	if (kv->get(kv->ctx, text_key("count"), &value))
+	if (kv->get(kv->ctx, bytes_of("count"), &value))
 		n = get_u64(value.data);
 	put_u64(count, n + 1);
-	kv->put(kv->ctx, text_key("count"), (struct bytes){count, 8});
+	kv->put(kv->ctx, bytes_of("count"), (struct bytes){count, 8});
 }
 
 static void with_rows(struct fixture *f, uint64_t n)
@@ -48,14 +44,14 @@ static void with_rows(struct fixture *f, uint64_t n)
 static void offset_of_row(const struct kv *kv, void *ctx)
 {
 	struct bytes value;
-	assert_true(kv->get(kv->ctx, text_key("row00000007"), &value));
+	assert_true(kv->get(kv->ctx, bytes_of("row00000007"), &value));
 	*(size_t *)ctx = fixture_file_offset(value.data + 10);
 }
 
 static void get_row(const struct kv *kv, void *ctx)
 {
 	struct bytes value;
-	kv->get(kv->ctx, text_key(ctx), &value);
+	kv->get(kv->ctx, bytes_of(ctx), &value);
 }
 
 static void walk_rows(const struct kv *kv, void *ctx)
@@ -123,7 +119,7 @@ static void tamper(struct fixture *f, const char *name, MDB_val key,
 static void copy_value(const struct kv *kv, void *ctx)
 {
 	struct bytes value;
-	assert_true(kv->get(kv->ctx, text_key("row00000007"), &value));
+	assert_true(kv->get(kv->ctx, bytes_of("row00000007"), &value));
 	memcpy(ctx, value.data - 8, 108);
 }
 
@@ -298,14 +294,14 @@ static void check_rows(const struct kv *kv, void *ctx)
 	char key[32];
 	if (!last)
 		return;
-	assert_true(kv->get(kv->ctx, text_key("count"), &value));
+	assert_true(kv->get(kv->ctx, bytes_of("count"), &value));
 	assert_int_equal(get_u64(value.data), last);
 	for (uint64_t i = 1; i <= last; i++) {
 		snprintf(key, sizeof(key), "row%08" PRIu64, i);
-		assert_true(kv->get(kv->ctx, text_key(key), &value));
+		assert_true(kv->get(kv->ctx, bytes_of(key), &value));
 	}
 	snprintf(key, sizeof(key), "row%08" PRIu64, last + 1);
-	assert_false(kv->get(kv->ctx, text_key(key), &value));
+	assert_false(kv->get(kv->ctx, bytes_of(key), &value));
 }
 
 static void test_kill_keeps_rows_and_point_together(void **state)

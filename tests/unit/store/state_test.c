@@ -9,11 +9,7 @@
 #include "base/endian.h"
 #include "base/rng.h"
 #include "fixture.h"
-
-static struct bytes text(const char *s)
-{
-	return (struct bytes){(const uint8_t *)s, strlen(s)};
-}
+#include "tests/unit/values.h"
 
 /* A machine that chains a digest over everything it applies. It keeps the chain
  * in memory and writes it in flush. */
@@ -27,7 +23,7 @@ static void chain_apply(void *ctx, const struct kv *kv,
 {
 	struct chain *c = ctx;
 	struct bytes value;
-	if (!c->is_loaded && kv->get(kv->ctx, text("chain"), &value)) {
+	if (!c->is_loaded && kv->get(kv->ctx, bytes_of("chain"), &value)) {
 		c->digest = get_u64(value.data);
 		c->index = get_u64(value.data + 8);
 	}
@@ -38,7 +34,7 @@ static void chain_apply(void *ctx, const struct kv *kv,
 		digest64_seed(entry->data, entry->len, c->digest + c->index);
 	char key[32];
 	snprintf(key, sizeof(key), "row%03" PRIu64, entry->index % 100);
-	kv->put(kv->ctx, text(key),
+	kv->put(kv->ctx, bytes_of(key),
 		(struct bytes){entry->data, entry->len < 64 ? entry->len : 64});
 }
 
@@ -48,7 +44,8 @@ static void chain_flush(void *ctx, const struct kv *kv)
 	uint8_t value[16];
 	put_u64(value, c->digest);
 	put_u64(value + 8, c->index);
-	kv->put(kv->ctx, text("chain"), (struct bytes){value, sizeof(value)});
+	kv->put(kv->ctx, bytes_of("chain"),
+		(struct bytes){value, sizeof(value)});
 }
 
 static void chain_committed(void *ctx, uint64_t index)
@@ -70,7 +67,7 @@ static void chain_read(const struct kv *kv, void *ctx)
 {
 	struct chain *c = ctx;
 	struct bytes value;
-	assert_true(kv->get(kv->ctx, text("chain"), &value));
+	assert_true(kv->get(kv->ctx, bytes_of("chain"), &value));
 	c->digest = get_u64(value.data);
 	c->index = get_u64(value.data + 8);
 }
@@ -313,8 +310,8 @@ static void move_apply(void *ctx, const struct kv *kv,
 	if (entry->index == 1)
 		value = (struct bytes){entry->data, entry->len};
 	else
-		assert_true(kv->get(kv->ctx, text(from), &value));
-	kv->put(kv->ctx, text(to), value);
+		assert_true(kv->get(kv->ctx, bytes_of(from), &value));
+	kv->put(kv->ctx, bytes_of(to), value);
 }
 
 static void move_check(const struct kv *kv, void *ctx)
@@ -324,7 +321,7 @@ static void move_check(const struct kv *kv, void *ctx)
 	for (uint64_t i = 1; i <= *(uint64_t *)ctx; i++) {
 		struct bytes value;
 		snprintf(key, sizeof(key), "%06" PRIu64, i);
-		assert_true(kv->get(kv->ctx, text(key), &value));
+		assert_true(kv->get(kv->ctx, bytes_of(key), &value));
 		assert_int_equal(value.len, 700);
 		assert_memory_equal(value.data, first.data, 700);
 	}

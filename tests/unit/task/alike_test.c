@@ -2,11 +2,10 @@
  */
 #include "node/task/alike.h"
 
-#include <string.h>
-
 #include "declare.h"
 #include "node/task/compare_row.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { SIDES = 3 };
 
@@ -26,11 +25,7 @@ static void map_name(struct declare *d, Synod__Definition__Side *side,
 static uint64_t digest(struct alike *a, const struct compare_side *sides,
 		       size_t side, const char *name)
 {
-	const struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)name, strlen(name)}}};
+	const struct value values[] = {int_value(1), text_value(name)};
 	struct reader_row row = {.values = values, .n_values = 2};
 	struct value_buf buf = {0};
 
@@ -86,7 +81,7 @@ static uint64_t digest_field(struct alike *a, const Synod__Definition__Table *t,
 			     size_t side, size_t field)
 {
 	const struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
+		int_value(1),
 		{.state = VALUE_SET,
 		 .type = VALUE_TEXT,
 		 .bytes = {(const uint8_t *)"Ann!", side ? 4 : 3}}};

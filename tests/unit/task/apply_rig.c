@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "tests/unit/values.h"
 
 /* -- the target ------------------------------------------------------------ */
 struct apply_handle {
@@ -47,8 +48,7 @@ static void put_row(struct value_buf *key, struct value *values, int64_t id,
 {
 	CHECK(text_bytes <= TEXT_MAX);
 	memset(text, 'x', TEXT_MAX);
-	values[0] = (struct value){
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = id};
+	values[0] = int_value(id);
 	values[1] = (struct value){
 		.state = VALUE_SET,
 		.type = VALUE_TEXT,
@@ -450,7 +450,7 @@ static void rig_told(void *ctx, uint64_t after, uint64_t upto,
 					    .table_id = RIG_TWO_WAY,
 					    .key = {key.data, key.len}});
 	change_end(&w);
-	take(arg, (struct bytes){w.buf.data, w.buf.len});
+	take(arg, bytes_in(&w.buf));
 	change_writer_free(&w);
 	value_buf_free(&key);
 }

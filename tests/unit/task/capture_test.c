@@ -10,6 +10,7 @@
 #include "ports.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 struct rig {
 	struct declare declare;
@@ -78,11 +79,10 @@ static int fake_start(struct capture_handle *h, struct bytes position,
 static void give_row(const struct rig *r, struct change_writer *w)
 {
 	static uint8_t text[TASK_LARGE_BYTES + 1];
-	const struct value row[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {text, r->text_bytes}}};
+	const struct value row[] = {int_value(1),
+				    {.state = VALUE_SET,
+				     .type = VALUE_TEXT,
+				     .bytes = {text, r->text_bytes}}};
 	struct value_buf key = {0};
 
 	change_key(&key, row, 1);

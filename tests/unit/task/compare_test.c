@@ -12,6 +12,7 @@
 #include "node/task/compare_row.h"
 #include "node/task/spool.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { SIDES = 2, ROWS_MAX = 300000 };
 
@@ -42,10 +43,8 @@ static void give(const struct reader_handle *h, size_t k,
 		 const struct reader_sink *sink)
 {
 	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = (int64_t)k},
-		{.state = VALUE_SET,
-		 .type = VALUE_INT64,
-		 .i64 = rows[h->side][k]},
+		int_value((int64_t)k),
+		int_value(rows[h->side][k]),
 	};
 	struct value_buf key = {0};
 
@@ -526,8 +525,7 @@ static void test_spool_gives_back_what_it_got(void **state)
 	for (size_t l = 0; l < LISTS; l++) {
 		out.len = 0;
 		assert_int_equal(spool_read(s, l, &out, NULL), 0);
-		struct value_reader in =
-			value_reader((struct bytes){out.data, out.len});
+		struct value_reader in = value_reader(bytes_in(&out));
 		for (; in.at != in.end; count[l]--) {
 			sum -= value_read_bytes(&in).len;
 			assert_false(in.is_bad);
@@ -555,13 +553,6 @@ static uint64_t lossy_digest(const struct value *v)
 	uint64_t digest = compare_digest(&table, &row, &buf);
 	value_buf_free(&buf);
 	return digest;
-}
-
-static struct value text_value(const char *text)
-{
-	return (struct value){.state = VALUE_SET,
-			      .type = VALUE_TEXT,
-			      .bytes = {(const uint8_t *)text, strlen(text)}};
 }
 
 /* A system that fills a text up, or rounds a time, loses nothing else. */

@@ -1,13 +1,13 @@
 #include "node/task/convert.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/mapping.h"
 #include "declare.h"
 #include "node/task/alike.h"
 #include "node/task/compare_row.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* crm has status 'A' or 'I', shop a boolean. */
 struct fixture {
@@ -19,13 +19,6 @@ struct fixture {
 	struct arena arena;
 	struct err e;
 };
-
-static struct value text(const char *s)
-{
-	return (struct value){.state = VALUE_SET,
-			      .type = VALUE_TEXT,
-			      .bytes = {(const uint8_t *)s, strlen(s)}};
-}
 
 static const struct value one = {
 	.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1};
@@ -109,7 +102,7 @@ static int convert(struct fixture *f, enum convert_way way,
 static void test_convert_goes_both_ways(void **state)
 {
 	struct fixture *f = *state;
-	struct value a = text("A"), out;
+	struct value a = text_value("A"), out;
 	struct value untold = {.state = VALUE_UNCHANGED};
 
 	assert_int_equal(f->tables[0].table->fields[1]->type, VALUE_TEXT);
@@ -125,7 +118,7 @@ static void test_convert_goes_both_ways(void **state)
 static void test_convert_names_what_failed(void **state)
 {
 	struct fixture *f = *state;
-	struct value x = text("X"), out;
+	struct value x = text_value("X"), out;
 
 	assert_int_equal(convert(f, CONVERT_TO_SIDE, &x, &out), ERR_DATA);
 	assert_string_equal(f->e.text, "to_shop of name: no such status");
@@ -139,7 +132,7 @@ static void write_rows(struct change_writer *w, const struct value *second)
 		.op = CHANGE_PUT, .table_id = 7, .n_values = 2};
 
 	change_key(&key, &one, 1);
-	row.key = (struct bytes){key.data, key.len};
+	row.key = bytes_in(&key);
 	change_writer_init(w);
 	change_echo(w, 5, 9);
 	change_begin(w, TXN_LOCAL, 11);
@@ -161,12 +154,12 @@ static void test_convert_writes_changes_anew(void **state)
 	struct change_reader r;
 	struct change_txn txn;
 	struct change c;
-	struct value values[2], a = text("A");
+	struct value values[2], a = text_value("A");
 	uint32_t table_id = 0;
 
 	write_rows(&w, &yes);
 	assert_int_equal(convert_changes(f->convert, &w, &table_id, &f->e), 0);
-	change_reader_init(&r, (struct bytes){w.buf.data, w.buf.len});
+	change_reader_init(&r, bytes_in(&w.buf));
 	assert_int_equal(change_next_txn(&r, &txn), 1);
 	assert_int_equal(txn.applied_index, 9);
 	assert_int_equal(change_next_txn(&r, &txn), 1);
@@ -225,9 +218,10 @@ static void test_rows_are_alike_when_no_side_can_tell(void **state)
 
 	assert_int_equal(alike_new(&f->spec, sides, 2, &a, &f->e), 0);
 	uint64_t shop = digest(f, a, 1, yes);
-	assert_true(digest(f, a, 0, text("A")) == shop);
-	assert_true(digest(f, a, 0, text("I")) != shop);
-	assert_true(digest(f, a, 0, text("I")) == digest(f, a, 0, text("J")));
+	assert_true(digest(f, a, 0, text_value("A")) == shop);
+	assert_true(digest(f, a, 0, text_value("I")) != shop);
+	assert_true(digest(f, a, 0, text_value("I")) ==
+		    digest(f, a, 0, text_value("J")));
 	alike_free(a);
 }
 

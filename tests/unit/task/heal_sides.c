@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 void sides_init(struct sides *s)
 {
@@ -56,11 +57,8 @@ static int reader_open(const struct connector_target *t,
 static void give(const struct reader_handle *h, size_t k,
 		 const struct reader_sink *sink)
 {
-	struct value v[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = (int64_t)k},
-		{.state = VALUE_SET,
-		 .type = VALUE_INT64,
-		 .i64 = h->sides->rows[h->side][k]}};
+	struct value v[2] = {int_value((int64_t)k),
+			     int_value(h->sides->rows[h->side][k])};
 	struct value_buf key = {0};
 
 	if (v[1].i64 == 0)
@@ -220,11 +218,7 @@ static int source_probe(struct capture_handle *h,
 static void add_row(struct sides *s, struct change_writer *w, enum change_op op,
 		    int64_t k)
 {
-	struct value v[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = k},
-		{.state = VALUE_SET,
-		 .type = VALUE_INT64,
-		 .i64 = s->rows[0][k]}};
+	struct value v[2] = {int_value(k), int_value(s->rows[0][k])};
 	struct value_buf key = {0};
 	struct change_row row = {.op = op, .table_id = 1};
 
@@ -235,7 +229,7 @@ static void add_row(struct sides *s, struct change_writer *w, enum change_op op,
 		row.n_values = 2;
 	}
 	change_key(&key, v, 1);
-	row.key = (struct bytes){key.data, key.len};
+	row.key = bytes_in(&key);
 	change_add(w, &row);
 	value_buf_free(&key);
 }

@@ -6,6 +6,7 @@
 
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static int setup(void **state)
 {
@@ -277,8 +278,8 @@ static void add_replayed(struct rig *r, int64_t key)
 {
 	struct value_buf name = {0}, change = {0};
 	struct value values[] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = key},
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = key},
+		int_value(key),
+		int_value(key),
 	};
 
 	change_key(&name, values, 1);
@@ -289,7 +290,7 @@ static void add_replayed(struct rig *r, int64_t key)
 				       .values = values,
 				       .n_values = 2,
 			       });
-	value_buf_bytes(&r->replayed, (struct bytes){change.data, change.len});
+	value_buf_bytes(&r->replayed, bytes_in(&change));
 	value_buf_free(&name);
 	value_buf_free(&change);
 }

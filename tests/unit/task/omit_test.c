@@ -7,6 +7,7 @@
 #include "cluster/core/command.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static int setup(void **state)
 {
@@ -35,8 +36,8 @@ static void assert_kept(struct rig *r, uint64_t index, int64_t wanted)
 
 	omitted_list_add(&list, r->spec.id, index,
 			 (struct bytes){r->mark.data, r->mark.len});
-	struct bytes rows = omitted_list_rows(
-		(struct bytes){list.data, list.len}, r->spec.id, index);
+	struct bytes rows =
+		omitted_list_rows(bytes_in(&list), r->spec.id, index);
 	assert_int_equal(omitted_next(&rows, &table_id, &key), wanted != 0);
 	if (wanted) {
 		assert_int_equal(table_id, RIG_TWO_WAY);

@@ -7,6 +7,7 @@
 #include "cluster/core/command.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 static int setup(void **state)
 {
@@ -33,8 +34,7 @@ struct moved {
 
 static struct bytes key_of(struct value_buf *buf, int64_t n)
 {
-	const struct value v = {
-		.state = VALUE_SET, .type = VALUE_INT64, .i64 = n};
+	const struct value v = int_value(n);
 
 	buf->len = 0;
 	change_key(buf, &v, 1);
@@ -44,9 +44,8 @@ static struct bytes key_of(struct value_buf *buf, int64_t n)
 static void add(struct change_writer *w, const struct moved *m)
 {
 	struct value_buf from = {0}, to = {0};
-	const struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = m->to},
-		{.state = VALUE_NULL}};
+	const struct value values[2] = {int_value(m->to),
+					{.state = VALUE_NULL}};
 	struct bytes heir = key_of(&to, m->to);
 
 	if (m->from)
@@ -208,9 +207,7 @@ static void replace(struct rig *r, const char *type)
 	char *own_type = source->type;
 	struct value_buf key = {0};
 	struct change_writer w;
-	const struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
-		{.state = VALUE_NULL}};
+	const struct value values[2] = {int_value(7), {.state = VALUE_NULL}};
 	struct change_row row = {.op = CHANGE_DELETE,
 				 .table_id = RIG_TWO_WAY,
 				 .key = key_of(&key, 7)};

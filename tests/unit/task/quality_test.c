@@ -9,6 +9,7 @@
 #include "connectors/where.h"
 #include "node/task/condition.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 /* One rule of the table, of which the task is not there yet. */
 static void add_rule(struct rig *r, const char *check,
@@ -111,11 +112,10 @@ static void test_a_target_stops_in_front_of_the_row(void **state)
 static void test_a_field_is_cleared(void **state)
 {
 	struct rig *r = *state;
-	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 7},
-		{.state = VALUE_SET,
-		 .type = VALUE_TEXT,
-		 .bytes = {(const uint8_t *)"x", 1}}};
+	struct value values[2] = {int_value(7),
+				  {.state = VALUE_SET,
+				   .type = VALUE_TEXT,
+				   .bytes = {(const uint8_t *)"x", 1}}};
 	const struct convert_row row = {RIG_ONE_WAY, values, 2,
 					&r->declare.arena};
 	const struct value *out = NULL;

@@ -7,6 +7,7 @@
 #include "connectors/refs.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { LETTERS = 4 };
 
@@ -27,9 +28,7 @@ rig_waiting(void *ctx, uint64_t from_id,
 	    void (*take)(void *arg, const struct task_waiting *w), void *arg)
 {
 	for (uint64_t id = from_id; id <= waiting.n; id++) {
-		const struct value v[2] = {{.state = VALUE_SET,
-					    .type = VALUE_INT64,
-					    .i64 = (int64_t)id},
+		const struct value v[2] = {int_value((int64_t)id),
 					   {.state = VALUE_NULL}};
 		struct value_buf keys = {0}, change = {0}, list = {0};
 		change_key(&keys, v, 1);
@@ -39,7 +38,7 @@ rig_waiting(void *ctx, uint64_t from_id,
 						   .key = {keys.data, keys.len},
 						   .values = v,
 						   .n_values = 2});
-		value_buf_bytes(&list, (struct bytes){change.data, change.len});
+		value_buf_bytes(&list, bytes_in(&change));
 		take(arg,
 		     &(struct task_waiting){.id = id,
 					    .is_early = waiting.are_early,

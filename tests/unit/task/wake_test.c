@@ -10,6 +10,7 @@
 #include "node/task/capture.h"
 #include "ports.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { DEADLINE_S = 5 };
 
@@ -161,7 +162,7 @@ static int fake_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 {
 	struct change_writer w;
 	struct value values[2] = {
-		{.state = VALUE_SET, .type = VALUE_INT64, .i64 = 1},
+		int_value(1),
 		{.state = VALUE_NULL, .type = VALUE_TEXT},
 	};
 	static struct value_buf row, key;
