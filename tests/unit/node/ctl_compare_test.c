@@ -29,8 +29,7 @@ static void test_rows_that_differ_are_told_with_both_values(void **state)
 	struct fake f;
 
 	start(&f, &w);
-	assert_int_equal(fake_run(&f, ONE "-o table sync compare stock"),
-			 EXIT_DIFFERENT);
+	assert_exit(&f, ONE "-o table sync compare stock", EXIT_DIFFERENT);
 	assert_out(
 		&f,
 		"TABLE  STATE     ROWS                     DIFFERING\n"
@@ -55,8 +54,7 @@ static void test_what_is_paused_says_so(void **state)
 	start(&f, &w);
 	work_text(&w.table.state, "paused");
 	work_text(&w.table.reason, "repairs");
-	assert_int_equal(fake_run(&f, ONE "-o tsv sync compare stock"),
-			 EXIT_DIFFERENT);
+	assert_exit(&f, ONE "-o tsv sync compare stock", EXIT_DIFFERENT);
 	assert_contains(f.out, "\tpaused: repairs\n");
 	end(&f, &w);
 }
@@ -69,8 +67,7 @@ static void test_it_asks_until_it_is_done(void **state)
 	start(&f, &w);
 	w.is_equal = true;
 	w.compare_done_at = 2;
-	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_DONE);
-	assert_out(&f, "");
+	assert_prints(&f, ONE "sync compare stock", "");
 	assert_err(&f, "synodctl: all sides are equal\n");
 	assert_int_equal(w.n_compare_looks, 3);
 	end(&f, &w);
@@ -84,7 +81,7 @@ static void test_rows_that_do_not_rest_are_no_answer(void **state)
 	start(&f, &w);
 	w.is_equal = true;
 	w.n_moving = 2;
-	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_PENDING);
+	assert_exit(&f, ONE "sync compare stock", EXIT_PENDING);
 	end(&f, &w);
 }
 
@@ -96,7 +93,7 @@ static void test_a_table_that_was_not_compared_is_not_equal(void **state)
 	start(&f, &w);
 	w.is_equal = true;
 	w.compare_problem = "paris: column qty is gone";
-	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_FAILED);
+	assert_exit(&f, ONE "sync compare stock", EXIT_FAILED);
 	assert_contains(f.err, "paris: column qty is gone");
 	end(&f, &w);
 }
@@ -122,11 +119,8 @@ static void test_the_next_endpoint_may_reach_all_sides(void **state)
 	start(&f, &w);
 	f.node = refuse_first;
 	w.is_equal = true;
-	assert_int_equal(fake_run(&f, "--endpoint ipc:///n1,ipc:///n2 "
-				      "sync compare stock"),
-			 EXIT_DONE);
-	assert_int_equal(fake_run(&f, ONE "sync compare stock"),
-			 EXIT_ENVIRONMENT);
+	assert_done(&f, "--endpoint ipc:///n1,ipc:///n2 sync compare stock");
+	assert_exit(&f, ONE "sync compare stock", EXIT_ENVIRONMENT);
 	assert_contains(f.err, "paris: no route");
 	assert_contains(f.err, "ask n2");
 	end(&f, &w);
@@ -152,7 +146,7 @@ static void test_an_interrupt_ends_it_on_the_node(void **state)
 	start(&f, &w);
 	f.node = interrupt;
 	w.compare_done_at = 1000;
-	assert_int_equal(fake_run(&f, ONE "sync compare stock"), EXIT_FAILED);
+	assert_exit(&f, ONE "sync compare stock", EXIT_FAILED);
 	assert_true(w.is_compare_over);
 	assert_contains(f.err, "it was interrupted");
 	end(&f, &w);

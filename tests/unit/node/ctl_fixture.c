@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "proto/codec.h"
@@ -116,6 +117,41 @@ int fake_run(struct fake *f, const char *line)
 		free(all[i]);
 	free(copy);
 	return rc;
+}
+
+int fake_run_with_answer(struct fake *f, const char *line, const char *answer)
+{
+	int fds[2];
+
+	assert_int_equal(pipe(fds), 0);
+	assert_int_equal(write(fds[1], answer, strlen(answer)), strlen(answer));
+	close(fds[1]);
+	f->world.in_fd = fds[0];
+	f->world.is_in_tty = true;
+	int rc = fake_run(f, line);
+	close(fds[0]);
+	f->world.is_in_tty = false;
+	return rc;
+}
+
+void assert_exit(struct fake *f, const char *line, int code)
+{
+	int rc = fake_run(f, line);
+
+	if (rc != code)
+		fail_msg("'%s' ends with %d, not %d:\n%s", line, rc, code,
+			 f->err);
+}
+
+void assert_done(struct fake *f, const char *line)
+{
+	assert_exit(f, line, EXIT_DONE);
+}
+
+void assert_prints(struct fake *f, const char *line, const char *out)
+{
+	assert_done(f, line);
+	assert_out(f, out);
 }
 
 void assert_out(struct fake *f, const char *expected)

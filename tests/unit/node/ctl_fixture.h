@@ -40,6 +40,13 @@ void fake_init(struct fake *f, fake_node node);
 void fake_clear(struct fake *f);
 /* Run a command line, words separated by single spaces. */
 int fake_run(struct fake *f, const char *line);
+/* The same at a terminal, where a person types this answer. */
+int fake_run_with_answer(struct fake *f, const char *line, const char *answer);
+/* Run it, and fail the test unless it ends with this code. */
+void assert_exit(struct fake *f, const char *line, int code);
+void assert_done(struct fake *f, const char *line);
+/* It is done, and has written exactly this to stdout. */
+void assert_prints(struct fake *f, const char *line, const char *out);
 /* Fail the test unless the last run wrote exactly this. */
 void assert_out(struct fake *f, const char *expected);
 void assert_err(struct fake *f, const char *expected);

@@ -18,7 +18,7 @@ static void assert_run(const char *line, int exit, const char *err)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_int_equal(fake_run(&f, line), exit);
+	assert_exit(&f, line, exit);
 	assert_err(&f, err);
 	assert_out(&f, "");
 	fake_clear(&f);
@@ -83,10 +83,10 @@ static void test_streams_need_a_format_for_streams(void **state)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_int_equal(fake_run(&f, "log tail --follow -o json"), EXIT_USAGE);
+	assert_exit(&f, "log tail --follow -o json", EXIT_USAGE);
 	assert_contains(f.err, "use -o jsonl");
-	assert_int_equal(fake_run(&f, "events --follow -o json"), EXIT_USAGE);
-	assert_int_equal(fake_run(&f, "status --watch -o json"), EXIT_USAGE);
+	assert_exit(&f, "events --follow -o json", EXIT_USAGE);
+	assert_exit(&f, "status --watch -o json", EXIT_USAGE);
 	fake_clear(&f);
 }
 
@@ -95,7 +95,7 @@ static void test_json_gets_an_envelope_even_for_a_wrong_line(void **state)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_int_equal(fake_run(&f, "-o json node lst"), EXIT_USAGE);
+	assert_exit(&f, "-o json node lst", EXIT_USAGE);
 	json_t *all = fake_json(&f);
 	assert_true(json_is_false(json_object_get(all, "ok")));
 	assert_true(json_is_null(json_object_get(all, "command")));
@@ -113,15 +113,14 @@ static void test_the_environment_stands_in_for_flags(void **state)
 	fake_init(&f, no_node);
 	f.down = "from-env";
 	setenv("SYNODCTL_ENDPOINT", "tcp://from-env:1", 1);
-	assert_int_equal(fake_run(&f, "status"), EXIT_ENVIRONMENT);
+	assert_exit(&f, "status", EXIT_ENVIRONMENT);
 	assert_int_equal(f.n_dials, 1);
 	/* A flag is stronger. */
 	f.down = "flag";
-	assert_int_equal(fake_run(&f, "--endpoint tcp://flag:1 status"),
-			 EXIT_ENVIRONMENT);
+	assert_exit(&f, "--endpoint tcp://flag:1 status", EXIT_ENVIRONMENT);
 	unsetenv("SYNODCTL_ENDPOINT");
 	setenv("SYNODCTL_TIMEOUT", "soon", 1);
-	assert_int_equal(fake_run(&f, "status"), EXIT_USAGE);
+	assert_exit(&f, "status", EXIT_USAGE);
 	assert_contains(f.err, "SYNODCTL_TIMEOUT: --timeout: 'soon'");
 	unsetenv("SYNODCTL_TIMEOUT");
 	fake_clear(&f);
@@ -132,21 +131,21 @@ static void test_help_goes_to_out_and_a_bare_call_to_err(void **state)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_int_equal(fake_run(&f, "--help"), EXIT_DONE);
+	assert_done(&f, "--help");
 	assert_contains(f.out, "Usage: synodctl");
 	assert_err(&f, "");
-	assert_int_equal(fake_run(&f, "help"), EXIT_DONE);
+	assert_done(&f, "help");
 	assert_contains(f.out, "node transfer-leader");
-	assert_int_equal(fake_run(&f, "node --help"), EXIT_DONE);
+	assert_done(&f, "node --help");
 	assert_contains(f.out, "Usage: synodctl node VERB");
-	assert_int_equal(fake_run(&f, "help exit-codes"), EXIT_DONE);
+	assert_done(&f, "help exit-codes");
 	assert_contains(f.out, "  5  reachable but unhealthy");
-	assert_int_equal(fake_run(&f, ""), EXIT_USAGE);
+	assert_exit(&f, "", EXIT_USAGE);
 	assert_out(&f, "");
 	assert_contains(f.err, "Usage: synodctl");
-	assert_int_equal(fake_run(&f, "--version"), EXIT_DONE);
+	assert_done(&f, "--version");
 	assert_contains(f.out, "synodctl " SYNOD_VERSION "\njansson ");
-	assert_int_equal(fake_run(&f, "help nothing"), EXIT_USAGE);
+	assert_exit(&f, "help nothing", EXIT_USAGE);
 	fake_clear(&f);
 }
 
@@ -171,7 +170,7 @@ static void test_every_command_has_help_with_an_example(void **state)
 
 		command_name(c, ' ', name);
 		snprintf(line, sizeof line, "%s --help", name);
-		assert_int_equal(fake_run(&f, line), EXIT_DONE);
+		assert_done(&f, line);
 		assert_contains(f.out, c->summary);
 		const char *examples = strstr(f.out, "\nExamples:\n  ");
 		assert_non_null(examples);
@@ -180,8 +179,7 @@ static void test_every_command_has_help_with_an_example(void **state)
 		/* The same by the other way. */
 		char *first = strdup(f.out);
 		snprintf(line, sizeof line, "help %s", name);
-		assert_int_equal(fake_run(&f, line), EXIT_DONE);
-		assert_out(&f, first);
+		assert_prints(&f, line, first);
 		free(first);
 	}
 	fake_clear(&f);
@@ -227,16 +225,16 @@ static void test_codes_and_settings_are_explained(void **state)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_int_equal(fake_run(&f, "explain not_leader"), EXIT_DONE);
-	assert_out(&f, "not_leader\tThis node does not lead.\n");
-	assert_int_equal(fake_run(&f, "explain config.unknown_key"), EXIT_DONE);
-	assert_out(&f, "config.unknown_key\tNo setting has this name.\n");
-	assert_int_equal(fake_run(&f, "explain raft.heartbeat"), EXIT_DONE);
+	assert_prints(&f, "explain not_leader",
+		      "not_leader\tThis node does not lead.\n");
+	assert_prints(&f, "explain config.unknown_key",
+		      "config.unknown_key\tNo setting has this name.\n");
+	assert_done(&f, "explain raft.heartbeat");
 	assert_contains(f.out, "allowed  10ms to 20s\n");
-	assert_int_equal(fake_run(&f, "explain"), EXIT_DONE);
+	assert_done(&f, "explain");
 	assert_contains(f.out, "unknown_fate\t");
 	assert_contains(f.out, "\nusage\t");
-	assert_int_equal(fake_run(&f, "explain not_leadr"), EXIT_USAGE);
+	assert_exit(&f, "explain not_leadr", EXIT_USAGE);
 	assert_err(&f, "synodctl: error: no code or setting 'not_leadr'; did "
 		       "you mean 'not_leader'?  [usage]\n"
 		       "hint: synodctl explain\n");

@@ -45,14 +45,12 @@ static void test_the_leader_is_found_among_the_endpoints(void **state)
 	struct fake f;
 
 	fake_init(&f, transfer);
-	assert_int_equal(fake_run(&f, ALL "-y " MOVE "--to n1"), EXIT_DONE);
-	assert_out(&f, "n1\t15\n");
+	assert_prints(&f, ALL "-y " MOVE "--to n1", "n1\t15\n");
 	assert_int_equal(f.n_calls, 2); /* n3 was not asked any more */
-	assert_int_equal(fake_run(&f, ALL MOVE "--yes"), EXIT_DONE);
-	assert_out(&f, "n3\t15\n");
+	assert_prints(&f, ALL MOVE "--yes", "n3\t15\n");
 	/* A dead endpoint is passed over. */
 	f.down = "n1";
-	assert_int_equal(fake_run(&f, ALL MOVE "--yes"), EXIT_DONE);
+	assert_done(&f, ALL MOVE "--yes");
 	fake_clear(&f);
 }
 
@@ -62,13 +60,11 @@ static void test_a_follower_alone_says_who_leads(void **state)
 
 	fake_init(&f, transfer);
 	f.ctx = (void *)(uintptr_t) "ask n2: --endpoint tcp://10.0.0.2:41004";
-	assert_int_equal(fake_run(&f, "--endpoint ipc:///n1 -y " MOVE),
-			 EXIT_FAILED);
+	assert_exit(&f, "--endpoint ipc:///n1 -y " MOVE, EXIT_FAILED);
 	assert_err(&f, "synodctl: error: this node follows n2  [not_leader]\n"
 		       "hint: ask n2: --endpoint tcp://10.0.0.2:41004\n");
 	f.ctx = NULL;
-	assert_int_equal(fake_run(&f, "--endpoint ipc:///n1 -y " MOVE),
-			 EXIT_FAILED);
+	assert_exit(&f, "--endpoint ipc:///n1 -y " MOVE, EXIT_FAILED);
 	assert_contains(f.err, "hint: name the endpoints of all");
 	fake_clear(&f);
 }
@@ -78,7 +74,7 @@ static void test_a_refusal_of_the_leader_ends_the_search(void **state)
 	struct fake f;
 
 	fake_init(&f, transfer);
-	assert_int_equal(fake_run(&f, ALL "-y " MOVE "--to n9"), EXIT_FAILED);
+	assert_exit(&f, ALL "-y " MOVE "--to n9", EXIT_FAILED);
 	assert_err(&f, "synodctl: error: no member is named n9  [notfound]\n"
 		       "hint: synodctl node list\n");
 	assert_int_equal(f.n_calls, 2);
@@ -90,8 +86,7 @@ static void test_nothing_disruptive_happens_unasked(void **state)
 	struct fake f;
 
 	fake_init(&f, transfer);
-	assert_int_equal(fake_run(&f, MOVE "--to n1 --endpoint ipc:///n2"),
-			 EXIT_USAGE);
+	assert_exit(&f, MOVE "--to n1 --endpoint ipc:///n2", EXIT_USAGE);
 	assert_contains(f.err, "\nhint: synodctl node transfer-leader --to n1 "
 			       "--endpoint ipc:///n2 --yes\n");
 	assert_int_equal(f.n_dials, 0);
@@ -100,16 +95,7 @@ static void test_nothing_disruptive_happens_unasked(void **state)
 
 static int run_with_answer(struct fake *f, const char *answer)
 {
-	int fds[2];
-
-	assert_int_equal(pipe(fds), 0);
-	assert_int_equal(write(fds[1], answer, strlen(answer)), strlen(answer));
-	close(fds[1]);
-	f->world.in_fd = fds[0];
-	f->world.is_in_tty = true;
-	int rc = fake_run(f, "--endpoint ipc:///n2 " MOVE);
-	close(fds[0]);
-	return rc;
+	return fake_run_with_answer(f, "--endpoint ipc:///n2 " MOVE, answer);
 }
 
 static void test_only_yes_is_yes(void **state)
@@ -151,12 +137,12 @@ static void test_metrics_are_text_or_rows(void **state)
 	struct fake f;
 
 	fake_init(&f, metrics);
-	assert_int_equal(fake_run(&f, "metrics"), EXIT_DONE);
+	assert_done(&f, "metrics");
 	assert_memory_equal(f.out, "# HELP synod_x", 14);
-	assert_int_equal(fake_run(&f, "metrics -o tsv"), EXIT_DONE);
-	assert_out(&f, "name\tlabels\tvalue\n"
-		       "synod_x\t\t5\n"
-		       "synod_y\tpeer=\"n 2\",le=\"0.1\"\t0.25\n");
+	assert_prints(&f, "metrics -o tsv",
+		      "name\tlabels\tvalue\n"
+		      "synod_x\t\t5\n"
+		      "synod_y\tpeer=\"n 2\",le=\"0.1\"\t0.25\n");
 	fake_clear(&f);
 }
 
@@ -165,12 +151,12 @@ static void test_an_answer_to_another_question_is_refused(void **state)
 	struct fake f;
 
 	fake_init(&f, metrics);
-	assert_int_equal(fake_run(&f, "events"), EXIT_ENVIRONMENT);
+	assert_exit(&f, "events", EXIT_ENVIRONMENT);
 	assert_contains(f.err, "the answer is not a list of events");
-	assert_int_equal(fake_run(&f, "log tail"), EXIT_ENVIRONMENT);
-	assert_int_equal(fake_run(&f, "status"), EXIT_ENVIRONMENT);
-	assert_int_equal(fake_run(&f, "-y " MOVE), EXIT_ENVIRONMENT);
-	assert_int_equal(fake_run(&f, "log append x"), EXIT_FAILED);
+	assert_exit(&f, "log tail", EXIT_ENVIRONMENT);
+	assert_exit(&f, "status", EXIT_ENVIRONMENT);
+	assert_exit(&f, "-y " MOVE, EXIT_ENVIRONMENT);
+	assert_exit(&f, "log append x", EXIT_FAILED);
 	assert_out(&f, "\tunknown_fate\t1\n");
 	fake_clear(&f);
 }
@@ -190,7 +176,7 @@ static void test_a_strange_problem_is_still_an_error(void **state)
 	fake_init(&f, strange);
 	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
 		f.ctx = &codes[i];
-		assert_int_equal(fake_run(&f, "metrics"), EXIT_FAILED);
+		assert_exit(&f, "metrics", EXIT_FAILED);
 		assert_null(strchr(f.err, '\x1b'));
 	}
 	fake_clear(&f);
@@ -238,9 +224,7 @@ static void test_watching_outlives_a_restart_of_the_node(void **state)
 
 	fake_init(&f, moody);
 	f.ctx = &looks;
-	assert_int_equal(fake_run(&f, "node list -o name --watch=10ms"),
-			 EXIT_DONE);
-	assert_out(&f, "n1\nn1\n");
+	assert_prints(&f, "node list -o name --watch=10ms", "n1\nn1\n");
 	assert_contains(f.err, "error: going down  [closed]");
 	assert_int_equal(looks, 3);
 	fake_clear(&f);
@@ -255,7 +239,7 @@ static void test_a_screen_is_left_as_it_was(void **state)
 	f.ctx = &looks;
 	f.world.is_out_tty = true;
 	f.world.width = 80;
-	assert_int_equal(fake_run(&f, "status --watch=10ms"), EXIT_DONE);
+	assert_done(&f, "status --watch=10ms");
 	assert_memory_equal(f.out, "\x1b[?1049h\x1b[?25l\x1b[H", 17);
 	const char *end = "\x1b[J\x1b[?25h\x1b[?1049l";
 	assert_string_equal(f.out + f.out_len - strlen(end), end);

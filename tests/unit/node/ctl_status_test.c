@@ -117,10 +117,8 @@ static void test_a_healthy_cluster_is_one_calm_screen(void **state)
 	struct fake f;
 
 	start(&f, &c);
-	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
-			 EXIT_DONE);
-	assert_out(
-		&f,
+	assert_prints(
+		&f, ALL "-o table status --exit-code",
 		"cluster  demo   3 nodes   leader n2 (term 14)\n"
 		"health   OK\n"
 		"\n"
@@ -140,7 +138,7 @@ static void test_a_node_that_is_busy_for_a_moment_is_there(void **state)
 
 	start(&f, &c);
 	f.is_busy = true;
-	assert_int_equal(fake_run(&f, ALL "status --exit-code"), EXIT_DONE);
+	assert_done(&f, ALL "status --exit-code");
 	assert_err(&f, "");
 	fake_clear(&f);
 }
@@ -152,9 +150,9 @@ static void test_each_endpoint_that_fails_is_named(void **state)
 
 	start(&f, &c);
 	f.down = "ipc";
-	assert_int_equal(fake_run(&f, ALL "status"), EXIT_ENVIRONMENT);
+	assert_exit(&f, ALL "status", EXIT_ENVIRONMENT);
 	assert_contains(f.err, "ipc:///n1: connection refused");
-	assert_int_equal(fake_run(&f, ALL "dlq list"), EXIT_ENVIRONMENT);
+	assert_exit(&f, ALL "dlq list", EXIT_ENVIRONMENT);
 	assert_contains(f.err, "ipc:///n1: connection refused");
 	assert_contains(f.err, "ipc:///n3: connection refused");
 	fake_clear(&f);
@@ -167,10 +165,10 @@ static void test_only_who_may_be_there_is_waited_for(void **state)
 
 	start(&f, &c);
 	f.down = "n3";
-	assert_int_equal(fake_run(&f, ALL "status --timeout 9s"), EXIT_DONE);
+	assert_done(&f, ALL "status --timeout 9s");
 	assert_int_equal(f.down_wait_ms, 9000 - 1000);
 	cluster_lose(&c, 2);
-	assert_int_equal(fake_run(&f, ALL "status --timeout 9s"), EXIT_DONE);
+	assert_done(&f, ALL "status --timeout 9s");
 	assert_int_equal(f.down_wait_ms, 1000);
 	fake_clear(&f);
 }
@@ -189,8 +187,7 @@ static void test_a_node_that_is_cut_off_deposes_nobody(void **state)
 	c.own[2].term = 20;
 	c.own[2].leader_id = 0;
 
-	assert_int_equal(fake_run(&f, ALL "status --exit-code"),
-			 EXIT_UNHEALTHY);
+	assert_exit(&f, ALL "status --exit-code", EXIT_UNHEALTHY);
 
 	assert_contains(f.out, "leader n2 (term 14)");
 	assert_contains(f.out, "n3 runs, but is cut off from its peers");
@@ -203,19 +200,18 @@ static void test_one_node_alone_knows_little_of_the_others(void **state)
 	struct fake f;
 
 	start(&f, &c);
-	assert_int_equal(fake_run(&f, ONE "node list"), EXIT_DONE);
-	assert_out(&f, "n1\tvoter\tfollower\t\t\t14\t91884\t\t3221225472\t"
-		       "22320.000000\n"
-		       "n2\tvoter\tleader\t\t\t\t\t\t\t\n"
-		       "n3\tvoter\tfollower\t\t\t\t\t\t\t\n");
+	assert_prints(&f, ONE "node list",
+		      "n1\tvoter\tfollower\t\t\t14\t91884\t\t3221225472\t"
+		      "22320.000000\n"
+		      "n2\tvoter\tleader\t\t\t\t\t\t\t\n"
+		      "n3\tvoter\tfollower\t\t\t\t\t\t\t\n");
 	/* The leader also knows how far behind they are. */
 	c.seen[1][2].behind = 4;
-	assert_int_equal(fake_run(&f, TWO "node list --no-headers -o tsv"),
-			 EXIT_DONE);
-	assert_out(&f, "n1\tvoter\tfollower\t\t\t\t\t0\t\t\n"
-		       "n2\tvoter\tleader\t\t\t14\t91884\t0\t3221225472\t"
-		       "22320.000000\n"
-		       "n3\tvoter\tfollower\t\t\t\t\t4\t\t\n");
+	assert_prints(&f, TWO "node list --no-headers -o tsv",
+		      "n1\tvoter\tfollower\t\t\t\t\t0\t\t\n"
+		      "n2\tvoter\tleader\t\t\t14\t91884\t0\t3221225472\t"
+		      "22320.000000\n"
+		      "n3\tvoter\tfollower\t\t\t\t\t4\t\t\n");
 	fake_clear(&f);
 }
 
@@ -226,8 +222,7 @@ static void test_a_lost_node_is_a_warning_with_a_next_step(void **state)
 
 	start(&f, &c);
 	cluster_lose(&c, 2);
-	assert_int_equal(fake_run(&f, TWO "-o table status --exit-code"),
-			 EXIT_UNHEALTHY);
+	assert_exit(&f, TWO "-o table status --exit-code", EXIT_UNHEALTHY);
 	assert_contains(f.out, "health   WARN   2 problems\n");
 	assert_contains(
 		f.out,
@@ -238,7 +233,7 @@ static void test_a_lost_node_is_a_warning_with_a_next_step(void **state)
 			       "next     systemctl status synodd   (on n3, "
 			       "127.0.0.1:41021)\n");
 	/* Without the flag it is not an error to be told so. */
-	assert_int_equal(fake_run(&f, TWO "status"), EXIT_DONE);
+	assert_done(&f, TWO "status");
 	fake_clear(&f);
 }
 
@@ -249,8 +244,7 @@ static void test_a_log_that_is_short_is_a_warning(void **state)
 
 	start(&f, &c);
 	c.own[2].log_missing = 70;
-	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
-			 EXIT_UNHEALTHY);
+	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
 	assert_contains(f.out, "\nproblem  the log of n3 lacks 70 older "
 			       "entries that targets have still to get");
 	fake_clear(&f);
@@ -266,7 +260,7 @@ static void test_a_lost_quorum_is_critical_and_comes_first(void **state)
 	cluster_lose(&c, 2);
 	text(&c.own[0].state, "candidate");
 	c.own[0].leader_id = 0;
-	assert_int_equal(fake_run(&f, ONE "-o json status"), EXIT_DONE);
+	assert_done(&f, ONE "-o json status");
 	json_t *all = fake_json(&f);
 	json_t *summary = json_object_get(all, "summary");
 	assert_string_equal(
@@ -291,8 +285,7 @@ static void test_no_leader_is_critical(void **state)
 		text(&c.seen[i][1].state, "follower");
 		c.own[i].leader_id = 0;
 	}
-	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
-			 EXIT_UNHEALTHY);
+	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
 	assert_contains(f.out, "no leader (term 14)\nhealth   CRIT");
 	assert_contains(f.out, "problem  no leader: ");
 	/* One has no vote and one is down: to wait is of no use. */
@@ -311,8 +304,7 @@ static void test_an_endpoint_that_is_silent_is_a_problem(void **state)
 
 	start(&f, &c);
 	f.down = "n3";
-	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
-			 EXIT_UNHEALTHY);
+	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
 	assert_contains(f.out, "problem  ipc:///n3: connection refused\n"
 			       "next     systemctl status synodd; the "
 			       "socket is admin.socket of its node ");
@@ -326,7 +318,7 @@ static void test_nobody_answers_is_an_error(void **state)
 
 	start(&f, &c);
 	f.down = "ipc";
-	assert_int_equal(fake_run(&f, ONE "status"), EXIT_ENVIRONMENT);
+	assert_exit(&f, ONE "status", EXIT_ENVIRONMENT);
 	assert_out(&f, "");
 	assert_err(&f, "synodctl: error: ipc:///n1: connection refused  "
 		       "[network]\n"
@@ -344,7 +336,7 @@ static void test_what_a_node_says_of_itself_counts_more(void **state)
 	/* Given n1, which does not see n3, while n3 itself is well. */
 	start(&f, &c);
 	text(&c.seen[0][2].state, "unreachable");
-	assert_int_equal(fake_run(&f, ALL "node list -o jsonl"), EXIT_DONE);
+	assert_done(&f, ALL "node list -o jsonl");
 	assert_lacks(f.out, "unreachable");
 	assert_lacks(f.out, "a peer");
 	fake_clear(&f);
@@ -360,7 +352,7 @@ static void test_an_old_leader_is_not_believed(void **state)
 	text(&c.own[0].state, "leader");
 	c.own[0].term = 13;
 	c.own[0].leader_id = 1;
-	assert_int_equal(fake_run(&f, ALL "-o table status"), EXIT_DONE);
+	assert_done(&f, ALL "-o table status");
 	assert_contains(f.out, "leader n2 (term 14)");
 	fake_clear(&f);
 }
@@ -372,7 +364,7 @@ static void assert_critical(struct cluster *c, const char *line,
 
 	fake_init(&f, answer);
 	f.ctx = c;
-	assert_int_equal(fake_run(&f, line), EXIT_UNHEALTHY);
+	assert_exit(&f, line, EXIT_UNHEALTHY);
 	assert_contains(f.out, says);
 	fake_clear(&f);
 }
@@ -443,8 +435,7 @@ static void test_different_digests_at_different_places_are_fine(void **state)
 	start(&f, &c);
 	c.own[2].digest = 0xdef;
 	c.own[2].digest_index = 91880;
-	assert_int_equal(fake_run(&f, ALL "-o table status --exit-code"),
-			 EXIT_DONE);
+	assert_done(&f, ALL "-o table status --exit-code");
 	fake_clear(&f);
 }
 
@@ -455,7 +446,7 @@ static void test_an_answer_that_is_no_answer_is_refused(void **state)
 
 	start(&f, &c);
 	f.is_garbage = true;
-	assert_int_equal(fake_run(&f, ONE "status"), EXIT_ENVIRONMENT);
+	assert_exit(&f, ONE "status", EXIT_ENVIRONMENT);
 	assert_contains(f.err, "hint: something else than a synodd");
 	fake_clear(&f);
 }
@@ -466,7 +457,7 @@ static void test_jsonl_carries_the_health(void **state)
 	struct fake f;
 
 	start(&f, &c);
-	assert_int_equal(fake_run(&f, ALL "-o jsonl status"), EXIT_DONE);
+	assert_done(&f, ALL "-o jsonl status");
 	assert_ptr_equal(strchr(f.out, '\n'), f.out + strlen(f.out) - 1);
 	assert_contains(f.out, "\"health\":\"OK\"");
 	fake_clear(&f);
