@@ -10,28 +10,13 @@
 
 #define ONE "--endpoint ipc:///n1 "
 
-static void start(struct fake *f, struct work *w)
-{
-	work_init(w);
-	fake_init(f, work_answer);
-	f->ctx = w;
-}
-
-static void end(struct fake *f, struct work *w)
-{
-	fake_clear(f);
-	work_clear(w);
-}
-
 static void test_rows_that_differ_are_told_with_both_values(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "-o table sync compare stock", EXIT_DIFFERENT);
+	assert_exit(f, ONE "-o table sync compare stock", EXIT_DIFFERENT);
 	assert_out(
-		&f,
+		f,
 		"TABLE  STATE     ROWS                     DIFFERING\n"
 		"items  followed  berlin: 120, paris: 119          3\n"
 		"\n"
@@ -42,60 +27,51 @@ static void test_rows_that_differ_are_told_with_both_values(void **state)
 		"items  sku=\"A-2\"  paris   -      -                          "
 		" "
 		"      dead letter 17: CHECK constraint failed: qty\n");
-	assert_err(&f, "synodctl: 3 rows differ; not all are shown: --limit\n");
-	end(&f, &w);
+	assert_err(f, "synodctl: 3 rows differ; not all are shown: --limit\n");
 }
 
 static void test_what_is_paused_says_so(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.table.state, "paused");
-	work_text(&w.table.reason, "repairs");
-	assert_exit(&f, ONE "-o tsv sync compare stock", EXIT_DIFFERENT);
-	assert_contains(f.out, "\tpaused: repairs\n");
-	end(&f, &w);
+	work_text(&w->table.state, "paused");
+	work_text(&w->table.reason, "repairs");
+	assert_exit(f, ONE "-o tsv sync compare stock", EXIT_DIFFERENT);
+	assert_contains(f->out, "\tpaused: repairs\n");
 }
 
 static void test_it_asks_until_it_is_done(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.is_equal = true;
-	w.compare_done_at = 2;
-	assert_prints(&f, ONE "sync compare stock", "");
-	assert_err(&f, "synodctl: all sides are equal\n");
-	assert_int_equal(w.n_compare_looks, 3);
-	end(&f, &w);
+	w->is_equal = true;
+	w->compare_done_at = 2;
+	assert_prints(f, ONE "sync compare stock", "");
+	assert_err(f, "synodctl: all sides are equal\n");
+	assert_int_equal(w->n_compare_looks, 3);
 }
 
 static void test_rows_that_do_not_rest_are_no_answer(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.is_equal = true;
-	w.n_moving = 2;
-	assert_exit(&f, ONE "sync compare stock", EXIT_PENDING);
-	end(&f, &w);
+	w->is_equal = true;
+	w->n_moving = 2;
+	assert_exit(f, ONE "sync compare stock", EXIT_PENDING);
 }
 
 static void test_a_table_that_was_not_compared_is_not_equal(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.is_equal = true;
-	w.compare_problem = "paris: column qty is gone";
-	assert_exit(&f, ONE "sync compare stock", EXIT_FAILED);
-	assert_contains(f.err, "paris: column qty is gone");
-	end(&f, &w);
+	w->is_equal = true;
+	w->compare_problem = "paris: column qty is gone";
+	assert_exit(f, ONE "sync compare stock", EXIT_FAILED);
+	assert_contains(f->err, "paris: column qty is gone");
 }
 
 /* The first node does not reach paris. */
@@ -113,17 +89,15 @@ static void refuse_first(struct fake *f, const char *url,
 
 static void test_the_next_endpoint_may_reach_all_sides(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	f.node = refuse_first;
-	w.is_equal = true;
-	assert_done(&f, "--endpoint ipc:///n1,ipc:///n2 sync compare stock");
-	assert_exit(&f, ONE "sync compare stock", EXIT_ENVIRONMENT);
-	assert_contains(f.err, "paris: no route");
-	assert_contains(f.err, "ask n2");
-	end(&f, &w);
+	f->node = refuse_first;
+	w->is_equal = true;
+	assert_done(f, "--endpoint ipc:///n1,ipc:///n2 sync compare stock");
+	assert_exit(f, ONE "sync compare stock", EXIT_ENVIRONMENT);
+	assert_contains(f->err, "paris: no route");
+	assert_contains(f->err, "ask n2");
 }
 
 /* Ctrl-C comes while it is under way. */
@@ -140,30 +114,29 @@ static void interrupt(struct fake *f, const char *url,
 
 static void test_an_interrupt_ends_it_on_the_node(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	f.node = interrupt;
-	w.compare_done_at = 1000;
-	assert_exit(&f, ONE "sync compare stock", EXIT_FAILED);
-	assert_true(w.is_compare_over);
-	assert_contains(f.err, "it was interrupted");
-	end(&f, &w);
+	f->node = interrupt;
+	w->compare_done_at = 1000;
+	assert_exit(f, ONE "sync compare stock", EXIT_FAILED);
+	assert_true(w->is_compare_over);
+	assert_contains(f->err, "it was interrupted");
 }
+
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, work_setup, work_teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			test_rows_that_differ_are_told_with_both_values),
-		cmocka_unit_test(test_what_is_paused_says_so),
-		cmocka_unit_test(test_it_asks_until_it_is_done),
-		cmocka_unit_test(test_rows_that_do_not_rest_are_no_answer),
-		cmocka_unit_test(
-			test_a_table_that_was_not_compared_is_not_equal),
-		cmocka_unit_test(test_the_next_endpoint_may_reach_all_sides),
-		cmocka_unit_test(test_an_interrupt_ends_it_on_the_node),
+		TEST(test_rows_that_differ_are_told_with_both_values),
+		TEST(test_what_is_paused_says_so),
+		TEST(test_it_asks_until_it_is_done),
+		TEST(test_rows_that_do_not_rest_are_no_answer),
+		TEST(test_a_table_that_was_not_compared_is_not_equal),
+		TEST(test_the_next_endpoint_may_reach_all_sides),
+		TEST(test_an_interrupt_ends_it_on_the_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

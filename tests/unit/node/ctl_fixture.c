@@ -86,6 +86,26 @@ void fake_clear(struct fake *f)
 	*f = (struct fake){0};
 }
 
+int fake_setup(void **state, fake_node node, void *ctx)
+{
+	struct fake *f = mem_alloc(sizeof *f);
+
+	fake_init(f, node);
+	f->ctx = ctx;
+	*state = f;
+	return 0;
+}
+
+int fake_teardown(void **state)
+{
+	struct fake *f = *state;
+
+	free(f->ctx);
+	fake_clear(f);
+	free(f);
+	return 0;
+}
+
 int fake_run(struct fake *f, const char *line)
 {
 	char *words[WORDS_MAX + 1] = {0};

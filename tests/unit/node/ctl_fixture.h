@@ -57,4 +57,9 @@ json_t *fake_json(struct fake *f);
 void fake_problem(Synod__Admin__Response *response, int code, const char *text,
 		  const char *hint);
 
+/* For cmocka. Set-up: *state is a fake of this node, with ctx. Tear-down: it is
+ * cleared, and it and its ctx are freed. */
+int fake_setup(void **state, fake_node node, void *ctx);
+int fake_teardown(void **state);
+
 #endif

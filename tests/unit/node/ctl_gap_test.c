@@ -8,19 +8,6 @@
 
 #define ONE "--endpoint ipc:///n1 "
 
-static void start(struct fake *f, struct work *w)
-{
-	work_init(w);
-	fake_init(f, work_answer);
-	f->ctx = w;
-}
-
-static void end(struct fake *f, struct work *w)
-{
-	fake_clear(f);
-	work_clear(w);
-}
-
 /* -- progress -------------------------------------------------------------- */
 
 static void set_healing(struct work *w, Synod__Admin__TableProgress *p)
@@ -51,22 +38,21 @@ static void set_healing(struct work *w, Synod__Admin__TableProgress *p)
 
 static void test_healing_is_shown_table_by_table(void **state)
 {
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	Synod__Admin__TableProgress p, *list[] = {&p};
-	struct work w;
-	struct fake f;
 
-	start(&f, &w);
-	set_healing(&w, &p);
-	w.table.n_progress = 1;
-	w.table.progress = list;
-	assert_done(&f, ONE "sync show stock -o table");
-	assert_contains(f.out, "healing  berlin/capture: table items: about "
-			       "120000 of 800000 rows, ");
-	assert_contains(f.out, "/s, 57 s left, 3 differ\n");
-	assert_contains(f.out, "items  healing  berlin: healing: about 120000 "
-			       "of 800000 rows, ");
-	assert_done(&f, ONE "sync show stock -o json");
-	json_t *all = fake_json(&f);
+	set_healing(w, &p);
+	w->table.n_progress = 1;
+	w->table.progress = list;
+	assert_done(f, ONE "sync show stock -o table");
+	assert_contains(f->out, "healing  berlin/capture: table items: about "
+				"120000 of 800000 rows, ");
+	assert_contains(f->out, "/s, 57 s left, 3 differ\n");
+	assert_contains(f->out, "items  healing  berlin: healing: about 120000 "
+				"of 800000 rows, ");
+	assert_done(f, ONE "sync show stock -o json");
+	json_t *all = fake_json(f);
 	json_t *table = json_array_get(
 		json_object_get(json_object_get(all, "summary"), "tables"), 0);
 	assert_int_equal(
@@ -80,137 +66,125 @@ static void test_healing_is_shown_table_by_table(void **state)
 		3);
 	assert_true(json_number_value(json_object_get(table, "left_s")) == 57);
 	json_decref(all);
-	assert_done(&f, ONE "status -o table");
-	assert_contains(f.out, "health   WARN");
-	assert_contains(f.out,
+	assert_done(f, ONE "status -o table");
+	assert_contains(f->out, "health   WARN");
+	assert_contains(f->out,
 			"problem  berlin did not tell all changes and heals: "
 			"table items: about 120000 of 800000 rows, ");
-	assert_contains(f.out, "next     synodctl gap list\n");
-	end(&f, &w);
+	assert_contains(f->out, "next     synodctl gap list\n");
 }
 
 static void test_what_cannot_heal_says_why(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.tasks[0].state, "gap");
-	work_text(&w.tasks[0].problem,
+	work_text(&w->tasks[0].state, "gap");
+	work_text(&w->tasks[0].problem,
 		  "NETWORK: behind a gap: table items is not healed yet");
-	work_text(&w.tasks[0].hint, "synodctl connection test paris");
-	assert_done(&f, ONE "status -o table");
+	work_text(&w->tasks[0].hint, "synodctl connection test paris");
+	assert_done(f, ONE "status -o table");
 	assert_contains(
-		f.out,
+		f->out,
 		"problem  berlin did not tell all changes and cannot heal: "
 		"NETWORK: behind a gap: table items is not healed "
 		"yet\nnext     synodctl connection test paris\n");
-	end(&f, &w);
 }
 
 static void test_time_left_is_left_out_when_nobody_knows(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.tasks[0].n_tables_loading = 1;
-	w.tasks[0].n_loaded = 900;
-	w.tasks[0].n_to_load = 400; /* it was too low */
-	w.tasks[0].load_per_second = 300;
-	assert_done(&f, ONE "sync show stock -o table");
-	assert_contains(f.out, "loading  berlin/capture: 900 rows, ");
-	assert_lacks(f.out, "left");
-	end(&f, &w);
+	w->tasks[0].n_tables_loading = 1;
+	w->tasks[0].n_loaded = 900;
+	w->tasks[0].n_to_load = 400; /* it was too low */
+	w->tasks[0].load_per_second = 300;
+	assert_done(f, ONE "sync show stock -o table");
+	assert_contains(f->out, "loading  berlin/capture: 900 rows, ");
+	assert_lacks(f->out, "left");
 }
 
 /* -- gap ------------------------------------------------------------------- */
 
 static void test_gaps_are_read_off_their_events(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
 	assert_prints(
-		&f, ONE "gap list -o tsv --no-headers",
+		f, ONE "gap list -o tsv --no-headers",
 		"berlin\t2026-11-21T05:30:00.000000Z\thealed\t12\t90.000000\t"
 		"slot synod_1 is not there any more\n"
 		"berlin\t2026-11-21T05:31:40.000000Z\thealing\t\t\t"
 		"the server was restored\n"
 		"paris\t2026-11-21T05:31:50.000000Z\tgap\t\t\t"
 		"the file was replaced\n");
-	assert_prints(&f, ONE "gap list berlin -n 1 -o name", "berlin\n");
-	assert_prints(&f, ONE "gap list rome", "");
-	end(&f, &w);
+	assert_prints(f, ONE "gap list berlin -n 1 -o name", "berlin\n");
+	assert_prints(f, ONE "gap list rome", "");
 }
 
 static void test_rows_behind_a_gap_come_in_pages(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
 	assert_prints(
-		&f, ONE "gap show berlin --from 810 --all -o tsv --no-headers",
+		f, ONE "gap show berlin --from 810 --all -o tsv --no-headers",
 		"816\t2026-11-21T05:30:00.000000Z\tstock\titems\t"
 		"sku='A-1'\tyes\tqty=7\n"
 		"816\t2026-11-21T05:30:00.000000Z\tstock\titems\t"
 		"sku='A-2'\tyes\tqty=7\n"
 		"817\t2026-11-21T05:30:00.000000Z\tstock\titems\t"
 		"sku='A-3'\tno\t\n");
-	assert_contains(f.err, "the log reaches back to entry 815, and the gap "
-			       "was found at 810: older rows are not kept");
-	assert_done(&f, ONE "gap show berlin --from 810 -n 2");
-	assert_contains(f.err, "there are more; --all shows all");
-	end(&f, &w);
+	assert_contains(f->err,
+			"the log reaches back to entry 815, and the gap "
+			"was found at 810: older rows are not kept");
+	assert_done(f, ONE "gap show berlin --from 810 -n 2");
+	assert_contains(f->err, "there are more; --all shows all");
 }
 
 static void test_a_gap_that_nobody_knows_is_an_error(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "gap show rome", EXIT_FAILED);
-	assert_contains(f.err, "no gap of rome is known");
-	assert_exit(&f, ONE "gap show berlin --from 3", EXIT_FAILED);
-	assert_exit(&f, ONE "gap show", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "gap show rome", EXIT_FAILED);
+	assert_contains(f->err, "no gap of rome is known");
+	assert_exit(f, ONE "gap show berlin --from 3", EXIT_FAILED);
+	assert_exit(f, ONE "gap show", EXIT_USAGE);
 }
 
 /* -- conflicts ------------------------------------------------------------- */
 
 static void test_conflicts_of_a_gap_can_be_chosen(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.conflicts[1].kind, "gap");
-	work_text(&w.conflicts[3].kind, "gap");
-	work_text(&w.conflicts[3].table, "orders");
-	assert_prints(&f, ONE "conflict list --kind gap -o name", "41\n43\n");
-	assert_prints(&f, ONE "conflict list --kind gap --table orders -o name",
+	work_text(&w->conflicts[1].kind, "gap");
+	work_text(&w->conflicts[3].kind, "gap");
+	work_text(&w->conflicts[3].table, "orders");
+	assert_prints(f, ONE "conflict list --kind gap -o name", "41\n43\n");
+	assert_prints(f, ONE "conflict list --kind gap --table orders -o name",
 		      "43\n");
-	assert_exit(&f, ONE "conflict list --kind gpa", EXIT_USAGE);
-	assert_contains(f.err, "update_update, insert_insert");
-	assert_done(&f, ONE "conflict show 41 -o table");
-	assert_contains(f.out, "origin    a source had lost our place; its "
-			       "rows were compared");
-	end(&f, &w);
+	assert_exit(f, ONE "conflict list --kind gpa", EXIT_USAGE);
+	assert_contains(f->err, "update_update, insert_insert");
+	assert_done(f, ONE "conflict show 41 -o table");
+	assert_contains(f->out, "origin    a source had lost our place; its "
+				"rows were compared");
 }
+
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, work_setup, work_teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_healing_is_shown_table_by_table),
-		cmocka_unit_test(test_what_cannot_heal_says_why),
-		cmocka_unit_test(test_time_left_is_left_out_when_nobody_knows),
-		cmocka_unit_test(test_gaps_are_read_off_their_events),
-		cmocka_unit_test(test_rows_behind_a_gap_come_in_pages),
-		cmocka_unit_test(test_a_gap_that_nobody_knows_is_an_error),
-		cmocka_unit_test(test_conflicts_of_a_gap_can_be_chosen),
+		TEST(test_healing_is_shown_table_by_table),
+		TEST(test_what_cannot_heal_says_why),
+		TEST(test_time_left_is_left_out_when_nobody_knows),
+		TEST(test_gaps_are_read_off_their_events),
+		TEST(test_rows_behind_a_gap_come_in_pages),
+		TEST(test_a_gap_that_nobody_knows_is_an_error),
+		TEST(test_conflicts_of_a_gap_can_be_chosen),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,19 +8,6 @@
 
 #define ONE "--endpoint ipc:///n1 "
 
-static void start(struct fake *f, struct work *w)
-{
-	work_init(w);
-	fake_init(f, work_answer);
-	f->ctx = w;
-}
-
-static void end(struct fake *f, struct work *w)
-{
-	fake_clear(f);
-	work_clear(w);
-}
-
 static size_t count_lines(const char *text)
 {
 	size_t n = 0;
@@ -34,47 +21,40 @@ static size_t count_lines(const char *text)
 
 static void test_the_list_begins_with_the_number(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_prints(&f, ONE "conflict list -n 1 -o tsv --no-headers",
+	assert_prints(f, ONE "conflict list -n 1 -o tsv --no-headers",
 		      "44\tstock\titems\tsku=A-1001\tupdate\tparis\tqueue\t"
 		      "open\t2026-11-21T05:30:00.000000Z\n");
-	assert_prints(&f, ONE "conflict list -o name", "40\n41\n42\n43\n44\n");
-	end(&f, &w);
+	assert_prints(f, ONE "conflict list -o name", "40\n41\n42\n43\n44\n");
 }
 
 static void test_the_newest_are_shown_whatever_the_page(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_prints(&f, ONE "conflict list -n 3 -o name", "42\n43\n44\n");
-	assert_contains(f.err, "the newest 3; --all shows all");
-	assert_done(&f, ONE "conflict list --all -o name");
+	assert_prints(f, ONE "conflict list -n 3 -o name", "42\n43\n44\n");
+	assert_contains(f->err, "the newest 3; --all shows all");
+	assert_done(f, ONE "conflict list --all -o name");
 	char all[64];
 	snprintf(all, sizeof all, ONE "conflict list -n %d",
-		 (int)count_lines(f.out));
-	assert_done(&f, all);
-	assert_lacks(f.err, "--all shows all");
-	assert_prints(&f, ONE "conflict list -n 2 -o name", "43\n44\n");
-	assert_prints(&f, ONE "conflict list --open -o name", "44\n");
-	w.n_conflicts = 0;
-	assert_prints(&f, ONE "conflict list", "");
-	assert_contains(f.err, "there was none");
-	end(&f, &w);
+		 (int)count_lines(f->out));
+	assert_done(f, all);
+	assert_lacks(f->err, "--all shows all");
+	assert_prints(f, ONE "conflict list -n 2 -o name", "43\n44\n");
+	assert_prints(f, ONE "conflict list --open -o name", "44\n");
+	w->n_conflicts = 0;
+	assert_prints(f, ONE "conflict list", "");
+	assert_contains(f->err, "there was none");
 }
 
 static void test_both_versions_stand_side_by_side(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
 	assert_prints(
-		&f, ONE "conflict show 41 -o table",
+		f, ONE "conflict show 41 -o table",
 		"conflict  41   stock/items   sku=A-1001   update\n"
 		"detected  2026-11-21 05:30:00.000 at index 841\n"
 		"state     decided: the version of paris won\n"
@@ -92,199 +72,179 @@ static void test_both_versions_stand_side_by_side(void **state)
 		"name   Anvil XL  Amboss  yes\n"
 		"qty    7         7       no\n");
 	/* An open one says how to decide it. */
-	assert_done(&f, ONE "conflict show c-44 -o table");
+	assert_done(f, ONE "conflict show c-44 -o table");
 	assert_contains(
-		f.out,
+		f->out,
 		"next      synodctl conflict resolve 44 --pick berlin|paris\n");
-	end(&f, &w);
 }
 
 static void test_a_deleted_side_says_so(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.versions[1].is_delete = true;
-	w.versions[1].n_cells = 1;
-	assert_prints(&f, ONE "conflict show 41 -o tsv",
+	w->versions[1].is_delete = true;
+	w->versions[1].n_cells = 1;
+	assert_prints(f, ONE "conflict show 41 -o tsv",
 		      "field\ta\tb\tdiffers\tbase\tresult\tchoice\n"
 		      "sku\tA-1001\tA-1001\tno\t\t\t\n"
 		      "name\tAnvil XL\t(deleted)\tyes\t\t\t\n"
 		      "qty\t7\t(deleted)\tyes\t\t\t\n");
-	end(&f, &w);
 }
 
 /* Each has a key of its own, and one of them goes. */
 static void test_two_rows_that_want_one_value(void **state)
 {
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	const char *line = ONE "conflict resolve 44 --pick paris";
-	struct work w;
-	struct fake f;
 
-	start(&f, &w);
-	work_text(&w.conflicts[4].kind, "unique");
-	work_text(&w.cells[1][0].value, "B-7");
-	assert_done(&f, ONE "conflict show 44 -o tsv");
-	assert_contains(f.out, "\nsku\tA-1001\tB-7\tyes\t");
-	assert_int_equal(fake_run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_contains(f.err, "the row sku=A-1001 is deleted on all sides, "
-			       "the row sku=B-7 stays.");
-	end(&f, &w);
+	work_text(&w->conflicts[4].kind, "unique");
+	work_text(&w->cells[1][0].value, "B-7");
+	assert_done(f, ONE "conflict show 44 -o tsv");
+	assert_contains(f->out, "\nsku\tA-1001\tB-7\tyes\t");
+	assert_int_equal(fake_run_with_answer(f, line, "n\n"), EXIT_FAILED);
+	assert_contains(f->err, "the row sku=A-1001 is deleted on all sides, "
+				"the row sku=B-7 stays.");
 }
 
 static void test_a_side_without_a_version(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "conflict resolve 44 --pick oslo", EXIT_USAGE);
+	assert_exit(f, ONE "conflict resolve 44 --pick oslo", EXIT_USAGE);
 	assert_contains(
-		f.err,
+		f->err,
 		"'oslo' has no version in conflict 44: pick berlin or paris");
-	assert_int_equal(w.n_acts, 0);
-	end(&f, &w);
+	assert_int_equal(w->n_acts, 0);
 }
 
 static void test_a_conflict_that_is_not_there(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "conflict show 7", EXIT_FAILED);
-	assert_contains(f.err, "[notfound]\nhint: synodctl conflict list\n");
+	assert_exit(f, ONE "conflict show 7", EXIT_FAILED);
+	assert_contains(f->err, "[notfound]\nhint: synodctl conflict list\n");
 	static const char *const wrong[] = {"0", "x", "4x", "-", "c-"};
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
 		char line[64];
 		snprintf(line, sizeof line, ONE "conflict show %s", wrong[i]);
-		assert_exit(&f, line, EXIT_USAGE);
+		assert_exit(f, line, EXIT_USAGE);
 	}
-	end(&f, &w);
 }
 
 static void test_a_decision_shows_what_it_writes(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	const char *line = ONE "conflict resolve 44 41 --pick berlin";
 
-	start(&f, &w);
-	assert_int_equal(fake_run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_contains(f.err, "44 stock/items sku=A-1001: name = Anvil XL.\n"
-			       "41 stock/items sku=A-1001: name = Anvil XL.\n"
-			       "The version of berlin is written to all sides."
-			       "\nGo on? [y/N] ");
-	assert_int_equal(w.n_acts, 0);
-	assert_int_equal(fake_run_with_answer(&f, line, "y\n"), EXIT_DONE);
-	assert_out(&f, "2 conflicts\tresolved\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_int_equal(fake_run_with_answer(f, line, "n\n"), EXIT_FAILED);
+	assert_contains(f->err, "44 stock/items sku=A-1001: name = Anvil XL.\n"
+				"41 stock/items sku=A-1001: name = Anvil XL.\n"
+				"The version of berlin is written to all sides."
+				"\nGo on? [y/N] ");
+	assert_int_equal(w->n_acts, 0);
+	assert_int_equal(fake_run_with_answer(f, line, "y\n"), EXIT_DONE);
+	assert_out(f, "2 conflicts\tresolved\t902\tit is done\n");
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_int_equal(asked->resolve->n_ids, 2);
 	assert_int_equal(asked->resolve->ids[0], 44);
 	assert_string_equal(asked->resolve->connection, "berlin");
 	assert_false(asked->resolve->is_forced);
 	assert_true(strlen(asked->resolve->author) > 0);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 static void test_a_row_that_went_on_is_best_kept(void **state)
 {
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	uint64_t others[] = {45, 46};
-	struct work w;
-	struct fake f;
 
-	start(&f, &w);
-	w.conflicts[4].has_moved = true;
-	w.conflicts[4].settles = others;
-	w.conflicts[4].n_settles = 2;
-	assert_done(&f, ONE "conflict show 44 -o table");
-	assert_contains(f.out, "next      synodctl conflict resolve 44 --keep\n"
-			       "closes    also conflicts 45 46 of this row\n");
-	assert_exit(&f, ONE "conflict resolve 44 --keep --pick paris -y",
+	w->conflicts[4].has_moved = true;
+	w->conflicts[4].settles = others;
+	w->conflicts[4].n_settles = 2;
+	assert_done(f, ONE "conflict show 44 -o table");
+	assert_contains(f->out,
+			"next      synodctl conflict resolve 44 --keep\n"
+			"closes    also conflicts 45 46 of this row\n");
+	assert_exit(f, ONE "conflict resolve 44 --keep --pick paris -y",
 		    EXIT_USAGE);
 	assert_int_equal(fake_run_with_answer(
-				 &f, ONE "conflict resolve 44 --keep", "y\n"),
+				 f, ONE "conflict resolve 44 --keep", "y\n"),
 			 EXIT_DONE);
 	assert_contains(
-		f.err,
+		f->err,
 		"the row stays as it is.\n  it also closes conflicts 45 46");
-	Synod__Admin__Request *asked = work_asked(&w);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->resolve->is_kept);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 static void test_yes_is_no_force(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_done(&f, ONE "conflict resolve 44 --pick paris --yes");
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_done(f, ONE "conflict resolve 44 --pick paris --yes");
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->resolve->is_forced);
 	synod__admin__request__free_unpacked(asked, NULL);
-	assert_done(&f, ONE "conflict resolve 44 --pick paris --yes --force");
-	asked = work_asked(&w);
+	assert_done(f, ONE "conflict resolve 44 --pick paris --yes --force");
+	asked = work_asked(w);
 	assert_true(asked->resolve->is_forced);
 	synod__admin__request__free_unpacked(asked, NULL);
-	assert_exit(&f, ONE "conflict resolve 44 -y", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "conflict resolve 44 -y", EXIT_USAGE);
 }
 
 static void test_the_list_is_narrowed(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_prints(&f, ONE "conflict list --rule merge -o name", "43\n");
-	assert_prints(&f, ONE "conflict list --state open -o name", "44\n");
-	assert_prints(&f, ONE "conflict list --row B-1 -o name", "");
-	w.conflicts[0].time_us -= (int64_t)3 * 3600 * 1000 * 1000;
-	f.world.now_us = w.conflicts[1].time_us;
-	assert_prints(&f, ONE "conflict list --since 2h -o name",
+	assert_prints(f, ONE "conflict list --rule merge -o name", "43\n");
+	assert_prints(f, ONE "conflict list --state open -o name", "44\n");
+	assert_prints(f, ONE "conflict list --row B-1 -o name", "");
+	w->conflicts[0].time_us -= (int64_t)3 * 3600 * 1000 * 1000;
+	f->world.now_us = w->conflicts[1].time_us;
+	assert_prints(f, ONE "conflict list --since 2h -o name",
 		      "41\n42\n43\n44\n");
-	assert_exit(&f, ONE "conflict list --state opne", EXIT_USAGE);
-	assert_exit(&f, ONE "conflict list --since soon", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "conflict list --state opne", EXIT_USAGE);
+	assert_exit(f, ONE "conflict list --since soon", EXIT_USAGE);
 }
 
 static void test_a_merge_says_what_became_of_each_field(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_done(&f, ONE "conflict show 43 -o table");
-	assert_contains(f.out, "state     decided: the row was made of both\n");
+	assert_done(f, ONE "conflict show 43 -o table");
+	assert_contains(f->out,
+			"state     decided: the row was made of both\n");
 	assert_contains(
-		f.out,
+		f->out,
 		"FIELD  berlin    paris   DIFFERS  BEFORE  BECAME    BY\n"
 		"sku    A-1001    A-1001  no       A-1001  A-1001    -\n"
 		"name   Anvil XL  Amboss  yes      Amboss  Anvil XL  both: "
 		"longest\n");
-	end(&f, &w);
 }
 
 static void test_fields_get_the_values_that_are_typed(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	const char *line = ONE "conflict resolve 44 --set qty=7 --set "
 			       "name=a=b --null note";
 
-	start(&f, &w);
-	assert_int_equal(fake_run_with_answer(&f, line, "n\n"), EXIT_FAILED);
-	assert_contains(f.err, "44:\n"
-			       "  qty 9 -> 7\n"
-			       "  name stays Anvil: changed since\n"
-			       "This is written to all sides.");
-	assert_int_equal(w.n_acts, 0);
-	assert_int_equal(fake_run_with_answer(&f, line, "y\n"), EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_int_equal(fake_run_with_answer(f, line, "n\n"), EXIT_FAILED);
+	assert_contains(f->err, "44:\n"
+				"  qty 9 -> 7\n"
+				"  name stays Anvil: changed since\n"
+				"This is written to all sides.");
+	assert_int_equal(w->n_acts, 0);
+	assert_int_equal(fake_run_with_answer(f, line, "y\n"), EXIT_DONE);
+	Synod__Admin__Request *asked = work_asked(w);
 	const Synod__Admin__ResolveRequest *r = asked->resolve;
 	assert_int_equal(r->n_values, 3);
 	assert_string_equal(r->values[0]->field, "qty");
@@ -294,196 +254,179 @@ static void test_fields_get_the_values_that_are_typed(void **state)
 	assert_true(r->values[2]->is_null && !r->values[1]->is_null);
 	assert_false(r->is_undo);
 	synod__admin__request__free_unpacked(asked, NULL);
-	assert_exit(&f, ONE "conflict resolve 44 -y --set qty", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "conflict resolve 44 -y --set qty", EXIT_USAGE);
 }
 
 /* Nothing is written before somebody has read what. */
 static void test_undo_shows_what_comes_back(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "conflict undo 41", EXIT_USAGE);
-	assert_int_equal(
-		fake_run_with_answer(&f, ONE "conflict undo 41", "n\n"),
-		EXIT_FAILED);
-	assert_contains(f.err, "  qty 9 -> 7\n");
-	assert_int_equal(w.n_acts, 0);
-	assert_prints(&f, ONE "conflict undo 41 --yes",
+	assert_exit(f, ONE "conflict undo 41", EXIT_USAGE);
+	assert_int_equal(fake_run_with_answer(f, ONE "conflict undo 41", "n\n"),
+			 EXIT_FAILED);
+	assert_contains(f->err, "  qty 9 -> 7\n");
+	assert_int_equal(w->n_acts, 0);
+	assert_prints(f, ONE "conflict undo 41 --yes",
 		      "41\tundone\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(&w);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->resolve->is_undo);
 	assert_false(asked->resolve->is_forced);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 static void test_the_journal_is_exported_a_line_each(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.cells[1][2].is_null = true;
-	assert_done(&f, ONE "conflict export");
-	assert_int_equal(count_lines(f.out), WORK_CONFLICTS);
-	json_t *first = json_loads(f.out, JSON_DISABLE_EOF_CHECK, NULL);
+	w->cells[1][2].is_null = true;
+	assert_done(f, ONE "conflict export");
+	assert_int_equal(count_lines(f->out), WORK_CONFLICTS);
+	json_t *first = json_loads(f->out, JSON_DISABLE_EOF_CHECK, NULL);
 	assert_non_null(first);
 	const json_t *row = json_object_get(json_object_get(first, "b"), "row");
 	assert_string_equal(json_string_value(json_object_get(row, "name")),
 			    "Amboss");
 	assert_true(json_is_null(json_object_get(row, "qty")));
 	json_decref(first);
-	end(&f, &w);
 }
 
 /* -- dlq ------------------------------------------------------------------- */
 
 static void test_letters_say_what_the_target_said(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_prints(&f, ONE "dlq list",
+	assert_prints(f, ONE "dlq list",
 		      "17\tstock\tparis\titems\tsku=A-1001\tupdate\t"
 		      "2026-11-21T05:30:00.000000Z\t\tdata\t"
 		      "CHECK constraint failed: qty\n"
 		      "18\tstock\tparis\titems\tsku=A-1001\tupdate\t"
 		      "2026-11-21T05:30:00.000000Z\t17\t\t\n");
-	assert_done(&f, ONE "dlq show 17 -o table");
-	assert_contains(f.out,
+	assert_done(f, ONE "dlq show 17 -o table");
+	assert_contains(f->out,
 			"refused  CHECK constraint failed: qty  [data]\n");
-	assert_done(&f, ONE "dlq show 18 -o table");
-	assert_contains(f.out, "waits    behind letter 17\n");
-	assert_contains(f.out, "then: synodctl dlq replay 17\n");
-	end(&f, &w);
+	assert_done(f, ONE "dlq show 18 -o table");
+	assert_contains(f->out, "waits    behind letter 17\n");
+	assert_contains(f->out, "then: synodctl dlq replay 17\n");
 }
 
 /* -- schema ---------------------------------------------------------------- */
 
 static void test_schema_changes_say_what_approve_does(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_done(&f, ONE "schema pending");
-	assert_contains(f.out, "3\tstock\titems\tberlin\t");
-	assert_done(&f, ONE "schema show 3 -o table");
-	assert_contains(f.out, "revision \"items: + colour\"");
-	assert_contains(f.out, "ALTER TABLE items ADD COLUMN colour");
-	assert_int_equal(
-		fake_run_with_answer(&f, ONE "schema approve 3", "n\n"),
-		EXIT_FAILED);
-	assert_int_equal(w.n_acts, 0);
-	assert_contains(f.err, "paris: ALTER TABLE items");
-	assert_int_equal(
-		fake_run_with_answer(&f, ONE "schema approve 3", "y\n"),
-		EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_done(f, ONE "schema pending");
+	assert_contains(f->out, "3\tstock\titems\tberlin\t");
+	assert_done(f, ONE "schema show 3 -o table");
+	assert_contains(f->out, "revision \"items: + colour\"");
+	assert_contains(f->out, "ALTER TABLE items ADD COLUMN colour");
+	assert_int_equal(fake_run_with_answer(f, ONE "schema approve 3", "n\n"),
+			 EXIT_FAILED);
+	assert_int_equal(w->n_acts, 0);
+	assert_contains(f->err, "paris: ALTER TABLE items");
+	assert_int_equal(fake_run_with_answer(f, ONE "schema approve 3", "y\n"),
+			 EXIT_DONE);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_int_equal(asked->schema->id, 3);
 	assert_int_equal(asked->schema->action,
 			 SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__APPROVE);
 	synod__admin__request__free_unpacked(asked, NULL);
-	assert_done(&f, ONE "schema reject 3");
-	assert_exit(&f, ONE "schema approve", EXIT_USAGE);
-	end(&f, &w);
+	assert_done(f, ONE "schema reject 3");
+	assert_exit(f, ONE "schema approve", EXIT_USAGE);
 }
 
 static void test_to_discard_the_name_must_be_typed(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 	const char *line = ONE "dlq discard 17";
 
-	start(&f, &w);
 	static const char *const wrong[] = {"y\n", "yes\n", "\n", "stoc\n"};
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-		assert_int_equal(fake_run_with_answer(&f, line, wrong[i]),
+		assert_int_equal(fake_run_with_answer(f, line, wrong[i]),
 				 EXIT_FAILED);
-		assert_int_equal(w.n_acts, 0);
+		assert_int_equal(w->n_acts, 0);
 	}
-	assert_contains(f.err, "17 stock -> paris: update items "
-			       "sku=A-1001.\nThese changes, and");
-	assert_contains(f.err, "are lost for that target");
-	assert_int_equal(fake_run_with_answer(&f, line, "stock\n"), EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_contains(f->err, "17 stock -> paris: update items "
+				"sku=A-1001.\nThese changes, and");
+	assert_contains(f->err, "are lost for that target");
+	assert_int_equal(fake_run_with_answer(f, line, "stock\n"), EXIT_DONE);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->letters_act->is_replay);
 	assert_int_equal(asked->letters_act->ids[0], 17);
 	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody at the terminal: the line to type. */
-	assert_exit(&f, line, EXIT_USAGE);
-	assert_contains(f.err, "hint: synodctl " ONE "dlq discard 17 --yes\n");
-	end(&f, &w);
+	assert_exit(f, line, EXIT_USAGE);
+	assert_contains(f->err, "hint: synodctl " ONE "dlq discard 17 --yes\n");
 }
 
 static void test_replay_takes_numbers_or_all(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "dlq replay", EXIT_USAGE);
-	assert_exit(&f, ONE "dlq replay 17 --all", EXIT_USAGE);
-	assert_exit(&f, ONE "dlq replay 17 --sync stock", EXIT_USAGE);
-	assert_int_equal(w.n_acts, 0);
-	assert_done(&f, ONE "dlq replay --all --sync stock -y");
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_exit(f, ONE "dlq replay", EXIT_USAGE);
+	assert_exit(f, ONE "dlq replay 17 --all", EXIT_USAGE);
+	assert_exit(f, ONE "dlq replay 17 --sync stock", EXIT_USAGE);
+	assert_int_equal(w->n_acts, 0);
+	assert_done(f, ONE "dlq replay --all --sync stock -y");
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->letters_act->all);
 	assert_true(asked->letters_act->is_replay);
 	assert_string_equal(asked->letters_act->sync, "stock");
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 /* -- events ---------------------------------------------------------------- */
 
 static void test_events_can_be_chosen_by_type(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_done(&f, ONE "events");
-	assert_int_equal(count_lines(f.out), 9);
-	assert_prints(&f, ONE "events --type x,task_working",
+	assert_done(f, ONE "events");
+	assert_int_equal(count_lines(f->out), 9);
+	assert_prints(f, ONE "events --type x,task_working",
 		      "801\t2026-11-21T05:30:00.000000Z\ttask_working\tn2\t"
 		      "0.021033\t0.004000\t0.002500\t0.061000\t\n");
-	assert_done(&f, ONE "events --type Task-Working");
-	assert_int_equal(count_lines(f.out), 1);
-	assert_done(&f, ONE "events --type task,leader_elected -o table");
+	assert_done(f, ONE "events --type Task-Working");
+	assert_int_equal(count_lines(f->out), 1);
+	assert_done(f, ONE "events --type task,leader_elected -o table");
 	/* No phase of a task's fail-over: no column for it. */
-	assert_lacks(f.out, "ASSIGN");
-	assert_lacks(f.out, "task_working");
-	end(&f, &w);
+	assert_lacks(f->out, "ASSIGN");
+	assert_lacks(f->out, "task_working");
 }
+
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, work_setup, work_teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_the_list_begins_with_the_number),
-		cmocka_unit_test(test_the_newest_are_shown_whatever_the_page),
-		cmocka_unit_test(test_both_versions_stand_side_by_side),
-		cmocka_unit_test(test_a_deleted_side_says_so),
-		cmocka_unit_test(test_two_rows_that_want_one_value),
-		cmocka_unit_test(test_a_side_without_a_version),
-		cmocka_unit_test(test_a_conflict_that_is_not_there),
-		cmocka_unit_test(test_a_decision_shows_what_it_writes),
-		cmocka_unit_test(test_a_row_that_went_on_is_best_kept),
-		cmocka_unit_test(test_yes_is_no_force),
-		cmocka_unit_test(test_the_list_is_narrowed),
-		cmocka_unit_test(test_a_merge_says_what_became_of_each_field),
-		cmocka_unit_test(test_fields_get_the_values_that_are_typed),
-		cmocka_unit_test(test_undo_shows_what_comes_back),
-		cmocka_unit_test(test_the_journal_is_exported_a_line_each),
-		cmocka_unit_test(test_letters_say_what_the_target_said),
-		cmocka_unit_test(test_schema_changes_say_what_approve_does),
-		cmocka_unit_test(test_to_discard_the_name_must_be_typed),
-		cmocka_unit_test(test_replay_takes_numbers_or_all),
-		cmocka_unit_test(test_events_can_be_chosen_by_type),
+		TEST(test_the_list_begins_with_the_number),
+		TEST(test_the_newest_are_shown_whatever_the_page),
+		TEST(test_both_versions_stand_side_by_side),
+		TEST(test_a_deleted_side_says_so),
+		TEST(test_two_rows_that_want_one_value),
+		TEST(test_a_side_without_a_version),
+		TEST(test_a_conflict_that_is_not_there),
+		TEST(test_a_decision_shows_what_it_writes),
+		TEST(test_a_row_that_went_on_is_best_kept),
+		TEST(test_yes_is_no_force),
+		TEST(test_the_list_is_narrowed),
+		TEST(test_a_merge_says_what_became_of_each_field),
+		TEST(test_fields_get_the_values_that_are_typed),
+		TEST(test_undo_shows_what_comes_back),
+		TEST(test_the_journal_is_exported_a_line_each),
+		TEST(test_letters_say_what_the_target_said),
+		TEST(test_schema_changes_say_what_approve_does),
+		TEST(test_to_discard_the_name_must_be_typed),
+		TEST(test_replay_takes_numbers_or_all),
+		TEST(test_events_can_be_chosen_by_type),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "ctl_fixture.h"
 #include "node/ctl/health.h"
 #include "node/ctl/view.h"
@@ -104,21 +105,20 @@ static void answer(struct fake *f, const char *url,
 #define TWO "--endpoint ipc:///n2 "
 #define ALL "--endpoint ipc:///n1,ipc:///n2,ipc:///n3 "
 
-static void start(struct fake *f, struct cluster *c)
+static int setup(void **state)
 {
+	struct cluster *c = mem_zero(1, sizeof *c);
+
 	cluster_init(c);
-	fake_init(f, answer);
-	f->ctx = c;
+	return fake_setup(state, answer, c);
 }
 
 static void test_a_healthy_cluster_is_one_calm_screen(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
 	assert_prints(
-		&f, ALL "-o table status --exit-code",
+		f, ALL "-o table status --exit-code",
 		"cluster  demo   3 nodes   leader n2 (term 14)\n"
 		"health   OK\n"
 		"\n"
@@ -127,141 +127,123 @@ static void test_a_healthy_cluster_is_one_calm_screen(void **state)
 		"n2    voter  leader      14    91884       0  3.0 GiB  6h12m\n"
 		"n3    voter  follower    14    91884       0  3.0 GiB  "
 		"6h12m\n");
-	assert_err(&f, "");
-	fake_clear(&f);
+	assert_err(f, "");
 }
 
 static void test_a_node_that_is_busy_for_a_moment_is_there(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	f.is_busy = true;
-	assert_done(&f, ALL "status --exit-code");
-	assert_err(&f, "");
-	fake_clear(&f);
+	f->is_busy = true;
+	assert_done(f, ALL "status --exit-code");
+	assert_err(f, "");
 }
 
 static void test_each_endpoint_that_fails_is_named(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	f.down = "ipc";
-	assert_exit(&f, ALL "status", EXIT_ENVIRONMENT);
-	assert_contains(f.err, "ipc:///n1: connection refused");
-	assert_exit(&f, ALL "dlq list", EXIT_ENVIRONMENT);
-	assert_contains(f.err, "ipc:///n1: connection refused");
-	assert_contains(f.err, "ipc:///n3: connection refused");
-	fake_clear(&f);
+	f->down = "ipc";
+	assert_exit(f, ALL "status", EXIT_ENVIRONMENT);
+	assert_contains(f->err, "ipc:///n1: connection refused");
+	assert_exit(f, ALL "dlq list", EXIT_ENVIRONMENT);
+	assert_contains(f->err, "ipc:///n1: connection refused");
+	assert_contains(f->err, "ipc:///n3: connection refused");
 }
 
 static void test_only_who_may_be_there_is_waited_for(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	f.down = "n3";
-	assert_done(&f, ALL "status --timeout 9s");
-	assert_int_equal(f.down_wait_ms, 9000 - 1000);
-	cluster_lose(&c, 2);
-	assert_done(&f, ALL "status --timeout 9s");
-	assert_int_equal(f.down_wait_ms, 1000);
-	fake_clear(&f);
+	f->down = "n3";
+	assert_done(f, ALL "status --timeout 9s");
+	assert_int_equal(f->down_wait_ms, 9000 - 1000);
+	cluster_lose(c, 2);
+	assert_done(f, ALL "status --timeout 9s");
+	assert_int_equal(f->down_wait_ms, 1000);
 }
 
 static void test_a_node_that_is_cut_off_deposes_nobody(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
 	/* n3 answers us, hears nobody and stands for election. */
-	start(&f, &c);
-	cluster_lose(&c, 2);
-	text(&c.seen[2][0].state, "unreachable");
-	text(&c.seen[2][1].state, "unreachable");
-	text(&c.own[2].state, "candidate");
-	c.own[2].term = 20;
-	c.own[2].leader_id = 0;
+	cluster_lose(c, 2);
+	text(&c->seen[2][0].state, "unreachable");
+	text(&c->seen[2][1].state, "unreachable");
+	text(&c->own[2].state, "candidate");
+	c->own[2].term = 20;
+	c->own[2].leader_id = 0;
 
-	assert_exit(&f, ALL "status --exit-code", EXIT_UNHEALTHY);
+	assert_exit(f, ALL "status --exit-code", EXIT_UNHEALTHY);
 
-	assert_contains(f.out, "leader n2 (term 14)");
-	assert_contains(f.out, "n3 runs, but is cut off from its peers");
-	fake_clear(&f);
+	assert_contains(f->out, "leader n2 (term 14)");
+	assert_contains(f->out, "n3 runs, but is cut off from its peers");
 }
 
 static void test_one_node_alone_knows_little_of_the_others(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	assert_prints(&f, ONE "node list",
+	assert_prints(f, ONE "node list",
 		      "n1\tvoter\tfollower\t\t\t14\t91884\t\t3221225472\t"
 		      "22320.000000\n"
 		      "n2\tvoter\tleader\t\t\t\t\t\t\t\n"
 		      "n3\tvoter\tfollower\t\t\t\t\t\t\t\n");
 	/* The leader also knows how far behind they are. */
-	c.seen[1][2].behind = 4;
-	assert_prints(&f, TWO "node list --no-headers -o tsv",
+	c->seen[1][2].behind = 4;
+	assert_prints(f, TWO "node list --no-headers -o tsv",
 		      "n1\tvoter\tfollower\t\t\t\t\t0\t\t\n"
 		      "n2\tvoter\tleader\t\t\t14\t91884\t0\t3221225472\t"
 		      "22320.000000\n"
 		      "n3\tvoter\tfollower\t\t\t\t\t4\t\t\n");
-	fake_clear(&f);
 }
 
 static void test_a_lost_node_is_a_warning_with_a_next_step(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	cluster_lose(&c, 2);
-	assert_exit(&f, TWO "-o table status --exit-code", EXIT_UNHEALTHY);
-	assert_contains(f.out, "health   WARN   2 problems\n");
+	cluster_lose(c, 2);
+	assert_exit(f, TWO "-o table status --exit-code", EXIT_UNHEALTHY);
+	assert_contains(f->out, "health   WARN   2 problems\n");
 	assert_contains(
-		f.out,
+		f->out,
 		"\nproblem  one more lost voter stops the cluster: 2 of 3 are "
 		"reached\n"
 		"next     systemctl start synodd   (on n3)\n");
-	assert_contains(f.out, "\nproblem  n3 is not reached by its peers\n"
-			       "next     systemctl status synodd   (on n3, "
-			       "127.0.0.1:41021)\n");
+	assert_contains(f->out, "\nproblem  n3 is not reached by its peers\n"
+				"next     systemctl status synodd   (on n3, "
+				"127.0.0.1:41021)\n");
 	/* Without the flag it is not an error to be told so. */
-	assert_done(&f, TWO "status");
-	fake_clear(&f);
+	assert_done(f, TWO "status");
 }
 
 static void test_a_log_that_is_short_is_a_warning(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	c.own[2].log_missing = 70;
-	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
-	assert_contains(f.out, "\nproblem  the log of n3 lacks 70 older "
-			       "entries that targets have still to get");
-	fake_clear(&f);
+	c->own[2].log_missing = 70;
+	assert_exit(f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
+	assert_contains(f->out, "\nproblem  the log of n3 lacks 70 older "
+				"entries that targets have still to get");
 }
 
 static void test_a_lost_quorum_is_critical_and_comes_first(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	cluster_lose(&c, 1);
-	cluster_lose(&c, 2);
-	text(&c.own[0].state, "candidate");
-	c.own[0].leader_id = 0;
-	assert_done(&f, ONE "-o json status");
-	json_t *all = fake_json(&f);
+	cluster_lose(c, 1);
+	cluster_lose(c, 2);
+	text(&c->own[0].state, "candidate");
+	c->own[0].leader_id = 0;
+	assert_done(f, ONE "-o json status");
+	json_t *all = fake_json(f);
 	json_t *summary = json_object_get(all, "summary");
 	assert_string_equal(
 		json_string_value(json_object_get(summary, "health")), "CRIT");
@@ -271,90 +253,78 @@ static void test_a_lost_quorum_is_critical_and_comes_first(void **state)
 			    "quorum lost: 1 of 3 voters are reached, 2 are "
 			    "needed; missing: n2, n3");
 	json_decref(all);
-	fake_clear(&f);
 }
 
 static void test_no_leader_is_critical(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
 	for (int i = 0; i < NODES; i++) {
-		text(&c.own[i].state, "follower");
-		text(&c.seen[i][1].state, "follower");
-		c.own[i].leader_id = 0;
+		text(&c->own[i].state, "follower");
+		text(&c->seen[i][1].state, "follower");
+		c->own[i].leader_id = 0;
 	}
-	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
-	assert_contains(f.out, "no leader (term 14)\nhealth   CRIT");
-	assert_contains(f.out, "problem  no leader: ");
+	assert_exit(f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
+	assert_contains(f->out, "no leader (term 14)\nhealth   CRIT");
+	assert_contains(f->out, "problem  no leader: ");
 	/* One has no vote and one is down: to wait is of no use. */
-	text(&c.seen[0][2].state, "rebuilding");
-	cluster_lose(&c, 1);
-	fake_run(&f, ONE "-o table status");
+	text(&c->seen[0][2].state, "rebuilding");
+	cluster_lose(c, 1);
+	fake_run(f, ONE "-o table status");
 	assert_contains(
-		f.out, "is elected\nnext     systemctl start synodd   (on n2)");
-	fake_clear(&f);
+		f->out,
+		"is elected\nnext     systemctl start synodd   (on n2)");
 }
 
 static void test_an_endpoint_that_is_silent_is_a_problem(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	f.down = "n3";
-	assert_exit(&f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
-	assert_contains(f.out, "problem  ipc:///n3: connection refused\n"
-			       "next     systemctl status synodd; the "
-			       "socket is admin.socket of its node ");
-	fake_clear(&f);
+	f->down = "n3";
+	assert_exit(f, ALL "-o table status --exit-code", EXIT_UNHEALTHY);
+	assert_contains(f->out, "problem  ipc:///n3: connection refused\n"
+				"next     systemctl status synodd; the "
+				"socket is admin.socket of its node ");
 }
 
 static void test_nobody_answers_is_an_error(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	f.down = "ipc";
-	assert_exit(&f, ONE "status", EXIT_ENVIRONMENT);
-	assert_out(&f, "");
-	assert_err(&f, "synodctl: error: ipc:///n1: connection refused  "
-		       "[network]\n"
-		       "hint: systemctl status synodd; the socket is "
-		       "admin.socket of its node file: --endpoint "
-		       "ipc:///PATH\n");
-	fake_clear(&f);
+	f->down = "ipc";
+	assert_exit(f, ONE "status", EXIT_ENVIRONMENT);
+	assert_out(f, "");
+	assert_err(f, "synodctl: error: ipc:///n1: connection refused  "
+		      "[network]\n"
+		      "hint: systemctl status synodd; the socket is "
+		      "admin.socket of its node file: --endpoint "
+		      "ipc:///PATH\n");
 }
 
 static void test_what_a_node_says_of_itself_counts_more(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
 	/* Given n1, which does not see n3, while n3 itself is well. */
-	start(&f, &c);
-	text(&c.seen[0][2].state, "unreachable");
-	assert_done(&f, ALL "node list -o jsonl");
-	assert_lacks(f.out, "unreachable");
-	assert_lacks(f.out, "a peer");
-	fake_clear(&f);
+	text(&c->seen[0][2].state, "unreachable");
+	assert_done(f, ALL "node list -o jsonl");
+	assert_lacks(f->out, "unreachable");
+	assert_lacks(f->out, "a peer");
 }
 
 static void test_an_old_leader_is_not_believed(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
 	/* n1 was cut off and still believes that it leads. */
-	start(&f, &c);
-	text(&c.own[0].state, "leader");
-	c.own[0].term = 13;
-	c.own[0].leader_id = 1;
-	assert_done(&f, ALL "-o table status");
-	assert_contains(f.out, "leader n2 (term 14)");
-	fake_clear(&f);
+	text(&c->own[0].state, "leader");
+	c->own[0].term = 13;
+	c->own[0].leader_id = 1;
+	assert_done(f, ALL "-o table status");
+	assert_contains(f->out, "leader n2 (term 14)");
 }
 
 static void assert_critical(struct cluster *c, const char *line,
@@ -429,38 +399,30 @@ static void test_each_sickness_has_its_sentence(void **state)
 
 static void test_different_digests_at_different_places_are_fine(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
+	struct cluster *c = f->ctx;
 
-	start(&f, &c);
-	c.own[2].digest = 0xdef;
-	c.own[2].digest_index = 91880;
-	assert_done(&f, ALL "-o table status --exit-code");
-	fake_clear(&f);
+	c->own[2].digest = 0xdef;
+	c->own[2].digest_index = 91880;
+	assert_done(f, ALL "-o table status --exit-code");
 }
 
 static void test_an_answer_that_is_no_answer_is_refused(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	f.is_garbage = true;
-	assert_exit(&f, ONE "status", EXIT_ENVIRONMENT);
-	assert_contains(f.err, "hint: something else than a synodd");
-	fake_clear(&f);
+	f->is_garbage = true;
+	assert_exit(f, ONE "status", EXIT_ENVIRONMENT);
+	assert_contains(f->err, "hint: something else than a synodd");
 }
 
 static void test_jsonl_carries_the_health(void **state)
 {
-	struct cluster c;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &c);
-	assert_done(&f, ALL "-o jsonl status");
-	assert_ptr_equal(strchr(f.out, '\n'), f.out + strlen(f.out) - 1);
-	assert_contains(f.out, "\"health\":\"OK\"");
-	fake_clear(&f);
+	assert_done(f, ALL "-o jsonl status");
+	assert_ptr_equal(strchr(f->out, '\n'), f->out + strlen(f->out) - 1);
+	assert_contains(f->out, "\"health\":\"OK\"");
 }
 
 static void test_names_that_keep_a_member_away_are_the_cause(void **state)
@@ -477,32 +439,29 @@ static void test_names_that_keep_a_member_away_are_the_cause(void **state)
 	assert_critical(&c, line, "the name of n1 has a loopback address");
 }
 
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fake_teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_a_healthy_cluster_is_one_calm_screen),
-		cmocka_unit_test(
-			test_a_node_that_is_busy_for_a_moment_is_there),
-		cmocka_unit_test(test_each_endpoint_that_fails_is_named),
-		cmocka_unit_test(test_only_who_may_be_there_is_waited_for),
-		cmocka_unit_test(test_a_node_that_is_cut_off_deposes_nobody),
-		cmocka_unit_test(test_a_log_that_is_short_is_a_warning),
-		cmocka_unit_test(
-			test_one_node_alone_knows_little_of_the_others),
-		cmocka_unit_test(
-			test_a_lost_node_is_a_warning_with_a_next_step),
-		cmocka_unit_test(
-			test_a_lost_quorum_is_critical_and_comes_first),
-		cmocka_unit_test(test_no_leader_is_critical),
-		cmocka_unit_test(test_an_endpoint_that_is_silent_is_a_problem),
-		cmocka_unit_test(test_nobody_answers_is_an_error),
-		cmocka_unit_test(test_what_a_node_says_of_itself_counts_more),
-		cmocka_unit_test(test_an_old_leader_is_not_believed),
+		TEST(test_a_healthy_cluster_is_one_calm_screen),
+		TEST(test_a_node_that_is_busy_for_a_moment_is_there),
+		TEST(test_each_endpoint_that_fails_is_named),
+		TEST(test_only_who_may_be_there_is_waited_for),
+		TEST(test_a_node_that_is_cut_off_deposes_nobody),
+		TEST(test_a_log_that_is_short_is_a_warning),
+		TEST(test_one_node_alone_knows_little_of_the_others),
+		TEST(test_a_lost_node_is_a_warning_with_a_next_step),
+		TEST(test_a_lost_quorum_is_critical_and_comes_first),
+		TEST(test_no_leader_is_critical),
+		TEST(test_an_endpoint_that_is_silent_is_a_problem),
+		TEST(test_nobody_answers_is_an_error),
+		TEST(test_what_a_node_says_of_itself_counts_more),
+		TEST(test_an_old_leader_is_not_believed),
 		cmocka_unit_test(test_each_sickness_has_its_sentence),
-		cmocka_unit_test(
-			test_different_digests_at_different_places_are_fine),
-		cmocka_unit_test(test_an_answer_that_is_no_answer_is_refused),
-		cmocka_unit_test(test_jsonl_carries_the_health),
+		TEST(test_different_digests_at_different_places_are_fine),
+		TEST(test_an_answer_that_is_no_answer_is_refused),
+		TEST(test_jsonl_carries_the_health),
 		cmocka_unit_test(
 			test_names_that_keep_a_member_away_are_the_cause),
 	};

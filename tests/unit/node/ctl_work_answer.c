@@ -576,3 +576,19 @@ void work_answer(struct fake *f, const char *url,
 		break;
 	}
 }
+
+int work_setup(void **state)
+{
+	struct work *w = mem_zero(1, sizeof *w);
+
+	work_init(w);
+	return fake_setup(state, work_answer, w);
+}
+
+int work_teardown(void **state)
+{
+	const struct fake *f = *state;
+
+	work_clear(f->ctx);
+	return fake_teardown(state);
+}

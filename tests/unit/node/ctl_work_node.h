@@ -86,4 +86,8 @@ void work_answer(struct fake *f, const char *url,
 /* The last request that changed something; free it with protobuf-c. */
 Synod__Admin__Request *work_asked(const struct work *w);
 
+/* For cmocka: *state is a fake that asks this node. */
+int work_setup(void **state);
+int work_teardown(void **state);
+
 #endif

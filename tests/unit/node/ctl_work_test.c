@@ -10,30 +10,23 @@
 #define ALL "--endpoint ipc:///n1,ipc:///n2,ipc:///n3 "
 #define ONE "--endpoint ipc:///n1 "
 
-static void start(struct fake *f, struct work *w)
+static int setup(void **state)
 {
-	work_init(w);
-	fake_init(f, work_answer);
-	f->ctx = w;
-	f->world.now_us = WORK_NOW_US;
-}
+	int rc = work_setup(state);
+	struct fake *f = *state;
 
-static void end(struct fake *f, struct work *w)
-{
-	fake_clear(f);
-	work_clear(w);
+	f->world.now_us = WORK_NOW_US;
+	return rc;
 }
 
 /* -- status ---------------------------------------------------------------- */
 
 static void test_one_screen_shows_syncs_and_nodes(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
 	assert_prints(
-		&f, ALL "-o table status --exit-code",
+		f, ALL "-o table status --exit-code",
 		"cluster  demo   3 nodes   leader n2 (term 14)   config rev 3 "
 		"(alice, 2h5m ago)\n"
 		"health   OK\n"
@@ -51,7 +44,6 @@ static void test_one_screen_shows_syncs_and_nodes(void **state)
 		"6h12m\n"
 		"n3    voter  follower      1    14      900       0  3.0 GiB  "
 		"6h12m\n");
-	end(&f, &w);
 }
 
 /* The screen says `says`, and what to type. */
@@ -211,13 +203,12 @@ static void test_what_a_task_that_runs_says_is_told(void **state)
 
 static void test_json_carries_the_whole_screen(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.sync.letters = 2;
-	assert_done(&f, ALL "-o json status");
-	json_t *all = fake_json(&f);
+	w->sync.letters = 2;
+	assert_done(f, ALL "-o json status");
+	json_t *all = fake_json(f);
 	json_t *summary = json_object_get(all, "summary");
 	json_t *sync = json_array_get(json_object_get(summary, "syncs"), 0);
 	json_t *node = json_array_get(json_object_get(all, "result"), 0);
@@ -231,360 +222,329 @@ static void test_json_carries_the_whole_screen(void **state)
 	assert_int_equal(json_integer_value(json_object_get(node, "tasks")), 2);
 	assert_true(json_is_false(json_object_get(node, "drained")));
 	json_decref(all);
-	end(&f, &w);
 }
 
 static void test_a_node_that_knows_no_work_is_no_trouble(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	synod__admin__overview_response__init(&w.overview);
-	assert_done(&f, ALL "-o table status --exit-code");
-	assert_lacks(f.out, "SYNC");
-	assert_lacks(f.out, "TASKS");
-	assert_lacks(f.out, "config rev");
-	end(&f, &w);
+	synod__admin__overview_response__init(&w->overview);
+	assert_done(f, ALL "-o table status --exit-code");
+	assert_lacks(f->out, "SYNC");
+	assert_lacks(f->out, "TASKS");
+	assert_lacks(f->out, "config rev");
 }
 
 static void test_a_dead_host_is_waited_for_once(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
 	/* status asks twice: what the nodes are, and what runs. */
-	start(&f, &w);
-	f.down = "n3";
-	assert_done(&f, ALL "status");
+	f->down = "n3";
+	assert_done(f, ALL "status");
 	/* One wait in two parts, and none for the second question. */
-	assert_int_equal(f.n_dials, 3 + 1);
-	assert_int_equal(f.n_calls, 4 + 2);
-	end(&f, &w);
+	assert_int_equal(f->n_dials, 3 + 1);
+	assert_int_equal(f->n_calls, 4 + 2);
 }
 
 /* -- sync ------------------------------------------------------------------ */
 
 static void test_show_gives_a_line_a_task(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.tasks[3].problem, "data: too\tlong");
-	assert_prints(&f, ONE "sync show stock -o tsv --no-headers",
+	work_text(&w->tasks[3].problem, "data: too\tlong");
+	assert_prints(f, ONE "sync show stock -o tsv --no-headers",
 		      "berlin/capture\tn1\trunning\t20\t\t\t\t\n"
 		      "paris/capture\tn2\trunning\t21\t\t\t\t\n"
 		      "stock/berlin/apply\tn3\trunning\t22\t1\t0.038000\t"
 		      "0.210000\t\n"
 		      "stock/paris/apply\tn1\trunning\t23\t1\t0.038000\t"
 		      "0.210000\tdata: too\\tlong\n");
-	end(&f, &w);
 }
 
 static void test_show_has_tables_for_people(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.tasks[0].n_to_load = 10;
-	assert_done(&f, ONE "sync show stock -o table");
-	assert_contains(f.out, "sync     stock   berlin (sqlite) <-> paris "
-			       "(sqlite)   running\n");
-	assert_contains(f.out, "policy   last-write-wins   5 conflicts, 0 open "
-			       "  0 dead letters\n");
-	assert_contains(f.out, "loading  berlin/capture: about 0 of 10 rows\n");
-	assert_contains(f.out, "\nTASK                NODE  STATE");
+	w->tasks[0].n_to_load = 10;
+	assert_done(f, ONE "sync show stock -o table");
+	assert_contains(f->out, "sync     stock   berlin (sqlite) <-> paris "
+				"(sqlite)   running\n");
+	assert_contains(f->out,
+			"policy   last-write-wins   5 conflicts, 0 open "
+			"  0 dead letters\n");
+	assert_contains(f->out,
+			"loading  berlin/capture: about 0 of 10 rows\n");
+	assert_contains(f->out, "\nTASK                NODE  STATE");
 	assert_contains(
-		f.out,
+		f->out,
 		"\nTABLE  STATE     SIDES                        "
 		"FIELDS\n"
 		"items  followed  berlin: items, paris: items  sku text key, "
 		"name text, qty int64\n");
-	assert_exit(&f, ONE "sync show stok", EXIT_FAILED);
-	assert_err(&f, "synodctl: error: there is no sync 'stok'; did you mean "
-		       "'stock'?  [notfound]\nhint: synodctl sync list\n");
-	assert_exit(&f, ONE "sync show", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "sync show stok", EXIT_FAILED);
+	assert_err(f, "synodctl: error: there is no sync 'stok'; did you mean "
+		      "'stock'?  [notfound]\nhint: synodctl sync list\n");
+	assert_exit(f, ONE "sync show", EXIT_USAGE);
 }
 
 static void test_show_says_the_phase_of_a_stuck_task(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.tasks[3].phase, "write");
-	work_text(&w.tasks[3].phase_doing, "it writes rows");
-	w.tasks[3].stuck_us = 12500000;
+	work_text(&w->tasks[3].phase, "write");
+	work_text(&w->tasks[3].phase_doing, "it writes rows");
+	w->tasks[3].stuck_us = 12500000;
 
-	assert_done(&f, ONE "sync show stock -o table");
-	assert_contains(f.out, "\nstuck    stock/paris/apply for 12 s in phase "
-			       "write: it writes rows\n");
-	assert_done(&f, ONE "sync show stock -o json");
-	assert_contains(f.out, "\"phase\": \"write\"");
-	end(&f, &w);
+	assert_done(f, ONE "sync show stock -o table");
+	assert_contains(f->out,
+			"\nstuck    stock/paris/apply for 12 s in phase "
+			"write: it writes rows\n");
+	assert_done(f, ONE "sync show stock -o json");
+	assert_contains(f->out, "\"phase\": \"write\"");
 }
 
 static void test_figures_come_from_who_has_them(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
 
-	start(&f, &w);
-	assert_prints(&f, ALL "sync list",
+	assert_prints(f, ALL "sync list",
 		      "stock\tberlin (sqlite) <-> paris (sqlite)\trunning\t"
 		      "n1, n2, n3\t0.038000\t0.210000\t412.000\t0\t0\n");
-	assert_prints(&f, ALL "sync lag stock",
+	assert_prints(f, ALL "sync lag stock",
 		      "stock/berlin/apply\tstock\tberlin\trunning\t1\t"
 		      "0.038000\t0.210000\t206.000\n"
 		      "stock/paris/apply\tstock\tparis\trunning\t1\t"
 		      "0.038000\t0.210000\t206.000\n");
-	end(&f, &w);
 }
 
 /* A checkpoint that says nothing new is not written down: only the owner knows
  * that a task has nothing left to do. */
 static void test_behind_is_what_the_owner_says(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.behind_elsewhere = 101;
-	assert_done(&f, ONE "sync lag stock");
-	assert_contains(f.out,
+	w->behind_elsewhere = 101;
+	assert_done(f, ONE "sync lag stock");
+	assert_contains(f->out,
 			"stock/berlin/apply\tstock\tberlin\trunning\t101\t");
-	assert_done(&f, ALL "sync lag stock");
-	assert_contains(f.out,
+	assert_done(f, ALL "sync lag stock");
+	assert_contains(f->out,
 			"stock/berlin/apply\tstock\tberlin\trunning\t1\t");
-	assert_contains(f.out, "stock/paris/apply\tstock\tparis\trunning\t1\t");
+	assert_contains(f->out,
+			"stock/paris/apply\tstock\tparis\trunning\t1\t");
 	/* Its owner has decided two entries less than the others. */
-	work_text(&w.tasks[3].node, "n2");
-	assert_done(&f, ALL "sync lag stock");
-	assert_contains(f.out, "stock/paris/apply\tstock\tparis\trunning\t3\t");
-	end(&f, &w);
+	work_text(&w->tasks[3].node, "n2");
+	assert_done(f, ALL "sync lag stock");
+	assert_contains(f->out,
+			"stock/paris/apply\tstock\tparis\trunning\t3\t");
 }
 
 static void test_a_pause_is_asked_for(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "sync pause stock --table items", EXIT_USAGE);
-	assert_contains(f.err, "\nhint: synodctl --endpoint ipc:///n1 "
-			       "sync pause stock --table items "
-			       "--yes\n");
-	assert_int_equal(w.n_acts, 0);
-	assert_prints(&f, ONE "sync pause stock --table items --reason why -y",
+	assert_exit(f, ONE "sync pause stock --table items", EXIT_USAGE);
+	assert_contains(f->err, "\nhint: synodctl --endpoint ipc:///n1 "
+				"sync pause stock --table items "
+				"--yes\n");
+	assert_int_equal(w->n_acts, 0);
+	assert_prints(f, ONE "sync pause stock --table items --reason why -y",
 		      "stock/items\tpaused\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(&w);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->pause->sync, "stock");
 	assert_string_equal(asked->pause->table, "items");
 	assert_string_equal(asked->pause->reason, "why");
 	assert_true(asked->pause->is_paused);
 	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody is asked whether he is sure of a sync that is not there. */
-	assert_exit(&f, ONE "sync pause stok", EXIT_FAILED);
-	assert_contains(f.err, "there is no sync 'stok'");
+	assert_exit(f, ONE "sync pause stok", EXIT_FAILED);
+	assert_contains(f->err, "there is no sync 'stok'");
 	/* To resume disturbs nobody: it asks nothing. */
-	assert_done(&f, ONE "sync resume stock");
-	asked = work_asked(&w);
+	assert_done(f, ONE "sync resume stock");
+	asked = work_asked(w);
 	assert_false(asked->pause->is_paused);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 static void test_a_move_can_be_waited_for(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.move_to = "n3";
-	w.moves_at_look = 3;
-	assert_prints(&f, ONE "sync move berlin/capture --to n3 --wait -y",
+	w->move_to = "n3";
+	w->moves_at_look = 3;
+	assert_prints(f, ONE "sync move berlin/capture --to n3 --wait -y",
 		      "2026-11-21T05:30:00.000000Z\tberlin/capture\tn1\tn3\t"
 		      "running\n");
-	Synod__Admin__Request *asked = work_asked(&w);
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->move->task, "berlin/capture");
 	assert_string_equal(asked->move->node, "n3");
 	synod__admin__request__free_unpacked(asked, NULL);
-	assert_exit(&f, ONE "sync move berlin/captur --to n3 -y", EXIT_FAILED);
-	assert_contains(f.err, "did you mean 'berlin/capture'?");
-	assert_exit(&f, ONE "sync move berlin/capture", EXIT_USAGE);
-	end(&f, &w);
+	assert_exit(f, ONE "sync move berlin/captur --to n3 -y", EXIT_FAILED);
+	assert_contains(f->err, "did you mean 'berlin/capture'?");
+	assert_exit(f, ONE "sync move berlin/capture", EXIT_USAGE);
 }
 
 /* -- drain ----------------------------------------------------------------- */
 
 static void test_a_drain_shows_the_moves_as_they_happen(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.move_to = "n2";
-	w.moves_at_look = 4;
-	assert_prints(&f, ONE "node drain n1 --wait=10s -y",
+	w->move_to = "n2";
+	w->moves_at_look = 4;
+	assert_prints(f, ONE "node drain n1 --wait=10s -y",
 		      "2026-11-21T05:30:00.000000Z\tberlin/capture\tn1\tn2\t"
 		      "running\n"
 		      "2026-11-21T05:30:00.000000Z\tstock/paris/apply\tn1\t"
 		      "n2\trunning\n");
-	assert_contains(f.err, "n1 is drained after ");
-	assert_contains(f.err, "Undo: synodctl node undrain n1\n");
-	Synod__Admin__Request *asked = work_asked(&w);
+	assert_contains(f->err, "n1 is drained after ");
+	assert_contains(f->err, "Undo: synodctl node undrain n1\n");
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->drain->node, "n1");
 	assert_true(asked->drain->is_drained);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 static void test_a_drain_that_takes_long_goes_on_without_us(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "node drain n1 --wait=120ms -y", EXIT_PENDING);
-	assert_err(&f, "synodctl: error: 2 tasks are still on the way  "
-		       "[pending]\nhint: synodctl status\n");
-	assert_int_equal(w.n_acts, 1);
+	assert_exit(f, ONE "node drain n1 --wait=120ms -y", EXIT_PENDING);
+	assert_err(f, "synodctl: error: 2 tasks are still on the way  "
+		      "[pending]\nhint: synodctl status\n");
+	assert_int_equal(w->n_acts, 1);
 	/* Without a wait: what is going to move. */
-	assert_prints(&f, ONE "node drain n1 -y",
+	assert_prints(f, ONE "node drain n1 -y",
 		      "\tberlin/capture\tn1\t\t\n"
 		      "\tstock/paris/apply\tn1\t\t\n");
-	end(&f, &w);
 }
 
 static void test_a_drain_tells_its_effect_first(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_exit(&f, ONE "node drain n1", EXIT_USAGE);
-	assert_contains(f.err, "n1 owns 2 tasks (berlin/capture, "
-			       "stock/paris/apply). They move");
-	assert_int_equal(w.n_acts, 0);
-	assert_int_not_equal(fake_run(&f, ONE "node drain N1"), EXIT_DONE);
-	assert_contains(f.err, "this name; did you mean 'n1'?");
+	assert_exit(f, ONE "node drain n1", EXIT_USAGE);
+	assert_contains(f->err, "n1 owns 2 tasks (berlin/capture, "
+				"stock/paris/apply). They move");
+	assert_int_equal(w->n_acts, 0);
+	assert_int_not_equal(fake_run(f, ONE "node drain N1"), EXIT_DONE);
+	assert_contains(f->err, "this name; did you mean 'n1'?");
 	/* Nobody is left to take them. */
-	work_text(&w.nodes[1].state, "unreachable");
-	work_text(&w.drained[0], "n3");
-	w.overview.n_drained = 1;
-	assert_exit(&f, ONE "node drain n1 --wait -y", EXIT_FAILED);
-	assert_contains(f.err, "no other node can take what n1 does");
-	assert_int_equal(w.n_acts, 0);
-	assert_done(&f, ONE "node undrain n1");
-	Synod__Admin__Request *asked = work_asked(&w);
+	work_text(&w->nodes[1].state, "unreachable");
+	work_text(&w->drained[0], "n3");
+	w->overview.n_drained = 1;
+	assert_exit(f, ONE "node drain n1 --wait -y", EXIT_FAILED);
+	assert_contains(f->err, "no other node can take what n1 does");
+	assert_int_equal(w->n_acts, 0);
+	assert_done(f, ONE "node undrain n1");
+	Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->drain->is_drained);
 	synod__admin__request__free_unpacked(asked, NULL);
-	end(&f, &w);
 }
 
 /* -- doctor ---------------------------------------------------------------- */
 
 static void test_doctor_is_content_with_a_healthy_cluster(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.is_fit = true;
-	assert_done(&f, ALL "doctor");
-	assert_contains(f.out,
+	w->is_fit = true;
+	assert_done(f, ALL "doctor");
+	assert_contains(f->out,
 			"cluster\tok\tn2 leads, 3 of 3 voters are there\t\n");
 	assert_contains(
-		f.out,
+		f->out,
 		"node n1\tok\tfollower, log 3.0 GiB of 64.0 GiB, 2 peers\t\n");
 	assert_contains(
-		f.out,
+		f->out,
 		"config\tok\trevision 3 by alice: 2 connections, 1 sync\t\n");
-	assert_contains(f.out,
+	assert_contains(f->out,
 			"connection paris\tok\tsqlite, tried from 3 nodes\t\n");
-	assert_contains(f.out, "sync stock\tok\trunning, 4 tasks, 1 table\t\n");
-	assert_lacks(f.out, "\twarn\t");
-	assert_lacks(f.out, "\tfail\t");
-	end(&f, &w);
+	assert_contains(f->out,
+			"sync stock\tok\trunning, 4 tasks, 1 table\t\n");
+	assert_lacks(f->out, "\twarn\t");
+	assert_lacks(f->out, "\tfail\t");
 }
 
 static void test_doctor_tries_connections_from_every_node(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	w.broken_url = "n3";
+	w->broken_url = "n3";
 	/* A file is on one host. */
-	assert_done(&f, "--endpoint ipc:///n3 doctor");
-	assert_contains(f.out, "connection paris\tok\tsqlite, a file of "
-			       "another host, which does its tasks\t\n");
-	work_text(&w.connections[1].type, "postgresql");
-	assert_done(&f, ALL "doctor");
-	assert_contains(f.out,
+	assert_done(f, "--endpoint ipc:///n3 doctor");
+	assert_contains(f->out, "connection paris\tok\tsqlite, a file of "
+				"another host, which does its tasks\t\n");
+	work_text(&w->connections[1].type, "postgresql");
+	assert_done(f, ALL "doctor");
+	assert_contains(f->out,
 			"connection paris\twarn\t2 nodes can use it, not "
 			"ipc:///n3: unable to open database\tis the file there "
 			"on this host?\n");
-	assert_exit(&f, "--endpoint ipc:///n3 doctor", EXIT_UNHEALTHY);
-	assert_contains(f.out, "connection paris\tfail\tno node can use it: ");
-	end(&f, &w);
+	assert_exit(f, "--endpoint ipc:///n3 doctor", EXIT_UNHEALTHY);
+	assert_contains(f->out, "connection paris\tfail\tno node can use it: ");
 }
 
 /* What the owner of a database has not run yet. */
 static void test_doctor_names_what_waits_for_the_owner(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_done(&f, ALL "doctor");
-	assert_contains(f.out, "setup paris\twarn\titems: no primary "
-			       "key\tsynodctl connection setup paris --sql\n");
-	w.finding_marks = FINDING_NUMBERS;
-	assert_done(&f, ALL "doctor");
-	assert_contains(f.out, "setup paris\twarn\titems: no primary "
-			       "key\tsynodctl connection setup paris --sql\n");
-	end(&f, &w);
+	assert_done(f, ALL "doctor");
+	assert_contains(f->out, "setup paris\twarn\titems: no primary "
+				"key\tsynodctl connection setup paris --sql\n");
+	w->finding_marks = FINDING_NUMBERS;
+	assert_done(f, ALL "doctor");
+	assert_contains(f->out, "setup paris\twarn\titems: no primary "
+				"key\tsynodctl connection setup paris --sql\n");
 }
 
 static void test_doctor_finds_what_status_finds(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	work_text(&w.tasks[3].state, "blocked");
-	w.nodes[2].digest = 0xdef;
-	work_text(&w.nodes[0].version, "0.2.0");
-	f.down = "n2";
-	assert_exit(&f, ALL "doctor", EXIT_UNHEALTHY);
-	assert_contains(f.out, "endpoint ipc:///n2\twarn\t");
-	assert_contains(f.out, "digests\tfail\tn1 and n3 differ at index 900");
-	assert_contains(f.out, "versions\twarn\t");
-	assert_contains(f.out, "task stock/paris/apply\tfail\t");
-	end(&f, &w);
+	work_text(&w->tasks[3].state, "blocked");
+	w->nodes[2].digest = 0xdef;
+	work_text(&w->nodes[0].version, "0.2.0");
+	f->down = "n2";
+	assert_exit(f, ALL "doctor", EXIT_UNHEALTHY);
+	assert_contains(f->out, "endpoint ipc:///n2\twarn\t");
+	assert_contains(f->out, "digests\tfail\tn1 and n3 differ at index 900");
+	assert_contains(f->out, "versions\twarn\t");
+	assert_contains(f->out, "task stock/paris/apply\tfail\t");
 }
 
 static void test_doctor_compares_clocks(void **state)
 {
-	struct work w;
-	struct fake f;
+	struct fake *f = *state;
+	struct work *w = f->ctx;
 
-	start(&f, &w);
-	assert_done(&f, ALL "doctor");
-	assert_contains(f.out, "clocks\tok\tnot compared");
+	assert_done(f, ALL "doctor");
+	assert_contains(f->out, "clocks\tok\tnot compared");
 	/* A node an hour off; the fake world's answers take no time. */
-	w.nodes[0].time_us = w.nodes[1].time_us = WORK_NOW_US;
-	w.nodes[2].time_us = w.nodes[0].time_us - INT64_C(3600000000);
-	assert_exit(&f, ALL "doctor", EXIT_UNHEALTHY);
-	assert_contains(f.out, "clocks\tfail\t3 clocks are at least ");
-	w.nodes[2].time_us = w.nodes[0].time_us;
-	assert_done(&f, ALL "doctor");
-	assert_lacks(f.out, "clocks\tfail");
-	end(&f, &w);
+	w->nodes[0].time_us = w->nodes[1].time_us = WORK_NOW_US;
+	w->nodes[2].time_us = w->nodes[0].time_us - INT64_C(3600000000);
+	assert_exit(f, ALL "doctor", EXIT_UNHEALTHY);
+	assert_contains(f->out, "clocks\tfail\t3 clocks are at least ");
+	w->nodes[2].time_us = w->nodes[0].time_us;
+	assert_done(f, ALL "doctor");
+	assert_lacks(f->out, "clocks\tfail");
 }
 
 static void test_a_left_out_table_with_a_repair_is_named_first(void **state)
@@ -618,34 +578,35 @@ static void test_the_reason_of_a_paused_sync_is_told_whole(void **state)
 	assert_problem(&w, "health   WARN", "until Monday; its changes wait");
 }
 
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, work_teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_one_screen_shows_syncs_and_nodes),
+		TEST(test_one_screen_shows_syncs_and_nodes),
 		cmocka_unit_test(test_each_trouble_with_work_has_its_sentence),
 		cmocka_unit_test(test_a_paused_table_says_its_repair),
 		cmocka_unit_test(test_a_row_that_is_not_told_is_no_refusal),
 		cmocka_unit_test(test_what_is_no_trouble_is_a_note),
 		cmocka_unit_test(test_what_a_task_that_runs_says_is_told),
-		cmocka_unit_test(test_json_carries_the_whole_screen),
-		cmocka_unit_test(test_a_node_that_knows_no_work_is_no_trouble),
-		cmocka_unit_test(test_a_dead_host_is_waited_for_once),
-		cmocka_unit_test(test_show_gives_a_line_a_task),
-		cmocka_unit_test(test_show_has_tables_for_people),
-		cmocka_unit_test(test_show_says_the_phase_of_a_stuck_task),
-		cmocka_unit_test(test_figures_come_from_who_has_them),
-		cmocka_unit_test(test_behind_is_what_the_owner_says),
-		cmocka_unit_test(test_a_pause_is_asked_for),
-		cmocka_unit_test(test_a_move_can_be_waited_for),
-		cmocka_unit_test(test_a_drain_shows_the_moves_as_they_happen),
-		cmocka_unit_test(
-			test_a_drain_that_takes_long_goes_on_without_us),
-		cmocka_unit_test(test_a_drain_tells_its_effect_first),
-		cmocka_unit_test(test_doctor_is_content_with_a_healthy_cluster),
-		cmocka_unit_test(test_doctor_tries_connections_from_every_node),
-		cmocka_unit_test(test_doctor_names_what_waits_for_the_owner),
-		cmocka_unit_test(test_doctor_finds_what_status_finds),
-		cmocka_unit_test(test_doctor_compares_clocks),
+		TEST(test_json_carries_the_whole_screen),
+		TEST(test_a_node_that_knows_no_work_is_no_trouble),
+		TEST(test_a_dead_host_is_waited_for_once),
+		TEST(test_show_gives_a_line_a_task),
+		TEST(test_show_has_tables_for_people),
+		TEST(test_show_says_the_phase_of_a_stuck_task),
+		TEST(test_figures_come_from_who_has_them),
+		TEST(test_behind_is_what_the_owner_says),
+		TEST(test_a_pause_is_asked_for),
+		TEST(test_a_move_can_be_waited_for),
+		TEST(test_a_drain_shows_the_moves_as_they_happen),
+		TEST(test_a_drain_that_takes_long_goes_on_without_us),
+		TEST(test_a_drain_tells_its_effect_first),
+		TEST(test_doctor_is_content_with_a_healthy_cluster),
+		TEST(test_doctor_tries_connections_from_every_node),
+		TEST(test_doctor_names_what_waits_for_the_owner),
+		TEST(test_doctor_finds_what_status_finds),
+		TEST(test_doctor_compares_clocks),
 		cmocka_unit_test(
 			test_a_left_out_table_with_a_repair_is_named_first),
 		cmocka_unit_test(
