@@ -1,5 +1,4 @@
 /* Tables and columns that a text means without naming each of them. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -97,7 +96,7 @@ static void expect(const char *text, const char *tables)
 	struct fake_plan p;
 	char shown[1024];
 
-	fake_plan(&p, text, NULL, false);
+	fake_first(&p, text);
 	show(&p, shown, sizeof shown);
 	if (strcmp(shown, tables) != 0)
 		print_message("%s", p.shown);
@@ -111,17 +110,16 @@ static void test_all_are_those_that_all_sides_have(void **state)
 
 	expect(TEXT("all"), "public.film=Film(id title fulltext) "
 			    "public.log_a=log_a(id) public.log_b=log_b(id)");
-	fake_plan(&p, TEXT("all"), NULL, false);
-	char *lines = fake_lines(&p);
-	assert_contains(lines, "= sync s | left out | not on all sides, "
-			       "so not synced: p has public.only_p, "
-			       "sales.item; a has item, only_a\n");
-	assert_contains(lines, "! sync s | left out | public.visit: it has no "
-			       "primary key on p: rows cannot be told apart "
-			       "without one: give it a primary key");
+	fake_first(&p, TEXT("all"));
+	assert_contains(p.lines, "= sync s | left out | not on all sides, "
+				 "so not synced: p has public.only_p, "
+				 "sales.item; a has item, only_a\n");
+	assert_contains(p.lines,
+			"! sync s | left out | public.visit: it has no "
+			"primary key on p: rows cannot be told apart "
+			"without one: give it a primary key");
 	assert_int_equal(p.plan.n_failed, 0);
 	assert_int_equal(p.plan.n_lone, 4);
-	free(lines);
 	fake_plan_clear(&p);
 }
 
@@ -129,7 +127,7 @@ static void test_the_same_text_changes_nothing(void **state)
 {
 	struct fake_plan first, again;
 
-	fake_plan(&first, TEXT("all"), NULL, false);
+	fake_first(&first, TEXT("all"));
 	const Synod__Definition__Sync *s = first.plan.definition->syncs[0];
 	assert_true(s->takes_tables);
 	assert_int_equal(s->n_left_out, 1);
@@ -178,8 +176,7 @@ static void test_a_column_that_is_not_there_is_told(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, TEXT("[{ table: film, except: [fultext] }]"), NULL,
-		  false);
+	fake_first(&p, TEXT("[{ table: film, except: [fultext] }]"));
 	assert_contains(p.shown, "there is no column 'fultext'");
 	assert_contains(p.shown, "did you mean 'fulltext'?");
 	fake_plan_clear(&p);
@@ -190,44 +187,33 @@ static void test_names_that_are_alike_pair(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = alike;
-	fake_plan(&p, TEXT("all\n    names: alike"), NULL, false);
+	fake_first(&p, TEXT("all\n    names: alike"));
 	char shown[1024];
 	show(&p, shown, sizeof shown);
 	assert_string_equal(shown, "public.invoice_line=InvoiceLine("
 				   "InvoiceLineId UnitPrice)");
-	char *lines = fake_lines(&p);
 	/* Which of two is meant, nobody guesses. */
-	assert_contains(lines, "which of them are one is not certain");
-	assert_contains(lines,
+	assert_contains(p.lines, "which of them are one is not certain");
+	assert_contains(p.lines,
 			"p has public.media_type; a has MediaType, Media_Type");
-	assert_contains(lines, "public.track: 'unit_price' may be 'UnitPrice' "
-			       "or 'Unit_Price_'");
-	free(lines);
+	assert_contains(p.lines,
+			"public.track: 'unit_price' may be 'UnitPrice' "
+			"or 'Unit_Price_'");
 	fake_plan_clear(&p);
 	expect(TEXT("[invoice_line]\n    names: alike"),
 	       "public.invoice_line=InvoiceLine(InvoiceLineId UnitPrice)");
-	fake_plan(&p, TEXT("[media-type]\n    names: alike"), NULL, false);
-	assert_contains(p.shown,
-			"several tables of 'a' are called like 'media-type'");
-	fake_plan_clear(&p);
+	assert_shows(TEXT("[media-type]\n    names: alike"),
+		     "several tables of 'a' are called like 'media-type'");
 }
 
 static void test_a_text_that_means_nothing_is_refused(void **state)
 {
-	struct fake_plan p;
-
-	fake_plan(&p, TEXT("nothing_*"), NULL, false);
-	assert_contains(p.shown, "no table that all sides have");
-	fake_plan_clear(&p);
-	fake_plan(&p, TEXT("[film]\n    except: [log_*]"), NULL, false);
-	assert_contains(p.shown, "'except' belongs to 'tables: all'");
-	fake_plan_clear(&p);
-	fake_plan(&p, TEXT("[{ p: sales.*, a: item }]"), NULL, false);
-	assert_contains(p.shown, "a pattern on one side");
-	fake_plan_clear(&p);
-	fake_plan(&p, TEXT("[{ table: all }]"), NULL, false);
-	assert_contains(p.shown, "there is no table 'all'");
-	fake_plan_clear(&p);
+	assert_shows(TEXT("nothing_*"), "no table that all sides have");
+	assert_shows(TEXT("[film]\n    except: [log_*]"),
+		     "'except' belongs to 'tables: all'");
+	assert_shows(TEXT("[{ p: sales.*, a: item }]"),
+		     "a pattern on one side");
+	assert_shows(TEXT("[{ table: all }]"), "there is no table 'all'");
 }
 
 /* Nobody knows what it lacks: the plan says that it does not answer. */
@@ -239,7 +225,7 @@ static void test_a_side_that_cannot_be_asked_has_no_tables(void **state)
 
 	fake_world.down = "a";
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-		fake_plan(&p, texts[i], NULL, false);
+		fake_first(&p, texts[i]);
 		assert_int_equal(p.code, 0);
 		assert_true(p.plan.n_failed > 0);
 		fake_plan_clear(&p);
@@ -251,7 +237,7 @@ static void test_a_connection_is_asked_once_for_all(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, TEXT("[all, film]"), NULL, false);
+	fake_first(&p, TEXT("[all, film]"));
 	assert_non_null(p.plan.definition);
 	assert_int_equal(fake_world.n_sessions, 4);
 	fake_plan_clear(&p);
@@ -306,7 +292,7 @@ static void test_a_table_joins_when_all_sides_have_it(void **state)
 	struct evolution next, again;
 	struct err e = {0};
 
-	fake_plan(&first, TEXT("all\n    except: [log_*]"), NULL, false);
+	fake_first(&first, TEXT("all\n    except: [log_*]"));
 	assert_int_equal(join(first.plan.definition, &next, &e), 0);
 	assert_null(next.definition);
 	evolution_clear(&next);
@@ -376,7 +362,7 @@ static void test_tables_that_are_renamed_or_gone_everywhere(void **state)
 	struct err e = {0};
 
 	fake_world.columns = was;
-	fake_plan(&first, TEXT("all"), NULL, false);
+	fake_first(&first, TEXT("all"));
 	const Synod__Definition__Sync *s = first.plan.definition->syncs[0];
 	assert_int_equal(s->n_tables, 3);
 	uint32_t id = 0;
@@ -446,23 +432,21 @@ static void test_what_cannot_do_without_another_is_left_out(void **state)
 						 .fact = "3 2 1 1 1 0",
 						 .needs = true};
 	expect(TEXT("all"), "public.item=item(id)");
-	fake_plan(&p, TEXT("all"), NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, TEXT("all"));
 	assert_int_equal(p.plan.n_failed, 0);
-	assert_contains(lines, "public.line: a foreign key to 'customer', "
-			       "which takes no part");
-	assert_contains(lines, "public.note: a foreign key to 'line'");
-	free(lines);
+	assert_contains(p.lines, "public.line: a foreign key to 'customer', "
+				 "which takes no part");
+	assert_contains(p.lines, "public.note: a foreign key to 'line'");
 	fake_plan_clear(&p);
 	/* Nothing would be left: then the check says why, and it ends. */
 	fake_world.columns = &own[1];
 	fake_world.facts[1].fact = "2 1 1 1 1 0";
-	fake_plan(&p, TEXT("all"), NULL, false);
+	fake_first(&p, TEXT("all"));
 	assert_int_equal(p.plan.n_failed, 2);
 	fake_plan_clear(&p);
 	fake_world.columns = own;
 	/* Who names it has to see to it. */
-	fake_plan(&p, TEXT("[{ p: public.line, a: line }]"), NULL, false);
+	fake_first(&p, TEXT("[{ p: public.line, a: line }]"));
 	assert_int_equal(p.plan.n_failed, 1);
 	fake_plan_clear(&p);
 }
@@ -489,12 +473,11 @@ static void test_an_unlogged_table_is_left_out(void **state)
 	expect(TEXT("[{ p: public.basket, a: basket }]"),
 	       "public.basket=basket(id)");
 	expect(TEXT("all"), "public.item=item(id)");
-	fake_plan(&p, TEXT("all"), NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, TEXT("all"));
 	assert_contains(
-		lines, "! sync s | left out | public.basket: it has no changes "
-		       "in the log of its database: it is UNLOGGED on p");
-	free(lines);
+		p.lines,
+		"! sync s | left out | public.basket: it has no changes "
+		"in the log of its database: it is UNLOGGED on p");
 	fake_plan_clear(&p);
 }
 
@@ -522,15 +505,12 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 	expect(TEXT("all"),
 	       "public.item=item(id) public.migrations=migrations(id)");
 	/* Who names one wants it, and hears of it. */
-	fake_plan(&p,
-		  TEXT("[{ p: public.django_migrations, a: "
-		       "django_migrations }]"),
-		  NULL, false);
-	char *lines = fake_lines(&p);
-	assert_contains(lines, "! sync s | warning | public.django_migrations: "
-			       "it notes which migrations");
+	fake_first(&p, TEXT("[{ p: public.django_migrations, a: "
+			    "django_migrations }]"));
+	assert_contains(p.lines,
+			"! sync s | warning | public.django_migrations: "
+			"it notes which migrations");
 	assert_int_equal(p.plan.n_failed, 0);
-	free(lines);
 	fake_plan_clear(&p);
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "define_fake.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
@@ -38,10 +39,8 @@ static char *failed(const char *text, const struct fake_row *rows, size_t *n)
 	struct fake_plan p;
 
 	fake_world.rows = rows;
-	fake_plan(&p, text, NULL, false);
-	if (p.code || !p.plan.definition)
-		fail_msg("%s%s", p.e.text, p.shown);
-	char *lines = fake_lines(&p);
+	fake_next(&p, text, NULL, false);
+	char *lines = mem_strdup(p.lines);
 	*n = p.plan.n_failed;
 	fake_plan_clear(&p);
 	return lines;

@@ -1,7 +1,6 @@
 /* A definition compared with the one in force: the lines of the plan, ids that
  * stay, the hash. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cluster/core/definition.h"
 #include "define_fake.h"
@@ -38,18 +37,10 @@ static int setup(void **state)
 	return 0;
 }
 
-static void assert_lines(const struct fake_plan *p, const char *expected)
-{
-	char *lines = fake_lines(p);
-
-	assert_string_equal(lines, expected);
-	free(lines);
-}
-
 static void plan_next(struct fake_plan *first, struct fake_plan *next,
 		      const char *a, const char *b, bool prune)
 {
-	fake_plan(first, a, NULL, false);
+	fake_first(first, a);
 	assert_string_equal(first->shown, "");
 	fake_plan(next, b, first->plan.definition, prune);
 	assert_string_equal(next->shown, "");
@@ -62,7 +53,7 @@ static void test_same_text_changes_nothing(void **state)
 
 	plan_next(&a, &b, TWO STOCK, TWO STOCK, false);
 
-	assert_lines(&b, "");
+	assert_string_equal(b.lines, "");
 	assert_true(definition_same(&a.plan.definition->base,
 				    &b.plan.definition->base));
 	fake_plan_clear(&b);
@@ -79,10 +70,11 @@ static void test_policy_is_live_and_keeps_ids(void **state)
 			    "      delete_vs_update: update-wins\n",
 		  false);
 
-	assert_lines(&b, "~ sync stock | live | conflicts.default  "
-			 "last-write-wins  ->  prefer b\n"
-			 "~ sync stock | live | conflicts.delete_vs_update  "
-			 "as-default  ->  update-wins\n");
+	assert_string_equal(b.lines,
+			    "~ sync stock | live | conflicts.default  "
+			    "last-write-wins  ->  prefer b\n"
+			    "~ sync stock | live | conflicts.delete_vs_update  "
+			    "as-default  ->  update-wins\n");
 	const Synod__Definition__Sync *s = b.plan.definition->syncs[0];
 	assert_int_equal(s->tables[0]->id, 1);
 	assert_int_equal(s->policy->prefer_id, 2);
@@ -96,12 +88,12 @@ static void test_a_side_that_tells_more_stays_the_same_table(void **state)
 {
 	struct fake_plan a, b;
 
-	fake_plan(&a, TWO STOCK, NULL, false);
+	fake_first(&a, TWO STOCK);
 	fake_world.teller = "b";
 	fake_plan(&b, TWO STOCK, a.plan.definition, false);
 
-	assert_lines(&b, "~ table stock/items | live | updates of side items "
-			 "tell what they changed\n");
+	assert_string_equal(b.lines, "~ table stock/items | live | updates of "
+				     "side items tell what they changed\n");
 	const Synod__Definition__Table *t =
 		b.plan.definition->syncs[0]->tables[0];
 	assert_int_equal(t->id, 1);
@@ -123,14 +115,15 @@ static void test_two_ways_keep_their_id_for_less(void **state)
 	plan_next(&a, &b, TWO STOCK, less, false);
 	fake_plan(&again, less, b.plan.definition, false);
 
-	assert_lines(&b,
-		     "~ table stock/items | load | - name (its values stay on "
-		     "each side), where of b is another one; rows that leave "
-		     "it now are written where they are missing or differ; "
-		     "none is deleted: those that it keeps to itself now, or "
-		     "has deleted so, stay on the other sides as they are\n");
+	assert_string_equal(
+		b.lines,
+		"~ table stock/items | load | - name (its values stay on "
+		"each side), where of b is another one; rows that leave "
+		"it now are written where they are missing or differ; "
+		"none is deleted: those that it keeps to itself now, or "
+		"has deleted so, stay on the other sides as they are\n");
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 1);
-	assert_lines(&again, "");
+	assert_string_equal(again.lines, "");
 	fake_plan_clear(&again);
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
@@ -146,7 +139,8 @@ static void test_other_fields_make_another_table(void **state)
 		      "      - { table: items, fields: [sku, qty] }\n",
 		  false);
 
-	assert_lines(&b, "~ table stock/items | reload | - name; its rows are "
+	assert_string_equal(
+		b.lines, "~ table stock/items | reload | - name; its rows are "
 			 "brought over again; rows that differ are decided as "
 			 "at a first load; open conflicts go; values of "
 			 "columns that go stay on each side\n");
@@ -190,11 +184,12 @@ static void test_a_table_that_moved_goes_on(void **state)
 
 	fake_world.level = LEVEL_MOVED;
 	fake_world.columns = moved + 1;
-	fake_plan(&a, TWO STOCK, NULL, false);
+	fake_first(&a, TWO STOCK);
 	fake_world.columns = gone;
 	fake_plan(&b, text, a.plan.definition, false);
-	assert_lines(&b, "~ table stock/goods | live | items is called goods "
-			 "by now\n");
+	assert_string_equal(
+		b.lines,
+		"~ table stock/goods | live | items is called goods by now\n");
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 1);
 	fake_world.columns = moved;
 	fake_plan(&c, text, a.plan.definition, false);
@@ -208,13 +203,13 @@ static void test_a_column_that_came_is_loaded_in_place(void **state)
 {
 	struct fake_plan a, b;
 
-	fake_plan(&a, TWO STOCK, NULL, false);
+	fake_first(&a, TWO STOCK);
 	fake_world.columns = wider;
 	fake_plan(&b, TWO STOCK, a.plan.definition, false);
 
 	assert_string_equal(b.shown, "");
-	assert_lines(&b, "~ table stock/items | load | + loyalty; what is new "
-			 "of it is brought over\n");
+	assert_string_equal(b.lines, "~ table stock/items | load | + loyalty; "
+				     "what is new of it is brought over\n");
 	const Synod__Definition__Table *t =
 		b.plan.definition->syncs[0]->tables[0];
 	assert_int_equal(t->id, 1);
@@ -261,18 +256,14 @@ static void test_columns_beside_are_known_unless_follow(void **state)
 	struct fake_plan a;
 
 	fake_world.columns = wider;
-	fake_plan(&a,
-		  TWO "syncs:\n  stock:\n    between: [a, b]\n"
-		      "    schema: evolve\n    tables:\n"
-		      "      - { table: items, fields: [sku, qty] }\n",
-		  NULL, false);
+	fake_first(&a, TWO "syncs:\n  stock:\n    between: [a, b]\n"
+			   "    schema: evolve\n    tables:\n"
+			   "      - { table: items, fields: [sku, qty] }\n");
 	assert_string_equal(a.shown, "");
 	const Synod__Definition__Sync *s = a.plan.definition->syncs[0];
 	const Synod__Definition__Side *side = s->tables[0]->sides[0];
 	assert_int_equal(s->schema, SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
-	char *lines = fake_lines(&a);
-	assert_contains(lines, "let no migration make them there");
-	free(lines);
+	assert_contains(a.lines, "let no migration make them there");
 	assert_int_equal(side->n_ignored, 2);
 	assert_string_equal(side->ignored[0], "loyalty");
 	assert_string_equal(side->ignored[1], "name");
@@ -288,9 +279,10 @@ static void test_added_and_removed_tables(void **state)
 		      "    tables: [orders]\n",
 		  false);
 
-	assert_lines(&b, "+ table stock/orders | new | id (key), sum\n"
-			 "- table stock/items | destructive | no longer "
-			 "synced; its rows stay where they are\n");
+	assert_string_equal(b.lines,
+			    "+ table stock/orders | new | id (key), sum\n"
+			    "- table stock/items | destructive | no longer "
+			    "synced; its rows stay where they are\n");
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
 }
@@ -303,13 +295,15 @@ static void test_what_is_not_named_stays_or_is_pruned(void **state)
 	struct fake_plan a, b, c;
 
 	plan_next(&a, &b, TWO STOCK, other, false);
-	assert_lines(&b, "+ sync orders | new | a <-> b, 1 table\n"
-			 "= sync stock | kept | stays: it is not named here "
-			 "(--prune removes it)\n");
+	assert_string_equal(b.lines,
+			    "+ sync orders | new | a <-> b, 1 table\n"
+			    "= sync stock | kept | stays: it is not named here "
+			    "(--prune removes it)\n");
 	assert_int_equal(b.plan.definition->n_syncs, 2);
 
 	fake_plan(&c, other, a.plan.definition, true);
-	assert_lines(&c, "+ sync orders | new | a <-> b, 1 table\n"
+	assert_string_equal(
+		c.lines, "+ sync orders | new | a <-> b, 1 table\n"
 			 "- sync stock | destructive | its positions, open "
 			 "conflicts and dead letters go; rows stay where they "
 			 "are\n");
@@ -324,7 +318,7 @@ static void test_kept_sync_holds_its_tables(void **state)
 {
 	struct fake_plan a, b;
 
-	fake_plan(&a, TWO STOCK, NULL, false);
+	fake_first(&a, TWO STOCK);
 	fake_plan(&b,
 		  TWO "syncs:\n  twin:\n    between: [a, b]\n"
 		      "    tables: [items]\n",
@@ -362,8 +356,8 @@ static void test_connection_changes_restart(void **state)
 		  "  b: { type: sqlite, path: /b.db }\n" STOCK,
 		  false);
 
-	assert_lines(&b, "~ connection a | restart | path /a.db -> /new.db, "
-			 "busy_ms (default) -> 7\n");
+	assert_string_equal(b.lines, "~ connection a | restart | path /a.db -> "
+				     "/new.db, busy_ms (default) -> 7\n");
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 1);
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
@@ -403,8 +397,8 @@ static void test_hash_is_of_both_definitions(void **state)
 {
 	struct fake_plan a, b, c;
 
-	fake_plan(&a, TWO STOCK, NULL, false);
-	fake_plan(&b, TWO STOCK "    mode: live\n", NULL, false);
+	fake_first(&a, TWO STOCK);
+	fake_first(&b, TWO STOCK "    mode: live\n");
 	fake_plan(&c, TWO STOCK, a.plan.definition, false);
 
 	assert_string_equal(a.plan.hash, b.plan.hash);

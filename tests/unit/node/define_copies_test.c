@@ -1,6 +1,5 @@
 /* Copies that are put back, and keys that servers number. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/bytes.h"
 #include "connectors/connector.h"
@@ -38,16 +37,6 @@ static int setup(void **state)
 	return 0;
 }
 
-/* What comes of the text behind the plan before it. */
-static const Synod__Definition__Definition *
-next(struct fake_plan *p, const char *text, const struct fake_plan *before)
-{
-	fake_plan(p, text, before ? before->plan.definition : NULL, true);
-	if (p->code || !p->plan.definition)
-		fail_msg("%s%s", p->e.text, p->shown);
-	return p->plan.definition;
-}
-
 static uint32_t load_of(const Synod__Definition__Definition *d)
 {
 	return d->syncs[0]->tables[0]->sides[0]->load;
@@ -57,18 +46,17 @@ static void test_a_copy_that_is_put_back_is_compared(void **state)
 {
 	struct fake_plan made, gone, back, more;
 
-	assert_int_equal(load_of(next(&made, COPY("b"), NULL)), 0);
+	assert_int_equal(load_of(fake_next(&made, COPY("b"), NULL, true)), 0);
 	assert_int_equal(made.plan.definition->n_copies, 0);
-	assert_int_equal(next(&gone, THREE, &made)->n_copies, 1);
+	assert_int_equal(fake_next(&gone, THREE, &made, true)->n_copies, 1);
 	assert_true(connector_is_compared(
-		0, load_of(next(&back, COPY("b"), &gone))));
+		0, load_of(fake_next(&back, COPY("b"), &gone, true))));
 	assert_int_equal(back.plan.definition->n_copies, 0);
-	char *lines = fake_lines(&back);
-	assert_contains(lines,
+	assert_contains(back.lines,
 			"what the source does not have is deleted there");
-	free(lines);
 	/* One of them may have rows of its own. */
-	assert_int_equal(load_of(next(&more, COPY("[b, c]"), &gone)), 0);
+	assert_int_equal(load_of(fake_next(&more, COPY("[b, c]"), &gone, true)),
+			 0);
 	fake_plan_clear(&more);
 	fake_plan_clear(&back);
 	fake_plan_clear(&gone);
@@ -81,14 +69,12 @@ static void test_of_two_ways_the_plan_says_what_comes_back(void **state)
 		THREE "syncs: { s: { between: [a, b], tables: [ev] } }\n";
 	struct fake_plan made, gone, back, copy;
 
-	(void)next(&made, both, NULL);
-	(void)next(&gone, THREE, &made);
-	assert_int_equal(load_of(next(&back, both, &gone)), 0);
-	char *lines = fake_lines(&back);
-	assert_contains(lines, "comes back from the other one");
-	free(lines);
+	(void)fake_next(&made, both, NULL, true);
+	(void)fake_next(&gone, THREE, &made, true);
+	assert_int_equal(load_of(fake_next(&back, both, &gone, true)), 0);
+	assert_contains(back.lines, "comes back from the other one");
 	/* What b has made since is no copy. */
-	assert_int_equal(load_of(next(&copy, COPY("b"), &gone)), 0);
+	assert_int_equal(load_of(fake_next(&copy, COPY("b"), &gone, true)), 0);
 	fake_plan_clear(&copy);
 	fake_plan_clear(&back);
 	fake_plan_clear(&gone);
@@ -107,21 +93,20 @@ static const Synod__Definition__Table *table_of(const struct fake_plan *p)
 
 static void assert_says(struct fake_plan *p, const char *text)
 {
-	char *lines = fake_lines(p);
-
-	assert_contains(lines, text);
-	free(lines);
+	assert_contains(p->lines, text);
 }
 
 static void test_another_filter_is_compared_in_place_of_a_load(void **state)
 {
 	struct fake_plan made, less, left;
 
-	(void)next(&made, PEOPLE(ONE_WAY, ""), NULL);
-	(void)next(&less, PEOPLE(ONE_WAY, ", where: { a: id > 5 }"), &made);
-	(void)next(&left,
-		   PEOPLE(ONE_WAY, ", where: { a: id > 5, on_leave: keep }"),
-		   &made);
+	(void)fake_next(&made, PEOPLE(ONE_WAY, ""), NULL, true);
+	(void)fake_next(&less, PEOPLE(ONE_WAY, ", where: { a: id > 5 }"), &made,
+			true);
+	(void)fake_next(
+		&left,
+		PEOPLE(ONE_WAY, ", where: { a: id > 5, on_leave: keep }"),
+		&made, true);
 
 	assert_true(connector_is_compared(0, table_of(&less)->sides[0]->load));
 	assert_true(connector_is_compared(0, table_of(&less)->sides[1]->load));
@@ -137,9 +122,9 @@ static void test_a_column_that_goes_is_cleared_or_said_to_stay(void **state)
 	static const char text[] = PEOPLE(ONE_WAY, ", fields: [id]");
 	struct fake_plan made, less, again;
 
-	(void)next(&made, PEOPLE(ONE_WAY, ""), NULL);
-	(void)next(&less, text, &made);
-	(void)next(&again, text, &less);
+	(void)fake_next(&made, PEOPLE(ONE_WAY, ""), NULL, true);
+	(void)fake_next(&less, text, &made, true);
+	(void)fake_next(&again, text, &less, true);
 
 	assert_says(&less, "column mail is no longer synced; its values leave");
 	assert_says(&less, "the values of column born stay in b");
@@ -156,9 +141,11 @@ static void test_deletes_are_kept_by_copies_alone(void **state)
 {
 	struct fake_plan all, but, both;
 
-	(void)next(&all, PEOPLE(ONE_WAY ", deletes: keep", ""), NULL);
-	(void)next(&but, PEOPLE(ONE_WAY ", deletes: keep", ", deletes: follow"),
-		   &all);
+	(void)fake_next(&all, PEOPLE(ONE_WAY ", deletes: keep", ""), NULL,
+			true);
+	(void)fake_next(&but,
+			PEOPLE(ONE_WAY ", deletes: keep", ", deletes: follow"),
+			&all, true);
 	fake_plan(&both, PEOPLE("between: [a, b]", ", deletes: keep"), NULL,
 		  true);
 
@@ -178,7 +165,7 @@ static const Synod__Definition__Field *key(struct fake_plan *p,
 
 	snprintf(text, sizeof text,
 		 THREE "syncs: { s: { between: %s, tables: [ev] } }\n", sides);
-	return next(p, text, NULL)->syncs[0]->tables[0]->fields[0];
+	return fake_next(p, text, NULL, true)->syncs[0]->tables[0]->fields[0];
 }
 
 static void test_keys_are_numbered_where_two_servers_do(void **state)
@@ -201,16 +188,15 @@ static void test_kept_rows_are_said_to_keep_their_form(void **state)
 #define KEPT(more) PEOPLE(ONE_WAY ", deletes: keep", more)
 	struct fake_plan made, hashed, less;
 
-	(void)next(&made, KEPT(""), NULL);
-	(void)next(&hashed,
-		   KEPT(", fields: [all, { column: mail, to_b: sha256(v) }]"),
-		   &made);
-	(void)next(&less, KEPT(", where: { a: id > 5 }"), &made);
+	(void)fake_next(&made, KEPT(""), NULL, true);
+	(void)fake_next(
+		&hashed,
+		KEPT(", fields: [all, { column: mail, to_b: sha256(v) }]"),
+		&made, true);
+	(void)fake_next(&less, KEPT(", where: { a: id > 5 }"), &made, true);
 
 	assert_says(&hashed, "keep mail in its old form");
-	char *lines = fake_lines(&less);
-	assert_lacks(lines, "old form");
-	free(lines);
+	assert_lacks(less.lines, "old form");
 	fake_plan_clear(&less);
 	fake_plan_clear(&hashed);
 	fake_plan_clear(&made);

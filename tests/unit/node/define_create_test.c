@@ -1,7 +1,6 @@
 /* Tables that a side lacks: what the plan says of them, and in which order they
  * are made. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "define_fake.h"
 #include "proto/level.h"
@@ -98,7 +97,7 @@ static void expect(const char *text, const char *statements)
 	char shown[4096] = "";
 	size_t used = 0;
 
-	fake_plan(&p, text, NULL, false);
+	fake_first(&p, text);
 	for (size_t i = 0; i < p.plan.n_creates; i++)
 		used += (size_t)snprintf(shown + used, sizeof shown - used,
 					 "%s\n", p.plan.creates[i].sql);
@@ -162,7 +161,7 @@ static void test_a_cascade_of_who_is_not_there(void **state)
 						 .table = "public.zone",
 						 .lacks = "country",
 						 .needs = true};
-	fake_plan(&p, TEXT("between: [p, a]", "all"), NULL, false);
+	fake_first(&p, TEXT("between: [p, a]", "all"));
 	assert_true(p.plan.n_creates > 0);
 	fake_plan_clear(&p);
 }
@@ -234,12 +233,12 @@ static void test_only_when_it_is_wanted(void **state)
 	struct fake_plan p;
 
 	fake_world.creates = false;
-	fake_plan(&p, TEXT("between: [p, a]", "[team]"), NULL, false);
+	fake_first(&p, TEXT("between: [p, a]", "[team]"));
 	assert_contains(p.shown, "there is no table 'team' on 'a'");
 	assert_contains(p.shown, "--create");
 	fake_plan_clear(&p);
 	fake_world.creates = true;
-	fake_plan(&p, TEXT("between: [p, a]", "[taem]"), NULL, false);
+	fake_first(&p, TEXT("between: [p, a]", "[taem]"));
 	assert_contains(p.shown, "there is no table 'taem' on 'a'");
 	assert_int_equal(p.plan.n_creates, 0);
 	fake_plan_clear(&p);
@@ -249,14 +248,12 @@ static void test_a_plan_tells_them(void **state)
 {
 	struct fake_plan with, without;
 
-	fake_plan(&with, TEXT("between: [p, a]", "[part, team]"), NULL, false);
-	char *lines = fake_lines(&with);
-	assert_contains(lines, "+ sync s | new | p <-> a, 2 tables\n");
-	assert_contains(lines, "+ connection a | create | team: it is not "
-			       "there, and is made | " MADE);
-	free(lines);
+	fake_first(&with, TEXT("between: [p, a]", "[part, team]"));
+	assert_contains(with.lines, "+ sync s | new | p <-> a, 2 tables\n");
+	assert_contains(with.lines, "+ connection a | create | team: it is not "
+				    "there, and is made | " MADE);
 	fake_world.creates = false;
-	fake_plan(&without, TEXT("between: [p, a]", "[part]"), NULL, false);
+	fake_first(&without, TEXT("between: [p, a]", "[part]"));
 	assert_string_not_equal(with.plan.hash, without.plan.hash);
 	fake_plan_clear(&with);
 	fake_plan_clear(&without);
@@ -273,13 +270,11 @@ static void test_a_new_side_ends_nothing(void **state)
 		"syncs:\n  s:\n    between: [p, a, c]\n    tables: [part]\n";
 	struct fake_plan first, then;
 
-	fake_plan(&first, TEXT("between: [p, a]", "[part]"), NULL, false);
+	fake_first(&first, TEXT("between: [p, a]", "[part]"));
 	fake_plan(&then, text, first.plan.definition, false);
-	char *lines = fake_lines(&then);
 	assert_int_equal(then.plan.n_creates, 1);
-	assert_contains(lines, " | load | goes on when the side");
-	assert_lacks(lines, "destructive");
-	free(lines);
+	assert_contains(then.lines, " | load | goes on when the side");
+	assert_lacks(then.lines, "destructive");
 	fake_plan_clear(&then);
 	fake_plan_clear(&first);
 }
@@ -289,21 +284,17 @@ static void test_no_type_costs_its_table(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = odd;
-	fake_plan(&p, TEXT("between: [p, a]", "[part]"), NULL, false);
-	assert_contains(
-		p.shown,
+	assert_shows(
+		TEXT("between: [p, a]", "[part]"),
 		"table 'part' cannot be made on 'a': no type for geometry");
-	fake_plan_clear(&p);
 	/* What is not synced needs none. */
 	expect(TEXT("between: [p, a]", "[{ table: part, except: [place] }]"),
 	       MADE "\"part\" (\"id\" integer NOT NULL, PRIMARY KEY "
 		    "(\"id\"));\n");
-	fake_plan(&p, TEXT("between: [p, a]", "all"), NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, TEXT("between: [p, a]", "all"));
 	assert_string_equal(p.shown, "");
-	assert_contains(lines, "! sync s | left out | public.part: ");
+	assert_contains(p.lines, "! sync s | left out | public.part: ");
 	assert_int_equal(p.plan.n_creates, 3);
-	free(lines);
 	fake_plan_clear(&p);
 }
 
@@ -313,12 +304,10 @@ static void test_no_key_costs_its_table(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = keyless;
-	fake_plan(&p, TEXT("from: p\n    to: a", "all"), NULL, false);
-	char *lines = fake_lines(&p);
-	assert_contains(lines, "! sync s | left out | public.note: ");
+	fake_first(&p, TEXT("from: p\n    to: a", "all"));
+	assert_contains(p.lines, "! sync s | left out | public.note: ");
 	assert_int_equal(p.plan.n_creates, 1);
 	assert_string_equal(p.plan.creates[0].table, "team");
-	free(lines);
 	fake_plan_clear(&p);
 }
 
@@ -332,7 +321,7 @@ static void test_who_has_it_is_looked_at_first(void **state)
 	fake_world.finding_text = "may not be read";
 	fake_world.is_finding_fatal = true;
 	fake_world.makes = true;
-	fake_plan(&p, TEXT("between: [p, a]", "[team]"), NULL, false);
+	fake_first(&p, TEXT("between: [p, a]", "[team]"));
 	assert_int_equal(p.plan.n_failed, 1);
 	assert_int_equal(p.plan.n_creates, 1);
 	assert_int_equal(p.plan.definition->syncs[0]->n_tables, 0);
@@ -344,19 +333,17 @@ static void test_what_may_not_be_made_is_the_owners(void **state)
 	struct fake_plan p;
 
 	fake_world.makes = true;
-	fake_plan(&p, TEXT("between: [p, a]", "[part, team]"), NULL, false);
+	fake_first(&p, TEXT("between: [p, a]", "[part, team]"));
 	assert_int_equal(fake_world.n_ran, 1);
 	assert_int_equal(p.plan.n_failed, 0);
 	fake_plan_clear(&p);
 	fake_world.alter_code = ERR_PERMISSION;
-	fake_plan(&p, TEXT("between: [p, a]", "[part, team]"), NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, TEXT("between: [p, a]", "[part, team]"));
 	assert_int_equal(p.plan.n_failed, 1);
 	assert_contains(
-		lines,
+		p.lines,
 		"! connection a | check failed | team: it could not be made; "
 		"its owner can do it there: it may not be | " MADE);
-	free(lines);
 	fake_plan_clear(&p);
 }
 

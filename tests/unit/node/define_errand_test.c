@@ -90,18 +90,15 @@ static void test_the_plan_is_the_same(void **state)
 {
 	struct fake_plan here, there;
 
-	fake_plan(&here, TEXT("items"), NULL, false);
+	fake_first(&here, TEXT("items"));
 	assert_int_equal(n_asked, 0);
 	fake_world.down = "b";
-	fake_plan(&there, TEXT("items"), NULL, false);
+	fake_first(&there, TEXT("items"));
 	assert_true(n_asked > 0);
 	assert_non_null(there.plan.definition);
 	assert_string_equal(there.plan.hash, here.plan.hash);
-	char *a = fake_lines(&here), *b = fake_lines(&there);
-	assert_contains(a, "slow disk | buy one");
-	assert_string_equal(a, b);
-	free(a);
-	free(b);
+	assert_contains(here.lines, "slow disk | buy one");
+	assert_string_equal(here.lines, there.lines);
 	fake_plan_clear(&here);
 	fake_plan_clear(&there);
 }
@@ -111,7 +108,7 @@ static void test_a_wrong_table_is_told_as_ever(void **state)
 	struct fake_plan p;
 
 	fake_world.down = "b";
-	fake_plan(&p, TEXT("{ a: items, b: itms }"), NULL, false);
+	fake_first(&p, TEXT("{ a: items, b: itms }"));
 	assert_contains(p.shown, "there is no table 'itms' on 'b'");
 	assert_contains(p.shown, "did you mean 'items'?");
 	fake_plan_clear(&p);
@@ -123,12 +120,10 @@ static void test_nobody_reaches_it(void **state)
 
 	fake_world.down = "b";
 	is_alone = true;
-	fake_plan(&p, TEXT("items"), NULL, false);
+	fake_first(&p, TEXT("items"));
 	assert_null(p.plan.definition);
 	assert_int_equal(p.plan.n_failed, 1);
-	char *lines = fake_lines(&p);
-	assert_contains(lines, "; no other node reaches it");
-	free(lines);
+	assert_contains(p.lines, "; no other node reaches it");
 	fake_plan_clear(&p);
 }
 

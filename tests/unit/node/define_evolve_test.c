@@ -6,7 +6,6 @@
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/values.h"
 
 #define ITEMS                                                              \
 	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},         \
@@ -53,24 +52,12 @@ static int setup(void **state)
 	return 0;
 }
 
-static struct define_text *read_text(const char *text)
-{
-	struct config_problems problems;
-
-	config_problems_init(&problems);
-	struct define_text *d = define_read(bytes_of(text), "t.yaml",
-					    fake_connector, &problems);
-	assert_int_equal(problems.n, 0);
-	config_problems_clear(&problems);
-	return d;
-}
-
 static void open_world(struct world *w, const char *text)
 {
 	*w = (struct world){0};
-	fake_plan(&w->plan, text, NULL, false);
+	fake_first(&w->plan, text);
 	assert_string_equal(w->plan.shown, "");
-	w->text = read_text(text);
+	w->text = fake_read(text);
 	w->ask.table_id = w->plan.plan.definition->syncs[0]->tables[0]->id;
 }
 

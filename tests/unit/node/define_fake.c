@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "connectors/contract.h"
 #include "connectors/references.h"
+#include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
 enum { COLUMNS_MAX = 64 };
@@ -445,6 +446,23 @@ const struct connector *fake_connector(size_t i)
 	return fake_world.has_types ? typed(&kinds[i]) : &kinds[i];
 }
 
+static char *print_changes(const struct fake_plan *p)
+{
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+
+	CHECK(out);
+	for (size_t i = 0; i < p->plan.n_changes; i++) {
+		const struct define_change *c = &p->plan.changes[i];
+		fprintf(out, "%c %s | %s | %s%s%s\n", c->mark, c->what,
+			c->class_name, c->text, c->repair ? " | " : "",
+			c->repair ? c->repair : "");
+	}
+	fclose(out);
+	return text;
+}
+
 void fake_plan(struct fake_plan *p, const char *text,
 	       const Synod__Definition__Definition *current, bool prune)
 {
@@ -472,6 +490,23 @@ void fake_plan(struct fake_plan *p, const char *text,
 	CHECK(out);
 	config_problems_print(&p->problems, out);
 	fclose(out);
+	p->lines = print_changes(p);
+}
+
+void fake_first(struct fake_plan *p, const char *text)
+{
+	fake_plan(p, text, NULL, false);
+}
+
+const Synod__Definition__Definition *fake_next(struct fake_plan *p,
+					       const char *text,
+					       const struct fake_plan *before,
+					       bool prune)
+{
+	fake_plan(p, text, before ? before->plan.definition : NULL, prune);
+	if (p->code || !p->plan.definition)
+		fail_msg("%s%s%s", p->e.text, p->shown, p->lines);
+	return p->plan.definition;
 }
 
 void fake_plan_clear(struct fake_plan *p)
@@ -479,22 +514,37 @@ void fake_plan_clear(struct fake_plan *p)
 	define_plan_clear(&p->plan);
 	config_problems_clear(&p->problems);
 	free(p->shown);
+	free(p->lines);
 	*p = (struct fake_plan){0};
 }
 
-char *fake_lines(const struct fake_plan *p)
+void assert_shows(const char *text, const char *part)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct fake_plan p;
 
-	CHECK(out);
-	for (size_t i = 0; i < p->plan.n_changes; i++) {
-		const struct define_change *c = &p->plan.changes[i];
-		fprintf(out, "%c %s | %s | %s%s%s\n", c->mark, c->what,
-			c->class_name, c->text, c->repair ? " | " : "",
-			c->repair ? c->repair : "");
-	}
-	fclose(out);
-	return text;
+	fake_first(&p, text);
+	assert_contains(p.shown, part);
+	fake_plan_clear(&p);
+}
+
+void assert_refused(const char *text, const char *part)
+{
+	struct fake_plan p;
+
+	fake_first(&p, text);
+	assert_contains(p.shown, part);
+	assert_null(p.plan.definition);
+	fake_plan_clear(&p);
+}
+
+struct define_text *fake_read(const char *text)
+{
+	struct config_problems problems;
+
+	config_problems_init(&problems);
+	struct define_text *d = define_read(bytes_of(text), "t.yaml",
+					    fake_connector, &problems);
+	assert_int_equal(problems.n, 0);
+	config_problems_clear(&problems);
+	return d;
 }

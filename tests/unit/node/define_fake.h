@@ -72,13 +72,27 @@ struct fake_plan {
 	int code;
 	struct err e;
 	char *shown; /* problems as they are printed */
+	char *lines; /* "+ sync stock | new | a <-> b, 1 table\n..." */
 };
 
 /* current may be NULL. */
 void fake_plan(struct fake_plan *p, const char *text,
 	       const Synod__Definition__Definition *current, bool prune);
+/* The same where nothing is in force. */
+void fake_first(struct fake_plan *p, const char *text);
+/* The same behind that plan, which may be NULL; it fails the test unless a
+ * definition comes of it. */
+const Synod__Definition__Definition *fake_next(struct fake_plan *p,
+					       const char *text,
+					       const struct fake_plan *before,
+					       bool prune);
 void fake_plan_clear(struct fake_plan *p);
-/* "+ sync stock | new | a <-> b, 1 table\n..." of all changes; free it. */
-char *fake_lines(const struct fake_plan *p);
+
+/* The problems of a first definition have this part. Refused: and no
+ * definition comes of it. */
+void assert_shows(const char *text, const char *part);
+void assert_refused(const char *text, const char *part);
+/* A text without problems; define_text_free it. */
+struct define_text *fake_read(const char *text);
 
 #endif

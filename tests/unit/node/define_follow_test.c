@@ -7,7 +7,6 @@
 #include "cluster/core/definition.h"
 #include "define_fake.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/values.h"
 
 #define SKU(side)                                                        \
 	{                                                                \
@@ -44,27 +43,14 @@ struct world {
 	struct err e;
 };
 
-static struct define_text *read_text(void)
-{
-	struct config_problems problems;
-	const struct bytes b = bytes_of(text);
-
-	config_problems_init(&problems);
-	struct define_text *d =
-		define_read(b, "t.yaml", fake_connector, &problems);
-	assert_int_equal(problems.n, 0);
-	config_problems_clear(&problems);
-	return d;
-}
-
 /* The sides had `was` when the text was applied, and have `now`. */
 static int follow(struct world *w, const struct fake_column *was,
 		  const struct fake_column *now)
 {
 	*w = (struct world){0};
 	fake_world = (struct fake_world){.columns = was};
-	fake_plan(&w->plan, text, NULL, false);
-	w->text = read_text();
+	fake_first(&w->plan, text);
+	w->text = fake_read(text);
 	const struct define_env env = {.connector = fake_connector,
 				       .cluster = "00",
 				       .base_dir = "/data",

@@ -1,6 +1,5 @@
 /* Constants, and tables that several syncs have. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/slice.h"
@@ -41,15 +40,6 @@ static int setup(void **state)
 	return 0;
 }
 
-static const Synod__Definition__Definition *
-next(struct fake_plan *p, const char *text, const struct fake_plan *before)
-{
-	fake_plan(p, text, before ? before->plan.definition : NULL, false);
-	if (p->code || !p->plan.definition)
-		fail_msg("%s%s", p->e.text, p->shown);
-	return p->plan.definition;
-}
-
 static void refused(const char *text, const struct fake_plan *before,
 		    const char *words)
 {
@@ -65,8 +55,9 @@ static void test_a_constant_has_the_type_of_its_column(void **state)
 {
 	struct fake_plan p;
 
-	const Synod__Definition__Definition *d = next(
-		&p, THREE SHOP("a", "sale", "7") SHOP("b", "till", "7"), NULL);
+	const Synod__Definition__Definition *d = fake_next(
+		&p, THREE SHOP("a", "sale", "7") SHOP("b", "till", "7"), NULL,
+		false);
 
 	for (size_t i = 0; i < 2; i++) {
 		const Synod__Definition__Table *t = d->syncs[i]->tables[0];
@@ -110,8 +101,8 @@ static void test_a_target_is_shared_by_constants_of_its_key(void **state)
 {
 	struct fake_plan first, p;
 
-	next(&first, THREE SHOP("a", "sale", "Köln"), NULL);
-	next(&p, THREE SHOP("b", "sale", "Kiel"), &first);
+	fake_next(&first, THREE SHOP("a", "sale", "Köln"), NULL, false);
+	fake_next(&p, THREE SHOP("b", "sale", "Kiel"), &first, false);
 
 	refused(THREE SHOP("b", "sale", "'koln '"), &first, "another value");
 	refused(THREE SHOP("a", "till", "1") SHOP("b", "till", "'+1'"), NULL,
@@ -128,24 +119,25 @@ static void test_another_constant_is_another_table(void **state)
 {
 	struct fake_plan first, same, other;
 
-	uint32_t id = next(&first, THREE SHOP("a", "sale", "x"), NULL)
-			      ->syncs[0]
-			      ->tables[0]
-			      ->id;
+	uint32_t id =
+		fake_next(&first, THREE SHOP("a", "sale", "x"), NULL, false)
+			->syncs[0]
+			->tables[0]
+			->id;
 
-	assert_int_equal(next(&same, THREE SHOP("a", "sale", "x"), &first)
-				 ->syncs[0]
-				 ->tables[0]
-				 ->id,
-			 id);
-	assert_int_not_equal(next(&other, THREE SHOP("a", "sale", "y"), &first)
-				     ->syncs[0]
-				     ->tables[0]
-				     ->id,
-			     id);
-	char *lines = fake_lines(&other);
-	assert_contains(lines, "rows with shop = x stay");
-	free(lines);
+	assert_int_equal(
+		fake_next(&same, THREE SHOP("a", "sale", "x"), &first, false)
+			->syncs[0]
+			->tables[0]
+			->id,
+		id);
+	assert_int_not_equal(
+		fake_next(&other, THREE SHOP("a", "sale", "y"), &first, false)
+			->syncs[0]
+			->tables[0]
+			->id,
+		id);
+	assert_contains(other.lines, "rows with shop = x stay");
 	fake_plan_clear(&other);
 	fake_plan_clear(&same);
 	fake_plan_clear(&first);
@@ -164,7 +156,7 @@ static void test_a_pattern_means_what_may_be_shared(void **state)
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		struct fake_plan p;
 		const Synod__Definition__Definition *d =
-			next(&p, texts[i], NULL);
+			fake_next(&p, texts[i], NULL, false);
 
 		assert_int_equal(d->syncs[0]->n_tables, 1);
 		assert_int_equal(d->syncs[1]->n_tables, 1);
@@ -194,13 +186,13 @@ static void test_a_connection_may_be_called_value(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = two;
-	const Synod__Definition__Definition *d = next(
+	const Synod__Definition__Definition *d = fake_next(
 		&p,
 		"synod: 1\nconnections:\n  a: { type: sqlite, path: /a.db }\n"
 		"  value: { type: sqlite, path: /v.db }\n"
 		"syncs: { s: { from: a, to: value, tables: [{ table: t, "
 		"fields: [{ a: id, value: no }] }] } }\n",
-		NULL);
+		NULL, false);
 
 	assert_string_equal(d->syncs[0]->tables[0]->sides[1]->columns[0], "no");
 	fake_plan_clear(&p);
@@ -223,10 +215,10 @@ static void test_a_site_that_is_put_back_is_compared(void **state)
 	struct fake_plan made, gone, back;
 
 	fake_world.columns = shops;
-	(void)next(&made, SITES("1, 2"), NULL);
-	(void)next(&gone, SITES("1"), &made);
+	(void)fake_next(&made, SITES("1, 2"), NULL, false);
+	(void)fake_next(&gone, SITES("1"), &made, false);
 	const Synod__Definition__Definition *d =
-		next(&back, SITES("1, 2, 3"), &gone);
+		fake_next(&back, SITES("1, 2, 3"), &gone, false);
 
 	assert_int_equal(d->n_syncs, 3);
 	for (size_t i = 0; i < d->n_syncs; i++)
@@ -256,7 +248,8 @@ static void test_a_target_is_shared_by_another_unique_key(void **state)
 	fake_world.columns = serial;
 	refused(text, NULL, "or of a unique one");
 	fake_world.keys = unique;
-	const Synod__Definition__Definition *d = next(&p, text, NULL);
+	const Synod__Definition__Definition *d =
+		fake_next(&p, text, NULL, false);
 
 	assert_true(d->syncs[1]->tables[0]->sides[1]->constants[0]->is_key);
 	fake_plan_clear(&p);

@@ -33,41 +33,32 @@ static int setup(void **state)
 	return 0;
 }
 
-static void assert_shown(const char *text, const char *said)
-{
-	struct fake_plan p;
-
-	fake_plan(&p, text, NULL, false);
-	assert_contains(p.shown, said);
-	fake_plan_clear(&p);
-}
-
 static void test_mapping_problems_stand_at_their_place(void **state)
 {
-	assert_shown(HEAD "          - { p: mail, a: mail, to_a: lowr(v) }\n",
+	assert_shows(HEAD "          - { p: mail, a: mail, to_a: lowr(v) }\n",
 		     "t.yaml:11:39: error: to_a: there is nothing called "
 		     "'lowr' [config.bad_value]\n");
-	assert_shown(HEAD "          - { p: mail, a: mail, to_a: 'v ==' }\n",
+	assert_shows(HEAD "          - { p: mail, a: mail, to_a: 'v ==' }\n",
 		     "t.yaml:11:44: error: to_a: ");
-	assert_shown(HEAD "          - { p: mail, a: mail, to_b: v }\n",
+	assert_shows(HEAD "          - { p: mail, a: mail, to_b: v }\n",
 		     "'b' does not take part in sync 's'");
-	assert_shown(HEAD "          - { p: mail, a: mail, from_p: v }\n",
+	assert_shows(HEAD "          - { p: mail, a: mail, from_p: v }\n",
 		     "values are brought into the form of 'p'");
 }
 
 static void test_mapping_needs_both_ways_where_types_differ(void **state)
 {
-	assert_shown(HEAD "          - { p: status, a: active, "
+	assert_shows(HEAD "          - { p: status, a: active, "
 			  "to_a: 'v == \"A\"' }\n",
 		     "say what becomes of a value: from_a");
-	assert_shown(HEAD "          - { p: status, a: active, "
+	assert_shows(HEAD "          - { p: status, a: active, "
 			  "from_a: 'v and \"A\" or \"I\"' }\n",
 		     "say what becomes of a value: to_a");
 }
 
 static void test_mapping_leaves_the_key_alone(void **state)
 {
-	assert_shown(HEAD "          - { p: id, a: id, to_a: v + 1 }\n",
+	assert_shows(HEAD "          - { p: id, a: id, to_a: v + 1 }\n",
 		     "the key is the same on all sides");
 }
 
@@ -76,11 +67,10 @@ static void test_mapping_has_the_types_of_both_sides(void **state)
 	struct fake_plan p;
 
 	/* Between two, what goes to the first comes from the other. */
-	fake_plan(&p,
-		  HEAD "          - { p: mail, a: mail, to_a: lower(v) }\n"
-		       "          - { p: status, a: active, "
-		       "to_a: 'v == \"A\"', to_p: 'v and \"A\" or \"I\"' }\n",
-		  NULL, false);
+	fake_first(&p,
+		   HEAD "          - { p: mail, a: mail, to_a: lower(v) }\n"
+			"          - { p: status, a: active, "
+			"to_a: 'v == \"A\"', to_p: 'v and \"A\" or \"I\"' }\n");
 	assert_string_equal(p.shown, "");
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];

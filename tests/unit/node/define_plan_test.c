@@ -1,5 +1,4 @@
 /* Definitions compiled against fake databases. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -63,19 +62,11 @@ static int setup(void **state)
 	return 0;
 }
 
-static void assert_lines(const struct fake_plan *p, const char *expected)
-{
-	char *lines = fake_lines(p);
-
-	assert_string_equal(lines, expected);
-	free(lines);
-}
-
 static void assert_problem(const char *text, const char *expected)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, text, NULL, false);
+	fake_first(&p, text);
 	assert_string_equal(p.shown, expected);
 	assert_null(p.plan.definition);
 	fake_plan_clear(&p);
@@ -85,13 +76,14 @@ static void test_first_definition_is_new(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 
 	assert_string_equal(p.shown, "");
 	assert_int_equal(p.code, 0);
-	assert_lines(&p, "+ connection a | new | sqlite path=/a.db\n"
-			 "+ connection b | new | sqlite path=/b.db\n"
-			 "+ sync stock | new | a <-> b, 1 table\n");
+	assert_string_equal(p.lines,
+			    "+ connection a | new | sqlite path=/a.db\n"
+			    "+ connection b | new | sqlite path=/b.db\n"
+			    "+ sync stock | new | a <-> b, 1 table\n");
 	const Synod__Definition__Definition *d = p.plan.definition;
 	assert_int_equal(d->n_connections, 2);
 	assert_int_equal(d->connections[0]->id, 1);
@@ -112,7 +104,7 @@ static void test_fields_default_to_common_columns(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];
@@ -136,15 +128,13 @@ static void test_fields_are_renamed_and_key_is_paired(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  MIXED "      - p: public.customer\n"
-			"        a: people\n"
-			"        key: { p: id, a: person }\n"
-			"        fields:\n"
-			"          - { p: email, a: mail }\n"
-			"          - country\n"
-			"          - { p: since }\n",
-		  NULL, false);
+	fake_first(&p, MIXED "      - p: public.customer\n"
+			     "        a: people\n"
+			     "        key: { p: id, a: person }\n"
+			     "        fields:\n"
+			     "          - { p: email, a: mail }\n"
+			     "          - country\n"
+			     "          - { p: since }\n");
 
 	assert_string_equal(p.shown, "");
 	const Synod__Definition__Table *t =
@@ -162,10 +152,8 @@ static void test_one_way_has_a_source_and_targets(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    from: b\n    to: a\n"
-		      "    tables: [orders]\n",
-		  NULL, false);
+	fake_first(&p, TWO "syncs:\n  s:\n    from: b\n    to: a\n"
+			   "    tables: [orders]\n");
 
 	const Synod__Definition__Sync *s = p.plan.definition->syncs[0];
 	assert_false(s->is_two_way);
@@ -218,10 +206,8 @@ static void test_table_without_primary_key_is_refused(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n"
-		      "    tables: [no_key]\n",
-		  NULL, false);
+	fake_first(&p, TWO "syncs:\n  s:\n    between: [a, b]\n"
+			   "    tables: [no_key]\n");
 
 	assert_contains(
 		p.shown,
@@ -245,17 +231,10 @@ static void test_keys_of_other_names_need_a_pair(void **state)
 
 static void test_key_that_is_no_primary_key_is_refused(void **state)
 {
-	struct fake_plan p;
-
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n"
-		      "    tables: [{ table: items, key: qty }]\n",
-		  NULL, false);
-
-	assert_contains(
-		p.shown,
+	assert_shows(
+		TWO "syncs:\n  s:\n    between: [a, b]\n"
+		    "    tables: [{ table: items, key: qty }]\n",
 		"t.yaml:8:35: error: this is not the primary key on all sides");
-	fake_plan_clear(&p);
 }
 
 /* circle is known to one system only, date and TEXT do not hold each other. */
@@ -263,14 +242,12 @@ static void test_types_that_would_lose_are_refused(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  MIXED "      - p: customer\n"
-			"        a: people\n"
-			"        key: { p: id, a: person }\n"
-			"        fields:\n"
-			"          - since\n"
-			"          - shape\n",
-		  NULL, false);
+	fake_first(&p, MIXED "      - p: customer\n"
+			     "        a: people\n"
+			     "        key: { p: id, a: person }\n"
+			     "        fields:\n"
+			     "          - since\n"
+			     "          - shape\n");
 
 	assert_int_equal(p.problems.n, 2);
 	assert_contains(
@@ -301,10 +278,8 @@ static void test_type_is_the_first_that_all_sides_hold(void **state)
 	struct fake_plan p;
 
 	fake_world.columns = mixed;
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n"
-		      "    tables: [t]\n",
-		  NULL, false);
+	fake_first(&p, TWO "syncs:\n  s:\n    between: [a, b]\n"
+			   "    tables: [t]\n");
 
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];
@@ -316,21 +291,15 @@ static void test_type_is_the_first_that_all_sides_hold(void **state)
 
 static void test_table_under_two_names_is_one_table(void **state)
 {
-	struct fake_plan p;
-
-	fake_plan(&p,
-		  MIXED "      - p: public.customer\n"
-			"        a: people\n"
-			"        key: { p: id, a: person }\n"
-			"        fields: [country]\n"
-			"      - p: customer\n"
-			"        a: items\n"
-			"        fields: [country]\n",
-		  NULL, false);
-
-	assert_contains(p.shown, "table 'public.customer' of 'p' is synced "
-				 "twice [config.conflict]");
-	fake_plan_clear(&p);
+	assert_shows(MIXED "      - p: public.customer\n"
+			   "        a: people\n"
+			   "        key: { p: id, a: person }\n"
+			   "        fields: [country]\n"
+			   "      - p: customer\n"
+			   "        a: items\n"
+			   "        fields: [country]\n",
+		     "table 'public.customer' of 'p' is synced twice "
+		     "[config.conflict]");
 }
 
 /* -- where ----------------------------------------------------------------- */
@@ -339,13 +308,11 @@ static void test_where_becomes_comparisons_of_fields(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
-		      "      - table: items\n"
-		      "        where:\n"
-		      "          a: qty >= 7 and name is not null\n"
-		      "          on_leave: keep\n",
-		  NULL, false);
+	fake_first(&p, TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
+			   "      - table: items\n"
+			   "        where:\n"
+			   "          a: qty >= 7 and name is not null\n"
+			   "          on_leave: keep\n");
 
 	assert_string_equal(p.shown, "");
 	const Synod__Definition__Table *t =
@@ -372,11 +339,10 @@ static void test_where_may_be_an_expression(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
-		      "      - table: items\n"
-		      "        where: { a: row.qty > 7 or row.qty == nil }\n",
-		  NULL, false);
+	fake_first(&p,
+		   TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
+		       "      - table: items\n"
+		       "        where: { a: row.qty > 7 or row.qty == nil }\n");
 	assert_string_equal(p.shown, "");
 	const Synod__Definition__Table *t =
 		p.plan.definition->syncs[0]->tables[0];
@@ -387,32 +353,24 @@ static void test_where_may_be_an_expression(void **state)
 	assert_int_equal(side->where[0]->op,
 			 SYNOD__DEFINITION__COMPARISON__OP__ASKED);
 	fake_plan_clear(&p);
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
-		      "      - table: items\n"
-		      "        where: { a: row.qyt > 7, b: 'row.qty >' }\n",
-		  NULL, false);
-	assert_contains(p.shown, "t.yaml:10:47: error: where: ");
-	fake_plan_clear(&p);
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
-		      "      - table: items\n"
-		      "        where: { a: row.qyt > 7 }\n",
-		  NULL, false);
-	assert_contains(p.shown, "t.yaml:10:25: error: 'qyt' is not a field of "
-				 "this table on 'a' [config.reference]");
-	fake_plan_clear(&p);
+	assert_shows(TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
+			 "      - table: items\n"
+			 "        where: { a: row.qyt > 7, b: 'row.qty >' }\n",
+		     "t.yaml:10:47: error: where: ");
+	assert_shows(TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
+			 "      - table: items\n"
+			 "        where: { a: row.qyt > 7 }\n",
+		     "t.yaml:10:25: error: 'qyt' is not a field of this table "
+		     "on 'a' [config.reference]");
 }
 
 static void test_where_of_wrong_type_points_at_the_literal(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
-		      "      - table: items\n"
-		      "        where: { a: qty = 'x', b: nmae = 'y' }\n",
-		  NULL, false);
+	fake_first(&p, TWO "syncs:\n  s:\n    between: [a, b]\n    tables:\n"
+			   "      - table: items\n"
+			   "        where: { a: qty = 'x', b: nmae = 'y' }\n");
 
 	assert_contains(p.shown, "t.yaml:10:27: error: column 'qty' is int64, "
 				 "not a text [config.bad_value]");
@@ -429,14 +387,15 @@ static void test_connection_that_is_down_fails_the_plan(void **state)
 	struct fake_plan p;
 
 	fake_world.down = "b";
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 
 	assert_int_equal(p.code, 0);
 	assert_string_equal(p.shown, "");
 	assert_int_equal(p.plan.n_failed, 1);
 	assert_null(p.plan.definition);
-	assert_lines(&p, "! connection b | check failed | connection "
-			 "refused\n");
+	assert_string_equal(
+		p.lines,
+		"! connection b | check failed | connection refused\n");
 	fake_plan_clear(&p);
 }
 
@@ -448,19 +407,20 @@ static void test_findings_are_lines_with_their_repair(void **state)
 	fake_world.finding_text = "no full images";
 	fake_world.finding_repair = "ALTER TABLE items REPLICA IDENTITY FULL";
 	fake_world.is_finding_fatal = true;
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 
 	assert_int_equal(p.plan.n_failed, 1);
-	assert_lines(&p,
-		     "+ connection a | new | sqlite path=/a.db\n"
-		     "+ connection b | new | sqlite path=/b.db\n"
-		     "+ sync stock | new | a <-> b, 1 table\n"
-		     "! connection a | check failed | items: no full images | "
-		     "ALTER TABLE items REPLICA IDENTITY FULL\n");
+	assert_string_equal(
+		p.lines,
+		"+ connection a | new | sqlite path=/a.db\n"
+		"+ connection b | new | sqlite path=/b.db\n"
+		"+ sync stock | new | a <-> b, 1 table\n"
+		"! connection a | check failed | items: no full images | "
+		"ALTER TABLE items REPLICA IDENTITY FULL\n");
 	fake_plan_clear(&p);
 
 	fake_world.is_finding_fatal = false;
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 	assert_int_equal(p.plan.n_failed, 0);
 	assert_string_equal(p.plan.changes[3].class_name, "warning");
 	fake_plan_clear(&p);
@@ -476,9 +436,10 @@ static void test_cascade_that_is_not_told_wants_the_same_one_there(void **state)
 		.connection = "a", .fact = "1 1 1 0 2 0", .needs = true};
 	fake_world.facts[1] = (struct fake_fact){
 		.connection = "b", .fact = "1 1 0 0 2 0", .replace = "ALTER x"};
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 	assert_int_equal(p.plan.n_failed, 1);
-	assert_lines(&p, "+ connection a | new | sqlite path=/a.db\n"
+	assert_string_equal(
+		p.lines, "+ connection a | new | sqlite path=/a.db\n"
 			 "+ connection b | new | sqlite path=/b.db\n"
 			 "+ sync stock | new | a <-> b, 1 table\n"
 			 "! connection b | check failed | items: a changes "
@@ -488,7 +449,7 @@ static void test_cascade_that_is_not_told_wants_the_same_one_there(void **state)
 	fake_plan_clear(&p);
 
 	fake_world.facts[1].fact = "1 1 1 0 2 0";
-	fake_plan(&p, TWO STOCK, NULL, false);
+	fake_first(&p, TWO STOCK);
 	assert_int_equal(p.plan.n_failed, 0);
 	assert_int_equal(p.plan.n_changes, 3);
 	fake_plan_clear(&p);
@@ -501,18 +462,14 @@ static void test_a_foreign_key_that_is_not_there_is_printed(void **state)
 
 	fake_world.facts[0] = (struct fake_fact){
 		.connection = "a", .fact = "1 1 1 0 1 0", .needs = true};
-	fake_plan(&p,
-		  MIXED "      - p: public.customer\n"
-			"        a: people\n"
-			"        key: { p: id, a: person }\n"
-			"        fields: [country]\n",
-		  NULL, false);
-	char *lines = fake_lines(&p);
-	assert_contains(lines,
+	fake_first(&p, MIXED "      - p: public.customer\n"
+			     "        a: people\n"
+			     "        key: { p: id, a: person }\n"
+			     "        fields: [country]\n");
+	assert_contains(p.lines,
 			"| ALTER TABLE \"public\".\"customer\" ADD FOREIGN KEY "
 			"(\"country\") REFERENCES \"public\".\"customer\" "
 			"(\"id\") ON DELETE CASCADE;");
-	free(lines);
 	fake_plan_clear(&p);
 }
 

@@ -1,6 +1,5 @@
 /* Quality rules in definitions: what may be written, which tables they are of,
  * and what a plan says when they change. */
-#include <stdlib.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
@@ -38,29 +37,18 @@ static int setup(void **state)
 	return 0;
 }
 
-static void assert_problem(const char *text, const char *expected)
-{
-	struct fake_plan p;
-
-	fake_plan(&p, text, NULL, false);
-	assert_contains(p.shown, expected);
-	assert_null(p.plan.definition);
-	fake_plan_clear(&p);
-}
-
 static void test_a_rule_is_of_the_tables_that_have_its_fields(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  ONE_WAY "    quality:\n"
-			  "      - { name: qty, check: row.qty >= 0 }\n"
-			  "      - name: price\n"
-			  "        check: 'row[\"unit price\"] ~= nil'\n"
-			  "        on_fail: stop\n"
-			  "      - { name: few, check: row.qty < 9, "
-			  "on_fail: null, fields: [qty], table: orders }\n",
-		  NULL, false);
+	fake_first(&p,
+		   ONE_WAY "    quality:\n"
+			   "      - { name: qty, check: row.qty >= 0 }\n"
+			   "      - name: price\n"
+			   "        check: 'row[\"unit price\"] ~= nil'\n"
+			   "        on_fail: stop\n"
+			   "      - { name: few, check: row.qty < 9, "
+			   "on_fail: null, fields: [qty], table: orders }\n");
 	assert_string_equal(p.shown, "");
 	Synod__Definition__Table **t = p.plan.definition->syncs[0]->tables;
 	assert_int_equal(t[0]->n_quality, 2);
@@ -78,51 +66,51 @@ static void test_a_rule_is_of_the_tables_that_have_its_fields(void **state)
 
 static void test_a_wrong_expression_is_shown_where_it_stands(void **state)
 {
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.qty >> }\n",
 		       "t.yaml:11:37: error: q: ");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: rov.qty > 0 }\n",
 		       "t.yaml:11:27: error: q: there is nothing called 'rov'");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: 'type(row) == 1' }\n",
 		       "t.yaml:11:33: error: ask the row for its fields by "
 		       "name");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - name: q\n"
 			       "        check: row.qyt >= 0\n"
 			       "        table: items\n",
 		       "t.yaml:12:20: error: 'qyt' is not a field of 'items'");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.sku > row.id }\n",
 		       "no table of sync 's' has all fields that 'q' asks for");
 }
 
 static void test_a_rule_says_what_it_can_do(void **state)
 {
-	assert_problem(HEAD "    between: [a, b]\n"
+	assert_refused(HEAD "    between: [a, b]\n"
 			    "    tables: [items]\n"
 			    "    quality:\n"
 			    "      - { name: q, check: row.qty > 0, on_fail: "
 			    "null, fields: [qty] }\n",
 		       "'null' is of one-way syncs only");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.qty > 0, "
 			       "on_fail: null }\n",
 		       "which fields shall be NULL?");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.qty > 0, "
 			       "fields: [qty] }\n",
 		       "'fields' belongs to on_fail: null");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.qty > 0, "
 			       "on_fail: null, fields: [sku] }\n",
 		       "'sku' is of the key of 'items'");
-	assert_problem(ONE_WAY "    quality:\n"
+	assert_refused(ONE_WAY "    quality:\n"
 			       "      - { name: q, check: row.qty > 0 }\n"
 			       "      - { name: q, check: row.qty > 1 }\n",
 		       "t.yaml:12:9: error: two rules have this name");
-	assert_problem(ONE_WAY "    quality: [{ name: q }]\n",
+	assert_refused(ONE_WAY "    quality: [{ name: q }]\n",
 		       "'syncs.s.quality.*.check' is missing");
 }
 
@@ -130,14 +118,13 @@ static void test_another_rule_loads_nothing(void **state)
 {
 	struct fake_plan first, second;
 
-	fake_plan(&first, ONE_WAY, NULL, false);
+	fake_first(&first, ONE_WAY);
 	fake_plan(&second,
 		  ONE_WAY "    quality: { name: q, check: row.sku ~= '' }\n",
 		  first.plan.definition, false);
-	char *lines = fake_lines(&second);
-	assert_string_equal(lines, "~ table s/items | live | quality  none  ->"
-				   "  q: row.sku ~= '' (dlq)\n");
-	free(lines);
+	assert_string_equal(second.lines,
+			    "~ table s/items | live | quality  none  ->"
+			    "  q: row.sku ~= '' (dlq)\n");
 	fake_plan_clear(&first);
 	fake_plan_clear(&second);
 }

@@ -1,6 +1,5 @@
 /* Rules of conflicts in definitions: what may be written, what becomes of it,
  * and what a plan says when it changes. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "define_fake.h"
@@ -47,7 +46,7 @@ static int setup(void **state)
 static const Synod__Definition__Table *plan_table(struct fake_plan *p,
 						  const char *text, size_t i)
 {
-	fake_plan(p, text, NULL, false);
+	fake_first(p, text);
 	assert_string_equal(p->shown, "");
 	assert_int_equal(p->code, 0);
 	assert_non_null(p->plan.definition);
@@ -62,17 +61,6 @@ field_of(const Synod__Definition__Table *t, const char *name)
 			return t->fields[i];
 	fail_msg("there is no field %s", name);
 	return NULL;
-}
-
-/* The first problem as it is shown, in its lines. */
-static void assert_problem(const char *text, const char *expected)
-{
-	struct fake_plan p;
-
-	fake_plan(&p, text, NULL, false);
-	assert_contains(p.shown, expected);
-	assert_null(p.plan.definition);
-	fake_plan_clear(&p);
 }
 
 /* -- what becomes of it ---------------------------------------------------- */
@@ -184,7 +172,7 @@ static void test_a_table_says_what_is_different(void **state)
 
 static void test_a_rule_must_fit_the_type_of_its_field(void **state)
 {
-	assert_problem(
+	assert_refused(
 		ITEMS "    conflicts:\n"
 		      "      fields: { name: { merge: add-deltas } }\n",
 		"t.yaml:10:23: error: add-deltas cannot decide about 'name' "
@@ -192,67 +180,67 @@ static void test_a_rule_must_fit_the_type_of_its_field(void **state)
 		"   10 |       fields: { name: { merge: add-deltas } }\n"
 		"      |                       ^\n"
 		"      = it takes numbers\n");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { merge: union } }\n",
 		       "union cannot decide about 'qty'");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { labels: { merge: max } }\n",
 		       "max cannot decide about 'labels'");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { merge: longest } }\n",
 		       "longest cannot decide about 'qty'");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      default: { last-write-wins: name }\n",
 		       "last-write-wins cannot decide about 'name'");
-	assert_problem(ITEMS "    conflicts: { fields: { sku: queue } }\n",
+	assert_refused(ITEMS "    conflicts: { fields: { sku: queue } }\n",
 		       "queue cannot decide about 'sku'");
 }
 
 static void test_what_a_rule_names_must_be_there(void **state)
 {
-	assert_problem(
+	assert_refused(
 		ITEMS "    conflicts: { fields: { nmae: queue } }\n",
 		"t.yaml:9:28: error: no table of sync 's' has a field 'nmae' "
 		"[config.reference]\n"
 		"    9 |     conflicts: { fields: { nmae: queue } }\n"
 		"      |                            ^\n"
 		"      = did you mean 'name'?\n");
-	assert_problem(TWO "    tables:\n"
+	assert_refused(TWO "    tables:\n"
 			   "      - { table: items, conflicts: { fields: { "
 			   "qyt: queue } } }\n",
 		       "'qyt' is not a field of 'items' [config.reference]");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      default: { last-write-wins: updated }\n",
 		       "'updated' is not a field of 'items'");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { prefer: c } }\n",
 		       "'c' does not take part in sync 's'");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { script: pikc } }\n"
 			     "scripts: { pick: 'return a' }\n",
 		       "there is no script 'pikc' [config.reference]");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { script: pick } }\n",
 		       "there is no script 'pick' [config.reference]");
 }
 
 static void test_rules_that_do_not_go_together(void **state)
 {
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      default: { merge: union }\n",
 		       "this is a rule of single fields [config.conflict]");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: { prefer: a, merge: max } "
 			     "}\n",
 		       "more than one rule [config.conflict]");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      fields: { qty: {} }\n",
 		       "there is no rule [config.conflict]");
-	assert_problem(ITEMS "    conflicts:\n"
+	assert_refused(ITEMS "    conflicts:\n"
 			     "      merge: rows\n"
 			     "      fields: { qty: queue }\n",
 		       "a rule of a field, and versions are decided whole");
-	assert_problem("synod: 1\n"
+	assert_refused("synod: 1\n"
 		       "connections:\n"
 		       "  a: { type: sqlite, path: /a.db }\n"
 		       "  b: { type: sqlite, path: /b.db }\n"
@@ -272,14 +260,12 @@ static void assert_change(const char *was, const char *now,
 {
 	struct fake_plan a, b;
 
-	fake_plan(&a, was, NULL, false);
+	fake_first(&a, was);
 	assert_string_equal(a.shown, "");
 	fake_plan(&b, now, a.plan.definition, false);
 	assert_string_equal(b.shown, "");
-	char *lines = fake_lines(&b);
-	assert_string_equal(lines, expected);
+	assert_string_equal(b.lines, expected);
 	assert_int_equal(b.plan.definition->syncs[0]->tables[0]->id, 1);
-	free(lines);
 	fake_plan_clear(&b);
 	fake_plan_clear(&a);
 }

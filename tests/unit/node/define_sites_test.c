@@ -204,7 +204,7 @@ next(struct fake_plan *p, const char *text, const struct fake_plan *before)
 {
 	fake_plan(p, text, before ? before->plan.definition : NULL, false);
 	if (p->code || !p->plan.definition)
-		fail_msg("%s%s%s", p->e.text, p->shown, fake_lines(p));
+		fail_msg("%s%s%s", p->e.text, p->shown, p->lines);
 	return p->plan.definition;
 }
 
@@ -267,10 +267,7 @@ static void test_sites_come_and_go_and_their_tables_stay(void **state)
 
 static void assert_plan_says(const struct fake_plan *p, const char *words)
 {
-	char *lines = fake_lines(p);
-
-	assert_contains(lines, words);
-	free(lines);
+	assert_contains(p->lines, words);
 }
 
 #define HUB_FIRST(sites) \
@@ -403,14 +400,9 @@ static void test_a_site_that_is_away_stops_no_other(void **state)
 
 static void test_sites_need_an_upgraded_cluster(void **state)
 {
-	struct fake_plan p;
-
 	fake_world.level = LEVEL_SITES - 1;
-	fake_plan(&p, SHOPS("1..3"), NULL, false);
-
-	assert_contains(p.shown,
-			"'sites' needs a cluster whose nodes are all upgraded");
-	fake_plan_clear(&p);
+	assert_shows(SHOPS("1..3"),
+		     "'sites' needs a cluster whose nodes are all upgraded");
 }
 
 int main(void)

@@ -1,6 +1,5 @@
 /* A kind of system that nobody knows by name is planned by its table alone. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "define_fake.h"
@@ -33,7 +32,7 @@ static void plan(struct fake_plan *p, const char *type, const char *sync)
 		 "synod: 1\nconnections:\n  a: { type: sqlite, path: /a }\n"
 		 "  b: { type: %s, path: /b }\nsyncs:\n  s: { %s }\n",
 		 type, sync);
-	fake_plan(p, text, NULL, false);
+	fake_first(p, text);
 }
 
 /* says: a part of the problem; "": there is none. */
@@ -157,9 +156,7 @@ static bool warns(const char *sync)
 	struct fake_plan p;
 
 	plan(&p, "other", sync);
-	char *lines = fake_lines(&p);
-	bool does = strstr(lines, "b is of type other, which cannot heal");
-	free(lines);
+	bool does = strstr(p.lines, "b is of type other, which cannot heal");
 	fake_plan_clear(&p);
 	return does;
 }

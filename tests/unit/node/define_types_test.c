@@ -1,7 +1,6 @@
 /* What a plan says of columns that do not hold the same: refused with both
  * types, the reason and the way out, all at once; warned of; allowed by
  * lossy: allow. */
-#include <stdlib.h>
 
 #include "define_fake.h"
 #include "tests/unit/unit.h"
@@ -59,10 +58,8 @@ static void test_types_what_would_lose_is_refused_at_once(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  HEAD "    between: [p, q]\n"
-		       "    tables: [{ table: t, fields: [seen, n] }]\n",
-		  NULL, false);
+	fake_first(&p, HEAD "    between: [p, q]\n"
+			    "    tables: [{ table: t, fields: [seen, n] }]\n");
 
 	assert_int_equal(p.problems.n, 2);
 	assert_contains(p.shown, "t.yaml:10:35: error: column 'seen' cannot be "
@@ -82,17 +79,15 @@ static bool allows(const char *text)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, text, NULL, false);
+	fake_first(&p, text);
 	bool is_allowed = p.problems.n == 0;
 	if (is_allowed) {
-		char *lines = fake_lines(&p);
 		const Synod__Definition__Table *t =
 			p.plan.definition->syncs[0]->tables[0];
 		assert_string_equal(t->fields[1]->name, "seen");
 		assert_true(t->fields[1]->is_lossy);
 		assert_false(t->fields[0]->is_lossy);
-		assert_contains(lines, "are changed there (lossy: allow)");
-		free(lines);
+		assert_contains(p.lines, "are changed there (lossy: allow)");
 	}
 	fake_plan_clear(&p);
 	return is_allowed;
@@ -132,14 +127,10 @@ static void test_types_a_label_may_be_missing(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  HEAD "    between: [p, q]\n"
-		       "    tables: [{ table: t, fields: [mood] }]\n",
-		  NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, HEAD "    between: [p, q]\n"
+			    "    tables: [{ table: t, fields: [mood] }]\n");
 	assert_int_equal(p.problems.n, 0);
-	assert_contains(lines, "it has no label 'it's'");
-	free(lines);
+	assert_contains(p.lines, "it has no label 'it's'");
 	fake_plan_clear(&p);
 }
 
@@ -147,14 +138,11 @@ static void test_types_one_way_is_judged_one_way(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  HEAD "    from: q\n    to: p\n"
-		       "    tables: [{ table: t, fields: [seen, mood] }]\n",
-		  NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p,
+		   HEAD "    from: q\n    to: p\n"
+			"    tables: [{ table: t, fields: [seen, mood] }]\n");
 	assert_int_equal(p.problems.n, 0);
-	assert_lacks(lines, "warning");
-	free(lines);
+	assert_lacks(p.lines, "warning");
 	fake_plan_clear(&p);
 }
 
@@ -162,19 +150,15 @@ static void test_types_what_is_refused_by_value_is_warned_of(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p,
-		  HEAD "    between: [p, a]\n"
-		       "    tables: [{ table: t, fields: [price] }]\n",
-		  NULL, false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, HEAD "    between: [p, a]\n"
+			    "    tables: [{ table: t, fields: [price] }]\n");
 	assert_int_equal(p.problems.n, 0);
 	assert_contains(
-		lines,
+		p.lines,
 		"! connection p | warning | column price of public.t: "
 		"numeric(10,2) on 'p' does not hold all of TEXT of 'a': it "
 		"holds 8 digits before the point and 2 behind it; declare it "
 		"as numeric; other values become dead letters");
-	free(lines);
 	fake_plan_clear(&p);
 }
 
@@ -182,8 +166,7 @@ static void test_types_keys_must_be_equal_on_both_sides(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, HEAD "    between: [p, a]\n    tables: [k]\n", NULL,
-		  false);
+	fake_first(&p, HEAD "    between: [p, a]\n    tables: [k]\n");
 	assert_int_equal(p.problems.n, 2); /* each way */
 	assert_contains(p.shown, "1.0 and 1.00 are one key");
 	fake_plan_clear(&p);
@@ -194,14 +177,12 @@ static void test_types_say_what_to_do(void **state)
 {
 	struct fake_plan p;
 
-	fake_plan(&p, HEAD "    between: [p, m]\n    tables: [name]\n", NULL,
-		  false);
-	char *lines = fake_lines(&p);
+	fake_first(&p, HEAD "    between: [p, m]\n    tables: [name]\n");
 	assert_int_equal(p.problems.n, 0);
-	assert_contains(lines,
+	assert_contains(p.lines,
 			"declare it as varchar(9) character set utf8mb4");
 	assert_contains(
-		lines,
+		p.lines,
 		"column first of public.name takes no NULL, another side has "
 		"them: such rows become dead letters | ALTER TABLE "
 		"\"public\".\"name\" ALTER \"first\" DROP NOT NULL;");
@@ -210,7 +191,6 @@ static void test_types_say_what_to_do(void **state)
 		p.plan.definition->syncs[0]->tables[0];
 	assert_string_equal(t->fields[2]->name, "seen");
 	assert_int_equal(t->fields[2]->type, VALUE_TIMESTAMP);
-	free(lines);
 	fake_plan_clear(&p);
 }
 
