@@ -102,24 +102,17 @@ static void test_nothing_is_noted_before_its_level(void **state)
 	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, 0);
 }
 
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, pair_setup, pair_teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			test_sides_that_take_turns_need_no_review, pair_setup,
-			pair_teardown),
-		cmocka_unit_test_setup_teardown(
-			test_conflicts_without_a_delete_need_no_review,
-			pair_setup, pair_teardown),
-		cmocka_unit_test_setup_teardown(
-			test_a_delete_crosses_what_its_maker_has_not_seen,
-			pair_setup, pair_teardown),
-		cmocka_unit_test_setup_teardown(
-			test_a_delete_is_not_done_with_before_it_is_seen,
-			pair_setup, pair_teardown),
-		cmocka_unit_test_setup_teardown(
-			test_nothing_is_noted_before_its_level, pair_setup,
-			pair_teardown),
+		TEST(test_sides_that_take_turns_need_no_review),
+		TEST(test_conflicts_without_a_delete_need_no_review),
+		TEST(test_a_delete_crosses_what_its_maker_has_not_seen),
+		TEST(test_a_delete_is_not_done_with_before_it_is_seen),
+		TEST(test_nothing_is_noted_before_its_level),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -514,37 +514,26 @@ static void test_tables_of_one_installation_are_left_out(void **state)
 	fake_plan_clear(&p);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_all_are_those_that_all_sides_have,
-				       setup),
-		cmocka_unit_test_setup(
-			test_what_cannot_do_without_another_is_left_out, setup),
-		cmocka_unit_test_setup(test_an_unlogged_table_is_left_out,
-				       setup),
-		cmocka_unit_test_setup(
-			test_tables_of_one_installation_are_left_out, setup),
-		cmocka_unit_test_setup(test_the_same_text_changes_nothing,
-				       setup),
-		cmocka_unit_test_setup(test_patterns_and_exceptions, setup),
-		cmocka_unit_test_setup(test_one_table_has_settings_of_its_own,
-				       setup),
-		cmocka_unit_test_setup(test_a_field_does_not_force_the_others,
-				       setup),
-		cmocka_unit_test_setup(test_a_column_that_is_not_there_is_told,
-				       setup),
-		cmocka_unit_test_setup(test_names_that_are_alike_pair, setup),
-		cmocka_unit_test_setup(
-			test_a_text_that_means_nothing_is_refused, setup),
-		cmocka_unit_test_setup(
-			test_a_side_that_cannot_be_asked_has_no_tables, setup),
-		cmocka_unit_test_setup(test_a_connection_is_asked_once_for_all,
-				       setup),
-		cmocka_unit_test_setup(
-			test_a_table_joins_when_all_sides_have_it, setup),
-		cmocka_unit_test_setup(
-			test_tables_that_are_renamed_or_gone_everywhere, setup),
+		TEST(test_all_are_those_that_all_sides_have),
+		TEST(test_what_cannot_do_without_another_is_left_out),
+		TEST(test_an_unlogged_table_is_left_out),
+		TEST(test_tables_of_one_installation_are_left_out),
+		TEST(test_the_same_text_changes_nothing),
+		TEST(test_patterns_and_exceptions),
+		TEST(test_one_table_has_settings_of_its_own),
+		TEST(test_a_field_does_not_force_the_others),
+		TEST(test_a_column_that_is_not_there_is_told),
+		TEST(test_names_that_are_alike_pair),
+		TEST(test_a_text_that_means_nothing_is_refused),
+		TEST(test_a_side_that_cannot_be_asked_has_no_tables),
+		TEST(test_a_connection_is_asked_once_for_all),
+		TEST(test_a_table_joins_when_all_sides_have_it),
+		TEST(test_tables_that_are_renamed_or_gone_everywhere),
 		cmocka_unit_test(test_names),
 	};
 

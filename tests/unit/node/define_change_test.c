@@ -408,36 +408,27 @@ static void test_hash_is_of_both_definitions(void **state)
 	fake_plan_clear(&a);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_two_ways_keep_their_id_for_less,
-				       setup),
-		cmocka_unit_test_setup(test_same_text_changes_nothing, setup),
-		cmocka_unit_test_setup(test_policy_is_live_and_keeps_ids,
-				       setup),
-		cmocka_unit_test_setup(
-			test_a_side_that_tells_more_stays_the_same_table,
-			setup),
-		cmocka_unit_test_setup(test_other_fields_make_another_table,
-				       setup),
-		cmocka_unit_test_setup(test_a_table_that_moved_goes_on, setup),
-		cmocka_unit_test_setup(
-			test_a_column_that_came_is_loaded_in_place, setup),
-		cmocka_unit_test_setup(
-			test_a_side_that_came_is_given_rows_by_one, setup),
-		cmocka_unit_test_setup(
-			test_columns_beside_are_known_unless_follow, setup),
-		cmocka_unit_test_setup(test_added_and_removed_tables, setup),
-		cmocka_unit_test_setup(
-			test_what_is_not_named_stays_or_is_pruned, setup),
-		cmocka_unit_test_setup(test_kept_sync_holds_its_tables, setup),
-		cmocka_unit_test_setup(
-			test_syncs_alone_use_connections_in_force, setup),
-		cmocka_unit_test_setup(test_connection_changes_restart, setup),
-		cmocka_unit_test_setup(
-			test_connection_of_another_kind_is_another_one, setup),
-		cmocka_unit_test_setup(test_hash_is_of_both_definitions, setup),
+		TEST(test_two_ways_keep_their_id_for_less),
+		TEST(test_same_text_changes_nothing),
+		TEST(test_policy_is_live_and_keeps_ids),
+		TEST(test_a_side_that_tells_more_stays_the_same_table),
+		TEST(test_other_fields_make_another_table),
+		TEST(test_a_table_that_moved_goes_on),
+		TEST(test_a_column_that_came_is_loaded_in_place),
+		TEST(test_a_side_that_came_is_given_rows_by_one),
+		TEST(test_columns_beside_are_known_unless_follow),
+		TEST(test_added_and_removed_tables),
+		TEST(test_what_is_not_named_stays_or_is_pruned),
+		TEST(test_kept_sync_holds_its_tables),
+		TEST(test_syncs_alone_use_connections_in_force),
+		TEST(test_connection_changes_restart),
+		TEST(test_connection_of_another_kind_is_another_one),
+		TEST(test_hash_is_of_both_definitions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

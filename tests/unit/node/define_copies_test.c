@@ -202,25 +202,18 @@ static void test_kept_rows_are_said_to_keep_their_form(void **state)
 	fake_plan_clear(&made);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(
-			test_kept_rows_are_said_to_keep_their_form, setup),
-		cmocka_unit_test_setup(test_a_copy_that_is_put_back_is_compared,
-				       setup),
-		cmocka_unit_test_setup(
-			test_of_two_ways_the_plan_says_what_comes_back, setup),
-		cmocka_unit_test_setup(
-			test_another_filter_is_compared_in_place_of_a_load,
-			setup),
-		cmocka_unit_test_setup(
-			test_a_column_that_goes_is_cleared_or_said_to_stay,
-			setup),
-		cmocka_unit_test_setup(test_deletes_are_kept_by_copies_alone,
-				       setup),
-		cmocka_unit_test_setup(
-			test_keys_are_numbered_where_two_servers_do, setup),
+		TEST(test_kept_rows_are_said_to_keep_their_form),
+		TEST(test_a_copy_that_is_put_back_is_compared),
+		TEST(test_of_two_ways_the_plan_says_what_comes_back),
+		TEST(test_another_filter_is_compared_in_place_of_a_load),
+		TEST(test_a_column_that_goes_is_cleared_or_said_to_stay),
+		TEST(test_deletes_are_kept_by_copies_alone),
+		TEST(test_keys_are_numbered_where_two_servers_do),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -365,32 +365,26 @@ static void test_a_site_numbers_what_its_hub_does(void **state)
 	       "\"sale\" (\"id\" bigint NOT NULL, PRIMARY KEY (\"id\"));\n");
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_a_site_numbers_what_its_hub_does,
-				       setup),
-		cmocka_unit_test_setup(test_a_cascade_of_who_is_not_there,
-				       setup),
-		cmocka_unit_test_setup(test_what_is_referred_to_comes_first,
-				       setup),
-		cmocka_unit_test_setup(
-			test_a_reference_has_the_type_of_its_number, setup),
-		cmocka_unit_test_setup(test_a_circle_is_closed_at_the_end,
-				       setup),
-		cmocka_unit_test_setup(test_a_source_gets_nothing, setup),
-		cmocka_unit_test_setup(test_a_hash_is_longer_than_its_source,
-				       setup),
-		cmocka_unit_test_setup(test_named_as_the_text_says, setup),
-		cmocka_unit_test_setup(test_only_when_it_is_wanted, setup),
-		cmocka_unit_test_setup(test_a_plan_tells_them, setup),
-		cmocka_unit_test_setup(test_a_new_side_ends_nothing, setup),
-		cmocka_unit_test_setup(test_no_type_costs_its_table, setup),
-		cmocka_unit_test_setup(test_no_key_costs_its_table, setup),
-		cmocka_unit_test_setup(test_who_has_it_is_looked_at_first,
-				       setup),
-		cmocka_unit_test_setup(test_what_may_not_be_made_is_the_owners,
-				       setup),
+		TEST(test_a_site_numbers_what_its_hub_does),
+		TEST(test_a_cascade_of_who_is_not_there),
+		TEST(test_what_is_referred_to_comes_first),
+		TEST(test_a_reference_has_the_type_of_its_number),
+		TEST(test_a_circle_is_closed_at_the_end),
+		TEST(test_a_source_gets_nothing),
+		TEST(test_a_hash_is_longer_than_its_source),
+		TEST(test_named_as_the_text_says),
+		TEST(test_only_when_it_is_wanted),
+		TEST(test_a_plan_tells_them),
+		TEST(test_a_new_side_ends_nothing),
+		TEST(test_no_type_costs_its_table),
+		TEST(test_no_key_costs_its_table),
+		TEST(test_who_has_it_is_looked_at_first),
+		TEST(test_what_may_not_be_made_is_the_owners),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -473,44 +473,29 @@ static void test_a_foreign_key_that_is_not_there_is_printed(void **state)
 	fake_plan_clear(&p);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_first_definition_is_new, setup),
-		cmocka_unit_test_setup(test_fields_default_to_common_columns,
-				       setup),
-		cmocka_unit_test_setup(
-			test_fields_are_renamed_and_key_is_paired, setup),
-		cmocka_unit_test_setup(test_one_way_has_a_source_and_targets,
-				       setup),
-		cmocka_unit_test_setup(test_unknown_table_and_column_are_named,
-				       setup),
-		cmocka_unit_test_setup(
-			test_table_without_primary_key_is_refused, setup),
-		cmocka_unit_test_setup(test_keys_of_other_names_need_a_pair,
-				       setup),
-		cmocka_unit_test_setup(
-			test_key_that_is_no_primary_key_is_refused, setup),
-		cmocka_unit_test_setup(test_types_that_would_lose_are_refused,
-				       setup),
-		cmocka_unit_test_setup(
-			test_type_is_the_first_that_all_sides_hold, setup),
-		cmocka_unit_test_setup(test_table_under_two_names_is_one_table,
-				       setup),
-		cmocka_unit_test_setup(test_where_may_be_an_expression, setup),
-		cmocka_unit_test_setup(test_where_becomes_comparisons_of_fields,
-				       setup),
-		cmocka_unit_test_setup(
-			test_where_of_wrong_type_points_at_the_literal, setup),
-		cmocka_unit_test_setup(
-			test_connection_that_is_down_fails_the_plan, setup),
-		cmocka_unit_test_setup(
-			test_findings_are_lines_with_their_repair, setup),
-		cmocka_unit_test_setup(
-			test_cascade_that_is_not_told_wants_the_same_one_there,
-			setup),
-		cmocka_unit_test_setup(
-			test_a_foreign_key_that_is_not_there_is_printed, setup),
+		TEST(test_first_definition_is_new),
+		TEST(test_fields_default_to_common_columns),
+		TEST(test_fields_are_renamed_and_key_is_paired),
+		TEST(test_one_way_has_a_source_and_targets),
+		TEST(test_unknown_table_and_column_are_named),
+		TEST(test_table_without_primary_key_is_refused),
+		TEST(test_keys_of_other_names_need_a_pair),
+		TEST(test_key_that_is_no_primary_key_is_refused),
+		TEST(test_types_that_would_lose_are_refused),
+		TEST(test_type_is_the_first_that_all_sides_hold),
+		TEST(test_table_under_two_names_is_one_table),
+		TEST(test_where_may_be_an_expression),
+		TEST(test_where_becomes_comparisons_of_fields),
+		TEST(test_where_of_wrong_type_points_at_the_literal),
+		TEST(test_connection_that_is_down_fails_the_plan),
+		TEST(test_findings_are_lines_with_their_repair),
+		TEST(test_cascade_that_is_not_told_wants_the_same_one_there),
+		TEST(test_a_foreign_key_that_is_not_there_is_printed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

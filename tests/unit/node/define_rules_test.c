@@ -319,24 +319,19 @@ static void test_scripts_live_as_long_as_they_are_named(void **state)
 		      "- script pick | live | no rule names it\n");
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_each_rule_reaches_its_field, setup),
-		cmocka_unit_test_setup(
-			test_an_optimistic_lock_counts_what_each_side_did,
-			setup),
-		cmocka_unit_test_setup(test_a_table_says_what_is_different,
-				       setup),
-		cmocka_unit_test_setup(
-			test_a_rule_must_fit_the_type_of_its_field, setup),
-		cmocka_unit_test_setup(test_what_a_rule_names_must_be_there,
-				       setup),
-		cmocka_unit_test_setup(test_rules_that_do_not_go_together,
-				       setup),
-		cmocka_unit_test_setup(test_rules_change_live, setup),
-		cmocka_unit_test_setup(
-			test_scripts_live_as_long_as_they_are_named, setup),
+		TEST(test_each_rule_reaches_its_field),
+		TEST(test_an_optimistic_lock_counts_what_each_side_did),
+		TEST(test_a_table_says_what_is_different),
+		TEST(test_a_rule_must_fit_the_type_of_its_field),
+		TEST(test_what_a_rule_names_must_be_there),
+		TEST(test_rules_that_do_not_go_together),
+		TEST(test_rules_change_live),
+		TEST(test_scripts_live_as_long_as_they_are_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

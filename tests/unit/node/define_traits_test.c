@@ -171,30 +171,21 @@ static void test_plan_warns_of_a_kind_that_cannot_heal(void **state)
 	assert_true(warns(TO));
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(
-			test_definition_says_what_a_new_kind_does_not_tell,
-			setup),
+		TEST(test_definition_says_what_a_new_kind_does_not_tell),
 		cmocka_unit_test(test_released_kinds_tell_what_old_logs_assume),
 		cmocka_unit_test(test_groups_of_each_kind_are_whole),
-		cmocka_unit_test_setup(
-			test_new_kind_is_among_those_that_there_are, setup),
-		cmocka_unit_test_setup(test_kind_without_capture_is_no_source,
-				       setup),
-		cmocka_unit_test_setup(test_kind_without_apply_is_no_target,
-				       setup),
-		cmocka_unit_test_setup(
-			test_two_ways_need_a_checkpoint_and_a_comparison,
-			setup),
-		cmocka_unit_test_setup(
-			test_kind_without_alter_gets_no_columns_or_tables,
-			setup),
-		cmocka_unit_test_setup(
-			test_kind_that_takes_what_comes_needs_no_table, setup),
-		cmocka_unit_test_setup(
-			test_plan_warns_of_a_kind_that_cannot_heal, setup),
+		TEST(test_new_kind_is_among_those_that_there_are),
+		TEST(test_kind_without_capture_is_no_source),
+		TEST(test_kind_without_apply_is_no_target),
+		TEST(test_two_ways_need_a_checkpoint_and_a_comparison),
+		TEST(test_kind_without_alter_gets_no_columns_or_tables),
+		TEST(test_kind_that_takes_what_comes_needs_no_table),
+		TEST(test_plan_warns_of_a_kind_that_cannot_heal),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

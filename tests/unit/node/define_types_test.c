@@ -194,23 +194,18 @@ static void test_types_say_what_to_do(void **state)
 	fake_plan_clear(&p);
 }
 
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(
-			test_types_what_would_lose_is_refused_at_once, setup),
-		cmocka_unit_test_setup(test_types_loss_is_allowed_by_name,
-				       setup),
-		cmocka_unit_test_setup(test_types_a_label_may_be_missing,
-				       setup),
-		cmocka_unit_test_setup(test_types_one_way_is_judged_one_way,
-				       setup),
-		cmocka_unit_test_setup(
-			test_types_what_is_refused_by_value_is_warned_of,
-			setup),
-		cmocka_unit_test_setup(test_types_say_what_to_do, setup),
-		cmocka_unit_test_setup(
-			test_types_keys_must_be_equal_on_both_sides, setup),
+		TEST(test_types_what_would_lose_is_refused_at_once),
+		TEST(test_types_loss_is_allowed_by_name),
+		TEST(test_types_a_label_may_be_missing),
+		TEST(test_types_one_way_is_judged_one_way),
+		TEST(test_types_what_is_refused_by_value_is_warned_of),
+		TEST(test_types_say_what_to_do),
+		TEST(test_types_keys_must_be_equal_on_both_sides),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -158,23 +158,17 @@ static void test_empty_and_long_ones_are_refused(void **state)
 	assert_string_equal(s->value, text);
 }
 
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			test_value_without_prefix_is_itself, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_credential_goes_before_the_folders, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_file_that_all_may_read_is_refused, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_missing_one_names_the_places, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_names_do_not_leave_the_folder, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_empty_and_long_ones_are_refused, setup, teardown),
+		TEST(test_value_without_prefix_is_itself),
+		TEST(test_credential_goes_before_the_folders),
+		TEST(test_file_that_all_may_read_is_refused),
+		TEST(test_missing_one_names_the_places),
+		TEST(test_names_do_not_leave_the_folder),
+		TEST(test_empty_and_long_ones_are_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -280,44 +280,23 @@ static void test_capture_that_stands_still_is_waited_for_once(void **state)
 	assert_true(r->is_waiting);
 }
 
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			test_row_that_was_read_before_does_not_come_back, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_the_target_changed_stays, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_the_log_knows_more_of_stays, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_all_is_written_before_a_row_is_refused, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_changed_beside_a_refused_one_is_written, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_the_group_deletes_is_not_expected, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_the_group_inserts_is_not_expected, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_a_loaded_row_that_is_past_is_left_out, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_changes_all_the_time_is_written_at_last,
-			setup, teardown),
-		cmocka_unit_test_setup_teardown(test_group_waits_for_the_log,
-						setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_the_log_tells_meanwhile_stays, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_capture_that_stands_still_is_waited_for_once,
-			setup, teardown),
+		TEST(test_row_that_was_read_before_does_not_come_back),
+		TEST(test_row_that_the_target_changed_stays),
+		TEST(test_row_that_the_log_knows_more_of_stays),
+		TEST(test_all_is_written_before_a_row_is_refused),
+		TEST(test_row_changed_beside_a_refused_one_is_written),
+		TEST(test_row_that_the_group_deletes_is_not_expected),
+		TEST(test_row_that_the_group_inserts_is_not_expected),
+		TEST(test_a_loaded_row_that_is_past_is_left_out),
+		TEST(test_row_that_changes_all_the_time_is_written_at_last),
+		TEST(test_group_waits_for_the_log),
+		TEST(test_row_that_the_log_tells_meanwhile_stays),
+		TEST(test_capture_that_stands_still_is_waited_for_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -338,45 +338,24 @@ static void test_a_delete_beside_a_new_key_is_written(void **state)
 	assert_row(r, 1, CHANGE_MOVE, 8);
 }
 
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_row_gets_its_new_key,
-						setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_halves_of_an_older_entry_stand_side_by_side, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_half_that_comes_alone_names_its_heir, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_half_whose_heir_is_parked_waits_for_it, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_half_that_is_written_over_is_left_out, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_whose_new_key_has_to_wait_leaves_the_old_one,
-			setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_is_there_again_is_not_deleted, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_what_a_silent_source_lost_goes_here_too, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_moves_is_left_for_now, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_that_comes_back_does_not_move, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_with_others_moves_at_once, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_row_does_not_move_in_place_of_one_that_stays,
-			setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			test_a_delete_beside_a_new_key_is_written, setup,
-			teardown),
+		TEST(test_row_gets_its_new_key),
+		TEST(test_halves_of_an_older_entry_stand_side_by_side),
+		TEST(test_half_that_comes_alone_names_its_heir),
+		TEST(test_half_whose_heir_is_parked_waits_for_it),
+		TEST(test_half_that_is_written_over_is_left_out),
+		TEST(test_row_whose_new_key_has_to_wait_leaves_the_old_one),
+		TEST(test_row_that_is_there_again_is_not_deleted),
+		TEST(test_what_a_silent_source_lost_goes_here_too),
+		TEST(test_row_that_moves_is_left_for_now),
+		TEST(test_row_that_comes_back_does_not_move),
+		TEST(test_row_with_others_moves_at_once),
+		TEST(test_row_does_not_move_in_place_of_one_that_stays),
+		TEST(test_a_delete_beside_a_new_key_is_written),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
