@@ -10,60 +10,39 @@
 static const char people[] = "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
 			     " email TEXT UNIQUE)";
 
-/* A capture of one table that is past its first position. */
-static struct capture_handle *begin(struct fixture *f, const char *sql,
-				    const char *table)
-{
-	fixture_open(f, sql);
-	fixture_table(f, 1, table);
-	struct capture_handle *h = fixture_capture(f, 1, NULL);
-	assert_string_equal(fixture_poll(f, h, 0), "");
-	assert_true(f->position.len > 0);
-	return h;
-}
-
-static void end(struct fixture *f, struct capture_handle *h)
-{
-	connector_sqlite.capture.close(h);
-	fixture_close(f);
-}
-
 static void test_capture_key_change_is_delete_and_put(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
 	(void)fixture_poll(&f, h, 1000);
-	fixture_exec(&f, "UPDATE p SET id = 7");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {1} moved to 7 put 1 (7, \"a\", NULL)]");
-	fixture_exec(&f, "UPDATE p SET rowid = 8");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {7} moved to 8 put 1 (8, \"a\", NULL)]");
-	end(&f, h);
+	assert_told(&f, h, "UPDATE p SET id = 7",
+		    "[delete 1 {1} moved to 7 put 1 (7, \"a\", NULL)]");
+	assert_told(&f, h, "UPDATE p SET rowid = 8",
+		    "[delete 1 {7} moved to 8 put 1 (8, \"a\", NULL)]");
+	fixture_end(&f, h);
 }
 
 /* recursive_triggers is off: no DELETE trigger fires for row 1. */
 static void test_capture_replace_deletes_the_other_row(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', 'same'),"
 			 " (2, 'b', 'other')");
 	(void)fixture_poll(&f, h, 1000);
-	fixture_exec(&f, "INSERT OR REPLACE INTO p VALUES (3, 'c', 'same')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {1} put 1 (3, \"c\", \"same\")]");
-	fixture_exec(&f, "UPDATE OR REPLACE p SET email = 'same' WHERE id = 2");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {3} put 1 (2, \"b\", \"same\")]");
-	fixture_exec(&f, "PRAGMA recursive_triggers=ON;"
-			 "INSERT OR REPLACE INTO p VALUES (4, 'd', 'same')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {2} put 1 (4, \"d\", \"same\")]");
-	end(&f, h);
+	assert_told(&f, h, "INSERT OR REPLACE INTO p VALUES (3, 'c', 'same')",
+		    "[delete 1 {1} put 1 (3, \"c\", \"same\")]");
+	assert_told(&f, h,
+		    "UPDATE OR REPLACE p SET email = 'same' WHERE id = 2",
+		    "[delete 1 {3} put 1 (2, \"b\", \"same\")]");
+	assert_told(&f, h,
+		    "PRAGMA recursive_triggers=ON;"
+		    "INSERT OR REPLACE INTO p VALUES (4, 'd', 'same')",
+		    "[delete 1 {2} put 1 (4, \"d\", \"same\")]");
+	fixture_end(&f, h);
 }
 
 /* A key that SQLite chooses is not known before the row is there: it says -1, a
@@ -71,21 +50,18 @@ static void test_capture_replace_deletes_the_other_row(void **state)
 static void test_capture_replace_knows_no_key_to_come(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "INSERT INTO p VALUES (-1, 'none', 'same'),"
 			 " (5, 'b', 'other')");
 	(void)fixture_poll(&f, h, 1000);
-	fixture_exec(&f, "REPLACE INTO p(name, email) VALUES ('c', 'same')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {-1} put 1 (6, \"c\", \"same\")]");
-	fixture_exec(&f, "REPLACE INTO p VALUES (-1, 'd', 'other')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {5} put 1 (-1, \"d\", \"other\")]");
-	fixture_exec(&f, "REPLACE INTO p VALUES (-1, 'e', 'other')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (-1, \"e\", \"other\")]");
-	end(&f, h);
+	assert_told(&f, h, "REPLACE INTO p(name, email) VALUES ('c', 'same')",
+		    "[delete 1 {-1} put 1 (6, \"c\", \"same\")]");
+	assert_told(&f, h, "REPLACE INTO p VALUES (-1, 'd', 'other')",
+		    "[delete 1 {5} put 1 (-1, \"d\", \"other\")]");
+	assert_told(&f, h, "REPLACE INTO p VALUES (-1, 'e', 'other')",
+		    "[put 1 (-1, \"e\", \"other\")]");
+	fixture_end(&f, h);
 }
 
 /* As above, and what is replaced was perhaps another side's. */
@@ -102,21 +78,19 @@ static void test_capture_where_with_replaced_rows(void **state)
 	(void)fixture_poll(&f, h, 0);
 	fixture_exec(&f, "INSERT INTO w VALUES (-1, 2, 'a', 'b')");
 	(void)fixture_poll(&f, h, 1000);
-	fixture_exec(&f, "REPLACE INTO w VALUES (-1, 2, 'a', 'b')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (-1, 2, \"a\", \"b\")]");
-	fixture_exec(&f, "REPLACE INTO w(g, u, v) VALUES (2, 'a', 'b')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[delete 1 {-1} put 1 (0, 2, \"a\", \"b\")]");
-	fixture_exec(&f, "REPLACE INTO w VALUES (0, 3, 'a', 'c')");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[delete 1 {0}]");
-	end(&f, h);
+	assert_told(&f, h, "REPLACE INTO w VALUES (-1, 2, 'a', 'b')",
+		    "[put 1 (-1, 2, \"a\", \"b\")]");
+	assert_told(&f, h, "REPLACE INTO w(g, u, v) VALUES (2, 'a', 'b')",
+		    "[delete 1 {-1} put 1 (0, 2, \"a\", \"b\")]");
+	assert_told(&f, h, "REPLACE INTO w VALUES (0, 3, 'a', 'c')",
+		    "[delete 1 {0}]");
+	fixture_end(&f, h);
 }
 
 static void test_capture_ignored_conflict_deletes_nothing(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', 'same')");
 	(void)fixture_poll(&f, h, 1000);
@@ -128,11 +102,9 @@ static void test_capture_ignored_conflict_deletes_nothing(void **state)
 					  " (3, 'c', 'same')",
 					  NULL, NULL, NULL),
 			     SQLITE_OK);
-	fixture_exec(&f, "INSERT INTO p VALUES (4, 'd', 'more')");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"up\", \"same\") "
-			    "put 1 (4, \"d\", \"more\")]");
-	end(&f, h);
+	assert_told(&f, h, "INSERT INTO p VALUES (4, 'd', 'more')",
+		    "[put 1 (1, \"up\", \"same\") put 1 (4, \"d\", \"more\")]");
+	fixture_end(&f, h);
 }
 
 static void test_capture_cascades(void **state)
@@ -157,7 +129,7 @@ static void test_capture_cascades(void **state)
 	text = fixture_poll(&f, h, 1000);
 	assert_contains(text, "delete 2 {10}");
 	assert_contains(text, "delete 1 {2}");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* A trigger of the application that runs before ours must not leave an older
@@ -165,7 +137,7 @@ static void test_capture_cascades(void **state)
 static void test_capture_row_that_another_trigger_changes(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "CREATE TRIGGER z AFTER INSERT ON p BEGIN"
 			 " UPDATE p SET name = name || '!' WHERE id = NEW.id;"
@@ -180,14 +152,14 @@ static void test_capture_row_that_another_trigger_changes(void **state)
 	fixture_exec(&f, "UPDATE p SET name = 'gone'");
 	text = fixture_poll(&f, h, 1000);
 	assert_string_equal(text, "[delete 1 {1}]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* A value that does not fit costs its row alone, and is never changed. */
 static void test_capture_misfit_names_row_and_not_the_value(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(
+	struct capture_handle *h = fixture_begin(
 		&f, "CREATE TABLE n(id INTEGER PRIMARY KEY, v INTEGER)", "n");
 	struct change_reader r;
 	struct change_txn txn;
@@ -204,7 +176,7 @@ static void test_capture_misfit_names_row_and_not_the_value(void **state)
 	assert_null(memmem(why.why.data, why.why.len, "many", 4));
 	assert_int_equal(change_next(&r, &c), 1);
 	assert_int_equal(c.op, CHANGE_PUT);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Rows without a key come first, and are no end to the load. */
@@ -229,7 +201,7 @@ static void test_capture_loads_past_rows_without_a_key(void **state)
 	n_reads -= n_unread;
 	assert_true(n_unread > 0);
 	assert_int_equal(n_reads, 2);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_capture_where_with_leaving_rows(void **state)
@@ -242,18 +214,15 @@ static void test_capture_where_with_leaving_rows(void **state)
 		      SYNOD__DEFINITION__COMPARISON__OP__EQ, &two);
 	struct capture_handle *h = fixture_capture(&f, 1, NULL);
 	(void)fixture_poll(&f, h, 0);
-	fixture_exec(&f, "INSERT INTO w VALUES (1, 1), (2, 2), (3, 2)");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (2, 2) put 1 (3, 2)]");
-	fixture_exec(&f, "UPDATE w SET g = 3 WHERE id = 2");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[delete 1 {2}]");
-	fixture_exec(&f, "UPDATE w SET g = 2 WHERE id = 1");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[put 1 (1, 2)]");
-	fixture_exec(&f, "INSERT OR REPLACE INTO w VALUES (3, 9)");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[delete 1 {3}]");
+	assert_told(&f, h, "INSERT INTO w VALUES (1, 1), (2, 2), (3, 2)",
+		    "[put 1 (2, 2) put 1 (3, 2)]");
+	assert_told(&f, h, "UPDATE w SET g = 3 WHERE id = 2", "[delete 1 {2}]");
+	assert_told(&f, h, "UPDATE w SET g = 2 WHERE id = 1", "[put 1 (1, 2)]");
+	assert_told(&f, h, "INSERT OR REPLACE INTO w VALUES (3, 9)",
+		    "[delete 1 {3}]");
 	fixture_exec(&f, "DELETE FROM w WHERE id = 2");
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Connections that come and go, and one that stays: total_changes() tells them
@@ -261,7 +230,7 @@ static void test_capture_where_with_leaving_rows(void **state)
 static void test_capture_certain_boundaries_are_kept(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	sqlite3 *db = NULL;
 
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
@@ -279,14 +248,14 @@ static void test_capture_certain_boundaries_are_kept(void **state)
 	assert_non_null(two);
 	assert_string_equal(two, "] [put 1 (3, \"c\", NULL) "
 				 "put 1 (4, \"d\", NULL)]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* A backlog that would never end is cut, between two statements. */
 static void test_capture_endless_group_is_cut(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct position at = {0};
 	struct err e = {0};
 	struct value_buf full = {0};
@@ -315,14 +284,14 @@ static void test_capture_endless_group_is_cut(void **state)
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '[');
 	assert_int_equal(fixture_poll_bytes(&f, h, 1000, 150)[0], '<');
 	value_buf_free(&full);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Applications that trust no schema, or that look at changes(). */
 static void test_capture_writers_notice_little(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "PRAGMA trusted_schema=OFF;"
 			 "INSERT INTO p VALUES (5, 'a', 'm')");
@@ -336,13 +305,13 @@ static void test_capture_writers_notice_little(void **state)
 	assert_string_equal(fixture_poll(&f, h, 1000),
 			    "[put 1 (5, \"a\", \"m\") delete 1 {5} put 1 "
 			    "(9, \"b\", \"m\") put 1 (10, \"c\", \"n\")]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_capture_names_a_text_that_is_not_utf8(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(
+	struct capture_handle *h = fixture_begin(
 		&f, "CREATE TABLE n(id INTEGER PRIMARY KEY, v TEXT)", "n");
 	struct change_reader r;
 	struct change_txn txn;
@@ -357,7 +326,7 @@ static void test_capture_names_a_text_that_is_not_utf8(void **state)
 	assert_int_equal(change_why_unread(&c, &why), 0);
 	assert_int_equal(why.field, 1);
 	assert_non_null(memmem(why.why.data, why.why.len, "UTF-8", 5));
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

@@ -73,8 +73,8 @@ static void test_check_odd_names_work_throughout(void **state)
 	struct connector_table *t = fixture_table(&f, 1, "o'd \"t");
 	struct capture_handle *h = fixture_capture(&f, 1, NULL);
 	(void)fixture_poll(&f, h, 0);
-	fixture_exec(&f, "INSERT INTO \"o'd \"\"t\" VALUES (1, 'x')");
-	assert_string_equal(fixture_poll(&f, h, 1000), "[put 1 (1, \"x\")]");
+	assert_told(&f, h, "INSERT INTO \"o'd \"\"t\" VALUES (1, 'x')",
+		    "[put 1 (1, \"x\")]");
 	struct value v[] = {int_value(2), text_value("y'; DROP TABLE")};
 	struct apply_row row = fixture_row(&f, t, CHANGE_PUT, v);
 	struct apply_group g = {.rows = &row, .n = 1, .to_index = 1};
@@ -84,8 +84,7 @@ static void test_check_odd_names_work_throughout(void **state)
 	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
 	assert_string_equal(fixture_poll(&f, h, 1000), "@69:1");
 	connector_sqlite.apply.close(a);
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
+	fixture_end(&f, h);
 }
 
 static void test_check_lists_tables_without_ours(void **state)

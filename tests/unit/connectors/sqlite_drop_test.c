@@ -15,32 +15,24 @@ static struct capture_handle *begin(struct fixture *f, bool is_two_way)
 	return h;
 }
 
-static void end(struct fixture *f, struct capture_handle *h)
-{
-	connector_sqlite.capture.close(h);
-	fixture_close(f);
-}
-
 static void drop(bool is_two_way, const char *expected)
 {
 	struct fixture f;
 	struct capture_handle *h = begin(&f, is_two_way);
-	struct err e = {0};
 
 	fixture_exec(&f, "UPDATE p SET note = 'z' WHERE id = 1;"
 			 "ALTER TABLE p DROP COLUMN note;"
 			 "UPDATE p SET name = 'c' WHERE id = 2;"
 			 "INSERT INTO p VALUES (3, 'd', 30);"
 			 "DELETE FROM p WHERE id = 1");
-	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	assert_contains(e.text, "note");
+	assert_poll_fails(&f, h, ERR_SCHEMA, "note");
 	connector_sqlite.capture.close(h);
 
 	/* The other side has dropped it, too. */
 	fixture_def(&f.tables[0])->fields[3]->is_retired = true;
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), expected);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_drop_waits_and_goes_on(void **state)
@@ -68,7 +60,7 @@ static void test_drop_of_a_unique_column(void **state)
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "[delete 1 {2} put 1 (3, NULL, 20, \"z\")]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Records from before our triggers know the name have what stands there now. */
@@ -89,7 +81,7 @@ static void test_drop_not_but_rename(void **state)
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "[put 1 (1, \"a\", 10, \"z\") was 3:\"x\" "
 			    "put 1 (3, \"c\", 30, \"w\")]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* -- dropped and made again ------------------------------------------------
@@ -102,9 +94,7 @@ static void assert_heals(struct fixture *f, struct capture_handle *h)
 	struct err e = {0};
 	bool is_restore = true;
 
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f->position), &e),
-		ERR_GAP);
+	assert_int_equal(fixture_start(f, h, &e), ERR_GAP);
 	assert_string_equal(heal_leave(f, h, &is_restore), "1");
 	assert_false(is_restore);
 	(void)fixture_poll(f, h, 0);
@@ -119,14 +109,12 @@ static void test_drop_and_again_heals(void **state)
 {
 	struct fixture f;
 	struct capture_handle *h = heal_begin(&f);
-	struct err e = {0};
 
 	fixture_exec(&f, again);
 	fixture_exec(&f, "UPDATE p SET name = 'new' WHERE id = 1");
-	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_contains(e.text, "\"p\"");
+	assert_poll_fails(&f, h, ERR_GAP, "\"p\"");
 	connector_sqlite.capture.close(h);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_heals(&f, h);
 	fixture_close(&f);
 }
@@ -139,8 +127,8 @@ static void test_drop_and_again_while_nobody_looks(void **state)
 	connector_sqlite.capture.close(h);
 	fixture_exec(&f, again);
 	/* Who sees it first may be killed before it says so. */
-	connector_sqlite.capture.close(heal_open(&f, 2));
-	h = heal_open(&f, 3);
+	connector_sqlite.capture.close(fixture_capture_open(&f, 2));
+	h = fixture_capture_open(&f, 3);
 	assert_heals(&f, h);
 	fixture_close(&f);
 }
@@ -155,7 +143,7 @@ static void test_drop_of_others_is_no_gap(void **state)
 	fixture_exec(&f, "CREATE TABLE a(x); CREATE TABLE b(x); DROP TABLE a;"
 			 "UPDATE p SET note = 'new' WHERE id = 1");
 	assert_int_equal(fixture_poll_code(&f, h, &e), 0);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

@@ -193,20 +193,54 @@ struct capture_setup fixture_capture_setup(const struct fixture *f,
 				      .level = LEVEL_NOW};
 }
 
-struct capture_handle *fixture_capture(struct fixture *f, uint64_t epoch,
-				       const struct value_buf *position)
+struct capture_handle *fixture_capture_open(struct fixture *f, uint64_t epoch)
 {
 	struct capture_setup setup = fixture_capture_setup(f, epoch);
 	struct capture_handle *h = NULL;
 	struct err e = {0};
-	struct bytes at = {0};
 
-	if (position)
-		at = (struct bytes){position->data, position->len};
-	if (connector_sqlite.capture.open(&setup, &h, &e) ||
-	    connector_sqlite.capture.start(h, at, &e))
+	if (connector_sqlite.capture.open(&setup, &h, &e))
 		fail_msg("%s", e.text);
 	return h;
+}
+
+struct capture_handle *fixture_capture(struct fixture *f, uint64_t epoch,
+				       const struct value_buf *position)
+{
+	struct capture_handle *h = fixture_capture_open(f, epoch);
+	struct bytes at = position ? bytes_in(position) : (struct bytes){0};
+	struct err e = {0};
+
+	if (connector_sqlite.capture.start(h, at, &e))
+		fail_msg("%s", e.text);
+	return h;
+}
+
+struct capture_handle *fixture_begin(struct fixture *f, const char *sql,
+				     const char *table)
+{
+	fixture_open(f, sql);
+	fixture_table(f, 1, table);
+	struct capture_handle *h = fixture_capture(f, 1, NULL);
+	assert_string_equal(fixture_poll(f, h, 0), "");
+	assert_true(f->position.len > 0);
+	return h;
+}
+
+void fixture_end(struct fixture *f, struct capture_handle *h)
+{
+	connector_sqlite.capture.close(h);
+	fixture_close(f);
+}
+
+int fixture_start(struct fixture *f, struct capture_handle *h, struct err *e)
+{
+	return connector_sqlite.capture.start(h, bytes_in(&f->position), e);
+}
+
+int fixture_confirm(struct fixture *f, struct capture_handle *h, struct err *e)
+{
+	return connector_sqlite.capture.confirm(h, bytes_in(&f->position), e);
 }
 
 static void print_values(FILE *out, const struct value *v, int n)
@@ -319,6 +353,22 @@ int fixture_poll_code(struct fixture *f, struct capture_handle *h,
 	} while (rc == 0 && h->torn_us);
 	value_buf_free(&position);
 	return rc;
+}
+
+void assert_told(struct fixture *f, struct capture_handle *h, const char *sql,
+		 const char *text)
+{
+	fixture_exec(f, sql);
+	assert_string_equal(fixture_poll(f, h, 1000), text);
+}
+
+void assert_poll_fails(struct fixture *f, struct capture_handle *h, int code,
+		       const char *part)
+{
+	struct err e = {0};
+
+	assert_int_equal(fixture_poll_code(f, h, &e), code);
+	assert_contains(e.text, part);
 }
 
 /* -- apply -----------------------------------------------------------------

@@ -55,9 +55,20 @@ void fixture_where(struct fixture *f, struct connector_table *t, uint32_t field,
 
 struct capture_setup fixture_capture_setup(const struct fixture *f,
 					   uint64_t epoch);
+/* Opened, and not started. */
+struct capture_handle *fixture_capture_open(struct fixture *f, uint64_t epoch);
 /* Opened and started at position; NULL: anew. */
 struct capture_handle *fixture_capture(struct fixture *f, uint64_t epoch,
 				       const struct value_buf *position);
+/* A file of this SQL, and a capture of one table that is past its first
+ * position. */
+struct capture_handle *fixture_begin(struct fixture *f, const char *sql,
+				     const char *table);
+/* Closes both. */
+void fixture_end(struct fixture *f, struct capture_handle *h);
+/* What the capture says when it is started, or confirmed, at f->position. */
+int fixture_start(struct fixture *f, struct capture_handle *h, struct err *e);
+int fixture_confirm(struct fixture *f, struct capture_handle *h, struct err *e);
 /* One poll as text; "" when nothing came. Local transactions are
  * [put 1 (1, "a") delete 1 {2}], parts <...>, loads {...}, heals +...+,
  * restores ~...~, echoes @task:index. */
@@ -69,6 +80,12 @@ const char *fixture_poll_bytes(struct fixture *f, struct capture_handle *h,
  * complete goes on. */
 int fixture_poll_code(struct fixture *f, struct capture_handle *h,
 		      struct err *e);
+/* The foreign connection runs the SQL, and the next poll is this text. */
+void assert_told(struct fixture *f, struct capture_handle *h, const char *sql,
+		 const char *text);
+/* The next poll fails with this code, and its message has this part. */
+void assert_poll_fails(struct fixture *f, struct capture_handle *h, int code,
+		       const char *part);
 /* A list of changes as text, as above; the caller frees it. */
 char *fixture_text(struct bytes changes);
 

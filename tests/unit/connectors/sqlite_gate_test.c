@@ -214,8 +214,7 @@ static void test_a_file_that_is_only_read_keeps_its_mode(void **state)
 	fixture_exec(&f,
 		     "PRAGMA journal_mode=WAL; INSERT INTO a VALUES (2, 2)");
 	assert_string_equal(fixture_poll(&f, h, 60000), "[put 1 (2, 2)]");
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
+	fixture_end(&f, h);
 }
 
 int main(void)

@@ -42,12 +42,6 @@ static struct capture_handle *begin(struct fixture *f, bool stops_at_news)
 	return h;
 }
 
-static void end(struct fixture *f, struct capture_handle *h)
-{
-	connector_sqlite.capture.close(h);
-	fixture_close(f);
-}
-
 /* A record of the old triggers has the value that the row has now: a NULL would
  * be a lie, and silence would lose it. Of a row that is gone it is short. */
 static void test_grow_old_records_are_completed(void **state)
@@ -70,7 +64,7 @@ static void test_grow_old_records_are_completed(void **state)
 		"put 1 (3, \"c\") delete 1 {3} put 1 (4, \"d\", 40)]");
 	/* Nothing behind the column was given before: nothing is left. */
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 1), 0);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_grow_update_of_an_old_record(void **state)
@@ -87,7 +81,7 @@ static void test_grow_update_of_an_old_record(void **state)
 	h = fixture_capture(&f, 2, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "[delete 1 {1} moved to 9 put 1 (9, \"a\", 5)]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* What did not stop may have given rows without the column: compared. */
@@ -114,7 +108,7 @@ static void test_grow_without_a_stop_heals(void **state)
 	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 5, &f.position);
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 1), 1);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Its rows are wanted anew: a load tells all of it. */
@@ -138,7 +132,7 @@ static void test_grow_with_a_load_is_loaded(void **state)
 	assert_string_equal(fixture_poll(&f, h, 0), "{read 1 (1, \"a\", 10)}");
 	connector_sqlite.capture.figures(h, &figures);
 	assert_int_equal(figures.table_loading, 0);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* -- columns of another system ---------------------------------------------
@@ -215,7 +209,7 @@ static void test_grow_alter_adds_a_column_once(void **state)
 	assert_int_equal(alter(&f, "n", "INTEGER", NULL, true), 0);
 	assert_string_equal(fixture_query(&f, "SELECT n FROM p"), "NULL");
 	assert_int_equal(alter(&f, "any", "", NULL, true), 0);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_grow_alter_takes_nothing_else(void **state)
@@ -234,7 +228,7 @@ static void test_grow_alter_takes_nothing_else(void **state)
 			      "SELECT count(*) FROM pragma_table_info('p')"),
 		"3");
 	assert_int_equal(alter(&f, "gone", "TEXT", NULL, false), ERR_SCHEMA);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_grow_alter_widens_what_is_wide_already(void **state)
@@ -244,7 +238,7 @@ static void test_grow_alter_widens_what_is_wide_already(void **state)
 
 	assert_int_equal(alter(&f, "name", "VARCHAR(200)", NULL, false), 0);
 	assert_int_equal(alter(&f, "name", "INTEGER", NULL, false), ERR_SCHEMA);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

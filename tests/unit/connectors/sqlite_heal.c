@@ -18,23 +18,6 @@ struct capture_handle *heal_begin(struct fixture *f)
 	return h;
 }
 
-void heal_end(struct fixture *f, struct capture_handle *h)
-{
-	connector_sqlite.capture.close(h);
-	fixture_close(f);
-}
-
-struct capture_handle *heal_open(struct fixture *f, uint64_t epoch)
-{
-	struct capture_setup setup = fixture_capture_setup(f, epoch);
-	struct capture_handle *h = NULL;
-	struct err e = {0};
-
-	if (connector_sqlite.capture.open(&setup, &h, &e))
-		fail_msg("%s", e.text);
-	return h;
-}
-
 void heal_drop_triggers(struct fixture *f)
 {
 	char name[128], sql[256];

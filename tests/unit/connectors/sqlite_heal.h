@@ -10,10 +10,7 @@ extern const char heal_schema[];
 
 /* They were loaded: p with the rows 1 and 2, q with 1. */
 struct capture_handle *heal_begin(struct fixture *f);
-void heal_end(struct fixture *f, struct capture_handle *h);
 
-/* Opened, and not started. */
-struct capture_handle *heal_open(struct fixture *f, uint64_t epoch);
 /* All triggers of p, as somebody does who does not know what they are. */
 void heal_drop_triggers(struct fixture *f);
 /* Leave the gap at f->position and go on; the tables that heal as text, "1 2r":

@@ -14,14 +14,11 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (3, 'c');"
 			 "UPDATE p SET name = 'x' WHERE id = 1;"
 			 "DELETE FROM p WHERE id = 2");
-	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_contains(e.text, "\"p\"");
+	assert_poll_fails(&f, h, ERR_GAP, "\"p\"");
 	connector_sqlite.capture.close(h);
 	/* It is not forgotten by whoever comes next. */
-	h = heal_open(&f, 2);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		ERR_GAP);
+	h = fixture_capture_open(&f, 2);
+	assert_int_equal(fixture_start(&f, h, &e), ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1");
 	assert_false(is_restore);
 	/* The stream goes on where it was; p is captured again. */
@@ -33,7 +30,7 @@ static void test_heal_lost_triggers_are_a_gap_of_their_table(void **state)
 	assert_string_equal(
 		fixture_poll(&f, h, 0),
 		"+read 1 (1, \"x\") absent 1 {2} read 1 (3, \"c\")+");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* SQLite renames them in our triggers, too, and these would record the one for
@@ -66,7 +63,7 @@ static void test_heal_columns_that_changed_names(void **state)
 	assert_int_equal(heal_ask(h, 1, 1, false), 0);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "+read 1 (1, \"b\", \"a\", \"c\")+");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* What it missed meanwhile is looked for when it is among the tables again. */
@@ -84,9 +81,7 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	setup.paused = paused;
 	setup.n_paused = 1;
 	assert_int_equal(connector_sqlite.capture.open(&setup, &again, &e), 0);
-	assert_int_equal(connector_sqlite.capture.start(
-				 again, bytes_in(&f.position), &e),
-			 0);
+	assert_int_equal(fixture_start(&f, again, &e), 0);
 	assert_int_equal(connector_sqlite.capture.healing(again, list, 2), 0);
 	fixture_exec(&f, "DELETE FROM q; INSERT INTO p VALUES (3, 'c')");
 	assert_string_equal(fixture_poll(&f, again, 0), "[put 1 (3, \"c\")]");
@@ -103,7 +98,7 @@ static void test_heal_a_paused_table_heals_when_it_comes_back(void **state)
 	assert_int_equal(heal_ask(h, 2, 1, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "+absent 2 {1}+");
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 0);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* The others may have rows of it that were told before the load, or that are
@@ -129,16 +124,14 @@ static void test_heal_a_table_paused_before_its_load(void **state)
 	setup.paused = paused;
 	setup.n_paused = 1;
 	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_start(&f, h, &e), 0);
 	(void)fixture_poll(&f, h, 0);
 	connector_sqlite.capture.close(h);
 	f.n_tables = 2;
 	h = fixture_capture(&f, 3, &f.position);
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	assert_int_equal(list[0].table_id, 2);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_heal_dies_between_leaving_and_starting(void **state)
@@ -151,7 +144,7 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 
 	heal_drop_triggers(&f);
 	connector_sqlite.capture.close(h);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_int_equal(
 		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
 						   &to, &is_restore, &e),
@@ -170,7 +163,7 @@ static void test_heal_dies_between_leaving_and_starting(void **state)
 	}
 	h = fixture_capture(&f, 5, &to);
 	value_buf_free(&to);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
@@ -184,7 +177,7 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	heal_drop_triggers(&f);
 	connector_sqlite.capture.close(h);
 	f.tables[0].wants_load = false;
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_int_equal(
 		connector_sqlite.capture.leave_gap(h, bytes_in(&f.position),
 						   &to, &is_restore, &e),
@@ -192,7 +185,7 @@ static void test_heal_table_that_differs_on_purpose_is_refused(void **state)
 	assert_contains(e.text, "\"p\"");
 	assert_int_equal(to.len, 0);
 	value_buf_free(&to);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Rows that went out before the gap may be gone: it heals behind its load. */
@@ -219,7 +212,7 @@ static void test_heal_interrupted_load_begins_anew(void **state)
 	(void)fixture_poll(&f, h, 0);
 	assert_int_equal(heal_ask(h, 1, 1, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "+absent 1 {1}+");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

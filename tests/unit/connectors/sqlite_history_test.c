@@ -8,39 +8,20 @@
 static const char people[] = "CREATE TABLE p(id INTEGER PRIMARY KEY, name TEXT,"
 			     " email TEXT UNIQUE)";
 
-/* A capture of one table that is past its first position. */
-static struct capture_handle *begin(struct fixture *f, const char *sql,
-				    const char *table)
-{
-	fixture_open(f, sql);
-	fixture_table(f, 1, table);
-	struct capture_handle *h = fixture_capture(f, 1, NULL);
-	assert_string_equal(fixture_poll(f, h, 0), "");
-	assert_true(f->position.len > 0);
-	return h;
-}
-
-static void end(struct fixture *f, struct capture_handle *h)
-{
-	connector_sqlite.capture.close(h);
-	fixture_close(f);
-}
-
 static void test_history_new_unique_index_is_covered(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 
 	fixture_exec(&f, "CREATE UNIQUE INDEX u ON p(name COLLATE NOCASE)"
 			 " WHERE name <> ''");
 	assert_int_equal(fixture_poll_code(&f, h, &e), 0);
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
-	fixture_exec(&f, "INSERT OR REPLACE INTO p VALUES (2, 'A', NULL)");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, \"a\", NULL) delete 1 {1} "
-			    "put 1 (2, \"A\", NULL)]");
-	end(&f, h);
+	assert_told(
+		&f, h, "INSERT OR REPLACE INTO p VALUES (2, 'A', NULL)",
+		"[put 1 (1, \"a\", NULL) delete 1 {1} put 1 (2, \"A\", NULL)]");
+	fixture_end(&f, h);
 }
 
 /* SQLite adds no primary key later, so many a join table has none. */
@@ -53,42 +34,38 @@ static void test_history_unique_index_does_for_a_key(void **state)
 		"CREATE UNIQUE INDEX both ON p(post, tag);"
 		"CREATE UNIQUE INDEX three ON p(post, tag, code)";
 	struct fixture f;
-	struct capture_handle *h = begin(&f, tags, "p");
+	struct capture_handle *h = fixture_begin(&f, tags, "p");
 	struct err e = {0};
 
-	fixture_exec(&f, "INSERT INTO p VALUES ('a', 1, 2, 'x');"
-			 "INSERT OR REPLACE INTO p VALUES ('b', 1, 2, 'x');"
-			 "DELETE FROM p");
-	assert_string_equal(fixture_poll(&f, h, 1000),
-			    "[put 1 (1, 2, \"a\", \"x\") put 1 (1, 2, \"b\", "
-			    "\"x\") delete 1 {1, 2}]");
+	assert_told(&f, h,
+		    "INSERT INTO p VALUES ('a', 1, 2, 'x');"
+		    "INSERT OR REPLACE INTO p VALUES ('b', 1, 2, 'x');"
+		    "DELETE FROM p",
+		    "[put 1 (1, 2, \"a\", \"x\") put 1 (1, 2, \"b\", \"x\") "
+		    "delete 1 {1, 2}]");
 	fixture_exec(&f, "DROP INDEX both");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
 	assert_true(e.about.is_away);
 	assert_contains(e.text, "unique index of its key is gone");
 	fixture_exec(&f, "CREATE UNIQUE INDEX again ON p(tag, post)");
 	assert_int_equal(fixture_poll_code(&f, h, &e), 0);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_history_table_created_anew_is_noticed(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 
 	fixture_exec(&f, "CREATE TABLE q(id INTEGER PRIMARY KEY, name TEXT,"
 			 " email TEXT UNIQUE); DROP TABLE p;"
 			 "ALTER TABLE q RENAME TO p");
-	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
-	assert_contains(e.text, "\"p\"");
+	assert_poll_fails(&f, h, ERR_GAP, "\"p\"");
 	/* Another node finds the same. */
 	connector_sqlite.capture.close(h);
-	struct capture_setup setup = fixture_capture_setup(&f, 2);
-	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		ERR_GAP);
+	h = fixture_capture_open(&f, 2);
+	assert_int_equal(fixture_start(&f, h, &e), ERR_GAP);
 	assert_contains(e.text, "\"p\"");
 	/* Paused, then resumed: it is loaded again. */
 	connector_sqlite.capture.close(h);
@@ -102,19 +79,17 @@ static void test_history_table_created_anew_is_noticed(void **state)
 	h = fixture_capture(&f, 4, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "{read 1 (1, \"a\", NULL)}");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_history_retyped_column_is_noticed(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
-	struct err e = {0};
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 
 	fixture_exec(&f, "ALTER TABLE p RENAME COLUMN name TO label");
-	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
-	assert_contains(e.text, "\"name\"");
-	end(&f, h);
+	assert_poll_fails(&f, h, ERR_SCHEMA, "\"name\"");
+	fixture_end(&f, h);
 }
 
 /* -- columns that nobody planned for ---------------------------------------
@@ -134,7 +109,7 @@ static void grow(struct fixture *f, const char *column)
 static void test_history_stops_in_front_of_a_new_column(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 
 	f.tables[0].stops_at_news = true;
@@ -154,13 +129,13 @@ static void test_history_stops_in_front_of_a_new_column(void **state)
 	grow(&f, "AGE");
 	h = fixture_capture(&f, 3, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "[put 1 (1, \"a\", NULL)]");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_history_stops_at_another_declaration(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 
 	f.tables[0].stops_at_news = true;
@@ -175,13 +150,13 @@ static void test_history_stops_at_another_declaration(void **state)
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_SCHEMA);
 	assert_contains(e.text, "\"p\"");
 	assert_contains(e.text, "\"name\"");
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_history_older_epoch_is_fenced(void **state)
 {
 	struct fixture f;
-	struct capture_handle *old = begin(&f, people, "p");
+	struct capture_handle *old = fixture_begin(&f, people, "p");
 	struct capture_handle *new = fixture_capture(&f, 2, &f.position);
 	struct capture_setup setup = fixture_capture_setup(&f, 1);
 	struct capture_handle *none = NULL;
@@ -193,22 +168,18 @@ static void test_history_older_epoch_is_fenced(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (1, 'a', NULL)");
 	fixture_exec(&f, "INSERT INTO p VALUES (2, 'a', NULL)");
 	(void)fixture_poll(&f, new, 1000);
-	assert_int_equal(connector_sqlite.capture.confirm(
-				 old, bytes_in(&f.position), &e),
-			 ERR_FENCED);
+	assert_int_equal(fixture_confirm(&f, old, &e), ERR_FENCED);
 	/* Also when the newer one has purged where the older one stands. */
-	assert_int_equal(connector_sqlite.capture.confirm(
-				 new, bytes_in(&f.position), &e),
-			 0);
+	assert_int_equal(fixture_confirm(&f, new, &e), 0);
 	assert_int_equal(fixture_poll_code(&f, old, &e), ERR_FENCED);
 	connector_sqlite.capture.close(old);
-	end(&f, new);
+	fixture_end(&f, new);
 }
 
 static void test_history_purges_what_is_confirmed(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 	struct value_buf old = {0};
 
@@ -216,25 +187,21 @@ static void test_history_purges_what_is_confirmed(void **state)
 	for (int i = 0; i < 3; i++)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
-	assert_int_equal(
-		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_confirm(&f, h, &e), 0);
 	assert_int_equal(
 		fixture_number(&f, "SELECT count(*) FROM _synod_1_change"), 1);
 	/* Where we stood before can no more be gone on from. */
 	assert_int_equal(connector_sqlite.capture.start(h, bytes_in(&old), &e),
 			 ERR_GAP);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_start(&f, h, &e), 0);
 	value_buf_free(&old);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_history_forget_leaves_nothing(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct apply_handle *a = fixture_apply(&f, 1, NULL);
 	struct err e = {0};
 
@@ -259,7 +226,7 @@ static void test_history_forget_leaves_nothing(void **state)
 static void test_history_older_copy_is_a_gap(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct err e = {0};
 	char sql[160];
 
@@ -276,12 +243,9 @@ static void test_history_older_copy_is_a_gap(void **state)
 	/* Other writes get the same numbers. */
 	fixture_exec(&f, "INSERT INTO p VALUES (3, 'c', NULL)");
 	fixture_exec(&f, "INSERT INTO p VALUES (4, 'd', NULL)");
-	struct capture_setup setup = fixture_capture_setup(&f, 2);
-	assert_int_equal(connector_sqlite.capture.open(&setup, &h, &e), 0);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		ERR_GAP);
-	end(&f, h);
+	h = fixture_capture_open(&f, 2);
+	assert_int_equal(fixture_start(&f, h, &e), ERR_GAP);
+	fixture_end(&f, h);
 }
 
 /* -- an apply whose file becomes another one -------------------------------
@@ -299,7 +263,7 @@ static int write_to(struct apply_handle *a, uint64_t from, uint64_t to,
 static void test_history_older_checkpoint_is_read_anew(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct apply_handle *a = fixture_apply(&f, 3, NULL);
 	struct err e = {0};
 	uint64_t applied = 0;
@@ -320,14 +284,14 @@ static void test_history_older_checkpoint_is_read_anew(void **state)
 	fixture_exec(&f, "UPDATE _synod_checkpoint SET epoch = 4");
 	assert_int_equal(write_to(a, 0, 9, &e), ERR_FENCED);
 	connector_sqlite.apply.close(a);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* What goes into a file without a name is not written. */
 static void test_history_apply_sees_that_its_file_is_gone(void **state)
 {
 	struct fixture f;
-	struct capture_handle *h = begin(&f, people, "p");
+	struct capture_handle *h = fixture_begin(&f, people, "p");
 	struct apply_handle *a = fixture_apply(&f, 3, NULL);
 	struct err e = {0};
 	char path[128];
@@ -337,7 +301,7 @@ static void test_history_apply_sees_that_its_file_is_gone(void **state)
 	assert_int_equal(write_to(a, 0, 5, &e), ERR_NETWORK);
 	assert_int_equal(rename(path, f.path), 0);
 	connector_sqlite.apply.close(a);
-	end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

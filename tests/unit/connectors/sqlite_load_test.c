@@ -75,8 +75,7 @@ static void test_load_is_as_of_its_place(void **state)
 	assert_int_equal(count(text, "read"), 40); /* of k5 to k8 */
 	assert_int_equal(count(text, "k9"), 10);
 	assert_int_equal(count(text, "77, 77"), 1);
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
+	fixture_end(&f, h);
 }
 
 static void test_load_leaves_out_what_is_not_ours(void **state)
@@ -97,8 +96,7 @@ static void test_load_leaves_out_what_is_not_ours(void **state)
 	struct capture_figures figures;
 	connector_sqlite.capture.figures(h, &figures);
 	assert_int_equal(figures.n_tables_loading, 0);
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
+	fixture_end(&f, h);
 }
 
 int main(void)

@@ -13,7 +13,7 @@ static struct capture_handle *begin_healing(struct fixture *f)
 
 	heal_drop_triggers(f);
 	connector_sqlite.capture.close(h);
-	h = heal_open(f, 2);
+	h = fixture_capture_open(f, 2);
 	assert_string_equal(heal_leave(f, h, &is_restore), "1");
 	(void)fixture_poll(f, h, 0);
 	return h;
@@ -42,7 +42,7 @@ static void test_heal_last_one_ends_it(void **state)
 	h = fixture_capture(&f, 4, &before);
 	assert_int_equal(connector_sqlite.capture.healing(h, list, 2), 1);
 	value_buf_free(&before);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* What was recorded before the look comes before it, also when it has to be
@@ -65,7 +65,7 @@ static void test_heal_look_comes_behind_its_records(void **state)
 		}
 	}
 	assert_in_range(n_polls, 1, 9);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_heal_takes_only_so_many_keys(void **state)
@@ -89,7 +89,7 @@ static void test_heal_takes_only_so_many_keys(void **state)
 	}
 	assert_int_equal(n_given, n);
 	assert_int_equal(heal_ask(h, 1, 0, true), 0);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* The log did not take it: from the position before, it is asked anew. */
@@ -100,11 +100,9 @@ static void test_heal_start_forgets_what_was_asked(void **state)
 	struct err e = {0};
 
 	assert_int_equal(heal_ask(h, 1, 1, true), 0);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_start(&f, h, &e), 0);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

@@ -65,7 +65,7 @@ static void test_heal_older_copy_over_the_open_file(void **state)
 	fixture_exec(&f, "INSERT INTO p VALUES (6, 'f')");
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	connector_sqlite.capture.close(h);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
 	assert_string_equal(fixture_poll(&f, h, 0),
@@ -74,7 +74,7 @@ static void test_heal_older_copy_over_the_open_file(void **state)
 	assert_int_equal(heal_ask(h, 1, 5, true), 0);
 	assert_string_equal(fixture_poll(&f, h, 0),
 			    "~absent 1 {3} read 1 (5, \"e\")~");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* The log confirms what it has of the lost history only behind the restore. */
@@ -93,16 +93,14 @@ static void test_heal_writes_behind_a_restore_are_not_purged(void **state)
 	put_back(&f);
 	fixture_exec(&f, "DELETE FROM p WHERE id = 2");
 
-	assert_int_equal(
-		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_confirm(&f, h, &e), 0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	connector_sqlite.capture.close(h);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 
 	assert_string_equal(fixture_poll(&f, h, 0), "[delete 1 {2}]");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* The file that has the name now was never seen by us. */
@@ -130,13 +128,11 @@ static void test_heal_another_file_takes_the_name(void **state)
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_NETWORK);
 	connector_sqlite.capture.close(h);
 	assert_int_equal(sqlite3_open(f.path, &f.db), SQLITE_OK);
-	h = heal_open(&f, 2);
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		ERR_GAP);
+	h = fixture_capture_open(&f, 2);
+	assert_int_equal(fixture_start(&f, h, &e), ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 static void test_heal_set_up_that_was_removed(void **state)
@@ -150,10 +146,10 @@ static void test_heal_set_up_that_was_removed(void **state)
 			 0);
 	assert_int_equal(fixture_poll_code(&f, h, &e), ERR_GAP);
 	connector_sqlite.capture.close(h);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1r 2r");
 	assert_true(is_restore);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* The position is an old one, the file is not. */
@@ -169,17 +165,13 @@ static void test_heal_purged_records_do_not_make_the_file_old(void **state)
 	for (int i = 0; i < 3; i++)
 		fixture_exec(&f, "INSERT INTO p(name) VALUES ('a')");
 	(void)fixture_poll(&f, h, 1000);
-	assert_int_equal(
-		connector_sqlite.capture.confirm(h, bytes_in(&f.position), &e),
-		0);
+	assert_int_equal(fixture_confirm(&f, h, &e), 0);
 	value_buf_free(&f.position);
 	f.position = old;
-	assert_int_equal(
-		connector_sqlite.capture.start(h, bytes_in(&f.position), &e),
-		ERR_GAP);
+	assert_int_equal(fixture_start(&f, h, &e), ERR_GAP);
 	assert_string_equal(heal_leave(&f, h, &is_restore), "1 2");
 	assert_false(is_restore);
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 /* Checkpoints that moved in the gap: their echoes were passed over. */
@@ -202,7 +194,7 @@ static void test_heal_tells_how_far_the_checkpoints_are(void **state)
 	a = fixture_apply(&f, 2, NULL);
 	assert_int_equal(connector_sqlite.apply.write(a, &g, &rejects, &e), 0);
 	connector_sqlite.apply.close(a);
-	h = heal_open(&f, 2);
+	h = fixture_capture_open(&f, 2);
 	(void)heal_leave(&f, h, &is_restore);
 	/* Its record is behind the restore, and is read, too. */
 	assert_string_equal(fixture_poll(&f, h, 0), "@69:7 @69:7");
@@ -211,7 +203,7 @@ static void test_heal_tells_how_far_the_checkpoints_are(void **state)
 	connector_sqlite.capture.close(h);
 	h = fixture_capture(&f, 3, &f.position);
 	assert_string_equal(fixture_poll(&f, h, 0), "");
-	heal_end(&f, h);
+	fixture_end(&f, h);
 }
 
 int main(void)

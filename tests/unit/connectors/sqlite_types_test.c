@@ -463,8 +463,7 @@ static void expect_misfit(const char *column, enum value_type type,
 		fail_msg("%s in a %s column was taken as %s", value, column,
 			 value_type_name(type));
 	value_buf_free(&position);
-	connector_sqlite.capture.close(h);
-	fixture_close(&f);
+	fixture_end(&f, h);
 }
 
 static void test_types_misfits_are_not_changed(void **state)
