@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/rng.h"
+#include "commands.h"
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
 
@@ -18,14 +19,10 @@ static struct bytes entry(const void *sealed, size_t len, uint8_t *buf)
 static struct blob *seal_append(uint8_t *data, size_t len)
 {
 	Synod__Command__Append append;
-	Synod__Command__Command command;
 
 	synod__command__append__init(&append);
-	synod__command__command__init(&command);
 	append.value = (ProtobufCBinaryData){len, data};
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_APPEND;
-	command.append = &append;
-	return command_seal(&command);
+	return command_seal(COMMAND(APPEND, append, &append));
 }
 
 /* Whatever its length, an append by hand is byte for byte protobuf's. */

@@ -6,6 +6,7 @@
 
 #include "base/rng.h"
 #include "cluster/core/command.h"
+#include "commands.h"
 #include "machine.h"
 #include "proto/codec.h"
 #include "proto/definition.pb-c.h"
@@ -28,17 +29,13 @@ static void give_member(struct machine *m, uint64_t id, const char *name,
 			uint64_t incarnation)
 {
 	Synod__Command__Member member;
-	Synod__Command__Command c;
 
 	synod__command__member__init(&member);
-	synod__command__command__init(&c);
 	member.node_id = id;
 	member.name = command_text(name);
 	member.incarnation = incarnation;
 	member.time_us = 77;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_MEMBER;
-	c.member = &member;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(MEMBER, member, &member));
 }
 
 static void give_cluster(struct machine *m, uint8_t fill, size_t len,
@@ -46,34 +43,26 @@ static void give_cluster(struct machine *m, uint8_t fill, size_t len,
 {
 	uint8_t id[64];
 	Synod__Command__Cluster cluster;
-	Synod__Command__Command c;
 
 	synod__command__cluster__init(&cluster);
-	synod__command__command__init(&c);
 	memset(id, fill, sizeof(id));
 	cluster.cluster_id = (ProtobufCBinaryData){len, id};
 	cluster.name = command_text(name);
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_CLUSTER;
-	c.cluster = &cluster;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(CLUSTER, cluster, &cluster));
 }
 
 static void give_event(struct machine *m, const char *type, const char *text)
 {
 	Synod__Command__Event event;
-	Synod__Command__Command c;
 
 	synod__command__event__init(&event);
-	synod__command__command__init(&c);
 	event.type = command_text(type);
 	event.text = command_text(text);
 	event.node = command_text("n1");
 	event.time_us = 5;
 	event.detect_us = 6;
 	event.elect_us = 7;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	c.event = &event;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(EVENT, event, &event));
 }
 
 static struct control_summary summary(struct machine *m)
@@ -404,12 +393,9 @@ static void test_grouping_does_not_matter(void **state)
 static void give_level(struct machine *m, uint32_t to)
 {
 	Synod__Command__Level level = SYNOD__COMMAND__LEVEL__INIT;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
 	level.level = to;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_LEVEL;
-	c.level = &level;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(LEVEL, level, &level));
 }
 
 static void test_level_rises_once_and_never_falls(void **state)
@@ -471,7 +457,6 @@ static void test_an_older_program_stops_at_a_newer_definition(void **state)
 	Synod__Definition__Definition d = SYNOD__DEFINITION__DEFINITION__INIT;
 	Synod__Command__Revision revision;
 	synod__command__revision__init(&revision);
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 	uint8_t packed[64];
 
 	m->control.speaks = 1;
@@ -480,9 +465,7 @@ static void test_an_older_program_stops_at_a_newer_definition(void **state)
 	revision.definition.data = packed;
 	revision.definition.len =
 		synod__definition__definition__pack(&d, packed);
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
-	c.revision = &revision;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(REVISION, revision, &revision));
 	assert_true(m->control.is_beyond);
 }
 

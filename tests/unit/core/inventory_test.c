@@ -2,6 +2,7 @@
 #include "cluster/core/ledger/heal/inventory.h"
 
 #include "cluster/core/ledger/heal/elder.h"
+#include "commands.h"
 #include "entries.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
@@ -36,13 +37,10 @@ static void revise(struct machine *m, uint32_t table_id, uint32_t inventory_id)
 static int setup(void **state)
 {
 	Synod__Command__Level level = SYNOD__COMMAND__LEVEL__INIT;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
 	machine_setup(state);
 	level.level = LEVEL_NOW;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_LEVEL;
-	c.level = &level;
-	machine_command(*state, &c);
+	machine_command(*state, COMMAND(LEVEL, level, &level));
 	revise(*state, OLD, 0);
 	for (uint32_t id = WEST; id <= EAST; id++)
 		entry_assign(*state, task_capture_id(id), 1, 0);
@@ -52,28 +50,22 @@ static int setup(void **state)
 static void give_piece(struct machine *m, uint32_t piece, size_t len)
 {
 	Synod__Command__Inventory body = SYNOD__COMMAND__INVENTORY__INIT;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 	uint8_t digests[64] = {0};
 
 	body.table_id = OLD;
 	body.piece = piece;
 	body.digests = (ProtobufCBinaryData){len, digests};
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_INVENTORY;
-	c.inventory = &body;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(INVENTORY, inventory, &body));
 }
 
 static void say_healed(struct machine *m, uint32_t id, uint32_t table_id)
 {
 	Synod__Command__Healed body = SYNOD__COMMAND__HEALED__INIT;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
 	body.task_id = task_capture_id(id);
 	body.epoch = tasks_find(&m->control.tasks, body.task_id)->epoch;
 	body.table_id = table_id;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_HEALED;
-	c.healed = &body;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(HEALED, healed, &body));
 }
 
 static size_t rows_kept(const struct machine *m)
@@ -132,16 +124,13 @@ static void test_a_first_piece_ends_what_an_earlier_try_left(void **state)
 static void pause_blind(struct machine *m, uint32_t id)
 {
 	Synod__Command__Pause body;
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 
 	synod__command__pause__init(&body);
 	body.sync_id = 1;
 	body.table_id = OLD;
 	body.is_paused = true;
 	body.connection_id = id;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	c.pause = &body;
-	machine_command(m, &c);
+	machine_command(m, COMMAND(PAUSE, pause, &body));
 }
 
 static void test_an_elder_is_one_for_one_gap(void **state)

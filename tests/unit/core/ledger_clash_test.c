@@ -2,6 +2,7 @@
  * each refuses the other's. */
 #include <string.h>
 
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 
@@ -17,11 +18,9 @@ static void refuse(struct rig *r, uint32_t id, uint64_t index,
 	static char text[] = "uid is unique; row 9 has it";
 	struct value_buf change = {0}, existing = {0};
 	Synod__Command__DeadLetter c;
-	Synod__Command__Command command;
 
 	rig_encode(&change, CHANGE_PUT, 1, row);
 	rig_encode(&existing, CHANGE_READ, 1, there);
-	synod__command__command__init(&command);
 	synod__command__dead_letter__init(&c);
 	c.task_id = task_apply_id(RIG_PAIR, id);
 	c.epoch = rig_epoch(r, c.task_id);
@@ -33,9 +32,7 @@ static void refuse(struct rig *r, uint32_t id, uint64_t index,
 	c.code = ERR_EXISTS;
 	c.time_us = refused_us;
 	c.text = text;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	command.dead_letter = &c;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c)));
 	value_buf_free(&change);
 	value_buf_free(&existing);
 }
@@ -57,11 +54,9 @@ static bool resolve(struct rig *r, uint32_t connection_id,
 		    const struct rig_row *values)
 {
 	Synod__Command__Resolve c;
-	Synod__Command__Command command;
 	struct value_buf change = {0};
 
 	synod__command__resolve__init(&c);
-	synod__command__command__init(&command);
 	c.conflict_id = 1;
 	c.connection_id = connection_id;
 	c.is_kept = !connection_id && !values;
@@ -71,9 +66,7 @@ static bool resolve(struct rig *r, uint32_t connection_id,
 		rig_encode(&change, CHANGE_PUT, 1, values);
 	c.change.data = change.data;
 	c.change.len = change.len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
-	command.resolve = &c;
-	bool is_taken = rig_take(r, &command);
+	bool is_taken = rig_take(r, COMMAND(RESOLVE, resolve, &c));
 	value_buf_free(&change);
 	return is_taken;
 }
@@ -192,17 +185,13 @@ static void release_some(struct rig *r, size_t n, bool is_replay)
 	static char author[] = "ann";
 	uint64_t ids[] = {1, 2};
 	Synod__Command__Letters c;
-	Synod__Command__Command command;
 
-	synod__command__command__init(&command);
 	synod__command__letters__init(&c);
 	c.ids = ids;
 	c.n_ids = n;
 	c.is_replay = is_replay;
 	c.author = author;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	command.letters = &c;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(LETTERS, letters, &c)));
 	assert_int_equal(figures(r).n_letters, 2 - n);
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "commands.h"
 #include "ledger_rig.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -84,7 +85,6 @@ static bool differs(struct rig *r, uint64_t index, int64_t came,
 		    int64_t existing)
 {
 	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 	struct value_buf a = {0}, b = {0};
 	struct rig_row x = row(came), y = row(existing);
 	struct change_txn txn;
@@ -106,9 +106,7 @@ static bool differs(struct rig *r, uint64_t index, int64_t came,
 		   : txn.kind == TXN_RESTORE
 			   ? SYNOD__COMMAND__DIFFERENCE__ORIGIN__RESTORE
 			   : SYNOD__COMMAND__DIFFERENCE__ORIGIN__LOAD;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;
-	command.difference = &d;
-	bool is_taken = rig_take(r, &command);
+	bool is_taken = rig_take(r, COMMAND(DIFFERENCE, difference, &d));
 	value_buf_free(&a);
 	value_buf_free(&b);
 	return is_taken;
@@ -247,21 +245,17 @@ static void test_a_row_that_only_got_a_column_is_no_change(void **state)
 static void refuse(struct rig *r, uint32_t id, uint64_t index)
 {
 	Synod__Command__DeadLetter d;
-	Synod__Command__Command command;
 	struct value_buf change = {0};
 	struct rig_row w = row(8);
 
 	synod__command__dead_letter__init(&d);
-	synod__command__command__init(&command);
 	rig_encode(&change, CHANGE_PUT, 1, &w);
 	d.task_id = task_apply_id(RIG_PAIR, id);
 	d.epoch = rig_epoch(r, d.task_id);
 	d.index = index;
 	d.change = (ProtobufCBinaryData){change.len, change.data};
 	d.code = ERR_NOTFOUND;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	command.dead_letter = &d;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &d)));
 	value_buf_free(&change);
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/ledger/part/join.h"
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 
@@ -143,20 +144,16 @@ static void test_a_load_behind_a_gap_is_for_all(void **state)
 {
 	struct rig *r = *state;
 	Synod__Command__Batch gap;
-	Synod__Command__Command command;
 	uint8_t to[8] = {1};
 
 	serve(r);
 	set_sides(r, 3, 1);
 	synod__command__batch__init(&gap);
-	synod__command__command__init(&command);
 	gap.task_id = HUB;
 	gap.epoch = rig_epoch(r, HUB);
 	gap.to = (ProtobufCBinaryData){sizeof to, to};
 	gap.is_behind_gap = true;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_BATCH;
-	command.batch = &gap;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(BATCH, batch, &gap)));
 	expect_load(r, catalog_bit(EAST) | catalog_bit(NORTH));
 }
 

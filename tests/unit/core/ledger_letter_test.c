@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster/core/ledger/internal.h"
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -72,11 +73,9 @@ static bool tell(struct rig *r, const struct told *t, int64_t uid)
 	uint32_t table_id = t->sync_id == RIG_PAIR ? 1 : 2;
 	struct rig_row w = row(uid);
 	Synod__Command__DeadLetter c;
-	Synod__Command__Command command;
 	struct value_buf change = {0};
 
 	rig_encode(&change, t->op ? t->op : CHANGE_PUT, table_id, &w);
-	synod__command__command__init(&command);
 	synod__command__dead_letter__init(&c);
 	c.task_id = task_apply_id(t->sync_id, EAST);
 	c.epoch = rig_epoch(r, c.task_id);
@@ -86,9 +85,7 @@ static bool tell(struct rig *r, const struct told *t, int64_t uid)
 	c.change.data = change.data;
 	c.change.len = change.len;
 	c.code = t->code;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	command.dead_letter = &c;
-	bool is_taken = rig_take(r, &command);
+	bool is_taken = rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c));
 	value_buf_free(&change);
 	return is_taken;
 }
@@ -105,16 +102,12 @@ static bool letter(struct rig *r, uint64_t index, uint32_t sync_id, int64_t uid,
 static bool release(struct rig *r, uint64_t id, bool is_replay)
 {
 	Synod__Command__Letters c;
-	Synod__Command__Command command;
 
-	synod__command__command__init(&command);
 	synod__command__letters__init(&c);
 	c.ids = &id;
 	c.n_ids = 1;
 	c.is_replay = is_replay;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	command.letters = &c;
-	return rig_take(r, &command);
+	return rig_take(r, COMMAND(LETTERS, letters, &c));
 }
 
 static void passed(struct rig *r, uint32_t sync_id, uint64_t upto)

@@ -61,18 +61,6 @@ static void truncate_table(struct rig *r, uint32_t id, int64_t stamp_us)
 	assert_true(rig_write(r, id, CHANGE_TRUNCATE, &none, stamp_us));
 }
 
-static void tidy(struct rig *r)
-{
-	Synod__Command__Tidy body;
-	Synod__Command__Command c;
-
-	synod__command__tidy__init(&body);
-	synod__command__command__init(&c);
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_TIDY;
-	c.tidy = &body;
-	assert_true(rig_take(r, &c));
-}
-
 /* Until nothing is due, each with little work. */
 static void tidy_all(struct rig *r, size_t writes_max)
 {
@@ -81,7 +69,7 @@ static void tidy_all(struct rig *r, size_t writes_max)
 	for (; ledger_is_behind(&r->ledger); n++) {
 		assert_in_range(n, 0, TIDIES_MAX);
 		n_writes = 0;
-		tidy(r);
+		rig_tidy(r);
 		assert_in_range(n_writes, 0, writes_max);
 	}
 	assert_in_range(n, 1, TIDIES_MAX);
@@ -98,7 +86,7 @@ static void test_an_idle_ledger_gets_rid_of_what_was_seen(void **state)
 	assert_in_range(figures(r).n_rows, 1, ROWS);
 	tidy_all(r, 2 * (2048 + IN_BATCH));
 	assert_int_equal(figures(r).n_rows, 0);
-	tidy(r);
+	rig_tidy(r);
 	assert_false(ledger_is_behind(&r->ledger));
 }
 
@@ -109,7 +97,7 @@ static void test_a_started_ledger_looks_whether_it_is_behind(void **state)
 	put_many(r);
 	echo(r, EAST, r->index);
 	rig_reload(r);
-	tidy(r); /* the first entry behind a start */
+	rig_tidy(r); /* the first entry behind a start */
 	assert_true(ledger_is_behind(&r->ledger));
 	tidy_all(r, SIZE_MAX);
 	assert_int_equal(figures(r).n_rows, 0);

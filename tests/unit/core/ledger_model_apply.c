@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "commands.h"
 #include "tests/unit/unit.h"
 
 /* True: the ledger took it, and now and then it comes twice. */
@@ -20,10 +21,8 @@ static bool take_letter(struct model *m, unsigned id, uint64_t index,
 			const struct delivery *d, bool is_first)
 {
 	Synod__Command__DeadLetter letter;
-	Synod__Command__Command c;
 
 	synod__command__dead_letter__init(&letter);
-	synod__command__command__init(&c);
 	letter.task_id = task_apply_id(RIG_PAIR, id);
 	letter.epoch = rig_epoch(&m->rig, letter.task_id);
 	letter.index = index;
@@ -33,9 +32,7 @@ static bool take_letter(struct model *m, unsigned id, uint64_t index,
 	letter.code = is_first ? ERR_DATA : 0;
 	if (is_first)
 		letter.text = (char *)(uintptr_t) "refused";
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	c.dead_letter = &letter;
-	return tell(m, &c);
+	return tell(m, COMMAND(DEAD_LETTER, dead_letter, &letter));
 }
 
 static void tell_difference(struct model *m, unsigned id, uint64_t index,
@@ -45,12 +42,10 @@ static void tell_difference(struct model *m, unsigned id, uint64_t index,
 	bool has_note;
 	struct value_buf existing = {0};
 	Synod__Command__Difference difference;
-	Synod__Command__Command c;
 
 	rig_decode(&d->change, &came, &has_note);
 	rig_encode(&existing, CHANGE_READ, 1, &m->sides[id].rows[came.key]);
 	synod__command__difference__init(&difference);
-	synod__command__command__init(&c);
 	difference.task_id = task_apply_id(RIG_PAIR, id);
 	difference.epoch = rig_epoch(&m->rig, difference.task_id);
 	difference.index = index;
@@ -59,9 +54,7 @@ static void tell_difference(struct model *m, unsigned id, uint64_t index,
 	difference.change.len = d->change.whole.len;
 	difference.existing.data = existing.data;
 	difference.existing.len = existing.len;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;
-	c.difference = &difference;
-	assert_true(tell(m, &c));
+	assert_true(tell(m, COMMAND(DIFFERENCE, difference, &difference)));
 	value_buf_free(&existing);
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "cluster/core/ledger/heal/doubt.h"
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 
@@ -243,7 +244,6 @@ static void test_another_filter_moves_what_is_told_again(void **state)
 /* The row goes from east to north, and east refuses to let it go. */
 static void park_removal(struct rig *r)
 {
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 	Synod__Command__DeadLetter letter;
 	struct change gone;
 
@@ -257,16 +257,13 @@ static void park_removal(struct rig *r)
 	letter.change.data = (uint8_t *)(uintptr_t)gone.whole.data;
 	letter.change.len = gone.whole.len;
 	letter.code = ERR_REFERRED;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	c.dead_letter = &letter;
-	assert_true(rig_take(r, &c));
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &letter)));
 	rest(r);
 	assert_int_equal(figures(r).n_letters, 1);
 }
 
 static void discard_removal(struct rig *r)
 {
-	Synod__Command__Command c = SYNOD__COMMAND__COMMAND__INIT;
 	Synod__Command__Letters letters;
 	uint64_t id = 1;
 
@@ -274,9 +271,7 @@ static void discard_removal(struct rig *r)
 	synod__command__letters__init(&letters);
 	letters.ids = &id;
 	letters.n_ids = 1;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	c.letters = &letters;
-	assert_true(rig_take(r, &c));
+	assert_true(rig_take(r, COMMAND(LETTERS, letters, &letters)));
 	assert_int_equal(figures(r).n_rows, 0);
 }
 

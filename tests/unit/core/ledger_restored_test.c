@@ -2,6 +2,7 @@
  * back. East and north have what it has lost. */
 #include <stdlib.h>
 
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -129,7 +130,6 @@ static void answer_by(struct rig *r, uint32_t id, uint64_t index,
 		      struct two has)
 {
 	Synod__Command__Difference d;
-	Synod__Command__Command command;
 	const struct rig_row there = {
 		.is_there = true, .key = 1, .uid = has.uid, .note = has.note};
 	struct value_buf existing = {0};
@@ -139,7 +139,6 @@ static void answer_by(struct rig *r, uint32_t id, uint64_t index,
 	assert_true(came.op == CHANGE_READ || came.op == CHANGE_ABSENT);
 	rig_encode(&existing, CHANGE_READ, 1, &there);
 	synod__command__difference__init(&d);
-	synod__command__command__init(&command);
 	d.task_id = task_apply_id(RIG_PAIR, id);
 	d.epoch = rig_epoch(r, d.task_id);
 	d.index = index;
@@ -148,9 +147,7 @@ static void answer_by(struct rig *r, uint32_t id, uint64_t index,
 	d.change = (ProtobufCBinaryData){came.whole.len,
 					 (uint8_t *)(uintptr_t)came.whole.data};
 	d.existing = (ProtobufCBinaryData){existing.len, existing.data};
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DIFFERENCE;
-	command.difference = &d;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(DIFFERENCE, difference, &d)));
 	value_buf_free(&existing);
 	rig_reload(r);
 	echo(r, id, index);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/endian.h"
+#include "commands.h"
 #include "tests/unit/values.h"
 
 /* A note is then a text that is so much longer than the number. */
@@ -197,27 +198,19 @@ bool rig_take(struct rig *r, const Synod__Command__Command *c)
 void rig_pause(struct rig *r, uint32_t table_id, bool is_paused)
 {
 	Synod__Command__Pause p;
-	Synod__Command__Command c;
 
 	synod__command__pause__init(&p);
-	synod__command__command__init(&c);
 	p.table_id = table_id;
 	p.is_paused = is_paused;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	c.pause = &p;
-	CHECK(rig_take(r, &c));
+	CHECK(rig_take(r, COMMAND(PAUSE, pause, &p)));
 }
 
 void rig_tidy(struct rig *r)
 {
 	Synod__Command__Tidy t;
-	Synod__Command__Command c;
 
 	synod__command__tidy__init(&t);
-	synod__command__command__init(&c);
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_TIDY;
-	c.tidy = &t;
-	CHECK(rig_take(r, &c));
+	CHECK(rig_take(r, COMMAND(TIDY, tidy, &t)));
 }
 
 struct rig_entry *rig_entry(struct rig *r, uint64_t index)
@@ -241,10 +234,8 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	uint8_t from[8], to[8];
 	struct value_buf names = {0};
 	Synod__Command__Batch b;
-	Synod__Command__Command c;
 
 	synod__command__batch__init(&b);
-	synod__command__command__init(&c);
 	if (at.len)
 		memcpy(from, at.data, sizeof(from));
 	put_u64(to, (at.len ? get_u64(from) : 0) + 1);
@@ -266,9 +257,7 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 			      FINGERPRINT_BYTES);
 	b.cargo.data = names.data;
 	b.cargo.len = names.len;
-	c.body_case = SYNOD__COMMAND__COMMAND__BODY_BATCH;
-	c.batch = &b;
-	bool is_taken = rig_take(r, &c);
+	bool is_taken = rig_take(r, COMMAND(BATCH, batch, &b));
 	value_buf_free(&names);
 	r->kept.len = 0;
 	return is_taken;

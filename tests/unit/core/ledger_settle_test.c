@@ -4,6 +4,7 @@
 
 #include "cluster/core/ledger/conflict/open.h"
 #include "cluster/core/ledger/conflict/question.h"
+#include "commands.h"
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
@@ -90,16 +91,13 @@ static void all_echo(struct rig *r)
 static bool resolve(struct rig *r, uint64_t id, uint32_t pick)
 {
 	Synod__Command__Resolve c;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	synod__command__resolve__init(&c);
 	c.conflict_id = id;
 	c.connection_id = pick;
 	c.is_kept = pick == KEEP;
 	c.time_us = (int64_t)r->index;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
-	command.resolve = &c;
-	return rig_take(r, &command);
+	return rig_take(r, COMMAND(RESOLVE, resolve, &c));
 }
 
 /* -- what comes of it ------------------------------------------------------ */

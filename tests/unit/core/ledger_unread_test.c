@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "cluster/core/ledger/internal.h"
+#include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
@@ -52,16 +53,12 @@ static uint64_t write_copy(struct rig *r, enum change_op op, int64_t key)
 static bool release(struct rig *r, uint64_t id, bool is_replay)
 {
 	Synod__Command__Letters c;
-	Synod__Command__Command command;
 
-	synod__command__command__init(&command);
 	synod__command__letters__init(&c);
 	c.ids = &id;
 	c.n_ids = 1;
 	c.is_replay = is_replay;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LETTERS;
-	command.letters = &c;
-	return rig_take(r, &command);
+	return rig_take(r, COMMAND(LETTERS, letters, &c));
 }
 
 /* Row 1 on its way to west, as of that entry. */
@@ -86,19 +83,15 @@ static void follow(struct rig *r, uint64_t index, int64_t uid)
 	struct rig_row w = row(uid);
 	struct value_buf change = {0};
 	Synod__Command__DeadLetter c;
-	Synod__Command__Command command;
 
 	rig_encode(&change, CHANGE_PUT, 1, &w);
-	synod__command__command__init(&command);
 	synod__command__dead_letter__init(&c);
 	c.task_id = task_apply_id(RIG_PAIR, WEST);
 	c.epoch = rig_epoch(r, c.task_id);
 	c.index = index;
 	c.change.data = change.data;
 	c.change.len = change.len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_DEAD_LETTER;
-	command.dead_letter = &c;
-	assert_true(rig_take(r, &command));
+	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &c)));
 	value_buf_free(&change);
 }
 
