@@ -71,14 +71,6 @@ static bool resolve(struct rig *r, uint32_t connection_id,
 	return is_taken;
 }
 
-static struct ledger_conflict conflict(struct rig *r)
-{
-	struct ledger_conflict c;
-
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	return c;
-}
-
 /* What the last entry brings of the row: its uid, 0: its delete, -1: nothing.
  */
 static int64_t got(struct rig *r, uint32_t id, int64_t key)
@@ -101,7 +93,7 @@ static void test_clash_is_one_conflict_with_both_rows(void **state)
 	bool has_note;
 
 	clash(r);
-	const struct ledger_conflict j = conflict(r);
+	const struct ledger_conflict j = first_conflict(r);
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 	assert_int_equal(figures(r).n_letters, 2);
 	assert_string_equal(conflict_kind_name(j.kind), "unique");
@@ -128,7 +120,7 @@ static void test_clash_the_other_row_goes(void **state)
 	assert_int_equal(got(r, WEST, 2), 0);
 	assert_int_equal(figures(r).n_conflicts_open, 0);
 	assert_int_equal(figures(r).n_letters, 0);
-	assert_int_equal(conflict(r).state, CONFLICT_RESOLVED);
+	assert_int_equal(first_conflict(r).state, CONFLICT_RESOLVED);
 	assert_false(resolve(r, WEST, NULL));
 	echo(r, EAST, r->index);
 	echo(r, WEST, r->index);
@@ -143,7 +135,7 @@ static void test_clash_the_refused_row_goes(void **state)
 	assert_true(resolve(r, EAST, NULL));
 	assert_int_equal(got(r, WEST, 1), 0);
 	assert_int_equal(got(r, WEST, 2), 7);
-	assert_true(conflict(r).is_a_winner);
+	assert_true(first_conflict(r).is_a_winner);
 }
 
 static void test_clash_a_row_gets_another_value(void **state)
@@ -195,7 +187,7 @@ static void release_some(struct rig *r, size_t n, bool is_replay)
 	assert_int_equal(figures(r).n_letters, 2 - n);
 }
 
-static void release(struct rig *r, bool is_replay)
+static void release_both(struct rig *r, bool is_replay)
 {
 	release_some(r, 2, is_replay);
 }
@@ -206,7 +198,7 @@ static void test_clash_is_over_when_the_row_is_replayed(void **state)
 	struct rig *r = *state;
 
 	clash(r);
-	release(r, true);
+	release_both(r, true);
 	assert_int_equal(figures(r).n_conflicts_open, 0);
 	assert_int_equal(got(r, EAST, 1), 7);
 	refuse(r, EAST, r->index, &ones, &twos);
@@ -219,7 +211,7 @@ static void test_clash_a_discarded_row_is_sent(void **state)
 	struct rig *r = *state;
 
 	clash(r);
-	release(r, false);
+	release_both(r, false);
 	assert_true(resolve(r, WEST, NULL));
 	assert_int_equal(got(r, EAST, 1), 7);
 	assert_int_equal(got(r, EAST, 2), 0);
@@ -232,8 +224,8 @@ static void test_clash_with_a_row_at_rest_is_deleted_by_force(void **state)
 
 	assert_true(rig_write(r, EAST, CHANGE_PUT, &twos, 200));
 	refuse(r, WEST, r->index, &twos, &ones);
-	assert_int_equal(conflict(r).a.connection_id, WEST);
-	assert_int_equal(conflict(r).a.index, 0);
+	assert_int_equal(first_conflict(r).a.connection_id, WEST);
+	assert_int_equal(first_conflict(r).a.index, 0);
 	assert_false(resolve(r, EAST, NULL));
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 	assert_true(resolve(r, WEST, NULL));

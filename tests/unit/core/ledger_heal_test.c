@@ -4,11 +4,9 @@
 #include <string.h>
 
 #include "commands.h"
-#include "ledger_rig.h"
+#include "ledger_pair.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
-
-enum { WEST = 1, EAST = 2 };
 
 static int setup(void **state)
 {
@@ -20,45 +18,23 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
-{
-	struct rig *r = *state;
-
-	rig_free(r);
-	free(r);
-	return 0;
-}
-
 /* 0: it is not there. */
-static struct rig_row row(int64_t uid)
+static struct rig_row row_or_none(int64_t uid)
 {
 	return (struct rig_row){
 		.is_there = uid != 0, .key = 1, .uid = uid, .note = uid};
 }
 
-static uint64_t put(struct rig *r, uint32_t id, int64_t uid)
-{
-	struct rig_row w = row(uid);
-
-	assert_true(rig_write(r, id, CHANGE_PUT, &w, 100));
-	return r->index;
-}
-
 static uint64_t found(struct rig *r, enum txn_kind kind, int64_t uid)
 {
-	struct rig_row w = row(uid);
+	struct rig_row w = row_or_none(uid);
 
 	assert_true(rig_read(r, WEST, kind, &w));
 	return r->index;
 }
 
-static void echo(struct rig *r, uint32_t id, uint64_t index)
-{
-	assert_true(rig_echo(r, RIG_PAIR, id, index));
-}
-
 /* What the connection gets by the entry, as its op; 0: nothing. */
-static int sent(struct rig *r, uint64_t index, uint32_t id, int64_t *uid)
+static int sent_op(struct rig *r, uint64_t index, uint32_t id, int64_t *uid)
 {
 	struct change c;
 	struct rig_row got;
@@ -72,21 +48,13 @@ static int sent(struct rig *r, uint64_t index, uint32_t id, int64_t *uid)
 	return (int)c.op;
 }
 
-static struct ledger_figures figures(struct rig *r)
-{
-	struct ledger_figures f;
-
-	ledger_figures(&r->kv, &f);
-	return f;
-}
-
 /* East tells of the entry that it has another row. */
 static bool differs(struct rig *r, uint64_t index, int64_t came,
 		    int64_t existing)
 {
 	Synod__Command__Difference d = SYNOD__COMMAND__DIFFERENCE__INIT;
 	struct value_buf a = {0}, b = {0};
-	struct rig_row x = row(came), y = row(existing);
+	struct rig_row x = row_or_none(came), y = row_or_none(existing);
 	struct change_txn txn;
 	struct change_reader reader;
 	struct rig_entry *e = rig_entry(r, index);
@@ -114,9 +82,7 @@ static bool differs(struct rig *r, uint64_t index, int64_t came,
 
 static void assert_journal(struct rig *r, const char *kind, const char *rule)
 {
-	struct ledger_conflict c;
-
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	struct ledger_conflict c = first_conflict(r);
 	assert_string_equal(conflict_kind_name(c.kind), kind);
 	assert_string_equal(c.rule, rule);
 	assert_int_equal(c.state, CONFLICT_DECIDED);
@@ -129,11 +95,11 @@ static void test_heal_goes_out_as_it_was_found(void **state)
 	struct rig *r = *state;
 	int64_t uid;
 
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 7), EAST, &uid),
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 7), EAST, &uid),
 			 CHANGE_READ);
 	assert_int_equal(uid, 7);
 	echo(r, EAST, r->index);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 0), EAST, &uid),
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid),
 			 CHANGE_ABSENT);
 }
 
@@ -145,9 +111,9 @@ static void test_heal_wins_over_what_nobody_changed(void **state)
 
 	assert_true(differs(r, i, 7, 3));
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, EAST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
-	assert_int_equal(sent(r, r->index, WEST, &uid), 0);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), 0);
 	assert_journal(r, "gap", "heal");
 }
 
@@ -159,7 +125,7 @@ static void test_heal_deletes_what_went_in_the_gap(void **state)
 
 	assert_true(differs(r, i, 0, 3));
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, EAST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_DELETE);
 	assert_journal(r, "gap", "heal");
 }
 
@@ -171,10 +137,10 @@ static void test_heal_gives_way_to_a_change(void **state)
 	int64_t uid;
 
 	assert_true(differs(r, i, 0, 8));
-	put(r, EAST, 8);
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	put(r, EAST, 8, 100);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, EAST, &uid), 0);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
@@ -183,8 +149,8 @@ static void test_heal_does_not_delete_what_is_on_its_way_there(void **state)
 	struct rig *r = *state;
 	int64_t uid;
 
-	put(r, EAST, 8);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
+	put(r, EAST, 8, 100);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
 	assert_int_equal(figures(r).n_reads_dropped, 1);
 }
 
@@ -194,8 +160,8 @@ static void test_heal_of_who_has_the_head_is_a_change(void **state)
 	struct rig *r = *state;
 	int64_t uid;
 
-	put(r, WEST, 7);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 0), EAST, &uid),
+	put(r, WEST, 7, 100);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid),
 			 CHANGE_DELETE);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
@@ -234,10 +200,10 @@ static void test_a_row_that_only_got_a_column_is_no_change(void **state)
 	add_noteless(&w, CHANGE_READ, 3);
 	assert_true(rig_batch(r, WEST, &w));
 	change_writer_free(&w);
-	assert_int_equal(sent(r, r->index, EAST, &uid), 0);
-	const struct rig_row gone = row(0);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
+	const struct rig_row gone = row_or_none(0);
 	assert_true(rig_write(r, EAST, CHANGE_DELETE, &gone, 50));
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_DELETE);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
@@ -246,7 +212,7 @@ static void refuse(struct rig *r, uint32_t id, uint64_t index)
 {
 	Synod__Command__DeadLetter d;
 	struct value_buf change = {0};
-	struct rig_row w = row(8);
+	struct rig_row w = row_or_none(8);
 
 	synod__command__dead_letter__init(&d);
 	rig_encode(&change, CHANGE_PUT, 1, &w);
@@ -263,7 +229,7 @@ static void refuse(struct rig *r, uint32_t id, uint64_t index)
  * the row without it must not win over what east did to it. */
 static void test_a_row_that_only_lost_a_column_is_no_change(void **state)
 {
-	const struct rig_row whole = row(7);
+	const struct rig_row whole = row_or_none(7);
 	struct change_writer w;
 	struct rig r;
 	int64_t uid;
@@ -277,7 +243,7 @@ static void test_a_row_that_only_lost_a_column_is_no_change(void **state)
 	add_noteless(&w, CHANGE_READ, 3);
 	assert_true(rig_batch(&r, WEST, &w));
 	change_writer_free(&w);
-	assert_int_equal(sent(&r, r.index, EAST, &uid), 0);
+	assert_int_equal(sent_op(&r, r.index, EAST, &uid), 0);
 	rig_free(&r);
 }
 
@@ -287,25 +253,25 @@ static void test_heal_passes_over_a_parked_key(void **state)
 	struct rig *r = *state;
 	int64_t uid;
 
-	refuse(r, WEST, put(r, EAST, 8));
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
+	refuse(r, WEST, put(r, EAST, 8, 100));
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
 }
 
 /* What it refers to is gone on all sides, and it with that. */
 static void test_a_row_that_every_side_refuses_and_lacks_is_gone(void **state)
 {
 	struct rig *r = *state;
-	struct rig_row none = row(0);
-	uint64_t i = put(r, EAST, 8);
+	struct rig_row none = row_or_none(0);
+	uint64_t i = put(r, EAST, 8, 100);
 	int64_t uid;
 
 	refuse(r, WEST, i);
 	refuse(r, EAST, i);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 0), WEST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), WEST, &uid), 0);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &none));
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_DELETE);
-	assert_int_equal(sent(r, r->index, EAST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_DELETE);
 }
 
 /* -- what became older gives way --------------------------------------------
@@ -318,7 +284,7 @@ static void test_restore_gets_what_the_others_have(void **state)
 
 	assert_true(differs(r, i, 3, 7));
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
 	assert_journal(r, "gap", "restore");
 }
@@ -331,7 +297,7 @@ static void test_restore_gets_back_what_it_lost(void **state)
 
 	assert_true(differs(r, i, 0, 7));
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
 }
 
@@ -341,11 +307,11 @@ static void test_restore_of_who_had_the_head_gets_it_back(void **state)
 	struct rig *r = *state;
 	int64_t uid;
 
-	put(r, WEST, 7);
+	put(r, WEST, 7, 100);
 	found(r, TXN_RESTORE, 3);
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
-	assert_int_equal(sent(r, r->index, EAST, &uid), 0);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
 }
 
 /* -- two that heal ----------------------------------------------------------
@@ -353,12 +319,12 @@ static void test_restore_of_who_had_the_head_gets_it_back(void **state)
 static void test_a_row_that_is_there_wins_over_none(void **state)
 {
 	struct rig *r = *state;
-	struct rig_row w = row(7);
+	struct rig_row w = row_or_none(7);
 	int64_t uid;
 
 	found(r, TXN_HEAL, 0);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &w));
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
 	assert_journal(r, "gap", "there");
 }
@@ -366,12 +332,12 @@ static void test_a_row_that_is_there_wins_over_none(void **state)
 static void test_two_that_healed_are_decided_by_order(void **state)
 {
 	struct rig *r = *state;
-	struct rig_row w = row(7);
+	struct rig_row w = row_or_none(7);
 	int64_t uid;
 
 	found(r, TXN_HEAL, 3);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &w));
-	assert_int_equal(sent(r, r->index, EAST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 3);
 	assert_journal(r, "gap", "order");
 }
@@ -388,20 +354,20 @@ static void test_heal_is_decided_after_a_restart_alike(void **state)
 	ledger_flush(&r->ledger, &r->kv);
 	rig_reload(r);
 	echo(r, EAST, i);
-	assert_int_equal(sent(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
 	assert_int_equal(uid, 7);
 }
 
 static void test_what_a_side_has_replaces_a_head_that_all_refuse(void **state)
 {
 	struct rig *r = *state;
-	uint64_t i = put(r, EAST, 8);
+	uint64_t i = put(r, EAST, 8, 100);
 	int64_t uid;
 
 	refuse(r, WEST, i);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
 	refuse(r, EAST, i);
-	assert_int_equal(sent(r, found(r, TXN_HEAL, 3), EAST, &uid),
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid),
 			 CHANGE_PUT);
 	assert_int_equal(uid, 3);
 	assert_journal(r, "update_update", "reference");
@@ -409,7 +375,7 @@ static void test_what_a_side_has_replaces_a_head_that_all_refuse(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, pair_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_heal_goes_out_as_it_was_found),
 		TEST(test_heal_wins_over_what_nobody_changed),

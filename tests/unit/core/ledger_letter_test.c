@@ -99,17 +99,6 @@ static bool letter(struct rig *r, uint64_t index, uint32_t sync_id, int64_t uid,
 		    uid);
 }
 
-static bool release(struct rig *r, uint64_t id, bool is_replay)
-{
-	Synod__Command__Letters c;
-
-	synod__command__letters__init(&c);
-	c.ids = &id;
-	c.n_ids = 1;
-	c.is_replay = is_replay;
-	return rig_take(r, COMMAND(LETTERS, letters, &c));
-}
-
 static void passed(struct rig *r, uint32_t sync_id, uint64_t upto)
 {
 	struct ledger_world w = rig_world(r);

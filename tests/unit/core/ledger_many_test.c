@@ -144,12 +144,11 @@ static void test_a_row_in_front_of_a_truncate_is_a_delete(void **state)
 static void test_a_row_of_a_later_clock_is_judged_at_once(void **state)
 {
 	struct rig *r = *state;
-	struct ledger_conflict c;
 
 	put(r, WEST, 7, 500);
 	truncate_table(r, WEST, 100); /* its clock went back */
 	put(r, EAST, 8, 400);
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	struct ledger_conflict c = first_conflict(r);
 	assert_true(c.a.stamp_us > 500); /* it descends from the row */
 }
 

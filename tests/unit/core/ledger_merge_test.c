@@ -5,27 +5,6 @@
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/values.h"
-
-/* Row 1 becomes another one, and the source tells what it was. */
-static void add_update(struct change_writer *w, int64_t uid_was, int64_t uid,
-		       int64_t note_was, int64_t note)
-{
-	const struct value before[] = {int_value(1), int_value(uid_was),
-				       int_value(note_was)};
-	const struct value values[] = {int_value(1), int_value(uid),
-				       int_value(note)};
-	struct value_buf key = {0};
-
-	change_key(&key, values, 1);
-	change_add(w, &(struct change_row){.op = CHANGE_PUT,
-					   .table_id = 1,
-					   .key = {key.data, key.len},
-					   .values = values,
-					   .before = before,
-					   .n_values = 3});
-	value_buf_free(&key);
-}
 
 static void add_delete(struct change_writer *w)
 {
@@ -44,14 +23,9 @@ static void end(struct rig *r, uint32_t id, struct change_writer *w)
 /* Both sides have 7/7; then west makes the note 8. */
 static void change_note(struct rig *r, int64_t stamp_us)
 {
-	struct change_writer w;
-
 	put(r, EAST, 7, 100);
 	echo(r, WEST, r->index);
-	change_writer_init(&w);
-	change_begin(&w, TXN_LOCAL, stamp_us);
-	add_update(&w, 7, 7, 7, 8);
-	end(r, WEST, &w);
+	put_update(r, WEST, &TWO(7, 7), TWO(7, 8), stamp_us);
 }
 
 /* East has not seen that, changes the uid some times, and deletes the row. */
@@ -61,9 +35,9 @@ static void change_and_delete(struct rig *r, int64_t stamp_us)
 
 	change_writer_init(&w);
 	change_begin(&w, TXN_LOCAL, stamp_us);
-	add_update(&w, 7, 9, 7, 7);
-	add_update(&w, 9, 10, 7, 7);
-	add_update(&w, 10, 11, 7, 7);
+	add_update(&w, &TWO(7, 7), TWO(9, 7));
+	add_update(&w, &TWO(9, 7), TWO(10, 7));
+	add_update(&w, &TWO(10, 7), TWO(11, 7));
 	add_delete(&w);
 	end(r, EAST, &w);
 }
@@ -91,13 +65,9 @@ static void test_what_the_other_did_later_counts_more(void **state)
 static void test_what_comes_later_from_one_side_is_later(void **state)
 {
 	struct rig *r = *state;
-	struct change_writer w;
 
 	change_note(r, 200);
-	change_writer_init(&w);
-	change_begin(&w, TXN_LOCAL, 300);
-	add_update(&w, 7, 9, 7, 7);
-	end(r, EAST, &w);
+	put_update(r, EAST, &TWO(7, 7), TWO(9, 7), 300);
 	assert_int_equal(sent(r, r->index, WEST), 9);
 	erase(r, EAST, 250);
 	assert_int_equal(sent(r, r->index, WEST), 0);

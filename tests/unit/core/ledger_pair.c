@@ -2,7 +2,9 @@
 
 #include <stdlib.h>
 
+#include "commands.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 int pair_setup(void **state)
 {
@@ -34,6 +36,17 @@ void pair_declare(struct rig *r)
 	struct ledger_world world = rig_world(r);
 	ledger_follow(&r->ledger, &world);
 	ledger_flush(&r->ledger, &r->kv);
+}
+
+Synod__Definition__Policy *new_policy(struct rig *r,
+				      Synod__Definition__Policy__Rule rule)
+{
+	Synod__Definition__Policy *p =
+		arena_alloc(&r->declare.arena, sizeof *p);
+
+	synod__definition__policy__init(p);
+	p->rule = rule;
+	return p;
 }
 
 struct rig_row row(int64_t uid)
@@ -81,4 +94,64 @@ struct ledger_figures figures(struct rig *r)
 
 	ledger_figures(&r->kv, &f);
 	return f;
+}
+
+struct ledger_conflict first_conflict(struct rig *r)
+{
+	struct ledger_conflict c;
+
+	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	return c;
+}
+
+bool release(struct rig *r, uint64_t id, bool is_replay)
+{
+	Synod__Command__Letters c;
+
+	synod__command__letters__init(&c);
+	c.ids = &id;
+	c.n_ids = 1;
+	c.is_replay = is_replay;
+	return rig_take(r, COMMAND(LETTERS, letters, &c));
+}
+
+void echo_all(struct rig *r)
+{
+	const uint64_t index = r->index;
+
+	for (uint32_t id = 1; id <= r->n_connections; id++)
+		echo(r, id, index);
+}
+
+void add_update(struct change_writer *w, const struct two *was, struct two now)
+{
+	const struct value before[] = {int_value(1),
+				       int_value(was ? was->uid : 0),
+				       int_value(was ? was->note : 0)};
+	const struct value values[] = {int_value(1), int_value(now.uid),
+				       int_value(now.note)};
+	struct value_buf key = {0};
+
+	change_key(&key, values, 1);
+	change_add(w, &(struct change_row){.op = CHANGE_PUT,
+					   .table_id = 1,
+					   .key = bytes_in(&key),
+					   .values = values,
+					   .before = was ? before : NULL,
+					   .n_values = 3});
+	value_buf_free(&key);
+}
+
+uint64_t put_update(struct rig *r, uint32_t id, const struct two *was,
+		    struct two now, int64_t stamp_us)
+{
+	struct change_writer w;
+
+	change_writer_init(&w);
+	change_begin(&w, TXN_LOCAL, stamp_us);
+	add_update(&w, was, now);
+	change_end(&w);
+	assert_true(rig_batch(r, id, &w));
+	change_writer_free(&w);
+	return r->index;
 }

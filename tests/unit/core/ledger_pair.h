@@ -14,6 +14,10 @@ int pair_teardown(void **state);
 /* What r->declare says by now is in force. */
 void pair_declare(struct rig *r);
 
+/* A policy of this rule, in the rig's arena. */
+Synod__Definition__Policy *new_policy(struct rig *r,
+				      Synod__Definition__Policy__Rule rule);
+
 struct rig_row row(int64_t uid);
 /* One write of row 1; gives its entry. */
 uint64_t put(struct rig *r, uint32_t id, int64_t uid, int64_t stamp_us);
@@ -23,5 +27,25 @@ void echo(struct rig *r, uint32_t id, uint64_t index);
  * nothing. */
 int64_t sent(struct rig *r, uint64_t index, uint32_t id);
 struct ledger_figures figures(struct rig *r);
+
+/* The journal's first entry, which is there. */
+struct ledger_conflict first_conflict(struct rig *r);
+/* A person replays the letter, or drops it; what the ledger said. */
+bool release(struct rig *r, uint64_t id, bool is_replay);
+/* Every connection is seen at the last entry. */
+void echo_all(struct rig *r);
+
+/* The two values of row 1. */
+struct two {
+	int64_t uid, note;
+};
+#define TWO(uid, note) ((struct two){uid, note})
+
+/* Row 1 becomes another one, and its source tells what it was; NULL: it does
+ * not. */
+void add_update(struct change_writer *w, const struct two *was, struct two now);
+/* A batch of that alone; gives its entry. */
+uint64_t put_update(struct rig *r, uint32_t id, const struct two *was,
+		    struct two now, int64_t stamp_us);
 
 #endif

@@ -40,14 +40,6 @@ static uint64_t insert(struct rig *r, uint32_t id, int64_t uid)
 	return r->index;
 }
 
-static void rest(struct rig *r)
-{
-	const uint64_t index = r->index;
-
-	for (uint32_t id = HUB; id <= SOUTH; id++)
-		echo(r, id, index);
-}
-
 /* What the last entry brings to each. */
 static void expect(struct rig *r, const int64_t uids[4])
 {
@@ -62,14 +54,14 @@ static void test_other_sites_hear_nothing_of_a_row(void **state)
 
 	insert(r, EAST, 20);
 	EXPECT(r, 20, NOTHING, NOTHING, NOTHING);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(figures(r).n_rows, 0);
 	put(r, HUB, 21, 100);
 	EXPECT(r, NOTHING, 21, NOTHING, NOTHING);
-	rest(r);
+	echo_all(r);
 	erase(r, HUB, 200);
 	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
-	rest(r);
+	echo_all(r);
 	insert(r, NORTH, 30);
 	EXPECT(r, 30, NOTHING, NOTHING, NOTHING);
 	assert_int_equal(figures(r).n_conflicts, 0);
@@ -80,13 +72,13 @@ static void test_a_row_that_changes_hands_leaves_one_side(void **state)
 	struct rig *r = *state;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	put(r, EAST, 30, 100);
 	EXPECT(r, 30, DELETE, 30, NOTHING);
-	rest(r);
+	echo_all(r);
 	put(r, HUB, 40, 200);
 	EXPECT(r, NOTHING, NOTHING, DELETE, 40);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(figures(r).n_rows, 0);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
@@ -117,7 +109,7 @@ static void test_a_key_at_rest_is_only_offered(void **state)
 	struct change c;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	insert(r, NORTH, 30);
 	EXPECT(r, 30, NOTHING, NOTHING, NOTHING);
 	put(r, NORTH, 31, 1000);
@@ -134,7 +126,7 @@ static void test_an_old_copy_takes_nothing_from_the_new_owner(void **state)
 	const struct rig_row old = row(20);
 
 	insert(r, NORTH, 30);
-	rest(r);
+	echo_all(r);
 	assert_true(rig_read(r, EAST, TXN_RESTORE, &old));
 	EXPECT(r, 20, NOTHING, NOTHING, NOTHING);
 }
@@ -146,7 +138,7 @@ static void test_a_restored_hub_asks_the_new_owner(void **state)
 	struct change c;
 
 	insert(r, NORTH, 30);
-	rest(r);
+	echo_all(r);
 	assert_true(rig_read(r, HUB, TXN_RESTORE, &old));
 	assert_int_equal(rig_delivered(r, r->index, NORTH, 1, &c), 1);
 	assert_int_equal(c.op, CHANGE_ABSENT);
@@ -178,7 +170,7 @@ static void test_a_restored_site_may_give_a_key_twice(void **state)
 	struct change c;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	r->restoring_id = 1;
 	insert(r, EAST, 21);
 	assert_int_equal(rig_delivered(r, r->index, HUB, 1, &c), 1);
@@ -191,7 +183,7 @@ static void test_a_row_found_behind_a_gap_takes_no_key(void **state)
 	const struct rig_row found = row(30);
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	assert_true(rig_read(r, NORTH, TXN_HEAL, &found));
 	EXPECT(r, 30, NOTHING, NOTHING, NOTHING);
 }
@@ -201,7 +193,7 @@ static void test_what_a_row_takes_along_is_looked_for(void **state)
 	struct rig *r = *state;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, 0);
 	const uint64_t index = put(r, HUB, 30, 100);
 	assert_int_equal(ledger_doubt_of(&r->kv, 1).gone, index);
@@ -214,7 +206,7 @@ static void test_a_site_that_is_emptied_deletes_its_own(void **state)
 	const struct rig_row none = {0};
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	assert_true(rig_write(r, NORTH, CHANGE_TRUNCATE, &none, 100));
 	for (uint32_t id = HUB; id <= SOUTH; id++)
 		assert_int_equal(
@@ -248,7 +240,7 @@ static void park_removal(struct rig *r)
 	struct change gone;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	synod__command__dead_letter__init(&letter);
 	letter.index = put(r, HUB, 30, 100);
 	assert_int_equal(rig_delivered(r, letter.index, EAST, 1, &gone), 1);
@@ -258,7 +250,7 @@ static void park_removal(struct rig *r)
 	letter.change.len = gone.whole.len;
 	letter.code = ERR_REFERRED;
 	assert_true(rig_take(r, COMMAND(DEAD_LETTER, dead_letter, &letter)));
-	rest(r);
+	echo_all(r);
 	assert_int_equal(figures(r).n_letters, 1);
 }
 
@@ -283,24 +275,23 @@ static void test_deleting_a_leftover_ends_its_removal(void **state)
 	erase(r, EAST, 1000);
 	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
 	assert_int_equal(figures(r).n_letters, 0);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(figures(r).n_rows, 0);
 }
 
 static void test_a_delete_that_crosses_a_hand_over_loses(void **state)
 {
 	struct rig *r = *state;
-	struct ledger_conflict c;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	put(r, HUB, 30, 100);
 	erase(r, EAST, 1000);
 	EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	struct ledger_conflict c = first_conflict(r);
 	assert_int_equal(c.kind, CONFLICT_UPDATE_DELETE);
 	assert_true(c.is_a_winner);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(figures(r).n_rows, 0);
 }
 
@@ -309,7 +300,7 @@ static void test_who_gave_a_row_away_cannot_delete_it(void **state)
 	struct rig *r = *state;
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	put(r, EAST, 30, 100);
 	erase(r, EAST, 1000);
 	EXPECT(r, NOTHING, NOTHING, NOTHING, NOTHING);
@@ -333,7 +324,7 @@ static void test_a_leftover_takes_nothing_back_from_a_heal(void **state)
 	const struct rig_row found = row(30);
 
 	insert(r, EAST, 20);
-	rest(r);
+	echo_all(r);
 	assert_true(rig_read(r, HUB, TXN_HEAL, &found));
 	put(r, EAST, 21, 1000);
 	EXPECT(r, NOTHING, DELETE, NOTHING, NOTHING);
@@ -421,7 +412,7 @@ static void test_the_register_has_only_rows_that_are_there(void **state)
 	copy(r, CHANGE_PUT, 20);
 	assert_int_equal(count_records(r), 2);
 	erase(r, EAST, 100);
-	rest(r);
+	echo_all(r);
 	assert_int_equal(count_records(r), 1);
 	for (size_t i = 0; i < r->copy->tables[0]->n_sides; i++)
 		r->copy->tables[0]->sides[i]->n_holds = 0;

@@ -39,14 +39,6 @@ static bool take(struct rig *r, struct decision *d)
 	return is_taken;
 }
 
-static struct ledger_conflict conflict(struct rig *r)
-{
-	struct ledger_conflict c;
-
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
-	return c;
-}
-
 static void fight(struct rig *r, Synod__Definition__Policy__Rule rule)
 {
 	r->pair->policy->rule = rule;
@@ -64,8 +56,8 @@ static void test_resolve_takes_a_row_of_its_own(void **state)
 	assert_true(take(r, &d));
 	assert_int_equal(sent(r, r->index, WEST), 9);
 	assert_int_equal(sent(r, r->index, EAST), 9);
-	assert_int_equal(conflict(r).state, CONFLICT_RESOLVED);
-	assert_true(conflict(r).result.len > 0);
+	assert_int_equal(first_conflict(r).state, CONFLICT_RESOLVED);
+	assert_true(first_conflict(r).result.len > 0);
 	say(decide(&d, 1), CHANGE_PUT, 9);
 	assert_false(take(r, &d)); /* it is decided */
 }
@@ -82,7 +74,7 @@ static void test_resolve_refuses_another_row(void **state)
 	d.body.change.data = d.change.data;
 	d.body.change.len = d.change.len;
 	assert_false(take(r, &d));
-	assert_int_equal(conflict(r).state, CONFLICT_OPEN);
+	assert_int_equal(first_conflict(r).state, CONFLICT_OPEN);
 }
 
 static void test_undo_puts_fields_back(void **state)
@@ -101,9 +93,9 @@ static void test_undo_puts_fields_back(void **state)
 	assert_true(take(r, &d));
 	assert_int_equal(sent(r, r->index, WEST), 7);
 	assert_int_equal(sent(r, r->index, EAST), 7);
-	assert_int_equal(conflict(r).state, CONFLICT_UNDONE);
+	assert_int_equal(first_conflict(r).state, CONFLICT_UNDONE);
 	/* The journal has the row that came of it, and not only some fields. */
-	assert_int_equal(change_op_of(conflict(r).result), CHANGE_PUT);
+	assert_int_equal(change_op_of(first_conflict(r).result), CHANGE_PUT);
 	say(decide(&d, 1), CHANGE_PATCH, 7);
 	d.body.is_undo = true;
 	assert_false(take(r, &d)); /* once */
@@ -119,14 +111,14 @@ static void test_a_script_without_an_answer_asks_a_person(void **state)
 
 	r->pair->policy->script = (char *)(uintptr_t) "choose";
 	fight(r, SYNOD__DEFINITION__POLICY__RULE__SCRIPT);
-	assert_int_equal(conflict(r).state, CONFLICT_SCRIPT);
+	assert_int_equal(first_conflict(r).state, CONFLICT_SCRIPT);
 	assert_int_equal(figures(r).n_conflicts_open, 1);
 	decide(&d, 1);
 	d.body.is_given_up = true;
 	d.body.reason = (char *)(uintptr_t) "it did not end";
 	assert_true(take(r, &d));
-	assert_int_equal(conflict(r).state, CONFLICT_OPEN);
-	assert_string_equal(conflict(r).reason, "it did not end");
+	assert_int_equal(first_conflict(r).state, CONFLICT_OPEN);
+	assert_string_equal(first_conflict(r).reason, "it did not end");
 	decide(&d, 1);
 	d.body.is_given_up = true;
 	assert_false(take(r, &d));

@@ -5,15 +5,8 @@
 #include "commands.h"
 #include "ledger_pair.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/values.h"
 
 enum { NORTH = 3, NOTHING = -1, DELETE = 0 };
-
-/* The two values of row 1. */
-struct two {
-	int64_t uid, note;
-};
-#define TWO(uid, note) ((struct two){uid, note})
 
 static struct rig *declare_three(void)
 {
@@ -37,12 +30,9 @@ static int setup(void **state)
 static int setup_sum(void **state)
 {
 	struct rig *r = declare_three();
-	Synod__Definition__Policy *p =
-		arena_alloc(&r->declare.arena, sizeof *p);
 
-	synod__definition__policy__init(p);
-	p->rule = SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
-	r->pair->tables[0]->fields[1]->policy = p;
+	r->pair->tables[0]->fields[1]->policy =
+		new_policy(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
 	rig_start(r);
 	*state = r;
 	return 0;
@@ -67,27 +57,7 @@ static int setup_hub(void **state)
 static uint64_t update_of(struct rig *r, uint32_t id, struct two was,
 			  struct two now)
 {
-	const struct value before[] = {int_value(1), int_value(was.uid),
-				       int_value(was.note)};
-	const struct value values[] = {int_value(1), int_value(now.uid),
-				       int_value(now.note)};
-	struct value_buf key = {0};
-	struct change_writer w;
-
-	change_key(&key, values, 1);
-	change_writer_init(&w);
-	change_begin(&w, TXN_LOCAL, 1000 + (int64_t)r->index);
-	change_add(&w, &(struct change_row){.op = CHANGE_PUT,
-					    .table_id = 1,
-					    .key = {key.data, key.len},
-					    .values = values,
-					    .before = before,
-					    .n_values = 3});
-	change_end(&w);
-	assert_true(rig_batch(r, id, &w));
-	change_writer_free(&w);
-	value_buf_free(&key);
-	return r->index;
+	return put_update(r, id, &was, now, 1000 + (int64_t)r->index);
 }
 
 /* Only what west writes is behind the restore. */
@@ -182,12 +152,11 @@ static void expect_all(struct rig *r, struct two wanted)
 static void expect_journal(struct rig *r, const char *kind, int64_t theirs,
 			   int64_t own)
 {
-	struct ledger_conflict c;
 	struct change change;
 	struct rig_row got;
 	bool has_note;
 
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	struct ledger_conflict c = first_conflict(r);
 	assert_string_equal(conflict_kind_name(c.kind), kind);
 	assert_int_equal(change_decode(c.a.change, &change), 0);
 	rig_decode(&change, &got, &has_note);
@@ -199,18 +168,13 @@ static void expect_journal(struct rig *r, const char *kind, int64_t theirs,
 
 static void expect_reason(struct rig *r, const char *part)
 {
-	struct ledger_conflict c;
-
-	assert_true(ledger_next_conflict(&r->kv, 0, &c));
+	struct ledger_conflict c = first_conflict(r);
 	assert_contains(c.reason, part);
 }
 
 static void expect_rest(struct rig *r)
 {
-	const uint64_t index = r->index;
-
-	for (uint32_t id = WEST; id <= NORTH; id++)
-		echo(r, id, index);
+	echo_all(r);
 	assert_int_equal(figures(r).n_rows, 0);
 }
 

@@ -8,27 +8,15 @@
 #include "ledger_pair.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
-#include "tests/unit/values.h"
 
 enum { NORTH = 3, SOUTH = 4, KEEP = 0 };
-
-static Synod__Definition__Policy *rule(struct rig *r,
-				       Synod__Definition__Policy__Rule rule)
-{
-	Synod__Definition__Policy *p =
-		arena_alloc(&r->declare.arena, sizeof *p);
-
-	synod__definition__policy__init(p);
-	p->rule = rule;
-	return p;
-}
 
 static int setup(void **state)
 {
 	struct rig *r = calloc(1, sizeof *r);
 
 	rig_init(r, 4);
-	r->pair->policy = rule(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	r->pair->policy = new_policy(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
 	for (size_t i = 0; i < 4; i++)
 		r->pair->tables[0]->sides[i]->tells_before = true;
 	rig_start(r);
@@ -37,55 +25,16 @@ static int setup(void **state)
 }
 
 /* -- what sides do --------------------------------------------------------- */
-struct pair {
-	int64_t uid, note;
-};
-#define ROW(uid, note) ((struct pair){uid, note})
 
-/* Each one is later than the one before. was NULL: an insert, as SQLite tells
- * it. */
-static void change(struct rig *r, uint32_t id, const struct pair *was,
-		   struct pair now)
+/* Each write is later than the one before. An insert is as SQLite tells it. */
+static void insert(struct rig *r, uint32_t id, struct two now)
 {
-	const struct value before[] = {int_value(1),
-				       int_value(was ? was->uid : 0),
-				       int_value(was ? was->note : 0)};
-	const struct value values[] = {int_value(1), int_value(now.uid),
-				       int_value(now.note)};
-	struct value_buf key = {0};
-	struct change_writer w;
-
-	change_key(&key, values, 1);
-	change_writer_init(&w);
-	change_begin(&w, TXN_LOCAL, (int64_t)r->index);
-	change_add(&w, &(struct change_row){.op = CHANGE_PUT,
-					    .table_id = 1,
-					    .key = {key.data, key.len},
-					    .values = values,
-					    .before = was ? before : NULL,
-					    .n_values = 3});
-	change_end(&w);
-	assert_true(rig_batch(r, id, &w));
-	change_writer_free(&w);
-	value_buf_free(&key);
+	put_update(r, id, NULL, now, (int64_t)r->index);
 }
 
-static void insert(struct rig *r, uint32_t id, struct pair now)
+static void update(struct rig *r, uint32_t id, struct two was, struct two now)
 {
-	change(r, id, NULL, now);
-}
-
-static void update(struct rig *r, uint32_t id, struct pair was, struct pair now)
-{
-	change(r, id, &was, now);
-}
-
-static void all_echo(struct rig *r)
-{
-	uint64_t index = r->index;
-
-	for (uint32_t id = WEST; id <= SOUTH; id++)
-		echo(r, id, index);
+	put_update(r, id, &was, now, (int64_t)r->index);
 }
 
 static bool resolve(struct rig *r, uint64_t id, uint32_t pick)
@@ -103,7 +52,7 @@ static bool resolve(struct rig *r, uint64_t id, uint32_t pick)
 /* -- what comes of it ------------------------------------------------------ */
 /* The last that south is sent, which writes only where a test says so; 0/0: a
  * delete. */
-static void assert_row(struct rig *r, struct pair wanted)
+static void assert_row(struct rig *r, struct two wanted)
 {
 	struct rig_row got;
 	struct change c;
@@ -127,7 +76,7 @@ static void assert_at_rest(struct rig *r)
 {
 	struct bytes key, value;
 
-	all_echo(r);
+	echo_all(r);
 	assert_int_equal(n_open(r), 0);
 	assert_int_equal(figures(r).n_rows, 0);
 	assert_false(r->kv.seek(r->kv.ctx, (struct bytes){(const void *)"O", 1},
@@ -138,9 +87,9 @@ static void assert_at_rest(struct rig *r)
 /* -- one decision ---------------------------------------------------------- */
 static void three_change_the_uid(struct rig *r)
 {
-	update(r, WEST, ROW(1, 1), ROW(10, 1));
-	update(r, EAST, ROW(1, 1), ROW(20, 1));
-	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	update(r, WEST, TWO(1, 1), TWO(10, 1));
+	update(r, EAST, TWO(1, 1), TWO(20, 1));
+	update(r, NORTH, TWO(1, 1), TWO(30, 1));
 	assert_int_equal(n_open(r), 2);
 }
 
@@ -155,7 +104,7 @@ static void test_a_pick_closes_the_others_of_its_field(void **state)
 	assert_string_equal(c.reason, "settled with conflict 2");
 	assert_false(resolve(r, 1, WEST));
 	assert_false(resolve(r, 1, EAST));
-	assert_row(r, ROW(30, 1));
+	assert_row(r, TWO(30, 1));
 	assert_at_rest(r);
 }
 
@@ -167,7 +116,7 @@ static void test_the_same_answer_again_is_no_mistake(void **state)
 	assert_true(resolve(r, 1, WEST));
 	assert_true(resolve(r, 2, WEST));
 	assert_false(resolve(r, 2, NORTH));
-	assert_row(r, ROW(10, 1));
+	assert_row(r, TWO(10, 1));
 	assert_at_rest(r);
 }
 
@@ -178,7 +127,7 @@ static void test_a_third_side_can_be_picked(void **state)
 	three_change_the_uid(r);
 	assert_false(resolve(r, 1, SOUTH));
 	assert_true(resolve(r, 1, NORTH));
-	assert_row(r, ROW(30, 1));
+	assert_row(r, TWO(30, 1));
 	assert_at_rest(r);
 }
 
@@ -186,11 +135,11 @@ static void test_a_pick_is_the_newest_of_that_side(void **state)
 {
 	struct rig *r = *state;
 
-	update(r, WEST, ROW(1, 1), ROW(10, 1));
-	update(r, EAST, ROW(1, 1), ROW(20, 1));
-	update(r, EAST, ROW(20, 1), ROW(21, 1));
+	update(r, WEST, TWO(1, 1), TWO(10, 1));
+	update(r, EAST, TWO(1, 1), TWO(20, 1));
+	update(r, EAST, TWO(20, 1), TWO(21, 1));
 	assert_true(resolve(r, 1, EAST));
-	assert_row(r, ROW(21, 1));
+	assert_row(r, TWO(21, 1));
 	assert_at_rest(r);
 }
 
@@ -198,15 +147,15 @@ static void test_another_field_is_another_question(void **state)
 {
 	struct rig *r = *state;
 
-	update(r, WEST, ROW(1, 1), ROW(10, 11));
-	update(r, EAST, ROW(1, 1), ROW(20, 1));
-	update(r, NORTH, ROW(1, 1), ROW(1, 31));
+	update(r, WEST, TWO(1, 1), TWO(10, 11));
+	update(r, EAST, TWO(1, 1), TWO(20, 1));
+	update(r, NORTH, TWO(1, 1), TWO(1, 31));
 	assert_false(resolve(r, 1, NORTH));
 	assert_true(resolve(r, 1, EAST));
 	assert_int_equal(n_open(r), 1);
 	assert_false(question_has_moved(&r->kv, 2));
 	assert_true(resolve(r, 2, NORTH));
-	assert_row(r, ROW(20, 31));
+	assert_row(r, TWO(20, 31));
 	assert_at_rest(r);
 }
 
@@ -214,13 +163,13 @@ static void test_what_is_partly_settled_asks_for_the_rest(void **state)
 {
 	struct rig *r = *state;
 
-	update(r, WEST, ROW(1, 1), ROW(10, 11));
-	update(r, EAST, ROW(1, 1), ROW(20, 21));
-	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	update(r, WEST, TWO(1, 1), TWO(10, 11));
+	update(r, EAST, TWO(1, 1), TWO(20, 21));
+	update(r, NORTH, TWO(1, 1), TWO(30, 1));
 	assert_true(resolve(r, 2, NORTH));
 	assert_int_equal(n_open(r), 1);
 	assert_true(resolve(r, 1, EAST));
-	assert_row(r, ROW(30, 21));
+	assert_row(r, TWO(30, 21));
 	assert_at_rest(r);
 }
 
@@ -229,17 +178,17 @@ static void test_a_row_that_is_brought_back_stays(void **state)
 	struct rig *r = *state;
 
 	erase(r, WEST, 1);
-	update(r, EAST, ROW(1, 1), ROW(20, 1));
-	update(r, NORTH, ROW(1, 1), ROW(30, 1));
+	update(r, EAST, TWO(1, 1), TWO(20, 1));
+	update(r, NORTH, TWO(1, 1), TWO(30, 1));
 	assert_true(resolve(r, 2, NORTH));
-	assert_row(r, ROW(30, 1));
+	assert_row(r, TWO(30, 1));
 	assert_at_rest(r);
 }
 
 static void two_change_and_one_deletes(struct rig *r)
 {
-	update(r, WEST, ROW(1, 1), ROW(10, 1));
-	update(r, EAST, ROW(1, 1), ROW(20, 1));
+	update(r, WEST, TWO(1, 1), TWO(10, 1));
+	update(r, EAST, TWO(1, 1), TWO(20, 1));
 	erase(r, NORTH, 1);
 	assert_int_equal(n_open(r), 2);
 }
@@ -250,7 +199,7 @@ static void test_who_picks_a_value_wants_the_row(void **state)
 
 	two_change_and_one_deletes(r);
 	assert_true(resolve(r, 1, EAST));
-	assert_row(r, ROW(20, 1));
+	assert_row(r, TWO(20, 1));
 	assert_at_rest(r);
 }
 
@@ -260,7 +209,7 @@ static void test_who_picks_the_delete_is_asked_for_no_value(void **state)
 
 	two_change_and_one_deletes(r);
 	assert_true(resolve(r, 1, NORTH));
-	assert_row(r, ROW(0, 0));
+	assert_row(r, TWO(0, 0));
 	assert_at_rest(r);
 }
 
@@ -270,13 +219,13 @@ static void test_a_row_that_went_on_is_kept(void **state)
 
 	two_change_and_one_deletes(r);
 	assert_false(question_has_moved(&r->kv, 1));
-	update(r, WEST, ROW(10, 1), ROW(11, 1));
+	update(r, WEST, TWO(10, 1), TWO(11, 1));
 	assert_true(question_has_moved(&r->kv, 1));
 	assert_true(question_has_moved(&r->kv, 2));
 	assert_false(resolve(r, 2, NORTH));
 	assert_true(resolve(r, 2, KEEP));
 	assert_int_equal(sent(r, r->index, SOUTH), -1);
-	assert_row(r, ROW(11, 1));
+	assert_row(r, TWO(11, 1));
 	assert_at_rest(r);
 }
 
@@ -296,7 +245,7 @@ static void test_conflicts_of_an_older_level_are_settled_later(void **state)
 
 	r->level = LEVEL_SITES - 1;
 	three_change_the_uid(r);
-	update(r, SOUTH, ROW(1, 1), ROW(40, 1));
+	update(r, SOUTH, TWO(1, 1), TWO(40, 1));
 	assert_true(resolve(r, 3, WEST));
 	assert_int_equal(n_open(r), 2);
 	r->level = LEVEL_SITES;
@@ -311,9 +260,9 @@ static void two_insert(struct rig *r, Synod__Definition__Policy__Rule by)
 {
 	r->pair->policy->rule = by;
 	r->pair->tables[0]->fields[1]->policy =
-		rule(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
-	insert(r, WEST, ROW(3, 1));
-	insert(r, EAST, ROW(400, 2));
+		new_policy(r, SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS);
+	insert(r, WEST, TWO(3, 1));
+	insert(r, EAST, TWO(400, 2));
 }
 
 static void test_two_inserts_are_decided_as_one(void **state)
@@ -321,9 +270,9 @@ static void test_two_inserts_are_decided_as_one(void **state)
 	struct rig *r = *state;
 
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
-	assert_row(r, ROW(3, 1));
+	assert_row(r, TWO(3, 1));
 	assert_true(resolve(r, 1, EAST));
-	assert_row(r, ROW(400, 2));
+	assert_row(r, TWO(400, 2));
 	assert_at_rest(r);
 }
 
@@ -332,14 +281,14 @@ static void test_what_is_sold_of_the_row_that_lost_does_not_count(void **state)
 	struct rig *r = *state;
 
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
-	update(r, EAST, ROW(400, 2), ROW(399, 2));
-	update(r, EAST, ROW(399, 2), ROW(398, 2));
-	assert_row(r, ROW(3, 1));
+	update(r, EAST, TWO(400, 2), TWO(399, 2));
+	update(r, EAST, TWO(399, 2), TWO(398, 2));
+	assert_row(r, TWO(3, 1));
 	assert_true(resolve(r, 1, EAST));
-	assert_row(r, ROW(398, 2));
+	assert_row(r, TWO(398, 2));
 	/* Nor of the one that lost to the pick. */
-	update(r, WEST, ROW(3, 1), ROW(2, 1));
-	assert_row(r, ROW(398, 2));
+	update(r, WEST, TWO(3, 1), TWO(2, 1));
+	assert_row(r, TWO(398, 2));
 	assert_true(resolve(r, 4, KEEP));
 	assert_at_rest(r);
 }
@@ -349,10 +298,10 @@ static void test_a_third_side_that_got_the_other_row(void **state)
 	struct rig *r = *state;
 
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
-	assert_row(r, ROW(400, 2));
+	assert_row(r, TWO(400, 2));
 	echo(r, NORTH, r->index - 1);
-	update(r, NORTH, ROW(3, 1), ROW(2, 1));
-	assert_row(r, ROW(2, 1));
+	update(r, NORTH, TWO(3, 1), TWO(2, 1));
+	assert_row(r, TWO(2, 1));
 }
 
 static void test_sides_that_have_met_add_up_again(void **state)
@@ -360,10 +309,10 @@ static void test_sides_that_have_met_add_up_again(void **state)
 	struct rig *r = *state;
 
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
-	all_echo(r);
-	update(r, WEST, ROW(3, 1), ROW(5, 1));
-	update(r, EAST, ROW(3, 1), ROW(7, 1));
-	assert_row(r, ROW(9, 1));
+	echo_all(r);
+	update(r, WEST, TWO(3, 1), TWO(5, 1));
+	update(r, EAST, TWO(3, 1), TWO(7, 1));
+	assert_row(r, TWO(9, 1));
 }
 
 static void test_a_field_that_asks_has_a_person_decide_the_row(void **state)
@@ -373,11 +322,11 @@ static void test_a_field_that_asks_has_a_person_decide_the_row(void **state)
 	r->pair->policy->rule =
 		SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS;
 	r->pair->tables[0]->fields[1]->policy =
-		rule(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
-	insert(r, WEST, ROW(3, 1));
-	insert(r, EAST, ROW(400, 2));
+		new_policy(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
+	insert(r, WEST, TWO(3, 1));
+	insert(r, EAST, TWO(400, 2));
 	assert_int_equal(n_open(r), 1);
-	assert_row(r, ROW(3, 1));
+	assert_row(r, TWO(3, 1));
 }
 
 static void test_the_authority_of_a_field_takes_its_row_along(void **state)
@@ -386,7 +335,7 @@ static void test_the_authority_of_a_field_takes_its_row_along(void **state)
 
 	r->pair->tables[0]->fields[1]->authority_id = WEST;
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__LAST_WRITE_WINS);
-	assert_row(r, ROW(3, 1));
+	assert_row(r, TWO(3, 1));
 }
 
 static void test_inserts_of_an_older_level_are_decided_as_ever(void **state)
@@ -395,7 +344,7 @@ static void test_inserts_of_an_older_level_are_decided_as_ever(void **state)
 
 	r->level = LEVEL_SITES - 1;
 	two_insert(r, SYNOD__DEFINITION__POLICY__RULE__QUEUE);
-	assert_row(r, ROW(400, 1));
+	assert_row(r, TWO(400, 1));
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, pair_teardown)

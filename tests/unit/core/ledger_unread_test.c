@@ -50,17 +50,6 @@ static uint64_t write_copy(struct rig *r, enum change_op op, int64_t key)
 	return r->index;
 }
 
-static bool release(struct rig *r, uint64_t id, bool is_replay)
-{
-	Synod__Command__Letters c;
-
-	synod__command__letters__init(&c);
-	c.ids = &id;
-	c.n_ids = 1;
-	c.is_replay = is_replay;
-	return rig_take(r, COMMAND(LETTERS, letters, &c));
-}
-
 /* Row 1 on its way to west, as of that entry. */
 static enum ledger_parking parking(struct rig *r, uint64_t index)
 {
