@@ -154,3 +154,11 @@ struct blob *declare_pack(const struct declare *a)
 	synod__definition__definition__pack(&a->d, b->data);
 	return b;
 }
+
+void declare_pair(struct declare *a)
+{
+	declare_init(a);
+	declare_connection(a, 1, "paris");
+	declare_connection(a, 2, "rome");
+	declare_table(a, declare_sync(a, 1, "pair", 6, true), 1, "stock");
+}

@@ -27,6 +27,9 @@ Synod__Definition__Sync *declare_sync(struct declare *a, uint32_t id,
 Synod__Definition__Table *declare_table(struct declare *a,
 					Synod__Definition__Sync *sync,
 					uint32_t id, const char *name);
+/* Init, with paris (1), rome (2) and the two-way sync "pair" (1) of their table
+ * "stock" (1). */
+void declare_pair(struct declare *a);
 /* One field more behind the others, which may be NULL, with its column on every
  * side. */
 Synod__Definition__Field *

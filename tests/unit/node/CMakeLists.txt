@@ -50,17 +50,11 @@ synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
 synod_test(node.config_merge LABELS unit SOURCES config_merge_test.c
   NEEDS synod_config)
 synod_test(node.differ LABELS unit
-  SOURCES differ_test.c ${PROJECT_SOURCE_DIR}/tests/unit/task/heal_sides.c
-    ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
-  NEEDS synod_node)
-target_include_directories(test_node_differ PRIVATE
-  ${PROJECT_SOURCE_DIR}/tests/unit/core ${PROJECT_SOURCE_DIR}/tests/unit/task)
+  SOURCES differ_test.c NEEDS synod_node test_task_fixture)
 if(TARGET synod_sqlite)
   synod_test(node.comparison LABELS unit threads
-    SOURCES comparison_test.c ${PROJECT_SOURCE_DIR}/tests/unit/core/declare.c
-    NEEDS synod_node PkgConfig::SQLITE3)
-  target_include_directories(test_node_comparison PRIVATE
-    ${PROJECT_SOURCE_DIR}/tests/unit/core)
+    SOURCES comparison_test.c
+    NEEDS synod_node test_task_fixture PkgConfig::SQLITE3)
 endif()
 foreach(test amend referee)
   synod_test(node.${test} LABELS unit SOURCES ${test}_test.c conflict_rig.c

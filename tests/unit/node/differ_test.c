@@ -53,12 +53,7 @@ static int setup(void **state)
 {
 	struct rig *r = mem_zero(1, sizeof *r);
 
-	declare_init(&r->declare);
-	declare_connection(&r->declare, 1, "paris");
-	declare_connection(&r->declare, 2, "rome");
-	declare_table(&r->declare,
-		      declare_sync(&r->declare, 1, "pair", 6, true), 1,
-		      "stock");
+	declare_pair(&r->declare);
 	r->catalog = catalog_of(&r->declare.d);
 	r->secrets.ctx = &r->sides;
 	sides_init(&r->sides);

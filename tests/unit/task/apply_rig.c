@@ -6,6 +6,8 @@
 
 #include "base/check.h"
 #include "cluster/core/command.h"
+#include "ports.h"
+#include "tests/unit/unit.h"
 #include "tests/unit/values.h"
 
 /* -- the target ------------------------------------------------------------ */
@@ -267,23 +269,10 @@ static const struct connector rig_connector = {
 };
 
 /* -- the node -------------------------------------------------------------- */
-static Synod__Command__Command *unpack(const struct blob *command)
-{
-	struct blob *b = blob_new(COMMAND_ID_BYTES + command->len);
-	Synod__Command__Command *c = NULL;
-	struct bytes value;
-
-	memset(b->data, 0, COMMAND_ID_BYTES);
-	memcpy(b->data + COMMAND_ID_BYTES, command->data, command->len);
-	CHECK(command_open(blob_bytes(b), &value, &c, NULL) == 0);
-	blob_unref(b);
-	return c;
-}
-
 /* What the task says when it begins is committed at once. */
 static bool is_announcement(const struct blob *command)
 {
-	Synod__Command__Command *c = unpack(command);
+	Synod__Command__Command *c = ports_unpack(blob_bytes(command));
 	bool is_it = c->body_case == SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT;
 
 	CHECK(!is_it || c->checkpoint->is_begin);
@@ -652,5 +641,42 @@ void rig_fate(struct rig *r, size_t i, uint64_t index)
 
 Synod__Command__Command *rig_command(struct rig *r, size_t i)
 {
-	return unpack(r->proposed[i]);
+	return ports_unpack(blob_bytes(r->proposed[i]));
+}
+
+void rig_park(struct rig *r, int64_t key)
+{
+	assert_true(r->n_parked < RIG_PARKED);
+	r->parked[r->n_parked++] = key;
+}
+
+void rig_assert_keys(const struct rig *r, const int64_t *keys, size_t n)
+{
+	assert_int_equal(r->n_keys, n);
+	for (size_t i = 0; i < n; i++)
+		assert_int_equal(r->keys[i], keys[i]);
+}
+
+int rig_setup(void **state)
+{
+	*state = mem_alloc(sizeof(struct rig));
+	rig_open(*state, RIG_ONE_WAY);
+	return 0;
+}
+
+int rig_setup_two_way(void **state)
+{
+	struct rig *r = mem_alloc(sizeof *r);
+
+	rig_open(r, RIG_TWO_WAY);
+	r->has_marks = true;
+	*state = r;
+	return 0;
+}
+
+int rig_teardown(void **state)
+{
+	rig_close(*state);
+	free(*state);
+	return 0;
 }

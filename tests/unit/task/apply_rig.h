@@ -110,6 +110,11 @@ void rig_latch(struct rig *r);
 /* Of a sync of RIG_SOURCE and RIG_TARGET. */
 void rig_open(struct rig *r, uint32_t sync_id);
 void rig_close(struct rig *r);
+/* For cmocka: *state is a rig of the one-way sync; or of the two-way one, whose
+ * target has marks. */
+int rig_setup(void **state);
+int rig_setup_two_way(void **state);
+int rig_teardown(void **state);
 /* The task anew: another owner, or the same process again. */
 void rig_restart(struct rig *r);
 /* An entry of one transaction: rows of these keys; the log stands there. */
@@ -135,5 +140,13 @@ void rig_steps(struct rig *r, size_t n);
 /* The i-th proposal is committed at index and decided. */
 void rig_fate(struct rig *r, size_t i, uint64_t index);
 Synod__Command__Command *rig_command(struct rig *r, size_t i);
+
+/* The ledger has a letter of this key. */
+void rig_park(struct rig *r, int64_t key);
+/* All that the target has written: rows of these keys, in this order. */
+void rig_assert_keys(const struct rig *r, const int64_t *keys, size_t n);
+#define ASSERT_KEYS(r, ...)                                \
+	rig_assert_keys(r, (const int64_t[]){__VA_ARGS__}, \
+			sizeof((int64_t[]){__VA_ARGS__}) / sizeof(int64_t))
 
 #endif

@@ -5,20 +5,6 @@
 
 #include "tests/unit/unit.h"
 
-static int setup(void **state)
-{
-	*state = mem_zero(1, sizeof(struct rig));
-	rig_open(*state, RIG_ONE_WAY);
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
-	return 0;
-}
-
 static void test_apply_gathers_what_is_there(void **state)
 {
 	struct rig *r = *state;
@@ -311,8 +297,7 @@ static void test_apply_a_changed_table_blocks_unless_it_is_paused(void **state)
 	r->is_paused = false;
 	RIG_TXN(r, 4, 2);
 	rig_steps(r, 4);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 2);
+	ASSERT_KEYS(r, 2);
 }
 
 /* The others go on, and what its connections do is told meanwhile. */
@@ -428,11 +413,7 @@ static void test_rows_are_locked_in_the_order_of_their_keys(void **state)
 	r->connector.traits.locks_in_order = true;
 	RIG_TXN(r, 3, 300, 2, 70, 2);
 	rig_steps(r, 5);
-	assert_int_equal(r->n_keys, 4);
-	assert_int_equal(r->keys[0], 2);
-	assert_int_equal(r->keys[1], 2);
-	assert_int_equal(r->keys[2], 70);
-	assert_int_equal(r->keys[3], 300);
+	ASSERT_KEYS(r, 2, 2, 70, 300);
 }
 
 /* Where it is stuck when so much time has passed; "": it is not. */
@@ -488,7 +469,8 @@ static void test_apply_says_the_phase_in_which_it_is_stuck(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_rows_are_locked_in_the_order_of_their_keys),
 		TEST(test_apply_gathers_what_is_there),

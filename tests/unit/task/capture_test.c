@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/command.h"
 #include "declare.h"
@@ -265,12 +264,7 @@ static int setup(void **state)
 {
 	struct rig *r = mem_zero(1, sizeof *r);
 
-	declare_init(&r->declare);
-	declare_connection(&r->declare, 1, "paris");
-	declare_connection(&r->declare, 2, "rome");
-	declare_table(&r->declare,
-		      declare_sync(&r->declare, 1, "pair", 6, true), 1,
-		      "stock");
+	declare_pair(&r->declare);
 	r->catalog = catalog_of(&r->declare.d);
 	r->secrets.ctx = r;
 	r->spec = (struct task_spec){
@@ -324,16 +318,7 @@ static void step(struct rig *r)
 
 static Synod__Command__Command *command_at(struct rig *r, size_t i)
 {
-	struct blob *b = blob_new(COMMAND_ID_BYTES + r->proposed[i]->len);
-	Synod__Command__Command *c;
-	struct bytes value;
-
-	memset(b->data, 0, COMMAND_ID_BYTES);
-	memcpy(b->data + COMMAND_ID_BYTES, r->proposed[i]->data,
-	       r->proposed[i]->len);
-	assert_int_equal(command_open(blob_bytes(b), &value, &c, NULL), 0);
-	blob_unref(b);
-	return c;
+	return ports_unpack(blob_bytes(r->proposed[i]));
 }
 
 static void test_capture_confirms_only_what_the_ledger_took(void **state)

@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cluster/core/command.h"
 #include "declare.h"
@@ -99,19 +98,13 @@ static const struct connector fake = {
 static int fake_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
 	struct rig *r = ctx;
-	struct blob *b = blob_new(COMMAND_ID_BYTES + command->len);
-	Synod__Command__Command *c;
-	struct bytes value;
+	Synod__Command__Command *c = ports_unpack(blob_bytes(command));
 
-	memset(b->data, 0, COMMAND_ID_BYTES);
-	memcpy(b->data + COMMAND_ID_BYTES, command->data, command->len);
-	assert_int_equal(command_open(blob_bytes(b), &value, &c, NULL), 0);
 	assert_int_equal(c->body_case, SYNOD__COMMAND__COMMAND__BODY_PAUSE);
 	r->n_pauses++;
 	r->paused_id = c->pause->table_id;
 	snprintf(r->reason, sizeof r->reason, "%s", c->pause->reason);
 	synod__command__command__free_unpacked(c, NULL);
-	blob_unref(b);
 	return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "node/task/capture.h"
 #include "ports.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/values.h"
 
 enum { TEXTS_MAX = 8192 };
 
@@ -124,18 +125,12 @@ static void apply(struct rig *r, const struct change *c)
 /* The log takes what was proposed, if it follows; it is applied at once. */
 static void commit(struct rig *r)
 {
-	struct blob *b = blob_new(COMMAND_ID_BYTES + r->proposal.len);
-	Synod__Command__Command *c;
+	Synod__Command__Command *c = ports_unpack(bytes_in(&r->proposal));
 	struct change_reader in;
 	struct change_txn txn;
 	struct change change;
-	struct bytes value;
 
-	memset(b->data, 0, COMMAND_ID_BYTES);
-	memcpy(b->data + COMMAND_ID_BYTES, r->proposal.data, r->proposal.len);
 	r->proposal.len = 0;
-	assert_int_equal(command_open(blob_bytes(b), &value, &c, NULL), 0);
-	blob_unref(b);
 	assert_non_null(c->batch);
 	struct bytes from = {c->batch->from.data, c->batch->from.len};
 	uint64_t index = atomic_fetch_add(&r->decided, 1) + 1;
@@ -219,12 +214,7 @@ static int setup(void **state)
 {
 	struct rig *r = mem_zero(1, sizeof *r);
 
-	declare_init(&r->declare);
-	declare_connection(&r->declare, 1, "paris");
-	declare_connection(&r->declare, 2, "rome");
-	declare_table(&r->declare,
-		      declare_sync(&r->declare, 1, "pair", 6, true), 1,
-		      "stock");
+	declare_pair(&r->declare);
 	r->catalog = catalog_of(&r->declare.d);
 	r->secrets.ctx = &r->sides;
 	sides_init(&r->sides);

@@ -1,8 +1,6 @@
 /* Apply: a source transaction that is too large for one call to the target. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
-
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 
@@ -21,13 +19,6 @@ static int setup(void **state)
 	*state = r;
 	rig_open(r, RIG_ONE_WAY);
 	r->text_bytes = 100000;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
 	return 0;
 }
 
@@ -202,12 +193,6 @@ static void test_large_ends_when_it_is_fenced(void **state)
 }
 
 /* -- rows that stand in the way -------------------------------------------- */
-static void park(struct rig *r, int64_t key)
-{
-	assert_true(r->n_parked < RIG_PARKED);
-	r->parked[r->n_parked++] = key;
-}
-
 static void assert_letter(struct rig *r, size_t i, uint64_t index,
 			  uint32_t ordinal)
 {
@@ -236,7 +221,7 @@ static void test_large_goes_without_the_row_that_is_refused(void **state)
 	assert_int_equal(r->n_proposed, 1);
 	assert_letter(r, 0, LAST - 1, 2);
 	assert_false(r->is_open); /* it waits for nobody's answer in there */
-	park(r, refused);
+	rig_park(r, refused);
 	rig_fate(r, 0, LAST + 1);
 	rig_steps(r, 2);
 	assert_int_equal(r->n_proposed, 2); /* its follower */
@@ -266,7 +251,7 @@ static void test_large_writes_what_a_refused_key_did_before(void **state)
 	rig_step(r);
 	assert_letter(r, 0, LAST, 0);
 	r->refused_key = 0;
-	park(r, key);
+	rig_park(r, key);
 	rig_fate(r, 0, LAST + 1);
 	rig_steps(r, 10);
 	assert_int_equal(r->n_proposed, 1);
@@ -292,7 +277,7 @@ static void test_large_goes_without_all_that_are_refused(void **state)
 			r->refused_key = key;
 		rig_steps(r, 10);
 		assert_int_equal(r->n_proposed, i + 1);
-		park(r, key);
+		rig_park(r, key);
 		r->refused_key = out[0];
 		rig_fate(r, i, LAST + 1 + i);
 	}
@@ -312,7 +297,7 @@ static void test_large_finds_its_letters_again(void **state)
 	r->refused_key = out[0];
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 1);
-	park(r, out[0]);
+	rig_park(r, out[0]);
 	rig_restart(r);
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 2);
@@ -330,7 +315,7 @@ static void test_large_goes_without_a_parked_key(void **state)
 	const int64_t out[] = {PIECE * ROWS + 4};
 
 	parts(r, FIRST, LAST);
-	park(r, out[0]);
+	rig_park(r, out[0]);
 	rig_steps(r, 5);
 	assert_int_equal(r->n_asked, 1);
 	assert_true(r->is_open);
@@ -350,13 +335,13 @@ static void test_large_keeps_what_is_out_when_it_begins_again(void **state)
 	const int64_t out[] = {4, PIECE * ROWS + 4};
 
 	parts(r, FIRST, LAST);
-	park(r, out[0]);
+	rig_park(r, out[0]);
 	r->refused_key = out[1];
 	rig_steps(r, 5);
 	rig_fate(r, 0, LAST + 1);
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 2);
-	park(r, out[1]);
+	rig_park(r, out[1]);
 	rig_fate(r, 1, LAST + 2);
 	rig_steps(r, 10);
 	assert_int_equal(r->n_proposed, 2);
@@ -405,7 +390,7 @@ static void test_large_that_breaks_a_rule_is_refused_as_a_whole(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_large_comes_in_pieces_of_one_transaction),
 		TEST(test_large_is_not_begun_before_its_end_is_there),

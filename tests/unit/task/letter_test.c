@@ -1,26 +1,11 @@
 /* Apply: rows that stand in the way become letters first. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
-
-static int setup(void **state)
-{
-	*state = mem_zero(1, sizeof(struct rig));
-	rig_open(*state, RIG_ONE_WAY);
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
-	return 0;
-}
 
 static void assert_letter(struct rig *r, size_t i, uint64_t index, int code)
 {
@@ -34,12 +19,6 @@ static void assert_letter(struct rig *r, size_t i, uint64_t index, int code)
 	assert_int_equal(c->dead_letter->code, code);
 	assert_int_equal(strlen(c->dead_letter->text) > 0, code != 0);
 	synod__command__command__free_unpacked(c, NULL);
-}
-
-static void park(struct rig *r, int64_t key)
-{
-	assert_true(r->n_parked < RIG_PARKED);
-	r->parked[r->n_parked++] = key;
 }
 
 static void test_letter_comes_before_the_rest_is_written(void **state)
@@ -56,14 +35,12 @@ static void test_letter_comes_before_the_rest_is_written(void **state)
 		   &(struct task_fate){.ticket = r->tickets[0], .index = 6});
 	rig_steps(r, 5);
 	assert_int_equal(r->n_writes, 0); /* committed, not decided here */
-	park(r, 13);
+	rig_park(r, 13);
 	rig_fate(r, 0, 6);
 	rig_steps(r, 2);
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->writes[0].to, 3);
-	assert_int_equal(r->n_keys, 2);
-	assert_int_equal(r->keys[0], 1);
-	assert_int_equal(r->keys[1], 2);
+	ASSERT_KEYS(r, 1, 2);
 	assert_int_equal(r->n_letters, 1);
 }
 
@@ -110,7 +87,7 @@ static void test_letter_takes_what_follows_behind_it_in_order(void **state)
 	r->refused_key = 13;
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 1);
-	park(r, 13);
+	rig_park(r, 13);
 	for (size_t i = 0; i < 3; i++) {
 		assert_int_equal(r->n_proposed, i + 1);
 		assert_letter(r, i, 3 + i, i == 0 ? ERR_DATA : 0);
@@ -134,7 +111,7 @@ static void delete_refused(struct rig *r, size_t written)
 			.index = 4, .keys = &key, .n = 1, .op = CHANGE_DELETE});
 	r->refused_key = 13;
 	rig_steps(r, 5);
-	park(r, 13);
+	rig_park(r, 13);
 	for (size_t i = 0; i < 2; i++) {
 		assert_letter(r, i, 3 + i, i == 0 ? ERR_DATA : 0);
 		rig_fate(r, i, 6 + i);
@@ -166,7 +143,7 @@ static void test_letter_of_a_parked_key_needs_no_refusal(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	RIG_TXN(r, 3, 7);
 	rig_steps(r, 3);
 	assert_int_equal(r->n_asked, 0);
@@ -184,14 +161,13 @@ static void test_letter_that_is_not_taken_is_written(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	RIG_TXN(r, 3, 7);
 	rig_steps(r, 3);
 	r->n_parked = 0;
 	rig_fate(r, 0, 4);
 	rig_steps(r, 2);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 7);
+	ASSERT_KEYS(r, 7);
 	assert_int_equal(r->n_letters, 0);
 }
 
@@ -227,15 +203,14 @@ static void test_letter_goes_again_when_its_fate_is_lost(void **state)
 	assert_letter(r, 1, 3, ERR_DATA);
 	rig_steps(r, 1000);
 	assert_int_equal(r->n_proposed, 2); /* more patient now */
-	park(r, 13);
+	rig_park(r, 13);
 	rig_fate(r, 0, 6); /* late, of the first */
 	rig_steps(r, 2);
 	assert_int_equal(r->n_writes, 0);
 	rig_fate(r, 1, 7);
 	rig_steps(r, 2);
 	assert_int_equal(r->n_writes, 1);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 1);
+	ASSERT_KEYS(r, 1);
 }
 
 static void test_letter_goes_again_when_its_fate_is_unknown(void **state)
@@ -261,7 +236,7 @@ static void test_letter_of_a_former_owner_is_seen_as_parked(void **state)
 	r->refused_key = 13;
 	rig_steps(r, 3);
 	assert_int_equal(r->n_proposed, 1);
-	park(r, 13);
+	rig_park(r, 13);
 	r->decided = 6;
 	rig_restart(r);
 	rig_steps(r, 3);
@@ -269,8 +244,7 @@ static void test_letter_of_a_former_owner_is_seen_as_parked(void **state)
 	assert_letter(r, 1, 3, 0); /* it takes one effect, says the ledger */
 	rig_fate(r, 1, 7);
 	rig_steps(r, 2);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 1);
+	ASSERT_KEYS(r, 1);
 }
 
 /* A change of a row that is not in the log. */
@@ -299,7 +273,7 @@ static void test_letter_replay_is_what_the_chain_holds_by_then(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	r->replay_at = 4;
 	RIG_TXN(r, 3, 7, 1);
 	RIG_TXN(r, 4, 2, 7, 3);
@@ -323,7 +297,7 @@ static void test_letter_of_a_replay_is_a_letter_of_its_entry(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	r->replay_at = 4;
 	RIG_TXN(r, 4, 2, 7, 3);
 	add_replayed(r, 70);
@@ -332,7 +306,7 @@ static void test_letter_of_a_replay_is_a_letter_of_its_entry(void **state)
 	rig_steps(r, 3);
 	assert_int_equal(r->n_proposed, 1);
 	assert_letter(r, 0, 4, ERR_DATA);
-	park(r, 13);
+	rig_park(r, 13);
 	r->replay_at = 0;
 	rig_fate(r, 0, 6);
 	rig_steps(r, 2);
@@ -345,7 +319,7 @@ static void test_letters_that_are_tried_again_are_counted(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	r->letters_at = r->replay_at = 4;
 	RIG_TXN(r, 4, 7);
 	RIG_TXN(r, 5, 1, 2);
@@ -353,7 +327,7 @@ static void test_letters_that_are_tried_again_are_counted(void **state)
 	add_replayed(r, 13);
 	r->refused_key = 13;
 	rig_steps(r, 3);
-	park(r, 13);
+	rig_park(r, 13);
 	r->replay_at = 0;
 	rig_fate(r, 0, 6);
 	rig_steps(r, 2);
@@ -367,7 +341,7 @@ static void test_letter_of_a_parked_key_that_is_not_taken_blocks(void **state)
 {
 	struct rig *r = *state;
 
-	park(r, 7);
+	rig_park(r, 7);
 	r->is_full = true;
 	RIG_TXN(r, 3, 7);
 	for (size_t i = 0; i < 20 && r->problem.code == 0; i++) {
@@ -487,8 +461,7 @@ static void test_a_row_that_differs_is_told_with_what_is_there(void **state)
 	assert_int_equal(r->n_writes, 0);
 	rig_fate(r, 0, 4);
 	rig_steps(r, 2);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 6);
+	ASSERT_KEYS(r, 6);
 }
 
 static void test_a_row_that_healed_says_so(void **state)
@@ -521,7 +494,8 @@ static void test_a_row_that_healed_says_so(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_row_that_healed_says_so),
 		TEST(test_letter_comes_before_the_rest_is_written),

@@ -2,29 +2,10 @@
  * checkpoint says so. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
-
 #include "cluster/core/command.h"
 #include "proto/omitted.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
-
-static int setup(void **state)
-{
-	struct rig *r = mem_zero(1, sizeof(struct rig));
-
-	rig_open(r, RIG_TWO_WAY);
-	r->has_marks = true;
-	*state = r;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
-	return 0;
-}
 
 /* The mark of the last write names this row alone; 0: there is none. */
 static void assert_kept(struct rig *r, uint64_t index, int64_t wanted)
@@ -57,9 +38,7 @@ static void test_row_that_the_target_changed_stays(void **state)
 	rig_steps(r, 5);
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->applied, 3);
-	assert_int_equal(r->n_keys, 2);
-	assert_int_equal(r->keys[0], 1);
-	assert_int_equal(r->keys[1], 3);
+	ASSERT_KEYS(r, 1, 3);
 	assert_kept(r, 3, 2);
 	assert_int_equal(r->n_proposed, 0);
 
@@ -98,8 +77,7 @@ static void test_row_that_was_read_before_does_not_come_back(void **state)
 	rig_steps(r, 5);
 	target->type = own_type;
 	assert_int_equal(r->applied, 3);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 1);
+	ASSERT_KEYS(r, 1);
 	assert_kept(r, 3, 0);
 }
 
@@ -196,8 +174,7 @@ static void test_a_loaded_row_that_is_past_is_left_out(void **state)
 		&(struct rig_txn){
 			.index = 3, .keys = keys, .n = 2, .op = CHANGE_READ});
 	rig_steps(r, 5);
-	assert_int_equal(r->n_keys, 1);
-	assert_int_equal(r->keys[0], 1);
+	ASSERT_KEYS(r, 1);
 	assert_kept(r, 3, 0);
 }
 
@@ -254,9 +231,7 @@ static void test_row_that_the_log_tells_meanwhile_stays(void **state)
 	r->told_at = r->decided = 4;
 	rig_steps(r, 3);
 	assert_int_equal(r->n_writes, 1);
-	assert_int_equal(r->n_keys, 2);
-	assert_int_equal(r->keys[0], 1);
-	assert_int_equal(r->keys[1], 3);
+	ASSERT_KEYS(r, 1, 3);
 	assert_kept(r, 3, 2);
 }
 
@@ -280,7 +255,8 @@ static void test_capture_that_stands_still_is_waited_for_once(void **state)
 	assert_true(r->is_waiting);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, rig_setup_two_way, rig_teardown)
 
 int main(void)
 {

@@ -2,29 +2,10 @@
  * and another that comes. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
-
 #include "cluster/core/command.h"
 #include "proto/level.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/values.h"
-
-static int setup(void **state)
-{
-	struct rig *r = mem_zero(1, sizeof(struct rig));
-
-	rig_open(r, RIG_TWO_WAY);
-	r->has_marks = true;
-	*state = r;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
-	return 0;
-}
 
 /* One row of a log entry: from, or to, or both: a change of the key. */
 struct moved {
@@ -338,7 +319,8 @@ static void test_a_delete_beside_a_new_key_is_written(void **state)
 	assert_row(r, 1, CHANGE_MOVE, 8);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) \
+	cmocka_unit_test_setup_teardown(name, rig_setup_two_way, rig_teardown)
 
 int main(void)
 {

@@ -1,5 +1,9 @@
 #include "ports.h"
 
+#include <string.h>
+
+#include "base/check.h"
+
 static bool is_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
 {
 	return false;
@@ -34,4 +38,17 @@ struct task_ports ports_quiet(void *ctx)
 		.report = report,
 		.count = count,
 	};
+}
+
+Synod__Command__Command *ports_unpack(struct bytes proposal)
+{
+	struct blob *b = blob_new(COMMAND_ID_BYTES + proposal.len);
+	Synod__Command__Command *c = NULL;
+	struct bytes value;
+
+	memset(b->data, 0, COMMAND_ID_BYTES);
+	memcpy(b->data + COMMAND_ID_BYTES, proposal.data, proposal.len);
+	CHECK(command_open(blob_bytes(b), &value, &c, NULL) == 0);
+	blob_unref(b);
+	return c;
 }

@@ -4,8 +4,12 @@
 #ifndef TESTS_UNIT_TASK_PORTS_H
 #define TESTS_UNIT_TASK_PORTS_H
 
+#include "cluster/core/command.h"
 #include "node/task/task.h"
 
 struct task_ports ports_quiet(void *ctx);
+/* What a task has proposed, as the log would read it; free it with protobuf-c.
+ */
+Synod__Command__Command *ports_unpack(struct bytes proposal);
 
 #endif

@@ -2,7 +2,6 @@
  * and conditions that say which rows of a side take part. */
 #include "node/task/quality.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "apply_rig.h"
@@ -33,20 +32,6 @@ static void add_rule(struct rig *r, const char *check,
 		on_fail == SYNOD__DEFINITION__QUALITY__ON_FAIL__CLEAR ? 1 : 0;
 	t->quality = arena_copy(arena, &q, sizeof q);
 	t->n_quality = 1;
-}
-
-static int setup(void **state)
-{
-	*state = mem_zero(1, sizeof(struct rig));
-	rig_open(*state, RIG_ONE_WAY);
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
-	return 0;
 }
 
 static void test_a_row_that_fails_is_a_letter(void **state)
@@ -188,7 +173,8 @@ static void test_a_condition_says_which_rows_take_part(void **state)
 	metrics_clear(&m);
 }
 
-#define QUALITY_TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+#define QUALITY_TEST(f) \
+	cmocka_unit_test_setup_teardown(f, rig_setup, rig_teardown)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {

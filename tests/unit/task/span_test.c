@@ -1,8 +1,6 @@
 /* Apply comes to rows that the target reads from their source. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
-
 #include "tests/unit/unit.h"
 
 /* What the source's capture says of them, and what becomes of them here. */
@@ -71,13 +69,6 @@ static int setup(void **state)
 	span.state = SPAN_OFFERED;
 	span.is_refused = false;
 	span.n_asked = 0;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
 	return 0;
 }
 
@@ -165,7 +156,7 @@ static void test_span_that_is_gone_stops_the_target(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_span_is_written_in_its_turn),
 		TEST(test_span_that_is_refused_waits_until_it_is_void),

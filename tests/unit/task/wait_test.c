@@ -1,7 +1,6 @@
 /* Apply: rows that wait for rows that they refer to come by themselves. */
 #include "apply_rig.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/refs.h"
@@ -80,13 +79,6 @@ static int setup(void **state)
 	r->connector.apply.refer = refer;
 	rig_restart(r);
 	*state = r;
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	rig_close(*state);
-	free(*state);
 	return 0;
 }
 
@@ -232,7 +224,7 @@ static void test_a_task_rests_until_its_announcement_is_committed(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, rig_teardown)
 		TEST(test_a_task_rests_until_its_announcement_is_committed),
 		TEST(test_waiting_row_is_replayed_when_its_parent_is_there),
 		TEST(test_rows_that_refer_to_each_other_are_replayed_at_once),
