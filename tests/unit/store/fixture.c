@@ -366,3 +366,61 @@ bool died_of_ioerr(int status)
 {
 	return WIFEXITED(status) && WEXITSTATUS(status) == EX_IOERR;
 }
+
+uint64_t fixture_kill_after(void (*load)(void *ctx, int fd), void *ctx,
+			    uint64_t n)
+{
+	int ends[2];
+	uint64_t acked = 0, value;
+	assert_int_equal(pipe(ends), 0);
+	pid_t pid = fork();
+	assert_true(pid >= 0);
+	if (pid == 0) {
+		close(ends[0]);
+		alarm(60);
+		load(ctx, ends[1]);
+		_exit(1);
+	}
+	close(ends[1]);
+	for (uint64_t i = 0; i < n; i++) {
+		assert_int_equal(read(ends[0], &value, sizeof(value)),
+				 sizeof(value));
+		acked = value;
+	}
+	kill(pid, SIGKILL);
+	/* What it said before it died counts too. */
+	while (read(ends[0], &value, sizeof(value)) == sizeof(value))
+		acked = value;
+	close(ends[0]);
+	int status;
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(WIFSIGNALED(status));
+	return acked;
+}
+
+void fixture_tamper(const char *dir, const char *table, MDB_val key,
+		    const MDB_val *value)
+{
+	MDB_env *env;
+	MDB_txn *txn;
+	MDB_dbi dbi;
+	assert_int_equal(mdb_env_create(&env), 0);
+	assert_int_equal(mdb_env_set_maxdbs(env, 4), 0);
+	assert_int_equal(mdb_env_open(env, dir, 0, 0600), 0);
+	assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
+	assert_int_equal(mdb_dbi_open(txn, table, 0, &dbi), 0);
+	if (value) {
+		MDB_val v = *value;
+		assert_int_equal(mdb_put(txn, dbi, &key, &v, 0), 0);
+	} else {
+		assert_int_equal(mdb_del(txn, dbi, &key, NULL), 0);
+	}
+	assert_int_equal(mdb_txn_commit(txn), 0);
+	mdb_env_close(env);
+}
+
+void fixture_commit(struct fixture *f, uint64_t index)
+{
+	state_commit(f->state, index);
+	fixture_wait_applied(f, index);
+}

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include <lmdb.h>
+
 #include "cluster/store/log.h"
 #include "cluster/store/state.h"
 #include "tests/unit/unit.h"
@@ -56,6 +58,8 @@ void fixture_wait(struct fixture *f, uint64_t ticket);
 void fixture_wait_applied(struct fixture *f, uint64_t index);
 /* Wait until forgetting has got so far. */
 void fixture_wait_first(struct fixture *f, uint64_t first);
+/* Commit so far, and wait until it is applied. */
+void fixture_commit(struct fixture *f, uint64_t index);
 /* Take what is there, without waiting. */
 void fixture_drain(struct fixture *f);
 
@@ -68,10 +72,18 @@ int fixture_read_code(struct fixture *f, uint64_t index);
 /* Where on the disk the bytes at p, inside a mapped data file, are. */
 size_t fixture_file_offset(const void *p);
 void fixture_flip(const char *dir, size_t offset, unsigned bit);
+/* Change a table of a closed environment behind the store's back; value NULL:
+ * the key goes. */
+void fixture_tamper(const char *dir, const char *table, MDB_val key,
+		    const MDB_val *value);
 
 /* Run fn in a child process; its wait status. What it writes to stderr comes
  * back in text (text_max bytes). */
 int fixture_child(void (*fn)(void *), void *ctx, char *text, size_t text_max);
+/* Run load in a child process that writes numbers of 8 bytes to fd, and kill it
+ * behind n of them. The last that it wrote; 0: none. */
+uint64_t fixture_kill_after(void (*load)(void *ctx, int fd), void *ctx,
+			    uint64_t n);
 bool died_of_check(int status); /* abort() */
 bool died_of_ioerr(int status); /* exit code EX_IOERR */
 

@@ -46,8 +46,7 @@ static void feed(struct fixture *f, uint64_t last, uint64_t term)
 				   .len = 7};
 	log_append(f->log, &change, 1, ++f->ticket);
 	fixture_wait(f, f->ticket);
-	state_commit(f->state, last);
-	fixture_wait_applied(f, last);
+	fixture_commit(f, last);
 }
 
 /* An image of another node's state, as f/image. */
@@ -130,8 +129,7 @@ static void check_untouched(struct fixture *f)
 static void go_on(struct fixture *f)
 {
 	fixture_append(f, SOURCE_LAST + 1, SOURCE_LAST + 50, 8, 300);
-	state_commit(f->state, SOURCE_LAST + 50);
-	fixture_wait_applied(f, SOURCE_LAST + 50);
+	fixture_commit(f, SOURCE_LAST + 50);
 	check_stands_at(f, SOURCE_LAST + 50, 8, 500);
 	fixture_close_state(f);
 	fixture_open_state(f);

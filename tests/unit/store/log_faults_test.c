@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/digest.h"
@@ -102,28 +101,6 @@ static void test_a_damaged_record_is_not_served(void **state)
 	fixture_check_log(f, 1, 20, 1);
 }
 
-/* Change the environment behind the store's back. */
-static void tamper(struct fixture *f, const char *name, MDB_val key,
-		   const MDB_val *value)
-{
-	MDB_env *env;
-	MDB_txn *txn;
-	MDB_dbi dbi;
-	assert_int_equal(mdb_env_create(&env), 0);
-	assert_int_equal(mdb_env_set_maxdbs(env, 4), 0);
-	assert_int_equal(mdb_env_open(env, f->log_path, 0, 0600), 0);
-	assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
-	assert_int_equal(mdb_dbi_open(txn, name, 0, &dbi), 0);
-	if (value) {
-		MDB_val v = *value;
-		assert_int_equal(mdb_put(txn, dbi, &key, &v, 0), 0);
-	} else {
-		assert_int_equal(mdb_del(txn, dbi, &key, NULL), 0);
-	}
-	assert_int_equal(mdb_txn_commit(txn), 0);
-	mdb_env_close(env);
-}
-
 static int open_code(struct fixture *f, struct err *e)
 {
 	struct log_config cfg = {.path = f->log_path,
@@ -146,7 +123,8 @@ static void test_a_missing_run_is_seen(void **state)
 			fixture_append_run(f, k, k, 1, 500);
 		fixture_close_log(f);
 		log_key_write(key, victims[i]);
-		tamper(f, "log", (MDB_val){sizeof(key), key}, NULL);
+		fixture_tamper(f->log_path, "log", (MDB_val){sizeof(key), key},
+			       NULL);
 		int rc = open_code(f, &e);
 		/* The newest could as well have been truncated: nothing can
 		 * tell. The oldest is missed at once, one between them when it
@@ -172,8 +150,8 @@ static void test_a_missing_run_is_seen(void **state)
 		uint8_t record[LOG_HEADER_BYTES + 500];
 		log_record_write(record, &entry);
 		entry_free(&entry);
-		tamper(f, "log", (MDB_val){sizeof(key), key},
-		       &(MDB_val){sizeof(record), record});
+		fixture_tamper(f->log_path, "log", (MDB_val){sizeof(key), key},
+			       &(MDB_val){sizeof(record), record});
 	}
 }
 
@@ -210,15 +188,15 @@ static void test_an_unknown_format_is_refused(void **state)
 		       &(struct log_meta){.first_index = 1, .generation = 1});
 	put_u32(value + 8, 3);
 	put_u64(value, digest64(value + 8, sizeof(value) - 8));
-	tamper(f, "meta", (MDB_val){sizeof(key), key},
-	       &(MDB_val){sizeof(value), value});
+	fixture_tamper(f->log_path, "meta", (MDB_val){sizeof(key), key},
+		       &(MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_FORMAT);
 	assert_contains(e.text, "format 3");
 	value[30] ^= 1;
-	tamper(f, "meta", (MDB_val){sizeof(key), key},
-	       &(MDB_val){sizeof(value), value});
+	fixture_tamper(f->log_path, "meta", (MDB_val){sizeof(key), key},
+		       &(MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
-	tamper(f, "meta", (MDB_val){sizeof(key), key}, NULL);
+	fixture_tamper(f->log_path, "meta", (MDB_val){sizeof(key), key}, NULL);
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
 }
 
@@ -321,12 +299,11 @@ static void test_a_full_disk_shows_before_it_stops_the_node(void **state)
 
 struct load {
 	struct fixture *f;
-	int fd;
 	uint64_t term, seed;
 };
 
 /* Append, truncate and forget until killed; say what is durable. */
-static void load_main(void *ctx)
+static void load_main(void *ctx, int fd)
 {
 	struct load *l = ctx;
 	struct fixture *f = l->f;
@@ -343,40 +320,9 @@ static void load_main(void *ctx)
 		last += n;
 		if (rng_chance(&r, 0.1) && last > 300)
 			log_forget(f->log, last - 200);
-		if (write(l->fd, &last, sizeof(last)) != sizeof(last))
+		if (write(fd, &last, sizeof(last)) != sizeof(last))
 			return;
 	}
-}
-
-static uint64_t run_and_kill(struct load *l, uint64_t n_acks)
-{
-	int ends[2];
-	uint64_t acked = 0, value;
-	assert_int_equal(pipe(ends), 0);
-	pid_t pid = fork();
-	assert_true(pid >= 0);
-	if (pid == 0) {
-		close(ends[0]);
-		l->fd = ends[1];
-		alarm(60);
-		load_main(l);
-		_exit(1);
-	}
-	close(ends[1]);
-	for (uint64_t i = 0; i < n_acks; i++) {
-		assert_int_equal(read(ends[0], &value, sizeof(value)),
-				 sizeof(value));
-		acked = value;
-	}
-	kill(pid, SIGKILL);
-	/* What it said before it died counts too. */
-	while (read(ends[0], &value, sizeof(value)) == sizeof(value))
-		acked = value;
-	close(ends[0]);
-	int status;
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_true(WIFSIGNALED(status));
-	return acked;
 }
 
 static void check_after_kill(struct fixture *f, uint64_t acked)
@@ -406,7 +352,8 @@ static void test_kill_loses_nothing_acknowledged(void **state)
 	rng_init(&r, 2024);
 	for (uint64_t round = 1; round <= 40; round++) {
 		struct load l = {.f = f, .term = round, .seed = rng_u64(&r)};
-		uint64_t acked = run_and_kill(&l, rng_below(&r, 20));
+		uint64_t acked =
+			fixture_kill_after(load_main, &l, rng_below(&r, 20));
 		check_after_kill(f, acked);
 	}
 }

@@ -16,8 +16,7 @@ static void hold(const struct kv *kv, void *ctx)
 	readers_of_state(&r, f->state, 9 * SECOND);
 	assert_int_equal(r.n, 1);
 	assert_int_equal(r.behind_us, 0);
-	state_commit(f->state, 2);
-	fixture_wait_applied(f, 2);
+	fixture_commit(f, 2);
 	readers_of_state(&r, f->state, 10 * SECOND);
 	assert_int_equal(r.behind_us, 0);
 	readers_of_state(&r, f->state, 15 * SECOND);
@@ -32,8 +31,7 @@ static void test_a_view_that_is_kept_grows_old(void **state)
 
 	fixture_open_state(f);
 	fixture_append(f, 1, 2, 1, 50);
-	state_commit(f->state, 1);
-	fixture_wait_applied(f, 1);
+	fixture_commit(f, 1);
 	readers_of_state(&r, f->state, SECOND);
 	assert_int_equal(r.n, 0);
 	state_read(f->state, hold, f);

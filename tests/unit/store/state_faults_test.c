@@ -1,11 +1,9 @@
 /* The state in bad company: damage, a used-up quota, kill -9. */
 #include <inttypes.h>
 #include <lmdb.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/endian.h"
@@ -35,8 +33,7 @@ static void with_rows(struct fixture *f, uint64_t n)
 	f->machine = (struct state_machine){.apply = rows_apply};
 	fixture_open_state(f);
 	fixture_append(f, 1, n, 1, 100);
-	state_commit(f->state, n);
-	fixture_wait_applied(f, n);
+	fixture_commit(f, n);
 }
 
 /* -- damage ------------------------------------------------------------ */
@@ -99,23 +96,6 @@ static void test_a_damaged_value_stops_the_node(void **state)
 	assert_int_equal(fixture_child(open_and_read, &bad, NULL, 0), 0);
 }
 
-/* Change the state behind the store's back. */
-static void tamper(struct fixture *f, const char *name, MDB_val key,
-		   MDB_val value)
-{
-	MDB_env *env;
-	MDB_txn *txn;
-	MDB_dbi dbi;
-	assert_int_equal(mdb_env_create(&env), 0);
-	assert_int_equal(mdb_env_set_maxdbs(env, 4), 0);
-	assert_int_equal(mdb_env_open(env, f->state_path, 0, 0600), 0);
-	assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
-	assert_int_equal(mdb_dbi_open(txn, name, 0, &dbi), 0);
-	assert_int_equal(mdb_put(txn, dbi, &key, &value, 0), 0);
-	assert_int_equal(mdb_txn_commit(txn), 0);
-	mdb_env_close(env);
-}
-
 static void copy_value(const struct kv *kv, void *ctx)
 {
 	struct bytes value;
@@ -131,13 +111,13 @@ static void test_a_value_under_another_key_stops_the_node(void **state)
 	with_rows(f, 20);
 	state_read(f->state, copy_value, stored);
 	fixture_close_state(f);
-	tamper(f, "kv", (MDB_val){sizeof(other) - 1, other},
-	       (MDB_val){sizeof(stored), stored});
+	fixture_tamper(f->state_path, "kv", (MDB_val){sizeof(other) - 1, other},
+		       &(MDB_val){sizeof(stored), stored});
 	struct reading bad = {f, get_row, other};
 	assert_true(died_of_ioerr(fixture_child(open_and_read, &bad, NULL, 0)));
 	/* Too short to hold a checksum. */
-	tamper(f, "kv", (MDB_val){sizeof(other) - 1, other},
-	       (MDB_val){7, stored});
+	fixture_tamper(f->state_path, "kv", (MDB_val){sizeof(other) - 1, other},
+		       &(MDB_val){7, stored});
 	assert_true(died_of_ioerr(fixture_child(open_and_read, &bad, NULL, 0)));
 }
 
@@ -158,11 +138,12 @@ static void test_a_damaged_point_is_refused(void **state)
 	struct err e = {0};
 	with_rows(f, 3);
 	fixture_close_state(f);
-	tamper(f, "meta", (MDB_val){sizeof(key) - 1, key},
-	       (MDB_val){sizeof(value), value});
+	fixture_tamper(f->state_path, "meta", (MDB_val){sizeof(key) - 1, key},
+		       &(MDB_val){sizeof(value), value});
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
 	assert_contains(e.text, "checksum");
-	tamper(f, "meta", (MDB_val){sizeof(key) - 1, key}, (MDB_val){3, value});
+	fixture_tamper(f->state_path, "meta", (MDB_val){sizeof(key) - 1, key},
+		       &(MDB_val){3, value});
 	assert_int_equal(open_code(f, &e), ERR_CORRUPT);
 }
 
@@ -170,8 +151,7 @@ static void apply_damaged(void *ctx)
 {
 	struct fixture *f = ctx;
 	fixture_open_state(f);
-	state_commit(f->state, 20);
-	fixture_wait_applied(f, 20);
+	fixture_commit(f, 20);
 }
 
 static void test_a_damaged_log_record_stops_the_node(void **state)
@@ -210,8 +190,7 @@ static void fill(void *ctx)
 	for (uint64_t i = 1;; i += 8) {
 		fixture_append(f, i, i + 7, 1, 1 << 20);
 		log_forget(f->log, i - 1);
-		state_commit(f->state, i + 7);
-		fixture_wait_applied(f, i + 7);
+		fixture_commit(f, i + 7);
 		fprintf(stderr, "applied=%" PRIu64 " full=%d\n", i + 7,
 			state_is_full(f->state));
 	}
@@ -232,12 +211,12 @@ static void test_the_quota_of_the_state_shows_and_then_stops(void **state)
 
 struct load {
 	struct fixture *f;
-	int fd;
 	uint64_t seed;
 };
 
-static void load_main(struct load *l)
+static void load_main(void *ctx, int fd)
 {
+	struct load *l = ctx;
 	struct fixture *f = l->f;
 	struct rng r;
 	struct state_point p;
@@ -255,36 +234,9 @@ static void load_main(struct load *l)
 		last += n;
 		state_commit(f->state, last);
 		fixture_drain(f);
-		if (write(l->fd, &f->applied_index, 8) != 8)
+		if (write(fd, &f->applied_index, 8) != 8)
 			return;
 	}
-}
-
-static uint64_t run_and_kill(struct load *l, uint64_t n_steps)
-{
-	int ends[2];
-	uint64_t applied = 0, value;
-	assert_int_equal(pipe(ends), 0);
-	pid_t pid = fork();
-	assert_true(pid >= 0);
-	if (pid == 0) {
-		close(ends[0]);
-		l->fd = ends[1];
-		alarm(60);
-		load_main(l);
-		_exit(1);
-	}
-	close(ends[1]);
-	for (uint64_t i = 0; i < n_steps; i++) {
-		assert_int_equal(read(ends[0], &value, 8), 8);
-		applied = value;
-	}
-	kill(pid, SIGKILL);
-	while (read(ends[0], &value, 8) == 8)
-		applied = value;
-	close(ends[0]);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
-	return applied;
 }
 
 static void check_rows(const struct kv *kv, void *ctx)
@@ -312,7 +264,8 @@ static void test_kill_keeps_rows_and_point_together(void **state)
 	rng_init(&r, 99);
 	for (int round = 0; round < 15; round++) {
 		struct load l = {.f = f, .seed = rng_u64(&r)};
-		uint64_t told = run_and_kill(&l, 1 + rng_below(&r, 200));
+		uint64_t told = fixture_kill_after(load_main, &l,
+						   1 + rng_below(&r, 200));
 		fixture_open_state(f);
 		struct state_point p;
 		state_point(f->state, &p);

@@ -143,8 +143,7 @@ static void test_a_backlog_is_cut_into_steps_and_transactions(void **state)
 	struct probe p = {0};
 	probe_open(&p, f);
 	fixture_append(f, 1, N, 1, 10);
-	state_commit(f->state, N);
-	fixture_wait_applied(f, N);
+	fixture_commit(f, N);
 	assert_in_range(p.longest_step, 1, STATE_STEP_RECORDS);
 	assert_in_range(p.longest_commit, 1, STATE_COMMIT_RECORDS);
 	assert_in_range(p.n_commits, 3, N);
@@ -158,8 +157,7 @@ static void test_large_entries_are_cut_by_their_bytes(void **state)
 	struct probe p = {0};
 	probe_open(&p, f);
 	fixture_append(f, 1, N, 1, 1 << 20);
-	state_commit(f->state, N);
-	fixture_wait_applied(f, N);
+	fixture_commit(f, N);
 	assert_int_equal(p.longest_step, 1);
 	assert_in_range(p.longest_commit, 1, STATE_COMMIT_BYTES >> 20);
 	check_count(f, N);
@@ -206,8 +204,7 @@ static void test_a_kill_between_applied_and_commit_repeats(void **state)
 	probe_open(&p, f);
 	state_point(f->state, &point);
 	assert_int_equal(point.index, 0);
-	state_commit(f->state, 10);
-	fixture_wait_applied(f, 10);
+	fixture_commit(f, 10);
 	check_count(f, 10);
 }
 
@@ -292,8 +289,7 @@ static void test_threads_read_while_entries_are_applied(void **state)
 	fixture_append(f, 1, 500, 1, 50);
 	readers_start(readers, f, &is_done);
 	for (uint64_t i = 100; i <= 500; i += 100) {
-		state_commit(f->state, i);
-		fixture_wait_applied(f, i);
+		fixture_commit(f, i);
 	}
 	readers_stop(readers, &is_done);
 }
@@ -321,8 +317,7 @@ static void test_an_install_waits_for_readers_and_they_for_it(void **state)
 	f->machine = (struct state_machine){.apply = pair_apply};
 	fixture_open_state(f);
 	fixture_append(f, 1, 40, 2, 50);
-	state_commit(f->state, 40);
-	fixture_wait_applied(f, 40);
+	fixture_commit(f, 40);
 	readers_start(readers, f, &is_done);
 	if (state_image_check(path, 300, 7, &e) ||
 	    state_image_adopt(f->state, path, 300, 7, &e))
@@ -365,11 +360,9 @@ static void test_an_image_is_of_the_last_commit(void **state)
 	f->machine.applied = copying_applied;
 	fixture_open_state(f);
 	fixture_append(f, 1, 20, 1, 50);
-	state_commit(f->state, 10);
-	fixture_wait_applied(f, 10);
+	fixture_commit(f, 10);
 	c.at = 20;
-	state_commit(f->state, 20);
-	fixture_wait_applied(f, 20);
+	fixture_commit(f, 20);
 	assert_true(c.has_copied);
 	assert_int_equal(c.at, 10);
 }

@@ -101,16 +101,14 @@ static void test_applies_what_is_committed(void **state)
 	check_point(f, 0, 0);
 	fixture_append(f, 1, 1000, 3, 50);
 	/* Durable in the log is not committed. */
-	state_commit(f->state, 700);
-	fixture_wait_applied(f, 700);
+	fixture_commit(f, 700);
 	check_point(f, 700, 3);
 	state_read(f->state, chain_read, &read);
 	assert_int_equal(read.index, 700);
 	assert_true(read.digest == chain_expected(700, 3, 50));
 	assert_int_equal(c.committed_index, 700);
 	state_commit(f->state, 600);
-	state_commit(f->state, 1000);
-	fixture_wait_applied(f, 1000);
+	fixture_commit(f, 1000);
 	check_point(f, 1000, 3);
 }
 
@@ -121,8 +119,7 @@ static void test_goes_on_after_a_restart(void **state)
 	f->machine = chain_machine(&c);
 	fixture_open_state(f);
 	fixture_append(f, 1, 5000, 1, 50);
-	state_commit(f->state, 100);
-	fixture_wait_applied(f, 100);
+	fixture_commit(f, 100);
 	/* Closing does not wait for the rest. */
 	state_commit(f->state, 5000);
 	fixture_close_state(f);
@@ -153,8 +150,7 @@ static void test_the_owner_is_told_soon(void **state)
 	for (uint64_t i = 1; i <= 20; i++) {
 		fixture_append(f, i, i, 1, 50);
 		int64_t start_us = test_now_us();
-		state_commit(f->state, i);
-		fixture_wait_applied(f, i);
+		fixture_commit(f, i);
 		int64_t took_us = test_now_us() - start_us;
 		if (took_us > worst_us)
 			worst_us = took_us;
@@ -288,8 +284,7 @@ static void test_the_kv_is_the_one_in_memory(void **state)
 	fixture_open_state(f);
 	for (uint64_t i = 0; i < 10; i++) {
 		fixture_append(f, i * 50 + 1, i * 50 + 50, 1, 3000);
-		state_commit(f->state, i * 50 + 50);
-		fixture_wait_applied(f, i * 50 + 50);
+		fixture_commit(f, i * 50 + 50);
 		state_read(f->state, twin_compare, &t);
 	}
 	fixture_close_state(f);
@@ -335,8 +330,7 @@ static void test_a_lent_value_may_be_put_again(void **state)
 	f->machine = (struct state_machine){.apply = move_apply};
 	fixture_open_state(f);
 	fixture_append(f, 1, n, 1, 700);
-	state_commit(f->state, n);
-	fixture_wait_applied(f, n);
+	fixture_commit(f, n);
 	state_read(f->state, move_check, &n);
 }
 
@@ -361,19 +355,16 @@ static void test_the_configuration_is_remembered(void **state)
 	fixture_open_state(f);
 	log_append(f->log, e, 4, ++f->ticket);
 	fixture_wait(f, f->ticket);
-	state_commit(f->state, 1);
-	fixture_wait_applied(f, 1);
+	fixture_commit(f, 1);
 	state_point(f->state, &p);
 	assert_null(p.conf);
-	state_commit(f->state, 3);
-	fixture_wait_applied(f, 3);
+	fixture_commit(f, 3);
 	state_point(f->state, &p);
 	assert_int_equal(p.conf_index, 2);
 	assert_int_equal(p.conf->len, 5);
 	assert_memory_equal(p.conf->data, "first", 5);
 	blob_unref(p.conf);
-	state_commit(f->state, 4);
-	fixture_wait_applied(f, 4);
+	fixture_commit(f, 4);
 	fixture_close_state(f);
 	fixture_open_state(f);
 	state_point(f->state, &p);
@@ -391,11 +382,9 @@ static void test_large_values_and_many_rows(void **state)
 	f->machine = chain_machine(&c);
 	fixture_open_state(f);
 	fixture_append(f, 1, 30, 1, 1 << 20);
-	state_commit(f->state, 30);
-	fixture_wait_applied(f, 30);
+	fixture_commit(f, 30);
 	fixture_append(f, 31, 20000, 1, 30);
-	state_commit(f->state, 20000);
-	fixture_wait_applied(f, 20000);
+	fixture_commit(f, 20000);
 	check_point(f, 20000, 1);
 	state_read(f->state, chain_read, &read);
 	assert_int_equal(read.index, 20000);

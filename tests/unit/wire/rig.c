@@ -324,3 +324,19 @@ void rig_tcp_expect_close(int fd)
 			return;
 	}
 }
+
+void rig_open_all(struct rig_node *nodes, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		rig_open(&nodes[i]);
+	for (size_t i = 0; i < n; i++)
+		for (size_t j = 0; j < n; j++)
+			if (i != j)
+				rig_join(&nodes[i], &nodes[j]);
+}
+
+void rig_free_all(struct rig_node *nodes, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		rig_free(&nodes[i]);
+}

@@ -50,6 +50,9 @@ void rig_expect(struct rig_node *node, int kind, uint64_t peer,
 		enum wire_channel channel);
 /* Wait until both channels are up from a to b and b has accepted a. */
 void rig_join(struct rig_node *a, struct rig_node *b);
+/* Open the first n, and join each with each. */
+void rig_open_all(struct rig_node *nodes, size_t n);
+void rig_free_all(struct rig_node *nodes, size_t n);
 
 /* len bytes that look like a sealed envelope to the wire, beginning with n. */
 struct blob *rig_frame(uint64_t n, size_t len);

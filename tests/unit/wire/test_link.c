@@ -15,22 +15,6 @@ static int64_t now_ms(void)
 	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
-static void open_all(struct rig_node *nodes, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		rig_open(&nodes[i]);
-	for (size_t i = 0; i < n; i++)
-		for (size_t j = 0; j < n; j++)
-			if (i != j)
-				rig_join(&nodes[i], &nodes[j]);
-}
-
-static void free_all(struct rig_node *nodes, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		rig_free(&nodes[i]);
-}
-
 static void expect_frame(struct rig_node *node, uint64_t from,
 			 enum wire_channel channel, uint64_t number)
 {
@@ -45,14 +29,14 @@ static void test_three_nodes_meet_and_talk(void **state)
 	struct rig_node nodes[3];
 
 	rig_make(nodes, 3);
-	open_all(nodes, 3);
+	rig_open_all(nodes, 3);
 	assert_true(wire_is_up(nodes[0].wire, 3));
 	assert_false(wire_is_up(nodes[0].wire, 99));
 	assert_true(wire_send(nodes[0].wire, 3, WIRE_RAFT, rig_frame(5, 64)));
 	assert_true(wire_send(nodes[1].wire, 3, WIRE_BULK, rig_frame(6, 64)));
 	expect_frame(&nodes[2], 1, WIRE_RAFT, 5);
 	expect_frame(&nodes[2], 2, WIRE_BULK, 6);
-	free_all(nodes, 3);
+	rig_free_all(nodes, 3);
 }
 
 static void test_hello_tells_the_facts(void **state)
@@ -79,7 +63,7 @@ static void test_hello_tells_the_facts(void **state)
 	n = rig_wait(&nodes[0], NOTE_WIRE_HELLO, 2, WIRE_RAFT);
 	assert_false(n->hello.is_blank);
 	wire_note_free(n);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* What is on record for a peer goes to that peer alone, with the hello of a new
@@ -89,7 +73,7 @@ static void test_hello_tells_what_is_on_record(void **state)
 	struct rig_node nodes[3];
 
 	rig_make(nodes, 3);
-	open_all(nodes, 3);
+	rig_open_all(nodes, 3);
 	wire_set_recorded(nodes[0].wire, 2, 1002);
 	struct wire_note *n =
 		rig_wait(&nodes[1], NOTE_WIRE_HELLO, 1, WIRE_RAFT);
@@ -104,7 +88,7 @@ static void test_hello_tells_what_is_on_record(void **state)
 	assert_int_equal(n->hello.recorded, 1002);
 	wire_note_free(n);
 	assert_false(rig_has(&nodes[2], NOTE_WIRE_HELLO, 1));
-	free_all(nodes, 3);
+	rig_free_all(nodes, 3);
 }
 
 /* The last frame may be there before its sender hears that it has gone. */
@@ -125,7 +109,7 @@ static void test_frames_keep_their_order(void **state)
 	struct wire_stats stats;
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	for (uint64_t i = 0; i < FRAMES; i++)
 		assert_true(wire_send(nodes[0].wire, 2, WIRE_RAFT,
 				      rig_frame(i, 64 + (size_t)i * 7)));
@@ -135,7 +119,7 @@ static void test_frames_keep_their_order(void **state)
 	wire_stats(nodes[1].wire, &stats);
 	assert_int_equal(stats.frames_received, FRAMES);
 	assert_int_equal(stats.frames_bad, 0);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_largest_frame_passes(void **state)
@@ -143,7 +127,7 @@ static void test_largest_frame_passes(void **state)
 	struct rig_node nodes[2];
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	assert_true(wire_send(nodes[0].wire, 2, WIRE_BULK,
 			      rig_frame(1, LIMIT_FRAME_BYTES)));
 	assert_true(wire_send(nodes[0].wire, 2, WIRE_BULK, rig_frame(2, 64)));
@@ -153,7 +137,7 @@ static void test_largest_frame_passes(void **state)
 	assert_int_equal(rig_frame_number(n), 1);
 	wire_note_free(n);
 	expect_frame(&nodes[1], 1, WIRE_BULK, 2);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_broken_connection_is_reported_at_once(void **state)
@@ -161,7 +145,7 @@ static void test_broken_connection_is_reported_at_once(void **state)
 	struct rig_node nodes[2];
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	int64_t t0 = now_ms();
 	rig_close(&nodes[1]);
 	/* Both directions of both channels. */
@@ -173,7 +157,7 @@ static void test_broken_connection_is_reported_at_once(void **state)
 	assert_true(now_ms() - t0 < 1000);
 	assert_false(wire_is_up(nodes[0].wire, 2));
 	assert_false(wire_send(nodes[0].wire, 2, WIRE_RAFT, rig_frame(1, 64)));
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_restarted_peer_is_met_again(void **state)
@@ -181,7 +165,7 @@ static void test_restarted_peer_is_met_again(void **state)
 	struct rig_node nodes[2];
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	for (int round = 0; round < 3; round++) {
 		rig_close(&nodes[1]);
 		rig_expect(&nodes[0], NOTE_WIRE_DOWN, 2, WIRE_RAFT);
@@ -194,7 +178,7 @@ static void test_restarted_peer_is_met_again(void **state)
 		expect_frame(&nodes[1], 1, WIRE_RAFT, (uint64_t)round);
 	}
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_REFUSED, 0));
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* What was queued for a connection that broke must not come out of the next
@@ -204,7 +188,7 @@ static void test_broken_connection_drops_its_queue(void **state)
 	struct rig_node nodes[2];
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	for (uint64_t i = 0; i < 16; i++)
 		(void)wire_send(nodes[0].wire, 2, WIRE_RAFT,
 				rig_frame(1000 + i, (size_t)1 << 20));
@@ -219,7 +203,7 @@ static void test_broken_connection_drops_its_queue(void **state)
 	struct wire_stats stats;
 	wire_stats(nodes[1].wire, &stats);
 	assert_int_equal(stats.frames_bad, 0);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* A peer that reads nothing: what the kernel does not take waits with us, up to
@@ -250,7 +234,7 @@ static void test_full_queue_drops_and_counts(void **state)
 	close(fd);
 	rig_expect(&nodes[0], NOTE_WIRE_DOWN, 2, WIRE_RAFT);
 	close(listener);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_idle_connection_repeats_its_hello(void **state)
@@ -260,7 +244,7 @@ static void test_idle_connection_repeats_its_hello(void **state)
 	int64_t until = now_ms() + RIG_WAIT_MS;
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	wire_stats(nodes[0].wire, &before);
 	do {
 		struct timespec pause = {.tv_nsec = 20000000};
@@ -271,7 +255,7 @@ static void test_idle_connection_repeats_its_hello(void **state)
 	} while (after.frames_sent < before.frames_sent + 2);
 	/* The same facts again are no news. */
 	assert_false(rig_has(&nodes[1], NOTE_WIRE_HELLO, 1));
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_dropped_peer_must_say_hello_again(void **state)
@@ -279,13 +263,13 @@ static void test_dropped_peer_must_say_hello_again(void **state)
 	struct rig_node nodes[2];
 
 	rig_make(nodes, 2);
-	open_all(nodes, 2);
+	rig_open_all(nodes, 2);
 	wire_drop_peer(nodes[0].wire, 2);
 	rig_expect(&nodes[0], NOTE_WIRE_DOWN, 2, WIRE_RAFT);
 	rig_expect(&nodes[1], NOTE_WIRE_DOWN, 1, WIRE_RAFT);
 	rig_expect(&nodes[0], NOTE_WIRE_HELLO, 2, WIRE_RAFT);
 	rig_expect(&nodes[0], NOTE_WIRE_UP, 2, WIRE_RAFT);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static int open_code(struct rig_node *n, char *text, size_t len)
@@ -331,7 +315,7 @@ static void test_plain_tcp_stays_on_the_machine(void **state)
 	assert_int_equal(open_code(&nodes[0], text, sizeof text), 0);
 	snprintf(nodes[0].self.host, sizeof nodes[0].self.host, "0.0.0.0");
 	assert_int_equal(open_code(&nodes[0], text, sizeof text), ERR_INVALID);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_loopback_is_known(void **state)
@@ -359,7 +343,7 @@ static void test_taken_port_is_said(void **state)
 	assert_contains(text, "another process has the port");
 	nodes[1].self.port = UINT16_MAX; /* no room for the second one */
 	assert_int_equal(open_code(&nodes[1], text, sizeof text), ERR_INVALID);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* A bind sends nothing. The address is one for documents (RFC 5737). */

@@ -37,10 +37,7 @@ static void expect_refused(struct rig_node *node, uint64_t peer,
 static void open_two(struct rig_node nodes[3])
 {
 	rig_make(nodes, 3);
-	rig_open(&nodes[0]);
-	rig_open(&nodes[1]);
-	rig_join(&nodes[0], &nodes[1]);
-	rig_join(&nodes[1], &nodes[0]);
+	rig_open_all(nodes, 2);
 }
 
 static void close_three(struct rig_node nodes[3])
@@ -144,10 +141,7 @@ static void test_copied_directory_is_refused(void **state)
 	struct rig_node nodes[3], copy;
 
 	rig_make(nodes, 2);
-	rig_open(&nodes[0]);
-	rig_open(&nodes[1]);
-	rig_join(&nodes[0], &nodes[1]);
-	rig_join(&nodes[1], &nodes[0]);
+	rig_open_all(nodes, 2);
 	rig_make_double(&copy, &nodes[1]);
 	rig_open(&copy);
 	expect_refused(&nodes[0], 2, "two processes speak as n2");

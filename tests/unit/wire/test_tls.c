@@ -64,12 +64,6 @@ static void expect_talk(struct rig_node *from, struct rig_node *to)
 	wire_note_free(n);
 }
 
-static void free_all(struct rig_node *nodes, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		rig_free(&nodes[i]);
-}
-
 /* As it was issued: 30 days from now. */
 static void expect_end(struct rig_node *node)
 {
@@ -107,7 +101,7 @@ static void test_nodes_with_certificates_meet(void **state)
 		assert_false(rig_has(&nodes[i], NOTE_WIRE_REFUSED, 0));
 		assert_int_equal(n_refused(&nodes[i]), 0);
 	}
-	free_all(nodes, 3);
+	rig_free_all(nodes, 3);
 }
 
 static void test_large_frames_pass_tls(void **state)
@@ -115,10 +109,7 @@ static void test_large_frames_pass_tls(void **state)
 	struct rig_node nodes[2];
 
 	make_tls(nodes, 2);
-	rig_open(&nodes[0]);
-	rig_open(&nodes[1]);
-	rig_join(&nodes[0], &nodes[1]);
-	rig_join(&nodes[1], &nodes[0]);
+	rig_open_all(nodes, 2);
 	for (uint64_t i = 0; i < 3; i++)
 		assert_true(wire_send(nodes[0].wire, 2, WIRE_BULK,
 				      rig_frame(i, LIMIT_FRAME_BYTES - i)));
@@ -128,7 +119,7 @@ static void test_large_frames_pass_tls(void **state)
 		assert_int_equal(rig_frame_number(n), i);
 		wire_note_free(n);
 	}
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_restarted_peer_proves_itself_again(void **state)
@@ -136,10 +127,7 @@ static void test_restarted_peer_proves_itself_again(void **state)
 	struct rig_node nodes[2];
 
 	make_tls(nodes, 2);
-	rig_open(&nodes[0]);
-	rig_open(&nodes[1]);
-	rig_join(&nodes[0], &nodes[1]);
-	rig_join(&nodes[1], &nodes[0]);
+	rig_open_all(nodes, 2);
 	rig_close(&nodes[1]);
 	rig_expect(&nodes[0], NOTE_WIRE_DOWN, 2, WIRE_RAFT);
 	nodes[1].cfg.hello.boot++;
@@ -147,7 +135,7 @@ static void test_restarted_peer_proves_itself_again(void **state)
 	rig_join(&nodes[1], &nodes[0]);
 	expect_talk(&nodes[0], &nodes[1]);
 	expect_talk(&nodes[1], &nodes[0]);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* What a node with a wrong certificate must not reach. Given: it opens; then:
@@ -166,7 +154,7 @@ static void expect_shut_out(struct rig_node nodes[3])
 	assert_false(rig_has(&nodes[0], NOTE_WIRE_FRAME, 2));
 	assert_false(rig_has(&nodes[1], NOTE_WIRE_HELLO, 1));
 	assert_true(n_refused(&nodes[0]) + n_refused(&nodes[1]) > 0);
-	free_all(nodes, 3);
+	rig_free_all(nodes, 3);
 }
 
 static void test_foreign_ca_is_shut_out(void **state)
@@ -207,7 +195,7 @@ static void test_impostor_is_not_believed(void **state)
 	wire_note_free(n);
 	expect_talk(&nodes[1], &nodes[0]);
 	rig_free(&impostor);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 static void test_plain_tcp_does_not_enter(void **state)
@@ -238,10 +226,7 @@ static void test_new_certificates_serve_new_connections(void **state)
 	struct err e;
 
 	make_tls(nodes, 2);
-	rig_open(&nodes[0]);
-	rig_open(&nodes[1]);
-	rig_join(&nodes[0], &nodes[1]);
-	rig_join(&nodes[1], &nodes[0]);
+	rig_open_all(nodes, 2);
 	/* Bad ones change nothing. */
 	assert_int_equal(wire_reload_tls(nodes[1].wire, &bad, &e), ERR_TLS);
 	assert_int_equal(wire_reload_tls(nodes[1].wire, &again, &e), 0);
@@ -255,7 +240,7 @@ static void test_new_certificates_serve_new_connections(void **state)
 		rig_expect(&nodes[1], NOTE_WIRE_HELLO, 1, WIRE_RAFT);
 	}
 	expect_talk(&nodes[0], &nodes[1]);
-	free_all(nodes, 2);
+	rig_free_all(nodes, 2);
 }
 
 /* -- certificates and messages --------------------------------------------- */
@@ -378,7 +363,7 @@ static void test_every_ca_of_the_file_counts(void **state)
 	rig_open(&n[0]);
 	rig_open(&n[1]);
 	rig_join(&n[0], &n[1]);
-	free_all(n, 2);
+	rig_free_all(n, 2);
 }
 
 static void test_ca_that_mbedtls_refuses_is_explained(void **state)
