@@ -180,8 +180,8 @@ static void test_bad_input_is_refused_before_it_is_sent(void **state)
 
 	assert_exit(&f, "log append", EXIT_USAGE);
 	assert_exit(&f, "log append a --file b", EXIT_USAGE);
-	assert_exit(&f, "log append --file /nonexistent", EXIT_USAGE);
-	assert_contains(f.err, "/nonexistent: No such file");
+	assert_fails(&f, "log append --file /nonexistent", EXIT_USAGE,
+		     "/nonexistent: No such file");
 	assert_int_equal(f.n_calls, 0);
 	node_stop(&f, n);
 }

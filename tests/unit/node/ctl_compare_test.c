@@ -70,8 +70,8 @@ static void test_a_table_that_was_not_compared_is_not_equal(void **state)
 
 	w->is_equal = true;
 	w->compare_problem = "paris: column qty is gone";
-	assert_exit(f, ONE "sync compare stock", EXIT_FAILED);
-	assert_contains(f->err, "paris: column qty is gone");
+	assert_fails(f, ONE "sync compare stock", EXIT_FAILED,
+		     "paris: column qty is gone");
 }
 
 /* The first node does not reach paris. */
@@ -95,8 +95,8 @@ static void test_the_next_endpoint_may_reach_all_sides(void **state)
 	f->node = refuse_first;
 	w->is_equal = true;
 	assert_done(f, "--endpoint ipc:///n1,ipc:///n2 sync compare stock");
-	assert_exit(f, ONE "sync compare stock", EXIT_ENVIRONMENT);
-	assert_contains(f->err, "paris: no route");
+	assert_fails(f, ONE "sync compare stock", EXIT_ENVIRONMENT,
+		     "paris: no route");
 	assert_contains(f->err, "ask n2");
 }
 

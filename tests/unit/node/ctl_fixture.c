@@ -174,6 +174,12 @@ void assert_prints(struct fake *f, const char *line, const char *out)
 	assert_out(f, out);
 }
 
+void assert_fails(struct fake *f, const char *line, int code, const char *part)
+{
+	assert_exit(f, line, code);
+	assert_contains(f->err, part);
+}
+
 void assert_out(struct fake *f, const char *expected)
 {
 	assert_string_equal(f->out, expected);

@@ -47,6 +47,8 @@ void assert_exit(struct fake *f, const char *line, int code);
 void assert_done(struct fake *f, const char *line);
 /* It is done, and has written exactly this to stdout. */
 void assert_prints(struct fake *f, const char *line, const char *out);
+/* It ends with this code, and stderr has this part. */
+void assert_fails(struct fake *f, const char *line, int code, const char *part);
 /* Fail the test unless the last run wrote exactly this. */
 void assert_out(struct fake *f, const char *expected);
 void assert_err(struct fake *f, const char *expected);

@@ -146,8 +146,8 @@ static void test_a_gap_that_nobody_knows_is_an_error(void **state)
 {
 	struct fake *f = *state;
 
-	assert_exit(f, ONE "gap show rome", EXIT_FAILED);
-	assert_contains(f->err, "no gap of rome is known");
+	assert_fails(f, ONE "gap show rome", EXIT_FAILED,
+		     "no gap of rome is known");
 	assert_exit(f, ONE "gap show berlin --from 3", EXIT_FAILED);
 	assert_exit(f, ONE "gap show", EXIT_USAGE);
 }
@@ -165,8 +165,8 @@ static void test_conflicts_of_a_gap_can_be_chosen(void **state)
 	assert_prints(f, ONE "conflict list --kind gap -o name", "41\n43\n");
 	assert_prints(f, ONE "conflict list --kind gap --table orders -o name",
 		      "43\n");
-	assert_exit(f, ONE "conflict list --kind gpa", EXIT_USAGE);
-	assert_contains(f->err, "update_update, insert_insert");
+	assert_fails(f, ONE "conflict list --kind gpa", EXIT_USAGE,
+		     "update_update, insert_insert");
 	assert_done(f, ONE "conflict show 41 -o table");
 	assert_contains(f->out, "origin    a source had lost our place; its "
 				"rows were compared");

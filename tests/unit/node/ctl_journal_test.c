@@ -113,9 +113,8 @@ static void test_a_side_without_a_version(void **state)
 	struct fake *f = *state;
 	struct work *w = f->ctx;
 
-	assert_exit(f, ONE "conflict resolve 44 --pick oslo", EXIT_USAGE);
-	assert_contains(
-		f->err,
+	assert_fails(
+		f, ONE "conflict resolve 44 --pick oslo", EXIT_USAGE,
 		"'oslo' has no version in conflict 44: pick berlin or paris");
 	assert_int_equal(w->n_acts, 0);
 }
@@ -124,8 +123,8 @@ static void test_a_conflict_that_is_not_there(void **state)
 {
 	struct fake *f = *state;
 
-	assert_exit(f, ONE "conflict show 7", EXIT_FAILED);
-	assert_contains(f->err, "[notfound]\nhint: synodctl conflict list\n");
+	assert_fails(f, ONE "conflict show 7", EXIT_FAILED,
+		     "[notfound]\nhint: synodctl conflict list\n");
 	static const char *const wrong[] = {"0", "x", "4x", "-", "c-"};
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
 		char line[64];
@@ -148,13 +147,12 @@ static void test_a_decision_shows_what_it_writes(void **state)
 	assert_int_equal(w->n_acts, 0);
 	assert_int_equal(fake_run_with_answer(f, line, "y\n"), EXIT_DONE);
 	assert_out(f, "2 conflicts\tresolved\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_int_equal(asked->resolve->n_ids, 2);
 	assert_int_equal(asked->resolve->ids[0], 44);
 	assert_string_equal(asked->resolve->connection, "berlin");
 	assert_false(asked->resolve->is_forced);
 	assert_true(strlen(asked->resolve->author) > 0);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 static void test_a_row_that_went_on_is_best_kept(void **state)
@@ -178,9 +176,8 @@ static void test_a_row_that_went_on_is_best_kept(void **state)
 	assert_contains(
 		f->err,
 		"the row stays as it is.\n  it also closes conflicts 45 46");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->resolve->is_kept);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 static void test_yes_is_no_force(void **state)
@@ -189,13 +186,11 @@ static void test_yes_is_no_force(void **state)
 	struct work *w = f->ctx;
 
 	assert_done(f, ONE "conflict resolve 44 --pick paris --yes");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->resolve->is_forced);
-	synod__admin__request__free_unpacked(asked, NULL);
 	assert_done(f, ONE "conflict resolve 44 --pick paris --yes --force");
 	asked = work_asked(w);
 	assert_true(asked->resolve->is_forced);
-	synod__admin__request__free_unpacked(asked, NULL);
 	assert_exit(f, ONE "conflict resolve 44 -y", EXIT_USAGE);
 }
 
@@ -244,7 +239,7 @@ static void test_fields_get_the_values_that_are_typed(void **state)
 				"This is written to all sides.");
 	assert_int_equal(w->n_acts, 0);
 	assert_int_equal(fake_run_with_answer(f, line, "y\n"), EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	const Synod__Admin__ResolveRequest *r = asked->resolve;
 	assert_int_equal(r->n_values, 3);
 	assert_string_equal(r->values[0]->field, "qty");
@@ -253,7 +248,6 @@ static void test_fields_get_the_values_that_are_typed(void **state)
 	assert_string_equal(r->values[2]->field, "note");
 	assert_true(r->values[2]->is_null && !r->values[1]->is_null);
 	assert_false(r->is_undo);
-	synod__admin__request__free_unpacked(asked, NULL);
 	assert_exit(f, ONE "conflict resolve 44 -y --set qty", EXIT_USAGE);
 }
 
@@ -270,10 +264,9 @@ static void test_undo_shows_what_comes_back(void **state)
 	assert_int_equal(w->n_acts, 0);
 	assert_prints(f, ONE "conflict undo 41 --yes",
 		      "41\tundone\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->resolve->is_undo);
 	assert_false(asked->resolve->is_forced);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 static void test_the_journal_is_exported_a_line_each(void **state)
@@ -331,11 +324,10 @@ static void test_schema_changes_say_what_approve_does(void **state)
 	assert_contains(f->err, "paris: ALTER TABLE items");
 	assert_int_equal(fake_run_with_answer(f, ONE "schema approve 3", "y\n"),
 			 EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_int_equal(asked->schema->id, 3);
 	assert_int_equal(asked->schema->action,
 			 SYNOD__ADMIN__SCHEMA_REQUEST__ACTION__APPROVE);
-	synod__admin__request__free_unpacked(asked, NULL);
 	assert_done(f, ONE "schema reject 3");
 	assert_exit(f, ONE "schema approve", EXIT_USAGE);
 }
@@ -356,13 +348,12 @@ static void test_to_discard_the_name_must_be_typed(void **state)
 				"sku=A-1001.\nThese changes, and");
 	assert_contains(f->err, "are lost for that target");
 	assert_int_equal(fake_run_with_answer(f, line, "stock\n"), EXIT_DONE);
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->letters_act->is_replay);
 	assert_int_equal(asked->letters_act->ids[0], 17);
-	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody at the terminal: the line to type. */
-	assert_exit(f, line, EXIT_USAGE);
-	assert_contains(f->err, "hint: synodctl " ONE "dlq discard 17 --yes\n");
+	assert_fails(f, line, EXIT_USAGE,
+		     "hint: synodctl " ONE "dlq discard 17 --yes\n");
 }
 
 static void test_replay_takes_numbers_or_all(void **state)
@@ -375,11 +366,10 @@ static void test_replay_takes_numbers_or_all(void **state)
 	assert_exit(f, ONE "dlq replay 17 --sync stock", EXIT_USAGE);
 	assert_int_equal(w->n_acts, 0);
 	assert_done(f, ONE "dlq replay --all --sync stock -y");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_true(asked->letters_act->all);
 	assert_true(asked->letters_act->is_replay);
 	assert_string_equal(asked->letters_act->sync, "stock");
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 /* -- events ---------------------------------------------------------------- */

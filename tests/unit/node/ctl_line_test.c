@@ -83,8 +83,8 @@ static void test_streams_need_a_format_for_streams(void **state)
 	struct fake f;
 
 	fake_init(&f, no_node);
-	assert_exit(&f, "log tail --follow -o json", EXIT_USAGE);
-	assert_contains(f.err, "use -o jsonl");
+	assert_fails(&f, "log tail --follow -o json", EXIT_USAGE,
+		     "use -o jsonl");
 	assert_exit(&f, "events --follow -o json", EXIT_USAGE);
 	assert_exit(&f, "status --watch -o json", EXIT_USAGE);
 	fake_clear(&f);
@@ -120,8 +120,8 @@ static void test_the_environment_stands_in_for_flags(void **state)
 	assert_exit(&f, "--endpoint tcp://flag:1 status", EXIT_ENVIRONMENT);
 	unsetenv("SYNODCTL_ENDPOINT");
 	setenv("SYNODCTL_TIMEOUT", "soon", 1);
-	assert_exit(&f, "status", EXIT_USAGE);
-	assert_contains(f.err, "SYNODCTL_TIMEOUT: --timeout: 'soon'");
+	assert_fails(&f, "status", EXIT_USAGE,
+		     "SYNODCTL_TIMEOUT: --timeout: 'soon'");
 	unsetenv("SYNODCTL_TIMEOUT");
 	fake_clear(&f);
 }

@@ -64,8 +64,8 @@ static void test_a_follower_alone_says_who_leads(void **state)
 	assert_err(&f, "synodctl: error: this node follows n2  [not_leader]\n"
 		       "hint: ask n2: --endpoint tcp://10.0.0.2:41004\n");
 	f.ctx = NULL;
-	assert_exit(&f, "--endpoint ipc:///n1 -y " MOVE, EXIT_FAILED);
-	assert_contains(f.err, "hint: name the endpoints of all");
+	assert_fails(&f, "--endpoint ipc:///n1 -y " MOVE, EXIT_FAILED,
+		     "hint: name the endpoints of all");
 	fake_clear(&f);
 }
 
@@ -86,9 +86,9 @@ static void test_nothing_disruptive_happens_unasked(void **state)
 	struct fake f;
 
 	fake_init(&f, transfer);
-	assert_exit(&f, MOVE "--to n1 --endpoint ipc:///n2", EXIT_USAGE);
-	assert_contains(f.err, "\nhint: synodctl node transfer-leader --to n1 "
-			       "--endpoint ipc:///n2 --yes\n");
+	assert_fails(&f, MOVE "--to n1 --endpoint ipc:///n2", EXIT_USAGE,
+		     "\nhint: synodctl node transfer-leader --to n1 --endpoint "
+		     "ipc:///n2 --yes\n");
 	assert_int_equal(f.n_dials, 0);
 	fake_clear(&f);
 }
@@ -151,8 +151,8 @@ static void test_an_answer_to_another_question_is_refused(void **state)
 	struct fake f;
 
 	fake_init(&f, metrics);
-	assert_exit(&f, "events", EXIT_ENVIRONMENT);
-	assert_contains(f.err, "the answer is not a list of events");
+	assert_fails(&f, "events", EXIT_ENVIRONMENT,
+		     "the answer is not a list of events");
 	assert_exit(&f, "log tail", EXIT_ENVIRONMENT);
 	assert_exit(&f, "status", EXIT_ENVIRONMENT);
 	assert_exit(&f, "-y " MOVE, EXIT_ENVIRONMENT);

@@ -144,10 +144,10 @@ static void test_each_endpoint_that_fails_is_named(void **state)
 	struct fake *f = *state;
 
 	f->down = "ipc";
-	assert_exit(f, ALL "status", EXIT_ENVIRONMENT);
-	assert_contains(f->err, "ipc:///n1: connection refused");
-	assert_exit(f, ALL "dlq list", EXIT_ENVIRONMENT);
-	assert_contains(f->err, "ipc:///n1: connection refused");
+	assert_fails(f, ALL "status", EXIT_ENVIRONMENT,
+		     "ipc:///n1: connection refused");
+	assert_fails(f, ALL "dlq list", EXIT_ENVIRONMENT,
+		     "ipc:///n1: connection refused");
 	assert_contains(f->err, "ipc:///n3: connection refused");
 }
 
@@ -412,8 +412,8 @@ static void test_an_answer_that_is_no_answer_is_refused(void **state)
 	struct fake *f = *state;
 
 	f->is_garbage = true;
-	assert_exit(f, ONE "status", EXIT_ENVIRONMENT);
-	assert_contains(f->err, "hint: something else than a synodd");
+	assert_fails(f, ONE "status", EXIT_ENVIRONMENT,
+		     "hint: something else than a synodd");
 }
 
 static void test_jsonl_carries_the_health(void **state)

@@ -47,10 +47,13 @@ static void answer_done(struct work *w, const Synod__Admin__Request *request,
 {
 	static _Thread_local Synod__Admin__DoneResponse done;
 
-	free(w->asked.data);
-	w->asked.len = synod__admin__request__get_packed_size(request);
-	w->asked.data = mem_zero(1, w->asked.len + 1);
-	synod__admin__request__pack(request, w->asked.data);
+	size_t len = synod__admin__request__get_packed_size(request);
+	uint8_t *packed = mem_zero(1, len + 1);
+
+	synod__admin__request__pack(request, packed);
+	synod__admin__request__free_unpacked(w->asked, NULL);
+	w->asked = synod__admin__request__unpack(NULL, len, packed);
+	free(packed);
 	w->n_acts++;
 	synod__admin__done_response__init(&done);
 	done.index = 902;
@@ -83,13 +86,10 @@ static void answer_effects(Synod__Admin__Response *response)
 	response->done = &done;
 }
 
-Synod__Admin__Request *work_asked(const struct work *w)
+const Synod__Admin__Request *work_asked(const struct work *w)
 {
-	Synod__Admin__Request *r = synod__admin__request__unpack(
-		NULL, w->asked.len, w->asked.data);
-
-	assert_non_null(r);
-	return r;
+	assert_non_null(w->asked);
+	return w->asked;
 }
 
 /* In pages of two, oldest first. */

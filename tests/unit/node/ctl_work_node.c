@@ -1,7 +1,6 @@
 #include "ctl_work_node.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -267,6 +266,6 @@ void work_init(struct work *w)
 
 void work_clear(struct work *w)
 {
-	free(w->asked.data);
+	synod__admin__request__free_unpacked(w->asked, NULL);
 	*w = (struct work){0};
 }

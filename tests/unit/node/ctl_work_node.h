@@ -64,8 +64,8 @@ struct work {
 	bool is_equal, is_compare_over;
 	uint64_t n_moving;
 	const char *compare_problem;
-	/* The last request that changed something, packed. */
-	ProtobufCBinaryData asked;
+	/* The last request that changed something; NULL: none. */
+	Synod__Admin__Request *asked;
 	unsigned n_acts;
 };
 
@@ -83,8 +83,8 @@ void work_text(char **field, const char *value);
 void work_answer(struct fake *f, const char *url,
 		 const Synod__Admin__Request *request,
 		 Synod__Admin__Response *response);
-/* The last request that changed something; free it with protobuf-c. */
-Synod__Admin__Request *work_asked(const struct work *w);
+/* The last request that changed something, which is there; until the next. */
+const Synod__Admin__Request *work_asked(const struct work *w);
 
 /* For cmocka: *state is a fake that asks this node. */
 int work_setup(void **state);

@@ -351,27 +351,25 @@ static void test_a_pause_is_asked_for(void **state)
 	struct fake *f = *state;
 	struct work *w = f->ctx;
 
-	assert_exit(f, ONE "sync pause stock --table items", EXIT_USAGE);
-	assert_contains(f->err, "\nhint: synodctl --endpoint ipc:///n1 "
-				"sync pause stock --table items "
-				"--yes\n");
+	assert_fails(f, ONE "sync pause stock --table items", EXIT_USAGE,
+		     "\nhint: synodctl --endpoint ipc:///n1 "
+		     "sync pause stock --table items "
+		     "--yes\n");
 	assert_int_equal(w->n_acts, 0);
 	assert_prints(f, ONE "sync pause stock --table items --reason why -y",
 		      "stock/items\tpaused\t902\tit is done\n");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->pause->sync, "stock");
 	assert_string_equal(asked->pause->table, "items");
 	assert_string_equal(asked->pause->reason, "why");
 	assert_true(asked->pause->is_paused);
-	synod__admin__request__free_unpacked(asked, NULL);
 	/* Nobody is asked whether he is sure of a sync that is not there. */
-	assert_exit(f, ONE "sync pause stok", EXIT_FAILED);
-	assert_contains(f->err, "there is no sync 'stok'");
+	assert_fails(f, ONE "sync pause stok", EXIT_FAILED,
+		     "there is no sync 'stok'");
 	/* To resume disturbs nobody: it asks nothing. */
 	assert_done(f, ONE "sync resume stock");
 	asked = work_asked(w);
 	assert_false(asked->pause->is_paused);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 static void test_a_move_can_be_waited_for(void **state)
@@ -384,12 +382,11 @@ static void test_a_move_can_be_waited_for(void **state)
 	assert_prints(f, ONE "sync move berlin/capture --to n3 --wait -y",
 		      "2026-11-21T05:30:00.000000Z\tberlin/capture\tn1\tn3\t"
 		      "running\n");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->move->task, "berlin/capture");
 	assert_string_equal(asked->move->node, "n3");
-	synod__admin__request__free_unpacked(asked, NULL);
-	assert_exit(f, ONE "sync move berlin/captur --to n3 -y", EXIT_FAILED);
-	assert_contains(f->err, "did you mean 'berlin/capture'?");
+	assert_fails(f, ONE "sync move berlin/captur --to n3 -y", EXIT_FAILED,
+		     "did you mean 'berlin/capture'?");
 	assert_exit(f, ONE "sync move berlin/capture", EXIT_USAGE);
 }
 
@@ -409,10 +406,9 @@ static void test_a_drain_shows_the_moves_as_they_happen(void **state)
 		      "n2\trunning\n");
 	assert_contains(f->err, "n1 is drained after ");
 	assert_contains(f->err, "Undo: synodctl node undrain n1\n");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_string_equal(asked->drain->node, "n1");
 	assert_true(asked->drain->is_drained);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 static void test_a_drain_that_takes_long_goes_on_without_us(void **state)
@@ -435,9 +431,9 @@ static void test_a_drain_tells_its_effect_first(void **state)
 	struct fake *f = *state;
 	struct work *w = f->ctx;
 
-	assert_exit(f, ONE "node drain n1", EXIT_USAGE);
-	assert_contains(f->err, "n1 owns 2 tasks (berlin/capture, "
-				"stock/paris/apply). They move");
+	assert_fails(f, ONE "node drain n1", EXIT_USAGE,
+		     "n1 owns 2 tasks (berlin/capture, stock/paris/apply). "
+		     "They move");
 	assert_int_equal(w->n_acts, 0);
 	assert_int_not_equal(fake_run(f, ONE "node drain N1"), EXIT_DONE);
 	assert_contains(f->err, "this name; did you mean 'n1'?");
@@ -445,13 +441,12 @@ static void test_a_drain_tells_its_effect_first(void **state)
 	work_text(&w->nodes[1].state, "unreachable");
 	work_text(&w->drained[0], "n3");
 	w->overview.n_drained = 1;
-	assert_exit(f, ONE "node drain n1 --wait -y", EXIT_FAILED);
-	assert_contains(f->err, "no other node can take what n1 does");
+	assert_fails(f, ONE "node drain n1 --wait -y", EXIT_FAILED,
+		     "no other node can take what n1 does");
 	assert_int_equal(w->n_acts, 0);
 	assert_done(f, ONE "node undrain n1");
-	Synod__Admin__Request *asked = work_asked(w);
+	const Synod__Admin__Request *asked = work_asked(w);
 	assert_false(asked->drain->is_drained);
-	synod__admin__request__free_unpacked(asked, NULL);
 }
 
 /* -- doctor ---------------------------------------------------------------- */
