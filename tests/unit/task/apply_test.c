@@ -16,9 +16,7 @@ static void test_apply_gathers_what_is_there(void **state)
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->writes[0].from, 0);
 	assert_int_equal(r->writes[0].to, 9);
-	assert_int_equal(r->n_keys, 4);
-	for (size_t i = 0; i < 4; i++)
-		assert_int_equal(r->keys[i], ((int64_t[]){1, 2, 1, 3})[i]);
+	ASSERT_KEYS(r, 1, 2, 1, 3);
 	RIG_TXN(r, 11, 4);
 	rig_step(r);
 	assert_int_equal(r->writes[1].from, 9);
@@ -330,7 +328,6 @@ static void test_apply_a_paused_two_way_table_loses_nothing(void **state)
 	struct rig *r = *state;
 
 	rig_close(r);
-	*r = (struct rig){0};
 	rig_open(r, RIG_TWO_WAY);
 	r->is_paused = true;
 	RIG_TXN(r, 3, 1);
@@ -343,7 +340,7 @@ static void test_apply_a_paused_two_way_table_loses_nothing(void **state)
 	assert_int_equal(c->dead_letter->code, ERR_SCHEMA);
 	synod__command__command__free_unpacked(c, NULL);
 	assert_int_equal(r->n_writes, 0);
-	r->parked[r->n_parked++] = 1;
+	rig_park(r, 1);
 	rig_fate(r, 0, 4);
 	rig_steps(r, 2);
 	assert_int_equal(r->n_writes, 1); /* the checkpoint alone */
@@ -376,7 +373,6 @@ static void test_apply_tells_of_a_truncate_that_it_passes_over(void **state)
 	struct rig *r = *state;
 
 	rig_close(r);
-	*r = (struct rig){0};
 	rig_open(r, RIG_TWO_WAY);
 	r->is_paused = true;
 	r->write_code = ERR_SCHEMA;
@@ -461,7 +457,7 @@ static void test_apply_says_the_phase_in_which_it_is_stuck(void **state)
 	rig_steps(r, 5);
 	assert_string_equal(stuck_phase(r), "park");
 
-	r->parked[r->n_parked++] = 1;
+	rig_park(r, 1);
 	rig_fate(r, 0, 4);
 	rig_steps(r, 3);
 	assert_string_equal(stuck_phase(r), "");

@@ -316,6 +316,19 @@ static void step(struct rig *r)
 	capture_step(r->capture, 0);
 }
 
+static void steps(struct rig *r, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		step(r);
+}
+
+/* The i-th proposal is committed at index. */
+static void commit(struct rig *r, size_t i, uint64_t index)
+{
+	capture_fate(r->capture, &(struct task_fate){.ticket = r->tickets[i],
+						     .index = index});
+}
+
 static Synod__Command__Command *command_at(struct rig *r, size_t i)
 {
 	return ports_unpack(blob_bytes(r->proposed[i]));
@@ -326,12 +339,10 @@ static void test_capture_confirms_only_what_the_ledger_took(void **state)
 	struct rig *r = *state;
 
 	r->next = 'b';
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->started_at, 'a');
 	assert_int_equal(r->n_proposed, 1);
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	commit(r, 0, 6);
 	step(r);
 	assert_int_equal(r->n_confirmed, 0); /* committed, not decided */
 	r->decided = 6;
@@ -351,8 +362,7 @@ static void test_capture_tells_how_long_the_order_took(void **state)
 	while (r->n_proposed == 0)
 		step(r);
 	int64_t from_us = r->now_us;
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	commit(r, 0, 6);
 	r->now_us += 5000;
 	step(r);
 	assert_int_equal(r->counted.n, 0); /* committed, not decided */
@@ -368,14 +378,11 @@ static void test_capture_begins_anew_when_a_batch_is_refused(void **state)
 	struct rig *r = *state;
 
 	r->next = 'b';
-	for (int i = 0; i < 3; i++)
-		step(r);
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	steps(r, 3);
+	commit(r, 0, 6);
 	r->decided = 6;
 	r->position = 'x'; /* somebody else's */
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_confirmed, 0);
 	assert_int_equal(r->n_started, 2);
 	assert_int_equal(r->started_at, 'x');
@@ -389,8 +396,7 @@ static void test_capture_refuses_changes_without_a_new_position(void **state)
 
 	r->next = r->position;
 	r->has_change = true;
-	step(r);
-	step(r);
+	steps(r, 2);
 	assert_int_equal(r->reported_code, ERR_SYSTEM);
 	assert_int_equal(r->n_proposed, 0);
 }
@@ -401,13 +407,11 @@ static void test_capture_lets_small_batches_gather_behind_two(void **state)
 
 	for (char next = 'b'; next <= 'd'; next++) {
 		r->next = next;
-		for (int i = 0; i < 3; i++)
-			step(r);
+		steps(r, 3);
 	}
 	assert_int_equal(r->n_proposed, 2);
 	assert_int_equal(r->next, 'd'); /* the source is not even asked */
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	commit(r, 0, 6);
 	r->decided = 6;
 	r->position = 'b';
 	step(r);
@@ -418,8 +422,7 @@ static void pause_alone(struct rig *r, int code)
 {
 	step(r);
 	r->poll_code = code;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_proposed, 1);
 	Synod__Command__Command *c = command_at(r, 0);
 	assert_int_equal(c->pause->table_id, 1);
@@ -447,19 +450,16 @@ static void test_capture_takes_a_resumed_table_in_again(void **state)
 
 	step(r);
 	r->poll_code = ERR_SCHEMA;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_tables, 0);
 	r->is_paused = true;
 	step(r);
 	r->now_us += 2 * 1000 * 1000;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_opened, 2);
 	r->is_paused = false; /* a person resumes it */
 	r->now_us += 2 * 1000 * 1000;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_opened, 3);
 	assert_int_equal(r->n_tables, 1);
 	assert_int_equal(capture_state(r->capture), TASK_RUNNING);
@@ -474,15 +474,13 @@ static void test_capture_a_gap_gives_the_position_up(void **state)
 	assert_int_equal(capture_state(r->capture), TASK_BLOCKED);
 	assert_int_equal(r->n_proposed, 1); /* the pause */
 	r->is_paused = true;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_proposed, 2);
 	Synod__Command__Command *c = command_at(r, 1);
 	assert_int_equal(c->batch->from.len, 1);
 	assert_int_equal(c->batch->to.len, 0);
 	synod__command__command__free_unpacked(c, NULL);
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[1], .index = 7});
+	commit(r, 1, 7);
 	r->decided = 7;
 	r->position = 0;
 	r->start_code = 0;
@@ -511,8 +509,7 @@ static void test_capture_lets_the_source_go_when_the_log_is_full(void **state)
 
 	r->propose_code = ERR_FULL;
 	r->next = 'b';
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(capture_state(r->capture), TASK_RUNNING);
 	assert_int_equal(r->n_closed, 0); /* it may be over in a moment */
 	pass(r, SECOND_US);
@@ -535,8 +532,7 @@ static void test_capture_goes_on_when_the_log_has_room_again(void **state)
 
 	r->propose_code = ERR_FULL;
 	r->next = 'b';
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	for (int i = 0; i < 3; i++)
 		pass(r, SECOND_US);
 	assert_int_equal(r->n_closed, 1);
@@ -544,8 +540,7 @@ static void test_capture_goes_on_when_the_log_has_room_again(void **state)
 	pass(r, SECOND_US);
 	assert_int_equal(r->n_proposed, 1);
 	assert_int_equal(r->n_opened, 1); /* its fate is not known */
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	commit(r, 0, 6);
 	r->decided = 6;
 	r->position = 'b';
 	step(r);
@@ -594,16 +589,14 @@ static bool is_off(struct rig *r, int64_t ahead_us)
 	r->has_change = true;
 	r->next = (char)(r->position + 1);
 	r->now_us += 2 * SECOND_US;
-	for (int k = 0; k < 4; k++)
-		step(r);
+	steps(r, 4);
 	assert_int_equal(r->n_proposed, i + 1);
 	Synod__Command__Command *c = command_at(r, i);
 	bool is = c->batch->is_clock_off;
 	synod__command__command__free_unpacked(c, NULL);
 	r->decided++;
 	r->position++;
-	capture_fate(r->capture, &(struct task_fate){.ticket = r->tickets[i],
-						     .index = r->decided});
+	commit(r, i, r->decided);
 	step(r);
 	return is;
 }
@@ -633,11 +626,9 @@ static void tell_span(struct rig *r, char position)
 
 	r->has_change = r->is_span = true;
 	r->next = position;
-	for (int i = 0; i < 3; i++)
-		step(r);
+	steps(r, 3);
 	assert_int_equal(r->n_proposed, n + 1);
-	capture_fate(r->capture, &(struct task_fate){.ticket = r->tickets[n],
-						     .index = ++r->decided});
+	commit(r, n, ++r->decided);
 	r->position = position;
 	step(r);
 }
@@ -684,8 +675,7 @@ static void test_capture_brings_large_values_in_front(void **state)
 	r->next = 'b';
 	r->text_bytes = 500;
 	r->bring_code = ERR_BUSY;
-	for (int i = 0; i < 4; i++)
-		step(r);
+	steps(r, 4);
 	assert_int_equal(r->n_proposed, 0);
 	r->bring_code = 0;
 	step(r);
@@ -709,20 +699,17 @@ static void test_capture_gives_the_room_of_a_large_row_back(void **state)
 	r->text_bytes = TASK_LARGE_BYTES + 1;
 	while (r->n_proposed == 0)
 		step(r);
-	capture_fate(r->capture,
-		     &(struct task_fate){.ticket = r->tickets[0], .index = 6});
+	commit(r, 0, 6);
 	r->decided = 6;
 	r->position = 'b';
 	step(r);
 	assert_int_equal(r->n_opened, 1);
 	r->now_us += (int64_t)TASK_LARGE_MS * 1000;
-	step(r);
-	step(r);
+	steps(r, 2);
 	assert_int_equal(r->n_opened, 2);
 	assert_int_equal(r->started_at, 'b');
 	r->now_us += (int64_t)TASK_LARGE_MS * 2000;
-	step(r);
-	step(r);
+	steps(r, 2);
 	assert_int_equal(r->n_opened, 2); /* once is enough */
 }
 

@@ -85,7 +85,7 @@ static void test_row_that_was_read_before_does_not_come_back(void **state)
  * written. */
 static void expect_the_rest(struct rig *r)
 {
-	r->parked[r->n_parked++] = 3;
+	rig_park(r, 3);
 	rig_fate(r, 0, 6);
 	rig_steps(r, 3);
 	assert_int_equal(r->n_keys, 2);

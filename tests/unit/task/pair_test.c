@@ -125,7 +125,7 @@ static void test_half_whose_heir_is_parked_waits_for_it(void **state)
 	struct rig *r = *state;
 	const struct moved list[] = {{1, 109, true}};
 
-	r->parked[r->n_parked++] = 109;
+	rig_park(r, 109);
 	move(r, list, 1);
 	assert_row(r, 0, CHANGE_MOVE, 109);
 }
@@ -172,7 +172,7 @@ static void test_row_whose_new_key_has_to_wait_leaves_the_old_one(void **state)
 	r->decided = 3;
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 1);
-	r->parked[r->n_parked++] = 9;
+	rig_park(r, 9);
 	rig_fate(r, 0, 4);
 	rig_steps(r, 5);
 	assert_int_equal(r->applied, 3);

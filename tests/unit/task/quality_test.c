@@ -50,7 +50,7 @@ static void test_a_row_that_fails_is_a_letter(void **state)
 			    "quality rule rule: row.id ~= 13 does not hold");
 	assert_int_equal(r->n_failed, 1);
 	synod__command__command__free_unpacked(c, NULL);
-	r->parked[r->n_parked++] = 13;
+	rig_park(r, 13);
 	rig_fate(r, 0, 6);
 	rig_steps(r, 2);
 	assert_int_equal(r->n_writes, 1);
