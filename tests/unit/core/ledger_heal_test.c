@@ -34,18 +34,19 @@ static uint64_t found(struct rig *r, enum txn_kind kind, int64_t uid)
 }
 
 /* What the connection gets by the entry, as its op; 0: nothing. */
-static int sent_op(struct rig *r, uint64_t index, uint32_t id, int64_t *uid)
+static int sent_op(struct rig *r, uint64_t index, uint32_t id)
 {
 	struct change c;
-	struct rig_row got;
-	bool has_note;
 
-	*uid = 0;
-	if (rig_delivered(r, index, id, 1, &c) == 0)
-		return 0;
-	rig_decode(&c, &got, &has_note);
-	*uid = got.is_there ? got.uid : 0;
-	return (int)c.op;
+	return rig_delivered(r, index, id, 1, &c) ? (int)c.op : 0;
+}
+
+/* The last entry brings it the row with this uid, by this op. */
+static void assert_sent(struct rig *r, uint32_t id, enum change_op op,
+			int64_t uid)
+{
+	assert_int_equal(sent_op(r, r->index, id), op);
+	assert_int_equal(sent(r, r->index, id), uid);
 }
 
 /* East tells of the entry that it has another row. */
@@ -93,13 +94,11 @@ static void assert_journal(struct rig *r, const char *kind, const char *rule)
 static void test_heal_goes_out_as_it_was_found(void **state)
 {
 	struct rig *r = *state;
-	int64_t uid;
 
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 7), EAST, &uid),
-			 CHANGE_READ);
-	assert_int_equal(uid, 7);
+	found(r, TXN_HEAL, 7);
+	assert_sent(r, EAST, CHANGE_READ, 7);
 	echo(r, EAST, r->index);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid),
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST),
 			 CHANGE_ABSENT);
 }
 
@@ -107,13 +106,11 @@ static void test_heal_wins_over_what_nobody_changed(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_HEAL, 7);
-	int64_t uid;
 
 	assert_true(differs(r, i, 7, 3));
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), 0);
+	assert_sent(r, EAST, CHANGE_PUT, 7);
+	assert_int_equal(sent_op(r, r->index, WEST), 0);
 	assert_journal(r, "gap", "heal");
 }
 
@@ -121,11 +118,10 @@ static void test_heal_deletes_what_went_in_the_gap(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_HEAL, 0);
-	int64_t uid;
 
 	assert_true(differs(r, i, 0, 3));
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, EAST), CHANGE_DELETE);
 	assert_journal(r, "gap", "heal");
 }
 
@@ -134,23 +130,21 @@ static void test_heal_gives_way_to_a_change(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_HEAL, 0);
-	int64_t uid;
 
 	assert_true(differs(r, i, 0, 8));
 	put(r, EAST, 8, 100);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
+	assert_int_equal(sent_op(r, r->index, WEST), CHANGE_PUT);
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
 static void test_heal_does_not_delete_what_is_on_its_way_there(void **state)
 {
 	struct rig *r = *state;
-	int64_t uid;
 
 	put(r, EAST, 8, 100);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST), 0);
 	assert_int_equal(figures(r).n_reads_dropped, 1);
 }
 
@@ -158,10 +152,9 @@ static void test_heal_does_not_delete_what_is_on_its_way_there(void **state)
 static void test_heal_of_who_has_the_head_is_a_change(void **state)
 {
 	struct rig *r = *state;
-	int64_t uid;
 
 	put(r, WEST, 7, 100);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid),
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST),
 			 CHANGE_DELETE);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
@@ -189,7 +182,6 @@ static void test_a_row_that_only_got_a_column_is_no_change(void **state)
 {
 	struct rig *r = *state;
 	struct change_writer w;
-	int64_t uid;
 
 	change_writer_init(&w);
 	add_noteless(&w, CHANGE_PUT, 2);
@@ -200,10 +192,10 @@ static void test_a_row_that_only_got_a_column_is_no_change(void **state)
 	add_noteless(&w, CHANGE_READ, 3);
 	assert_true(rig_batch(r, WEST, &w));
 	change_writer_free(&w);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
 	const struct rig_row gone = row_or_none(0);
 	assert_true(rig_write(r, EAST, CHANGE_DELETE, &gone, 50));
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, WEST), CHANGE_DELETE);
 	assert_int_equal(figures(r).n_conflicts, 0);
 }
 
@@ -232,7 +224,6 @@ static void test_a_row_that_only_lost_a_column_is_no_change(void **state)
 	const struct rig_row whole = row_or_none(7);
 	struct change_writer w;
 	struct rig r;
-	int64_t uid;
 
 	rig_init(&r, 2);
 	declare_field(&r.declare, r.pair->tables[0], "note")->is_retired = true;
@@ -243,7 +234,7 @@ static void test_a_row_that_only_lost_a_column_is_no_change(void **state)
 	add_noteless(&w, CHANGE_READ, 3);
 	assert_true(rig_batch(&r, WEST, &w));
 	change_writer_free(&w);
-	assert_int_equal(sent_op(&r, r.index, EAST, &uid), 0);
+	assert_int_equal(sent_op(&r, r.index, EAST), 0);
 	rig_free(&r);
 }
 
@@ -251,11 +242,10 @@ static void test_a_row_that_only_lost_a_column_is_no_change(void **state)
 static void test_heal_passes_over_a_parked_key(void **state)
 {
 	struct rig *r = *state;
-	int64_t uid;
 
 	refuse(r, WEST, put(r, EAST, 8, 100));
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST, &uid), 0);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), EAST), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST), 0);
 }
 
 /* What it refers to is gone on all sides, and it with that. */
@@ -264,14 +254,13 @@ static void test_a_row_that_every_side_refuses_and_lacks_is_gone(void **state)
 	struct rig *r = *state;
 	struct rig_row none = row_or_none(0);
 	uint64_t i = put(r, EAST, 8, 100);
-	int64_t uid;
 
 	refuse(r, WEST, i);
 	refuse(r, EAST, i);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), WEST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 0), WEST), 0);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &none));
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_DELETE);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, WEST), CHANGE_DELETE);
+	assert_int_equal(sent_op(r, r->index, EAST), CHANGE_DELETE);
 }
 
 /* -- what became older gives way --------------------------------------------
@@ -280,12 +269,10 @@ static void test_restore_gets_what_the_others_have(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_RESTORE, 3);
-	int64_t uid;
 
 	assert_true(differs(r, i, 3, 7));
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
+	assert_sent(r, WEST, CHANGE_PUT, 7);
 	assert_journal(r, "gap", "restore");
 }
 
@@ -293,25 +280,21 @@ static void test_restore_gets_back_what_it_lost(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_RESTORE, 0);
-	int64_t uid;
 
 	assert_true(differs(r, i, 0, 7));
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
+	assert_sent(r, WEST, CHANGE_PUT, 7);
 }
 
 /* Its own last change was on its way, and is not there any more. */
 static void test_restore_of_who_had_the_head_gets_it_back(void **state)
 {
 	struct rig *r = *state;
-	int64_t uid;
 
 	put(r, WEST, 7, 100);
 	found(r, TXN_RESTORE, 3);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), 0);
+	assert_sent(r, WEST, CHANGE_PUT, 7);
+	assert_int_equal(sent_op(r, r->index, EAST), 0);
 }
 
 /* -- two that heal ----------------------------------------------------------
@@ -320,12 +303,10 @@ static void test_a_row_that_is_there_wins_over_none(void **state)
 {
 	struct rig *r = *state;
 	struct rig_row w = row_or_none(7);
-	int64_t uid;
 
 	found(r, TXN_HEAL, 0);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &w));
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
+	assert_sent(r, WEST, CHANGE_PUT, 7);
 	assert_journal(r, "gap", "there");
 }
 
@@ -333,12 +314,10 @@ static void test_two_that_healed_are_decided_by_order(void **state)
 {
 	struct rig *r = *state;
 	struct rig_row w = row_or_none(7);
-	int64_t uid;
 
 	found(r, TXN_HEAL, 3);
 	assert_true(rig_read(r, EAST, TXN_HEAL, &w));
-	assert_int_equal(sent_op(r, r->index, EAST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 3);
+	assert_sent(r, EAST, CHANGE_PUT, 3);
 	assert_journal(r, "gap", "order");
 }
 
@@ -348,28 +327,24 @@ static void test_heal_is_decided_after_a_restart_alike(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = found(r, TXN_RESTORE, 0);
-	int64_t uid;
 
 	assert_true(differs(r, i, 0, 7));
 	ledger_flush(&r->ledger, &r->kv);
 	rig_reload(r);
 	echo(r, EAST, i);
-	assert_int_equal(sent_op(r, r->index, WEST, &uid), CHANGE_PUT);
-	assert_int_equal(uid, 7);
+	assert_sent(r, WEST, CHANGE_PUT, 7);
 }
 
 static void test_what_a_side_has_replaces_a_head_that_all_refuse(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = put(r, EAST, 8, 100);
-	int64_t uid;
 
 	refuse(r, WEST, i);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid), 0);
+	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST), 0);
 	refuse(r, EAST, i);
-	assert_int_equal(sent_op(r, found(r, TXN_HEAL, 3), EAST, &uid),
-			 CHANGE_PUT);
-	assert_int_equal(uid, 3);
+	found(r, TXN_HEAL, 3);
+	assert_sent(r, EAST, CHANGE_PUT, 3);
 	assert_journal(r, "update_update", "reference");
 }
 
