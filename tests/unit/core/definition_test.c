@@ -45,70 +45,20 @@ static Synod__Definition__Table *table_of(struct declare *a)
 	return a->d.syncs[0]->tables[0];
 }
 
-static void connection_id_0(struct declare *a)
+/* The definition has this mistake, and is refused; then it is a good one again.
+ */
+static void assert_refused(struct declare *a, const char *mistake)
 {
-	a->d.connections[0]->id = 0;
+	struct err e = {0};
+
+	if (definition_check(nothing(), &a->d, &e) != ERR_INVALID)
+		fail_msg("not seen: %s", mistake);
+	assert_true(e.text[0] != '\0');
+	declare_free(a);
+	good(a);
+	assert_int_equal(definition_check(nothing(), &a->d, &e), 0);
 }
-static void connection_id_64(struct declare *a)
-{
-	a->d.connections[0]->id = 64;
-}
-static void connection_id_twice(struct declare *a)
-{
-	a->d.connections[0]->id = 2;
-}
-static void connection_name_twice(struct declare *a)
-{
-	a->d.connections[0]->name = command_text("paris");
-}
-static void connection_without_name(struct declare *a)
-{
-	a->d.connections[0]->name = command_text("");
-}
-static void sync_id_0(struct declare *a)
-{
-	sync_of(a)->id = 0;
-}
-static void sync_id_beyond_next(struct declare *a)
-{
-	sync_of(a)->id = a->d.next_sync_id;
-}
-static void sync_name_twice(struct declare *a)
-{
-	declare_sync(a, 2, "stock", 6, true);
-}
-static void sync_of_unknown_connection(struct declare *a)
-{
-	sync_of(a)->connection_ids[0] = 3;
-}
-static void sync_of_one_connection_twice(struct declare *a)
-{
-	sync_of(a)->connection_ids[0] = 2;
-}
-static void sync_of_one_connection(struct declare *a)
-{
-	sync_of(a)->n_connection_ids = 1;
-}
-static void table_id_0(struct declare *a)
-{
-	table_of(a)->id = 0;
-}
-static void table_id_beyond_next(struct declare *a)
-{
-	table_of(a)->id = a->d.next_table_id;
-}
-static void table_id_twice(struct declare *a)
-{
-	table_of(a)->id = 2;
-}
-static void no_fields(struct declare *a)
-{
-	table_of(a)->n_fields = 0;
-}
-static void no_key(struct declare *a)
-{
-	table_of(a)->fields[0]->is_key = false;
-}
+
 static void key_behind(struct declare *a)
 {
 	Synod__Definition__Table *t = table_of(a);
@@ -116,41 +66,6 @@ static void key_behind(struct declare *a)
 
 	t->fields[0] = t->fields[1];
 	t->fields[1] = f;
-}
-static void unknown_type(struct declare *a)
-{
-	table_of(a)->fields[1]->type = VALUE__N;
-}
-static void no_type(struct declare *a)
-{
-	table_of(a)->fields[1]->type = 0;
-}
-static void side_of_other_connection(struct declare *a)
-{
-	declare_connection(a, 3, "rome");
-	table_of(a)->sides[0]->connection_id = 3;
-}
-static void side_of_far_connection(struct declare *a)
-{
-	table_of(a)->sides[0]->connection_id = 1000000;
-}
-static void side_twice(struct declare *a)
-{
-	table_of(a)->sides[0]->connection_id = 2;
-}
-static void side_with_fewer_columns(struct declare *a)
-{
-	table_of(a)->sides[1]->n_columns = 1;
-}
-static void side_for_nothing(struct declare *a)
-{
-	table_of(a)->sides[1]->is_source = false;
-	table_of(a)->sides[1]->is_target = false;
-}
-static void no_target(struct declare *a)
-{
-	table_of(a)->sides[0]->is_target = false;
-	table_of(a)->sides[1]->is_target = false;
 }
 static void condition_on_no_field(struct declare *a)
 {
@@ -179,43 +94,6 @@ static void unknown_rule(struct declare *a)
 	p.rule = (Synod__Definition__Policy__Rule)99;
 	sync_of(a)->policy = &p;
 }
-static Synod__Definition__Policy *field_policy(struct declare *a)
-{
-	static Synod__Definition__Policy p;
-
-	synod__definition__policy__init(&p);
-	table_of(a)->fields[1]->policy = &p;
-	return &p;
-}
-static void adds_texts(struct declare *a)
-{
-	field_policy(a)->rule = SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
-}
-static void asks_no_script(struct declare *a)
-{
-	field_policy(a)->rule = SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
-}
-static void goes_by_no_field(struct declare *a)
-{
-	field_policy(a)->by = command_text("updated_at");
-}
-static void goes_by_a_text(struct declare *a)
-{
-	field_policy(a)->by = command_text("name");
-}
-static void decides_about_the_key(struct declare *a)
-{
-	table_of(a)->fields[0]->policy = field_policy(a);
-}
-static void unites_rows(struct declare *a)
-{
-	table_of(a)->policy = field_policy(a);
-	table_of(a)->policy->rule = SYNOD__DEFINITION__POLICY__RULE__UNION;
-}
-static void field_authority_is_a_stranger(struct declare *a)
-{
-	table_of(a)->fields[1]->authority_id = 3;
-}
 static void authority_is_a_stranger(struct declare *a)
 {
 	static Synod__Definition__Initial i;
@@ -225,59 +103,112 @@ static void authority_is_a_stranger(struct declare *a)
 	sync_of(a)->initial = &i;
 }
 
+static Synod__Definition__Policy *field_policy(struct declare *a)
+{
+	static Synod__Definition__Policy p;
+
+	synod__definition__policy__init(&p);
+	table_of(a)->fields[1]->policy = &p;
+	return &p;
+}
+static void spoil_connections_and_syncs(struct declare *a)
+{
+	a->d.connections[0]->id = 0;
+	assert_refused(a, "connection id 0");
+	a->d.connections[0]->id = 64;
+	assert_refused(a, "connection id 64");
+	a->d.connections[0]->id = 2;
+	assert_refused(a, "connection id twice");
+	a->d.connections[0]->name = command_text("paris");
+	assert_refused(a, "connection name twice");
+	a->d.connections[0]->name = command_text("");
+	assert_refused(a, "connection without name");
+	sync_of(a)->id = 0;
+	assert_refused(a, "sync id 0");
+	sync_of(a)->id = a->d.next_sync_id;
+	assert_refused(a, "sync id beyond next");
+	declare_sync(a, 2, "stock", 6, true);
+	assert_refused(a, "sync name twice");
+	sync_of(a)->connection_ids[0] = 3;
+	assert_refused(a, "sync of unknown connection");
+	sync_of(a)->connection_ids[0] = 2;
+	assert_refused(a, "sync of one connection twice");
+	sync_of(a)->n_connection_ids = 1;
+	assert_refused(a, "sync of one connection");
+}
+
+static void spoil_tables(struct declare *a)
+{
+	table_of(a)->id = 0;
+	assert_refused(a, "table id 0");
+	table_of(a)->id = a->d.next_table_id;
+	assert_refused(a, "table id beyond next");
+	table_of(a)->id = 2;
+	assert_refused(a, "table id twice");
+	table_of(a)->n_fields = 0;
+	assert_refused(a, "no fields");
+	table_of(a)->fields[0]->is_key = false;
+	assert_refused(a, "no key");
+	key_behind(a);
+	assert_refused(a, "key behind");
+	table_of(a)->fields[1]->type = VALUE__N;
+	assert_refused(a, "unknown type");
+	table_of(a)->fields[1]->type = 0;
+	assert_refused(a, "no type");
+	declare_connection(a, 3, "rome");
+	table_of(a)->sides[0]->connection_id = 3;
+	assert_refused(a, "side of other connection");
+	table_of(a)->sides[0]->connection_id = 1000000;
+	assert_refused(a, "side of far connection");
+	table_of(a)->sides[0]->connection_id = 2;
+	assert_refused(a, "side twice");
+	table_of(a)->sides[1]->n_columns = 1;
+	assert_refused(a, "side with fewer columns");
+	table_of(a)->sides[1]->is_source = false;
+	table_of(a)->sides[1]->is_target = false;
+	assert_refused(a, "side for nothing");
+	table_of(a)->sides[0]->is_target = false;
+	table_of(a)->sides[1]->is_target = false;
+	assert_refused(a, "no target");
+	condition_on_no_field(a);
+	assert_refused(a, "condition on no field");
+}
+
+static void spoil_rules(struct declare *a)
+{
+	prefers_a_stranger(a);
+	assert_refused(a, "prefers a stranger");
+	unknown_rule(a);
+	assert_refused(a, "unknown rule");
+	authority_is_a_stranger(a);
+	assert_refused(a, "authority is a stranger");
+	field_policy(a)->rule = SYNOD__DEFINITION__POLICY__RULE__ADD_DELTAS;
+	assert_refused(a, "adds texts");
+	field_policy(a)->rule = SYNOD__DEFINITION__POLICY__RULE__SCRIPT;
+	assert_refused(a, "asks no script");
+	field_policy(a)->by = command_text("updated_at");
+	assert_refused(a, "goes by no field");
+	field_policy(a)->by = command_text("name");
+	assert_refused(a, "goes by a text");
+	table_of(a)->fields[0]->policy = field_policy(a);
+	assert_refused(a, "decides about the key");
+	table_of(a)->policy = field_policy(a);
+	table_of(a)->policy->rule = SYNOD__DEFINITION__POLICY__RULE__UNION;
+	assert_refused(a, "unites rows");
+	table_of(a)->fields[1]->authority_id = 3;
+	assert_refused(a, "field authority is a stranger");
+}
+
 static void test_each_mistake_is_refused(void **state)
 {
-	static void (*const mistakes[])(struct declare *) = {
-		connection_id_0,
-		connection_id_64,
-		connection_id_twice,
-		connection_name_twice,
-		connection_without_name,
-		sync_id_0,
-		sync_id_beyond_next,
-		sync_name_twice,
-		sync_of_unknown_connection,
-		sync_of_one_connection_twice,
-		sync_of_one_connection,
-		table_id_0,
-		table_id_beyond_next,
-		table_id_twice,
-		no_fields,
-		no_key,
-		key_behind,
-		unknown_type,
-		no_type,
-		side_of_other_connection,
-		side_of_far_connection,
-		side_twice,
-		side_with_fewer_columns,
-		side_for_nothing,
-		no_target,
-		condition_on_no_field,
-		prefers_a_stranger,
-		unknown_rule,
-		authority_is_a_stranger,
-		adds_texts,
-		asks_no_script,
-		goes_by_no_field,
-		goes_by_a_text,
-		decides_about_the_key,
-		unites_rows,
-		field_authority_is_a_stranger,
-	};
+	struct declare a;
 
-	for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
-		struct declare a;
-		struct err e = {0};
-
-		good(&a);
-		assert_int_equal(definition_check(nothing(), &a.d, &e), 0);
-		mistakes[i](&a);
-		if (definition_check(nothing(), &a.d, &e) != ERR_INVALID)
-			fail_msg("mistake %zu was not seen", i);
-		assert_true(e.text[0] != '\0');
-		declare_free(&a);
-	}
+	good(&a);
+	assert_int_equal(definition_check(nothing(), &a.d, NULL), 0);
+	spoil_connections_and_syncs(&a);
+	spoil_tables(&a);
+	spoil_rules(&a);
+	declare_free(&a);
 }
 
 static void test_limits_are_refused(void **state)
