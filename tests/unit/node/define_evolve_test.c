@@ -4,25 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "define_fake.h"
+#include "define_items.h"
 #include "tests/unit/unit.h"
 
-#define ITEMS                                                              \
-	{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},         \
-		{"a",       "items",     "qty",                            \
-		 "INTEGER", VALUE_INT64, .is_nullable = true},             \
-		{"b", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true}, \
-	{                                                                  \
-		"b", "items", "qty", "INTEGER", VALUE_INT64,               \
-			.is_nullable = true                                \
-	}
-#define COLOUR                                              \
-	{                                                   \
-		"a", "items", "colour", "TEXT", VALUE_TEXT, \
-			.is_nullable = true                 \
-	}
+#define ITEMS SKU("a"), NUMBER("a", "qty"), SKU("b"), NUMBER("b", "qty")
+#define COLOUR TEXT("a", "colour")
 
-static const struct fake_column before[] = {ITEMS, {.table = NULL}};
+static const struct fake_column before[] = {ITEMS, END};
+static const struct fake_column coloured[] = {ITEMS, COLOUR, END};
 
 #define HEAD                                       \
 	"synod: 1\n"                               \
@@ -87,12 +76,10 @@ static const Synod__Definition__Table *table_of(const struct world *w)
 
 static void test_a_column_comes_to_the_other_side(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	struct world w;
 
 	open_world(&w, same_names);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(w.evolution.n_ddl, 1);
 	assert_string_equal(w.evolution.ddl[0].connection, "b");
@@ -112,12 +99,8 @@ static void test_a_column_comes_to_the_other_side(void **state)
 /* Else a table that was dropped and made anew would never be whole again. */
 static void test_the_type_of_an_expression_is_no_change(void **state)
 {
-	static const struct fake_column columns[] = {ITEMS,
-						     COLOUR,
-						     {"b", "items", "colour",
-						      "INTEGER", VALUE_INT64,
-						      .is_nullable = true},
-						     {.table = NULL}};
+	static const struct fake_column columns[] = {
+		ITEMS, COLOUR, NUMBER("b", "colour"), END};
 	struct world w;
 
 	fake_world.columns = columns;
@@ -135,12 +118,10 @@ static void test_the_type_of_an_expression_is_no_change(void **state)
 /* The process died between DDL and revision. */
 static void test_it_is_repeated_safely(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	struct world w;
 
 	open_world(&w, same_names);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(fake_world.n_altered, 1);
@@ -152,14 +133,12 @@ static void test_it_is_repeated_safely(void **state)
 /* Somebody alters the other side in the same moment. */
 static void test_a_column_that_came_meanwhile_is_still_news(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	static const struct fake_column late = {
 		"b", "items", "size", "TEXT", VALUE_TEXT, .is_nullable = true};
 	struct world w;
 
 	open_world(&w, same_names);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	fake_world.late = &late;
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(table_of(&w)->n_fields, 3);
@@ -184,7 +163,7 @@ static void test_a_constant_goes_along_and_rows_are_loaded(void **state)
 						 {"a", "items", "colour",
 						  "TEXT", VALUE_TEXT,
 						  .preset = "'it''s'::text"},
-						 {.table = NULL}};
+						 END};
 	struct world w;
 
 	open_world(&w, same_names);
@@ -217,18 +196,14 @@ static void test_what_somebody_has_to_decide(void **state)
 	static const struct fake_column no_default[] = {
 		ITEMS,
 		{"a", "items", "colour", "TEXT", VALUE_TEXT, .is_key = false},
-		{.table = NULL}};
+		END};
 	static const struct fake_column clock[] = {
 		ITEMS,
 		{"a", "items", "colour", "TEXT", VALUE_TEXT,
 		 .is_nullable = true, .preset = "now()"},
-		{.table = NULL}};
-	static const struct fake_column gone[] = {
-		{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
-		{"b", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
-		{"b", "items", "qty", "INTEGER", VALUE_INT64,
-		 .is_nullable = true},
-		{.table = NULL}};
+		END};
+	static const struct fake_column gone[] = {SKU("a"), SKU("b"),
+						  NUMBER("b", "qty"), END};
 
 	assert_pending(no_default,
 		       "column colour takes no NULL and has no default");
@@ -243,16 +218,14 @@ static void test_no_type_there_and_ddl_refused(void **state)
 						   {"a", "items", "place",
 						    "geometry", VALUE_NATIVE,
 						    .is_nullable = true},
-						   {.table = NULL}};
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
+						   END};
 	struct world w;
 
 	open_world(&w, same_names);
 	fake_world.columns = place;
 	assert_int_equal(evolve(&w), ERR_INVALID);
 	assert_string_equal(w.e.text, "b: no type for geometry");
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	fake_world.alter_code = ERR_PERMISSION;
 	assert_int_equal(evolve(&w), ERR_PERMISSION);
 	assert_string_equal(w.e.text, "b: it may not be");
@@ -262,12 +235,10 @@ static void test_no_type_there_and_ddl_refused(void **state)
 
 static void test_listed_fields_say_what_is_synced(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	struct world w;
 
 	open_world(&w, listed);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(fake_world.n_altered, 0);
 	assert_int_equal(table_of(&w)->n_fields, 2);
@@ -280,17 +251,10 @@ static void test_listed_fields_say_what_is_synced(void **state)
 /* The other side had it for long, and nobody synced it. */
 static void test_what_the_other_side_had_is_loaded(void **state)
 {
-	static const struct fake_column first[] = {ITEMS,
-						   {"b", "items", "colour",
-						    "TEXT", VALUE_TEXT,
-						    .is_nullable = true},
-						   {.table = NULL}};
-	static const struct fake_column now[] = {ITEMS,
-						 {"b", "items", "colour",
-						  "TEXT", VALUE_TEXT,
-						  .is_nullable = true},
-						 COLOUR,
-						 {.table = NULL}};
+	static const struct fake_column first[] = {ITEMS, TEXT("b", "colour"),
+						   END};
+	static const struct fake_column now[] = {ITEMS, TEXT("b", "colour"),
+						 COLOUR, END};
 	struct world w;
 
 	fake_world.columns = first;
@@ -306,12 +270,10 @@ static void test_what_the_other_side_had_is_loaded(void **state)
 
 static void test_a_person_goes_on_without_it(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	struct world w;
 
 	open_world(&w, same_names);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	w.ask.goal = EVOLVE_REJECT;
 	assert_int_equal(evolve(&w), 0);
 	assert_int_equal(fake_world.n_altered, 0);
@@ -323,20 +285,10 @@ static void test_a_person_goes_on_without_it(void **state)
 static void test_a_person_takes_a_table_that_lost_a_column(void **state)
 {
 	static const struct fake_column now[] = {
-		{"a", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
-		{"a", "items", "amount", "INTEGER", VALUE_INT64,
-		 .is_nullable = true},
-		{"b", "items", "sku", "TEXT", VALUE_TEXT, .is_key = true},
-		{"b", "items", "qty", "INTEGER", VALUE_INT64,
-		 .is_nullable = true},
-		{.table = NULL}};
-	static const struct fake_column back[] = {
-		ITEMS,
-		{"a", "items", "amount", "INTEGER", VALUE_INT64,
-		 .is_nullable = true},
-		{"b", "items", "amount", "INTEGER", VALUE_INT64,
-		 .is_nullable = true},
-		{.table = NULL}};
+		SKU("a"), NUMBER("a", "amount"), SKU("b"), NUMBER("b", "qty"),
+		END};
+	static const struct fake_column back[] = {ITEMS, NUMBER("a", "amount"),
+						  NUMBER("b", "amount"), END};
 	struct world w;
 
 	open_world(&w, same_names);
@@ -382,12 +334,10 @@ static void test_a_person_takes_a_table_that_lost_a_column(void **state)
 
 static void test_a_side_that_is_down_is_asked_again(void **state)
 {
-	static const struct fake_column now[] = {
-		ITEMS, COLOUR, {.table = NULL}};
 	struct world w;
 
 	open_world(&w, same_names);
-	fake_world.columns = now;
+	fake_world.columns = coloured;
 	fake_world.down = "b";
 	assert_int_equal(evolve(&w), ERR_NETWORK);
 	assert_int_equal(fake_world.n_altered, 0);
@@ -402,14 +352,14 @@ static void test_a_wider_column_is_made_wider_there(void **state)
 		 .is_nullable = true},
 		{"b", "items", "name", "character varying(10)", VALUE_TEXT,
 		 .is_nullable = true},
-		{.table = NULL}};
+		END};
 	static const struct fake_column now[] = {
 		ITEMS,
 		{"a", "items", "name", "character varying(20)", VALUE_TEXT,
 		 .is_nullable = true},
 		{"b", "items", "name", "character varying(10)", VALUE_TEXT,
 		 .is_nullable = true},
-		{.table = NULL}};
+		END};
 	struct world w;
 
 	fake_world.has_types = true;
@@ -440,10 +390,10 @@ static void test_what_is_as_wide_as_it_can_be_is_left_alone(void **state)
 				   "    tables: [items]\n";
 	static const struct fake_column names[] = {
 		{"a", "items", "id", "INTEGER", VALUE_INT64, .is_key = true},
-		{"a", "items", "name", "TEXT", VALUE_TEXT, .is_nullable = true},
+		TEXT("a", "name"),
 		{"b", "items", "id", "bigint", VALUE_INT64, .is_key = true},
 		{"b", "items", "name", "text", VALUE_TEXT, .is_nullable = true},
-		{.table = NULL}};
+		END};
 	struct world w;
 
 	fake_world.has_types = true;

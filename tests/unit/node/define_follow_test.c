@@ -5,22 +5,8 @@
 #include <stdlib.h>
 
 #include "cluster/core/definition.h"
-#include "define_fake.h"
+#include "define_items.h"
 #include "tests/unit/unit.h"
-
-#define SKU(side)                                                        \
-	{                                                                \
-		side, "items", "sku", "TEXT", VALUE_TEXT, .is_key = true \
-	}
-#define NUMBER(side, name)                                   \
-	{                                                    \
-		side, "items", name, "INTEGER", VALUE_INT64, \
-			.is_nullable = true                  \
-	}
-#define END                   \
-	{                     \
-		.table = NULL \
-	}
 
 static const struct fake_column before[] = {
 	SKU("a"), NUMBER("a", "qty"), NUMBER("a", "size"),
