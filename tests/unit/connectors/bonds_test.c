@@ -83,15 +83,15 @@ static struct change *add(struct made *m, uint32_t table, enum change_op op,
 	return &r->change;
 }
 
-/* Is the last row held back by the first one? */
-static void expect(struct made *m, bool is_held)
+/* Is the last row blocked by the first one? */
+static void expect(struct made *m, bool is_blocked)
 {
 	struct bonds *b = bonds_new(&m->g, keys, 2);
 
 	for (size_t i = 1; i + 1 < m->g.n; i++)
 		bonds_done(b, i);
 	assert_false(bonds_block(b, 0));
-	assert_int_equal(bonds_block(b, m->g.n - 1), is_held);
+	assert_int_equal(bonds_block(b, m->g.n - 1), is_blocked);
 	bonds_done(b, 0);
 	assert_false(bonds_block(b, m->g.n - 1));
 	bonds_free(b);

@@ -192,7 +192,7 @@ static struct table_name name = {"app", "t", NULL};
 static struct my_schema_table schema = {.database = "app", .name = "t"};
 static struct width *no_widths[1];
 
-static void plan(void)
+static void define_table(void)
 {
 	synod__definition__field__init(&id_field);
 	synod__definition__field__init(&v_field);
@@ -216,7 +216,7 @@ struct capture_handle *events_capture(const struct events *s,
 {
 	struct capture_handle *h = mem_zero(1, sizeof *h);
 
-	plan();
+	define_table();
 	h->setup.tables = &planned;
 	h->setup.n_tables = 1;
 	h->names = &name;

@@ -92,7 +92,7 @@ static struct value decimal(const char *text)
 			      .bytes = bytes_of(text)};
 }
 
-static void make_plan(void)
+static void make_sets(void)
 {
 	const struct apply_group group = {.rows = rig.rows, .n = rig.n};
 
@@ -117,13 +117,13 @@ static void add_fillers(void)
 		add(CHANGE_PUT, int_value(100 + i), 2);
 }
 
-static void test_plan_delete_and_put_of_a_whole_row_are_a_put(void **state)
+static void test_sets_delete_and_put_of_a_whole_row_are_a_put(void **state)
 {
 	open_rig(VALUE_INT64, 2);
 	add_fillers();
 	add(CHANGE_DELETE, int_value(1), 0);
 	add(CHANGE_PUT, int_value(1), 2);
-	make_plan();
+	make_sets();
 	assert_int_equal(set_of(FILLERS), -1);
 	assert_int_equal(set_of(FILLERS + 1), set_of(0));
 	close_rig();
@@ -131,32 +131,32 @@ static void test_plan_delete_and_put_of_a_whole_row_are_a_put(void **state)
 
 /* A column that is no field has its default again only when the row was
  * deleted: both are written, one behind the other. */
-static void test_plan_delete_and_put_stay_two_where_columns_hide(void **state)
+static void test_sets_delete_and_put_stay_two_where_columns_hide(void **state)
 {
 	open_rig(VALUE_INT64, 3);
 	add_fillers();
 	add(CHANGE_DELETE, int_value(1), 0);
 	add(CHANGE_PUT, int_value(1), 2);
-	make_plan();
+	make_sets();
 	assert_true(set_of(FILLERS) >= 0);
 	assert_true(set_of(FILLERS + 1) > set_of(FILLERS));
 	close_rig();
 }
 
-static void test_plan_delete_and_put_stay_two_where_less_is_told(void **state)
+static void test_sets_delete_and_put_stay_two_where_less_is_told(void **state)
 {
 	open_rig(VALUE_INT64, 2);
 	add_fillers();
 	add(CHANGE_DELETE, int_value(1), 0);
 	add(CHANGE_PUT, int_value(1), 1);
-	make_plan();
+	make_sets();
 	assert_true(set_of(FILLERS) >= 0);
 	assert_true(set_of(FILLERS + 1) > set_of(FILLERS));
 	close_rig();
 }
 
 /* 1.0 and 1.00 are one row to the server and two to us: nothing passes. */
-static void test_plan_rows_keep_their_order_of_keys_not_exact(void **state)
+static void test_sets_rows_keep_their_order_of_keys_not_exact(void **state)
 {
 	static const char *const fillers[] = {
 		"10", "11", "12", "13", "14", "15", "16", "17",
@@ -169,26 +169,26 @@ static void test_plan_rows_keep_their_order_of_keys_not_exact(void **state)
 	add(CHANGE_PUT, decimal("1.0"), 2);
 	add(CHANGE_DELETE, decimal("1.00"), 0);
 	add(CHANGE_PUT, decimal("1.000"), 2);
-	make_plan();
+	make_sets();
 	assert_int_equal(set_of(16), set_of(0));
 	assert_true(set_of(17) > set_of(16));
 	assert_true(set_of(18) > set_of(17));
 	close_rig();
 }
 
-static void test_plan_rows_of_exact_keys_find_their_set(void **state)
+static void test_sets_rows_of_exact_keys_find_their_set(void **state)
 {
 	open_rig(VALUE_INT64, 2);
 	assert_true(rig.target.has_exact_key && rig.target.has_net);
 	add_fillers();
 	add(CHANGE_DELETE, int_value(1), 0);
 	add(CHANGE_PUT, int_value(2), 2);
-	make_plan();
+	make_sets();
 	assert_int_equal(set_of(FILLERS + 1), set_of(0));
 	close_rig();
 }
 
-static void test_plan_sets_follow_the_index(void **state)
+static void test_sets_follow_the_index(void **state)
 {
 	static const int64_t keys[] = {INT64_MAX, -3, 200, 0, INT64_MIN, 99};
 	size_t n = sizeof keys / sizeof *keys;
@@ -198,7 +198,7 @@ static void test_plan_sets_follow_the_index(void **state)
 	for (size_t i = 0; i < n; i++)
 		add(CHANGE_PUT, int_value(keys[i]), 2);
 	add(CHANGE_PUT, int_value(100), 2); /* for the first of them */
-	make_plan();
+	make_sets();
 	assert_int_equal(rig.sets.n, 1);
 	assert_int_equal(rig.sets.sets[0].n, FILLERS + n);
 	size_t n_rows = 0;
@@ -214,15 +214,15 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
-			test_plan_delete_and_put_of_a_whole_row_are_a_put),
+			test_sets_delete_and_put_of_a_whole_row_are_a_put),
 		cmocka_unit_test(
-			test_plan_delete_and_put_stay_two_where_columns_hide),
+			test_sets_delete_and_put_stay_two_where_columns_hide),
 		cmocka_unit_test(
-			test_plan_delete_and_put_stay_two_where_less_is_told),
+			test_sets_delete_and_put_stay_two_where_less_is_told),
 		cmocka_unit_test(
-			test_plan_rows_keep_their_order_of_keys_not_exact),
-		cmocka_unit_test(test_plan_rows_of_exact_keys_find_their_set),
-		cmocka_unit_test(test_plan_sets_follow_the_index),
+			test_sets_rows_keep_their_order_of_keys_not_exact),
+		cmocka_unit_test(test_sets_rows_of_exact_keys_find_their_set),
+		cmocka_unit_test(test_sets_follow_the_index),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

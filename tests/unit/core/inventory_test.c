@@ -68,7 +68,7 @@ static void say_healed(struct machine *m, uint32_t id, uint32_t table_id)
 	machine_command(m, COMMAND(HEALED, healed, &body));
 }
 
-static size_t rows_kept(const struct machine *m)
+static size_t rows_stored(const struct machine *m)
 {
 	struct value_buf buf = {0};
 
@@ -90,9 +90,9 @@ static void test_it_stays_until_each_side_has_healed(void **state)
 	say_healed(m, WEST, BACK);
 	assert_int_equal(ledger_put_back_of(&m->kv, BACK).owing,
 			 catalog_bit(EAST));
-	assert_int_equal(rows_kept(m), 3);
+	assert_int_equal(rows_stored(m), 3);
 	say_healed(m, EAST, BACK);
-	assert_int_equal(rows_kept(m), 0);
+	assert_int_equal(rows_stored(m), 0);
 	/* The definition may go on naming it. */
 	revise(m, BACK, OLD);
 	assert_int_equal(ledger_put_back_of(&m->kv, BACK).owing, 0);
@@ -105,7 +105,7 @@ static void test_one_that_no_copy_names_goes(void **state)
 	give_piece(m, 0, 16);
 	revise(m, 0, 0);
 
-	assert_int_equal(rows_kept(m), 0);
+	assert_int_equal(rows_stored(m), 0);
 }
 
 static void test_a_first_piece_ends_what_an_earlier_try_left(void **state)
@@ -117,7 +117,7 @@ static void test_a_first_piece_ends_what_an_earlier_try_left(void **state)
 	give_piece(m, 0, 8);
 	give_piece(m, 1, 7);
 
-	assert_int_equal(rows_kept(m), 1);
+	assert_int_equal(rows_stored(m), 1);
 	assert_int_equal(m->control.summary.n_bad, 1);
 }
 

@@ -97,7 +97,7 @@ static void load_table(struct model *m, unsigned id)
 }
 
 /* -- capture --------------------------------------------------------------- */
-static void tell_kept(struct model *m, unsigned id, const struct event *e)
+static void tell_omitted(struct model *m, unsigned id, const struct event *e)
 {
 	struct value_buf mark = {0};
 
@@ -106,11 +106,11 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 		struct value v = int_value(i);
 		struct value_buf key = {0};
 		change_key(&key, &v, 1);
-		if (e->kept >> i & 1)
+		if (e->omitted >> i & 1)
 			mark_add(&mark, 1, bytes_in(&key));
 		value_buf_free(&key);
 	}
-	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
+	omitted_list_add(&m->rig.omitted, task_apply_id(RIG_PAIR, id), e->index,
 			 bytes_in(&mark));
 	value_buf_free(&mark);
 }
@@ -125,7 +125,7 @@ static void capture_event(struct model *m, struct change_writer *w, unsigned id,
 		if (w->is_open)
 			change_end(w);
 		change_echo(w, task_apply_id(RIG_PAIR, id), e->index);
-		tell_kept(m, id, e);
+		tell_omitted(m, id, e);
 		return;
 	}
 	if (w->is_open && !e->joins)

@@ -43,7 +43,7 @@ struct event {
 	bool joins; /* the transaction of the event before */
 	int64_t stamp_us;
 	uint64_t index;    /* of an echo */
-	unsigned kept;     /* then: rows that it left, a bit a key */
+	unsigned omitted;  /* then: rows that it left, a bit a key */
 	int64_t first_uid; /* of a TRUNCATE: one a key */
 };
 
@@ -65,7 +65,7 @@ struct side {
 	size_t n_events, n_captured;
 	uint64_t applied;
 	/* Keys that the transaction at hand has, and leaves. */
-	unsigned due, kept;
+	unsigned due, omitted;
 	bool is_stopped;
 };
 

@@ -1,5 +1,5 @@
-/* The model's targets: what the ledger delivers is written, refused, kept, or
- * met by something else. */
+/* The model's targets: what the ledger delivers is written, refused, omitted,
+ * or met by something else. */
 #include "ledger_model_inner.h"
 
 #include <string.h>
@@ -143,7 +143,7 @@ static void apply_delivery(struct model *m, unsigned id, uint64_t index,
 {
 	bool is_again = is_second(m, id, index, d);
 
-	if (m->sides[id].kept >> key_of(d) & 1 &&
+	if (m->sides[id].omitted >> key_of(d) & 1 &&
 	    d->change.op != CHANGE_TRUNCATE)
 		return;
 	if (is_again && is_parked(m, id, &d->change))
@@ -169,10 +169,10 @@ static void look_at_delivery(struct model *m, unsigned id, uint64_t index,
 	(void)index;
 	s->due |= 1U << key_of(d);
 	if (op == CHANGE_TRUNCATE)
-		s->kept = 0;
+		s->omitted = 0;
 	else if (op == CHANGE_READ || op == CHANGE_ABSENT ||
 		 is_parked(m, id, &d->change))
-		s->kept &= ~(1U << key_of(d));
+		s->omitted &= ~(1U << key_of(d));
 }
 
 static bool is_in_flight(const struct side *s, int64_t key)
@@ -185,15 +185,15 @@ static bool is_in_flight(const struct side *s, int64_t key)
 }
 
 /* Mostly rows that somebody changed just now. Whatever is left, it is told. */
-static void draw_kept(struct model *m, unsigned id)
+static void draw_omitted(struct model *m, unsigned id)
 {
 	struct side *s = &m->sides[id];
 
-	s->kept = s->due = 0;
+	s->omitted = s->due = 0;
 	for (int64_t key = 0; key < KEYS; key++)
 		if (m->flavour.keeps && !m->is_healing &&
 		    model_draw(m, is_in_flight(s, key) ? 80 : 10))
-			s->kept |= 1U << key;
+			s->omitted |= 1U << key;
 }
 
 static unsigned walk_entry(struct model *m, unsigned id, uint64_t index,
@@ -251,10 +251,10 @@ void model_apply(struct model *m, unsigned id, uint64_t n_max)
 	if (upto == s->applied)
 		return;
 	memcpy(before, s->rows, sizeof(before));
-	draw_kept(m, id);
-	for (uint64_t i = s->applied + 1; s->kept && i <= upto; i++)
+	draw_omitted(m, id);
+	for (uint64_t i = s->applied + 1; s->omitted && i <= upto; i++)
 		walk_entry(m, id, i, look_at_delivery);
-	s->kept &= s->due;
+	s->omitted &= s->due;
 	for (uint64_t i = s->applied + 1; i <= upto; i++)
 		n += walk_entry(m, id, i, apply_delivery);
 	s->applied = upto;
@@ -263,6 +263,6 @@ void model_apply(struct model *m, unsigned id, uint64_t n_max)
 	if (n) {
 		struct event *e = model_add_event(s, EVENT_ECHO);
 		e->index = upto;
-		e->kept = s->kept;
+		e->omitted = s->omitted;
 	}
 }

@@ -273,7 +273,7 @@ static void test_rows_that_changed_stay_as_they_are(void **state)
 		  (struct flavour){.keeps = true, .rule = DRAWN});
 }
 
-static void test_kept_rows_meet_deletes(void **state)
+static void test_omitted_rows_meet_deletes(void **state)
 {
 	run_seeds(210000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -284,7 +284,7 @@ static void test_kept_rows_meet_deletes(void **state)
 				   .delete_rule = DRAWN});
 }
 
-static void test_kept_rows_meet_truncates(void **state)
+static void test_omitted_rows_meet_truncates(void **state)
 {
 	run_seeds(220000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -294,7 +294,7 @@ static void test_kept_rows_meet_truncates(void **state)
 				   .delete_rule = DRAWN});
 }
 
-static void test_kept_rows_meet_loads(void **state)
+static void test_omitted_rows_meet_loads(void **state)
 {
 	run_seeds(230000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -304,7 +304,7 @@ static void test_kept_rows_meet_loads(void **state)
 				   .delete_rule = DRAWN});
 }
 
-static void test_kept_rows_meet_letters(void **state)
+static void test_omitted_rows_meet_letters(void **state)
 {
 	run_seeds(240000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -314,7 +314,7 @@ static void test_kept_rows_meet_letters(void **state)
 				   .delete_rule = DRAWN});
 }
 
-static void test_kept_rows_meet_pauses(void **state)
+static void test_omitted_rows_meet_pauses(void **state)
 {
 	run_seeds(250000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -325,7 +325,7 @@ static void test_kept_rows_meet_pauses(void **state)
 				   .delete_rule = DRAWN});
 }
 
-static void test_kept_rows_meet_patches(void **state)
+static void test_omitted_rows_meet_patches(void **state)
 {
 	run_seeds(260000, SEEDS,
 		  (struct flavour){.keeps = true,
@@ -389,12 +389,12 @@ int main(void)
 			test_parts_of_rows_that_a_pause_holds_back_arrive),
 		cmocka_unit_test(test_a_paused_table_is_emptied),
 		cmocka_unit_test(test_rows_that_changed_stay_as_they_are),
-		cmocka_unit_test(test_kept_rows_meet_deletes),
-		cmocka_unit_test(test_kept_rows_meet_truncates),
-		cmocka_unit_test(test_kept_rows_meet_loads),
-		cmocka_unit_test(test_kept_rows_meet_letters),
-		cmocka_unit_test(test_kept_rows_meet_pauses),
-		cmocka_unit_test(test_kept_rows_meet_patches),
+		cmocka_unit_test(test_omitted_rows_meet_deletes),
+		cmocka_unit_test(test_omitted_rows_meet_truncates),
+		cmocka_unit_test(test_omitted_rows_meet_loads),
+		cmocka_unit_test(test_omitted_rows_meet_letters),
+		cmocka_unit_test(test_omitted_rows_meet_pauses),
+		cmocka_unit_test(test_omitted_rows_meet_patches),
 		cmocka_unit_test(test_each_side_ends_with_its_part),
 		cmocka_unit_test(test_queues_wait_for_a_person),
 		cmocka_unit_test(test_large_values_are_merged_by_their_names),

@@ -16,38 +16,38 @@ static struct value_buf key_of_row(void)
 }
 
 /* East has applied all up to there, and left the row. */
-static void echo_kept(struct rig *r, uint64_t index)
+static void echo_omitted(struct rig *r, uint64_t index)
 {
 	struct value_buf mark = {0}, key = key_of_row();
 
 	mark_begin(&mark, index);
 	mark_add(&mark, 1, (struct bytes){key.data, key.len});
-	omitted_list_add(&r->kept, task_apply_id(RIG_PAIR, EAST), index,
+	omitted_list_add(&r->omitted, task_apply_id(RIG_PAIR, EAST), index,
 			 (struct bytes){mark.data, mark.len});
 	value_buf_free(&mark);
 	value_buf_free(&key);
 	echo(r, EAST, index);
 }
 
-static void test_kept_row_that_wins_is_still_the_head(void **state)
+static void test_omitted_row_that_wins_is_still_the_head(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = put(r, WEST, 7, 100);
 
 	put(r, EAST, 8, 200);
-	echo_kept(r, i);
+	echo_omitted(r, i);
 	assert_int_equal(sent(r, r->index, EAST), -1);
 	put(r, EAST, 9, 300); /* made from 8, which nobody wrote over */
 	assert_int_equal(figures(r).n_conflicts, 1);
 }
 
-static void test_kept_row_that_loses_gets_the_head(void **state)
+static void test_omitted_row_that_loses_gets_the_head(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = put(r, WEST, 7, 200);
 
 	put(r, EAST, 8, 100);
-	echo_kept(r, i);
+	echo_omitted(r, i);
 	assert_int_equal(sent(r, r->index, EAST), 7);
 	assert_int_equal(sent(r, r->index, WEST), -1);
 	uint64_t again = r->index;
@@ -56,35 +56,35 @@ static void test_kept_row_that_loses_gets_the_head(void **state)
 }
 
 /* What came behind it is under way, and ends with the head. */
-static void test_kept_row_waits_for_what_is_under_way(void **state)
+static void test_omitted_row_waits_for_what_is_under_way(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = put(r, WEST, 7, 200);
 
 	put(r, WEST, 8, 300);
-	echo_kept(r, i);
+	echo_omitted(r, i);
 	assert_int_equal(sent(r, r->index, EAST), -1);
 }
 
 /* It says nothing more of a row that went on since. */
-static void test_kept_mark_counts_once(void **state)
+static void test_omitted_mark_counts_once(void **state)
 {
 	struct rig *r = *state;
 	uint64_t i = put(r, WEST, 7, 200);
 
 	echo(r, EAST, i);
-	echo_kept(r, i);
+	echo_omitted(r, i);
 	assert_int_equal(sent(r, r->index, EAST), -1);
 	assert_int_equal(figures(r).n_rows, 0);
 }
 
-static void test_kept_list_that_is_none_is_refused(void **state)
+static void test_omitted_list_that_is_none_is_refused(void **state)
 {
 	struct rig *r = *state;
 	struct change_writer w;
 
 	change_writer_init(&w);
-	value_buf_put(&r->kept, "\x01\x02\x09", 3);
+	value_buf_put(&r->omitted, "\x01\x02\x09", 3);
 	assert_false(rig_batch(r, EAST, &w));
 	change_writer_free(&w);
 }
@@ -120,11 +120,11 @@ static void test_overtaken_rows_have_a_newer_head(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(test_kept_row_that_wins_is_still_the_head),
-		TEST(test_kept_row_that_loses_gets_the_head),
-		TEST(test_kept_row_waits_for_what_is_under_way),
-		TEST(test_kept_mark_counts_once),
-		TEST(test_kept_list_that_is_none_is_refused),
+		TEST(test_omitted_row_that_wins_is_still_the_head),
+		TEST(test_omitted_row_that_loses_gets_the_head),
+		TEST(test_omitted_row_waits_for_what_is_under_way),
+		TEST(test_omitted_mark_counts_once),
+		TEST(test_omitted_list_that_is_none_is_refused),
 		TEST(test_overtaken_rows_have_a_newer_head),
 	};
 

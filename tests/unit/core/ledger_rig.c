@@ -79,7 +79,7 @@ void rig_free(struct rig *r)
 		blob_unref(r->log[i].outcome);
 	}
 	free(r->log);
-	value_buf_free(&r->kept);
+	value_buf_free(&r->omitted);
 	ledger_free(&r->ledger);
 	tasks_clear(&r->tasks);
 	catalog_free(r->catalog);
@@ -177,8 +177,8 @@ bool rig_take(struct rig *r, const Synod__Command__Command *c)
 	bool is_taken = give(r, c);
 	struct bytes outcome = ledger_outcome(&r->ledger);
 	e.outcome = blob_copy(outcome.data, outcome.len);
-	struct bytes kept = ledger_read_outcome(&r->kv, r->index);
-	CHECK(bytes_compare(kept, outcome) == 0);
+	struct bytes stored = ledger_read_outcome(&r->kv, r->index);
+	CHECK(bytes_compare(stored, outcome) == 0);
 	if (c->body_case == SYNOD__COMMAND__COMMAND__BODY_BATCH) {
 		e.source_id = task_connection(c->batch->task_id);
 		e.changes = blob_copy(c->batch->changes.data,
@@ -248,8 +248,8 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.changes.data = w->buf.data;
 	b.changes.len = w->buf.len;
 	b.time_us = (int64_t)r->index;
-	b.kept.data = r->kept.data;
-	b.kept.len = r->kept.len;
+	b.kept.data = r->omitted.data;
+	b.kept.len = r->omitted.len;
 	b.restoring_ids = &r->restoring_id;
 	b.n_restoring_ids = r->restoring_id != 0;
 	for (size_t i = 0; i < w->cargo.n; i++)
@@ -259,7 +259,7 @@ bool rig_batch(struct rig *r, uint32_t connection_id,
 	b.cargo.len = names.len;
 	bool is_taken = rig_take(r, COMMAND(BATCH, batch, &b));
 	value_buf_free(&names);
-	r->kept.len = 0;
+	r->omitted.len = 0;
 	return is_taken;
 }
 

@@ -32,8 +32,8 @@ struct rig {
 	uint64_t first_index, index; /* of the log; the last entry */
 	struct rig_entry *log;       /* log[0] is first_index */
 	size_t n_log, cap_log;
-	struct value_buf kept; /* what the next batch says: proto/omitted.h */
-	uint32_t restoring_id; /* likewise all batches: a table, or 0 */
+	struct value_buf omitted; /* for the next batch: proto/omitted.h */
+	uint32_t restoring_id;    /* likewise all batches: a table, or 0 */
 	/* Notes are so large that changes only name them (proto/cargo.h). */
 	bool has_cargo;
 	struct depot depot;

@@ -22,7 +22,7 @@ struct row {
 };
 
 struct event {
-	bool is_echo, is_kept, is_delete;
+	bool is_echo, is_omitted, is_delete;
 	uint64_t index;
 	int64_t stamp_us;
 	struct row now, was;
@@ -52,7 +52,7 @@ struct model {
 	bool is_silent;             /* sources do not tell old values */
 	bool is_based;              /* ... but the sync keeps bases */
 	bool has_pauses, is_paused; /* of the table */
-	bool has_kept;              /* targets leave the row as it is */
+	bool has_omitted;           /* targets leave the row as it is */
 	bool has_deletes;           /* and then only the last writes count */
 };
 
@@ -122,7 +122,7 @@ static void values_of(const struct row *row, struct value out[FIELDS])
 		out[i] = int_value(row->values[i]);
 }
 
-static void tell_kept(struct model *m, unsigned id, const struct event *e)
+static void tell_omitted(struct model *m, unsigned id, const struct event *e)
 {
 	struct value now[FIELDS];
 	struct value_buf key = {0}, credit = {0};
@@ -131,7 +131,7 @@ static void tell_kept(struct model *m, unsigned id, const struct event *e)
 	change_key(&key, now, 1);
 	mark_begin(&credit, e->index);
 	mark_add(&credit, 1, bytes_in(&key));
-	omitted_list_add(&m->rig.kept, task_apply_id(RIG_PAIR, id), e->index,
+	omitted_list_add(&m->rig.omitted, task_apply_id(RIG_PAIR, id), e->index,
 			 bytes_in(&credit));
 	value_buf_free(&key);
 	value_buf_free(&credit);
@@ -143,8 +143,8 @@ static void put_event(struct model *m, struct change_writer *w, unsigned id,
 	struct value now[FIELDS], was[FIELDS];
 	struct value_buf key = {0};
 
-	if (e->is_kept)
-		tell_kept(m, id, e);
+	if (e->is_omitted)
+		tell_omitted(m, id, e);
 	if (e->is_echo) {
 		change_echo(w, task_apply_id(RIG_PAIR, id), e->index);
 		return;
@@ -180,7 +180,7 @@ static void capture(struct model *m, unsigned id, size_t n)
 }
 
 static unsigned apply_entry(struct model *m, unsigned id, uint64_t index,
-			    bool is_kept)
+			    bool is_omitted)
 {
 	struct rig_entry *e = rig_entry(&m->rig, index);
 	struct delivery_source source = {id, e->source_id,
@@ -197,9 +197,9 @@ static unsigned apply_entry(struct model *m, unsigned id, uint64_t index,
 		assert_true(d.change.op == CHANGE_PUT ||
 			    (is_gone && m->has_deletes));
 		assert_int_equal(change_values(&d.change, values), 0);
-		for (int i = 0; i < FIELDS && !is_kept && !is_gone; i++)
+		for (int i = 0; i < FIELDS && !is_omitted && !is_gone; i++)
 			m->sides[id].row.values[i] = values[i].i64;
-		if (!is_kept)
+		if (!is_omitted)
 			m->sides[id].is_gone = is_gone;
 		n++;
 	}
@@ -210,15 +210,16 @@ static void apply(struct model *m, unsigned id, uint64_t n)
 {
 	struct side *s = &m->sides[id];
 	unsigned n_rows = 0;
-	bool is_kept = m->has_kept && n < UINT64_MAX && draw(m, 2) == 0;
+	bool is_omitted = m->has_omitted && n < UINT64_MAX && draw(m, 2) == 0;
 
 	for (; n && s->applied < m->rig.index; n--)
-		n_rows += apply_entry(m, id, ++s->applied, is_kept);
+		n_rows += apply_entry(m, id, ++s->applied, is_omitted);
 	if (n_rows) {
 		assert_true(s->n_events < EVENTS);
-		s->events[s->n_events++] = (struct event){.is_echo = true,
-							  .is_kept = is_kept,
-							  .index = s->applied};
+		s->events[s->n_events++] =
+			(struct event){.is_echo = true,
+				       .is_omitted = is_omitted,
+				       .index = s->applied};
 	}
 }
 
@@ -407,15 +408,16 @@ static void test_merges_wait_for_a_paused_table(void **state)
 				 .is_based = true});
 }
 
-static void test_merges_reach_rows_that_were_kept(void **state)
+static void test_merges_reach_rows_that_were_omitted(void **state)
 {
-	run_many(5000000000, n_runs() / 2, &(struct model){.has_kept = true});
+	run_many(5000000000, n_runs() / 2,
+		 &(struct model){.has_omitted = true});
 	run_many(6000000000, n_runs() / 10,
-		 &(struct model){.has_kept = true,
+		 &(struct model){.has_omitted = true,
 				 .is_silent = true,
 				 .is_based = true});
 	run_many(7000000000, n_runs() / 10,
-		 &(struct model){.has_kept = true, .is_silent = true});
+		 &(struct model){.has_omitted = true, .is_silent = true});
 }
 
 static void test_deletes_win_over_what_was_before(void **state)
@@ -427,7 +429,7 @@ static void test_deletes_win_over_what_was_before(void **state)
 	run_many(10000000000, n_runs() / 10,
 		 &(struct model){.has_deletes = true, .has_pauses = true});
 	run_many(11000000000, n_runs() / 10,
-		 &(struct model){.has_deletes = true, .has_kept = true});
+		 &(struct model){.has_deletes = true, .has_omitted = true});
 }
 
 int main(void)
@@ -437,7 +439,7 @@ int main(void)
 		cmocka_unit_test(test_merges_go_by_bases_that_are_kept),
 		cmocka_unit_test(test_rows_of_silent_sources_converge),
 		cmocka_unit_test(test_merges_wait_for_a_paused_table),
-		cmocka_unit_test(test_merges_reach_rows_that_were_kept),
+		cmocka_unit_test(test_merges_reach_rows_that_were_omitted),
 		cmocka_unit_test(test_deletes_win_over_what_was_before),
 	};
 

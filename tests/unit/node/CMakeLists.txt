@@ -47,7 +47,7 @@ foreach(test figures goal http pulse rate retention stats)
 endforeach()
 synod_test(node.admin_newest LABELS unit SOURCES admin_newest_test.c
   NEEDS synod_node)
-synod_test(node.config_merge LABELS unit SOURCES config_merge_test.c
+synod_test(node.config_combine LABELS unit SOURCES config_combine_test.c
   NEEDS synod_config)
 synod_test(node.differ LABELS unit
   SOURCES differ_test.c NEEDS synod_node test_task_fixture)

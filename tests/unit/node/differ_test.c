@@ -91,7 +91,7 @@ static int teardown(void **state)
 /* To the end, or to an error. */
 static int run(struct rig *r, struct err *e)
 {
-	const struct differ_spec plan = {
+	const struct differ_spec spec = {
 		.spec = &r->spec,
 		.ports = &r->ports,
 		.table = catalog_table(r->catalog, 1),
@@ -100,7 +100,7 @@ static int run(struct rig *r, struct err *e)
 	int64_t wait_us = 0;
 	int rc;
 
-	assert_int_equal(differ_new(&plan, &r->differ, e), 0);
+	assert_int_equal(differ_new(&spec, &r->differ, e), 0);
 	while ((rc = differ_step(r->differ, &wait_us, e)) > 0) {
 		r->now_us += wait_us;
 		if (wait_us && r->each_wait)

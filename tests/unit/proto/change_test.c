@@ -169,7 +169,7 @@ static void test_change_an_empty_transaction_leaves_nothing(void **state)
 	change_writer_free(&w);
 }
 
-static void test_change_a_transaction_goes_on_behind_a_part(void **state)
+static void test_change_a_transaction_goes_on_behind_a_segment(void **state)
 {
 	struct change_writer w;
 	struct change_reader r;
@@ -198,7 +198,7 @@ static void test_change_a_transaction_goes_on_behind_a_part(void **state)
 	change_writer_free(&w);
 }
 
-static void test_change_nothing_stands_behind_a_part(void **state)
+static void test_change_nothing_stands_behind_a_segment(void **state)
 {
 	struct change_writer w;
 	struct value_buf buf = {0};
@@ -550,8 +550,8 @@ int main(void)
 		cmocka_unit_test(
 			test_change_an_empty_transaction_leaves_nothing),
 		cmocka_unit_test(
-			test_change_a_transaction_goes_on_behind_a_part),
-		cmocka_unit_test(test_change_nothing_stands_behind_a_part),
+			test_change_a_transaction_goes_on_behind_a_segment),
+		cmocka_unit_test(test_change_nothing_stands_behind_a_segment),
 		cmocka_unit_test(test_change_any_list_is_the_same_again),
 		cmocka_unit_test(test_change_refuses_every_truncation),
 		cmocka_unit_test(test_change_refuses_what_is_no_change),

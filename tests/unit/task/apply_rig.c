@@ -599,7 +599,7 @@ void rig_txn(struct rig *r, const struct rig_txn *t)
 				       .is_insert = t->is_insert});
 		value_buf_free(&key);
 	}
-	if (t->is_part)
+	if (t->is_segment)
 		change_segment(&w);
 	else
 		change_end(&w);

@@ -125,7 +125,7 @@ struct rig_txn {
 	enum change_op op;
 	enum txn_kind kind; /* 0: LOAD for READ, else LOCAL */
 	bool is_insert;
-	bool is_part; /* the next entry goes on with it */
+	bool is_segment; /* the next entry goes on with it */
 };
 void rig_txn(struct rig *r, const struct rig_txn *t);
 #define RIG_TXN(r, at, ...)                                                  \

@@ -52,13 +52,13 @@ static void test_apply_a_row_waits_when_there_is_no_more(void **state)
 	assert_int_equal(r->n_writes, 0);
 }
 
-static void part(struct rig *r, uint64_t index, int64_t key)
+static void segment(struct rig *r, uint64_t index, int64_t key)
 {
 	rig_txn(r, &(struct rig_txn){.index = index,
 				     .keys = &key,
 				     .n = 1,
 				     .op = CHANGE_PUT,
-				     .is_part = true});
+				     .is_segment = true});
 }
 
 static void test_apply_a_cut_transaction_waits_for_its_end(void **state)
@@ -66,13 +66,13 @@ static void test_apply_a_cut_transaction_waits_for_its_end(void **state)
 	struct rig *r = *state;
 	uint64_t applied, upto;
 
-	part(r, 3, 1);
+	segment(r, 3, 1);
 	rig_steps(r, 3);
-	part(r, 4, 2);
+	segment(r, 4, 2);
 	rig_steps(r, 3);
 	assert_int_equal(r->n_asked, 0);
 	apply_progress(r->apply, &applied, &upto);
-	assert_in_range(upto, 0, 2); /* a restart must find its first part */
+	assert_in_range(upto, 0, 2); /* a restart must find its first segment */
 	RIG_TXN(r, 6, 3);
 	rig_step(r);
 	assert_int_equal(r->n_writes, 1);
@@ -85,7 +85,7 @@ static void test_apply_what_is_whole_does_not_wait_for_a_cut_one(void **state)
 	struct rig *r = *state;
 
 	RIG_TXN(r, 3, 1);
-	part(r, 4, 2);
+	segment(r, 4, 2);
 	rig_steps(r, 3);
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->writes[0].to, 3);
@@ -102,7 +102,7 @@ static void test_apply_an_empty_batch_ends_a_cut_transaction(void **state)
 {
 	struct rig *r = *state;
 
-	part(r, 3, 1);
+	segment(r, 3, 1);
 	rig_txn(r, &(struct rig_txn){.index = 4, .op = CHANGE_PUT});
 	rig_steps(r, 3);
 	assert_int_equal(r->n_writes, 1);

@@ -118,7 +118,7 @@ struct rig {
 	Synod__Definition__Table table;
 	struct connector_table tables[SIDES];
 	struct compare_side compared[SIDES];
-	struct compare_spec plan;
+	struct compare_spec spec;
 	int64_t now_us;
 	bool has_arrived;
 	/* What arrives when it is waited for: before anything is read, and
@@ -189,7 +189,7 @@ static void rig_init(struct rig *r, size_t n)
 			rows[s][k] = (int64_t)k + 1;
 	}
 	describe(r);
-	r->plan = (struct compare_spec){
+	r->spec = (struct compare_spec){
 		.sides = r->compared,
 		.n_sides = SIDES,
 		.folder = "/tmp",
@@ -198,7 +198,7 @@ static void rig_init(struct rig *r, size_t n)
 		.has_arrived = has_arrived,
 		.now_us = now_us,
 	};
-	r->c = compare_new(&r->plan);
+	r->c = compare_new(&r->spec);
 }
 
 static void rig_free(struct rig *r)
@@ -302,8 +302,8 @@ static void test_changed_missing_and_new_rows_are_found(void **state)
 	rig_free(&r);
 }
 
-/* More than one part, and more than one batch. */
-static void test_a_large_table_is_joined_by_parts(void **state)
+/* More than one bucket, and more than one batch. */
+static void test_a_large_table_is_joined_by_buckets(void **state)
 {
 	struct rig r;
 
@@ -402,8 +402,8 @@ static struct compare_figures run_still(struct rig *r)
 	struct compare_figures f;
 
 	compare_free(r->c);
-	r->plan.still_us = 2000000;
-	r->c = compare_new(&r->plan);
+	r->spec.still_us = 2000000;
+	r->c = compare_new(&r->spec);
 	run(r);
 	compare_figures_of(r->c, &f);
 	return f;
@@ -491,9 +491,9 @@ static void test_no_folder_is_said(void **state)
 	struct err e = {0};
 
 	rig_init(&r, 10);
-	r.plan.folder = "/nowhere/at/all";
+	r.spec.folder = "/nowhere/at/all";
 	compare_free(r.c);
-	r.c = compare_new(&r.plan);
+	r.c = compare_new(&r.spec);
 	int rc = 1;
 	while (rc > 0)
 		rc = compare_step(r.c, &wait_us, &e);
@@ -606,7 +606,7 @@ int main(void)
 			test_what_may_lose_is_compared_as_far_as_it_is_kept),
 		cmocka_unit_test(test_equal_tables_give_nothing),
 		cmocka_unit_test(test_changed_missing_and_new_rows_are_found),
-		cmocka_unit_test(test_a_large_table_is_joined_by_parts),
+		cmocka_unit_test(test_a_large_table_is_joined_by_buckets),
 		cmocka_unit_test(test_a_row_that_takes_no_part_is_none),
 		cmocka_unit_test(test_what_was_on_its_way_is_no_difference),
 		cmocka_unit_test(

@@ -207,7 +207,7 @@ static struct rig *stopped(Synod__Definition__Sync__Schema schema)
 }
 
 /* -- tests ----------------------------------------------------------------- */
-static void test_hold_waits_with_the_source_open(void **state)
+static void test_halt_waits_with_the_source_open(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 	size_t n_polled = r->n_polled;
@@ -223,7 +223,7 @@ static void test_hold_waits_with_the_source_open(void **state)
 	rig_free(r);
 }
 
-static void test_hold_opens_anew_when_nothing_is_in_the_way(void **state)
+static void test_halt_opens_anew_when_nothing_is_in_the_way(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 
@@ -237,7 +237,7 @@ static void test_hold_opens_anew_when_nothing_is_in_the_way(void **state)
 	rig_free(r);
 }
 
-static void test_hold_that_is_refused_pauses_the_table_alone(void **state)
+static void test_halt_that_is_refused_pauses_the_table_alone(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 
@@ -256,7 +256,7 @@ static void test_hold_that_is_refused_pauses_the_table_alone(void **state)
 	rig_free(r);
 }
 
-static void test_hold_ends_when_its_time_is_over(void **state)
+static void test_halt_ends_when_its_time_is_over(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 
@@ -270,7 +270,7 @@ static void test_hold_ends_when_its_time_is_over(void **state)
 }
 
 /* "Done" again and again, and the source stops at the same change. */
-static void test_hold_at_one_change_ends_however_often_it_opens(void **state)
+static void test_halt_at_one_change_ends_however_often_it_opens(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 
@@ -282,7 +282,7 @@ static void test_hold_at_one_change_ends_however_often_it_opens(void **state)
 	rig_free(r);
 }
 
-static void test_hold_is_none_where_a_person_decides(void **state)
+static void test_halt_is_none_where_a_person_decides(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE);
 
@@ -296,7 +296,7 @@ static void test_hold_is_none_where_a_person_decides(void **state)
 	rig_free(r);
 }
 
-static void test_hold_is_none_where_news_does_not_stop(void **state)
+static void test_halt_is_none_where_news_does_not_stop(void **state)
 {
 	struct rig *r = stopped(SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW);
 
@@ -310,7 +310,7 @@ static void test_hold_is_none_where_news_does_not_stop(void **state)
 
 /* Where a side knows its columns a new one is asked about, too; and it takes as
  * long as it takes, for nobody has to do anything. */
-static void test_hold_waits_until_a_column_is_known(void **state)
+static void test_halt_waits_until_a_column_is_known(void **state)
 {
 	static char none[] = "";
 	static char *known[] = {none};
@@ -332,7 +332,7 @@ static void test_hold_waits_until_a_column_is_known(void **state)
 	rig_free(r);
 }
 
-static void test_hold_is_none_where_nobody_can_do_it(void **state)
+static void test_halt_is_none_where_nobody_can_do_it(void **state)
 {
 	struct rig *r = rig_new(SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE);
 
@@ -364,18 +364,18 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_load_says_what_it_waits_for),
-		cmocka_unit_test(test_hold_waits_with_the_source_open),
+		cmocka_unit_test(test_halt_waits_with_the_source_open),
 		cmocka_unit_test(
-			test_hold_opens_anew_when_nothing_is_in_the_way),
+			test_halt_opens_anew_when_nothing_is_in_the_way),
 		cmocka_unit_test(
-			test_hold_that_is_refused_pauses_the_table_alone),
-		cmocka_unit_test(test_hold_ends_when_its_time_is_over),
+			test_halt_that_is_refused_pauses_the_table_alone),
+		cmocka_unit_test(test_halt_ends_when_its_time_is_over),
 		cmocka_unit_test(
-			test_hold_at_one_change_ends_however_often_it_opens),
-		cmocka_unit_test(test_hold_is_none_where_a_person_decides),
-		cmocka_unit_test(test_hold_is_none_where_news_does_not_stop),
-		cmocka_unit_test(test_hold_waits_until_a_column_is_known),
-		cmocka_unit_test(test_hold_is_none_where_nobody_can_do_it),
+			test_halt_at_one_change_ends_however_often_it_opens),
+		cmocka_unit_test(test_halt_is_none_where_a_person_decides),
+		cmocka_unit_test(test_halt_is_none_where_news_does_not_stop),
+		cmocka_unit_test(test_halt_waits_until_a_column_is_known),
+		cmocka_unit_test(test_halt_is_none_where_nobody_can_do_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

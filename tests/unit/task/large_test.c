@@ -22,8 +22,8 @@ static int setup(void **state)
 	return 0;
 }
 
-/* One part of it, keys in order; key instead of its first one if it is set. */
-static void part(struct rig *r, uint64_t index, int64_t key)
+/* One segment, keys in order; key instead of its first one if it is set. */
+static void segment(struct rig *r, uint64_t index, int64_t key)
 {
 	int64_t keys[ROWS];
 
@@ -35,13 +35,13 @@ static void part(struct rig *r, uint64_t index, int64_t key)
 				     .keys = keys,
 				     .n = ROWS,
 				     .op = CHANGE_PUT,
-				     .is_part = index < LAST});
+				     .is_segment = index < LAST});
 }
 
-static void parts(struct rig *r, uint64_t first, uint64_t last)
+static void segments(struct rig *r, uint64_t first, uint64_t last)
 {
 	for (uint64_t i = first; i <= last; i++)
-		part(r, i, 0);
+		segment(r, i, 0);
 }
 
 /* Write i is all of the transaction, without these keys. */
@@ -69,7 +69,7 @@ static void test_large_comes_in_pieces_of_one_transaction(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	rig_steps(r, 10);
 	assert_int_equal(r->n_asked, 3);
 	assert_int_equal(r->n_writes, 1);
@@ -82,14 +82,14 @@ static void test_large_is_not_begun_before_its_end_is_there(void **state)
 	uint64_t applied, upto;
 
 	for (uint64_t i = FIRST; i < LAST; i++) {
-		part(r, i, 0);
+		segment(r, i, 0);
 		rig_steps(r, 2);
 		apply_progress(r->apply, &applied, &upto);
 		assert_in_range(upto, 0,
 				FIRST - 1); /* a restart begins there */
 	}
 	assert_int_equal(r->n_asked, 0);
-	part(r, LAST, 0);
+	segment(r, LAST, 0);
 	rig_steps(r, 10);
 	assert_whole(r, 0, NULL, 0);
 	apply_progress(r->apply, &applied, &upto);
@@ -101,11 +101,11 @@ static void test_large_end_is_found_by_another_owner(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST - 1);
+	segments(r, FIRST, LAST - 1);
 	rig_steps(r, 5);
 	rig_restart(r);
 	rig_steps(r, 5);
-	part(r, LAST, 0);
+	segment(r, LAST, 0);
 	rig_steps(r, 10);
 	assert_int_equal(r->n_writes, 1);
 	assert_whole(r, 0, NULL, 0);
@@ -116,7 +116,7 @@ static void test_large_neighbours_are_transactions_of_their_own(void **state)
 	struct rig *r = *state;
 
 	RIG_TXN(r, FIRST - 1, 1001);
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	RIG_TXN(r, LAST + 1, 1002);
 	RIG_TXN(r, LAST + 2, 1003);
 	rig_steps(r, 20);
@@ -134,7 +134,7 @@ static void test_large_is_stopped_in_its_middle(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	while (r->n_asked < 2)
 		rig_step(r);
 	assert_true(r->is_open);
@@ -151,7 +151,7 @@ static void test_large_that_breaks_begins_again(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	while (r->n_asked < 1)
 		rig_step(r);
 	r->breaks = RIG_BREAK_BEFORE;
@@ -167,7 +167,7 @@ static void test_large_commit_that_broke_is_asked_for(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	while (r->n_asked < 2)
 		rig_step(r);
 	r->breaks = RIG_BREAK_BEHIND;
@@ -182,7 +182,7 @@ static void test_large_ends_when_it_is_fenced(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	while (r->n_asked < 1)
 		rig_step(r);
 	r->write_code = ERR_FENCED;
@@ -214,7 +214,7 @@ static void test_large_goes_without_the_row_that_is_refused(void **state)
 	const int64_t refused = (LAST - 1 - FIRST) * ROWS + 3;
 
 	for (uint64_t i = FIRST; i <= LAST; i++)
-		part(r, i, i == LAST ? refused : 0);
+		segment(r, i, i == LAST ? refused : 0);
 	r->refused_key = refused;
 	rig_steps(r, 10);
 	assert_int_equal(r->n_asked, 3);
@@ -244,7 +244,7 @@ static void test_large_writes_what_a_refused_key_did_before(void **state)
 	size_t n = 0;
 
 	for (uint64_t i = FIRST; i <= LAST; i++)
-		part(r, i, i == FIRST ? key : 0);
+		segment(r, i, i == FIRST ? key : 0);
 	while (r->n_asked < 2)
 		rig_step(r);
 	r->refused_key = key; /* its second change */
@@ -269,7 +269,7 @@ static void test_large_goes_without_all_that_are_refused(void **state)
 	struct rig *r = *state;
 	const int64_t out[] = {5, 2 * PIECE * ROWS + 4};
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	for (size_t i = 0; i < 2; i++) {
 		int64_t key = out[1 - i]; /* the later one first */
 
@@ -293,7 +293,7 @@ static void test_large_finds_its_letters_again(void **state)
 	struct rig *r = *state;
 	const int64_t out[] = {PIECE * ROWS + 4};
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	r->refused_key = out[0];
 	rig_steps(r, 5);
 	assert_int_equal(r->n_proposed, 1);
@@ -314,7 +314,7 @@ static void test_large_goes_without_a_parked_key(void **state)
 	struct rig *r = *state;
 	const int64_t out[] = {PIECE * ROWS + 4};
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	rig_park(r, out[0]);
 	rig_steps(r, 5);
 	assert_int_equal(r->n_asked, 1);
@@ -334,7 +334,7 @@ static void test_large_keeps_what_is_out_when_it_begins_again(void **state)
 	struct rig *r = *state;
 	const int64_t out[] = {4, PIECE * ROWS + 4};
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	rig_park(r, out[0]);
 	r->refused_key = out[1];
 	rig_steps(r, 5);
@@ -353,7 +353,7 @@ static void test_large_blocks_when_no_letter_is_taken(void **state)
 {
 	struct rig *r = *state;
 
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	r->refused_key = PIECE * ROWS + 4;
 	for (size_t i = 0; i < 20 && r->problem.code == 0; i++) {
 		rig_steps(r, 5);
@@ -374,7 +374,7 @@ static void test_large_that_breaks_a_rule_is_refused_as_a_whole(void **state)
 
 	r->spec.level = LEVEL_NOW;
 	r->breaking_key = TOTAL;
-	parts(r, FIRST, LAST);
+	segments(r, FIRST, LAST);
 	rig_steps(r, 20);
 	assert_int_equal(r->n_writes, 0);
 	assert_int_equal(r->n_proposed, PIECE * ROWS);

@@ -8,7 +8,7 @@
 #include "tests/unit/values.h"
 
 /* The mark of the last write names this row alone; 0: there is none. */
-static void assert_kept(struct rig *r, uint64_t index, int64_t wanted)
+static void assert_omitted(struct rig *r, uint64_t index, int64_t wanted)
 {
 	struct value_buf list = {0};
 	struct bytes key;
@@ -39,13 +39,13 @@ static void test_row_that_the_target_changed_stays(void **state)
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->applied, 3);
 	ASSERT_KEYS(r, 1, 3);
-	assert_kept(r, 3, 2);
+	assert_omitted(r, 3, 2);
 	assert_int_equal(r->n_proposed, 0);
 
 	RIG_TXN(r, 5, 1);
 	rig_steps(r, 5);
 	assert_int_equal(r->applied, 5);
-	assert_kept(r, 5, 0);
+	assert_omitted(r, 5, 0);
 }
 
 static void test_row_that_the_log_knows_more_of_stays(void **state)
@@ -57,7 +57,7 @@ static void test_row_that_the_log_knows_more_of_stays(void **state)
 	r->decided = 9; /* there is more behind it */
 	rig_steps(r, 5);
 	assert_int_equal(r->n_keys, 1);
-	assert_kept(r, 3, 2);
+	assert_omitted(r, 3, 2);
 }
 
 /* The target made another one of it, and may have lost that with its parent. */
@@ -78,7 +78,7 @@ static void test_row_that_was_read_before_does_not_come_back(void **state)
 	target->type = own_type;
 	assert_int_equal(r->applied, 3);
 	ASSERT_KEYS(r, 1);
-	assert_kept(r, 3, 0);
+	assert_omitted(r, 3, 0);
 }
 
 /* Of rows 1, 2 and 3: the letter of the last one is decided, and the others are
@@ -90,10 +90,10 @@ static void expect_the_rest(struct rig *r)
 	rig_steps(r, 3);
 	assert_int_equal(r->n_keys, 2);
 	assert_int_equal(r->keys[1], 2);
-	assert_kept(r, 3, 0);
+	assert_omitted(r, 3, 0);
 }
 
-/* What is refused may want a value that the kept row has. */
+/* What is refused may want a value that the omitted row has. */
 static void test_all_is_written_before_a_row_is_refused(void **state)
 {
 	struct rig *r = *state;
@@ -175,7 +175,7 @@ static void test_a_loaded_row_that_is_past_is_left_out(void **state)
 			.index = 3, .keys = keys, .n = 2, .op = CHANGE_READ});
 	rig_steps(r, 5);
 	ASSERT_KEYS(r, 1);
-	assert_kept(r, 3, 0);
+	assert_omitted(r, 3, 0);
 }
 
 /* Else it would never hear of the others. */
@@ -193,11 +193,11 @@ static void test_row_that_changes_all_the_time_is_written_at_last(void **state)
 		r->n_writes = 0;
 	}
 	assert_true(at > 50);
-	assert_kept(r, at - 1, 0);
+	assert_omitted(r, at - 1, 0);
 	RIG_TXN(r, at, 2);
 	rig_steps(r, 3);
 	assert_int_equal(r->n_keys, 1);
-	assert_kept(r, at, 2);
+	assert_omitted(r, at, 2);
 }
 
 /* -- rows that do not say who wrote them ------------------------------------
@@ -216,7 +216,7 @@ static void test_group_waits_for_the_log(void **state)
 	assert_int_equal(r->n_writes, 1);
 	assert_int_equal(r->n_keys, 2);
 	assert_int_equal(r->applied, 3);
-	assert_kept(r, 3, 0);
+	assert_omitted(r, 3, 0);
 }
 
 static void test_row_that_the_log_tells_meanwhile_stays(void **state)
@@ -232,7 +232,7 @@ static void test_row_that_the_log_tells_meanwhile_stays(void **state)
 	rig_steps(r, 3);
 	assert_int_equal(r->n_writes, 1);
 	ASSERT_KEYS(r, 1, 3);
-	assert_kept(r, 3, 2);
+	assert_omitted(r, 3, 2);
 }
 
 static void test_capture_that_stands_still_is_waited_for_once(void **state)
