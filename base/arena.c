@@ -85,6 +85,19 @@ char *arena_strdup(struct arena *a, const char *s)
 	return arena_copy(a, s, strlen(s) + 1);
 }
 
+char *arena_text(struct arena *a, const void *data, size_t len)
+{
+	char *text = arena_zero(a, len + 1, 1);
+
+	return len ? memcpy(text, data, len) : text;
+}
+
+void *arena_zero(struct arena *a, size_t n, size_t item_bytes)
+{
+	CHECK(item_bytes == 0 || n <= SIZE_MAX / item_bytes);
+	return memset(arena_alloc(a, n * item_bytes), 0, n * item_bytes);
+}
+
 static void free_blocks(struct arena_block *b)
 {
 	while (b) {

@@ -17,6 +17,10 @@ void arena_init(struct arena *a, size_t block_bytes);
 void *arena_alloc(struct arena *a, size_t len);
 void *arena_copy(struct arena *a, const void *data, size_t len);
 char *arena_strdup(struct arena *a, const char *s);
+/* Those bytes, and a NUL behind them. */
+char *arena_text(struct arena *a, const void *data, size_t len);
+/* n items, all zeros; n may be 0. */
+void *arena_zero(struct arena *a, size_t n, size_t item_bytes);
 void arena_clear(struct arena *a); /* everything dies, one block is kept */
 void arena_free(struct arena *a);
 

@@ -9,12 +9,19 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /* A borrowed slice: the lender says how long it stays. */
 struct bytes {
 	const uint8_t *data;
 	size_t len;
 };
+
+/* Without its NUL. */
+static inline struct bytes bytes_of_text(const char *text)
+{
+	return (struct bytes){(const uint8_t *)text, strlen(text)};
+}
 
 struct blob {
 	atomic_uint refs;

@@ -39,9 +39,7 @@ void config_combine_add(struct config_combine *m, const char *text)
 
 	config_problems_init(&problems);
 	m->trees = mem_grow(m->trees, (m->n_trees + 1) * sizeof m->trees[0]);
-	yaml_tree_read(&m->trees[m->n_trees++],
-		       (struct bytes){(const uint8_t *)text, strlen(text)},
-		       &problems);
+	yaml_tree_read(&m->trees[m->n_trees++], bytes_of_text(text), &problems);
 	config_problems_clear(&problems);
 }
 

@@ -226,8 +226,7 @@ static char *make_items(struct walk *w, const struct config_field *field,
 {
 	if (n == 0)
 		return NULL;
-	char *items = arena_alloc(w->arena, n * field->item_bytes);
-	memset(items, 0, n * field->item_bytes);
+	char *items = arena_zero(w->arena, n, field->item_bytes);
 	memcpy(at_offset(target, field->offset), &items, sizeof items);
 	memcpy(at_offset(target, field->n_offset), &n, sizeof n);
 	return items;

@@ -80,10 +80,7 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	    is_excepted(q->sync, plain) ||
 	    (pattern && !names_match(pattern, plain)))
 		return;
-	if (q->n == q->cap) {
-		q->cap = q->cap ? 2 * q->cap : 64;
-		q->list = mem_grow(q->list, q->cap * sizeof(q->list[0]));
-	}
+	q->list = mem_room(q->list, q->n, &q->cap, sizeof q->list[0]);
 	q->list[q->n++] = (struct candidate){.side = side,
 					     .name = name,
 					     .plain = plain,
@@ -349,11 +346,8 @@ static void try_table(struct compile *c, struct sync_work *w,
 static void keep_lone(struct define_plan *p, const struct found *f)
 {
 	for (size_t i = 0; i < f->n_lone; i++) {
-		if (p->n_lone == p->lone_cap) {
-			p->lone_cap = p->lone_cap ? 2 * p->lone_cap : 16;
-			p->lone = mem_grow(p->lone,
-					   p->lone_cap * sizeof(p->lone[0]));
-		}
+		p->lone = mem_room(p->lone, p->n_lone, &p->lone_cap,
+				   sizeof p->lone[0]);
 		p->lone[p->n_lone++] = f->lone[i];
 	}
 }

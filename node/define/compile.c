@@ -340,11 +340,8 @@ static int by_table_id(const void *a, const void *b)
 
 struct connector_table *compile_table_on(struct compile_connection *k)
 {
-	if (k->n_tables == k->cap_tables) {
-		k->cap_tables = k->cap_tables ? 2 * k->cap_tables : 16;
-		k->tables = mem_grow(k->tables,
-				     k->cap_tables * sizeof(k->tables[0]));
-	}
+	k->tables = mem_room(k->tables, k->n_tables, &k->cap_tables,
+			     sizeof k->tables[0]);
 	return &k->tables[k->n_tables++];
 }
 

@@ -62,8 +62,6 @@ static void encode_literal(struct work *w, const struct where *from,
 	struct config_place place =
 		define_place(w->from->node, from->literal_at);
 	enum value_type type = (enum value_type)field->type;
-	struct bytes text = {(const uint8_t *)from->literal,
-			     strlen(from->literal)};
 	struct value value = {0};
 	struct err e = {0};
 	if (!is_literal_of(from, type)) {
@@ -77,7 +75,8 @@ static void encode_literal(struct work *w, const struct where *from,
 		w->is_bad = true;
 		return;
 	}
-	if (text_to_value(type, text, c->arena, &value, &e)) {
+	if (text_to_value(type, bytes_of_text(from->literal), c->arena, &value,
+			  &e)) {
 		config_problem_add(c->problems, place, PROBLEM_BAD_VALUE,
 				   "'%.64s' is no %s: %.200s", from->literal,
 				   value_type_name(type), e.text);
@@ -143,14 +142,11 @@ static void take_asked(void *ctx, struct bytes name, size_t at)
 	Synod__Definition__Side *s = w->side;
 	size_t field = 0;
 	while (field < s->n_columns &&
-	       (strlen(s->columns[field]) != name.len ||
-		memcmp(s->columns[field], name.data, name.len) != 0))
+	       bytes_compare(bytes_of_text(s->columns[field]), name) != 0)
 		field++;
 	if (field == s->n_columns) {
-		char *column = arena_alloc(w->c->arena, name.len + 1);
-		memcpy(column, name.data, name.len);
-		column[name.len] = '\0';
-		report_column(w, column, at);
+		report_column(w, arena_text(w->c->arena, name.data, name.len),
+			      at);
 		return;
 	}
 	for (size_t i = 0; i < s->n_where; i++)

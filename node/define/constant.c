@@ -113,9 +113,7 @@ static int read_value(const struct compile_column *k, const char *text,
 	if (!may_be_constant(k->connector->kind, c->type))
 		return err_set(e, ERR_DATA,
 			       "declare it as a whole number or a text");
-	if (text_to_value(c->type,
-			  (struct bytes){(const uint8_t *)text, strlen(text)},
-			  arena, out, e))
+	if (text_to_value(c->type, bytes_of_text(text), arena, out, e))
 		return ERR_DATA;
 	return limit_of(&native, c->type, c->is_key, &limit, &why)
 		       ? limit_check(&limit, out, false, e)

@@ -1,7 +1,6 @@
 /* Tables that a side lacks: what makes them there, in an order that works;
  * then, if somebody wants it, made. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -200,11 +199,8 @@ void table_create(struct table_work *w, const struct table_side *from,
 		table_report(w, into->node->place, PROBLEM_BAD_VALUE, text);
 		return;
 	}
-	if (c->n_lacks == c->cap_lacks) {
-		c->cap_lacks = c->cap_lacks ? 2 * c->cap_lacks : 16;
-		c->lacks =
-			mem_grow(c->lacks, c->cap_lacks * sizeof(c->lacks[0]));
-	}
+	c->lacks = mem_room(c->lacks, c->n_lacks, &c->cap_lacks,
+			    sizeof c->lacks[0]);
 	c->lacks[c->n_lacks++] = lack;
 }
 

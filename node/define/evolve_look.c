@@ -175,8 +175,7 @@ int evolve_look(struct evolve *v, struct err *e)
 	size_t n_columns = 0;
 
 	v->n_sides = v->was->n_sides;
-	v->sides = arena_alloc(arena, v->n_sides * sizeof(v->sides[0]));
-	memset(v->sides, 0, v->n_sides * sizeof(v->sides[0]));
+	v->sides = arena_zero(arena, v->n_sides, sizeof(v->sides[0]));
 	for (size_t i = 0; i < v->n_sides; i++) {
 		v->sides[i].was = v->was->sides[i];
 		v->sides[i].table =
@@ -189,9 +188,9 @@ int evolve_look(struct evolve *v, struct err *e)
 			return rc;
 		n_columns += v->sides[i].schema.n + v->was->n_fields;
 	}
-	v->news = arena_alloc(arena, (n_columns + 1) * sizeof(v->news[0]));
+	v->news = arena_zero(arena, n_columns + 1, sizeof(v->news[0]));
 	v->out->lines =
-		arena_alloc(arena, (n_columns + 1) * sizeof(v->out->lines[0]));
+		arena_zero(arena, n_columns + 1, sizeof(v->out->lines[0]));
 	for (size_t i = 0; i < v->n_sides; i++)
 		look_for_news(v, i);
 	for (size_t i = 0; i < v->n_sides; i++)

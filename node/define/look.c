@@ -7,11 +7,6 @@
 #include "node/define/compile.h"
 #include "node/define/errand.h"
 
-static struct bytes key_of(const char *name)
-{
-	return (struct bytes){(const uint8_t *)name, strlen(name)};
-}
-
 bool compile_names(struct compile *c, struct compile_connection *k)
 {
 	struct err e = {0};
@@ -38,7 +33,7 @@ const struct connector_look *compile_looked(const struct compile_connection *k,
 	const struct connector_look *look = NULL;
 	struct bytes found;
 
-	if (k->looks && map_get(k->looks, key_of(name), &found))
+	if (k->looks && map_get(k->looks, bytes_of_text(name), &found))
 		memcpy(&look, found.data, sizeof look);
 	return look;
 }
@@ -52,11 +47,8 @@ void compile_want(struct compile *c, const struct define_sync *s,
 		struct compile_connection *k = compile_connection(c, member);
 		if (!k || k->is_down || !name || compile_looked(k, name))
 			continue;
-		if (k->n_wanted == k->cap_wanted) {
-			k->cap_wanted = k->cap_wanted ? 2 * k->cap_wanted : 32;
-			k->wanted = mem_grow(k->wanted,
-					     k->cap_wanted * sizeof(name));
-		}
+		k->wanted = mem_room(k->wanted, k->n_wanted, &k->cap_wanted,
+				     sizeof k->wanted[0]);
 		k->wanted[k->n_wanted++] = name;
 	}
 }
@@ -66,7 +58,7 @@ static void remember(struct compile_connection *k,
 {
 	if (!k->looks)
 		k->looks = map_new();
-	map_put(k->looks, key_of(l->name),
+	map_put(k->looks, bytes_of_text(l->name),
 		(struct bytes){(const uint8_t *)&l, sizeof l});
 }
 

@@ -128,8 +128,7 @@ bool compile_orphans(struct compile *c, const struct connector_findings *found)
 	if (!c->first_meant)
 		return false;
 	size_t n = c->out->next_table_id - c->first_meant;
-	o.why = arena_alloc(c->arena, (n + 1) * sizeof o.why[0]);
-	memset(o.why, 0, n * sizeof o.why[0]);
+	o.why = arena_zero(c->arena, n + 1, sizeof o.why[0]);
 	search(&o, found);
 	for (size_t i = 0; i < c->out->n_syncs; i++)
 		is_news |= leave_out(&o, c->out->syncs[i]);

@@ -34,11 +34,8 @@ struct define_change *define_change_add(struct define_plan *p, char mark,
 					const char *class_name, const char *fmt,
 					...)
 {
-	if (p->n_changes == p->changes_cap) {
-		p->changes_cap = p->changes_cap ? 2 * p->changes_cap : 32;
-		p->changes = mem_grow(p->changes,
-				      p->changes_cap * sizeof(p->changes[0]));
-	}
+	p->changes = mem_room(p->changes, p->n_changes, &p->changes_cap,
+			      sizeof p->changes[0]);
 	struct define_change *change = &p->changes[p->n_changes++];
 	va_list args;
 	va_start(args, fmt);

@@ -4,6 +4,7 @@
 
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
+#include "proto/lookup.h"
 
 /* -- offline --------------------------------------------------------------- */
 
@@ -68,29 +69,14 @@ struct search {
 	struct arena *arena;
 };
 
-static const Synod__Definition__Field *
-find_field(const Synod__Definition__Table *t, struct bytes name)
-{
-	for (size_t i = 0; i < t->n_fields; i++) {
-		const char *is = t->fields[i]->name;
-
-		if (strlen(is) == name.len &&
-		    memcmp(is, name.data, name.len) == 0)
-			return t->fields[i];
-	}
-	return NULL;
-}
-
 static void look(void *ctx, struct bytes name, size_t at)
 {
 	struct search *s = ctx;
+	const char *field = arena_text(s->arena, name.data, name.len);
 
-	if (s->missing || find_field(s->table, name))
+	if (s->missing || lookup_field(s->table, field))
 		return;
-	char *copy = arena_alloc(s->arena, name.len + 1);
-	memcpy(copy, name.data, name.len);
-	copy[name.len] = '\0';
-	s->missing = copy;
+	s->missing = field;
 	s->at = at;
 }
 
@@ -107,8 +93,7 @@ static const char *missing(struct compile *c, const struct define_quality *q,
 	for (size_t i = 0; i < q->n_fields && !s.missing; i++) {
 		const char *name = q->fields[i].text;
 
-		if (find_field(t, (struct bytes){(const uint8_t *)name,
-						 strlen(name)}))
+		if (lookup_field(t, name))
 			continue;
 		s.missing = name;
 		*place = q->fields[i].node->place;
@@ -136,8 +121,7 @@ static bool check_keys(struct compile *c, const struct define_quality *q,
 
 	for (size_t i = 0; i < q->n_fields; i++) {
 		const char *name = q->fields[i].text;
-		const Synod__Definition__Field *f = find_field(
-			t, (struct bytes){(const uint8_t *)name, strlen(name)});
+		const Synod__Definition__Field *f = lookup_field(t, name);
 
 		if (!f->is_key)
 			continue;

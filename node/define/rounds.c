@@ -47,7 +47,7 @@ static bool find_names(struct rounds *r)
 
 	for (size_t i = 0; i < r->k->n_tables; i++) {
 		const char *name = r->k->tables[i].side->table;
-		const struct bytes key = {(const uint8_t *)name, strlen(name)};
+		const struct bytes key = bytes_of_text(name);
 		struct bytes found;
 
 		r->first[i] = i;

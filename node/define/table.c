@@ -134,8 +134,8 @@ static void take_ignored(struct table_work *w, size_t i,
 
 	static char none[] = "";
 
-	out->ignored = arena_alloc(w->c->arena,
-				   (schema->n + 1) * sizeof(out->ignored[0]));
+	out->ignored =
+		arena_zero(w->c->arena, schema->n + 1, sizeof(out->ignored[0]));
 	/* See definition_knows_columns. */
 	if (w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
 		out->ignored[out->n_ignored++] = none;
@@ -149,8 +149,8 @@ static void take_mappings(struct table_work *w, size_t side,
 			  const Synod__Definition__Table *t,
 			  Synod__Definition__Side *out)
 {
-	out->mappings = arena_alloc(
-		w->c->arena, (w->n_fields + 1) * sizeof(out->mappings[0]));
+	out->mappings = arena_zero(w->c->arena, w->n_fields + 1,
+				   sizeof(out->mappings[0]));
 	for (size_t i = 0; i < w->n_fields && !w->is_bad; i++) {
 		const struct table_field *f = &w->fields[i];
 		if (!table_is_mapped(w, f, side))
@@ -189,8 +189,7 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->is_target = w->sync->is_two_way || i > 0;
 	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
 	out->n_columns = w->n_fields;
-	out->columns =
-		arena_alloc(arena, w->n_fields * sizeof(out->columns[0]));
+	out->columns = arena_zero(arena, w->n_fields, sizeof(out->columns[0]));
 	for (size_t j = 0; j < w->n_fields; j++)
 		out->columns[j] =
 			(char *)(uintptr_t)w->fields[j].columns[i]->name;
@@ -242,14 +241,14 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	synod__definition__table__init(t);
 	t->name = (char *)(uintptr_t)w->sides[0].schema.table;
 	t->n_fields = w->n_fields;
-	t->fields = arena_alloc(arena, w->n_fields * sizeof(t->fields[0]));
+	t->fields = arena_zero(arena, w->n_fields, sizeof(t->fields[0]));
 	for (size_t i = 0; i < w->n_fields; i++) {
 		t->fields[i] = arena_alloc(arena, sizeof(*t->fields[i]));
 		synod__definition__field__init(t->fields[i]);
 		table_find_type(w, &w->fields[i], t->fields[i]);
 	}
 	t->n_sides = w->n_sides;
-	t->sides = arena_alloc(arena, w->n_sides * sizeof(t->sides[0]));
+	t->sides = arena_zero(arena, w->n_sides, sizeof(t->sides[0]));
 	for (size_t i = 0; i < w->n_sides; i++)
 		t->sides[i] = make_side(w, i);
 	for (size_t i = 1; i < w->n_sides; i++)
@@ -270,8 +269,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 	struct table_work w = {
 		.c = c, .sync = s, .text = t, .n_sides = s->n_members};
 
-	w.sides = arena_alloc(c->arena, w.n_sides * sizeof(w.sides[0]));
-	memset(w.sides, 0, w.n_sides * sizeof(w.sides[0]));
+	w.sides = arena_zero(c->arena, w.n_sides, sizeof(w.sides[0]));
 	for (size_t i = 0; i < w.n_sides; i++)
 		describe(&w, &w.sides[i], s->members[i].text);
 	table_use(&w);

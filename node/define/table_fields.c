@@ -112,7 +112,7 @@ static struct table_field *make_field(struct table_work *w,
 	if (w->n_fields == w->cap_fields) {
 		size_t cap = w->cap_fields ? 2 * w->cap_fields : 32;
 		struct table_field *grown =
-			arena_alloc(c->arena, cap * sizeof(grown[0]));
+			arena_zero(c->arena, cap, sizeof(grown[0]));
 		if (w->n_fields > 0)
 			memcpy(grown, w->fields,
 			       w->n_fields * sizeof(grown[0]));
@@ -121,8 +121,7 @@ static struct table_field *make_field(struct table_work *w,
 	}
 	struct table_field *f = &w->fields[w->n_fields];
 	*f = (struct table_field){.place = place};
-	f->columns = arena_alloc(c->arena, w->n_sides * sizeof(f->columns[0]));
-	memset(f->columns, 0, w->n_sides * sizeof(f->columns[0]));
+	f->columns = arena_zero(c->arena, w->n_sides, sizeof(f->columns[0]));
 	return f;
 }
 
@@ -356,7 +355,7 @@ void table_find_key(struct table_work *w)
 void table_sort_fields(struct table_work *w)
 {
 	struct table_field *sorted =
-		arena_alloc(w->c->arena, (w->n_fields + 1) * sizeof(sorted[0]));
+		arena_zero(w->c->arena, w->n_fields + 1, sizeof(sorted[0]));
 	const struct connector_schema *first = &w->sides[0].schema;
 	size_t n = 0;
 	for (int turn = 0; turn < 2; turn++)
@@ -546,9 +545,9 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		     Synod__Definition__Field *out)
 {
 	struct compile_column *columns =
-		arena_alloc(w->c->arena, w->n_sides * sizeof(columns[0]));
+		arena_zero(w->c->arena, w->n_sides, sizeof(columns[0]));
 	size_t *side_of =
-		arena_alloc(w->c->arena, w->n_sides * sizeof(side_of[0]));
+		arena_zero(w->c->arena, w->n_sides, sizeof(side_of[0]));
 	size_t n = 0;
 	struct compile_types types;
 	out->name = (char *)(uintptr_t)f->columns[0]->name;

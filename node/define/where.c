@@ -75,9 +75,7 @@ static int take_column(struct scan *s, struct where *w)
 		n++;
 	if (n == 0 || isdigit((unsigned char)*s->at))
 		return expected(s, "the name of a column");
-	char *copy = arena_copy(s->arena, s->at, n + 1);
-	copy[n] = '\0';
-	w->column = copy;
+	w->column = arena_text(s->arena, s->at, n);
 	s->at += n;
 	return 0;
 }
@@ -119,9 +117,7 @@ static int take_number(struct scan *s, struct where *w)
 		digits += 1 + strspn(s->at + n + digits + 1, "0123456789.eE");
 	if (n > 1 || digits == 0 || is_word(s->at[n + digits]))
 		return expected(s, "a number, a 'text', true or false");
-	char *copy = arena_copy(s->arena, s->at, n + digits + 1);
-	copy[n + digits] = '\0';
-	w->literal = copy;
+	w->literal = arena_text(s->arena, s->at, n + digits);
 	w->kind = WHERE_NUMBER;
 	s->at += n + digits;
 	return 0;

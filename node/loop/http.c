@@ -215,7 +215,6 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 				  size_t *upload_size, void **seen)
 {
 	static const char type[] = "text/plain; charset=utf-8";
-	static const char later[] = "starting\n", what[] = "GET, please\n";
 	static int mark;
 	struct http *h = ctx;
 
@@ -231,13 +230,11 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 	note_served(h, c);
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
 		return reply(c, MHD_HTTP_METHOD_NOT_ALLOWED, type,
-			     (struct bytes){(const uint8_t *)what,
-					    sizeof(what) - 1});
+			     bytes_of_text("GET, please\n"));
 	struct http_snapshot *s = take(h);
 	if (!s)
 		return reply(c, MHD_HTTP_SERVICE_UNAVAILABLE, type,
-			     (struct bytes){(const uint8_t *)later,
-					    sizeof(later) - 1});
+			     bytes_of_text("starting\n"));
 	struct http_query q = {.path = url};
 	const char *verbose;
 	size_t len;

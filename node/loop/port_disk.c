@@ -149,11 +149,7 @@ struct fetch {
 
 static void fetch_add(struct fetch *f, const struct log_entry *entry)
 {
-	if (f->n == f->cap) {
-		f->cap = f->cap ? 2 * f->cap : 64;
-		f->entries =
-			mem_grow(f->entries, f->cap * sizeof(f->entries[0]));
-	}
+	f->entries = mem_room(f->entries, f->n, &f->cap, sizeof f->entries[0]);
 	if (f->len + entry->len > f->block_cap) {
 		f->block_cap = 2 * f->block_cap + entry->len + 4096;
 		f->block = mem_grow(f->block, f->block_cap);

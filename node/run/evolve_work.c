@@ -39,11 +39,11 @@ static char *text_of(struct evolve_work *w, uint32_t revision)
 static struct define_text *parse(const struct evolve_work *w, const char *text)
 {
 	struct config_problems problems;
-	struct bytes bytes = {(const uint8_t *)text, strlen(text)};
 
 	config_problems_init(&problems);
-	struct define_text *d = define_read_for(w->current, bytes, "revision",
-						connectors_at, &problems);
+	struct define_text *d =
+		define_read_for(w->current, bytes_of_text(text), "revision",
+				connectors_at, &problems);
 	config_problems_clear(&problems);
 	return d;
 }

@@ -143,10 +143,7 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 	command_view_clear(&v);
 	if (!is_wanted && !is_told)
 		return;
-	if (w->n == w->cap) {
-		w->cap = w->cap ? 2 * w->cap : 64;
-		w->entries = mem_grow(w->entries, w->cap * sizeof(entry));
-	}
+	w->entries = mem_room(w->entries, w->n, &w->cap, sizeof w->entries[0]);
 	w->entries[w->n++] = entry;
 }
 
