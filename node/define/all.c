@@ -4,6 +4,7 @@
 
 #include "node/define/compare.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "node/define/names.h"
 #include "proto/lookup.h"
 
@@ -309,8 +310,8 @@ void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		c->plan, '!', "left out", "%s: %s", table, why);
 
 	synod__definition__left_out__init(out);
-	out->table = (char *)(uintptr_t)table;
-	out->why = (char *)(uintptr_t)why;
+	out->table = lend(table);
+	out->why = lend(why);
 	s->left_out[s->n_left_out++] = out;
 	define_change_what(c->plan, change, "sync %s", s->name);
 	change->table = table;

@@ -4,13 +4,8 @@
 #include <string.h>
 
 #include "node/define/before.h"
+#include "node/define/lend.h"
 #include "node/define/table_inner.h"
-
-static char *lend(const char *s)
-{
-	return (char *)(uintptr_t)(s ? s : ""); /* protobuf-c declares it
-						   writable */
-}
 
 static Synod__Definition__Field *field_of(struct arena *arena,
 					  enum native_kind kind,

@@ -5,15 +5,20 @@
 #include "node/define/compile.h"
 #include "node/define/errand.h"
 
+struct connector_target define_target(const struct define_env *env,
+				      const Synod__Definition__Connection *k)
+{
+	return (struct connector_target){.connection = k,
+					 .cluster = env->cluster,
+					 .secrets = env->secrets,
+					 .base_dir = env->base_dir};
+}
+
 struct connector_target compile_target(const struct compile *c,
 				       const struct compile_connection *k)
 {
-	if (k->stand_in)
-		k = k->stand_in;
-	return (struct connector_target){.connection = k->definition,
-					 .cluster = c->env->cluster,
-					 .secrets = c->env->secrets,
-					 .base_dir = c->env->base_dir};
+	return define_target(c->env,
+			     (k->stand_in ? k->stand_in : k)->definition);
 }
 
 static struct errand errand_of(struct compile *c,

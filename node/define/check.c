@@ -18,14 +18,6 @@ struct check {
 
 /* -- who takes part -------------------------------------------------------- */
 
-static bool is_member(const struct define_sync *s, const char *name)
-{
-	for (size_t i = 0; i < s->n_members; i++)
-		if (strcmp(s->members[i].text, name) == 0)
-			return true;
-	return false;
-}
-
 static void note_members(struct config_problems *problems,
 			 const struct define_sync *s, const char *typed)
 {
@@ -49,7 +41,7 @@ void define_check_member(struct config_problems *problems,
 			 const struct define_sync *s, const char *name,
 			 struct config_place place)
 {
-	if (s->n_members == 0 || is_member(s, name))
+	if (s->n_members == 0 || define_is_member(s, name))
 		return;
 	config_problem_add(problems, place, PROBLEM_REFERENCE,
 			   "'%.64s' does not take part in sync '%.64s'", name,
@@ -85,7 +77,7 @@ static void add_member(struct check *c, struct define_sync *s,
 {
 	if (!name.text)
 		return; /* it was reported */
-	if (is_member(s, name.text)) {
+	if (define_is_member(s, name.text)) {
 		config_problem_add(c->problems, name.node->place,
 				   PROBLEM_CONFLICT, "'%.64s' takes part twice",
 				   name.text);
@@ -247,10 +239,7 @@ static void check_pattern(struct check *c, const struct define_sync *s,
 /* What leaves tables out needs something that takes them in. */
 static void check_except(struct check *c, const struct define_sync *s)
 {
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i].is_pattern)
-			return;
-	if (!s->except_key)
+	if (!s->except_key || define_has_pattern(s))
 		return;
 	config_problem_add(c->problems, s->except_key->place, PROBLEM_CONFLICT,
 			   "'except' belongs to 'tables: all', or a pattern");

@@ -8,14 +8,10 @@
 #include "base/check.h"
 #include "cluster/core/definition.h"
 #include "connectors/mapping.h"
+#include "node/define/lend.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
-
-static char *text(const char *s)
-{
-	return (char *)(uintptr_t)s; /* protobuf-c declares it writable */
-}
 
 /* -- connections ----------------------------------------------------------- */
 
@@ -42,11 +38,8 @@ static void take_options(struct compile *c, const struct define_connection *k,
 	 */
 	for (; o && o->name; o++) {
 		const char *value = define_option(k, o);
-		bool is_written = false;
-		for (size_t i = 0; i < n; i++)
-			if (strcmp(k->options.keys[i]->text, o->name) == 0)
-				is_written = true;
-		if (!value || !is_written)
+
+		if (!value || !define_key(&k->options, o->name))
 			continue;
 		if (o->level > c->env->level)
 			config_problem_add(
@@ -57,10 +50,17 @@ static void take_options(struct compile *c, const struct define_connection *k,
 		Synod__Definition__Option *option =
 			arena_alloc(c->arena, sizeof *option);
 		synod__definition__option__init(option);
-		option->name = text(o->name);
-		option->value = text(value);
+		option->name = lend(o->name);
+		option->value = lend(value);
 		out->options[out->n_options++] = option;
 	}
+}
+
+static void room_for_connections(struct compile *c, size_t n)
+{
+	c->out->connections =
+		arena_alloc(c->arena, n * sizeof(c->out->connections[0]));
+	c->connections = arena_alloc(c->arena, n * sizeof(c->connections[0]));
 }
 
 static void add_connection(struct compile *c,
@@ -83,12 +83,12 @@ static void take_connection(struct compile *c,
 	const Synod__Definition__Connection *old =
 		lookup_connection_named(c->env->current, k->name);
 	synod__definition__connection__init(out);
-	out->name = text(k->name);
-	out->type = text(k->type);
+	out->name = lend(k->name);
+	out->type = lend(k->type);
 	take_options(c, k, out);
 	compile_untold(c, k, out);
 	if (list)
-		out->list = text(list->name);
+		out->list = lend(list->name);
 	if (old && strcmp(old->type, k->type) == 0)
 		out->id = old->id;
 	else
@@ -107,10 +107,8 @@ static void take_connections(struct compile *c)
 {
 	const struct define_text *d = c->text;
 	const Synod__Definition__Definition *old = c->env->current;
-	size_t n = d->n_connections + (old ? old->n_connections : 0);
-	c->out->connections =
-		arena_alloc(c->arena, n * sizeof(c->out->connections[0]));
-	c->connections = arena_alloc(c->arena, n * sizeof(c->connections[0]));
+	room_for_connections(c,
+			     d->n_connections + (old ? old->n_connections : 0));
 	/* Sites last: low ids have the better numbers to give. */
 	for (int are_sites = 0; are_sites < 2; are_sites++)
 		for (size_t i = 0; i < d->n_connections; i++) {
@@ -267,8 +265,6 @@ static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t,
 			 const struct grow_spec *plan)
 {
-	static char none[] = "";
-
 	if (c->env->level < LEVEL_MOVED || !was_moved(c, was, t))
 		return false;
 	for (size_t i = 0; i < t->n_sides; i++)
@@ -277,7 +273,7 @@ static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 	if (compile_grow(c->arena, was, t, plan))
 		return true;
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->former = none;
+		t->sides[i]->former = lend("");
 	return false;
 }
 
@@ -397,13 +393,13 @@ static void begin_sync(struct compile *c, const struct define_sync *s,
 		lookup_sync_named(c->env->current, s->name);
 
 	synod__definition__sync__init(out);
-	out->name = text(s->name);
+	out->name = lend(s->name);
 	out->id = old ? old->id : c->out->next_sync_id++;
 	out->is_two_way = s->is_two_way;
 	out->n_connection_ids = s->n_members;
 	out->connection_ids =
 		arena_alloc(c->arena, s->n_members * sizeof(uint32_t));
-	out->share_of = text(compile_share_of(s));
+	out->share_of = lend(compile_share_of(s));
 	out->has_sites = old && old->has_sites;
 	for (size_t i = 0; i < s->n_members; i++) {
 		const Synod__Definition__Connection *k =
@@ -464,14 +460,6 @@ static void keep_sync(struct compile *c, Synod__Definition__Sync *s)
 	c->out->syncs[c->out->n_syncs++] = s;
 }
 
-static bool is_in_text(const struct define_text *d, const char *name)
-{
-	for (size_t i = 0; i < d->n_syncs; i++)
-		if (strcmp(d->syncs[i].name, name) == 0)
-			return true;
-	return false;
-}
-
 /* What is written of all tables, each connection asked once. */
 static const struct define_table ***look_at_written(struct compile *c)
 {
@@ -504,7 +492,7 @@ static void take_syncs(struct compile *c)
 
 	c->out->syncs = arena_alloc(c->arena, n * sizeof(c->out->syncs[0]));
 	for (size_t i = 0; old && i < old->n_syncs && !c->env->prune; i++)
-		if (!is_in_text(d, old->syncs[i]->name) &&
+		if (!define_sync_named(d, old->syncs[i]->name) &&
 		    !compile_is_spent_share(c, old->syncs[i]))
 			keep_sync(c, old->syncs[i]);
 	for (size_t i = 0; i < d->n_syncs; i++) {
@@ -565,37 +553,50 @@ static void *from_arena(void *ctx, size_t size)
 	return arena_alloc(ctx, size);
 }
 
-static void keep(void *ctx, void *p)
+static void leave_in_arena(void *ctx, void *p)
 {
 	/* It dies with the arena. */
 }
 
-/* One packed form for one meaning; what was borrowed is copied. */
+int compile_settle(struct arena *arena,
+		   const Synod__Definition__Definition *current,
+		   const Synod__Definition__Definition *next,
+		   Synod__Definition__Definition **out, struct err *e)
+{
+	ProtobufCAllocator allocator = {from_arena, leave_in_arena, arena};
+	size_t len = synod__definition__definition__get_packed_size(next);
+	Synod__Definition__Definition none;
+
+	if (len > LIMIT_DEFINITION_BYTES)
+		return err_set(e, ERR_LIMIT,
+			       "the definition has %zu bytes, at most %zu", len,
+			       LIMIT_DEFINITION_BYTES);
+	uint8_t *packed = arena_alloc(arena, len + 1);
+	synod__definition__definition__pack(next, packed);
+	Synod__Definition__Definition *copy =
+		synod__definition__definition__unpack(&allocator, len, packed);
+	CHECK(copy);
+
+	synod__definition__definition__init(&none);
+	struct catalog *before = catalog_of(current ? current : &none);
+	int rc = definition_check(before, copy, e);
+	catalog_free(before);
+	if (!rc)
+		*out = copy;
+	return rc;
+}
+
+/* Connections and syncs stand in the order of their ids. */
 static int settle(struct compile *c, struct err *e)
 {
 	Synod__Definition__Definition *d = c->out;
-	ProtobufCAllocator allocator = {from_arena, keep, c->arena};
+
 	if (d->n_connections > 1)
 		qsort(d->connections, d->n_connections,
 		      sizeof(d->connections[0]), by_connection_id);
 	if (d->n_syncs > 1)
 		qsort(d->syncs, d->n_syncs, sizeof(d->syncs[0]), by_sync_id);
-	size_t len = synod__definition__definition__get_packed_size(d);
-	if (len > LIMIT_DEFINITION_BYTES)
-		return err_set(e, ERR_LIMIT,
-			       "the definition has %zu bytes, at most %zu", len,
-			       LIMIT_DEFINITION_BYTES);
-	uint8_t *packed = arena_alloc(c->arena, len + 1);
-	synod__definition__definition__pack(d, packed);
-	c->out = synod__definition__definition__unpack(&allocator, len, packed);
-	CHECK(c->out);
-	Synod__Definition__Definition none;
-	synod__definition__definition__init(&none);
-	struct catalog *before =
-		catalog_of(c->env->current ? c->env->current : &none);
-	int rc = definition_check(before, c->out, e);
-	catalog_free(before);
-	return rc;
+	return compile_settle(c->arena, c->env->current, d, &c->out, e);
 }
 
 static void prepare(struct compile *c)
@@ -659,8 +660,35 @@ int define_plan(const struct define_text *d, const struct define_env *env,
 			    .uses = map_new()};
 	int rc = compile(&c, e);
 	compile_forget(&c);
-	map_free(c.uses);
 	define_order(out);
 	compare_fold_sites(&c);
 	return rc;
+}
+
+void compile_aside_open(struct compile_aside *a, const struct define_text *d,
+			const struct define_env *env, struct arena *arena)
+{
+	const Synod__Definition__Definition *old = env->current;
+	struct compile *c = &a->c;
+
+	*a = (struct compile_aside){.c = {.text = d,
+					  .env = env,
+					  .plan = &a->plan,
+					  .problems = &a->problems,
+					  .arena = arena,
+					  .uses = map_new()}};
+	config_problems_init(&a->problems);
+	arena_init(&a->plan.arena, 16384);
+	prepare(c);
+	room_for_connections(c, old->n_connections);
+	for (size_t i = 0; i < old->n_connections; i++)
+		add_connection(c, old->connections[i],
+			       (struct config_place){0});
+}
+
+void compile_aside_close(struct compile_aside *a)
+{
+	compile_forget(&a->c);
+	define_plan_clear(&a->plan);
+	config_problems_clear(&a->problems);
 }

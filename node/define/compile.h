@@ -68,6 +68,24 @@ void define_compare(struct compile *c);
 void define_order(struct define_plan *p);
 
 /* -- compile.c ------------------------------------------------------ */
+/* One packed form for one meaning: next, with all that it has borrowed, is
+ * copied into the arena, if it may follow current (NULL: the first one). */
+int compile_settle(struct arena *arena,
+		   const Synod__Definition__Definition *current,
+		   const Synod__Definition__Definition *next,
+		   Synod__Definition__Definition **out, struct err *e);
+
+/* A compilation that goes on from what is in force, with its connections. What
+ * it finds is for nobody but its caller; what it makes lives in the arena. */
+struct compile_aside {
+	struct compile c;
+	struct define_plan plan;
+	struct config_problems problems;
+};
+void compile_aside_open(struct compile_aside *a, const struct define_text *d,
+			const struct define_env *env, struct arena *arena);
+void compile_aside_close(struct compile_aside *a);
+
 struct compile_connection *compile_connection(struct compile *c,
 					      const char *name);
 struct compile_connection *compile_connection_of(struct compile *c,
@@ -119,6 +137,9 @@ void compile_take_sites(struct compile *c, const struct sync_work *w,
 			Synod__Definition__Table *t);
 
 /* -- ask.c ---------------------------------------------------------- */
+/* How this node gets to the database of a connection. */
+struct connector_target define_target(const struct define_env *env,
+				      const Synod__Definition__Connection *k);
 struct connector_target compile_target(const struct compile *c,
 				       const struct compile_connection *k);
 /* It cannot be asked: a failed check, and nothing more is asked there. */

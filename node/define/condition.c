@@ -7,6 +7,7 @@
 #include "connectors/text.h"
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
@@ -171,7 +172,7 @@ static void take_asked(void *ctx, struct bytes name, size_t at)
 static void compile_script(struct work *w)
 {
 	const char *text = w->from->node->text;
-	w->side->condition = (char *)(uintptr_t)text;
+	w->side->condition = lend(text);
 	w->side->where = arena_alloc(
 		w->c->arena, LIMIT_COMPARISONS * sizeof(w->side->where[0]));
 	(void)script_asks(text, take_asked, w, NULL, NULL);

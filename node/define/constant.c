@@ -9,6 +9,7 @@
 #include "connectors/slice.h"
 #include "connectors/text.h"
 #include "node/config/nearest.h"
+#include "node/define/lend.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -19,13 +20,8 @@ const struct yaml_node *define_constant(const struct define_sync *s,
 					const struct define_field *f)
 {
 	/* A connection may be called so. */
-	for (size_t i = 0; i < s->n_members; i++)
-		if (strcmp(s->members[i].text, "value") == 0)
-			return NULL;
-	for (size_t i = 0; i < f->sides.n; i++)
-		if (strcmp(f->sides.keys[i]->text, "value") == 0)
-			return f->sides.keys[i];
-	return NULL;
+	return define_is_member(s, "value") ? NULL
+					    : define_key(&f->sides, "value");
 }
 
 bool define_next_constant(const struct define_sync *s,
@@ -173,10 +169,10 @@ make_constant(struct table_work *w, const struct table_side *s,
 	}
 	Synod__Definition__Constant *out = arena_alloc(arena, sizeof *out);
 	synod__definition__constant__init(out);
-	out->column = (char *)(uintptr_t)c->name;
+	out->column = lend(c->name);
 	out->is_key = c->is_key || text->is_key;
 	if (c->type == VALUE_ENUM)
-		out->native = (char *)(uintptr_t)c->native;
+		out->native = lend(c->native);
 	value_write(&buf, &v);
 	out->value.data = arena_copy(arena, buf.data, buf.len);
 	out->value.len = buf.len;

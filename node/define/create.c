@@ -516,10 +516,8 @@ struct batch {
 static int run(const struct define_env *env, const struct define_create *of,
 	       struct batch *b, struct err *e)
 {
-	const struct connector_target target = {.connection = of->connection,
-						.cluster = env->cluster,
-						.secrets = env->secrets,
-						.base_dir = env->base_dir};
+	const struct connector_target target =
+		define_target(env, of->connection);
 	struct errand errand = {.others = env->others,
 				.target = &target,
 				.arena = b->arena,

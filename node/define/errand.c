@@ -1,16 +1,10 @@
 #include "node/define/errand.h"
 
-#include <string.h>
-
 #include "connectors/references.h"
+#include "node/define/lend.h"
 
 /* Tables that are described by one errand: its answer is one frame. */
 enum { LOOKS_MAX = 100 };
-
-static char *lend(const char *s)
-{
-	return (char *)(uintptr_t)(s ? s : ""); /* protobuf-c never writes it */
-}
 
 /* -- who asks -------------------------------------------------------------- */
 static Synod__Peer__ErrandQuestion

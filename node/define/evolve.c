@@ -5,29 +5,20 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/check.h"
 #include "cluster/core/definition.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "proto/lookup.h"
 
 /* -- what is meant --------------------------------------------------------- */
-const struct define_sync *evolve_sync(const struct define_text *d,
-				      const char *name)
-{
-	for (size_t i = 0; d && i < d->n_syncs; i++)
-		if (strcmp(d->syncs[i].name, name) == 0)
-			return &d->syncs[i];
-	return NULL;
-}
-
 bool define_has_sync(const struct define_text *d, const char *sync)
 {
-	return evolve_sync(d, sync) != NULL;
+	return define_sync_named(d, sync) != NULL;
 }
 
 int evolve_find_text(struct evolve *v, struct err *e)
 {
-	const struct define_sync *s = evolve_sync(v->text, v->sync->name);
+	const struct define_sync *s = define_sync_named(v->text, v->sync->name);
 
 	v->text_sync = s;
 	v->text_table =
@@ -43,16 +34,6 @@ int evolve_find_text(struct evolve *v, struct err *e)
 
 /* -- the definition that follows --------------------------------------------
  */
-static void *from_arena(void *ctx, size_t size)
-{
-	return arena_alloc(ctx, size);
-}
-
-static void keep(void *ctx, void *p)
-{
-	/* It dies with the arena. */
-}
-
 static void *copy_list(struct arena *arena, const void *list, size_t n)
 {
 	return arena_copy(arena, list, n * sizeof(void *));
@@ -81,30 +62,6 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	return s;
 }
 
-int evolution_settle(struct evolution *out, const struct define_env *env,
-		     const Synod__Definition__Definition *next, struct err *e)
-{
-	struct arena *arena = &out->arena;
-	ProtobufCAllocator allocator = {from_arena, keep, arena};
-	size_t len = synod__definition__definition__get_packed_size(next);
-
-	if (len > LIMIT_DEFINITION_BYTES)
-		return err_set(e, ERR_LIMIT,
-			       "the definition has %zu bytes, at most %zu", len,
-			       LIMIT_DEFINITION_BYTES);
-	uint8_t *packed = arena_alloc(arena, len + 1);
-	synod__definition__definition__pack(next, packed);
-	Synod__Definition__Definition *copy =
-		synod__definition__definition__unpack(&allocator, len, packed);
-	CHECK(copy);
-	struct catalog *before = catalog_of(env->current);
-	int rc = definition_check(before, copy, e);
-	catalog_free(before);
-	if (!rc)
-		out->definition = copy;
-	return rc;
-}
-
 static int settle(struct evolve *v, const Synod__Definition__Table *t,
 		  struct err *e)
 {
@@ -118,7 +75,8 @@ static int settle(struct evolve *v, const Synod__Definition__Table *t,
 	for (size_t i = 0; i < d.n_syncs; i++)
 		if (d.syncs[i] == v->sync)
 			d.syncs[i] = sync_with(v, t);
-	return evolution_settle(v->out, v->env, &d, e);
+	return compile_settle(&v->out->arena, current, &d, &v->out->definition,
+			      e);
 }
 
 /* -- the message ----------------------------------------------------------- */
@@ -200,50 +158,22 @@ static void describe(struct evolve *v, const Synod__Definition__Table *t)
 
 /* -- the same text, this table alone ----------------------------------------
  */
-static void open_compile(struct evolve *v, struct compile *c)
-{
-	const Synod__Definition__Definition *d = v->env->current;
-	struct arena *arena = &v->out->arena;
-
-	c->out = arena_alloc(arena, sizeof *c->out);
-	synod__definition__definition__init(c->out);
-	c->out->connections = d->connections;
-	c->out->n_connections = d->n_connections;
-	c->connections = arena_alloc(arena, (d->n_connections + 1) *
-						    sizeof(c->connections[0]));
-	for (size_t i = 0; i < d->n_connections; i++)
-		c->connections[i] = (struct compile_connection){
-			.definition = d->connections[i],
-			.connector = connector_in(v->env->connector,
-						  d->connections[i]->type)};
-}
-
 /* NULL: e says why. */
 static Synod__Definition__Table *compile_alone(struct evolve *v, struct err *e)
 {
-	struct config_problems problems;
-	struct define_plan plan = {0};
-	struct compile c = {.text = v->text,
-			    .env = v->env,
-			    .plan = &plan,
-			    .problems = &problems,
-			    .arena = &v->out->arena,
-			    .uses = map_new()};
+	struct compile_aside a;
 
-	config_problems_init(&problems);
-	arena_init(&plan.arena, 16384);
-	open_compile(v, &c);
+	compile_aside_open(&a, v->text, v->env, &v->out->arena);
 	Synod__Definition__Table *t =
-		compile_table(&c, v->text_sync, v->text_table);
-	if (!t && problems.n > 0)
-		err_set(e, ERR_SCHEMA, "%.300s%s%.150s", problems.items[0].text,
-			problems.items[0].note ? ": " : "",
-			problems.items[0].note ? problems.items[0].note : "");
+		compile_table(&a.c, v->text_sync, v->text_table);
+	const struct config_problem *first = a.problems.items;
+	if (!t && a.problems.n > 0)
+		err_set(e, ERR_SCHEMA, "%.300s%s%.150s", first->text,
+			first->note ? ": " : "",
+			first->note ? first->note : "");
 	else if (!t)
 		err_set(e, ERR_NETWORK, "a side cannot be asked");
-	map_free(c.uses);
-	define_plan_clear(&plan);
-	config_problems_clear(&problems);
+	compile_aside_close(&a);
 	return t;
 }
 
@@ -350,7 +280,6 @@ int evolve_compile(struct evolve *v, struct err *e)
 static Synod__Definition__Side *know_columns(struct evolve *v,
 					     const struct evolve_side *s)
 {
-	static char none[] = "";
 	struct arena *arena = &v->out->arena;
 	Synod__Definition__Side *side = arena_copy(arena, s->was, sizeof *side);
 
@@ -359,13 +288,12 @@ static Synod__Definition__Side *know_columns(struct evolve *v,
 	side->n_ignored = 0;
 	side->ignored = arena_alloc(arena, (s->schema.n + 1) * sizeof(char *));
 	if (v->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
-		side->ignored[side->n_ignored++] = none;
+		side->ignored[side->n_ignored++] = lend("");
 	for (size_t i = 0; i < s->schema.n; i++) {
 		const char *name = s->schema.columns[i].name;
 
 		if (!lookup_is_synced(side, name))
-			side->ignored[side->n_ignored++] =
-				(char *)(uintptr_t)name;
+			side->ignored[side->n_ignored++] = lend(name);
 	}
 	return side;
 }

@@ -119,12 +119,6 @@ struct evolve {
 };
 
 /* -- evolve.c ------------------------------------------------------- */
-/* What follows the definition in force becomes that of out: one packed form for
- * one meaning, with all that was borrowed copied. */
-int evolution_settle(struct evolution *out, const struct define_env *env,
-		     const Synod__Definition__Definition *next, struct err *e);
-const struct define_sync *evolve_sync(const struct define_text *d,
-				      const char *name);
 
 /* What the text says of the table. ERR_SCHEMA: it is no longer kept. */
 int evolve_find_text(struct evolve *v, struct err *e);

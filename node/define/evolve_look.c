@@ -23,10 +23,7 @@ static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
 	if (!s->connector)
 		return err_set(e, ERR_INVALID,
 			       "this node has no connector for a side");
-	s->target = (struct connector_target){.connection = s->connection,
-					      .cluster = v->env->cluster,
-					      .secrets = v->env->secrets,
-					      .base_dir = v->env->base_dir};
+	s->target = define_target(v->env, s->connection);
 	if (s->was->is_target && s->connector->traits.takes_what_comes) {
 		s->schema = connector_schema_like(
 			&v->sides[0].schema, s->was->table, &v->out->arena);

@@ -4,6 +4,7 @@
 
 #include "cluster/core/definition.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 #include "proto/value.h"
@@ -35,7 +36,6 @@ static size_t place_of(const Synod__Definition__Table *t, size_t n,
 static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 			const Synod__Definition__Field *was)
 {
-	static char none[] = "";
 	Synod__Definition__Field *f = arena_alloc(arena, sizeof *f);
 
 	synod__definition__field__init(f);
@@ -45,7 +45,7 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 	f->is_nullable = f->is_retired = true;
 	t->fields[t->n_fields++] = f;
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->columns[t->sides[i]->n_columns++] = none;
+		t->sides[i]->columns[t->sides[i]->n_columns++] = lend("");
 }
 
 /* Room for all that may be added. */

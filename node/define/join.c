@@ -5,6 +5,7 @@
 
 #include "node/define/compare.h"
 #include "node/define/evolve.h"
+#include "node/define/lend.h"
 #include "proto/lookup.h"
 
 /* A database with more tables is not searched for one that was renamed, where
@@ -15,10 +16,8 @@ struct join {
 	const struct define_env *env;
 	struct evolution *out;
 	const Synod__Definition__Sync *was;
-	struct compile c;
+	struct compile *c;
 	struct sync_work w;
-	struct define_plan plan;
-	struct config_problems problems;
 	/* Of the tables in force, which stand first. */
 	size_t n_renamed, n_dropped;
 };
@@ -26,70 +25,29 @@ struct join {
 /* -- a compilation that goes on from what is in force -----------------------
  */
 
-static void open_connections(struct join *j)
-{
-	const Synod__Definition__Definition *d = j->env->current;
-	struct compile *c = &j->c;
-
-	c->out = arena_alloc(c->arena, sizeof *c->out);
-	synod__definition__definition__init(c->out);
-	c->out->connections = d->connections;
-	c->out->n_connections = d->n_connections;
-	c->out->next_table_id = d->next_table_id;
-	c->connections = arena_alloc(
-		c->arena, (d->n_connections + 1) * sizeof(c->connections[0]));
-	for (size_t i = 0; i < d->n_connections; i++)
-		c->connections[i] = (struct compile_connection){
-			.definition = d->connections[i],
-			.connector = connector_in(j->env->connector,
-						  d->connections[i]->type),
-			.is_used = lookup_takes_part(j->was,
-						     d->connections[i]->id)};
-}
-
-static void use_tables(struct join *j)
-{
-	const Synod__Definition__Definition *d = j->env->current;
-
-	for (size_t i = 0; i < d->n_syncs; i++)
-		compile_use(&j->c, d->syncs[i]);
-}
-
 /* 0, or why it cannot be done now. */
-static int open_join(struct join *j, const struct define_text *d,
-		     const struct define_sync *text, struct err *e)
+static int open_join(struct join *j, const struct define_sync *text,
+		     struct err *e)
 {
-	Synod__Definition__Sync *s =
-		arena_copy(&j->out->arena, j->was, sizeof *s);
+	const Synod__Definition__Definition *d = j->env->current;
+	struct compile *c = j->c;
+	Synod__Definition__Sync *s = arena_copy(c->arena, j->was, sizeof *s);
 
-	config_problems_init(&j->problems);
-	arena_init(&j->plan.arena, 16384);
-	j->c = (struct compile){.text = d,
-				.env = j->env,
-				.plan = &j->plan,
-				.problems = &j->problems,
-				.arena = &j->out->arena,
-				.uses = map_new()};
 	/* What is in force is lent. */
-	s->tables = arena_copy(&j->out->arena, s->tables,
+	s->tables = arena_copy(c->arena, s->tables,
 			       s->n_tables * sizeof(s->tables[0]));
 	s->n_left_out = 0;
 	s->left_out = NULL;
 	j->w = (struct sync_work){.text = text, .out = s};
-	open_connections(j);
-	use_tables(j);
-	compile_test(&j->c);
-	if (!j->c.is_broken)
+	for (size_t i = 0; i < d->n_connections; i++)
+		c->connections[i].is_used =
+			lookup_takes_part(j->was, d->connections[i]->id);
+	for (size_t i = 0; i < d->n_syncs; i++)
+		compile_use(c, d->syncs[i]);
+	compile_test(c);
+	if (!c->is_broken)
 		return 0;
-	return err_set(e, ERR_NETWORK, "%s", j->plan.changes[0].text);
-}
-
-static void close_join(struct join *j)
-{
-	compile_forget(&j->c);
-	map_free(j->c.uses);
-	define_plan_clear(&j->plan);
-	config_problems_clear(&j->problems);
+	return err_set(e, ERR_NETWORK, "%s", c->plan->changes[0].text);
 }
 
 /* -- what does not take part ------------------------------------------------
@@ -117,8 +75,8 @@ static void leave_out(struct join *j, const char *table, const char *why)
 static const struct define_change *
 find_failed(const struct join *j, const Synod__Definition__Table *t)
 {
-	for (size_t i = 0; i < j->plan.n_changes; i++) {
-		const struct define_change *k = &j->plan.changes[i];
+	for (size_t i = 0; i < j->c->plan->n_changes; i++) {
+		const struct define_change *k = &j->c->plan->changes[i];
 		if (strcmp(k->class_name, "check failed") != 0)
 			continue;
 		if (!k->table)
@@ -157,12 +115,12 @@ static bool is_listed(const struct compile_connection *k, const char *table)
 static bool has_table(struct join *j, const Synod__Definition__Side *side)
 {
 	struct compile_connection *k =
-		compile_connection_of(&j->c, side->connection_id);
+		compile_connection_of(j->c, side->connection_id);
 	struct connector_schema schema;
 	struct err e = {0};
 
 	return is_listed(k, side->table) ||
-	       compile_describe(&j->c, k, side->table, &schema, &e) !=
+	       compile_describe(j->c, k, side->table, &schema, &e) !=
 		       ERR_NOTFOUND;
 }
 
@@ -220,7 +178,7 @@ static bool inherit(struct join *j, const Synod__Definition__Table *was,
 	if (compile_grow(&j->out->arena, was, t, &plan))
 		return true;
 	for (size_t i = 0; i < t->n_sides; i++)
-		t->sides[i]->former = (char *)(uintptr_t) "";
+		t->sides[i]->former = lend("");
 	return false;
 }
 
@@ -255,11 +213,11 @@ static void follow_written(struct join *j)
 
 	for (size_t i = 0; i < j->was->n_tables; i++) {
 		const Synod__Definition__Table *t = j->was->tables[i];
-		struct compile_connection *k = compile_connection_of(
-			&j->c, t->sides[0]->connection_id);
+		struct compile_connection *k =
+			compile_connection_of(j->c, t->sides[0]->connection_id);
 		if (count_gone(j, t) < t->n_sides)
 			continue;
-		if (!compile_names(&j->c, k) || k->n_names > HEIRS_MAX)
+		if (!compile_names(j->c, k) || k->n_names > HEIRS_MAX)
 			return;
 		all = (struct define_table){
 			.node = all.node, .is_all = true, .is_pattern = true};
@@ -268,7 +226,7 @@ static void follow_written(struct join *j)
 		any.except = NULL;
 		any.n_except = 0;
 		out->n_tables = out->n_left_out = 0;
-		compile_patterns(&j->c, &w);
+		compile_patterns(j->c, &w);
 		follow_renamed(j, out, 0);
 		return;
 	}
@@ -386,19 +344,20 @@ static int settle(struct join *j, struct err *e)
 
 	next.syncs = arena_copy(&j->out->arena, current->syncs,
 				current->n_syncs * sizeof(next.syncs[0]));
-	next.next_table_id = j->c.out->next_table_id;
+	next.next_table_id = j->c->out->next_table_id;
 	for (size_t i = 0; i < next.n_syncs; i++)
 		if (next.syncs[i] == j->was)
 			next.syncs[i] = j->w.out;
-	return evolution_settle(j->out, j->env, &next, e);
+	return compile_settle(j->c->arena, current, &next, &j->out->definition,
+			      e);
 }
 
 static int join(struct join *j, struct err *e)
 {
-	compile_patterns(&j->c, &j->w);
-	if (!j->c.is_broken)
-		compile_check(&j->c);
-	if (j->c.is_broken)
+	compile_patterns(j->c, &j->w);
+	if (!j->c->is_broken)
+		compile_check(j->c);
+	if (j->c->is_broken)
 		return err_set(e, ERR_NETWORK, "a side cannot be asked");
 	drop_failed(j);
 	follow_renamed(j, j->w.out, j->was->n_tables);
@@ -416,11 +375,13 @@ int define_join(const struct define_text *d, const struct define_env *env,
 		const struct evolve_ask *ask, struct evolution *out,
 		struct err *e)
 {
+	struct compile_aside aside;
 	struct join j = {.env = env,
+			 .c = &aside.c,
 			 .out = out,
 			 .was = lookup_sync_of(env->current, ask->table_id)};
 	const struct define_sync *text =
-		j.was ? evolve_sync(d, j.was->name) : NULL;
+		j.was ? define_sync_named(d, j.was->name) : NULL;
 
 	*out = (struct evolution){0};
 	arena_init(&out->arena, 16384);
@@ -428,9 +389,10 @@ int define_join(const struct define_text *d, const struct define_env *env,
 		return err_set(e, ERR_NOTFOUND,
 			       "the text that declares the sync is no longer "
 			       "kept: synodctl config apply");
-	int rc = open_join(&j, d, text, e);
+	compile_aside_open(&aside, d, env, &out->arena);
+	int rc = open_join(&j, text, e);
 	if (!rc)
 		rc = join(&j, e);
-	close_join(&j);
+	compile_aside_close(&aside);
 	return rc;
 }

@@ -115,6 +115,7 @@ void compile_forget(struct compile *c)
 {
 	free(c->lacks);
 	free(c->meetings);
+	map_free(c->uses);
 	for (size_t i = 0; c->out && i < c->out->n_connections; i++) {
 		struct compile_connection *k = &c->connections[i];
 		free(k->tables);

@@ -1,10 +1,10 @@
 /* Mappings: fields that a side holds in another form, written as expressions
  * beside its column: to_shop, from_shop. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 
 /* -- read ------------------------------------------------------------------ */
 
@@ -17,18 +17,10 @@ static const char *connection_of(const char *key, bool *is_to)
 	return strncmp(key, "from_", 5) == 0 ? key + 5 : NULL;
 }
 
-static bool is_member(const struct define_sync *s, const char *name)
-{
-	for (size_t i = 0; i < s->n_members; i++)
-		if (strcmp(s->members[i].text, name) == 0)
-			return true;
-	return false;
-}
-
 bool define_is_mapping(const struct define_sync *s, const char *key)
 {
 	bool is_to;
-	return !is_member(s, key) && connection_of(key, &is_to) != NULL;
+	return !define_is_member(s, key) && connection_of(key, &is_to) != NULL;
 }
 
 const struct yaml_node *define_mapping(const struct define_sync *s,
@@ -42,7 +34,7 @@ const struct yaml_node *define_mapping(const struct define_sync *s,
 		const struct yaml_node *key = f->sides.keys[i];
 		bool is_to_key;
 		const char *name = connection_of(key->text, &is_to_key);
-		if (!name || is_member(s, key->text))
+		if (!name || define_is_member(s, key->text))
 			continue;
 		if ((strcmp(name, connection) == 0 && is_to_key == is_to) ||
 		    (may_turn && is_to_key && strcmp(name, first) == 0))
@@ -129,7 +121,7 @@ void define_check_mapping(struct config_problems *problems,
 	const struct yaml_node *node = define_value(problems, key);
 	if (!node || s->n_members == 0)
 		return;
-	if (!is_member(s, name)) {
+	if (!define_is_member(s, name)) {
 		config_problem_add(problems, key->place, PROBLEM_REFERENCE,
 				   "'%.64s' does not take part in sync '%.64s'",
 				   name, s->name);
@@ -167,11 +159,6 @@ static void report(struct compile *c, const struct compile_mapping *m,
 			    way, m->column->connection);
 }
 
-static char *text_of(const struct yaml_node *node)
-{
-	return (char *)(uintptr_t)(node ? node->text : "");
-}
-
 Synod__Definition__Mapping *compile_mapping(struct compile *c,
 					    const struct compile_mapping *m)
 {
@@ -188,8 +175,8 @@ Synod__Definition__Mapping *compile_mapping(struct compile *c,
 	synod__definition__mapping__init(out);
 	CHECK(compile_type(&field, &own, &types));
 	out->field = m->field;
-	out->to = text_of(to);
-	out->from = text_of(from);
+	out->to = lend(to ? to->text : "");
+	out->from = lend(from ? from->text : "");
 	out->type = own.type;
 	out->native = own.native;
 	bool is_same = own.type == m->log->type &&

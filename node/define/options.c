@@ -206,11 +206,7 @@ static void check_connection(struct check *c, struct define_connection *k)
 		check_option(c, k->connector, k->options.keys[i]);
 	for (const struct connector_option *o = k->connector->options;
 	     o && o->name; o++) {
-		bool is_there = false;
-		for (size_t i = 0; i < k->options.n; i++)
-			if (strcmp(k->options.keys[i]->text, o->name) == 0)
-				is_there = true;
-		if (is_there || !o->is_required)
+		if (!o->is_required || define_key(&k->options, o->name))
 			continue;
 		config_problem_add(
 			c->problems, k->key->place, PROBLEM_MISSING_KEY,

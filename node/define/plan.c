@@ -248,17 +248,6 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 
 /* -- the whole ------------------------------------------------------------- */
 
-static bool is_in_text(const struct define_text *d, const char *name,
-		       bool is_sync)
-{
-	size_t n = is_sync ? d->n_syncs : d->n_connections;
-	for (size_t i = 0; i < n; i++)
-		if (strcmp(is_sync ? d->syncs[i].name : d->connections[i].name,
-			   name) == 0)
-			return true;
-	return false;
-}
-
 /* What stays without being named: nobody shall wonder. */
 static void add_kept(struct compare *k)
 {
@@ -267,7 +256,7 @@ static void add_kept(struct compare *k)
 	char what[LIMIT_NAME_BYTES + 32];
 	line_put(&l, "stays: it is not named here (--prune removes it)");
 	for (size_t i = 0; i < k->new->n_syncs; i++) {
-		if (is_in_text(d, k->new->syncs[i]->name, true))
+		if (define_sync_named(d, k->new->syncs[i]->name))
 			continue;
 		snprintf(what, sizeof what, "sync %s", k->new->syncs[i]->name);
 		compare_add(k, '=', "kept", what, &l);
@@ -275,7 +264,7 @@ static void add_kept(struct compare *k)
 	for (size_t i = 0; d->connections_key && i < k->new->n_connections;
 	     i++) {
 		const char *name = k->new->connections[i]->name;
-		if (is_in_text(d, name, false))
+		if (define_has_connection(d, name))
 			continue;
 		snprintf(what, sizeof what, "connection %s", name);
 		compare_add(k, '=', "kept", what, &l);

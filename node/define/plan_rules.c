@@ -5,6 +5,7 @@
 #include "cluster/core/definition.h"
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/define/compare.h"
+#include "node/define/lend.h"
 #include "proto/lookup.h"
 
 /* -- texts ----------------------------------------------------------------- */
@@ -159,7 +160,7 @@ static Synod__Definition__Field bare_field(const Synod__Definition__Field *f)
 
 	out.policy = NULL;
 	out.authority_id = 0;
-	out.tie = (char *)(uintptr_t) "";
+	out.tie = lend("");
 	return out;
 }
 

@@ -8,6 +8,7 @@
 #include "cluster/core/ledger/conflict/policy.h"
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
 
@@ -17,11 +18,6 @@
 static uint32_t id_of(struct compile *c, const char *connection)
 {
 	return compile_connection(c, connection)->definition->id;
-}
-
-static char *lend(const char *text)
-{
-	return (char *)(uintptr_t)text;
 }
 
 static void put_rule(struct compile *c, const struct define_rule *r,
@@ -44,7 +40,7 @@ static void put_rule(struct compile *c, const struct define_rule *r,
 	const char *by = r->last_by ? r->last_by : r->first_by;
 
 	out->rule = words[r->first_by ? WORD_FIRST : r->word];
-	out->by = lend(by ? by : "");
+	out->by = lend(by);
 	if (r->prefer) {
 		out->rule = SYNOD__DEFINITION__POLICY__RULE__PREFER;
 		out->prefer_id = id_of(c, r->prefer);
@@ -267,11 +263,10 @@ bool compile_rules(struct compile *c, const struct define_sync *s,
 {
 	struct work w = {.c = c, .sync = s, .table = t};
 	const struct define_conflicts *own = &text->conflicts;
-	const Synod__Definition__Policy *p =
-		compile_policy(c, &s->conflicts, own);
+	Synod__Definition__Policy *p = compile_policy(c, &s->conflicts, own);
 
 	if (has_own_policy(own))
-		t->policy = (Synod__Definition__Policy *)(uintptr_t)p;
+		t->policy = p;
 	check_rule(&w, own->rule.key ? &own->rule : &s->conflicts.rule, p,
 		   NULL);
 	take_field_rules(&w, own, p->is_whole);

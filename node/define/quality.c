@@ -4,6 +4,7 @@
 
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 #include "proto/lookup.h"
 
 /* -- offline --------------------------------------------------------------- */
@@ -141,14 +142,13 @@ static Synod__Definition__Quality *make(struct compile *c,
 	Synod__Definition__Quality *out = arena_alloc(c->arena, sizeof *out);
 
 	synod__definition__quality__init(out);
-	out->name = (char *)(uintptr_t)q->name;
-	out->check = (char *)(uintptr_t)q->check;
+	out->name = lend(q->name);
+	out->check = lend(q->check);
 	out->on_fail = (Synod__Definition__Quality__OnFail)q->on_fail;
 	out->fields = arena_alloc(c->arena,
 				  (q->n_fields + 1) * sizeof(out->fields[0]));
 	for (size_t i = 0; i < q->n_fields; i++)
-		out->fields[out->n_fields++] =
-			(char *)(uintptr_t)q->fields[i].text;
+		out->fields[out->n_fields++] = lend(q->fields[i].text);
 	return out;
 }
 

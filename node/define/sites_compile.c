@@ -23,22 +23,15 @@ uint32_t compile_site_id(struct compile *c)
 
 /* -- who goes -------------------------------------------------------------- */
 
-static bool has_connection(const struct define_text *d, const char *name)
-{
-	for (size_t i = 0; i < d->n_connections; i++)
-		if (strcmp(d->connections[i].name, name) == 0)
-			return true;
-	return false;
-}
-
 bool compile_is_off_list(const struct compile *c,
 			 const Synod__Definition__Connection *k)
 {
 	const struct define_text *d = c->text;
 
 	return k->list[0] && d->connections_key &&
-	       !has_connection(d, k->name) &&
-	       (define_list_named(d, k->list) || has_connection(d, k->list));
+	       !define_has_connection(d, k->name) &&
+	       (define_list_named(d, k->list) ||
+		define_has_connection(d, k->list));
 }
 
 const char *compile_share_of(const struct define_sync *s)

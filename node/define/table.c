@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/config/nearest.h"
+#include "node/define/lend.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 #include "proto/lookup.h"
@@ -132,17 +133,15 @@ static void take_ignored(struct table_work *w, size_t i,
 {
 	const struct connector_schema *schema = &w->sides[i].schema;
 
-	static char none[] = "";
-
 	out->ignored =
 		arena_zero(w->c->arena, schema->n + 1, sizeof(out->ignored[0]));
 	/* See definition_knows_columns. */
 	if (w->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__FOLLOW)
-		out->ignored[out->n_ignored++] = none;
+		out->ignored[out->n_ignored++] = lend("");
 	for (size_t j = 0; j < schema->n; j++)
 		if (!table_is_taken(w, i, &schema->columns[j]))
 			out->ignored[out->n_ignored++] =
-				(char *)(uintptr_t)schema->columns[j].name;
+				lend(schema->columns[j].name);
 }
 
 static void take_mappings(struct table_work *w, size_t side,
@@ -184,15 +183,14 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	synod__definition__side__init(out);
 	out->connection_id = s->connection->definition->id;
 	out->is_site = s->connection->definition->list[0] != '\0';
-	out->table = (char *)(uintptr_t)s->schema.table;
+	out->table = lend(s->schema.table);
 	out->is_source = w->sync->is_two_way || i == 0;
 	out->is_target = w->sync->is_two_way || i > 0;
 	out->tells_before = w->sync->is_two_way && s->schema.tells_before;
 	out->n_columns = w->n_fields;
 	out->columns = arena_zero(arena, w->n_fields, sizeof(out->columns[0]));
 	for (size_t j = 0; j < w->n_fields; j++)
-		out->columns[j] =
-			(char *)(uintptr_t)w->fields[j].columns[i]->name;
+		out->columns[j] = lend(w->fields[j].columns[i]->name);
 	out->constants = s->part.constants;
 	out->n_constants = s->part.n_constants;
 	take_ignored(w, i, out);
@@ -239,7 +237,7 @@ static Synod__Definition__Table *make_table(struct table_work *w)
 	struct arena *arena = w->c->arena;
 	Synod__Definition__Table *t = arena_alloc(arena, sizeof *t);
 	synod__definition__table__init(t);
-	t->name = (char *)(uintptr_t)w->sides[0].schema.table;
+	t->name = lend(w->sides[0].schema.table);
 	t->n_fields = w->n_fields;
 	t->fields = arena_zero(arena, w->n_fields, sizeof(t->fields[0]));
 	for (size_t i = 0; i < w->n_fields; i++) {

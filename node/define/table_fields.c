@@ -10,6 +10,7 @@
 #include "connectors/slice.h"
 #include "node/config/nearest.h"
 #include "node/define/compare.h"
+#include "node/define/lend.h"
 #include "node/define/names.h"
 #include "node/define/table_inner.h"
 #include "proto/level.h"
@@ -207,9 +208,8 @@ static bool is_left_out(const struct table_work *w, size_t side,
 {
 	const struct define_table *t = w->text;
 
-	for (size_t i = 0; i < t->n_except; i++)
-		if (t->except[i].text && names_match(t->except[i].text, column))
-			return true;
+	if (define_leaves_out(t, column))
+		return true;
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const char *name =
 			define_column(&t->fields[i], w->sides[side].name, NULL);
@@ -550,7 +550,7 @@ void table_find_type(struct table_work *w, const struct table_field *f,
 		arena_zero(w->c->arena, w->n_sides, sizeof(side_of[0]));
 	size_t n = 0;
 	struct compile_types types;
-	out->name = (char *)(uintptr_t)f->columns[0]->name;
+	out->name = lend(f->columns[0]->name);
 	out->is_key = f->is_key;
 	for (size_t i = 0; i < w->n_sides; i++) {
 		if (w->sync->is_two_way || i == 0)

@@ -87,8 +87,41 @@ void define_count(const struct define_text *d, size_t *n_connections,
 
 /* -- what it says ---------------------------------------------------------- */
 
-static const struct yaml_node *find_key(const struct config_others *others,
-					const char *name)
+const struct define_sync *define_sync_named(const struct define_text *d,
+					    const char *name)
+{
+	for (size_t i = 0; d && i < d->n_syncs; i++)
+		if (strcmp(d->syncs[i].name, name) == 0)
+			return &d->syncs[i];
+	return NULL;
+}
+
+bool define_has_connection(const struct define_text *d, const char *name)
+{
+	for (size_t i = 0; i < d->n_connections; i++)
+		if (strcmp(d->connections[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+bool define_is_member(const struct define_sync *s, const char *connection)
+{
+	for (size_t i = 0; i < s->n_members; i++)
+		if (strcmp(s->members[i].text, connection) == 0)
+			return true;
+	return false;
+}
+
+bool define_has_pattern(const struct define_sync *s)
+{
+	for (size_t i = 0; i < s->n_tables; i++)
+		if (s->tables[i].is_pattern)
+			return true;
+	return false;
+}
+
+const struct yaml_node *define_key(const struct config_others *others,
+				   const char *name)
 {
 	for (size_t i = 0; i < others->n; i++)
 		if (strcmp(others->keys[i]->text, name) == 0)
@@ -107,7 +140,7 @@ static const char *text_of(const struct yaml_node *key)
 const char *define_option(const struct define_connection *c,
 			  const struct connector_option *option)
 {
-	const char *text = text_of(find_key(&c->options, option->name));
+	const char *text = text_of(define_key(&c->options, option->name));
 	return text ? text : option->preset;
 }
 
@@ -116,7 +149,7 @@ static const char *choose(const struct config_others *sides,
 			  const char *connection, const char *all,
 			  const struct yaml_node **node)
 {
-	const struct yaml_node *key = find_key(sides, connection);
+	const struct yaml_node *key = define_key(sides, connection);
 	const char *text = text_of(key);
 	if (text && node)
 		*node = key->value;
@@ -284,7 +317,7 @@ static const struct yaml_node *relative_path(const struct define_connection *c)
 	while (o && o->name && !o->is_path)
 		o++;
 	const struct yaml_node *key =
-		o && o->name ? find_key(&c->options, o->name) : NULL;
+		o && o->name ? define_key(&c->options, o->name) : NULL;
 	const char *text = text_of(key);
 	if (!text || text[0] == '/')
 		return NULL;

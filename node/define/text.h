@@ -258,6 +258,16 @@ const struct yaml_node *define_value(struct config_problems *problems,
 				     const struct yaml_node *key);
 
 /* -- text.c --------------------------------------------------------- */
+/* NULL: there is none of that name, or no text. */
+const struct define_sync *define_sync_named(const struct define_text *d,
+					    const char *name);
+bool define_has_connection(const struct define_text *d, const char *name);
+bool define_is_member(const struct define_sync *s, const char *connection);
+/* Does it mean tables by a pattern, or by `all`? */
+bool define_has_pattern(const struct define_sync *s);
+/* The key of that name among them; NULL: none. */
+const struct yaml_node *define_key(const struct config_others *others,
+				   const char *name);
 /* The item that stands for all that are not named: `all`, as a plain word. */
 bool define_is_all(const char *text, const struct yaml_node *node);
 /* Where the byte at an offset of a text stands in the file; the start of the

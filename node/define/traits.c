@@ -17,14 +17,6 @@ void compile_untold(struct compile *c, const struct define_connection *k,
 				   k->name, k->type);
 }
 
-static bool has_pattern(const struct define_sync *s)
-{
-	for (size_t i = 0; i < s->n_tables; i++)
-		if (s->tables[i].is_pattern)
-			return true;
-	return false;
-}
-
 /* What the sync asks of this member and its kind cannot; NULL: nothing. */
 static const char *find_lack(const struct define_sync *s, size_t member,
 			     const struct connector *k)
@@ -43,7 +35,7 @@ static const char *find_lack(const struct define_sync *s, size_t member,
 	if (s->is_two_way && (!t->has_transactions || !t->keeps_checkpoint ||
 			      t->takes_what_comes || !k->read.open))
 		return "cannot be synced both ways: write 'from' and 'to'";
-	if (t->takes_what_comes && has_pattern(s))
+	if (t->takes_what_comes && define_has_pattern(s))
 		return "has no tables that 'all' or a pattern could mean: name "
 		       "each table";
 	if (s->schema == SYNOD__DEFINITION__SYNC__SCHEMA__EVOLVE &&

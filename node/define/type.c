@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "node/define/compile.h"
+#include "node/define/lend.h"
 
 static const char *native_of(const struct connector_column *c)
 {
@@ -35,7 +36,7 @@ static void take(const struct compile_field *f,
 {
 	bool has_name = c->type == VALUE_NATIVE || c->type == VALUE_ENUM;
 	out->type = (uint32_t)c->type;
-	out->native = (char *)(uintptr_t)(has_name ? native_of(c) : "");
+	out->native = lend(has_name ? native_of(c) : "");
 	out->is_lossy = f->is_lossy && has_notes;
 }
 
