@@ -25,6 +25,7 @@ synod_room(synod_define
     holds.c
     join.c
     key.c
+    line.c
     lists.c
     look.c
     loss.c

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/define/compare.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
@@ -306,14 +305,13 @@ void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		       const char *table, const char *why)
 {
 	Synod__Definition__LeftOut *out = arena_alloc(c->arena, sizeof *out);
-	struct define_change *change = define_change_add(
-		c->plan, '!', "left out", "%s: %s", table, why);
+	struct define_change *change = line_add(
+		c->plan, LINE_LEFT_OUT, of_sync(s->name), "%s: %s", table, why);
 
 	synod__definition__left_out__init(out);
 	out->table = lend(table);
 	out->why = lend(why);
 	s->left_out[s->n_left_out++] = out;
-	define_change_what(c->plan, change, "sync %s", s->name);
 	change->table = table;
 	change->shape = shape_of(c->arena, out->why);
 }
@@ -386,23 +384,17 @@ static size_t put_lone(struct line *l, const struct define_sync *s,
 static void tell_lone(struct compile *c, struct sync_work *w,
 		      const struct found *f)
 {
+	const struct line_subject what = of_sync(w->text->name);
 	struct line lone = {0}, doubtful = {0};
-	struct define_change *change;
 
-	if (put_lone(&lone, w->text, f, false)) {
-		change = define_change_add(c->plan, '=', "left out",
-					   "not on all sides, so not synced: "
-					   "%s",
-					   lone.text);
-		define_change_what(c->plan, change, "sync %s", w->text->name);
-	}
-	if (!put_lone(&doubtful, w->text, f, true))
-		return;
-	change = define_change_add(c->plan, '!', "left out",
-				   "which of them are one is not certain, name "
-				   "them in 'tables': %s",
-				   doubtful.text);
-	define_change_what(c->plan, change, "sync %s", w->text->name);
+	if (put_lone(&lone, w->text, f, false))
+		line_add(c->plan, LINE_LONE, what,
+			 "not on all sides, so not synced: %s", lone.text);
+	if (put_lone(&doubtful, w->text, f, true))
+		line_add(c->plan, LINE_LEFT_OUT, what,
+			 "which of them are one is not certain, name them in "
+			 "'tables': %s",
+			 doubtful.text);
 }
 
 /* -- the whole ------------------------------------------------------------- */

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "connectors/worth.h"
-#include "node/define/compare.h"
+#include "node/define/compile.h"
 #include "proto/lookup.h"
 
 enum {
@@ -243,29 +243,15 @@ static void tell(struct compile *c, const struct compile_meeting *m,
 		"other; give one side other numbers first, or say in the "
 		"definition whose rows count";
 	const char *table = m->table->sides[0]->table;
-	struct line l = {0};
-	struct define_change *change = define_change_add(
-		c->plan, '!', "check failed", "%s: %zu of %zu %s", table,
-		n_apart, n_both, lost);
+	struct define_change *change =
+		line_add(c->plan, LINE_FAILED, of_sync(m->sync->name),
+			 "%s: %zu of %zu %s", table, n_apart, n_both, lost);
 
-	define_change_what(c->plan, change, "sync %s", m->sync->name);
 	change->table = table;
 	change->shape = lost;
-	line_put(&l, "initial: { authority: %s }",
-		 lookup_connection_name(c->out, m->sync->connection_ids[0]));
-	change->repair = arena_strdup(c->arena, l.text);
-	c->plan->n_failed++;
-}
-
-static void tell_unseen(struct compile *c, const struct compile_meeting *m)
-{
-	const char *table = m->table->sides[0]->table;
-	struct define_change *change = define_change_add(
-		c->plan, '!', "warning", "%s: %s", table, unseen);
-
-	define_change_what(c->plan, change, "sync %s", m->sync->name);
-	change->table = table;
-	change->shape = unseen;
+	change->repair = line_format(
+		c->plan, "initial: { authority: %s }",
+		lookup_connection_name(c->out, m->sync->connection_ids[0]));
 }
 
 /* The first side that has rows against each behind it. */
@@ -306,7 +292,8 @@ void compile_apart(struct compile *c)
 		s->n = 0;
 		if ((clock_mono_us(&clock) > until_us || look(c, m, s)) &&
 		    is_ready)
-			tell_unseen(c, m);
+			line_warn(c->plan, of_sync(m->sync->name),
+				  m->table->sides[0]->table, unseen);
 		arena_free(&s->arena);
 	}
 	for (size_t i = 0; i < c->out->n_connections; i++) {

@@ -38,11 +38,9 @@ void compile_down(struct compile *c, struct compile_connection *k,
 		return;
 	k->is_down = true;
 	c->is_broken = true;
-	c->plan->n_failed++;
 	struct define_change *change =
-		define_change_add(c->plan, '!', "check failed", "%s", e->text);
-	define_change_what(c->plan, change, "connection %s",
-			   k->definition->name);
+		line_add(c->plan, LINE_FAILED,
+			 of_connection(k->definition->name), "%s", e->text);
 	if (e->code != ERR_PERMISSION || !k->connector ||
 	    !k->connector->account)
 		return;
@@ -143,17 +141,15 @@ static void take_findings(struct compile *c, size_t i,
 		const struct connector_finding *f = &found[i].list[j];
 		if (compile_refer(c, i, f, found))
 			continue;
-		struct define_change *change = define_change_add(
-			c->plan, '!', f->is_fatal ? "check failed" : "warning",
+		struct define_change *change = line_add(
+			c->plan, f->is_fatal ? LINE_FAILED : LINE_WARNING,
+			of_connection(c->connections[i].definition->name),
 			"%s%s%s", f->table ? f->table : "",
 			f->table ? ": " : "", f->text);
-		define_change_what(c->plan, change, "connection %s",
-				   c->connections[i].definition->name);
 		change->repair = f->repair;
 		change->table = f->table;
 		change->shape = f->shape;
 		change->marks = f->marks;
-		c->plan->n_failed += f->is_fatal;
 	}
 }
 

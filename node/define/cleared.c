@@ -85,7 +85,6 @@ static void take_column(const struct heir *h, size_t field)
 	const struct compile_connection *k =
 		compile_connection_of(c, h->side->connection_id);
 	char *name = h->old->columns[field];
-	struct define_change *change;
 
 	if (!name[0] || is_synced(h, name))
 		return;
@@ -93,25 +92,24 @@ static void take_column(const struct heir *h, size_t field)
 	if (!column || column->is_generated)
 		return;
 	const char *why = why_they_stay(h, field, column);
+	const struct line_subject what = {
+		"table",
+		line_format(c->plan, "%s/%s", h->sync->name, h->table->name)};
 	if (why) {
-		change = define_change_add(
-			c->plan, '!', "warning",
-			"the values of column %s stay in %s: %s. To be rid of "
-			"them run there: %s",
-			name, k->definition->name, why,
-			(column->is_nullable ? create_emptying
-					     : create_dropping)(
-				k->connector, h->side->table, name, c->arena));
+		line_add(c->plan, LINE_WARNING, what,
+			 "the values of column %s stay in %s: %s. To be rid of "
+			 "them run there: %s",
+			 name, k->definition->name, why,
+			 (column->is_nullable ? create_emptying
+					      : create_dropping)(
+				 k->connector, h->side->table, name, c->arena));
 	} else {
-		change = define_change_add(
-			c->plan, '-', "destructive",
-			"column %s is no longer synced; its values leave %s: "
-			"it is set to NULL there",
-			name, k->definition->name);
+		line_add(c->plan, LINE_GONE, what,
+			 "column %s is no longer synced; its values leave %s: "
+			 "it is set to NULL there",
+			 name, k->definition->name);
 		h->side->cleared[h->side->n_cleared++] = name;
 	}
-	define_change_what(c->plan, change, "table %s/%s", h->sync->name,
-			   h->table->name);
 }
 
 static void take_table(struct heir *h)

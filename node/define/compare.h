@@ -5,35 +5,23 @@
 
 #include "node/define/compile.h"
 
-enum { LINE_MAX_BYTES = 1024 };
-
-/* A text that grows; what does not fit is left out. */
-struct line {
-	char text[LINE_MAX_BYTES];
-	size_t len;
-};
-__attribute__((format(printf, 2, 3))) void line_put(struct line *l,
-						    const char *fmt, ...);
-
 struct compare {
 	struct define_plan *plan;
 	const struct compile *compile;
 	const Synod__Definition__Definition *old, *new;
 };
-/* A line of the plan; texts are copied. */
-void compare_add(struct compare *k, char mark, const char *class_name,
-		 const char *what, const struct line *l);
 
 /* "setting  was  ->  now", unless both are the same. */
-void compare_setting(struct compare *k, const char *what, const char *setting,
-		     const struct line *was, const struct line *now);
+void compare_setting(struct compare *k, struct line_subject what,
+		     const char *setting, const char *was, const char *now);
 
 /* -- plan_rules.c --------------------------------------------------- */
 /* Rules of conflicts: of a sync, of a table that was there before and of its
  * fields. */
 void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
-		      const Synod__Definition__Sync *s, const char *what);
-void compare_table_rules(struct compare *k, const char *what,
+		      const Synod__Definition__Sync *s,
+		      struct line_subject what);
+void compare_table_rules(struct compare *k, struct line_subject what,
 			 const Synod__Definition__Table *was,
 			 const Synod__Definition__Table *t);
 /* Equal but for the rules. */

@@ -422,13 +422,8 @@ static void tell_single(struct compile *c, const struct sync_work *w,
 	const char *table = w->out->tables[w->out->n_tables - 1]->name;
 	const char *why = compile_single(c, w->text, text);
 
-	if (!why)
-		return;
-	struct define_change *change = define_change_add(
-		c->plan, '!', "warning", "%s: %s", table, why);
-	define_change_what(c->plan, change, "sync %s", w->text->name);
-	change->table = table;
-	change->shape = why;
+	if (why)
+		line_warn(c->plan, of_sync(w->text->name), table, why);
 }
 
 static void take_written(struct compile *c, struct sync_work *w,

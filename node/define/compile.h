@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "connectors/contract.h"
+#include "node/define/line.h"
 #include "node/define/text.h"
 
 /* A connection that the text needs. */
@@ -53,14 +54,6 @@ struct compile {
 };
 
 /* -- plan.c --------------------------------------------------------- */
-/* Add a line to the plan. Texts are copied. */
-__attribute__((format(printf, 4, 5))) struct define_change *
-define_change_add(struct define_plan *p, char mark, const char *class_name,
-		  const char *fmt, ...);
-/* What the line is about; returns change. */
-__attribute__((format(printf, 3, 4))) struct define_change *
-define_change_what(struct define_plan *p, struct define_change *change,
-		   const char *fmt, ...);
 /* Compare out with what is in force. */
 void define_compare(struct compile *c);
 /* What must be looked at goes to the end, where it is seen, in the order in

@@ -255,17 +255,14 @@ static void warn_of_where(struct compile *c, const struct define_sync *s,
 	if (!s->is_two_way || s->n_members < 3 ||
 	    text->where.n_conditions < 2 || text->holds.n_conditions)
 		return;
-	struct define_change *change = define_change_add(
-		c->plan, '!', "warning",
-		"`where` says which rows leave a side: each side still "
-		"receives all rows%s; for sides that have only their own rows "
-		"write `holds` in its place",
-		text->where.on_leave == LEAVE_KEEP
-			? ""
-			: ", and one that ceases to meet it is deleted on all "
-			  "others");
-	define_change_what(c->plan, change, "table %s/%.300s", s->name,
-			   t->name);
+	line_add(c->plan, LINE_WARNING, of_table(c->plan, s->name, t->name),
+		 "`where` says which rows leave a side: each side still "
+		 "receives all rows%s; for sides that have only their own rows "
+		 "write `holds` in its place",
+		 text->where.on_leave == LEAVE_KEEP
+			 ? ""
+			 : ", and one that ceases to meet it is deleted on all "
+			   "others");
 }
 
 bool compile_where(struct compile *c, const struct define_sync *s,

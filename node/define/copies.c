@@ -4,13 +4,12 @@
  * in it for good. So it is compared with its source in place of a load; and so
  * is one whose table becomes another one. Of two ways that takes an inventory
  * (docs/why/inventory.md). */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/core/definition.h"
 #include "connectors/slice.h"
-#include "node/define/compare.h"
+#include "node/define/compile.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
@@ -191,25 +190,12 @@ static bool is_put_back(const struct compile *c,
 	return n > 0;
 }
 
-static void tell(struct compile *c, const Synod__Definition__Sync *s,
-		 const Synod__Definition__Table *t, const char *text)
-{
-	struct define_change *change = define_change_add(
-		c->plan, '!', "warning", "%s: %s", t->name, text);
-
-	define_change_what(c->plan, change, "sync %s", s->name);
-	change->table = t->name;
-	change->shape = text;
-}
-
 /* why: a sentence of its own. */
 static void tell_loaded(struct compile *c, const Synod__Definition__Sync *s,
 			const Synod__Definition__Table *t, const char *why)
 {
-	char text[sizeof come_back + CONNECTOR_TEXT_MAX];
-
-	(void)snprintf(text, sizeof text, "%s (%.400s)", come_back, why);
-	tell(c, s, t, arena_strdup(c->arena, text));
+	line_warn(c->plan, of_sync(s->name), t->name,
+		  line_format(c->plan, "%s (%.400s)", come_back, why));
 }
 
 static void have_compared(Synod__Definition__Table *t)
@@ -255,7 +241,8 @@ static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
 			is_any_new = true;
 	}
 	if (is_any_back)
-		tell(c, s, t, t->keeps_deleted ? put_back_keeping : put_back);
+		line_warn(c->plan, of_sync(s->name), t->name,
+			  t->keeps_deleted ? put_back_keeping : put_back);
 	if (!is_any_new)
 		have_compared(t);
 }
@@ -313,7 +300,7 @@ static void make_up(struct compile *c, const struct catalog *catalog,
 		tell_loaded(c, s, t, e.text);
 		return;
 	}
-	tell(c, s, t, made_up);
+	line_warn(c->plan, of_sync(s->name), t->name, made_up);
 	have_compared(t);
 }
 

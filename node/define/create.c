@@ -328,11 +328,10 @@ static void add(struct compile *c, const struct compile_lack *l,
 		const char *said, const char *sql)
 {
 	struct define_plan *p = c->plan;
-	struct define_change *change = define_change_add(
-		p, '+', "create", "%s: %s", l->schema.table, said);
+	struct define_change *change = line_add(
+		p, LINE_CREATE, of_connection(l->into->definition->name),
+		"%s: %s", l->schema.table, said);
 
-	define_change_what(p, change, "connection %s",
-			   l->into->definition->name);
 	change->table = l->schema.table;
 	change->repair = sql;
 	p->creates[p->n_creates++] =
@@ -494,15 +493,13 @@ void compile_create(struct compile *c)
 static void fail(struct define_plan *p, const struct define_create *of,
 		 const char *why)
 {
-	struct define_change *change = define_change_add(
-		p, '!', "check failed",
+	struct define_change *change = line_add(
+		p, LINE_FAILED, of_connection(of->connection->name),
 		"%s: it could not be made; its owner can do it there: %s",
 		of->table, why);
 
-	define_change_what(p, change, "connection %s", of->connection->name);
 	change->table = of->table;
 	change->repair = of->sql;
-	p->n_failed++;
 }
 
 /* Statements for one connection. */

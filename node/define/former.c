@@ -1,11 +1,10 @@
 /* Sites that have left a table, and return. What such a site has is an older
  * copy: loaded as it is, it would bring back all that was deleted since
  * (docs/why/join.md). The definition keeps their names. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/digest.h"
-#include "node/define/compare.h"
+#include "node/define/compile.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
@@ -59,15 +58,10 @@ struct returning {
 
 static void tell(const struct returning *r, const char *text)
 {
-	struct define_plan *plan = r->c->plan;
-	struct define_change *change = define_change_add(
-		plan, '!', "warning", "%s: %s", r->table->name, text);
+	const char *site =
+		lookup_connection_name(r->c->out, r->side->connection_id);
 
-	define_change_what(
-		plan, change, "connection %s",
-		lookup_connection_name(r->c->out, r->side->connection_id));
-	change->table = r->table->name;
-	change->shape = text;
+	line_warn(r->c->plan, of_connection(site), r->table->name, text);
 }
 
 /* NULL: the inventory tells its old rows, and the first side makes it right. */
@@ -95,16 +89,14 @@ static const char *why_untold(const struct returning *r)
 static void take_back(const struct returning *r)
 {
 	const char *why = r->sync->is_two_way ? why_untold(r) : NULL;
-	char text[LINE_MAX_BYTES];
 
 	if (!r->sync->is_two_way) {
 		r->side->load += CONNECTOR_COMPARE;
 		tell(r,
 		     r->table->keeps_deleted ? copy_back_keeping : copy_back);
 	} else if (why) {
-		(void)snprintf(text, sizeof text, "%s (%s): %s", untold, why,
-			       way_out);
-		tell(r, arena_strdup(r->c->arena, text));
+		tell(r, line_format(r->c->plan, "%s (%s): %s", untold, why,
+				    way_out));
 	} else {
 		r->side->inventory_id = r->departure->inventory_id;
 		tell(r, r->sync->initial->authority_id ? older_by_authority

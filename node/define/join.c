@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/define/compare.h"
+#include "node/define/compile.h"
 #include "node/define/evolve.h"
 #include "node/define/lend.h"
 #include "proto/lookup.h"
@@ -309,13 +309,10 @@ static void describe_old(const struct join *j, struct line *l)
 		const Synod__Definition__Table *was = j->was->tables[i];
 		const Synod__Definition__Table *t =
 			lookup_table(j->w.out, was->id);
-		const char *comma = l->len ? ", " : "";
 		if (!t)
-			line_put(l, "%sno side has %s any more", comma,
-				 was->name);
+			line_put_item(l, "no side has %s any more", was->name);
 		else if (strcmp(t->name, was->name) != 0)
-			line_put(l, "%s%s is called %s", comma, was->name,
-				 t->name);
+			line_put_item(l, "%s is called %s", was->name, t->name);
 	}
 }
 
@@ -327,12 +324,12 @@ static void describe(struct join *j)
 
 	describe_old(j, &l);
 	for (size_t i = j->was->n_tables - j->n_dropped; i < s->n_tables; i++)
-		line_put(&l, "%s%s joins", l.len ? ", " : "",
-			 s->tables[i]->name);
+		line_put_item(&l, "%s joins", s->tables[i]->name);
 	for (size_t i = 0; i < s->n_left_out; i++)
 		if (!was_left_out(j->was, s->left_out[i]))
-			line_put(&l, "%s%s is left out: %s", l.len ? ", " : "",
-				 s->left_out[i]->table, s->left_out[i]->why);
+			line_put_item(&l, "%s is left out: %s",
+				      s->left_out[i]->table,
+				      s->left_out[i]->why);
 	snprintf(j->out->message, sizeof j->out->message, "%s",
 		 l.len ? l.text : "what was left out is gone");
 }

@@ -8,11 +8,11 @@ static void warn(struct table_work *w, size_t side, uint32_t field,
 		 const char *text)
 {
 	const struct table_side *s = &w->sides[side];
-	struct define_change *change = define_change_add(
-		w->c->plan, '!', "warning", "column %s of %s: %s",
-		w->fields[field].columns[side]->name, s->schema.table, text);
+	struct define_change *change = line_add(
+		w->c->plan, LINE_WARNING, of_connection(s->name),
+		"column %s of %s: %s", w->fields[field].columns[side]->name,
+		s->schema.table, text);
 
-	define_change_what(w->c->plan, change, "connection %s", s->name);
 	change->table = s->schema.table;
 	change->shape = text;
 }

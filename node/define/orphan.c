@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "connectors/references.h"
-#include "node/define/compare.h"
 #include "node/define/compile.h"
 #include "proto/lookup.h"
 

@@ -1,14 +1,6 @@
-/* Compare: what a new definition changes, line by line, and how deep it goes.
- *
- *   new          something that was not there
- *   live         counts from the next change on; nothing stops
- *   restart      tasks start again where they were
- *   load         the table goes on; what is new of it is brought over
- *   reload       the table is another one: its rows are brought over again
- *   destructive  what is known of it goes: positions, conflicts, dead letters
- */
+/* Compare: what a new definition changes, line by line, and how deep it goes
+ * (enum line_kind). */
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,58 +9,7 @@
 #include "base/digest.h"
 #include "cluster/core/definition.h"
 #include "node/define/compare.h"
-#include "proto/limits.h"
 #include "proto/lookup.h"
-
-/* -- lines ----------------------------------------------------------------- */
-
-__attribute__((format(printf, 2, 0))) static const char *
-format(struct define_plan *p, const char *fmt, va_list args)
-{
-	char text[LINE_MAX_BYTES];
-	vsnprintf(text, sizeof text, fmt, args);
-	return arena_strdup(&p->arena, text);
-}
-
-struct define_change *define_change_add(struct define_plan *p, char mark,
-					const char *class_name, const char *fmt,
-					...)
-{
-	p->changes = mem_room(p->changes, p->n_changes, &p->changes_cap,
-			      sizeof p->changes[0]);
-	struct define_change *change = &p->changes[p->n_changes++];
-	va_list args;
-	va_start(args, fmt);
-	*change = (struct define_change){.mark = mark,
-					 .what = "",
-					 .class_name = class_name,
-					 .text = format(p, fmt, args)};
-	va_end(args);
-	return change;
-}
-
-struct define_change *define_change_what(struct define_plan *p,
-					 struct define_change *change,
-					 const char *fmt, ...)
-{
-	va_list args;
-	va_start(args, fmt);
-	change->what = format(p, fmt, args);
-	va_end(args);
-	return change;
-}
-
-void line_put(struct line *l, const char *fmt, ...)
-{
-	va_list args;
-	va_start(args, fmt);
-	int n = vsnprintf(l->text + l->len, sizeof l->text - l->len, fmt, args);
-	va_end(args);
-	if (n > 0)
-		l->len += (size_t)n < sizeof l->text - l->len
-				  ? (size_t)n
-				  : sizeof l->text - l->len - 1;
-}
 
 /* -- names ----------------------------------------------------------------- */
 
@@ -83,11 +24,6 @@ static void put_members(struct line *l, const Synod__Definition__Definition *d,
 				 : i == 1        ? " -> "
 						 : ", ",
 				 compare_member(d, s, i));
-}
-
-static void put_option(struct line *l, const Synod__Definition__Option *o)
-{
-	line_put(l, " %s=%s", o->name, o->value);
 }
 
 /* -- connections ----------------------------------------------------------- */
@@ -110,23 +46,15 @@ static void put_options(struct line *l, const Synod__Definition__Connection *a,
 			find_option(a, b->options[i]->name);
 		if (was && strcmp(was->value, b->options[i]->value) == 0)
 			continue;
-		line_put(l, "%s%s %s -> %s", l->len > 0 ? ", " : "",
-			 b->options[i]->name, was ? was->value : "(default)",
-			 b->options[i]->value);
+		line_put_item(l, "%s %s -> %s", b->options[i]->name,
+			      was ? was->value : "(default)",
+			      b->options[i]->value);
 	}
 	for (size_t i = 0; i < a->n_options; i++)
 		if (!find_option(b, a->options[i]->name))
-			line_put(l, "%s%s %s -> (default)",
-				 l->len > 0 ? ", " : "", a->options[i]->name,
-				 a->options[i]->value);
-}
-
-void compare_add(struct compare *k, char mark, const char *class_name,
-		 const char *what, const struct line *l)
-{
-	struct define_change *change =
-		define_change_add(k->plan, mark, class_name, "%s", l->text);
-	define_change_what(k->plan, change, "%s", what);
+			line_put_item(l, "%s %s -> (default)",
+				      a->options[i]->name,
+				      a->options[i]->value);
 }
 
 static void compare_connection(struct compare *k,
@@ -134,103 +62,91 @@ static void compare_connection(struct compare *k,
 {
 	const Synod__Definition__Connection *was =
 		lookup_connection_named(k->old, c->name);
+	const struct line_subject what = of_connection(c->name);
 	struct line l = {0};
-	char what[LIMIT_NAME_BYTES + 32];
-	snprintf(what, sizeof what, "connection %s", c->name);
+
 	if (!was) {
-		line_put(&l, "%s", c->type);
 		for (size_t i = 0; i < c->n_options; i++)
-			put_option(&l, c->options[i]);
-		compare_add(k, '+', "new", what, &l);
+			line_put(&l, " %s=%s", c->options[i]->name,
+				 c->options[i]->value);
+		line_add(k->plan, LINE_NEW, what, "%s%s", c->type, l.text);
 	} else if (was->id != c->id) {
-		line_put(&l, "type %s -> %s: another system", was->type,
-			 c->type);
-		compare_add(k, '~', "destructive", what, &l);
+		line_add(k->plan, LINE_REPLACED, what,
+			 "type %s -> %s: another system", was->type, c->type);
 	} else if (!definition_same(&was->base, &c->base)) {
 		put_options(&l, was, c);
 		if (l.len == 0)
 			line_put(&l, c->list[0] ? "it is a site now"
 						: "it is no site any more");
-		compare_add(k, '~', "restart", what, &l);
+		line_add(k->plan, LINE_RESTART, what, "%s", l.text);
 	}
 }
 
 /* -- syncs ----------------------------------------------------------------- */
 
-void compare_setting(struct compare *k, const char *what, const char *setting,
-		     const struct line *was, const struct line *now)
+void compare_setting(struct compare *k, struct line_subject what,
+		     const char *setting, const char *was, const char *now)
 {
-	struct line l = {0};
-	if (strcmp(was->text, now->text) == 0)
-		return;
-	line_put(&l, "%s  %.400s  ->  %.400s", setting, was->text, now->text);
-	bool is_live = strncmp(setting, "between", 7) != 0;
-	compare_add(k, '~', is_live ? "live" : "restart", what, &l);
+	bool is_live = strcmp(setting, "between") != 0;
+
+	if (strcmp(was, now) != 0)
+		line_add(k->plan, is_live ? LINE_LIVE : LINE_RESTART, what,
+			 "%s  %.400s  ->  %.400s", setting, was, now);
 }
 
-static void put_initial(struct line *l, const Synod__Definition__Definition *d,
-			const Synod__Definition__Initial *i)
+static const char *initial_text(struct compare *k,
+				const Synod__Definition__Definition *d,
+				const Synod__Definition__Initial *i)
 {
-	if (i)
-		line_put(l, "%s, authority %s, chunk %" PRIu32,
-			 i->is_off ? "none" : "merge",
-			 i->authority_id
-				 ? lookup_connection_name(d, i->authority_id)
-				 : "none",
-			 i->chunk);
+	if (!i)
+		return "";
+	return line_format(k->plan, "%s, authority %s, chunk %" PRIu32,
+			   i->is_off ? "none" : "merge",
+			   i->authority_id
+				   ? lookup_connection_name(d, i->authority_id)
+				   : "none",
+			   i->chunk);
 }
 
-static void put_refill(struct line *l, const Synod__Definition__Refill *r)
+static const char *refill_text(struct compare *k,
+			       const Synod__Definition__Refill *r)
 {
-	if (r)
-		line_put(l, "wait %g s, pause %g s, %s tables",
-			 r->wait_ms / 1e3, r->pause_ms / 1e3,
-			 r->is_for_all ? "all" : "referred");
-	else
-		line_put(l, "as by default");
-}
-
-static const char *schema_rule(Synod__Definition__Sync__Schema rule)
-{
-	static const char *const names[] = {"follow", "evolve", "pause"};
-
-	return names[rule];
+	if (!r)
+		return "as by default";
+	return line_format(k->plan, "wait %g s, pause %g s, %s tables",
+			   r->wait_ms / 1e3, r->pause_ms / 1e3,
+			   r->is_for_all ? "all" : "referred");
 }
 
 static void compare_settings(struct compare *k,
 			     const Synod__Definition__Sync *was,
-			     const Synod__Definition__Sync *s, const char *what)
+			     const Synod__Definition__Sync *s,
+			     struct line_subject what)
 {
-	struct line a = {0};
-	struct line b = {0};
+	static const char *const schemas[] = {"follow", "evolve", "pause"};
+	struct line a = {0}, b = {0};
+
 	put_members(&a, k->old, was);
 	put_members(&b, k->new, s);
-	compare_setting(k, what, "between", &a, &b);
+	compare_setting(k, what, "between", a.text, b.text);
 	compare_policies(k, was, s, what);
-	a = b = (struct line){0};
-	put_initial(&a, k->old, was->initial);
-	put_initial(&b, k->new, s->initial);
-	compare_setting(k, what, "initial", &a, &b);
-	a = b = (struct line){0};
-	put_refill(&a, was->refill);
-	put_refill(&b, s->refill);
-	compare_setting(k, what, "refill", &a, &b);
-	a = b = (struct line){0};
-	line_put(&a, "%s", schema_rule(was->schema));
-	line_put(&b, "%s", schema_rule(s->schema));
-	compare_setting(k, what, "schema", &a, &b);
-	a = b = (struct line){0};
-	line_put(&a, "%s", was->takes_tables ? "join" : "stay out");
-	line_put(&b, "%s", s->takes_tables ? "join" : "stay out");
-	compare_setting(k, what, "tables that come", &a, &b);
+	compare_setting(k, what, "initial",
+			initial_text(k, k->old, was->initial),
+			initial_text(k, k->new, s->initial));
+	compare_setting(k, what, "refill", refill_text(k, was->refill),
+			refill_text(k, s->refill));
+	compare_setting(k, what, "schema", schemas[was->schema],
+			schemas[s->schema]);
+	compare_setting(k, what, "tables that come",
+			was->takes_tables ? "join" : "stay out",
+			s->takes_tables ? "join" : "stay out");
 }
 
 static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 {
 	const Synod__Definition__Sync *was = lookup_sync_named(k->old, s->name);
-	char what[LIMIT_NAME_BYTES + 32];
+	const struct line_subject what = of_sync(s->name);
 	struct line l = {0};
-	snprintf(what, sizeof what, "sync %s", s->name);
 	if (!was) {
 		put_members(&l, k->new, s);
 		size_t n = s->n_tables + compile_lacking(k->compile, s->name);
@@ -239,7 +155,7 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 			line_put(&l, "; schema: evolve makes new columns on "
 				     "all sides, so let no migration make "
 				     "them there, too");
-		compare_add(k, '+', "new", what, &l);
+		line_add(k->plan, LINE_NEW, what, "%s", l.text);
 		return;
 	}
 	compare_settings(k, was, s, what);
@@ -251,47 +167,38 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 /* What stays without being named: nobody shall wonder. */
 static void add_kept(struct compare *k)
 {
+	static const char stays[] =
+		"stays: it is not named here (--prune removes it)";
 	const struct define_text *d = k->compile->text;
-	struct line l = {0};
-	char what[LIMIT_NAME_BYTES + 32];
-	line_put(&l, "stays: it is not named here (--prune removes it)");
+
 	for (size_t i = 0; i < k->new->n_syncs; i++) {
-		if (define_sync_named(d, k->new->syncs[i]->name))
-			continue;
-		snprintf(what, sizeof what, "sync %s", k->new->syncs[i]->name);
-		compare_add(k, '=', "kept", what, &l);
+		const char *name = k->new->syncs[i]->name;
+		if (!define_sync_named(d, name))
+			line_add(k->plan, LINE_KEPT, of_sync(name), stays);
 	}
-	for (size_t i = 0; d->connections_key && i < k->new->n_connections;
-	     i++) {
+	for (size_t i = 0; i < k->new->n_connections; i++) {
 		const char *name = k->new->connections[i]->name;
-		if (define_has_connection(d, name))
-			continue;
-		snprintf(what, sizeof what, "connection %s", name);
-		compare_add(k, '=', "kept", what, &l);
+		if (d->connections_key && !define_has_connection(d, name))
+			line_add(k->plan, LINE_KEPT, of_connection(name),
+				 stays);
 	}
 }
 
 static void add_gone(struct compare *k)
 {
-	char what[LIMIT_NAME_BYTES + 32];
-	struct line l = {0};
-	line_put(&l,
-		 "its positions, open conflicts and dead letters go; rows stay "
-		 "where they are");
 	for (size_t i = 0; i < k->old->n_syncs; i++) {
-		if (lookup_sync_named(k->new, k->old->syncs[i]->name))
-			continue;
-		snprintf(what, sizeof what, "sync %s", k->old->syncs[i]->name);
-		compare_add(k, '-', "destructive", what, &l);
+		const char *name = k->old->syncs[i]->name;
+		if (!lookup_sync_named(k->new, name))
+			line_add(k->plan, LINE_GONE, of_sync(name),
+				 "its positions, open conflicts and dead "
+				 "letters go; rows stay where they are");
 	}
-	l = (struct line){0};
-	line_put(&l, "what was kept there for Synod is no longer read");
 	for (size_t i = 0; i < k->old->n_connections; i++) {
 		const char *name = k->old->connections[i]->name;
-		if (lookup_connection_named(k->new, name))
-			continue;
-		snprintf(what, sizeof what, "connection %s", name);
-		compare_add(k, '-', "destructive", what, &l);
+		if (!lookup_connection_named(k->new, name))
+			line_add(k->plan, LINE_GONE, of_connection(name),
+				 "what was kept there for Synod is no longer "
+				 "read");
 	}
 }
 

@@ -85,23 +85,12 @@ static void put_quality(struct line *l, const Synod__Definition__Table *t)
 
 /* -- a sync ---------------------------------------------------------------- */
 
-static void compare_words(struct compare *k, const char *what,
-			  const char *setting, const char *was, const char *now)
-{
-	struct line a = {0};
-	struct line b = {0};
-
-	line_put(&a, "%s", was);
-	line_put(&b, "%s", now);
-	compare_setting(k, what, setting, &a, &b);
-}
-
 void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
-		      const Synod__Definition__Sync *s, const char *what)
+		      const Synod__Definition__Sync *s,
+		      struct line_subject what)
 {
 	Synod__Definition__Policy preset;
-	struct line a = {0};
-	struct line b = {0};
+	struct line a = {0}, b = {0};
 
 	synod__definition__policy__init(&preset);
 	const Synod__Definition__Policy *old =
@@ -109,34 +98,33 @@ void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
 	const Synod__Definition__Policy *new = s->policy ? s->policy : &preset;
 	put_rule(&a, k->old, old);
 	put_rule(&b, k->new, new);
-	compare_setting(k, what, "conflicts.default", &a, &b);
-	compare_words(k, what, "conflicts.merge", unit(old), unit(new));
-	compare_words(k, what, "conflicts.delete_vs_update",
-		      delete_rule(old->delete_vs_update, "as-default"),
-		      delete_rule(new->delete_vs_update, "as-default"));
-	compare_words(k, what, "conflicts.key_vs_update",
-		      delete_rule(old->key_vs_update, "as-delete"),
-		      delete_rule(new->key_vs_update, "as-delete"));
-	compare_words(k, what, "base", was->keeps_base ? "keep" : "in-flight",
-		      s->keeps_base ? "keep" : "in-flight");
+	compare_setting(k, what, "conflicts.default", a.text, b.text);
+	compare_setting(k, what, "conflicts.merge", unit(old), unit(new));
+	compare_setting(k, what, "conflicts.delete_vs_update",
+			delete_rule(old->delete_vs_update, "as-default"),
+			delete_rule(new->delete_vs_update, "as-default"));
+	compare_setting(k, what, "conflicts.key_vs_update",
+			delete_rule(old->key_vs_update, "as-delete"),
+			delete_rule(new->key_vs_update, "as-delete"));
+	compare_setting(k, what, "base", was->keeps_base ? "keep" : "in-flight",
+			s->keeps_base ? "keep" : "in-flight");
 }
 
 /* -- a table and its fields ------------------------------------------------ */
 
-void compare_table_rules(struct compare *k, const char *what,
+void compare_table_rules(struct compare *k, struct line_subject what,
 			 const Synod__Definition__Table *was,
 			 const Synod__Definition__Table *t)
 {
-	struct line a = {0};
-	struct line b = {0};
+	struct line a = {0}, b = {0};
 
 	put_own(&a, k->old, was->policy);
 	put_own(&b, k->new, t->policy);
-	compare_setting(k, what, "conflicts", &a, &b);
+	compare_setting(k, what, "conflicts", a.text, b.text);
 	a = b = (struct line){0};
 	put_quality(&a, was);
 	put_quality(&b, t);
-	compare_setting(k, what, "quality", &a, &b);
+	compare_setting(k, what, "quality", a.text, b.text);
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const Synod__Definition__Field *f = t->fields[i];
 		const Synod__Definition__Field *old =
@@ -150,7 +138,7 @@ void compare_table_rules(struct compare *k, const char *what,
 			line_put(&a, "as default");
 		put_field(&b, k->new, f);
 		line_put(&setting, "conflicts.fields.%.200s", f->name);
-		compare_setting(k, what, setting.text, &a, &b);
+		compare_setting(k, what, setting.text, a.text, b.text);
 	}
 }
 
@@ -201,33 +189,24 @@ bool compare_same_table(struct compare *k, const Synod__Definition__Table *a,
 
 /* -- scripts --------------------------------------------------------------- */
 
-static void add_script(struct compare *k, char mark, const char *name,
-		       const char *text)
-{
-	struct line what = {0};
-	struct line l = {0};
-
-	line_put(&what, "script %s", name);
-	line_put(&l, "%s", text);
-	compare_add(k, mark, mark == '+' ? "new" : "live", what.text, &l);
-}
-
 void compare_scripts(struct compare *k)
 {
 	for (size_t i = 0; i < k->new->n_scripts; i++) {
 		const Synod__Definition__Script *s = k->new->scripts[i];
 		const Synod__Definition__Script *was =
 			lookup_script(k->old, s->name);
-
+		const struct line_subject what = {"script", s->name};
 		if (!was)
-			add_script(k, '+', s->name,
-				   "decides where a rule "
-				   "names it");
+			line_add(k->plan, LINE_NEW, what,
+				 "decides where a rule names it");
 		else if (strcmp(was->text, s->text) != 0)
-			add_script(k, '~', s->name, "another text");
+			line_add(k->plan, LINE_LIVE, what, "another text");
 	}
-	for (size_t i = 0; i < k->old->n_scripts; i++)
-		if (!lookup_script(k->new, k->old->scripts[i]->name))
-			add_script(k, '-', k->old->scripts[i]->name,
-				   "no rule names it");
+	for (size_t i = 0; i < k->old->n_scripts; i++) {
+		const struct line_subject what = {"script",
+						  k->old->scripts[i]->name};
+		if (!lookup_script(k->new, what.name))
+			line_add(k->plan, LINE_UNUSED, what,
+				 "no rule names it");
+	}
 }

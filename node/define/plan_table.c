@@ -1,6 +1,5 @@
 /* Compare the tables of a sync: what grew, what became another one, what is
  * gone. */
-#include <stdio.h>
 #include <string.h>
 
 #include "cluster/core/definition.h"
@@ -36,31 +35,29 @@ static void put_table(struct line *l, const Synod__Definition__Table *a,
 	for (size_t i = 0; i < b->n_fields; i++) {
 		const Synod__Definition__Field *f = b->fields[i];
 		const Synod__Definition__Field *was = lookup_field(a, f->name);
-		const char *comma = l->len > 0 ? ", " : "";
 		if (f->is_retired)
 			continue;
 		if (!was)
-			line_put(l, "%s+ %s", comma, f->name);
+			line_put_item(l, "+ %s", f->name);
 		else if (was->type != f->type)
-			line_put(l, "%s%s %s -> %s", comma, f->name,
-				 value_type_name((enum value_type)was->type),
-				 value_type_name((enum value_type)f->type));
+			line_put_item(
+				l, "%s %s -> %s", f->name,
+				value_type_name((enum value_type)was->type),
+				value_type_name((enum value_type)f->type));
 		else if (was->is_long != f->is_long)
-			line_put(l, "%s%s is given numbers of %s", comma,
-				 f->name, f->is_long ? "64 bits" : "32 bits");
+			line_put_item(l, "%s is given numbers of %s", f->name,
+				      f->is_long ? "64 bits" : "32 bits");
 		else if (!compare_same_field(was, f))
-			line_put(l, "%s%s differs", comma, f->name);
+			line_put_item(l, "%s differs", f->name);
 	}
 	for (size_t i = 0; i < a->n_fields; i++)
 		if (!a->fields[i]->is_retired &&
 		    !lookup_field(b, a->fields[i]->name))
-			line_put(l, "%s- %s", l->len > 0 ? ", " : "",
-				 a->fields[i]->name);
+			line_put_item(l, "- %s", a->fields[i]->name);
 	for (size_t i = 0; i < b->n_sides; i++)
 		if (!b->sides[i]->is_site &&
 		    !lookup_side(a, b->sides[i]->connection_id))
-			line_put(l, "%s+ side %s", l->len > 0 ? ", " : "",
-				 b->sides[i]->table);
+			line_put_item(l, "+ side %s", b->sides[i]->table);
 	compare_put_sites(l, a, b);
 }
 
@@ -101,9 +98,10 @@ static void put_before(struct line *l, const Synod__Definition__Table *a,
 		const Synod__Definition__Side *was =
 			lookup_side(a, s->connection_id);
 		if (was && was->tells_before != s->tells_before)
-			line_put(l, "%supdates of side %s %s what they changed",
-				 l->len > 0 ? ", " : "", s->table,
-				 s->tells_before ? "tell" : "no longer tell");
+			line_put_item(
+				l, "updates of side %s %s what they changed",
+				s->table,
+				s->tells_before ? "tell" : "no longer tell");
 	}
 }
 
@@ -116,8 +114,8 @@ static void put_moved(struct line *l, const Synod__Definition__Table *a,
 		const Synod__Definition__Side *was =
 			lookup_side(a, s->connection_id);
 		if (was && strcmp(was->table, s->table) != 0)
-			line_put(l, "%s%s is called %s by now",
-				 l->len > 0 ? ", " : "", was->table, s->table);
+			line_put_item(l, "%s is called %s by now", was->table,
+				      s->table);
 	}
 }
 
@@ -181,82 +179,57 @@ static void put_fate(struct line *l, const Synod__Definition__Sync *s,
 		line_put(l, "; values of columns that go stay on each side");
 }
 
-/* A setting that sides of a table may have otherwise than before. */
-struct others {
-	const char *setting;
+/* A setting that sides of a table may have otherwise than before, and what
+ * becomes of their rows by that. */
+struct side_setting {
+	const char *name;
 	bool (*is_other)(const Synod__Definition__Table *was,
 			 const Synod__Definition__Side *s);
-	const Synod__Definition__Table *was, *t;
+	const char *fate;
+};
+
+static const struct side_setting side_settings[] = {
+	{"holds", definition_holds_otherwise,
+	 "rows that belong there now arrive, the others are deleted there and "
+	 "nowhere else"},
+	{"where", definition_tells_otherwise,
+	 "rows that leave it now are written where they are missing or differ; "
+	 "none is deleted: those that it keeps to itself now, or has deleted "
+	 "so, stay on the other sides as they are"},
 };
 
 /* "holds of b and 2 more is another one; ". False: no side's is. */
 static bool put_others(struct compare *k, struct line *l,
-		       const struct others *o)
+		       const struct side_setting *setting,
+		       const Synod__Definition__Table *was,
+		       const Synod__Definition__Table *t)
 {
 	const Synod__Definition__Side *first = NULL;
 	size_t n = 0;
 
-	for (size_t i = o->t->n_sides; i-- > 0;)
-		if (o->is_other(o->was, o->t->sides[i])) {
-			first = o->t->sides[i];
+	for (size_t i = t->n_sides; i-- > 0;)
+		if (setting->is_other(was, t->sides[i])) {
+			first = t->sides[i];
 			n++;
 		}
 	if (!first)
 		return false;
-	line_put(l, "%s%s of %s", l->len > 0 ? ", " : "", o->setting,
-		 lookup_connection_name(k->new, first->connection_id));
+	line_put_item(l, "%s of %s", setting->name,
+		      lookup_connection_name(k->new, first->connection_id));
 	if (n > 1)
 		line_put(l, " and %zu more", n - 1);
 	line_put(l, " is another one; ");
 	return true;
 }
 
-/* True: sides are compared for it. */
-static bool put_holds(struct compare *k, struct line *l,
-		      const Synod__Definition__Sync *s,
-		      const Synod__Definition__Table *was,
-		      const Synod__Definition__Table *t)
-{
-	const bool is_off = s->initial && s->initial->is_off;
-
-	if (!put_others(k, l,
-			&(struct others){"holds", definition_holds_otherwise,
-					 was, t}))
-		return false;
-	line_put(l, "%s",
-		 is_off ? "rows that are there stay until they change"
-			: "rows that belong there now arrive, the others are "
-			  "deleted there and nowhere else");
-	return !is_off;
-}
-
-/* Of two ways. True: sides are compared for it. */
-static bool put_where(struct compare *k, struct line *l,
-		      const Synod__Definition__Sync *s,
-		      const Synod__Definition__Table *was,
-		      const Synod__Definition__Table *t)
-{
-	const bool is_off = s->initial && s->initial->is_off;
-
-	if (!put_others(k, l,
-			&(struct others){"where", definition_tells_otherwise,
-					 was, t}))
-		return false;
-	line_put(l, "%s",
-		 is_off ? "rows that are there stay until they change"
-			: "rows that leave it now are written where they are "
-			  "missing or differ; none is deleted: those that it "
-			  "keeps to itself now, or has deleted so, stay on the "
-			  "other sides as they are");
-	return !is_off;
-}
-
 /* It is the same table, and more. */
-static void compare_grown(struct compare *k, const char *what,
+static void compare_grown(struct compare *k, struct line_subject what,
 			  const Synod__Definition__Sync *s,
 			  const Synod__Definition__Table *was,
 			  const Synod__Definition__Table *t)
 {
+	const bool is_off = s->initial && s->initial->is_off;
+	bool is_moved = false; /* sides are compared for a setting */
 	struct line l = {0};
 	compare_table_rules(k, what, was, t);
 	if (compare_same_table(k, was, t))
@@ -267,11 +240,18 @@ static void compare_grown(struct compare *k, const char *what,
 	put_before(&l, was, t);
 	put_moved(&l, was, t);
 	if (was->keeps_deleted != t->keeps_deleted)
-		line_put(&l, "%sdeletes  %s", l.len > 0 ? ", " : "",
-			 t->keeps_deleted ? "follow  ->  keep"
-					  : "keep  ->  follow");
-	bool is_moved = put_holds(k, &l, s, was, t);
-	is_moved |= put_where(k, &l, s, was, t);
+		line_put_item(&l, "deletes  %s",
+			      t->keeps_deleted ? "follow  ->  keep"
+					       : "keep  ->  follow");
+	for (size_t i = 0; i < sizeof side_settings / sizeof *side_settings;
+	     i++) {
+		if (!put_others(k, &l, &side_settings[i], was, t))
+			continue;
+		line_put(&l, "%s",
+			 is_off ? "rows that are there stay until they change"
+				: side_settings[i].fate);
+		is_moved = !is_off;
+	}
 	if (l.len == 0)
 		line_put(&l, "%s",
 			 has_other_names(was, t)
@@ -283,9 +263,9 @@ static void compare_grown(struct compare *k, const char *what,
 		line_put(&l, "; what is new of it is brought over");
 	if (is_compared)
 		put_compared(&l, t);
-	compare_add(k, '~',
-		    is_read || is_compared || is_moved ? "load" : "live", what,
-		    &l);
+	line_add(k->plan,
+		 is_read || is_compared || is_moved ? LINE_LOAD : LINE_LIVE,
+		 what, "%s", l.text);
 }
 
 /* Rows under a constant of the key that it has no more are nobody's. */
@@ -304,10 +284,9 @@ static void put_left(struct line *l, const Synod__Definition__Table *a,
 			const char *text = slice_text(c, arena);
 			if (c->is_key &&
 			    (!now || strcmp(text, slice_text(now, arena)) != 0))
-				line_put(l,
-					 "%srows with %s = %s stay as they are",
-					 l->len > 0 ? ", " : "", c->column,
-					 text);
+				line_put_item(
+					l, "rows with %s = %s stay as they are",
+					c->column, text);
 		}
 	}
 }
@@ -336,23 +315,21 @@ static bool has_other_form(const Synod__Definition__Table *was,
 }
 
 /* Nothing writes a kept row again: it shows what is to be hidden now. */
-static void warn_kept(struct compare *k, const char *what,
+static void warn_kept(struct compare *k, struct line_subject what,
 		      const Synod__Definition__Table *was,
 		      const Synod__Definition__Table *t)
 {
 	for (size_t i = 0; was && t->keeps_deleted && i < t->n_fields; i++) {
 		const Synod__Definition__Field *f = t->fields[i];
-		struct line l = {0};
 
 		if (f->is_retired || !has_other_form(was, t, f->name))
 			continue;
-		line_put(&l,
+		line_add(k->plan, LINE_WARNING, what,
 			 "rows that only the copy has (deletes: keep) keep "
 			 "%s in its old form, in clear text if it was so: "
 			 "UPDATE them there, or apply once with deletes: "
 			 "follow, which deletes them",
 			 f->name);
-		compare_add(k, '!', "warning", what, &l);
 	}
 }
 
@@ -362,8 +339,8 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 {
 	const Synod__Definition__Table *former = find_former(was, s, t);
 	struct line l = {0};
-	char what[LINE_MAX_BYTES];
-	snprintf(what, sizeof what, "table %s/%.300s", s->name, t->name);
+	const struct line_subject what = of_table(k->plan, s->name, t->name);
+
 	warn_kept(k, what, former ? former : lookup_table(was, t->id), t);
 	if (lookup_table(was, t->id)) {
 		compare_grown(k, what, s, lookup_table(was, t->id), t);
@@ -378,7 +355,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 	} else {
 		put_fields(&l, t);
 	}
-	compare_add(k, former ? '~' : '+', former ? "reload" : "new", what, &l);
+	line_add(k->plan, former ? LINE_RELOAD : LINE_NEW, what, "%s", l.text);
 }
 
 static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
@@ -386,19 +363,18 @@ static void compare_gone(struct compare *k, const Synod__Definition__Sync *was,
 {
 	for (size_t i = 0; i < was->n_tables; i++) {
 		const Synod__Definition__Table *t = was->tables[i];
-		struct line l = {0};
-		char what[LINE_MAX_BYTES];
 		if (lookup_table(s, t->id) || lookup_table_named(s, t->name))
 			continue;
-		snprintf(what, sizeof what, "table %s/%.300s", s->name,
-			 t->name);
-		bool is_lacking = compile_is_lacking(k->compile, t);
-		line_put(&l, is_lacking ? "goes on when the side that lacks it "
-					  "has it; its rows are read once more"
-					: "no longer synced; its rows stay "
-					  "where they are");
-		compare_add(k, is_lacking ? '~' : '-',
-			    is_lacking ? "load" : "destructive", what, &l);
+		const struct line_subject what =
+			of_table(k->plan, s->name, t->name);
+		if (compile_is_lacking(k->compile, t))
+			line_add(k->plan, LINE_LOAD, what,
+				 "goes on when the side that lacks it has it; "
+				 "its rows are read once more");
+		else
+			line_add(k->plan, LINE_GONE, what,
+				 "no longer synced; its rows stay where they "
+				 "are");
 	}
 }
 

@@ -94,22 +94,19 @@ static void say(struct compile *c, const struct compile_connection *source,
 	const char *actions = actions_of(f, c->arena);
 	char repair[1024];
 
-	struct define_change *change = define_change_add(
-		c->plan, '!', "check failed",
+	struct define_change *change = line_add(
+		c->plan, LINE_FAILED, of_connection(k->definition->name),
 		"%s: %s changes rows of it by a foreign key to %s (%s), and "
 		"does not tell which: this side needs the same one",
 		child->side->table, source->definition->name,
 		parent ? parent->side->table : "a table that is not synced",
 		actions + 1);
-	define_change_what(c->plan, change, "connection %s",
-			   k->definition->name);
 	change->table = child->side->table;
 	if (!replace)
 		change->repair = missing_key(c, k, child, parent, f);
 	else if (snprintf(repair, sizeof repair, "%s%s;", replace, actions) <
 		 (int)sizeof repair)
 		change->repair = arena_strdup(c->arena, repair);
-	c->plan->n_failed++;
 }
 
 bool compile_refer(struct compile *c, size_t source,

@@ -168,29 +168,15 @@ void compile_stand_in(struct compile *c)
 		if (!k->stand_in)
 			continue;
 		k->node = k->stand_in->node;
-		define_change_what(
-			c->plan,
-			define_change_add(
-				c->plan, '!', "warning",
-				"it is away, and is taken to be as the other "
-				"sites are; it catches up when it is back (%s)",
-				k->away->text),
-			"connection %s", k->definition->name);
+		line_add(c->plan, LINE_WARNING,
+			 of_connection(k->definition->name),
+			 "it is away, and is taken to be as the other "
+			 "sites are; it catches up when it is back (%s)",
+			 k->away->text);
 	}
 }
 
 /* -- tables ---------------------------------------------------------------- */
-
-static void warn(struct compile *c, const struct sync_work *w,
-		 const Synod__Definition__Table *t, const char *text)
-{
-	struct define_change *change = define_change_add(
-		c->plan, '!', "warning", "%s: %s", t->name, text);
-
-	define_change_what(c->plan, change, "sync %s", w->text->name);
-	change->table = t->name;
-	change->shape = text;
-}
 
 static const char few_numbers[] =
 	"its sites number new rows themselves, and a key of 32 bits leaves "
@@ -222,7 +208,9 @@ void compile_take_sites(struct compile *c, const struct sync_work *w,
 	if (!has_new || !w->text->is_two_way || !definition_is_numbered(t))
 		return;
 	if (!t->fields[0]->is_long)
-		warn(c, w, t, few_numbers);
+		line_warn(c->plan, of_sync(w->text->name), t->name,
+			  few_numbers);
 	if (c->out->last_site_id > LIMIT_CONNECTIONS)
-		warn(c, w, t, used_numbers);
+		line_warn(c->plan, of_sync(w->text->name), t->name,
+			  used_numbers);
 }

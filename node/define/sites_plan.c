@@ -56,8 +56,8 @@ void compare_put_sites(struct line *l, const Synod__Definition__Table *was,
 
 	for (size_t i = 0; i < 2; i++)
 		if (n[i])
-			line_put(l, "%s%c %zu site%s", l->len ? ", " : "",
-				 "+-"[i], n[i], n[i] == 1 ? "" : "s");
+			line_put_item(l, "%c %zu site%s", "+-"[i], n[i],
+				      n[i] == 1 ? "" : "s");
 }
 
 /* -- lines that are alike -------------------------------------------------- */

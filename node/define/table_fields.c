@@ -9,7 +9,6 @@
 #include "connectors/limit.h"
 #include "connectors/slice.h"
 #include "node/config/nearest.h"
-#include "node/define/compare.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"
 #include "node/define/table_inner.h"
@@ -383,13 +382,12 @@ static void warn_null(struct table_work *w, const struct table_field *f)
 	     i++) {
 		if (f->columns[i]->is_nullable)
 			continue;
-		struct define_change *change = define_change_add(
-			w->c->plan, '!', "warning",
+		struct define_change *change = line_add(
+			w->c->plan, LINE_WARNING,
+			of_connection(w->sides[i].name),
 			"column %s of %s takes no NULL, another side has them: "
 			"such rows become dead letters",
 			f->columns[i]->name, w->sides[i].schema.table);
-		define_change_what(w->c->plan, change, "connection %s",
-				   w->sides[i].name);
 		change->table = w->sides[i].schema.table;
 		change->shape = "a column takes no NULL, another side has "
 				"them: such rows become dead letters";
@@ -410,20 +408,18 @@ static void warn_types(struct table_work *w, const struct table_field *f,
 		const char *fate = f->is_lossy ? "are changed there (lossy: "
 						 "allow) or become dead letters"
 					       : "become dead letters";
-		struct line shape = {0};
-		line_put(&shape,
-			 "columns do not hold all that those of another side "
-			 "do: %s; other values %s",
-			 note->reason, fate);
-		struct define_change *change = define_change_add(
-			w->c->plan, '!', "warning",
+		const char *shape = line_format(
+			w->c->plan,
+			"columns do not hold all that those of another side "
+			"do: %s; other values %s",
+			note->reason, fate);
+		struct define_change *change = line_add(
+			w->c->plan, LINE_WARNING, of_connection(s->name),
 			"column %s of %s: %s; other values %s",
 			f->columns[note->into]->name, s->schema.table,
 			note->text, fate);
-		define_change_what(w->c->plan, change, "connection %s",
-				   s->name);
 		change->table = s->schema.table;
-		change->shape = arena_strdup(w->c->arena, shape.text);
+		change->shape = shape;
 	}
 }
 

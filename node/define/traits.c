@@ -65,13 +65,11 @@ void compile_check_kind(struct compile *c, const struct define_sync *s,
 			PROBLEM_CONFLICT, "'%.64s' is of type %s, which %s",
 			k->definition->name, k->connector->type, lack);
 	} else if (!can_heal(s, member, k->connector)) {
-		struct define_change *change = define_change_add(
-			c->plan, '!', "warning",
+		line_add(
+			c->plan, LINE_WARNING, of_sync(s->name),
 			"%s is of type %s, which cannot heal: rows that a side "
 			"misses, as behind a gap or a pause of their table, "
 			"may stay missing",
 			k->definition->name, k->connector->type);
-
-		define_change_what(c->plan, change, "sync %s", s->name);
 	}
 }

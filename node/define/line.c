@@ -1,0 +1,101 @@
+#include "node/define/line.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+__attribute__((format(printf, 2, 0))) static void
+put_formatted(struct line *l, const char *fmt, va_list args)
+{
+	size_t room = sizeof l->text - l->len;
+	int n = vsnprintf(l->text + l->len, room, fmt, args);
+
+	if (n > 0)
+		l->len += (size_t)n < room ? (size_t)n : room - 1;
+}
+
+void line_put(struct line *l, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	put_formatted(l, fmt, args);
+	va_end(args);
+}
+
+void line_put_item(struct line *l, const char *fmt, ...)
+{
+	va_list args;
+
+	if (l->len > 0)
+		line_put(l, ", ");
+	va_start(args, fmt);
+	put_formatted(l, fmt, args);
+	va_end(args);
+}
+
+const char *line_format(struct define_plan *p, const char *fmt, ...)
+{
+	struct line l = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	put_formatted(&l, fmt, args);
+	va_end(args);
+	return arena_strdup(&p->arena, l.text);
+}
+
+struct line_subject of_table(struct define_plan *p, const char *sync,
+			     const char *table)
+{
+	return (struct line_subject){"table",
+				     line_format(p, "%s/%.300s", sync, table)};
+}
+
+struct define_change *line_add(struct define_plan *p, enum line_kind kind,
+			       struct line_subject what, const char *fmt, ...)
+{
+	static const struct {
+		char mark;
+		const char *class_name;
+	} shown[LINE__N] = {
+		[LINE_NEW] = {'+', "new"},
+		[LINE_CREATE] = {'+', "create"},
+		[LINE_LIVE] = {'~', "live"},
+		[LINE_UNUSED] = {'-', "live"},
+		[LINE_RESTART] = {'~', "restart"},
+		[LINE_LOAD] = {'~', "load"},
+		[LINE_RELOAD] = {'~', "reload"},
+		[LINE_GONE] = {'-', "destructive"},
+		[LINE_REPLACED] = {'~', "destructive"},
+		[LINE_KEPT] = {'=', "kept"},
+		[LINE_LONE] = {'=', "left out"},
+		[LINE_LEFT_OUT] = {'!', "left out"},
+		[LINE_WARNING] = {'!', "warning"},
+		[LINE_FAILED] = {'!', "check failed"},
+	};
+	struct line l = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	put_formatted(&l, fmt, args);
+	va_end(args);
+	p->n_failed += kind == LINE_FAILED;
+	p->changes = mem_room(p->changes, p->n_changes, &p->changes_cap,
+			      sizeof p->changes[0]);
+	p->changes[p->n_changes] = (struct define_change){
+		.mark = shown[kind].mark,
+		.class_name = shown[kind].class_name,
+		.what = line_format(p, "%s %s", what.kind, what.name),
+		.text = arena_strdup(&p->arena, l.text)};
+	return &p->changes[p->n_changes++];
+}
+
+void line_warn(struct define_plan *p, struct line_subject what,
+	       const char *table, const char *text)
+{
+	struct define_change *change =
+		line_add(p, LINE_WARNING, what, "%s: %s", table, text);
+
+	change->table = table;
+	change->shape = text;
+}
