@@ -149,11 +149,8 @@ static void find_self(struct node_config *cfg, struct config_problems *problems)
 	config_problem_add(
 		problems, config_settings_place(&cfg->settings, "name"),
 		PROBLEM_CONFLICT, "'%s' is not one of members", cfg->name);
-	if (near.best)
-		config_problem_note(problems, "did you mean '%s'?", near.best);
-	else
-		config_problem_note(problems,
-				    "add it to members, on every node");
+	config_problem_guess(problems, near.best,
+			     "add it to members, on every node");
 }
 
 static void derive_members(struct node_config *cfg,

@@ -137,18 +137,18 @@ void config_field_report_range(const struct config_field *field,
 			    field->kind == FIELD_ADDRESS ? " as port" : "");
 }
 
-static void note_words(const struct config_field *field, const char *typed,
-		       struct config_problems *problems)
+void config_field_note_words(const char *const *words, const char *typed,
+			     struct config_problems *problems)
 {
 	char text[256] = "";
 	size_t used = 0;
 	struct config_nearest near = config_nearest_init(typed);
-	for (size_t i = 0; field->words[i]; i++) {
+	for (size_t i = 0; words[i]; i++) {
 		int n = snprintf(text + used, sizeof text - used, "%s%s",
-				 i > 0 ? "|" : "", field->words[i]);
+				 i > 0 ? "|" : "", words[i]);
 		CHECK(n > 0 && (size_t)n < sizeof text - used);
 		used += (size_t)n;
-		config_nearest_try(&near, field->words[i]);
+		config_nearest_try(&near, words[i]);
 	}
 	if (near.best)
 		config_problem_note(problems, "did you mean '%s'? allowed: %s",
@@ -180,7 +180,7 @@ void config_field_report(const struct config_field *field,
 			   "'%.64s' is not %s", node->text,
 			   config_field_what(field->kind));
 	if (field->kind == FIELD_WORD)
-		note_words(field, node->text, problems);
+		config_field_note_words(field->words, node->text, problems);
 	else
 		config_problem_note(problems, "%s", notes[field->kind]);
 }

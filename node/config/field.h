@@ -81,6 +81,9 @@ void config_field_report(const struct config_field *field,
 void config_field_report_range(const struct config_field *field,
 			       const struct yaml_node *node,
 			       struct config_problems *problems);
+/* The note of a word that is none of these: they, and which may be meant. */
+void config_field_note_words(const char *const *words, const char *typed,
+			     struct config_problems *problems);
 /* A limit of the field as it would be written; buf has CONFIG_VALUE_TEXT_MAX.
  */
 void config_field_put_limit(const struct config_field *field, int64_t value,

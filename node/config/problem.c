@@ -75,8 +75,8 @@ static bool fold(struct config_problems *p, struct config_place place,
 	return false;
 }
 
-void config_problem_add(struct config_problems *p, struct config_place place,
-			enum problem_code code, const char *fmt, ...)
+void config_problem_vadd(struct config_problems *p, struct config_place place,
+			 enum problem_code code, const char *fmt, va_list args)
 {
 	CHECK(code < PROBLEM__N);
 	p->was_folded = fold(p, place, code);
@@ -88,22 +88,48 @@ void config_problem_add(struct config_problems *p, struct config_place place,
 	}
 	if (!p->items)
 		p->items = mem_zero(LIMIT_CONFIG_PROBLEMS, sizeof *p->items);
-	va_list args;
-	va_start(args, fmt);
-	const char *text = keep(p, fmt, args);
-	va_end(args);
 	p->items[p->n++] = (struct config_problem){
-		.place = place, .code = code, .text = text};
+		.place = place, .code = code, .text = keep(p, fmt, args)};
 }
 
-void config_problem_note(struct config_problems *p, const char *fmt, ...)
+void config_problem_add(struct config_problems *p, struct config_place place,
+			enum problem_code code, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	config_problem_vadd(p, place, code, fmt, args);
+	va_end(args);
+}
+
+__attribute__((format(printf, 2, 0))) static void
+add_note(struct config_problems *p, const char *fmt, va_list args)
 {
 	CHECK(p->n > 0);
 	if (p->n_hidden > 0 || p->was_folded)
 		return; /* the problem it belongs to was not kept */
-	va_list args;
-	va_start(args, fmt);
 	p->items[p->n - 1].note = keep(p, fmt, args);
+}
+
+void config_problem_note(struct config_problems *p, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	add_note(p, fmt, args);
+	va_end(args);
+}
+
+void config_problem_guess(struct config_problems *p, const char *best,
+			  const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	if (best)
+		config_problem_note(p, "did you mean '%s'?", best);
+	else
+		add_note(p, fmt, args);
 	va_end(args);
 }
 

@@ -11,6 +11,7 @@
 #ifndef NODE_CONFIG_PROBLEM_H
 #define NODE_CONFIG_PROBLEM_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -99,9 +100,16 @@ bool config_problems_full(const struct config_problems *p);
 __attribute__((format(printf, 4, 5))) void
 config_problem_add(struct config_problems *p, struct config_place place,
 		   enum problem_code code, const char *fmt, ...);
+__attribute__((format(printf, 4, 0))) void
+config_problem_vadd(struct config_problems *p, struct config_place place,
+		    enum problem_code code, const char *fmt, va_list args);
 /* The note of the problem that was added last. */
 __attribute__((format(printf, 2, 3))) void
 config_problem_note(struct config_problems *p, const char *fmt, ...);
+/* The same: "did you mean 'best'?"; only where best is NULL, the text. */
+__attribute__((format(printf, 3, 4))) void
+config_problem_guess(struct config_problems *p, const char *best,
+		     const char *fmt, ...);
 /* Show stars instead of what stands there: it may end up in somebody's log. */
 void config_problems_hide(struct config_problems *p, struct config_place from,
 			  struct config_place to);

@@ -358,11 +358,6 @@ static void report_unknown(struct walk *w, const struct config_field *fields,
 			config_nearest_try(&near, f->name);
 	config_problem_add(w->problems, key->place, PROBLEM_UNKNOWN_KEY,
 			   "unknown key '%.64s'", key->text);
-	if (near.best) {
-		config_problem_note(w->problems, "did you mean '%s'?",
-				    near.best);
-		return;
-	}
 	char text[512] = "";
 	size_t used = 0;
 	for (const struct config_field *f = fields; f->name; f++) {
@@ -374,7 +369,7 @@ static void report_unknown(struct walk *w, const struct config_field *fields,
 			break;
 		used += (size_t)n;
 	}
-	config_problem_note(w->problems, "known here: %s", text);
+	config_problem_guess(w->problems, near.best, "known here: %s", text);
 }
 
 const struct yaml_node *config_schema_key(const struct yaml_node *mapping,

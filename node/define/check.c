@@ -31,10 +31,7 @@ static void note_members(struct config_problems *problems,
 		if (n > 0 && (size_t)n < sizeof text - used)
 			used += (size_t)n;
 	}
-	if (near.best)
-		config_problem_note(problems, "did you mean '%s'?", near.best);
-	else
-		config_problem_note(problems, "of this sync are: %s", text);
+	config_problem_guess(problems, near.best, "of this sync are: %s", text);
 }
 
 void define_check_member(struct config_problems *problems,
@@ -63,13 +60,9 @@ static void check_known(struct check *c, const struct define_name *name)
 	}
 	config_problem_add(c->problems, name->node->place, PROBLEM_REFERENCE,
 			   "there is no connection '%.64s'", name->text);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(c->problems,
-				    "describe it under 'connections' of this "
-				    "file");
+	config_problem_guess(c->problems, near.best,
+			     "describe it under 'connections' of this "
+			     "file");
 }
 
 static void add_member(struct check *c, struct define_sync *s,
@@ -229,11 +222,10 @@ static void check_pattern(struct check *c, const struct define_sync *s,
 	t->is_pattern = t->is_all || n > 0;
 	if (n == 0 || n == s->n_members)
 		return;
-	config_problem_add(c->problems, t->node->place, PROBLEM_CONFLICT,
-			   "a pattern on one side, and a name on another");
-	config_problem_note(c->problems,
-			    "write a star on each side: what it stands for has "
-			    "to be the same");
+	define_conflict(c->problems, t->node,
+			"a pattern on one side, and a name on another",
+			"write a star on each side: what it stands for has "
+			"to be the same");
 }
 
 /* What leaves tables out needs something that takes them in. */
@@ -241,10 +233,9 @@ static void check_except(struct check *c, const struct define_sync *s)
 {
 	if (!s->except_key || define_has_pattern(s))
 		return;
-	config_problem_add(c->problems, s->except_key->place, PROBLEM_CONFLICT,
-			   "'except' belongs to 'tables: all', or a pattern");
-	config_problem_note(c->problems,
-			    "'tables' names each table: leave it out there");
+	define_conflict(c->problems, s->except_key,
+			"'except' belongs to 'tables: all', or a pattern",
+			"'tables' names each table: leave it out there");
 }
 
 static void check_table(struct check *c, const struct define_sync *s,

@@ -320,6 +320,9 @@ Synod__Definition__Policy *compile_policy(struct compile *c,
 bool compile_rules(struct compile *c, const struct define_sync *s,
 		   const struct define_table *text,
 		   Synod__Definition__Table *t);
+/* That the table has no field of that name, and which one may be meant. */
+void compile_report_field(struct compile *c, struct config_place place,
+			  const char *name, const Synod__Definition__Table *t);
 /* Report rules of fields that no table of the sync has. */
 void compile_check_rules(struct compile *c, const struct define_sync *s,
 			 const Synod__Definition__Sync *out);

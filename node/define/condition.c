@@ -108,13 +108,9 @@ static void report_column(struct work *w, const char *column, size_t at)
 			   PROBLEM_REFERENCE,
 			   "'%.64s' is not a field of this table on '%.64s'",
 			   column, w->from->connection);
-	if (near.best)
-		config_problem_note(w->c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(w->c->problems,
-				    "a condition is on columns that are "
-				    "synced");
+	config_problem_guess(w->c->problems, near.best,
+			     "a condition is on columns that are "
+			     "synced");
 	w->is_bad = true;
 }
 

@@ -52,13 +52,12 @@ void define_check_constant(struct config_problems *problems,
 	const struct yaml_node *value = define_constant(s, f);
 
 	if (s->is_two_way) {
-		config_problem_add(problems, value->place, PROBLEM_CONFLICT,
-				   "a constant is for the target of a one-way "
-				   "sync");
-		config_problem_note(problems,
-				    "write 'from' and 'to'; or give each side "
-				    "that column, and say with 'holds' which "
-				    "rows it has");
+		define_conflict(problems, value,
+				"a constant is for the target of a one-way "
+				"sync",
+				"write 'from' and 'to'; or give each side "
+				"that column, and say with 'holds' which "
+				"rows it has");
 		return;
 	}
 	for (size_t i = 0; i < f->sides.n; i++) {
@@ -127,16 +126,15 @@ static void report_missing(struct table_work *w, const struct table_side *s,
 	if (near.best)
 		snprintf(guess, sizeof guess, "did you mean '%.64s'? Else ",
 			 near.best);
-	config_problem_add(w->c->problems, text->node->place, PROBLEM_REFERENCE,
-			   "there is no column '%.64s' in '%.64s' of '%.64s' "
-			   "for the constant",
-			   text->column, s->schema.table, s->name);
+	table_report(w, text->node->place, PROBLEM_REFERENCE,
+		     "there is no column '%.64s' in '%.64s' of '%.64s' "
+		     "for the constant",
+		     text->column, s->schema.table, s->name);
 	config_problem_note(
 		w->c->problems,
 		"%sadd it to the table and to its primary key; a table that is "
 		"not there yet is made so by config apply --create",
 		guess);
-	w->is_bad = true;
 }
 
 /* NULL: it was reported. */
@@ -158,13 +156,11 @@ make_constant(struct table_work *w, const struct table_side *s,
 		return NULL;
 	}
 	if (read_value(&column, text->value->text, arena, &v, &e)) {
-		config_problem_add(w->c->problems, text->value->place,
-				   PROBLEM_BAD_VALUE,
-				   "column '%.64s' of '%.64s' does not take "
-				   "the constant '%.64s'",
-				   c->name, s->name, text->value->text);
+		table_report(w, text->value->place, PROBLEM_BAD_VALUE,
+			     "column '%.64s' of '%.64s' does not take "
+			     "the constant '%.64s'",
+			     c->name, s->name, text->value->text);
 		config_problem_note(w->c->problems, "%.200s", e.text);
-		w->is_bad = true;
 		return NULL;
 	}
 	Synod__Definition__Constant *out = arena_alloc(arena, sizeof *out);
@@ -291,7 +287,7 @@ bool table_take_constants(struct table_work *w, size_t side)
 
 		if (why)
 			table_report(w, text.node->place, PROBLEM_CONFLICT,
-				     why);
+				     "%s", why);
 		is_whole &= c && !why;
 		if (!c || why)
 			continue;

@@ -1,6 +1,5 @@
 /* Tables that a side lacks: what makes them there, in an order that works;
  * then, if somebody wants it, made. */
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -186,17 +185,15 @@ void table_create(struct table_work *w, const struct table_side *from,
 				    .was = from->schema.table,
 				    .keys = from->schema.keys,
 				    .n_keys = from->schema.n_keys};
-	char text[ERR_TEXT_MAX + 256];
 	struct err e = {0};
 
 	lack.is_made = lack.is_shared = is_planned(c, into);
 	if (!table_has_key(w, from))
 		return;
 	if (take_schema(w, from, into, &lack, &e)) {
-		snprintf(text, sizeof text,
-			 "table '%.64s' cannot be made on '%.64s': %s",
-			 into->lacks, into->name, e.text);
-		table_report(w, into->node->place, PROBLEM_BAD_VALUE, text);
+		table_report(w, into->node->place, PROBLEM_BAD_VALUE,
+			     "table '%.64s' cannot be made on '%.64s': %s",
+			     into->lacks, into->name, e.text);
 		return;
 	}
 	c->lacks = mem_room(c->lacks, c->n_lacks, &c->cap_lacks,

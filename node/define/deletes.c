@@ -6,12 +6,11 @@ static void check(int deletes, const struct yaml_node *key,
 {
 	if (!key || deletes != DELETES_KEEP)
 		return;
-	config_problem_add(problems, key->place, PROBLEM_CONFLICT,
-			   "'deletes: keep' is of one-way syncs only");
-	config_problem_note(problems,
-			    "the sides would differ for good, and the row "
-			    "would come back when it is changed; keep such "
-			    "rows in a copy: from, to");
+	define_conflict(problems, key,
+			"'deletes: keep' is of one-way syncs only",
+			"the sides would differ for good, and the row "
+			"would come back when it is changed; keep such "
+			"rows in a copy: from, to");
 }
 
 void define_check_deletes(const struct define_sync *s,

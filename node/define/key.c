@@ -49,15 +49,14 @@ static void check_own(struct table_work *w, const struct table_field *f,
 	if (f->text || is_wanted(f) ||
 	    !is_own_number(&s->schema, f->columns[side]))
 		return;
-	config_problem_add(w->c->problems, s->node->place, PROBLEM_KEY,
-			   "column '%.64s' is the key that '%.64s' gives its "
-			   "rows, and no key on '%.64s'",
-			   name, s->name, w->sides[0].name);
+	table_report(w, s->node->place, PROBLEM_KEY,
+		     "column '%.64s' is the key that '%.64s' gives its "
+		     "rows, and no key on '%.64s'",
+		     name, s->name, w->sides[0].name);
 	config_problem_note(w->c->problems,
 			    "leave it to the copy with except: [%.64s], or "
 			    "have it written with fields: [all, %.64s]",
 			    name, name);
-	w->is_bad = true;
 }
 
 /* In columns of its own: what was described may serve other tables, too. */
@@ -85,14 +84,13 @@ static void check_written(struct table_work *w, const struct table_field *f)
 {
 	if (!f->is_key || f->columns[0]->is_key)
 		return;
-	config_problem_add(w->c->problems, f->place, PROBLEM_KEY,
-			   "'%.64s' is not of the primary key on '%.64s'",
-			   f->columns[0]->name, w->sides[0].name);
+	table_report(w, f->place, PROBLEM_KEY,
+		     "'%.64s' is not of the primary key on '%.64s'",
+		     f->columns[0]->name, w->sides[0].name);
 	config_problem_note(w->c->problems,
 			    "a source tells its changes by that one: name it "
 			    "in 'key', with the column of the copy that holds "
 			    "it");
-	w->is_bad = true;
 }
 
 void table_adopt_key(struct table_work *w)

@@ -155,11 +155,7 @@ static void take_written(struct reader *r, const struct yaml_node *connection,
 	size_t before = r->problems->n;
 
 	if (is_setting(connection->text)) {
-		config_problem_add(
-			r->problems, connection->place, PROBLEM_BAD_VALUE,
-			"a connection cannot be called '%s'", connection->text);
-		config_problem_note(r->problems, "it is a setting of tables; "
-						 "take another name");
+		define_report_name(r->problems, connection);
 		return;
 	}
 	struct define_list *l = open_list(r, connection->text);

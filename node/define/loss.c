@@ -24,15 +24,14 @@ static void check_two_way(struct table_work *w, size_t side,
 	enum script_loss to = script_loses(m->to), from = script_loses(m->from);
 
 	if (to == SCRIPT_HIDES || from == SCRIPT_HIDES) {
-		config_problem_add(w->c->problems, f->place, PROBLEM_CONFLICT,
-				   "column '%.64s' is hashed or masked in a "
-				   "two-way sync: that would come back and "
-				   "write over the value",
-				   f->columns[side]->name);
+		table_report(w, f->place, PROBLEM_CONFLICT,
+			     "column '%.64s' is hashed or masked in a "
+			     "two-way sync: that would come back and "
+			     "write over the value",
+			     f->columns[side]->name);
 		config_problem_note(w->c->problems,
 				    "sync the table one way, with 'from' and "
 				    "'to', or leave the column out");
-		w->is_bad = true;
 	} else if ((to && !m->from[0]) || (from && !m->to[0])) {
 		warn(w, side, m->field,
 		     "it gets another form and has no way back: what is left "

@@ -1,7 +1,6 @@
 /* Connections of a definition: kinds that there are, options that they have,
  * secrets that only ever are references. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "node/config/nearest.h"
@@ -52,38 +51,19 @@ static void report_option(struct check *c, const struct connector *k,
 	config_problem_add(c->problems, key->place, PROBLEM_UNKNOWN_KEY,
 			   "unknown key '%.64s' of a %s connection", key->text,
 			   k->type);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(c->problems,
-				    "known: synodctl explain connections.%s",
-				    k->type);
+	config_problem_guess(c->problems, near.best,
+			     "known: synodctl explain connections.%s", k->type);
 }
 
 static void check_word(struct check *c, const struct connector_option *o,
 		       const struct yaml_node *node)
 {
-	char text[256] = "";
-	size_t used = 0;
-	struct config_nearest near = config_nearest_init(node->text);
-	for (size_t i = 0; o->words[i]; i++) {
+	for (size_t i = 0; o->words[i]; i++)
 		if (strcmp(o->words[i], node->text) == 0)
 			return;
-		config_nearest_try(&near, o->words[i]);
-		int n = snprintf(text + used, sizeof text - used, "%s%s",
-				 i > 0 ? "|" : "", o->words[i]);
-		if (n > 0 && (size_t)n < sizeof text - used)
-			used += (size_t)n;
-	}
 	config_problem_add(c->problems, node->place, PROBLEM_BAD_VALUE,
 			   "'%.64s' is not an allowed value", node->text);
-	if (near.best)
-		config_problem_note(c->problems,
-				    "did you mean '%s'? allowed: %s", near.best,
-				    text);
-	else
-		config_problem_note(c->problems, "allowed: %s", text);
+	config_field_note_words(o->words, node->text, c->problems);
 }
 
 /* A secret never stands in the text, and nothing else is taken from there. */
@@ -173,6 +153,15 @@ static void report_type(struct check *c, const struct define_connection *k)
 			    types);
 }
 
+void define_report_name(struct config_problems *problems,
+			const struct yaml_node *key)
+{
+	config_problem_add(problems, key->place, PROBLEM_BAD_VALUE,
+			   "a connection cannot be called '%s'", key->text);
+	config_problem_note(problems,
+			    "it is a setting of tables; take another name");
+}
+
 /* Names that are keys of a table's mapping: such a connection could not be
  * named there. The list does not follow the schema (define_is_setting does):
  * the first release took all other names, and its definitions stay valid. */
@@ -180,16 +169,9 @@ static void check_name(struct check *c, const struct yaml_node *key)
 {
 	static const char *const taken[] = {"table", "fields", "key", "where",
 					    "on_leave"};
-	for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
-		if (strcmp(taken[i], key->text) != 0)
-			continue;
-		config_problem_add(c->problems, key->place, PROBLEM_BAD_VALUE,
-				   "a connection cannot be called '%s'",
-				   key->text);
-		config_problem_note(c->problems,
-				    "it is a setting of tables; take another "
-				    "name");
-	}
+	for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+		if (strcmp(taken[i], key->text) == 0)
+			define_report_name(c->problems, key);
 }
 
 static void check_connection(struct check *c, struct define_connection *k)

@@ -99,29 +99,24 @@ struct work {
 	bool is_bad;
 };
 
-static void note_fields(struct compile *c, const Synod__Definition__Table *t,
-			const char *typed)
+void compile_report_field(struct compile *c, struct config_place place,
+			  const char *name, const Synod__Definition__Table *t)
 {
-	struct config_nearest near = config_nearest_init(typed);
+	struct config_nearest near = config_nearest_init(name);
 
 	for (size_t i = 0; i < t->n_fields; i++)
 		config_nearest_try(&near, t->fields[i]->name);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(c->problems,
-				    "a field is called as its column on the "
-				    "first side, and must be synced");
+	config_problem_add(c->problems, place, PROBLEM_REFERENCE,
+			   "'%.64s' is not a field of '%.100s'", name, t->name);
+	config_problem_guess(c->problems, near.best,
+			     "a field is called as its column on the "
+			     "first side, and must be synced");
 }
 
 static void report_field(struct work *w, struct config_place place,
 			 const char *name)
 {
-	config_problem_add(w->c->problems, place, PROBLEM_REFERENCE,
-			   "'%.64s' is not a field of '%.100s'", name,
-			   w->table->name);
-	note_fields(w->c, w->table, name);
+	compile_report_field(w->c, place, name, w->table);
 	w->is_bad = true;
 }
 
@@ -308,17 +303,15 @@ void compile_check_rules(struct compile *c, const struct define_sync *s,
 				   "no table of sync '%.64s' has a field "
 				   "'%.64s'",
 				   s->name, r->name);
-		if (near.best)
-			config_problem_note(c->problems, "did you mean '%s'?",
-					    near.best);
-		else if (out->n_left_out > 0)
-			config_problem_note(
-				c->problems, "%.64s is left out: %.200s",
-				out->left_out[0]->table, out->left_out[0]->why);
+		if (out->n_left_out > 0)
+			config_problem_guess(c->problems, near.best,
+					     "%.64s is left out: %.200s",
+					     out->left_out[0]->table,
+					     out->left_out[0]->why);
 		else
-			config_problem_note(c->problems,
-					    "a field is called as its column "
-					    "on the first side");
+			config_problem_guess(c->problems, near.best,
+					     "a field is called as its column "
+					     "on the first side");
 	}
 }
 

@@ -2,19 +2,11 @@
  * the sync and is of every table that has the fields it asks for. */
 #include <string.h>
 
-#include "node/config/nearest.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
 #include "proto/lookup.h"
 
 /* -- offline --------------------------------------------------------------- */
-
-static void report(struct config_problems *problems, const struct yaml_node *at,
-		   const char *text, const char *note)
-{
-	config_problem_add(problems, at->place, PROBLEM_CONFLICT, "%s", text);
-	config_problem_note(problems, "%s", note);
-}
 
 static bool clears(const struct define_quality *q)
 {
@@ -28,17 +20,19 @@ static void check_clear(const struct define_sync *s,
 			struct config_problems *problems)
 {
 	if (clears(q) && s->is_two_way)
-		report(problems, q->on_fail_key->value,
-		       "'null' is of one-way syncs only",
-		       "the NULL would come back and write over the value; "
-		       "dlq keeps the row back");
+		define_conflict(
+			problems, q->on_fail_key->value,
+			"'null' is of one-way syncs only",
+			"the NULL would come back and write over the value; "
+			"dlq keeps the row back");
 	else if (clears(q) && !q->fields_key)
-		report(problems, q->on_fail_key->value,
-		       "which fields shall be NULL?", "fields: [NAME]");
+		define_conflict(problems, q->on_fail_key->value,
+				"which fields shall be NULL?",
+				"fields: [NAME]");
 	else if (!clears(q) && q->fields_key)
-		report(problems, q->fields_key,
-		       "'fields' belongs to on_fail: null",
-		       "a check names its fields itself: row.NAME");
+		define_conflict(problems, q->fields_key,
+				"'fields' belongs to on_fail: null",
+				"a check names its fields itself: row.NAME");
 }
 
 void define_check_quality(struct define_sync *s,
@@ -54,9 +48,10 @@ void define_check_quality(struct define_sync *s,
 		for (size_t j = 0; j < i; j++)
 			if (s->quality[j].name &&
 			    strcmp(s->quality[j].name, q->name) == 0)
-				report(problems, q->node,
-				       "two rules have this name",
-				       "a dead letter says which one failed");
+				define_conflict(
+					problems, q->node,
+					"two rules have this name",
+					"a dead letter says which one failed");
 	}
 }
 
@@ -152,24 +147,6 @@ static Synod__Definition__Quality *make(struct compile *c,
 	return out;
 }
 
-static void report_missing(struct compile *c, struct config_place place,
-			   const char *name, const Synod__Definition__Table *t)
-{
-	struct config_nearest near = config_nearest_init(name);
-
-	for (size_t i = 0; i < t->n_fields; i++)
-		config_nearest_try(&near, t->fields[i]->name);
-	config_problem_add(c->problems, place, PROBLEM_REFERENCE,
-			   "'%.64s' is not a field of '%.100s'", name, t->name);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(c->problems,
-				    "a field is called as its column on the "
-				    "first side, and must be synced");
-}
-
 bool compile_quality(struct compile *c, const struct define_sync *s,
 		     const struct define_table *text,
 		     Synod__Definition__Table *t)
@@ -187,7 +164,7 @@ bool compile_quality(struct compile *c, const struct define_sync *s,
 		if (meant == 0 || (meant < 0 && name))
 			continue;
 		if (name)
-			report_missing(c, place, name, t);
+			compile_report_field(c, place, name, t);
 		is_good &= !name && check_keys(c, q, t);
 		t->quality[t->n_quality++] = make(c, q);
 	}
@@ -230,7 +207,7 @@ void compile_check_quality(struct compile *c, const struct define_sync *s,
 		}
 		const char *name = missing(c, q, out->tables[0], &place);
 		if (out->n_tables == 1) {
-			report_missing(c, place, name, out->tables[0]);
+			compile_report_field(c, place, name, out->tables[0]);
 			continue;
 		}
 		config_problem_add(c->problems, place, PROBLEM_REFERENCE,

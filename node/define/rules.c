@@ -11,12 +11,12 @@ struct check {
 	struct config_problems *problems;
 };
 
-static void report(struct check *c, const struct yaml_node *at,
-		   const char *text, const char *note)
+void define_conflict(struct config_problems *problems,
+		     const struct yaml_node *at, const char *text,
+		     const char *note)
 {
-	config_problem_add(c->problems, at->place, PROBLEM_CONFLICT, "%s",
-			   text);
-	config_problem_note(c->problems, "%s", note);
+	config_problem_add(problems, at->place, PROBLEM_CONFLICT, "%s", text);
+	config_problem_note(problems, "%s", note);
 }
 
 /* -- one rule -------------------------------------------------------------- */
@@ -36,9 +36,10 @@ static void check_count(struct check *c, const struct define_rule *r)
 		n += keys[i] != NULL;
 	/* Without any, an unknown key may have been reported. */
 	if (n > 1 || !mapping->first)
-		report(c, r->key,
-		       n > 1 ? "more than one rule" : "there is no rule",
-		       "one of them, such as { prefer: CONNECTION }");
+		define_conflict(c->problems, r->key,
+				n > 1 ? "more than one rule"
+				      : "there is no rule",
+				"one of them, such as { prefer: CONNECTION }");
 }
 
 static void check_script(struct check *c, const struct define_rule *r)
@@ -57,12 +58,8 @@ static void check_script(struct check *c, const struct define_rule *r)
 	config_problem_add(c->problems, r->script_key->value->place,
 			   PROBLEM_REFERENCE, "there is no script '%.64s'",
 			   r->script);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(c->problems,
-				    "write it under 'scripts' of this file");
+	config_problem_guess(c->problems, near.best,
+			     "write it under 'scripts' of this file");
 }
 
 static void check_rule(struct check *c, const struct define_rule *r)
@@ -78,10 +75,11 @@ static void check_rule(struct check *c, const struct define_rule *r)
 		define_check_member(c->problems, c->sync, r->authority,
 				    r->authority_key->value->place);
 	if (r->authority_key && !c->sync->is_two_way)
-		report(c, r->authority_key,
-		       "an authority is of two-way syncs only",
-		       "of a one-way sync only the changes of its source "
-		       "travel");
+		define_conflict(
+			c->problems, r->authority_key,
+			"an authority is of two-way syncs only",
+			"of a one-way sync only the changes of its source "
+			"travel");
 }
 
 static void check_row_rule(struct check *c, const struct define_rule *r)
@@ -92,8 +90,9 @@ static void check_row_rule(struct check *c, const struct define_rule *r)
 
 	check_rule(c, r);
 	if (key)
-		report(c, key, "this is a rule of single fields",
-		       "write it under 'fields', beside 'default'");
+		define_conflict(c->problems, key,
+				"this is a rule of single fields",
+				"write it under 'fields', beside 'default'");
 }
 
 /* -- all of a sync, or of a table ------------------------------------------ */
@@ -108,10 +107,11 @@ static void check_conflicts(struct check *c, const struct define_conflicts *k,
 
 		check_rule(c, r);
 		if (is_whole && !r->authority_key)
-			report(c, r->key,
-			       "a rule of a field, and versions are decided "
-			       "whole",
-			       "merge: columns decides field by field");
+			define_conflict(
+				c->problems, r->key,
+				"a rule of a field, and versions are decided "
+				"whole",
+				"merge: columns decides field by field");
 	}
 }
 

@@ -1,5 +1,6 @@
 /* One table of a sync: described on every side; then, with its fields paired,
  * put together. */
+#include <stdarg.h>
 #include <string.h>
 
 #include "node/config/nearest.h"
@@ -9,9 +10,13 @@
 #include "proto/lookup.h"
 
 void table_report(struct table_work *w, struct config_place place,
-		  enum problem_code code, const char *text)
+		  enum problem_code code, const char *fmt, ...)
 {
-	config_problem_add(w->c->problems, place, code, "%s", text);
+	va_list args;
+
+	va_start(args, fmt);
+	config_problem_vadd(w->c->problems, place, code, fmt, args);
+	va_end(args);
 	w->is_bad = true;
 }
 
@@ -42,18 +47,12 @@ static void report_table(struct table_work *w, const struct table_side *s,
 		if (dot && !strchr(table, '.'))
 			config_nearest_try(&near, dot + 1);
 	}
-	config_problem_add(c->problems, s->node->place, PROBLEM_REFERENCE,
-			   "there is no table '%.64s' on '%.64s'", table,
-			   s->name);
-	if (near.best)
-		config_problem_note(c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(
-			c->problems,
-			"see them: synodctl connection schema %s%s", s->name,
-			is_elsewhere(w) ? "; --create makes it there" : "");
-	w->is_bad = true;
+	table_report(w, s->node->place, PROBLEM_REFERENCE,
+		     "there is no table '%.64s' on '%.64s'", table, s->name);
+	config_problem_guess(
+		c->problems, near.best,
+		"see them: synodctl connection schema %s%s", s->name,
+		is_elsewhere(w) ? "; --create makes it there" : "");
 }
 
 static void describe(struct table_work *w, struct table_side *s,
@@ -83,18 +82,17 @@ static void describe(struct table_work *w, struct table_side *s,
 		s->lacks = table;
 	} else if (rc == ERR_INVALID || rc == ERR_SCHEMA || rc == ERR_DATA ||
 		   rc == ERR_LIMIT) {
-		table_report(w, s->node->place, PROBLEM_BAD_VALUE, e.text);
+		table_report(w, s->node->place, PROBLEM_BAD_VALUE, "%s",
+			     e.text);
 	} else if (rc) {
 		compile_down(c, s->connection, &e);
 		w->is_bad = true;
 	} else if (s->schema.is_unlogged && w->text->called) {
 		/* Who names it gets the repair from the check. */
-		config_problem_add(c->problems, s->node->place,
-				   PROBLEM_BAD_VALUE,
-				   "table '%.64s' of '%.64s' has no changes in "
-				   "the log of its database: it is UNLOGGED",
-				   s->schema.table, s->name);
-		w->is_bad = true;
+		table_report(w, s->node->place, PROBLEM_BAD_VALUE,
+			     "table '%.64s' of '%.64s' has no changes in "
+			     "the log of its database: it is UNLOGGED",
+			     s->schema.table, s->name);
 	} else {
 		s->is_described =
 			table_take_constants(w, (size_t)(s - w->sides));

@@ -35,8 +35,9 @@ compile_find_column(const struct connector_schema *schema, const char *name)
 	return found;
 }
 
-void table_report_column(struct table_work *w, const struct table_side *s,
-			 const char *name, struct config_place place)
+/* That the side has no such column. */
+static void report_column(struct table_work *w, const struct table_side *s,
+			  const char *name, struct config_place place)
 {
 	struct config_nearest near = config_nearest_init(name);
 	if (slice_constant(&s->part, name)) {
@@ -46,18 +47,12 @@ void table_report_column(struct table_work *w, const struct table_side *s,
 	}
 	for (size_t i = 0; i < s->schema.n; i++)
 		config_nearest_try(&near, s->schema.columns[i].name);
-	config_problem_add(w->c->problems, place, PROBLEM_REFERENCE,
-			   "there is no column '%.64s' in '%.64s' of '%.64s'",
-			   name, s->schema.table, s->name);
-	if (near.best)
-		config_problem_note(w->c->problems, "did you mean '%s'?",
-				    near.best);
-	else
-		config_problem_note(
-			w->c->problems,
-			"see them: synodctl connection schema %s %s", s->name,
-			s->schema.table);
-	w->is_bad = true;
+	table_report(w, place, PROBLEM_REFERENCE,
+		     "there is no column '%.64s' in '%.64s' of '%.64s'", name,
+		     s->schema.table, s->name);
+	config_problem_guess(w->c->problems, near.best,
+			     "see them: synodctl connection schema %s %s",
+			     s->name, s->schema.table);
 }
 
 /* The column of that name on the side, or, where it was asked for, the one
@@ -79,16 +74,14 @@ static const struct connector_column *find_column(struct table_work *w,
 		if (strcmp(names_fold(arena, c->name, true), key) != 0)
 			continue;
 		if (found) {
-			config_problem_add(
-				w->c->problems, w->text->node->place,
-				PROBLEM_CONFLICT,
+			table_report(
+				w, w->text->node->place, PROBLEM_CONFLICT,
 				"'%.64s' may be '%.64s' or '%.64s' of '%.64s'",
 				name, found->name, c->name, schema->table);
 			config_problem_note(w->c->problems,
 					    "pair it in 'fields', as { %.64s: "
 					    "NAME, ... }",
 					    w->sides[side].name);
-			w->is_bad = true;
 			return NULL;
 		}
 		found = c;
@@ -185,15 +178,13 @@ static void take_written(struct table_work *w, const struct define_field *text,
 		const char *name = define_column(text, s->name, &node);
 		f->columns[i] = find_column(w, i, name);
 		if (!f->columns[i]) {
-			table_report_column(w, s, name, node->place);
+			report_column(w, s, name, node->place);
 			is_whole = false;
 		} else if (f->columns[i]->is_generated) {
-			config_problem_add(w->c->problems, node->place,
-					   PROBLEM_TYPES,
-					   "column '%.64s' of '%.64s' is "
-					   "generated and cannot be synced",
-					   name, s->name);
-			w->is_bad = true;
+			table_report(w, node->place, PROBLEM_TYPES,
+				     "column '%.64s' of '%.64s' is "
+				     "generated and cannot be synced",
+				     name, s->name);
 			is_whole = false;
 		}
 	}
@@ -252,8 +243,8 @@ static void check_except(struct table_work *w)
 					name,
 					w->sides[j].schema.columns[k].name);
 		if (name && n == 0)
-			table_report_column(w, &w->sides[0], name,
-					    t->except[i].node->place);
+			report_column(w, &w->sides[0], name,
+				      t->except[i].node->place);
 	}
 }
 
@@ -297,33 +288,31 @@ static void report_key(struct table_work *w, const struct table_side *s)
 		if (n > 0 && (size_t)n < sizeof text - used)
 			used += (size_t)n;
 	}
-	config_problem_add(w->c->problems,
-			   w->text->keys_key ? w->text->keys_key->place
-					     : s->node->place,
-			   PROBLEM_KEY,
-			   "the primary keys do not match: (%s) of '%.64s' is "
-			   "not that of the other sides",
-			   text, s->name);
+	table_report(w,
+		     w->text->keys_key ? w->text->keys_key->place
+				       : s->node->place,
+		     PROBLEM_KEY,
+		     "the primary keys do not match: (%s) of '%.64s' is "
+		     "not that of the other sides",
+		     text, s->name);
 	config_problem_note(w->c->problems,
 			    "pair columns of other names, such as key: { %s: "
 			    "id, %s: other_id }",
 			    w->sides[0].name,
 			    w->sides[w->n_sides > 1 ? 1 : 0].name);
-	w->is_bad = true;
 }
 
 bool table_has_key(struct table_work *w, const struct table_side *s)
 {
 	if (count_keys(&s->schema) > 0)
 		return true;
-	config_problem_add(w->c->problems, s->node->place, PROBLEM_KEY,
-			   "table '%.64s' of '%.64s' has no primary key",
-			   s->schema.table, s->name);
+	table_report(w, s->node->place, PROBLEM_KEY,
+		     "table '%.64s' of '%.64s' has no primary key",
+		     s->schema.table, s->name);
 	config_problem_note(w->c->problems,
 			    "rows cannot be told apart without one: give it a "
 			    "primary key, or a unique index over columns that "
 			    "are NOT NULL");
-	w->is_bad = true;
 	return false;
 }
 

@@ -36,8 +36,10 @@ struct table_work {
 };
 
 /* -- table.c -------------------------------------------------------- */
-void table_report(struct table_work *w, struct config_place place,
-		  enum problem_code code, const char *text);
+/* As config_problem_add; nothing comes of the table. */
+__attribute__((format(printf, 4, 5))) void
+table_report(struct table_work *w, struct config_place place,
+	     enum problem_code code, const char *fmt, ...);
 
 /* -- constant.c ----------------------------------------------------- */
 /* Those of a side that was described; its schema has their columns no more.
@@ -81,9 +83,6 @@ void table_check_loss(struct table_work *w, const Synod__Definition__Table *t);
 /* -- table_fields.c ------------------------------------------------- */
 /* Those that are written down, and the columns of one name on all sides. */
 void table_take_fields(struct table_work *w);
-/* That the side has no such column. */
-void table_report_column(struct table_work *w, const struct table_side *s,
-			 const char *name, struct config_place place);
 /* Is the column part of a field? */
 bool table_is_taken(const struct table_work *w, size_t side,
 		    const struct connector_column *column);

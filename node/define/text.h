@@ -239,6 +239,10 @@ void define_check(struct define_text *d, connector_list kinds,
  */
 void define_check_rules(struct define_text *d, struct define_sync *s,
 			struct config_problems *problems);
+/* What stands there does not fit something else. */
+void define_conflict(struct config_problems *problems,
+		     const struct yaml_node *at, const char *text,
+		     const char *note);
 /* A name that must be one of the sync's connections. */
 void define_check_member(struct config_problems *problems,
 			 const struct define_sync *s, const char *name,
@@ -253,6 +257,9 @@ void define_check_quality(struct define_sync *s,
 /* -- options.c ------------------------------------------------------ */
 void define_check_connections(struct define_text *d, connector_list kinds,
 			      struct config_problems *problems);
+/* That a connection is called as a setting of tables. */
+void define_report_name(struct config_problems *problems,
+			const struct yaml_node *key);
 /* The single text behind a key. NULL, and reported, when there is none. */
 const struct yaml_node *define_value(struct config_problems *problems,
 				     const struct yaml_node *key);
