@@ -280,13 +280,10 @@ static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 static bool has_new_field(const Synod__Definition__Table *was,
 			  const Synod__Definition__Table *t)
 {
-	size_t n_known = 0;
-
 	for (size_t i = 0; i < t->n_fields; i++)
-		for (size_t j = 0; j < was->n_fields; j++)
-			n_known +=
-				compile_is_same(was->fields[j], t->fields[i]);
-	return n_known < t->n_fields;
+		if (!compile_has_field(was, t->fields[i]))
+			return true;
+	return false;
 }
 
 /* Under another id a table of two ways would lose its open conflicts, and the

@@ -296,6 +296,9 @@ struct grow_spec {
 /* Is a field of the text this one in force? */
 bool compile_is_same(const Synod__Definition__Field *was,
 		     const Synod__Definition__Field *f);
+/* Is it one of those of that table? */
+bool compile_has_field(const Synod__Definition__Table *was,
+		       const Synod__Definition__Field *f);
 /* Make t the table in force that it is called like, if it may be that one: its
  * id, its fields in that order, those that are retired among them, loads raised
  * where rows have to be brought over for a new field or a new side. False: it

@@ -84,13 +84,9 @@ static bool is_counted_there(const struct table_work *w,
 			     const struct table_side *into,
 			     const struct connector_column *c)
 {
-	size_t n_keys = 0;
-
-	for (size_t i = 0; i < from->schema.n; i++)
-		n_keys += from->schema.columns[i].is_key;
 	return w->sync->is_two_way && into->connection->definition->list[0] &&
-	       n_keys == 1 && c->is_key && c->is_counted &&
-	       c->type == VALUE_INT64 &&
+	       table_count_keys(&from->schema) == 1 && c->is_key &&
+	       c->is_counted && c->type == VALUE_INT64 &&
 	       table_holds_long(from->connection->connector->kind, c->native);
 }
 

@@ -49,6 +49,12 @@ int errand_test(struct errand *q, struct err *e)
 	return rc;
 }
 
+/* An empty text stands for none. */
+static const char *take_text(struct arena *arena, const char *text)
+{
+	return text[0] ? arena_strdup(arena, text) : NULL;
+}
+
 static struct connector_column take_column(struct arena *arena,
 					   const Synod__Peer__ErrandColumn *c)
 {
@@ -63,10 +69,8 @@ static struct connector_column take_column(struct arena *arena,
 		.is_counted = c->is_counted,
 		.tie = c->tie,
 		.preset = c->has_preset ? arena_strdup(arena, c->preset) : NULL,
-		.declared = c->declared[0] ? arena_strdup(arena, c->declared)
-					   : NULL,
-		.make_type = c->make_type[0] ? arena_strdup(arena, c->make_type)
-					     : NULL,
+		.declared = take_text(arena, c->declared),
+		.make_type = take_text(arena, c->make_type),
 	};
 }
 
@@ -74,7 +78,7 @@ static void take_columns(struct arena *arena,
 			 Synod__Peer__ErrandColumn *const *columns, size_t n,
 			 struct connector_schema *out)
 {
-	out->columns = arena_alloc(arena, (n + 1) * sizeof(out->columns[0]));
+	out->columns = arena_zero(arena, n, sizeof(out->columns[0]));
 	out->n = n;
 	for (size_t i = 0; i < n; i++)
 		out->columns[i] = take_column(arena, columns[i]);
@@ -111,8 +115,7 @@ static void take_keys(struct arena *arena,
 		const Synod__Peer__ErrandKey *k = from->keys[i];
 		struct reference *r = references_add(&keys);
 		r->name = arena_strdup(arena, k->name);
-		r->parent_name =
-			k->parent[0] ? arena_strdup(arena, k->parent) : NULL;
+		r->parent_name = take_text(arena, k->parent);
 		r->on_delete = k->on_delete < REFERENCE__N
 				       ? (enum reference_action)k->on_delete
 				       : REFERENCE_NOTHING;
@@ -171,8 +174,7 @@ static int describe_some(struct errand *q, struct connector_look *looks,
 		q, SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE_ALL);
 	Synod__Peer__ErrandAnswer *answer = NULL;
 
-	question.names =
-		arena_alloc(q->arena, (n + 1) * sizeof(question.names[0]));
+	question.names = arena_zero(q->arena, n, sizeof(question.names[0]));
 	for (size_t i = 0; i < n; i++)
 		question.names[question.n_names++] = lend(looks[i].name);
 	question.wants_keys = n > 0 && looks[0].wants_keys;
@@ -210,8 +212,7 @@ int errand_run(struct errand *q, struct connector_statement *list, size_t n,
 		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__RUN);
 	Synod__Peer__ErrandAnswer *answer = NULL;
 
-	question.names =
-		arena_alloc(q->arena, (n + 1) * sizeof(question.names[0]));
+	question.names = arena_zero(q->arena, n, sizeof(question.names[0]));
 	for (size_t i = 0; i < n; i++)
 		question.names[question.n_names++] = lend(list[i].sql);
 	int rc = ask(q, &question, &answer, e);
@@ -267,8 +268,7 @@ int errand_check(struct errand *q, const struct connector_table *tables,
 		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__CHECK);
 	Synod__Peer__ErrandAnswer *answer = NULL;
 
-	question.tables =
-		arena_alloc(q->arena, (n + 1) * sizeof(question.tables[0]));
+	question.tables = arena_zero(q->arena, n, sizeof(question.tables[0]));
 	question.n_tables = n;
 	for (size_t i = 0; i < n; i++)
 		question.tables[i] = pack_table(q->arena, &tables[i]);
@@ -283,11 +283,9 @@ int errand_check(struct errand *q, const struct connector_table *tables,
 		if (f->shape[0])
 			out->list[out->n - 1].shape =
 				arena_strdup(out->arena, f->shape);
-		out->list[out->n - 1].fact =
-			f->fact[0] ? arena_strdup(out->arena, f->fact) : NULL;
+		out->list[out->n - 1].fact = take_text(out->arena, f->fact);
 		out->list[out->n - 1].needs_fact = f->needs_fact;
-		out->list[out->n - 1].lacks =
-			f->lacks[0] ? arena_strdup(out->arena, f->lacks) : NULL;
+		out->list[out->n - 1].lacks = take_text(out->arena, f->lacks);
 	}
 	synod__peer__errand_answer__free_unpacked(answer, NULL);
 	return 0;
@@ -306,7 +304,7 @@ static Synod__Peer__ErrandColumn **
 tell_columns(struct arena *arena, const struct connector_schema *schema)
 {
 	Synod__Peer__ErrandColumn **list =
-		arena_alloc(arena, (schema->n + 1) * sizeof(list[0]));
+		arena_zero(arena, schema->n, sizeof(list[0]));
 
 	for (size_t i = 0; i < schema->n; i++) {
 		const struct connector_column *c = &schema->columns[i];
@@ -350,8 +348,7 @@ static void tell_keys(struct arena *arena,
 		      const struct connector_schema *schema,
 		      Synod__Peer__ErrandSchema *out)
 {
-	out->keys =
-		arena_alloc(arena, (schema->n_keys + 1) * sizeof(out->keys[0]));
+	out->keys = arena_zero(arena, schema->n_keys, sizeof(out->keys[0]));
 	for (size_t i = 0; i < schema->n_keys; i++) {
 		const struct reference *r = &schema->keys[i];
 		Synod__Peer__ErrandKey *to = arena_alloc(arena, sizeof(*to));
@@ -370,12 +367,28 @@ static void tell_keys(struct arena *arena,
 	}
 }
 
+/* What came of one name of the question. */
+static Synod__Peer__ErrandSchema *add_result(struct doing *d, int code,
+					     const char *why)
+{
+	Synod__Peer__ErrandAnswer *out = d->out;
+	Synod__Peer__ErrandSchema *to = arena_alloc(d->arena, sizeof(*to));
+
+	if (!out->schemas)
+		out->schemas =
+			arena_zero(d->arena, d->question->n_names, sizeof to);
+	synod__peer__errand_schema__init(to);
+	to->code = code;
+	to->text = lend(why);
+	out->schemas[out->n_schemas++] = to;
+	return to;
+}
+
 static int run_statements(struct doing *d, struct err *e)
 {
 	const Synod__Peer__ErrandQuestion *q = d->question;
 	struct connector_statement *list =
-		arena_alloc(d->arena, (q->n_names + 1) * sizeof(list[0]));
-	Synod__Peer__ErrandAnswer *out = d->out;
+		arena_zero(d->arena, q->n_names, sizeof(list[0]));
 
 	if (!d->connector->alter.run)
 		return err_set(e, ERR_INVALID, "this kind runs no statements");
@@ -383,16 +396,8 @@ static int run_statements(struct doing *d, struct err *e)
 		list[i] = (struct connector_statement){.sql = q->names[i]};
 	if (d->connector->alter.run(&d->target, list, q->n_names, d->arena, e))
 		return e->code;
-	out->schemas = arena_alloc(d->arena,
-				   (q->n_names + 1) * sizeof(out->schemas[0]));
-	for (size_t i = 0; i < q->n_names; i++) {
-		Synod__Peer__ErrandSchema *to =
-			arena_alloc(d->arena, sizeof(*to));
-		synod__peer__errand_schema__init(to);
-		to->code = list[i].code;
-		to->text = lend(list[i].why);
-		out->schemas[out->n_schemas++] = to;
-	}
+	for (size_t i = 0; i < q->n_names; i++)
+		add_result(d, list[i].code, list[i].why);
 	return 0;
 }
 
@@ -400,8 +405,7 @@ static int describe_all(struct doing *d, struct err *e)
 {
 	const Synod__Peer__ErrandQuestion *q = d->question;
 	struct connector_look *looks =
-		arena_alloc(d->arena, (q->n_names + 1) * sizeof(looks[0]));
-	Synod__Peer__ErrandAnswer *out = d->out;
+		arena_zero(d->arena, q->n_names, sizeof(looks[0]));
 
 	for (size_t i = 0; i < q->n_names; i++)
 		looks[i] = (struct connector_look){.name = q->names[i],
@@ -409,24 +413,17 @@ static int describe_all(struct doing *d, struct err *e)
 	if (d->connector->describe_all(&d->target, looks, q->n_names, d->arena,
 				       e))
 		return e->code;
-	out->schemas = arena_alloc(d->arena,
-				   (q->n_names + 1) * sizeof(out->schemas[0]));
 	for (size_t i = 0; i < q->n_names; i++) {
 		const struct connector_look *l = &looks[i];
-		Synod__Peer__ErrandSchema *to =
-			arena_alloc(d->arena, sizeof(*to));
-		synod__peer__errand_schema__init(to);
-		to->code = l->code;
-		to->text = lend(l->why);
-		to->table = lend(l->code ? "" : l->schema.table);
-		to->n_columns = l->code ? 0 : l->schema.n;
-		if (!l->code)
-			to->columns = tell_columns(d->arena, &l->schema);
-		if (!l->code)
-			tell_keys(d->arena, &l->schema, to);
-		to->tells_before = !l->code && l->schema.tells_before;
-		to->is_unlogged = !l->code && l->schema.is_unlogged;
-		out->schemas[out->n_schemas++] = to;
+		Synod__Peer__ErrandSchema *to = add_result(d, l->code, l->why);
+		if (l->code)
+			continue;
+		to->table = lend(l->schema.table);
+		to->n_columns = l->schema.n;
+		to->columns = tell_columns(d->arena, &l->schema);
+		tell_keys(d->arena, &l->schema, to);
+		to->tells_before = l->schema.tells_before;
+		to->is_unlogged = l->schema.is_unlogged;
 	}
 	return 0;
 }
@@ -450,7 +447,7 @@ static int check(struct doing *d, struct err *e)
 	const Synod__Peer__ErrandQuestion *q = d->question;
 	struct connector_findings found = {.arena = d->arena};
 	struct connector_table *tables =
-		arena_alloc(d->arena, (q->n_tables + 1) * sizeof(tables[0]));
+		arena_zero(d->arena, q->n_tables, sizeof(tables[0]));
 
 	for (size_t i = 0; i < q->n_tables; i++) {
 		const Synod__Peer__ErrandTable *t = q->tables[i];
@@ -468,8 +465,8 @@ static int check(struct doing *d, struct err *e)
 	}
 	if (d->connector->check(&d->target, tables, q->n_tables, &found, e))
 		return e->code;
-	d->out->findings = arena_alloc(
-		d->arena, (found.n + 1) * sizeof(d->out->findings[0]));
+	d->out->findings =
+		arena_zero(d->arena, found.n, sizeof(d->out->findings[0]));
 	for (size_t i = 0; i < found.n; i++) {
 		Synod__Peer__ErrandFinding *to =
 			arena_alloc(d->arena, sizeof(*to));

@@ -3,7 +3,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "cluster/core/definition.h"
 #include "node/define/compile.h"
@@ -80,15 +79,6 @@ static int settle(struct evolve *v, const Synod__Definition__Table *t,
 }
 
 /* -- the message ----------------------------------------------------------- */
-static bool has_field(const Synod__Definition__Table *t,
-		      const Synod__Definition__Field *f)
-{
-	for (size_t i = 0; i < t->n_fields; i++)
-		if (compile_is_same(t->fields[i], f))
-			return true;
-	return false;
-}
-
 static const Synod__Definition__Field *
 find_heir(const Synod__Definition__Table *t, const char *name)
 {
@@ -111,14 +101,6 @@ put(struct evolution *out, size_t *used, const char *fmt, ...)
 		*used += (size_t)n < cap ? (size_t)n : cap - 1;
 }
 
-static const char *native_of(const struct evolve *v, const char *name)
-{
-	for (size_t i = 0; i < v->n_news; i++)
-		if (strcasecmp(v->news[i].column->name, name) == 0)
-			return v->news[i].column->native;
-	return NULL;
-}
-
 /* "public.customer: + loyalty varchar(20)" */
 static void describe(struct evolve *v, const Synod__Definition__Table *t)
 {
@@ -131,8 +113,10 @@ static void describe(struct evolve *v, const Synod__Definition__Table *t)
 	put(v->out, &used, "%.200s:", v->was->name);
 	for (size_t i = 0; i < t->n_fields; i++) {
 		const char *name = t->fields[i]->name;
-		const char *native = native_of(v, name);
-		if (t->fields[i]->is_retired || has_field(v->was, t->fields[i]))
+		const struct evolve_news *news = evolve_news_of(v, name);
+		const char *native = news ? news->column->native : NULL;
+		if (t->fields[i]->is_retired ||
+		    compile_has_field(v->was, t->fields[i]))
 			continue;
 		put(v->out, &used, "%s + %.60s%s%.60s", is_any ? "," : "", name,
 		    native ? " " : "", native ? native : "");
@@ -183,17 +167,12 @@ static bool take_new_fields(const struct evolve *v, Synod__Definition__Table *t)
 	bool is_told = true;
 
 	for (size_t i = 0; i < t->n_fields; i++) {
-		if (has_field(v->was, t->fields[i]))
+		if (compile_has_field(v->was, t->fields[i]))
 			continue;
 		t->fields[i]->is_nullable = true;
-		bool is_news = false;
-		for (size_t j = 0; j < v->n_news; j++)
-			if (strcasecmp(v->news[j].column->name,
-				       t->fields[i]->name) == 0) {
-				is_news = true;
-				is_told &= v->news[j].is_told;
-			}
-		is_told &= is_news;
+		const struct evolve_news *news =
+			evolve_news_of(v, t->fields[i]->name);
+		is_told &= news && news->is_told;
 	}
 	return is_told;
 }
@@ -206,7 +185,7 @@ static connection_set find_givers(const struct evolve *v,
 
 	for (size_t i = 0; i < t->n_sides && i < v->n_sides; i++)
 		for (size_t j = 0; j < t->n_fields; j++)
-			if (!has_field(v->was, t->fields[j]) &&
+			if (!compile_has_field(v->was, t->fields[j]) &&
 			    compile_find_column(&v->sides[i].schema,
 						t->sides[i]->columns[j]))
 				mask |= catalog_bit(t->sides[i]->connection_id);

@@ -139,6 +139,12 @@ connection_set evolve_elders(const struct evolve *v,
 			     const Synod__Definition__Table *t);
 
 /* -- evolve_look.c -------------------------------------------------- */
+/* The column that the side has now for a field in force; NULL: it is gone. */
+const struct connector_column *evolve_column(const struct evolve_side *s,
+					     size_t field);
+/* NULL: no column of that name is news. */
+const struct evolve_news *evolve_news_of(const struct evolve *v,
+					 const char *column);
 /* Ask the sides, and write down what is otherwise: lines, news. */
 int evolve_look(struct evolve *v, struct err *e);
 

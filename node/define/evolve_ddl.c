@@ -147,12 +147,10 @@ static bool holds(const struct evolve *v, size_t field, size_t from,
 		  size_t into)
 {
 	const struct evolve_side *a = &v->sides[from], *b = &v->sides[into];
-	const struct contract_side x = {
-		a->connector->kind,
-		compile_find_column(&a->schema, a->was->columns[field])};
-	const struct contract_side y = {
-		b->connector->kind,
-		compile_find_column(&b->schema, b->was->columns[field])};
+	const struct contract_side x = {a->connector->kind,
+					evolve_column(a, field)};
+	const struct contract_side y = {b->connector->kind,
+					evolve_column(b, field)};
 
 	return holds_all(v, field, &x, &y);
 }
@@ -164,8 +162,7 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 			   const char *native)
 {
 	const struct evolve_side *s = &v->sides[side];
-	const struct connector_column *now =
-		compile_find_column(&s->schema, s->was->columns[field]);
+	const struct connector_column *now = evolve_column(s, field);
 	struct connector_column wanted = *now;
 	const struct contract_side from = {s->connector->kind, &wanted};
 	const struct contract_side into = {s->connector->kind, now};
@@ -178,14 +175,12 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 static int widen(struct evolve *v, size_t field, size_t from, struct err *e)
 {
 	const struct evolve_side *a = &v->sides[from];
-	const struct connector_column *c =
-		compile_find_column(&a->schema, a->was->columns[field]);
+	const struct connector_column *c = evolve_column(a, field);
 
 	for (size_t i = 0; i < v->n_sides; i++) {
 		const struct evolve_side *b = &v->sides[i];
 		struct connector_alter alter = {.table = b->was->table};
-		const struct connector_column *other =
-			compile_find_column(&b->schema, b->was->columns[field]);
+		const struct connector_column *other = evolve_column(b, field);
 		if (i == from || !other || other->type != c->type ||
 		    holds(v, field, from, i) || !holds(v, field, i, from))
 			continue;
@@ -207,8 +202,7 @@ static int widen_all(struct evolve *v, struct err *e)
 		const struct evolve_side *s = &v->sides[i];
 		for (size_t j = 0; j < v->was->n_fields; j++) {
 			const Synod__Definition__Field *f = v->was->fields[j];
-			const struct connector_column *c = compile_find_column(
-				&s->schema, s->was->columns[j]);
+			const struct connector_column *c = evolve_column(s, j);
 			if (!s->was->is_source || !c || !v->ask->column ||
 			    strcmp(v->ask->column, c->name) != 0 ||
 			    c->type != (enum value_type)f->type ||

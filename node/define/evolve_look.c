@@ -58,12 +58,19 @@ static bool is_known(const struct evolve_side *s, const char *name)
 	       lookup_is_ignored(s->was, name);
 }
 
-static bool is_told_already(const struct evolve *v, const char *name)
+const struct connector_column *evolve_column(const struct evolve_side *s,
+					     size_t field)
+{
+	return compile_find_column(&s->schema, s->was->columns[field]);
+}
+
+const struct evolve_news *evolve_news_of(const struct evolve *v,
+					 const char *column)
 {
 	for (size_t i = 0; i < v->n_news; i++)
-		if (strcasecmp(v->news[i].column->name, name) == 0)
-			return true;
-	return false;
+		if (strcasecmp(v->news[i].column->name, column) == 0)
+			return &v->news[i];
+	return NULL;
 }
 
 static void look_for_news(struct evolve *v, size_t at)
@@ -82,7 +89,7 @@ static void look_for_news(struct evolve *v, size_t at)
 			 c->preset ? " default " : "",
 			 c->preset ? c->preset : "");
 		add_line(v, s, '+', text);
-		if (s->was->is_source && !is_told_already(v, c->name))
+		if (s->was->is_source && !evolve_news_of(v, c->name))
 			v->news[v->n_news++] = (struct evolve_news){
 				.column = c, .from = at, .is_told = true};
 	}
@@ -93,8 +100,7 @@ static const char *find_loss(const struct evolve *v,
 			     const struct evolve_side *s, size_t field)
 {
 	const Synod__Definition__Field *f = s->table->fields[field];
-	const struct connector_column *c =
-		compile_find_column(&s->schema, s->was->columns[field]);
+	const struct connector_column *c = evolve_column(s, field);
 
 	if (f->is_retired)
 		return NULL;
@@ -120,8 +126,7 @@ static void look_for_losses(struct evolve *v, const struct evolve_side *s)
 
 	for (size_t i = 0; i < s->was->n_columns; i++) {
 		const Synod__Definition__Field *f = v->was->fields[i];
-		const struct connector_column *c =
-			compile_find_column(&s->schema, s->was->columns[i]);
+		const struct connector_column *c = evolve_column(s, i);
 		if (f->is_retired)
 			continue;
 		const char *why = find_loss(v, s, i);

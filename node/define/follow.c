@@ -10,14 +10,6 @@
 #include "node/define/evolve.h"
 #include "proto/lookup.h"
 
-static bool is_new(const struct evolve *v, const Synod__Definition__Field *f)
-{
-	for (size_t i = 0; i < v->was->n_fields; i++)
-		if (compile_is_same(v->was->fields[i], f))
-			return false;
-	return true;
-}
-
 /* Rows that are there got a value by the ALTER, and nobody tells of them. */
 static bool has_values(const struct evolve_side *s, const char *column)
 {
@@ -39,7 +31,7 @@ connection_set evolve_elders(const struct evolve *v,
 			s->is_source ? catalog_bit(s->connection_id) : 0;
 		first = first ? first : bit;
 		for (size_t j = 0; j < t->n_fields; j++) {
-			if (!is_new(v, t->fields[j]))
+			if (compile_has_field(v->was, t->fields[j]))
 				continue;
 			if (lookup_is_ignored(v->sides[i].was, s->columns[j]))
 				elders |= bit;
@@ -110,7 +102,8 @@ static Synod__Definition__Field *find_heir(const struct evolve *v,
 	size_t n = 0, n_between = 0;
 
 	for (size_t i = 0; i < t->n_fields; i++) {
-		if (!is_new(v, t->fields[i]) || !may_be(was, t->fields[i]))
+		if (compile_has_field(v->was, t->fields[i]) ||
+		    !may_be(was, t->fields[i]))
 			continue;
 		any = t->fields[i];
 		n++;

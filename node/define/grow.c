@@ -23,6 +23,15 @@ bool compile_is_same(const Synod__Definition__Field *was,
 	       (f->type != VALUE_NATIVE || strcmp(was->native, f->native) == 0);
 }
 
+bool compile_has_field(const Synod__Definition__Table *was,
+		       const Synod__Definition__Field *f)
+{
+	for (size_t i = 0; i < was->n_fields; i++)
+		if (compile_is_same(was->fields[i], f))
+			return true;
+	return false;
+}
+
 /* Among the first n. */
 static size_t place_of(const Synod__Definition__Table *t, size_t n,
 		       const Synod__Definition__Field *was)

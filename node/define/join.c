@@ -139,13 +139,10 @@ static size_t count_gone(struct join *j, const Synod__Definition__Table *t)
 static bool has_same_fields(const Synod__Definition__Table *a,
 			    const Synod__Definition__Table *b)
 {
-	for (size_t i = 0; i < a->n_fields; i++) {
-		bool is_there = a->fields[i]->is_retired;
-		for (size_t k = 0; k < b->n_fields; k++)
-			is_there |= compile_is_same(b->fields[k], a->fields[i]);
-		if (!is_there)
+	for (size_t i = 0; i < a->n_fields; i++)
+		if (!a->fields[i]->is_retired &&
+		    !compile_has_field(b, a->fields[i]))
 			return false;
-	}
 	return true;
 }
 

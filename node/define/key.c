@@ -30,12 +30,8 @@ static bool is_key_paired(const struct table_work *w)
 static bool is_own_number(const struct connector_schema *schema,
 			  const struct connector_column *c)
 {
-	size_t n_keys = 0;
-
-	for (size_t i = 0; i < schema->n; i++)
-		n_keys += schema->columns[i].is_key;
-	return c->is_key &&
-	       (c->is_counted || (n_keys == 1 && c->type == VALUE_INT64));
+	return c->is_key && (c->is_counted || (table_count_keys(schema) == 1 &&
+					       c->type == VALUE_INT64));
 }
 
 /* What refers to a row of the copy would lose it with each update of a column

@@ -217,14 +217,6 @@ static bool says_site(const struct yaml_node *node)
 	return strstr(node->text, "$site") != NULL;
 }
 
-/* NAME of "to_NAME" and "from_NAME". */
-static const char *without_way(const char *key)
-{
-	if (strncmp(key, "to_", 3) == 0)
-		return key + 3;
-	return strncmp(key, "from_", 5) == 0 ? key + 5 : key;
-}
-
 static void guess(struct reader *r, const char *name, const char *site)
 {
 	struct define_list *l = is_setting(name) ? NULL : open_list(r, name);
@@ -241,7 +233,8 @@ static void guess_from_keys(struct reader *r, const struct yaml_node *node,
 
 	for (const struct yaml_node *i = node ? node->first : NULL; i;
 	     i = i->next) {
-		const char *name = i->value ? without_way(i->text) : "";
+		const char *name =
+			i->value ? i->text + define_way(i->text) : "";
 		bool is_member = false;
 		for (const struct yaml_node *m = members; m; m = m->next)
 			is_member |= strcmp(m->text, name) == 0;

@@ -8,19 +8,25 @@
 
 /* -- read ------------------------------------------------------------------ */
 
+size_t define_way(const char *key)
+{
+	if (strncmp(key, "to_", 3) == 0)
+		return 3;
+	return strncmp(key, "from_", 5) == 0 ? 5 : 0;
+}
+
 /* "to_shop": the connection, and the way. NULL: it is no such key. */
 static const char *connection_of(const char *key, bool *is_to)
 {
-	*is_to = strncmp(key, "to_", 3) == 0;
-	if (*is_to)
-		return key + 3;
-	return strncmp(key, "from_", 5) == 0 ? key + 5 : NULL;
+	size_t way = define_way(key);
+
+	*is_to = way && key[0] == 't';
+	return way ? key + way : NULL;
 }
 
 bool define_is_mapping(const struct define_sync *s, const char *key)
 {
-	bool is_to;
-	return !define_is_member(s, key) && connection_of(key, &is_to) != NULL;
+	return !define_is_member(s, key) && define_way(key) > 0;
 }
 
 const struct yaml_node *define_mapping(const struct define_sync *s,

@@ -66,14 +66,6 @@ static struct yaml_node *value_of(const struct yaml_node *mapping,
 	return key ? key->value : NULL;
 }
 
-/* How much of "to_NAME" or "from_NAME" stands in front of the name. */
-static size_t way_of(const char *key)
-{
-	if (strncmp(key, "to_", 3) == 0)
-		return 3;
-	return strncmp(key, "from_", 5) == 0 ? 5 : 0;
-}
-
 /* -- copies ---------------------------------------------------------------- */
 
 static struct yaml_node *twin(struct writer *w, const struct yaml_node *node,
@@ -127,7 +119,7 @@ static void replace(struct writer *w, struct yaml_node *node, struct site s,
 static bool is_code_key(const char *key)
 {
 	return strcmp(key, "where") == 0 || strcmp(key, "holds") == 0 ||
-	       strcmp(key, "check") == 0 || way_of(key) > 0;
+	       strcmp(key, "check") == 0 || define_way(key) > 0;
 }
 
 /* With all that is below it, for that site. */
@@ -258,7 +250,7 @@ static bool write_key(struct writer *w, struct keys *k,
 		      const struct yaml_node *key)
 {
 	const struct define_list *l = define_list_named(w->d, key->text);
-	size_t way = l ? 0 : way_of(key->text);
+	size_t way = l ? 0 : define_way(key->text);
 	bool is_meant = false;
 	char name[KEY_MAX];
 
@@ -282,7 +274,8 @@ static bool write_key(struct writer *w, struct keys *k,
 /* A share has nothing of what is said of the other sites. */
 static bool is_of_another(const struct writer *w, const char *key)
 {
-	const char *name = key + (define_list_of(w->d, key) ? 0 : way_of(key));
+	const char *name =
+		key + (define_list_of(w->d, key) ? 0 : define_way(key));
 
 	return w->from && define_list_of(w->d, name) == w->from &&
 	       !is_member(w, name);

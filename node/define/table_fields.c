@@ -267,7 +267,7 @@ void table_take_fields(struct table_work *w)
 
 /* -- the key --------------------------------------------------------------- */
 
-static size_t count_keys(const struct connector_schema *schema)
+size_t table_count_keys(const struct connector_schema *schema)
 {
 	size_t n = 0;
 	for (size_t i = 0; i < schema->n; i++)
@@ -304,7 +304,7 @@ static void report_key(struct table_work *w, const struct table_side *s)
 
 bool table_has_key(struct table_work *w, const struct table_side *s)
 {
-	if (count_keys(&s->schema) > 0)
+	if (table_count_keys(&s->schema) > 0)
 		return true;
 	table_report(w, s->node->place, PROBLEM_KEY,
 		     "table '%.64s' of '%.64s' has no primary key",
@@ -336,7 +336,7 @@ void table_find_key(struct table_work *w)
 		n_keys += is_key;
 	}
 	for (size_t i = 0; i < w->n_sides && !w->is_bad; i++)
-		if (count_keys(&w->sides[i].schema) != n_keys)
+		if (table_count_keys(&w->sides[i].schema) != n_keys)
 			report_key(w, &w->sides[i]);
 }
 

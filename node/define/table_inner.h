@@ -86,6 +86,7 @@ void table_take_fields(struct table_work *w);
 /* Is the column part of a field? */
 bool table_is_taken(const struct table_work *w, size_t side,
 		    const struct connector_column *column);
+size_t table_count_keys(const struct connector_schema *schema);
 /* Has it a primary key? If not, that is reported. */
 bool table_has_key(struct table_work *w, const struct table_side *s);
 /* The key is the primary key on every side. */

@@ -288,6 +288,8 @@ const char *define_option(const struct define_connection *c,
 const char *define_side(const struct define_table *t, const char *connection,
 			const struct yaml_node **node);
 /* -- mapping.c ------------------------------------------------------ */
+/* How much of "to_NAME" or "from_NAME" stands in front of the name; else 0. */
+size_t define_way(const char *key);
 /* Is it "to_NAME" or "from_NAME", and no connection of the sync? */
 bool define_is_mapping(const struct define_sync *s, const char *key);
 /* The expression for one way of that side; NULL: none. */
