@@ -173,7 +173,6 @@ struct define_sync {
 	int schema; /* the numbers of Sync.Schema */
 	struct define_table *tables;
 	size_t n_tables;
-	const struct yaml_node *tables_key;
 	struct define_name *except; /* tables that no pattern means */
 	size_t n_except;
 	const struct yaml_node *except_key;
