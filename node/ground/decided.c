@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/check.h"
+#include "base/thread.h"
 
 void decided_init(struct decided *d, size_t bytes_max)
 {
@@ -13,12 +13,8 @@ void decided_init(struct decided *d, size_t bytes_max)
 	atomic_init(&d->floor, 0);
 	atomic_init(&d->n_letters, 0);
 	atomic_init(&d->letters_index, 0);
-	pthread_condattr_t attr;
 	CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&d->saved, &attr) == 0);
-	pthread_condattr_destroy(&attr);
+	thread_cond_init(&d->saved);
 }
 
 static struct decided_outcome *at(struct decided *d, size_t i)
@@ -221,16 +217,12 @@ uint64_t decided_saved(struct decided *d)
 
 bool decided_wait(struct decided *d, uint64_t index, int64_t wait_us)
 {
-	struct timespec until;
+	const int64_t until_us = thread_now_us() + wait_us;
+	bool has_time = true;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	int64_t ns = until.tv_nsec + wait_us % 1000000 * 1000;
-	until.tv_sec += (time_t)(wait_us / 1000000 + ns / 1000000000);
-	until.tv_nsec = ns % 1000000000;
 	pthread_mutex_lock(&d->lock);
-	int rc = 0;
-	while (d->durable < index && !rc)
-		rc = pthread_cond_timedwait(&d->saved, &d->lock, &until);
+	while (d->durable < index && has_time)
+		has_time = thread_wait_until(&d->saved, &d->lock, until_us);
 	bool is_there = d->durable >= index;
 	pthread_mutex_unlock(&d->lock);
 	return is_there;

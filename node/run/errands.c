@@ -1,10 +1,7 @@
 #include "node/run/errands.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
-#include "base/check.h"
 #include "node/run/running.h"
 #include "proto/codec.h"
 
@@ -26,13 +23,12 @@ static void await(struct errands *x,
 		  const Synod__Peer__ErrandQuestion *question)
 {
 	size_t n_tables = question->n_tables + question->n_names;
-	struct timespec until;
-	int rc = 0;
+	int64_t wait_s = WAIT_S + (int64_t)(n_tables / TABLES_PER_S);
+	const int64_t until_us = thread_now_us() + wait_s * 1000 * 1000;
+	bool has_time = true;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += WAIT_S + (time_t)(n_tables / TABLES_PER_S);
-	while (!has_ended(x) && rc != ETIMEDOUT)
-		rc = pthread_cond_timedwait(&x->told, &x->lock, &until);
+	while (!has_ended(x) && has_time)
+		has_time = thread_wait_until(&x->told, &x->lock, until_us);
 }
 
 static Synod__Peer__ErrandAnswer *
@@ -229,13 +225,9 @@ bool errands_take(struct running *run, uint64_t peer, const struct blob *frame)
 int errands_open(struct running *run, struct err *e)
 {
 	struct errands *x = &run->errands;
-	pthread_condattr_t attr;
 
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
 	pthread_mutex_init(&x->lock, NULL);
-	pthread_cond_init(&x->told, &attr);
-	pthread_condattr_destroy(&attr);
+	thread_cond_init(&x->told);
 	x->is_open = true;
 	return worker_open(&x->worker, "errands", &run->ground->mailbox, e);
 }

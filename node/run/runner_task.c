@@ -2,8 +2,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -96,26 +94,15 @@ static bool is_stopping(struct runner_task *t)
 	return is;
 }
 
-static struct timespec in_us(int64_t wait_us)
-{
-	struct timespec until;
-
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	int64_t ns = until.tv_nsec + wait_us % 1000000 * 1000;
-	until.tv_sec += (time_t)(wait_us / 1000000 + ns / 1000000000);
-	until.tv_nsec = ns % 1000000000;
-	return until;
-}
-
 static void wait_for_work(struct runner_task *t, int64_t wait_us)
 {
 	if (wait_us <= 0)
 		return;
-	struct timespec until = in_us(wait_us);
+	const int64_t until_us = thread_now_us() + wait_us;
 	pthread_mutex_lock(&t->lock);
-	int rc = 0;
-	while (!t->is_woken && !t->is_stopping && !rc)
-		rc = pthread_cond_timedwait(&t->wake, &t->lock, &until);
+	bool has_time = true;
+	while (!t->is_woken && !t->is_stopping && has_time)
+		has_time = thread_wait_until(&t->wake, &t->lock, until_us);
 	pthread_mutex_unlock(&t->lock);
 }
 
@@ -312,20 +299,10 @@ static void *task_main(void *ctx)
 
 /* -- life -------------------------------------------------------------------
  */
-static void init_sync(struct runner_task *t)
-{
-	pthread_condattr_t attr;
-
-	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
-	CHECK(pthread_condattr_init(&attr) == 0);
-	CHECK(pthread_condattr_setclock(&attr, CLOCK_MONOTONIC) == 0);
-	CHECK(pthread_cond_init(&t->wake, &attr) == 0);
-	pthread_condattr_destroy(&attr);
-}
-
 int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 {
-	init_sync(t);
+	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
+	thread_cond_init(&t->wake);
 	t->fates_tail = &t->fates;
 	t->state = TASK_STARTING;
 	t->ports = runner_ports(t);
