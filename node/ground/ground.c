@@ -15,6 +15,43 @@ int64_t ground_now_us(const struct ground *ground)
 	return clock_mono_us(&ground->clock);
 }
 
+bool ground_leads(const struct ground *ground)
+{
+	return ground->phase == NODE_RUNNING &&
+	       ground->view.state == REPLICA_LEADER && ground->view.is_settled;
+}
+
+bool ground_is_spare(const struct ground *ground, uint64_t id)
+{
+	struct replica_member list[LIMIT_NODES];
+	size_t count = replica_members(ground->replica, list, LIMIT_NODES);
+
+	for (size_t i = 0; i < count; i++)
+		if (list[i].id == id)
+			return list[i].role == REPLICA_SPARE;
+	return true;
+}
+
+void ground_cluster_hex(const struct ground *ground,
+			char out[2 * CONTROL_ID_BYTES + 1])
+{
+	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
+		snprintf(out + 2 * i, 3, "%02x", ground->members.cluster.id[i]);
+}
+
+Synod__Command__Event ground_event(const struct ground *ground,
+				   const char *type, const char *text)
+{
+	Synod__Command__Event event;
+
+	synod__command__event__init(&event);
+	event.type = command_text(type);
+	event.node = command_text(ground->config.name);
+	event.text = command_text(text);
+	event.time_us = clock_wall_us(&ground->clock);
+	return event;
+}
+
 void ground_wake(struct ground *ground)
 {
 	ground->mailbox.wake(ground->mailbox.wake_ctx);

@@ -40,6 +40,12 @@ struct election {
 	bool is_told;
 };
 
+/* From one of those moments to a later one; 0: unknown. */
+static inline uint64_t election_span_us(int64_t from_us, int64_t to_us)
+{
+	return from_us && to_us > from_us ? (uint64_t)(to_us - from_us) : 0;
+}
+
 struct ground {
 	char *config_path;
 	struct node_config config;
@@ -71,6 +77,16 @@ struct ground {
 };
 
 int64_t ground_now_us(const struct ground *ground);
+/* Does this node run and lead, with all that was committed before decided? */
+bool ground_leads(const struct ground *ground);
+/* Does that member get nothing of the log? So does one that is none. */
+bool ground_is_spare(const struct ground *ground, uint64_t id);
+/* The id of the cluster, as connectors are told it. */
+void ground_cluster_hex(const struct ground *ground,
+			char out[2 * CONTROL_ID_BYTES + 1]);
+/* Of this node, now; it borrows the texts. Any thread. */
+Synod__Command__Event ground_event(const struct ground *ground,
+				   const char *type, const char *text);
 /* Have the loop make a turn. Any thread. */
 void ground_wake(struct ground *ground);
 /* Relative paths of databases begin there. */

@@ -19,10 +19,9 @@ static uint64_t tag_of(const struct admission_proposal *p)
 	return NODE_TAG_OWN | (uint64_t)p->kind << TAG_KIND_SHIFT | p->member;
 }
 
-static int propose(struct node *n, const Synod__Command__Command *command,
-		   uint64_t tag)
+static int propose(struct node *n, const ProtobufCMessage *body, uint64_t tag)
 {
-	struct blob *sealed = command_seal(command);
+	struct blob *sealed = command_seal_body(body);
 	int rc = replica_propose(n->ground.replica, blob_bytes(sealed), tag,
 				 NULL);
 
@@ -36,76 +35,51 @@ static void propose_cluster(struct node *n, uint64_t tag)
 {
 	uint8_t id[CONTROL_ID_BYTES];
 	Synod__Command__Cluster cluster;
-	Synod__Command__Command command;
 
 	synod__command__cluster__init(&cluster);
-	synod__command__command__init(&command);
 	rng_entropy(id, sizeof(id));
 	id[0] |= 1; /* never all zeros, which means unknown */
 	cluster.cluster_id = (ProtobufCBinaryData){sizeof(id), id};
 	cluster.name = command_text(n->ground.config.cluster);
 	cluster.time_us = clock_wall_us(&n->ground.clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CLUSTER;
-	command.cluster = &cluster;
-	n->lead.is_cluster_proposed = propose(n, &command, tag) == 0;
-}
-
-static uint64_t span_us(int64_t from, int64_t to)
-{
-	return from && to > from ? (uint64_t)(to - from) : 0;
+	n->lead.is_cluster_proposed = propose(n, &cluster.base, tag) == 0;
 }
 
 static void propose_elected(struct node *n, uint64_t tag)
 {
 	struct election *el = &n->ground.election;
 	char text[64];
-	Synod__Command__Event event;
-	Synod__Command__Command command;
 
-	synod__command__event__init(&event);
-	synod__command__command__init(&command);
 	snprintf(text, sizeof(text), "term %llu",
 		 (unsigned long long)n->ground.view.term);
-	event.type = command_text("leader_elected");
-	event.node = command_text(n->ground.config.name);
-	event.text = text;
-	event.time_us = clock_wall_us(&n->ground.clock);
-	event.detect_us = span_us(el->lost_us, el->stood_us);
-	event.elect_us = span_us(el->stood_us, el->won_us);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	el->is_told = propose(n, &command, tag) == 0;
+	Synod__Command__Event event =
+		ground_event(&n->ground, "leader_elected", text);
+	event.detect_us = election_span_us(el->lost_us, el->stood_us);
+	event.elect_us = election_span_us(el->stood_us, el->won_us);
+	el->is_told = propose(n, &event.base, tag) == 0;
 }
 
 static void propose_member(struct node *n, struct member *m, uint64_t tag)
 {
 	Synod__Command__Member member;
-	Synod__Command__Command command;
 
 	synod__command__member__init(&member);
-	synod__command__command__init(&command);
 	member.node_id = m->facts.id;
 	member.name = command_text(m->name);
 	member.incarnation = m->facts.incarnation;
 	member.time_us = clock_wall_us(&n->ground.clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_MEMBER;
-	command.member = &member;
-	if (propose(n, &command, tag) == 0)
+	if (propose(n, &member.base, tag) == 0)
 		m->proposed = m->facts.incarnation;
 }
 
 static void propose_level(struct node *n, uint32_t to, uint64_t tag)
 {
 	Synod__Command__Level level;
-	Synod__Command__Command command;
 
 	synod__command__level__init(&level);
-	synod__command__command__init(&command);
 	level.level = to;
 	level.time_us = clock_wall_us(&n->ground.clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_LEVEL;
-	command.level = &level;
-	if (propose(n, &command, tag) == 0)
+	if (propose(n, &level.base, tag) == 0)
 		n->lead.level_proposed = to;
 }
 
@@ -155,7 +129,6 @@ int64_t lead_tidy(struct node *n)
 	int64_t now_us = ground_now_us(&n->ground);
 	int64_t wait_us = n->lead.tidy_us + TIDY_US - now_us;
 	Synod__Command__Tidy tidy;
-	Synod__Command__Command command;
 
 	if (n->ground.view.state != REPLICA_LEADER ||
 	    !n->ground.view.is_settled ||
@@ -167,12 +140,9 @@ int64_t lead_tidy(struct node *n)
 	    now_us < n->lead.tidy_us + LOST_US)
 		return TIDY_US;
 	synod__command__tidy__init(&tidy);
-	synod__command__command__init(&command);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_TIDY;
-	command.tidy = &tidy;
 	n->lead.tidy_us = now_us;
 	n->lead.n_tidied = n_tidied;
-	(void)runner_tell(&n->run, &command);
+	(void)runner_tell(&n->run, &tidy.base);
 	return TIDY_US;
 }
 

@@ -29,18 +29,6 @@ void assign_hurry(struct running *run)
 
 /* -- health -----------------------------------------------------------------
  */
-static bool has_log(struct running *run, uint64_t id)
-{
-	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
-
-	for (size_t i = 0; i < count; i++) {
-		if (list[i].id == id)
-			return list[i].role != REPLICA_SPARE;
-	}
-	return false;
-}
-
 static bool is_well(struct running *run, struct member *m)
 {
 	if (m == members_self(&run->ground->members))
@@ -79,7 +67,8 @@ struct placement_input plan_input(struct running *run,
 		nodes[i] = (struct placement_node){
 			.id = m->list[i].facts.id,
 			.is_well = is_well(run, &m->list[i]),
-			.has_log = has_log(run, m->list[i].facts.id),
+			.has_log = !ground_is_spare(run->ground,
+						    m->list[i].facts.id),
 			.is_full = fitness_is_relieved(run, &m->list[i]),
 		};
 	}
@@ -95,11 +84,6 @@ struct placement_input plan_input(struct running *run,
 
 /* -- losses -----------------------------------------------------------------
  */
-static uint64_t span_us(int64_t from, int64_t to)
-{
-	return from && to > from ? (uint64_t)(to - from) : 0;
-}
-
 static struct assign_loss *loss_of(struct running *run, uint64_t node_id)
 {
 	struct assign_loss *free_place = NULL;
@@ -133,8 +117,8 @@ static struct assign_loss *begin_loss(struct running *run, uint64_t node_id)
 		int64_t from = el->lost_us > m->pulse.heard_us
 				       ? el->lost_us
 				       : m->pulse.heard_us;
-		l->detect_us = span_us(from, el->stood_us);
-		l->elect_us = span_us(el->stood_us, el->won_us);
+		l->detect_us = election_span_us(from, el->stood_us);
+		l->elect_us = election_span_us(el->stood_us, el->won_us);
 	} else {
 		l->detect_us = (uint64_t)pulse_detect_us(&m->pulse, now_us);
 	}
@@ -145,31 +129,25 @@ static void propose_failover(struct running *run, const struct assign_loss *l,
 			     uint64_t assign_us)
 {
 	char text[128];
-	Synod__Command__Event event;
-	Synod__Command__Command command;
 
-	synod__command__event__init(&event);
-	synod__command__command__init(&command);
 	snprintf(text, sizeof(text), "%zu task%s assigned in %llu ms",
 		 l->n_moved, l->n_moved == 1 ? "" : "s",
 		 (unsigned long long)(assign_us / 1000));
-	event.type = command_text("failover");
+	Synod__Command__Event event =
+		ground_event(run->ground, "failover", text);
 	event.node =
 		command_text(members_name(&run->ground->members, l->node_id));
-	event.text = text;
-	event.time_us = clock_wall_us(&run->ground->clock);
 	event.detect_us = l->detect_us;
 	event.elect_us = l->elect_us;
 	event.assign_us = assign_us;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	runner_tell(run, &command);
+	runner_tell(run, &event.base);
 }
 
 static void end_loss(struct running *run, struct assign_loss *l)
 {
 	struct stats *s = &run->ground->stats;
-	uint64_t assign_us = span_us(l->decided_us, ground_now_us(run->ground));
+	uint64_t assign_us =
+		election_span_us(l->decided_us, ground_now_us(run->ground));
 
 	l->is_used = false;
 	if (!l->n_moved)
@@ -216,10 +194,8 @@ static int propose_assign(struct running *run,
 			  const struct assign_loss *loss, uint64_t tag)
 {
 	Synod__Command__Assign body;
-	Synod__Command__Command command;
 
 	synod__command__assign__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = move->task_id;
 	body.node_id = move->node_id;
 	body.expected_epoch = move->expected_epoch;
@@ -229,9 +205,7 @@ static int propose_assign(struct running *run,
 		body.detect_us = loss->detect_us;
 		body.elect_us = loss->elect_us;
 	}
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
-	command.assign = &body;
-	struct blob *sealed = command_seal(&command);
+	struct blob *sealed = command_seal_body(&body.base);
 	int rc = ground_propose(run->ground, blob_bytes(sealed), tag, NULL);
 	blob_unref(sealed);
 	return rc;
@@ -267,8 +241,7 @@ static void propose(struct running *run, const struct placement_move *move)
 				  .task_id = move->task_id,
 				  .expected_epoch = move->expected_epoch,
 				  .lost_id = loss ? loss->node_id : 0,
-				  .reason = told.reason,
-				  .proposed_us = ground_now_us(run->ground)};
+				  .reason = told.reason};
 	p->n_used++;
 	if (loss)
 		loss->n_open++;
@@ -306,11 +279,7 @@ static bool may_plan(const struct running *run)
 	if (!run->ground->replica || !run->runner.view ||
 	    !run->ground->view.leader_id)
 		return false;
-	if (run->ground->phase == NODE_LEAVING)
-		return true;
-	return run->ground->phase == NODE_RUNNING &&
-	       run->ground->view.state == REPLICA_LEADER &&
-	       run->ground->view.is_settled;
+	return run->ground->phase == NODE_LEAVING || ground_leads(run->ground);
 }
 
 static void note_stall(struct running *run, int64_t now_us)

@@ -21,7 +21,6 @@ struct assign_move {
 	uint64_t expected_epoch;
 	uint64_t lost_id; /* the node that had it and is lost; 0: another reason
 			   */
-	int64_t proposed_us;
 	const char *reason;
 	bool is_used;
 };

@@ -8,6 +8,7 @@
 #include "cluster/core/revision.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
+#include "proto/codec.h"
 #include "proto/lookup.h"
 
 /* -- on the worker --------------------------------------------------------- */
@@ -154,9 +155,7 @@ struct evolve_work *evolve_work_new(struct running *run,
 	w->current = synod__definition__definition__unpack(NULL, len, packed);
 	free(packed);
 	CHECK(w->current);
-	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
-		snprintf(w->cluster + 2 * i, 3, "%02x",
-			 run->ground->members.cluster.id[i]);
+	ground_cluster_hex(run->ground, w->cluster);
 	return w;
 }
 
@@ -192,8 +191,7 @@ int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 	revision.text.len = w->text ? strlen(w->text) : 0;
 	revision.definition.data = packed;
 	revision.definition.len = len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REVISION;
-	command.revision = &revision;
+	codec_wrap(&command.base, &revision.base);
 	int rc = deeds_propose(run->ground, &command, r->deed, e);
 	free(packed);
 	return rc;
@@ -216,9 +214,6 @@ void evolve_work_text(const struct evolve_work *w, char *buf, size_t cap)
 
 void evolve_work_say(const struct evolve_work *w)
 {
-	struct running *run = w->run;
-	Synod__Command__Event event;
-	Synod__Command__Command command;
 	char text[CONTROL_EVENT_TEXT_MAX];
 
 	const char *type = w->ask.goal != EVOLVE_JOIN ? "schema_evolved"
@@ -226,15 +221,7 @@ void evolve_work_say(const struct evolve_work *w)
 						      : "tables_left_out";
 
 	evolve_work_text(w, text, sizeof(text));
-	synod__command__event__init(&event);
-	synod__command__command__init(&command);
-	event.type = command_text(type);
-	event.node = command_text(run->ground->config.name);
-	event.text = text;
-	event.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	runner_tell(run, &command);
+	runner_say(w->run, type, text);
 	log_event(LOG_INFO, type, "what=%s", LOG_Q(text));
 }
 

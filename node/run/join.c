@@ -124,9 +124,7 @@ void joiner_turn(struct running *run)
 {
 	struct joiner *j = &run->joiner;
 
-	if (j->is_running || run->ground->phase != NODE_RUNNING ||
-	    run->ground->view.state != REPLICA_LEADER ||
-	    !run->ground->view.is_settled ||
+	if (j->is_running || !ground_leads(run->ground) ||
 	    ground_now_us(run->ground) < j->due_us)
 		return;
 	j->due_us = ground_now_us(run->ground) + (int64_t)LIMIT_JOIN_MS * 1000;

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/core/command.h"
 #include "node/run/running.h"
+#include "proto/codec.h"
 
 /* SCAN: conflicts that are looked at while the state waits. CALLS: of these as
  * many are decided at once. */
@@ -139,8 +140,7 @@ static int propose(struct running *run, uint64_t id,
 	body.is_given_up = fate->is_given_up;
 	body.change.data = (uint8_t *)(uintptr_t)verdict->change.data;
 	body.change.len = verdict->change.len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_RESOLVE;
-	command.resolve = &body;
+	codec_wrap(&command.base, &body.base);
 	int rc = deeds_propose(run->ground, &command,
 			       (struct deed){decided, run, fate}, NULL);
 	if (rc)
@@ -197,9 +197,7 @@ void referee_turn(struct running *run)
 	struct referee *r = &run->referee;
 	const Synod__Definition__Definition *d;
 
-	if (run->ground->phase != NODE_RUNNING ||
-	    run->ground->view.state != REPLICA_LEADER ||
-	    !run->ground->view.is_settled) {
+	if (!ground_leads(run->ground)) {
 		r->from_id = 1; /* who leads next begins with the first one */
 		return;
 	}

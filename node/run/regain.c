@@ -7,6 +7,7 @@
 #include "cluster/core/command.h"
 #include "node/run/evolve.h"
 #include "node/run/running.h"
+#include "proto/codec.h"
 #include "proto/lookup.h"
 
 enum {
@@ -153,8 +154,7 @@ static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
 	body.sync_id = sync_id;
 	body.table_id = table_id;
 	body.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_PAUSE;
-	command.pause = &body;
+	codec_wrap(&command.base, &body.base);
 	if (deeds_propose(run->ground, &command,
 			  (struct deed){resumed, run, NULL}, &e))
 		resumed(run, NULL, e.code, 0);
@@ -351,9 +351,7 @@ void regainer_turn(struct running *run)
 	struct regainer *r = &run->regainer;
 	const struct view *view = run->runner.view;
 
-	if (r->is_running || !view || run->ground->phase != NODE_RUNNING ||
-	    run->ground->view.state != REPLICA_LEADER ||
-	    !run->ground->view.is_settled ||
+	if (r->is_running || !view || !ground_leads(run->ground) ||
 	    ground_now_us(run->ground) < r->due_us)
 		return;
 	r->due_us = ground_now_us(run->ground) + LOOK_US;

@@ -2,7 +2,6 @@
 
 #include <malloc.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -78,7 +77,7 @@ struct runner_task *runner_find(struct runner *r, uint64_t serial)
 	return NULL;
 }
 
-static struct runner_task *find_by_id(struct runner *r, uint32_t id)
+struct runner_task *runner_find_id(struct runner *r, uint32_t id)
 {
 	for (struct runner_task *t = r->list; t; t = t->next) {
 		if (t->id == id && !t->is_abandoned)
@@ -103,25 +102,6 @@ size_t runner_count(const struct runner *r)
 
 /* -- what shall be, what is -------------------------------------------------
  */
-static void hex_of(const struct running *run, char *out)
-{
-	for (size_t i = 0; i < CONTROL_ID_BYTES; i++)
-		snprintf(out + 2 * i, 3, "%02x",
-			 run->ground->members.cluster.id[i]);
-}
-
-static bool is_spare(struct running *run)
-{
-	struct replica_member list[LIMIT_NODES];
-	size_t count = replica_members(run->ground->replica, list, LIMIT_NODES);
-
-	for (size_t i = 0; i < count; i++) {
-		if (list[i].id == run->ground->config.id)
-			return list[i].role == REPLICA_SPARE;
-	}
-	return true;
-}
-
 /* -- the gate ---------------------------------------------------------------
  */
 enum { GATE_RETRY_US = 200 * 1000 };
@@ -129,21 +109,14 @@ enum { GATE_RETRY_US = 200 * 1000 };
 static void gate_ask(struct running *run, int64_t now_us)
 {
 	struct runner *r = &run->runner;
-	Synod__Command__Event event;
-	Synod__Command__Command command;
 
 	if (now_us < r->gate_due_us)
 		return;
 	r->gate_due_us = now_us + GATE_RETRY_US;
-	synod__command__event__init(&event);
-	synod__command__command__init(&command);
-	event.type = command_text("node_ready");
-	event.node = command_text(run->ground->config.name);
-	event.text = command_text("it may run tasks");
-	event.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	if (runner_ask_gate(run, &command) == 0)
+	const Synod__Command__Event event =
+		ground_event(run->ground, "node_ready", "it may run tasks");
+	if (runner_propose(run, &event.base, RUNNER_GATE, ++r->gate_ticket) ==
+	    0)
 		r->gate = GATE_ASKED;
 }
 
@@ -185,7 +158,7 @@ static bool may_run(struct running *run, int64_t now_us)
 		      now_us - run->assigner.turn_us < lease_us;
 	bool is_member = run->ground->members.has_cluster &&
 			 !members_self(&run->ground->members)->is_quarantined &&
-			 !is_spare(run);
+			 !ground_is_spare(run->ground, run->ground->config.id);
 	if (!is_led || !is_member) {
 		r->gate = GATE_CLOSED;
 		return false;
@@ -367,11 +340,11 @@ static size_t converge(struct running *run, const struct view *before,
 		list_goals(run);
 		n_goals = r->n_goals;
 		if (!r->cluster[0])
-			hex_of(run, r->cluster);
+			ground_cluster_hex(run->ground, r->cluster);
 	}
 	size_t stopping = stop_others(run, r->goals, n_goals, now_us);
 	for (size_t i = 0; i < n_goals; i++) {
-		if (!find_by_id(r, r->goals[i].task_id))
+		if (!runner_find_id(r, r->goals[i].task_id))
 			start_task(run, before, &r->goals[i]);
 	}
 	return stopping;
@@ -433,7 +406,6 @@ int64_t runner_turn(struct running *run, unsigned changed)
  */
 struct runner_ended {
 	struct note note;
-	struct runner *runner;
 	uint64_t serial;
 };
 
@@ -474,7 +446,6 @@ void runner_task_ended(struct runner_task *t)
 
 	note->note = (struct note){.size_bytes = sizeof(*note),
 				   .kind = NOTE_TASK_ENDED};
-	note->runner = &t->run->runner;
 	note->serial = t->serial;
 	if (!mailbox_post_always(&t->run->ground->mailbox, &note->note))
 		free(note);

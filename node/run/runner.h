@@ -97,8 +97,9 @@ void runner_drop_note(struct note *note);
 /* The fate of a proposal with NODE_TAG_TASK. */
 void runner_fate(struct running *run, uint64_t tag, int code, uint64_t index);
 
-/* Propose a command whose fate is of no interest. 0, or as replica_propose. */
-int runner_tell(struct running *run, const Synod__Command__Command *command);
+/* Propose the command that has this body; its fate is of no interest. 0, or as
+ * replica_propose. */
+int runner_tell(struct running *run, const ProtobufCMessage *body);
 /* The same for an event of this node. */
 void runner_say(struct running *run, const char *type, const char *text);
 /* This node has logged in there: if the cluster believes that it cannot, say

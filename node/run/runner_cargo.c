@@ -33,13 +33,6 @@ static void read_cargo(const struct kv *kv, void *ctx)
 		r->bytes = depot_bytes(kv, r->digest, &r->size);
 }
 
-static void look(struct runner_task *t, struct cargo_read *r)
-{
-	pthread_rwlock_rdlock(&t->run->runner.stores);
-	state_read(t->run->ground->state, read_cargo, r);
-	pthread_rwlock_unlock(&t->run->runner.stores);
-}
-
 /* What the state has of it, from another change or from who read it before us,
  * need not come again. */
 int runner_bring(void *ctx, const struct cargo_item *item)
@@ -55,12 +48,11 @@ int runner_bring(void *ctx, const struct cargo_item *item)
 		atomic_fetch_sub(&r->cargo_bytes, len);
 		return ERR_BUSY;
 	}
-	look(t, &had);
+	runner_state(t, read_cargo, &had);
 	struct runner_proposal *p = mem_zero(1, sizeof(*p));
 	/* The box counts what lies in it: the content is no load to it. */
 	*p = (struct runner_proposal){
 		.note = {.size_bytes = sizeof(*p), .kind = NOTE_TASK_PROPOSAL},
-		.runner = r,
 		.serial = t->serial,
 		.command = blob_ref(item->content),
 		.is_cargo = true,
@@ -83,11 +75,11 @@ int runner_fetch(void *ctx, const struct cargo *name, uint8_t *out,
 	struct cargo_read r = {
 		.digest = name->digest, .size = name->len, .out = out};
 
-	look(t, &r);
+	runner_state(t, read_cargo, &r);
 	/* The state shows what is durable: what came just now is not. */
 	if (!r.is_read &&
 	    decided_wait(d, atomic_load(&d->index), SAVED_WAIT_US))
-		look(t, &r);
+		runner_state(t, read_cargo, &r);
 	mapped_look(t->run->ground);
 	if (r.is_read)
 		return 0;
@@ -103,7 +95,6 @@ static int propose_piece(struct running *run, const struct runner_task *t,
 {
 	const struct runner_cargo *c = &p->cargo;
 	Synod__Command__Cargo body = SYNOD__COMMAND__CARGO__INIT;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
 
 	body.task_id = t->id;
 	body.epoch = t->spec.epoch;
@@ -113,13 +104,8 @@ static int propose_piece(struct running *run, const struct runner_task *t,
 	body.at = c->at;
 	body.data.data = p->command->data + c->at;
 	body.data.len = len;
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CARGO;
-	command.cargo = &body;
-	struct blob *sealed = command_seal(&command);
-	int rc = runner_propose(run, blob_bytes(sealed), RUNNER_CARGO,
-				p->serial << TICKET_AT_BITS | c->at);
-	blob_unref(sealed);
-	return rc;
+	return runner_propose(run, &body.base, RUNNER_CARGO,
+			      p->serial << TICKET_AT_BITS | c->at);
 }
 
 /* The next piece. One that the state has already is said all the same, with
@@ -131,7 +117,7 @@ static bool send_piece(struct running *run, const struct runner_task *t,
 	size_t left = p->command->len - c->at;
 	size_t len = left < LIMIT_PIECE_BYTES ? left : LIMIT_PIECE_BYTES;
 
-	if (!run->ground->replica || propose_piece(run, t, p, len))
+	if (propose_piece(run, t, p, len))
 		return false;
 	c->at += len;
 	c->was_said = true;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "cluster/core/command.h"
 #include "node/run/runner_task.h"
 
 enum {
@@ -148,15 +147,6 @@ void runner_forget_removed(struct running *run, struct view *before,
 	}
 }
 
-static bool is_still_running(const struct runner *r, uint32_t task_id)
-{
-	for (const struct runner_task *t = r->list; t; t = t->next) {
-		if (t->id == task_id && !t->is_abandoned)
-			return true;
-	}
-	return false;
-}
-
 /* Declared again meanwhile: under the same name a capture has the same slot. */
 static bool is_needed(const struct view *now, const struct forget *f)
 {
@@ -184,7 +174,7 @@ void runner_forget_turn(struct running *run, int64_t now_us)
 	for (struct forget *f = run->forgets; f; f = next) {
 		next = f->next;
 		if (f->is_busy || now_us < f->due_us ||
-		    is_still_running(&run->runner, f->task_id))
+		    runner_find_id(&run->runner, f->task_id))
 			continue;
 		bool is_mine = is_our_turn(run, f);
 		if (!is_mine && now_us < f->due_us + AGAIN_US_MAX)

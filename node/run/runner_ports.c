@@ -47,8 +47,8 @@ static void read_replay(const struct kv *kv, void *ctx)
 	ledger_replay(kv, r->place, r->changes);
 }
 
-static uint64_t
-port_state(void *ctx, void (*read)(const struct kv *kv, void *arg), void *arg)
+uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
+		      void *arg)
 {
 	struct runner_task *t = ctx;
 	uint64_t upto = decided_saved(&t->run->ground->machine.decided);
@@ -76,7 +76,7 @@ static uint64_t port_seen(void *ctx)
 	struct runner_task *t = ctx;
 	struct seen_read r = {.task_id = t->id};
 
-	port_state(t, read_seen, &r);
+	runner_state(t, read_seen, &r);
 	return r.index;
 }
 
@@ -92,7 +92,7 @@ static enum ledger_parking port_parking(void *ctx, const struct ledger_place *p)
 	/* The state shows what is durable: letters of just now are not. */
 	if (changed_at && !decided_wait(d, changed_at, PARKED_WAIT_US))
 		return PARKING_WAITS;
-	port_state(t, read_parking, &r);
+	runner_state(t, read_parking, &r);
 	return r.parking;
 }
 
@@ -102,7 +102,7 @@ static void port_replay(void *ctx, const struct ledger_place *p,
 {
 	struct parking_read r = {.place = p, .changes = changes};
 
-	port_state(ctx, read_replay, &r);
+	runner_state(ctx, read_replay, &r);
 }
 
 enum {
@@ -250,7 +250,7 @@ port_waiting(void *ctx, uint64_t from_id,
 	/* As for parking: letters of just now count, too. */
 	if (changed_at)
 		(void)decided_wait(d, changed_at, PARKED_WAIT_US);
-	port_state(t, read_waiting, &r);
+	runner_state(t, read_waiting, &r);
 	value_buf_free(&r.changes);
 	return r.from_id;
 }
@@ -328,7 +328,7 @@ port_stranded(void *ctx, uint64_t from_id,
 
 	if (atomic_load(&t->run->ground->machine.decided.n_letters) == 0)
 		return;
-	port_state(t, read_stranded, &r);
+	runner_state(t, read_stranded, &r);
 }
 
 struct overtaken_read {
@@ -349,7 +349,7 @@ static uint64_t port_overtaken(void *ctx, const struct ledger_place *places,
 {
 	struct overtaken_read r = {places, n, out};
 
-	return port_state(ctx, read_overtaken, &r);
+	return runner_state(ctx, read_overtaken, &r);
 }
 
 static bool port_is_paused(void *ctx, uint32_t sync_id, uint32_t table_id)
@@ -576,18 +576,10 @@ static void port_event(void *ctx, const char *type, const char *text,
 		       const struct err_subject *about)
 {
 	struct runner_task *t = ctx;
-	Synod__Command__Event event;
-	Synod__Command__Command command = SYNOD__COMMAND__COMMAND__INIT;
+	Synod__Command__Event event = ground_event(t->run->ground, type, text);
 
-	synod__command__event__init(&event);
-	event.type = command_text(type);
-	event.node = command_text(t->run->ground->config.name);
-	event.text = command_text(text);
-	event.time_us = clock_wall_us(&t->run->ground->clock);
 	say_about(t, about, &event);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	struct blob *sealed = command_seal(&command);
+	struct blob *sealed = command_seal_body(&event.base);
 	runner_offer(t, sealed, 0);
 	blob_unref(sealed);
 	log_event(LOG_WARN, type, "task=%s what=%s", t->name, LOG_Q(text));
@@ -727,7 +719,7 @@ struct task_ports runner_ports(struct runner_task *t)
 		.position = port_position,
 		.parking = port_parking,
 		.seen = port_seen,
-		.state = port_state,
+		.state = runner_state,
 		.heard = port_heard,
 		.replay = port_replay,
 		.waiting = port_waiting,

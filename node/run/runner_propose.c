@@ -27,7 +27,6 @@ int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 	struct runner_proposal *p = mem_zero(1, sizeof(*p));
 	*p = (struct runner_proposal){
 		.note = {.size_bytes = bytes, .kind = NOTE_TASK_PROPOSAL},
-		.runner = r,
 		.serial = t->serial,
 		.ticket = ticket,
 		.command = blob_ref(command),
@@ -78,12 +77,14 @@ static uint64_t tag_of(const struct runner *r, size_t i)
 	       i;
 }
 
-int runner_propose(struct running *run, struct bytes command, uint64_t serial,
-		   uint64_t ticket)
+static int propose_sealed(struct running *run, struct bytes command,
+			  uint64_t serial, uint64_t ticket)
 {
 	struct runner *r = &run->runner;
-	size_t i = take_flight(r);
 
+	if (!run->ground->replica)
+		return ERR_NO_LEADER;
+	size_t i = take_flight(r);
 	if (i == FLIGHT_NONE)
 		return ERR_BUSY;
 	r->flights[i].serial = serial;
@@ -126,25 +127,19 @@ void runner_fate(struct running *run, uint64_t tag, int code, uint64_t index)
 				      .index = index});
 }
 
-int runner_ask_gate(struct running *run, const Synod__Command__Command *command)
+int runner_propose(struct running *run, const ProtobufCMessage *body,
+		   uint64_t serial, uint64_t ticket)
 {
-	struct blob *sealed = command_seal(command);
-	int rc = runner_propose(run, blob_bytes(sealed), RUNNER_GATE,
-				++run->runner.gate_ticket);
+	struct blob *sealed = command_seal_body(body);
+	int rc = propose_sealed(run, blob_bytes(sealed), serial, ticket);
 
 	blob_unref(sealed);
 	return rc;
 }
 
-int runner_tell(struct running *run, const Synod__Command__Command *command)
+int runner_tell(struct running *run, const ProtobufCMessage *body)
 {
-	struct blob *sealed = command_seal(command);
-	int rc = run->ground->replica
-			 ? runner_propose(run, blob_bytes(sealed), 0, 0)
-			 : ERR_NO_LEADER;
-
-	blob_unref(sealed);
-	return rc;
+	return runner_propose(run, body, 0, 0);
 }
 
 /* -- the queue --------------------------------------------------------------
@@ -182,10 +177,8 @@ static bool try_head(struct running *run, struct runner_proposal *p)
 	 * count, both are right. */
 	if (!runner_find(r, p->serial))
 		return true;
-	int rc = run->ground->replica
-			 ? runner_propose(run, blob_bytes(p->command),
-					  p->serial, p->ticket)
-			 : ERR_NO_LEADER;
+	int rc = propose_sealed(run, blob_bytes(p->command), p->serial,
+				p->ticket);
 	if (!rc)
 		return true;
 	bool may_wait = rc == ERR_BUSY || rc == ERR_NO_LEADER;
@@ -249,16 +242,8 @@ void runner_propose_close(struct runner *r)
 
 void runner_say(struct running *run, const char *type, const char *text)
 {
-	Synod__Command__Event event;
-	Synod__Command__Command command;
+	const Synod__Command__Event event =
+		ground_event(run->ground, type, text);
 
-	synod__command__event__init(&event);
-	synod__command__command__init(&command);
-	event.type = command_text(type);
-	event.node = command_text(run->ground->config.name);
-	event.text = command_text(text);
-	event.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_EVENT;
-	command.event = &event;
-	(void)runner_tell(run, &command); /* an event may be lost */
+	(void)runner_tell(run, &event.base); /* an event may be lost */
 }

@@ -42,10 +42,8 @@ static void propose_checkpoint(struct runner_task *t, uint64_t applied,
 			       uint64_t upto)
 {
 	Synod__Command__Checkpoint body;
-	Synod__Command__Command command;
 
 	synod__command__checkpoint__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = t->id;
 	body.epoch = t->spec.epoch;
 	body.applied = applied;
@@ -53,9 +51,7 @@ static void propose_checkpoint(struct runner_task *t, uint64_t applied,
 	take_lags(t, &body.lag_p50_us, &body.lag_p99_us);
 	body.n_rows = t->n_rows;
 	body.time_us = clock_wall_us(&t->run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_CHECKPOINT;
-	command.checkpoint = &body;
-	struct blob *sealed = command_seal(&command);
+	struct blob *sealed = command_seal_body(&body.base);
 	if (runner_offer(t, sealed, ++t->ticket | (uint64_t)1 << 63) == 0) {
 		t->told_applied = applied;
 		t->told_upto = upto;
@@ -263,10 +259,8 @@ static void propose_report(struct running *run, struct runner_task *t,
 			   struct said *said)
 {
 	Synod__Command__TaskReport body;
-	Synod__Command__Command command;
 
 	synod__command__task_report__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = t->id;
 	body.epoch = t->spec.epoch;
 	body.state = state_of(said->state);
@@ -284,9 +278,7 @@ static void propose_report(struct running *run, struct runner_task *t,
 		body.time_us -= ground_now_us(run->ground) -
 				(t->started_us + said->first_change_us);
 	}
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_TASK_REPORT;
-	command.task_report = &body;
-	if (runner_tell(run, &command)) {
+	if (runner_tell(run, &body.base)) {
 		pthread_mutex_lock(&t->lock);
 		t->is_news = true;
 		pthread_mutex_unlock(&t->lock);
@@ -330,17 +322,13 @@ static void propose_reach(struct running *run, uint32_t connection_id,
 			  bool is_reachable)
 {
 	Synod__Command__Reach body;
-	Synod__Command__Command command;
 
 	synod__command__reach__init(&body);
-	synod__command__command__init(&command);
 	body.node_id = run->ground->config.id;
 	body.connection_id = connection_id;
 	body.is_reachable = is_reachable;
 	body.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_REACH;
-	command.reach = &body;
-	runner_tell(run, &command);
+	runner_tell(run, &body.base);
 }
 
 void runner_reached(struct running *run, uint32_t connection_id)
@@ -405,22 +393,18 @@ static void consider_hand_on(struct running *run, struct runner_task *t,
 {
 	int64_t *handed_us = &run->runner.handed_us[t->id % RUNNER_HANDED];
 	Synod__Command__Assign body;
-	Synod__Command__Command command;
 
 	if (task_kind(t->id) != TASK_APPLY || said->state != TASK_BLOCKED ||
 	    said->code != ERR_NOTFOUND ||
 	    (*handed_us && now_us - *handed_us < HAND_ON_US))
 		return;
 	synod__command__assign__init(&body);
-	synod__command__command__init(&command);
 	body.task_id = t->id;
 	body.node_id = next_node(run);
 	body.expected_epoch = t->spec.epoch;
 	body.reason = command_text("log_too_short");
 	body.time_us = clock_wall_us(&run->ground->clock);
-	command.body_case = SYNOD__COMMAND__COMMAND__BODY_ASSIGN;
-	command.assign = &body;
-	if (!body.node_id || runner_tell(run, &command))
+	if (!body.node_id || runner_tell(run, &body.base))
 		return;
 	*handed_us = now_us;
 	log_event(LOG_WARN, "task_handed_on", "task=%s to=%s why=%s", t->name,

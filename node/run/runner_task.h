@@ -159,6 +159,10 @@ void runner_task_free(struct runner_task *t);
 /* -- runner_ports.c: what it may ask ----------------------------------------
  */
 struct task_ports runner_ports(struct runner_task *t);
+/* A look at the state, which no image replaces meanwhile. Returns up to where
+ * it has all entries at least. */
+uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
+		      void *arg);
 /* Propose from the task's thread: the port, and for the runner itself. */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
 
@@ -184,7 +188,6 @@ void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
  */
 struct runner_proposal {
 	struct note note; /* NOTE_TASK_PROPOSAL; next links the queue, too */
-	struct runner *runner;
 	uint64_t serial, ticket;
 	struct blob *command;
 	int64_t deadline_us; /* when it stops waiting; 0: not seen yet */
@@ -206,19 +209,19 @@ struct runner_flight {
 	bool is_used;
 };
 void runner_propose_turn(struct running *run);
-/* Into the replica; the fate goes to the task with that serial, or see below.
- */
-int runner_propose(struct running *run, struct bytes command, uint64_t serial,
-		   uint64_t ticket);
+/* The command that has this body goes into the replica; its fate goes to the
+ * task with that serial, or see below. */
+int runner_propose(struct running *run, const ProtobufCMessage *body,
+		   uint64_t serial, uint64_t ticket);
 void runner_propose_close(struct runner *r);
 void runner_take_proposal(struct running *run, struct runner_proposal *p);
 /* The proposal that opens the gate; its fate goes to runner_gate_fate. */
 #define RUNNER_GATE UINT64_MAX
-int runner_ask_gate(struct running *run,
-		    const Synod__Command__Command *command);
 void runner_gate_fate(struct runner *r, uint64_t ticket, int code,
 		      uint64_t index);
 struct runner_task *runner_find(struct runner *r, uint64_t serial);
+/* By the id of its task; not one that was abandoned. */
+struct runner_task *runner_find_id(struct runner *r, uint32_t id);
 
 /* -- runner_cargo.c: large values; task_ports --------------------------------
  * Each goes in front of what its task proposes behind it, two pieces at a time:
