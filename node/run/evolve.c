@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -151,56 +150,16 @@ static bool is_transient(int code)
 	       code == ERR_FULL || code == ERR_UNKNOWN_FATE;
 }
 
-static void failed(struct evolve_work *w, const struct err *e)
+static void on_evolved(struct evolve_work *w, const struct err *e)
 {
-	log_event(LOG_WARN, "schema_not_evolved", "table=%u why=%s",
-		  w->ask.table_id, LOG_Q(e->text));
-	settle(w->run, w->ask.table_id,
-	       is_transient(e->code) ? CASE_WANTED : CASE_REFUSED, e);
-	evolve_work_free(w);
-}
+	enum case_state state = CASE_DONE;
 
-static void succeeded(struct evolve_work *w)
-{
-	if (w->evolution.definition || w->evolution.n_ddl)
-		evolve_work_say(w);
-	settle(w->run, w->ask.table_id, CASE_DONE, NULL);
-	evolve_work_free(w);
-}
-
-static void proposed(void *room, void *ctx, int code, uint64_t index)
-{
-	struct running *run = room;
-	struct evolve_work *w = ctx;
-	const char *why = deeds_refusal(run->ground);
-	struct err e = {0};
-
-	if (code == 0) {
-		succeeded(w);
-		return;
+	if (e) {
+		log_event(LOG_WARN, "schema_not_evolved", "table=%u why=%s",
+			  w->ask.table_id, LOG_Q(e->text));
+		state = is_transient(e->code) ? CASE_WANTED : CASE_REFUSED;
 	}
-	err_set(&e, code, "%s", why[0] ? why : err_sentence(code));
-	failed(w, &e);
-}
-
-static void worked(struct job *job)
-{
-	struct evolve_work *w = (struct evolve_work *)job;
-	const struct evolve_revision revision = {.author = "synod",
-						 .deed = {proposed, w->run, w}};
-	struct err e = {0};
-
-	if (w->code)
-		failed(w, &w->e);
-	else if (!w->evolution.definition)
-		succeeded(w);
-	else if (evolve_work_propose(w, &revision, &e))
-		failed(w, &e);
-}
-
-static void dropped(struct job *job)
-{
-	evolve_work_free((struct evolve_work *)job);
+	settle(w->run, w->ask.table_id, state, e);
 }
 
 static enum evolve_goal goal_of(struct running *run, uint32_t table_id)
@@ -222,9 +181,8 @@ static void begin(struct running *run, uint32_t table_id, const char *column)
 
 	if (!w)
 		return;
-	w->job.done = worked;
-	w->job.drop = dropped;
-	worker_give(&run->evolver.worker, &w->job);
+	w->ended = on_evolved;
+	evolve_work_start(w, &run->evolver.worker);
 }
 
 void evolver_turn(struct running *run)

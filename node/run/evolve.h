@@ -58,7 +58,9 @@ struct evolve_work {
 	struct evolution evolution;
 	int code;
 	struct err e;
-	void *ctx; /* of whoever waits for it */
+	/* Of evolve_work_finish: it is over, and is freed behind this. e NULL:
+	 * what came out is in force, or nothing had to be. */
+	void (*ended)(struct evolve_work *w, const struct err *e);
 };
 /* As of now. NULL: nothing is declared. Loop. */
 struct evolve_work *evolve_work_new(struct running *run,
@@ -72,6 +74,10 @@ struct evolve_revision {
 };
 int evolve_work_propose(struct evolve_work *w, const struct evolve_revision *r,
 			struct err *e);
+/* By itself, with `ended` set; both take it. Do it on that worker, then finish
+ * it: propose what came out, and tell operators of it. Loop. */
+void evolve_work_start(struct evolve_work *w, struct worker *worker);
+void evolve_work_finish(struct evolve_work *w);
 /* Tell operators what was done. */
 void evolve_work_say(const struct evolve_work *w);
 /* A table that was paused because its columns changed; connection: where that

@@ -225,6 +225,57 @@ void evolve_work_say(const struct evolve_work *w)
 	log_event(LOG_INFO, type, "what=%s", LOG_Q(text));
 }
 
+/* -- by itself ------------------------------------------------------------- */
+static void end_work(struct evolve_work *w, const struct err *e)
+{
+	if (!e && (w->evolution.definition || w->evolution.n_ddl))
+		evolve_work_say(w);
+	w->ended(w, e);
+	evolve_work_free(w);
+}
+
+static void on_revised(void *room, void *ctx, int code, uint64_t index)
+{
+	struct running *run = room;
+	const char *why = deeds_refusal(run->ground);
+	struct err e = {0};
+
+	if (code)
+		err_set(&e, code, "%s", why[0] ? why : err_sentence(code));
+	end_work(ctx, code ? &e : NULL);
+}
+
+void evolve_work_finish(struct evolve_work *w)
+{
+	const struct evolve_revision revision = {
+		.author = "synod", .deed = {on_revised, w->run, w}};
+	struct err e = {0};
+
+	if (w->code)
+		end_work(w, &w->e);
+	else if (!w->evolution.definition)
+		end_work(w, NULL);
+	else if (evolve_work_propose(w, &revision, &e))
+		end_work(w, &e);
+}
+
+static void on_work_done(struct job *job)
+{
+	evolve_work_finish((struct evolve_work *)job);
+}
+
+static void on_work_dropped(struct job *job)
+{
+	evolve_work_free((struct evolve_work *)job);
+}
+
+void evolve_work_start(struct evolve_work *w, struct worker *worker)
+{
+	w->job.done = on_work_done;
+	w->job.drop = on_work_dropped;
+	worker_give(worker, &w->job);
+}
+
 /* -- what is pending --------------------------------------------------------
  */
 bool evolve_is_away(const struct tasks_pause *p)

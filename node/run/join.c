@@ -60,61 +60,17 @@ next_sync(const struct running *run, const Synod__Definition__Definition *d,
 /* -- what came of it --------------------------------------------------------
  */
 
-static void end(struct running *run, bool is_failed)
+static void on_joined(struct evolve_work *w, const struct err *e)
 {
+	struct running *run = w->run;
 	struct joiner *j = &run->joiner;
 
+	if (e)
+		log_event(LOG_WARN, "tables_not_joined", "why=%s",
+			  LOG_Q(e->text));
 	j->is_running = false;
-	j->n_failed = !is_failed                 ? 0
-		      : j->n_failed < FAILED_MAX ? j->n_failed + 1
-						 : FAILED_MAX;
+	j->n_failed = e ? j->n_failed + (j->n_failed < FAILED_MAX) : 0;
 	j->due_us = ground_now_us(run->ground) + (rest_us(run) << j->n_failed);
-}
-
-static void failed(struct evolve_work *w, const struct err *e)
-{
-	log_event(LOG_WARN, "tables_not_joined", "why=%s", LOG_Q(e->text));
-	end(w->run, true);
-	evolve_work_free(w);
-}
-
-static void proposed(void *room, void *ctx, int code, uint64_t index)
-{
-	struct running *run = room;
-	struct evolve_work *w = ctx;
-	const char *why = deeds_refusal(run->ground);
-	struct err e = {0};
-
-	if (code) {
-		err_set(&e, code, "%s", why[0] ? why : err_sentence(code));
-		failed(w, &e);
-		return;
-	}
-	evolve_work_say(w);
-	end(run, false);
-	evolve_work_free(w);
-}
-
-static void worked(struct job *job)
-{
-	struct evolve_work *w = (struct evolve_work *)job;
-	const struct evolve_revision revision = {.author = "synod",
-						 .deed = {proposed, w->run, w}};
-	struct err e = {0};
-
-	if (w->code) {
-		failed(w, &w->e);
-	} else if (!w->evolution.definition) {
-		end(w->run, false);
-		evolve_work_free(w);
-	} else if (evolve_work_propose(w, &revision, &e)) {
-		failed(w, &e);
-	}
-}
-
-static void dropped(struct job *job)
-{
-	evolve_work_free((struct evolve_work *)job);
 }
 
 /* -- the turn ----------------------------------------------------------------
@@ -137,9 +93,8 @@ void joiner_turn(struct running *run)
 	const struct evolve_ask ask = {.table_id = s->tables[0]->id,
 				       .goal = EVOLVE_JOIN};
 	struct evolve_work *w = evolve_work_new(run, &ask);
-	w->job.done = worked;
-	w->job.drop = dropped;
+	w->ended = on_joined;
 	j->sync_id = s->id;
 	j->is_running = true;
-	worker_give(&run->ground->definer, &w->job);
+	evolve_work_start(w, &run->ground->definer);
 }

@@ -28,8 +28,10 @@ struct referee_job {
 	size_t n;
 };
 
-static void free_job(struct referee_job *j)
+static void free_job(struct job *job)
 {
+	struct referee_job *j = (struct referee_job *)job;
+
 	j->run->referee.is_busy = false;
 	view_unref(j->view);
 	arena_free(&j->arena);
@@ -138,8 +140,7 @@ static int propose(struct running *run, uint64_t id,
 	body.time_us = clock_wall_us(&run->ground->clock);
 	body.reason = command_text(verdict->text);
 	body.is_given_up = fate->is_given_up;
-	body.change.data = (uint8_t *)(uintptr_t)verdict->change.data;
-	body.change.len = verdict->change.len;
+	body.change = codec_lend(verdict->change);
 	codec_wrap(&command.base, &body.base);
 	int rc = deeds_propose(run->ground, &command,
 			       (struct deed){decided, run, fate}, NULL);
@@ -167,29 +168,19 @@ static void called(struct job *job)
 		if (propose(run, id, &item->verdict))
 			again(run, id);
 	}
-	free_job(j);
-}
-
-static void dropped(struct job *job)
-{
-	free_job((struct referee_job *)job);
+	free_job(job);
 }
 
 /* -- when ------------------------------------------------------------------ */
 int referee_open(struct running *run, struct err *e)
 {
-	int rc = worker_open(&run->referee.worker, "referee",
-			     &run->ground->mailbox, e);
-
-	run->referee.is_open = rc == 0;
-	return rc;
+	return worker_open(&run->referee.worker, "referee",
+			   &run->ground->mailbox, e);
 }
 
 void referee_close(struct running *run)
 {
-	if (run->referee.is_open)
-		worker_close(&run->referee.worker);
-	run->referee.is_open = false;
+	worker_close(&run->referee.worker);
 }
 
 void referee_turn(struct running *run)
@@ -206,7 +197,7 @@ void referee_turn(struct running *run)
 	    ground_now_us(run->ground) < r->due_us)
 		return;
 	struct referee_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = work_on, .done = called, .drop = dropped};
+	j->job = (struct job){.run = work_on, .done = called, .drop = free_job};
 	j->run = run;
 	j->view = decided_view(&run->ground->machine.decided);
 	j->from_id = r->from_id;

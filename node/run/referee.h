@@ -20,7 +20,7 @@ struct referee {
 	struct worker worker;
 	uint64_t from_id; /* conflicts below it are decided, or under way */
 	int64_t due_us;
-	bool is_open, is_busy;
+	bool is_busy;
 };
 
 int referee_open(struct running *run, struct err *e);

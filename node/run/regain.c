@@ -47,8 +47,10 @@ struct looking {
 	size_t n;
 };
 
-static void free_looking(struct looking *l)
+static void free_looking(struct job *job)
 {
+	struct looking *l = (struct looking *)job;
+
 	for (size_t i = 0; i < l->n; i++)
 		if (l->items[i].work)
 			evolve_work_free(l->items[i].work);
@@ -162,32 +164,20 @@ static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
 
 /* -- what its sides have by now becomes the definition ----------------------
  */
-static void revised(void *room, void *ctx, int code, uint64_t index)
+static void on_followed(struct evolve_work *w, const struct err *e)
 {
-	struct running *run = room;
-	struct evolve_work *w = ctx;
-
 	/* Another one came first: the next look begins with that. */
-	run->regainer.n_idle = 0;
-	if (code)
+	w->run->regainer.n_idle = 0;
+	if (e)
 		log_event(LOG_INFO, "table_not_followed", "why=%s",
-			  LOG_Q(err_sentence(code)));
-	else
-		evolve_work_say(w);
-	evolve_work_free(w);
+			  LOG_Q(err_sentence(e->code)));
 }
 
 static void revise(struct item *item)
 {
-	const struct evolve_revision revision = {
-		.author = "synod",
-		.deed = {revised, item->work->run, item->work}};
-	struct evolve_work *w = item->work;
-	struct err e = {0};
-
+	item->work->ended = on_followed;
+	evolve_work_finish(item->work);
 	item->work = NULL;
-	if (evolve_work_propose(w, &revision, &e))
-		revised(w->run, w, e.code, 0);
 }
 
 /* It goes on when it is whole at two looks in a row. */
@@ -238,12 +228,7 @@ static void looked(struct job *job)
 	r->n_seen = n;
 	r->is_running = false;
 	r->due_us = ground_now_us(l->run->ground) + LOOK_US;
-	free_looking(l);
-}
-
-static void dropped(struct job *job)
-{
-	free_looking((struct looking *)job);
+	free_looking(&l->job);
 }
 
 /* -- the turn -------------------------------------------------------------- */
@@ -356,13 +341,14 @@ void regainer_turn(struct running *run)
 		return;
 	r->due_us = ground_now_us(run->ground) + LOOK_US;
 	struct looking *l = mem_zero(1, sizeof *l);
-	l->job = (struct job){.run = work_on, .done = looked, .drop = dropped};
+	l->job = (struct job){
+		.run = work_on, .done = looked, .drop = free_looking};
 	l->run = run;
 	for (size_t i = 0; i < view->tasks.n_pauses; i++)
 		add_paused(l, &view->tasks.pauses[i]);
 	add_waiting(l);
 	if (l->n == 0) {
-		free_looking(l);
+		free_looking(&l->job);
 		return;
 	}
 	r->is_running = true;
