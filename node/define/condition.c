@@ -8,6 +8,7 @@
 #include "node/config/nearest.h"
 #include "node/define/compile.h"
 #include "node/define/lend.h"
+#include "proto/codec.h"
 #include "proto/limits.h"
 #include "proto/lookup.h"
 
@@ -94,9 +95,7 @@ static void encode_literals(struct work *w, const struct where *from,
 
 	for (; from && !w->is_bad; from = from->more)
 		encode_literal(w, from, w->form->fields[out->field], &buf);
-	out->value.data = arena_copy(w->c->arena, buf.data, buf.len);
-	out->value.len = buf.len;
-	value_buf_free(&buf);
+	out->value = codec_lend(value_buf_end(&buf, w->c->arena));
 }
 
 static void report_column(struct work *w, const char *column, size_t at)

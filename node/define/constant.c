@@ -11,6 +11,7 @@
 #include "node/config/nearest.h"
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
+#include "proto/codec.h"
 #include "proto/level.h"
 #include "proto/limits.h"
 
@@ -170,9 +171,7 @@ make_constant(struct table_work *w, const struct table_side *s,
 	if (c->type == VALUE_ENUM)
 		out->native = lend(c->native);
 	value_write(&buf, &v);
-	out->value.data = arena_copy(arena, buf.data, buf.len);
-	out->value.len = buf.len;
-	value_buf_free(&buf);
+	out->value = codec_lend(value_buf_end(&buf, arena));
 	return out;
 }
 

@@ -104,6 +104,11 @@ void ground_fatal(struct ground *ground, int exit_code, const char *fmt, ...)
 	ground->phase = NODE_STOPPING;
 }
 
+void ground_fail(struct ground *ground, const struct err *e)
+{
+	ground_fatal(ground, ground_exit_code(e->code), "%s", e->text);
+}
+
 const char *ground_base_dir(const struct ground *ground)
 {
 	return ground->config.data;

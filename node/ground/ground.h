@@ -94,6 +94,8 @@ const char *ground_base_dir(const struct ground *ground);
 /* Something that must not be: say why and stop with a code of sysexits. */
 __attribute__((format(printf, 3, 4))) void
 ground_fatal(struct ground *ground, int exit_code, const char *fmt, ...);
+/* The same for an error, with its code. */
+void ground_fail(struct ground *ground, const struct err *e);
 /* The exit code for an error. */
 int ground_exit_code(int err);
 

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "cluster/core/command.h"
+#include "proto/codec.h"
 
 /* The store knows no proto: what it commits at once is named there, too. */
 _Static_assert(STATE_COMMIT_RECORDS == LIMIT_APPLY_RECORDS, "as limits.h says");
@@ -12,11 +13,18 @@ _Static_assert(STATE_COMMIT_RECORDS == LIMIT_APPLY_RECORDS, "as limits.h says");
 _Static_assert(STATE_COMMIT_BYTES == LIMIT_APPLY_BYTES, "as limits.h says");
 _Static_assert(STATE_COMMIT_WRITES == LIMIT_APPLY_WRITES, "as limits.h says");
 
+bool machine_open_command(struct command_view *v, const struct log_entry *entry)
+{
+	return entry->type == LOG_COMMAND &&
+	       !command_view_open(v, (struct bytes){entry->data, entry->len},
+				  NULL);
+}
+
 /* What only the outcome of an entry, and not its effect on the kv, shows. */
 static void show_batch(struct machine *m, uint64_t index,
 		       const Synod__Command__Batch *batch)
 {
-	struct bytes to = {batch->to.data, batch->to.len};
+	struct bytes to = codec_bytes(batch->to);
 
 	/* Refused: the position is what it was. */
 	if (m->control.refusal.code ||
@@ -61,8 +69,7 @@ static void tell(struct machine *m, const struct command_view *v,
 		m->hear(m->wake_ctx,
 			&(struct delivery_source){
 				.source_id = task_connection(v->batch.task_id),
-				.changes = {v->batch.changes.data,
-					    v->batch.changes.len},
+				.changes = codec_bytes(v->batch.changes),
 				.outcome = outcome});
 	else if (v->kind == COMMAND_OTHER &&
 		 v->tree->body_case !=
@@ -79,9 +86,7 @@ static void show_entry(struct machine *m, const struct log_entry *entry)
 
 	if (outcome.len)
 		decided_add(&m->decided, entry->index, outcome);
-	if (entry->type != LOG_COMMAND ||
-	    command_view_open(&v, (struct bytes){entry->data, entry->len},
-			      NULL))
+	if (!machine_open_command(&v, entry))
 		return;
 	if (v.kind == COMMAND_BATCH)
 		show_batch(m, entry->index, &v.batch);

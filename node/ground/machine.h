@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "cluster/core/command.h"
 #include "cluster/core/control.h"
 #include "cluster/store/state.h"
 #include "node/ground/decided.h"
@@ -28,6 +29,11 @@ struct machine {
 	void (*hear)(void *ctx, const struct delivery_source *batch);
 	void *wake_ctx;
 };
+
+/* False: the entry is no command, or none that can be read. Else the caller
+ * clears the view. Any thread. */
+bool machine_open_command(struct command_view *v,
+			  const struct log_entry *entry);
 
 void machine_init(struct machine *m, void (*wake)(void *, unsigned), void *ctx);
 void machine_clear(struct machine *m);

@@ -85,8 +85,7 @@ static void consider_vouchers(struct node *n)
 			continue;
 		if (store_dir_pin_peer(n->dir, self->facts.id,
 				       self->facts.incarnation, &e)) {
-			ground_fatal(&n->ground, ground_exit_code(e.code), "%s",
-				     e.text);
+			ground_fail(&n->ground, &e);
 			return;
 		}
 		self->facts.pinned = self->facts.incarnation;
@@ -225,9 +224,8 @@ void peers_down(struct node *n, uint64_t peer)
 		replica_peer_down(n->ground.replica, peer);
 	lead_peer_down(n, peer);
 	bool is_up = wire_is_up(n->ground.wire, peer);
-	if (member->is_connected && !is_up)
-		log_event(LOG_INFO, "peer_down", "member=%s", member->name);
 	if (member->is_connected && !is_up) {
+		log_event(LOG_INFO, "peer_down", "member=%s", member->name);
 		member->pulse.down_us = ground_now_us(&n->ground);
 		assign_hurry(&n->run);
 	}
@@ -296,8 +294,7 @@ static void take_cluster(struct node *n, const struct control_cluster *from)
 	n->ground.members.cluster = *from;
 	n->ground.members.has_cluster = true;
 	if (store_dir_set_cluster(n->dir, from->id, &e))
-		ground_fatal(&n->ground, ground_exit_code(e.code), "%s",
-			     e.text);
+		ground_fail(&n->ground, &e);
 }
 
 void peers_read_state(struct node *n)

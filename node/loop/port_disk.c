@@ -226,8 +226,7 @@ static void fetch_done(struct job *job)
 
 	/* The end of the log, or what was forgotten meanwhile. */
 	if (f->e.code && f->e.code != ERR_NOTFOUND)
-		ground_fatal(&n->ground, ground_exit_code(f->e.code), "%s",
-			     f->e.text);
+		ground_fail(&n->ground, &f->e);
 	else if (f->join)
 		replica_fetched_before(n->ground.replica, f->join, f->peer,
 				       f->entries, f->n);

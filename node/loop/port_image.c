@@ -246,8 +246,7 @@ static void write_done(struct job *job)
 	struct node *n = j->node;
 
 	if (j->e.code)
-		ground_fatal(&n->ground, ground_exit_code(j->e.code), "%s",
-			     j->e.text);
+		ground_fail(&n->ground, &j->e);
 	else
 		replica_image_written(n->ground.replica, j->offset);
 	job_drop(job);
@@ -301,8 +300,7 @@ static void finish_install(struct node *n, struct image_job *j)
 {
 	if (j->is_good && (j->e.code || install(n, j, &j->e))) {
 		/* Half an install is finished at the next start. */
-		ground_fatal(&n->ground, ground_exit_code(j->e.code), "%s",
-			     j->e.text);
+		ground_fail(&n->ground, &j->e);
 	} else {
 		if (j->is_good) {
 			n->state_wanted = n->ground.state_done = j->image.index;

@@ -1,4 +1,3 @@
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -136,19 +135,17 @@ void reload_dump(struct node *n)
 		  (unsigned long long)(n->disk_wanted - n->disk_done));
 	for (size_t i = 0; i < n->ground.members.n; i++) {
 		const struct member *m = &n->ground.members.list[i];
-		log_event(
-			LOG_INFO, "dump_member",
-			"member=%s connected=%s quarantined=%s "
-			"incarnation=%016llx recorded=%016llx match=%llu",
-			m->name, m->is_connected ? "yes" : "no",
-			m->is_quarantined ? "yes" : "no",
-			(unsigned long long)m->facts.incarnation,
-			(unsigned long long)admission_recorded(&m->facts),
-			(unsigned long long)(n->ground.replica
-						     ? replica_match(
-							       n->ground
-								       .replica,
-							       m->facts.id)
-						     : 0));
+		uint64_t match =
+			n->ground.replica
+				? replica_match(n->ground.replica, m->facts.id)
+				: 0;
+		log_event(LOG_INFO, "dump_member",
+			  "member=%s connected=%s quarantined=%s "
+			  "incarnation=%016llx recorded=%016llx match=%llu",
+			  m->name, m->is_connected ? "yes" : "no",
+			  m->is_quarantined ? "yes" : "no",
+			  (unsigned long long)m->facts.incarnation,
+			  (unsigned long long)admission_recorded(&m->facts),
+			  (unsigned long long)match);
 	}
 }

@@ -1,7 +1,6 @@
 #include "node/loop/retention.h"
 
 #include "base/log.h"
-#include "cluster/core/command.h"
 #include "node/node.h"
 #include "proto/codec.h"
 
@@ -147,13 +146,13 @@ void retention_turn(struct node *n)
 	bool is_full =
 		log_is_full(n->ground.log) || state_is_full(n->ground.state);
 	fitness_set_disk_full(&n->run, is_full && is_disk_full(n));
-	if (is_full != n->ground.is_full)
+	if (is_full != n->ground.is_full) {
 		log_event(is_full ? LOG_WARN : LOG_INFO,
 			  is_full ? "store_full" : "store_has_room",
 			  "log_bytes=%zu log_limit_bytes=%zu",
 			  bounds.bytes_used, bounds.bytes_max);
-	if (is_full != n->ground.is_full)
 		say_full(n, is_full);
+	}
 	n->ground.is_full = is_full;
 	replica_set_full(n->ground.replica, is_full);
 	atomic_store(&n->run.runner.is_full, is_full);

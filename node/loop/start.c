@@ -1,4 +1,3 @@
-#include <stdlib.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -94,8 +93,7 @@ void start_written(struct node *n)
 	n->first_entry = NULL;
 	members_self(&n->ground.members)->facts.is_blank = false;
 	if (take_into_use(n, &e) || start_replica(n, &e))
-		ground_fatal(&n->ground, ground_exit_code(e.code), "%s",
-			     e.text);
+		ground_fail(&n->ground, &e);
 }
 
 /* -- the replica ----------------------------------------------------------- */

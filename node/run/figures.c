@@ -138,39 +138,44 @@ void figures_turn(struct running *run, int64_t now_us)
 
 /* -- what is heard -----------------------------------------------------------
  */
-static void forget(struct figures *f, size_t i)
+/* Of peer 0: a place that is free. NULL: there is none. */
+static struct figures_peer *find_peer(struct figures *f, uint64_t peer)
 {
-	if (f->list[i].said)
-		synod__peer__figures__free_unpacked(f->list[i].said, NULL);
-	f->list[i].said = NULL;
-	f->list[i].peer = 0;
+	for (size_t i = 0; i < LIMIT_NODES; i++)
+		if (f->list[i].peer == peer)
+			return &f->list[i];
+	return NULL;
+}
+
+static void forget_peer(struct figures_peer *p)
+{
+	synod__peer__figures__free_unpacked(p->said, NULL);
+	*p = (struct figures_peer){0};
 }
 
 void figures_clear(struct figures *f)
 {
 	for (size_t i = 0; i < LIMIT_NODES; i++)
-		forget(f, i);
+		forget_peer(&f->list[i]);
 }
 
 static void keep(struct running *run, uint64_t peer, Synod__Peer__Figures *said)
 {
-	struct figures *f = &run->figures;
-	size_t at = 0;
+	struct figures_peer *p = find_peer(&run->figures, peer);
 
-	while (at < LIMIT_NODES && f->list[at].peer != peer)
-		at++;
-	for (size_t i = 0; at == LIMIT_NODES && i < LIMIT_NODES; i++)
-		at = f->list[i].peer ? at : i;
-	if (at == LIMIT_NODES) {
+	if (!p)
+		p = find_peer(&run->figures, 0);
+	if (!p) {
 		synod__peer__figures__free_unpacked(said, NULL);
 		return;
 	}
-	forget(f, at);
-	f->list[at].peer = peer;
-	f->list[at].said = said;
-	f->list[at].heard_us = ground_now_us(run->ground);
-	f->list[at].clock_ahead_us =
-		said->wall_us - clock_wall_us(&run->ground->clock);
+	forget_peer(p);
+	*p = (struct figures_peer){.peer = peer,
+				   .said = said,
+				   .heard_us = ground_now_us(run->ground),
+				   .clock_ahead_us =
+					   said->wall_us -
+					   clock_wall_us(&run->ground->clock)};
 }
 
 bool figures_take(struct running *run, uint64_t peer, const struct blob *frame)
@@ -239,26 +244,17 @@ static void unpack(const Synod__Peer__TaskFigures *t,
 /* The newest of this node; NULL: none, or it is old. */
 static const Synod__Peer__Figures *said_by(struct running *run, uint64_t peer)
 {
-	const struct figures *f = &run->figures;
+	const struct figures_peer *p = find_peer(&run->figures, peer);
 	int64_t old_us = ground_now_us(run->ground) - FIGURES_OLD_US;
 
-	for (size_t i = 0; i < LIMIT_NODES; i++) {
-		if (f->list[i].peer == peer && f->list[i].said &&
-		    f->list[i].heard_us >= old_us)
-			return f->list[i].said;
-	}
-	return NULL;
+	return p && p->heard_us >= old_us ? p->said : NULL;
 }
 
 const Synod__Peer__Fitness *figures_fitness(struct running *run, uint64_t peer)
 {
-	const struct figures *f = &run->figures;
+	const struct figures_peer *p = find_peer(&run->figures, peer);
 
-	for (size_t i = 0; i < LIMIT_NODES; i++) {
-		if (f->list[i].peer == peer && f->list[i].said)
-			return f->list[i].said->fitness;
-	}
-	return NULL;
+	return p && p->said ? p->said->fitness : NULL;
 }
 
 static const Synod__Peer__TaskFigures *task_in(const Synod__Peer__Figures *said,

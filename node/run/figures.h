@@ -22,13 +22,16 @@ enum {
 	FIGURES_OLD_US = 5 * FIGURES_EVERY_US
 };
 
+/* What a peer said last. */
+struct figures_peer {
+	uint64_t peer; /* 0: free */
+	int64_t heard_us;
+	int64_t clock_ahead_us; /* its clock minus ours */
+	Synod__Peer__Figures *said;
+};
+
 struct figures {
-	struct {
-		uint64_t peer; /* 0: free */
-		int64_t heard_us;
-		int64_t clock_ahead_us; /* its clock minus ours */
-		Synod__Peer__Figures *said;
-	} list[LIMIT_NODES];
+	struct figures_peer list[LIMIT_NODES];
 	int64_t due_us;
 	atomic_bool has_news; /* set by tasks */
 	/* Our clock minus that of most nodes; tasks read it, too. */

@@ -57,10 +57,8 @@ static void keep(struct call *k, const struct value *v, struct value *out)
 	struct value_buf buf = {0};
 
 	value_write(&buf, v);
-	struct value_reader r = value_reader((struct bytes){
-		arena_copy(k->arena, buf.data, buf.len), buf.len});
+	struct value_reader r = value_reader(value_buf_end(&buf, k->arena));
 	value_read(&r, out);
-	value_buf_free(&buf);
 }
 
 static int ask(struct call *k, uint32_t i, struct err *e)
@@ -154,9 +152,7 @@ static void write_change(struct call *k, struct referee_verdict *out)
 					   .key = k->c->key,
 					   .values = k->out,
 					   .n_values = (uint32_t)t->n_fields});
-	out->change = (struct bytes){arena_copy(k->arena, buf.data, buf.len),
-				     buf.len};
-	value_buf_free(&buf);
+	out->change = value_buf_end(&buf, k->arena);
 }
 
 void referee_call(const struct catalog *catalog,

@@ -4,6 +4,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/depot.h"
 #include "node/run/runner_task.h"
+#include "proto/codec.h"
 
 enum {
 	/* The state's disk stands still. */
@@ -98,8 +99,7 @@ static int propose_piece(struct running *run, const struct runner_task *t,
 
 	body.task_id = t->id;
 	body.epoch = t->spec.epoch;
-	body.digest.data = (uint8_t *)(uintptr_t)c->digest;
-	body.digest.len = sizeof(c->digest);
+	body.digest = codec_lend((struct bytes){c->digest, sizeof(c->digest)});
 	body.size = p->command->len;
 	body.at = c->at;
 	body.data.data = p->command->data + c->at;

@@ -4,6 +4,7 @@
 #include "cluster/core/command.h"
 #include "cluster/core/outcome.h"
 #include "node/run/runner_task.h"
+#include "proto/codec.h"
 #include "proto/lookup.h"
 
 enum {
@@ -111,8 +112,7 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 	struct runner_entry entry = {.index = from->index};
 	struct command_view v;
 
-	if (from->type != LOG_COMMAND ||
-	    command_view_open(&v, (struct bytes){from->data, from->len}, NULL))
+	if (!machine_open_command(&v, from))
 		return;
 	entry.is_batch = v.kind == COMMAND_BATCH;
 	entry.is_replay =
@@ -129,15 +129,13 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		       entry.source_id == task_connection(t->id);
 	if (is_told) {
 		entry.is_own_gap = v.batch.is_behind_gap;
-		entry.writers_at = keep(w, (struct bytes){v.batch.writers.data,
-							  v.batch.writers.len});
+		entry.writers_at = keep(w, codec_bytes(v.batch.writers));
 		entry.writers_len = v.batch.writers.len;
 	}
 	/* Nothing else of it concerns the target. */
 	entry.is_batch &= is_wanted;
 	if (is_wanted && entry.is_batch) {
-		entry.changes_at = keep(w, (struct bytes){v.batch.changes.data,
-							  v.batch.changes.len});
+		entry.changes_at = keep(w, codec_bytes(v.batch.changes));
 		entry.changes_len = v.batch.changes.len;
 	}
 	command_view_clear(&v);
@@ -264,9 +262,7 @@ static void lend_batch(struct runner_task *t, const struct log_entry *entry,
 {
 	struct command_view v;
 
-	if (entry->type != LOG_COMMAND ||
-	    command_view_open(&v, (struct bytes){entry->data, entry->len},
-			      NULL))
+	if (!machine_open_command(&v, entry))
 		return;
 	if (v.kind == COMMAND_BATCH && has_counted(t, entry->index))
 		take(arg, &v.batch);

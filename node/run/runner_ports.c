@@ -121,6 +121,33 @@ struct waiting_read {
 	struct value_buf changes;
 };
 
+/* Behind all letters of its row. */
+static struct ledger_place end_of(const struct ledger_letter *l)
+{
+	return (struct ledger_place){.connection_id = l->connection_id,
+				     .table_id = l->table_id,
+				     .key = l->key,
+				     .index = UINT64_MAX};
+}
+
+static bool is_parked(const struct kv *kv, const struct ledger_letter *l)
+{
+	const struct ledger_place end = end_of(l);
+
+	return ledger_parking(kv, &end) == PARKING_WAITS;
+}
+
+/* Is it of what this task writes? */
+static bool is_own_letter(const struct runner_task *t,
+			  const struct ledger_letter *l)
+{
+	const struct catalog_table *table =
+		catalog_table(t->spec.catalog, l->table_id);
+
+	return l->connection_id == task_connection(t->id) && table &&
+	       table->sync->id == task_sync(t->id);
+}
+
 /* Of a row that was refused and has been changed since: it may be good now. The
  * letter that its chain begins with takes the place of l. */
 static bool is_mended(const struct kv *kv, struct ledger_letter *l)
@@ -144,39 +171,24 @@ static bool does_wait(const struct runner_task *t, const struct kv *kv,
 			    l->code == ERR_REFERRED) &&
 			   l->behind_id == 0) ||
 			  is_mended(kv, l);
-	const struct catalog_table *table =
-		catalog_table(t->spec.catalog, l->table_id);
-	const struct ledger_place end = {.connection_id = l->connection_id,
-					 .table_id = l->table_id,
-					 .key = l->key,
-					 .index = UINT64_MAX};
 
-	return is_waiting && l->connection_id == task_connection(t->id) &&
-	       table && table->sync->id == task_sync(t->id) &&
-	       ledger_parking(kv, &end) == PARKING_WAITS;
+	return is_waiting && is_own_letter(t, l) && is_parked(kv, l);
 }
 
 /* The letter itself, or what it waits behind. */
 static bool tell_rule(const struct waiting_read *r, const struct kv *kv,
 		      const struct ledger_letter *l)
 {
-	const struct catalog_table *table =
-		catalog_table(r->t->spec.catalog, l->table_id);
-	const struct ledger_place end = {.connection_id = l->connection_id,
-					 .table_id = l->table_id,
-					 .key = l->key,
-					 .index = UINT64_MAX};
 	struct ledger_letter first = *l;
 
-	if (l->connection_id != task_connection(r->t->id) || !table ||
-	    table->sync->id != task_sync(r->t->id))
+	if (!is_own_letter(r->t, l))
 		return false;
 	if (l->behind_id && (!ledger_next_letter(kv, l->behind_id, &first) ||
 			     first.id != l->behind_id))
 		return false;
 	if (first.code != ERR_RULE)
 		return false;
-	if (ledger_parking(kv, &end) == PARKING_WAITS)
+	if (is_parked(kv, l))
 		r->take(r->arg, &(struct task_waiting){
 					.id = first.id,
 					.rule = digest64(first.text,
@@ -189,8 +201,7 @@ static bool tell_rule(const struct waiting_read *r, const struct kv *kv,
 static bool is_referred(const struct ledger_letter *l,
 			const struct value_buf *changes)
 {
-	struct value_reader in =
-		value_reader((struct bytes){changes->data, changes->len});
+	struct value_reader in = value_reader(value_buf_view(changes));
 
 	if (l->code != ERR_REFERRED || changes->len == 0)
 		return false;
@@ -208,11 +219,8 @@ static void read_waiting(const struct kv *kv, void *ctx)
 		r->from_id = l.id + 1;
 		if (tell_rule(r, kv, &l) || !does_wait(r->t, kv, &l))
 			continue;
-		struct ledger_place end = {.connection_id = l.connection_id,
-					   .table_id = l.table_id,
-					   .key = l.key,
-					   .index = UINT64_MAX};
 		r->changes.len = 0;
+		const struct ledger_place end = end_of(&l);
 		ledger_replay(kv, &end, &r->changes);
 		r->take(r->arg,
 			&(struct task_waiting){
@@ -223,7 +231,7 @@ static void read_waiting(const struct kv *kv, void *ctx)
 				.is_early = (l.code == ERR_BUSY ||
 					     l.code == ERR_UNFIT) &&
 					    l.time_us >= r->before_us,
-				.changes = {r->changes.data, r->changes.len}});
+				.changes = value_buf_view(&r->changes)});
 	}
 	if (i <= WAITING_SCAN)
 		r->from_id = 0;
@@ -282,10 +290,6 @@ static bool is_stranded(const struct stranded_read *r, const struct kv *kv,
 	const struct catalog_table *table =
 		catalog_table(r->t->spec.catalog, l->table_id);
 	uint32_t id = task_connection(r->t->id);
-	const struct ledger_place end = {.connection_id = l->connection_id,
-					 .table_id = l->table_id,
-					 .key = l->key,
-					 .index = UINT64_MAX};
 
 	/* Whether it lacks a parent or a value: it may be gone by now. */
 	return table &&
@@ -293,7 +297,7 @@ static bool is_stranded(const struct stranded_read *r, const struct kv *kv,
 		is_short(l, table)) &&
 	       l->behind_id == 0 && l->time_us < r->before_us &&
 	       l->connection_id != id && (table->sources & catalog_bit(id)) &&
-	       ledger_parking(kv, &end) == PARKING_WAITS;
+	       is_parked(kv, l);
 }
 
 static void read_stranded(const struct kv *kv, void *ctx)

@@ -255,6 +255,14 @@ static bool take_news(struct runner_task *t, int64_t now_us, struct said *out)
 	return is_due;
 }
 
+/* The cluster does not know what it said last. */
+static void report_again(struct runner_task *t)
+{
+	pthread_mutex_lock(&t->lock);
+	t->is_news = true;
+	pthread_mutex_unlock(&t->lock);
+}
+
 static void propose_report(struct running *run, struct runner_task *t,
 			   struct said *said)
 {
@@ -279,9 +287,7 @@ static void propose_report(struct running *run, struct runner_task *t,
 				(t->started_us + said->first_change_us);
 	}
 	if (runner_tell(run, &body.base)) {
-		pthread_mutex_lock(&t->lock);
-		t->is_news = true;
-		pthread_mutex_unlock(&t->lock);
+		report_again(t);
 		return;
 	}
 	t->told_us = ground_now_us(run->ground);
@@ -312,9 +318,7 @@ static void consider_again(struct running *run, struct runner_task *t,
 		return;
 	t->is_first_told &= !is_first_lost;
 	t->told_us = 0;
-	pthread_mutex_lock(&t->lock);
-	t->is_news = true;
-	pthread_mutex_unlock(&t->lock);
+	report_again(t);
 	atomic_store(&run->runner.has_news, true);
 }
 
@@ -375,12 +379,9 @@ enum { HAND_ON_US = 5 * 1000 * 1000 };
 static uint64_t next_node(struct running *run)
 {
 	const struct members *m = &run->ground->members;
-	size_t self = 0;
 
-	while (self < m->n && m->list[self].facts.id != run->ground->config.id)
-		self++;
 	for (size_t i = 1; i < m->n; i++) {
-		const struct member *next = &m->list[(self + i) % m->n];
+		const struct member *next = &m->list[(m->self + i) % m->n];
 		if (next->is_connected &&
 		    !tasks_is_drained(&run->runner.view->tasks, next->facts.id))
 			return next->facts.id;

@@ -1,5 +1,6 @@
 #include "cluster/core/command.h"
 #include "node/run/runner_task.h"
+#include "proto/codec.h"
 
 /* Changes of a batch that the task's own connection told; false: it is none. */
 static bool read_batch(const struct runner_task *t,
@@ -7,16 +8,13 @@ static bool read_batch(const struct runner_task *t,
 {
 	struct command_view v;
 
-	if (entry->type != LOG_COMMAND ||
-	    command_view_open(&v, (struct bytes){entry->data, entry->len},
-			      NULL))
+	if (!machine_open_command(&v, entry))
 		return false;
 	bool is_it = v.kind == COMMAND_BATCH &&
 		     task_connection(v.batch.task_id) == task_connection(t->id);
 	/* Lent by the entry, not by the view. */
 	if (is_it)
-		*changes = (struct bytes){v.batch.changes.data,
-					  v.batch.changes.len};
+		*changes = codec_bytes(v.batch.changes);
 	command_view_clear(&v);
 	return is_it;
 }

@@ -116,8 +116,6 @@ int script_decimal_of(lua_State *L); /* decimal(x) */
 /* -- script_value.c -------------------------------------------------------- */
 void script_value_open(lua_State *L);
 void script_value_push(lua_State *L, const struct value *v);
-/* row lives as long as the call. */
-void script_row_push(lua_State *L, const struct script_row *row);
 void script_argument_push(lua_State *L, const struct script_argument *a);
 /* The result on top of the stack as a value of that type, which lends from the
  * state. */
