@@ -87,9 +87,15 @@ char *arena_strdup(struct arena *a, const char *s)
 
 char *arena_text(struct arena *a, const void *data, size_t len)
 {
-	char *text = arena_zero(a, len + 1, 1);
+	return arena_widen(a, data, len, 1, 1);
+}
 
-	return len ? memcpy(text, data, len) : text;
+void *arena_widen(struct arena *a, const void *list, size_t n, size_t n_more,
+		  size_t item_bytes)
+{
+	void *wider = arena_zero(a, n + n_more, item_bytes);
+
+	return n ? memcpy(wider, list, n * item_bytes) : wider;
 }
 
 void *arena_zero(struct arena *a, size_t n, size_t item_bytes)

@@ -19,6 +19,9 @@ void *arena_copy(struct arena *a, const void *data, size_t len);
 char *arena_strdup(struct arena *a, const char *s);
 /* Those bytes, and a NUL behind them. */
 char *arena_text(struct arena *a, const void *data, size_t len);
+/* A copy of a list of n items, and n_more of zeros behind them. */
+void *arena_widen(struct arena *a, const void *list, size_t n, size_t n_more,
+		  size_t item_bytes);
 /* n items, all zeros; n may be 0. */
 void *arena_zero(struct arena *a, size_t n, size_t item_bytes);
 void arena_clear(struct arena *a); /* everything dies, one block is kept */

@@ -301,19 +301,26 @@ static const char *said_of(struct arena *arena, const struct config_problem *p)
 	return arena_strdup(arena, l.text);
 }
 
-void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
-		       const char *table, const char *why)
+void compile_add_left_out(struct arena *arena, Synod__Definition__Sync *s,
+			  const char *table, const char *why)
 {
-	Synod__Definition__LeftOut *out = arena_alloc(c->arena, sizeof *out);
-	struct define_change *change = line_add(
-		c->plan, LINE_LEFT_OUT, of_sync(s->name), "%s: %s", table, why);
+	Synod__Definition__LeftOut *out = arena_alloc(arena, sizeof *out);
 
 	synod__definition__left_out__init(out);
 	out->table = lend(table);
 	out->why = lend(why);
 	s->left_out[s->n_left_out++] = out;
+}
+
+void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
+		       const char *table, const char *why)
+{
+	struct define_change *change = line_add(
+		c->plan, LINE_LEFT_OUT, of_sync(s->name), "%s: %s", table, why);
+
 	change->table = table;
-	change->shape = shape_of(c->arena, out->why);
+	change->shape = shape_of(c->arena, why);
+	compile_add_left_out(c->arena, s, table, why);
 }
 
 /* Its problems are its own. */
@@ -419,28 +426,20 @@ static void report_none(struct compile *c, struct sync_work *w,
 		config_problem_note(c->problems, "%.400s", l.text);
 }
 
-static void widen_left_out(struct compile *c, Synod__Definition__Sync *s,
-			   size_t n)
-{
-	Synod__Definition__LeftOut **list =
-		arena_alloc(c->arena, (s->n_left_out + n + 1) * sizeof(*list));
-
-	if (s->n_left_out > 0)
-		memcpy(list, s->left_out, s->n_left_out * sizeof(*list));
-	s->left_out = list;
-}
-
 static void take_pattern(struct compile *c, struct sync_work *w,
 			 const struct define_table *item)
 {
+	Synod__Definition__Sync *s = w->out;
 	struct found f;
 
 	search(c, w->text, item, &f);
 	for (size_t i = 0; i < f.n; i++)
 		compile_want(c, w->text, &f.tables[i]);
 	compile_look(c);
-	compile_widen(c, w, f.n);
-	widen_left_out(c, w->out, f.n);
+	s->tables = arena_widen(c->arena, s->tables, s->n_tables, f.n,
+				sizeof s->tables[0]);
+	s->left_out = arena_widen(c->arena, s->left_out, s->n_left_out, f.n + 1,
+				  sizeof s->left_out[0]);
 	for (size_t i = 0; i < f.n; i++)
 		try_table(c, w, &f.tables[i]);
 	if (w->out->n_tables == 0 && !c->is_broken &&

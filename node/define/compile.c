@@ -356,17 +356,6 @@ static void remember_table(struct compile *c, const struct define_sync *s,
 	}
 }
 
-void compile_widen(struct compile *c, struct sync_work *w, size_t n)
-{
-	Synod__Definition__Sync *s = w->out;
-	Synod__Definition__Table **tables =
-		arena_alloc(c->arena, (s->n_tables + n) * sizeof(tables[0]));
-
-	if (s->n_tables > 0)
-		memcpy(tables, s->tables, s->n_tables * sizeof(tables[0]));
-	s->tables = tables;
-}
-
 bool compile_take(struct compile *c, struct sync_work *w,
 		  const struct define_table *text)
 {
@@ -426,7 +415,8 @@ static void tell_single(struct compile *c, const struct sync_work *w,
 static void take_written(struct compile *c, struct sync_work *w,
 			 const struct define_table **tables)
 {
-	compile_widen(c, w, w->text->n_tables);
+	w->out->tables = arena_zero(c->arena, w->text->n_tables,
+				    sizeof w->out->tables[0]);
 	for (size_t i = 0; i < w->text->n_tables; i++)
 		if (!tables[i]->is_pattern && compile_take(c, w, tables[i]))
 			tell_single(c, w, tables[i]);

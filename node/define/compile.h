@@ -92,12 +92,11 @@ struct sync_work {
 	const Synod__Definition__Sync *old; /* in force; or NULL */
 	Synod__Definition__Sync *out;
 };
-/* Room for n more tables in out. */
-void compile_widen(struct compile *c, struct sync_work *w, size_t n);
 /* Why a table of this name and form should not be in the sync; NULL: it may. */
 const char *compile_single(struct compile *c, const struct define_sync *s,
 			   const struct define_table *t);
-/* One more of them. False: problems say why not, or a connection is down. */
+/* One more table of out, which has room. False: problems say why not, or a
+ * connection is down. */
 bool compile_take(struct compile *c, struct sync_work *w,
 		  const struct define_table *text);
 
@@ -178,6 +177,9 @@ void compile_forget(struct compile *c);
  * sync already. One that cannot take part does not refuse the others: it is
  * named, and left out. */
 void compile_patterns(struct compile *c, struct sync_work *w);
+/* Into the definition, which has room; it borrows the texts. */
+void compile_add_left_out(struct arena *arena, Synod__Definition__Sync *s,
+			  const char *table, const char *why);
 /* Into the plan and the definition; one that a pattern means. */
 void compile_leave_out(struct compile *c, Synod__Definition__Sync *s,
 		       const char *table, const char *why);

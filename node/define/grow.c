@@ -58,18 +58,15 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 }
 
 /* Room for all that may be added. */
-static void widen(struct arena *arena, Synod__Definition__Table *t, size_t cap)
+static void widen(struct arena *arena, Synod__Definition__Table *t,
+		  size_t n_more)
 {
-	Synod__Definition__Field **fields =
-		arena_alloc(arena, cap * sizeof(*fields));
-
-	memcpy(fields, t->fields, t->n_fields * sizeof(*fields));
-	t->fields = fields;
+	t->fields = arena_widen(arena, t->fields, t->n_fields, n_more,
+				sizeof t->fields[0]);
 	for (size_t i = 0; i < t->n_sides; i++) {
-		char **names = arena_alloc(arena, cap * sizeof(*names));
-		memcpy(names, t->sides[i]->columns,
-		       t->sides[i]->n_columns * sizeof(*names));
-		t->sides[i]->columns = names;
+		Synod__Definition__Side *s = t->sides[i];
+		s->columns = arena_widen(arena, s->columns, s->n_columns,
+					 n_more, sizeof s->columns[0]);
 	}
 }
 
@@ -276,7 +273,7 @@ bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
 	size_t n = t->n_fields, cap = n + was->n_fields + 1;
 	size_t *to = arena_alloc(arena, cap * sizeof(to[0]));
 
-	widen(arena, t, cap);
+	widen(arena, t, was->n_fields);
 	if (!find_order(arena, was, t, to, plan->may_retire)) {
 		forget_retired(t, n);
 		return false;

@@ -57,17 +57,11 @@ static void leave_out(struct join *j, const char *table, const char *why)
 {
 	struct arena *arena = &j->out->arena;
 	Synod__Definition__Sync *s = j->w.out;
-	Synod__Definition__LeftOut **list =
-		arena_alloc(arena, (s->n_left_out + 1) * sizeof(*list));
-	Synod__Definition__LeftOut *out = arena_alloc(arena, sizeof *out);
 
-	if (s->n_left_out > 0)
-		memcpy(list, s->left_out, s->n_left_out * sizeof(*list));
-	synod__definition__left_out__init(out);
-	out->table = arena_strdup(arena, table);
-	out->why = arena_strdup(arena, why);
-	list[s->n_left_out++] = out;
-	s->left_out = list;
+	s->left_out = arena_widen(arena, s->left_out, s->n_left_out, 1,
+				  sizeof s->left_out[0]);
+	compile_add_left_out(arena, s, arena_strdup(arena, table),
+			     arena_strdup(arena, why));
 }
 
 /* What stands in the way of a new table; NULL: nothing. A server that lacks

@@ -103,14 +103,10 @@ static struct table_field *make_field(struct table_work *w,
 {
 	struct compile *c = w->c;
 	if (w->n_fields == w->cap_fields) {
-		size_t cap = w->cap_fields ? 2 * w->cap_fields : 32;
-		struct table_field *grown =
-			arena_zero(c->arena, cap, sizeof(grown[0]));
-		if (w->n_fields > 0)
-			memcpy(grown, w->fields,
-			       w->n_fields * sizeof(grown[0]));
-		w->fields = grown;
-		w->cap_fields = cap;
+		size_t n_more = w->cap_fields ? w->cap_fields : 32;
+		w->fields = arena_widen(c->arena, w->fields, w->n_fields,
+					n_more, sizeof w->fields[0]);
+		w->cap_fields += n_more;
 	}
 	struct table_field *f = &w->fields[w->n_fields];
 	*f = (struct table_field){.place = place};

@@ -75,11 +75,29 @@ static void test_arena_clear_gives_large_allocations_back(void **state)
 	arena_free(&a); /* a freed arena is an empty one */
 }
 
+static void test_arena_widens_with_zeros(void **state)
+{
+	static const uint16_t list[] = {7, 8}, wide[] = {7, 8, 0, 0, 0};
+	struct arena a;
+
+	arena_init(&a, 256);
+	memset(arena_alloc(&a, 256), 0xff, 256);
+	arena_clear(&a);
+
+	assert_memory_equal(arena_widen(&a, list, 2, 3, sizeof list[0]), wide,
+			    sizeof wide);
+	assert_memory_equal(arena_zero(&a, 3, sizeof list[0]), wide + 2, 6);
+	assert_string_equal(arena_text(&a, "abc", 2), "ab");
+	assert_string_equal(arena_text(&a, NULL, 0), "");
+	arena_free(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_arena_allocations_never_overlap),
 		cmocka_unit_test(test_arena_copies_data_and_text),
+		cmocka_unit_test(test_arena_widens_with_zeros),
 		cmocka_unit_test(test_arena_clear_keeps_one_block),
 		cmocka_unit_test(test_arena_clear_gives_large_allocations_back),
 	};
