@@ -63,15 +63,13 @@ static bool is_infinite(lua_State *L, int at)
 {
 	int64_t days;
 
-	luaL_checktype(L, at, LUA_TSTRING);
-	return text_read_date(script_text_at(L, at), &days) == 0 &&
+	return text_read_date(script_string_at(L, at), &days) == 0 &&
 	       (days == INT64_MAX || days == INT64_MIN);
 }
 
 static struct moment moment_at(lua_State *L, int at, bool may_be_time)
 {
-	luaL_checktype(L, at, LUA_TSTRING);
-	struct bytes text = script_text_at(L, at);
+	struct bytes text = script_string_at(L, at);
 	struct moment m = {0};
 
 	if (text_read_date(text, &m.us) == 0)
@@ -153,68 +151,52 @@ static int64_t thursday_of(int64_t days)
 	return days - weekday_of(days) + 4;
 }
 
-/* By the letters of strftime. False: there is no such part. */
-static bool part_of(struct moment m, char letter, int64_t *out)
+static const char date_letters[] = "YyqmdjuVGHMSf";
+
+/* By the letters of strftime, one of date_letters. */
+static int64_t part_of(struct moment m, char letter)
 {
 	int64_t days = days_of(m), us = clock_of(m);
 
 	switch (letter) {
 	case 'Y':
-		*out = date_of(m).year;
-		break;
+		return date_of(m).year;
 	case 'y':
-		*out = floor_mod(date_of(m).year, 100);
-		break;
+		return floor_mod(date_of(m).year, 100);
 	case 'q':
-		*out = (date_of(m).month + 2) / 3;
-		break;
+		return (date_of(m).month + 2) / 3;
 	case 'm':
-		*out = date_of(m).month;
-		break;
+		return date_of(m).month;
 	case 'd':
-		*out = date_of(m).day;
-		break;
+		return date_of(m).day;
 	case 'j':
-		*out = yearday_of(days);
-		break;
+		return yearday_of(days);
 	case 'u':
-		*out = weekday_of(days);
-		break;
+		return weekday_of(days);
 	case 'V':
-		*out = (yearday_of(thursday_of(days)) + 6) / 7;
-		break;
+		return (yearday_of(thursday_of(days)) + 6) / 7;
 	case 'G':
-		*out = calendar_date_of(thursday_of(days)).year;
-		break;
+		return calendar_date_of(thursday_of(days)).year;
 	case 'H':
-		*out = us / HOUR_US;
-		break;
+		return us / HOUR_US;
 	case 'M':
-		*out = us / MINUTE_US % 60;
-		break;
+		return us / MINUTE_US % 60;
 	case 'S':
-		*out = us / CALENDAR_SECOND_US % 60;
-		break;
-	case 'f':
-		*out = us % CALENDAR_SECOND_US;
-		break;
-	default:
-		return false;
+		return us / CALENDAR_SECOND_US % 60;
+	default: /* f */
+		return us % CALENDAR_SECOND_US;
 	}
-	return true;
 }
 
 /* Its letter is the value that it was closed over. */
 static int date_part(lua_State *L)
 {
 	char letter = (char)lua_tointeger(L, lua_upvalueindex(1));
-	int64_t n = 0;
 
 	if (script_has_nil(L, 1))
 		return 1;
-	(void)part_of(moment_at(L, 1, strchr("HMS", letter) != NULL), letter,
-		      &n);
-	lua_pushinteger(L, n);
+	struct moment m = moment_at(L, 1, strchr("HMS", letter) != NULL);
+	lua_pushinteger(L, part_of(m, letter));
 	return 1;
 }
 
@@ -237,7 +219,6 @@ static void add_part(luaL_Buffer *buf, struct moment m, char letter)
 					   "Thursday", "Friday",  "Saturday",
 					   "Sunday"};
 	char text[32] = "%";
-	int64_t n;
 
 	if (letter == 'B' || letter == 'b')
 		snprintf(text, sizeof text, "%.*s", letter == 'b' ? 3 : 9,
@@ -245,8 +226,9 @@ static void add_part(luaL_Buffer *buf, struct moment m, char letter)
 	else if (letter == 'A' || letter == 'a')
 		snprintf(text, sizeof text, "%.*s", letter == 'a' ? 3 : 9,
 			 days[weekday_of(days_of(m)) - 1]);
-	else if (part_of(m, letter, &n))
-		snprintf(text, sizeof text, "%0*" PRId64, width_of(letter), n);
+	else if (letter && strchr(date_letters, letter))
+		snprintf(text, sizeof text, "%0*" PRId64, width_of(letter),
+			 part_of(m, letter));
 	else if (letter != '%')
 		luaL_error(buf->L, "date.format: behind a %% stands one of "
 				   "Y y q m d j u V G H M S f B b A a %%");
@@ -260,8 +242,7 @@ static int date_format(lua_State *L)
 	if (script_has_nil(L, 2))
 		return 1;
 	struct moment m = moment_at(L, 1, false);
-	luaL_checktype(L, 2, LUA_TSTRING);
-	struct bytes form = script_text_at(L, 2);
+	struct bytes form = script_string_at(L, 2);
 	luaL_buffinit(L, &buf);
 	/* A text of Lua has a NUL behind it. */
 	for (size_t i = 0; i < form.len; i++) {

@@ -3,7 +3,6 @@
  * shortest decimal that is read as them: 0.1 is 0.1. */
 #include <string.h>
 
-#include "base/check.h"
 #include "connectors/text.h"
 #include "node/script/script_inner.h"
 #include "proto/decimal.h"
@@ -80,10 +79,7 @@ int script_decimal_of(lua_State *L)
 	}
 	struct bytes text;
 	if (lua_type(L, 1) == LUA_TSTRING) {
-		size_t len;
-		const char *from = lua_tolstring(L, 1, &len);
-		struct bytes all = {(const uint8_t *)from, len};
-		script_charge(L, len);
+		struct bytes all = script_text_at(L, 1);
 		if (text_read_decimal(all, &s->arena, &text))
 			return luaL_error(L, "this text is no decimal number");
 		check_room(L);

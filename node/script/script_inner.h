@@ -87,6 +87,9 @@ bool script_has_nil(lua_State *L, int n);
 /* Of an argument that is a text, a number or a json; any other fails. It lives
  * as long as the function that asks, and the stack stays as it is. */
 struct bytes script_text_at(lua_State *L, int at);
+/* The same of one that has to be a text. */
+struct bytes script_string_at(lua_State *L, int at);
+void script_text_push(lua_State *L, struct bytes text);
 /* Its characters; where the n-th begins, from 1, or its end. */
 lua_Integer script_text_count(struct bytes text);
 size_t script_text_offset(struct bytes text, lua_Integer n);

@@ -156,7 +156,7 @@ static void push_text(lua_State *L, struct bytes value)
 {
 	if (value.data[0] == '"')
 		value = unquote(L, value);
-	lua_pushlstring(L, (const char *)value.data, value.len);
+	script_text_push(L, value);
 }
 
 static size_t count_digits(struct bytes number)

@@ -2,7 +2,6 @@
  * runs long in C (patterns, rep), that catches errors (a broken limit is one),
  * or that says where something stands in memory. */
 #include <lualib.h>
-#include <string.h>
 
 #include "node/script/script_inner.h"
 #include "proto/decimal.h"
@@ -19,11 +18,7 @@ static bool text_at(lua_State *L, int at, struct bytes *out)
 		lua_pushnil(L);
 		return false;
 	}
-	luaL_checktype(L, at, LUA_TSTRING);
-	size_t len;
-	out->data = (const uint8_t *)lua_tolstring(L, at, &len);
-	out->len = len;
-	script_charge(L, len);
+	*out = script_string_at(L, at);
 	return true;
 }
 
@@ -82,7 +77,7 @@ static int text_trim(lua_State *L)
 		text.data++;
 		text.len--;
 	}
-	lua_pushlstring(L, (const char *)text.data, text.len);
+	script_text_push(L, text);
 	return 1;
 }
 
@@ -154,7 +149,7 @@ static void push_tostring(lua_State *L, int at)
 		lua_pushvalue(L, at);
 	else if (script_decimal_at(L, at, &text) ||
 		 script_json_at(L, at, &text))
-		lua_pushlstring(L, (const char *)text.data, text.len);
+		script_text_push(L, text);
 	else if (type == LUA_TBOOLEAN)
 		lua_pushstring(L, lua_toboolean(L, at) ? "true" : "false");
 	else
@@ -180,12 +175,23 @@ struct bytes script_text_at(lua_State *L, int at)
 		if (!script_decimal_at(L, at, &text) &&
 		    !script_json_at(L, at, &text))
 			luaL_typeerror(L, at, "string");
-		lua_pushlstring(L, (const char *)text.data, text.len);
+		script_text_push(L, text);
 		lua_replace(L, at);
 	}
 	text.data = (const uint8_t *)lua_tolstring(L, at, &text.len);
 	script_charge(L, text.len);
 	return text;
+}
+
+struct bytes script_string_at(lua_State *L, int at)
+{
+	luaL_checktype(L, at, LUA_TSTRING);
+	return script_text_at(L, at);
+}
+
+void script_text_push(lua_State *L, struct bytes text)
+{
+	lua_pushlstring(L, text.len ? (const char *)text.data : "", text.len);
 }
 
 static int any_tostring(lua_State *L)
@@ -253,7 +259,7 @@ static int any_tonumber(lua_State *L)
 	} else if (lua_type(L, 1) == LUA_TNUMBER) {
 		lua_pushvalue(L, 1);
 	} else if (script_decimal_at(L, 1, &text)) {
-		lua_pushlstring(L, (const char *)text.data, text.len);
+		script_text_push(L, text);
 		if (lua_stringtonumber(L, lua_tostring(L, -1)) == 0)
 			lua_pushnil(L);
 	} else {
@@ -447,10 +453,10 @@ bool script_library_has(lua_State *L, struct bytes in, struct bytes name)
 	int top = lua_gettop(L);
 	lua_rawgetp(L, LUA_REGISTRYINDEX, &library_key);
 	if (in.len) {
-		lua_pushlstring(L, (const char *)in.data, in.len);
+		script_text_push(L, in);
 		lua_gettable(L, -2);
 	}
-	lua_pushlstring(L, (const char *)name.data, name.len);
+	script_text_push(L, name);
 	bool has = lua_gettable(L, -2) != LUA_TNIL;
 	lua_settop(L, top);
 	return has;

@@ -1,8 +1,6 @@
 /* Regular expressions, and the case of letters, by PCRE2. A pattern counts its
  * steps: each item of a pattern that is tried tells us, so that a text which
  * makes it go astray ends like any other one that takes too much. */
-#include <string.h>
-
 #include "base/check.h"
 #include "node/script/script_inner.h"
 #include "proto/limits.h"
@@ -189,15 +187,6 @@ void script_pattern_check(lua_State *L, int at)
 
 /* -- re.match, re.replace -------------------------------------------------- */
 
-static struct bytes subject_at(lua_State *L, int at)
-{
-	size_t len;
-	luaL_checktype(L, at, LUA_TSTRING);
-	const char *text = lua_tolstring(L, at, &len);
-	script_charge(L, len);
-	return (struct bytes){(const uint8_t *)text, len};
-}
-
 /* What matched, then what each group did; nil: it does not, or the text is. */
 static int re_match(lua_State *L)
 {
@@ -208,7 +197,7 @@ static int re_match(lua_State *L)
 		lua_pushnil(L);
 		return 1;
 	}
-	struct bytes text = subject_at(L, 1);
+	struct bytes text = script_string_at(L, 1);
 	int n = pcre2_match(code, text.data, text.len, 0, 0, s->patterns.data,
 			    s->patterns.match);
 	if (n == PCRE2_ERROR_NOMATCH) {
@@ -272,8 +261,8 @@ static int re_replace(lua_State *L)
 		lua_pushnil(L);
 		return 1;
 	}
-	r.text = subject_at(L, 1);
-	r.by = subject_at(L, 3);
+	r.text = script_string_at(L, 1);
+	r.by = script_string_at(L, 3);
 	replace(L, &r);
 	return 1;
 }
@@ -295,11 +284,10 @@ void script_pattern_open(lua_State *L)
 
 void script_pattern_case(lua_State *L, struct bytes text, bool is_upper)
 {
-	static const char *const by[] = {"\\L$0", "\\U$0"};
 	struct replace r = {
 		.code = script_of(L)->patterns.all,
 		.text = text,
-		.by = {(const uint8_t *)by[is_upper], strlen(by[is_upper])},
+		.by = bytes_of_text(is_upper ? "\\U$0" : "\\L$0"),
 	};
 	replace(L, &r);
 }

@@ -244,7 +244,7 @@ static void check_pattern(lua_State *L, const struct walk *w)
 {
 	struct bytes text = w->token.text;
 	lua_pushliteral(L, "return ");
-	lua_pushlstring(L, (const char *)text.data, text.len);
+	script_text_push(L, text);
 	lua_concat(L, 2);
 	if (luaL_loadstring(L, lua_tostring(L, -1)))
 		lua_error(L);

@@ -5,11 +5,6 @@
 #include "node/script/script_inner.h"
 #include "proto/limits.h"
 
-static void push(lua_State *L, const uint8_t *from, const uint8_t *end)
-{
-	lua_pushlstring(L, (const char *)from, (size_t)(end - from));
-}
-
 static void add(luaL_Buffer *buf, struct bytes text)
 {
 	luaL_addlstring(buf, (const char *)text.data, text.len);
@@ -56,7 +51,7 @@ static void add_fill(luaL_Buffer *buf, struct bytes fill, lua_Integer n)
 
 static struct bytes fill_at(lua_State *L, int at, const char *usual)
 {
-	struct bytes fill = {(const uint8_t *)usual, strlen(usual)};
+	struct bytes fill = bytes_of_text(usual);
 
 	if (!lua_isnoneornil(L, at))
 		fill = script_text_at(L, at);
@@ -71,7 +66,7 @@ static int text_left(lua_State *L)
 	if (script_has_nil(L, 2))
 		return 1;
 	struct bytes part = first_of(script_text_at(L, 1), count_at(L, 2));
-	push(L, part.data, part.data + part.len);
+	script_text_push(L, part);
 	return 1;
 }
 
@@ -81,7 +76,7 @@ static int text_right(lua_State *L)
 		return 1;
 	struct bytes text = script_text_at(L, 1);
 	lua_Integer n_before = script_text_count(text) - count_at(L, 2);
-	push(L, text.data + first_of(text, n_before).len, text.data + text.len);
+	script_text_push(L, behind(text, first_of(text, n_before).len));
 	return 1;
 }
 
@@ -146,7 +141,7 @@ static void push_parts(lua_State *L, struct bytes text, struct bytes between)
 	for (lua_Integer i = 1; has_more; i++) {
 		script_count(L, 1);
 		has_more = take_part(L, &text, between, &part);
-		push(L, part.data, part.data + part.len);
+		script_text_push(L, part);
 		lua_rawseti(L, -2, i);
 	}
 }
@@ -178,7 +173,7 @@ static int text_split(lua_State *L)
 	for (; n > 0 && has_more; n--)
 		has_more = take_part(L, &text, between, &part);
 	if (is_there && n == 0)
-		push(L, part.data, part.data + part.len);
+		script_text_push(L, part);
 	else
 		lua_pushnil(L);
 	return 1;

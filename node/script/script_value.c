@@ -12,11 +12,6 @@
 
 /* -- in -------------------------------------------------------------------- */
 
-static void push_bytes(lua_State *L, struct bytes b)
-{
-	lua_pushlstring(L, b.len ? (const char *)b.data : "", b.len);
-}
-
 /* Dates, times and all else that Lua has no type for. */
 static void push_text(lua_State *L, const struct value *v)
 {
@@ -25,7 +20,7 @@ static void push_text(lua_State *L, const struct value *v)
 	s->scratch.len = 0;
 	if (value_to_text(v, &s->scratch, &e))
 		luaL_error(L, "%s", e.text);
-	push_bytes(L, (struct bytes){s->scratch.data, s->scratch.len});
+	script_text_push(L, value_buf_view(&s->scratch));
 }
 
 static void push_u64(lua_State *L, const struct value *v)
@@ -37,7 +32,7 @@ static void push_u64(lua_State *L, const struct value *v)
 	}
 	s->scratch.len = 0;
 	CHECK(value_to_text(v, &s->scratch, NULL) == 0);
-	script_decimal_push(L, (struct bytes){s->scratch.data, s->scratch.len});
+	script_decimal_push(L, value_buf_view(&s->scratch));
 }
 
 void script_value_push(lua_State *L, const struct value *v)
@@ -72,7 +67,7 @@ void script_value_push(lua_State *L, const struct value *v)
 		break;
 	case VALUE_TEXT:
 	case VALUE_BYTES:
-		push_bytes(L, v->bytes);
+		script_text_push(L, v->bytes);
 		break;
 	default:
 		push_text(L, v);
@@ -234,8 +229,7 @@ static void read_exact(lua_State *L, struct value *out)
 		end--;
 	if (point && text.data + end == point + 1)
 		text.len = (size_t)(point - text.data);
-	s->result.len = 0;
-	value_buf_put(&s->result, text.data, text.len);
+	value_buf_set(&s->result, text);
 	text.data = s->result.data;
 	if (text_to_value(out->type, text, &s->arena, out, &e))
 		script_fail(L, "its result %s", e.text);
@@ -267,7 +261,7 @@ void script_value_take(lua_State *L, const struct script_call *call,
 	struct value v = {.state = VALUE_SET, .type = type};
 	struct bytes json;
 	if (script_json_at(L, -1, &json))
-		push_bytes(L, json);
+		script_text_push(L, json);
 	if (type == 0) {
 		v.type = VALUE_BOOL;
 		v.boolean = lua_toboolean(L, -1);
