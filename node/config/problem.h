@@ -69,6 +69,12 @@ struct config_place {
 	unsigned line, column;
 };
 
+static inline bool config_place_is_before(struct config_place a,
+					  struct config_place b)
+{
+	return a.line != b.line ? a.line < b.line : a.column < b.column;
+}
+
 struct config_problem {
 	struct config_place place;
 	enum problem_code code;

@@ -76,27 +76,22 @@ static bool with_unit(const char *text, const struct unit *units, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		if (strcmp(unit, units[i].name) != 0)
 			continue;
-		return !__builtin_mul_overflow(number, units[i].factor, value);
+		if (__builtin_mul_overflow(number, units[i].factor, &number))
+			return false;
+		*value = number;
+		return true;
 	}
 	return false;
 }
 
 bool config_value_size(const char *text, int64_t *bytes)
 {
-	int64_t value = 0;
-	if (!with_unit(text, sizes, N_SIZES, &value))
-		return false;
-	*bytes = value;
-	return true;
+	return with_unit(text, sizes, N_SIZES, bytes);
 }
 
 bool config_value_duration(const char *text, int64_t *ms)
 {
-	int64_t value = 0;
-	if (!with_unit(text, durations, N_DURATIONS, &value))
-		return false;
-	*ms = value;
-	return true;
+	return with_unit(text, durations, N_DURATIONS, ms);
 }
 
 static bool is_host_character(char c, bool is_bracketed)

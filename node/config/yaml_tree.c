@@ -154,9 +154,7 @@ static int compare_keys(const void *a, const void *b)
 	int order = strcmp(x->text, y->text);
 	if (order != 0)
 		return order;
-	if (x->place.line != y->place.line)
-		return x->place.line < y->place.line ? -1 : 1;
-	return x->place.column < y->place.column ? -1 : 1;
+	return config_place_is_before(x->place, y->place) ? -1 : 1;
 }
 
 /* Sorted, because comparing each with each would let a large file stand

@@ -330,9 +330,7 @@ static int compare_uses(const void *a, const void *b)
 	int order = compare_tables(x, y);
 	if (order != 0)
 		return order;
-	if (x->place.line != y->place.line)
-		return x->place.line < y->place.line ? -1 : 1;
-	return x->place.column < y->place.column ? -1 : 1;
+	return config_place_is_before(x->place, y->place) ? -1 : 1;
 }
 
 static size_t gather_uses(struct check *c, struct written *out)

@@ -35,14 +35,17 @@ static const char *const schemas[] = {"follow", "evolve", "pause", NULL};
 	.n_offset = offsetof(struct owner, n_##member), \
 	.item_bytes = sizeof(struct item),              \
 	.item_key_offset = offsetof(struct item, node)
+/* The item of a list of plain names. */
+#define NAME_ITEM(of_kind, sentence)                              \
+	{                                                         \
+		.name = "", .kind = (of_kind), .doc = (sentence), \
+		.offset = offsetof(struct define_name, text)      \
+	}
 
 static const struct config_field site_fields[] = {
-	{.name = "",
-	 .kind = FIELD_TEXT,
-	 .doc = "A name, or numbers from one to another: 1..100, 001..100.",
-	 .offset = offsetof(struct define_name, text)},
-	{0},
-};
+	NAME_ITEM(FIELD_TEXT,
+		  "A name, or numbers from one to another: 1..100, 001..100."),
+	{0}};
 
 static const struct config_field connection_fields[] = {
 	{.name = "type",
@@ -71,12 +74,7 @@ static const struct config_field connection_fields[] = {
 };
 
 static const struct config_field name_fields[] = {
-	{.name = "",
-	 .kind = FIELD_NAME,
-	 .doc = "A connection.",
-	 .offset = offsetof(struct define_name, text)},
-	{0},
-};
+	NAME_ITEM(FIELD_NAME, "A connection."), {0}};
 
 static const struct config_field field_fields[] = {
 	{.name = "",
@@ -225,12 +223,8 @@ static const struct config_field conflict_fields[] = {
 };
 
 static const struct config_field except_column_fields[] = {
-	{.name = "",
-	 .kind = FIELD_TEXT,
-	 .doc = "A column; a star stands for any characters.",
-	 .offset = offsetof(struct define_name, text)},
-	{0},
-};
+	NAME_ITEM(FIELD_TEXT, "A column; a star stands for any characters."),
+	{0}};
 
 static const struct config_field table_fields[] = {
 	{.name = "",
@@ -314,12 +308,9 @@ static const struct config_field table_fields[] = {
 };
 
 static const struct config_field column_fields[] = {
-	{.name = "",
-	 .kind = FIELD_TEXT,
-	 .doc = "A field, called as its column on the first side.",
-	 .offset = offsetof(struct define_name, text)},
-	{0},
-};
+	NAME_ITEM(FIELD_TEXT,
+		  "A field, called as its column on the first side."),
+	{0}};
 
 static const struct config_field quality_fields[] = {
 	{.name = "name",
@@ -412,12 +403,8 @@ static const struct config_field refill_fields[] = {
 	}
 
 static const struct config_field except_table_fields[] = {
-	{.name = "",
-	 .kind = FIELD_TEXT,
-	 .doc = "A table; a star stands for any characters.",
-	 .offset = offsetof(struct define_name, text)},
-	{0},
-};
+	NAME_ITEM(FIELD_TEXT, "A table; a star stands for any characters."),
+	{0}};
 
 static const struct config_field sync_fields[] = {
 	{.name = "between",

@@ -257,14 +257,9 @@ static void copy_one(struct rewrite *r)
 		r->place.column++;
 }
 
-static bool is_before(struct config_place a, struct config_place b)
-{
-	return a.line != b.line ? a.line < b.line : a.column < b.column;
-}
-
 static void copy_until(struct rewrite *r, struct config_place end)
 {
-	while (r->at < r->from.len && is_before(r->place, end))
+	while (r->at < r->from.len && config_place_is_before(r->place, end))
 		copy_one(r);
 }
 
@@ -328,7 +323,7 @@ static int by_place(const void *a, const void *b)
 {
 	const struct yaml_node *x = *(const struct yaml_node *const *)a;
 	const struct yaml_node *y = *(const struct yaml_node *const *)b;
-	return is_before(x->place, y->place) ? -1 : 1;
+	return config_place_is_before(x->place, y->place) ? -1 : 1;
 }
 
 char *define_absolute(const struct define_text *d, struct bytes text,

@@ -258,8 +258,7 @@ static void renew_good(struct runner *r, struct runner_task *t,
 	runner_task_wake(t);
 }
 
-/* True: it still stands in the way of one with its id. */
-static bool judge(struct running *run, struct runner_task **at,
+static void judge(struct running *run, struct runner_task **at,
 		  const struct goal *wanted, int64_t now_us)
 {
 	struct runner_task *t = *at;
@@ -268,23 +267,22 @@ static bool judge(struct running *run, struct runner_task **at,
 	case GOAL_KEEP:
 		if (wanted && t->is.state == GOAL_RUNNING)
 			renew_good(&run->runner, t, wanted);
-		return true;
+		break;
 	case GOAL_STOP:
 		stop_task(t, now_us);
-		return true;
+		break;
 	case GOAL_WAIT:
 		runner_task_stop(t);
-		return !t->is_abandoned;
+		break;
 	case GOAL_REMOVE:
 		unlink_task(&run->runner, at);
-		return false;
+		break;
 	case GOAL_ABANDON:
 		log_event(LOG_ERROR, "task_abandoned", "task=%s epoch=%llu",
 			  t->name, (unsigned long long)t->is.epoch);
 		t->is_abandoned = true;
-		return false;
+		break;
 	}
-	return true;
 }
 
 /* Returns how many are on their way out. */
