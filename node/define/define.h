@@ -44,8 +44,7 @@ void define_count(const struct define_text *d, size_t *n_connections,
 char *define_absolute(const struct define_text *d, struct bytes text,
 		      const char *folder, size_t *n);
 
-/* -- compile -----------------------------------------------------------------
- */
+/* -- compile --------------------------------------------------------------- */
 struct define_others; /* errand.h */
 
 /* A two-way table of a definition that is planned names an inventory. 0: its

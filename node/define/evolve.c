@@ -31,8 +31,7 @@ int evolve_find_text(struct evolve *v, struct err *e)
 		       v->was->name);
 }
 
-/* -- the definition that follows --------------------------------------------
- */
+/* -- the definition that follows ------------------------------------------- */
 static void *copy_list(struct arena *arena, const void *list, size_t n)
 {
 	return arena_copy(arena, list, n * sizeof(void *));
@@ -140,8 +139,7 @@ static void describe(struct evolve *v, const Synod__Definition__Table *t)
 		put(v->out, &used, " as its sides have it");
 }
 
-/* -- the same text, this table alone ----------------------------------------
- */
+/* -- the same text, this table alone --------------------------------------- */
 /* NULL: e says why. */
 static Synod__Definition__Table *compile_alone(struct evolve *v, struct err *e)
 {

@@ -77,8 +77,7 @@ int define_join(const struct define_text *d, const struct define_env *env,
 /* Does the text declare this sync? */
 bool define_has_sync(const struct define_text *d, const char *sync);
 
-/* -- between its files ------------------------------------------------------
- */
+/* -- between its files ----------------------------------------------------- */
 struct evolve_side {
 	const Synod__Definition__Connection *connection;
 	const Synod__Definition__Side *was;

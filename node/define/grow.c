@@ -9,8 +9,7 @@
 #include "proto/lookup.h"
 #include "proto/value.h"
 
-/* -- the order of the fields ------------------------------------------------
- */
+/* -- the order of the fields ----------------------------------------------- */
 static const size_t NOWHERE = SIZE_MAX;
 
 bool compile_is_same(const Synod__Definition__Field *was,
@@ -155,8 +154,7 @@ static void keep_forms(const Synod__Definition__Table *was,
 	}
 }
 
-/* -- what has to be brought over --------------------------------------------
- */
+/* -- what has to be brought over ------------------------------------------- */
 static bool has_new_target(const Synod__Definition__Table *was,
 			   const Synod__Definition__Table *t)
 {
@@ -236,8 +234,7 @@ static void raise_loads(const Synod__Definition__Table *was,
 	}
 }
 
-/* -- the whole --------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 static bool has_other_filter(const Synod__Definition__Table *was,
 			     const Synod__Definition__Table *t)
 {

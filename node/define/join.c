@@ -22,8 +22,7 @@ struct join {
 	size_t n_renamed, n_dropped;
 };
 
-/* -- a compilation that goes on from what is in force -----------------------
- */
+/* -- a compilation that goes on from what is in force ---------------------- */
 
 /* 0, or why it cannot be done now. */
 static int open_join(struct join *j, const struct define_sync *text,
@@ -50,8 +49,7 @@ static int open_join(struct join *j, const struct define_sync *text,
 	return err_set(e, ERR_NETWORK, "%s", c->plan->changes[0].text);
 }
 
-/* -- what does not take part ------------------------------------------------
- */
+/* -- what does not take part ----------------------------------------------- */
 
 static void leave_out(struct join *j, const char *table, const char *why)
 {
@@ -223,8 +221,7 @@ static void follow_written(struct join *j)
 	}
 }
 
-/* -- tables that are gone ---------------------------------------------------
- */
+/* -- tables that are gone -------------------------------------------------- */
 
 /* At the last look it was gone, too: nobody is about to make it anew. */
 static bool was_gone(const struct join *j, const Synod__Definition__Table *t)
@@ -281,8 +278,7 @@ static bool is_same(const struct join *j)
 	return true;
 }
 
-/* -- the whole --------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 
 static bool was_left_out(const Synod__Definition__Sync *s,
 			 const Synod__Definition__LeftOut *l)

@@ -234,8 +234,7 @@ void define_sites_write_out(struct define_text *d,
 /* -- check.c: what no single setting can show ----------------------- */
 void define_check(struct define_text *d, connector_list kinds,
 		  struct config_problems *problems);
-/* -- rules.c: rules of conflicts, as far as they can be told offline -
- */
+/* -- rules.c: rules of conflicts, as far as they can be told offline ------- */
 void define_check_rules(struct define_text *d, struct define_sync *s,
 			struct config_problems *problems);
 /* What stands there does not fit something else. */
@@ -327,8 +326,7 @@ bool define_next_constant(const struct define_sync *s,
 			  const struct define_table *t, size_t side,
 			  struct define_constant *c);
 
-/* -- text.c, again ---------------------------------------------------
- */
+/* -- text.c, again --------------------------------------------------------- */
 /* Are columns of one name synced that no field has? Without a list, and with
  * `all` in it. */
 bool define_takes_others(const struct define_table *t);

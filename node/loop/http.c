@@ -33,8 +33,7 @@ struct http {
 	struct seat seats[LIMIT_HTTP_CONNECTIONS];
 };
 
-/* -- snapshots --------------------------------------------------------------
- */
+/* -- snapshots ------------------------------------------------------------- */
 static void snapshot_free(struct http_snapshot *s)
 {
 	blob_unref(s->metrics);
@@ -190,8 +189,7 @@ static void note_served(struct http *h, struct MHD_Connection *c)
 		s->served_us = clock_mono_us(&h->clock);
 }
 
-/* -- requests: libmicrohttpd's thread ----------------------------------------
- */
+/* -- requests: libmicrohttpd's thread -------------------------------------- */
 static enum MHD_Result reply(struct MHD_Connection *c, unsigned status,
 			     const char *type, struct bytes body)
 {
@@ -250,8 +248,7 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 	return rc;
 }
 
-/* -- life --------------------------------------------------------------------
- */
+/* -- life ------------------------------------------------------------------ */
 static int resolve(const struct config_address *at, struct addrinfo **out,
 		   struct err *e)
 {

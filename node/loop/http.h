@@ -25,8 +25,7 @@ struct http;
 struct metrics_reading;
 struct node;
 
-/* -- pure -------------------------------------------------------------------
- */
+/* -- pure ------------------------------------------------------------------ */
 struct http_sync {
 	char name[64];
 	char state[16]; /* running, ... */
@@ -66,8 +65,7 @@ struct http_answer http_answer_to(struct http_snapshot *s,
 /* "5s", "200ms", "1m"; without a unit: seconds. False: it is none. */
 bool http_parse_duration(const char *text, uint64_t *us);
 
-/* -- loop thread ------------------------------------------------------------
- */
+/* -- loop thread ----------------------------------------------------------- */
 /* ERR_NETWORK: the address cannot be used. */
 int http_open(struct http **out, struct node *n, struct err *e);
 /* Leave a new snapshot when it is time. */

@@ -27,8 +27,7 @@ void assign_hurry(struct running *run)
 	run->assigner.look_us = 0;
 }
 
-/* -- health -----------------------------------------------------------------
- */
+/* -- health ---------------------------------------------------------------- */
 static bool is_well(struct running *run, struct member *m)
 {
 	if (m == members_self(&run->ground->members))
@@ -82,8 +81,7 @@ struct placement_input plan_input(struct running *run,
 	};
 }
 
-/* -- losses -----------------------------------------------------------------
- */
+/* -- losses ---------------------------------------------------------------- */
 static struct assign_loss *loss_of(struct running *run, uint64_t node_id)
 {
 	struct assign_loss *free_place = NULL;
@@ -166,8 +164,7 @@ static void end_loss(struct running *run, struct assign_loss *l)
 	propose_failover(run, l, assign_us);
 }
 
-/* -- proposals --------------------------------------------------------------
- */
+/* -- proposals ------------------------------------------------------------- */
 static bool is_proposed(const struct assigner *p,
 			const struct placement_move *move)
 {
@@ -271,8 +268,7 @@ void assign_fate(struct running *run, uint64_t tag, int code)
 		p->look_us = ground_now_us(run->ground) + 20 * 1000;
 }
 
-/* -- the turn ---------------------------------------------------------------
- */
+/* -- the turn -------------------------------------------------------------- */
 /* The leader for all; one that leaves for itself. */
 static bool may_plan(const struct running *run)
 {

@@ -51,8 +51,7 @@ void evolver_close(struct running *run)
 	*v = (struct evolver){0};
 }
 
-/* -- asked by captures ------------------------------------------------------
- */
+/* -- asked by captures ----------------------------------------------------- */
 static struct evolver_case *find(struct evolver *v, uint32_t table_id)
 {
 	for (size_t i = 0; i < v->n; i++)
@@ -122,8 +121,7 @@ int evolver_ask(struct running *run, const struct evolver_question *q,
 	return rc;
 }
 
-/* -- what came of it --------------------------------------------------------
- */
+/* -- what came of it ------------------------------------------------------- */
 static void settle(struct running *run, uint32_t table_id,
 		   enum case_state state, const struct err *e)
 {

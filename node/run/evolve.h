@@ -41,8 +41,7 @@ struct evolver_question {
 int evolver_ask(struct running *run, const struct evolver_question *q,
 		struct err *e);
 
-/* -- evolve_work.c: one table, once -----------------------------------------
- */
+/* -- evolve_work.c: one table, once ---------------------------------------- */
 struct evolve_work {
 	struct job job; /* first; its run is set. EVOLVE_JOIN: on the definer,
 			 * since it may ask other nodes */

@@ -276,8 +276,7 @@ void evolve_work_start(struct evolve_work *w, struct worker *worker)
 	worker_give(worker, &w->job);
 }
 
-/* -- what is pending --------------------------------------------------------
- */
+/* -- what is pending ------------------------------------------------------- */
 bool evolve_is_away(const struct tasks_pause *p)
 {
 	return p->table_id && p->code == ERR_NOTFOUND;

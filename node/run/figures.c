@@ -7,8 +7,7 @@
 #include "node/run/running.h"
 #include "proto/codec.h"
 
-/* -- what is told ----------------------------------------------------------
- */
+/* -- what is told ---------------------------------------------------------- */
 struct parcel {
 	Synod__Peer__TaskFigures task;
 	Synod__Peer__TableFigures healing, tables[CAPTURE_LOADING_MAX];
@@ -136,8 +135,7 @@ void figures_turn(struct running *run, int64_t now_us)
 		figures_clock_turn(run, now_us);
 }
 
-/* -- what is heard -----------------------------------------------------------
- */
+/* -- what is heard --------------------------------------------------------- */
 /* Of peer 0: a place that is free. NULL: there is none. */
 static struct figures_peer *find_peer(struct figures *f, uint64_t peer)
 {

@@ -43,13 +43,11 @@ struct figures {
 };
 
 void figures_clear(struct figures *f);
-/* -- figures_clock.c: what time the others have -----------------------------
- */
+/* -- figures_clock.c: what time the others have ---------------------------- */
 /* Compare; say it once when ours is too far from theirs. */
 void figures_clock_turn(struct running *run, int64_t now_us);
 
-/* -- figures.c --------------------------------------------------------------
- */
+/* -- figures.c ------------------------------------------------------------- */
 /* Tell the others, when it is time. */
 void figures_turn(struct running *run, int64_t now_us);
 /* A frame of a peer: true if it is one of these. */

@@ -57,8 +57,7 @@ next_sync(const struct running *run, const Synod__Definition__Definition *d,
 	return first;
 }
 
-/* -- what came of it --------------------------------------------------------
- */
+/* -- what came of it ------------------------------------------------------- */
 
 static void on_joined(struct evolve_work *w, const struct err *e)
 {
@@ -73,8 +72,7 @@ static void on_joined(struct evolve_work *w, const struct err *e)
 	j->due_us = ground_now_us(run->ground) + (rest_us(run) << j->n_failed);
 }
 
-/* -- the turn ----------------------------------------------------------------
- */
+/* -- the turn -------------------------------------------------------------- */
 
 void joiner_turn(struct running *run)
 {

@@ -67,8 +67,7 @@ static void work_on(struct job *job)
 		l->items[i].work->job.run(&l->items[i].work->job);
 }
 
-/* -- tables that go on ------------------------------------------------------
- */
+/* -- tables that go on ----------------------------------------------------- */
 /* All its sides have it as it is declared. */
 static bool is_whole(const struct evolve_work *w)
 {
@@ -162,8 +161,7 @@ static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
 		resumed(run, NULL, e.code, 0);
 }
 
-/* -- what its sides have by now becomes the definition ----------------------
- */
+/* -- what its sides have by now becomes the definition --------------------- */
 static void on_followed(struct evolve_work *w, const struct err *e)
 {
 	/* Another one came first: the next look begins with that. */

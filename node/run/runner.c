@@ -100,10 +100,8 @@ size_t runner_count(const struct runner *r)
 	return count;
 }
 
-/* -- what shall be, what is -------------------------------------------------
- */
-/* -- the gate ---------------------------------------------------------------
- */
+/* -- what shall be, what is ------------------------------------------------ */
+/* -- the gate -------------------------------------------------------------- */
 enum { GATE_RETRY_US = 200 * 1000 };
 
 static void gate_ask(struct running *run, int64_t now_us)
@@ -400,8 +398,7 @@ int64_t runner_turn(struct running *run, unsigned changed)
 	return r->look_us - now_us;
 }
 
-/* -- notes ------------------------------------------------------------------
- */
+/* -- notes ----------------------------------------------------------------- */
 struct runner_ended {
 	struct note note;
 	uint64_t serial;
@@ -449,8 +446,7 @@ void runner_task_ended(struct runner_task *t)
 		free(note);
 }
 
-/* -- the end ----------------------------------------------------------------
- */
+/* -- the end --------------------------------------------------------------- */
 static bool wait_for_all(struct runner *r)
 {
 	const struct timespec pause = {.tv_nsec = 10 * 1000 * 1000};

@@ -38,8 +38,7 @@ static void forget_free(struct forget *f)
 	free(f);
 }
 
-/* -- one try ----------------------------------------------------------------
- */
+/* -- one try --------------------------------------------------------------- */
 static void forget_run(struct job *job)
 {
 	struct forget *f = (struct forget *)job;
@@ -105,8 +104,7 @@ static void forget_drop(struct job *job)
 	((struct forget *)job)->is_busy = false;
 }
 
-/* -- what there is to forget ------------------------------------------------
- */
+/* -- what there is to forget ----------------------------------------------- */
 static void add(struct running *run, struct view *before, const struct task *t)
 {
 	const Synod__Definition__Connection *c =

@@ -29,8 +29,7 @@ void runner_window_free(struct runner_window *w)
 	*w = (struct runner_window){0};
 }
 
-/* -- decided ----------------------------------------------------------------
- */
+/* -- decided --------------------------------------------------------------- */
 /* Entries behind a revision mean tables that our catalog does not know: to read
  * them by it would be to lose them. */
 uint64_t runner_decided(void *ctx)
@@ -45,8 +44,7 @@ uint64_t runner_decided(void *ctx)
 	return until && until <= index ? until - 1 : index;
 }
 
-/* -- the log ----------------------------------------------------------------
- */
+/* -- the log --------------------------------------------------------------- */
 static size_t keep(struct runner_window *w, struct bytes b)
 {
 	size_t at = w->len;
@@ -241,8 +239,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 	return 0;
 }
 
-/* -- batches, for a capture -------------------------------------------------
- */
+/* -- batches, for a capture ------------------------------------------------ */
 static bool has_counted(struct runner_task *t, uint64_t index)
 {
 	struct runner_entry entry = {.index = index};

@@ -11,8 +11,7 @@
  * out of its order. */
 enum { PARKED_WAIT_US = 10 * 1000 * 1000 };
 
-/* -- the ledger -------------------------------------------------------------
- */
+/* -- the ledger ------------------------------------------------------------ */
 static uint64_t port_position(void *ctx, uint32_t task_id,
 			      struct value_buf *buf)
 {
@@ -517,8 +516,7 @@ static connection_set port_heard(void *ctx, uint32_t sync_id)
 	return heard;
 }
 
-/* -- what it says -----------------------------------------------------------
- */
+/* -- what it says ---------------------------------------------------------- */
 static int port_propose(void *ctx, struct blob *command, uint64_t ticket)
 {
 	struct runner_task *t = ctx;

@@ -12,8 +12,7 @@
 enum { TAG_PLACE_BITS = 20, TAG_LIFE_MASK = 0xffffff };
 #define FLIGHT_NONE SIZE_MAX
 
-/* -- the task's side --------------------------------------------------------
- */
+/* -- the task's side ------------------------------------------------------- */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 {
 	struct runner *r = &t->run->runner;
@@ -40,8 +39,7 @@ int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket)
 	return ERR_CLOSED;
 }
 
-/* -- flights ----------------------------------------------------------------
- */
+/* -- flights --------------------------------------------------------------- */
 static size_t take_flight(struct runner *r)
 {
 	size_t i = r->free_flight;
@@ -142,8 +140,7 @@ int runner_tell(struct running *run, const ProtobufCMessage *body)
 	return runner_propose(run, body, 0, 0);
 }
 
-/* -- the queue --------------------------------------------------------------
- */
+/* -- the queue ------------------------------------------------------------- */
 static void drop(struct runner *r, struct runner_proposal *p)
 {
 	if (p->is_cargo)

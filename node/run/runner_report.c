@@ -16,8 +16,7 @@ enum {
 	AGAIN_US = 2000 * 1000
 };
 
-/* -- on the task's thread ---------------------------------------------------
- */
+/* -- on the task's thread -------------------------------------------------- */
 static int by_size(const void *a, const void *b)
 {
 	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
@@ -215,8 +214,7 @@ int64_t runner_checkpoint(struct runner_task *t)
 		       : INT64_MAX;
 }
 
-/* -- on the loop ------------------------------------------------------------
- */
+/* -- on the loop ----------------------------------------------------------- */
 static Synod__Command__TaskReport__State state_of(enum task_state state)
 {
 	switch (state) {

@@ -6,8 +6,7 @@
 #include "base/check.h"
 #include "base/log.h"
 
-/* -- from other threads -----------------------------------------------------
- */
+/* -- from other threads ---------------------------------------------------- */
 void runner_task_wake(struct runner_task *t)
 {
 	pthread_mutex_lock(&t->lock);
@@ -58,8 +57,7 @@ bool runner_task_is_over(struct runner_task *t)
 	return is_over;
 }
 
-/* -- its thread -------------------------------------------------------------
- */
+/* -- its thread ------------------------------------------------------------ */
 static struct runner_fate *take_fates(struct runner_task *t)
 {
 	pthread_mutex_lock(&t->lock);
@@ -155,8 +153,7 @@ static int64_t work(struct runner_task *t)
 	return due_us < wait_us ? due_us : wait_us;
 }
 
-/* -- opening: not all at once ----------------------------------------------
- */
+/* -- opening: not all at once ---------------------------------------------- */
 enum { QUEUE_US = 50 * 1000 };
 
 static enum task_state state_of(const struct runner_task *t)
@@ -297,8 +294,7 @@ static void *task_main(void *ctx)
 	return NULL;
 }
 
-/* -- life -------------------------------------------------------------------
- */
+/* -- life ------------------------------------------------------------------ */
 int runner_task_start(struct running *run, struct runner_task *t, struct err *e)
 {
 	CHECK(pthread_mutex_init(&t->lock, NULL) == 0);

@@ -132,8 +132,7 @@ struct runner_task {
 	struct rate loading, healing;
 };
 
-/* -- runner_task.c: its life ------------------------------------------------
- */
+/* -- runner_task.c: its life ----------------------------------------------- */
 /* Prepare and start. Loop. The caller links it. */
 int runner_task_start(struct running *run, struct runner_task *t,
 		      struct err *e);
@@ -156,8 +155,7 @@ void runner_task_ended(struct runner_task *t);
 /* Joins its last thread, which has ended or never began. */
 void runner_task_free(struct runner_task *t);
 
-/* -- runner_ports.c: what it may ask ----------------------------------------
- */
+/* -- runner_ports.c: what it may ask --------------------------------------- */
 struct task_ports runner_ports(struct runner_task *t);
 /* A look at the state, which no image replaces meanwhile. Returns up to where
  * it has all entries at least. */
@@ -166,8 +164,7 @@ uint64_t runner_state(void *ctx, void (*read)(const struct kv *kv, void *arg),
 /* Propose from the task's thread: the port, and for the runner itself. */
 int runner_offer(struct runner_task *t, struct blob *command, uint64_t ticket);
 
-/* -- runner_log.c: what it reads of the log; task_ports ----------------------
- */
+/* -- runner_log.c: what it reads of the log; task_ports -------------------- */
 uint64_t runner_decided(void *ctx);
 int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 		      uint64_t *upto, struct err *e);
@@ -176,16 +173,14 @@ int runner_batch(void *ctx, uint64_t index,
 		 void *arg);
 void runner_window_free(struct runner_window *w);
 
-/* -- runner_report.c: what the cluster hears of it ---------------------------
- */
+/* -- runner_report.c: what the cluster hears of it ------------------------- */
 /* On its thread, between two steps: how far it is. Returns the microseconds
  * until it has to be called again for a comparison; INT64_MAX: none waits. */
 int64_t runner_checkpoint(struct runner_task *t);
 /* On the loop: reports, reach, figures. */
 void runner_report(struct running *run, struct runner_task *t, int64_t now_us);
 
-/* -- runner_propose.c: through the loop --------------------------------------
- */
+/* -- runner_propose.c: through the loop ------------------------------------ */
 struct runner_proposal {
 	struct note note; /* NOTE_TASK_PROPOSAL; next links the queue, too */
 	uint64_t serial, ticket;
@@ -236,8 +231,7 @@ bool runner_cargo_step(struct running *run, struct runner_proposal *p);
 #define RUNNER_CARGO (UINT64_MAX - 1)
 void runner_cargo_fate(struct running *run, uint64_t ticket, int code);
 
-/* -- runner_told.c: what else the task's own connection did; task_ports ------
- */
+/* -- runner_told.c: what else the task's own connection did; task_ports ---- */
 void runner_told(void *ctx, uint64_t after, uint64_t upto,
 		 void (*take)(void *arg, struct bytes changes), void *arg);
 
