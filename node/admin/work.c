@@ -71,7 +71,7 @@ static const char *refuse_move(struct admin *admin, const struct task *task,
 
 	if (!admin->ground->replica)
 		return "this node waits for the others";
-	in = plan_input(admin->run, nodes);
+	in = assign_input(admin->run, nodes);
 	return placement_refuse_move(&in, task->id, to->facts.id);
 }
 

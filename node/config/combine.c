@@ -140,7 +140,7 @@ static bool has_odd(const char *text, const char *allowed)
 	return false;
 }
 
-static void put_text(FILE *out, const struct yaml_node *n)
+static void print_text(FILE *out, const struct yaml_node *n)
 {
 	if (n->is_plain && !has_odd(n->text, "") && strcmp(n->text, "-") != 0) {
 		fputs(n->text, out);
@@ -168,7 +168,7 @@ static bool is_lines(const struct yaml_node *n)
 	       !strchr(" \t\n", n->text[0]) && !has_odd(n->text, "\t\n");
 }
 
-static void put_lines(FILE *out, const char *text, int indent)
+static void print_lines(FILE *out, const char *text, int indent)
 {
 	fputs(" |\n", out);
 	while (*text) {
@@ -178,33 +178,33 @@ static void put_lines(FILE *out, const char *text, int indent)
 	}
 }
 
-static void put_value(FILE *out, const struct yaml_node *v, int indent);
+static void print_value(FILE *out, const struct yaml_node *v, int indent);
 
 /* A key with its value, or an item of a list. */
-static void put_entry(FILE *out, const struct yaml_node *n, int indent)
+static void print_entry(FILE *out, const struct yaml_node *n, int indent)
 {
 	fprintf(out, "%*s", indent, "");
 	if (n->value)
-		put_text(out, n);
+		print_text(out, n);
 	fputc(n->value ? ':' : '-', out);
-	put_value(out, n->value ? n->value : n, indent + INDENT);
+	print_value(out, n->value ? n->value : n, indent + INDENT);
 }
 
-static void put_value(FILE *out, const struct yaml_node *v, int indent)
+static void print_value(FILE *out, const struct yaml_node *v, int indent)
 {
 	if (v->kind == TREE_TEXT && is_lines(v)) {
-		put_lines(out, v->text, indent);
+		print_lines(out, v->text, indent);
 		return;
 	}
 	if (v->kind == TREE_TEXT) {
 		fputc(' ', out);
-		put_text(out, v);
+		print_text(out, v);
 	} else if (!v->first) {
 		fputs(v->kind == TREE_LIST ? " []" : " {}", out);
 	}
 	fputc('\n', out);
 	for (const struct yaml_node *n = v->first; n; n = n->next)
-		put_entry(out, n, indent);
+		print_entry(out, n, indent);
 }
 
 static void put_section(const struct config_combine *m, const char *section,
@@ -218,7 +218,7 @@ static void put_section(const struct config_combine *m, const char *section,
 		if (!has_head)
 			fprintf(out, "%s:\n", section);
 		has_head = true;
-		put_entry(out, m->taken[i].key, INDENT);
+		print_entry(out, m->taken[i].key, INDENT);
 	}
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/check.h"
 #include "node/config/yaml_tree.h"
 #include "proto/limits.h"
 
@@ -227,8 +226,8 @@ int node_config_parse(const char *path, struct bytes text,
 	return problems->n > 0 ? ERR_INVALID : 0;
 }
 
-static int unreadable(struct config_problems *problems, const char *path,
-		      int error)
+static int report_unreadable(struct config_problems *problems, const char *path,
+			     int error)
 {
 	config_problems_about(problems, path, (struct bytes){0});
 	config_problem_add(problems, (struct config_place){0},
@@ -258,7 +257,7 @@ static int unreadable(struct config_problems *problems, const char *path,
 
 /* Everything, but not more than one byte above the limit: the reader says what
  * is wrong with that. 0 or errno. */
-static int read_all(FILE *file, uint8_t *buf, size_t max, size_t *len)
+static int read_node_file(FILE *file, uint8_t *buf, size_t max, size_t *len)
 {
 	struct stat st;
 	if (fstat(fileno(file), &st))
@@ -277,15 +276,15 @@ int node_config_load(const char *path, struct node_config *cfg,
 	config_settings_init(&cfg->settings);
 	FILE *file = fopen(path, "re");
 	if (!file)
-		return unreadable(problems, path, errno);
+		return report_unreadable(problems, path, errno);
 	size_t max = LIMIT_CONFIG_BYTES + 1;
 	size_t len = 0;
 	uint8_t *buf = mem_alloc(max);
-	int error = read_all(file, buf, max, &len);
+	int error = read_node_file(file, buf, max, &len);
 	fclose(file);
 	int rc = 0;
 	if (error) {
-		rc = unreadable(problems, path, error);
+		rc = report_unreadable(problems, path, error);
 	} else {
 		config_settings_clear(&cfg->settings);
 		rc = node_config_parse(path, (struct bytes){buf, len}, cfg,

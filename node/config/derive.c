@@ -42,8 +42,8 @@ static uint64_t hash_cluster(const struct node_config *cfg)
 
 /* Relative to the folder of the node file: a service has no working directory
  * worth the name. */
-static void resolve(struct node_config *cfg, const char *path,
-		    const char *setting, const char **file)
+static void resolve_file(struct node_config *cfg, const char *path,
+			 const char *setting, const char **file)
 {
 	const char *slash = strrchr(path, '/');
 	if (!*file || (*file)[0] == '/' || !slash)
@@ -59,12 +59,12 @@ static void resolve(struct node_config *cfg, const char *path,
 
 static void derive_files(struct node_config *cfg, const char *path)
 {
-	resolve(cfg, path, "data", &cfg->data);
-	resolve(cfg, path, "admin.socket", &cfg->admin.socket);
-	resolve(cfg, path, "secrets", &cfg->secrets);
-	resolve(cfg, path, "tls.ca", &cfg->tls.ca);
-	resolve(cfg, path, "tls.cert", &cfg->tls.cert);
-	resolve(cfg, path, "tls.key", &cfg->tls.key);
+	resolve_file(cfg, path, "data", &cfg->data);
+	resolve_file(cfg, path, "admin.socket", &cfg->admin.socket);
+	resolve_file(cfg, path, "secrets", &cfg->secrets);
+	resolve_file(cfg, path, "tls.ca", &cfg->tls.ca);
+	resolve_file(cfg, path, "tls.cert", &cfg->tls.cert);
+	resolve_file(cfg, path, "tls.key", &cfg->tls.key);
 	if (cfg->admin.socket || !cfg->data)
 		return;
 	char text[FILE_NAME_MAX];

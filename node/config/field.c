@@ -7,48 +7,48 @@
 #include "base/check.h"
 #include "node/config/nearest.h"
 
-static void put(void *target, const struct config_field *field,
-		const void *value, size_t size)
+static void store_value(void *target, const struct config_field *field,
+			const void *value, size_t size)
 {
 	memcpy((char *)target + field->offset, value, size);
 }
 
-static bool put_text(const struct config_field *field, const char *text,
-		     struct arena *arena, void *target)
+static bool store_text(const struct config_field *field, const char *text,
+		       struct arena *arena, void *target)
 {
 	if (field->kind == FIELD_NAME ? !config_value_name(text) : !*text)
 		return false;
 	const char *copy = arena_strdup(arena, text);
-	put(target, field, &copy, sizeof copy);
+	store_value(target, field, &copy, sizeof copy);
 	return true;
 }
 
-static bool put_address(const struct config_field *field, const char *text,
-			struct arena *arena, void *target)
+static bool store_address(const struct config_field *field, const char *text,
+			  struct arena *arena, void *target)
 {
 	char host[CONFIG_HOST_MAX];
 	struct config_address address = {0};
 	if (!config_value_address(text, host, &address.port))
 		return false;
 	address.host = arena_strdup(arena, host);
-	put(target, field, &address, sizeof address);
+	store_value(target, field, &address, sizeof address);
 	return true;
 }
 
-static bool put_word(const struct config_field *field, const char *text,
-		     void *target)
+static bool store_word(const struct config_field *field, const char *text,
+		       void *target)
 {
 	for (int i = 0; field->words[i]; i++) {
 		if (strcmp(field->words[i], text) != 0)
 			continue;
-		put(target, field, &i, sizeof i);
+		store_value(target, field, &i, sizeof i);
 		return true;
 	}
 	return false;
 }
 
-static bool put_number(const struct config_field *field, const char *text,
-		       void *target)
+static bool store_number(const struct config_field *field, const char *text,
+			 void *target)
 {
 	int64_t number = 0;
 	bool is_read = field->kind == FIELD_SIZE
@@ -57,7 +57,7 @@ static bool put_number(const struct config_field *field, const char *text,
 			       ? config_value_duration(text, &number)
 			       : config_value_integer(text, &number);
 	if (is_read)
-		put(target, field, &number, sizeof number);
+		store_value(target, field, &number, sizeof number);
 	return is_read;
 }
 
@@ -69,24 +69,24 @@ bool config_field_put(const struct config_field *field, const char *text,
 	case FIELD_TEXT:
 	case FIELD_NAME:
 	case FIELD_FILE:
-		return put_text(field, text, arena, target);
+		return store_text(field, text, arena, target);
 	case FIELD_ADDRESS:
-		return put_address(field, text, arena, target);
+		return store_address(field, text, arena, target);
 	case FIELD_WORD:
-		return put_word(field, text, target);
+		return store_word(field, text, target);
 	case FIELD_BOOL:
 		if (!config_value_bool(text, &flag))
 			return false;
-		put(target, field, &flag, sizeof flag);
+		store_value(target, field, &flag, sizeof flag);
 		return true;
 	default:
-		return put_number(field, text, target);
+		return store_number(field, text, target);
 	}
 }
 
 /* The number by which min and max judge; false: nothing to judge. */
-static bool magnitude(const struct config_field *field, const void *target,
-		      int64_t *value)
+static bool magnitude_of(const struct config_field *field, const void *target,
+			 int64_t *value)
 {
 	const void *from = (const char *)target + field->offset;
 	if (field->min == 0 && field->max == 0)
@@ -108,7 +108,7 @@ bool config_field_is_in_range(const struct config_field *field,
 			      const void *target)
 {
 	int64_t value = 0;
-	return !magnitude(field, target, &value) ||
+	return !magnitude_of(field, target, &value) ||
 	       (value >= field->min && value <= field->max);
 }
 

@@ -52,7 +52,7 @@ static void put_sentence(const char *text, size_t len, FILE *out)
 
 /* The length of the sentence that text begins with: up to ". " and a capital.
  */
-static size_t sentence(const char *text)
+static size_t sentence_len(const char *text)
 {
 	for (size_t i = 0; text[i]; i++)
 		if (text[i] == '.' && text[i + 1] == ' ' &&
@@ -64,7 +64,7 @@ static size_t sentence(const char *text)
 void config_man_text(const char *text, FILE *out)
 {
 	while (*text) {
-		size_t len = sentence(text);
+		size_t len = sentence_len(text);
 		put_sentence(text, len, out);
 		text += len;
 		text += strspn(text, " ");
@@ -156,7 +156,7 @@ static void put_named(const struct config_field *fields, FILE *out)
 	fputs(".El\n", out);
 }
 
-static void put_field(const struct config_field *field, FILE *out)
+static void put_setting(const struct config_field *field, FILE *out)
 {
 	put_item(field, out);
 	config_man_text(field->doc, out);
@@ -176,7 +176,7 @@ void config_man_fields(const struct config_field *fields, FILE *out)
 	fputs(".Bl -tag -width Ds\n", out);
 	for (const struct config_field *f = fields; f->name; f++)
 		if (f->kind != FIELD_LATER)
-			put_field(f, out);
+			put_setting(f, out);
 	fputs(".El\n", out);
 }
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* A capital is no mistake that counts. */
-static bool is_same(char a, char b)
+static bool is_same_letter(char a, char b)
 {
 	return tolower((unsigned char)a) == tolower((unsigned char)b);
 }
@@ -30,11 +30,13 @@ size_t config_nearest_distance(const char *a, const char *b)
 		const size_t *above = rows[(i - 1) % 3];
 		row[0] = i;
 		for (size_t j = 1; j <= m; j++) {
-			size_t cost = is_same(a[i - 1], b[j - 1]) ? 0 : 1;
+			size_t cost =
+				is_same_letter(a[i - 1], b[j - 1]) ? 0 : 1;
 			row[j] = least(above[j - 1] + cost,
 				       least(above[j], row[j - 1]) + 1);
-			if (i > 1 && j > 1 && is_same(a[i - 1], b[j - 2]) &&
-			    is_same(a[i - 2], b[j - 1]))
+			if (i > 1 && j > 1 &&
+			    is_same_letter(a[i - 1], b[j - 2]) &&
+			    is_same_letter(a[i - 2], b[j - 1]))
 				row[j] = least(row[j],
 					       rows[(i - 2) % 3][j - 2] + 1);
 		}

@@ -51,7 +51,7 @@ static bool is_control(unsigned char c)
 
 /* The text may quote the input, and it is shown on a terminal. */
 __attribute__((format(printf, 2, 0))) static const char *
-keep(struct config_problems *p, const char *fmt, va_list args)
+copy_message(struct config_problems *p, const char *fmt, va_list args)
 {
 	char text[PROBLEM_TEXT_MAX];
 	vsnprintf(text, sizeof text, fmt, args);
@@ -61,8 +61,8 @@ keep(struct config_problems *p, const char *fmt, va_list args)
 	return arena_strdup(&p->arena, text);
 }
 
-static bool fold(struct config_problems *p, struct config_place place,
-		 enum problem_code code)
+static bool fold_problem(struct config_problems *p, struct config_place place,
+			 enum problem_code code)
 {
 	for (size_t i = 0; p->folds && place.line > 0 && i < p->n; i++) {
 		struct config_problem *first = &p->items[i];
@@ -79,7 +79,7 @@ void config_problem_vadd(struct config_problems *p, struct config_place place,
 			 enum problem_code code, const char *fmt, va_list args)
 {
 	CHECK(code < PROBLEM__N);
-	p->was_folded = fold(p, place, code);
+	p->was_folded = fold_problem(p, place, code);
 	if (p->was_folded)
 		return;
 	if (config_problems_full(p)) {
@@ -88,8 +88,10 @@ void config_problem_vadd(struct config_problems *p, struct config_place place,
 	}
 	if (!p->items)
 		p->items = mem_zero(LIMIT_CONFIG_PROBLEMS, sizeof *p->items);
-	p->items[p->n++] = (struct config_problem){
-		.place = place, .code = code, .text = keep(p, fmt, args)};
+	p->items[p->n++] =
+		(struct config_problem){.place = place,
+					.code = code,
+					.text = copy_message(p, fmt, args)};
 }
 
 void config_problem_add(struct config_problems *p, struct config_place place,
@@ -108,7 +110,7 @@ add_note(struct config_problems *p, const char *fmt, va_list args)
 	CHECK(p->n > 0);
 	if (p->n_hidden > 0 || p->was_folded)
 		return; /* the problem it belongs to was not kept */
-	p->items[p->n - 1].note = keep(p, fmt, args);
+	p->items[p->n - 1].note = copy_message(p, fmt, args);
 }
 
 void config_problem_note(struct config_problems *p, const char *fmt, ...)
@@ -266,7 +268,7 @@ static void print_one(const struct config_problems *p,
 }
 
 /* By place; the text decides between two at one place. */
-static int compare(const void *a, const void *b)
+static int by_place(const void *a, const void *b)
 {
 	const struct config_problem *x = a;
 	const struct config_problem *y = b;
@@ -281,7 +283,7 @@ void config_problems_print(struct config_problems *p, FILE *out)
 {
 	if (p->n == 0)
 		return;
-	qsort(p->items, p->n, sizeof *p->items, compare);
+	qsort(p->items, p->n, sizeof *p->items, by_place);
 	for (size_t i = 0; i < p->n; i++)
 		print_one(p, &p->items[i], out);
 	size_t total = p->n + p->n_hidden;

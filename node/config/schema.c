@@ -42,10 +42,10 @@ static const char *path_of(const struct spot *at, char *buf)
 }
 
 /* NULL: nobody wants the list. */
-static struct config_setting *record(struct walk *w,
-				     const struct config_field *field,
-				     const struct spot *at,
-				     const struct yaml_node *key)
+static struct config_setting *record_setting(struct walk *w,
+					     const struct config_field *field,
+					     const struct spot *at,
+					     const struct yaml_node *key)
 {
 	char path[PATH_MAX_BYTES];
 	if (w->settings->is_brief)
@@ -68,7 +68,7 @@ static void *at_offset(void *target, size_t offset)
 	return (char *)target + offset;
 }
 
-static void keep_key(const struct yaml_node *key, size_t offset, void *target)
+static void note_key(const struct yaml_node *key, size_t offset, void *target)
 {
 	if (offset > 0)
 		memcpy(at_offset(target, offset), &key, sizeof key);
@@ -86,7 +86,7 @@ static struct found found_at(const struct yaml_node *key)
 	return (struct found){key, key ? key->value : NULL};
 }
 
-static const char *shape(const struct yaml_node *node)
+static const char *shape_of(const struct yaml_node *node)
 {
 	return node->kind == TREE_LIST      ? "a list"
 	       : node->kind == TREE_MAPPING ? "a mapping"
@@ -103,7 +103,7 @@ static bool is_value(struct walk *w, const struct config_field *field,
 		config_problem_add(w->problems, f.node->place, PROBLEM_BAD_TYPE,
 				   "'%.64s' takes %s, not %s", f.key->text,
 				   config_field_what(field->kind),
-				   shape(f.node));
+				   shape_of(f.node));
 		return false;
 	}
 	if (f.node->len == 0 && f.node->is_plain) {
@@ -143,10 +143,10 @@ static bool put_value(struct walk *w, const struct config_field *field,
 	return false;
 }
 
-static void read_value(struct walk *w, const struct config_field *field,
-		       struct found f, const struct spot *at)
+static void read_setting(struct walk *w, const struct config_field *field,
+			 struct found f, const struct spot *at)
 {
-	struct config_setting *s = record(w, field, at, f.key);
+	struct config_setting *s = record_setting(w, field, at, f.key);
 	put_preset(w, field, at->target);
 	if (s)
 		s->value = field->preset;
@@ -160,8 +160,8 @@ static void read_value(struct walk *w, const struct config_field *field,
 
 /* -- blocks, names and lists ----------------------------------------------- */
 
-static void read_table(struct walk *w, const struct config_field *fields,
-		       const struct yaml_node *mapping, const struct spot *at);
+static void read_fields(struct walk *w, const struct config_field *fields,
+			const struct yaml_node *mapping, const struct spot *at);
 
 /* Is there a mapping? Reports when there is something else. */
 static bool is_mapping(struct walk *w, struct found f)
@@ -173,7 +173,8 @@ static bool is_mapping(struct walk *w, struct found f)
 	bool is_empty = f.node->kind == TREE_TEXT && f.node->len == 0;
 	config_problem_add(w->problems, is_empty ? f.key->place : f.node->place,
 			   PROBLEM_BAD_TYPE, "'%.64s' takes a mapping, not %s",
-			   f.key->text, is_empty ? "nothing" : shape(f.node));
+			   f.key->text,
+			   is_empty ? "nothing" : shape_of(f.node));
 	return false;
 }
 
@@ -182,17 +183,17 @@ static void read_block(struct walk *w, const struct config_field *fields,
 		       struct found f, const struct spot *at)
 {
 	if (config_field_is_plain(fields)) {
-		read_value(w, &fields[0], f, at);
+		read_setting(w, &fields[0], f, at);
 		return;
 	}
 	bool is_text = f.node && f.node->kind == TREE_TEXT;
 	if (is_text && config_field_takes_plain(fields)) {
-		read_table(w, fields, NULL, at);
+		read_fields(w, fields, NULL, at);
 		if (is_value(w, &fields[0], f))
 			put_value(w, &fields[0], f.node, at->target);
 		return;
 	}
-	read_table(w, fields, is_mapping(w, f) ? f.node : NULL, at);
+	read_fields(w, fields, is_mapping(w, f) ? f.node : NULL, at);
 }
 
 static size_t count_items(const struct yaml_node *parent)
@@ -237,7 +238,7 @@ static void read_item(struct walk *w, const struct config_field *field,
 {
 	const char *name = arena_strdup(w->arena, key->text);
 	memcpy(at->target, &name, sizeof name);
-	keep_key(key, field->item_key_offset, at->target);
+	note_key(key, field->item_key_offset, at->target);
 	if (!field->has_any_names && !config_value_name(key->text)) {
 		config_problem_add(w->problems, key->place, PROBLEM_BAD_VALUE,
 				   "'%.64s' is not a name", key->text);
@@ -247,7 +248,7 @@ static void read_item(struct walk *w, const struct config_field *field,
 				    LIMIT_NAME_BYTES);
 	}
 	if (!config_field_is_plain(field->fields))
-		record(w, field, at, key);
+		record_setting(w, field, at, key);
 	read_block(w, field->fields, found_at(key), at);
 }
 
@@ -255,7 +256,7 @@ static void read_names(struct walk *w, const struct config_field *field,
 		       const struct yaml_node *key, const struct spot *at)
 {
 	struct found f = found_at(key);
-	record(w, field, at, key);
+	record_setting(w, field, at, key);
 	if (!is_mapping(w, f))
 		return;
 	size_t n = check_count(w, field, key, count_items(f.node));
@@ -276,7 +277,7 @@ static void read_list(struct walk *w, const struct config_field *field,
 		      const struct yaml_node *key, const struct spot *at)
 {
 	const struct yaml_node *node = key ? key->value : NULL;
-	record(w, field, at, key);
+	record_setting(w, field, at, key);
 	if (!node || node->kind == TREE_BROKEN)
 		return;
 	bool is_list = node->kind == TREE_LIST;
@@ -293,7 +294,7 @@ static void read_list(struct walk *w, const struct config_field *field,
 	const struct yaml_node *item = is_list ? node->first : node;
 	for (size_t i = 0; i < n; i++, item = item->next) {
 		struct spot spot = {items + i * field->item_bytes, at, "*"};
-		keep_key(item, field->item_key_offset, spot.target);
+		note_key(item, field->item_key_offset, spot.target);
 		read_block(w, field->fields, (struct found){key, item}, &spot);
 	}
 }
@@ -312,7 +313,7 @@ static void read_field(struct walk *w, const struct config_field *field,
 		       const struct yaml_node *key, const struct spot *table)
 {
 	struct spot at = {table->target, table, field->name};
-	keep_key(key, field->key_offset, table->target);
+	note_key(key, field->key_offset, table->target);
 	switch (field->kind) {
 	case FIELD_NAMES:
 		read_names(w, field, key, &at);
@@ -324,18 +325,18 @@ static void read_field(struct walk *w, const struct config_field *field,
 		refuse_later(w, field, key);
 		break;
 	case FIELD_BLOCK:
-		record(w, field, &at, key);
+		record_setting(w, field, &at, key);
 		at.target = at_offset(at.target, field->offset);
 		read_block(w, field->fields, found_at(key), &at);
 		break;
 	default:
-		read_value(w, field, found_at(key), &at);
+		read_setting(w, field, found_at(key), &at);
 		break;
 	}
 }
 
-static const struct config_field *find_field(const struct config_field *fields,
-					     const char *name, size_t len)
+static const struct config_field *
+find_setting(const struct config_field *fields, const char *name, size_t len)
 {
 	for (const struct config_field *f = fields; f->name; f++)
 		if (len > 0 && f->kind != FIELD_OTHERS &&
@@ -411,7 +412,7 @@ static void read_others(struct walk *w, const struct config_field *fields,
 	for (const struct yaml_node *key = mapping->first; key;
 	     key = key->next) {
 		if (key->kind != TREE_TEXT ||
-		    find_field(fields, key->text, key->len))
+		    find_setting(fields, key->text, key->len))
 			continue;
 		if (others->name)
 			kept.keys[kept.n++] = key;
@@ -424,8 +425,8 @@ static void read_others(struct walk *w, const struct config_field *fields,
 }
 
 /* mapping NULL: the block is not there, or broken; presets apply. */
-static void read_table(struct walk *w, const struct config_field *fields,
-		       const struct yaml_node *mapping, const struct spot *at)
+static void read_fields(struct walk *w, const struct config_field *fields,
+			const struct yaml_node *mapping, const struct spot *at)
 {
 	if (mapping)
 		read_others(w, fields, mapping, at);
@@ -458,7 +459,7 @@ void config_schema_read(const struct config_field *fields,
 					   "settings, such as 'name: n1'");
 		root = NULL;
 	}
-	read_table(&w, fields, root, &(struct spot){.target = target});
+	read_fields(&w, fields, root, &(struct spot){.target = target});
 }
 
 /* What stands behind a name or an item: a field of its table, or itself. */
@@ -476,7 +477,7 @@ const struct config_field *config_schema_find(const struct config_field *fields,
 {
 	size_t len = strcspn(path, ".");
 	const struct config_field *field =
-		fields && len > 0 ? find_field(fields, path, len) : NULL;
+		fields && len > 0 ? find_setting(fields, path, len) : NULL;
 	if (!field || !path[len])
 		return field;
 	path += len + 1;

@@ -41,7 +41,7 @@ bool config_value_bool(const char *text, bool *value)
 }
 
 /* Digits up to the first other character. NULL: none, or too many. */
-static const char *digits(const char *text, int64_t *value)
+static const char *read_digits(const char *text, int64_t *value)
 {
 	int64_t sum = 0;
 	const char *at = text;
@@ -59,7 +59,7 @@ bool config_value_integer(const char *text, int64_t *value)
 {
 	int64_t number = 0;
 	bool is_negative = text[0] == '-';
-	const char *end = digits(text + (is_negative ? 1 : 0), &number);
+	const char *end = read_digits(text + (is_negative ? 1 : 0), &number);
 	if (!end || *end)
 		return false;
 	*value = is_negative ? -number : number;
@@ -70,7 +70,7 @@ static bool with_unit(const char *text, const struct unit *units, size_t n,
 		      int64_t *value)
 {
 	int64_t number = 0;
-	const char *unit = digits(text, &number);
+	const char *unit = read_digits(text, &number);
 	if (!unit)
 		return false;
 	for (size_t i = 0; i < n; i++) {

@@ -40,7 +40,7 @@ static struct yaml_node *node_new(struct reader *r, enum yaml_kind kind,
 	return node;
 }
 
-static void append(struct frame *top, struct yaml_node *node)
+static void append_node(struct frame *top, struct yaml_node *node)
 {
 	*top->tail = node;
 	top->tail = &node->next;
@@ -48,7 +48,7 @@ static void append(struct frame *top, struct yaml_node *node)
 }
 
 /* Put a node where it belongs: root, item, key or value of the top frame. */
-static void attach(struct reader *r, struct yaml_node *node)
+static void attach_node(struct reader *r, struct yaml_node *node)
 {
 	if (r->depth == 0) {
 		r->tree->root = node;
@@ -56,7 +56,7 @@ static void attach(struct reader *r, struct yaml_node *node)
 	}
 	struct frame *top = &r->frames[r->depth - 1];
 	if (!top->is_mapping) {
-		append(top, node);
+		append_node(top, node);
 		return;
 	}
 	if (top->key) {
@@ -69,12 +69,12 @@ static void attach(struct reader *r, struct yaml_node *node)
 				   "a key must be a name");
 		node->kind = TREE_BROKEN;
 	}
-	append(top, node);
+	append_node(top, node);
 	top->key = node;
 }
 
-static void refuse(struct reader *r, yaml_mark_t mark, const char *what,
-		   const char *note)
+static void refuse_dialect(struct reader *r, yaml_mark_t mark, const char *what,
+			   const char *note)
 {
 	config_problem_add(r->problems, place_of(mark), PROBLEM_DIALECT,
 			   "%s not allowed here", what);
@@ -82,25 +82,27 @@ static void refuse(struct reader *r, yaml_mark_t mark, const char *what,
 }
 
 /* What is said of a node beside its value. */
-static void check_marks(struct reader *r, const yaml_event_t *event,
-			const yaml_char_t *anchor, const yaml_char_t *tag)
+static void check_properties(struct reader *r, const yaml_event_t *event,
+			     const yaml_char_t *anchor, const yaml_char_t *tag)
 {
 	if (anchor)
-		refuse(r, event->start_mark, "an anchor (&) is",
-		       "write the value out wherever it is needed, and quote "
-		       "a text that begins with &");
+		refuse_dialect(
+			r, event->start_mark, "an anchor (&) is",
+			"write the value out wherever it is needed, and quote "
+			"a text that begins with &");
 	if (tag)
-		refuse(r, event->start_mark, "a tag (!) is",
-		       "the setting knows its type: write the value alone, and "
-		       "quote a text that begins with !");
+		refuse_dialect(r, event->start_mark, "a tag (!) is",
+			       "the setting knows its type: write the value "
+			       "alone, and "
+			       "quote a text that begins with !");
 }
 
 static void on_scalar(struct reader *r, const yaml_event_t *event)
 {
 	const char *text = (const char *)event->data.scalar.value;
 	size_t len = event->data.scalar.length;
-	check_marks(r, event, event->data.scalar.anchor,
-		    event->data.scalar.tag);
+	check_properties(r, event, event->data.scalar.anchor,
+			 event->data.scalar.tag);
 	struct yaml_node *node = node_new(r, TREE_TEXT, event->start_mark);
 	node->text = arena_copy(&r->tree->arena, text, len + 1);
 	node->len = len;
@@ -114,25 +116,26 @@ static void on_scalar(struct reader *r, const yaml_event_t *event)
 				   "a NUL byte is not allowed in a text");
 		node->kind = TREE_BROKEN;
 	}
-	attach(r, node);
+	attach_node(r, node);
 }
 
 static void on_alias(struct reader *r, const yaml_event_t *event)
 {
-	refuse(r, event->start_mark, "an alias (*) is",
-	       "write the value out, and quote a text that begins with *");
-	attach(r, node_new(r, TREE_BROKEN, event->start_mark));
+	refuse_dialect(
+		r, event->start_mark, "an alias (*) is",
+		"write the value out, and quote a text that begins with *");
+	attach_node(r, node_new(r, TREE_BROKEN, event->start_mark));
 }
 
 static void on_begin(struct reader *r, const yaml_event_t *event)
 {
 	bool is_mapping = event->type == YAML_MAPPING_START_EVENT;
 	if (is_mapping)
-		check_marks(r, event, event->data.mapping_start.anchor,
-			    event->data.mapping_start.tag);
+		check_properties(r, event, event->data.mapping_start.anchor,
+				 event->data.mapping_start.tag);
 	else
-		check_marks(r, event, event->data.sequence_start.anchor,
-			    event->data.sequence_start.tag);
+		check_properties(r, event, event->data.sequence_start.anchor,
+				 event->data.sequence_start.tag);
 	if (r->depth == LIMIT_CONFIG_DEPTH) {
 		config_problem_add(
 			r->problems, place_of(event->start_mark), PROBLEM_LIMIT,
@@ -142,7 +145,7 @@ static void on_begin(struct reader *r, const yaml_event_t *event)
 	}
 	struct yaml_node *node = node_new(
 		r, is_mapping ? TREE_MAPPING : TREE_LIST, event->start_mark);
-	attach(r, node);
+	attach_node(r, node);
 	r->frames[r->depth++] = (struct frame){
 		.node = node, .tail = &node->first, .is_mapping = is_mapping};
 }
@@ -195,16 +198,17 @@ static void on_end(struct reader *r)
 static void on_document(struct reader *r, const yaml_event_t *event)
 {
 	if (r->tree->root) {
-		refuse(r, event->start_mark, "a second document is",
-		       "one file holds one definition; remove the '---'");
+		refuse_dialect(
+			r, event->start_mark, "a second document is",
+			"one file holds one definition; remove the '---'");
 		r->is_stopped = true;
 		return;
 	}
 	const yaml_event_t *e = event;
 	if (e->data.document_start.tag_directives.start !=
 	    e->data.document_start.tag_directives.end)
-		refuse(r, event->start_mark, "a %TAG directive is",
-		       "remove it");
+		refuse_dialect(r, event->start_mark, "a %TAG directive is",
+			       "remove it");
 }
 
 static void on_event(struct reader *r, const yaml_event_t *event)

@@ -71,8 +71,8 @@ static size_t find_choices(const struct compile_field *f, size_t side,
 }
 
 /* How many notes would be left; SIZE_MAX: it is refused. */
-static size_t try(const struct compile_field *f, size_t side,
-		  const struct connector_column *column)
+static size_t try_column(const struct compile_field *f, size_t side,
+			 const struct connector_column *column)
 {
 	struct compile_field trial = *f;
 	struct compile_column *columns =
@@ -88,7 +88,7 @@ static size_t try(const struct compile_field *f, size_t side,
 }
 
 /* "timestamptz(3)", as people write it, for "timestamp(3) with time zone". */
-static void shorten(char *native)
+static void shorten_type(char *native)
 {
 	static const struct {
 		const char *tail, *from, *to;
@@ -133,7 +133,7 @@ static void try_side(const struct compile_field *f, size_t side,
 				continue;
 			column.type = list[i].type;
 			column.native = list[i].native;
-			size_t left = try(f, side, &column);
+			size_t left = try_column(f, side, &column);
 			if (left >= best->n_notes)
 				continue;
 			best->n_notes = left;
@@ -157,7 +157,7 @@ static const char *say_type(const struct compile_field *f, size_t into,
 		    (type == VALUE_TIME || type == VALUE_DATETIME ||
 		     type == VALUE_TIMESTAMP))
 			try_side(f, i, &other);
-	shorten(other.native);
+	shorten_type(other.native);
 	if (other.native[0])
 		snprintf(text, sizeof text,
 			 "; let it be %s there, or declare it as %s on '%.60s'",
@@ -182,13 +182,13 @@ const char *compile_advice(const struct compile_field *f, size_t into,
 	for (size_t i = 0; i < f->n && !best.native[0]; i++)
 		if (i != into)
 			try_side(f, i, &best);
-	shorten(best.native);
+	shorten_type(best.native);
 	if (best.native[0])
 		say_charset(&f->columns[best.side], best.native);
 	lossy.is_lossy = true;
 	if (types->n_fatal)
-		may_lose =
-			try(&lossy, into, f->columns[into].column) != SIZE_MAX;
+		may_lose = try_column(&lossy, into, f->columns[into].column) !=
+			   SIZE_MAX;
 	if (best.native[0] && best.side == into)
 		len = snprintf(text, sizeof text, "%s",
 			       say_type(f, into, &best, n_notes));

@@ -58,7 +58,8 @@ static const char *pattern_of(const struct define_sync *s,
 	return t->is_all ? NULL : define_side(t, s->members[side].text, NULL);
 }
 
-static const char *key_of(struct search *q, size_t side, const char *plain)
+static const char *candidate_key(struct search *q, size_t side,
+				 const char *plain)
 {
 	struct arena *arena = q->c->arena;
 	const char *pattern = pattern_of(q->sync, q->item, side);
@@ -67,7 +68,7 @@ static const char *key_of(struct search *q, size_t side, const char *plain)
 	/* Where each side has a pattern of its own, what its star stands for
 	 * is the name. */
 	if (pattern && q->item->sides.n > 0)
-		part = names_part(arena, pattern, plain);
+		part = names_starred(arena, pattern, plain);
 	return names_fold(arena, part, compile_is_alike(q->sync, q->item));
 }
 
@@ -81,14 +82,15 @@ static void take_candidate(struct search *q, size_t side, const char *name)
 	    (pattern && !names_match(pattern, plain)))
 		return;
 	q->list = mem_room(q->list, q->n, &q->cap, sizeof q->list[0]);
-	q->list[q->n++] = (struct candidate){.side = side,
-					     .name = name,
-					     .plain = plain,
-					     .key = key_of(q, side, plain)};
+	q->list[q->n++] =
+		(struct candidate){.side = side,
+				   .name = name,
+				   .plain = plain,
+				   .key = candidate_key(q, side, plain)};
 }
 
 /* False: a side cannot be asked. */
-static bool gather(struct search *q)
+static bool gather_candidates(struct search *q)
 {
 	for (size_t i = 0; i < q->sync->n_members; i++) {
 		struct compile_connection *k =
@@ -128,7 +130,7 @@ static const char *name_there(struct search *q, const struct candidate *from,
 		if (strchr(star + 1, '*') || !strchr(here, '*'))
 			return NULL;
 		line_put(&l, "%.*s%s%s", (int)(star - pattern), pattern,
-			 names_part(arena, here, from->plain), star + 1);
+			 names_starred(arena, here, from->plain), star + 1);
 		return arena_strdup(arena, l.text);
 	}
 	const struct compile_connection *a =
@@ -162,7 +164,7 @@ static bool fill_sides(struct search *q, struct candidate **sides)
 	return true;
 }
 
-static void add_table(struct search *q, struct candidate *const *sides)
+static void add_found(struct search *q, struct candidate *const *sides)
 {
 	struct define_table *t = &q->out->tables[q->out->n++];
 	struct define_named *called = arena_alloc(
@@ -200,8 +202,8 @@ static size_t count_sides(const struct search *q, struct candidate *group,
 }
 
 /* Several of a side have the key: the ones of exactly one name are one. */
-static void pair(struct search *q, struct candidate *group, size_t n,
-		 struct candidate **sides)
+static void pair_candidates(struct search *q, struct candidate *group, size_t n,
+			    struct candidate **sides)
 {
 	size_t n_left = 0;
 
@@ -209,7 +211,7 @@ static void pair(struct search *q, struct candidate *group, size_t n,
 		if (group[i].side == 0 &&
 		    count_sides(q, group, n, group[i].plain, sides) ==
 			    q->sync->n_members)
-			add_table(q, sides);
+			add_found(q, sides);
 	for (size_t i = 0; i < n; i++)
 		n_left += !group[i].is_taken;
 	if (n_left == 0)
@@ -217,7 +219,7 @@ static void pair(struct search *q, struct candidate *group, size_t n,
 	size_t n_sides = count_sides(q, group, n, NULL, sides);
 	bool is_whole = n_sides == q->sync->n_members;
 	if (n_left == n_sides && (is_whole || fill_sides(q, sides))) {
-		add_table(q, sides);
+		add_found(q, sides);
 		return;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -231,8 +233,8 @@ static void pair(struct search *q, struct candidate *group, size_t n,
 	}
 }
 
-static void search(struct compile *c, const struct define_sync *s,
-		   const struct define_table *item, struct found *out)
+static void search_tables(struct compile *c, const struct define_sync *s,
+			  const struct define_table *item, struct found *out)
 {
 	struct search q = {.c = c, .sync = s, .item = item, .out = out};
 	struct candidate **sides =
@@ -240,7 +242,7 @@ static void search(struct compile *c, const struct define_sync *s,
 
 	*out = (struct found){0};
 	/* Of a side that cannot be asked nobody knows what it lacks. */
-	if (!gather(&q))
+	if (!gather_candidates(&q))
 		q.n = 0;
 	if (q.n > 0) {
 		qsort(q.list, q.n, sizeof(q.list[0]), by_key);
@@ -252,7 +254,7 @@ static void search(struct compile *c, const struct define_sync *s,
 		while (to < q.n &&
 		       strcmp(q.list[to].key, q.list[from].key) == 0)
 			to++;
-		pair(&q, &q.list[from], to - from, sides);
+		pair_candidates(&q, &q.list[from], to - from, sides);
 	}
 	free(q.list);
 }
@@ -349,7 +351,7 @@ static void try_table(struct compile *c, struct sync_work *w,
 
 /* -- those that not all sides have ----------------------------------------- */
 
-static void keep_lone(struct define_plan *p, const struct found *f)
+static void add_lone(struct define_plan *p, const struct found *f)
 {
 	for (size_t i = 0; i < f->n_lone; i++) {
 		p->lone = mem_room(p->lone, p->n_lone, &p->lone_cap,
@@ -432,7 +434,7 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 	Synod__Definition__Sync *s = w->out;
 	struct found f;
 
-	search(c, w->text, item, &f);
+	search_tables(c, w->text, item, &f);
 	for (size_t i = 0; i < f.n; i++)
 		compile_want(c, w->text, &f.tables[i]);
 	compile_look(c);
@@ -445,7 +447,7 @@ static void take_pattern(struct compile *c, struct sync_work *w,
 	if (w->out->n_tables == 0 && !c->is_broken &&
 	    compile_lacking(c, w->text->name) == 0)
 		report_none(c, w, item, &f);
-	keep_lone(c->plan, &f);
+	add_lone(c->plan, &f);
 	tell_lone(c, w, &f);
 }
 
@@ -519,8 +521,9 @@ const struct define_table *compile_called(struct compile *c,
 
 /* -- a table in force ------------------------------------------------------ */
 
-static bool is_meant(const struct define_sync *s, const struct define_table *t,
-		     const char *plain, struct arena *arena)
+static bool means_table(const struct define_sync *s,
+			const struct define_table *t, const char *plain,
+			struct arena *arena)
 {
 	const char *text = define_side(t, s->members[0].text, NULL);
 
@@ -546,9 +549,9 @@ find_meant(const struct define_sync *s, const char *name, struct arena *arena)
 	for (int turn = 0; turn < 2; turn++)
 		for (size_t i = 0; i < s->n_tables; i++)
 			if (s->tables[i].is_pattern == (turn == 1) &&
-			    (is_meant(s, &s->tables[i], plain, arena) ||
+			    (means_table(s, &s->tables[i], plain, arena) ||
 			     (turn == 0 && dot &&
-			      is_meant(s, &s->tables[i], dot + 1, arena))))
+			      means_table(s, &s->tables[i], dot + 1, arena))))
 				return &s->tables[i];
 	return NULL;
 }

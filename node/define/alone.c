@@ -7,9 +7,9 @@
 #include "node/define/lend.h"
 #include "node/define/table_inner.h"
 
-static Synod__Definition__Field *field_of(struct arena *arena,
-					  enum native_kind kind,
-					  const struct connector_column *c)
+static Synod__Definition__Field *lone_field(struct arena *arena,
+					    enum native_kind kind,
+					    const struct connector_column *c)
 {
 	Synod__Definition__Field *f = arena_alloc(arena, sizeof *f);
 	bool has_name = c->type == VALUE_NATIVE || c->type == VALUE_ENUM;
@@ -22,12 +22,12 @@ static Synod__Definition__Field *field_of(struct arena *arena,
 	f->is_nullable = c->is_nullable;
 	/* Of a number: the other sides get the same. */
 	f->is_long = (c->type == VALUE_INT64 || c->type == VALUE_UINT64) &&
-		     table_holds_long(kind, c->native);
+		     table_takes_long(kind, c->native);
 	return f;
 }
 
-static Synod__Definition__Side *side_of(const struct table_work *w,
-					const struct table_side *s, size_t n)
+static Synod__Definition__Side *lone_side(const struct table_work *w,
+					  const struct table_side *s, size_t n)
 {
 	struct arena *arena = w->c->arena;
 	Synod__Definition__Side *out = arena_alloc(arena, sizeof *out);
@@ -42,7 +42,7 @@ static Synod__Definition__Side *side_of(const struct table_work *w,
 	return out;
 }
 
-static bool is_known(const struct table_side *s)
+static bool is_looked_at(const struct table_side *s)
 {
 	for (size_t i = 0; i < s->connection->n_tables; i++)
 		if (strcmp(s->connection->tables[i].side->table,
@@ -58,7 +58,7 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
 	Synod__Definition__Sync sync;
 	Synod__Definition__Table *t = arena_alloc(arena, sizeof *t);
 
-	if (is_known(s))
+	if (is_looked_at(s))
 		return;
 	synod__definition__sync__init(&sync);
 	synod__definition__table__init(t);
@@ -67,11 +67,11 @@ void table_look_alone(struct table_work *w, const struct table_side *s,
 	t->name = lend(s->schema.table);
 	t->fields = arena_alloc(arena, (synced->n + 1) * sizeof(t->fields[0]));
 	t->sides = arena_alloc(arena, sizeof(t->sides[0]));
-	t->sides[t->n_sides++] = side_of(w, s, synced->n);
+	t->sides[t->n_sides++] = lone_side(w, s, synced->n);
 	for (size_t i = 0; i < synced->n; i++) {
 		const struct connector_column *c = &synced->columns[i];
 		t->fields[t->n_fields++] =
-			field_of(arena, s->connection->connector->kind, c);
+			lone_field(arena, s->connection->connector->kind, c);
 		t->sides[0]->columns[t->sides[0]->n_columns++] = lend(c->name);
 	}
 	struct connector_table *out = compile_table_on(s->connection);

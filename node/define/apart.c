@@ -56,7 +56,7 @@ static bool is_in_force(const Synod__Definition__Sync *old,
 }
 
 /* Another key than a number is the same thing wherever it is. */
-static bool is_numbered(const Synod__Definition__Table *t)
+static bool has_counted_key(const Synod__Definition__Table *t)
 {
 	return t->n_fields > 1 && t->fields[0]->is_counted &&
 	       !t->fields[1]->is_key;
@@ -68,7 +68,7 @@ void compile_meet(struct compile *c, const struct sync_work *w,
 	const Synod__Definition__Initial *initial = w->out->initial;
 
 	if (!w->out->is_two_way || initial->is_off || initial->authority_id ||
-	    !is_numbered(t) || is_in_force(w->old, t))
+	    !has_counted_key(t) || is_in_force(w->old, t))
 		return;
 	c->meetings = mem_grow(c->meetings,
 			       (c->n_meetings + 1) * sizeof c->meetings[0]);
@@ -77,7 +77,7 @@ void compile_meet(struct compile *c, const struct sync_work *w,
 
 /* -- their rows ------------------------------------------------------------ */
 
-static uint64_t digest_of(const struct value *value)
+static uint64_t value_digest(const struct value *value)
 {
 	struct value_buf buf = {0};
 	struct arena arena;
@@ -101,7 +101,7 @@ static uint64_t *digests_of(struct sample *s, const struct reader_row *row)
 	uint64_t *out = arena_alloc(&s->arena, s->n_fields * sizeof *out);
 
 	for (size_t i = 0; i < s->n_fields; i++)
-		out[i] = i < row->n_values ? digest_of(&row->values[i]) : 0;
+		out[i] = i < row->n_values ? value_digest(&row->values[i]) : 0;
 	return out;
 }
 
@@ -145,8 +145,8 @@ static int open_reader(struct compile *c, struct compile_connection *k,
 }
 
 /* Those of a side: the first ones, or these keys. */
-static int read_side(struct compile *c, struct compile_connection *k,
-		     const Synod__Definition__Table *t, struct sample *s)
+static int read_sample(struct compile *c, struct compile_connection *k,
+		       const Synod__Definition__Table *t, struct sample *s)
 {
 	bool is_first = s->n == 0;
 	const struct reader_sink sink = {s, is_first ? take_here : take_there};
@@ -234,8 +234,8 @@ static size_t count_apart(struct sample *s, const Synod__Definition__Table *t,
 
 /* -- what is said ---------------------------------------------------------- */
 
-static void tell(struct compile *c, const struct compile_meeting *m,
-		 size_t n_apart, size_t n_both)
+static void tell_apart(struct compile *c, const struct compile_meeting *m,
+		       size_t n_apart, size_t n_both)
 {
 	static const char lost[] =
 		"keys that both sides have are other rows there: one of each "
@@ -255,8 +255,8 @@ static void tell(struct compile *c, const struct compile_meeting *m,
 }
 
 /* The first side that has rows against each behind it. */
-static int look(struct compile *c, const struct compile_meeting *m,
-		struct sample *s)
+static int look_at_meeting(struct compile *c, const struct compile_meeting *m,
+			   struct sample *s)
 {
 	int rc = 0;
 
@@ -267,11 +267,11 @@ static int look(struct compile *c, const struct compile_meeting *m,
 		if (k->stand_in || !compile_table_of(k, m->table->id))
 			continue;
 		memset(s->there, 0, sizeof s->there);
-		rc = read_side(c, k, m->table, s);
+		rc = read_sample(c, k, m->table, s);
 		size_t n_apart =
 			rc || !n_before ? 0 : count_apart(s, m->table, &n_both);
 		if (n_apart && n_apart * SHARE >= n_both) {
-			tell(c, m, n_apart, n_both);
+			tell_apart(c, m, n_apart, n_both);
 			break;
 		}
 	}
@@ -290,7 +290,8 @@ void compile_apart(struct compile *c)
 		const struct compile_meeting *m = &c->meetings[i];
 		arena_init(&s->arena, 16384);
 		s->n = 0;
-		if ((clock_mono_us(&clock) > until_us || look(c, m, s)) &&
+		if ((clock_mono_us(&clock) > until_us ||
+		     look_at_meeting(c, m, s)) &&
 		    is_ready)
 			line_warn(c->plan, of_sync(m->sync->name),
 				  m->table->sides[0]->table, unseen);

@@ -50,7 +50,8 @@ void compile_down(struct compile *c, struct compile_connection *k,
 
 /* A node that cannot log in is no reason: a SQLite file is on one host, and a
  * secret may be. */
-static int reach(struct compile *c, struct compile_connection *k, struct err *e)
+static int reach_connection(struct compile *c, struct compile_connection *k,
+			    struct err *e)
 {
 	struct connector_target target = compile_target(c, k);
 	struct errand errand = errand_of(c, k, &target);
@@ -81,7 +82,7 @@ void compile_test(struct compile *c)
 				"this node has no connector of type %s",
 				k->definition->type);
 			compile_down(c, k, &e);
-		} else if (reach(c, k, &e) == 0) {
+		} else if (reach_connection(c, k, &e) == 0) {
 			continue;
 		} else if (compile_may_be_away(c, k, e.code)) {
 			k->away = arena_copy(c->arena, &e, sizeof e);

@@ -79,7 +79,7 @@ static const char *why_they_stay(const struct heir *h, size_t field,
 	return NULL;
 }
 
-static void take_column(const struct heir *h, size_t field)
+static void clear_column(const struct heir *h, size_t field)
 {
 	struct compile *c = h->c;
 	const struct compile_connection *k =
@@ -112,7 +112,7 @@ static void take_column(const struct heir *h, size_t field)
 	}
 }
 
-static void take_table(struct heir *h)
+static void clear_copies(struct heir *h)
 {
 	for (size_t i = 1; i < h->table->n_sides; i++) {
 		h->side = h->table->sides[i];
@@ -122,7 +122,7 @@ static void take_table(struct heir *h)
 		h->side->cleared = arena_alloc(
 			h->c->arena, h->old->n_columns * sizeof(char *));
 		for (size_t j = 0; j < h->old->n_columns; j++)
-			take_column(h, j);
+			clear_column(h, j);
 	}
 }
 
@@ -135,7 +135,7 @@ static void take_formers(struct heir *h)
 		for (size_t j = 0; j < d->syncs[i]->n_tables; j++) {
 			h->was = d->syncs[i]->tables[j];
 			if (is_same_end(h->was->sides[0], h->table->sides[0]))
-				take_table(h);
+				clear_copies(h);
 		}
 }
 
@@ -152,9 +152,9 @@ void compile_cleared(struct compile *c)
 	}
 }
 
-void compile_keep_cleared(struct arena *arena,
-			  const Synod__Definition__Table *was,
-			  Synod__Definition__Table *t)
+void compile_inherit_cleared(struct arena *arena,
+			     const Synod__Definition__Table *was,
+			     Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];

@@ -107,6 +107,7 @@ static void take_connections(struct compile *c)
 {
 	const struct define_text *d = c->text;
 	const Synod__Definition__Definition *old = c->env->current;
+
 	room_for_connections(c,
 			     d->n_connections + (old ? old->n_connections : 0));
 	/* Sites last: low ids have the better numbers to give. */
@@ -149,7 +150,7 @@ struct compile_connection *compile_connection_of(struct compile *c, uint32_t id)
 	return NULL;
 }
 
-/* Of one that mark_used has found: it would have ended with a problem. */
+/* Of one that note_used has found: it would have ended with a problem. */
 static struct compile_connection *known_connection(struct compile *c,
 						   const char *name)
 {
@@ -160,7 +161,7 @@ static struct compile_connection *known_connection(struct compile *c,
 }
 
 /* Those that syncs of the text use, and those that are new or changed. */
-static void mark_used(struct compile *c)
+static void note_used(struct compile *c)
 {
 	const struct define_text *d = c->text;
 	for (size_t i = 0; i < d->n_syncs; i++)
@@ -223,8 +224,8 @@ static const char *last_name(const char *table)
 	return dot ? dot + 1 : table;
 }
 
-static bool is_gone(struct compile *c, uint32_t connection_id,
-		    const char *table)
+static bool is_table_gone(struct compile *c, uint32_t connection_id,
+			  const char *table)
 {
 	const struct compile_connection *k =
 		compile_connection_of(c, connection_id);
@@ -253,7 +254,7 @@ static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
 			return false;
 		if (strcmp(name, now) == 0)
 			has_kept = true;
-		else if (!is_gone(c, id, name))
+		else if (!is_table_gone(c, id, name))
 			return false;
 		is_called_so &= strcmp(last_name(name), last_name(now)) == 0;
 	}
@@ -263,14 +264,14 @@ static bool was_moved(struct compile *c, const Synod__Definition__Table *was,
 /* True: it goes on under its id. */
 static bool follow_moved(struct compile *c, const Synod__Definition__Table *was,
 			 Synod__Definition__Table *t,
-			 const struct grow_spec *plan)
+			 const struct grow_spec *spec)
 {
 	if (c->env->level < LEVEL_MOVED || !was_moved(c, was, t))
 		return false;
 	for (size_t i = 0; i < t->n_sides; i++)
 		if (strcmp(was->sides[i]->table, t->sides[i]->table) != 0)
 			t->sides[i]->former = was->sides[i]->table;
-	if (compile_grow(c->arena, was, t, plan))
+	if (compile_grow(c->arena, was, t, spec))
 		return true;
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i]->former = lend("");
@@ -290,10 +291,10 @@ static bool has_new_field(const Synod__Definition__Table *was,
  * changes that were not read yet. So it keeps its own also where fields only
  * go. */
 static bool follow_named(struct compile *c, const Synod__Definition__Table *was,
-			 Synod__Definition__Table *t, struct grow_spec plan)
+			 Synod__Definition__Table *t, struct grow_spec spec)
 {
-	plan.may_retire = plan.may_filter && !has_new_field(was, t);
-	return compile_grow(c->arena, was, t, &plan);
+	spec.may_retire = spec.may_filter && !has_new_field(was, t);
+	return compile_grow(c->arena, was, t, &spec);
 }
 
 /* That of a table in force that it is, or grew out of. */
@@ -301,7 +302,7 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 		    const Synod__Definition__Sync *new,
 		    Synod__Definition__Table *t)
 {
-	const struct grow_spec plan = {
+	const struct grow_spec spec = {
 		.authority_id = new->initial->authority_id,
 		.is_load_off = new->initial->is_off,
 		.may_filter = new->is_two_way && c->env->level >= LEVEL_SITES,
@@ -312,12 +313,12 @@ static void give_id(struct compile *c, const Synod__Definition__Sync *old,
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (strcmp(old->tables[i]->name, t->name) == 0 &&
 		    old->is_two_way == new->is_two_way &&
-		    follow_named(c, old->tables[i], t, plan))
+		    follow_named(c, old->tables[i], t, spec))
 			return;
 	for (size_t i = 0; old && i < old->n_tables; i++)
 		if (old->is_two_way == new->is_two_way &&
 		    !lookup_table(new, old->tables[i]->id) &&
-		    follow_moved(c, old->tables[i], t, &plan))
+		    follow_moved(c, old->tables[i], t, &spec))
 			return;
 	t->id = c->out->next_table_id++;
 }
@@ -412,8 +413,8 @@ static void tell_single(struct compile *c, const struct sync_work *w,
 		line_warn(c->plan, of_sync(w->text->name), table, why);
 }
 
-static void take_written(struct compile *c, struct sync_work *w,
-			 const struct define_table **tables)
+static void take_written_tables(struct compile *c, struct sync_work *w,
+				const struct define_table **tables)
 {
 	w->out->tables = arena_zero(c->arena, w->text->n_tables,
 				    sizeof w->out->tables[0]);
@@ -435,9 +436,9 @@ static void end_sync(struct compile *c, struct sync_work *w)
 }
 
 /* A sync that stays as it is: its tables are taken. */
-static void keep_sync(struct compile *c, Synod__Definition__Sync *s)
+static void retain_sync(struct compile *c, Synod__Definition__Sync *s)
 {
-	compile_check_kept_sites(c, s);
+	compile_check_sites(c, s);
 	compile_use(c, s);
 	c->out->syncs[c->out->n_syncs++] = s;
 }
@@ -476,10 +477,10 @@ static void take_syncs(struct compile *c)
 	for (size_t i = 0; old && i < old->n_syncs && !c->env->prune; i++)
 		if (!define_sync_named(d, old->syncs[i]->name) &&
 		    !compile_is_spent_share(c, old->syncs[i]))
-			keep_sync(c, old->syncs[i]);
+			retain_sync(c, old->syncs[i]);
 	for (size_t i = 0; i < d->n_syncs; i++) {
 		begin_sync(c, &d->syncs[i], &work[i]);
-		take_written(c, &work[i], written[i]);
+		take_written_tables(c, &work[i], written[i]);
 	}
 	c->first_meant = c->out->next_table_id;
 	for (size_t i = 0; i < d->n_syncs; i++)
@@ -490,7 +491,7 @@ static void take_syncs(struct compile *c)
 
 /* A connection of another kind has a new id: a sync that stays as it is would
  * mean one that is gone. */
-static void check_kept(struct compile *c)
+static void check_retained(struct compile *c)
 {
 	for (size_t i = 0; i < c->out->n_syncs; i++) {
 		const Synod__Definition__Sync *s = c->out->syncs[i];
@@ -569,7 +570,7 @@ int compile_settle(struct arena *arena,
 }
 
 /* Connections and syncs stand in the order of their ids. */
-static int settle(struct compile *c, struct err *e)
+static int settle_definition(struct compile *c, struct err *e)
 {
 	Synod__Definition__Definition *d = c->out;
 
@@ -581,7 +582,7 @@ static int settle(struct compile *c, struct err *e)
 	return compile_settle(c->arena, c->env->current, d, &c->out, e);
 }
 
-static void prepare(struct compile *c)
+static void begin_definition(struct compile *c)
 {
 	const Synod__Definition__Definition *old = c->env->current;
 	c->out = arena_alloc(c->arena, sizeof *c->out);
@@ -597,12 +598,12 @@ static bool has_problems(const struct compile *c)
 	return c->problems->n > c->n_problems;
 }
 
-static int compile(struct compile *c, struct err *e)
+static int compile_all(struct compile *c, struct err *e)
 {
-	prepare(c);
+	begin_definition(c);
 	compile_check_level(c);
 	take_connections(c);
-	mark_used(c);
+	note_used(c);
 	if (has_problems(c))
 		return 0;
 	compile_test(c);
@@ -612,14 +613,14 @@ static int compile(struct compile *c, struct err *e)
 	compile_former(c);
 	compile_cleared(c);
 	if (!has_problems(c))
-		check_kept(c);
+		check_retained(c);
 	if (has_problems(c))
 		return 0;
 	compile_create(c);
 	compile_check(c);
 	if (c->is_broken)
 		return 0;
-	int rc = settle(c, e);
+	int rc = settle_definition(c, e);
 	if (rc)
 		return rc;
 	compile_put_back(c);
@@ -640,7 +641,7 @@ int define_plan(const struct define_text *d, const struct define_env *env,
 			    .problems = problems,
 			    .arena = &out->arena,
 			    .uses = map_new()};
-	int rc = compile(&c, e);
+	int rc = compile_all(&c, e);
 	compile_forget(&c);
 	define_order(out);
 	compare_fold_sites(&c);
@@ -661,7 +662,7 @@ void compile_aside_open(struct compile_aside *a, const struct define_text *d,
 					  .uses = map_new()}};
 	config_problems_init(&a->problems);
 	arena_init(&a->plan.arena, 16384);
-	prepare(c);
+	begin_definition(c);
 	room_for_connections(c, old->n_connections);
 	for (size_t i = 0; i < old->n_connections; i++)
 		add_connection(c, old->connections[i],

@@ -114,8 +114,7 @@ bool compile_is_spent_share(const struct compile *c,
 const char *compile_share_of(const struct define_sync *s);
 /* Problems: a sync stays as it is while its sites change; the cluster does not
  * know of sites. */
-void compile_check_kept_sites(struct compile *c,
-			      const Synod__Definition__Sync *s);
+void compile_check_sites(struct compile *c, const Synod__Definition__Sync *s);
 void compile_check_level(struct compile *c);
 /* It was not reached, with this error: may the plan do without it? */
 bool compile_may_be_away(const struct compile *c,
@@ -213,9 +212,9 @@ void compile_former(struct compile *c);
  * or the plan says that they stay. */
 void compile_cleared(struct compile *c);
 /* t goes on under the id of was: what was to be cleared still is. */
-void compile_keep_cleared(struct arena *arena,
-			  const Synod__Definition__Table *was,
-			  Synod__Definition__Table *t);
+void compile_inherit_cleared(struct arena *arena,
+			     const Synod__Definition__Table *was,
+			     Synod__Definition__Table *t);
 
 /* -- apart.c --------------------------------------------------------
  * A table of the sync was taken: its sides may have to be held against each
@@ -306,7 +305,7 @@ bool compile_has_field(const Synod__Definition__Table *was,
  * where rows have to be brought over for a new field or a new side. False: it
  * is another one; t is as it was. */
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
-		  Synod__Definition__Table *t, const struct grow_spec *plan);
+		  Synod__Definition__Table *t, const struct grow_spec *spec);
 
 /* -- condition.c ---------------------------------------------------- */
 /* The conditions of the text become those of the sides. False: problems say

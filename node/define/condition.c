@@ -25,9 +25,9 @@ struct work {
 };
 
 /* Sides stand in the order of the sync's members. */
-static Synod__Definition__Side *side_of(const Synod__Definition__Table *t,
-					const struct define_sync *s,
-					const char *connection)
+static Synod__Definition__Side *side_named(const Synod__Definition__Table *t,
+					   const struct define_sync *s,
+					   const char *connection)
 {
 	for (size_t i = 0; i < s->n_members; i++)
 		if (strcmp(s->members[i].text, connection) == 0)
@@ -230,7 +230,7 @@ static bool compile_holds(struct compile *c, const struct define_sync *s,
 				 .table = t,
 				 .form = t};
 
-		w.side = side_of(t, s, w.from->connection);
+		w.side = side_named(t, s, w.from->connection);
 		if (!w.side)
 			continue;
 		w.side->holds = compile_comparisons(&w);
@@ -268,7 +268,7 @@ bool compile_where(struct compile *c, const struct define_sync *s,
 	for (size_t i = 0; i < where->n_conditions; i++) {
 		struct work w = {
 			.c = c, .from = &where->conditions[i], .table = t};
-		w.side = side_of(t, s, w.from->connection);
+		w.side = side_named(t, s, w.from->connection);
 		if (w.side)
 			compile_condition(&w, where->on_leave == LEAVE_KEEP);
 		is_good &= !w.is_bad;

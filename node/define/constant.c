@@ -1,6 +1,7 @@
 /* Constants: a column of a one-way target that has one value in all rows of a
  * table, written as { office: shop, value: berlin } among its fields. Once they
- * are taken the side's table is the part that has them (connectors/slice.h). */
+ * are taken the side's table is the slice that has them (connectors/slice.h).
+ */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -95,8 +96,8 @@ static bool may_be_constant(enum native_kind kind, enum value_type type)
 }
 
 /* Rows are found by it: the column has to give it back as it is. */
-static int read_value(const struct compile_column *k, const char *text,
-		      struct arena *arena, struct value *out, struct err *e)
+static int read_constant(const struct compile_column *k, const char *text,
+			 struct arena *arena, struct value *out, struct err *e)
 {
 	const struct connector_column *c = k->column;
 	const struct native native =
@@ -156,7 +157,7 @@ make_constant(struct table_work *w, const struct table_side *s,
 		report_missing(w, s, text);
 		return NULL;
 	}
-	if (read_value(&column, text->value->text, arena, &v, &e)) {
+	if (read_constant(&column, text->value->text, arena, &v, &e)) {
 		table_report(w, text->value->place, PROBLEM_BAD_VALUE,
 			     "column '%.64s' of '%.64s' does not take "
 			     "the constant '%.64s'",
@@ -177,7 +178,8 @@ make_constant(struct table_work *w, const struct table_side *s,
 
 /* Those of the key first, then by column: how they were written does not make
  * another table. */
-static void insert(Synod__Definition__Side *s, Synod__Definition__Constant *c)
+static void insert_constant(Synod__Definition__Side *s,
+			    Synod__Definition__Constant *c)
 {
 	size_t at = s->n_constants++;
 
@@ -194,22 +196,22 @@ static void insert(Synod__Definition__Side *s, Synod__Definition__Constant *c)
 }
 
 /* NULL: it may come. */
-static const char *refusal(const struct table_work *w,
-			   const Synod__Definition__Side *part,
-			   const Synod__Definition__Constant *c)
+static const char *why_refused(const struct table_work *w,
+			       const Synod__Definition__Side *slice,
+			       const Synod__Definition__Constant *c)
 {
 	if (w->c->env->level < LEVEL_SITES)
 		return "a constant needs a cluster whose nodes are all "
 		       "upgraded";
-	if (slice_constant(part, c->column))
+	if (slice_constant(slice, c->column))
 		return "the column has two constants";
 	_Static_assert(LIMIT_CONSTANTS == 4, "as the text says");
-	if (part->n_constants == LIMIT_CONSTANTS)
+	if (slice->n_constants == LIMIT_CONSTANTS)
 		return "a table has at most four constants";
 	return NULL;
 }
 
-static bool has_column(const struct reference *unique, const char *column)
+static bool is_in_unique(const struct reference *unique, const char *column)
 {
 	for (size_t i = 0; column && i < unique->n; i++)
 		if (strcasecmp(unique->columns[i], column) == 0)
@@ -218,9 +220,9 @@ static bool has_column(const struct reference *unique, const char *column)
 }
 
 /* Is it made of the source's key and of constants? */
-static bool is_key_of_part(const struct table_work *w,
-			   const struct table_side *s,
-			   const struct reference *unique)
+static bool is_key_of_slice(const struct table_work *w,
+			    const struct table_side *s,
+			    const struct reference *unique)
 {
 	const struct table_side *from = &w->sides[0];
 	size_t n_key = 0, n_constants = 0;
@@ -229,35 +231,37 @@ static bool is_key_of_part(const struct table_work *w,
 		const struct connector_column *c = &from->schema.columns[i];
 
 		if (c->is_key &&
-		    !has_column(unique,
-				table_column_there(w, c, from->name, s->name)))
+		    !is_in_unique(unique, table_column_there(w, c, from->name,
+							     s->name)))
 			return false;
 		n_key += c->is_key;
 	}
-	for (size_t i = 0; i < s->part.n_constants; i++)
-		n_constants += has_column(unique, s->part.constants[i]->column);
+	for (size_t i = 0; i < s->slice.n_constants; i++)
+		n_constants +=
+			is_in_unique(unique, s->slice.constants[i]->column);
 	return !unique->parent_name && n_key && n_constants &&
 	       n_key + n_constants == unique->n;
 }
 
-static void adopt(Synod__Definition__Side *part, const struct reference *unique)
+static void adopt_unique(Synod__Definition__Side *slice,
+			 const struct reference *unique)
 {
-	const size_t n = part->n_constants;
+	const size_t n = slice->n_constants;
 
-	part->n_constants = 0;
+	slice->n_constants = 0;
 	for (size_t i = 0; i < n; i++) {
-		Synod__Definition__Constant *c = part->constants[i];
+		Synod__Definition__Constant *c = slice->constants[i];
 
-		c->is_key = has_column(unique, c->column);
-		insert(part, c);
+		c->is_key = is_in_unique(unique, c->column);
+		insert_constant(slice, c);
 	}
 }
 
-/* A table that numbers its rows itself tells its parts apart by another unique
+/* A table that numbers its rows itself tells its slices apart by another unique
  * key. False: it could not be asked. */
 static bool find_unique(struct table_work *w, struct table_side *s)
 {
-	if (s->part.n_constants == 0 || s->part.constants[0]->is_key)
+	if (s->slice.n_constants == 0 || s->slice.constants[0]->is_key)
 		return true;
 	const struct connector_look *l = compile_look_keys(
 		w->c, s->connection, define_side(w->text, s->name, NULL));
@@ -266,8 +270,8 @@ static bool find_unique(struct table_work *w, struct table_side *s)
 		return false;
 	}
 	for (size_t i = 0; i < l->schema.n_keys; i++)
-		if (is_key_of_part(w, s, &l->schema.keys[i])) {
-			adopt(&s->part, &l->schema.keys[i]);
+		if (is_key_of_slice(w, s, &l->schema.keys[i])) {
+			adopt_unique(&s->slice, &l->schema.keys[i]);
 			break;
 		}
 	return true;
@@ -279,10 +283,10 @@ bool table_take_constants(struct table_work *w, size_t side)
 	struct define_constant text = {0};
 	bool is_whole = true;
 
-	synod__definition__side__init(&s->part);
+	synod__definition__side__init(&s->slice);
 	while (define_next_constant(w->sync, w->text, side, &text)) {
 		Synod__Definition__Constant *c = make_constant(w, s, &text);
-		const char *why = c ? refusal(w, &s->part, c) : NULL;
+		const char *why = c ? why_refused(w, &s->slice, c) : NULL;
 
 		if (why)
 			table_report(w, text.node->place, PROBLEM_CONFLICT,
@@ -290,12 +294,12 @@ bool table_take_constants(struct table_work *w, size_t side)
 		is_whole &= c && !why;
 		if (!c || why)
 			continue;
-		if (!s->part.constants)
-			s->part.constants = arena_alloc(
+		if (!s->slice.constants)
+			s->slice.constants = arena_alloc(
 				w->c->arena, LIMIT_CONSTANTS * sizeof c);
-		insert(&s->part, c);
+		insert_constant(&s->slice, c);
 	}
-	slice_hide(&s->part, &s->schema, w->c->arena);
+	slice_hide(&s->slice, &s->schema, w->c->arena);
 	return is_whole && find_unique(w, s);
 }
 
@@ -311,7 +315,7 @@ static bool is_number(const struct yaml_node *value, struct arena *arena)
 	       text_to_value(VALUE_INT64, text, arena, &v, NULL) == 0;
 }
 
-static const char *native_of(enum native_kind kind, bool is_number)
+static const char *constant_native(enum native_kind kind, bool is_number)
 {
 	if (is_number)
 		return kind == NATIVE_SQLITE ? "INTEGER" : "bigint";
@@ -322,17 +326,17 @@ static const char *native_of(enum native_kind kind, bool is_number)
 
 void table_make_constants(struct table_work *w, const struct table_side *into,
 			  struct connector_schema *schema,
-			  Synod__Definition__Side *part)
+			  Synod__Definition__Side *slice)
 {
 	struct arena *arena = w->c->arena;
 	struct connector_column *columns = arena_alloc(
 		arena, (schema->n + LIMIT_CONSTANTS) * sizeof *columns);
 	struct define_constant text = {0};
 
-	synod__definition__side__init(part);
-	part->constants =
-		arena_alloc(arena, LIMIT_CONSTANTS * sizeof part->constants[0]);
-	while (part->n_constants < LIMIT_CONSTANTS &&
+	synod__definition__side__init(slice);
+	slice->constants = arena_alloc(
+		arena, LIMIT_CONSTANTS * sizeof slice->constants[0]);
+	while (slice->n_constants < LIMIT_CONSTANTS &&
 	       define_next_constant(w->sync, w->text, (size_t)(into - w->sides),
 				    &text)) {
 		Synod__Definition__Constant *c = arena_alloc(arena, sizeof *c);
@@ -341,16 +345,16 @@ void table_make_constants(struct table_work *w, const struct table_side *into,
 		synod__definition__constant__init(c);
 		c->column = arena_strdup(arena, text.column);
 		c->is_key = true;
-		columns[part->n_constants] = (struct connector_column){
+		columns[slice->n_constants] = (struct connector_column){
 			.name = c->column,
 			.type = is_one ? VALUE_INT64 : VALUE_TEXT,
-			.native = native_of(into->connection->connector->kind,
-					    is_one),
+			.native = constant_native(
+				into->connection->connector->kind, is_one),
 			.is_key = true};
-		part->constants[part->n_constants++] = c;
+		slice->constants[slice->n_constants++] = c;
 	}
-	memcpy(columns + part->n_constants, schema->columns,
+	memcpy(columns + slice->n_constants, schema->columns,
 	       schema->n * sizeof *columns);
 	schema->columns = columns;
-	schema->n += part->n_constants;
+	schema->n += slice->n_constants;
 }

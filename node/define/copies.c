@@ -40,8 +40,8 @@ static bool is_end(uint32_t id, const char *table, uint32_t other_id,
 	return id == other_id && strcmp(table, other) == 0;
 }
 
-static bool is_same(const Synod__Definition__Copy *a,
-		    const Synod__Definition__Copy *b)
+static bool is_same_copy(const Synod__Definition__Copy *a,
+			 const Synod__Definition__Copy *b)
 {
 	if (a->is_two_way != b->is_two_way)
 		return false;
@@ -52,11 +52,11 @@ static bool is_same(const Synod__Definition__Copy *a,
 	       is_end(a->target_id, a->target, b->source_id, b->source);
 }
 
-static const Synod__Definition__Copy *find(const struct copies *c,
-					   const Synod__Definition__Copy *copy)
+static const Synod__Definition__Copy *
+find_copy(const struct copies *c, const Synod__Definition__Copy *copy)
 {
 	for (size_t i = 0; i < c->n; i++)
-		if (is_same(c->list[i], copy))
+		if (is_same_copy(c->list[i], copy))
 			return c->list[i];
 	return NULL;
 }
@@ -72,8 +72,8 @@ source_of(const Synod__Definition__Table *t)
 
 /* Rows under constants of the key are theirs who has these, whatever the source
  * is called: a site that is put back is a new connection. */
-static void name_part(struct arena *arena, const Synod__Definition__Side *into,
-		      Synod__Definition__Copy *copy)
+static void name_slice(struct arena *arena, const Synod__Definition__Side *into,
+		       Synod__Definition__Copy *copy)
 {
 	struct line l = {0};
 
@@ -99,12 +99,12 @@ static Synod__Definition__Copy copy_of(const struct compile *c,
 	out.target_id = into->connection_id;
 	out.target = into->table;
 	out.is_two_way = from->is_target;
-	name_part(c->arena, into, &out);
+	name_slice(c->arena, into, &out);
 	return out;
 }
 
-static void add_table(struct compile *c, const Synod__Definition__Table *t,
-		      struct copies *out)
+static void add_copies(struct compile *c, const Synod__Definition__Table *t,
+		       struct copies *out)
 {
 	const Synod__Definition__Side *from = source_of(t);
 
@@ -119,19 +119,19 @@ static void add_table(struct compile *c, const Synod__Definition__Table *t,
 }
 
 /* All that the definition keeps. */
-static struct copies kept_by(struct compile *c,
-			     const Synod__Definition__Definition *d)
+static struct copies copies_of(struct compile *c,
+			       const Synod__Definition__Definition *d)
 {
 	struct copies out = {0};
 
 	for (size_t i = 0; i < d->n_syncs; i++)
 		for (size_t j = 0; j < d->syncs[i]->n_tables; j++)
-			add_table(c, d->syncs[i]->tables[j], &out);
+			add_copies(c, d->syncs[i]->tables[j], &out);
 	return out;
 }
 
 /* Under another address it may be another database. */
-static bool stays(const struct compile *c, uint32_t connection_id)
+static bool connection_stays(const struct compile *c, uint32_t connection_id)
 {
 	const Synod__Definition__Connection *old =
 		lookup_connection(c->env->current, connection_id);
@@ -144,7 +144,8 @@ static bool stays(const struct compile *c, uint32_t connection_id)
 static uint32_t inventory_of(const struct compile *c,
 			     const Synod__Definition__Copy *copy)
 {
-	return stays(c, copy->source_id) && stays(c, copy->target_id)
+	return connection_stays(c, copy->source_id) &&
+			       connection_stays(c, copy->target_id)
 		       ? copy->inventory_id
 		       : 0;
 }
@@ -155,7 +156,7 @@ static void add_gone(struct compile *c, Synod__Definition__Copy *const *list,
 	Synod__Definition__Definition *out = c->out;
 
 	for (size_t i = 0; i < n; i++) {
-		if (find(now, list[i]) ||
+		if (find_copy(now, list[i]) ||
 		    !lookup_connection(out, list[i]->source_id) ||
 		    !lookup_connection(out, list[i]->target_id))
 			continue;
@@ -181,7 +182,7 @@ static bool is_put_back(const struct compile *c,
 			continue;
 		const Synod__Definition__Copy copy =
 			copy_of(c, from, t->sides[i]);
-		const Synod__Definition__Copy *was = find(before, &copy);
+		const Synod__Definition__Copy *was = find_copy(before, &copy);
 		if (!was)
 			return false;
 		uint32_t id = inventory_of(c, was);
@@ -205,8 +206,8 @@ static void have_compared(Synod__Definition__Table *t)
 			t->sides[i]->load += CONNECTOR_COMPARE;
 }
 
-static void take_back(struct compile *c, const Synod__Definition__Sync *s,
-		      Synod__Definition__Table *t, uint32_t inventory_id)
+static void take_copy_back(struct compile *c, const Synod__Definition__Sync *s,
+			   Synod__Definition__Table *t, uint32_t inventory_id)
 {
 	if (inventory_id && c->env->inventories)
 		t->inventory_id = inventory_id;
@@ -216,7 +217,7 @@ static void take_back(struct compile *c, const Synod__Definition__Sync *s,
 
 /* Copies that were kept until now, or earlier. */
 struct former {
-	struct copies kept, gone;
+	struct copies current, gone;
 };
 
 /* Of one way, each for itself: one that is new may have rows of its own, and
@@ -232,10 +233,10 @@ static void have_mended(struct compile *c, const Synod__Definition__Sync *s,
 			continue;
 		const Synod__Definition__Copy copy =
 			copy_of(c, from, t->sides[i]);
-		bool is_back = find(&f->gone, &copy) != NULL;
+		bool is_back = find_copy(&f->gone, &copy) != NULL;
 
 		is_any_back |= is_back;
-		if (is_back || find(&f->kept, &copy))
+		if (is_back || find_copy(&f->current, &copy))
 			t->sides[i]->load += CONNECTOR_COMPARE;
 		else
 			is_any_new = true;
@@ -261,7 +262,7 @@ static void find_put_back(struct compile *c, const struct former *f)
 			if (!s->is_two_way)
 				have_mended(c, s, t, f);
 			else if (is_put_back(c, t, &f->gone, &inventory_id))
-				take_back(c, s, t, inventory_id);
+				take_copy_back(c, s, t, inventory_id);
 		}
 	}
 }
@@ -273,7 +274,7 @@ void compile_copies(struct compile *c)
 	if (!old || c->env->level < LEVEL_COPIES)
 		return;
 	const struct copies before = {old->copies, old->n_copies};
-	struct copies was = kept_by(c, old), now = kept_by(c, c->out);
+	struct copies was = copies_of(c, old), now = copies_of(c, c->out);
 	c->out->copies = arena_alloc(c->arena,
 				     (before.n + was.n + 1) *
 					     sizeof(Synod__Definition__Copy *));
@@ -283,7 +284,7 @@ void compile_copies(struct compile *c)
 		c->out->copies += c->out->n_copies - LIMIT_COPIES;
 		c->out->n_copies = LIMIT_COPIES;
 	}
-	find_put_back(c, &(struct former){.kept = was, .gone = before});
+	find_put_back(c, &(struct former){.current = was, .gone = before});
 	free(was.list);
 	free(now.list);
 }

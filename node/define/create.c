@@ -13,7 +13,7 @@ struct compile_lack {
 	const struct define_sync *sync;
 	const struct compile_connection *from, *into;
 	struct connector_schema schema; /* as it will be there */
-	Synod__Definition__Side part;   /* its constants, which stand first */
+	Synod__Definition__Side slice;  /* its constants, which stand first */
 	/* In the side that has it: the table, its columns in the order of the
 	 * others of schema, its foreign keys and unique values. */
 	const char *was;
@@ -87,7 +87,7 @@ static bool is_counted_there(const struct table_work *w,
 	return w->sync->is_two_way && into->connection->definition->list[0] &&
 	       table_count_keys(&from->schema) == 1 && c->is_key &&
 	       c->is_counted && c->type == VALUE_INT64 &&
-	       table_holds_long(from->connection->connector->kind, c->native);
+	       table_takes_long(from->connection->connector->kind, c->native);
 }
 
 static bool is_mapped(const struct table_work *w, const char *column,
@@ -158,11 +158,12 @@ static int take_schema(struct table_work *w, const struct table_side *from,
 		out->schema.columns[i].is_counted =
 			is_counted_there(w, from, into, &here.columns[i]);
 	}
-	table_make_constants(w, into, &out->schema, &out->part);
+	table_make_constants(w, into, &out->schema, &out->slice);
 	return 0;
 }
 
-static bool is_planned(const struct compile *c, const struct table_side *into)
+static bool is_to_be_made(const struct compile *c,
+			  const struct table_side *into)
 {
 	for (size_t i = 0; i < c->n_lacks; i++)
 		if (c->lacks[i].into == into->connection &&
@@ -183,7 +184,7 @@ void table_create(struct table_work *w, const struct table_side *from,
 				    .n_keys = from->schema.n_keys};
 	struct err e = {0};
 
-	lack.is_made = lack.is_shared = is_planned(c, into);
+	lack.is_made = lack.is_shared = is_to_be_made(c, into);
 	if (!table_has_key(w, from))
 		return;
 	if (take_schema(w, from, into, &lack, &e)) {
@@ -228,9 +229,10 @@ bool compile_is_lacking(const struct compile *c,
 
 /* -- what its keys are there ----------------------------------------------- */
 
-static const char *renamed(const struct compile_lack *l, const char *column)
+static const char *column_there(const struct compile_lack *l,
+				const char *column)
 {
-	size_t first = l->part.n_constants;
+	size_t first = l->slice.n_constants;
 
 	for (size_t i = first; i < l->schema.n; i++)
 		if (strcasecmp(l->columns[i - first], column) == 0)
@@ -271,7 +273,7 @@ static bool find_synced(const struct compile_lack *l, struct reference *r)
 			return false;
 	}
 	r->parent_name = into->side->table;
-	return slice_refer(&l->part, into->side, r);
+	return slice_refer(&l->slice, into->side, r);
 }
 
 /* The one that is made there, too; NULL: none is. */
@@ -299,26 +301,26 @@ static bool key_there(const struct compile *c, const struct compile_lack *l,
 	*out = *of;
 	*parent = NULL;
 	for (size_t i = 0; i < of->n; i++)
-		if (!(out->columns[i] = renamed(l, of->columns[i])))
+		if (!(out->columns[i] = column_there(l, of->columns[i])))
 			return false;
-	/* What is unique at a source is so in its part. */
+	/* What is unique at a source is so in its slice. */
 	if (!of->parent_name)
-		return slice_refer(&l->part, &l->part, out);
+		return slice_refer(&l->slice, &l->slice, out);
 	*parent = find_lack(c, l, of->parent_name);
 	if (!*parent)
 		return find_synced(l, out);
 	out->parent_name = (*parent)->schema.table;
 	for (size_t i = 0; i < of->n; i++)
 		if (!(out->parent_columns[i] =
-			      renamed(*parent, of->parent_columns[i])))
+			      column_there(*parent, of->parent_columns[i])))
 			return false;
-	return slice_refer(&l->part, &(*parent)->part, out);
+	return slice_refer(&l->slice, &(*parent)->slice, out);
 }
 
 /* -- the statements -------------------------------------------------------- */
 
-static void add(struct compile *c, const struct compile_lack *l,
-		const char *said, const char *sql)
+static void add_statement(struct compile *c, const struct compile_lack *l,
+			  const char *said, const char *sql)
 {
 	struct define_plan *p = c->plan;
 	struct define_change *change = line_add(
@@ -346,13 +348,13 @@ static void add_once(struct compile *c, const struct compile_lack *l,
 		is_there = p->creates[i].connection == l->into->definition &&
 			   strcmp(p->creates[i].sql, sql) == 0;
 	if (!is_there)
-		add(c, l, said, sql);
+		add_statement(c, l, said, sql);
 }
 
 /* Does it wait for a table that is not made yet? SQLite takes references to
  * such a one. */
-static bool waits(const struct compile_lack *l,
-		  const struct compile_lack *parent)
+static bool waits_for(const struct compile_lack *l,
+		      const struct compile_lack *parent)
 {
 	return parent && parent != l && !parent->is_made &&
 	       l->into->connector->kind != NATIVE_SQLITE;
@@ -387,7 +389,7 @@ static void take_numbers(struct compile_lack *l, const struct reference *key,
 
 /* Its foreign keys to tables that come later: is_late, as statements of their
  * own; else all the others go into its own statement. */
-static void make(struct compile *c, struct compile_lack *l)
+static void make_table_there(struct compile *c, struct compile_lack *l)
 {
 	struct reference *keys =
 		arena_alloc(c->arena, (l->n_keys + 1) * sizeof keys[0]);
@@ -398,7 +400,7 @@ static void make(struct compile *c, struct compile_lack *l)
 		if (!key_there(c, l, &l->keys[i], &keys[n], &parent))
 			continue;
 		take_numbers(l, &keys[n], parent);
-		n += !waits(l, parent);
+		n += !waits_for(l, parent);
 	}
 	l->schema.keys = keys;
 	l->schema.n_keys = n;
@@ -407,13 +409,13 @@ static void make(struct compile *c, struct compile_lack *l)
 	for (size_t i = 0; i < l->schema.n; i++)
 		add_once(c, l, "a type of its columns, unless it is there",
 			 l->schema.columns[i].make_type);
-	add(c, l, "it is not there, and is made",
-	    create_table(l->into->connector, &l->schema, c->arena));
+	add_statement(c, l, "it is not there, and is made",
+		      create_table(l->into->connector, &l->schema, c->arena));
 	l->is_made = true;
 	const char *sql = create_whole_rows(l->into->connector, l->schema.table,
 					    c->arena);
 	if (sql && l->sync->is_two_way)
-		add(c, l, "its changes tell whole rows", sql);
+		add_statement(c, l, "its changes tell whole rows", sql);
 }
 
 static bool is_ready(const struct compile *c, const struct compile_lack *l)
@@ -438,7 +440,7 @@ static size_t make_next(struct compile *c, bool is_forced)
 		struct compile_lack *l = &c->lacks[i];
 		if (l->is_made || (!is_forced && !is_ready(c, l)))
 			continue;
-		make(c, l);
+		make_table_there(c, l);
 		n++;
 		if (is_forced)
 			break;
@@ -460,9 +462,11 @@ static void make_late(struct compile *c, const struct compile_lack *l)
 		for (size_t j = 0; j < l->schema.n_keys; j++)
 			is_there |= l->schema.keys[j].name == key.name;
 		if (!is_there)
-			add(c, l, "its reference to a table behind it",
-			    create_reference(l->into->connector,
-					     l->schema.table, &key, c->arena));
+			add_statement(c, l,
+				      "its reference to a table behind it",
+				      create_reference(l->into->connector,
+						       l->schema.table, &key,
+						       c->arena));
 	}
 }
 
@@ -483,8 +487,8 @@ void compile_create(struct compile *c)
 
 /* -- making them ----------------------------------------------------------- */
 
-static void fail(struct define_plan *p, const struct define_create *of,
-		 const char *why)
+static void fail_statement(struct define_plan *p,
+			   const struct define_create *of, const char *why)
 {
 	struct define_change *change = line_add(
 		p, LINE_FAILED, of_connection(of->connection->name),
@@ -503,8 +507,9 @@ struct batch {
 };
 
 /* By whichever node reaches it. */
-static int run(const struct define_env *env, const struct define_create *of,
-	       struct batch *b, struct err *e)
+static int run_batch(const struct define_env *env,
+		     const struct define_create *of, struct batch *b,
+		     struct err *e)
 {
 	const struct connector_target target =
 		define_target(env, of->connection);
@@ -534,10 +539,10 @@ static void create_on(const struct define_env *env, struct define_plan *p,
 			(struct connector_statement){.sql = p->creates[i].sql};
 		of[b.n++] = &p->creates[i];
 	}
-	int rc = run(env, first, &b, &e);
+	int rc = run_batch(env, first, &b, &e);
 	for (size_t i = 0; i < b.n; i++)
 		if (rc || b.list[i].code)
-			fail(p, of[i], rc ? e.text : b.list[i].why);
+			fail_statement(p, of[i], rc ? e.text : b.list[i].why);
 }
 
 void define_create(const struct define_env *env, struct define_plan *p)

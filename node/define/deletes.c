@@ -1,8 +1,8 @@
 /* `deletes: keep`: a copy that keeps what its source deletes. */
 #include "node/define/text.h"
 
-static void check(int deletes, const struct yaml_node *key,
-		  struct config_problems *problems)
+static void check_deletes(int deletes, const struct yaml_node *key,
+			  struct config_problems *problems)
 {
 	if (!key || deletes != DELETES_KEEP)
 		return;
@@ -18,9 +18,10 @@ void define_check_deletes(const struct define_sync *s,
 {
 	if (!s->is_two_way)
 		return;
-	check(s->deletes, s->deletes_key, problems);
+	check_deletes(s->deletes, s->deletes_key, problems);
 	for (size_t i = 0; i < s->n_tables; i++)
-		check(s->tables[i].deletes, s->tables[i].deletes_key, problems);
+		check_deletes(s->tables[i].deletes, s->tables[i].deletes_key,
+			      problems);
 }
 
 bool define_keeps_deleted(const struct define_sync *s,

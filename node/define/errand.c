@@ -21,8 +21,9 @@ question_of(const struct errand *q, Synod__Peer__ErrandQuestion__What what)
 }
 
 /* 0 and an answer that is no error, which the caller frees. */
-static int ask(struct errand *q, const Synod__Peer__ErrandQuestion *question,
-	       Synod__Peer__ErrandAnswer **out, struct err *e)
+static int ask_others(struct errand *q,
+		      const Synod__Peer__ErrandQuestion *question,
+		      Synod__Peer__ErrandAnswer **out, struct err *e)
 {
 	Synod__Peer__ErrandAnswer *answer =
 		q->others->ask(q->others->ctx, question, &q->node, e);
@@ -43,7 +44,7 @@ int errand_test(struct errand *q, struct err *e)
 	const Synod__Peer__ErrandQuestion question =
 		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST);
 	Synod__Peer__ErrandAnswer *answer = NULL;
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 
 	synod__peer__errand_answer__free_unpacked(answer, NULL);
 	return rc;
@@ -92,7 +93,7 @@ int errand_describe(struct errand *q, const char *name,
 	Synod__Peer__ErrandAnswer *answer = NULL;
 
 	question.table = lend(name);
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 	if (rc)
 		return rc;
 	*out = (struct connector_schema){
@@ -178,7 +179,7 @@ static int describe_some(struct errand *q, struct connector_look *looks,
 	for (size_t i = 0; i < n; i++)
 		question.names[question.n_names++] = lend(looks[i].name);
 	question.wants_keys = n > 0 && looks[0].wants_keys;
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 	if (rc == ERR_INVALID) {
 		*e = (struct err){0};
 		return describe_each(q, looks, n, e);
@@ -215,7 +216,7 @@ int errand_run(struct errand *q, struct connector_statement *list, size_t n,
 	question.names = arena_zero(q->arena, n, sizeof(question.names[0]));
 	for (size_t i = 0; i < n; i++)
 		question.names[question.n_names++] = lend(list[i].sql);
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 	if (rc)
 		return rc;
 	if (answer->n_schemas != n)
@@ -234,7 +235,7 @@ int errand_tables(struct errand *q, const char **names, size_t max,
 	const Synod__Peer__ErrandQuestion question =
 		question_of(q, SYNOD__PEER__ERRAND_QUESTION__WHAT__TABLES);
 	Synod__Peer__ErrandAnswer *answer = NULL;
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 
 	if (rc)
 		return rc;
@@ -272,7 +273,7 @@ int errand_check(struct errand *q, const struct connector_table *tables,
 	question.n_tables = n;
 	for (size_t i = 0; i < n; i++)
 		question.tables[i] = pack_table(q->arena, &tables[i]);
-	int rc = ask(q, &question, &answer, e);
+	int rc = ask_others(q, &question, &answer, e);
 	if (rc)
 		return rc;
 	for (size_t i = 0; i < answer->n_findings; i++) {
@@ -328,7 +329,7 @@ tell_columns(struct arena *arena, const struct connector_schema *schema)
 	return list;
 }
 
-static int describe(struct doing *d, struct err *e)
+static int describe_table(struct doing *d, struct err *e)
 {
 	struct connector_schema schema = {0};
 	Synod__Peer__ErrandAnswer *out = d->out;
@@ -442,7 +443,7 @@ static int list_tables(struct doing *d, struct err *e)
 	return 0;
 }
 
-static int check(struct doing *d, struct err *e)
+static int check_tables(struct doing *d, struct err *e)
 {
 	const Synod__Peer__ErrandQuestion *q = d->question;
 	struct connector_findings found = {.arena = d->arena};
@@ -485,7 +486,7 @@ static int check(struct doing *d, struct err *e)
 	return 0;
 }
 
-static int run(struct doing *d, struct err *e)
+static int answer_question(struct doing *d, struct err *e)
 {
 	char line[CONNECTOR_TEXT_MAX];
 
@@ -496,7 +497,7 @@ static int run(struct doing *d, struct err *e)
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TEST:
 		return d->connector->test(&d->target, line, sizeof(line), e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE:
-		return describe(d, e);
+		return describe_table(d, e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__DESCRIBE_ALL:
 		return describe_all(d, e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__RUN:
@@ -504,7 +505,7 @@ static int run(struct doing *d, struct err *e)
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__TABLES:
 		return list_tables(d, e);
 	case SYNOD__PEER__ERRAND_QUESTION__WHAT__CHECK:
-		return check(d, e);
+		return check_tables(d, e);
 	default:
 		return err_set(e, ERR_INVALID,
 			       "this version does not know what is asked");
@@ -530,7 +531,7 @@ void errand_do(const Synod__Peer__ErrandQuestion *question,
 			  .out = out};
 
 	synod__peer__errand_answer__init(out);
-	int rc = run(&d, &e);
+	int rc = answer_question(&d, &e);
 	if (rc == 0)
 		return;
 	synod__peer__errand_answer__init(out);

@@ -60,8 +60,8 @@ static Synod__Definition__Sync *sync_with(struct evolve *v,
 	return s;
 }
 
-static int settle(struct evolve *v, const Synod__Definition__Table *t,
-		  struct err *e)
+static int settle_table(struct evolve *v, const Synod__Definition__Table *t,
+			struct err *e)
 {
 	const Synod__Definition__Definition *current = v->env->current;
 	Synod__Definition__Definition d = *current;
@@ -101,7 +101,7 @@ put(struct evolution *out, size_t *used, const char *fmt, ...)
 }
 
 /* "public.customer: + loyalty varchar(20)" */
-static void describe(struct evolve *v, const Synod__Definition__Table *t)
+static void describe_change(struct evolve *v, const Synod__Definition__Table *t)
 {
 	size_t used = 0;
 	bool is_any = false;
@@ -208,22 +208,22 @@ static void leave_news(const struct evolve *v, Synod__Definition__Table *t)
 }
 
 static void find_loads(const struct evolve *v, Synod__Definition__Table *t,
-		       struct grow_spec *plan)
+		       struct grow_spec *spec)
 {
-	plan->is_told = take_new_fields(v, t);
+	spec->is_told = take_new_fields(v, t);
 	if (!v->follows) {
-		plan->givers = find_givers(v, t);
+		spec->givers = find_givers(v, t);
 		return;
 	}
-	plan->givers = evolve_elders(v, t);
-	plan->is_told = plan->givers == 0;
-	plan->is_compared = true;
+	spec->givers = evolve_elders(v, t);
+	spec->is_told = spec->givers == 0;
+	spec->is_compared = true;
 }
 
 int evolve_compile(struct evolve *v, struct err *e)
 {
 	const Synod__Definition__Initial *initial = v->sync->initial;
-	struct grow_spec plan = {
+	struct grow_spec spec = {
 		.authority_id = initial ? initial->authority_id : 0,
 		.is_load_off = initial && initial->is_off,
 		.may_retire = v->follows || v->ask->goal == EVOLVE_APPROVE,
@@ -234,12 +234,12 @@ int evolve_compile(struct evolve *v, struct err *e)
 		return e->code;
 	if (v->follows)
 		evolve_find_renamed(v, t);
-	find_loads(v, t, &plan);
+	find_loads(v, t, &spec);
 	leave_news(v, t);
 	if (strcmp(t->name, v->was->name) != 0)
 		return err_set(e, ERR_SCHEMA, "the text means %.100s now",
 			       t->name);
-	if (!compile_grow(&v->out->arena, v->was, t, &plan)) {
+	if (!compile_grow(&v->out->arena, v->was, t, &spec)) {
 		if (v->ask->goal != EVOLVE_APPROVE)
 			return err_set(e, ERR_SCHEMA,
 				       "%s: its rows would have to be brought "
@@ -249,8 +249,8 @@ int evolve_compile(struct evolve *v, struct err *e)
 		v->out->is_another = true;
 		t->id = v->env->current->next_table_id;
 	}
-	describe(v, t);
-	return settle(v, t, e);
+	describe_change(v, t);
+	return settle_table(v, t, e);
 }
 
 /* -- without it ------------------------------------------------------------ */
@@ -283,14 +283,14 @@ int evolve_leave_out(struct evolve *v, const char *why, struct err *e)
 	t->sides = copy_list(arena, t->sides, t->n_sides);
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i] = know_columns(v, &v->sides[i]);
-	describe(v, t);
+	describe_change(v, t);
 	if (why)
 		snprintf(v->out->message, sizeof v->out->message,
 			 "%.200s: not synced: %.250s", v->was->name, why);
-	return settle(v, t, e);
+	return settle_table(v, t, e);
 }
 
-static int reject(struct evolve *v, struct err *e)
+static int reject_news(struct evolve *v, struct err *e)
 {
 	if (!v->is_gone && v->n_news > 0)
 		return evolve_leave_out(v, NULL, e);
@@ -300,7 +300,7 @@ static int reject(struct evolve *v, struct err *e)
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static void foretell(struct evolve *v)
+static void foretell_change(struct evolve *v)
 {
 	size_t used = 0;
 
@@ -316,7 +316,7 @@ static void foretell(struct evolve *v)
 		put(v->out, &used, " as its sides have it");
 }
 
-static int evolve(struct evolve *v, struct err *e)
+static int evolve_table(struct evolve *v, struct err *e)
 {
 	v->sync = lookup_sync_of(v->env->current, v->ask->table_id);
 	v->was = lookup_table(v->sync, v->ask->table_id);
@@ -329,7 +329,7 @@ static int evolve(struct evolve *v, struct err *e)
 	if (v->ask->goal == EVOLVE_REJECT) {
 		if (v->ask->is_look)
 			return 0;
-		return reject(v, e);
+		return reject_news(v, e);
 	}
 	v->follows =
 		v->ask->goal == EVOLVE_FOLLOW ||
@@ -342,7 +342,7 @@ static int evolve(struct evolve *v, struct err *e)
 	if (!rc)
 		rc = evolve_ddl(v, e);
 	if (!rc && v->ask->is_look) {
-		foretell(v);
+		foretell_change(v);
 		return 0;
 	}
 	if (!rc)
@@ -358,7 +358,7 @@ int define_evolve(const struct define_text *d, const struct define_env *env,
 
 	*out = (struct evolution){0};
 	arena_init(&out->arena, 16384);
-	return evolve(&v, e);
+	return evolve_table(&v, e);
 }
 
 void evolution_clear(struct evolution *v)

@@ -11,8 +11,8 @@
 enum { NATIVE_MAX_BYTES = 256, PRESET_MAX_BYTES = 200, TEXT_MAX_BYTES = 700 };
 
 /* -- the list -------------------------------------------------------------- */
-static void add(struct evolve *v, size_t side,
-		const struct connector_alter *alter)
+static void add_ddl(struct evolve *v, size_t side,
+		    const struct connector_alter *alter)
 {
 	struct evolution *out = v->out;
 	const struct evolve_side *s = &v->sides[side];
@@ -116,16 +116,16 @@ static int add_column(struct evolve *v, struct evolve_news *news, struct err *e)
 			return rc;
 		if (is_constant)
 			alter.preset = arena_strdup(&v->out->arena, preset);
-		add(v, i, &alter);
+		add_ddl(v, i, &alter);
 	}
 	return 0;
 }
 
 /* -- a wider column -------------------------------------------------------- */
 /* Does one column hold whatever the other one may? */
-static bool holds_all(const struct evolve *v, size_t field,
-		      const struct contract_side *from,
-		      const struct contract_side *into)
+static bool column_takes_all(const struct evolve *v, size_t field,
+			     const struct contract_side *from,
+			     const struct contract_side *into)
 {
 	const Synod__Definition__Field *f = v->was->fields[field];
 	const struct contract_pair pair = {
@@ -143,8 +143,8 @@ static bool holds_all(const struct evolve *v, size_t field,
 	return answer.verdict == CONTRACT_LOSSLESS;
 }
 
-static bool holds(const struct evolve *v, size_t field, size_t from,
-		  size_t into)
+static bool side_takes_all(const struct evolve *v, size_t field, size_t from,
+			   size_t into)
 {
 	const struct evolve_side *a = &v->sides[from], *b = &v->sides[into];
 	const struct contract_side x = {a->connector->kind,
@@ -152,7 +152,7 @@ static bool holds(const struct evolve *v, size_t field, size_t from,
 	const struct contract_side y = {b->connector->kind,
 					evolve_column(b, field)};
 
-	return holds_all(v, field, &x, &y);
+	return column_takes_all(v, field, &x, &y);
 }
 
 /* The widest that a system has may hold less than the other one's column: no
@@ -168,11 +168,12 @@ static bool is_wide_enough(const struct evolve *v, size_t field, size_t side,
 	const struct contract_side into = {s->connector->kind, now};
 
 	wanted.native = native;
-	return holds_all(v, field, &from, &into);
+	return column_takes_all(v, field, &from, &into);
 }
 
 /* One that holds all of the other one's values and not the other way round. */
-static int widen(struct evolve *v, size_t field, size_t from, struct err *e)
+static int widen_column(struct evolve *v, size_t field, size_t from,
+			struct err *e)
 {
 	const struct evolve_side *a = &v->sides[from];
 	const struct connector_column *c = evolve_column(a, field);
@@ -182,7 +183,8 @@ static int widen(struct evolve *v, size_t field, size_t from, struct err *e)
 		struct connector_alter alter = {.table = b->was->table};
 		const struct connector_column *other = evolve_column(b, field);
 		if (i == from || !other || other->type != c->type ||
-		    holds(v, field, from, i) || !holds(v, field, i, from))
+		    side_takes_all(v, field, from, i) ||
+		    !side_takes_all(v, field, i, from))
 			continue;
 		const struct wanted wanted = {i, from, c};
 		int rc = native_for(v, &wanted, &alter.native, e);
@@ -191,7 +193,7 @@ static int widen(struct evolve *v, size_t field, size_t from, struct err *e)
 		if (is_wide_enough(v, field, i, alter.native))
 			continue;
 		alter.column = other->name;
-		add(v, i, &alter);
+		add_ddl(v, i, &alter);
 	}
 	return 0;
 }
@@ -209,7 +211,7 @@ static int widen_all(struct evolve *v, struct err *e)
 			    s->connector->refuses(c, (enum value_type)f->type,
 						  f->native))
 				continue;
-			int rc = widen(v, j, i, e);
+			int rc = widen_column(v, j, i, e);
 			if (rc)
 				return rc;
 		}

@@ -11,7 +11,7 @@
 
 enum { TEXT_MAX_BYTES = 400 };
 
-static int describe(struct evolve *v, struct evolve_side *s, struct err *e)
+static int describe_side(struct evolve *v, struct evolve_side *s, struct err *e)
 {
 	int rc;
 
@@ -52,7 +52,7 @@ static void add_line(struct evolve *v, const struct evolve_side *s, char mark,
 	};
 }
 
-static bool is_known(const struct evolve_side *s, const char *name)
+static bool knows_column(const struct evolve_side *s, const char *name)
 {
 	return lookup_is_synced(s->was, name) ||
 	       lookup_is_ignored(s->was, name);
@@ -80,7 +80,7 @@ static void look_for_news(struct evolve *v, size_t at)
 
 	for (size_t i = 0; i < s->schema.n; i++) {
 		const struct connector_column *c = &s->schema.columns[i];
-		if (c->is_generated || is_known(s, c->name))
+		if (c->is_generated || knows_column(s, c->name))
 			continue;
 		snprintf(text, sizeof text,
 			 "%.100s has a new column %.60s %.60s%s%s%.80s",
@@ -156,7 +156,7 @@ static bool has_other_names(const struct evolve *v, const struct evolve_side *s)
 		n_gone += find_loss(v, s, i) != NULL;
 	for (size_t i = 0; i < s->schema.n; i++) {
 		const struct connector_column *c = &s->schema.columns[i];
-		if (is_known(s, c->name))
+		if (knows_column(s, c->name))
 			n_between = n_new;
 		else
 			n_new += !c->is_generated;
@@ -182,7 +182,7 @@ int evolve_look(struct evolve *v, struct err *e)
 		v->sides[i].was = v->was->sides[i];
 		v->sides[i].table =
 			mapping_table(v->was, v->was->sides[i], arena);
-		int rc = describe(v, &v->sides[i], e);
+		int rc = describe_side(v, &v->sides[i], e);
 		v->sides[i].is_down = rc && v->ask->goal == EVOLVE_FOLLOW &&
 				      is_out_of_reach(rc);
 		v->n_down += v->sides[i].is_down;

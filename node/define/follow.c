@@ -45,7 +45,7 @@ connection_set evolve_elders(const struct evolve *v,
  * No system tells that a column is the one that was called otherwise. All of
  * them put a new one behind those that are there. */
 
-static bool is_known(const Synod__Definition__Side *was, const char *column)
+static bool was_known(const Synod__Definition__Side *was, const char *column)
 {
 	return (column[0] && lookup_is_synced(was, column)) ||
 	       lookup_is_ignored(was, column);
@@ -63,7 +63,7 @@ static bool is_between(const struct evolve *v,
 		for (size_t j = 0; j < now->n; j++) {
 			const char *name = now->columns[j].name;
 			has_known |=
-				is_behind && is_known(v->sides[i].was, name);
+				is_behind && was_known(v->sides[i].was, name);
 			is_behind |= strcmp(name, column) == 0;
 		}
 		if (!has_known)
@@ -72,7 +72,7 @@ static bool is_between(const struct evolve *v,
 	return true;
 }
 
-static bool is_gone(const struct evolve *v, size_t field)
+static bool is_field_gone(const struct evolve *v, size_t field)
 {
 	const Synod__Definition__Field *f = v->was->fields[field];
 
@@ -94,9 +94,9 @@ static bool may_be(const Synod__Definition__Field *was,
 
 /* The only one of its type that came; or the only one that came between others.
  * NULL: nobody can tell. */
-static Synod__Definition__Field *find_heir(const struct evolve *v,
-					   const Synod__Definition__Table *t,
-					   const Synod__Definition__Field *was)
+static Synod__Definition__Field *
+find_renamed_field(const struct evolve *v, const Synod__Definition__Table *t,
+		   const Synod__Definition__Field *was)
 {
 	Synod__Definition__Field *any = NULL, *between = NULL;
 	size_t n = 0, n_between = 0;
@@ -118,10 +118,10 @@ static Synod__Definition__Field *find_heir(const struct evolve *v,
 void evolve_find_renamed(const struct evolve *v, Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < v->was->n_fields && v->is_lost; i++) {
-		if (!is_gone(v, i))
+		if (!is_field_gone(v, i))
 			continue;
 		Synod__Definition__Field *f =
-			find_heir(v, t, v->was->fields[i]);
+			find_renamed_field(v, t, v->was->fields[i]);
 		if (f)
 			f->former = v->was->fields[i]->name;
 	}

@@ -38,9 +38,9 @@ static uint64_t form_of(const Synod__Definition__Table *t)
 	uint64_t form = 0;
 
 	for (size_t i = 0; i < t->n_fields; i++) {
-		const uint8_t marks[] = {t->fields[i]->is_lossy != 0,
-					 t->fields[i]->is_retired != 0};
-		form = digest64_seed(marks, sizeof marks, form);
+		const uint8_t traits[] = {t->fields[i]->is_lossy != 0,
+					  t->fields[i]->is_retired != 0};
+		form = digest64_seed(traits, sizeof traits, form);
 	}
 	return form;
 }
@@ -56,7 +56,7 @@ struct returning {
 	const Synod__Definition__Departure *departure;
 };
 
-static void tell(const struct returning *r, const char *text)
+static void warn_of_site(const struct returning *r, const char *text)
 {
 	const char *site =
 		lookup_connection_name(r->c->out, r->side->connection_id);
@@ -86,21 +86,22 @@ static const char *why_untold(const struct returning *r)
 	return d->inventory_id ? NULL : "what the hub had then is not known";
 }
 
-static void take_back(const struct returning *r)
+static void take_site_back(const struct returning *r)
 {
 	const char *why = r->sync->is_two_way ? why_untold(r) : NULL;
 
 	if (!r->sync->is_two_way) {
 		r->side->load += CONNECTOR_COMPARE;
-		tell(r,
-		     r->table->keeps_deleted ? copy_back_keeping : copy_back);
+		warn_of_site(r, r->table->keeps_deleted ? copy_back_keeping
+							: copy_back);
 	} else if (why) {
-		tell(r, line_format(r->c->plan, "%s (%s): %s", untold, why,
-				    way_out));
+		warn_of_site(r, line_format(r->c->plan, "%s (%s): %s", untold,
+					    why, way_out));
 	} else {
 		r->side->inventory_id = r->departure->inventory_id;
-		tell(r, r->sync->initial->authority_id ? older_by_authority
-						       : older);
+		warn_of_site(r, r->sync->initial->authority_id
+					? older_by_authority
+					: older);
 	}
 }
 
@@ -137,15 +138,15 @@ static bool take_site(struct compile *c, const Synod__Definition__Departure *d,
 				continue;
 			/* Without a load the sides may differ on purpose. */
 			if (!r.sync->initial->is_off)
-				take_back(&r);
+				take_site_back(&r);
 			return true;
 		}
 	}
 	return false;
 }
 
-static void keep_others(struct compile *c,
-			const Synod__Definition__Departure *was)
+static void retain_departed(struct compile *c,
+			    const Synod__Definition__Departure *was)
 {
 	Synod__Definition__Departure *d = arena_copy(c->arena, was, sizeof *d);
 
@@ -211,7 +212,7 @@ void compile_former(struct compile *c)
 	c->out->departures = arena_alloc(
 		c->arena, (n + 1) * sizeof(Synod__Definition__Departure *));
 	for (size_t i = 0; i < old->n_departures; i++)
-		keep_others(c, old->departures[i]);
+		retain_departed(c, old->departures[i]);
 	for (size_t i = 0; i < old->n_syncs; i++)
 		for (size_t j = 0;
 		     old->syncs[i]->has_sites && j < old->syncs[i]->n_tables;

@@ -57,8 +57,8 @@ static void add_retired(struct arena *arena, Synod__Definition__Table *t,
 }
 
 /* Room for all that may be added. */
-static void widen(struct arena *arena, Synod__Definition__Table *t,
-		  size_t n_more)
+static void widen_table(struct arena *arena, Synod__Definition__Table *t,
+			size_t n_more)
 {
 	t->fields = arena_widen(arena, t->fields, t->n_fields, n_more,
 				sizeof t->fields[0]);
@@ -110,8 +110,8 @@ static void reorder_mappings(Synod__Definition__Side *s, const size_t *to)
 	}
 }
 
-static void reorder(struct arena *arena, Synod__Definition__Table *t,
-		    const size_t *to)
+static void reorder_fields(struct arena *arena, Synod__Definition__Table *t,
+			   const size_t *to)
 {
 	Synod__Definition__Field **fields =
 		arena_alloc(arena, t->n_fields * sizeof(fields[0]));
@@ -137,8 +137,8 @@ static void reorder(struct arena *arena, Synod__Definition__Table *t,
 /* What the log has of a table in force stays true: keys as they were told, the
  * names that columns had, and texts with the blanks that a column fills up
  * with, which lossy: allow had let through. */
-static void keep_forms(const Synod__Definition__Table *was,
-		       Synod__Definition__Table *t)
+static void retain_forms(const Synod__Definition__Table *was,
+			 Synod__Definition__Table *t)
 {
 	for (size_t i = 0; i < was->n_fields; i++) {
 		const Synod__Definition__Field *old = was->fields[i];
@@ -167,8 +167,9 @@ static bool has_new_target(const Synod__Definition__Table *was,
 
 /* The one whose rows a new side gets: the authority, else the first; a site,
  * which may hold a part or be away, only where all are sites. */
-static uint32_t giver(const Synod__Definition__Table *was,
-		      const Synod__Definition__Table *t, uint32_t authority_id)
+static uint32_t find_giver(const Synod__Definition__Table *was,
+			   const Synod__Definition__Table *t,
+			   uint32_t authority_id)
 {
 	const Synod__Definition__Side *first = NULL;
 
@@ -188,7 +189,7 @@ static uint32_t giver(const Synod__Definition__Table *was,
  * Its column may be another one, or only be called otherwise: in doubt it is
  * compared. Of one way another `where` or expression is another table
  * (copies.c). */
-static bool holds_otherwise(const Synod__Definition__Table *was,
+static bool takes_otherwise(const Synod__Definition__Table *was,
 			    const Synod__Definition__Table *t,
 			    const Synod__Definition__Side *s)
 {
@@ -203,13 +204,14 @@ static bool holds_otherwise(const Synod__Definition__Table *was,
 
 static void raise_loads(const Synod__Definition__Table *was,
 			Synod__Definition__Table *t,
-			const struct grow_spec *plan)
+			const struct grow_spec *spec)
 {
-	bool has_fields = t->n_fields > was->n_fields && !plan->is_told;
+	bool has_fields = t->n_fields > was->n_fields && !spec->is_told;
 	connection_set givers =
-		plan->givers ? plan->givers : ~(connection_set)0;
-	uint32_t giver_id =
-		has_new_target(was, t) ? giver(was, t, plan->authority_id) : 0;
+		spec->givers ? spec->givers : ~(connection_set)0;
+	uint32_t giver_id = has_new_target(was, t)
+				    ? find_giver(was, t, spec->authority_id)
+				    : 0;
 
 	for (size_t i = 0; i < t->n_sides; i++) {
 		Synod__Definition__Side *s = t->sides[i];
@@ -219,15 +221,15 @@ static void raise_loads(const Synod__Definition__Table *was,
 			continue;
 		s->load = old->load;
 		s->inventory_id = old->inventory_id;
-		if (plan->may_mend && !s->is_source &&
-		    holds_otherwise(was, t, s))
+		if (spec->may_mend && !s->is_source &&
+		    takes_otherwise(was, t, s))
 			s->load += CONNECTOR_COMPARE;
-		if (plan->is_load_off || !s->is_source)
+		if (spec->is_load_off || !s->is_source)
 			continue;
 		bool has_more =
 			has_fields && (givers & catalog_bit(s->connection_id));
 		if (s->connection_id == giver_id ||
-		    (has_more && !plan->is_compared))
+		    (has_more && !spec->is_compared))
 			s->load++;
 		else if (has_more)
 			s->load += CONNECTOR_COMPARE;
@@ -244,14 +246,14 @@ static bool has_other_filter(const Synod__Definition__Table *was,
 	return false;
 }
 
-static void undo(struct arena *arena, Synod__Definition__Table *t,
-		 const size_t *to)
+static void undo_order(struct arena *arena, Synod__Definition__Table *t,
+		       const size_t *to)
 {
 	size_t *back = arena_alloc(arena, (t->n_fields + 1) * sizeof(back[0]));
 
 	for (size_t i = 0; i < t->n_fields; i++)
 		back[to[i]] = i;
-	reorder(arena, t, back);
+	reorder_fields(arena, t, back);
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i]->load = t->sides[i]->inventory_id = 0;
 }
@@ -265,26 +267,26 @@ static void forget_retired(Synod__Definition__Table *t, size_t n)
 }
 
 bool compile_grow(struct arena *arena, const Synod__Definition__Table *was,
-		  Synod__Definition__Table *t, const struct grow_spec *plan)
+		  Synod__Definition__Table *t, const struct grow_spec *spec)
 {
 	size_t n = t->n_fields, cap = n + was->n_fields + 1;
 	size_t *to = arena_alloc(arena, cap * sizeof(to[0]));
 
-	widen(arena, t, was->n_fields);
-	if (!find_order(arena, was, t, to, plan->may_retire)) {
+	widen_table(arena, t, was->n_fields);
+	if (!find_order(arena, was, t, to, spec->may_retire)) {
 		forget_retired(t, n);
 		return false;
 	}
-	reorder(arena, t, to);
-	raise_loads(was, t, plan);
+	reorder_fields(arena, t, to);
+	raise_loads(was, t, spec);
 	if (definition_grow_refused(was, t) ||
-	    (!plan->may_filter && has_other_filter(was, t))) {
-		undo(arena, t, to);
+	    (!spec->may_filter && has_other_filter(was, t))) {
+		undo_order(arena, t, to);
 		forget_retired(t, n);
 		return false;
 	}
-	keep_forms(was, t);
-	compile_keep_cleared(arena, was, t);
+	retain_forms(was, t);
+	compile_inherit_cleared(arena, was, t);
 	t->id = was->id;
 	return true;
 }

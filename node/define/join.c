@@ -51,7 +51,7 @@ static int open_join(struct join *j, const struct define_sync *text,
 
 /* -- what does not take part ----------------------------------------------- */
 
-static void leave_out(struct join *j, const char *table, const char *why)
+static void leave_table_out(struct join *j, const char *table, const char *why)
 {
 	struct arena *arena = &j->out->arena;
 	Synod__Definition__Sync *s = j->w.out;
@@ -89,7 +89,7 @@ static void drop_failed(struct join *j)
 		const struct define_change *k = find_failed(j, s->tables[i]);
 		size_t len = k && k->table ? strlen(k->table) + 2 : 0;
 		if (k) /* the text begins with "TABLE: " */
-			leave_out(j, s->tables[i]->name, k->text + len);
+			leave_table_out(j, s->tables[i]->name, k->text + len);
 		else
 			s->tables[n++] = s->tables[i];
 	}
@@ -139,9 +139,9 @@ static bool has_same_fields(const Synod__Definition__Table *a,
 }
 
 /* The only one; NULL: none, or nobody can tell. */
-static Synod__Definition__Table **find_heir(Synod__Definition__Sync *from,
-					    size_t first,
-					    const Synod__Definition__Table *was)
+static Synod__Definition__Table **
+find_renamed_table(Synod__Definition__Sync *from, size_t first,
+		   const Synod__Definition__Table *was)
 {
 	Synod__Definition__Table **found = NULL;
 
@@ -157,14 +157,14 @@ static Synod__Definition__Table **find_heir(Synod__Definition__Sync *from,
 }
 
 /* It goes on as the table that was there, under its id. */
-static bool inherit(struct join *j, const Synod__Definition__Table *was,
-		    Synod__Definition__Table *t)
+static bool inherit_id(struct join *j, const Synod__Definition__Table *was,
+		       Synod__Definition__Table *t)
 {
-	const struct grow_spec plan = {.is_told = true};
+	const struct grow_spec spec = {.is_told = true};
 
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i]->former = was->sides[i]->table;
-	if (compile_grow(&j->out->arena, was, t, &plan))
+	if (compile_grow(&j->out->arena, was, t, &spec))
 		return true;
 	for (size_t i = 0; i < t->n_sides; i++)
 		t->sides[i]->former = lend("");
@@ -180,9 +180,10 @@ static void follow_renamed(struct join *j, Synod__Definition__Sync *from,
 		const Synod__Definition__Table *was = s->tables[i];
 		if (count_gone(j, was) < was->n_sides)
 			continue;
-		Synod__Definition__Table **heir = find_heir(from, first, was);
+		Synod__Definition__Table **heir =
+			find_renamed_table(from, first, was);
 		Synod__Definition__Table *t = heir ? *heir : NULL;
-		if (!t || !inherit(j, was, t))
+		if (!t || !inherit_id(j, was, t))
 			continue;
 		*heir = from->tables[--from->n_tables];
 		s->tables[i] = t;
@@ -257,14 +258,14 @@ static void tell_gone(struct join *j)
 				 lookup_connection_name(
 					 j->env->current,
 					 t->sides[k]->connection_id));
-			leave_out(j, t->name, why);
+			leave_table_out(j, t->name, why);
 		}
 		s->tables[n++] = s->tables[i];
 	}
 	s->n_tables = n;
 }
 
-static bool is_same(const struct join *j)
+static bool is_unchanged(const struct join *j)
 {
 	const Synod__Definition__Sync *a = j->was, *b = j->w.out;
 
@@ -304,7 +305,7 @@ static void describe_old(const struct join *j, struct line *l)
 }
 
 /* "public.a joins, public.b is left out: ..." */
-static void describe(struct join *j)
+static void describe_join(struct join *j)
 {
 	const Synod__Definition__Sync *s = j->w.out;
 	struct line l = {0};
@@ -321,7 +322,7 @@ static void describe(struct join *j)
 		 l.len ? l.text : "what was left out is gone");
 }
 
-static int settle(struct join *j, struct err *e)
+static int settle_join(struct join *j, struct err *e)
 {
 	const Synod__Definition__Definition *current = j->env->current;
 	Synod__Definition__Definition next = *current;
@@ -336,7 +337,7 @@ static int settle(struct join *j, struct err *e)
 			      e);
 }
 
-static int join(struct join *j, struct err *e)
+static int join_tables(struct join *j, struct err *e)
 {
 	compile_patterns(j->c, &j->w);
 	if (!j->c->is_broken)
@@ -349,10 +350,10 @@ static int join(struct join *j, struct err *e)
 		follow_written(j);
 	tell_gone(j);
 	j->out->n_joined = j->w.out->n_tables + j->n_dropped - j->was->n_tables;
-	if (is_same(j))
+	if (is_unchanged(j))
 		return 0;
-	describe(j);
-	return settle(j, e);
+	describe_join(j);
+	return settle_join(j, e);
 }
 
 int define_join(const struct define_text *d, const struct define_env *env,
@@ -376,7 +377,7 @@ int define_join(const struct define_text *d, const struct define_env *env,
 	compile_aside_open(&aside, d, env, &out->arena);
 	int rc = open_join(&j, text, e);
 	if (!rc)
-		rc = join(&j, e);
+		rc = join_tables(&j, e);
 	compile_aside_close(&aside);
 	return rc;
 }

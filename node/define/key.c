@@ -5,7 +5,7 @@
 #include "node/define/table_inner.h"
 #include "proto/level.h"
 
-static bool is_wanted(const struct table_field *f)
+static bool is_of_source_key(const struct table_field *f)
 {
 	return f->is_key || f->columns[0]->is_key;
 }
@@ -36,13 +36,13 @@ static bool is_own_number(const struct connector_schema *schema,
 
 /* What refers to a row of the copy would lose it with each update of a column
  * that only happens to have the same name. */
-static void check_own(struct table_work *w, const struct table_field *f,
-		      size_t side)
+static void check_own_number(struct table_work *w, const struct table_field *f,
+			     size_t side)
 {
 	const struct table_side *s = &w->sides[side];
 	const char *name = f->columns[side]->name;
 
-	if (f->text || is_wanted(f) ||
+	if (f->text || is_of_source_key(f) ||
 	    !is_own_number(&s->schema, f->columns[side]))
 		return;
 	table_report(w, s->node->place, PROBLEM_KEY,
@@ -56,7 +56,7 @@ static void check_own(struct table_work *w, const struct table_field *f,
 }
 
 /* In columns of its own: what was described may serve other tables, too. */
-static void adopt(struct table_work *w, size_t side)
+static void adopt_key(struct table_work *w, size_t side)
 {
 	struct connector_schema *schema = &w->sides[side].schema;
 	struct connector_column *columns = arena_copy(
@@ -69,8 +69,8 @@ static void adopt(struct table_work *w, size_t side)
 		struct connector_column *c =
 			&columns[f->columns[side] - schema->columns];
 
-		check_own(w, f, side);
-		c->is_key = is_wanted(f);
+		check_own_number(w, f, side);
+		c->is_key = is_of_source_key(f);
 		f->columns[side] = c;
 	}
 	schema->columns = columns;
@@ -97,5 +97,5 @@ void table_adopt_key(struct table_work *w)
 	for (size_t i = 0; i < w->n_fields; i++)
 		check_written(w, &w->fields[i]);
 	for (size_t i = 1; i < w->n_sides && !w->is_bad; i++)
-		adopt(w, i);
+		adopt_key(w, i);
 }

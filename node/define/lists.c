@@ -148,8 +148,9 @@ static bool is_setting(const char *name)
 	       strcmp(name, "value") == 0;
 }
 
-static void take_written(struct reader *r, const struct yaml_node *connection,
-			 const struct yaml_node *key)
+static void take_written_list(struct reader *r,
+			      const struct yaml_node *connection,
+			      const struct yaml_node *key)
 {
 	const struct yaml_node *v = key->value;
 	size_t before = r->problems->n;
@@ -175,8 +176,8 @@ static void take_written(struct reader *r, const struct yaml_node *connection,
 	add_site(r, l, "1");
 }
 
-static const struct yaml_node *key_of(const struct yaml_node *mapping,
-				      const char *name)
+static const struct yaml_node *mapping_key(const struct yaml_node *mapping,
+					   const char *name)
 {
 	return mapping && mapping->kind == TREE_MAPPING
 		       ? config_schema_key(mapping, name)
@@ -217,7 +218,7 @@ static bool says_site(const struct yaml_node *node)
 	return strstr(node->text, "$site") != NULL;
 }
 
-static void guess(struct reader *r, const char *name, const char *site)
+static void guess_site(struct reader *r, const char *name, const char *site)
 {
 	struct define_list *l = is_setting(name) ? NULL : open_list(r, name);
 
@@ -239,10 +240,10 @@ static void guess_from_keys(struct reader *r, const struct yaml_node *node,
 		for (const struct yaml_node *m = members; m; m = m->next)
 			is_member |= strcmp(m->text, name) == 0;
 		if (strcmp(name, member) == 0 && says_site(i->value))
-			guess(r, member, "0");
+			guess_site(r, member, "0");
 		else if (!is_member && strncmp(name, member, len) == 0 &&
 			 name[len] == '-')
-			guess(r, member, name + len + 1);
+			guess_site(r, member, name + len + 1);
 		guess_from_keys(r, i->value ? i->value : i, member, members);
 	}
 }
@@ -252,10 +253,10 @@ static void guess_from_keys(struct reader *r, const struct yaml_node *node,
 static void guess_sync(struct reader *r, const struct yaml_node *sync)
 {
 	static const char *const keys[] = {"between", "to", "from"};
-	const struct yaml_node *tables = key_of(sync, "tables");
+	const struct yaml_node *tables = mapping_key(sync, "tables");
 
 	for (size_t i = 0; tables && i < sizeof keys / sizeof keys[0]; i++) {
-		const struct yaml_node *key = key_of(sync, keys[i]);
+		const struct yaml_node *key = mapping_key(sync, keys[i]);
 		const struct yaml_node *m = key ? key->value : NULL;
 		const struct yaml_node *members =
 			m && m->kind == TREE_LIST ? m->first : m;
@@ -265,7 +266,7 @@ static void guess_sync(struct reader *r, const struct yaml_node *sync)
 			guess_from_keys(r, tables->value, m->text, members);
 		if (members && strcmp(keys[i], "from") == 0 &&
 		    r->d->n_lists == 0 && says_site(sync))
-			guess(r, members->text, "0");
+			guess_site(r, members->text, "0");
 	}
 }
 
@@ -275,20 +276,20 @@ void define_lists_read(struct define_text *d,
 {
 	struct reader r = {d, problems, &d->tree.arena, 0};
 	const struct yaml_node *connections =
-		key_of(d->tree.root, "connections");
+		mapping_key(d->tree.root, "connections");
 	const struct yaml_node *k;
 
 	for (k = first_below(connections); k; k = k->next) {
-		const struct yaml_node *sites = key_of(k->value, "sites");
+		const struct yaml_node *sites = mapping_key(k->value, "sites");
 		if (sites && k->kind == TREE_TEXT)
-			take_written(&r, k, sites);
+			take_written_list(&r, k, sites);
 	}
 	if (connections)
 		return;
 	if (current)
 		take_current(&r, current);
 	else
-		for (k = first_below(key_of(d->tree.root, "syncs")); k;
+		for (k = first_below(mapping_key(d->tree.root, "syncs")); k;
 		     k = k->next)
 			guess_sync(&r, k->value);
 }

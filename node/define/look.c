@@ -53,8 +53,8 @@ void compile_want(struct compile *c, const struct define_sync *s,
 	}
 }
 
-static void remember(struct compile_connection *k,
-		     const struct connector_look *l)
+static void remember_look(struct compile_connection *k,
+			  const struct connector_look *l)
 {
 	if (!k->looks)
 		k->looks = map_new();
@@ -80,11 +80,11 @@ const struct connector_look *compile_look_keys(struct compile *c,
 		compile_down(c, k, &e);
 		return NULL;
 	}
-	remember(k, l);
+	remember_look(k, l);
 	return l;
 }
 
-static void look(struct compile *c, struct compile_connection *k)
+static void look_at_wanted(struct compile *c, struct compile_connection *k)
 {
 	struct connector_look *looks =
 		arena_alloc(c->arena, k->n_wanted * sizeof(looks[0]));
@@ -98,7 +98,7 @@ static void look(struct compile *c, struct compile_connection *k)
 		return;
 	}
 	for (size_t i = 0; i < k->n_wanted; i++)
-		remember(k, &looks[i]);
+		remember_look(k, &looks[i]);
 }
 
 void compile_look(struct compile *c)
@@ -106,7 +106,7 @@ void compile_look(struct compile *c)
 	for (size_t i = 0; i < c->out->n_connections; i++) {
 		struct compile_connection *k = &c->connections[i];
 		if (k->n_wanted > 0 && !k->is_down)
-			look(c, k);
+			look_at_wanted(c, k);
 		k->n_wanted = 0;
 	}
 }

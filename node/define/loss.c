@@ -4,8 +4,8 @@
 
 #include "node/define/table_inner.h"
 
-static void warn(struct table_work *w, size_t side, uint32_t field,
-		 const char *text)
+static void warn_of_loss(struct table_work *w, size_t side, uint32_t field,
+			 const char *text)
 {
 	const struct table_side *s = &w->sides[side];
 	struct define_change *change = line_add(
@@ -33,10 +33,12 @@ static void check_two_way(struct table_work *w, size_t side,
 				    "sync the table one way, with 'from' and "
 				    "'to', or leave the column out");
 	} else if ((to && !m->from[0]) || (from && !m->to[0])) {
-		warn(w, side, m->field,
-		     "it gets another form and has no way back: what is left "
-		     "of a value writes over it when the other side changes "
-		     "the row; give it both to_ and from_");
+		warn_of_loss(
+			w, side, m->field,
+			"it gets another form and has no way back: what is "
+			"left "
+			"of a value writes over it when the other side changes "
+			"the row; give it both to_ and from_");
 	}
 }
 
@@ -65,9 +67,12 @@ void table_check_loss(struct table_work *w, const Synod__Definition__Table *t)
 			if (w->sync->is_two_way)
 				check_two_way(w, i, m);
 			else if (!m->from[0] && has_other_form(t, m))
-				warn(w, i, m->field,
-				     "another copy has it in another form, so "
-				     "comparing does not look at it; give all "
-				     "the same form, or each its from_");
+				warn_of_loss(
+					w, i, m->field,
+					"another copy has it in another form, "
+					"so "
+					"comparing does not look at it; give "
+					"all "
+					"the same form, or each its from_");
 		}
 }

@@ -88,7 +88,7 @@ void define_check_script(struct config_problems *problems,
 	script_free(s);
 }
 
-static void count(void *ctx, struct bytes name, size_t at)
+static void count_asked(void *ctx, struct bytes name, size_t at)
 {
 	size_t *n = ctx;
 	(*n)++;
@@ -103,7 +103,7 @@ void define_check_row(struct config_problems *problems,
 	struct err e;
 	define_check_script(problems, node, &source);
 	if (problems->n == n_problems &&
-	    script_asks(node->text, count, &n, &at, &e))
+	    script_asks(node->text, count_asked, &n, &at, &e))
 		config_problem_add(problems, define_place(node, at),
 				   PROBLEM_BAD_VALUE, "%s", e.text);
 }
@@ -112,7 +112,7 @@ bool define_check_condition(struct config_problems *problems,
 			    const struct yaml_node *node)
 {
 	size_t n = 0;
-	(void)script_asks(node->text, count, &n, NULL, NULL);
+	(void)script_asks(node->text, count_asked, &n, NULL, NULL);
 	if (n)
 		define_check_row(problems, node, "where");
 	return n > 0;
@@ -153,8 +153,8 @@ void define_check_mapping(struct config_problems *problems,
 
 /* -- compile --------------------------------------------------------------- */
 
-static void report(struct compile *c, const struct compile_mapping *m,
-		   const char *way)
+static void report_other_type(struct compile *c,
+			      const struct compile_mapping *m, const char *way)
 {
 	config_problem_add(c->problems, m->text->node->place, PROBLEM_TYPES,
 			   "column '%.64s' is %.64s on '%.64s' and another "
@@ -188,9 +188,9 @@ Synod__Definition__Mapping *compile_mapping(struct compile *c,
 	bool is_same = own.type == m->log->type &&
 		       strcmp(own.native, m->log->native) == 0;
 	if (!is_same && !to)
-		report(c, m, "to");
+		report_other_type(c, m, "to");
 	else if (!is_same && !from && m->sync->is_two_way)
-		report(c, m, "from");
+		report_other_type(c, m, "from");
 	else
 		return out;
 	return NULL;

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-static char small(char c)
+static char small_letter(char c)
 {
 	return (char)tolower((unsigned char)c);
 }
@@ -14,7 +14,7 @@ bool names_is_pattern(const char *name)
 }
 
 /* Where it does not fit, the last star takes one more. */
-static bool fits(const char *pattern, const char *name)
+static bool fits_pattern(const char *pattern, const char *name)
 {
 	const char *star = NULL, *taken = NULL;
 
@@ -22,7 +22,7 @@ static bool fits(const char *pattern, const char *name)
 		if (*pattern == '*') {
 			star = pattern++;
 			taken = name;
-		} else if (small(*pattern) == small(*name)) {
+		} else if (small_letter(*pattern) == small_letter(*name)) {
 			pattern++;
 			name++;
 		} else if (star && *taken != '.') {
@@ -40,12 +40,13 @@ static bool fits(const char *pattern, const char *name)
 bool names_match(const char *pattern, const char *name)
 {
 	/* The schema that need not be written need not be written here. */
-	return fits(strncmp(pattern, "public.", 7) == 0 ? pattern + 7 : pattern,
-		    name);
+	return fits_pattern(strncmp(pattern, "public.", 7) == 0 ? pattern + 7
+								: pattern,
+			    name);
 }
 
-const char *names_part(struct arena *arena, const char *pattern,
-		       const char *name)
+const char *names_starred(struct arena *arena, const char *pattern,
+			  const char *name)
 {
 	const char *star = strchr(pattern, '*');
 	size_t before, behind, len = strlen(name);
@@ -87,7 +88,7 @@ const char *names_fold(struct arena *arena, const char *name, bool is_alike)
 		unsigned char c = (unsigned char)*at;
 		/* Letters beyond ASCII are letters. */
 		if (!is_alike || isalnum(c) || c >= 0x80 || c == '.')
-			out[n++] = small(*at);
+			out[n++] = small_letter(*at);
 	}
 	out[n] = '\0';
 	return n ? out : name;

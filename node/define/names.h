@@ -18,8 +18,8 @@ bool names_is_pattern(const char *name);
 bool names_match(const char *pattern, const char *name);
 /* What the star stands for in a name that matches; the whole name where there
  * is not one. */
-const char *names_part(struct arena *arena, const char *pattern,
-		       const char *name);
+const char *names_starred(struct arena *arena, const char *pattern,
+			  const char *name);
 
 /* Names with one and the same of these are one: in small letters; is_alike: of
  * letters and digits alone, so that InvoiceId is invoice_id. */

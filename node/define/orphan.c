@@ -21,22 +21,22 @@ static bool is_meant(const struct orphans *o, uint32_t id)
 	return id >= o->c->first_meant && id < o->c->out->next_table_id;
 }
 
-static bool goes(const struct orphans *o, uint32_t id)
+static bool table_goes(const struct orphans *o, uint32_t id)
 {
 	return is_meant(o, id) && o->why[id - o->c->first_meant];
 }
 
 /* False: it went before, or a person has named it, or has it in force. */
-static bool let_go(struct orphans *o, uint32_t id, const char *why)
+static bool let_table_go(struct orphans *o, uint32_t id, const char *why)
 {
-	if (!is_meant(o, id) || goes(o, id))
+	if (!is_meant(o, id) || table_goes(o, id))
 		return false;
 	o->why[id - o->c->first_meant] = arena_strdup(o->c->arena, why);
 	return true;
 }
 
-static bool orphan(struct orphans *o, uint32_t id, const char *parent,
-		   const struct compile_connection *source)
+static bool orphan_table(struct orphans *o, uint32_t id, const char *parent,
+			 const struct compile_connection *source)
 {
 	struct line l = {0};
 
@@ -44,7 +44,7 @@ static bool orphan(struct orphans *o, uint32_t id, const char *parent,
 		 "a foreign key to '%s', which takes no part, changes rows of "
 		 "it, and '%s' does not tell which: sync that one, too",
 		 parent, source->definition->name);
-	return let_go(o, id, l.text);
+	return let_table_go(o, id, l.text);
 }
 
 static const struct connector_table *
@@ -56,26 +56,29 @@ table_called(const struct compile_connection *k, const char *name)
 	return NULL;
 }
 
-static bool follow(struct orphans *o, const struct compile_connection *k,
-		   const struct connector_finding *f)
+static bool follow_finding(struct orphans *o,
+			   const struct compile_connection *k,
+			   const struct connector_finding *f)
 {
 	struct reference_fact fact;
 
 	if (f->lacks || (f->marks & FINDING_UNFIT)) {
 		const struct connector_table *t = table_called(k, f->table);
-		return t && (f->lacks ? orphan(o, t->table->id, f->lacks, k)
-				      : let_go(o, t->table->id, f->text));
+		return t &&
+		       (f->lacks ? orphan_table(o, t->table->id, f->lacks, k)
+				 : let_table_go(o, t->table->id, f->text));
 	}
 	if (!f->needs_fact || !reference_fact_read(f->fact, &fact) ||
-	    !goes(o, fact.parent_id))
+	    !table_goes(o, fact.parent_id))
 		return false;
 	const struct connector_table *parent =
 		compile_table_of(k, fact.parent_id);
-	return parent && orphan(o, fact.child_id, parent->side->table, k);
+	return parent && orphan_table(o, fact.child_id, parent->side->table, k);
 }
 
 /* Who refers to one that goes does so, too. */
-static void search(struct orphans *o, const struct connector_findings *found)
+static void search_orphans(struct orphans *o,
+			   const struct connector_findings *found)
 {
 	bool is_news = true;
 
@@ -83,23 +86,24 @@ static void search(struct orphans *o, const struct connector_findings *found)
 		is_news = false;
 		for (size_t i = 0; i < o->c->out->n_connections; i++)
 			for (size_t j = 0; j < found[i].n; j++)
-				is_news |= follow(o, &o->c->connections[i],
-						  &found[i].list[j]);
+				is_news |=
+					follow_finding(o, &o->c->connections[i],
+						       &found[i].list[j]);
 	}
 }
 
 /* -- they go --------------------------------------------------------------- */
 /* True: some went. A sync needs a table: where all would go, none does, and the
  * check says what stands in the way. */
-static bool leave_out(struct orphans *o, Synod__Definition__Sync *s)
+static bool leave_orphans_out(struct orphans *o, Synod__Definition__Sync *s)
 {
 	size_t n_going = 0, n_before = s->n_tables, n = 0;
 
 	for (size_t i = 0; i < s->n_tables; i++)
-		n_going += goes(o, s->tables[i]->id);
+		n_going += table_goes(o, s->tables[i]->id);
 	for (size_t i = 0; i < s->n_tables; i++) {
 		Synod__Definition__Table *t = s->tables[i];
-		if (!goes(o, t->id) || n_going == s->n_tables)
+		if (!table_goes(o, t->id) || n_going == s->n_tables)
 			s->tables[n++] = t;
 		else
 			compile_leave_out(o->c, s, t->sides[0]->table,
@@ -109,7 +113,7 @@ static bool leave_out(struct orphans *o, Synod__Definition__Sync *s)
 	return n < n_before;
 }
 
-static void forget(struct compile *c, struct compile_connection *k)
+static void forget_orphans(struct compile *c, struct compile_connection *k)
 {
 	size_t n = 0;
 
@@ -128,10 +132,10 @@ bool compile_orphans(struct compile *c, const struct connector_findings *found)
 		return false;
 	size_t n = c->out->next_table_id - c->first_meant;
 	o.why = arena_zero(c->arena, n + 1, sizeof o.why[0]);
-	search(&o, found);
+	search_orphans(&o, found);
 	for (size_t i = 0; i < c->out->n_syncs; i++)
-		is_news |= leave_out(&o, c->out->syncs[i]);
+		is_news |= leave_orphans_out(&o, c->out->syncs[i]);
 	for (size_t i = 0; is_news && i < c->out->n_connections; i++)
-		forget(c, &c->connections[i]);
+		forget_orphans(c, &c->connections[i]);
 	return is_news;
 }

@@ -147,6 +147,7 @@ static void compare_sync(struct compare *k, const Synod__Definition__Sync *s)
 	const Synod__Definition__Sync *was = lookup_sync_named(k->old, s->name);
 	const struct line_subject what = of_sync(s->name);
 	struct line l = {0};
+
 	if (!was) {
 		put_members(&l, k->new, s);
 		size_t n = s->n_tables + compile_lacking(k->compile, s->name);
@@ -202,7 +203,8 @@ static void add_gone(struct compare *k)
 	}
 }
 
-static uint64_t digest_of(const Synod__Definition__Definition *d, uint64_t seed)
+static uint64_t digest_definition(const Synod__Definition__Definition *d,
+				  uint64_t seed)
 {
 	size_t len = synod__definition__definition__get_packed_size(d);
 	uint8_t *buf = mem_alloc(len + 1);
@@ -227,7 +229,7 @@ void define_compare(struct compile *c)
 	compare_scripts(&k);
 	add_gone(&k);
 	add_kept(&k);
-	uint64_t digest = digest_of(k.new, digest_of(k.old, 0));
+	uint64_t digest = digest_definition(k.new, digest_definition(k.old, 0));
 	for (size_t i = 0; i < c->plan->n_creates; i++) {
 		const char *sql = c->plan->creates[i].sql;
 		digest = digest64_seed(sql, strlen(sql), digest);
@@ -238,7 +240,7 @@ void define_compare(struct compile *c)
 /* Changes first; then what was looked at, in the order in which it is to be
  * done: a server before its tables, what stands in the way before what only
  * hurts. */
-static int rank(const struct define_change *c)
+static int rank_of(const struct define_change *c)
 {
 	bool is_failed = strcmp(c->class_name, "check failed") == 0;
 	bool is_left_out = strcmp(c->class_name, "left out") == 0;
@@ -261,7 +263,7 @@ void define_order(struct define_plan *p)
 
 	for (int turn = 0; turn < RANKS; turn++)
 		for (size_t i = 0; i < p->n_changes; i++)
-			if (rank(&p->changes[i]) == turn)
+			if (rank_of(&p->changes[i]) == turn)
 				sorted[n++] = p->changes[i];
 	CHECK(n == p->n_changes);
 	free(p->changes);

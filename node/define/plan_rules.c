@@ -32,7 +32,7 @@ static const char *delete_rule(Synod__Definition__Policy__DeleteRule rule,
 	return rules[rule] ? rules[rule] : others;
 }
 
-static const char *unit(const Synod__Definition__Policy *p)
+static const char *unit_name(const Synod__Definition__Policy *p)
 {
 	return p->is_whole ? "rows" : "columns";
 }
@@ -47,12 +47,13 @@ static void put_own(struct line *l, const Synod__Definition__Definition *d,
 	}
 	put_rule(l, d, p);
 	line_put(l, ", merge %s, delete_vs_update %s, key_vs_update %s",
-		 unit(p), delete_rule(p->delete_vs_update, "as-default"),
+		 unit_name(p), delete_rule(p->delete_vs_update, "as-default"),
 		 delete_rule(p->key_vs_update, "as-delete"));
 }
 
-static void put_field(struct line *l, const Synod__Definition__Definition *d,
-		      const Synod__Definition__Field *f)
+static void put_field_rule(struct line *l,
+			   const Synod__Definition__Definition *d,
+			   const Synod__Definition__Field *f)
 {
 	if (f->authority_id)
 		line_put(l, "authority %s",
@@ -99,7 +100,8 @@ void compare_policies(struct compare *k, const Synod__Definition__Sync *was,
 	put_rule(&a, k->old, old);
 	put_rule(&b, k->new, new);
 	compare_setting(k, what, "conflicts.default", a.text, b.text);
-	compare_setting(k, what, "conflicts.merge", unit(old), unit(new));
+	compare_setting(k, what, "conflicts.merge", unit_name(old),
+			unit_name(new));
 	compare_setting(k, what, "conflicts.delete_vs_update",
 			delete_rule(old->delete_vs_update, "as-default"),
 			delete_rule(new->delete_vs_update, "as-default"));
@@ -133,10 +135,10 @@ void compare_table_rules(struct compare *k, struct line_subject what,
 
 		a = b = (struct line){0};
 		if (old)
-			put_field(&a, k->old, old);
+			put_field_rule(&a, k->old, old);
 		else
 			line_put(&a, "as default");
-		put_field(&b, k->new, f);
+		put_field_rule(&b, k->new, f);
 		line_put(&setting, "conflicts.fields.%.200s", f->name);
 		compare_setting(k, what, setting.text, a.text, b.text);
 	}

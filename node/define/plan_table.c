@@ -29,8 +29,8 @@ find_former(const Synod__Definition__Sync *old,
 }
 
 /* "+ loyalty, - notes, qty int64 -> decimal" */
-static void put_table(struct line *l, const Synod__Definition__Table *a,
-		      const Synod__Definition__Table *b)
+static void put_differences(struct line *l, const Synod__Definition__Table *a,
+			    const Synod__Definition__Table *b)
 {
 	for (size_t i = 0; i < b->n_fields; i++) {
 		const Synod__Definition__Field *f = b->fields[i];
@@ -234,7 +234,7 @@ static void compare_grown(struct compare *k, struct line_subject what,
 	compare_table_rules(k, what, was, t);
 	if (compare_same_table(k, was, t))
 		return;
-	put_table(&l, was, t);
+	put_differences(&l, was, t);
 	if (s->is_two_way && lacks_field(was, t))
 		line_put(&l, " (its values stay on each side)");
 	put_before(&l, was, t);
@@ -347,7 +347,7 @@ static void compare_table(struct compare *k, const Synod__Definition__Sync *was,
 		return;
 	}
 	if (former) {
-		put_table(&l, former, t);
+		put_differences(&l, former, t);
 		put_left(&l, former, t, k->compile->arena);
 		if (l.len == 0)
 			line_put(&l, "sides or conditions differ");

@@ -14,7 +14,7 @@
 
 /* -- one rule -------------------------------------------------------------- */
 
-/* mark_used has found every connection that the text names. */
+/* note_used has found every connection that the text names. */
 static uint32_t id_of(struct compile *c, const char *connection)
 {
 	return compile_connection(c, connection)->definition->id;
@@ -188,7 +188,7 @@ static void take_field_rule(struct work *w, const struct define_rule *r,
 	check_rule(w, r, f->policy, f);
 }
 
-static bool is_named(const struct define_conflicts *k, const char *name)
+static bool has_field_rule(const struct define_conflicts *k, const char *name)
 {
 	for (size_t i = 0; i < k->n_fields; i++)
 		if (strcmp(k->fields[i].name, name) == 0)
@@ -216,7 +216,8 @@ static void take_field_rules(struct work *w, const struct define_conflicts *own,
 		const struct define_rule *r = &all->fields[i];
 		Synod__Definition__Field *f = lookup_field(w->table, r->name);
 
-		if (f && !is_named(own, r->name) && (!is_whole || r->authority))
+		if (f && !has_field_rule(own, r->name) &&
+		    (!is_whole || r->authority))
 			take_field_rule(w, r, f);
 	}
 }
@@ -330,7 +331,8 @@ static bool is_asked_in(const Synod__Definition__Sync *s, const char *script)
 	return false;
 }
 
-static bool is_asked(const Synod__Definition__Definition *d, const char *script)
+static bool is_script_asked(const Synod__Definition__Definition *d,
+			    const char *script)
 {
 	for (size_t i = 0; i < d->n_syncs; i++)
 		if (is_asked_in(d->syncs[i], script))
@@ -338,7 +340,7 @@ static bool is_asked(const Synod__Definition__Definition *d, const char *script)
 	return false;
 }
 
-static bool is_written(const struct define_text *d, const char *script)
+static bool is_script_written(const struct define_text *d, const char *script)
 {
 	for (size_t i = 0; i < d->n_scripts; i++)
 		if (strcmp(d->scripts[i].name, script) == 0)
@@ -373,8 +375,8 @@ void compile_scripts(struct compile *c)
 		out->scripts[out->n_scripts++] = s;
 	}
 	for (size_t i = 0; old && i < old->n_scripts; i++)
-		if (!is_written(d, old->scripts[i]->name) &&
-		    is_asked(out, old->scripts[i]->name))
+		if (!is_script_written(d, old->scripts[i]->name) &&
+		    is_script_asked(out, old->scripts[i]->name))
 			out->scripts[out->n_scripts++] = old->scripts[i];
 	if (out->n_scripts > 1)
 		qsort(out->scripts, out->n_scripts, sizeof out->scripts[0],

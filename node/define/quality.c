@@ -8,7 +8,7 @@
 
 /* -- offline --------------------------------------------------------------- */
 
-static bool clears(const struct define_quality *q)
+static bool clears_fields(const struct define_quality *q)
 {
 	return q->on_fail == SYNOD__DEFINITION__QUALITY__ON_FAIL__CLEAR;
 }
@@ -19,17 +19,17 @@ static void check_clear(const struct define_sync *s,
 			const struct define_quality *q,
 			struct config_problems *problems)
 {
-	if (clears(q) && s->is_two_way)
+	if (clears_fields(q) && s->is_two_way)
 		define_conflict(
 			problems, q->on_fail_key->value,
 			"'null' is of one-way syncs only",
 			"the NULL would come back and write over the value; "
 			"dlq keeps the row back");
-	else if (clears(q) && !q->fields_key)
+	else if (clears_fields(q) && !q->fields_key)
 		define_conflict(problems, q->on_fail_key->value,
 				"which fields shall be NULL?",
 				"fields: [NAME]");
-	else if (!clears(q) && q->fields_key)
+	else if (!clears_fields(q) && q->fields_key)
 		define_conflict(problems, q->fields_key,
 				"'fields' belongs to on_fail: null",
 				"a check names its fields itself: row.NAME");
@@ -65,7 +65,7 @@ struct search {
 	struct arena *arena;
 };
 
-static void look(void *ctx, struct bytes name, size_t at)
+static void note_asked(void *ctx, struct bytes name, size_t at)
 {
 	struct search *s = ctx;
 	const char *field = arena_text(s->arena, name.data, name.len);
@@ -77,13 +77,14 @@ static void look(void *ctx, struct bytes name, size_t at)
 }
 
 /* Where a field is missing that the rule needs; NULL: none is. */
-static const char *missing(struct compile *c, const struct define_quality *q,
-			   const Synod__Definition__Table *t,
-			   struct config_place *place)
+static const char *find_missing(struct compile *c,
+				const struct define_quality *q,
+				const Synod__Definition__Table *t,
+				struct config_place *place)
 {
 	struct search s = {.table = t, .arena = c->arena};
 
-	(void)script_asks(q->check, look, &s, NULL, NULL);
+	(void)script_asks(q->check, note_asked, &s, NULL, NULL);
 	if (s.missing)
 		*place = define_place(q->check_key->value, s.at);
 	for (size_t i = 0; i < q->n_fields && !s.missing; i++) {
@@ -98,9 +99,10 @@ static const char *missing(struct compile *c, const struct define_quality *q,
 }
 
 /* Does the rule name this table? -1: it names none. */
-static int is_meant(const struct define_quality *q, const struct define_sync *s,
-		    const struct define_table *text,
-		    const Synod__Definition__Table *t)
+static int names_table(const struct define_quality *q,
+		       const struct define_sync *s,
+		       const struct define_table *text,
+		       const Synod__Definition__Table *t)
 {
 	const char *written = define_side(text, s->members[0].text, NULL);
 
@@ -131,8 +133,8 @@ static bool check_keys(struct compile *c, const struct define_quality *q,
 	return is_good;
 }
 
-static Synod__Definition__Quality *make(struct compile *c,
-					const struct define_quality *q)
+static Synod__Definition__Quality *make_quality(struct compile *c,
+						const struct define_quality *q)
 {
 	Synod__Definition__Quality *out = arena_alloc(c->arena, sizeof *out);
 
@@ -157,16 +159,16 @@ bool compile_quality(struct compile *c, const struct define_sync *s,
 				 (s->n_quality + 1) * sizeof(t->quality[0]));
 	for (size_t i = 0; i < s->n_quality; i++) {
 		const struct define_quality *q = &s->quality[i];
-		int meant = is_meant(q, s, text, t);
+		int meant = names_table(q, s, text, t);
 		struct config_place place = {0};
-		const char *name = meant ? missing(c, q, t, &place) : NULL;
+		const char *name = meant ? find_missing(c, q, t, &place) : NULL;
 
 		if (meant == 0 || (meant < 0 && name))
 			continue;
 		if (name)
 			compile_report_field(c, place, name, t);
 		is_good &= !name && check_keys(c, q, t);
-		t->quality[t->n_quality++] = make(c, q);
+		t->quality[t->n_quality++] = make_quality(c, q);
 	}
 	return is_good;
 }
@@ -205,7 +207,7 @@ void compile_check_quality(struct compile *c, const struct define_sync *s,
 					    s->members[0].text);
 			continue;
 		}
-		const char *name = missing(c, q, out->tables[0], &place);
+		const char *name = find_missing(c, q, out->tables[0], &place);
 		if (out->n_tables == 1) {
 			compile_report_field(c, place, name, out->tables[0]);
 			continue;

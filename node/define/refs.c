@@ -84,9 +84,11 @@ static const char *missing_key(const struct compile *c,
 	return create_reference(k->connector, child->side->table, &r, c->arena);
 }
 
-static void say(struct compile *c, const struct compile_connection *source,
-		const struct compile_connection *k,
-		const struct reference_fact *f, const char *replace)
+static void tell_missing_key(struct compile *c,
+			     const struct compile_connection *source,
+			     const struct compile_connection *k,
+			     const struct reference_fact *f,
+			     const char *replace)
 {
 	const struct connector_table *child = compile_table_of(k, f->child_id);
 	const struct connector_table *parent =
@@ -130,7 +132,8 @@ bool compile_refer(struct compile *c, size_t source,
 		if (!find_key(&found[i], &wanted, &there, &replace) ||
 		    there.on_delete != wanted.on_delete ||
 		    there.on_update != wanted.on_update)
-			say(c, &c->connections[source], k, &wanted, replace);
+			tell_missing_key(c, &c->connections[source], k, &wanted,
+					 replace);
 	}
 	return true;
 }

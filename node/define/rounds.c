@@ -24,8 +24,9 @@ struct rounds {
 	struct connector_findings answer;
 };
 
-static int ask(const struct rounds *r, const struct connector_table *tables,
-	       size_t n, struct connector_findings *out, struct err *e)
+static int ask_check(const struct rounds *r,
+		     const struct connector_table *tables, size_t n,
+		     struct connector_findings *out, struct err *e)
 {
 	struct compile *c = r->c;
 	const struct connector_target target = compile_target(c, r->k);
@@ -64,8 +65,8 @@ static bool find_names(struct rounds *r)
 }
 
 /* Behind the last round that has one of its names. last: by `first`. */
-static void place(struct rounds *r, const Synod__Definition__Sync *s,
-		  size_t *last)
+static void place_sync(struct rounds *r, const Synod__Definition__Sync *s,
+		       size_t *last)
 {
 	size_t round = 1;
 
@@ -80,8 +81,8 @@ static void place(struct rounds *r, const Synod__Definition__Sync *s,
 }
 
 /* Returns how many. */
-static size_t gather(const struct rounds *r, size_t round,
-		     struct connector_table *out)
+static size_t gather_round(const struct rounds *r, size_t round,
+			   struct connector_table *out)
 {
 	size_t n = 0;
 
@@ -95,14 +96,14 @@ static size_t gather(const struct rounds *r, size_t round,
 	return n;
 }
 
-static bool is_text(const char *a, const char *b)
+static bool is_same_text(const char *a, const char *b)
 {
 	return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
-static bool is_news(const struct rounds *r, size_t round,
-		    const struct connector_finding *f,
-		    const struct connector_findings *known)
+static bool is_new_finding(const struct rounds *r, size_t round,
+			   const struct connector_finding *f,
+			   const struct connector_findings *known)
 {
 	struct reference_fact fact;
 
@@ -112,16 +113,16 @@ static bool is_news(const struct rounds *r, size_t round,
 		return t && r->round[t - r->k->tables] == round;
 	}
 	for (size_t i = 0; i < known->n; i++)
-		if (is_text(known->list[i].table, f->table) &&
-		    is_text(known->list[i].text, f->text) &&
-		    is_text(known->list[i].repair, f->repair))
+		if (is_same_text(known->list[i].table, f->table) &&
+		    is_same_text(known->list[i].text, f->text) &&
+		    is_same_text(known->list[i].repair, f->repair))
 			return false;
 	return true;
 }
 
 /* To a check: it does not look at ids, nor at what a constant says. */
-static bool is_alike(const struct connector_table *a,
-		     const struct connector_table *b)
+static bool is_checked_alike(const struct connector_table *a,
+			     const struct connector_table *b)
 {
 	const Synod__Definition__Side *x = a->side, *y = b->side;
 
@@ -146,7 +147,7 @@ static bool is_alike(const struct connector_table *a,
 static bool is_answered(const struct rounds *r)
 {
 	for (size_t i = 0; i < r->n_names; i++)
-		if (!is_alike(&r->asked[i], &r->now[i]))
+		if (!is_checked_alike(&r->asked[i], &r->now[i]))
 			return false;
 	return true;
 }
@@ -176,18 +177,18 @@ static struct connector_finding finding_now(const struct rounds *r, size_t i)
 static int take_round(struct rounds *r, size_t round,
 		      struct connector_findings *out, struct err *e)
 {
-	r->n_names = gather(r, round, r->now);
+	r->n_names = gather_round(r, round, r->now);
 	if (round == 1 || !is_answered(r)) {
 		r->answer = (struct connector_findings){.arena = out->arena};
 		memcpy(r->asked, r->now, r->n_names * sizeof *r->now);
-		int rc = ask(r, r->asked, r->n_names, &r->answer, e);
+		int rc = ask_check(r, r->asked, r->n_names, &r->answer, e);
 		if (rc)
 			return rc;
 	}
 	for (size_t i = 0; i < r->answer.n; i++) {
 		const struct connector_finding f = finding_now(r, i);
 
-		if (!is_news(r, round, &f, out))
+		if (!is_new_finding(r, round, &f, out))
 			continue;
 		connector_find(out, false, NULL, NULL, "%s", "");
 		out->list[out->n - 1] = f;
@@ -207,10 +208,10 @@ int compile_ask_tables(struct compile *c, const struct compile_connection *k,
 	int rc = 0;
 
 	if (!find_names(&r))
-		return ask(&r, k->tables, k->n_tables, out, e);
+		return ask_check(&r, k->tables, k->n_tables, out, e);
 	size_t *last = arena_copy(c->arena, r.round, bytes);
 	for (size_t i = 0; i < c->out->n_syncs; i++)
-		place(&r, c->out->syncs[i], last);
+		place_sync(&r, c->out->syncs[i], last);
 	r.now = arena_alloc(c->arena, k->n_tables * sizeof *r.now);
 	r.asked = arena_alloc(c->arena, k->n_tables * sizeof *r.asked);
 	for (size_t round = 1; round <= r.n && rc == 0; round++)

@@ -15,7 +15,7 @@ static const char prefix[] = "secret://";
 /* A file of secrets is the owner's, or his and his group's. */
 enum { MODE_OTHERS = 07 };
 
-static void below(char *dst, const char *folder, size_t len)
+static void folder_below(char *dst, const char *folder, size_t len)
 {
 	int n = snprintf(dst, SECRETS_DIR_MAX, "%.*s%ssecrets", (int)len,
 			 folder, len > 0 ? "/" : "");
@@ -32,10 +32,10 @@ void secrets_init(struct secrets *s, const char *folder,
 	if (folder && strlen(folder) < SECRETS_DIR_MAX)
 		memcpy(s->dirs[0], folder, strlen(folder) + 1);
 	else if (config_file)
-		below(s->dirs[0], config_file,
-		      slash ? (size_t)(slash - config_file) : 0);
+		folder_below(s->dirs[0], config_file,
+			     slash ? (size_t)(slash - config_file) : 0);
 	if (data)
-		below(s->dirs[1], data, strlen(data));
+		folder_below(s->dirs[1], data, strlen(data));
 }
 
 /* Everything of a regular file, without the newline at its end. */
@@ -78,8 +78,8 @@ static int read_file(int fd, const char *path, char *buf, size_t cap,
 }
 
 /* ERR_NOTFOUND, without a text: look in the next folder. */
-static int look(const char *dir, const char *name, char *buf, size_t cap,
-		struct err *e)
+static int read_secret(const char *dir, const char *name, char *buf, size_t cap,
+		       struct err *e)
 {
 	char path[SECRETS_DIR_MAX + LIMIT_NAME_BYTES + 2];
 
@@ -97,8 +97,8 @@ static int look(const char *dir, const char *name, char *buf, size_t cap,
 	return rc;
 }
 
-static int get(void *ctx, const char *reference, char *buf, size_t cap,
-	       struct err *e)
+static int get_secret(void *ctx, const char *reference, char *buf, size_t cap,
+		      struct err *e)
 {
 	const struct secrets *s = ctx;
 	const char *name = reference + sizeof prefix - 1;
@@ -115,9 +115,9 @@ static int get(void *ctx, const char *reference, char *buf, size_t cap,
 	if (!config_value_name(name))
 		return err_set(e, ERR_INVALID, "%.80s is no name of a secret",
 			       reference);
-	int rc = look(given ? given : "", name, buf, cap, e);
+	int rc = read_secret(given ? given : "", name, buf, cap, e);
 	for (size_t i = 0; i < SECRETS_DIRS && rc == ERR_NOTFOUND; i++)
-		rc = look(s->dirs[i], name, buf, cap, e);
+		rc = read_secret(s->dirs[i], name, buf, cap, e);
 	if (rc == ERR_NOTFOUND)
 		return err_set(e, ERR_NOTFOUND,
 			       "secret '%s' is not on this node: put it into "
@@ -133,5 +133,5 @@ static int get(void *ctx, const char *reference, char *buf, size_t cap,
 
 struct connector_secrets secrets_port(struct secrets *s)
 {
-	return (struct connector_secrets){.ctx = s, .get = get};
+	return (struct connector_secrets){.ctx = s, .get = get_secret};
 }

@@ -7,8 +7,8 @@
 #include "node/define/text.h"
 #include "proto/limits.h"
 
-static const char mark[] = "$site";
-enum { MARK_LEN = sizeof mark - 1, KEY_MAX = LIMIT_NAME_BYTES * 3 };
+static const char site_word[] = "$site";
+enum { SITE_WORD_LEN = sizeof site_word - 1, KEY_MAX = LIMIT_NAME_BYTES * 3 };
 
 struct writer {
 	struct define_text *d;
@@ -43,13 +43,13 @@ static void chain_add(struct chain *c, struct yaml_node *node)
 	c->node->n++;
 }
 
-static bool is_full(const struct writer *w)
+static bool is_too_large(const struct writer *w)
 {
 	return w->arena->used_bytes > LIMIT_SITES_BYTES;
 }
 
 /* Among these brothers; NULL: none is called so. */
-static struct yaml_node *find(struct yaml_node *first, const char *name)
+static struct yaml_node *find_brother(struct yaml_node *first, const char *name)
 {
 	while (first && strcmp(first->text, name) != 0)
 		first = first->next;
@@ -60,7 +60,7 @@ static struct yaml_node *value_of(const struct yaml_node *mapping,
 				  const char *name)
 {
 	struct yaml_node *key = mapping && mapping->kind == TREE_MAPPING
-					? find(mapping->first, name)
+					? find_brother(mapping->first, name)
 					: NULL;
 
 	return key ? key->value : NULL;
@@ -68,8 +68,8 @@ static struct yaml_node *value_of(const struct yaml_node *mapping,
 
 /* -- copies ---------------------------------------------------------------- */
 
-static struct yaml_node *twin(struct writer *w, const struct yaml_node *node,
-			      const char *text)
+static struct yaml_node *twin_of(struct writer *w, const struct yaml_node *node,
+				 const char *text)
 {
 	struct yaml_node *out = arena_copy(w->arena, node, sizeof *node);
 
@@ -84,25 +84,25 @@ static struct yaml_node *twin(struct writer *w, const struct yaml_node *node,
 
 /* In a condition or an expression a site is a value: a number where all of its
  * list are, else a text, which gets the quotes that it lacks. */
-static void replace(struct writer *w, struct yaml_node *node, struct site s,
-		    bool is_code)
+static void replace_site(struct writer *w, struct yaml_node *node,
+			 struct site s, bool is_code)
 {
 	const char *site = s.list->sites[s.at];
 	size_t n = 0, len = 0;
 	char quote = 0;
 
-	for (const char *at = node->text; (at = strstr(at, mark)); at++)
+	for (const char *at = node->text; (at = strstr(at, site_word)); at++)
 		n++;
-	if (n == 0 || is_full(w))
+	if (n == 0 || is_too_large(w))
 		return;
 	size_t cap = node->len + n * (strlen(site) + 2) + 1;
 	char *out = arena_alloc(w->arena, cap);
 	for (const char *at = node->text; *at;) {
-		if (strncmp(at, mark, MARK_LEN) == 0) {
+		if (strncmp(at, site_word, SITE_WORD_LEN) == 0) {
 			bool is_bare = is_code && !quote && s.list->has_words;
 			len += (size_t)snprintf(out + len, cap - len,
 						is_bare ? "'%s'" : "%s", site);
-			at += MARK_LEN;
+			at += SITE_WORD_LEN;
 			continue;
 		}
 		if (*at == quote)
@@ -123,19 +123,20 @@ static bool is_code_key(const char *key)
 }
 
 /* With all that is below it, for that site. */
-static struct yaml_node *copy(struct writer *w, const struct yaml_node *node,
-			      struct site s, bool is_code)
+static struct yaml_node *copy_for_site(struct writer *w,
+				       const struct yaml_node *node,
+				       struct site s, bool is_code)
 {
 	if (!node)
 		return NULL;
-	struct yaml_node *out = twin(w, node, NULL);
+	struct yaml_node *out = twin_of(w, node, NULL);
 	struct chain c = chain_begin(out);
-	replace(w, out, s, is_code);
-	out->value =
-		copy(w, node->value, s, is_code || is_code_key(node->text));
-	for (const struct yaml_node *i = node->first; i && !is_full(w);
+	replace_site(w, out, s, is_code);
+	out->value = copy_for_site(w, node->value, s,
+				   is_code || is_code_key(node->text));
+	for (const struct yaml_node *i = node->first; i && !is_too_large(w);
 	     i = i->next)
-		chain_add(&c, copy(w, i, s, is_code));
+		chain_add(&c, copy_for_site(w, i, s, is_code));
 	return out;
 }
 
@@ -143,18 +144,18 @@ static struct yaml_node *copy(struct writer *w, const struct yaml_node *node,
 static struct yaml_node *copy_key(struct writer *w, const struct yaml_node *key,
 				  const char *name, struct site s, bool is_code)
 {
-	struct yaml_node *out = twin(w, key, name);
+	struct yaml_node *out = twin_of(w, key, name);
 
-	out->value = copy(w, key->value, s, is_code);
+	out->value = copy_for_site(w, key->value, s, is_code);
 	return out;
 }
 
 /* In place of one that stands among brothers; the brothers that are written
  * stay linked until all is done, so that they can be looked through. */
-static void keep(struct writer *w, struct chain *c,
-		 const struct yaml_node *node)
+static void retain_node(struct writer *w, struct chain *c,
+			const struct yaml_node *node)
 {
-	struct yaml_node *out = twin(w, node, NULL);
+	struct yaml_node *out = twin_of(w, node, NULL);
 
 	out->origin = node->origin;
 	chain_add(c, out);
@@ -185,12 +186,12 @@ static void write_connections(struct writer *w, struct yaml_node *mapping)
 				? define_list_named(w->d, key->text)
 				: NULL;
 		if (!l) {
-			keep(w, &c, key);
+			retain_node(w, &c, key);
 			continue;
 		}
 		drop_key(key->value, "sites");
 		for (size_t i = 0; i < l->n; i++)
-			if (!find(first, l->connections[i]))
+			if (!find_brother(first, l->connections[i]))
 				chain_add(&c,
 					  copy_key(w, key, l->connections[i],
 						   (struct site){l, i}, false));
@@ -204,7 +205,7 @@ static void write_members(struct writer *w, struct yaml_node *node)
 {
 	if (node && node->kind == TREE_TEXT &&
 	    define_list_named(w->d, node->text)) {
-		struct yaml_node *item = twin(w, node, NULL);
+		struct yaml_node *item = twin_of(w, node, NULL);
 		*node = (struct yaml_node){.kind = TREE_LIST,
 					   .place = node->place,
 					   .text = "",
@@ -218,10 +219,11 @@ static void write_members(struct writer *w, struct yaml_node *node)
 		const struct define_list *l =
 			define_list_named(w->d, item->text);
 		if (!l)
-			keep(w, &c, item);
-		for (size_t i = 0; l && i < l->n && !is_full(w); i++)
-			if (!find(first, l->connections[i]))
-				chain_add(&c, twin(w, item, l->connections[i]));
+			retain_node(w, &c, item);
+		for (size_t i = 0; l && i < l->n && !is_too_large(w); i++)
+			if (!find_brother(first, l->connections[i]))
+				chain_add(&c,
+					  twin_of(w, item, l->connections[i]));
 	}
 }
 
@@ -229,7 +231,8 @@ static bool is_member(const struct writer *w, const char *name)
 {
 	for (size_t i = 0; i < 3; i++) {
 		const struct yaml_node *m = w->members[i];
-		if (m && (strcmp(m->text, name) == 0 || find(m->first, name)))
+		if (m && (strcmp(m->text, name) == 0 ||
+			  find_brother(m->first, name)))
 			return true;
 	}
 	return false;
@@ -256,14 +259,14 @@ static bool write_key(struct writer *w, struct keys *k,
 
 	if (way && !is_member(w, key->text))
 		l = define_list_named(w->d, key->text + way);
-	for (size_t i = 0; l && i < l->n && !is_full(w); i++) {
+	for (size_t i = 0; l && i < l->n && !is_too_large(w); i++) {
 		if (!is_member(w, l->connections[i]) ||
 		    (is_meant && k->is_alone))
 			continue;
 		is_meant = true;
 		snprintf(name, sizeof name, "%.*s%s", (int)way, key->text,
 			 l->connections[i]);
-		if (!find(k->first, name))
+		if (!find_brother(k->first, name))
 			chain_add(&k->out,
 				  copy_key(w, key, name, (struct site){l, i},
 					   k->is_code || way > 0));
@@ -302,7 +305,7 @@ static void write_keys(struct writer *w, struct yaml_node *node,
 		write_keys(w, key->value, key->text);
 		if (key->kind != TREE_TEXT ||
 		    (!is_of_another(w, key->text) && !write_key(w, &k, key)))
-			keep(w, &k.out, key);
+			retain_node(w, &k.out, key);
 	}
 }
 
@@ -324,16 +327,16 @@ static void write_shares(struct writer *w, struct keys *k,
 {
 	char name[KEY_MAX];
 
-	for (size_t i = 0; i < w->from->n && !is_full(w); i++) {
+	for (size_t i = 0; i < w->from->n && !is_too_large(w); i++) {
 		snprintf(name, sizeof name, "%s-%s", key->text,
 			 w->from->sites[i]);
-		if (find(k->first, name))
+		if (find_brother(k->first, name))
 			continue;
 		struct yaml_node *share = copy_key(
 			w, key, name, (struct site){w->from, i}, false);
 		struct yaml_node *from = value_of(share->value, "from");
 		if (from)
-			*from = *twin(w, from, w->from->connections[i]);
+			*from = *twin_of(w, from, w->from->connections[i]);
 		write_sync(w, share->value);
 		chain_add(&k->out, share);
 	}
@@ -354,7 +357,7 @@ static void write_syncs(struct writer *w, struct yaml_node *mapping)
 			continue;
 		}
 		write_sync(w, key->value);
-		keep(w, &k.out, key);
+		retain_node(w, &k.out, key);
 	}
 }
 
@@ -371,7 +374,7 @@ void define_sites_write_out(struct define_text *d,
 		write_connections(&w, connections);
 	if (syncs && syncs->kind == TREE_MAPPING)
 		write_syncs(&w, syncs);
-	if (!is_full(&w))
+	if (!is_too_large(&w))
 		return;
 	config_problem_add(problems, (struct config_place){0}, PROBLEM_LIMIT,
 			   "the text is too large for so many sites: at most "

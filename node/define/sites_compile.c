@@ -98,8 +98,7 @@ static const char *find_changed(const struct compile *c,
 	return NULL;
 }
 
-void compile_check_kept_sites(struct compile *c,
-			      const Synod__Definition__Sync *s)
+void compile_check_sites(struct compile *c, const Synod__Definition__Sync *s)
 {
 	const char *list = find_changed(c, s);
 

@@ -129,8 +129,8 @@ static bool is_like(const char *a, struct about x, const char *b,
 			      (struct bytes){(const uint8_t *)y.site, y.len});
 }
 
-static bool is_alike(const struct define_change *a, struct about x,
-		     const struct define_change *b, struct about y)
+static bool is_line_alike(const struct define_change *a, struct about x,
+			  const struct define_change *b, struct about y)
 {
 	bool is_same_site =
 		x.len == y.len && strncmp(x.site, y.site, x.len) == 0;
@@ -141,7 +141,7 @@ static bool is_alike(const struct define_change *a, struct about x,
 	       is_like(a->text, x, b->text, y);
 }
 
-static bool is_next(struct about a, struct about b)
+static bool is_next_site(struct about a, struct about b)
 {
 	char *end_a, *end_b;
 	unsigned long x = strtoul(a.site, &end_a, 10);
@@ -160,7 +160,7 @@ static const char *name_all(struct define_plan *p, const char *what,
 	line_put(&l, "%.*s", (int)(sites[0].site - what), what);
 	for (size_t from = l.len; i < n && l.len - from < NAMES_BYTES; i++) {
 		size_t first = i;
-		while (i + 1 < n && is_next(sites[i], sites[i + 1]))
+		while (i + 1 < n && is_next_site(sites[i], sites[i + 1]))
 			i++;
 		line_put(&l, "%s%.*s", first ? ", " : "", (int)sites[first].len,
 			 sites[first].site);
@@ -191,7 +191,7 @@ void compare_fold_sites(const struct compile *c)
 		for (size_t j = i + 1; j < p->n_changes; j++) {
 			struct define_change *other = &p->changes[j];
 			if (!all[j].site || other->is_repeated ||
-			    !is_alike(first, all[i], other, all[j]))
+			    !is_line_alike(first, all[i], other, all[j]))
 				continue;
 			other->is_repeated = true;
 			sites[n++] = all[j];

@@ -55,8 +55,8 @@ static void report_table(struct table_work *w, const struct table_side *s,
 		is_elsewhere(w) ? "; --create makes it there" : "");
 }
 
-static void describe(struct table_work *w, struct table_side *s,
-		     const char *member)
+static void describe_side(struct table_work *w, struct table_side *s,
+			  const char *member)
 {
 	struct compile *c = w->c;
 	struct err e = {0};
@@ -189,8 +189,8 @@ static Synod__Definition__Side *make_side(struct table_work *w, size_t i)
 	out->columns = arena_zero(arena, w->n_fields, sizeof(out->columns[0]));
 	for (size_t j = 0; j < w->n_fields; j++)
 		out->columns[j] = lend(w->fields[j].columns[i]->name);
-	out->constants = s->part.constants;
-	out->n_constants = s->part.n_constants;
+	out->constants = s->slice.constants;
+	out->n_constants = s->slice.n_constants;
 	take_ignored(w, i, out);
 	return out;
 }
@@ -205,8 +205,8 @@ static bool are_tied(const struct table_work *w, size_t a, size_t b)
 	return false;
 }
 
-static void tie(Synod__Definition__Table *t, Synod__Definition__Field *a,
-		Synod__Definition__Field *b)
+static void tie_fields(Synod__Definition__Table *t, Synod__Definition__Field *a,
+		       Synod__Definition__Field *b)
 {
 	const char *was = b->tie;
 
@@ -227,7 +227,7 @@ static void take_ties(const struct table_work *w, Synod__Definition__Table *t)
 	for (size_t i = 0; i < t->n_fields; i++)
 		for (size_t j = 0; j < i; j++)
 			if (are_tied(w, j, i))
-				tie(t, t->fields[j], t->fields[i]);
+				tie_fields(t, t->fields[j], t->fields[i]);
 }
 
 static Synod__Definition__Table *make_table(struct table_work *w)
@@ -267,7 +267,7 @@ Synod__Definition__Table *compile_table(struct compile *c,
 
 	w.sides = arena_zero(c->arena, w.n_sides, sizeof(w.sides[0]));
 	for (size_t i = 0; i < w.n_sides; i++)
-		describe(&w, &w.sides[i], s->members[i].text);
+		describe_side(&w, &w.sides[i], s->members[i].text);
 	table_use(&w);
 	if (!is_everywhere(&w) || w.is_bad)
 		return NULL;

@@ -40,7 +40,7 @@ static void report_column(struct table_work *w, const struct table_side *s,
 			  const char *name, struct config_place place)
 {
 	struct config_nearest near = config_nearest_init(name);
-	if (slice_constant(&s->part, name)) {
+	if (slice_constant(&s->slice, name)) {
 		table_report(w, place, PROBLEM_CONFLICT,
 			     "the column has a constant, and is no field");
 		return;
@@ -115,7 +115,7 @@ static struct table_field *make_field(struct table_work *w,
 }
 
 /* The field goes in unless it is there already, as the same pair. */
-static void keep_field(struct table_work *w, const struct table_field *f)
+static void add_field(struct table_work *w, const struct table_field *f)
 {
 	for (size_t i = 0; i < w->n_fields; i++) {
 		struct table_field *other = &w->fields[i];
@@ -155,8 +155,8 @@ static bool may_lose(const struct table_work *w,
 }
 
 /* A field that is written down. One that only one side has is none. */
-static void take_written(struct table_work *w, const struct define_field *text,
-			 bool is_key)
+static void take_written_field(struct table_work *w,
+			       const struct define_field *text, bool is_key)
 {
 	struct table_field *f = make_field(w, text->node->place);
 	bool is_whole = true;
@@ -185,7 +185,7 @@ static void take_written(struct table_work *w, const struct define_field *text,
 		}
 	}
 	if (is_whole)
-		keep_field(w, f);
+		add_field(w, f);
 }
 
 /* By `except`, or because a field names it for some sides only. */
@@ -222,7 +222,7 @@ static void take_same(struct table_work *w,
 		    is_left_out(w, i, f->columns[i]->name))
 			return;
 	}
-	keep_field(w, f);
+	add_field(w, f);
 }
 
 /* A name that no side has was meant for a column that would be synced now. */
@@ -252,10 +252,10 @@ void table_take_fields(struct table_work *w)
 
 	check_except(w);
 	for (size_t i = 0; i < t->n_keys; i++)
-		take_written(w, &t->keys[i], true);
+		take_written_field(w, &t->keys[i], true);
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (!t->fields[i].is_all)
-			take_written(w, &t->fields[i], false);
+			take_written_field(w, &t->fields[i], false);
 	for (size_t i = 0; i < first->n; i++)
 		if (has_others || first->columns[i].is_key)
 			take_same(w, &first->columns[i]);
@@ -478,7 +478,7 @@ static int64_t largest_in(enum native_kind kind, const char *native)
 	return limit.is_declared ? limit.max : INT64_MAX;
 }
 
-bool table_holds_long(enum native_kind kind, const char *native)
+bool table_takes_long(enum native_kind kind, const char *native)
 {
 	return largest_in(kind, native) == INT64_MAX;
 }

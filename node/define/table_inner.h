@@ -18,9 +18,9 @@ struct table_side {
 	const char *name; /* of the connection */
 	struct connector_schema schema;
 	const struct yaml_node *node;
-	const char *lacks;            /* the table, which it has not; or NULL */
-	Synod__Definition__Side part; /* nothing but its constants */
-	bool is_described;            /* schema and part are whole */
+	const char *lacks; /* the table, which it has not; or NULL */
+	Synod__Definition__Side slice; /* nothing but its constants */
+	bool is_described;             /* schema and slice are whole */
 };
 
 struct table_work {
@@ -46,10 +46,10 @@ table_report(struct table_work *w, struct config_place place,
  * False: problems say why. */
 bool table_take_constants(struct table_work *w, size_t side);
 /* Of a table that is to be made: their columns come in front of those of the
- * schema, as a part of its key. part gets their names. */
+ * schema, as a part of its key. slice gets their names. */
 void table_make_constants(struct table_work *w, const struct table_side *into,
 			  struct connector_schema *schema,
-			  Synod__Definition__Side *part);
+			  Synod__Definition__Side *slice);
 
 /* -- used.c --------------------------------------------------------- */
 /* The sync has the table on the sides that have it or will, unless another one
@@ -103,6 +103,6 @@ struct compile_column table_column_of(const struct table_work *w,
 				      const struct table_field *f, size_t side);
 
 /* Does a column of this type take all numbers of 64 bits? */
-bool table_holds_long(enum native_kind kind, const char *native);
+bool table_takes_long(enum native_kind kind, const char *native);
 
 #endif

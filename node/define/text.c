@@ -145,9 +145,9 @@ const char *define_option(const struct define_connection *c,
 }
 
 /* A name of its own there, or the one for all. */
-static const char *choose(const struct config_others *sides,
-			  const char *connection, const char *all,
-			  const struct yaml_node **node)
+static const char *choose_name(const struct config_others *sides,
+			       const char *connection, const char *all,
+			       const struct yaml_node **node)
 {
 	const struct yaml_node *key = define_key(sides, connection);
 	const char *text = text_of(key);
@@ -170,7 +170,7 @@ const char *define_side(const struct define_table *t, const char *connection,
 	for (size_t i = 0; i < t->n_called; i++)
 		if (strcmp(t->called[i].name, connection) == 0)
 			return t->called[i].text;
-	return choose(&t->sides, connection, t->table, node);
+	return choose_name(&t->sides, connection, t->table, node);
 }
 
 bool define_takes_others(const struct define_table *t)
@@ -194,7 +194,7 @@ const char *define_column(const struct define_field *f, const char *connection,
 {
 	if (node)
 		*node = f->node;
-	return choose(&f->sides, connection, f->column, node);
+	return choose_name(&f->sides, connection, f->column, node);
 }
 
 struct config_place define_place(const struct yaml_node *node, size_t at)
@@ -221,7 +221,7 @@ struct rewrite {
 };
 
 /* The code point at a place of valid UTF-8. */
-static uint32_t decode(const char *text, size_t *n)
+static uint32_t decode_point(const char *text, size_t *n)
 {
 	const unsigned char *c = (const unsigned char *)text;
 	size_t len = *c < 0x80 ? 1 : *c < 0xe0 ? 2 : *c < 0xf0 ? 3 : 4;
@@ -237,7 +237,7 @@ static bool is_break(const struct rewrite *r, size_t *n)
 	char text[5] = "";
 	for (size_t i = 0; i < 4 && r->at + i < r->from.len; i++)
 		text[i] = (char)r->from.data[r->at + i];
-	uint32_t point = decode(text, n);
+	uint32_t point = decode_point(text, n);
 	if (text[0] == '\r' && text[1] == '\n')
 		*n = 2;
 	return point == '\n' || point == '\r' || point == 0x85 ||
@@ -269,7 +269,7 @@ static void put_quoted(struct rewrite *r, const char *text)
 {
 	for (const char *c = text; *c;) {
 		size_t n = 1;
-		uint32_t point = decode(c, &n);
+		uint32_t point = decode_point(c, &n);
 		bool is_shown = (point >= 0x20 && point < 0x7f) ||
 				(point > 0xa0 && point < 0x2000) ||
 				(point > 0x206f && point < 0xd800);

@@ -30,9 +30,9 @@ static size_t find_refusal(const struct compile_field *f,
 }
 
 /* Where nothing can be lost there is nothing to allow. */
-static void take(const struct compile_field *f,
-		 const struct connector_column *c, bool has_notes,
-		 Synod__Definition__Field *out)
+static void take_type(const struct compile_field *f,
+		      const struct connector_column *c, bool has_notes,
+		      Synod__Definition__Field *out)
 {
 	bool has_name = c->type == VALUE_NATIVE || c->type == VALUE_ENUM;
 	out->type = (uint32_t)c->type;
@@ -41,10 +41,10 @@ static void take(const struct compile_field *f,
 }
 
 /* "numeric(10,2) on 'crm' cannot hold TEXT of 'shop': why; way out". */
-static const char *explain(struct arena *arena,
-			   const struct compile_column *from,
-			   const struct compile_column *at,
-			   const struct contract_answer *answer)
+static const char *explain_answer(struct arena *arena,
+				  const struct compile_column *from,
+				  const struct compile_column *at,
+				  const struct contract_answer *answer)
 {
 	char text[1024];
 	bool is_some = answer->verdict == CONTRACT_CONDITION;
@@ -66,8 +66,9 @@ static void add_note(struct compile_types *out, bool is_fatal, size_t into,
 }
 
 /* What becomes of the values of one side on another. */
-static void judge(const struct compile_field *f, size_t from, size_t into,
-		  const struct connector_column *c, struct compile_types *out)
+static void judge_pair(const struct compile_field *f, size_t from, size_t into,
+		       const struct connector_column *c,
+		       struct compile_types *out)
 {
 	const struct compile_column *a = &f->columns[from];
 	const struct compile_column *b = &f->columns[into];
@@ -86,7 +87,7 @@ static void judge(const struct compile_field *f, size_t from, size_t into,
 		return;
 	bool is_fatal = answer.verdict == CONTRACT_REFUSED ||
 			(answer.verdict == CONTRACT_LOSSY && !f->is_lossy);
-	add_note(out, is_fatal, into, explain(f->arena, a, b, &answer),
+	add_note(out, is_fatal, into, explain_answer(f->arena, a, b, &answer),
 		 arena_strdup(f->arena, answer.reason));
 }
 
@@ -103,7 +104,7 @@ static void judge_all(const struct compile_field *f,
 	for (size_t from = 0; from < n_from; from++)
 		for (size_t into = 0; into < f->n; into++)
 			if (into != from)
-				judge(f, from, into, c, out);
+				judge_pair(f, from, into, c, out);
 }
 
 static void note_refusal(const struct compile_field *f, size_t candidate,
@@ -117,7 +118,8 @@ static void note_refusal(const struct compile_field *f, size_t candidate,
 	*out = (struct compile_types){
 		.notes = arena_alloc(f->arena, sizeof(out->notes[0]))};
 	add_note(out, true, at,
-		 explain(f->arena, &f->columns[candidate], k, &answer), reason);
+		 explain_answer(f->arena, &f->columns[candidate], k, &answer),
+		 reason);
 }
 
 static bool is_in_force(const struct compile_field *f,
@@ -140,8 +142,9 @@ static bool is_turn(const struct compile_field *f,
 	return (c->type == VALUE_NATIVE) == (turn == TURN_NATIVE);
 }
 
-static bool choose(const struct compile_field *f,
-		   Synod__Definition__Field *field, struct compile_types *out)
+static bool choose_type(const struct compile_field *f,
+			Synod__Definition__Field *field,
+			struct compile_types *out)
 {
 	bool is_judged = false;
 	struct compile_types first = {0};
@@ -159,7 +162,7 @@ static bool choose(const struct compile_field *f,
 			else
 				judge_all(f, c, &tried);
 			if (tried.n_fatal == 0) {
-				take(f, c, tried.n_notes > 0, field);
+				take_type(f, c, tried.n_notes > 0, field);
 				*out = tried;
 				return true;
 			}
@@ -192,7 +195,7 @@ static void add_advice(const struct compile_field *f, struct compile_types *out)
 bool compile_type(const struct compile_field *f,
 		  Synod__Definition__Field *field, struct compile_types *out)
 {
-	bool is_found = choose(f, field, out);
+	bool is_found = choose_type(f, field, out);
 
 	if (!f->is_trial)
 		add_advice(f, out);

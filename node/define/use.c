@@ -134,8 +134,8 @@ static void advise_copy(const struct use *writer, char *out, size_t cap)
 		 writer->sync, writer->is_source ? "between" : "to");
 }
 
-static void advise(const struct use *a, const struct use *b, char *out,
-		   size_t cap)
+static void advise_sharing(const struct use *a, const struct use *b, char *out,
+			   size_t cap)
 {
 	if (strcmp(a->sync, b->sync) == 0)
 		snprintf(out, cap, "another form of it is another sync");
@@ -166,7 +166,7 @@ bool use_check(struct config_problems *problems, const struct use *first,
 
 	if (may_share(first, second))
 		return true;
-	advise(first, second, way, sizeof way);
+	advise_sharing(first, second, way, sizeof way);
 	if (line)
 		snprintf(where, sizeof where, " on line %u", line);
 	config_problem_add(problems, place, PROBLEM_CONFLICT,

@@ -18,8 +18,8 @@ struct used {
 };
 
 enum { USED_KEY_MAX = LIMIT_NAME_BYTES + 512 };
-static struct bytes key_of(const char *connection, const char *table,
-			   char buf[USED_KEY_MAX])
+static struct bytes used_key(const char *connection, const char *table,
+			     char buf[USED_KEY_MAX])
 {
 	int n = snprintf(buf, USED_KEY_MAX, "%s %s", connection, table);
 	size_t len = n < 0              ? 0
@@ -29,24 +29,24 @@ static struct bytes key_of(const char *connection, const char *table,
 	return (struct bytes){(const uint8_t *)buf, len};
 }
 
-static const struct used *find(const struct compile *c, const char *connection,
-			       const char *table)
+static const struct used *find_used(const struct compile *c,
+				    const char *connection, const char *table)
 {
 	char key[USED_KEY_MAX];
 	const struct used *first = NULL;
 	struct bytes found;
 
-	if (map_get(c->uses, key_of(connection, table, key), &found))
+	if (map_get(c->uses, used_key(connection, table, key), &found))
 		memcpy(&first, found.data, sizeof first);
 	return first;
 }
 
-static void add(struct compile *c, struct used *u)
+static void add_used(struct compile *c, struct used *u)
 {
 	char key[USED_KEY_MAX];
 
-	u->next = find(c, u->use.connection, u->use.table);
-	map_put(c->uses, key_of(u->use.connection, u->use.table, key),
+	u->next = find_used(c, u->use.connection, u->use.table);
+	map_put(c->uses, used_key(u->use.connection, u->use.table, key),
 		(struct bytes){(const uint8_t *)&u, sizeof u});
 }
 
@@ -70,7 +70,7 @@ static void use_table(struct compile *c, const char *sync,
 			.sides = sides,
 			.n_sides = t->n_sides};
 		use_take_constants(&sides[i].use, s, c->arena);
-		add(c, &sides[i]);
+		add_used(c, &sides[i]);
 	}
 }
 
@@ -85,8 +85,9 @@ void compile_use(struct compile *c, const Synod__Definition__Sync *s)
 static bool may_use(struct table_work *w, const struct table_side *s,
 		    const struct use *use)
 {
-	for (const struct used *u = find(w->c, use->connection, use->table); u;
-	     u = u->next)
+	for (const struct used *u =
+		     find_used(w->c, use->connection, use->table);
+	     u; u = u->next)
 		if (!use_check(w->c->problems, &u->use, 0, use, s->node->place))
 			return false;
 	return true;
@@ -106,12 +107,12 @@ void table_use(struct table_work *w)
 			.n_sides = w->n_sides};
 		if (s->is_described) {
 			sides[i].use.table = s->schema.table;
-			use_take_constants(&sides[i].use, &s->part, arena);
+			use_take_constants(&sides[i].use, &s->slice, arena);
 		} else if (!s->lacks || !w->c->env->creates) {
 			continue;
 		}
 		if (may_use(w, s, &sides[i].use))
-			add(w->c, &sides[i]);
+			add_used(w->c, &sides[i]);
 		else
 			w->is_bad = true;
 	}
@@ -146,8 +147,8 @@ bool compile_is_used(struct compile *c, const struct define_sync *s,
 		side == 0 ? !s->is_two_way
 			  : define_next_constant(s, pattern, side, &constant);
 
-	for (const struct used *u = find(c, s->members[side].text, table); u;
-	     u = u->next)
+	for (const struct used *u = find_used(c, s->members[side].text, table);
+	     u; u = u->next)
 		if (!is_open || strcmp(u->use.sync, s->name) == 0 ||
 		    is_brought(c, s, u))
 			return true;

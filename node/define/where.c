@@ -12,13 +12,13 @@ struct scan {
 	struct err *e;
 };
 
-static void skip(struct scan *s)
+static void skip_blanks(struct scan *s)
 {
 	while (isspace((unsigned char)*s->at))
 		s->at++;
 }
 
-static bool is_word(char c)
+static bool is_word_char(char c)
 {
 	return isalnum((unsigned char)c) || c == '_' || (c & 0x80);
 }
@@ -27,14 +27,14 @@ static bool is_word(char c)
 static bool take_word(struct scan *s, const char *word)
 {
 	size_t len = strlen(word);
-	skip(s);
-	if (strncasecmp(s->at, word, len) != 0 || is_word(s->at[len]))
+	skip_blanks(s);
+	if (strncasecmp(s->at, word, len) != 0 || is_word_char(s->at[len]))
 		return false;
 	s->at += len;
 	return true;
 }
 
-static int expected(struct scan *s, const char *what)
+static int fail_expected(struct scan *s, const char *what)
 {
 	if (!*s->at)
 		return err_set(s->e, ERR_INVALID, "%s is missing at the end",
@@ -64,17 +64,17 @@ static const char *take_quoted(struct scan *s)
 
 static int take_column(struct scan *s, struct where *w)
 {
-	skip(s);
+	skip_blanks(s);
 	w->column_at = (size_t)(s->at - s->text);
 	if (*s->at == '"') {
 		w->column = take_quoted(s);
 		return w->column ? 0 : ERR_INVALID;
 	}
 	size_t n = 0;
-	while (is_word(s->at[n]))
+	while (is_word_char(s->at[n]))
 		n++;
 	if (n == 0 || isdigit((unsigned char)*s->at))
-		return expected(s, "the name of a column");
+		return fail_expected(s, "the name of a column");
 	w->column = arena_text(s->arena, s->at, n);
 	s->at += n;
 	return 0;
@@ -95,7 +95,7 @@ static bool take_op(struct scan *s, Synod__Definition__Comparison__Op *op)
 		{"<", SYNOD__DEFINITION__COMPARISON__OP__LT},
 		{">", SYNOD__DEFINITION__COMPARISON__OP__GT},
 	};
-	skip(s);
+	skip_blanks(s);
 	for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++) {
 		size_t len = strlen(ops[i].text);
 		if (strncmp(s->at, ops[i].text, len) != 0)
@@ -115,8 +115,8 @@ static int take_number(struct scan *s, struct where *w)
 	while (digits > 0 && strchr("eE", s->at[n + digits - 1]) &&
 	       s->at[n + digits] && strchr("+-", s->at[n + digits]))
 		digits += 1 + strspn(s->at + n + digits + 1, "0123456789.eE");
-	if (n > 1 || digits == 0 || is_word(s->at[n + digits]))
-		return expected(s, "a number, a 'text', true or false");
+	if (n > 1 || digits == 0 || is_word_char(s->at[n + digits]))
+		return fail_expected(s, "a number, a 'text', true or false");
 	w->literal = arena_text(s->arena, s->at, n + digits);
 	w->kind = WHERE_NUMBER;
 	s->at += n + digits;
@@ -125,7 +125,7 @@ static int take_number(struct scan *s, struct where *w)
 
 static int take_literal(struct scan *s, struct where *w)
 {
-	skip(s);
+	skip_blanks(s);
 	w->literal_at = (size_t)(s->at - s->text);
 	if (*s->at == '\'') {
 		w->kind = WHERE_TEXT;
@@ -148,7 +148,7 @@ static int take_literal(struct scan *s, struct where *w)
 
 static bool take_sign(struct scan *s, char sign)
 {
-	skip(s);
+	skip_blanks(s);
 	if (*s->at != sign)
 		return false;
 	s->at++;
@@ -159,7 +159,7 @@ static int take_list(struct scan *s, struct where *w)
 {
 	w->op = SYNOD__DEFINITION__COMPARISON__OP__IN;
 	if (!take_sign(s, '('))
-		return expected(s, "a list in brackets");
+		return fail_expected(s, "a list in brackets");
 	int rc = take_literal(s, w);
 	while (!rc && take_sign(s, ',')) {
 		struct where *next = arena_copy(s->arena, w, sizeof *w);
@@ -168,7 +168,7 @@ static int take_list(struct scan *s, struct where *w)
 		w = next;
 		rc = take_literal(s, w);
 	}
-	return rc || take_sign(s, ')') ? rc : expected(s, "',' or ')'");
+	return rc || take_sign(s, ')') ? rc : fail_expected(s, "',' or ')'");
 }
 
 static int take_comparison(struct scan *s, struct where *w)
@@ -182,12 +182,12 @@ static int take_comparison(struct scan *s, struct where *w)
 		w->op = is_not ? SYNOD__DEFINITION__COMPARISON__OP__NOT_NULL
 			       : SYNOD__DEFINITION__COMPARISON__OP__IS_NULL;
 		w->literal_at = (size_t)(s->at - s->text);
-		return take_word(s, "null") ? 0 : expected(s, "null");
+		return take_word(s, "null") ? 0 : fail_expected(s, "null");
 	}
 	if (take_word(s, "in"))
 		return take_list(s, w);
 	if (!take_op(s, &w->op))
-		return expected(s, "one of = != < <= > >= is in");
+		return fail_expected(s, "one of = != < <= > >= is in");
 	return take_literal(s, w);
 }
 
@@ -228,10 +228,10 @@ int where_parse(const char *text, struct arena *arena, struct where_text *out,
 		is_or = !rc && take_word(&s, "or");
 		goes_on = is_or || (!rc && take_word(&s, "and"));
 	}
-	skip(&s);
+	skip_blanks(&s);
 	out->end = (size_t)(s.at - text);
 	if (!rc && *s.at)
-		rc = expected(&s, "'and', 'or' or the end");
+		rc = fail_expected(&s, "'and', 'or' or the end");
 	out->has_subquery = rc && has_subquery(s);
 	return rc;
 }

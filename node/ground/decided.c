@@ -17,14 +17,14 @@ void decided_init(struct decided *d, size_t bytes_max)
 	thread_cond_init(&d->saved);
 }
 
-static struct decided_outcome *at(struct decided *d, size_t i)
+static struct decided_outcome *outcome_at(struct decided *d, size_t i)
 {
 	return &d->outcomes[(d->head + i) % d->cap];
 }
 
 static void drop_oldest(struct decided *d)
 {
-	struct decided_outcome *o = at(d, 0);
+	struct decided_outcome *o = outcome_at(d, 0);
 
 	d->bytes -= o->blob->len;
 	d->low = o->index;
@@ -67,13 +67,13 @@ void decided_reset(struct decided *d, uint64_t index, struct view *view)
 	atomic_store(&d->index, index);
 }
 
-static void grow(struct decided *d)
+static void grow_outcomes(struct decided *d)
 {
 	size_t cap = d->cap ? 2 * d->cap : 256;
 	struct decided_outcome *fresh = mem_alloc(cap * sizeof(*fresh));
 
 	for (size_t i = 0; i < d->n; i++)
-		fresh[i] = *at(d, i);
+		fresh[i] = *outcome_at(d, i);
 	free(d->outcomes);
 	d->outcomes = fresh;
 	d->cap = cap;
@@ -81,9 +81,10 @@ static void grow(struct decided *d)
 }
 
 /* What is not on disk yet has nowhere else to be read. */
-static void shrink(struct decided *d)
+static void shrink_outcomes(struct decided *d)
 {
-	while (d->n && d->bytes > d->bytes_max && at(d, 0)->index <= d->durable)
+	while (d->n && d->bytes > d->bytes_max &&
+	       outcome_at(d, 0)->index <= d->durable)
 		drop_oldest(d);
 }
 
@@ -92,13 +93,14 @@ void decided_add(struct decided *d, uint64_t index, struct bytes outcome)
 	struct blob *blob = blob_copy(outcome.data, outcome.len);
 
 	pthread_mutex_lock(&d->lock);
-	CHECK(index > d->low && (!d->n || index > at(d, d->n - 1)->index));
+	CHECK(index > d->low &&
+	      (!d->n || index > outcome_at(d, d->n - 1)->index));
 	if (d->n == d->cap)
-		grow(d);
-	*at(d, d->n) = (struct decided_outcome){index, blob};
+		grow_outcomes(d);
+	*outcome_at(d, d->n) = (struct decided_outcome){index, blob};
 	d->n++;
 	d->bytes += blob->len;
-	shrink(d);
+	shrink_outcomes(d);
 	pthread_mutex_unlock(&d->lock);
 }
 
@@ -147,7 +149,7 @@ void decided_durable(struct decided *d, uint64_t index)
 {
 	pthread_mutex_lock(&d->lock);
 	d->durable = index;
-	shrink(d);
+	shrink_outcomes(d);
 	pthread_cond_broadcast(&d->saved);
 	pthread_mutex_unlock(&d->lock);
 }
@@ -162,13 +164,13 @@ struct view *decided_view(struct decided *d)
 }
 
 /* The place of the first one at or behind the index. */
-static size_t find(struct decided *d, uint64_t index)
+static size_t find_outcome(struct decided *d, uint64_t index)
 {
 	size_t low = 0, high = d->n;
 
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
-		if (at(d, middle)->index < index)
+		if (outcome_at(d, middle)->index < index)
 			low = middle + 1;
 		else
 			high = middle;
@@ -182,9 +184,9 @@ bool decided_outcome(struct decided *d, uint64_t index, struct blob **out)
 	bool is_known = index > d->low;
 	*out = NULL;
 	if (is_known && d->n) {
-		size_t i = find(d, index);
-		if (i < d->n && at(d, i)->index == index)
-			*out = blob_ref(at(d, i)->blob);
+		size_t i = find_outcome(d, index);
+		if (i < d->n && outcome_at(d, i)->index == index)
+			*out = blob_ref(outcome_at(d, i)->blob);
 	}
 	pthread_mutex_unlock(&d->lock);
 	return is_known;

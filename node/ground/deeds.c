@@ -38,8 +38,8 @@ int deeds_propose(struct ground *ground, const Synod__Command__Command *c,
 	return 0;
 }
 
-static void finish(struct ground *ground, struct pending_deed **at, int code,
-		   const char *text)
+static void finish_deed(struct ground *ground, struct pending_deed **at,
+			int code, const char *text)
 {
 	struct pending_deed *call = *at;
 
@@ -64,7 +64,7 @@ void deeds_fate(struct ground *ground, uint64_t tag, int code, uint64_t index)
 		at = &(*at)->next;
 	CHECK(*at);
 	if (code)
-		finish(ground, at, code, "");
+		finish_deed(ground, at, code, "");
 	else
 		(*at)->index = index;
 }
@@ -81,13 +81,13 @@ void deeds_turn(struct ground *ground)
 			continue;
 		}
 		decided_refusal(&ground->machine.decided, call->index, &r);
-		finish(ground, at, r.code, r.text);
+		finish_deed(ground, at, r.code, r.text);
 	}
 }
 
 void deeds_close(struct ground *ground)
 {
 	while (ground->deeds.pending)
-		finish(ground, &ground->deeds.pending, ERR_UNKNOWN_FATE,
-		       "the node stops");
+		finish_deed(ground, &ground->deeds.pending, ERR_UNKNOWN_FATE,
+			    "the node stops");
 }

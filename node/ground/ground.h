@@ -30,7 +30,7 @@ enum node_phase {
 
 /* Those of tasks, of the placement, of people's commands. */
 #define NODE_TAG_TASK ((uint64_t)1 << 62)
-#define NODE_TAG_PLAN ((uint64_t)1 << 61)
+#define NODE_TAG_ASSIGN ((uint64_t)1 << 61)
 #define NODE_TAG_ADMIN ((uint64_t)1 << 60)
 
 /* An election, as the one who won it saw it; microseconds, 0: unknown. */

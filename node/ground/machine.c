@@ -62,8 +62,8 @@ static void show_command(struct machine *m, uint64_t index,
 			       refusal->text);
 }
 
-static void tell(struct machine *m, const struct command_view *v,
-		 struct bytes outcome)
+static void tell_listener(struct machine *m, const struct command_view *v,
+			  struct bytes outcome)
 {
 	if (v->kind == COMMAND_BATCH)
 		m->hear(m->wake_ctx,
@@ -93,7 +93,7 @@ static void show_entry(struct machine *m, const struct log_entry *entry)
 	else if (v.kind == COMMAND_OTHER)
 		show_command(m, entry->index, v.tree);
 	if (m->hear)
-		tell(m, &v, outcome);
+		tell_listener(m, &v, outcome);
 	command_view_clear(&v);
 }
 
@@ -128,7 +128,8 @@ static void show_letters(struct decided *d, const struct ledger_figures *f)
 	atomic_store(&d->n_letters, f->n_letters + f->n_replays);
 }
 
-static void apply(void *ctx, const struct kv *kv, const struct log_entry *entry)
+static void on_apply(void *ctx, const struct kv *kv,
+		     const struct log_entry *entry)
 {
 	struct machine *m = ctx;
 	struct control_entry e = {
@@ -154,7 +155,7 @@ static void apply(void *ctx, const struct kv *kv, const struct log_entry *entry)
 	}
 }
 
-static void applied(void *ctx, uint64_t index)
+static void on_applied(void *ctx, uint64_t index)
 {
 	struct machine *m = ctx;
 	struct decided *d = &m->decided;
@@ -180,14 +181,14 @@ static void applied(void *ctx, uint64_t index)
 	}
 }
 
-static void flush(void *ctx, const struct kv *kv)
+static void on_flush(void *ctx, const struct kv *kv)
 {
 	struct machine *m = ctx;
 
 	control_flush(&m->control, kv);
 }
 
-static void committed(void *ctx, uint64_t index)
+static void on_committed(void *ctx, uint64_t index)
 {
 	struct machine *m = ctx;
 
@@ -226,14 +227,14 @@ struct state_machine machine_hooks(struct machine *m)
 {
 	return (struct state_machine){
 		.ctx = m,
-		.apply = apply,
-		.flush = flush,
-		.committed = committed,
-		.applied = applied,
+		.apply = on_apply,
+		.flush = on_flush,
+		.committed = on_committed,
+		.applied = on_applied,
 	};
 }
 
-static void load(const struct kv *kv, void *ctx)
+static void load_decided(const struct kv *kv, void *ctx)
 {
 	struct machine *m = ctx;
 	struct decided *d = &m->decided;
@@ -259,7 +260,7 @@ static void load(const struct kv *kv, void *ctx)
 
 void machine_load(struct machine *m, struct state_store *state)
 {
-	state_read(state, load, m);
+	state_read(state, load_decided, m);
 	atomic_store(&m->live, CONTROL_CHANGED_ALL);
 }
 

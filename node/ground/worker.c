@@ -20,7 +20,7 @@ static struct job *next_job(struct worker *w)
 	return job;
 }
 
-static void *work(void *ctx)
+static void *worker_main(void *ctx)
 {
 	struct worker *w = ctx;
 	struct job *job;
@@ -46,7 +46,7 @@ int worker_open(struct worker *w, const char *name, struct mailbox *owner,
 	pthread_mutex_init(&w->busy, NULL);
 	pthread_cond_init(&w->filled, NULL);
 	w->is_open = true;
-	return thread_start(&w->thread, name, work, w, e);
+	return thread_start(&w->thread, name, worker_main, w, e);
 }
 
 void worker_give(struct worker *w, struct job *job)

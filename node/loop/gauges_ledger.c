@@ -141,7 +141,7 @@ void gauges_take_figures(struct stats *s, const struct ledger_figures *f)
 	metric_set(s->deduplicated, (int64_t)(f->n_refused - s->n_refused));
 }
 
-static void look(const struct kv *kv, void *ctx)
+static void look_at_ledger(const struct kv *kv, void *ctx)
 {
 	struct look *l = ctx;
 	struct ledger_figures f;
@@ -156,7 +156,7 @@ static void look(const struct kv *kv, void *ctx)
 }
 
 /* A sync that is declared has both, so that an alert finds them. */
-static void begin(struct look *l)
+static void reset_gauges(struct look *l)
 {
 	for (struct metric *m = l->s->registry.head; m; m = m->next)
 		if (strcmp(m->name, open_name) == 0 ||
@@ -187,8 +187,8 @@ void gauges_read_ledger(struct node *n)
 			 .now_us = clock_wall_us(&clock)};
 
 	if (l.catalog)
-		begin(&l);
-	state_read(n->ground.state, look, &l);
+		reset_gauges(&l);
+	state_read(n->ground.state, look_at_ledger, &l);
 	metric_set(s->oldest_open_s, age_s(l.now_us, l.oldest_open_us));
 	metric_set(s->oldest_letter_s, age_s(l.now_us, l.oldest_letter_us));
 	view_unref(view);

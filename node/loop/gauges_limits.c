@@ -4,8 +4,8 @@
 
 enum { SECOND_US = 1000 * 1000 };
 
-static void show(struct stats *s, const char *name, const char *help,
-		 const char *label, int64_t value)
+static void show_gauge(struct stats *s, const char *name, const char *help,
+		       const char *label, int64_t value)
 {
 	metric_set(stats_series(s, METRIC_GAUGE, name, help, label), value);
 }
@@ -13,10 +13,10 @@ static void show(struct stats *s, const char *name, const char *help,
 static void show_queue(struct stats *s, const char *label, size_t bytes,
 		       size_t bytes_max)
 {
-	show(s, "synod_queue_depth", "Bytes that wait in a queue.", label,
-	     (int64_t)bytes);
-	show(s, "synod_queue_limit", "Bytes that a queue takes.", label,
-	     (int64_t)bytes_max);
+	show_gauge(s, "synod_queue_depth", "Bytes that wait in a queue.", label,
+		   (int64_t)bytes);
+	show_gauge(s, "synod_queue_limit", "Bytes that a queue takes.", label,
+		   (int64_t)bytes_max);
 }
 
 /* Of all that are sent to: who is slow fills his alone. */
@@ -41,13 +41,13 @@ static size_t fullest_peer(struct node *n)
 static void show_readers(struct stats *s, const char *label,
 			 const struct readers *r)
 {
-	show(s, "synod_store_reader_slots",
-	     "Views of a store that are held, by other processes, too.", label,
-	     (int64_t)r->n);
-	show(s, "synod_store_oldest_reader_txn_age_seconds",
-	     "How long the oldest view of a store has been an old one: "
-	     "what was freed since is not used again; 0: all are new.",
-	     label, r->behind_us / SECOND_US);
+	show_gauge(s, "synod_store_reader_slots",
+		   "Views of a store that are held, by other processes, too.",
+		   label, (int64_t)r->n);
+	show_gauge(s, "synod_store_oldest_reader_txn_age_seconds",
+		   "How long the oldest view of a store has been an old one: "
+		   "what was freed since is not used again; 0: all are new.",
+		   label, r->behind_us / SECOND_US);
 }
 
 static void show_fitness(struct node *n)
@@ -59,21 +59,21 @@ static void show_fitness(struct node *n)
 	for (size_t i = 0; i < n->ground.members.n; i++)
 		n_silent +=
 			!assign_is_heard(&n->run, &n->ground.members.list[i]);
-	show(s, "synod_store_disk_free_bytes",
-	     "Free on the disk of the data directory.", "",
-	     (int64_t)c->disk_free_bytes);
-	show(s, "synod_store_disk_low",
-	     "1 if the disk has no room for what is reserved next.", "",
-	     c->is_disk_low);
-	show(s, "synod_store_disk_full",
-	     "1 if changes are refused here because the disk is full.", "",
-	     c->is_disk_full);
-	show(s, "synod_members_silent",
-	     "Other members that are not connected, or silent for 2 s.", "",
-	     n_silent);
-	show(s, "synod_members_differ",
-	     "1 if the node file names other members than are in force.", "",
-	     c->file_adds[0] || c->file_lacks[0]);
+	show_gauge(s, "synod_store_disk_free_bytes",
+		   "Free on the disk of the data directory.", "",
+		   (int64_t)c->disk_free_bytes);
+	show_gauge(s, "synod_store_disk_low",
+		   "1 if the disk has no room for what is reserved next.", "",
+		   c->is_disk_low);
+	show_gauge(s, "synod_store_disk_full",
+		   "1 if changes are refused here because the disk is full.",
+		   "", c->is_disk_full);
+	show_gauge(s, "synod_members_silent",
+		   "Other members that are not connected, or silent for 2 s.",
+		   "", n_silent);
+	show_gauge(s, "synod_members_differ",
+		   "1 if the node file names other members than are in force.",
+		   "", c->file_adds[0] || c->file_lacks[0]);
 }
 
 void gauges_read_limits(struct node *n)

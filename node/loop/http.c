@@ -42,7 +42,7 @@ static void snapshot_free(struct http_snapshot *s)
 	free(s);
 }
 
-static void release(struct http *h, struct http_snapshot *s)
+static void release_snapshot(struct http *h, struct http_snapshot *s)
 {
 	pthread_mutex_lock(&h->lock);
 	bool is_last = s && --s->refs == 0;
@@ -51,7 +51,7 @@ static void release(struct http *h, struct http_snapshot *s)
 		snapshot_free(s);
 }
 
-static struct http_snapshot *take(struct http *h)
+static struct http_snapshot *take_snapshot(struct http *h)
 {
 	pthread_mutex_lock(&h->lock);
 	struct http_snapshot *s = h->newest;
@@ -103,7 +103,7 @@ static void fill_syncs(struct node *n, struct http_snapshot *s)
 	view_unref(view);
 }
 
-static struct http_snapshot *make(struct node *n, int64_t now_us)
+static struct http_snapshot *make_snapshot(struct node *n, int64_t now_us)
 {
 	struct http_snapshot *s = mem_zero(1, sizeof(*s));
 	const struct replica_view *v = &n->ground.view;
@@ -132,12 +132,12 @@ void http_turn(struct node *n)
 	if (!h || now_us < h->due_us)
 		return;
 	h->due_us = now_us + SNAPSHOT_US;
-	struct http_snapshot *fresh = make(n, now_us);
+	struct http_snapshot *fresh = make_snapshot(n, now_us);
 	pthread_mutex_lock(&h->lock);
 	struct http_snapshot *old = h->newest;
 	h->newest = fresh;
 	pthread_mutex_unlock(&h->lock);
-	release(h, old);
+	release_snapshot(h, old);
 }
 
 /* -- connections: libmicrohttpd's thread ----------------------------------- */
@@ -190,8 +190,8 @@ static void note_served(struct http *h, struct MHD_Connection *c)
 }
 
 /* -- requests: libmicrohttpd's thread -------------------------------------- */
-static enum MHD_Result reply(struct MHD_Connection *c, unsigned status,
-			     const char *type, struct bytes body)
+static enum MHD_Result send_reply(struct MHD_Connection *c, unsigned status,
+				  const char *type, struct bytes body)
 {
 	struct MHD_Response *r = MHD_create_response_from_buffer(
 		body.len, (void *)(uintptr_t)body.data, MHD_RESPMEM_MUST_COPY);
@@ -213,12 +213,12 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 				  size_t *upload_size, void **seen)
 {
 	static const char type[] = "text/plain; charset=utf-8";
-	static int mark;
+	static int has_head;
 	struct http *h = ctx;
 
 	/* The first call is for the head alone; what is uploaded is ignored. */
 	if (!*seen) {
-		*seen = &mark;
+		*seen = &has_head;
 		return MHD_YES;
 	}
 	if (*upload_size) {
@@ -227,12 +227,12 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 	}
 	note_served(h, c);
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-		return reply(c, MHD_HTTP_METHOD_NOT_ALLOWED, type,
-			     bytes_of_text("GET, please\n"));
-	struct http_snapshot *s = take(h);
+		return send_reply(c, MHD_HTTP_METHOD_NOT_ALLOWED, type,
+				  bytes_of_text("GET, please\n"));
+	struct http_snapshot *s = take_snapshot(h);
 	if (!s)
-		return reply(c, MHD_HTTP_SERVICE_UNAVAILABLE, type,
-			     bytes_of_text("starting\n"));
+		return send_reply(c, MHD_HTTP_SERVICE_UNAVAILABLE, type,
+				  bytes_of_text("starting\n"));
 	struct http_query q = {.path = url};
 	const char *verbose;
 	size_t len;
@@ -242,15 +242,16 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c,
 						     &len) == MHD_YES;
 	q.lag = MHD_lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, "lag");
 	struct http_answer a = http_answer_to(s, &q, clock_mono_us(&h->clock));
-	release(h, s);
-	enum MHD_Result rc = reply(c, a.status, a.type, blob_bytes(a.body));
+	release_snapshot(h, s);
+	enum MHD_Result rc =
+		send_reply(c, a.status, a.type, blob_bytes(a.body));
 	blob_unref(a.body);
 	return rc;
 }
 
 /* -- life ------------------------------------------------------------------ */
-static int resolve(const struct config_address *at, struct addrinfo **out,
-		   struct err *e)
+static int resolve_address(const struct config_address *at,
+			   struct addrinfo **out, struct err *e)
 {
 	struct addrinfo hints = {.ai_flags = AI_NUMERICSERV | AI_PASSIVE,
 				 .ai_socktype = SOCK_STREAM};
@@ -263,7 +264,8 @@ static int resolve(const struct config_address *at, struct addrinfo **out,
 		  : 0;
 }
 
-static struct MHD_Daemon *start(struct http *h, const struct addrinfo *at)
+static struct MHD_Daemon *start_daemon(struct http *h,
+				       const struct addrinfo *at)
 {
 	unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL;
 
@@ -285,7 +287,7 @@ int http_open(struct http **out, struct node *n, struct err *e)
 
 	if (!address->host)
 		return 0;
-	if (resolve(address, &at, e))
+	if (resolve_address(address, &at, e))
 		return e->code;
 	struct http *h = mem_zero(1, sizeof(*h));
 	h->clock = n->ground.clock;
@@ -294,7 +296,7 @@ int http_open(struct http **out, struct node *n, struct err *e)
 	sigset_t all, before;
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	h->daemon = start(h, at);
+	h->daemon = start_daemon(h, at);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	freeaddrinfo(at);
 	*out = h;

@@ -19,7 +19,8 @@ static uint64_t tag_of(const struct admission_proposal *p)
 	return NODE_TAG_OWN | (uint64_t)p->kind << TAG_KIND_SHIFT | p->member;
 }
 
-static int propose(struct node *n, const ProtobufCMessage *body, uint64_t tag)
+static int propose_own(struct node *n, const ProtobufCMessage *body,
+		       uint64_t tag)
 {
 	struct blob *sealed = command_seal_body(body);
 	int rc = replica_propose(n->ground.replica, blob_bytes(sealed), tag,
@@ -42,7 +43,7 @@ static void propose_cluster(struct node *n, uint64_t tag)
 	cluster.cluster_id = (ProtobufCBinaryData){sizeof(id), id};
 	cluster.name = command_text(n->ground.config.cluster);
 	cluster.time_us = clock_wall_us(&n->ground.clock);
-	n->lead.is_cluster_proposed = propose(n, &cluster.base, tag) == 0;
+	n->lead.is_cluster_proposed = propose_own(n, &cluster.base, tag) == 0;
 }
 
 static void propose_elected(struct node *n, uint64_t tag)
@@ -56,7 +57,7 @@ static void propose_elected(struct node *n, uint64_t tag)
 		ground_event(&n->ground, "leader_elected", text);
 	event.detect_us = election_span_us(el->lost_us, el->stood_us);
 	event.elect_us = election_span_us(el->stood_us, el->won_us);
-	el->is_told = propose(n, &event.base, tag) == 0;
+	el->is_told = propose_own(n, &event.base, tag) == 0;
 }
 
 static void propose_member(struct node *n, struct member *m, uint64_t tag)
@@ -68,7 +69,7 @@ static void propose_member(struct node *n, struct member *m, uint64_t tag)
 	member.name = command_text(m->name);
 	member.incarnation = m->facts.incarnation;
 	member.time_us = clock_wall_us(&n->ground.clock);
-	if (propose(n, &member.base, tag) == 0)
+	if (propose_own(n, &member.base, tag) == 0)
 		m->proposed = m->facts.incarnation;
 }
 
@@ -79,7 +80,7 @@ static void propose_level(struct node *n, uint32_t to, uint64_t tag)
 	synod__command__level__init(&level);
 	level.level = to;
 	level.time_us = clock_wall_us(&n->ground.clock);
-	if (propose(n, &level.base, tag) == 0)
+	if (propose_own(n, &level.base, tag) == 0)
 		n->lead.level_proposed = to;
 }
 

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 
-static void schedule(struct loop *l, int64_t wait_us);
+static void schedule_turn(struct loop *l, int64_t wait_us);
 
 static void run_turn(struct loop *l)
 {
@@ -12,7 +12,7 @@ static void run_turn(struct loop *l)
 	int64_t wait_us = l->hooks.turn(l->hooks.ctx);
 
 	histogram_add(l->turn_us, (uv_hrtime() - begin_ns) / 1000);
-	schedule(l, wait_us);
+	schedule_turn(l, wait_us);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -28,7 +28,7 @@ static void on_timer(uv_timer_t *timer)
 }
 
 /* libuv's timers count milliseconds from a clock that it reads once a round. */
-static void schedule(struct loop *l, int64_t wait_us)
+static void schedule_turn(struct loop *l, int64_t wait_us)
 {
 	uint64_t wait_ms = LOOP_TURN_MS_MAX;
 
@@ -103,7 +103,7 @@ void loop_wake(void *loop)
 void loop_run(struct loop *l)
 {
 	ON_THREAD(&l->owner);
-	schedule(l, 0);
+	schedule_turn(l, 0);
 	uv_run(&l->uv, UV_RUN_DEFAULT);
 }
 

@@ -13,7 +13,8 @@
 #include "base/rng.h"
 #include "node/node.h"
 
-static void path_of(const struct node *n, uint64_t id, char *out, size_t size)
+static void image_path(const struct node *n, uint64_t id, char *out,
+		       size_t size)
 {
 	int len = snprintf(out, size, "%s/%016llx.image", n->images.made_dir,
 			   (unsigned long long)id);
@@ -156,11 +157,11 @@ void images_make(void *ctx)
 	struct image_job *j = job_new(n, make_run, make_done);
 
 	if (im->made_id)
-		path_of(n, im->made_id, j->old_path, sizeof(j->old_path));
+		image_path(n, im->made_id, j->old_path, sizeof(j->old_path));
 	j->from_us = ground_now_us(&n->ground);
 	rng_entropy(&j->id, sizeof(j->id));
 	j->id |= 1; /* never 0 */
-	path_of(n, j->id, j->path, sizeof(j->path));
+	image_path(n, j->id, j->path, sizeof(j->path));
 	im->made_id = 0;
 	im->is_making = true;
 	worker_give(&n->imager, &j->job);
@@ -206,7 +207,7 @@ void images_read(void *ctx, uint64_t image_id, uint64_t offset, uint64_t peer)
 	j->peer = peer;
 	if (image_id == n->images.made_id)
 		n->images.used_us = ground_now_us(&n->ground);
-	path_of(n, image_id, j->path, sizeof(j->path));
+	image_path(n, image_id, j->path, sizeof(j->path));
 	worker_give(&n->imager, &j->job);
 }
 
@@ -281,7 +282,8 @@ static void check_run(struct job *job)
 /* Nothing else may touch the stores: their threads are idle (ports.h), the
  * helpers are made to wait. The loop blocks for a few renames and syncs: this
  * node is of no use to anybody before they are done. */
-static int install(struct node *n, const struct image_job *j, struct err *e)
+static int install_image(struct node *n, const struct image_job *j,
+			 struct err *e)
 {
 	worker_pause(&n->ground.reader);
 	worker_pause(&n->imager);
@@ -298,7 +300,7 @@ static int install(struct node *n, const struct image_job *j, struct err *e)
 
 static void finish_install(struct node *n, struct image_job *j)
 {
-	if (j->is_good && (j->e.code || install(n, j, &j->e))) {
+	if (j->is_good && (j->e.code || install_image(n, j, &j->e))) {
 		/* Half an install is finished at the next start. */
 		ground_fail(&n->ground, &j->e);
 	} else {
@@ -364,10 +366,10 @@ void images_turn(struct node *n)
 
 	if (!im->made_id || im->is_making ||
 	    ground_now_us(&n->ground) - im->used_us <
-		    (int64_t)IMAGES_KEEP_S * 1000000)
+		    (int64_t)IMAGES_RETAIN_S * 1000000)
 		return;
 	struct image_job *j = job_new(n, remove_run, job_drop);
-	path_of(n, im->made_id, j->path, sizeof(j->path));
+	image_path(n, im->made_id, j->path, sizeof(j->path));
 	im->made_id = 0;
 	worker_give(&n->imager, &j->job);
 	/* An empty image: the replica asks for a new one when it needs it. */

@@ -14,7 +14,7 @@ struct image_job;
 struct node;
 struct replica_image;
 
-enum { IMAGES_KEEP_S = 600, IMAGES_PATH_MAX = 4096 };
+enum { IMAGES_RETAIN_S = 600, IMAGES_PATH_MAX = 4096 };
 
 struct images {
 	char made_dir[IMAGES_PATH_MAX], incoming_path[IMAGES_PATH_MAX];

@@ -4,7 +4,7 @@
 #include "node/loop/notify.h"
 #include "node/node.h"
 
-static bool same(const char *a, const char *b)
+static bool is_same_text(const char *a, const char *b)
 {
 	return a == b || (a && b && strcmp(a, b) == 0);
 }
@@ -22,8 +22,8 @@ static bool members_differ(const struct node_config *a,
 	for (size_t i = 0; i < a->n_members; i++) {
 		if (a->members[i].id != b->members[i].id ||
 		    a->members[i].address.port != b->members[i].address.port ||
-		    !same(a->members[i].address.host,
-			  b->members[i].address.host))
+		    !is_same_text(a->members[i].address.host,
+				  b->members[i].address.host))
 			return true;
 	}
 	return false;
@@ -39,25 +39,25 @@ static void needs_restart(const char *setting)
 static void tell_ignored(const struct node_config *old,
 			 const struct node_config *new)
 {
-	if (!same(old->name, new->name))
+	if (!is_same_text(old->name, new->name))
 		needs_restart("name");
-	if (!same(old->cluster, new->cluster))
+	if (!is_same_text(old->cluster, new->cluster))
 		needs_restart("cluster");
-	if (!same(old->data, new->data))
+	if (!is_same_text(old->data, new->data))
 		needs_restart("data");
 	if (members_differ(old, new))
 		needs_restart("members");
-	if (!same(old->listen.host, new->listen.host) ||
+	if (!is_same_text(old->listen.host, new->listen.host) ||
 	    old->listen.port != new->listen.port)
 		needs_restart("listen");
-	if (!same(old->admin.socket, new->admin.socket) ||
-	    !same(old->admin.listen.host, new->admin.listen.host) ||
+	if (!is_same_text(old->admin.socket, new->admin.socket) ||
+	    !is_same_text(old->admin.listen.host, new->admin.listen.host) ||
 	    old->admin.listen.port != new->admin.listen.port)
 		needs_restart("admin");
-	if (!same(old->http.listen.host, new->http.listen.host) ||
+	if (!is_same_text(old->http.listen.host, new->http.listen.host) ||
 	    old->http.listen.port != new->http.listen.port)
 		needs_restart("http");
-	if (!same(old->secrets, new->secrets))
+	if (!is_same_text(old->secrets, new->secrets))
 		needs_restart("secrets");
 	if (old->is_insecure != new->is_insecure)
 		needs_restart("insecure");

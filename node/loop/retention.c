@@ -13,7 +13,7 @@ static uint64_t smaller(uint64_t a, uint64_t b)
 
 /* Entries that stay for a follower that is a little behind. Large ones would
  * fill a small quota, and then nothing could ever make room. */
-static uint64_t trailing(const struct log_bounds *bounds)
+static uint64_t count_trailing(const struct log_bounds *bounds)
 {
 	uint64_t n = bounds->last_index - bounds->first_index + 1;
 	uint64_t average = bounds->bytes_used / n;
@@ -30,7 +30,7 @@ uint64_t retention_target(const struct log_bounds *bounds, uint64_t safe_index)
 
 	if (bounds->bytes_used <= half || last < first)
 		return 0;
-	uint64_t kept = trailing(bounds);
+	uint64_t kept = count_trailing(bounds);
 	if (safe_index < first + kept)
 		return 0;
 	/* As many as the excess would be at the average size; the next look

@@ -110,7 +110,7 @@ static void on_fate(void *ctx, uint64_t tag, int code, uint64_t index)
 		lead_fate(n, tag, code);
 	else if (tag & NODE_TAG_TASK)
 		runner_fate(&n->run, tag, code, index);
-	else if (tag & NODE_TAG_PLAN)
+	else if (tag & NODE_TAG_ASSIGN)
 		assign_fate(&n->run, tag, code);
 	else if (tag & NODE_TAG_ADMIN)
 		deeds_fate(&n->ground, tag, code, index);

@@ -57,8 +57,8 @@ static int64_t last_assigned_us(const struct running *run)
 	return last;
 }
 
-struct placement_input plan_input(struct running *run,
-				  struct placement_node *nodes)
+struct placement_input assign_input(struct running *run,
+				    struct placement_node *nodes)
 {
 	struct members *m = &run->ground->members;
 
@@ -177,7 +177,7 @@ static bool is_proposed(const struct assigner *p,
 	return false;
 }
 
-static struct assign_move *take_place(struct assigner *p)
+static struct assign_move *take_move(struct assigner *p)
 {
 	for (size_t i = 0; i < LIMIT_TASKS; i++) {
 		if (!p->moves[i].is_used)
@@ -214,7 +214,7 @@ static bool is_leaving_move(const struct running *run, const struct task *t)
 	       t->node_id == run->ground->config.id;
 }
 
-static void propose(struct running *run, const struct placement_move *move)
+static void propose_move(struct running *run, const struct placement_move *move)
 {
 	struct assigner *p = &run->assigner;
 	const struct task *t =
@@ -224,7 +224,7 @@ static void propose(struct running *run, const struct placement_move *move)
 
 	if (is_proposed(p, move))
 		return;
-	struct assign_move *m = take_place(p);
+	struct assign_move *m = take_move(p);
 	if (!m || !t)
 		return;
 	if (is_leaving_move(run, t))
@@ -232,7 +232,7 @@ static void propose(struct running *run, const struct placement_move *move)
 	else if (strcmp(move->reason, "node_lost") == 0)
 		loss = begin_loss(run, t->node_id);
 	if (propose_assign(run, &told, loss,
-			   NODE_TAG_PLAN | (uint64_t)(m - p->moves)))
+			   NODE_TAG_ASSIGN | (uint64_t)(m - p->moves)))
 		return;
 	*m = (struct assign_move){.is_used = true,
 				  .task_id = move->task_id,
@@ -270,7 +270,7 @@ void assign_fate(struct running *run, uint64_t tag, int code)
 
 /* -- the turn -------------------------------------------------------------- */
 /* The leader for all; one that leaves for itself. */
-static bool may_plan(const struct running *run)
+static bool may_assign(const struct running *run)
 {
 	if (!run->ground->replica || !run->runner.view ||
 	    !run->ground->view.leader_id)
@@ -326,12 +326,12 @@ int64_t assign_turn(struct running *run, unsigned changed)
 		CONTROL_CHANGED_DEFINITION | CONTROL_CHANGED_TASKS;
 
 	note_stall(run, now_us);
-	if (!may_plan(run))
+	if (!may_assign(run))
 		return LOOK_US;
 	if (!(changed & of_tasks) && now_us < p->look_us)
 		return p->look_us - now_us;
 	p->look_us = next_due_us(run, now_us);
-	struct placement_input in = plan_input(run, nodes);
+	struct placement_input in = assign_input(run, nodes);
 	if (in.tasks->n == 0)
 		return p->look_us - now_us;
 	struct placement_move *moves = mem_zero(in.tasks->n, sizeof(*moves));
@@ -340,7 +340,7 @@ int64_t assign_turn(struct running *run, unsigned changed)
 		const struct task *t = tasks_find(in.tasks, moves[i].task_id);
 		if (run->ground->phase != NODE_LEAVING ||
 		    is_leaving_move(run, t))
-			propose(run, &moves[i]);
+			propose_move(run, &moves[i]);
 	}
 	free(moves);
 	return p->look_us > now_us ? p->look_us - now_us : 0;

@@ -50,14 +50,14 @@ void assign_open(struct running *run);
 int64_t assign_turn(struct running *run, unsigned changed);
 /* The nodes' health may have changed, or who leads. */
 void assign_hurry(struct running *run);
-/* The fate of a proposal with NODE_TAG_PLAN. */
+/* The fate of a proposal with NODE_TAG_ASSIGN. */
 void assign_fate(struct running *run, uint64_t tag, int code);
 /* Is it connected, and was it heard within LIMIT_SILENT_MS? One that does not
  * run yet says nothing, and need not. This node itself always is. */
 bool assign_is_heard(struct running *run, const struct member *m);
 /* What the placement is asked with; nodes: room for LIMIT_NODES. */
-struct placement_input plan_input(struct running *run,
-				  struct placement_node *nodes);
+struct placement_input assign_input(struct running *run,
+				    struct placement_node *nodes);
 /* Leaving: are tasks of this node on their way to others, or is it worth
  * waiting for them? */
 bool assign_is_leaving(struct running *run);

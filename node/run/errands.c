@@ -19,8 +19,8 @@ static bool has_ended(const struct errands *x)
 	return x->is_stopping || x->answer || (!x->frame && !x->asked);
 }
 
-static void await(struct errands *x,
-		  const Synod__Peer__ErrandQuestion *question)
+static void await_answer(struct errands *x,
+			 const Synod__Peer__ErrandQuestion *question)
 {
 	size_t n_tables = question->n_tables + question->n_names;
 	int64_t wait_s = WAIT_S + (int64_t)(n_tables / TABLES_PER_S);
@@ -32,8 +32,8 @@ static void await(struct errands *x,
 }
 
 static Synod__Peer__ErrandAnswer *
-ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
-    struct err *e)
+ask_peers(void *ctx, const Synod__Peer__ErrandQuestion *question,
+	  uint64_t *node, struct err *e)
 {
 	struct running *run = ctx;
 	struct errands *x = &run->errands;
@@ -51,7 +51,7 @@ ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
 	ground_wake(run->ground);
 
 	pthread_mutex_lock(&x->lock);
-	await(x, question);
+	await_answer(x, question);
 	Synod__Peer__ErrandAnswer *answer = x->answer;
 	if (answer)
 		*node = x->by;
@@ -67,7 +67,7 @@ ask(void *ctx, const Synod__Peer__ErrandQuestion *question, uint64_t *node,
 
 struct define_others errands_port(struct running *run)
 {
-	return (struct define_others){.ctx = run, .ask = ask};
+	return (struct define_others){.ctx = run, .ask = ask_peers};
 }
 
 void errands_turn(struct running *run)
@@ -94,8 +94,8 @@ void errands_turn(struct running *run)
 }
 
 /* That member says nothing, or no: answer is NULL. Takes the answer. */
-static void hear(struct running *run, uint64_t peer, uint64_t number,
-		 Synod__Peer__ErrandAnswer *answer)
+static void hear_answer(struct running *run, uint64_t peer, uint64_t number,
+			Synod__Peer__ErrandAnswer *answer)
 {
 	struct errands *x = &run->errands;
 	const struct member *member = members_find(&run->ground->members, peer);
@@ -124,7 +124,7 @@ void errands_lost(struct running *run, uint64_t peer)
 	pthread_mutex_lock(&run->errands.lock);
 	uint64_t number = run->errands.number;
 	pthread_mutex_unlock(&run->errands.lock);
-	hear(run, peer, number, NULL);
+	hear_answer(run, peer, number, NULL);
 }
 
 /* -- who does it ----------------------------------------------------------- */
@@ -136,7 +136,7 @@ struct errand_job {
 	struct blob *answer;
 };
 
-static void free_job(struct job *job)
+static void free_errand(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
 
@@ -146,7 +146,7 @@ static void free_job(struct job *job)
 	free(j);
 }
 
-static void work_on(struct job *job)
+static void do_errand(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
 	const struct define_env env = {.connector = connectors_at,
@@ -167,25 +167,27 @@ static void work_on(struct job *job)
 	arena_free(&arena);
 }
 
-static void done(struct job *job)
+static void send_answer(struct job *job)
 {
 	struct errand_job *j = (struct errand_job *)job;
 
 	if (j->answer->len <= LIMIT_FRAME_BYTES)
 		wire_send(j->run->ground->wire, j->peer, WIRE_RAFT,
 			  blob_ref(j->answer));
-	free_job(job);
+	free_errand(job);
 }
 
 /* Takes the errand. */
-static void give(struct running *run, uint64_t peer, Synod__Peer__Errand *asked)
+static void give_errand(struct running *run, uint64_t peer,
+			Synod__Peer__Errand *asked)
 {
 	if (run->errands.n_given >= GIVEN_MAX) {
 		synod__peer__errand__free_unpacked(asked, NULL);
 		return;
 	}
 	struct errand_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = work_on, .done = done, .drop = free_job};
+	j->job = (struct job){
+		.run = do_errand, .done = send_answer, .drop = free_errand};
 	j->run = run;
 	j->peer = peer;
 	j->asked = asked;
@@ -210,11 +212,11 @@ bool errands_take(struct running *run, uint64_t peer, const struct blob *frame)
 	if (!errand)
 		return true;
 	if (errand->question) {
-		give(run, peer, errand);
+		give_errand(run, peer, errand);
 		return true;
 	}
 	if (errand->answer && errand->boot == run->ground->boot) {
-		hear(run, peer, errand->number, errand->answer);
+		hear_answer(run, peer, errand->number, errand->answer);
 		errand->answer = NULL;
 	}
 	synod__peer__errand__free_unpacked(errand, NULL);

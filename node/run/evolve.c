@@ -52,7 +52,7 @@ void evolver_close(struct running *run)
 }
 
 /* -- asked by captures ----------------------------------------------------- */
-static struct evolver_case *find(struct evolver *v, uint32_t table_id)
+static struct evolver_case *find_case(struct evolver *v, uint32_t table_id)
 {
 	for (size_t i = 0; i < v->n; i++)
 		if (v->cases[i].table_id == table_id)
@@ -60,9 +60,9 @@ static struct evolver_case *find(struct evolver *v, uint32_t table_id)
 	return NULL;
 }
 
-static void want(struct evolver *v, const struct evolver_question *q)
+static void want_case(struct evolver *v, const struct evolver_question *q)
 {
-	struct evolver_case *c = find(v, q->was->id);
+	struct evolver_case *c = find_case(v, q->was->id);
 
 	if (!c) {
 		v->cases = mem_grow(v->cases, (v->n + 1) * sizeof(*v->cases));
@@ -86,13 +86,13 @@ static bool is_stale(struct running *run, const Synod__Definition__Table *was)
 	return is;
 }
 
-static int answer(struct evolver *v, const struct evolver_question *q,
-		  int64_t now_us, struct err *e)
+static int answer_case(struct evolver *v, const struct evolver_question *q,
+		       int64_t now_us, struct err *e)
 {
-	struct evolver_case *c = find(v, q->was->id);
+	struct evolver_case *c = find_case(v, q->was->id);
 
 	if (!c || (c->state == CASE_DONE && now_us >= c->due_us)) {
-		want(v, q);
+		want_case(v, q);
 		return 0;
 	}
 	if (c->state == CASE_REFUSED) {
@@ -114,7 +114,7 @@ int evolver_ask(struct running *run, const struct evolver_question *q,
 	if (is_stale(run, q->was))
 		return 0;
 	pthread_mutex_lock(&v->lock);
-	int rc = answer(v, q, ground_now_us(run->ground), e);
+	int rc = answer_case(v, q, ground_now_us(run->ground), e);
 	pthread_mutex_unlock(&v->lock);
 	if (rc == 0)
 		ground_wake(run->ground);
@@ -122,14 +122,14 @@ int evolver_ask(struct running *run, const struct evolver_question *q,
 }
 
 /* -- what came of it ------------------------------------------------------- */
-static void settle(struct running *run, uint32_t table_id,
-		   enum case_state state, const struct err *e)
+static void settle_case(struct running *run, uint32_t table_id,
+			enum case_state state, const struct err *e)
 {
 	struct evolver *v = &run->evolver;
 	int64_t now_us = ground_now_us(run->ground);
 
 	pthread_mutex_lock(&v->lock);
-	struct evolver_case *c = find(v, table_id);
+	struct evolver_case *c = find_case(v, table_id);
 	if (c) {
 		c->state = state;
 		c->is_reported = false;
@@ -157,7 +157,7 @@ static void on_evolved(struct evolve_work *w, const struct err *e)
 			  w->ask.table_id, LOG_Q(e->text));
 		state = is_transient(e->code) ? CASE_WANTED : CASE_REFUSED;
 	}
-	settle(w->run, w->ask.table_id, state, e);
+	settle_case(w->run, w->ask.table_id, state, e);
 }
 
 static enum evolve_goal goal_of(struct running *run, uint32_t table_id)
@@ -170,7 +170,8 @@ static enum evolve_goal goal_of(struct running *run, uint32_t table_id)
 		       : EVOLVE_CARRY;
 }
 
-static void begin(struct running *run, uint32_t table_id, const char *column)
+static void begin_case(struct running *run, uint32_t table_id,
+		       const char *column)
 {
 	const struct evolve_ask ask = {.table_id = table_id,
 				       .goal = goal_of(run, table_id),
@@ -204,6 +205,6 @@ void evolver_turn(struct running *run)
 		if (is_end)
 			return;
 		if (table_id)
-			begin(run, table_id, column);
+			begin_case(run, table_id, column);
 	}
 }

@@ -29,7 +29,7 @@ static void read_text(const struct kv *kv, void *ctx)
 	r->text[text.len] = '\0';
 }
 
-static char *text_of(struct evolve_work *w, uint32_t revision)
+static char *text_of_revision(struct evolve_work *w, uint32_t revision)
 {
 	struct text_read r = {.revision = revision};
 
@@ -37,7 +37,8 @@ static char *text_of(struct evolve_work *w, uint32_t revision)
 	return r.text;
 }
 
-static struct define_text *parse(const struct evolve_work *w, const char *text)
+static struct define_text *parse_text(const struct evolve_work *w,
+				      const char *text)
 {
 	struct config_problems problems;
 
@@ -65,10 +66,11 @@ static struct define_text *find_text(struct evolve_work *w)
 				  ? w->base_revision - LIMIT_REVISIONS
 				  : 0;
 
-	w->text = text_of(w, w->base_revision);
+	w->text = text_of_revision(w, w->base_revision);
 	for (uint32_t i = w->base_revision; i > oldest; i--) {
-		char *text = i == w->base_revision ? w->text : text_of(w, i);
-		struct define_text *d = text ? parse(w, text) : NULL;
+		char *text = i == w->base_revision ? w->text
+						   : text_of_revision(w, i);
+		struct define_text *d = text ? parse_text(w, text) : NULL;
 		if (text != w->text)
 			free(text);
 		if (d && define_has_sync(d, sync))
@@ -106,7 +108,7 @@ static void look_for_heir(struct evolve_work *w, const struct define_text *d,
 	w->e = (struct err){0};
 }
 
-static void work_on(struct job *job)
+static void run_evolution(struct job *job)
 {
 	struct evolve_work *w = (struct evolve_work *)job;
 	struct define_env env = {.connector = connectors_at,
@@ -140,7 +142,7 @@ struct evolve_work *evolve_work_new(struct running *run,
 	if (catalog_revision(c) == 0)
 		return NULL;
 	struct evolve_work *w = mem_zero(1, sizeof(*w));
-	w->job.run = work_on;
+	w->job.run = run_evolution;
 	w->run = run;
 	w->ask = *ask;
 	snprintf(w->column, sizeof(w->column), "%s",

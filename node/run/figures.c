@@ -45,8 +45,8 @@ static void pack_tables(struct parcel *p, const struct capture_figures *c)
 	p->task.n_tables_healing = n_listed(c->n_tables_healing);
 }
 
-static void pack(struct parcel *p, uint32_t task_id,
-		 const struct runner_figures *f)
+static void pack_task(struct parcel *p, uint32_t task_id,
+		      const struct runner_figures *f)
 {
 	Synod__Peer__TaskFigures *t = &p->task;
 
@@ -89,7 +89,7 @@ static struct blob *all_of_ours(struct running *run)
 		uint32_t id = view->tasks.list[i].id;
 		if (!runner_figures(run, id, &f))
 			continue;
-		pack(&parcels[at], id, &f);
+		pack_task(&parcels[at], id, &f);
 		list[at] = &parcels[at].task;
 		at++;
 	}
@@ -157,7 +157,8 @@ void figures_clear(struct figures *f)
 		forget_peer(&f->list[i]);
 }
 
-static void keep(struct running *run, uint64_t peer, Synod__Peer__Figures *said)
+static void retain_figures(struct running *run, uint64_t peer,
+			   Synod__Peer__Figures *said)
 {
 	struct figures_peer *p = find_peer(&run->figures, peer);
 
@@ -191,7 +192,7 @@ bool figures_take(struct running *run, uint64_t peer, const struct blob *frame)
 	ProtobufCMessage *said =
 		codec_unpack(&synod__peer__figures__descriptor, payload, &e);
 	if (said)
-		keep(run, peer, (Synod__Peer__Figures *)said);
+		retain_figures(run, peer, (Synod__Peer__Figures *)said);
 	return true;
 }
 
@@ -217,8 +218,8 @@ static void unpack_tables(const Synod__Peer__TaskFigures *t,
 	c->n_differing = t->n_differing;
 }
 
-static void unpack(const Synod__Peer__TaskFigures *t,
-		   struct runner_figures *out)
+static void unpack_task(const Synod__Peer__TaskFigures *t,
+			struct runner_figures *out)
 {
 	*out = (struct runner_figures){
 		.epoch = t->epoch,
@@ -274,7 +275,7 @@ bool figures_of(struct running *run, const struct task *t,
 	const Synod__Peer__TaskFigures *told =
 		task_in(said_by(run, t->node_id), t);
 	if (told)
-		unpack(told, out);
+		unpack_task(told, out);
 	return told;
 }
 

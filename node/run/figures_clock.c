@@ -7,7 +7,7 @@
 
 #include "node/run/running.h"
 
-static int compare(const void *a, const void *b)
+static int by_time(const void *a, const void *b)
 {
 	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
@@ -16,7 +16,7 @@ static int compare(const void *a, const void *b)
 
 /* The middle one of all clocks, ours (0) included, minus ours. Of an even
  * number the one that is nearer to us. */
-static int64_t middle(const struct figures *f, int64_t now_us)
+static int64_t middle_clock(const struct figures *f, int64_t now_us)
 {
 	int64_t list[LIMIT_NODES + 1];
 	size_t n = 0;
@@ -26,12 +26,12 @@ static int64_t middle(const struct figures *f, int64_t now_us)
 		if (f->list[i].peer && f->list[i].said->wall_us &&
 		    now_us - f->list[i].heard_us < FIGURES_OLD_US)
 			list[n++] = f->list[i].clock_ahead_us;
-	qsort(list, n, sizeof list[0], compare);
+	qsort(list, n, sizeof list[0], by_time);
 	int64_t low = list[(n - 1) / 2], high = list[n / 2];
 	return llabs(low) < llabs(high) ? low : high;
 }
 
-static void say(struct running *run, int64_t ahead_us)
+static void say_clock(struct running *run, int64_t ahead_us)
 {
 	int64_t ms = llabs(ahead_us) / 1000;
 	char text[160];
@@ -51,7 +51,7 @@ static void say(struct running *run, int64_t ahead_us)
 void figures_clock_turn(struct running *run, int64_t now_us)
 {
 	struct figures *f = &run->figures;
-	int64_t ahead_us = -middle(f, now_us);
+	int64_t ahead_us = -middle_clock(f, now_us);
 	int64_t limit_us = LIMIT_CLOCK_MS * 1000;
 
 	atomic_store(&f->clock_ahead_us, ahead_us);
@@ -61,5 +61,5 @@ void figures_clock_turn(struct running *run, int64_t now_us)
 	if (is_off == f->is_clock_off)
 		return;
 	f->is_clock_off = is_off;
-	say(run, ahead_us);
+	say_clock(run, ahead_us);
 }

@@ -59,7 +59,7 @@ struct summary {
 	uint64_t whole, common;
 };
 
-static struct summary summarize(const Synod__Definition__Sync *sync)
+static struct summary summarize_sync(const Synod__Definition__Sync *sync)
 {
 	struct summary out = {.is_made = true};
 	Synod__Definition__Sync bare = *sync;
@@ -119,7 +119,7 @@ static struct goal goal_of(const struct view *view, uint32_t task_id,
 			    : !lookup_takes_part(sync, connection_id))
 			continue;
 		if (!s->is_made)
-			*s = summarize(sync);
+			*s = summarize_sync(sync);
 		goal.company ^= s->whole;
 		if (is_site && sync->has_sites) {
 			digest_add(d, &s->common, sizeof s->common);
@@ -195,7 +195,7 @@ enum goal_step goal_judge(const struct goal_running *is,
 
 	switch (is->state) {
 	case GOAL_RUNNING:
-		return is_same ? GOAL_KEEP : GOAL_STOP;
+		return is_same ? GOAL_STAY : GOAL_STOP;
 	case GOAL_STOPPING:
 		/* Under the same epoch nothing would tell the two apart. */
 		if (wanted && wanted->epoch != is->epoch &&
@@ -206,8 +206,8 @@ enum goal_step goal_judge(const struct goal_running *is,
 		/* Fenced: whoever has taken over is on record soon. */
 		if (!is->was_told && wanted && wanted->epoch == is->epoch &&
 		    now_us - is->ended_us < GOAL_FENCED_US)
-			return GOAL_KEEP;
+			return GOAL_STAY;
 		return GOAL_REMOVE;
 	}
-	return GOAL_KEEP;
+	return GOAL_STAY;
 }

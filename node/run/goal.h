@@ -46,7 +46,7 @@ struct goal_running {
 };
 
 enum goal_step {
-	GOAL_KEEP,   /* as it is */
+	GOAL_STAY,   /* as it is */
 	GOAL_STOP,   /* tell it */
 	GOAL_WAIT,   /* it is on its way out */
 	GOAL_REMOVE, /* it is gone: nothing of it is needed any more */

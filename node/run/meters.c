@@ -20,8 +20,8 @@ static void label_of(const struct runner_task *t, char *buf, size_t cap)
 }
 
 /* label: of the task. */
-static struct histogram *step(struct stats *s, const char *stage,
-			      const char *label)
+static struct histogram *step_series(struct stats *s, const char *stage,
+				     const char *label)
 {
 	char buf[METRIC_LABEL_MAX];
 
@@ -71,8 +71,8 @@ static void add_capture(struct stats *s, struct runner_task *t,
 		stats_series(s, METRIC_HISTOGRAM, "synod_capture_lag_seconds",
 			     "From the commit at the source to the log.", label)
 			->histogram;
-	m->first_us = step(s, "capture", label);
-	m->second_us = step(s, "order", label);
+	m->first_us = step_series(s, "capture", label);
+	m->second_us = step_series(s, "order", label);
 }
 
 struct metric *meters_rule(const struct runner_meters *m,
@@ -121,8 +121,8 @@ static void add_rules(struct stats *s, struct runner_task *t)
 	}
 }
 
-static struct metric *replays(struct stats *s, const char *label,
-			      const char *result)
+static struct metric *replay_series(struct stats *s, const char *label,
+				    const char *result)
 {
 	char buf[METRIC_LABEL_MAX];
 
@@ -146,8 +146,8 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 			     "Times writing to this side began anew.", label);
 	m->letters = stats_series(s, METRIC_COUNTER, "synod_dlq_total",
 				  "Changes that this side refused.", label);
-	m->replayed = replays(s, label, "written");
-	m->refused = replays(s, label, "refused");
+	m->replayed = replay_series(s, label, "written");
+	m->refused = replay_series(s, label, "refused");
 	m->lag_us =
 		stats_series(s, METRIC_HISTOGRAM, "synod_lag_seconds",
 			     "From the commit at the source to the commit on "
@@ -164,8 +164,8 @@ static void add_apply(struct stats *s, struct runner_task *t, const char *label)
 			     "Rows of a transaction on this side.", label);
 	rows->is_plain = true;
 	m->n_rows = rows->histogram;
-	m->first_us = step(s, "transform", label);
-	m->second_us = step(s, "apply", label);
+	m->first_us = step_series(s, "transform", label);
+	m->second_us = step_series(s, "apply", label);
 	add_rules(s, t);
 	m->replicated_us = stats_series(
 		s, METRIC_GAUGE, "synod_replicated_time_seconds",
@@ -194,7 +194,7 @@ void meters_assigned(struct stats *s, const char *reason)
 		1);
 }
 
-static struct metric *owned(struct stats *s, const char *task)
+static struct metric *owned_series(struct stats *s, const char *task)
 {
 	char label[METRIC_LABEL_MAX];
 
@@ -265,8 +265,8 @@ static const struct gauge_kind of_source[GAUGE__N] = {
 			     "knows."},
 };
 
-static void show(struct stats *s, size_t kind, const char *label,
-		 uint64_t value)
+static void show_gauge(struct stats *s, size_t kind, const char *label,
+		       uint64_t value)
 {
 	struct metric *m = stats_series(s, METRIC_GAUGE, of_source[kind].name,
 					of_source[kind].help, label);
@@ -282,14 +282,14 @@ static void show_load(struct stats *s, const struct runner_figures *f,
 {
 	const struct capture_figures *c = &f->capture;
 
-	show(s, GAUGE_LOADING, label, c->n_tables_loading);
+	show_gauge(s, GAUGE_LOADING, label, c->n_tables_loading);
 	if (!c->n_tables_loading)
 		return;
-	show(s, GAUGE_LOAD_ROWS, label, c->n_loaded);
-	show(s, GAUGE_LOAD_ESTIMATED, label, c->n_to_load);
-	show(s, GAUGE_LOAD_LEFT, label,
-	     rate_left_us(c->n_loaded, c->n_to_load, f->load_per_second) /
-		     SECOND_US);
+	show_gauge(s, GAUGE_LOAD_ROWS, label, c->n_loaded);
+	show_gauge(s, GAUGE_LOAD_ESTIMATED, label, c->n_to_load);
+	show_gauge(s, GAUGE_LOAD_LEFT, label,
+		   rate_left_us(c->n_loaded, c->n_to_load, f->load_per_second) /
+			   SECOND_US);
 }
 
 static void show_heal(struct stats *s, const struct runner_figures *f,
@@ -297,15 +297,16 @@ static void show_heal(struct stats *s, const struct runner_figures *f,
 {
 	const struct capture_figures *c = &f->capture;
 
-	show(s, GAUGE_HEALING, label, c->n_tables_healing);
+	show_gauge(s, GAUGE_HEALING, label, c->n_tables_healing);
 	if (!c->n_tables_healing)
 		return;
-	show(s, GAUGE_HEAL_COMPARED, label, c->n_compared);
-	show(s, GAUGE_HEAL_ESTIMATED, label, c->n_to_compare);
-	show(s, GAUGE_HEAL_DIFFERING, label, c->n_differing);
-	show(s, GAUGE_HEAL_LEFT, label,
-	     rate_left_us(c->n_compared, c->n_to_compare, f->heal_per_second) /
-		     SECOND_US);
+	show_gauge(s, GAUGE_HEAL_COMPARED, label, c->n_compared);
+	show_gauge(s, GAUGE_HEAL_ESTIMATED, label, c->n_to_compare);
+	show_gauge(s, GAUGE_HEAL_DIFFERING, label, c->n_differing);
+	show_gauge(s, GAUGE_HEAL_LEFT, label,
+		   rate_left_us(c->n_compared, c->n_to_compare,
+				f->heal_per_second) /
+			   SECOND_US);
 }
 
 static void show_age(struct stats *s, const struct runner_figures *f,
@@ -314,10 +315,10 @@ static void show_age(struct stats *s, const struct runner_figures *f,
 	int64_t read_us = f->capture.position_us;
 
 	if (read_us > 0)
-		show(s, GAUGE_AGE, label,
-		     wall_us > read_us
-			     ? (uint64_t)(wall_us - read_us) / SECOND_US
-			     : 0);
+		show_gauge(s, GAUGE_AGE, label,
+			   wall_us > read_us
+				   ? (uint64_t)(wall_us - read_us) / SECOND_US
+				   : 0);
 }
 
 static void refresh_capture(struct running *run, struct runner_task *t)
@@ -328,9 +329,9 @@ static void refresh_capture(struct running *run, struct runner_task *t)
 
 	runner_figures(run, t->id, &f);
 	label_of(t, label, sizeof(label));
-	show(s, GAUGE_CONNECTED, label, f.capture.is_connected);
-	show(s, GAUGE_RETAINED, label, f.capture.retained_bytes);
-	show(s, GAUGE_CLOCK, label, f.capture.is_clock_off);
+	show_gauge(s, GAUGE_CONNECTED, label, f.capture.is_connected);
+	show_gauge(s, GAUGE_RETAINED, label, f.capture.retained_bytes);
+	show_gauge(s, GAUGE_CLOCK, label, f.capture.is_clock_off);
 	show_age(s, &f, label, clock_wall_us(&run->ground->clock));
 	show_load(s, &f, label);
 	show_heal(s, &f, label);
@@ -338,7 +339,7 @@ static void refresh_capture(struct running *run, struct runner_task *t)
 	bool is_stuck = t->state == TASK_RUNNING && t->code &&
 			t->code != ERR_GAP && t->code != ERR_LOCKED;
 	pthread_mutex_unlock(&t->lock);
-	show(s, GAUGE_STUCK, label, is_stuck);
+	show_gauge(s, GAUGE_STUCK, label, is_stuck);
 }
 
 static bool is_of_source(const struct metric *m)
@@ -409,7 +410,7 @@ void meters_refresh(struct running *run)
 	for (struct runner_task *t = run->runner.list; t; t = t->next) {
 		if (t->is.state != GOAL_RUNNING)
 			continue;
-		metric_set(owned(s, t->name), 1);
+		metric_set(owned_series(s, t->name), 1);
 		if (task_kind(t->id) == TASK_CAPTURE)
 			refresh_capture(run, t);
 	}

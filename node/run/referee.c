@@ -28,7 +28,7 @@ struct referee_job {
 	size_t n;
 };
 
-static void free_job(struct job *job)
+static void free_calls(struct job *job)
 {
 	struct referee_job *j = (struct referee_job *)job;
 
@@ -39,25 +39,26 @@ static void free_job(struct job *job)
 }
 
 /* -- on its own thread ----------------------------------------------------- */
-static void own(struct arena *arena, struct bytes *b)
+static void own_bytes(struct arena *arena, struct bytes *b)
 {
 	b->data = b->len > 0 ? arena_copy(arena, b->data, b->len) : NULL;
 }
 
-static void keep(struct referee_job *j, const struct ledger_conflict *c)
+static void retain_conflict(struct referee_job *j,
+			    const struct ledger_conflict *c)
 {
 	struct ledger_conflict *copy = arena_copy(&j->arena, c, sizeof(*c));
 
-	own(&j->arena, &copy->key);
-	own(&j->arena, &copy->a.change);
-	own(&j->arena, &copy->b.change);
-	own(&j->arena, &copy->base);
-	own(&j->arena, &copy->result);
-	own(&j->arena, &copy->choices);
+	own_bytes(&j->arena, &copy->key);
+	own_bytes(&j->arena, &copy->a.change);
+	own_bytes(&j->arena, &copy->b.change);
+	own_bytes(&j->arena, &copy->base);
+	own_bytes(&j->arena, &copy->result);
+	own_bytes(&j->arena, &copy->choices);
 	j->items[j->n++].conflict = copy;
 }
 
-static void find(const struct kv *kv, void *ctx)
+static void find_conflicts(const struct kv *kv, void *ctx)
 {
 	struct referee_job *j = ctx;
 	struct ledger_conflict *c = arena_alloc(&j->arena, sizeof(*c));
@@ -67,16 +68,16 @@ static void find(const struct kv *kv, void *ctx)
 			return;
 		j->from_id = c->id + 1;
 		if (c->state == CONFLICT_SCRIPT)
-			keep(j, c);
+			retain_conflict(j, c);
 	}
 	j->is_more = true;
 }
 
-static void work_on(struct job *job)
+static void call_scripts(struct job *job)
 {
 	struct referee_job *j = (struct referee_job *)job;
 
-	state_read(j->run->ground->state, find, j);
+	state_read(j->run->ground->state, find_conflicts, j);
 	for (size_t i = 0; i < j->n; i++)
 		referee_call(j->view->catalog, j->items[i].conflict, &j->arena,
 			     &j->run->ground->stats.scripts,
@@ -85,7 +86,7 @@ static void work_on(struct job *job)
 
 /* -- what it says goes into the log ---------------------------------------- */
 /* One that did not get there is looked for again. */
-static void again(struct running *run, uint64_t id)
+static void look_again(struct running *run, uint64_t id)
 {
 	struct referee *r = &run->referee;
 
@@ -100,10 +101,10 @@ struct referee_call_fate {
 	bool is_given_up;
 };
 
-static int propose(struct running *run, uint64_t id,
-		   const struct referee_verdict *verdict);
+static int propose_verdict(struct running *run, uint64_t id,
+			   const struct referee_verdict *verdict);
 
-static void decided(void *room, void *ctx, int code, uint64_t index)
+static void on_verdict_fate(void *room, void *ctx, int code, uint64_t index)
 {
 	struct running *run = room;
 	struct referee_call_fate fate = *(struct referee_call_fate *)ctx;
@@ -115,17 +116,17 @@ static void decided(void *room, void *ctx, int code, uint64_t index)
 	/* The state refused it: the row has moved on, or somebody was faster.
 	 * Then it is for a person, unless it is closed already. */
 	if (index == 0) {
-		again(run, fate.id);
+		look_again(run, fate.id);
 	} else if (!fate.is_given_up) {
 		snprintf(verdict.text, sizeof(verdict.text),
 			 "the row was changed before its script was heard");
-		if (propose(run, fate.id, &verdict))
-			again(run, fate.id);
+		if (propose_verdict(run, fate.id, &verdict))
+			look_again(run, fate.id);
 	}
 }
 
-static int propose(struct running *run, uint64_t id,
-		   const struct referee_verdict *verdict)
+static int propose_verdict(struct running *run, uint64_t id,
+			   const struct referee_verdict *verdict)
 {
 	struct referee_call_fate *fate = mem_zero(1, sizeof(*fate));
 	Synod__Command__Resolve body;
@@ -143,13 +144,13 @@ static int propose(struct running *run, uint64_t id,
 	body.change = codec_lend(verdict->change);
 	codec_wrap(&command.base, &body.base);
 	int rc = deeds_propose(run->ground, &command,
-			       (struct deed){decided, run, fate}, NULL);
+			       (struct deed){on_verdict_fate, run, fate}, NULL);
 	if (rc)
 		free(fate);
 	return rc;
 }
 
-static void called(struct job *job)
+static void on_scripts_called(struct job *job)
 {
 	struct referee_job *j = (struct referee_job *)job;
 	struct running *run = j->run;
@@ -165,10 +166,10 @@ static void called(struct job *job)
 				  "conflict=%llu why=%s",
 				  (unsigned long long)id,
 				  LOG_Q(item->verdict.text));
-		if (propose(run, id, &item->verdict))
-			again(run, id);
+		if (propose_verdict(run, id, &item->verdict))
+			look_again(run, id);
 	}
-	free_job(job);
+	free_calls(job);
 }
 
 /* -- when ------------------------------------------------------------------ */
@@ -197,7 +198,9 @@ void referee_turn(struct running *run)
 	    ground_now_us(run->ground) < r->due_us)
 		return;
 	struct referee_job *j = mem_zero(1, sizeof(*j));
-	j->job = (struct job){.run = work_on, .done = called, .drop = free_job};
+	j->job = (struct job){.run = call_scripts,
+			      .done = on_scripts_called,
+			      .drop = free_calls};
 	j->run = run;
 	j->view = decided_view(&run->ground->machine.decided);
 	j->from_id = r->from_id;

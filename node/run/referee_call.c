@@ -52,7 +52,8 @@ static struct script_version version_of(const struct call *k,
 }
 
 /* What it lends goes with the next call. */
-static void keep(struct call *k, const struct value *v, struct value *out)
+static void retain_value(struct call *k, const struct value *v,
+			 struct value *out)
 {
 	struct value_buf buf = {0};
 
@@ -61,7 +62,7 @@ static void keep(struct call *k, const struct value *v, struct value *out)
 	value_read(&r, out);
 }
 
-static int ask(struct call *k, uint32_t i, struct err *e)
+static int ask_script(struct call *k, uint32_t i, struct err *e)
 {
 	const Synod__Definition__Field *f = k->table->table->fields[i];
 	const char *name = f->policy ? f->policy->script : "";
@@ -97,13 +98,13 @@ static int ask(struct call *k, uint32_t i, struct err *e)
 			     "no NULL",
 			     name, f->name);
 	if (!rc)
-		keep(k, &out, &k->out[i]);
+		retain_value(k, &out, &k->out[i]);
 	return rc;
 }
 
 /* Every field that waits for a script; one that waits for a person keeps all of
  * it open. */
-static int ask_all(struct call *k, struct err *e)
+static int ask_scripts(struct call *k, struct err *e)
 {
 	struct bytes left = k->c->choices;
 	struct ledger_choice choice;
@@ -118,7 +119,7 @@ static int ask_all(struct call *k, struct err *e)
 			return err_set(
 				e, ERR_INVALID, "%.64s is for a person",
 				k->table->table->fields[choice.field]->name);
-		rc = ask(k, choice.field, e);
+		rc = ask_script(k, choice.field, e);
 		k->n_scripts++;
 	}
 	if (!rc && k->n_scripts == 0)
@@ -180,7 +181,7 @@ void referee_call(const struct catalog *catalog,
 	script_meter(k.script, meters);
 	int rc = tell_names(&k, &e);
 	if (!rc)
-		rc = ask_all(&k, &e);
+		rc = ask_scripts(&k, &e);
 	if (!rc)
 		write_change(&k, out);
 	snprintf(out->text, sizeof(out->text), "%.255s",

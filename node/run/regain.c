@@ -59,7 +59,7 @@ static void free_looking(struct job *job)
 }
 
 /* -- on the definer -------------------------------------------------------- */
-static void work_on(struct job *job)
+static void look_at_tables(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
 
@@ -136,14 +136,15 @@ static void note_try(struct regainer *r, uint32_t table_id, int64_t now_us)
 	t->due_us = now_us + ((int64_t)LOOK_US << t->n);
 }
 
-static void resumed(void *room, void *ctx, int code, uint64_t index)
+static void on_resumed(void *room, void *ctx, int code, uint64_t index)
 {
 	if (code)
 		log_event(LOG_WARN, "table_not_resumed", "why=%s",
 			  LOG_Q(err_sentence(code)));
 }
 
-static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
+static void resume_table(struct running *run, uint32_t sync_id,
+			 uint32_t table_id)
 {
 	Synod__Command__Pause body;
 	Synod__Command__Command command;
@@ -157,8 +158,8 @@ static void resume(struct running *run, uint32_t sync_id, uint32_t table_id)
 	body.time_us = clock_wall_us(&run->ground->clock);
 	codec_wrap(&command.base, &body.base);
 	if (deeds_propose(run->ground, &command,
-			  (struct deed){resumed, run, NULL}, &e))
-		resumed(run, NULL, e.code, 0);
+			  (struct deed){on_resumed, run, NULL}, &e))
+		on_resumed(run, NULL, e.code, 0);
 }
 
 /* -- what its sides have by now becomes the definition --------------------- */
@@ -171,7 +172,7 @@ static void on_followed(struct evolve_work *w, const struct err *e)
 			  LOG_Q(err_sentence(e->code)));
 }
 
-static void revise(struct item *item)
+static void revise_table(struct item *item)
 {
 	item->work->ended = on_followed;
 	evolve_work_finish(item->work);
@@ -195,14 +196,14 @@ static struct regain_seen judge_paused(struct running *run,
 	if (!seen.is_renamed && is_made_anew(run, item))
 		return (struct regain_seen){0};
 	if (seen.is_whole) {
-		resume(run, item->sync_id, seen.table_id);
+		resume_table(run, item->sync_id, seen.table_id);
 		return (struct regain_seen){0};
 	}
 	seen.is_whole = true;
 	return seen;
 }
 
-static void looked(struct job *job)
+static void on_looked(struct job *job)
 {
 	struct looking *l = (struct looking *)job;
 	struct regainer *r = &l->run->regainer;
@@ -215,7 +216,7 @@ static void looked(struct job *job)
 		/* One revision follows the other. */
 		if (item->work->evolution.definition && !item->work->code) {
 			if (!is_revised)
-				revise(item);
+				revise_table(item);
 			is_revised = true;
 		} else if (item->sync_id) {
 			seen[n++] = judge_paused(l->run, item);
@@ -230,8 +231,8 @@ static void looked(struct job *job)
 }
 
 /* -- the turn -------------------------------------------------------------- */
-static void add(struct looking *l, const struct catalog_table *t,
-		uint32_t sync_id)
+static void add_table(struct looking *l, const struct catalog_table *t,
+		      uint32_t sync_id)
 {
 	bool asks = t->sync->schema == SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE;
 	const struct evolve_ask ask = {.table_id = t->table->id,
@@ -275,11 +276,11 @@ static void add_paused(struct looking *l, const struct tasks_pause *p)
 	    (tried && ground_now_us(run->ground) < tried->due_us))
 		return;
 	if (evolve_is_away(p) && is_followed(t, p->connection_id))
-		resume(run, p->sync_id, p->table_id);
+		resume_table(run, p->sync_id, p->table_id);
 	else if (evolve_is_away(p) || may_have_right(run, p) ||
 		 (p->code == ERR_SCHEMA && p->column[0] &&
 		  t->sync->schema != SYNOD__DEFINITION__SYNC__SCHEMA__PAUSE))
-		add(l, t, p->sync_id);
+		add_table(l, t, p->sync_id);
 }
 
 static bool has_column(const Synod__Definition__Side *s, const char *name)
@@ -320,7 +321,7 @@ static void add_waiting(struct looking *l)
 	for (size_t i = 0; (t = catalog_at(runner_catalog(run), i)); i++) {
 		if (t->table->id <= r->last_id || !waits_for_column(t))
 			continue;
-		add(l, t, 0);
+		add_table(l, t, 0);
 		r->last_id = t->table->id;
 		if (l->n - n_before == COLUMN_TABLES)
 			return;
@@ -340,7 +341,7 @@ void regainer_turn(struct running *run)
 	r->due_us = ground_now_us(run->ground) + LOOK_US;
 	struct looking *l = mem_zero(1, sizeof *l);
 	l->job = (struct job){
-		.run = work_on, .done = looked, .drop = free_looking};
+		.run = look_at_tables, .done = on_looked, .drop = free_looking};
 	l->run = run;
 	for (size_t i = 0; i < view->tasks.n_pauses; i++)
 		add_paused(l, &view->tasks.pauses[i]);

@@ -256,13 +256,13 @@ static void renew_good(struct runner *r, struct runner_task *t,
 	runner_task_wake(t);
 }
 
-static void judge(struct running *run, struct runner_task **at,
-		  const struct goal *wanted, int64_t now_us)
+static void judge_task(struct running *run, struct runner_task **at,
+		       const struct goal *wanted, int64_t now_us)
 {
 	struct runner_task *t = *at;
 
 	switch (goal_judge(&t->is, t->is_abandoned ? NULL : wanted, now_us)) {
-	case GOAL_KEEP:
+	case GOAL_STAY:
 		if (wanted && t->is.state == GOAL_RUNNING)
 			renew_good(&run->runner, t, wanted);
 		break;
@@ -293,7 +293,7 @@ static size_t stop_others(struct running *run, const struct goal *goals,
 
 	while (*at) {
 		struct runner_task *t = *at;
-		judge(run, at, goal_find(goals, n_goals, t->id), now_us);
+		judge_task(run, at, goal_find(goals, n_goals, t->id), now_us);
 		if (*at != t)
 			continue; /* it was removed */
 		stopping += t->is.state == GOAL_STOPPING && !t->is_abandoned;
@@ -324,8 +324,8 @@ static void list_goals(struct running *run)
 		r->goals[i].concern ^= (uint64_t)r->goals_level << 56;
 }
 
-static size_t converge(struct running *run, const struct view *before,
-		       int64_t now_us)
+static size_t converge_tasks(struct running *run, const struct view *before,
+			     int64_t now_us)
 {
 	struct runner *r = &run->runner;
 	size_t n_goals = 0;
@@ -359,7 +359,7 @@ static void give_back(struct runner *r, unsigned changed, int64_t now_us)
 }
 
 /* The decided view, and what follows from it. */
-static void look(struct running *run, unsigned changed, int64_t now_us)
+static void look_at_view(struct running *run, unsigned changed, int64_t now_us)
 {
 	struct runner *r = &run->runner;
 	struct view *before = r->view;
@@ -367,7 +367,7 @@ static void look(struct running *run, unsigned changed, int64_t now_us)
 	r->view = decided_view(&run->ground->machine.decided);
 	if (changed & CONTROL_CHANGED_DEFINITION)
 		runner_forget_removed(run, before, r->view);
-	size_t stopping = converge(run, before, now_us);
+	size_t stopping = converge_tasks(run, before, now_us);
 	view_unref(before);
 	runner_forget_turn(run, now_us);
 	give_back(r, changed, now_us);
@@ -390,7 +390,7 @@ int64_t runner_turn(struct running *run, unsigned changed)
 
 	runner_propose_turn(run);
 	if (changed & of_view || now_us >= r->look_us)
-		look(run, changed, now_us);
+		look_at_view(run, changed, now_us);
 	else if (!has_news)
 		return r->look_us - now_us;
 	for (struct runner_task *t = r->list; t; t = t->next)

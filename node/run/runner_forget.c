@@ -105,7 +105,8 @@ static void forget_drop(struct job *job)
 }
 
 /* -- what there is to forget ----------------------------------------------- */
-static void add(struct running *run, struct view *before, const struct task *t)
+static void add_forget(struct running *run, struct view *before,
+		       const struct task *t)
 {
 	const Synod__Definition__Connection *c =
 		catalog_connection(before->catalog, task_connection(t->id));
@@ -141,7 +142,7 @@ void runner_forget_removed(struct running *run, struct view *before,
 		const struct task *t = &before->tasks.list[i];
 		/* Never assigned: it has left nothing. */
 		if (t->epoch && !tasks_find(&now->tasks, t->id))
-			add(run, before, t);
+			add_forget(run, before, t);
 	}
 }
 

@@ -45,7 +45,7 @@ uint64_t runner_decided(void *ctx)
 }
 
 /* -- the log --------------------------------------------------------------- */
-static size_t keep(struct runner_window *w, struct bytes b)
+static size_t retain_bytes(struct runner_window *w, struct bytes b)
 {
 	size_t at = w->len;
 
@@ -69,7 +69,7 @@ static void read_outcome(const struct kv *kv, void *ctx)
 	struct outcome_read *r = ctx;
 	struct bytes outcome = ledger_read_outcome(kv, r->entry->index);
 
-	r->entry->outcome_at = keep(r->window, outcome);
+	r->entry->outcome_at = retain_bytes(r->window, outcome);
 	r->entry->outcome_len = outcome.len;
 }
 
@@ -85,7 +85,7 @@ static void find_outcome(struct runner_task *t, struct runner_entry *entry)
 	}
 	if (!blob)
 		return;
-	entry->outcome_at = keep(&t->window, blob_bytes(blob));
+	entry->outcome_at = retain_bytes(&t->window, blob_bytes(blob));
 	entry->outcome_len = blob->len;
 	blob_unref(blob);
 }
@@ -127,13 +127,15 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 		       entry.source_id == task_connection(t->id);
 	if (is_told) {
 		entry.is_own_gap = v.batch.is_behind_gap;
-		entry.writers_at = keep(w, codec_bytes(v.batch.writers));
+		entry.writers_at =
+			retain_bytes(w, codec_bytes(v.batch.writers));
 		entry.writers_len = v.batch.writers.len;
 	}
 	/* Nothing else of it concerns the target. */
 	entry.is_batch &= is_wanted;
 	if (is_wanted && entry.is_batch) {
-		entry.changes_at = keep(w, codec_bytes(v.batch.changes));
+		entry.changes_at =
+			retain_bytes(w, codec_bytes(v.batch.changes));
 		entry.changes_len = v.batch.changes.len;
 	}
 	command_view_clear(&v);
@@ -144,8 +146,8 @@ static void take_entry(struct runner_task *t, const struct log_entry *from)
 }
 
 /* Look through (after, limit], as far as one look goes. */
-static int look(struct runner_task *t, uint64_t after, uint64_t limit,
-		struct err *e)
+static int fill_window(struct runner_task *t, uint64_t after, uint64_t limit,
+		       struct err *e)
 {
 	struct runner_window *w = &t->window;
 	struct log_reader reader;
@@ -170,7 +172,8 @@ static int look(struct runner_task *t, uint64_t after, uint64_t limit,
 	return w->to > after ? 0 : rc;
 }
 
-static struct bytes slice(const struct runner_window *w, size_t at, size_t len)
+static struct bytes window_bytes(const struct runner_window *w, size_t at,
+				 size_t len)
 {
 	return len ? (struct bytes){w->block + at, len} : (struct bytes){0};
 }
@@ -189,9 +192,12 @@ static bool lend_next(struct runner_window *w, uint64_t after,
 		.is_replay = entry->is_replay,
 		.is_own_gap = entry->is_own_gap,
 		.source_id = entry->source_id,
-		.changes = slice(w, entry->changes_at, entry->changes_len),
-		.outcome = slice(w, entry->outcome_at, entry->outcome_len),
-		.writers = slice(w, entry->writers_at, entry->writers_len),
+		.changes =
+			window_bytes(w, entry->changes_at, entry->changes_len),
+		.outcome =
+			window_bytes(w, entry->outcome_at, entry->outcome_len),
+		.writers =
+			window_bytes(w, entry->writers_at, entry->writers_len),
 	};
 	return true;
 }
@@ -228,7 +234,7 @@ int runner_next_entry(void *ctx, uint64_t after, struct task_entry *out,
 			       "forgotten",
 			       (unsigned long long)after);
 	pthread_rwlock_rdlock(&r->stores);
-	int rc = look(t, after, limit, e);
+	int rc = fill_window(t, after, limit, e);
 	pthread_rwlock_unlock(&r->stores);
 	mapped_look(t->run->ground);
 	if (rc)
@@ -248,8 +254,8 @@ static bool has_counted(struct runner_task *t, uint64_t index)
 	t->window.len = 0;
 	find_outcome(t, &entry);
 	const struct delivery_source source = {
-		.outcome =
-			slice(&t->window, entry.outcome_at, entry.outcome_len)};
+		.outcome = window_bytes(&t->window, entry.outcome_at,
+					entry.outcome_len)};
 	return delivery_begin(&r, t->spec.catalog, &source) == 0 && !r.is_void;
 }
 

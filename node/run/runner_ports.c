@@ -535,7 +535,7 @@ static void port_report(void *ctx, enum task_state state, const struct err *e,
 	/* First: a capture that begins with a load would seem to run without
 	 * one, and who writes then writes to tables that are not synced yet. */
 	if (t->capture)
-		runner_task_keep_figures(t);
+		runner_task_note_figures(t);
 	pthread_mutex_lock(&t->lock);
 	t->state = state;
 	t->code = e ? e->code : 0;

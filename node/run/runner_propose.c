@@ -141,7 +141,7 @@ int runner_tell(struct running *run, const ProtobufCMessage *body)
 }
 
 /* -- the queue ------------------------------------------------------------- */
-static void drop(struct runner *r, struct runner_proposal *p)
+static void drop_proposal(struct runner *r, struct runner_proposal *p)
 {
 	if (p->is_cargo)
 		atomic_fetch_sub(&r->cargo_bytes, p->command->len);
@@ -222,7 +222,7 @@ void runner_propose_turn(struct running *run)
 		*at = (struct runner_proposal *)p->note.next;
 		if (!*at)
 			r->queue_tail = at;
-		drop(r, p);
+		drop_proposal(r, p);
 	}
 }
 
@@ -231,7 +231,7 @@ void runner_propose_close(struct runner *r)
 	while (r->queue) {
 		struct runner_proposal *p = r->queue;
 		r->queue = (struct runner_proposal *)p->note.next;
-		drop(r, p);
+		drop_proposal(r, p);
 	}
 	free(r->flights);
 	r->flights = NULL;

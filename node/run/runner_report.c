@@ -71,7 +71,7 @@ enum { IDLE_ENTRIES = 1024 };
 
 /* Retention wants to forget and may not: what anybody has looked through
  * counts, or captures would wait for a task that has nothing to do. */
-static bool is_log_held(struct running *run)
+static bool is_log_pinned(struct running *run)
 {
 	struct log_bounds bounds;
 
@@ -143,7 +143,7 @@ static int64_t find_interval_us(struct runner_task *t, int64_t now_us)
 
 /* What was told may be lost, and nothing more may ever have to be written:
  * letters that were replayed wait for it. */
-static bool is_known(struct runner_task *t, uint64_t applied)
+static bool is_applied_known(struct runner_task *t, uint64_t applied)
 {
 	struct view *view = decided_view(&t->run->ground->machine.decided);
 	const struct task *task = view ? tasks_find(&view->tasks, t->id) : NULL;
@@ -192,9 +192,9 @@ static void tell_progress(struct runner_task *t, int64_t now_us,
 		return;
 	t->checkpoint_us = now_us;
 	uint64_t worth =
-		is_log_held(t->run) || is_compared(t) ? 1 : IDLE_ENTRIES;
+		is_log_pinned(t->run) || is_compared(t) ? 1 : IDLE_ENTRIES;
 	if (!is_awaited && applied == t->told_applied &&
-	    upto < t->told_upto + worth && is_known(t, applied) &&
+	    upto < t->told_upto + worth && is_applied_known(t, applied) &&
 	    !is_waited_for(t, upto))
 		return;
 	if (apply_settle(t->apply))

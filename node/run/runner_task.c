@@ -104,7 +104,7 @@ static void wait_for_work(struct runner_task *t, int64_t wait_us)
 	pthread_mutex_unlock(&t->lock);
 }
 
-void runner_task_keep_figures(struct runner_task *t)
+void runner_task_note_figures(struct runner_task *t)
 {
 	struct capture_figures figures = {0};
 
@@ -137,13 +137,13 @@ static int site_wait_ms(struct runner_task *t)
 	return is_quiet ? LIMIT_SIGHT_MS : TASK_IDLE_MS;
 }
 
-static int64_t work(struct runner_task *t)
+static int64_t work_once(struct runner_task *t)
 {
 	if (t->capture) {
 		int64_t wait_us =
 			capture_step(t->capture, is_site(t) ? site_wait_ms(t)
 							    : RUNNER_POLL_MS);
-		runner_task_keep_figures(t);
+		runner_task_note_figures(t);
 		return capture_state(t->capture) == TASK_ENDED ? -1 : wait_us;
 	}
 	int64_t wait_us = apply_step(t->apply, 0);
@@ -162,7 +162,7 @@ static enum task_state state_of(const struct runner_task *t)
 }
 
 /* The place, and until when; -1: all are taken. */
-static int take_place(struct runner_task *t, int64_t *until_us)
+static int take_opening(struct runner_task *t, int64_t *until_us)
 {
 	struct runner *r = &t->run->runner;
 	int64_t now_us = ground_now_us(t->run->ground);
@@ -190,18 +190,18 @@ static bool must_begin_anew(struct runner_task *t)
 }
 
 /* Returns the microseconds until the next step; -1: that was the last one. */
-static int64_t step(struct runner_task *t)
+static int64_t step_task(struct runner_task *t)
 {
 	int64_t until_us;
 
 	if (must_begin_anew(t))
 		return -1;
 	if (state_of(t) == TASK_RUNNING)
-		return work(t);
-	int place = take_place(t, &until_us);
+		return work_once(t);
+	int place = take_opening(t, &until_us);
 	if (place < 0)
 		return QUEUE_US;
-	int64_t wait_us = work(t);
+	int64_t wait_us = work_once(t);
 	/* It may be another one's by now. */
 	atomic_compare_exchange_strong(&t->run->runner.opening_us[place],
 				       &until_us, 0);
@@ -280,7 +280,7 @@ static void *task_main(void *ctx)
 	thread_be_patient();
 	while (!is_stopping(t)) {
 		give_fates(t);
-		int64_t wait_us = step(t);
+		int64_t wait_us = step_task(t);
 		if (wait_us < 0)
 			break;
 		if (has_come_to_rest(t) && start_thread(t, NULL) == 0)

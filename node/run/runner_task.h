@@ -140,7 +140,7 @@ int runner_task_start(struct running *run, struct runner_task *t,
  * other. Loop. */
 void runner_task_stop(struct runner_task *t);
 /* What its capture says of itself, for everybody. The task's thread. */
-void runner_task_keep_figures(struct runner_task *t);
+void runner_task_note_figures(struct runner_task *t);
 /* Something for it: decided entries, or a fate. Any thread. */
 void runner_task_wake(struct runner_task *t);
 /* It asks about other connections. True: it is outdated, and has not to rely on

@@ -162,14 +162,14 @@ void script_free(struct script *s)
 }
 
 /* It goes to logs and terminals. */
-static void clean(char *text)
+static void clean_text(char *text)
 {
 	for (; *text; text++)
 		if ((unsigned char)*text < 0x20 || *text == 0x7f)
 			*text = ' ';
 }
 
-static int failed(struct script *s, int status, struct err *e)
+static int fail_call(struct script *s, int status, struct err *e)
 {
 	lua_State *L = s->lua;
 	bool is_text = lua_type(L, -1) == LUA_TSTRING;
@@ -181,13 +181,13 @@ static int failed(struct script *s, int status, struct err *e)
 	err_set(e, code, "%s",
 		is_text ? lua_tostring(L, -1)
 			: "it failed with an error that is no text");
-	clean(e->text);
+	clean_text(e->text);
 	return code;
 }
 
-void script_may_keep(struct script *s)
+void script_may_retain(struct script *s)
 {
-	s->kept_bytes = 0;
+	s->retained_bytes = 0;
 	s->max_bytes = LIMIT_SCRIPT_CODE_BYTES;
 }
 
@@ -203,7 +203,7 @@ int script_protect(struct script *s, lua_CFunction run, void *ctx,
 	lua_pushcfunction(L, run);
 	lua_pushlightuserdata(L, ctx);
 	int status = lua_pcall(L, 1, 0, 0);
-	int rc = status == LUA_OK ? 0 : failed(s, status, e);
+	int rc = status == LUA_OK ? 0 : fail_call(s, status, e);
 	lua_settop(L, 0);
 	/* What Lua does from here on gives memory back. */
 	s->n_refused = 0;
@@ -300,7 +300,7 @@ static void trim_line(struct err *e, bool is_told)
 		memmove(e->text, end + 2, strlen(end + 2) + 1);
 }
 
-static int keep(struct script *s, const struct load *l)
+static int add_function(struct script *s, const struct load *l)
 {
 	int i = s->n_functions++;
 	s->functions = mem_grow(s->functions, (size_t)s->n_functions *
@@ -334,11 +334,11 @@ int script_compile(struct script *s, const struct script_source *source,
 	snprintf(l.head, sizeof l.head, "local %s = ... %s", source->parameters,
 		 source->is_body ? "" : "return ");
 	struct err why;
-	script_may_keep(s);
+	script_may_retain(s);
 	s->lacks_secret = false;
 	int rc = script_protect(s, load_text, &l, &why);
 	if (rc == 0) {
-		*function = keep(s, &l);
+		*function = add_function(s, &l);
 		return 0;
 	}
 	if (l.scan.at)
@@ -378,13 +378,13 @@ static int run_call(lua_State *L)
 }
 
 /* What a call may take counts beside what is kept for all of them. */
-static void measure(struct script *s)
+static void limit_memory(struct script *s)
 {
-	if (s->kept_bytes == 0) {
+	if (s->retained_bytes == 0) {
 		lua_gc(s->lua, LUA_GCCOLLECT);
-		s->kept_bytes = s->used_bytes;
+		s->retained_bytes = s->used_bytes;
 	}
-	s->max_bytes = s->kept_bytes + LIMIT_SCRIPT_BYTES;
+	s->max_bytes = s->retained_bytes + LIMIT_SCRIPT_BYTES;
 }
 
 void script_meter(struct script *s, const struct script_meters *meters)
@@ -422,7 +422,7 @@ int script_run(struct script *s, const struct script_call *call,
 	const struct script_function *f = &s->functions[call->function];
 	struct value result;
 	struct run r = {.call = call, .out = &result, .ref = f->ref};
-	measure(s);
+	limit_memory(s);
 	arena_clear(&s->arena);
 	struct err why;
 	int rc = run_timed(s, &r, &why);

@@ -83,7 +83,7 @@ int script_asks(const char *text, script_field each, void *ctx, size_t *at,
 /* What a text that has been compiled does to a value, as far as the functions
  * tell that it names. Needs no state. */
 enum script_loss {
-	SCRIPT_KEEPS,    /* or nobody can tell */
+	SCRIPT_LOSSLESS, /* or nobody can tell */
 	SCRIPT_RESHAPES, /* a part of it, or another form */
 	SCRIPT_HIDES     /* there is no way back */
 };

@@ -52,7 +52,7 @@ static int64_t floor_mod(int64_t a, int64_t b)
 }
 
 /* n of that length, or the end of the call. */
-static int64_t times(lua_State *L, int64_t n, int64_t each_us)
+static int64_t times_us(lua_State *L, int64_t n, int64_t each_us)
 {
 	if (n >= MOMENT_MAX_US / each_us || n <= -MOMENT_MAX_US / each_us)
 		luaL_error(L, "the date is out of range");
@@ -74,7 +74,7 @@ static struct moment moment_at(lua_State *L, int at, bool may_be_time)
 
 	if (text_read_date(text, &m.us) == 0)
 		m = (struct moment){VALUE_DATE,
-				    times(L, m.us, CALENDAR_DAY_US)};
+				    times_us(L, m.us, CALENDAR_DAY_US)};
 	else if (text_read_datetime(text, &m.us) == 0)
 		m.type = VALUE_DATETIME;
 	else if (text_read_timestamp(text, &m.us) == 0)
@@ -83,7 +83,7 @@ static struct moment moment_at(lua_State *L, int at, bool may_be_time)
 		m.type = VALUE_TIME;
 	else
 		luaL_argerror(L, at, "it is no date");
-	m.us = times(L, m.us, 1);
+	m.us = times_us(L, m.us, 1);
 	return m;
 }
 
@@ -303,7 +303,7 @@ static int64_t add_months(lua_State *L, struct moment m, int64_t n)
 
 	while (d.day > 28 && !calendar_is_valid(&d))
 		d.day--;
-	return times(L, calendar_days(&d), CALENDAR_DAY_US) + clock_of(m);
+	return times_us(L, calendar_days(&d), CALENDAR_DAY_US) + clock_of(m);
 }
 
 static int date_add(lua_State *L)
@@ -318,14 +318,15 @@ static int date_add(lua_State *L)
 	}
 	struct moment m = moment_at(L, 1, false);
 	if (units[unit].months) {
-		(void)times(L, n, units[unit].months * (28 * CALENDAR_DAY_US));
+		(void)times_us(L, n,
+			       units[unit].months * (28 * CALENDAR_DAY_US));
 		m.us = add_months(L, m, n * units[unit].months);
 	} else {
-		m.us += times(L, n, units[unit].us);
+		m.us += times_us(L, n, units[unit].us);
 	}
 	if (unit < DAY && m.type == VALUE_DATE)
 		m.type = VALUE_DATETIME;
-	m.us = times(L, m.us, 1);
+	m.us = times_us(L, m.us, 1);
 	return push_moment(L, m);
 }
 
@@ -366,7 +367,7 @@ static int date_from_epoch(lua_State *L)
 {
 	if (script_has_nil(L, 1))
 		return 1;
-	int64_t us = times(L, luaL_checkinteger(L, 1), CALENDAR_SECOND_US);
+	int64_t us = times_us(L, luaL_checkinteger(L, 1), CALENDAR_SECOND_US);
 	return push_moment(L, (struct moment){VALUE_TIMESTAMP, us});
 }
 

@@ -90,7 +90,7 @@ int script_decimal_of(lua_State *L)
 	return 1;
 }
 
-static int sum(lua_State *L, bool is_minus)
+static int push_sum(lua_State *L, bool is_minus)
 {
 	struct bytes a = check_decimal(L, 1), b = check_decimal(L, 2);
 	void *out = lua_newuserdatauv(L, decimal_sum_max(a, b), 0);
@@ -103,12 +103,12 @@ static int sum(lua_State *L, bool is_minus)
 
 static int decimal_add(lua_State *L)
 {
-	return sum(L, false);
+	return push_sum(L, false);
 }
 
 static int decimal_subtract(lua_State *L)
 {
-	return sum(L, true);
+	return push_sum(L, true);
 }
 
 static int decimal_minus(lua_State *L)
@@ -116,10 +116,10 @@ static int decimal_minus(lua_State *L)
 	lua_settop(L, 1);
 	lua_pushinteger(L, 0);
 	lua_insert(L, 1);
-	return sum(L, true);
+	return push_sum(L, true);
 }
 
-static int order(lua_State *L)
+static int order_of(lua_State *L)
 {
 	struct bytes a = check_decimal(L, 1), b = check_decimal(L, 2);
 	return decimal_compare(a, b);
@@ -128,23 +128,24 @@ static int order(lua_State *L)
 static int decimal_eq(lua_State *L)
 {
 	lua_pushboolean(L, luaL_testudata(L, 1, NAME) &&
-				   luaL_testudata(L, 2, NAME) && order(L) == 0);
+				   luaL_testudata(L, 2, NAME) &&
+				   order_of(L) == 0);
 	return 1;
 }
 
 static int decimal_lt(lua_State *L)
 {
-	lua_pushboolean(L, order(L) < 0);
+	lua_pushboolean(L, order_of(L) < 0);
 	return 1;
 }
 
 static int decimal_le(lua_State *L)
 {
-	lua_pushboolean(L, order(L) <= 0);
+	lua_pushboolean(L, order_of(L) <= 0);
 	return 1;
 }
 
-static int refuse(lua_State *L)
+static int refuse_operation(lua_State *L)
 {
 	return luaL_error(L, "decimals are only added, subtracted and "
 			     "compared; tonumber(v) is not exact");
@@ -153,12 +154,12 @@ static int refuse(lua_State *L)
 void script_decimal_open(lua_State *L)
 {
 	static const luaL_Reg events[] = {
-		{"__add", decimal_add},   {"__sub", decimal_subtract},
-		{"__unm", decimal_minus}, {"__eq", decimal_eq},
-		{"__lt", decimal_lt},     {"__le", decimal_le},
-		{"__mul", refuse},        {"__div", refuse},
-		{"__mod", refuse},        {"__pow", refuse},
-		{"__idiv", refuse},       {NULL, NULL},
+		{"__add", decimal_add},       {"__sub", decimal_subtract},
+		{"__unm", decimal_minus},     {"__eq", decimal_eq},
+		{"__lt", decimal_lt},         {"__le", decimal_le},
+		{"__mul", refuse_operation},  {"__div", refuse_operation},
+		{"__mod", refuse_operation},  {"__pow", refuse_operation},
+		{"__idiv", refuse_operation}, {NULL, NULL},
 	};
 	luaL_newmetatable(L, NAME);
 	luaL_setfuncs(L, events, 0);

@@ -26,7 +26,7 @@ struct script {
 	struct script_function *functions;
 	int n_functions;
 	/* Memory: what is taken, and what may be. */
-	size_t used_bytes, kept_bytes, max_bytes;
+	size_t used_bytes, retained_bytes, max_bytes;
 	size_t churn_bytes; /* taken in this call, given back or not */
 	unsigned n_refused; /* requests in this call */
 	/* The call that runs. */
@@ -74,7 +74,7 @@ _Noreturn void script_over(lua_State *L, const char *what);
 /* Ends it with ERR_DATA, without a line. As lua_pushfstring. */
 _Noreturn void script_fail(lua_State *L, const char *fmt, ...);
 /* What is taken from here on stays for all calls. */
-void script_may_keep(struct script *s);
+void script_may_retain(struct script *s);
 
 /* -- script_library.c: what a text may use --------------------------------- */
 void script_library_open(lua_State *L);

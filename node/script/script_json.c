@@ -39,7 +39,7 @@ static struct bytes document_at(lua_State *L, int at)
 }
 
 /* What stands between its quotes; lends until the next one. */
-static struct bytes unquote(lua_State *L, struct bytes quoted)
+static struct bytes unquote_text(lua_State *L, struct bytes quoted)
 {
 	struct value_buf *buf = &script_of(L)->scratch;
 
@@ -118,15 +118,15 @@ static struct bytes take_step(lua_State *L, struct bytes in,
 	if (place < 0)
 		place += count_members(in);
 	for (struct json_walk w = json_walk(in); json_walk_next(&w); place--)
-		if (step->is_name
-			    ? !bytes_compare(unquote(L, w.name), step->name)
-			    : place == 0)
+		if (step->is_name ? !bytes_compare(unquote_text(L, w.name),
+						   step->name)
+				  : place == 0)
 			found = w.value;
 	return found;
 }
 
 /* What the second argument leads to in the first; empty: nothing, or null. */
-static struct bytes follow(lua_State *L)
+static struct bytes follow_path(lua_State *L)
 {
 	struct step step;
 
@@ -155,7 +155,7 @@ static struct bytes follow(lua_State *L)
 static void push_text(lua_State *L, struct bytes value)
 {
 	if (value.data[0] == '"')
-		value = unquote(L, value);
+		value = unquote_text(L, value);
 	script_text_push(L, value);
 }
 
@@ -189,7 +189,7 @@ static void push_number(lua_State *L, struct bytes number)
 
 static int json_get(lua_State *L)
 {
-	struct bytes value = follow(L);
+	struct bytes value = follow_path(L);
 
 	if (value.len == 0)
 		lua_pushnil(L);
@@ -206,7 +206,7 @@ static int json_get(lua_State *L)
 
 static int json_text(lua_State *L)
 {
-	struct bytes value = follow(L);
+	struct bytes value = follow_path(L);
 
 	if (value.len == 0)
 		lua_pushnil(L);
@@ -217,7 +217,7 @@ static int json_text(lua_State *L)
 
 static int json_len(lua_State *L)
 {
-	struct bytes value = follow(L);
+	struct bytes value = follow_path(L);
 
 	if (value.len && (value.data[0] == '{' || value.data[0] == '['))
 		lua_pushinteger(L, count_members(value));
@@ -265,7 +265,7 @@ static void add_value(luaL_Buffer *buf, int at)
 	}
 }
 
-static int build(lua_State *L, bool is_object)
+static int build_json(lua_State *L, bool is_object)
 {
 	int n = lua_gettop(L);
 	luaL_Buffer buf;
@@ -290,12 +290,12 @@ static int build(lua_State *L, bool is_object)
 
 static int json_object(lua_State *L)
 {
-	return build(L, true);
+	return build_json(L, true);
 }
 
 static int json_array(lua_State *L)
 {
-	return build(L, false);
+	return build_json(L, false);
 }
 
 static int json_raw(lua_State *L)

@@ -358,7 +358,7 @@ static const luaL_Reg methods[] = {
 };
 
 /* Take those names of the table on top of the stack into the one below it. */
-static void take(lua_State *L, const char *const *names)
+static void take_names(lua_State *L, const char *const *names)
 {
 	for (; *names; names++) {
 		lua_getfield(L, -1, *names);
@@ -416,11 +416,11 @@ void script_library_open(lua_State *L)
 	luaL_setfuncs(L, script_hash_functions, 0);
 	lua_pushcfunction(L, luaopen_base);
 	lua_call(L, 0, 1);
-	take(L, base);
+	take_names(L, base);
 	lua_newtable(L);
 	lua_pushcfunction(L, luaopen_math);
 	lua_call(L, 0, 1);
-	take(L, math);
+	take_names(L, math);
 	push_view(L);
 	lua_setfield(L, -2, "math");
 	script_pattern_open(L);

@@ -102,7 +102,7 @@ void script_pattern_clear(struct script *s)
 	pcre2_general_context_free(p->memory);
 }
 
-_Noreturn static void fail(lua_State *L, const char *what, int rc)
+_Noreturn static void fail_pattern(lua_State *L, const char *what, int rc)
 {
 	char text[160];
 	if (rc == PCRE2_ERROR_MATCHLIMIT || rc == PCRE2_ERROR_DEPTHLIMIT)
@@ -126,7 +126,7 @@ static int pattern_gc(lua_State *L)
 	return 0;
 }
 
-static pcre2_code *compile(lua_State *L, int at)
+static pcre2_code *compile_pattern(lua_State *L, int at)
 {
 	struct script *s = script_of(L);
 	size_t len;
@@ -142,7 +142,7 @@ static pcre2_code *compile(lua_State *L, int at)
 				      PCRE2_NEVER_BACKSLASH_C,
 			      &error, &where, s->patterns.compile);
 	if (!*code)
-		fail(L, text, error);
+		fail_pattern(L, text, error);
 	uint32_t groups = 0;
 	pcre2_pattern_info(*code, PCRE2_INFO_CAPTURECOUNT, &groups);
 	if (groups > GROUPS_MAX)
@@ -171,7 +171,7 @@ static pcre2_code *pattern_at(lua_State *L, int at)
 	if (lua_rawget(L, -2) != LUA_TNIL)
 		return *(pcre2_code **)lua_touserdata(L, -1);
 	lua_pop(L, 1);
-	pcre2_code *code = compile(L, at);
+	pcre2_code *code = compile_pattern(L, at);
 	lua_pushvalue(L, at);
 	lua_pushvalue(L, -2);
 	lua_rawset(L, -4);
@@ -181,7 +181,7 @@ static pcre2_code *pattern_at(lua_State *L, int at)
 
 void script_pattern_check(lua_State *L, int at)
 {
-	compile(L, at);
+	compile_pattern(L, at);
 	lua_pop(L, 1);
 }
 
@@ -205,7 +205,7 @@ static int re_match(lua_State *L)
 		return 1;
 	}
 	if (n < 0)
-		fail(L, "re.match", n);
+		fail_pattern(L, "re.match", n);
 	const PCRE2_SIZE *at = pcre2_get_ovector_pointer(s->patterns.data);
 	luaL_checkstack(L, n, "too many groups");
 	for (int i = 0; i < n; i++) {
@@ -224,7 +224,7 @@ struct replace {
 	uint32_t options;
 };
 
-static void replace(lua_State *L, const struct replace *r)
+static void push_replaced(lua_State *L, const struct replace *r)
 {
 	struct script *s = script_of(L);
 	size_t room = r->text.len + r->text.len / 2 + 64;
@@ -246,7 +246,7 @@ static void replace(lua_State *L, const struct replace *r)
 		 * memory has the same code, and no length. */
 		if (n != PCRE2_ERROR_NOMEMORY || len == PCRE2_UNSET ||
 		    len <= room)
-			fail(L, "re.replace", n);
+			fail_pattern(L, "re.replace", n);
 		room = len;
 		lua_pop(L, 1);
 	}
@@ -263,7 +263,7 @@ static int re_replace(lua_State *L)
 	}
 	r.text = script_string_at(L, 1);
 	r.by = script_string_at(L, 3);
-	replace(L, &r);
+	push_replaced(L, &r);
 	return 1;
 }
 
@@ -289,7 +289,7 @@ void script_pattern_case(lua_State *L, struct bytes text, bool is_upper)
 		.text = text,
 		.by = bytes_of_text(is_upper ? "\\U$0" : "\\L$0"),
 	};
-	replace(L, &r);
+	push_replaced(L, &r);
 }
 
 bool script_is_utf8(struct script *s, struct bytes text)

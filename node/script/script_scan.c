@@ -105,7 +105,7 @@ static struct token read_token(struct walk *w)
 	return (struct token){kind, {(const uint8_t *)at, (size_t)(end - at)}};
 }
 
-static void step(struct walk *w)
+static void next_token(struct walk *w)
 {
 	w->before = w->token;
 	w->token = w->next;
@@ -142,7 +142,7 @@ static bool is_declared(const struct walk *w, struct bytes name)
 	return w->n_declared == DECLARED_MAX;
 }
 
-static void declare(struct walk *w, struct bytes name)
+static void declare_name(struct walk *w, struct bytes name)
 {
 	if (w->n_declared < DECLARED_MAX)
 		w->declared[w->n_declared++] = name;
@@ -163,30 +163,30 @@ static void follow_list(struct walk *w)
 	else
 		w->declares &= t->kind != 0 && strchr(",(<>", t->kind) != NULL;
 	if (w->declares && t->kind == 'a' && !is_keyword(t->text))
-		declare(w, t->text);
+		declare_name(w, t->text);
 }
 
-static void begin(struct walk *w, const char *text)
+static void begin_walk(struct walk *w, const char *text)
 {
 	w->at = text;
 	w->before = w->token = (struct token){0};
 	w->next = read_token(w);
-	step(w);
+	next_token(w);
 }
 
 static void declare_all(struct walk *w, const struct script_scan *scan)
 {
-	for (begin(w, scan->parameters); w->token.kind; step(w))
+	for (begin_walk(w, scan->parameters); w->token.kind; next_token(w))
 		if (w->token.kind == 'a')
-			declare(w, w->token.text);
-	for (begin(w, scan->text); w->token.kind; step(w))
+			declare_name(w, w->token.text);
+	for (begin_walk(w, scan->text); w->token.kind; next_token(w))
 		follow_list(w);
 }
 
 /* -- the check ------------------------------------------------------------- */
 
-_Noreturn static void stop(lua_State *L, struct script_scan *scan,
-			   const struct walk *w, const char *what)
+_Noreturn static void stop_at_token(lua_State *L, struct script_scan *scan,
+				    const struct walk *w, const char *what)
 {
 	scan->at = (const char *)w->token.text.data;
 	lua_pushlstring(L, scan->at, w->token.text.len);
@@ -253,14 +253,14 @@ static void check_pattern(lua_State *L, const struct walk *w)
 	lua_pop(L, 2);
 }
 
-static void check(lua_State *L, struct script_scan *scan, struct walk *w)
+static void check_token(lua_State *L, struct script_scan *scan, struct walk *w)
 {
 	bool is_word_of_lua = is_keyword(w->token.text);
 	bool calls_re = w->calls_re;
 	w->braces += w->token.kind == '{';
 	w->braces -= w->token.kind == '}';
 	if (w->token.kind == 'a' && !is_word_of_lua && !is_good(L, w))
-		stop(L, scan, w, "there is nothing called '%s'");
+		stop_at_token(L, scan, w, "there is nothing called '%s'");
 	if (is_pattern(w, calls_re)) {
 		scan->at = (const char *)w->token.text.data;
 		check_pattern(L, w);
@@ -282,7 +282,7 @@ static struct bytes last_text(struct walk w)
 {
 	unsigned depth = 0;
 	do {
-		step(&w);
+		next_token(&w);
 		depth += w.token.kind == '(';
 		depth -= depth && w.token.kind == ')';
 	} while (depth && w.token.kind);
@@ -312,11 +312,11 @@ void script_scan(lua_State *L, struct script_scan *scan)
 {
 	struct walk w = {0};
 	declare_all(&w, scan);
-	begin(&w, scan->text);
+	begin_walk(&w, scan->text);
 	if (w.token.kind == 0)
-		stop(L, scan, &w, "it is empty%s");
-	for (; w.token.kind; step(&w)) {
-		check(L, scan, &w);
+		stop_at_token(L, scan, &w, "it is empty%s");
+	for (; w.token.kind; next_token(&w)) {
+		check_token(L, scan, &w);
 		check_hmac(L, scan, &w);
 	}
 }
@@ -327,10 +327,10 @@ enum script_loss script_loses(const char *text)
 	static const char *const reshape[] = {"left",    "right", "split",
 					      "replace", "lpad",  "rpad",
 					      "date",    "json",  NULL};
-	enum script_loss loss = SCRIPT_KEEPS;
+	enum script_loss loss = SCRIPT_LOSSLESS;
 	struct walk w = {0};
 	declare_all(&w, &(struct script_scan){.text = text, .parameters = ""});
-	for (begin(&w, text); w.token.kind; step(&w)) {
+	for (begin_walk(&w, text); w.token.kind; next_token(&w)) {
 		if (is_called(&w, hide))
 			return SCRIPT_HIDES;
 		if (is_called(&w, reshape))
@@ -344,11 +344,11 @@ enum script_loss script_loses(const char *text)
 /* Behind `row`: its field, and w on the last token of it. */
 static bool take_field(struct walk *w, struct bytes *name)
 {
-	step(w);
+	next_token(w);
 	bool is_index = w->token.kind == '[';
 	if (!is_index && w->token.kind != '.')
 		return false;
-	step(w);
+	next_token(w);
 	*name = w->token.text;
 	if (!is_index)
 		return w->token.kind == 'a';
@@ -358,7 +358,7 @@ static bool take_field(struct walk *w, struct bytes *name)
 	    memchr(name->data, '\\', name->len))
 		return false;
 	*name = (struct bytes){name->data + 1, name->len - 2};
-	step(w);
+	next_token(w);
 	return w->token.kind == ']';
 }
 
@@ -366,7 +366,7 @@ int script_asks(const char *text, script_field each, void *ctx, size_t *at,
 		struct err *e)
 {
 	struct walk w = {0};
-	for (begin(&w, text); w.token.kind; step(&w)) {
+	for (begin_walk(&w, text); w.token.kind; next_token(&w)) {
 		struct bytes name, word = w.token.text;
 		bool is_other = w.before.kind == '.' || w.before.kind == ':';
 		if (w.token.kind != 'a' || !is_word(word, "row") || is_other)

@@ -5,7 +5,7 @@
 #include "node/script/script_inner.h"
 #include "proto/limits.h"
 
-static void add(luaL_Buffer *buf, struct bytes text)
+static void add_text(luaL_Buffer *buf, struct bytes text)
 {
 	luaL_addlstring(buf, (const char *)text.data, text.len);
 }
@@ -15,13 +15,13 @@ static struct bytes first_of(struct bytes text, lua_Integer n)
 	return (struct bytes){text.data, script_text_offset(text, n + 1)};
 }
 
-static struct bytes behind(struct bytes text, size_t len)
+static struct bytes text_behind(struct bytes text, size_t len)
 {
 	return (struct bytes){text.data + len, text.len - len};
 }
 
 /* NULL: it is not there. */
-static const uint8_t *find(struct bytes text, struct bytes part)
+static const uint8_t *find_text(struct bytes text, struct bytes part)
 {
 	return memmem(text.data, text.len, part.data, part.len);
 }
@@ -44,9 +44,9 @@ static void add_fill(luaL_Buffer *buf, struct bytes fill, lua_Integer n)
 
 	for (; n >= each; n -= each) {
 		script_charge(buf->L, fill.len);
-		add(buf, fill);
+		add_text(buf, fill);
 	}
-	add(buf, first_of(fill, n));
+	add_text(buf, first_of(fill, n));
 }
 
 static struct bytes fill_at(lua_State *L, int at, const char *usual)
@@ -76,7 +76,7 @@ static int text_right(lua_State *L)
 		return 1;
 	struct bytes text = script_text_at(L, 1);
 	lua_Integer n_before = script_text_count(text) - count_at(L, 2);
-	script_text_push(L, behind(text, first_of(text, n_before).len));
+	script_text_push(L, text_behind(text, first_of(text, n_before).len));
 	return 1;
 }
 
@@ -85,7 +85,7 @@ static int text_find(lua_State *L)
 	if (script_has_nil(L, 2))
 		return 1;
 	struct bytes text = script_text_at(L, 1);
-	const uint8_t *at = find(text, script_text_at(L, 2));
+	const uint8_t *at = find_text(text, script_text_at(L, 2));
 	if (!at) {
 		lua_pushnil(L);
 		return 1;
@@ -102,7 +102,7 @@ static int has_at_end(lua_State *L, bool is_last)
 	struct bytes text = script_text_at(L, 1), part = script_text_at(L, 2);
 	bool has = part.len <= text.len;
 	if (has && is_last)
-		text = behind(text, text.len - part.len);
+		text = text_behind(text, text.len - part.len);
 	lua_pushboolean(L, has && memcmp(text.data, part.data, part.len) == 0);
 	return 1;
 }
@@ -121,13 +121,13 @@ static int text_ends_with(lua_State *L)
 static bool take_part(lua_State *L, struct bytes *rest, struct bytes between,
 		      struct bytes *out)
 {
-	const uint8_t *at = find(*rest, between);
+	const uint8_t *at = find_text(*rest, between);
 
 	*out = *rest;
 	if (!at)
 		return false;
 	out->len = (size_t)(at - rest->data);
-	*rest = behind(*rest, out->len + between.len);
+	*rest = text_behind(*rest, out->len + between.len);
 	script_charge(L, out->len + between.len);
 	return true;
 }
@@ -192,16 +192,16 @@ static int text_replace(lua_State *L)
 		     by = script_text_at(L, 3);
 	luaL_buffinit(L, &buf);
 	while (what.len && take_part(L, &text, what, &part)) {
-		add(&buf, part);
-		add(&buf, by);
+		add_text(&buf, part);
+		add_text(&buf, by);
 	}
-	add(&buf, text);
+	add_text(&buf, text);
 	luaL_pushresult(&buf);
 	return 1;
 }
 
 /* A longer text stays whole: cut, two numbers would become one. */
-static int pad(lua_State *L, bool is_left)
+static int pad_text(lua_State *L, bool is_left)
 {
 	luaL_Buffer buf;
 
@@ -211,22 +211,22 @@ static int pad(lua_State *L, bool is_left)
 	lua_Integer n = count_at(L, 2) - script_text_count(text);
 	luaL_buffinit(L, &buf);
 	if (!is_left)
-		add(&buf, text);
+		add_text(&buf, text);
 	add_fill(&buf, fill, n);
 	if (is_left)
-		add(&buf, text);
+		add_text(&buf, text);
 	luaL_pushresult(&buf);
 	return 1;
 }
 
 static int text_lpad(lua_State *L)
 {
-	return pad(L, true);
+	return pad_text(L, true);
 }
 
 static int text_rpad(lua_State *L)
 {
-	return pad(L, false);
+	return pad_text(L, false);
 }
 
 /* Of a text that is so short that nothing would be hidden, all is. */
@@ -243,9 +243,9 @@ static int text_mask(lua_State *L)
 	if (n_first + n_last >= n)
 		n_first = n_last = 0;
 	luaL_buffinit(L, &buf);
-	add(&buf, first_of(text, n_first));
+	add_text(&buf, first_of(text, n_first));
 	add_fill(&buf, fill, n - n_first - n_last);
-	add(&buf, behind(text, first_of(text, n - n_last).len));
+	add_text(&buf, text_behind(text, first_of(text, n - n_last).len));
 	luaL_pushresult(&buf);
 	return 1;
 }

@@ -156,7 +156,7 @@ struct names {
 	int ref;
 };
 
-static int keep_names(lua_State *L)
+static int retain_names(lua_State *L)
 {
 	struct names *names = lua_touserdata(L, 1);
 	lua_newtable(L);
@@ -172,14 +172,14 @@ int script_names(struct script *s, const char *const *names, uint32_t n,
 		 struct err *e)
 {
 	struct names work = {.list = names, .n = n};
-	script_may_keep(s);
-	int rc = script_protect(s, keep_names, &work, e);
+	script_may_retain(s);
+	int rc = script_protect(s, retain_names, &work, e);
 	return rc ? rc : work.ref;
 }
 
 /* -- out ------------------------------------------------------------------- */
 
-_Noreturn static void refuse(lua_State *L, enum value_type type)
+_Noreturn static void refuse_result(lua_State *L, enum value_type type)
 {
 	if (luaL_getmetafield(L, -1, "__name") == LUA_TNIL)
 		lua_pushstring(L, luaL_typename(L, -1));
@@ -188,7 +188,7 @@ _Noreturn static void refuse(lua_State *L, enum value_type type)
 }
 
 /* The text on top of the stack into memory that outlives it. */
-static struct bytes keep_text(lua_State *L)
+static struct bytes retain_text(lua_State *L)
 {
 	struct script *s = script_of(L);
 	size_t len;
@@ -204,7 +204,7 @@ static void read_text(lua_State *L, bool may_odd, struct value *out)
 {
 	struct script *s = script_of(L);
 	struct err e;
-	struct bytes text = keep_text(L);
+	struct bytes text = retain_text(L);
 	if (out->type != VALUE_BYTES && !script_is_utf8(s, text))
 		script_fail(L, "its result is not UTF-8");
 	if (out->type == VALUE_TEXT || out->type == VALUE_BYTES)
@@ -221,7 +221,7 @@ static void read_exact(lua_State *L, struct value *out)
 	struct bytes text;
 	struct err e;
 	if (!script_decimal_at(L, -1, &text))
-		refuse(L, out->type);
+		refuse_result(L, out->type);
 	/* 12.0 is a whole number. */
 	const uint8_t *point = memchr(text.data, '.', text.len);
 	size_t end = text.len;
@@ -238,7 +238,7 @@ static void read_exact(lua_State *L, struct value *out)
 static void read_float(lua_State *L, struct value *out)
 {
 	if (lua_type(L, -1) != LUA_TNUMBER)
-		refuse(L, out->type);
+		refuse_result(L, out->type);
 	double f = lua_tonumber(L, -1);
 	if (out->type == VALUE_F64)
 		out->f64 = f;
@@ -278,7 +278,7 @@ void script_value_take(lua_State *L, const struct script_call *call,
 	} else if (type != VALUE_BOOL && lua_type(L, -1) == LUA_TSTRING) {
 		read_text(L, call->may_odd, &v);
 	} else {
-		refuse(L, type);
+		refuse_result(L, type);
 	}
 	*out = v;
 }

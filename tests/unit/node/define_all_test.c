@@ -398,7 +398,7 @@ static void test_names(void **state)
 	assert_false(names_match("*", "sales.item"));
 	assert_true(names_match("*.item", "sales.item"));
 	assert_true(names_match("public.a*", "abc"));
-	assert_string_equal(names_part(&a, "old_*_x", "old_ab_x"), "ab");
+	assert_string_equal(names_starred(&a, "old_*_x", "old_ab_x"), "ab");
 	assert_string_equal(names_plain(&a, "public.\"Order \"\"x\"\"\""),
 			    "Order \"x\"");
 	assert_string_equal(names_plain(&a, "sales.`item`"), "sales.item");

@@ -190,7 +190,7 @@ static void test_another_epoch_stops(void **state)
 	struct goal newer = {.epoch = 6, .concern = 1};
 	struct goal other = {.epoch = 5, .concern = 2};
 
-	assert_int_equal(goal_judge(&is, &same, 0), GOAL_KEEP);
+	assert_int_equal(goal_judge(&is, &same, 0), GOAL_STAY);
 	assert_int_equal(goal_judge(&is, &newer, 0), GOAL_STOP);
 	assert_int_equal(goal_judge(&is, &other, 0), GOAL_STOP);
 	assert_int_equal(goal_judge(&is, NULL, 0), GOAL_STOP);
@@ -214,7 +214,7 @@ static void test_fenced_one_is_not_started_again_at_once(void **state)
 	struct goal_running is = {.state = GOAL_ENDED, .epoch = 5};
 	struct goal same = {.epoch = 5}, newer = {.epoch = 6};
 
-	assert_int_equal(goal_judge(&is, &same, 0), GOAL_KEEP);
+	assert_int_equal(goal_judge(&is, &same, 0), GOAL_STAY);
 	assert_int_equal(goal_judge(&is, &same, GOAL_FENCED_US), GOAL_REMOVE);
 	assert_int_equal(goal_judge(&is, &newer, 0), GOAL_REMOVE);
 	assert_int_equal(goal_judge(&is, NULL, 0), GOAL_REMOVE);

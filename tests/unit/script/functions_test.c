@@ -269,8 +269,8 @@ static void test_names_of_texts_go_before_new_functions(void **state)
 
 	assert_int_equal(fixture_body(f, own, NULL, VALUE_INT64), 0);
 	assert_string_equal(f->text, "7");
-	assert_int_equal(script_loses(own), SCRIPT_KEEPS);
-	assert_int_equal(script_loses("row.sha256 .. 'mask'"), SCRIPT_KEEPS);
+	assert_int_equal(script_loses(own), SCRIPT_LOSSLESS);
+	assert_int_equal(script_loses("row.sha256 .. 'mask'"), SCRIPT_LOSSLESS);
 	assert_int_equal(script_loses("date.year(v)"), SCRIPT_RESHAPES);
 	assert_int_equal(script_loses("left(sha256(v), 8)"), SCRIPT_HIDES);
 	assert_int_equal(script_loses("v:mask()"), SCRIPT_HIDES);
