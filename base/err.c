@@ -35,20 +35,37 @@ write_text(struct err *e, int code, const char *fmt, va_list args)
 	memcpy(e->text, text, sizeof text);
 }
 
+__attribute__((format(printf, 3, 0))) static void
+begin_error(struct err *e, int code, const char *fmt, va_list args)
+{
+	CHECK(find_entry(code) != NULL);
+	if (!e)
+		return;
+	write_text(e, code, fmt, args);
+	/* The first bytes are enough, and errors are set row by row. */
+	e->about.table[0] = e->about.column[0] = e->about.key[0] = '\0';
+	e->about.n_rows = 0;
+}
+
 int err_set(struct err *e, int code, const char *fmt, ...)
 {
 	va_list args;
 
-	CHECK(find_entry(code) != NULL);
-	if (!e)
-		return code;
 	va_start(args, fmt);
-	write_text(e, code, fmt, args);
+	begin_error(e, code, fmt, args);
 	va_end(args);
-	/* The first bytes are enough, and errors are set row by row. */
-	e->about.table[0] = e->about.column[0] = e->about.key[0] = '\0';
-	e->about.n_rows = 0;
 	return code;
+}
+
+int err_set_about(struct err *e, int code, const char *table,
+		  const char *column, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	begin_error(e, code, fmt, args);
+	va_end(args);
+	return err_about(e, code, table, column);
 }
 
 int err_reword(struct err *e, int code, const char *fmt, ...)

@@ -107,16 +107,17 @@ __attribute__((format(printf, 3, 4))) int err_set(struct err *e, int code,
 __attribute__((format(printf, 3, 4))) int err_reword(struct err *e, int code,
 						     const char *fmt, ...);
 
-/* Say what e is about, where its text is written:
- *
- *     return err_about(e, err_set(e, ERR_SCHEMA, "table %s is gone", path),
- *                      path, NULL);
- *
- * NULL leaves what was said. Every ERR_SCHEMA of one table names it, and every
- * ERR_DATA of one column that one. Returns code. */
+/* Say what e is about, where its text is written. NULL leaves what was said.
+ * Every ERR_SCHEMA of one table names it, and every ERR_DATA of one column that
+ * one. Returns code. */
 int err_about(struct err *e, int code, const char *table, const char *column);
 
-/* Likewise, that the table may come back. */
+/* err_set and err_about in one. */
+__attribute__((format(printf, 5, 6))) int err_set_about(struct err *e, int code,
+							const char *table,
+							const char *column,
+							const char *fmt, ...);
+/* As err_about, and that the table may come back. */
 int err_about_away(struct err *e, int code, const char *table);
 
 /* Likewise, that the column is new. */

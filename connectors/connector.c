@@ -205,6 +205,12 @@ int connector_ran(struct connector_statement *s, struct arena *arena,
 		       : 0;
 }
 
+int connector_table_gone(const struct connector_table *t, struct err *e)
+{
+	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
+			     "table %s is gone", t->side->table);
+}
+
 int connector_table_takes(const struct connector_table *t,
 			  const struct value *v, struct err *e)
 {

@@ -184,9 +184,7 @@ int numbers_tell(const char *table, const char *text, int n, struct err *e)
 
 	if (n > 1)
 		snprintf(others, sizeof others, " and %d more", n - 1);
-	err_about(e,
-		  err_set(e, ERR_EXISTS, "table %.128s%s: %s", table, others,
-			  text),
-		  table, NULL);
+	err_set_about(e, ERR_EXISTS, table, NULL, "table %.128s%s: %s", table,
+		      others, text);
 	return n;
 }

@@ -307,13 +307,10 @@ static int widen(struct work *w, struct err *e)
 	if (holds(w, native))
 		return 0;
 	if (w->alter->is_new || c->is_generated)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: column %s is there, as %s, which "
-				"does not hold %s",
-				w->table.path, c->name, c->native, native),
-			w->table.path, c->name);
+		return err_set_about(e, ERR_SCHEMA, w->table.path, c->name,
+				     "table %s: column %s is there, as %s, "
+				     "which does not hold %s",
+				     w->table.path, c->name, c->native, native);
 	return modify(w, native, e);
 }
 
@@ -331,11 +328,9 @@ static int alter(struct work *w, struct err *e)
 	if (w->column)
 		return widen(w, e);
 	if (!a->is_new)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %s: there is no column %.64s",
-					 w->table.path, a->column),
-				 w->table.path, a->column);
+		return err_set_about(e, ERR_SCHEMA, w->table.path, a->column,
+				     "table %s: there is no column %.64s",
+				     w->table.path, a->column);
 	return add_column(w, e);
 }
 

@@ -20,11 +20,9 @@ int my_apply_target_of(struct apply_handle *h, const struct apply_row *row,
 			*out = &h->targets[i];
 			return 0;
 		}
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s is not part of this task",
-				 row->table->table->name),
-			 row->table->side->table, NULL);
+	return err_set_about(e, ERR_SCHEMA, row->table->side->table, NULL,
+			     "table %s is not part of this task",
+			     row->table->table->name);
 }
 
 enum my_apply_op my_apply_op_of(const struct apply_row *row)
@@ -92,11 +90,9 @@ static int limit_field(const struct my_flavour *f, struct my_apply_target *t,
 
 	if (!limit_of(&native, (enum value_type)field->type, field->is_key,
 		      &t->limits[i], &why))
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %s: column %s: %s",
-					 t->schema.path, c->name, why),
-				 t->schema.path, c->name);
+		return err_set_about(e, ERR_SCHEMA, t->schema.path, c->name,
+				     "table %s: column %s: %s", t->schema.path,
+				     c->name, why);
 	t->limits[i].is_in_doubles = field->type == VALUE_JSON &&
 				     strcmp(c->native, "json") == 0 &&
 				     !my_flavour_has_json_check(f);
@@ -157,10 +153,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	int error = my_schema_read(&h->session, t->table->side->table, arena,
 				   &t->schema, e);
 	if (error == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s is gone",
-					 t->table->side->table),
-				 t->table->side->table, NULL);
+		return connector_table_gone(t->table, e);
 	if (!error)
 		error = my_schema_match(&t->schema, t->table, e);
 	t->has_own_key = !error && my_key_is_other(&t->schema, t->table);
@@ -286,11 +279,10 @@ static int explain(const struct my_apply_writing *w, int error, struct err *e)
 		return fence_refuse_move(&h->owner, w->g->from_index, e);
 	if ((f->code == ERR_SCHEMA || f->code == ERR_BUSY) &&
 	    f->step == MY_STEP_ROWS)
-		return err_about(e,
-				 err_set(e, f->code, "table %s: %s",
-					 w->g->rows[f->row].table->side->table,
-					 f->why.text),
-				 w->g->rows[f->row].table->side->table, NULL);
+		return err_set_about(
+			e, f->code, w->g->rows[f->row].table->side->table, NULL,
+			"table %s: %s", w->g->rows[f->row].table->side->table,
+			f->why.text);
 	return error;
 }
 

@@ -49,14 +49,12 @@ int my_apply_read_row(struct apply_handle *h, const struct my_apply_target *t,
 		const struct my_types_field as = {type, t->columns[i]->native};
 		if (my_types_from_text(as, text, &h->arena, &values[i], &why) ||
 		    connector_table_takes(t->table, &values[i], &why))
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s, column %s: a value "
-						 "that does "
-						 "not fit its field: %s",
-						 t->schema.path,
-						 t->columns[i]->name, why.text),
-					 t->schema.path, t->columns[i]->name);
+			return err_set_about(e, ERR_SCHEMA, t->schema.path,
+					     t->columns[i]->name,
+					     "table %s, column %s: a value "
+					     "that does not fit its field: %s",
+					     t->schema.path,
+					     t->columns[i]->name, why.text);
 	}
 	return 1;
 }

@@ -126,14 +126,11 @@ int my_capture_gone(struct capture_handle *h, size_t i, bool is_dropped,
 	 * a person knows when that is done. */
 	if (is_dropped && t->is_two_way && (error || !is_replaced(h, i))) {
 		my_capture_let_others_win(h, i);
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: it was dropped%s; when it is "
-				"complete, resume it: it gets what the other "
-				"sides have",
-				t->side->table, error ? "" : " and made anew"),
-			t->side->table, NULL);
+		return err_set_about(
+			e, ERR_SCHEMA, t->side->table, NULL,
+			"table %s: it was dropped%s; when it is complete, "
+			"resume it: it gets what the other sides have",
+			t->side->table, error ? "" : " and made anew");
 	}
 	if (error)
 		return err_about_away(

@@ -48,12 +48,10 @@ static int check_columns(const struct capture_handle *h, size_t i,
 	for (size_t j = 0; j < side->n_columns; j++)
 		if (side->columns[j][0] &&
 		    my_statement_drops(s, side->columns[j]))
-			return err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: column %s was dropped",
-					side->table, side->columns[j]),
-				side->table, side->columns[j]);
+			return err_set_about(e, ERR_SCHEMA, side->table,
+					     side->columns[j],
+					     "table %s: column %s was dropped",
+					     side->table, side->columns[j]);
 	return 0;
 }
 
@@ -76,14 +74,12 @@ static int take_alter(struct capture_handle *h, size_t i,
 		      const struct statement *s, struct err *e)
 {
 	if (s->is_cascading)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: it got a foreign key that changes "
-				"rows by itself (CASCADE, SET NULL), and the "
-				"binlog does not tell which; make it RESTRICT",
-				h->setup.tables[i].side->table),
-			h->setup.tables[i].side->table, NULL);
+		return err_set_about(
+			e, ERR_SCHEMA, h->setup.tables[i].side->table, NULL,
+			"table %s: it got a foreign key that changes rows by "
+			"itself (CASCADE, SET NULL), and the binlog does not "
+			"tell which; make it RESTRICT",
+			h->setup.tables[i].side->table);
 	int error = check_columns(h, i, s, e);
 	if (!error && s->drops_index)
 		error = check_key(h, i, e);

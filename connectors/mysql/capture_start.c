@@ -34,16 +34,13 @@ static int check_foreign(struct capture_handle *h, size_t i, struct err *e)
 		const struct reference *r = &found->list[j];
 		if (r->parent || (!r->on_delete && !r->on_update))
 			continue;
-		error = err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: its foreign key %.64s changes rows "
-				"by itself when one of %.64s goes, which is "
-				"not synced, and the binlog does not tell "
-				"which; make it RESTRICT, or sync that one, "
-				"too",
-				r->child_name, r->name, r->parent_name),
-			r->child_name, NULL);
+		error = err_set_about(
+			e, ERR_SCHEMA, r->child_name, NULL,
+			"table %s: its foreign key %.64s changes rows by "
+			"itself when one of %.64s goes, which is not synced, "
+			"and the binlog does not tell which; make it RESTRICT, "
+			"or sync that one, too",
+			r->child_name, r->name, r->parent_name);
 	}
 	return error;
 }
@@ -70,10 +67,7 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 
 	int error = my_capture_await(h, i, CAPTURE_START_WAIT_MS, schema, e);
 	if (error == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s is gone",
-					 t->side->table),
-				 t->side->table, NULL);
+		return connector_table_gone(t, e);
 	if (!error)
 		error = my_schema_match(schema, t, e);
 	if (!error)

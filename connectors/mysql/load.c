@@ -113,12 +113,9 @@ static int read_chunk(struct load *l, struct my_session *s,
 	if (!error)
 		take_chunk(l, &rows);
 	if (error == ERR_SCHEMA)
-		err_about(e,
-			  err_set(e, ERR_SCHEMA,
-				  "table %s: it changed while it was "
-				  "loaded",
-				  l->table->side->table),
-			  l->table->side->table, NULL);
+		err_set_about(e, ERR_SCHEMA, l->table->side->table, NULL,
+			      "table %s: it changed while it was loaded",
+			      l->table->side->table);
 	return error;
 }
 

@@ -41,10 +41,7 @@ int my_reader_turn(struct reader_handle *h, const struct connector_table *t,
 	int error = my_schema_read(&h->session, t->side->table, &h->arena,
 				   &h->schema, e);
 	if (error == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s is gone",
-					 t->side->table),
-				 t->side->table, NULL);
+		return connector_table_gone(t, e);
 	if (!error)
 		error = my_schema_match(&h->schema, t, e);
 	if (!error)

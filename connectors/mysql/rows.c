@@ -75,8 +75,8 @@ static int refuse_part(const char *table, enum binlog_op op, struct err *e)
 				    "(or NOBLOB) changed it and did not tell "
 				    "the whole row; set it to FULL";
 
-	return err_about(e, err_set(e, ERR_SCHEMA, "table %s: %s", table, why),
-			 table, NULL);
+	return err_set_about(e, ERR_SCHEMA, table, NULL, "table %s: %s", table,
+			     why);
 }
 
 int my_rows_decode(const struct rows_source *s, const struct rows_cells *cells,

@@ -356,19 +356,15 @@ int my_schema_match(struct my_schema_table *t,
 			my_schema_find(t, side->columns[i]);
 		const char *was = value_type_name(type);
 		if (!c)
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s is gone",
-						 t->path, side->columns[i]),
-					 t->path, side->columns[i]);
+			return err_set_about(e, ERR_SCHEMA, t->path,
+					     side->columns[i],
+					     "table %s: column %s is gone",
+					     t->path, side->columns[i]);
 		if (!contract_carries(NATIVE_MARIADB, c->native, type))
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s is %s "
-						 "now, planned as %s",
-						 t->path, c->name, c->native,
-						 was ? was : "?"),
-					 t->path, c->name);
+			return err_set_about(
+				e, ERR_SCHEMA, t->path, c->name,
+				"table %s: column %s is %s now, planned as %s",
+				t->path, c->name, c->native, was ? was : "?");
 	}
 	return 0;
 }

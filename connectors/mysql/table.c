@@ -89,11 +89,8 @@ static int match_field(struct table *t, const struct table_spec *spec,
 		return 0;
 	}
 	if (!find_column(&t->map, name, &use->places[field]))
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %s: column %s is gone", path,
-					 name),
-				 path, name);
+		return err_set_about(e, ERR_SCHEMA, path, name,
+				     "table %s: column %s is gone", path, name);
 	cell->column = &t->map.columns[use->places[field]];
 	const struct charset_number *number =
 		my_charset_number(spec->charsets, cell->column->collation);
@@ -103,10 +100,8 @@ static int match_field(struct table *t, const struct table_spec *spec,
 	const char *why = my_cell_refuses(cell);
 	if (why && spec->is_old && was_type(planned->table, field, *cell))
 		return 0;
-	return why ? err_about(e,
-			       err_set(e, ERR_SCHEMA, "table %s: column %s: %s",
-				       path, name, why),
-			       path, name)
+	return why ? err_set_about(e, ERR_SCHEMA, path, name,
+				   "table %s: column %s: %s", path, name, why)
 		   : 0;
 }
 
@@ -154,13 +149,10 @@ static int look_for_width(const struct table_spec *spec,
 			continue;
 		const struct width now = width_of(spec, use, i);
 		if (my_width_exceeds(&now, &widths[i]))
-			return err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: column %s is wider than it "
-					"was",
-					planned->side->table,
-					planned->side->columns[i]),
+			return err_set_about(
+				e, ERR_SCHEMA, planned->side->table,
+				planned->side->columns[i],
+				"table %s: column %s is wider than it was",
 				planned->side->table,
 				planned->side->columns[i]);
 		widths[i] = now;
@@ -236,14 +228,11 @@ static int match_use(struct table *t, const struct table_spec *spec,
 	size_t n = planned->table->n_fields;
 
 	if (!t->map.has_names)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: the binlog does not name its "
-				"columns; "
-				"run: SET GLOBAL binlog_row_metadata = FULL",
-				planned->side->table),
-			planned->side->table, NULL);
+		return err_set_about(
+			e, ERR_SCHEMA, planned->side->table, NULL,
+			"table %s: the binlog does not name its columns; run: "
+			"SET GLOBAL binlog_row_metadata = FULL",
+			planned->side->table);
 	use->cells = arena_alloc(&t->arena, (n + 1) * sizeof *use->cells);
 	use->places = arena_alloc(&t->arena, (n + 1) * sizeof *use->places);
 	for (size_t i = 0; i < n; i++) {
@@ -252,12 +241,9 @@ static int match_use(struct table *t, const struct table_spec *spec,
 			return error;
 	}
 	if (!is_shorter(spec, use, n))
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: rows lack columns that it had",
-				planned->side->table),
-			planned->side->table, NULL);
+		return err_set_about(e, ERR_SCHEMA, planned->side->table, NULL,
+				     "table %s: rows lack columns that it had",
+				     planned->side->table);
 	if (!planned->stops_at_news)
 		return 0;
 	int error = look_for_news(t, spec, use, e);

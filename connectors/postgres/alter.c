@@ -177,11 +177,9 @@ static int statement(const struct options *o, const struct connector_alter *a,
 		return 0;
 	}
 	if (!c)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %s: there is no column %s",
-					 table->path, a->column),
-				 table->path, a->column);
+		return err_set_about(e, ERR_SCHEMA, table->path, a->column,
+				     "table %s: there is no column %s",
+				     table->path, a->column);
 	const struct altered_label mark = {
 		.options = o, .table = table->oid, .number = c->number};
 	sql_add(sql, "lock table ");

@@ -58,10 +58,9 @@ int pg_apply_limit(struct apply_target *t, size_t i, struct err *e)
 		}
 		return 0;
 	}
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA, "table %s: column %s: %s",
-				 t->schema.path, c->name, why),
-			 t->schema.path, c->name);
+	return err_set_about(e, ERR_SCHEMA, t->schema.path, c->name,
+			     "table %s: column %s: %s", t->schema.path, c->name,
+			     why);
 }
 
 static int read_target(struct apply_handle *h, size_t i, struct err *e)
@@ -73,10 +72,7 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	int error = pg_schema_read(&h->session, t->table->side->table,
 				   &h->schema_arena, &t->schema, e);
 	if (error == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s is gone",
-					 t->table->side->table),
-				 t->table->side->table, NULL);
+		return connector_table_gone(t->table, e);
 	if (!error)
 		error = pg_schema_match(&t->schema, t->table, e);
 	if (!error)

@@ -32,14 +32,12 @@ int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
 		if (PQgetisnull(r, 0, (int)i))
 			continue;
 		if (pg_types_read(&as, text, &values[i], e))
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s, column %s: a value "
-						 "that does "
-						 "not fit its field",
-						 t->schema.path,
-						 t->columns[i]->name),
-					 t->schema.path, t->columns[i]->name);
+			return err_set_about(e, ERR_SCHEMA, t->schema.path,
+					     t->columns[i]->name,
+					     "table %s, column %s: a value "
+					     "that does not fit its field",
+					     t->schema.path,
+					     t->columns[i]->name);
 	}
 	return 0;
 }

@@ -21,11 +21,9 @@ int pg_apply_target_of(struct apply_handle *h, const struct apply_row *row,
 			*out = &h->targets[i];
 			return 0;
 		}
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s is not part of this task",
-				 row->table->table->name),
-			 row->table->side->table, NULL);
+	return err_set_about(e, ERR_SCHEMA, row->table->side->table, NULL,
+			     "table %s is not part of this task",
+			     row->table->table->name);
 }
 
 enum apply_op pg_apply_op_of(const struct apply_row *row)

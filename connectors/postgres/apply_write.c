@@ -125,10 +125,9 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 	if (w->code == ERR_BUSY && step == STEP_SET)
 		row = w->failed.set->first->row;
 	if (row && (w->code == ERR_SCHEMA || w->code == ERR_BUSY))
-		return err_about(e,
-				 err_set(e, w->code, "table %s: %s",
-					 row->table->side->table, w->why.text),
-				 row->table->side->table, NULL);
+		return err_set_about(e, w->code, row->table->side->table, NULL,
+				     "table %s: %s", row->table->side->table,
+				     w->why.text);
 	return err_set(e, w->code, "%s", w->why.text);
 }
 

@@ -40,13 +40,11 @@ static int check_columns(struct capture_handle *h, struct err *e)
 			&h->at.tables, h->setup.tables[i].table->id);
 		if (at && at->state == POSITION_FOLLOWED &&
 		    judge(h, i, at) == ALTERED_COLUMNS)
-			return err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: a column of it was dropped "
-					"and made anew, or is another one now",
-					h->schemas[i].path),
-				h->schemas[i].path, NULL);
+			return err_set_about(
+				e, ERR_SCHEMA, h->schemas[i].path, NULL,
+				"table %s: a column of it was dropped and made "
+				"anew, or is another one now",
+				h->schemas[i].path);
 	}
 	return 0;
 }
@@ -107,11 +105,9 @@ static bool became_wider(const struct capture_handle *h, size_t i,
 		const struct schema_column *b = pg_schema_find(now, name);
 		if (!a || !b || !pg_schema_is_wider(a, b))
 			continue;
-		err_about(e,
-			  err_set(e, ERR_SCHEMA,
-				  "table %s: column %s is wider: it was %s",
-				  now->path, name, a->native),
-			  now->path, name);
+		err_set_about(e, ERR_SCHEMA, now->path, name,
+			      "table %s: column %s is wider: it was %s",
+			      now->path, name, a->native);
 		return true;
 	}
 	return false;

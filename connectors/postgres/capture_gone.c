@@ -31,13 +31,10 @@ static int is_kept(struct capture_handle *h, uint32_t member, struct err *e)
 
 static int dropped(const struct connector_table *t, struct err *e)
 {
-	return err_about(
-		e,
-		err_set(e, ERR_SCHEMA,
-			"table %s was dropped; once it is complete again, "
-			"resume it: it gets what the other sides have",
-			t->side->table),
-		t->side->table, NULL);
+	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
+			     "table %s was dropped; once it is complete again, "
+			     "resume it: it gets what the other sides have",
+			     t->side->table);
 }
 
 int pg_capture_gone(struct capture_handle *h, size_t i,

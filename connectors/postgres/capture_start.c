@@ -19,14 +19,11 @@ static int check_identity(const struct schema_table *t, struct err *e)
 {
 	if (t->identity != 'n' && t->identity_has_key)
 		return 0;
-	return err_about(
-		e,
-		err_set(e, ERR_SCHEMA,
-			"table %s: its replica identity does not tell its key; "
-			"give it a primary key, or run: ALTER TABLE %s REPLICA "
-			"IDENTITY FULL",
-			t->path, t->path),
-		t->path, NULL);
+	return err_set_about(
+		e, ERR_SCHEMA, t->path, NULL,
+		"table %s: its replica identity does not tell its key; give it "
+		"a primary key, or run: ALTER TABLE %s REPLICA IDENTITY FULL",
+		t->path, t->path);
 }
 
 static int cannot_read(const struct capture_handle *h,

@@ -174,11 +174,9 @@ static int run(const struct fetch *f, struct session *s,
 				  : pg_session_call(s, call, out, e);
 
 	if (error == ERR_SCHEMA)
-		err_about(e,
-			  err_set(e, ERR_SCHEMA,
-				  "table %s: it changed while it was read",
-				  f->schema->path),
-			  f->schema->path, NULL);
+		err_set_about(e, ERR_SCHEMA, f->schema->path, NULL,
+			      "table %s: it changed while it was read",
+			      f->schema->path);
 	return error;
 }
 
@@ -365,12 +363,10 @@ static struct bytes text_at(const PGresult *r, int row, int place)
 /* e says what is wrong with its text. */
 static int wrong_field(const struct fetch *f, size_t field, struct err *e)
 {
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA, "table %s, column %s: %s",
-				 f->schema->path,
-				 f->table->side->columns[field],
-				 e ? e->text : ""),
-			 f->schema->path, f->table->side->columns[field]);
+	return err_set_about(e, ERR_SCHEMA, f->schema->path,
+			     f->table->side->columns[field],
+			     "table %s, column %s: %s", f->schema->path,
+			     f->table->side->columns[field], e ? e->text : "");
 }
 
 /* The values of its key from a row of nothing else. */

@@ -79,14 +79,12 @@ int pg_identity_look(struct session *s, const struct schema_table *schemas,
 			if (schemas[j].oid !=
 			    strtoul(PQgetvalue(r, i, 0), NULL, 10))
 				continue;
-			error = err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: make its generated column "
-					"%s a STORED one; as it is, UPDATE "
-					"fails while the table is synced",
-					schemas[j].path, column),
-				schemas[j].path, NULL);
+			error = err_set_about(
+				e, ERR_SCHEMA, schemas[j].path, NULL,
+				"table %s: make its generated column %s a "
+				"STORED one; as it is, UPDATE fails while the "
+				"table is synced",
+				schemas[j].path, column);
 		}
 	PQclear(r);
 	return error;

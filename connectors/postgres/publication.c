@@ -404,15 +404,13 @@ int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 				? pg_session_run(s, sql.text, e)
 				: ERR_PERMISSION;
 		if (error == ERR_PERMISSION)
-			error = err_about(
-				e,
-				err_set(e, ERR_PERMISSION,
-					"publication %s does not tell all that "
-					"is synced, and role %s may not change "
-					"it; run once: %s",
-					p->options->publication,
-					p->options->user, sql.text),
-				first_missing(p, &f), NULL);
+			error = err_set_about(e, ERR_PERMISSION,
+					      first_missing(p, &f), NULL,
+					      "publication %s does not tell "
+					      "all that is synced, and role %s "
+					      "may not change it; run once: %s",
+					      p->options->publication,
+					      p->options->user, sql.text);
 		else if (error == ERR_BUSY && f.misses_added)
 			error = err_set(
 				e, ERR_BUSY,

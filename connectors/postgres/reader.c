@@ -48,10 +48,7 @@ int pg_reader_turn(struct reader_handle *h, const struct connector_table *t,
 	int error = pg_schema_read(&h->session, t->side->table,
 				   &h->schema_arena, &h->schema, e);
 	if (error == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA, "table %s is gone",
-					 t->side->table),
-				 t->side->table, NULL);
+		return connector_table_gone(t, e);
 	if (!error)
 		error = pg_schema_match(&h->schema, t, e);
 	if (!error)

@@ -64,12 +64,10 @@ static bool was_type(const Synod__Definition__Table *t, size_t i, uint32_t oid)
 
 static int is_another_type(const char *path, const char *name, struct err *e)
 {
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s: column %s has another type than it "
-				 "was planned with",
-				 path, name),
-			 path, name);
+	return err_set_about(
+		e, ERR_SCHEMA, path, name,
+		"table %s: column %s has another type than it was planned with",
+		path, name);
 }
 
 static bool is_listed(char *const *names, size_t n, const char *name)
@@ -142,12 +140,9 @@ static int match_field(const struct pgoutput_message *m,
 	    !find_column(m, field->former, &use->places[i], &c)) {
 		use->is_doubtful = true;
 		return field->is_key
-			       ? err_about(
-					 e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s is gone",
-						 now->path, name),
-					 now->path, name)
+			       ? err_set_about(e, ERR_SCHEMA, now->path, name,
+					       "table %s: column %s is gone",
+					       now->path, name)
 			       : 0;
 	}
 	use->n_told = (uint32_t)i + 1;
@@ -160,13 +155,10 @@ static int match_field(const struct pgoutput_message *m,
 	use->is_doubtful |= stops_at_width(t) && was && is_wider(was, &c);
 	use->is_in_key[i] = c.is_key;
 	if (field->is_key && !c.is_key && m->identity != 'f')
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: its replica identity no longer "
-				"tells column %s of the key",
-				now->path, name),
-			now->path, name);
+		return err_set_about(e, ERR_SCHEMA, now->path, name,
+				     "table %s: its replica identity no longer "
+				     "tells column %s of the key",
+				     now->path, name);
 	return 0;
 }
 
@@ -209,11 +201,9 @@ static int settle_fields(const struct relation_use *use,
 		if (use->places[i] != RELATION_NONE ||
 		    (a && b && a->number == b->number))
 			continue;
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table %s: column %s is gone",
-					 was->path, name),
-				 was->path, name);
+		return err_set_about(e, ERR_SCHEMA, was->path, name,
+				     "table %s: column %s is gone", was->path,
+				     name);
 	}
 	return 0;
 }
@@ -248,13 +238,10 @@ static int settle_width(const struct relation_use *use,
 		const struct schema_column *a = pg_schema_find(was, name);
 		const struct schema_column *b = pg_schema_find(now, name);
 		if (a && b && pg_schema_is_wider(a, b))
-			return err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: column %s is wider: it was "
-					"%s",
-					was->path, name, a->native),
-				was->path, name);
+			return err_set_about(
+				e, ERR_SCHEMA, was->path, name,
+				"table %s: column %s is wider: it was %s",
+				was->path, name, a->native);
 	}
 	return 0;
 }

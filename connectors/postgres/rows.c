@@ -109,14 +109,12 @@ static int new_image(const struct rows_source *s,
 
 static int refuse_part(const char *table, struct err *e)
 {
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table %s: an update left out a large value "
-				 "that it did not change: it needs REPLICA "
-				 "IDENTITY FULL, in each partition, too; "
-				 "synodctl connection setup prints how",
-				 table),
-			 table, NULL);
+	return err_set_about(
+		e, ERR_SCHEMA, table, NULL,
+		"table %s: an update left out a large value that it did not "
+		"change: it needs REPLICA IDENTITY FULL, in each partition, "
+		"too; synodctl connection setup prints how",
+		table);
 }
 
 int pg_rows_decode(const struct rows_source *s,

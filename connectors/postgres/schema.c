@@ -370,20 +370,16 @@ int pg_schema_match(const struct schema_table *t,
 		const char *was = value_type_name(
 			(enum value_type)table->fields[i]->type);
 		if (!c)
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s is gone",
-						 t->path, side->columns[i]),
-					 t->path, side->columns[i]);
+			return err_set_about(e, ERR_SCHEMA, t->path,
+					     side->columns[i],
+					     "table %s: column %s is gone",
+					     t->path, side->columns[i]);
 		if (!pg_schema_carries(c,
 				       (enum value_type)table->fields[i]->type))
-			return err_about(e,
-					 err_set(e, ERR_SCHEMA,
-						 "table %s: column %s is %s "
-						 "now, planned as %s",
-						 t->path, c->name, c->native,
-						 was ? was : "?"),
-					 t->path, c->name);
+			return err_set_about(
+				e, ERR_SCHEMA, t->path, c->name,
+				"table %s: column %s is %s now, planned as %s",
+				t->path, c->name, c->native, was ? was : "?");
 	}
 	return 0;
 }

@@ -93,6 +93,9 @@ static inline bool connector_is_put_back(const struct connector_table *t)
 	       connector_is_compared(0, t->side->load);
 }
 
+/* ERR_SCHEMA: the system has no such table any more. */
+int connector_table_gone(const struct connector_table *t, struct err *e);
+
 /* ERR_DATA: what was read there is one, and the log may not have it yet. */
 int connector_table_takes(const struct connector_table *t,
 			  const struct value *v, struct err *e);

@@ -150,15 +150,12 @@ static int is_wide_enough(const struct table *t, const struct table_column *c,
 
 	if (c->affinity == wanted || c->affinity == AFFINITY_NONE)
 		return 0;
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA,
-				 "table \"%.128s\": column \"%.64s\" is %.64s, "
-				 "and SQLite "
-				 "cannot change it to %.64s",
-				 t->name, c->name,
-				 c->declared[0] ? c->declared : "typeless",
-				 a->native),
-			 t->name, c->name);
+	return err_set_about(e, ERR_SCHEMA, t->name, c->name,
+			     "table \"%.128s\": column \"%.64s\" is %.64s, and "
+			     "SQLite cannot change it to %.64s",
+			     t->name, c->name,
+			     c->declared[0] ? c->declared : "typeless",
+			     a->native);
 }
 
 static int alter(struct db *db, const struct connector_alter *a,
@@ -173,12 +170,10 @@ static int alter(struct db *db, const struct connector_alter *a,
 	if (c)
 		return is_wide_enough(&t, c, a, e);
 	if (!a->is_new)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table \"%.128s\": there is no column "
-					 "\"%.64s\"",
-					 t.name, a->column),
-				 t.name, a->column);
+		return err_set_about(
+			e, ERR_SCHEMA, t.name, a->column,
+			"table \"%.128s\": there is no column \"%.64s\"",
+			t.name, a->column);
 	return add_column(db, &t, a, e);
 }
 

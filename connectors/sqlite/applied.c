@@ -23,10 +23,9 @@ static int schema_error(const struct writing *x, struct err *e)
 	if (!e || e->code != ERR_SCHEMA)
 		return e ? e->code : ERR_SCHEMA;
 	why = *e;
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA, "table \"%.128s\": %.300s",
-				 x->t->ct->side->table, why.text),
-			 x->t->ct->side->table, NULL);
+	return err_set_about(e, ERR_SCHEMA, x->t->ct->side->table, NULL,
+			     "table \"%.128s\": %.300s", x->t->ct->side->table,
+			     why.text);
 }
 
 /* One statement for a table, a kind and a set of columns. */

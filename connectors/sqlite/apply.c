@@ -53,23 +53,17 @@ static int open_field(struct applied *t, const struct table *table, uint32_t i,
 		return 0;
 	}
 	if (!c || c->is_generated)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table \"%.128s\": there is no column "
-					 "\"%.64s\" "
-					 "to write to",
-					 t->ct->side->table, name),
-				 t->ct->side->table, name);
+		return err_set_about(e, ERR_SCHEMA, t->ct->side->table, name,
+				     "table \"%.128s\": there is no column "
+				     "\"%.64s\" to write to",
+				     t->ct->side->table, name);
 	(void)sqlite_types_of_column(c, &native);
 	const char *why =
 		sqlite_types_refuse(native, field->type, field->native);
 	if (why)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table \"%.128s\": column \"%.64s\": %s",
-				t->ct->side->table, name, why),
-			t->ct->side->table, name);
+		return err_set_about(e, ERR_SCHEMA, t->ct->side->table, name,
+				     "table \"%.128s\": column \"%.64s\": %s",
+				     t->ct->side->table, name, why);
 	t->fields[i] = sqlite_types_field(c, field->type, field->native,
 					  field->is_key);
 	t->fields[i].may_odd = t->ct->may_odd;
@@ -86,11 +80,9 @@ static int open_table(struct apply_handle *h, struct applied *t, struct err *e)
 				   e);
 
 	if (rc == ERR_NOTFOUND)
-		return err_about(e,
-				 err_set(e, ERR_SCHEMA,
-					 "table \"%.128s\": it is gone",
-					 t->ct->side->table),
-				 t->ct->side->table, NULL);
+		return err_set_about(e, ERR_SCHEMA, t->ct->side->table, NULL,
+				     "table \"%.128s\": it is gone",
+				     t->ct->side->table);
 	if (rc)
 		return rc;
 	t->name = table.name;

@@ -13,11 +13,10 @@
 int sqlite_captured_changed(const struct captured *t, struct err *e,
 			    const char *what, const char *name)
 {
-	return err_about(e,
-			 err_set(e, ERR_SCHEMA, "table \"%.128s\": %s%s%.64s%s",
-				 t->ct.side->table, what, name[0] ? " \"" : "",
-				 name, name[0] ? "\"" : ""),
-			 t->ct.side->table, name[0] ? name : NULL);
+	return err_set_about(
+		e, ERR_SCHEMA, t->ct.side->table, name[0] ? name : NULL,
+		"table \"%.128s\": %s%s%.64s%s", t->ct.side->table, what,
+		name[0] ? " \"" : "", name, name[0] ? "\"" : "");
 }
 
 /* -- its columns -----------------------------------------------------------

@@ -15,14 +15,12 @@ int healing_begin(struct position_table *t, const struct capture_setup *setup,
 	if (is_paused && t->state == POSITION_FOLLOWED)
 		return 0;
 	if (!is_paused && !setup->tables[place].wants_load)
-		return err_about(
-			e,
-			err_set(e, ERR_SCHEMA,
-				"table %s: changes of it were missed, and it "
-				"was begun without a load: what was missed is "
-				"not told from what differs on purpose",
-				name),
-			name, NULL);
+		return err_set_about(
+			e, ERR_SCHEMA, name, NULL,
+			"table %s: changes of it were missed, and it was begun "
+			"without a load: what was missed is not told from what "
+			"differs on purpose",
+			name);
 	position_renew(t);
 	t->member = 0;
 	t->is_missed = false;

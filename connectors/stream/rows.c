@@ -15,12 +15,10 @@ int rows_find_key(const struct rows_table *t, struct rows_image *image,
 	for (size_t i = 0; i < table->n_fields; i++)
 		if (table->fields[i]->is_key &&
 		    image->values[i].state < VALUE_NULL)
-			return err_about(
-				e,
-				err_set(e, ERR_SCHEMA,
-					"table %s: column %s of the key %s",
-					t->name, columns[i], lacks),
-				t->name, columns[i]);
+			return err_set_about(
+				e, ERR_SCHEMA, t->name, columns[i],
+				"table %s: column %s of the key %s", t->name,
+				columns[i], lacks);
 	fold_key(table, image->values, &key);
 	image->key.data = arena_copy(t->arena, key.data, key.len);
 	image->key.len = key.len;
