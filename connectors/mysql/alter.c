@@ -93,13 +93,12 @@ static const char *settle_collation(struct work *w, const char *native)
 	static const char of_charset[] = " character set ", by[] = " collate ";
 	const char *named = strstr(native, of_charset);
 	const char *collation = named ? strstr(named, by) : NULL;
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (!collation)
 		return native;
 	const char *charset = named + sizeof of_charset - 1;
 	int len = (int)(collation - charset);
-	sql_init(&sql);
 	sql_add(&sql, "DO CONVERT('a' USING %.*s)%s", len, charset, collation);
 	bool is_known = my_session_run(w->session, sql.text, NULL) == 0;
 	sql_clear(&sql);
@@ -107,10 +106,8 @@ static const char *settle_collation(struct work *w, const char *native)
 	size_t end = strlen(collation);
 	if (end > 4 && strcmp(collation + end - 4, "_bin") == 0)
 		sql_add(&sql, "%s%.*s_bin", by, len, charset);
-	const char *text =
-		is_known ? native : arena_strdup(&w->arena, sql.text);
-	sql_free(&sql);
-	return text;
+	const char *text = sql_finish(&sql, &w->arena);
+	return is_known ? native : text;
 }
 
 /* The type with a charset: its own, or the one that the column has where that
@@ -122,7 +119,7 @@ static const char *full_type(struct work *w)
 	struct native wanted = native_parse(NATIVE_MARIADB, native);
 	size_t len = strlen(native);
 	struct limit ours, theirs;
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (!my_alter_is_text(native))
 		return native;
@@ -137,16 +134,13 @@ static const char *full_type(struct work *w)
 			return settle_collation(w, native);
 		len = (size_t)(named - native);
 	}
-	sql_init(&sql);
 	sql_put(&sql, native, len);
 	if (c && c->charset[0])
 		sql_add(&sql, " character set %s collate %s", c->charset,
 			c->collation);
 	else
 		sql_add(&sql, " character set utf8mb4");
-	const char *text = arena_strdup(&w->arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, &w->arena);
 }
 
 /* Does the column hold whatever one of this type would? */
@@ -180,15 +174,12 @@ static int run(struct work *w, const struct sql *sql, struct err *e)
 static int add_column(struct work *w, struct err *e)
 {
 	const struct connector_alter *a = w->alter;
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
-	sql_add(&sql, "ALTER TABLE ");
-	my_sql_table(&sql, w->table.database, w->table.name);
-	sql_add(&sql, " ADD COLUMN %s",
-		my_flavour_if_missing(&w->session->flavour));
-	my_sql_name(&sql, a->column);
-	sql_add(&sql, " %s NULL", full_type(w));
+	my_sql_add(&sql, "ALTER TABLE {%s.%s} ADD COLUMN %s{%s} %s NULL",
+		   w->table.database, w->table.name,
+		   my_flavour_if_missing(&w->session->flavour), a->column,
+		   full_type(w));
 	if (a->preset)
 		sql_add(&sql, " DEFAULT %s", a->preset);
 	int error = run(w, &sql, e);
@@ -267,25 +258,20 @@ static int show_create(struct work *w, const char **out, struct err *e)
 static int modify(struct work *w, const char *native, struct err *e)
 {
 	const char *create = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 	size_t len = 0;
 
 	int error = show_create(w, &create, e);
 	if (error)
 		return error;
-	sql_init(&sql);
-	sql_add(&sql, "\n  ");
-	my_sql_name(&sql, w->column->name);
-	sql_add(&sql, " ");
+	my_sql_add(&sql, "\n  {%s} ", w->column->name);
 	const char *at = strstr(create, sql.text);
 	if (at) {
 		const char *rest = rest_of(at + sql.len, &len);
 		sql_clear(&sql);
-		sql_add(&sql, "ALTER TABLE ");
-		my_sql_table(&sql, w->table.database, w->table.name);
-		sql_add(&sql, " MODIFY COLUMN ");
-		my_sql_name(&sql, w->column->name);
-		sql_add(&sql, " %s", native);
+		my_sql_add(&sql, "ALTER TABLE {%s.%s} MODIFY COLUMN {%s} %s",
+			   w->table.database, w->table.name, w->column->name,
+			   native);
 		sql_put(&sql, rest, len);
 		sql_add(&sql, "%s", MY_STATEMENT_WIDENS);
 		error = run(w, &sql, e);

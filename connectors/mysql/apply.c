@@ -58,7 +58,8 @@ static void on_slow(void *ctx)
 
 static int dial(struct apply_handle *h, struct err *e)
 {
-	char name[APPLY_NAME_BYTES], text[32];
+	char name[APPLY_NAME_BYTES];
+	uint64_t packet_max = 0;
 
 	snprintf(name, sizeof name, "synod:%s:%" PRIu32 ":%" PRIu64,
 		 h->options.cluster, h->setup.task_id, h->setup.epoch);
@@ -70,11 +71,10 @@ static int dial(struct apply_handle *h, struct err *e)
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
 	if (!error)
-		error = my_session_text(&h->session,
-					"SELECT @@max_allowed_packet", text,
-					sizeof text, e);
-	if (!error)
-		h->packet_max = (size_t)strtoull(text, NULL, 10);
+		error = my_session_number(&h->session,
+					  "SELECT @@max_allowed_packet",
+					  &packet_max, e);
+	h->packet_max = (size_t)packet_max;
 	return error;
 }
 

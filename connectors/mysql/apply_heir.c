@@ -98,7 +98,6 @@ static int read_references(struct apply_handle *h, struct my_apply_target *t,
 {
 	const struct my_preflight p = {.session = &h->session};
 	const struct my_schema_table whole = {.database = t->schema.database};
-	struct sql sql;
 	MYSQL_RES *rows;
 
 	int error =
@@ -107,26 +106,21 @@ static int read_references(struct apply_handle *h, struct my_apply_target *t,
 		t->heirs.is_read = !error;
 		return error;
 	}
-	sql_init(&sql);
-	sql_add(&sql, "SELECT k.constraint_name, k.table_name, r.update_rule "
-		      "= 'CASCADE' AND k.table_name <> "
-		      "k.referenced_table_name, k.column_name, "
-		      "k.referenced_column_name FROM "
-		      "information_schema.key_column_usage k JOIN "
-		      "information_schema.referential_constraints r ON "
-		      "r.constraint_schema = k.constraint_schema AND "
-		      "r.constraint_name = k.constraint_name AND "
-		      "r.table_name = k.table_name WHERE k.table_schema = ");
-	my_sql_text(&sql, t->schema.database);
-	sql_add(&sql, " AND r.constraint_schema = ");
-	my_sql_text(&sql, t->schema.database);
-	sql_add(&sql, " AND k.referenced_table_schema = ");
-	my_sql_text(&sql, t->schema.database);
-	sql_add(&sql, " AND k.referenced_table_name = ");
-	my_sql_text(&sql, t->schema.name);
-	sql_add(&sql, " ORDER BY 2, 1, k.ordinal_position");
-	error = my_session_query(&h->session, sql.text, &rows, e);
-	sql_free(&sql);
+	error = my_session_queryf(
+		&h->session, &rows, e,
+		"SELECT k.constraint_name, k.table_name, r.update_rule = "
+		"'CASCADE' AND k.table_name <> k.referenced_table_name, "
+		"k.column_name, k.referenced_column_name FROM "
+		"information_schema.key_column_usage k JOIN "
+		"information_schema.referential_constraints r ON "
+		"r.constraint_schema = k.constraint_schema AND "
+		"r.constraint_name = k.constraint_name AND r.table_name = "
+		"k.table_name WHERE k.table_schema = {'%s'} AND "
+		"r.constraint_schema = {'%s'} AND k.referenced_table_schema = "
+		"{'%s'} AND k.referenced_table_name = {'%s'} ORDER BY 2, 1, "
+		"k.ordinal_position",
+		t->schema.database, t->schema.database, t->schema.database,
+		t->schema.name);
 	if (error)
 		return error;
 	take_rows(h, t, rows);
@@ -192,8 +186,7 @@ static int rename_row(const struct heir *x, struct err *e)
 		if (!x->t->table->table->fields[i]->is_key)
 			continue;
 		sql_comma(sql, place);
-		my_sql_name(sql, x->t->columns[i]->name);
-		sql_add(sql, " = ");
+		my_sql_add(sql, "{%s} = ", x->t->columns[i]->name);
 		error = my_apply_sql_key_part(x->t, x->now, place++, sql, e);
 	}
 	sql_add(sql, " WHERE ");
@@ -214,9 +207,7 @@ static int list(const struct heir *x, const struct my_apply_reference *r,
 	int error = 0;
 
 	for (size_t i = 0; i < r->n && !error; i++) {
-		sql_add(sql, "%s", i ? between : "");
-		my_sql_name(sql, r->columns[i]);
-		sql_add(sql, " = ");
+		my_sql_add(sql, "%s{%s} = ", i ? between : "", r->columns[i]);
 		error = my_apply_sql_key_part(x->t, key, r->places[i], sql, e);
 	}
 	return error;

@@ -15,7 +15,7 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 	struct value *values = arena_copy(
 		&h->arena, row->values, row->change.n_values * sizeof *values);
 	struct apply_row other = *row;
-	struct sql sql;
+	struct sql sql = {0};
 	struct err why = {0};
 
 	if (values[0].type == VALUE_UINT64)
@@ -23,7 +23,6 @@ static int try_row(struct apply_handle *h, const struct my_apply_target *t,
 	else
 		values[0].i64 = (int64_t)number;
 	other.values = values;
-	sql_init(&sql);
 	sql_add(&sql, "SET SESSION foreign_key_checks = 0;%s;",
 		h->is_in_txn ? "SAVEPOINT synod_numbers" : "START TRANSACTION");
 	size_t from = sql.len;

@@ -121,10 +121,9 @@ static int select_rows(struct looking *l, struct err *e)
 {
 	struct my_apply_writing *w = l->w;
 	const struct my_apply_target *t = l->t;
-	struct sql sql;
+	struct sql sql = {0};
 	int error = 0;
 
-	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
 	bool is_list = my_apply_sql_in(t, &sql);
 	if (!is_list)

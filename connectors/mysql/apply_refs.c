@@ -22,9 +22,7 @@ static const char *parent_sql(struct apply_handle *h, const char *path)
 	sql_init(&sql);
 	if (my_sql_parse_path(path, &h->schema_arena, &parent))
 		my_sql_table(&sql, parent.schema, parent.name);
-	const char *text = arena_strdup(&h->schema_arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, &h->schema_arena);
 }
 
 static int read_keys(struct apply_handle *h, struct err *e)
@@ -76,9 +74,8 @@ static int ask_row(const struct apply_handle *h, const struct refs_key *key,
 		h->refs_parents[key - h->refs]);
 	for (size_t j = 0; j < key->n; j++) {
 		uint32_t field = key->fields[j];
-		sql_add(sql, j ? " AND " : " WHERE ");
-		my_sql_name(sql, key->columns[j]);
-		sql_add(sql, " = ");
+		my_sql_add(sql, "%s{%s} = ", j ? " AND " : " WHERE ",
+			   key->columns[j]);
 		if (my_types_literal(sql, t->columns[field]->native,
 				     &row->values[field], NULL))
 			return ERR_DATA;
@@ -196,22 +193,19 @@ int my_apply_is_referred(struct apply_handle *h,
 {
 	const struct apply_row row = {.table = t};
 	struct my_apply_target *target;
-	struct sql sql;
-	char n[24] = "";
+	uint64_t n;
 
 	int error = my_apply_target_of(h, &row, &target, e);
 	if (error)
 		return error;
-	sql_init(&sql);
-	sql_add(&sql, "SELECT COUNT(*) FROM "
-		      "information_schema.referential_constraints WHERE "
-		      "unique_constraint_schema = ");
-	my_sql_text(&sql, target->schema.database);
-	sql_add(&sql, " AND referenced_table_name = ");
-	my_sql_text(&sql, target->schema.name);
-	error = my_session_text(&h->session, sql.text, n, sizeof n, e);
-	sql_free(&sql);
-	return error ? error : strcmp(n, "0") != 0;
+	error = my_session_numberf(&h->session, &n, e,
+				   "SELECT COUNT(*) FROM "
+				   "information_schema.referential_constraints "
+				   "WHERE unique_constraint_schema = {'%s'} "
+				   "AND referenced_table_name = {'%s'}",
+				   target->schema.database,
+				   target->schema.name);
+	return error ? error : n > 0;
 }
 
 int my_apply_find_orphans(struct my_apply_writing *w, struct err *e)

@@ -54,13 +54,12 @@ static int name_index(struct my_apply_writing *w, const struct apply_row *row,
 {
 	struct apply_handle *h = w->h;
 	struct my_apply_target *t;
-	struct sql sql;
+	struct sql sql = {0};
 	struct err why = {0};
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	sql_init(&sql);
 	my_apply_sql_insert(t, row, &sql);
 	error = my_apply_sql_row(t, row, &sql, &why);
 	if (!error)

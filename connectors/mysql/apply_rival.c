@@ -10,9 +10,8 @@ static bool ask_sql(const struct my_apply_target *t, const struct refs_key *key,
 	my_apply_sql_select(t, sql);
 	for (size_t i = 0; i < key->n; i++) {
 		uint32_t f = key->fields[i];
-		sql_add(sql, i ? " AND " : " WHERE ");
-		my_sql_name(sql, t->columns[f]->name);
-		sql_add(sql, " = ");
+		my_sql_add(sql, "%s{%s} = ", i ? " AND " : " WHERE ",
+			   t->columns[f]->name);
 		if (my_types_literal(sql, t->columns[f]->native,
 				     &row->values[f], NULL))
 			return false;
@@ -61,12 +60,11 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 {
 	struct my_apply_target *t;
 	MYSQL_RES *rows = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
 	sql_add(&sql, " WHERE ");
 	error = my_apply_sql_key(t, row->change.key, &sql, e);

@@ -175,9 +175,8 @@ static void new_value(const struct my_apply_target *t,
 		      const struct my_flavour *flavour, size_t i,
 		      struct sql *sql)
 {
-	sql_add(sql, "%s", my_flavour_new(flavour));
-	my_sql_name(sql, column(t, i));
-	sql_add(sql, "%s", my_flavour_new_end(flavour));
+	my_sql_add(sql, "%s{%s}%s", my_flavour_new(flavour), column(t, i),
+		   my_flavour_new_end(flavour));
 }
 
 static void old_value(const struct my_apply_target *t, size_t i,
@@ -226,8 +225,7 @@ static void guard(const struct my_apply_target *t,
 		new_value(t, flavour, i, &same);
 	}
 	CHECK(first != SIZE_MAX);
-	my_sql_name(sql, column(t, first));
-	sql_add(sql, " = IF(%s, ", same.text);
+	my_sql_add(sql, "{%s} = IF(%s, ", column(t, first), same.text);
 	if (is_fixed(t, first))
 		old_value(t, first, sql);
 	else
@@ -255,14 +253,12 @@ void my_apply_sql_over(const struct my_apply_target *t,
 		if (!is_told(t, row, i) || is_fixed(t, i) || is_done)
 			continue;
 		sql_comma(sql, n++);
-		my_sql_name(sql, column(t, i));
-		sql_add(sql, " = ");
+		my_sql_add(sql, "{%s} = ", column(t, i));
 		new_value(t, flavour, i, sql);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) { /* nothing but the key */
-			my_sql_name(sql, column(t, i));
-			sql_add(sql, " = ");
+			my_sql_add(sql, "{%s} = ", column(t, i));
 			old_value(t, i, sql);
 			n++;
 		}
@@ -291,14 +287,11 @@ int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
 		if (!is_key(t, i))
 			continue;
-		sql_add(sql, n ? " AND " : "");
-		my_sql_name(sql, column(t, i));
-		sql_add(sql, " = ");
+		my_sql_add(sql, "%s{%s} = ", n ? " AND " : "", column(t, i));
 		error = value(t, i, &values[n], sql, e);
 		if (!error && t->limits[i].folds) {
-			sql_add(sql, " AND BINARY ");
-			my_sql_name(sql, column(t, i));
-			sql_add(sql, " = BINARY CONVERT(");
+			my_sql_add(sql, " AND BINARY {%s} = BINARY CONVERT(",
+				   column(t, i));
 			error = value(t, i, &values[n], sql, e);
 			sql_add(sql, " USING %s)", t->columns[i]->charset);
 		}
@@ -312,11 +305,8 @@ bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql)
 	if (t->n_keys != 1 || t->has_folds)
 		return false;
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_key(t, i)) {
-			sql_add(sql, " WHERE ");
-			my_sql_name(sql, column(t, i));
-			sql_add(sql, " IN (");
-		}
+		if (is_key(t, i))
+			my_sql_add(sql, " WHERE {%s} IN (", column(t, i));
 	return true;
 }
 
@@ -360,15 +350,13 @@ int my_apply_sql_update(const struct my_apply_target *t,
 		if (!is_told(t, row, i) || (is_fixed(t, i) && !is_move))
 			continue;
 		sql_comma(sql, n++);
-		my_sql_name(sql, column(t, i));
-		sql_add(sql, " = ");
+		my_sql_add(sql, "{%s} = ", column(t, i));
 		error = value(t, i, &row->values[i], sql, e);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
 		if (is_key(t, i)) { /* is it there? */
-			my_sql_name(sql, column(t, i));
-			sql_add(sql, " = ");
-			my_sql_name(sql, column(t, i));
+			my_sql_add(sql, "{%s} = {%s}", column(t, i),
+				   column(t, i));
 			n++;
 		}
 	sql_add(sql, " WHERE ");
@@ -403,11 +391,8 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 
 	sql_add(sql, "UPDATE ");
 	table(t, sql);
-	sql_add(sql, " SET ");
-	my_sql_name(sql, column(t, i));
-	sql_add(sql, " = %s WHERE NOT (", t->spares[i]);
-	my_sql_name(sql, column(t, i));
-	sql_add(sql, " <=> ");
+	my_sql_add(sql, " SET {%s} = %s WHERE NOT ({%s} <=> ", column(t, i),
+		   t->spares[i], column(t, i));
 	int error = goes(row) ? my_types_literal(sql, t->columns[i]->native,
 						 &none, e)
 			      : value(t, i, &row->values[i], sql, e);

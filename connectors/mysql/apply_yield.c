@@ -28,9 +28,8 @@ static void values_sql(const struct my_apply_target *t, struct sql *sql)
 		"s.table_schema = ";
 
 	sql_put(sql, head, sizeof head - 1);
-	my_sql_text(sql, t->schema.database);
-	sql_add(sql, " AND s.table_name = ");
-	my_sql_text(sql, t->schema.name);
+	my_sql_add(sql, "{'%s'} AND s.table_name = {'%s'}", t->schema.database,
+		   t->schema.name);
 }
 
 /* By the key the row is found: that one it keeps. */
@@ -48,11 +47,10 @@ static int read_values(struct apply_handle *h, struct my_apply_target *t,
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
 	MYSQL_RES *rows = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (t->spares)
 		return 0;
-	sql_init(&sql);
 	values_sql(t, &sql);
 	int error = my_session_query(&h->session, sql.text, &rows, e);
 	sql_free(&sql);

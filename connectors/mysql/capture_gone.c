@@ -91,15 +91,12 @@ static enum coming coming_of(const struct table_name *table, const char *shown)
 static bool is_replaced(struct capture_handle *h, size_t i)
 {
 	enum coming coming = COMES_LATER;
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SHOW BINLOG EVENTS IN ");
-	my_sql_text(&sql, h->now.file);
-	sql_add(&sql, " FROM %" PRIu64 " LIMIT %d", h->now.pos, GONE_EVENTS);
-	int error = my_session_query(&h->side, sql.text, &rows, NULL);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		&h->side, &rows, NULL,
+		"SHOW BINLOG EVENTS IN {'%s'} FROM %" PRIu64 " LIMIT %d",
+		h->now.file, h->now.pos, GONE_EVENTS);
 	if (error)
 		return false;
 	for (MYSQL_ROW row;

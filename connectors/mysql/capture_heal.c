@@ -290,7 +290,7 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 {
 	bool is_there = false;
 	struct fetch_rows rows;
-	struct sql sql;
+	struct sql sql = {0};
 
 	int error = my_capture_side(h, e);
 	if (!error)
@@ -301,11 +301,11 @@ static int read_echoes(struct capture_handle *h, struct err *e)
 	h->wants_echoes = is_there;
 	if (!is_there)
 		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "SELECT task, applied_index FROM ");
-	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	sql_add(&sql, " WHERE cluster = ");
-	my_sql_text(&sql, h->setup.target.cluster);
+	my_sql_add(&sql,
+		   "SELECT task, applied_index FROM {%s.%s} WHERE cluster = "
+		   "{'%s'}",
+		   my_options_schema(&h->options), MY_CHECKPOINT_TABLE,
+		   h->setup.target.cluster);
 	error = my_fetch_at(&h->side, sql.text, &rows, e);
 	sql_free(&sql);
 	if (error)

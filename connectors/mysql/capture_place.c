@@ -30,12 +30,10 @@ static int ask_gtids(struct capture_handle *h, const char *sql,
 static int gtids_at(struct capture_handle *h, const char *file, uint64_t pos,
 		    struct value_buf *out, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT BINLOG_GTID_POS(");
-	my_sql_text(&sql, file);
-	sql_add(&sql, ", %" PRIu64 ")", pos);
+	my_sql_add(&sql, "SELECT BINLOG_GTID_POS({'%s'}, %" PRIu64 ")", file,
+		   pos);
 	int error = ask_gtids(h, sql.text, out, e);
 	sql_free(&sql);
 	return error;
@@ -62,19 +60,16 @@ static int read_server_id(struct capture_handle *h, uint32_t *out,
  * had. */
 static int read_started(struct capture_handle *h, uint32_t *out, struct err *e)
 {
-	char text[32];
-	struct sql sql;
+	uint64_t started_s;
 
 	/* Both as of the beginning of the statement: always the same. */
-	sql_init(&sql);
-	sql_add(&sql,
+	int error = my_session_numberf(
+		&h->side, &started_s, e,
 		"SELECT UNIX_TIMESTAMP() - CAST(variable_value AS UNSIGNED) "
 		"FROM %s.global_status WHERE variable_name = 'UPTIME'",
 		my_flavour_status(&h->side.flavour));
-	int error = my_session_text(&h->side, sql.text, text, sizeof text, e);
-	sql_free(&sql);
 	if (!error)
-		*out = (uint32_t)strtoul(text, NULL, 10);
+		*out = (uint32_t)started_s;
 	return error;
 }
 

@@ -124,17 +124,13 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 {
 	const struct my_schema_table *t = &h->schemas[table];
 	MYSQL_RES *rows;
-	struct sql sql;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT action_statement FROM "
-		      "information_schema.triggers WHERE "
-		      "event_object_schema = ");
-	my_sql_text(&sql, t->database);
-	sql_add(&sql, " AND event_object_table = ");
-	my_sql_text(&sql, t->name);
-	int error = my_session_query(&h->side, sql.text, &rows, NULL);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		&h->side, &rows, NULL,
+		"SELECT action_statement FROM information_schema.triggers "
+		"WHERE event_object_schema = {'%s'} AND event_object_table = "
+		"{'%s'}",
+		t->database, t->name);
 	if (error)
 		return;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)

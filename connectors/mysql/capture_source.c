@@ -36,17 +36,13 @@ static bool begins_within(struct capture_handle *h, const char *file,
 {
 	enum { EVENT_TYPE = 2, EVENT_INFO = 5, EVENT_COLUMNS };
 	struct gtid_set before;
-	struct sql sql;
 	bool is_within = false;
 	MYSQL_RES *r;
 	MYSQL_ROW row;
 
-	sql_init(&sql);
-	sql_add(&sql, "SHOW BINLOG EVENTS IN ");
-	my_sql_text(&sql, file);
-	sql_add(&sql, " LIMIT 3");
-	int error = my_session_query(&h->side, sql.text, &r, NULL);
-	sql_free(&sql);
+	int error =
+		my_session_queryf(&h->side, &r, NULL,
+				  "SHOW BINLOG EVENTS IN {'%s'} LIMIT 3", file);
 	if (error)
 		return false;
 	while (mysql_num_fields(r) >= EVENT_COLUMNS &&

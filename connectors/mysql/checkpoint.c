@@ -5,21 +5,22 @@
 #include <stdlib.h>
 #include <strings.h>
 
+/* The row of a task: its cluster and its id follow as arguments. */
+#define WHERE_TASK " WHERE cluster = {'%s'} AND task = %" PRIu32
+
 static int exists(struct my_session *s, const char *database, bool *out,
 		  struct err *e)
 {
-	struct sql sql;
-	char text[8];
+	uint64_t n;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT COUNT(*) FROM information_schema.tables WHERE "
-		      "table_schema = ");
-	my_sql_text(&sql, database);
-	sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE "'");
-	int error = my_session_text(s, sql.text, text, sizeof text, e);
-	sql_free(&sql);
+	int error = my_session_numberf(
+		s, &n, e,
+		"SELECT COUNT(*) FROM information_schema.tables WHERE "
+		"table_schema = {'%s'} AND table_name = '" MY_CHECKPOINT_TABLE
+		"'",
+		database);
 	if (!error)
-		*out = text[0] != '0';
+		*out = n > 0;
 	return error;
 }
 
@@ -29,27 +30,21 @@ int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 	return exists(s, my_options_schema(o), out, e);
 }
 
-static void table(struct sql *sql, const struct my_options *o)
-{
-	my_sql_table(sql, my_options_schema(o), MY_CHECKPOINT_TABLE);
-}
-
 static void create_database(struct sql *sql, const struct my_options *o)
 {
-	sql_add(sql, "CREATE DATABASE IF NOT EXISTS ");
-	my_sql_name(sql, o->schema);
+	my_sql_add(sql, "CREATE DATABASE IF NOT EXISTS {%s}", o->schema);
 }
 
 static void create_table(struct sql *sql, const struct my_options *o)
 {
-	sql_add(sql, "CREATE TABLE IF NOT EXISTS ");
-	table(sql, o);
-	sql_add(sql, " (cluster char(32) CHARACTER SET ascii COLLATE ascii_bin "
-		     "NOT NULL, task bigint unsigned NOT NULL, "
-		     "epoch bigint unsigned NOT NULL, "
-		     "applied_index bigint unsigned NOT NULL, "
-		     "session bigint unsigned NOT NULL, mark blob, "
-		     "PRIMARY KEY (cluster, task)) ENGINE = InnoDB");
+	my_sql_add(sql,
+		   "CREATE TABLE IF NOT EXISTS {%s.%s} (cluster char(32) "
+		   "CHARACTER SET ascii COLLATE ascii_bin NOT NULL, task "
+		   "bigint unsigned NOT NULL, epoch bigint unsigned NOT NULL, "
+		   "applied_index bigint unsigned NOT NULL, session bigint "
+		   "unsigned NOT NULL, mark blob, PRIMARY KEY (cluster, task)) "
+		   "ENGINE = InnoDB",
+		   my_options_schema(o), MY_CHECKPOINT_TABLE);
 }
 
 const char *my_checkpoint_repair(const struct my_options *o,
@@ -63,14 +58,11 @@ const char *my_checkpoint_repair(const struct my_options *o,
 		sql_add(&sql, "; ");
 	}
 	create_table(&sql, o);
-	sql_add(&sql, "; GRANT SELECT, INSERT, UPDATE, DELETE ON ");
-	table(&sql, o);
-	sql_add(&sql, " TO ");
-	my_sql_text(&sql, o->user);
-	sql_add(&sql, "@'%%';");
-	const char *text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
-	return text;
+	my_sql_add(&sql,
+		   "; GRANT SELECT, INSERT, UPDATE, DELETE ON {%s.%s} TO "
+		   "{'%s'}@'%%';",
+		   my_options_schema(o), MY_CHECKPOINT_TABLE, o->user);
+	return sql_finish(&sql, arena);
 }
 
 int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
@@ -107,19 +99,16 @@ int my_checkpoint_ensure(struct my_session *s, const struct my_options *o,
 static int has_marks(struct my_session *s, const struct my_options *o,
 		     bool *out, struct err *e)
 {
-	struct sql sql;
-	char text[8];
+	uint64_t n;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT COUNT(*) FROM information_schema.columns "
-		      "WHERE table_schema = ");
-	my_sql_text(&sql, my_options_schema(o));
-	sql_add(&sql, " AND table_name = '" MY_CHECKPOINT_TABLE
-		      "' AND column_name = 'mark'");
-	int error = my_session_text(s, sql.text, text, sizeof text, e);
-	sql_free(&sql);
+	int error = my_session_numberf(
+		s, &n, e,
+		"SELECT COUNT(*) FROM information_schema.columns WHERE "
+		"table_schema = {'%s'} AND table_name = '" MY_CHECKPOINT_TABLE
+		"' AND column_name = 'mark'",
+		my_options_schema(o));
 	if (!error)
-		*out = text[0] != '0';
+		*out = n > 0;
 	return error;
 }
 
@@ -127,31 +116,19 @@ static int has_marks(struct my_session *s, const struct my_options *o,
 int my_checkpoint_take_marks(struct my_session *s, const struct my_options *o,
 			     bool *out, struct err *e)
 {
-	struct sql sql;
-
 	int error = has_marks(s, o, out, e);
 	if (error || *out)
 		return error;
 	error = my_session_run(s, "SET SESSION lock_wait_timeout = 1", e);
 	if (error)
 		return error;
-	sql_init(&sql);
-	sql_add(&sql, "ALTER TABLE ");
-	table(&sql, o);
-	sql_add(&sql, " ADD COLUMN mark blob");
-	error = my_session_run(s, sql.text, e);
-	sql_free(&sql);
+	error = my_session_runf(s, e,
+				"ALTER TABLE {%s.%s} ADD COLUMN mark blob",
+				my_options_schema(o), MY_CHECKPOINT_TABLE);
 	if (error == ERR_NETWORK || error == ERR_TIMEOUT || error == ERR_CLOSED)
 		return error;
 	error = my_session_run(s, "SET SESSION lock_wait_timeout = 5", e);
 	return error ? error : has_marks(s, o, out, e);
-}
-
-static void where(struct sql *sql, const struct fence_owner *t)
-{
-	sql_add(sql, " WHERE cluster = ");
-	my_sql_text(sql, t->cluster);
-	sql_add(sql, " AND task = %" PRIu32, t->task);
 }
 
 struct row {
@@ -169,16 +146,14 @@ struct place {
 static int read_row(struct my_session *s, const struct place *p,
 		    const char *how, struct row *out, struct err *e)
 {
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT epoch, applied_index, session FROM ");
-	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
-	where(&sql, p->task);
-	sql_add(&sql, "%s", how);
-	int error = my_session_query(s, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		s, &rows, e,
+		"SELECT epoch, applied_index, session FROM {%s.%s}" WHERE_TASK
+		"%s",
+		p->database, MY_CHECKPOINT_TABLE, p->task->cluster,
+		p->task->task, how);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);
@@ -196,42 +171,28 @@ static int write_row(struct my_session *s, const struct place *p,
 		     const struct row *row, struct err *e)
 {
 	const struct fence_owner *t = p->task;
-	struct sql sql;
 
-	sql_init(&sql);
-	sql_add(&sql, "%s", row->is_there ? "UPDATE " : "INSERT INTO ");
-	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
-	if (row->is_there) {
-		sql_add(&sql,
-			" SET epoch = %" PRIu64 ", session = CONNECTION_ID()",
-			t->epoch);
-		where(&sql, t);
-	} else {
-		sql_add(&sql, " (cluster, task, epoch, applied_index, "
-			      "session) VALUES (");
-		my_sql_text(&sql, t->cluster);
-		sql_add(&sql,
-			", %" PRIu32 ", %" PRIu64 ", %" PRIu64
-			", CONNECTION_ID())",
-			t->task, t->epoch, row->applied);
-	}
-	int error = my_session_run(s, sql.text, e);
-	sql_free(&sql);
-	return error;
+	if (row->is_there)
+		return my_session_runf(s, e,
+				       "UPDATE {%s.%s} SET epoch = %" PRIu64
+				       ", session = CONNECTION_ID()" WHERE_TASK,
+				       p->database, MY_CHECKPOINT_TABLE,
+				       t->epoch, t->cluster, t->task);
+	return my_session_runf(
+		s, e,
+		"INSERT INTO {%s.%s} (cluster, task, epoch, applied_index, "
+		"session) VALUES ({'%s'}, %" PRIu32 ", %" PRIu64 ", %" PRIu64
+		", CONNECTION_ID())",
+		p->database, MY_CHECKPOINT_TABLE, t->cluster, t->task, t->epoch,
+		row->applied);
 }
 
 static int delete_row(struct my_session *s, const struct place *p,
 		      struct err *e)
 {
-	struct sql sql;
-
-	sql_init(&sql);
-	sql_add(&sql, "DELETE FROM ");
-	my_sql_table(&sql, p->database, MY_CHECKPOINT_TABLE);
-	where(&sql, p->task);
-	int error = my_session_run(s, sql.text, e);
-	sql_free(&sql);
-	return error;
+	return my_session_runf(s, e, "DELETE FROM {%s.%s}" WHERE_TASK,
+			       p->database, MY_CHECKPOINT_TABLE,
+			       p->task->cluster, p->task->task);
 }
 
 static int lock_row(struct my_session *s, const struct place *p,
@@ -288,21 +249,20 @@ static int take(struct my_session *s, const struct place *p,
  * one that can end anybody. */
 static bool is_stranger(struct my_session *s, uint64_t session)
 {
-	char sql[256], text[8];
+	uint64_t one;
 
-	snprintf(sql, sizeof sql,
-		 "SELECT 1 FROM information_schema.processlist a, "
-		 "information_schema.processlist b WHERE a.id = %" PRIu64
-		 " AND b.id = CONNECTION_ID() AND a.user <> b.user",
-		 session);
-	return my_session_text(s, sql, text, sizeof text, NULL) == 0;
+	return my_session_numberf(
+		       s, &one, NULL,
+		       "SELECT 1 FROM information_schema.processlist a, "
+		       "information_schema.processlist b WHERE a.id = %" PRIu64
+		       " AND b.id = CONNECTION_ID() AND a.user <> b.user",
+		       session) == 0;
 }
 
 /* Connections of our own account need no privilege to be ended. */
 static int end_older(struct my_session *s, const struct place *p, struct err *e)
 {
 	const struct fence_owner *t = p->task;
-	char sql[64];
 	struct row row;
 
 	int error = read_row(s, p, "", &row, e);
@@ -312,9 +272,8 @@ static int end_older(struct my_session *s, const struct place *p, struct err *e)
 		return fence_refuse_take(t, e);
 	if (is_stranger(s, row.session))
 		return 0;
-	snprintf(sql, sizeof sql, "KILL CONNECTION %" PRIu64, row.session);
 	/* It may be gone by now; if it may not be ended, the wait says so. */
-	error = my_session_run(s, sql, e);
+	error = my_session_runf(s, e, "KILL CONNECTION %" PRIu64, row.session);
 	return s->is_broken ? error : 0;
 }
 
@@ -330,20 +289,13 @@ int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
 /* With the row of the last task, if we may. */
 static void drop_former(struct my_session *s, const struct my_options *o)
 {
-	struct sql sql;
-	char text[8];
+	uint64_t one;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT 1 FROM ");
-	my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
-	if (my_session_text(s, sql.text, text, sizeof text, NULL) ==
-	    ERR_NOTFOUND) {
-		sql_clear(&sql);
-		sql_add(&sql, "DROP TABLE IF EXISTS ");
-		my_sql_table(&sql, o->database, MY_CHECKPOINT_TABLE);
-		(void)my_session_run(s, sql.text, NULL);
-	}
-	sql_free(&sql);
+	if (my_session_numberf(s, &one, NULL, "SELECT 1 FROM {%s.%s}",
+			       o->database,
+			       MY_CHECKPOINT_TABLE) == ERR_NOTFOUND)
+		(void)my_session_runf(s, NULL, "DROP TABLE IF EXISTS {%s.%s}",
+				      o->database, MY_CHECKPOINT_TABLE);
 }
 
 struct taking {
@@ -403,20 +355,18 @@ void my_checkpoint_move(struct sql *sql, const struct my_options *o,
 			const struct fence_owner *t,
 			const struct apply_group *g, bool has_marks)
 {
-	sql_add(sql, "UPDATE ");
-	table(sql, o);
-	sql_add(sql, " SET applied_index = %" PRIu64, g->to_index);
+	my_sql_add(sql, "UPDATE {%s.%s} SET applied_index = %" PRIu64,
+		   my_options_schema(o), MY_CHECKPOINT_TABLE, g->to_index);
 	if (g->mark.len) {
 		sql_add(sql, ", mark = ");
 		my_sql_bytes(sql, g->mark.data, g->mark.len);
 	} else if (has_marks) {
 		sql_add(sql, ", mark = NULL");
 	}
-	where(sql, t);
-	sql_add(sql,
-		" AND epoch = %" PRIu64 " AND applied_index IN (0, %" PRIu64
-		")",
-		t->epoch, g->from_index);
+	my_sql_add(sql,
+		   WHERE_TASK " AND epoch = %" PRIu64
+			      " AND applied_index IN (0, %" PRIu64 ")",
+		   t->cluster, t->task, t->epoch, g->from_index);
 }
 
 int my_checkpoint_forget(struct my_session *s, const struct my_options *o,

@@ -19,11 +19,10 @@ static void add_digits(struct sql *sql, const char *name)
 static int weigh(struct my_session *s, struct fold *f, const char *collation,
 		 unsigned first, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 	MYSQL_ROW row;
 
-	sql_init(&sql);
 	sql_add(&sql,
 		"SELECT n, WEIGHT_STRING(CONVERT(CHAR(n USING utf32) USING "
 		"%.*s) COLLATE %s) FROM (SELECT %u + 4096 * a.d + 256 * b.d "

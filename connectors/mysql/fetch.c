@@ -38,8 +38,7 @@ void my_fetch_select(const struct fetch *f, struct sql *sql)
 		else
 			sql_add(sql, "NULL");
 	}
-	sql_add(sql, " FROM ");
-	my_sql_table(sql, f->schema->database, f->schema->name);
+	my_sql_add(sql, " FROM {%s.%s}", f->schema->database, f->schema->name);
 	/* As a join it holds whatever condition follows. */
 	my_sql_slice(sql, " JOIN (SELECT 1 AS _synod_one) AS _synod_part ON ",
 		     f->table->side);
@@ -53,9 +52,8 @@ static void add_ordered(const struct fetch *f, size_t field, struct sql *sql)
 	bool has_labels = strncmp(native, "enum", 4) == 0 ||
 			  strncmp(native, "set", 3) == 0;
 
-	sql_add(sql, "%s", has_labels ? "CONCAT(" : "");
-	my_sql_name(sql, f->table->side->columns[field]);
-	sql_add(sql, "%s", has_labels ? ")" : "");
+	my_sql_add(sql, "%s{%s}%s", has_labels ? "CONCAT(" : "",
+		   f->table->side->columns[field], has_labels ? ")" : "");
 }
 
 struct key {
@@ -97,9 +95,8 @@ static const char *add_keyed(const struct fetch *f, struct sql *sql)
 	for (size_t i = 0; i < t->n_fields; i++) {
 		if (!t->fields[i]->is_key || !f->columns[i]->is_nullable)
 			continue;
-		sql_add(sql, "%s", begin);
-		my_sql_name(sql, f->table->side->columns[i]);
-		sql_add(sql, " IS NOT NULL");
+		my_sql_add(sql, "%s{%s} IS NOT NULL", begin,
+			   f->table->side->columns[i]);
 		begin = " AND ";
 	}
 	return begin;
@@ -229,21 +226,15 @@ bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 
 uint64_t my_fetch_count(const struct fetch *f, struct my_session *s)
 {
-	char text[32] = "";
-	struct sql sql;
+	uint64_t n = 0;
 
-	if (f->table->side->n_constants)
-		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "SELECT table_rows FROM information_schema.tables "
-		      "WHERE table_schema = ");
-	my_sql_text(&sql, f->schema->database);
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, f->schema->name);
-	if (my_session_text(s, sql.text, text, sizeof text, NULL))
-		text[0] = 0;
-	sql_free(&sql);
-	return strtoull(text, NULL, 10);
+	if (!f->table->side->n_constants)
+		(void)my_session_numberf(
+			s, &n, NULL,
+			"SELECT table_rows FROM information_schema.tables "
+			"WHERE table_schema = {'%s'} AND table_name = {'%s'}",
+			f->schema->database, f->schema->name);
+	return n;
 }
 
 /* -- a point of the binlog -------------------------------------------------

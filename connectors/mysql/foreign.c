@@ -73,21 +73,16 @@ static const char *path_of(const struct my_foreign_spec *p,
 			   struct arena *arena)
 {
 	bool is_home = strcasecmp(database, p->home) == 0;
-	struct sql path;
+	struct sql path = {0};
 
-	sql_init(&path);
 	my_sql_path_add(&path, is_home ? NULL : database, name);
-	const char *text = arena_strdup(arena, path.text);
-	sql_free(&path);
-	return text;
+	return sql_finish(&path, arena);
 }
 
 static void add_columns(struct sql *sql, const char *const *names, size_t n)
 {
-	for (size_t i = 0; i < n; i++) {
-		sql_add(sql, i ? ", " : " (");
-		my_sql_name(sql, names[i]);
-	}
+	for (size_t i = 0; i < n; i++)
+		my_sql_add(sql, "%s{%s}", i ? ", " : " (", names[i]);
 	sql_add(sql, ")");
 }
 
@@ -95,37 +90,24 @@ static const char *replace(const struct my_schema_table *t,
 			   const struct reference *of, const char *parent,
 			   struct arena *arena)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
-	sql_add(&sql, "ALTER TABLE ");
-	my_sql_table(&sql, t->database, t->name);
-	sql_add(&sql, " DROP FOREIGN KEY ");
-	my_sql_name(&sql, of->name);
+	my_sql_add(&sql, "ALTER TABLE {%s.%s} DROP FOREIGN KEY {%s}",
+		   t->database, t->name, of->name);
 	/* Not in one statement: the name has to be free. */
-	sql_add(&sql, "; ALTER TABLE ");
-	my_sql_table(&sql, t->database, t->name);
-	sql_add(&sql, " ADD CONSTRAINT ");
-	my_sql_name(&sql, of->name);
-	sql_add(&sql, " FOREIGN KEY");
+	my_sql_add(&sql,
+		   "; ALTER TABLE {%s.%s} ADD CONSTRAINT {%s} FOREIGN KEY",
+		   t->database, t->name, of->name);
 	add_columns(&sql, of->columns, of->n);
 	sql_add(&sql, " REFERENCES %s", parent);
 	add_columns(&sql, of->parent_columns, of->n);
-	const char *text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, arena);
 }
 
 static const char *table_sql(const char *database, const char *name,
 			     struct arena *arena)
 {
-	struct sql sql;
-
-	sql_init(&sql);
-	my_sql_table(&sql, database, name);
-	const char *text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return my_sql_print(arena, "{%s.%s}", database, name);
 }
 
 static void take_line(const struct my_foreign_spec *p,
@@ -198,26 +180,19 @@ int my_foreign_unique(struct my_session *s, const struct my_schema_table *t,
 {
 	const char *last = "";
 	struct reference *k = NULL;
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT index_name, column_name FROM "
-		      "information_schema.statistics WHERE table_schema = ");
-	my_sql_text(&sql, t->database);
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, t->name);
-	sql_add(&sql, " AND non_unique = 0 AND index_name <> ");
-	my_sql_text(&sql, t->key ? t->key->name : "PRIMARY");
-	sql_add(&sql, " AND index_name NOT IN (SELECT index_name FROM "
-		      "information_schema.statistics WHERE table_schema = ");
-	my_sql_text(&sql, t->database);
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, t->name);
-	sql_add(&sql, " AND (sub_part IS NOT NULL OR column_name IS NULL)) "
-		      "ORDER BY index_name, seq_in_index");
-	int error = my_session_query(s, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		s, &rows, e,
+		"SELECT index_name, column_name FROM "
+		"information_schema.statistics WHERE table_schema = {'%s'} AND "
+		"table_name = {'%s'} AND non_unique = 0 AND index_name <> "
+		"{'%s'} AND index_name NOT IN (SELECT index_name FROM "
+		"information_schema.statistics WHERE table_schema = {'%s'} AND "
+		"table_name = {'%s'} AND (sub_part IS NOT NULL OR column_name "
+		"IS NULL)) ORDER BY index_name, seq_in_index",
+		t->database, t->name, t->key ? t->key->name : "PRIMARY",
+		t->database, t->name);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {

@@ -34,20 +34,18 @@ static const char *make_index(const struct my_preflight *p,
 			      const struct connector_table *planned,
 			      const char *kind)
 {
-	struct sql sql;
+	struct sql sql = {0};
 	size_t n = 0;
 
-	sql_init(&sql);
-	sql_add(&sql, "ALTER TABLE ");
-	my_sql_table(&sql, t->database, t->name);
-	sql_add(&sql, " ADD %s (", kind);
+	my_sql_add(&sql, "ALTER TABLE {%s.%s} ADD %s (", t->database, t->name,
+		   kind);
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
 			sql_comma(&sql, n++);
 			my_sql_name(&sql, planned->side->columns[i]);
 		}
 	sql_add(&sql, ");");
-	return my_preflight_finish(p, &sql);
+	return sql_finish(&sql, p->findings->arena);
 }
 
 static int check_head(const struct my_preflight *p,
@@ -55,18 +53,14 @@ static int check_head(const struct my_preflight *p,
 		      const struct connector_table *planned, struct err *e)
 {
 	bool has_head = false;
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT column_name FROM "
-		      "information_schema.statistics WHERE seq_in_index = 1 "
-		      "AND column_name IS NOT NULL AND table_schema = ");
-	my_sql_text(&sql, t->database);
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, t->name);
-	int error = my_session_query(p->session, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		p->session, &rows, e,
+		"SELECT column_name FROM information_schema.statistics WHERE "
+		"seq_in_index = 1 AND column_name IS NOT NULL AND table_schema "
+		"= {'%s'} AND table_name = {'%s'}",
+		t->database, t->name);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)

@@ -99,9 +99,8 @@ static int read_chunk(struct load *l, struct my_session *s,
 		      const struct position_table *at, struct err *e)
 {
 	struct fetch_rows rows;
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	my_fetch_select(&l->fetch, &sql);
 	int error = my_fetch_behind(
 		&l->fetch, (struct bytes){at->key, at->key_len}, &sql, e);

@@ -35,21 +35,12 @@ static int ask(struct apply_handle *h, const struct sql *sql, MYSQL_RES **out,
 
 int my_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
-	struct sql sql;
-	char text[32];
-
-	sql_init(&sql);
-	sql_add(&sql, "SELECT max(applied_index) FROM ");
-	my_sql_table(&sql, my_options_schema(&h->options), MY_CHECKPOINT_TABLE);
-	sql_add(&sql,
-		" WHERE task = %" PRIu32 " AND cluster = ", h->setup.task_id);
-	my_sql_text(&sql, h->setup.target.cluster);
-	int error =
-		my_session_text(&h->session, sql.text, text, sizeof text, e);
-	sql_free(&sql);
-	if (!error)
-		*out = strtoull(text, NULL, 10);
-	return error;
+	return my_session_numberf(
+		&h->session, out, e,
+		"SELECT max(applied_index) FROM {%s.%s} WHERE task = %" PRIu32
+		" AND cluster = {'%s'}",
+		my_options_schema(&h->options), MY_CHECKPOINT_TABLE,
+		h->setup.task_id, h->setup.target.cluster);
 }
 
 static void put_keys(struct sql *s, const struct my_apply_target *t,
@@ -57,9 +48,8 @@ static void put_keys(struct sql *s, const struct my_apply_target *t,
 {
 	for (size_t i = 0; i < t->n_keys; i++) {
 		sql_comma(s, i);
-		sql_add(s, "%s", before);
-		my_sql_name(s, t->table->side->columns[i]);
-		sql_add(s, "%s", behind);
+		my_sql_add(s, "%s{%s}%s", before, t->table->side->columns[i],
+			   behind);
 	}
 }
 
@@ -68,8 +58,7 @@ static void put_end(struct sql *s, const struct my_apply_target *t,
 {
 	sql_add(s, ", (SELECT CONCAT_WS(' ', ");
 	put_keys(s, t, "CAST(", " AS BINARY)");
-	sql_add(s, ") FROM ");
-	my_sql_table(s, t->schema.database, t->schema.name);
+	my_sql_add(s, ") FROM {%s.%s}", t->schema.database, t->schema.name);
 	my_sql_slice(s, " WHERE ", t->table->side);
 	sql_add(s, " ORDER BY ");
 	put_keys(s, t, "", order);
@@ -89,18 +78,17 @@ int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 		  struct err *e)
 {
 	const struct my_apply_target *t = &h->targets[table];
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 
-	sql_init(&sql);
 	sql_add(&sql, "SELECT max(create_time), CONCAT(max(update_time), "
 		      "max(update_time) < NOW() - INTERVAL 1 SECOND)");
 	put_end(&sql, t, "");
 	put_end(&sql, t, " DESC");
-	sql_add(&sql, " FROM information_schema.tables WHERE table_schema = ");
-	my_sql_text(&sql, t->schema.database);
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, t->schema.name);
+	my_sql_add(&sql,
+		   " FROM information_schema.tables WHERE table_schema = "
+		   "{'%s'} AND table_name = {'%s'}",
+		   t->schema.database, t->schema.name);
 	int error = ask(h, &sql, &r, e);
 	sql_free(&sql);
 	if (error)
@@ -132,13 +120,12 @@ int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 		  uint64_t *digest, struct err *e)
 {
 	struct my_apply_target *t;
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	sql_init(&sql);
 	my_apply_sql_select(t, &sql);
 	sql_add(&sql, " WHERE ");
 	error = my_apply_sql_key(t, row->change.key, &sql, e);
@@ -156,12 +143,11 @@ int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		   struct err *e)
 {
 	const struct my_apply_target *t = &h->targets[table];
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
-	my_sql_table(&sql, t->schema.database, t->schema.name);
+	my_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM {%s.%s}",
+		   t->schema.database, t->schema.name);
 	my_sql_slice(&sql, " WHERE ", t->table->side);
 	sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
 	int error = ask(h, &sql, &r, e);

@@ -71,22 +71,15 @@ static const char *mysql_account(const struct connector_target *t,
 {
 	const char *text = NULL;
 	struct my_options o;
-	struct sql sql;
 
 	if (my_options_read(&o, t, NULL))
 		return NULL;
-	sql_init(&sql);
-	sql_add(&sql, "CREATE USER IF NOT EXISTS ");
-	my_sql_text(&sql, o.user);
-	sql_add(&sql, "@'%%' ACCOUNT LOCK; GRANT SELECT ON ");
-	my_sql_name(&sql, o.database);
-	sql_add(&sql, ".* TO ");
-	my_sql_text(&sql, o.user);
-	sql_add(&sql, "@'%%'; -- then: ALTER USER ");
-	my_sql_text(&sql, o.user);
-	sql_add(&sql, "@'%%' IDENTIFIED BY '...' ACCOUNT UNLOCK;");
-	text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
+	text = my_sql_print(
+		arena,
+		"CREATE USER IF NOT EXISTS {'%s'}@'%%' ACCOUNT LOCK; GRANT "
+		"SELECT ON {%s}.* TO {'%s'}@'%%'; -- then: ALTER USER "
+		"{'%s'}@'%%' IDENTIFIED BY '...' ACCOUNT UNLOCK;",
+		o.user, o.database, o.user, o.user);
 	my_options_clear(&o);
 	return text;
 }

@@ -95,15 +95,11 @@ static int try_source(struct my_session *s, const struct my_schema_table *t,
 		      struct my_number_source *out, struct err *e)
 {
 	struct err why = {0};
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT * FROM ");
-	my_sql_table(&sql, t->database, out->name);
-	sql_add(&sql, " LIMIT 1");
-	int error = my_session_query(s, sql.text, &rows, &why);
-	sql_free(&sql);
+	int error = my_session_queryf(s, &rows, &why,
+				      "SELECT * FROM {%s.%s} LIMIT 1",
+				      t->database, out->name);
 	if (error && s->is_broken)
 		return err_set(e, error, "%s", why.text);
 	if (error) /* there is none */
@@ -149,30 +145,23 @@ struct range {
 /* The first one with room behind the rows that are there; from 0: none. */
 static int find_range(struct my_session *s, struct range *r, struct err *e)
 {
-	char text[32];
-	struct sql sql;
 	uint64_t at;
-	int error = 0;
 
-	sql_init(&sql);
-	for (uint32_t i = 0;
-	     !error && !r->from && (at = numbers_range(&r->own, i)); i++) {
-		sql_clear(&sql);
-		sql_add(&sql, "SELECT COALESCE(MAX(");
-		my_sql_name(&sql, r->key);
-		sql_add(&sql, "), %" PRIu64 ") FROM ", at);
-		my_sql_table(&sql, r->table->database, r->table->name);
-		sql_add(&sql, " WHERE ");
-		my_sql_name(&sql, r->key);
-		sql_add(&sql, " BETWEEN %" PRIu64 " AND %" PRIu64, at,
-			at + r->own.block - 1);
-		error = my_session_text(s, sql.text, text, sizeof text, e);
-		r->last = error ? 0 : strtoull(text, NULL, 10);
-		if (!error && numbers_is_own(&r->own, r->last + r->by))
+	for (uint32_t i = 0; !r->from && (at = numbers_range(&r->own, i));
+	     i++) {
+		int error = my_session_numberf(
+			s, &r->last, e,
+			"SELECT COALESCE(MAX({%s}), %" PRIu64
+			") FROM {%s.%s} WHERE {%s} BETWEEN %" PRIu64
+			" AND %" PRIu64,
+			r->key, at, r->table->database, r->table->name, r->key,
+			at, at + r->own.block - 1);
+		if (error)
+			return error;
+		if (numbers_is_own(&r->own, r->last + r->by))
 			r->from = at;
 	}
-	sql_free(&sql);
-	return error;
+	return 0;
 }
 
 /* Rows may come until it is run: there is room for some more. */
@@ -181,8 +170,9 @@ static void move_source(const struct my_number_source *from,
 {
 	uint64_t next = r->last + r->by * 10;
 
-	sql_add(sql, from->is_table ? "UPDATE " : "ALTER SEQUENCE ");
-	my_sql_table(sql, r->table->database, from->name);
+	my_sql_add(sql, "%s{%s.%s}",
+		   from->is_table ? "UPDATE " : "ALTER SEQUENCE ",
+		   r->table->database, from->name);
 	sql_add(sql,
 		from->is_table ? " SET next_val = %" PRIu64 ";"
 			       : " RESTART %" PRIu64 ";",
@@ -233,10 +223,9 @@ static int read_auto(struct my_session *s,
 		return 1;
 	}
 	snprintf(out->text, sizeof out->text, "%s", NUMBERS_TEXT);
-	sql_add(&out->repair, "ALTER TABLE ");
-	my_sql_table(&out->repair, t->database, t->name);
-	sql_add(&out->repair, " AUTO_INCREMENT = %" PRIu64 ";",
-		numbers_high(&own));
+	my_sql_add(&out->repair,
+		   "ALTER TABLE {%s.%s} AUTO_INCREMENT = %" PRIu64 ";",
+		   t->database, t->name, numbers_high(&own));
 	return 1;
 }
 

@@ -2,14 +2,6 @@
 
 #include <string.h>
 
-const char *my_preflight_finish(const struct my_preflight *p, struct sql *sql)
-{
-	const char *text = arena_strdup(p->findings->arena, sql->text);
-
-	sql_free(sql);
-	return text;
-}
-
 bool my_preflight_is_source(const struct my_preflight *p)
 {
 	for (size_t i = 0; i < p->n; i++)

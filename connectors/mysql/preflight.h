@@ -21,8 +21,6 @@ int my_preflight_check(const struct my_preflight *p, struct err *e);
 /* -- within ---------------------------------------------------------------- */
 bool my_preflight_is_source(const struct my_preflight *p);
 bool my_preflight_is_target(const struct my_preflight *p);
-/* The text into the arena of the findings; frees it. */
-const char *my_preflight_finish(const struct my_preflight *p, struct sql *sql);
 
 /* preflight_server.c: its kind and its settings. */
 int my_preflight_server(const struct my_preflight *p, struct err *e);

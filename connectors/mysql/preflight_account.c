@@ -16,30 +16,24 @@ static void account(const struct my_preflight *p, struct sql *out)
 		text[0] = 0;
 	char *at = strrchr(text, '@');
 	if (!at || at == text) { /* anonymous */
-		my_sql_text(out, p->options->user);
-		sql_add(out, "@'%%'");
+		my_sql_add(out, "{'%s'}@'%%'", p->options->user);
 		return;
 	}
 	*at = 0;
-	my_sql_text(out, text);
-	sql_add(out, "@");
-	my_sql_text(out, at + 1);
+	my_sql_add(out, "{'%s'}@{'%s'}", text, at + 1);
 }
 
 static int check_account(const struct my_preflight *p, struct err *e)
 {
 	char text[512];
-	struct sql sql;
 
 	int error = my_session_text(p->session, "SELECT CURRENT_USER()", text,
 				    sizeof text, e);
 	if (error || text[0] != '@')
 		return error;
-	sql_init(&sql);
-	sql_add(&sql, "DROP USER ''@");
-	my_sql_text(&sql, text + 1);
-	sql_add(&sql, ";");
-	connector_find(p->findings, true, NULL, my_preflight_finish(p, &sql),
+	const char *repair = my_sql_print(p->findings->arena,
+					  "DROP USER ''@{'%s'};", text + 1);
+	connector_find(p->findings, true, NULL, repair,
 		       "the anonymous account ''@'%s' answers instead of %s: "
 		       "its host is the closer one",
 		       text + 1, p->options->user);
@@ -90,12 +84,9 @@ static void grant_all(const struct my_preflight *p, struct sql *out)
 		 my_flavour_monitor(&p->session->flavour));
 	if (my_preflight_is_source(p))
 		grant(p, what, NULL, out);
-	if (my_preflight_is_target(p) && p->options->schema[0]) {
-		sql_add(out, "%sCREATE DATABASE IF NOT EXISTS ",
-			out->len ? " " : "");
-		my_sql_name(out, p->options->schema);
-		sql_add(out, ";");
-	}
+	if (my_preflight_is_target(p) && p->options->schema[0])
+		my_sql_add(out, "%sCREATE DATABASE IF NOT EXISTS {%s};",
+			   out->len ? " " : "", p->options->schema);
 	if (my_preflight_is_target(p))
 		grant(p, "CREATE, SELECT, INSERT, UPDATE, DELETE", &t, out);
 	for (size_t i = 0; i < p->n; i++) {
@@ -171,7 +162,7 @@ static int check_grants(const struct my_preflight *p, struct err *e)
 		sql_init(&script);
 		grant_all(p, &script);
 		connector_find(p->findings, true, NULL,
-			       my_preflight_finish(p, &script),
+			       sql_finish(&script, p->findings->arena),
 			       "account %s lacks %s; the repair gives it the "
 			       "least that it needs",
 			       p->options->user, missing.text);
@@ -197,7 +188,7 @@ static int check_former(const struct my_preflight *p, struct err *e)
 		sql_init(&script);
 		grant(p, "DROP", &t, &script);
 		connector_find(p->findings, false, NULL,
-			       my_preflight_finish(p, &script),
+			       sql_finish(&script, p->findings->arena),
 			       "our table moves to %s, and account %s may not "
 			       "drop the one that is left in %s",
 			       p->options->schema, p->options->user,

@@ -19,14 +19,11 @@ enum {
 static int setting(const struct my_preflight *p, const char *name, char *buf,
 		   size_t cap, struct err *e)
 {
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SHOW GLOBAL VARIABLES LIKE ");
-	my_sql_text(&sql, name);
-	int error = my_session_query(p->session, sql.text, &rows, e);
-	sql_free(&sql);
+	int error =
+		my_session_queryf(p->session, &rows, e,
+				  "SHOW GLOBAL VARIABLES LIKE {'%s'}", name);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);

@@ -13,9 +13,7 @@
 static void alter(const struct my_schema_table *t, struct sql *sql)
 {
 	sql_init(sql);
-	sql_add(sql, "ALTER TABLE ");
-	my_sql_table(sql, t->database, t->name);
-	sql_add(sql, " ");
+	my_sql_add(sql, "ALTER TABLE {%s.%s} ", t->database, t->name);
 }
 
 static const char *simple(const struct my_preflight *p,
@@ -25,7 +23,7 @@ static const char *simple(const struct my_preflight *p,
 
 	alter(t, &sql);
 	sql_add(&sql, "%s;", what);
-	return my_preflight_finish(p, &sql);
+	return sql_finish(&sql, p->findings->arena);
 }
 
 static const struct my_schema_column *
@@ -54,7 +52,7 @@ static const char *add_key(const struct my_preflight *p,
 			my_sql_name(&sql, planned->side->columns[i]);
 		}
 	sql_add(&sql, ");");
-	return my_preflight_finish(p, &sql);
+	return sql_finish(&sql, p->findings->arena);
 }
 
 /* The type without what it says of characters. */
@@ -152,13 +150,11 @@ static void check_unmapped(const struct my_preflight *p,
 		if (c->has_default || c->is_generated || is_mapped(planned, c))
 			continue;
 		alter(t, &sql);
-		sql_add(&sql, "MODIFY ");
-		my_sql_name(&sql, c->name);
-		sql_add(&sql, " ");
+		my_sql_add(&sql, "MODIFY {%s} ", c->name);
 		bare_type(c, &sql);
 		sql_add(&sql, " NULL;");
 		connector_find(p->findings, true, t->path,
-			       my_preflight_finish(p, &sql),
+			       sql_finish(&sql, p->findings->arena),
 			       "column %s is not synced, NOT NULL and has no "
 			       "default: no row could be inserted",
 			       c->name);
@@ -196,8 +192,9 @@ static int check_numbers(const struct my_preflight *p,
 	if (rc <= 0)
 		return rc;
 	connector_find(p->findings, false, t->path,
-		       found.repair.len ? my_preflight_finish(p, &found.repair)
-					: NULL,
+		       found.repair.len
+			       ? sql_finish(&found.repair, p->findings->arena)
+			       : NULL,
 		       "%s", found.text);
 	connector_find_mark(p->findings, FINDING_NUMBERS);
 	sql_free(&found.repair);

@@ -23,28 +23,23 @@ static const char *guard(const struct my_preflight *p,
 	struct sql sql;
 
 	sql_init(&sql);
-	if (!my_flavour_replaces(f)) {
-		sql_add(&sql, "DROP TRIGGER ");
-		my_sql_table(&sql, t->database, row[TRIGGER_NAME]);
-		sql_add(&sql, "; ");
-	}
+	if (!my_flavour_replaces(f))
+		my_sql_add(&sql, "DROP TRIGGER {%s.%s}; ", t->database,
+			   row[TRIGGER_NAME]);
 	sql_add(&sql, "CREATE %s", my_flavour_replaces(f) ? "OR REPLACE " : "");
 	if (at) {
 		char *name = arena_strdup(p->findings->arena, definer);
 		name[at - definer] = 0;
-		sql_add(&sql, "DEFINER = ");
-		my_sql_text(&sql, name);
-		sql_add(&sql, "@");
-		my_sql_text(&sql, at + 1);
+		my_sql_add(&sql, "DEFINER = {'%s'}@{'%s'}", name, at + 1);
 	}
-	sql_add(&sql, " TRIGGER ");
-	my_sql_table(&sql, t->database, row[TRIGGER_NAME]);
-	sql_add(&sql, " %s %s ON ", row[TRIGGER_TIMING], row[TRIGGER_EVENT]);
-	my_sql_table(&sql, t->database, t->name);
-	sql_add(&sql, " FOR EACH ROW IF %s THEN ", my_flavour_unlabelled(f));
+	my_sql_add(&sql,
+		   " TRIGGER {%s.%s} %s %s ON {%s.%s} FOR EACH ROW IF %s THEN ",
+		   t->database, row[TRIGGER_NAME], row[TRIGGER_TIMING],
+		   row[TRIGGER_EVENT], t->database, t->name,
+		   my_flavour_unlabelled(f));
 	sql_put(&sql, row[TRIGGER_BODY], strlen(row[TRIGGER_BODY]));
 	sql_add(&sql, "; END IF");
-	return my_preflight_finish(p, &sql);
+	return sql_finish(&sql, p->findings->arena);
 }
 
 static void tell(const struct my_preflight *p, const struct my_schema_table *t,
@@ -104,20 +99,15 @@ int my_preflight_triggers(const struct my_preflight *p,
 	const char *asked = mark + strspn(mark, "@"); /* @@session.it, too */
 	const struct trigger_place place = {
 		.table = planned, .tables = p->tables, .n_tables = p->n};
-	struct sql sql;
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
-	sql_add(&sql, "SELECT trigger_name, action_timing, "
-		      "event_manipulation, action_statement, definer FROM "
-		      "information_schema.triggers WHERE "
-		      "event_object_schema = ");
-	my_sql_text(&sql, t->database);
-	sql_add(&sql, " AND event_object_table = ");
-	my_sql_text(&sql, t->name);
-	sql_add(&sql, " ORDER BY action_order");
-	int error = my_session_query(p->session, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		p->session, &rows, e,
+		"SELECT trigger_name, action_timing, event_manipulation, "
+		"action_statement, definer FROM information_schema.triggers "
+		"WHERE event_object_schema = {'%s'} AND event_object_table = "
+		"{'%s'} ORDER BY action_order",
+		t->database, t->name);
 	if (error)
 		return error;
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {

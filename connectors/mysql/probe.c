@@ -111,7 +111,7 @@ int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 		  struct err *e)
 {
 	size_t n = p->n - p->next;
-	struct sql sql;
+	struct sql sql = {0};
 	struct fetch_rows r;
 
 	if (n > PROBE_KEYS_MAX)
@@ -119,7 +119,6 @@ int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 	p->tried_ms = wait_now_ms();
 	arena_clear(&p->item_arena);
 	p->n_items = 0;
-	sql_init(&sql);
 	my_fetch_select(&p->fetch, &sql);
 	int error = my_fetch_these(&p->fetch, &p->keys[p->next], n, &sql, e);
 	if (!error)

@@ -135,10 +135,9 @@ int my_reader_next(struct reader_handle *h, size_t max,
 		   const struct reader_sink *sink, struct err *e)
 {
 	size_t limit = max && max < h->limit ? max : h->limit;
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 
-	sql_init(&sql);
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_behind(
 		&h->fetch, (struct bytes){h->at.data, h->at.len}, &sql, e);
@@ -162,10 +161,9 @@ int my_reader_next(struct reader_handle *h, size_t max,
 static int find_some(struct reader_handle *h, const struct bytes *keys,
 		     size_t n, const struct reader_sink *sink, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *r;
 
-	sql_init(&sql);
 	my_fetch_select(&h->fetch, &sql);
 	int error = my_fetch_these(&h->fetch, keys, n, &sql, e);
 	if (!error)

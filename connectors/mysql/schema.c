@@ -23,10 +23,9 @@ static bool is_yes(const char *text)
 static void where_table(struct sql *sql, const char *of,
 			const struct my_schema_table *t)
 {
-	sql_add(sql, " WHERE %stable_schema = ", of);
-	my_sql_text(sql, t->database);
-	sql_add(sql, " AND %stable_name = ", of);
-	my_sql_text(sql, t->name);
+	my_sql_add(sql,
+		   " WHERE %stable_schema = {'%s'} AND %stable_name = {'%s'}",
+		   of, t->database, of, t->name);
 }
 
 /* -- the table -------------------------------------------------------------
@@ -35,14 +34,13 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		struct my_schema_table *t, struct err *e)
 {
 	struct sql_path path;
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *rows;
 
 	if (!my_sql_parse_path(name, arena, &path))
 		return err_set(e, ERR_NOTFOUND,
 			       "%s is no name of a table: database.table",
 			       name);
-	sql_init(&sql);
 	sql_add(&sql, "SELECT table_schema, table_name, engine, "
 		      "table_type <> 'BASE TABLE', table_schema = "
 		      "DATABASE(), create_options LIKE '%%partitioned%%' "
@@ -53,8 +51,7 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		my_sql_text(&sql, path.schema);
 	else
 		sql_add(&sql, "DATABASE()");
-	sql_add(&sql, " AND table_name = ");
-	my_sql_text(&sql, path.name);
+	my_sql_add(&sql, " AND table_name = {'%s'}", path.name);
 	int error = my_session_query(s, sql.text, &rows, e);
 	if (error) {
 		sql_free(&sql);
@@ -100,10 +97,9 @@ static void index_column(struct my_schema_table *t, struct arena *arena,
 static int read_uniques(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *rows;
 
-	sql_init(&sql);
 	sql_add(&sql, "SELECT index_name, column_name, nullable = 'YES', "
 		      "sub_part IS NOT NULL, seq_in_index = 1 FROM "
 		      "information_schema.statistics");
@@ -165,12 +161,8 @@ static bool is_checked(const char *text, const char *column)
 
 	sql_init(&begin);
 	sql_init(&check);
-	sql_add(&begin, "\n  ");
-	my_sql_name(&begin, column);
-	sql_add(&begin, " ");
-	sql_add(&check, " CHECK (json_valid(");
-	my_sql_name(&check, column);
-	sql_add(&check, "))");
+	my_sql_add(&begin, "\n  {%s} ", column);
+	my_sql_add(&check, " CHECK (json_valid({%s}))", column);
 	const char *line = strstr(text, begin.text);
 	const char *at = line ? strstr(line, check.text) : NULL;
 	if (at)
@@ -212,15 +204,11 @@ static void column_of(struct arena *arena, const MYSQL_ROW row,
 int my_schema_statement(struct my_session *s, const struct my_schema_table *t,
 			struct value_buf *out, struct err *e)
 {
-	struct sql sql;
 	MYSQL_RES *rows;
 
 	out->len = 0;
-	sql_init(&sql);
-	sql_add(&sql, "SHOW CREATE TABLE ");
-	my_sql_table(&sql, t->database, t->name);
-	int error = my_session_query(s, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(s, &rows, e, "SHOW CREATE TABLE {%s.%s}",
+				      t->database, t->name);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);
@@ -234,7 +222,7 @@ static int read_columns(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
 	struct value_buf made_by = {0};
-	struct sql sql;
+	struct sql sql = {0};
 	MYSQL_RES *rows;
 
 	/* How it is made tells JSON from other texts. */
@@ -246,7 +234,6 @@ static int read_columns(struct my_session *s, struct arena *arena,
 		value_buf_free(&made_by);
 		return error;
 	}
-	sql_init(&sql);
 	sql_add(&sql,
 		"SELECT c.column_name, c.data_type, c.column_type, "
 		"c.character_set_name, c.collation_name, c.is_nullable, "

@@ -512,3 +512,55 @@ int my_session_text(struct my_session *s, const char *sql, char *buf,
 	mysql_free_result(rows);
 	return error;
 }
+
+int my_session_number(struct my_session *s, const char *sql, uint64_t *out,
+		      struct err *e)
+{
+	char text[32];
+
+	int error = my_session_text(s, sql, text, sizeof text, e);
+	if (!error)
+		*out = strtoull(text, NULL, 10);
+	return error;
+}
+
+int my_session_runf(struct my_session *s, struct err *e, const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &my_sql_dialect, fmt, args);
+	va_end(args);
+	int error = my_session_run(s, sql.text, e);
+	sql_free(&sql);
+	return error;
+}
+
+int my_session_queryf(struct my_session *s, MYSQL_RES **out, struct err *e,
+		      const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &my_sql_dialect, fmt, args);
+	va_end(args);
+	int error = my_session_query(s, sql.text, out, e);
+	sql_free(&sql);
+	return error;
+}
+
+int my_session_numberf(struct my_session *s, uint64_t *out, struct err *e,
+		       const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &my_sql_dialect, fmt, args);
+	va_end(args);
+	int error = my_session_number(s, sql.text, out, e);
+	sql_free(&sql);
+	return error;
+}

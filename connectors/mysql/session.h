@@ -55,6 +55,19 @@ int my_session_query(struct my_session *s, const char *sql, MYSQL_RES **out,
  * when there is no row. */
 int my_session_text(struct my_session *s, const char *sql, char *buf,
 		    size_t cap, struct err *e);
+/* The same as a number; 0 for NULL. */
+int my_session_number(struct my_session *s, const char *sql, uint64_t *out,
+		      struct err *e);
+
+/* Three of these with a statement that is made as by my_sql_add. */
+__attribute__((format(printf, 3, 4))) int
+my_session_runf(struct my_session *s, struct err *e, const char *fmt, ...);
+__attribute__((format(printf, 4, 5))) int
+my_session_queryf(struct my_session *s, MYSQL_RES **out, struct err *e,
+		  const char *fmt, ...);
+__attribute__((format(printf, 4, 5))) int
+my_session_numberf(struct my_session *s, uint64_t *out, struct err *e,
+		   const char *fmt, ...);
 
 /* -- several statements, each with its result ------------------------------
  */

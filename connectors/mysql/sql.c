@@ -2,6 +2,31 @@
 
 #include <string.h>
 
+/* A number in quotes would be compared as a float, or as a label. */
+const struct sql_dialect my_sql_dialect = {
+	'`', " AND ", my_sql_text,
+	1u << VALUE_INT64 | 1u << VALUE_UINT64 | 1u << VALUE_DECIMAL};
+
+void my_sql_add(struct sql *s, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(s, &my_sql_dialect, fmt, args);
+	va_end(args);
+}
+
+const char *my_sql_print(struct arena *arena, const char *fmt, ...)
+{
+	struct sql s = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&s, &my_sql_dialect, fmt, args);
+	va_end(args);
+	return sql_finish(&s, arena);
+}
+
 void my_sql_name(struct sql *s, const char *name)
 {
 	sql_quote(s, name, '`');
@@ -9,11 +34,7 @@ void my_sql_name(struct sql *s, const char *name)
 
 void my_sql_table(struct sql *s, const char *database, const char *name)
 {
-	if (database) {
-		my_sql_name(s, database);
-		sql_put(s, ".", 1);
-	}
-	my_sql_name(s, name);
+	sql_table(s, &my_sql_dialect, database, name);
 }
 
 void my_sql_literal(struct sql *s, const char *text, size_t len)
@@ -70,13 +91,8 @@ void my_sql_path_add(struct sql *s, const char *database, const char *name)
 	path_part(s, name);
 }
 
-/* A number in quotes would be compared as a float, or as a label. */
 void my_sql_slice(struct sql *s, const char *begin,
 		  const Synod__Definition__Side *side)
 {
-	static const struct sql_dialect dialect = {
-		'`', " AND ", my_sql_text,
-		1u << VALUE_INT64 | 1u << VALUE_UINT64 | 1u << VALUE_DECIMAL};
-
-	sql_slice(s, &dialect, begin, side);
+	sql_slice(s, &my_sql_dialect, begin, side);
 }

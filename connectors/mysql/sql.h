@@ -6,6 +6,15 @@
 
 #include "connectors/sql/sql.h"
 
+extern const struct sql_dialect my_sql_dialect;
+
+/* As sql_format: {%s} is a name, {%s.%s} a table, {'%s'} a text. */
+__attribute__((format(printf, 2, 3))) void my_sql_add(struct sql *s,
+						      const char *fmt, ...);
+/* Likewise, a whole text in the arena. */
+__attribute__((format(printf, 2, 3))) const char *
+my_sql_print(struct arena *arena, const char *fmt, ...);
+
 /* An identifier in backticks. */
 void my_sql_name(struct sql *s, const char *name);
 /* `database`.`name`; database may be NULL. */

@@ -62,10 +62,11 @@ static void settings_sql(const struct stream *s, const struct position *at,
 	if (!has_gtids(s, at))
 		return;
 	my_gtid_text(&at->gtids, &gtids);
-	sql_add(sql, ", @slave_gtid_strict_mode = 1, "
-		     "@slave_gtid_ignore_duplicates = 0, "
-		     "@slave_connect_state = ");
-	my_sql_text(sql, (const char *)gtids.data);
+	my_sql_add(
+		sql,
+		", @slave_gtid_strict_mode = 1, @slave_gtid_ignore_duplicates "
+		"= 0, @slave_connect_state = {'%s'}",
+		(const char *)gtids.data);
 	value_buf_free(&gtids);
 }
 
@@ -100,9 +101,8 @@ static int dump(struct stream *s, const struct position *at, uint32_t server_id,
 int my_stream_start(struct stream *s, const struct position *at,
 		    uint32_t server_id, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	settings_sql(s, at, &sql);
 	int error = my_session_run(&s->session, sql.text, e);
 	sql_free(&sql);

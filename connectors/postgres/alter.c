@@ -154,12 +154,10 @@ static bool is_literal(const char *text)
 static void alter_sql(const struct connector_alter *a,
 		      const struct schema_table *table, struct sql *sql)
 {
-	sql_add(sql, "alter table ");
-	pg_sql_table(sql, table->schema, table->name);
-	sql_add(sql,
-		a->is_new ? " add column if not exists " : " alter column ");
-	pg_sql_name(sql, a->column);
-	sql_add(sql, "%s %s", a->is_new ? "" : " type", a->native);
+	pg_sql_add(sql, "alter table {%s.%s}%s{%s}%s %s", table->schema,
+		   table->name,
+		   a->is_new ? " add column if not exists " : " alter column ",
+		   a->column, a->is_new ? "" : " type", a->native);
 	if (a->is_new && a->preset)
 		sql_add(sql, " default %s", a->preset);
 }
@@ -182,9 +180,8 @@ static int statement(const struct options *o, const struct connector_alter *a,
 				     table->path, a->column);
 	const struct altered_label mark = {
 		.options = o, .table = table->oid, .number = c->number};
-	sql_add(sql, "lock table ");
-	pg_sql_table(sql, table->schema, table->name);
-	sql_add(sql, " in access exclusive mode; ");
+	pg_sql_add(sql, "lock table {%s.%s} in access exclusive mode; ",
+		   table->schema, table->name);
 	pg_altered_before(&mark, sql);
 	alter_sql(a, table, sql);
 	pg_altered_behind(&mark, sql);

@@ -31,15 +31,13 @@ static void add_column(const struct altered_label *m, struct sql *sql)
 
 void pg_altered_before(const struct altered_label *m, struct sql *sql)
 {
-	sql_add(sql, "insert into ");
-	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	sql_add(sql,
-		" select '%s', a.attrelid::bigint * 65536 + a.attnum, 0, "
-		"coalesce(k.applied_index, a.xmin::text::bigint) from "
-		"pg_attribute a left join ",
-		mark_cluster);
-	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	sql_add(sql, " k on ");
+	pg_sql_add(
+		sql,
+		"insert into {%s.%s} select '%s', a.attrelid::bigint * 65536 + "
+		"a.attnum, 0, coalesce(k.applied_index, a.xmin::text::bigint) "
+		"from pg_attribute a left join {%s.%s} k on ",
+		m->options->schema, CHECKPOINT_TABLE, mark_cluster,
+		m->options->schema, CHECKPOINT_TABLE);
 	add_mark_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint where ");
 	add_column(m, sql);
@@ -49,10 +47,10 @@ void pg_altered_before(const struct altered_label *m, struct sql *sql)
 
 void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 {
-	sql_add(sql, "; update ");
-	pg_sql_table(sql, m->options->schema, CHECKPOINT_TABLE);
-	sql_add(sql, " k set epoch = a.xmin::text::bigint from "
-		     "pg_attribute a where ");
+	pg_sql_add(sql,
+		   "; update {%s.%s} k set epoch = a.xmin::text::bigint from "
+		   "pg_attribute a where ",
+		   m->options->schema, CHECKPOINT_TABLE);
 	add_mark_key(sql);
 	sql_add(sql, " and ");
 	add_column(m, sql);
@@ -63,9 +61,8 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 static int call(struct session *s, const struct altered_spec *p,
 		const char *text, PGresult **out, struct err *e)
 {
-	struct sql list;
+	struct sql list = {0};
 
-	sql_init(&list);
 	sql_add(&list, "{");
 	for (size_t i = 0; i < p->n; i++)
 		sql_add(&list, "%s%" PRIu32, i ? "," : "", p->tables[i].oid);
@@ -101,17 +98,17 @@ int pg_altered_sum(struct session *s, const struct altered_spec *p,
 
 static void columns_sql(const struct altered_spec *p, struct sql *sql)
 {
-	sql_add(sql,
-		"select a.attrelid, a.attnum, a.attname, "
-		"coalesce(k.applied_index, a.xmin::text::bigint), case "
-		"c.relkind when 'p' then (select string_agg("
-		"l.relfilenode::text, ' ' order by l.oid) from pg_class l "
-		"where l.oid in (select relid from pg_partition_tree(c.oid) "
-		"where isleaf)) else c.relfilenode::text end from pg_class "
-		"c join pg_attribute a on a.attrelid = c.oid and a.attnum > "
-		"0 and not a.attisdropped left join ");
-	pg_sql_table(sql, p->options->schema, CHECKPOINT_TABLE);
-	sql_add(sql, " k on ");
+	pg_sql_add(sql,
+		   "select a.attrelid, a.attnum, a.attname, "
+		   "coalesce(k.applied_index, a.xmin::text::bigint), case "
+		   "c.relkind when 'p' then (select "
+		   "string_agg(l.relfilenode::text, ' ' order by l.oid) from "
+		   "pg_class l where l.oid in (select relid from "
+		   "pg_partition_tree(c.oid) where isleaf)) else "
+		   "c.relfilenode::text end from pg_class c join pg_attribute "
+		   "a on a.attrelid = c.oid and a.attnum > 0 and not "
+		   "a.attisdropped left join {%s.%s} k on ",
+		   p->options->schema, CHECKPOINT_TABLE);
 	add_mark_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint "
 		     "where c.oid = any($1::oid[]) "
@@ -205,10 +202,9 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 		    struct arena *arena, struct altered_table **out,
 		    struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 	PGresult *r;
 
-	sql_init(&sql);
 	columns_sql(p, &sql);
 	int error = call(s, p, sql.text, &r, e);
 	sql_free(&sql);

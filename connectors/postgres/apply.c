@@ -145,8 +145,7 @@ static int set_path(struct apply_handle *h, struct err *e)
 		if (strcmp(s->schema, last) == 0)
 			continue;
 		last = s->schema;
-		pg_sql_name(&path, s->schema);
-		sql_add(&path, ", ");
+		pg_sql_add(&path, "{%s}, ", s->schema);
 	}
 	sql_add(&path, "public");
 	const struct session_call call = {
@@ -271,10 +270,10 @@ static void write_uncaptured_sql(struct apply_handle *h)
 	struct sql *s = &h->uncaptured_sql;
 
 	sql_init(s);
-	sql_add(s, "select 1 / (count(*) = 0)::int from pg_publication_rel "
-		   "where prrelid = '");
-	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
-	sql_add(s, "'::regclass");
+	pg_sql_add(s,
+		   "select 1 / (count(*) = 0)::int from pg_publication_rel "
+		   "where prrelid = '{%s.%s}'::regclass",
+		   h->options.schema, CHECKPOINT_TABLE);
 }
 
 /* Of an owner that stands still the second session may hold rows and not the

@@ -104,9 +104,7 @@ void pg_apply_apart_insert(const struct apply_apart *a, struct sql *out)
 {
 	const struct schema_table *t = &a->target->schema;
 
-	sql_add(out, " insert into ");
-	pg_sql_table(out, t->schema, t->name);
-	sql_add(out, " (");
+	pg_sql_add(out, " insert into {%s.%s} (", t->schema, t->name);
 	list(a, &(struct form){ALL, "", NULL, "", ", "}, out);
 	sql_add(out, ") overriding system value select ");
 	list(a, &(struct form){ALL, NULL, "", "", ", "}, out);

@@ -215,9 +215,8 @@ int pg_apply_copy(struct apply_handle *h, const struct apply_set *s,
 		  PGresult **out, struct err *e)
 {
 	struct feeding feeding = {h, s};
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	pg_apply_copy_sql(s->target, s->fields, &sql);
 	if (s->target->has_binary)
 		sql_add(&sql, " (format binary)");

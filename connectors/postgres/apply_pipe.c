@@ -246,9 +246,8 @@ static int end_pipeline(struct writing *w, struct err *e)
 static int send_types(struct writing *w, const struct apply_set *s,
 		      struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	pg_apply_types_sql(s->target, s->fields, &sql);
 	int error = send_text(w, STEP_TYPES, sql.text, e);
 	sql_free(&sql);

@@ -65,15 +65,14 @@ static void find_sql(struct apply_handle *h, const struct apply_target *child,
 		sql_add(sql, "unnest($%zu::%s[]) as c%zu, ", i + 1,
 			c->has_array ? c->type_name : "text", i);
 	}
-	sql_add(sql, "generate_subscripts($1, 1) as o) u where exists "
-		     "(select from ");
-	pg_sql_table(sql, parent.schema, parent.name);
-	sql_add(sql, " t");
+	pg_sql_add(sql,
+		   "generate_subscripts($1, 1) as o) u where exists (select "
+		   "from {%s.%s} t",
+		   parent.schema, parent.name);
 	for (size_t i = 0; i < key->n; i++) {
 		const struct schema_column *c = child->columns[key->fields[i]];
-		sql_add(sql, i ? " and t." : " where t.");
-		pg_sql_name(sql, key->columns[i]);
-		sql_add(sql, " = u.c%zu", i);
+		pg_sql_add(sql, "%s{%s} = u.c%zu", i ? " and t." : " where t.",
+			   key->columns[i], i);
 		if (!c->has_array)
 			sql_add(sql, "::%s", c->type_name);
 	}

@@ -36,9 +36,8 @@ static int ask(const struct wanted *w, PGresult **out, struct err *e)
 		error = pg_apply_text(t, f, &w->row->values[f], &texts[i], e);
 		value_buf_put(&texts[i], "", 1);
 		call.params[i] = (const char *)texts[i].data;
-		sql_add(&sql, i ? " and " : " where ");
-		pg_sql_name(&sql, t->columns[f]->name);
-		sql_add(&sql, " = $%zu", i + 1);
+		pg_sql_add(&sql, "%s{%s} = $%zu", i ? " and " : " where ",
+			   t->columns[f]->name, i + 1);
 	}
 	sql_add(&sql, " limit 1");
 	call.sql = sql.text;

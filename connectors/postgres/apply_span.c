@@ -76,17 +76,15 @@ static int take_snapshot(struct spanning *x, struct err *e)
 		"select pg_current_snapshot()::text", 0, {NULL}};
 	const struct bytes *token = &x->span.token, *wanted = &x->span.snapshot;
 	char text[64];
-	struct sql sql;
 	PGresult *r;
 
 	snprintf(text, sizeof text, "%.*s", (int)token->len,
 		 (const char *)token->data);
-	sql_init(&sql);
-	sql_add(&sql, "begin isolation level repeatable read read only; set "
-		      "transaction snapshot ");
-	pg_sql_text(&sql, text);
-	int error = pg_session_run(from, sql.text, e);
-	sql_free(&sql);
+	int error =
+		pg_session_runf(from, e,
+				"begin isolation level repeatable read read "
+				"only; set transaction snapshot {'%s'}",
+				text);
 	if (!error)
 		error = pg_session_call(from, &call, &r, e);
 	if (error)
@@ -158,7 +156,7 @@ static int begin_copy(struct spanning *x, struct err *e)
 	size_t n_fields = x->target->table->table->n_fields;
 	const char **types =
 		arena_alloc(&x->h->arena, (n_fields + 1) * sizeof *types);
-	struct sql sql;
+	struct sql sql = {0};
 	PGresult *r = NULL;
 
 	for (size_t i = 0; i < n_fields; i++)
@@ -169,7 +167,6 @@ static int begin_copy(struct spanning *x, struct err *e)
 					 .side = x->s->source_side,
 					 .types = types,
 					 .arena = &x->h->arena};
-	sql_init(&sql);
 	sql_add(&sql, "copy (");
 	int error = pg_span_sql(&query, &x->span, &sql, e);
 	sql_add(&sql, ") to stdout%s", x->is_binary ? " (format binary)" : "");
@@ -285,9 +282,8 @@ static int copy(struct spanning *x, const char *sql, bool *is_there,
 
 static int copy_in(struct spanning *x, bool *is_there, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	pg_apply_copy_sql(x->target, x->fields, &sql);
 	sql_add(&sql, "%s", x->is_binary ? " (format binary)" : "");
 	int n = copy(x, sql.text, is_there, e);
@@ -300,13 +296,12 @@ static int merge(struct spanning *x, struct err *e)
 {
 	struct session *to = &x->h->session;
 	bool is_there;
-	struct sql sql;
+	struct sql sql = {0};
 	int n = 0;
 
 	int error = begin_copy(x, e);
 	if (error)
 		return error == ERR_CLOSED ? error : 0;
-	sql_init(&sql);
 	sql_add(&sql, "rollback to synod_span; create temporary table "
 		      "synod_span on commit drop as ");
 	pg_apply_none_sql(x->target, x->fields, &sql);
@@ -330,9 +325,8 @@ static int merge(struct spanning *x, struct err *e)
 
 static int end(struct spanning *x, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	pg_apply_types_sql(x->target, x->fields, &sql);
 	int error = pg_session_run(&x->h->session, sql.text, e);
 	sql_free(&sql);

@@ -70,8 +70,8 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!is_key(t, i))
 			continue;
-		sql_add(out, is_first ? " where " : " and ");
-		pg_sql_name(out, column(t, i));
+		pg_sql_add(out, "%s{%s}", is_first ? " where " : " and ",
+			   column(t, i));
 		sql_add(out, " = $%zu", ++n);
 		is_first = false;
 	}
@@ -150,9 +150,7 @@ static void compare_list(const struct apply_target *t, const uint8_t *fields,
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i] && !is_fixed(t, i) && is_settable(t, i)) {
 			sql_comma(out, n++);
-			sql_add(out, "%s.", of);
-			pg_sql_name(out, column(t, i));
-			sql_add(out, "::text");
+			pg_sql_add(out, "%s.{%s}::text", of, column(t, i));
 		}
 	sql_add(out, ")");
 }
@@ -165,10 +163,9 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		if (!fields[i] || is_fixed(t, i) || !is_settable(t, i))
 			continue;
-		sql_add(out, n++ ? ", " : "update set ");
-		pg_sql_name(out, column(t, i));
-		sql_add(out, " = excluded.");
-		pg_sql_name(out, column(t, i));
+		pg_sql_add(out, "%s{%s} = excluded.{%s}",
+			   n++ ? ", " : "update set ", column(t, i),
+			   column(t, i));
 	}
 	if (out->len == len) { /* nothing but the key */
 		sql_add(out, "nothing");
@@ -203,8 +200,7 @@ static void update(const struct apply_target *t, enum apply_op op,
 		if (!is_settable(t, i))
 			continue;
 		sql_comma(&set, n++);
-		pg_sql_name(&set, column(t, i));
-		sql_add(&set, " = $%zu", n);
+		pg_sql_add(&set, "{%s} = $%zu", column(t, i), n);
 	}
 	if (n == 0) {
 		sql_add(out, "select %scount(*) from ", check);
@@ -316,13 +312,9 @@ static void let_go(const struct apply_target *t, const uint8_t *fields,
 		i++;
 	sql_add(out, "update ");
 	rows(t, out);
-	sql_add(out, " set ");
-	pg_sql_name(out, column(t, i));
-	sql_add(out, " = %s", t->spares[i]);
+	pg_sql_add(out, " set {%s} = %s", column(t, i), t->spares[i]);
 	where_key(t, 1, out);
-	sql_add(out, " and ");
-	pg_sql_name(out, column(t, i));
-	sql_add(out, " is distinct from $1");
+	pg_sql_add(out, " and {%s} is distinct from $1", column(t, i));
 }
 
 static void row_apart(const struct apply_apart *a, struct sql *out)
@@ -446,11 +438,9 @@ void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 {
 	sql_add(out, "select 1 / (true");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (fields[i]) {
-			sql_add(out, " and pg_typeof((s.x).");
-			pg_sql_name(out, column(t, i));
-			sql_add(out, ")::oid = %u", t->columns[i]->oid);
-		}
+		if (fields[i])
+			pg_sql_add(out, " and pg_typeof((s.x).{%s})::oid = %u",
+				   column(t, i), t->columns[i]->oid);
 	sql_add(out, ")::int from (select null::");
 	table(t, out);
 	sql_add(out, " as x) s");
@@ -502,9 +492,7 @@ static void match_key(const struct set_sql *s, const char *of,
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++) {
 		if (!is_key(s->t, i))
 			continue;
-		sql_add(s->out, "%s %s.", begin, of);
-		pg_sql_name(s->out, column(s->t, i));
-		sql_add(s->out, " = ");
+		pg_sql_add(s->out, "%s %s.{%s} = ", begin, of, column(s->t, i));
 		member(s, i);
 		begin = " and";
 	}
@@ -548,8 +536,7 @@ static void update_set(struct set_sql *s)
 		} else {
 			sql_add(s->out, ", ");
 		}
-		pg_sql_name(s->out, column(t, i));
-		sql_add(s->out, " = ");
+		pg_sql_add(s->out, "{%s} = ", column(t, i));
 		member(s, i);
 	}
 	bool has_none = s->out->len == begin;
@@ -610,18 +597,14 @@ static void read_set(struct set_sql *s)
 	sql_add(out, " as t on");
 	match_key(s, "t", "");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_key(t, i)) {
-			sql_add(out, " %s i.", n++ ? "and" : "where");
-			pg_sql_name(out, column(t, i));
-			sql_add(out, " is null");
-		}
+		if (is_key(t, i))
+			pg_sql_add(out, " %s i.{%s} is null",
+				   n++ ? "and" : "where", column(t, i));
 	sql_add(out, " and ((t.*) is null or row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)
 		if (s->fields[i]) {
 			sql_comma(out, m++);
-			sql_add(out, "t.");
-			pg_sql_name(out, column(t, i));
-			sql_add(out, "::text");
+			pg_sql_add(out, "t.{%s}::text", column(t, i));
 		}
 	sql_add(out, ") is distinct from row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)

@@ -59,18 +59,16 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 static int is_renamed_copy(struct capture_handle *h,
 			   const struct schema_table *t, struct err *e)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (!t->can_select)
 		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "select from (select xmin, cmin from ");
-	pg_sql_table(&sql, t->schema, t->name);
-	sql_add(&sql,
-		" limit 1000) r, pg_type y where y.typrelid = %" PRIu32
-		" and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
-		"r.cmin::text::bigint) limit 1",
-		t->oid);
+	pg_sql_add(&sql,
+		   "select from (select xmin, cmin from {%s.%s} limit 1000) r, "
+		   "pg_type y where y.typrelid = %" PRIu32
+		   " and (age(r.xmin), y.cmin::text::bigint) > (age(y.xmin), "
+		   "r.cmin::text::bigint) limit 1",
+		   t->schema, t->name, t->oid);
 	int n = pg_session_count(&h->side, sql.text, e);
 	sql_free(&sql);
 	return n;

@@ -77,17 +77,15 @@ static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 		"select pg_current_snapshot()::text, pg_export_snapshot()",
 		0,
 		{NULL}};
-	char sql[160];
 
-	snprintf(
-		sql, sizeof sql,
-		"set idle_in_transaction_session_timeout = %d; begin isolation "
-		"level repeatable read read only",
-		SPANS_IDLE_MS);
 	int error = pg_session_is_open(s) ? 0 : pg_session_open(s, &spec, e);
 	/* By itself: statements that are sent together are one transaction. */
 	if (!error)
-		error = pg_session_run(s, sql, e);
+		error = pg_session_runf(
+			s, e,
+			"set idle_in_transaction_session_timeout = %d; begin "
+			"isolation level repeatable read read only",
+			SPANS_IDLE_MS);
 	return error ? error : pg_session_call(s, &call, r, e);
 }
 
@@ -146,10 +144,9 @@ static uint64_t span_rows(struct capture_handle *h)
 	const struct schema_table *t = h->load.fetch.schema;
 	struct session_call call = {"", 0, {NULL}};
 	PGresult *r = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 	uint64_t n = 0;
 
-	sql_init(&sql);
 	sql_add(&sql,
 		"select pg_table_size(%u), (select coalesce(avg("
 		"pg_column_size(r.*)), 0)::bigint + 1 from (select * from ",

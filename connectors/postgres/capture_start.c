@@ -29,9 +29,8 @@ static int check_identity(const struct schema_table *t, struct err *e)
 static int cannot_read(const struct capture_handle *h,
 		       const struct schema_table *t, struct err *e)
 {
-	struct sql user;
+	struct sql user = {0};
 
-	sql_init(&user);
 	pg_sql_name(&user, h->options.user);
 	int error = err_set(e, ERR_PERMISSION,
 			    "table %s may not be read; run: GRANT SELECT ON %s "

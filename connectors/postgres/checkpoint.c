@@ -61,34 +61,24 @@ int pg_checkpoint_is_ours(struct session *s, const struct options *o, bool *out,
 
 static void create_table(struct sql *s, const struct options *o)
 {
-	sql_add(s, "create table if not exists ");
-	pg_sql_table(s, o->schema, CHECKPOINT_TABLE);
-	sql_add(s, " (cluster text not null, task bigint not null, "
-		   "epoch bigint not null, applied_index bigint not null, "
-		   "mark bytea, primary key (cluster, task))");
+	pg_sql_add(s,
+		   "create table if not exists {%s.%s} (cluster text not null, "
+		   "task bigint not null, epoch bigint not null, applied_index "
+		   "bigint not null, mark bytea, primary key (cluster, task))",
+		   o->schema, CHECKPOINT_TABLE);
 }
 
 const char *pg_checkpoint_repair(const struct options *o, struct arena *arena)
 {
-	struct sql s;
+	struct sql s = {0};
 
-	sql_init(&s);
-	sql_add(&s, "create schema if not exists ");
-	pg_sql_name(&s, o->schema);
-	sql_add(&s, "; ");
+	pg_sql_add(&s, "create schema if not exists {%s}; ", o->schema);
 	create_table(&s, o);
-	sql_add(&s, "; alter table ");
-	pg_sql_table(&s, o->schema, CHECKPOINT_TABLE);
-	sql_add(&s, " owner to ");
-	pg_sql_name(&s, o->user);
-	sql_add(&s, "; grant usage on schema ");
-	pg_sql_name(&s, o->schema);
-	sql_add(&s, " to ");
-	pg_sql_name(&s, o->user);
-	sql_add(&s, ";");
-	const char *text = arena_strdup(arena, s.text);
-	sql_free(&s);
-	return text;
+	pg_sql_add(&s,
+		   "; alter table {%s.%s} owner to {%s}; grant usage on schema "
+		   "{%s} to {%s};",
+		   o->schema, CHECKPOINT_TABLE, o->user, o->schema, o->user);
+	return sql_finish(&s, arena);
 }
 
 static int refused(const struct options *o, int error, struct err *e)
@@ -127,11 +117,9 @@ int pg_checkpoint_ensure(struct session *s, const struct options *o,
 	/* One transaction. Two tasks that begin at once would both find nothing
 	 * and both create: `if not exists` does not exclude that. */
 	sql_add(&sql, "select pg_advisory_xact_lock(%d); ", CHECKPOINT_LOCK);
-	if (PQntuples(r) == 0) {
-		sql_add(&sql, "create schema if not exists ");
-		pg_sql_name(&sql, o->schema);
-		sql_add(&sql, "; ");
-	}
+	if (PQntuples(r) == 0)
+		pg_sql_add(&sql, "create schema if not exists {%s}; ",
+			   o->schema);
 	PQclear(r);
 	create_table(&sql, o);
 	error = refused(o, pg_session_run(s, sql.text, e), e);
@@ -159,17 +147,13 @@ static int has_marks(struct session *s, const struct options *o, bool *out,
 int pg_checkpoint_take_marks(struct session *s, const struct options *o,
 			     bool *out, struct err *e)
 {
-	struct sql sql;
-
 	int error = has_marks(s, o, out, e);
 	if (error || *out)
 		return error;
-	sql_init(&sql);
-	sql_add(&sql, "set local lock_timeout = 1000; alter table ");
-	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
-	sql_add(&sql, " add column if not exists mark bytea");
-	error = pg_session_run(s, sql.text, e);
-	sql_free(&sql);
+	error = pg_session_runf(s, e,
+				"set local lock_timeout = 1000; alter table "
+				"{%s.%s} add column if not exists mark bytea",
+				o->schema, CHECKPOINT_TABLE);
 	*out = error == 0;
 	return error == ERR_BUSY || error == ERR_PERMISSION ? 0 : error;
 }
@@ -207,7 +191,7 @@ static int take_row(void *ctx, bool is_patient, uint64_t *applied_index,
 {
 	struct apply_handle *h = ctx;
 	char task[16], epoch[24];
-	struct sql sql;
+	struct sql sql = {0};
 	PGresult *r;
 
 	int error = pg_session_run(&h->session,
@@ -218,13 +202,12 @@ static int take_row(void *ctx, bool is_patient, uint64_t *applied_index,
 		return error;
 	snprintf(task, sizeof task, "%" PRIu32, h->setup.task_id);
 	snprintf(epoch, sizeof epoch, "%" PRIu64, h->setup.epoch);
-	sql_init(&sql);
-	sql_add(&sql, "insert into ");
-	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
-	sql_add(&sql, " as c (cluster, task, epoch, applied_index) values ($1, "
-		      "$2, $3, 0) on conflict (cluster, task) do update set "
-		      "epoch = excluded.epoch where c.epoch <= excluded.epoch "
-		      "returning applied_index");
+	pg_sql_add(&sql,
+		   "insert into {%s.%s} as c (cluster, task, epoch, "
+		   "applied_index) values ($1, $2, $3, 0) on conflict "
+		   "(cluster, task) do update set epoch = excluded.epoch where "
+		   "c.epoch <= excluded.epoch returning applied_index",
+		   h->options.schema, CHECKPOINT_TABLE);
 	struct session_call call = {
 		sql.text, 3, {h->setup.target.cluster, task, epoch}};
 	error = pg_session_call(&h->session, &call, &r, e);
@@ -243,11 +226,11 @@ int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
 		       struct err *e)
 {
 	static const struct fence_dialect dialect = {take_row, end_older};
-	char wait[40];
 
 	int error = fence_take(&dialect, h, applied_index, e);
-	snprintf(wait, sizeof wait, "set lock_timeout = %d", APPLY_LOCK_MS);
-	return error ? error : pg_session_run(&h->session, wait, e);
+	return error ? error
+		     : pg_session_runf(&h->session, e, "set lock_timeout = %d",
+				       APPLY_LOCK_MS);
 }
 
 /* -- moving ---------------------------------------------------------------- */
@@ -256,8 +239,8 @@ void pg_checkpoint_prepare(struct apply_handle *h)
 	struct sql *s = &h->checkpoint_sql;
 
 	sql_init(s);
-	sql_add(s, "with u as (update ");
-	pg_sql_table(s, h->options.schema, CHECKPOINT_TABLE);
+	pg_sql_add(s, "with u as (update {%s.%s}", h->options.schema,
+		   CHECKPOINT_TABLE);
 	/* A row at 0 has never been written by this task: then it begins where
 	 * the task was born. */
 	sql_add(s,
@@ -340,16 +323,14 @@ int pg_checkpoint_forget(struct session *s, const struct options *o,
 {
 	char task[16];
 	bool is_there = false;
-	struct sql sql;
+	struct sql sql = {0};
 
 	int error = pg_checkpoint_exists(s, o, &is_there, e);
 	if (error || !is_there)
 		return error;
 	snprintf(task, sizeof task, "%u", task_id);
-	sql_init(&sql);
-	sql_add(&sql, "delete from ");
-	pg_sql_table(&sql, o->schema, CHECKPOINT_TABLE);
-	sql_add(&sql, " where cluster = $1 and task = $2");
+	pg_sql_add(&sql, "delete from {%s.%s} where cluster = $1 and task = $2",
+		   o->schema, CHECKPOINT_TABLE);
 	struct session_call call = {sql.text, 2, {cluster, task}};
 	error = pg_session_call(s, &call, NULL, e);
 	sql_free(&sql);

@@ -25,8 +25,7 @@ static void add_keys(const struct fetch *f, struct sql *sql)
 	for (size_t i = 0; i < t->n_fields; i++)
 		if (t->fields[i]->is_key) {
 			sql_comma(sql, n++);
-			sql_add(sql, "r.");
-			pg_sql_name(sql, f->table->side->columns[i]);
+			pg_sql_add(sql, "r.{%s}", f->table->side->columns[i]);
 		}
 }
 
@@ -70,9 +69,7 @@ static const char *add_keyed(const struct fetch *f, struct sql *sql)
 				: NULL;
 		if (!c || !c->is_nullable)
 			continue;
-		sql_add(sql, "%s r.", begin);
-		pg_sql_name(sql, name);
-		sql_add(sql, " is not null");
+		pg_sql_add(sql, "%s r.{%s} is not null", begin, name);
 		begin = " and";
 	}
 	return begin;
@@ -306,12 +303,11 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 {
 	struct session_call call = {.sql = ""};
 	PGresult *r = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 
 	int error = key_params(from, &call, e);
 	if (error)
 		return error;
-	sql_init(&sql);
 	sql_add(&sql, "select (select pg_current_snapshot()::text), true");
 	add_fields(f, &sql);
 	add_behind(f, call.n, from->limit, &sql);
@@ -325,7 +321,6 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 		return 0;
 	}
 	PQclear(r);
-	sql_init(&sql);
 	add_select(f, false, &sql);
 	add_behind(f, call.n, from->limit, &sql);
 	sql_add(&sql, ") t on true");
@@ -394,12 +389,11 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 {
 	struct session_call call = {.sql = ""};
 	PGresult *r = NULL;
-	struct sql sql;
+	struct sql sql = {0};
 
 	int error = key_params(from, &call, e);
 	if (error)
 		return error;
-	sql_init(&sql);
 	sql_add(&sql, "select ");
 	add_keys(f, &sql);
 	sql_add(&sql, " from ");

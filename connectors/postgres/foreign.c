@@ -59,60 +59,47 @@ static enum reference_action action_of(char letter)
 static const char *path_of(const PGresult *r, int row, int column,
 			   struct arena *arena)
 {
-	struct sql path;
+	struct sql path = {0};
 
-	sql_init(&path);
 	pg_sql_path_add(&path, PQgetvalue(r, row, column),
 			PQgetvalue(r, row, column + 1));
-	const char *text = arena_strdup(arena, path.text);
-	sql_free(&path);
-	return text;
+	return sql_finish(&path, arena);
 }
 
 static void add_columns(struct sql *sql, const char *const *names, size_t n)
 {
-	for (size_t i = 0; i < n; i++) {
-		sql_add(sql, i ? ", " : " (");
-		pg_sql_name(sql, names[i]);
-	}
+	for (size_t i = 0; i < n; i++)
+		pg_sql_add(sql, "%s{%s}", i ? ", " : " (", names[i]);
 	sql_add(sql, ")");
 }
 
 static const char *add_index(const PGresult *r, int row,
 			     const struct reference *of, struct arena *arena)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
-	sql_add(&sql, "CREATE INDEX ON ");
-	pg_sql_table(&sql, PQgetvalue(r, row, 1), PQgetvalue(r, row, 2));
+	pg_sql_add(&sql, "CREATE INDEX ON {%s.%s}", PQgetvalue(r, row, 1),
+		   PQgetvalue(r, row, 2));
 	add_columns(&sql, of->columns, of->n);
 	sql_add(&sql, ";");
-	const char *text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, arena);
 }
 
 static const char *replace(const PGresult *r, int row,
 			   const struct reference *of, struct arena *arena)
 {
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
-	sql_add(&sql, "ALTER TABLE ");
-	pg_sql_table(&sql, PQgetvalue(r, row, 1), PQgetvalue(r, row, 2));
-	sql_add(&sql, " DROP CONSTRAINT ");
-	pg_sql_name(&sql, of->name);
-	sql_add(&sql, ", ADD CONSTRAINT ");
-	pg_sql_name(&sql, of->name);
-	sql_add(&sql, " FOREIGN KEY");
+	pg_sql_add(&sql,
+		   "ALTER TABLE {%s.%s} DROP CONSTRAINT {%s}, ADD CONSTRAINT "
+		   "{%s} FOREIGN KEY",
+		   PQgetvalue(r, row, 1), PQgetvalue(r, row, 2), of->name,
+		   of->name);
 	add_columns(&sql, of->columns, of->n);
-	sql_add(&sql, " REFERENCES ");
-	pg_sql_table(&sql, PQgetvalue(r, row, 3), PQgetvalue(r, row, 4));
+	pg_sql_add(&sql, " REFERENCES {%s.%s}", PQgetvalue(r, row, 3),
+		   PQgetvalue(r, row, 4));
 	add_columns(&sql, of->parent_columns, of->n);
-	const char *text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, arena);
 }
 
 /* The rows of one key; behind them. */

@@ -90,13 +90,7 @@ static int read_reference(const PGresult *r, int row,
 
 static const char *quoted(struct arena *arena, const char *name)
 {
-	struct sql s;
-
-	sql_init(&s);
-	pg_sql_name(&s, name);
-	const char *out = arena_strdup(arena, s.text);
-	sql_free(&s);
-	return out;
+	return pg_sql_print(arena, "{%s}", name);
 }
 
 static void read_key(const struct heir_place *p, struct heir_table *out)
@@ -120,16 +114,12 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	const struct schema_table *t = p->schema;
 	struct arena *arena = p->arena;
 	char oid[16];
-	struct sql name;
 	PGresult *r;
 
 	*out = (struct heir_table){.has_rules = t->has_rules,
 				   .is_kept = p->planned->table->keeps_deleted};
 	read_key(p, out);
-	sql_init(&name);
-	pg_sql_table(&name, t->schema, t->name);
-	out->table = arena_strdup(arena, name.text);
-	sql_free(&name);
+	out->table = pg_sql_print(arena, "{%s.%s}", t->schema, t->name);
 	if (!t->is_referenced)
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->oid);

@@ -43,18 +43,15 @@ void pg_identity_give(struct session *s, const struct connector_table *tables,
 {
 	for (size_t i = 0; i < n; i++) {
 		struct schema_table *t = &schemas[i];
-		struct sql sql;
 
 		if (!tables[i].side->tells_before ||
 		    pg_identity_is_ours(s, t, NULL) != 1)
 			continue;
-		sql_init(&sql);
-		sql_add(&sql, "set local lock_timeout = 100; alter table ");
-		pg_sql_table(&sql, t->schema, t->name);
-		sql_add(&sql, " replica identity full");
-		if (pg_session_run(s, sql.text, NULL) == 0)
+		if (pg_session_runf(s, NULL,
+				    "set local lock_timeout = 100; alter table "
+				    "{%s.%s} replica identity full",
+				    t->schema, t->name) == 0)
 			t->identity = 'f';
-		sql_free(&sql);
 	}
 }
 

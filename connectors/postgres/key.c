@@ -90,20 +90,17 @@ static const char *make_index(const struct preflight *p,
 			      const struct connector_table *planned,
 			      const char *kind)
 {
-	struct sql s;
+	struct sql s = {0};
 	size_t n = 0;
 
-	sql_init(&s);
-	sql_add(&s, "CREATE %s ON ", kind);
-	pg_sql_table(&s, t->schema, t->name);
-	sql_add(&s, " (");
+	pg_sql_add(&s, "CREATE %s ON {%s.%s} (", kind, t->schema, t->name);
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
 			sql_comma(&s, n++);
 			pg_sql_name(&s, planned->side->columns[i]);
 		}
 	sql_add(&s, ");");
-	return pg_preflight_finish(&s, p->findings->arena);
+	return sql_finish(&s, p->findings->arena);
 }
 
 static int check_head(const struct preflight *p, const struct schema_table *t,

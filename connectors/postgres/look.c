@@ -10,17 +10,12 @@
 
 int pg_apply_checkpoint(struct apply_handle *h, uint64_t *out, struct err *e)
 {
-	struct sql sql;
-
-	sql_init(&sql);
-	sql_add(&sql, "select applied_index from ");
-	pg_sql_table(&sql, h->options.schema, CHECKPOINT_TABLE);
-	sql_add(&sql,
-		" where task = %" PRIu32 " and cluster = ", h->setup.task_id);
-	pg_sql_text(&sql, h->setup.target.cluster);
-	int error = pg_session_number(&h->session, sql.text, out, e);
-	sql_free(&sql);
-	return error;
+	return pg_session_numberf(
+		&h->session, out, e,
+		"select applied_index from {%s.%s} where task = %" PRIu32
+		" and cluster = {'%s'}",
+		h->options.schema, CHECKPOINT_TABLE, h->setup.task_id,
+		h->setup.target.cluster);
 }
 
 static void put_keys(struct sql *s, const struct connector_table *t,
@@ -30,8 +25,7 @@ static void put_keys(struct sql *s, const struct connector_table *t,
 		if (!t->table->fields[i]->is_key)
 			break;
 		sql_comma(s, i);
-		pg_sql_name(s, t->side->columns[i]);
-		sql_add(s, "%s", order);
+		pg_sql_add(s, "{%s}%s", t->side->columns[i], order);
 	}
 }
 
@@ -121,9 +115,8 @@ int pg_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		   struct err *e)
 {
 	const struct apply_target *t = &h->targets[table];
-	struct sql sql;
+	struct sql sql = {0};
 
-	sql_init(&sql);
 	sql_add(&sql, "select count(*) from (select from ");
 	pg_schema_rows(&t->schema, &sql);
 	pg_sql_slice(&sql, " where ", t->table->side);

@@ -88,16 +88,11 @@ static void take(const PGresult *r, int i, const struct pg_numbers_place *at,
 static int next_of(struct session *s, const struct found *f, uint64_t *out,
 		   struct err *e)
 {
-	struct sql sql;
-
-	sql_init(&sql);
-	sql_add(&sql,
-		"select greatest(last_value + case when is_called then "
-		"%" PRIu64 " else 0 end, 0) from %s",
+	return pg_session_numberf(
+		s, out, e,
+		"select greatest(last_value + case when is_called then %" PRIu64
+		" else 0 end, 0) from %s",
 		f->by, f->name);
-	int error = pg_session_number(s, sql.text, out, e);
-	sql_free(&sql);
-	return error;
 }
 
 /* The last of the numbers that this side would give next which a row has; 0:
@@ -106,20 +101,15 @@ static int look_ahead(struct session *s, const struct found *f, uint64_t next,
 		      uint64_t *taken, struct err *e)
 {
 	uint64_t last = next - next % f->own.block + f->own.block - 1;
-	struct sql sql;
 
 	*taken = 0;
 	if (!f->can_read)
 		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "select max(");
-	pg_sql_name(&sql, f->column);
-	sql_add(&sql, ") from %s where ", f->place->path);
-	pg_sql_name(&sql, f->column);
-	sql_add(&sql, " between %" PRIu64 " and %" PRIu64, next, last);
-	int error = pg_session_number(s, sql.text, taken, e);
-	sql_free(&sql);
-	return error;
+	return pg_session_numberf(
+		s, taken, e,
+		"select max({%s}) from %s where {%s} between %" PRIu64
+		" and %" PRIu64,
+		f->column, f->place->path, f->column, next, last);
 }
 
 /* By taking them: setval could set it back behind what the application takes
@@ -128,14 +118,15 @@ static int pass(struct session *s, const struct found *f, uint64_t n_numbers,
 		struct err *e)
 {
 	const uint64_t n = n_numbers / f->by + 1;
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (n > LIMIT_TAIL_CHANGES)
 		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "select count(nextval(");
-	pg_sql_text(&sql, f->name);
-	sql_add(&sql, ")) from generate_series(1, %" PRIu64 ")", n);
+	pg_sql_add(
+		&sql,
+		"select count(nextval({'%s'})) from generate_series(1, %" PRIu64
+		")",
+		f->name, n);
 	int rc = pg_session_count(s, sql.text, e);
 	sql_free(&sql);
 	return rc == ERR_PERMISSION ? 0 : rc;
@@ -146,30 +137,23 @@ static int pass(struct session *s, const struct found *f, uint64_t n_numbers,
 static int find_range(struct session *s, const struct found *f, uint64_t *out,
 		      struct err *e)
 {
-	struct sql sql;
 	uint64_t from, last;
-	int error = 0;
 
 	/* Whoever may look there runs the repair, and that does. */
 	*out = f->can_read ? 0 : numbers_range(&f->own, 0);
-	sql_init(&sql);
-	for (uint32_t i = 0;
-	     !error && !*out && (from = numbers_range(&f->own, i)); i++) {
-		sql_clear(&sql);
-		sql_add(&sql, "select coalesce(max(");
-		pg_sql_name(&sql, f->column);
-		sql_add(&sql, "), %" PRIu64 ") from ", from);
-		sql_add(&sql, "%s", f->place->path);
-		sql_add(&sql, " where ");
-		pg_sql_name(&sql, f->column);
-		sql_add(&sql, " between %" PRIu64 " and %" PRIu64, from,
+	for (uint32_t i = 0; !*out && (from = numbers_range(&f->own, i)); i++) {
+		int error = pg_session_numberf(
+			s, &last, e,
+			"select coalesce(max({%s}), %" PRIu64
+			") from %s where {%s} between %" PRIu64 " and %" PRIu64,
+			f->column, from, f->place->path, f->column, from,
 			from + f->own.block - 1);
-		error = pg_session_number(s, sql.text, &last, e);
-		if (!error && numbers_is_own(&f->own, last + f->by))
+		if (error)
+			return error;
+		if (numbers_is_own(&f->own, last + f->by))
 			*out = from;
 	}
-	sql_free(&sql);
-	return error;
+	return 0;
 }
 
 /* It may be run at any time, and again: the sequence goes on behind what it
@@ -182,29 +166,21 @@ static const char *repair(const struct found *f, uint64_t from,
 	struct sql sql;
 
 	sql_init(&sql);
-	if (!f->is_seen) {
-		sql_add(&sql, "GRANT SELECT ON SEQUENCE %s TO ", f->name);
-		pg_sql_name(&sql, out->user);
-		sql_add(&sql, "; ");
-	}
-	sql_add(&sql, "ALTER SEQUENCE %s%s START WITH %" PRIu64 "; ", f->name,
-		f->max < to ? " NO MAXVALUE" : "", from + f->by);
-	sql_add(&sql, "SELECT setval(");
-	pg_sql_text(&sql, f->name);
-	sql_add(&sql, ", greatest((SELECT coalesce(max(");
-	pg_sql_name(&sql, f->column);
-	sql_add(&sql, "), %" PRIu64 ") FROM ", from);
-	sql_add(&sql, "%s", f->place->path);
-	sql_add(&sql, " WHERE ");
-	pg_sql_name(&sql, f->column);
+	if (!f->is_seen)
+		pg_sql_add(&sql, "GRANT SELECT ON SEQUENCE %s TO {%s}; ",
+			   f->name, out->user);
+	pg_sql_add(&sql,
+		   "ALTER SEQUENCE %s%s START WITH %" PRIu64
+		   "; SELECT setval({'%s'}, greatest((SELECT "
+		   "coalesce(max({%s}), %" PRIu64 ") FROM %s WHERE {%s}",
+		   f->name, f->max < to ? " NO MAXVALUE" : "", from + f->by,
+		   f->name, f->column, from, f->place->path, f->column);
 	sql_add(&sql,
 		" BETWEEN %" PRIu64 " AND %" PRIu64
 		"), (SELECT max(last_value) FROM %s WHERE last_value "
 		"BETWEEN %" PRIu64 " AND %" PRIu64 ")) + %" PRIu64 ", false);",
 		from, to, f->name, from, to, f->by);
-	const char *text = arena_strdup(out->arena, sql.text);
-	sql_free(&sql);
-	return text;
+	return sql_finish(&sql, out->arena);
 }
 
 static int judge(struct session *s, const struct found *f,

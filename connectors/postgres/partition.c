@@ -56,25 +56,15 @@ static const char body[] =
 
 const char *pg_partition_repair(const struct options *o, struct arena *arena)
 {
-	struct sql s;
-
-	sql_init(&s);
-	sql_add(&s, "create schema if not exists ");
-	pg_sql_name(&s, o->schema);
-	sql_add(&s, " authorization ");
-	pg_sql_name(&s, o->user);
-	sql_add(&s, "; create or replace function ");
-	pg_sql_table(&s, o->schema, "partitions");
-	sql_add(&s, "%s", body);
-	sql_add(&s,
-		"drop event trigger if exists " TRIGGER
-		"; create event trigger " TRIGGER " on ddl_command_end when "
-		"tag in ('CREATE TABLE', 'ALTER TABLE') execute function ");
-	pg_sql_table(&s, o->schema, "partitions");
-	sql_add(&s, "();");
-	const char *text = arena_strdup(arena, s.text);
-	sql_free(&s);
-	return text;
+	return pg_sql_print(arena,
+			    "create schema if not exists {%s} authorization "
+			    "{%s}; create or replace function {%s.%s}%sdrop "
+			    "event trigger if exists " TRIGGER
+			    "; create event trigger " TRIGGER
+			    " on ddl_command_end when tag in ('CREATE TABLE', "
+			    "'ALTER TABLE') execute function {%s.%s}();",
+			    o->schema, o->user, o->schema, "partitions", body,
+			    o->schema, "partitions");
 }
 
 /* The next look comes soon: nobody waits behind us for a lock. */

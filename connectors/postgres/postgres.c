@@ -74,17 +74,13 @@ static const char *postgres_account(const struct connector_target *t,
 {
 	const char *text = NULL;
 	struct options o;
-	struct sql sql;
 
 	if (pg_options_read(&o, t, NULL))
 		return NULL;
-	sql_init(&sql);
-	sql_add(&sql, "CREATE ROLE ");
-	pg_sql_name(&sql, o.user);
-	sql_add(&sql, " LOGIN REPLICATION; -- then, in psql: \\password %s",
-		o.user);
-	text = arena_strdup(arena, sql.text);
-	sql_free(&sql);
+	text = pg_sql_print(arena,
+			    "CREATE ROLE {%s} LOGIN REPLICATION; -- then, in "
+			    "psql: \\password %s",
+			    o.user, o.user);
 	pg_options_clear(&o);
 	return text;
 }

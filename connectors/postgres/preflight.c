@@ -14,14 +14,6 @@
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 
-const char *pg_preflight_finish(struct sql *s, struct arena *arena)
-{
-	const char *text = arena_strdup(arena, s->text);
-
-	sql_free(s);
-	return text;
-}
-
 /* Without tables, everything that a server may be wanted for. */
 static bool has_source(const struct preflight *p)
 {
@@ -55,15 +47,14 @@ static int check_own_table(const struct preflight *p,
 /* Partitions do not inherit it. */
 static void alter_partitions(const struct schema_table *t, struct sql *s)
 {
-	struct sql name;
+	struct sql name = {0};
 
-	sql_init(&name);
 	pg_sql_table(&name, t->schema, t->name);
-	sql_add(s, "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT relid "
-		   "FROM pg_partition_tree(");
-	pg_sql_text(s, name.text);
-	sql_add(s, ") LOOP EXECUTE format('ALTER TABLE %%s REPLICA IDENTITY "
-		   "FULL', t); END LOOP; END $$;");
+	pg_sql_add(s,
+		   "DO $$ DECLARE t regclass; BEGIN FOR t IN SELECT relid FROM "
+		   "pg_partition_tree({'%s'}) LOOP EXECUTE format('ALTER TABLE "
+		   "%%s REPLICA IDENTITY FULL', t); END LOOP; END $$;",
+		   name.text);
 	sql_free(&name);
 }
 
@@ -79,15 +70,13 @@ static bool store_columns(const struct schema_table *t, struct sql *s)
 		if (!c->is_virtual || !c->preset)
 			continue;
 		sql_add(s, n++ ? ", DROP COLUMN " : "ALTER TABLE ");
-		if (n == 1) {
-			pg_sql_table(s, t->schema, t->name);
-			sql_add(s, " DROP COLUMN ");
-		}
-		pg_sql_name(s, c->name);
-		sql_add(s, ", ADD COLUMN ");
-		pg_sql_name(s, c->name);
-		sql_add(s, " %s GENERATED ALWAYS AS (%s) STORED", c->native,
-			c->preset);
+		if (n == 1)
+			pg_sql_add(s, "{%s.%s} DROP COLUMN ", t->schema,
+				   t->name);
+		pg_sql_add(s,
+			   "{%s}, ADD COLUMN {%s} %s GENERATED ALWAYS AS (%s) "
+			   "STORED",
+			   c->name, c->name, c->native, c->preset);
 	}
 	sql_add(s, n ? ";" : "");
 	return n > 0;
@@ -103,12 +92,11 @@ static const char *alter_identity(const struct preflight *p,
 		sql_add(&s, " ");
 	if (t->kind == 'p') {
 		alter_partitions(t, &s);
-		return pg_preflight_finish(&s, p->findings->arena);
+		return sql_finish(&s, p->findings->arena);
 	}
-	sql_add(&s, "ALTER TABLE ");
-	pg_sql_table(&s, t->schema, t->name);
-	sql_add(&s, " REPLICA IDENTITY FULL;");
-	return pg_preflight_finish(&s, p->findings->arena);
+	pg_sql_add(&s, "ALTER TABLE {%s.%s} REPLICA IDENTITY FULL;", t->schema,
+		   t->name);
+	return sql_finish(&s, p->findings->arena);
 }
 
 /* drop: the constraint that goes for it, or NULL. */
@@ -117,17 +105,12 @@ static const char *make_key(const struct preflight *p,
 			    const struct connector_table *planned,
 			    const char *drop)
 {
-	struct sql s;
+	struct sql s = {0};
 	size_t n = 0;
 
-	sql_init(&s);
-	sql_add(&s, "ALTER TABLE ");
-	pg_sql_table(&s, t->schema, t->name);
-	if (drop) {
-		sql_add(&s, " DROP CONSTRAINT ");
-		pg_sql_name(&s, drop);
-		sql_add(&s, ",");
-	}
+	pg_sql_add(&s, "ALTER TABLE {%s.%s}", t->schema, t->name);
+	if (drop)
+		pg_sql_add(&s, " DROP CONSTRAINT {%s},", drop);
 	sql_add(&s, " ADD PRIMARY KEY (");
 	for (size_t i = 0; i < planned->table->n_fields; i++)
 		if (planned->table->fields[i]->is_key) {
@@ -135,7 +118,7 @@ static const char *make_key(const struct preflight *p,
 			pg_sql_name(&s, planned->side->columns[i]);
 		}
 	sql_add(&s, ");");
-	return pg_preflight_finish(&s, p->findings->arena);
+	return sql_finish(&s, p->findings->arena);
 }
 
 static const char *add_key(const struct preflight *p,
@@ -149,35 +132,23 @@ static const char *alter(const struct preflight *p,
 			 const struct schema_table *t, const char *what,
 			 const char *column)
 {
-	struct sql s;
+	struct sql s = {0};
 
-	sql_init(&s);
-	sql_add(&s, "ALTER TABLE ");
-	pg_sql_table(&s, t->schema, t->name);
-	if (column) {
-		sql_add(&s, " ALTER ");
-		pg_sql_name(&s, column);
-	}
+	pg_sql_add(&s, "ALTER TABLE {%s.%s}", t->schema, t->name);
+	if (column)
+		pg_sql_add(&s, " ALTER {%s}", column);
 	sql_add(&s, " %s;", what);
-	return pg_preflight_finish(&s, p->findings->arena);
+	return sql_finish(&s, p->findings->arena);
 }
 
 static const char *grant(const struct preflight *p,
 			 const struct schema_table *t, const char *what)
 {
-	struct sql s;
-
-	sql_init(&s);
-	sql_add(&s, "GRANT USAGE ON SCHEMA ");
-	pg_sql_name(&s, t->schema);
-	sql_add(&s, " TO ");
-	pg_sql_name(&s, p->options->user);
-	sql_add(&s, "; GRANT %s ON ", what);
-	pg_sql_table(&s, t->schema, t->name);
-	sql_add(&s, " TO ");
-	pg_sql_name(&s, p->options->user);
-	sql_add(&s, ";");
-	return pg_preflight_finish(&s, p->findings->arena);
+	return pg_sql_print(p->findings->arena,
+			    "GRANT USAGE ON SCHEMA {%s} TO {%s}; GRANT %s ON "
+			    "{%s.%s} TO {%s};",
+			    t->schema, p->options->user, what, t->schema,
+			    t->name, p->options->user);
 }
 
 /* What the application writes there by its own clock is another moment for
@@ -187,17 +158,14 @@ static void check_zone(const struct preflight *p, const struct schema_table *t,
 {
 	const struct schema_column *c =
 		pg_schema_find(t, planned->side->columns[field]);
-	struct sql repair;
 
 	if (!p->zone || !c || c->type != VALUE_DATETIME ||
 	    planned->table->fields[field]->type != VALUE_TIMESTAMP)
 		return;
-	sql_init(&repair);
-	sql_add(&repair, "ALTER DATABASE ");
-	pg_sql_name(&repair, p->options->database);
-	sql_add(&repair, " SET timezone = 'UTC';");
-	connector_find(p->findings, false, t->path,
-		       pg_preflight_finish(&repair, p->findings->arena),
+	const char *repair = pg_sql_print(
+		p->findings->arena, "ALTER DATABASE {%s} SET timezone = 'UTC';",
+		p->options->database);
+	connector_find(p->findings, false, t->path, repair,
 		       "column %s is a timestamp without time zone that holds "
 		       "moments: they are those of UTC, and the time zone of "
 		       "the database is %s",
@@ -306,7 +274,7 @@ static void check_virtual(const struct preflight *p,
 	sql_init(&s);
 	if (t->identity == 'f' && store_columns(t, &s))
 		connector_find(p->findings, true, t->path,
-			       pg_preflight_finish(&s, p->findings->arena),
+			       sql_finish(&s, p->findings->arena),
 			       "it has a generated column that is not stored, "
 			       "and REPLICA IDENTITY FULL: once the table is "
 			       "published, its UPDATE and DELETE would fail");
@@ -554,7 +522,7 @@ static int check_publication(const struct preflight *p,
 			pg_checkpoint_repair(p->options, p->findings->arena));
 	sql_add(&repair, "%s", sql);
 	connector_find(p->findings, true, NULL,
-		       pg_preflight_finish(&repair, p->findings->arena),
+		       sql_finish(&repair, p->findings->arena),
 		       "publication %s does not tell all that is synced, and "
 		       "role %s may not change that; a superuser has to "
 		       "publish the rest, behind all other repairs",

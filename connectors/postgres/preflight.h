@@ -20,9 +20,6 @@ int pg_preflight_check(const struct preflight *p, struct err *e);
 
 /* -- between the files of the preflight -------------------------------------
  */
-struct sql;
-/* The text in the arena; frees s. */
-const char *pg_preflight_finish(struct sql *s, struct arena *arena);
 
 /* -- preflight_server.c: without looking at a table -------------------------
  */

@@ -22,15 +22,12 @@ static void tell(const struct asking *a, const char *right, const char *schema,
 {
 	const struct preflight *p = a->p;
 	const char *user = p->options->user;
-	struct sql s;
+	struct sql s = {0};
 
-	sql_init(&s);
-	sql_add(&s, "GRANT USAGE ON SCHEMA %s TO ", schema);
-	pg_sql_name(&s, user);
-	sql_add(&s, "; GRANT %s ON %s TO ", right, on);
-	pg_sql_name(&s, user);
-	sql_add(&s, ";");
-	const char *repair = pg_preflight_finish(&s, p->findings->arena);
+	pg_sql_add(&s,
+		   "GRANT USAGE ON SCHEMA %s TO {%s}; GRANT %s ON %s TO {%s};",
+		   schema, user, right, on, user);
+	const char *repair = sql_finish(&s, p->findings->arena);
 	if (a->trigger)
 		connector_find(p->findings, false, a->t->path, repair,
 			       "trigger %s needs a right that role %s lacks "

@@ -71,25 +71,20 @@ static const char *grant_replication(const struct preflight *p,
 				     const struct preflight_server *server)
 {
 	const bool is_rds = server->provider == MANAGED_AMAZON;
-	struct sql s;
 
-	sql_init(&s);
-	sql_add(&s, is_rds ? "GRANT rds_replication TO " : "ALTER ROLE ");
-	pg_sql_name(&s, p->options->user);
-	sql_add(&s, is_rds ? ";" : " REPLICATION;");
-	return pg_preflight_finish(&s, p->findings->arena);
+	return pg_sql_print(p->findings->arena, "%s{%s}%s",
+			    is_rds ? "GRANT rds_replication TO "
+				   : "ALTER ROLE ",
+			    p->options->user, is_rds ? ";" : " REPLICATION;");
 }
 
 /* A setting that counts from the next start of the server on. */
 static void ask_for(const struct preflight *p, const struct preflight_server *s,
 		    const char *name, const char *value, const char *why)
 {
-	struct sql sql;
-
-	sql_init(&sql);
-	sql_add(&sql, "ALTER SYSTEM SET %s = %s;", name, value);
-	connector_find(p->findings, true, NULL,
-		       pg_preflight_finish(&sql, p->findings->arena),
+	const char *repair = pg_sql_print(
+		p->findings->arena, "ALTER SYSTEM SET %s = %s;", name, value);
+	connector_find(p->findings, true, NULL, repair,
 		       "%s; the server has to be restarted behind the repair",
 		       why);
 	managed_repair(p->findings, s->provider, name, value);
@@ -194,14 +189,12 @@ static int check_orphans(const struct preflight *p, struct err *e)
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++) {
-		struct sql repair;
 
-		sql_init(&repair);
-		sql_add(&repair, "SELECT pg_drop_replication_slot(");
-		pg_sql_text(&repair, PQgetvalue(r, i, 0));
-		sql_add(&repair, ");");
-		connector_find(p->findings, false, NULL,
-			       pg_preflight_finish(&repair, p->findings->arena),
+		const char *repair =
+			pg_sql_print(p->findings->arena,
+				     "SELECT pg_drop_replication_slot({'%s'});",
+				     PQgetvalue(r, i, 0));
+		connector_find(p->findings, false, NULL, repair,
 			       "nobody reads slot %s of another cluster, and "
 			       "it holds %s of WAL; drop it if that cluster is "
 			       "gone",
@@ -224,21 +217,19 @@ static int check_synchronous(const struct preflight *p, struct err *e)
 		"'synchronous_standby_names') ~ '\\*'",
 		0,
 		{NULL}};
-	struct sql repair;
 	PGresult *r;
 
 	int error = pg_session_call(p->session, &call, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
-		sql_init(&repair);
-		sql_add(&repair,
-			"ALTER SYSTEM SET synchronous_standby_names = %s;\n"
-			"SELECT pg_reload_conf();",
+		const char *repair = pg_sql_print(
+			p->findings->arena,
+			"ALTER SYSTEM SET synchronous_standby_names = "
+			"%s;\nSELECT pg_reload_conf();",
 			PQgetvalue(r, 0, 0));
 		connector_find(
-			p->findings, false, NULL,
-			pg_preflight_finish(&repair, p->findings->arena),
+			p->findings, false, NULL, repair,
 			"synchronous_standby_names has a *: we count as a "
 			"standby, and commits of the application wait for us; "
 			"name your standbys");

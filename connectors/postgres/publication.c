@@ -180,8 +180,8 @@ static size_t list_missing(const struct publication_spec *p,
 
 static void alter(const struct publication_spec *p, struct sql *sql)
 {
-	sql_add(sql, "%salter publication ", sql->len ? "; " : "");
-	pg_sql_name(sql, p->options->publication);
+	pg_sql_add(sql, "%salter publication {%s}", sql->len ? "; " : "",
+		   p->options->publication);
 }
 
 /* Such a server goes on taking a table for not published when a transaction
@@ -216,10 +216,9 @@ static bool repair(const struct publication_spec *p, const struct found *f,
 	sql_init(&cut);
 	size_t n = list_missing(p, f, &list);
 	if (!f->is_there) {
-		sql_add(sql, "create publication ");
-		pg_sql_name(sql, p->options->publication);
-		sql_add(sql, " for table %s with (%s)", list.text,
-			settings_of(f));
+		pg_sql_add(sql,
+			   "create publication {%s} for table %s with (%s)",
+			   p->options->publication, list.text, settings_of(f));
 	} else if (f->misses_added &&
 		   has(f, p->options->schema, CHECKPOINT_TABLE)) {
 		add_locked(p, f, sql);
@@ -321,15 +320,12 @@ static void note_taken_out(const struct publication_spec *p,
 			   struct sql *sql)
 {
 	const char *before = f->comment ? strchr(f->comment, ':') : NULL;
-	struct sql text;
+	struct sql text = {0};
 
-	sql_init(&text);
 	sql_add(&text, "taken out by Synod:%s%.*s ", members, TAKEN_OUT_BEFORE,
 		before ? before + 1 : "");
-	sql_add(sql, "; comment on publication ");
-	pg_sql_name(sql, p->options->publication);
-	sql_add(sql, " is ");
-	pg_sql_text(sql, text.text);
+	pg_sql_add(sql, "; comment on publication {%s} is {'%s'}",
+		   p->options->publication, text.text);
 	sql_free(&text);
 }
 
@@ -372,14 +368,11 @@ static int drop_surplus(struct session *s, const struct publication_spec *p,
 				    strcmp(name, p->tables[j].name) == 0;
 		if (is_wanted)
 			continue;
-		if (n == 0) {
-			sql_add(&sql, "alter publication ");
-			pg_sql_name(&sql, p->options->publication);
-			sql_add(&sql, " drop table ");
-		}
+		if (n == 0)
+			pg_sql_add(&sql, "alter publication {%s} drop table ",
+				   p->options->publication);
 		sql_comma(&sql, n++);
-		sql_add(&sql, "only ");
-		pg_sql_table(&sql, schema, name);
+		pg_sql_add(&sql, "only {%s.%s}", schema, name);
 		sql_add(&members, " %s", PQgetvalue(f->tables, i, 2));
 	}
 	if (n)
@@ -430,14 +423,8 @@ int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 int pg_publication_drop(struct session *s, const struct options *o,
 			struct err *e)
 {
-	struct sql sql;
-
 	if (!o->is_own_publication)
 		return 0;
-	sql_init(&sql);
-	sql_add(&sql, "drop publication if exists ");
-	pg_sql_name(&sql, o->publication);
-	int error = pg_session_run(s, sql.text, e);
-	sql_free(&sql);
-	return error;
+	return pg_session_runf(s, e, "drop publication if exists {%s}",
+			       o->publication);
 }

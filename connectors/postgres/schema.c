@@ -172,7 +172,7 @@ static char weakest(const char *letters)
 static void table_of(const PGresult *r, struct arena *arena,
 		     struct schema_table *t)
 {
-	struct sql path;
+	struct sql path = {0};
 
 	*t = (struct schema_table){
 		.oid = oid_at(r, 0, 0),
@@ -199,10 +199,8 @@ static void table_of(const PGresult *r, struct arena *arena,
 		.is_inherited = is_true(r, 0, 23),
 		.has_rules = is_true(r, 0, 24),
 	};
-	sql_init(&path);
 	pg_sql_path_add(&path, t->schema, t->name);
-	t->path = arena_strdup(arena, path.text);
-	sql_free(&path);
+	t->path = sql_finish(&path, arena);
 }
 
 static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
@@ -297,8 +295,8 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 
 void pg_schema_rows(const struct schema_table *t, struct sql *out)
 {
-	sql_add(out, t->is_inherited ? "only " : "");
-	pg_sql_table(out, t->schema, t->name);
+	pg_sql_add(out, "%s{%s.%s}", t->is_inherited ? "only " : "", t->schema,
+		   t->name);
 }
 
 const struct schema_column *pg_schema_find(const struct schema_table *t,
@@ -328,12 +326,10 @@ int pg_schema_list(struct session *s, const char *ours, struct arena *arena,
 		return error;
 	int n = 0;
 	for (; n < PQntuples(r) && (size_t)n < out->max; n++) {
-		struct sql path;
-		sql_init(&path);
+		struct sql path = {0};
 		pg_sql_path_add(&path, PQgetvalue(r, n, 0),
 				PQgetvalue(r, n, 1));
-		out->names[n] = arena_strdup(arena, path.text);
-		sql_free(&path);
+		out->names[n] = sql_finish(&path, arena);
 	}
 	PQclear(r);
 	return n;

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "connectors/postgres/failure.h"
+#include "connectors/postgres/sql.h"
 
 /* Each text form that we read or write depends on one of these, and each can
  * be set by the customer for a role or a database. What comes with the start
@@ -571,4 +572,31 @@ int pg_session_number(struct session *s, const char *sql, uint64_t *out,
 	*out = PQntuples(r) ? strtoull(PQgetvalue(r, 0, 0), NULL, 10) : 0;
 	PQclear(r);
 	return 0;
+}
+
+int pg_session_runf(struct session *s, struct err *e, const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &pg_sql_dialect, fmt, args);
+	va_end(args);
+	int error = pg_session_run(s, sql.text, e);
+	sql_free(&sql);
+	return error;
+}
+
+int pg_session_numberf(struct session *s, uint64_t *out, struct err *e,
+		       const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &pg_sql_dialect, fmt, args);
+	va_end(args);
+	int error = pg_session_number(s, sql.text, out, e);
+	sql_free(&sql);
+	return error;
 }

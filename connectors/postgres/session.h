@@ -87,6 +87,13 @@ int pg_session_count(struct session *s, const char *sql, struct err *e);
 int pg_session_number(struct session *s, const char *sql, uint64_t *out,
 		      struct err *e);
 
+/* Two of these with a statement that is made as by pg_sql_add. */
+__attribute__((format(printf, 3, 4))) int
+pg_session_runf(struct session *s, struct err *e, const char *fmt, ...);
+__attribute__((format(printf, 4, 5))) int
+pg_session_numberf(struct session *s, uint64_t *out, struct err *e,
+		   const char *fmt, ...);
+
 /* -- for those that drive libpq themselves (stream, pipeline) ---------------
  */
 /* Wait until the socket can be read (or written, when wants_write), at most

@@ -38,8 +38,7 @@ static void add_keys(const struct span_query *q, struct sql *out)
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (q->table->fields[i]->is_key) {
 			sql_comma(out, n++);
-			sql_add(out, "r.");
-			pg_sql_name(out, q->side->columns[i]);
+			pg_sql_add(out, "r.{%s}", q->side->columns[i]);
 		}
 }
 
@@ -107,8 +106,7 @@ static int add_without(const struct span_query *q, struct bytes without,
 	sql_add(out, " and not exists (select from unnest(");
 	for (size_t i = 0; i < n_columns; i++) {
 		sql_comma(out, i);
-		pg_sql_text(out, texts.list[i]);
-		sql_add(out, "::text[]");
+		pg_sql_add(out, "{'%s'}::text[]", texts.list[i]);
 	}
 	sql_add(out, ") as k(");
 	for (size_t i = 0; i < n_columns; i++)
@@ -139,12 +137,10 @@ int pg_span_sql(const struct span_query *q, const struct span *s,
 	for (size_t i = 0; i < q->table->n_fields; i++)
 		if (!q->table->fields[i]->is_retired) {
 			sql_comma(out, n++);
-			sql_add(out, "r.");
-			pg_sql_name(out, q->side->columns[i]);
+			pg_sql_add(out, "r.{%s}", q->side->columns[i]);
 		}
-	sql_add(out, " from ");
-	pg_sql_table(out, path.schema, path.name);
-	sql_add(out, " as r where true");
+	pg_sql_add(out, " from {%s.%s} as r where true", path.schema,
+		   path.name);
 	int error = add_bound(q, ">", s->after, out, e);
 	if (!error)
 		error = add_bound(q, "<=", s->upto, out, e);

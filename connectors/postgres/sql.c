@@ -2,6 +2,28 @@
 
 #include <string.h>
 
+const struct sql_dialect pg_sql_dialect = {'"', " and ", pg_sql_text, 0};
+
+void pg_sql_add(struct sql *s, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(s, &pg_sql_dialect, fmt, args);
+	va_end(args);
+}
+
+const char *pg_sql_print(struct arena *arena, const char *fmt, ...)
+{
+	struct sql s = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&s, &pg_sql_dialect, fmt, args);
+	va_end(args);
+	return sql_finish(&s, arena);
+}
+
 void pg_sql_name(struct sql *s, const char *name)
 {
 	sql_quote(s, name, '"');
@@ -14,11 +36,7 @@ void pg_sql_text(struct sql *s, const char *text)
 
 void pg_sql_table(struct sql *s, const char *schema, const char *name)
 {
-	if (schema) {
-		pg_sql_name(s, schema);
-		sql_put(s, ".", 1);
-	}
-	pg_sql_name(s, name);
+	sql_table(s, &pg_sql_dialect, schema, name);
 }
 
 bool pg_sql_parse_path(const char *text, struct arena *arena,
@@ -47,8 +65,5 @@ void pg_sql_path_add(struct sql *s, const char *schema, const char *name)
 void pg_sql_slice(struct sql *s, const char *begin,
 		  const Synod__Definition__Side *side)
 {
-	static const struct sql_dialect dialect = {'"', " and ", pg_sql_text,
-						   0};
-
-	sql_slice(s, &dialect, begin, side);
+	sql_slice(s, &pg_sql_dialect, begin, side);
 }

@@ -5,6 +5,15 @@
 
 #include "connectors/sql/sql.h"
 
+extern const struct sql_dialect pg_sql_dialect;
+
+/* As sql_format: {%s} is a name, {%s.%s} a table, {'%s'} a text. */
+__attribute__((format(printf, 2, 3))) void pg_sql_add(struct sql *s,
+						      const char *fmt, ...);
+/* Likewise, a whole text in the arena. */
+__attribute__((format(printf, 2, 3))) const char *
+pg_sql_print(struct arena *arena, const char *fmt, ...);
+
 /* An identifier in double quotes. */
 void pg_sql_name(struct sql *s, const char *name);
 /* A literal in single quotes, for standard_conforming_strings. */

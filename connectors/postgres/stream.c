@@ -151,8 +151,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 	sql_init(&names);
 	pg_sql_name(&names, o->publication);
 	sql_init(&sql);
-	sql_add(&sql, "START_REPLICATION SLOT ");
-	pg_sql_name(&sql, o->slot);
+	pg_sql_add(&sql, "START_REPLICATION SLOT {%s}", o->slot);
 	sql_add(&sql,
 		" LOGICAL %" PRIX32 "/%" PRIX32
 		" (proto_version '1', publication_names ",

@@ -17,11 +17,10 @@ int pg_upgrade_is_behind(struct session *s, const struct gap_spec *p,
 			 struct err *e)
 {
 	const struct publication_spec *spec = p->publication;
-	struct sql sql;
+	struct sql sql = {0};
 
 	if (p->now->lsn < p->at->lsn)
 		return 0;
-	sql_init(&sql);
 	sql_add(&sql,
 		"select from (select max(age(xmin)) as age from pg_class "
 		"where relkind = 't' and oid < 10000) u where u.age < "

@@ -178,15 +178,11 @@ const char *pg_watch_guard(const struct schema_table *t,
 {
 	const char *text = w->definition;
 	struct token when, execute;
-	struct sql s;
+	struct sql s = {0};
 
 	find_places(text, &when, &execute);
-	sql_init(&s);
-	sql_add(&s, "BEGIN; DROP TRIGGER ");
-	pg_sql_name(&s, w->name);
-	sql_add(&s, " ON ");
-	pg_sql_table(&s, t->schema, t->name);
-	sql_add(&s, "; ");
+	pg_sql_add(&s, "BEGIN; DROP TRIGGER {%s} ON {%s.%s}; ", w->name,
+		   t->schema, t->name);
 	const char *end = when.len ? when.at : execute.at;
 	sql_add(&s, "%.*s", (int)(end - text), text);
 	if (when.len) {
@@ -197,15 +193,10 @@ const char *pg_watch_guard(const struct schema_table *t,
 		sql_add(&s, "WHEN (%s) ", WATCH_CONDITION);
 	}
 	sql_add(&s, "%s; ", execute.at);
-	if (w->is_always) {
-		sql_add(&s, "ALTER TABLE ");
-		pg_sql_table(&s, t->schema, t->name);
-		sql_add(&s, " ENABLE ALWAYS TRIGGER ");
-		pg_sql_name(&s, w->name);
-		sql_add(&s, "; ");
-	}
+	if (w->is_always)
+		pg_sql_add(&s,
+			   "ALTER TABLE {%s.%s} ENABLE ALWAYS TRIGGER {%s}; ",
+			   t->schema, t->name, w->name);
 	sql_add(&s, "COMMIT;");
-	const char *out = arena_strdup(arena, s.text);
-	sql_free(&s);
-	return out;
+	return sql_finish(&s, arena);
 }

@@ -1,5 +1,6 @@
 #include "connectors/sql/sql.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +29,14 @@ void sql_free(struct sql *s)
 {
 	free(s->text);
 	*s = (struct sql){0};
+}
+
+const char *sql_finish(struct sql *s, struct arena *arena)
+{
+	const char *text = arena_strdup(arena, s->text);
+
+	sql_free(s);
+	return text;
 }
 
 void sql_cut(struct sql *s, size_t len)
@@ -92,6 +101,82 @@ void sql_quote(struct sql *s, const char *text, char quote)
 	}
 	s->text[s->len++] = quote;
 	s->text[s->len] = '\0';
+}
+
+/* True: the format went on with these characters, and is behind them now. */
+static bool skip_format(const char **fmt, const char *begin)
+{
+	size_t len = strlen(begin);
+	bool is_there = strncmp(*fmt, begin, len) == 0;
+
+	*fmt += is_there ? len : 0;
+	return is_there;
+}
+
+static void put_conversion(struct sql *s, const char **fmt, va_list *args)
+{
+	if (skip_format(fmt, "%s")) {
+		sql_add(s, "%s", va_arg(*args, const char *));
+	} else if (skip_format(fmt, "%.*s")) {
+		int len = va_arg(*args, int);
+		sql_add(s, "%.*s", len, va_arg(*args, const char *));
+	} else if (skip_format(fmt, "%d")) {
+		sql_add(s, "%d", va_arg(*args, int));
+	} else if (skip_format(fmt, "%u")) {
+		sql_add(s, "%u", va_arg(*args, unsigned));
+	} else if (skip_format(fmt, "%zu")) {
+		sql_add(s, "%zu", va_arg(*args, size_t));
+	} else if (skip_format(fmt, "%lld")) {
+		sql_add(s, "%lld", va_arg(*args, long long));
+	} else if (skip_format(fmt, "%" PRIu64)) {
+		sql_add(s, "%" PRIu64, va_arg(*args, uint64_t));
+	} else {
+		CHECK(skip_format(fmt, "%%"));
+		sql_put(s, "%", 1);
+	}
+}
+
+static void put_braces(struct sql *s, const struct sql_dialect *d,
+		       const char **fmt, va_list *args)
+{
+	if (skip_format(fmt, "{%s}")) {
+		sql_quote(s, va_arg(*args, const char *), d->name_quote);
+	} else if (skip_format(fmt, "{%s.%s}")) {
+		const char *schema = va_arg(*args, const char *);
+		sql_table(s, d, schema, va_arg(*args, const char *));
+	} else if (skip_format(fmt, "{'%s'}")) {
+		d->text(s, va_arg(*args, const char *));
+	} else {
+		sql_put(s, (*fmt)++, 1);
+	}
+}
+
+void sql_format(struct sql *s, const struct sql_dialect *d, const char *fmt,
+		va_list args)
+{
+	va_list rest;
+
+	va_copy(rest, args);
+	do {
+		size_t len = strcspn(fmt, "%{");
+		sql_put(s, fmt, len);
+		fmt += len;
+		if (*fmt == '%')
+			put_conversion(s, &fmt, &rest);
+		else if (*fmt == '{')
+			put_braces(s, d, &fmt, &rest);
+	} while (*fmt);
+	va_end(rest);
+}
+
+void sql_table(struct sql *s, const struct sql_dialect *d, const char *schema,
+	       const char *name)
+{
+	if (schema) {
+		sql_quote(s, schema, d->name_quote);
+		sql_put(s, ".", 1);
+	}
+	sql_quote(s, name, d->name_quote);
 }
 
 /* One part of a path, quoted or up to the next dot; NULL when it is none. */

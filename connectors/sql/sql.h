@@ -4,6 +4,8 @@
 #ifndef CONNECTORS_SQL_SQL_H
 #define CONNECTORS_SQL_SQL_H
 
+#include <stdarg.h>
+
 #include "base/arena.h"
 #include "connectors/connector.h"
 
@@ -16,6 +18,8 @@ struct sql {
 void sql_init(struct sql *s);
 void sql_free(struct sql *s);
 void sql_clear(struct sql *s); /* keeps memory */
+/* Gives its text in the arena, and frees it. */
+const char *sql_finish(struct sql *s, struct arena *arena);
 /* Keywords, numbers and names of our own making. */
 __attribute__((format(printf, 2, 3))) void sql_add(struct sql *s,
 						   const char *fmt, ...);
@@ -47,6 +51,20 @@ struct sql_dialect {
 	void (*text)(struct sql *s, const char *text);
 	uint32_t bare_types; /* a bit for each value_type that has no quotes */
 };
+/* The schema may be NULL. */
+void sql_table(struct sql *s, const struct sql_dialect *d, const char *schema,
+	       const char *name);
+
+/* As sql_add, and what stands in braces is quoted as the dialect does it:
+ *
+ *   {%s}     a name
+ *   {%s.%s}  the name of a table behind that of its schema, which may be NULL
+ *   {'%s'}   a text
+ *
+ * Beside these it knows %s, %.*s, %%, %d, %u, %zu, %lld and PRIu64. */
+void sql_format(struct sql *s, const struct sql_dialect *d, const char *fmt,
+		va_list args);
+
 /* Appends `begin` and the condition that the rows of a side with constants meet
  * (connectors/slice.h); nothing where the side has no constant. */
 void sql_slice(struct sql *s, const struct sql_dialect *d, const char *begin,

@@ -129,11 +129,8 @@ static int add_column(struct db *db, const struct table *t,
 	if (!is_plain(a->native))
 		return err_set(e, ERR_INVALID, "%.64s is no type of SQLite",
 			       a->native);
-	sql_add(&s, "ALTER TABLE ");
-	sqlite_sql_name(&s, t->name);
-	sql_add(&s, " ADD COLUMN ");
-	sqlite_sql_name(&s, a->column);
-	sql_add(&s, " %s", a->native);
+	sqlite_sql_add(&s, "ALTER TABLE {%s} ADD COLUMN {%s} %s", t->name,
+		       a->column, a->native);
 	if (a->preset)
 		rc = add_preset(&s, db, a->preset, e);
 	if (rc == 0)

@@ -7,12 +7,9 @@ enum { FORM_ROWS = 64, FORM_LOOK_US = 1000 * 1000 };
 
 static void sample_sql(const struct applied *t, uint32_t field, struct sql *s)
 {
-	sql_add(s, "SELECT ");
-	sqlite_sql_name(s, t->ct->side->columns[field]);
-	sql_add(s, " FROM ");
-	sqlite_sql_name(s, t->name);
-	sql_add(s, "%s LIMIT %d", t->has_rowid ? " ORDER BY _rowid_ DESC" : "",
-		FORM_ROWS);
+	sqlite_sql_add(s, "SELECT {%s} FROM {%s}%s LIMIT %d",
+		       t->ct->side->columns[field], t->name,
+		       t->has_rowid ? " ORDER BY _rowid_ DESC" : "", FORM_ROWS);
 }
 
 /* What is wrong with the table is told by whoever writes it. */

@@ -28,11 +28,9 @@ static bool is_written(const struct subject *x, uint32_t i)
 /* WHERE k1 = ?n AND ... with places from first. */
 static void where_key(struct sql *s, const struct applied *t, uint32_t first)
 {
-	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, "%s", i ? " AND " : " WHERE ");
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " = ?%u", first + i);
-	}
+	for (uint32_t i = 0; i < t->n_key; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%u", i ? " AND " : " WHERE ",
+			       name_of(t, i), first + i);
 }
 
 static void put_sql(struct sql *s, const struct subject *x)
@@ -41,13 +39,12 @@ static void put_sql(struct sql *s, const struct subject *x)
 	const char *between = " ON CONFLICT(";
 	uint32_t n_set = 0;
 
-	sql_add(s, "INSERT OR ABORT INTO ");
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, "INSERT OR ABORT INTO {%s}", t->ct->side->table);
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (!is_written(x, i))
 			continue;
-		sql_add(s, "%s", n_set++ ? ", " : " (");
-		sqlite_sql_name(s, name_of(t, i));
+		sqlite_sql_add(s, "%s{%s}", n_set++ ? ", " : " (",
+			       name_of(t, i));
 	}
 	for (uint32_t i = 0, n = 0; i < t->n; i++) {
 		if (is_written(x, i))
@@ -55,18 +52,15 @@ static void put_sql(struct sql *s, const struct subject *x)
 	}
 	sql_add(s, ")");
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, "%s", between);
-		sqlite_sql_name(s, name_of(t, i));
+		sqlite_sql_add(s, "%s{%s}", between, name_of(t, i));
 		between = ", ";
 	}
 	between = ") DO UPDATE SET ";
 	for (uint32_t i = t->n_key; i < t->n; i++) {
 		if (!is_written(x, i))
 			continue;
-		sql_add(s, "%s", between);
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " = excluded.");
-		sqlite_sql_name(s, name_of(t, i));
+		sqlite_sql_add(s, "%s{%s} = excluded.{%s}", between,
+			       name_of(t, i), name_of(t, i));
 		between = ", ";
 	}
 	if (between[0] == ')')
@@ -79,21 +73,17 @@ static void patch_sql(struct sql *s, const struct subject *x, bool is_move)
 	const struct applied *t = x->t;
 	const char *between = " SET ";
 
-	sql_add(s, "UPDATE OR ABORT ");
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", t->ct->side->table);
 	for (uint32_t i = is_move ? 0 : t->n_key; i < t->n; i++) {
 		if (i >= t->n_key && !is_written(x, i))
 			continue;
-		sql_add(s, "%s", between);
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " = ?%u", i + 1);
+		sqlite_sql_add(s, "%s{%s} = ?%u", between, name_of(t, i),
+			       i + 1);
 		between = ", ";
 	}
 	if (between[0] == ' ') { /* nothing to change: is it there? */
-		sql_add(s, " SET ");
-		sqlite_sql_name(s, name_of(t, 0));
-		sql_add(s, " = ");
-		sqlite_sql_name(s, name_of(t, 0));
+		sqlite_sql_add(s, " SET {%s} = {%s}", name_of(t, 0),
+			       name_of(t, 0));
 	}
 	where_key(s, t, t->n + 1);
 }
@@ -108,8 +98,7 @@ static void read_sql(struct sql *s, const struct applied *t)
 		else
 			sqlite_sql_name(s, name_of(t, i));
 	}
-	sql_add(s, " FROM ");
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, " FROM {%s}", t->ct->side->table);
 	where_key(s, t, t->n + 1);
 }
 
@@ -144,19 +133,15 @@ static void yield_sql(struct sql *s, const struct subject *x)
 	const struct applied *t = x->t;
 	const char *between = " SET ";
 
-	sql_add(s, "UPDATE OR ABORT ");
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", t->ct->side->table);
 	for (uint32_t i = 0; i < t->n; i++) {
 		if (!sqlite_applied_yields(t, x->row, i))
 			continue;
-		sql_add(s, "%s", between);
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " = CASE WHEN ");
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " IS NOT ?%u THEN %s ELSE ", i + 1,
-			spare_value(t, i));
-		sqlite_sql_name(s, name_of(t, i));
-		sql_add(s, " END");
+		sqlite_sql_add(s,
+			       "%s{%s} = CASE WHEN {%s} IS NOT ?%u THEN %s "
+			       "ELSE {%s} END",
+			       between, name_of(t, i), name_of(t, i), i + 1,
+			       spare_value(t, i), name_of(t, i));
 		between = ", ";
 	}
 	where_key(s, t, t->n + 1);
@@ -183,8 +168,7 @@ void sqlite_applied_sql(struct sql *s, const struct applied *t,
 		break;
 	case STATEMENT_DELETE:
 	case STATEMENT_TRUNCATE:
-		sql_add(s, "DELETE FROM ");
-		sqlite_sql_name(s, t->ct->side->table);
+		sqlite_sql_add(s, "DELETE FROM {%s}", t->ct->side->table);
 		if (kind == STATEMENT_DELETE)
 			where_key(s, t, t->n + 1);
 		else

@@ -314,9 +314,8 @@ static bool is_being_made(struct capture_handle *h)
 		if (!h->tables[i].is_lost)
 			continue;
 		is_any = true;
-		sql_add(&s, "SELECT 1 FROM ");
-		sqlite_sql_name(&s, h->tables[i].ct.side->table);
-		sql_add(&s, " LIMIT 1");
+		sqlite_sql_add(&s, "SELECT 1 FROM {%s} LIMIT 1",
+			       h->tables[i].ct.side->table);
 		is_empty = sqlite_db_number(&h->db, s.text, 0, &n, NULL) || !n;
 		sql_free(&s);
 	}

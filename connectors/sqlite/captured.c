@@ -110,8 +110,7 @@ static void build(struct sql *s, const struct captured *t,
 		else
 			sqlite_sql_name(s, t->ct.side->columns[i]);
 	}
-	sql_add(s, " FROM ");
-	sqlite_sql_name(s, t->ct.side->table);
+	sqlite_sql_add(s, " FROM {%s}", t->ct.side->table);
 	sqlite_sql_slice(s, " WHERE ", t->ct.side);
 	if (which != CAPTURED_FIRST) {
 		sql_add(s, " %s (", t->ct.side->n_constants ? "AND" : "WHERE");
@@ -175,8 +174,8 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 	struct sql s = {0};
 	int64_t n = 0;
 
-	sql_add(&s, "SELECT %s FROM ", is_exact ? "count(*)" : "max(rowid)");
-	sqlite_sql_name(&s, t->ct.side->table);
+	sqlite_sql_add(&s, "SELECT %s FROM {%s}",
+		       is_exact ? "count(*)" : "max(rowid)", t->ct.side->table);
 	sqlite_sql_slice(&s, " WHERE ", t->ct.side);
 	/* Without a rowid, nothing cheap tells. */
 	if (sqlite_db_number(db, s.text, 0, &n, NULL) || n < 0)

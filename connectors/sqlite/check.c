@@ -22,15 +22,6 @@ struct checking {
 	struct check_place place;
 };
 
-/* The text, as it stands in the arena; frees s. */
-static const char *finish(struct checking *x, struct sql *s)
-{
-	const char *text = arena_strdup(x->out->arena, s->text);
-
-	sql_free(s);
-	return text;
-}
-
 /* -- the file --------------------------------------------------------------
  */
 /* Its locks, and the memory that WAL shares, are those of one machine. */
@@ -92,7 +83,7 @@ static void check_rights(struct checking *x, const char *path)
 	add_quoted(&s, path);
 	sql_add(&s, " && setfacl -m u:%u:rwx ", (unsigned)geteuid());
 	add_quoted(&s, dir);
-	connector_find(x->out, true, NULL, finish(x, &s),
+	connector_find(x->out, true, NULL, sql_finish(&s, x->out->arena),
 		       "%s: the file and its directory have to be writable "
 		       "for user %u",
 		       path, (unsigned)geteuid());
@@ -156,7 +147,7 @@ static const char *add_key(struct checking *x, const struct connector_table *ct,
 	struct sql s = {0};
 
 	sqlite_key_index(ct, t, &s);
-	return finish(x, &s);
+	return sql_finish(&s, x->out->arena);
 }
 
 static void check_key(struct checking *x, const struct connector_table *ct,
@@ -204,7 +195,8 @@ static int check_numbers(struct checking *x, const struct connector_table *ct,
 		sql_free(&repair); /* its apply task does that */
 	} else if (rc > 0) {
 		connector_find(x->out, false, t->name,
-			       repair.text ? finish(x, &repair) : NULL,
+			       repair.text ? sql_finish(&repair, x->out->arena)
+					   : NULL,
 			       NUMBERS_TEXT);
 		connector_find_mark(x->out, FINDING_NUMBERS);
 	}
@@ -252,10 +244,8 @@ static const char *drop(struct checking *x, const char *what, const char *name)
 {
 	struct sql s = {0};
 
-	sql_add(&s, "DROP %s ", what);
-	sqlite_sql_name(&s, name);
-	sql_add(&s, ";");
-	return finish(x, &s);
+	sqlite_sql_add(&s, "DROP %s {%s};", what, name);
+	return sql_finish(&s, x->out->arena);
 }
 
 static void check_indexes(struct checking *x, const struct connector_table *ct,
@@ -309,17 +299,14 @@ static const char *write_sql(struct checking *x, const struct table *t,
 {
 	struct sql s = {0};
 
-	sql_add(&s, "%s ", verb);
-	sqlite_sql_name(&s, t->name);
-	sql_add(&s, "%s", tail);
+	sqlite_sql_add(&s, "%s {%s}%s", verb, t->name, tail);
 	for (size_t i = 0, n = 0; has_list && i < t->n; i++) {
 		if (t->columns[i].is_generated)
 			continue;
-		sql_add(&s, n++ ? ", " : "");
-		sqlite_sql_name(&s, t->columns[i].name);
-		sql_add(&s, " = NULL");
+		sqlite_sql_add(&s, "%s{%s} = NULL", n++ ? ", " : "",
+			       t->columns[i].name);
 	}
-	return finish(x, &s);
+	return sql_finish(&s, x->out->arena);
 }
 
 /* Triggers, checks and indexes may use functions and collations that only the

@@ -38,9 +38,9 @@ static const char *guard(const struct check_place *x, const char *name,
 {
 	struct sql s = {0};
 
-	sql_add(&s, "BEGIN; " BOOKKEEPING_STATE_SQL " DROP TRIGGER ");
-	sqlite_sql_name(&s, name);
-	sql_add(&s, "; ");
+	sqlite_sql_add(&s,
+		       "BEGIN; " BOOKKEEPING_STATE_SQL " DROP TRIGGER {%s}; ",
+		       name);
 	if (at->when.len)
 		sql_add(&s, "%.*sWHEN (%.*s) AND %s ",
 			(int)(at->when.at - text), text,
@@ -50,9 +50,7 @@ static const char *guard(const struct check_place *x, const char *name,
 		sql_add(&s, "%.*sWHEN %s ", (int)(at->begin.at - text), text,
 			BOOKKEEPING_CONDITION);
 	sql_add(&s, "%s; COMMIT;", at->begin.at);
-	const char *out = arena_strdup(x->out->arena, s.text);
-	sql_free(&s);
-	return out;
+	return sql_finish(&s, x->out->arena);
 }
 
 /* It has one condition for all that it does. */

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "connectors/sqlite/sql.h"
 
 enum {
 	BUSY_STEP_MS = 10,
@@ -451,4 +452,31 @@ int sqlite_db_sync(struct db *db, struct err *e)
 	(void)snprintf(folder, sizeof folder, "%s", db->file);
 	int rc = sync_path(sqlite3_filename_journal(db->file), e);
 	return rc ? rc : sync_path(dirname(folder), e);
+}
+
+int sqlite_db_execf(struct db *db, struct err *e, const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &sqlite_sql_dialect, fmt, args);
+	va_end(args);
+	int rc = sqlite_db_exec(db, sql.text, e);
+	sql_free(&sql);
+	return rc;
+}
+
+int sqlite_db_numberf(struct db *db, int64_t *out, struct err *e,
+		      const char *fmt, ...)
+{
+	struct sql sql = {0};
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(&sql, &sqlite_sql_dialect, fmt, args);
+	va_end(args);
+	int rc = sqlite_db_number(db, sql.text, 0, out, e);
+	sql_free(&sql);
+	return rc;
 }

@@ -61,6 +61,13 @@ int sqlite_db_step(struct db *db, sqlite3_stmt *stmt, struct err *e);
 /* The one number that a query gives, absent when it gives none. */
 int sqlite_db_number(struct db *db, const char *sql, int64_t absent,
 		     int64_t *out, struct err *e);
+/* Two of these with a statement that is made as by sqlite_sql_add; a number
+ * that is absent is 0. */
+__attribute__((format(printf, 3, 4))) int
+sqlite_db_execf(struct db *db, struct err *e, const char *fmt, ...);
+__attribute__((format(printf, 4, 5))) int
+sqlite_db_numberf(struct db *db, int64_t *out, struct err *e, const char *fmt,
+		  ...);
 /* The error of SQLite as one of ours. */
 int sqlite_db_error(struct db *db, int rc, struct err *e);
 /* Begin a write transaction, when nobody else is in one. Where that never is so

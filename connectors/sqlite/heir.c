@@ -89,18 +89,16 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 /* -- the statements -------------------------------------------------------- */
 static void where_key(const struct applied *t, uint32_t first, struct sql *s)
 {
-	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, "%s", i ? " AND " : " WHERE ");
-		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sql_add(s, " = ?%u", first + i);
-	}
+	for (uint32_t i = 0; i < t->n_key; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%u", i ? " AND " : " WHERE ",
+			       t->ct->side->columns[i], first + i);
 }
 
 static void heir_exists(const struct applied *t, const char *begin,
 			struct sql *s)
 {
-	sql_add(s, "%sEXISTS (SELECT 1 FROM ", begin);
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, "%sEXISTS (SELECT 1 FROM {%s}", begin,
+		       t->ct->side->table);
 	where_key(t, 1, s);
 	sql_add(s, ")");
 }
@@ -111,31 +109,23 @@ static void take_over(const struct applied *t,
 		      const struct applied_reference *r, bool is_rename,
 		      struct sql *s)
 {
-	sql_add(s, "UPDATE OR ABORT ");
-	sqlite_sql_name(s, r->table);
-	for (size_t i = 0; i < r->n; i++) {
-		sql_add(s, "%s", i ? ", " : " SET ");
-		sqlite_sql_name(s, r->columns[i]);
-		sql_add(s, " = ?%u", r->places[i] + 1);
-	}
-	for (size_t i = 0; i < r->n; i++) {
-		sql_add(s, "%s", i ? " AND " : " WHERE ");
-		sqlite_sql_name(s, r->columns[i]);
-		sql_add(s, " = ?%u", t->n_key + r->places[i] + 1);
-	}
+	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", r->table);
+	for (size_t i = 0; i < r->n; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%u", i ? ", " : " SET ",
+			       r->columns[i], r->places[i] + 1);
+	for (size_t i = 0; i < r->n; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%u", i ? " AND " : " WHERE ",
+			       r->columns[i], t->n_key + r->places[i] + 1);
 	if (!is_rename)
 		heir_exists(t, " AND ", s);
 }
 
 static void rename_row(const struct applied *t, struct sql *s)
 {
-	sql_add(s, "UPDATE OR ABORT ");
-	sqlite_sql_name(s, t->ct->side->table);
-	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, "%s", i ? ", " : " SET ");
-		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sql_add(s, " = ?%u", i + 1);
-	}
+	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", t->ct->side->table);
+	for (uint32_t i = 0; i < t->n_key; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%u", i ? ", " : " SET ",
+			       t->ct->side->columns[i], i + 1);
 	where_key(t, t->n_key + 1, s);
 	if (!t->ct->table->keeps_deleted)
 		heir_exists(t, " AND NOT ", s);
@@ -155,8 +145,7 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 	/* Where rows are kept, a key that is taken is refused. */
 	if (i > t->n_references + is_rename || t->ct->table->keeps_deleted)
 		return false;
-	sql_add(s, "DELETE FROM ");
-	sqlite_sql_name(s, t->ct->side->table);
+	sqlite_sql_add(s, "DELETE FROM {%s}", t->ct->side->table);
 	where_key(t, t->n_key + 1, s);
 	return true;
 }

@@ -100,16 +100,12 @@ void sqlite_key_index(const struct connector_table *ct, const struct table *t,
 	size_t n = 0;
 
 	snprintf(name, sizeof(name), "%.200s_key", t->name);
-	sql_add(s, "CREATE UNIQUE INDEX ");
-	sqlite_sql_name(s, name);
-	sql_add(s, " ON ");
-	sqlite_sql_name(s, t->name);
-	sql_add(s, " (");
+	sqlite_sql_add(s, "CREATE UNIQUE INDEX {%s} ON {%s} (", name, t->name);
 	for (size_t i = 0; i < ct->table->n_fields; i++) {
 		if (!ct->table->fields[i]->is_key)
 			continue;
-		sql_add(s, n++ ? ", " : "");
-		sqlite_sql_name(s, ct->side->columns[i]);
+		sqlite_sql_add(s, "%s{%s}", n++ ? ", " : "",
+			       ct->side->columns[i]);
 	}
 	sql_add(s, ");");
 }

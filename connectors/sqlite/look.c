@@ -55,11 +55,10 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sql_add(&sql,
-		"SELECT applied_index FROM \"_synod_checkpoint\""
-		" WHERE task = %" PRIu32 " AND cluster = ",
-		h->task_id);
-	sqlite_sql_literal(&sql, h->target.cluster);
+	sqlite_sql_add(&sql,
+		       "SELECT applied_index FROM \"_synod_checkpoint\" WHERE "
+		       "task = %" PRIu32 " AND cluster = {'%s'}",
+		       h->task_id, h->target.cluster);
 	int rc = ask(h, &sql, &answer, e);
 	if (rc == 0)
 		*out = answer.number;
@@ -69,21 +68,15 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 static void put_end(struct sql *s, const struct applied *t, const char *order)
 {
 	sql_add(s, ", (SELECT ''");
-	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, " || ' ' || quote(t.");
-		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sql_add(s, ")");
-	}
-	sql_add(s, " FROM ");
-	sqlite_sql_name(s, t->name);
-	sql_add(s, " AS t");
+	for (uint32_t i = 0; i < t->n_key; i++)
+		sqlite_sql_add(s, " || ' ' || quote(t.{%s})",
+			       t->ct->side->columns[i]);
+	sqlite_sql_add(s, " FROM {%s} AS t", t->name);
 	sqlite_sql_slice(s, " WHERE ", t->ct->side);
 	sql_add(s, " ORDER BY ");
-	for (uint32_t i = 0; i < t->n_key; i++) {
-		sql_add(s, "%st.", i ? ", " : "");
-		sqlite_sql_name(s, t->ct->side->columns[i]);
-		sql_add(s, "%s", order);
-	}
+	for (uint32_t i = 0; i < t->n_key; i++)
+		sqlite_sql_add(s, "%st.{%s}%s", i ? ", " : "",
+			       t->ct->side->columns[i], order);
 	sql_add(s, " LIMIT 1)");
 }
 
@@ -97,10 +90,11 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sql_add(&sql, "SELECT (SELECT rowid || ' ' || rootpage FROM"
-		      " sqlite_schema WHERE type = 'table' AND name = ");
-	sqlite_sql_literal(&sql, t->name);
-	sql_add(&sql, " COLLATE NOCASE)");
+	sqlite_sql_add(
+		&sql,
+		"SELECT (SELECT rowid || ' ' || rootpage FROM sqlite_schema "
+		"WHERE type = 'table' AND name = {'%s'} COLLATE NOCASE)",
+		t->name);
 	put_end(&sql, t, "");
 	put_end(&sql, t, " DESC");
 	sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
@@ -136,9 +130,8 @@ int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 	struct sql sql = {0};
 	struct answer answer;
 
-	sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM ");
-	sqlite_sql_name(&sql, t->name);
-	sql_add(&sql, " AS t");
+	sqlite_sql_add(&sql, "SELECT count(*) FROM (SELECT 1 FROM {%s} AS t",
+		       t->name);
 	sqlite_sql_slice(&sql, " WHERE ", t->ct->side);
 	sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
 	int rc = ask(h, &sql, &answer, e);

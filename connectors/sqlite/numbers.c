@@ -37,8 +37,9 @@ static int last_of(struct db *db, const char *table, int64_t *out,
 {
 	struct sql sql = {0};
 
-	sql_add(&sql, "SELECT seq FROM sqlite_sequence WHERE name = ");
-	sqlite_sql_literal(&sql, table);
+	sqlite_sql_add(&sql,
+		       "SELECT seq FROM sqlite_sequence WHERE name = {'%s'}",
+		       table);
 	int rc = sqlite_db_number(db, sql.text, 0, out, e);
 	sql_free(&sql);
 	return rc;
@@ -47,17 +48,13 @@ static int last_of(struct db *db, const char *table, int64_t *out,
 /* It gives none up to that number any more. */
 static void move_on(struct sql *sql, const char *table, uint64_t last)
 {
-	sql_add(sql, "INSERT INTO sqlite_sequence (name, seq) SELECT ");
-	sqlite_sql_literal(sql, table);
-	sql_add(sql, ", 0 WHERE NOT EXISTS (SELECT 1 FROM "
-		     "sqlite_sequence WHERE name = ");
-	sqlite_sql_literal(sql, table);
-	sql_add(sql,
-		"); UPDATE sqlite_sequence SET seq = max(seq, %" PRIu64
-		") WHERE name = ",
-		last);
-	sqlite_sql_literal(sql, table);
-	sql_add(sql, ";");
+	sqlite_sql_add(
+		sql,
+		"INSERT INTO sqlite_sequence (name, seq) SELECT {'%s'}, 0 "
+		"WHERE NOT EXISTS (SELECT 1 FROM sqlite_sequence WHERE name = "
+		"{'%s'}); UPDATE sqlite_sequence SET seq = max(seq, %" PRIu64
+		") WHERE name = {'%s'};",
+		table, table, last, table);
 }
 
 int sqlite_numbers_look(struct db *db, const struct numbers *n,

@@ -47,13 +47,10 @@ static int prepare(struct apply_handle *h, const struct refs_key *key,
 {
 	struct sql s = {0};
 
-	sql_add(&s, "SELECT 1 FROM ");
-	sqlite_sql_name(&s, key->parent);
-	for (size_t i = 0; i < key->n; i++) {
-		sql_add(&s, i ? " AND " : " WHERE ");
-		sqlite_sql_name(&s, key->columns[i]);
-		sql_add(&s, " = ?%zu", i + 1);
-	}
+	sqlite_sql_add(&s, "SELECT 1 FROM {%s}", key->parent);
+	for (size_t i = 0; i < key->n; i++)
+		sqlite_sql_add(&s, "%s{%s} = ?%zu", i ? " AND " : " WHERE ",
+			       key->columns[i], i + 1);
 	int rc = sqlite_db_prepare(h->db, s.text, out, e);
 	sql_free(&s);
 	return rc;

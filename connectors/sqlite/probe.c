@@ -181,12 +181,11 @@ int sqlite_probe_echoes(struct capture_handle *h, struct change_writer *w,
 	struct sql s = {0};
 	sqlite3_stmt *stmt = NULL;
 
-	sql_add(&s,
-		"SELECT task, applied_index FROM \"_synod_checkpoint\""
-		" WHERE applied_index > 0 AND task %% 64 = %u"
-		" AND cluster = ",
-		h->target.connection->id % TASK_LOW);
-	sqlite_sql_literal(&s, h->target.cluster);
+	sqlite_sql_add(
+		&s,
+		"SELECT task, applied_index FROM \"_synod_checkpoint\" WHERE "
+		"applied_index > 0 AND task %% 64 = %u AND cluster = {'%s'}",
+		h->target.connection->id % TASK_LOW, h->target.cluster);
 	int rc = sqlite_db_prepare(&h->db, s.text, &stmt, e);
 	sql_free(&s);
 	while (rc == 0 && (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {

@@ -75,13 +75,12 @@ static int step(struct capture_handle *h, int64_t upto, struct err *e)
 
 static int find_first(struct capture_handle *h, struct err *e)
 {
-	struct sql s = {0};
 	int64_t first = 0;
 
-	sql_add(&s, "SELECT min(seq) FROM \"_synod_%lld_change\"",
-		(long long)h->mark.id);
-	int rc = sqlite_db_number(&h->db, s.text, 0, &first, e);
-	sql_free(&s);
+	int rc =
+		sqlite_db_numberf(&h->db, &first, e,
+				  "SELECT min(seq) FROM \"_synod_%lld_change\"",
+				  (long long)h->mark.id);
 	if (rc == 0 && first > 0)
 		h->purged = first - 1;
 	return rc;

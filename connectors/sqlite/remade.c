@@ -33,19 +33,17 @@ int sqlite_remade_open(struct capture_handle *h, int64_t n, struct err *e)
 
 int sqlite_remade_keep(struct capture_handle *h, struct err *e)
 {
-	struct sql s = {0};
 	bool is_lost = false;
 
 	for (size_t i = 0; i < h->n_tables; i++)
 		is_lost |= h->tables[i].is_lost;
 	if (h->remade.kept == h->remade.n || is_lost)
 		return 0;
-	sql_add(&s,
-		"INSERT OR REPLACE INTO \"_synod_%lld_table\""
-		"(tab, generation) VALUES (0, %lld)",
+	int rc = sqlite_db_execf(
+		&h->db, e,
+		"INSERT OR REPLACE INTO \"_synod_%lld_table\"(tab, generation) "
+		"VALUES (0, %lld)",
 		(long long)h->mark.id, (long long)h->remade.n);
-	int rc = sqlite_db_exec(&h->db, s.text, e);
-	sql_free(&s);
 	if (rc == 0)
 		h->remade.kept = h->remade.n;
 	return rc;
@@ -77,19 +75,16 @@ int sqlite_remade_look(struct capture_handle *h, const struct captured *t,
 	*is = false;
 	if (!h->remade.is_due || !c)
 		return 0;
-	sql_add(&s, "SELECT NOT EXISTS (SELECT 1 FROM ");
-	sqlite_sql_name(&s, table->name);
+	sqlite_sql_add(&s, "SELECT NOT EXISTS (SELECT 1 FROM {%s}",
+		       table->name);
 	/* What we write ourselves has no record but that of its end. */
-	sql_add(&s,
-		") OR (NOT EXISTS (SELECT 1 FROM \"_synod_%lld_change\""
-		" WHERE seq > %lld AND op = %d)"
-		" AND EXISTS (SELECT 1 FROM ",
-		id, (long long)h->at.seq, (int)TRIGGERS_ECHO);
-	sqlite_sql_name(&s, table->name);
-	sql_add(&s, " AS t WHERE t.");
-	sqlite_sql_name(&s, c->name);
-	sql_add(&s, " IS NOT (%s) AND t.", c->preset ? c->preset : "NULL");
-	sqlite_sql_name(&s, t->ct.side->columns[0]);
+	sqlite_sql_add(&s,
+		       ") OR (NOT EXISTS (SELECT 1 FROM \"_synod_%lld_change\" "
+		       "WHERE seq > %lld AND op = %d) AND EXISTS (SELECT 1 "
+		       "FROM {%s} AS t WHERE t.{%s} IS NOT (%s) AND t.{%s}",
+		       id, (long long)h->at.seq, (int)TRIGGERS_ECHO,
+		       table->name, c->name, c->preset ? c->preset : "NULL",
+		       t->ct.side->columns[0]);
 	sql_add(&s,
 		" NOT IN (SELECT c0 FROM \"_synod_%lld_change\""
 		" WHERE seq > %lld AND tab = %u AND c0 IS NOT NULL)))",

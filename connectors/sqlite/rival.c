@@ -15,13 +15,10 @@ static void build(struct sql *s, const struct applied *t,
 		else
 			sqlite_sql_name(s, t->ct->side->columns[i]);
 	}
-	sql_add(s, " FROM ");
-	sqlite_sql_name(s, t->ct->side->table);
-	for (size_t i = 0; i < key->n; i++) {
-		sql_add(s, i ? " AND " : " WHERE ");
-		sqlite_sql_name(s, t->ct->side->columns[key->fields[i]]);
-		sql_add(s, " = ?%zu", i + 1);
-	}
+	sqlite_sql_add(s, " FROM {%s}", t->ct->side->table);
+	for (size_t i = 0; i < key->n; i++)
+		sqlite_sql_add(s, "%s{%s} = ?%zu", i ? " AND " : " WHERE ",
+			       t->ct->side->columns[key->fields[i]], i + 1);
 }
 
 static int bind(sqlite3_stmt *stmt, const struct applied *t,

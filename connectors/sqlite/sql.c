@@ -1,5 +1,18 @@
 #include "connectors/sqlite/sql.h"
 
+/* A column without affinity tells a number from its text. */
+const struct sql_dialect sqlite_sql_dialect = {'"', " AND ", sqlite_sql_literal,
+					       1u << VALUE_INT64};
+
+void sqlite_sql_add(struct sql *s, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(s, &sqlite_sql_dialect, fmt, args);
+	va_end(args);
+}
+
 void sqlite_sql_name(struct sql *s, const char *name)
 {
 	sql_quote(s, name, '"');
@@ -10,12 +23,8 @@ void sqlite_sql_literal(struct sql *s, const char *text)
 	sql_quote(s, text, '\'');
 }
 
-/* A column without affinity tells a number from its text. */
 void sqlite_sql_slice(struct sql *s, const char *begin,
 		      const Synod__Definition__Side *side)
 {
-	static const struct sql_dialect dialect = {
-		'"', " AND ", sqlite_sql_literal, 1u << VALUE_INT64};
-
-	sql_slice(s, &dialect, begin, side);
+	sql_slice(s, &sqlite_sql_dialect, begin, side);
 }

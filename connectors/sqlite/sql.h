@@ -5,6 +5,12 @@
 
 #include "connectors/sql/sql.h"
 
+extern const struct sql_dialect sqlite_sql_dialect;
+
+/* As sql_format: {%s} is a name, {%s.%s} a table, {'%s'} a text. */
+__attribute__((format(printf, 2, 3))) void sqlite_sql_add(struct sql *s,
+							  const char *fmt, ...);
+
 void sqlite_sql_name(struct sql *s, const char *name);    /* "a ""b""" */
 void sqlite_sql_literal(struct sql *s, const char *text); /* 'it''s' */
 /* As sql_slice. */

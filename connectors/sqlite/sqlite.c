@@ -178,16 +178,10 @@ static const char *refuses(const struct connector_column *column,
 static int forget_checkpoint(struct db *db, const struct connector_target *t,
 			     uint32_t task_id, struct err *e)
 {
-	struct sql s = {0};
-
-	sql_add(&s,
-		"DELETE FROM \"_synod_checkpoint\" WHERE task = %u"
-		" AND cluster = ",
-		task_id);
-	sqlite_sql_literal(&s, t->cluster);
-	int rc = sqlite_db_exec(db, s.text, e);
-	sql_free(&s);
-	return rc;
+	return sqlite_db_execf(db, e,
+			       "DELETE FROM \"_synod_checkpoint\" WHERE task = "
+			       "%u AND cluster = {'%s'}",
+			       task_id, t->cluster);
 }
 
 static int forget_capture(struct db *db, const struct connector_target *t,

@@ -26,16 +26,14 @@ int sqlite_start_behind(struct capture_handle *h, int64_t time,
 			struct position *p, struct err *e)
 {
 	const long long id = (long long)h->mark.id;
-	struct sql s = {0};
 	int64_t seq = 0, at = 0;
 
-	sql_add(&s,
-		"SELECT coalesce((SELECT seq FROM \"_synod_%lld_change\""
-		" WHERE at <= %lld ORDER BY seq DESC LIMIT 1),"
-		" (SELECT min(seq) FROM \"_synod_%lld_change\"))",
+	int rc = sqlite_db_numberf(
+		&h->db, &seq, e,
+		"SELECT coalesce((SELECT seq FROM \"_synod_%lld_change\" WHERE "
+		"at <= %lld ORDER BY seq DESC LIMIT 1), (SELECT min(seq) FROM "
+		"\"_synod_%lld_change\"))",
 		id, (long long)time, id);
-	int rc = sqlite_db_number(&h->db, s.text, 0, &seq, e);
-	sql_free(&s);
 	if (rc == 0)
 		rc = time_of(h, seq, &at, e);
 	if (rc)
@@ -64,13 +62,12 @@ int sqlite_start_has(struct capture_handle *h, int64_t seq, int64_t at,
 static int is_purged(struct capture_handle *h, int64_t seq, bool *is,
 		     struct err *e)
 {
-	struct sql s = {0};
 	int64_t purged = 0;
 
-	sql_add(&s, "SELECT purged FROM \"_synod_capture\" WHERE id = %lld",
+	int rc = sqlite_db_numberf(
+		&h->db, &purged, e,
+		"SELECT purged FROM \"_synod_capture\" WHERE id = %lld",
 		(long long)h->mark.id);
-	int rc = sqlite_db_number(&h->db, s.text, 0, &purged, e);
-	sql_free(&s);
 	if (rc == 0)
 		*is = purged >= seq;
 	return rc;
@@ -121,9 +118,8 @@ enum position_heal sqlite_start_heal_of(struct capture_handle *h,
 
 	if (!t->ct.is_two_way)
 		return POSITION_HEALING;
-	sql_add(&s, "SELECT EXISTS (SELECT 1 FROM ");
-	sqlite_sql_name(&s, t->ct.side->table);
-	sql_add(&s, ")");
+	sqlite_sql_add(&s, "SELECT EXISTS (SELECT 1 FROM {%s})",
+		       t->ct.side->table);
 	(void)sqlite_db_number(&h->db, s.text, 1, &has_any, NULL);
 	sql_free(&s);
 	return has_any ? POSITION_HEALING : POSITION_RESTORING;

@@ -58,19 +58,16 @@ static void create_echo(const struct triggers *g, struct sql *s)
 {
 	long long id = (long long)g->id;
 
-	sql_add(s,
-		"CREATE TRIGGER IF NOT EXISTS \"_synod_%lld_echo\""
-		" AFTER UPDATE ON \"_synod_checkpoint\" WHEN NEW.cluster = ",
-		id);
-	sqlite_sql_literal(s, g->target->cluster);
-	sql_add(s,
-		" AND NEW.task %% 64 = %u"
-		" AND NEW.applied_index <> OLD.applied_index BEGIN"
-		" INSERT INTO \"_synod_%lld_change\"(op, tab, at, total, c0)"
-		" VALUES (%d, NEW.task, %s, total_changes(),"
-		" NEW.applied_index); END;",
-		g->target->connection->id % TASK_LOW, id, (int)TRIGGERS_ECHO,
-		sqlite_triggers_at);
+	sqlite_sql_add(
+		s,
+		"CREATE TRIGGER IF NOT EXISTS \"_synod_%lld_echo\" AFTER "
+		"UPDATE ON \"_synod_checkpoint\" WHEN NEW.cluster = {'%s'} AND "
+		"NEW.task %% 64 = %u AND NEW.applied_index <> "
+		"OLD.applied_index BEGIN INSERT INTO "
+		"\"_synod_%lld_change\"(op, tab, at, total, c0) VALUES (%d, "
+		"NEW.task, %s, total_changes(), NEW.applied_index); END;",
+		id, g->target->cluster, g->target->connection->id % TASK_LOW,
+		id, (int)TRIGGERS_ECHO, sqlite_triggers_at);
 }
 
 bool sqlite_triggers_tell(const struct connector_table *ct)
@@ -149,8 +146,7 @@ static bool are_same(const struct triggers *g, const struct connector_table *ct,
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
 		sql_clear(&text);
-		sql_add(&text, "CREATE TRIGGER ");
-		sqlite_sql_name(&text, name);
+		sqlite_sql_add(&text, "CREATE TRIGGER {%s}", name);
 		sql_add(&text, "%s", x->event[i].text);
 		are = sqlite_listing_find(&g->listing, name, &found) &&
 		      strcmp(found.sql, text.text) == 0;
@@ -224,9 +220,8 @@ static int drop(const struct triggers *g, struct sql *query, const char *what,
 	int rc = sqlite_db_prepare(g->db, query->text, &stmt, e);
 
 	while (rc == 0 && (rc = sqlite_db_step(g->db, stmt, e)) == 1) {
-		sql_add(&s, "DROP %s ", what);
-		sqlite_sql_name(&s, (const char *)sqlite3_column_text(stmt, 0));
-		sql_add(&s, ";");
+		sqlite_sql_add(&s, "DROP %s {%s};", what,
+			       (const char *)sqlite3_column_text(stmt, 0));
 		rc = 0;
 	}
 	sqlite3_finalize(stmt);
@@ -256,15 +251,12 @@ static void create_spare(struct sql *s, const struct triggers *g,
 		       (long long)g->id, table_id);
 	sql_add(s, "DROP TABLE IF EXISTS \"%s\"; CREATE TABLE \"%s\"", name,
 		name);
-	for (size_t i = 0; i < table->n; i++) {
-		sql_add(s, i ? ", " : "(");
-		sqlite_sql_name(s, table->columns[i].name);
-	}
+	for (size_t i = 0; i < table->n; i++)
+		sqlite_sql_add(s, "%s{%s}", i ? ", " : "(",
+			       table->columns[i].name);
 	sql_add(s, "); INSERT INTO \"%s\" VALUES ", name);
-	for (size_t i = 0; i < table->n; i++) {
-		sql_add(s, i ? ", " : "(");
-		sqlite_sql_literal(s, TRIGGERS_UNTOLD);
-	}
+	for (size_t i = 0; i < table->n; i++)
+		sqlite_sql_add(s, "%s{'%s'}", i ? ", " : "(", TRIGGERS_UNTOLD);
 	sql_add(s, ");");
 }
 
@@ -290,9 +282,8 @@ static int create(const struct triggers *g, const struct connector_table *ct,
 		if (!x->event[i].len)
 			continue;
 		trigger_name(name, g, ct, x, (enum triggers_event)i);
-		sql_add(&s, "CREATE TRIGGER ");
-		sqlite_sql_name(&s, name);
-		sql_add(&s, "%s;", x->event[i].text);
+		sqlite_sql_add(&s, "CREATE TRIGGER {%s}%s;", name,
+			       x->event[i].text);
 	}
 	int rc = run(g, &s, e);
 	sql_free(&s);
@@ -302,18 +293,15 @@ static int create(const struct triggers *g, const struct connector_table *ct,
 static int new_generation(const struct triggers *g, uint32_t table_id,
 			  struct err *e)
 {
-	struct sql s = {0};
 	long long id = (long long)g->id;
 
-	sql_add(&s,
-		"UPDATE \"_synod_capture\" SET generation = generation + 1"
-		" WHERE id = %lld;"
-		"INSERT OR REPLACE INTO \"_synod_%lld_table\" SELECT %u,"
-		" generation FROM \"_synod_capture\" WHERE id = %lld;",
+	return sqlite_db_execf(
+		g->db, e,
+		"UPDATE \"_synod_capture\" SET generation = generation + 1 "
+		"WHERE id = %lld;INSERT OR REPLACE INTO \"_synod_%lld_table\" "
+		"SELECT %u, generation FROM \"_synod_capture\" WHERE id = "
+		"%lld;",
 		id, id, table_id, id);
-	int rc = run(g, &s, e);
-	sql_free(&s);
-	return rc;
 }
 
 /* Does the trigger for deletes that the table has now record this field? */
@@ -343,13 +331,12 @@ static int widen_records(const struct triggers *g,
 			"UPDATE \"_synod_%lld_change\" AS r SET c%u ="
 			" (SELECT CASE WHEN count(*) THEN max(%c%u) ELSE ",
 			id, field, sqlite_triggers_tell(ct) ? 'b' : 'c', field);
-		sqlite_sql_literal(&s, TRIGGERS_UNTOLD);
-		sql_add(&s,
-			" END FROM \"_synod_%lld_change\" AS u WHERE"
-			" u.seq = r.seq + 1 AND u.tab = r.tab AND"
-			" r.op %% %d = %d AND u.op %% %d = %d)",
-			id, TRIGGERS_OPS, TRIGGERS_BEFORE, TRIGGERS_OPS,
-			TRIGGERS_UPDATE);
+		sqlite_sql_add(&s,
+			       "{'%s'} END FROM \"_synod_%lld_change\" AS u "
+			       "WHERE u.seq = r.seq + 1 AND u.tab = r.tab AND "
+			       "r.op %% %d = %d AND u.op %% %d = %d)",
+			       TRIGGERS_UNTOLD, id, TRIGGERS_OPS,
+			       TRIGGERS_BEFORE, TRIGGERS_OPS, TRIGGERS_UPDATE);
 		sql_add(&s,
 			" WHERE tab = %u AND op %% %d IN (%d, %d) AND"
 			" c%u IS NULL AND NOT ",

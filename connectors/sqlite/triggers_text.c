@@ -80,8 +80,7 @@ static void rows(struct sql *s, const struct maker *m)
 	sql_add(s, " FROM ");
 	if (m->has_spare)
 		sql_add(s, "(SELECT t.*, f.* FROM ");
-	sqlite_sql_name(s, m->table->name);
-	sql_add(s, " AS t");
+	sqlite_sql_add(s, "{%s} AS t", m->table->name);
 	if (!m->has_spare)
 		return;
 	sql_add(s, ", ");
@@ -95,8 +94,7 @@ static void value(struct sql *s, const struct maker *m, const char *row,
 		  const char *name)
 {
 	sql_add(s, m->has_spare ? "(SELECT %s." : "%s.", row);
-	sqlite_sql_name(s, name);
-	sql_add(s, m->has_spare ? ")" : "");
+	sqlite_sql_add(s, "{%s}%s", name, m->has_spare ? ")" : "");
 }
 
 /* The two rows have the same key. IS, for a key may be NULL in SQLite. */
@@ -171,11 +169,10 @@ static void head(struct sql *s, const struct maker *m, const char *event)
 	char side[BOOKKEEPING_NAME_MAX];
 
 	sqlite_bookkeeping_name(m->g->target, side);
-	sql_add(s, " %s ON ", event);
-	sqlite_sql_name(s, m->table->name);
-	sql_add(s, " WHEN (SELECT applying FROM \"_synod_state\") IS NOT ");
-	sqlite_sql_literal(s, side);
-	sql_add(s, " BEGIN");
+	sqlite_sql_add(s,
+		       " %s ON {%s} WHEN (SELECT applying FROM "
+		       "\"_synod_state\") IS NOT {'%s'} BEGIN",
+		       event, m->table->name, side);
 }
 
 /* -- suspects --------------------------------------------------------------
@@ -222,18 +219,13 @@ static void suspect(struct sql *s, const struct maker *m, const char *around)
 static void same_value(struct sql *s, const struct maker *m,
 		       const struct table_index_column *c)
 {
-	sql_add(s, " AND t.");
-	sqlite_sql_name(s, c->name);
-	sql_add(s, " = ");
+	sqlite_sql_add(s, " AND t.{%s} = ", c->name);
 	value(s, m, "NEW", c->name);
-	sql_add(s, " COLLATE ");
-	sqlite_sql_name(s, c->collation);
+	sqlite_sql_add(s, " COLLATE {%s}", c->collation);
 	if (!m->has_spare)
 		return;
-	sql_add(s, " AND t.");
-	sqlite_sql_name(s, c->name);
-	sql_add(s, " IS NOT ");
-	sqlite_sql_literal(s, TRIGGERS_UNTOLD);
+	sqlite_sql_add(s, " AND t.{%s} IS NOT {'%s'}", c->name,
+		       TRIGGERS_UNTOLD);
 }
 
 /* An update is not in its own way. Of an insert nobody knows the key yet:
@@ -278,9 +270,9 @@ static void verify(struct sql *s, const struct maker *m, bool is_update)
 	record(s, m, TRIGGERS_DELETE, "s");
 	sql_add(s, " FROM ");
 	own_name(s, m, "suspect");
-	sql_add(s, " AS s WHERE NOT EXISTS (SELECT 1 FROM ");
-	sqlite_sql_name(s, m->table->name);
-	sql_add(s, " AS t WHERE ");
+	sqlite_sql_add(s,
+		       " AS s WHERE NOT EXISTS (SELECT 1 FROM {%s} AS t WHERE ",
+		       m->table->name);
 	same_key(s, m, "t", "s");
 	sql_add(s, ")");
 	if (is_update) {
