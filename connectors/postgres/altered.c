@@ -67,8 +67,7 @@ static int call(struct session *s, const struct altered_spec *p,
 	for (size_t i = 0; i < p->n; i++)
 		sql_add(&list, "%s%" PRIu32, i ? "," : "", p->tables[i].oid);
 	sql_add(&list, "}");
-	const struct session_call call = {text, 1, {list.text}};
-	int error = pg_session_call(s, &call, out, e);
+	int error = pg_session_query_with(s, text, list.text, out, e);
 	sql_free(&list);
 	return error;
 }

@@ -148,17 +148,16 @@ static int set_path(struct apply_handle *h, struct err *e)
 		pg_sql_add(&path, "{%s}, ", s->schema);
 	}
 	sql_add(&path, "public");
-	const struct session_call call = {
+	static const char query[] =
 		"select set_config('search_path', coalesce((select substr("
 		"line, length('search_path=') + 1) from pg_db_role_setting, "
 		"unnest(setconfig) as line where line like 'search_path=%' "
 		"and setrole in (0, current_user::regrole) and setdatabase in "
 		"(0, (select oid from pg_database where datname = "
 		"current_database())) order by setrole = 0, setdatabase = 0 "
-		"limit 1), $1) || ', ' || " PG_SQL_EXTENSIONS ", false)",
-		1,
-		{path.text}};
-	int error = pg_session_call(&h->session, &call, NULL, e);
+		"limit 1), $1) || ', ' || " PG_SQL_EXTENSIONS ", false)";
+	int error =
+		pg_session_query_with(&h->session, query, path.text, NULL, e);
 	sql_free(&path);
 	return error;
 }
@@ -203,10 +202,8 @@ int pg_apply_flush(struct apply_handle *h, struct err *e)
  * Only a table of its own has rows that name their writer. */
 static int watch_writers(struct apply_handle *h, struct err *e)
 {
-	const struct session_call call = {
-		"select txid_snapshot_xmax(txid_current_snapshot())", 0, {0}};
 	bool is_wanted = false;
-	PGresult *r;
+	uint64_t next;
 
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		is_wanted |= h->setup.tables[i].is_two_way &&
@@ -217,15 +214,15 @@ static int watch_writers(struct apply_handle *h, struct err *e)
 					     &h->has_marks, e);
 	if (error || !h->has_marks)
 		return error;
-	error = pg_session_call(&h->session, &call, &r, e);
+	error = pg_session_number(
+		&h->session,
+		"select txid_snapshot_xmax(txid_current_snapshot())", &next, e);
 	if (error)
 		return error;
-	const uint64_t next = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
 	const uint64_t promoted =
 		pg_history_full_xid((uint32_t)h->setup.writer, next) + 1;
 	pg_writers_begin(&h->writers,
 			 h->setup.writer && promoted < next ? promoted : next);
-	PQclear(r);
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		h->targets[i].tells_writers =
 			h->setup.tables[i].is_two_way &&

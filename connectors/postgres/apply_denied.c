@@ -56,7 +56,6 @@ static void find_table(struct apply_handle *h, const char **out)
 
 int pg_apply_denied(struct apply_handle *h, struct err *e)
 {
-	const struct session_call call = {grant_sql, 1, {h->session.denied}};
 	const char *table = h->at_work;
 	const struct err why = *e;
 	PGresult *r = NULL;
@@ -66,7 +65,9 @@ int pg_apply_denied(struct apply_handle *h, struct err *e)
 		return why.code;
 	if (h->session.denied_in)
 		find_table(h, &table);
-	if (!pg_session_call(&h->session, &call, &r, NULL) && PQntuples(r))
+	if (!pg_session_query_with(&h->session, grant_sql, h->session.denied,
+				   &r, NULL) &&
+	    PQntuples(r))
 		err_reword(e, why.code, "%s; run: %s", why.text,
 			   PQgetvalue(r, 0, 0));
 	PQclear(r);

@@ -20,7 +20,6 @@ static const char row_rules_sql[] =
 
 static int read_row_rules(struct apply_handle *h, struct err *e)
 {
-	struct session_call call = {row_rules_sql, 1, {0}};
 	PGresult *r = NULL;
 	struct sql oids;
 
@@ -28,8 +27,8 @@ static int read_row_rules(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		sql_add(&oids, "%s%u", i ? "," : "{", h->targets[i].schema.oid);
 	sql_add(&oids, "}");
-	call.params[0] = oids.text;
-	int error = pg_session_call(&h->session, &call, &r, e);
+	int error = pg_session_query_with(&h->session, row_rules_sql, oids.text,
+					  &r, e);
 	if (!error)
 		h->row_rules =
 			arena_strdup(&h->schema_arena, PQgetvalue(r, 0, 0));

@@ -72,8 +72,6 @@ static int open_source(struct spanning *x, struct err *e)
 static int take_snapshot(struct spanning *x, struct err *e)
 {
 	struct session *from = &x->h->source->session;
-	const struct session_call call = {
-		"select pg_current_snapshot()::text", 0, {NULL}};
 	const struct bytes *token = &x->span.token, *wanted = &x->span.snapshot;
 	char text[64];
 	PGresult *r;
@@ -86,7 +84,8 @@ static int take_snapshot(struct spanning *x, struct err *e)
 				"only; set transaction snapshot {'%s'}",
 				text);
 	if (!error)
-		error = pg_session_call(from, &call, &r, e);
+		error = pg_session_query(
+			from, "select pg_current_snapshot()::text", &r, e);
 	if (error)
 		return error;
 	const struct bytes is = {(const uint8_t *)PQgetvalue(r, 0, 0),
@@ -101,23 +100,16 @@ static int take_snapshot(struct spanning *x, struct err *e)
  * older snapshots. */
 static int check_rows(struct session *from, uint32_t oid, struct err *e)
 {
-	char text[16];
-	const struct session_call call = {
+	int n = pg_session_count_with(
+		from,
 		"select 1 from pg_class where oid = $1::oid and relfilenode = "
 		"pg_relation_filenode(oid)",
-		1,
-		{text}};
-	PGresult *r;
+		oid, e);
 
-	snprintf(text, sizeof text, "%" PRIu32, oid);
-	int error = pg_session_call(from, &call, &r, e);
-	if (error)
-		return error;
-	if (PQntuples(r) != 1)
-		error = err_set(e, ERR_SCHEMA,
-				"its rows were written anew meanwhile");
-	PQclear(r);
-	return error;
+	if (n == 0)
+		return err_set(e, ERR_SCHEMA,
+			       "its rows were written anew meanwhile");
+	return n < 0 ? n : 0;
 }
 
 /* Are the rows those of the snapshot, and has each column the type that ours

@@ -49,13 +49,12 @@ static int read_values(struct apply_handle *h, struct apply_target *t,
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
 	char oid[16];
-	const struct session_call call = {values_sql, 1, {oid}};
 	PGresult *r = NULL;
 
 	if (t->spares)
 		return 0;
 	snprintf(oid, sizeof oid, "%u", t->schema.oid);
-	int error = pg_session_call(&h->session, &call, &r, e);
+	int error = pg_session_query_with(&h->session, values_sql, oid, &r, e);
 	if (!error) {
 		t->spares = arena_alloc(&h->schema_arena, size);
 		memset(t->spares, 0, size);

@@ -27,13 +27,12 @@ int pg_capture_side(struct capture_handle *h, struct err *e)
 /* A standby decodes nothing (PostgreSQL 15), and its slots are not ours. */
 static int check_server(struct capture_handle *h, struct err *e)
 {
-	struct session_call call = {
-		"select pg_is_in_recovery(), current_setting('wal_level')",
-		0,
-		{NULL}};
 	PGresult *r;
 
-	int error = pg_session_call(&h->side, &call, &r, e);
+	int error = pg_session_query(
+		&h->side,
+		"select pg_is_in_recovery(), current_setting('wal_level')", &r,
+		e);
 	if (error)
 		return error;
 	if (PQgetvalue(r, 0, 0)[0] == 't')

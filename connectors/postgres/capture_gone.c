@@ -15,18 +15,11 @@
 /* 1: the publication still has what it was, or we took it out. */
 static int is_kept(struct capture_handle *h, uint32_t member, struct err *e)
 {
-	char oid[16];
-	const struct session_call call = {
-		"select from pg_publication_rel where oid = $1::oid", 1, {oid}};
-	PGresult *r;
+	int n = pg_session_count_with(
+		&h->side, "select from pg_publication_rel where oid = $1::oid",
+		member, e);
 
-	snprintf(oid, sizeof oid, "%" PRIu32, member);
-	int error = pg_session_call(&h->side, &call, &r, e);
-	if (error)
-		return error;
-	int n = PQntuples(r);
-	PQclear(r);
-	return n > 0 ? 1 : pg_publication_took_out(&h->side, member, e);
+	return n ? n : pg_publication_took_out(&h->side, member, e);
 }
 
 static int dropped(const struct connector_table *t, struct err *e)

@@ -79,13 +79,11 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 	PGresult *r = NULL;
 
 	snprintf(oid, sizeof oid, "%u", h->schemas[table].oid);
-	const struct session_call call = {
+	static const char query[] =
 		"select prosrc from pg_trigger t join pg_proc p on p.oid = "
 		"tgfoid where tgrelid = $1::oid and not tgisinternal and "
-		"tgenabled in ('O', 'A') order by tgname",
-		1,
-		{oid}};
-	if (pg_session_call(&h->side, &call, &r, NULL))
+		"tgenabled in ('O', 'A') order by tgname";
+	if (pg_session_query_with(&h->side, query, oid, &r, NULL))
 		return;
 	for (int i = 0; i < PQntuples(r); i++)
 		references_ask(found, h->setup.tables, h->setup.n_tables,
@@ -193,20 +191,17 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 /* Its commits are stamped by this clock. */
 static int look_clock(struct capture_handle *h, struct err *e)
 {
-	const struct session_call call = {
-		.sql = "SELECT (extract(epoch FROM clock_timestamp()) * "
-		       "1000000)::bigint"};
 	int64_t asked_us = connector_wall_us();
-	PGresult *r;
-	int error = pg_session_call(&h->side, &call, &r, e);
+	uint64_t us;
 
-	if (error)
-		return error;
-	capture_figures_clock(&h->figures, asked_us,
-			      strtoll(PQgetvalue(r, 0, 0), NULL, 10),
-			      connector_wall_us());
-	PQclear(r);
-	return 0;
+	int error = pg_session_number(&h->side,
+				      "SELECT (extract(epoch FROM "
+				      "clock_timestamp()) * 1000000)::bigint",
+				      &us, e);
+	if (!error)
+		capture_figures_clock(&h->figures, asked_us, (int64_t)us,
+				      connector_wall_us());
+	return error;
 }
 
 static int look_around(struct capture_handle *h, struct err *e)

@@ -73,10 +73,6 @@ static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 					  .kind = SESSION_PLAIN,
 					  .name = "synod:load",
 					  .is_local = true};
-	const struct session_call call = {
-		"select pg_current_snapshot()::text, pg_export_snapshot()",
-		0,
-		{NULL}};
 
 	int error = pg_session_is_open(s) ? 0 : pg_session_open(s, &spec, e);
 	/* By itself: statements that are sent together are one transaction. */
@@ -86,7 +82,11 @@ static int begin_snapshot(struct capture_handle *h, PGresult **r, struct err *e)
 			"set idle_in_transaction_session_timeout = %d; begin "
 			"isolation level repeatable read read only",
 			SPANS_IDLE_MS);
-	return error ? error : pg_session_call(s, &call, r, e);
+	return error ? error
+		     : pg_session_query(s,
+					"select pg_current_snapshot()::text, "
+					"pg_export_snapshot()",
+					r, e);
 }
 
 /* 1: it is open; 0: not now, try again. */
@@ -142,7 +142,6 @@ static int touch(struct spans *s, struct err *e)
 static uint64_t span_rows(struct capture_handle *h)
 {
 	const struct schema_table *t = h->load.fetch.schema;
-	struct session_call call = {"", 0, {NULL}};
 	PGresult *r = NULL;
 	struct sql sql = {0};
 	uint64_t n = 0;
@@ -153,8 +152,7 @@ static uint64_t span_rows(struct capture_handle *h)
 		t->oid);
 	pg_schema_rows(t, &sql);
 	sql_add(&sql, " limit %d) as r)", SPANS_SAMPLE);
-	call.sql = sql.text;
-	if (!pg_session_call(&h->side, &call, &r, NULL) &&
+	if (!pg_session_query(&h->side, sql.text, &r, NULL) &&
 	    strtoull(PQgetvalue(r, 0, 0), NULL, 10) >= SPANS_TABLE_BYTES)
 		n = SPANS_BYTES / strtoull(PQgetvalue(r, 0, 1), NULL, 10) + 1;
 	PQclear(r);

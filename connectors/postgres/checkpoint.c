@@ -101,8 +101,6 @@ static int refused(const struct options *o, int error, struct err *e)
 int pg_checkpoint_ensure(struct session *s, const struct options *o,
 			 struct err *e)
 {
-	struct session_call has_schema = {
-		"select from pg_namespace where nspname = $1", 1, {o->schema}};
 	bool is_there = false;
 	struct sql sql;
 	PGresult *r;
@@ -110,7 +108,9 @@ int pg_checkpoint_ensure(struct session *s, const struct options *o,
 	int error = pg_checkpoint_exists(s, o, &is_there, e);
 	if (error || is_there)
 		return error;
-	error = pg_session_call(s, &has_schema, &r, e);
+	error = pg_session_query_with(
+		s, "select from pg_namespace where nspname = $1", o->schema, &r,
+		e);
 	if (error)
 		return error;
 	sql_init(&sql);

@@ -8,15 +8,13 @@
 /* It compares what lower() gives. */
 static int make(struct session *s, const char *collation, struct err *e)
 {
-	const struct session_call call = {
+	static const char query[] =
 		"select n, lower(chr(n)) from generate_series(1, case "
 		"current_setting('server_encoding') when 'UTF8' then 131071 "
-		"else 127 end) n where n not between 55296 and 57343",
-		0,
-		{NULL}};
+		"else 127 end) n where n not between 55296 and 57343";
 	PGresult *r;
 
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_query(s, query, &r, e);
 	if (error)
 		return error;
 	struct fold *f = fold_new(collation, false);

@@ -461,15 +461,14 @@ int pg_fetch_judge(const PGresult *r, struct session *s,
 		   const struct history *h, struct fetch_point *out,
 		   struct err *e)
 {
-	struct session_call call = {
-		"select pg_current_wal_insert_lsn()", 0, {NULL}};
 	struct fetch_point p = {0};
 	PGresult *lsn;
 
 	if (!pg_history_snapshot_parse(PQgetvalue(r, 0, FETCH_SNAPSHOT),
 				       &p.snapshot))
 		return err_set(e, ERR_CORRUPT, "a snapshot that is none");
-	int error = pg_session_call(s, &call, &lsn, e);
+	int error = pg_session_query(s, "select pg_current_wal_insert_lsn()",
+				     &lsn, e);
 	if (error) {
 		pg_fetch_point_free(&p);
 		return error;

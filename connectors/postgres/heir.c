@@ -113,7 +113,6 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 {
 	const struct schema_table *t = p->schema;
 	struct arena *arena = p->arena;
-	char oid[16];
 	PGresult *r;
 
 	*out = (struct heir_table){.has_rules = t->has_rules,
@@ -122,9 +121,7 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 	out->table = pg_sql_print(arena, "{%s.%s}", t->schema, t->name);
 	if (!t->is_referenced)
 		return 0;
-	snprintf(oid, sizeof oid, "%u", t->oid);
-	const struct session_call call = {references_sql, 1, {oid}};
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_session_look(s, references_sql, t->oid, &r, e);
 	if (error)
 		return error;
 	struct heir_reference *list =

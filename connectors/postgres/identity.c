@@ -12,12 +12,6 @@
 int pg_identity_is_ours(struct session *s, const struct schema_table *t,
 			struct err *e)
 {
-	char oid[16];
-	const struct session_call call = {
-		"select from pg_publication_rel r where prrelid = $1::oid and "
-		"to_jsonb(r) ->> 'prattrs' is not null",
-		1,
-		{oid}};
 	bool is_wanted = false, has_generated = false;
 	PGresult *r = NULL;
 
@@ -29,8 +23,11 @@ int pg_identity_is_ours(struct session *s, const struct schema_table *t,
 	if (!is_wanted || has_generated || !t->is_owned || t->kind != 'r' ||
 	    t->identity != 'd' || !t->identity_has_key)
 		return 0;
-	snprintf(oid, sizeof oid, "%u", t->oid);
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_session_look(
+		s,
+		"select from pg_publication_rel r where prrelid = $1::oid and "
+		"to_jsonb(r) ->> 'prattrs' is not null",
+		t->oid, &r, e);
 	if (error)
 		return error;
 	bool is_listed = PQntuples(r) > 0;
@@ -59,16 +56,16 @@ int pg_identity_look(struct session *s, const struct schema_table *schemas,
 		     size_t n, struct err *e)
 {
 	enum { VIRTUAL_FROM = 180000 };
-	static const struct session_call call = {
-		.sql = "select c.oid, a.attname from pg_class c join "
-		       "pg_attribute a on a.attrelid = c.oid where "
-		       "c.relreplident = 'f' and a.attgenerated = 'v' and not "
-		       "a.attisdropped"};
+	static const char query[] =
+		"select c.oid, a.attname from pg_class c join "
+		"pg_attribute a on a.attrelid = c.oid where "
+		"c.relreplident = 'f' and a.attgenerated = 'v' and not "
+		"a.attisdropped";
 	PGresult *r;
 	int error = 0;
 
 	if (PQserverVersion(s->conn) < VIRTUAL_FROM ||
-	    pg_session_call(s, &call, &r, NULL))
+	    pg_session_query(s, query, &r, NULL))
 		return 0;
 	for (int i = 0; i < PQntuples(r) && !error; i++)
 		for (size_t j = 0; j < n && !error; j++) {

@@ -21,16 +21,6 @@ static const char heads_sql[] =
 	"i.indrelid and a.attnum = i.indkey[0] where i.indrelid = $1::oid and "
 	"i.indisvalid and i.indpred is null";
 
-static int ask(struct session *s, const char *sql, const struct schema_table *t,
-	       PGresult **out, struct err *e)
-{
-	char oid[16];
-	const struct session_call call = {sql, 1, {oid}};
-
-	snprintf(oid, sizeof oid, "%u", t->oid);
-	return pg_session_call_cached(s, &call, out, e);
-}
-
 static bool is_own(const struct schema_table *t,
 		   const struct connector_table *planned)
 {
@@ -71,7 +61,7 @@ int pg_key_adopt(struct session *s, const struct connector_table *planned,
 
 	if (!unique_is_of_copy(planned) || is_own(t, planned))
 		return 0;
-	int error = ask(s, uniques_sql, t, &r, e);
+	int error = pg_session_look(s, uniques_sql, t->oid, &r, e);
 	if (error)
 		return error;
 	t->key = best_of(r, t, planned);
@@ -109,7 +99,7 @@ static int check_head(const struct preflight *p, const struct schema_table *t,
 	bool has_head = false;
 	PGresult *r;
 
-	int error = ask(p->session, heads_sql, t, &r, e);
+	int error = pg_session_look(p->session, heads_sql, t->oid, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

@@ -41,19 +41,15 @@ void pg_load_free(struct load *l)
 
 int pg_load_start(struct load *l, struct session *s, struct err *e)
 {
-	struct session_call call = {
-		"select pg_snapshot_xmax(pg_current_snapshot())", 0, {NULL}};
-	PGresult *r;
-
 	pg_load_drop(l);
 	l->fetch = (struct fetch){0};
 	l->is_apart = false;
 	l->kept_xmin = 0;
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_number(
+		s, "select pg_snapshot_xmax(pg_current_snapshot())",
+		&l->newest_xid, e);
 	if (error)
 		return error;
-	l->newest_xid = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
-	PQclear(r);
 	history_free(&l->history);
 	/* Transactions before it may have written before the stream told of it,
 	 * so a snapshot must see all of them ended. */

@@ -85,8 +85,8 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	put_end(&sql, t, "");
 	put_end(&sql, t, " desc");
 	put_touch(&sql, t);
-	const struct session_call call = {sql.text, 1, {name.text}};
-	int error = pg_session_call(&h->session, &call, &r, e);
+	int error =
+		pg_session_query_with(&h->session, sql.text, name.text, &r, e);
 	sql_free(&sql);
 	sql_free(&name);
 	if (error)

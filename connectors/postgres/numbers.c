@@ -224,8 +224,7 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 		sql_add(&oids, "%s%u", i ? "," : "{",
 			places[i].table->is_two_way ? places[i].oid : 0);
 	sql_add(&oids, n ? "}" : "{}");
-	const struct session_call call = {find_sql, 1, {oids.text}};
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_query_with(s, find_sql, oids.text, &r, e);
 	sql_free(&oids);
 	if (error)
 		return error;

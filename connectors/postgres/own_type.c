@@ -47,12 +47,9 @@ static const char types_sql[] =
 int pg_own_type_read(struct session *s, uint32_t oid, struct arena *arena,
 		     struct connector_schema *of, struct err *e)
 {
-	char number[16];
-	const struct session_call call = {types_sql, 1, {number}};
 	PGresult *r;
 
-	snprintf(number, sizeof number, "%u", oid);
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_session_look(s, types_sql, oid, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

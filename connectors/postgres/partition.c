@@ -9,21 +9,17 @@
 int pg_partition_lacks(struct session *s, const struct schema_table *t,
 		       const char **out, bool *stops, struct err *e)
 {
-	char oid[16];
-	const struct session_call call = {
+	static const char query[] =
 		"select exists (select from pg_event_trigger where evtname = "
 		"'" TRIGGER "' and evtenabled <> 'D'), exists (select from "
-		"pg_index where indrelid = $1::oid and indisprimary)",
-		1,
-		{oid}};
+		"pg_index where indrelid = $1::oid and indisprimary)";
 	PGresult *r = NULL;
 
 	*out = NULL;
 	*stops = false;
 	if (t->kind != 'p')
 		return 0;
-	snprintf(oid, sizeof oid, "%u", t->oid);
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_session_look(s, query, t->oid, &r, e);
 	if (error)
 		return error;
 	bool has_trigger = PQgetvalue(r, 0, 0)[0] == 't';

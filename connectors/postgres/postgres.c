@@ -44,13 +44,11 @@ static void hang_up(struct options *o, struct session *s)
 static int postgres_test(const struct connector_target *t, char *text,
 			 size_t cap, struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select 'PostgreSQL ' || current_setting('server_version') || "
 		"', database ' || current_database() || ', role ' || "
 		"current_user || case when pg_is_in_recovery() then ', "
-		"standby' else '' end",
-		0,
-		{NULL}};
+		"standby' else '' end";
 	struct options o;
 	struct session s;
 	PGresult *r;
@@ -58,7 +56,7 @@ static int postgres_test(const struct connector_target *t, char *text,
 	int error = dial(t, &o, &s, e);
 	if (error)
 		return error;
-	error = pg_session_call(&s, &call, &r, e);
+	error = pg_session_query(&s, query, &r, e);
 	if (!error) {
 		snprintf(text, cap, "%s%s", PQgetvalue(r, 0, 0),
 			 PQsslInUse(s.conn) ? ", TLS" : "");
@@ -88,17 +86,14 @@ static const char *postgres_account(const struct connector_target *t,
 static int describe_ties(struct session *s, uint32_t table,
 			 struct connector_schema *out, struct err *e)
 {
-	char oid[16];
-	const struct session_call call = {
+	PGresult *r;
+
+	int error = pg_session_look(
+		s,
 		"select pg_get_constraintdef(oid) from pg_constraint where "
 		"contype = 'c' and conrelid = $1::oid and cardinality(conkey) "
 		"> 1",
-		1,
-		{oid}};
-	PGresult *r;
-
-	snprintf(oid, sizeof oid, "%u", table);
-	int error = pg_session_call_cached(s, &call, &r, e);
+		table, &r, e);
 	if (error)
 		return error;
 	for (int i = 0; i < PQntuples(r); i++)

@@ -390,10 +390,6 @@ static int check_objects(const struct preflight *p,
 			 const struct schema_table *t,
 			 const struct connector_table *planned, struct err *e)
 {
-	static const struct session_call call = {
-		"select exists (select from pg_largeobject_metadata)",
-		0,
-		{NULL}};
 	const char *column = NULL;
 	PGresult *r;
 
@@ -403,7 +399,11 @@ static int check_objects(const struct preflight *p,
 		if (c && is_reference(c))
 			column = c->name;
 	}
-	int error = column ? pg_session_call(p->session, &call, &r, e) : 0;
+	int error = column ? pg_session_query(p->session,
+					      "select exists (select from "
+					      "pg_largeobject_metadata)",
+					      &r, e)
+			   : 0;
 	if (error || !column)
 		return error;
 	if (PQgetvalue(r, 0, 0)[0] == 't')
@@ -480,14 +480,13 @@ static int may_publish(const struct preflight *p,
 		       const struct publication_spec *spec, bool *out,
 		       struct err *e)
 {
-	struct session_call call = {
-		"select pg_has_role(pubowner, 'USAGE') from pg_publication "
-		"where pubname = $1",
-		1,
-		{p->options->publication}};
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error =
+		pg_session_query_with(p->session,
+				      "select pg_has_role(pubowner, 'USAGE') "
+				      "from pg_publication where pubname = $1",
+				      p->options->publication, &r, e);
 	if (error)
 		return error;
 	*out = PQntuples(r) > 0 ? PQgetvalue(r, 0, 0)[0] == 't' : s->can_create;

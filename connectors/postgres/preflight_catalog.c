@@ -13,11 +13,7 @@
 static int ask(const struct preflight *p, const struct schema_table *t,
 	       const char *sql, PGresult **out, struct err *e)
 {
-	char oid[16];
-
-	snprintf(oid, sizeof oid, "%u", t->oid);
-	struct session_call call = {sql, 1, {oid}};
-	return pg_session_call_cached(p->session, &call, out, e);
+	return pg_session_look(p->session, sql, t->oid, out, e);
 }
 
 const char *pg_preflight_key_name(const struct preflight *p,
@@ -40,16 +36,14 @@ const char *pg_preflight_key_name(const struct preflight *p,
 int pg_preflight_absent(const struct preflight *p, const char *name,
 			const char *text, struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select case relkind when 'f' then 'a foreign table' when 'v' "
 		"then 'a view' when 'm' then 'a materialized view' end from "
 		"pg_class where oid = to_regclass($1) and relkind in ('f', "
-		"'v', 'm')",
-		1,
-		{name}};
+		"'v', 'm')";
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error = pg_session_query_with(p->session, query, name, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0)

@@ -22,7 +22,7 @@ static enum managed provider_of(const char *role)
 static int look_at_server(const struct preflight *p,
 			  struct preflight_server *out, struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select pg_is_in_recovery(), current_setting('wal_level') = "
 		"'logical', (select rolreplication or rolsuper from pg_roles "
 		"where rolname = current_user) or exists (select from pg_roles "
@@ -39,12 +39,11 @@ static int look_at_server(const struct preflight *p,
 		"current_setting('max_wal_senders')::int + 4, "
 		"(select min(rolname) from pg_roles where rolname in "
 		"('rds_replication', 'cloudsqlsuperuser', 'azure_pg_admin')), "
-		"current_setting('default_transaction_read_only')",
-		1,
-		{p->options->slot}};
+		"current_setting('default_transaction_read_only')";
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error = pg_session_query_with(p->session, query, p->options->slot,
+					  &r, e);
 	if (error)
 		return error;
 	bool flags[6];
@@ -117,15 +116,13 @@ static void check_source_server(const struct preflight *p,
 static int check_keeping(const struct preflight *p, enum managed provider,
 			 struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select pg_size_bytes(current_setting('max_slot_wal_keep_size')"
 		") between 0 and 1073741823, "
-		"current_setting('max_slot_wal_keep_size')",
-		0,
-		{NULL}};
+		"current_setting('max_slot_wal_keep_size')";
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error = pg_session_query(p->session, query, &r, e);
 	if (error)
 		return error;
 	if (PQgetvalue(r, 0, 0)[0] == 't') {
@@ -147,13 +144,14 @@ static int check_keeping(const struct preflight *p, enum managed provider,
 static int check_resting(const struct preflight *p, enum managed provider,
 			 struct err *e)
 {
-	static const struct session_call call = {
-		.sql = "select t from current_setting("
-		       "'idle_replication_slot_timeout', true) t where "
-		       "t::interval between '1 s' and '23:59:59'"};
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error = pg_session_query(
+		p->session,
+		"select t from "
+		"current_setting('idle_replication_slot_timeout', true) t "
+		"where t::interval between '1 s' and '23:59:59'",
+		&r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
@@ -209,17 +207,15 @@ static int check_orphans(const struct preflight *p, struct err *e)
  * would wait for ourselves. The names of the others, as SQL has them. */
 static int check_synchronous(const struct preflight *p, struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select quote_literal(coalesce((select 'FIRST 1 (' || "
 		"string_agg(distinct quote_ident(application_name), ', ') || "
 		"')' from pg_stat_replication where application_name !~ "
 		"'^synod'), '')) where current_setting("
-		"'synchronous_standby_names') ~ '\\*'",
-		0,
-		{NULL}};
+		"'synchronous_standby_names') ~ '\\*'";
 	PGresult *r;
 
-	int error = pg_session_call(p->session, &call, &r, e);
+	int error = pg_session_query(p->session, query, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
@@ -286,12 +282,10 @@ static bool has_moments(const struct preflight *p)
 int pg_preflight_zone(const struct preflight *p, const char **out,
 		      struct err *e)
 {
-	static const struct session_call call = {
+	static const char query[] =
 		"select current_setting('TimeZone') where exists (select from "
 		"generate_series(timestamptz '2026-01-01', '2026-12-01', '1 "
-		"month') as t where extract(timezone from t) <> 0)",
-		0,
-		{NULL}};
+		"month') as t where extract(timezone from t) <> 0)";
 	const struct session_spec spec = {.options = p->options,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod",
@@ -304,7 +298,7 @@ int pg_preflight_zone(const struct preflight *p, const char **out,
 		return 0;
 	int error = pg_session_open(&s, &spec, e);
 	if (!error)
-		error = pg_session_call(&s, &call, &r, e);
+		error = pg_session_query(&s, query, &r, e);
 	if (!error) {
 		if (PQntuples(r) > 0)
 			*out = arena_strdup(p->findings->arena,

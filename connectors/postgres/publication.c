@@ -274,19 +274,18 @@ int pg_publication_look(struct session *s, const struct publication_spec *p,
 			struct arena *arena, struct publication_members *out,
 			struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select case when " IS_WHOLE " then p.oid else 0 end, case "
 		"when " IS_CUT " then 0 else t.relid end, coalesce(r.oid, 0), "
 		"n.nspname, c.relname from pg_publication p left join "
 		"pg_get_publication_tables(p.pubname) t on true left join "
 		"pg_publication_rel r on r.prpubid = p.oid and r.prrelid = "
 		"t.relid left join pg_class c on c.oid = t.relid left join "
-		"pg_namespace n on n.oid = c.relnamespace where p.pubname = $1",
-		1,
-		{p->options->publication}};
+		"pg_namespace n on n.oid = c.relnamespace where p.pubname = $1";
 	PGresult *r;
 
-	int error = pg_session_call(s, &call, &r, e);
+	int error =
+		pg_session_query_with(s, query, p->options->publication, &r, e);
 	if (error)
 		return error;
 	*out = (struct publication_members){
@@ -331,21 +330,13 @@ static void note_taken_out(const struct publication_spec *p,
 
 int pg_publication_took_out(struct session *s, uint32_t member, struct err *e)
 {
-	char oid[16];
-	const struct session_call call = {
+	int n = pg_session_count_with(
+		s,
 		"select from pg_publication where position(' ' || $1 || ' ' in "
 		"obj_description(oid, 'pg_publication')) > 0",
-		1,
-		{oid}};
-	PGresult *r;
+		member, e);
 
-	snprintf(oid, sizeof oid, "%" PRIu32, member);
-	int error = pg_session_call(s, &call, &r, e);
-	if (error)
-		return error;
-	int n = PQntuples(r);
-	PQclear(r);
-	return n > 0;
+	return n < 0 ? n : n > 0;
 }
 
 /* What is no longer captured costs decoding for nothing; and a table without

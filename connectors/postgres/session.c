@@ -537,6 +537,29 @@ int pg_session_call_cached(struct session *s, const struct session_call *call,
 	return collect(s, what, out, e);
 }
 
+int pg_session_query(struct session *s, const char *sql, PGresult **out,
+		     struct err *e)
+{
+	return pg_session_call(s, &(struct session_call){.sql = sql}, out, e);
+}
+
+int pg_session_query_with(struct session *s, const char *sql, const char *text,
+			  PGresult **out, struct err *e)
+{
+	return pg_session_call(s, &(struct session_call){sql, 1, {text}}, out,
+			       e);
+}
+
+int pg_session_look(struct session *s, const char *sql, uint32_t oid,
+		    PGresult **out, struct err *e)
+{
+	char text[16];
+	const struct session_call call = {sql, 1, {text}};
+
+	snprintf(text, sizeof text, "%u", oid);
+	return pg_session_call_cached(s, &call, out, e);
+}
+
 int pg_session_run(struct session *s, const char *sql, struct err *e)
 {
 	char what[80];
@@ -547,12 +570,12 @@ int pg_session_run(struct session *s, const char *sql, struct err *e)
 	return collect(s, what, NULL, e);
 }
 
-int pg_session_count(struct session *s, const char *sql, struct err *e)
+static int count_rows(struct session *s, const struct session_call *call,
+		      struct err *e)
 {
-	const struct session_call call = {.sql = sql};
 	PGresult *r = NULL;
 
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_call(s, call, &r, e);
 	if (error)
 		return error;
 	int n = PQntuples(r);
@@ -560,13 +583,26 @@ int pg_session_count(struct session *s, const char *sql, struct err *e)
 	return n;
 }
 
+int pg_session_count(struct session *s, const char *sql, struct err *e)
+{
+	return count_rows(s, &(struct session_call){.sql = sql}, e);
+}
+
+int pg_session_count_with(struct session *s, const char *sql, uint32_t oid,
+			  struct err *e)
+{
+	char text[16];
+
+	snprintf(text, sizeof text, "%u", oid);
+	return count_rows(s, &(struct session_call){sql, 1, {text}}, e);
+}
+
 int pg_session_number(struct session *s, const char *sql, uint64_t *out,
 		      struct err *e)
 {
-	const struct session_call call = {.sql = sql};
 	PGresult *r = NULL;
 
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_query(s, sql, &r, e);
 	if (error)
 		return error;
 	*out = PQntuples(r) ? strtoull(PQgetvalue(r, 0, 0), NULL, 10) : 0;

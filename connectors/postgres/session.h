@@ -74,6 +74,15 @@ int pg_session_call(struct session *s, const struct session_call *call,
  * takes several times as long as the look. */
 int pg_session_call_cached(struct session *s, const struct session_call *call,
 			   PGresult **out, struct err *e);
+/* Short forms: of a statement without parameters; of one with a text as $1; of
+ * a cached look into the catalog, with the oid of a table as $1. */
+int pg_session_query(struct session *s, const char *sql, PGresult **out,
+		     struct err *e);
+int pg_session_query_with(struct session *s, const char *sql, const char *text,
+			  PGresult **out, struct err *e);
+int pg_session_look(struct session *s, const char *sql, uint32_t oid,
+		    PGresult **out, struct err *e);
+
 /* Behind "deallocate all". */
 static inline void pg_session_forget_cached(struct session *s)
 {
@@ -83,6 +92,9 @@ static inline void pg_session_forget_cached(struct session *s)
 int pg_session_run(struct session *s, const char *sql, struct err *e);
 /* How many rows a query gives, or an error. */
 int pg_session_count(struct session *s, const char *sql, struct err *e);
+/* Likewise, with an oid as $1. */
+int pg_session_count_with(struct session *s, const char *sql, uint32_t oid,
+			  struct err *e);
 /* The first value that it gives; 0: none, or NULL. */
 int pg_session_number(struct session *s, const char *sql, uint64_t *out,
 		      struct err *e);

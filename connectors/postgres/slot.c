@@ -27,7 +27,7 @@ void pg_slot_reader_name(char out[SLOT_NAME_BYTES], const struct options *o,
 int pg_slot_look(struct session *s, const struct options *o,
 		 struct slot_state *out, struct err *e)
 {
-	struct session_call call = {
+	static const char query[] =
 		"select coalesce(wal_status, '') = 'lost', plugin is "
 		"distinct from 'pgoutput' or database is distinct from "
 		"current_database(), "
@@ -35,12 +35,10 @@ int pg_slot_look(struct session *s, const struct options *o,
 		"pg_is_in_recovery() then 0 else coalesce(greatest(0, "
 		"pg_wal_lsn_diff(pg_current_wal_insert_lsn(), restart_lsn)), "
 		"0) end, to_jsonb(s) ->> 'invalidation_reason' from "
-		"pg_replication_slots s where slot_name = $1",
-		1,
-		{o->slot}};
+		"pg_replication_slots s where slot_name = $1";
 	PGresult *r;
 
-	int error = pg_session_call(s, &call, &r, e);
+	int error = pg_session_query_with(s, query, o->slot, &r, e);
 	if (error)
 		return error;
 	*out = (struct slot_state){0};
@@ -88,13 +86,11 @@ int pg_slot_create(struct session *s, const struct options *o, uint64_t *lsn,
 
 int pg_slot_drop(struct session *s, const struct options *o, struct err *e)
 {
-	struct session_call call = {
+	return pg_session_query_with(
+		s,
 		"select pg_drop_replication_slot(slot_name) from "
 		"pg_replication_slots where slot_name = $1",
-		1,
-		{o->slot}};
-
-	return pg_session_call(s, &call, NULL, e);
+		o->slot, NULL, e);
 }
 
 /* Our own readers carry their epoch in their name. */
@@ -112,16 +108,14 @@ static bool is_newer(const char *name, const struct options *o, uint64_t epoch)
 static int free_once(struct session *s, const struct options *o, uint64_t epoch,
 		     struct err *e)
 {
-	struct session_call look = {
+	static const char query[] =
 		"select s.active_pid, a.application_name from "
 		"pg_replication_slots s left join pg_stat_activity a on a.pid "
 		"= s.active_pid where s.slot_name = $1 and s.active_pid is not "
-		"null",
-		1,
-		{o->slot}};
+		"null";
 	PGresult *r;
 
-	int error = pg_session_call(s, &look, &r, e);
+	int error = pg_session_query_with(s, query, o->slot, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) == 0) {
@@ -133,10 +127,8 @@ static int free_once(struct session *s, const struct options *o, uint64_t epoch,
 		return err_set(e, ERR_FENCED,
 			       "slot %s is read by a newer epoch", o->slot);
 	}
-	struct session_call end = {"select pg_terminate_backend($1::int)",
-				   1,
-				   {PQgetvalue(r, 0, 0)}};
-	error = pg_session_call(s, &end, NULL, e);
+	error = pg_session_query_with(s, "select pg_terminate_backend($1::int)",
+				      PQgetvalue(r, 0, 0), NULL, e);
 	PQclear(r);
 	return error;
 }

@@ -85,12 +85,9 @@ static struct trigger_look look(const struct watch_place *p,
 int pg_watch_read(struct session *s, const struct watch_place *p,
 		  struct watch *out, struct err *e)
 {
-	char oid[16];
 	PGresult *r;
 
-	snprintf(oid, sizeof oid, "%u", p->schema->oid);
-	const struct session_call call = {watchers_sql, 1, {oid}};
-	int error = pg_session_call_cached(s, &call, &r, e);
+	int error = pg_session_look(s, watchers_sql, p->schema->oid, &r, e);
 	if (error)
 		return error;
 	size_t n = (size_t)PQntuples(r);
