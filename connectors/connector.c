@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "base/arena.h"
 #include "base/check.h"
+#include "base/clock.h"
 
 /* A slower answer is no measurement. */
 enum { CLOCK_ANSWER_US = 200 * 1000 };
@@ -279,12 +279,18 @@ void capture_figures_loading(struct capture_figures *f,
 	f->n_tables_loading++;
 }
 
+int64_t connector_now_us(void)
+{
+	const struct clock clock = clock_system();
+
+	return clock_mono_us(&clock);
+}
+
 int64_t connector_wall_us(void)
 {
-	struct timespec now;
+	const struct clock clock = clock_system();
 
-	CHECK(clock_gettime(CLOCK_REALTIME, &now) == 0);
-	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	return clock_wall_us(&clock);
 }
 
 void capture_figures_clock(struct capture_figures *f, int64_t asked_us,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/mysql/failure.h"
 #include "connectors/settle.h"
 #include "proto/limits.h"
@@ -214,19 +213,13 @@ static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
 	return is_written ? 0 : undo(w->h, e);
 }
 
-static int64_t now_us(void)
-{
-	const struct clock clock = clock_system();
-
-	return clock_mono_us(&clock);
-}
-
 static bool is_enough(void *ctx)
 {
 	const struct my_apply_writing *w = ctx;
 
 	return w->rejects->n > 0 &&
-	       now_us() - w->tried_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
+	       connector_now_us() - w->tried_us >
+		       (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
 }
 
 static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)
@@ -259,7 +252,7 @@ int my_apply_try(struct my_apply_writing *w, struct err *e)
 {
 	apply_rejects_clear(w->rejects);
 	w->has_yielded = false;
-	w->tried_us = now_us();
+	w->tried_us = connector_now_us();
 	w->failure = (struct my_apply_failure){0};
 	int error = my_apply_run_begin(w, e);
 	if (!error)

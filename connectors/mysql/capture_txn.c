@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/endian.h"
 #include "connectors/before.h"
 #include "connectors/mysql/capture.h"
@@ -127,8 +126,7 @@ static int take_format(struct capture_handle *h,
 static int64_t stamp_of(struct capture_handle *h, uint32_t time_s)
 {
 	const int64_t commit_us = h->next_us, close_us = 2 * CAPTURE_SECOND_US;
-	struct clock clock = clock_system();
-	int64_t now_us = clock_wall_us(&clock);
+	int64_t now_us = connector_wall_us();
 	int64_t from_us =
 		commit_us ? commit_us : (int64_t)time_s * CAPTURE_SECOND_US;
 

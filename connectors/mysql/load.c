@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/fold.h"
 #include "connectors/mysql/sql.h"
 #include "connectors/where.h"
@@ -196,10 +195,9 @@ static int give_next(struct load *l, const struct load_room *room,
 int my_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e)
 {
-	struct clock clock = clock_system();
 	int result = 1;
 
-	change_begin(room->w, TXN_LOAD, clock_wall_us(&clock));
+	change_begin(room->w, TXN_LOAD, connector_wall_us());
 	while (l->next_row < l->n_rows && result > 0)
 		result = give_next(l, room, at, e);
 	if (result < 0) {

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "connectors/fold.h"
 #include "connectors/stream/healing.h"
 
@@ -195,11 +194,10 @@ static int give_item(struct probe *p, const struct history *h,
 int my_probe_give(struct probe *p, const struct history *h,
 		  const struct load_room *room, struct err *e)
 {
-	struct clock clock = clock_system();
 	int result = 1;
 
 	change_begin(room->w, p->is_restore ? TXN_RESTORE : TXN_HEAL,
-		     clock_wall_us(&clock));
+		     connector_wall_us());
 	while (p->next_item < p->n_items && result > 0) {
 		result = give_item(p, h, room, &p->items[p->next_item], e);
 		p->next_item += result > 0;

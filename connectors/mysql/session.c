@@ -1,6 +1,5 @@
 #include "connectors/mysql/session.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -52,68 +50,38 @@ static const char settings[] =
 
 /* -- waiting ---------------------------------------------------------------
  */
-/* 1: revents of the socket stand in *got; 0: time is up. */
-static int wait_for(struct my_session *s, short events, int64_t wait_ms,
-		    short *got, struct err *e)
-{
-	struct pollfd fds[2] = {
-		{.fd = mysql_get_socket(s->conn), .events = events},
-		{.fd = s->bell ? s->bell->fd : -1, .events = POLLIN},
-	};
-	int64_t end_ms = wait_now_ms() + wait_ms;
-
-	for (;;) {
-		int64_t left_ms = end_ms - wait_now_ms();
-		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
-		if (n < 0 && errno != EINTR)
-			return err_set(e, ERR_SYSTEM, "poll: %s",
-				       strerror(errno));
-		if (n > 0 && fds[1].revents) {
-			eventfd_t rung;
-			(void)eventfd_read(s->bell->fd, &rung);
-			return err_set(e, ERR_CLOSED, "interrupted");
-		}
-		*got = fds[0].revents;
-		if (n > 0)
-			return 1;
-		if (n == 0)
-			return 0;
-	}
-}
-
 int my_session_wait(struct my_session *s, int64_t wait_ms, struct err *e)
 {
-	short got;
+	struct pollfd socket = {mysql_get_socket(s->conn), POLLIN, 0};
 
-	return wait_for(s, POLLIN, wait_ms, &got, e);
+	return wait_for_socket(&socket, s->bell, wait_ms, e);
 }
 
 /* A server that works may work on, and somebody hears of it. */
-static int wait_long(struct my_session *s, short events, short *got,
-		     struct err *e)
+static int wait_long(struct my_session *s, struct pollfd *socket, struct err *e)
 {
 	int64_t more_ms = s->silent_ms - CONNECTOR_CALL_MS;
 
 	if (more_ms <= 0)
-		return wait_for(s, events, s->silent_ms, got, e);
-	int n = wait_for(s, events, CONNECTOR_CALL_MS, got, e);
+		return wait_for_socket(socket, s->bell, s->silent_ms, e);
+	int n = wait_for_socket(socket, s->bell, CONNECTOR_CALL_MS, e);
 	if (n == 0 && s->on_slow)
 		s->on_slow(s->ctx);
-	return n ? n : wait_for(s, events, more_ms, got, e);
+	return n ? n : wait_for_socket(socket, s->bell, more_ms, e);
 }
 
 /* What the library waits for; *ready is what it shall be told. */
 static int wait_io(struct my_session *s, int status, int *ready, struct err *e)
 {
-	short events = 0, got = 0;
+	struct pollfd socket = {.fd = mysql_get_socket(s->conn)};
 
 	if (status & MYSQL_WAIT_READ)
-		events |= POLLIN;
+		socket.events |= POLLIN;
 	if (status & MYSQL_WAIT_WRITE)
-		events |= POLLOUT;
+		socket.events |= POLLOUT;
 	if (status & MYSQL_WAIT_EXCEPT)
-		events |= POLLPRI;
-	int n = wait_long(s, events, &got, e);
+		socket.events |= POLLPRI;
+	int n = wait_long(s, &socket, e);
 	if (n == 0)
 		n = err_set(e, ERR_TIMEOUT,
 			    "the server does not answer within %d s",
@@ -123,11 +91,11 @@ static int wait_io(struct my_session *s, int status, int *ready, struct err *e)
 		return n;
 	}
 	*ready = 0;
-	if (got & (POLLIN | POLLHUP | POLLERR))
+	if (socket.revents & (POLLIN | POLLHUP | POLLERR))
 		*ready |= status & MYSQL_WAIT_READ;
-	if (got & (POLLOUT | POLLHUP | POLLERR))
+	if (socket.revents & (POLLOUT | POLLHUP | POLLERR))
 		*ready |= status & MYSQL_WAIT_WRITE;
-	if (got & POLLPRI)
+	if (socket.revents & POLLPRI)
 		*ready |= status & MYSQL_WAIT_EXCEPT;
 	return 0;
 }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/postgres/rows.h"
 #include "connectors/postgres/types.h"
 #include "connectors/settle.h"
@@ -281,19 +280,13 @@ static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
 	return error;
 }
 
-static int64_t now_us(void)
-{
-	const struct clock clock = clock_system();
-
-	return clock_mono_us(&clock);
-}
-
 static bool is_enough(void *ctx)
 {
 	const struct trying *t = ctx;
 
 	return t->rejects->n > 0 &&
-	       now_us() - t->from_us > (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
+	       connector_now_us() - t->from_us >
+		       (int64_t)LIMIT_APPLY_GROUP_MS * 1000;
 }
 
 /* What such a statement wrote over, or left, is looked at afterwards. */
@@ -413,7 +406,7 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 		.g = g,
 		.rejects = rejects,
 		.n_run = n_good ? n_good : 1,
-		.from_us = now_us(),
+		.from_us = connector_now_us(),
 		.order = arena_alloc(&h->arena,
 				     (g->n + 1) * sizeof *trying.order)};
 	int error = pg_apply_begin_again(h, g, e);

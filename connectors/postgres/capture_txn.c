@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/before.h"
 #include "connectors/text.h"
 #include "proto/level.h"
@@ -20,8 +19,7 @@ enum {
 static int begin(struct capture_handle *h, const struct pgoutput_message *m,
 		 struct err *e)
 {
-	struct clock clock = clock_system();
-	int64_t most_us = clock_wall_us(&clock) + CAPTURE_AHEAD_US;
+	int64_t most_us = connector_wall_us() + CAPTURE_AHEAD_US;
 
 	if (h->is_anchor_due) {
 		h->txn = (struct capture_txn){.is_open = true,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "connectors/fold.h"
 #include "connectors/where.h"
 
@@ -227,11 +226,10 @@ static void move(struct load *l, struct position_table *at)
 int pg_load_give(struct load *l, const struct load_room *room,
 		 struct position_table *at, struct err *e)
 {
-	struct clock clock = clock_system();
 	int n_rows = pg_fetch_count(l->rows), first = l->next_row;
 	int result = 1;
 
-	change_begin(room->w, TXN_LOAD, clock_wall_us(&clock));
+	change_begin(room->w, TXN_LOAD, connector_wall_us());
 	while (l->next_row < n_rows && result > 0)
 		result = give_next(l, room, e);
 	if (result < 0) {

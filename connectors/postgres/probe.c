@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/map.h"
 #include "connectors/fold.h"
 #include "connectors/stream/healing.h"
@@ -170,10 +169,9 @@ static int give_next(struct probe *p, const struct history *h,
 int pg_probe_give(struct probe *p, const struct history *h,
 		  const struct load_room *room, struct err *e)
 {
-	struct clock clock = clock_system();
 	int result = 1;
 
-	change_begin(room->w, TXN_HEAL, clock_wall_us(&clock));
+	change_begin(room->w, TXN_HEAL, connector_wall_us());
 	while (p->given < p->next && result > 0) {
 		change_turn(room->w, kind_of(p, p->keys[p->given]),
 			    room->w->stamp_us);

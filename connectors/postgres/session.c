@@ -1,11 +1,9 @@
 #include "connectors/postgres/session.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -46,28 +44,9 @@ static int fail_text(int code, const char *what, const char *text,
 static int wait_for(struct session *s, short events, int64_t wait_ms,
 		    struct err *e)
 {
-	struct pollfd fds[2] = {
-		{.fd = PQsocket(s->conn), .events = events},
-		{.fd = s->bell ? s->bell->fd : -1, .events = POLLIN},
-	};
-	int64_t end_ms = wait_now_ms() + wait_ms;
+	struct pollfd socket = {PQsocket(s->conn), events, 0};
 
-	for (;;) {
-		int64_t left_ms = end_ms - wait_now_ms();
-		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
-		if (n < 0 && errno != EINTR)
-			return err_set(e, ERR_SYSTEM, "poll: %s",
-				       strerror(errno));
-		if (n > 0 && fds[1].revents) {
-			eventfd_t rung;
-			(void)eventfd_read(s->bell->fd, &rung);
-			return err_set(e, ERR_CLOSED, "interrupted");
-		}
-		if (n > 0)
-			return 1;
-		if (n == 0)
-			return 0;
-	}
+	return wait_for_socket(&socket, s->bell, wait_ms, e);
 }
 
 int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,

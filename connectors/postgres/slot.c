@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
-
 enum { SLOT_LOOK_MS = 5 };
 
 uint64_t pg_slot_lsn(const char *text)
@@ -136,15 +134,13 @@ static int free_once(struct session *s, const struct options *o, uint64_t epoch,
 int pg_slot_free(struct session *s, const struct options *o, uint64_t epoch,
 		 struct err *e)
 {
-	struct clock clock = clock_system();
-	int64_t end_us =
-		clock_mono_us(&clock) + (int64_t)CONNECTOR_CALL_MS * 1000;
+	int64_t end_us = connector_now_us() + (int64_t)CONNECTOR_CALL_MS * 1000;
 
 	for (;;) {
 		int n = free_once(s, o, epoch, e);
 		if (n != 0)
 			return n > 0 ? 0 : n;
-		if (clock_mono_us(&clock) > end_us)
+		if (connector_now_us() > end_us)
 			return err_set(e, ERR_TIMEOUT,
 				       "slot %s is held by another process",
 				       o->slot);

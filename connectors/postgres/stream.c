@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/clock.h"
 #include "connectors/postgres/slot.h"
 #include "connectors/postgres/sql.h"
 
@@ -268,12 +267,11 @@ static bool is_due(const struct stream *s, int64_t silent_ms)
 int pg_stream_tell(struct stream *s, struct err *e)
 {
 	uint8_t status[PGOUTPUT_STATUS_BYTES];
-	struct clock clock = clock_system();
 	int64_t ms = wait_now_ms();
 
 	if (!is_due(s, ms - s->told_at_ms))
 		return 0;
-	pgoutput_status(status, s->confirmed, clock_wall_us(&clock),
+	pgoutput_status(status, s->confirmed, connector_wall_us(),
 			s->wants_keepalive);
 	if (PQputCopyData(s->session.conn, (const char *)status,
 			  sizeof status) != 1)

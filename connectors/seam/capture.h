@@ -175,7 +175,6 @@ struct connector_capture {
 
 /* The source said what time it is (microseconds since 1970) between these two
  * readings of connector_wall_us. */
-int64_t connector_wall_us(void);
 void capture_figures_clock(struct capture_figures *f, int64_t asked_us,
 			   int64_t source_us, int64_t answered_us);
 /* One more table that is not loaded yet; those beyond the list only count. */

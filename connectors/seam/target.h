@@ -17,6 +17,10 @@ enum {
 	CONNECTOR_TEXT_MAX = 512,
 };
 
+/* The clock that never goes back, and microseconds since 1970. Any thread. */
+int64_t connector_now_us(void);
+int64_t connector_wall_us(void);
+
 /* Resolves "secret://NAME"; a value without that prefix is itself. ERR_NOTFOUND
  * names the places that were looked into. Any thread. */
 struct connector_secrets {

@@ -6,13 +6,11 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
+#include "connectors/connector.h"
 
 int64_t wait_now_ms(void)
 {
-	struct clock clock = clock_system();
-
-	return clock_mono_us(&clock) / 1000;
+	return connector_now_us() / 1000;
 }
 
 int wait_bell_open(struct wait_bell *b, struct err *e)
@@ -35,4 +33,28 @@ void wait_bell_ring(struct wait_bell *b)
 	/* Full is as good as rung. */
 	if (eventfd_write(b->fd, 1) != 0)
 		CHECK(errno == EAGAIN);
+}
+
+int wait_for_socket(struct pollfd *socket, const struct wait_bell *b,
+		    int64_t wait_ms, struct err *e)
+{
+	struct pollfd fds[2] = {*socket,
+				{.fd = b ? b->fd : -1, .events = POLLIN}};
+	int64_t end_ms = wait_now_ms() + wait_ms;
+
+	for (;;) {
+		int64_t left_ms = end_ms - wait_now_ms();
+		int n = poll(fds, 2, left_ms > 0 ? (int)left_ms : 0);
+		if (n < 0 && errno != EINTR)
+			return err_set(e, ERR_SYSTEM, "poll: %s",
+				       strerror(errno));
+		if (n > 0 && fds[1].revents) {
+			eventfd_t rung;
+			(void)eventfd_read(fds[1].fd, &rung);
+			return err_set(e, ERR_CLOSED, "interrupted");
+		}
+		socket->revents = fds[0].revents;
+		if (n >= 0)
+			return n > 0;
+	}
 }

@@ -3,6 +3,7 @@
 #ifndef CONNECTORS_SESSION_WAIT_H
 #define CONNECTORS_SESSION_WAIT_H
 
+#include <poll.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -18,5 +19,10 @@ struct wait_bell {
 int wait_bell_open(struct wait_bell *b, struct err *e);
 void wait_bell_close(struct wait_bell *b); /* accepts one that is not open */
 void wait_bell_ring(struct wait_bell *b);  /* any thread */
+
+/* Until the socket has one of its events, at most wait_ms. 1: they stand in its
+ * revents; 0: time is up; ERR_CLOSED: the bell, which may be NULL, has rung. */
+int wait_for_socket(struct pollfd *socket, const struct wait_bell *b,
+		    int64_t wait_ms, struct err *e);
 
 #endif

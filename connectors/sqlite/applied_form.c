@@ -29,7 +29,7 @@ static void learn(struct apply_handle *h, struct applied *t, uint32_t field)
 
 void sqlite_applied_learn(struct apply_handle *h, const struct apply_group *g)
 {
-	int64_t now_us = sqlite_db_now_us();
+	int64_t now_us = connector_now_us();
 
 	for (size_t i = 0; i < g->n; i++) {
 		struct applied *t =

@@ -101,7 +101,7 @@ static int let_others_in(struct capture_handle *h, struct slices *s,
 static int open_tables(struct capture_handle *h, struct slices *s,
 		       struct err *e)
 {
-	int64_t end_us = sqlite_db_now_us() + SLICE_US;
+	int64_t end_us = connector_now_us() + SLICE_US;
 	size_t from = 0;
 	int rc = read_version(h, &s->version, e);
 
@@ -109,9 +109,9 @@ static int open_tables(struct capture_handle *h, struct slices *s,
 	if (rc == 0)
 		rc = sqlite_db_exec(&h->db, "PRAGMA cache_size=-65536", e);
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
-		if (i - from == SLICE_TABLES || sqlite_db_now_us() > end_us) {
+		if (i - from == SLICE_TABLES || connector_now_us() > end_us) {
 			rc = let_others_in(h, s, e);
-			end_us = sqlite_db_now_us() + SLICE_US;
+			end_us = connector_now_us() + SLICE_US;
 			from = i;
 		}
 		if (rc == 0)
@@ -327,7 +327,7 @@ static bool is_being_made(struct capture_handle *h)
  * rest for a moment, and all of the file as long as rows are to come. */
 static bool is_unsettled(struct capture_handle *h, int64_t version)
 {
-	int64_t now_us = sqlite_db_now_us();
+	int64_t now_us = connector_now_us();
 
 	if (is_being_made(h))
 		(void)sqlite_db_number(&h->db, "PRAGMA data_version", 0,
@@ -434,7 +434,7 @@ static int look(struct capture_handle *h, size_t bytes_max,
 	/* Nothing was written: this cannot fail in a way that matters. */
 	sqlite_db_rollback(&h->db);
 	if (change_writer_bytes(w) < bytes_max / 2)
-		h->caught_up_us = sqlite_db_now_us();
+		h->caught_up_us = connector_now_us();
 	if (h->is_renewed) {
 		h->is_renewed = false;
 		return 0;
@@ -453,7 +453,7 @@ static int look(struct capture_handle *h, size_t bytes_max,
 static bool may_look(struct capture_handle *h)
 {
 	enum { PAUSE_US = 20 * 1000, PATIENCE_US = 500 * 1000 };
-	int64_t now_us = sqlite_db_now_us();
+	int64_t now_us = connector_now_us();
 
 	return h->db.gate.is_wal ||
 	       now_us - sqlite_wake_written_us(&h->wake) > PAUSE_US ||
@@ -474,7 +474,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			struct change_writer *w, struct value_buf *position,
 			struct err *e)
 {
-	int64_t end_us = sqlite_db_now_us() + (int64_t)wait_ms * 1000;
+	int64_t end_us = connector_now_us() + (int64_t)wait_ms * 1000;
 
 	if (!h->is_started)
 		return err_set(e, ERR_INVALID, "not started");
@@ -505,7 +505,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			return err_set(e, ERR_CLOSED, "interrupted");
 		if (!sqlite_wake_is_hot(&h->wake))
 			sqlite_db_rest(&h->db);
-		int64_t left_us = end_us - sqlite_db_now_us();
+		int64_t left_us = end_us - connector_now_us();
 		if (left_us <= 0 ||
 		    !sqlite_wake_wait(&h->wake, h->db.wake_fd, left_us))
 			return 0;

@@ -478,7 +478,7 @@ int sqlite_changes_read(struct capture_handle *h, size_t bytes_max,
 			    .p = &h->next,
 			    .bytes_max = bytes_max,
 			    .stamp_max_us =
-				    sqlite_db_wall_us() + STAMP_AHEAD_US};
+				    connector_wall_us() + STAMP_AHEAD_US};
 
 	int rc = read_all(&x, e);
 	if (rc == 0 && !x.is_full && flush_held(&x, &x.last)) {

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/clock.h"
 #include "connectors/sqlite/sql.h"
 
 enum {
@@ -34,20 +33,6 @@ enum {
 	WAL_PAGES = 1000,
 };
 
-int64_t sqlite_db_now_us(void)
-{
-	struct clock c = clock_system();
-
-	return clock_mono_us(&c);
-}
-
-int64_t sqlite_db_wall_us(void)
-{
-	struct clock c = clock_system();
-
-	return clock_wall_us(&c);
-}
-
 /* Another process holds a lock: look again soon, and more seldom later. */
 static int on_busy(void *ctx, int n_calls)
 {
@@ -56,7 +41,7 @@ static int on_busy(void *ctx, int n_calls)
 	struct pollfd p = {.fd = db->wake_fd, .events = POLLIN};
 
 	if (atomic_load(&db->is_interrupted) ||
-	    sqlite_db_now_us() >= db->busy_end_us)
+	    connector_now_us() >= db->busy_end_us)
 		return 0;
 	/* Nobody shall wait behind us while we wait ourselves. */
 	if (db->gate.is_shut)
@@ -72,15 +57,15 @@ static int on_progress(void *ctx)
 	if (sqlite_gate_is_late(&db->gate))
 		sqlite_gate_give(&db->gate);
 	return atomic_load(&db->is_interrupted) &&
-	       sqlite_db_now_us() > db->long_us;
+	       connector_now_us() > db->long_us;
 }
 
 void sqlite_db_call(struct db *db, int busy_ms)
 {
 	if (busy_ms <= 0 || busy_ms > db->options.busy_ms)
 		busy_ms = db->options.busy_ms;
-	db->busy_end_us = sqlite_db_now_us() + (int64_t)busy_ms * 1000;
-	db->long_us = sqlite_db_now_us() + (int64_t)LONG_MS * 1000;
+	db->busy_end_us = connector_now_us() + (int64_t)busy_ms * 1000;
+	db->long_us = connector_now_us() + (int64_t)LONG_MS * 1000;
 }
 
 static int on_commit(void *ctx, sqlite3 *conn, const char *name, int n_pages)
@@ -348,18 +333,18 @@ int sqlite_db_number(struct db *db, const char *sql, int64_t absent,
 static int await_gate(struct db *db, struct err *e)
 {
 	int64_t end_us =
-		sqlite_db_now_us() +
+		connector_now_us() +
 		(int64_t)(db->is_crowded ? CROWDED_MS : GATE_MS) * 1000;
 	const struct timespec step = {.tv_nsec = GATE_STEP_US * 1000L};
 
 	while (!sqlite_gate_take(&db->gate)) {
 		if (sqlite_db_take_interrupt(db))
 			return err_set(e, ERR_CLOSED, "interrupted");
-		if (sqlite_db_now_us() > db->busy_end_us)
+		if (connector_now_us() > db->busy_end_us)
 			return err_set(e, ERR_BUSY,
 				       "%s: somebody is in a transaction",
 				       db->options.path);
-		db->is_crowded = sqlite_db_now_us() > end_us;
+		db->is_crowded = connector_now_us() > end_us;
 		if (db->is_crowded)
 			return 0;
 		nanosleep(&step, NULL);
@@ -395,11 +380,11 @@ int sqlite_db_commit(struct db *db, struct err *e)
 
 void sqlite_db_stand_back(struct db *db)
 {
-	int64_t end_us = sqlite_db_now_us() + (int64_t)BACK_MOST_MS * 1000;
+	int64_t end_us = connector_now_us() + (int64_t)BACK_MOST_MS * 1000;
 
 	do
 		(void)poll(NULL, 0, BACK_MS);
-	while (!sqlite_gate_take(&db->gate) && sqlite_db_now_us() < end_us);
+	while (!sqlite_gate_take(&db->gate) && connector_now_us() < end_us);
 	sqlite_gate_give(&db->gate);
 	(void)poll(NULL, 0, BACK_MS);
 	db->is_crowded = false;

@@ -90,7 +90,4 @@ void sqlite_db_rest(struct db *db);
 /* Everything that can be seen is on the disk, too. */
 int sqlite_db_sync(struct db *db, struct err *e);
 
-int64_t sqlite_db_now_us(void);
-int64_t sqlite_db_wall_us(void);
-
 #endif

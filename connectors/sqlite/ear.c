@@ -53,7 +53,7 @@ static void take_event(struct ear *ear, const struct inotify_event *event)
 	if (strncmp(event->name, ear->name, n) != 0 ||
 	    (event->name[n] && event->name[n] != '-'))
 		return;
-	ear->news.written_us = sqlite_db_now_us();
+	ear->news.written_us = connector_now_us();
 	if (!event->name[n] || strcmp(event->name + n, "-wal") == 0)
 		tell(ear);
 	if (!event->name[n] &&

@@ -100,7 +100,7 @@ static bool is_pause(int64_t shut_us, int64_t given_us, int64_t now_us)
 
 bool sqlite_gate_take(struct gate *g)
 {
-	int64_t now_us = sqlite_db_now_us();
+	int64_t now_us = connector_now_us();
 
 	if (!g->is_wal || g->is_shut)
 		return true;
@@ -140,10 +140,10 @@ void sqlite_gate_give(struct gate *g)
 		end_reading(g->conn);
 	g->is_shut = false;
 	unlock(g, READ_LOCK, N_READ_LOCKS);
-	g->given_us = sqlite_db_now_us();
+	g->given_us = connector_now_us();
 }
 
 bool sqlite_gate_is_late(const struct gate *g)
 {
-	return g->is_shut && sqlite_db_now_us() - g->shut_us > LATE_US;
+	return g->is_shut && connector_now_us() - g->shut_us > LATE_US;
 }

@@ -225,7 +225,7 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
  * returns how many. */
 static int hunt(struct group *x, struct err *e)
 {
-	int64_t end_us = sqlite_db_now_us() + HUNT_US;
+	int64_t end_us = connector_now_us() + HUNT_US;
 	size_t n_bad = 0, end = 0;
 	int rc = sqlite_db_exec(x->h->db, "ROLLBACK TO \"rows\"", e);
 
@@ -238,7 +238,7 @@ static int hunt(struct group *x, struct err *e)
 			end = i + 1;
 		}
 		rc = 0;
-		if (n_bad && sqlite_db_now_us() > end_us)
+		if (n_bad && connector_now_us() > end_us)
 			break;
 	}
 	return rc ? rc : (int)n_bad;

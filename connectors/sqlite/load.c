@@ -100,7 +100,7 @@ static int read_rows(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 
 static int read_chunk(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 {
-	change_begin(x->w, TXN_LOAD, sqlite_db_wall_us());
+	change_begin(x->w, TXN_LOAD, connector_wall_us());
 	int rc = read_rows(x, stmt, e);
 	if (rc < 0) {
 		change_abort(x->w);

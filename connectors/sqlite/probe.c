@@ -84,7 +84,7 @@ static void open_txn(struct probing *x, uint32_t table_id, enum txn_kind kind)
 	if (x->w->is_open)
 		change_end(x->w);
 	x->table_id = table_id;
-	change_begin(x->w, kind, sqlite_db_wall_us());
+	change_begin(x->w, kind, connector_wall_us());
 }
 
 /* The row that was found, into the values. 1: it takes part. */

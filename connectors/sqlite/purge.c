@@ -100,7 +100,7 @@ static int64_t find_last(struct capture_handle *h, int64_t now_us)
 
 int sqlite_purge_some(struct capture_handle *h, struct err *e)
 {
-	int64_t now_us = sqlite_db_now_us();
+	int64_t now_us = connector_now_us();
 	int rc = 0;
 
 	if (h->purged < 0)

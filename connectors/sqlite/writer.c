@@ -44,7 +44,7 @@ static void call_next(struct writer *w)
 {
 	finalize_discarded(w);
 	w->turn = w->queue;
-	w->turn_us = sqlite_db_now_us();
+	w->turn_us = connector_now_us();
 	if (!w->turn)
 		return;
 	w->queue = w->turn->next;
@@ -66,7 +66,7 @@ static struct writer_seat **link_to(struct writer *w,
 static int await_turn(struct writer_seat *s, int busy_ms, struct err *e)
 {
 	struct writer *w = s->writer;
-	int64_t from_us = sqlite_db_now_us();
+	int64_t from_us = connector_now_us();
 
 	while (w->turn != s) {
 		int64_t end_us = (w->turn_us > from_us ? w->turn_us : from_us) +
@@ -79,7 +79,7 @@ static int await_turn(struct writer_seat *s, int busy_ms, struct err *e)
 			s->is_interrupted = false;
 			return err_set(e, ERR_CLOSED, "interrupted");
 		}
-		if (sqlite_db_now_us() >= end_us)
+		if (connector_now_us() >= end_us)
 			return err_set(e, ERR_BUSY,
 				       "%s: another sync is in a long "
 				       "transaction there, or waits for one",

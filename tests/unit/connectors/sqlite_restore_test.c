@@ -36,11 +36,11 @@ static void back_up(const struct fixture *f)
 /* Records tell their time in milliseconds, and no restore is faster. */
 static void put_back(const struct fixture *f)
 {
-	const int64_t until_us = sqlite_db_wall_us() + 2000;
+	const int64_t until_us = connector_wall_us() + 2000;
 	char path[128];
 	sqlite3 *from = NULL;
 
-	while (sqlite_db_wall_us() < until_us)
+	while (connector_wall_us() < until_us)
 		(void)sqlite3_sleep(1);
 	copy_path(f, path);
 	assert_int_equal(sqlite3_open(path, &from), SQLITE_OK);
