@@ -263,6 +263,13 @@ int64_t apply_group_silent_ms(const struct apply_group *g)
 		       : CONNECTOR_CALL_MS + (int64_t)(bytes / least_per_ms);
 }
 
+void apply_rejects_add(struct apply_rejects *r,
+		       const struct apply_reject *reject)
+{
+	r->list = mem_grow(r->list, (r->n + 1) * sizeof *r->list);
+	r->list[r->n++] = *reject;
+}
+
 void apply_rejects_clear(struct apply_rejects *r)
 {
 	for (size_t i = 0; i < r->n; i++)

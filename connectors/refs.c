@@ -236,7 +236,11 @@ static int look_at_key(struct looking *l, const struct refs_key *key,
 	for (size_t i = 0; i < l->ties.n; i++)
 		if (i == 0 || ties[i].name != ties[i - 1].name)
 			list[n++].row = &l->rows[ties[i].row];
-	int error = n ? l->ask->find(l->ask->ctx, key, list, n, e) : 0;
+	size_t most = l->ask->find_max ? l->ask->find_max : n;
+	int error = 0;
+	for (size_t i = 0; i < n && !error; i += most)
+		error = l->ask->find(l->ask->ctx, key, list + i,
+				     n - i < most ? n - i : most, e);
 	for (size_t i = 0, at = 0; i < l->ties.n && !error; i++) {
 		at += i && ties[i].name != ties[i - 1].name;
 		if (list[at].is_there)
@@ -583,4 +587,22 @@ void refs_text(const struct refs_key *key, const struct apply_row *row,
 	if (len > 0 && (size_t)len < cap)
 		snprintf(out + len, cap - (size_t)len,
 			 " of %.128s, which is not there", key->parent);
+}
+
+bool refs_reject_orphans(struct refs *r, const struct apply_group *g,
+			 size_t *order, struct apply_rejects *rejects)
+{
+	if (refs_ready(r, order) == g->n)
+		return true;
+	for (size_t i = 0; i < g->n; i++) {
+		struct apply_reject reject = {.row = i,
+					      .verdict = APPLY_REFUSED,
+					      .code = ERR_NOTFOUND};
+		if (!refs_is_first(r, i))
+			continue;
+		refs_text(refs_waits(r, i), &g->rows[i], reject.text,
+			  sizeof reject.text);
+		apply_rejects_add(rejects, &reject);
+	}
+	return false;
 }

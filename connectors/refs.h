@@ -55,6 +55,7 @@ struct refs_ask {
 	 * declared: sets is_fit, one a row. NULL: all do. */
 	int (*fit)(void *ctx, const struct apply_row *rows, size_t n,
 		   bool *is_fit, struct err *e);
+	size_t find_max; /* parents of one call of find; 0: any */
 };
 /* Appends a row that the system has, as `rival` gives it. */
 void refs_tell(const Synod__Definition__Table *t, struct value *values,
@@ -89,5 +90,10 @@ bool refs_is_first(const struct refs *r, size_t row);
 /* "it refers to id = 7 of public.customer, which is not there" */
 void refs_text(const struct refs_key *key, const struct apply_row *row,
 	       char *out, size_t cap);
+
+/* r has the rows of the group. True: all may be written, in `order`, which has
+ * room for them. Else those for which the others wait become rejects. */
+bool refs_reject_orphans(struct refs *r, const struct apply_group *g,
+			 size_t *order, struct apply_rejects *rejects);
 
 #endif

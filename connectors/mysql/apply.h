@@ -238,8 +238,6 @@ int my_apply_are_new(struct my_apply_writing *w, size_t from, size_t end,
 /* The next one of rows that were selected: its values. 0: no more. */
 int my_apply_read_row(struct apply_handle *h, const struct my_apply_target *t,
 		      MYSQL_RES *rows, struct value *values, struct err *e);
-void my_apply_reject_add(struct apply_rejects *list,
-			 const struct apply_reject *reject);
 
 /* -- apply_told.c -----------------------------------------------------------
  * The rows of a group that waits are written. */

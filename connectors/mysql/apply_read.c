@@ -10,13 +10,6 @@
 #include "connectors/mysql/types.h"
 #include "connectors/worth.h"
 
-void my_apply_reject_add(struct apply_rejects *list,
-			 const struct apply_reject *reject)
-{
-	list->list = mem_grow(list->list, (list->n + 1) * sizeof *list->list);
-	list->list[list->n++] = *reject;
-}
-
 /* Rows that are looked for. */
 struct looking {
 	struct my_apply_writing *w;
@@ -86,7 +79,7 @@ static void report(struct my_apply_writing *w, size_t i,
 		 row->change.op == CHANGE_ABSENT
 			 ? "the row is there"
 			 : "the row is there with other values");
-	my_apply_reject_add(w->rejects, &reject);
+	apply_rejects_add(w->rejects, &reject);
 }
 
 static int compare(const struct looking *l, struct err *e)

@@ -85,9 +85,10 @@ static int ask_row(const struct apply_handle *h, const struct refs_key *key,
 	return 0;
 }
 
-static int find_some(struct apply_handle *h, const struct refs_key *key,
-		     struct refs_parent *list, size_t n, struct err *e)
+static int find_parents(void *ctx, const struct refs_key *key,
+			struct refs_parent *list, size_t n, struct err *e)
 {
+	struct apply_handle *h = ctx;
 	struct sql sql;
 	MYSQL_RES *rows = NULL;
 	int error = 0;
@@ -110,18 +111,6 @@ static int find_some(struct apply_handle *h, const struct refs_key *key,
 	return error;
 }
 
-static int find(void *ctx, const struct refs_key *key, struct refs_parent *list,
-		size_t n, struct err *e)
-{
-	int error = 0;
-
-	for (size_t i = 0; i < n && !error; i += REFS_ASK_ROWS)
-		error = find_some(ctx, key, list + i,
-				  n - i < REFS_ASK_ROWS ? n - i : REFS_ASK_ROWS,
-				  e);
-	return error;
-}
-
 static int is_there(void *ctx, const struct apply_row *row, struct err *e)
 {
 	struct value_buf there = {0};
@@ -139,9 +128,14 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		my_session_is_open(&h->session)
 			? read_keys(h, e)
 			: err_set(e, ERR_NETWORK, "the connection is broken");
-	const struct refs_ask ask = {h,           h->refs,  h->n_refs,
-				     find,        is_there, my_apply_find_rival,
-				     my_apply_fit};
+	const struct refs_ask ask = {h,
+				     h->refs,
+				     h->n_refs,
+				     find_parents,
+				     is_there,
+				     my_apply_find_rival,
+				     my_apply_fit,
+				     REFS_ASK_ROWS};
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
 }
@@ -215,17 +209,8 @@ int my_apply_find_orphans(struct my_apply_writing *w, struct err *e)
 	struct refs *r = refs_new();
 
 	int error = my_apply_refer(w->h, g->rows, g->n, r, e);
-	bool has_all = error || refs_ready(r, order) == g->n;
-	for (size_t i = 0; i < g->n && !has_all; i++) {
-		struct apply_reject reject = {.row = i,
-					      .verdict = APPLY_REFUSED,
-					      .code = ERR_NOTFOUND};
-		if (!refs_is_first(r, i))
-			continue;
-		refs_text(refs_waits(r, i), &g->rows[i], reject.text,
-			  sizeof reject.text);
-		my_apply_reject_add(w->rejects, &reject);
-	}
+	if (!error)
+		refs_reject_orphans(r, g, order, w->rejects);
 	refs_free(r);
 	return error;
 }

@@ -170,7 +170,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	reject.is_remembered = one.failure.is_unsent;
 	for (size_t j = 0; j < differs.n && !error; j++) {
 		differs.list[j].row = i;
-		my_apply_reject_add(w->rejects, &differs.list[j]);
+		apply_rejects_add(w->rejects, &differs.list[j]);
 		differs.list[j].existing = (struct value_buf){0};
 	}
 	bool is_written = !error && differs.n == 0;
@@ -181,7 +181,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	if (!error && is_refused)
 		error = find_rival(w, &reject, e);
 	if (is_refused)
-		my_apply_reject_add(w->rejects, &reject);
+		apply_rejects_add(w->rejects, &reject);
 	return error ? error : stop;
 }
 

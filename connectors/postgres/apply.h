@@ -442,8 +442,6 @@ int pg_apply_compare(struct apply_handle *h, const struct apply_row *row,
 bool pg_apply_met(const struct apply_sending *s, PGresult *r);
 /* For people: why it is a reject then. */
 const char *pg_apply_differs(const struct apply_row *row);
-void pg_apply_reject_add(struct apply_rejects *list,
-			 const struct apply_reject *reject);
 /* Try the rows one by one. 0: that is how they are written, as the group says;
  * else nothing is, and no transaction is open: ERR_DATA names those that fail.
  * Of a group that has begun: behind the rows that stand in the open

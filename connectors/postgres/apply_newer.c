@@ -126,7 +126,7 @@ int pg_apply_find_newer(struct apply_handle *h, const struct apply_group *g,
 		snprintf(reject.text, sizeof reject.text,
 			 "it was changed there just now");
 		if (a.n_results[i] && is_newer)
-			pg_apply_reject_add(rejects, &reject);
+			apply_rejects_add(rejects, &reject);
 	}
 	return error;
 }

@@ -101,9 +101,10 @@ static void fill(struct apply_handle *h, const struct apply_target *child,
 		value_buf_put(&h->arrays[i], "}", 2);
 }
 
-static int find_some(struct apply_handle *h, const struct refs_key *key,
-		     struct refs_parent *list, size_t n, struct err *e)
+static int find_parents(void *ctx, const struct refs_key *key,
+			struct refs_parent *list, size_t n, struct err *e)
 {
+	struct apply_handle *h = ctx;
 	struct session_call call = {.n = (int)key->n};
 	struct apply_target *child;
 	PGresult *r = NULL;
@@ -129,18 +130,6 @@ static int find_some(struct apply_handle *h, const struct refs_key *key,
 	return error;
 }
 
-static int find(void *ctx, const struct refs_key *key, struct refs_parent *list,
-		size_t n, struct err *e)
-{
-	int error = 0;
-
-	for (size_t i = 0; i < n && !error; i += REFS_ASK_ROWS)
-		error = find_some(ctx, key, list + i,
-				  n - i < REFS_ASK_ROWS ? n - i : REFS_ASK_ROWS,
-				  e);
-	return error;
-}
-
 static int is_there(void *ctx, const struct apply_row *row, struct err *e)
 {
 	const struct apply_sending s = {ctx, row, APPLY_SELECT};
@@ -159,9 +148,14 @@ int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 		pg_session_is_open(&h->session)
 			? pg_apply_read_keys(h, e)
 			: err_set(e, ERR_NETWORK, "the connection is broken");
-	const struct refs_ask ask = {h,           h->refs,  h->n_refs,
-				     find,        is_there, pg_apply_find_rival,
-				     pg_apply_fit};
+	const struct refs_ask ask = {h,
+				     h->refs,
+				     h->n_refs,
+				     find_parents,
+				     is_there,
+				     pg_apply_find_rival,
+				     pg_apply_fit,
+				     REFS_ASK_ROWS};
 
 	return error ? error : refs_look(r, &ask, rows, n, e);
 }
@@ -213,17 +207,6 @@ int pg_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 	return 0;
 }
 
-/* -- a group that was refused for it --------------------------------------- */
-static void reject(const struct refs_key *key, const struct apply_row *row,
-		   size_t i, struct apply_rejects *rejects)
-{
-	struct apply_reject r = {
-		.row = i, .verdict = APPLY_REFUSED, .code = ERR_NOTFOUND};
-
-	refs_text(key, row, r.text, sizeof r.text);
-	pg_apply_reject_add(rejects, &r);
-}
-
 /* Only rows that are written: what is deleted, moved or emptied stands where it
  * stands. */
 static bool may_change_places(const struct apply_group *g)
@@ -249,13 +232,10 @@ int pg_apply_find_orphans(struct apply_handle *h, const struct apply_group *g,
 
 	*order = NULL;
 	int error = pg_apply_refer(h, g->rows, g->n, r, e);
-	size_t n = error ? 0 : refs_ready(r, out);
-	for (size_t i = 0; i < g->n && !error && n < g->n; i++)
-		if (refs_is_first(r, i))
-			reject(refs_waits(r, i), &g->rows[i], i, rejects);
-	refs_free(r);
-	if (!error && n == g->n && may_change_places(g))
+	if (!error && refs_reject_orphans(r, g, out, rejects) &&
+	    may_change_places(g))
 		*order = out;
+	refs_free(r);
 	return error;
 }
 

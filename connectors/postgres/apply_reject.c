@@ -10,13 +10,6 @@
 #include "connectors/worth.h"
 #include "proto/limits.h"
 
-void pg_apply_reject_add(struct apply_rejects *list,
-			 const struct apply_reject *reject)
-{
-	list->list = mem_grow(list->list, (list->n + 1) * sizeof *list->list);
-	list->list[list->n++] = *reject;
-}
-
 /* -- what is there ---------------------------------------------------------
  */
 int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
@@ -218,7 +211,7 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 	    (reject.code == ERR_EXISTS || reject.code == ERR_BUSY))
 		reject.code = ERR_DATA;
 	if (error && !stop)
-		pg_apply_reject_add(t->rejects, &reject);
+		apply_rejects_add(t->rejects, &reject);
 	if (!error)
 		t->order[t->n_order++] = i;
 	return undone ? undone : stop;
@@ -311,7 +304,7 @@ static int join_rows(void *ctx, const size_t *rows, size_t n, struct err *e)
 		if (error == 0)
 			continue;
 		snprintf(r.text, sizeof r.text, "%s", pg_apply_differs(row));
-		pg_apply_reject_add(t->rejects, &r);
+		apply_rejects_add(t->rejects, &r);
 	}
 	return rc;
 }
@@ -340,12 +333,6 @@ static int tell_again(struct trying *t, struct err *e)
 
 	return error ? error
 		     : settle_tell_again(t->g, t->rejects, tell_row, t->h, e);
-}
-
-/* -- all of it ------------------------------------------------------------- */
-static bool is_one_call(const struct apply_group *g)
-{
-	return !g->has_begun && !g->goes_on;
 }
 
 /* The checkpoint may be somebody else's by now: the next attempt says so. */
@@ -385,12 +372,12 @@ static int finish(struct trying *t, struct err *e)
 			? pg_session_run(&h->session,
 					 "set constraints all immediate", &why)
 			: 0;
-	if (error == 0 && is_one_call(g))
+	if (error == 0 && apply_is_one_call(g))
 		error = pg_apply_note_writers(h, g, &why);
 	if (error == 0)
 		return pg_session_run(&h->session, "commit", e);
 	/* Of several calls only the end says whether they hold. */
-	if (error != ERR_DATA || !is_one_call(g))
+	if (error != ERR_DATA || !apply_is_one_call(g))
 		return err_set(e, error, "%s", why.text);
 	t->is_done = false;
 	error = pg_session_run(&h->session, "rollback", e);
@@ -413,7 +400,7 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 
 	if (!error)
 		error = pg_apply_read_keys(h, e);
-	if (!error && is_one_call(g))
+	if (!error && apply_is_one_call(g))
 		error = pg_apply_ask_by_row(h, e);
 	const struct settle settle = {.ctx = &trying,
 				      .g = g,

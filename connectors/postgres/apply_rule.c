@@ -127,7 +127,7 @@ static int halve(struct halving *x, size_t from, size_t to, bool is_known,
 		return rc < 0 ? rc : 0;
 	if (to - from == 1 && why.code) {
 		x->n_rows += take_rows(x, from, to);
-		pg_apply_reject_add(&x->refused, &why);
+		apply_rejects_add(&x->refused, &why);
 	}
 	if (to - from == 1)
 		return 0;
@@ -146,7 +146,7 @@ static void tell(const struct halving *x, struct apply_rejects *out)
 			if (r.row != x->bundles->of[i])
 				continue;
 			r.row = i;
-			pg_apply_reject_add(out, &r);
+			apply_rejects_add(out, &r);
 		}
 }
 

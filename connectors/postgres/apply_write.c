@@ -18,11 +18,6 @@ static int refuse_end(struct writing *w, const struct err *why, struct err *e)
 		       w->h->setup.task_id, why->text);
 }
 
-static bool is_one_call(const struct apply_group *g)
-{
-	return !g->has_begun && !g->goes_on;
-}
-
 /* Its rule may be newer than our look at the tables. */
 static void note_deferred(struct apply_handle *h)
 {
@@ -68,7 +63,7 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 			continue;
 		snprintf(reject.text, sizeof reject.text, "%s",
 			 pg_apply_differs(&w->g->rows[i]));
-		pg_apply_reject_add(rejects, &reject);
+		apply_rejects_add(rejects, &reject);
 	}
 	if (rejects->n) {
 		int error = pg_session_run(&w->h->session, "rollback", e);
@@ -85,8 +80,8 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 		return err_set(e, error, "%s", why.text);
 	/* A deferred constraint: nothing was written. */
 	note_deferred(w->h);
-	return is_one_call(w->g) ? refuse_deferred(w, rejects, e)
-				 : refuse_end(w, &why, e);
+	return apply_is_one_call(w->g) ? refuse_deferred(w, rejects, e)
+				       : refuse_end(w, &why, e);
 }
 
 /* Nothing of the call was written; what does that mean? */
@@ -99,7 +94,8 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 
 	if (w->code == ERR_DATA && step == STEP_END)
 		note_deferred(h);
-	if (w->code == ERR_DATA && step == STEP_END && !is_one_call(w->g)) {
+	if (w->code == ERR_DATA && step == STEP_END &&
+	    !apply_is_one_call(w->g)) {
 		pg_apply_forget_statements(h);
 		pg_session_forget_cached(&h->session);
 		int error = pg_session_run(&h->session,
@@ -159,8 +155,9 @@ static int run(struct writing *w, struct err *e)
 	char pause[40];
 
 	int error = pg_pipe_run(w, e);
-	for (int ms = PAUSE_MS_MIN; !error && w->code == ERR_BUSY &&
-				    is_one_call(w->g) && ms <= PAUSE_MS_MAX;
+	for (int ms = PAUSE_MS_MIN;
+	     !error && w->code == ERR_BUSY && apply_is_one_call(w->g) &&
+	     ms <= PAUSE_MS_MAX;
 	     ms *= 2) {
 		snprintf(pause, sizeof pause, "select pg_sleep(%d / 1e3)", ms);
 		error = pg_pipe_undo(w, e);
@@ -237,7 +234,7 @@ static void arrange(struct writing *w, const size_t *order,
 static bool may_look_for_parents(const struct writing *w)
 {
 	return w->is_reference && !w->has_looked &&
-	       (w->failed.step != STEP_END || is_one_call(w->g));
+	       (w->failed.step != STEP_END || apply_is_one_call(w->g));
 }
 
 /* What a foreign key stops either lacks its parent, and waits for it, or comes

@@ -127,6 +127,11 @@ struct apply_group {
 	 * key. */
 	bool *is_written;
 };
+static inline bool apply_is_one_call(const struct apply_group *g)
+{
+	return !g->has_begun && !g->goes_on;
+}
+
 /* Rows of a load that stand in their source and not in the log. */
 struct apply_span {
 	const struct connector_table *table; /* as the target has it */
@@ -147,6 +152,9 @@ struct apply_rejects {
 	struct apply_reject *list;
 	size_t n;
 };
+/* The list takes over what is `existing`. */
+void apply_rejects_add(struct apply_rejects *r,
+		       const struct apply_reject *reject);
 void apply_rejects_clear(struct apply_rejects *r);
 /* How long a server may be silent while it writes the group: a table that is
  * emptied, or the end of a transaction in pieces, is no call like the others.

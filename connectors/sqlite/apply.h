@@ -164,8 +164,6 @@ bool sqlite_newer_has_marks(const struct apply_handle *h);
 void sqlite_newer_learn(struct apply_handle *h, struct bytes writers);
 
 /* One more; a list for n of them. */
-void sqlite_group_reject(struct apply_rejects *r, size_t n,
-			 const struct apply_reject *why);
 /* Write all rows of the group. ERR_DATA: rejects says why. */
 int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e);

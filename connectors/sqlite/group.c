@@ -29,20 +29,12 @@ struct group {
 	size_t n_steps;
 };
 
-void sqlite_group_reject(struct apply_rejects *r, size_t n,
-			 const struct apply_reject *why)
-{
-	if (!r->list)
-		r->list = mem_zero(n, sizeof(*r->list));
-	r->list[r->n++] = *why;
-}
-
 static void reject(struct group *x, size_t row, const struct apply_reject *why)
 {
 	struct apply_reject r = *why;
 
 	r.row = row;
-	sqlite_group_reject(x->rejects, x->g->n, &r);
+	apply_rejects_add(x->rejects, &r);
 }
 
 static void note(struct group *x, size_t row, bool is_yield)

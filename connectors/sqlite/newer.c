@@ -119,7 +119,7 @@ static void compare(const struct apply_group *g, uint32_t table_id,
 		for (size_t k = 0; k < rejects->n; k++)
 			if (rejects->list[k].row == i)
 				return;
-		sqlite_group_reject(rejects, g->n, &reject);
+		apply_rejects_add(rejects, &reject);
 	}
 }
 

@@ -104,8 +104,9 @@ static int refer(struct apply_handle *h, const struct apply_row *rows, size_t n,
 		 struct refs *r, struct err *e)
 {
 	int rc = sqlite_orphans_read(h, e);
-	const struct refs_ask ask = {
-		h, h->refs, h->n_refs, find, is_there, sqlite_find_rival, NULL};
+	const struct refs_ask ask = {h,    h->refs,  h->n_refs,
+				     find, is_there, sqlite_find_rival,
+				     NULL, 0};
 
 	return rc ? rc : refs_look(r, &ask, rows, n, e);
 }
@@ -191,19 +192,9 @@ int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
 	size_t *order = mem_zero(g->n + 1, sizeof(*order));
 	struct refs *r = refs_new();
 	int rc = refer(h, g->rows, g->n, r, e);
-	bool has_all = rc || refs_ready(r, order) == g->n;
 
-	for (size_t i = 0; i < g->n && !has_all; i++) {
-		struct apply_reject why = {.row = i,
-					   .verdict = APPLY_REFUSED,
-					   .code = ERR_NOTFOUND};
-
-		if (!refs_is_first(r, i))
-			continue;
-		refs_text(refs_waits(r, i), &g->rows[i], why.text,
-			  sizeof(why.text));
-		sqlite_group_reject(rejects, g->n, &why);
-	}
+	if (rc == 0)
+		refs_reject_orphans(r, g, order, rejects);
 	refs_free(r);
 	free(order);
 	return rc;
