@@ -192,6 +192,9 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql);
 /* All fields, as SELECT gives them; without a condition. */
 void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql);
+/* That, of the row with this key. */
+int my_apply_sql_find(const struct my_apply_target *t, struct bytes key,
+		      struct sql *sql, struct err *e);
 /* Conditions of one row ("k = 1 AND l = 2"), or only its value where one column
  * is the key ("1"). */
 int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
@@ -199,8 +202,6 @@ int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 /* " WHERE k IN (", to be followed by values; false: the key is of several
  * columns, or folds. */
 bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql);
-int my_apply_sql_key_value(const struct my_apply_target *t, struct bytes key,
-			   struct sql *sql, struct err *e);
 
 /* The value of one field of a key; place: among those of the key, from 0. */
 int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,

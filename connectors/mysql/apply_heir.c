@@ -147,30 +147,27 @@ static struct sql *step(const struct heir *x)
 	return &h->packet;
 }
 
-static void table(const struct heir *x, const char *name, struct sql *sql)
-{
-	my_sql_table(sql, x->t->schema.database, name);
-}
-
 /* Is there a row of the new key? It stays until we are done. */
 static int ask(const struct heir *x, struct err *e)
 {
 	struct sql *sql = step(x);
 
-	sql_add(sql, "SELECT COUNT(*) INTO @synod_heir FROM ");
-	table(x, x->t->schema.name, sql);
-	sql_add(sql, " WHERE ");
+	my_sql_add(sql, "SELECT COUNT(*) INTO @synod_heir FROM {%s.%s} WHERE ",
+		   x->t->schema.database, x->t->schema.name);
 	int error = my_apply_sql_key(x->t, x->now, sql, e);
 	sql_add(sql, " FOR UPDATE");
 	return error;
 }
 
-static void begin_update(const struct heir *x, bool is_unchecked,
+static void begin_update(const struct heir *x, const char *table,
 			 struct sql *sql)
 {
-	sql_add(sql, "%s ",
-		is_unchecked ? my_flavour_unchecked(&x->w->h->session.flavour)
-			     : "UPDATE");
+	const struct my_flavour *flavour = &x->w->h->session.flavour;
+
+	my_sql_add(sql, "%s {%s.%s} SET ",
+		   x->t->heirs.is_bound ? my_flavour_unchecked(flavour)
+					: "UPDATE",
+		   x->t->schema.database, table);
 }
 
 static int rename_row(const struct heir *x, struct err *e)
@@ -179,9 +176,7 @@ static int rename_row(const struct heir *x, struct err *e)
 	size_t place = 0;
 	int error = 0;
 
-	begin_update(x, x->t->heirs.is_bound, sql);
-	table(x, x->t->schema.name, sql);
-	sql_add(sql, " SET ");
+	begin_update(x, x->t->schema.name, sql);
 	for (size_t i = 0; i < x->t->table->table->n_fields && !error; i++) {
 		if (!x->t->table->table->fields[i]->is_key)
 			continue;
@@ -220,9 +215,7 @@ static int take_over(const struct heir *x, bool is_rename, struct err *e)
 
 	for (size_t i = 0; i < all->n && !error; i++) {
 		struct sql *sql = step(x);
-		begin_update(x, all->is_bound, sql);
-		table(x, all->list[i].table, sql);
-		sql_add(sql, " SET ");
+		begin_update(x, all->list[i].table, sql);
 		error = list(x, &all->list[i], false, e);
 		sql_add(sql, " WHERE ");
 		if (!error)

@@ -125,7 +125,7 @@ static int select_rows(struct looking *l, struct err *e)
 		struct bytes key = w->g->rows[i].change.key;
 		if (is_list) {
 			sql_comma(&sql, i - l->from);
-			error = my_apply_sql_key_value(t, key, &sql, e);
+			error = my_apply_sql_key_part(t, key, 0, &sql, e);
 		} else {
 			sql_add(&sql, i == l->from ? "(" : " OR (");
 			error = my_apply_sql_key(t, key, &sql, e);

@@ -14,15 +14,13 @@
 
 enum { REFS_ASK_ROWS = 200 }; /* of one question */
 
-static const char *parent_sql(struct apply_handle *h, const char *path)
+static const char *parent_sql(struct arena *arena, const char *path)
 {
-	struct sql_path parent = {0};
-	struct sql sql;
+	struct sql_path parent;
 
-	sql_init(&sql);
-	if (my_sql_parse_path(path, &h->schema_arena, &parent))
-		my_sql_table(&sql, parent.schema, parent.name);
-	return sql_finish(&sql, &h->schema_arena);
+	if (!my_sql_parse_path(path, arena, &parent))
+		return "";
+	return my_sql_print(arena, "{%s.%s}", parent.schema, parent.name);
 }
 
 static int read_keys(struct apply_handle *h, struct err *e)
@@ -52,7 +50,8 @@ static int read_keys(struct apply_handle *h, struct err *e)
 		if (!reference_key(&found.list[i], &key))
 			continue;
 		if (key.parent)
-			h->refs_parents[h->n_refs] = parent_sql(h, key.parent);
+			h->refs_parents[h->n_refs] =
+				parent_sql(&h->schema_arena, key.parent);
 		h->refs[h->n_refs++] = key;
 	}
 	h->has_refs = true;
@@ -140,20 +139,13 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 	return error ? error : refs_look(r, &ask, rows, n, e);
 }
 
-static void add_path(const struct apply_handle *h, struct sql *path,
-		     const char *database, const char *name)
-{
-	bool is_home = strcasecmp(database, h->options.database) == 0;
-
-	sql_init(path);
-	my_sql_path_add(path, is_home ? NULL : database, name);
-}
-
 /* An account that may only read and write rows sees that a key is there, and
  * not what it does: then it may do anything. */
 int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 		       struct err *e)
 {
+	const char *home = h->options.database;
+	struct arena arena;
 	MYSQL_RES *rows;
 	int error = my_session_query(
 		&h->session,
@@ -169,15 +161,12 @@ int my_apply_referrers(struct apply_handle *h, const struct apply_referrers *to,
 
 	if (error)
 		return error;
-	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
-		struct sql child, parent;
-
-		add_path(h, &child, row[0], row[1]);
-		add_path(h, &parent, row[2], row[3]);
-		to->take(to->ctx, child.text, parent.text, row[4][0] == '1');
-		sql_free(&child);
-		sql_free(&parent);
-	}
+	arena_init(&arena, 4096);
+	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
+		to->take(to->ctx, my_foreign_path(home, row[0], row[1], &arena),
+			 my_foreign_path(home, row[2], row[3], &arena),
+			 row[4][0] == '1');
+	arena_free(&arena);
 	mysql_free_result(rows);
 	return 0;
 }

@@ -356,8 +356,8 @@ static int delete_run(struct my_apply_writing *w,
 	}
 	while (n < most && !is_full(h, begin)) {
 		sql_comma(&h->packet, n);
-		int error = my_apply_sql_key_value(
-			t, w->g->rows[from + n].change.key, &h->packet, e);
+		int error = my_apply_sql_key_part(
+			t, w->g->rows[from + n].change.key, 0, &h->packet, e);
 		if (error)
 			return unsent(w, from + n, error, e);
 		n++;

@@ -59,11 +59,6 @@ bool my_apply_sql_is_alike(const struct my_apply_target *t,
 	return true;
 }
 
-static void table(const struct my_apply_target *t, struct sql *sql)
-{
-	my_sql_table(sql, t->schema.database, t->schema.name);
-}
-
 /* JSON for MySQL says some numbers otherwise. */
 static int literal(const struct my_apply_target *t, size_t i,
 		   const struct value *v, struct sql *sql, struct err *e)
@@ -112,9 +107,8 @@ static void insert_into(const struct my_apply_target *t,
 {
 	size_t n = 0;
 
-	sql_add(sql, "INSERT INTO ");
-	table(t, sql);
-	sql_add(sql, " (");
+	my_sql_add(sql, "INSERT INTO {%s.%s} (", t->schema.database,
+		   t->schema.name);
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (is_told(t, row, i)) {
 			sql_comma(sql, n++);
@@ -162,9 +156,9 @@ int my_apply_sql_missing(const struct my_apply_target *t,
 	insert_into(t, row, sql);
 	sql_add(sql, " SELECT ");
 	int error = values_of(t, row, sql, e);
-	sql_add(sql, " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM ");
-	table(t, sql);
-	sql_add(sql, " WHERE ");
+	my_sql_add(sql,
+		   " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {%s.%s} WHERE ",
+		   t->schema.database, t->schema.name);
 	if (!error)
 		error = my_apply_sql_key(t, row->change.key, sql, e);
 	sql_put(sql, ")", 1);
@@ -182,9 +176,8 @@ static void new_value(const struct my_apply_target *t,
 static void old_value(const struct my_apply_target *t, size_t i,
 		      struct sql *sql)
 {
-	table(t, sql);
-	sql_put(sql, ".", 1);
-	my_sql_name(sql, column(t, i));
+	my_sql_add(sql, "{%s.%s}.{%s}", t->schema.database, t->schema.name,
+		   column(t, i));
 }
 
 /* What a column of a key never takes. To an AUTO_INCREMENT a NULL is a number,
@@ -310,18 +303,6 @@ bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql)
 	return true;
 }
 
-int my_apply_sql_key_value(const struct my_apply_target *t, struct bytes key,
-			   struct sql *sql, struct err *e)
-{
-	struct value values[CHANGE_VALUES_MAX];
-	int error = key_values(t, key, values, e);
-
-	for (size_t i = 0; i < t->table->table->n_fields && !error; i++)
-		if (is_key(t, i))
-			return value(t, i, &values[0], sql, e);
-	return error;
-}
-
 int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
 			  size_t place, struct sql *sql, struct err *e)
 {
@@ -343,9 +324,8 @@ int my_apply_sql_update(const struct my_apply_target *t,
 	size_t n = 0;
 	int error = 0;
 
-	sql_add(sql, "UPDATE ");
-	table(t, sql);
-	sql_add(sql, " SET ");
+	my_sql_add(sql, "UPDATE {%s.%s} SET ", t->schema.database,
+		   t->schema.name);
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
 		if (!is_told(t, row, i) || (is_fixed(t, i) && !is_move))
 			continue;
@@ -389,8 +369,7 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 	const struct value none = {.state = VALUE_NULL};
 	const struct change *c = &row->change;
 
-	sql_add(sql, "UPDATE ");
-	table(t, sql);
+	my_sql_add(sql, "UPDATE {%s.%s}", t->schema.database, t->schema.name);
 	my_sql_add(sql, " SET {%s} = %s WHERE NOT ({%s} <=> ", column(t, i),
 		   t->spares[i], column(t, i));
 	int error = goes(row) ? my_types_literal(sql, t->columns[i]->native,
@@ -405,8 +384,8 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 
 void my_apply_sql_delete(const struct my_apply_target *t, struct sql *sql)
 {
-	sql_add(sql, "DELETE FROM ");
-	table(t, sql);
+	my_sql_add(sql, "DELETE FROM {%s.%s}", t->schema.database,
+		   t->schema.name);
 }
 
 void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql)
@@ -420,6 +399,13 @@ void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql)
 		else
 			sql_add(sql, "NULL");
 	}
-	sql_add(sql, " FROM ");
-	table(t, sql);
+	my_sql_add(sql, " FROM {%s.%s}", t->schema.database, t->schema.name);
+}
+
+int my_apply_sql_find(const struct my_apply_target *t, struct bytes key,
+		      struct sql *sql, struct err *e)
+{
+	my_apply_sql_select(t, sql);
+	sql_add(sql, " WHERE ");
+	return my_apply_sql_key(t, key, sql, e);
 }

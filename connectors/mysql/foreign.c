@@ -67,23 +67,11 @@ static enum reference_action take_action(const char *line, const char *mark)
 	return REFERENCE_NOTHING;
 }
 
-/* The database of the connection is not named in a path. */
-static const char *path_of(const struct my_foreign_spec *p,
-			   const char *database, const char *name,
-			   struct arena *arena)
+const char *my_foreign_path(const char *home, const char *database,
+			    const char *name, struct arena *arena)
 {
-	bool is_home = strcasecmp(database, p->home) == 0;
-	struct sql path = {0};
-
-	my_sql_path_add(&path, is_home ? NULL : database, name);
-	return sql_finish(&path, arena);
-}
-
-static void add_columns(struct sql *sql, const char *const *names, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		my_sql_add(sql, "%s{%s}", i ? ", " : " (", names[i]);
-	sql_add(sql, ")");
+	return my_sql_path(arena, strcasecmp(database, home) ? database : NULL,
+			   name);
 }
 
 static const char *replace(const struct my_schema_table *t,
@@ -98,16 +86,10 @@ static const char *replace(const struct my_schema_table *t,
 	my_sql_add(&sql,
 		   "; ALTER TABLE {%s.%s} ADD CONSTRAINT {%s} FOREIGN KEY",
 		   t->database, t->name, of->name);
-	add_columns(&sql, of->columns, of->n);
+	sql_names(&sql, &my_sql_dialect, of->columns, of->n);
 	sql_add(&sql, " REFERENCES %s", parent);
-	add_columns(&sql, of->parent_columns, of->n);
+	sql_names(&sql, &my_sql_dialect, of->parent_columns, of->n);
 	return sql_finish(&sql, arena);
-}
-
-static const char *table_sql(const char *database, const char *name,
-			     struct arena *arena)
-{
-	return my_sql_print(arena, "{%s.%s}", database, name);
 }
 
 static void take_line(const struct my_foreign_spec *p,
@@ -131,9 +113,11 @@ static void take_line(const struct my_foreign_spec *p,
 		return;
 	r.on_delete = take_action(at, "ON DELETE ");
 	r.on_update = take_action(at, "ON UPDATE ");
-	r.replace = replace(t, &r, table_sql(database, r.parent_name, arena),
-			    arena);
-	r.parent_name = path_of(p, database, r.parent_name, arena);
+	r.replace = replace(
+		t, &r, my_sql_print(arena, "{%s.%s}", database, r.parent_name),
+		arena);
+	r.parent_name =
+		my_foreign_path(p->home, database, r.parent_name, arena);
 	r.child = references_table(p->tables, p->n, t->path);
 	r.parent = references_table(p->tables, p->n, r.parent_name);
 	if (r.child || !p->tables)

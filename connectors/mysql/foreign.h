@@ -32,4 +32,8 @@ int my_foreign_describe(struct my_session *s, const struct my_schema_table *t,
 /* Does the binlog tell what a foreign key changes? */
 bool my_foreign_is_told(const struct my_flavour *f);
 
+/* The database of the connection, `home`, is not named in a path. */
+const char *my_foreign_path(const char *home, const char *database,
+			    const char *name, struct arena *arena);
+
 #endif

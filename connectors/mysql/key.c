@@ -35,16 +35,11 @@ static const char *make_index(const struct my_preflight *p,
 			      const char *kind)
 {
 	struct sql sql = {0};
-	size_t n = 0;
 
-	my_sql_add(&sql, "ALTER TABLE {%s.%s} ADD %s (", t->database, t->name,
+	my_sql_add(&sql, "ALTER TABLE {%s.%s} ADD %s", t->database, t->name,
 		   kind);
-	for (size_t i = 0; i < planned->table->n_fields; i++)
-		if (planned->table->fields[i]->is_key) {
-			sql_comma(&sql, n++);
-			my_sql_name(&sql, planned->side->columns[i]);
-		}
-	sql_add(&sql, ");");
+	sql_key(&sql, &my_sql_dialect, planned);
+	sql_add(&sql, ";");
 	return sql_finish(&sql, p->findings->arena);
 }
 

@@ -126,9 +126,7 @@ int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 	int error = my_apply_target_of(h, row, &t, e);
 	if (error)
 		return error;
-	my_apply_sql_select(t, &sql);
-	sql_add(&sql, " WHERE ");
-	error = my_apply_sql_key(t, row->change.key, &sql, e);
+	error = my_apply_sql_find(t, row->change.key, &sql, e);
 	if (!error)
 		error = ask(h, &sql, &r, e);
 	sql_free(&sql);

@@ -42,16 +42,11 @@ static const char *add_key(const struct my_preflight *p,
 			   const struct connector_table *planned)
 {
 	struct sql sql;
-	size_t n = 0;
 
 	alter(t, &sql);
-	sql_add(&sql, "ADD PRIMARY KEY (");
-	for (size_t i = 0; i < planned->table->n_fields; i++)
-		if (planned->table->fields[i]->is_key) {
-			sql_comma(&sql, n++);
-			my_sql_name(&sql, planned->side->columns[i]);
-		}
-	sql_add(&sql, ");");
+	sql_add(&sql, "ADD PRIMARY KEY");
+	sql_key(&sql, &my_sql_dialect, planned);
+	sql_add(&sql, ";");
 	return sql_finish(&sql, p->findings->arena);
 }
 

@@ -19,15 +19,6 @@ static bool is_yes(const char *text)
 	return text && text[0] != '0' && strcasecmp(text, "NO") != 0;
 }
 
-/* " WHERE table_schema = ... AND table_name = ...", with a prefix to both. */
-static void where_table(struct sql *sql, const char *of,
-			const struct my_schema_table *t)
-{
-	my_sql_add(sql,
-		   " WHERE %stable_schema = {'%s'} AND %stable_name = {'%s'}",
-		   of, t->database, of, t->name);
-}
-
 /* -- the table -------------------------------------------------------------
  */
 static int find(struct my_session *s, const char *name, struct arena *arena,
@@ -53,10 +44,9 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		sql_add(&sql, "DATABASE()");
 	my_sql_add(&sql, " AND table_name = {'%s'}", path.name);
 	int error = my_session_query(s, sql.text, &rows, e);
-	if (error) {
-		sql_free(&sql);
+	sql_free(&sql);
+	if (error)
 		return error;
-	}
 	MYSQL_ROW row = mysql_fetch_row(rows);
 	if (row) {
 		t->database = keep(arena, row[0]);
@@ -64,15 +54,12 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		t->engine = keep(arena, row[2]);
 		t->is_versioned = is_yes(row[3]);
 		t->is_partitioned = is_yes(row[5]);
-		sql_clear(&sql);
-		my_sql_path_add(&sql, is_yes(row[4]) ? NULL : t->database,
-				t->name);
-		t->path = keep(arena, sql.text);
+		t->path = my_sql_path(
+			arena, is_yes(row[4]) ? NULL : t->database, t->name);
 	} else {
 		error = err_set(e, ERR_NOTFOUND, "there is no table %s", name);
 	}
 	mysql_free_result(rows);
-	sql_free(&sql);
 	return error;
 }
 
@@ -97,17 +84,15 @@ static void index_column(struct my_schema_table *t, struct arena *arena,
 static int read_uniques(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
-	struct sql sql = {0};
 	MYSQL_RES *rows;
 
-	sql_add(&sql, "SELECT index_name, column_name, nullable = 'YES', "
-		      "sub_part IS NOT NULL, seq_in_index = 1 FROM "
-		      "information_schema.statistics");
-	where_table(&sql, "", t);
-	sql_add(&sql, " AND non_unique = 0 ORDER BY index_name, "
-		      "seq_in_index");
-	int error = my_session_query(s, sql.text, &rows, e);
-	sql_free(&sql);
+	int error = my_session_queryf(
+		s, &rows, e,
+		"SELECT index_name, column_name, nullable = 'YES', sub_part IS "
+		"NOT NULL, seq_in_index = 1 FROM information_schema.statistics "
+		"WHERE table_schema = {'%s'} AND table_name = {'%s'} AND "
+		"non_unique = 0 ORDER BY index_name, seq_in_index",
+		t->database, t->name);
 	if (error)
 		return error;
 	size_t n = (size_t)mysql_num_rows(rows);
@@ -131,45 +116,30 @@ static int read_uniques(struct my_session *s, struct arena *arena,
 static const char *native_of(struct arena *arena, const MYSQL_ROW row,
 			     bool is_json, bool *is_compressed)
 {
-	char text[256];
-
 	*is_compressed = strstr(row[2], "COMPRESSED") != NULL;
 	if (is_json)
 		return "json";
 	/* "longtext /M!100301 COMPRESSED/", as a comment. */
 	const char *comment = strstr(row[2], " /*");
-	size_t len = comment ? (size_t)(comment - row[2]) : strlen(row[2]);
-	if (!row[3]) {
-		char *whole = arena_copy(arena, row[2], len + 1);
-		whole[len] = 0;
-		return whole;
-	}
-	int n = snprintf(text, sizeof text, " character set %s collate %s",
-			 row[3], row[4]);
-	char *whole = arena_alloc(arena, len + (size_t)n + 1);
-	memcpy(whole, row[2], len);
-	memcpy(whole + len, text, (size_t)n + 1);
-	return whole;
+	int len = (int)(comment ? (size_t)(comment - row[2]) : strlen(row[2]));
+	if (!row[3])
+		return my_sql_print(arena, "%.*s", len, row[2]);
+	return my_sql_print(arena, "%.*s character set %s collate %s", len,
+			    row[2], row[3], row[4]);
 }
 
 /* In the text that makes a table: "  `a` longtext ... CHECK (json_valid(`a`))".
  * The view of such checks is empty for who may only read the rows. */
-static bool is_checked(const char *text, const char *column)
+static bool is_checked(const char *text, const char *column,
+		       struct arena *arena)
 {
-	struct sql begin, check;
-	bool is = false;
+	const char *check =
+		my_sql_print(arena, " CHECK (json_valid({%s}))", column);
+	const char *line =
+		strstr(text, my_sql_print(arena, "\n  {%s} ", column));
+	const char *at = line ? strstr(line, check) : NULL;
 
-	sql_init(&begin);
-	sql_init(&check);
-	my_sql_add(&begin, "\n  {%s} ", column);
-	my_sql_add(&check, " CHECK (json_valid({%s}))", column);
-	const char *line = strstr(text, begin.text);
-	const char *at = line ? strstr(line, check.text) : NULL;
-	if (at)
-		is = at < line + 1 + strcspn(line + 1, "\n");
-	sql_free(&begin);
-	sql_free(&check);
-	return is;
+	return at && at < line + 1 + strcspn(line + 1, "\n");
 }
 
 /* 0 name, 1 data_type, 2 column_type, 3 charset, 4 collation, 5 nullable,
@@ -177,8 +147,8 @@ static bool is_checked(const char *text, const char *column)
 static void column_of(struct arena *arena, const MYSQL_ROW row,
 		      const char *made_by, struct my_schema_column *c)
 {
-	bool is_text =
-		strcmp(row[1], "longtext") == 0 && is_checked(made_by, row[0]);
+	bool is_text = strcmp(row[1], "longtext") == 0 &&
+		       is_checked(made_by, row[0], arena);
 	bool is_json = is_text || strcmp(row[1], "json") == 0;
 
 	*c = (struct my_schema_column){
@@ -222,7 +192,6 @@ static int read_columns(struct my_session *s, struct arena *arena,
 			struct my_schema_table *t, struct err *e)
 {
 	struct value_buf made_by = {0};
-	struct sql sql = {0};
 	MYSQL_RES *rows;
 
 	/* How it is made tells JSON from other texts. */
@@ -230,24 +199,22 @@ static int read_columns(struct my_session *s, struct arena *arena,
 	int error = my_flavour_has_json_check(&s->flavour)
 			    ? my_schema_statement(s, t, &made_by, e)
 			    : 0;
-	if (error) {
-		value_buf_free(&made_by);
-		return error;
-	}
-	sql_add(&sql,
-		"SELECT c.column_name, c.data_type, c.column_type, "
-		"c.character_set_name, c.collation_name, c.is_nullable, "
-		"c.extra, %s, c.character_maximum_length, "
-		"c.character_octet_length, "
-		"c.generation_expression IS NOT NULL AND "
-		"c.generation_expression <> '' OR c.extra LIKE "
-		"'%%GENERATED%%' AND c.extra NOT LIKE "
-		"'%%DEFAULT_GENERATED%%' FROM information_schema.columns c",
-		my_flavour_default(&s->flavour));
-	where_table(&sql, "c.", t);
-	sql_add(&sql, " ORDER BY c.ordinal_position");
-	error = my_session_query(s, sql.text, &rows, e);
-	sql_free(&sql);
+	if (!error)
+		error = my_session_queryf(
+			s, &rows, e,
+			"SELECT c.column_name, c.data_type, c.column_type, "
+			"c.character_set_name, c.collation_name, "
+			"c.is_nullable, "
+			"c.extra, %s, c.character_maximum_length, "
+			"c.character_octet_length, "
+			"c.generation_expression IS NOT NULL AND "
+			"c.generation_expression <> '' OR c.extra LIKE "
+			"'%%GENERATED%%' AND c.extra NOT LIKE "
+			"'%%DEFAULT_GENERATED%%' FROM "
+			"information_schema.columns c WHERE c.table_schema = "
+			"{'%s'} AND c.table_name = {'%s'} ORDER BY "
+			"c.ordinal_position",
+			my_flavour_default(&s->flavour), t->database, t->name);
 	if (error) {
 		value_buf_free(&made_by);
 		return error;
@@ -291,7 +258,6 @@ int my_schema_list(struct my_session *s, struct arena *arena,
 		   const char **names, size_t max, struct err *e)
 {
 	MYSQL_RES *rows;
-	struct sql path;
 
 	int error = my_session_query(
 		s,
@@ -303,13 +269,8 @@ int my_schema_list(struct my_session *s, struct arena *arena,
 	if (error)
 		return error;
 	int n = 0;
-	sql_init(&path);
-	for (MYSQL_ROW row; (size_t)n < max && (row = mysql_fetch_row(rows));) {
-		sql_clear(&path);
-		my_sql_path_add(&path, NULL, row[0]);
-		names[n++] = arena_strdup(arena, path.text);
-	}
-	sql_free(&path);
+	for (MYSQL_ROW row; (size_t)n < max && (row = mysql_fetch_row(rows));)
+		names[n++] = my_sql_path(arena, NULL, row[0]);
 	mysql_free_result(rows);
 	return n;
 }

@@ -82,13 +82,17 @@ static void path_part(struct sql *s, const char *part)
 		sql_add(s, "%s", part);
 }
 
-void my_sql_path_add(struct sql *s, const char *database, const char *name)
+const char *my_sql_path(struct arena *arena, const char *database,
+			const char *name)
 {
+	struct sql s = {0};
+
 	if (database) {
-		path_part(s, database);
-		sql_put(s, ".", 1);
+		path_part(&s, database);
+		sql_put(&s, ".", 1);
 	}
-	path_part(s, name);
+	path_part(&s, name);
+	return sql_finish(&s, arena);
 }
 
 void my_sql_slice(struct sql *s, const char *begin,

@@ -34,6 +34,7 @@ bool my_sql_parse_path(const char *text, struct arena *arena,
 		       struct sql_path *out);
 /* The canonical form: quoted only where parsing would need it. database may be
  * NULL. */
-void my_sql_path_add(struct sql *s, const char *database, const char *name);
+const char *my_sql_path(struct arena *arena, const char *database,
+			const char *name);
 
 #endif

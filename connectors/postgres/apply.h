@@ -208,6 +208,8 @@ enum {
 /* Which fields a statement writes: one byte a field, 0 or 1. */
 void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		  const uint8_t *fields, struct sql *out);
+/* "select a, b": all fields, as pg_apply_read_row reads them. */
+void pg_apply_select_sql(const struct apply_target *t, struct sql *out);
 
 /* What the operation of a row is sent as, one after the other: mostly as
  * itself. How many. */

@@ -18,17 +18,10 @@ static int ask(const struct wanted *w, PGresult **out, struct err *e)
 	const struct refs_key *key = w->key;
 	struct session_call call = {.n = (int)key->n};
 	struct value_buf texts[REFS_COLUMNS] = {0};
-	struct sql sql;
+	struct sql sql = {0};
 	int error = 0;
 
-	sql_init(&sql);
-	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		sql_add(&sql, i ? ", " : "select ");
-		if (t->columns[i])
-			pg_sql_name(&sql, t->columns[i]->name);
-		else
-			sql_add(&sql, "null");
-	}
+	pg_apply_select_sql(t, &sql);
 	sql_add(&sql, " from ");
 	pg_schema_rows(&t->schema, &sql);
 	for (size_t i = 0; i < key->n && !error; i++) {

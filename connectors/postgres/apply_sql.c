@@ -21,19 +21,15 @@ static const char *column(const struct apply_target *t, size_t i)
 	return t->table->side->columns[i];
 }
 
-/* The names of the fields that are written; and their parameters. */
-static void list(const struct apply_target *t, const uint8_t *fields,
-		 struct sql *out)
+/* The names of the fields that are written. */
+static void name_fields(const struct apply_target *t, const uint8_t *fields,
+			struct sql *out)
 {
-	size_t n = 0, n_fields = t->table->table->n_fields;
-
-	sql_add(out, "(");
-	for (size_t i = 0; i < n_fields; i++)
+	for (size_t i = 0, n = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
 			sql_comma(out, n++);
 			pg_sql_name(out, column(t, i));
 		}
-	sql_add(out, ")");
 }
 
 static void key_list(const struct apply_target *t, struct sql *out)
@@ -47,17 +43,14 @@ static void key_list(const struct apply_target *t, struct sql *out)
 		}
 }
 
-static void table(const struct apply_target *t, struct sql *out)
+/* Behind `begin`, what is looked for and changed: not what stands in tables
+ * that inherit from it, save where a rule may have put it there. */
+static void rows(const struct apply_target *t, const char *begin,
+		 struct sql *out)
 {
-	pg_sql_table(out, t->schema.schema, t->schema.name);
-}
-
-/* What is looked for and changed: not what stands in tables that inherit from
- * it, save where a rule may have put it there. */
-static void rows(const struct apply_target *t, struct sql *out)
-{
+	sql_add(out, "%s", begin);
 	if (t->schema.has_rules)
-		table(t, out);
+		pg_sql_table(out, t->schema.schema, t->schema.name);
 	else
 		pg_schema_rows(&t->schema, out);
 }
@@ -110,11 +103,10 @@ static bool is_settable(const struct apply_target *t, size_t i)
 static void insert_into(const struct apply_target *t, const uint8_t *fields,
 			struct sql *out)
 {
-	sql_add(out, "insert into ");
-	table(t, out);
-	sql_add(out, " as t ");
-	list(t, fields, out);
-	sql_add(out, " overriding system value ");
+	pg_sql_add(out, "insert into {%s.%s} as t (", t->schema.schema,
+		   t->schema.name);
+	name_fields(t, fields, out);
+	sql_add(out, ") overriding system value ");
 }
 
 static void on_conflict(const struct apply_target *t, struct sql *out)
@@ -203,24 +195,19 @@ static void update(const struct apply_target *t, enum apply_op op,
 		pg_sql_add(&set, "{%s} = $%zu", column(t, i), n);
 	}
 	if (n == 0) {
-		sql_add(out, "select %scount(*) from ", check);
-		rows(t, out);
+		sql_add(out, "select %scount(*)", check);
+		rows(t, " from ", out);
 		where_key(t, 0, out);
-	} else if (t->schema.has_rules) {
-		sql_add(out, "update ");
-		rows(t, out);
-		sql_add(out, " set %s", set.text);
-		where_key(t, n, out);
-		if (!with_key)
-			known_writer(t, " and", "", out);
 	} else {
-		sql_add(out, "with u as (update ");
-		rows(t, out);
+		rows(t, t->schema.has_rules ? "update " : "with u as (update ",
+		     out);
 		sql_add(out, " set %s", set.text);
 		where_key(t, n, out);
 		if (!with_key)
 			known_writer(t, " and", "", out);
-		sql_add(out, " returning 1) select %scount(*) from u", check);
+		if (!t->schema.has_rules)
+			sql_add(out, " returning 1) select %scount(*) from u",
+				check);
 	}
 	sql_free(&set);
 }
@@ -256,10 +243,11 @@ size_t pg_apply_steps(const struct apply_target *t,
 
 static void look_up(const struct apply_target *t, bool is_must, struct sql *out)
 {
-	sql_add(out, is_must ? "select 1 / count(*) from "
-			     : "select set_config('synod.there', count(*)"
-			       "::text, true) from ");
-	rows(t, out);
+	rows(t,
+	     is_must ? "select 1 / count(*) from "
+		     : "select set_config('synod.there', count(*)"
+		       "::text, true) from ",
+	     out);
 	where_key(t, 0, out);
 }
 
@@ -282,12 +270,11 @@ static void truncate_table(const struct apply_target *t, struct sql *out)
 {
 	bool is_all = t->can_truncate && t->table->side->n_constants == 0;
 
-	sql_add(out, is_all ? "truncate table " : "delete from ");
-	rows(t, out);
+	rows(t, is_all ? "truncate table " : "delete from ", out);
 	pg_sql_slice(out, " where ", t->table->side);
 }
 
-static void select_row(const struct apply_target *t, struct sql *out)
+void pg_apply_select_sql(const struct apply_target *t, struct sql *out)
 {
 	sql_add(out, "select ");
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
@@ -297,9 +284,6 @@ static void select_row(const struct apply_target *t, struct sql *out)
 		else
 			sql_add(out, "null");
 	}
-	sql_add(out, " from ");
-	rows(t, out);
-	where_key(t, 0, out);
 }
 
 /* Of one value, unless the row is to keep it. */
@@ -310,8 +294,7 @@ static void let_go(const struct apply_target *t, const uint8_t *fields,
 
 	while (!fields[i])
 		i++;
-	sql_add(out, "update ");
-	rows(t, out);
+	rows(t, "update ", out);
 	pg_sql_add(out, " set {%s} = %s", column(t, i), t->spares[i]);
 	where_key(t, 1, out);
 	pg_sql_add(out, " and {%s} is distinct from $1", column(t, i));
@@ -349,8 +332,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		update(t, op, fields, out);
 		break;
 	case APPLY_DELETE:
-		sql_add(out, "delete from ");
-		rows(t, out);
+		rows(t, "delete from ", out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
 		break;
@@ -362,7 +344,9 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		truncate_table(t, out);
 		break;
 	case APPLY_SELECT:
-		select_row(t, out);
+		pg_apply_select_sql(t, out);
+		rows(t, " from ", out);
+		where_key(t, 0, out);
 		break;
 	case APPLY_LOOK:
 	case APPLY_MUST:
@@ -375,16 +359,16 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		let_go(t, fields, out);
 		break;
 	case APPLY_KNOWN:
-		sql_add(out, "select from ");
-		rows(t, out);
+		rows(t, "select from ", out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
 		sql_add(out, " for update");
 		break;
 	case APPLY_WRITER:
-		sql_add(out, "select case when age(xmin) < " AGE_MIN
-			     " then '2' else xmin end from ");
-		rows(t, out);
+		rows(t,
+		     "select case when age(xmin) < " AGE_MIN
+		     " then '2' else xmin end from ",
+		     out);
 		where_key(t, 0, out);
 		break;
 	}
@@ -401,26 +385,17 @@ bool pg_apply_is_member(const struct apply_target *t, enum apply_op op,
 void pg_apply_copy_sql(const struct apply_target *t, const uint8_t *fields,
 		       struct sql *out)
 {
-	sql_add(out, "copy ");
-	table(t, out);
-	sql_add(out, " ");
-	list(t, fields, out);
-	sql_add(out, " from stdin");
+	pg_sql_add(out, "copy {%s.%s} (", t->schema.schema, t->schema.name);
+	name_fields(t, fields, out);
+	sql_add(out, ") from stdin");
 }
 
 void pg_apply_none_sql(const struct apply_target *t, const uint8_t *fields,
 		       struct sql *out)
 {
-	size_t n = 0;
-
 	sql_add(out, "select ");
-	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (fields[i]) {
-			sql_comma(out, n++);
-			pg_sql_name(out, column(t, i));
-		}
-	sql_add(out, " from ");
-	rows(t, out);
+	name_fields(t, fields, out);
+	rows(t, " from ", out);
 	sql_add(out, " with no data");
 }
 
@@ -441,9 +416,8 @@ void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 		if (fields[i])
 			pg_sql_add(out, " and pg_typeof((s.x).{%s})::oid = %u",
 				   column(t, i), t->columns[i]->oid);
-	sql_add(out, ")::int from (select null::");
-	table(t, out);
-	sql_add(out, " as x) s");
+	pg_sql_add(out, ")::int from (select null::{%s.%s} as x) s",
+		   t->schema.schema, t->schema.name);
 }
 
 struct set_sql {
@@ -530,8 +504,7 @@ static void update_set(struct set_sql *s)
 		if (!s->fields[i] || is_key(t, i) || !is_settable(t, i))
 			continue;
 		if (n++ == 0) {
-			sql_add(s->out, "update ");
-			rows(t, s->out);
+			rows(t, "update ", s->out);
 			sql_add(s->out, " as t set ");
 		} else {
 			sql_add(s->out, ", ");
@@ -541,8 +514,7 @@ static void update_set(struct set_sql *s)
 	}
 	bool has_none = s->out->len == begin;
 	if (has_none) {
-		sql_add(s->out, "select from ");
-		rows(t, s->out);
+		rows(t, "select from ", s->out);
 		sql_add(s->out, " as t, ");
 	} else {
 		sql_add(s->out, " from ");
@@ -561,8 +533,7 @@ static void update_set(struct set_sql *s)
 
 static void delete_set(struct set_sql *s)
 {
-	sql_add(s->out, "delete from ");
-	rows(s->t, s->out);
+	rows(s->t, "delete from ", s->out);
 	sql_add(s->out, " as t using ");
 	unnest(s);
 	match_key(s, "t", " where");
@@ -592,8 +563,7 @@ static void read_set(struct set_sql *s)
 	key_list(t, out);
 	sql_add(out, ") select u.o from u left join i on");
 	match_key(s, "i", "");
-	sql_add(out, " left join ");
-	rows(t, out);
+	rows(t, " left join ", out);
 	sql_add(out, " as t on");
 	match_key(s, "t", "");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)

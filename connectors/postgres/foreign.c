@@ -59,18 +59,8 @@ static enum reference_action action_of(char letter)
 static const char *path_of(const PGresult *r, int row, int column,
 			   struct arena *arena)
 {
-	struct sql path = {0};
-
-	pg_sql_path_add(&path, PQgetvalue(r, row, column),
-			PQgetvalue(r, row, column + 1));
-	return sql_finish(&path, arena);
-}
-
-static void add_columns(struct sql *sql, const char *const *names, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		pg_sql_add(sql, "%s{%s}", i ? ", " : " (", names[i]);
-	sql_add(sql, ")");
+	return pg_sql_path(arena, PQgetvalue(r, row, column),
+			   PQgetvalue(r, row, column + 1));
 }
 
 static const char *add_index(const PGresult *r, int row,
@@ -80,7 +70,7 @@ static const char *add_index(const PGresult *r, int row,
 
 	pg_sql_add(&sql, "CREATE INDEX ON {%s.%s}", PQgetvalue(r, row, 1),
 		   PQgetvalue(r, row, 2));
-	add_columns(&sql, of->columns, of->n);
+	sql_names(&sql, &pg_sql_dialect, of->columns, of->n);
 	sql_add(&sql, ";");
 	return sql_finish(&sql, arena);
 }
@@ -95,10 +85,10 @@ static const char *replace(const PGresult *r, int row,
 		   "{%s} FOREIGN KEY",
 		   PQgetvalue(r, row, 1), PQgetvalue(r, row, 2), of->name,
 		   of->name);
-	add_columns(&sql, of->columns, of->n);
+	sql_names(&sql, &pg_sql_dialect, of->columns, of->n);
 	pg_sql_add(&sql, " REFERENCES {%s.%s}", PQgetvalue(r, row, 3),
 		   PQgetvalue(r, row, 4));
-	add_columns(&sql, of->parent_columns, of->n);
+	sql_names(&sql, &pg_sql_dialect, of->parent_columns, of->n);
 	return sql_finish(&sql, arena);
 }
 

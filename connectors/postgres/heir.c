@@ -88,11 +88,6 @@ static int read_reference(const PGresult *r, int row,
 	return end - row;
 }
 
-static const char *quoted(struct arena *arena, const char *name)
-{
-	return pg_sql_print(arena, "{%s}", name);
-}
-
 static void read_key(const struct heir_place *p, struct heir_table *out)
 {
 	size_t n = p->planned->table->n_fields;
@@ -104,7 +99,7 @@ static void read_key(const struct heir_place *p, struct heir_table *out)
 			continue;
 		const struct schema_column *c = pg_schema_find(p->schema, name);
 		out->is_always |= c && c->is_always;
-		out->key[out->n_key++] = quoted(p->arena, name);
+		out->key[out->n_key++] = pg_sql_print(p->arena, "{%s}", name);
 	}
 }
 

@@ -81,15 +81,10 @@ static const char *make_index(const struct preflight *p,
 			      const char *kind)
 {
 	struct sql s = {0};
-	size_t n = 0;
 
-	pg_sql_add(&s, "CREATE %s ON {%s.%s} (", kind, t->schema, t->name);
-	for (size_t i = 0; i < planned->table->n_fields; i++)
-		if (planned->table->fields[i]->is_key) {
-			sql_comma(&s, n++);
-			pg_sql_name(&s, planned->side->columns[i]);
-		}
-	sql_add(&s, ");");
+	pg_sql_add(&s, "CREATE %s ON {%s.%s}", kind, t->schema, t->name);
+	sql_key(&s, &pg_sql_dialect, planned);
+	sql_add(&s, ";");
 	return sql_finish(&s, p->findings->arena);
 }
 

@@ -106,18 +106,13 @@ static const char *make_key(const struct preflight *p,
 			    const char *drop)
 {
 	struct sql s = {0};
-	size_t n = 0;
 
 	pg_sql_add(&s, "ALTER TABLE {%s.%s}", t->schema, t->name);
 	if (drop)
 		pg_sql_add(&s, " DROP CONSTRAINT {%s},", drop);
-	sql_add(&s, " ADD PRIMARY KEY (");
-	for (size_t i = 0; i < planned->table->n_fields; i++)
-		if (planned->table->fields[i]->is_key) {
-			sql_comma(&s, n++);
-			pg_sql_name(&s, planned->side->columns[i]);
-		}
-	sql_add(&s, ");");
+	sql_add(&s, " ADD PRIMARY KEY");
+	sql_key(&s, &pg_sql_dialect, planned);
+	sql_add(&s, ";");
 	return sql_finish(&s, p->findings->arena);
 }
 

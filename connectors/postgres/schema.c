@@ -172,8 +172,6 @@ static char weakest(const char *letters)
 static void table_of(const PGresult *r, struct arena *arena,
 		     struct schema_table *t)
 {
-	struct sql path = {0};
-
 	*t = (struct schema_table){
 		.oid = oid_at(r, 0, 0),
 		.schema = text_at(arena, r, 0, 1),
@@ -199,8 +197,7 @@ static void table_of(const PGresult *r, struct arena *arena,
 		.is_inherited = is_true(r, 0, 23),
 		.has_rules = is_true(r, 0, 24),
 	};
-	pg_sql_path_add(&path, t->schema, t->name);
-	t->path = sql_finish(&path, arena);
+	t->path = pg_sql_path(arena, t->schema, t->name);
 }
 
 static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
@@ -323,12 +320,9 @@ int pg_schema_list(struct session *s, const char *ours, struct arena *arena,
 	if (error)
 		return error;
 	int n = 0;
-	for (; n < PQntuples(r) && (size_t)n < out->max; n++) {
-		struct sql path = {0};
-		pg_sql_path_add(&path, PQgetvalue(r, n, 0),
-				PQgetvalue(r, n, 1));
-		out->names[n] = sql_finish(&path, arena);
-	}
+	for (; n < PQntuples(r) && (size_t)n < out->max; n++)
+		out->names[n] = pg_sql_path(arena, PQgetvalue(r, n, 0),
+					    PQgetvalue(r, n, 1));
 	PQclear(r);
 	return n;
 }

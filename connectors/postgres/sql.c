@@ -55,11 +55,15 @@ static void path_part(struct sql *s, const char *part)
 		pg_sql_name(s, part);
 }
 
-void pg_sql_path_add(struct sql *s, const char *schema, const char *name)
+const char *pg_sql_path(struct arena *arena, const char *schema,
+			const char *name)
 {
-	path_part(s, schema);
-	sql_put(s, ".", 1);
-	path_part(s, name);
+	struct sql s = {0};
+
+	path_part(&s, schema);
+	sql_put(&s, ".", 1);
+	path_part(&s, name);
+	return sql_finish(&s, arena);
 }
 
 void pg_sql_slice(struct sql *s, const char *begin,

@@ -36,6 +36,7 @@ void pg_sql_slice(struct sql *s, const char *begin,
 bool pg_sql_parse_path(const char *text, struct arena *arena,
 		       struct sql_path *out);
 /* The canonical form: quoted only where PostgreSQL would need it. */
-void pg_sql_path_add(struct sql *s, const char *schema, const char *name);
+const char *pg_sql_path(struct arena *arena, const char *schema,
+			const char *name);
 
 #endif

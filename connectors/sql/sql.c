@@ -179,6 +179,29 @@ void sql_table(struct sql *s, const struct sql_dialect *d, const char *schema,
 	sql_quote(s, name, d->name_quote);
 }
 
+void sql_names(struct sql *s, const struct sql_dialect *d,
+	       const char *const *names, size_t n)
+{
+	sql_put(s, " (", 2);
+	for (size_t i = 0; i < n; i++) {
+		sql_comma(s, i);
+		sql_quote(s, names[i], d->name_quote);
+	}
+	sql_put(s, ")", 1);
+}
+
+void sql_key(struct sql *s, const struct sql_dialect *d,
+	     const struct connector_table *t)
+{
+	sql_put(s, " (", 2);
+	for (size_t i = 0, n = 0; i < t->table->n_fields; i++)
+		if (t->table->fields[i]->is_key) {
+			sql_comma(s, n++);
+			sql_quote(s, t->side->columns[i], d->name_quote);
+		}
+	sql_put(s, ")", 1);
+}
+
 /* One part of a path, quoted or up to the next dot; NULL when it is none. */
 static char *parse_part(const char **at, char quote, struct arena *arena)
 {

@@ -55,6 +55,12 @@ struct sql_dialect {
 void sql_table(struct sql *s, const struct sql_dialect *d, const char *schema,
 	       const char *name);
 
+/* " (a, b)", and likewise the columns of a table's key. */
+void sql_names(struct sql *s, const struct sql_dialect *d,
+	       const char *const *names, size_t n);
+void sql_key(struct sql *s, const struct sql_dialect *d,
+	     const struct connector_table *t);
+
 /* As sql_add, and what stands in braces is quoted as the dialect does it:
  *
  *   {%s}     a name

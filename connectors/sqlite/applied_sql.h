@@ -24,5 +24,8 @@ bool sqlite_applied_yields(const struct applied *t, const struct apply_row *row,
 			   uint32_t field);
 void sqlite_applied_sql(struct sql *s, const struct applied *t,
 			const struct apply_row *row, enum statement_kind kind);
+/* " WHERE k1 = ?n AND ...", with places from first. */
+void sqlite_applied_where(struct sql *s, const struct applied *t,
+			  uint32_t first);
 
 #endif

@@ -49,13 +49,12 @@ int sqlite_bookkeeping_find(struct db *db, const struct connector_target *t,
 	char name[BOOKKEEPING_NAME_MAX];
 
 	sqlite_bookkeeping_name(t, name);
-	int rc = sqlite_db_prepare(db,
-				   "SELECT id, incarnation, epoch FROM"
-				   " \"_synod_capture\" WHERE side = ?1",
-				   &stmt, e);
+	int rc = sqlite_db_prepare_with(db,
+					"SELECT id, incarnation, epoch FROM"
+					" \"_synod_capture\" WHERE side = ?1",
+					name, &stmt, e);
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, name, -1, SQLITE_STATIC);
 	rc = sqlite_db_step(db, stmt, e);
 	if (rc == 0)
 		rc = err_set(e, ERR_NOTFOUND, "nothing is set up for %s", name);
@@ -80,15 +79,14 @@ int sqlite_bookkeeping_take(struct db *db, const struct connector_target *t,
 
 	sqlite_bookkeeping_name(t, name);
 	rng_entropy(&incarnation, sizeof(incarnation));
-	int rc = sqlite_db_prepare(
+	int rc = sqlite_db_prepare_with(
 		db,
 		"INSERT INTO \"_synod_capture\"(side, incarnation, epoch)"
 		" VALUES (?1, ?2, ?3) ON CONFLICT(side)"
 		" DO UPDATE SET epoch = ?3 WHERE epoch <= ?3",
-		&stmt, e);
+		name, &stmt, e);
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, name, -1, SQLITE_STATIC);
 	(void)sqlite3_bind_int64(stmt, 2, (int64_t)(incarnation >> 1));
 	(void)sqlite3_bind_int64(stmt, 3, (int64_t)epoch);
 	rc = sqlite_db_step(db, stmt, e);

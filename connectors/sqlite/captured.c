@@ -102,15 +102,7 @@ static void key_list(struct sql *s, const struct captured *t, bool is_values)
 static void build(struct sql *s, const struct captured *t,
 		  enum captured_rows which)
 {
-	sql_add(s, "SELECT ");
-	for (uint32_t i = 0; i < t->n; i++) {
-		sql_add(s, "%s", i ? ", " : "");
-		if (t->ct.table->fields[i]->is_retired)
-			sql_add(s, "NULL");
-		else
-			sqlite_sql_name(s, t->ct.side->columns[i]);
-	}
-	sqlite_sql_add(s, " FROM {%s}", t->ct.side->table);
+	sqlite_sql_select(s, &t->ct);
 	sqlite_sql_slice(s, " WHERE ", t->ct.side);
 	if (which != CAPTURED_FIRST) {
 		sql_add(s, " %s (", t->ct.side->n_constants ? "AND" : "WHERE");

@@ -49,15 +49,15 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 {
 	sqlite3_stmt *stmt = NULL;
 	bool is_older = true;
-	int rc = sqlite_db_prepare(h->db,
-				   "SELECT epoch, applied_index FROM"
-				   " \"_synod_checkpoint\" WHERE cluster = ?1"
-				   " AND task = ?2",
-				   &stmt, e);
+	int rc = sqlite_db_prepare_with(
+		h->db,
+		"SELECT epoch, applied_index FROM"
+		" \"_synod_checkpoint\" WHERE cluster = ?1"
+		" AND task = ?2",
+		h->target.cluster, &stmt, e);
 
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, h->target.cluster, -1, SQLITE_STATIC);
 	(void)sqlite3_bind_int64(stmt, 2, h->task_id);
 	rc = sqlite_db_step(h->db, stmt, e);
 	if (rc == 1) {

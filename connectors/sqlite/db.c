@@ -298,6 +298,16 @@ int sqlite_db_prepare(struct db *db, const char *sql, sqlite3_stmt **out,
 	return rc == SQLITE_OK ? 0 : sqlite_db_error(db, rc, e);
 }
 
+int sqlite_db_prepare_with(struct db *db, const char *sql, const char *text,
+			   sqlite3_stmt **out, struct err *e)
+{
+	int rc = sqlite_db_prepare(db, sql, out, e);
+
+	if (rc == 0)
+		(void)sqlite3_bind_text(*out, 1, text, -1, SQLITE_TRANSIENT);
+	return rc;
+}
+
 int sqlite_db_step(struct db *db, sqlite3_stmt *stmt, struct err *e)
 {
 	int rc = sqlite3_step(stmt);

@@ -56,6 +56,9 @@ bool sqlite_db_take_interrupt(struct db *db);
 int sqlite_db_exec(struct db *db, const char *sql, struct err *e);
 int sqlite_db_prepare(struct db *db, const char *sql, sqlite3_stmt **out,
 		      struct err *e);
+/* Likewise, with a copy of this text as ?1. */
+int sqlite_db_prepare_with(struct db *db, const char *sql, const char *text,
+			   sqlite3_stmt **out, struct err *e);
 /* 1: a row; 0: the end, the statement is reset; an error: likewise reset. */
 int sqlite_db_step(struct db *db, sqlite3_stmt *stmt, struct err *e);
 /* The one number that a query gives, absent when it gives none. */

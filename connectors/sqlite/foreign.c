@@ -63,11 +63,11 @@ int sqlite_foreign_read(const struct foreign_spec *p,
 	sqlite3_stmt *stmt = NULL;
 	struct reference *r = NULL;
 	int last = -1;
-	int rc = sqlite_db_prepare(p->db, keys_sql, &stmt, e);
+	int rc = sqlite_db_prepare_with(p->db, keys_sql, of->side->table, &stmt,
+					e);
 
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, of->side->table, -1, SQLITE_STATIC);
 	while ((rc = sqlite_db_step(p->db, stmt, e)) == 1) {
 		if (!r || sqlite3_column_int(stmt, 0) != last)
 			r = begin(p, of, stmt, out);

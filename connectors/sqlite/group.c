@@ -119,10 +119,8 @@ static int tell_row(void *ctx, const struct apply_row *row,
 /* In front of this savepoint nobody has yielded. */
 static int tell_again(struct group *x, const char *savepoint, struct err *e)
 {
-	char sql[40];
+	int rc = sqlite_db_execf(x->h->db, e, "ROLLBACK TO {%s}", savepoint);
 
-	snprintf(sql, sizeof sql, "ROLLBACK TO \"%s\"", savepoint);
-	int rc = sqlite_db_exec(x->h->db, sql, e);
 	return rc ? rc : settle_tell_again(x->g, x->rejects, tell_row, x->h, e);
 }
 

@@ -1,6 +1,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "connectors/sqlite/applied_sql.h"
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
 
@@ -65,17 +66,16 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 	if (t->has_references)
 		return 0;
 	/* Without a name it refers to the primary key, in its order. */
-	rc = sqlite_db_prepare(
+	rc = sqlite_db_prepare_with(
 		h->db,
 		"SELECT m.name, f.seq, f.\"from\", coalesce(f.\"to\", (SELECT "
 		"name FROM pragma_table_info(?1) WHERE pk = f.seq + 1)), "
 		"count(*) OVER () FROM sqlite_schema m, "
 		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
 		"f.\"table\" = ?1 COLLATE NOCASE ORDER BY m.name, f.id, f.seq",
-		&stmt, e);
+		t->ct->side->table, &stmt, e);
 	if (rc)
 		return rc;
-	sqlite3_bind_text(stmt, 1, t->ct->side->table, -1, SQLITE_STATIC);
 	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
 		take_column(h, t, stmt);
 	sqlite3_finalize(stmt);
@@ -86,20 +86,12 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 	return 0;
 }
 
-/* -- the statements -------------------------------------------------------- */
-static void where_key(const struct applied *t, uint32_t first, struct sql *s)
-{
-	for (uint32_t i = 0; i < t->n_key; i++)
-		sqlite_sql_add(s, "%s{%s} = ?%u", i ? " AND " : " WHERE ",
-			       t->ct->side->columns[i], first + i);
-}
-
 static void heir_exists(const struct applied *t, const char *begin,
 			struct sql *s)
 {
 	sqlite_sql_add(s, "%sEXISTS (SELECT 1 FROM {%s}", begin,
 		       t->ct->side->table);
-	where_key(t, 1, s);
+	sqlite_applied_where(s, t, 1);
 	sql_add(s, ")");
 }
 
@@ -126,7 +118,7 @@ static void rename_row(const struct applied *t, struct sql *s)
 	for (uint32_t i = 0; i < t->n_key; i++)
 		sqlite_sql_add(s, "%s{%s} = ?%u", i ? ", " : " SET ",
 			       t->ct->side->columns[i], i + 1);
-	where_key(t, t->n_key + 1, s);
+	sqlite_applied_where(s, t, t->n_key + 1);
 	if (!t->ct->table->keeps_deleted)
 		heir_exists(t, " AND NOT ", s);
 }
@@ -146,6 +138,6 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 	if (i > t->n_references + is_rename || t->ct->table->keeps_deleted)
 		return false;
 	sqlite_sql_add(s, "DELETE FROM {%s}", t->ct->side->table);
-	where_key(t, t->n_key + 1, s);
+	sqlite_applied_where(s, t, t->n_key + 1);
 	return true;
 }

@@ -24,13 +24,12 @@ int sqlite_listing_read(struct listing *l, struct db *db, const char *type,
 
 	if (l->objects)
 		return 0;
-	int rc = sqlite_db_prepare(
+	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, tbl_name, sql FROM sqlite_schema WHERE type = ?1",
-		&stmt, e);
+		type, &stmt, e);
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, type, -1, SQLITE_STATIC);
 	l->objects = map_new();
 	while ((rc = sqlite_db_step(db, stmt, e)) == 1) {
 		value.len = 0;

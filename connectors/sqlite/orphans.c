@@ -123,16 +123,15 @@ static int is_referred(struct apply_handle *h, const struct connector_table *t,
 		       struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(
+	int rc = sqlite_db_prepare_with(
 		h->db,
 		"SELECT 1 FROM sqlite_master m, "
 		"pragma_foreign_key_list(m.name) f WHERE m.type = 'table' AND "
 		"f.\"table\" = ?1 COLLATE NOCASE LIMIT 1",
-		&stmt, e);
+		t->side->table, &stmt, e);
 
 	if (rc)
 		return rc;
-	(void)sqlite3_bind_text(stmt, 1, t->side->table, -1, SQLITE_STATIC);
 	rc = sqlite_db_step(h->db, stmt, e);
 	sqlite3_finalize(stmt);
 	return rc;

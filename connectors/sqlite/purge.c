@@ -1,5 +1,7 @@
 #include "connectors/sqlite/capture.h"
 
+#include <inttypes.h>
+
 enum {
 	STEP_RECORDS = 1000,
 	STEPS = 4,    /* a call */
@@ -19,26 +21,21 @@ enum {
  */
 static int delete_step(struct capture_handle *h, int64_t upto, struct err *e)
 {
-	struct sql s = {0};
 	long long id = (long long)h->mark.id;
 
-	sql_add(&s,
-		"UPDATE \"_synod_capture\" SET purged = %lld"
-		" WHERE id = %lld AND epoch = %llu",
-		(long long)upto, id, (unsigned long long)h->epoch);
-	int rc = sqlite_db_exec(&h->db, s.text, e);
-	if (rc == 0 && sqlite3_changes(h->db.conn) == 0)
-		rc = err_set(e, ERR_FENCED, "a newer owner captures %s",
-			     h->db.options.path);
-	if (rc == 0) {
-		sql_clear(&s);
-		sql_add(&s,
-			"DELETE FROM \"_synod_%lld_change\" WHERE seq <= %lld",
-			id, (long long)upto);
-		rc = sqlite_db_exec(&h->db, s.text, e);
-	}
-	sql_free(&s);
-	return rc;
+	int rc = sqlite_db_execf(&h->db, e,
+				 "UPDATE \"_synod_capture\" SET purged = %lld "
+				 "WHERE id = %lld AND epoch = %" PRIu64,
+				 (long long)upto, id, h->epoch);
+	if (rc)
+		return rc;
+	if (sqlite3_changes(h->db.conn) == 0)
+		return err_set(e, ERR_FENCED, "a newer owner captures %s",
+			       h->db.options.path);
+	return sqlite_db_execf(
+		&h->db, e,
+		"DELETE FROM \"_synod_%lld_change\" WHERE seq <= %lld", id,
+		(long long)upto);
 }
 
 /* An older copy may have been put back since the last poll. What was written

@@ -8,14 +8,7 @@
 static void build(struct sql *s, const struct applied *t,
 		  const struct refs_key *key)
 {
-	for (uint32_t i = 0; i < t->n; i++) {
-		sql_add(s, "%s", i ? ", " : "SELECT ");
-		if (t->ct->table->fields[i]->is_retired)
-			sql_add(s, "NULL");
-		else
-			sqlite_sql_name(s, t->ct->side->columns[i]);
-	}
-	sqlite_sql_add(s, " FROM {%s}", t->ct->side->table);
+	sqlite_sql_select(s, t->ct);
 	for (size_t i = 0; i < key->n; i++)
 		sqlite_sql_add(s, "%s{%s} = ?%zu", i ? " AND " : " WHERE ",
 			       t->ct->side->columns[key->fields[i]], i + 1);

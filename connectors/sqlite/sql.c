@@ -28,3 +28,16 @@ void sqlite_sql_slice(struct sql *s, const char *begin,
 {
 	sql_slice(s, &sqlite_sql_dialect, begin, side);
 }
+
+void sqlite_sql_select(struct sql *s, const struct connector_table *t)
+{
+	sql_add(s, "SELECT ");
+	for (size_t i = 0; i < t->table->n_fields; i++) {
+		sql_comma(s, i);
+		if (t->table->fields[i]->is_retired)
+			sql_add(s, "NULL");
+		else
+			sqlite_sql_name(s, t->side->columns[i]);
+	}
+	sqlite_sql_add(s, " FROM {%s}", t->side->table);
+}

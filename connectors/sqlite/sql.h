@@ -16,5 +16,7 @@ void sqlite_sql_literal(struct sql *s, const char *text); /* 'it''s' */
 /* As sql_slice. */
 void sqlite_sql_slice(struct sql *s, const char *begin,
 		      const Synod__Definition__Side *side);
+/* "SELECT a, b FROM t": all fields. */
+void sqlite_sql_select(struct sql *s, const struct connector_table *t);
 
 #endif

@@ -47,29 +47,18 @@ static const char *text_of(sqlite3_stmt *stmt, int column, struct arena *arena)
 	return text ? arena_strdup(arena, (const char *)text) : NULL;
 }
 
-static sqlite3_stmt *prepare_for(struct db *db, const char *sql,
-				 const char *name, int *rc, struct err *e)
-{
-	sqlite3_stmt *stmt = NULL;
-
-	*rc = sqlite_db_prepare(db, sql, &stmt, e);
-	if (*rc == 0)
-		(void)sqlite3_bind_text(stmt, 1, name, -1, SQLITE_TRANSIENT);
-	return stmt;
-}
-
 /* The list itself: 0 when it is a table. */
 static int read_head(struct db *db, const char *name, struct arena *arena,
 		     struct table *t, struct err *e)
 {
-	int rc = 0;
-	sqlite3_stmt *stmt = prepare_for(
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, wr, strict, (SELECT count(*) FROM"
 		" pragma_table_xinfo(?1)) FROM pragma_table_list(?1)"
 		" WHERE schema = 'main' AND type = 'table'"
 		" AND name = ?1 COLLATE NOCASE",
-		name, &rc, e);
+		name, &stmt, e);
 
 	if (rc == 0)
 		rc = sqlite_db_step(db, stmt, e);
@@ -92,12 +81,12 @@ static int read_head(struct db *db, const char *name, struct arena *arena,
 static int read_columns(struct db *db, struct arena *arena, struct table *t,
 			struct err *e)
 {
-	int rc = 0;
-	sqlite3_stmt *stmt = prepare_for(
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, type, \"notnull\", pk, hidden, dflt_value"
 		" FROM pragma_table_xinfo(?1) WHERE hidden <> 1 ORDER BY cid",
-		t->name, &rc, e);
+		t->name, &stmt, e);
 
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
 		struct table_column *c = &t->columns[t->n++];
@@ -123,13 +112,13 @@ static int read_columns(struct db *db, struct arena *arena, struct table *t,
 static int read_index_columns(struct db *db, struct arena *arena,
 			      struct table_index *index, struct err *e)
 {
-	int rc = 0;
-	sqlite3_stmt *stmt = prepare_for(
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, coll, cid, (SELECT count(*) FROM"
 		" pragma_index_xinfo(?1) WHERE key) FROM pragma_index_xinfo(?1)"
 		" WHERE key ORDER BY seqno",
-		index->name, &rc, e);
+		index->name, &stmt, e);
 
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
 		size_t n = (size_t)sqlite3_column_int(stmt, 3);
@@ -156,11 +145,11 @@ static int read_index_columns(struct db *db, struct arena *arena,
 static int count_indexes(struct db *db, const struct table *t, size_t *n,
 			 struct err *e)
 {
-	int rc = 0;
-	sqlite3_stmt *stmt = prepare_for(
+	sqlite3_stmt *stmt = NULL;
+	int rc = sqlite_db_prepare_with(
 		db,
 		"SELECT count(*) FROM pragma_index_list(?1) WHERE \"unique\"",
-		t->name, &rc, e);
+		t->name, &stmt, e);
 
 	if (rc == 0)
 		rc = sqlite_db_step(db, stmt, e);
@@ -179,11 +168,12 @@ static int read_indexes(struct db *db, struct arena *arena, struct table *t,
 	if (rc)
 		return rc;
 	t->indexes = arena_alloc(arena, (n + 1) * sizeof(*t->indexes));
-	sqlite3_stmt *stmt = prepare_for(
+	sqlite3_stmt *stmt = NULL;
+	rc = sqlite_db_prepare_with(
 		db,
 		"SELECT name, origin, partial FROM pragma_index_list(?1)"
 		" WHERE \"unique\" ORDER BY name",
-		t->name, &rc, e);
+		t->name, &stmt, e);
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
 		struct table_index *index = &t->indexes[t->n_indexes++];
 		const char *origin = text_of(stmt, 1, arena);

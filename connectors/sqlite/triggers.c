@@ -211,14 +211,20 @@ int sqlite_triggers_look(struct triggers *g, const struct connector_table *ct,
 	return 0;
 }
 
-/* DROP TRIGGER for those that a query names. */
-static int drop(const struct triggers *g, struct sql *query, const char *what,
+/* Each "trigger" or "table" of this capture whose name goes on like that. */
+static int drop(const struct triggers *g, const char *type, const char *glob,
 		struct err *e)
 {
+	const char *what = strcmp(type, "table") == 0 ? "TABLE" : "TRIGGER";
 	struct sql s = {0};
 	sqlite3_stmt *stmt = NULL;
-	int rc = sqlite_db_prepare(g->db, query->text, &stmt, e);
 
+	sql_add(&s,
+		"SELECT name FROM sqlite_schema WHERE type = '%s' AND name "
+		"GLOB '_synod_%lld_%s'",
+		type, (long long)g->id, glob);
+	int rc = sqlite_db_prepare(g->db, s.text, &stmt, e);
+	sql_clear(&s);
 	while (rc == 0 && (rc = sqlite_db_step(g->db, stmt, e)) == 1) {
 		sqlite_sql_add(&s, "DROP %s {%s};", what,
 			       (const char *)sqlite3_column_text(stmt, 0));
@@ -228,17 +234,16 @@ static int drop(const struct triggers *g, struct sql *query, const char *what,
 	if (rc == 0)
 		rc = run(g, &s, e);
 	sql_free(&s);
-	sql_clear(query);
 	return rc;
 }
 
-static void select_of_table(struct sql *s, const struct triggers *g,
-			    uint32_t table_id, const char *type)
+static int drop_of_table(const struct triggers *g, const char *type,
+			 uint32_t table_id, struct err *e)
 {
-	sql_add(s,
-		"SELECT name FROM sqlite_schema WHERE type = '%s'"
-		" AND name GLOB '_synod_%lld_t%u_*'",
-		type, (long long)g->id, table_id);
+	char glob[16];
+
+	(void)snprintf(glob, sizeof glob, "t%u_*", table_id);
+	return drop(g, type, glob, e);
 }
 
 /* One row, which says of each column that it is not told. */
@@ -356,13 +361,10 @@ int sqlite_triggers_install(const struct triggers *g,
 			    struct err *e)
 {
 	struct triggers_text x;
-	struct sql s = {0};
-
 	int rc = is_gap ? 0 : widen_records(g, ct, e);
-	select_of_table(&s, g, ct->table->id, "trigger");
+
 	if (rc == 0)
-		rc = drop(g, &s, "TRIGGER", e);
-	sql_free(&s);
+		rc = drop_of_table(g, "trigger", ct->table->id, e);
 	if (rc)
 		return rc;
 	sqlite_triggers_text(&x, g, ct, table);
@@ -376,14 +378,12 @@ int sqlite_triggers_install(const struct triggers *g,
 int sqlite_triggers_generation(const struct triggers *g, uint32_t table_id,
 			       uint64_t *out, struct err *e)
 {
-	struct sql s = {0};
 	int64_t n = 0;
 
-	sql_add(&s,
+	int rc = sqlite_db_numberf(
+		g->db, &n, e,
 		"SELECT generation FROM \"_synod_%lld_table\" WHERE tab = %u",
 		(long long)g->id, table_id);
-	int rc = number(g, &s, &n, e);
-	sql_free(&s);
 	if (rc == 0)
 		*out = (uint64_t)n;
 	return rc;
@@ -394,21 +394,15 @@ int sqlite_triggers_generation(const struct triggers *g, uint32_t table_id,
 static int drop_table(const struct triggers *g, uint32_t table_id,
 		      struct err *e)
 {
-	struct sql s = {0};
+	int rc = drop_of_table(g, "trigger", table_id, e);
 
-	select_of_table(&s, g, table_id, "trigger");
-	int rc = drop(g, &s, "TRIGGER", e);
-	if (rc == 0) {
-		select_of_table(&s, g, table_id, "table");
-		rc = drop(g, &s, "TABLE", e);
-	}
-	if (rc == 0) {
-		sql_add(&s, "DELETE FROM \"_synod_%lld_table\" WHERE tab = %u",
-			(long long)g->id, table_id);
-		rc = run(g, &s, e);
-	}
-	sql_free(&s);
-	return rc;
+	if (rc == 0)
+		rc = drop_of_table(g, "table", table_id, e);
+	if (rc)
+		return rc;
+	return sqlite_db_execf(
+		g->db, e, "DELETE FROM \"_synod_%lld_table\" WHERE tab = %u",
+		(long long)g->id, table_id);
 }
 
 int sqlite_triggers_keep(const struct triggers *g,
@@ -438,22 +432,13 @@ int sqlite_triggers_keep(const struct triggers *g,
 
 int sqlite_triggers_drop(const struct triggers *g, struct err *e)
 {
-	static const char *const types[] = {"trigger", "table"};
-	struct sql s = {0};
-	int rc = 0;
+	int rc = drop(g, "trigger", "*", e);
 
-	for (size_t i = 0; rc == 0 && i < 2; i++) {
-		sql_add(&s,
-			"SELECT name FROM sqlite_schema WHERE type = '%s'"
-			" AND name GLOB '_synod_%lld_*'",
-			types[i], (long long)g->id);
-		rc = drop(g, &s, i ? "TABLE" : "TRIGGER", e);
-	}
-	if (rc == 0) {
-		sql_add(&s, "DELETE FROM \"_synod_capture\" WHERE id = %lld",
-			(long long)g->id);
-		rc = run(g, &s, e);
-	}
-	sql_free(&s);
-	return rc;
+	if (rc == 0)
+		rc = drop(g, "table", "*", e);
+	if (rc)
+		return rc;
+	return sqlite_db_execf(g->db, e,
+			       "DELETE FROM \"_synod_capture\" WHERE id = %lld",
+			       (long long)g->id);
 }

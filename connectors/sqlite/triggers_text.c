@@ -1,5 +1,6 @@
 #include "connectors/sqlite/triggers_text.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -12,6 +13,7 @@ struct maker {
 	const struct connector_table *ct;
 	const struct table *table;
 	bool has_where, has_suspects, has_spare;
+	char suspect[64], spare[64]; /* tables of ours, in quotes */
 };
 
 /* SQLite's own limit is 2000, for a subquery, too. */
@@ -41,12 +43,6 @@ static bool is_asked(const struct maker *m, size_t field)
 	return false;
 }
 
-static void own_name(struct sql *s, const struct maker *m, const char *end)
-{
-	sql_add(s, "\"_synod_%lld_t%u_%s\"", (long long)m->g->id,
-		m->ct->table->id, end);
-}
-
 /* A column of the row that is called alias: of the table, or of the suspects,
  * where it is c<field>. */
 static void column(struct sql *s, const struct maker *m, const char *alias,
@@ -68,24 +64,17 @@ static void column(struct sql *s, const struct maker *m, const char *alias,
  * more. So there is a spare, a table of one row, with a column of each name:
  * of two equal names in a subquery the first one counts, and (SELECT OLD.a)
  * looks at the trigger's OLD before a table of that name around it. */
-static void spare(struct sql *s, const struct maker *m, const char *alias)
-{
-	own_name(s, m, "spare");
-	sql_add(s, " AS %s", alias);
-}
 
 /* FROM the rows of the table, as t. */
 static void rows(struct sql *s, const struct maker *m)
 {
 	sql_add(s, " FROM ");
 	if (m->has_spare)
-		sql_add(s, "(SELECT t.*, f.* FROM ");
-	sqlite_sql_add(s, "{%s} AS t", m->table->name);
-	if (!m->has_spare)
-		return;
-	sql_add(s, ", ");
-	spare(s, m, "f");
-	sql_add(s, ") AS t");
+		sqlite_sql_add(s,
+			       "(SELECT t.*, f.* FROM {%s} AS t, %s AS f) AS t",
+			       m->table->name, m->spare);
+	else
+		sqlite_sql_add(s, "{%s} AS t", m->table->name);
 }
 
 /* A value of the trigger's OLD or NEW. Where the column may go, the spare
@@ -197,20 +186,15 @@ static bool needs_suspects(const struct maker *m)
  * may use values of around. A row that is in the way twice is there once. */
 static void suspect(struct sql *s, const struct maker *m, const char *around)
 {
-	sql_add(s, " INSERT INTO ");
-	own_name(s, m, "suspect");
-	sql_add(s, "(tab");
+	sql_add(s, " INSERT INTO %s(tab", m->suspect);
 	image_names(s, m, false);
 	sql_add(s, ") SELECT %u", m->ct->table->id);
 	image_values(s, m, "t", false);
 	rows(s, m);
-	if (m->has_spare && around) {
-		sql_add(s, ", ");
-		spare(s, m, around);
-	}
-	sql_add(s, " WHERE NOT EXISTS (SELECT 1 FROM ");
-	own_name(s, m, "suspect");
-	sql_add(s, " AS s WHERE ");
+	if (m->has_spare && around)
+		sql_add(s, ", %s AS %s", m->spare, around);
+	sql_add(s, " WHERE NOT EXISTS (SELECT 1 FROM %s AS s WHERE ",
+		m->suspect);
 	same_key(s, m, "s", "t");
 	sql_add(s, ")");
 }
@@ -234,9 +218,7 @@ static void same_value(struct sql *s, const struct maker *m,
  * gone is seen afterwards. */
 static void suspects(struct sql *s, const struct maker *m, bool is_update)
 {
-	sql_add(s, " DELETE FROM ");
-	own_name(s, m, "suspect");
-	sql_add(s, ";");
+	sql_add(s, " DELETE FROM %s;", m->suspect);
 	for (size_t i = 0; i < m->table->n_indexes; i++) {
 		const struct table_index *index = &m->table->indexes[i];
 
@@ -268,8 +250,7 @@ static void suspects(struct sql *s, const struct maker *m, bool is_update)
 static void verify(struct sql *s, const struct maker *m, bool is_update)
 {
 	record(s, m, TRIGGERS_DELETE, "s");
-	sql_add(s, " FROM ");
-	own_name(s, m, "suspect");
+	sql_add(s, " FROM %s", m->suspect);
 	sqlite_sql_add(s,
 		       " AS s WHERE NOT EXISTS (SELECT 1 FROM {%s} AS t WHERE ",
 		       m->table->name);
@@ -282,15 +263,11 @@ static void verify(struct sql *s, const struct maker *m, bool is_update)
 	sql_add(s, ";");
 	if (m->has_where) {
 		record(s, m, TRIGGERS_BEFORE, "s");
-		sql_add(s, " FROM ");
-		own_name(s, m, "suspect");
-		sql_add(s, " AS s WHERE ");
+		sql_add(s, " FROM %s AS s WHERE ", m->suspect);
 		same_key(s, m, "s", "NEW");
 		sql_add(s, ";");
 	}
-	sql_add(s, " DELETE FROM ");
-	own_name(s, m, "suspect");
-	sql_add(s, ";");
+	sql_add(s, " DELETE FROM %s;", m->suspect);
 }
 
 /* -- events ----------------------------------------------------------------
@@ -300,10 +277,8 @@ static void record_new(struct sql *s, const struct maker *m,
 {
 	record(s, m, op, "t");
 	rows(s, m);
-	if (m->has_spare && op == TRIGGERS_UPDATE) {
-		sql_add(s, ", ");
-		spare(s, m, "OLD");
-	}
+	if (m->has_spare && op == TRIGGERS_UPDATE)
+		sql_add(s, ", %s AS OLD", m->spare);
 	sql_add(s, " WHERE ");
 	same_key(s, m, "t", "NEW");
 	sql_add(s, "; END");
@@ -312,10 +287,8 @@ static void record_new(struct sql *s, const struct maker *m,
 /* FROM what values of OLD have around them. */
 static void around_old(struct sql *s, const struct maker *m)
 {
-	if (!m->has_spare)
-		return;
-	sql_add(s, " FROM ");
-	spare(s, m, "OLD");
+	if (m->has_spare)
+		sql_add(s, " FROM %s AS OLD", m->spare);
 }
 
 static void on_insert(struct triggers_text *x, const struct maker *m)
@@ -381,11 +354,10 @@ static void on_delete(struct triggers_text *x, const struct maker *m)
 	head(after, m, "AFTER DELETE");
 	if (m->has_suspects) {
 		/* recursive_triggers is on there: it is recorded here. */
-		sql_add(after, " DELETE FROM ");
-		own_name(after, m, "suspect");
-		sql_add(after, " WHERE rowid IN (SELECT s.rowid FROM ");
-		own_name(after, m, "suspect");
-		sql_add(after, " AS s WHERE ");
+		sql_add(after, " DELETE FROM %s", m->suspect);
+		sql_add(after,
+			" WHERE rowid IN (SELECT s.rowid FROM %s AS s WHERE ",
+			m->suspect);
 		same_key(after, m, "s", "OLD");
 		sql_add(after, ");");
 	}
@@ -403,6 +375,11 @@ void sqlite_triggers_text(struct triggers_text *x, const struct triggers *g,
 	struct maker m = {.g = g, .ct = ct, .table = table};
 	uint64_t hash = 0;
 
+	(void)snprintf(m.suspect, sizeof m.suspect,
+		       "\"_synod_%lld_t%u_suspect\"", (long long)g->id,
+		       ct->table->id);
+	(void)snprintf(m.spare, sizeof m.spare, "\"_synod_%lld_t%u_spare\"",
+		       (long long)g->id, ct->table->id);
 	m.has_where = ct->side->n_where > 0;
 	m.has_suspects = needs_suspects(&m);
 	m.has_spare = 2 * table->n <= COLUMNS_MAX;
