@@ -5,62 +5,11 @@
 
 #include "base/endian.h"
 
-/* -- bytes -----------------------------------------------------------------
- */
-struct binlog_cursor binlog_cursor(struct bytes b)
+/* -- bytes ----------------------------------------------------------------- */
+
+uint64_t binlog_take_packed(struct cursor *c)
 {
-	static const uint8_t nothing;
-	const uint8_t *at = b.data ? b.data : &nothing;
-
-	return (struct binlog_cursor){at, at + b.len, false};
-}
-
-const uint8_t *binlog_take(struct binlog_cursor *c, size_t len)
-{
-	if (c->is_bad || (size_t)(c->end - c->at) < len) {
-		c->is_bad = true;
-		return NULL;
-	}
-	const uint8_t *at = c->at;
-	c->at += len;
-	return at;
-}
-
-struct bytes binlog_take_bytes(struct binlog_cursor *c, size_t len)
-{
-	const uint8_t *at = binlog_take(c, len);
-
-	return (struct bytes){at, at ? len : 0};
-}
-
-struct bytes binlog_take_rest(struct binlog_cursor *c)
-{
-	return binlog_take_bytes(c, (size_t)(c->end - c->at));
-}
-
-uint64_t binlog_take_number(struct binlog_cursor *c, size_t len)
-{
-	const uint8_t *at = binlog_take(c, len);
-	uint64_t n = 0;
-
-	for (size_t i = len; at && i > 0; i--)
-		n = n << 8 | at[i - 1];
-	return n;
-}
-
-uint64_t binlog_take_big(struct binlog_cursor *c, size_t len)
-{
-	const uint8_t *at = binlog_take(c, len);
-	uint64_t n = 0;
-
-	for (size_t i = 0; at && i < len; i++)
-		n = n << 8 | at[i];
-	return n;
-}
-
-uint64_t binlog_take_packed(struct binlog_cursor *c)
-{
-	uint64_t first = binlog_take_number(c, 1);
+	uint64_t first = cursor_little(c, 1);
 
 	switch (first) {
 	case 251: /* NULL */
@@ -68,29 +17,29 @@ uint64_t binlog_take_packed(struct binlog_cursor *c)
 		c->is_bad = true;
 		return 0;
 	case 252:
-		return binlog_take_number(c, 2);
+		return cursor_little(c, 2);
 	case 253:
-		return binlog_take_number(c, 3);
+		return cursor_little(c, 3);
 	case 254:
-		return binlog_take_number(c, 8);
+		return cursor_little(c, 8);
 	default:
 		return first;
 	}
 }
 
-static uint8_t take_u8(struct binlog_cursor *c)
+static uint8_t take_u8(struct cursor *c)
 {
-	return (uint8_t)binlog_take_number(c, 1);
+	return (uint8_t)cursor_little(c, 1);
 }
 
-static uint16_t take_u16(struct binlog_cursor *c)
+static uint16_t take_u16(struct cursor *c)
 {
-	return (uint16_t)binlog_take_number(c, 2);
+	return (uint16_t)cursor_little(c, 2);
 }
 
-static uint32_t take_u32(struct binlog_cursor *c)
+static uint32_t take_u32(struct cursor *c)
 {
-	return (uint32_t)binlog_take_number(c, 4);
+	return (uint32_t)cursor_little(c, 4);
 }
 
 /* -- compressed ------------------------------------------------------------
@@ -116,7 +65,7 @@ bool binlog_inflate(struct bytes from, bool is_raw, struct arena *arena,
 }
 
 /* The rest of a compressed event: how it is packed, the length, the data. */
-static int take_inflated(struct binlog_cursor *c, struct arena *arena,
+static int take_inflated(struct cursor *c, struct arena *arena,
 			 struct bytes *out)
 {
 	uint8_t head = take_u8(c);
@@ -124,10 +73,10 @@ static int take_inflated(struct binlog_cursor *c, struct arena *arena,
 
 	if (!(head & 0x80) || (head & 0x70) || n == 0 || n > 4)
 		return ERR_CORRUPT;
-	out->len = binlog_take_big(c, n);
+	out->len = cursor_big(c, n);
 	if (out->len > BINLOG_INFLATE_BYTES)
 		return ERR_LIMIT;
-	struct bytes from = binlog_take_rest(c);
+	struct bytes from = cursor_rest(c);
 	if (c->is_bad || !binlog_inflate(from, false, arena, out))
 		return ERR_CORRUPT;
 	return 0;
@@ -173,7 +122,7 @@ enum {
 
 /* -- bodies ----------------------------------------------------------------
  */
-static int read_format(struct binlog_cursor *c, struct binlog_event *out)
+static int read_format(struct cursor *c, struct binlog_event *out)
 {
 	/* MariaDB has events of its own from 160 on, and says how long the head
 	 * of each is. */
@@ -181,11 +130,11 @@ static int read_format(struct binlog_cursor *c, struct binlog_event *out)
 
 	if (take_u16(c) != 4)
 		return ERR_CORRUPT;
-	binlog_take(c, VERSION_BYTES);
+	cursor_take(c, VERSION_BYTES);
 	take_u32(c); /* when the server was started, or 0 */
 	if (take_u8(c) != BINLOG_HEADER_BYTES || c->is_bad)
 		return ERR_CORRUPT;
-	struct bytes rest = binlog_take_rest(c);
+	struct bytes rest = cursor_rest(c);
 	if (rest.len < 1)
 		return ERR_CORRUPT;
 	uint8_t algorithm = rest.data[rest.len - 1];
@@ -196,29 +145,29 @@ static int read_format(struct binlog_cursor *c, struct binlog_event *out)
 	return 0;
 }
 
-static int read_rotate(struct binlog_cursor *c, struct binlog_event *out)
+static int read_rotate(struct cursor *c, struct binlog_event *out)
 {
-	out->rotate.pos = binlog_take_number(c, 8);
-	out->rotate.file = binlog_take_rest(c);
+	out->rotate.pos = cursor_little(c, 8);
+	out->rotate.file = cursor_rest(c);
 	return 0;
 }
 
-static int read_gtid(struct binlog_cursor *c, struct binlog_event *out)
+static int read_gtid(struct cursor *c, struct binlog_event *out)
 {
 	out->gtid.xid = (struct bytes){0};
-	out->gtid.seq = binlog_take_number(c, 8);
+	out->gtid.seq = cursor_little(c, 8);
 	out->gtid.domain = take_u32(c);
 	out->gtid.flags = take_u8(c);
 	if (out->gtid.flags & BINLOG_GTID_GROUP_COMMIT)
-		binlog_take_number(c, 8);
+		cursor_little(c, 8);
 	if (!(out->gtid.flags &
 	      (BINLOG_GTID_XA_PREPARED | BINLOG_GTID_XA_COMPLETED)))
 		return 0; /* newer servers say more behind it */
-	const uint8_t *head = binlog_take(c, 6);
+	const uint8_t *head = cursor_take(c, 6);
 	if (!head)
 		return ERR_CORRUPT;
 	size_t len = (size_t)head[4] + head[5];
-	if (!binlog_take(c, len))
+	if (!cursor_take(c, len))
 		return ERR_CORRUPT;
 	out->gtid.xid = (struct bytes){head, 6 + len};
 	return 0;
@@ -226,7 +175,7 @@ static int read_gtid(struct binlog_cursor *c, struct binlog_event *out)
 
 /* Behind the number: in which order transactions may be applied, then when it
  * was committed here, and, where that is another time, at its origin. */
-static int64_t commit_time(struct binlog_cursor *c)
+static int64_t commit_time(struct cursor *c)
 {
 	enum {
 		HAS_CLOCK = 2,
@@ -236,15 +185,15 @@ static int64_t commit_time(struct binlog_cursor *c)
 	};
 	const uint64_t has_origin = UINT64_C(1) << TIME_BITS;
 
-	if (take_u8(c) != HAS_CLOCK || !binlog_take(c, CLOCK_BYTES))
+	if (take_u8(c) != HAS_CLOCK || !cursor_take(c, CLOCK_BYTES))
 		return 0;
-	uint64_t us = binlog_take_number(c, TIME_BYTES);
+	uint64_t us = cursor_little(c, TIME_BYTES);
 	if (us & has_origin)
-		us = binlog_take_number(c, TIME_BYTES);
+		us = cursor_little(c, TIME_BYTES);
 	return c->is_bad ? 0 : (int64_t)us;
 }
 
-static int read_uuid_gtid(struct binlog_cursor *c, struct binlog_event *out)
+static int read_uuid_gtid(struct cursor *c, struct binlog_event *out)
 {
 	enum { UUID_BYTES = 16 };
 
@@ -254,20 +203,20 @@ static int read_uuid_gtid(struct binlog_cursor *c, struct binlog_event *out)
 	if (out->type == EVENT_TAGGED_GTID)
 		return 0;
 	take_u8(c); /* flags */
-	const uint8_t *uuid = binlog_take(c, UUID_BYTES);
-	uint64_t seq = binlog_take_number(c, 8);
+	const uint8_t *uuid = cursor_take(c, UUID_BYTES);
+	uint64_t seq = cursor_little(c, 8);
 	if (c->is_bad)
 		return ERR_CORRUPT;
 	if (out->type == EVENT_UUID_GTID) {
 		out->uuid_gtid.uuid = uuid;
 		out->uuid_gtid.seq = seq;
 	}
-	struct binlog_cursor more = *c; /* older servers end here */
+	struct cursor more = *c; /* older servers end here */
 	out->uuid_gtid.commit_us = commit_time(&more);
 	return 0;
 }
 
-static int read_gtid_list(struct binlog_cursor *c, struct binlog_event *out)
+static int read_gtid_list(struct cursor *c, struct binlog_event *out)
 {
 	enum { COUNT_MASK = 0xfffffff, GTID_BYTES = 16 };
 
@@ -275,16 +224,16 @@ static int read_gtid_list(struct binlog_cursor *c, struct binlog_event *out)
 	if (out->gtid_list.n > BINLOG_DOMAINS_MAX)
 		return ERR_CORRUPT;
 	out->gtid_list.list =
-		binlog_take_bytes(c, (size_t)out->gtid_list.n * GTID_BYTES);
+		cursor_bytes(c, (size_t)out->gtid_list.n * GTID_BYTES);
 	return 0;
 }
 
 bool binlog_next_gtid(struct bytes *at, struct binlog_gtid *out)
 {
-	struct binlog_cursor c = binlog_cursor(*at);
+	struct cursor c = cursor_of(*at);
 	struct binlog_gtid g = {.domain = take_u32(&c), .server = take_u32(&c)};
 
-	g.seq = binlog_take_number(&c, 8);
+	g.seq = cursor_little(&c, 8);
 	if (c.is_bad)
 		return false;
 	*at = (struct bytes){c.at, (size_t)(c.end - c.at)};
@@ -302,7 +251,7 @@ static uint16_t client_of(struct bytes status)
 		STATUS_CHARSET,
 		STATUS_CATALOG = 6,
 	};
-	struct binlog_cursor c = binlog_cursor(status);
+	struct cursor c = cursor_of(status);
 
 	while (!c.is_bad && c.at < c.end)
 		switch (take_u8(&c)) {
@@ -311,10 +260,10 @@ static uint16_t client_of(struct bytes status)
 			take_u32(&c);
 			break;
 		case STATUS_SQL_MODE:
-			binlog_take_number(&c, 8);
+			cursor_little(&c, 8);
 			break;
 		case STATUS_CATALOG:
-			binlog_take(&c, take_u8(&c));
+			cursor_take(&c, take_u8(&c));
 			break;
 		case STATUS_CHARSET: {
 			uint16_t client = take_u16(&c);
@@ -326,26 +275,26 @@ static uint16_t client_of(struct bytes status)
 	return 0;
 }
 
-static int read_query(struct binlog_cursor *c, bool is_packed,
-		      struct arena *arena, struct binlog_event *out)
+static int read_query(struct cursor *c, bool is_packed, struct arena *arena,
+		      struct binlog_event *out)
 {
 	take_u32(c); /* thread */
 	take_u32(c); /* seconds */
 	size_t database_len = take_u8(c);
 	take_u16(c); /* error */
 	size_t status_len = take_u16(c);
-	out->query.client = client_of(binlog_take_bytes(c, status_len));
-	out->query.database = binlog_take_bytes(c, database_len);
+	out->query.client = client_of(cursor_bytes(c, status_len));
+	out->query.database = cursor_bytes(c, database_len);
 	if (take_u8(c) != 0 || c->is_bad)
 		return ERR_CORRUPT;
 	if (is_packed)
 		return take_inflated(c, arena, &out->query.text);
-	out->query.text = binlog_take_rest(c);
+	out->query.text = cursor_rest(c);
 	return 0;
 }
 
 /* LOAD DATA as a statement: the text is all that matters of it. */
-static int read_execute_load(struct binlog_cursor *c, struct binlog_event *out)
+static int read_execute_load(struct cursor *c, struct binlog_event *out)
 {
 	enum { FILE_BYTES = 13 };
 
@@ -354,21 +303,21 @@ static int read_execute_load(struct binlog_cursor *c, struct binlog_event *out)
 	size_t database_len = take_u8(c);
 	take_u16(c); /* error */
 	size_t status_len = take_u16(c);
-	binlog_take(c, FILE_BYTES);
-	binlog_take(c, status_len);
+	cursor_take(c, FILE_BYTES);
+	cursor_take(c, status_len);
 	out->query.client = 0;
-	out->query.database = binlog_take_bytes(c, database_len);
+	out->query.database = cursor_bytes(c, database_len);
 	if (take_u8(c) != 0 || c->is_bad)
 		return ERR_CORRUPT;
-	out->query.text = binlog_take_rest(c);
+	out->query.text = cursor_rest(c);
 	return 0;
 }
 
-static int read_map(struct binlog_cursor *c, struct binlog_event *out)
+static int read_map(struct cursor *c, struct binlog_event *out)
 {
-	out->map.table_id = binlog_take_number(c, 6);
+	out->map.table_id = cursor_little(c, 6);
 	take_u16(c); /* flags */
-	out->map.body = binlog_take_rest(c);
+	out->map.body = cursor_rest(c);
 	return 0;
 }
 
@@ -377,7 +326,7 @@ static int rows_place(uint8_t type, uint8_t first)
 	return type >= first && type < first + 3 ? type - first : -1;
 }
 
-static int read_rows(struct binlog_cursor *c, struct arena *arena,
+static int read_rows(struct cursor *c, struct arena *arena,
 		     struct binlog_event *out)
 {
 	bool is_packed = out->type >= EVENT_ROWS_V1_PACKED;
@@ -390,25 +339,25 @@ static int read_rows(struct binlog_cursor *c, struct arena *arena,
 		if (rows_place(out->type, firsts[i]) >= 0)
 			out->rows.op = (enum binlog_op)rows_place(out->type,
 								  firsts[i]);
-	out->rows.table_id = binlog_take_number(c, 6);
+	out->rows.table_id = cursor_little(c, 6);
 	out->rows.is_unchecked = take_u16(c) & BINLOG_ROWS_UNCHECKED;
 	if (is_v2) {
 		uint16_t len = take_u16(c);
-		if (len < 2 || !binlog_take(c, len - 2u))
+		if (len < 2 || !cursor_take(c, len - 2u))
 			return ERR_CORRUPT;
 	}
 	uint64_t n = binlog_take_packed(c);
 	if (c->is_bad || n == 0 || n > BINLOG_COLUMNS_MAX)
 		return ERR_CORRUPT;
 	out->rows.n_columns = (uint32_t)n;
-	struct bytes first = binlog_take_bytes(c, (n + 7) / 8), second = first;
+	struct bytes first = cursor_bytes(c, (n + 7) / 8), second = first;
 	if (out->rows.op == BINLOG_UPDATE)
-		second = binlog_take_bytes(c, (n + 7) / 8);
+		second = cursor_bytes(c, (n + 7) / 8);
 	out->rows.has_before = first;
 	out->rows.has_after = second;
 	if (is_packed && !c->is_bad)
 		return take_inflated(c, arena, &out->rows.rows);
-	out->rows.rows = binlog_take_rest(c);
+	out->rows.rows = cursor_rest(c);
 	return 0;
 }
 
@@ -471,7 +420,7 @@ static enum binlog_kind kind_of(uint8_t type, uint16_t flags)
 	}
 }
 
-static int read_body(struct binlog_cursor *c, struct arena *arena,
+static int read_body(struct cursor *c, struct arena *arena,
 		     struct binlog_event *out)
 {
 	switch (out->kind) {
@@ -495,13 +444,13 @@ static int read_body(struct binlog_cursor *c, struct arena *arena,
 	case BINLOG_ROWS:
 		return read_rows(c, arena, out);
 	case BINLOG_PARTS:
-		out->rows.table_id = binlog_take_number(c, 6);
+		out->rows.table_id = cursor_little(c, 6);
 		return 0;
 	case BINLOG_XA_PREPARE:
 		out->is_one_phase = take_u8(c) != 0;
 		return 0;
 	case BINLOG_HEARTBEAT:
-		out->heartbeat.file = binlog_take_rest(c);
+		out->heartbeat.file = cursor_rest(c);
 		return 0;
 	default:
 		return 0;
@@ -520,7 +469,7 @@ static bool is_sum_right(struct bytes b)
 int binlog_decode(struct bytes b, struct binlog_format *format,
 		  struct arena *arena, struct binlog_event *out)
 {
-	struct binlog_cursor c = binlog_cursor(b);
+	struct cursor c = cursor_of(b);
 	struct binlog_event event = {.time_s = take_u32(&c)};
 
 	event.type = take_u8(&c);

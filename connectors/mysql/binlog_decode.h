@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "connectors/stream/cursor.h"
 
 enum binlog_kind {
 	BINLOG_OTHER, /* nothing that we need to know */
@@ -140,19 +141,7 @@ bool binlog_inflate(struct bytes from, bool is_raw, struct arena *arena,
 
 /* -- for those that read bodies ---------------------------------------------
  */
-struct binlog_cursor {
-	const uint8_t *at, *end;
-	bool is_bad;
-};
-struct binlog_cursor binlog_cursor(struct bytes b);
-/* NULL and is_bad beyond the end. */
-const uint8_t *binlog_take(struct binlog_cursor *c, size_t len);
-struct bytes binlog_take_bytes(struct binlog_cursor *c, size_t len);
-/* Little-endian, at most 8 bytes; big-endian. */
-uint64_t binlog_take_number(struct binlog_cursor *c, size_t len);
-uint64_t binlog_take_big(struct binlog_cursor *c, size_t len);
 /* A length-encoded integer of the protocol; a NULL is bad. */
-uint64_t binlog_take_packed(struct binlog_cursor *c);
-struct bytes binlog_take_rest(struct binlog_cursor *c);
+uint64_t binlog_take_packed(struct cursor *c);
 
 #endif

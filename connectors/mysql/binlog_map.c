@@ -40,14 +40,14 @@ static bool is_fraction(uint32_t digits)
 }
 
 /* What is told of a type beside its code. False: that cannot be. */
-static bool read_size(struct binlog_cursor *meta, struct binlog_column *c)
+static bool read_size(struct cursor *meta, struct binlog_column *c)
 {
 	if (c->type == BINLOG_VECTOR)
 		c->type = BINLOG_BLOB;
 	switch (c->type) {
 	case BINLOG_FLOAT:
 	case BINLOG_DOUBLE:
-		c->size = (uint32_t)binlog_take_number(meta, 1);
+		c->size = (uint32_t)cursor_little(meta, 1);
 		return c->size == (c->type == BINLOG_FLOAT ? 4 : 8);
 	case BINLOG_BLOB:
 	case BINLOG_BLOB_PACKED:
@@ -56,35 +56,35 @@ static bool read_size(struct binlog_cursor *meta, struct binlog_column *c)
 	case BINLOG_TINY_BLOB:
 	case BINLOG_MEDIUM_BLOB:
 	case BINLOG_LONG_BLOB:
-		c->size = (uint32_t)binlog_take_number(meta, 1);
+		c->size = (uint32_t)cursor_little(meta, 1);
 		return c->size >= 1 && c->size <= 4;
 	case BINLOG_VARCHAR:
 	case BINLOG_VARCHAR_PACKED:
 	case BINLOG_VAR_STRING:
-		c->size = (uint32_t)binlog_take_number(meta, 2);
+		c->size = (uint32_t)cursor_little(meta, 2);
 		return true;
 	case BINLOG_STRING:
 	case BINLOG_ENUM:
 	case BINLOG_SET: {
-		uint8_t real = (uint8_t)binlog_take_number(meta, 1);
-		resolve_string(c, real, (uint8_t)binlog_take_number(meta, 1));
+		uint8_t real = (uint8_t)cursor_little(meta, 1);
+		resolve_string(c, real, (uint8_t)cursor_little(meta, 1));
 		if (c->type == BINLOG_ENUM)
 			return c->size == 1 || c->size == 2;
 		return c->type != BINLOG_SET || (c->size >= 1 && c->size <= 8);
 	}
 	case BINLOG_BIT:
-		c->size = (uint32_t)binlog_take_number(meta, 1);
-		c->size += 8 * (uint32_t)binlog_take_number(meta, 1);
+		c->size = (uint32_t)cursor_little(meta, 1);
+		c->size += 8 * (uint32_t)cursor_little(meta, 1);
 		return c->size >= 1 && c->size <= 64;
 	case BINLOG_DECIMAL:
-		c->precision = (uint8_t)binlog_take_number(meta, 1);
-		c->scale = (uint8_t)binlog_take_number(meta, 1);
+		c->precision = (uint8_t)cursor_little(meta, 1);
+		c->scale = (uint8_t)cursor_little(meta, 1);
 		return c->precision >= 1 && c->precision <= 65 &&
 		       c->scale <= c->precision;
 	case BINLOG_TIMESTAMP:
 	case BINLOG_DATETIME:
 	case BINLOG_TIME:
-		c->size = (uint32_t)binlog_take_number(meta, 1);
+		c->size = (uint32_t)cursor_little(meta, 1);
 		return is_fraction(c->size);
 	case BINLOG_TINY:
 	case BINLOG_SHORT:
@@ -150,7 +150,7 @@ static bool is_labelled(const struct binlog_map *m,
 	return c->type == BINLOG_ENUM || c->type == BINLOG_SET;
 }
 
-static bool read_signs(struct binlog_cursor *c, struct binlog_map *m)
+static bool read_signs(struct cursor *c, struct binlog_map *m)
 {
 	size_t place = 0;
 	uint8_t bits = 0;
@@ -159,7 +159,7 @@ static bool read_signs(struct binlog_cursor *c, struct binlog_map *m)
 		if (!is_numeric(&m->columns[i]))
 			continue;
 		if (place % 8 == 0)
-			bits = (uint8_t)binlog_take_number(c, 1);
+			bits = (uint8_t)cursor_little(c, 1);
 		m->columns[i].is_unsigned = bits >> (7 - place % 8) & 1;
 		place++;
 	}
@@ -169,7 +169,7 @@ static bool read_signs(struct binlog_cursor *c, struct binlog_map *m)
 typedef bool (*column_fits)(const struct binlog_map *m,
 			    const struct binlog_column *c);
 
-static bool read_charsets(struct binlog_cursor *c, struct binlog_map *m,
+static bool read_charsets(struct cursor *c, struct binlog_map *m,
 			  column_fits fits)
 {
 	for (uint32_t i = 0; i < m->n; i++) {
@@ -185,7 +185,7 @@ static bool read_charsets(struct binlog_cursor *c, struct binlog_map *m,
 
 /* One for all, and pairs (place among those columns, charset) for the others.
  */
-static bool read_default_charset(struct binlog_cursor *c, struct binlog_map *m,
+static bool read_default_charset(struct cursor *c, struct binlog_map *m,
 				 column_fits fits)
 {
 	uint64_t all = binlog_take_packed(c);
@@ -208,11 +208,11 @@ static bool read_default_charset(struct binlog_cursor *c, struct binlog_map *m,
 	return true;
 }
 
-static bool read_names(struct binlog_cursor *c, struct binlog_map *m)
+static bool read_names(struct cursor *c, struct binlog_map *m)
 {
 	for (uint32_t i = 0; i < m->n; i++) {
 		uint64_t len = binlog_take_packed(c);
-		m->columns[i].name = binlog_take_bytes(c, len);
+		m->columns[i].name = cursor_bytes(c, len);
 		if (c->is_bad || len == 0)
 			return false;
 	}
@@ -220,7 +220,7 @@ static bool read_names(struct binlog_cursor *c, struct binlog_map *m)
 	return true;
 }
 
-static bool read_labels(struct binlog_cursor *c, struct binlog_map *m,
+static bool read_labels(struct cursor *c, struct binlog_map *m,
 			enum binlog_type type, struct arena *arena)
 {
 	for (uint32_t i = 0; i < m->n; i++) {
@@ -236,14 +236,13 @@ static bool read_labels(struct binlog_cursor *c, struct binlog_map *m,
 			arena_alloc(arena, (n + 1) * sizeof *column->labels);
 		for (uint64_t j = 0; j < n; j++) {
 			uint64_t len = binlog_take_packed(c);
-			column->labels[j] = binlog_take_bytes(c, len);
+			column->labels[j] = cursor_bytes(c, len);
 		}
 	}
 	return !c->is_bad;
 }
 
-static bool read_key(struct binlog_cursor *c, struct binlog_map *m,
-		     bool has_prefix)
+static bool read_key(struct cursor *c, struct binlog_map *m, bool has_prefix)
 {
 	while (c->at < c->end && !c->is_bad) {
 		uint64_t place = binlog_take_packed(c);
@@ -259,7 +258,7 @@ static bool read_key(struct binlog_cursor *c, struct binlog_map *m,
 static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 		      struct arena *arena)
 {
-	struct binlog_cursor c = binlog_cursor(body);
+	struct cursor c = cursor_of(body);
 
 	switch (type) {
 	case META_SIGNS:
@@ -288,28 +287,26 @@ static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 
 /* -- the whole -------------------------------------------------------------
  */
-static struct bytes take_name(struct binlog_cursor *c)
+static struct bytes take_name(struct cursor *c)
 {
-	struct bytes name =
-		binlog_take_bytes(c, (size_t)binlog_take_number(c, 1));
+	struct bytes name = cursor_bytes(c, (size_t)cursor_little(c, 1));
 
-	if (binlog_take_number(c, 1) != 0)
+	if (cursor_little(c, 1) != 0)
 		c->is_bad = true;
 	return name;
 }
 
-static bool read_columns(struct binlog_cursor *c, struct binlog_map *m,
+static bool read_columns(struct cursor *c, struct binlog_map *m,
 			 struct arena *arena)
 {
 	uint64_t n = binlog_take_packed(c);
-	struct bytes types = binlog_take_bytes(c, n);
+	struct bytes types = cursor_bytes(c, n);
 	uint64_t meta_len = binlog_take_packed(c);
-	struct binlog_cursor meta =
-		binlog_cursor(binlog_take_bytes(c, meta_len));
+	struct cursor meta = cursor_of(cursor_bytes(c, meta_len));
 
 	if (c->is_bad || n == 0 || n > BINLOG_COLUMNS_MAX)
 		return false;
-	struct bytes nullable = binlog_take_bytes(c, (n + 7) / 8);
+	struct bytes nullable = cursor_bytes(c, (n + 7) / 8);
 	if (c->is_bad)
 		return false;
 	m->n = (uint32_t)n;
@@ -326,7 +323,7 @@ static bool read_columns(struct binlog_cursor *c, struct binlog_map *m,
 }
 
 static struct binlog_map read_names_of_table(const struct binlog_event *event,
-					     struct binlog_cursor *c)
+					     struct cursor *c)
 {
 	struct binlog_map m = {.id = event->map.table_id,
 			       .is_mysql = event->map.is_mysql};
@@ -340,7 +337,7 @@ static struct binlog_map read_names_of_table(const struct binlog_event *event,
 int binlog_map_read_names(const struct binlog_event *event,
 			  struct binlog_map *out)
 {
-	struct binlog_cursor c = binlog_cursor(event->map.body);
+	struct cursor c = cursor_of(event->map.body);
 	struct binlog_map m = read_names_of_table(event, &c);
 
 	if (c.is_bad)
@@ -352,15 +349,14 @@ int binlog_map_read_names(const struct binlog_event *event,
 int binlog_map_read(const struct binlog_event *event, struct arena *arena,
 		    struct binlog_map *out)
 {
-	struct binlog_cursor c = binlog_cursor(event->map.body);
+	struct cursor c = cursor_of(event->map.body);
 	struct binlog_map m = read_names_of_table(event, &c);
 
 	if (!read_columns(&c, &m, arena))
 		return ERR_CORRUPT;
 	while (c.at < c.end && !c.is_bad) {
-		uint8_t type = (uint8_t)binlog_take_number(&c, 1);
-		struct bytes meta =
-			binlog_take_bytes(&c, binlog_take_packed(&c));
+		uint8_t type = (uint8_t)cursor_little(&c, 1);
+		struct bytes meta = cursor_bytes(&c, binlog_take_packed(&c));
 		if (c.is_bad || !read_meta(type, meta, &m, arena))
 			return ERR_CORRUPT;
 	}

@@ -10,12 +10,12 @@ static size_t decimal_bytes(unsigned digits)
 	return digits / 9 * 4 + rest[digits % 9];
 }
 
-static struct bytes take_counted(struct binlog_cursor *c, size_t len_bytes)
+static struct bytes take_counted(struct cursor *c, size_t len_bytes)
 {
-	return binlog_take_bytes(c, binlog_take_number(c, len_bytes));
+	return cursor_bytes(c, cursor_little(c, len_bytes));
 }
 
-static struct bytes take_cell(struct binlog_cursor *c,
+static struct bytes take_cell(struct cursor *c,
 			      const struct binlog_column *column)
 {
 	size_t fraction = (column->size + 1) / 2;
@@ -23,37 +23,37 @@ static struct bytes take_cell(struct binlog_cursor *c,
 	switch (column->type) {
 	case BINLOG_TINY:
 	case BINLOG_YEAR:
-		return binlog_take_bytes(c, 1);
+		return cursor_bytes(c, 1);
 	case BINLOG_SHORT:
-		return binlog_take_bytes(c, 2);
+		return cursor_bytes(c, 2);
 	case BINLOG_INT24:
 	case BINLOG_DATE:
 	case BINLOG_NEWDATE:
 	case BINLOG_TIME_OLD:
-		return binlog_take_bytes(c, 3);
+		return cursor_bytes(c, 3);
 	case BINLOG_LONG:
 	case BINLOG_FLOAT:
 	case BINLOG_TIMESTAMP_OLD:
-		return binlog_take_bytes(c, 4);
+		return cursor_bytes(c, 4);
 	case BINLOG_LONGLONG:
 	case BINLOG_DOUBLE:
 	case BINLOG_DATETIME_OLD:
-		return binlog_take_bytes(c, 8);
+		return cursor_bytes(c, 8);
 	case BINLOG_TIMESTAMP:
-		return binlog_take_bytes(c, 4 + fraction);
+		return cursor_bytes(c, 4 + fraction);
 	case BINLOG_DATETIME:
-		return binlog_take_bytes(c, 5 + fraction);
+		return cursor_bytes(c, 5 + fraction);
 	case BINLOG_TIME:
-		return binlog_take_bytes(c, 3 + fraction);
+		return cursor_bytes(c, 3 + fraction);
 	case BINLOG_BIT:
-		return binlog_take_bytes(c, (column->size + 7) / 8);
+		return cursor_bytes(c, (column->size + 7) / 8);
 	case BINLOG_DECIMAL:
-		return binlog_take_bytes(
+		return cursor_bytes(
 			c, decimal_bytes(column->precision - column->scale) +
 				   decimal_bytes(column->scale));
 	case BINLOG_ENUM:
 	case BINLOG_SET:
-		return binlog_take_bytes(c, column->size);
+		return cursor_bytes(c, column->size);
 	case BINLOG_STRING:
 	case BINLOG_VARCHAR:
 	case BINLOG_VARCHAR_PACKED:
@@ -69,14 +69,14 @@ static bool has_bit(struct bytes bits, uint32_t i)
 	return bits.data[i / 8] >> (i % 8) & 1;
 }
 
-static void read_image(struct binlog_cursor *c, const struct binlog_map *m,
+static void read_image(struct cursor *c, const struct binlog_map *m,
 		       struct bytes is_told, struct binlog_cell *cells)
 {
 	uint32_t n = 0, place = 0;
 
 	for (uint32_t i = 0; i < m->n; i++)
 		n += has_bit(is_told, i);
-	struct bytes is_null = binlog_take_bytes(c, (n + 7) / 8);
+	struct bytes is_null = cursor_bytes(c, (n + 7) / 8);
 	if (c->is_bad)
 		return;
 	for (uint32_t i = 0; i < m->n; i++) {
@@ -94,7 +94,7 @@ int binlog_next_row(const struct binlog_map *m, const struct binlog_event *rows,
 		    struct bytes *at, struct binlog_cell *before,
 		    struct binlog_cell *after)
 {
-	struct binlog_cursor c = binlog_cursor(*at);
+	struct cursor c = cursor_of(*at);
 
 	CHECK(rows->kind == BINLOG_ROWS);
 	if (m->n != rows->rows.n_columns || m->id != rows->rows.table_id)

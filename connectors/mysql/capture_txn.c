@@ -246,8 +246,8 @@ static bool number_at(const struct binlog_cell *cell, uint64_t *out)
 {
 	if (cell->state != BINLOG_CELL_SET || cell->data.len > 8)
 		return false;
-	struct binlog_cursor c = binlog_cursor(cell->data);
-	*out = binlog_take_number(&c, cell->data.len);
+	struct cursor c = cursor_of(cell->data);
+	*out = cursor_little(&c, cell->data.len);
 	return true;
 }
 

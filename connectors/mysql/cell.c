@@ -196,14 +196,14 @@ static int unpack(struct bytes *data, struct arena *arena, struct err *e)
 	if (data->len == 0)
 		return 0;
 	uint8_t head = data->data[0];
-	struct binlog_cursor c =
-		binlog_cursor((struct bytes){data->data + 1, data->len - 1});
+	struct cursor c =
+		cursor_of((struct bytes){data->data + 1, data->len - 1});
 	if (head == 0) {
-		*data = binlog_take_rest(&c);
+		*data = cursor_rest(&c);
 		return 0;
 	}
-	struct bytes out = {.len = binlog_take_big(&c, head & 7)};
-	struct bytes from = binlog_take_rest(&c);
+	struct bytes out = {.len = cursor_big(&c, head & 7)};
+	struct bytes from = cursor_rest(&c);
 	if (c.is_bad || head >> 4 != PACKED_ZLIB ||
 	    !binlog_inflate(from, head & PACKED_RAW, arena, &out))
 		return err_set(e, ERR_DATA,

@@ -91,15 +91,15 @@ static void put_string(struct json *j, struct bytes s)
 }
 
 /* Seven bits a byte, the lowest first. */
-static struct bytes take_counted(struct binlog_cursor *c)
+static struct bytes take_counted(struct cursor *c)
 {
 	uint64_t len = 0;
 
 	for (unsigned shift = 0; shift < 35; shift += 7) {
-		uint64_t byte = binlog_take_number(c, 1);
+		uint64_t byte = cursor_little(c, 1);
 		len |= (byte & 0x7f) << shift;
 		if (!(byte & 0x80))
-			return binlog_take_bytes(c, len);
+			return cursor_bytes(c, len);
 	}
 	c->is_bad = true;
 	return (struct bytes){0};
@@ -143,11 +143,11 @@ static void put_double(struct json *j, double d)
 	put_text(j, out);
 }
 
-static void put_number(struct json *j, uint8_t type, struct binlog_cursor *c)
+static void put_number(struct json *j, uint8_t type, struct cursor *c)
 {
 	static const uint8_t bytes[] = {2, 2, 4, 4, 8, 8, 8};
 	size_t len = bytes[type - JSON_INT16];
-	uint64_t n = binlog_take_number(c, len);
+	uint64_t n = cursor_little(c, len);
 	char text[32];
 	double d;
 
@@ -198,8 +198,8 @@ static void put_decimal(struct json *j, struct bytes data)
 /* Packed into one number: year and month, day, hour, minute, second, parts. */
 static void put_time(struct json *j, uint8_t type, struct bytes data)
 {
-	struct binlog_cursor c = binlog_cursor(data);
-	int64_t packed = (int64_t)binlog_take_number(&c, 8);
+	struct cursor c = cursor_of(data);
+	int64_t packed = (int64_t)cursor_little(&c, 8);
 	uint64_t n = packed < 0 ? 0 - (uint64_t)packed : (uint64_t)packed;
 	unsigned us = n & 0xffffff, second = n >> 24 & 63,
 		 minute = n >> 30 & 63;
@@ -252,9 +252,9 @@ static void put_base64(struct json *j, struct bytes data)
 	}
 }
 
-static void put_other(struct json *j, struct binlog_cursor *c)
+static void put_other(struct json *j, struct cursor *c)
 {
-	uint8_t type = (uint8_t)binlog_take_number(c, 1);
+	uint8_t type = (uint8_t)cursor_little(c, 1);
 	struct bytes data = take_counted(c);
 	char text[32];
 
@@ -298,10 +298,10 @@ static struct bytes part(const struct container *c, size_t from)
 
 static void put_key(struct json *j, const struct container *c, size_t i)
 {
-	struct binlog_cursor entry =
-		binlog_cursor(part(c, c->keys_at + i * (c->word + 2)));
-	size_t from = binlog_take_number(&entry, c->word);
-	size_t len = binlog_take_number(&entry, 2);
+	struct cursor entry =
+		cursor_of(part(c, c->keys_at + i * (c->word + 2)));
+	size_t from = cursor_little(&entry, c->word);
+	size_t len = cursor_little(&entry, 2);
 	struct bytes key = part(c, from);
 
 	if (entry.is_bad || len > key.len) {
@@ -318,9 +318,9 @@ static void put_entry(struct json *j, const struct container *c, size_t i,
 		      unsigned depth)
 {
 	struct bytes entry = part(c, c->values_at + i * (c->word + 1));
-	struct binlog_cursor at = binlog_cursor(entry);
-	uint8_t type = (uint8_t)binlog_take_number(&at, 1);
-	size_t from = binlog_take_number(&at, c->word);
+	struct cursor at = cursor_of(entry);
+	uint8_t type = (uint8_t)cursor_little(&at, 1);
+	size_t from = cursor_little(&at, c->word);
 	bool is_small = type == JSON_LITERAL || type == JSON_INT16 ||
 			type == JSON_UINT16;
 
@@ -342,11 +342,11 @@ static void put_container(struct json *j, uint8_t type, struct bytes data,
 	bool is_object = type <= JSON_LARGE_OBJECT;
 	size_t word =
 		type == JSON_SMALL_OBJECT || type == JSON_SMALL_ARRAY ? 2 : 4;
-	struct binlog_cursor head = binlog_cursor(data);
+	struct cursor head = cursor_of(data);
 	struct container c = {.data = data, .word = word, .keys_at = 2 * word};
 
-	c.n = binlog_take_number(&head, word);
-	size_t size = binlog_take_number(&head, word);
+	c.n = cursor_little(&head, word);
+	size_t size = cursor_little(&head, word);
 	c.values_at = c.keys_at + (is_object ? c.n * (word + 2) : 0);
 	if (head.is_bad || size > data.len || depth == JSON_DEPTH_MAX ||
 	    c.values_at + c.n * (word + 1) > size) {
@@ -367,12 +367,12 @@ static void put_container(struct json *j, uint8_t type, struct bytes data,
 static void put_value(struct json *j, uint8_t type, struct bytes data,
 		      unsigned depth)
 {
-	struct binlog_cursor c = binlog_cursor(data);
+	struct cursor c = cursor_of(data);
 
 	if (type <= JSON_LARGE_ARRAY)
 		put_container(j, type, data, depth);
 	else if (type == JSON_LITERAL)
-		put_literal(j, binlog_take_number(&c, 1));
+		put_literal(j, cursor_little(&c, 1));
 	else if (type <= JSON_DOUBLE)
 		put_number(j, type, &c);
 	else if (type == JSON_STRING)

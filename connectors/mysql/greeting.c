@@ -10,15 +10,15 @@ enum {
 
 bool my_greeting_lacks_tls(struct bytes packet)
 {
-	struct binlog_cursor c = binlog_cursor(packet);
+	struct cursor c = cursor_of(packet);
 
-	binlog_take(&c, 4); /* its length and number */
-	uint64_t protocol = binlog_take_number(&c, 1);
+	cursor_take(&c, 4); /* its length and number */
+	uint64_t protocol = cursor_little(&c, 1);
 	if (!c.is_bad && protocol != GREETING_PROTOCOL)
 		return false;
-	while (binlog_take_number(&c, 1) != 0 && !c.is_bad)
+	while (cursor_little(&c, 1) != 0 && !c.is_bad)
 		; /* the version */
-	binlog_take(&c, 4 + GREETING_SALT_BYTES + 1);
-	uint64_t flags = binlog_take_number(&c, 2);
+	cursor_take(&c, 4 + GREETING_SALT_BYTES + 1);
+	uint64_t flags = cursor_little(&c, 2);
 	return c.is_bad || !(flags & GREETING_TLS);
 }

@@ -3,62 +3,29 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "connectors/stream/cursor.h"
 
 /* PostgreSQL counts from 2000-01-01. */
 #define EPOCH_2000_US (INT64_C(946684800) * 1000000)
 
-struct cursor {
-	const uint8_t *at, *end;
-	bool is_bad;
-};
-
-static struct cursor cursor(struct bytes b)
-{
-	static const uint8_t nothing;
-	const uint8_t *at = b.data ? b.data : &nothing;
-
-	return (struct cursor){at, at + b.len, false};
-}
-
-static const uint8_t *take(struct cursor *c, size_t len)
-{
-	if (c->is_bad || (size_t)(c->end - c->at) < len) {
-		c->is_bad = true;
-		return NULL;
-	}
-	const uint8_t *at = c->at;
-	c->at += len;
-	return at;
-}
-
-static uint64_t take_number(struct cursor *c, size_t len)
-{
-	const uint8_t *at = take(c, len);
-	uint64_t n = 0;
-
-	for (size_t i = 0; at && i < len; i++)
-		n = n << 8 | at[i];
-	return n;
-}
-
 static uint8_t take_u8(struct cursor *c)
 {
-	return (uint8_t)take_number(c, 1);
+	return (uint8_t)cursor_big(c, 1);
 }
 
 static uint16_t take_u16(struct cursor *c)
 {
-	return (uint16_t)take_number(c, 2);
+	return (uint16_t)cursor_big(c, 2);
 }
 
 static uint32_t take_u32(struct cursor *c)
 {
-	return (uint32_t)take_number(c, 4);
+	return (uint32_t)cursor_big(c, 4);
 }
 
 static uint64_t take_u64(struct cursor *c)
 {
-	return take_number(c, 8);
+	return cursor_big(c, 8);
 }
 
 /* Never beyond 64 bits, whatever the server says. */
@@ -87,7 +54,7 @@ static const char *take_string(struct cursor *c)
  */
 int pgoutput_frame(struct bytes b, struct pgoutput_frame *out)
 {
-	struct cursor c = cursor(b);
+	struct cursor c = cursor_of(b);
 	struct pgoutput_frame f = {0};
 
 	uint8_t kind = take_u8(&c);
@@ -137,7 +104,7 @@ static void take_value(struct cursor *c, struct pgoutput_value *out)
 	*out = (struct pgoutput_value){.kind = (enum pgoutput_value_kind)kind};
 	if (kind == PGOUTPUT_TEXT) {
 		uint32_t len = take_u32(c);
-		out->text.data = take(c, len);
+		out->text.data = cursor_take(c, len);
 		out->text.len = len;
 	} else if (kind != PGOUTPUT_NULL && kind != PGOUTPUT_UNCHANGED) {
 		c->is_bad = true;
@@ -214,7 +181,7 @@ static void take_truncate(struct cursor *c, struct pgoutput_message *m)
 	if (m->n_relations > PGOUTPUT_RELATIONS_MAX)
 		c->is_bad = true;
 	size_t len = c->is_bad ? 0 : (size_t)m->n_relations * 4;
-	m->relations = (struct bytes){take(c, len), len};
+	m->relations = (struct bytes){cursor_take(c, len), len};
 }
 
 /* Of no interest to us: its length is what it is. */
@@ -268,7 +235,7 @@ static void take_body(struct cursor *c, struct pgoutput_message *m)
 
 int pgoutput_decode(struct bytes b, struct pgoutput_message *out)
 {
-	struct cursor c = cursor(b);
+	struct cursor c = cursor_of(b);
 	struct pgoutput_message m = {0};
 
 	m.kind = (enum pgoutput_kind)take_u8(&c);
@@ -288,7 +255,7 @@ static void step(struct bytes *at, const struct cursor *c)
 
 bool pgoutput_next_value(struct bytes *at, struct pgoutput_value *out)
 {
-	struct cursor c = cursor(*at);
+	struct cursor c = cursor_of(*at);
 
 	if (at->len == 0)
 		return false;
@@ -299,7 +266,7 @@ bool pgoutput_next_value(struct bytes *at, struct pgoutput_value *out)
 
 bool pgoutput_next_column(struct bytes *at, struct pgoutput_column *out)
 {
-	struct cursor c = cursor(*at);
+	struct cursor c = cursor_of(*at);
 
 	if (at->len == 0)
 		return false;
@@ -310,7 +277,7 @@ bool pgoutput_next_column(struct bytes *at, struct pgoutput_column *out)
 
 bool pgoutput_next_relation(struct bytes *at, uint32_t *out)
 {
-	struct cursor c = cursor(*at);
+	struct cursor c = cursor_of(*at);
 
 	if (at->len == 0)
 		return false;
