@@ -1,11 +1,11 @@
 # What every kind of system shares; then one room for each kind.
 synod_room(synod_connectors
   SOURCES before.c bundles.c connector.c contract.c contract_print.c contract_table.c
-    create.c fold.c json.c json_walk.c limit.c limit_check.c limit_compare.c managed.c mapping.c native.c numbers.c odd.c preset.c
+    fold.c json.c json_walk.c limit.c limit_check.c limit_compare.c managed.c mapping.c native.c numbers.c odd.c preset.c
     slice.c references.c refs.c settle.c bonds.c
     text.c text_decimal.c text_interval.c text_time.c ties.c token.c trigger.c
     unique.c where.c worth.c
-    fence/fence.c session/option.c session/wait.c sql/sql.c
+    fence/fence.c session/option.c session/wait.c sql/create.c sql/sql.c
     stream/align.c stream/healing.c stream/history.c stream/load.c
     stream/position.c stream/rows.c
   NEEDS synod_base synod_proto)

@@ -3,7 +3,7 @@
  * cannot be, or may not be meant, the plan says that the values stay. */
 #include <string.h>
 
-#include "connectors/create.h"
+#include "connectors/sql/create.h"
 #include "node/define/compile.h"
 #include "proto/level.h"
 #include "proto/lookup.h"

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "connectors/create.h"
 #include "connectors/slice.h"
+#include "connectors/sql/create.h"
 #include "node/define/errand.h"
 #include "node/define/table_inner.h"
 

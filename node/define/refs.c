@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "connectors/create.h"
 #include "connectors/references.h"
 #include "connectors/slice.h"
+#include "connectors/sql/create.h"
 #include "node/define/compile.h"
 
 const struct connector_table *

@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "cluster/core/catalog.h"
-#include "connectors/create.h"
 #include "connectors/limit.h"
 #include "connectors/slice.h"
+#include "connectors/sql/create.h"
 #include "node/config/nearest.h"
 #include "node/define/lend.h"
 #include "node/define/names.h"

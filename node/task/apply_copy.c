@@ -9,7 +9,7 @@
 
 #include "cluster/core/command.h"
 #include "cluster/core/ledger/heal/copy.h"
-#include "connectors/create.h"
+#include "connectors/sql/create.h"
 #include "node/task/apply_inner.h"
 #include "node/task/trace.h"
 #include "node/task/witness.h"

@@ -1,7 +1,7 @@
 /* Tables of one system as statements of another one. */
 #include <stdio.h>
 
-#include "connectors/create.h"
+#include "connectors/sql/create.h"
 #include "sqlite_fixture.h"
 #include "tests/unit/unit.h"
 

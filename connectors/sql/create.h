@@ -2,8 +2,8 @@
  * another one: its columns by column_type, its key, NOT NULL, literals as
  * defaults, unique values, foreign keys. Pure; everything lives in the caller's
  * arena. */
-#ifndef CONNECTORS_CREATE_H
-#define CONNECTORS_CREATE_H
+#ifndef CONNECTORS_SQL_CREATE_H
+#define CONNECTORS_SQL_CREATE_H
 
 #include "connectors/connector.h"
 #include "connectors/references.h"

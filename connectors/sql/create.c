@@ -1,13 +1,12 @@
-#include "connectors/create.h"
+#include "connectors/sql/create.h"
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#include "base/check.h"
 #include "connectors/preset.h"
+#include "connectors/sql/sql.h"
 
 enum { NATIVE_BYTES = 1024, PRESET_BYTES = 200 };
 
@@ -125,74 +124,64 @@ struct connector_schema *create_schema(const struct connector *into,
 
 /* -- names ----------------------------------------------------------------- */
 
-static void put_quoted(FILE *out, const struct connector *into,
-		       const char *name, size_t len)
+/* No statement here has a text, so names are all that is quoted. */
+static const struct sql_dialect *dialect_of(const struct connector *into)
 {
-	char quote = into->kind == NATIVE_MARIADB ? '`' : '"';
+	static const struct sql_dialect backticks = {.name_quote = '`'};
+	static const struct sql_dialect standard = {.name_quote = '"'};
 
-	fputc(quote, out);
-	for (size_t i = 0; i < len; i++) {
-		if (name[i] == quote)
-			fputc(quote, out);
-		fputc(name[i], out);
-	}
-	fputc(quote, out);
+	return into->kind == NATIVE_MARIADB ? &backticks : &standard;
 }
 
-static void put_name(FILE *out, const struct connector *into, const char *name)
+__attribute__((format(printf, 3, 4))) static void
+put_sql(struct sql *s, const struct connector *into, const char *fmt, ...)
 {
-	put_quoted(out, into, name, strlen(name));
+	va_list args;
+
+	va_start(args, fmt);
+	sql_format(s, dialect_of(into), fmt, args);
+	va_end(args);
 }
 
 /* The part of a path up to a dot; one in quotes is as it has to be. */
-static const char *put_part(FILE *out, const struct connector *into,
+static const char *put_part(struct sql *s, const struct connector *into,
 			    const char *at)
 {
-	char quote = into->kind == NATIVE_MARIADB ? '`' : '"';
-	size_t len = strcspn(at, ".");
+	char quote = dialect_of(into)->name_quote;
+	bool is_quoted = *at == quote;
 
-	if (*at != quote) {
-		put_quoted(out, into, at, len);
-		return at + len;
-	}
-	fputc(*at++, out);
-	while (*at && (*at != quote || at[1] == quote)) {
+	sql_put(s, &quote, 1);
+	for (at += is_quoted; *at; at++) {
+		if (is_quoted ? *at == quote && at[1] != quote : *at == '.')
+			break;
 		if (*at == quote)
-			fputc(*at++, out);
-		fputc(*at++, out);
+			sql_put(s, &quote, 1);
+		at += is_quoted && *at == quote;
+		sql_put(s, at, 1);
 	}
-	fputc(quote, out);
-	return *at ? at + 1 : at;
+	sql_put(s, &quote, 1);
+	return at + (is_quoted && *at);
 }
 
-static void put_table(FILE *out, const struct connector *into,
-		      const char *table)
+/* `begin`, and the table behind it. */
+static void put_table(struct sql *s, const struct connector *into,
+		      const char *begin, const char *table)
 {
+	sql_add(s, "%s", begin);
 	if (into->kind == NATIVE_SQLITE) {
 		bool is_main = strncasecmp(table, "main.", 5) == 0;
-		put_name(out, into, table + (is_main ? 5 : 0));
+		put_sql(s, into, "{%s}", table + (is_main ? 5 : 0));
 		return;
 	}
 	/* Not in the schema that is called like the account. */
 	if (into->kind == NATIVE_POSTGRES && table[0] != '"' &&
 	    !strchr(table, '.'))
-		fputs("\"public\".", out);
-	const char *at = put_part(out, into, table);
+		sql_add(s, "\"public\".");
+	const char *at = put_part(s, into, table);
 	while (*at == '.') {
-		fputc('.', out);
-		at = put_part(out, into, at + 1);
+		sql_add(s, ".");
+		at = put_part(s, into, at + 1);
 	}
-}
-
-static void put_list(FILE *out, const struct connector *into,
-		     const char *const *names, size_t n)
-{
-	fputc('(', out);
-	for (size_t i = 0; i < n; i++) {
-		fputs(i ? ", " : "", out);
-		put_name(out, into, names[i]);
-	}
-	fputc(')', out);
 }
 
 /* -- statements ------------------------------------------------------------ */
@@ -203,154 +192,122 @@ static bool is_numbered(const struct connector *into,
 	return into->kind == NATIVE_SQLITE && c->is_counted;
 }
 
-static void put_column(FILE *out, const struct connector *into,
+static void put_column(struct sql *s, const struct connector *into,
 		       const struct connector_column *c)
 {
 	/* Texts without a length take an expression there, and no literal. */
 	bool is_long = into->kind == NATIVE_MARIADB &&
 		       strncmp(c->native, "longtext", 8) == 0;
 
-	put_name(out, into, c->name);
+	put_sql(s, into, "{%s}", c->name);
 	if (is_numbered(into, c)) {
-		fputs(" INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL", out);
+		sql_add(s, " INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL");
 		return;
 	}
-	fprintf(out, "%s%s%s", c->native[0] ? " " : "", c->native,
+	sql_add(s, "%s%s%s", c->native[0] ? " " : "", c->native,
 		!c->is_nullable || c->is_key   ? " NOT NULL"
 		: into->kind == NATIVE_MARIADB ? " NULL"
 					       : "");
 	if (c->preset)
-		fprintf(out, is_long ? " DEFAULT (%s)" : " DEFAULT %s",
+		sql_add(s, is_long ? " DEFAULT (%s)" : " DEFAULT %s",
 			c->preset);
 }
 
-static void put_key(FILE *out, const struct connector *into,
-		    const struct connector_schema *s)
+static void put_key(struct sql *s, const struct connector *into,
+		    const struct connector_schema *t)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->n; i++) {
-		if (!s->columns[i].is_key || is_numbered(into, &s->columns[i]))
-			continue;
-		fputs(n++ ? ", " : ", PRIMARY KEY (", out);
-		put_name(out, into, s->columns[i].name);
-	}
-	fputs(n ? ")" : "", out);
+	for (size_t i = 0; i < t->n; i++)
+		if (t->columns[i].is_key && !is_numbered(into, &t->columns[i]))
+			put_sql(s, into, "%s{%s}",
+				n++ ? ", " : ", PRIMARY KEY (",
+				t->columns[i].name);
+	sql_add(s, n ? ")" : "");
 }
 
-static void put_reference(FILE *out, const struct connector *into,
-			  const struct reference *r)
+/* A foreign key, or values that are unique. */
+static void put_constraint(struct sql *s, const struct connector *into,
+			   const struct reference *r)
 {
-	fputs("FOREIGN KEY ", out);
-	put_list(out, into, r->columns, r->n);
-	fputs(" REFERENCES ", out);
-	put_table(out, into, r->parent_name);
-	fputc(' ', out);
-	put_list(out, into, r->parent_columns, r->n);
+	sql_add(s, r->parent_name ? "FOREIGN KEY" : "UNIQUE");
+	sql_names(s, dialect_of(into), r->columns, r->n);
+	if (!r->parent_name)
+		return;
+	put_table(s, into, " REFERENCES ", r->parent_name);
+	sql_names(s, dialect_of(into), r->parent_columns, r->n);
 	if (r->on_delete != REFERENCE_NOTHING)
-		fprintf(out, " ON DELETE %s",
+		sql_add(s, " ON DELETE %s",
 			reference_action_name(r->on_delete));
 	if (r->on_update != REFERENCE_NOTHING)
-		fprintf(out, " ON UPDATE %s",
+		sql_add(s, " ON UPDATE %s",
 			reference_action_name(r->on_update));
 	if (r->is_deferrable && into->kind != NATIVE_MARIADB)
-		fprintf(out, " DEFERRABLE%s",
+		sql_add(s, " DEFERRABLE%s",
 			r->is_deferred ? " INITIALLY DEFERRED" : "");
-}
-
-/* What was written to it, in the arena. */
-static const char *keep(FILE *out, char **text, struct arena *arena)
-{
-	CHECK(fclose(out) == 0);
-	const char *kept = arena_strdup(arena, *text);
-	free(*text);
-	return kept;
 }
 
 const char *create_table(const struct connector *into,
 			 const struct connector_schema *s, struct arena *arena)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct sql out = {0};
 
-	CHECK(out);
-	fputs("CREATE TABLE IF NOT EXISTS ", out);
-	put_table(out, into, s->table);
+	put_table(&out, into, "CREATE TABLE IF NOT EXISTS ", s->table);
 	for (size_t i = 0; i < s->n; i++) {
-		fputs(i ? ", " : " (", out);
-		put_column(out, into, &s->columns[i]);
+		sql_add(&out, i ? ", " : " (");
+		put_column(&out, into, &s->columns[i]);
 	}
-	put_key(out, into, s);
+	put_key(&out, into, s);
 	for (size_t i = 0; i < s->n_keys; i++) {
-		fputs(", ", out);
-		if (s->keys[i].parent_name) {
-			put_reference(out, into, &s->keys[i]);
-			continue;
-		}
-		fputs("UNIQUE ", out);
-		put_list(out, into, s->keys[i].columns, s->keys[i].n);
+		sql_add(&out, ", ");
+		put_constraint(&out, into, &s->keys[i]);
 	}
-	fputs(into->kind == NATIVE_MARIADB ? ") DEFAULT CHARACTER SET utf8mb4;"
-					   : ");",
-	      out);
-	return keep(out, &text, arena);
+	sql_add(&out, into->kind == NATIVE_MARIADB
+			      ? ") DEFAULT CHARACTER SET utf8mb4;"
+			      : ");");
+	return sql_finish(&out, arena);
 }
 
 const char *create_home(const struct connector *into, const char *table,
 			struct arena *arena)
 {
-	char *home = NULL, *text = NULL;
-	size_t len = 0;
+	struct sql s = {0};
 
 	if (into->kind != NATIVE_POSTGRES)
 		return NULL;
-	FILE *out = open_memstream(&home, &len);
-	CHECK(out);
-	bool is_named = *put_part(out, into, table) == '.';
-	const char *name = keep(out, &home, arena);
+	bool is_named = *put_part(&s, into, table) == '.';
+	const char *name = sql_finish(&s, arena);
 	if (!is_named || strcmp(name, "\"public\"") == 0)
 		return NULL;
-	out = open_memstream(&text, &len);
-	CHECK(out);
-	fputs("DO $synod$ BEGIN IF to_regnamespace('", out);
-	for (const char *at = name; *at; at++)
-		fprintf(out, *at == '\'' ? "''" : "%c", *at);
-	fprintf(out, "') IS NULL THEN CREATE SCHEMA %s; END IF; END $synod$;",
+	sql_add(&s, "DO $synod$ BEGIN IF to_regnamespace(");
+	sql_quote(&s, name, '\'');
+	sql_add(&s, ") IS NULL THEN CREATE SCHEMA %s; END IF; END $synod$;",
 		name);
-	return keep(out, &text, arena);
+	return sql_finish(&s, arena);
 }
 
 const char *create_reference(const struct connector *into, const char *table,
 			     const struct reference *r, struct arena *arena)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct sql s = {0};
 
-	CHECK(out);
-	fputs("ALTER TABLE ", out);
-	put_table(out, into, table);
-	fputs(" ADD ", out);
-	put_reference(out, into, r);
-	fputc(';', out);
-	return keep(out, &text, arena);
+	put_table(&s, into, "ALTER TABLE ", table);
+	sql_add(&s, " ADD ");
+	put_constraint(&s, into, r);
+	sql_add(&s, ";");
+	return sql_finish(&s, arena);
 }
 
 const char *create_whole_rows(const struct connector *into, const char *table,
 			      struct arena *arena)
 {
-	char *text = NULL;
-	size_t len = 0;
+	struct sql s = {0};
 
 	if (into->kind != NATIVE_POSTGRES)
 		return NULL;
-	FILE *out = open_memstream(&text, &len);
-	CHECK(out);
-	fputs("ALTER TABLE ", out);
-	put_table(out, into, table);
-	fputs(" REPLICA IDENTITY FULL;", out);
-	return keep(out, &text, arena);
+	put_table(&s, into, "ALTER TABLE ", table);
+	sql_add(&s, " REPLICA IDENTITY FULL;");
+	return sql_finish(&s, arena);
 }
 
 const char *create_nullable(const struct connector *into, const char *table,
@@ -358,63 +315,40 @@ const char *create_nullable(const struct connector *into, const char *table,
 			    struct arena *arena)
 {
 	struct native n = native_parse(into->kind, c->native);
-	char *text = NULL;
-	size_t len = 0;
+	struct sql s = {0};
 
 	/* There a column is defined anew, and those may stamp themselves. */
 	if (into->kind == NATIVE_SQLITE || into->kind == NATIVE_NONE ||
 	    (into->kind == NATIVE_MARIADB &&
 	     native_is(&n, "timestamp|datetime")))
 		return NULL;
-	FILE *out = open_memstream(&text, &len);
-	CHECK(out);
-	fputs("ALTER TABLE ", out);
-	put_table(out, into, table);
-	if (into->kind == NATIVE_MARIADB) {
-		fputs(" MODIFY ", out);
-		put_name(out, into, c->name);
-		fprintf(out, " %s NULL", c->native);
-		if (c->preset)
-			fprintf(out, " DEFAULT %s", c->preset);
-	} else {
-		fputs(" ALTER ", out);
-		put_name(out, into, c->name);
-		fputs(" DROP NOT NULL", out);
-	}
-	fputc(';', out);
-	return keep(out, &text, arena);
+	put_table(&s, into, "ALTER TABLE ", table);
+	if (into->kind == NATIVE_MARIADB)
+		put_sql(&s, into, " MODIFY {%s} %s NULL%s%s;", c->name,
+			c->native, c->preset ? " DEFAULT " : "",
+			c->preset ? c->preset : "");
+	else
+		put_sql(&s, into, " ALTER {%s} DROP NOT NULL;", c->name);
+	return sql_finish(&s, arena);
 }
 
 const char *create_emptying(const struct connector *into, const char *table,
 			    const char *column, struct arena *arena)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct sql s = {0};
 
-	CHECK(out);
-	fputs("UPDATE ", out);
-	put_table(out, into, table);
-	fputs(" SET ", out);
-	put_name(out, into, column);
-	fputs(" = NULL WHERE ", out);
-	put_name(out, into, column);
-	fputs(" IS NOT NULL;", out);
-	return keep(out, &text, arena);
+	put_table(&s, into, "UPDATE ", table);
+	put_sql(&s, into, " SET {%s} = NULL WHERE {%s} IS NOT NULL;", column,
+		column);
+	return sql_finish(&s, arena);
 }
 
 const char *create_dropping(const struct connector *into, const char *table,
 			    const char *column, struct arena *arena)
 {
-	char *text = NULL;
-	size_t len = 0;
-	FILE *out = open_memstream(&text, &len);
+	struct sql s = {0};
 
-	CHECK(out);
-	fputs("ALTER TABLE ", out);
-	put_table(out, into, table);
-	fputs(" DROP COLUMN ", out);
-	put_name(out, into, column);
-	fputc(';', out);
-	return keep(out, &text, arena);
+	put_table(&s, into, "ALTER TABLE ", table);
+	put_sql(&s, into, " DROP COLUMN {%s};", column);
+	return sql_finish(&s, arena);
 }
