@@ -111,18 +111,6 @@ void my_capture_close(struct capture_handle *h)
 int my_capture_confirm(struct capture_handle *h, struct bytes position,
 		       struct err *e)
 {
-	(void)h;
-	(void)position;
-	(void)e;
-	return 0;
-}
-
-int my_capture_forget(const struct connector_target *t, uint32_t task_id,
-		      struct err *e)
-{
-	(void)t;
-	(void)task_id;
-	(void)e;
 	return 0;
 }
 

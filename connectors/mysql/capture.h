@@ -152,9 +152,6 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id);
 void my_capture_figures(struct capture_handle *h, struct capture_figures *out);
 void my_capture_interrupt(struct capture_handle *h);
 void my_capture_close(struct capture_handle *h);
-/* A capture leaves nothing in the server. */
-int my_capture_forget(const struct connector_target *t, uint32_t task_id,
-		      struct err *e);
 
 /* -- between its files ----------------------------------------------------- */
 /* An event of the stream into the writer, or what is left of the one that is

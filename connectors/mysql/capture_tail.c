@@ -12,7 +12,6 @@ static bool has_batch(void *arg, struct bytes position, struct bytes writers)
 	struct branch *b = arg;
 	struct position p;
 
-	(void)writers;
 	if (my_position_read(&p, position, NULL))
 		return false;
 	const struct gtid_set cut = {.list = &p.cut, .n = p.cut.seq != 0};

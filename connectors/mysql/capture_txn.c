@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/endian.h"
-#include "connectors/before.h"
 #include "connectors/mysql/capture.h"
 #include "proto/level.h"
 #include "proto/limits.h"
@@ -304,40 +303,25 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 }
 
 /* Room for the changes, and the transaction open for them. 0: none; what of
- * the transaction was given is a part, and the row is held. */
+ * the transaction was given is a segment, and the row waits. */
 static int make_room(struct capture_handle *h, size_t size,
 		     const struct load_room *room)
 {
 	struct change_writer *w = room->w;
 
 	if (!load_has_room(room, size)) {
-		if (w->is_open && w->n_txn_changes) {
-			change_segment(w);
+		if (load_cut(w)) {
 			h->txn.is_given = true;
 			h->at.cut = h->txn.gtid;
 			h->at.cut_pos = h->txn.pos;
 			h->at.n_cut = h->in.n_rows;
 			h->is_news = true;
-		} else if (w->is_open) {
-			change_abort(w);
 		}
 		return 0;
 	}
 	if (!w->is_open)
 		change_begin(w, TXN_LOCAL, h->txn.stamp_us);
 	return 1;
-}
-
-static size_t size_of(const struct change_row *list, size_t n)
-{
-	size_t size = 0;
-
-	for (size_t i = 0; i < n; i++)
-		size += list[i].key.len + list[i].old_key.len +
-			list[i].heir.len + 32 +
-			change_size(list[i].values, list[i].n_values) +
-			before_size(&list[i]);
-	return size;
 }
 
 static int take_row(struct capture_handle *h, const struct load_room *room,
@@ -376,7 +360,7 @@ static int take_row(struct capture_handle *h, const struct load_room *room,
 	room->w->n_left_out += !h->txn.is_echo && table->n_uses && n == 0;
 	if (h->txn.is_echo || n == 0)
 		return 1;
-	if (!make_room(h, size_of(list, n), room))
+	if (!make_room(h, rows_size(list, n), room))
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		change_add(room->w, &list[i]);

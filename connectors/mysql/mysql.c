@@ -19,49 +19,53 @@
 #include "connectors/ties.h"
 
 /* A session for one call. */
-static int dial(const struct connector_target *t, struct my_options *o,
-		struct my_session *s, struct err *e)
+struct visit {
+	struct my_options options;
+	struct my_session session;
+};
+
+/* Gives back the result of the call. */
+static int end_visit(struct visit *v, int result)
 {
-	int error = my_options_read(o, t, e);
-	if (error)
-		return error;
-	const struct my_session_spec spec = {.options = o, .name = "synod"};
-	error = my_primary_open(s, &spec, e);
-	if (!error)
-		error = my_primary_settle(s, o, e);
-	if (error) {
-		my_session_close(s);
-		my_options_clear(o);
-	}
-	return error;
+	my_session_close(&v->session);
+	my_options_clear(&v->options);
+	return result;
 }
 
-static void hang_up(struct my_options *o, struct my_session *s)
+static int begin_visit(struct visit *v, const struct connector_target *t,
+		       struct err *e)
 {
-	my_session_close(s);
-	my_options_clear(o);
+	const struct my_session_spec spec = {.options = &v->options,
+					     .name = "synod"};
+
+	*v = (struct visit){0};
+	int error = my_options_read(&v->options, t, e);
+	if (!error)
+		error = my_primary_open(&v->session, &spec, e);
+	if (!error)
+		error = my_primary_settle(&v->session, &v->options, e);
+	return error ? end_visit(v, error) : 0;
 }
 
 static int mysql_test(const struct connector_target *t, char *text, size_t cap,
 		      struct err *e)
 {
 	char line[256];
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = my_session_text(&s,
+	error = my_session_text(&v.session,
 				"SELECT CONCAT(VERSION(), ', database ', "
 				"DATABASE(), ', account ', CURRENT_USER(), "
 				"IF(@@read_only, ', read only', ''))",
 				line, sizeof line, e);
 	if (!error)
-		snprintf(text, cap, "%s %s%s", my_flavour_name(&s.flavour),
-			 line, mysql_get_ssl_cipher(s.conn) ? ", TLS" : "");
-	hang_up(&o, &s);
-	return error;
+		snprintf(text, cap, "%s %s%s",
+			 my_flavour_name(&v.session.flavour), line,
+			 mysql_get_ssl_cipher(v.session.conn) ? ", TLS" : "");
+	return end_visit(&v, error);
 }
 
 /* Nobody can log in before the owner has given it its password. What else it
@@ -135,53 +139,47 @@ static int mysql_describe(const struct connector_target *t, const char *name,
 			  struct arena *arena, struct connector_schema *out,
 			  struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	struct connector_look look = {.name = name};
-	error = describe(&s, &look, arena, e);
+	error = describe(&v.session, &look, arena, e);
 	if (!error)
 		*out = look.schema;
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int mysql_describe_all(const struct connector_target *t,
 			      struct connector_look *looks, size_t n,
 			      struct arena *arena, struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		describe(&s, &looks[i], arena, &why);
+		describe(&v.session, &looks[i], arena, &why);
 		error = connector_looked(&looks[i], arena, &why);
 		if (error)
 			*e = why;
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int mysql_tables(const struct connector_target *t, struct arena *arena,
 			const char **names, size_t max, struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	int n = my_schema_list(&s, arena, names, max, e);
-	hang_up(&o, &s);
-	return n;
+	int n = my_schema_list(&v.session, arena, names, max, e);
+	return end_visit(&v, n);
 }
 
 static const char *mysql_refuses(const struct connector_column *column,
@@ -194,21 +192,19 @@ static int mysql_check(const struct connector_target *t,
 		       const struct connector_table *tables, size_t n,
 		       struct connector_findings *out, struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	const struct my_preflight p = {.session = &s,
-				       .options = &o,
+	const struct my_preflight p = {.session = &v.session,
+				       .options = &v.options,
 				       .type = t->connection->type,
 				       .tables = tables,
 				       .n = n,
 				       .findings = out};
 	error = my_preflight_check(&p, e);
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int mysql_forget(const struct connector_target *t, uint32_t task_id,
@@ -216,54 +212,48 @@ static int mysql_forget(const struct connector_target *t, uint32_t task_id,
 {
 	const struct fence_owner task = {.cluster = t->cluster,
 					 .task = task_id};
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
 	/* A capture leaves nothing behind: the binlog is the server's. */
 	if (task_kind(task_id) == TASK_CAPTURE)
 		return 0;
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = my_checkpoint_forget(&s, &o, &task, e);
-	hang_up(&o, &s);
-	return error;
+	error = my_checkpoint_forget(&v.session, &v.options, &task, e);
+	return end_visit(&v, error);
 }
 
 static int mysql_alter(const struct connector_target *t,
 		       const struct connector_alter *a, struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = my_alter(&s, a, e);
-	hang_up(&o, &s);
-	return error;
+	error = my_alter(&v.session, a, e);
+	return end_visit(&v, error);
 }
 
 static int mysql_run(const struct connector_target *t,
 		     struct connector_statement *list, size_t n,
 		     struct arena *arena, struct err *e)
 {
-	struct my_options o;
-	struct my_session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = my_alter_begin(&s, e);
+	error = my_alter_begin(&v.session, e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		my_session_run(&s, list[i].sql, &why);
+		my_session_run(&v.session, list[i].sql, &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 #define CONNECTOR(of)                                                         \

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "connectors/before.h"
 #include "connectors/text.h"
 #include "proto/level.h"
 #include "proto/omitted.h"
@@ -209,27 +208,24 @@ static void note_row(struct capture_handle *h, size_t table,
 		pg_capture_heal_one(h, table);
 }
 
-static void end_part(struct capture_handle *h, struct change_writer *w)
+static void end_entry(struct capture_handle *h, struct change_writer *w)
 {
-	change_segment(w);
+	if (!load_cut(w))
+		return;
 	h->txn.is_given = true;
 	h->at.cut_lsn = h->txn.final_lsn;
 	h->at.n_cut = h->txn.n_rows;
 }
 
 /* Room for the changes, and the transaction open for them. 0: none; what of
- * the transaction was given is a part, and the message is held. */
+ * the transaction was given is a segment, and the message waits. */
 static int make_room(struct capture_handle *h, size_t size,
 		     const struct load_room *room)
 {
 	struct change_writer *w = room->w;
 
 	if (!load_has_room(room, size)) {
-		if (w->is_open && w->n_txn_changes) {
-			end_part(h, w);
-		} else if (w->is_open) {
-			change_abort(w);
-		}
+		end_entry(h, w);
 		return 0;
 	}
 	if (!w->is_open)
@@ -244,25 +240,10 @@ static int stop_before(struct capture_handle *h, const struct err *why,
 {
 	struct change_writer *w = room->w;
 
-	if (w->is_open && w->n_txn_changes)
-		end_part(h, w);
-	else if (w->is_open)
-		change_abort(w);
+	end_entry(h, w);
 	if (w->buf.len || h->given_lsn == 0)
 		return 0;
 	return err_copy(e, why);
-}
-
-static size_t size_of(const struct change_row *list, size_t n)
-{
-	size_t size = 0;
-
-	for (size_t i = 0; i < n; i++)
-		size += list[i].key.len + list[i].old_key.len +
-			list[i].heir.len + 32 +
-			change_size(list[i].values, list[i].n_values) +
-			before_size(&list[i]);
-	return size;
 }
 
 /* Both halves go one way, or none: of a table in two syncs they stay two. */
@@ -315,11 +296,11 @@ static int take_row(struct capture_handle *h, const struct relation *r,
 	w->n_left_out += !h->txn.is_echo && r->n_uses && n == 0;
 	if (h->txn.is_echo || n == 0)
 		return 1;
-	if (is_moved && !load_has_room(room, size_of(list, n))) {
+	if (is_moved && !load_has_room(room, rows_size(list, n))) {
 		pg_moved_forget(&h->moved);
 		return take_row(h, r, m, room, e);
 	}
-	if (!make_room(h, size_of(list, n), room))
+	if (!make_room(h, rows_size(list, n), room))
 		return 0;
 	if (is_moved)
 		change_drop(w, h->moved.from);

@@ -21,24 +21,30 @@
 #include "connectors/ties.h"
 
 /* A session for one call. */
-static int dial(const struct connector_target *t, struct options *o,
-		struct session *s, struct err *e)
+struct visit {
+	struct options options;
+	struct session session;
+};
+
+/* Gives back the result of the call. */
+static int end_visit(struct visit *v, int result)
 {
-	int error = pg_options_read(o, t, e);
-	if (error)
-		return error;
-	const struct session_spec spec = {
-		.options = o, .kind = SESSION_PLAIN, .name = "synod"};
-	error = pg_session_open(s, &spec, e);
-	if (error)
-		pg_options_clear(o);
-	return error;
+	pg_session_close(&v->session);
+	pg_options_clear(&v->options);
+	return result;
 }
 
-static void hang_up(struct options *o, struct session *s)
+static int begin_visit(struct visit *v, const struct connector_target *t,
+		       struct err *e)
 {
-	pg_session_close(s);
-	pg_options_clear(o);
+	const struct session_spec spec = {
+		.options = &v->options, .kind = SESSION_PLAIN, .name = "synod"};
+
+	*v = (struct visit){0};
+	int error = pg_options_read(&v->options, t, e);
+	if (!error)
+		error = pg_session_open(&v->session, &spec, e);
+	return error ? end_visit(v, error) : 0;
 }
 
 static int postgres_test(const struct connector_target *t, char *text,
@@ -49,21 +55,19 @@ static int postgres_test(const struct connector_target *t, char *text,
 		"', database ' || current_database() || ', role ' || "
 		"current_user || case when pg_is_in_recovery() then ', "
 		"standby' else '' end";
-	struct options o;
-	struct session s;
+	struct visit v;
 	PGresult *r;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = pg_session_query(&s, query, &r, e);
+	error = pg_session_query(&v.session, query, &r, e);
 	if (!error) {
 		snprintf(text, cap, "%s%s", PQgetvalue(r, 0, 0),
-			 PQsslInUse(s.conn) ? ", TLS" : "");
+			 PQsslInUse(v.session.conn) ? ", TLS" : "");
 		PQclear(r);
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 /* What it may read and write, later findings say. */
@@ -144,39 +148,35 @@ static int postgres_describe(const struct connector_target *t, const char *name,
 			     struct arena *arena, struct connector_schema *out,
 			     struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	struct connector_look look = {.name = name};
-	error = describe(&s, &look, arena, e);
+	error = describe(&v.session, &look, arena, e);
 	if (!error)
 		*out = look.schema;
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int postgres_describe_all(const struct connector_target *t,
 				 struct connector_look *looks, size_t n,
 				 struct arena *arena, struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		describe(&s, &looks[i], arena, &why);
+		describe(&v.session, &looks[i], arena, &why);
 		error = connector_looked(&looks[i], arena, &why);
 		if (error)
 			*e = why;
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int postgres_tables(const struct connector_target *t,
@@ -184,94 +184,85 @@ static int postgres_tables(const struct connector_target *t,
 			   struct err *e)
 {
 	struct schema_names list = {names, max};
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	int n = pg_schema_list(&s, o.schema, arena, &list, e);
-	hang_up(&o, &s);
-	return n;
+	int n = pg_schema_list(&v.session, v.options.schema, arena, &list, e);
+	return end_visit(&v, n);
 }
 
 static int postgres_check(const struct connector_target *t,
 			  const struct connector_table *tables, size_t n,
 			  struct connector_findings *out, struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	const struct preflight p = {.session = &s,
-				    .options = &o,
+	const struct preflight p = {.session = &v.session,
+				    .options = &v.options,
 				    .tables = tables,
 				    .n = n,
 				    .findings = out};
 	error = pg_preflight_check(&p, e);
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int postgres_forget(const struct connector_target *t, uint32_t task_id,
 			   struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	if (task_kind(task_id) == TASK_APPLY) {
-		error = pg_checkpoint_forget(&s, &o, t->cluster, task_id, e);
+		error = pg_checkpoint_forget(&v.session, &v.options, t->cluster,
+					     task_id, e);
 	} else {
-		error = pg_slot_free(&s, &o, UINT64_MAX, e);
+		error = pg_slot_free(&v.session, &v.options, UINT64_MAX, e);
 		if (!error)
-			error = pg_slot_drop(&s, &o, e);
+			error = pg_slot_drop(&v.session, &v.options, e);
 		if (!error)
-			error = pg_publication_drop(&s, &o, e);
+			error = pg_publication_drop(&v.session, &v.options, e);
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 static int postgres_alter(const struct connector_target *t,
 			  const struct connector_alter *a, struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
-	error = pg_alter_run(&s, &o, a, e);
-	hang_up(&o, &s);
-	return error;
+	error = pg_alter_run(&v.session, &v.options, a, e);
+	return end_visit(&v, error);
 }
 
 static int postgres_run(const struct connector_target *t,
 			struct connector_statement *list, size_t n,
 			struct arena *arena, struct err *e)
 {
-	struct options o;
-	struct session s;
+	struct visit v;
 
-	int error = dial(t, &o, &s, e);
+	int error = begin_visit(&v, t, e);
 	if (error)
 		return error;
 	/* Whoever waits for a table makes all others wait behind: not long. */
-	error = pg_session_run(&s, "set lock_timeout = '2s'", e);
+	error = pg_session_run(&v.session, "set lock_timeout = '2s'", e);
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		pg_session_run(&s, list[i].sql, &why);
+		pg_session_run(&v.session, list[i].sql, &why);
 		error = connector_ran(&list[i], arena, &why);
 		if (error)
 			*e = why;
 	}
-	hang_up(&o, &s);
-	return error;
+	return end_visit(&v, error);
 }
 
 const struct connector connector_postgres = {

@@ -45,6 +45,17 @@ bool load_has_room(const struct load_room *room, size_t size)
 	       change_has_room(w, size);
 }
 
+bool load_cut(struct change_writer *w)
+{
+	bool has_any = w->is_open && w->n_txn_changes;
+
+	if (has_any)
+		change_segment(w);
+	else if (w->is_open)
+		change_abort(w);
+	return has_any;
+}
+
 void load_give_row(struct change_writer *w, const struct connector_table *t,
 		   const struct value *values, struct bytes key, bool is_in)
 {

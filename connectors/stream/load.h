@@ -34,6 +34,10 @@ struct load_room {
 };
 /* May a change of that size follow, or is it for the next entry? */
 bool load_has_room(const struct load_room *room, size_t size);
+/* The entry ends here, within a transaction of the stream. True: what the
+ * writer has of that one is a segment now; false: it had nothing of it. */
+bool load_cut(struct change_writer *w);
+
 /* A row of which the stream has brought nothing newer; outside of `where` it is
  * only counted. */
 void load_give_row(struct change_writer *w, const struct connector_table *t,

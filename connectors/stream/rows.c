@@ -122,3 +122,15 @@ void rows_delete(const struct rows_table *t, const struct rows_image *old,
 	if (has_key(old) && old->where != WHERE_FALSE)
 		add_change(out, t, CHANGE_DELETE, old);
 }
+
+size_t rows_size(const struct change_row *list, size_t n)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < n; i++)
+		size += list[i].key.len + list[i].old_key.len +
+			list[i].heir.len + 32 +
+			change_size(list[i].values, list[i].n_values) +
+			before_size(&list[i]);
+	return size;
+}

@@ -47,4 +47,7 @@ void rows_update(const struct rows_table *t, const struct rows_image *old,
 void rows_delete(const struct rows_table *t, const struct rows_image *old,
 		 struct rows_out *out);
 
+/* What so many changes take in an entry, at most. */
+size_t rows_size(const struct change_row *list, size_t n);
+
 #endif
