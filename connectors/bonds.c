@@ -1,7 +1,6 @@
 #include "connectors/bonds.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/digest.h"
 

@@ -211,6 +211,12 @@ int connector_table_gone(const struct connector_table *t, struct err *e)
 			     "table %s is gone", t->side->table);
 }
 
+int connector_column_gone(const char *path, const char *column, struct err *e)
+{
+	return err_set_about(e, ERR_SCHEMA, path, column,
+			     "table %s: column %s is gone", path, column);
+}
+
 int connector_table_takes(const struct connector_table *t,
 			  const struct value *v, struct err *e)
 {

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 static const char *const names[NATIVE__N] = {
 	[NATIVE_POSTGRES] = "postgresql",

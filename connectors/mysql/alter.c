@@ -93,21 +93,20 @@ static const char *settle_collation(struct work *w, const char *native)
 	static const char of_charset[] = " character set ", by[] = " collate ";
 	const char *named = strstr(native, of_charset);
 	const char *collation = named ? strstr(named, by) : NULL;
-	struct sql sql = {0};
 
 	if (!collation)
 		return native;
 	const char *charset = named + sizeof of_charset - 1;
 	int len = (int)(collation - charset);
-	sql_add(&sql, "DO CONVERT('a' USING %.*s)%s", len, charset, collation);
-	bool is_known = my_session_run(w->session, sql.text, NULL) == 0;
-	sql_clear(&sql);
-	sql_put(&sql, native, (size_t)(collation - native));
+	if (my_session_runf(w->session, NULL, "DO CONVERT('a' USING %.*s)%s",
+			    len, charset, collation) == 0)
+		return native;
+	int n_front = (int)(collation - native);
 	size_t end = strlen(collation);
 	if (end > 4 && strcmp(collation + end - 4, "_bin") == 0)
-		sql_add(&sql, "%s%.*s_bin", by, len, charset);
-	const char *text = sql_finish(&sql, &w->arena);
-	return is_known ? native : text;
+		return my_sql_print(&w->arena, "%.*s%s%.*s_bin", n_front,
+				    native, by, len, charset);
+	return my_sql_print(&w->arena, "%.*s", n_front, native);
 }
 
 /* The type with a charset: its own, or the one that the column has where that

@@ -184,7 +184,6 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	h->setup = *setup;
 	h->owner = (struct fence_owner){setup->target.cluster, setup->task_id,
 					setup->epoch};
-	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
 	sql_init(&h->packet);

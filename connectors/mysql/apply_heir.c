@@ -4,7 +4,6 @@
  * others, and where there is a row of the new key already, we do; that takes an
  * account that may change all tables of the database, for others it does not
  * see. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/mysql/apply.h"

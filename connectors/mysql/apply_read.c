@@ -1,7 +1,6 @@
 #include "connectors/mysql/apply.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/map.h"

@@ -3,10 +3,7 @@
  * without its checks, once we have seen that all holds, with the parents
  * locked. Whose parent is neither there nor among the rows waits for it:
  * ERR_NOTFOUND. */
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
 #include "connectors/mysql/apply.h"
 #include "connectors/mysql/foreign.h"

@@ -31,13 +31,15 @@ void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s)
 
 /* -- sending ---------------------------------------------------------------
  */
-static void note(struct my_apply_writing *w, const struct my_apply_sent *s,
+/* Only the first failure counts. True: this is the one. */
+static bool note(struct my_apply_writing *w, const struct my_apply_sent *s,
 		 int code, const struct err *why)
 {
 	if (w->failure.code)
-		return;
+		return false;
 	w->failure = (struct my_apply_failure){
 		.code = code, .step = s->step, .row = s->row, .why = *why};
+	return true;
 }
 
 /* The result at hand is good; is it what it must be? */
@@ -48,16 +50,14 @@ static void look(struct my_apply_writing *w, const struct my_apply_sent *s)
 
 	if (s->must_match && mysql_affected_rows(conn) == 0) {
 		err_set(&why, ERR_DATA, "the row to be changed is not there");
-		bool is_first = w->failure.code == 0;
-		note(w, s, ERR_DATA, &why);
-		w->failure.is_missing |= is_first;
+		if (note(w, s, ERR_DATA, &why))
+			w->failure.is_missing = true;
 	} else if (s->step == MY_STEP_ROWS && !s->may_warn &&
 		   mysql_warning_count(conn) != s->n_warnings &&
 		   !(s->may_skip && mysql_affected_rows(conn) == 0)) {
-		bool is_first = w->failure.code == 0;
 		err_set(&why, ERR_DATA, "the server warns of its values");
-		note(w, s, ERR_DATA, &why);
-		w->failure.is_warning |= is_first;
+		if (note(w, s, ERR_DATA, &why))
+			w->failure.is_warning = true;
 	}
 }
 
@@ -103,6 +103,16 @@ static int take_results(struct my_apply_writing *w, struct err *e)
 	return 0;
 }
 
+/* Empties the packet. Gives `error`, or else what a statement failed of. */
+static int end_packet(struct my_apply_writing *w, int error, struct err *e)
+{
+	sql_clear(&w->h->packet);
+	w->h->n_head = w->h->head_bytes = w->h->n_sent = 0;
+	if (error || !w->failure.code)
+		return error;
+	return err_set(e, w->failure.code, "%s", w->failure.why.text);
+}
+
 int my_apply_run_begin(struct my_apply_writing *w, struct err *e)
 {
 	struct apply_handle *h = w->h;
@@ -112,11 +122,7 @@ int my_apply_run_begin(struct my_apply_writing *w, struct err *e)
 	h->n_sent = h->n_head;
 	if (h->n_sent)
 		error = take_results(w, e);
-	h->n_head = h->head_bytes = h->n_sent = 0;
-	sql_clear(&h->packet);
-	if (!error && w->failure.code)
-		error = err_set(e, w->failure.code, "%s", w->failure.why.text);
-	return error;
+	return end_packet(w, error, e);
 }
 
 /* The server would end the connection. */
@@ -147,11 +153,7 @@ int my_apply_run_flush(struct my_apply_writing *w, struct err *e)
 		error = too_large(w, e);
 	else if (h->n_sent)
 		error = take_results(w, e);
-	sql_clear(&h->packet);
-	h->n_head = h->head_bytes = h->n_sent = 0;
-	if (!error && w->failure.code)
-		error = err_set(e, w->failure.code, "%s", w->failure.why.text);
-	return error;
+	return end_packet(w, error, e);
 }
 
 /* -- runs ------------------------------------------------------------------

@@ -1,7 +1,5 @@
 #include "connectors/mysql/binlog_map.h"
 
-#include <string.h>
-
 #include "base/check.h"
 
 /* Fields of the metadata behind the columns. */

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+#include <strings.h>
 
 #include "connectors/mysql/primary.h"
 
@@ -60,7 +60,6 @@ int my_capture_open(const struct capture_setup *setup,
 	struct capture_handle *h = mem_zero(1, sizeof *h);
 
 	h->setup = *setup;
-	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->event_arena, (size_t)64 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);

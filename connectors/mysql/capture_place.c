@@ -47,12 +47,12 @@ static bool is_told(const struct value_buf *gtids)
 static int read_server_id(struct capture_handle *h, uint32_t *out,
 			  struct err *e)
 {
-	char text[32];
+	uint64_t id;
 
-	int error = my_session_text(&h->side, "SELECT @@GLOBAL.server_id", text,
-				    sizeof text, e);
+	int error = my_session_number(&h->side, "SELECT @@GLOBAL.server_id",
+				      &id, e);
 	if (!error)
-		*out = (uint32_t)strtoul(text, NULL, 10);
+		*out = (uint32_t)id;
 	return error;
 }
 

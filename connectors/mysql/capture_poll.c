@@ -1,6 +1,4 @@
-#include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/mysql/capture.h"
 #include "connectors/mysql/foreign.h"

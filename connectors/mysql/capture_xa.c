@@ -4,8 +4,6 @@
  * second one. A position says where the oldest of its own binlog file begins,
  * so that is mostly a short way. One that it does not know of is looked for
  * when it is committed, file by file; if it is not found, all tables heal. */
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "connectors/mysql/capture.h"

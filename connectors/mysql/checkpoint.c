@@ -1,7 +1,6 @@
 #include "connectors/mysql/checkpoint.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 

@@ -1,7 +1,5 @@
 #include "connectors/mysql/doubt.h"
 
-#include <string.h>
-
 #include "connectors/fold.h"
 
 void my_doubt_clear(struct doubt *d)

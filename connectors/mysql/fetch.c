@@ -1,6 +1,5 @@
 #include "connectors/mysql/fetch.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 #include "connectors/mysql/foreign.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

@@ -1,9 +1,6 @@
 #include "connectors/mysql/load.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "connectors/fold.h"
 #include "connectors/mysql/sql.h"

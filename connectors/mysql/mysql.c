@@ -2,7 +2,6 @@
 #include "connectors/connector.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/arena.h"
 #include "connectors/contract.h"

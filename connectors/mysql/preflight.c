@@ -1,7 +1,5 @@
 #include "connectors/mysql/preflight.h"
 
-#include <string.h>
-
 bool my_preflight_is_source(const struct my_preflight *p)
 {
 	for (size_t i = 0; i < p->n; i++)

@@ -1,7 +1,6 @@
 #include "connectors/mysql/prepared.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/mysql/statement.h"
 #include "proto/limits.h"

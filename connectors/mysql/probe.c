@@ -1,8 +1,5 @@
 #include "connectors/mysql/probe.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/check.h"
 #include "connectors/fold.h"
 #include "connectors/stream/healing.h"

@@ -1,9 +1,6 @@
 #include "connectors/mysql/reader.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/fold.h"
 #include "connectors/mysql/collation.h"
@@ -60,7 +57,6 @@ int my_reader_open(const struct connector_target *t,
 					     .bell = &h->bell,
 					     .name = "synod:compare"};
 
-	h->bell.fd = -1;
 	arena_init(&h->arena, 4096);
 	arena_init(&h->row_arena, 65536);
 	int error = my_options_read(&h->options, t, e);

@@ -1,6 +1,5 @@
 #include "connectors/mysql/schema.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -304,10 +303,8 @@ int my_schema_match(struct my_schema_table *t,
 			my_schema_find(t, side->columns[i]);
 		const char *was = value_type_name(type);
 		if (!c)
-			return err_set_about(e, ERR_SCHEMA, t->path,
-					     side->columns[i],
-					     "table %s: column %s is gone",
-					     t->path, side->columns[i]);
+			return connector_column_gone(t->path, side->columns[i],
+						     e);
 		if (!contract_carries(NATIVE_MARIADB, c->native, type))
 			return err_set_about(
 				e, ERR_SCHEMA, t->path, c->name,

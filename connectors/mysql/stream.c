@@ -3,9 +3,7 @@
 #include <inttypes.h>
 #include <ma_pvio.h>
 #include <string.h>
-#include <strings.h>
 
-#include "base/check.h"
 #include "connectors/mysql/primary.h"
 #include "connectors/mysql/sql.h"
 

@@ -89,8 +89,7 @@ static int match_field(struct table *t, const struct table_spec *spec,
 		return 0;
 	}
 	if (!find_column(&t->map, name, &use->places[field]))
-		return err_set_about(e, ERR_SCHEMA, path, name,
-				     "table %s: column %s is gone", path, name);
+		return connector_column_gone(path, name, e);
 	cell->column = &t->map.columns[use->places[field]];
 	const struct charset_number *number =
 		my_charset_number(spec->charsets, cell->column->collation);

@@ -10,7 +10,6 @@
  * goes the usual way: here no row is named. Only rows that depend on nothing
  * but their own key, and only where nobody captures the target: he would have
  * to see the checkpoint in front of the rows. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/digest.h"

@@ -140,13 +140,12 @@ static void note_failure(struct writing *w, const struct sent *s,
 {
 	if (PQresultStatus(r) != PGRES_FATAL_ERROR || w->code)
 		return;
-	const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
 	w->code = pg_session_fail(r, "apply", &w->why);
 	w->failed = *s;
-	w->is_missing = state && strcmp(state, "22012") == 0;
-	w->is_reference = state && strcmp(state, "23503") == 0;
-	w->is_newer = w->h->has_marks && !w->g->writes_over && state &&
-		      (strcmp(state, "2201F") == 0 ||
+	w->is_missing = pg_session_has_state(r, "22012");
+	w->is_reference = pg_session_has_state(r, "23503");
+	w->is_newer = w->h->has_marks && !w->g->writes_over &&
+		      (pg_session_has_state(r, "2201F") ||
 		       (w->is_missing && has_expected(s)));
 }
 

@@ -2,7 +2,6 @@
  * the end of each statement: where rows refer to each other, one statement
  * brings all of them. Whose parent is neither there nor among the rows waits
  * for it: ERR_NOTFOUND. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

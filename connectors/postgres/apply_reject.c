@@ -1,7 +1,6 @@
 #include "connectors/postgres/apply_pipe.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/postgres/rows.h"
@@ -90,31 +89,22 @@ bool pg_apply_met(const struct apply_sending *s, PGresult *r)
 	return s->op == APPLY_READ && strcmp(PQcmdTuples(r), "0") == 0;
 }
 
-/* -- one row, and back -----------------------------------------------------
- */
-static bool has_state(const PGresult *r, const char *wanted)
-{
-	const char *state = r ? PQresultErrorField(r, PG_DIAG_SQLSTATE) : NULL;
-
-	return state && strcmp(state, wanted) == 0;
-}
-
 /* What a statement of ours does when it does not meet what it has to. */
 static bool is_missed(const PGresult *r)
 {
-	return has_state(r, "22012");
+	return pg_session_has_state(r, "22012");
 }
 
 /* Another row has a value that it wants. */
 static bool is_unique(const PGresult *r)
 {
-	return has_state(r, "23505");
+	return pg_session_has_state(r, "23505");
 }
 
 /* It has the state of a CHECK, and names none. */
 static bool lacks_partition(const PGresult *r)
 {
-	return has_state(r, "23514") &&
+	return pg_session_has_state(r, "23514") &&
 	       PQresultErrorField(r, PG_DIAG_TABLE_NAME) &&
 	       !PQresultErrorField(r, PG_DIAG_CONSTRAINT_NAME);
 }
@@ -125,7 +115,7 @@ static int stop_of(const PGresult *r)
 {
 	if (is_unique(r))
 		return SETTLE_WANTS_VALUE;
-	return has_state(r, "23503") ? SETTLE_WAITS : 0;
+	return pg_session_has_state(r, "23503") ? SETTLE_WAITS : 0;
 }
 
 static const char *text_of(const struct err *why, const PGresult *r,
@@ -150,7 +140,7 @@ static void explain(const struct apply_sending *s, const struct err *why,
 	out->is_remembered = !r;
 	if (is_unique(r))
 		out->code = ERR_EXISTS;
-	else if (has_state(r, "23503"))
+	else if (pg_session_has_state(r, "23503"))
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
 		out->code = lacks_partition(r) ? ERR_UNFIT : ERR_DATA;

@@ -1,6 +1,5 @@
 /* The row that has a value which must be unique, and which another row wants.
  */
-#include <stdlib.h>
 
 #include "connectors/postgres/apply.h"
 

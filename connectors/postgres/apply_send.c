@@ -2,10 +2,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "connectors/odd.h"
 #include "connectors/text.h"
 #include "proto/limits.h"

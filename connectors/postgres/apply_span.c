@@ -2,7 +2,6 @@
  * what COPY gives there goes as it is into COPY here. That needs columns of the
  * same types on both sides, and the snapshot that the source's capture holds
  * open. Without them the rows come through the log. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -260,8 +259,7 @@ static int copy(struct spanning *x, const char *sql, bool *is_there,
 	*is_there = false;
 	int error = pg_apply_copy_run(x->h, &c, &r, e);
 	if (!error && PQresultStatus(r) != PGRES_COMMAND_OK) {
-		const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
-		*is_there = state && strcmp(state, "23505") == 0;
+		*is_there = pg_session_has_state(r, "23505");
 		error = pg_session_fail(r, "copy", e);
 		PQclear(r);
 		return is_passing(error) ? error : 0;

@@ -1,7 +1,5 @@
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "connectors/postgres/apply_pipe.h"
@@ -152,17 +150,17 @@ static int make_sets(struct writing *w, struct err *e)
 static int run(struct writing *w, struct err *e)
 {
 	enum { PAUSE_MS_MIN = 25, PAUSE_MS_MAX = 800 };
-	char pause[40];
 
 	int error = pg_pipe_run(w, e);
 	for (int ms = PAUSE_MS_MIN;
 	     !error && w->code == ERR_BUSY && apply_is_one_call(w->g) &&
 	     ms <= PAUSE_MS_MAX;
 	     ms *= 2) {
-		snprintf(pause, sizeof pause, "select pg_sleep(%d / 1e3)", ms);
 		error = pg_pipe_undo(w, e);
 		if (!error)
-			error = pg_session_run(&w->h->session, pause, e);
+			error = pg_session_runf(&w->h->session, e,
+						"select pg_sleep(%d / 1e3)",
+						ms);
 		if (!error)
 			error = pg_pipe_run(w, e);
 	}

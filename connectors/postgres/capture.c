@@ -55,7 +55,6 @@ int pg_capture_open(const struct capture_setup *setup,
 	struct capture_handle *h = mem_zero(1, sizeof *h);
 
 	h->setup = *setup;
-	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
 	arena_init(&h->look_arena, 1024);

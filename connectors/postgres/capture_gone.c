@@ -6,7 +6,6 @@
  * filled under another name is complete, and heals like any that is swapped in.
  */
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "connectors/postgres/capture.h"
 #include "connectors/postgres/publication.h"
@@ -42,9 +41,7 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 		return rc;
 	if (rc == 0)
 		return dropped(t, e);
-	return err_about_away(
-		e, err_set(e, ERR_SCHEMA, "table %s is gone", t->side->table),
-		t->side->table);
+	return err_about_away(e, connector_table_gone(t, e), t->side->table);
 }
 
 /* 1: it had rows before it got its name. RENAME writes the table's row in

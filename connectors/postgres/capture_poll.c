@@ -1,7 +1,6 @@
 #include "connectors/postgres/capture.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 
 #include "connectors/postgres/foreign.h"

@@ -1,7 +1,5 @@
 #include "connectors/postgres/capture.h"
 
-#include <string.h>
-
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/collation.h"
 #include "connectors/postgres/gap.h"

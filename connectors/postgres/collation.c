@@ -1,7 +1,6 @@
 #include "connectors/postgres/collation.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/fold.h"
 

@@ -1,6 +1,5 @@
 #include "connectors/postgres/heir.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* One row a column; those of a foreign key together. A partition repeats those

@@ -1,6 +1,5 @@
 #include "connectors/postgres/identity.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "connectors/postgres/sql.h"

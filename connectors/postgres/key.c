@@ -1,6 +1,5 @@
 #include "connectors/postgres/key.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

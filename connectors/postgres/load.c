@@ -1,9 +1,5 @@
 #include "connectors/postgres/load.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "connectors/fold.h"
 #include "connectors/where.h"
 

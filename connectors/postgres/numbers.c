@@ -1,7 +1,6 @@
 #include "connectors/postgres/numbers.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "connectors/postgres/sql.h"

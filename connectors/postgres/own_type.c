@@ -1,6 +1,5 @@
 #include "connectors/postgres/own_type.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* 0 column, 1 statement. What extensions bring comes with them; of all else the

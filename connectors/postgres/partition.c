@@ -1,7 +1,5 @@
 #include "connectors/postgres/partition.h"
 
-#include <stdio.h>
-
 #include "connectors/postgres/sql.h"
 
 #define TRIGGER "synod_partitions"

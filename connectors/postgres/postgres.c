@@ -2,8 +2,6 @@
 #include "connectors/connector.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "connectors/postgres/alter.h"
 #include "connectors/postgres/apply.h"

@@ -61,4 +61,8 @@ int pg_preflight_numbers(const struct preflight *p,
 int pg_preflight_rights(const struct preflight *p, const struct schema_table *t,
 			const struct connector_table *planned, struct err *e);
 
+/* Is the column one of those that are synced? */
+bool pg_preflight_is_mapped(const struct connector_table *planned,
+			    const char *name);
+
 #endif

@@ -1,6 +1,4 @@
 /* What the catalog knows of a table beyond its columns. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "connectors/postgres/foreign.h"
@@ -9,23 +7,17 @@
 #include "connectors/postgres/sql.h"
 #include "connectors/postgres/watch.h"
 
-/* sql: a literal. */
-static int ask(const struct preflight *p, const struct schema_table *t,
-	       const char *sql, PGresult **out, struct err *e)
-{
-	return pg_session_look(p->session, sql, t->oid, out, e);
-}
-
 const char *pg_preflight_key_name(const struct preflight *p,
 				  const struct schema_table *t)
 {
 	const char *name = NULL;
 	PGresult *r;
 
-	if (ask(p, t,
-		"select conname from pg_constraint where conrelid = $1::oid "
-		"and contype = 'p'",
-		&r, NULL))
+	if (pg_session_look(p->session,
+			    "select conname from pg_constraint where conrelid "
+			    "= $1::oid "
+			    "and contype = 'p'",
+			    t->oid, &r, NULL))
 		return NULL;
 	if (PQntuples(r) > 0)
 		name = arena_strdup(p->findings->arena, PQgetvalue(r, 0, 0));
@@ -63,7 +55,9 @@ static int check_hidden(const struct preflight *p, const struct schema_table *t,
 {
 	PGresult *r;
 
-	int error = ask(p, t, "select row_security_active($1::oid)", &r, e);
+	int error = pg_session_look(p->session,
+				    "select row_security_active($1::oid)",
+				    t->oid, &r, e);
 	if (error)
 		return error;
 	if (PQgetvalue(r, 0, 0)[0] == 't') {
@@ -86,8 +80,8 @@ static int check_shadow(const struct preflight *p, const struct schema_table *t,
 {
 	PGresult *r;
 
-	int error = ask(
-		p, t,
+	int error = pg_session_look(
+		p->session,
 		"select c.oid::regclass from pg_class c join pg_namespace n on "
 		"n.oid = c.relnamespace join pg_class t on t.relname = "
 		"c.relname where t.oid = $1::oid and c.oid <> t.oid and "
@@ -97,7 +91,7 @@ static int check_shadow(const struct preflight *p, const struct schema_table *t,
 		"setrole in (0, current_user::regrole) and setdatabase in (0, "
 		"(select oid from pg_database where datname = "
 		"current_database())))",
-		&r, e);
+		t->oid, &r, e);
 	if (error)
 		return error;
 	if (PQntuples(r) > 0) {
@@ -126,11 +120,12 @@ static int check_inherited(const struct preflight *p,
 
 	if (!t->is_inherited)
 		return 0;
-	int error = ask(p, t,
-			"select string_agg(inhrelid::regclass::text, ', ' "
-			"order by inhrelid::regclass::text) from pg_inherits "
-			"where inhparent = $1::oid",
-			&r, e);
+	int error = pg_session_look(
+		p->session,
+		"select string_agg(inhrelid::regclass::text, ', ' "
+		"order by inhrelid::regclass::text) from pg_inherits "
+		"where inhparent = $1::oid",
+		t->oid, &r, e);
 	if (error)
 		return error;
 	connector_find(p->findings, false, t->path, NULL,
@@ -221,7 +216,8 @@ int pg_preflight_numbers(const struct preflight *p,
 	return error;
 }
 
-static bool is_mapped(const struct connector_table *planned, const char *name)
+bool pg_preflight_is_mapped(const struct connector_table *planned,
+			    const char *name)
 {
 	for (size_t i = 0; i < planned->side->n_columns; i++)
 		if (strcmp(planned->side->columns[i], name) == 0)
@@ -236,16 +232,17 @@ static int check_unmapped(const struct preflight *p, const struct watch *watch,
 	const struct schema_table *t = place->schema;
 	PGresult *r;
 
-	int error = ask(p, t,
-			"select attname from pg_attribute a join pg_type y on "
-			"y.oid = a.atttypid where attrelid = $1::oid and "
-			"attnum > 0 and not attisdropped and attnotnull and "
-			"not atthasdef and attidentity = '' and typdefault is "
-			"null order by attnum",
-			&r, e);
+	int error = pg_session_look(
+		p->session,
+		"select attname from pg_attribute a join pg_type y on "
+		"y.oid = a.atttypid where attrelid = $1::oid and "
+		"attnum > 0 and not attisdropped and attnotnull and "
+		"not atthasdef and attidentity = '' and typdefault is "
+		"null order by attnum",
+		t->oid, &r, e);
 	for (int i = 0; !error && i < PQntuples(r); i++) {
 		const char *name = PQgetvalue(r, i, 0);
-		if (is_mapped(place->planned, name) ||
+		if (pg_preflight_is_mapped(place->planned, name) ||
 		    pg_watch_fills(place, watch, name))
 			continue;
 		const char *repair = pg_sql_print(
@@ -270,7 +267,8 @@ static void check_identity(const struct preflight *p,
 	for (size_t i = 0; i < t->n; i++) {
 		const struct schema_column *c = &t->columns[i];
 
-		if (!c->is_always || c->is_key || !is_mapped(planned, c->name))
+		if (!c->is_always || c->is_key ||
+		    !pg_preflight_is_mapped(planned, c->name))
 			continue;
 		const char *repair =
 			pg_sql_print(p->findings->arena,

@@ -40,15 +40,6 @@ static void tell(const struct asking *a, const char *right, const char *schema,
 			       user, right, on);
 }
 
-static bool is_written(const struct connector_table *planned,
-		       const char *column)
-{
-	for (size_t i = 0; planned && i < planned->side->n_columns; i++)
-		if (strcmp(planned->side->columns[i], column) == 0)
-			return true;
-	return false;
-}
-
 /* planned: its columns get their values; NULL: none does. */
 static int check_sequences(struct asking *a, const char *oid,
 			   const struct connector_table *planned)
@@ -70,7 +61,8 @@ static int check_sequences(struct asking *a, const char *oid,
 	int error = pg_session_call_cached(a->p->session, &call, &r, a->e);
 
 	for (int i = 0; !error && i < PQntuples(r); i++)
-		if (!is_written(planned, PQgetvalue(r, i, 2)))
+		if (!planned ||
+		    !pg_preflight_is_mapped(planned, PQgetvalue(r, i, 2)))
 			tell(a, "USAGE", PQgetvalue(r, i, 0),
 			     PQgetvalue(r, i, 1));
 	PQclear(r);

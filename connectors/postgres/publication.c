@@ -1,7 +1,5 @@
 #include "connectors/postgres/publication.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

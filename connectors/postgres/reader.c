@@ -62,7 +62,6 @@ int pg_reader_open(const struct connector_target *t,
 {
 	struct reader_handle *h = mem_zero(1, sizeof *h);
 
-	h->bell.fd = -1;
 	arena_init(&h->schema_arena, (size_t)16 << 10);
 	arena_init(&h->arena, (size_t)64 << 10);
 	int error = pg_options_read(&h->options, t, e);

@@ -139,11 +139,8 @@ static int match_field(const struct pgoutput_message *m,
 	if (!find_column(m, name, &use->places[i], &c) &&
 	    !find_column(m, field->former, &use->places[i], &c)) {
 		use->is_doubtful = true;
-		return field->is_key
-			       ? err_set_about(e, ERR_SCHEMA, now->path, name,
-					       "table %s: column %s is gone",
-					       now->path, name)
-			       : 0;
+		return field->is_key ? connector_column_gone(now->path, name, e)
+				     : 0;
 	}
 	use->n_told = (uint32_t)i + 1;
 	if (!is_type(now, name, c.type_oid, field->type)) {
@@ -201,9 +198,7 @@ static int settle_fields(const struct relation_use *use,
 		if (use->places[i] != RELATION_NONE ||
 		    (a && b && a->number == b->number))
 			continue;
-		return err_set_about(e, ERR_SCHEMA, was->path, name,
-				     "table %s: column %s is gone", was->path,
-				     name);
+		return connector_column_gone(was->path, name, e);
 	}
 	return 0;
 }

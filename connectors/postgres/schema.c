@@ -358,10 +358,8 @@ int pg_schema_match(const struct schema_table *t,
 		const char *was = value_type_name(
 			(enum value_type)table->fields[i]->type);
 		if (!c)
-			return err_set_about(e, ERR_SCHEMA, t->path,
-					     side->columns[i],
-					     "table %s: column %s is gone",
-					     t->path, side->columns[i]);
+			return connector_column_gone(t->path, side->columns[i],
+						     e);
 		if (!pg_schema_carries(c,
 				       (enum value_type)table->fields[i]->type))
 			return err_set_about(

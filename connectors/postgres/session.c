@@ -331,6 +331,13 @@ static int wait_long(struct session *s, struct err *e)
 	return n ? n : pg_session_wait(s, false, more_ms, e);
 }
 
+bool pg_session_has_state(const PGresult *r, const char *state)
+{
+	const char *is = PQresultErrorField(r, PG_DIAG_SQLSTATE);
+
+	return is && strcmp(is, state) == 0;
+}
+
 static void note_denied(struct session *s, const PGresult *r)
 {
 	const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
@@ -431,9 +438,7 @@ static int collect(struct session *s, const char *what, PGresult **out,
 		if (error || !r)
 			break;
 		if (!is_good(r)) {
-			const char *state =
-				PQresultErrorField(r, PG_DIAG_SQLSTATE);
-			s->is_reference = state && strcmp(state, "23503") == 0;
+			s->is_reference = pg_session_has_state(r, "23503");
 			failure = pg_session_fail(r, what, e);
 			PQclear(r);
 			continue;

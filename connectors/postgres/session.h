@@ -117,6 +117,8 @@ int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,
 int pg_session_flush(struct session *s, struct err *e);
 /* The next result of what was sent; NULL: the end of a statement. */
 int pg_session_result(struct session *s, PGresult **out, struct err *e);
+/* Did it fail with this SQLSTATE? r may be NULL. */
+bool pg_session_has_state(const PGresult *r, const char *state);
 /* Code and text of a result that is not what it should be; the class of
  * failure.h. The text holds no value of a row: it may become a log line. */
 int pg_session_fail(const PGresult *r, const char *what, struct err *e);

@@ -144,12 +144,10 @@ static void limit_ahead(const struct stream *s)
 int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 		    struct err *e)
 {
-	struct sql sql, names;
+	struct sql sql = {0}, names = {0};
 	PGresult *r = NULL;
 
-	sql_init(&names);
 	pg_sql_name(&names, o->publication);
-	sql_init(&sql);
 	pg_sql_add(&sql, "START_REPLICATION SLOT {%s}", o->slot);
 	sql_add(&sql,
 		" LOGICAL %" PRIX32 "/%" PRIX32
@@ -157,10 +155,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 		(uint32_t)(lsn >> 32), (uint32_t)lsn);
 	/* The replication grammar knows plain literals only; a quote is
 	 * doubled, and nothing else is special there. */
-	sql_add(&sql, "'");
-	for (const char *at = names.text; *at; at++)
-		sql_add(&sql, "%s%c", *at == '\'' ? "'" : "", *at);
-	sql_add(&sql, "')");
+	pg_sql_add(&sql, "{'%s'})", names.text);
 	int error = 0;
 	if (!PQsendQuery(s->session.conn, sql.text))
 		error = err_set(e, ERR_NETWORK, "START_REPLICATION: not sent");
@@ -191,8 +186,7 @@ static int ended(struct stream *s, struct err *e)
 	if (r && PQresultStatus(r) == PGRES_FATAL_ERROR) {
 		error = pg_session_fail(r, "stream", e);
 		/* Decoding goes wrong in the middle: the slot cannot go on. */
-		const char *state = PQresultErrorField(r, PG_DIAG_SQLSTATE);
-		if (state && strcmp(state, "42704") == 0)
+		if (pg_session_has_state(r, "42704"))
 			error = err_set(e, ERR_GAP,
 					"the publication was removed while "
 					"its changes were still to be read");
@@ -205,8 +199,8 @@ static int ended(struct stream *s, struct err *e)
 
 int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 {
-	if (s->is_held) {
-		s->is_held = false;
+	if (s->is_unread) {
+		s->is_unread = false;
 		*out = s->frame;
 		return 1;
 	}
@@ -236,7 +230,7 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 
 void pg_stream_unread(struct stream *s)
 {
-	s->is_held = true;
+	s->is_unread = true;
 }
 
 int pg_stream_wait(struct stream *s, int64_t wait_ms, struct err *e)

@@ -14,7 +14,7 @@ struct stream {
 	struct session session;
 	char *buf; /* of the frame that was given last */
 	struct pgoutput_frame frame;
-	bool is_held;       /* give it again */
+	bool is_unread;     /* give it again */
 	uint64_t confirmed; /* what the log has */
 	uint64_t told;      /* and what the server knows of it */
 	int64_t told_at_ms;

@@ -99,6 +99,8 @@ static inline bool connector_is_put_back(const struct connector_table *t)
 
 /* ERR_SCHEMA: the system has no such table any more. */
 int connector_table_gone(const struct connector_table *t, struct err *e);
+/* Likewise, the table of this path has no such column. */
+int connector_column_gone(const char *path, const char *column, struct err *e);
 
 /* ERR_DATA: what was read there is one, and the log may not have it yet. */
 int connector_table_takes(const struct connector_table *t,

@@ -17,7 +17,7 @@ struct wait_bell {
 	int fd; /* eventfd */
 };
 int wait_bell_open(struct wait_bell *b, struct err *e);
-void wait_bell_close(struct wait_bell *b); /* accepts one that is not open */
+void wait_bell_close(struct wait_bell *b); /* accepts a zeroed one */
 void wait_bell_ring(struct wait_bell *b);  /* any thread */
 
 /* Until the socket has one of its events, at most wait_ms. 1: they stand in its

@@ -1,7 +1,6 @@
 #include "connectors/sqlite/apply.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <strings.h>
 
 #include "base/check.h"

@@ -1,9 +1,7 @@
 #include "connectors/sqlite/capture.h"
 
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum {
 	/* How long a file rests after a migration; and how long at the most one

@@ -1,6 +1,5 @@
 #include "connectors/sqlite/captured.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

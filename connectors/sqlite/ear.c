@@ -10,7 +10,6 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/thread.h"
 #include "connectors/sqlite/db.h"
 

@@ -1,7 +1,6 @@
 #include "connectors/sqlite/foreign.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/arena.h"
 

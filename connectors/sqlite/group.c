@@ -1,6 +1,5 @@
 /* The rows of one target transaction, in an order that its constraints allow.
  */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "connectors/bonds.h"

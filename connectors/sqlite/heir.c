@@ -1,4 +1,3 @@
-#include <string.h>
 #include <strings.h>
 
 #include "connectors/sqlite/applied_sql.h"

@@ -1,7 +1,6 @@
 #include "connectors/sqlite/key.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 #include "connectors/unique.h"

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <sqlite3.h>
-#include <stdio.h>
 
 #include "connectors/sqlite/sql.h"
 

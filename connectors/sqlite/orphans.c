@@ -1,6 +1,5 @@
 /* Rows whose parent is neither there nor among them: they wait for it. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/foreign.h"

@@ -1,6 +1,5 @@
 /* The connector's table, and what needs no handle. */
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "connectors/contract.h"

@@ -1,7 +1,5 @@
 /* Where a capture goes on: is the file still the one of the position, and what
  * became of each table since? */
-#include <stdlib.h>
-#include <string.h>
 
 #include "connectors/sqlite/capture.h"
 

@@ -1,6 +1,5 @@
 /* Is what is captured still what it was? Looked at when a capture opens, and
  * again whenever the schema of the file has changed. */
-#include <string.h>
 #include <strings.h>
 
 #include "connectors/sqlite/capture.h"
