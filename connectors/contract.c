@@ -127,8 +127,7 @@ int contract_meant(const struct connector_column *c,
 		c->name, c->declared ? c->declared : "NUMERIC");
 }
 
-/* -- one column ------------------------------------------------------------
- */
+/* -- one column ------------------------------------------------------------ */
 static const char *refuse_sqlite(const struct native *column,
 				 enum value_type type)
 {
@@ -199,8 +198,7 @@ const char *contract_refuses(enum native_kind kind,
 	return limit_of(&n, type, column->is_key, &limit, &why) ? NULL : why;
 }
 
-/* -- two columns -----------------------------------------------------------
- */
+/* -- two columns ----------------------------------------------------------- */
 static void answer(struct contract_answer *out, enum contract_verdict verdict,
 		   const char *reason)
 {

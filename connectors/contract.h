@@ -67,8 +67,7 @@ const char *contract_refuses(enum native_kind kind,
 			     const struct connector_column *column,
 			     enum value_type type, const char *native);
 
-/* -- two columns ------------------------------------------------------------
- */
+/* -- two columns ----------------------------------------------------------- */
 struct contract_side {
 	enum native_kind kind;
 	const struct connector_column *column;

@@ -42,8 +42,7 @@ const struct fold *fold_find(const char *collation)
 	return f;
 }
 
-/* -- making one ------------------------------------------------------------
- */
+/* -- making one ------------------------------------------------------------ */
 struct fold *fold_new(const char *collation, bool pads)
 {
 	struct fold *f = mem_zero(1, sizeof *f);
@@ -163,8 +162,7 @@ void fold_publish(struct fold *f)
 	pthread_mutex_unlock(&lock);
 }
 
-/* -- using it --------------------------------------------------------------
- */
+/* -- using it -------------------------------------------------------------- */
 /* The character at `at`, which goes on behind it; a byte that begins none is
  * one. */
 static uint32_t next(struct bytes text, size_t *at)

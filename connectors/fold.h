@@ -25,8 +25,7 @@ struct fold;
 /* NULL: nobody has made it yet. */
 const struct fold *fold_find(const char *collation);
 
-/* -- making one ------------------------------------------------------------
- */
+/* -- making one ------------------------------------------------------------ */
 /* pads: blanks at the end do not count. */
 struct fold *fold_new(const char *collation, bool pads);
 void fold_free(struct fold *f); /* one that was not published */
@@ -35,8 +34,7 @@ void fold_weigh(struct fold *f, uint32_t character, struct bytes weight);
 /* From now on it is found; unless another one of that name is already. */
 void fold_publish(struct fold *f);
 
-/* -- using it --------------------------------------------------------------
- */
+/* -- using it -------------------------------------------------------------- */
 /* Appends the text that stands for all that are equal to it. */
 void fold_text(const struct fold *f, struct bytes text, struct value_buf *out);
 /* Appends the key of a row of the table, as change_key_read does. Its folds

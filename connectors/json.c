@@ -47,8 +47,7 @@ static struct bytes keep(struct reader *r, struct value_buf *buf)
 	return b;
 }
 
-/* -- texts -----------------------------------------------------------------
- */
+/* -- texts ----------------------------------------------------------------- */
 static bool hex(struct reader *r, uint32_t *out)
 {
 	uint32_t u = 0;
@@ -146,8 +145,7 @@ static bool read_text(struct reader *r, struct bytes *out)
 	return false;
 }
 
-/* -- numbers ---------------------------------------------------------------
- */
+/* -- numbers --------------------------------------------------------------- */
 static struct bytes digits(struct reader *r)
 {
 	struct bytes b = {r->at, 0};
@@ -259,8 +257,7 @@ static bool read_number(struct reader *r, struct value_buf *out)
 	return true;
 }
 
-/* -- objects and lists -----------------------------------------------------
- */
+/* -- objects and lists ----------------------------------------------------- */
 static bool read_value(struct reader *r, int depth, struct bytes *out);
 
 /* The text in quotes again, so that it cannot be taken for anything else. */

@@ -5,8 +5,7 @@
 
 #include "proto/calendar.h"
 
-/* -- ranges that the systems document --------------------------------------
- */
+/* -- ranges that the systems document -------------------------------------- */
 #define DAY CALENDAR_DAY_US
 /* PostgreSQL: from 4713-11-24 BC; days end with 5874897-12-31. What is behind
  * the last microsecond of 64 bits has no value in the log. */
@@ -125,8 +124,7 @@ static void set_float(struct limit *l)
 	l->whole = l->native.first - l->scale;
 }
 
-/* -- texts -----------------------------------------------------------------
- */
+/* -- texts ----------------------------------------------------------------- */
 static void length(struct limit *l, uint64_t most)
 {
 	l->has_length = true;
@@ -241,8 +239,7 @@ static void set_bits(struct limit *l)
 	l->is_exact = is_fixed;
 }
 
-/* -- moments ---------------------------------------------------------------
- */
+/* -- moments --------------------------------------------------------------- */
 static void set_digits(struct limit *l)
 {
 	const struct native *n = &l->native;

@@ -14,8 +14,7 @@ static int refuse(struct err *e, const char *text)
 	return err_set(e, ERR_DATA, "%s", text);
 }
 
-/* -- numbers ---------------------------------------------------------------
- */
+/* -- numbers --------------------------------------------------------------- */
 static int check_range(const struct limit *l, int64_t n, struct err *e)
 {
 	bool is_year = native_is(&l->native, "year") && n != 0 && n < 1901;
@@ -143,8 +142,7 @@ static int check_decimal(const struct limit *l, struct bytes text,
 	return is_lossy ? 0 : check_scale(l, text, &d, e);
 }
 
-/* -- texts -----------------------------------------------------------------
- */
+/* -- texts ----------------------------------------------------------------- */
 static const char *const charsets[] = {"ASCII", "latin1",
 				       "characters up to U+FFFF"};
 
@@ -282,8 +280,7 @@ static int check_json(const struct limit *l, struct bytes text, struct err *e)
 		       why);
 }
 
-/* -- moments ---------------------------------------------------------------
- */
+/* -- moments --------------------------------------------------------------- */
 static int check_digits(const struct limit *l, int64_t us, struct err *e)
 {
 	int64_t unit = 1;

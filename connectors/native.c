@@ -22,8 +22,7 @@ const char *native_kind_name(enum native_kind kind)
 	return kind > NATIVE_NONE && kind < NATIVE__N ? names[kind] : NULL;
 }
 
-/* -- SQLite ----------------------------------------------------------------
- */
+/* -- SQLite ---------------------------------------------------------------- */
 const char *native_affinity(const char *declared)
 {
 	static const struct {
@@ -65,8 +64,7 @@ static void parse_sqlite(struct native *n)
 		n->second = (int)strtol(end + 1, NULL, 10);
 }
 
-/* -- the others ------------------------------------------------------------
- */
+/* -- the others ------------------------------------------------------------ */
 /* Where the bracket opens; names of types may have some in double quotes. */
 static const char *find_bracket(const char *text)
 {
@@ -231,8 +229,7 @@ bool native_is(const struct native *n, const char *list)
 	return false;
 }
 
-/* -- labels ----------------------------------------------------------------
- */
+/* -- labels ---------------------------------------------------------------- */
 bool native_label(const struct native *n, const char **at, char *buf,
 		  size_t cap)
 {

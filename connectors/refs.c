@@ -387,8 +387,7 @@ int refs_look(struct refs *r, const struct refs_ask *ask,
 	return error;
 }
 
-/* -- which can be written ---------------------------------------------------
- */
+/* -- which can be written -------------------------------------------------- */
 struct solving {
 	struct refs *r;
 	struct ties brings; /* by name */

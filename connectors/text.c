@@ -12,8 +12,7 @@
 #include "connectors/text_scan.h"
 #include "proto/cargo.h"
 
-/* -- truth and whole numbers ------------------------------------------------
- */
+/* -- truth and whole numbers ----------------------------------------------- */
 int text_read_bool(struct bytes text, bool *out)
 {
 	static const char *const words[2][3] = {{"f", "false", "0"},
@@ -70,8 +69,7 @@ int text_read_u64(struct bytes text, uint64_t *out)
 	return scan_u64(&s, out);
 }
 
-/* -- floating point ----------------------------------------------------------
- */
+/* -- floating point -------------------------------------------------------- */
 /* A double has at most 1075 digits that say something. */
 enum { FLOAT_TEXT_MAX = 1200 };
 
@@ -199,8 +197,7 @@ double text_round(double d, int scale, bool is_f32)
 	return is_f32 ? (double)strtof(text, NULL) : strtod(text, NULL);
 }
 
-/* -- hexadecimal --------------------------------------------------------------
- */
+/* -- hexadecimal ----------------------------------------------------------- */
 static int nibble(uint8_t c)
 {
 	if (c >= '0' && c <= '9')
@@ -293,8 +290,7 @@ void text_write_uuid(struct value_buf *buf, const uint8_t uuid[16])
 	}
 }
 
-/* -- any type -----------------------------------------------------------------
- */
+/* -- any type -------------------------------------------------------------- */
 static void write_whole(struct value_buf *buf, bool is_negative, uint64_t n)
 {
 	char line[1 + TEXT_DIGITS_MAX], *at = line;

@@ -20,8 +20,7 @@ enum {
 	TEXT_DECIMAL_SCALE = 16383,
 };
 
-/* -- any type --------------------------------------------------------------
- */
+/* -- any type -------------------------------------------------------------- */
 /* out is set and of that type; it lends from text, or from arena where the
  * canonical form is another. The error says what was expected. */
 int text_to_value(enum value_type type, struct bytes text, struct arena *arena,
@@ -37,8 +36,7 @@ int value_to_text(const struct value *v, struct value_buf *buf, struct err *e);
 /* No overlong forms, no surrogates, nothing beyond U+10FFFF. */
 bool text_is_utf8(struct bytes text);
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 /* t, true, 1; f, false, 0; in any case. */
 int text_read_bool(struct bytes text, bool *out);
 int text_read_i64(struct bytes text, int64_t *out);
@@ -67,8 +65,7 @@ int text_read_timestamp(struct bytes text, int64_t *us);
 /* 1 year 2 mons -3 days +04:05:06.7; also weeks, and months for mons. */
 int text_read_interval(struct bytes text, struct value *out);
 
-/* -- writing ---------------------------------------------------------------
- */
+/* -- writing --------------------------------------------------------------- */
 /* The fewest digits that are read back as the same number. */
 void text_write_f32(struct value_buf *buf, float f);
 void text_write_f64(struct value_buf *buf, double f);

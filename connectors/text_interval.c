@@ -121,8 +121,7 @@ int text_read_interval(struct bytes text, struct value *out)
 	return rc;
 }
 
-/* -- writing: as PostgreSQL's EncodeInterval --------------------------------
- */
+/* -- writing: as PostgreSQL's EncodeInterval ------------------------------- */
 struct out {
 	struct value_buf *buf;
 	bool is_empty;

@@ -25,8 +25,7 @@ struct work {
 	struct arena arena;
 };
 
-/* -- what is wanted --------------------------------------------------------
- */
+/* -- what is wanted -------------------------------------------------------- */
 /* It stands in the statement as it is. */
 static bool is_plain_type(const char *native)
 {
@@ -70,8 +69,7 @@ static int check_texts(const struct connector_alter *a, struct err *e)
 	return 0;
 }
 
-/* -- what is there ---------------------------------------------------------
- */
+/* -- what is there --------------------------------------------------------- */
 static bool limit_for(const struct native *n, enum value_type type,
 		      struct limit *out)
 {
@@ -156,8 +154,7 @@ static bool holds(const struct work *w, const char *native)
 	       limit_compare(&from, &into, why, sizeof why) == LIMIT_FITS;
 }
 
-/* -- a new column ----------------------------------------------------------
- */
+/* -- a new column ---------------------------------------------------------- */
 static int run(struct work *w, const struct sql *sql, struct err *e)
 {
 	int error = my_session_run(w->session, sql->text, e);

@@ -46,8 +46,7 @@ enum my_apply_op my_apply_op_of(const struct apply_row *row)
 	}
 }
 
-/* -- opening: the fence ----------------------------------------------------
- */
+/* -- opening: the fence ---------------------------------------------------- */
 static void on_slow(void *ctx)
 {
 	const struct apply_handle *h = ctx;
@@ -245,8 +244,7 @@ void my_apply_interrupt(struct apply_handle *h)
 	wait_bell_ring(&h->bell);
 }
 
-/* -- writing ---------------------------------------------------------------
- */
+/* -- writing --------------------------------------------------------------- */
 /* Into the packet: it goes with the first rows. */
 static void begin(struct apply_handle *h, const struct apply_group *g)
 {

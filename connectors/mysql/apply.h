@@ -213,8 +213,7 @@ int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
 int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 		  size_t row, struct err *e);
 
-/* -- apply_run.c -----------------------------------------------------------
- */
+/* -- apply_run.c ----------------------------------------------------------- */
 /* A statement is about to be added to the packet. */
 void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s);
 /* Send the packet and take its results. An error is that of the connection;
@@ -225,8 +224,7 @@ int my_apply_run_begin(struct my_apply_writing *w, struct err *e);
 /* All rows of the group, as long as nothing goes wrong. */
 int my_apply_run(struct my_apply_writing *w, struct err *e);
 
-/* -- apply_read.c ----------------------------------------------------------
- */
+/* -- apply_read.c ---------------------------------------------------------- */
 /* Rows [from, end) are READ, or ABSENT, of one table: compare what is there;
  * to[i] says whether row from + i is to be inserted. Rows that differ are added
  * to the rejects. */
@@ -304,8 +302,7 @@ int my_apply_find_orphans(struct my_apply_writing *w, struct err *e);
 int my_apply_join(struct my_apply_writing *w, const size_t *rows, size_t n,
 		  struct err *e);
 
-/* -- apply_reject.c --------------------------------------------------------
- */
+/* -- apply_reject.c -------------------------------------------------------- */
 /* The rows one by one, each behind a savepoint: those that fail are the
  * rejects. 0: there are none, and all of them are written. */
 int my_apply_try(struct my_apply_writing *w, struct err *e);

@@ -8,8 +8,7 @@
 #include "connectors/settle.h"
 #include "proto/limits.h"
 
-/* -- what the server says --------------------------------------------------
- */
+/* -- what the server says -------------------------------------------------- */
 /* Was a value changed? Then what says so is in text. */
 static int read_warnings(struct apply_handle *h, char *text, size_t cap,
 			 struct err *e)
@@ -71,8 +70,7 @@ static int name_index(struct my_apply_writing *w, const struct apply_row *row,
 	return 0;
 }
 
-/* -- one row, and back -----------------------------------------------------
- */
+/* -- one row, and back ----------------------------------------------------- */
 /* 0: it is written; 1: it is refused, and text says why. */
 static int judge(struct my_apply_writing *one, int error, char *text,
 		 size_t cap, struct err *e)

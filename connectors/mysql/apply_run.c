@@ -29,8 +29,7 @@ void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s)
 		sql_put(&h->packet, ";", 1);
 }
 
-/* -- sending ---------------------------------------------------------------
- */
+/* -- sending --------------------------------------------------------------- */
 /* Only the first failure counts. True: this is the one. */
 static bool note(struct my_apply_writing *w, const struct my_apply_sent *s,
 		 int code, const struct err *why)
@@ -156,8 +155,7 @@ int my_apply_run_flush(struct my_apply_writing *w, struct err *e)
 	return end_packet(w, error, e);
 }
 
-/* -- runs ------------------------------------------------------------------
- */
+/* -- runs ------------------------------------------------------------------ */
 /* A row that cannot even be sent is refused like one that the server refuses.
  */
 static int unsent(struct my_apply_writing *w, size_t row, int error,

@@ -100,8 +100,7 @@ static int value(const struct my_apply_target *t, size_t i,
 	return err_set(e, error, "column %s: %s", c->name, why.text);
 }
 
-/* -- INSERT ----------------------------------------------------------------
- */
+/* -- INSERT ---------------------------------------------------------------- */
 static void insert_into(const struct my_apply_target *t,
 			const struct apply_row *row, struct sql *sql)
 {
@@ -257,8 +256,7 @@ void my_apply_sql_over(const struct my_apply_target *t,
 		}
 }
 
-/* -- by key ----------------------------------------------------------------
- */
+/* -- by key ---------------------------------------------------------------- */
 /* The values of a key, and the fields that they are of. */
 static int key_values(const struct my_apply_target *t, struct bytes key,
 		      struct value *values, struct err *e)

@@ -42,8 +42,7 @@ static uint32_t take_u32(struct cursor *c)
 	return (uint32_t)cursor_little(c, 4);
 }
 
-/* -- compressed ------------------------------------------------------------
- */
+/* -- compressed ------------------------------------------------------------ */
 bool binlog_inflate(struct bytes from, bool is_raw, struct arena *arena,
 		    struct bytes *out)
 {
@@ -120,8 +119,7 @@ enum {
 	EVENT_ROWS_V2_PACKED = 169,
 };
 
-/* -- bodies ----------------------------------------------------------------
- */
+/* -- bodies ---------------------------------------------------------------- */
 static int read_format(struct cursor *c, struct binlog_event *out)
 {
 	/* MariaDB has events of its own from 160 on, and says how long the head
@@ -361,8 +359,7 @@ static int read_rows(struct cursor *c, struct arena *arena,
 	return 0;
 }
 
-/* -- events ----------------------------------------------------------------
- */
+/* -- events ---------------------------------------------------------------- */
 static bool is_harmless(uint8_t type)
 {
 	static const uint8_t types[] = {

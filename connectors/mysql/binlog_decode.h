@@ -137,8 +137,7 @@ bool binlog_next_gtid(struct bytes *at, struct binlog_gtid *out);
 bool binlog_inflate(struct bytes from, bool is_raw, struct arena *arena,
 		    struct bytes *out);
 
-/* -- for those that read bodies ---------------------------------------------
- */
+/* -- for those that read bodies -------------------------------------------- */
 /* A length-encoded integer of the protocol; a NULL is bad. */
 uint64_t binlog_take_packed(struct cursor *c);
 

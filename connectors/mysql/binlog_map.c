@@ -17,8 +17,7 @@ enum {
 	META_LABEL_CHARSETS,
 };
 
-/* -- columns ---------------------------------------------------------------
- */
+/* -- columns --------------------------------------------------------------- */
 /* CHAR, ENUM and SET come as one type; two bits of the length of a CHAR are
  * hidden, inverted, in its type. */
 static void resolve_string(struct binlog_column *c, uint8_t type, uint8_t len)
@@ -101,8 +100,7 @@ static bool read_size(struct cursor *meta, struct binlog_column *c)
 	}
 }
 
-/* -- metadata --------------------------------------------------------------
- */
+/* -- metadata -------------------------------------------------------------- */
 static bool is_numeric(const struct binlog_column *c)
 {
 	switch (c->type) {
@@ -283,8 +281,7 @@ static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 	}
 }
 
-/* -- the whole -------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 static struct bytes take_name(struct cursor *c)
 {
 	struct bytes name = cursor_bytes(c, (size_t)cursor_little(c, 1));

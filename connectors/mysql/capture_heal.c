@@ -6,8 +6,7 @@
 #include "connectors/mysql/sql.h"
 #include "proto/limits.h"
 
-/* -- behind a gap ----------------------------------------------------------
- */
+/* -- behind a gap ---------------------------------------------------------- */
 /* A domain that is gone was deleted: that says nothing of the others. */
 static bool is_lower(const struct gtid_set *now, const struct gtid_set *was)
 {
@@ -218,8 +217,7 @@ bool my_capture_has_loaded(struct bytes position, uint32_t table_id)
 	return has_loaded;
 }
 
-/* -- rows that are looked up -----------------------------------------------
- */
+/* -- rows that are looked up ----------------------------------------------- */
 int my_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {
@@ -275,8 +273,7 @@ static void end_probe(struct capture_handle *h)
 	my_probe_drop(&h->probe);
 }
 
-/* -- echoes ----------------------------------------------------------------
- */
+/* -- echoes ---------------------------------------------------------------- */
 static struct position_table *first_healing(struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->at.tables.n; i++)

@@ -255,8 +255,7 @@ int my_capture_check_history(struct capture_handle *h,
 		       : my_capture_check_file(h, at, e);
 }
 
-/* -- another server ---------------------------------------------------------
- */
+/* -- another server -------------------------------------------------------- */
 int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
 			    struct err *e)
 {

@@ -22,8 +22,7 @@ enum {
 	CAPTURE_BELL_EVENTS = 256,
 };
 
-/* -- stream ----------------------------------------------------------------
- */
+/* -- stream ---------------------------------------------------------------- */
 /* 1: there is an event; 0: none now. Within a transaction the rest is sure to
  * come, and is waited for. */
 static int next_event(struct capture_handle *h, struct bytes *out,
@@ -113,8 +112,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 	}
 }
 
-/* -- load ------------------------------------------------------------------
- */
+/* -- load ------------------------------------------------------------------ */
 /* Rows of a closed month come before it is closed. Nothing depends on it where
  * that cannot be asked. */
 static void ask_triggers(struct capture_handle *h, size_t table,
@@ -220,8 +218,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	return error;
 }
 
-/* -- the loop --------------------------------------------------------------
- */
+/* -- the loop -------------------------------------------------------------- */
 /* Binlogs from where we stand on: what must not be purged yet. */
 static int sum_binlogs(struct capture_handle *h, uint64_t *out)
 {

@@ -13,8 +13,7 @@
  * a hundred would have the others wait for each. */
 enum { CAPTURE_START_WAIT_MS = 300 };
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 /* What a foreign key does to a table by itself is not in the binlog. The plan
  * has seen to it that the other sides do the same; they cannot where the other
  * table is not synced. */
@@ -158,8 +157,7 @@ static bool is_news(const struct capture_handle *h, struct bytes position)
 	return is;
 }
 
-/* -- starting --------------------------------------------------------------
- */
+/* -- starting -------------------------------------------------------------- */
 static int open_stream(struct capture_handle *h, struct err *e)
 {
 	char name[64];

@@ -16,8 +16,7 @@ enum {
 	CAPTURE_TABLES_MAX = 1024,
 };
 
-/* -- where we are ----------------------------------------------------------
- */
+/* -- where we are ---------------------------------------------------------- */
 static uint64_t order_of(const struct position *p)
 {
 	uint64_t order = 0;
@@ -112,8 +111,7 @@ static int take_format(struct capture_handle *h,
 	return 0;
 }
 
-/* -- transactions ----------------------------------------------------------
- */
+/* -- transactions ---------------------------------------------------------- */
 /* MariaDB tells whole seconds. While we follow closely it is the moment of our
  * own clock, within or shortly behind that second; of the past it is the
  * middle. MySQL tells the moment beside the number of a transaction: the time
@@ -238,8 +236,7 @@ void my_capture_commit(struct capture_handle *h, struct change_writer *w)
 	arrive(h);
 }
 
-/* -- our own marks ---------------------------------------------------------
- */
+/* -- our own marks --------------------------------------------------------- */
 static bool number_at(const struct binlog_cell *cell, uint64_t *out)
 {
 	if (cell->state != BINLOG_CELL_SET || cell->data.len > 8)
@@ -283,8 +280,7 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 			      row[t->mark_at].data.len);
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 void my_capture_note(struct capture_handle *h, uint32_t table_id,
 		     struct bytes key)
 {
@@ -480,8 +476,7 @@ static int take_unreadable(struct capture_handle *h,
 	return 0;
 }
 
-/* -- events ----------------------------------------------------------------
- */
+/* -- events ---------------------------------------------------------------- */
 int my_capture_take_event(struct capture_handle *h,
 			  const struct load_room *room, struct err *e)
 {

@@ -19,8 +19,7 @@ enum {
 	CELL_INET4_BYTES = 4,
 };
 
-/* -- what a column gives by itself -----------------------------------------
- */
+/* -- what a column gives by itself ----------------------------------------- */
 static void set_bytes(enum value_type type, struct bytes b, struct value *out)
 {
 	*out = (struct value){.state = VALUE_SET, .type = type, .bytes = b};
@@ -108,8 +107,7 @@ static int read_json(struct bytes data, struct arena *arena, struct value *out,
 	return error;
 }
 
-/* -- bits, labels ----------------------------------------------------------
- */
+/* -- bits, labels ---------------------------------------------------------- */
 static void read_bits(const struct binlog_column *c, struct bytes data,
 		      struct arena *arena, struct value *out)
 {
@@ -185,8 +183,7 @@ static int read_set(const struct cell_spec *p, struct bytes data,
 	return error;
 }
 
-/* -- strings ---------------------------------------------------------------
- */
+/* -- strings --------------------------------------------------------------- */
 /* COMPRESSED: a byte that says how, the length as it was, the data; or a zero
  * and the data as they are. */
 static int unpack(struct bytes *data, struct arena *arena, struct err *e)
@@ -369,8 +366,7 @@ static int read_own(const struct cell_spec *p, struct bytes data,
 	}
 }
 
-/* -- as the field ----------------------------------------------------------
- */
+/* -- as the field ---------------------------------------------------------- */
 /* What the value is stays in the row: errors are read by others. */
 static int misfit(const struct value *v, enum value_type type, struct err *e)
 {

@@ -56,8 +56,7 @@ static void put_text(struct json *j, const char *text)
 	put(j, text, strlen(text));
 }
 
-/* -- texts -----------------------------------------------------------------
- */
+/* -- texts ----------------------------------------------------------------- */
 static void put_escaped(struct json *j, uint8_t c)
 {
 	static const char letters[] = "btnvfr"; /* from 8 on */
@@ -105,8 +104,7 @@ static struct bytes take_counted(struct cursor *c)
 	return (struct bytes){0};
 }
 
-/* -- numbers ---------------------------------------------------------------
- */
+/* -- numbers --------------------------------------------------------------- */
 /* "-1.5e300" or "-15000": the shortest digits that are this number. */
 static void put_double(struct json *j, double d)
 {
@@ -176,8 +174,7 @@ static void put_literal(struct json *j, uint64_t n)
 		j->is_bad = true;
 }
 
-/* -- values of columns -----------------------------------------------------
- */
+/* -- values of columns ----------------------------------------------------- */
 static void put_decimal(struct json *j, struct bytes data)
 {
 	char digits[CELL_DIGITS_MAX];
@@ -278,8 +275,7 @@ static void put_other(struct json *j, struct cursor *c)
 	}
 }
 
-/* -- containers ------------------------------------------------------------
- */
+/* -- containers ------------------------------------------------------------ */
 static void put_value(struct json *j, uint8_t type, struct bytes data,
 		      unsigned depth);
 

@@ -9,8 +9,7 @@ void my_doubt_clear(struct doubt *d)
 	*d = (struct doubt){0};
 }
 
-/* -- finding ---------------------------------------------------------------
- */
+/* -- finding --------------------------------------------------------------- */
 /* The rows behind those that are the same in both: each by its key, with what
  * the server said. */
 static void take_rest(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
@@ -80,8 +79,7 @@ void my_doubt_find(struct doubt *d, const struct fetch *f,
 	mysql_data_seek(rows->rows, 0);
 }
 
-/* -- settling --------------------------------------------------------------
- */
+/* -- settling -------------------------------------------------------------- */
 int my_doubt_settle(struct doubt *d, struct history *h, uint32_t table_id)
 {
 	struct bytes at = {0}, key, value;

@@ -22,8 +22,7 @@ void my_fetch_init(struct fetch *f, const struct connector_table *t,
 		f->columns[i] = my_schema_find(schema, t->side->columns[i]);
 }
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 void my_fetch_select(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
@@ -236,8 +235,7 @@ uint64_t my_fetch_count(const struct fetch *f, struct my_session *s)
 	return n;
 }
 
-/* -- a point of the binlog -------------------------------------------------
- */
+/* -- a point of the binlog ------------------------------------------------- */
 static int read_place(MYSQL_RES *r, struct fetch_place *out, struct err *e)
 {
 	MYSQL_ROW row;

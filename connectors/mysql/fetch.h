@@ -18,8 +18,7 @@ struct fetch {
 void my_fetch_init(struct fetch *f, const struct connector_table *t,
 		   const struct my_schema_table *schema, struct arena *arena);
 
-/* -- statements, put together in this order ---------------------------------
- */
+/* -- statements, put together in this order -------------------------------- */
 void my_fetch_select(const struct fetch *f, struct sql *sql);
 /* Rows behind an encoded key, in the order of the key; empty: all. */
 int my_fetch_behind(const struct fetch *f, struct bytes key, struct sql *sql,
@@ -37,8 +36,7 @@ bool my_fetch_row(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 /* How many rows the server thinks it has; 0 when it does not say. */
 uint64_t my_fetch_count(const struct fetch *f, struct my_session *s);
 
-/* -- a point of the binlog --------------------------------------------------
- */
+/* -- a point of the binlog ------------------------------------------------- */
 /* Begins a transaction with a consistent snapshot, and says which place of the
  * binlog it shows. */
 struct fetch_place {

@@ -150,8 +150,7 @@ void my_gtid_advance(struct gtid_set *s, const struct gtid_set *to,
 	}
 }
 
-/* -- MySQL -----------------------------------------------------------------
- */
+/* -- MySQL ----------------------------------------------------------------- */
 struct binlog_gtid my_gtid_of_uuid(const uint8_t *uuid, uint64_t seq)
 {
 	uint32_t parts[4];

@@ -122,8 +122,7 @@ static double as_server(const char *text)
 	return x.is_negative ? -x.d : x.d;
 }
 
-/* -- another way to say it --------------------------------------------------
- */
+/* -- another way to say it ------------------------------------------------- */
 static bool try_integer(double d, uint64_t n, int zeros, int exponent,
 			char out[SPELL_NUMBER_BYTES])
 {

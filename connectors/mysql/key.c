@@ -27,8 +27,7 @@ bool my_key_is_kept(const struct my_schema_table *t,
 	return has_unique(t, planned);
 }
 
-/* -- the check -------------------------------------------------------------
- */
+/* -- the check ------------------------------------------------------------- */
 static const char *make_index(const struct my_preflight *p,
 			      const struct my_schema_table *t,
 			      const struct connector_table *planned,

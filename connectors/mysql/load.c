@@ -62,8 +62,7 @@ void my_load_count(struct load *l, struct my_session *s)
 	l->count.n_to_load = l->count.n_loaded + my_fetch_count(&l->fetch, s);
 }
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 static size_t chunk_bytes(const struct load *l)
 {
 	unsigned n = mysql_num_fields(l->rows);
@@ -151,8 +150,7 @@ bool my_load_is_settled(struct load *l)
 	return n == 1;
 }
 
-/* -- giving ----------------------------------------------------------------
- */
+/* -- giving ---------------------------------------------------------------- */
 /* 1: given or left out; 0: no room. */
 static int give_next(struct load *l, const struct load_room *room,
 		     struct position_table *at, struct err *e)

@@ -71,8 +71,7 @@ int my_numbers_next(struct my_session *s, const struct my_schema_table *t,
 	return error;
 }
 
-/* -- numbers that the application asks for ---------------------------------
- */
+/* -- numbers that the application asks for --------------------------------- */
 /* An application takes so many at once, mostly 50 (Hibernate). */
 enum { TAKEN = 100 };
 
@@ -204,8 +203,7 @@ static int read_source(struct my_session *s,
 	return 1;
 }
 
-/* -- both ------------------------------------------------------------------
- */
+/* -- both ------------------------------------------------------------------ */
 static int read_auto(struct my_session *s,
 		     const struct connector_table *planned,
 		     const struct my_schema_table *t, struct my_number *out,

@@ -5,8 +5,7 @@
 #include "connectors/mysql/checkpoint.h"
 #include "connectors/mysql/preflight.h"
 
-/* -- the account -----------------------------------------------------------
- */
+/* -- the account ----------------------------------------------------------- */
 static void account(const struct my_preflight *p, struct sql *out)
 {
 	char text[512];
@@ -198,8 +197,7 @@ static int check_former(const struct my_preflight *p, struct err *e)
 	return error;
 }
 
-/* -- as a replica -----------------------------------------------------------
- */
+/* -- as a replica ---------------------------------------------------------- */
 static void say_same_id(const struct my_preflight *p, const char *who)
 {
 	connector_find(p->findings, true, NULL, NULL,

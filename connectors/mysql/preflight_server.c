@@ -13,8 +13,7 @@ enum {
 	PREFLIGHT_KEEP_S = 86400,
 };
 
-/* -- settings --------------------------------------------------------------
- */
+/* -- settings -------------------------------------------------------------- */
 /* A setting's value; "" when this server does not know it. */
 static int setting(const struct my_preflight *p, const char *name, char *buf,
 		   size_t cap, struct err *e)

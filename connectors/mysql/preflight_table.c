@@ -35,8 +35,7 @@ column_of(const struct my_schema_table *t,
 	return name[0] ? my_schema_find(t, name) : NULL;
 }
 
-/* -- the key ---------------------------------------------------------------
- */
+/* -- the key --------------------------------------------------------------- */
 static const char *add_key(const struct my_preflight *p,
 			   const struct my_schema_table *t,
 			   const struct connector_table *planned)
@@ -85,8 +84,7 @@ static void check_key(const struct my_preflight *p,
 	}
 }
 
-/* -- columns ---------------------------------------------------------------
- */
+/* -- columns --------------------------------------------------------------- */
 static bool is_mapped(const struct connector_table *planned,
 		      const struct my_schema_column *c)
 {
@@ -156,8 +154,7 @@ static void check_unmapped(const struct my_preflight *p,
 	}
 }
 
-/* -- foreign keys ----------------------------------------------------------
- */
+/* -- foreign keys ---------------------------------------------------------- */
 static int check_foreign(const struct my_preflight *p,
 			 const struct my_schema_table *t, struct err *e)
 {
@@ -175,8 +172,7 @@ static int check_foreign(const struct my_preflight *p,
 	return error;
 }
 
-/* -- numbers ---------------------------------------------------------------
- */
+/* -- numbers --------------------------------------------------------------- */
 static int check_numbers(const struct my_preflight *p,
 			 const struct my_schema_table *t,
 			 const struct connector_table *planned, struct err *e)
@@ -196,8 +192,7 @@ static int check_numbers(const struct my_preflight *p,
 	return 0;
 }
 
-/* -- the table -------------------------------------------------------------
- */
+/* -- the table ------------------------------------------------------------- */
 static void check_kind(const struct my_preflight *p,
 		       const struct my_schema_table *t,
 		       const struct connector_table *planned)

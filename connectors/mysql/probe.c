@@ -45,8 +45,7 @@ void my_probe_put(struct probe *p, const struct probe_want *want)
 	p->is_open = true;
 }
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 static struct probe_item *find_item(struct probe *p, struct bytes key)
 {
 	for (size_t i = 0; i < p->n_items; i++)
@@ -150,8 +149,7 @@ bool my_probe_is_settled(struct probe *p, struct history *h)
 	return n == 1;
 }
 
-/* -- giving ----------------------------------------------------------------
- */
+/* -- giving ---------------------------------------------------------------- */
 static bool read_values(struct bytes encoded, struct value *values, uint32_t n)
 {
 	struct value_reader r = value_reader(encoded);

@@ -18,8 +18,7 @@ static bool is_yes(const char *text)
 	return text && text[0] != '0' && strcasecmp(text, "NO") != 0;
 }
 
-/* -- the table -------------------------------------------------------------
- */
+/* -- the table ------------------------------------------------------------- */
 static int find(struct my_session *s, const char *name, struct arena *arena,
 		struct my_schema_table *t, struct err *e)
 {
@@ -62,8 +61,7 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 	return error;
 }
 
-/* -- unique indexes --------------------------------------------------------
- */
+/* -- unique indexes -------------------------------------------------------- */
 /* 0 index, 1 column, 2 it takes NULLs, 3 only its beginning counts, 4 it is the
  * first one. Of an expression there is no column. */
 static void index_column(struct my_schema_table *t, struct arena *arena,
@@ -110,8 +108,7 @@ static int read_uniques(struct my_session *s, struct arena *arena,
 	return 0;
 }
 
-/* -- columns ---------------------------------------------------------------
- */
+/* -- columns --------------------------------------------------------------- */
 static const char *native_of(struct arena *arena, const MYSQL_ROW row,
 			     bool is_json, bool *is_compressed)
 {

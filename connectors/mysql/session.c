@@ -48,8 +48,7 @@ static const char settings[] =
 	"sql_big_selects = 1, "
 	"sql_quote_show_create = 1, lc_time_names = 'en_US'";
 
-/* -- waiting ---------------------------------------------------------------
- */
+/* -- waiting --------------------------------------------------------------- */
 int my_session_wait(struct my_session *s, int64_t wait_ms, struct err *e)
 {
 	struct pollfd socket = {mysql_get_socket(s->conn), POLLIN, 0};
@@ -114,8 +113,7 @@ int my_session_fail(struct my_session *s, const char *what, struct err *e)
 		       mysql_error(s->conn), number);
 }
 
-/* -- opening ---------------------------------------------------------------
- */
+/* -- opening --------------------------------------------------------------- */
 static void set_tls(MYSQL *conn, const struct my_options *o, enum my_tls tls)
 {
 	my_bool yes = 1, verify = tls == MY_TLS_VERIFY;
@@ -360,8 +358,7 @@ bool my_session_is_open(const struct my_session *s)
 	return s->conn != NULL;
 }
 
-/* -- calls -----------------------------------------------------------------
- */
+/* -- calls ----------------------------------------------------------------- */
 int my_session_send(struct my_session *s, const char *sql, size_t len,
 		    struct err *e)
 {

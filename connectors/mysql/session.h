@@ -69,8 +69,7 @@ __attribute__((format(printf, 4, 5))) int
 my_session_numberf(struct my_session *s, uint64_t *out, struct err *e,
 		   const char *fmt, ...);
 
-/* -- several statements, each with its result ------------------------------
- */
+/* -- several statements, each with its result ------------------------------ */
 /* Send them and read the first result. An error here or in next is that of one
  * statement (the session goes on, nothing behind it was run), unless the
  * session is broken. */
@@ -81,8 +80,7 @@ int my_session_next(struct my_session *s, struct err *e);
 /* Rows of the result at hand; NULL when it has none. */
 int my_session_store(struct my_session *s, MYSQL_RES **out, struct err *e);
 
-/* -- for those that drive the library themselves ---------------------------
- */
+/* -- for those that drive the library themselves --------------------------- */
 /* Wait until the socket can be read, at most wait_ms. 1: it can; 0: time is up;
  * ERR_CLOSED: interrupted. */
 int my_session_wait(struct my_session *s, int64_t wait_ms, struct err *e);

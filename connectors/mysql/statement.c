@@ -3,8 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* -- words -----------------------------------------------------------------
- */
+/* -- words ----------------------------------------------------------------- */
 struct token {
 	struct bytes text;
 	bool is_quoted; /* a name in backticks or double quotes */
@@ -163,8 +162,7 @@ static void accept_if_exists(struct bytes *at)
 	}
 }
 
-/* -- kinds -----------------------------------------------------------------
- */
+/* -- kinds ----------------------------------------------------------------- */
 static struct statement of_tables(enum statement_kind kind, struct bytes at,
 				  bool is_temporary)
 {
@@ -428,8 +426,7 @@ struct statement my_statement_read(struct bytes text)
 	return (struct statement){.kind = STATEMENT_CHANGE};
 }
 
-/* -- names -----------------------------------------------------------------
- */
+/* -- names ----------------------------------------------------------------- */
 static bool take_name(struct bytes *at, struct statement_name *out)
 {
 	struct token t;

@@ -34,8 +34,7 @@ void my_stream_close(struct stream *s)
 	*s = (struct stream){0};
 }
 
-/* -- starting --------------------------------------------------------------
- */
+/* -- starting -------------------------------------------------------------- */
 /* MariaDB begins behind the GTIDs that it was told, whatever file they are in;
  * MySQL, whose GTIDs the library cannot send, at the place in the file. So does
  * MariaDB where there are none yet. */
@@ -107,8 +106,7 @@ int my_stream_start(struct stream *s, const struct position *at,
 	return error ? error : dump(s, at, server_id, e);
 }
 
-/* -- events ----------------------------------------------------------------
- */
+/* -- events ---------------------------------------------------------------- */
 bool my_stream_has_more(const struct stream *s)
 {
 	const MARIADB_PVIO *io = s->session.conn->net.pvio;

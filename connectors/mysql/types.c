@@ -78,8 +78,7 @@ static bool is_geometry(const char *native)
 	return false;
 }
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 void my_types_select(struct sql *sql, const char *column, const char *native)
 {
 	my_sql_name(sql, column);
@@ -182,8 +181,7 @@ int my_types_from_text(struct my_types_field f, struct bytes text,
 	return error;
 }
 
-/* -- writing ---------------------------------------------------------------
- */
+/* -- writing --------------------------------------------------------------- */
 static int none(struct err *e, const char *what)
 {
 	return err_set(e, ERR_DATA, "%s, which no column here holds", what);

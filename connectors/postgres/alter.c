@@ -10,8 +10,7 @@
 #include "connectors/postgres/schema.h"
 #include "connectors/postgres/sql.h"
 
-/* -- types -----------------------------------------------------------------
- */
+/* -- types ----------------------------------------------------------------- */
 /* The smallest integer that holds all of MariaDB's. */
 static const char *integer_of(const struct native *n)
 {
@@ -115,8 +114,7 @@ int pg_alter_type(const struct connector_column *column, enum native_kind kind,
 	return 0;
 }
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 /* It becomes part of a statement: a word or several, lengths, and quoted names,
  * in which nothing but a name can stand. */
 static bool is_type(const char *text)

@@ -56,8 +56,7 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 	add_column(m, sql);
 }
 
-/* -- the catalog -----------------------------------------------------------
- */
+/* -- the catalog ----------------------------------------------------------- */
 static int call(struct session *s, const struct altered_spec *p,
 		const char *text, PGresult **out, struct err *e)
 {
@@ -222,8 +221,7 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 	return error;
 }
 
-/* -- what is remembered ----------------------------------------------------
- */
+/* -- what is remembered ---------------------------------------------------- */
 static const struct altered_column *find(const struct altered_table *t,
 					 const char *name)
 {

@@ -407,8 +407,7 @@ int pg_apply_yield(struct apply_handle *h, const struct apply_row *row,
  * table's rows need it, as far as that can be told. Ends the transaction. */
 int pg_apply_denied(struct apply_handle *h, struct err *e);
 
-/* -- apply_newer.c ----------------------------------------------------------
- */
+/* -- apply_newer.c --------------------------------------------------------- */
 /* Outside of a transaction. APPLY_NEWER for each; perhaps none is, any more. */
 int pg_apply_find_newer(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e);
@@ -417,8 +416,7 @@ int pg_apply_find_newer(struct apply_handle *h, const struct apply_group *g,
 int pg_apply_note_writers(struct apply_handle *h, const struct apply_group *g,
 			  struct err *e);
 
-/* -- apply_rule.c ----------------------------------------------------------
- */
+/* -- apply_rule.c ---------------------------------------------------------- */
 /* In an open transaction: deferred rules of single rows are asked at once from
  * now on. */
 int pg_apply_ask_by_row(struct apply_handle *h, struct err *e);

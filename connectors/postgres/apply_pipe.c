@@ -10,8 +10,7 @@
 /* Rows handed to libpq between two looks at the socket. */
 enum { APPLY_FLUSH_ROWS = 128 };
 
-/* -- sending ---------------------------------------------------------------
- */
+/* -- sending --------------------------------------------------------------- */
 static void note(struct writing *w, struct sent what, unsigned n_results)
 {
 	for (; n_results; n_results--)
@@ -86,8 +85,7 @@ const char *pg_pipe_end(const struct writing *w)
 	return w->g->has_begun ? "release savepoint synod_call" : NULL;
 }
 
-/* -- results ---------------------------------------------------------------
- */
+/* -- results --------------------------------------------------------------- */
 static void take_reads(struct writing *w, const struct sent *s, PGresult *r)
 {
 	const struct sets_row *p;
@@ -198,8 +196,7 @@ static int take_all(struct writing *w, struct err *e)
 	return error;
 }
 
-/* -- the pipeline ----------------------------------------------------------
- */
+/* -- the pipeline ---------------------------------------------------------- */
 static int refuse_pipeline(struct writing *w, struct err *e)
 {
 	return err_set(e, ERR_NETWORK, "pipeline: %.300s",
@@ -237,8 +234,7 @@ static int end_pipeline(struct writing *w, struct err *e)
 	return error ? error : leave_pipeline(w, e);
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 /* Eight bytes are a number to one type and a time to the other, and the server
  * takes them. So what went in binary is looked at again: the table is locked by
  * now, and keeps the types that it has until the commit. */
@@ -330,8 +326,7 @@ static int send_rows(struct writing *w, struct err *e)
 	return error;
 }
 
-/* -- the whole --------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 static void begin(struct writing *w)
 {
 	struct arena *arena = &w->h->arena;

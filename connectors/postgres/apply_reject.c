@@ -9,8 +9,7 @@
 #include "connectors/worth.h"
 #include "proto/limits.h"
 
-/* -- what is there ---------------------------------------------------------
- */
+/* -- what is there --------------------------------------------------------- */
 int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
 		      const PGresult *r, struct value *values, struct err *e)
 {

@@ -46,8 +46,7 @@ enum apply_op pg_apply_op_of(const struct apply_row *row)
 	}
 }
 
-/* -- parameters ------------------------------------------------------------
- */
+/* -- parameters ------------------------------------------------------------ */
 static int name_column(const struct apply_target *t, size_t i, int error,
 		       struct err *e)
 {
@@ -221,8 +220,7 @@ static int collect(const struct apply_sending *s, const struct apply_target *t,
 	return error ? error : add_keys(&to, s, e);
 }
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 /* What it does: operation, of one row or of a set, table, fields. */
 static struct bytes statement_key(struct apply_handle *h,
 				  const struct apply_statement *s)

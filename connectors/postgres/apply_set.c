@@ -23,8 +23,7 @@ struct filling {
 	bool only_texts;   /* binary was in vain */
 };
 
-/* -- the text of an array --------------------------------------------------
- */
+/* -- the text of an array -------------------------------------------------- */
 static void put(struct value_buf *out, const char *text)
 {
 	value_buf_put(out, text, strlen(text));
@@ -81,8 +80,7 @@ static int put_binary(struct filling *f, const struct member *m,
 	return error ? error : pg_binary_put(c, v, m->out, e);
 }
 
-/* -- the arrays of a set ---------------------------------------------------
- */
+/* -- the arrays of a set --------------------------------------------------- */
 /* Types of the server's own mean the same to the statement, which names them,
  * and to the bytes. An enum may have been made anew. */
 static bool is_binary(const struct filling *f, size_t i)

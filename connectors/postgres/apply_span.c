@@ -355,8 +355,7 @@ static int write(struct spanning *x, struct err *e)
 	return error ? err_set(e, error, "%s", why.text) : 0;
 }
 
-/* -- the whole --------------------------------------------------------------
- */
+/* -- the whole ------------------------------------------------------------- */
 static void look_at_fields(struct spanning *x)
 {
 	size_t n = x->target->table->table->n_fields;

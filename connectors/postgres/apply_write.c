@@ -4,8 +4,7 @@
 #include "base/check.h"
 #include "connectors/postgres/apply_pipe.h"
 
-/* -- the end ---------------------------------------------------------------
- */
+/* -- the end --------------------------------------------------------------- */
 /* A deferred constraint does not hold at the end of several calls: its row may
  * be of any of them. */
 static int refuse_end(struct writing *w, const struct err *why, struct err *e)
@@ -125,8 +124,7 @@ static int explain(struct writing *w, struct apply_rejects *rejects,
 	return err_set(e, w->code, "%s", w->why.text);
 }
 
-/* -- a call ----------------------------------------------------------------
- */
+/* -- a call ---------------------------------------------------------------- */
 /* The simplest way that has something for the rows to gain. */
 static int make_sets(struct writing *w, struct err *e)
 {

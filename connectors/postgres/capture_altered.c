@@ -90,8 +90,7 @@ int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 	return error ? error : check_columns(h, e);
 }
 
-/* -- while it flows --------------------------------------------------------
- */
+/* -- while it flows -------------------------------------------------------- */
 static bool became_wider(const struct capture_handle *h, size_t i,
 			 const struct schema_table *now, struct err *e)
 {

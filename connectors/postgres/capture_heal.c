@@ -4,8 +4,7 @@
 #include "connectors/postgres/gap.h"
 #include "proto/limits.h"
 
-/* -- behind a gap ----------------------------------------------------------
- */
+/* -- behind a gap ---------------------------------------------------------- */
 static int make_heal(const struct capture_handle *h, struct position_table *t,
 		     enum position_heal how, struct err *e)
 {
@@ -143,8 +142,7 @@ bool pg_capture_has_loaded(struct bytes position, uint32_t table_id)
 	return has_loaded;
 }
 
-/* -- rows that are looked up -----------------------------------------------
- */
+/* -- rows that are looked up ----------------------------------------------- */
 int pg_capture_probe(struct capture_handle *h,
 		     const struct capture_probe *probe, struct err *e)
 {

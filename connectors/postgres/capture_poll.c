@@ -67,8 +67,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 	return DRAINED_SOME;
 }
 
-/* -- load ------------------------------------------------------------------
- */
+/* -- load ------------------------------------------------------------------ */
 /* Rows of a closed month come before it is closed. Nothing depends on it where
  * that cannot be asked. */
 static void ask_triggers(struct capture_handle *h, size_t table,
@@ -185,8 +184,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	return error;
 }
 
-/* -- the loop --------------------------------------------------------------
- */
+/* -- the loop -------------------------------------------------------------- */
 /* Its commits are stamped by this clock. */
 static int look_clock(struct capture_handle *h, struct err *e)
 {

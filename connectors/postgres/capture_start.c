@@ -9,8 +9,7 @@
 #include "connectors/postgres/sql.h"
 #include "proto/level.h"
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 /* A table whose changes do not tell its key must not be published: its own
  * writers would fail from then on. */
 static int check_identity(const struct schema_table *t, struct err *e)
@@ -110,8 +109,7 @@ static void void_spans(struct capture_handle *h)
 			pg_spans_void(&h->at.tables.list[i]);
 }
 
-/* -- where to begin --------------------------------------------------------
- */
+/* -- where to begin -------------------------------------------------------- */
 static int begin_first(struct capture_handle *h,
 		       const struct stream_identity *now, struct err *e)
 {

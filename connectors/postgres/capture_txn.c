@@ -90,8 +90,7 @@ static void commit(struct capture_handle *h, const struct pgoutput_message *m,
 	h->figures.position_us = m->commit_us;
 }
 
-/* -- our own marks ---------------------------------------------------------
- */
+/* -- our own marks --------------------------------------------------------- */
 static bool number_at(const struct pgoutput_value *v, uint64_t *out)
 {
 	char text[24];
@@ -150,8 +149,7 @@ static void take_mark(struct capture_handle *h, const struct relation *r,
 	take_kept(h, &kept);
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 /* Rows of the table are read, and targets may lack some until then. */
 static bool is_being_read(struct capture_handle *h, uint32_t table_id)
 {

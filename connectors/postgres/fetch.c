@@ -13,8 +13,7 @@
 /* Columns in front of the fields: the snapshot, and whether there is a row. */
 enum { FETCH_SNAPSHOT, FETCH_IS_ROW, FETCH_FIELDS };
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 /* Names are those of the table, r: a name alone may also be that of a column of
  * the answer. */
 static void add_keys(const struct fetch *f, struct sql *sql)
@@ -177,8 +176,7 @@ static int run(const struct fetch *f, struct session *s,
 	return error;
 }
 
-/* -- keys as texts ---------------------------------------------------------
- */
+/* -- keys as texts --------------------------------------------------------- */
 static int key_values(struct bytes key, struct value values[FETCH_KEYS_MAX],
 		      struct err *e)
 {
@@ -293,8 +291,7 @@ int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 	return error;
 }
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 /* The join costs the server nearly as much as the rows. So it is asked for only
  * where there is none. */
 int pg_fetch_behind(const struct fetch *f, struct session *s,
@@ -449,8 +446,7 @@ void pg_fetch_row(const struct fetch *f, const struct fetch_row *from,
 	*values = out;
 }
 
-/* -- where the stream has to be --------------------------------------------
- */
+/* -- where the stream has to be -------------------------------------------- */
 void pg_fetch_point_free(struct fetch_point *p)
 {
 	pg_history_snapshot_free(&p->snapshot);

@@ -43,8 +43,7 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 		   const struct fetch_from *from, struct value_buf *out,
 		   struct err *e);
 
-/* -- keys as SQL has them ---------------------------------------------------
- */
+/* -- keys as SQL has them -------------------------------------------------- */
 enum { FETCH_KEYS_MAX = 32 };
 struct fetch_texts {
 	const char *list[FETCH_KEYS_MAX]; /* one a column of the key */
@@ -56,8 +55,7 @@ int pg_fetch_key_texts(struct bytes key, struct arena *arena,
 int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 			struct fetch_texts *out, struct err *e);
 
-/* -- an answer --------------------------------------------------------------
- */
+/* -- an answer ------------------------------------------------------------- */
 int pg_fetch_count(const PGresult *r); /* of its rows */
 /* About what its rows take. */
 size_t pg_fetch_bytes(const PGresult *r);

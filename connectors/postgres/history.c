@@ -2,8 +2,7 @@
 
 #include <stdlib.h>
 
-/* -- snapshots -------------------------------------------------------------
- */
+/* -- snapshots ------------------------------------------------------------- */
 bool pg_history_snapshot_parse(const char *text, struct history_snapshot *out)
 {
 	struct history_snapshot s = {0};
@@ -63,8 +62,7 @@ uint64_t pg_history_full_xid(uint32_t xid, uint64_t near)
 	return full;
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 /* Behind a change that told it whole, a part is all that is new. */
 void pg_history_note(struct history *h, uint32_t table_id, struct bytes key,
 		     const struct history_change *c)

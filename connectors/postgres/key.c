@@ -72,8 +72,7 @@ int pg_key_adopt(struct session *s, const struct connector_table *planned,
 	return 0;
 }
 
-/* -- the check -------------------------------------------------------------
- */
+/* -- the check ------------------------------------------------------------- */
 static const char *make_index(const struct preflight *p,
 			      const struct schema_table *t,
 			      const struct connector_table *planned,

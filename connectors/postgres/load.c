@@ -61,8 +61,7 @@ void pg_load_choose(struct load *l, const struct connector_table *t,
 	l->read_at_ms = 0;
 }
 
-/* -- reading ---------------------------------------------------------------
- */
+/* -- reading --------------------------------------------------------------- */
 static int read_behind(struct load *l, struct session *s,
 		       const struct position_table *at, struct err *e)
 {
@@ -131,8 +130,7 @@ void pg_load_nudge(struct session *s)
 		s, "select pg_logical_emit_message(true, 'synod', '')", NULL);
 }
 
-/* -- giving ----------------------------------------------------------------
- */
+/* -- giving ---------------------------------------------------------------- */
 void pg_load_again(struct load *l, struct bytes key)
 {
 	value_buf_bytes(&l->again, key);

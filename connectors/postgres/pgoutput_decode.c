@@ -50,8 +50,7 @@ static const char *take_string(struct cursor *c)
 	return s;
 }
 
-/* -- frames ----------------------------------------------------------------
- */
+/* -- frames ---------------------------------------------------------------- */
 int pgoutput_frame(struct bytes b, struct pgoutput_frame *out)
 {
 	struct cursor c = cursor_of(b);
@@ -95,8 +94,7 @@ void pgoutput_status(uint8_t out[PGOUTPUT_STATUS_BYTES], uint64_t lsn,
 	out[33] = wants_reply;
 }
 
-/* -- messages --------------------------------------------------------------
- */
+/* -- messages -------------------------------------------------------------- */
 static void take_value(struct cursor *c, struct pgoutput_value *out)
 {
 	uint8_t kind = take_u8(c);

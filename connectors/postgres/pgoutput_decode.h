@@ -32,8 +32,7 @@ enum { PGOUTPUT_STATUS_BYTES = 34 };
 void pgoutput_status(uint8_t out[PGOUTPUT_STATUS_BYTES], uint64_t lsn,
 		     int64_t wall_us, bool wants_reply);
 
-/* -- messages ----------------------------------------------------------------
- */
+/* -- messages -------------------------------------------------------------- */
 enum pgoutput_kind {
 	PGOUTPUT_BEGIN = 'B',
 	PGOUTPUT_COMMIT = 'C',

@@ -42,8 +42,7 @@ static int check_own_table(const struct preflight *p,
 	return 0;
 }
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 /* Partitions do not inherit it. */
 static void alter_partitions(const struct schema_table *t, struct sql *s)
 {
@@ -467,8 +466,7 @@ static int check_table(const struct preflight *p, size_t i,
 	return error ? error : pg_preflight_catalog(p, t, planned, e);
 }
 
-/* -- the publication -------------------------------------------------------
- */
+/* -- the publication ------------------------------------------------------- */
 /* We can bring what is missing if the tables are ours, and the publication. */
 static int may_publish(const struct preflight *p,
 		       const struct preflight_server *s,

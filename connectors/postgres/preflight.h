@@ -18,11 +18,8 @@ struct preflight {
 
 int pg_preflight_check(const struct preflight *p, struct err *e);
 
-/* -- between the files of the preflight -------------------------------------
- */
-
-/* -- preflight_server.c: without looking at a table -------------------------
- */
+/* -- between the files of the preflight ------------------------------------ */
+/* -- preflight_server.c: without looking at a table ------------------------ */
 struct preflight_server {
 	bool is_standby, is_logical, is_replicator, can_create;
 	bool is_too_old; /* for what is asked of a source */
@@ -37,8 +34,7 @@ int pg_preflight_server(const struct preflight *p, bool is_source,
 int pg_preflight_zone(const struct preflight *p, const char **out,
 		      struct err *e);
 
-/* -- preflight_catalog.c ---------------------------------------------------
- */
+/* -- preflight_catalog.c --------------------------------------------------- */
 /* There is no such table: what is there instead? */
 int pg_preflight_absent(const struct preflight *p, const char *name,
 			const char *text, struct err *e);

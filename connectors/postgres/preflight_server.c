@@ -7,8 +7,7 @@
 
 enum { PREFLIGHT_VERSION_MIN = 130000 };
 
-/* -- the server ------------------------------------------------------------
- */
+/* -- the server ------------------------------------------------------------ */
 /* Each has a role of its own for what a superuser does elsewhere. */
 static enum managed provider_of(const char *role)
 {
@@ -110,8 +109,7 @@ static void check_source_server(const struct preflight *p,
 			"no WAL sender is free");
 }
 
-/* -- what will hurt --------------------------------------------------------
- */
+/* -- what will hurt -------------------------------------------------------- */
 /* A slot that is not read for a while must survive it. */
 static int check_keeping(const struct preflight *p, enum managed provider,
 			 struct err *e)

@@ -59,8 +59,7 @@ void pg_probe_put(struct probe *p, const struct probe_want *want)
 					    want->keys[i].len};
 }
 
-/* -- looking up ------------------------------------------------------------
- */
+/* -- looking up ------------------------------------------------------------ */
 /* The server may take a row for equal to a key of ours that is another one. */
 static void index_rows(struct probe *p)
 {
@@ -110,8 +109,7 @@ bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn)
 	return p->rows && passed_lsn >= p->point.ready_lsn;
 }
 
-/* -- giving ----------------------------------------------------------------
- */
+/* -- giving ---------------------------------------------------------------- */
 /* In the answer; -1: it is not there. */
 static int place_of(const struct probe *p, struct bytes key)
 {

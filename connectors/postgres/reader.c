@@ -90,8 +90,7 @@ void pg_reader_close(struct reader_handle *h)
 	free(h);
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 /* Each with its key in `behind`, which holds the last one afterwards. */
 static int give(struct reader_handle *h, const PGresult *r,
 		const struct reader_sink *sink, struct err *e)

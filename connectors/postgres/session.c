@@ -55,8 +55,7 @@ int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,
 	return wait_for(s, wants_write ? POLLIN | POLLOUT : POLLIN, wait_ms, e);
 }
 
-/* -- opening ---------------------------------------------------------------
- */
+/* -- opening --------------------------------------------------------------- */
 static void start(struct session *s, const struct session_spec *spec,
 		  const char *host)
 {
@@ -294,8 +293,7 @@ bool pg_session_is_open(const struct session *s)
 	return s->conn != NULL;
 }
 
-/* -- calls -----------------------------------------------------------------
- */
+/* -- calls ----------------------------------------------------------------- */
 int pg_session_flush(struct session *s, struct err *e)
 {
 	for (;;) {

@@ -106,8 +106,7 @@ __attribute__((format(printf, 4, 5))) int
 pg_session_numberf(struct session *s, uint64_t *out, struct err *e,
 		   const char *fmt, ...);
 
-/* -- for those that drive libpq themselves (stream, pipeline) ---------------
- */
+/* -- for those that drive libpq themselves (stream, pipeline) -------------- */
 /* Wait until the socket can be read (or written, when wants_write), at most
  * wait_ms. 1: it can; 0: time is up; ERR_CLOSED: interrupted. */
 int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,

@@ -18,8 +18,7 @@ struct sorter {
 	size_t floor;           /* sets before it are closed */
 };
 
-/* -- what a table allows ---------------------------------------------------
- */
+/* -- what a table allows --------------------------------------------------- */
 static bool is_exact_type(enum value_type type)
 {
 	switch (type) {
@@ -74,8 +73,7 @@ void pg_apply_sets_target(struct apply_target *t)
 	t->is_whole = n_written == n_fields;
 }
 
-/* -- kinds of rows ---------------------------------------------------------
- */
+/* -- kinds of rows --------------------------------------------------------- */
 static bool is_write(enum apply_op op)
 {
 	return op != APPLY_DELETE && op != APPLY_TRUNCATE && op != APPLY_SELECT;
@@ -154,8 +152,7 @@ static bool may_pass(const struct item *item, const struct apply_set *s)
 		 other->refers);
 }
 
-/* -- net changes -----------------------------------------------------------
- */
+/* -- net changes ----------------------------------------------------------- */
 static bool is_set(const struct apply_row *row, size_t i)
 {
 	return i < row->change.n_values && row->values[i].state >= VALUE_NULL;
@@ -224,8 +221,7 @@ static const struct apply_row *net(struct sorter *p, enum apply_op before,
 	return NULL;
 }
 
-/* -- planning --------------------------------------------------------------
- */
+/* -- planning -------------------------------------------------------------- */
 /* The place of the last row of this key; NULL there: none. */
 static struct sets_row **find_key(struct sorter *p, const struct apply_row *row)
 {

@@ -10,8 +10,7 @@
 #include "connectors/sqlite/table.h"
 #include "connectors/sqlite/types.h"
 
-/* -- a type ----------------------------------------------------------------
- */
+/* -- a type ---------------------------------------------------------------- */
 /* A type's name stands in the statement as it is. */
 static bool is_plain(const char *native)
 {
@@ -94,8 +93,7 @@ int sqlite_alter_type(const struct connector_column *other,
 		       : 0;
 }
 
-/* -- the statement ---------------------------------------------------------
- */
+/* -- the statement --------------------------------------------------------- */
 /* The literal as SQLite itself writes it: whatever else stands behind it in the
  * text does not get into the statement. */
 static int add_preset(struct sql *s, struct db *db, const char *preset,

@@ -59,8 +59,7 @@ static int statement(const struct writing *x, enum statement_kind kind,
 	return rc == ERR_SCHEMA ? schema_error(x, e) : rc;
 }
 
-/* -- running it ------------------------------------------------------------
- */
+/* -- running it ------------------------------------------------------------ */
 static void refuse(struct writing *x, enum applied_fate fate, const char *text)
 {
 	x->fate = fate;
@@ -186,8 +185,7 @@ static int write_delete(struct writing *x, enum statement_kind kind,
 	return run(x, stmt, e);
 }
 
-/* -- another key -----------------------------------------------------------
- */
+/* -- another key ----------------------------------------------------------- */
 /* Statement number i of those that it takes; NULL: there are no more. */
 static int heir_statement(struct writing *x, bool is_rename, uint32_t i,
 			  sqlite3_stmt **out, struct err *e)
@@ -228,8 +226,7 @@ static int write_heir(struct writing *x, struct err *e)
 	return rc;
 }
 
-/* -- the initial load ------------------------------------------------------
- */
+/* -- the initial load ------------------------------------------------------ */
 enum existing { EXISTING_NONE, EXISTING_SAME, EXISTING_OTHER, EXISTING_ODD };
 
 /* The row there against the one that came; its encoding if it is another. */
@@ -316,8 +313,7 @@ static int write_absent(struct writing *x, struct err *e)
 	return rc;
 }
 
-/* -- all of it -------------------------------------------------------------
- */
+/* -- all of it ------------------------------------------------------------- */
 static int write_row(struct writing *x, struct err *e)
 {
 	switch (x->row->change.op) {

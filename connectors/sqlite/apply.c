@@ -8,8 +8,7 @@
 #include "connectors/sqlite/key.h"
 #include "connectors/sqlite/numbers.h"
 
-/* -- tables ----------------------------------------------------------------
- */
+/* -- tables ---------------------------------------------------------------- */
 static bool is_key_name(const struct applied *t, const char *name)
 {
 	for (uint32_t i = 0; i < t->n_key; i++) {
@@ -119,8 +118,7 @@ static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 	return sqlite_db_step(h->db, stmt, e);
 }
 
-/* -- opening ---------------------------------------------------------------
- */
+/* -- opening --------------------------------------------------------------- */
 static int set_up(struct apply_handle *h, uint64_t *applied_index,
 		  struct err *e)
 {
@@ -201,8 +199,7 @@ void sqlite_apply_interrupt(struct apply_handle *h)
 	sqlite_writer_interrupt(h->seat);
 }
 
-/* -- writing ---------------------------------------------------------------
- */
+/* -- writing --------------------------------------------------------------- */
 static int begin_group(struct apply_handle *h, const struct apply_group *g,
 		       struct apply_rejects *rejects, struct err *e)
 {

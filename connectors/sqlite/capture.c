@@ -32,8 +32,7 @@ void sqlite_capture_values(struct capture_handle *h, const struct captured *t,
 	sqlite_captured_values(t, row, image, &room);
 }
 
-/* -- opening ---------------------------------------------------------------
- */
+/* -- opening --------------------------------------------------------------- */
 static void find_widest(struct capture_handle *h,
 			const struct capture_setup *setup)
 {
@@ -263,8 +262,7 @@ void sqlite_capture_close(struct capture_handle *h)
 	free(h);
 }
 
-/* -- polling ---------------------------------------------------------------
- */
+/* -- polling --------------------------------------------------------------- */
 static int older_copy(struct capture_handle *h, struct err *e)
 {
 	return err_set(e, ERR_GAP, "%s: an older copy was put back",
@@ -510,8 +508,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	}
 }
 
-/* -- the rest --------------------------------------------------------------
- */
+/* -- the rest -------------------------------------------------------------- */
 int sqlite_capture_confirm(struct capture_handle *h, struct bytes position,
 			   struct err *e)
 {

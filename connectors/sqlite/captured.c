@@ -18,8 +18,7 @@ int sqlite_captured_changed(const struct captured *t, struct err *e,
 		name[0] ? " \"" : "", name, name[0] ? "\"" : "");
 }
 
-/* -- its columns -----------------------------------------------------------
- */
+/* -- its columns ----------------------------------------------------------- */
 int sqlite_captured_field(const struct captured *t, const struct table *table,
 			  uint32_t i, struct types_field *out, struct err *e)
 {
@@ -83,8 +82,7 @@ int sqlite_captured_read(struct captured *t, struct db *db, struct arena *arena,
 		  : sqlite_key_check(slice_widen(&t->ct, 1, arena), table, e);
 }
 
-/* -- statements ------------------------------------------------------------
- */
+/* -- statements ------------------------------------------------------------ */
 /* Names of the key columns, each behind a comma but the first; values: question
  * marks instead. */
 static void key_list(struct sql *s, const struct captured *t, bool is_values)
@@ -175,8 +173,7 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 	return n;
 }
 
-/* -- rows ------------------------------------------------------------------
- */
+/* -- rows ------------------------------------------------------------------ */
 static bool is_asked(const struct captured *t, uint32_t field)
 {
 	for (size_t i = 0; i < t->ct.side->n_where; i++) {

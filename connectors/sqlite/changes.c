@@ -49,8 +49,7 @@ struct reading {
 	bool is_full;
 };
 
-/* -- transactions ----------------------------------------------------------
- */
+/* -- transactions ---------------------------------------------------------- */
 /* Another connection has written r than the one before, for sure:
  * total_changes() of one connection never falls, and each record adds to it. */
 static bool is_boundary(const struct record *last, const struct record *r)
@@ -139,8 +138,7 @@ static void open_txn(struct reading *x, const struct record *r)
 		x->w->stamp_us = stamp_us; /* that of the last: the commit */
 }
 
-/* -- records ---------------------------------------------------------------
- */
+/* -- records --------------------------------------------------------------- */
 static bool is_put(const struct record *r)
 {
 	return r->op == TRIGGERS_PUT || r->op == TRIGGERS_UPDATE;

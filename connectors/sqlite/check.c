@@ -22,8 +22,7 @@ struct checking {
 	struct check_place place;
 };
 
-/* -- the file --------------------------------------------------------------
- */
+/* -- the file -------------------------------------------------------------- */
 /* Its locks, and the memory that WAL shares, are those of one machine. */
 static void check_place(struct checking *x, const char *path)
 {
@@ -139,8 +138,7 @@ static int check_file(struct checking *x, struct err *e)
 	return rc < 0 ? rc : 0;
 }
 
-/* -- a table ---------------------------------------------------------------
- */
+/* -- a table --------------------------------------------------------------- */
 static const char *add_key(struct checking *x, const struct connector_table *ct,
 			   const struct table *t)
 {

@@ -153,8 +153,7 @@ static int settle(struct group *x, struct err *e)
 				       : (rc < 0 ? rc : 0);
 }
 
-/* -- foreign keys ----------------------------------------------------------
- */
+/* -- foreign keys ---------------------------------------------------------- */
 static bool is_clean(struct group *x)
 {
 	int is_open = 0, unused = 0;
@@ -300,8 +299,7 @@ static int find_orphans(struct group *x, struct err *e)
 	return rc ? rc : tell_again(x, "rows", e);
 }
 
-/* -- all of it -------------------------------------------------------------
- */
+/* -- all of it ------------------------------------------------------------- */
 /* Every row was written before the commit says no: any of them, of any call,
  * may be the one. So the table is asked. */
 static int name_orphan(struct group *x, struct err *e)

@@ -51,8 +51,7 @@ void sqlite_key_find(struct table *t, struct arena *arena)
 	t->is_rowid_key = t->has_rowid && t->n_key == 1 && !has_index;
 }
 
-/* -- what was planned ------------------------------------------------------
- */
+/* -- what was planned ------------------------------------------------------ */
 bool sqlite_key_is_of(const struct connector_table *ct,
 		      const struct table_index *index)
 {

@@ -68,8 +68,7 @@ int sqlite_probe_add(struct capture_handle *h,
 	return 0;
 }
 
-/* -- looking them up -------------------------------------------------------
- */
+/* -- looking them up ------------------------------------------------------- */
 struct probing {
 	struct capture_handle *h;
 	struct change_writer *w;
@@ -173,8 +172,7 @@ int sqlite_probe_read(struct capture_handle *h, size_t bytes_max,
 	return rc < 0 ? rc : n > 0;
 }
 
-/* -- echoes ----------------------------------------------------------------
- */
+/* -- echoes ---------------------------------------------------------------- */
 int sqlite_probe_echoes(struct capture_handle *h, struct change_writer *w,
 			struct err *e)
 {

@@ -172,8 +172,7 @@ static const char *refuses(const struct connector_column *column,
 	return contract_refuses(NATIVE_SQLITE, column, type, native);
 }
 
-/* -- forget ----------------------------------------------------------------
- */
+/* -- forget ---------------------------------------------------------------- */
 static int forget_checkpoint(struct db *db, const struct connector_target *t,
 			     uint32_t task_id, struct err *e)
 {

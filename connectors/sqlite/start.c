@@ -3,8 +3,7 @@
 
 #include "connectors/sqlite/capture.h"
 
-/* -- the file --------------------------------------------------------------
- */
+/* -- the file -------------------------------------------------------------- */
 /* The time of a record; ERR_NOTFOUND. */
 static int time_of(struct capture_handle *h, int64_t seq, int64_t *at,
 		   struct err *e)
@@ -96,8 +95,7 @@ int sqlite_start_check(struct capture_handle *h, const struct position *p,
 				 "was put back");
 }
 
-/* -- its tables ------------------------------------------------------------
- */
+/* -- its tables ------------------------------------------------------------ */
 static int lost(const struct captured *t, struct err *e)
 {
 	return err_set(e, ERR_GAP,

@@ -26,8 +26,7 @@ static int number(const struct triggers *g, struct sql *s, int64_t *out,
 	return rc;
 }
 
-/* -- tables of a capture ---------------------------------------------------
- */
+/* -- tables of a capture --------------------------------------------------- */
 static void create_tables(const struct triggers *g, struct sql *s)
 {
 	long long id = (long long)g->id;
@@ -110,8 +109,7 @@ int sqlite_triggers_prepare(const struct triggers *g, size_t n_fields,
 	return rc ? rc : widen(g, 'b', n_before, e);
 }
 
-/* -- triggers of a table ---------------------------------------------------
- */
+/* -- triggers of a table --------------------------------------------------- */
 static void trigger_name(char name[NAME_MAX_BYTES], const struct triggers *g,
 			 const struct connector_table *ct,
 			 const struct triggers_text *x,
@@ -389,8 +387,7 @@ int sqlite_triggers_generation(const struct triggers *g, uint32_t table_id,
 	return rc;
 }
 
-/* -- what is not wanted any more -------------------------------------------
- */
+/* -- what is not wanted any more ------------------------------------------- */
 static int drop_table(const struct triggers *g, uint32_t table_id,
 		      struct err *e)
 {

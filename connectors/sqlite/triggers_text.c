@@ -163,8 +163,7 @@ static void head(struct sql *s, const struct maker *m, const char *event)
 		       event, m->table->name, side);
 }
 
-/* -- suspects --------------------------------------------------------------
- */
+/* -- suspects -------------------------------------------------------------- */
 static bool is_suspicious(const struct maker *m, const struct table_index *i)
 {
 	return !i->has_expression && !sqlite_key_is_of(m->ct, i);
@@ -269,8 +268,7 @@ static void verify(struct sql *s, const struct maker *m, bool is_update)
 	sql_add(s, " DELETE FROM %s;", m->suspect);
 }
 
-/* -- events ----------------------------------------------------------------
- */
+/* -- events ---------------------------------------------------------------- */
 static void record_new(struct sql *s, const struct maker *m,
 		       enum triggers_op op)
 {

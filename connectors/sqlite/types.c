@@ -87,8 +87,7 @@ struct types_field sqlite_types_field(const struct table_column *c,
 		.is_dynamic = is_dynamic(type, native)};
 }
 
-/* -- from SQLite -----------------------------------------------------------
- */
+/* -- from SQLite ----------------------------------------------------------- */
 static const char *class_name(int class)
 {
 	switch (class) {
@@ -276,8 +275,7 @@ static int read_text(const struct types_cell *cell, struct arena *arena,
 	return 0;
 }
 
-/* -- digits that are kept as a binary number --------------------------------
- */
+/* -- digits that are kept as a binary number ------------------------------- */
 static bool is_binary(const struct types_field *f)
 {
 	return f->affinity == AFFINITY_NUMERIC || f->affinity == AFFINITY_REAL;
@@ -530,8 +528,7 @@ int sqlite_types_read(const struct types_cell *cell, struct arena *arena,
 	}
 	return rc;
 }
-/* -- to SQLite -------------------------------------------------------------
- */
+/* -- to SQLite ------------------------------------------------------------- */
 static int bound(int rc, struct err *e)
 {
 	return rc == SQLITE_OK ? 0

@@ -71,8 +71,7 @@ int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
 	return rc;
 }
 
-/* -- news ------------------------------------------------------------------
- */
+/* -- news ------------------------------------------------------------------ */
 static bool is_planned(const Synod__Definition__Side *side, const char *name)
 {
 	for (size_t i = 0; i < side->n_columns; i++)
@@ -110,8 +109,7 @@ static int look_for_news(const struct captured *t, const struct table *table,
 	return 0;
 }
 
-/* -- looking again ---------------------------------------------------------
- */
+/* -- looking again --------------------------------------------------------- */
 static int verify(struct capture_handle *h, struct captured *t,
 		  struct arena *arena, bool *is_older, struct err *e)
 {
