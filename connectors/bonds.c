@@ -33,7 +33,7 @@ struct bonds {
 	struct value *values; /* of the row at hand */
 };
 
-static void add(struct bonds *b, const struct touch *t)
+static void add_touch(struct bonds *b, const struct touch *t)
 {
 	if (!t->name)
 		return;
@@ -44,9 +44,10 @@ static void add(struct bonds *b, const struct touch *t)
 	b->list[b->n++] = *t;
 }
 
-static void touch(struct bonds *b, size_t row, uint64_t name, enum bond bond)
+static void touch_name(struct bonds *b, size_t row, uint64_t name,
+		       enum bond bond)
 {
-	add(b, &(struct touch){name, row, bond, FIRM, 0});
+	add_touch(b, &(struct touch){name, row, bond, FIRM, 0});
 }
 
 /* -- what a row has to do with --------------------------------------------- */
@@ -60,9 +61,10 @@ static void touch_key(struct bonds *b, size_t row, struct bytes key)
 	uint32_t table_id = b->g->rows[row].change.table_id;
 
 	if (key.len)
-		touch(b, row,
-		      digest64_seed(key.data, key.len, name_table(table_id)),
-		      BOND_ALONE);
+		touch_name(
+			b, row,
+			digest64_seed(key.data, key.len, name_table(table_id)),
+			BOND_ALONE);
 }
 
 /* What is taken away may take others along, which nobody names here: so it
@@ -71,14 +73,14 @@ static void touch_any(struct bonds *b, size_t row, enum bond bond)
 {
 	static const char any[] = "any";
 
-	add(b, &(struct touch){digest64(any, sizeof any), row, bond, LOOSE_ANY,
-			       0});
+	add_touch(b, &(struct touch){digest64(any, sizeof any), row, bond,
+				     LOOSE_ANY, 0});
 }
 
 /* The values of the row as far as its key tells them, and what the change
  * tells besides. */
-static uint32_t fill(struct bonds *b, const struct apply_row *row,
-		     struct bytes key)
+static uint32_t fill_values(struct bonds *b, const struct apply_row *row,
+			    struct bytes key)
 {
 	const Synod__Definition__Table *t = row->table->table;
 	struct value *values = b->values;
@@ -104,9 +106,10 @@ static void touch_arrived(struct bonds *b, size_t row, uint64_t name,
 {
 	if (name)
 		name = digest64_seed("arrived", 7, name);
-	add(b, &(struct touch){name, row, bond,
-			       bond == BOND_TAKES ? LOOSE_PARENT : LOOSE_CHILD,
-			       0});
+	add_touch(b, &(struct touch){name, row, bond,
+				     bond == BOND_TAKES ? LOOSE_PARENT
+							: LOOSE_CHILD,
+				     0});
 }
 
 /* A row whose key named this is found by that key, so the parent keeps its own
@@ -116,7 +119,7 @@ static void touch_left(struct bonds *b, size_t row, uint64_t name,
 {
 	if (name)
 		name = digest64_seed("left", 4, name);
-	add(b, &(struct touch){name, row, bond, FIRM, heir});
+	add_touch(b, &(struct touch){name, row, bond, FIRM, heir});
 }
 
 /* It refers to these, and wants those for itself; one that goes only bears the
@@ -124,7 +127,7 @@ static void touch_left(struct bonds *b, size_t row, uint64_t name,
 static void touch_named(struct bonds *b, size_t row, bool is_written)
 {
 	const struct apply_row *r = &b->g->rows[row];
-	uint32_t n = fill(b, r, r->change.key);
+	uint32_t n = fill_values(b, r, r->change.key);
 
 	for (size_t i = 0; i < b->n_keys; i++) {
 		const struct refs_key *key = &b->keys[i];
@@ -135,11 +138,12 @@ static void touch_named(struct bonds *b, size_t row, bool is_written)
 			touch_arrived(b, row, name, BOND_NEEDS);
 		if (!is_written)
 			continue;
-		touch(b, row, name, key->parent ? BOND_NEEDS : BOND_ALONE);
+		touch_name(b, row, name, key->parent ? BOND_NEEDS : BOND_ALONE);
 		if (key->parent)
 			touch_any(b, row, BOND_NEEDS);
 		if (b->has_truncate && key->parent_id)
-			touch(b, row, name_table(key->parent_id), BOND_NEEDS);
+			touch_name(b, row, name_table(key->parent_id),
+				   BOND_NEEDS);
 	}
 }
 
@@ -149,7 +153,7 @@ static uint64_t name_in(struct bonds *b, const struct apply_row *row,
 			const uint32_t *fields)
 {
 	struct apply_row bare = {.table = row->table};
-	uint32_t n = fill(b, &bare, of);
+	uint32_t n = fill_values(b, &bare, of);
 
 	return refs_name(key, fields, b->values, n);
 }
@@ -163,9 +167,10 @@ static void touch_parent(struct bonds *b, size_t row)
 		const struct refs_key *key = &b->keys[i];
 		if (key->parent_id != r->table->table->id)
 			continue;
-		touch(b, row,
-		      name_in(b, r, r->change.key, key, key->parent_fields),
-		      BOND_TAKES);
+		touch_name(
+			b, row,
+			name_in(b, r, r->change.key, key, key->parent_fields),
+			BOND_TAKES);
 		touch_any(b, row, BOND_TAKES);
 	}
 }
@@ -183,7 +188,7 @@ static void touch_moved(struct bonds *b, size_t row)
 		uint64_t from =
 			name_in(b, r, c->old_key, key, key->parent_fields);
 		uint64_t to = name_in(b, r, c->key, key, key->parent_fields);
-		touch(b, row, from, BOND_TAKES);
+		touch_name(b, row, from, BOND_TAKES);
 		touch_left(b, row, from, BOND_TAKES, to);
 		touch_arrived(b, row, to, BOND_TAKES);
 	}
@@ -217,8 +222,8 @@ static void touch_row(struct bonds *b, size_t row)
 	touch_key(b, row, c->key);
 	touch_key(b, row, change_other_key(c));
 	if (b->has_truncate)
-		touch(b, row, name_table(c->table_id),
-		      c->op == CHANGE_TRUNCATE ? BOND_ALONE : BOND_NEEDS);
+		touch_name(b, row, name_table(c->table_id),
+			   c->op == CHANGE_TRUNCATE ? BOND_ALONE : BOND_NEEDS);
 	if (b->n_keys == 0 || c->key.len == 0)
 		return;
 	bool is_written = c->op != CHANGE_DELETE && c->op != CHANGE_ABSENT;
@@ -232,7 +237,7 @@ static void touch_row(struct bonds *b, size_t row)
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static int by_name(const void *a, const void *b)
+static int by_touch_name(const void *a, const void *b)
 {
 	const struct touch *x = a, *y = b;
 
@@ -242,7 +247,7 @@ static int by_name(const void *a, const void *b)
 }
 
 /* Where the touches of each row stand. */
-static void index_rows(struct bonds *b)
+static void index_touches(struct bonds *b)
 {
 	size_t n = b->g->n;
 
@@ -287,8 +292,8 @@ struct bonds *bonds_new(const struct apply_group *g,
 	for (size_t i = 0; i < g->n; i++)
 		touch_row(b, i);
 	if (b->n)
-		qsort(b->list, b->n, sizeof *b->list, by_name);
-	index_rows(b);
+		qsort(b->list, b->n, sizeof *b->list, by_touch_name);
+	index_touches(b);
 	index_alike(b);
 	return b;
 }
@@ -306,7 +311,7 @@ void bonds_free(struct bonds *b)
 	free(b);
 }
 
-static bool holds(const struct bonds *b, size_t place)
+static bool touch_blocks(const struct bonds *b, size_t place)
 {
 	const struct touch *t = &b->list[place];
 
@@ -327,7 +332,7 @@ static bool holds(const struct bonds *b, size_t place)
 bool bonds_block(const struct bonds *b, size_t row)
 {
 	for (size_t i = b->first[row]; i < b->first[row + 1]; i++)
-		if (holds(b, b->places[i]))
+		if (touch_blocks(b, b->places[i]))
 			return true;
 	return false;
 }

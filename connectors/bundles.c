@@ -14,7 +14,7 @@ struct tie {
 };
 
 /* What no guess is needed for. */
-static bool is_told(const struct apply_row *row)
+static bool is_field_told(const struct apply_row *row)
 {
 	return row->txn > 0;
 }
@@ -54,7 +54,7 @@ static uint64_t name_of_value(size_t field, const struct apply_row *row)
 	return name;
 }
 
-static int by_name(const void *a, const void *b)
+static int by_tie_name(const void *a, const void *b)
 {
 	const struct tie *x = a, *y = b;
 
@@ -70,14 +70,14 @@ static struct tie *tie_rows(const struct bundles *b, size_t guess)
 	for (size_t i = 0; i < b->g->n; i++) {
 		const struct apply_row *row = &b->g->rows[i];
 		ties[i].row = i;
-		if (is_told(row))
+		if (is_field_told(row))
 			ties[i].name = name_of_txn(row);
 		else if (guess < b->n_keys)
 			ties[i].name = name_of_reference(&b->keys[guess], row);
 		else
 			ties[i].name = name_of_value(guess - b->n_keys, row);
 	}
-	qsort(ties, b->g->n, sizeof *ties, by_name);
+	qsort(ties, b->g->n, sizeof *ties, by_tie_name);
 	return ties;
 }
 
@@ -89,7 +89,7 @@ static bool is_tied(const struct tie *ties, size_t i)
 
 /* -- which guesses are worth it -------------------------------------------- */
 /* How many bundles it makes; 0: it ties nothing that is not told. */
-static size_t worth(const struct bundles *b, size_t guess)
+static size_t worth_of_guess(const struct bundles *b, size_t guess)
 {
 	struct tie *ties = tie_rows(b, guess);
 	bool has_tied = false;
@@ -97,7 +97,7 @@ static size_t worth(const struct bundles *b, size_t guess)
 
 	for (size_t i = 0; i < b->g->n; i++) {
 		bool is_one = is_tied(ties, i);
-		has_tied |= is_one && !is_told(&b->g->rows[ties[i].row]);
+		has_tied |= is_one && !is_field_told(&b->g->rows[ties[i].row]);
 		n += !is_one;
 	}
 	free(ties);
@@ -105,9 +105,9 @@ static size_t worth(const struct bundles *b, size_t guess)
 }
 
 /* The best ones, in order. */
-static void offer(struct bundles *b, size_t guess, size_t *worths)
+static void offer_guess(struct bundles *b, size_t guess, size_t *worths)
 {
-	size_t n = worth(b, guess), at = b->n_guesses;
+	size_t n = worth_of_guess(b, guess), at = b->n_guesses;
 
 	if (n == 0)
 		return;
@@ -135,7 +135,7 @@ void bundles_init(struct bundles *b, const struct apply_group *g,
 			      .of = mem_zero(g->n + 1, sizeof *b->of),
 			      .is_sure = true};
 	for (size_t i = 0; i < g->n; i++) {
-		if (is_told(&g->rows[i]))
+		if (is_field_told(&g->rows[i]))
 			continue;
 		b->is_sure = false;
 		if (g->rows[i].change.n_values > n_fields)
@@ -144,7 +144,7 @@ void bundles_init(struct bundles *b, const struct apply_group *g,
 	if (n_fields > FIELDS_LOOKED_AT)
 		n_fields = FIELDS_LOOKED_AT;
 	for (size_t i = 0; !b->is_sure && i < n_keys + n_fields; i++)
-		offer(b, i, worths);
+		offer_guess(b, i, worths);
 }
 
 /* -- one of them ----------------------------------------------------------- */

@@ -83,7 +83,7 @@ const char *connector_flaw(const struct connector *c)
 	return NULL;
 }
 
-static const char *keep(struct arena *arena, const char *text)
+static const char *copy_or_null(struct arena *arena, const char *text)
 {
 	return text ? arena_strdup(arena, text) : NULL;
 }
@@ -103,8 +103,8 @@ static struct connector_finding *next_finding(struct connector_findings *f)
 }
 
 /* A format without its conversions; one that is nothing else has no shape. */
-static const char *shape_of(struct arena *arena, const char *fmt,
-			    const char *text)
+static const char *shape_of_format(struct arena *arena, const char *fmt,
+				   const char *text)
 {
 	char shape[CONNECTOR_TEXT_MAX];
 	size_t n = 0;
@@ -139,17 +139,17 @@ void connector_find(struct connector_findings *f, bool is_fatal,
 	const char *kept = arena_strdup(f->arena, text);
 	*next_finding(f) = (struct connector_finding){
 		.is_fatal = is_fatal,
-		.table = keep(f->arena, table),
+		.table = copy_or_null(f->arena, table),
 		.text = kept,
-		.repair = keep(f->arena, repair),
-		.shape = shape_of(f->arena, fmt, kept),
+		.repair = copy_or_null(f->arena, repair),
+		.shape = shape_of_format(f->arena, fmt, kept),
 	};
 }
 
-void connector_find_mark(struct connector_findings *f, unsigned marks)
+void connector_find_label(struct connector_findings *f, unsigned labels)
 {
 	CHECK(f->n > 0);
-	f->list[f->n - 1].marks |= marks;
+	f->list[f->n - 1].marks |= labels;
 }
 
 struct connector_schema

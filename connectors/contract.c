@@ -199,8 +199,8 @@ const char *contract_refuses(enum native_kind kind,
 }
 
 /* -- two columns ----------------------------------------------------------- */
-static void answer(struct contract_answer *out, enum contract_verdict verdict,
-		   const char *reason)
+static void set_answer(struct contract_answer *out,
+		       enum contract_verdict verdict, const char *reason)
 {
 	out->verdict = verdict;
 	snprintf(out->reason, sizeof out->reason, "%s", reason);
@@ -222,7 +222,7 @@ static void judge_limits(const struct contract_pair *p,
 
 	if (!limit_of(&natives[0], p->type, p->is_key, &from, &why) ||
 	    !limit_of(&natives[1], p->type, p->is_key, &into, &why)) {
-		answer(out, CONTRACT_REFUSED, why);
+		set_answer(out, CONTRACT_REFUSED, why);
 		return;
 	}
 	enum limit_fit fit =
@@ -248,12 +248,13 @@ static void judge_native(const struct native natives[2],
 	if (is_text || strcmp(natives[0].text, natives[1].text) == 0)
 		return;
 	if (native_is(&natives[1], kept))
-		answer(out, CONTRACT_CONDITION,
-		       "it holds the texts that it reads as its own type");
+		set_answer(out, CONTRACT_CONDITION,
+			   "it holds the texts that it reads as its own type");
 	else
-		answer(out, CONTRACT_LOSSY,
-		       "it may round, cut or sort a text that it reads as its "
-		       "own type");
+		set_answer(
+			out, CONTRACT_LOSSY,
+			"it may round, cut or sort a text that it reads as its "
+			"own type");
 }
 
 /* PostgreSQL writes over the row that it takes for the same. MariaDB is asked
@@ -269,9 +270,10 @@ static void judge_key(const struct contract_pair *p,
 			   sizeof into);
 	if (p->into.kind == NATIVE_POSTGRES && into[0] &&
 	    strcmp(from, into) != 0)
-		answer(out, CONTRACT_REFUSED,
-		       "keys that differ in case alone are one there, and one "
-		       "of two such rows would be lost");
+		set_answer(
+			out, CONTRACT_REFUSED,
+			"keys that differ in case alone are one there, and one "
+			"of two such rows would be lost");
 }
 
 void contract_judge(const struct contract_pair *p, struct contract_answer *out)
@@ -293,7 +295,7 @@ void contract_judge(const struct contract_pair *p, struct contract_answer *out)
 	    !contract_find(&natives[0], p->type))
 		why = "the other side does not carry this type";
 	if (why)
-		answer(out, CONTRACT_REFUSED, why);
+		set_answer(out, CONTRACT_REFUSED, why);
 	else
 		judge_limits(p, natives, out);
 	if (p->type == VALUE_NATIVE && out->verdict < CONTRACT_LOSSY)

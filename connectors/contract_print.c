@@ -57,7 +57,7 @@ static const char head[] =
 	"This page is printed by the program that the table stands in "
 	"(`connectors/contract_table.c`).\n";
 
-static void put_row(FILE *out, const struct contract_row *r)
+static void print_contract_row(FILE *out, const struct contract_row *r)
 {
 	char natives[160];
 
@@ -82,7 +82,7 @@ void contract_print(FILE *out)
 		      out);
 		for (size_t i = 0; i < n; i++)
 			if (rows[i].type == (enum value_type)type)
-				put_row(out, &rows[i]);
+				print_contract_row(out, &rows[i]);
 		fputs("\nBest:", out);
 		for (int k = NATIVE_NONE + 1; k < NATIVE__N; k++)
 			fprintf(out, "%s %s `%s`", k > 1 ? "," : "",

@@ -79,7 +79,7 @@ void fold_free(struct fold *f)
 }
 
 /* Small letters speak for large ones. */
-static bool is_better(uint32_t character, struct bytes than)
+static bool is_better_character(uint32_t character, struct bytes than)
 {
 	uint32_t other;
 
@@ -99,13 +99,14 @@ void fold_weigh(struct fold *f, uint32_t character, struct bytes weight)
 	f->places[character] = (struct bytes){NULL, weight.len};
 	f->characters[character].at = (uint32_t)f->weights.len;
 	value_buf_put(&f->weights, weight.data, weight.len);
-	if (!map_get(f->first, weight, &first) || is_better(character, first))
+	if (!map_get(f->first, weight, &first) ||
+	    is_better_character(character, first))
 		map_put(f->first, weight,
 			(struct bytes){(const uint8_t *)&character,
 				       sizeof character});
 }
 
-static void add(struct fold *f, struct folded *to, struct bytes first)
+static void add_to_pool(struct fold *f, struct folded *to, struct bytes first)
 {
 	if (f->n_pool == f->cap_pool) {
 		f->cap_pool = f->cap_pool ? 2 * f->cap_pool : 4096;
@@ -117,8 +118,8 @@ static void add(struct fold *f, struct folded *to, struct bytes first)
 
 /* As many characters as its weight has parts, when each is the weight of one;
  * else the one that stands for all of this weight. */
-static void resolve(struct fold *f, struct folded *c, struct bytes weight,
-		    size_t part)
+static void resolve_weight(struct fold *f, struct folded *c,
+			   struct bytes weight, size_t part)
 {
 	size_t n = part && weight.len % part == 0 ? weight.len / part : 0;
 	struct bytes first;
@@ -131,12 +132,12 @@ static void resolve(struct fold *f, struct folded *c, struct bytes weight,
 			c->n = 0;
 			break;
 		}
-		add(f, c, first);
+		add_to_pool(f, c, first);
 	}
 	if (c->n || weight.len == 0)
 		return;
 	CHECK(map_get(f->first, weight, &first));
-	add(f, c, first);
+	add_to_pool(f, c, first);
 }
 
 void fold_publish(struct fold *f)
@@ -146,10 +147,10 @@ void fold_publish(struct fold *f)
 	for (size_t i = 0; i < FOLD_CHARACTERS; i++) {
 		struct folded *c = &f->characters[i];
 		if (c->is_weighed)
-			resolve(f, c,
-				(struct bytes){f->weights.data + c->at,
-					       f->places[i].len},
-				part);
+			resolve_weight(f, c,
+				       (struct bytes){f->weights.data + c->at,
+						      f->places[i].len},
+				       part);
 	}
 	end_making(f);
 	pthread_mutex_lock(&lock);
@@ -165,7 +166,7 @@ void fold_publish(struct fold *f)
 /* -- using it -------------------------------------------------------------- */
 /* The character at `at`, which goes on behind it; a byte that begins none is
  * one. */
-static uint32_t next(struct bytes text, size_t *at)
+static uint32_t next_character(struct bytes text, size_t *at)
 {
 	uint8_t c = text.data[(*at)++];
 	size_t more = c < 0xc0 ? 0 : c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
@@ -176,7 +177,7 @@ static uint32_t next(struct bytes text, size_t *at)
 	return u;
 }
 
-static void put(uint32_t u, struct value_buf *out)
+static void put_character(uint32_t u, struct value_buf *out)
 {
 	uint8_t b[4] = {(uint8_t)u};
 	size_t n = u < 0x80 ? 1 : u < 0x800 ? 2 : u < 0x10000 ? 3 : 4;
@@ -198,13 +199,13 @@ void fold_text(const struct fold *f, struct bytes text, struct value_buf *out)
 
 	for (size_t at = 0; at < text.len;) {
 		size_t from = at;
-		uint32_t u = next(text, &at);
+		uint32_t u = next_character(text, &at);
 		const struct folded *c =
 			u < FOLD_CHARACTERS ? &f->characters[u] : NULL;
 		if (!c || !c->is_weighed)
 			value_buf_put(out, text.data + from, at - from);
 		for (uint32_t i = 0; c && c->is_weighed && i < c->n; i++)
-			put(f->pool[c->at + i], out);
+			put_character(f->pool[c->at + i], out);
 	}
 	while (f->pads && out->len > begin && out->data[out->len - 1] == ' ')
 		out->len--;

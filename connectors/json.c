@@ -22,14 +22,14 @@ struct piece {
 	size_t place;
 };
 
-static void blanks(struct reader *r)
+static void skip_blanks(struct reader *r)
 {
 	while (r->at < r->end && (*r->at == ' ' || *r->at == '\t' ||
 				  *r->at == '\n' || *r->at == '\r'))
 		r->at++;
 }
 
-static bool take(struct reader *r, char c)
+static bool take_char(struct reader *r, char c)
 {
 	if (r->at >= r->end || *r->at != (uint8_t)c)
 		return false;
@@ -37,7 +37,7 @@ static bool take(struct reader *r, char c)
 	return true;
 }
 
-static struct bytes keep(struct reader *r, struct value_buf *buf)
+static struct bytes finish_text(struct reader *r, struct value_buf *buf)
 {
 	static const uint8_t none[] = "";
 	const uint8_t *data = buf->len ? buf->data : none;
@@ -48,7 +48,7 @@ static struct bytes keep(struct reader *r, struct value_buf *buf)
 }
 
 /* -- texts ----------------------------------------------------------------- */
-static bool hex(struct reader *r, uint32_t *out)
+static bool read_hex(struct reader *r, uint32_t *out)
 {
 	uint32_t u = 0;
 
@@ -81,7 +81,7 @@ static void put_utf8(struct value_buf *buf, uint32_t u)
 }
 
 /* Behind a backslash. */
-static bool escape(struct reader *r, struct value_buf *buf)
+static bool read_escape(struct reader *r, struct value_buf *buf)
 {
 	static const char from[] = "\"\\/bfnrt", to[] = "\"\\/\b\f\n\r\t";
 	uint32_t u, low;
@@ -94,11 +94,11 @@ static bool escape(struct reader *r, struct value_buf *buf)
 		value_buf_put(buf, &to[known - from], 1);
 		return true;
 	}
-	if (c != 'u' || !hex(r, &u))
+	if (c != 'u' || !read_hex(r, &u))
 		return false;
 	if (u >= 0xd800 && u < 0xdc00) {
-		if (!take(r, '\\') || !take(r, 'u') || !hex(r, &low) ||
-		    low < 0xdc00 || low > 0xdfff)
+		if (!take_char(r, '\\') || !take_char(r, 'u') ||
+		    !read_hex(r, &low) || low < 0xdc00 || low > 0xdfff)
 			return false;
 		u = 0x10000 + ((u - 0xd800) << 10) + (low - 0xdc00);
 	} else if (u >= 0xdc00 && u < 0xe000) {
@@ -109,9 +109,9 @@ static bool escape(struct reader *r, struct value_buf *buf)
 	return true;
 }
 
-static bool unquote(struct reader *r, struct value_buf *buf)
+static bool unquote_text(struct reader *r, struct value_buf *buf)
 {
-	bool is_good = take(r, '"');
+	bool is_good = take_char(r, '"');
 
 	while (is_good) {
 		const uint8_t *from = r->at;
@@ -119,9 +119,9 @@ static bool unquote(struct reader *r, struct value_buf *buf)
 		       *r->at >= 0x20)
 			r->at++;
 		value_buf_put(buf, from, (size_t)(r->at - from));
-		if (take(r, '"'))
+		if (take_char(r, '"'))
 			return true;
-		is_good = take(r, '\\') && escape(r, buf);
+		is_good = take_char(r, '\\') && read_escape(r, buf);
 	}
 	return false;
 }
@@ -130,15 +130,15 @@ bool json_unquote(struct bytes quoted, struct value_buf *buf)
 {
 	struct reader r = {.at = quoted.data, .end = quoted.data + quoted.len};
 
-	return unquote(&r, buf);
+	return unquote_text(&r, buf);
 }
 
-static bool read_text(struct reader *r, struct bytes *out)
+static bool read_json_text(struct reader *r, struct bytes *out)
 {
 	struct value_buf buf = {0};
 
-	if (unquote(r, &buf)) {
-		*out = keep(r, &buf);
+	if (unquote_text(r, &buf)) {
+		*out = finish_text(r, &buf);
 		return true;
 	}
 	value_buf_free(&buf);
@@ -146,7 +146,7 @@ static bool read_text(struct reader *r, struct bytes *out)
 }
 
 /* -- numbers --------------------------------------------------------------- */
-static struct bytes digits(struct reader *r)
+static struct bytes read_digits(struct reader *r)
 {
 	struct bytes b = {r->at, 0};
 
@@ -159,8 +159,8 @@ static struct bytes digits(struct reader *r)
 
 /* Digits without zeros at either end, and where the point is: 0.0120e3 is
  * 12e0. */
-static void put_number(struct value_buf *buf, bool is_negative,
-		       const struct bytes parts[2], int64_t exponent)
+static void put_json_number(struct value_buf *buf, bool is_negative,
+			    const struct bytes parts[2], int64_t exponent)
 {
 	struct value_buf all = {0};
 	char line[32];
@@ -187,7 +187,7 @@ static void put_number(struct value_buf *buf, bool is_negative,
 	value_buf_free(&all);
 }
 
-static bool read_number(struct reader *r, struct value_buf *out);
+static bool read_json_number(struct reader *r, struct value_buf *out);
 
 /* Is the number, of this canonical form, an integer of 64 bits or a double? */
 static bool is_double(struct bytes number, struct bytes canonical)
@@ -214,34 +214,34 @@ static bool is_double(struct bytes number, struct bytes canonical)
 	}
 	struct reader r = {.at = (const uint8_t *)text,
 			   .end = (const uint8_t *)text + strlen(text)};
-	bool is_same = isfinite(d) && read_number(&r, &again) &&
+	bool is_same = isfinite(d) && read_json_number(&r, &again) &&
 		       again.len == canonical.len &&
 		       memcmp(again.data, canonical.data, again.len) == 0;
 	value_buf_free(&again);
 	return is_same;
 }
 
-static bool read_number(struct reader *r, struct value_buf *out)
+static bool read_json_number(struct reader *r, struct value_buf *out)
 {
 	const uint8_t *from = r->at;
 	size_t len = out->len;
-	bool is_negative = take(r, '-');
-	struct bytes parts[2] = {digits(r), {r->at, 0}};
+	bool is_negative = take_char(r, '-');
+	struct bytes parts[2] = {read_digits(r), {r->at, 0}};
 	int64_t exponent = 0;
 
 	if (parts[0].len == 0 || (parts[0].len > 1 && parts[0].data[0] == '0'))
 		return false;
-	if (take(r, '.')) {
-		parts[1] = digits(r);
+	if (take_char(r, '.')) {
+		parts[1] = read_digits(r);
 		if (parts[1].len == 0)
 			return false;
 	}
 	if (r->at < r->end && (*r->at == 'e' || *r->at == 'E')) {
 		r->at++;
-		bool is_below = take(r, '-');
+		bool is_below = take_char(r, '-');
 		if (!is_below)
-			take(r, '+');
-		struct bytes e = digits(r);
+			take_char(r, '+');
+		struct bytes e = read_digits(r);
 		if (e.len == 0 || e.len > 12)
 			return false;
 		for (size_t i = 0; i < e.len; i++)
@@ -249,7 +249,7 @@ static bool read_number(struct reader *r, struct value_buf *out)
 		if (is_below)
 			exponent = -exponent;
 	}
-	put_number(out, is_negative, parts, exponent);
+	put_json_number(out, is_negative, parts, exponent);
 	if (r->wants_doubles &&
 	    !is_double((struct bytes){from, (size_t)(r->at - from)},
 		       (struct bytes){out->data + len, out->len - len}))
@@ -258,10 +258,10 @@ static bool read_number(struct reader *r, struct value_buf *out)
 }
 
 /* -- objects and lists ----------------------------------------------------- */
-static bool read_value(struct reader *r, int depth, struct bytes *out);
+static bool read_json_value(struct reader *r, int depth, struct bytes *out);
 
 /* The text in quotes again, so that it cannot be taken for anything else. */
-static void put_text(struct value_buf *buf, struct bytes text)
+static void put_json_text(struct value_buf *buf, struct bytes text)
 {
 	char line[32];
 	int n = snprintf(line, sizeof line, "%zu\"", text.len);
@@ -295,7 +295,7 @@ static void put_object(struct reader *r, struct piece *last, size_t n,
 			r->is_twice = true;
 			continue;
 		}
-		put_text(buf, list[i]->name);
+		put_json_text(buf, list[i]->name);
 		value_buf_put(buf, ":", 1);
 		value_buf_put(buf, list[i]->text.data, list[i]->text.len);
 		value_buf_put(buf, ",", 1);
@@ -329,21 +329,21 @@ static bool read_many(struct reader *r, bool is_object, int depth,
 	char close = is_object ? '}' : ']';
 
 	r->at++;
-	blanks(r);
-	for (bool is_first = true; !take(r, close); is_first = false) {
+	skip_blanks(r);
+	for (bool is_first = true; !take_char(r, close); is_first = false) {
 		struct piece *p = arena_alloc(r->arena, sizeof *p);
 		*p = (struct piece){.next = last, .place = n};
-		if (!is_first && !take(r, ','))
+		if (!is_first && !take_char(r, ','))
 			return false;
-		blanks(r);
+		skip_blanks(r);
 		if (is_object) {
-			if (!read_text(r, &p->name))
+			if (!read_json_text(r, &p->name))
 				return false;
-			blanks(r);
-			if (!take(r, ':'))
+			skip_blanks(r);
+			if (!take_char(r, ':'))
 				return false;
 		}
-		if (!read_value(r, depth + 1, &p->text))
+		if (!read_json_value(r, depth + 1, &p->text))
 			return false;
 		last = p;
 		n++;
@@ -371,13 +371,13 @@ static bool read_word(struct reader *r, struct value_buf *buf)
 	return false;
 }
 
-static bool read_value(struct reader *r, int depth, struct bytes *out)
+static bool read_json_value(struct reader *r, int depth, struct bytes *out)
 {
 	struct value_buf buf = {0};
 	struct bytes text;
 	bool is_good = false;
 
-	blanks(r);
+	skip_blanks(r);
 	if (r->at < r->end && depth < JSON_DEPTH_MAX) {
 		switch (*r->at) {
 		case '{':
@@ -385,9 +385,9 @@ static bool read_value(struct reader *r, int depth, struct bytes *out)
 			is_good = read_many(r, *r->at == '{', depth, &buf);
 			break;
 		case '"':
-			is_good = read_text(r, &text);
+			is_good = read_json_text(r, &text);
 			if (is_good)
-				put_text(&buf, text);
+				put_json_text(&buf, text);
 			break;
 		case 't':
 		case 'f':
@@ -395,22 +395,23 @@ static bool read_value(struct reader *r, int depth, struct bytes *out)
 			is_good = read_word(r, &buf);
 			break;
 		default:
-			is_good = read_number(r, &buf);
+			is_good = read_json_number(r, &buf);
 		}
 	}
-	blanks(r);
+	skip_blanks(r);
 	if (is_good)
-		*out = keep(r, &buf);
+		*out = finish_text(r, &buf);
 	else
 		value_buf_free(&buf);
 	return is_good;
 }
 
-static bool read_all(struct reader *r, struct bytes text, struct bytes *out)
+static bool read_document(struct reader *r, struct bytes text,
+			  struct bytes *out)
 {
 	r->at = text.data;
 	r->end = text.len ? text.data + text.len : text.data;
-	return read_value(r, 0, out) && r->at == r->end;
+	return read_json_value(r, 0, out) && r->at == r->end;
 }
 
 bool json_canonical(struct bytes text, struct arena *arena, struct bytes *out)
@@ -418,7 +419,7 @@ bool json_canonical(struct bytes text, struct arena *arena, struct bytes *out)
 	struct reader r = {.arena = arena};
 	struct bytes b;
 
-	if (!read_all(&r, text, &b))
+	if (!read_document(&r, text, &b))
 		return false;
 	*out = b;
 	return true;
@@ -431,12 +432,12 @@ static bool read_alone(struct reader *r, struct bytes text)
 
 	arena_init(&arena, 4096);
 	r->arena = &arena;
-	bool is_good = read_all(r, text, &b);
+	bool is_good = read_document(r, text, &b);
 	arena_free(&arena);
 	return is_good;
 }
 
-bool json_is_kept(struct bytes text, const char **why)
+bool json_is_unchanged(struct bytes text, const char **why)
 {
 	struct reader r = {0};
 
@@ -447,7 +448,7 @@ bool json_is_kept(struct bytes text, const char **why)
 	return !*why;
 }
 
-bool json_is_kept_in_doubles(struct bytes text, const char **why)
+bool json_is_unchanged_in_doubles(struct bytes text, const char **why)
 {
 	struct reader r = {.wants_doubles = true};
 

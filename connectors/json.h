@@ -13,10 +13,10 @@ enum { JSON_DEPTH_MAX = 512 };
 
 /* Does a system that keeps the meaning only (jsonb) keep all of it? Not if a
  * name stands twice in one object, a text has \u0000, or it is no JSON. */
-bool json_is_kept(struct bytes text, const char **why);
+bool json_is_unchanged(struct bytes text, const char **why);
 /* Likewise of one that keeps numbers as integers of 64 bits and as doubles
  * (MySQL). */
-bool json_is_kept_in_doubles(struct bytes text, const char **why);
+bool json_is_unchanged_in_doubles(struct bytes text, const char **why);
 /* One text for all that mean the same: names sorted by their bytes, the last of
  * equal ones; numbers as digits, point and exponent of their value. Lends from
  * arena. False: it is no JSON. */

@@ -105,7 +105,7 @@ struct json_walk json_walk(struct bytes many)
 				  .is_object = many.data[0] == '{'};
 }
 
-static bool take_name(struct json_walk *w)
+static bool take_member_name(struct json_walk *w)
 {
 	return take_value(&w->rest, w->depth, &w->name) &&
 	       w->name.data[0] == '"' && text_scan_is(&w->rest, ':');
@@ -119,7 +119,7 @@ bool json_walk_next(struct json_walk *w)
 	if (text_scan_is(&w->rest, w->is_object ? '}' : ']'))
 		return false;
 	w->is_bad = (!is_first && !text_scan_is(&w->rest, ',')) ||
-		    (w->is_object && !take_name(w)) ||
+		    (w->is_object && !take_member_name(w)) ||
 		    !take_value(&w->rest, w->depth, &w->value);
 	return !w->is_bad;
 }

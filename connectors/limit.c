@@ -21,21 +21,21 @@
 
 enum { UINT64_DIGITS = 20 };
 
-static void range(struct limit *l, int64_t min, int64_t max)
+static void set_range(struct limit *l, int64_t min, int64_t max)
 {
 	l->has_range = true;
 	l->min = min;
 	l->max = max;
 }
 
-static void integers(struct limit *l, int bits, bool is_unsigned)
+static void set_integer_bits(struct limit *l, int bits, bool is_unsigned)
 {
 	int64_t top = bits == 64 ? INT64_MAX : (INT64_C(1) << (bits - 1)) - 1;
 
 	if (is_unsigned)
-		range(l, 0, bits == 64 ? INT64_MAX : 2 * top + 1);
+		set_range(l, 0, bits == 64 ? INT64_MAX : 2 * top + 1);
 	else
-		range(l, -top - 1, top);
+		set_range(l, -top - 1, top);
 }
 
 static void set_integer(struct limit *l)
@@ -49,15 +49,15 @@ static void set_integer(struct limit *l)
 	const struct native *n = &l->native;
 
 	if (n->kind == NATIVE_SQLITE) {
-		integers(l, 64, false);
+		set_integer_bits(l, 64, false);
 		return;
 	}
 	for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++)
 		if (native_is(n, sizes[i].names))
-			integers(l, sizes[i].bits, n->is_unsigned);
+			set_integer_bits(l, sizes[i].bits, n->is_unsigned);
 	/* And 0000, which is none of those in between. */
 	if (native_is(n, "year"))
-		range(l, 0, 2155);
+		set_range(l, 0, 2155);
 }
 
 /* What a whole number of 64 bits needs: decimal(20,0). */
@@ -125,7 +125,7 @@ static void set_float(struct limit *l)
 }
 
 /* -- texts ----------------------------------------------------------------- */
-static void length(struct limit *l, uint64_t most)
+static void set_length(struct limit *l, uint64_t most)
 {
 	l->has_length = true;
 	l->length = most;
@@ -160,7 +160,7 @@ static void set_size(struct limit *l)
 
 	for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++)
 		if (native_is(&l->native, sizes[i].names)) {
-			length(l, sizes[i].bytes);
+			set_length(l, sizes[i].bytes);
 			l->is_in_bytes = true;
 		}
 }
@@ -175,7 +175,7 @@ static void set_mariadb_text(struct limit *l)
 
 	set_size(l);
 	if (native_is(n, "char|varchar"))
-		length(l, n->first < 0 ? 1 : (uint64_t)n->first);
+		set_length(l, n->first < 0 ? 1 : (uint64_t)n->first);
 	l->loses_blanks = native_is(n, "char");
 	/* 'a' and 'a ' are one key unless the collation says NO PAD. */
 	l->folds_case = l->is_key && !is_binary;
@@ -198,10 +198,10 @@ static void set_text(struct limit *l)
 	if (n->kind != NATIVE_POSTGRES)
 		return;
 	if (native_is(n, "character varying") && n->first >= 0)
-		length(l, (uint64_t)n->first);
+		set_length(l, (uint64_t)n->first);
 	/* It fills texts up with blanks, which are no part of them. */
 	if (native_is(n, "character")) {
-		length(l, n->first < 0 ? 1 : (uint64_t)n->first);
+		set_length(l, n->first < 0 ? 1 : (uint64_t)n->first);
 		l->loses_blanks = true;
 	}
 }
@@ -214,7 +214,7 @@ static void set_labels(struct limit *l)
 			  !native_has_label(&l->native, (struct bytes){0});
 }
 
-static void set_bytes(struct limit *l)
+static void limit_bytes(struct limit *l)
 {
 	const struct native *n = &l->native;
 
@@ -222,10 +222,10 @@ static void set_bytes(struct limit *l)
 		return;
 	set_size(l);
 	if (native_is(n, "binary|varbinary"))
-		length(l, n->first < 0 ? 1 : (uint64_t)n->first);
+		set_length(l, n->first < 0 ? 1 : (uint64_t)n->first);
 	l->is_exact = native_is(n, "binary|vector");
 	if (native_is(n, "vector") && n->first > 0)
-		length(l, (uint64_t)n->first * sizeof(float));
+		set_length(l, (uint64_t)n->first * sizeof(float));
 }
 
 static void set_bits(struct limit *l)
@@ -235,7 +235,7 @@ static void set_bits(struct limit *l)
 
 	if (n->kind == NATIVE_SQLITE || (!is_fixed && n->first < 0))
 		return;
-	length(l, n->first < 0 ? 1 : (uint64_t)n->first);
+	set_length(l, n->first < 0 ? 1 : (uint64_t)n->first);
 	l->is_exact = is_fixed;
 }
 
@@ -264,22 +264,23 @@ static void set_moment(struct limit *l)
 		set_digits(l);
 	if (l->type == VALUE_TIME) {
 		if (kind == NATIVE_MARIADB)
-			range(l, -(MY_TIME_MAX), MY_TIME_MAX);
+			set_range(l, -(MY_TIME_MAX), MY_TIME_MAX);
 		else if (kind == NATIVE_POSTGRES &&
 			 !native_is(&l->native, "interval"))
-			range(l, 0, DAY);
+			set_range(l, 0, DAY);
 	} else if (kind == NATIVE_POSTGRES) {
 		if (l->type == VALUE_DATE)
-			range(l, PG_DAY_MIN, PG_DAY_MAX);
+			set_range(l, PG_DAY_MIN, PG_DAY_MAX);
 		else
-			range(l, PG_DAY_MIN * DAY, INT64_MAX - 1);
+			set_range(l, PG_DAY_MIN * DAY, INT64_MAX - 1);
 	} else if (kind == NATIVE_MARIADB) {
 		if (l->type == VALUE_DATE)
-			range(l, MY_DAY_MIN, MY_DAY_MAX);
+			set_range(l, MY_DAY_MIN, MY_DAY_MAX);
 		else if (native_is(&l->native, "timestamp"))
-			range(l, MY_STAMP_MIN, MY_STAMP_MAX);
+			set_range(l, MY_STAMP_MIN, MY_STAMP_MAX);
 		else
-			range(l, MY_DAY_MIN * DAY, (MY_DAY_MAX + 1) * DAY - 1);
+			set_range(l, MY_DAY_MIN * DAY,
+				  (MY_DAY_MAX + 1) * DAY - 1);
 	}
 }
 
@@ -360,7 +361,7 @@ bool limit_of(const struct native *native, enum value_type type, bool is_key,
 			set_labels(&l);
 		break;
 	case VALUE_BYTES:
-		set_bytes(&l);
+		limit_bytes(&l);
 		break;
 	case VALUE_DATE:
 	case VALUE_TIME:

@@ -9,7 +9,7 @@
 #include "connectors/text.h"
 #include "proto/calendar.h"
 
-static int refuse(struct err *e, const char *text)
+static int refuse_value(struct err *e, const char *text)
 {
 	return err_set(e, ERR_DATA, "%s", text);
 }
@@ -38,13 +38,13 @@ static int check_float(const struct limit *l, double d, bool is_lossy,
 		       struct err *e)
 {
 	if (l->is_narrow && !is_lossy && !isnan(d) && (double)(float)d != d)
-		return refuse(e, "a number that 32 bits do not hold");
+		return refuse_value(e, "a number that 32 bits do not hold");
 	if (isnan(d) && !l->has_nan)
-		return refuse(e, "the system has no NaN");
+		return refuse_value(e, "the system has no NaN");
 	if (isinf(d) && !l->has_infinity)
-		return refuse(e, "the system has no infinity");
+		return refuse_value(e, "the system has no infinity");
 	if (d == 0 && signbit(d) && !l->has_negative_zero)
-		return refuse(e, "the system has no -0.0");
+		return refuse_value(e, "the system has no -0.0");
 	if (!l->has_scale)
 		return 0;
 	bool is_f32 = l->is_narrow || l->type == VALUE_F32;
@@ -116,11 +116,12 @@ static int check_decimal(const struct limit *l, struct bytes text,
 	uint8_t last = text.len ? text.data[text.len - 1] : '0';
 
 	if (last == 'N')
-		return l->has_nan ? 0 : refuse(e, "the column holds no NaN");
+		return l->has_nan ? 0
+				  : refuse_value(e, "the column holds no NaN");
 	if (last == 'y')
 		return l->has_infinity ? 0
-				       : refuse(e, "the column holds no "
-						   "infinity");
+				       : refuse_value(e, "the column holds no "
+							 "infinity");
 	struct digits d = digits_of(text);
 	/* Whole numbers it has as such. */
 	if (l->digits && d.whole + scale_used(text, d.scale) > l->digits &&
@@ -130,9 +131,10 @@ static int check_decimal(const struct limit *l, struct bytes text,
 			       "number; declare the column as TEXT",
 			       l->digits);
 	if (l->digits && d.whole > INT64_DIGITS)
-		return refuse(e, "a number beyond what SQLite keeps as it is");
+		return refuse_value(
+			e, "a number beyond what SQLite keeps as it is");
 	if (d.is_negative && !l->has_negative)
-		return refuse(e, "the column holds no negative numbers");
+		return refuse_value(e, "the column holds no negative numbers");
 	if (!l->has_scale)
 		return 0;
 	if (d.whole > l->whole && d.whole)
@@ -223,7 +225,7 @@ static int check_label(const struct limit *l, struct bytes label, struct err *e)
 		return 0;
 	if (!l->has_labels || native_has_label(&l->native, label))
 		return check_charset(l, label, e);
-	return refuse(e, "a label that the column does not have");
+	return refuse_value(e, "a label that the column does not have");
 }
 
 static int check_text(const struct limit *l, struct bytes text, bool is_lossy,
@@ -236,8 +238,8 @@ static int check_text(const struct limit *l, struct bytes text, bool is_lossy,
 		return check_label(l, text, e);
 
 	if (text.len && !l->has_nul && memchr(text.data, 0, text.len))
-		return refuse(e, "a text with a NUL character, which the "
-				 "system does not hold");
+		return refuse_value(e, "a text with a NUL character, which the "
+				       "system does not hold");
 	int rc = check_charset(l, text, e);
 	if (rc == 0)
 		rc = check_length(l, n, l->is_in_bytes ? "bytes" : "characters",
@@ -273,8 +275,9 @@ static int check_json(const struct limit *l, struct bytes text, struct err *e)
 	const char *why = NULL;
 	int rc = check_charset(l, text, e);
 
-	if (rc || ((!l->is_object_once || json_is_kept(text, &why)) &&
-		   (!l->is_in_doubles || json_is_kept_in_doubles(text, &why))))
+	if (rc ||
+	    ((!l->is_object_once || json_is_unchanged(text, &why)) &&
+	     (!l->is_in_doubles || json_is_unchanged_in_doubles(text, &why))))
 		return rc;
 	return err_set(e, ERR_DATA, "%.60s would change it: %s", l->native.text,
 		       why);
@@ -302,8 +305,8 @@ static int check_moment(const struct limit *l, int64_t n, bool is_lossy,
 
 	if (is_infinite)
 		return l->has_infinity ? 0
-				       : refuse(e, "the system has no "
-						   "infinite dates");
+				       : refuse_value(e, "the system has no "
+							 "infinite dates");
 	if (l->has_range && (n < l->min || n > l->max))
 		return err_set(e, ERR_DATA,
 			       "beyond the first or last %s of "

@@ -28,7 +28,7 @@ worse(struct answer *a, enum limit_fit fit, const char *fmt, ...)
 
 /* What nothing but chance keeps from happening is looked at value by value;
  * what a declaration promises is known before. */
-static enum limit_fit change(const struct limit *from)
+static enum limit_fit fit_of_change(const struct limit *from)
 {
 	return from->is_declared ? LIMIT_CHANGES : LIMIT_SOME;
 }
@@ -55,7 +55,7 @@ static void compare_numbers(const struct limit *from, const struct limit *into,
 		worse(a, LIMIT_SOME, "it holds whole numbers up to %" PRIu64,
 		      into->max_u64);
 	if (into->is_narrow && !from->is_narrow)
-		worse(a, change(from), "it rounds to 32 bits");
+		worse(a, fit_of_change(from), "it rounds to 32 bits");
 	if (from->has_nan && !into->has_nan)
 		worse(a, LIMIT_RARE, "it holds no NaN");
 	if (from->has_infinity && !into->has_infinity)
@@ -80,7 +80,7 @@ static void compare_scale(const struct limit *from, const struct limit *into,
 		return;
 	}
 	if (from->scale > into->scale)
-		worse(a, change(from),
+		worse(a, fit_of_change(from),
 		      "it rounds to %d digits behind the point", into->scale);
 	if (from->whole > into->whole)
 		worse(a, LIMIT_SOME, "it holds %d digits before the point",
@@ -138,8 +138,9 @@ static void compare_length(const struct limit *from, const struct limit *into,
 	if (!into->is_exact || is_same)
 		return;
 	if (into->type == VALUE_TEXT)
-		worse(a, change(from), "it pads with blanks to %" PRIu64 " %s",
-		      into->length, unit);
+		worse(a, fit_of_change(from),
+		      "it pads with blanks to %" PRIu64 " %s", into->length,
+		      unit);
 	else
 		worse(a, LIMIT_SOME, "it holds exactly %" PRIu64 " %s",
 		      into->length, unit);
@@ -195,7 +196,7 @@ static void compare_texts(const struct limit *from, const struct limit *into,
 		      "is refused",
 		      into->native.collation);
 	if (into->loses_blanks && ends_in_blanks)
-		worse(a, change(from),
+		worse(a, fit_of_change(from),
 		      "it loses the blanks at the end that "
 		      "the other side pads with");
 	else if (into->loses_blanks && !from->loses_blanks)
@@ -208,7 +209,8 @@ static void compare_moments(const struct limit *from, const struct limit *into,
 	if (from->type != VALUE_INTERVAL)
 		compare_numbers(from, into, a);
 	if (into->second_digits < from->second_digits)
-		worse(a, change(from), "it rounds to %d digits of a second",
+		worse(a, fit_of_change(from),
+		      "it rounds to %d digits of a second",
 		      into->second_digits);
 	bool is_cut = (into->is_whole_years && !from->is_whole_years) ||
 		      (into->is_without_days && !from->is_without_days) ||
@@ -216,7 +218,8 @@ static void compare_moments(const struct limit *from, const struct limit *into,
 		      (into->unit_us > 1 && from->unit_us &&
 		       from->unit_us < into->unit_us);
 	if (is_cut)
-		worse(a, change(from), "it leaves out fields of an interval");
+		worse(a, fit_of_change(from),
+		      "it leaves out fields of an interval");
 }
 
 /* A type that is written as a text needs room for it. */

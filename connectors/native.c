@@ -120,7 +120,7 @@ static const char *parse_bracket(struct native *n, const char *at)
 	return at ? at + 1 : end;
 }
 
-static char small(char c)
+static char small_letter(char c)
 {
 	return (char)(c >= 'A' && c <= 'Z' ? c + 'a' - 'A' : c);
 }
@@ -130,7 +130,7 @@ static void add_base(struct native *n, const char *from, const char *to)
 	size_t len = strlen(n->base);
 
 	for (; from < to && len < sizeof n->base - 1; from++)
-		n->base[len++] = small(*from);
+		n->base[len++] = small_letter(*from);
 	while (len && n->base[len - 1] == ' ')
 		len--;
 	n->base[len] = '\0';

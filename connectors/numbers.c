@@ -99,7 +99,7 @@ bool numbers_is_own(const struct numbers *n, uint64_t next)
 }
 
 /* What is never passed over: it is for the application alone. */
-static uint64_t kept(const struct numbers *n)
+static uint64_t application_share(const struct numbers *n)
 {
 	return n->max - (n->max - n->top) / KEPT;
 }
@@ -114,7 +114,7 @@ static uint64_t own_from(const struct numbers *n, uint64_t range, uint64_t size)
 {
 	while (range % n->step != n->first % n->step)
 		range++;
-	return range * size < kept(n) ? range * size + 1 : 0;
+	return range * size < application_share(n) ? range * size + 1 : 0;
 }
 
 uint64_t numbers_high(const struct numbers *n)
@@ -124,14 +124,15 @@ uint64_t numbers_high(const struct numbers *n)
 	if (has_grid(n))
 		return own_from(n, n->top / GRID, GRID);
 	/* Half of what is up there stays for passing over. */
-	if (n->step > MANY && n->step * block > (kept(n) - n->top) / 2)
-		block = (kept(n) - n->top) / 2 / n->step;
+	if (n->step > MANY &&
+	    n->step * block > (application_share(n) - n->top) / 2)
+		block = (application_share(n) - n->top) / 2 / n->step;
 	return n->top + n->first % n->step * block + 1;
 }
 
 bool numbers_is_high(const struct numbers *n, uint64_t next)
 {
-	return next >= n->top && next < kept(n);
+	return next >= n->top && next < application_share(n);
 }
 
 /* Half of a range is for the time in which nobody can look. */

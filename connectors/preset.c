@@ -25,7 +25,7 @@ static bool is_numeric(enum value_type type)
 
 /* The length of a quoted text with its quotes; 0: it is none that every system
  * reads alike. */
-static size_t quoted(const char *s)
+static size_t quoted_length(const char *s)
 {
 	size_t i = 1;
 
@@ -49,7 +49,7 @@ static bool is_cast(const char *s)
 bool preset_literal(const struct connector_column *c, char *buf, size_t cap)
 {
 	const char *s = c->preset;
-	size_t len = quoted(s);
+	size_t len = quoted_length(s);
 	bool is_text = len > 0;
 
 	if (is_text && is_numeric(c->type) && is_number(s + 1, len - 2)) {

@@ -120,7 +120,7 @@ bool references_is_same(const struct connector_table *a,
 }
 
 /* As deep as tables refer to each other, at most once to each. */
-static void visit(struct ordering *o, size_t table)
+static void visit_table(struct ordering *o, size_t table)
 {
 	if (o->is_seen[table])
 		return;
@@ -131,7 +131,7 @@ static void visit(struct ordering *o, size_t table)
 			continue;
 		for (size_t j = 0; j < o->n_tables; j++)
 			if (references_is_same(r->parent, &o->tables[j]))
-				visit(o, j);
+				visit_table(o, j);
 	}
 	o->out[o->n++] = table;
 }
@@ -147,18 +147,19 @@ void references_order(const struct references *r,
 			     .out = out};
 
 	for (size_t i = 0; i < n; i++)
-		visit(&o, i);
+		visit_table(&o, i);
 	free(o.is_seen);
 }
 
-static bool needs(const struct references *r, const struct connector_table *of,
-		  const struct connector_table *parent, size_t depth)
+static bool table_needs(const struct references *r,
+			const struct connector_table *of,
+			const struct connector_table *parent, size_t depth)
 {
 	for (size_t i = 0; i < r->n && depth; i++)
 		if (r->list[i].child == of && r->list[i].parent &&
 		    r->list[i].parent != of &&
 		    (r->list[i].parent == parent ||
-		     needs(r, r->list[i].parent, parent, depth - 1)))
+		     table_needs(r, r->list[i].parent, parent, depth - 1)))
 			return true;
 	return false;
 }
@@ -171,7 +172,7 @@ void references_ask(struct references *r, const struct connector_table *tables,
 
 	for (size_t i = 0; i < n; i++) {
 		if (&tables[i] == of || !trigger_asks(&tables[i], body) ||
-		    needs(r, of, &tables[i], DEPTH))
+		    table_needs(r, of, &tables[i], DEPTH))
 			continue;
 		struct reference *k = references_add(r);
 		k->child = &tables[i];
@@ -180,7 +181,7 @@ void references_ask(struct references *r, const struct connector_table *tables,
 }
 
 /* -- facts ----------------------------------------------------------------- */
-static void put(char *out, size_t cap, unsigned n)
+static void put_fact_number(char *out, size_t cap, unsigned n)
 {
 	size_t len = strlen(out);
 
@@ -192,18 +193,19 @@ const char *reference_fact_text(const struct reference_fact *f,
 {
 	char text[REFS_COLUMNS * 24 + 64] = "";
 
-	put(text, sizeof text, f->child_id);
-	put(text, sizeof text, f->parent_id);
-	put(text, sizeof text, f->on_delete);
-	put(text, sizeof text, f->on_update);
+	put_fact_number(text, sizeof text, f->child_id);
+	put_fact_number(text, sizeof text, f->parent_id);
+	put_fact_number(text, sizeof text, f->on_delete);
+	put_fact_number(text, sizeof text, f->on_update);
 	for (size_t i = 0; i < f->n; i++) {
-		put(text, sizeof text, f->fields[i]);
-		put(text, sizeof text, f->parent_fields[i]);
+		put_fact_number(text, sizeof text, f->fields[i]);
+		put_fact_number(text, sizeof text, f->parent_fields[i]);
 	}
 	return arena_strdup(arena, text);
 }
 
-static bool get(const char **at, unsigned long max, unsigned long *out)
+static bool get_fact_number(const char **at, unsigned long max,
+			    unsigned long *out)
 {
 	char *end;
 
@@ -219,15 +221,17 @@ bool reference_fact_read(const char *text, struct reference_fact *out)
 
 	*out = (struct reference_fact){0};
 	for (int i = 0; i < 4; i++)
-		if (!get(&text, i < 2 ? UINT32_MAX : REFERENCE__N - 1,
-			 &head[i]))
+		if (!get_fact_number(&text,
+				     i < 2 ? UINT32_MAX : REFERENCE__N - 1,
+				     &head[i]))
 			return false;
 	out->child_id = (uint32_t)head[0];
 	out->parent_id = (uint32_t)head[1];
 	out->on_delete = (enum reference_action)head[2];
 	out->on_update = (enum reference_action)head[3];
 	for (; *text && out->n < REFS_COLUMNS; out->n++) {
-		if (!get(&text, UINT32_MAX, &a) || !get(&text, UINT32_MAX, &b))
+		if (!get_fact_number(&text, UINT32_MAX, &a) ||
+		    !get_fact_number(&text, UINT32_MAX, &b))
 			return false;
 		out->fields[out->n] = (uint32_t)a;
 		out->parent_fields[out->n] = (uint32_t)b;
@@ -320,7 +324,8 @@ static void say_actions(const struct reference *r, char *out, size_t cap)
 }
 
 /* Nobody could do the same: what it refers to is not synced. */
-static void refuse(const struct reference *r, struct connector_findings *out)
+static void refuse_reference(const struct reference *r,
+			     struct connector_findings *out)
 {
 	const char *repair = NULL;
 	char what[64], text[1024];
@@ -336,7 +341,7 @@ static void refuse(const struct reference *r, struct connector_findings *out)
 		       "itself; behind the repair a row there can only be "
 		       "deleted when none refers to it",
 		       r->name, what, r->parent_name);
-	connector_find_mark(out, FINDING_CHOICE);
+	connector_find_label(out, FINDING_CHOICE);
 	out->list[out->n - 1].lacks = arena_strdup(out->arena, r->parent_name);
 }
 
@@ -348,7 +353,7 @@ static void check_actions(const struct reference *r, bool is_hidden,
 
 	if (is_hidden && changes_rows(r) && r->child->side->is_source) {
 		if (!fact) {
-			refuse(r, out);
+			refuse_reference(r, out);
 			return;
 		}
 		connector_find(out, true, r->child->side->table, NULL, "%s",

@@ -134,7 +134,7 @@ static void look_at_row(struct refs *r, const struct refs_ask *ask,
 }
 
 /* -- what is not there ----------------------------------------------------- */
-static int by_name(const void *a, const void *b)
+static int by_tie_name(const void *a, const void *b)
 {
 	const struct tie *x = a, *y = b;
 
@@ -150,7 +150,7 @@ static int by_row(const void *a, const void *b)
 	return (x->row > y->row) - (x->row < y->row);
 }
 
-static void sort(struct ties *t, int (*order)(const void *, const void *))
+static void sort_ties(struct ties *t, int (*order)(const void *, const void *))
 {
 	if (t->n)
 		qsort(t->list, t->n, sizeof *t->list, order);
@@ -164,7 +164,7 @@ struct looking {
 	struct ties ties; /* rows that refer by a key, by what they refer to */
 };
 
-static void refer(struct looking *l, const struct refs_key *key)
+static void tie_referrers(struct looking *l, const struct refs_key *key)
 {
 	l->ties.n = 0;
 	for (size_t i = 0; i < l->n; i++) {
@@ -176,14 +176,14 @@ static void refer(struct looking *l, const struct refs_key *key)
 		if (name)
 			tie_add(&l->ties, &(struct tie){name, i, key});
 	}
-	sort(&l->ties, by_name);
+	sort_ties(&l->ties, by_tie_name);
 }
 
 /* Changes of one row keep their order, and wait with the first that does. */
 static const struct refs_key behind;
 
-static void touch(struct ties *keys, size_t row, const struct change *c,
-		  struct bytes key)
+static void touch_key(struct ties *keys, size_t row, const struct change *c,
+		      struct bytes key)
 {
 	uint64_t table = digest64(&c->table_id, sizeof c->table_id);
 
@@ -193,16 +193,16 @@ static void touch(struct ties *keys, size_t row, const struct change *c,
 					    .row = row});
 }
 
-static void follow(const struct looking *l, size_t first)
+static void follow_keys(const struct looking *l, size_t first)
 {
 	struct ties keys = {0};
 
 	for (size_t i = 0; i < l->n; i++) {
 		const struct change *c = &l->rows[i].change;
-		touch(&keys, i, c, c->key);
-		touch(&keys, i, c, change_other_key(c));
+		touch_key(&keys, i, c, c->key);
+		touch_key(&keys, i, c, change_other_key(c));
 	}
-	sort(&keys, by_name);
+	sort_ties(&keys, by_tie_name);
 	for (size_t i = 1; i < keys.n; i++) {
 		const struct tie *last = &keys.list[i - 1];
 		uint64_t name =
@@ -212,7 +212,7 @@ static void follow(const struct looking *l, size_t first)
 		refs_brings(l->r, first + last->row, name);
 		refs_needs(l->r, first + keys.list[i].row, name, &behind);
 	}
-	sort(&l->r->brings, by_row);
+	sort_ties(&l->r->brings, by_row);
 	free(keys.list);
 }
 
@@ -334,7 +334,7 @@ static int look_at_value(struct looking *l, size_t i, size_t first,
 		if (giver)
 			refs_brings(l->r, first + (size_t)(giver - l->rows),
 				    value);
-		sort(&l->r->brings, by_row);
+		sort_ties(&l->r->brings, by_row);
 	}
 	value_buf_free(&buf);
 	return error;
@@ -371,11 +371,11 @@ int refs_look(struct refs *r, const struct refs_ask *ask,
 
 	for (size_t i = 0; i < n; i++)
 		look_at_row(r, ask, &rows[i]);
-	follow(&l, first);
+	follow_keys(&l, first);
 	for (size_t i = 0; i < ask->n_keys && !error; i++) {
 		if (!ask->keys[i].parent)
 			continue;
-		refer(&l, &ask->keys[i]);
+		tie_referrers(&l, &ask->keys[i]);
 		error = look_at_key(&l, &ask->keys[i], first, e);
 	}
 	for (size_t i = 0; i < n && !error; i++)
@@ -414,7 +414,7 @@ static size_t find_name(const struct ties *t, uint64_t name)
 	return low;
 }
 
-static size_t find_row(const struct ties *t, size_t row)
+static size_t find_tie_of_row(const struct ties *t, size_t row)
 {
 	size_t low = 0, high = t->n;
 
@@ -446,7 +446,7 @@ static void take_back(struct solving *s, size_t row)
 {
 	const struct ties *by_row = &s->r->brings;
 
-	for (size_t i = find_row(by_row, row);
+	for (size_t i = find_tie_of_row(by_row, row);
 	     i < by_row->n && by_row->list[i].row == row; i++) {
 		uint64_t name = by_row->list[i].name;
 		if (--s->n_good[find_name(&s->brings, name)] > 0)
@@ -476,7 +476,7 @@ static size_t next_parent(const struct solving *s, size_t row)
 {
 	const struct ties *needs = &s->r->needs;
 
-	for (size_t i = find_row(needs, row);
+	for (size_t i = find_tie_of_row(needs, row);
 	     i < needs->n && needs->list[i].row == row; i++) {
 		uint64_t name = needs->list[i].name;
 		size_t open = row;
@@ -519,7 +519,7 @@ static size_t put_in_order(struct solving *s, size_t *out)
 	return n;
 }
 
-static struct ties copy(const struct ties *t)
+static struct ties copy_ties(const struct ties *t)
 {
 	struct ties out = {0};
 
@@ -528,17 +528,17 @@ static struct ties copy(const struct ties *t)
 	out.list = mem_grow(NULL, t->n * sizeof *t->list);
 	memcpy(out.list, t->list, t->n * sizeof *t->list);
 	out.n = out.cap = t->n;
-	sort(&out, by_name);
+	sort_ties(&out, by_tie_name);
 	return out;
 }
 
 size_t refs_ready(struct refs *r, size_t *out)
 {
-	sort(&r->needs, by_row);
+	sort_ties(&r->needs, by_row);
 	struct solving s = {
 		.r = r,
-		.brings = copy(&r->brings),
-		.needs = copy(&r->needs),
+		.brings = copy_ties(&r->brings),
+		.needs = copy_ties(&r->needs),
 		.n_good = mem_zero(r->brings.n + 1, sizeof(size_t)),
 		.stack = mem_zero(r->n + 1, sizeof(size_t)),
 		.state = mem_zero(r->n + 1, 1),

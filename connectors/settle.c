@@ -28,7 +28,7 @@ static bool is_same_row(const struct settling *x, size_t a, size_t b)
 	return c->table_id == d->table_id && bytes_compare(c->key, d->key) == 0;
 }
 
-static void done(struct settling *x, size_t row)
+static void note_done(struct settling *x, size_t row)
 {
 	bonds_done(x->bonds, row);
 	for (size_t i = 0; x->has_yielded && i < x->n; i++)
@@ -37,7 +37,8 @@ static void done(struct settling *x, size_t row)
 }
 
 /* Above 0: it has to wait. */
-static int write(struct settling *x, size_t row, bool is_last, struct err *e)
+static int settle_row(struct settling *x, size_t row, bool is_last,
+		      struct err *e)
 {
 	if (!is_last && bonds_block(x->bonds, row))
 		return SETTLE_WAITS;
@@ -45,12 +46,12 @@ static int write(struct settling *x, size_t row, bool is_last, struct err *e)
 	int rc = x->s->write(x->s->ctx, row, is_last, e);
 	x->rows[row].wants_value = rc == SETTLE_WANTS_VALUE;
 	if (rc == 0)
-		done(x, row);
+		note_done(x, row);
 	return rc;
 }
 
 /* A few rows are looked at to their end, however slow the target is. */
-static bool is_enough(const struct settling *x)
+static bool has_settled_enough(const struct settling *x)
 {
 	enum { FEW_ROWS = 32 };
 
@@ -60,7 +61,7 @@ static bool is_enough(const struct settling *x)
 
 /* Rows that nothing in front of them holds back, from i on: how many are
  * written. */
-static int run(struct settling *x, size_t i, size_t *n, struct err *e)
+static int settle_run(struct settling *x, size_t i, size_t *n, struct err *e)
 {
 	if (x->free_end < i)
 		x->free_end = i;
@@ -101,7 +102,7 @@ static int next_pass(struct settling *x, struct err *e)
 	turn_round(x);
 	for (size_t i = 0; i < x->n;) {
 		size_t row = x->waiting[i];
-		int rc = write(x, row, false, e);
+		int rc = settle_row(x, row, false, e);
 		if (rc < 0)
 			return rc;
 		if (rc == 0)
@@ -120,7 +121,7 @@ static bool does_insert(const struct apply_row *row)
 
 /* 1: rows that refer to each other are written together. One that wants a value
  * is not among them: it would be refused there, before anybody has yielded. */
-static int join(struct settling *x, struct err *e)
+static int join_waiting(struct settling *x, struct err *e)
 {
 	size_t *rows = mem_zero(x->n + 1, sizeof *rows);
 	size_t n = 0, left = 0;
@@ -134,7 +135,7 @@ static int join(struct settling *x, struct err *e)
 	if (n > 1)
 		rc = x->s->join(x->s->ctx, rows, n, e);
 	for (size_t i = 0; i < n && rc == 1; i++)
-		done(x, rows[i]);
+		note_done(x, rows[i]);
 	for (size_t i = 0, at = 0; i < x->n && rc == 1; i++)
 		if (at < n && x->waiting[i] == rows[at])
 			at++;
@@ -154,18 +155,18 @@ static int first_pass(struct settling *x, struct err *e)
 	size_t i = 0, n, crowd = CROWD;
 	int rc = 0;
 
-	while (i < x->s->g->n && rc >= 0 && !is_enough(x)) {
-		rc = run(x, i, &n, e);
+	while (i < x->s->g->n && rc >= 0 && !has_settled_enough(x)) {
+		rc = settle_run(x, i, &n, e);
 		i += rc ? 0 : n;
 		if (rc || i == x->s->g->n)
 			break;
-		rc = write(x, i, false, e);
+		rc = settle_row(x, i, false, e);
 		if (rc > 0)
 			x->waiting[x->n++] = i;
 		i++;
 		if (rc > 0 && x->n == crowd) {
 			crowd *= 2;
-			rc = join(x, e);
+			rc = join_waiting(x, e);
 		}
 	}
 	return rc < 0 ? rc : 0;
@@ -177,7 +178,7 @@ static bool is_over(const struct settling *x)
 {
 	enum { TRIES_A_ROW = 4, TRIES_LEAST = 256 };
 
-	return x->n == 0 || is_enough(x) ||
+	return x->n == 0 || has_settled_enough(x) ||
 	       x->n_tries > TRIES_A_ROW * x->s->g->n + TRIES_LEAST;
 }
 
@@ -188,7 +189,7 @@ static int all_passes(struct settling *x, struct err *e)
 	while (rc > 0 && !is_over(x)) {
 		rc = next_pass(x, e);
 		if (rc == 0)
-			rc = join(x, e);
+			rc = join_waiting(x, e);
 	}
 	return rc < 0 ? rc : 0;
 }
@@ -203,7 +204,7 @@ static bool is_wanted(const struct settling *x, uint32_t table_id)
 }
 
 /* 1: some rows have let go of values that others may want. */
-static int yield(struct settling *x, struct err *e)
+static int yield_waiting(struct settling *x, struct err *e)
 {
 	bool has_any = false;
 
@@ -222,13 +223,13 @@ static int yield(struct settling *x, struct err *e)
 
 /* Bonds give way last: out of its order a row may take others along. What is
  * written behind one exchange may stand in the way of the next. */
-static int untie(struct settling *x, struct err *e)
+static int untie_waiting(struct settling *x, struct err *e)
 {
 	for (int n_loose = 0;;) {
 		int rc = all_passes(x, e);
 		if (rc || is_over(x))
 			return rc;
-		rc = yield(x, e);
+		rc = yield_waiting(x, e);
 		if (rc < 0 || (rc == 0 && n_loose++ == BONDS_LOOSE))
 			return rc;
 		if (rc == 0)
@@ -246,13 +247,13 @@ int settle_rows(const struct settle *s, struct err *e)
 	int rc = first_pass(&x, e);
 
 	if (rc == 0)
-		rc = untie(&x, e);
-	if (is_enough(&x))
+		rc = untie_waiting(&x, e);
+	if (has_settled_enough(&x))
 		x.n = 0;
 	if (x.n > 1 && x.waiting[0] > x.waiting[1])
 		turn_round(&x);
 	for (size_t i = 0; rc == 0 && i < x.n; i++)
-		rc = write(&x, x.waiting[i], true, e);
+		rc = settle_row(&x, x.waiting[i], true, e);
 	bonds_free(x.bonds);
 	free(x.waiting);
 	free(x.rows);

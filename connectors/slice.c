@@ -79,8 +79,8 @@ struct gap {
 	size_t at, n_more;
 	struct arena *arena;
 };
-static void *spread(const struct gap *g, const void *list, size_t n,
-		    size_t each)
+static void *spread_list(const struct gap *g, const void *list, size_t n,
+			 size_t each)
 {
 	uint8_t *out = arena_alloc(g->arena, (n + g->n_more) * each);
 
@@ -104,7 +104,7 @@ static Synod__Definition__Field *field_of(const Synod__Definition__Constant *c,
 	return f;
 }
 
-static void widen(struct connector_table *ct, struct arena *arena)
+static void widen_table(struct connector_table *ct, struct arena *arena)
 {
 	Synod__Definition__Table *t = arena_copy(arena, ct->table, sizeof *t);
 	Synod__Definition__Side *s = arena_copy(arena, ct->side, sizeof *s);
@@ -112,9 +112,10 @@ static void widen(struct connector_table *ct, struct arena *arena)
 
 	while (gap.at < t->n_fields && t->fields[gap.at]->is_key)
 		gap.at++;
-	t->fields = spread(&gap, t->fields, t->n_fields, sizeof t->fields[0]);
-	s->columns =
-		spread(&gap, s->columns, s->n_columns, sizeof s->columns[0]);
+	t->fields =
+		spread_list(&gap, t->fields, t->n_fields, sizeof t->fields[0]);
+	s->columns = spread_list(&gap, s->columns, s->n_columns,
+				 sizeof s->columns[0]);
 	for (size_t i = 0; i < s->n_constants; i++) {
 		t->fields[gap.at + i] = field_of(s->constants[i], arena);
 		s->columns[gap.at + i] = s->constants[i]->column;
@@ -137,7 +138,7 @@ const struct connector_table *slice_widen(const struct connector_table *tables,
 			continue;
 		if (!out)
 			out = arena_copy(arena, tables, n * sizeof *tables);
-		widen(&out[i], arena);
+		widen_table(&out[i], arena);
 	}
 	return out ? out : tables;
 }
@@ -195,7 +196,7 @@ void slice_widen_row(const struct connector_table *wide, struct apply_row *row,
 		return;
 	const struct gap gap = {place_of(s), s->n_constants, arena};
 	struct value *values =
-		spread(&gap, row->values, c->n_values, sizeof *values);
+		spread_list(&gap, row->values, c->n_values, sizeof *values);
 	for (size_t i = 0; i < s->n_constants; i++)
 		values[gap.at + i] = slice_value(s->constants[i]);
 	row->values = values;
@@ -209,8 +210,9 @@ static bool ends_with(struct bytes b, struct bytes end)
 			     end) == 0;
 }
 
-static void narrow(const Synod__Definition__Side *s, const struct change *c,
-		   struct arena *arena, struct value_buf *out)
+static void narrow_change(const Synod__Definition__Side *s,
+			  const struct change *c, struct arena *arena,
+			  struct value_buf *out)
 {
 	const struct bytes end = add_constants(s, (struct bytes){0}, arena);
 	struct value *values =
@@ -240,7 +242,7 @@ void slice_narrow_change(const struct connector_table *wide,
 	if (wide->side->n_constants == 0 || change->len == 0)
 		return;
 	if (change_decode((struct bytes){change->data, change->len}, &c) == 0)
-		narrow(wide->side, &c, arena, &out);
+		narrow_change(wide->side, &c, arena, &out);
 	value_buf_free(change);
 	*change = out;
 }

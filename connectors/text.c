@@ -117,7 +117,7 @@ static bool is_float(struct bytes text, bool *is_zero)
 }
 
 /* A number that is too large or too small for its type is not rounded away. */
-static int read_float(struct bytes text, bool is_f32, double *out)
+static int read_float_text(struct bytes text, bool is_f32, double *out)
 {
 	char copy[FLOAT_TEXT_MAX + 1];
 	bool is_zero;
@@ -140,7 +140,7 @@ static int read_float(struct bytes text, bool is_f32, double *out)
 int text_read_f32(struct bytes text, float *out)
 {
 	double d;
-	int rc = read_float(text, true, &d);
+	int rc = read_float_text(text, true, &d);
 
 	if (rc == 0)
 		*out = (float)d;
@@ -149,7 +149,7 @@ int text_read_f32(struct bytes text, float *out)
 
 int text_read_f64(struct bytes text, double *out)
 {
-	return read_float(text, false, out);
+	return read_float_text(text, false, out);
 }
 
 static void write_float(struct value_buf *buf, double d, bool is_f32)
@@ -198,7 +198,7 @@ double text_round(double d, int scale, bool is_f32)
 }
 
 /* -- hexadecimal ----------------------------------------------------------- */
-static int nibble(uint8_t c)
+static int hex_value(uint8_t c)
 {
 	if (c >= '0' && c <= '9')
 		return c - '0';
@@ -212,7 +212,8 @@ static int nibble(uint8_t c)
 static bool read_hex(const uint8_t *text, size_t n, uint8_t *out)
 {
 	for (size_t i = 0; i < n; i++) {
-		int high = nibble(text[2 * i]), low = nibble(text[2 * i + 1]);
+		int high = hex_value(text[2 * i]),
+		    low = hex_value(text[2 * i + 1]);
 		if (high < 0 || low < 0)
 			return false;
 		out[i] = (uint8_t)(high << 4 | low);

@@ -100,8 +100,8 @@ static int64_t write_digits(const struct notation *n, int64_t point,
 	return len;
 }
 
-static int canonical(const struct notation *n, struct arena *arena,
-		     struct bytes *out)
+static int make_canonical(const struct notation *n, struct arena *arena,
+			  struct bytes *out)
 {
 	int64_t point = (int64_t)n->whole.len + n->exponent;
 	int64_t scale = (int64_t)n->fraction.len - n->exponent;
@@ -120,7 +120,7 @@ static int canonical(const struct notation *n, struct arena *arena,
 }
 
 /* Words for what is no number; NULL when it is none of them. */
-static const char *special(struct bytes text)
+static const char *special_number(struct bytes text)
 {
 	static const struct {
 		const char *word, *canonical;
@@ -142,7 +142,7 @@ static const char *special(struct bytes text)
 
 int text_read_decimal(struct bytes text, struct arena *arena, struct bytes *out)
 {
-	const char *word = special(text);
+	const char *word = special_number(text);
 	struct notation n;
 
 	if (word) {
@@ -156,5 +156,5 @@ int text_read_decimal(struct bytes text, struct arena *arena, struct bytes *out)
 		*out = text;
 		return 0;
 	}
-	return canonical(&n, arena, out);
+	return make_canonical(&n, arena, out);
 }

@@ -4,7 +4,7 @@
 
 #include "connectors/token.h"
 
-static struct token behind(struct token t)
+static struct token token_behind(struct token t)
 {
 	return token_read(t.at + t.len);
 }
@@ -13,7 +13,7 @@ static struct token behind(struct token t)
 static struct connector_column *column_at(const struct connector_schema *s,
 					  struct token t)
 {
-	const struct token next = behind(t);
+	const struct token next = token_behind(t);
 
 	if (!token_is_name(&t) || token_is(&next, "("))
 		return NULL;
@@ -27,8 +27,8 @@ static struct connector_column *column_at(const struct connector_schema *s,
 	return NULL;
 }
 
-static void tie(struct connector_schema *s, struct connector_column *a,
-		struct connector_column *b)
+static void tie_columns(struct connector_schema *s, struct connector_column *a,
+			struct connector_column *b)
 {
 	const uint32_t was = b->tie;
 
@@ -45,22 +45,22 @@ static void read_check(struct connector_schema *s, struct token t)
 	struct connector_column *first = NULL;
 	int depth = token_is(&t, "(");
 
-	while (depth > 0 && (t = behind(t)).kind != TOKEN_END) {
+	while (depth > 0 && (t = token_behind(t)).kind != TOKEN_END) {
 		struct connector_column *c = column_at(s, t);
 		depth += token_is(&t, "(") - token_is(&t, ")");
 		if (!first)
 			first = c;
 		else if (c && c != first)
-			tie(s, first, c);
+			tie_columns(s, first, c);
 		if (token_is(&t, ":")) /* ::date is no column */
-			t = behind(behind(t));
+			t = token_behind(token_behind(t));
 	}
 }
 
 void ties_read(struct connector_schema *schema, const char *sql)
 {
 	for (struct token t = token_read(sql); t.kind != TOKEN_END;
-	     t = behind(t))
+	     t = token_behind(t))
 		if (token_is(&t, "check"))
-			read_check(schema, behind(t));
+			read_check(schema, token_behind(t));
 }

@@ -138,7 +138,7 @@ bool token_is_name(const struct token *t)
 }
 
 /* The next letter of a name; 0 at its end. */
-static int letter(const struct token *t, size_t *i)
+static int next_letter(const struct token *t, size_t *i)
 {
 	size_t end = t->len - (t->kind == TOKEN_NAME);
 
@@ -158,8 +158,8 @@ bool token_is_same(const struct token *a, const struct token *b)
 	int x, y;
 
 	do {
-		x = letter(a, &i);
-		y = letter(b, &j);
+		x = next_letter(a, &i);
+		y = next_letter(b, &j);
 	} while (x == y && x);
 	return x == y;
 }

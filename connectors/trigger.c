@@ -24,20 +24,20 @@ struct walk {
 	bool has_asked;            /* it is set */
 };
 
-static struct token behind(const struct token *t)
+static struct token token_behind(const struct token *t)
 {
 	return token_read(t->at + t->len);
 }
 
-static void step(struct walk *w)
+static void step_walk(struct walk *w)
 {
 	w->before = w->now;
 	w->now = w->next;
-	w->next = behind(&w->now);
+	w->next = token_behind(&w->now);
 }
 
 /* -- what it writes -------------------------------------------------------- */
-static void note(struct bytes *first, const struct token *t)
+static void note_first(struct bytes *first, const struct token *t)
 {
 	if (first->len == 0)
 		*first = (struct bytes){(const uint8_t *)t->at, t->len};
@@ -49,7 +49,7 @@ static struct token path_end(const char *path, struct token *schema)
 	struct token t = token_read(path), last = {0};
 
 	*schema = (struct token){0};
-	for (; t.kind != TOKEN_END; t = behind(&t))
+	for (; t.kind != TOKEN_END; t = token_behind(&t))
 		if (token_is_name(&t)) {
 			*schema = last;
 			last = t;
@@ -91,7 +91,7 @@ static void write_column(struct walk *w, const struct connector_table *t,
 {
 	bool is_synced = t && has_column(t, name);
 
-	note(is_synced ? &w->look.synced : &w->look.local, name);
+	note_first(is_synced ? &w->look.synced : &w->look.local, name);
 }
 
 /* "schema.name" behind the cursor; the cursor stands on its last part then.
@@ -101,13 +101,13 @@ static bool read_name(struct walk *w, struct token *schema, struct token *name)
 	*schema = (struct token){0};
 	if (!token_is_name(&w->next))
 		return false;
-	step(w);
+	step_walk(w);
 	*name = w->now;
 	while (token_is(&w->next, ".")) {
-		step(w);
+		step_walk(w);
 		if (!token_is_name(&w->next))
 			break;
-		step(w);
+		step_walk(w);
 		*schema = *name;
 		*name = w->now;
 	}
@@ -129,15 +129,15 @@ static void write_table(struct walk *w, const char *right)
 		return;
 	tell_need(w, right, &schema, &name);
 	w->inserted = (struct trigger_need){right, schema, name};
-	note(find_table(w->p, &schema, &name) ? &w->look.synced
-					      : &w->look.local,
-	     &name);
+	note_first(find_table(w->p, &schema, &name) ? &w->look.synced
+						    : &w->look.local,
+		   &name);
 }
 
-static void pass(struct walk *w, const char *words)
+static void pass_words(struct walk *w, const char *words)
 {
 	while (token_is_one(&w->next, words))
-		step(w);
+		step_walk(w);
 }
 
 /* "SET a = ..., b = ...": the columns say what it is. */
@@ -146,7 +146,7 @@ static void write_columns(struct walk *w, const struct connector_table *t)
 	int depth = 0;
 	bool is_column = true;
 
-	for (step(w); w->now.kind != TOKEN_END; step(w)) {
+	for (step_walk(w); w->now.kind != TOKEN_END; step_walk(w)) {
 		depth += token_is(&w->now, "(") - token_is(&w->now, ")");
 		if (depth < 0 || token_is(&w->now, ";") ||
 		    (depth == 0 && token_is_one(&w->now, "where from")))
@@ -182,20 +182,21 @@ static void take_update(struct walk *w)
 	/* FOR UPDATE, ON DUPLICATE KEY UPDATE, ON CONFLICT ... DO UPDATE SET */
 	if (token_is_one(&w->before, "for key") || token_is(&w->next, "set"))
 		return;
-	pass(w, "low_priority ignore only or abort fail replace rollback");
+	pass_words(w,
+		   "low_priority ignore only or abort fail replace rollback");
 	if (!read_name(w, &schema, &name))
 		return;
 	tell_need(w, "UPDATE", &schema, &name);
 	const struct connector_table *t = find_table(w->p, &schema, &name);
 	if (!t) {
-		note(&w->look.local, &name);
+		note_first(&w->look.local, &name);
 		return;
 	}
 	while (w->next.kind != TOKEN_END && !token_is(&w->next, "set") &&
 	       !token_is(&w->next, ";"))
-		step(w);
+		step_walk(w);
 	if (token_is(&w->next, "set")) {
-		step(w);
+		step_walk(w);
 		write_columns(w, t);
 	}
 }
@@ -205,18 +206,18 @@ static void take_insert(struct walk *w)
 	/* replace() is a function as well, and so is insert(). */
 	if (token_is(&w->next, "("))
 		return;
-	pass(w, "low_priority delayed high_priority ignore or abort fail "
-		"replace rollback into only");
+	pass_words(w, "low_priority delayed high_priority ignore or abort fail "
+		      "replace rollback into only");
 	write_table(w, "INSERT");
 }
 
 static void take_delete(struct walk *w)
 {
-	pass(w, "low_priority quick ignore");
+	pass_words(w, "low_priority quick ignore");
 	if (!token_is(&w->next, "from"))
 		return;
-	step(w);
-	pass(w, "only");
+	step_walk(w);
+	pass_words(w, "only");
 	write_table(w, "DELETE");
 }
 
@@ -224,7 +225,7 @@ static void take_truncate(struct walk *w)
 {
 	if (token_is(&w->next, "("))
 		return;
-	pass(w, "table only");
+	pass_words(w, "table only");
 	write_table(w, "TRUNCATE");
 }
 
@@ -237,16 +238,17 @@ static void take_perform(struct walk *w)
 	    token_is_one(&name, "set_config pg_advisory_lock "
 				"pg_advisory_xact_lock"))
 		return;
-	note(token_is(&name, "pg_notify") ? &w->look.local : &w->look.unsure,
-	     &name);
+	note_first(token_is(&name, "pg_notify") ? &w->look.local
+						: &w->look.unsure,
+		   &name);
 }
 
 /* -- what it refuses ------------------------------------------------------- */
 /* RAISE of PostgreSQL, unless it only tells something; RAISE() of SQLite. */
-static bool refuses(const struct walk *w)
+static bool raises_error(const struct walk *w)
 {
 	struct token reason =
-		token_is(&w->next, "(") ? behind(&w->next) : w->next;
+		token_is(&w->next, "(") ? token_behind(&w->next) : w->next;
 
 	return token_is(&w->now, "signal") ||
 	       (token_is(&w->now, "raise") &&
@@ -257,7 +259,7 @@ static bool refuses(const struct walk *w)
  * function gives. */
 static bool reads_table(const struct walk *w)
 {
-	const struct token behind_name = behind(&w->next);
+	const struct token behind_name = token_behind(&w->next);
 
 	return token_is_one(&w->now, "from join") && token_is_name(&w->next) &&
 	       !token_is_one(&w->next, "new old select") &&
@@ -267,20 +269,20 @@ static bool reads_table(const struct walk *w)
 /* Its name, without that of its schema. */
 static struct token table_read(const struct walk *w)
 {
-	const struct token dot = behind(&w->next);
+	const struct token dot = token_behind(&w->next);
 
-	return token_is(&dot, ".") ? behind(&dot) : w->next;
+	return token_is(&dot, ".") ? token_behind(&dot) : w->next;
 }
 
 static void take_guard(struct walk *w)
 {
-	w->can_refuse |= refuses(w);
+	w->can_refuse |= raises_error(w);
 	const struct token table = table_read(w);
 	const struct token none = {0};
 	if (reads_table(w)) {
 		const struct token *schema =
 			table.at == w->next.at ? &none : &w->next;
-		note(&w->elsewhere, &table);
+		note_first(&w->elsewhere, &table);
 		tell_need(w, "SELECT", schema, &table);
 		if (w->n_read < READ_MAX)
 			w->read[w->n_read++] =
@@ -288,7 +290,7 @@ static void take_guard(struct walk *w)
 	} else if (token_is_one(&w->now, "now current_date current_timestamp "
 					 "clock_timestamp curdate sysdate "
 					 "current_user session_user"))
-		note(&w->elsewhere, &w->now);
+		note_first(&w->elsewhere, &w->now);
 }
 
 /* -- its own row ----------------------------------------------------------- */
@@ -312,11 +314,11 @@ static void take_new(struct walk *w)
 
 	if (!token_is(&w->next, ".")) {
 		if (is_written(w, is_begin))
-			note(&w->look.unsure, &w->now);
+			note_first(&w->look.unsure, &w->now);
 		return;
 	}
-	step(w);
-	step(w);
+	step_walk(w);
+	step_walk(w);
 	if (!token_is_name(&w->now) || !is_written(w, is_begin))
 		return;
 	write_column(w, w->p->table, &w->now);
@@ -335,7 +337,7 @@ static void follow_lists(struct walk *w)
 		w->is_set = w->is_into = false;
 }
 
-static void take(struct walk *w)
+static void take_token(struct walk *w)
 {
 	follow_lists(w);
 	take_guard(w);
@@ -351,12 +353,12 @@ static void take(struct walk *w)
 	else if (token_is(&w->now, "perform"))
 		take_perform(w);
 	else if (token_is_one(&w->now, "execute call"))
-		note(&w->look.unsure, &w->now);
+		note_first(&w->look.unsure, &w->now);
 	else if (token_is(&w->now, "new"))
 		take_new(w);
 	else if (w->p->is_before && token_is(&w->now, "return") &&
 		 token_is(&w->next, "null"))
-		note(&w->look.synced, &w->now); /* the row is left out */
+		note_first(&w->look.synced, &w->now); /* the row is left out */
 }
 
 /* -- the whole ------------------------------------------------------------- */
@@ -373,11 +375,11 @@ static enum trigger_kind kind_of(const struct trigger_look *l)
 	return l->guard.len ? TRIGGER_GUARD : TRIGGER_QUIET;
 }
 
-static void walk(struct walk *w, const char *body)
+static void walk_body(struct walk *w, const char *body)
 {
 	w->next = token_read(body);
-	for (step(w); w->now.kind != TOKEN_END; step(w))
-		take(w);
+	for (step_walk(w); w->now.kind != TOKEN_END; step_walk(w))
+		take_token(w);
 	if (w->can_refuse)
 		w->look.guard = w->elsewhere;
 	w->look.kind = kind_of(&w->look);
@@ -388,7 +390,7 @@ struct trigger_look trigger_look(const struct trigger_place *p,
 {
 	struct walk w = {.p = p};
 
-	walk(&w, body);
+	walk_body(&w, body);
 	return w.look;
 }
 
@@ -399,7 +401,7 @@ void trigger_needs(const char *body,
 	const struct trigger_place nowhere = {0};
 	struct walk w = {.p = &nowhere, .take = tell, .ctx = ctx};
 
-	walk(&w, body);
+	walk_body(&w, body);
 }
 
 bool trigger_sets(const struct trigger_place *p, const char *body,
@@ -408,7 +410,7 @@ bool trigger_sets(const struct trigger_place *p, const char *body,
 	const struct token asked = {TOKEN_WORD, column, strlen(column)};
 	struct walk w = {.p = p, .asked = &asked};
 
-	walk(&w, body);
+	walk_body(&w, body);
 	return w.has_asked;
 }
 
@@ -418,9 +420,9 @@ bool trigger_asks(const struct connector_table *t, const char *body)
 	struct walk w = {.next = token_read(body)};
 	bool is_read = false;
 
-	for (step(&w); w.now.kind != TOKEN_END; step(&w)) {
+	for (step_walk(&w); w.now.kind != TOKEN_END; step_walk(&w)) {
 		const struct token read = table_read(&w);
-		w.can_refuse |= refuses(&w);
+		w.can_refuse |= raises_error(&w);
 		is_read |= reads_table(&w) && token_is_same(&read, &name);
 	}
 	return w.can_refuse && is_read;
@@ -450,7 +452,7 @@ bool trigger_must_run(enum trigger_kind kind)
 	       kind == TRIGGER_UNSURE;
 }
 
-static int length(struct bytes b)
+static int shown_length(struct bytes b)
 {
 	return b.len > 64 ? 64 : (int)b.len;
 }
@@ -467,29 +469,30 @@ const char *trigger_text(const struct trigger_look *l,
 		snprintf(out, TRIGGER_TEXT_MAX,
 			 "changes what is synced (%.*s), so a row that arrives "
 			 "would not stay as it was made",
-			 length(l->synced), synced);
+			 shown_length(l->synced), synced);
 		break;
 	case TRIGGER_LOCAL:
 		snprintf(out, TRIGGER_TEXT_MAX,
-			 "fills what is not synced (%.*s)", length(l->local),
-			 local);
+			 "fills what is not synced (%.*s)",
+			 shown_length(l->local), local);
 		break;
 	case TRIGGER_BOTH:
 		snprintf(out, TRIGGER_TEXT_MAX,
 			 "changes what is synced (%.*s) and fills what is not "
 			 "(%.*s)",
-			 length(l->synced), synced, length(l->local), local);
+			 shown_length(l->synced), synced,
+			 shown_length(l->local), local);
 		break;
 	case TRIGGER_GUARD:
 		snprintf(out, TRIGGER_TEXT_MAX,
 			 "refuses rows by what else is there (%.*s), so one "
 			 "that another side has taken may become a dead letter",
-			 length(l->guard), (const char *)l->guard.data);
+			 shown_length(l->guard), (const char *)l->guard.data);
 		break;
 	case TRIGGER_UNSURE:
 		snprintf(out, TRIGGER_TEXT_MAX,
 			 "does what its text does not tell (%.*s)",
-			 length(l->unsure), unsure);
+			 shown_length(l->unsure), unsure);
 		break;
 	default:
 		snprintf(out, TRIGGER_TEXT_MAX, "writes nothing");

@@ -119,7 +119,7 @@ void unique_tell_none(struct connector_findings *f, const char *table,
 			      : "no unique index has those columns here: make "
 				"one of them and of what the table is "
 				"partitioned by, and sync that, too");
-	connector_find_mark(f, FINDING_UNFIT);
+	connector_find_label(f, FINDING_UNFIT);
 }
 
 void unique_tell_slow(struct connector_findings *f, const char *table,

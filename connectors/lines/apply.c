@@ -28,7 +28,7 @@ int lines_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	return 0;
 }
 
-static bool has_room(const struct apply_row *row)
+static bool has_line_room(const struct apply_row *row)
 {
 	for (uint32_t i = 0; i < row->change.n_values; i++) {
 		const struct value *v = &row->values[i];
@@ -100,7 +100,7 @@ static bool is_held_up(const struct apply_group *g, size_t at,
 	return false;
 }
 
-static void reject(struct apply_rejects *rejects, size_t at)
+static void reject_line(struct apply_rejects *rejects, size_t at)
 {
 	rejects->list = mem_grow(rejects->list,
 				 (rejects->n + 1) * sizeof *rejects->list);
@@ -127,11 +127,11 @@ int lines_apply_write(struct apply_handle *h, const struct apply_group *g,
 			break;
 		if (is_held_up(g, i, rejects))
 			continue;
-		g->is_written[i] = has_room(&g->rows[i]);
+		g->is_written[i] = has_line_room(&g->rows[i]);
 		if (g->is_written[i])
 			print_row(out, &g->rows[i]);
 		else
-			reject(rejects, i);
+			reject_line(rejects, i);
 	}
 	CHECK(fclose(out) == 0);
 	/* The log will say that they are there: they have to stay. */

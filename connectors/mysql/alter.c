@@ -141,7 +141,7 @@ static const char *full_type(struct work *w)
 }
 
 /* Does the column hold whatever one of this type would? */
-static bool holds(const struct work *w, const char *native)
+static bool column_takes(const struct work *w, const char *native)
 {
 	struct native wanted = native_parse(NATIVE_MARIADB, native);
 	struct native now = native_parse(NATIVE_MARIADB, w->column->native);
@@ -155,7 +155,7 @@ static bool holds(const struct work *w, const char *native)
 }
 
 /* -- a new column ---------------------------------------------------------- */
-static int run(struct work *w, const struct sql *sql, struct err *e)
+static int run_alter(struct work *w, const struct sql *sql, struct err *e)
 {
 	int error = my_session_run(w->session, sql->text, e);
 
@@ -167,7 +167,7 @@ static int run(struct work *w, const struct sql *sql, struct err *e)
 		       w->table.path, sql->text);
 }
 
-static int add_column(struct work *w, struct err *e)
+static int add_new_column(struct work *w, struct err *e)
 {
 	const struct connector_alter *a = w->alter;
 	struct sql sql = {0};
@@ -178,7 +178,7 @@ static int add_column(struct work *w, struct err *e)
 		   full_type(w));
 	if (a->preset)
 		sql_add(&sql, " DEFAULT %s", a->preset);
-	int error = run(w, &sql, e);
+	int error = run_alter(w, &sql, e);
 	sql_free(&sql);
 	return error;
 }
@@ -251,7 +251,7 @@ static int show_create(struct work *w, const char **out, struct err *e)
 	return error;
 }
 
-static int modify(struct work *w, const char *native, struct err *e)
+static int modify_column(struct work *w, const char *native, struct err *e)
 {
 	const char *create = NULL;
 	struct sql sql = {0};
@@ -270,7 +270,7 @@ static int modify(struct work *w, const char *native, struct err *e)
 			   native);
 		sql_put(&sql, rest, len);
 		sql_add(&sql, "%s", MY_STATEMENT_WIDENS);
-		error = run(w, &sql, e);
+		error = run_alter(w, &sql, e);
 	} else {
 		error = err_set(e, ERR_SYSTEM,
 				"the server does not show column %s of "
@@ -281,22 +281,22 @@ static int modify(struct work *w, const char *native, struct err *e)
 	return error;
 }
 
-static int widen(struct work *w, struct err *e)
+static int widen_column(struct work *w, struct err *e)
 {
 	const char *native = full_type(w);
 	const struct my_schema_column *c = w->column;
 
-	if (holds(w, native))
+	if (column_takes(w, native))
 		return 0;
 	if (w->alter->is_new || c->is_generated)
 		return err_set_about(e, ERR_SCHEMA, w->table.path, c->name,
 				     "table %s: column %s is there, as %s, "
 				     "which does not hold %s",
 				     w->table.path, c->name, c->native, native);
-	return modify(w, native, e);
+	return modify_column(w, native, e);
 }
 
-static int alter(struct work *w, struct err *e)
+static int alter_column(struct work *w, struct err *e)
 {
 	const struct connector_alter *a = w->alter;
 
@@ -308,12 +308,12 @@ static int alter(struct work *w, struct err *e)
 		return error;
 	w->column = my_schema_find(&w->table, a->column);
 	if (w->column)
-		return widen(w, e);
+		return widen_column(w, e);
 	if (!a->is_new)
 		return err_set_about(e, ERR_SCHEMA, w->table.path, a->column,
 				     "table %s: there is no column %.64s",
 				     w->table.path, a->column);
-	return add_column(w, e);
+	return add_new_column(w, e);
 }
 
 int my_alter_begin(struct my_session *s, struct err *e)
@@ -330,7 +330,7 @@ int my_alter(struct my_session *s, const struct connector_alter *a,
 	if (error)
 		return error;
 	arena_init(&w.arena, 4096);
-	error = alter(&w, e);
+	error = alter_column(&w, e);
 	arena_free(&w.arena);
 	return error;
 }

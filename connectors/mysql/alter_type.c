@@ -116,8 +116,8 @@ static void choose_home(struct choices *c, enum value_type type)
 		choose(c, "char(36) character set ascii");
 }
 
-static void judge(const struct contract_side *from, const char *native,
-		  struct contract_answer *out)
+static void judge_choice(const struct contract_side *from, const char *native,
+			 struct contract_answer *out)
 {
 	char text[ALTER_NATIVE_BYTES + 32];
 	bool has_charset = strstr(native, " character set ") != NULL;
@@ -174,7 +174,7 @@ int my_alter_type(const struct connector_column *column, enum native_kind kind,
 	if (from.kind != NATIVE_MARIADB && !is_text_key)
 		choose_home(&c, other->type);
 	for (size_t i = 0; i < c.n; i++) {
-		judge(&from, c.list[i], &answer);
+		judge_choice(&from, c.list[i], &answer);
 		if (answer.verdict >= CONTRACT_LOSSY)
 			continue;
 		if (!best || answer.verdict == CONTRACT_LOSSLESS)

@@ -55,7 +55,7 @@ static void on_slow(void *ctx)
 		h->setup.is_slow(h->setup.ctx, h->at_work);
 }
 
-static int dial(struct apply_handle *h, struct err *e)
+static int dial_target(struct apply_handle *h, struct err *e)
 {
 	char name[APPLY_NAME_BYTES];
 	uint64_t packet_max = 0;
@@ -65,7 +65,7 @@ static int dial(struct apply_handle *h, struct err *e)
 	const struct my_session_spec spec = {.options = &h->options,
 					     .bell = &h->bell,
 					     .name = name,
-					     .is_marked = true};
+					     .is_labelled = true};
 	int error = my_primary_open(&h->session, &spec, e);
 	h->session.on_slow = on_slow;
 	h->session.ctx = h;
@@ -156,7 +156,8 @@ static int read_target(struct apply_handle *h, size_t i, struct err *e)
 	if (!error)
 		error = my_schema_match(&t->schema, t->table, e);
 	t->has_own_key = !error && my_key_is_other(&t->schema, t->table);
-	if (!error && !(t->has_own_key && my_key_is_kept(&t->schema, t->table)))
+	if (!error &&
+	    !(t->has_own_key && my_key_is_enforced(&t->schema, t->table)))
 		error = my_schema_has_key(&t->schema, t->table, e);
 	if (!error)
 		error = my_collation_read(&h->session, t->table, e);
@@ -191,7 +192,7 @@ int my_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (!error)
 		error = wait_bell_open(&h->bell, e);
 	if (!error)
-		error = dial(h, e);
+		error = dial_target(h, e);
 	if (!error)
 		error = my_checkpoint_ensure(&h->session, &h->options, e);
 	if (!error)
@@ -246,7 +247,7 @@ void my_apply_interrupt(struct apply_handle *h)
 
 /* -- writing --------------------------------------------------------------- */
 /* Into the packet: it goes with the first rows. */
-static void begin(struct apply_handle *h, const struct apply_group *g)
+static void begin_call(struct apply_handle *h, const struct apply_group *g)
 {
 	sql_clear(&h->packet);
 	h->n_sent = 0;
@@ -267,7 +268,8 @@ static void begin(struct apply_handle *h, const struct apply_group *g)
 }
 
 /* Nothing of the group will be written; what does that mean? */
-static int explain(const struct my_apply_writing *w, int error, struct err *e)
+static int explain_failure(const struct my_apply_writing *w, int error,
+			   struct err *e)
 {
 	const struct my_apply_failure *f = &w->failure;
 	const struct apply_handle *h = w->h;
@@ -283,7 +285,7 @@ static int explain(const struct my_apply_writing *w, int error, struct err *e)
 	return error;
 }
 
-static int write_rows(struct my_apply_writing *w, struct err *e)
+static int write_call_rows(struct my_apply_writing *w, struct err *e)
 {
 	int error = my_apply_run(w, e);
 
@@ -293,14 +295,14 @@ static int write_rows(struct my_apply_writing *w, struct err *e)
 	    w->failure.step == MY_STEP_ROWS && !w->g->is_arranged)
 		error = my_apply_try(w, e);
 	if (error)
-		return explain(w, error, e);
+		return explain_failure(w, error, e);
 	if (w->rejects->n)
 		return err_set(e, ERR_DATA, "%zu rows differ", w->rejects->n);
 	return 0;
 }
 
 /* Whatever is half done there ends, with the connection if need be. */
-static void undo(struct apply_handle *h)
+static void undo_group(struct apply_handle *h)
 {
 	h->is_in_txn = false;
 	if (h->session.is_broken ||
@@ -322,7 +324,7 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 	if (g->has_begun && !h->is_in_txn)
 		return err_set(e, ERR_BUSY, "what began the group was undone");
 	if (!g->has_begun && h->is_in_txn) {
-		undo(h);
+		undo_group(h);
 		if (!my_session_is_open(&h->session))
 			return err_set(e, ERR_NETWORK, "it cannot be undone");
 	}
@@ -330,8 +332,8 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 	h->session.silent_ms = apply_group_silent_ms(g);
 	int error = my_apply_numbers_pass(h, g, e);
 	if (!error) {
-		begin(h, g);
-		error = write_rows(&w, e);
+		begin_call(h, g);
+		error = write_call_rows(&w, e);
 	}
 	if (!error && g->waits)
 		error = my_apply_told_begin(h, e);
@@ -343,7 +345,7 @@ int my_apply_write(struct apply_handle *h, const struct apply_group *g,
 		return 0;
 	if (error != ERR_DATA)
 		apply_rejects_clear(rejects);
-	undo(h);
+	undo_group(h);
 	return error;
 }
 
@@ -353,6 +355,6 @@ int my_apply_commit(struct apply_handle *h, struct err *e)
 
 	h->is_in_txn = false;
 	if (error)
-		undo(h);
+		undo_group(h);
 	return error;
 }

@@ -7,9 +7,9 @@
 
 /* What the handle remembers of the table stays as it is: whoever writes the row
  * opens the target anew for it. */
-static int read_table(struct apply_handle *h, const struct my_apply_target *t,
-		      struct arena *arena, struct my_apply_target *out,
-		      struct err *e)
+static int reread_target(struct apply_handle *h,
+			 const struct my_apply_target *t, struct arena *arena,
+			 struct my_apply_target *out, struct err *e)
 {
 	out->table = t->table;
 	out->reads_doubles = t->reads_doubles;
@@ -22,9 +22,9 @@ static int read_table(struct apply_handle *h, const struct my_apply_target *t,
 
 /* Does each value stand as it is in the columns that `now` has? Large ones that
  * are only named stay where they are: nobody has looked at them. */
-static bool is_held(const struct apply_handle *h,
-		    const struct my_apply_target *now,
-		    const struct apply_row *row)
+static bool row_fits(const struct apply_handle *h,
+		     const struct my_apply_target *now,
+		     const struct apply_row *row)
 {
 	struct sql sql;
 
@@ -55,10 +55,10 @@ int my_apply_fit(void *ctx, const struct apply_row *rows, size_t n,
 			continue;
 		error = my_apply_target_of(h, &rows[i], &t, e);
 		if (!error && !now[t - h->targets].table)
-			error = read_table(h, t, &arena, &now[t - h->targets],
-					   e);
+			error = reread_target(h, t, &arena,
+					      &now[t - h->targets], e);
 		is_fit[i] =
-			!error && is_held(h, &now[t - h->targets], &rows[i]);
+			!error && row_fits(h, &now[t - h->targets], &rows[i]);
 	}
 	arena_free(&arena);
 	free(now);

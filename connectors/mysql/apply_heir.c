@@ -25,7 +25,7 @@ enum reference_column {
 };
 
 /* -- what refers to the table ---------------------------------------------- */
-static size_t place_of(const struct my_apply_target *t, const char *name)
+static size_t place_in_key(const struct my_apply_target *t, const char *name)
 {
 	size_t place = 0;
 
@@ -39,8 +39,8 @@ static size_t place_of(const struct my_apply_target *t, const char *name)
 	return SIZE_MAX;
 }
 
-static bool is_next(const struct my_apply_reference *last, const char *name,
-		    MYSQL_ROW row)
+static bool is_next_key(const struct my_apply_reference *last, const char *name,
+			MYSQL_ROW row)
 {
 	return !last || strcmp(last->table, row[COLUMN_TABLE]) != 0 ||
 	       strcmp(name, row[COLUMN_NAME]) != 0;
@@ -61,8 +61,8 @@ static void drop_others(struct my_apply_heirs *x)
 	x->n = n;
 }
 
-static void take_rows(struct apply_handle *h, struct my_apply_target *t,
-		      MYSQL_RES *rows)
+static void take_references(struct apply_handle *h, struct my_apply_target *t,
+			    MYSQL_RES *rows)
 {
 	struct arena *arena = &h->schema_arena;
 	size_t most = (size_t)mysql_num_rows(rows) + 1;
@@ -72,7 +72,7 @@ static void take_rows(struct apply_handle *h, struct my_apply_target *t,
 
 	x->list = arena_alloc(arena, most * sizeof *x->list);
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
-		if (is_next(last, name, row)) {
+		if (is_next_key(last, name, row)) {
 			last = &x->list[x->n++];
 			*last = (struct my_apply_reference){
 				.table = arena_strdup(arena, row[COLUMN_TABLE]),
@@ -83,7 +83,7 @@ static void take_rows(struct apply_handle *h, struct my_apply_target *t,
 			name = arena_strdup(arena, row[COLUMN_NAME]);
 		}
 		x->is_bound |= row[COLUMN_CASCADES][0] == '0';
-		last->places[last->n] = place_of(t, row[COLUMN_THEIRS]);
+		last->places[last->n] = place_in_key(t, row[COLUMN_THEIRS]);
 		last->columns[last->n++] =
 			arena_strdup(arena, row[COLUMN_MINE]);
 	}
@@ -122,7 +122,7 @@ static int read_references(struct apply_handle *h, struct my_apply_target *t,
 		t->schema.name);
 	if (error)
 		return error;
-	take_rows(h, t, rows);
+	take_references(h, t, rows);
 	mysql_free_result(rows);
 	t->heirs.is_read = true;
 	return 0;
@@ -136,7 +136,7 @@ struct heir {
 	struct bytes old, now;
 };
 
-static struct sql *step(const struct heir *x)
+static struct sql *begin_step(const struct heir *x)
 {
 	struct apply_handle *h = x->w->h;
 
@@ -147,9 +147,9 @@ static struct sql *step(const struct heir *x)
 }
 
 /* Is there a row of the new key? It stays until we are done. */
-static int ask(const struct heir *x, struct err *e)
+static int ask_for_heir(const struct heir *x, struct err *e)
 {
-	struct sql *sql = step(x);
+	struct sql *sql = begin_step(x);
 
 	my_sql_add(sql, "SELECT COUNT(*) INTO @synod_heir FROM {%s.%s} WHERE ",
 		   x->t->schema.database, x->t->schema.name);
@@ -169,9 +169,9 @@ static void begin_update(const struct heir *x, const char *table,
 		   x->t->schema.database, table);
 }
 
-static int rename_row(const struct heir *x, struct err *e)
+static int give_new_key(const struct heir *x, struct err *e)
 {
-	struct sql *sql = step(x);
+	struct sql *sql = begin_step(x);
 	size_t place = 0;
 	int error = 0;
 
@@ -192,8 +192,9 @@ static int rename_row(const struct heir *x, struct err *e)
 }
 
 /* "f = 1, g = 2": what refers to the row, as the key has it. */
-static int list(const struct heir *x, const struct my_apply_reference *r,
-		bool is_old, struct err *e)
+static int list_references(const struct heir *x,
+			   const struct my_apply_reference *r, bool is_old,
+			   struct err *e)
 {
 	struct sql *sql = &x->w->h->packet;
 	const char *between = is_old ? " AND " : ", ";
@@ -207,18 +208,18 @@ static int list(const struct heir *x, const struct my_apply_reference *r,
 	return error;
 }
 
-static int take_over(const struct heir *x, bool is_rename, struct err *e)
+static int move_referrers(const struct heir *x, bool is_rename, struct err *e)
 {
 	const struct my_apply_heirs *all = &x->t->heirs;
 	int error = 0;
 
 	for (size_t i = 0; i < all->n && !error; i++) {
-		struct sql *sql = step(x);
+		struct sql *sql = begin_step(x);
 		begin_update(x, all->list[i].table, sql);
-		error = list(x, &all->list[i], false, e);
+		error = list_references(x, &all->list[i], false, e);
 		sql_add(sql, " WHERE ");
 		if (!error)
-			error = list(x, &all->list[i], true, e);
+			error = list_references(x, &all->list[i], true, e);
 		if (!is_rename || !all->is_bound)
 			sql_add(sql, " AND @synod_heir > 0");
 	}
@@ -227,7 +228,7 @@ static int take_over(const struct heir *x, bool is_rename, struct err *e)
 
 static int delete_row(const struct heir *x, bool is_rename, struct err *e)
 {
-	struct sql *sql = step(x);
+	struct sql *sql = begin_step(x);
 
 	my_apply_sql_delete(x->t, sql);
 	sql_add(sql, " WHERE ");
@@ -250,11 +251,11 @@ int my_apply_heir(struct my_apply_writing *w, struct my_apply_target *t,
 	int error = t->heirs.is_read ? 0 : read_references(w->h, t, e);
 
 	if (!error)
-		error = ask(&x, e);
+		error = ask_for_heir(&x, e);
 	if (!error && is_rename)
-		error = rename_row(&x, e);
+		error = give_new_key(&x, e);
 	if (!error)
-		error = take_over(&x, is_rename, e);
+		error = move_referrers(&x, is_rename, e);
 	/* Where rows are kept, a key that is taken is refused. */
 	if (error || t->table->table->keeps_deleted)
 		return error;

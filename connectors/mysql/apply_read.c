@@ -51,8 +51,9 @@ int my_apply_read_row(struct apply_handle *h, const struct my_apply_target *t,
 	return 1;
 }
 
-static bool is_same(const struct my_apply_target *t,
-		    const struct apply_row *row, const struct value *values)
+static bool is_same_as_there(const struct my_apply_target *t,
+			     const struct apply_row *row,
+			     const struct value *values)
 {
 	for (uint32_t i = 0; i < row->change.n_values; i++)
 		if (t->columns[i] && row->values[i].state >= VALUE_NULL &&
@@ -61,8 +62,8 @@ static bool is_same(const struct my_apply_target *t,
 	return true;
 }
 
-static void report(struct my_apply_writing *w, size_t i,
-		   const struct value *values, uint32_t n)
+static void report_differing(struct my_apply_writing *w, size_t i,
+			     const struct value *values, uint32_t n)
 {
 	const struct apply_row *row = &w->g->rows[i];
 	struct apply_reject reject = {
@@ -81,7 +82,7 @@ static void report(struct my_apply_writing *w, size_t i,
 	apply_rejects_add(w->rejects, &reject);
 }
 
-static int compare(const struct looking *l, struct err *e)
+static int compare_rows(const struct looking *l, struct err *e)
 {
 	struct my_apply_writing *w = l->w;
 	const struct my_apply_target *t = l->t;
@@ -102,8 +103,8 @@ static int compare(const struct looking *l, struct err *e)
 		memcpy(&i, place.data, sizeof i);
 		l->to_insert[i - l->from] = false;
 		if (w->g->rows[i].change.op == CHANGE_ABSENT ||
-		    !is_same(t, &w->g->rows[i], values))
-			report(w, i, values, n);
+		    !is_same_as_there(t, &w->g->rows[i], values))
+			report_differing(w, i, values, n);
 	}
 	value_buf_free(&key);
 	return rc;
@@ -166,7 +167,7 @@ int my_apply_read(struct my_apply_writing *w, size_t from, size_t end,
 		map_put(l.places, w->g->rows[i].change.key,
 			(struct bytes){(const uint8_t *)&i, sizeof i});
 	}
-	error = compare(&l, e);
+	error = compare_rows(&l, e);
 	map_free(l.places);
 	mysql_free_result(l.rows);
 	return error;

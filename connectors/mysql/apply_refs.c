@@ -20,7 +20,7 @@ static const char *parent_sql(struct arena *arena, const char *path)
 	return my_sql_print(arena, "{%s.%s}", parent.schema, parent.name);
 }
 
-static int read_keys(struct apply_handle *h, struct err *e)
+static int read_foreign_keys(struct apply_handle *h, struct err *e)
 {
 	struct references found = {.arena = &h->schema_arena};
 	const struct my_foreign_spec spec = {.session = &h->session,
@@ -107,7 +107,7 @@ static int find_parents(void *ctx, const struct refs_key *key,
 	return error;
 }
 
-static int is_there(void *ctx, const struct apply_row *row, struct err *e)
+static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 {
 	struct value_buf there = {0};
 
@@ -122,13 +122,13 @@ int my_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 {
 	int error =
 		my_session_is_open(&h->session)
-			? read_keys(h, e)
+			? read_foreign_keys(h, e)
 			: err_set(e, ERR_NETWORK, "the connection is broken");
 	const struct refs_ask ask = {h,
 				     h->refs,
 				     h->n_refs,
 				     find_parents,
-				     is_there,
+				     is_row_there,
 				     my_apply_find_rival,
 				     my_apply_fit,
 				     REFS_ASK_ROWS};

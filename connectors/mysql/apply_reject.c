@@ -72,8 +72,8 @@ static int name_index(struct my_apply_writing *w, const struct apply_row *row,
 
 /* -- one row, and back ----------------------------------------------------- */
 /* 0: it is written; 1: it is refused, and text says why. */
-static int judge(struct my_apply_writing *one, int error, char *text,
-		 size_t cap, struct err *e)
+static int judge_refusal(struct my_apply_writing *one, int error, char *text,
+			 size_t cap, struct err *e)
 {
 	const struct apply_row *row = one->g->rows;
 	const struct my_apply_failure *f = &one->failure;
@@ -142,7 +142,7 @@ static int run_undoable(struct my_apply_writing *w, struct err *e)
 	return error;
 }
 
-static int undo(struct apply_handle *h, struct err *e)
+static int undo_row(struct apply_handle *h, struct err *e)
 {
 	return my_session_run(&h->session, "ROLLBACK TO SAVEPOINT synod_row",
 			      e);
@@ -158,7 +158,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 		.row = i, .verdict = APPLY_REFUSED, .code = ERR_DATA};
 
 	int error = run_undoable(&one, e);
-	error = judge(&one, error, reject.text, sizeof reject.text, e);
+	error = judge_refusal(&one, error, reject.text, sizeof reject.text, e);
 	if (error < 0) {
 		apply_rejects_clear(&differs);
 		return error;
@@ -175,7 +175,7 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	apply_rejects_clear(&differs);
 	if (is_written)
 		return 0;
-	error = undo(w->h, e);
+	error = undo_row(w->h, e);
 	if (!error && is_refused)
 		error = find_rival(w, &reject, e);
 	if (is_refused)
@@ -183,14 +183,14 @@ int my_apply_try_row(struct my_apply_writing *w, size_t i, bool is_last,
 	return error ? error : stop;
 }
 
-static int write_row(void *ctx, size_t i, bool is_last, struct err *e)
+static int try_one_row(void *ctx, size_t i, bool is_last, struct err *e)
 {
 	return my_apply_try_row(ctx, i, is_last, e);
 }
 
 /* As settle.run. One by one, thousands of rows would be locked for seconds.
  * Where many are refused, few are tried at once. */
-static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
+static int try_many_rows(void *ctx, size_t first, size_t *n, struct err *e)
 {
 	enum { RUN_LEAST = 4 };
 	struct my_apply_writing *w = ctx;
@@ -208,10 +208,10 @@ static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
 		return error;
 	*n = is_written ? g.n : 0;
 	w->n_run = is_written ? 2 * g.n : g.n / 4;
-	return is_written ? 0 : undo(w->h, e);
+	return is_written ? 0 : undo_row(w->h, e);
 }
 
-static bool is_enough(void *ctx)
+static bool has_tried_enough(void *ctx)
 {
 	const struct my_apply_writing *w = ctx;
 
@@ -230,20 +230,21 @@ static int yield_row(void *ctx, size_t i, struct err *e)
 	return my_apply_yield(ctx, i, e);
 }
 
-static int tell_row(void *ctx, const struct apply_row *row,
-		    struct value_buf *out, struct err *e)
+static int tell_row_there(void *ctx, const struct apply_row *row,
+			  struct value_buf *out, struct err *e)
 {
 	return my_apply_there(ctx, row, out, e);
 }
 
 /* Nothing of the group is written then. */
-static int tell_again(struct my_apply_writing *w, struct err *e)
+static int retell_rejects(struct my_apply_writing *w, struct err *e)
 {
 	int error = my_session_run(&w->h->session,
 				   "ROLLBACK TO SAVEPOINT synod_whole", e);
 
 	return error ? error
-		     : settle_tell_again(w->g, w->rejects, tell_row, w->h, e);
+		     : settle_tell_again(w->g, w->rejects, tell_row_there, w->h,
+					 e);
 }
 
 int my_apply_try(struct my_apply_writing *w, struct err *e)
@@ -262,15 +263,15 @@ int my_apply_try(struct my_apply_writing *w, struct err *e)
 				      .g = w->g,
 				      .keys = w->h->refs,
 				      .n_keys = w->h->n_refs,
-				      .write = write_row,
-				      .run = run_rows,
-				      .is_enough = is_enough,
+				      .write = try_one_row,
+				      .run = try_many_rows,
+				      .is_enough = has_tried_enough,
 				      .join = join_rows,
 				      .yield = yield_row};
 	if (!error && w->rejects->n == 0)
 		error = settle_rows(&settle, e);
 	if (!error && w->rejects->n && w->has_yielded)
-		error = tell_again(w, e);
+		error = retell_rejects(w, e);
 	if (error)
 		return error;
 	if (w->rejects->n)

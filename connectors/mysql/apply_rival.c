@@ -20,8 +20,8 @@ static bool ask_sql(const struct my_apply_target *t, const struct refs_key *key,
 	return true;
 }
 
-static int tell(struct apply_handle *h, const struct my_apply_target *t,
-		MYSQL_RES *rows, struct value_buf *out, struct err *e)
+static int tell_rival(struct apply_handle *h, const struct my_apply_target *t,
+		      MYSQL_RES *rows, struct value_buf *out, struct err *e)
 {
 	size_t n = t->table->table->n_fields;
 	struct value *values = arena_alloc(&h->arena, (n + 1) * sizeof *values);
@@ -50,7 +50,7 @@ int my_apply_find_rival(void *ctx, const struct refs_key *key,
 		error = my_session_query(&h->session, sql.text, &rows, e);
 	sql_free(&sql);
 	if (!error && rows)
-		error = tell(h, t, rows, out, e);
+		error = tell_rival(h, t, rows, out, e);
 	mysql_free_result(rows);
 	return error;
 }
@@ -70,7 +70,7 @@ int my_apply_there(struct apply_handle *h, const struct apply_row *row,
 		error = my_session_query(&h->session, sql.text, &rows, e);
 	sql_free(&sql);
 	if (!error)
-		error = tell(h, t, rows, out, e);
+		error = tell_rival(h, t, rows, out, e);
 	mysql_free_result(rows);
 	return error;
 }

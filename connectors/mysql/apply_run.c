@@ -31,8 +31,9 @@ void my_apply_run_step(struct apply_handle *h, const struct my_apply_sent *s)
 
 /* -- sending --------------------------------------------------------------- */
 /* Only the first failure counts. True: this is the one. */
-static bool note(struct my_apply_writing *w, const struct my_apply_sent *s,
-		 int code, const struct err *why)
+static bool note_failure(struct my_apply_writing *w,
+			 const struct my_apply_sent *s, int code,
+			 const struct err *why)
 {
 	if (w->failure.code)
 		return false;
@@ -42,25 +43,26 @@ static bool note(struct my_apply_writing *w, const struct my_apply_sent *s,
 }
 
 /* The result at hand is good; is it what it must be? */
-static void look(struct my_apply_writing *w, const struct my_apply_sent *s)
+static void check_result(struct my_apply_writing *w,
+			 const struct my_apply_sent *s)
 {
 	MYSQL *conn = w->h->session.conn;
 	struct err why = {0};
 
 	if (s->must_match && mysql_affected_rows(conn) == 0) {
 		err_set(&why, ERR_DATA, "the row to be changed is not there");
-		if (note(w, s, ERR_DATA, &why))
+		if (note_failure(w, s, ERR_DATA, &why))
 			w->failure.is_missing = true;
 	} else if (s->step == MY_STEP_ROWS && !s->may_warn &&
 		   mysql_warning_count(conn) != s->n_warnings &&
 		   !(s->may_skip && mysql_affected_rows(conn) == 0)) {
 		err_set(&why, ERR_DATA, "the server warns of its values");
-		if (note(w, s, ERR_DATA, &why))
+		if (note_failure(w, s, ERR_DATA, &why))
 			w->failure.is_warning = true;
 	}
 }
 
-static const char *table_of(const struct my_apply_writing *w, size_t sent)
+static const char *table_of_sent(const struct my_apply_writing *w, size_t sent)
 {
 	const struct my_apply_sent *s = &w->h->sent[sent];
 
@@ -73,11 +75,11 @@ static int take_results(struct my_apply_writing *w, struct err *e)
 	struct apply_handle *h = w->h;
 	struct err why = {0};
 
-	h->at_work = table_of(w, 0);
+	h->at_work = table_of_sent(w, 0);
 	int error = my_session_send(&h->session, h->packet.text, h->packet.len,
 				    &why);
 	for (size_t i = 0; i < h->n_sent; i++) {
-		h->at_work = table_of(w, i);
+		h->at_work = table_of_sent(w, i);
 		if (i) {
 			error = my_session_next(&h->session, &why);
 			if (error == 0)
@@ -94,10 +96,10 @@ static int take_results(struct my_apply_writing *w, struct err *e)
 			    my_failure_is_of_statement(
 				    mysql_errno(h->session.conn)))
 				error = ERR_DATA;
-			note(w, &h->sent[i], error, &why);
+			note_failure(w, &h->sent[i], error, &why);
 			return 0;
 		}
-		look(w, &h->sent[i]);
+		check_result(w, &h->sent[i]);
 	}
 	return 0;
 }
@@ -137,7 +139,7 @@ static int too_large(struct my_apply_writing *w, struct err *e)
 		h->packet.len - h->head_bytes, h->packet_max);
 	int error = my_apply_run_begin(w, e);
 	if (!error) {
-		note(w, &last, ERR_DATA, &why);
+		note_failure(w, &last, ERR_DATA, &why);
 		w->failure.is_unsent = true;
 	}
 	return error;
@@ -158,8 +160,8 @@ int my_apply_run_flush(struct my_apply_writing *w, struct err *e)
 /* -- runs ------------------------------------------------------------------ */
 /* A row that cannot even be sent is refused like one that the server refuses.
  */
-static int unsent(struct my_apply_writing *w, size_t row, int error,
-		  struct err *e)
+static int refuse_unsent(struct my_apply_writing *w, size_t row, int error,
+			 struct err *e)
 {
 	w->failure = (struct my_apply_failure){.code = error,
 					       .step = MY_STEP_ROWS,
@@ -169,7 +171,7 @@ static int unsent(struct my_apply_writing *w, size_t row, int error,
 	return error;
 }
 
-static bool is_full(const struct apply_handle *h, size_t from)
+static bool is_packet_full(const struct apply_handle *h, size_t from)
 {
 	size_t most =
 		h->packet_max / 4 < RUN_BYTES ? h->packet_max / 4 : RUN_BYTES;
@@ -214,8 +216,8 @@ struct run {
 };
 
 /* One INSERT, of the rows from *at on, until it is full. */
-static int insert(struct my_apply_writing *w, const struct run *run, size_t *at,
-		  struct err *e)
+static int add_insert(struct my_apply_writing *w, const struct run *run,
+		      size_t *at, struct err *e)
 {
 	struct apply_handle *h = w->h;
 	const struct my_apply_target *t = run->t;
@@ -228,13 +230,13 @@ static int insert(struct my_apply_writing *w, const struct run *run, size_t *at,
 						     .may_warn = t->is_lossy});
 	size_t from = h->packet.len;
 	my_apply_sql_insert(t, rows, &h->packet);
-	for (; *at < run->n && !is_full(h, begin); (*at)++) {
+	for (; *at < run->n && !is_packet_full(h, begin); (*at)++) {
 		if (run->to_insert && !run->to_insert[*at])
 			continue;
 		sql_comma(&h->packet, n_put++);
 		int error = my_apply_sql_row(t, &rows[*at], &h->packet, e);
 		if (error)
-			return unsent(w, run->from + *at, error, e);
+			return refuse_unsent(w, run->from + *at, error, e);
 		n_unlabelled += my_apply_sql_unlabelled(t, &rows[*at]);
 	}
 	if (!run->to_insert)
@@ -249,7 +251,7 @@ static int put_run(struct my_apply_writing *w, const struct my_apply_target *t,
 	struct run run = {t, from, count_alike(w, t, from, RUN_ROWS), NULL};
 	size_t at = 0;
 
-	int error = insert(w, &run, &at, e);
+	int error = add_insert(w, &run, &at, e);
 	return error ? error : (int)at;
 }
 
@@ -263,10 +265,10 @@ static int insert_all(struct my_apply_writing *w, const struct run *run,
 			at++;
 		if (at == run->n)
 			break;
-		if (at && is_full(w->h, 0))
+		if (at && is_packet_full(w->h, 0))
 			error = my_apply_run_flush(w, e);
 		if (!error)
-			error = insert(w, run, &at, e);
+			error = add_insert(w, run, &at, e);
 	}
 	return error ? error : (int)run->n;
 }
@@ -302,11 +304,11 @@ static int put_half(struct my_apply_writing *w, const struct my_apply_target *t,
 	int error = is_insert ? my_apply_sql_missing(t, row, &h->packet, e)
 			      : my_apply_sql_update(t, row, &h->packet, e);
 	if (error)
-		return unsent(w, at, error, e);
+		return refuse_unsent(w, at, error, e);
 	let_unlabelled(h, begin, my_apply_sql_unlabelled(t, row));
 	/* Only the half that writes the row warns of it. */
 	h->sent[h->n_sent - 1].may_skip = true;
-	return is_full(h, 0) || h->n_sent >= RUN_STATEMENTS
+	return is_packet_full(h, 0) || h->n_sent >= RUN_STATEMENTS
 		       ? my_apply_run_flush(w, e)
 		       : 0;
 }
@@ -352,22 +354,23 @@ static int delete_run(struct my_apply_writing *w,
 		sql_add(&h->packet, " WHERE ");
 		int error = my_apply_sql_key(t, w->g->rows[from].change.key,
 					     &h->packet, e);
-		return error ? unsent(w, from, error, e) : 1;
+		return error ? refuse_unsent(w, from, error, e) : 1;
 	}
-	while (n < most && !is_full(h, begin)) {
+	while (n < most && !is_packet_full(h, begin)) {
 		sql_comma(&h->packet, n);
 		int error = my_apply_sql_key_part(
 			t, w->g->rows[from + n].change.key, 0, &h->packet, e);
 		if (error)
-			return unsent(w, from + n, error, e);
+			return refuse_unsent(w, from + n, error, e);
 		n++;
 	}
 	sql_put(&h->packet, ")", 1);
 	return (int)n;
 }
 
-static int single(struct my_apply_writing *w, const struct my_apply_target *t,
-		  size_t from, struct err *e)
+static int add_single(struct my_apply_writing *w,
+		      const struct my_apply_target *t, size_t from,
+		      struct err *e)
 {
 	struct apply_handle *h = w->h;
 	const struct apply_row *row = &w->g->rows[from];
@@ -389,17 +392,17 @@ static int single(struct my_apply_writing *w, const struct my_apply_target *t,
 	}
 	if (!is_all && !error)
 		let_unlabelled(h, begin, my_apply_sql_unlabelled(t, row));
-	return error ? unsent(w, from, error, e) : 1;
+	return error ? refuse_unsent(w, from, error, e) : 1;
 }
 
-static int heir(struct my_apply_writing *w, struct my_apply_target *t,
-		size_t from, struct err *e)
+static int add_heir(struct my_apply_writing *w, struct my_apply_target *t,
+		    size_t from, struct err *e)
 {
 	int error = my_apply_heir(w, t, from, e);
 
 	if (error && w->h->session.is_broken)
 		return error;
-	return error ? unsent(w, from, error, e) : 1;
+	return error ? refuse_unsent(w, from, error, e) : 1;
 }
 
 static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
@@ -419,9 +422,9 @@ static int run_at(struct my_apply_writing *w, size_t from, struct err *e)
 	case MY_APPLY_DELETE:
 		return delete_run(w, t, from, e);
 	case MY_APPLY_HEIR:
-		return heir(w, t, from, e);
+		return add_heir(w, t, from, e);
 	default:
-		return single(w, t, from, e);
+		return add_single(w, t, from, e);
 	}
 }
 
@@ -434,7 +437,7 @@ int my_apply_run(struct my_apply_writing *w, struct err *e)
 		if (n < 0)
 			return n;
 		i += (size_t)n;
-		if (is_full(h, 0) || h->n_sent >= RUN_STATEMENTS) {
+		if (is_packet_full(h, 0) || h->n_sent >= RUN_STATEMENTS) {
 			int error = my_apply_run_flush(w, e);
 			if (error)
 				return error;

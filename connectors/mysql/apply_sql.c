@@ -4,26 +4,26 @@
 #include "connectors/mysql/json_spell.h"
 #include "connectors/mysql/types.h"
 
-static const char *column(const struct my_apply_target *t, size_t i)
+static const char *column_name(const struct my_apply_target *t, size_t i)
 {
 	return t->columns[i]->name;
 }
 
-static bool is_key(const struct my_apply_target *t, size_t i)
+static bool is_key_field(const struct my_apply_target *t, size_t i)
 {
 	return t->table->table->fields[i]->is_key;
 }
 
 /* A column that an update of the row leaves alone: a key, unless the row may
  * have its text in another spelling than the log. */
-static bool is_fixed(const struct my_apply_target *t, size_t i)
+static bool is_left_alone(const struct my_apply_target *t, size_t i)
 {
-	return is_key(t, i) && !t->table->table->fields[i]->collation[0];
+	return is_key_field(t, i) && !t->table->table->fields[i]->collation[0];
 }
 
 /* Does the row tell this field, and is there a column for it? */
-static bool is_told(const struct my_apply_target *t,
-		    const struct apply_row *row, size_t i)
+static bool is_field_written(const struct my_apply_target *t,
+			     const struct apply_row *row, size_t i)
 {
 	return t->columns[i] && i < row->change.n_values &&
 	       row->values[i].state >= VALUE_NULL;
@@ -35,7 +35,7 @@ unsigned my_apply_sql_unlabelled(const struct my_apply_target *t,
 	unsigned n = 0;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		n += t->limits[i].has_no_label && is_told(t, row, i) &&
+		n += t->limits[i].has_no_label && is_field_written(t, row, i) &&
 		     row->values[i].state == VALUE_SET &&
 		     row->values[i].bytes.len == 0;
 	return n;
@@ -54,14 +54,14 @@ bool my_apply_sql_is_alike(const struct my_apply_target *t,
 			   const struct apply_row *a, const struct apply_row *b)
 {
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_told(t, a, i) != is_told(t, b, i))
+		if (is_field_written(t, a, i) != is_field_written(t, b, i))
 			return false;
 	return true;
 }
 
 /* JSON for MySQL says some numbers otherwise. */
-static int literal(const struct my_apply_target *t, size_t i,
-		   const struct value *v, struct sql *sql, struct err *e)
+static int put_literal(const struct my_apply_target *t, size_t i,
+		       const struct value *v, struct sql *sql, struct err *e)
 {
 	const char *native = t->columns[i]->native;
 	struct value_buf buf = {0};
@@ -80,8 +80,8 @@ static int literal(const struct my_apply_target *t, size_t i,
 }
 
 /* The value of a field, unless its column would make another one of it. */
-static int value(const struct my_apply_target *t, size_t i,
-		 const struct value *v, struct sql *sql, struct err *e)
+static int put_field(const struct my_apply_target *t, size_t i,
+		     const struct value *v, struct sql *sql, struct err *e)
 {
 	const struct my_schema_column *c = t->columns[i];
 	struct err why = {0};
@@ -94,7 +94,7 @@ static int value(const struct my_apply_target *t, size_t i,
 		error = limit_check(&t->limits[i], v,
 				    t->table->table->fields[i]->is_lossy, &why);
 	if (!error)
-		error = literal(t, i, v, sql, &why);
+		error = put_literal(t, i, v, sql, &why);
 	if (!error)
 		return 0;
 	return err_set(e, error, "column %s: %s", c->name, why.text);
@@ -109,9 +109,9 @@ static void insert_into(const struct my_apply_target *t,
 	my_sql_add(sql, "INSERT INTO {%s.%s} (", t->schema.database,
 		   t->schema.name);
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_told(t, row, i)) {
+		if (is_field_written(t, row, i)) {
 			sql_comma(sql, n++);
-			my_sql_name(sql, column(t, i));
+			my_sql_name(sql, column_name(t, i));
 		}
 	sql_put(sql, ")", 1);
 }
@@ -123,17 +123,17 @@ void my_apply_sql_insert(const struct my_apply_target *t,
 	sql_add(sql, " VALUES ");
 }
 
-static int values_of(const struct my_apply_target *t,
-		     const struct apply_row *row, struct sql *sql,
-		     struct err *e)
+static int put_fields(const struct my_apply_target *t,
+		      const struct apply_row *row, struct sql *sql,
+		      struct err *e)
 {
 	size_t n = 0;
 	int error = 0;
 
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++)
-		if (is_told(t, row, i)) {
+		if (is_field_written(t, row, i)) {
 			sql_comma(sql, n++);
-			error = value(t, i, &row->values[i], sql, e);
+			error = put_field(t, i, &row->values[i], sql, e);
 		}
 	return error;
 }
@@ -143,7 +143,7 @@ int my_apply_sql_row(const struct my_apply_target *t,
 		     struct err *e)
 {
 	sql_put(sql, "(", 1);
-	int error = values_of(t, row, sql, e);
+	int error = put_fields(t, row, sql, e);
 	sql_put(sql, ")", 1);
 	return error;
 }
@@ -154,7 +154,7 @@ int my_apply_sql_missing(const struct my_apply_target *t,
 {
 	insert_into(t, row, sql);
 	sql_add(sql, " SELECT ");
-	int error = values_of(t, row, sql, e);
+	int error = put_fields(t, row, sql, e);
 	my_sql_add(sql,
 		   " FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM {%s.%s} WHERE ",
 		   t->schema.database, t->schema.name);
@@ -168,7 +168,7 @@ static void new_value(const struct my_apply_target *t,
 		      const struct my_flavour *flavour, size_t i,
 		      struct sql *sql)
 {
-	my_sql_add(sql, "%s{%s}%s", my_flavour_new(flavour), column(t, i),
+	my_sql_add(sql, "%s{%s}%s", my_flavour_new(flavour), column_name(t, i),
 		   my_flavour_new_end(flavour));
 }
 
@@ -176,12 +176,12 @@ static void old_value(const struct my_apply_target *t, size_t i,
 		      struct sql *sql)
 {
 	my_sql_add(sql, "{%s.%s}.{%s}", t->schema.database, t->schema.name,
-		   column(t, i));
+		   column_name(t, i));
 }
 
 /* What a column of a key never takes. To an AUTO_INCREMENT a NULL is a number,
  * to a TIMESTAMP the time of day, and no error. */
-static const char *never(enum value_type type)
+static const char *never_a_key(enum value_type type)
 {
 	switch (type) {
 	case VALUE_BOOL:
@@ -198,15 +198,15 @@ static const char *never(enum value_type type)
 /* The row that is met may be another one: its value in a second unique index
  * is the same, or its key is only equal to the server. Setting a key to what it
  * never takes is an error, and so it is not written over. */
-static void guard(const struct my_apply_target *t,
-		  const struct my_flavour *flavour, struct sql *sql)
+static void put_guard(const struct my_apply_target *t,
+		      const struct my_flavour *flavour, struct sql *sql)
 {
 	size_t first = SIZE_MAX;
 	struct sql same;
 
 	sql_init(&same);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		if (!is_key(t, i))
+		if (!is_key_field(t, i))
 			continue;
 		if (first == SIZE_MAX)
 			first = i;
@@ -217,12 +217,12 @@ static void guard(const struct my_apply_target *t,
 		new_value(t, flavour, i, &same);
 	}
 	CHECK(first != SIZE_MAX);
-	my_sql_add(sql, "{%s} = IF(%s, ", column(t, first), same.text);
-	if (is_fixed(t, first))
+	my_sql_add(sql, "{%s} = IF(%s, ", column_name(t, first), same.text);
+	if (is_left_alone(t, first))
 		old_value(t, first, sql);
 	else
 		new_value(t, flavour, first, sql);
-	sql_add(sql, ", %s)", never(t->columns[first]->type));
+	sql_add(sql, ", %s)", never_a_key(t->columns[first]->type));
 	sql_free(&same);
 }
 
@@ -235,22 +235,23 @@ void my_apply_sql_over(const struct my_apply_target *t,
 
 	sql_add(sql, "%s ON DUPLICATE KEY UPDATE ", my_flavour_alias(flavour));
 	if (is_guarded) {
-		guard(t, flavour, sql);
+		put_guard(t, flavour, sql);
 		n++;
 	}
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		/* The guard has written the first one of the key. */
-		bool is_done = is_guarded && is_key(t, i);
+		bool is_done = is_guarded && is_key_field(t, i);
 		is_guarded &= !is_done;
-		if (!is_told(t, row, i) || is_fixed(t, i) || is_done)
+		if (!is_field_written(t, row, i) || is_left_alone(t, i) ||
+		    is_done)
 			continue;
 		sql_comma(sql, n++);
-		my_sql_add(sql, "{%s} = ", column(t, i));
+		my_sql_add(sql, "{%s} = ", column_name(t, i));
 		new_value(t, flavour, i, sql);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
-		if (is_key(t, i)) { /* nothing but the key */
-			my_sql_add(sql, "{%s} = ", column(t, i));
+		if (is_key_field(t, i)) { /* nothing but the key */
+			my_sql_add(sql, "{%s} = ", column_name(t, i));
 			old_value(t, i, sql);
 			n++;
 		}
@@ -276,14 +277,15 @@ int my_apply_sql_key(const struct my_apply_target *t, struct bytes key,
 
 	int error = key_values(t, key, values, e);
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
-		if (!is_key(t, i))
+		if (!is_key_field(t, i))
 			continue;
-		my_sql_add(sql, "%s{%s} = ", n ? " AND " : "", column(t, i));
-		error = value(t, i, &values[n], sql, e);
+		my_sql_add(sql, "%s{%s} = ", n ? " AND " : "",
+			   column_name(t, i));
+		error = put_field(t, i, &values[n], sql, e);
 		if (!error && t->limits[i].folds) {
 			my_sql_add(sql, " AND BINARY {%s} = BINARY CONVERT(",
-				   column(t, i));
-			error = value(t, i, &values[n], sql, e);
+				   column_name(t, i));
+			error = put_field(t, i, &values[n], sql, e);
 			sql_add(sql, " USING %s)", t->columns[i]->charset);
 		}
 		n++;
@@ -296,8 +298,8 @@ bool my_apply_sql_in(const struct my_apply_target *t, struct sql *sql)
 	if (t->n_keys != 1 || t->has_folds)
 		return false;
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_key(t, i))
-			my_sql_add(sql, " WHERE {%s} IN (", column(t, i));
+		if (is_key_field(t, i))
+			my_sql_add(sql, " WHERE {%s} IN (", column_name(t, i));
 	return true;
 }
 
@@ -309,8 +311,8 @@ int my_apply_sql_key_part(const struct my_apply_target *t, struct bytes key,
 
 	int error = key_values(t, key, values, e);
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++)
-		if (is_key(t, i) && n++ == place)
-			return value(t, i, &values[place], sql, e);
+		if (is_key_field(t, i) && n++ == place)
+			return put_field(t, i, &values[place], sql, e);
 	return error;
 }
 
@@ -325,16 +327,17 @@ int my_apply_sql_update(const struct my_apply_target *t,
 	my_sql_add(sql, "UPDATE {%s.%s} SET ", t->schema.database,
 		   t->schema.name);
 	for (size_t i = 0; i < t->table->table->n_fields && !error; i++) {
-		if (!is_told(t, row, i) || (is_fixed(t, i) && !is_move))
+		if (!is_field_written(t, row, i) ||
+		    (is_left_alone(t, i) && !is_move))
 			continue;
 		sql_comma(sql, n++);
-		my_sql_add(sql, "{%s} = ", column(t, i));
-		error = value(t, i, &row->values[i], sql, e);
+		my_sql_add(sql, "{%s} = ", column_name(t, i));
+		error = put_field(t, i, &row->values[i], sql, e);
 	}
 	for (size_t i = 0; n == 0 && i < t->table->table->n_fields; i++)
-		if (is_key(t, i)) { /* is it there? */
-			my_sql_add(sql, "{%s} = {%s}", column(t, i),
-				   column(t, i));
+		if (is_key_field(t, i)) { /* is it there? */
+			my_sql_add(sql, "{%s} = {%s}", column_name(t, i),
+				   column_name(t, i));
 			n++;
 		}
 	sql_add(sql, " WHERE ");
@@ -345,7 +348,7 @@ int my_apply_sql_update(const struct my_apply_target *t,
 	return error;
 }
 
-static bool goes(const struct apply_row *row)
+static bool row_goes(const struct apply_row *row)
 {
 	return row->change.op == CHANGE_DELETE ||
 	       my_apply_op_of(row) == MY_APPLY_DELETE;
@@ -356,8 +359,8 @@ bool my_apply_sql_yields(const struct my_apply_target *t,
 			 const struct apply_row *row, size_t i)
 {
 	return t->spares[i] &&
-	       (goes(row) ||
-		(my_apply_op_of(row) != MY_APPLY_READ && is_told(t, row, i)));
+	       (row_goes(row) || (my_apply_op_of(row) != MY_APPLY_READ &&
+				  is_field_written(t, row, i)));
 }
 
 int my_apply_sql_yield(const struct my_apply_target *t,
@@ -368,11 +371,11 @@ int my_apply_sql_yield(const struct my_apply_target *t,
 	const struct change *c = &row->change;
 
 	my_sql_add(sql, "UPDATE {%s.%s}", t->schema.database, t->schema.name);
-	my_sql_add(sql, " SET {%s} = %s WHERE NOT ({%s} <=> ", column(t, i),
-		   t->spares[i], column(t, i));
-	int error = goes(row) ? my_types_literal(sql, t->columns[i]->native,
-						 &none, e)
-			      : value(t, i, &row->values[i], sql, e);
+	my_sql_add(sql, " SET {%s} = %s WHERE NOT ({%s} <=> ",
+		   column_name(t, i), t->spares[i], column_name(t, i));
+	int error = row_goes(row) ? my_types_literal(sql, t->columns[i]->native,
+						     &none, e)
+				  : put_field(t, i, &row->values[i], sql, e);
 	sql_add(sql, ") AND ");
 	return error ? error
 		     : my_apply_sql_key(
@@ -392,7 +395,7 @@ void my_apply_sql_select(const struct my_apply_target *t, struct sql *sql)
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		sql_comma(sql, i);
 		if (t->columns[i])
-			my_types_select(sql, column(t, i),
+			my_types_select(sql, column_name(t, i),
 					t->columns[i]->native);
 		else
 			sql_add(sql, "NULL");

@@ -14,8 +14,9 @@ static uint64_t seq_of(const struct gtid_set *s, uint32_t domain)
 
 /* Since the last time nobody wrote but we: then the log has it all, or needs
  * not be asked. */
-static bool is_ours(const struct gtid_set *now, const struct gtid_set *before,
-		    const struct gtid_set *own)
+static bool is_our_event(const struct gtid_set *now,
+			 const struct gtid_set *before,
+			 const struct gtid_set *own)
 {
 	for (size_t i = 0; i < now->n; i++) {
 		const struct binlog_gtid *g = &now->list[i];
@@ -51,7 +52,7 @@ int my_apply_told_begin(struct apply_handle *h, struct err *e)
 	mysql_free_result(r);
 	/* Without a binlog there is no capture to wait for. */
 	if (is_good && t->now.n)
-		t->is_known = is_ours(&t->now, &t->before, &own);
+		t->is_known = is_our_event(&t->now, &t->before, &own);
 	my_gtid_free(&own);
 	return 0;
 }

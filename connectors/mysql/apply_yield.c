@@ -33,8 +33,8 @@ static void values_sql(const struct my_apply_target *t, struct sql *sql)
 }
 
 /* By the key the row is found: that one it keeps. */
-static void take(struct apply_handle *h, struct my_apply_target *t,
-		 MYSQL_ROW row)
+static void take_spare(struct apply_handle *h, struct my_apply_target *t,
+		       MYSQL_ROW row)
 {
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (t->columns[i] && !t->table->table->fields[i]->is_key &&
@@ -42,7 +42,7 @@ static void take(struct apply_handle *h, struct my_apply_target *t,
 			t->spares[i] = arena_strdup(&h->schema_arena, row[1]);
 }
 
-static int read_values(struct apply_handle *h, struct my_apply_target *t,
+static int read_spares(struct apply_handle *h, struct my_apply_target *t,
 		       struct err *e)
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
@@ -59,12 +59,12 @@ static int read_values(struct apply_handle *h, struct my_apply_target *t,
 	t->spares = arena_alloc(&h->schema_arena, size);
 	memset(t->spares, 0, size);
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
-		take(h, t, row);
+		take_spare(h, t, row);
 	mysql_free_result(rows);
 	return 0;
 }
 
-static int run(struct my_apply_writing *w, const char *sql, struct err *e)
+static int run_yield(struct my_apply_writing *w, const char *sql, struct err *e)
 {
 	struct my_session *session = &w->h->session;
 	int error = w->has_yielded ? 0
@@ -92,7 +92,7 @@ int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e)
 
 	int error = my_apply_target_of(w->h, row, &t, e);
 	if (!error)
-		error = read_values(w->h, t, e);
+		error = read_spares(w->h, t, e);
 	if (error || row->change.key.len == 0)
 		return error;
 	sql_init(&sql);
@@ -101,7 +101,7 @@ int my_apply_yield(struct my_apply_writing *w, size_t i, struct err *e)
 			continue;
 		sql_clear(&sql);
 		if (my_apply_sql_yield(t, row, f, &sql, NULL) == 0)
-			error = run(w, sql.text, e);
+			error = run_yield(w, sql.text, e);
 	}
 	sql_free(&sql);
 	return error;

@@ -150,7 +150,7 @@ static int read_rotate(struct cursor *c, struct binlog_event *out)
 	return 0;
 }
 
-static int read_gtid(struct cursor *c, struct binlog_event *out)
+static int read_gtid_event(struct cursor *c, struct binlog_event *out)
 {
 	out->gtid.xid = (struct bytes){0};
 	out->gtid.seq = cursor_little(c, 8);
@@ -324,8 +324,8 @@ static int rows_place(uint8_t type, uint8_t first)
 	return type >= first && type < first + 3 ? type - first : -1;
 }
 
-static int read_rows(struct cursor *c, struct arena *arena,
-		     struct binlog_event *out)
+static int read_rows_event(struct cursor *c, struct arena *arena,
+			   struct binlog_event *out)
 {
 	bool is_packed = out->type >= EVENT_ROWS_V1_PACKED;
 	bool is_v2 = rows_place(out->type, EVENT_ROWS_V2) >= 0 ||
@@ -360,7 +360,7 @@ static int read_rows(struct cursor *c, struct arena *arena,
 }
 
 /* -- events ---------------------------------------------------------------- */
-static bool is_harmless(uint8_t type)
+static bool is_harmless_event(uint8_t type)
 {
 	static const uint8_t types[] = {
 		EVENT_STOP,        EVENT_INTVAR,         EVENT_RAND,
@@ -374,7 +374,7 @@ static bool is_harmless(uint8_t type)
 
 /* What nobody knows here, and its server does not let a replica skip, may carry
  * rows: MariaDB 12.3 cuts large events of them into pieces of another kind. */
-static enum binlog_kind kind_of(uint8_t type, uint16_t flags)
+static enum binlog_kind kind_of_event(uint8_t type, uint16_t flags)
 {
 	if (rows_place(type, EVENT_ROWS_V1) >= 0 ||
 	    rows_place(type, EVENT_ROWS_V2) >= 0 ||
@@ -411,14 +411,15 @@ static enum binlog_kind kind_of(uint8_t type, uint16_t flags)
 	case EVENT_PARTS_OF_ROWS:
 		return BINLOG_PARTS;
 	default:
-		return is_harmless(type) || (flags & BINLOG_FLAG_IGNORABLE)
+		return is_harmless_event(type) ||
+				       (flags & BINLOG_FLAG_IGNORABLE)
 			       ? BINLOG_OTHER
 			       : BINLOG_UNREADABLE;
 	}
 }
 
-static int read_body(struct cursor *c, struct arena *arena,
-		     struct binlog_event *out)
+static int read_event_body(struct cursor *c, struct arena *arena,
+			   struct binlog_event *out)
 {
 	switch (out->kind) {
 	case BINLOG_FORMAT:
@@ -426,7 +427,7 @@ static int read_body(struct cursor *c, struct arena *arena,
 	case BINLOG_ROTATE:
 		return read_rotate(c, out);
 	case BINLOG_GTID:
-		return read_gtid(c, out);
+		return read_gtid_event(c, out);
 	case BINLOG_UUID_GTID:
 		return read_uuid_gtid(c, out);
 	case BINLOG_GTID_LIST:
@@ -439,7 +440,7 @@ static int read_body(struct cursor *c, struct arena *arena,
 	case BINLOG_TABLE_MAP:
 		return read_map(c, out);
 	case BINLOG_ROWS:
-		return read_rows(c, arena, out);
+		return read_rows_event(c, arena, out);
 	case BINLOG_PARTS:
 		out->rows.table_id = cursor_little(c, 6);
 		return 0;
@@ -474,7 +475,7 @@ int binlog_decode(struct bytes b, struct binlog_format *format,
 	uint32_t len = take_u32(&c);
 	event.next_pos = take_u32(&c);
 	event.flags = take_u16(&c);
-	event.kind = kind_of(event.type, event.flags);
+	event.kind = kind_of_event(event.type, event.flags);
 	if (c.is_bad || len != b.len)
 		return ERR_CORRUPT;
 	/* A FORMAT always has one, and says whether the others do. */
@@ -486,7 +487,7 @@ int binlog_decode(struct bytes b, struct binlog_format *format,
 	}
 	if (format->has_checksum && !is_sum_right(b))
 		return ERR_CORRUPT;
-	int error = read_body(&c, arena, &event);
+	int error = read_event_body(&c, arena, &event);
 	if (error || c.is_bad)
 		return error ? error : ERR_CORRUPT;
 	if (event.kind == BINLOG_FORMAT)

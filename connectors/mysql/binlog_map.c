@@ -119,7 +119,8 @@ static bool is_numeric(const struct binlog_column *c)
 	}
 }
 
-static bool is_text(const struct binlog_map *m, const struct binlog_column *c)
+static bool is_text_column(const struct binlog_map *m,
+			   const struct binlog_column *c)
 {
 	switch (c->type) {
 	case BINLOG_STRING:
@@ -238,7 +239,8 @@ static bool read_labels(struct cursor *c, struct binlog_map *m,
 	return !c->is_bad;
 }
 
-static bool read_key(struct cursor *c, struct binlog_map *m, bool has_prefix)
+static bool read_map_key(struct cursor *c, struct binlog_map *m,
+			 bool has_prefix)
 {
 	while (c->at < c->end && !c->is_bad) {
 		uint64_t place = binlog_take_packed(c);
@@ -260,9 +262,9 @@ static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 	case META_SIGNS:
 		return read_signs(&c, m);
 	case META_DEFAULT_CHARSET:
-		return read_default_charset(&c, m, is_text);
+		return read_default_charset(&c, m, is_text_column);
 	case META_CHARSETS:
-		return read_charsets(&c, m, is_text);
+		return read_charsets(&c, m, is_text_column);
 	case META_NAMES:
 		return read_names(&c, m);
 	case META_SET_LABELS:
@@ -271,7 +273,7 @@ static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 		return read_labels(&c, m, BINLOG_ENUM, arena);
 	case META_KEY:
 	case META_KEY_PREFIX:
-		return read_key(&c, m, type == META_KEY_PREFIX);
+		return read_map_key(&c, m, type == META_KEY_PREFIX);
 	case META_LABEL_DEFAULT_CHARSET:
 		return read_default_charset(&c, m, is_labelled);
 	case META_LABEL_CHARSETS:
@@ -282,7 +284,7 @@ static bool read_meta(uint8_t type, struct bytes body, struct binlog_map *m,
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static struct bytes take_name(struct cursor *c)
+static struct bytes take_map_name(struct cursor *c)
 {
 	struct bytes name = cursor_bytes(c, (size_t)cursor_little(c, 1));
 
@@ -291,8 +293,8 @@ static struct bytes take_name(struct cursor *c)
 	return name;
 }
 
-static bool read_columns(struct cursor *c, struct binlog_map *m,
-			 struct arena *arena)
+static bool read_map_columns(struct cursor *c, struct binlog_map *m,
+			     struct arena *arena)
 {
 	uint64_t n = binlog_take_packed(c);
 	struct bytes types = cursor_bytes(c, n);
@@ -324,8 +326,8 @@ static struct binlog_map read_names_of_table(const struct binlog_event *event,
 			       .is_mysql = event->map.is_mysql};
 
 	CHECK(event->kind == BINLOG_TABLE_MAP);
-	m.database = take_name(c);
-	m.table = take_name(c);
+	m.database = take_map_name(c);
+	m.table = take_map_name(c);
 	return m;
 }
 
@@ -347,7 +349,7 @@ int binlog_map_read(const struct binlog_event *event, struct arena *arena,
 	struct cursor c = cursor_of(event->map.body);
 	struct binlog_map m = read_names_of_table(event, &c);
 
-	if (!read_columns(&c, &m, arena))
+	if (!read_map_columns(&c, &m, arena))
 		return ERR_CORRUPT;
 	while (c.at < c.end && !c.is_bad) {
 		uint8_t type = (uint8_t)cursor_little(&c, 1);

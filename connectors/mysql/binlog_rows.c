@@ -10,7 +10,7 @@ static size_t decimal_bytes(unsigned digits)
 	return digits / 9 * 4 + rest[digits % 9];
 }
 
-static struct bytes take_counted(struct cursor *c, size_t len_bytes)
+static struct bytes take_counted_cell(struct cursor *c, size_t len_bytes)
 {
 	return cursor_bytes(c, cursor_little(c, len_bytes));
 }
@@ -58,9 +58,9 @@ static struct bytes take_cell(struct cursor *c,
 	case BINLOG_VARCHAR:
 	case BINLOG_VARCHAR_PACKED:
 	case BINLOG_VAR_STRING:
-		return take_counted(c, column->size < 256 ? 1 : 2);
+		return take_counted_cell(c, column->size < 256 ? 1 : 2);
 	default: /* blobs of all kinds; binlog_map refused others */
-		return take_counted(c, column->size);
+		return take_counted_cell(c, column->size);
 	}
 }
 

@@ -47,7 +47,7 @@ struct capture_txn {
 
 /* The event that is being taken; rows of it may wait for the next poll. */
 struct capture_event {
-	bool is_held;
+	bool is_waiting;
 	struct binlog_event event;
 	const struct table *table;
 	struct bytes rows; /* what is left */
@@ -169,7 +169,7 @@ int my_capture_take_event(struct capture_handle *h,
 int my_capture_xa_start(struct capture_handle *h, struct err *e);
 void my_capture_xa_clear(struct capture_handle *h);
 /* Before a position is given. */
-void my_capture_xa_mark(struct capture_handle *h);
+void my_capture_xa_note(struct capture_handle *h);
 /* The transaction that is open is one; and an event of it. */
 void my_capture_xa_begin(struct capture_handle *h);
 void my_capture_xa_take(struct capture_handle *h, struct bytes bytes,
@@ -211,8 +211,8 @@ int my_capture_heal_all(const struct capture_handle *h, struct position *p,
 int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
 			    struct err *e);
 /* Is everything before the position in the history of this server, wherever? */
-int my_capture_halts(struct capture_handle *h, const struct position *at,
-		     bool *out, struct err *e);
+int my_capture_has_history(struct capture_handle *h, const struct position *at,
+			   bool *out, struct err *e);
 /* Is the place of the position there, with its GTIDs? ERR_GAP: it has others,
  * or is gone. */
 int my_capture_check_history(struct capture_handle *h,

@@ -17,7 +17,8 @@ void my_capture_know_columns(struct capture_handle *h)
 			.schema = &h->schemas[i], .looked_at = h->looked_at};
 }
 
-static struct connector_column column_of(const struct my_schema_column *c)
+static struct connector_column
+describe_altered(const struct my_schema_column *c)
 {
 	return (struct connector_column){.name = c->name,
 					 .type = c->type,
@@ -28,10 +29,11 @@ static struct connector_column column_of(const struct my_schema_column *c)
 
 /* Does a column still have each value that it had? That it is gone the stream
  * says, with the next row. */
-static bool holds(const struct my_schema_column *was,
-		  const struct my_schema_column *now)
+static bool has_same_values(const struct my_schema_column *was,
+			    const struct my_schema_column *now)
 {
-	const struct connector_column a = column_of(was), b = column_of(now);
+	const struct connector_column a = describe_altered(was),
+				      b = describe_altered(now);
 	const struct contract_pair pair = {.from = {NATIVE_MARIADB, &a},
 					   .into = {NATIVE_MARIADB, &b},
 					   .type = was->type,
@@ -59,7 +61,7 @@ static bool holds_all(const Synod__Definition__Side *side,
 			my_schema_find(was, side->columns[i]);
 		const struct my_schema_column *b =
 			my_schema_find(now, side->columns[i]);
-		if (a && b && !holds(a, b))
+		if (a && b && !has_same_values(a, b))
 			return false;
 	}
 	return true;

@@ -21,7 +21,7 @@ static bool is_late(int64_t since_ms)
 	return since_ms && wait_now_ms() - since_ms < CASCADE_LATE_MS;
 }
 
-static void suspect(struct capture_handle *h, size_t i)
+static void suspect_child(struct capture_handle *h, size_t i)
 {
 	const struct connector_table *child = &h->setup.tables[i];
 	struct position_table *t =
@@ -37,7 +37,7 @@ static void suspect(struct capture_handle *h, size_t i)
 	h->given_ms = 0;
 }
 
-static void follow(struct capture_handle *h, size_t i, bool *is_seen)
+static void follow_cascades(struct capture_handle *h, size_t i, bool *is_seen)
 {
 	const struct connector_table *tables = h->setup.tables;
 
@@ -50,9 +50,9 @@ static void follow(struct capture_handle *h, size_t i, bool *is_seen)
 		for (size_t child = 0; child < h->setup.n_tables; child++) {
 			if (!references_is_same(r->child, &tables[child]))
 				continue;
-			suspect(h, child);
+			suspect_child(h, child);
 			if (!is_seen[child])
-				follow(h, child, is_seen);
+				follow_cascades(h, child, is_seen);
 		}
 	}
 }
@@ -68,5 +68,5 @@ void my_capture_cascade(struct capture_handle *h, size_t i)
 		return;
 	bool *is_seen = arena_alloc(&h->arena, h->setup.n_tables);
 	memset(is_seen, 0, h->setup.n_tables);
-	follow(h, i, is_seen);
+	follow_cascades(h, i, is_seen);
 }

@@ -43,8 +43,9 @@ static bool is_same_process(const struct position *was,
 /* Purged, not readable, or reset while it ran, is one thing: the server goes
  * on, and what it has is newer. Less than it had, or another history at the
  * place where we stood, is another one. */
-static int judge(struct capture_handle *h, const struct position *was,
-		 const struct position *now, bool *is_restore, struct err *e)
+static int judge_gap(struct capture_handle *h, const struct position *was,
+		     const struct position *now, bool *is_restore,
+		     struct err *e)
 {
 	uint64_t then = 0, order = 0;
 
@@ -55,9 +56,9 @@ static int judge(struct capture_handle *h, const struct position *was,
 	my_position_order(now->file, now->pos, &order);
 	if (was->server_id != now->server_id) {
 		/* A replica that has all that we gave is as good as it was. */
-		bool is_held = false;
-		int error = my_capture_halts(h, was, &is_held, e);
-		*is_restore = !is_held;
+		bool has_history = false;
+		int error = my_capture_has_history(h, was, &has_history, e);
+		*is_restore = !has_history;
 		return error;
 	}
 	if (h->is_other_file || order < then ||
@@ -120,7 +121,7 @@ static int leave_all(struct capture_handle *h, struct position *p,
 
 	int error = my_capture_begin_first(h, &now, e);
 	if (!error)
-		error = judge(h, p, &now, is_restore, e);
+		error = judge_gap(h, p, &now, is_restore, e);
 	if (!error)
 		error = my_capture_heal_all(
 			h, p,
@@ -145,8 +146,8 @@ static bool is_missed(const struct position *p)
 	return false;
 }
 
-static int leave(struct capture_handle *h, struct position *p, bool *is_restore,
-		 struct err *e)
+static int leave_gap(struct capture_handle *h, struct position *p,
+		     bool *is_restore, struct err *e)
 {
 	if (is_missed(p)) {
 		int error = my_capture_find_place(h, p, e);
@@ -166,7 +167,7 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = my_position_read(&p, position, e);
 	if (!error)
-		error = leave(h, &p, is_restore, e);
+		error = leave_gap(h, &p, is_restore, e);
 	if (!error)
 		my_position_write(&p, out);
 	else
@@ -175,7 +176,7 @@ int my_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
-static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
+static bool is_auto_numbered(const struct capture_handle *h, uint32_t table_id)
 {
 	const size_t i = align_place(&h->setup, table_id);
 	const struct my_schema_column *c = my_schema_find(
@@ -190,7 +191,7 @@ size_t my_capture_healing(struct capture_handle *h, struct capture_healing *out,
 	size_t n = healing_list(&h->at.tables, &h->setup, out, max);
 
 	for (size_t i = 0; i < n; i++)
-		out[i].is_numbered = is_numbered(h, out[i].table_id);
+		out[i].is_numbered = is_auto_numbered(h, out[i].table_id);
 	return n;
 }
 

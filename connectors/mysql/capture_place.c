@@ -272,8 +272,8 @@ int my_capture_read_history(struct capture_handle *h, struct gtid_set *out,
 	return error;
 }
 
-int my_capture_halts(struct capture_handle *h, const struct position *at,
-		     bool *out, struct err *e)
+int my_capture_has_history(struct capture_handle *h, const struct position *at,
+			   bool *out, struct err *e)
 {
 	struct gtid_set there;
 
@@ -285,15 +285,15 @@ int my_capture_halts(struct capture_handle *h, const struct position *at,
 
 /* A replica took over. What we read is in its binlog, at another place; the
  * stream will tell which. */
-static int take_over(struct capture_handle *h, struct position *at,
-		     uint32_t server_id, struct err *e)
+static int move_to_successor(struct capture_handle *h, struct position *at,
+			     uint32_t server_id, struct err *e)
 {
-	bool is_held;
+	bool has_history;
 
-	int error = my_capture_halts(h, at, &is_held, e);
+	int error = my_capture_has_history(h, at, &has_history, e);
 	if (error)
 		return error;
-	if (!is_held)
+	if (!has_history)
 		return err_set(e, ERR_GAP,
 			       "%s is another server than the one captured so "
 			       "far (server_id %" PRIu32 ", it was %" PRIu32
@@ -345,7 +345,7 @@ int my_capture_find_place(struct capture_handle *h, struct position *at,
 	if (at->server_id != server_id && is_same_binlog(h, at))
 		at->server_id = server_id;
 	if (at->server_id != server_id || !at->file[0])
-		return take_over(h, at, server_id, e);
+		return move_to_successor(h, at, server_id, e);
 	error = my_capture_check_history(h, at, e);
 	if (error == ERR_GAP && !my_flavour_has_places(&h->side.flavour) &&
 	    my_capture_pass_purge(h, at))

@@ -46,8 +46,8 @@ static int next_event(struct capture_handle *h, struct bytes *out,
 /* A table is no longer as it was planned: what is before that is given first,
  * so that whoever goes on behind it needs nothing of before. What of the
  * transaction at hand was not given comes again. */
-static int stop(struct capture_handle *h, struct change_writer *w,
-		const struct err *e)
+static int stop_at_schema(struct capture_handle *h, struct change_writer *w,
+			  const struct err *e)
 {
 	if (w->is_open)
 		change_abort(w);
@@ -79,8 +79,8 @@ static bool is_at_end(const struct capture_handle *h)
 }
 
 /* 1: no more for now; 0: there is no room for more. */
-static int drain(struct capture_handle *h, const struct load_room *room,
-		 struct err *e)
+static int drain_binlog(struct capture_handle *h, const struct load_room *room,
+			struct err *e)
 {
 	struct bytes event;
 	int n;
@@ -93,7 +93,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 			return 0;
 		if (has_rows_due(h))
 			return 1;
-		if (h->in.is_held) {
+		if (h->in.is_waiting) {
 			n = my_capture_go_on(h, room, e);
 		} else if (h->xa.committed) {
 			n = my_capture_xa_step(h, room, e);
@@ -106,7 +106,7 @@ static int drain(struct capture_handle *h, const struct load_room *room,
 			n = my_capture_take(h, event, room, e);
 		}
 		if (n == ERR_SCHEMA)
-			return stop(h, room->w, e);
+			return stop_at_schema(h, room->w, e);
 		if (n <= 0)
 			return n;
 	}
@@ -136,7 +136,7 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 }
 
 /* What others refer to comes first: their rows find it there. */
-static void order_load(struct capture_handle *h)
+static void order_loading(struct capture_handle *h)
 {
 	struct references found = {.arena = &h->schema_arena};
 	size_t n = h->setup.n_tables;
@@ -156,7 +156,7 @@ static void order_load(struct capture_handle *h)
 }
 
 /* The next table that is not loaded yet; NULL: none. */
-static struct position_table *next_table(struct capture_handle *h)
+static struct position_table *next_to_load(struct capture_handle *h)
 {
 	const struct position_tables *at = &h->at.tables;
 
@@ -165,7 +165,7 @@ static struct position_table *next_table(struct capture_handle *h)
 	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
 		return NULL;
 	if (!h->load_order)
-		order_load(h);
+		order_loading(h);
 	size_t place = load_next_table(at, &h->setup, h->load_order);
 	struct position_table *t =
 		position_find(at, h->setup.tables[place].table->id);
@@ -191,7 +191,7 @@ static int load_step(struct capture_handle *h, const struct load_room *room,
 	int error = my_capture_side(h, e);
 	if (error)
 		return error;
-	struct position_table *at = next_table(h);
+	struct position_table *at = next_to_load(h);
 	if (!at)
 		return 0;
 	if (!l->rows) {
@@ -288,7 +288,7 @@ static bool is_idle_due(const struct capture_handle *h)
 
 static void give_position(struct capture_handle *h, struct value_buf *position)
 {
-	my_capture_xa_mark(h);
+	my_capture_xa_note(h);
 	my_position_write(&h->at, position);
 	h->is_news = false;
 	h->given_ms = wait_now_ms();
@@ -312,13 +312,13 @@ static int wait_for_more(struct capture_handle *h, int64_t wait_ms,
 }
 
 /* 1: there is something to give; 0: time is up. */
-static int run(struct capture_handle *h, const struct load_room *room,
-	       int64_t end_ms, struct err *e)
+static int run_poll(struct capture_handle *h, const struct load_room *room,
+		    int64_t end_ms, struct err *e)
 {
 	struct change_writer *w = room->w;
 
 	for (;;) {
-		int n = drain(h, room, e);
+		int n = drain_binlog(h, room, e);
 		if (n < 0)
 			return n;
 		if (n == 0)
@@ -355,7 +355,7 @@ int my_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return n;
 	n = look_around(h, e);
 	if (!n)
-		n = run(h, &room, wait_now_ms() + wait_ms, e);
+		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		my_session_close(&h->side);

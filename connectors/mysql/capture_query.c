@@ -40,8 +40,8 @@ static int truncate_one(struct capture_handle *h, size_t i,
 	return 1;
 }
 
-static int check_columns(const struct capture_handle *h, size_t i,
-			 const struct statement *s, struct err *e)
+static int check_altered_columns(const struct capture_handle *h, size_t i,
+				 const struct statement *s, struct err *e)
 {
 	const Synod__Definition__Side *side = h->setup.tables[i].side;
 
@@ -56,7 +56,7 @@ static int check_columns(const struct capture_handle *h, size_t i,
 }
 
 /* As the table is by now: mostly another key took its place at once. */
-static int check_key(struct capture_handle *h, size_t i, struct err *e)
+static int check_altered_key(struct capture_handle *h, size_t i, struct err *e)
 {
 	const struct connector_table *t = &h->setup.tables[i];
 	struct my_schema_table now;
@@ -80,9 +80,9 @@ static int take_alter(struct capture_handle *h, size_t i,
 			"itself (CASCADE, SET NULL), and the binlog does not "
 			"tell which; make it RESTRICT",
 			h->setup.tables[i].side->table);
-	int error = check_columns(h, i, s, e);
+	int error = check_altered_columns(h, i, s, e);
 	if (!error && s->drops_index)
-		error = check_key(h, i, e);
+		error = check_altered_key(h, i, e);
 	if (!error)
 		my_capture_alter(h, i, s);
 	return error;

@@ -98,7 +98,7 @@ static int say_gone(const struct capture_handle *h, const struct position *at,
 }
 
 /* The time in the head of the file that a stream begins in. */
-static int read_head(struct stream *s, uint32_t *time_s, struct err *e)
+static int read_file_head(struct stream *s, uint32_t *time_s, struct err *e)
 {
 	struct binlog_format format = {.has_checksum = true};
 	struct binlog_event event = {.kind = BINLOG_OTHER};
@@ -135,7 +135,7 @@ int my_capture_check_head(struct capture_handle *h, const struct position *at,
 	if (!error)
 		error = my_stream_start(&s, &head, h->options.server_id, e);
 	if (!error)
-		error = read_head(&s, &time_s, e);
+		error = read_file_head(&s, &time_s, e);
 	my_stream_close(&s);
 	if (!error && time_s && time_s != at->file_time_s)
 		error = say_gone(h, at, e);

@@ -17,7 +17,7 @@ enum { CAPTURE_START_WAIT_MS = 300 };
 /* What a foreign key does to a table by itself is not in the binlog. The plan
  * has seen to it that the other sides do the same; they cannot where the other
  * table is not synced. */
-static int check_foreign(struct capture_handle *h, size_t i, struct err *e)
+static int check_cascades(struct capture_handle *h, size_t i, struct err *e)
 {
 	struct references *found = &h->references;
 	size_t from = found->n;
@@ -74,7 +74,7 @@ static int read_schema(struct capture_handle *h, size_t i, struct err *e)
 	if (!error)
 		error = my_collation_read(&h->side, t, e);
 	if (!error)
-		error = check_foreign(h, i, e);
+		error = check_cascades(h, i, e);
 	if (error)
 		return error;
 	h->names[i] = (struct table_name){.database = schema->database,
@@ -147,7 +147,8 @@ static int read_charsets(struct capture_handle *h, struct err *e)
 	return 0;
 }
 
-static bool is_news(const struct capture_handle *h, struct bytes position)
+static bool has_position_moved(const struct capture_handle *h,
+			       struct bytes position)
 {
 	struct value_buf now = {0};
 
@@ -178,7 +179,7 @@ static int open_stream(struct capture_handle *h, struct err *e)
 	return error;
 }
 
-static void forget_run(struct capture_handle *h)
+static void reset_capture(struct capture_handle *h)
 {
 	my_stream_close(&h->stream);
 	my_table_free_all(&h->tables);
@@ -199,7 +200,7 @@ static void forget_run(struct capture_handle *h)
 }
 
 /* What a first event will be compared with. */
-static void remember(struct capture_handle *h)
+static void remember_start(struct capture_handle *h)
 {
 	snprintf(h->now.file, sizeof h->now.file, "%s", h->at.file);
 	h->now.pos = h->at.pos;
@@ -211,7 +212,7 @@ static void remember(struct capture_handle *h)
 int my_capture_start(struct capture_handle *h, struct bytes position,
 		     struct err *e)
 {
-	forget_run(h);
+	reset_capture(h);
 	my_load_start(&h->load);
 	my_probe_drop(&h->probe);
 	int error = my_capture_side(h, e);
@@ -240,13 +241,13 @@ int my_capture_start(struct capture_handle *h, struct bytes position,
 		my_session_close(&h->side);
 		return error;
 	}
-	remember(h);
+	remember_start(h);
 	my_capture_want_echoes(h);
 	h->is_streaming = true;
 	/* A first poll gives a position, with or without changes. */
 	align_tables(&h->at.tables, &h->setup);
 	my_position_fold(&h->at);
-	h->is_news = is_news(h, position);
+	h->is_news = has_position_moved(h, position);
 	h->given_ms = h->is_news ? 0 : wait_now_ms();
 	h->heard_ms = h->begun_ms = wait_now_ms();
 	return 0;

@@ -23,8 +23,9 @@ static bool has_batch(void *arg, struct bytes position, struct bytes writers)
 	return has;
 }
 
-static int leave(struct capture_handle *h, struct position *p,
-		 struct capture_past *past, struct branch *b, struct err *e)
+static int leave_tail(struct capture_handle *h, struct position *p,
+		      struct capture_past *past, struct branch *b,
+		      struct err *e)
 {
 	bool is_another = false;
 
@@ -55,7 +56,7 @@ int my_capture_leave_tail(struct capture_handle *h, struct bytes position,
 	if (rc == 0)
 		rc = my_position_read(&p, position, e);
 	if (rc == 0)
-		rc = leave(h, &p, past, &b, e);
+		rc = leave_tail(h, &p, past, &b, e);
 	if (rc > 0)
 		my_position_write(&p, out);
 	if (rc < 0)

@@ -26,7 +26,8 @@ static uint64_t order_of(const struct position *p)
 }
 
 /* Behind an event. Only 32 bits of its place are told. */
-static void pass(struct capture_handle *h, const struct binlog_event *event)
+static void pass_event(struct capture_handle *h,
+		       const struct binlog_event *event)
 {
 	uint64_t high = h->now.pos & ~(uint64_t)UINT32_MAX;
 
@@ -55,7 +56,7 @@ static void pass_rows(struct capture_handle *h, size_t len)
 
 /* Between transactions everything before this place was given. The stream
  * begins with the head of a file that we are already behind of: not back. */
-static void arrive(struct capture_handle *h)
+static void arrive_at_place(struct capture_handle *h)
 {
 	if (h->txn.is_open || order_of(&h->now) < order_of(&h->at) ||
 	    h->at.n_cut || h->at.cut_pos)
@@ -139,8 +140,8 @@ static int64_t stamp_of(struct capture_handle *h, uint32_t time_s)
 	return from_us + CAPTURE_SECOND_US / 2;
 }
 
-static int begin(struct capture_handle *h, const struct binlog_gtid *gtid,
-		 uint8_t flags, struct err *e)
+static int begin_txn(struct capture_handle *h, const struct binlog_gtid *gtid,
+		     uint8_t flags, struct err *e)
 {
 	const struct binlog_event *event = &h->in.event;
 	const struct position *at = &h->at;
@@ -188,7 +189,7 @@ static void take_uuid_gtid(struct capture_handle *h)
 }
 
 /* While it is not known where another server has what we read. */
-static bool is_known(const struct capture_handle *h)
+static bool is_gtid_known(const struct capture_handle *h)
 {
 	struct binlog_gtid next = h->next;
 	const struct gtid_set one = {.list = &next, .n = 1};
@@ -204,7 +205,7 @@ static int take_gtid(struct capture_handle *h, struct err *e)
 					 .server = event->server_id,
 					 .seq = event->gtid.seq};
 
-	return begin(h, &gtid, event->gtid.flags, e);
+	return begin_txn(h, &gtid, event->gtid.flags, e);
 }
 
 void my_capture_commit(struct capture_handle *h, struct change_writer *w)
@@ -233,11 +234,11 @@ void my_capture_commit(struct capture_handle *h, struct change_writer *w)
 	h->is_news = true;
 	h->figures.position_us =
 		(int64_t)h->in.event.time_s * CAPTURE_SECOND_US;
-	arrive(h);
+	arrive_at_place(h);
 }
 
-/* -- our own marks --------------------------------------------------------- */
-static bool number_at(const struct binlog_cell *cell, uint64_t *out)
+/* -- our checkpoints ------------------------------------------------------- */
+static bool number_in_cell(const struct binlog_cell *cell, uint64_t *out)
 {
 	if (cell->state != BINLOG_CELL_SET || cell->data.len > 8)
 		return false;
@@ -248,7 +249,7 @@ static bool number_at(const struct binlog_cell *cell, uint64_t *out)
 
 /* The checkpoint of an apply task moved: what else is in this transaction is
  * what that task wrote. Another cluster's checkpoint says nothing to us. */
-static void take_mark(struct capture_handle *h, struct change_writer *w)
+static void take_checkpoint(struct capture_handle *h, struct change_writer *w)
 {
 	const struct table *t = h->in.table;
 	const struct binlog_cell *row = h->in.after;
@@ -261,8 +262,8 @@ static void take_mark(struct capture_handle *h, struct change_writer *w)
 	if (cluster->state != BINLOG_CELL_SET || !mine ||
 	    cluster->data.len != strlen(mine) ||
 	    memcmp(cluster->data.data, mine, cluster->data.len) != 0 ||
-	    !number_at(&row[t->task_at], &task_id) ||
-	    !number_at(&row[t->applied_at], &index))
+	    !number_in_cell(&row[t->task_at], &task_id) ||
+	    !number_in_cell(&row[t->applied_at], &index))
 		return;
 	if (t->is_elsewhere && task_connection((uint32_t)task_id) !=
 				       task_connection(h->setup.task_id))
@@ -299,8 +300,8 @@ void my_capture_note(struct capture_handle *h, uint32_t table_id,
 
 /* Room for the changes, and the transaction open for them. 0: none; what of
  * the transaction was given is a segment, and the row waits. */
-static int make_room(struct capture_handle *h, size_t size,
-		     const struct load_room *room)
+static int make_txn_room(struct capture_handle *h, size_t size,
+			 const struct load_room *room)
 {
 	struct change_writer *w = room->w;
 
@@ -319,8 +320,8 @@ static int make_room(struct capture_handle *h, size_t size,
 	return 1;
 }
 
-static int take_row(struct capture_handle *h, const struct load_room *room,
-		    struct err *e)
+static int take_binlog_row(struct capture_handle *h,
+			   const struct load_room *room, struct err *e)
 {
 	const struct table *table = h->in.table;
 	const struct rows_cells cells = {.op = h->in.event.rows.op,
@@ -355,7 +356,7 @@ static int take_row(struct capture_handle *h, const struct load_room *room,
 	room->w->n_left_out += !h->txn.is_echo && table->n_uses && n == 0;
 	if (h->txn.is_echo || n == 0)
 		return 1;
-	if (!make_room(h, rows_size(list, n), room))
+	if (!make_txn_room(h, rows_size(list, n), room))
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		change_add(room->w, &list[i]);
@@ -389,23 +390,23 @@ int my_capture_go_on(struct capture_handle *h, const struct load_room *room,
 		if (n == 0)
 			break;
 		if (in->table->is_checkpoint)
-			take_mark(h, room->w);
+			take_checkpoint(h, room->w);
 		else if (!is_given_before(h))
-			n = take_row(h, room, e);
+			n = take_binlog_row(h, room, e);
 		if (n == 0) {
 			in->rows = before;
-			in->is_held = true;
+			in->is_waiting = true;
 		}
 		if (n <= 0)
 			return n;
 		in->n_rows++;
 	}
-	in->is_held = false;
+	in->is_waiting = false;
 	return 1;
 }
 
-static int take_rows(struct capture_handle *h, const struct load_room *room,
-		     struct err *e)
+static int take_rows_event(struct capture_handle *h,
+			   const struct load_room *room, struct err *e)
 {
 	struct capture_event *in = &h->in;
 
@@ -451,7 +452,7 @@ static int take_map(struct capture_handle *h, const struct binlog_event *event,
 	return error;
 }
 
-static void take_parts(struct capture_handle *h)
+static void take_partial_json(struct capture_handle *h)
 {
 	const struct table *t =
 		my_table_find(&h->tables, h->in.event.rows.table_id);
@@ -465,8 +466,8 @@ static int take_unreadable(struct capture_handle *h,
 			   const struct load_room *room, struct err *e)
 {
 	bool is_whole = !h->txn.is_open;
-	int error =
-		is_whole ? begin(h, &h->next, BINLOG_GTID_STANDALONE, e) : 0;
+	int error = is_whole ? begin_txn(h, &h->next, BINLOG_GTID_STANDALONE, e)
+			     : 0;
 
 	if (error)
 		return error;
@@ -505,12 +506,12 @@ int my_capture_take_event(struct capture_handle *h,
 		h->spec.is_seen = order_of(&h->now) <= h->looked_from;
 		return take_map(h, event, e);
 	case BINLOG_ROWS:
-		return take_rows(h, room, e);
+		return take_rows_event(h, room, e);
 	case BINLOG_INCIDENT:
 		return err_set(e, ERR_GAP,
 			       "the server says that its binlog lacks events");
 	case BINLOG_PARTS:
-		take_parts(h);
+		take_partial_json(h);
 		return 0;
 	case BINLOG_UNREADABLE:
 		return take_unreadable(h, room, e);
@@ -565,16 +566,16 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 			       "be read behind %.200s %" PRIu64,
 			       h->now.file, h->now.pos);
 	uint64_t place = order_of(&h->now);
-	pass(h, &h->in.event);
+	pass_event(h, &h->in.event);
 	pass_rows(h, bytes.len);
 	if (h->in.event.kind == BINLOG_GTID ||
 	    h->in.event.kind == BINLOG_UUID_GTID)
 		h->xa.group_pos = h->now.pos - bytes.len;
 	if (is_opened_by_query(h)) {
-		error = begin(h, &h->next, BINLOG_GTID_STANDALONE, e);
+		error = begin_txn(h, &h->next, BINLOG_GTID_STANDALONE, e);
 		/* In front of it, as that of a GTID is. */
 		h->txn.place = place;
-		h->txn.is_known = is_known(h);
+		h->txn.is_known = is_gtid_known(h);
 		h->next = (struct binlog_gtid){0};
 		h->next_us = 0;
 	}
@@ -584,9 +585,9 @@ int my_capture_take(struct capture_handle *h, struct bytes bytes,
 		error = my_capture_take_event(h, room, e);
 	if (error < 0)
 		return error;
-	if (h->in.is_held)
+	if (h->in.is_waiting)
 		return 0;
 	if (is_place(h))
-		arrive(h);
+		arrive_at_place(h);
 	return 1;
 }

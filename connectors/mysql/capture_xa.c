@@ -107,7 +107,8 @@ static int search_events(struct capture_handle *h, struct stream *stream,
 }
 
 /* ERR_GAP: the server has it no more. */
-static int search(struct capture_handle *h, struct search *s, struct err *e)
+static int search_prepared(struct capture_handle *h, struct search *s,
+			   struct err *e)
 {
 	const struct my_session_spec spec = {
 		.options = &h->options, .bell = &h->bell, .name = "synod:xa"};
@@ -135,7 +136,7 @@ static int search_own(struct capture_handle *h, const struct position *at,
 	struct search s = {.from.pos = from, .end = at->pos, .found = &found};
 
 	memcpy(s.from.file, at->file, sizeof s.from.file);
-	int error = search(h, &s, e);
+	int error = search_prepared(h, &s, e);
 	while (!error && found.n)
 		my_prepared_move(&h->xa.prepared, &found, &found.list[0]);
 	my_prepared_free(&found);
@@ -170,7 +171,7 @@ static int search_older(struct capture_handle *h, struct bytes xid,
 	     i < LIMIT_PREPARED_FILES && !error && !t && step_back(s.from.file);
 	     i++) {
 		my_prepared_free(&found);
-		error = search(h, &s, e);
+		error = search_prepared(h, &s, e);
 		t = error ? NULL : my_prepared_find(&found, xid);
 	}
 	if (t)
@@ -207,7 +208,7 @@ void my_capture_xa_clear(struct capture_handle *h)
 	h->xa = (struct capture_xa){0};
 }
 
-void my_capture_xa_mark(struct capture_handle *h)
+void my_capture_xa_note(struct capture_handle *h)
 {
 	const uint64_t file = place_of(h->at.file, 0);
 	const uint64_t first = my_prepared_first(&h->xa.prepared, file);
@@ -227,17 +228,17 @@ void my_capture_xa_begin(struct capture_handle *h)
 			  place_of(h->now.file, h->xa.group_pos), h->format);
 }
 
-static void miss(struct capture_handle *h)
+static void miss_prepared(struct capture_handle *h)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++)
 		my_capture_miss_one(h, i, my_missed_prepared);
 }
 
 /* Its rows are the rest of the transaction that is open. */
-static void commit(struct capture_handle *h, struct prepared_txn *t)
+static void commit_prepared(struct capture_handle *h, struct prepared_txn *t)
 {
 	if (t->is_untold && !h->txn.is_known)
-		miss(h);
+		miss_prepared(h);
 	h->txn.is_alone = false;
 	h->txn.is_xa = true;
 	h->xa.committed = t;
@@ -258,7 +259,7 @@ void my_capture_xa_take(struct capture_handle *h, struct bytes bytes,
 			: STATEMENT_OTHER;
 
 	if (event->kind == BINLOG_XA_PREPARE && event->is_one_phase) {
-		commit(h, my_prepared_end(p));
+		commit_prepared(h, my_prepared_end(p));
 	} else if (event->kind == BINLOG_XA_PREPARE) {
 		my_prepared_end(p);
 		my_capture_commit(h, w);
@@ -267,7 +268,7 @@ void my_capture_xa_take(struct capture_handle *h, struct bytes bytes,
 		p->is_open = false;
 		my_capture_commit(h, w);
 	} else if (said == STATEMENT_COMMIT || event->kind == BINLOG_XID) {
-		commit(h, my_prepared_end(p));
+		commit_prepared(h, my_prepared_end(p));
 	} else {
 		my_prepared_take(p, &h->spec, event, bytes);
 	}
@@ -286,11 +287,11 @@ int my_capture_xa_end(struct capture_handle *h, const struct statement *s,
 	}
 	struct prepared_txn *t = my_prepared_find(p, s->names);
 	if (t && is_wanted)
-		commit(h, t);
+		commit_prepared(h, t);
 	else if (t)
 		my_prepared_drop(p, t);
 	else if (is_wanted)
-		miss(h);
+		miss_prepared(h);
 	return 0;
 }
 
@@ -316,5 +317,5 @@ int my_capture_xa_step(struct capture_handle *h, const struct load_room *room,
 	/* Where it is cut is the same whichever tables are ours. */
 	h->txn.pos = rows_bytes + 1;
 	int n = my_capture_take_event(h, room, e);
-	return n < 0 ? n : !h->in.is_held;
+	return n < 0 ? n : !h->in.is_waiting;
 }

@@ -20,7 +20,8 @@ enum {
 };
 
 /* -- what a column gives by itself ----------------------------------------- */
-static void set_bytes(enum value_type type, struct bytes b, struct value *out)
+static void set_cell_bytes(enum value_type type, struct bytes b,
+			   struct value *out)
 {
 	*out = (struct value){.state = VALUE_SET, .type = type, .bytes = b};
 }
@@ -54,8 +55,8 @@ static void read_year(struct bytes data, struct value *out)
 }
 
 /* A zero has no sign: MySQL keeps one, and MariaDB has none. */
-static void read_float(const struct cell_spec *p, struct bytes data,
-		       struct value *out)
+static void read_float_cell(const struct cell_spec *p, struct bytes data,
+			    struct value *out)
 {
 	uint32_t bits32;
 	uint64_t bits64;
@@ -87,7 +88,7 @@ static int read_decimal(const struct binlog_column *c, struct bytes data,
 		    arena, &canonical))
 		return err_set(e, ERR_DATA, "a decimal that is none");
 	canonical.data = arena_copy(arena, canonical.data, canonical.len);
-	set_bytes(VALUE_DECIMAL, canonical, out);
+	set_cell_bytes(VALUE_DECIMAL, canonical, out);
 	return 0;
 }
 
@@ -103,7 +104,7 @@ static int read_json(struct bytes data, struct arena *arena, struct value *out,
 					 arena, &as_is))
 		error = err_set(e, ERR_DATA, "a JSON value that is no text");
 	if (!error)
-		set_bytes(VALUE_JSON, as_is, out);
+		set_cell_bytes(VALUE_JSON, as_is, out);
 	return error;
 }
 
@@ -118,7 +119,7 @@ static void read_bits(const struct binlog_column *c, struct bytes data,
 		size_t at = i + skipped;
 		to[i] = data.data[at / 8] >> (7 - at % 8) & 1 ? '1' : '0';
 	}
-	set_bytes(VALUE_BIT, (struct bytes){(uint8_t *)to, c->size}, out);
+	set_cell_bytes(VALUE_BIT, (struct bytes){(uint8_t *)to, c->size}, out);
 }
 
 static uint64_t number_of(struct bytes data)
@@ -151,7 +152,7 @@ static int read_enum(const struct cell_spec *p, struct bytes data,
 	int error = n ? label_text(p, n - 1, arena, &label, e) : 0;
 
 	if (!error)
-		set_bytes(VALUE_ENUM, label, out);
+		set_cell_bytes(VALUE_ENUM, label, out);
 	return error;
 }
 
@@ -175,10 +176,11 @@ static int read_set(const struct cell_spec *p, struct bytes data,
 			value_buf_put(&text, label.data, label.len);
 	}
 	if (!error)
-		set_bytes(VALUE_NATIVE,
-			  (struct bytes){arena_copy(arena, text.data, text.len),
-					 text.len},
-			  out);
+		set_cell_bytes(
+			VALUE_NATIVE,
+			(struct bytes){arena_copy(arena, text.data, text.len),
+				       text.len},
+			out);
 	value_buf_free(&text);
 	return error;
 }
@@ -186,7 +188,7 @@ static int read_set(const struct cell_spec *p, struct bytes data,
 /* -- strings --------------------------------------------------------------- */
 /* COMPRESSED: a byte that says how, the length as it was, the data; or a zero
  * and the data as they are. */
-static int unpack(struct bytes *data, struct arena *arena, struct err *e)
+static int unpack_cell(struct bytes *data, struct arena *arena, struct err *e)
 {
 	enum { PACKED_RAW = 8, PACKED_ZLIB = 8 };
 
@@ -210,7 +212,7 @@ static int unpack(struct bytes *data, struct arena *arena, struct err *e)
 }
 
 /* The server cuts zeros at the end of values of a fixed length. */
-static struct bytes pad(struct bytes data, size_t len, struct arena *arena)
+static struct bytes pad_cell(struct bytes data, size_t len, struct arena *arena)
 {
 	if (data.len >= len)
 		return data;
@@ -232,8 +234,9 @@ static void read_inet(struct bytes data, struct arena *arena, struct value *out)
 	int family = data.len == CELL_INET4_BYTES ? AF_INET : AF_INET6;
 
 	inet_ntop(family, data.data, text, INET6_ADDRSTRLEN);
-	set_bytes(VALUE_NATIVE,
-		  (struct bytes){(const uint8_t *)text, strlen(text)}, out);
+	set_cell_bytes(VALUE_NATIVE,
+		       (struct bytes){(const uint8_t *)text, strlen(text)},
+		       out);
 }
 
 /* Types that are bytes to the binlog: only the plan knows what they are. */
@@ -243,7 +246,7 @@ static void read_fixed(const struct cell_spec *p, struct bytes data,
 	size_t len = p->column->size;
 	bool is_inet6 = is_named(p, "inet6") && len == CELL_UUID_BYTES;
 
-	data = pad(data, len, arena);
+	data = pad_cell(data, len, arena);
 	if (p->type == VALUE_UUID && len == CELL_UUID_BYTES) {
 		*out = (struct value){.state = VALUE_SET, .type = VALUE_UUID};
 		memcpy(out->uuid, data.data, CELL_UUID_BYTES);
@@ -251,7 +254,7 @@ static void read_fixed(const struct cell_spec *p, struct bytes data,
 		   (is_named(p, "inet4") && len == CELL_INET4_BYTES)) {
 		read_inet(data, arena, out);
 	} else {
-		set_bytes(VALUE_BYTES, data, out);
+		set_cell_bytes(VALUE_BYTES, data, out);
 	}
 }
 
@@ -261,7 +264,7 @@ static int read_string(const struct cell_spec *p, struct bytes data,
 	const struct binlog_column *c = p->column;
 	bool is_packed = c->type == BINLOG_BLOB_PACKED ||
 			 c->type == BINLOG_VARCHAR_PACKED;
-	int error = is_packed ? unpack(&data, arena, e) : 0;
+	int error = is_packed ? unpack_cell(&data, arena, e) : 0;
 
 	if (error)
 		return error;
@@ -269,7 +272,7 @@ static int read_string(const struct cell_spec *p, struct bytes data,
 		if (c->type == BINLOG_STRING)
 			read_fixed(p, data, arena, out);
 		else
-			set_bytes(VALUE_BYTES, data, out);
+			set_cell_bytes(VALUE_BYTES, data, out);
 		return 0;
 	}
 	if (!p->charset)
@@ -278,7 +281,7 @@ static int read_string(const struct cell_spec *p, struct bytes data,
 	if (my_charset_to_utf8(p->charset, data, arena, &data))
 		return err_set(e, ERR_DATA, "a text that is no %s",
 			       my_charset_name(p->charset));
-	set_bytes(VALUE_TEXT, data, out);
+	set_cell_bytes(VALUE_TEXT, data, out);
 	return 0;
 }
 
@@ -293,13 +296,13 @@ static void read_geometry(struct bytes data, struct arena *arena,
 		to[2 * i] = digits[data.data[i] >> 4];
 		to[2 * i + 1] = digits[data.data[i] & 15];
 	}
-	set_bytes(VALUE_NATIVE, (struct bytes){(uint8_t *)to, data.len * 2},
-		  out);
+	set_cell_bytes(VALUE_NATIVE,
+		       (struct bytes){(uint8_t *)to, data.len * 2}, out);
 }
 
 /* A DATE, DATETIME or TIMESTAMP may be none, as 0000-00-00 is. */
-static int read_time(const struct binlog_column *c, struct bytes data,
-		     struct arena *arena, struct value *out, struct err *e)
+static int read_time_cell(const struct binlog_column *c, struct bytes data,
+			  struct arena *arena, struct value *out, struct err *e)
 {
 	char text[CELL_TIME_TEXT];
 	struct err why = {0};
@@ -335,7 +338,7 @@ static int read_own(const struct cell_spec *p, struct bytes data,
 		return 0;
 	case BINLOG_FLOAT:
 	case BINLOG_DOUBLE:
-		read_float(p, data, out);
+		read_float_cell(p, data, out);
 		return 0;
 	case BINLOG_DECIMAL:
 		return read_decimal(c, data, arena, out, e);
@@ -362,13 +365,14 @@ static int read_own(const struct cell_spec *p, struct bytes data,
 	case BINLOG_LONG_BLOB:
 		return read_string(p, data, arena, out, e);
 	default:
-		return read_time(c, data, arena, out, e);
+		return read_time_cell(c, data, arena, out, e);
 	}
 }
 
 /* -- as the field ---------------------------------------------------------- */
 /* What the value is stays in the row: errors are read by others. */
-static int misfit(const struct value *v, enum value_type type, struct err *e)
+static int refuse_misfit(const struct value *v, enum value_type type,
+			 struct err *e)
 {
 	return err_set(e, ERR_DATA, "a value of %s that is no %s",
 		       value_type_name(v->type), value_type_name(type));
@@ -388,7 +392,7 @@ static int by_text(enum value_type type, struct arena *arena, struct value *v,
 	value_buf_free(&buf);
 	struct err why = {0};
 	if (text_to_value(type, text, arena, v, &why))
-		return misfit(v, type, e);
+		return refuse_misfit(v, type, e);
 	return 0;
 }
 
@@ -437,7 +441,7 @@ int my_cell_convert(enum value_type type, const char *native,
 		return 0;
 	}
 	if (v->type == VALUE_BYTES || type == VALUE_BYTES)
-		return misfit(v, type, e);
+		return refuse_misfit(v, type, e);
 	return by_text(type, arena, v, e);
 }
 

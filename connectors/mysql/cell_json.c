@@ -43,7 +43,7 @@ struct json {
 	bool is_bad;
 };
 
-static void put(struct json *j, const char *text, size_t len)
+static void put_raw(struct json *j, const char *text, size_t len)
 {
 	if (len > j->most - j->buf->len)
 		j->is_bad = true;
@@ -53,7 +53,7 @@ static void put(struct json *j, const char *text, size_t len)
 
 static void put_text(struct json *j, const char *text)
 {
-	put(j, text, strlen(text));
+	put_raw(j, text, strlen(text));
 }
 
 /* -- texts ----------------------------------------------------------------- */
@@ -80,17 +80,17 @@ static void put_string(struct json *j, struct bytes s)
 		uint8_t c = s.data[i];
 		if (c >= ' ' && c != '"' && c != '\\')
 			continue;
-		put(j, (const char *)s.data + from, i - from);
+		put_raw(j, (const char *)s.data + from, i - from);
 		put_escaped(j, c);
 		from = i + 1;
 	}
 	if (s.len)
-		put(j, (const char *)s.data + from, s.len - from);
+		put_raw(j, (const char *)s.data + from, s.len - from);
 	put_text(j, "\"");
 }
 
 /* Seven bits a byte, the lowest first. */
-static struct bytes take_counted(struct cursor *c)
+static struct bytes take_counted_bytes(struct cursor *c)
 {
 	uint64_t len = 0;
 
@@ -141,7 +141,7 @@ static void put_double(struct json *j, double d)
 	put_text(j, out);
 }
 
-static void put_number(struct json *j, uint8_t type, struct cursor *c)
+static void put_binary_number(struct json *j, uint8_t type, struct cursor *c)
 {
 	static const uint8_t bytes[] = {2, 2, 4, 4, 8, 8, 8};
 	size_t len = bytes[type - JSON_INT16];
@@ -193,7 +193,7 @@ static void put_decimal(struct json *j, struct bytes data)
 }
 
 /* Packed into one number: year and month, day, hour, minute, second, parts. */
-static void put_time(struct json *j, uint8_t type, struct bytes data)
+static void put_opaque_time(struct json *j, uint8_t type, struct bytes data)
 {
 	struct cursor c = cursor_of(data);
 	int64_t packed = (int64_t)cursor_little(&c, 8);
@@ -244,7 +244,7 @@ static void put_base64(struct json *j, struct bytes data)
 			put_text(j, "\\n");
 			line = 0;
 		}
-		put(j, four, sizeof four);
+		put_raw(j, four, sizeof four);
 		line += sizeof four;
 	}
 }
@@ -252,7 +252,7 @@ static void put_base64(struct json *j, struct bytes data)
 static void put_other(struct json *j, struct cursor *c)
 {
 	uint8_t type = (uint8_t)cursor_little(c, 1);
-	struct bytes data = take_counted(c);
+	struct bytes data = take_counted_bytes(c);
 	char text[32];
 
 	if (c->is_bad)
@@ -265,7 +265,7 @@ static void put_other(struct json *j, struct cursor *c)
 	case BINLOG_TIME_OLD:
 	case BINLOG_DATETIME_OLD:
 	case BINLOG_TIMESTAMP_OLD:
-		put_time(j, type, data);
+		put_opaque_time(j, type, data);
 		return;
 	default:
 		snprintf(text, sizeof text, "\"base64:type%u:", type);
@@ -276,8 +276,8 @@ static void put_other(struct json *j, struct cursor *c)
 }
 
 /* -- containers ------------------------------------------------------------ */
-static void put_value(struct json *j, uint8_t type, struct bytes data,
-		      unsigned depth);
+static void put_binary_value(struct json *j, uint8_t type, struct bytes data,
+			     unsigned depth);
 
 struct container {
 	struct bytes data; /* all of it; offsets are from its beginning */
@@ -285,20 +285,20 @@ struct container {
 	size_t n, keys_at, values_at;
 };
 
-static struct bytes part(const struct container *c, size_t from)
+static struct bytes bytes_from(const struct container *c, size_t from)
 {
 	return from <= c->data.len
 		       ? (struct bytes){c->data.data + from, c->data.len - from}
 		       : (struct bytes){0};
 }
 
-static void put_key(struct json *j, const struct container *c, size_t i)
+static void put_object_key(struct json *j, const struct container *c, size_t i)
 {
 	struct cursor entry =
-		cursor_of(part(c, c->keys_at + i * (c->word + 2)));
+		cursor_of(bytes_from(c, c->keys_at + i * (c->word + 2)));
 	size_t from = cursor_little(&entry, c->word);
 	size_t len = cursor_little(&entry, 2);
-	struct bytes key = part(c, from);
+	struct bytes key = bytes_from(c, from);
 
 	if (entry.is_bad || len > key.len) {
 		j->is_bad = true;
@@ -310,10 +310,10 @@ static void put_key(struct json *j, const struct container *c, size_t i)
 }
 
 /* Small ones stand in the entry, others where it says. */
-static void put_entry(struct json *j, const struct container *c, size_t i,
-		      unsigned depth)
+static void put_container_entry(struct json *j, const struct container *c,
+				size_t i, unsigned depth)
 {
-	struct bytes entry = part(c, c->values_at + i * (c->word + 1));
+	struct bytes entry = bytes_from(c, c->values_at + i * (c->word + 1));
 	struct cursor at = cursor_of(entry);
 	uint8_t type = (uint8_t)cursor_little(&at, 1);
 	size_t from = cursor_little(&at, c->word);
@@ -326,10 +326,10 @@ static void put_entry(struct json *j, const struct container *c, size_t i,
 	}
 	if (c->word == 4 && (type == JSON_INT32 || type == JSON_UINT32))
 		is_small = true;
-	put_value(j, type,
-		  is_small ? (struct bytes){entry.data + 1, c->word}
-			   : part(c, from),
-		  depth);
+	put_binary_value(j, type,
+			 is_small ? (struct bytes){entry.data + 1, c->word}
+				  : bytes_from(c, from),
+			 depth);
 }
 
 static void put_container(struct json *j, uint8_t type, struct bytes data,
@@ -354,14 +354,14 @@ static void put_container(struct json *j, uint8_t type, struct bytes data,
 	for (size_t i = 0; i < c.n && !j->is_bad; i++) {
 		put_text(j, i ? ", " : "");
 		if (is_object)
-			put_key(j, &c, i);
-		put_entry(j, &c, i, depth + 1);
+			put_object_key(j, &c, i);
+		put_container_entry(j, &c, i, depth + 1);
 	}
 	put_text(j, is_object ? "}" : "]");
 }
 
-static void put_value(struct json *j, uint8_t type, struct bytes data,
-		      unsigned depth)
+static void put_binary_value(struct json *j, uint8_t type, struct bytes data,
+			     unsigned depth)
 {
 	struct cursor c = cursor_of(data);
 
@@ -370,9 +370,9 @@ static void put_value(struct json *j, uint8_t type, struct bytes data,
 	else if (type == JSON_LITERAL)
 		put_literal(j, cursor_little(&c, 1));
 	else if (type <= JSON_DOUBLE)
-		put_number(j, type, &c);
+		put_binary_number(j, type, &c);
 	else if (type == JSON_STRING)
-		put_string(j, take_counted(&c));
+		put_string(j, take_counted_bytes(&c));
 	else if (type == JSON_OTHER)
 		put_other(j, &c);
 	else
@@ -389,7 +389,8 @@ int my_cell_json(struct bytes data, struct value_buf *buf, struct err *e)
 	if (data.len == 0) /* so the server reads it, too */
 		put_text(&j, "null");
 	else
-		put_value(&j, data.data[0],
-			  (struct bytes){data.data + 1, data.len - 1}, 0);
+		put_binary_value(&j, data.data[0],
+				 (struct bytes){data.data + 1, data.len - 1},
+				 0);
 	return j.is_bad ? err_set(e, ERR_DATA, "a JSON value that is none") : 0;
 }

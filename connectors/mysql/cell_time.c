@@ -11,7 +11,7 @@ struct moment {
 	int64_t us;
 };
 
-static uint64_t little(struct bytes b)
+static uint64_t little_endian(struct bytes b)
 {
 	uint64_t n = 0;
 
@@ -20,7 +20,7 @@ static uint64_t little(struct bytes b)
 	return n;
 }
 
-static uint64_t big(const uint8_t *at, size_t len)
+static uint64_t big_endian(const uint8_t *at, size_t len)
 {
 	uint64_t n = 0;
 
@@ -102,13 +102,13 @@ static int64_t fraction_us(const uint8_t *at, size_t len)
 {
 	static const int64_t unit[] = {0, 10000, 100, 1};
 
-	return (int64_t)big(at, len) * unit[len];
+	return (int64_t)big_endian(at, len) * unit[len];
 }
 
 /* A DATE of three bytes: 15 bits year, 4 month, 5 day. */
 static struct moment date_of(struct bytes data)
 {
-	uint64_t n = little(data);
+	uint64_t n = little_endian(data);
 
 	return (struct moment){.year = (unsigned)(n >> 9),
 			       .month = n >> 5 & 15,
@@ -124,7 +124,7 @@ static int read_date(struct bytes data, struct value *out, struct err *e)
 
 static uint64_t packed_of(struct bytes data)
 {
-	return big(data.data, 5) - (UINT64_C(1) << 39);
+	return big_endian(data.data, 5) - (UINT64_C(1) << 39);
 }
 
 static struct moment datetime_of(struct bytes data)
@@ -157,7 +157,7 @@ static int no_moment(struct err *e)
 
 static int read_timestamp(struct bytes data, struct value *out, struct err *e)
 {
-	int64_t us = (int64_t)big(data.data, 4) * SECOND_US +
+	int64_t us = (int64_t)big_endian(data.data, 4) * SECOND_US +
 		     fraction_us(data.data + 4, data.len - 4);
 
 	if (us == 0)
@@ -168,10 +168,10 @@ static int read_timestamp(struct bytes data, struct value *out, struct err *e)
 
 /* Whole seconds and fraction are one number, an offset makes it positive: of a
  * negative time both count down. */
-static int read_time(struct bytes data, struct value *out, struct err *e)
+static int read_time_of_day(struct bytes data, struct value *out, struct err *e)
 {
 	size_t len = data.len - 3;
-	int64_t packed = (int64_t)big(data.data, data.len) -
+	int64_t packed = (int64_t)big_endian(data.data, data.len) -
 			 (INT64_C(1) << (8 * data.len - 1));
 	bool is_negative = packed < 0;
 	uint64_t n = (uint64_t)(is_negative ? -packed : packed);
@@ -192,7 +192,8 @@ static int read_time(struct bytes data, struct value *out, struct err *e)
 /* The forms of servers and tables older than MySQL 5.6: decimal digits. */
 static struct moment old_datetime_of(struct bytes data)
 {
-	uint64_t n = little(data), date = n / 1000000, time = n % 1000000;
+	uint64_t n = little_endian(data), date = n / 1000000,
+		 time = n % 1000000;
 
 	return (struct moment){.year = (unsigned)(date / 10000),
 			       .month = (unsigned)(date / 100 % 100),
@@ -214,7 +215,7 @@ static int read_old_datetime(struct bytes data, struct value *out,
 
 static int read_old_time(struct bytes data, struct value *out, struct err *e)
 {
-	int64_t n = (int64_t)little(data);
+	int64_t n = (int64_t)little_endian(data);
 
 	if (n & 0x800000)
 		n -= 0x1000000;
@@ -239,15 +240,16 @@ int my_cell_time(const struct binlog_column *column, struct bytes data,
 	case BINLOG_TIMESTAMP:
 		return read_timestamp(data, out, e);
 	case BINLOG_TIME:
-		return read_time(data, out, e);
+		return read_time_of_day(data, out, e);
 	case BINLOG_DATETIME_OLD:
 		return read_old_datetime(data, out, e);
 	case BINLOG_TIME_OLD:
 		return read_old_time(data, out, e);
 	default: /* BINLOG_TIMESTAMP_OLD */
-		if (little(data) == 0)
+		if (little_endian(data) == 0)
 			return no_moment(e);
-		set_us(VALUE_TIMESTAMP, (int64_t)little(data) * SECOND_US, out);
+		set_us(VALUE_TIMESTAMP,
+		       (int64_t)little_endian(data) * SECOND_US, out);
 		return 0;
 	}
 }

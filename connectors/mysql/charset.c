@@ -296,7 +296,7 @@ struct converting {
 	size_t left;
 };
 
-static int convert(struct converting *c, struct bytes text)
+static int convert_text(struct converting *c, struct bytes text)
 {
 	char *from = (char *)(uintptr_t)text.data;
 	size_t from_left = text.len;
@@ -319,8 +319,8 @@ static int convert_all(const struct charset *cs, struct bytes text,
 		const struct charset_odd *odd =
 			code < 0x80 ? NULL : find_odd(cs, code);
 		if (odd) {
-			if (convert(c, (struct bytes){text.data + begin,
-						      i - begin}))
+			if (convert_text(c, (struct bytes){text.data + begin,
+							   i - begin}))
 				return ERR_DATA;
 			size_t n = put_utf8((uint8_t *)c->at,
 					    odd->to + code - odd->from);
@@ -330,7 +330,8 @@ static int convert_all(const struct charset *cs, struct bytes text,
 		}
 		i += len;
 	}
-	return convert(c, (struct bytes){text.data + begin, text.len - begin});
+	return convert_text(
+		c, (struct bytes){text.data + begin, text.len - begin});
 }
 
 static int from_iconv(const struct charset *cs, struct bytes text,

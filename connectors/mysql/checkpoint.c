@@ -7,8 +7,8 @@
 /* The row of a task: its cluster and its id follow as arguments. */
 #define WHERE_TASK " WHERE cluster = {'%s'} AND task = %" PRIu32
 
-static int exists(struct my_session *s, const char *database, bool *out,
-		  struct err *e)
+static int has_checkpoints(struct my_session *s, const char *database,
+			   bool *out, struct err *e)
 {
 	uint64_t n;
 
@@ -26,7 +26,7 @@ static int exists(struct my_session *s, const char *database, bool *out,
 int my_checkpoint_exists(struct my_session *s, const struct my_options *o,
 			 bool *out, struct err *e)
 {
-	return exists(s, my_options_schema(o), out, e);
+	return has_checkpoints(s, my_options_schema(o), out, e);
 }
 
 static void create_database(struct sql *sql, const struct my_options *o)
@@ -142,8 +142,8 @@ struct place {
 };
 
 /* how: "" or " FOR UPDATE". */
-static int read_row(struct my_session *s, const struct place *p,
-		    const char *how, struct row *out, struct err *e)
+static int read_task_row(struct my_session *s, const struct place *p,
+			 const char *how, struct row *out, struct err *e)
 {
 	MYSQL_RES *rows;
 
@@ -166,8 +166,8 @@ static int read_row(struct my_session *s, const struct place *p,
 	return 0;
 }
 
-static int write_row(struct my_session *s, const struct place *p,
-		     const struct row *row, struct err *e)
+static int write_task_row(struct my_session *s, const struct place *p,
+			  const struct row *row, struct err *e)
 {
 	const struct fence_owner *t = p->task;
 
@@ -197,7 +197,7 @@ static int delete_row(struct my_session *s, const struct place *p,
 static int lock_row(struct my_session *s, const struct place *p,
 		    struct row *out, struct err *e)
 {
-	int error = read_row(s, p, " FOR UPDATE", out, e);
+	int error = read_task_row(s, p, " FOR UPDATE", out, e);
 
 	return !error && out->is_there && out->epoch > p->task->epoch
 		       ? fence_refuse_take(p->task, e)
@@ -220,8 +220,9 @@ static int bring_along(struct my_session *s, const struct place *former,
 }
 
 /* former: NULL, or where the row may stand instead. */
-static int take(struct my_session *s, const struct place *p,
-		const struct place *former, uint64_t *applied, struct err *e)
+static int take_task_row(struct my_session *s, const struct place *p,
+			 const struct place *former, uint64_t *applied,
+			 struct err *e)
 {
 	struct row row;
 
@@ -231,7 +232,7 @@ static int take(struct my_session *s, const struct place *p,
 	if (!error && former)
 		error = bring_along(s, former, &row, e);
 	if (!error)
-		error = write_row(s, p, &row, e);
+		error = write_task_row(s, p, &row, e);
 	/* Two that begin at once both found no row: the other one was first. */
 	if (error == ERR_DATA)
 		error = err_set(e, ERR_BUSY, "the row was made just now");
@@ -264,7 +265,7 @@ static int end_older(struct my_session *s, const struct place *p, struct err *e)
 	const struct fence_owner *t = p->task;
 	struct row row;
 
-	int error = read_row(s, p, "", &row, e);
+	int error = read_task_row(s, p, "", &row, e);
 	if (error || !row.is_there)
 		return error;
 	if (row.epoch > t->epoch)
@@ -282,7 +283,7 @@ int my_checkpoint_has_former(struct my_session *s, const struct my_options *o,
 	*out = false;
 	if (strcasecmp(my_options_schema(o), o->database) == 0)
 		return 0;
-	return exists(s, o->database, out, e);
+	return has_checkpoints(s, o->database, out, e);
 }
 
 /* With the row of the last task, if we may. */
@@ -311,13 +312,14 @@ static int wait_for_rows(struct my_session *s, bool is_patient, struct err *e)
 		e);
 }
 
-static int take_rows(void *ctx, bool is_patient, uint64_t *applied,
-		     struct err *e)
+static int take_fence(void *ctx, bool is_patient, uint64_t *applied,
+		      struct err *e)
 {
 	const struct taking *t = ctx;
 	int error = wait_for_rows(t->session, is_patient, e);
 
-	return error ? error : take(t->session, t->now, t->former, applied, e);
+	return error ? error
+		     : take_task_row(t->session, t->now, t->former, applied, e);
 }
 
 static int end_holders(void *ctx, struct err *e)
@@ -333,7 +335,7 @@ int my_checkpoint_take(struct my_session *s, const struct my_options *o,
 		       const struct fence_owner *t, uint64_t *applied,
 		       struct err *e)
 {
-	static const struct fence_dialect dialect = {take_rows, end_holders};
+	static const struct fence_dialect dialect = {take_fence, end_holders};
 	const struct place now = {my_options_schema(o), t};
 	const struct place own = {o->database, t};
 	bool is_moved;

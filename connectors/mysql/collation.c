@@ -16,8 +16,9 @@ static void add_digits(struct sql *sql, const char *name)
 }
 
 /* The weights of 65536 characters from `first` on. */
-static int weigh(struct my_session *s, struct fold *f, const char *collation,
-		 unsigned first, struct err *e)
+static int weigh_characters(struct my_session *s, struct fold *f,
+			    const char *collation, unsigned first,
+			    struct err *e)
 {
 	struct sql sql = {0};
 	MYSQL_RES *r;
@@ -57,7 +58,7 @@ static bool ends_with(const char *text, const char *end)
 }
 
 /* One in which all characters differ only has its blanks at the end. */
-static int make(struct my_session *s, const char *collation, struct err *e)
+static int make_fold(struct my_session *s, const char *collation, struct err *e)
 {
 	bool pads = !strstr(collation, "nopad") && !strstr(collation, "_0900_");
 	struct fold *f = fold_new(collation, pads);
@@ -66,7 +67,7 @@ static int make(struct my_session *s, const char *collation, struct err *e)
 	for (unsigned first = 0;
 	     first < FOLD_CHARACTERS && !error && !ends_with(collation, "_bin");
 	     first += 65536)
-		error = weigh(s, f, collation, first, e);
+		error = weigh_characters(s, f, collation, first, e);
 	if (error)
 		fold_free(f);
 	else
@@ -82,7 +83,7 @@ int my_collation_read(struct my_session *s, const struct connector_table *t,
 	for (size_t i = 0; i < t->table->n_fields && !error; i++) {
 		const char *collation = t->table->fields[i]->collation;
 		if (collation[0] && !fold_find(collation))
-			error = make(s, collation, e);
+			error = make_fold(s, collation, e);
 	}
 	return error;
 }

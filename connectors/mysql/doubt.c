@@ -42,7 +42,7 @@ static void take_rest(const struct fetch *f, MYSQL_RES *r, struct arena *arena,
 }
 
 /* What is not the same in both, into `open`. */
-static void compare(struct map *open, const struct map *seen)
+static void drop_equal_rows(struct map *open, const struct map *seen)
 {
 	struct bytes at = {0}, key, value, other;
 
@@ -73,7 +73,7 @@ void my_doubt_find(struct doubt *d, const struct fetch *f,
 	d->keys = map_new();
 	take_rest(f, rows->open, &arena, d->keys);
 	take_rest(f, rows->rows, &arena, seen);
-	compare(d->keys, seen);
+	drop_equal_rows(d->keys, seen);
 	map_free(seen);
 	arena_free(&arena);
 	mysql_data_seek(rows->rows, 0);

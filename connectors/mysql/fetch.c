@@ -60,8 +60,8 @@ struct key {
 	size_t n;
 };
 
-static int read_key(const struct fetch *f, struct bytes encoded,
-		    struct key *out, struct err *e)
+static int decode_key(const struct fetch *f, struct bytes encoded,
+		      struct key *out, struct err *e)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	size_t n = 0;
@@ -109,7 +109,7 @@ int my_fetch_behind(const struct fetch *f, struct bytes encoded,
 
 	if (encoded.len == 0)
 		return 0;
-	int error = read_key(f, encoded, &key, e);
+	int error = decode_key(f, encoded, &key, e);
 	sql_add(sql, "%s(", begin);
 	for (size_t i = 0; i < key.n && !error; i++) {
 		sql_add(sql, "%s(", i ? " OR " : "");
@@ -155,7 +155,7 @@ int my_fetch_these(const struct fetch *f, const struct bytes *keys, size_t n,
 
 	sql_add(sql, " WHERE ");
 	for (size_t i = 0; i < n; i++) {
-		int error = read_key(f, keys[i], &key, e);
+		int error = decode_key(f, keys[i], &key, e);
 		sql_add(sql, "%s(", i ? " OR " : "");
 		for (size_t j = 0; j < key.n && !error; j++) {
 			sql_add(sql, "%s", j ? " AND " : "");
@@ -361,7 +361,7 @@ void my_fetch_free(struct fetch_rows *r)
 	*r = (struct fetch_rows){0};
 }
 
-static bool is_same_row(const struct fetch_rows *r, MYSQL_ROW a, MYSQL_ROW b)
+static bool are_rows_equal(const struct fetch_rows *r, MYSQL_ROW a, MYSQL_ROW b)
 {
 	unsigned long *a_len = mysql_fetch_lengths(r->rows);
 	unsigned long *b_len = mysql_fetch_lengths(r->open);
@@ -383,7 +383,7 @@ bool my_fetch_is_settled(const struct fetch_rows *r)
 		MYSQL_ROW b = mysql_fetch_row(r->open);
 		if (!a && !b)
 			break;
-		if (!a || !b || !is_same_row(r, a, b)) {
+		if (!a || !b || !are_rows_equal(r, a, b)) {
 			mysql_row_seek(r->rows, at);
 			mysql_row_seek(r->open, open_at);
 			return false;

@@ -16,7 +16,7 @@ bool my_foreign_is_told(const struct my_flavour *f)
  *   CONSTRAINT `n` FOREIGN KEY (`a`, `b`) REFERENCES `d`.`p` (`x`, `y`) ON
  *   DELETE CASCADE ON UPDATE SET NULL,
  * A name in backticks may hold anything, a backtick twice. */
-static const char *take_name(const char **at, struct arena *arena)
+static const char *take_quoted_name(const char **at, struct arena *arena)
 {
 	const char *from = strchr(*at, '`');
 
@@ -40,7 +40,7 @@ static size_t take_list(const char **at, const char **out, struct arena *arena)
 
 	*at += strcspn(*at, "(");
 	while (**at && **at != ')') {
-		const char *name = take_name(at, arena);
+		const char *name = take_quoted_name(at, arena);
 		if (!name)
 			break;
 		if (n < REFS_COLUMNS)
@@ -73,9 +73,9 @@ const char *my_foreign_path(const char *home, const char *database,
 			   name);
 }
 
-static const char *replace(const struct my_schema_table *t,
-			   const struct reference *of, const char *parent,
-			   struct arena *arena)
+static const char *replace_key_sql(const struct my_schema_table *t,
+				   const struct reference *of,
+				   const char *parent, struct arena *arena)
 {
 	struct sql sql = {0};
 
@@ -99,20 +99,20 @@ static void take_line(const struct my_foreign_spec *p,
 	struct reference r = {.child_name = t->path};
 	const char *database = t->database, *at = line;
 
-	r.name = take_name(&at, arena);
+	r.name = take_quoted_name(&at, arena);
 	r.n = take_list(&at, r.columns, arena);
-	r.parent_name = take_name(&at, arena);
+	r.parent_name = take_quoted_name(&at, arena);
 	if (!r.n || !r.parent_name)
 		return;
 	if (*at == '.') {
 		database = r.parent_name;
-		r.parent_name = take_name(&at, arena);
+		r.parent_name = take_quoted_name(&at, arena);
 	}
 	if (!r.parent_name || take_list(&at, r.parent_columns, arena) != r.n)
 		return;
 	r.on_delete = take_action(at, "ON DELETE ");
 	r.on_update = take_action(at, "ON UPDATE ");
-	r.replace = replace(
+	r.replace = replace_key_sql(
 		t, &r, my_sql_print(arena, "{%s.%s}", database, r.parent_name),
 		arena);
 	r.parent_name =

@@ -42,7 +42,8 @@ void my_gtid_put(struct gtid_set *s, const struct binlog_gtid *g)
 	s->list[i] = *g;
 }
 
-static const struct binlog_gtid *find(const struct gtid_set *s, uint32_t domain)
+static const struct binlog_gtid *find_domain(const struct gtid_set *s,
+					     uint32_t domain)
 {
 	for (size_t i = 0; i < s->n; i++)
 		if (s->list[i].domain == domain)
@@ -53,7 +54,8 @@ static const struct binlog_gtid *find(const struct gtid_set *s, uint32_t domain)
 bool my_gtid_agrees(const struct gtid_set *there, const struct gtid_set *ours)
 {
 	for (size_t i = 0; i < there->n; i++) {
-		const struct binlog_gtid *g = find(ours, there->list[i].domain);
+		const struct binlog_gtid *g =
+			find_domain(ours, there->list[i].domain);
 		if (!g || g->server != there->list[i].server ||
 		    g->seq != there->list[i].seq)
 			return false;
@@ -62,8 +64,8 @@ bool my_gtid_agrees(const struct gtid_set *there, const struct gtid_set *ours)
 }
 
 /* A number and what has to stand behind it; '\0': a comma or the end. */
-static bool read_number(const char **at, char behind, uint64_t most,
-			uint64_t *out)
+static bool read_gtid_number(const char **at, char behind, uint64_t most,
+			     uint64_t *out)
 {
 	char *end;
 
@@ -76,13 +78,13 @@ static bool read_number(const char **at, char behind, uint64_t most,
 	return true;
 }
 
-static bool read_gtid(const char **at, struct binlog_gtid *out)
+static bool parse_gtid(const char **at, struct binlog_gtid *out)
 {
 	uint64_t domain, server, seq;
 
-	if (!read_number(at, '-', UINT32_MAX, &domain) ||
-	    !read_number(at, '-', UINT32_MAX, &server) ||
-	    !read_number(at, 0, UINT64_MAX, &seq))
+	if (!read_gtid_number(at, '-', UINT32_MAX, &domain) ||
+	    !read_gtid_number(at, '-', UINT32_MAX, &server) ||
+	    !read_gtid_number(at, 0, UINT64_MAX, &seq))
 		return false;
 	*out = (struct binlog_gtid){(uint32_t)domain, (uint32_t)server, seq};
 	return true;
@@ -94,7 +96,7 @@ int my_gtid_parse(struct gtid_set *out, const char *text)
 	struct binlog_gtid g;
 
 	while (*text) {
-		if (s.n >= BINLOG_DOMAINS_MAX || !read_gtid(&text, &g)) {
+		if (s.n >= BINLOG_DOMAINS_MAX || !parse_gtid(&text, &g)) {
 			my_gtid_free(&s);
 			return ERR_CORRUPT;
 		}
@@ -109,7 +111,7 @@ void my_gtid_parse_state(struct gtid_set *out, const char *text)
 	struct binlog_gtid g;
 
 	*out = (struct gtid_set){0};
-	while (*text && read_gtid(&text, &g)) {
+	while (*text && parse_gtid(&text, &g)) {
 		out->list = mem_grow(out->list, (out->n + 1) * sizeof g);
 		out->list[out->n++] = g;
 	}
@@ -142,7 +144,7 @@ void my_gtid_advance(struct gtid_set *s, const struct gtid_set *to,
 	for (size_t i = 0; i < to->n; i++) {
 		const struct binlog_gtid *g = &to->list[i];
 		const struct binlog_gtid *last = last_of(history, g);
-		const struct binlog_gtid *was = find(s, g->domain);
+		const struct binlog_gtid *was = find_domain(s, g->domain);
 		if (last && last->seq >= g->seq)
 			my_gtid_put(s, g);
 		else if (last && (!was || was->seq < last->seq))

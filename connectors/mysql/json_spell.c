@@ -35,7 +35,7 @@ static bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-static bool fits(const struct number *x, unsigned digit)
+static bool digit_fits(const struct number *x, unsigned digit)
 {
 	uint64_t most = (x->is_negative ? UINT64_MAX / 2 + 1 : UINT64_MAX) / 10;
 
@@ -49,7 +49,7 @@ static const char *read_whole(struct number *x, const char *at)
 
 	for (; is_digit(*at); at++) {
 		unsigned digit = (unsigned)(*at - '0');
-		if (!x->is_double && !fits(x, digit)) {
+		if (!x->is_double && !digit_fits(x, digit)) {
 			x->d = (double)x->n;
 			x->is_double = true;
 		}
@@ -85,7 +85,7 @@ static const char *read_fraction(struct number *x, const char *at)
 	return at;
 }
 
-static double power(int exponent)
+static double power_of_ten(int exponent)
 {
 	char text[16];
 
@@ -93,11 +93,12 @@ static double power(int exponent)
 	return strtod(text, NULL);
 }
 
-static double scale(double d, int exponent)
+static double scale_by_ten(double d, int exponent)
 {
 	if (exponent < -SPELL_POWER_MAX)
 		return 0;
-	return exponent < 0 ? d / power(-exponent) : d * power(exponent);
+	return exponent < 0 ? d / power_of_ten(-exponent)
+			    : d * power_of_ten(exponent);
 }
 
 static double as_server(const char *text)
@@ -116,9 +117,9 @@ static double as_server(const char *text)
 		x.exponent += (int)exponent;
 	}
 	x.d = x.exponent < -SPELL_POWER_MAX
-		      ? scale(scale(x.d, -SPELL_POWER_MAX),
-			      x.exponent + SPELL_POWER_MAX)
-		      : scale(x.d, x.exponent);
+		      ? scale_by_ten(scale_by_ten(x.d, -SPELL_POWER_MAX),
+				     x.exponent + SPELL_POWER_MAX)
+		      : scale_by_ten(x.d, x.exponent);
 	return x.is_negative ? -x.d : x.d;
 }
 
@@ -148,7 +149,7 @@ static bool try_integer(double d, uint64_t n, int zeros, int exponent,
 
 /* Each power of ten has a grid of its own; nearly always the first one has it.
  */
-static bool spell(double d, char out[SPELL_NUMBER_BYTES])
+static bool spell_double(double d, char out[SPELL_NUMBER_BYTES])
 {
 	char text[64];
 
@@ -181,7 +182,7 @@ static bool is_plain(const char *text)
 	return errno == 0;
 }
 
-static int put_number(struct bytes token, struct value_buf *out, struct err *e)
+static int put_spelled(struct bytes token, struct value_buf *out, struct err *e)
 {
 	char text[SPELL_NUMBER_BYTES], other[SPELL_NUMBER_BYTES];
 	const char *said = text;
@@ -193,7 +194,7 @@ static int put_number(struct bytes token, struct value_buf *out, struct err *e)
 	text[token.len] = 0;
 	double d = strtod(text, NULL);
 	if (!is_plain(text) && isfinite(d) && as_server(text) != d) {
-		if (!spell(d, other))
+		if (!spell_double(d, other))
 			return err_set(e, ERR_DATA,
 				       "the number %.40s, which the server "
 				       "would read as its neighbour",
@@ -233,7 +234,7 @@ int my_json_spell(struct bytes text, struct value_buf *out, struct err *e)
 			     : is_number ? number_len(text)
 					 : 1;
 		const struct bytes token = {text.data, len};
-		if (is_number && put_number(token, out, e))
+		if (is_number && put_spelled(token, out, e))
 			return ERR_DATA;
 		if (!is_number)
 			value_buf_put(out, token.data, token.len);

@@ -17,8 +17,8 @@ static bool has_unique(const struct my_schema_table *t,
 	return false;
 }
 
-bool my_key_is_kept(const struct my_schema_table *t,
-		    const struct connector_table *planned)
+bool my_key_is_enforced(const struct my_schema_table *t,
+			const struct connector_table *planned)
 {
 	for (size_t i = 0; t->is_partitioned && i < t->n_uniques; i++)
 		if (!t->uniques[i].has_prefix &&
@@ -71,7 +71,7 @@ int my_key_check(const struct my_preflight *p, const struct my_schema_table *t,
 {
 	if (has_unique(t, planned))
 		return 0;
-	if (my_key_is_kept(t, planned))
+	if (my_key_is_enforced(t, planned))
 		return check_head(p, t, planned, e);
 	unique_tell_none(
 		p->findings, t->path,

@@ -12,8 +12,8 @@
 bool my_key_is_other(const struct my_schema_table *t,
 		     const struct connector_table *planned);
 /* Has such a table an index that will do? */
-bool my_key_is_kept(const struct my_schema_table *t,
-		    const struct connector_table *planned);
+bool my_key_is_enforced(const struct my_schema_table *t,
+			const struct connector_table *planned);
 /* What it lacks. */
 int my_key_check(const struct my_preflight *p, const struct my_schema_table *t,
 		 const struct connector_table *planned, struct err *e);

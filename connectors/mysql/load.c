@@ -6,7 +6,7 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/where.h"
 
-static void drop_chunk(struct load *l)
+static void drop_load_chunk(struct load *l)
 {
 	mysql_free_result(l->rows);
 	l->rows = NULL;
@@ -24,7 +24,7 @@ void my_load_init(struct load *l)
 
 void my_load_free(struct load *l)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	history_free(&l->history);
 	arena_free(&l->arena);
 	arena_free(&l->table_arena);
@@ -32,7 +32,7 @@ void my_load_free(struct load *l)
 
 void my_load_start(struct load *l)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	l->table = NULL;
 	history_free(&l->history);
 	history_init(&l->history, 0);
@@ -40,7 +40,7 @@ void my_load_start(struct load *l)
 
 void my_load_again(struct load *l)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	l->table = NULL;
 }
 
@@ -116,15 +116,15 @@ static int read_chunk(struct load *l, struct my_session *s,
 int my_load_read(struct load *l, struct my_session *s,
 		 const struct position_table *at, struct err *e)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	l->tried_ms = wait_now_ms();
 	int error = read_chunk(l, s, at, e);
 	if (error) {
-		drop_chunk(l);
+		drop_load_chunk(l);
 		return error;
 	}
 	if (!my_history_reaches(&l->history, l->place)) {
-		drop_chunk(l);
+		drop_load_chunk(l);
 		return 0;
 	}
 	my_history_prune(&l->history, l->place);
@@ -145,15 +145,15 @@ bool my_load_is_settled(struct load *l)
 		l->held_ms = n == 1 ? 0 : wait_now_ms();
 	if (n == ERR_BUSY) {
 		l->limit = l->limit > 1 ? l->limit / 2 : 1;
-		drop_chunk(l);
+		drop_load_chunk(l);
 	}
 	return n == 1;
 }
 
 /* -- giving ---------------------------------------------------------------- */
 /* 1: given or left out; 0: no room. */
-static int give_next(struct load *l, const struct load_room *room,
-		     struct position_table *at, struct err *e)
+static int give_chunk_row(struct load *l, const struct load_room *room,
+			  struct position_table *at, struct err *e)
 {
 	uint32_t n = (uint32_t)l->table->table->n_fields;
 	struct value_buf key = {0};
@@ -194,7 +194,7 @@ int my_load_give(struct load *l, const struct load_room *room,
 
 	change_begin(room->w, TXN_LOAD, connector_wall_us());
 	while (l->next_row < l->n_rows && result > 0)
-		result = give_next(l, room, at, e);
+		result = give_chunk_row(l, room, at, e);
 	if (result < 0) {
 		change_abort(room->w);
 		return result;
@@ -209,6 +209,6 @@ int my_load_give(struct load *l, const struct load_room *room,
 		position_reach(at, (struct bytes){0});
 		l->table = NULL;
 	}
-	drop_chunk(l);
+	drop_load_chunk(l);
 	return 0;
 }

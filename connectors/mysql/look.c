@@ -10,8 +10,8 @@
 
 /* Whoever holds a table shall not hold up the others for long. MySQL would
  * tell for a day what it has once told of a table. */
-static int ask(struct apply_handle *h, const struct sql *sql, MYSQL_RES **out,
-	       struct err *e)
+static int ask_impatiently(struct apply_handle *h, const struct sql *sql,
+			   MYSQL_RES **out, struct err *e)
 {
 	struct my_session *s = &h->session;
 	struct err why = {0};
@@ -53,8 +53,8 @@ static void put_keys(struct sql *s, const struct my_apply_target *t,
 	}
 }
 
-static void put_end(struct sql *s, const struct my_apply_target *t,
-		    const char *order)
+static void put_outer_key(struct sql *s, const struct my_apply_target *t,
+			  const char *order)
 {
 	sql_add(s, ", (SELECT CONCAT_WS(' ', ");
 	put_keys(s, t, "CAST(", " AS BINARY)");
@@ -65,7 +65,7 @@ static void put_end(struct sql *s, const struct my_apply_target *t,
 	sql_add(s, " LIMIT 1)");
 }
 
-static uint64_t digest_of(MYSQL_RES *r, MYSQL_ROW row, size_t column)
+static uint64_t digest_of_cell(MYSQL_RES *r, MYSQL_ROW row, size_t column)
 {
 	if (!row || !row[column])
 		return 0;
@@ -83,21 +83,21 @@ int my_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 
 	sql_add(&sql, "SELECT max(create_time), CONCAT(max(update_time), "
 		      "max(update_time) < NOW() - INTERVAL 1 SECOND)");
-	put_end(&sql, t, "");
-	put_end(&sql, t, " DESC");
+	put_outer_key(&sql, t, "");
+	put_outer_key(&sql, t, " DESC");
 	my_sql_add(&sql,
 		   " FROM information_schema.tables WHERE table_schema = "
 		   "{'%s'} AND table_name = {'%s'}",
 		   t->schema.database, t->schema.name);
-	int error = ask(h, &sql, &r, e);
+	int error = ask_impatiently(h, &sql, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(r);
-	*out = (struct apply_sight){.stamp = digest_of(r, row, 0),
-				    .touch = digest_of(r, row, 1),
-				    .first = digest_of(r, row, 2),
-				    .last = digest_of(r, row, 3)};
+	*out = (struct apply_sight){.stamp = digest_of_cell(r, row, 0),
+				    .touch = digest_of_cell(r, row, 1),
+				    .first = digest_of_cell(r, row, 2),
+				    .last = digest_of_cell(r, row, 3)};
 	mysql_free_result(r);
 	/* That is what it says of a table which somebody held just then. */
 	return out->stamp ? 0 : err_set(e, ERR_BUSY, "the table is held");
@@ -109,7 +109,7 @@ static uint64_t digest_of_row(MYSQL_RES *r)
 	uint64_t digest = 0;
 
 	for (size_t i = 0; row && i < mysql_num_fields(r); i++) {
-		const uint64_t value = digest_of(r, row, i);
+		const uint64_t value = digest_of_cell(r, row, i);
 
 		digest = digest64_seed(&value, sizeof value, digest) | 1;
 	}
@@ -128,7 +128,7 @@ int my_apply_find(struct apply_handle *h, const struct apply_row *row,
 		return error;
 	error = my_apply_sql_find(t, row->change.key, &sql, e);
 	if (!error)
-		error = ask(h, &sql, &r, e);
+		error = ask_impatiently(h, &sql, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
@@ -148,7 +148,7 @@ int my_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		   t->schema.database, t->schema.name);
 	my_sql_slice(&sql, " WHERE ", t->table->side);
 	sql_add(&sql, " LIMIT %d) AS counted", LIMIT_COUNT_ROWS);
-	int error = ask(h, &sql, &r, e);
+	int error = ask_impatiently(h, &sql, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;

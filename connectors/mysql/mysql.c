@@ -88,8 +88,8 @@ static const char *mysql_account(const struct connector_target *t,
 }
 
 /* Who has rights on columns alone is not shown them. */
-static void describe_ties(struct my_session *s, const struct my_schema_table *t,
-			  struct connector_schema *out)
+static void read_ties(struct my_session *s, const struct my_schema_table *t,
+		      struct connector_schema *out)
 {
 	struct value_buf made_by = {0};
 
@@ -98,8 +98,8 @@ static void describe_ties(struct my_session *s, const struct my_schema_table *t,
 	value_buf_free(&made_by);
 }
 
-static int describe(struct my_session *s, struct connector_look *l,
-		    struct arena *arena, struct err *e)
+static int describe_table(struct my_session *s, struct connector_look *l,
+			  struct arena *arena, struct err *e)
 {
 	struct connector_schema *out = &l->schema;
 	struct my_schema_table table;
@@ -130,7 +130,7 @@ static int describe(struct my_session *s, struct connector_look *l,
 			.preset = c->preset,
 		};
 	}
-	describe_ties(s, &table, out);
+	read_ties(s, &table, out);
 	return 0;
 }
 
@@ -144,7 +144,7 @@ static int mysql_describe(const struct connector_target *t, const char *name,
 	if (error)
 		return error;
 	struct connector_look look = {.name = name};
-	error = describe(&v.session, &look, arena, e);
+	error = describe_table(&v.session, &look, arena, e);
 	if (!error)
 		*out = look.schema;
 	return end_visit(&v, error);
@@ -161,7 +161,7 @@ static int mysql_describe_all(const struct connector_target *t,
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		describe(&v.session, &looks[i], arena, &why);
+		describe_table(&v.session, &looks[i], arena, &why);
 		error = connector_looked(&looks[i], arena, &why);
 		if (error)
 			*e = why;

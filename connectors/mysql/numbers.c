@@ -6,7 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct my_schema_column *key_of(const struct my_schema_table *t)
+static const struct my_schema_column *
+numbered_key(const struct my_schema_table *t)
 {
 	const struct my_schema_column *key = NULL;
 	size_t n = 0;
@@ -23,7 +24,7 @@ static const struct my_schema_column *key_of(const struct my_schema_table *t)
 }
 
 /* Signed or not: other sides may have the other one. */
-static uint64_t largest(const char *native)
+static uint64_t largest_of_type(const char *native)
 {
 	static const struct {
 		const char *name;
@@ -44,10 +45,10 @@ static uint64_t largest(const char *native)
 bool my_numbers_of(const struct connector_table *planned,
 		   const struct my_schema_table *t, struct numbers *out)
 {
-	const struct my_schema_column *key = key_of(t);
+	const struct my_schema_column *key = numbered_key(t);
 
 	return planned->is_two_way && key && key->is_auto &&
-	       numbers_of(planned, largest(key->native), out);
+	       numbers_of(planned, largest_of_type(key->native), out);
 }
 
 /* information_schema may tell what was so yesterday (MySQL). */
@@ -75,12 +76,12 @@ int my_numbers_next(struct my_session *s, const struct my_schema_table *t,
 /* An application takes so many at once, mostly 50 (Hibernate). */
 enum { TAKEN = 100 };
 
-static uint64_t cell(const MYSQL_ROW row, int i)
+static uint64_t cell_number(const MYSQL_ROW row, int i)
 {
 	return i >= 0 && row && row[i] ? strtoull(row[i], NULL, 10) : 0;
 }
 
-static int column(MYSQL_RES *rows, const char *name)
+static int column_place(MYSQL_RES *rows, const char *name)
 {
 	const MYSQL_FIELD *fields = mysql_fetch_fields(rows);
 
@@ -103,13 +104,13 @@ static int try_source(struct my_session *s, const struct my_schema_table *t,
 		return err_set(e, error, "%s", why.text);
 	if (error) /* there is none */
 		return 0;
-	int at = column(rows, "next_not_cached_value");
-	int by = column(rows, "increment");
+	int at = column_place(rows, "next_not_cached_value");
+	int by = column_place(rows, "increment");
 	out->is_table = at < 0;
-	at = at < 0 ? column(rows, "next_val") : at;
+	at = at < 0 ? column_place(rows, "next_val") : at;
 	MYSQL_ROW row = mysql_fetch_row(rows);
-	out->next = cell(row, at);
-	out->by = out->is_table ? TAKEN : cell(row, by);
+	out->next = cell_number(row, at);
+	out->by = out->is_table ? TAKEN : cell_number(row, by);
 	bool is_source = at >= 0 && row && out->by > 0 && out->by < INT32_MAX;
 	mysql_free_result(rows);
 	return is_source;
@@ -120,7 +121,7 @@ int my_numbers_source(struct my_session *s, const struct my_schema_table *t,
 {
 	/* Behind the name of the table; "": one for all tables. */
 	static const char *const ends[] = {"_seq", "_SEQ", ""};
-	const struct my_schema_column *key = key_of(t);
+	const struct my_schema_column *key = numbered_key(t);
 	int rc = 0;
 
 	if (!key || key->is_auto || key->has_default)
@@ -190,7 +191,8 @@ static int read_source(struct my_session *s,
 	if (rc <= 0)
 		return rc;
 	r.by = from.by;
-	bool has_own = numbers_of(planned, largest(out->key->native), &r.own);
+	bool has_own =
+		numbers_of(planned, largest_of_type(out->key->native), &r.own);
 	if (has_own && numbers_is_own(&r.own, from.next))
 		return 0;
 	rc = has_own ? find_range(s, &r, e) : 0;
@@ -231,7 +233,7 @@ int my_numbers_read(struct my_session *s, const struct connector_table *planned,
 		    const struct my_schema_table *t, struct my_number *out,
 		    struct err *e)
 {
-	const struct my_schema_column *key = key_of(t);
+	const struct my_schema_column *key = numbered_key(t);
 
 	if (!planned->is_two_way || !key)
 		return 0;

@@ -41,8 +41,8 @@ const struct connector_option my_options_list[] = {
 	{.name = NULL},
 };
 
-static int number(uint32_t *out, const struct option_source *s,
-		  const char *name, struct err *e)
+static int read_number_option(uint32_t *out, const struct option_source *s,
+			      const char *name, struct err *e)
 {
 	const char *value = option_find(s, name);
 	char *end;
@@ -95,7 +95,7 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	uint32_t port = 0;
 	int error = option_copy(o->host, sizeof o->host, &s, "host", e);
 	if (!error)
-		error = number(&port, &s, "port", e);
+		error = read_number_option(&port, &s, "port", e);
 	if (!error && port > UINT16_MAX)
 		error = err_set(e, ERR_INVALID, "option port: not a port");
 	if (!error)
@@ -111,7 +111,7 @@ int my_options_read(struct my_options *o, const struct connector_target *t,
 	if (!error)
 		error = read_tls(o, &s, e);
 	if (!error)
-		error = number(&o->server_id, &s, "server_id", e);
+		error = read_number_option(&o->server_id, &s, "server_id", e);
 	if (!error)
 		error = option_read_login(&s, &o->password, e);
 	if (error) {

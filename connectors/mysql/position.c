@@ -23,7 +23,7 @@ static uint32_t read_u32(struct value_reader *r)
 	return (uint32_t)n;
 }
 
-static struct binlog_gtid read_gtid(struct value_reader *r)
+static struct binlog_gtid read_stored_gtid(struct value_reader *r)
 {
 	struct binlog_gtid g = {.domain = read_u32(r)};
 
@@ -40,7 +40,7 @@ static void write_gtid(const struct binlog_gtid *g, struct value_buf *buf)
 }
 
 /* The ways to heal are numbered on behind POSITION_LOADED. */
-static int read_table(struct value_reader *r, struct position *p)
+static int read_position_table(struct value_reader *r, struct position *p)
 {
 	uint32_t id = read_u32(r);
 	uint64_t state = value_read_varint(r);
@@ -74,16 +74,16 @@ static int read_place(struct value_reader *r, struct position *p)
 	    n > BINLOG_DOMAINS_MAX)
 		return ERR_CORRUPT;
 	for (uint64_t i = 0; i < n && !r->is_bad; i++) {
-		const struct binlog_gtid g = read_gtid(r);
+		const struct binlog_gtid g = read_stored_gtid(r);
 		my_gtid_put(&p->gtids, &g);
 	}
-	p->cut = read_gtid(r);
+	p->cut = read_stored_gtid(r);
 	p->cut_pos = value_read_varint(r);
 	p->n_cut = value_read_varint(r);
 	return r->is_bad ? ERR_CORRUPT : 0;
 }
 
-static int read_body(struct value_reader *r, struct position *p)
+static int read_position_body(struct value_reader *r, struct position *p)
 {
 	if (read_place(r, p))
 		return ERR_CORRUPT;
@@ -91,7 +91,7 @@ static int read_body(struct value_reader *r, struct position *p)
 	if (r->is_bad || n > LIMIT_TABLES)
 		return ERR_CORRUPT;
 	for (uint64_t i = 0; i < n; i++)
-		if (read_table(r, p))
+		if (read_position_table(r, p))
 			return ERR_CORRUPT;
 	return r->at == r->end ? 0 : ERR_CORRUPT;
 }
@@ -107,7 +107,7 @@ int my_position_read(struct position *out, struct bytes b, struct err *e)
 	else if (version != POSITION_VERSION)
 		return err_set(e, ERR_FORMAT,
 			       "the position has a version that is not known");
-	if (read_body(&r, &p)) {
+	if (read_position_body(&r, &p)) {
 		my_position_free(&p);
 		return err_set(e, ERR_CORRUPT, "the position is damaged");
 	}

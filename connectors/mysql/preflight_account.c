@@ -6,7 +6,7 @@
 #include "connectors/mysql/preflight.h"
 
 /* -- the account ----------------------------------------------------------- */
-static void account(const struct my_preflight *p, struct sql *out)
+static void put_account(const struct my_preflight *p, struct sql *out)
 {
 	char text[512];
 
@@ -36,12 +36,12 @@ static int check_account(const struct my_preflight *p, struct err *e)
 		       "the anonymous account ''@'%s' answers instead of %s: "
 		       "its host is the closer one",
 		       text + 1, p->options->user);
-	connector_find_mark(p->findings, FINDING_CHOICE);
+	connector_find_label(p->findings, FINDING_CHOICE);
 	return 0;
 }
 
-static void grant(const struct my_preflight *p, const char *what,
-		  const struct my_schema_table *t, struct sql *out)
+static void put_grant(const struct my_preflight *p, const char *what,
+		      const struct my_schema_table *t, struct sql *out)
 {
 	sql_add(out, "%sGRANT %s ON ", out->len ? " " : "", what);
 	if (!t)
@@ -49,13 +49,13 @@ static void grant(const struct my_preflight *p, const char *what,
 	else
 		my_sql_table(out, t->database, t->name);
 	sql_add(out, " TO ");
-	account(p, out);
+	put_account(p, out);
 	sql_add(out, ";");
 }
 
 /* Where a table is: its own path, or in our database. */
-static void place(const struct my_preflight *p, const char *name,
-		  struct my_schema_table *out)
+static void place_table(const struct my_preflight *p, const char *name,
+			struct my_schema_table *out)
 {
 	struct sql_path path = {NULL, NULL};
 
@@ -67,7 +67,7 @@ static void place(const struct my_preflight *p, const char *name,
 		.path = name};
 }
 
-static const char *needed(const struct connector_table *t)
+static const char *needed_rights(const struct connector_table *t)
 {
 	return t->side->is_target ? "SELECT, INSERT, UPDATE, DELETE" : "SELECT";
 }
@@ -82,15 +82,15 @@ static void grant_all(const struct my_preflight *p, struct sql *out)
 	snprintf(what, sizeof what, "REPLICATION SLAVE, %s",
 		 my_flavour_monitor(&p->session->flavour));
 	if (my_preflight_is_source(p))
-		grant(p, what, NULL, out);
+		put_grant(p, what, NULL, out);
 	if (my_preflight_is_target(p) && p->options->schema[0])
 		my_sql_add(out, "%sCREATE DATABASE IF NOT EXISTS {%s};",
 			   out->len ? " " : "", p->options->schema);
 	if (my_preflight_is_target(p))
-		grant(p, "CREATE, SELECT, INSERT, UPDATE, DELETE", &t, out);
+		put_grant(p, "CREATE, SELECT, INSERT, UPDATE, DELETE", &t, out);
 	for (size_t i = 0; i < p->n; i++) {
-		place(p, p->tables[i].side->table, &t);
-		grant(p, needed(&p->tables[i]), &t, out);
+		place_table(p, p->tables[i].side->table, &t);
+		put_grant(p, needed_rights(&p->tables[i]), &t, out);
 	}
 }
 
@@ -145,8 +145,9 @@ static int note_all(const struct my_preflight *p, struct sql *missing,
 				 : "CREATE, SELECT, INSERT, UPDATE, DELETE",
 			&t, missing, e);
 	for (size_t i = 0; i < p->n && !error; i++) {
-		place(p, p->tables[i].side->table, &t);
-		error = note_missing(p, needed(&p->tables[i]), &t, missing, e);
+		place_table(p, p->tables[i].side->table, &t);
+		error = note_missing(p, needed_rights(&p->tables[i]), &t,
+				     missing, e);
 	}
 	return error;
 }
@@ -185,7 +186,7 @@ static int check_former(const struct my_preflight *p, struct err *e)
 	error = note_missing(p, "DROP", &t, &missing, e);
 	if (!error && missing.len) {
 		sql_init(&script);
-		grant(p, "DROP", &t, &script);
+		put_grant(p, "DROP", &t, &script);
 		connector_find(p->findings, false, NULL,
 			       sql_finish(&script, p->findings->arena),
 			       "our table moves to %s, and account %s may not "

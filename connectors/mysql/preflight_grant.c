@@ -27,23 +27,23 @@ static bool is_like(const char *text, const char *pattern, const char *end)
 }
 
 /* The end of a name in backticks; NULL: there is none. */
-static const char *end_of(const char *name)
+static const char *end_of_name(const char *name)
 {
 	return *name == '`' ? strchr(name + 1, '`') : NULL;
 }
 
 /* Behind ON. */
-static bool covers(const char *on, const struct my_schema_table *t)
+static bool grant_covers(const char *on, const struct my_schema_table *t)
 {
 	if (strncmp(on, "*.*", 3) == 0)
 		return true;
-	const char *end = end_of(on);
+	const char *end = end_of_name(on);
 	if (!t || !end || end[1] != '.')
 		return false;
 	const char *name = end + 2;
 	if (*name == '*')
 		return is_like(t->database, on + 1, end);
-	const char *name_end = end_of(name);
+	const char *name_end = end_of_name(name);
 	return name_end && t->name &&
 	       strlen(t->name) == (size_t)(name_end - name - 1) &&
 	       memcmp(t->name, name + 1, strlen(t->name)) == 0 &&
@@ -52,7 +52,8 @@ static bool covers(const char *on, const struct my_schema_table *t)
 }
 
 /* "SELECT, INSERT (`a`)" up to end; one of columns does not count. */
-static bool lists(const char *list, const char *end, const char *privilege)
+static bool grant_lists(const char *list, const char *end,
+			const char *privilege)
 {
 	size_t len = strlen(privilege);
 
@@ -81,8 +82,9 @@ int my_preflight_may(const struct my_preflight *p, const char *privilege,
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows)) && !*out;) {
 		const char *on = row[0] ? strstr(row[0], " ON ") : NULL;
 		if (on && strncmp(row[0], grant, strlen(grant)) == 0)
-			*out = covers(on + 4, t) &&
-			       lists(row[0] + strlen(grant), on, privilege);
+			*out = grant_covers(on + 4, t) &&
+			       grant_lists(row[0] + strlen(grant), on,
+					   privilege);
 	}
 	mysql_free_result(rows);
 	return 0;

@@ -15,8 +15,8 @@ enum {
 
 /* -- settings -------------------------------------------------------------- */
 /* A setting's value; "" when this server does not know it. */
-static int setting(const struct my_preflight *p, const char *name, char *buf,
-		   size_t cap, struct err *e)
+static int read_setting(const struct my_preflight *p, const char *name,
+			char *buf, size_t cap, struct err *e)
 {
 	MYSQL_RES *rows;
 
@@ -55,7 +55,7 @@ struct wanted {
 	bool is_fatal;
 	const char *text, *repair;
 	const char *instead; /* of is_not, for a managed server */
-	unsigned marks;      /* of the repair */
+	unsigned labels;     /* of the repair */
 };
 
 static const struct wanted of_source[] = {
@@ -67,7 +67,7 @@ static const struct wanted of_source[] = {
 		 "its my.cnf",
 	 .repair = "[mysqld]\nlog_bin = binlog\nserver_id = 1\nbinlog_format "
 		   "= ROW\nbinlog_row_image = FULL\nbinlog_row_metadata = FULL",
-	 .marks = FINDING_BY_HAND},
+	 .labels = FINDING_BY_HAND},
 	{.name = "binlog_storage_engine", /* from MariaDB 12.3 on */
 	 .is_not = "innodb",
 	 .is_fatal = true,
@@ -75,7 +75,7 @@ static const struct wanted of_source[] = {
 		 "that we could go on from; the server has to be restarted "
 		 "behind the repair",
 	 .repair = "remove binlog_storage_engine from my.cnf",
-	 .marks = FINDING_BY_HAND},
+	 .labels = FINDING_BY_HAND},
 	{.name = "binlog_format",
 	 .is = "ROW",
 	 .is_fatal = true,
@@ -134,17 +134,17 @@ static const struct wanted of_target[] = {
 	 .is_fatal = true,
 	 .text = "the server is read only; name the primary, or make it one",
 	 .repair = "SET GLOBAL read_only = 0;",
-	 .marks = FINDING_CHOICE},
+	 .labels = FINDING_CHOICE},
 };
 
-static int want(const struct my_preflight *p, const struct wanted *w, size_t n,
-		struct err *e)
+static int want_settings(const struct my_preflight *p, const struct wanted *w,
+			 size_t n, struct err *e)
 {
 	char value[256];
 	int error = 0;
 
 	for (size_t i = 0; i < n && !error; i++) {
-		error = setting(p, w[i].name, value, sizeof value, e);
+		error = read_setting(p, w[i].name, value, sizeof value, e);
 		if (error || !value[0])
 			continue;
 		bool is_good = w[i].is ? strcasecmp(value, w[i].is) == 0
@@ -153,7 +153,7 @@ static int want(const struct my_preflight *p, const struct wanted *w, size_t n,
 			continue;
 		connector_find(p->findings, w[i].is_fatal, NULL, w[i].repair,
 			       "%s", w[i].text);
-		connector_find_mark(p->findings, w[i].marks);
+		connector_find_label(p->findings, w[i].labels);
 		if (w[i].is || w[i].instead)
 			managed_repair(p->findings, provider_of(p), w[i].name,
 				       w[i].is ? w[i].is : w[i].instead);
@@ -165,12 +165,14 @@ static int check_keeping(const struct my_preflight *p, struct err *e)
 {
 	char seconds[64], slave[16], read_only[16];
 
-	int error = setting(p, "binlog_expire_logs_seconds", seconds,
-			    sizeof seconds, e);
+	int error = read_setting(p, "binlog_expire_logs_seconds", seconds,
+				 sizeof seconds, e);
 	if (!error)
-		error = setting(p, "log_slave_updates", slave, sizeof slave, e);
+		error = read_setting(p, "log_slave_updates", slave,
+				     sizeof slave, e);
 	if (!error)
-		error = setting(p, "read_only", read_only, sizeof read_only, e);
+		error = read_setting(p, "read_only", read_only,
+				     sizeof read_only, e);
 	if (error)
 		return error;
 	double keep_s = strtod(seconds, NULL);
@@ -191,7 +193,7 @@ static int check_keeping(const struct my_preflight *p, struct err *e)
 			       "log_slave_updates is off: what a replica gets "
 			       "is not in its binlog; name its primary, or "
 			       "restart it with the repair in its my.cnf");
-		connector_find_mark(p->findings, FINDING_BY_HAND);
+		connector_find_label(p->findings, FINDING_BY_HAND);
 	}
 	return 0;
 }
@@ -254,7 +256,7 @@ static void check_filters(const struct my_preflight *p, const char *database)
 			       "the binlog leaves database %s out "
 			       "(binlog_do_db, binlog_ignore_db)",
 			       database);
-		connector_find_mark(p->findings, FINDING_BY_HAND);
+		connector_find_label(p->findings, FINDING_BY_HAND);
 	}
 	mysql_free_result(rows);
 }
@@ -274,7 +276,7 @@ static void check_xa(const struct my_preflight *p)
 			"their changes come when they end; end them with "
 			"XA COMMIT or XA ROLLBACK",
 			(unsigned)mysql_num_rows(rows));
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	mysql_free_result(rows);
 }
@@ -283,7 +285,7 @@ static int check_events(const struct my_preflight *p, struct err *e)
 {
 	char is_on[16], n[16] = "0";
 
-	int error = setting(p, "event_scheduler", is_on, sizeof is_on, e);
+	int error = read_setting(p, "event_scheduler", is_on, sizeof is_on, e);
 	if (error || strcmp(is_on, "ON") != 0)
 		return error;
 	if (my_flavour_runs_events(&p->session->flavour)) {
@@ -300,7 +302,7 @@ static int check_events(const struct my_preflight *p, struct err *e)
 		       "the event scheduler is on: what its events write is "
 		       "synced like the writes of anybody; if both sides have "
 		       "the same events, both do it");
-	connector_find_mark(p->findings, FINDING_CHOICE);
+	connector_find_label(p->findings, FINDING_CHOICE);
 	return 0;
 }
 
@@ -336,8 +338,8 @@ int my_preflight_server(const struct my_preflight *p, struct err *e)
 			       "and share that with nobody; better name the "
 			       "host and port of the server itself");
 	if (my_preflight_is_source(p))
-		error = want(p, of_source, sizeof of_source / sizeof *of_source,
-			     e);
+		error = want_settings(p, of_source,
+				      sizeof of_source / sizeof *of_source, e);
 	if (!error && my_preflight_is_source(p))
 		error = check_keeping(p, e);
 	if (!error && my_preflight_is_source(p))
@@ -348,8 +350,8 @@ int my_preflight_server(const struct my_preflight *p, struct err *e)
 	if (!error && my_preflight_is_source(p) && p->options->schema[0])
 		check_filters(p, p->options->schema);
 	if (!error && my_preflight_is_target(p))
-		error = want(p, of_target, sizeof of_target / sizeof *of_target,
-			     e);
+		error = want_settings(p, of_target,
+				      sizeof of_target / sizeof *of_target, e);
 	if (!error && my_preflight_is_target(p))
 		error = check_events(p, e);
 	if (error)

@@ -10,18 +10,19 @@
 #include "connectors/mysql/numbers.h"
 
 /* "ALTER TABLE t " of a repair. */
-static void alter(const struct my_schema_table *t, struct sql *sql)
+static void begin_alter(const struct my_schema_table *t, struct sql *sql)
 {
 	sql_init(sql);
 	my_sql_add(sql, "ALTER TABLE {%s.%s} ", t->database, t->name);
 }
 
-static const char *simple(const struct my_preflight *p,
-			  const struct my_schema_table *t, const char *what)
+static const char *alter_table_sql(const struct my_preflight *p,
+				   const struct my_schema_table *t,
+				   const char *what)
 {
 	struct sql sql;
 
-	alter(t, &sql);
+	begin_alter(t, &sql);
 	sql_add(&sql, "%s;", what);
 	return sql_finish(&sql, p->findings->arena);
 }
@@ -36,13 +37,13 @@ column_of(const struct my_schema_table *t,
 }
 
 /* -- the key --------------------------------------------------------------- */
-static const char *add_key(const struct my_preflight *p,
-			   const struct my_schema_table *t,
-			   const struct connector_table *planned)
+static const char *add_key_sql(const struct my_preflight *p,
+			       const struct my_schema_table *t,
+			       const struct connector_table *planned)
 {
 	struct sql sql;
 
-	alter(t, &sql);
+	begin_alter(t, &sql);
 	sql_add(&sql, "ADD PRIMARY KEY");
 	sql_key(&sql, &my_sql_dialect, planned);
 	sql_add(&sql, ";");
@@ -58,13 +59,13 @@ static void bare_type(const struct my_schema_column *c, struct sql *sql)
 		charset ? (size_t)(charset - c->native) : strlen(c->native));
 }
 
-static void check_key(const struct my_preflight *p,
-		      const struct my_schema_table *t,
-		      const struct connector_table *planned)
+static void check_primary_key(const struct my_preflight *p,
+			      const struct my_schema_table *t,
+			      const struct connector_table *planned)
 {
 	if (!t->key) {
 		connector_find(p->findings, true, t->path,
-			       add_key(p, t, planned),
+			       add_key_sql(p, t, planned),
 			       "no primary key: rows cannot be told apart");
 		return;
 	}
@@ -85,8 +86,8 @@ static void check_key(const struct my_preflight *p,
 }
 
 /* -- columns --------------------------------------------------------------- */
-static bool is_mapped(const struct connector_table *planned,
-		      const struct my_schema_column *c)
+static bool is_column_synced(const struct connector_table *planned,
+			     const struct my_schema_column *c)
 {
 	for (size_t i = 0; i < planned->side->n_columns; i++)
 		if (strcasecmp(planned->side->columns[i], c->name) == 0)
@@ -128,11 +129,11 @@ static void check_mapped(const struct my_preflight *p,
 			       "they are those of UTC, and the server's time "
 			       "zone is %s",
 			       c->name, zone);
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 }
 
-static void check_unmapped(const struct my_preflight *p,
+static void check_unsynced(const struct my_preflight *p,
 			   const struct my_schema_table *t,
 			   const struct connector_table *planned)
 {
@@ -140,9 +141,10 @@ static void check_unmapped(const struct my_preflight *p,
 
 	for (size_t i = 0; i < t->n; i++) {
 		const struct my_schema_column *c = &t->columns[i];
-		if (c->has_default || c->is_generated || is_mapped(planned, c))
+		if (c->has_default || c->is_generated ||
+		    is_column_synced(planned, c))
 			continue;
-		alter(t, &sql);
+		begin_alter(t, &sql);
 		my_sql_add(&sql, "MODIFY {%s} ", c->name);
 		bare_type(c, &sql);
 		sql_add(&sql, " NULL;");
@@ -155,8 +157,8 @@ static void check_unmapped(const struct my_preflight *p,
 }
 
 /* -- foreign keys ---------------------------------------------------------- */
-static int check_foreign(const struct my_preflight *p,
-			 const struct my_schema_table *t, struct err *e)
+static int check_foreign_keys(const struct my_preflight *p,
+			      const struct my_schema_table *t, struct err *e)
 {
 	struct references found = {.arena = p->findings->arena};
 	const struct my_foreign_spec spec = {.session = p->session,
@@ -187,7 +189,7 @@ static int check_numbers(const struct my_preflight *p,
 			       ? sql_finish(&found.repair, p->findings->arena)
 			       : NULL,
 		       "%s", found.text);
-	connector_find_mark(p->findings, FINDING_NUMBERS);
+	connector_find_label(p->findings, FINDING_NUMBERS);
 	sql_free(&found.repair);
 	return 0;
 }
@@ -199,16 +201,16 @@ static void check_kind(const struct my_preflight *p,
 {
 	if (strcasecmp(t->engine, "InnoDB") != 0)
 		connector_find(p->findings, true, t->path,
-			       simple(p, t, "ENGINE = InnoDB"),
+			       alter_table_sql(p, t, "ENGINE = InnoDB"),
 			       "engine %s has no transactions: what was rolled "
 			       "back would be synced, and half a group stay",
 			       t->engine);
 	if (t->is_versioned) {
 		connector_find(p->findings, true, t->path,
-			       simple(p, t, "DROP SYSTEM VERSIONING"),
+			       alter_table_sql(p, t, "DROP SYSTEM VERSIONING"),
 			       "a table with system versioning writes its own "
 			       "history into the binlog");
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 }
 
@@ -233,14 +235,14 @@ int my_preflight_table(const struct my_preflight *p,
 	if (my_key_is_other(&t, planned))
 		error = my_key_check(p, &t, planned, e);
 	else
-		check_key(p, &t, planned);
+		check_primary_key(p, &t, planned);
 	for (size_t i = 0; i < planned->side->n_columns; i++)
 		check_mapped(p, &t, planned, i);
 	if (!error && planned->side->is_target)
 		error = my_preflight_triggers(p, planned, &t, e);
 	if (!error && planned->side->is_target)
-		check_unmapped(p, &t, planned);
+		check_unsynced(p, &t, planned);
 	if (!error && planned->is_two_way)
 		error = check_numbers(p, &t, planned, e);
-	return error ? error : check_foreign(p, &t, e);
+	return error ? error : check_foreign_keys(p, &t, e);
 }

@@ -14,8 +14,9 @@ enum trigger_column {
 	TRIGGER_DEFINER
 };
 
-static const char *guard(const struct my_preflight *p,
-			 const struct my_schema_table *t, MYSQL_ROW row)
+static const char *guard_trigger_sql(const struct my_preflight *p,
+				     const struct my_schema_table *t,
+				     MYSQL_ROW row)
 {
 	const struct my_flavour *f = &p->session->flavour;
 	const char *definer = row[TRIGGER_DEFINER];
@@ -42,8 +43,9 @@ static const char *guard(const struct my_preflight *p,
 	return sql_finish(&sql, p->findings->arena);
 }
 
-static void tell(const struct my_preflight *p, const struct my_schema_table *t,
-		 const struct trigger_look *look, MYSQL_ROW row)
+static void tell_of_trigger(const struct my_preflight *p,
+			    const struct my_schema_table *t,
+			    const struct trigger_look *look, MYSQL_ROW row)
 {
 	const char *condition = my_flavour_unlabelled(&p->session->flavour);
 	char text[TRIGGER_TEXT_MAX];
@@ -51,7 +53,8 @@ static void tell(const struct my_preflight *p, const struct my_schema_table *t,
 	trigger_text(look, text);
 	if (look->kind == TRIGGER_SYNCED)
 		connector_find(
-			p->findings, false, t->path, guard(p, t, row),
+			p->findings, false, t->path,
+			guard_trigger_sql(p, t, row),
 			"trigger %s %s; the repair has it pass over rows "
 			"that arrive, and run for the application as "
 			"before (give the client another DELIMITER for "
@@ -59,13 +62,14 @@ static void tell(const struct my_preflight *p, const struct my_schema_table *t,
 			row[TRIGGER_NAME], text);
 	else if (look->kind == TRIGGER_GUARD) {
 		connector_find(
-			p->findings, false, t->path, guard(p, t, row),
+			p->findings, false, t->path,
+			guard_trigger_sql(p, t, row),
 			"trigger %s %s; the repair has it pass over rows that "
 			"arrive, and guard the table from the application as "
 			"before (give the client another DELIMITER for it); "
 			"leave it where this side is to refuse them",
 			row[TRIGGER_NAME], text);
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	} else if (look->kind == TRIGGER_BOTH)
 		connector_find(p->findings, false, t->path, NULL,
 			       "trigger %s %s: let it do the former only IF %s",
@@ -80,8 +84,8 @@ static void tell(const struct my_preflight *p, const struct my_schema_table *t,
 }
 
 /* Columns that it gives a new row are as good as those with a default. */
-static void fill(const struct trigger_place *place, MYSQL_ROW row,
-		 struct my_schema_table *t)
+static void note_filled_columns(const struct trigger_place *place,
+				MYSQL_ROW row, struct my_schema_table *t)
 {
 	if (strcmp(row[TRIGGER_TIMING], "BEFORE") != 0 ||
 	    strcmp(row[TRIGGER_EVENT], "INSERT") != 0)
@@ -114,9 +118,9 @@ int my_preflight_triggers(const struct my_preflight *p,
 		const struct trigger_look look =
 			trigger_look(&place, row[TRIGGER_BODY]);
 
-		fill(&place, row, t);
+		note_filled_columns(&place, row, t);
 		if (!strcasestr(row[TRIGGER_BODY], asked))
-			tell(p, t, &look, row);
+			tell_of_trigger(p, t, &look, row);
 	}
 	mysql_free_result(rows);
 	return 0;

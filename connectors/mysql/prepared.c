@@ -10,7 +10,7 @@ static struct bytes bytes_of(const struct value_buf *buf)
 	return (struct bytes){buf->data, buf->len};
 }
 
-static void clear(struct prepared_txn *t)
+static void clear_prepared(struct prepared_txn *t)
 {
 	value_buf_free(&t->xid);
 	value_buf_free(&t->events);
@@ -20,9 +20,9 @@ static void clear(struct prepared_txn *t)
 void my_prepared_free(struct prepared *p)
 {
 	for (size_t i = 0; i < p->n; i++)
-		clear(&p->list[i]);
+		clear_prepared(&p->list[i]);
 	free(p->list);
-	clear(&p->open);
+	clear_prepared(&p->open);
 	value_buf_free(&p->table_ids);
 	*p = (struct prepared){0};
 }
@@ -31,7 +31,7 @@ void my_prepared_free(struct prepared *p)
 void my_prepared_begin(struct prepared *p, uint64_t place,
 		       struct binlog_format format)
 {
-	clear(&p->open);
+	clear_prepared(&p->open);
 	p->open = (struct prepared_txn){.place = place, .format = format};
 	p->is_open = true;
 	p->rows_bytes = p->table_ids.len = 0;
@@ -47,7 +47,7 @@ static bool is_ours(const struct prepared *p, uint64_t table_id)
 	return false;
 }
 
-static void keep(struct prepared *p, struct bytes event)
+static void retain_event(struct prepared *p, struct bytes event)
 {
 	struct prepared_txn *t = &p->open;
 
@@ -84,12 +84,12 @@ void my_prepared_take(struct prepared *p, const struct table_spec *spec,
 			return;
 		if (!is_ours(p, event->map.table_id))
 			value_buf_varint(&p->table_ids, event->map.table_id);
-		keep(p, bytes);
+		retain_event(p, bytes);
 		return;
 	case BINLOG_ROWS:
 		p->rows_bytes += bytes.len;
 		if (is_ours(p, event->rows.table_id))
-			keep(p, bytes);
+			retain_event(p, bytes);
 		return;
 	case BINLOG_QUERY:
 		take_query(&p->open, event);
@@ -123,10 +123,11 @@ void my_prepared_drop(struct prepared *p, struct prepared_txn *t)
 {
 	struct prepared_txn gone = take_out(p, t);
 
-	clear(&gone);
+	clear_prepared(&gone);
 }
 
-static struct prepared_txn *add(struct prepared *p, struct prepared_txn t)
+static struct prepared_txn *add_prepared(struct prepared *p,
+					 struct prepared_txn t)
 {
 	struct prepared_txn *old = my_prepared_find(p, bytes_of(&t.xid));
 
@@ -140,7 +141,7 @@ static struct prepared_txn *add(struct prepared *p, struct prepared_txn t)
 
 struct prepared_txn *my_prepared_end(struct prepared *p)
 {
-	struct prepared_txn *t = add(p, p->open);
+	struct prepared_txn *t = add_prepared(p, p->open);
 
 	p->open = (struct prepared_txn){0};
 	p->is_open = false;
@@ -150,7 +151,7 @@ struct prepared_txn *my_prepared_end(struct prepared *p)
 void my_prepared_move(struct prepared *p, struct prepared *from,
 		      struct prepared_txn *t)
 {
-	add(p, take_out(from, t));
+	add_prepared(p, take_out(from, t));
 }
 
 uint64_t my_prepared_first(const struct prepared *p, uint64_t from)

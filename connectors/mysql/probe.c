@@ -55,7 +55,7 @@ static struct probe_item *find_item(struct probe *p, struct bytes key)
 }
 
 /* A row that was asked for, or one whose key the server takes for equal. */
-static void take_row(struct probe *p, struct value *values, uint32_t n)
+static void take_probed_row(struct probe *p, struct value *values, uint32_t n)
 {
 	const struct connector_table *t = p->fetch.table;
 	struct value_buf key = {0}, all = {0};
@@ -86,7 +86,7 @@ static void take_row(struct probe *p, struct value *values, uint32_t n)
 	value_buf_free(&all);
 }
 
-static void take_rows(struct probe *p, MYSQL_RES *r, size_t n)
+static void take_probed_rows(struct probe *p, MYSQL_RES *r, size_t n)
 {
 	uint32_t n_fields = (uint32_t)p->fetch.table->table->n_fields;
 	struct value *values =
@@ -99,7 +99,7 @@ static void take_rows(struct probe *p, MYSQL_RES *r, size_t n)
 		p->items[p->n_items++] =
 			(struct probe_item){.key = p->keys[p->next + i]};
 	while (my_fetch_row(&p->fetch, r, &p->item_arena, values))
-		take_row(p, values, n_fields);
+		take_probed_row(p, values, n_fields);
 }
 
 int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
@@ -125,7 +125,7 @@ int my_probe_read(struct probe *p, struct my_session *s, struct history *h,
 	p->passed = r.to;
 	if (my_history_reaches(h, p->place)) {
 		my_doubt_find(&p->doubt, &p->fetch, &r);
-		take_rows(p, r.rows, n);
+		take_probed_rows(p, r.rows, n);
 	}
 	my_fetch_free(&r);
 	if (p->n_items == 0)
@@ -150,7 +150,8 @@ bool my_probe_is_settled(struct probe *p, struct history *h)
 }
 
 /* -- giving ---------------------------------------------------------------- */
-static bool read_values(struct bytes encoded, struct value *values, uint32_t n)
+static bool decode_values(struct bytes encoded, struct value *values,
+			  uint32_t n)
 {
 	struct value_reader r = value_reader(encoded);
 
@@ -176,7 +177,7 @@ static int give_item(struct probe *p, const struct history *h,
 		return 0;
 	if (item->values.len) {
 		values = arena_alloc(&p->item_arena, (n + 1) * sizeof *values);
-		CHECK(read_values(item->values, values, n));
+		CHECK(decode_values(item->values, values, n));
 		if (item->unread)
 			values[item->field] = value_unread(item->unread);
 	}

@@ -5,7 +5,7 @@
 
 enum { PROXY_TEXT_BYTES = 64 };
 
-static int refuse(const char *host, const char *what, struct err *e)
+static int refuse_proxy(const char *host, const char *what, struct err *e)
 {
 	return err_set(e, ERR_INVALID,
 		       "%s: this is %s, and we need sessions of our own: name "
@@ -22,7 +22,7 @@ static int check_name(struct my_session *s, const char *host, struct err *e)
 	int error = my_session_text(s, "select @@version_comment limit 1", text,
 				    sizeof text, e);
 	if (!error && strcmp(text, "(ProxySQL)") == 0)
-		return refuse(host, "ProxySQL", e);
+		return refuse_proxy(host, "ProxySQL", e);
 	return error;
 }
 
@@ -49,10 +49,11 @@ static int check_split(struct my_session *s, const char *host,
 		error = my_session_run(s, "ROLLBACK AND NO CHAIN NO RELEASE",
 				       e);
 	if (!error && strcmp(inside, outside) != 0)
-		return refuse(host,
-			      "a proxy that spreads statements over several "
-			      "connections",
-			      e);
+		return refuse_proxy(
+			host,
+			"a proxy that spreads statements over several "
+			"connections",
+			e);
 	return error;
 }
 

@@ -95,8 +95,8 @@ void my_reader_interrupt(struct reader_handle *h)
 
 /* Every row of the answer into the sink, its key into h->at. Bytes of them, or
  * an error. */
-static int64_t pour(struct reader_handle *h, MYSQL_RES *r,
-		    const struct reader_sink *sink, struct err *e)
+static int64_t pour_rows(struct reader_handle *h, MYSQL_RES *r,
+			 const struct reader_sink *sink, struct err *e)
 {
 	const struct connector_table *t = h->fetch.table;
 	uint32_t n = (uint32_t)t->table->n_fields;
@@ -145,7 +145,7 @@ int my_reader_next(struct reader_handle *h, size_t max,
 	if (error)
 		return error;
 	uint64_t n_rows = mysql_num_rows(r);
-	int64_t bytes = pour(h, r, sink, e);
+	int64_t bytes = pour_rows(h, r, sink, e);
 	mysql_free_result(r);
 	if (bytes < 0)
 		return (int)bytes;
@@ -167,7 +167,7 @@ static int find_some(struct reader_handle *h, const struct bytes *keys,
 	sql_free(&sql);
 	if (error)
 		return error;
-	int64_t bytes = pour(h, r, sink, e);
+	int64_t bytes = pour_rows(h, r, sink, e);
 	mysql_free_result(r);
 	return bytes < 0 ? (int)bytes : 0;
 }

@@ -16,8 +16,8 @@ static __attribute__((noinline)) void say_unread(const struct rows_source *s,
 
 /* A field that has no column any more is NULL: nobody looks at it. Of one that
  * had none yet the row says nothing. */
-static void value_of(const struct rows_source *s, size_t field,
-		     const struct binlog_cell *cells, struct value *out)
+static void value_of_cell(const struct rows_source *s, size_t field,
+			  const struct binlog_cell *cells, struct value *out)
 {
 	const struct cell_spec *spec = &s->use->cells[field];
 
@@ -50,7 +50,7 @@ static int read_image(const struct rows_source *s,
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];
-		value_of(s, i, cells, v);
+		value_of_cell(s, i, cells, v);
 		if (v->state == VALUE_UNCHANGED && other &&
 		    other->values[i].state >= VALUE_NULL)
 			*v = other->values[i];

@@ -8,7 +8,7 @@
 #include "connectors/mysql/sql.h"
 #include "connectors/mysql/types.h"
 
-static char *keep(struct arena *arena, const char *text)
+static char *copy_cell(struct arena *arena, const char *text)
 {
 	return arena_strdup(arena, text ? text : "");
 }
@@ -19,8 +19,9 @@ static bool is_yes(const char *text)
 }
 
 /* -- the table ------------------------------------------------------------- */
-static int find(struct my_session *s, const char *name, struct arena *arena,
-		struct my_schema_table *t, struct err *e)
+static int find_schema_table(struct my_session *s, const char *name,
+			     struct arena *arena, struct my_schema_table *t,
+			     struct err *e)
 {
 	struct sql_path path;
 	struct sql sql = {0};
@@ -47,9 +48,9 @@ static int find(struct my_session *s, const char *name, struct arena *arena,
 		return error;
 	MYSQL_ROW row = mysql_fetch_row(rows);
 	if (row) {
-		t->database = keep(arena, row[0]);
-		t->name = keep(arena, row[1]);
-		t->engine = keep(arena, row[2]);
+		t->database = copy_cell(arena, row[0]);
+		t->name = copy_cell(arena, row[1]);
+		t->engine = copy_cell(arena, row[2]);
 		t->is_versioned = is_yes(row[3]);
 		t->is_partitioned = is_yes(row[5]);
 		t->path = my_sql_path(
@@ -70,7 +71,7 @@ static void index_column(struct my_schema_table *t, struct arena *arena,
 	struct unique *u = &t->uniques[t->n_uniques - 1];
 	bool is_part = is_yes(row[3]);
 
-	*column = keep(arena, row[1]);
+	*column = copy_cell(arena, row[1]);
 	if (u->n++ == 0)
 		u->columns = column;
 	u->is_whole &= row[1] && !is_yes(row[2]) && !is_part;
@@ -98,7 +99,7 @@ static int read_uniques(struct my_session *s, struct arena *arena,
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows)); columns++) {
 		if (is_yes(row[4])) /* its first column */
 			t->uniques[t->n_uniques++] = (struct unique){
-				.name = keep(arena, row[0]),
+				.name = copy_cell(arena, row[0]),
 				.is_primary = strcmp(row[0], "PRIMARY") == 0,
 				.is_whole = true};
 		index_column(t, arena, row, columns);
@@ -109,8 +110,8 @@ static int read_uniques(struct my_session *s, struct arena *arena,
 }
 
 /* -- columns --------------------------------------------------------------- */
-static const char *native_of(struct arena *arena, const MYSQL_ROW row,
-			     bool is_json, bool *is_compressed)
+static const char *native_of_column(struct arena *arena, const MYSQL_ROW row,
+				    bool is_json, bool *is_compressed)
 {
 	*is_compressed = strstr(row[2], "COMPRESSED") != NULL;
 	if (is_json)
@@ -140,30 +141,31 @@ static bool is_checked(const char *text, const char *column,
 
 /* 0 name, 1 data_type, 2 column_type, 3 charset, 4 collation, 5 nullable,
  * 6 extra, 7 default, 8 chars, 9 octets, 10 generated */
-static void column_of(struct arena *arena, const MYSQL_ROW row,
-		      const char *made_by, struct my_schema_column *c)
+static void take_schema_column(struct arena *arena, const MYSQL_ROW row,
+			       const char *made_by, struct my_schema_column *c)
 {
 	bool is_text = strcmp(row[1], "longtext") == 0 &&
 		       is_checked(made_by, row[0], arena);
 	bool is_json = is_text || strcmp(row[1], "json") == 0;
 
 	*c = (struct my_schema_column){
-		.name = keep(arena, row[0]),
+		.name = copy_cell(arena, row[0]),
 		.type = my_types_of(row[1], row[2], is_json),
 		.is_nullable = is_yes(row[5]),
 		.is_auto = row[6] && strstr(row[6], "auto_increment"),
-		.charset = keep(arena, row[3]),
-		.collation = keep(arena, row[4]),
+		.charset = copy_cell(arena, row[3]),
+		.collation = copy_cell(arena, row[4]),
 		.max_chars = row[8] ? strtoull(row[8], NULL, 10) : 0,
 		.max_octets = row[9] ? strtoull(row[9], NULL, 10) : 0,
 		.is_generated = is_yes(row[10]),
 		.preset = row[7] && strcmp(row[7], "NULL") != 0
-				  ? keep(arena, row[7])
+				  ? copy_cell(arena, row[7])
 				  : NULL,
 	};
-	c->native = native_of(arena, row, is_json, &c->is_compressed);
+	c->native = native_of_column(arena, row, is_json, &c->is_compressed);
 	if (is_text)
-		c->text_native = native_of(arena, row, false, &(bool){false});
+		c->text_native =
+			native_of_column(arena, row, false, &(bool){false});
 	c->has_default = c->is_nullable || c->is_auto || row[7];
 }
 
@@ -184,8 +186,8 @@ int my_schema_statement(struct my_session *s, const struct my_schema_table *t,
 	return 0;
 }
 
-static int read_columns(struct my_session *s, struct arena *arena,
-			struct my_schema_table *t, struct err *e)
+static int read_schema_columns(struct my_session *s, struct arena *arena,
+			       struct my_schema_table *t, struct err *e)
 {
 	struct value_buf made_by = {0};
 	MYSQL_RES *rows;
@@ -218,8 +220,8 @@ static int read_columns(struct my_session *s, struct arena *arena,
 	size_t n = (size_t)mysql_num_rows(rows);
 	t->columns = arena_alloc(arena, (n + 1) * sizeof *t->columns);
 	for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
-		column_of(arena, row, (const char *)made_by.data,
-			  &t->columns[t->n++]);
+		take_schema_column(arena, row, (const char *)made_by.data,
+				   &t->columns[t->n++]);
 	value_buf_free(&made_by);
 	mysql_free_result(rows);
 	return 0;
@@ -229,11 +231,11 @@ int my_schema_read(struct my_session *s, const char *name, struct arena *arena,
 		   struct my_schema_table *out, struct err *e)
 {
 	*out = (struct my_schema_table){0};
-	int error = find(s, name, arena, out, e);
+	int error = find_schema_table(s, name, arena, out, e);
 	if (!error)
 		error = read_uniques(s, arena, out, e);
 	if (!error)
-		error = read_columns(s, arena, out, e);
+		error = read_schema_columns(s, arena, out, e);
 	for (size_t i = 0; !error && i < out->n; i++)
 		for (size_t k = 0; out->key && k < out->key->n; k++)
 			out->columns[i].is_key |= !strcasecmp(

@@ -135,7 +135,8 @@ static void set_tls(MYSQL *conn, const struct my_options *o, enum my_tls tls)
 		mysql_optionsv(conn, MYSQL_OPT_SSL_CA, o->ca);
 }
 
-static MYSQL *prepare(const struct my_session_spec *spec, enum my_tls tls)
+static MYSQL *prepare_connection(const struct my_session_spec *spec,
+				 enum my_tls tls)
 {
 	const struct my_options *o = spec->options;
 	unsigned wait_s = CONNECTOR_CALL_MS / 1000, no = 0;
@@ -281,15 +282,15 @@ void my_session_block(struct my_session *s)
 	set_blocking(s, true);
 }
 
-static int set_up(struct my_session *s, const struct my_session_spec *spec,
-		  struct err *e)
+static int set_up_session(struct my_session *s,
+			  const struct my_session_spec *spec, struct err *e)
 {
 	struct sql sql;
 
 	s->flavour = my_flavour_of(mysql_get_server_info(s->conn));
 	sql_init(&sql);
 	sql_add(&sql, "%s%s", settings, my_flavour_settings(&s->flavour));
-	if (spec->is_marked)
+	if (spec->is_labelled)
 		sql_add(&sql, ", %s", my_flavour_label(&s->flavour));
 	sql_add(&sql, "; SET NAMES utf8mb4; SET SESSION TRANSACTION ISOLATION "
 		      "LEVEL READ COMMITTED, READ WRITE");
@@ -305,7 +306,7 @@ static int open_with(struct my_session *s, const struct my_session_spec *spec,
 				 .silent_ms = spec->is_quick
 						      ? CONNECTOR_QUICK_MS
 						      : CONNECTOR_CALL_MS};
-	s->conn = prepare(spec, tls);
+	s->conn = prepare_connection(spec, tls);
 	int error = connect_wait(s, spec->options, tls, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
 	if (!error) {
@@ -313,7 +314,7 @@ static int open_with(struct my_session *s, const struct my_session_spec *spec,
 		set_blocking(s, false);
 		error = my_proxy_check(s, spec->options->host, e);
 	}
-	return error ? error : set_up(s, spec, e);
+	return error ? error : set_up_session(s, spec, e);
 }
 
 int my_session_open(struct my_session *s, const struct my_session_spec *spec,

@@ -34,8 +34,8 @@ struct my_session_spec {
 	const struct my_options *options;
 	const struct wait_bell *bell; /* or NULL */
 	const char *name;
-	/* What it writes has the mark of my_flavour_label. */
-	bool is_marked;
+	/* What it writes has the label of my_flavour_label. */
+	bool is_labelled;
 	bool is_quick; /* the host has CONNECTOR_QUICK_MS to let us in */
 };
 /* Affected rows are those that were found, not those that changed; several

@@ -21,21 +21,21 @@ static bool is_blank(uint8_t c)
 	return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
-static bool begins(struct bytes b, const char *with)
+static bool begins_with(struct bytes b, const char *with)
 {
 	size_t len = strlen(with);
 
 	return b.len >= len && memcmp(b.data, with, len) == 0;
 }
 
-static bool ends(struct bytes b, const char *with)
+static bool ends_with(struct bytes b, const char *with)
 {
 	size_t len = strlen(with);
 
 	return b.len >= len && memcmp(b.data + b.len - len, with, len) == 0;
 }
 
-static void skip(struct bytes *at, size_t len)
+static void skip_bytes(struct bytes *at, size_t len)
 {
 	if (len > at->len)
 		len = at->len;
@@ -46,28 +46,28 @@ static void skip(struct bytes *at, size_t len)
 static void skip_line(struct bytes *at)
 {
 	while (at->len && *at->data != '\n')
-		skip(at, 1);
+		skip_bytes(at, 1);
 }
 
 static void skip_comment(struct bytes *at)
 {
-	skip(at, 2);
-	while (at->len && !begins(*at, "*/"))
-		skip(at, 1);
-	skip(at, 2);
+	skip_bytes(at, 2);
+	while (at->len && !begins_with(*at, "*/"))
+		skip_bytes(at, 1);
+	skip_bytes(at, 2);
 }
 
 /* What a version comment holds is executed: only its marks are passed over. */
 static bool skip_version(struct bytes *at)
 {
-	if (begins(*at, "/*!"))
-		skip(at, 3);
-	else if (begins(*at, "/*M!"))
-		skip(at, 4);
+	if (begins_with(*at, "/*!"))
+		skip_bytes(at, 3);
+	else if (begins_with(*at, "/*M!"))
+		skip_bytes(at, 4);
 	else
 		return false;
 	while (at->len && *at->data >= '0' && *at->data <= '9')
-		skip(at, 1);
+		skip_bytes(at, 1);
 	return true;
 }
 
@@ -75,16 +75,16 @@ static void skip_blanks(struct bytes *at)
 {
 	for (;;) {
 		if (at->len && is_blank(*at->data))
-			skip(at, 1);
-		else if (begins(*at, "#") || begins(*at, "-- ") ||
-			 begins(*at, "--\t") || begins(*at, "--\n"))
+			skip_bytes(at, 1);
+		else if (begins_with(*at, "#") || begins_with(*at, "-- ") ||
+			 begins_with(*at, "--\t") || begins_with(*at, "--\n"))
 			skip_line(at);
 		else if (skip_version(at))
 			continue;
-		else if (begins(*at, "/*"))
+		else if (begins_with(*at, "/*"))
 			skip_comment(at);
-		else if (begins(*at, "*/"))
-			skip(at, 2);
+		else if (begins_with(*at, "*/"))
+			skip_bytes(at, 2);
 		else
 			return;
 	}
@@ -92,21 +92,21 @@ static void skip_blanks(struct bytes *at)
 
 static struct bytes take_quoted(struct bytes *at, uint8_t quote)
 {
-	skip(at, 1);
+	skip_bytes(at, 1);
 	struct bytes text = {at->data, 0};
 	while (at->len) {
 		if (*at->data == '\\' && quote != '`') {
-			skip(at, 2);
+			skip_bytes(at, 2);
 		} else if (*at->data != quote) {
-			skip(at, 1);
+			skip_bytes(at, 1);
 		} else if (at->len > 1 && at->data[1] == quote) {
-			skip(at, 2);
+			skip_bytes(at, 2);
 		} else {
 			break;
 		}
 	}
 	text.len = (size_t)(at->data - text.data);
-	skip(at, 1);
+	skip_bytes(at, 1);
 	return text;
 }
 
@@ -122,16 +122,16 @@ static bool next_token(struct bytes *at, struct token *out)
 		out->is_quoted = out->is_word = c != '\'';
 	} else if (is_letter(c)) {
 		while (at->len && is_letter(*at->data))
-			skip(at, 1);
+			skip_bytes(at, 1);
 		out->text.len = (size_t)(at->data - out->text.data);
 		out->is_word = true;
 	} else {
-		skip(at, 1);
+		skip_bytes(at, 1);
 	}
 	return true;
 }
 
-static bool reads(struct bytes text, const char *word)
+static bool reads_as(struct bytes text, const char *word)
 {
 	return text.len == strlen(word) &&
 	       strncasecmp((const char *)text.data, word, text.len) == 0;
@@ -139,11 +139,11 @@ static bool reads(struct bytes text, const char *word)
 
 static bool is_key_word(const struct token *t, const char *word)
 {
-	return t->is_word && !t->is_quoted && reads(t->text, word);
+	return t->is_word && !t->is_quoted && reads_as(t->text, word);
 }
 
 /* Passes over the word if it comes next. */
-static bool accept(struct bytes *at, const char *word)
+static bool accept_word(struct bytes *at, const char *word)
 {
 	struct bytes behind = *at;
 	struct token t;
@@ -156,9 +156,9 @@ static bool accept(struct bytes *at, const char *word)
 
 static void accept_if_exists(struct bytes *at)
 {
-	if (accept(at, "if")) {
-		accept(at, "not");
-		accept(at, "exists");
+	if (accept_word(at, "if")) {
+		accept_word(at, "not");
+		accept_word(at, "exists");
 	}
 }
 
@@ -200,23 +200,23 @@ static struct statement read_drop_index(struct bytes at)
 
 static struct statement read_drop(struct bytes at)
 {
-	bool is_temporary = accept(&at, "temporary");
+	bool is_temporary = accept_word(&at, "temporary");
 
-	if (accept(&at, "table") || accept(&at, "tables"))
+	if (accept_word(&at, "table") || accept_word(&at, "tables"))
 		return of_tables(STATEMENT_DROP, at, is_temporary);
-	if (accept(&at, "database") || accept(&at, "schema"))
+	if (accept_word(&at, "database") || accept_word(&at, "schema"))
 		return of_tables(STATEMENT_DROP_DATABASE, at, false);
-	return accept(&at, "index") ? read_drop_index(at) : nothing;
+	return accept_word(&at, "index") ? read_drop_index(at) : nothing;
 }
 
 static struct statement read_create(struct bytes at)
 {
-	bool is_anew = accept(&at, "or") && accept(&at, "replace");
-	bool is_temporary = accept(&at, "temporary");
-	if (!accept(&at, "table"))
+	bool is_anew = accept_word(&at, "or") && accept_word(&at, "replace");
+	bool is_temporary = accept_word(&at, "temporary");
+	if (!accept_word(&at, "table"))
 		return nothing;
 	/* MySQL: as CREATE ... SELECT is told; the rows come as rows. */
-	if (ends(at, " START TRANSACTION"))
+	if (ends_with(at, " START TRANSACTION"))
 		return (struct statement){.kind = STATEMENT_BEGIN};
 	/* Else its rows come as rows, and the text lacks the query. */
 	if (has_word(at, "select"))
@@ -232,10 +232,10 @@ static bool is_cascading(struct bytes at)
 	if (!has_word(at, "references"))
 		return false;
 	while (next_token(&at, &t)) {
-		if (!is_key_word(&t, "on") ||
-		    (!accept(&at, "delete") && !accept(&at, "update")))
+		if (!is_key_word(&t, "on") || (!accept_word(&at, "delete") &&
+					       !accept_word(&at, "update")))
 			continue;
-		if (accept(&at, "cascade") || accept(&at, "set"))
+		if (accept_word(&at, "cascade") || accept_word(&at, "set"))
 			return true;
 	}
 	return false;
@@ -251,9 +251,9 @@ static bool is_moving(struct bytes at)
 	while (next_token(&at, &t))
 		for (size_t i = 0; i < sizeof words / sizeof *words; i++)
 			if (is_key_word(&t, words[i]) &&
-			    (accept(&at, "partition") ||
-			     accept(&at, "tablespace") ||
-			     (i == 3 && accept(&at, "table"))))
+			    (accept_word(&at, "partition") ||
+			     accept_word(&at, "tablespace") ||
+			     (i == 3 && accept_word(&at, "table"))))
 				return true;
 	return false;
 }
@@ -266,24 +266,25 @@ static bool drops_index(struct bytes at)
 
 	while (next_token(&at, &t))
 		for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-			if (is_key_word(&t, "drop") && accept(&at, words[i]))
+			if (is_key_word(&t, "drop") &&
+			    accept_word(&at, words[i]))
 				return true;
 	return false;
 }
 
 static struct statement read_alter(struct bytes at)
 {
-	accept(&at, "online");
-	accept(&at, "offline");
-	bool is_ignoring = accept(&at, "ignore");
-	if (!accept(&at, "table"))
+	accept_word(&at, "online");
+	accept_word(&at, "offline");
+	bool is_ignoring = accept_word(&at, "ignore");
+	if (!accept_word(&at, "table"))
 		return nothing;
 	struct statement s = of_tables(STATEMENT_ALTER, at, false);
 	s.is_moving = is_moving(at);
 	s.is_cascading = is_cascading(at);
 	s.drops_index = drops_index(at);
 	s.is_ignoring = is_ignoring;
-	s.is_widening = ends(at, MY_STATEMENT_WIDENS);
+	s.is_widening = ends_with(at, MY_STATEMENT_WIDENS);
 	return s;
 }
 
@@ -297,10 +298,11 @@ bool my_statement_drops(const struct statement *s, const char *column)
 	while (next_token(&at, &t)) {
 		if (!is_key_word(&t, "drop"))
 			continue;
-		accept(&at, "column");
-		if (accept(&at, "if"))
-			accept(&at, "exists");
-		if (next_token(&at, &t) && t.is_word && reads(t.text, column))
+		accept_word(&at, "column");
+		if (accept_word(&at, "if"))
+			accept_word(&at, "exists");
+		if (next_token(&at, &t) && t.is_word &&
+		    reads_as(t.text, column))
 			return true;
 	}
 	return false;
@@ -323,17 +325,17 @@ bool my_statement_renames_to(const struct statement *s, const char *column,
 	while (s->kind == STATEMENT_ALTER && next_token(&at, &t)) {
 		bool is_change = is_key_word(&t, "change");
 		if (!is_change &&
-		    !(is_key_word(&t, "rename") && accept(&at, "column")))
+		    !(is_key_word(&t, "rename") && accept_word(&at, "column")))
 			continue;
 		if (is_change)
-			accept(&at, "column");
+			accept_word(&at, "column");
 		accept_if_exists(&at);
 		if (!next_token(&at, &was) ||
-		    (!is_change && !accept(&at, "to")) ||
+		    (!is_change && !accept_word(&at, "to")) ||
 		    !next_token(&at, &now))
 			return false;
-		if (reads(now.text, column) && !reads(was.text, column) &&
-		    !reads(was.text, former))
+		if (reads_as(now.text, column) && !reads_as(was.text, column) &&
+		    !reads_as(was.text, former))
 			return true;
 	}
 	return false;
@@ -341,15 +343,15 @@ bool my_statement_renames_to(const struct statement *s, const char *column,
 
 static struct statement read_rename(struct bytes at)
 {
-	if (!accept(&at, "table") && !accept(&at, "tables"))
+	if (!accept_word(&at, "table") && !accept_word(&at, "tables"))
 		return nothing;
 	return of_tables(STATEMENT_RENAME, at, false);
 }
 
 static struct statement read_rollback(struct bytes at)
 {
-	accept(&at, "work");
-	return (struct statement){.kind = accept(&at, "to")
+	accept_word(&at, "work");
+	return (struct statement){.kind = accept_word(&at, "to")
 						  ? STATEMENT_ROLLBACK_TO
 						  : STATEMENT_ROLLBACK};
 }
@@ -359,20 +361,20 @@ static struct statement read_xa(struct bytes at)
 {
 	enum statement_kind kind = STATEMENT_OTHER;
 
-	if (accept(&at, "start") || accept(&at, "begin"))
+	if (accept_word(&at, "start") || accept_word(&at, "begin"))
 		kind = STATEMENT_XA_BEGIN;
-	else if (accept(&at, "end"))
+	else if (accept_word(&at, "end"))
 		kind = STATEMENT_XA_END;
-	else if (accept(&at, "commit"))
+	else if (accept_word(&at, "commit"))
 		kind = STATEMENT_XA_COMMIT;
-	else if (accept(&at, "rollback"))
+	else if (accept_word(&at, "rollback"))
 		kind = STATEMENT_XA_ROLLBACK;
 	skip_blanks(&at);
 	return (struct statement){.kind = kind, .names = at};
 }
 
 /* Words with which a statement begins that changes no row. */
-static bool is_harmless(const struct token *t, struct bytes behind)
+static bool is_harmless_statement(const struct token *t, struct bytes behind)
 {
 	static const char *const words[] = {
 		"grant",   "revoke",    "savepoint", "release",   "flush",
@@ -382,12 +384,13 @@ static bool is_harmless(const struct token *t, struct bytes behind)
 		"prepare", "deallocate"};
 
 	if (is_key_word(t, "analyze")) /* ANALYZE UPDATE does it, too */
-		return accept(&behind, "table") || accept(&behind, "tables") ||
-		       accept(&behind, "local") ||
-		       accept(&behind, "no_write_to_binlog");
+		return accept_word(&behind, "table") ||
+		       accept_word(&behind, "tables") ||
+		       accept_word(&behind, "local") ||
+		       accept_word(&behind, "no_write_to_binlog");
 	if (is_key_word(t, "set"))
-		return accept(&behind, "password") ||
-		       accept(&behind, "default");
+		return accept_word(&behind, "password") ||
+		       accept_word(&behind, "default");
 	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
 		if (is_key_word(t, words[i]))
 			return true;
@@ -408,7 +411,7 @@ struct statement my_statement_read(struct bytes text)
 	if (is_key_word(&t, "rollback"))
 		return read_rollback(at);
 	if (is_key_word(&t, "truncate")) {
-		accept(&at, "table");
+		accept_word(&at, "table");
 		return of_tables(STATEMENT_TRUNCATE, at, false);
 	}
 	if (is_key_word(&t, "drop"))
@@ -421,13 +424,13 @@ struct statement my_statement_read(struct bytes text)
 		return read_rename(at);
 	if (is_key_word(&t, "xa"))
 		return read_xa(at);
-	if (is_harmless(&t, at))
+	if (is_harmless_statement(&t, at))
 		return nothing;
 	return (struct statement){.kind = STATEMENT_CHANGE};
 }
 
 /* -- names ----------------------------------------------------------------- */
-static bool take_name(struct bytes *at, struct statement_name *out)
+static bool take_statement_name(struct bytes *at, struct statement_name *out)
 {
 	struct token t;
 
@@ -436,7 +439,7 @@ static bool take_name(struct bytes *at, struct statement_name *out)
 	*out = (struct statement_name){.name = t.text};
 	struct bytes behind = *at;
 	struct token dot;
-	if (!next_token(&behind, &dot) || !begins(dot.text, ".") ||
+	if (!next_token(&behind, &dot) || !begins_with(dot.text, ".") ||
 	    dot.is_quoted)
 		return true;
 	if (!next_token(&behind, &t) || !t.is_word)
@@ -458,7 +461,7 @@ bool my_statement_next_name(const struct statement *s, struct bytes *at,
 	case STATEMENT_REPLACE:
 	case STATEMENT_ALTER:
 	case STATEMENT_DROP_DATABASE:
-		return is_first && take_name(at, out);
+		return is_first && take_statement_name(at, out);
 	case STATEMENT_DROP:
 	case STATEMENT_RENAME:
 		break;
@@ -467,10 +470,10 @@ bool my_statement_next_name(const struct statement *s, struct bytes *at,
 	}
 	/* Behind a name: "," or TO, and what a RENAME says about waiting. */
 	while (!is_first && next_token(at, &t))
-		if ((!t.is_word && begins(t.text, ",")) ||
+		if ((!t.is_word && begins_with(t.text, ",")) ||
 		    is_key_word(&t, "to"))
 			break;
-	return at->len > 0 && take_name(at, out);
+	return at->len > 0 && take_statement_name(at, out);
 }
 
 /* Behind RENAME: not that of a column or an index. */
@@ -479,15 +482,15 @@ static bool next_new_name(struct bytes *at, struct statement_name *out)
 	struct token t;
 
 	while (next_token(at, &t)) {
-		if (!is_key_word(&t, "rename") || accept(at, "column") ||
-		    accept(at, "index") || accept(at, "key"))
+		if (!is_key_word(&t, "rename") || accept_word(at, "column") ||
+		    accept_word(at, "index") || accept_word(at, "key"))
 			continue;
 		struct bytes behind = *at;
-		if (accept(at, "to") || accept(at, "as"))
-			return take_name(at, out);
-		if (next_token(&behind, &t) && begins(t.text, "="))
+		if (accept_word(at, "to") || accept_word(at, "as"))
+			return take_statement_name(at, out);
+		if (next_token(&behind, &t) && begins_with(t.text, "="))
 			*at = behind;
-		return take_name(at, out);
+		return take_statement_name(at, out);
 	}
 	return false;
 }
@@ -508,7 +511,7 @@ bool my_statement_mentions(struct bytes text, const char *name)
 	struct token t;
 
 	while (next_token(&text, &t))
-		if (t.is_word && reads(t.text, name))
+		if (t.is_word && reads_as(t.text, name))
 			return true;
 	return false;
 }
@@ -524,7 +527,7 @@ static void accept_options(struct bytes *at)
 	while (has_one) {
 		has_one = false;
 		for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-			has_one |= accept(at, words[i]);
+			has_one |= accept_word(at, words[i]);
 	}
 }
 
@@ -533,16 +536,19 @@ bool my_statement_is_of_server(struct bytes text, struct bytes database)
 	struct bytes at = text;
 	struct statement_name name;
 
-	bool is_insert = accept(&at, "insert") || accept(&at, "replace");
-	if (!is_insert && !accept(&at, "update") && !accept(&at, "delete"))
+	bool is_insert =
+		accept_word(&at, "insert") || accept_word(&at, "replace");
+	if (!is_insert && !accept_word(&at, "update") &&
+	    !accept_word(&at, "delete"))
 		return false;
 	accept_options(&at);
-	if (!take_name(&at, &name) || has_word(at, "select"))
+	if (!take_statement_name(&at, &name) || has_word(at, "select"))
 		return false;
-	if (!is_insert && at.len && !accept(&at, "set") &&
-	    !accept(&at, "where"))
+	if (!is_insert && at.len && !accept_word(&at, "set") &&
+	    !accept_word(&at, "where"))
 		return false; /* several tables */
 	if (!name.database.len)
 		name.database = database;
-	return reads(name.database, "mysql") || reads(name.database, "sys");
+	return reads_as(name.database, "mysql") ||
+	       reads_as(name.database, "sys");
 }

@@ -67,8 +67,8 @@ static void settings_sql(const struct stream *s, const struct position *at,
 	value_buf_free(&gtids);
 }
 
-static int dump(struct stream *s, const struct position *at, uint32_t server_id,
-		struct err *e)
+static int begin_dump(struct stream *s, const struct position *at,
+		      uint32_t server_id, struct err *e)
 {
 	bool is_sought = has_gtids(s, at);
 	const char *file = is_sought ? "" : at->file;
@@ -103,7 +103,7 @@ int my_stream_start(struct stream *s, const struct position *at,
 	settings_sql(s, at, &sql);
 	int error = my_session_run(&s->session, sql.text, e);
 	sql_free(&sql);
-	return error ? error : dump(s, at, server_id, e);
+	return error ? error : begin_dump(s, at, server_id, e);
 }
 
 /* -- events ---------------------------------------------------------------- */
@@ -114,24 +114,26 @@ bool my_stream_has_more(const struct stream *s)
 	return io && io->cache && io->cache + io->cache_size > io->cache_pos;
 }
 
-static bool says(const char *text, const char *what)
+static bool error_says(const char *text, const char *what)
 {
 	return strcasestr(text, what) != NULL;
 }
 
 /* One number stands for all that can go wrong with a binlog; the text tells
  * what is lost for good from what may pass. */
-static int fatal(const char *text, struct err *e)
+static int explain_fatal(const char *text, struct err *e)
 {
-	if (says(text, "same server_uuid") || says(text, "same server_id"))
+	if (error_says(text, "same server_uuid") ||
+	    error_says(text, "same server_id"))
 		return err_set(e, ERR_BUSY,
 			       "another replica with our server id has "
 			       "connected");
-	if (says(text, "GTID") || says(text, "purged") ||
-	    says(text, "could not find") || says(text, "impossible position") ||
-	    says(text, "> file size") || says(text, "diverged") ||
-	    says(text, "truncated") || says(text, "bogus data") ||
-	    says(text, "crc check"))
+	if (error_says(text, "GTID") || error_says(text, "purged") ||
+	    error_says(text, "could not find") ||
+	    error_says(text, "impossible position") ||
+	    error_says(text, "> file size") || error_says(text, "diverged") ||
+	    error_says(text, "truncated") || error_says(text, "bogus data") ||
+	    error_says(text, "crc check"))
 		return err_set(e, ERR_GAP,
 			       "the server cannot go on where we stand: %.350s",
 			       text);
@@ -141,14 +143,14 @@ static int fatal(const char *text, struct err *e)
 		       text);
 }
 
-static int failed(struct stream *s, struct err *e)
+static int fail_stream(struct stream *s, struct err *e)
 {
 	unsigned number = mysql_errno(s->session.conn);
 
 	if (number == STREAM_ERROR_FATAL)
-		return fatal(mysql_error(s->session.conn), e);
+		return explain_fatal(mysql_error(s->session.conn), e);
 	if (number == STREAM_ERROR_SAME_ID)
-		return fatal("same server_id", e);
+		return explain_fatal("same server_id", e);
 	if (number)
 		return my_session_fail(&s->session, "stream", e);
 	return err_set(e, ERR_NETWORK, "the server ended the stream");
@@ -163,7 +165,7 @@ int my_stream_next(struct stream *s, struct bytes *out, struct err *e)
 	unsigned long len = mysql_net_read_packet(conn);
 
 	if (len == packet_error || conn->net.read_pos[0] != PACKET_EVENT)
-		return failed(s, e);
+		return fail_stream(s, e);
 	*out = (struct bytes){conn->net.read_pos + 1, len - 1};
 	return 0;
 }

@@ -26,8 +26,8 @@ static bool is_name(struct bytes b, const char *name)
 	return b.len == strlen(name) && memcmp(b.data, name, b.len) == 0;
 }
 
-static bool find_column(const struct binlog_map *m, const char *name,
-			uint32_t *place)
+static bool find_map_column(const struct binlog_map *m, const char *name,
+			    uint32_t *place)
 {
 	for (uint32_t i = 0; i < m->n; i++)
 		if (is_name(m->columns[i].name, name)) {
@@ -81,14 +81,14 @@ static int match_field(struct table *t, const struct table_spec *spec,
 	if (!name[0])
 		return 0;
 	bool is_key = planned->table->fields[field]->is_key;
-	if (!find_column(&t->map, name, NULL) && former[0] &&
-	    find_column(&t->map, former, NULL))
+	if (!find_map_column(&t->map, name, NULL) && former[0] &&
+	    find_map_column(&t->map, former, NULL))
 		name = former;
-	if (spec->is_old && !is_key && !find_column(&t->map, name, NULL)) {
+	if (spec->is_old && !is_key && !find_map_column(&t->map, name, NULL)) {
 		use->places[field] = TABLE_NOT_YET;
 		return 0;
 	}
-	if (!find_column(&t->map, name, &use->places[field]))
+	if (!find_map_column(&t->map, name, &use->places[field]))
 		return connector_column_gone(path, name, e);
 	cell->column = &t->map.columns[use->places[field]];
 	const struct charset_number *number =
@@ -269,12 +269,12 @@ static bool is_checkpoint(const struct binlog_map *m,
 static int match_checkpoint(struct table *t, const struct table_spec *spec,
 			    struct err *e)
 {
-	if (!find_column(&t->map, "mark", &t->mark_at))
+	if (!find_map_column(&t->map, "mark", &t->mark_at))
 		t->mark_at = TABLE_NOT_YET;
 	t->is_checkpoint =
-		find_column(&t->map, "cluster", &t->cluster_at) &&
-		find_column(&t->map, "task", &t->task_at) &&
-		find_column(&t->map, "applied_index", &t->applied_at);
+		find_map_column(&t->map, "cluster", &t->cluster_at) &&
+		find_map_column(&t->map, "task", &t->task_at) &&
+		find_map_column(&t->map, "applied_index", &t->applied_at);
 	t->is_elsewhere = !is_of(&t->map, &spec->checkpoint);
 	return t->is_checkpoint || t->is_elsewhere
 		       ? 0
@@ -302,7 +302,8 @@ bool my_table_is_ours(const struct table_spec *spec,
 	return binlog_map_read_names(map, &names) || is_ours(&names, spec);
 }
 
-static int match(struct table *t, const struct table_spec *spec, struct err *e)
+static int match_map(struct table *t, const struct table_spec *spec,
+		     struct err *e)
 {
 	if (is_checkpoint(&t->map, spec))
 		return match_checkpoint(t, spec, e);
@@ -330,7 +331,7 @@ static struct table *table_new(const struct binlog_event *event)
 	return t;
 }
 
-static void drop(struct table_set *set, uint64_t id)
+static void drop_from_set(struct table_set *set, uint64_t id)
 {
 	for (size_t i = 0; i < set->n; i++)
 		if (set->list[i]->id == id) {
@@ -348,7 +349,7 @@ int my_table_take(struct table_set *set, const struct table_spec *spec,
 	/* It is told again with every statement. */
 	if (known && bytes_compare(known->body, map->map.body) == 0)
 		return 0;
-	drop(set, map->map.table_id);
+	drop_from_set(set, map->map.table_id);
 	struct table *t = table_new(map);
 	struct binlog_event kept = *map;
 	kept.map.body = t->body;
@@ -360,7 +361,7 @@ int my_table_take(struct table_set *set, const struct table_spec *spec,
 		error = err_set(e, error,
 				"the binlog describes a table as none can be");
 	else if (!is_other)
-		error = match(t, spec, e);
+		error = match_map(t, spec, e);
 	if (error) {
 		table_free(t);
 		return error;

@@ -182,7 +182,7 @@ int my_types_from_text(struct my_types_field f, struct bytes text,
 }
 
 /* -- writing --------------------------------------------------------------- */
-static int none(struct err *e, const char *what)
+static int refuse_unheld(struct err *e, const char *what)
 {
 	return err_set(e, ERR_DATA, "%s, which no column here holds", what);
 }
@@ -192,9 +192,9 @@ static int none(struct err *e, const char *what)
 static int write_float(struct sql *sql, double d, struct err *e)
 {
 	if (isnan(d))
-		return none(e, "NaN");
+		return refuse_unheld(e, "NaN");
 	if (isinf(d))
-		return none(e, "an infinite number");
+		return refuse_unheld(e, "an infinite number");
 	sql_add(sql, "%.17e", d);
 	return 0;
 }
@@ -202,7 +202,7 @@ static int write_float(struct sql *sql, double d, struct err *e)
 static int write_bits(struct sql *sql, struct bytes bits, struct err *e)
 {
 	if (bits.len == 0 || bits.len > TYPES_BIT_MAX)
-		return none(e, "a bit string of this length");
+		return refuse_unheld(e, "a bit string of this length");
 	sql_put(sql, "b'", 2);
 	sql_put(sql, (const char *)bits.data, bits.len);
 	sql_put(sql, "'", 1);
@@ -214,9 +214,9 @@ static int write_geometry(struct sql *sql, struct bytes hex, struct err *e)
 	for (size_t i = 0; i < hex.len; i++)
 		if (!strchr("0123456789abcdef",
 			    hex.data[i] ? hex.data[i] : ' '))
-			return none(e, "a text that is no geometry");
+			return refuse_unheld(e, "a text that is no geometry");
 	if (hex.len < 2 * TYPES_SRID_BYTES || hex.len % 2)
-		return none(e, "a text that is no geometry");
+		return refuse_unheld(e, "a text that is no geometry");
 	sql_put(sql, "x'", 2);
 	sql_put(sql, (const char *)hex.data, hex.len);
 	sql_put(sql, "'", 1);
@@ -232,7 +232,7 @@ static int write_int(struct sql *sql, const char *native, int64_t i,
 		return 0;
 	}
 	if (i < 0 || i > 9999)
-		return none(e, "a year of this size");
+		return refuse_unheld(e, "a year of this size");
 	sql_add(sql, "'%04" PRId64 "'", i);
 	return 0;
 }
@@ -251,12 +251,12 @@ static int write_time(struct sql *sql, const struct value *v, struct err *e)
 	struct value plain = *v;
 
 	if (v->type != VALUE_TIME && is_infinite(v))
-		return none(e, "an infinite date");
+		return refuse_unheld(e, "an infinite date");
 	if (v->type == VALUE_DATE && (v->i64 < first || v->i64 >= end))
-		return none(e, "a year beyond 1 to 9999");
+		return refuse_unheld(e, "a year beyond 1 to 9999");
 	if ((v->type == VALUE_DATETIME || v->type == VALUE_TIMESTAMP) &&
 	    (v->i64 < first * day_us || v->i64 >= end * day_us))
-		return none(e, "a year beyond 1 to 9999");
+		return refuse_unheld(e, "a year beyond 1 to 9999");
 	/* The session is in UTC, and takes no offset in the text. */
 	if (plain.type == VALUE_TIMESTAMP)
 		plain.type = VALUE_DATETIME;
@@ -272,7 +272,7 @@ static int write_decimal(struct sql *sql, const struct value *v, struct err *e)
 	const char *text = (const char *)v->bytes.data;
 
 	if (v->bytes.len && (text[v->bytes.len - 1] > '9'))
-		return none(e, "NaN or an infinite number");
+		return refuse_unheld(e, "NaN or an infinite number");
 	sql_put(sql, text, v->bytes.len);
 	return 0;
 }

@@ -11,7 +11,7 @@ static struct width of_int(unsigned bits, bool is_unsigned)
 			      .b = is_unsigned ? 0 : bits - 1};
 }
 
-static struct width of(enum width_kind kind, uint64_t a)
+static struct width width_of(enum width_kind kind, uint64_t a)
 {
 	return (struct width){.kind = kind, .a = a};
 }
@@ -35,24 +35,25 @@ struct width my_width_of_map(const struct binlog_column *c)
 				      .b = c->scale};
 	case BINLOG_FLOAT:
 	case BINLOG_DOUBLE:
-		return of(WIDTH_FLOAT, c->size);
+		return width_of(WIDTH_FLOAT, c->size);
 	case BINLOG_STRING:
 	case BINLOG_VARCHAR:
 	case BINLOG_VAR_STRING:
-		return of(WIDTH_BYTES, c->size);
+		return width_of(WIDTH_BYTES, c->size);
 	case BINLOG_BLOB:
-		return of(WIDTH_BYTES, (UINT64_C(1) << (8 * c->size)) - 1);
+		return width_of(WIDTH_BYTES,
+				(UINT64_C(1) << (8 * c->size)) - 1);
 	case BINLOG_BIT:
-		return of(WIDTH_BIT, c->size);
+		return width_of(WIDTH_BIT, c->size);
 	case BINLOG_ENUM:
 	case BINLOG_SET:
-		return of(WIDTH_LABELS, c->n_labels);
+		return width_of(WIDTH_LABELS, c->n_labels);
 	case BINLOG_TIME:
 	case BINLOG_DATETIME:
 	case BINLOG_TIMESTAMP:
-		return of(WIDTH_SECOND, c->size);
+		return width_of(WIDTH_SECOND, c->size);
 	default:
-		return of(WIDTH_UNKNOWN, 0);
+		return width_of(WIDTH_UNKNOWN, 0);
 	}
 }
 
@@ -96,20 +97,21 @@ struct width my_width_of_schema(const struct my_schema_column *c)
 				      .a = (uint64_t)(n.first - n.second),
 				      .b = (uint64_t)n.second};
 	if (native_is(&n, "float|double"))
-		return of(WIDTH_FLOAT, native_is(&n, "float") ? 4 : 8);
+		return width_of(WIDTH_FLOAT, native_is(&n, "float") ? 4 : 8);
 	if (native_is(&n, "enum|set"))
-		return of(WIDTH_LABELS, count_labels(&n));
+		return width_of(WIDTH_LABELS, count_labels(&n));
 	if (native_is(&n, "bit"))
-		return of(WIDTH_BIT, (uint64_t)n.first);
+		return width_of(WIDTH_BIT, (uint64_t)n.first);
 	if (native_is(&n, "time|datetime|timestamp"))
-		return of(WIDTH_SECOND, n.first < 0 ? 0 : (uint64_t)n.first);
+		return width_of(WIDTH_SECOND,
+				n.first < 0 ? 0 : (uint64_t)n.first);
 	if (native_is(&n, "uuid|inet6"))
-		return of(WIDTH_BYTES, WIDTH_UUID_BYTES);
+		return width_of(WIDTH_BYTES, WIDTH_UUID_BYTES);
 	if (native_is(&n, "inet4"))
-		return of(WIDTH_BYTES, WIDTH_INET4_BYTES);
+		return width_of(WIDTH_BYTES, WIDTH_INET4_BYTES);
 	if (c->max_octets && !c->is_compressed)
-		return of(WIDTH_BYTES, c->max_octets);
-	return of(WIDTH_UNKNOWN, 0);
+		return width_of(WIDTH_BYTES, c->max_octets);
+	return width_of(WIDTH_UNKNOWN, 0);
 }
 
 bool my_width_exceeds(const struct width *now, const struct width *was)

@@ -117,7 +117,7 @@ int pg_alter_type(const struct connector_column *column, enum native_kind kind,
 /* -- statements ------------------------------------------------------------ */
 /* It becomes part of a statement: a word or several, lengths, and quoted names,
  * in which nothing but a name can stand. */
-static bool is_type(const char *text)
+static bool is_safe_type(const char *text)
 {
 	bool is_quoted = false;
 
@@ -162,9 +162,10 @@ static void alter_sql(const struct connector_alter *a,
 
 /* The server runs it as one transaction. Wider values are the same ones, and
  * what else looks at the table has to know that. */
-static int statement(const struct options *o, const struct connector_alter *a,
-		     const struct schema_table *table, struct sql *sql,
-		     struct err *e)
+static int alter_statement(const struct options *o,
+			   const struct connector_alter *a,
+			   const struct schema_table *table, struct sql *sql,
+			   struct err *e)
 {
 	const struct schema_column *c = pg_schema_find(table, a->column);
 
@@ -176,13 +177,13 @@ static int statement(const struct options *o, const struct connector_alter *a,
 		return err_set_about(e, ERR_SCHEMA, table->path, a->column,
 				     "table %s: there is no column %s",
 				     table->path, a->column);
-	const struct altered_label mark = {
+	const struct altered_label label = {
 		.options = o, .table = table->oid, .number = c->number};
 	pg_sql_add(sql, "lock table {%s.%s} in access exclusive mode; ",
 		   table->schema, table->name);
-	pg_altered_before(&mark, sql);
+	pg_altered_before(&label, sql);
 	alter_sql(a, table, sql);
-	pg_altered_behind(&mark, sql);
+	pg_altered_behind(&label, sql);
 	return 0;
 }
 
@@ -193,7 +194,7 @@ int pg_alter_run(struct session *s, const struct options *o,
 	struct arena arena;
 	struct sql sql;
 
-	if (!is_type(a->native) || (a->preset && !is_literal(a->preset)))
+	if (!is_safe_type(a->native) || (a->preset && !is_literal(a->preset)))
 		return err_set(e, ERR_INVALID,
 			       "table %s: column %s cannot be %s%s%s", a->table,
 			       a->column, a->native,
@@ -209,7 +210,7 @@ int pg_alter_run(struct session *s, const struct options *o,
 	if (!error && !a->is_new)
 		error = pg_checkpoint_ensure(s, o, e);
 	if (!error)
-		error = statement(o, a, &now, &sql, e);
+		error = alter_statement(o, a, &now, &sql, e);
 	if (!error)
 		error = pg_session_run(s, sql.text, e);
 	sql_free(&sql);

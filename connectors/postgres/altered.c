@@ -8,19 +8,19 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/sql.h"
 
-/* -- our own marks -----------------------------------------------------------
+/* -- our own labels ----------------------------------------------------------
  * An ALTER of ours makes a column wider, and every row is written anew as if
  * somebody had computed it. So a row of our table says: who is in the catalog
  * as the last one to have defined the column (epoch), and who was before
  * (applied_index). */
-static const char mark_cluster[] = "altered";
+static const char label_cluster[] = "altered";
 
-static void add_mark_key(struct sql *sql)
+static void add_label_key(struct sql *sql)
 {
 	sql_add(sql,
 		"k.cluster = '%s' and k.task = a.attrelid::bigint * 65536 "
 		"+ a.attnum",
-		mark_cluster);
+		label_cluster);
 }
 
 static void add_column(const struct altered_label *m, struct sql *sql)
@@ -36,9 +36,9 @@ void pg_altered_before(const struct altered_label *m, struct sql *sql)
 		"insert into {%s.%s} select '%s', a.attrelid::bigint * 65536 + "
 		"a.attnum, 0, coalesce(k.applied_index, a.xmin::text::bigint) "
 		"from pg_attribute a left join {%s.%s} k on ",
-		m->options->schema, CHECKPOINT_TABLE, mark_cluster,
+		m->options->schema, CHECKPOINT_TABLE, label_cluster,
 		m->options->schema, CHECKPOINT_TABLE);
-	add_mark_key(sql);
+	add_label_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint where ");
 	add_column(m, sql);
 	sql_add(sql, " on conflict (cluster, task) do update set "
@@ -51,14 +51,14 @@ void pg_altered_behind(const struct altered_label *m, struct sql *sql)
 		   "; update {%s.%s} k set epoch = a.xmin::text::bigint from "
 		   "pg_attribute a where ",
 		   m->options->schema, CHECKPOINT_TABLE);
-	add_mark_key(sql);
+	add_label_key(sql);
 	sql_add(sql, " and ");
 	add_column(m, sql);
 }
 
 /* -- the catalog ----------------------------------------------------------- */
-static int call(struct session *s, const struct altered_spec *p,
-		const char *text, PGresult **out, struct err *e)
+static int ask_of_tables(struct session *s, const struct altered_spec *p,
+			 const char *text, PGresult **out, struct err *e)
 {
 	struct sql list = {0};
 
@@ -76,17 +76,18 @@ int pg_altered_sum(struct session *s, const struct altered_spec *p,
 {
 	PGresult *r;
 
-	int error = call(s, p,
-			 "select coalesce(sum(a.xmin::text::bigint * a.attnum "
-			 "+ c.relfilenode::bigint), 0) + (select "
-			 "coalesce(sum(l.oid::bigint * 7 + "
-			 "l.relfilenode::bigint), 0) from pg_class p, "
-			 "pg_partition_tree(p.oid) x join pg_class l on l.oid "
-			 "= x.relid where p.oid = any($1::oid[]) and p.relkind "
-			 "= 'p' and x.isleaf) from pg_class c join "
-			 "pg_attribute a on a.attrelid = c.oid and a.attnum > "
-			 "0 where c.oid = any($1::oid[])",
-			 &r, e);
+	int error = ask_of_tables(
+		s, p,
+		"select coalesce(sum(a.xmin::text::bigint * a.attnum "
+		"+ c.relfilenode::bigint), 0) + (select "
+		"coalesce(sum(l.oid::bigint * 7 + "
+		"l.relfilenode::bigint), 0) from pg_class p, "
+		"pg_partition_tree(p.oid) x join pg_class l on l.oid "
+		"= x.relid where p.oid = any($1::oid[]) and p.relkind "
+		"= 'p' and x.isleaf) from pg_class c join "
+		"pg_attribute a on a.attrelid = c.oid and a.attnum > "
+		"0 where c.oid = any($1::oid[])",
+		&r, e);
 	if (error)
 		return error;
 	*out = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
@@ -107,7 +108,7 @@ static void columns_sql(const struct altered_spec *p, struct sql *sql)
 		   "a on a.attrelid = c.oid and a.attnum > 0 and not "
 		   "a.attisdropped left join {%s.%s} k on ",
 		   p->options->schema, CHECKPOINT_TABLE);
-	add_mark_key(sql);
+	add_label_key(sql);
 	sql_add(sql, " and k.epoch = a.xmin::text::bigint "
 		     "where c.oid = any($1::oid[]) "
 		     "order by a.attrelid::bigint, a.attnum");
@@ -119,7 +120,7 @@ static uint64_t number_at(const PGresult *r, int row, int column)
 }
 
 /* The first row of the table, or of one behind it. */
-static int find_row(const PGresult *r, uint32_t oid)
+static int find_catalog_row(const PGresult *r, uint32_t oid)
 {
 	int from = 0, to = PQntuples(r);
 
@@ -133,10 +134,10 @@ static int find_row(const PGresult *r, uint32_t oid)
 	return from;
 }
 
-static void table_of(const PGresult *r, uint32_t oid, struct arena *arena,
-		     struct altered_table *t)
+static void take_altered_table(const PGresult *r, uint32_t oid,
+			       struct arena *arena, struct altered_table *t)
 {
-	int first = find_row(r, oid), end = first;
+	int first = find_catalog_row(r, oid), end = first;
 
 	while (end < PQntuples(r) && number_at(r, end, 0) == oid)
 		end++;
@@ -156,7 +157,7 @@ static void table_of(const PGresult *r, uint32_t oid, struct arena *arena,
 static void leaves_of(const PGresult *r, uint32_t oid, struct arena *arena,
 		      struct altered_table *t)
 {
-	int first = find_row(r, oid), end = first;
+	int first = find_catalog_row(r, oid), end = first;
 
 	while (end < PQntuples(r) && number_at(r, end, 0) == oid)
 		end++;
@@ -179,15 +180,15 @@ static int read_leaves(struct session *s, const struct altered_spec *p,
 {
 	PGresult *r;
 
-	int error =
-		call(s, p,
-		     "select c.oid, l.oid, l.relfilenode, "
-		     "coalesce(pg_relation_size(l.oid), 0) = 0 from "
-		     "pg_class c left join lateral pg_partition_tree(c.oid) "
-		     "x on x.isleaf left join pg_class l on l.oid = x.relid "
-		     "where c.oid = any($1::oid[]) and c.relkind = 'p' "
-		     "order by c.oid::bigint, l.oid::bigint desc",
-		     &r, e);
+	int error = ask_of_tables(
+		s, p,
+		"select c.oid, l.oid, l.relfilenode, "
+		"coalesce(pg_relation_size(l.oid), 0) = 0 from "
+		"pg_class c left join lateral pg_partition_tree(c.oid) "
+		"x on x.isleaf left join pg_class l on l.oid = x.relid "
+		"where c.oid = any($1::oid[]) and c.relkind = 'p' "
+		"order by c.oid::bigint, l.oid::bigint desc",
+		&r, e);
 	if (error)
 		return error;
 	for (size_t i = 0; i < p->n; i++)
@@ -204,7 +205,7 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 	PGresult *r;
 
 	columns_sql(p, &sql);
-	int error = call(s, p, sql.text, &r, e);
+	int error = ask_of_tables(s, p, sql.text, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
@@ -212,7 +213,7 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 		arena_alloc(arena, (p->n + 1) * sizeof *list);
 	for (size_t i = 0; i < p->n; i++) {
 		list[i] = (struct altered_table){0};
-		table_of(r, p->tables[i].oid, arena, &list[i]);
+		take_altered_table(r, p->tables[i].oid, arena, &list[i]);
 	}
 	PQclear(r);
 	error = read_leaves(s, p, arena, list, e);
@@ -222,8 +223,8 @@ int pg_altered_read(struct session *s, const struct altered_spec *p,
 }
 
 /* -- what is remembered ---------------------------------------------------- */
-static const struct altered_column *find(const struct altered_table *t,
-					 const char *name)
+static const struct altered_column *
+find_altered_column(const struct altered_table *t, const char *name)
 {
 	for (size_t i = 0; i < t->n; i++)
 		if (strcmp(t->columns[i].name, name) == 0)
@@ -265,7 +266,8 @@ struct position_shape pg_altered_shape(const struct altered_table *now,
 		.n = (uint32_t)n, .files = now->files, .leaves = sum_of(now)};
 
 	for (size_t i = 0; i < n; i++) {
-		const struct altered_column *c = find(now, t->side->columns[i]);
+		const struct altered_column *c =
+			find_altered_column(now, t->side->columns[i]);
 		shape.n_live += !t->table->fields[i]->is_retired;
 		if (!c)
 			continue;

@@ -22,7 +22,7 @@ static void on_slow(void *ctx)
 		h->setup.is_slow(h->setup.ctx, h->at_work);
 }
 
-static int dial(struct apply_handle *h, struct err *e)
+static int dial_target(struct apply_handle *h, struct err *e)
 {
 	char name[CHECKPOINT_NAME_BYTES];
 
@@ -296,7 +296,7 @@ int pg_apply_open_second(struct apply_handle *h, struct err *e)
 	arena_init(&s->arena, (size_t)64 << 10);
 	pg_apply_forget_statements(s);
 	h->second = s;
-	int error = dial(s, e);
+	int error = dial_target(s, e);
 	if (!error)
 		error = pg_session_run(&s->session, second_settings, e);
 	if (!error)
@@ -348,7 +348,7 @@ int pg_apply_open(const struct apply_setup *setup, struct apply_handle **out,
 	if (!error)
 		error = wait_bell_open(&h->bell, e);
 	if (!error)
-		error = dial(h, e);
+		error = dial_target(h, e);
 	if (!error)
 		error = pg_checkpoint_ensure(&h->session, &h->options, e);
 	if (!error)

@@ -236,8 +236,8 @@ void pg_apply_copy_sql(const struct apply_target *t, const uint8_t *fields,
 void pg_apply_none_sql(const struct apply_target *t, const uint8_t *fields,
 		       struct sql *out);
 /* Rows of a table `from` with these columns into it: over what differs. */
-void pg_apply_merge_sql(const struct apply_target *t, const uint8_t *fields,
-			const char *from, struct sql *out);
+void pg_apply_over_sql(const struct apply_target *t, const uint8_t *fields,
+		       const char *from, struct sql *out);
 /* Fails, with a division by zero, unless these columns have the types that they
  * had when the table was planned. */
 void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,

@@ -28,8 +28,8 @@ static bool is_among(const struct apply_apart *a, enum which which, size_t i)
 }
 
 /* How many there are. */
-static size_t list(const struct apply_apart *a, const struct form *f,
-		   struct sql *out)
+static size_t list_fields(const struct apply_apart *a, const struct form *f,
+			  struct sql *out)
 {
 	const struct apply_target *t = a->target;
 	size_t n = 0;
@@ -51,7 +51,7 @@ static size_t list(const struct apply_apart *a, const struct form *f,
 static void where_key(const struct apply_apart *a, struct sql *out)
 {
 	sql_add(out, " where ");
-	list(a, &(struct form){KEY, "t.", " = ", "", " and "}, out);
+	list_fields(a, &(struct form){KEY, "t.", " = ", "", " and "}, out);
 }
 
 bool pg_apply_is_apart(const struct apply_target *t, enum apply_op op)
@@ -81,7 +81,7 @@ void pg_apply_apart_update(const struct apply_apart *a, struct sql *out)
 
 	sql_init(&set);
 	if (a->op == APPLY_READ ||
-	    !list(a, &(struct form){SET, "", " = ", "", ", "}, &set)) {
+	    !list_fields(a, &(struct form){SET, "", " = ", "", ", "}, &set)) {
 		sql_free(&set);
 		return;
 	}
@@ -92,9 +92,11 @@ void pg_apply_apart_update(const struct apply_apart *a, struct sql *out)
 	where_key(a, out);
 	if (a->op == APPLY_READ_OVER) { /* as texts: 1.0 is not 1.00 */
 		sql_add(out, " and row(");
-		list(a, &(struct form){SET, "t.", NULL, "::text", ", "}, out);
+		list_fields(a, &(struct form){SET, "t.", NULL, "::text", ", "},
+			    out);
 		sql_add(out, ") is distinct from row(");
-		list(a, &(struct form){SET, NULL, "", "::text", ", "}, out);
+		list_fields(a, &(struct form){SET, NULL, "", "::text", ", "},
+			    out);
 		sql_add(out, ")");
 	}
 	sql_add(out, ")");
@@ -105,9 +107,9 @@ void pg_apply_apart_insert(const struct apply_apart *a, struct sql *out)
 	const struct schema_table *t = &a->target->schema;
 
 	pg_sql_add(out, " insert into {%s.%s} (", t->schema, t->name);
-	list(a, &(struct form){ALL, "", NULL, "", ", "}, out);
+	list_fields(a, &(struct form){ALL, "", NULL, "", ", "}, out);
 	sql_add(out, ") overriding system value select ");
-	list(a, &(struct form){ALL, NULL, "", "", ", "}, out);
+	list_fields(a, &(struct form){ALL, NULL, "", "", ", "}, out);
 	sql_add(out, " from %s as u where not exists (select from ", a->from);
 	pg_schema_rows(t, out);
 	sql_add(out, " as t");

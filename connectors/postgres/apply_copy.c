@@ -8,7 +8,7 @@
 
 /* -- the text of a row ----------------------------------------------------- */
 /* What is more than itself to COPY, in the text from `begin` on. */
-static void escape(struct apply_handle *h, size_t begin)
+static void escape_for_copy(struct apply_handle *h, size_t begin)
 {
 	static const char special[] = "\\\n\r\t", names[] = "\\nrt";
 	struct value_buf *out = &h->copy;
@@ -69,7 +69,7 @@ static int add_texts(struct apply_handle *h, const struct apply_set *s,
 			return error;
 		if (row->values[i].state == VALUE_ODD ||
 		    may_be_special(row->values[i].type))
-			escape(h, begin);
+			escape_for_copy(h, begin);
 	}
 	value_buf_put(out, "\n", 1);
 	return 0;
@@ -110,16 +110,16 @@ static int add_binary(struct apply_handle *h, const struct apply_set *s,
 }
 
 /* -- the conversation ------------------------------------------------------ */
-static int broken(struct apply_handle *h, struct err *e)
+static int fail_copy(struct apply_handle *h, struct err *e)
 {
 	return err_set(e, ERR_NETWORK, "copy: %.300s",
 		       PQerrorMessage(h->session.conn));
 }
 
-static int begin(struct apply_handle *h, const char *sql, PGresult **out,
-		 struct err *e)
+static int begin_copy(struct apply_handle *h, const char *sql, PGresult **out,
+		      struct err *e)
 {
-	int error = PQsendQuery(h->session.conn, sql) ? 0 : broken(h, e);
+	int error = PQsendQuery(h->session.conn, sql) ? 0 : fail_copy(h, e);
 
 	if (!error)
 		error = pg_session_flush(&h->session, e);
@@ -134,7 +134,7 @@ int pg_apply_copy_put(struct apply_handle *h, bool is_end, struct err *e)
 		return 0;
 	if (PQputCopyData(h->session.conn, (const char *)b->data,
 			  (int)b->len) != 1)
-		return broken(h, e);
+		return fail_copy(h, e);
 	b->len = 0;
 	return pg_session_flush(&h->session, e);
 }
@@ -161,7 +161,7 @@ int pg_apply_copy_run(struct apply_handle *h, const struct apply_copy *c,
 	struct err why = {0};
 
 	*out = NULL;
-	int error = begin(h, c->sql, out, e);
+	int error = begin_copy(h, c->sql, out, e);
 	if (error)
 		return error;
 	if (PQresultStatus(*out) != PGRES_COPY_IN)
@@ -175,7 +175,7 @@ int pg_apply_copy_run(struct apply_handle *h, const struct apply_copy *c,
 	if (!pg_apply_is_broken(unsent)) {
 		const char *text = unsent ? "a row cannot be sent" : NULL;
 		if (PQputCopyEnd(h->session.conn, text) != 1)
-			return broken(h, e);
+			return fail_copy(h, e);
 		error = pg_session_flush(&h->session, e);
 		if (!error)
 			error = take_end(h, out, e);

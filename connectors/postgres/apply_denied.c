@@ -32,7 +32,7 @@ static const char table_sql[] =
 	"any ($1::oid[]) and strpos($2, tgfoid::regprocedure::text) > 0 order "
 	"by length(tgfoid::regprocedure::text) desc limit 1";
 
-static void find_table(struct apply_handle *h, const char **out)
+static void find_denied_table(struct apply_handle *h, const char **out)
 {
 	struct sql oids;
 	PGresult *r = NULL;
@@ -64,7 +64,7 @@ int pg_apply_denied(struct apply_handle *h, struct err *e)
 	    pg_session_run(&h->session, "rollback", NULL))
 		return why.code;
 	if (h->session.denied_in)
-		find_table(h, &table);
+		find_denied_table(h, &table);
 	if (!pg_session_query_with(&h->session, grant_sql, h->session.denied,
 				   &r, NULL) &&
 	    PQntuples(r))

@@ -7,8 +7,8 @@
 
 /* Does each value stand as it is in the columns that `now` has? Large ones that
  * are only named stay where they are: nobody has looked at them. */
-static bool is_held(struct apply_target *now, const struct apply_row *row,
-		    struct value_buf *text)
+static bool row_fits(struct apply_target *now, const struct apply_row *row,
+		     struct value_buf *text)
 {
 	for (size_t i = 0; i < now->table->table->n_fields; i++) {
 		const struct value *v = &row->values[i];
@@ -28,9 +28,9 @@ static bool is_held(struct apply_target *now, const struct apply_row *row,
 
 /* What the handle remembers of the table stays as it is: whoever writes the row
  * opens the target anew for it. */
-static int read_table(struct apply_handle *h, const struct apply_target *t,
-		      struct arena *arena, struct apply_target *out,
-		      struct err *e)
+static int reread_target(struct apply_handle *h, const struct apply_target *t,
+			 struct arena *arena, struct apply_target *out,
+			 struct err *e)
 {
 	size_t n = t->table->table->n_fields + 1;
 
@@ -58,10 +58,10 @@ int pg_apply_fit(void *ctx, const struct apply_row *rows, size_t n,
 			continue;
 		error = pg_apply_target_of(h, &rows[i], &t, e);
 		if (!error && !now[t - h->targets].table)
-			error = read_table(h, t, &arena, &now[t - h->targets],
-					   e);
+			error = reread_target(h, t, &arena,
+					      &now[t - h->targets], e);
 		is_fit[i] = !error &&
-			    is_held(&now[t - h->targets], &rows[i], &text);
+			    row_fits(&now[t - h->targets], &rows[i], &text);
 	}
 	value_buf_free(&text);
 	arena_free(&arena);

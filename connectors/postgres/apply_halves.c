@@ -153,7 +153,8 @@ static int write_both(struct writing *first, struct writing *last,
 
 /* The first half is there, and what is missing is known only when the target is
  * opened again. */
-static int lose(struct apply_handle *h, const char *why, struct err *e)
+static int lose_second_half(struct apply_handle *h, const char *why,
+			    struct err *e)
 {
 	pg_session_close(&h->session);
 	return err_set(e, ERR_NETWORK, "the second half of a group: %s", why);
@@ -169,12 +170,13 @@ static int commit_both(struct halves *x, struct err *e)
 	if (!error)
 		error = pg_pipe_run(&late, &why);
 	if (error || late.code)
-		return lose(x->h, error ? why.text : late.why.text, e);
+		return lose_second_half(x->h, error ? why.text : late.why.text,
+					e);
 	return 0;
 }
 
 /* It was in vain, and cost as much as the group itself. */
-static void rest(struct apply_handle *h)
+static void rest_halves(struct apply_handle *h)
 {
 	pg_apply_rest(h, &h->no_halves);
 	pg_apply_close_second(h);
@@ -192,7 +194,7 @@ int pg_apply_halves(struct apply_handle *h, const struct apply_group *g,
 	}
 	h->n_unhalved = 0;
 	if (!h->second && pg_apply_open_second(h, NULL)) {
-		rest(h); /* no connection is left, perhaps */
+		rest_halves(h); /* no connection is left, perhaps */
 		return 0;
 	}
 	arena_clear(&h->second->arena);
@@ -203,11 +205,11 @@ int pg_apply_halves(struct apply_handle *h, const struct apply_group *g,
 		.h = h->second, .g = &x.last, .share = SHARE_FIRST};
 	int error = write_both(&first, &last, e);
 	if (error) {
-		rest(h);
+		rest_halves(h);
 		return error;
 	}
 	if (first.code || last.code) {
-		rest(h);
+		rest_halves(h);
 		return pg_pipe_undo(&first, e);
 	}
 	h->no_halves.wait = 0;

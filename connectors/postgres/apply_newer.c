@@ -6,7 +6,8 @@
 
 #include "connectors/postgres/apply.h"
 
-static bool is_asked(const struct apply_row *row, const struct apply_target *t)
+static bool is_writer_asked(const struct apply_row *row,
+			    const struct apply_target *t)
 {
 	enum apply_op op = pg_apply_op_of(row);
 
@@ -16,8 +17,8 @@ static bool is_asked(const struct apply_row *row, const struct apply_target *t)
 }
 
 /* Has the group written it, whatever was there? */
-static bool is_written(const struct apply_row *row,
-		       const struct apply_target *t)
+static bool is_written_over(const struct apply_row *row,
+			    const struct apply_target *t)
 {
 	enum apply_op op = pg_apply_op_of(row);
 
@@ -33,7 +34,7 @@ struct asking {
 	uint32_t *writers;   /* likewise; 0: there is no row */
 };
 
-static int ask_all(const struct asking *a, struct err *e)
+static int send_writer_questions(const struct asking *a, struct err *e)
 {
 	struct apply_handle *h = a->h;
 	const struct apply_group *g = a->g;
@@ -65,8 +66,8 @@ static int ask_all(const struct asking *a, struct err *e)
 
 /* Who wrote the row that is there; 0: there is none. Of the results of one row
  * the last one has it. */
-static int take_row(struct apply_handle *h, unsigned n_results,
-		    uint32_t *writer, struct err *e)
+static int take_writer(struct apply_handle *h, unsigned n_results,
+		       uint32_t *writer, struct err *e)
 {
 	PGresult *r = NULL;
 	int error = 0;
@@ -99,9 +100,9 @@ static int ask_writers(struct asking *a, struct err *e)
 	if (!PQenterPipelineMode(h->session.conn))
 		return err_set(e, ERR_NETWORK, "pipeline: %.300s",
 			       PQerrorMessage(h->session.conn));
-	int error = ask_all(a, e);
+	int error = send_writer_questions(a, e);
 	for (size_t i = 0; i < n && !error; i++)
-		error = take_row(h, a->n_results[i], &a->writers[i], e);
+		error = take_writer(h, a->n_results[i], &a->writers[i], e);
 	if (!error)
 		error = pg_session_result(&h->session, &end, e);
 	PQclear(end);
@@ -113,7 +114,7 @@ static int ask_writers(struct asking *a, struct err *e)
 int pg_apply_find_newer(struct apply_handle *h, const struct apply_group *g,
 			struct apply_rejects *rejects, struct err *e)
 {
-	struct asking a = {.h = h, .g = g, .wants = is_asked};
+	struct asking a = {.h = h, .g = g, .wants = is_writer_asked};
 
 	int error = ask_writers(&a, e);
 	for (size_t i = 0; i < g->n && !error; i++) {
@@ -136,7 +137,7 @@ int pg_apply_note_writers(struct apply_handle *h, const struct apply_group *g,
 {
 	/* Too many would push others out. */
 	enum { PARTS_MAX = 64 };
-	struct asking a = {.h = h, .g = g, .wants = is_written};
+	struct asking a = {.h = h, .g = g, .wants = is_written_over};
 	uint32_t last = 0;
 	size_t n = 0;
 
@@ -146,7 +147,7 @@ int pg_apply_note_writers(struct apply_handle *h, const struct apply_group *g,
 			continue;
 		last = a.writers[i];
 		if (n++ < PARTS_MAX)
-			pg_writers_add_part(&h->writers, last);
+			pg_writers_add_subtxn(&h->writers, last);
 	}
 	return error;
 }

@@ -11,7 +11,7 @@
 enum { APPLY_FLUSH_ROWS = 128 };
 
 /* -- sending --------------------------------------------------------------- */
-static void note(struct writing *w, struct sent what, unsigned n_results)
+static void note_sent(struct writing *w, struct sent what, unsigned n_results)
 {
 	for (; n_results; n_results--)
 		w->sent[w->n_sent++] = what;
@@ -25,7 +25,7 @@ static int send_text(struct writing *w, enum step step, const char *sql,
 	if (!PQsendQueryParams(conn, sql, 0, NULL, NULL, NULL, NULL, 0))
 		return err_set(e, ERR_NETWORK, "send: %.300s",
 			       PQerrorMessage(conn));
-	note(w, (struct sent){.step = step}, 1);
+	note_sent(w, (struct sent){.step = step}, 1);
 	return 0;
 }
 
@@ -34,7 +34,7 @@ static int send_checkpoint(struct writing *w, struct err *e)
 	unsigned n = 0;
 
 	int error = pg_checkpoint_send_move(w->h, w->g, &n, e);
-	note(w, (struct sent){.step = STEP_CHECKPOINT}, n);
+	note_sent(w, (struct sent){.step = STEP_CHECKPOINT}, n);
 	return error;
 }
 
@@ -45,7 +45,7 @@ static int send_uncaptured(struct writing *w, struct err *e)
 
 	int error = pg_apply_send_text(w->h, w->h->uncaptured_sql.text, &none,
 				       &n, e);
-	note(w, (struct sent){.step = STEP_BEGIN}, n);
+	note_sent(w, (struct sent){.step = STEP_BEGIN}, n);
 	return error;
 }
 
@@ -147,7 +147,7 @@ static void note_failure(struct writing *w, const struct sent *s,
 		       (w->is_missing && has_expected(s)));
 }
 
-static const char *table_of(const struct sent *s)
+static const char *table_of_sent(const struct sent *s)
 {
 	if (s->row)
 		return s->row->table->side->table;
@@ -161,7 +161,7 @@ static int take_result(struct writing *w, const struct sent *s, struct err *e)
 
 	/* Behind a failure nothing is. */
 	if (!w->code)
-		w->h->at_work = table_of(s);
+		w->h->at_work = table_of_sent(s);
 
 	int error = pg_session_result(&w->h->session, &r, e);
 	if (error)
@@ -287,7 +287,7 @@ static int send_row(struct writing *w, const struct apply_row *row,
 
 	w->has_read |= s.op == APPLY_READ || s.op == APPLY_SELECT;
 	int error = pg_apply_send(&s, &n, e);
-	note(w, (struct sent){.step = STEP_ROW, .row = row}, n);
+	note_sent(w, (struct sent){.step = STEP_ROW, .row = row}, n);
 	if (!error && w->n_sent % APPLY_FLUSH_ROWS < n)
 		error = pg_session_flush(&w->h->session, e);
 	return error;
@@ -309,7 +309,7 @@ static int send_set(struct writing *w, const struct apply_set *s, struct err *e)
 	}
 	w->has_read |= s->op == APPLY_READ;
 	error = pg_apply_send_set(w->h, s, &n, e);
-	note(w, (struct sent){.step = STEP_SET, .set = s}, n);
+	note_sent(w, (struct sent){.step = STEP_SET, .set = s}, n);
 	return error ? error : pg_session_flush(&w->h->session, e);
 }
 
@@ -327,7 +327,7 @@ static int send_rows(struct writing *w, struct err *e)
 }
 
 /* -- the whole ------------------------------------------------------------- */
-static void begin(struct writing *w)
+static void begin_sending(struct writing *w)
 {
 	struct arena *arena = &w->h->arena;
 	size_t n = w->g->n;
@@ -349,7 +349,7 @@ static void begin(struct writing *w)
  * heard. */
 int pg_pipe_send(struct writing *w, struct err *e)
 {
-	begin(w);
+	begin_sending(w);
 	int error = begin_pipeline(w, e);
 	if (!error)
 		error = send_begin(w, e);

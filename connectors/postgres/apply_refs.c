@@ -12,8 +12,8 @@
 enum { REFS_ASK_ROWS = 1000 }; /* of one question */
 
 /* -- foreign keys, and what is unique -------------------------------------- */
-static int read_table(struct apply_handle *h, const struct apply_target *t,
-		      struct err *e)
+static int read_table_keys(struct apply_handle *h, const struct apply_target *t,
+			   struct err *e)
 {
 	struct references found = {.arena = &h->schema_arena};
 	const struct foreign_spec sets = {.session = &h->session,
@@ -46,7 +46,7 @@ int pg_apply_read_keys(struct apply_handle *h, struct err *e)
 	for (size_t i = 0; i < h->setup.n_tables && !error; i++)
 		if (h->targets[i].schema.refers ||
 		    h->targets[i].schema.has_unique)
-			error = read_table(h, &h->targets[i], e);
+			error = read_table_keys(h, &h->targets[i], e);
 	h->has_refs = !error;
 	return error;
 }
@@ -80,8 +80,10 @@ static void find_sql(struct apply_handle *h, const struct apply_target *child,
 
 /* What its column does not take at all is not ours to explain: the server says
  * it when the row comes. */
-static void fill(struct apply_handle *h, const struct apply_target *child,
-		 const struct refs_key *key, struct refs_parent *list, size_t n)
+static void fill_arrays(struct apply_handle *h,
+			const struct apply_target *child,
+			const struct refs_key *key, struct refs_parent *list,
+			size_t n)
 {
 	for (size_t i = 0; i < key->n; i++)
 		h->arrays[i].len = 0;
@@ -114,7 +116,7 @@ static int find_parents(void *ctx, const struct refs_key *key,
 		return error;
 	sql_init(&sql);
 	find_sql(h, child, key, &sql);
-	fill(h, child, key, list, n);
+	fill_arrays(h, child, key, list, n);
 	for (size_t i = 0; i < key->n; i++)
 		call.params[i] = (const char *)h->arrays[i].data;
 	call.sql = sql.text;
@@ -129,7 +131,7 @@ static int find_parents(void *ctx, const struct refs_key *key,
 	return error;
 }
 
-static int is_there(void *ctx, const struct apply_row *row, struct err *e)
+static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 {
 	const struct apply_sending s = {ctx, row, APPLY_SELECT};
 	PGresult *r = NULL;
@@ -151,7 +153,7 @@ int pg_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 				     h->refs,
 				     h->n_refs,
 				     find_parents,
-				     is_there,
+				     is_row_there,
 				     pg_apply_find_rival,
 				     pg_apply_fit,
 				     REFS_ASK_ROWS};

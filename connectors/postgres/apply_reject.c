@@ -32,7 +32,8 @@ int pg_apply_read_row(struct apply_handle *h, const struct apply_target *t,
 	return 0;
 }
 
-static bool is_same(const struct apply_row *row, const struct value *values)
+static bool is_same_as_there(const struct apply_row *row,
+			     const struct value *values)
 {
 	if (row->change.op == CHANGE_ABSENT || row->change.op == CHANGE_DELETE)
 		return false;
@@ -63,7 +64,7 @@ int pg_apply_compare(struct apply_handle *h, const struct apply_row *row,
 	PQclear(r);
 	if (error)
 		return error;
-	if (is_same(row, values))
+	if (is_same_as_there(row, values))
 		return 0;
 	const struct change_row there = {.op = CHANGE_READ,
 					 .table_id = row->change.table_id,
@@ -117,8 +118,8 @@ static int stop_of(const PGresult *r)
 	return pg_session_has_state(r, "23503") ? SETTLE_WAITS : 0;
 }
 
-static const char *text_of(const struct err *why, const PGresult *r,
-			   enum apply_op op)
+static const char *text_of_refusal(const struct err *why, const PGresult *r,
+				   enum apply_op op)
 {
 	if (pg_apply_has_heir(op) && is_missed(r))
 		return "its new key is taken here, and what refers to it would "
@@ -130,8 +131,9 @@ static const char *text_of(const struct err *why, const PGresult *r,
 }
 
 /* The server refuses the row. */
-static void explain(const struct apply_sending *s, const struct err *why,
-		    const PGresult *r, struct apply_reject *out)
+static void explain_refusal(const struct apply_sending *s,
+			    const struct err *why, const PGresult *r,
+			    struct apply_reject *out)
 {
 	bool is_gone = s->row->is_there && is_missed(r);
 
@@ -143,7 +145,8 @@ static void explain(const struct apply_sending *s, const struct err *why,
 		out->code = s->op == APPLY_DELETE ? ERR_BUSY : ERR_NOTFOUND;
 	else
 		out->code = lacks_partition(r) ? ERR_UNFIT : ERR_DATA;
-	snprintf(out->text, sizeof out->text, "%s", text_of(why, r, s->op));
+	snprintf(out->text, sizeof out->text, "%s",
+		 text_of_refusal(why, r, s->op));
 }
 
 struct trying {
@@ -180,7 +183,7 @@ static int try_row(void *ctx, size_t i, bool is_last, struct err *e)
 		snprintf(reject.text, sizeof reject.text, "%s",
 			 pg_apply_differs(row));
 	} else if (error == ERR_DATA) {
-		explain(&s, &why, r, &reject);
+		explain_refusal(&s, &why, r, &reject);
 	}
 	PQclear(r);
 	if (error && error != 1 && error != ERR_DATA) {
@@ -227,7 +230,7 @@ static size_t count_good(const struct writing *w)
 /* As settle.run. One row after the other would keep what they lock for as long
  * as it takes to ask thousands of times. Where many are refused, few are tried
  * at once. */
-static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
+static int try_many_rows(void *ctx, size_t first, size_t *n, struct err *e)
 {
 	enum { RUN_LEAST = 4 };
 	struct trying *t = ctx;
@@ -262,7 +265,7 @@ static int run_rows(void *ctx, size_t first, size_t *n, struct err *e)
 	return error;
 }
 
-static bool is_enough(void *ctx)
+static bool has_tried_enough(void *ctx)
 {
 	const struct trying *t = ctx;
 
@@ -309,19 +312,20 @@ static int yield_row(void *ctx, size_t i, struct err *e)
 	return error ? error : pg_apply_yield(t->h, &t->g->rows[i], e);
 }
 
-static int tell_row(void *ctx, const struct apply_row *row,
-		    struct value_buf *out, struct err *e)
+static int tell_row_there(void *ctx, const struct apply_row *row,
+			  struct value_buf *out, struct err *e)
 {
 	return pg_apply_compare(ctx, row, out, e);
 }
 
 /* Nothing of the group is written then. */
-static int tell_again(struct trying *t, struct err *e)
+static int retell_rejects(struct trying *t, struct err *e)
 {
 	int error = pg_session_run(&t->h->session, "rollback to whole", e);
 
 	return error ? error
-		     : settle_tell_again(t->g, t->rejects, tell_row, t->h, e);
+		     : settle_tell_again(t->g, t->rejects, tell_row_there, t->h,
+					 e);
 }
 
 /* The checkpoint may be somebody else's by now: the next attempt says so. */
@@ -343,7 +347,7 @@ int pg_apply_begin_again(struct apply_handle *h, const struct apply_group *g,
 
 /* They are written one by one, and nothing stood in the way: then that is how
  * the group is written. */
-static int finish(struct trying *t, struct err *e)
+static int finish_trying(struct trying *t, struct err *e)
 {
 	struct apply_handle *h = t->h;
 	const struct apply_group *g = t->g;
@@ -396,16 +400,16 @@ int pg_apply_find_rejects(struct apply_handle *h, const struct apply_group *g,
 				      .keys = h->refs,
 				      .n_keys = h->n_refs,
 				      .write = try_row,
-				      .run = run_rows,
-				      .is_enough = is_enough,
+				      .run = try_many_rows,
+				      .is_enough = has_tried_enough,
 				      .join = join_rows,
 				      .yield = yield_row};
 	if (!error)
 		error = settle_rows(&settle, e);
 	if (!error && rejects->n && trying.has_yielded)
-		error = tell_again(&trying, e);
+		error = retell_rejects(&trying, e);
 	if (!error && rejects->n == 0)
-		error = finish(&trying, e);
+		error = finish_trying(&trying, e);
 	if (!error && trying.is_done)
 		return 0;
 	/* What went wrong is what the caller has to hear of. */

@@ -11,7 +11,7 @@ struct wanted {
 };
 
 /* "select ... from t where email = $1" */
-static int ask(const struct wanted *w, PGresult **out, struct err *e)
+static int ask_for_rival(const struct wanted *w, PGresult **out, struct err *e)
 {
 	const struct apply_target *t = w->t;
 	const struct refs_key *key = w->key;
@@ -41,8 +41,9 @@ static int ask(const struct wanted *w, PGresult **out, struct err *e)
 	return error;
 }
 
-static int tell(struct apply_handle *h, const struct apply_target *t,
-		const PGresult *rows, struct value_buf *out, struct err *e)
+static int tell_rival(struct apply_handle *h, const struct apply_target *t,
+		      const PGresult *rows, struct value_buf *out,
+		      struct err *e)
 {
 	size_t n = t->table->table->n_fields;
 	struct value *values = arena_alloc(&h->arena, (n + 1) * sizeof *values);
@@ -66,9 +67,9 @@ int pg_apply_find_rival(void *ctx, const struct refs_key *key,
 	    !refs_name(key, key->fields, row->values, row->change.n_values))
 		return error;
 	const struct wanted w = {h, t, key, row};
-	error = ask(&w, &rows, e);
+	error = ask_for_rival(&w, &rows, e);
 	if (!error && PQntuples(rows))
-		error = tell(h, t, rows, out, e);
+		error = tell_rival(h, t, rows, out, e);
 	PQclear(rows);
 	return error;
 }

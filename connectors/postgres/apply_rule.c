@@ -72,7 +72,8 @@ static size_t take_rows(struct halving *x, size_t from, size_t to)
 }
 
 /* Asked for all that stands there, in the server's own words. */
-static int ask(struct apply_handle *h, bool *is_reference, struct err *why)
+static int ask_rules(struct apply_handle *h, bool *is_reference,
+		     struct err *why)
 {
 	const struct apply_params none = {0};
 	PGresult *r = NULL;
@@ -91,8 +92,8 @@ static int ask(struct apply_handle *h, bool *is_reference, struct err *why)
 
 /* The bundles [from, to) behind those that stand there. 1: they hold, and stay;
  * 0: why they do not. */
-static int hold(struct halving *x, size_t from, size_t to,
-		struct apply_reject *why, struct err *e)
+static int try_bundles(struct halving *x, size_t from, size_t to,
+		       struct apply_reject *why, struct err *e)
 {
 	struct apply_group part = *x->g;
 	struct writing w = {.h = x->h, .g = &part, .share = SHARE_OPEN};
@@ -104,7 +105,7 @@ static int hold(struct halving *x, size_t from, size_t to,
 	int error = pg_pipe_run(&w, e);
 	needs_other = w.code != 0;
 	if (!error && !w.code)
-		w.code = ask(x->h, &needs_other, &w.why);
+		w.code = ask_rules(x->h, &needs_other, &w.why);
 	if (error || !w.code)
 		return error ? error : 1;
 	if (w.code != ERR_DATA)
@@ -116,12 +117,13 @@ static int hold(struct halving *x, size_t from, size_t to,
 }
 
 /* is_known: that they do not hold. */
-static int halve(struct halving *x, size_t from, size_t to, bool is_known,
-		 struct err *e)
+static int halve_bundles(struct halving *x, size_t from, size_t to,
+			 bool is_known, struct err *e)
 {
 	size_t middle = from + (to - from) / 2, n = x->refused.n;
 	struct apply_reject why = {.row = from, .verdict = APPLY_REFUSED};
-	int rc = is_known && to - from > 1 ? 0 : hold(x, from, to, &why, e);
+	int rc = is_known && to - from > 1 ? 0
+					   : try_bundles(x, from, to, &why, e);
 
 	if (rc)
 		return rc < 0 ? rc : 0;
@@ -131,14 +133,14 @@ static int halve(struct halving *x, size_t from, size_t to, bool is_known,
 	}
 	if (to - from == 1)
 		return 0;
-	rc = halve(x, from, middle, false, e);
+	rc = halve_bundles(x, from, middle, false, e);
 	if (!rc && x->n_rows < x->most)
-		rc = halve(x, middle, to, x->refused.n == n, e);
+		rc = halve_bundles(x, middle, to, x->refused.n == n, e);
 	return rc;
 }
 
 /* Each row of what is refused. */
-static void tell(const struct halving *x, struct apply_rejects *out)
+static void tell_refused(const struct halving *x, struct apply_rejects *out)
 {
 	for (size_t i = 0; i < x->g->n; i++)
 		for (size_t j = 0; j < x->refused.n; j++) {
@@ -181,13 +183,13 @@ int pg_apply_find_broken(struct apply_handle *h, const struct apply_group *g,
 				    .most = most_of(&b, best)};
 		error = pg_apply_begin_again(h, g, e);
 		if (!error)
-			error = halve(&x, 0, b.n, false, e);
+			error = halve_bundles(&x, 0, b.n, false, e);
 		if (!error)
 			error = pg_session_run(&h->session, "rollback", e);
 		if (!error && x.n_rows < x.most) {
 			best = x.n_rows;
 			apply_rejects_clear(rejects);
-			tell(&x, rejects);
+			tell_refused(&x, rejects);
 		}
 		apply_rejects_clear(&x.refused);
 	}

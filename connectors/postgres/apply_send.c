@@ -170,7 +170,8 @@ static bool is_param(const struct apply_sending *s,
 }
 
 /* The fields of the key come first. */
-static int add_key(struct collecting *to, struct bytes key, struct err *e)
+static int add_key_params(struct collecting *to, struct bytes key,
+			  struct err *e)
 {
 	size_t n_fields = to->t->table->table->n_fields;
 	struct value *values =
@@ -185,25 +186,28 @@ static int add_key(struct collecting *to, struct bytes key, struct err *e)
 	return error;
 }
 
-static int add_keys(struct collecting *to, const struct apply_sending *s,
-		    struct err *e)
+static int add_row_keys(struct collecting *to, const struct apply_sending *s,
+			struct err *e)
 {
 	const struct change *c = &s->row->change;
 
 	if (pg_apply_has_heir(s->op)) {
 		bool is_rename = s->op == APPLY_RENAME;
-		int error = add_key(to, is_rename ? c->key : c->heir, e);
+		int error = add_key_params(to, is_rename ? c->key : c->heir, e);
 		return error ? error
-			     : add_key(to, is_rename ? c->old_key : c->key, e);
+			     : add_key_params(
+				       to, is_rename ? c->old_key : c->key, e);
 	}
 	return takes_key(s->op)
-		       ? add_key(to, c->op == CHANGE_MOVE ? c->old_key : c->key,
+		       ? add_key_params(
+				 to, c->op == CHANGE_MOVE ? c->old_key : c->key,
 				 e)
 		       : 0;
 }
 
-static int collect(const struct apply_sending *s, const struct apply_target *t,
-		   struct apply_params *p, struct err *e)
+static int collect_params(const struct apply_sending *s,
+			  const struct apply_target *t, struct apply_params *p,
+			  struct err *e)
 {
 	size_t n = t->table->table->n_fields;
 	struct arena *arena = &s->h->arena;
@@ -217,7 +221,7 @@ static int collect(const struct apply_sending *s, const struct apply_target *t,
 	for (size_t i = 0; i < n && !error; i++)
 		if (is_param(s, t, i))
 			error = add_field(&to, i, &s->row->values[i], e);
-	return error ? error : add_keys(&to, s, e);
+	return error ? error : add_row_keys(&to, s, e);
 }
 
 /* -- statements ------------------------------------------------------------ */
@@ -292,21 +296,21 @@ static bool find_statement(struct apply_handle *h,
 	return false;
 }
 
-static int broken(struct apply_handle *h, struct err *e)
+static int fail_send(struct apply_handle *h, struct err *e)
 {
 	return err_set(e, ERR_NETWORK, "send: %.300s",
 		       PQerrorMessage(h->session.conn));
 }
 
-static int execute(struct apply_handle *h, uint32_t id,
-		   const struct apply_params *p, struct err *e)
+static int execute_prepared(struct apply_handle *h, uint32_t id,
+			    const struct apply_params *p, struct err *e)
 {
 	char name[16];
 
 	statement_name(name, sizeof name, id);
 	if (!PQsendQueryPrepared(h->session.conn, name, p->n, p->texts,
 				 p->lengths, p->formats, 0))
-		return broken(h, e);
+		return fail_send(h, e);
 	return 0;
 }
 
@@ -324,12 +328,12 @@ int pg_apply_send_statement(struct apply_handle *h,
 	if (!find_statement(h, s, &id, &text)) {
 		statement_name(name, sizeof name, id);
 		if (!PQsendPrepare(h->session.conn, name, text.text, 0, NULL))
-			error = broken(h, e);
+			error = fail_send(h, e);
 		(*n_sent)++;
 	}
 	sql_free(&text);
 	if (!error)
-		error = execute(h, id, p, e);
+		error = execute_prepared(h, id, p, e);
 	(*n_sent)++;
 	return error;
 }
@@ -351,11 +355,11 @@ int pg_apply_send_text(struct apply_handle *h, const char *sql,
 			(struct bytes){(const uint8_t *)&id, sizeof id});
 		statement_name(name, sizeof name, id);
 		if (!PQsendPrepare(h->session.conn, name, sql, 0, NULL))
-			return broken(h, e);
+			return fail_send(h, e);
 		(*n_sent)++;
 	}
 	(*n_sent)++;
-	return execute(h, id, p, e);
+	return execute_prepared(h, id, p, e);
 }
 
 static int send_step(const struct apply_sending *s, struct apply_target *t,
@@ -363,7 +367,7 @@ static int send_step(const struct apply_sending *s, struct apply_target *t,
 {
 	struct apply_params p;
 
-	int error = collect(s, t, &p, e);
+	int error = collect_params(s, t, &p, e);
 	if (error)
 		return error;
 	const struct apply_statement statement = statement_of(s, t);
@@ -388,7 +392,8 @@ int pg_apply_send(const struct apply_sending *s, unsigned *n_sent,
 }
 
 /* -- outside of a pipeline ------------------------------------------------- */
-static int finish(struct apply_handle *h, PGresult **out, struct err *e)
+static int finish_statement(struct apply_handle *h, PGresult **out,
+			    struct err *e)
 {
 	PGresult *kept = NULL, *r = NULL;
 
@@ -419,7 +424,7 @@ static int run_step(const struct apply_sending *s, struct apply_target *t,
 	uint32_t id;
 	char name[16];
 
-	int error = collect(s, t, &p, e);
+	int error = collect_params(s, t, &p, e);
 	if (error)
 		return error;
 	s->h->at_work = t->table->side->table;
@@ -429,8 +434,8 @@ static int run_step(const struct apply_sending *s, struct apply_target *t,
 		statement_name(name, sizeof name, id);
 		error = PQsendPrepare(s->h->session.conn, name, text.text, 0,
 				      NULL)
-				? finish(s->h, out, e)
-				: broken(s->h, e);
+				? finish_statement(s->h, out, e)
+				: fail_send(s->h, e);
 		if (error)
 			pg_apply_forget_statements(s->h);
 	}
@@ -439,8 +444,8 @@ static int run_step(const struct apply_sending *s, struct apply_target *t,
 		return error;
 	PQclear(*out);
 	*out = NULL;
-	error = execute(s->h, id, &p, e);
-	return error ? error : finish(s->h, out, e);
+	error = execute_prepared(s->h, id, &p, e);
+	return error ? error : finish_statement(s->h, out, e);
 }
 
 int pg_apply_run(const struct apply_sending *s, PGresult **out, struct err *e)
@@ -470,6 +475,6 @@ int pg_apply_run_text(struct apply_handle *h, const char *sql,
 	*out = NULL;
 	if (!PQsendQueryParams(h->session.conn, sql, p->n, NULL, p->texts,
 			       p->lengths, p->formats, 0))
-		return broken(h, e);
-	return finish(h, out, e);
+		return fail_send(h, e);
+	return finish_statement(h, out, e);
 }

@@ -24,26 +24,26 @@ struct filling {
 };
 
 /* -- the text of an array -------------------------------------------------- */
-static void put(struct value_buf *out, const char *text)
+static void put_word(struct value_buf *out, const char *text)
 {
 	value_buf_put(out, text, strlen(text));
 }
 
 /* In double quotes, where only these two are more than themselves. */
-static void put_quoted(struct value_buf *out, const uint8_t *text, size_t len)
+static void put_element(struct value_buf *out, const uint8_t *text, size_t len)
 {
 	size_t begin = 0;
 
-	put(out, "\"");
+	put_word(out, "\"");
 	for (size_t i = 0; i < len; i++)
 		if (text[i] == '"' || text[i] == '\\') {
 			value_buf_put(out, text + begin, i - begin);
-			put(out, "\\");
+			put_word(out, "\\");
 			begin = i;
 		}
 	if (len)
 		value_buf_put(out, text + begin, len - begin);
-	put(out, "\"");
+	put_word(out, "\"");
 }
 
 int pg_apply_array_put(const struct apply_array *a, const struct value *v,
@@ -52,9 +52,9 @@ int pg_apply_array_put(const struct apply_array *a, const struct value *v,
 	struct value_buf *out = a->out, *text = &a->h->text;
 	size_t begin = out->len;
 
-	put(out, out->len ? "," : "{");
+	put_word(out, out->len ? "," : "{");
 	if (v->state < VALUE_SET) {
-		put(out, "NULL");
+		put_word(out, "NULL");
 		return 0;
 	}
 	text->len = 0;
@@ -62,7 +62,7 @@ int pg_apply_array_put(const struct apply_array *a, const struct value *v,
 	if (error)
 		out->len = begin;
 	else
-		put_quoted(out, text->data, text->len);
+		put_element(out, text->data, text->len);
 	return error;
 }
 
@@ -122,8 +122,8 @@ static void find_members(struct filling *f)
 	}
 }
 
-static int add_row(struct filling *f, const struct apply_row *row,
-		   struct err *e)
+static int add_set_row(struct filling *f, const struct apply_row *row,
+		       struct err *e)
 {
 	int n_key = 0, error = 0;
 
@@ -151,7 +151,7 @@ static int fill_arrays(struct filling *f, struct err *e)
 {
 	find_members(f);
 	for (const struct sets_row *p = f->s->first; p; p = p->next) {
-		int error = p->is_gone ? 0 : add_row(f, p->row, e);
+		int error = p->is_gone ? 0 : add_set_row(f, p->row, e);
 		if (error)
 			return error;
 	}

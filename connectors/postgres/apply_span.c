@@ -250,8 +250,8 @@ static bool is_passing(int error)
 
 /* 1: it is done; 0: the server refuses it, and e says why; *is_there: for a row
  * that it has. */
-static int copy(struct spanning *x, const char *sql, bool *is_there,
-		struct err *e)
+static int copy_span(struct spanning *x, const char *sql, bool *is_there,
+		     struct err *e)
 {
 	const struct apply_copy c = {sql, feed_rows, x};
 	PGresult *r = NULL;
@@ -276,13 +276,13 @@ static int copy_in(struct spanning *x, bool *is_there, struct err *e)
 
 	pg_apply_copy_sql(x->target, x->fields, &sql);
 	sql_add(&sql, "%s", x->is_binary ? " (format binary)" : "");
-	int n = copy(x, sql.text, is_there, e);
+	int n = copy_span(x, sql.text, is_there, e);
 	sql_free(&sql);
 	return n;
 }
 
 /* What the stream brought in front of the span is there already. */
-static int merge(struct spanning *x, struct err *e)
+static int write_over_span(struct spanning *x, struct err *e)
 {
 	struct session *to = &x->h->session;
 	bool is_there;
@@ -300,11 +300,11 @@ static int merge(struct spanning *x, struct err *e)
 		sql_clear(&sql);
 		sql_add(&sql, "copy " SPAN_TEMP " from stdin%s",
 			x->is_binary ? " (format binary)" : "");
-		n = copy(x, sql.text, &is_there, e);
+		n = copy_span(x, sql.text, &is_there, e);
 	}
 	if (n > 0) {
 		sql_clear(&sql);
-		pg_apply_merge_sql(x->target, x->fields, SPAN_TEMP, &sql);
+		pg_apply_over_sql(x->target, x->fields, SPAN_TEMP, &sql);
 		error = pg_session_run(to, sql.text, e);
 	}
 	sql_free(&sql);
@@ -313,7 +313,7 @@ static int merge(struct spanning *x, struct err *e)
 	return error ? 0 : n;
 }
 
-static int end(struct spanning *x, struct err *e)
+static int commit_span(struct spanning *x, struct err *e)
 {
 	struct sql sql = {0};
 
@@ -326,7 +326,7 @@ static int end(struct spanning *x, struct err *e)
 }
 
 /* 1: all of it is written; 0: nothing is. */
-static int write(struct spanning *x, struct err *e)
+static int write_span(struct spanning *x, struct err *e)
 {
 	struct session *to = &x->h->session;
 	bool is_there = false;
@@ -342,9 +342,9 @@ static int write(struct spanning *x, struct err *e)
 		return error;
 	int n = copy_in(x, &is_there, e);
 	if (n == 0 && is_there)
-		n = merge(x, e);
+		n = write_over_span(x, e);
 	if (n > 0) {
-		error = end(x, e);
+		error = commit_span(x, e);
 		if (!error)
 			return 1;
 		n = error == ERR_DATA || error == ERR_SCHEMA ? 0 : error;
@@ -370,7 +370,7 @@ static void look_at_fields(struct spanning *x)
 	}
 }
 
-static int run(struct spanning *x, struct err *e)
+static int run_span(struct spanning *x, struct err *e)
 {
 	struct apply_handle *h = x->h;
 	int error = 0;
@@ -390,7 +390,7 @@ static int run(struct spanning *x, struct err *e)
 		error = take_snapshot(x, e);
 	if (!error)
 		error = begin_copy(x, e);
-	int n = error == ERR_CLOSED ? error : error ? 0 : write(x, e);
+	int n = error == ERR_CLOSED ? error : error ? 0 : write_span(x, e);
 	/* Behind the last one nobody needs it; else it is at the end of its
 	 * answer, or of no use. */
 	if (n != 1 || x->span.upto.len == 0 ||
@@ -416,7 +416,7 @@ int pg_apply_span(struct apply_handle *h, const struct apply_span *s,
 		return error;
 	h->n_calls++;
 	h->session.silent_ms = CONNECTOR_LONG_CALL_MS;
-	int n = run(&x, e);
+	int n = run_span(&x, e);
 	h->session.silent_ms = CONNECTOR_CALL_MS;
 	if (n < 0 || PQtransactionStatus(h->session.conn) > PQTRANS_IDLE)
 		pg_session_close(&h->session);

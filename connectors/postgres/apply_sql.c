@@ -5,18 +5,18 @@
 #include "base/check.h"
 #include "connectors/postgres/sql.h"
 
-static bool is_key(const struct apply_target *t, size_t i)
+static bool is_key_field(const struct apply_target *t, size_t i)
 {
 	return t->table->table->fields[i]->is_key;
 }
 
 /* A column that an update of the row leaves alone. */
-static bool is_fixed(const struct apply_target *t, size_t i)
+static bool is_left_alone(const struct apply_target *t, size_t i)
 {
-	return is_key(t, i) && !pg_apply_spells(t->table, i);
+	return is_key_field(t, i) && !pg_apply_spells(t->table, i);
 }
 
-static const char *column(const struct apply_target *t, size_t i)
+static const char *column_name(const struct apply_target *t, size_t i)
 {
 	return t->table->side->columns[i];
 }
@@ -28,7 +28,7 @@ static void name_fields(const struct apply_target *t, const uint8_t *fields,
 	for (size_t i = 0, n = 0; i < t->table->table->n_fields; i++)
 		if (fields[i]) {
 			sql_comma(out, n++);
-			pg_sql_name(out, column(t, i));
+			pg_sql_name(out, column_name(t, i));
 		}
 }
 
@@ -37,16 +37,16 @@ static void key_list(const struct apply_target *t, struct sql *out)
 	size_t n = 0;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_key(t, i)) {
+		if (is_key_field(t, i)) {
 			sql_comma(out, n++);
-			pg_sql_name(out, column(t, i));
+			pg_sql_name(out, column_name(t, i));
 		}
 }
 
 /* Behind `begin`, what is looked for and changed: not what stands in tables
  * that inherit from it, save where a rule may have put it there. */
-static void rows(const struct apply_target *t, const char *begin,
-		 struct sql *out)
+static void put_rows(const struct apply_target *t, const char *begin,
+		     struct sql *out)
 {
 	sql_add(out, "%s", begin);
 	if (t->schema.has_rules)
@@ -61,10 +61,10 @@ static void where_key(const struct apply_target *t, size_t n, struct sql *out)
 	bool is_first = true;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		if (!is_key(t, i))
+		if (!is_key_field(t, i))
 			continue;
 		pg_sql_add(out, "%s{%s}", is_first ? " where " : " and ",
-			   column(t, i));
+			   column_name(t, i));
 		sql_add(out, " = $%zu", ++n);
 		is_first = false;
 	}
@@ -116,8 +116,8 @@ static void on_conflict(const struct apply_target *t, struct sql *out)
 	sql_add(out, ") do ");
 }
 
-static void insert(const struct apply_target *t, const uint8_t *fields,
-		   struct sql *out)
+static void put_insert(const struct apply_target *t, const uint8_t *fields,
+		       struct sql *out)
 {
 	size_t n = 0;
 
@@ -140,9 +140,9 @@ static void compare_list(const struct apply_target *t, const uint8_t *fields,
 
 	sql_add(out, "row(");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (fields[i] && !is_fixed(t, i) && is_settable(t, i)) {
+		if (fields[i] && !is_left_alone(t, i) && is_settable(t, i)) {
 			sql_comma(out, n++);
-			pg_sql_add(out, "%s.{%s}::text", of, column(t, i));
+			pg_sql_add(out, "%s.{%s}::text", of, column_name(t, i));
 		}
 	sql_add(out, ")");
 }
@@ -153,11 +153,11 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 	size_t n = 0, len = out->len;
 
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		if (!fields[i] || is_fixed(t, i) || !is_settable(t, i))
+		if (!fields[i] || is_left_alone(t, i) || !is_settable(t, i))
 			continue;
 		pg_sql_add(out, "%s{%s} = excluded.{%s}",
-			   n++ ? ", " : "update set ", column(t, i),
-			   column(t, i));
+			   n++ ? ", " : "update set ", column_name(t, i),
+			   column_name(t, i));
 	}
 	if (out->len == len) { /* nothing but the key */
 		sql_add(out, "nothing");
@@ -176,8 +176,8 @@ static void or_update(const struct apply_target *t, const uint8_t *fields,
 }
 
 /* Fails, with a division by zero, unless it meets a row or need not. */
-static void update(const struct apply_target *t, enum apply_op op,
-		   const uint8_t *fields, struct sql *out)
+static void put_update(const struct apply_target *t, enum apply_op op,
+		       const uint8_t *fields, struct sql *out)
 {
 	bool with_key = pg_apply_is_move(op);
 	bool must_match = op == APPLY_PATCH || op == APPLY_MOVE;
@@ -187,20 +187,21 @@ static void update(const struct apply_target *t, enum apply_op op,
 
 	sql_init(&set);
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		if (!fields[i] || (is_fixed(t, i) && !with_key))
+		if (!fields[i] || (is_left_alone(t, i) && !with_key))
 			continue;
 		if (!is_settable(t, i))
 			continue;
 		sql_comma(&set, n++);
-		pg_sql_add(&set, "{%s} = $%zu", column(t, i), n);
+		pg_sql_add(&set, "{%s} = $%zu", column_name(t, i), n);
 	}
 	if (n == 0) {
 		sql_add(out, "select %scount(*)", check);
-		rows(t, " from ", out);
+		put_rows(t, " from ", out);
 		where_key(t, 0, out);
 	} else {
-		rows(t, t->schema.has_rules ? "update " : "with u as (update ",
-		     out);
+		put_rows(t,
+			 t->schema.has_rules ? "update " : "with u as (update ",
+			 out);
 		sql_add(out, " set %s", set.text);
 		where_key(t, n, out);
 		if (!with_key)
@@ -243,11 +244,11 @@ size_t pg_apply_steps(const struct apply_target *t,
 
 static void look_up(const struct apply_target *t, bool is_must, struct sql *out)
 {
-	rows(t,
-	     is_must ? "select 1 / count(*) from "
-		     : "select set_config('synod.there', count(*)"
-		       "::text, true) from ",
-	     out);
+	put_rows(t,
+		 is_must ? "select 1 / count(*) from "
+			 : "select set_config('synod.there', count(*)"
+			   "::text, true) from ",
+		 out);
 	where_key(t, 0, out);
 }
 
@@ -270,7 +271,7 @@ static void truncate_table(const struct apply_target *t, struct sql *out)
 {
 	bool is_all = t->can_truncate && t->table->side->n_constants == 0;
 
-	rows(t, is_all ? "truncate table " : "delete from ", out);
+	put_rows(t, is_all ? "truncate table " : "delete from ", out);
 	pg_sql_slice(out, " where ", t->table->side);
 }
 
@@ -280,24 +281,24 @@ void pg_apply_select_sql(const struct apply_target *t, struct sql *out)
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
 		sql_comma(out, i);
 		if (t->columns[i])
-			pg_sql_name(out, column(t, i));
+			pg_sql_name(out, column_name(t, i));
 		else
 			sql_add(out, "null");
 	}
 }
 
 /* Of one value, unless the row is to keep it. */
-static void let_go(const struct apply_target *t, const uint8_t *fields,
-		   struct sql *out)
+static void put_yield(const struct apply_target *t, const uint8_t *fields,
+		      struct sql *out)
 {
 	size_t i = 0;
 
 	while (!fields[i])
 		i++;
-	rows(t, "update ", out);
-	pg_sql_add(out, " set {%s} = %s", column(t, i), t->spares[i]);
+	put_rows(t, "update ", out);
+	pg_sql_add(out, " set {%s} = %s", column_name(t, i), t->spares[i]);
 	where_key(t, 1, out);
-	pg_sql_add(out, " and {%s} is distinct from $1", column(t, i));
+	pg_sql_add(out, " and {%s} is distinct from $1", column_name(t, i));
 }
 
 static void row_apart(const struct apply_apart *a, struct sql *out)
@@ -318,21 +319,21 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 	switch (op) {
 	case APPLY_PUT:
 	case APPLY_READ_OVER:
-		insert(t, fields, out);
+		put_insert(t, fields, out);
 		or_update(t, fields, op == APPLY_READ_OVER, out);
 		break;
 	case APPLY_READ:
-		insert(t, fields, out);
+		put_insert(t, fields, out);
 		sql_add(out, "nothing");
 		break;
 	case APPLY_PATCH:
 	case APPLY_EARLY_PATCH:
 	case APPLY_MOVE:
 	case APPLY_EARLY_MOVE:
-		update(t, op, fields, out);
+		put_update(t, op, fields, out);
 		break;
 	case APPLY_DELETE:
-		rows(t, "delete from ", out);
+		put_rows(t, "delete from ", out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
 		break;
@@ -345,7 +346,7 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		break;
 	case APPLY_SELECT:
 		pg_apply_select_sql(t, out);
-		rows(t, " from ", out);
+		put_rows(t, " from ", out);
 		where_key(t, 0, out);
 		break;
 	case APPLY_LOOK:
@@ -356,19 +357,19 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 		add_missing(t, fields, out);
 		break;
 	case APPLY_YIELD:
-		let_go(t, fields, out);
+		put_yield(t, fields, out);
 		break;
 	case APPLY_KNOWN:
-		rows(t, "select from ", out);
+		put_rows(t, "select from ", out);
 		where_key(t, 0, out);
 		known_writer(t, " and", "", out);
 		sql_add(out, " for update");
 		break;
 	case APPLY_WRITER:
-		rows(t,
-		     "select case when age(xmin) < " AGE_MIN
-		     " then '2' else xmin end from ",
-		     out);
+		put_rows(t,
+			 "select case when age(xmin) < " AGE_MIN
+			 " then '2' else xmin end from ",
+			 out);
 		where_key(t, 0, out);
 		break;
 	}
@@ -378,8 +379,8 @@ void pg_apply_sql(const struct apply_target *t, enum apply_op op,
 bool pg_apply_is_member(const struct apply_target *t, enum apply_op op,
 			const uint8_t *fields, size_t i)
 {
-	return fields[i] ||
-	       ((pg_apply_is_patch(op) || op == APPLY_DELETE) && is_key(t, i));
+	return fields[i] || ((pg_apply_is_patch(op) || op == APPLY_DELETE) &&
+			     is_key_field(t, i));
 }
 
 void pg_apply_copy_sql(const struct apply_target *t, const uint8_t *fields,
@@ -395,12 +396,12 @@ void pg_apply_none_sql(const struct apply_target *t, const uint8_t *fields,
 {
 	sql_add(out, "select ");
 	name_fields(t, fields, out);
-	rows(t, " from ", out);
+	put_rows(t, " from ", out);
 	sql_add(out, " with no data");
 }
 
-void pg_apply_merge_sql(const struct apply_target *t, const uint8_t *fields,
-			const char *from, struct sql *out)
+void pg_apply_over_sql(const struct apply_target *t, const uint8_t *fields,
+		       const char *from, struct sql *out)
 {
 	insert_into(t, fields, out);
 	sql_add(out, "select * from %s", from);
@@ -415,7 +416,7 @@ void pg_apply_types_sql(const struct apply_target *t, const uint8_t *fields,
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
 		if (fields[i])
 			pg_sql_add(out, " and pg_typeof((s.x).{%s})::oid = %u",
-				   column(t, i), t->columns[i]->oid);
+				   column_name(t, i), t->columns[i]->oid);
 	pg_sql_add(out, ")::int from (select null::{%s.%s} as x) s",
 		   t->schema.schema, t->schema.name);
 }
@@ -432,7 +433,7 @@ struct set_sql {
 /* Column i of the rows that come, as the table has it. Arrays of arrays do not
  * exist, unnest would take them apart; such values, and composites, come as
  * texts. */
-static void member(const struct set_sql *s, size_t i)
+static void put_member(const struct set_sql *s, size_t i)
 {
 	sql_add(s->out, "u.c%zu", i);
 	if (!s->t->columns[i]->has_array)
@@ -441,7 +442,7 @@ static void member(const struct set_sql *s, size_t i)
 
 /* "(select unnest($1::t[]) as c0, ...) as u"; a READ counts its rows, too. In
  * FROM each of the functions would write its values down first. */
-static void unnest(struct set_sql *s)
+static void put_unnest(struct set_sql *s)
 {
 	size_t n_fields = s->t->table->table->n_fields;
 
@@ -464,10 +465,11 @@ static void match_key(const struct set_sql *s, const char *of,
 		      const char *begin)
 {
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++) {
-		if (!is_key(s->t, i))
+		if (!is_key_field(s->t, i))
 			continue;
-		pg_sql_add(s->out, "%s %s.{%s} = ", begin, of, column(s->t, i));
-		member(s, i);
+		pg_sql_add(s->out, "%s %s.{%s} = ", begin, of,
+			   column_name(s->t, i));
+		put_member(s, i);
 		begin = " and";
 	}
 }
@@ -481,13 +483,13 @@ static void insert_set(struct set_sql *s, const char *from)
 	for (size_t i = 0; i < s->t->table->table->n_fields; i++)
 		if (s->fields[i]) {
 			sql_comma(s->out, n++);
-			member(s, i);
+			put_member(s, i);
 		}
 	sql_add(s->out, " from ");
 	if (from)
 		sql_add(s->out, "%s", from);
 	else
-		unnest(s);
+		put_unnest(s);
 	on_conflict(s->t, s->out);
 }
 
@@ -501,25 +503,25 @@ static void update_set(struct set_sql *s)
 	sql_add(s->out, "with w as (");
 	size_t begin = s->out->len;
 	for (size_t i = 0; i < t->table->table->n_fields; i++) {
-		if (!s->fields[i] || is_key(t, i) || !is_settable(t, i))
+		if (!s->fields[i] || is_key_field(t, i) || !is_settable(t, i))
 			continue;
 		if (n++ == 0) {
-			rows(t, "update ", s->out);
+			put_rows(t, "update ", s->out);
 			sql_add(s->out, " as t set ");
 		} else {
 			sql_add(s->out, ", ");
 		}
-		pg_sql_add(s->out, "{%s} = ", column(t, i));
-		member(s, i);
+		pg_sql_add(s->out, "{%s} = ", column_name(t, i));
+		put_member(s, i);
 	}
 	bool has_none = s->out->len == begin;
 	if (has_none) {
-		rows(t, "select from ", s->out);
+		put_rows(t, "select from ", s->out);
 		sql_add(s->out, " as t, ");
 	} else {
 		sql_add(s->out, " from ");
 	}
-	unnest(s);
+	put_unnest(s);
 	match_key(s, "t", " where");
 	if (!has_none)
 		known_writer(t, " and", "t.", s->out);
@@ -533,9 +535,9 @@ static void update_set(struct set_sql *s)
 
 static void delete_set(struct set_sql *s)
 {
-	rows(s->t, "delete from ", s->out);
+	put_rows(s->t, "delete from ", s->out);
 	sql_add(s->out, " as t using ");
-	unnest(s);
+	put_unnest(s);
 	match_key(s, "t", " where");
 	known_writer(s->t, " and", "t.", s->out);
 }
@@ -550,7 +552,7 @@ static void read_set(struct set_sql *s)
 	size_t n = 0;
 
 	sql_add(out, "with u as (select * from ");
-	unnest(s);
+	put_unnest(s);
 	sql_add(out, "), i as (");
 	if (pg_apply_is_apart(t, s->op)) {
 		pg_apply_apart_insert(
@@ -563,24 +565,24 @@ static void read_set(struct set_sql *s)
 	key_list(t, out);
 	sql_add(out, ") select u.o from u left join i on");
 	match_key(s, "i", "");
-	rows(t, " left join ", out);
+	put_rows(t, " left join ", out);
 	sql_add(out, " as t on");
 	match_key(s, "t", "");
 	for (size_t i = 0; i < t->table->table->n_fields; i++)
-		if (is_key(t, i))
+		if (is_key_field(t, i))
 			pg_sql_add(out, " %s i.{%s} is null",
-				   n++ ? "and" : "where", column(t, i));
+				   n++ ? "and" : "where", column_name(t, i));
 	sql_add(out, " and ((t.*) is null or row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)
 		if (s->fields[i]) {
 			sql_comma(out, m++);
-			pg_sql_add(out, "t.{%s}::text", column(t, i));
+			pg_sql_add(out, "t.{%s}::text", column_name(t, i));
 		}
 	sql_add(out, ") is distinct from row(");
 	for (size_t i = 0, m = 0; i < t->table->table->n_fields; i++)
 		if (s->fields[i]) {
 			sql_comma(out, m++);
-			member(s, i);
+			put_member(s, i);
 			sql_add(out, "::text");
 		}
 	sql_add(out, ")) order by 1");
@@ -595,7 +597,7 @@ static void set_apart(struct set_sql *s, enum apply_op op, bool is_joined)
 	snprintf(from, sizeof from, "u%zu", s->first);
 	sql_add(s->out, "%s %s as (select * from ",
 		is_joined ? "select)," : "with", from);
-	unnest(s);
+	put_unnest(s);
 	sql_add(s->out, ")");
 	pg_apply_apart_update(&a, s->out);
 	if (is_joined)

@@ -82,8 +82,8 @@ static int compare_reads(struct writing *w, struct apply_rejects *rejects,
 }
 
 /* Nothing of the call was written; what does that mean? */
-static int explain(struct writing *w, struct apply_rejects *rejects,
-		   struct err *e)
+static int explain_failure(struct writing *w, struct apply_rejects *rejects,
+			   struct err *e)
 {
 	struct apply_handle *h = w->h;
 	enum step step = w->failed.step;
@@ -145,7 +145,7 @@ static int make_sets(struct writing *w, struct err *e)
  * ends whoever has waited for a second when it looks, which must not be him. So
  * we wait for less (APPLY_LOCK_MS), let go of everything, and come again. What
  * is written in several calls would have too much to do again. */
-static int run(struct writing *w, struct err *e)
+static int run_patiently(struct writing *w, struct err *e)
 {
 	enum { PAUSE_MS_MIN = 25, PAUSE_MS_MAX = 800 };
 
@@ -193,7 +193,7 @@ static int look_for_newer(struct writing *w, struct apply_group *over,
 		*over = *w->g;
 	over->writes_over = true;
 	w->g = over;
-	return run(w, e);
+	return run_patiently(w, e);
 }
 
 /* Nothing of the group is written: rows of a transaction that goes on neither.
@@ -211,8 +211,8 @@ static int refuse_orphans(struct writing *w,
 }
 
 /* The rows in the order in which they may be written. */
-static void arrange(struct writing *w, const size_t *order,
-		    struct apply_group *over)
+static void arrange_rows(struct writing *w, const size_t *order,
+			 struct apply_group *over)
 {
 	size_t n = w->g->n;
 	struct apply_row *rows =
@@ -254,11 +254,11 @@ static int look_for_parents(struct writing *w, struct apply_group *over,
 		return pg_apply_find_rejects(w->h, w->g, w->g->n, rejects, e);
 	}
 	if (order)
-		arrange(w, order, over);
+		arrange_rows(w, order, over);
 	else
 		w->way--;
 	error = make_sets(w, e);
-	return error ? error : run(w, e);
+	return error ? error : run_patiently(w, e);
 }
 
 static int try_simpler(struct writing *w, struct err *e)
@@ -271,7 +271,7 @@ static int try_simpler(struct writing *w, struct err *e)
 	w->way--;
 	if (!error)
 		error = make_sets(w, e);
-	return error ? error : run(w, e);
+	return error ? error : run_patiently(w, e);
 }
 
 static int try_again(struct writing *w, struct apply_group *over,
@@ -307,12 +307,12 @@ static int write_call(struct writing *w, struct apply_rejects *rejects,
 	if (!error)
 		error = make_sets(w, e);
 	if (!error)
-		error = run(w, e);
+		error = run_patiently(w, e);
 	while (!error && w->code &&
 	       (w->is_newer || may_look_for_parents(w) || is_worth_another(w)))
 		error = try_again(w, &over, rejects, e);
 	if (!error && w->code)
-		error = explain(w, rejects, e);
+		error = explain_failure(w, rejects, e);
 	else if (!error && w->has_read)
 		error = compare_reads(w, rejects, e);
 	for (size_t i = 0; w->order && i < rejects->n; i++)

@@ -31,8 +31,8 @@ static const char values_sql[] =
 	"where i.indrelid = $1::oid and i.indisprimary)";
 
 /* By the key the row is found: that one it keeps. */
-static void take(struct apply_handle *h, struct apply_target *t,
-		 const PGresult *r, int place)
+static void take_spare(struct apply_handle *h, struct apply_target *t,
+		       const PGresult *r, int place)
 {
 	unsigned long number = strtoul(PQgetvalue(r, place, 0), NULL, 10);
 
@@ -44,7 +44,7 @@ static void take(struct apply_handle *h, struct apply_target *t,
 						    PQgetvalue(r, place, 1));
 }
 
-static int read_values(struct apply_handle *h, struct apply_target *t,
+static int read_spares(struct apply_handle *h, struct apply_target *t,
 		       struct err *e)
 {
 	size_t size = (t->table->table->n_fields + 1) * sizeof *t->spares;
@@ -59,13 +59,13 @@ static int read_values(struct apply_handle *h, struct apply_target *t,
 		t->spares = arena_alloc(&h->schema_arena, size);
 		memset(t->spares, 0, size);
 		for (int i = 0; i < PQntuples(r); i++)
-			take(h, t, r, i);
+			take_spare(h, t, r, i);
 	}
 	PQclear(r);
 	return error;
 }
 
-static bool goes(const struct apply_row *row)
+static bool row_goes(const struct apply_row *row)
 {
 	enum apply_op op = pg_apply_op_of(row);
 
@@ -78,8 +78,9 @@ static bool does_yield(const struct apply_target *t,
 {
 	enum apply_op op = pg_apply_op_of(row);
 
-	return t->spares[i] && (goes(row) || (op != APPLY_READ &&
-					      pg_apply_writes(row, op, t, i)));
+	return t->spares[i] &&
+	       (row_goes(row) ||
+		(op != APPLY_READ && pg_apply_writes(row, op, t, i)));
 }
 
 /* The row as a change of this field alone: to what it gets instead, or to NULL
@@ -92,15 +93,15 @@ static struct apply_row one_field(struct apply_handle *h,
 
 	for (size_t j = 0; j < i; j++)
 		values[j] = (struct value){.state = VALUE_ABSENT};
-	values[i] = goes(row) ? (struct value){.state = VALUE_NULL}
-			      : row->values[i];
+	values[i] = row_goes(row) ? (struct value){.state = VALUE_NULL}
+				  : row->values[i];
 	out.values = values;
 	out.change.n_values = (uint32_t)i + 1;
 	return out;
 }
 
-static int let_go(struct apply_handle *h, const struct apply_row *row, size_t i,
-		  struct err *e)
+static int yield_field(struct apply_handle *h, const struct apply_row *row,
+		       size_t i, struct err *e)
 {
 	const struct apply_row of = one_field(h, row, i);
 	const struct apply_sending s = {h, &of, APPLY_YIELD};
@@ -128,11 +129,11 @@ int pg_apply_yield(struct apply_handle *h, const struct apply_row *row,
 
 	int error = pg_apply_target_of(h, row, &t, e);
 	if (!error)
-		error = read_values(h, t, e);
+		error = read_spares(h, t, e);
 	if (row->change.key.len == 0)
 		return error;
 	for (size_t i = 0; !error && i < t->table->table->n_fields; i++)
 		if (does_yield(t, row, i))
-			error = let_go(h, row, i, e);
+			error = yield_field(h, row, i, e);
 	return error;
 }

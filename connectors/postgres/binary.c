@@ -42,7 +42,7 @@ static void put_length(struct value_buf *out, size_t len)
 	value_buf_put(out, head, sizeof head);
 }
 
-static void put_number(struct value_buf *out, uint64_t n, unsigned size)
+static void put_big_endian(struct value_buf *out, uint64_t n, unsigned size)
 {
 	uint8_t body[4 + 8];
 
@@ -56,7 +56,7 @@ static void put_bytes(struct value_buf *out, struct bytes b)
 	value_buf_put(out, b.data, b.len);
 }
 
-static int refuse(struct err *e)
+static int refuse_number(struct err *e)
 {
 	return err_set(e, ERR_DATA, "a number beyond what the type holds");
 }
@@ -68,8 +68,8 @@ static int put_whole(const struct schema_column *c, int64_t n,
 	unsigned size = c->oid == OID_INT8 ? 8 : c->oid == OID_INT2 ? 2 : 4;
 
 	if ((size == 4 && n != (int32_t)n) || (size == 2 && n != (int16_t)n))
-		return refuse(e);
-	put_number(out, (uint64_t)n, size);
+		return refuse_number(e);
+	put_big_endian(out, (uint64_t)n, size);
 	return 0;
 }
 
@@ -81,9 +81,9 @@ static void put_float(struct value_buf *out, const struct value *v)
 	memcpy(&narrow, &v->f32, sizeof narrow);
 	memcpy(&wide, &v->f64, sizeof wide);
 	if (v->type == VALUE_F32)
-		put_number(out, narrow, sizeof narrow);
+		put_big_endian(out, narrow, sizeof narrow);
 	else
-		put_number(out, wide, sizeof wide);
+		put_big_endian(out, wide, sizeof wide);
 }
 
 /* Four digits of the text from `at` on; those outside of it are zeros. */
@@ -156,13 +156,13 @@ static void put_decimal(struct value_buf *out, struct bytes text)
 static int put_date(int64_t days, struct value_buf *out, struct err *e)
 {
 	if (days == INT64_MIN || days == INT64_MAX) {
-		put_number(out, (uint64_t)(days < 0 ? INT32_MIN : INT32_MAX),
-			   4);
+		put_big_endian(out,
+			       (uint64_t)(days < 0 ? INT32_MIN : INT32_MAX), 4);
 		return 0;
 	}
 	if (days <= INT32_MIN + EPOCH_DAYS || days >= INT32_MAX)
-		return refuse(e);
-	put_number(out, (uint64_t)(days - EPOCH_DAYS), 4);
+		return refuse_number(e);
+	put_big_endian(out, (uint64_t)(days - EPOCH_DAYS), 4);
 	return 0;
 }
 
@@ -172,8 +172,8 @@ static int put_moment(int64_t us, struct value_buf *out, struct err *e)
 	bool is_infinite = us == INT64_MIN || us == INT64_MAX;
 
 	if (!is_infinite && us <= INT64_MIN + epoch_us)
-		return refuse(e);
-	put_number(out, (uint64_t)(is_infinite ? us : us - epoch_us), 8);
+		return refuse_number(e);
+	put_big_endian(out, (uint64_t)(is_infinite ? us : us - epoch_us), 8);
 	return 0;
 }
 
@@ -210,7 +210,7 @@ int pg_binary_put(const struct schema_column *c, const struct value *v,
 		return err_set(e, ERR_DATA, "a value of another type");
 	switch (v->type) {
 	case VALUE_BOOL:
-		put_number(out, v->boolean, 1);
+		put_big_endian(out, v->boolean, 1);
 		return 0;
 	case VALUE_INT64:
 		return put_whole(c, v->i64, out, e);
@@ -224,7 +224,7 @@ int pg_binary_put(const struct schema_column *c, const struct value *v,
 	case VALUE_DATE:
 		return put_date(v->i64, out, e);
 	case VALUE_TIME:
-		put_number(out, (uint64_t)v->i64, 8);
+		put_big_endian(out, (uint64_t)v->i64, 8);
 		return 0;
 	case VALUE_DATETIME:
 	case VALUE_TIMESTAMP:

@@ -22,8 +22,8 @@ struct position_shape pg_capture_shape(const struct capture_handle *h, size_t i)
 	return shape_of(h, i, h->setup.tables[i].table->n_fields);
 }
 
-static enum altered judge(const struct capture_handle *h, size_t i,
-			  const struct position_table *at)
+static enum altered judge_altered(const struct capture_handle *h, size_t i,
+				  const struct position_table *at)
 {
 	if (!at || at->shape.n > h->setup.tables[i].table->n_fields)
 		return ALTERED_NOT;
@@ -33,13 +33,13 @@ static enum altered judge(const struct capture_handle *h, size_t i,
 
 /* A column that was dropped and made anew under its name has lost what it held.
  * Where the sides may differ on purpose, nobody can give it back. */
-static int check_columns(struct capture_handle *h, struct err *e)
+static int check_same_columns(struct capture_handle *h, struct err *e)
 {
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		const struct position_table *at = position_find(
 			&h->at.tables, h->setup.tables[i].table->id);
 		if (at && at->state == POSITION_FOLLOWED &&
-		    judge(h, i, at) == ALTERED_COLUMNS)
+		    judge_altered(h, i, at) == ALTERED_COLUMNS)
 			return err_set_about(
 				e, ERR_SCHEMA, h->schemas[i].path, NULL,
 				"table %s: a column of it was dropped and made "
@@ -58,7 +58,7 @@ void pg_capture_heal_altered(struct capture_handle *h)
 	for (size_t i = 0; i < h->setup.n_tables; i++) {
 		struct position_table *at = position_find(
 			&h->at.tables, h->setup.tables[i].table->id);
-		enum altered what = judge(h, i, at);
+		enum altered what = judge_altered(h, i, at);
 		if (what == ALTERED_NOT || at->state == POSITION_FOLLOWED)
 			continue;
 		if (what == ALTERED_COLUMNS)
@@ -87,7 +87,7 @@ int pg_capture_read_altered(struct capture_handle *h, struct err *e)
 
 	int error = pg_altered_read(&h->side, &spec, &h->schema_arena,
 				    &h->altered, e);
-	return error ? error : check_columns(h, e);
+	return error ? error : check_same_columns(h, e);
 }
 
 /* -- while it flows -------------------------------------------------------- */

@@ -12,7 +12,8 @@
 #include "connectors/postgres/sql.h"
 
 /* 1: the publication still has what it was, or we took it out. */
-static int is_kept(struct capture_handle *h, uint32_t member, struct err *e)
+static int is_still_member(struct capture_handle *h, uint32_t member,
+			   struct err *e)
 {
 	int n = pg_session_count_with(
 		&h->side, "select from pg_publication_rel where oid = $1::oid",
@@ -21,7 +22,7 @@ static int is_kept(struct capture_handle *h, uint32_t member, struct err *e)
 	return n ? n : pg_publication_took_out(&h->side, member, e);
 }
 
-static int dropped(const struct connector_table *t, struct err *e)
+static int fail_dropped(const struct connector_table *t, struct err *e)
 {
 	return err_set_about(e, ERR_SCHEMA, t->side->table, NULL,
 			     "table %s was dropped; once it is complete again, "
@@ -36,11 +37,11 @@ int pg_capture_gone(struct capture_handle *h, size_t i,
 	int rc = 1;
 
 	if (t->is_two_way && was && was->member)
-		rc = is_kept(h, was->member, e);
+		rc = is_still_member(h, was->member, e);
 	if (rc < 0)
 		return rc;
 	if (rc == 0)
-		return dropped(t, e);
+		return fail_dropped(t, e);
 	return err_about_away(e, connector_table_gone(t, e), t->side->table);
 }
 
@@ -74,7 +75,7 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 
 	if (!t->is_two_way || !was->member || !was->shape.n)
 		return 0;
-	int rc = is_kept(h, was->member, e);
+	int rc = is_still_member(h, was->member, e);
 	if (rc)
 		return rc < 0 ? rc : 0;
 	rc = pg_altered_read(&h->side, &spec, &h->schema_arena, &now, e);
@@ -89,7 +90,7 @@ int pg_capture_check_another(struct capture_handle *h, size_t i,
 	rc = is_renamed_copy(h, &h->schemas[i], e);
 	if (rc)
 		return rc < 0 ? rc : 0;
-	return dropped(t, e);
+	return fail_dropped(t, e);
 }
 
 /* 1: such a copy stands in the place of a paused table, as after a migration
@@ -122,7 +123,7 @@ int pg_capture_note_dropped(struct capture_handle *h, struct err *e)
 		if (!at->member || at->state == POSITION_FOLLOWED ||
 		    !capture_is_paused(&h->setup, at->id))
 			continue;
-		rc = is_kept(h, at->member, e);
+		rc = is_still_member(h, at->member, e);
 		if (rc == 0)
 			rc = is_rebuilt(h, at->id, e);
 		if (rc == 0)

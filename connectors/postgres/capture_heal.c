@@ -61,8 +61,8 @@ int pg_capture_identify(struct capture_handle *h, struct position *p,
 
 /* Where nothing can be told from outside, the stream itself was another one
  * than it had been. */
-static int leave(struct capture_handle *h, struct position *p, bool *is_restore,
-		 struct err *e)
+static int leave_gap(struct capture_handle *h, struct position *p,
+		     bool *is_restore, struct err *e)
 {
 	struct stream_identity now;
 	struct err why;
@@ -91,7 +91,7 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	if (!error)
 		error = pg_position_read(&p, position, e);
 	if (!error)
-		error = leave(h, &p, is_restore, e);
+		error = leave_gap(h, &p, is_restore, e);
 	if (!error)
 		pg_position_write(&p, out);
 	else
@@ -100,7 +100,7 @@ int pg_capture_leave_gap(struct capture_handle *h, struct bytes position,
 	return error;
 }
 
-static bool is_numbered(const struct capture_handle *h, uint32_t table_id)
+static bool is_counted_key(const struct capture_handle *h, uint32_t table_id)
 {
 	const size_t i = align_place(&h->setup, table_id);
 	const struct schema_column *c = pg_schema_find(
@@ -115,7 +115,7 @@ size_t pg_capture_healing(struct capture_handle *h, struct capture_healing *out,
 	size_t n = healing_list(&h->at.tables, &h->setup, out, max);
 
 	for (size_t i = 0; i < n; i++)
-		out[i].is_numbered = is_numbered(h, out[i].table_id);
+		out[i].is_numbered = is_counted_key(h, out[i].table_id);
 	return n;
 }
 
@@ -183,8 +183,8 @@ static void end_probe(struct capture_handle *h)
 	h->given_lsn = 0; /* progress, though no row may have passed */
 }
 
-static int give(struct capture_handle *h, const struct load_room *room,
-		struct err *e)
+static int give_probed(struct capture_handle *h, const struct load_room *room,
+		       struct err *e)
 {
 	struct probe *p = &h->probe;
 	struct position_table *t =
@@ -221,7 +221,7 @@ int pg_capture_probe_step(struct capture_handle *h,
 		return 0;
 	}
 	if (p->rows)
-		error = give(h, room, e);
+		error = give_probed(h, room, e);
 	if (!error && !p->rows)
 		p->read_at_ms = 0; /* the next ones need not wait */
 	if (!error && !p->rows && p->given == p->n)

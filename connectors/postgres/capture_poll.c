@@ -41,8 +41,8 @@ static bool is_read_due(const struct capture_handle *h)
 }
 
 /* Until there is no room for more, or no more for now; or some of it. */
-static int drain(struct capture_handle *h, const struct load_room *room,
-		 struct err *e)
+static int drain_stream(struct capture_handle *h, const struct load_room *room,
+			struct err *e)
 {
 	struct pgoutput_frame frame;
 
@@ -90,7 +90,7 @@ static void ask_triggers(struct capture_handle *h, size_t table,
 }
 
 /* What others refer to comes first: their rows find it there. */
-static void order_load(struct capture_handle *h)
+static void order_loading(struct capture_handle *h)
 {
 	struct references found = {.arena = &h->schema_arena};
 	size_t n = h->setup.n_tables;
@@ -115,7 +115,7 @@ static void order_load(struct capture_handle *h)
 }
 
 /* The next table that is not loaded yet; NULL: none. */
-static struct position_table *next_table(struct capture_handle *h)
+static struct position_table *next_to_load(struct capture_handle *h)
 {
 	const struct position_tables *at = &h->at.tables;
 
@@ -124,7 +124,7 @@ static struct position_table *next_table(struct capture_handle *h)
 	if (load_next_table(at, &h->setup, NULL) == h->setup.n_tables)
 		return NULL;
 	if (!h->load_order)
-		order_load(h);
+		order_loading(h);
 	size_t place = load_next_table(at, &h->setup, h->load_order);
 	struct position_table *t =
 		position_find(at, h->setup.tables[place].table->id);
@@ -153,7 +153,7 @@ void pg_capture_push(struct capture_handle *h, int64_t *since_ms)
 static int load_step(struct capture_handle *h, const struct load_room *room,
 		     struct err *e)
 {
-	struct position_table *at = next_table(h);
+	struct position_table *at = next_to_load(h);
 
 	if (!at)
 		return 0;
@@ -285,7 +285,7 @@ static int64_t gather_until(const struct capture_handle *h)
 
 /* True: there may be more than a moment ago. In one nap: whoever looks in
  * between keeps the server's packets small (stream.c). */
-static bool gather(int64_t until_ms)
+static bool nap_to_gather(int64_t until_ms)
 {
 	int64_t left_ms = until_ms - wait_now_ms();
 	const struct timespec nap = {.tv_nsec = (long)left_ms * 1000000};
@@ -297,14 +297,14 @@ static bool gather(int64_t until_ms)
 }
 
 /* 1: there is something to give; 0: time is up. */
-static int run(struct capture_handle *h, const struct load_room *room,
-	       int64_t end_ms, struct err *e)
+static int run_poll(struct capture_handle *h, const struct load_room *room,
+		    int64_t end_ms, struct err *e)
 {
 	struct change_writer *w = room->w;
 	int64_t gather_ms = 0;
 
 	for (;;) {
-		int n = drain(h, room, e);
+		int n = drain_stream(h, room, e);
 		bool is_more = n == DRAINED_SOME;
 		if (n < 0)
 			return n;
@@ -331,7 +331,7 @@ static int run(struct capture_handle *h, const struct load_room *room,
 				gather_ms = gather_until(h);
 			/* A large echo may go on for minutes and fill nothing:
 			 * what is there does not wait for its end. */
-			if (!is_more && gather(gather_ms))
+			if (!is_more && nap_to_gather(gather_ms))
 				continue;
 			if (is_more && wait_now_ms() < gather_ms)
 				continue;
@@ -359,7 +359,7 @@ int pg_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 		return err_set(e, ERR_NETWORK, "the stream is broken");
 	int n = look_around(h, e);
 	if (!n)
-		n = run(h, &room, wait_now_ms() + wait_ms, e);
+		n = run_poll(h, &room, wait_now_ms() + wait_ms, e);
 	/* It may have been left in the middle of an answer. */
 	if (n < 0)
 		pg_session_close(&h->side);

@@ -48,7 +48,7 @@ static void leave_snapshot(struct spans *s)
 		close_snapshot(s);
 }
 
-static void forget(struct spans *s)
+static void forget_spans(struct spans *s)
 {
 	close_snapshot(s);
 	s->is_on = false;
@@ -58,7 +58,7 @@ static void forget(struct spans *s)
 
 void pg_spans_free(struct spans *s)
 {
-	forget(s);
+	forget_spans(s);
 	for (size_t i = 0; i < SPANS_AHEAD; i++)
 		value_buf_free(&s->told[i].upto);
 	value_buf_free(&s->after);
@@ -115,8 +115,8 @@ static int open_snapshot(struct capture_handle *h,
 		s->is_open = true;
 		if (s->point.snapshot.xmax > h->load.newest_xid)
 			h->load.newest_xid = s->point.snapshot.xmax;
-		h->load.kept_xmin = s->point.snapshot.xmin;
-		history_prune(&h->load.history, h->load.kept_xmin);
+		h->load.retained_xmin = s->point.snapshot.xmin;
+		history_prune(&h->load.history, h->load.retained_xmin);
 		s->after.len = 0;
 		value_buf_put(&s->after, at->key, at->key_len);
 		h->asked_ms = 0;
@@ -129,7 +129,7 @@ static int open_snapshot(struct capture_handle *h,
 	return n;
 }
 
-static int touch(struct spans *s, struct err *e)
+static int touch_snapshot(struct spans *s, struct err *e)
 {
 	if (wait_now_ms() - s->touched_ms < SPANS_TOUCH_MS)
 		return 0;
@@ -175,7 +175,7 @@ void pg_spans_choose(struct capture_handle *h, struct position_table *at)
 	struct spans *s = &h->spans;
 	const struct fetch *f = &h->load.fetch;
 
-	forget(s);
+	forget_spans(s);
 	h->load.is_apart = false;
 	if (!f->table->may_span || f->schema->kind != 'r' ||
 	    f->schema->is_inherited)
@@ -221,8 +221,8 @@ static bool find_without(struct capture_handle *h, struct value_buf *out)
 	return true;
 }
 
-static void write(struct change_writer *w, uint32_t table_id,
-		  const struct span *span)
+static void write_span_change(struct change_writer *w, uint32_t table_id,
+			      const struct span *span)
 {
 	struct value_buf buf = {0};
 
@@ -260,8 +260,8 @@ static int find_upto(struct capture_handle *h, struct value_buf *out,
 				      "rollback to savepoint synod_span", e);
 }
 
-static int tell(struct capture_handle *h, struct position_table *at,
-		struct change_writer *w, struct err *e)
+static int tell_span(struct capture_handle *h, struct position_table *at,
+		     struct change_writer *w, struct err *e)
 {
 	struct spans *s = &h->spans;
 	struct spans_told *told = &s->told[s->n];
@@ -282,7 +282,7 @@ static int tell(struct capture_handle *h, struct position_table *at,
 					  .after = span_of(&s->after),
 					  .upto = span_of(&told->upto),
 					  .without = span_of(&without)};
-		write(w, at->id, &span);
+		write_span_change(w, at->id, &span);
 		s->n++;
 		s->after.len = 0;
 		value_buf_put(&s->after, told->upto.data, told->upto.len);
@@ -295,7 +295,8 @@ static int tell(struct capture_handle *h, struct position_table *at,
 /* -- and then -------------------------------------------------------------- */
 /* The oldest one is written everywhere, and so is what was read again for it.
  */
-static void pass(struct capture_handle *h, struct position_table *at)
+static void pass_oldest_span(struct capture_handle *h,
+			     struct position_table *at)
 {
 	struct spans *s = &h->spans;
 	struct spans_told oldest = s->told[0];
@@ -307,7 +308,7 @@ static void pass(struct capture_handle *h, struct position_table *at)
 		at->state = POSITION_LOADED;
 		h->load.fetch = (struct fetch){0};
 		h->load.is_apart = false;
-		forget(s);
+		forget_spans(s);
 	} else {
 		s->n--;
 		memmove(s->told, s->told + 1, s->n * sizeof *s->told);
@@ -326,13 +327,13 @@ static void begin_anew(struct capture_handle *h, struct position_table *at)
 	h->given_lsn = 0;
 }
 
-static int step(struct capture_handle *h, struct position_table *at,
-		struct change_writer *w, struct err *e)
+static int step_spans(struct capture_handle *h, struct position_table *at,
+		      struct change_writer *w, struct err *e)
 {
 	struct spans *s = &h->spans;
 
 	while (s->n && s->told[0].n_told <= s->arrived)
-		pass(h, at);
+		pass_oldest_span(h, at);
 	if (!s->is_on)
 		return 0;
 	int64_t age_ms = wait_now_ms() - s->begun_ms;
@@ -346,7 +347,7 @@ static int step(struct capture_handle *h, struct position_table *at,
 		int n = open_snapshot(h, at, e);
 		return n < 0 ? n : 0;
 	}
-	int error = touch(s, e);
+	int error = touch_snapshot(s, e);
 	if (error) { /* the server has ended it */
 		begin_anew(h, at);
 		return error == ERR_CLOSED ? error : 0;
@@ -355,13 +356,13 @@ static int step(struct capture_handle *h, struct position_table *at,
 		pg_capture_push(h, &s->pushed_ms);
 	if (!pg_spans_are_due(h))
 		return 0;
-	return w->buf.len ? 1 : tell(h, at, w, e);
+	return w->buf.len ? 1 : tell_span(h, at, w, e);
 }
 
 int pg_spans_step(struct capture_handle *h, struct position_table *at,
 		  struct change_writer *w, struct err *e)
 {
-	int n = step(h, at, w, e);
+	int n = step_spans(h, at, w, e);
 
 	/* Its session may stand in the middle of an answer. */
 	if (n == ERR_CLOSED && h->spans.is_open)
@@ -396,7 +397,7 @@ void pg_capture_withdraw(struct capture_handle *h, uint32_t table_id)
 	    h->load.fetch.table->table->id != table_id)
 		return;
 	begin_anew(h, at);
-	forget(&h->spans);
+	forget_spans(&h->spans);
 	h->load.is_apart = false;
 }
 

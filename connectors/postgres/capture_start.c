@@ -82,7 +82,7 @@ static struct publication_spec publication_of(struct capture_handle *h)
 }
 
 /* What tells the next start that nothing was changed meanwhile. */
-static int learn(struct capture_handle *h, struct err *e)
+static int learn_publication(struct capture_handle *h, struct err *e)
 {
 	const struct publication_spec spec = publication_of(h);
 	struct publication_members now;
@@ -212,7 +212,7 @@ int pg_capture_stream(struct capture_handle *h, const struct position *at,
 	return error;
 }
 
-static void forget_run(struct capture_handle *h)
+static void reset_capture(struct capture_handle *h)
 {
 	pg_stream_close(&h->stream);
 	pg_relation_free_all(&h->relations);
@@ -230,8 +230,8 @@ static void forget_run(struct capture_handle *h)
 
 /* Names of the publication and rights come before the slot: a slot that
  * exists holds WAL. */
-static int prepare(struct capture_handle *h, struct bytes position,
-		   struct stream_identity *now, struct err *e)
+static int prepare_start(struct capture_handle *h, struct bytes position,
+			 struct stream_identity *now, struct err *e)
 {
 	int error = pg_capture_side(h, e);
 	if (!error && position.len)
@@ -285,7 +285,8 @@ static int begin_stream(struct capture_handle *h,
 	return error;
 }
 
-static bool is_news(const struct capture_handle *h, struct bytes position)
+static bool has_position_moved(const struct capture_handle *h,
+			       struct bytes position)
 {
 	struct value_buf now = {0};
 
@@ -300,15 +301,15 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 {
 	struct stream_identity now;
 
-	forget_run(h);
-	int error = prepare(h, position, &now, e);
+	reset_capture(h);
+	int error = prepare_start(h, position, &now, e);
 	if (!error)
 		error = begin_stream(h, &now, e);
 	if (!error) {
 		pg_capture_heal_altered(h);
 		align_tables(&h->at.tables, &h->setup);
 		void_spans(h);
-		error = learn(h, e);
+		error = learn_publication(h, e);
 	}
 	if (error) {
 		/* Broken or not: the next try begins with new connections. */
@@ -318,7 +319,7 @@ int pg_capture_start(struct capture_handle *h, struct bytes position,
 	}
 	h->is_streaming = true;
 	/* 0: the first poll gives a position, with or without changes. */
-	h->given_lsn = is_news(h, position) ? 0 : h->at.lsn;
+	h->given_lsn = has_position_moved(h, position) ? 0 : h->at.lsn;
 	h->given_ms = h->heard_ms = wait_now_ms();
 	return 0;
 }

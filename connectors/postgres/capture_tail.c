@@ -10,7 +10,7 @@ struct branch {
 	uint32_t xid; /* the server has none behind it from the old timeline */
 };
 
-static uint32_t later(uint32_t a, uint32_t b)
+static uint32_t later_xid(uint32_t a, uint32_t b)
 {
 	return !a || (b && (int32_t)(b - a) > 0) ? b : a;
 }
@@ -30,17 +30,17 @@ static bool has_batch(void *arg, struct bytes position, struct bytes writers)
 			 (p.timeline < b->at->timeline ||
 			  (p.lsn && pg_gap_has_all(&p, b->now)));
 	pg_position_free(&p);
-	b->xid = has ? later(b->xid, last) : last - (last != 0);
+	b->xid = has ? later_xid(b->xid, last) : last - (last != 0);
 	while (in.at != in.end && !in.is_bad) {
 		const uint32_t xid = (uint32_t)value_read_varint(&in);
 		if (xid != last)
-			b->xid = later(b->xid, xid);
+			b->xid = later_xid(b->xid, xid);
 	}
 	return has;
 }
 
-static int leave(struct capture_handle *h, struct position *p,
-		 struct capture_past *past, struct err *e)
+static int leave_tail(struct capture_handle *h, struct position *p,
+		      struct capture_past *past, struct err *e)
 {
 	struct stream_identity now;
 	struct branch branch = {.at = p, .now = &now};
@@ -80,7 +80,7 @@ int pg_capture_leave_tail(struct capture_handle *h, struct bytes position,
 	if (rc == 0)
 		rc = pg_position_read(&p, position, e);
 	if (rc == 0)
-		rc = leave(h, &p, past, e);
+		rc = leave_tail(h, &p, past, e);
 	if (rc > 0)
 		pg_position_write(&p, out);
 	if (rc < 0)

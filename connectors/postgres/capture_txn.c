@@ -15,8 +15,8 @@ enum {
 	CAPTURE_WRITERS_BYTES = 64 << 10,
 };
 
-static int begin(struct capture_handle *h, const struct pgoutput_message *m,
-		 struct err *e)
+static int begin_txn(struct capture_handle *h, const struct pgoutput_message *m,
+		     struct err *e)
 {
 	int64_t most_us = connector_wall_us() + CAPTURE_AHEAD_US;
 
@@ -52,8 +52,8 @@ static int another_history(const struct capture_handle *h, struct err *e)
 }
 
 /* Of what was given already: is it the transaction that we remember? */
-static int pass(struct capture_handle *h, const struct pgoutput_message *m,
-		struct err *e)
+static int pass_given_txn(struct capture_handle *h,
+			  const struct pgoutput_message *m, struct err *e)
 {
 	const struct position_anchor *a = &h->at.anchor;
 
@@ -67,8 +67,9 @@ static int pass(struct capture_handle *h, const struct pgoutput_message *m,
 	return 0;
 }
 
-static void commit(struct capture_handle *h, const struct pgoutput_message *m,
-		   struct change_writer *w)
+static void commit_txn(struct capture_handle *h,
+		       const struct pgoutput_message *m,
+		       struct change_writer *w)
 {
 	if (w->is_open)
 		change_end(w);
@@ -90,8 +91,8 @@ static void commit(struct capture_handle *h, const struct pgoutput_message *m,
 	h->figures.position_us = m->commit_us;
 }
 
-/* -- our own marks --------------------------------------------------------- */
-static bool number_at(const struct pgoutput_value *v, uint64_t *out)
+/* -- our checkpoints ------------------------------------------------------- */
+static bool number_in_value(const struct pgoutput_value *v, uint64_t *out)
 {
 	char text[24];
 
@@ -103,7 +104,7 @@ static bool number_at(const struct pgoutput_value *v, uint64_t *out)
 	return true;
 }
 
-static void take_kept(struct capture_handle *h, const struct pgoutput_value *v)
+static void take_mark(struct capture_handle *h, const struct pgoutput_value *v)
 {
 	struct value mark = {0};
 
@@ -115,8 +116,9 @@ static void take_kept(struct capture_handle *h, const struct pgoutput_value *v)
 
 /* The checkpoint of an apply task moved: what else is in this transaction is
  * what that task wrote. Another cluster's checkpoint says nothing to us. */
-static void take_mark(struct capture_handle *h, const struct relation *r,
-		      const struct pgoutput_message *m, struct change_writer *w)
+static void take_checkpoint(struct capture_handle *h, const struct relation *r,
+			    const struct pgoutput_message *m,
+			    struct change_writer *w)
 {
 	struct pgoutput_value v, cluster = {0}, task = {0}, applied = {0};
 	struct pgoutput_value kept = {0};
@@ -139,14 +141,15 @@ static void take_mark(struct capture_handle *h, const struct relation *r,
 	if (cluster.kind != PGOUTPUT_TEXT || !mine ||
 	    cluster.text.len != strlen(mine) ||
 	    memcmp(cluster.text.data, mine, cluster.text.len) != 0 ||
-	    !number_at(&task, &task_id) || !number_at(&applied, &index))
+	    !number_in_value(&task, &task_id) ||
+	    !number_in_value(&applied, &index))
 		return;
 	if (w->is_open)
 		change_abort(w);
 	h->txn.is_echo = true;
 	h->txn.echo_task = (uint32_t)task_id;
 	h->txn.echo_index = index;
-	take_kept(h, &kept);
+	take_mark(h, &kept);
 }
 
 /* -- rows ------------------------------------------------------------------ */
@@ -166,8 +169,8 @@ static bool is_looked_up(const struct capture_handle *h, uint32_t table_id)
 	return t && t->table->id == table_id;
 }
 
-static void note(struct capture_handle *h, uint32_t table_id, struct bytes key,
-		 bool is_part)
+static void note_history(struct capture_handle *h, uint32_t table_id,
+			 struct bytes key, bool is_part)
 {
 	const struct history_change c = {h->txn.xid, is_part};
 
@@ -196,9 +199,9 @@ static void note_row(struct capture_handle *h, size_t table,
 		return;
 	/* Without a key it would be the whole table. */
 	if (out->new_key.len)
-		note(h, t->table->id, out->new_key, has_part);
+		note_history(h, t->table->id, out->new_key, has_part);
 	if (out->old_key.len && bytes_compare(out->old_key, out->new_key) != 0)
-		note(h, t->table->id, out->old_key, false);
+		note_history(h, t->table->id, out->old_key, false);
 	if (!is_read || !has_part || h->setup.level < LEVEL_EARLY)
 		return;
 	last->is_early = true;
@@ -217,8 +220,8 @@ static void end_entry(struct capture_handle *h, struct change_writer *w)
 
 /* Room for the changes, and the transaction open for them. 0: none; what of
  * the transaction was given is a segment, and the message waits. */
-static int make_room(struct capture_handle *h, size_t size,
-		     const struct load_room *room)
+static int make_txn_room(struct capture_handle *h, size_t size,
+			 const struct load_room *room)
 {
 	struct change_writer *w = room->w;
 
@@ -261,9 +264,9 @@ static bool is_rest(const struct capture_handle *h, const struct relation *r,
 			     &h->setup.tables[r->uses[0].table], m, out);
 }
 
-static int take_row(struct capture_handle *h, const struct relation *r,
-		    const struct pgoutput_message *m,
-		    const struct load_room *room, struct err *e)
+static int take_stream_row(struct capture_handle *h, const struct relation *r,
+			   const struct pgoutput_message *m,
+			   const struct load_room *room, struct err *e)
 {
 	struct change_row *list =
 		arena_alloc(&h->arena, (r->n_uses * 2 + 1) * sizeof *list);
@@ -296,9 +299,9 @@ static int take_row(struct capture_handle *h, const struct relation *r,
 		return 1;
 	if (is_moved && !load_has_room(room, rows_size(list, n))) {
 		pg_moved_forget(&h->moved);
-		return take_row(h, r, m, room, e);
+		return take_stream_row(h, r, m, room, e);
 	}
-	if (!make_room(h, rows_size(list, n), room))
+	if (!make_txn_room(h, rows_size(list, n), room))
 		return 0;
 	if (is_moved)
 		change_drop(w, h->moved.from);
@@ -312,14 +315,14 @@ static int take_row(struct capture_handle *h, const struct relation *r,
 	return 1;
 }
 
-static int take_truncate(struct capture_handle *h,
-			 const struct pgoutput_message *m,
-			 const struct load_room *room, struct err *e)
+static int take_truncation(struct capture_handle *h,
+			   const struct pgoutput_message *m,
+			   const struct load_room *room, struct err *e)
 {
 	struct bytes at = m->relations;
 	uint32_t oid;
 
-	if (!h->txn.is_echo && !make_room(h, 64, room))
+	if (!h->txn.is_echo && !make_txn_room(h, 64, room))
 		return 0;
 	while (pgoutput_next_relation(&at, &oid)) {
 		const struct relation *r = pg_relation_find(&h->relations, oid);
@@ -331,7 +334,8 @@ static int take_truncate(struct capture_handle *h,
 							       t->table->id};
 			if (is_being_read(h, t->table->id) ||
 			    is_looked_up(h, t->table->id))
-				note(h, t->table->id, (struct bytes){0}, false);
+				note_history(h, t->table->id, (struct bytes){0},
+					     false);
 			if (!h->txn.is_echo)
 				change_add(room->w, &row);
 		}
@@ -340,9 +344,9 @@ static int take_truncate(struct capture_handle *h,
 }
 
 /* A message that counts in n_cut. */
-static int take_counted(struct capture_handle *h,
-			const struct pgoutput_message *m,
-			const struct load_room *room, struct err *e)
+static int take_counted_message(struct capture_handle *h,
+				const struct pgoutput_message *m,
+				const struct load_room *room, struct err *e)
 {
 	int taken = 1;
 
@@ -355,7 +359,7 @@ static int take_counted(struct capture_handle *h,
 		return 1;
 	}
 	if (m->kind == PGOUTPUT_TRUNCATE) {
-		taken = take_truncate(h, m, room, e);
+		taken = take_truncation(h, m, room, e);
 	} else {
 		const struct relation *r =
 			pg_relation_find(&h->relations, m->relation);
@@ -367,9 +371,9 @@ static int take_counted(struct capture_handle *h,
 		if (r->why)
 			return stop_before(h, r->why, room, e);
 		if (r->is_checkpoint)
-			take_mark(h, r, m, room->w);
+			take_checkpoint(h, r, m, room->w);
 		else
-			taken = take_row(h, r, m, room, e);
+			taken = take_stream_row(h, r, m, room, e);
 	}
 	if (taken > 0)
 		h->txn.n_rows++;
@@ -416,13 +420,13 @@ static int take_message(struct capture_handle *h,
 
 	switch (m->kind) {
 	case PGOUTPUT_BEGIN:
-		error = begin(h, m, e);
+		error = begin_txn(h, m, e);
 		break;
 	case PGOUTPUT_COMMIT:
 		if (h->is_anchor_due)
-			error = pass(h, m, e);
+			error = pass_given_txn(h, m, e);
 		else
-			commit(h, m, room->w);
+			commit_txn(h, m, room->w);
 		break;
 	case PGOUTPUT_RELATION:
 		error = take_relation(h, m, e);
@@ -431,7 +435,7 @@ static int take_message(struct capture_handle *h,
 	case PGOUTPUT_UPDATE:
 	case PGOUTPUT_DELETE:
 	case PGOUTPUT_TRUNCATE:
-		return take_counted(h, m, room, e);
+		return take_counted_message(h, m, room, e);
 	default: /* origins, types, others' messages */
 		break;
 	}

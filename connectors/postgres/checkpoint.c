@@ -81,7 +81,7 @@ const char *pg_checkpoint_repair(const struct options *o, struct arena *arena)
 	return sql_finish(&s, arena);
 }
 
-static int refused(const struct options *o, int error, struct err *e)
+static int explain_refused(const struct options *o, int error, struct err *e)
 {
 	struct arena arena;
 
@@ -122,7 +122,7 @@ int pg_checkpoint_ensure(struct session *s, const struct options *o,
 			   o->schema);
 	PQclear(r);
 	create_table(&sql, o);
-	error = refused(o, pg_session_run(s, sql.text, e), e);
+	error = explain_refused(o, pg_session_run(s, sql.text, e), e);
 	sql_free(&sql);
 	return error;
 }
@@ -186,8 +186,8 @@ static int end_older(void *ctx, struct err *e)
 	return pg_session_call(&h->session, &call, NULL, e);
 }
 
-static int take_row(void *ctx, bool is_patient, uint64_t *applied_index,
-		    struct err *e)
+static int take_task_row(void *ctx, bool is_patient, uint64_t *applied_index,
+			 struct err *e)
 {
 	struct apply_handle *h = ctx;
 	char task[16], epoch[24];
@@ -225,7 +225,7 @@ static int take_row(void *ctx, bool is_patient, uint64_t *applied_index,
 int pg_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
 		       struct err *e)
 {
-	static const struct fence_dialect dialect = {take_row, end_older};
+	static const struct fence_dialect dialect = {take_task_row, end_older};
 
 	int error = fence_take(&dialect, h, applied_index, e);
 	return error ? error

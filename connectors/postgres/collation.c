@@ -5,7 +5,7 @@
 #include "connectors/fold.h"
 
 /* It compares what lower() gives. */
-static int make(struct session *s, const char *collation, struct err *e)
+static int make_fold(struct session *s, const char *collation, struct err *e)
 {
 	static const char query[] =
 		"select n, lower(chr(n)) from generate_series(1, case "
@@ -34,7 +34,7 @@ int pg_collation_read(struct session *s, const struct connector_table *t,
 	for (size_t i = 0; i < t->table->n_fields && !error; i++) {
 		const char *collation = t->table->fields[i]->collation;
 		if (collation[0] && !fold_find(collation))
-			error = make(s, collation, e);
+			error = make_fold(s, collation, e);
 	}
 	return error;
 }

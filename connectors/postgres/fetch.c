@@ -16,7 +16,7 @@ enum { FETCH_SNAPSHOT, FETCH_IS_ROW, FETCH_FIELDS };
 /* -- statements ------------------------------------------------------------ */
 /* Names are those of the table, r: a name alone may also be that of a column of
  * the answer. */
-static void add_keys(const struct fetch *f, struct sql *sql)
+static void add_key_columns(const struct fetch *f, struct sql *sql)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	size_t n = 0;
@@ -80,14 +80,14 @@ static void add_order(const struct fetch *f, int n_keys, struct sql *sql)
 
 	if (n_keys) {
 		sql_add(sql, "%s (", begin);
-		add_keys(f, sql);
+		add_key_columns(f, sql);
 		sql_add(sql, ") > (");
 		for (int i = 0; i < n_keys; i++)
 			sql_add(sql, "%s$%d", i ? ", " : "", i + 1);
 		sql_add(sql, ")");
 	}
 	sql_add(sql, " order by ");
-	add_keys(f, sql);
+	add_key_columns(f, sql);
 }
 
 static void add_behind(const struct fetch *f, int n_keys, uint32_t limit,
@@ -105,7 +105,7 @@ static int these_sql(const struct fetch *f, bool wants_writer, struct sql *sql)
 
 	add_select(f, wants_writer, sql);
 	sql_add(sql, " where (");
-	add_keys(f, sql);
+	add_key_columns(f, sql);
 	sql_add(sql, ") in (select ");
 	for (size_t i = 0; i < t->n_fields; i++) {
 		if (!t->fields[i]->is_key)
@@ -163,8 +163,9 @@ static int call_in_path(struct session *s, const struct session_call *call,
 	return undone;
 }
 
-static int run(const struct fetch *f, struct session *s,
-	       const struct session_call *call, PGresult **out, struct err *e)
+static int run_fetch(const struct fetch *f, struct session *s,
+		     const struct session_call *call, PGresult **out,
+		     struct err *e)
 {
 	int error = needs_path(f) ? call_in_path(s, call, out, e)
 				  : pg_session_call(s, call, out, e);
@@ -246,8 +247,8 @@ static void put_element(struct value_buf *out, const struct value_buf *text)
 	value_buf_put(out, "\"", 1);
 }
 
-static int add_key(struct bytes key, int n_columns, struct value_buf *arrays,
-		   struct err *e)
+static int add_key_to_arrays(struct bytes key, int n_columns,
+			     struct value_buf *arrays, struct err *e)
 {
 	struct value values[FETCH_KEYS_MAX];
 	struct value_buf text = {0};
@@ -279,7 +280,8 @@ int pg_fetch_key_arrays(const struct fetch_keys *keys, size_t n_columns,
 		return err_set(e, ERR_INVALID, "a key of more than %d columns",
 			       FETCH_KEYS_MAX);
 	for (size_t i = 0; i < keys->n && !error; i++)
-		error = add_key(keys->list[i], (int)n_columns, arrays, e);
+		error = add_key_to_arrays(keys->list[i], (int)n_columns, arrays,
+					  e);
 	for (size_t i = 0; i < n_columns; i++) {
 		if (!error) {
 			value_buf_put(&arrays[i], "}", 1);
@@ -309,7 +311,7 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	add_fields(f, &sql);
 	add_behind(f, call.n, from->limit, &sql);
 	call.sql = sql.text;
-	error = run(f, s, &call, &r, e);
+	error = run_fetch(f, s, &call, &r, e);
 	sql_free(&sql);
 	if (error)
 		return error;
@@ -322,7 +324,7 @@ int pg_fetch_behind(const struct fetch *f, struct session *s,
 	add_behind(f, call.n, from->limit, &sql);
 	sql_add(&sql, ") t on true");
 	call.sql = sql.text;
-	error = run(f, s, &call, out, e);
+	error = run_fetch(f, s, &call, out, e);
 	sql_free(&sql);
 	return error;
 }
@@ -341,12 +343,12 @@ int pg_fetch_these(const struct fetch *f, struct session *s,
 	call.sql = sql.text;
 	take_params(&texts, &call);
 	if (!error)
-		error = run(f, s, &call, out, e);
+		error = run_fetch(f, s, &call, out, e);
 	sql_free(&sql);
 	return error;
 }
 
-static struct bytes text_at(const PGresult *r, int row, int place)
+static struct bytes bytes_at(const PGresult *r, int row, int place)
 {
 	return (struct bytes){(const uint8_t *)PQgetvalue(r, row, place),
 			      (size_t)PQgetlength(r, row, place)};
@@ -362,8 +364,9 @@ static int wrong_field(const struct fetch *f, size_t field, struct err *e)
 }
 
 /* The values of its key from a row of nothing else. */
-static int take_key(const struct fetch *f, const PGresult *r,
-		    struct arena *arena, struct value_buf *out, struct err *e)
+static int take_bound_key(const struct fetch *f, const PGresult *r,
+			  struct arena *arena, struct value_buf *out,
+			  struct err *e)
 {
 	const Synod__Definition__Table *t = f->table->table;
 	int at = 0;
@@ -373,7 +376,7 @@ static int take_key(const struct fetch *f, const PGresult *r,
 		if (!t->fields[i]->is_key)
 			continue;
 		const struct types_from as = {f->table, i, arena};
-		if (pg_types_read(&as, text_at(r, 0, at++), &v, e))
+		if (pg_types_read(&as, bytes_at(r, 0, at++), &v, e))
 			return wrong_field(f, i, e);
 		value_write(out, &v);
 	}
@@ -392,17 +395,17 @@ int pg_fetch_bound(const struct fetch *f, struct session *s,
 	if (error)
 		return error;
 	sql_add(&sql, "select ");
-	add_keys(f, &sql);
+	add_key_columns(f, &sql);
 	sql_add(&sql, " from ");
 	pg_schema_rows(f->schema, &sql);
 	sql_add(&sql, " as r");
 	add_order(f, call.n, &sql);
 	sql_add(&sql, " offset %u limit 1", from->limit - 1);
 	call.sql = sql.text;
-	error = run(f, s, &call, &r, e);
+	error = run_fetch(f, s, &call, &r, e);
 	sql_free(&sql);
 	if (!error && PQntuples(r) > 0)
-		error = take_key(f, r, from->arena, out, e);
+		error = take_bound_key(f, r, from->arena, out, e);
 	PQclear(r);
 	return error;
 }
@@ -440,7 +443,7 @@ void pg_fetch_row(const struct fetch *f, const struct fetch_row *from,
 		if (PQgetisnull(from->rows, from->row, place))
 			continue;
 		const struct types_from as = {f->table, i, from->arena};
-		pg_types_take(&as, text_at(from->rows, from->row, place),
+		pg_types_take(&as, bytes_at(from->rows, from->row, place),
 			      &out[i]);
 	}
 	*values = out;

@@ -56,7 +56,7 @@ static enum reference_action action_of(char letter)
 	}
 }
 
-static const char *path_of(const PGresult *r, int row, int column,
+static const char *path_at(const PGresult *r, int row, int column,
 			   struct arena *arena)
 {
 	return pg_sql_path(arena, PQgetvalue(r, row, column),
@@ -75,8 +75,9 @@ static const char *add_index(const PGresult *r, int row,
 	return sql_finish(&sql, arena);
 }
 
-static const char *replace(const PGresult *r, int row,
-			   const struct reference *of, struct arena *arena)
+static const char *replace_key_sql(const PGresult *r, int row,
+				   const struct reference *of,
+				   struct arena *arena)
 {
 	struct sql sql = {0};
 
@@ -93,15 +94,15 @@ static const char *replace(const PGresult *r, int row,
 }
 
 /* The rows of one key; behind them. */
-static int take_key(const struct foreign_spec *p, const PGresult *r, int row,
-		    struct references *out)
+static int take_foreign_key(const struct foreign_spec *p, const PGresult *r,
+			    int row, struct references *out)
 {
 	struct reference *k = references_add(out);
 	struct arena *arena = out->arena;
 	int next = row;
 
-	k->child_name = path_of(r, row, 1, arena);
-	k->parent_name = path_of(r, row, 3, arena);
+	k->child_name = path_at(r, row, 1, arena);
+	k->parent_name = path_at(r, row, 3, arena);
 	k->child = references_table(p->tables, p->n, k->child_name);
 	k->parent = references_table(p->tables, p->n, k->parent_name);
 	k->name = arena_strdup(arena, PQgetvalue(r, row, 5));
@@ -121,7 +122,7 @@ static int take_key(const struct foreign_spec *p, const PGresult *r, int row,
 	}
 	if (PQgetvalue(r, row, 11)[0] != 't')
 		k->add_index = add_index(r, row, k, arena);
-	k->replace = replace(r, row, k, arena);
+	k->replace = replace_key_sql(r, row, k, arena);
 	return next;
 }
 
@@ -142,7 +143,7 @@ int pg_foreign_read(const struct foreign_spec *p, uint32_t oid,
 		return error;
 	for (int i = 0; i < PQntuples(r);) {
 		size_t n = out->n;
-		i = take_key(p, r, i, out);
+		i = take_foreign_key(p, r, i, out);
 		/* Of other tables of ours they come with these. */
 		const struct reference *k = &out->list[n];
 		if (k->child && k->child->side->table[0] &&

@@ -35,7 +35,8 @@ static bool is_true(const PGresult *r, int row, int column)
 }
 
 /* The place in our key, from 1; 0: it is no part of it. */
-static size_t place_of(const struct connector_table *planned, const char *name)
+static size_t place_in_key(const struct connector_table *planned,
+			   const char *name)
 {
 	size_t place = 0;
 
@@ -72,8 +73,8 @@ static int read_reference(const PGresult *r, int row,
 	for (; end < PQntuples(r) &&
 	       strcmp(PQgetvalue(r, end, COLUMN_ID), id) == 0;
 	     end++) {
-		size_t place =
-			place_of(planned, PQgetvalue(r, end, COLUMN_THEIRS));
+		size_t place = place_in_key(planned,
+					    PQgetvalue(r, end, COLUMN_THEIRS));
 		is_ours &= place > 0;
 		out->can_see &= is_true(r, end, COLUMN_SEE);
 		out->may_update &= is_true(r, end, COLUMN_UPDATE);
@@ -87,7 +88,7 @@ static int read_reference(const PGresult *r, int row,
 	return end - row;
 }
 
-static void read_key(const struct heir_place *p, struct heir_table *out)
+static void name_key(const struct heir_place *p, struct heir_table *out)
 {
 	size_t n = p->planned->table->n_fields;
 
@@ -111,7 +112,7 @@ int pg_heir_read(struct session *s, const struct heir_place *p,
 
 	*out = (struct heir_table){.has_rules = t->has_rules,
 				   .is_kept = p->planned->table->keeps_deleted};
-	read_key(p, out);
+	name_key(p, out);
 	out->table = pg_sql_print(arena, "{%s.%s}", t->schema, t->name);
 	if (!t->is_referenced)
 		return 0;
@@ -156,7 +157,7 @@ static bool is_in_key(const struct heir_table *t, const char *column)
 }
 
 /* A row that refers to itself is changed once in a statement. */
-static void rename_row(const struct heir_table *t, struct sql *out)
+static void give_new_key(const struct heir_table *t, struct sql *out)
 {
 	sql_add(out, ", u as (update %s set ", t->table);
 	for (size_t i = 0; i < t->n_key; i++)
@@ -179,9 +180,9 @@ static void rename_row(const struct heir_table *t, struct sql *out)
 	sql_add(out, " returning 1)");
 }
 
-static void take_over(const struct heir_table *t,
-		      const struct heir_reference *r, bool is_rename,
-		      struct sql *out)
+static void move_referrers(const struct heir_table *t,
+			   const struct heir_reference *r, bool is_rename,
+			   struct sql *out)
 {
 	sql_add(out, "update %s set ", r->table);
 	for (size_t i = 0; i < r->n; i++)
@@ -261,12 +262,12 @@ void pg_heir_sql(const struct heir_table *t, bool is_rename, struct sql *out)
 	match_key(t, 0, out);
 	sql_add(out, ")");
 	if (is_rename)
-		rename_row(t, out);
+		give_new_key(t, out);
 	for (size_t i = 0; i < t->n; i++) {
 		if (!t->list[i].may_update)
 			continue;
 		sql_add(out, ", c%zu as (", i);
-		take_over(t, &t->list[i], is_rename, out);
+		move_referrers(t, &t->list[i], is_rename, out);
 		sql_add(out, ")");
 	}
 	if (t->is_kept) {

@@ -3,7 +3,7 @@
 #include "connectors/fold.h"
 #include "connectors/where.h"
 
-static void drop_chunk(struct load *l)
+static void drop_load_chunk(struct load *l)
 {
 	PQclear(l->rows);
 	l->rows = NULL;
@@ -12,7 +12,7 @@ static void drop_chunk(struct load *l)
 
 void pg_load_drop(struct load *l)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	l->again.len = l->end.len = 0;
 	l->n_again = 0;
 }
@@ -26,7 +26,7 @@ void pg_load_init(struct load *l)
 
 void pg_load_free(struct load *l)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	history_free(&l->history);
 	arena_free(&l->arena);
 	value_buf_free(&l->key);
@@ -39,7 +39,7 @@ int pg_load_start(struct load *l, struct session *s, struct err *e)
 	pg_load_drop(l);
 	l->fetch = (struct fetch){0};
 	l->is_apart = false;
-	l->kept_xmin = 0;
+	l->retained_xmin = 0;
 	int error = pg_session_number(
 		s, "select pg_snapshot_xmax(pg_current_snapshot())",
 		&l->newest_xid, e);
@@ -62,8 +62,8 @@ void pg_load_choose(struct load *l, const struct connector_table *t,
 }
 
 /* -- reading --------------------------------------------------------------- */
-static int read_behind(struct load *l, struct session *s,
-		       const struct position_table *at, struct err *e)
+static int read_next_chunk(struct load *l, struct session *s,
+			   const struct position_table *at, struct err *e)
 {
 	const struct fetch_from from = {.key = {at->key, at->key_len},
 					.limit = l->limit,
@@ -88,21 +88,21 @@ static int read_again(struct load *l, struct session *s, struct err *e)
 int pg_load_read(struct load *l, struct session *s,
 		 const struct position_table *at, struct err *e)
 {
-	drop_chunk(l);
+	drop_load_chunk(l);
 	arena_clear(&l->arena);
 	l->read_at_ms = wait_now_ms();
-	int n = l->n_again ? read_again(l, s, e) : read_behind(l, s, at, e);
+	int n = l->n_again ? read_again(l, s, e) : read_next_chunk(l, s, at, e);
 	if (!n)
 		n = pg_fetch_judge(l->rows, s, &l->history, &l->point, e);
 	if (l->point.snapshot.xmax > l->newest_xid)
 		l->newest_xid = l->point.snapshot.xmax;
 	if (n <= 0) {
-		drop_chunk(l);
+		drop_load_chunk(l);
 		return n;
 	}
 	uint64_t xmin = l->point.snapshot.xmin;
-	if (l->is_apart && l->kept_xmin < xmin)
-		xmin = l->kept_xmin;
+	if (l->is_apart && l->retained_xmin < xmin)
+		xmin = l->retained_xmin;
 	history_prune(&l->history, xmin);
 	l->next_row = l->n_keyless = 0;
 	if (l->n_again) {
@@ -159,8 +159,8 @@ static void give_row(struct load *l, struct change_writer *w,
 }
 
 /* 1: given or left out; 0: no room. */
-static int give_next(struct load *l, const struct load_room *room,
-		     struct err *e)
+static int give_chunk_row(struct load *l, const struct load_room *room,
+			  struct err *e)
 {
 	uint32_t n = (uint32_t)l->fetch.table->table->n_fields;
 	const struct fetch_row from = {l->rows, l->next_row, &l->arena};
@@ -188,14 +188,14 @@ static int give_next(struct load *l, const struct load_room *room,
 	return 1;
 }
 
-static struct bytes span(const struct value_buf *b)
+static struct bytes bytes_in(const struct value_buf *b)
 {
 	return (struct bytes){b->data, b->len};
 }
 
 /* Who goes on from `at` reads all that is not given yet. Where it stays, n_told
  * makes it another position. */
-static void move(struct load *l, struct position_table *at)
+static void move_position(struct load *l, struct position_table *at)
 {
 	bool is_over = l->next_row == pg_fetch_count(l->rows);
 
@@ -204,7 +204,7 @@ static void move(struct load *l, struct position_table *at)
 		return;
 	}
 	if (l->n_again == 0 && l->end.len == 0) {
-		position_reach(at, span(&l->key));
+		position_reach(at, bytes_in(&l->key));
 		return;
 	}
 	if (l->end.len == 0 && is_over)
@@ -213,7 +213,7 @@ static void move(struct load *l, struct position_table *at)
 		at->n_told++;
 		return;
 	}
-	position_reach(at, span(&l->end));
+	position_reach(at, bytes_in(&l->end));
 	l->end.len = 0;
 }
 
@@ -225,7 +225,7 @@ int pg_load_give(struct load *l, const struct load_room *room,
 
 	change_begin(room->w, TXN_LOAD, connector_wall_us());
 	while (l->next_row < n_rows && result > 0)
-		result = give_next(l, room, e);
+		result = give_chunk_row(l, room, e);
 	if (result < 0) {
 		change_abort(room->w);
 		return result;
@@ -235,7 +235,7 @@ int pg_load_give(struct load *l, const struct load_room *room,
 		return load_refuse_keyless(l->fetch.table,
 					   (uint64_t)l->n_keyless, e);
 	if (l->next_row > first || l->end.len)
-		move(l, at);
+		move_position(l, at);
 	if (l->next_row < n_rows)
 		return 0;
 	if (l->is_last && l->n_again == 0 && !l->is_apart) {
@@ -243,6 +243,6 @@ int pg_load_give(struct load *l, const struct load_room *room,
 		position_reach(at, (struct bytes){0});
 		l->fetch = (struct fetch){0};
 	}
-	drop_chunk(l);
+	drop_load_chunk(l);
 	return 0;
 }

@@ -27,7 +27,7 @@ struct load {
 	/* Rows are read beside what spans bring: the position does not go by
 	 * them. A snapshot from this transaction on is still judged by. */
 	bool is_apart;
-	uint64_t kept_xmin;
+	uint64_t retained_xmin;
 	struct fetch_point point;
 	int64_t read_at_ms; /* or the last try */
 	uint32_t limit;

@@ -29,8 +29,8 @@ static void put_keys(struct sql *s, const struct connector_table *t,
 	}
 }
 
-static void put_end(struct sql *s, const struct apply_target *t,
-		    const char *order)
+static void put_outer_key(struct sql *s, const struct apply_target *t,
+			  const char *order)
 {
 	sql_add(s, ", (select row(");
 	put_keys(s, t->table, "");
@@ -42,7 +42,7 @@ static void put_end(struct sql *s, const struct apply_target *t,
 	sql_add(s, " limit 1)");
 }
 
-static uint64_t digest_of(const PGresult *r, int column)
+static uint64_t digest_of_cell(const PGresult *r, int column)
 {
 	if (PQgetisnull(r, 0, column))
 		return 0;
@@ -82,8 +82,8 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 			"pg_partition_tree($1::regclass), "
 			"pg_relation_filenode(relid) f where f <> relid)");
 	sql_add(&sql, ")");
-	put_end(&sql, t, "");
-	put_end(&sql, t, " desc");
+	put_outer_key(&sql, t, "");
+	put_outer_key(&sql, t, " desc");
 	put_touch(&sql, t);
 	int error =
 		pg_session_query_with(&h->session, sql.text, name.text, &r, e);
@@ -91,8 +91,8 @@ int pg_apply_look(struct apply_handle *h, size_t table, struct apply_sight *out,
 	sql_free(&name);
 	if (error)
 		return error;
-	*out = (struct apply_sight){digest_of(r, 0), digest_of(r, 1),
-				    digest_of(r, 2), digest_of(r, 3)};
+	*out = (struct apply_sight){digest_of_cell(r, 0), digest_of_cell(r, 1),
+				    digest_of_cell(r, 2), digest_of_cell(r, 3)};
 	PQclear(r);
 	return 0;
 }

@@ -63,8 +63,8 @@ struct found {
 	struct numbers own;
 };
 
-static void take(const PGresult *r, int i, const struct pg_numbers_place *at,
-		 struct found *out)
+static void take_sequence(const PGresult *r, int i,
+			  const struct pg_numbers_place *at, struct found *out)
 {
 	enum { INT8 = 20, INT2 = 21 };
 	long type = strtol(PQgetvalue(r, i, 2), NULL, 10);
@@ -113,8 +113,8 @@ static int look_ahead(struct session *s, const struct found *f, uint64_t next,
 
 /* By taking them: setval could set it back behind what the application takes
  * meanwhile. 1: it is done; 0: we may not, or they are too many. */
-static int pass(struct session *s, const struct found *f, uint64_t n_numbers,
-		struct err *e)
+static int pass_numbers(struct session *s, const struct found *f,
+			uint64_t n_numbers, struct err *e)
 {
 	const uint64_t n = n_numbers / f->by + 1;
 	struct sql sql = {0};
@@ -158,8 +158,8 @@ static int find_range(struct session *s, const struct found *f, uint64_t *out,
 /* It may be run at any time, and again: the sequence goes on behind what it
  * gave, and behind the rows that are there. START is for TRUNCATE ... RESTART
  * IDENTITY. */
-static const char *repair(const struct found *f, uint64_t from,
-			  const struct pg_numbers *out)
+static const char *repair_sequence(const struct found *f, uint64_t from,
+				   const struct pg_numbers *out)
 {
 	uint64_t to = from + f->own.block - 1;
 	struct sql sql;
@@ -182,8 +182,8 @@ static const char *repair(const struct found *f, uint64_t from,
 	return sql_finish(&sql, out->arena);
 }
 
-static int judge(struct session *s, const struct found *f,
-		 struct pg_numbers *out, struct err *e)
+static int judge_sequence(struct session *s, const struct found *f,
+			  struct pg_numbers *out, struct err *e)
 {
 	struct pg_number *to = &out->list[out->n];
 	uint64_t next = 0, from = 0;
@@ -197,7 +197,7 @@ static int judge(struct session *s, const struct found *f,
 		error = look_ahead(s, f, next, &taken, e);
 		if (error || !taken)
 			return error;
-		error = out->may_pass ? pass(s, f, taken - next, e) : 0;
+		error = out->may_pass ? pass_numbers(s, f, taken - next, e) : 0;
 		if (error)
 			return error < 0 ? error : 0;
 	}
@@ -208,7 +208,7 @@ static int judge(struct session *s, const struct found *f,
 	if (error)
 		return error;
 	to->text = from ? NUMBERS_TEXT : NUMBERS_FULL_TEXT;
-	to->repair = from ? repair(f, from, out) : NULL;
+	to->repair = from ? repair_sequence(f, from, out) : NULL;
 	return 0;
 }
 
@@ -234,9 +234,9 @@ int pg_numbers_read(struct session *s, const struct pg_numbers_place *places,
 	for (int i = 0; i < rows && !error; i++) {
 		size_t at = strtoul(PQgetvalue(r, i, 0), NULL, 10) - 1;
 		struct found f;
-		take(r, i, &places[at], &f);
+		take_sequence(r, i, &places[at], &f);
 		out->list[out->n].place = at;
-		error = judge(s, &f, out, e);
+		error = judge_sequence(s, &f, out, e);
 	}
 	PQclear(r);
 	return error;

@@ -66,7 +66,8 @@ static int copy_ca(struct options *o, const struct option_source *s,
 /* A slot's name may hold lower-case letters, digits and underscores only, and
  * PostgreSQL cuts it. A name that does not survive this gets a digest of
  * itself: two connections must never share a slot. */
-static void name_of(char *dst, const char *cluster, const char *connection)
+static void make_own_name(char *dst, const char *cluster,
+			  const char *connection)
 {
 	char whole[OPTIONS_NAME_MAX * 3];
 	enum { DIGEST_LEN = 9 };
@@ -94,9 +95,9 @@ static void choose_names(struct options *o, const struct connector_target *t)
 	snprintf(o->cluster, sizeof o->cluster, "%.*s", OPTIONS_CLUSTER_DIGITS,
 		 t->cluster ? t->cluster : "");
 	if (!o->slot[0])
-		name_of(o->slot, o->cluster, t->connection->name);
+		make_own_name(o->slot, o->cluster, t->connection->name);
 	if (!o->publication[0]) {
-		name_of(o->publication, o->cluster, t->connection->name);
+		make_own_name(o->publication, o->cluster, t->connection->name);
 		o->is_own_publication = true;
 	}
 }

@@ -123,7 +123,7 @@ static void take_tuple(struct cursor *c, struct pgoutput_tuple *out)
 	out->data = (struct bytes){start, (size_t)(c->at - start)};
 }
 
-static void take_column(struct cursor *c, struct pgoutput_column *out)
+static void take_relation_column(struct cursor *c, struct pgoutput_column *out)
 {
 	uint8_t flags = take_u8(c);
 
@@ -150,7 +150,7 @@ static void take_relation(struct cursor *c, struct pgoutput_message *m)
 		c->is_bad = true;
 	const uint8_t *start = c->at;
 	for (uint16_t i = 0; i < m->n_columns && !c->is_bad; i++)
-		take_column(c, &column);
+		take_relation_column(c, &column);
 	m->columns = (struct bytes){start, (size_t)(c->at - start)};
 }
 
@@ -171,7 +171,7 @@ static bool take_old(struct cursor *c, struct pgoutput_message *m)
 	return true;
 }
 
-static void take_truncate(struct cursor *c, struct pgoutput_message *m)
+static void take_truncate_body(struct cursor *c, struct pgoutput_message *m)
 {
 	m->n_relations = take_u32(c);
 	if (take_u8(c) > 3) /* cascade, restart identity */
@@ -219,7 +219,7 @@ static void take_body(struct cursor *c, struct pgoutput_message *m)
 		c->is_bad |= !take_old(c, m);
 		break;
 	case PGOUTPUT_TRUNCATE:
-		take_truncate(c, m);
+		take_truncate_body(c, m);
 		break;
 	case PGOUTPUT_ORIGIN:
 	case PGOUTPUT_TYPE:
@@ -245,7 +245,7 @@ int pgoutput_decode(struct bytes b, struct pgoutput_message *out)
 }
 
 /* -- walking what was checked ---------------------------------------------- */
-static void step(struct bytes *at, const struct cursor *c)
+static void step_behind(struct bytes *at, const struct cursor *c)
 {
 	CHECK(!c->is_bad);
 	*at = (struct bytes){c->at, (size_t)(c->end - c->at)};
@@ -258,7 +258,7 @@ bool pgoutput_next_value(struct bytes *at, struct pgoutput_value *out)
 	if (at->len == 0)
 		return false;
 	take_value(&c, out);
-	step(at, &c);
+	step_behind(at, &c);
 	return true;
 }
 
@@ -268,8 +268,8 @@ bool pgoutput_next_column(struct bytes *at, struct pgoutput_column *out)
 
 	if (at->len == 0)
 		return false;
-	take_column(&c, out);
-	step(at, &c);
+	take_relation_column(&c, out);
+	step_behind(at, &c);
 	return true;
 }
 
@@ -280,6 +280,6 @@ bool pgoutput_next_relation(struct bytes *at, uint32_t *out)
 	if (at->len == 0)
 		return false;
 	*out = take_u32(&c);
-	step(at, &c);
+	step_behind(at, &c);
 	return true;
 }

@@ -5,7 +5,7 @@
 /* 6 tells the partitions of tables, too. */
 enum { POSITION_VERSION = 5, POSITION_LEAVES = 6 };
 
-static int read_table(struct value_reader *r, struct position *p)
+static int read_position_table(struct value_reader *r, struct position *p)
 {
 	uint64_t id = value_read_varint(r);
 	uint64_t state = value_read_varint(r);
@@ -47,7 +47,7 @@ static int read_table(struct value_reader *r, struct position *p)
 	return 0;
 }
 
-static int read_body(struct value_reader *r, struct position *p)
+static int read_position_body(struct value_reader *r, struct position *p)
 {
 	p->system_id = value_read_varint(r);
 	p->timeline = (uint32_t)value_read_varint(r);
@@ -62,7 +62,7 @@ static int read_body(struct value_reader *r, struct position *p)
 	if (r->is_bad || n > LIMIT_TABLES)
 		return ERR_CORRUPT;
 	for (uint64_t i = 0; i < n; i++)
-		if (read_table(r, p))
+		if (read_position_table(r, p))
 			return ERR_CORRUPT;
 	return r->at == r->end ? 0 : ERR_CORRUPT;
 }
@@ -77,7 +77,7 @@ int pg_position_read(struct position *out, struct bytes b, struct err *e)
 		return err_set(e, ERR_FORMAT,
 			       "the position has a version that is not known");
 	p.has_leaves = version == POSITION_LEAVES;
-	if (read_body(&r, &p)) {
+	if (read_position_body(&r, &p)) {
 		pg_position_free(&p);
 		return err_set(e, ERR_CORRUPT, "the position is damaged");
 	}

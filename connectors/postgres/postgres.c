@@ -85,8 +85,8 @@ static const char *postgres_account(const struct connector_target *t,
 	return text;
 }
 
-static int describe_ties(struct session *s, uint32_t table,
-			 struct connector_schema *out, struct err *e)
+static int read_ties(struct session *s, uint32_t table,
+		     struct connector_schema *out, struct err *e)
 {
 	PGresult *r;
 
@@ -104,8 +104,8 @@ static int describe_ties(struct session *s, uint32_t table,
 	return 0;
 }
 
-static int describe(struct session *s, struct connector_look *l,
-		    struct arena *arena, struct err *e)
+static int describe_table(struct session *s, struct connector_look *l,
+			  struct arena *arena, struct err *e)
 {
 	struct connector_schema *out = &l->schema;
 	struct schema_table table;
@@ -139,7 +139,7 @@ static int describe(struct session *s, struct connector_look *l,
 	}
 	if (l->wants_keys)
 		error = pg_own_type_read(s, table.oid, arena, out, e);
-	return error ? error : describe_ties(s, table.oid, out, e);
+	return error ? error : read_ties(s, table.oid, out, e);
 }
 
 static int postgres_describe(const struct connector_target *t, const char *name,
@@ -152,7 +152,7 @@ static int postgres_describe(const struct connector_target *t, const char *name,
 	if (error)
 		return error;
 	struct connector_look look = {.name = name};
-	error = describe(&v.session, &look, arena, e);
+	error = describe_table(&v.session, &look, arena, e);
 	if (!error)
 		*out = look.schema;
 	return end_visit(&v, error);
@@ -169,7 +169,7 @@ static int postgres_describe_all(const struct connector_target *t,
 		return error;
 	for (size_t i = 0; i < n && !error; i++) {
 		struct err why = {0};
-		describe(&v.session, &looks[i], arena, &why);
+		describe_table(&v.session, &looks[i], arena, &why);
 		error = connector_looked(&looks[i], arena, &why);
 		if (error)
 			*e = why;

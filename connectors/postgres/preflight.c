@@ -115,16 +115,16 @@ static const char *make_key(const struct preflight *p,
 	return sql_finish(&s, p->findings->arena);
 }
 
-static const char *add_key(const struct preflight *p,
-			   const struct schema_table *t,
-			   const struct connector_table *planned)
+static const char *add_key_sql(const struct preflight *p,
+			       const struct schema_table *t,
+			       const struct connector_table *planned)
 {
 	return make_key(p, t, planned, NULL);
 }
 
-static const char *alter(const struct preflight *p,
-			 const struct schema_table *t, const char *what,
-			 const char *column)
+static const char *alter_table_sql(const struct preflight *p,
+				   const struct schema_table *t,
+				   const char *what, const char *column)
 {
 	struct sql s = {0};
 
@@ -135,8 +135,8 @@ static const char *alter(const struct preflight *p,
 	return sql_finish(&s, p->findings->arena);
 }
 
-static const char *grant(const struct preflight *p,
-			 const struct schema_table *t, const char *what)
+static const char *grant_sql(const struct preflight *p,
+			     const struct schema_table *t, const char *what)
 {
 	return pg_sql_print(p->findings->arena,
 			    "GRANT USAGE ON SCHEMA {%s} TO {%s}; GRANT %s ON "
@@ -164,7 +164,7 @@ static void check_zone(const struct preflight *p, const struct schema_table *t,
 		       "moments: they are those of UTC, and the time zone of "
 		       "the database is %s",
 		       c->name, p->zone);
-	connector_find_mark(p->findings, FINDING_CHOICE);
+	connector_find_label(p->findings, FINDING_CHOICE);
 }
 
 /* Each field's column: is it there, of the type, and what it should not be. */
@@ -175,9 +175,9 @@ static bool needs_whole_rows(const struct connector_table *planned)
 		comparison_parts(planned->table));
 }
 
-static void check_columns(const struct preflight *p,
-			  const struct schema_table *t,
-			  const struct connector_table *planned)
+static void check_synced_columns(const struct preflight *p,
+				 const struct schema_table *t,
+				 const struct connector_table *planned)
 {
 	const Synod__Definition__Side *side = planned->side;
 	bool has_extended = false;
@@ -195,13 +195,14 @@ static void check_columns(const struct preflight *p,
 		has_extended |= c->is_extended;
 		if (!c->is_generated)
 			continue;
-		connector_find(p->findings, true, t->path,
-			       alter(p, t, "DROP EXPRESSION", c->name),
-			       "column %s is generated: the server neither "
-			       "tells nor takes its values; leave it out, or "
-			       "make it a plain one",
-			       c->name);
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find(
+			p->findings, true, t->path,
+			alter_table_sql(p, t, "DROP EXPRESSION", c->name),
+			"column %s is generated: the server neither "
+			"tells nor takes its values; leave it out, or "
+			"make it a plain one",
+			c->name);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	if (has_extended && needs_whole_rows(planned) && t->identity != 'f')
 		connector_find(p->findings, true, t->path, alter_identity(p, t),
@@ -286,11 +287,11 @@ static void check_source(const struct preflight *p,
 
 	if (!t->is_logged)
 		connector_find(f, true, t->path,
-			       alter(p, t, "SET LOGGED", NULL),
+			       alter_table_sql(p, t, "SET LOGGED", NULL),
 			       "an unlogged or temporary table is not in the "
 			       "stream");
 	if (t->identity != 'f' && !t->identity_has_key && !t->has_key)
-		connector_find(f, true, t->path, add_key(p, t, planned),
+		connector_find(f, true, t->path, add_key_sql(p, t, planned),
 			       "no primary key: once the table is published, "
 			       "every UPDATE and DELETE of it would fail");
 	else if (t->identity == 'n' || !t->identity_has_key)
@@ -300,13 +301,14 @@ static void check_source(const struct preflight *p,
 			       "DELETE would fail");
 	/* Who writes it, too, is asked for both at once. */
 	if (!t->can_select && !planned->side->is_target)
-		connector_find(f, true, t->path, grant(p, t, "SELECT"),
+		connector_find(f, true, t->path, grant_sql(p, t, "SELECT"),
 			       "role %s may not read it", p->options->user);
 }
 
 /* ON CONFLICT needs an index on exactly our key, checked at once. */
-static void check_key(const struct preflight *p, const struct schema_table *t,
-		      const struct connector_table *planned)
+static void check_primary_key(const struct preflight *p,
+			      const struct schema_table *t,
+			      const struct connector_table *planned)
 {
 	struct connector_findings *f = p->findings;
 	bool has_any = false, was_said;
@@ -315,7 +317,7 @@ static void check_key(const struct preflight *p, const struct schema_table *t,
 		has_any |= t->columns[i].is_key;
 	was_said = planned->side->is_source && !t->identity_has_key;
 	if (!has_any && !was_said)
-		connector_find(f, true, t->path, add_key(p, t, planned),
+		connector_find(f, true, t->path, add_key_sql(p, t, planned),
 			       "no primary key: rows cannot be told apart");
 	else if (has_any && !t->has_key)
 		connector_find(
@@ -341,12 +343,13 @@ static void check_target(const struct preflight *p,
 	struct connector_findings *f = p->findings;
 
 	if (t->key == SCHEMA_KEY_OWN)
-		check_key(p, t, planned);
+		check_primary_key(p, t, planned);
 	if (!t->can_select || !t->can_insert || !t->can_update ||
 	    !t->can_delete)
-		connector_find(f, true, t->path,
-			       grant(p, t, "SELECT, INSERT, UPDATE, DELETE"),
-			       "role %s may not write it", p->options->user);
+		connector_find(
+			f, true, t->path,
+			grant_sql(p, t, "SELECT, INSERT, UPDATE, DELETE"),
+			"role %s may not write it", p->options->user);
 }
 
 /* Two sides that write one key in two spellings swap their rows. */
@@ -430,8 +433,9 @@ static int promise_identity(const struct preflight *p, struct schema_table *t,
 	return 0;
 }
 
-static int check_table(const struct preflight *p, size_t i,
-		       struct schema_table *t, bool *is_there, struct err *e)
+static int check_planned_table(const struct preflight *p, size_t i,
+			       struct schema_table *t, bool *is_there,
+			       struct err *e)
 {
 	const struct connector_table *planned = &p->tables[i];
 	struct err why = {0};
@@ -451,7 +455,7 @@ static int check_table(const struct preflight *p, size_t i,
 		error = pg_key_check(p, t, planned, e);
 	if (error)
 		return error;
-	check_columns(p, t, planned);
+	check_synced_columns(p, t, planned);
 	if (planned->side->is_source) {
 		check_source(p, t, planned);
 		check_before(p, t, planned);
@@ -519,7 +523,7 @@ static int check_publication(const struct preflight *p,
 		       "role %s may not change that; a superuser has to "
 		       "publish the rest, behind all other repairs",
 		       p->options->publication, p->options->user);
-	connector_find_mark(p->findings, FINDING_LAST);
+	connector_find_label(p->findings, FINDING_LAST);
 	return error;
 }
 
@@ -543,7 +547,7 @@ int pg_preflight_check(const struct preflight *of, struct err *e)
 	for (size_t i = 0; i < p->n && !error; i++) {
 		struct schema_table t;
 		bool is_there;
-		error = check_table(p, i, &t, &is_there, e);
+		error = check_planned_table(p, i, &t, &is_there, e);
 		/* One that cannot be published yet has a repair of its own,
 		 * which comes first. */
 		if (!error && is_there && p->tables[i].side->is_source)

@@ -105,7 +105,7 @@ static int check_shadow(const struct preflight *p, const struct schema_table *t,
 			       "schema: an application that connects as this "
 			       "role writes there, and that is not synced",
 			       PQgetvalue(r, 0, 0), p->options->user);
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	PQclear(r);
 	return 0;
@@ -148,7 +148,7 @@ static struct watch_place place_of(const struct preflight *p,
 				    .arena = p->findings->arena};
 }
 
-/* What it writes comes with our mark: it is taken for ours and told to nobody.
+/* What it writes comes with our label: it is taken for ours and told to nobody.
  */
 static void tell_watcher(const struct preflight *p,
 			 const struct schema_table *t, const struct watcher *w)
@@ -174,7 +174,7 @@ static void tell_watcher(const struct preflight *p,
 			"arrive, and guard the table from the application as "
 			"before; leave it where this side is to refuse them",
 			w->name, text);
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	} else if (w->look.kind == TRIGGER_SYNCED)
 		connector_find(p->findings, false, t->path, NULL,
 			       "rule %s %s; give it WHERE (%s), and it passes "
@@ -194,8 +194,8 @@ static void tell_watcher(const struct preflight *p,
 			"else, leave it; if both, ask that where it does "
 			"the former",
 			what, w->name, text, head, WATCH_CONDITION);
-		connector_find_mark(p->findings,
-				    w->is_rule ? 0 : FINDING_CHOICE);
+		connector_find_label(p->findings,
+				     w->is_rule ? 0 : FINDING_CHOICE);
 	}
 }
 
@@ -211,7 +211,7 @@ int pg_preflight_numbers(const struct preflight *p,
 		connector_find(p->findings, false,
 			       places[found.list[i].place].path,
 			       found.list[i].repair, "%s", found.list[i].text);
-		connector_find_mark(p->findings, FINDING_NUMBERS);
+		connector_find_label(p->findings, FINDING_NUMBERS);
 	}
 	return error;
 }
@@ -226,7 +226,7 @@ bool pg_preflight_is_mapped(const struct connector_table *planned,
 }
 
 /* A trigger may fill it. */
-static int check_unmapped(const struct preflight *p, const struct watch *watch,
+static int check_unsynced(const struct preflight *p, const struct watch *watch,
 			  const struct watch_place *place, struct err *e)
 {
 	const struct schema_table *t = place->schema;
@@ -286,9 +286,10 @@ static void check_identity(const struct preflight *p,
 }
 
 /* -- rows that refer to rows ----------------------------------------------- */
-static int check_foreign(const struct preflight *p,
-			 const struct schema_table *t,
-			 const struct connector_table *planned, struct err *e)
+static int check_foreign_keys(const struct preflight *p,
+			      const struct schema_table *t,
+			      const struct connector_table *planned,
+			      struct err *e)
 {
 	struct references found = {.arena = p->findings->arena};
 	const struct foreign_spec spec = {.session = p->session,
@@ -318,7 +319,7 @@ int pg_preflight_catalog(const struct preflight *p,
 	if (!error)
 		error = check_inherited(p, t, e);
 	if (!error)
-		error = check_foreign(p, t, planned, e);
+		error = check_foreign_keys(p, t, planned, e);
 	if (error || !planned->side->is_target)
 		return error;
 	check_identity(p, t, planned);
@@ -328,5 +329,5 @@ int pg_preflight_catalog(const struct preflight *p,
 			tell_watcher(p, t, &watch.list[i]);
 	if (!error)
 		error = pg_preflight_rights(p, t, planned, e);
-	return error ? error : check_unmapped(p, &watch, &place, e);
+	return error ? error : check_unsynced(p, &watch, &place, e);
 }

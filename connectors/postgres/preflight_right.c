@@ -17,8 +17,8 @@ struct asking {
 };
 
 /* right: "INSERT"; on: "public.log"; who needs it. */
-static void tell(const struct asking *a, const char *right, const char *schema,
-		 const char *on)
+static void tell_lacking_right(const struct asking *a, const char *right,
+			       const char *schema, const char *on)
 {
 	const struct preflight *p = a->p;
 	const char *user = p->options->user;
@@ -63,13 +63,13 @@ static int check_sequences(struct asking *a, const char *oid,
 	for (int i = 0; !error && i < PQntuples(r); i++)
 		if (!planned ||
 		    !pg_preflight_is_mapped(planned, PQgetvalue(r, i, 2)))
-			tell(a, "USAGE", PQgetvalue(r, i, 0),
-			     PQgetvalue(r, i, 1));
+			tell_lacking_right(a, "USAGE", PQgetvalue(r, i, 0),
+					   PQgetvalue(r, i, 1));
 	PQclear(r);
 	return error;
 }
 
-static const char *copy(const struct asking *a, const struct token *t)
+static const char *copy_name(const struct asking *a, const struct token *t)
 {
 	bool is_quoted = t->len > 1 && t->at[0] == '"';
 	size_t len = is_quoted ? t->len - 2 : t->len;
@@ -83,7 +83,7 @@ static const char *copy(const struct asking *a, const struct token *t)
 /* Whoever writes there may also read: so it must be for WHERE, RETURNING and ON
  * CONFLICT. A name that is none of a table (a variable, a temporary one) needs
  * nothing. */
-static void take(void *ctx, const struct trigger_need *need)
+static void check_need(void *ctx, const struct trigger_need *need)
 {
 	static const char sql[] =
 		"select c.oid, quote_ident(n.nspname), format('%I.%I', "
@@ -110,12 +110,13 @@ static void take(void *ctx, const struct trigger_need *need)
 	const struct session_call call = {
 		sql,
 		4,
-		{need->right, copy(a, &need->name),
-		 need->schema.len ? copy(a, &need->schema) : "", a->t->schema}};
+		{need->right, copy_name(a, &need->name),
+		 need->schema.len ? copy_name(a, &need->schema) : "",
+		 a->t->schema}};
 	a->error = pg_session_call(a->p->session, &call, &r, a->e);
 	if (!a->error && PQntuples(r) && PQgetvalue(r, 0, 3)[0] != 't')
-		tell(a, PQgetvalue(r, 0, 4), PQgetvalue(r, 0, 1),
-		     PQgetvalue(r, 0, 2));
+		tell_lacking_right(a, PQgetvalue(r, 0, 4), PQgetvalue(r, 0, 1),
+				   PQgetvalue(r, 0, 2));
 	if (!a->error && PQntuples(r) && strcmp(need->right, "INSERT") == 0)
 		a->error = check_sequences(a, PQgetvalue(r, 0, 0), NULL);
 	PQclear(r);
@@ -144,7 +145,7 @@ int pg_preflight_rights(const struct preflight *p, const struct schema_table *t,
 		a.error = pg_session_call_cached(p->session, &call, &r, e);
 	for (int i = 0; !a.error && i < PQntuples(r); i++) {
 		a.trigger = PQgetvalue(r, i, 0);
-		trigger_needs(PQgetvalue(r, i, 1), take, &a);
+		trigger_needs(PQgetvalue(r, i, 1), check_need, &a);
 	}
 	PQclear(r);
 	return a.error;

@@ -195,7 +195,7 @@ static int check_orphans(const struct preflight *p, struct err *e)
 			       "it holds %s of WAL; drop it if that cluster is "
 			       "gone",
 			       PQgetvalue(r, i, 0), PQgetvalue(r, i, 1));
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	PQclear(r);
 	return 0;
@@ -227,7 +227,7 @@ static int check_synchronous(const struct preflight *p, struct err *e)
 			"synchronous_standby_names has a *: we count as a "
 			"standby, and commits of the application wait for us; "
 			"name your standbys");
-		connector_find_mark(p->findings, FINDING_CHOICE);
+		connector_find_label(p->findings, FINDING_CHOICE);
 	}
 	PQclear(r);
 	return 0;
@@ -287,7 +287,7 @@ int pg_preflight_zone(const struct preflight *p, const char **out,
 	const struct session_spec spec = {.options = p->options,
 					  .kind = SESSION_PLAIN,
 					  .name = "synod",
-					  .keeps_zone = true};
+					  .has_own_zone = true};
 	struct session s = {0};
 	PGresult *r;
 

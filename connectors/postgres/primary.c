@@ -48,7 +48,8 @@ static void try_host(struct choice *c, const struct session_spec *spec,
 	(void)snprintf(c->host, sizeof c->host, "%s", at->name);
 }
 
-static void choose(struct choice *c, struct session_spec spec, int64_t wait_ms)
+static void choose_host(struct choice *c, struct session_spec spec,
+			int64_t wait_ms)
 {
 	char list[OPTIONS_TEXT_MAX], *rest = NULL;
 
@@ -73,9 +74,9 @@ int pg_session_open(struct session *s, const struct session_spec *spec,
 	if (!strchr(at.name, ','))
 		return pg_session_open_at(s, spec, &at, e);
 	sql_init(&c.whys);
-	choose(&c, *spec, CONNECTOR_QUICK_MS);
+	choose_host(&c, *spec, CONNECTOR_QUICK_MS);
 	if (!c.timeline && c.was_silent && c.error != ERR_CLOSED)
-		choose(&c, *spec, CONNECTOR_CALL_MS);
+		choose_host(&c, *spec, CONNECTOR_CALL_MS);
 	int error = c.timeline && c.error != ERR_CLOSED
 			    ? 0
 			    : err_set(e, c.error ? c.error : ERR_INVALID,

@@ -61,7 +61,7 @@ void pg_probe_put(struct probe *p, const struct probe_want *want)
 
 /* -- looking up ------------------------------------------------------------ */
 /* The server may take a row for equal to a key of ours that is another one. */
-static void index_rows(struct probe *p)
+static void index_answer(struct probe *p)
 {
 	struct value *values;
 	struct value_buf key = {0};
@@ -97,7 +97,7 @@ int pg_probe_read(struct probe *p, struct session *s, const struct history *h,
 		drop_answer(p);
 		return result;
 	}
-	index_rows(p);
+	index_answer(p);
 	p->next = p->given + n;
 	p->limit = load_next_limit(p->limit, PROBE_KEYS_MAX, p->limit,
 				   pg_fetch_bytes(p->rows));
@@ -111,7 +111,7 @@ bool pg_probe_is_due(const struct probe *p, uint64_t passed_lsn)
 
 /* -- giving ---------------------------------------------------------------- */
 /* In the answer; -1: it is not there. */
-static int place_of(const struct probe *p, struct bytes key)
+static int place_in_answer(const struct probe *p, struct bytes key)
 {
 	struct bytes value;
 	int row = -1;
@@ -122,10 +122,10 @@ static int place_of(const struct probe *p, struct bytes key)
 }
 
 /* An id that is still to come is one of long ago. */
-static enum txn_kind kind_of(const struct probe *p, struct bytes key)
+static enum txn_kind txn_kind_of(const struct probe *p, struct bytes key)
 {
 	const uint64_t next = p->point.snapshot.xmax;
-	const int row = p->writer ? place_of(p, key) : -1;
+	const int row = p->writer ? place_in_answer(p, key) : -1;
 
 	if (row < 0)
 		return p->is_restore ? TXN_RESTORE : TXN_HEAL;
@@ -136,8 +136,8 @@ static enum txn_kind kind_of(const struct probe *p, struct bytes key)
 }
 
 /* 1: given or left out; 0: no room. */
-static int give_next(struct probe *p, const struct history *h,
-		     const struct load_room *room, struct err *e)
+static int give_probed_key(struct probe *p, const struct history *h,
+			   const struct load_room *room, struct err *e)
 {
 	const Synod__Definition__Table *t = p->fetch.table->table;
 	struct bytes key = p->keys[p->given];
@@ -151,7 +151,7 @@ static int give_next(struct probe *p, const struct history *h,
 		return 1;
 	arena_clear(&p->arena);
 	struct value *values = NULL;
-	const int place = place_of(p, key);
+	const int place = place_in_answer(p, key);
 	const struct fetch_row from = {p->rows, place, &p->arena};
 	if (place >= 0)
 		pg_fetch_row(&p->fetch, &from, &values);
@@ -171,9 +171,9 @@ int pg_probe_give(struct probe *p, const struct history *h,
 
 	change_begin(room->w, TXN_HEAL, connector_wall_us());
 	while (p->given < p->next && result > 0) {
-		change_turn(room->w, kind_of(p, p->keys[p->given]),
+		change_turn(room->w, txn_kind_of(p, p->keys[p->given]),
 			    room->w->stamp_us);
-		result = give_next(p, h, room, e);
+		result = give_probed_key(p, h, room, e);
 		if (result > 0)
 			p->given++;
 	}

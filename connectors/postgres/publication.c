@@ -50,8 +50,8 @@ static bool misses_added(int version)
 	return false;
 }
 
-static int look(struct session *s, const struct options *o, struct found *f,
-		struct err *e)
+static int read_publication(struct session *s, const struct options *o,
+			    struct found *f, struct err *e)
 {
 	struct session_call call = {
 		"select " IS_WHOLE " and coalesce(to_jsonb(p) ->> "
@@ -91,7 +91,8 @@ static int look(struct session *s, const struct options *o, struct found *f,
 	return pg_session_call(s, &call, &f->tables, e);
 }
 
-static bool has(const struct found *f, const char *schema, const char *name)
+static bool is_published(const struct found *f, const char *schema,
+			 const char *name)
 {
 	for (int i = 0; i < PQntuples(f->tables); i++)
 		if (strcmp(PQgetvalue(f->tables, i, 0), schema) == 0 &&
@@ -147,10 +148,10 @@ static const char *first_missing(const struct publication_spec *p,
 				 const struct found *f)
 {
 	bool is_ready = f->is_there && f->is_whole &&
-			has(f, p->options->schema, CHECKPOINT_TABLE);
+			is_published(f, p->options->schema, CHECKPOINT_TABLE);
 
 	for (size_t i = 0; i < p->n && is_ready; i++)
-		if (!has(f, p->tables[i].schema, p->tables[i].name))
+		if (!is_published(f, p->tables[i].schema, p->tables[i].name))
 			return p->tables[i].path;
 	return NULL;
 }
@@ -160,13 +161,13 @@ static size_t list_missing(const struct publication_spec *p,
 {
 	size_t n = 0;
 
-	if (!has(f, p->options->schema, CHECKPOINT_TABLE)) {
+	if (!is_published(f, p->options->schema, CHECKPOINT_TABLE)) {
 		sql_comma(sql, n++);
 		pg_sql_table(sql, p->options->schema, CHECKPOINT_TABLE);
 	}
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
-		if (has(f, t->schema, t->name) || is_repeated(p, i))
+		if (is_published(f, t->schema, t->name) || is_repeated(p, i))
 			continue;
 		sql_comma(sql, n++);
 		/* A table that inherits from it may have no key, and then its
@@ -176,7 +177,7 @@ static size_t list_missing(const struct publication_spec *p,
 	return n;
 }
 
-static void alter(const struct publication_spec *p, struct sql *sql)
+static void begin_alter(const struct publication_spec *p, struct sql *sql)
 {
 	pg_sql_add(sql, "%salter publication {%s}", sql->len ? "; " : "",
 		   p->options->publication);
@@ -190,14 +191,14 @@ static void add_locked(const struct publication_spec *p, const struct found *f,
 {
 	for (size_t i = 0; i < p->n; i++) {
 		const struct schema_table *t = &p->tables[i];
-		if (has(f, t->schema, t->name) || is_repeated(p, i))
+		if (is_published(f, t->schema, t->name) || is_repeated(p, i))
 			continue;
 		sql_add(sql,
 			"%sbegin; set local lock_timeout = 300; lock table ",
 			sql->len ? "; " : "");
 		pg_schema_rows(t, sql);
 		sql_add(sql, " in share row exclusive mode");
-		alter(p, sql);
+		begin_alter(p, sql);
 		sql_add(sql, " add table ");
 		pg_schema_rows(t, sql);
 		sql_add(sql, "; commit");
@@ -205,8 +206,8 @@ static void add_locked(const struct publication_spec *p, const struct found *f,
 }
 
 /* What brings what is missing; false: nothing is. */
-static bool repair(const struct publication_spec *p, const struct found *f,
-		   struct sql *sql)
+static bool repair_publication(const struct publication_spec *p,
+			       const struct found *f, struct sql *sql)
 {
 	struct sql list, cut;
 
@@ -218,20 +219,20 @@ static bool repair(const struct publication_spec *p, const struct found *f,
 			   "create publication {%s} for table %s with (%s)",
 			   p->options->publication, list.text, settings_of(f));
 	} else if (f->misses_added &&
-		   has(f, p->options->schema, CHECKPOINT_TABLE)) {
+		   is_published(f, p->options->schema, CHECKPOINT_TABLE)) {
 		add_locked(p, f, sql);
 	} else if (n) {
-		alter(p, sql);
+		begin_alter(p, sql);
 		sql_add(sql, " add table %s", list.text);
 	}
 	if (f->is_there && list_cut(p, f, &cut)) {
-		alter(p, sql);
+		begin_alter(p, sql);
 		sql_add(sql, " drop table %s", cut.text);
-		alter(p, sql);
+		begin_alter(p, sql);
 		sql_add(sql, " add table %s", cut.text);
 	}
 	if (f->is_there && !f->is_whole) {
-		alter(p, sql);
+		begin_alter(p, sql);
 		sql_add(sql, " set (%s)", settings_of(f));
 	}
 	sql_free(&cut);
@@ -245,11 +246,11 @@ int pg_publication_missing(struct session *s, const struct publication_spec *p,
 	struct found f;
 	struct sql sql;
 
-	int error = look(s, p->options, &f, e);
+	int error = read_publication(s, p->options, &f, e);
 	if (!error) {
 		sql_init(&sql);
 		*out = NULL;
-		if (repair(p, &f, &sql)) {
+		if (repair_publication(p, &f, &sql)) {
 			sql_add(&sql, ";");
 			*out = arena_strdup(arena, sql.text);
 		}
@@ -261,7 +262,8 @@ int pg_publication_missing(struct session *s, const struct publication_spec *p,
 
 /* A publication holds tables by their oids: one that was renamed stays in it,
  * and what has its name now is not in it. */
-static bool is_named(const PGresult *r, int row, const struct schema_table *t)
+static bool is_member_named(const PGresult *r, int row,
+			    const struct schema_table *t)
 {
 	return number_at(r, row, 1) == t->oid &&
 	       strcmp(PQgetvalue(r, row, 3), t->schema) == 0 &&
@@ -297,7 +299,7 @@ int pg_publication_look(struct session *s, const struct publication_spec *p,
 		uint32_t relid = number_at(r, row, 1);
 		out->oid = number_at(r, row, 0);
 		for (size_t i = 0; i < p->n; i++) {
-			if (!relid || !is_named(r, row, &p->tables[i]))
+			if (!relid || !is_member_named(r, row, &p->tables[i]))
 				continue;
 			out->is_in[i] = true;
 			out->list[i] = number_at(r, row, 2);
@@ -380,8 +382,8 @@ int pg_publication_ensure(struct session *s, const struct publication_spec *p,
 	struct sql sql;
 
 	sql_init(&sql);
-	int error = look(s, p->options, &f, e);
-	if (!error && repair(p, &f, &sql)) {
+	int error = read_publication(s, p->options, &f, e);
+	if (!error && repair_publication(p, &f, &sql)) {
 		error = p->options->is_own_publication
 				? pg_session_run(s, sql.text, e)
 				: ERR_PERMISSION;

@@ -92,8 +92,8 @@ void pg_reader_close(struct reader_handle *h)
 
 /* -- rows ------------------------------------------------------------------ */
 /* Each with its key in `behind`, which holds the last one afterwards. */
-static int give(struct reader_handle *h, const PGresult *r,
-		const struct reader_sink *sink, struct err *e)
+static int pour_rows(struct reader_handle *h, const PGresult *r,
+		     const struct reader_sink *sink, struct err *e)
 {
 	const struct connector_table *t = h->fetch.table;
 	uint32_t n = (uint32_t)t->table->n_fields;
@@ -139,7 +139,7 @@ int pg_reader_next(struct reader_handle *h, size_t max,
 	int n = pg_fetch_behind(&h->fetch, &h->session, &from, &r, e);
 	if (n)
 		return n;
-	n = give(h, r, sink, e);
+	n = pour_rows(h, r, sink, e);
 	PQclear(r);
 	return n < 0 ? n : (uint32_t)n >= from.limit;
 }
@@ -162,7 +162,7 @@ int pg_reader_find(struct reader_handle *h, const struct bytes *keys, size_t n,
 		error = pg_fetch_these(&h->fetch, &h->session, &these, &r, e);
 		if (error)
 			break;
-		error = give(h, r, sink, e);
+		error = pour_rows(h, r, sink, e);
 		PQclear(r);
 		done += some;
 		limit = h->limit;

@@ -6,7 +6,7 @@
 #include "connectors/postgres/checkpoint.h"
 #include "connectors/postgres/types.h"
 
-static void clear(struct relation *r)
+static void clear_relation(struct relation *r)
 {
 	for (size_t i = 0; i < r->n_uses; i++) {
 		free(r->uses[i].places);
@@ -20,13 +20,13 @@ static void clear(struct relation *r)
 void pg_relation_free_all(struct relation_set *set)
 {
 	for (size_t i = 0; i < set->n; i++)
-		clear(&set->list[i]);
+		clear_relation(&set->list[i]);
 	free(set->list);
 	*set = (struct relation_set){0};
 }
 
-static bool find_column(const struct pgoutput_message *m, const char *name,
-			uint16_t *place, struct pgoutput_column *out)
+static bool find_told_column(const struct pgoutput_message *m, const char *name,
+			     uint16_t *place, struct pgoutput_column *out)
 {
 	struct bytes at = m->columns;
 
@@ -136,8 +136,8 @@ static int match_field(const struct pgoutput_message *m,
 		return 0;
 	}
 	use->places[i] = RELATION_NONE;
-	if (!find_column(m, name, &use->places[i], &c) &&
-	    !find_column(m, field->former, &use->places[i], &c)) {
+	if (!find_told_column(m, name, &use->places[i], &c) &&
+	    !find_told_column(m, field->former, &use->places[i], &c)) {
 		use->is_doubtful = true;
 		return field->is_key ? connector_column_gone(now->path, name, e)
 				     : 0;
@@ -159,9 +159,9 @@ static int match_field(const struct pgoutput_message *m,
 	return 0;
 }
 
-static int match(const struct pgoutput_message *m,
-		 const struct relation_spec *spec, struct relation_use *use,
-		 struct err *e)
+static int match_fields(const struct pgoutput_message *m,
+			const struct relation_spec *spec,
+			struct relation_use *use, struct err *e)
 {
 	const struct connector_table *t = &spec->tables[use->table];
 	int error = 0;
@@ -312,7 +312,7 @@ static struct relation *slot_of(struct relation_set *set, uint32_t oid)
 {
 	for (size_t i = 0; i < set->n; i++)
 		if (set->list[i].oid == oid) {
-			clear(&set->list[i]);
+			clear_relation(&set->list[i]);
 			return &set->list[i];
 		}
 	set->list = mem_grow(set->list, (set->n + 1) * sizeof *set->list);
@@ -326,11 +326,12 @@ static int match_checkpoint(const struct pgoutput_message *m,
 {
 	struct pgoutput_column c;
 
-	if (!find_column(m, "mark", &r->mark_at, &c))
+	if (!find_told_column(m, "mark", &r->mark_at, &c))
 		r->mark_at = RELATION_NONE;
-	r->is_checkpoint = find_column(m, "cluster", &r->cluster_at, &c) &&
-			   find_column(m, "task", &r->task_at, &c) &&
-			   find_column(m, "applied_index", &r->applied_at, &c);
+	r->is_checkpoint =
+		find_told_column(m, "cluster", &r->cluster_at, &c) &&
+		find_told_column(m, "task", &r->task_at, &c) &&
+		find_told_column(m, "applied_index", &r->applied_at, &c);
 	return r->is_checkpoint ? 0
 				: err_set(e, ERR_SCHEMA,
 					  "table %s.%s is not as we made it",
@@ -350,7 +351,7 @@ static int add_use(struct relation *r, const struct relation_spec *spec,
 		.places = mem_zero(n + 1, sizeof *use->places),
 		.is_in_key = mem_zero(n + 1, sizeof *use->is_in_key),
 	};
-	return match(m, spec, use, e);
+	return match_fields(m, spec, use, e);
 }
 
 /* By what it is, whatever it was called then; or by its name, for another one

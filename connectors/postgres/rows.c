@@ -4,8 +4,8 @@
 #include "connectors/postgres/types.h"
 #include "connectors/where.h"
 
-static struct pgoutput_value *split(const struct rows_source *s,
-				    const struct pgoutput_tuple *tuple)
+static struct pgoutput_value *split_tuple(const struct rows_source *s,
+					  const struct pgoutput_tuple *tuple)
 {
 	struct pgoutput_value *list =
 		arena_alloc(s->of.arena, (tuple->n + 1u) * sizeof *list);
@@ -17,8 +17,8 @@ static struct pgoutput_value *split(const struct rows_source *s,
 	return list;
 }
 
-static void value_of(const struct rows_source *s, size_t field,
-		     const struct pgoutput_value *from, struct value *out)
+static void value_of_field(const struct rows_source *s, size_t field,
+			   const struct pgoutput_value *from, struct value *out)
 {
 	const struct types_from as = {s->of.table, field, s->of.arena};
 
@@ -44,7 +44,7 @@ static int old_image(const struct rows_source *s,
 		return err_set(e, ERR_CORRUPT,
 			       "an old row of %s has %u columns", s->of.name,
 			       m->old_row.n);
-	struct pgoutput_value *from = split(s, &m->old_row);
+	struct pgoutput_value *from = split_tuple(s, &m->old_row);
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		if (s->use->places[i] == RELATION_NONE ||
@@ -56,7 +56,7 @@ static int old_image(const struct rows_source *s,
 			out->values[i] = (struct value){.state = VALUE_NULL};
 			continue;
 		}
-		value_of(s, i, &from[s->use->places[i]], &out->values[i]);
+		value_of_field(s, i, &from[s->use->places[i]], &out->values[i]);
 	}
 	out->is_there = true;
 	out->is_key_only = m->is_key_only;
@@ -84,7 +84,7 @@ static int new_image(const struct rows_source *s,
 	if (m->new_row.n != s->relation->n_columns)
 		return err_set(e, ERR_CORRUPT, "a row of %s has %u columns",
 			       s->of.name, m->new_row.n);
-	struct pgoutput_value *from = split(s, &m->new_row);
+	struct pgoutput_value *from = split_tuple(s, &m->new_row);
 	out->values = arena_alloc(s->of.arena, (n + 1) * sizeof *out->values);
 	for (size_t i = 0; i < n; i++) {
 		struct value *v = &out->values[i];
@@ -93,7 +93,7 @@ static int new_image(const struct rows_source *s,
 			v->state = VALUE_NULL;
 		if (s->use->places[i] >= RELATION_NULL)
 			continue;
-		value_of(s, i, &from[s->use->places[i]], v);
+		value_of_field(s, i, &from[s->use->places[i]], v);
 		if (v->state == VALUE_UNCHANGED && old->is_there &&
 		    old->values[i].state >= VALUE_NULL)
 			*v = old->values[i];

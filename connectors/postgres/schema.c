@@ -161,7 +161,7 @@ static char *text_at(struct arena *arena, const PGresult *r, int row,
 
 /* Of several letters, that with which we could do least. A partition tells what
  * is in a row; how it is to be read the table above says, by its own. */
-static char weakest(const char *letters)
+static char weakest_identity(const char *letters)
 {
 	for (const char *order = "ndif"; *order; order++)
 		if (strchr(letters, *order))
@@ -169,15 +169,15 @@ static char weakest(const char *letters)
 	return 'd';
 }
 
-static void table_of(const PGresult *r, struct arena *arena,
-		     struct schema_table *t)
+static void take_schema_table(const PGresult *r, struct arena *arena,
+			      struct schema_table *t)
 {
 	*t = (struct schema_table){
 		.oid = oid_at(r, 0, 0),
 		.schema = text_at(arena, r, 0, 1),
 		.name = text_at(arena, r, 0, 2),
 		.kind = PQgetvalue(r, 0, 3)[0],
-		.identity = weakest(PQgetvalue(r, 0, 4)),
+		.identity = weakest_identity(PQgetvalue(r, 0, 4)),
 		.identity_has_key = is_true(r, 0, 5),
 		.has_key = is_true(r, 0, 6),
 		.has_deferrable = is_true(r, 0, 7),
@@ -234,8 +234,8 @@ static void columns_of(const PGresult *r, struct arena *arena, bool has_toast,
 	}
 }
 
-static int find(struct session *s, const char *name, char *oid, size_t cap,
-		struct err *e)
+static int find_table_oid(struct session *s, const char *name, char *oid,
+			  size_t cap, struct err *e)
 {
 	struct arena scratch;
 	struct sql_path path;
@@ -266,7 +266,7 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 	char oid[16];
 	PGresult *r;
 
-	int error = find(s, name, oid, sizeof oid, e);
+	int error = find_table_oid(s, name, oid, sizeof oid, e);
 	if (error)
 		return error;
 	struct session_call call = {table_sql, 1, {oid}};
@@ -277,7 +277,7 @@ int pg_schema_read(struct session *s, const char *name, struct arena *arena,
 		PQclear(r);
 		return err_set(e, ERR_NOTFOUND, "there is no table %s", name);
 	}
-	table_of(r, arena, out);
+	take_schema_table(r, arena, out);
 	bool has_toast = is_true(r, 0, 15);
 	struct session_call columns = {
 		columns_sql, 2, {oid, text_at(arena, r, 0, 16)}};

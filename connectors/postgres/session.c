@@ -41,8 +41,8 @@ static int fail_text(int code, const char *what, const char *text,
 	return err_set(e, code, "%s: %s", what, line);
 }
 
-static int wait_for(struct session *s, short events, int64_t wait_ms,
-		    struct err *e)
+static int wait_for_server(struct session *s, short events, int64_t wait_ms,
+			   struct err *e)
 {
 	struct pollfd socket = {PQsocket(s->conn), events, 0};
 
@@ -52,12 +52,13 @@ static int wait_for(struct session *s, short events, int64_t wait_ms,
 int pg_session_wait(struct session *s, bool wants_write, int64_t wait_ms,
 		    struct err *e)
 {
-	return wait_for(s, wants_write ? POLLIN | POLLOUT : POLLIN, wait_ms, e);
+	return wait_for_server(s, wants_write ? POLLIN | POLLOUT : POLLIN,
+			       wait_ms, e);
 }
 
 /* -- opening --------------------------------------------------------------- */
-static void start(struct session *s, const struct session_spec *spec,
-		  const char *host)
+static void start_connection(struct session *s, const struct session_spec *spec,
+			     const char *host)
 {
 	const struct options *o = spec->options;
 	const char *commit = strcmp(o->synchronous_commit, "auto") == 0
@@ -71,7 +72,7 @@ static void start(struct session *s, const struct session_spec *spec,
 	/* A database that takes no writes may have been frozen for a move: what
 	 * was written until then is still told, and nothing else comes in. */
 	snprintf(options, sizeof options, "%s%s%s -c synchronous_commit=%s",
-		 settings, spec->keeps_zone ? "" : " -c timezone=UTC",
+		 settings, spec->has_own_zone ? "" : " -c timezone=UTC",
 		 spec->is_local ? " -c default_transaction_read_only=off" : "",
 		 spec->is_local ? "local" : commit);
 	PUT("host", host);
@@ -184,7 +185,7 @@ static int connect_wait(struct session *s, const char *host, struct err *e)
 	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
 
 	while (PQstatus(s->conn) != CONNECTION_BAD) {
-		int n = wait_for(
+		int n = wait_for_server(
 			s, want == PGRES_POLLING_READING ? POLLIN : POLLOUT,
 			end_ms - wait_now_ms(), e);
 		if (n < 0)
@@ -259,7 +260,7 @@ int pg_session_open_at(struct session *s, const struct session_spec *spec,
 		       const struct session_host *at, struct err *e)
 {
 	*s = (struct session){.bell = spec->bell, .silent_ms = at->wait_ms};
-	start(s, spec, at->name);
+	start_connection(s, spec, at->name);
 	int error = connect_wait(s, at->name, e);
 	s->silent_ms = CONNECTOR_CALL_MS;
 	(void)PQsetErrorVerbosity(s->conn, PQERRORS_DEFAULT);
@@ -424,8 +425,8 @@ static bool is_good(const PGresult *r)
 
 /* All results of what was sent; the last good one is given. COPY has no end.
  */
-static int collect(struct session *s, const char *what, PGresult **out,
-		   struct err *e)
+static int collect_results(struct session *s, const char *what, PGresult **out,
+			   struct err *e)
 {
 	PGresult *kept = NULL, *r;
 	int error = pg_session_flush(s, e), failure = 0;
@@ -457,34 +458,34 @@ static int collect(struct session *s, const char *what, PGresult **out,
 }
 
 /* What failed, for people: the statement's beginning. */
-static void name_of(const char *sql, char *buf, size_t cap)
+static void name_statement(const char *sql, char *buf, size_t cap)
 {
 	snprintf(buf, cap, "%.60s%s", sql, strlen(sql) > 60 ? "..." : "");
 }
 
-/* Its name is its place among those that are kept. */
-static void name_kept(size_t at, char name[16])
+/* Its name is its place among those that are cached. */
+static void name_cached(size_t at, char name[16])
 {
 	snprintf(name, 16, "synod_%zu", at);
 }
 
-/* at: its place; n_kept: there is none left. */
-static int keep(struct session *s, const struct session_call *call,
-		const char *what, size_t *at, struct err *e)
+/* at: its place; n_cached: there is none left. */
+static int cache_statement(struct session *s, const struct session_call *call,
+			   const char *what, size_t *at, struct err *e)
 {
 	char name[16];
 
-	for (*at = 0; *at < s->n_kept; (*at)++)
-		if (s->kept[*at] == call->sql)
+	for (*at = 0; *at < s->n_cached; (*at)++)
+		if (s->cached[*at] == call->sql)
 			return 0;
-	if (s->n_kept == SESSION_CACHED_MAX)
+	if (s->n_cached == SESSION_CACHED_MAX)
 		return 0;
-	name_kept(*at, name);
+	name_cached(*at, name);
 	if (!PQsendPrepare(s->conn, name, call->sql, 0, NULL))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
-	int error = collect(s, what, NULL, e);
+	int error = collect_results(s, what, NULL, e);
 	if (!error)
-		s->kept[s->n_kept++] = call->sql;
+		s->cached[s->n_cached++] = call->sql;
 	return error;
 }
 
@@ -493,11 +494,11 @@ int pg_session_call(struct session *s, const struct session_call *call,
 {
 	char what[80];
 
-	name_of(call->sql, what, sizeof what);
+	name_statement(call->sql, what, sizeof what);
 	if (!PQsendQueryParams(s->conn, call->sql, call->n, NULL, call->params,
 			       NULL, NULL, 0))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
-	return collect(s, what, out, e);
+	return collect_results(s, what, out, e);
 }
 
 int pg_session_call_cached(struct session *s, const struct session_call *call,
@@ -506,17 +507,17 @@ int pg_session_call_cached(struct session *s, const struct session_call *call,
 	char what[80], name[16];
 	size_t at;
 
-	name_of(call->sql, what, sizeof what);
-	int error = keep(s, call, what, &at, e);
+	name_statement(call->sql, what, sizeof what);
+	int error = cache_statement(s, call, what, &at, e);
 	if (error)
 		return error;
-	if (at == s->n_kept)
+	if (at == s->n_cached)
 		return pg_session_call(s, call, out, e);
-	name_kept(at, name);
+	name_cached(at, name);
 	if (!PQsendQueryPrepared(s->conn, name, call->n, call->params, NULL,
 				 NULL, 0))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
-	return collect(s, what, out, e);
+	return collect_results(s, what, out, e);
 }
 
 int pg_session_query(struct session *s, const char *sql, PGresult **out,
@@ -546,10 +547,10 @@ int pg_session_run(struct session *s, const char *sql, struct err *e)
 {
 	char what[80];
 
-	name_of(sql, what, sizeof what);
+	name_statement(sql, what, sizeof what);
 	if (!PQsendQuery(s->conn, sql))
 		return fail_text(ERR_NETWORK, what, PQerrorMessage(s->conn), e);
-	return collect(s, what, NULL, e);
+	return collect_results(s, what, NULL, e);
 }
 
 static int count_rows(struct session *s, const struct session_call *call,

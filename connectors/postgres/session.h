@@ -22,8 +22,9 @@ struct session {
 	PGconn *conn;
 	const struct wait_bell *bell; /* or NULL */
 	int64_t silent_ms;            /* the server may be silent so long */
-	const char *kept[SESSION_CACHED_MAX]; /* statements that are prepared */
-	size_t n_kept;
+	const char
+		*cached[SESSION_CACHED_MAX]; /* statements that are prepared */
+	size_t n_cached;
 	bool is_reference; /* a foreign key refused the last call */
 	/* What the server said of the last right that was missing, and of the
 	 * functions that it was in; or NULL. */
@@ -45,7 +46,7 @@ struct session_spec {
 	bool is_local;
 	/* Its time zone is what applications of this database begin with, and
 	 * not UTC: for who asks for just that. */
-	bool keeps_zone;
+	bool has_own_zone;
 };
 /* With the primary, where the options name several hosts: primary.c. */
 int pg_session_open(struct session *s, const struct session_spec *spec,
@@ -86,7 +87,7 @@ int pg_session_look(struct session *s, const char *sql, uint32_t oid,
 /* Behind "deallocate all". */
 static inline void pg_session_forget_cached(struct session *s)
 {
-	s->n_kept = 0;
+	s->n_cached = 0;
 }
 /* Several statements in one, without parameters. */
 int pg_session_run(struct session *s, const char *sql, struct err *e);

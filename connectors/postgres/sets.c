@@ -159,10 +159,10 @@ static bool is_set(const struct apply_row *row, size_t i)
 }
 
 /* What the second tells, and of the first what it does not. */
-static const struct apply_row *join(struct sorter *p,
-				    const struct apply_row *first,
-				    const struct apply_row *second,
-				    enum change_op op)
+static const struct apply_row *join_changes(struct sorter *p,
+					    const struct apply_row *first,
+					    const struct apply_row *second,
+					    enum change_op op)
 {
 	struct apply_row *row = arena_copy(p->arena, second, sizeof *second);
 	uint32_t n = first->change.n_values > second->change.n_values
@@ -195,21 +195,23 @@ static bool is_whole(const struct item *item)
 /* The row that does what both do, or NULL. A PATCH is not joined with what
  * follows unless that is a PATCH, too: it is refused when its row is missing.
  */
-static const struct apply_row *net(struct sorter *p, enum apply_op before,
-				   const struct apply_row *first,
-				   const struct item *item)
+static const struct apply_row *net_change(struct sorter *p,
+					  enum apply_op before,
+					  const struct apply_row *first,
+					  const struct item *item)
 {
 	const struct apply_row *second = item->row;
 
 	if (!item->target->has_net)
 		return NULL;
 	if (before == APPLY_PUT && item->op == APPLY_PUT)
-		return is_whole(item) ? second
-				      : join(p, first, second, CHANGE_PUT);
+		return is_whole(item)
+			       ? second
+			       : join_changes(p, first, second, CHANGE_PUT);
 	if (before == APPLY_PUT && pg_apply_is_patch(item->op))
-		return join(p, first, second, CHANGE_PUT);
+		return join_changes(p, first, second, CHANGE_PUT);
 	if (pg_apply_is_patch(before) && pg_apply_is_patch(item->op))
-		return join(p, first, second, CHANGE_PATCH);
+		return join_changes(p, first, second, CHANGE_PATCH);
 	if ((before == APPLY_PUT || first->is_there) &&
 	    item->op == APPLY_DELETE)
 		return second;
@@ -281,13 +283,13 @@ static size_t find_set(struct sorter *p, const struct item *item, size_t floor)
 	return new_set(p, item);
 }
 
-static size_t weight(const struct apply_row *row)
+static size_t weight_of_row(const struct apply_row *row)
 {
 	return row->change.whole.len;
 }
 
-static struct sets_row *add(struct sorter *p, const struct item *item,
-			    size_t floor)
+static struct sets_row *add_to_set(struct sorter *p, const struct item *item,
+				   size_t floor)
 {
 	size_t i = find_set(p, item, floor);
 	struct apply_set *s = &p->sets->sets[i];
@@ -300,7 +302,7 @@ static struct sets_row *add(struct sorter *p, const struct item *item,
 		s->first = row;
 	s->last = row;
 	s->n++;
-	s->n_bytes += weight(item->row);
+	s->n_bytes += weight_of_row(item->row);
 	return row;
 }
 
@@ -310,12 +312,12 @@ static void take_out(struct sorter *p, struct sets_row *row)
 
 	row->is_gone = true;
 	s->n--;
-	s->n_bytes -= weight(row->row);
+	s->n_bytes -= weight_of_row(row->row);
 }
 
 /* Where nothing refers to the row, nobody looks on and it is told whole, it may
  * as well go and come again: many of them in one statement. */
-static void simplify(struct sorter *p, struct item *item)
+static void simplify_item(struct sorter *p, struct item *item)
 {
 	const struct schema_table *t = &item->target->schema;
 	const struct change *c = &item->row->change;
@@ -332,9 +334,9 @@ static void simplify(struct sorter *p, struct item *item)
 	item->op = APPLY_DELETE;
 }
 
-static void add_row(struct sorter *p, struct item *item)
+static void sort_row(struct sorter *p, struct item *item)
 {
-	simplify(p, item);
+	simplify_item(p, item);
 	struct sets_row **key = find_key(p, item->row), *before = *key;
 	size_t floor = before ? before->set + 1 : 0;
 	const struct apply_row *row = NULL;
@@ -342,7 +344,8 @@ static void add_row(struct sorter *p, struct item *item)
 	look_at_fields(p, item);
 	if (before && before->set >= p->floor &&
 	    !is_fixed(item->target, item->op))
-		row = net(p, p->sets->sets[before->set].op, before->row, item);
+		row = net_change(p, p->sets->sets[before->set].op, before->row,
+				 item);
 	if (row) {
 		take_out(p, before);
 		floor = before->floor;
@@ -350,7 +353,7 @@ static void add_row(struct sorter *p, struct item *item)
 		item->op = pg_apply_op_of(row);
 		look_at_fields(p, item);
 	}
-	*key = add(p, item, floor);
+	*key = add_to_set(p, item, floor);
 }
 
 /* -- the order within a set ------------------------------------------------ */
@@ -459,7 +462,7 @@ int pg_sets_make(struct apply_handle *h, const struct apply_group *g,
 		int error = pg_apply_target_of(h, &g->rows[i], &item.target, e);
 		if (error)
 			return error;
-		add_row(&p, &item);
+		sort_row(&p, &item);
 	}
 	for (size_t i = 0; i < out->n; i++) {
 		struct apply_set *s = &out->sets[i];

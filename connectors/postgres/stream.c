@@ -26,8 +26,8 @@ enum {
 #define STREAM_TELL_BYTES ((uint64_t)1 << 20)
 
 /* One row; the caller clears it. */
-static int ask(struct stream *s, const char *command, PGresult **out,
-	       struct err *e)
+static int ask_replication(struct stream *s, const char *command,
+			   PGresult **out, struct err *e)
 {
 	PGresult *rest = NULL;
 
@@ -45,13 +45,13 @@ static int ask(struct stream *s, const char *command, PGresult **out,
 	return error;
 }
 
-static int identify(struct stream *s, struct stream_identity *out,
-		    struct err *e)
+static int identify_system(struct stream *s, struct stream_identity *out,
+			   struct err *e)
 {
 	PGresult *r;
 
 	*out = (struct stream_identity){0};
-	int error = ask(s, "IDENTIFY_SYSTEM", &r, e);
+	int error = ask_replication(s, "IDENTIFY_SYSTEM", &r, e);
 	if (!error) {
 		out->system_id = strtoull(PQgetvalue(r, 0, 0), NULL, 10);
 		out->timeline =
@@ -95,7 +95,7 @@ int pg_stream_branch(struct stream *s, uint32_t timeline,
 		return 0;
 	snprintf(command, sizeof command, "TIMELINE_HISTORY %" PRIu32,
 		 out->timeline);
-	int error = ask(s, command, &r, e);
+	int error = ask_replication(s, command, &r, e);
 	if (!error)
 		find_branch(PQgetvalue(r, 0, 1), timeline, out);
 	PQclear(r);
@@ -112,7 +112,7 @@ int pg_stream_open(struct stream *s, const struct session_spec *spec,
 	*s = (struct stream){0};
 	int error = pg_session_open(&s->session, spec, e);
 	if (!error)
-		error = identify(s, out, e);
+		error = identify_system(s, out, e);
 	if (error)
 		pg_stream_close(s);
 	return error;
@@ -176,7 +176,7 @@ int pg_stream_start(struct stream *s, const struct options *o, uint64_t lsn,
 }
 
 /* The copy has ended: the server's last words. */
-static int ended(struct stream *s, struct err *e)
+static int fail_ended(struct stream *s, struct err *e)
 {
 	PGresult *r = NULL;
 
@@ -216,7 +216,7 @@ int pg_stream_next(struct stream *s, struct pgoutput_frame *out, struct err *e)
 	if (len == 0)
 		return 0;
 	if (len == -1)
-		return ended(s, e);
+		return fail_ended(s, e);
 	if (len < 0)
 		return err_set(e, ERR_NETWORK, "stream: %.300s",
 			       PQerrorMessage(s->session.conn));
@@ -249,7 +249,7 @@ void pg_stream_ask(struct stream *s)
 	s->wants_keepalive = true;
 }
 
-static bool is_due(const struct stream *s, int64_t silent_ms)
+static bool is_status_due(const struct stream *s, int64_t silent_ms)
 {
 	if (s->wants_keepalive || silent_ms >= STREAM_REPEAT_MS)
 		return true;
@@ -263,7 +263,7 @@ int pg_stream_tell(struct stream *s, struct err *e)
 	uint8_t status[PGOUTPUT_STATUS_BYTES];
 	int64_t ms = wait_now_ms();
 
-	if (!is_due(s, ms - s->told_at_ms))
+	if (!is_status_due(s, ms - s->told_at_ms))
 		return 0;
 	pgoutput_status(status, s->confirmed, connector_wall_us(),
 			s->wants_keepalive);

@@ -65,8 +65,9 @@ static const char *action_of(const char *definition)
 	return t.at + t.len;
 }
 
-static struct trigger_look look(const struct watch_place *p,
-				const struct watcher *w, const char *language)
+static struct trigger_look look_at_watcher(const struct watch_place *p,
+					   const struct watcher *w,
+					   const char *language)
 {
 	const struct trigger_place place = place_of(p, w);
 
@@ -111,7 +112,7 @@ int pg_watch_read(struct session *s, const struct watch_place *p,
 			.argument = text[COLUMN_ARGUMENT],
 			.is_before = (type & TYPE_ROW) && (type & TYPE_BEFORE),
 		};
-		w->look = look(p, w, text[COLUMN_LANGUAGE]);
+		w->look = look_at_watcher(p, w, text[COLUMN_LANGUAGE]);
 	}
 	PQclear(r);
 	*out = (struct watch){list, n};

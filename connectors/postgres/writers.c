@@ -20,7 +20,7 @@ static uint64_t whole_id(const struct writers *w, uint32_t id)
 	       (uint64_t)(int64_t)(int32_t)(id - (uint32_t)w->horizon);
 }
 
-static void forget(struct writers *w, uint64_t below)
+static void forget_writers(struct writers *w, uint64_t below)
 {
 	size_t n = 0;
 
@@ -33,14 +33,14 @@ static void forget(struct writers *w, uint64_t below)
 	w->n = n;
 }
 
-static int compare(const void *a, const void *b)
+static int by_xid(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;
 
 	return *x < *y ? -1 : *x > *y;
 }
 
-static void add(struct writers *w, uint64_t id)
+static void add_writer(struct writers *w, uint64_t id)
 {
 	if (id < w->horizon)
 		return;
@@ -49,23 +49,23 @@ static void add(struct writers *w, uint64_t id)
 			return;
 	/* Something runs for very long there. */
 	if (w->n == WRITERS_KNOWN) {
-		qsort(w->known, w->n, sizeof w->known[0], compare);
-		forget(w, w->known[WRITERS_KNOWN / 2] + 1);
+		qsort(w->known, w->n, sizeof w->known[0], by_xid);
+		forget_writers(w, w->known[WRITERS_KNOWN / 2] + 1);
 	}
 	w->known[w->n++] = id;
 }
 
 void pg_writers_add_own(struct writers *w, const struct writers_own *own)
 {
-	add(w, own->id);
+	add_writer(w, own->id);
 	if (w->n_own == WRITERS_OWN)
 		memmove(w->own, w->own + 1, --w->n_own * sizeof w->own[0]);
 	w->own[w->n_own++] = *own;
 }
 
-void pg_writers_add_part(struct writers *w, uint32_t id)
+void pg_writers_add_subtxn(struct writers *w, uint32_t id)
 {
-	add(w, whole_id(w, id));
+	add_writer(w, whole_id(w, id));
 }
 
 static void come_back(struct writers *w, uint64_t id)
@@ -76,7 +76,7 @@ static void come_back(struct writers *w, uint64_t id)
 		uint64_t horizon = w->own[i].horizon;
 		w->n_own -= i + 1;
 		memmove(w->own, w->own + i + 1, w->n_own * sizeof w->own[0]);
-		forget(w, horizon);
+		forget_writers(w, horizon);
 		return;
 	}
 }
@@ -87,7 +87,7 @@ void pg_writers_learn(struct writers *w, struct bytes ids)
 
 	while (in.at != in.end && !in.is_bad) {
 		uint64_t id = whole_id(w, (uint32_t)value_read_varint(&in));
-		add(w, id);
+		add_writer(w, id);
 		come_back(w, id);
 	}
 }

@@ -101,7 +101,7 @@ void connector_find(struct connector_findings *f, bool is_fatal,
 		    const char *table, const char *repair, const char *fmt, ...)
 	__attribute__((format(printf, 5, 6)));
 /* Of the one that was added last. */
-void connector_find_mark(struct connector_findings *f, unsigned marks);
+void connector_find_label(struct connector_findings *f, unsigned labels);
 
 /* As frameworks call the number by which an application knows that nobody has
  * changed a row since it was read: "lock_version", "lockVersion". */

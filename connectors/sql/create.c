@@ -14,7 +14,7 @@ enum { NATIVE_BYTES = 1024, PRESET_BYTES = 200 };
 
 /* It stands in the statement as it is: words, lengths, labels and names in
  * quotes, and nothing that would end any of these. */
-static bool is_type(const char *text)
+static bool is_safe_type(const char *text)
 {
 	char quote = 0;
 
@@ -70,9 +70,9 @@ static bool is_labels(const struct connector *into, enum native_kind from,
 }
 
 /* c becomes one of that system. */
-static int take_column(const struct connector *into, enum native_kind from,
-		       struct connector_column *c, struct arena *arena,
-		       struct err *e)
+static int convert_column(const struct connector *into, enum native_kind from,
+			  struct connector_column *c, struct arena *arena,
+			  struct err *e)
 {
 	char native[NATIVE_BYTES], preset[PRESET_BYTES];
 
@@ -82,7 +82,7 @@ static int take_column(const struct connector *into, enum native_kind from,
 		return e->code;
 	if (into->kind == NATIVE_MARIADB)
 		settle_collation(native, sizeof native);
-	if (!is_type(native))
+	if (!is_safe_type(native))
 		return err_set(e, ERR_INVALID,
 			       "column %.64s: %.100s cannot be written there",
 			       c->name, native);
@@ -113,7 +113,7 @@ struct connector_schema *create_schema(const struct connector *into,
 		 * same kind takes its own type. */
 		c->is_key = from != into->kind &&
 			    (c->is_key || is_indexed(of, c->name));
-		if (take_column(into, from, c, arena, e))
+		if (convert_column(into, from, c, arena, e))
 			return NULL;
 		c->is_key = of->columns[i].is_key;
 		c->is_counted = false;
@@ -186,8 +186,8 @@ static void put_table(struct sql *s, const struct connector *into,
 
 /* -- statements ------------------------------------------------------------ */
 
-static bool is_numbered(const struct connector *into,
-			const struct connector_column *c)
+static bool is_autoincrement(const struct connector *into,
+			     const struct connector_column *c)
 {
 	return into->kind == NATIVE_SQLITE && c->is_counted;
 }
@@ -200,7 +200,7 @@ static void put_column(struct sql *s, const struct connector *into,
 		       strncmp(c->native, "longtext", 8) == 0;
 
 	put_sql(s, into, "{%s}", c->name);
-	if (is_numbered(into, c)) {
+	if (is_autoincrement(into, c)) {
 		sql_add(s, " INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL");
 		return;
 	}
@@ -213,13 +213,14 @@ static void put_column(struct sql *s, const struct connector *into,
 			c->preset);
 }
 
-static void put_key(struct sql *s, const struct connector *into,
-		    const struct connector_schema *t)
+static void put_primary_key(struct sql *s, const struct connector *into,
+			    const struct connector_schema *t)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < t->n; i++)
-		if (t->columns[i].is_key && !is_numbered(into, &t->columns[i]))
+		if (t->columns[i].is_key &&
+		    !is_autoincrement(into, &t->columns[i]))
 			put_sql(s, into, "%s{%s}",
 				n++ ? ", " : ", PRIMARY KEY (",
 				t->columns[i].name);
@@ -257,7 +258,7 @@ const char *create_table(const struct connector *into,
 		sql_add(&out, i ? ", " : " (");
 		put_column(&out, into, &s->columns[i]);
 	}
-	put_key(&out, into, s);
+	put_primary_key(&out, into, s);
 	for (size_t i = 0; i < s->n_keys; i++) {
 		sql_add(&out, ", ");
 		put_constraint(&out, into, &s->keys[i]);

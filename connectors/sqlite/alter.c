@@ -12,7 +12,7 @@
 
 /* -- a type ---------------------------------------------------------------- */
 /* A type's name stands in the statement as it is. */
-static bool is_plain(const char *native)
+static bool is_safe_type(const char *native)
 {
 	for (const char *p = native; *p; p++) {
 		if (!isalnum((unsigned char)*p) && !strchr(" _(),", *p))
@@ -32,14 +32,14 @@ static const char *declared_of(const char *native)
 /* Where no type of ours carries the values as what they are, TEXT may hold
  * them as the other system writes them. A price is a number as long as SQLite
  * keeps all of its digits: as a text, 10 would come before 9. */
-static const char *best(const struct connector_column *other,
-			enum native_kind kind, char *buf, size_t cap)
+static const char *best_type(const struct connector_column *other,
+			     enum native_kind kind, char *buf, size_t cap)
 {
 	const char *home = contract_home(NATIVE_SQLITE, other->type);
 	struct native n = native_parse(kind, other->native);
 
 	if (kind == NATIVE_SQLITE && other->declared &&
-	    is_plain(other->declared))
+	    is_safe_type(other->declared))
 		return other->declared;
 	if (kind == NATIVE_SQLITE)
 		return declared_of(other->native ? other->native : "");
@@ -61,7 +61,7 @@ int sqlite_alter_type(const struct connector_column *other,
 		      struct err *e)
 {
 	char sized[40];
-	const char *declared = best(other, kind, sized, sizeof sized);
+	const char *declared = best_type(other, kind, sized, sizeof sized);
 	const struct table_column column = {
 		.name = other->name,
 		.declared = declared,
@@ -118,13 +118,13 @@ static int add_preset(struct sql *s, struct db *db, const char *preset,
 		  : 0;
 }
 
-static int add_column(struct db *db, const struct table *t,
-		      const struct connector_alter *a, struct err *e)
+static int add_new_column(struct db *db, const struct table *t,
+			  const struct connector_alter *a, struct err *e)
 {
 	struct sql s = {0};
 	int rc = 0;
 
-	if (!is_plain(a->native))
+	if (!is_safe_type(a->native))
 		return err_set(e, ERR_INVALID, "%.64s is no type of SQLite",
 			       a->native);
 	sqlite_sql_add(&s, "ALTER TABLE {%s} ADD COLUMN {%s} %s", t->name,
@@ -153,8 +153,8 @@ static int is_wide_enough(const struct table *t, const struct table_column *c,
 			     a->native);
 }
 
-static int alter(struct db *db, const struct connector_alter *a,
-		 struct arena *arena, struct err *e)
+static int alter_column(struct db *db, const struct connector_alter *a,
+			struct arena *arena, struct err *e)
 {
 	struct table t;
 	int rc = sqlite_table_read(db, a->table, arena, &t, e);
@@ -169,7 +169,7 @@ static int alter(struct db *db, const struct connector_alter *a,
 			e, ERR_SCHEMA, t.name, a->column,
 			"table \"%.128s\": there is no column \"%.64s\"",
 			t.name, a->column);
-	return add_column(db, &t, a, e);
+	return add_new_column(db, &t, a, e);
 }
 
 int sqlite_alter(const struct connector_target *t,
@@ -184,7 +184,7 @@ int sqlite_alter(const struct connector_target *t,
 	arena_init(&arena, 4096);
 	rc = sqlite_db_begin(&db, e);
 	if (rc == 0)
-		rc = alter(&db, a, &arena, e);
+		rc = alter_column(&db, a, &arena, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(&db, e);
 	sqlite_db_rollback(&db);

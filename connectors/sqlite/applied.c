@@ -29,8 +29,8 @@ static int schema_error(const struct writing *x, struct err *e)
 }
 
 /* One statement for a table, a kind and a set of columns. */
-static int statement(const struct writing *x, enum statement_kind kind,
-		     sqlite3_stmt **out, struct err *e)
+static int get_statement(const struct writing *x, enum statement_kind kind,
+			 sqlite3_stmt **out, struct err *e)
 {
 	uint8_t key[STATEMENT_KEY_MAX] = {0};
 	uint32_t id = x->t->ct->table->id;
@@ -60,7 +60,8 @@ static int statement(const struct writing *x, enum statement_kind kind,
 }
 
 /* -- running it ------------------------------------------------------------ */
-static void refuse(struct writing *x, enum applied_fate fate, const char *text)
+static void refuse_row(struct writing *x, enum applied_fate fate,
+		       const char *text)
 {
 	x->fate = fate;
 	x->why->code = ERR_DATA;
@@ -81,7 +82,7 @@ static int bind_values(struct writing *x, sqlite3_stmt *stmt)
 
 			(void)snprintf(text, sizeof(text), "%.64s: %.400s",
 				       x->t->ct->side->columns[i], why.text);
-			refuse(x, APPLIED_BAD, text);
+			refuse_row(x, APPLIED_BAD, text);
 			return ERR_DATA;
 		}
 	}
@@ -104,7 +105,7 @@ static int bind_key(struct writing *x, sqlite3_stmt *stmt, struct bytes key,
 		rc = sqlite_types_bind(stmt, (int)(first + i), &t->fields[i],
 				       &x->h->keys[i], &why);
 	if (rc)
-		refuse(x, APPLIED_BAD, why.text);
+		refuse_row(x, APPLIED_BAD, why.text);
 	return rc;
 }
 
@@ -125,7 +126,7 @@ static bool is_of_row(int rc, const char *text)
 	}
 }
 
-static int run(struct writing *x, sqlite3_stmt *stmt, struct err *e)
+static int run_statement(struct writing *x, sqlite3_stmt *stmt, struct err *e)
 {
 	int rc = sqlite3_step(stmt);
 	const char *text = sqlite3_errmsg(x->h->db->conn);
@@ -135,10 +136,10 @@ static int run(struct writing *x, sqlite3_stmt *stmt, struct err *e)
 		return 0;
 	}
 	if (is_of_row(rc, text)) {
-		refuse(x,
-		       (rc & 0xff) == SQLITE_CONSTRAINT ? APPLIED_REFUSED
-							: APPLIED_BAD,
-		       text);
+		refuse_row(x,
+			   (rc & 0xff) == SQLITE_CONSTRAINT ? APPLIED_REFUSED
+							    : APPLIED_BAD,
+			   text);
 		(void)sqlite3_reset(stmt);
 		return 0;
 	}
@@ -154,7 +155,7 @@ static int write_values(struct writing *x, enum statement_kind kind,
 {
 	sqlite3_stmt *stmt = NULL;
 	const struct change *c = &x->row->change;
-	int rc = statement(x, kind, &stmt, e);
+	int rc = get_statement(x, kind, &stmt, e);
 
 	if (rc || bind_values(x, stmt))
 		return rc;
@@ -164,10 +165,10 @@ static int write_values(struct writing *x, enum statement_kind kind,
 	    bind_key(x, stmt, kind == STATEMENT_MOVE ? c->old_key : c->key,
 		     x->t->n + 1))
 		return 0;
-	rc = run(x, stmt, e);
+	rc = run_statement(x, stmt, e);
 	if (rc == 0 && x->fate == APPLIED_DONE && kind != STATEMENT_PUT &&
 	    !c->is_early && sqlite3_changes(x->h->db->conn) == 0)
-		refuse(x, APPLIED_BAD, "the row is not there");
+		refuse_row(x, APPLIED_BAD, "the row is not there");
 	return rc;
 }
 
@@ -175,14 +176,14 @@ static int write_delete(struct writing *x, enum statement_kind kind,
 			struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	int rc = statement(x, kind, &stmt, e);
+	int rc = get_statement(x, kind, &stmt, e);
 
 	if (rc)
 		return rc;
 	if (kind == STATEMENT_DELETE &&
 	    bind_key(x, stmt, x->row->change.key, x->t->n + 1))
 		return 0;
-	return run(x, stmt, e);
+	return run_statement(x, stmt, e);
 }
 
 /* -- another key ----------------------------------------------------------- */
@@ -221,7 +222,7 @@ static int write_heir(struct writing *x, struct err *e)
 		if (bind_key(x, stmt, now, 1) ||
 		    bind_key(x, stmt, old, x->t->n_key + 1))
 			return 0;
-		rc = run(x, stmt, e);
+		rc = run_statement(x, stmt, e);
 	}
 	return rc;
 }
@@ -230,8 +231,8 @@ static int write_heir(struct writing *x, struct err *e)
 enum existing { EXISTING_NONE, EXISTING_SAME, EXISTING_OTHER, EXISTING_ODD };
 
 /* The row there against the one that came; its encoding if it is another. */
-static enum existing compare(struct writing *x, sqlite3_stmt *stmt,
-			     struct value *there)
+static enum existing compare_existing(struct writing *x, sqlite3_stmt *stmt,
+				      struct value *there)
 {
 	bool is_same = x->row->change.op != CHANGE_ABSENT &&
 		       x->row->change.op != CHANGE_DELETE;
@@ -241,7 +242,7 @@ static enum existing compare(struct writing *x, sqlite3_stmt *stmt,
 
 		struct types_cell cell = {stmt, (int)i, &x->t->fields[i]};
 		if (sqlite_types_read(&cell, &x->h->row, &there[i], &why)) {
-			refuse(x, APPLIED_BAD, why.text);
+			refuse_row(x, APPLIED_BAD, why.text);
 			return EXISTING_ODD;
 		}
 		if (sqlite_applied_has(x->row, i) &&
@@ -262,7 +263,7 @@ static enum existing compare(struct writing *x, sqlite3_stmt *stmt,
 static int look_up(struct writing *x, enum existing *out, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
-	int rc = statement(x, STATEMENT_READ, &stmt, e);
+	int rc = get_statement(x, STATEMENT_READ, &stmt, e);
 
 	*out = EXISTING_ODD;
 	if (rc || bind_key(x, stmt, x->row->change.key, x->t->n + 1))
@@ -272,14 +273,14 @@ static int look_up(struct writing *x, enum existing *out, struct err *e)
 		return rc;
 	arena_clear(&x->h->row);
 	struct value *there = arena_alloc(&x->h->row, x->t->n * sizeof(*there));
-	*out = rc ? compare(x, stmt, there) : EXISTING_NONE;
+	*out = rc ? compare_existing(x, stmt, there) : EXISTING_NONE;
 	(void)sqlite3_reset(stmt);
 	return 0;
 }
 
-static void differs(struct writing *x, const char *why)
+static void note_differs(struct writing *x, const char *why)
 {
-	refuse(x, APPLIED_DIFFERS, why);
+	refuse_row(x, APPLIED_DIFFERS, why);
 	x->why->verdict = APPLY_DIFFERS;
 }
 
@@ -296,7 +297,7 @@ static int write_read(struct writing *x, struct err *e)
 		return write_values(x, STATEMENT_PUT, e);
 	}
 	if (existing == EXISTING_OTHER)
-		differs(x, "another row is there");
+		note_differs(x, "another row is there");
 	return 0;
 }
 
@@ -309,12 +310,12 @@ static int write_absent(struct writing *x, struct err *e)
 	int rc = look_up(x, &existing, e);
 	if (rc == 0 &&
 	    (existing == EXISTING_OTHER || existing == EXISTING_SAME))
-		differs(x, "the row is there");
+		note_differs(x, "the row is there");
 	return rc;
 }
 
 /* -- all of it ------------------------------------------------------------- */
-static int write_row(struct writing *x, struct err *e)
+static int write_applied_row(struct writing *x, struct err *e)
 {
 	switch (x->row->change.op) {
 	case CHANGE_PUT:
@@ -340,7 +341,7 @@ static int write_row(struct writing *x, struct err *e)
 	case CHANGE__N:
 		break;
 	}
-	refuse(x, APPLIED_BAD, "an unknown kind of change");
+	refuse_row(x, APPLIED_BAD, "an unknown kind of change");
 	return 0;
 }
 
@@ -368,7 +369,7 @@ int sqlite_applied_row(struct apply_handle *h, const struct apply_row *row,
 	if (rc)
 		return rc;
 	x.why = why;
-	rc = write_row(&x, e);
+	rc = write_applied_row(&x, e);
 	*fate = x.fate;
 	return rc;
 }
@@ -398,12 +399,12 @@ int sqlite_applied_yield(struct apply_handle *h, const struct apply_row *row,
 	if (rc || !has_unique || row->change.op == CHANGE_TRUNCATE)
 		return rc;
 	x.why = &why;
-	rc = statement(&x, STATEMENT_YIELD, &stmt, e);
+	rc = get_statement(&x, STATEMENT_YIELD, &stmt, e);
 	if (rc || bind_values(&x, stmt) ||
 	    bind_key(&x, stmt,
 		     row->change.op == CHANGE_MOVE ? row->change.old_key
 						   : row->change.key,
 		     x.t->n + 1))
 		return rc;
-	return run(&x, stmt, e);
+	return run_statement(&x, stmt, e);
 }

@@ -13,7 +13,8 @@ static void sample_sql(const struct applied *t, uint32_t field, struct sql *s)
 }
 
 /* What is wrong with the table is told by whoever writes it. */
-static void learn(struct apply_handle *h, struct applied *t, uint32_t field)
+static void learn_form(struct apply_handle *h, struct applied *t,
+		       uint32_t field)
 {
 	struct types_field *f = &t->fields[field];
 	sqlite3_stmt *stmt = NULL;
@@ -39,6 +40,6 @@ void sqlite_applied_learn(struct apply_handle *h, const struct apply_group *g)
 		t->learn_us = now_us + FORM_LOOK_US;
 		for (uint32_t k = 0; k < t->n; k++)
 			if (t->fields[k].lacks_form)
-				learn(h, t, k);
+				learn_form(h, t, k);
 	}
 }

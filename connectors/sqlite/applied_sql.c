@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "connectors/sqlite/sql.h"
 
-static const char *name_of(const struct applied *t, uint32_t i)
+static const char *column_name(const struct applied *t, uint32_t i)
 {
 	return t->ct->side->columns[i];
 }
@@ -19,7 +19,7 @@ void sqlite_applied_where(struct sql *s, const struct applied *t,
 {
 	for (uint32_t i = 0; i < t->n_key; i++)
 		sqlite_sql_add(s, "%s{%s} = ?%u", i ? " AND " : " WHERE ",
-			       name_of(t, i), first + i);
+			       column_name(t, i), first + i);
 }
 
 static void put_sql(struct sql *s, const struct applied *t,
@@ -33,7 +33,7 @@ static void put_sql(struct sql *s, const struct applied *t,
 		if (!sqlite_applied_has(row, i))
 			continue;
 		sqlite_sql_add(s, "%s{%s}", n_set++ ? ", " : " (",
-			       name_of(t, i));
+			       column_name(t, i));
 	}
 	for (uint32_t i = 0, n = 0; i < t->n; i++) {
 		if (sqlite_applied_has(row, i))
@@ -41,7 +41,7 @@ static void put_sql(struct sql *s, const struct applied *t,
 	}
 	sql_add(s, ")");
 	for (uint32_t i = 0; i < t->n_key; i++) {
-		sqlite_sql_add(s, "%s{%s}", between, name_of(t, i));
+		sqlite_sql_add(s, "%s{%s}", between, column_name(t, i));
 		between = ", ";
 	}
 	between = ") DO UPDATE SET ";
@@ -49,7 +49,7 @@ static void put_sql(struct sql *s, const struct applied *t,
 		if (!sqlite_applied_has(row, i))
 			continue;
 		sqlite_sql_add(s, "%s{%s} = excluded.{%s}", between,
-			       name_of(t, i), name_of(t, i));
+			       column_name(t, i), column_name(t, i));
 		between = ", ";
 	}
 	if (between[0] == ')')
@@ -66,13 +66,13 @@ static void patch_sql(struct sql *s, const struct applied *t,
 	for (uint32_t i = is_move ? 0 : t->n_key; i < t->n; i++) {
 		if (i >= t->n_key && !sqlite_applied_has(row, i))
 			continue;
-		sqlite_sql_add(s, "%s{%s} = ?%u", between, name_of(t, i),
+		sqlite_sql_add(s, "%s{%s} = ?%u", between, column_name(t, i),
 			       i + 1);
 		between = ", ";
 	}
 	if (between[0] == ' ') { /* nothing to change: is it there? */
-		sqlite_sql_add(s, " SET {%s} = {%s}", name_of(t, 0),
-			       name_of(t, 0));
+		sqlite_sql_add(s, " SET {%s} = {%s}", column_name(t, 0),
+			       column_name(t, 0));
 	}
 	sqlite_applied_where(s, t, t->n + 1);
 }
@@ -115,8 +115,8 @@ static void yield_sql(struct sql *s, const struct applied *t,
 		sqlite_sql_add(s,
 			       "%s{%s} = CASE WHEN {%s} IS NOT ?%u THEN %s "
 			       "ELSE {%s} END",
-			       between, name_of(t, i), name_of(t, i), i + 1,
-			       spare_value(t, i), name_of(t, i));
+			       between, column_name(t, i), column_name(t, i),
+			       i + 1, spare_value(t, i), column_name(t, i));
 		between = ", ";
 	}
 	sqlite_applied_where(s, t, t->n + 1);

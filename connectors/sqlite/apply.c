@@ -106,7 +106,7 @@ struct applied *sqlite_applied_table(struct apply_handle *h, uint32_t table_id)
 	return NULL;
 }
 
-static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
+static int set_applying(struct apply_handle *h, const char *mark, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_statement_of(
@@ -119,8 +119,8 @@ static int set_mark(struct apply_handle *h, const char *mark, struct err *e)
 }
 
 /* -- opening --------------------------------------------------------------- */
-static int set_up(struct apply_handle *h, uint64_t *applied_index,
-		  struct err *e)
+static int set_up_apply(struct apply_handle *h, uint64_t *applied_index,
+			struct err *e)
 {
 	int rc = sqlite_db_begin(h->db, e);
 
@@ -164,7 +164,7 @@ int sqlite_apply_open(const struct apply_setup *setup,
 	sqlite_bookkeeping_name(&h->target, h->mark);
 	int rc = sqlite_writer_join(&setup->target, &h->seat, &h->db, e);
 	if (rc == 0)
-		rc = set_up(h, &index, e);
+		rc = set_up_apply(h, &index, e);
 	if (h->seat)
 		(void)sqlite_writer_give(h->seat, rc);
 	if (rc) {
@@ -212,7 +212,7 @@ static int begin_group(struct apply_handle *h, const struct apply_group *g,
 	if (rc == 0)
 		rc = sqlite_newer_mark(h, g, e);
 	if (rc == 0)
-		rc = set_mark(h, h->mark, e);
+		rc = set_applying(h, h->mark, e);
 	if (rc == 0 && h->db->options.has_foreign_keys)
 		rc = sqlite_db_exec(h->db, "PRAGMA defer_foreign_keys=ON", e);
 	return rc;
@@ -240,7 +240,7 @@ static int write_in_turn(struct apply_handle *h, const struct apply_group *g,
 		return 0;
 	}
 	if (rc == 0)
-		rc = set_mark(h, "", e);
+		rc = set_applying(h, "", e);
 	if (rc == 0)
 		rc = sqlite_db_commit(h->db, e);
 	if (rc)

@@ -118,7 +118,7 @@ static int open_tables(struct capture_handle *h, struct slices *s,
 }
 
 /* Under the write lock, so that no older owner can be at it. */
-static int set_up(struct capture_handle *h, struct err *e)
+static int set_up_capture(struct capture_handle *h, struct err *e)
 {
 	struct connector_table *list = mem_zero(h->n_tables + 1, sizeof(*list));
 	struct slices slices = {0};
@@ -140,14 +140,14 @@ static int set_up(struct capture_handle *h, struct err *e)
 	if (rc == 0)
 		rc = sqlite_remade_open(h, n, e);
 	if (rc == 0)
-		rc = sqlite_triggers_keep(&h->triggers, list, h->n_tables, e);
+		rc = sqlite_triggers_retain(&h->triggers, list, h->n_tables, e);
 	if (rc == 0)
 		rc = open_tables(h, &slices, e);
 	if (rc == 0)
 		rc = sqlite_remade_count(h, &h->remade.n, e);
 	h->remade.n -= slices.n_altered;
 	if (rc == 0)
-		rc = sqlite_remade_keep(h, e);
+		rc = sqlite_remade_store(h, e);
 	h->remade.is_due = false;
 	free(list);
 	return rc;
@@ -221,7 +221,7 @@ int sqlite_capture_open(const struct capture_setup *setup,
 	if (rc == 0)
 		rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
-		rc = set_up(h, e);
+		rc = set_up_capture(h, e);
 	sqlite_listing_clear(&h->triggers.listing);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
@@ -338,7 +338,7 @@ static bool is_unsettled(struct capture_handle *h, int64_t version)
 }
 
 /* 1: not now. */
-static int read_head(struct capture_handle *h, struct err *e)
+static int read_capture_head(struct capture_handle *h, struct err *e)
 {
 	int rc = step_head(h, e);
 
@@ -399,7 +399,7 @@ static int read_behind(struct capture_handle *h, size_t bytes_max,
 static int read_new(struct capture_handle *h, size_t bytes_max,
 		    struct change_writer *w, struct err *e)
 {
-	int rc = read_head(h, e);
+	int rc = read_capture_head(h, e);
 
 	if (rc)
 		return rc < 0 ? rc : 0;
@@ -415,8 +415,8 @@ static int read_new(struct capture_handle *h, size_t bytes_max,
 	return rc < 0 ? rc : 1;
 }
 
-static int look(struct capture_handle *h, size_t bytes_max,
-		struct change_writer *w, struct err *e)
+static int look_for_changes(struct capture_handle *h, size_t bytes_max,
+			    struct change_writer *w, struct err *e)
 {
 	/* Whoever replaces the file moves another one to its name. */
 	int rc = h->wake.is_moved ? sqlite_db_check(&h->db, e) : 0;
@@ -456,8 +456,8 @@ static bool may_look(struct capture_handle *h)
 	       now_us - h->caught_up_us > PATIENCE_US;
 }
 
-static void tell(struct capture_handle *h, struct change_writer *w,
-		 struct value_buf *position)
+static void tell_position(struct capture_handle *h, struct change_writer *w,
+			  struct value_buf *position)
 {
 	sqlite_position_write(&h->at, position);
 	/* What the apply task hears: newer.c. */
@@ -478,7 +478,7 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 	/* Once, even where nobody tells that it was moved. */
 	h->wake.is_moved = true;
 	for (;;) {
-		int rc = may_look(h) ? look(h, bytes_max, w, e) : 0;
+		int rc = may_look(h) ? look_for_changes(h, bytes_max, w, e) : 0;
 
 		if (rc < 0)
 			return rc;
@@ -490,11 +490,11 @@ int sqlite_capture_poll(struct capture_handle *h, size_t bytes_max, int wait_ms,
 			h->probe_at = h->probe_next;
 			sqlite_position_free(&old);
 			sqlite_wake_hot(&h->wake);
-			tell(h, w, position);
+			tell_position(h, w, position);
 			return 0;
 		}
 		if (h->must_tell) {
-			tell(h, w, position);
+			tell_position(h, w, position);
 			return 0;
 		}
 		if (sqlite_db_take_interrupt(&h->db))

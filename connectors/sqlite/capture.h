@@ -115,7 +115,7 @@ int sqlite_remade_count(struct capture_handle *h, int64_t *out, struct err *e);
 /* n: before we changed anything ourselves. */
 int sqlite_remade_open(struct capture_handle *h, int64_t n, struct err *e);
 /* Note in the file what was looked at. Within a write transaction. */
-int sqlite_remade_keep(struct capture_handle *h, struct err *e);
+int sqlite_remade_store(struct capture_handle *h, struct err *e);
 /* May this table have such a column? */
 int sqlite_remade_look(struct capture_handle *h, const struct captured *t,
 		       const struct table *table, bool *is, struct err *e);

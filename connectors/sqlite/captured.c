@@ -96,8 +96,8 @@ static void key_list(struct sql *s, const struct captured *t, bool is_values)
 	}
 }
 
-static void build(struct sql *s, const struct captured *t,
-		  enum captured_rows which)
+static void build_select(struct sql *s, const struct captured *t,
+			 enum captured_rows which)
 {
 	sqlite_sql_select(s, &t->ct);
 	sqlite_sql_slice(s, " WHERE ", t->ct.side);
@@ -121,7 +121,7 @@ int sqlite_captured_prepare(const struct captured *t, struct db *db,
 {
 	struct sql s = {0};
 
-	build(&s, t, which);
+	build_select(&s, t, which);
 	int rc = sqlite_db_prepare(db, s.text, out, e);
 	sql_free(&s);
 	return rc;
@@ -174,7 +174,7 @@ int64_t sqlite_captured_count(const struct captured *t, struct db *db,
 }
 
 /* -- rows ------------------------------------------------------------------ */
-static bool is_asked(const struct captured *t, uint32_t field)
+static bool is_asked_by_where(const struct captured *t, uint32_t field)
 {
 	for (size_t i = 0; i < t->ct.side->n_where; i++) {
 		if (t->ct.side->where[i]->field == field)
@@ -183,11 +183,11 @@ static bool is_asked(const struct captured *t, uint32_t field)
 	return false;
 }
 
-static bool is_known(const struct captured *t,
-		     const struct captured_image *image, uint32_t i)
+static bool is_in_image(const struct captured *t,
+			const struct captured_image *image, uint32_t i)
 {
-	return i < image->n &&
-	       (image->is_whole || t->fields[i].is_key || is_asked(t, i));
+	return i < image->n && (image->is_whole || t->fields[i].is_key ||
+				is_asked_by_where(t, i));
 }
 
 void sqlite_captured_value(const struct captured *t, sqlite3_stmt *row,
@@ -221,7 +221,7 @@ void sqlite_captured_values(const struct captured *t, sqlite3_stmt *row,
 		struct value *v = &room->values[i];
 
 		*v = (struct value){.state = VALUE_ABSENT};
-		if (!is_known(t, image, i))
+		if (!is_in_image(t, image, i))
 			continue;
 		/* A record of before has what its column had. */
 		if (t->ct.table->fields[i]->is_retired)
@@ -232,7 +232,7 @@ void sqlite_captured_values(const struct captured *t, sqlite3_stmt *row,
 	}
 }
 
-int sqlite_captured_holds(const struct captured *t, const struct value *values,
+int sqlite_captured_is_in(const struct captured *t, const struct value *values,
 			  struct err *e)
 {
 	int verdict = where_is_met(&t->ct, values, t->n, e);

@@ -73,7 +73,7 @@ void sqlite_captured_value(const struct captured *t, sqlite3_stmt *row,
 			   int place, uint32_t i,
 			   const struct captured_room *room);
 /* Does a row with these values belong to this side? 1, 0, or an error. */
-int sqlite_captured_holds(const struct captured *t, const struct value *values,
+int sqlite_captured_is_in(const struct captured *t, const struct value *values,
 			  struct err *e);
 /* Rows, roughly; is_exact: counted, if that can be. */
 int64_t sqlite_captured_count(const struct captured *t, struct db *db,

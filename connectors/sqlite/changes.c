@@ -71,7 +71,7 @@ static void end_txn(struct reading *x)
 
 /* No room for one more change: close the open transaction so that it can go on
  * behind it. */
-static void cut(struct reading *x, const struct record *next)
+static void cut_txn(struct reading *x, const struct record *next)
 {
 	/* A statement has one time. */
 	bool is_one_statement = next->at == x->last.at;
@@ -102,7 +102,7 @@ static bool has_room(struct reading *x, const struct record *r, size_t size)
 	if (change_writer_bytes(x->w) < x->bytes_max &&
 	    change_has_room(x->w, size))
 		return true;
-	cut(x, r);
+	cut_txn(x, r);
 	return false;
 }
 
@@ -145,7 +145,7 @@ static bool is_put(const struct record *r)
 }
 
 /* Fields that the record tells of. */
-static uint32_t told(const struct captured *t, const struct record *r)
+static uint32_t count_told(const struct captured *t, const struct record *r)
 {
 	return r->n && r->n < t->n ? r->n : t->n;
 }
@@ -164,8 +164,8 @@ static bool is_whole(const struct captured *t, const struct value *values,
  * record, and is then told again by the records behind it; were it left out, a
  * value that was written before the triggers were replaced would never be told.
  * Is the row gone by now, the last columns stay untold. */
-static int complete(struct reading *x, struct captured *t,
-		    const struct value_buf *key, struct err *e)
+static int complete_row(struct reading *x, struct captured *t,
+			const struct value_buf *key, struct err *e)
 {
 	struct capture_handle *h = x->h;
 	const struct captured_room room = {&h->row, h->values};
@@ -187,13 +187,13 @@ static int complete(struct reading *x, struct captured *t,
 	return 0;
 }
 
-static int read_row(struct reading *x, struct captured *t,
-		    const struct record *r, struct value_buf *key,
-		    struct err *e)
+static int read_record_row(struct reading *x, struct captured *t,
+			   const struct record *r, struct value_buf *key,
+			   struct err *e)
 {
 	struct capture_handle *h = x->h;
 	const struct captured_image image = {COLUMN_FIELDS, is_put(r),
-					     told(t, r)};
+					     count_told(t, r)};
 	int rc = 0;
 
 	sqlite_capture_values(h, t, h->changes, &image);
@@ -206,11 +206,11 @@ static int read_row(struct reading *x, struct captured *t,
 		return rc < 0 ? rc : rc != WHERE_FALSE;
 	}
 	if (image.is_whole && !is_whole(t, h->values, image.n))
-		rc = complete(x, t, key, e);
-	return rc ? rc : sqlite_captured_holds(t, h->values, e);
+		rc = complete_row(x, t, key, e);
+	return rc ? rc : sqlite_captured_is_in(t, h->values, e);
 }
 
-static struct bytes slice(const struct value_buf *buf)
+static struct bytes bytes_in(const struct value_buf *buf)
 {
 	return (struct bytes){buf->data, buf->len};
 }
@@ -224,7 +224,7 @@ static void add_delete(struct reading *x, const struct captured *t,
 	struct change_row row = {
 		.op = CHANGE_DELETE,
 		.table_id = t->ct.table->id,
-		.key = slice(key),
+		.key = bytes_in(key),
 		.is_key_changed = heir.len && (t->ct.is_two_way || tells_heirs),
 		.stamp_us = own_stamp(x, t, r)};
 
@@ -257,7 +257,7 @@ static bool flush_held(struct reading *x, const struct record *r)
 static int on_before(struct reading *x, struct captured *t,
 		     const struct record *r, struct err *e)
 {
-	int holds = read_row(x, t, r, &x->held.key, e);
+	int holds = read_record_row(x, t, r, &x->held.key, e);
 
 	if (holds < 0)
 		return holds;
@@ -270,7 +270,7 @@ static int on_before(struct reading *x, struct captured *t,
 static int on_delete(struct reading *x, struct captured *t,
 		     const struct record *r, struct err *e)
 {
-	int holds = read_row(x, t, r, &x->key, e);
+	int holds = read_record_row(x, t, r, &x->key, e);
 
 	x->w->n_left_out += holds == 0;
 	if (holds <= 0)
@@ -286,7 +286,7 @@ read_before(struct reading *x, const struct captured *t, const struct record *r)
 {
 	struct capture_handle *h = x->h;
 	const struct captured_image image = {
-		COLUMN_FIELDS + (int)h->n_fields_max, true, told(t, r)};
+		COLUMN_FIELDS + (int)h->n_fields_max, true, count_told(t, r)};
 	const struct captured_room room = {&h->row, h->before};
 
 	sqlite_captured_values(t, h->changes, &image, &room);
@@ -297,12 +297,12 @@ read_before(struct reading *x, const struct captured *t, const struct record *r)
  * the others, unless they kept it when it left. Of an insert nothing is told:
  * it may have replaced a row of its key, and to look would cost every writer.
  */
-static void tell(struct reading *x, const struct captured *t,
-		 const struct record *r, struct change_row *row)
+static void tell_history(struct reading *x, const struct captured *t,
+			 const struct record *r, struct change_row *row)
 {
 	const struct held *old = &x->held;
-	bool is_moved =
-		old->is_there && bytes_compare(slice(&old->key), row->key) != 0;
+	bool is_moved = old->is_there &&
+			bytes_compare(bytes_in(&old->key), row->key) != 0;
 
 	if (!t->ct.is_two_way)
 		return;
@@ -321,24 +321,25 @@ static void add_put(struct reading *x, const struct captured *t,
 {
 	struct change_row row = {.op = CHANGE_PUT,
 				 .table_id = t->ct.table->id,
-				 .key = slice(&x->key),
+				 .key = bytes_in(&x->key),
 				 .values = x->h->values,
 				 .n_values = x->n_told,
 				 .stamp_us = own_stamp(x, t, r)};
 
-	tell(x, t, r, &row);
+	tell_history(x, t, r, &row);
 	open_txn(x, r);
 	change_add(x->w, &row);
 }
 
 /* The row as it is now; what it was before decides what becomes of the old key,
  * or of a row that has left `where`. */
-static int put(struct reading *x, struct captured *t, const struct record *r,
-	       struct err *e)
+static int put_record(struct reading *x, struct captured *t,
+		      const struct record *r, struct err *e)
 {
-	int holds = read_row(x, t, r, &x->key, e);
-	bool is_same = x->held.is_there &&
-		       bytes_compare(slice(&x->held.key), slice(&x->key)) == 0;
+	int holds = read_record_row(x, t, r, &x->key, e);
+	bool is_same =
+		x->held.is_there &&
+		bytes_compare(bytes_in(&x->held.key), bytes_in(&x->key)) == 0;
 	bool is_gone = x->held.is_there && x->held.holds &&
 		       (holds ? !is_same : !t->ct.side->keeps_left);
 
@@ -353,7 +354,7 @@ static int put(struct reading *x, struct captured *t, const struct record *r,
 		return 0;
 	if (is_gone)
 		add_delete(x, t, &x->held.key, r,
-			   holds ? slice(&x->key) : (struct bytes){0});
+			   holds ? bytes_in(&x->key) : (struct bytes){0});
 	if (holds)
 		add_put(x, t, r);
 	x->held.is_there = false;
@@ -363,7 +364,7 @@ static int put(struct reading *x, struct captured *t, const struct record *r,
 static int on_put(struct reading *x, struct captured *t, const struct record *r,
 		  struct err *e)
 {
-	int rc = put(x, t, r, e);
+	int rc = put_record(x, t, r, e);
 
 	if (t->find) /* it lends values to the row */
 		(void)sqlite3_reset(t->find);
@@ -442,7 +443,7 @@ static struct record record_of(sqlite3_stmt *row)
 			       .tab = sqlite3_column_int64(row, COLUMN_TAB)};
 }
 
-static int read_all(struct reading *x, struct err *e)
+static int read_records(struct reading *x, struct err *e)
 {
 	sqlite3_stmt *stmt = x->h->changes;
 	int rc = 0;
@@ -477,7 +478,7 @@ int sqlite_changes_read(struct capture_handle *h, size_t bytes_max,
 			    .stamp_max_us =
 				    connector_wall_us() + STAMP_AHEAD_US};
 
-	int rc = read_all(&x, e);
+	int rc = read_records(&x, e);
 	if (rc == 0 && !x.is_full && flush_held(&x, &x.last)) {
 		end_txn(&x);
 		x.p->until = x.p->seq;

@@ -86,7 +86,7 @@ static void check_rights(struct checking *x, const char *path)
 		       "%s: the file and its directory have to be writable "
 		       "for user %u",
 		       path, (unsigned)geteuid());
-	connector_find_mark(x->out, FINDING_BY_HAND);
+	connector_find_label(x->out, FINDING_BY_HAND);
 }
 
 /* A file that is only read stays as its application has it. */
@@ -115,7 +115,7 @@ static void check_mode(struct checking *x, const char *mode)
 			"waits, so the application needs a busy_timeout; with "
 			"WAL it never waits, but may not set another mode",
 			mode);
-	connector_find_mark(x->out, is_written ? 0 : FINDING_CHOICE);
+	connector_find_label(x->out, is_written ? 0 : FINDING_CHOICE);
 }
 
 static int check_file(struct checking *x, struct err *e)
@@ -139,8 +139,9 @@ static int check_file(struct checking *x, struct err *e)
 }
 
 /* -- a table --------------------------------------------------------------- */
-static const char *add_key(struct checking *x, const struct connector_table *ct,
-			   const struct table *t)
+static const char *add_key_sql(struct checking *x,
+			       const struct connector_table *ct,
+			       const struct table *t)
 {
 	struct sql s = {0};
 
@@ -148,16 +149,17 @@ static const char *add_key(struct checking *x, const struct connector_table *ct,
 	return sql_finish(&s, x->out->arena);
 }
 
-static void check_key(struct checking *x, const struct connector_table *ct,
-		      const struct table *t)
+static void check_primary_key(struct checking *x,
+			      const struct connector_table *ct,
+			      const struct table *t)
 {
 	bool is_folded = false;
 	bool is_there = sqlite_key_is_there(ct, t, &is_folded);
 
 	if (!is_there && unique_is_of_copy(ct))
-		unique_tell_none(x->out, t->name, add_key(x, ct, t));
+		unique_tell_none(x->out, t->name, add_key_sql(x, ct, t));
 	else if (!is_there)
-		connector_find(x->out, true, t->name, add_key(x, ct, t),
+		connector_find(x->out, true, t->name, add_key_sql(x, ct, t),
 			       "the key columns are no primary key and have no "
 			       "unique index of their own");
 	if (is_folded)
@@ -196,13 +198,14 @@ static int check_numbers(struct checking *x, const struct connector_table *ct,
 			       repair.text ? sql_finish(&repair, x->out->arena)
 					   : NULL,
 			       NUMBERS_TEXT);
-		connector_find_mark(x->out, FINDING_NUMBERS);
+		connector_find_label(x->out, FINDING_NUMBERS);
 	}
 	return rc < 0 ? rc : 0;
 }
 
-static void check_columns(struct checking *x, const struct connector_table *ct,
-			  const struct table *t)
+static void check_synced_columns(struct checking *x,
+				 const struct connector_table *ct,
+				 const struct table *t)
 {
 	for (size_t i = 0; i < ct->table->n_fields; i++) {
 		const Synod__Definition__Field *f = ct->table->fields[i];
@@ -238,7 +241,8 @@ static void check_columns(struct checking *x, const struct connector_table *ct,
 	}
 }
 
-static const char *drop(struct checking *x, const char *what, const char *name)
+static const char *drop_sql(struct checking *x, const char *what,
+			    const char *name)
 {
 	struct sql s = {0};
 
@@ -254,17 +258,18 @@ static void check_indexes(struct checking *x, const struct connector_table *ct,
 
 		if (!t->indexes[i].has_expression)
 			continue;
-		connector_find(x->out, false, t->name, drop(x, "INDEX", name),
+		connector_find(x->out, false, t->name,
+			       drop_sql(x, "INDEX", name),
 			       "unique index \"%s\" is one on an expression: "
 			       "rows that INSERT OR REPLACE deletes through it "
 			       "are not seen; make it one on a generated "
 			       "column, or drop it",
 			       name);
-		connector_find_mark(x->out, FINDING_CHOICE);
+		connector_find_label(x->out, FINDING_CHOICE);
 	}
 }
 
-static bool is_mapped(const struct connector_table *ct, const char *name)
+static bool is_column_synced(const struct connector_table *ct, const char *name)
 {
 	for (size_t i = 0; i < ct->side->n_columns; i++) {
 		if (strcasecmp(ct->side->columns[i], name) == 0)
@@ -282,7 +287,7 @@ static void check_rest(struct checking *x, const struct connector_table *ct,
 
 		if (!c->is_nullable && !c->preset && !c->is_generated &&
 		    !(t->is_rowid_key && c->key_place) &&
-		    !is_mapped(ct, c->name))
+		    !is_column_synced(ct, c->name))
 			connector_find(x->out, true, t->name, NULL,
 				       "column \"%s\" is not synced, NOT "
 				       "NULL and has no default: no row could "
@@ -338,8 +343,8 @@ static void check_writes(struct checking *x, const struct table *t)
 }
 
 /* What a foreign key changes fires triggers, too. */
-static int check_foreign(struct checking *x, const struct connector_table *ct,
-			 struct err *e)
+static int check_foreign_keys(struct checking *x,
+			      const struct connector_table *ct, struct err *e)
 {
 	struct references found = {.arena = x->out->arena};
 	const struct foreign_spec spec = {x->db, x->place.tables, x->place.n};
@@ -351,7 +356,7 @@ static int check_foreign(struct checking *x, const struct connector_table *ct,
 }
 
 /* What no statement repairs takes a table that is made anew. */
-static void mark_unfit(struct connector_findings *out, size_t from)
+static void label_unfit(struct connector_findings *out, size_t from)
 {
 	for (size_t i = from; i < out->n; i++)
 		if (out->list[i].is_fatal && !out->list[i].repair)
@@ -360,8 +365,8 @@ static void mark_unfit(struct connector_findings *out, size_t from)
 
 /* INSERT ... ON CONFLICT of another program fires triggers, and needs no
  * warning. A switched off trigger cannot be seen. */
-static int check_table(struct checking *x, const struct connector_table *ct,
-		       struct err *e)
+static int check_planned_table(struct checking *x,
+			       const struct connector_table *ct, struct err *e)
 {
 	struct table t;
 	int rc = sqlite_table_read(x->db, ct->side->table, x->arena, &t, e);
@@ -374,17 +379,17 @@ static int check_table(struct checking *x, const struct connector_table *ct,
 	if (rc)
 		return rc;
 	size_t from = x->out->n;
-	check_key(x, ct, &t);
+	check_primary_key(x, ct, &t);
 	rc = check_numbers(x, ct, &t, e);
 	if (rc)
 		return rc;
-	check_columns(x, ct, &t);
+	check_synced_columns(x, ct, &t);
 	check_indexes(x, ct, &t);
 	check_rest(x, ct, &t);
 	if (ct->side->is_target)
 		check_writes(x, &t);
-	mark_unfit(x->out, from);
-	rc = check_foreign(x, ct, e);
+	label_unfit(x->out, from);
+	rc = check_foreign_keys(x, ct, e);
 	if (rc || !ct->side->is_target)
 		return rc;
 	sqlite_check_triggers(&x->place, ct);
@@ -411,7 +416,7 @@ int sqlite_check(const struct connector_target *t,
 	if (rc == 0)
 		rc = sqlite_check_read_triggers(&x.place, &arena, e);
 	for (size_t i = 0; rc == 0 && i < n; i++)
-		rc = check_table(&x, &tables[i], e);
+		rc = check_planned_table(&x, &tables[i], e);
 	arena_free(&arena);
 	sqlite_db_close(&db);
 	return rc;

@@ -33,8 +33,9 @@ static struct places find_places(const char *text)
 
 /* The same trigger with our condition; the table that it asks may not be there
  * yet. */
-static const char *guard(const struct check_place *x, const char *name,
-			 const char *text, const struct places *at)
+static const char *guard_trigger_sql(const struct check_place *x,
+				     const char *name, const char *text,
+				     const struct places *at)
 {
 	struct sql s = {0};
 
@@ -54,8 +55,9 @@ static const char *guard(const struct check_place *x, const char *name,
 }
 
 /* It has one condition for all that it does. */
-static void tell(const struct check_place *x, const struct connector_table *ct,
-		 const char *name, const char *text)
+static void tell_of_trigger(const struct check_place *x,
+			    const struct connector_table *ct, const char *name,
+			    const char *text)
 {
 	const char *table = ct->side->table;
 	const struct places at = find_places(text);
@@ -67,7 +69,8 @@ static void tell(const struct check_place *x, const struct connector_table *ct,
 		trigger_look(&place, at.when.len ? at.when.at : at.begin.at);
 	trigger_text(&look, does);
 	if (look.kind == TRIGGER_SYNCED)
-		connector_find(x->out, false, table, guard(x, name, text, &at),
+		connector_find(x->out, false, table,
+			       guard_trigger_sql(x, name, text, &at),
 			       "trigger \"%s\" %s; the repair has it pass over "
 			       "rows that arrive, and run for the application "
 			       "as before",
@@ -81,11 +84,11 @@ static void tell(const struct check_place *x, const struct connector_table *ct,
 	if (look.kind != TRIGGER_GUARD)
 		return;
 	connector_find(
-		x->out, false, table, guard(x, name, text, &at),
+		x->out, false, table, guard_trigger_sql(x, name, text, &at),
 		"trigger \"%s\" %s; the repair has it pass over rows that "
 		"arrive; leave it where this side is to refuse them",
 		name, does);
-	connector_find_mark(x->out, FINDING_CHOICE);
+	connector_find_label(x->out, FINDING_CHOICE);
 }
 
 struct check_trigger {
@@ -135,5 +138,6 @@ void sqlite_check_triggers(const struct check_place *x,
 {
 	for (size_t i = 0; i < x->n_triggers; i++)
 		if (strcasecmp(x->triggers[i].table, ct->side->table) == 0)
-			tell(x, ct, x->triggers[i].name, x->triggers[i].text);
+			tell_of_trigger(x, ct, x->triggers[i].name,
+					x->triggers[i].text);
 }

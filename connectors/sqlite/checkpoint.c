@@ -8,7 +8,7 @@ static int bind_task(struct apply_handle *h, sqlite3_stmt *stmt)
 	return 0;
 }
 
-static int fenced(const struct apply_handle *h, struct err *e)
+static int refuse_fenced(const struct apply_handle *h, struct err *e)
 {
 	return err_set(e, ERR_FENCED,
 		       "%s: the checkpoint of task %u is another one than that "
@@ -37,15 +37,15 @@ int sqlite_checkpoint_take(struct apply_handle *h, uint64_t *applied_index,
 		*applied_index = (uint64_t)sqlite3_column_int64(stmt, 0);
 	sqlite3_finalize(stmt);
 	if (rc == 0)
-		return fenced(h, e);
+		return refuse_fenced(h, e);
 	return rc < 0 ? rc : 0;
 }
 
 /* The checkpoint is not what we left. Further on, or of a newer epoch: somebody
  * else is at it. Older: it was put back together with the whole file, and says
  * where to go on when it is read anew. */
-static int another(struct apply_handle *h, const struct apply_group *g,
-		   struct err *e)
+static int explain_unmoved(struct apply_handle *h, const struct apply_group *g,
+			   struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	bool is_older = true;
@@ -73,7 +73,7 @@ static int another(struct apply_handle *h, const struct apply_group *g,
 	return is_older ? err_set(e, ERR_NETWORK,
 				  "%s: an older copy was put back",
 				  h->db->options.path)
-			: fenced(h, e);
+			: refuse_fenced(h, e);
 }
 
 /* The condition is the fence. A task that never wrote stands at 0 and may begin
@@ -97,5 +97,5 @@ int sqlite_checkpoint_move(struct apply_handle *h, const struct apply_group *g,
 	rc = sqlite_db_step(h->db, stmt, e);
 	if (rc)
 		return rc;
-	return sqlite3_changes(h->db->conn) == 1 ? 0 : another(h, g, e);
+	return sqlite3_changes(h->db->conn) == 1 ? 0 : explain_unmoved(h, g, e);
 }

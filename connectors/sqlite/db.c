@@ -97,7 +97,7 @@ static int set_wal(struct db *db, struct err *e)
 	return rc;
 }
 
-static int set_up(struct db *db, enum db_mode mode, struct err *e)
+static int set_up_connection(struct db *db, enum db_mode mode, struct err *e)
 {
 	static const char common[] = "PRAGMA cell_size_check=ON;"
 				     "PRAGMA temp_store=MEMORY";
@@ -120,8 +120,8 @@ static int set_up(struct db *db, enum db_mode mode, struct err *e)
 	return rc;
 }
 
-static int identify(const struct db *db, uint64_t *device, uint64_t *inode,
-		    struct err *e)
+static int identify_file(const struct db *db, uint64_t *device, uint64_t *inode,
+			 struct err *e)
 {
 	struct stat st;
 
@@ -136,7 +136,7 @@ static int identify(const struct db *db, uint64_t *device, uint64_t *inode,
 int sqlite_db_check(struct db *db, struct err *e)
 {
 	uint64_t device = 0, inode = 0;
-	int rc = identify(db, &device, &inode, e);
+	int rc = identify_file(db, &device, &inode, e);
 
 	if (rc == 0 && (device != db->device || inode != db->inode))
 		rc = err_set(e, ERR_NETWORK, "%s: another file took its place",
@@ -166,7 +166,7 @@ int sqlite_db_open(struct db *db, const struct connector_target *t,
 		return err_set(e, ERR_SYSTEM, "eventfd: %s", strerror(errno));
 	sqlite_db_call(db, 0);
 	/* Looked at before and behind, so that it is the one that is open. */
-	rc = identify(db, &db->device, &db->inode, e);
+	rc = identify_file(db, &db->device, &db->inode, e);
 	if (rc)
 		goto fail;
 	int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_READWRITE;
@@ -180,7 +180,7 @@ int sqlite_db_open(struct db *db, const struct connector_target *t,
 		(void)sqlite3_db_config(db->conn, SQLITE_DBCONFIG_LOOKASIDE,
 					NULL, 0, 0);
 	db->file = sqlite3_db_filename(db->conn, "main");
-	rc = set_up(db, mode, e);
+	rc = set_up_connection(db, mode, e);
 	if (rc == 0)
 		rc = sqlite_db_check(db, e);
 	if (rc)

@@ -34,7 +34,7 @@ static struct {
 
 /* -- events; under all.lock ------------------------------------------------ */
 
-static void tell(struct ear *ear)
+static void tell_ear(struct ear *ear)
 {
 	if (!ear->news.is_written)
 		(void)eventfd_write(ear->fd, 1);
@@ -45,7 +45,7 @@ static void tell(struct ear *ear)
 static void take_event(struct ear *ear, const struct inotify_event *event)
 {
 	if (event->mask & IN_Q_OVERFLOW)
-		tell(ear);
+		tell_ear(ear);
 	if (event->wd != ear->watch || event->len == 0)
 		return;
 	size_t n = strlen(ear->name);
@@ -54,7 +54,7 @@ static void take_event(struct ear *ear, const struct inotify_event *event)
 		return;
 	ear->news.written_us = connector_now_us();
 	if (!event->name[n] || strcmp(event->name + n, "-wal") == 0)
-		tell(ear);
+		tell_ear(ear);
 	if (!event->name[n] &&
 	    event->mask & (IN_CREATE | IN_MOVED_TO | IN_DELETE))
 		ear->news.is_moved = true;
@@ -94,7 +94,7 @@ static void *listen_main(void *ctx)
 	return NULL;
 }
 
-static void stop(void)
+static void stop_listening(void)
 {
 	if (all.thread.is_running)
 		(void)eventfd_write(all.stop_fd, 1);
@@ -105,7 +105,7 @@ static void stop(void)
 		close(all.stop_fd);
 }
 
-static bool start(void)
+static bool start_listening(void)
 {
 	all.fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	all.stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -164,9 +164,9 @@ struct ear *sqlite_ear_open(const char *path)
 	(void)snprintf(ear->name, sizeof(ear->name), "%s",
 		       slash ? slash + 1 : path);
 	pthread_mutex_lock(&all.life);
-	bool hears = (all.ears || start()) && link_ear(ear, dir);
+	bool hears = (all.ears || start_listening()) && link_ear(ear, dir);
 	if (!all.ears)
-		stop();
+		stop_listening();
 	pthread_mutex_unlock(&all.life);
 	if (hears)
 		return ear;
@@ -182,7 +182,7 @@ void sqlite_ear_close(struct ear *ear)
 	pthread_mutex_lock(&all.life);
 	unlink_ear(ear);
 	if (!all.ears)
-		stop();
+		stop_listening();
 	pthread_mutex_unlock(&all.life);
 	close(ear->fd);
 	free(ear);

@@ -27,16 +27,17 @@ static const char keys_sql[] =
 	" = g.\"from\" COLLATE NOCASE GROUP BY g.id) s ON s.id = f.id"
 	" ORDER BY f.id, f.seq";
 
-static const char *text_of(sqlite3_stmt *stmt, int i, struct arena *arena)
+static const char *copy_cell(sqlite3_stmt *stmt, int i, struct arena *arena)
 {
 	const char *text = (const char *)sqlite3_column_text(stmt, i);
 
 	return arena_strdup(arena, text ? text : "");
 }
 
-static struct reference *begin(const struct foreign_spec *p,
-			       const struct connector_table *of,
-			       sqlite3_stmt *stmt, struct references *out)
+static struct reference *begin_reference(const struct foreign_spec *p,
+					 const struct connector_table *of,
+					 sqlite3_stmt *stmt,
+					 struct references *out)
 {
 	struct reference *r = references_add(out);
 	char name[32];
@@ -45,7 +46,7 @@ static struct reference *begin(const struct foreign_spec *p,
 	r->name = arena_strdup(out->arena, name);
 	r->child = of;
 	r->child_name = of->side->table;
-	r->parent_name = text_of(stmt, 1, out->arena);
+	r->parent_name = copy_cell(stmt, 1, out->arena);
 	r->parent = references_table(p->tables, p->n, r->parent_name);
 	r->on_delete =
 		reference_action_of((const char *)sqlite3_column_text(stmt, 4));
@@ -69,12 +70,12 @@ int sqlite_foreign_read(const struct foreign_spec *p,
 		return rc;
 	while ((rc = sqlite_db_step(p->db, stmt, e)) == 1) {
 		if (!r || sqlite3_column_int(stmt, 0) != last)
-			r = begin(p, of, stmt, out);
+			r = begin_reference(p, of, stmt, out);
 		last = sqlite3_column_int(stmt, 0);
 		if (r->n == REFS_COLUMNS)
 			continue;
-		r->columns[r->n] = text_of(stmt, 2, out->arena);
-		r->parent_columns[r->n++] = text_of(stmt, 3, out->arena);
+		r->columns[r->n] = copy_cell(stmt, 2, out->arena);
+		r->parent_columns[r->n++] = copy_cell(stmt, 3, out->arena);
 	}
 	sqlite3_finalize(stmt);
 	return rc;

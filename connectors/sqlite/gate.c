@@ -60,14 +60,14 @@ void sqlite_gate_init(struct gate *g, sqlite3 *conn)
 	g->file = file;
 }
 
-static bool lock(const struct gate *g, int at, int n)
+static bool lock_slots(const struct gate *g, int at, int n)
 {
 	return g->real->xShmLock(g->file, at, n,
 				 SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE) ==
 	       SQLITE_OK;
 }
 
-static void unlock(const struct gate *g, int at, int n)
+static void unlock_slots(const struct gate *g, int at, int n)
 {
 	(void)g->real->xShmLock(g->file, at, n,
 				SQLITE_SHM_UNLOCK | SQLITE_SHM_EXCLUSIVE);
@@ -107,17 +107,17 @@ bool sqlite_gate_take(struct gate *g)
 	if (is_pause(g->shut_us, g->given_us, now_us))
 		return false;
 	if (is_pause(g->other_from_us, g->other_us, now_us) ||
-	    !lock(g, READ_LOCK, N_READ_LOCKS)) {
+	    !lock_slots(g, READ_LOCK, N_READ_LOCKS)) {
 		note_other(g, now_us);
 		return false;
 	}
 	/* A writer that begins the WAL anew is without a reader's lock for a
 	 * moment (walRestartLog): it would wait for ours, and we for it. */
-	if (!lock(g, WRITE_LOCK, 1)) {
-		unlock(g, READ_LOCK, N_READ_LOCKS);
+	if (!lock_slots(g, WRITE_LOCK, 1)) {
+		unlock_slots(g, READ_LOCK, N_READ_LOCKS);
 		return false;
 	}
-	unlock(g, WRITE_LOCK, 1);
+	unlock_slots(g, WRITE_LOCK, 1);
 	g->shut_us = now_us;
 	g->is_shut = true;
 	return true;
@@ -139,7 +139,7 @@ void sqlite_gate_give(struct gate *g)
 	if (sqlite3_get_autocommit(g->conn))
 		end_reading(g->conn);
 	g->is_shut = false;
-	unlock(g, READ_LOCK, N_READ_LOCKS);
+	unlock_slots(g, READ_LOCK, N_READ_LOCKS);
 	g->given_us = connector_now_us();
 }
 

@@ -28,7 +28,8 @@ struct group {
 	size_t n_steps;
 };
 
-static void reject(struct group *x, size_t row, const struct apply_reject *why)
+static void reject_row(struct group *x, size_t row,
+		       const struct apply_reject *why)
 {
 	struct apply_reject r = *why;
 
@@ -36,13 +37,13 @@ static void reject(struct group *x, size_t row, const struct apply_reject *why)
 	apply_rejects_add(x->rejects, &r);
 }
 
-static void note(struct group *x, size_t row, bool is_yield)
+static void note_step(struct group *x, size_t row, bool is_yield)
 {
 	x->steps[x->n_steps++] = (struct step){row, is_yield, false};
 }
 
 /* 1: done with it, one way or the other; 0: it has to wait. */
-static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
+static int attempt_row(struct group *x, size_t row, bool is_last, struct err *e)
 {
 	struct apply_reject why = {0};
 	enum applied_fate fate = APPLIED_DONE;
@@ -55,7 +56,7 @@ static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
 	/* A trigger of the target may end the whole transaction. */
 	bool is_over = sqlite3_get_autocommit(x->h->db->conn);
 	if (fate == APPLIED_DONE) {
-		note(x, row, false);
+		note_step(x, row, false);
 		bonds_done(x->bonds, row);
 		return 1;
 	}
@@ -67,7 +68,7 @@ static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
 		value_buf_free(&why.existing);
 		return rc;
 	}
-	reject(x, row, &why);
+	reject_row(x, row, &why);
 	bonds_done(x->bonds, row);
 	if (is_over)
 		return err_set(e, ERR_DATA, "%.400s", why.text);
@@ -77,7 +78,7 @@ static int attempt(struct group *x, size_t row, bool is_last, struct err *e)
 static int first_pass(struct group *x, struct err *e)
 {
 	for (size_t i = 0; i < x->g->n; i++) {
-		int rc = attempt(x, i, false, e);
+		int rc = attempt_row(x, i, false, e);
 
 		if (rc < 0)
 			return rc;
@@ -94,7 +95,7 @@ static int next_pass(struct group *x, bool is_last, struct err *e)
 
 	for (size_t i = 0; i < n; i++) {
 		size_t row = x->waiting[i];
-		int rc = attempt(x, row, is_last, e);
+		int rc = attempt_row(x, row, is_last, e);
 
 		if (rc < 0)
 			return rc;
@@ -105,8 +106,8 @@ static int next_pass(struct group *x, bool is_last, struct err *e)
 	return n_left < n;
 }
 
-static int tell_row(void *ctx, const struct apply_row *row,
-		    struct value_buf *out, struct err *e)
+static int tell_row_there(void *ctx, const struct apply_row *row,
+			  struct value_buf *out, struct err *e)
 {
 	struct apply_reject there = {0};
 	int rc = sqlite_applied_there(ctx, row, &there, e);
@@ -116,11 +117,13 @@ static int tell_row(void *ctx, const struct apply_row *row,
 }
 
 /* In front of this savepoint nobody has yielded. */
-static int tell_again(struct group *x, const char *savepoint, struct err *e)
+static int retell_rejects(struct group *x, const char *savepoint, struct err *e)
 {
 	int rc = sqlite_db_execf(x->h->db, e, "ROLLBACK TO {%s}", savepoint);
 
-	return rc ? rc : settle_tell_again(x->g, x->rejects, tell_row, x->h, e);
+	return rc ? rc
+		  : settle_tell_again(x->g, x->rejects, tell_row_there, x->h,
+				      e);
 }
 
 /* Rows that others stop, once those have let go of their unique values. */
@@ -130,7 +133,7 @@ static int settle_yielding(struct group *x, struct err *e)
 
 	for (size_t i = 0; rc == 0 && i < x->n_waiting; i++) {
 		rc = sqlite_applied_yield(x->h, &x->g->rows[x->waiting[i]], e);
-		note(x, x->waiting[i], true);
+		note_step(x, x->waiting[i], true);
 	}
 	if (rc == 0)
 		rc = 1;
@@ -139,11 +142,11 @@ static int settle_yielding(struct group *x, struct err *e)
 	if (rc == 0 && x->n_waiting)
 		rc = next_pass(x, true, e);
 	if (rc >= 0 && x->rejects->n)
-		return tell_again(x, "whole", e);
+		return retell_rejects(x, "whole", e);
 	return rc < 0 ? rc : sqlite_db_exec(x->h->db, "RELEASE \"whole\"", e);
 }
 
-static int settle(struct group *x, struct err *e)
+static int settle_waiting(struct group *x, struct err *e)
 {
 	int rc = 1;
 
@@ -164,7 +167,7 @@ static bool is_clean(struct group *x)
 }
 
 /* 1: done; 0: it was refused. */
-static int replay(struct group *x, const struct step *s, struct err *e)
+static int replay_step(struct group *x, const struct step *s, struct err *e)
 {
 	struct apply_reject why = {0};
 	enum applied_fate fate = APPLIED_DONE;
@@ -189,7 +192,7 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 	bool is_done = false;
 
 	while (rc == 0 && i < x->n_steps && !is_done) {
-		rc = replay(x, &x->steps[i], e);
+		rc = replay_step(x, &x->steps[i], e);
 		if (rc < 0)
 			return rc;
 		x->steps[i].is_refused = rc == 0;
@@ -211,7 +214,7 @@ static int replay_run(struct group *x, size_t first, size_t *end, struct err *e)
 
 /* The steps that leave a foreign key open for good go to the front of the list;
  * returns how many. */
-static int hunt(struct group *x, struct err *e)
+static int hunt_orphans(struct group *x, struct err *e)
 {
 	int64_t end_us = connector_now_us() + HUNT_US;
 	size_t n_bad = 0, end = 0;
@@ -233,7 +236,7 @@ static int hunt(struct group *x, struct err *e)
 }
 
 /* Alone, behind all others: it may have been held up by one of them only. */
-static int retry(struct group *x, size_t n_bad, struct err *e)
+static int retry_orphans(struct group *x, size_t n_bad, struct err *e)
 {
 	size_t n = x->n_steps, n_left = 0;
 	int rc = 0;
@@ -264,7 +267,7 @@ static int reject_bound(struct group *x, size_t row,
 		mine.code = ERR_NOTFOUND;
 	else if (mine.existing.len)
 		mine.code = ERR_BUSY;
-	reject(x, row, &mine);
+	reject_row(x, row, &mine);
 	return rc;
 }
 
@@ -281,11 +284,11 @@ static int find_orphans(struct group *x, struct err *e)
 		rc = sqlite_orphans_find(x->h, x->g, x->rejects, e);
 	if (rc || x->rejects->n)
 		return rc;
-	int n_bad = hunt(x, e);
+	int n_bad = hunt_orphans(x, e);
 
 	for (int last = -1; n_bad > 0 && n_bad != last;) {
 		last = n_bad;
-		n_bad = retry(x, (size_t)n_bad, e);
+		n_bad = retry_orphans(x, (size_t)n_bad, e);
 	}
 	rc = n_bad < 0 ? n_bad : 0;
 	/* A row that only fails without the others is not to blame. */
@@ -296,7 +299,7 @@ static int find_orphans(struct group *x, struct err *e)
 		if (!x->steps[i].is_yield &&
 		    !(has_culprit && x->steps[i].is_refused))
 			rc = reject_bound(x, x->steps[i].row, &why, e);
-	return rc ? rc : tell_again(x, "rows", e);
+	return rc ? rc : retell_rejects(x, "rows", e);
 }
 
 /* -- all of it ------------------------------------------------------------- */
@@ -341,20 +344,20 @@ static int write_piece(struct group *x, struct err *e)
 		return rc;
 	rc = first_pass(x, e);
 	if (rc == 0)
-		rc = settle(x, e);
+		rc = settle_waiting(x, e);
 	if (rc == 0 && x->rejects->n == 0 && !x->g->goes_on && !is_clean(x))
 		rc = name_orphan(x, e);
 	return rc;
 }
 
-static int write_all(struct group *x, struct err *e)
+static int write_whole_group(struct group *x, struct err *e)
 {
 	int rc = sqlite_db_exec(x->h->db, "SAVEPOINT \"rows\"", e);
 
 	if (rc == 0)
 		rc = first_pass(x, e);
 	if (rc == 0)
-		rc = settle(x, e);
+		rc = settle_waiting(x, e);
 	if (rc == 0 && x->rejects->n == 0 && !is_clean(x))
 		rc = find_orphans(x, e);
 	if (rc == 0)
@@ -371,7 +374,7 @@ int sqlite_group_write(struct apply_handle *h, const struct apply_group *g,
 	x.waiting = mem_zero(g->n + 1, sizeof(*x.waiting));
 	x.steps = mem_zero(2 * g->n + 1, sizeof(*x.steps));
 	int rc = g->has_begun || g->goes_on ? write_piece(&x, e)
-					    : write_all(&x, e);
+					    : write_whole_group(&x, e);
 	bonds_free(x.bonds);
 	free(x.waiting);
 	free(x.steps);

@@ -5,7 +5,7 @@
 #include "connectors/sqlite/sql.h"
 
 /* -- what refers to a table ------------------------------------------------ */
-static uint32_t place_of(const struct applied *t, const char *name)
+static uint32_t place_in_key(const struct applied *t, const char *name)
 {
 	uint32_t i = 0;
 
@@ -14,7 +14,7 @@ static uint32_t place_of(const struct applied *t, const char *name)
 	return i;
 }
 
-static const char *text_at(struct apply_handle *h, sqlite3_stmt *stmt, int i)
+static const char *copy_cell(struct apply_handle *h, sqlite3_stmt *stmt, int i)
 {
 	const char *text = (const char *)sqlite3_column_text(stmt, i);
 
@@ -37,8 +37,8 @@ static void drop_others(struct applied *t)
 }
 
 /* Its columns come one by one: number 0 begins the next foreign key. */
-static void take_column(struct apply_handle *h, struct applied *t,
-			sqlite3_stmt *stmt)
+static void take_referring_column(struct apply_handle *h, struct applied *t,
+				  sqlite3_stmt *stmt)
 {
 	size_t most = (size_t)sqlite3_column_int64(stmt, 4);
 
@@ -47,14 +47,14 @@ static void take_column(struct apply_handle *h, struct applied *t,
 			arena_alloc(&h->arena, most * sizeof(*t->references));
 	if (sqlite3_column_int(stmt, 1) == 0)
 		t->references[t->n_references++] = (struct applied_reference){
-			.table = text_at(h, stmt, 0),
+			.table = copy_cell(h, stmt, 0),
 			.columns = arena_alloc(&h->arena,
 					       most * sizeof(const char *)),
 			.places = arena_alloc(&h->arena,
 					      most * sizeof(uint32_t))};
 	struct applied_reference *r = &t->references[t->n_references - 1];
-	r->places[r->n] = place_of(t, text_at(h, stmt, 3));
-	r->columns[r->n++] = text_at(h, stmt, 2);
+	r->places[r->n] = place_in_key(t, copy_cell(h, stmt, 3));
+	r->columns[r->n++] = copy_cell(h, stmt, 2);
 }
 
 int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
@@ -76,7 +76,7 @@ int sqlite_heir_read(struct apply_handle *h, struct applied *t, struct err *e)
 	if (rc)
 		return rc;
 	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
-		take_column(h, t, stmt);
+		take_referring_column(h, t, stmt);
 	sqlite3_finalize(stmt);
 	if (rc < 0)
 		return rc;
@@ -96,9 +96,9 @@ static void heir_exists(const struct applied *t, const char *begin,
 
 /* Before the row has its new key: foreign keys are looked at in the end, and a
  * key that says RESTRICT finds nothing any more. */
-static void take_over(const struct applied *t,
-		      const struct applied_reference *r, bool is_rename,
-		      struct sql *s)
+static void move_referrers(const struct applied *t,
+			   const struct applied_reference *r, bool is_rename,
+			   struct sql *s)
 {
 	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", r->table);
 	for (size_t i = 0; i < r->n; i++)
@@ -111,7 +111,7 @@ static void take_over(const struct applied *t,
 		heir_exists(t, " AND ", s);
 }
 
-static void rename_row(const struct applied *t, struct sql *s)
+static void give_new_key(const struct applied *t, struct sql *s)
 {
 	sqlite_sql_add(s, "UPDATE OR ABORT {%s}", t->ct->side->table);
 	for (uint32_t i = 0; i < t->n_key; i++)
@@ -126,11 +126,11 @@ bool sqlite_heir_sql(const struct applied *t, bool is_rename, size_t i,
 		     struct sql *s)
 {
 	if (i < t->n_references) {
-		take_over(t, &t->references[i], is_rename, s);
+		move_referrers(t, &t->references[i], is_rename, s);
 		return true;
 	}
 	if (i == t->n_references && is_rename) {
-		rename_row(t, s);
+		give_new_key(t, s);
 		return true;
 	}
 	/* Where rows are kept, a key that is taken is refused. */

@@ -61,7 +61,7 @@ bool sqlite_key_is_of(const struct connector_table *ct,
 	       unique_is_planned(&u, ct);
 }
 
-static bool folds(const struct table_index *index)
+static bool index_folds(const struct table_index *index)
 {
 	for (size_t i = 0; i < index->n; i++)
 		if (strcasecmp(index->columns[i].collation, "BINARY") != 0)
@@ -79,7 +79,7 @@ bool sqlite_key_is_there(const struct connector_table *ct,
 		if (!sqlite_key_is_of(ct, &t->indexes[i]))
 			continue;
 		is_there = true;
-		*is_folded |= folds(&t->indexes[i]);
+		*is_folded |= index_folds(&t->indexes[i]);
 	}
 	for (size_t i = 0; i < t->n && t->is_rowid_key; i++) {
 		const struct unique rowid = {.columns = &t->columns[i].name,

@@ -8,9 +8,9 @@ static uint32_t chunk_rows(const struct captured *t)
 	return t->ct.load_chunk ? t->ct.load_chunk : CAPTURE_CHUNK;
 }
 
-static int prepare(struct capture_handle *h, const struct captured *t,
-		   const struct position_table *p, sqlite3_stmt **stmt,
-		   struct err *e)
+static int prepare_chunk(struct capture_handle *h, const struct captured *t,
+			 const struct position_table *p, sqlite3_stmt **stmt,
+			 struct err *e)
 {
 	struct bytes key = {p->key.data, p->key.len};
 	int rc = sqlite_captured_prepare(
@@ -48,7 +48,7 @@ static void add_keyless(struct chunk *x, const struct change_row *row)
 }
 
 /* One of them, or an error. */
-static int add_row(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
+static int give_chunk_row(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 {
 	struct capture_handle *h = x->h;
 	struct change_row row = {.op = CHANGE_READ,
@@ -59,7 +59,7 @@ static int add_row(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 
 	arena_clear(&h->row);
 	sqlite_capture_values(h, x->t, stmt, &image);
-	int holds = sqlite_captured_holds(x->t, h->values, e);
+	int holds = sqlite_captured_is_in(x->t, h->values, e);
 	if (holds < 0)
 		return holds;
 	if (!change_has_room(x->w, change_size(h->values, x->t->n)))
@@ -81,7 +81,7 @@ static int add_row(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 }
 
 /* 1: there may be more; 0: the query came to its end. */
-static int read_rows(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
+static int read_chunk_rows(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 {
 	uint32_t left = chunk_rows(x->t);
 	int rc = 1;
@@ -90,7 +90,7 @@ static int read_rows(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 		rc = sqlite_db_step(&x->h->db, stmt, e);
 		if (rc <= 0)
 			return rc;
-		rc = add_row(x, stmt, e);
+		rc = give_chunk_row(x, stmt, e);
 		if (rc < 0 || rc == ADDED_FULL)
 			return rc < 0 ? rc : 1;
 		left -= rc == ADDED_ROW;
@@ -101,7 +101,7 @@ static int read_rows(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 static int read_chunk(struct chunk *x, sqlite3_stmt *stmt, struct err *e)
 {
 	change_begin(x->w, TXN_LOAD, connector_wall_us());
-	int rc = read_rows(x, stmt, e);
+	int rc = read_chunk_rows(x, stmt, e);
 	if (rc < 0) {
 		change_abort(x->w);
 		return rc;
@@ -125,7 +125,7 @@ bool sqlite_load_is_due(const struct captured *t, struct position *at)
 }
 
 /* What others refer to comes first: their rows find it there. */
-static void order_load(struct capture_handle *h)
+static void order_loading(struct capture_handle *h)
 {
 	struct references found = {.arena = &h->arena};
 	const struct foreign_spec spec = {&h->db, h->setup.tables, h->n_tables};
@@ -145,7 +145,7 @@ int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 	sqlite3_stmt *stmt = NULL;
 
 	if (!h->load_order)
-		order_load(h);
+		order_loading(h);
 	for (size_t i = 0; i < h->n_tables && !x.t; i++) {
 		struct captured *t = &h->tables[h->load_order[i]];
 
@@ -155,7 +155,7 @@ int sqlite_load_read(struct capture_handle *h, size_t bytes_max,
 	if (!x.t)
 		return 0;
 	x.p = sqlite_position_find(&h->next, x.t->ct.table->id);
-	int rc = prepare(h, x.t, x.p, &stmt, e);
+	int rc = prepare_chunk(h, x.t, x.p, &stmt, e);
 	if (rc == 0)
 		rc = read_chunk(&x, stmt, e);
 	sqlite3_finalize(stmt);

@@ -37,8 +37,8 @@ static int read_answer(struct db *db, const char *sql, struct answer *out,
 	return rc < 0 ? rc : 0;
 }
 
-static int ask(struct apply_handle *h, struct sql *sql, struct answer *out,
-	       struct err *e)
+static int ask_in_turn(struct apply_handle *h, struct sql *sql,
+		       struct answer *out, struct err *e)
 {
 	int rc = sqlite_writer_take(h->seat, TURN_MS, e);
 
@@ -59,13 +59,14 @@ int sqlite_apply_checkpoint(struct apply_handle *h, uint64_t *out,
 		       "SELECT applied_index FROM \"_synod_checkpoint\" WHERE "
 		       "task = %" PRIu32 " AND cluster = {'%s'}",
 		       h->task_id, h->target.cluster);
-	int rc = ask(h, &sql, &answer, e);
+	int rc = ask_in_turn(h, &sql, &answer, e);
 	if (rc == 0)
 		*out = answer.number;
 	return rc;
 }
 
-static void put_end(struct sql *s, const struct applied *t, const char *order)
+static void put_outer_key(struct sql *s, const struct applied *t,
+			  const char *order)
 {
 	sql_add(s, ", (SELECT ''");
 	for (uint32_t i = 0; i < t->n_key; i++)
@@ -95,10 +96,10 @@ int sqlite_apply_look(struct apply_handle *h, size_t table,
 		"SELECT (SELECT rowid || ' ' || rootpage FROM sqlite_schema "
 		"WHERE type = 'table' AND name = {'%s'} COLLATE NOCASE)",
 		t->name);
-	put_end(&sql, t, "");
-	put_end(&sql, t, " DESC");
+	put_outer_key(&sql, t, "");
+	put_outer_key(&sql, t, " DESC");
 	sql_add(&sql, ", (SELECT * FROM pragma_data_version)");
-	int rc = ask(h, &sql, &answer, e);
+	int rc = ask_in_turn(h, &sql, &answer, e);
 	if (rc == 0)
 		*out = (struct apply_sight){
 			answer.digests[0], answer.digests[1], answer.digests[2],
@@ -134,13 +135,13 @@ int sqlite_apply_count(struct apply_handle *h, size_t table, uint64_t *n,
 		       t->name);
 	sqlite_sql_slice(&sql, " WHERE ", t->ct->side);
 	sql_add(&sql, " LIMIT %d)", LIMIT_COUNT_ROWS);
-	int rc = ask(h, &sql, &answer, e);
+	int rc = ask_in_turn(h, &sql, &answer, e);
 	if (rc == 0)
 		*n = answer.number;
 	return rc;
 }
 
-static int run(struct db *db, const char *sql, struct err *e)
+static int run_in_txn(struct db *db, const char *sql, struct err *e)
 {
 	int rc = sqlite_db_begin(db, e);
 
@@ -158,6 +159,6 @@ int sqlite_apply_run(struct apply_handle *h, const char *sql, struct err *e)
 	int rc = sqlite_writer_take(h->seat, 0, e);
 
 	if (rc == 0)
-		rc = sqlite_writer_give(h->seat, run(h->db, sql, e));
+		rc = sqlite_writer_give(h->seat, run_in_txn(h->db, sql, e));
 	return rc ? rc : sqlite_db_sync(h->db, e);
 }

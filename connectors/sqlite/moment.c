@@ -14,7 +14,7 @@ bool moment_is_millis(int64_t number)
 }
 
 /* Up to the seconds and their fraction; 0: it is no such text. */
-static size_t measure(struct bytes text, size_t *n_digits)
+static size_t measure_moment(struct bytes text, size_t *n_digits)
 {
 	size_t len = SECOND_BYTES;
 
@@ -40,7 +40,7 @@ static const char *find_zone(const uint8_t *at, size_t len)
 
 bool moment_form_of(struct bytes text, struct moment_form *out)
 {
-	size_t n, len = measure(text, &n);
+	size_t n, len = measure_moment(text, &n);
 
 	if (len == 0 || n > NANOS)
 		return false;
@@ -60,7 +60,8 @@ bool moment_form_of(struct bytes text, struct moment_form *out)
 
 void moment_reform(const struct moment_form *form, struct value_buf *text)
 {
-	size_t n, len = measure((struct bytes){text->data, text->len}, &n);
+	size_t n,
+		len = measure_moment((struct bytes){text->data, text->len}, &n);
 
 	/* Infinite, or before Christ. */
 	if (len == 0 || len < text->len)

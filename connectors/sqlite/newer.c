@@ -46,7 +46,7 @@ void sqlite_newer_learn(struct apply_handle *h, struct bytes writers)
 
 /* -- rows ------------------------------------------------------------------ */
 /* Records behind what the log has: table, and as many fields as a key has. */
-static int prepare(struct apply_handle *h, struct err *e)
+static int prepare_newer(struct apply_handle *h, struct err *e)
 {
 	struct sql s = {0};
 	uint32_t n_key = 1;
@@ -70,8 +70,8 @@ static int prepare(struct apply_handle *h, struct err *e)
 }
 
 /* The key of the record at hand. False: it is none of ours, or has none. */
-static bool read_key(struct apply_handle *h, const struct applied *t,
-		     struct value_buf *key)
+static bool read_record_key(struct apply_handle *h, const struct applied *t,
+			    struct value_buf *key)
 {
 	struct err why = {0};
 
@@ -100,8 +100,9 @@ static bool is_asked(const struct apply_group *g, const struct apply_row *row)
 	       (op == CHANGE_PUT || op == CHANGE_PATCH || op == CHANGE_DELETE);
 }
 
-static void compare(const struct apply_group *g, uint32_t table_id,
-		    const struct value_buf *key, struct apply_rejects *rejects)
+static void reject_newer(const struct apply_group *g, uint32_t table_id,
+			 const struct value_buf *key,
+			 struct apply_rejects *rejects)
 {
 	struct apply_reject reject = {.verdict = APPLY_NEWER, .code = ERR_DATA};
 
@@ -123,11 +124,11 @@ static void compare(const struct apply_group *g, uint32_t table_id,
 	}
 }
 
-static int look(struct apply_handle *h, const struct apply_group *g,
-		struct apply_rejects *rejects, struct err *e)
+static int look_for_newer(struct apply_handle *h, const struct apply_group *g,
+			  struct apply_rejects *rejects, struct err *e)
 {
 	struct value_buf key = {0};
-	int rc = prepare(h, e);
+	int rc = prepare_newer(h, e);
 
 	if (rc)
 		return rc;
@@ -141,8 +142,8 @@ static int look(struct apply_handle *h, const struct apply_group *g,
 			*rejects = (struct apply_rejects){0};
 			break;
 		}
-		if (t && read_key(h, t, &key))
-			compare(g, id, &key, rejects);
+		if (t && read_record_key(h, t, &key))
+			reject_newer(g, id, &key, rejects);
 	}
 	(void)sqlite3_reset(h->newer);
 	value_buf_free(&key);
@@ -157,7 +158,7 @@ int sqlite_newer_find(struct apply_handle *h, const struct apply_group *g,
 	if (rc || g->has_begun || g->goes_on || !h->capture.id ||
 	    h->known_of != h->capture.incarnation)
 		return rc;
-	rc = look(h, g, rejects, e);
+	rc = look_for_newer(h, g, rejects, e);
 	if (rc == 0 && rejects->n)
 		rc = err_set(e, ERR_DATA, "%zu rows were changed there",
 			     rejects->n);

@@ -71,8 +71,8 @@ int sqlite_numbers_look(struct db *db, const struct numbers *n,
 
 /* A row of another side would move it behind its own number, and there its
  * maker goes on, too. One that is there moves nothing. */
-static int pass(struct apply_handle *h, struct applied *t, uint64_t number,
-		uint64_t next, struct err *e)
+static int pass_number(struct apply_handle *h, struct applied *t,
+		       uint64_t number, uint64_t next, struct err *e)
 {
 	struct sql sql = {0};
 	int64_t last = 0;
@@ -105,13 +105,14 @@ int sqlite_numbers_pass(struct apply_handle *h, const struct apply_group *g,
 			continue;
 		uint64_t next = numbers_above(&t->numbers, number, g->n);
 		if (next)
-			rc = pass(h, t, number, next, e);
+			rc = pass_number(h, t, number, next, e);
 	}
 	return rc;
 }
 
 /* Nobody runs a script on each of a hundred files. */
-static int renew(struct apply_handle *h, const struct applied *t, struct err *e)
+static int renew_range(struct apply_handle *h, const struct applied *t,
+		       struct err *e)
 {
 	struct sql sql = {0};
 	int64_t last = 0;
@@ -129,7 +130,7 @@ static int renew(struct apply_handle *h, const struct applied *t, struct err *e)
 static int look_at(struct apply_handle *h, const struct applied *t,
 		   struct err *e)
 {
-	int rc = t->numbers.has_sites ? renew(h, t, e) : 0;
+	int rc = t->numbers.has_sites ? renew_range(h, t, e) : 0;
 
 	return rc ? rc
 		  : sqlite_numbers_look(h->db, &t->numbers, t->name, NULL, e);

@@ -27,7 +27,8 @@ const struct connector_option sqlite_options_list[] = {
 	{.name = NULL},
 };
 
-static const char *option(const struct connector_target *t, const char *name)
+static const char *find_option(const struct connector_target *t,
+			       const char *name)
 {
 	for (size_t i = 0; i < t->connection->n_options; i++) {
 		const Synod__Definition__Option *o = t->connection->options[i];
@@ -41,9 +42,9 @@ static const char *option(const struct connector_target *t, const char *name)
 int sqlite_options_read(struct options *o, const struct connector_target *t,
 			struct err *e)
 {
-	const char *path = option(t, "path");
-	const char *busy = option(t, "busy_timeout_ms");
-	const char *keys = option(t, "foreign_keys");
+	const char *path = find_option(t, "path");
+	const char *busy = find_option(t, "busy_timeout_ms");
+	const char *keys = find_option(t, "foreign_keys");
 	struct options out = {.busy_ms = BUSY_MS, .has_foreign_keys = true};
 
 	if (!path || !path[0])

@@ -5,8 +5,9 @@
 #include "connectors/sqlite/foreign.h"
 #include "connectors/sqlite/sql.h"
 
-static int read_table(struct apply_handle *h, const struct connector_table *of,
-		      struct references *out, struct err *e)
+static int read_table_keys(struct apply_handle *h,
+			   const struct connector_table *of,
+			   struct references *out, struct err *e)
 {
 	const struct foreign_spec spec = {h->db, h->setup_tables, h->n_tables};
 	struct table table;
@@ -29,7 +30,7 @@ int sqlite_orphans_read(struct apply_handle *h, struct err *e)
 	if (h->has_refs)
 		return 0;
 	for (size_t i = 0; i < h->n_tables && rc == 0; i++)
-		rc = read_table(h, &h->setup_tables[i], &found, e);
+		rc = read_table_keys(h, &h->setup_tables[i], &found, e);
 	if (rc)
 		return rc;
 	h->refs = mem_zero(found.n + 1, sizeof(*h->refs));
@@ -41,8 +42,8 @@ int sqlite_orphans_read(struct apply_handle *h, struct err *e)
 	return 0;
 }
 
-static int prepare(struct apply_handle *h, const struct refs_key *key,
-		   sqlite3_stmt **out, struct err *e)
+static int prepare_parent(struct apply_handle *h, const struct refs_key *key,
+			  sqlite3_stmt **out, struct err *e)
 {
 	struct sql s = {0};
 
@@ -56,14 +57,14 @@ static int prepare(struct apply_handle *h, const struct refs_key *key,
 }
 
 /* A parent table that is not there is what nobody can bring. */
-static int find(void *ctx, const struct refs_key *key, struct refs_parent *list,
-		size_t n, struct err *e)
+static int find_parents(void *ctx, const struct refs_key *key,
+			struct refs_parent *list, size_t n, struct err *e)
 {
 	struct apply_handle *h = ctx;
 	const struct applied *t = sqlite_applied_table(h, key->child_id);
 	sqlite3_stmt *stmt = NULL;
 	struct err why = {0};
-	int rc = prepare(h, key, &stmt, &why);
+	int rc = prepare_parent(h, key, &stmt, &why);
 
 	if (rc == ERR_SCHEMA)
 		return 0;
@@ -86,7 +87,7 @@ static int find(void *ctx, const struct refs_key *key, struct refs_parent *list,
 	return rc < 0 ? rc : 0;
 }
 
-static int is_there(void *ctx, const struct apply_row *row, struct err *e)
+static int is_row_there(void *ctx, const struct apply_row *row, struct err *e)
 {
 	struct apply_row gone = *row;
 	struct apply_reject why = {0};
@@ -99,13 +100,18 @@ static int is_there(void *ctx, const struct apply_row *row, struct err *e)
 	return rc ? rc : is_there;
 }
 
-static int refer(struct apply_handle *h, const struct apply_row *rows, size_t n,
-		 struct refs *r, struct err *e)
+static int refer_rows(struct apply_handle *h, const struct apply_row *rows,
+		      size_t n, struct refs *r, struct err *e)
 {
 	int rc = sqlite_orphans_read(h, e);
-	const struct refs_ask ask = {h,    h->refs,  h->n_refs,
-				     find, is_there, sqlite_find_rival,
-				     NULL, 0};
+	const struct refs_ask ask = {h,
+				     h->refs,
+				     h->n_refs,
+				     find_parents,
+				     is_row_there,
+				     sqlite_find_rival,
+				     NULL,
+				     0};
 
 	return rc ? rc : refs_look(r, &ask, rows, n, e);
 }
@@ -115,7 +121,8 @@ int sqlite_apply_refer(struct apply_handle *h, const struct apply_row *rows,
 {
 	int rc = sqlite_writer_take(h->seat, 0, e);
 
-	return rc ? rc : sqlite_writer_give(h->seat, refer(h, rows, n, r, e));
+	return rc ? rc
+		  : sqlite_writer_give(h->seat, refer_rows(h, rows, n, r, e));
 }
 
 static int is_referred(struct apply_handle *h, const struct connector_table *t,
@@ -145,8 +152,8 @@ int sqlite_apply_is_referred(struct apply_handle *h,
 }
 
 /* SQLite knows a name in any case. */
-static const char *name_of(const struct apply_handle *h, sqlite3_stmt *stmt,
-			   int column)
+static const char *name_as_set_up(const struct apply_handle *h,
+				  sqlite3_stmt *stmt, int column)
 {
 	const char *name = (const char *)sqlite3_column_text(stmt, column);
 
@@ -156,8 +163,8 @@ static const char *name_of(const struct apply_handle *h, sqlite3_stmt *stmt,
 	return name ? name : "";
 }
 
-static int referrers(struct apply_handle *h, const struct apply_referrers *to,
-		     struct err *e)
+static int list_referrers(struct apply_handle *h,
+			  const struct apply_referrers *to, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare(
@@ -170,7 +177,8 @@ static int referrers(struct apply_handle *h, const struct apply_referrers *to,
 	if (rc)
 		return rc;
 	while ((rc = sqlite_db_step(h->db, stmt, e)) == 1)
-		to->take(to->ctx, name_of(h, stmt, 0), name_of(h, stmt, 1),
+		to->take(to->ctx, name_as_set_up(h, stmt, 0),
+			 name_as_set_up(h, stmt, 1),
 			 sqlite3_column_int(stmt, 2));
 	sqlite3_finalize(stmt);
 	return rc;
@@ -181,7 +189,7 @@ int sqlite_apply_referrers(struct apply_handle *h,
 {
 	int rc = sqlite_writer_take(h->seat, 0, e);
 
-	return rc ? rc : sqlite_writer_give(h->seat, referrers(h, to, e));
+	return rc ? rc : sqlite_writer_give(h->seat, list_referrers(h, to, e));
 }
 
 int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
@@ -189,7 +197,7 @@ int sqlite_orphans_find(struct apply_handle *h, const struct apply_group *g,
 {
 	size_t *order = mem_zero(g->n + 1, sizeof(*order));
 	struct refs *r = refs_new();
-	int rc = refer(h, g->rows, g->n, r, e);
+	int rc = refer_rows(h, g->rows, g->n, r, e);
 
 	if (rc == 0)
 		refs_reject_orphans(r, g, order, rejects);

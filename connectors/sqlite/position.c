@@ -74,7 +74,7 @@ void sqlite_position_write(const struct position *p, struct value_buf *buf)
 	}
 }
 
-static void read_table(struct position *p, struct value_reader *r)
+static void read_position_table(struct position *p, struct value_reader *r)
 {
 	uint32_t table_id = (uint32_t)value_read_varint(r);
 	struct position_table *t = sqlite_position_add(p, table_id);
@@ -111,7 +111,7 @@ int sqlite_position_read(struct position *p, struct bytes b, struct err *e)
 	p->wants_echoes = value_read_varint(&r) != 0;
 	uint64_t n = value_read_varint(&r);
 	for (uint64_t i = 0; i < n && i < TABLES_MAX && !r.is_bad; i++)
-		read_table(p, &r);
+		read_position_table(p, &r);
 	if (r.is_bad || r.at != r.end || n > TABLES_MAX || p->seq < 0 ||
 	    p->until < p->seq) {
 		sqlite_position_free(p);

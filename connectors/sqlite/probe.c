@@ -11,7 +11,7 @@ struct asked {
 	struct bytes key;
 };
 
-static void put(struct capture_handle *h, const struct asked *a)
+static void put_asked(struct capture_handle *h, const struct asked *a)
 {
 	value_buf_varint(&h->probes, a->table_id);
 	value_buf_varint(&h->probes, a->is_last);
@@ -19,7 +19,7 @@ static void put(struct capture_handle *h, const struct asked *a)
 	value_buf_bytes(&h->probes, a->key);
 }
 
-static struct asked get(struct value_reader *r)
+static struct asked get_asked(struct value_reader *r)
 {
 	struct asked a = {.table_id = (uint32_t)value_read_varint(r)};
 
@@ -59,12 +59,12 @@ int sqlite_probe_add(struct capture_handle *h,
 	if (!p->is_loaded)
 		return err_set(e, ERR_BUSY, "the table is being loaded");
 	for (size_t i = 0; i < probe->n; i++)
-		put(h, &(struct asked){.table_id = probe->table_id,
-				       .is_lost = probe->are_lost,
-				       .key = probe->keys[i]});
+		put_asked(h, &(struct asked){.table_id = probe->table_id,
+					     .is_lost = probe->are_lost,
+					     .key = probe->keys[i]});
 	if (probe->is_last)
-		put(h, &(struct asked){.table_id = probe->table_id,
-				       .is_last = true});
+		put_asked(h, &(struct asked){.table_id = probe->table_id,
+					     .is_last = true});
 	return 0;
 }
 
@@ -87,8 +87,8 @@ static void open_txn(struct probing *x, uint32_t table_id, enum txn_kind kind)
 }
 
 /* The row that was found, into the values. 1: it takes part. */
-static int read_row(struct probing *x, struct captured *t, struct bytes key,
-		    struct err *e)
+static int read_probed_row(struct probing *x, struct captured *t,
+			   struct bytes key, struct err *e)
 {
 	struct capture_handle *h = x->h;
 	const struct captured_image image = {0, true, t->n};
@@ -100,18 +100,18 @@ static int read_row(struct probing *x, struct captured *t, struct bytes key,
 	/* A column that folds case finds other keys, too. */
 	if (bytes_compare((struct bytes){x->key.data, x->key.len}, key) != 0)
 		return 0;
-	return sqlite_captured_holds(t, h->values, e);
+	return sqlite_captured_is_in(t, h->values, e);
 }
 
 /* 1: there is no room for it. */
-static int probe(struct probing *x, struct captured *t, struct bytes key,
-		 struct err *e)
+static int probe_key(struct probing *x, struct captured *t, struct bytes key,
+		     struct err *e)
 {
 	struct capture_handle *h = x->h;
 	struct change_row row = {
 		.op = CHANGE_ABSENT, .table_id = t->ct.table->id, .key = key};
 	int found = sqlite_captured_find(t, &h->db, key, e);
-	int holds = found > 0 ? read_row(x, t, key, e) : found;
+	int holds = found > 0 ? read_probed_row(x, t, key, e) : found;
 
 	if (holds > 0) {
 		row.op = CHANGE_READ;
@@ -128,7 +128,7 @@ static int probe(struct probing *x, struct captured *t, struct bytes key,
 	return holds < 0 ? holds : is_full;
 }
 
-static int answer(struct probing *x, const struct asked *a, struct err *e)
+static int answer_asked(struct probing *x, const struct asked *a, struct err *e)
 {
 	struct captured *t = sqlite_capture_table(x->h, a->table_id);
 	struct position_table *p =
@@ -143,7 +143,7 @@ static int answer(struct probing *x, const struct asked *a, struct err *e)
 	p->n_probed++;
 	bool is_restore = a->is_lost || p->heal == POSITION_RESTORING;
 	open_txn(x, a->table_id, is_restore ? TXN_RESTORE : TXN_HEAL);
-	return probe(x, t, a->key, e);
+	return probe_key(x, t, a->key, e);
 }
 
 int sqlite_probe_read(struct capture_handle *h, size_t bytes_max,
@@ -157,9 +157,9 @@ int sqlite_probe_read(struct capture_handle *h, size_t bytes_max,
 		struct value_reader r = value_reader(
 			(struct bytes){h->probes.data + h->probe_next,
 				       h->probes.len - h->probe_next});
-		struct asked a = get(&r);
+		struct asked a = get_asked(&r);
 
-		rc = answer(&x, &a, e);
+		rc = answer_asked(&x, &a, e);
 		if (rc == 0)
 			h->probe_next = h->probes.len - (size_t)(r.end - r.at);
 		n++;

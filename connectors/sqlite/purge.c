@@ -53,7 +53,7 @@ static int check_history(struct capture_handle *h, struct err *e)
 	return rc;
 }
 
-static int step(struct capture_handle *h, int64_t upto, struct err *e)
+static int purge_step(struct capture_handle *h, int64_t upto, struct err *e)
 {
 	int rc = sqlite_db_begin(&h->db, e);
 
@@ -62,7 +62,7 @@ static int step(struct capture_handle *h, int64_t upto, struct err *e)
 	if (rc == 0)
 		rc = check_history(h, e);
 	if (rc == 0)
-		rc = sqlite_remade_keep(h, e);
+		rc = sqlite_remade_store(h, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	if (rc)
@@ -116,7 +116,7 @@ int sqlite_purge_some(struct capture_handle *h, struct err *e)
 			upto = last;
 		sqlite_db_call(&h->db,
 			       last - h->purged > MANY_RECORDS ? 0 : BUSY_MS);
-		rc = step(h, upto, e);
+		rc = purge_step(h, upto, e);
 		if (rc == 0)
 			h->purged = upto;
 	}

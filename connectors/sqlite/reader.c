@@ -76,9 +76,9 @@ uint64_t sqlite_reader_estimate(struct reader_handle *h)
 /* The row that the statement stands on: its key into h->key, and to the sink;
  * only: none but the one with this key. 1; 0: it is none to anybody else, for
  * it has no key that can be read. */
-static int give(struct reader_handle *h, sqlite3_stmt *stmt,
-		const struct bytes *only, const struct reader_sink *sink,
-		struct err *e)
+static int pour_row(struct reader_handle *h, sqlite3_stmt *stmt,
+		    const struct bytes *only, const struct reader_sink *sink,
+		    struct err *e)
 {
 	const struct captured_image image = {0, true, h->t.n};
 	const struct captured_room room = {&h->row, h->values};
@@ -94,7 +94,7 @@ static int give(struct reader_handle *h, sqlite3_stmt *stmt,
 				 .n_values = h->t.n};
 	if (only && bytes_compare(row.key, *only) != 0)
 		return 1;
-	int holds = sqlite_captured_holds(&h->t, h->values, e);
+	int holds = sqlite_captured_is_in(&h->t, h->values, e);
 	if (holds < 0)
 		return holds;
 	row.is_in = holds > 0;
@@ -102,7 +102,8 @@ static int give(struct reader_handle *h, sqlite3_stmt *stmt,
 	return 1;
 }
 
-static int begin(struct reader_handle *h, sqlite3_stmt **out, struct err *e)
+static int begin_reading(struct reader_handle *h, sqlite3_stmt **out,
+			 struct err *e)
 {
 	bool is_first = h->last.len == 0;
 	struct bytes last = {h->last.data, h->last.len};
@@ -122,11 +123,11 @@ int sqlite_reader_next(struct reader_handle *h, size_t max,
 	struct value_buf next = {0}; /* the last key that was given */
 	size_t n = 0;
 
-	int rc = begin(h, &stmt, e);
+	int rc = begin_reading(h, &stmt, e);
 	if (rc)
 		return rc;
 	while (n < max && (rc = sqlite_db_step(&h->db, stmt, e)) == 1) {
-		rc = give(h, stmt, NULL, sink, e);
+		rc = pour_row(h, stmt, NULL, sink, e);
 		if (rc < 0)
 			break;
 		n += (size_t)rc;
@@ -155,7 +156,7 @@ int sqlite_reader_find(struct reader_handle *h, const struct bytes *keys,
 		int rc = sqlite_captured_find(&h->t, &h->db, keys[i], e);
 
 		if (rc > 0)
-			rc = give(h, h->t.find, &keys[i], sink, e);
+			rc = pour_row(h, h->t.find, &keys[i], sink, e);
 		if (h->t.find)
 			(void)sqlite3_reset(h->t.find);
 		if (rc < 0)

@@ -31,7 +31,7 @@ int sqlite_remade_open(struct capture_handle *h, int64_t n, struct err *e)
 	return rc;
 }
 
-int sqlite_remade_keep(struct capture_handle *h, struct err *e)
+int sqlite_remade_store(struct capture_handle *h, struct err *e)
 {
 	bool is_lost = false;
 

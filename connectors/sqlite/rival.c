@@ -5,8 +5,8 @@
 #include "connectors/sqlite/apply.h"
 #include "connectors/sqlite/sql.h"
 
-static void build(struct sql *s, const struct applied *t,
-		  const struct refs_key *key)
+static void build_rival_sql(struct sql *s, const struct applied *t,
+			    const struct refs_key *key)
 {
 	sqlite_sql_select(s, t->ct);
 	for (size_t i = 0; i < key->n; i++)
@@ -14,8 +14,8 @@ static void build(struct sql *s, const struct applied *t,
 			       t->ct->side->columns[key->fields[i]], i + 1);
 }
 
-static int bind(sqlite3_stmt *stmt, const struct applied *t,
-		const struct refs_key *key, const struct apply_row *row)
+static int bind_rival(sqlite3_stmt *stmt, const struct applied *t,
+		      const struct refs_key *key, const struct apply_row *row)
 {
 	int rc = 0;
 
@@ -28,8 +28,8 @@ static int bind(sqlite3_stmt *stmt, const struct applied *t,
 }
 
 /* A row that cannot be told is none here. */
-static void keep(struct apply_handle *h, const struct applied *t,
-		 sqlite3_stmt *stmt, struct value_buf *out)
+static void tell_rival(struct apply_handle *h, const struct applied *t,
+		       sqlite3_stmt *stmt, struct value_buf *out)
 {
 	arena_clear(&h->row);
 	struct value *there = arena_alloc(&h->row, t->n * sizeof *there);
@@ -63,15 +63,15 @@ int sqlite_find_rival(void *ctx, const struct refs_key *key,
 	if (!t ||
 	    !refs_name(key, key->fields, row->values, row->change.n_values))
 		return 0;
-	build(&s, t, key);
+	build_rival_sql(&s, t, key);
 	int rc = sqlite_db_prepare(h->db, s.text, &stmt, e);
 	sql_free(&s);
 	if (rc)
 		return rc;
-	if (bind(stmt, t, key, row) == 0)
+	if (bind_rival(stmt, t, key, row) == 0)
 		rc = sqlite_db_step(h->db, stmt, e);
 	if (rc == 1)
-		keep(h, t, stmt, out);
+		tell_rival(h, t, stmt, out);
 	sqlite3_finalize(stmt);
 	return rc < 0 ? rc : 0;
 }

@@ -13,8 +13,8 @@
 #include "connectors/sqlite/reader.h"
 #include "connectors/ties.h"
 
-static int test(const struct connector_target *t, char *text, size_t cap,
-		struct err *e)
+static int test_file(const struct connector_target *t, char *text, size_t cap,
+		     struct err *e)
 {
 	struct db db;
 	int64_t n = 0;
@@ -57,8 +57,8 @@ static void describe_column(const struct table_column *c,
 }
 
 /* One that is not listed is newer than the listing. */
-static int describe_ties(struct db *db, struct listing *tables,
-			 struct connector_schema *out, struct err *e)
+static int read_ties(struct db *db, struct listing *tables,
+		     struct connector_schema *out, struct err *e)
 {
 	struct listed table;
 
@@ -90,16 +90,16 @@ static int describe_in(struct db *db, struct listing *tables,
 		schema.columns[i].is_counted = schema.columns[i].is_key &&
 					       sqlite_numbers_are(db, &table);
 	}
-	rc = describe_ties(db, tables, &schema, e);
+	rc = read_ties(db, tables, &schema, e);
 	if (rc == 0 && l->wants_keys)
 		rc = sqlite_foreign_describe(db, &table, arena, &schema, e);
 	l->schema = schema;
 	return rc;
 }
 
-static int describe(const struct connector_target *t, const char *name,
-		    struct arena *arena, struct connector_schema *out,
-		    struct err *e)
+static int describe_one(const struct connector_target *t, const char *name,
+			struct arena *arena, struct connector_schema *out,
+			struct err *e)
 {
 	struct db db;
 	int rc = sqlite_db_open(&db, t, DB_LOOK, e);
@@ -139,8 +139,8 @@ static int describe_all(const struct connector_target *t,
 	return rc;
 }
 
-static int tables(const struct connector_target *t, struct arena *arena,
-		  const char **names, size_t max, struct err *e)
+static int list_tables(const struct connector_target *t, struct arena *arena,
+		       const char **names, size_t max, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	struct db db;
@@ -166,8 +166,8 @@ static int tables(const struct connector_target *t, struct arena *arena,
 	return rc ? rc : (int)n;
 }
 
-static const char *refuses(const struct connector_column *column,
-			   enum value_type type, const char *native)
+static const char *column_refuses(const struct connector_column *column,
+				  enum value_type type, const char *native)
 {
 	return contract_refuses(NATIVE_SQLITE, column, type, native);
 }
@@ -231,8 +231,8 @@ static int forget_all(struct db *db, struct err *e)
 	return rc ? rc : forget_state(db, e);
 }
 
-static int forget(const struct connector_target *t, uint32_t task_id,
-		  struct err *e)
+static int forget_task(const struct connector_target *t, uint32_t task_id,
+		       struct err *e)
 {
 	struct db db;
 	bool exist = false;
@@ -266,13 +266,13 @@ const struct connector connector_sqlite = {
 		   .joins_txns = true,
 		   .is_on_one_host = true},
 	.options = sqlite_options_list,
-	.test = test,
-	.describe = describe,
+	.test = test_file,
+	.describe = describe_one,
 	.describe_all = describe_all,
-	.tables = tables,
-	.refuses = refuses,
+	.tables = list_tables,
+	.refuses = column_refuses,
 	.check = sqlite_check,
-	.forget = forget,
+	.forget = forget_task,
 	.capture.open = sqlite_capture_open,
 	.capture.start = sqlite_capture_start,
 	.capture.poll = sqlite_capture_poll,

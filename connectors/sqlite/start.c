@@ -96,7 +96,7 @@ int sqlite_start_check(struct capture_handle *h, const struct position *p,
 }
 
 /* -- its tables ------------------------------------------------------------ */
-static int lost(const struct captured *t, struct err *e)
+static int fail_lost(const struct captured *t, struct err *e)
 {
 	return err_set(e, ERR_GAP,
 		       "table \"%.128s\": our triggers were gone, so changes "
@@ -135,7 +135,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	int rc = 0;
 
 	if (t->is_lost && is_known && old->heal == POSITION_WHOLE)
-		return lost(t, e);
+		return fail_lost(t, e);
 	if (t->is_lost)
 		rc = sqlite_verify_repair(h, t, e);
 	if (rc == 0)
@@ -160,7 +160,7 @@ static int merge_table(struct capture_handle *h, struct captured *t,
 	if (old->generation != new->generation &&new->heal == POSITION_HEALING)
 		new->heal = sqlite_start_heal_of(h, t);
 	if (old->generation != new->generation && old->heal == POSITION_WHOLE)
-		return lost(t, e);
+		return fail_lost(t, e);
 	bool is_compared = connector_is_compared(old->load, new->load);
 	if (is_compared && old->is_loaded && t->ct.wants_load &&
 	    new->heal == POSITION_WHOLE)
@@ -228,7 +228,8 @@ static int merge_tables(struct capture_handle *h, struct err *e)
 	return 0;
 }
 
-static int take(struct capture_handle *h, struct bytes position, struct err *e)
+static int take_position(struct capture_handle *h, struct bytes position,
+			 struct err *e)
 {
 	bool is_older = false;
 
@@ -247,7 +248,7 @@ int sqlite_capture_start(struct capture_handle *h, struct bytes position,
 	sqlite_position_free(&h->at);
 	sqlite_probe_clear(h);
 	h->is_started = false;
-	int rc = take(h, position, e);
+	int rc = take_position(h, position, e);
 	if (rc == 0)
 		rc = merge_tables(h, e);
 	if (rc)

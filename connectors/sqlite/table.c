@@ -40,7 +40,8 @@ const struct table_column *sqlite_table_column(const struct table *t,
 	return NULL;
 }
 
-static const char *text_of(sqlite3_stmt *stmt, int column, struct arena *arena)
+static const char *copy_cell_or_null(sqlite3_stmt *stmt, int column,
+				     struct arena *arena)
 {
 	const unsigned char *text = sqlite3_column_text(stmt, column);
 
@@ -48,8 +49,8 @@ static const char *text_of(sqlite3_stmt *stmt, int column, struct arena *arena)
 }
 
 /* The list itself: 0 when it is a table. */
-static int read_head(struct db *db, const char *name, struct arena *arena,
-		     struct table *t, struct err *e)
+static int read_table_head(struct db *db, const char *name, struct arena *arena,
+			   struct table *t, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare_with(
@@ -66,7 +67,7 @@ static int read_head(struct db *db, const char *name, struct arena *arena,
 		rc = err_set(e, ERR_NOTFOUND, "there is no table \"%.128s\"",
 			     name);
 	if (rc == 1) {
-		t->name = text_of(stmt, 0, arena);
+		t->name = copy_cell_or_null(stmt, 0, arena);
 		t->has_rowid = !sqlite3_column_int(stmt, 1);
 		t->is_strict = sqlite3_column_int(stmt, 2);
 		size_t n = (size_t)sqlite3_column_int(stmt, 3);
@@ -78,8 +79,8 @@ static int read_head(struct db *db, const char *name, struct arena *arena,
 	return rc;
 }
 
-static int read_columns(struct db *db, struct arena *arena, struct table *t,
-			struct err *e)
+static int read_table_columns(struct db *db, struct arena *arena,
+			      struct table *t, struct err *e)
 {
 	sqlite3_stmt *stmt = NULL;
 	int rc = sqlite_db_prepare_with(
@@ -90,16 +91,16 @@ static int read_columns(struct db *db, struct arena *arena, struct table *t,
 
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
 		struct table_column *c = &t->columns[t->n++];
-		const char *type = text_of(stmt, 1, arena);
+		const char *type = copy_cell_or_null(stmt, 1, arena);
 		int key_place = sqlite3_column_int(stmt, 3);
 
 		*c = (struct table_column){
-			.name = text_of(stmt, 0, arena),
+			.name = copy_cell_or_null(stmt, 0, arena),
 			.declared = type ? type : "",
 			.affinity = sqlite_affinity_of(type, t->is_strict),
 			.is_nullable = !sqlite3_column_int(stmt, 2),
 			.is_generated = sqlite3_column_int(stmt, 4) != 0,
-			.preset = text_of(stmt, 5, arena),
+			.preset = copy_cell_or_null(stmt, 5, arena),
 			.key_place = key_place};
 		if (key_place)
 			t->n_key++;
@@ -129,10 +130,10 @@ static int read_index_columns(struct db *db, struct arena *arena,
 			index->names =
 				arena_alloc(arena, n * sizeof(*index->names));
 		}
-		index->names[index->n] = text_of(stmt, 0, arena);
+		index->names[index->n] = copy_cell_or_null(stmt, 0, arena);
 		index->columns[index->n] = (struct table_index_column){
 			.name = index->names[index->n],
-			.collation = text_of(stmt, 1, arena)};
+			.collation = copy_cell_or_null(stmt, 1, arena)};
 		if (sqlite3_column_int(stmt, 2) < 0)
 			index->has_expression = true;
 		index->n++;
@@ -176,10 +177,10 @@ static int read_indexes(struct db *db, struct arena *arena, struct table *t,
 		t->name, &stmt, e);
 	while (rc == 0 && (rc = sqlite_db_step(db, stmt, e)) == 1) {
 		struct table_index *index = &t->indexes[t->n_indexes++];
-		const char *origin = text_of(stmt, 1, arena);
+		const char *origin = copy_cell_or_null(stmt, 1, arena);
 
 		*index = (struct table_index){
-			.name = text_of(stmt, 0, arena),
+			.name = copy_cell_or_null(stmt, 0, arena),
 			.is_primary = origin && strcmp(origin, "pk") == 0,
 			.is_partial = sqlite3_column_int(stmt, 2) != 0};
 		rc = read_index_columns(db, arena, index, e);
@@ -196,9 +197,9 @@ int sqlite_table_read(struct db *db, const char *name, struct arena *arena,
 	/* "main.x" is x: no other schema is ours. */
 	if (strncasecmp(name, "main.", 5) == 0)
 		name += 5;
-	int rc = read_head(db, name, arena, &t, e);
+	int rc = read_table_head(db, name, arena, &t, e);
 	if (rc == 0)
-		rc = read_columns(db, arena, &t, e);
+		rc = read_table_columns(db, arena, &t, e);
 	if (rc == 0)
 		rc = read_indexes(db, arena, &t, e);
 	if (rc)

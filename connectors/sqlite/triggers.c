@@ -9,7 +9,7 @@
 enum { NAME_MAX_BYTES = 80 };
 
 /* Run what was built, and empty it. */
-static int run(const struct triggers *g, struct sql *s, struct err *e)
+static int run_built(const struct triggers *g, struct sql *s, struct err *e)
 {
 	int rc = s->len ? sqlite_db_exec(g->db, s->text, e) : 0;
 
@@ -17,8 +17,8 @@ static int run(const struct triggers *g, struct sql *s, struct err *e)
 	return rc;
 }
 
-static int number(const struct triggers *g, struct sql *s, int64_t *out,
-		  struct err *e)
+static int ask_built(const struct triggers *g, struct sql *s, int64_t *out,
+		     struct err *e)
 {
 	int rc = sqlite_db_number(g->db, s->text, 0, out, e);
 
@@ -75,7 +75,8 @@ bool sqlite_triggers_tell(const struct connector_table *ct)
 }
 
 /* At least n columns of this letter and a number. */
-static int widen(const struct triggers *g, char letter, size_t n, struct err *e)
+static int widen_change_table(const struct triggers *g, char letter, size_t n,
+			      struct err *e)
 {
 	struct sql s = {0};
 	int64_t n_there = 0;
@@ -85,12 +86,12 @@ static int widen(const struct triggers *g, char letter, size_t n, struct err *e)
 		" pragma_table_info('_synod_%lld_change')"
 		" WHERE name GLOB '%c[0-9]*'",
 		(long long)g->id, letter);
-	int rc = number(g, &s, &n_there, e);
+	int rc = ask_built(g, &s, &n_there, e);
 	for (size_t i = (size_t)n_there; rc == 0 && i < n; i++)
 		sql_add(&s, "ALTER TABLE \"_synod_%lld_change\" ADD %c%zu;",
 			(long long)g->id, letter, i);
 	if (rc == 0)
-		rc = run(g, &s, e);
+		rc = run_built(g, &s, e);
 	sql_free(&s);
 	return rc;
 }
@@ -102,11 +103,11 @@ int sqlite_triggers_prepare(const struct triggers *g, size_t n_fields,
 
 	create_tables(g, &s);
 	create_echo(g, &s);
-	int rc = run(g, &s, e);
+	int rc = run_built(g, &s, e);
 	sql_free(&s);
 	if (rc == 0)
-		rc = widen(g, 'c', n_fields, e);
-	return rc ? rc : widen(g, 'b', n_before, e);
+		rc = widen_change_table(g, 'c', n_fields, e);
+	return rc ? rc : widen_change_table(g, 'b', n_before, e);
 }
 
 /* -- triggers of a table --------------------------------------------------- */
@@ -160,10 +161,10 @@ static bool is_after(struct bytes name)
 	return memcmp(end, "_a", 2) == 0 && strchr("iud", end[2]);
 }
 
-static enum triggers_state look(const struct triggers *g,
-				const struct connector_table *ct,
-				const struct table *table,
-				const struct triggers_text *x)
+static enum triggers_state judge_triggers(const struct triggers *g,
+					  const struct connector_table *ct,
+					  const struct table *table,
+					  const struct triggers_text *x)
 {
 	size_t n_whole = 0, n_all = 0, n_after = 0;
 	char begin[NAME_MAX_BYTES], hash[16];
@@ -204,14 +205,14 @@ int sqlite_triggers_look(struct triggers *g, const struct connector_table *ct,
 	if (rc)
 		return rc;
 	sqlite_triggers_text(&x, g, ct, table);
-	*state = look(g, ct, table, &x);
+	*state = judge_triggers(g, ct, table, &x);
 	sqlite_triggers_text_free(&x);
 	return 0;
 }
 
 /* Each "trigger" or "table" of this capture whose name goes on like that. */
-static int drop(const struct triggers *g, const char *type, const char *glob,
-		struct err *e)
+static int drop_named(const struct triggers *g, const char *type,
+		      const char *glob, struct err *e)
 {
 	const char *what = strcmp(type, "table") == 0 ? "TABLE" : "TRIGGER";
 	struct sql s = {0};
@@ -230,7 +231,7 @@ static int drop(const struct triggers *g, const char *type, const char *glob,
 	}
 	sqlite3_finalize(stmt);
 	if (rc == 0)
-		rc = run(g, &s, e);
+		rc = run_built(g, &s, e);
 	sql_free(&s);
 	return rc;
 }
@@ -241,7 +242,7 @@ static int drop_of_table(const struct triggers *g, const char *type,
 	char glob[16];
 
 	(void)snprintf(glob, sizeof glob, "t%u_*", table_id);
-	return drop(g, type, glob, e);
+	return drop_named(g, type, glob, e);
 }
 
 /* One row, which says of each column that it is not told. */
@@ -263,9 +264,10 @@ static void create_spare(struct sql *s, const struct triggers *g,
 	sql_add(s, ");");
 }
 
-static int create(const struct triggers *g, const struct connector_table *ct,
-		  const struct table *table, const struct triggers_text *x,
-		  struct err *e)
+static int create_triggers(const struct triggers *g,
+			   const struct connector_table *ct,
+			   const struct table *table,
+			   const struct triggers_text *x, struct err *e)
 {
 	struct sql s = {0};
 	char name[NAME_MAX_BYTES];
@@ -288,7 +290,7 @@ static int create(const struct triggers *g, const struct connector_table *ct,
 		sqlite_sql_add(&s, "CREATE TRIGGER {%s}%s;", name,
 			       x->event[i].text);
 	}
-	int rc = run(g, &s, e);
+	int rc = run_built(g, &s, e);
 	sql_free(&s);
 	return rc;
 }
@@ -348,7 +350,7 @@ static int widen_records(const struct triggers *g,
 		put_is_recorded(&s, g, ct->table->id, field);
 		sql_add(&s, ";");
 	}
-	int rc = run(g, &s, e);
+	int rc = run_built(g, &s, e);
 	sql_free(&s);
 	return rc;
 }
@@ -366,7 +368,7 @@ int sqlite_triggers_install(const struct triggers *g,
 	if (rc)
 		return rc;
 	sqlite_triggers_text(&x, g, ct, table);
-	rc = create(g, ct, table, &x, e);
+	rc = create_triggers(g, ct, table, &x, e);
 	sqlite_triggers_text_free(&x);
 	if (rc == 0 && is_gap)
 		rc = new_generation(g, ct->table->id, e);
@@ -402,9 +404,9 @@ static int drop_table(const struct triggers *g, uint32_t table_id,
 		(long long)g->id, table_id);
 }
 
-int sqlite_triggers_keep(const struct triggers *g,
-			 const struct connector_table *list, size_t n,
-			 struct err *e)
+int sqlite_triggers_retain(const struct triggers *g,
+			   const struct connector_table *list, size_t n,
+			   struct err *e)
 {
 	struct sql s = {0};
 	int64_t table_id = 0;
@@ -418,7 +420,7 @@ int sqlite_triggers_keep(const struct triggers *g,
 		for (size_t i = 0; i < n; i++)
 			sql_add(&s, ", %u", list[i].table->id);
 		sql_add(&s, ") LIMIT 1");
-		rc = number(g, &s, &table_id, e);
+		rc = ask_built(g, &s, &table_id, e);
 		if (rc || table_id == 0)
 			break;
 		rc = drop_table(g, (uint32_t)table_id, e);
@@ -429,10 +431,10 @@ int sqlite_triggers_keep(const struct triggers *g,
 
 int sqlite_triggers_drop(const struct triggers *g, struct err *e)
 {
-	int rc = drop(g, "trigger", "*", e);
+	int rc = drop_named(g, "trigger", "*", e);
 
 	if (rc == 0)
-		rc = drop(g, "table", "*", e);
+		rc = drop_named(g, "table", "*", e);
 	if (rc)
 		return rc;
 	return sqlite_db_execf(g->db, e,

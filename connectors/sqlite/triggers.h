@@ -95,9 +95,9 @@ int sqlite_triggers_install(const struct triggers *g,
 int sqlite_triggers_generation(const struct triggers *g, uint32_t table_id,
 			       uint64_t *out, struct err *e);
 /* Remove the triggers of all tables but these. */
-int sqlite_triggers_keep(const struct triggers *g,
-			 const struct connector_table *list, size_t n,
-			 struct err *e);
+int sqlite_triggers_retain(const struct triggers *g,
+			   const struct connector_table *list, size_t n,
+			   struct err *e);
 /* Remove everything that the capture has. */
 int sqlite_triggers_drop(const struct triggers *g, struct err *e);
 

@@ -28,12 +28,12 @@ const char *sqlite_triggers_event_name(enum triggers_event event)
 	return names[event];
 }
 
-static bool is_key(const struct maker *m, size_t field)
+static bool is_key_field(const struct maker *m, size_t field)
 {
 	return m->ct->table->fields[field]->is_key;
 }
 
-static bool is_asked(const struct maker *m, size_t field)
+static bool is_asked_by_where(const struct maker *m, size_t field)
 {
 	for (size_t i = 0; i < m->ct->side->n_where; i++) {
 		if (m->ct->side->where[i]->field == field)
@@ -44,8 +44,8 @@ static bool is_asked(const struct maker *m, size_t field)
 
 /* A column of the row that is called alias: of the table, or of the suspects,
  * where it is c<field>. */
-static void column(struct sql *s, const struct maker *m, const char *alias,
-		   size_t field)
+static void put_column_of(struct sql *s, const struct maker *m,
+			  const char *alias, size_t field)
 {
 	if (m->ct->table->fields[field]->is_retired) {
 		sql_add(s, "NULL");
@@ -65,7 +65,7 @@ static void column(struct sql *s, const struct maker *m, const char *alias,
  * looks at the trigger's OLD before a table of that name around it. */
 
 /* FROM the rows of the table, as t. */
-static void rows(struct sql *s, const struct maker *m)
+static void put_from(struct sql *s, const struct maker *m)
 {
 	sql_add(s, " FROM ");
 	if (m->has_spare)
@@ -78,8 +78,8 @@ static void rows(struct sql *s, const struct maker *m)
 
 /* A value of the trigger's OLD or NEW. Where the column may go, the spare
  * stands around it under the same name. */
-static void value(struct sql *s, const struct maker *m, const char *row,
-		  const char *name)
+static void put_value_of(struct sql *s, const struct maker *m, const char *row,
+			 const char *name)
 {
 	sql_add(s, m->has_spare ? "(SELECT %s." : "%s.", row);
 	sqlite_sql_add(s, "{%s}%s", name, m->has_spare ? ")" : "");
@@ -92,12 +92,12 @@ static void same_key(struct sql *s, const struct maker *m, const char *a,
 	const char *between = "(";
 
 	for (size_t i = 0; i < m->ct->table->n_fields; i++) {
-		if (!is_key(m, i))
+		if (!is_key_field(m, i))
 			continue;
 		sql_add(s, "%s", between);
-		column(s, m, a, i);
+		put_column_of(s, m, a, i);
 		sql_add(s, " IS ");
-		column(s, m, b, i);
+		put_column_of(s, m, b, i);
 		between = " AND ";
 	}
 	sql_add(s, ")");
@@ -106,7 +106,8 @@ static void same_key(struct sql *s, const struct maker *m, const char *a,
 /* Is this field part of an image: of a whole one, or of the old one? */
 static bool is_in(const struct maker *m, size_t field, bool is_whole)
 {
-	return is_whole || is_key(m, field) || is_asked(m, field);
+	return is_whole || is_key_field(m, field) ||
+	       is_asked_by_where(m, field);
 }
 
 static void image_names(struct sql *s, const struct maker *m, bool is_whole)
@@ -126,15 +127,15 @@ static void image_values(struct sql *s, const struct maker *m,
 		sql_add(s, ", ");
 		if (strcmp(alias, "OLD") == 0 &&
 		    !m->ct->table->fields[i]->is_retired)
-			value(s, m, alias, m->ct->side->columns[i]);
+			put_value_of(s, m, alias, m->ct->side->columns[i]);
 		else
-			column(s, m, alias, i);
+			put_column_of(s, m, alias, i);
 	}
 }
 
 /* INSERT INTO change SELECT the image of alias; FROM and WHERE follow. */
-static void record(struct sql *s, const struct maker *m, enum triggers_op op,
-		   const char *alias)
+static void put_record(struct sql *s, const struct maker *m,
+		       enum triggers_op op, const char *alias)
 {
 	bool tells_old = op == TRIGGERS_UPDATE;
 	bool is_whole = op == TRIGGERS_PUT || tells_old;
@@ -152,7 +153,8 @@ static void record(struct sql *s, const struct maker *m, enum triggers_op op,
 		image_values(s, m, "OLD", true);
 }
 
-static void head(struct sql *s, const struct maker *m, const char *event)
+static void put_trigger_head(struct sql *s, const struct maker *m,
+			     const char *event)
 {
 	char side[BOOKKEEPING_NAME_MAX];
 
@@ -182,13 +184,14 @@ static bool needs_suspects(const struct maker *m)
 
 /* INSERT INTO suspect SELECT ... FROM the table WHERE; conditions follow, which
  * may use values of around. A row that is in the way twice is there once. */
-static void suspect(struct sql *s, const struct maker *m, const char *around)
+static void put_suspect(struct sql *s, const struct maker *m,
+			const char *around)
 {
 	sql_add(s, " INSERT INTO %s(tab", m->suspect);
 	image_names(s, m, false);
 	sql_add(s, ") SELECT %u", m->ct->table->id);
 	image_values(s, m, "t", false);
-	rows(s, m);
+	put_from(s, m);
 	if (m->has_spare && around)
 		sql_add(s, ", %s AS %s", m->spare, around);
 	sql_add(s, " WHERE NOT EXISTS (SELECT 1 FROM %s AS s WHERE ",
@@ -202,7 +205,7 @@ static void same_value(struct sql *s, const struct maker *m,
 		       const struct table_index_column *c)
 {
 	sqlite_sql_add(s, " AND t.{%s} = ", c->name);
-	value(s, m, "NEW", c->name);
+	put_value_of(s, m, "NEW", c->name);
 	sqlite_sql_add(s, " COLLATE {%s}", c->collation);
 	if (!m->has_spare)
 		return;
@@ -214,7 +217,7 @@ static void same_value(struct sql *s, const struct maker *m,
  * before SQLite has chosen one, NEW has any, and -1 in fact, which may be
  * another row's. So it is no reason to pass a row over; whether that one is
  * gone is seen afterwards. */
-static void suspects(struct sql *s, const struct maker *m, bool is_update)
+static void put_suspects(struct sql *s, const struct maker *m, bool is_update)
 {
 	sql_add(s, " DELETE FROM %s;", m->suspect);
 	for (size_t i = 0; i < m->table->n_indexes; i++) {
@@ -222,7 +225,7 @@ static void suspects(struct sql *s, const struct maker *m, bool is_update)
 
 		if (!is_suspicious(m, index))
 			continue;
-		suspect(s, m, "NEW");
+		put_suspect(s, m, "NEW");
 		for (size_t c = 0; c < index->n; c++)
 			same_value(s, m, &index->columns[c]);
 		if (is_update) {
@@ -234,7 +237,7 @@ static void suspects(struct sql *s, const struct maker *m, bool is_update)
 	if (!m->has_where)
 		return;
 	/* What is replaced under the same key was perhaps another side's. */
-	suspect(s, m, NULL);
+	put_suspect(s, m, NULL);
 	sql_add(s, " AND ");
 	same_key(s, m, "t", "NEW");
 	if (is_update) {
@@ -245,9 +248,9 @@ static void suspects(struct sql *s, const struct maker *m, bool is_update)
 }
 
 /* Those that are gone, but for the row itself under its old key. */
-static void verify(struct sql *s, const struct maker *m, bool is_update)
+static void put_verify(struct sql *s, const struct maker *m, bool is_update)
 {
-	record(s, m, TRIGGERS_DELETE, "s");
+	put_record(s, m, TRIGGERS_DELETE, "s");
 	sql_add(s, " FROM %s", m->suspect);
 	sqlite_sql_add(s,
 		       " AS s WHERE NOT EXISTS (SELECT 1 FROM {%s} AS t WHERE ",
@@ -260,7 +263,7 @@ static void verify(struct sql *s, const struct maker *m, bool is_update)
 	}
 	sql_add(s, ";");
 	if (m->has_where) {
-		record(s, m, TRIGGERS_BEFORE, "s");
+		put_record(s, m, TRIGGERS_BEFORE, "s");
 		sql_add(s, " FROM %s AS s WHERE ", m->suspect);
 		same_key(s, m, "s", "NEW");
 		sql_add(s, ";");
@@ -272,8 +275,8 @@ static void verify(struct sql *s, const struct maker *m, bool is_update)
 static void record_new(struct sql *s, const struct maker *m,
 		       enum triggers_op op)
 {
-	record(s, m, op, "t");
-	rows(s, m);
+	put_record(s, m, op, "t");
+	put_from(s, m);
 	if (m->has_spare && op == TRIGGERS_UPDATE)
 		sql_add(s, ", %s AS OLD", m->spare);
 	sql_add(s, " WHERE ");
@@ -293,12 +296,12 @@ static void on_insert(struct triggers_text *x, const struct maker *m)
 	struct sql *before = &x->event[TRIGGERS_BEFORE_INSERT];
 	struct sql *after = &x->event[TRIGGERS_AFTER_INSERT];
 
-	head(after, m, "AFTER INSERT");
+	put_trigger_head(after, m, "AFTER INSERT");
 	if (m->has_suspects) {
-		head(before, m, "BEFORE INSERT");
-		suspects(before, m, false);
+		put_trigger_head(before, m, "BEFORE INSERT");
+		put_suspects(before, m, false);
 		sql_add(before, " END");
-		verify(after, m, false);
+		put_verify(after, m, false);
 	}
 	record_new(after, m, TRIGGERS_PUT);
 }
@@ -308,14 +311,14 @@ static void on_update(struct triggers_text *x, const struct maker *m)
 	struct sql *before = &x->event[TRIGGERS_BEFORE_UPDATE];
 	struct sql *after = &x->event[TRIGGERS_AFTER_UPDATE];
 
-	head(after, m, "AFTER UPDATE");
+	put_trigger_head(after, m, "AFTER UPDATE");
 	if (m->has_suspects) {
-		head(before, m, "BEFORE UPDATE");
-		suspects(before, m, true);
+		put_trigger_head(before, m, "BEFORE UPDATE");
+		put_suspects(before, m, true);
 		sql_add(before, " END");
-		verify(after, m, true);
+		put_verify(after, m, true);
 	}
-	record(after, m, TRIGGERS_BEFORE, "OLD");
+	put_record(after, m, TRIGGERS_BEFORE, "OLD");
 	if (m->has_where) {
 		around_old(after, m);
 	} else {
@@ -338,7 +341,7 @@ static void name_all(struct sql *s, const struct maker *m)
 		if (m->ct->table->fields[i]->is_retired)
 			continue;
 		sql_add(s, "%s", between);
-		value(s, m, "OLD", m->ct->side->columns[i]);
+		put_value_of(s, m, "OLD", m->ct->side->columns[i]);
 		between = ", ";
 	}
 	sql_add(s, ")");
@@ -348,7 +351,7 @@ static void on_delete(struct triggers_text *x, const struct maker *m)
 {
 	struct sql *after = &x->event[TRIGGERS_AFTER_DELETE];
 
-	head(after, m, "AFTER DELETE");
+	put_trigger_head(after, m, "AFTER DELETE");
 	if (m->has_suspects) {
 		/* recursive_triggers is on there: it is recorded here. */
 		sql_add(after, " DELETE FROM %s", m->suspect);
@@ -358,7 +361,7 @@ static void on_delete(struct triggers_text *x, const struct maker *m)
 		same_key(after, m, "s", "OLD");
 		sql_add(after, ");");
 	}
-	record(after, m, TRIGGERS_DELETE, "OLD");
+	put_record(after, m, TRIGGERS_DELETE, "OLD");
 	around_old(after, m);
 	if (m->has_spare)
 		name_all(after, m);

@@ -104,8 +104,8 @@ static const char *class_name(int class)
 	}
 }
 
-static int misfit(sqlite3_stmt *row, int place, const struct types_field *f,
-		  struct err *e)
+static int refuse_misfit(sqlite3_stmt *row, int place,
+			 const struct types_field *f, struct err *e)
 {
 	int class = sqlite3_column_type(row, place);
 
@@ -243,8 +243,8 @@ static bool is_our_text(const struct types_field *f, const struct value *v,
 	return is_ours;
 }
 
-static int read_text(const struct types_cell *cell, struct arena *arena,
-		     struct value *out, struct err *e)
+static int read_text_cell(const struct types_cell *cell, struct arena *arena,
+			  struct value *out, struct err *e)
 {
 	sqlite3_stmt *row = cell->row;
 	int place = cell->place;
@@ -253,7 +253,7 @@ static int read_text(const struct types_cell *cell, struct arena *arena,
 
 	/* Asked first: to read a blob as text makes it one. */
 	if (sqlite3_column_type(row, place) != SQLITE_TEXT)
-		return misfit(row, place, f, e);
+		return refuse_misfit(row, place, f, e);
 	struct bytes text = row_text(row, place);
 	if (!text_is_utf8(text))
 		return err_set(e, ERR_DATA, "a text is not in UTF-8");
@@ -269,7 +269,7 @@ static int read_text(const struct types_cell *cell, struct arena *arena,
 			text = without_zone(text);
 		if (text_to_value(f->type, text, arena, &v, NULL) ||
 		    (f->is_key && !is_our_text(f, &v, text)))
-			return misfit(row, place, f, e);
+			return refuse_misfit(row, place, f, e);
 	}
 	*out = v;
 	return 0;
@@ -375,7 +375,7 @@ static struct bytes without_zeros(struct bytes text)
 }
 
 /* Does the number that SQLite makes of the text say the same? */
-static bool is_kept(const struct types_field *f, struct bytes text)
+static bool is_unchanged(const struct types_field *f, struct bytes text)
 {
 	struct value_buf back = {0};
 	struct bytes was = {0}, is = {0};
@@ -408,9 +408,9 @@ static bool is_kept(const struct types_field *f, struct bytes text)
 	return is_same;
 }
 
-static int read_number(sqlite3_stmt *row, int place,
-		       const struct types_field *f, struct value *out,
-		       struct err *e)
+static int read_number_cell(sqlite3_stmt *row, int place,
+			    const struct types_field *f, struct value *out,
+			    struct err *e)
 {
 	struct value v = {.state = VALUE_SET, .type = f->type};
 	bool is_real = f->type == VALUE_F32 || f->type == VALUE_F64;
@@ -419,7 +419,7 @@ static int read_number(sqlite3_stmt *row, int place,
 
 	if (sqlite3_column_type(row, place) !=
 	    (is_real ? SQLITE_FLOAT : SQLITE_INTEGER))
-		return misfit(row, place, f, e);
+		return refuse_misfit(row, place, f, e);
 	if (f->type == VALUE_INT64)
 		v.i64 = i;
 	else if (f->type == VALUE_F64)
@@ -432,13 +432,13 @@ static int read_number(sqlite3_stmt *row, int place,
 		    : f->type == VALUE_F32 ? (double)v.f32 == d
 					   : true;
 	if (!fits)
-		return misfit(row, place, f, e);
+		return refuse_misfit(row, place, f, e);
 	*out = v;
 	return 0;
 }
 
-static int read_value(const struct types_cell *cell, struct arena *arena,
-		      struct value *out, struct err *e)
+static int read_cell_value(const struct types_cell *cell, struct arena *arena,
+			   struct value *out, struct err *e)
 {
 	sqlite3_stmt *row = cell->row;
 	int place = cell->place;
@@ -461,22 +461,22 @@ static int read_value(const struct types_cell *cell, struct arena *arena,
 	}
 	/* What such a column leaves as a text is no number to SQLite. */
 	if (is_binary(f) && f->type == VALUE_DECIMAL)
-		return misfit(row, place, f, e);
+		return refuse_misfit(row, place, f, e);
 	switch (f->type) {
 	case VALUE_BOOL:
 	case VALUE_INT64:
 	case VALUE_F32:
 	case VALUE_F64:
-		return read_number(row, place, f, out, e);
+		return read_number_cell(row, place, f, out, e);
 	case VALUE_BYTES:
 		if (sqlite3_column_type(row, place) != SQLITE_BLOB)
-			return misfit(row, place, f, e);
+			return refuse_misfit(row, place, f, e);
 		*out = (struct value){.state = VALUE_SET,
 				      .type = VALUE_BYTES,
 				      .bytes = row_blob(row, place)};
 		return 0;
 	default:
-		return read_text(cell, arena, out, e);
+		return read_text_cell(cell, arena, out, e);
 	}
 }
 
@@ -521,7 +521,7 @@ int sqlite_types_read(const struct types_cell *cell, struct arena *arena,
 	if (class == SQLITE_NULL)
 		*out = (struct value){.state = VALUE_NULL};
 	else
-		rc = read_value(cell, arena, out, f->may_odd ? NULL : e);
+		rc = read_cell_value(cell, arena, out, f->may_odd ? NULL : e);
 	if (rc == ERR_DATA && f->may_odd) {
 		read_odd(cell, class, arena, out);
 		rc = 0;
@@ -529,7 +529,7 @@ int sqlite_types_read(const struct types_cell *cell, struct arena *arena,
 	return rc;
 }
 /* -- to SQLite ------------------------------------------------------------- */
-static int bound(int rc, struct err *e)
+static int check_bound(int rc, struct err *e)
 {
 	return rc == SQLITE_OK ? 0
 			       : err_set(e, ERR_DATA, "%s", sqlite3_errstr(rc));
@@ -541,7 +541,7 @@ static int bind_real(sqlite3_stmt *stmt, int place, double d, struct err *e)
 		return err_set(e, ERR_DATA, "SQLite has no NaN");
 	if (d == 0 && signbit(d))
 		return err_set(e, ERR_DATA, "SQLite has no -0.0");
-	return bound(sqlite3_bind_double(stmt, place, d), e);
+	return check_bound(sqlite3_bind_double(stmt, place, d), e);
 }
 
 static int bind_text(sqlite3_stmt *stmt, int place, struct bytes text,
@@ -550,17 +550,17 @@ static int bind_text(sqlite3_stmt *stmt, int place, struct bytes text,
 	/* A NULL pointer would be NULL. */
 	const char *data = text.len ? (const char *)text.data : "";
 
-	return bound(sqlite3_bind_text64(stmt, place, data, text.len,
-					 SQLITE_STATIC, SQLITE_UTF8),
-		     e);
+	return check_bound(sqlite3_bind_text64(stmt, place, data, text.len,
+					       SQLITE_STATIC, SQLITE_UTF8),
+			   e);
 }
 
 static int bind_blob(sqlite3_stmt *stmt, int place, struct bytes b,
 		     struct err *e)
 {
 	if (b.len == 0) /* a NULL pointer would be NULL */
-		return bound(sqlite3_bind_zeroblob(stmt, place, 0), e);
-	return bound(
+		return check_bound(sqlite3_bind_zeroblob(stmt, place, 0), e);
+	return check_bound(
 		sqlite3_bind_blob64(stmt, place, b.data, b.len, SQLITE_STATIC),
 		e);
 }
@@ -580,14 +580,15 @@ static int bind_dynamic(sqlite3_stmt *stmt, int place, struct bytes b,
 	if (b.data[0] == 't')
 		return bind_text(stmt, place, rest, e);
 	if (b.data[0] == 'i' && text_read_i64(rest, &i) == 0)
-		return bound(sqlite3_bind_int64(stmt, place, i), e);
+		return check_bound(sqlite3_bind_int64(stmt, place, i), e);
 	if (b.data[0] == 'r' && text_read_f64(rest, &d) == 0)
-		return bound(sqlite3_bind_double(stmt, place, d), e);
+		return check_bound(sqlite3_bind_double(stmt, place, d), e);
 	arena_init(&arena, 256);
 	if (b.data[0] == 'b' && text_read_bytes(rest, &arena, &blob) == 0)
-		rc = bound(sqlite3_bind_blob64(stmt, place, blob.data, blob.len,
-					       SQLITE_TRANSIENT),
-			   e);
+		rc = check_bound(sqlite3_bind_blob64(stmt, place, blob.data,
+						     blob.len,
+						     SQLITE_TRANSIENT),
+				 e);
 	else
 		rc = err_set(e, ERR_DATA, "not a value of SQLite");
 	arena_free(&arena);
@@ -605,9 +606,10 @@ static int bind_formatted(sqlite3_stmt *stmt, int place,
 	 */
 	const char *text = buf.len ? (const char *)buf.data : "";
 	if (rc == 0)
-		rc = bound(sqlite3_bind_text64(stmt, place, text, buf.len,
-					       SQLITE_TRANSIENT, SQLITE_UTF8),
-			   e);
+		rc = check_bound(sqlite3_bind_text64(stmt, place, text, buf.len,
+						     SQLITE_TRANSIENT,
+						     SQLITE_UTF8),
+				 e);
 	else
 		rc = err_set(e, ERR_DATA, "%s", e ? e->text : "no text");
 	value_buf_free(&buf);
@@ -638,7 +640,7 @@ static int bind_digits(sqlite3_stmt *stmt, int place,
 	/* ERR_LIMIT: too large for one, and SQLite would say infinite. */
 	bool is_number = text_read_f64(text, &d) != ERR_DATA;
 
-	if ((f->type == VALUE_DECIMAL || is_number) && !is_kept(f, text))
+	if ((f->type == VALUE_DECIMAL || is_number) && !is_unchanged(f, text))
 		return err_set(
 			e, ERR_DATA,
 			"more than the %d digits that SQLite keeps of a "
@@ -656,12 +658,14 @@ static int bind_set(sqlite3_stmt *stmt, int place, const struct types_field *f,
 		return bind_digits(stmt, place, f, v, e);
 	if (f->form.is_millis && v->i64 % 1000 == 0 &&
 	    moment_is_millis(v->i64 / 1000))
-		return bound(sqlite3_bind_int64(stmt, place, v->i64 / 1000), e);
+		return check_bound(
+			sqlite3_bind_int64(stmt, place, v->i64 / 1000), e);
 	switch (f->type) {
 	case VALUE_BOOL:
-		return bound(sqlite3_bind_int(stmt, place, v->boolean), e);
+		return check_bound(sqlite3_bind_int(stmt, place, v->boolean),
+				   e);
 	case VALUE_INT64:
-		return bound(sqlite3_bind_int64(stmt, place, v->i64), e);
+		return check_bound(sqlite3_bind_int64(stmt, place, v->i64), e);
 	case VALUE_F32:
 		return bind_real(stmt, place, (double)v->f32, e);
 	case VALUE_F64:
@@ -678,7 +682,7 @@ static int bind_set(sqlite3_stmt *stmt, int place, const struct types_field *f,
 	}
 }
 
-static int changed(struct err *e)
+static int refuse_changed(struct err *e)
 {
 	return err_set(e, ERR_DATA,
 		       "a value that the affinity of the column would make "
@@ -704,16 +708,17 @@ static int bind_odd(sqlite3_stmt *stmt, int place, const struct types_field *f,
 	switch (odd.form) {
 	case ODD_INTEGER:
 		return text_read_i64(odd.body, &i)
-			       ? changed(e)
-			       : bound(sqlite3_bind_int64(stmt, place, i), e);
+			       ? refuse_changed(e)
+			       : check_bound(sqlite3_bind_int64(stmt, place, i),
+					     e);
 	case ODD_REAL:
 		if (f->affinity == AFFINITY_TEXT || text_read_f64(odd.body, &d))
-			return changed(e);
-		return bound(sqlite3_bind_double(stmt, place, d), e);
+			return refuse_changed(e);
+		return check_bound(sqlite3_bind_double(stmt, place, d), e);
 	case ODD_TEXT:
 		if (!keeps_texts && text_read_f64(odd.body, &d) == 0 &&
 		    isfinite(d))
-			return changed(e);
+			return refuse_changed(e);
 		return bind_text(stmt, place, odd.body, e);
 	default:
 		return bind_blob(stmt, place, odd.body, e);
@@ -727,7 +732,7 @@ int sqlite_types_bind(sqlite3_stmt *stmt, int place,
 	if (v->state == VALUE_ODD)
 		return bind_odd(stmt, place, f, v, e);
 	if (v->state != VALUE_SET)
-		return bound(sqlite3_bind_null(stmt, place), e);
+		return check_bound(sqlite3_bind_null(stmt, place), e);
 	if (v->type != f->type)
 		return err_set(e, ERR_DATA, "a value of type %s for one of %s",
 			       value_type_name(v->type),

@@ -26,8 +26,8 @@ int sqlite_verify_open(struct capture_handle *h, struct captured *t,
 }
 
 /* In place of those that it has. */
-static int install(struct capture_handle *h, const struct captured *t,
-		   struct arena *arena, bool is_gap, struct err *e)
+static int install_triggers(struct capture_handle *h, const struct captured *t,
+			    struct arena *arena, bool is_gap, struct err *e)
 {
 	struct captured now = {.ct = t->ct};
 	struct table table;
@@ -57,14 +57,14 @@ int sqlite_verify_repair(struct capture_handle *h, struct captured *t,
 	struct arena arena;
 
 	arena_init(&arena, 4096);
-	int rc = install(h, t, &arena, true, e);
+	int rc = install_triggers(h, t, &arena, true, e);
 	arena_free(&arena);
 	if (rc)
 		return rc;
 	t->is_lost = false;
 	rc = sqlite_db_begin(&h->db, e);
 	if (rc == 0)
-		rc = sqlite_remade_keep(h, e);
+		rc = sqlite_remade_store(h, e);
 	if (rc == 0)
 		rc = sqlite_db_commit(&h->db, e);
 	sqlite_db_rollback(&h->db);
@@ -110,8 +110,8 @@ static int look_for_news(const struct captured *t, const struct table *table,
 }
 
 /* -- looking again --------------------------------------------------------- */
-static int verify(struct capture_handle *h, struct captured *t,
-		  struct arena *arena, bool *is_older, struct err *e)
+static int verify_table(struct capture_handle *h, struct captured *t,
+			struct arena *arena, bool *is_older, struct err *e)
 {
 	enum triggers_state state = TRIGGERS_WHOLE;
 	struct captured now = {.ct = t->ct};
@@ -142,11 +142,11 @@ static int verify(struct capture_handle *h, struct captured *t,
 }
 
 /* Unique indexes came or went: the triggers follow. */
-static int renew(struct capture_handle *h, struct captured *t,
-		 struct arena *arena, struct err *e)
+static int renew_triggers(struct capture_handle *h, struct captured *t,
+			  struct arena *arena, struct err *e)
 {
 	sqlite_db_rollback(&h->db);
-	int rc = install(h, t, arena, false, e);
+	int rc = install_triggers(h, t, arena, false, e);
 	if (rc)
 		return rc;
 	h->is_renewed = true;
@@ -162,10 +162,10 @@ int sqlite_verify_all(struct capture_handle *h, struct err *e)
 	for (size_t i = 0; rc == 0 && i < h->n_tables; i++) {
 		bool is_older = false;
 
-		rc = verify(h, &h->tables[i], &arena, &is_older, e);
+		rc = verify_table(h, &h->tables[i], &arena, &is_older, e);
 		/* It ends what was being read: the poll begins anew. */
 		if (rc == 0 && is_older)
-			rc = renew(h, &h->tables[i], &arena, e);
+			rc = renew_triggers(h, &h->tables[i], &arena, e);
 	}
 	if (rc == 0 || rc == ERR_GAP) {
 		int remade = sqlite_remade_find(h, &arena, rc ? NULL : e);

@@ -280,7 +280,7 @@ int errand_check(struct errand *q, const struct connector_table *tables,
 		const Synod__Peer__ErrandFinding *f = answer->findings[i];
 		connector_find(out, f->is_fatal, f->table[0] ? f->table : NULL,
 			       f->repair[0] ? f->repair : NULL, "%s", f->text);
-		connector_find_mark(out, f->marks);
+		connector_find_label(out, f->marks);
 		if (f->shape[0])
 			out->list[out->n - 1].shape =
 				arena_strdup(out->arena, f->shape);

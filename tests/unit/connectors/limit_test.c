@@ -217,7 +217,7 @@ static void test_json_compares_by_meaning(void **state)
 	assert_same_json("{\"a\":null}", "{}", false);
 	assert_same_json("[\"a,b\"]", "[\"a\",\"b\"]", false);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-		if (json_is_kept(bytes_of(bad[i]), &why))
+		if (json_is_unchanged(bytes_of(bad[i]), &why))
 			fail_msg("%s was taken", bad[i]);
 }
 
@@ -238,8 +238,8 @@ static void test_json_in_doubles_keeps_doubles(void **state)
 	const char *why;
 
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-		if (json_is_kept_in_doubles(bytes_of(texts[i].text), &why) !=
-		    texts[i].is_kept)
+		if (json_is_unchanged_in_doubles(bytes_of(texts[i].text),
+						 &why) != texts[i].is_kept)
 			fail_msg("%s: %s", texts[i].text, why ? why : "kept");
 }
 

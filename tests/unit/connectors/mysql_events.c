@@ -262,7 +262,7 @@ void events_poll(struct capture_handle *h, const struct events *s, size_t *next,
 	change_writer_clear(room->w);
 	while (h->txn.is_open ||
 	       change_writer_bytes(room->w) < room->bytes_max) {
-		bool is_held = h->in.is_held;
+		bool is_held = h->in.is_waiting;
 		if (!is_held && *next == s->n)
 			return;
 		int n = is_held ? my_capture_go_on(h, room, &e)

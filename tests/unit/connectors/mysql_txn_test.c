@@ -83,7 +83,7 @@ static void take_all(bool tells_places)
 	do {
 		events_poll(h, &s, &next, &room);
 		note(&b, h, &w);
-	} while (next < s.n || h->in.is_held);
+	} while (next < s.n || h->in.is_waiting);
 	expect_each_once(&b);
 	assert_int_equal(h->at.pos, s.pos);
 	events_capture_free(h);
