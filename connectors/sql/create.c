@@ -20,7 +20,7 @@ static bool is_safe_type(const char *text)
 
 	for (const char *at = text; *at; at++) {
 		if (quote)
-			quote = *at == quote ? 0 : quote;
+			quote = (char)(*at == quote ? 0 : quote);
 		else if (*at == '\'' || *at == '"')
 			quote = *at;
 		else if (!isalnum((unsigned char)*at) &&
