@@ -1,15 +1,9 @@
 /* A table, a column and a connection are added to a sync that runs: what is
  * there goes on, and only what is new is loaded. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "tests/e2e/acts.h"

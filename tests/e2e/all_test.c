@@ -1,14 +1,8 @@
 /* `tables: all` between real servers that name things in their own ways: what
  * all sides have is kept equal, a table that both get later joins by itself,
  * and one that cannot take part costs only itself. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,10 +1,6 @@
 #include "tests/e2e/altered.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "node/define/define.h"
 

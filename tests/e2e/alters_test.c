@@ -7,15 +7,9 @@
  * The table beside it never stops.
  *
  * SYNOD_STORM_S=N makes a storm so many seconds long. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "tests/e2e/acts.h"

@@ -1,13 +1,7 @@
 /* Two sides change what belongs together, and neither knows of the other yet.
  * All of it comes together again, and only what a person must decide waits for
  * one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,12 +1,6 @@
 /* Two-way tables are taken out of the definition and put back: what each side
  * did meanwhile is made up for. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -3,15 +3,9 @@
  * of the state, which holds no log: it fetches the entries before it from its
  * peers. In the end no disk is left on which they were first written, and all
  * of it arrives, once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "proto/limits.h"

@@ -1,16 +1,10 @@
 /* Transactions stay whole: transfers between accounts on both sides, and the
  * sum is the same in every state that anybody can read on either side. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "tests/e2e/rig.h"

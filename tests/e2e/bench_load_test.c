@@ -1,17 +1,11 @@
 /* synod-bench load against a cluster that is not its own: what it wrote is gone
  * afterwards, also when a person ends it, and what others wrote is not touched.
  */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/rig.h"

@@ -1,11 +1,5 @@
 /* A parent goes on one side while the other one works on its children: what the
  * foreign keys of either make of that, both end with the same. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

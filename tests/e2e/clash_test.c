@@ -1,14 +1,8 @@
 /* Two people write rows of different keys with one value that must be unique,
  * each on a side of his own. Both rows stand in the journal, and the one that
  * is chosen is on both sides in the end. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

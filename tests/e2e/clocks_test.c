@@ -5,18 +5,12 @@
  *
  * SYNOD_WRITES=N: so many writes of all writers together. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

@@ -1,15 +1,10 @@
 /* synodctl sync compare over real databases: equal, then a row that one side
  * has otherwise while the sync is paused, then equal again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
-#include <cmocka.h>
 #include <jansson.h>
 
 #include "bench/process.h"

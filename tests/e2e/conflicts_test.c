@@ -2,15 +2,9 @@
  * table each rule, a row each kind, all of them made while neither side hears
  * of the other. Then people decide, take back, and ask what other rules would
  * have done. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/load.h"

@@ -2,16 +2,10 @@
  * what was read, also where the stream tells a part of the row; whoever dies
  * meanwhile, and whatever the targets have. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "bench/pg_server.h"

@@ -1,14 +1,8 @@
 /* Counters that both sides add to while nodes die: with `merge: add-deltas`
  * every addition counts, once. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "base/thread.h"

@@ -2,14 +2,8 @@
  * SQLite, two-way: they arrive whole, updates that leave the value alone do,
  * too, two versions are one in the end, and a node that dies while it reads a
  * document costs nothing. SYNOD_MIB: how large the largest one is. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/rig.h"
 #include "tests/it/sync/my_server.h"

@@ -1,13 +1,7 @@
 /* Databases are altered under writers: with schema: evolve what is compatible
  * comes to the other side by itself, the rest waits for a person; nothing else
  * stops, and no value is wrong in the end. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/altered.h"

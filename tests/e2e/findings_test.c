@@ -1,14 +1,8 @@
 /* synodctl connection test, of each kind of system: a trap that was dug after
  * the sync began is named, and behind its repair it is not named any more. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/rig.h"
 #include "tests/it/sync/my_server.h"

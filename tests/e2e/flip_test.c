@@ -1,15 +1,9 @@
 /* Who has written a row sees his value until another one wins for good: an
  * older one that was under way does not take its place for a moment. A trigger
  * of the application notes every value that a row had, in its order. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "tests/e2e/load.h"

@@ -1,13 +1,7 @@
 /* What a connection left in a database goes when nobody needs it any more: a
  * replication slot that stays holds the log of its server until the disk is
  * full. And it does not go when the connection is back. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

@@ -1,15 +1,10 @@
 /* Two shops with equal ids fill the tables of one office, each its part; and
  * one table is copied in several forms. Nodes are killed meanwhile. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
-#include <cmocka.h>
 #include <jansson.h>
 
 #include "bench/process.h"

@@ -1,14 +1,8 @@
 /* Gaps of MariaDB: binlogs that are purged or hold statements, a server that
  * becomes an older one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/gap.h"
 #include "tests/it/sync/my_server.h"

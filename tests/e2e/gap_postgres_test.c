@@ -1,14 +1,8 @@
 /* Gaps of PostgreSQL: a slot that is dropped, made anew or loses its WAL, a
  * server that becomes an older one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

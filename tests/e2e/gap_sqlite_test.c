@@ -1,13 +1,8 @@
 /* Gaps of SQLite: triggers that are dropped, a file that becomes an older one.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
 #include <sqlite3.h>
 
 #include "tests/e2e/gap.h"

@@ -1,12 +1,8 @@
 /* A site that joins gets its rows, and the others are written nothing for it.
  * One that returns brings what was written there, and nothing that has gone. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,14 +1,8 @@
 /* A row gets another key, and what refers to it on the other side goes along,
  * also in tables that only that side has: whatever their foreign keys say, one
  * key after the other, and where the new key is taken there. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,15 +1,9 @@
 /* kill -9 of nodes and frozen owners that wake up, while both databases are
  * written to: every row arrives exactly once, which a trigger of the
  * application counts. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "tests/e2e/audit.h"

@@ -7,16 +7,10 @@
  * sqlite, postgres and mariadb. With SYNOD_LARGE_KILLED there is only the one
  * whose nodes are killed. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "cluster/store/file.h"
 #include "proto/limits.h"

@@ -2,15 +2,9 @@
  * log has room, all nodes at once, a node that was away for so long that it
  * needs an image, definitions that change. Applications write all the time; in
  * the end both sides are equal, and every row was written once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

@@ -1,14 +1,8 @@
 /* Real syncs through connectors/lines, a kind that nothing else knows: it has
  * no checkpoint, no transactions and no schema, and cannot be compared. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "connectors/connector.h"
 #include "tests/e2e/acts.h"

@@ -1,11 +1,5 @@
 #include "tests/e2e/links.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/clock.h"
 
 enum { MUST_MS = 120000 };

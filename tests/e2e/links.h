@@ -2,6 +2,13 @@
 #ifndef TESTS_E2E_LINKS_H
 #define TESTS_E2E_LINKS_H
 
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
 #include "bench/side.h"
 
 struct side_link *link_dial(const struct side *s);

@@ -1,15 +1,9 @@
 /* Applications that lock rows in the order of their keys never stand in each
  * other's way for ever. Nor do they when the other side's changes come in: no
  * transaction of theirs is ended by its server, and all of them count. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "base/thread.h"

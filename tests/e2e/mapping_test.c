@@ -3,14 +3,8 @@
  * in small letters there. What was there before is brought over, changes go
  * both ways, and a row that an expression refuses becomes a dead letter that
  * says so. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

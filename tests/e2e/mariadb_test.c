@@ -1,16 +1,10 @@
 /* MariaDB with itself, with PostgreSQL and with SQLite, two and three at a
  * time, while all of them are written to: they end equal, and every conflict is
  * in the journal exactly once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "base/rng.h"

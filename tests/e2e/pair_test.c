@@ -1,15 +1,9 @@
 /* Two databases kept equal both ways while both are written to: they end equal,
  * every conflict is in the journal exactly once, and nothing else is. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "tests/e2e/load.h"

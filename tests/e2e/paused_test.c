@@ -1,14 +1,8 @@
 /* A table is paused while its sides are written to: afterwards both have what
  * was inserted, changed and deleted meanwhile, and nothing that was deleted
  * comes back. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

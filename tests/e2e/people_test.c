@@ -1,14 +1,8 @@
 /* What waits for a person: rows that a target refuses, conflicts that are kept
  * open; and what becomes of them when the person has decided. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/load.h"

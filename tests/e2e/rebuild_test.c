@@ -1,14 +1,9 @@
 /* A copy for reports beside a source that is rebuilt night after night, in each
  * of the ways in which people do it. An analyst has a transaction open all
  * night, another one looks all the time, and both keep notes on the rows. */
-#include <setjmp.h>
 #include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,14 +1,8 @@
 /* Conflicts that a script decides are decided by who leads. The leader is
  * killed while he does: each conflict is decided once, by whoever leads next.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,13 +1,7 @@
 /* Rows that refer to rows, into each kind of system: whatever comes first, all
  * arrive, and nobody has to look after any. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

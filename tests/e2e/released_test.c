@@ -6,15 +6,12 @@
  * To hold more of the release to its promise: leave it behind in leave_behind,
  * and say in check_left what must have become of it. Commands go into
  * `commands`. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 
-#include <cmocka.h>
 #include <jansson.h>
 
 #include "proto/level.h"

@@ -2,16 +2,11 @@
  * beside the source's key, "parts" is partitioned by day, "open" has rows of
  * its own whose key is NULL, and "people" has hashes and years. Each side has a
  * view of what is to be equal, by the functions of its own server. */
-#include <setjmp.h>
 #include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #include "bench/process.h"
 #include "tests/e2e/acts.h"

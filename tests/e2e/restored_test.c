@@ -2,14 +2,11 @@
  * and its application writes at once: before anybody has noticed, and while the
  * table heals. Nothing that was committed on either side goes without a trace.
  */
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

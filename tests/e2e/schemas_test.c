@@ -11,15 +11,9 @@
  *   SYNOD_FIRST=N               from this one on
  *   SYNOD_WITHOUT=carry,self    these forms are left out: which one is it? */
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/schema/house.h"

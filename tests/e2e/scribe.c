@@ -1,13 +1,9 @@
 #include "tests/e2e/scribe.h"
 
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/rng.h"

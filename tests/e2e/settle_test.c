@@ -1,15 +1,9 @@
 /* Four sides of three systems: a row that all of them changed is decided once,
  * rows that never met are decided as one, and a clash that was decided stops
  * no side that begins anew. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

@@ -1,13 +1,7 @@
 /* Sites come and go, also while one is away: the others go on as they are. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"

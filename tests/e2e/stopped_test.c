@@ -5,15 +5,9 @@
  *
  * SYNOD_STOPPED_S=120 makes the outage as long as that; it is short otherwise.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"

@@ -3,15 +3,9 @@
  * is behind, by pg_upgrade. No write is lost or taken back that the new server
  * or our log had. SYNOD_SWITCHES: how many of each kind. */
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/rng.h"
 #include "bench/pg_server.h"

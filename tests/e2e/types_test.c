@@ -1,15 +1,9 @@
 /* Every type that both sides can hold, with values at its edges, arrives as it
  * was, both ways; a pair that would lose is refused when it is planned. */
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cluster/core/command.h"
 #include "tests/e2e/rig.h"

@@ -1,14 +1,8 @@
 /* Rows that their source has and cannot tell cost themselves alone: a SQLite
  * file has a blob in a text column, and both it and a PostgreSQL have a row
  * that no entry of the log holds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/load.h"

@@ -1,14 +1,8 @@
 /* Real servers take every statement of drawn schemas and of their writers, and
  * have the rows that the model says: without Synod, so that what fails beside
  * it fails because of it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "tests/e2e/links.h"
 #include "tests/e2e/schema/author.h"

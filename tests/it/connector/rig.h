@@ -7,6 +7,13 @@
 #ifndef TESTS_IT_CONNECTOR_RIG_H
 #define TESTS_IT_CONNECTOR_RIG_H
 
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
 #include "base/arena.h"
 #include "connectors/connector.h"
 

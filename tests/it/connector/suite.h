@@ -5,13 +5,6 @@
 #ifndef TESTS_IT_CONNECTOR_SUITE_H
 #define TESTS_IT_CONNECTOR_SUITE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "tests/it/connector/sink.h"
 
 /* The cases of each subject, up to an empty one. */

@@ -3,15 +3,9 @@
  * leaves them alone costs nothing. */
 #include "tests/it/connector/mysql_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static struct rig rig;
 static uint64_t epoch;

@@ -1,15 +1,9 @@
 /* Each code of each charset that we know, converted by the server and by us. */
 #include "tests/it/connector/mysql_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "connectors/mysql/charset.h"
 #include "connectors/mysql/session.h"

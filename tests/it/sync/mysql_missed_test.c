@@ -2,15 +2,9 @@
  * every way that a statement can reach a table, and what becomes of it. */
 #include "tests/it/connector/mysql_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static struct rig rig;
 

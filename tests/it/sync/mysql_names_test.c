@@ -2,13 +2,7 @@
  * another case, in another charset. */
 #include "tests/it/connector/mysql_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 static struct rig rig;
 

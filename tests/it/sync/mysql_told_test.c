@@ -6,13 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "connectors/mysql/position.h"
 
 static void write_waiting(const char *a)

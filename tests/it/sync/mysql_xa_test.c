@@ -1,14 +1,8 @@
 /* XA transactions count where they are committed, wherever they were prepared.
  * Each call of rig_run is a session of its own. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "connectors/mysql/position.h"
 #include "proto/level.h"

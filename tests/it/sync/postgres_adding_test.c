@@ -1,13 +1,8 @@
 /* A table joins a capture while a transaction that has written it is open. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <libpq-fe.h>
 
 #include "tests/it/connector/postgres_rig.h"

@@ -6,13 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "connectors/postgres/sets.h"
 
 enum { MANY = APPLY_COPY_ROWS_MIN + 50 };

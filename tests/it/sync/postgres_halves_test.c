@@ -7,13 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 enum { HALF = 1000 };
 
 static const char TRANSACTIONS[] = "select count(distinct xmin::text) from t";

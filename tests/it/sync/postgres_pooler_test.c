@@ -1,13 +1,8 @@
 /* A real PgBouncer in front of the server: it is refused, with the way out. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <libpq-fe.h>
 
 #include "bench/service.h"

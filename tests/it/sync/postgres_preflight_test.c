@@ -7,13 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 static struct rig rig;
 static struct arena arena;
 static struct connector_findings findings;

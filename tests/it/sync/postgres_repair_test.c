@@ -7,13 +7,6 @@
 #include <string.h>
 #include <time.h>
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 static struct rig rig;
 static struct arena arena;
 static struct connector_findings findings;
