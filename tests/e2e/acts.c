@@ -128,11 +128,8 @@ uint32_t acts_wait_pending(struct stage *s, const char *table)
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	uint32_t id;
 
-	while (!(id = acts_pending(s, table))) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "nothing is pending");
-		stage_nap_ms(20);
-	}
+	while (!(id = acts_pending(s, table)))
+		stage_nap_until(s, until, "nothing is pending");
 	return id;
 }
 
@@ -328,12 +325,8 @@ void acts_wait_number(struct stage *s, const struct side *side, const char *sql,
 	struct side_link *link = link_dial(side);
 	int64_t is;
 
-	while ((is = link_number(link, sql)) != wanted) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "%s on %s gives %lld, not %lld", sql,
-				   side->name, (long long)is,
-				   (long long)wanted);
-		stage_nap_ms(20);
-	}
+	while ((is = link_number(link, sql)) != wanted)
+		stage_nap_until(s, until, "%s on %s gives %lld, not %lld", sql,
+				side->name, (long long)is, (long long)wanted);
 	side_hang_up(link);
 }

@@ -1,11 +1,7 @@
 /* A table, a column and a connection are added to a sync that runs: what is
  * there goes on, and only what is new is loaded. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
-#include "base/clock.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
@@ -59,10 +55,8 @@ static uint32_t slowest(struct watch_flow *w)
 
 static uint32_t quiet_run(struct watch_flow *w, const struct rig *r)
 {
-	const struct timespec t = {.tv_sec = QUIET_MS / 1000};
-
 	watch_flow_start(w, &r->a, &r->b);
-	nanosleep(&t, NULL);
+	stage_nap_ms(QUIET_MS);
 	return slowest(w);
 }
 

@@ -153,25 +153,20 @@ static void kill_one(struct storm *x)
 {
 	struct stage *s = &x->pair.rig.stage;
 	unsigned i = (unsigned)rng_below(&x->rng, STAGE_NODES);
-	struct err e = {0};
 
 	fleet_kill(s->fleet, i);
 	stage_nap_ms(100);
-	if (fleet_start(s->fleet, i, &e))
-		stage_fail(s, "%s", e.text);
+	stage_start(s, i);
 	x->n_kills++;
 }
 
 static void be_down(struct storm *x, int64_t ms)
 {
 	struct stage *s = &x->pair.rig.stage;
-	struct err e = {0};
 
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(s->fleet, i);
+	stage_kill_all(s);
 	alter_for(x, ms);
-	if (fleet_start_all(s->fleet, &e))
-		stage_fail(s, "%s", e.text);
+	stage_start_all(s);
 	x->n_kills += STAGE_NODES;
 }
 

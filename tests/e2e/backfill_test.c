@@ -110,21 +110,14 @@ static bool is_rebuilt(struct stage *s, unsigned i)
 static void lose_disk(struct stage *s, unsigned i)
 {
 	char lost[FLEET_PATH_MAX + 16];
-	struct err e = {0};
-	unsigned leader;
 
 	fleet_kill(s->fleet, i);
 	snprintf(lost, sizeof(lost), "%s.lost", fleet_data(s->fleet, i));
 	assert_int_equal(rename(fleet_data(s->fleet, i), lost), 0);
-	if (fleet_start(s->fleet, i, &e) ||
-	    fleet_wait_ready(s->fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(s, "%s", e.text);
-	for (int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	     !is_rebuilt(s, i);) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "the log of node %u stays short", i);
-		stage_nap_ms(20);
-	}
+	stage_start(s, i);
+	stage_wait_ready(s);
+	for (int64_t until = stage_now_ms() + STAGE_WAIT_MS; !is_rebuilt(s, i);)
+		stage_nap_until(s, until, "the log of node %u stays short", i);
 	assert_true(stage_log_says(s, i, "event=image_install "));
 }
 

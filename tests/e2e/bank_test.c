@@ -4,7 +4,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/rng.h"
 #include "tests/e2e/rig.h"
@@ -48,7 +47,6 @@ static void *teller_main(void *ctx)
 {
 	struct teller *t = ctx;
 	struct side_link *link = link_dial(t->side);
-	const struct timespec nap = {.tv_nsec = 4000000};
 
 	while (!atomic_load(&t->is_stopping)) {
 		struct err e = {0};
@@ -57,7 +55,7 @@ static void *teller_main(void *ctx)
 			atomic_fetch_add(&t->done, 1);
 		else if (rc != ERR_BUSY)
 			abort();
-		nanosleep(&nap, NULL);
+		stage_nap_ms(4);
 	}
 	side_hang_up(link);
 	return NULL;
@@ -89,7 +87,6 @@ static void bank(enum side_kind a, enum side_kind b)
 {
 	struct rig r;
 	struct teller tellers[2];
-	const struct timespec nap = {.tv_nsec = 5000000};
 
 	rig_open(&r, a, b);
 	create_accounts(&r);
@@ -110,7 +107,7 @@ static void bank(enum side_kind a, enum side_kind b)
 	       atomic_load(&tellers[1].done) < TRANSFERS) {
 		check_sum(&r, at_a, &r.a);
 		check_sum(&r, at_b, &r.b);
-		nanosleep(&nap, NULL);
+		stage_nap_ms(5);
 		assert_true(++rounds < WAIT_ROUNDS);
 	}
 	for (unsigned i = 0; i < 2; i++) {

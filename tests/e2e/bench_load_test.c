@@ -3,9 +3,8 @@
  */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <sys/wait.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/rig.h"
@@ -90,13 +89,12 @@ static void test_a_load_takes_its_rows_away(void **state)
 
 static void test_a_load_that_is_interrupted_does_so_too(void **state)
 {
-	const struct timespec nap = {.tv_nsec = 10000000};
 	struct process p = start("600");
 
 	for (int i = 0; count(&rig.b) < 10; i++) {
 		if (i > STAGE_WAIT_MS / 10)
 			stage_fail(&rig.stage, "no rows; see %s", log_path);
-		nanosleep(&nap, NULL);
+		stage_nap_ms(10);
 	}
 	process_signal(&p, SIGINT);
 	assert_int_equal(end_of(&p), 0);

@@ -23,17 +23,10 @@ enum {
 	WRITES = 2400,
 	OFF_S = 600,
 	PER_SECOND = 400, /* a writer */
-	NAP_NS = 20000000,
+	NAP_MS = 20,
 };
 
 static const char ALL[] = "SELECT id,uid,saw,n,note FROM item ORDER BY id";
-
-static void nap(void)
-{
-	const struct timespec t = {.tv_nsec = NAP_NS};
-
-	nanosleep(&t, NULL);
-}
 
 /* -- two servers ----------------------------------------------------------- */
 /* Where the server may read it: it runs as another user. */
@@ -155,7 +148,6 @@ static void test_conflicts_are_found_without_clocks(void **state)
 static void test_an_older_write_loses_behind_an_outage(void **state)
 {
 	struct rig r;
-	struct err e = {0};
 
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
 	rig_run_both(&r, "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT);"
@@ -164,19 +156,17 @@ static void test_an_older_write_loses_behind_an_outage(void **state)
 			  "    between: [a, b]\n    tables: [t]\n"
 			  "    conflicts: { merge: rows }\n");
 	stage_wait_running(&r.stage);
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(r.stage.fleet, i);
+	stage_kill_all(&r.stage);
 	struct side_link *a = link_dial(&r.a), *b = link_dial(&r.b);
 	/* Times that differ: its clock counts milliseconds. */
 	link_must(a, "UPDATE t SET v = 'older' WHERE id = 1");
-	nap();
+	stage_nap_ms(NAP_MS);
 	link_must(b, "UPDATE t SET v = 'newer'");
-	nap();
+	stage_nap_ms(NAP_MS);
 	link_must(a, "UPDATE t SET v = 'newest' WHERE id = 2");
 	side_hang_up(a);
 	side_hang_up(b);
-	if (fleet_start_all(r.stage.fleet, &e))
-		stage_fail(&r.stage, "%s", e.text);
+	stage_start_all(&r.stage);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM t WHERE v = 'newest'", 1);
 	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT id, v FROM t");

@@ -102,7 +102,6 @@ static void wait_copying(struct rig *r)
 
 static void lose_owner(const char *task)
 {
-	struct err e = {0};
 	struct rig r;
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
@@ -119,8 +118,7 @@ static void lose_owner(const char *task)
 	link_must(lock, "COMMIT");
 	side_hang_up(lock);
 	link_once(&r.a, "UPDATE part SET body = 'newer' WHERE id % 1000 = 0");
-	if (fleet_start(r.stage.fleet, i, &e))
-		stage_fail(&r.stage, "%s", e.text);
+	stage_start(&r.stage, i);
 	stage_wait_running(&r.stage);
 	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
 	rig_check(&r);
@@ -138,16 +136,6 @@ static void test_load_goes_on_without_who_wrote_the_target(void **state)
 }
 
 /* -- while others write ---------------------------------------------------- */
-static void lose(struct rig *r, const char *task)
-{
-	struct err e = {0};
-	unsigned i = stage_owner(&r->stage, task);
-
-	fleet_kill(r->stage.fleet, i);
-	if (fleet_start(r->stage.fleet, i, &e))
-		stage_fail(&r->stage, "%s", e.text);
-}
-
 static void load_while_others_write(bool must_lose)
 {
 	struct rig r;
@@ -167,9 +155,9 @@ static void load_while_others_write(bool must_lose)
 			  "    from: a\n    to: b\n    tables: [doc]\n");
 	if (must_lose) {
 		wait_copying(&r);
-		lose(&r, "a/capture");
+		stage_restart_owner(&r.stage, "a/capture");
 		wait_copying(&r);
-		lose(&r, "pair/b/apply");
+		stage_restart_owner(&r.stage, "pair/b/apply");
 	}
 	stage_wait_running(&r.stage);
 	for (unsigned i = 0; i < WRITERS; i++) {

@@ -2,7 +2,6 @@
  * every addition counts, once. */
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/rng.h"
 #include "base/thread.h"
@@ -45,11 +44,10 @@ static void *work(void *ctx)
 {
 	struct adder *a = ctx;
 	struct side_link *link = link_dial(a->side);
-	const struct timespec pause = {.tv_nsec = 2000000};
 
 	while (!atomic_load(&a->is_stopping)) {
 		add(a, link);
-		nanosleep(&pause, NULL);
+		stage_nap_ms(2);
 	}
 	side_hang_up(link);
 	return NULL;
@@ -85,7 +83,6 @@ static void start(struct adder *a, const struct side *side, uint64_t seed)
 /* Until both have added so many more. */
 static void wait_added(struct rig *r, struct adder *a, struct adder *b, long n)
 {
-	const struct timespec pause = {.tv_nsec = 5000000};
 	long a_end = atomic_load(&a->n_done) + n;
 	long b_end = atomic_load(&b->n_done) + n;
 
@@ -94,26 +91,21 @@ static void wait_added(struct rig *r, struct adder *a, struct adder *b, long n)
 	     i++) {
 		if (i > STAGE_WAIT_MS / 5)
 			stage_fail(&r->stage, "nobody adds any more");
-		nanosleep(&pause, NULL);
+		stage_nap_ms(5);
 	}
 }
 
 static void kill_one(struct rig *r, unsigned i, struct adder *a,
 		     struct adder *b)
 {
-	struct err e = {0};
-	unsigned leader;
-
 	fleet_kill(r->stage.fleet, i);
 	wait_added(r, a, b, ADDITIONS / KILLS);
-	if (fleet_start(r->stage.fleet, i, &e) ||
-	    fleet_wait_ready(r->stage.fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(&r->stage, "%s", e.text);
+	stage_start(&r->stage, i);
+	stage_wait_ready(&r->stage);
 }
 
 static void wait_sum(struct rig *r, struct side_link *link, int k, int64_t sum)
 {
-	const struct timespec pause = {.tv_nsec = 5000000};
 	char sql[96];
 	int64_t is = 0;
 
@@ -123,7 +115,7 @@ static void wait_sum(struct rig *r, struct side_link *link, int k, int64_t sum)
 		is = link_number(link, sql);
 		if (is == sum)
 			return;
-		nanosleep(&pause, NULL);
+		stage_nap_ms(5);
 	}
 	stage_fail(&r->stage, "counter %d is %ld and should be %ld", k,
 		   (long)is, (long)sum);

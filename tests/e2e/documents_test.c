@@ -126,8 +126,6 @@ static void test_documents_arrive_from_everywhere(void **state)
 static void test_a_node_dies_while_it_reads_a_document(void **state)
 {
 	struct documents d;
-	struct err e = {0};
-	unsigned leader;
 
 	begin(&d);
 	struct stage *stage = &d.rig.stage;
@@ -138,9 +136,8 @@ static void test_a_node_dies_while_it_reads_a_document(void **state)
 		stage_nap_ms(100);
 		fleet_kill(stage->fleet, node);
 		wait_equal(&d);
-		if (fleet_start(stage->fleet, node, &e) ||
-		    fleet_wait_ready(stage->fleet, STAGE_WAIT_MS, &leader, &e))
-			stage_fail(stage, "%s", e.text);
+		stage_start(stage, node);
+		stage_wait_ready(stage);
 	}
 	assert_int_equal(2, link_number(link_dial(d.sides[1]),
 					"SELECT count(*) FROM document"));

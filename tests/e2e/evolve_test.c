@@ -22,12 +22,9 @@ static void wait_column(struct stage *s, const struct side *at,
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	while (!altered_has_column(at, column)) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "column %s does not come to %s", column,
-				   at->name);
-		stage_nap_ms(20);
-	}
+	while (!altered_has_column(at, column))
+		stage_nap_until(s, until, "column %s does not come to %s",
+				column, at->name);
 }
 
 /* Each way, with values of the moment of the ALTER and later ones. */
@@ -57,22 +54,19 @@ static void both_ways(enum side_kind a, enum side_kind b)
 static void while_down(enum side_kind a, enum side_kind b)
 {
 	struct altered p;
-	struct err e = {0};
 
 	open_pair(&p, a, b);
 	struct stage *s = &p.rig.stage;
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (1,'one',1)");
 	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(s->fleet, i);
+	stage_kill_all(s);
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (2,'two',2)");
 	link_once(&p.rig.a, "UPDATE item SET n = 7 WHERE id = 1");
 	link_once(&p.rig.a, "ALTER TABLE item ADD COLUMN colour TEXT");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n,colour) VALUES "
 			    "(3,'three',3,'red')");
 	link_once(&p.rig.a, "UPDATE item SET colour = 'blue' WHERE id = 1");
-	if (fleet_start_all(s->fleet, &e))
-		stage_fail(s, "%s", e.text);
+	stage_start_all(s);
 	wait_column(s, &p.rig.b, "colour");
 	stage_wait_equal(s, &p.rig.a, &p.rig.b,
 			 "SELECT id,uid,n,colour FROM item ORDER BY id");

@@ -68,14 +68,12 @@ static void wait_for_no_slot(struct rig *r)
 static void test_slot_goes_though_its_owner_dies(void **state)
 {
 	struct rig r;
-	struct err e = {0};
 
 	open_pair(&r);
 	unsigned owner = stage_owner(&r.stage, "a/capture");
 	define_nothing(&r);
 	fleet_kill(r.stage.fleet, owner);
-	if (fleet_start(r.stage.fleet, owner, &e))
-		stage_fail(&r.stage, "%s", e.text);
+	stage_start(&r.stage, owner);
 	wait_for_no_slot(&r);
 	rig_close(&r);
 }

@@ -51,16 +51,6 @@ static void define(struct world *w, const char *first, const char *second)
 	stage_wait_running(&w->r.stage);
 }
 
-static void kill_owner(struct world *w, const char *task)
-{
-	unsigned i = stage_owner(&w->r.stage, task);
-	struct err e = {0};
-
-	fleet_kill(w->r.stage.fleet, i);
-	if (fleet_start(w->r.stage.fleet, i, &e))
-		stage_fail(&w->r.stage, "%s", e.text);
-}
-
 struct query {
 	const struct side *side;
 	const char *sql;
@@ -223,7 +213,7 @@ static void try_shops(enum side_kind shop, enum side_kind office)
 
 	link_once(a, "DELETE FROM sale WHERE id = 3 OR id = 5");
 	link_once(&w.c, "UPDATE sale SET n = n + 1");
-	kill_owner(&w, "berlin/b/apply");
+	stage_restart_owner(&w.r.stage, "berlin/b/apply");
 	link_once(a, "UPDATE sale SET id = 9000 WHERE id = 7");
 	link_once(&w.c, "UPDATE sale SET id = 9000 WHERE id = 8");
 	empty_lines(a);
@@ -349,7 +339,7 @@ static void try_forms(enum side_kind source)
 	link_once(b, "UPDATE line SET sale = 4 WHERE id = 1");
 	define(&w, WHOLE, OTHERS);
 	link_once(a, "UPDATE sale SET n = 9 - n WHERE id < 600");
-	kill_owner(&w, "a/capture");
+	stage_restart_owner(&w.r.stage, "a/capture");
 	link_once(a, "UPDATE sale SET id = id + 5000 WHERE id > 1190");
 	if (source == SIDE_SQLITE) /* its foreign keys are off */
 		link_once(a, "DELETE FROM line WHERE sale = 3");

@@ -58,12 +58,9 @@ static void wait_changes(struct gap_round *r, struct side_link *at,
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	while (!has_changes(at, uid, 0)) {
-		if (stage_now_ms() > until)
-			stage_fail(&r->rig.stage, "changes '%s' do not arrive",
-				   uid);
-		stage_nap_ms(20);
-	}
+	while (!has_changes(at, uid, 0))
+		stage_nap_until(&r->rig.stage, until,
+				"changes '%s' do not arrive", uid);
 }
 
 void gap_change(struct gap_round *r)
@@ -105,12 +102,9 @@ static void must_progress(struct gap_round *r, bool at_b)
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	int64_t wanted = arrived(r, at_b) + PROGRESS_ROWS;
 
-	while (arrived(r, at_b) < wanted) {
-		if (stage_now_ms() > until)
-			stage_fail(&r->rig.stage, "nothing arrives at %s",
-				   at_b ? "b" : "a");
-		stage_nap_ms(20);
-	}
+	while (arrived(r, at_b) < wanted)
+		stage_nap_until(&r->rig.stage, until, "nothing arrives at %s",
+				at_b ? "b" : "a");
 }
 
 /* -- nodes and links ------------------------------------------------------- */
@@ -123,18 +117,13 @@ static uint64_t confirmed_at_a(const struct gap_round *r)
 void gap_nodes_down(struct gap_round *r)
 {
 	r->a_unseen = confirmed_at_a(r);
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(r->rig.stage.fleet, i);
+	stage_kill_all(&r->rig.stage);
 }
 
 void gap_nodes_up(struct gap_round *r)
 {
-	struct err e = {0};
-	unsigned leader;
-
-	if (fleet_start_all(r->rig.stage.fleet, &e) ||
-	    fleet_wait_ready(r->rig.stage.fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(&r->rig.stage, "%s", e.text);
+	stage_start_all(&r->rig.stage);
+	stage_wait_ready(&r->rig.stage);
 	r->a_unseen = confirmed_at_a(r) - r->a_unseen;
 }
 
@@ -211,11 +200,8 @@ static void wait_told(struct gap_round *r, const char *type)
 {
 	int64_t until = stage_now_ms() + HEAL_MS;
 
-	while (!was_told(r, type)) {
-		if (stage_now_ms() > until)
-			stage_fail(&r->rig.stage, "no event %s", type);
-		stage_nap_ms(20);
-	}
+	while (!was_told(r, type))
+		stage_nap_until(&r->rig.stage, until, "no event %s", type);
 }
 
 static void make_gap(struct gap_round *r)
@@ -328,8 +314,6 @@ void gap_heals_behind_a_tail(const struct gap *gap)
 void gap_heals_without_its_owner(const struct gap *gap)
 {
 	struct gap_round r;
-	struct err e = {0};
-	unsigned leader;
 
 	setup(&r, gap);
 	make_gap(&r);
@@ -338,9 +322,8 @@ void gap_heals_without_its_owner(const struct gap *gap)
 	fleet_kill(r.rig.stage.fleet, owner);
 	*fleet_asked(r.rig.stage.fleet) = (owner + 1) % STAGE_NODES;
 	must_progress(&r, true);
-	if (fleet_start(r.rig.stage.fleet, owner, &e) ||
-	    fleet_wait_ready(r.rig.stage.fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(&r.rig.stage, "%s", e.text);
+	stage_start(&r.rig.stage, owner);
+	stage_wait_ready(&r.rig.stage);
 	wait_healed(&r);
 	check_rows(&r);
 	finish(&r);

@@ -44,11 +44,8 @@ static void copy_file(struct gap_round *r, const char *from, const char *to)
 	assert_non_null(copy);
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	while ((rc = sqlite3_backup_step(copy, -1)) == SQLITE_BUSY ||
-	       rc == SQLITE_LOCKED) {
-		if (stage_now_ms() > until)
-			stage_fail(&r->rig.stage, "%s stays locked", to);
-		stage_nap_ms(20);
-	}
+	       rc == SQLITE_LOCKED)
+		stage_nap_until(&r->rig.stage, until, "%s stays locked", to);
 	assert_int_equal(rc, SQLITE_DONE);
 	assert_int_equal(sqlite3_backup_finish(copy), SQLITE_OK);
 	assert_int_equal(sqlite3_close(a), SQLITE_OK);

@@ -159,7 +159,6 @@ static void retype(const char *migration)
 /* The stream of the later side has not come to its writes when it migrates. */
 static void retype_unread(enum side_kind kind, const char *migration)
 {
-	struct err e = {0};
 	struct rig r;
 
 	rig_open(&r, kind, kind);
@@ -170,13 +169,12 @@ static void retype_unread(enum side_kind kind, const char *migration)
 	link_once(&r.a, "UPDATE t SET n = 1 WHERE id = 1");
 	acts_wait_pending(&r.stage, kind == SIDE_POSTGRES ? "public.t" : "t");
 
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(r.stage.fleet, i);
+	stage_kill_all(&r.stage);
 	link_once(
 		&r.b,
 		"UPDATE t SET n = 2 WHERE id = 2; INSERT INTO t VALUES (3, 4)");
 	link_once(&r.b, migration);
-	assert_int_equal(fleet_start_all(r.stage.fleet, &e), 0);
+	stage_start_all(&r.stage);
 
 	acts_wait_number(&r.stage, &r.a, "SELECT floor(sum(n)) FROM t", 7);
 	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");

@@ -63,13 +63,9 @@ static void wait_in_flight(bool is_any)
 {
 	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	while ((acts_metric(&rig.stage, "synod_rows_in_flight") > 0) !=
-	       is_any) {
-		if (stage_now_ms() > until)
-			stage_fail(&rig.stage, "%s rows are in flight",
-				   is_any ? "no" : "still");
-		stage_nap_ms(20);
-	}
+	while ((acts_metric(&rig.stage, "synod_rows_in_flight") > 0) != is_any)
+		stage_nap_until(&rig.stage, until, "%s rows are in flight",
+				is_any ? "no" : "still");
 }
 
 /* Of both syncs. */
@@ -162,7 +158,6 @@ static void test_the_others_are_written_nothing_for_a_new_site(void **state)
 static void test_sites_join_while_others_write_and_load(void **state)
 {
 	struct side_link *lock = link_dial(&rig.a);
-	struct err e = {0};
 
 	wait_served();
 	link_must(lock, "BEGIN; LOCK sale IN SHARE MODE");
@@ -179,8 +174,7 @@ static void test_sites_join_while_others_write_and_load(void **state)
 	fleet_kill(rig.stage.fleet, node);
 	link_once(&rig.a, "UPDATE price SET n = n + 1 WHERE id % 3 = 0; "
 			  "DELETE FROM price WHERE id % 50 = 0");
-	if (fleet_start(rig.stage.fleet, node, &e))
-		stage_fail(&rig.stage, "%s", e.text);
+	stage_start(&rig.stage, node);
 	link_must(lock, "UPDATE sale SET n = 5 WHERE id % 5 = 0; COMMIT");
 	side_hang_up(lock);
 

@@ -51,25 +51,14 @@ static void must_progress(struct round *r, const char *after)
 	}
 }
 
-static void must_be_ready(struct round *r)
-{
-	struct err e = {0};
-	unsigned leader;
-
-	if (fleet_wait_ready(r->rig.stage.fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(&r->rig.stage, "%s", e.text);
-}
-
 static void kill_one(struct round *r)
 {
 	unsigned i = (unsigned)rng_below(&r->rng, STAGE_NODES);
-	struct err e = {0};
 
 	fleet_kill(r->rig.stage.fleet, i);
 	must_progress(r, "a kill");
-	if (fleet_start(r->rig.stage.fleet, i, &e))
-		stage_fail(&r->rig.stage, "%s", e.text);
-	must_be_ready(r);
+	stage_start(&r->rig.stage, i);
+	stage_wait_ready(&r->rig.stage);
 }
 
 static void wait_taken_over(struct round *r, const char *task, unsigned from)
@@ -102,7 +91,7 @@ static void freeze_owner(struct round *r)
 		must_progress(r, "a freeze");
 	fleet_thaw(r->rig.stage.fleet, i);
 	must_progress(r, "a thaw");
-	must_be_ready(r);
+	stage_wait_ready(&r->rig.stage);
 }
 
 static void start_writers(struct round *r)

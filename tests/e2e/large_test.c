@@ -235,13 +235,11 @@ static bool has_metric(struct large *x, const char *line)
 static void kill_owner(struct large *x, const char *task)
 {
 	struct stage *s = &x->rig.stage;
-	struct err e = {0};
 
 	unsigned owner = stage_owner(s, task);
 	fleet_kill(s->fleet, owner);
 	assert_int_equal(link_number(x->b, "SELECT count(*) FROM big"), 0);
-	if (fleet_start(s->fleet, owner, &e))
-		stage_fail(s, "%s", e.text);
+	stage_start(s, owner);
 	watch_memory_renew(&x->memory);
 }
 
@@ -259,11 +257,9 @@ static void kill_both(struct large *x)
 	print_message("its reader is killed%s\n",
 		      is_being_written(x) ? ", but has read all of it" : "");
 	kill_owner(x, "a/capture");
-	while (!is_being_written(x)) {
-		if (stage_now_ms() > until)
-			stage_fail(&x->rig.stage, "it is not being written");
-		stage_nap_ms(20);
-	}
+	while (!is_being_written(x))
+		stage_nap_until(&x->rig.stage, until,
+				"it is not being written");
 	kill_owner(x, "pair/b/apply");
 }
 
@@ -313,11 +309,8 @@ static void wait_all(struct large *x)
 {
 	int64_t until = stage_now_ms() + limit_ms(x);
 
-	while (atomic_load(&x->whole.seen) == 0) {
-		if (stage_now_ms() > until)
-			stage_fail(&x->rig.stage, "it does not arrive");
-		stage_nap_ms(20);
-	}
+	while (atomic_load(&x->whole.seen) == 0)
+		stage_nap_until(&x->rig.stage, until, "it does not arrive");
 }
 
 /* One of them, while another sync is at work. */

@@ -4,7 +4,6 @@
  * the end both sides are equal, and every row was written once. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
@@ -97,12 +96,9 @@ static void must_progress(struct life *l, const char *after)
 	int64_t at_b = count(&l->rig.b, from_a) + 10;
 
 	while (count(&l->rig.a, from_b) < at_a ||
-	       count(&l->rig.b, from_a) < at_b) {
-		if (stage_now_ms() > until)
-			stage_fail(&l->rig.stage, "nothing arrives after %s",
-				   after);
-		stage_nap_ms(20);
-	}
+	       count(&l->rig.b, from_a) < at_b)
+		stage_nap_until(&l->rig.stage, until,
+				"nothing arrives after %s", after);
 }
 
 /* Equal, and once. */
@@ -191,28 +187,16 @@ static void test_a_full_log_waits_for_a_target(void **state)
 }
 
 /* -- nodes that are away --------------------------------------------------- */
-static void wait_ready(struct stage *s)
-{
-	struct err e = {0};
-	unsigned leader;
-
-	if (fleet_wait_ready(s->fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(s, "%s", e.text);
-}
-
 static void test_all_nodes_die_at_once(void **state)
 {
-	struct err e = {0};
 	struct life l;
 
 	life_begin(&l, SIDE_SQLITE, SIDE_SQLITE, NULL);
 	for (int round = 0; round < 3; round++) {
 		must_progress(&l, "the start");
-		for (unsigned i = 0; i < STAGE_NODES; i++)
-			fleet_kill(l.rig.stage.fleet, i);
-		if (fleet_start_all(l.rig.stage.fleet, &e))
-			stage_fail(&l.rig.stage, "%s", e.text);
-		wait_ready(&l.rig.stage);
+		stage_kill_all(&l.rig.stage);
+		stage_start_all(&l.rig.stage);
+		stage_wait_ready(&l.rig.stage);
 	}
 	must_progress(&l, "the death of all");
 	life_end(&l);
@@ -239,11 +223,8 @@ static unsigned kill_until_image_needed(struct life *l, uint64_t *had)
 
 static void start_from_image(struct life *l, unsigned away, uint64_t had)
 {
-	struct err e = {0};
-
-	if (fleet_start(l->rig.stage.fleet, away, &e))
-		stage_fail(&l->rig.stage, "%s", e.text);
-	wait_ready(&l->rig.stage);
+	stage_start(&l->rig.stage, away);
+	stage_wait_ready(&l->rig.stage);
 	assert_true(status_of(&l->rig.stage, away).first_index > had + 1);
 }
 

@@ -51,7 +51,6 @@ static void *work(void *ctx)
 {
 	struct worker *w = ctx;
 	struct side_link *link = link_dial(w->side);
-	const struct timespec pause = {.tv_nsec = 2000000};
 
 	for (long i = 0; i < w->n_txns; i++) {
 		struct err e = {0};
@@ -60,7 +59,7 @@ static void *work(void *ctx)
 				w->first = e;
 			(void)side_run(link, "ROLLBACK", &e);
 		}
-		nanosleep(&pause, NULL);
+		stage_nap_ms(2);
 	}
 	side_hang_up(link);
 	return NULL;
@@ -101,7 +100,6 @@ static void check(struct rig *r, struct worker *list)
 
 static void wait_sums(struct rig *r, const struct side *side, const char *sql)
 {
-	const struct timespec pause = {.tv_nsec = 5000000};
 	struct side_link *link = link_dial(side);
 	struct side_rows rows = {0};
 	struct err e = {0};
@@ -111,7 +109,7 @@ static void wait_sums(struct rig *r, const struct side *side, const char *sql)
 		side_rows_free(&rows);
 		assert_int_equal(side_query(link, sql, &rows, &e), 0);
 		is_done = rows.n == 1 && strcmp(rows.rows[0], "0|0") == 0;
-		nanosleep(&pause, NULL);
+		stage_nap_ms(5);
 	}
 	if (!is_done)
 		stage_fail(&r->stage, "%s is off by %s", side->name,

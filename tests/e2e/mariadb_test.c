@@ -255,9 +255,7 @@ static void write_and_kill(struct three *t, enum load_kind kind)
 {
 	static const char *const prefixes[] = {"a-", "b-", "c-"};
 	struct stage *stage = &t->rig.stage;
-	struct err e = {0};
 	struct rng rng;
-	unsigned leader;
 
 	rng_init(&rng, rig_seed());
 	for (size_t i = 0; i < 3; i++) {
@@ -280,9 +278,8 @@ static void write_and_kill(struct three *t, enum load_kind kind)
 		fleet_kill(stage->fleet, node);
 		load_await(t->writers, t->n,
 			   (uint64_t)i * KILL_WRITES + KILL_WRITES / 2);
-		if (fleet_start(stage->fleet, node, &e) ||
-		    fleet_wait_ready(stage->fleet, STAGE_WAIT_MS, &leader, &e))
-			stage_fail(stage, "%s", e.text);
+		stage_start(stage, node);
+		stage_wait_ready(stage);
 	}
 	load_stop(t->writers, t->n);
 }

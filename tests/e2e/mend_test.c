@@ -63,11 +63,8 @@ static void wait_event(struct rig *r, const char *type)
 {
 	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	while (!was_told(r, type)) {
-		if (stage_now_ms() > until)
-			stage_fail(&r->stage, "no event %s", type);
-		stage_nap_ms(50);
-	}
+	while (!was_told(r, type))
+		stage_nap_until(&r->stage, until, "no event %s", type);
 }
 
 static void end(struct rig *r)
@@ -236,15 +233,13 @@ static void test_anew_file_is_filled_while_nothing_is_written(void **state)
 static void test_anew_table_is_noticed_by_the_next_owner(void **state)
 {
 	struct rig r;
-	struct err e = {0};
 
 	begin(&r, SIDE_SQLITE, SIDE_SQLITE, PLAIN);
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(r.stage.fleet, i);
+	stage_kill_all(&r.stage);
 
 	link_once(&r.b, "DROP TABLE cust;" CUST);
 	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
-	assert_int_equal(fleet_start_all(r.stage.fleet, &e), 0);
+	stage_start_all(&r.stage);
 
 	wait_equal(&r);
 	end(&r);

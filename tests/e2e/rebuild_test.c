@@ -169,17 +169,6 @@ static void wait_held(struct world *w)
 		       &(struct acts_view){"pair", "", "", "refill: wait"});
 }
 
-static void kill_writer(struct world *w)
-{
-	struct stage *s = &w->rig.stage;
-	const unsigned owner = stage_owner(s, "pair/b/apply");
-	struct err e = {0};
-
-	fleet_kill(s->fleet, owner);
-	if (fleet_start(s->fleet, owner, &e))
-		stage_fail(s, "%s", e.text);
-}
-
 /* -- the ways -------------------------------------------------------------- */
 typedef void way_fn(struct world *w);
 
@@ -209,7 +198,7 @@ static void fill_later(struct world *w, bool is_killed)
 	fill(w, "cust", 0, w->n_rows / 4);
 	if (is_killed) {
 		other_goes_on(w);
-		kill_writer(w);
+		stage_restart_owner(&w->rig.stage, "pair/b/apply");
 	}
 	other_goes_on(w);
 	assert_int_equal(notes(w), w->n_rows);
@@ -250,7 +239,7 @@ static void truncate_and_kill(struct world *w)
 	truncate_in_one(w);
 	acts_wait_view(&w->rig.stage,
 		       &(struct acts_view){"pair", "", "", "rows so far"});
-	kill_writer(w);
+	stage_restart_owner(&w->rig.stage, "pair/b/apply");
 }
 
 /* The analyst's transaction ends when all has arrived: nothing waits for it. */

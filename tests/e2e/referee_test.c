@@ -2,7 +2,6 @@
  * killed while he does: each conflict is decided once, by whoever leads next.
  */
 #include <stdio.h>
-#include <time.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -52,13 +51,12 @@ static void disagree(struct rig *r, int by)
 /* The first answers are there, most are not. */
 static void wait_first(struct rig *r, const char *sql)
 {
-	const struct timespec nap = {.tv_nsec = 1000000};
 	struct side_link *link = link_dial(&r->a);
 
 	for (int i = 0; link_number(link, sql) == 0; i++) {
 		if (i > STAGE_WAIT_MS)
 			stage_fail(&r->stage, "no script is heard");
-		nanosleep(&nap, NULL);
+		stage_nap_ms(1);
 	}
 	side_hang_up(link);
 }
@@ -70,16 +68,6 @@ static unsigned kill_leader(struct rig *r)
 	fleet_kill(r->stage.fleet, leader);
 	*fleet_asked(r->stage.fleet) = (leader + 1) % STAGE_NODES;
 	return leader;
-}
-
-static void start(struct rig *r, unsigned node)
-{
-	struct err e = {0};
-	unsigned leader;
-
-	if (fleet_start(r->stage.fleet, node, &e) ||
-	    fleet_wait_ready(r->stage.fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(&r->stage, "%s", e.text);
 }
 
 static void test_scripts_outlive_who_asks_them(void **state)
@@ -100,7 +88,8 @@ static void test_scripts_outlive_who_asks_them(void **state)
 		unsigned killed = kill_leader(&r);
 		for (int i = 0; i < 2; i++)
 			acts_wait_number(&r.stage, sides[i], sql, ROWS);
-		start(&r, killed);
+		stage_start(&r.stage, killed);
+		stage_wait_ready(&r.stage);
 	}
 	rig_check(&r);
 	rig_close(&r);

@@ -5,7 +5,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "tests/e2e/acts.h"
@@ -95,16 +94,6 @@ static void restore(struct shop *s)
 	assert_int_equal(rename(s->backup, s->rig.b.where), 0);
 }
 
-static void start_nodes(struct stage *stage)
-{
-	struct err e = {0};
-	unsigned leader;
-
-	if (fleet_start_all(stage->fleet, &e) ||
-	    fleet_wait_ready(stage->fleet, STAGE_WAIT_MS, &leader, &e))
-		stage_fail(stage, "%s", e.text);
-}
-
 static void expect_rows(struct shop *s, int at, int counted)
 {
 	char sql[SQL_MAX];
@@ -148,13 +137,13 @@ static void play(const char *lines, int counted)
 	write_behind_the_copy(&s, HEALING);
 	wait_equal(&s);
 
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(stage->fleet, i);
+	stage_kill_all(stage);
 	restore(&s);
 	write_behind_the_restore(&s, UNNOTICED);
 	/* Nothing heals as long as the hub's table cannot be read. */
 	link_must(s.hub, "BEGIN; LOCK TABLE sale");
-	start_nodes(stage);
+	stage_start_all(stage);
+	stage_wait_ready(stage);
 	stage_wait_logged(stage, "gap_left");
 	write_behind_the_restore(&s, HEALING);
 	link_must(s.hub, "COMMIT");

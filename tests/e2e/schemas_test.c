@@ -121,11 +121,9 @@ static void lose_a_node(struct trial *t)
 {
 	struct fleet *fleet = t->stage->fleet;
 	unsigned i = (unsigned)(t->seed % fleet_size(fleet));
-	struct err e = {0};
 
 	fleet_kill(fleet, i);
-	if (fleet_start(fleet, i, &e))
-		stage_fail(t->stage, "%s", e.text);
+	stage_start(t->stage, i);
 }
 
 static void start_writers(struct trial *t)

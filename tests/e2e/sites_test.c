@@ -100,12 +100,9 @@ static void wait_in_flight(bool is_any)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	while ((acts_metric(&rig.stage, IN_FLIGHT) > 0) != is_any) {
-		if (stage_now_ms() > until)
-			stage_fail(&rig.stage, "%s rows are in flight",
-				   is_any ? "no" : "still");
-		stage_nap_ms(20);
-	}
+	while ((acts_metric(&rig.stage, IN_FLIGHT) > 0) != is_any)
+		stage_nap_until(&rig.stage, until, "%s rows are in flight",
+				is_any ? "no" : "still");
 }
 
 static void take_away(unsigned till)
@@ -125,11 +122,8 @@ static void pause_sales(void)
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
 	acts_pause(&rig.stage, "sales", "", true);
-	while (count_lines("task_ended", "sales/a/apply") == ends) {
-		if (stage_now_ms() > until)
-			stage_fail(&rig.stage, "the sync goes on");
-		stage_nap_ms(20);
-	}
+	while (count_lines("task_ended", "sales/a/apply") == ends)
+		stage_nap_until(&rig.stage, until, "the sync goes on");
 }
 
 static void test_a_site_comes_while_another_is_away(void **state)

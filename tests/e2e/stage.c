@@ -46,6 +46,21 @@ void stage_fail(struct stage *s, const char *fmt, ...)
 	abort();
 }
 
+void stage_nap_until(struct stage *s, int64_t until_ms, const char *fmt, ...)
+{
+	char text[4096];
+	va_list args;
+
+	if (stage_now_ms() <= until_ms) {
+		stage_nap_ms(20);
+		return;
+	}
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	stage_fail(s, "%s", text);
+}
+
 void stage_open(struct stage *s)
 {
 	stage_open_with(s, NULL);
@@ -81,6 +96,44 @@ void stage_close(struct stage *s)
 {
 	fleet_close(s->fleet);
 	s->fleet = NULL;
+}
+
+/* -- nodes ----------------------------------------------------------------- */
+void stage_kill_all(struct stage *s)
+{
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		fleet_kill(s->fleet, i);
+}
+
+void stage_start(struct stage *s, unsigned node)
+{
+	struct err e = {0};
+
+	if (fleet_start(s->fleet, node, &e))
+		stage_fail(s, "%s", e.text);
+}
+
+void stage_start_all(struct stage *s)
+{
+	for (unsigned i = 0; i < STAGE_NODES; i++)
+		stage_start(s, i);
+}
+
+void stage_restart_owner(struct stage *s, const char *task)
+{
+	const unsigned owner = stage_owner(s, task);
+
+	fleet_kill(s->fleet, owner);
+	stage_start(s, owner);
+}
+
+void stage_wait_ready(struct stage *s)
+{
+	struct err e = {0};
+	unsigned leader;
+
+	if (fleet_wait_ready(s->fleet, STAGE_WAIT_MS, &leader, &e))
+		stage_fail(s, "%s", e.text);
 }
 
 /* -- requests -------------------------------------------------------------- */
@@ -189,12 +242,9 @@ void stage_wait_equal(struct stage *s, const struct side *a,
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 	char why[2048] = "";
 
-	while (!stage_is_equal(la, lb, sql, why, sizeof(why))) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "%s and %s differ: %s", a->name, b->name,
-				   why);
-		stage_nap_ms(20);
-	}
+	while (!stage_is_equal(la, lb, sql, why, sizeof(why)))
+		stage_nap_until(s, until, "%s and %s differ: %s", a->name,
+				b->name, why);
 	side_hang_up(la);
 	side_hang_up(lb);
 }
@@ -238,9 +288,6 @@ void stage_wait_logged(struct stage *s, const char *text)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	for (unsigned i = 0; !stage_log_says(s, i % STAGE_NODES, text); i++) {
-		if (stage_now_ms() > until)
-			stage_fail(s, "no node says %s", text);
-		stage_nap_ms(20);
-	}
+	for (unsigned i = 0; !stage_log_says(s, i % STAGE_NODES, text); i++)
+		stage_nap_until(s, until, "no node says %s", text);
 }

@@ -29,6 +29,18 @@ stage_fail(struct stage *s, const char *fmt, ...);
 /* For whoever waits: the time, and a nap between two looks. */
 int64_t stage_now_ms(void);
 void stage_nap_ms(long ms);
+/* Such a nap of a wait that ends then: behind its end, stage_fail. */
+__attribute__((format(printf, 3, 4))) void
+stage_nap_until(struct stage *s, int64_t until_ms, const char *fmt, ...);
+
+/* Nodes die by SIGKILL. One that was started may not answer yet. */
+void stage_kill_all(struct stage *s);
+void stage_start(struct stage *s, unsigned node);
+void stage_start_all(struct stage *s);
+/* The owner of the task dies, and is started at once. */
+void stage_restart_owner(struct stage *s, const char *task);
+/* All nodes answer, and have what their leader had. */
+void stage_wait_ready(struct stage *s);
 
 /* One request to some node that answers; free with answer_free. Fails the test
  * when none does within the wait, or when the answer is a problem. */

@@ -7,7 +7,6 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
@@ -71,13 +70,12 @@ static void watch_still(struct rig *r, struct still *s, int64_t value,
  * time. */
 static void watch_outage(struct rig *r, struct load *writer, int seconds)
 {
-	const struct timespec nap = {.tv_nsec = 500000000};
 	int64_t until = stage_now_ms() + seconds * 1000LL, most = 0;
 	uint64_t before = load_confirmed(writer);
 	struct still position = {0}, writes = {0};
 
 	while (stage_now_ms() < until) {
-		nanosleep(&nap, NULL);
+		stage_nap_ms(500);
 		watch_still(r, &position, confirmed_lsn(r->servers[0]),
 			    "the captured position");
 		watch_still(r, &writes, (int64_t)load_confirmed(writer),
@@ -100,12 +98,11 @@ static void wait_rows(struct rig *r, int64_t wanted)
 {
 	struct side_link *b = link_dial(&r->b);
 	int64_t until = stage_now_ms() + CATCH_UP_S * 1000;
-	const struct timespec nap = {.tv_nsec = 50000000};
 
 	while (link_number(b, "SELECT count(*) FROM item") < wanted) {
 		if (stage_now_ms() > until)
 			stage_fail(&r->stage, "the target does not catch up");
-		nanosleep(&nap, NULL);
+		stage_nap_ms(50);
 	}
 	side_hang_up(b);
 }
@@ -172,7 +169,6 @@ static void test_an_idle_database_keeps_nothing(void **state)
 		if (pg_server_run(r.servers[0], "postgres", busy, &e))
 			fail_msg("%s", e.text);
 	until = stage_now_ms() + STAGE_WAIT_MS;
-	const struct timespec nap = {.tv_nsec = 500000000};
 	while (retained(r.servers[0]) > (16 << 20)) {
 		/* Says what is open; the server says it by itself only every
 		 * 15 seconds, and has to twice. */
@@ -181,7 +177,7 @@ static void test_an_idle_database_keeps_nothing(void **state)
 		if (stage_now_ms() > until)
 			stage_fail(&r.stage, "the server keeps %lld bytes",
 				   (long long)retained(r.servers[0]));
-		nanosleep(&nap, NULL);
+		stage_nap_ms(500);
 	}
 	rig_check(&r);
 	rig_close(&r);

@@ -284,36 +284,23 @@ static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 }
 
 /* -- row by row ------------------------------------------------------------ */
-static void nodes_down(struct campaign *c)
-{
-	for (unsigned i = 0; i < STAGE_NODES; i++)
-		fleet_kill(c->rig.stage.fleet, i);
-}
-
-static void nodes_up(struct campaign *c)
-{
-	struct err e = {0};
-
-	assert_int_equal(fleet_start_all(c->rig.stage.fleet, &e), 0);
-}
-
 /* The application is on the new server before we are. */
 static void fail_over(struct campaign *c, const char *sql)
 {
 	twins_kill(&c->twins);
-	nodes_down(c);
+	stage_kill_all(&c->rig.stage);
 	twins_promote(&c->twins);
 	link_once(&c->rig.a, sql);
-	nodes_up(c);
+	stage_start_all(&c->rig.stage);
 }
 
 /* It is named first, and takes writes. */
 static void former_primary_returns(struct campaign *c)
 {
-	nodes_down(c);
+	stage_kill_all(&c->rig.stage);
 	twins_revive(&c->twins);
 	link_once(&c->rig.a, "INSERT INTO book VALUES (14, 5)");
-	nodes_up(c);
+	stage_start_all(&c->rig.stage);
 	if (c->twins.my) {
 		stage_wait_logged(&c->rig.stage, "both take writes");
 		twins_rejoin(&c->twins);
@@ -411,13 +398,13 @@ static void test_postgres_fails_over_twice(void **state)
 			    "book WHERE id = 2");
 	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
 	twins_kill(&c.twins);
-	nodes_down(&c);
+	stage_kill_all(s);
 	twins_promote(&c.twins);
 	link_once(&c.rig.a, "UPDATE book SET n = 2 WHERE id = 3; DELETE FROM "
 			    "book WHERE id = 4");
 	twins_rejoin(&c.twins);
 	twins_cut(&c.twins);
-	nodes_up(&c);
+	stage_start_all(s);
 	stage_wait_logged(s, "is compared with the other sides");
 	fail_over(&c, "INSERT INTO book VALUES (5, 4)");
 
