@@ -108,9 +108,8 @@ static void add_table(struct act *x)
 		  "FROM c WHERE i < 500) INSERT INTO extra SELECT i, 'v' || i "
 		  "FROM c");
 	act_begin(x);
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: [item, extra]\n");
-	stage_wait_equal(&r->stage, &r->a, &r->b, EXTRAS);
+	rig_define(r, "    between: [a, b]\n    tables: [item, extra]\n");
+	rig_wait_equal(r, EXTRAS);
 	act_end(x, "a table", EXTRA_ROWS);
 	assert_int_equal(count(&r->b, "SELECT count(*) FROM extra"),
 			 EXTRA_ROWS);
@@ -124,13 +123,12 @@ static void add_column(struct act *x)
 	link_once(&r->b, "ALTER TABLE public.extra ADD COLUMN w TEXT");
 	link_once(&r->a, "UPDATE extra SET w = 'w' || id WHERE id % 2 = 0");
 	act_begin(x);
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: [item, extra]\n"
-			  "    initial: { authority: a }\n");
-	stage_wait_equal(&r->stage, &r->a, &r->b, WIDER);
+	rig_define(r, "    between: [a, b]\n    tables: [item, extra]\n"
+		      "    initial: { authority: a }\n");
+	rig_wait_equal(r, WIDER);
 	act_end(x, "a column", 2 * EXTRA_ROWS);
 	link_once(&r->b, "UPDATE public.extra SET w = 'of b' WHERE id = 1");
-	stage_wait_equal(&r->stage, &r->a, &r->b, WIDER);
+	rig_wait_equal(r, WIDER);
 }
 
 static void add_connection(struct act *x, const struct side *c)
@@ -165,24 +163,20 @@ static void test_adding_stops_nothing_else(void **state)
 
 	rig_open(&r, SIDE_SQLITE, SIDE_POSTGRES);
 	side_sqlite(&c, "c", r.dir);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
+	rig_create_table(&r, "item");
 	link_once(&r.a,
 		  "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
 		  "FROM c WHERE i < 3000) INSERT INTO item (id,uid,n) SELECT "
 		  "-i, 'before' || i, 0 FROM c");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n");
+	rig_wait_equal(&r, ITEMS);
 	x = (struct act){.rig = &r};
 	x.quiet_us = quiet_run(&x.flow, &r);
 	add_table(&x);
 	add_column(&x);
 	add_connection(&x, &c);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, ITEMS);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -1,8 +1,6 @@
 /* `tables: all` between real servers that name things in their own ways: what
  * all sides have is kept equal, a table that both get later joins by itself,
  * and one that cannot take part costs only itself. */
-#include <stdio.h>
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -38,8 +36,7 @@ static void test_all_tables_and_those_that_come(void **state)
 	link_must(a, MADE_A);
 	for (size_t i = 0; i < sizeof MADE_B / sizeof MADE_B[0]; i++)
 		link_must(b, MADE_B[i]);
-	stage_define_pair(&r.stage, &r.a, &r.b, LINES);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, LINES);
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(qty) FROM invoice_line",
 			 30);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(Qty) FROM InvoiceLine",
@@ -70,8 +67,7 @@ static void test_all_leaves_out_what_sqlite_cannot_take(void **state)
 		     "CREATE TABLE book (id INT PRIMARY KEY);"
 		     "CREATE TABLE tag (name TEXT COLLATE NOCASE PRIMARY KEY)");
 	link_once(&r.a, "INSERT INTO book VALUES (1)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: all\n");
+	rig_define(&r, "    between: [a, b]\n    tables: all\n");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM book", 1);
 	rig_close(&r);
 }

@@ -47,14 +47,13 @@ void altered_open(struct altered *x, enum side_kind a, enum side_kind b)
 	}
 	rig_open(&x->rig, a, b);
 	for (int i = 0; i < 2; i++) {
-		load_create_table(&x->rig.a, tables[i]);
-		load_create_table(&x->rig.b, tables[i]);
+		rig_create_table(&x->rig, tables[i]);
 	}
 }
 
 void altered_define(struct altered *x)
 {
-	stage_define_pair(&x->rig.stage, &x->rig.a, &x->rig.b, LINES);
+	rig_define(&x->rig, LINES);
 }
 
 void altered_write(struct altered *x, enum load_kind kind)
@@ -83,9 +82,8 @@ void altered_rest(struct altered *x)
 
 void altered_close(struct altered *x)
 {
-	stage_wait_equal(&x->rig.stage, &x->rig.a, &x->rig.b, CALM);
+	rig_wait_equal(&x->rig, CALM);
 	for (size_t i = 0; i < x->n; i++)
 		load_free(x->writers[i]);
-	rig_check(&x->rig);
-	rig_close(&x->rig);
+	rig_finish(&x->rig);
 }

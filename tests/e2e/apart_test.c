@@ -1,7 +1,6 @@
 /* Two sides change what belongs together, and neither knows of the other yet.
  * All of it comes together again, and only what a person must decide waits for
  * one. */
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -20,21 +19,10 @@ static void open_pair(struct rig *r, enum side_kind a, enum side_kind b)
 	rig_run_both(r, "CREATE TABLE guest(id INTEGER PRIMARY KEY, seat "
 			"INTEGER UNIQUE)");
 	link_once(&r->a, "INSERT INTO customer VALUES (1), (2), (3)");
-	stage_define_pair(
-		&r->stage, &r->a, &r->b,
-		"    between: [a, b]\n    tables: [customer, invoice, "
-		"guest]\n");
-	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
+	rig_define(r, "    between: [a, b]\n    tables: [customer, invoice, "
+		      "guest]\n");
+	rig_wait_equal(r, ALL);
 	stage_wait_running(&r->stage);
-}
-
-/* Each side writes, and hears of the other only then. */
-static void write_apart(struct rig *r, const char *a, const char *b)
-{
-	acts_pause(&r->stage, "pair", "", true);
-	link_once(&r->a, a);
-	link_once(&r->b, b);
-	acts_pause(&r->stage, "pair", "", false);
 }
 
 static void try_kinds(enum side_kind a, enum side_kind b)
@@ -43,20 +31,19 @@ static void try_kinds(enum side_kind a, enum side_kind b)
 
 	open_pair(&r, a, b);
 	/* It stays for its invoice. */
-	write_apart(&r, "DELETE FROM customer WHERE id = 1",
-		    "INSERT INTO invoice VALUES (10, 1)");
+	rig_write_apart(&r, "DELETE FROM customer WHERE id = 1",
+			"INSERT INTO invoice VALUES (10, 1)");
 	acts_wait_number(&r.stage, &r.a,
 			 "SELECT count(*) FROM invoice WHERE customer = 1", 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	/* The invoice goes along. */
-	write_apart(&r, "UPDATE customer SET id = 12 WHERE id = 2",
-		    "INSERT INTO invoice VALUES (20, 2)");
+	rig_write_apart(&r, "UPDATE customer SET id = 12 WHERE id = 2",
+			"INSERT INTO invoice VALUES (20, 2)");
 	acts_wait_number(&r.stage, &r.a,
 			 "SELECT count(*) FROM invoice WHERE customer = 12", 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_parents_and_children_come_together(void **state)
@@ -75,16 +62,15 @@ static void test_a_clash_is_over_when_one_gives_way(void **state)
 	struct rig r;
 
 	open_pair(&r, SIDE_POSTGRES, SIDE_MARIADB);
-	write_apart(&r, "INSERT INTO guest VALUES (1, 7)",
-		    "INSERT INTO guest VALUES (2, 7)");
+	rig_write_apart(&r, "INSERT INTO guest VALUES (1, 7)",
+			"INSERT INTO guest VALUES (2, 7)");
 	answer_free(acts_wait_conflicts(&r.stage, 1));
 	link_once(&r.b, "UPDATE guest SET seat = 8 WHERE id = 2");
 	acts_wait_number(&r.stage, &r.a, "SELECT count(*) FROM guest", 2);
-	stage_wait_equal(&r.stage, &r.a, &r.b, SEATS);
+	rig_wait_equal(&r, SEATS);
 	answer_free(acts_wait_conflicts(&r.stage, 0));
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

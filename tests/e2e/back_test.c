@@ -17,8 +17,7 @@ static void wait_begun(struct rig *r)
 {
 	link_once(&r->a, "INSERT INTO calm VALUES (1)");
 	link_once(&r->b, "INSERT INTO calm VALUES (2)");
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT id FROM calm ORDER BY id");
+	rig_wait_equal(r, "SELECT id FROM calm ORDER BY id");
 }
 
 static void take_out(struct rig *r, enum side_kind a, enum side_kind b)
@@ -33,11 +32,11 @@ static void take_out(struct rig *r, enum side_kind a, enum side_kind b)
 			 "10000000, 1), (3, 1000000, 1), (4, 100000, 1), (5, "
 			 "10000, 1), (6, 1000, 1), (7, 100, 1);"
 			 "INSERT INTO line VALUES (1, 1), (2, 2), (7, 7)");
-	stage_define_pair(&r->stage, &r->a, &r->b, WITH);
+	rig_define(r, WITH);
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM line", 3);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
+	rig_wait_equal(r, ROWS);
 	stage_wait_running(&r->stage);
-	stage_define_pair(&r->stage, &r->a, &r->b, WITHOUT);
+	rig_define(r, WITHOUT);
 	wait_begun(r);
 }
 
@@ -45,10 +44,9 @@ static void end_with(struct rig *r, int64_t digits, int64_t lines)
 {
 	acts_wait_number(&r->stage, &r->a, DIGITS, digits);
 	acts_wait_number(&r->stage, &r->a, "SELECT sum(id) FROM line", lines);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
+	rig_wait_equal(r, ROWS);
 	acts_wait_letters(&r->stage, 0);
-	rig_check(r);
-	rig_close(r);
+	rig_finish(r);
 }
 
 static void work_apart(enum side_kind a, enum side_kind b)
@@ -67,7 +65,7 @@ static void work_apart(enum side_kind a, enum side_kind b)
 			"INSERT INTO bill VALUES (9, 1, 3);"
 			"INSERT INTO line VALUES (900, 9)");
 
-	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	rig_define(&r, WITH);
 
 	/* A change outlives a delete; of two changes the first side's counts.
 	 */
@@ -96,7 +94,7 @@ static void test_a_side_that_was_emptied_is_filled_again(void **state)
 	take_out(&r, SIDE_SQLITE, SIDE_SQLITE);
 	link_once(&r.a, "DELETE FROM line; DELETE FROM bill");
 
-	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	rig_define(&r, WITH);
 
 	end_with(&r, 111111100, 10);
 }
@@ -108,7 +106,7 @@ static void test_a_row_may_be_deleted_before_its_child_is_healed(void **state)
 
 	take_out(&r, SIDE_POSTGRES, SIDE_POSTGRES);
 	link_once(&r.b, "DELETE FROM line WHERE id = 1");
-	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	rig_define(&r, WITH);
 	link_once(&r.b, "UPDATE bill SET n = 2 WHERE id = 7");
 	acts_wait_number(&r.stage, &r.a, DIGITS, 111111200);
 
@@ -124,10 +122,10 @@ static void test_it_may_be_taken_out_again_before_it_has_healed(void **state)
 	take_out(&r, SIDE_POSTGRES, SIDE_SQLITE);
 	link_once(&r.b, "DELETE FROM bill WHERE id = 3; UPDATE bill SET n = 2 "
 			"WHERE id = 4");
-	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
-	stage_define_pair(&r.stage, &r.a, &r.b, WITHOUT);
+	rig_define(&r, WITH);
+	rig_define(&r, WITHOUT);
 
-	stage_define_pair(&r.stage, &r.a, &r.b, WITH);
+	rig_define(&r, WITH);
 
 	end_with(&r, 110211100, 10);
 }
@@ -144,15 +142,15 @@ static void test_two_new_rows_of_one_number_are_left_to_a_person(void **state)
 		"CREATE TABLE calm(id INTEGER PRIMARY KEY); CREATE TABLE t(id "
 		"serial PRIMARY KEY, n INTEGER); INSERT INTO t(n) VALUES (0)");
 	link_once(&r.a, "UPDATE t SET n = 1");
-	stage_define_pair(&r.stage, &r.a, &r.b, with);
+	rig_define(&r, with);
 	acts_wait_number(&r.stage, &r.b, "SELECT n FROM t", 1);
 	stage_wait_running(&r.stage);
-	stage_define_pair(&r.stage, &r.a, &r.b, WITHOUT);
+	rig_define(&r, WITHOUT);
 	wait_begun(&r);
 	link_once(&r.a, "UPDATE t SET n = 2; INSERT INTO t(n) VALUES (10)");
 	link_once(&r.b, "INSERT INTO t(n) VALUES (20)");
 
-	stage_define_pair(&r.stage, &r.a, &r.b, with);
+	rig_define(&r, with);
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 12);
 	Synod__Admin__Response *open = acts_wait_conflicts(&r.stage, 1);

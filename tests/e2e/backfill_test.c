@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bench/pg_server.h"
 #include "proto/limits.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
@@ -123,15 +122,12 @@ static void lose_disk(struct stage *s, unsigned i)
 
 static void test_the_log_outlives_every_disk(void **state)
 {
-	struct err e = {0};
 	struct rig r;
 
 	rig_open_with(&r, SIDE_SQLITE, SIDE_POSTGRES, "limits: { log: 16MiB }");
 	create_tables(&r.a);
 	create_tables(&r.b);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item, ballast]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item, ballast]\n");
 	struct load *writer = load_start(&(struct load_spec){
 		.side = &r.a,
 		.table = "item",
@@ -144,22 +140,19 @@ static void test_the_log_outlives_every_disk(void **state)
 		add_ballast(&r.a, i);
 	wait_ballast(&r, ROUNDS_BEFORE);
 	wait_forgotten(&r.stage);
-	if (pg_server_stop(r.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_stop_postgres(&r, 1);
 	for (int i = 0; i < ROUNDS_DURING; i++)
 		add_ballast(&r.a, ROUNDS_BEFORE + i);
 	for (unsigned i = 0; i < STAGE_NODES; i++)
 		lose_disk(&r.stage, i);
-	if (pg_server_start(r.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_start_postgres(&r, 1);
 	wait_ballast(&r, ROUNDS_BEFORE + ROUNDS_DURING);
 	load_stop(&writer, 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
-	stage_wait_equal(&r.stage, &r.a, &r.b, BALLAST);
+	rig_wait_equal(&r, ITEMS);
+	rig_wait_equal(&r, BALLAST);
 	assert_true(audit_check(&r.stage, &r.b, &writer, 1) > 0);
 	load_free(writer);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -90,9 +90,7 @@ static void bank(enum side_kind a, enum side_kind b)
 
 	rig_open(&r, a, b);
 	create_accounts(&r);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [account]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [account]\n");
 	struct side_link *at_a = link_dial(&r.a), *at_b = link_dial(&r.b);
 	for (unsigned i = 0; i < 2; i++) {
 		tellers[i] = (struct teller){.side = i ? &r.b : &r.a,
@@ -114,13 +112,11 @@ static void bank(enum side_kind a, enum side_kind b)
 		atomic_store(&tellers[i].is_stopping, true);
 		pthread_join(tellers[i].thread, NULL);
 	}
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id,balance FROM account ORDER BY id");
+	rig_wait_equal(&r, "SELECT id,balance FROM account ORDER BY id");
 	check_sum(&r, at_a, &r.a);
-	rig_check(&r);
 	side_hang_up(at_a);
 	side_hang_up(at_b);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_sqlite_transfers_stay_whole(void **state)

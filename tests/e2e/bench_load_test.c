@@ -18,9 +18,7 @@ static int set_up(void **state)
 {
 	rig_open(&rig, SIDE_POSTGRES, SIDE_POSTGRES);
 	rig_run_both(&rig, "CREATE TABLE scratch (id bigint PRIMARY KEY)");
-	stage_define_pair(&rig.stage, &rig.a, &rig.b,
-			  "    between: [a, b]\n    tables: [scratch]\n");
-	stage_wait_running(&rig.stage);
+	rig_sync(&rig, "    between: [a, b]\n    tables: [scratch]\n");
 	snprintf(log_path, sizeof(log_path), "%s/bench.log", rig.dir);
 	return 0;
 }

@@ -14,9 +14,8 @@ static const char ALL[] =
 static void load_and_pause(struct rig *r, const char *rows)
 {
 	rig_run_both(r, "CREATE TABLE last(id INTEGER PRIMARY KEY)");
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: all\n");
-	stage_wait_equal(&r->stage, &r->a, &r->b, rows);
+	rig_define(r, "    between: [a, b]\n    tables: all\n");
+	rig_wait_equal(r, rows);
 	stage_wait_running(&r->stage);
 	link_once(&r->b, "INSERT INTO last VALUES (1)");
 	acts_wait_number(&r->stage, &r->a, "SELECT count(*) FROM last", 1);
@@ -51,7 +50,7 @@ static void end_with(struct rig *r, int64_t id)
 	const struct side *sides[] = {&r->a, &r->b};
 
 	acts_pause(&r->stage, "pair", "", false);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
+	rig_wait_equal(r, ALL);
 	for (int i = 0; i < 2; i++) {
 		acts_wait_number(&r->stage, sides[i],
 				 "SELECT coalesce(sum(id), 0) FROM line", id);
@@ -61,8 +60,7 @@ static void end_with(struct rig *r, int64_t id)
 				 id);
 	}
 	acts_wait_letters(&r->stage, 0);
-	rig_check(r);
-	rig_close(r);
+	rig_finish(r);
 }
 
 /* Our own DELETE takes the new children along, and their stream says nothing.
@@ -130,7 +128,7 @@ static void test_an_edit_follows_a_key_that_went_along(void **state)
 	acts_pause(&r.stage, "pair", "", false);
 	acts_wait_number(&r.stage, &r.a,
 			 "SELECT qty FROM line WHERE orders = 2", 7);
-	stage_wait_equal(&r.stage, &r.a, &r.b, lines);
+	rig_wait_equal(&r, lines);
 	rig_close(&r);
 }
 

@@ -57,19 +57,16 @@ static void check(enum side_kind kind_a, enum side_kind kind_b)
 	rig_open(&r, kind_a, kind_b);
 	rig_run_both(&r, "CREATE TABLE person (id INT PRIMARY KEY, mail "
 			 "VARCHAR(50), city VARCHAR(50), UNIQUE (city, mail))");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [person]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [person]\n");
 	acts_resolve(&r.stage, clash(&r, 1, "ann@x"), "a");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM person", 1);
 	acts_wait_letters(&r.stage, 0);
 	acts_resolve(&r.stage, clash(&r, 3, "bob@x"), "b");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(id) FROM person", 1 + 4);
 	answer_free(acts_wait_conflicts(&r.stage, 0));
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_clash_of_postgres_and_mariadb(void **state)
@@ -101,9 +98,7 @@ static void test_clash_of_a_row_made_anew(void **state)
 			 "name VARCHAR(50) NOT NULL UNIQUE)");
 	rig_run_both(&r, "CREATE TABLE item (id INT PRIMARY KEY, "
 			 "tag INT REFERENCES tag)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [tag, item]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [tag, item]\n");
 	run(&r.a, "INSERT INTO tag VALUES (1, 'rock')");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM tag", 1);
 	acts_pause(&r.stage, "pair", "", true);
@@ -122,11 +117,10 @@ static void test_clash_of_a_row_made_anew(void **state)
 	acts_resolve(&r.stage, c->id, "b");
 	answer_free(answer);
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(tag) FROM item", 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT id, name FROM tag");
+	rig_wait_equal(&r, "SELECT id, name FROM tag");
 	acts_wait_letters(&r.stage, 0);
 	answer_free(acts_wait_conflicts(&r.stage, 0));
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -113,8 +113,7 @@ static void test_conflicts_are_found_without_clocks(void **state)
 	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
 	set_clock(r.servers[0], OFF_S);
 	set_clock(r.servers[1], -OFF_S);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
+	rig_create_table(&r, "item");
 	for (unsigned i = 1; i <= keys_of(n_writes); i++) {
 		char sql[128];
 		snprintf(sql, sizeof sql,
@@ -122,11 +121,9 @@ static void test_conflicts_are_found_without_clocks(void **state)
 			 i);
 		rig_run_both(&r, sql);
 	}
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n"
-			  "    conflicts: { default: { prefer: b }, merge: "
-			  "rows }\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n"
+		     "    conflicts: { default: { prefer: b }, merge: "
+		     "rows }\n");
 	write_all(&r, list, n_writes);
 	rig_end_equal(&r, ALL);
 	rig_check(&r);
@@ -152,10 +149,8 @@ static void test_an_older_write_loses_behind_an_outage(void **state)
 	rig_open(&r, SIDE_SQLITE, SIDE_SQLITE);
 	rig_run_both(&r, "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT);"
 			 "INSERT INTO t VALUES (1, 'first'), (2, 'first')");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n"
-			  "    conflicts: { merge: rows }\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n"
+		     "    conflicts: { merge: rows }\n");
 	stage_kill_all(&r.stage);
 	struct side_link *a = link_dial(&r.a), *b = link_dial(&r.b);
 	/* Times that differ: its clock counts milliseconds. */
@@ -169,7 +164,7 @@ static void test_an_older_write_loses_behind_an_outage(void **state)
 	stage_start_all(&r.stage);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM t WHERE v = 'newest'", 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT id, v FROM t");
+	rig_wait_equal(&r, "SELECT id, v FROM t");
 	acts_wait_number(&r.stage, &r.a,
 			 "SELECT count(*) FROM t WHERE (id, v) IN (VALUES (1, "
 			 "'newer'), (2, 'newest'))",

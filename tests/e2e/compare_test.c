@@ -9,7 +9,6 @@
 
 #include "bench/process.h"
 #include "tests/e2e/acts.h"
-#include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
 enum { ROWS = 2500, EQUAL = 0, DIFFERENT = 6 };
@@ -83,7 +82,7 @@ static void refuse_one(struct rig *r)
 	link_once(&r->a, "ALTER TABLE item DROP CONSTRAINT small");
 	acts_on_letters(&r->stage, "pair", true);
 	acts_wait_letters(&r->stage, 0);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ITEMS);
+	rig_wait_equal(r, ITEMS);
 }
 
 static void test_a_row_is_named_while_its_sides_differ(void **state)
@@ -92,8 +91,7 @@ static void test_a_row_is_named_while_its_sides_differ(void **state)
 	char sql[128];
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
+	rig_create_table(&r, "item");
 	struct side_link *link = link_dial(&r.a);
 	link_must(link, "BEGIN");
 	for (int i = 1; i <= ROWS; i++) {
@@ -104,10 +102,8 @@ static void test_a_row_is_named_while_its_sides_differ(void **state)
 	}
 	link_must(link, "COMMIT");
 	side_hang_up(link);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n");
+	rig_wait_equal(&r, ITEMS);
 	must_be_equal(&r, ": 2500");
 
 	acts_pause(&r.stage, "pair", "", true);
@@ -130,11 +126,10 @@ static void test_a_row_is_named_while_its_sides_differ(void **state)
 	json_decref(said);
 
 	acts_pause(&r.stage, "pair", "", false);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
+	rig_wait_equal(&r, ITEMS);
 	must_be_equal(&r, ": 2499");
 	refuse_one(&r);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* The server compares no text with a column that has no place for it. */
@@ -146,9 +141,7 @@ static void test_a_key_that_a_column_cannot_hold_is_lacking(void **state)
 	link_once(&r.a, "CREATE TABLE word (k VARCHAR(20) PRIMARY KEY, n INT) "
 			"CHARACTER SET utf8mb3");
 	link_once(&r.b, "CREATE TABLE word (k VARCHAR(20) PRIMARY KEY, n INT)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [word]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [word]\n");
 	link_once(&r.b, "INSERT INTO word VALUES ('\U0001F600', 1)");
 	acts_wait_letters(&r.stage, 1);
 	json_t *said = compare(&r, DIFFERENT);

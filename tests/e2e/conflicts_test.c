@@ -173,8 +173,7 @@ static void open_all(struct rig *r)
 	create_tables(&r->a);
 	create_tables(&r->b);
 	write_lines(lines, sizeof lines, rules[0].conflicts);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
+	rig_sync(r, lines);
 	run(&r->a, first_rows);
 	link_once(&r->a, fields_row);
 	settle(r);
@@ -359,12 +358,11 @@ static void test_every_kind_under_every_rule(void **state)
 				 "16 AND low = 2 AND high = 6 AND words = "
 				 "'longer' AND product = 15 AND mine = 'A'",
 				 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, fields_all);
+	rig_wait_equal(&r, fields_all);
 	decide_by_value(&r);
 	take_back(&r);
 	try_other_rules(&r);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -109,8 +109,7 @@ static void lose_owner(const char *task)
 	link_once(&r.a, FILL_PARTS);
 	struct side_link *lock = link_dial(&r.b);
 	link_must(lock, "BEGIN; LOCK TABLE part");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [part]\n");
+	rig_define(&r, "    from: a\n    to: b\n    tables: [part]\n");
 	wait_copying(&r);
 	link_once(&r.a, CHANGE_PARTS);
 	unsigned i = stage_owner(&r.stage, task);
@@ -120,9 +119,8 @@ static void lose_owner(const char *task)
 	link_once(&r.a, "UPDATE part SET body = 'newer' WHERE id % 1000 = 0");
 	stage_start(&r.stage, i);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, PARTS);
+	rig_finish(&r);
 }
 
 static void test_load_goes_on_without_who_read_the_source(void **state)
@@ -151,8 +149,7 @@ static void load_while_others_write(bool must_lose)
 						write_docs, &writers[i]),
 				 0);
 	}
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [doc]\n");
+	rig_define(&r, "    from: a\n    to: b\n    tables: [doc]\n");
 	if (must_lose) {
 		wait_copying(&r);
 		stage_restart_owner(&r.stage, "a/capture");
@@ -166,9 +163,8 @@ static void load_while_others_write(bool must_lose)
 		print_message("%llu writes\n",
 			      (unsigned long long)writers[i].n);
 	}
-	stage_wait_equal(&r.stage, &r.a, &r.b, DOCS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, DOCS);
+	rig_finish(&r);
 }
 
 static void test_rows_that_change_while_they_are_loaded(void **state)
@@ -191,7 +187,7 @@ static void open_parts(struct rig *r, const char *lines)
 	link_once(&r->a, FILL_PARTS);
 	snprintf(text, sizeof(text),
 		 "    from: a\n    to: b\n    tables: [part]\n%s", lines);
-	stage_define_pair(&r->stage, &r->a, &r->b, text);
+	rig_define(r, text);
 }
 
 static void test_load_is_paused_in_the_middle(void **state)
@@ -204,9 +200,8 @@ static void test_load_is_paused_in_the_middle(void **state)
 	link_once(&r.a, CHANGE_PARTS);
 	acts_pause(&r.stage, "pair", "public.part", false);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, PARTS);
+	rig_finish(&r);
 }
 
 static void test_load_of_a_table_that_grows(void **state)
@@ -222,10 +217,9 @@ static void test_load_of_a_table_that_grows(void **state)
 			 "WHERE table_name = 'part' AND column_name = 'more'",
 			 1);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT kind,name,id,body,more FROM part ORDER BY id");
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r,
+		       "SELECT kind,name,id,body,more FROM part ORDER BY id");
+	rig_finish(&r);
 }
 
 /* It comes to a span that nobody tells again, and is compared instead. */
@@ -235,7 +229,7 @@ static void test_load_of_a_target_that_came_back_from_a_backup(void **state)
 
 	open_parts(&r, "");
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
+	rig_wait_equal(&r, PARTS);
 	link_once(&r.b,
 		  "DELETE FROM part WHERE id % 20 = 0; UPDATE "
 		  "synod.checkpoint SET "
@@ -245,9 +239,8 @@ static void test_load_of_a_target_that_came_back_from_a_backup(void **state)
 	link_once(&r.a, CHANGE_PARTS);
 	stage_wait_logged(&r.stage, "copy_mended");
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, PARTS);
+	rig_finish(&r);
 }
 
 /* -- several targets ------------------------------------------------------- */
@@ -292,10 +285,9 @@ static void test_load_reaches_targets_that_differ(void **state)
 	stage_define(&r.stage, text);
 	link_once(&r.a, CHANGE_PARTS);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, PARTS);
+	rig_wait_equal(&r, PARTS);
 	stage_wait_equal(&r.stage, &r.a, &c, PARTS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -139,12 +139,10 @@ static void run(enum side_kind a_kind, enum side_kind b_kind)
 
 	rig_open(&r, a_kind, b_kind);
 	create(&r);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n"
-			  "    tables: [counter]\n"
-			  "    conflicts:\n"
-			  "      fields: { points: { merge: add-deltas } }\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n"
+		     "    tables: [counter]\n"
+		     "    conflicts:\n"
+		     "      fields: { points: { merge: add-deltas } }\n");
 	rng_init(&rng, rig_seed());
 	start(&a, &r.a, rig_seed());
 	start(&b, &r.b, rig_seed() + 1);
@@ -158,10 +156,8 @@ static void run(enum side_kind a_kind, enum side_kind b_kind)
 		      atomic_load(&b.n_done));
 	check_sums(&r, &r.a, &a, &b);
 	check_sums(&r, &r.b, &a, &b);
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id,points,last FROM counter ORDER BY id");
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, "SELECT id,points,last FROM counter ORDER BY id");
+	rig_finish(&r);
 }
 
 static void test_sqlite_and_postgres_add_up(void **state)

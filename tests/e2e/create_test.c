@@ -1,7 +1,6 @@
 /* A side that has nothing gets the tables of the other one, with what refers to
  * what, and then their rows. */
 #include <stdio.h>
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -100,17 +99,16 @@ static void try_pair(enum side_kind from, enum side_kind into)
 		link_once(&r.b, "GRANT CREATE ON SCHEMA public TO synod");
 	define(&r);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_number(&r.stage, &r.b, count_keys[into], 5);
 	acts_wait_number(&r.stage, &r.b, odd_length[into], 4);
 	/* And back: what was made there takes part in both directions. */
 	link_once(&r.b, "INSERT INTO worker VALUES (4, 1, 3)");
 	link_once(&r.b, "UPDATE part SET note = 'longer' WHERE id = 2");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	/* Again: nothing is left to be made. */
 	define(&r);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_postgres_gets_what_it_lacks(void **state)
@@ -151,12 +149,11 @@ static void test_schemas_and_types_come_along(void **state)
 		link_once(&r.a, made[i]);
 	link_once(&r.b, "GRANT CREATE ON SCHEMA public TO synod");
 	define(&r);
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM pg_constraint WHERE condeferred",
 			 1);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "tests/e2e/rig.h"
-#include "tests/it/sync/my_server.h"
 
 enum { MIB_MAX = 6, TEXT_MAX = 1024 };
 
@@ -28,13 +27,11 @@ static unsigned largest(void)
 static void begin(struct documents *d)
 {
 	char text[8192];
-	struct err e = {0};
 
 	rig_open(&d->rig, SIDE_POSTGRES, SIDE_MARIADB);
 	side_sqlite(&d->lite, "c", d->rig.dir);
-	if (my_server_run(d->rig.my_servers[1], NULL,
-			  "SET GLOBAL max_allowed_packet = 512 << 20", &e))
-		stage_fail(&d->rig.stage, "%s", e.text);
+	rig_run_as_admin(&d->rig, 1,
+			 "SET GLOBAL max_allowed_packet = 512 << 20");
 	d->sides[0] = &d->rig.a;
 	d->sides[1] = &d->rig.b;
 	d->sides[2] = &d->lite;
@@ -119,8 +116,7 @@ static void test_documents_arrive_from_everywhere(void **state)
 	wait_equal(&d);
 	link_once(d.sides[0], "DELETE FROM document WHERE id < 10");
 	wait_equal(&d);
-	rig_check(&d.rig);
-	rig_close(&d.rig);
+	rig_finish(&d.rig);
 }
 
 static void test_a_node_dies_while_it_reads_a_document(void **state)
@@ -141,8 +137,7 @@ static void test_a_node_dies_while_it_reads_a_document(void **state)
 	}
 	assert_int_equal(2, link_number(link_dial(d.sides[1]),
 					"SELECT count(*) FROM document"));
-	rig_check(&d.rig);
-	rig_close(&d.rig);
+	rig_finish(&d.rig);
 }
 
 int main(void)

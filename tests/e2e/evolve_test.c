@@ -43,8 +43,8 @@ static void both_ways(enum side_kind a, enum side_kind b)
 	wait_column(s, &p.rig.a, "size");
 	link_once(&p.rig.a, "UPDATE item SET size = 1 WHERE id % 5 = 0");
 	altered_rest(&p);
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,colour,size FROM item ORDER BY id");
+	rig_wait_equal(&p.rig,
+		       "SELECT id,uid,colour,size FROM item ORDER BY id");
 	assert_int_equal(acts_pending(s, NULL), 0);
 	altered_close(&p);
 }
@@ -58,7 +58,7 @@ static void while_down(enum side_kind a, enum side_kind b)
 	open_pair(&p, a, b);
 	struct stage *s = &p.rig.stage;
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (1,'one',1)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
 	stage_kill_all(s);
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (2,'two',2)");
 	link_once(&p.rig.a, "UPDATE item SET n = 7 WHERE id = 1");
@@ -68,8 +68,7 @@ static void while_down(enum side_kind a, enum side_kind b)
 	link_once(&p.rig.a, "UPDATE item SET colour = 'blue' WHERE id = 1");
 	stage_start_all(s);
 	wait_column(s, &p.rig.b, "colour");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,n,colour FROM item ORDER BY id");
+	rig_wait_equal(&p.rig, "SELECT id,uid,n,colour FROM item ORDER BY id");
 	altered_close(&p);
 }
 
@@ -95,7 +94,7 @@ static void decided(enum side_kind a, enum side_kind b)
 	struct stage *s = &p.rig.stage;
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (1,'one',1), "
 			    "(10,'x',1), (11,'x',1), (12,'x',1), (13,'x',1)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
 	link_once(&p.rig.a, "ALTER TABLE item DROP COLUMN note");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (2,'two',2)");
 	uint32_t id = acts_wait_pending(s, "item");
@@ -106,14 +105,13 @@ static void decided(enum side_kind a, enum side_kind b)
 	change_both(&p);
 	link_once(&p.rig.a,
 		  "INSERT INTO calm (id,uid,n) VALUES (1,'goes on',1)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, CALM);
+	rig_wait_equal(&p.rig, CALM);
 	acts_decide(s, id, true);
 	stage_wait_running(s);
 	link_once(&p.rig.b, "INSERT INTO item (id,uid,n) VALUES (3,'three',3)");
 	acts_wait_number(s, &p.rig.a, CHANGED, 0);
 	acts_wait_number(s, &p.rig.b, CHANGED, 0);
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,n FROM item ORDER BY id");
+	rig_wait_equal(&p.rig, "SELECT id,uid,n FROM item ORDER BY id");
 	acts_wait_number(s, &p.rig.a, "SELECT count(*) FROM item", 5);
 	assert_int_equal(acts_pending(s, NULL), 0);
 	altered_close(&p);
@@ -127,12 +125,10 @@ static void rejected(enum side_kind a, enum side_kind b)
 
 	open_pair(&p, a, b);
 	struct stage *s = &p.rig.stage;
-	stage_define_pair(s, &p.rig.a, &p.rig.b,
-			  "    between: [a, b]\n    schema: pause\n"
-			  "    tables: [item, calm]\n");
-	stage_wait_running(s);
+	rig_sync(&p.rig, "    between: [a, b]\n    schema: pause\n"
+			 "    tables: [item, calm]\n");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (1,'one',1)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
 	link_once(&p.rig.a, "ALTER TABLE item ADD COLUMN colour TEXT");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n,colour) VALUES "
 			    "(2,'two',2,'red')");
@@ -141,8 +137,7 @@ static void rejected(enum side_kind a, enum side_kind b)
 	stage_wait_running(s);
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n,colour) VALUES "
 			    "(3,'three',3,'blue')");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,n FROM item ORDER BY id");
+	rig_wait_equal(&p.rig, "SELECT id,uid,n FROM item ORDER BY id");
 	assert_false(altered_has_column(&p.rig.b, "colour"));
 	assert_int_equal(acts_pending(s, NULL), 0);
 	altered_close(&p);
@@ -167,8 +162,7 @@ static void add_late(struct altered *p)
 	link_once(&p->rig.b, add);
 	link_once(&p->rig.b, bare);
 	link_once(&p->rig.b, "UPDATE item SET size = 9 WHERE id = 2");
-	stage_wait_equal(s, &p->rig.a, &p->rig.b,
-			 "SELECT id,uid,n,size FROM item ORDER BY id");
+	rig_wait_equal(&p->rig, "SELECT id,uid,n,size FROM item ORDER BY id");
 	acts_wait_number(s, &p->rig.a, "SELECT sum(size) FROM item", 16);
 	acts_wait_number(s, &p->rig.a, "SELECT count(*) FROM item", 4);
 	acts_wait_letters(s, 0);
@@ -185,8 +179,7 @@ static void rename_late(struct altered *p)
 	link_once(&p->rig.b, "UPDATE item SET n = 200 WHERE id = 2");
 	link_once(&p->rig.b, rename);
 	stage_wait_running(s);
-	stage_wait_equal(s, &p->rig.a, &p->rig.b,
-			 "SELECT id,name,n,size FROM good ORDER BY id");
+	rig_wait_equal(&p->rig, "SELECT id,name,n,size FROM good ORDER BY id");
 	acts_wait_number(s, &p->rig.a,
 			 "SELECT count(*) FROM good WHERE n IN (100, 200)", 2);
 }
@@ -199,12 +192,10 @@ static void migrated(enum side_kind a, enum side_kind b)
 
 	open_pair(&p, a, b);
 	struct stage *s = &p.rig.stage;
-	stage_define_pair(s, &p.rig.a, &p.rig.b,
-			  "    between: [a, b]\n    tables: [item, calm]\n");
-	stage_wait_running(s);
+	rig_sync(&p.rig, "    between: [a, b]\n    tables: [item, calm]\n");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n) VALUES (1,'one',1), "
 			    "(2,'two',2), (3,'three',3)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
 	add_late(&p);
 	link_once(&p.rig.a, rename);
 	link_once(&p.rig.a, "UPDATE item SET name = 'a' WHERE id = 1");
@@ -213,8 +204,7 @@ static void migrated(enum side_kind a, enum side_kind b)
 	link_once(&p.rig.b, rename);
 	link_once(&p.rig.b, "UPDATE item SET name = 'c' WHERE id = 3");
 	stage_wait_running(s);
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,name,n,size FROM item ORDER BY id");
+	rig_wait_equal(&p.rig, "SELECT id,name,n,size FROM item ORDER BY id");
 	acts_wait_number(s, &p.rig.b,
 			 "SELECT count(*) FROM item WHERE name IN "
 			 "('a', 'b', 'c')",
@@ -232,23 +222,20 @@ static void dropped(enum side_kind a, enum side_kind b)
 
 	open_pair(&p, a, b);
 	struct stage *s = &p.rig.stage;
-	stage_define_pair(s, &p.rig.a, &p.rig.b,
-			  "    between: [a, b]\n    tables: [item, calm]\n");
-	stage_wait_running(s);
+	rig_sync(&p.rig, "    between: [a, b]\n    tables: [item, calm]\n");
 	link_once(&p.rig.a, "INSERT INTO item (id,uid,n,note) VALUES "
 			    "(1,'one',1,'x'), (2,'two',2,'y')");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,note FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,note FROM item");
 	link_once(&p.rig.a, drop);
 	link_once(&p.rig.a, "UPDATE item SET n = 7 WHERE id = 1");
 	acts_wait_pending(s, "item");
 	/* Its capture has begun anew and reads on. */
 	link_once(&p.rig.b, "INSERT INTO calm (id,uid,n) VALUES (1,'on',1)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, CALM);
+	rig_wait_equal(&p.rig, CALM);
 	link_once(&p.rig.b, "UPDATE item SET n = 8, note = 'z' WHERE id = 2");
 	link_once(&p.rig.b, drop);
 	stage_wait_running(s);
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,n FROM item ORDER BY id");
+	rig_wait_equal(&p.rig, "SELECT id,uid,n FROM item ORDER BY id");
 	acts_wait_number(s, &p.rig.b,
 			 "SELECT count(*) FROM item WHERE n IN (7, 8)", 2);
 	assert_int_equal(acts_pending(s, NULL), 0);
@@ -266,14 +253,14 @@ static void rewritten(enum side_kind a, const char *alter, const char *wanted)
 	link_once(&p.rig.a,
 		  "INSERT INTO item (id,uid,saw,n) VALUES (1,'u1','s1',1), "
 		  "(2,'u2','s2',2), (3,'u3','s3',3)");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b, "SELECT id,uid FROM item");
+	rig_wait_equal(&p.rig, "SELECT id,uid FROM item");
 	link_once(&p.rig.a, alter);
 	acts_wait_number(s, &p.rig.b, wanted, 3);
 	acts_wait_number(s, &p.rig.a, wanted, 3);
 	link_once(&p.rig.a, "UPDATE item SET note = 'a' WHERE id = 1");
 	link_once(&p.rig.b, "UPDATE item SET note = 'b' WHERE id = 2");
-	stage_wait_equal(s, &p.rig.a, &p.rig.b,
-			 "SELECT id,uid,saw,n,note FROM item ORDER BY id");
+	rig_wait_equal(&p.rig,
+		       "SELECT id,uid,saw,n,note FROM item ORDER BY id");
 	acts_wait_number(s, &p.rig.a, wanted, 3);
 	assert_int_equal(acts_pending(s, NULL), 0);
 	altered_close(&p);
@@ -392,17 +379,14 @@ static void test_sqlite_rebuilt_on_each_side(void **state)
 		link_once(i ? &r->b : &r->a, "CREATE TABLE post (id BIGINT "
 					     "PRIMARY KEY, title TEXT)");
 	link_once(&r->a, "INSERT INTO post VALUES (1,'old'), (2,'old')");
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: [post, calm]\n");
-	stage_wait_running(&r->stage);
+	rig_sync(r, "    between: [a, b]\n    tables: [post, calm]\n");
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM post", 2);
 	link_once(&r->a, rebuild);
 	acts_wait_pending(&r->stage, "post");
 	link_once(&r->a, "DELETE FROM post WHERE id = 2; UPDATE post SET name "
 			 "= 'new'; INSERT INTO post VALUES (4,'new')");
 	link_once(&r->b, rebuild);
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT * FROM post ORDER BY id");
+	rig_wait_equal(r, "SELECT * FROM post ORDER BY id");
 	acts_wait_number(&r->stage, &r->b,
 			 "SELECT sum(id) FROM post WHERE name = 'new'", 5);
 	altered_close(&p);
@@ -414,9 +398,7 @@ static void test_mariadb_takes_a_name_back(void **state)
 
 	open_pair(&p, SIDE_MARIADB, SIDE_SQLITE);
 	struct rig *r = &p.rig;
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: [item, calm]\n");
-	stage_wait_running(&r->stage);
+	rig_sync(r, "    between: [a, b]\n    tables: [item, calm]\n");
 	link_once(&r->a, "ALTER TABLE item RENAME COLUMN uid TO name");
 	link_once(&r->a, "INSERT INTO item (id,name,n) VALUES (1,'one',1)");
 	stage_wait_logged(&r->stage, "event=column_renamed ");

@@ -1,11 +1,9 @@
 /* synodctl connection test, of each kind of system: a trap that was dug after
  * the sync began is named, and behind its repair it is not named any more. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "tests/e2e/rig.h"
-#include "tests/it/sync/my_server.h"
 
 struct trap {
 	enum side_kind kind;
@@ -80,16 +78,10 @@ static bool is_found(struct rig *r, const struct trap *t, char *repair,
 /* As whoever looks after that system. */
 static void run(struct rig *r, const char *sql)
 {
-	struct err e;
-
-	if (r->my_servers[1]) {
-		if (my_server_run(r->my_servers[1], "app", sql, &e))
-			fail_msg("%s", e.text);
-		return;
-	}
-	struct side_link *b = link_dial(&r->b);
-	link_must(b, sql);
-	side_hang_up(b);
+	if (r->b.kind == SIDE_MARIADB)
+		rig_run_as_admin(r, 1, sql);
+	else
+		link_once(&r->b, sql);
 }
 
 static void try_traps(enum side_kind kind)
@@ -99,9 +91,7 @@ static void try_traps(enum side_kind kind)
 	rig_open(&r, SIDE_SQLITE, kind);
 	rig_run_both(&r, "CREATE TABLE item(id INTEGER PRIMARY KEY, n "
 			 "INTEGER)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n");
 	for (size_t i = 0; i < sizeof traps / sizeof *traps; i++) {
 		const struct trap *t = &traps[i];
 		char repair[1024] = "";

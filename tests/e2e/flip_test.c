@@ -106,8 +106,7 @@ static void open_rows(struct rig *r, enum side_kind kind, int n,
 	char sql[256];
 
 	rig_open(r, kind, kind);
-	load_create_table(&r->a, "item");
-	load_create_table(&r->b, "item");
+	rig_create_table(r, "item");
 	for (int i = 1; i <= n; i++) {
 		snprintf(sql, sizeof sql,
 			 "INSERT INTO item VALUES (%d,'init%d',NULL,0,NULL)", i,
@@ -118,8 +117,7 @@ static void open_rows(struct rig *r, enum side_kind kind, int n,
 		 "    between: [a, b]\n    tables: [item]\n"
 		 "    conflicts: { default: last-write-wins, %s }\n",
 		 conflicts);
-	stage_define_pair(&r->stage, &r->a, &r->b, sql);
-	stage_wait_running(&r->stage);
+	rig_sync(r, sql);
 }
 
 static void flips(enum side_kind kind)

@@ -5,16 +5,13 @@
 
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
-#include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
 static const char ALL[] = "SELECT id, n FROM item ORDER BY id";
 
 static void define(struct rig *r)
 {
-	stage_define_pair(&r->stage, &r->a, &r->b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r->stage);
+	rig_sync(r, "    between: [a, b]\n    tables: [item]\n");
 }
 
 /* Only b is left, and nothing is synced. */
@@ -42,8 +39,7 @@ static void move_capture(struct stage *s)
 static void open_pair(struct rig *r)
 {
 	rig_open(r, SIDE_POSTGRES, SIDE_SQLITE);
-	load_create_table(&r->a, "item");
-	load_create_table(&r->b, "item");
+	rig_create_table(r, "item");
 	define(r);
 	move_capture(&r->stage);
 }
@@ -92,14 +88,13 @@ static void test_slot_stays_when_the_connection_is_back(void **state)
 		snprintf(sql, sizeof sql,
 			 "INSERT INTO item VALUES (%d, 'x', NULL, 1, NULL)", i);
 		link_once(&r.a, sql);
-		stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+		rig_wait_equal(&r, ALL);
 		stage_nap_ms(200);
 	}
 	assert_int_equal(acts_metric(&r.stage, "synod_capture_gaps_total{side="
 					       "\"a\"}"),
 			 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* One way, in both directions at once: "there" is a copy of b's. */
@@ -131,16 +126,15 @@ static void test_a_copy_that_is_put_back_loses_what_was_deleted(void **state)
 	link_once(&r.a, "INSERT INTO here VALUES (1, 1), (2, 2), (3, 3)");
 	link_once(&r.b, "INSERT INTO there VALUES (1, 1), (2, 2), (3, 3)");
 	define_copies(&r, syncs);
-	stage_wait_equal(&r.stage, &r.a, &r.b, here);
-	stage_wait_equal(&r.stage, &r.a, &r.b, there);
+	rig_wait_equal(&r, here);
+	rig_wait_equal(&r, there);
 	define_copies(&r, "");
 	link_once(&r.a, "DELETE FROM here WHERE id = 2");
 	link_once(&r.b, "DELETE FROM there WHERE id = 2");
 	define_copies(&r, syncs);
-	stage_wait_equal(&r.stage, &r.a, &r.b, here);
-	stage_wait_equal(&r.stage, &r.a, &r.b, there);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, here);
+	rig_wait_equal(&r, there);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -32,12 +32,6 @@ static void world_open(struct world *w, enum side_kind a, enum side_kind b)
 		link_once(&w->r.b, "GRANT CREATE ON SCHEMA public TO synod");
 }
 
-static void world_close(struct world *w)
-{
-	rig_check(&w->r);
-	rig_close(&w->r);
-}
-
 /* These syncs and no others; what a side lacks is made. */
 static void define(struct world *w, const char *first, const char *second)
 {
@@ -240,7 +234,7 @@ static void try_shops(enum side_kind shop, enum side_kind office)
 	must_compare(&w, "berlin", ROWS - 102);
 	acts_wait_number(&w.r.stage, b, "SELECT count(*) FROM sale",
 			 2 * ROWS - 102 + 1);
-	world_close(&w);
+	rig_finish(&w.r);
 }
 
 static void test_shops_fill_a_postgres(void **state)
@@ -296,7 +290,7 @@ static void test_nightly_a_value_is_unique_among_all_shops(void **state)
 		acts_wait_number(&w.r.stage, b,
 				 "SELECT sum(shop * n) FROM card", 78 + 2 * 77);
 		acts_wait_letters(&w.r.stage, 0);
-		world_close(&w);
+		rig_finish(&w.r);
 	}
 }
 
@@ -372,7 +366,7 @@ static void try_forms(enum side_kind source)
 	acts_wait_pending(&w.r.stage, "sale");
 	link_once(a, "UPDATE sale SET n = 100 WHERE id = 2");
 	acts_wait_number(&w.r.stage, b, "SELECT max(n) FROM few", 100);
-	world_close(&w);
+	rig_finish(&w.r);
 }
 
 static void test_postgres_is_copied_in_three_forms(void **state)
@@ -408,7 +402,7 @@ static void test_nightly_an_endless_condition_stops_its_own_form(void **state)
 
 	stage_wait_equal(&w.r.stage, a, &w.r.b,
 			 "SELECT id, n FROM sale ORDER BY id");
-	world_close(&w);
+	rig_finish(&w.r);
 }
 
 static void test_nightly_a_column_gets_wider_in_each_form(void **state)
@@ -431,7 +425,7 @@ static void test_nightly_a_column_gets_wider_in_each_form(void **state)
 	stage_wait_equal(&w.r.stage, a, b, all);
 	wait_same(&w, (struct query){a, all},
 		  (struct query){b, "SELECT id, who FROM twin ORDER BY id"});
-	world_close(&w);
+	rig_finish(&w.r);
 }
 
 int main(void)

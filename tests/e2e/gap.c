@@ -140,8 +140,7 @@ static void setup(struct gap_round *r, const struct gap *gap)
 
 	*r = (struct gap_round){.gap = gap};
 	rig_open(&r->rig, gap->a, gap->b);
-	load_create_table(&r->rig.a, "item");
-	load_create_table(&r->rig.b, "item");
+	rig_create_table(&r->rig, "item");
 	r->at_a = link_dial(&r->rig.a);
 	r->at_b = link_dial(&r->rig.b);
 	link_must(r->at_a, "BEGIN");
@@ -152,12 +151,9 @@ static void setup(struct gap_round *r, const struct gap *gap)
 		link_must(r->at_a, sql);
 	}
 	link_must(r->at_a, "COMMIT");
-	stage_define_pair(&r->rig.stage, &r->rig.a, &r->rig.b,
-			  "    between: [a, b]\n    tables: [item]\n"
+	rig_sync(&r->rig, "    between: [a, b]\n    tables: [item]\n"
 			  "    initial: { authority: a }\n");
-	stage_wait_running(&r->rig.stage);
-	stage_wait_equal(&r->rig.stage, &r->rig.a, &r->rig.b,
-			 "SELECT id,uid FROM item ORDER BY id");
+	rig_wait_equal(&r->rig, "SELECT id,uid FROM item ORDER BY id");
 	start_writer(r, 1);
 	must_progress(r, false);
 }
@@ -257,8 +253,8 @@ static void check_rows(struct gap_round *r)
 {
 	load_stop(r->writers, 2);
 	rig_settle(&r->rig);
-	stage_wait_equal(&r->rig.stage, &r->rig.a, &r->rig.b,
-			 "SELECT id,uid,saw,n,note FROM item ORDER BY id");
+	rig_wait_equal(&r->rig,
+		       "SELECT id,uid,saw,n,note FROM item ORDER BY id");
 	/* A row that only the older copy has: nobody can tell whether it was
 	 * deleted before or came behind, and it is kept. */
 	int n_deleted = r->gap->is_restore ? CHANGED : 0;

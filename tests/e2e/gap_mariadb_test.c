@@ -7,14 +7,6 @@
 #include "tests/e2e/gap.h"
 #include "tests/it/sync/my_server.h"
 
-static void admin(struct gap_round *r, const char *sql)
-{
-	struct err e = {0};
-
-	if (my_server_run(r->rig.my_servers[0], "app", sql, &e))
-		stage_fail(&r->rig.stage, "%s", e.text);
-}
-
 static const char *first_binlog(struct gap_round *r)
 {
 	static char name[MY_SERVER_TEXT_MAX];
@@ -36,11 +28,13 @@ static void mariadb_purges(struct gap_round *r)
 	gap_nodes_down(r);
 	gap_change(r);
 	(void)snprintf(was, sizeof(was), "%s", first_binlog(r));
-	admin(r, "FLUSH BINARY LOGS");
+	rig_run_as_admin(&r->rig, 0, "FLUSH BINARY LOGS");
 	while (strcmp(first_binlog(r), was) == 0) {
 		if (stage_now_ms() > until)
 			stage_fail(&r->rig.stage, "%s stays", was);
-		admin(r, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+		rig_run_as_admin(
+			&r->rig, 0,
+			"PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
 	}
 	gap_nodes_up(r);
 }
@@ -49,7 +43,7 @@ static void mariadb_resets(struct gap_round *r)
 {
 	gap_nodes_down(r);
 	gap_change(r);
-	admin(r, "RESET MASTER");
+	rig_run_as_admin(&r->rig, 0, "RESET MASTER");
 	gap_nodes_up(r);
 }
 
@@ -69,7 +63,7 @@ static void mariadb_writes_statements(struct gap_round *r)
 				      is_named ? " seen " : at);
 		at += is_named ? 6 : 1;
 	}
-	admin(r, sql);
+	rig_run_as_admin(&r->rig, 0, sql);
 }
 
 static void mariadb_backs_up(struct gap_round *r)

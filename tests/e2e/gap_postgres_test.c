@@ -8,14 +8,6 @@
 #include "tests/e2e/acts.h"
 #include "tests/e2e/gap.h"
 
-static void server_must(struct gap_round *r, const char *sql)
-{
-	struct err e = {0};
-
-	if (pg_server_run(r->rig.servers[0], "app", sql, &e))
-		stage_fail(&r->rig.stage, "%s", e.text);
-}
-
 /* Whoever reads the slot is ended until it can be dropped. */
 static const char drop_slot[] =
 	"DO $$ BEGIN LOOP BEGIN "
@@ -33,7 +25,7 @@ static void postgres_drops_slot(struct gap_round *r)
 	char sql[16384];
 
 	(void)snprintf(sql, sizeof(sql), "%s%s", gap_changes("gap"), drop_slot);
-	server_must(r, sql);
+	rig_run_as_admin(&r->rig, 0, sql);
 }
 
 /* While nobody looks, and another of its name is there when we come back. */
@@ -47,13 +39,13 @@ static void postgres_makes_slot_anew(struct gap_round *r)
 			   "SELECT slot_name FROM pg_replication_slots", name,
 			   &e))
 		stage_fail(&r->rig.stage, "%s", e.text);
-	server_must(r, drop_slot);
+	rig_run_as_admin(&r->rig, 0, drop_slot);
 	gap_change(r);
 	(void)snprintf(sql, sizeof(sql),
 		       "SELECT pg_create_logical_replication_slot('%s', "
 		       "'pgoutput')",
 		       name);
-	server_must(r, sql);
+	rig_run_as_admin(&r->rig, 0, sql);
 	gap_nodes_up(r);
 }
 
@@ -66,21 +58,23 @@ static void postgres_loses_wal(struct gap_round *r)
 
 	gap_nodes_down(r);
 	gap_change(r);
-	server_must(r, "ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'");
-	server_must(r, "SELECT pg_reload_conf()");
+	rig_run_as_admin(&r->rig, 0,
+			 "ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'");
+	rig_run_as_admin(&r->rig, 0, "SELECT pg_reload_conf()");
 	while (strcmp(lost, "t") != 0) {
 		if (stage_now_ms() > until)
 			stage_fail(&r->rig.stage, "the slot is never lost");
-		server_must(r, "SELECT pg_switch_wal()");
-		server_must(r, "CHECKPOINT");
+		rig_run_as_admin(&r->rig, 0, "SELECT pg_switch_wal()");
+		rig_run_as_admin(&r->rig, 0, "CHECKPOINT");
 		if (pg_server_text(r->rig.servers[0], "app",
 				   "SELECT wal_status = 'lost' FROM "
 				   "pg_replication_slots",
 				   lost, &e))
 			stage_fail(&r->rig.stage, "%s", e.text);
 	}
-	server_must(r, "ALTER SYSTEM RESET max_slot_wal_keep_size");
-	server_must(r, "SELECT pg_reload_conf()");
+	rig_run_as_admin(&r->rig, 0,
+			 "ALTER SYSTEM RESET max_slot_wal_keep_size");
+	rig_run_as_admin(&r->rig, 0, "SELECT pg_reload_conf()");
 	gap_nodes_up(r);
 }
 
@@ -250,8 +244,7 @@ static void test_postgres_keeps_rows_of_an_attached_partition(void **state)
 		"CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1)");
 	link_once(&r.a, "INSERT INTO t VALUES (1); CREATE TABLE t2 (id int "
 			"PRIMARY KEY); INSERT INTO t2 VALUES (2)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
+	rig_define(&r, "    between: [a, b]\n    tables: [t]\n");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
 	stage_wait_running(&r.stage);
 	link_once(&r.b, "DROP TABLE t1");
@@ -260,7 +253,7 @@ static void test_postgres_keeps_rows_of_an_attached_partition(void **state)
 	acts_wait_letters(&r.stage, 1);
 	link_once(&r.b, "CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2)");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	rig_wait_equal(&r, "SELECT * FROM t");
 	rig_close(&r);
 }
 

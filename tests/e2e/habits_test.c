@@ -6,15 +6,13 @@
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
-#include "tests/it/sync/my_server.h"
 
 #define ALL "    between: [a, b]\n    tables: all\n"
 
 static void load(struct rig *r, const char *lines)
 {
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT id FROM t ORDER BY id");
+	rig_define(r, lines);
+	rig_wait_equal(r, "SELECT id FROM t ORDER BY id");
 	stage_wait_running(&r->stage);
 }
 
@@ -72,10 +70,9 @@ static void test_columns_of_a_check_are_merged_as_one(void **state)
 		load(&r, ALL);
 		write_apart(&r, "UPDATE t SET net = 200, gross = 219, note = 2",
 			    "UPDATE t SET tax = 7, gross = 107");
-		stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+		rig_wait_equal(&r, "SELECT * FROM t");
 		acts_wait_number(&r.stage, &r.b, "SELECT note FROM t", 2);
-		rig_check(&r);
-		rig_close(&r);
+		rig_finish(&r);
 	}
 }
 
@@ -116,7 +113,7 @@ static void rebuild_by_copy(enum side_kind kind, const char *make_copy)
 	link_once(&r.b, "INSERT INTO t VALUES (4, 16)");
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 28);
-	stage_wait_equal(&r.stage, &r.a, &r.b, rows);
+	rig_wait_equal(&r, rows);
 	rig_close(&r);
 }
 
@@ -152,7 +149,7 @@ static void retype(const char *migration)
 	link_once(&r.b, migration);
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n)::int FROM t", 7);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
+	rig_wait_equal(&r, "SELECT * FROM t ORDER BY id");
 	rig_close(&r);
 }
 
@@ -177,7 +174,7 @@ static void retype_unread(enum side_kind kind, const char *migration)
 	stage_start_all(&r.stage);
 
 	acts_wait_number(&r.stage, &r.a, "SELECT floor(sum(n)) FROM t", 7);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
+	rig_wait_equal(&r, "SELECT * FROM t ORDER BY id");
 	rig_close(&r);
 }
 
@@ -228,7 +225,7 @@ static void test_the_lock_of_a_narrow_table_counts_both(void **state)
 	write_apart(&r, "UPDATE t SET lock_version = 1",
 		    "UPDATE t SET lock_version = 2");
 	acts_wait_number(&r.stage, &r.a, "SELECT lock_version FROM t", 3);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	rig_wait_equal(&r, "SELECT * FROM t");
 	rig_close(&r);
 }
 
@@ -242,7 +239,7 @@ static void test_json_of_two_sqlite_files_is_united(void **state)
 	load(&r, ALL "    conflicts: {fields: {names: {merge: union}}}\n");
 	write_apart(&r, "UPDATE t SET names = json_set(names, '$.de', 2)",
 		    "UPDATE t SET names = json_set(names, '$.fr', 4)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t");
+	rig_wait_equal(&r, "SELECT * FROM t");
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT sum(value) FROM t, json_each(names)", 7);
 	rig_close(&r);
@@ -255,12 +252,10 @@ static void test_global_settings_of_mariadb_do_no_harm(void **state)
 	rig_open(&r, SIDE_MARIADB, SIDE_SQLITE);
 	rig_run_both(&r, "CREATE TABLE t (id INT PRIMARY KEY)");
 	link_once(&r.a, "INSERT INTO t SELECT seq FROM seq_1_to_5000");
-	assert_int_equal(my_server_run(r.my_servers[0], NULL,
-				       "SET GLOBAL completion_type = 1, GLOBAL "
-				       "max_join_size = 1000",
-				       NULL),
-			 0);
-	stage_define_pair(&r.stage, &r.a, &r.b, ALL);
+	rig_run_as_admin(&r, 0,
+			 "SET GLOBAL completion_type = 1, GLOBAL "
+			 "max_join_size = 1000");
+	rig_define(&r, ALL);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 5000);
 	rig_close(&r);
 }
@@ -281,9 +276,7 @@ static void test_our_table_leaves_the_database_of_mariadb(void **state)
 	link_once(&r.b, "INSERT INTO t VALUES (1, 0)");
 	load(&r, lines);
 	acts_wait_number(&r.stage, &r.a, ours, 1);
-	assert_int_equal(my_server_run(r.my_servers[0], NULL,
-				       "GRANT ALL ON apart.* TO synod", NULL),
-			 0);
+	rig_run_as_admin(&r, 0, "GRANT ALL ON apart.* TO synod");
 	char *end = strrchr(r.a.yaml, '}');
 	(void)snprintf(end, (size_t)(r.a.yaml + sizeof r.a.yaml - end),
 		       ", schema: apart }\n");
@@ -291,15 +284,14 @@ static void test_our_table_leaves_the_database_of_mariadb(void **state)
 	for (int i = 0; i < 40; i++) {
 		rig_run_both(&r, "UPDATE t SET n = n + 1");
 		if (i == 20)
-			stage_define_pair(&r.stage, &r.a, &r.b, lines);
+			rig_define(&r, lines);
 	}
 
 	acts_wait_number(&r.stage, &r.a, ours, 0);
 	link_once(&r.b, "INSERT INTO t VALUES (2, 1000)");
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM t", 1080);
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT * FROM t ORDER BY id");
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, "SELECT * FROM t ORDER BY id");
+	rig_finish(&r);
 }
 
 int main(void)

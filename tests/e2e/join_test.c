@@ -329,8 +329,7 @@ static int begin(void **state)
 
 static int end(void **state)
 {
-	rig_check(&rig);
-	rig_close(&rig);
+	rig_finish(&rig);
 	return 0;
 }
 

@@ -2,7 +2,6 @@
  * also in tables that only that side has: whatever their foreign keys say, one
  * key after the other, and where the new key is taken there. */
 #include <stdio.h>
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -35,8 +34,7 @@ static void open_shop(struct rig *r, struct side_link *a, struct side_link *b,
 	link_must(a, "INSERT INTO customer VALUES (1, 'Ann'), (2, 'Bob'), "
 		     "(3, 'Cid')");
 	snprintf(lines, sizeof lines, "    %s\n    tables: [customer]\n", way);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
+	rig_sync(r, lines);
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM customer", 3);
 	link_must(b, "INSERT INTO invoice VALUES (1, 1), (2, 2), (3, 3)");
 	link_must(b, "INSERT INTO note VALUES (1, 1), (2, 2), (3, 3)");
@@ -82,10 +80,9 @@ static void check(enum side_kind kind_a, enum side_kind kind_b)
 	expect(&r, "Ann", 2);
 	expect(&r, "Bob", 2);
 	expect(&r, "Cid", 2);
-	rig_check(&r);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_what_refers_to_a_row_goes_along(void **state)
@@ -112,10 +109,9 @@ static void check_taken(enum side_kind kind)
 			 1);
 	expect(&r, "Ann", 3);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM customer", 3);
-	rig_check(&r);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_row_that_has_the_new_key_takes_over(void **state)
@@ -139,13 +135,11 @@ static void test_join_table_goes_by_its_unique_index(void **state)
 	link_must(b, "CREATE TABLE tags (note varchar(20), tag int NOT NULL, "
 		     "post int NOT NULL, UNIQUE (note), UNIQUE (post, tag))");
 	link_must(a, "INSERT INTO tags VALUES (1, 1, 'a'), (2, 1, 'b')");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [tags]\n");
-	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_sync(&r, "    between: [a, b]\n    tables: [tags]\n");
+	rig_wait_equal(&r, all);
 	link_must(a, "UPDATE tags SET note = 'c' WHERE post = 1");
 	link_must(b, "UPDATE tags SET tag = 7 WHERE post = 2");
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	assert_int_equal(link_number(b, "SELECT count(*) FROM tags WHERE tag + "
 					"post IN (2, 9) AND note IN ('b', "
 					"'c')"),
@@ -159,7 +153,7 @@ static void test_join_table_goes_by_its_unique_index(void **state)
 	link_must(b, "ALTER TABLE tags ADD UNIQUE (post, tag)");
 	acts_pause(&r.stage, "pair", "public.tags", false);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	assert_int_equal(link_number(b, "SELECT count(*) FROM tags"), 2);
 	side_hang_up(a);
 	side_hang_up(b);

@@ -121,13 +121,10 @@ static void setup(struct round *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(&r->rig, a, b);
 	rng_init(&r->rng, rig_seed());
-	load_create_table(&r->rig.a, "item");
-	load_create_table(&r->rig.b, "item");
+	rig_create_table(&r->rig, "item");
 	audit_create(&r->rig.a, "item");
 	audit_create(&r->rig.b, "item");
-	stage_define_pair(&r->rig.stage, &r->rig.a, &r->rig.b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r->rig.stage);
+	rig_sync(&r->rig, "    between: [a, b]\n    tables: [item]\n");
 	r->at_a = link_dial(&r->rig.a);
 	r->at_b = link_dial(&r->rig.b);
 	start_writers(r);
@@ -136,8 +133,7 @@ static void setup(struct round *r, enum side_kind a, enum side_kind b)
 static void finish(struct round *r)
 {
 	load_stop(r->writers, 2);
-	stage_wait_equal(&r->rig.stage, &r->rig.a, &r->rig.b,
-			 "SELECT id,uid FROM item ORDER BY id");
+	rig_wait_equal(&r->rig, "SELECT id,uid FROM item ORDER BY id");
 	size_t n = audit_check(&r->rig.stage, &r->rig.a, r->writers, 2);
 	assert_int_equal(audit_check(&r->rig.stage, &r->rig.b, r->writers, 2),
 			 n);

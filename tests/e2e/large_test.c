@@ -18,7 +18,6 @@
 #include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 #include "tests/e2e/watch.h"
-#include "tests/it/sync/my_server.h"
 
 enum {
 	ROWS = 100000,
@@ -78,16 +77,12 @@ static const char *const audits[] = {
  * by page. */
 static void make_room(struct large *x)
 {
-	struct err e = {0};
-
 	if (x->rig.a.kind != SIDE_MARIADB || x->n_rows == ROWS)
 		return;
 	for (int i = 0; i < 2; i++)
-		if (my_server_run(x->rig.my_servers[i], NULL,
-				  "SET GLOBAL innodb_buffer_pool_size = 1 << "
-				  "30, GLOBAL innodb_log_file_size = 1 << 30",
-				  &e))
-			fail_msg("%s", e.text);
+		rig_run_as_admin(&x->rig, i,
+				 "SET GLOBAL innodb_buffer_pool_size = 1 << "
+				 "30, GLOBAL innodb_log_file_size = 1 << 30");
 }
 
 static void create(const struct side *s)

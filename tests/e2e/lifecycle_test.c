@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/audit.h"
 #include "tests/e2e/load.h"
@@ -48,14 +47,12 @@ static void life_begin(struct life *l, enum side_kind a, enum side_kind b,
 		       const char *node_lines)
 {
 	rig_open_with(&l->rig, a, b, node_lines);
-	load_create_table(&l->rig.a, "item");
-	load_create_table(&l->rig.b, "item");
+	rig_create_table(&l->rig, "item");
 	audit_create(&l->rig.a, "item");
 	audit_create(&l->rig.b, "item");
 	create_ballast(&l->rig.a);
 	create_ballast(&l->rig.b);
-	stage_define_pair(&l->rig.stage, &l->rig.a, &l->rig.b, BOTH_TABLES);
-	stage_wait_running(&l->rig.stage);
+	rig_sync(&l->rig, BOTH_TABLES);
 	const struct load_spec plans[] = {
 		{.side = &l->rig.a,
 		 .table = "item",
@@ -107,8 +104,8 @@ static void life_end(struct life *l)
 	struct stage *s = &l->rig.stage;
 
 	load_stop(l->writers, 2);
-	stage_wait_equal(s, &l->rig.a, &l->rig.b, ITEMS);
-	stage_wait_equal(s, &l->rig.a, &l->rig.b, BALLAST);
+	rig_wait_equal(&l->rig, ITEMS);
+	rig_wait_equal(&l->rig, BALLAST);
 	size_t n = audit_check(s, &l->rig.a, l->writers, 2);
 	assert_int_equal(audit_check(s, &l->rig.b, l->writers, 2), n);
 	assert_true(n > 0);
@@ -157,13 +154,11 @@ static Synod__Admin__NodeStatus status_of(struct stage *s, unsigned i)
  * says for whom. When it is back all of it arrives, and captures go on. */
 static void test_a_full_log_waits_for_a_target(void **state)
 {
-	struct err e = {0};
 	struct life l;
 
 	life_begin(&l, SIDE_SQLITE, SIDE_POSTGRES, SMALL_LOG);
 	must_progress(&l, "the start");
-	if (pg_server_stop(l.rig.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_stop_postgres(&l.rig, 1);
 	for (int i = 0; i < BALLAST_ROUNDS; i++)
 		add_ballast(&l.rig.a, i);
 	acts_wait_view(&l.rig.stage,
@@ -174,8 +169,7 @@ static void test_a_full_log_waits_for_a_target(void **state)
 						   "b"});
 	/* The source goes on in any case. */
 	add_ballast(&l.rig.a, BALLAST_ROUNDS);
-	if (pg_server_start(l.rig.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_start_postgres(&l.rig, 1);
 	acts_wait_number(&l.rig.stage, &l.rig.b, "SELECT count(*) FROM ballast",
 			 (int64_t)(BALLAST_ROUNDS + 1) * BALLAST_ROWS);
 	must_progress(&l, "the outage");
@@ -251,11 +245,9 @@ static void test_a_node_that_needs_an_image(void **state)
 /* -- definitions that change ----------------------------------------------- */
 static void test_tables_and_fields_are_added(void **state)
 {
-	struct stage *s;
 	struct life l;
 
 	life_begin(&l, SIDE_SQLITE, SIDE_POSTGRES, NULL);
-	s = &l.rig.stage;
 	struct side_link *a = link_dial(&l.rig.a), *b = link_dial(&l.rig.b);
 	link_must(a, "CREATE TABLE extra (id BIGINT PRIMARY KEY, v TEXT, "
 		     "w TEXT)");
@@ -267,25 +259,18 @@ static void test_tables_and_fields_are_added(void **state)
 	link_must(a, "INSERT INTO extra VALUES (1, 'v1', 'w1'), "
 		     "(2, 'v2', 'w2')");
 	must_progress(&l, "the start");
-	stage_define_pair(s, &l.rig.a, &l.rig.b,
-			  "    between: [a, b]\n    tables:\n"
-			  "      - item\n      - ballast\n"
-			  "      - { table: extra, fields: [v] }\n");
-	stage_wait_running(s);
-	stage_wait_equal(s, &l.rig.a, &l.rig.b,
-			 "SELECT id,v FROM extra ORDER BY id");
+	rig_sync(&l.rig, "    between: [a, b]\n    tables:\n"
+			 "      - item\n      - ballast\n"
+			 "      - { table: extra, fields: [v] }\n");
+	rig_wait_equal(&l.rig, "SELECT id,v FROM extra ORDER BY id");
 	must_progress(&l, "a second table");
-	stage_define_pair(s, &l.rig.a, &l.rig.b,
-			  "    between: [a, b]\n    tables:\n"
-			  "      - item\n      - ballast\n"
-			  "      - { table: extra, fields: [v, w] }\n"
-			  "    initial: { load: merge, authority: a }\n");
-	stage_wait_running(s);
-	stage_wait_equal(s, &l.rig.a, &l.rig.b,
-			 "SELECT id,v,w FROM extra ORDER BY id");
+	rig_sync(&l.rig, "    between: [a, b]\n    tables:\n"
+			 "      - item\n      - ballast\n"
+			 "      - { table: extra, fields: [v, w] }\n"
+			 "    initial: { load: merge, authority: a }\n");
+	rig_wait_equal(&l.rig, "SELECT id,v,w FROM extra ORDER BY id");
 	link_must(a, "UPDATE extra SET w = 'later' WHERE id = 2");
-	stage_wait_equal(s, &l.rig.a, &l.rig.b,
-			 "SELECT id,v,w FROM extra ORDER BY id");
+	rig_wait_equal(&l.rig, "SELECT id,v,w FROM extra ORDER BY id");
 	side_hang_up(a);
 	must_progress(&l, "a new field");
 	life_end(&l);
@@ -340,7 +325,7 @@ static void test_a_removed_sync_leaves_nothing(void **state)
 	life_begin(&l, SIDE_SQLITE, SIDE_POSTGRES, NULL);
 	must_progress(&l, "the start");
 	load_stop(l.writers, 2);
-	stage_wait_equal(&l.rig.stage, &l.rig.a, &l.rig.b, ITEMS);
+	rig_wait_equal(&l.rig, ITEMS);
 	/* The sync goes, under nobody's writes; the connections stay. */
 	snprintf(text, sizeof(text), "synod: 1\nconnections:\n%s%s",
 		 l.rig.a.yaml, l.rig.b.yaml);
@@ -352,11 +337,10 @@ static void test_a_removed_sync_leaves_nothing(void **state)
 	struct side_link *a = link_dial(&l.rig.a);
 	link_must(a, "INSERT INTO item VALUES (-1, 'alone', NULL, 0, 'x')");
 	side_hang_up(a);
-	stage_define_pair(&l.rig.stage, &l.rig.a, &l.rig.b, BOTH_TABLES);
-	stage_wait_running(&l.rig.stage);
+	rig_sync(&l.rig, BOTH_TABLES);
 	acts_wait_number(&l.rig.stage, &l.rig.b,
 			 "SELECT count(*) FROM item WHERE id = -1", 1);
-	stage_wait_equal(&l.rig.stage, &l.rig.a, &l.rig.b, ITEMS);
+	rig_wait_equal(&l.rig, ITEMS);
 	/* And at last with sync and connections in one go. */
 	acts_define_all(&l.rig.stage, "synod: 1\n");
 	must_be_clean_postgres(&l.rig.stage, &l.rig.b);

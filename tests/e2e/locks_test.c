@@ -128,14 +128,11 @@ static void run(enum side_kind a_kind, enum side_kind b_kind)
 
 	rig_open(&r, a_kind, b_kind);
 	create(&r);
-	stage_define_pair(
-		&r.stage, &r.a, &r.b,
-		"    between: [a, b]\n"
-		"    tables: [account]\n"
-		"    conflicts:\n"
-		"      fields: { a: { merge: add-deltas }, b: { merge: "
-		"add-deltas } }\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n"
+		     "    tables: [account]\n"
+		     "    conflicts:\n"
+		     "      fields: { a: { merge: add-deltas }, b: { merge: "
+		     "add-deltas } }\n");
 	for (size_t i = 0; i < (size_t)2 * WORKERS; i++) {
 		list[i] = (struct worker){.side = i % 2 ? &r.b : &r.a,
 					  .column = i % 2 ? "b" : "a",
@@ -152,8 +149,7 @@ static void run(enum side_kind a_kind, enum side_kind b_kind)
 	/* A change of one side may still be under way: both come to it. */
 	wait_sums(&r, &r.a, sum);
 	wait_sums(&r, &r.b, sum);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_postgres_and_mariadb_end_no_transaction(void **state)

@@ -44,8 +44,7 @@ static void test_each_side_keeps_its_form(void **state)
 		     "VARCHAR(100), active BOOLEAN)");
 	link_must(a, "INSERT INTO customer VALUES (1, 'Ann@Example.ORG', 'A')");
 	link_must(b, "INSERT INTO customers VALUES (2, 'bob@example.org', 0)");
-	stage_define_pair(&r.stage, &r.a, &r.b, LINES);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, LINES);
 	link_must(a, "INSERT INTO customer VALUES (3, 'Cid@example.org', 'A')");
 	link_must(b, "INSERT INTO customers VALUES (4, 'dan@example.org', 1)");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM customers", 4);
@@ -93,8 +92,7 @@ static void test_zero_dates_are_kept_both_ways(void **state)
 	link_must(a, "CREATE TABLE posts (id INT PRIMARY KEY, title LONGTEXT, "
 		     "gmt DATETIME NOT NULL DEFAULT '0000-00-00 00:00:00')");
 	link_must(a, "INSERT INTO posts (id, title) VALUES (1, 'draft')");
-	stage_define_pair(&r.stage, &r.a, &r.b, DRAFTS);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, DRAFTS);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM posts WHERE gmt = '-infinity'",
 			 1);
@@ -105,10 +103,9 @@ static void test_zero_dates_are_kept_both_ways(void **state)
 			 "AND CAST(gmt AS CHAR) = '0000-00-00 00:00:00'",
 			 2);
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static const char RULES[] =
@@ -140,8 +137,7 @@ static void test_rules_keep_rows_back(void **state)
 	link_must(a, table);
 	link_must(b, table);
 	snprintf(lines, sizeof lines, "%s%s", RULES, STOPS);
-	stage_define_pair(&r.stage, &r.a, &r.b, lines);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, lines);
 	link_must(a, "INSERT INTO stock VALUES (1, 'NUT', 5, 1), "
 		     "(2, 'nut', 5, 1), (3, 'CAP', -5, 1)");
 	acts_wait_number(&r.stage, &r.b,
@@ -168,7 +164,7 @@ static void test_rules_keep_rows_back(void **state)
 					   "100 does not hold",
 					   "config apply"});
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM stock", 3);
-	stage_define_pair(&r.stage, &r.a, &r.b, RULES);
+	rig_define(&r, RULES);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM stock", 5);
 	/* A rule that does not come to an end. */
 	assert_int_equal(acts_metric(&r.stage, BUDGET), 0);
@@ -206,8 +202,7 @@ static void check_condition(enum side_kind kind_a, enum side_kind kind_b)
 		link_must(b, "ALTER TABLE place REPLICA IDENTITY FULL");
 	link_must(a, "INSERT INTO place VALUES (1, 'Rome', 1), "
 		     "(2, 'Bonn', 1), (3, 'Bonn', 101), (4, NULL, NULL)");
-	stage_define_pair(&r.stage, &r.a, &r.b, lines);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, lines);
 	acts_wait_number(&r.stage, &r.b, count, 2);
 	link_must(a, "INSERT INTO place VALUES (5, 'ROME', 5), (6, 'Ulm', 5)");
 	link_must(a, "UPDATE place SET size = 102 WHERE id = 2");
@@ -224,10 +219,9 @@ static void check_condition(enum side_kind kind_a, enum side_kind kind_b)
 	/* 2 and 4 when it was loaded, and 6. */
 	assert_true(acts_metric(&r.stage, "synod_capture_filtered_total{side="
 					  "\"a\"}") >= 3);
-	rig_check(&r);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_an_expression_says_which_rows_take_part(void **state)

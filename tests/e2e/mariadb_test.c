@@ -63,8 +63,7 @@ static void free_loads(struct load **list, size_t n)
 static void open_pair(struct rig *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(r, a, b);
-	load_create_table(&r->a, "item");
-	load_create_table(&r->b, "item");
+	rig_create_table(r, "item");
 }
 
 static void check_journal(struct rig *r, struct load **list, size_t n)
@@ -83,9 +82,7 @@ static void churn(enum side_kind a, enum side_kind b)
 
 	open_pair(&r, a, b);
 	const struct side *sides[] = {&r.a, &r.b};
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n");
 	size_t n = write_all(sides, 2, LOAD_CHURN, list);
 	rig_end_equal(&r, ALL);
 	rig_check(&r);
@@ -114,11 +111,9 @@ static void registers(enum side_kind a, enum side_kind b)
 	open_pair(&r, a, b);
 	const struct side *sides[] = {&r.a, &r.b};
 	put_first_rows(&r);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [item]\n"
-			  "    conflicts: { default: last-write-wins, "
-			  "merge: rows }\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n"
+		     "    conflicts: { default: last-write-wins, "
+		     "merge: rows }\n");
 	size_t n = write_all(sides, 2, LOAD_REGISTER, list);
 	rig_end_equal(&r, ALL);
 	rig_check(&r);
@@ -219,7 +214,7 @@ static void define_three(struct three *t, const char *lines)
 static void settle_and_compare(struct three *t, const char *sql)
 {
 	settle_three(&t->rig.stage, t->sides);
-	stage_wait_equal(&t->rig.stage, &t->rig.a, &t->rig.b, sql);
+	rig_wait_equal(&t->rig, sql);
 	stage_wait_equal(&t->rig.stage, &t->rig.a, &t->lite, sql);
 	rig_check(&t->rig);
 }
@@ -294,7 +289,7 @@ static void test_three_systems_take_each_row_once(void **state)
 		audit_create(t.sides[i], "item");
 	define_three(&t, "");
 	write_and_kill(&t, LOAD_APPEND);
-	stage_wait_equal(&t.rig.stage, &t.rig.a, &t.rig.b, ALL);
+	rig_wait_equal(&t.rig, ALL);
 	stage_wait_equal(&t.rig.stage, &t.rig.a, &t.lite, ALL);
 	n = audit_check(&t.rig.stage, t.sides[0], t.writers, t.n);
 	for (int i = 1; i < 3; i++)

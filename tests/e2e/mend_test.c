@@ -33,14 +33,9 @@ static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 		link_must(l, sql);
 	}
 	side_hang_up(l);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+	rig_define(r, lines);
 	acts_wait_number(&r->stage, &r->b, COUNT, 20);
 	stage_wait_running(&r->stage);
-}
-
-static void wait_equal(struct rig *r)
-{
-	stage_wait_equal(&r->stage, &r->a, &r->b, ROWS);
 }
 
 static bool was_told(struct rig *r, const char *type)
@@ -67,12 +62,6 @@ static void wait_event(struct rig *r, const char *type)
 		stage_nap_until(&r->stage, until, "no event %s", type);
 }
 
-static void end(struct rig *r)
-{
-	rig_check(r);
-	rig_close(r);
-}
-
 /* -- what its owner does --------------------------------------------------- */
 /* It is emptied, and a new row hides that; then an older table takes its place
  * while nothing is written. */
@@ -84,7 +73,7 @@ static void lose_rows(enum side_kind a, enum side_kind b)
 
 	link_once(&r.b, "DELETE FROM cust");
 	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	wait_event(&r, "copy_lost");
 	wait_event(&r, "copy_mended");
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 20);
@@ -95,9 +84,9 @@ static void lose_rows(enum side_kind a, enum side_kind b)
 			"UPDATE older SET n = 0 WHERE id = 7;"
 			"UPDATE older SET id = 0 - 5 WHERE id = 8;"
 			"DROP TABLE cust; ALTER TABLE older RENAME TO cust");
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 23);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void test_lost_rows_of_postgres_come_back(void **state)
@@ -142,13 +131,12 @@ static void restore_table(enum side_kind copy, const char *emptying)
 			"INSERT INTO calm VALUES (1), (2), (3), (4), (5), (6);"
 			"INSERT INTO bell VALUES (1)");
 	link_once(&r.b, "INSERT INTO calm VALUES (100)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  ONE_WAY "    tables: [cust, calm, bell]\n");
+	rig_define(&r, ONE_WAY "    tables: [cust, calm, bell]\n");
 	acts_wait_number(&r.stage, &r.b, calm, 121);
 	stage_wait_running(&r.stage);
 	link_once(&r.a, "UPDATE cust SET n = 1 WHERE id = 2;"
 			"UPDATE cust SET id = 5 WHERE id = 3");
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM bell", 1);
 	wait_looked(&r);
 
@@ -158,9 +146,9 @@ static void restore_table(enum side_kind copy, const char *emptying)
 		 emptying);
 	link_once(&r.b, sql);
 
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	acts_wait_number(&r.stage, &r.b, calm, 121);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void test_older_rows_of_postgres_are_noticed(void **state)
@@ -191,7 +179,7 @@ static void test_own_rows_outlive_a_vacuum(void **state)
 	rig_run_both(&r, CUST ";" CALM);
 	link_once(&r.a, "INSERT INTO cust (id) VALUES (5)");
 	link_once(&r.b, "INSERT INTO cust (id) VALUES (1), (9)");
-	stage_define_pair(&r.stage, &r.a, &r.b, PLAIN);
+	rig_define(&r, PLAIN);
 	acts_wait_number(&r.stage, &r.b, COUNT, 3);
 
 	/* It is VACUUM FULL within a transaction: no look comes between. */
@@ -200,7 +188,7 @@ static void test_own_rows_outlive_a_vacuum(void **state)
 
 	wait_event(&r, "copy_mended");
 	acts_wait_number(&r.stage, &r.b, COUNT, 3);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void remove_file(const struct side *s)
@@ -223,11 +211,11 @@ static void test_anew_file_is_filled_while_nothing_is_written(void **state)
 	remove_file(&r.b);
 	link_once(&r.b, CUST ";" CALM);
 
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	wait_event(&r, "copy_lost");
 	link_once(&r.a, "DELETE FROM cust WHERE id = 3");
-	wait_equal(&r);
-	end(&r);
+	rig_wait_equal(&r, ROWS);
+	rig_finish(&r);
 }
 
 static void test_anew_table_is_noticed_by_the_next_owner(void **state)
@@ -241,8 +229,8 @@ static void test_anew_table_is_noticed_by_the_next_owner(void **state)
 	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
 	stage_start_all(&r.stage);
 
-	wait_equal(&r);
-	end(&r);
+	rig_wait_equal(&r, ROWS);
+	rig_finish(&r);
 }
 
 /* The table that refers is declared first. No row has to wait as a letter. */
@@ -257,13 +245,11 @@ static void test_related_rows_come_and_go_in_their_order(void **state)
 			 "CREATE TABLE line(id INTEGER PRIMARY KEY, bill "
 			 "INTEGER REFERENCES bill(id));"
 			 "CREATE TABLE bell(id INTEGER PRIMARY KEY)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  ONE_WAY "    tables: [line, bill, bell]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, ONE_WAY "    tables: [line, bill, bell]\n");
 	link_once(&r.a, "INSERT INTO bill VALUES (1);"
 			"INSERT INTO line VALUES (1, 1);"
 			"INSERT INTO bell VALUES (1)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	/* A loss between the looks at the two would be found in two rounds. */
 	wait_looked(&r);
 
@@ -271,9 +257,9 @@ static void test_related_rows_come_and_go_in_their_order(void **state)
 			"INSERT INTO bill VALUES (2);"
 			"INSERT INTO line VALUES (2, 2); COMMIT");
 
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	assert_int_equal(acts_metric(&r.stage, LETTERS), 0);
-	end(&r);
+	rig_finish(&r);
 }
 
 /* -- what the definition becomes ------------------------------------------- */
@@ -283,7 +269,7 @@ static void define_cust(struct rig *r, const char *settings)
 
 	snprintf(lines, sizeof lines,
 		 ONE_WAY "    tables: [calm, { table: cust, %s }]\n", settings);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+	rig_define(r, lines);
 }
 
 static void test_filter_moves_only_the_rows_that_it_concerns(void **state)
@@ -299,7 +285,7 @@ static void test_filter_moves_only_the_rows_that_it_concerns(void **state)
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 184);
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 5 + 2 + 1);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void define_both(struct rig *r, const char *settings)
@@ -310,7 +296,7 @@ static void define_both(struct rig *r, const char *settings)
 		 "    between: [a, b]\n    conflicts: { default: queue }\n"
 		 "    tables: [{ table: cust, %s }]\n",
 		 settings);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+	rig_define(r, lines);
 }
 
 static void begin_both(struct rig *r, enum side_kind a, enum side_kind b)
@@ -342,7 +328,7 @@ static void test_where_of_two_ways_writes_what_is_missing(void **state)
 	acts_wait_number(&r.stage, &r.b, sum, 30 + 96);
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 1);
 	assert_int_equal(stage_gap_rows(&r.stage, "b"), 1);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void keep_conflict(const char *settings)
@@ -351,12 +337,10 @@ static void keep_conflict(const char *settings)
 
 	begin_both(&r, SIDE_SQLITE, SIDE_SQLITE);
 	define_both(&r, "fields: [id, n, mail]");
-	wait_equal(&r);
+	rig_wait_equal(&r, ROWS);
 	stage_wait_running(&r.stage);
-	acts_pause(&r.stage, "pair", "", true);
-	link_once(&r.a, "UPDATE cust SET n = 30 WHERE id = 2");
-	link_once(&r.b, "UPDATE cust SET n = 40 WHERE id = 2");
-	acts_pause(&r.stage, "pair", "", false);
+	rig_write_apart(&r, "UPDATE cust SET n = 30 WHERE id = 2",
+			"UPDATE cust SET n = 40 WHERE id = 2");
 	answer_free(acts_wait_conflicts(&r.stage, 1));
 
 	define_both(&r, settings);
@@ -367,7 +351,7 @@ static void keep_conflict(const char *settings)
 	answer_free(open);
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM cust", 28 + 40);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 28 + 40);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void test_conflict_outlives_another_where_and_fewer_fields(void **state)
@@ -385,7 +369,7 @@ static void define_related(struct rig *r, const char *way, const char *holds)
 		 "      - { table: bill, holds: { b: %s } }\n"
 		 "      - { table: line, holds: { b: %s } }\n",
 		 way, holds, holds);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+	rig_define(r, lines);
 }
 
 /* Rows of one shop go, those of another come; none has to wait as a letter. */
@@ -437,7 +421,7 @@ static void test_column_that_is_taken_out_leaves_the_copy(void **state)
 
 	acts_wait_number(&r.stage, &r.b, "SELECT count(mail) FROM cust", 0);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 420);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void test_deletes_stay_as_long_as_they_are_kept(void **state)
@@ -456,9 +440,9 @@ static void test_deletes_stay_as_long_as_they_are_kept(void **state)
 	wait_event(&r, "copy_mended");
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
 
-	stage_define_pair(&r.stage, &r.a, &r.b, PLAIN);
-	wait_equal(&r);
-	end(&r);
+	rig_define(&r, PLAIN);
+	rig_wait_equal(&r, ROWS);
+	rig_finish(&r);
 }
 
 static void try_key_of_a_kept_row(enum side_kind copy)
@@ -480,7 +464,7 @@ static void try_key_of_a_kept_row(enum side_kind copy)
 	link_once(&r.a, "UPDATE cust SET n = 50 WHERE id = 20");
 	acts_wait_letters(&r.stage, 0);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 260);
-	end(&r);
+	rig_finish(&r);
 }
 
 static void test_kept_rows_stay_for_a_new_key(void **state)

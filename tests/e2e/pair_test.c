@@ -2,8 +2,6 @@
  * every conflict is in the journal exactly once, and nothing else is. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
 #include "base/rng.h"
 #include "tests/e2e/load.h"
@@ -67,8 +65,7 @@ static void define(struct rig *r, const char *prefer)
 		 "    between: [a, b]\n    tables: [item]\n"
 		 "    conflicts: { default: %s, merge: rows }\n",
 		 rule);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
+	rig_sync(r, lines);
 }
 
 static void churn(enum side_kind a, enum side_kind b, const char *prefer)
@@ -77,8 +74,7 @@ static void churn(enum side_kind a, enum side_kind b, const char *prefer)
 	struct rig r;
 
 	rig_open(&r, a, b);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
+	rig_create_table(&r, "item");
 	define(&r, prefer);
 	write_both(&r, LOAD_CHURN, list, CHURN_TXNS);
 	rig_end_equal(&r, ALL);
@@ -95,8 +91,7 @@ static void registers(enum side_kind a, enum side_kind b, const char *prefer)
 	struct rig r;
 
 	rig_open(&r, a, b);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
+	rig_create_table(&r, "item");
 	for (int i = 1; i <= HOT; i++) {
 		char sql[128];
 		snprintf(sql, sizeof(sql),

@@ -4,9 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
-#include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
 enum { BASE_ROWS = 30, CHANGED = 5 };
@@ -20,10 +18,8 @@ static void setup(struct rig *r, enum side_kind a, enum side_kind b,
 	char sql[128];
 
 	rig_open(r, a, b);
-	load_create_table(&r->a, "item");
-	load_create_table(&r->b, "item");
-	load_create_table(&r->a, "calm");
-	load_create_table(&r->b, "calm");
+	rig_create_table(r, "item");
+	rig_create_table(r, "calm");
 	struct side_link *link = link_dial(&r->a);
 	for (int i = 1; i <= BASE_ROWS; i++) {
 		snprintf(sql, sizeof sql,
@@ -31,9 +27,8 @@ static void setup(struct rig *r, enum side_kind a, enum side_kind b,
 		link_must(link, sql);
 	}
 	side_hang_up(link);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ITEMS);
+	rig_sync(r, lines);
+	rig_wait_equal(r, ITEMS);
 }
 
 /* Of the rows behind `first`: five go, five change, and as many come beyond the
@@ -84,15 +79,14 @@ static void check_calm(struct rig *r, int id)
 	snprintf(sql, sizeof sql,
 		 "INSERT INTO calm (id,uid,n) VALUES (%d,'b',0)", -id);
 	link_once(&r->b, sql);
-	stage_wait_equal(&r->stage, &r->a, &r->b, CALM);
+	rig_wait_equal(r, CALM);
 }
 
 static void finish(struct rig *r)
 {
 	stage_wait_running(&r->stage);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ITEMS);
-	rig_check(r);
-	rig_close(r);
+	rig_wait_equal(r, ITEMS);
+	rig_finish(r);
 }
 
 /* As the first side calls it. */
@@ -193,14 +187,6 @@ static void one_way(enum side_kind a, enum side_kind b)
 
 /* -- a right is missing ------------------------------------------------------
  */
-static void run_super(struct rig *r, int which, const char *sql)
-{
-	struct err e = {0};
-
-	if (pg_server_run(r->servers[which], "app", sql, &e))
-		fail_msg("%s", e.text);
-}
-
 static void await_denied(struct rig *r, const char *hint)
 {
 	acts_wait_view(&r->stage, &(struct acts_view){.sync = "pair",
@@ -217,33 +203,36 @@ static void test_postgres_and_rights(void **state)
 
 	setup(&r, SIDE_POSTGRES, SIDE_POSTGRES,
 	      "    between: [a, b]\n    tables: [item, calm]\n");
-	run_super(&r, 1,
-		  "create table queue(n int); create function work() returns "
-		  "void language plpgsql as $$ begin delete from queue where n "
-		  "= 1; end $$; create function work_all() returns trigger "
-		  "language plpgsql as $$ begin perform work(); return null; "
-		  "end $$; create constraint trigger work after insert on item "
-		  "deferrable initially deferred for each row execute function "
-		  "work_all()");
+	rig_run_as_admin(
+		&r, 1,
+		"create table queue(n int); create function work() returns "
+		"void language plpgsql as $$ begin delete from queue where n "
+		"= 1; end $$; create function work_all() returns trigger "
+		"language plpgsql as $$ begin perform work(); return null; "
+		"end $$; create constraint trigger work after insert on item "
+		"deferrable initially deferred for each row execute function "
+		"work_all()");
 	link_once(&r.a, "INSERT INTO item (id,uid,n) VALUES (500,'a',0)");
 	await_denied(&r, "repair it; behind that: synodctl sync resume pair");
 	check_calm(&r, 1);
 	link_once(&r.b, "DELETE FROM item WHERE id = 1");
-	run_super(&r, 1, "grant select, delete on queue to synod");
+	rig_run_as_admin(&r, 1, "grant select, delete on queue to synod");
 	pause_item(&r, false);
 	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
+	rig_wait_equal(&r, ITEMS);
 
-	run_super(&r, 0,
-		  "begin; create table anew(like item including all); insert "
-		  "into anew select * from item; drop table item; alter table "
-		  "anew rename to item; commit");
+	rig_run_as_admin(
+		&r, 0,
+		"begin; create table anew(like item including all); insert "
+		"into anew select * from item; drop table item; alter table "
+		"anew rename to item; commit");
 	await_denied(&r, "synodctl connection setup a --sql");
 	check_calm(&r, 2);
-	run_super(&r, 0, "insert into item (id,uid,n) values (501,'a',0)");
+	rig_run_as_admin(&r, 0,
+			 "insert into item (id,uid,n) values (501,'a',0)");
 	link_once(&r.b, "DELETE FROM item WHERE id = 2");
 	link_once(&r.b, "INSERT INTO item (id,uid,n) VALUES (502,'b',0)");
-	run_super(&r, 0, "alter table item owner to synod");
+	rig_run_as_admin(&r, 0, "alter table item owner to synod");
 	pause_item(&r, false);
 	acts_wait_number(&r.stage, &r.b,
 			 "SELECT count(*) FROM item WHERE id >= 500", 3);

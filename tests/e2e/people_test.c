@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "tests/e2e/acts.h"
-#include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
 static const char ALL[] = "SELECT id,uid,saw,n,note FROM item ORDER BY id";
@@ -27,12 +26,10 @@ static void open_pair(struct rig *r, const char *more)
 	char lines[512];
 
 	rig_open(r, SIDE_SQLITE, SIDE_POSTGRES);
-	load_create_table(&r->a, "item");
-	load_create_table(&r->b, "item");
+	rig_create_table(r, "item");
 	snprintf(lines, sizeof(lines),
 		 "    between: [a, b]\n    tables: [item]\n%s", more);
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
+	rig_sync(r, lines);
 }
 
 static const char REPLAYED[] = "synod_dlq_replayed_total{sync=\"pair\","
@@ -70,16 +67,15 @@ static void test_refused_rows_are_replayed(void **state)
 	link_once(&r.b, "ALTER TABLE item DROP CONSTRAINT small");
 	assert_int_equal(acts_metric(&r.stage, REPLAYED), 0);
 	acts_on_letters(&r.stage, "pair", true);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_letters(&r.stage, 0);
 	assert_int_equal(acts_metric(&r.stage, REPLAYED), 1);
 	/* The key is free again. */
 	link_once(&r.a, "UPDATE item SET uid = 'free', n = 5000 WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	link_once(&r.b, "UPDATE item SET uid = 'back' WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, ALL);
+	rig_finish(&r);
 }
 
 static void test_refused_rows_are_discarded(void **state)
@@ -93,9 +89,8 @@ static void test_refused_rows_are_discarded(void **state)
 	/* What the target did not get it does not have; what follows it gets.
 	 */
 	link_once(&r.a, "UPDATE item SET uid = 'newer', n = 7 WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, ALL);
+	rig_finish(&r);
 }
 
 /* -- what is whose business ------------------------------------------------ */
@@ -176,7 +171,7 @@ static void test_values_are_in_no_event_and_no_log(void **state)
 static uint64_t make_conflict(struct rig *r)
 {
 	insert(&r->a, 1, "begin", 0);
-	stage_wait_equal(&r->stage, &r->a, &r->b, ALL);
+	rig_wait_equal(r, ALL);
 	acts_pause(&r->stage, "pair", "", true);
 	link_once(&r->a, "UPDATE item SET uid = 'of-a' WHERE id = 1");
 	link_once(&r->b, "UPDATE item SET uid = 'of-b' WHERE id = 1");
@@ -217,7 +212,7 @@ static void test_a_person_decides_a_conflict(void **state)
 
 	open_pair(&r, "    conflicts: { default: queue }\n");
 	uint64_t id = make_conflict(&r);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_view(&r.stage,
 		       &(struct acts_view){"pair", "", "for a person to decide",
 					   "synodctl conflict list pair "
@@ -228,15 +223,14 @@ static void test_a_person_decides_a_conflict(void **state)
 			 is_a ? "SELECT count(*) FROM item WHERE uid = 'of-b'"
 			      : "SELECT count(*) FROM item WHERE uid = 'of-a'",
 			 1);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	Synod__Admin__Response *answer = acts_open_conflicts(&r.stage);
 	assert_int_equal(answer->conflicts->n_conflicts, 0);
 	answer_free(answer);
 	/* Later changes are nobody's conflict. */
 	link_once(&r.b, "UPDATE item SET uid = 'after' WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, ALL);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -88,7 +88,7 @@ static void define(struct world *w, const char *refill)
 		 "    from: a\n    to: b\n    tables: [cust, other]\n"
 		 "    refill: { %s }\n",
 		 refill);
-	stage_define_pair(&w->rig.stage, &w->rig.a, &w->rig.b, lines);
+	rig_define(&w->rig, lines);
 }
 
 /* -- the copy -------------------------------------------------------------- */
@@ -148,12 +148,10 @@ static void begin(struct world *w, enum side_kind a, enum side_kind b)
 
 static void end(struct world *w)
 {
-	stage_wait_equal(&w->rig.stage, &w->rig.a, &w->rig.b,
-			 w->n_rows < NIGHTLY_ROWS ? ALL : SUMS);
+	rig_wait_equal(&w->rig, w->n_rows < NIGHTLY_ROWS ? ALL : SUMS);
 	side_hang_up(w->source);
 	side_hang_up(w->copy);
-	rig_check(&w->rig);
-	rig_close(&w->rig);
+	rig_finish(&w->rig);
 }
 
 static void other_goes_on(struct world *w)
@@ -361,7 +359,7 @@ static void pin_a_row(struct world *w, int n_fewer)
 			 w->n_rows - (n_fewer ? 0 : GONE) + 1);
 	run(w->copy, "DROP TABLE pin");
 	acts_on_letters(&w->rig.stage, "pair", true);
-	stage_wait_equal(&w->rig.stage, &w->rig.a, &w->rig.b, ALL);
+	rig_wait_equal(&w->rig, ALL);
 	acts_wait_letters(&w->rig.stage, 0);
 }
 
@@ -373,7 +371,7 @@ static void number_anew(struct world *w)
 	run(w->source,
 	    "INSERT INTO cust SELECT id + 7, 0, mail FROM stock WHERE id <= %d",
 	    w->n_rows);
-	stage_wait_equal(&w->rig.stage, &w->rig.a, &w->rig.b, ALL);
+	rig_wait_equal(&w->rig, ALL);
 }
 
 static void mishaps(enum side_kind b, int n_rows)
@@ -419,24 +417,22 @@ static void test_what_refers_to_others_is_rebuilt_with_them(void **state)
 		     "orders(id int PRIMARY KEY, cust int REFERENCES cust)");
 	link_once(&r.a, "INSERT INTO cust VALUES (1), (2), (3); INSERT INTO "
 			"orders VALUES (11, 1), (12, 2), (13, 3)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [cust, orders]\n"
-			  "    refill: { pause: 100ms }\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b, both);
+	rig_define(&r, "    from: a\n    to: b\n    tables: [cust, orders]\n"
+		       "    refill: { pause: 100ms }\n");
+	rig_wait_equal(&r, both);
 	link_once(&r.b, "CREATE TABLE note(orders int REFERENCES orders ON "
 			"DELETE CASCADE); INSERT INTO note VALUES (11), (12)");
 
 	link_once(&r.a, "TRUNCATE cust, orders; INSERT INTO cust VALUES (2), "
 			"(4); INSERT INTO orders VALUES (11, 4), (12, 2)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, both);
+	rig_wait_equal(&r, both);
 	link_once(&r.a, "TRUNCATE cust, orders; INSERT INTO cust VALUES (5)");
 	acts_wait_number(&r.stage, &r.b, "SELECT max(id) FROM cust", 5);
 	link_once(&r.a, "INSERT INTO orders VALUES (11, 5), (12, 5)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, both);
+	rig_wait_equal(&r, both);
 
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM note", 2);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* The second comparison waits for the sweep of what the first did not find. */
@@ -458,8 +454,8 @@ static void truncate_and_define(struct world *w)
 {
 	run(w->source, "TRUNCATE cust");
 	wait_held(w);
-	stage_define_pair(
-		&w->rig.stage, &w->rig.a, &w->rig.b,
+	rig_define(
+		&w->rig,
 		"    from: a\n    to: b\n    refill: { pause: 1s }\n"
 		"    tables: [other, { table: cust, where: { a: id > 0 } }]\n");
 	fill_later(w, false);

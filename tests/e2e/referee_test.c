@@ -21,8 +21,7 @@ static void fill(struct rig *r)
 
 	rig_run_both(r, "CREATE TABLE work (id BIGINT PRIMARY KEY, n BIGINT)");
 	link_once(&r->b, "ALTER TABLE work REPLICA IDENTITY FULL");
-	stage_define_pair(&r->stage, &r->a, &r->b, lines);
-	stage_wait_running(&r->stage);
+	rig_sync(r, lines);
 	link = link_dial(&r->a);
 	link_must(link, "BEGIN");
 	for (int i = 1; i <= ROWS; i++) {
@@ -91,8 +90,7 @@ static void test_scripts_outlive_who_asks_them(void **state)
 		stage_start(&r.stage, killed);
 		stage_wait_ready(&r.stage);
 	}
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 int main(void)

@@ -1,7 +1,5 @@
 /* Rows that refer to rows, into each kind of system: whatever comes first, all
  * arrive, and nobody has to look after any. */
-#include <stdio.h>
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
@@ -97,15 +95,13 @@ static void try_kind(enum side_kind kind)
 	rig_open(&r, SIDE_SQLITE, kind);
 	create(&r);
 	run(&r, loaded);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [line, tree, "
-			  "team, worker, orders]\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_define(&r, "    from: a\n    to: b\n    tables: [line, tree, "
+		       "team, worker, orders]\n");
+	rig_wait_equal(&r, ALL);
 	run(&r, changed);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_rows_arrive_in_postgres_whatever_comes_first(void **state)
@@ -144,16 +140,12 @@ static void test_entry_that_breaks_a_rule_costs_itself(void **state)
 		  "WITH RECURSIVE c(i) AS (SELECT 3 UNION ALL SELECT i + 1 "
 		  "FROM c WHERE i < 4502) INSERT INTO line SELECT i, i / 3, "
 		  "CASE WHEN i = 121 THEN 1 ELSE i % 3 - 1 END FROM c");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [line]\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT count(*) FROM line WHERE entry <> 40");
+	rig_define(&r, "    from: a\n    to: b\n    tables: [line]\n");
+	rig_wait_equal(&r, "SELECT count(*) FROM line WHERE entry <> 40");
 	link_once(&r.a, "INSERT INTO line VALUES (1, 40, -1)");
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, n FROM line ORDER BY id");
+	rig_wait_equal(&r, "SELECT id, n FROM line ORDER BY id");
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* MariaDB does not tell which rows went with their parent: the other side takes
@@ -170,19 +162,15 @@ static void test_cascade_does_its_work_on_both_sides(void **state)
 			 "ON DELETE CASCADE)");
 	link_once(&r.a, "INSERT INTO orders VALUES (1, 1), (2, 2)");
 	link_once(&r.a, "INSERT INTO line VALUES (1, 1), (2, 1), (3, 2)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [line, orders]\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, orders FROM line ORDER BY id");
+	rig_define(&r, "    between: [a, b]\n    tables: [line, orders]\n");
+	rig_wait_equal(&r, "SELECT id, orders FROM line ORDER BY id");
 	link_once(&r.a, "DELETE FROM orders WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT id, n FROM orders");
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, orders FROM line ORDER BY id");
+	rig_wait_equal(&r, "SELECT id, n FROM orders");
+	rig_wait_equal(&r, "SELECT id, orders FROM line ORDER BY id");
 	link_once(&r.b, "DELETE FROM orders WHERE id = 2");
 	stage_wait_equal(&r.stage, &r.b, &r.a, "SELECT count(*) FROM line");
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* One side deletes an order and loses its lines, without a word; the other one
@@ -204,22 +192,16 @@ static void come_back(const char *alter)
 		link_once(&r.b, alter);
 	link_once(&r.a, "INSERT INTO orders VALUES (1, 1)");
 	link_once(&r.a, "INSERT INTO line VALUES (1, 1), (2, 1)");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [line, orders, "
-			  "payment]\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, orders FROM line ORDER BY id");
-	acts_pause(&r.stage, "pair", "", true);
-	link_once(&r.a, "DELETE FROM orders WHERE id = 1");
-	link_once(&r.b, "INSERT INTO payment VALUES (1, 1)");
-	acts_pause(&r.stage, "pair", "", false);
+	rig_define(&r, "    between: [a, b]\n    tables: [line, orders, "
+		       "payment]\n");
+	rig_wait_equal(&r, "SELECT id, orders FROM line ORDER BY id");
+	rig_write_apart(&r, "DELETE FROM orders WHERE id = 1",
+			"INSERT INTO payment VALUES (1, 1)");
 	acts_wait_number(&r.stage, &r.a, "SELECT count(*) FROM payment", 1);
 	acts_wait_number(&r.stage, &r.a, "SELECT count(*) FROM line", 2);
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, orders FROM line ORDER BY id");
+	rig_wait_equal(&r, "SELECT id, orders FROM line ORDER BY id");
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_what_went_with_a_row_comes_back_with_it(void **state)
@@ -247,23 +229,20 @@ static void test_table_that_cannot_be_emptied_holds_up_no_other(void **state)
 	rig_run_both(&r,
 		     "CREATE TABLE other(id INTEGER PRIMARY KEY, n INTEGER)");
 	link_once(&r.a, "INSERT INTO shop VALUES (1, 1), (2, 2)");
-	stage_define_pair(
-		&r.stage, &r.a, &r.b,
-		"    from: a\n    to: b\n    tables: [shop, other]\n");
-	stage_wait_equal(&r.stage, &r.a, &r.b, shop);
+	rig_define(&r, "    from: a\n    to: b\n    tables: [shop, other]\n");
+	rig_wait_equal(&r, shop);
 	link_once(&r.b, "CREATE TABLE local(shop INTEGER, FOREIGN KEY (shop) "
 			"REFERENCES shop(id))");
 	link_once(&r.b, "INSERT INTO local VALUES (1)");
 	link_once(&r.a, "TRUNCATE shop");
 	link_once(&r.a, "INSERT INTO shop VALUES (3, 3)");
 	link_once(&r.a, "INSERT INTO other VALUES (1, 1)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, "SELECT id, n FROM other");
+	rig_wait_equal(&r, "SELECT id, n FROM other");
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM shop", 4);
 	link_once(&r.b, "DELETE FROM local");
-	stage_wait_equal(&r.stage, &r.a, &r.b, shop);
+	rig_wait_equal(&r, shop);
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* A migration comes to one side, and a while later to the other: what the
@@ -278,19 +257,16 @@ static void widen(enum side_kind kind, const char *const *columns)
 			"code VARCHAR(9))");
 	for (; *columns; columns++)
 		link_once(&r.b, *columns);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [invoice]\n");
+	rig_define(&r, "    from: a\n    to: b\n    tables: [invoice]\n");
 	link_once(&r.a, "INSERT INTO invoice VALUES (1, 'new', 'x'), (2, "
 			"'paid', 'x'), (3, 'new', 'long')");
 	acts_wait_letters(&r.stage, 2);
 	link_once(&r.b, columns[1]);
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM invoice", 2);
 	link_once(&r.b, columns[2]);
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id, s, code FROM invoice ORDER BY id");
+	rig_wait_equal(&r, "SELECT id, s, code FROM invoice ORDER BY id");
 	acts_wait_letters(&r.stage, 0);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_a_row_waits_for_its_label_in_postgres(void **state)

@@ -292,7 +292,7 @@ static void check_left(struct world *w)
 	Synod__Admin__Response *open = acts_wait_conflicts(s, 1);
 	acts_resolve(s, open->conflicts->conflicts[0]->id, "b");
 	answer_free(open);
-	stage_wait_equal(s, &w->rig.a, &w->rig.b, "SELECT id, v FROM quarrel");
+	rig_wait_equal(&w->rig, "SELECT id, v FROM quarrel");
 	acts_wait_number(s, &w->rig.a,
 			 "SELECT count(*) FROM quarrel WHERE v = 'of b'", 1);
 }

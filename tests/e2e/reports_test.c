@@ -206,10 +206,8 @@ static void refuse_what_cannot_work(struct rig *r)
 
 static void must_be_equal(struct rig *r)
 {
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT * FROM seen ORDER BY t, id");
-	stage_wait_equal(&r->stage, &r->a, &r->b,
-			 "SELECT * FROM hidden ORDER BY id");
+	rig_wait_equal(r, "SELECT * FROM seen ORDER BY t, id");
+	rig_wait_equal(r, "SELECT * FROM hidden ORDER BY id");
 	must_say(r, "sync compare pair", EQUAL, "all sides are equal");
 	/* They were there first, and kept their numbers. */
 	acts_wait_number(&r->stage, &r->b,
@@ -230,8 +228,7 @@ static void load(struct rig *r)
 	run(&r->a, "INSERT INTO people VALUES (1, 'zoë@example.org', 4930123, "
 		   "'1990-12-31', '{\"at\": {\"town\": \"Köln\"}}'), (2, NULL, "
 		   "NULL, NULL, NULL)");
-	stage_define_pair(&r->stage, &r->a, &r->b, LINES);
-	stage_wait_running(&r->stage);
+	rig_sync(r, LINES);
 	must_be_equal(r);
 }
 
@@ -269,7 +266,7 @@ static void heal(struct rig *r)
 			write_text(r, "from: a, to: b, tables: [other]"));
 	run_all(&r->a, "UPDATE", "SET day = '2027-01-01' WHERE id IN (7, 200)");
 	run_all(&r->a, "DELETE FROM", "WHERE id > 250 AND id < 500");
-	stage_define_pair(&r->stage, &r->a, &r->b, LINES);
+	rig_define(r, LINES);
 	must_be_equal(r);
 }
 
@@ -283,8 +280,7 @@ static void check_copy(enum side_kind source, enum side_kind copy)
 	load(&r);
 	change(&r);
 	heal(&r);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void test_a_copy_in_postgres(void **state)

@@ -35,11 +35,6 @@ __attribute__((format(printf, 2, 3))) static void run(const struct side *at,
 	link_once(at, sql);
 }
 
-static void wait_equal(struct shop *s)
-{
-	stage_wait_equal(&s->rig.stage, &s->rig.a, &s->rig.b, ROWS);
-}
-
 static void open_shop(struct shop *s, const char *lines)
 {
 	rig_open(&s->rig, SIDE_POSTGRES, SIDE_SQLITE);
@@ -52,9 +47,8 @@ static void open_shop(struct shop *s, const char *lines)
 		    "INSERT INTO sale SELECT %d + i, 1, 0, 'old' FROM "
 		    "generate_series(%d, %d) i",
 		    at, PLAIN, DELETED);
-	stage_define_pair(&s->rig.stage, &s->rig.a, &s->rig.b, lines);
-	stage_wait_running(&s->rig.stage);
-	wait_equal(s);
+	rig_sync(&s->rig, lines);
+	rig_wait_equal(&s->rig, ROWS);
 	(void)snprintf(s->backup, sizeof s->backup, "%s/backup", s->rig.dir);
 }
 
@@ -135,7 +129,7 @@ static void play(const char *lines, int counted)
 	run(&s.rig.b, "VACUUM INTO '%s'", s.backup);
 	write_behind_the_copy(&s, UNNOTICED);
 	write_behind_the_copy(&s, HEALING);
-	wait_equal(&s);
+	rig_wait_equal(&s.rig, ROWS);
 
 	stage_kill_all(stage);
 	restore(&s);
@@ -152,9 +146,9 @@ static void play(const char *lines, int counted)
 	expect_rows(&s, UNNOTICED, counted);
 	expect_rows(&s, HEALING, counted);
 	acts_wait_number(stage, &s.rig.a, "SELECT count(*) FROM sale", 12);
-	wait_equal(&s);
+	rig_wait_equal(&s.rig, ROWS);
 	expect_questions(&s);
-	wait_equal(&s);
+	rig_wait_equal(&s.rig, ROWS);
 	rig_check(&s.rig);
 	side_hang_up(s.hub);
 	rig_close(&s.rig);

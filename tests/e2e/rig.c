@@ -9,6 +9,8 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "bench/pg_server.h"
+#include "tests/e2e/acts.h"
+#include "tests/e2e/load.h"
 #include "tests/it/sync/my_server.h"
 
 uint64_t rig_seed(void)
@@ -124,14 +126,72 @@ void rig_close(struct rig *r)
 	*r = (struct rig){0};
 }
 
+void rig_finish(struct rig *r)
+{
+	rig_check(r);
+	rig_close(r);
+}
+
 void rig_run_both(struct rig *r, const char *sql)
 {
-	struct side_link *a = link_dial(&r->a), *b = link_dial(&r->b);
+	link_once(&r->a, sql);
+	link_once(&r->b, sql);
+}
 
-	link_must(a, sql);
-	link_must(b, sql);
-	side_hang_up(a);
-	side_hang_up(b);
+void rig_create_table(struct rig *r, const char *table)
+{
+	load_create_table(&r->a, table);
+	load_create_table(&r->b, table);
+}
+
+void rig_write_apart(struct rig *r, const char *at_a, const char *at_b)
+{
+	acts_pause(&r->stage, "pair", "", true);
+	link_once(&r->a, at_a);
+	link_once(&r->b, at_b);
+	acts_pause(&r->stage, "pair", "", false);
+}
+
+void rig_run_as_admin(struct rig *r, int which, const char *sql)
+{
+	struct err e = {0};
+
+	if (r->servers[which]
+		    ? pg_server_run(r->servers[which], "app", sql, &e)
+		    : my_server_run(r->my_servers[which], "app", sql, &e))
+		stage_fail(&r->stage, "%s", e.text);
+}
+
+void rig_stop_postgres(struct rig *r, int which)
+{
+	struct err e = {0};
+
+	if (pg_server_stop(r->servers[which], &e))
+		stage_fail(&r->stage, "%s", e.text);
+}
+
+void rig_start_postgres(struct rig *r, int which)
+{
+	struct err e = {0};
+
+	if (pg_server_start(r->servers[which], &e))
+		stage_fail(&r->stage, "%s", e.text);
+}
+
+void rig_define(struct rig *r, const char *lines)
+{
+	stage_define_pair(&r->stage, &r->a, &r->b, lines);
+}
+
+void rig_sync(struct rig *r, const char *lines)
+{
+	rig_define(r, lines);
+	stage_wait_running(&r->stage);
+}
+
+void rig_wait_equal(struct rig *r, const char *sql)
+{
+	stage_wait_equal(&r->stage, &r->a, &r->b, sql);
 }
 
 enum { SETTLE_KEY = 2000000000, SETTLE_ROUNDS = 2 };

@@ -28,8 +28,25 @@ void rig_open_with(struct rig *r, enum side_kind a, enum side_kind b,
 void rig_open_program(struct rig *r, enum side_kind a, enum side_kind b,
 		      const char *synodd);
 void rig_close(struct rig *r);
+/* rig_check, and then that. */
+void rig_finish(struct rig *r);
+
 /* The same statements on both sides. */
 void rig_run_both(struct rig *r, const char *sql);
+/* A table of load.h on both. */
+void rig_create_table(struct rig *r, const char *table);
+/* Each side writes, and hears of the other only then. */
+void rig_write_apart(struct rig *r, const char *at_a, const char *at_b);
+/* As whoever looks after the server of a (0) or b (1). */
+void rig_run_as_admin(struct rig *r, int which, const char *sql);
+void rig_stop_postgres(struct rig *r, int which);
+void rig_start_postgres(struct rig *r, int which);
+
+/* stage_define_pair of the two; and that, until it runs. */
+void rig_define(struct rig *r, const char *lines);
+void rig_sync(struct rig *r, const char *lines);
+/* stage_wait_equal of the two. */
+void rig_wait_equal(struct rig *r, const char *sql);
 /* Everything that was written to "item" (load.h) so far has come to rest: sides
  * may be equal for a moment while a change that was written over is still on
  * its way to the ledger. A row from each side, and when both have arrived a

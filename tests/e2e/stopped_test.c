@@ -111,15 +111,11 @@ static void test_the_source_never_waits(void **state)
 {
 	const char *text = getenv("SYNOD_STOPPED_S");
 	int seconds = text ? (int)strtol(text, NULL, 10) : OUTAGE_S;
-	struct err e = {0};
 	struct rig r;
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
+	rig_create_table(&r, "item");
+	rig_sync(&r, "    from: a\n    to: b\n    tables: [item]\n");
 	struct load_spec plan = {.side = &r.a,
 				 .table = "item",
 				 .kind = LOAD_APPEND,
@@ -127,19 +123,16 @@ static void test_the_source_never_waits(void **state)
 				 .seed = rig_seed()};
 	struct load *writer = load_start(&plan);
 	wait_rows(&r, 10);
-	if (pg_server_stop(r.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_stop_postgres(&r, 1);
 	watch_outage(&r, writer, seconds);
-	if (pg_server_start(r.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_start_postgres(&r, 1);
 	load_stop(&writer, 1);
 	int64_t begin = stage_now_ms();
 	wait_rows(&r, (int64_t)load_confirmed(writer));
 	print_message("%llu rows, all there %lld ms after the last write\n",
 		      (unsigned long long)load_confirmed(writer),
 		      (long long)(stage_now_ms() - begin));
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id,uid FROM item ORDER BY id");
+	rig_wait_equal(&r, "SELECT id,uid FROM item ORDER BY id");
 	rig_check(&r);
 	load_free(writer);
 	rig_close(&r);
@@ -157,11 +150,8 @@ static void test_an_idle_database_keeps_nothing(void **state)
 	int64_t until = 0;
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
+	rig_create_table(&r, "item");
+	rig_sync(&r, "    from: a\n    to: b\n    tables: [item]\n");
 	if (pg_server_run(r.servers[0], "postgres",
 			  "CREATE TABLE noise (t text)", &e))
 		fail_msg("%s", e.text);
@@ -179,8 +169,7 @@ static void test_an_idle_database_keeps_nothing(void **state)
 				   (long long)retained(r.servers[0]));
 		stage_nap_ms(500);
 	}
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* -- a source that wants to stop ------------------------------------------- */
@@ -212,13 +201,9 @@ static void test_a_full_log_does_not_keep_the_source_up(void **state)
 
 	rig_open_with(&r, SIDE_POSTGRES, SIDE_POSTGRES,
 		      "limits: { log: 16MiB }");
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    from: a\n    to: b\n    tables: [item]\n");
-	stage_wait_running(&r.stage);
-	if (pg_server_stop(r.servers[1], &e))
-		fail_msg("%s", e.text);
+	rig_create_table(&r, "item");
+	rig_sync(&r, "    from: a\n    to: b\n    tables: [item]\n");
+	rig_stop_postgres(&r, 1);
 	fill(&r);
 	acts_wait_view(&r.stage,
 		       &(struct acts_view){.sync = "pair",
@@ -233,13 +218,10 @@ static void test_a_full_log_does_not_keep_the_source_up(void **state)
 	if (took_ms > STOP_MS_MAX)
 		stage_fail(&r.stage, "the source waits for us");
 	for (int i = 0; i < 2; i++)
-		if (pg_server_start(r.servers[i], &e))
-			fail_msg("%s", e.text);
+		rig_start_postgres(&r, i);
 	wait_rows(&r, BALLAST_ROWS);
-	stage_wait_equal(&r.stage, &r.a, &r.b,
-			 "SELECT id,uid,md5(note) FROM item ORDER BY id");
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, "SELECT id,uid,md5(note) FROM item ORDER BY id");
+	rig_finish(&r);
 }
 
 int main(void)

@@ -175,7 +175,7 @@ static void await_right(struct campaign *c, unsigned nth)
 
 	for (;; stage_nap_ms(50)) {
 		const bool is_at_rest = !is_healing(c);
-		stage_wait_equal(&c->rig.stage, &c->rig.a, &c->rig.b, ALL_ROWS);
+		rig_wait_equal(&c->rig, ALL_ROWS);
 		read_rows(&c->rig.a, rows);
 		if (is_right(c, rows, why, &n_rivals) && is_at_rest)
 			break;
@@ -324,20 +324,20 @@ static void tail_comes_back(enum side_kind a)
 		  "BEGIN; UPDATE book SET n = 1 WHERE id IN (1, 3, 4);"
 		  "DELETE FROM book WHERE id = 2; INSERT INTO book "
 		  "VALUES (11, 1); COMMIT");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	link_once(&c.rig.b,
 		  "UPDATE book SET n = 2 WHERE id IN (5, 7, 9); DELETE FROM "
 		  "book WHERE id = 6; INSERT INTO book VALUES (12, 2)");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	link_once(&c.rig.a, "UPDATE book SET n = 3 WHERE id = 9");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	fail_over(&c,
 		  "UPDATE book SET n = 4 WHERE id IN (3, 7); DELETE FROM book "
 		  "WHERE id IN (4, 8); INSERT INTO book VALUES (13, 4)");
 
 	stage_wait_logged(s, "a standby took over without the last 6 changes");
 	stage_wait_logged(s, "gap_healed");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	read_rows(&c.rig.a, c.rows);
 	const int64_t wanted[OWN_ROWS] = {
 		[1] = 1, [3] = 4,  [5] = 2,  [7] = 4,
@@ -363,7 +363,7 @@ static void numbers_clash(enum side_kind a, const char *table)
 	acts_wait_number(s, &c.twins.standby, "SELECT count(*) FROM book", 1);
 	twins_cut(&c.twins);
 	link_once(&c.rig.a, "INSERT INTO book (n) VALUES (1), (2), (3)");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	fail_over(&c, "INSERT INTO book (n) VALUES (4)");
 
 	Synod__Admin__Response *open = acts_wait_conflicts(s, 1);
@@ -379,7 +379,7 @@ static void numbers_clash(enum side_kind a, const char *table)
 			"FROM book_id_seq",
 			0);
 	link_once(&c.rig.a, "INSERT INTO book (n) VALUES (5)");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	end(&c);
 }
 
@@ -396,7 +396,7 @@ static void test_postgres_fails_over_twice(void **state)
 	twins_cut(&c.twins);
 	link_once(&c.rig.a, "UPDATE book SET n = 1 WHERE id = 1; DELETE FROM "
 			    "book WHERE id = 2");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	twins_kill(&c.twins);
 	stage_kill_all(s);
 	twins_promote(&c.twins);
@@ -410,7 +410,7 @@ static void test_postgres_fails_over_twice(void **state)
 
 	acts_wait_number(s, &c.rig.b, "SELECT sum(n) FROM book", 1 + 2 + 4);
 	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 3);
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	end(&c);
 }
 
@@ -431,7 +431,7 @@ static void test_postgres_recovered_to_a_point_is_an_older_copy(void **state)
 
 	stage_wait_logged(s, "the others win");
 	acts_wait_number(s, &c.rig.b, "SELECT count(*) FROM book", 2);
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	twins_close(&c.twins);
 	rig_close(&c.rig);
 }
@@ -466,11 +466,11 @@ static void test_mariadb_gets_its_tail_as_it_was_made(void **state)
 		  "book SET n = 1 WHERE id = 2; UPDATE book SET n = 2 "
 		  "WHERE id = 1; COMMIT; UPDATE book SET id = 7 WHERE "
 		  "id = 3");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	fail_over(&c, "INSERT INTO book VALUES (4, 4)");
 
 	stage_wait_logged(s, "gap_healed");
-	stage_wait_equal(s, &c.rig.a, &c.rig.b, ALL_ROWS);
+	rig_wait_equal(&c.rig, ALL_ROWS);
 	acts_wait_number(s, &c.rig.a, "SELECT sum(id * n) FROM book",
 			 1 * 2 + 2 * 1 + 7 * 3 + 4 * 4);
 	acts_wait_number(s, &c.rig.a, "SELECT book FROM page", 7);

@@ -68,20 +68,18 @@ static void test_postgres_types_arrive_as_they_were(void **state)
 	rig_run_both(&r, POSTGRES_TABLE);
 	insert(&r.a, POSTGRES_ROWS[0]);
 	insert(&r.b, POSTGRES_ROWS[1]);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n");
 	insert(&r.a, POSTGRES_ROWS[2]);
 	insert(&r.b, POSTGRES_ROWS[3]);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	struct side_link *b = link_dial(&r.b);
 	assert_int_equal(link_number(b, "SELECT count(*) FROM t"), 4);
 	link_must(b, "UPDATE t SET tx = repeat('long ', 100000), i4 = 5 "
 		     "WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	/* Only a short column changes: the long one must stay. */
 	link_must(b, "UPDATE t SET i4 = 6 WHERE id = 1");
-	stage_wait_equal(&r.stage, &r.a, &r.b, ALL);
+	rig_wait_equal(&r, ALL);
 	struct side_link *a = link_dial(&r.a);
 	assert_int_equal(
 		link_number(a, "SELECT length(tx) FROM t WHERE id = 1 AND "
@@ -89,8 +87,7 @@ static void test_postgres_types_arrive_as_they_were(void **state)
 		500000);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* SQLite has few types; texts hold the rest, exactly. */
@@ -122,21 +119,19 @@ static void test_mixed_types_arrive_as_they_were(void **state)
 		  "'2024-02-29', '2024-02-29 12:00:00.000001+00', "
 		  "'12345678-9abc-def0-1234-56789abcdef0', '{\"a\":  1.10}', "
 		  "'{\"a\": [1.10, null]}')");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
-	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, same);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n");
+	rig_wait_equal(&r, same);
 	link_must(b, "INSERT INTO t SELECT id + 1, b, -i8 - 1, '-' || n, "
 		     "f8 * 3, tx || 'x', by, d, tz, u, j, o FROM t");
-	stage_wait_equal(&r.stage, &r.a, &r.b, same);
+	rig_wait_equal(&r, same);
 	/* SQLite makes a number of one that stands alone. */
 	link_must(b, "INSERT INTO t (id, o) VALUES (-1, 5), (-2, '\"5\"'), "
 		     "(-3, 'true'), (-4, 'null')");
 	link_must(a, "INSERT INTO t (id, o) VALUES (-5, '5.25'), (-6, "
 		     "'\"5\"'), (-7, 'true'), (-8, 'null')");
-	stage_wait_equal(&r.stage, &r.a, &r.b, same);
+	rig_wait_equal(&r, same);
 	link_must(a, "DELETE FROM t WHERE id < 0");
-	stage_wait_equal(&r.stage, &r.a, &r.b, same);
+	rig_wait_equal(&r, same);
 	assert_int_equal(link_number(a, "SELECT count(*) FROM t"), 2);
 	/* The rest, by what each side says of it. */
 	assert_int_equal(link_number(b,
@@ -153,8 +148,7 @@ static void test_mixed_types_arrive_as_they_were(void **state)
 			 1);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 /* numeric has digits behind the point. */
@@ -214,28 +208,25 @@ static void test_equal_tables_of_mariadb_hold_equal_values(void **state)
 	link_must(a, "INSERT INTO t VALUES ('Draft', 3, '0000-00-00 00:00:00', "
 		     "'2024-00-00', 0, 'DE'), ('blank ', 1, '2024-05-05 "
 		     "10:00:00', NULL, 1999, 'f')");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
-	stage_wait_running(&r.stage);
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n");
+	rig_wait_equal(&r, all);
 	assert_int_equal(link_number(b, "SELECT state FROM t WHERE k = "
 					"'draft' AND seen = 0"),
 			 3);
 	/* The same row, in another spelling. */
 	link_must(b, "UPDATE t SET k = 'DRAFT', state = 2 WHERE k = 'draft'");
 	link_must(a, "INSERT INTO t (k, state) VALUES ('Other', -1)");
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	assert_int_equal(link_number(a, "SELECT state FROM t WHERE k = "
 					"BINARY 'DRAFT'"),
 			 2);
 	link_must(a, "DELETE FROM t WHERE k = 'OTHER'");
 	link_must(a, "UPDATE t SET seen = now() WHERE k = 'blank'");
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	assert_int_equal(link_number(b, "SELECT count(*) FROM t"), 2);
 	side_hang_up(a);
 	side_hang_up(b);
-	rig_check(&r);
-	rig_close(&r);
+	rig_finish(&r);
 }
 
 static void wait_number(struct stage *s, struct side_link *at, const char *sql,
@@ -269,9 +260,7 @@ static void test_odd_values_cost_their_own_row(void **state)
 	link_must(b, lite);
 	link_must(b, "INSERT INTO t VALUES (1, '', 1, 'a'), (2, '2024-02-29', "
 		     "19.9, 'DE')");
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n");
 	link_must(b, "INSERT INTO t VALUES (3, '24.12.2026', 2, 'b'), (4, "
 		     "'2024-03-01', 0.1 + 0.2, 'c')");
 	link_must(a, "INSERT INTO t VALUES (5, '2024-03-02', 20.50, 'x')");
@@ -302,9 +291,7 @@ static void test_a_citext_key_is_one_in_any_spelling(void **state)
 	struct side_link *a = link_dial(&r.a), *b = link_dial(&r.b);
 	link_must(a, table);
 	link_must(b, table);
-	stage_define_pair(&r.stage, &r.a, &r.b,
-			  "    between: [a, b]\n    tables: [t]\n");
-	stage_wait_running(&r.stage);
+	rig_sync(&r, "    between: [a, b]\n    tables: [t]\n");
 
 	link_must(a, "BEGIN; INSERT INTO t VALUES ('kim', 1), ('a', 0)");
 	link_must(b, "BEGIN; INSERT INTO t VALUES ('KIM', 2), ('b', 0)");
@@ -313,7 +300,7 @@ static void test_a_citext_key_is_one_in_any_spelling(void **state)
 
 	wait_number(&r.stage, a, "SELECT count(*) FROM t", 3);
 	wait_number(&r.stage, b, "SELECT count(*) FROM t", 3);
-	stage_wait_equal(&r.stage, &r.a, &r.b, all);
+	rig_wait_equal(&r, all);
 	side_hang_up(a);
 	side_hang_up(b);
 	rig_close(&r);

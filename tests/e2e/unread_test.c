@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "tests/e2e/acts.h"
-#include "tests/e2e/load.h"
 #include "tests/e2e/rig.h"
 
 static const char ITEMS[] = "SELECT id,uid,n FROM item ORDER BY id";
@@ -33,7 +32,7 @@ static void check_others(struct rig *r, int id)
 			 "SELECT count(*) FROM item WHERE id = %d", id + i);
 		acts_wait_number(&r->stage, sides[!i], sql, 1);
 	}
-	stage_wait_equal(&r->stage, &r->a, &r->b, CALM);
+	rig_wait_equal(r, CALM);
 }
 
 static void test_rows_that_cannot_be_told_cost_themselves(void **state)
@@ -41,15 +40,12 @@ static void test_rows_that_cannot_be_told_cost_themselves(void **state)
 	static struct rig r;
 
 	rig_open(&r, SIDE_SQLITE, SIDE_POSTGRES);
-	load_create_table(&r.a, "item");
-	load_create_table(&r.b, "item");
-	load_create_table(&r.a, "calm");
-	load_create_table(&r.b, "calm");
+	rig_create_table(&r, "item");
+	rig_create_table(&r, "calm");
 	/* One of them is there before the load. */
 	link_once(&r.a, "INSERT INTO item (id,uid,n) VALUES (1,x'616263',0)");
 	link_once(&r.a, "INSERT INTO item (id,uid,n) VALUES (2,'two',0)");
-	stage_define_pair(&r.stage, &r.a, &r.b, PAIR);
-	stage_wait_running(&r.stage);
+	rig_sync(&r, PAIR);
 	acts_wait_letters(&r.stage, 1);
 	check_others(&r, 10);
 	link_once(&r.a, "UPDATE item SET uid = x'64' WHERE id = 2");
@@ -70,9 +66,8 @@ static void test_rows_that_cannot_be_told_cost_themselves(void **state)
 	link_once(&r.a, "UPDATE item SET uid = 'one' WHERE id = 1");
 	link_once(&r.a, "UPDATE item SET uid = 'again' WHERE id = 2");
 	acts_wait_letters(&r.stage, 0);
-	stage_wait_equal(&r.stage, &r.a, &r.b, ITEMS);
-	rig_check(&r);
-	rig_close(&r);
+	rig_wait_equal(&r, ITEMS);
+	rig_finish(&r);
 }
 
 int main(void)
