@@ -31,15 +31,6 @@ static int64_t captured(struct stage *s, const char *side)
 	return acts_metric(s, series);
 }
 
-static int64_t count(const struct side *s, const char *sql)
-{
-	struct side_link *link = link_dial(s);
-	int64_t n = link_number(link, sql);
-
-	side_hang_up(link);
-	return n;
-}
-
 /* -- the flow beside --------------------------------------------------------
  */
 static uint32_t slowest(struct watch_flow *w)
@@ -70,7 +61,7 @@ struct act {
 static void act_begin(struct act *x)
 {
 	x->captured_a = captured(&x->rig->stage, "a");
-	x->items_a = count(&x->rig->a, "SELECT count(*) FROM item");
+	x->items_a = link_number_once(&x->rig->a, "SELECT count(*) FROM item");
 	watch_flow_start(&x->flow, &x->rig->a, &x->rig->b);
 }
 
@@ -79,7 +70,8 @@ static void act_end(struct act *x, const char *what, int64_t loaded)
 {
 	uint32_t us = slowest(&x->flow);
 	int64_t written =
-		count(&x->rig->a, "SELECT count(*) FROM item") - x->items_a;
+		link_number_once(&x->rig->a, "SELECT count(*) FROM item") -
+		x->items_a;
 	int64_t n = captured(&x->rig->stage, "a") - x->captured_a;
 
 	print_message("%s: slowest %u us (quiet %u us), %lld written, %lld "
@@ -111,7 +103,7 @@ static void add_table(struct act *x)
 	rig_define(r, "    between: [a, b]\n    tables: [item, extra]\n");
 	rig_wait_equal(r, EXTRAS);
 	act_end(x, "a table", EXTRA_ROWS);
-	assert_int_equal(count(&r->b, "SELECT count(*) FROM extra"),
+	assert_int_equal(link_number_once(&r->b, "SELECT count(*) FROM extra"),
 			 EXTRA_ROWS);
 }
 
@@ -144,7 +136,8 @@ static void add_connection(struct act *x, const struct side *c)
 		 "    between: [a, b, c]\n    tables: [item, extra]\n"
 		 "    initial: { authority: a }\n",
 		 r->a.yaml, r->b.yaml, c->yaml);
-	int64_t n = count(&r->a, "SELECT count(*) FROM item") + EXTRA_ROWS;
+	int64_t n = link_number_once(&r->a, "SELECT count(*) FROM item") +
+		    EXTRA_ROWS;
 	act_begin(x);
 	stage_define(&r->stage, text);
 	stage_wait_equal(&r->stage, &r->a, c, WIDER);

@@ -211,11 +211,7 @@ static void common(struct storm *x, char *sql, size_t cap)
 /* Whoever has the other side's last row has read its stream to the end. */
 static void write_last(const struct side *s, int id)
 {
-	char sql[96];
-
-	snprintf(sql, sizeof sql,
-		 "INSERT INTO item (id,uid,n) VALUES (%d,'last',0)", id);
-	link_once(s, sql);
+	link_oncef(s, "INSERT INTO item (id,uid,n) VALUES (%d,'last',0)", id);
 }
 
 /* Everything that waits is taken as it is, until both sides are equal. A change

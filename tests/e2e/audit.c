@@ -1,6 +1,5 @@
 #include "tests/e2e/audit.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,44 +17,38 @@ static const char MARIADB[] =
 
 static void create_mariadb(struct side_link *link, const char *table)
 {
-	char sql[512];
-
-	snprintf(sql, sizeof(sql), MARIADB, 'i', "INSERT", table);
-	link_must(link, sql);
-	snprintf(sql, sizeof(sql), MARIADB, 'u', "UPDATE", table);
-	link_must(link, sql);
+	link_mustf(link, MARIADB, 'i', "INSERT", table);
+	link_mustf(link, MARIADB, 'u', "UPDATE", table);
 }
 
 void audit_create(const struct side *s, const char *table)
 {
 	struct side_link *link = link_dial(s);
-	char sql[2048];
 
-	snprintf(
-		sql, sizeof(sql),
+	link_mustf(
+		link,
 		"CREATE TABLE audit (uid %s PRIMARY KEY, hits BIGINT NOT NULL)",
 		s->kind == SIDE_MARIADB ? "VARCHAR(64) COLLATE utf8mb4_bin"
 					: "TEXT");
-	link_must(link, sql);
 	if (s->kind == SIDE_MARIADB)
 		create_mariadb(link, table);
 	else if (s->kind == SIDE_SQLITE) {
-		snprintf(sql, sizeof(sql),
-			 "CREATE TRIGGER audit_i AFTER INSERT ON %s BEGIN %s "
-			 "END; CREATE TRIGGER audit_u AFTER UPDATE ON %s BEGIN "
-			 "%s END",
-			 table, COUNT, table, COUNT);
-		link_must(link, sql);
+		link_mustf(
+			link,
+			"CREATE TRIGGER audit_i AFTER INSERT ON %s BEGIN %s "
+			"END; CREATE TRIGGER audit_u AFTER UPDATE ON %s BEGIN "
+			"%s END",
+			table, COUNT, table, COUNT);
 	} else {
 		/* Our sessions have no search path: names are whole. */
-		snprintf(sql, sizeof(sql),
-			 "CREATE FUNCTION audit_hit() RETURNS trigger LANGUAGE "
-			 "plpgsql SET search_path = public AS $$ BEGIN %s "
-			 "RETURN NULL; END $$;"
-			 "CREATE TRIGGER audit AFTER INSERT OR UPDATE ON %s "
-			 "FOR EACH ROW EXECUTE FUNCTION audit_hit()",
-			 COUNT, table);
-		link_must(link, sql);
+		link_mustf(
+			link,
+			"CREATE FUNCTION audit_hit() RETURNS trigger LANGUAGE "
+			"plpgsql SET search_path = public AS $$ BEGIN %s "
+			"RETURN NULL; END $$;"
+			"CREATE TRIGGER audit AFTER INSERT OR UPDATE ON %s "
+			"FOR EACH ROW EXECUTE FUNCTION audit_hit()",
+			COUNT, table);
 	}
 	side_hang_up(link);
 }

@@ -43,14 +43,11 @@ static void create_tables(const struct side *s)
 static void add_ballast(const struct side *s, int round)
 {
 	struct side_link *link = link_dial(s);
-	char sql[128];
 
-	for (int i = 0; i < ROWS; i++) {
-		snprintf(sql, sizeof(sql),
-			 "INSERT INTO ballast VALUES (%d, hex(zeroblob(%d)))",
-			 round * ROWS + i, BYTES / 2);
-		link_must(link, sql);
-	}
+	for (int i = 0; i < ROWS; i++)
+		link_mustf(link,
+			   "INSERT INTO ballast VALUES (%d, hex(zeroblob(%d)))",
+			   round * ROWS + i, BYTES / 2);
 	side_hang_up(link);
 }
 

@@ -66,14 +66,7 @@ static int end_of(struct process *p)
 
 static int64_t count(const struct side *s)
 {
-	struct side_link *link = link_dial(s);
-	struct err e = {0};
-	int64_t n = 0;
-
-	if (side_number(link, "SELECT count(*) FROM public.scratch", &n, &e))
-		fail_msg("%s", e.text);
-	side_hang_up(link);
-	return n;
+	return link_number_once(s, "SELECT count(*) FROM public.scratch");
 }
 
 static void test_a_load_takes_its_rows_away(void **state)
@@ -102,10 +95,7 @@ static void test_a_load_that_is_interrupted_does_so_too(void **state)
 
 static void test_a_table_with_rows_is_not_touched(void **state)
 {
-	struct side_link *link = link_dial(&rig.a);
-
-	link_must(link, "INSERT INTO public.scratch VALUES (7)");
-	side_hang_up(link);
+	link_once(&rig.a, "INSERT INTO public.scratch VALUES (7)");
 	struct process p = start("0.5");
 	assert_int_equal(end_of(&p), 1);
 	assert_int_equal(count(&rig.a), 1);

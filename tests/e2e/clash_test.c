@@ -21,16 +21,15 @@ static void assert_row(const Synod__Admin__Version *v, const char *connection,
 static uint64_t clash(struct rig *r, int id, const char *mail)
 {
 	struct side_link *links[] = {link_dial(&r->a), link_dial(&r->b)};
-	char sql[128], ids[2][16];
+	char ids[2][16];
 	uint64_t out;
 
 	acts_pause(&r->stage, "pair", "", true);
 	for (int i = 0; i < 2; i++) {
 		snprintf(ids[i], sizeof ids[i], "%d", id + i);
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO person VALUES (%s, '%s', 'Rome')", ids[i],
-			 mail);
-		link_must(links[i], sql);
+		link_mustf(links[i],
+			   "INSERT INTO person VALUES (%s, '%s', 'Rome')",
+			   ids[i], mail);
 		side_hang_up(links[i]);
 	}
 	acts_pause(&r->stage, "pair", "", false);
@@ -79,14 +78,6 @@ static void test_clash_of_sqlite_and_postgres(void **state)
 	check(SIDE_SQLITE, SIDE_POSTGRES);
 }
 
-static void run(const struct side *side, const char *sql)
-{
-	struct side_link *link = link_dial(side);
-
-	link_must(link, sql);
-	side_hang_up(link);
-}
-
 /* Somebody deletes a tag and makes it anew, while the old one is given to an
  * item on the other side: so it stays there, under its own name. */
 static void test_clash_of_a_row_made_anew(void **state)
@@ -99,12 +90,12 @@ static void test_clash_of_a_row_made_anew(void **state)
 	rig_run_both(&r, "CREATE TABLE item (id INT PRIMARY KEY, "
 			 "tag INT REFERENCES tag)");
 	rig_sync(&r, "    between: [a, b]\n    tables: [tag, item]\n");
-	run(&r.a, "INSERT INTO tag VALUES (1, 'rock')");
+	link_once(&r.a, "INSERT INTO tag VALUES (1, 'rock')");
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM tag", 1);
 	acts_pause(&r.stage, "pair", "", true);
-	run(&r.a, "DELETE FROM tag");
-	run(&r.a, "INSERT INTO tag VALUES (2, 'rock')");
-	run(&r.b, "INSERT INTO item VALUES (1, 1)");
+	link_once(&r.a, "DELETE FROM tag");
+	link_once(&r.a, "INSERT INTO tag VALUES (2, 'rock')");
+	link_once(&r.b, "INSERT INTO item VALUES (1, 1)");
 	acts_pause(&r.stage, "pair", "", false);
 
 	Synod__Admin__Response *answer = acts_wait_conflicts(&r.stage, 1);

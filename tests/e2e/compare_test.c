@@ -88,18 +88,15 @@ static void refuse_one(struct rig *r)
 static void test_a_row_is_named_while_its_sides_differ(void **state)
 {
 	struct rig r;
-	char sql[128];
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
 	rig_create_table(&r, "item");
 	struct side_link *link = link_dial(&r.a);
 	link_must(link, "BEGIN");
-	for (int i = 1; i <= ROWS; i++) {
-		(void)snprintf(
-			sql, sizeof sql,
-			"INSERT INTO item (id,uid,n) VALUES (%d,'base',0)", i);
-		link_must(link, sql);
-	}
+	for (int i = 1; i <= ROWS; i++)
+		link_mustf(link,
+			   "INSERT INTO item (id,uid,n) VALUES (%d,'base',0)",
+			   i);
 	link_must(link, "COMMIT");
 	side_hang_up(link);
 	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n");

@@ -87,13 +87,11 @@ static const char scripts[] =
 static void run(const struct side *s, const char *format)
 {
 	struct side_link *link = link_dial(s);
-	char sql[512];
 
 	for (size_t i = 0; i < N_OF(rules); i++) {
 		const char *at = strstr(format, "%s");
-		snprintf(sql, sizeof sql, "%.*s%s%s", (int)(at - format),
-			 format, rules[i].table, at + 2);
-		link_must(link, sql);
+		link_mustf(link, "%.*s%s%s", (int)(at - format), format,
+			   rules[i].table, at + 2);
 	}
 	side_hang_up(link);
 }
@@ -129,11 +127,10 @@ static void create_tables(const struct side *s)
 	snprintf(sql, sizeof sql,
 		 "CREATE TABLE %%s (id int PRIMARY KEY, t %s, n int)", text);
 	run(s, sql);
-	snprintf(sql, sizeof sql,
-		 "CREATE TABLE c_fields (id int PRIMARY KEY, total int, tags "
-		 "%s, low int, high int, words %s, product int, mine %s)",
-		 text, text, text);
-	link_once(s, sql);
+	link_oncef(s,
+		   "CREATE TABLE c_fields (id int PRIMARY KEY, total int, tags "
+		   "%s, low int, high int, words %s, product int, mine %s)",
+		   text, text, text);
 	if (s->kind != SIDE_POSTGRES)
 		return;
 	run(s, "ALTER TABLE %s REPLICA IDENTITY FULL");
@@ -149,13 +146,11 @@ static void settle(struct rig *r)
 	char sql[128];
 
 	for (int round = 0; round < 2; round++, n += 2) {
-		for (int i = 0; i < 2; i++) {
-			snprintf(sql, sizeof sql,
-				 "INSERT INTO item VALUES (%d, 'x', NULL, 0, "
-				 "NULL)",
-				 n + i);
-			link_once(sides[i], sql);
-		}
+		for (int i = 0; i < 2; i++)
+			link_oncef(sides[i],
+				   "INSERT INTO item VALUES (%d, 'x', NULL, 0, "
+				   "NULL)",
+				   n + i);
 		for (int i = 0; i < 2; i++) {
 			snprintf(sql, sizeof sql,
 				 "SELECT count(*) FROM item WHERE id = %d",

@@ -265,7 +265,6 @@ static void open_third(struct rig *r, struct side *c)
  * they are. */
 static void test_load_reaches_targets_that_differ(void **state)
 {
-	char text[8192];
 	struct side c;
 	struct rig r;
 
@@ -278,11 +277,11 @@ static void test_load_reaches_targets_that_differ(void **state)
 	link_once(&r.b,
 		  "INSERT INTO part SELECT 'it''s', 'n' || i, 0, 'old' FROM "
 		  "generate_series(7, 700, 7) i");
-	snprintf(text, sizeof(text),
-		 "synod: 1\nconnections:\n%s%s%ssyncs:\n  pair:\n    from: a\n"
-		 "    to: [b, c]\n    tables: [part]\n",
-		 r.a.yaml, r.b.yaml, c.yaml);
-	stage_define(&r.stage, text);
+	stage_definef(
+		&r.stage,
+		"synod: 1\nconnections:\n%s%s%ssyncs:\n  pair:\n    from: a\n"
+		"    to: [b, c]\n    tables: [part]\n",
+		r.a.yaml, r.b.yaml, c.yaml);
 	link_once(&r.a, CHANGE_PARTS);
 	stage_wait_running(&r.stage);
 	rig_wait_equal(&r, PARTS);

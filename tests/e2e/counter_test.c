@@ -64,11 +64,7 @@ static void create(struct rig *r)
 			 "INSERT INTO counter VALUES (%d, 1000, '-')", k);
 		rig_run_both(r, sql);
 	}
-	if (r->b.kind == SIDE_POSTGRES) {
-		struct side_link *link = link_dial(&r->b);
-		link_must(link, "ALTER TABLE counter REPLICA IDENTITY FULL");
-		side_hang_up(link);
-	}
+	link_want_whole_rows(&r->b, "counter");
 }
 
 static void start(struct adder *a, const struct side *side, uint64_t seed)

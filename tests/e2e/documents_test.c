@@ -26,8 +26,6 @@ static unsigned largest(void)
 
 static void begin(struct documents *d)
 {
-	char text[8192];
-
 	rig_open(&d->rig, SIDE_POSTGRES, SIDE_MARIADB);
 	side_sqlite(&d->lite, "c", d->rig.dir);
 	rig_run_as_admin(&d->rig, 1,
@@ -42,11 +40,10 @@ static void begin(struct documents *d)
 				 : "CREATE TABLE document (id INTEGER PRIMARY "
 				   "KEY, n INTEGER, body TEXT)");
 	link_once(d->sides[0], "ALTER TABLE document REPLICA IDENTITY FULL");
-	snprintf(text, sizeof text,
-		 "synod: 1\nconnections:\n%s%s%ssyncs:\n  documents:\n"
-		 "    between: [a, b, c]\n    tables: [document]\n",
-		 d->rig.a.yaml, d->rig.b.yaml, d->lite.yaml);
-	stage_define(&d->rig.stage, text);
+	stage_definef(&d->rig.stage,
+		      "synod: 1\nconnections:\n%s%s%ssyncs:\n  documents:\n"
+		      "    between: [a, b, c]\n    tables: [document]\n",
+		      d->rig.a.yaml, d->rig.b.yaml, d->lite.yaml);
 	stage_wait_running(&d->rig.stage);
 }
 
@@ -79,18 +76,17 @@ static const char *body_of(int side, unsigned mib, char buf[TEXT_MAX])
 
 static void write_body(struct documents *d, int side, int id, unsigned mib)
 {
-	char sql[2 * TEXT_MAX], body[TEXT_MAX];
+	char body[TEXT_MAX];
 
-	snprintf(sql, sizeof sql,
-		 "INSERT INTO document (id, n, body) VALUES (%d, 0, %s)", id,
-		 body_of(side, mib, body));
-	link_once(d->sides[side], sql);
+	link_oncef(d->sides[side],
+		   "INSERT INTO document (id, n, body) VALUES (%d, 0, %s)", id,
+		   body_of(side, mib, body));
 }
 
 static void test_documents_arrive_from_everywhere(void **state)
 {
 	struct documents d;
-	char sql[2 * TEXT_MAX], body[TEXT_MAX];
+	char body[TEXT_MAX];
 
 	begin(&d);
 	for (int side = 0; side < 3; side++) {
@@ -99,17 +95,14 @@ static void test_documents_arrive_from_everywhere(void **state)
 	}
 	wait_equal(&d);
 	/* The value stays as it is; each row at another side than its own. */
-	for (int side = 0; side < 3; side++) {
-		snprintf(sql, sizeof sql,
-			 "UPDATE document SET n = %d WHERE id = %d", side + 5,
-			 (side + 1) % 3 + 1);
-		link_once(d.sides[side], sql);
-	}
+	for (int side = 0; side < 3; side++)
+		link_oncef(d.sides[side],
+			   "UPDATE document SET n = %d WHERE id = %d", side + 5,
+			   (side + 1) % 3 + 1);
 	wait_equal(&d);
 	/* Two versions that have not seen each other. */
-	snprintf(sql, sizeof sql, "UPDATE document SET body = %s WHERE id = 1",
-		 body_of(1, largest(), body));
-	link_once(d.sides[1], sql);
+	link_oncef(d.sides[1], "UPDATE document SET body = %s WHERE id = 1",
+		   body_of(1, largest(), body));
 	link_once(d.sides[2], "UPDATE document SET n = 9 WHERE id = 1");
 	link_once(d.sides[0],
 		  "UPDATE document SET body = 'short' WHERE id = 1");
@@ -135,8 +128,8 @@ static void test_a_node_dies_while_it_reads_a_document(void **state)
 		stage_start(stage, node);
 		stage_wait_ready(stage);
 	}
-	assert_int_equal(2, link_number(link_dial(d.sides[1]),
-					"SELECT count(*) FROM document"));
+	assert_int_equal(2, link_number_once(d.sides[1],
+					     "SELECT count(*) FROM document"));
 	rig_finish(&d.rig);
 }
 

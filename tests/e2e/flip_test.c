@@ -182,7 +182,6 @@ static void deleted(enum side_kind kind)
 {
 	struct rig r;
 	struct rng rng;
-	char sql[128];
 
 	rng_init(&rng, rig_seed());
 	open_rows(&r, kind, DELETED, "delete_vs_update: delete-wins");
@@ -193,21 +192,18 @@ static void deleted(enum side_kind kind)
 	for (int i = 1; i <= DELETED; i++) {
 		const struct timespec nap = {
 			.tv_nsec = (long)rng_below(&rng, 8000000)};
-		snprintf(sql, sizeof sql,
-			 "UPDATE item SET n = n + 1 WHERE id = %d", i);
-		link_must(at_a, sql);
+		link_mustf(at_a, "UPDATE item SET n = n + 1 WHERE id = %d", i);
 		nanosleep(&nap, NULL);
-		snprintf(sql, sizeof sql, "DELETE FROM item WHERE id = %d", i);
-		link_must(at_b, sql);
+		link_mustf(at_b, "DELETE FROM item WHERE id = %d", i);
 	}
 	rig_end_equal(&r, "SELECT id,uid,saw,n,note FROM item ORDER BY id");
 	/* Behind them are rows of rig_settle. */
-	snprintf(sql, sizeof sql, "SELECT count(*) FROM item WHERE id <= %d",
-		 DELETED);
-	assert_int_equal(link_number(at_a, sql), 0);
-	snprintf(sql, sizeof sql, "SELECT count(*) FROM born WHERE id <= %d",
-		 DELETED);
-	int64_t n = link_number(at_b, sql);
+	assert_int_equal(
+		link_numberf(at_a, "SELECT count(*) FROM item WHERE id <= %d",
+			     DELETED),
+		0);
+	int64_t n = link_numberf(
+		at_b, "SELECT count(*) FROM born WHERE id <= %d", DELETED);
 	if (n)
 		stage_fail(&r.stage, "%lld rows came back, the first is %lld",
 			   (long long)n,

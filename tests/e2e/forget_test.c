@@ -78,16 +78,15 @@ static void test_slot_stays_when_the_connection_is_back(void **state)
 {
 	enum { LONGER_MS = 13000 }; /* than the leader waits for its look */
 	struct rig r;
-	char sql[96];
 
 	open_pair(&r);
 	define_nothing(&r);
 	int64_t until = stage_now_ms() + LONGER_MS;
 	define(&r);
 	for (int i = 1; stage_now_ms() < until; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item VALUES (%d, 'x', NULL, 1, NULL)", i);
-		link_once(&r.a, sql);
+		link_oncef(&r.a,
+			   "INSERT INTO item VALUES (%d, 'x', NULL, 1, NULL)",
+			   i);
 		rig_wait_equal(&r, ALL);
 		stage_nap_ms(200);
 	}

@@ -137,7 +137,6 @@ static void must_compare(struct world *w, const char *sync, int n_rows)
 static void fill(const struct side *s, const char *mark)
 {
 	struct side_link *l = link_dial(s);
-	char sql[256];
 
 	link_must(l,
 		  "CREATE TABLE sale (id INTEGER PRIMARY KEY, code "
@@ -146,12 +145,9 @@ static void fill(const struct side *s, const char *mark)
 		  "CREATE TABLE line (id INTEGER PRIMARY KEY, sale INTEGER, "
 		  "FOREIGN KEY (sale) REFERENCES sale (id) ON DELETE CASCADE)");
 	link_must(l, "BEGIN");
-	for (int i = 1; i <= ROWS; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO sale VALUES (%d, 'k%d', '%s', %d)", i, i,
-			 mark, i % 10);
-		link_must(l, sql);
-	}
+	for (int i = 1; i <= ROWS; i++)
+		link_mustf(l, "INSERT INTO sale VALUES (%d, 'k%d', '%s', %d)",
+			   i, i, mark, i % 10);
 	link_must(l, "INSERT INTO line VALUES (1, 1), (2, 2), (3, 3)");
 	link_must(l, "COMMIT");
 	side_hang_up(l);

@@ -89,12 +89,10 @@ static void start_writer(struct gap_round *r, int which)
 /* Rows of the other side that are here. */
 static int64_t arrived(struct gap_round *r, bool at_b)
 {
-	char sql[128];
-
-	(void)snprintf(sql, sizeof(sql),
-		       "SELECT count(*) FROM item WHERE id >= %d AND id < %d",
-		       at_b ? FIRST_A : FIRST_B, at_b ? FIRST_B : 2000000000);
-	return link_number(at_b ? r->at_b : r->at_a, sql);
+	return link_numberf(
+		at_b ? r->at_b : r->at_a,
+		"SELECT count(*) FROM item WHERE id >= %d AND id < %d",
+		at_b ? FIRST_A : FIRST_B, at_b ? FIRST_B : 2000000000);
 }
 
 static void must_progress(struct gap_round *r, bool at_b)
@@ -136,20 +134,15 @@ void gap_dial_again(struct gap_round *r)
 /* -- a round --------------------------------------------------------------- */
 static void setup(struct gap_round *r, const struct gap *gap)
 {
-	char sql[256];
-
 	*r = (struct gap_round){.gap = gap};
 	rig_open(&r->rig, gap->a, gap->b);
 	rig_create_table(&r->rig, "item");
 	r->at_a = link_dial(&r->rig.a);
 	r->at_b = link_dial(&r->rig.b);
 	link_must(r->at_a, "BEGIN");
-	for (int i = 1; i <= BASE_ROWS; i++) {
-		(void)snprintf(sql, sizeof(sql),
-			       "INSERT INTO item VALUES (%d,'base',NULL,0,'')",
-			       i);
-		link_must(r->at_a, sql);
-	}
+	for (int i = 1; i <= BASE_ROWS; i++)
+		link_mustf(r->at_a,
+			   "INSERT INTO item VALUES (%d,'base',NULL,0,'')", i);
 	link_must(r->at_a, "COMMIT");
 	rig_sync(&r->rig, "    between: [a, b]\n    tables: [item]\n"
 			  "    initial: { authority: a }\n");

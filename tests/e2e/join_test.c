@@ -27,20 +27,18 @@ static void folder_of(unsigned till, const char *end, char *buf, size_t cap)
 /* Small chunks make a load last. */
 static void define(const char *sites)
 {
-	char text[4 * SQL_MAX];
-
-	snprintf(text, sizeof text,
-		 "synod: 1\nconnections:\n%s"
-		 "  tills: { type: sqlite, path: %s/$site/till.db, sites: %s "
-		 "}\nsyncs:\n"
-		 "  sales:\n    between: [a, tills]\n"
-		 "    initial: { chunk: 100 }\n    tables:\n"
-		 "      - { table: sale, holds: { tills: till = $site } }\n"
-		 "      - client\n      - note\n"
-		 "  prices: { from: a, to: tills, tables: [price], "
-		 "initial: { chunk: 100 } }\n",
-		 rig.a.yaml, rig.dir, sites);
-	stage_define(&rig.stage, text);
+	stage_definef(
+		&rig.stage,
+		"synod: 1\nconnections:\n%s"
+		"  tills: { type: sqlite, path: %s/$site/till.db, sites: %s "
+		"}\nsyncs:\n"
+		"  sales:\n    between: [a, tills]\n"
+		"    initial: { chunk: 100 }\n    tables:\n"
+		"      - { table: sale, holds: { tills: till = $site } }\n"
+		"      - client\n      - note\n"
+		"  prices: { from: a, to: tills, tables: [price], "
+		"initial: { chunk: 100 } }\n",
+		rig.a.yaml, rig.dir, sites);
 }
 
 static void wait_part(unsigned till)
@@ -183,15 +181,6 @@ static void test_sites_join_while_others_write_and_load(void **state)
 	pass_through(5);
 }
 
-static int64_t number_at(const struct side *side, const char *sql)
-{
-	struct side_link *link = link_dial(side);
-	const int64_t n = link_number(link, sql);
-
-	side_hang_up(link);
-	return n;
-}
-
 static size_t count_conflicts(const char *key)
 {
 	Synod__Admin__ConflictsRequest body;
@@ -235,8 +224,9 @@ static void expect_review_to_regain_no_note(void)
 	const int64_t until = stage_now_ms() + REVIEW_MS;
 
 	while (stage_now_ms() < until) {
-		assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM note"),
-				 0);
+		assert_int_equal(
+			link_number_once(&rig.a, "SELECT count(*) FROM note"),
+			0);
 		stage_nap_ms(200);
 	}
 }
@@ -278,19 +268,23 @@ static void test_a_site_that_returns_brings_nothing_back(void **state)
 
 	pass_through(5);
 	acts_wait_number(&rig.stage, &tills[2], "SELECT count(*) FROM note", 0);
-	assert_int_equal(number_at(&rig.a, "SELECT count(*) FROM note"), 0);
+	assert_int_equal(link_number_once(&rig.a, "SELECT count(*) FROM note"),
+			 0);
 	assert_int_equal(
-		number_at(&rig.a,
-			  "SELECT count(*) FROM sale WHERE id IN (11, 41)"),
+		link_number_once(
+			&rig.a,
+			"SELECT count(*) FROM sale WHERE id IN (11, 41)"),
 		0);
 	assert_int_equal(
-		number_at(&rig.a,
-			  "SELECT count(*) FROM sale WHERE (id, till, n) IN "
-			  "((16, 2, 7), (21, 4, 0), (26, 2, 9), (31, 2, 0), "
-			  "(36, 2, 0), (2001, 2, 0))"),
+		link_number_once(
+			&rig.a,
+			"SELECT count(*) FROM sale WHERE (id, till, n) IN "
+			"((16, 2, 7), (21, 4, 0), (26, 2, 9), (31, 2, 0), "
+			"(36, 2, 0), (2001, 2, 0))"),
 		6);
-	assert_int_equal(number_at(&rig.a, "SELECT sum(id) FROM client WHERE "
-					   "id IN (2, 2001)"),
+	assert_int_equal(link_number_once(&rig.a,
+					  "SELECT sum(id) FROM client WHERE "
+					  "id IN (2, 2001)"),
 			 2001);
 	answer_free(acts_wait_conflicts(&rig.stage, 0));
 	assert_true(count_conflicts("31") > 0);

@@ -25,10 +25,8 @@ static void open_shop(struct rig *r, struct side_link *a, struct side_link *b,
 
 	link_must(a, CUSTOMERS);
 	link_must(b, CUSTOMERS);
-	if (r->a.kind == SIDE_POSTGRES)
-		link_must(a, "ALTER TABLE customer REPLICA IDENTITY FULL");
-	if (r->b.kind == SIDE_POSTGRES)
-		link_must(b, "ALTER TABLE customer REPLICA IDENTITY FULL");
+	link_want_whole_rows(&r->a, "customer");
+	link_want_whole_rows(&r->b, "customer");
 	link_must(b, INVOICES);
 	link_must(b, NOTES);
 	link_must(a, "INSERT INTO customer VALUES (1, 'Ann'), (2, 'Bob'), "

@@ -1,7 +1,6 @@
 /* kill -9 of nodes and frozen owners that wake up, while both databases are
  * written to: every row arrives exactly once, which a trigger of the
  * application counts. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,11 +28,9 @@ struct round {
 /* Rows of the other side that are here. */
 static int64_t arrived(struct round *r, bool at_b)
 {
-	char sql[128];
-
-	snprintf(sql, sizeof(sql), "SELECT count(*) FROM item WHERE id %s %d",
-		 at_b ? "<" : ">=", FIRST_B);
-	return link_number(at_b ? r->at_b : r->at_a, sql);
+	return link_numberf(at_b ? r->at_b : r->at_a,
+			    "SELECT count(*) FROM item WHERE id %s %d",
+			    at_b ? "<" : ">=", FIRST_B);
 }
 
 /* Both directions go on. */

@@ -85,14 +85,6 @@ static void make_room(struct large *x)
 				 "30, GLOBAL innodb_log_file_size = 1 << 30");
 }
 
-static void create(const struct side *s)
-{
-	struct side_link *l = link_dial(s);
-
-	link_must(l, tables[s->kind]);
-	side_hang_up(l);
-}
-
 /* Each row that is written is noted, once for each time. */
 static void audit(struct large *x)
 {
@@ -104,14 +96,11 @@ static void audit(struct large *x)
 
 static void define(struct large *x)
 {
-	char text[8192];
-
-	snprintf(text, sizeof text,
-		 "synod: 1\nconnections:\n%s%s%s%ssyncs:\n"
-		 "  pair:\n    between: [a, b]\n    tables: [big]\n"
-		 "  beside:\n    from: c\n    to: d\n    tables: [item]\n",
-		 x->rig.a.yaml, x->rig.b.yaml, x->c.yaml, x->d.yaml);
-	stage_define(&x->rig.stage, text);
+	stage_definef(&x->rig.stage,
+		      "synod: 1\nconnections:\n%s%s%s%ssyncs:\n"
+		      "  pair:\n    between: [a, b]\n    tables: [big]\n"
+		      "  beside:\n    from: c\n    to: d\n    tables: [item]\n",
+		      x->rig.a.yaml, x->rig.b.yaml, x->c.yaml, x->d.yaml);
 	stage_wait_running(&x->rig.stage);
 }
 
@@ -125,8 +114,7 @@ static void open_all(struct large *x, enum side_kind kind)
 	side_sqlite(&x->d, "d", x->rig.dir);
 	load_create_table(&x->c, "item");
 	load_create_table(&x->d, "item");
-	create(&x->rig.a);
-	create(&x->rig.b);
+	rig_run_both(&x->rig, tables[kind]);
 	x->a = link_dial(&x->rig.a);
 	x->b = link_dial(&x->rig.b);
 	audit(x);

@@ -72,15 +72,6 @@ static void life_begin(struct life *l, enum side_kind a, enum side_kind b,
 		l->writers[i] = load_start(&plans[i]);
 }
 
-static int64_t count(const struct side *s, const char *sql)
-{
-	struct side_link *link = link_dial(s);
-	int64_t n = link_number(link, sql);
-
-	side_hang_up(link);
-	return n;
-}
-
 /* Rows of the other side go on arriving, on both sides. */
 static void must_progress(struct life *l, const char *after)
 {
@@ -89,11 +80,11 @@ static void must_progress(struct life *l, const char *after)
 	static const char from_a[] =
 		"SELECT count(*) FROM item WHERE id < 100000000";
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	int64_t at_a = count(&l->rig.a, from_b) + 10;
-	int64_t at_b = count(&l->rig.b, from_a) + 10;
+	int64_t at_a = link_number_once(&l->rig.a, from_b) + 10;
+	int64_t at_b = link_number_once(&l->rig.b, from_a) + 10;
 
-	while (count(&l->rig.a, from_b) < at_a ||
-	       count(&l->rig.b, from_a) < at_b)
+	while (link_number_once(&l->rig.a, from_b) < at_a ||
+	       link_number_once(&l->rig.b, from_a) < at_b)
 		stage_nap_until(&l->rig.stage, until,
 				"nothing arrives after %s", after);
 }
@@ -119,20 +110,18 @@ static void life_end(struct life *l)
 static void add_ballast(const struct side *s, int round)
 {
 	struct side_link *link = link_dial(s);
-	char sql[256];
 
 	for (int i = 0; i < BALLAST_ROWS; i++) {
 		int id = round * BALLAST_ROWS + i;
 		/* Hex of random bytes, or repeated text where there is no such
 		 * function: the log does not compress. */
-		snprintf(sql, sizeof(sql),
-			 s->kind == SIDE_SQLITE
-				 ? "INSERT INTO ballast VALUES (%d, "
-				   "hex(zeroblob(%d)))"
-				 : "INSERT INTO ballast VALUES (%d, "
-				   "repeat('00', %d))",
-			 id, BALLAST_BYTES / 2);
-		link_must(link, sql);
+		link_mustf(link,
+			   s->kind == SIDE_SQLITE
+				   ? "INSERT INTO ballast VALUES (%d, "
+				     "hex(zeroblob(%d)))"
+				   : "INSERT INTO ballast VALUES (%d, "
+				     "repeat('00', %d))",
+			   id, BALLAST_BYTES / 2);
 	}
 	side_hang_up(link);
 }
@@ -287,9 +276,9 @@ static void test_a_pause_under_writes(void **state)
 	acts_wait_view(&l.rig.stage,
 		       &(struct acts_view){"pair", "paused", "the test says so",
 					   "synodctl sync resume pair"});
-	int64_t more = count(&l.rig.a, all) + 2 * PER_SECOND;
+	int64_t more = link_number_once(&l.rig.a, all) + 2 * PER_SECOND;
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	while (count(&l.rig.a, all) < more && stage_now_ms() < until)
+	while (link_number_once(&l.rig.a, all) < more && stage_now_ms() < until)
 		stage_nap_ms(20);
 	acts_pause(&l.rig.stage, "pair", "", false);
 	must_progress(&l, "the pause");
@@ -334,9 +323,8 @@ static void test_a_removed_sync_leaves_nothing(void **state)
 	must_be_clean_sqlite(&l.rig.stage, &l.rig.a);
 	/* Both connections go, too; and all of it comes back. */
 	acts_define_all(&l.rig.stage, "synod: 1\n");
-	struct side_link *a = link_dial(&l.rig.a);
-	link_must(a, "INSERT INTO item VALUES (-1, 'alone', NULL, 0, 'x')");
-	side_hang_up(a);
+	link_once(&l.rig.a,
+		  "INSERT INTO item VALUES (-1, 'alone', NULL, 0, 'x')");
 	rig_sync(&l.rig, BOTH_TABLES);
 	acts_wait_number(&l.rig.stage, &l.rig.b,
 			 "SELECT count(*) FROM item WHERE id = -1", 1);

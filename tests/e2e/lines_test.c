@@ -101,8 +101,6 @@ static void wait_checkpoint(const char *connection, uint64_t index)
 
 static int setup(void **state)
 {
-	char text[4096];
-
 	stage_open_program(&stage, SYNODD_TESTING);
 	const char *dir = fleet_dir(stage.fleet);
 	side_sqlite(&db, "db", dir);
@@ -112,8 +110,7 @@ static int setup(void **state)
 	append("in", "insert early one\n");
 	append("out", "");
 	append("news", "");
-	snprintf(text, sizeof text, CONNECTIONS, db.yaml, dir, dir, dir);
-	stage_define(&stage, text);
+	stage_definef(&stage, CONNECTIONS, db.yaml, dir, dir, dir);
 	stage_wait_running(&stage);
 	return 0;
 }

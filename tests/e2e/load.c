@@ -51,9 +51,7 @@ void load_create_table(const struct side *s, const char *table)
 	if (s->kind == SIDE_POSTGRES) {
 		/* Texts may be stored apart, and a two-way sync wants rows
 		 * whole. */
-		snprintf(sql, sizeof(sql),
-			 "ALTER TABLE %s REPLICA IDENTITY FULL", table);
-		link_must(link, sql);
+		link_mustf(link, "ALTER TABLE %s REPLICA IDENTITY FULL", table);
 	}
 	side_hang_up(link);
 }
@@ -69,15 +67,13 @@ void load_add_types(const struct side *s, const char *table)
 	static const char *const names[] = {"amount", "day", "seen", "is_on",
 					    "token"};
 	struct side_link *link = link_dial(s);
-	char sql[128];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
 		const char *type = types[s->kind][i];
 		if (s->is_mysql && strcmp(type, "UUID") == 0)
 			type = "CHAR(36) CHARACTER SET ascii";
-		snprintf(sql, sizeof(sql), "ALTER TABLE %s ADD COLUMN %s %s",
-			 table, names[i], type);
-		link_must(link, sql);
+		link_mustf(link, "ALTER TABLE %s ADD COLUMN %s %s", table,
+			   names[i], type);
 	}
 	side_hang_up(link);
 }

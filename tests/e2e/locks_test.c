@@ -76,14 +76,8 @@ static void create(struct rig *r)
 			 id);
 		rig_run_both(r, sql);
 	}
-	for (int i = 0; i < 2; i++) {
-		const struct side *s = i ? &r->b : &r->a;
-		if (s->kind != SIDE_POSTGRES)
-			continue;
-		struct side_link *link = link_dial(s);
-		link_must(link, "ALTER TABLE account REPLICA IDENTITY FULL");
-		side_hang_up(link);
-	}
+	link_want_whole_rows(&r->a, "account");
+	link_want_whole_rows(&r->b, "account");
 }
 
 static void check(struct rig *r, struct worker *list)

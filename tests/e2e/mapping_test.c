@@ -196,10 +196,8 @@ static void check_condition(enum side_kind kind_a, enum side_kind kind_b)
 	struct side_link *a = link_dial(&r.a), *b = link_dial(&r.b);
 	link_must(a, table);
 	link_must(b, table);
-	if (kind_a == SIDE_POSTGRES)
-		link_must(a, "ALTER TABLE place REPLICA IDENTITY FULL");
-	if (kind_b == SIDE_POSTGRES)
-		link_must(b, "ALTER TABLE place REPLICA IDENTITY FULL");
+	link_want_whole_rows(&r.a, "place");
+	link_want_whole_rows(&r.b, "place");
 	link_must(a, "INSERT INTO place VALUES (1, 'Rome', 1), "
 		     "(2, 'Bonn', 1), (3, 'Bonn', 101), (4, NULL, NULL)");
 	rig_sync(&r, lines);

@@ -157,18 +157,16 @@ static void wait_row(struct stage *s, struct side_link *link, const char *uid)
 static void settle_three(struct stage *s, const struct side *const *sides)
 {
 	struct side_link *links[3];
-	char sql[256], uid[32];
+	char uid[32];
 
 	for (int i = 0; i < 3; i++)
 		links[i] = link_dial(sides[i]);
 	for (int round = 0; round < SETTLE_ROUNDS; round++) {
-		for (int i = 0; i < 3; i++) {
-			snprintf(sql, sizeof(sql),
-				 "INSERT INTO item(id,uid,n) VALUES (%d, "
-				 "'calm%d%d', 0)",
-				 SETTLE_KEY + 3 * round + i, round, i);
-			link_must(links[i], sql);
-		}
+		for (int i = 0; i < 3; i++)
+			link_mustf(links[i],
+				   "INSERT INTO item(id,uid,n) VALUES (%d, "
+				   "'calm%d%d', 0)",
+				   SETTLE_KEY + 3 * round + i, round, i);
 		for (int i = 0; i < 9; i++) {
 			if (i / 3 == i % 3)
 				continue;
@@ -201,13 +199,10 @@ static void open_three(struct three *t)
 
 static void define_three(struct three *t, const char *lines)
 {
-	char text[8192];
-
-	(void)snprintf(text, sizeof(text),
-		       "synod: 1\nconnections:\n%s%s%ssyncs:\n  three:\n"
-		       "    between: [a, b, c]\n    tables: [item]\n%s",
-		       t->rig.a.yaml, t->rig.b.yaml, t->lite.yaml, lines);
-	stage_define(&t->rig.stage, text);
+	stage_definef(&t->rig.stage,
+		      "synod: 1\nconnections:\n%s%s%ssyncs:\n  three:\n"
+		      "    between: [a, b, c]\n    tables: [item]\n%s",
+		      t->rig.a.yaml, t->rig.b.yaml, t->lite.yaml, lines);
 	stage_wait_running(&t->rig.stage);
 }
 
@@ -313,9 +308,8 @@ static void test_three_systems_end_equal_when_nodes_die(void **state)
 	define_three(&t, "");
 	write_and_kill(&t, LOAD_CHURN);
 	settle_and_compare(&t, "SELECT " LOAD_TYPED " FROM item ORDER BY id");
-	struct side_link *a = link_dial(t.sides[0]);
-	assert_true(link_number(a, "SELECT count(token) FROM item") > 0);
-	side_hang_up(a);
+	assert_true(link_number_once(t.sides[0],
+				     "SELECT count(token) FROM item") > 0);
 	close_three(&t);
 }
 
@@ -327,12 +321,10 @@ static void test_three_systems_have_an_exact_journal(void **state)
 	put_first_rows(&t.rig);
 	struct side_link *lite = link_dial(&t.lite);
 	for (int i = 1; i <= HOT; i++) {
-		char sql[128];
-		(void)snprintf(sql, sizeof(sql),
-			       "INSERT INTO item VALUES "
-			       "(%d,'init%d',NULL,0,NULL)",
-			       i, i);
-		link_must(lite, sql);
+		link_mustf(lite,
+			   "INSERT INTO item VALUES "
+			   "(%d,'init%d',NULL,0,NULL)",
+			   i, i);
 	}
 	side_hang_up(lite);
 	define_three(&t, "    conflicts: { default: last-write-wins, "

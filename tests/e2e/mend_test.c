@@ -22,16 +22,11 @@ static const char COUNT[] = "SELECT count(*) FROM cust";
 static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 		  const char *lines)
 {
-	char sql[100];
-
 	rig_open(r, a, b);
 	rig_run_both(r, CUST ";" CALM);
 	struct side_link *l = link_dial(&r->a);
-	for (int i = 1; i <= 20; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO cust VALUES (%d, %d, 'a@b')", i, i);
-		link_must(l, sql);
-	}
+	for (int i = 1; i <= 20; i++)
+		link_mustf(l, "INSERT INTO cust VALUES (%d, %d, 'a@b')", i, i);
 	side_hang_up(l);
 	rig_define(r, lines);
 	acts_wait_number(&r->stage, &r->b, COUNT, 20);
@@ -121,7 +116,6 @@ static void wait_looked(struct rig *r)
 static void restore_table(enum side_kind copy, const char *emptying)
 {
 	static const char calm[] = "SELECT sum(id) FROM calm";
-	char sql[300];
 	struct rig r;
 
 	rig_open(&r, SIDE_SQLITE, copy);
@@ -140,11 +134,11 @@ static void restore_table(enum side_kind copy, const char *emptying)
 	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM bell", 1);
 	wait_looked(&r);
 
-	snprintf(sql, sizeof sql,
-		 "BEGIN; %s cust; INSERT INTO cust (id) VALUES (1), (2), (3), "
-		 "(4), (9); DELETE FROM calm WHERE id = 4; COMMIT",
-		 emptying);
-	link_once(&r.b, sql);
+	link_oncef(
+		&r.b,
+		"BEGIN; %s cust; INSERT INTO cust (id) VALUES (1), (2), (3), "
+		"(4), (9); DELETE FROM calm WHERE id = 4; COMMIT",
+		emptying);
 
 	rig_wait_equal(&r, ROWS);
 	acts_wait_number(&r.stage, &r.b, calm, 121);
@@ -303,8 +297,7 @@ static void begin_both(struct rig *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(r, a, b);
 	rig_run_both(r, CUST);
-	if (a == SIDE_POSTGRES)
-		link_once(&r->a, "ALTER TABLE cust REPLICA IDENTITY FULL");
+	link_want_whole_rows(&r->a, "cust");
 	link_once(&r->a, "INSERT INTO cust (id, n) VALUES (1, 1), (2, 2), (4, "
 			 "4), (8, 8), (16, 16)");
 }

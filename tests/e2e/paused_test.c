@@ -15,17 +15,14 @@ static const char CALM[] = "SELECT id,uid FROM calm ORDER BY id";
 static void setup(struct rig *r, enum side_kind a, enum side_kind b,
 		  const char *lines)
 {
-	char sql[128];
-
 	rig_open(r, a, b);
 	rig_create_table(r, "item");
 	rig_create_table(r, "calm");
 	struct side_link *link = link_dial(&r->a);
-	for (int i = 1; i <= BASE_ROWS; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item (id,uid,n) VALUES (%d,'base',0)", i);
-		link_must(link, sql);
-	}
+	for (int i = 1; i <= BASE_ROWS; i++)
+		link_mustf(link,
+			   "INSERT INTO item (id,uid,n) VALUES (%d,'base',0)",
+			   i);
 	side_hang_up(link);
 	rig_sync(r, lines);
 	rig_wait_equal(r, ITEMS);
@@ -35,21 +32,13 @@ static void setup(struct rig *r, enum side_kind a, enum side_kind b,
  * base. Nobody touches the same ones. */
 static void change(const struct side *s, int first, const char *uid)
 {
-	char sql[512];
-
-	snprintf(sql, sizeof sql, "DELETE FROM item WHERE id > %d AND id <= %d",
-		 first, first + CHANGED);
-	link_once(s, sql);
-	snprintf(sql, sizeof sql,
-		 "UPDATE item SET uid = '%s' WHERE id > %d AND id <= %d", uid,
-		 first + CHANGED, first + 2 * CHANGED);
-	link_once(s, sql);
-	for (int i = 1; i <= CHANGED; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item (id,uid,n) VALUES (%d,'%s',1)",
-			 1000 + first + i, uid);
-		link_once(s, sql);
-	}
+	link_oncef(s, "DELETE FROM item WHERE id > %d AND id <= %d", first,
+		   first + CHANGED);
+	link_oncef(s, "UPDATE item SET uid = '%s' WHERE id > %d AND id <= %d",
+		   uid, first + CHANGED, first + 2 * CHANGED);
+	for (int i = 1; i <= CHANGED; i++)
+		link_oncef(s, "INSERT INTO item (id,uid,n) VALUES (%d,'%s',1)",
+			   1000 + first + i, uid);
 }
 
 static void check_changed(struct rig *r, int first, const char *uid)
@@ -71,14 +60,8 @@ static void check_changed(struct rig *r, int first, const char *uid)
 /* Others flow, and what they bring is behind what the table would have. */
 static void check_calm(struct rig *r, int id)
 {
-	char sql[128];
-
-	snprintf(sql, sizeof sql,
-		 "INSERT INTO calm (id,uid,n) VALUES (%d,'a',0)", id);
-	link_once(&r->a, sql);
-	snprintf(sql, sizeof sql,
-		 "INSERT INTO calm (id,uid,n) VALUES (%d,'b',0)", -id);
-	link_once(&r->b, sql);
+	link_oncef(&r->a, "INSERT INTO calm (id,uid,n) VALUES (%d,'a',0)", id);
+	link_oncef(&r->b, "INSERT INTO calm (id,uid,n) VALUES (%d,'b',0)", -id);
 	rig_wait_equal(r, CALM);
 }
 

@@ -11,14 +11,8 @@ static const char ALL[] = "SELECT id,uid,saw,n,note FROM item ORDER BY id";
 
 static void insert(const struct side *s, int64_t id, const char *uid, int64_t n)
 {
-	struct side_link *link = link_dial(s);
-	char sql[256];
-
-	snprintf(sql, sizeof(sql),
-		 "INSERT INTO item VALUES (%lld, '%s', NULL, %lld, NULL)",
-		 (long long)id, uid, (long long)n);
-	link_must(link, sql);
-	side_hang_up(link);
+	link_oncef(s, "INSERT INTO item VALUES (%lld, '%s', NULL, %lld, NULL)",
+		   (long long)id, uid, (long long)n);
 }
 
 static void open_pair(struct rig *r, const char *more)
@@ -192,18 +186,6 @@ static uint64_t make_conflict(struct rig *r)
 	return id;
 }
 
-static int64_t rows_of(struct rig *r, const char *uid)
-{
-	char sql[128];
-	struct side_link *link = link_dial(&r->a);
-
-	snprintf(sql, sizeof(sql), "SELECT count(*) FROM item WHERE uid = '%s'",
-		 uid);
-	int64_t n = link_number(link, sql);
-	side_hang_up(link);
-	return n;
-}
-
 /* Until a person has spoken the sides keep the provisional winner; the person
  * takes the other one. */
 static void test_a_person_decides_a_conflict(void **state)
@@ -217,7 +199,10 @@ static void test_a_person_decides_a_conflict(void **state)
 		       &(struct acts_view){"pair", "", "for a person to decide",
 					   "synodctl conflict list pair "
 					   "--open"});
-	bool is_a = rows_of(&r, "of-a") == 1;
+	bool is_a =
+		link_number_once(
+			&r.a, "SELECT count(*) FROM item WHERE uid = 'of-a'") ==
+		1;
 	acts_resolve(&r.stage, id, is_a ? "b" : "a");
 	acts_wait_number(&r.stage, &r.a,
 			 is_a ? "SELECT count(*) FROM item WHERE uid = 'of-b'"

@@ -34,18 +34,6 @@ struct world {
 	bool is_exact;
 };
 
-__attribute__((format(printf, 2, 3))) static void run(struct side_link *l,
-						      const char *fmt, ...)
-{
-	char sql[1024];
-	va_list args;
-
-	va_start(args, fmt);
-	vsnprintf(sql, sizeof sql, fmt, args);
-	va_end(args);
-	link_must(l, sql);
-}
-
 static int64_t notes(struct world *w)
 {
 	return link_number(w->copy, "SELECT count(*) FROM note");
@@ -56,10 +44,11 @@ static int64_t notes(struct world *w)
  * the same each night. */
 static void fill(struct world *w, const char *table, int from, int to)
 {
-	run(w->source,
-	    "INSERT INTO %s SELECT id, (1 - id %% 2) * %d, mail FROM stock "
-	    "WHERE id > %d AND id <= %d",
-	    table, w->night, w->night * GONE + from, w->night * GONE + to);
+	link_mustf(
+		w->source,
+		"INSERT INTO %s SELECT id, (1 - id %% 2) * %d, mail FROM stock "
+		"WHERE id > %d AND id <= %d",
+		table, w->night, w->night * GONE + from, w->night * GONE + to);
 }
 
 static void make_stock(struct world *w)
@@ -67,17 +56,18 @@ static void make_stock(struct world *w)
 	const int n = w->n_rows + NIGHTS_MAX * GONE;
 	const bool has_bars = w->rig.a.kind != SIDE_MARIADB;
 
-	run(w->source, "CREATE TABLE stock(id INTEGER PRIMARY KEY, mail "
-		       "VARCHAR(200)); INSERT INTO stock VALUES (1, '')");
+	link_must(w->source, "CREATE TABLE stock(id INTEGER PRIMARY KEY, mail "
+			     "VARCHAR(200)); INSERT INTO stock VALUES (1, '')");
 	for (int have = 1; have < n; have *= 2)
-		run(w->source,
-		    "INSERT INTO stock SELECT id + %d, '' FROM stock WHERE id "
-		    "<= %d",
-		    have, n - have);
-	run(w->source,
-	    has_bars ? "UPDATE stock SET mail = id || '@%060d'"
-		     : "UPDATE stock SET mail = concat(id, '@%060d')",
-	    0);
+		link_mustf(w->source,
+			   "INSERT INTO stock SELECT id + %d, '' FROM stock "
+			   "WHERE id "
+			   "<= %d",
+			   have, n - have);
+	link_mustf(w->source,
+		   has_bars ? "UPDATE stock SET mail = id || '@%060d'"
+			    : "UPDATE stock SET mail = concat(id, '@%060d')",
+		   0);
 }
 
 static void define(struct world *w, const char *refill)
@@ -119,8 +109,9 @@ static void watch_copy(struct world *w)
 
 static void take_notes(struct world *w)
 {
-	run(w->copy, "INSERT INTO note SELECT id FROM cust c WHERE NOT EXISTS "
-		     "(SELECT 1 FROM note WHERE cust = c.id)");
+	link_must(w->copy,
+		  "INSERT INTO note SELECT id FROM cust c WHERE NOT EXISTS "
+		  "(SELECT 1 FROM note WHERE cust = c.id)");
 	assert_int_equal(notes(w), w->n_rows);
 }
 
@@ -133,7 +124,7 @@ static void begin(struct world *w, enum side_kind a, enum side_kind b)
 	w->copy = link_dial(&r->b);
 	/* The role has the name of Synod's own schema. */
 	if (a == SIDE_POSTGRES)
-		run(w->source, "SET search_path = public");
+		link_must(w->source, "SET search_path = public");
 	rig_run_both(r, "CREATE TABLE cust" COLUMNS);
 	rig_run_both(r, "CREATE TABLE other(id INTEGER PRIMARY KEY)");
 	make_stock(w);
@@ -142,8 +133,9 @@ static void begin(struct world *w, enum side_kind a, enum side_kind b)
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM cust",
 			 w->n_rows);
 	stage_wait_running(&r->stage);
-	run(w->copy, "CREATE TABLE note(cust INTEGER PRIMARY KEY, FOREIGN KEY "
-		     "(cust) REFERENCES cust(id) ON DELETE CASCADE)");
+	link_must(w->copy,
+		  "CREATE TABLE note(cust INTEGER PRIMARY KEY, FOREIGN KEY "
+		  "(cust) REFERENCES cust(id) ON DELETE CASCADE)");
 }
 
 static void end(struct world *w)
@@ -156,7 +148,7 @@ static void end(struct world *w)
 
 static void other_goes_on(struct world *w)
 {
-	run(w->source, "INSERT INTO other VALUES (%d)", ++w->n_others);
+	link_mustf(w->source, "INSERT INTO other VALUES (%d)", ++w->n_others);
 	acts_wait_number(&w->rig.stage, &w->rig.b, "SELECT count(*) FROM other",
 			 w->n_others);
 }
@@ -173,9 +165,9 @@ typedef void way_fn(struct world *w);
 static void in_one(struct world *w, const char *empty)
 {
 	w->is_exact = w->rig.a.kind != SIDE_SQLITE;
-	run(w->source, "BEGIN; %s", empty);
+	link_mustf(w->source, "BEGIN; %s", empty);
 	fill(w, "cust", 0, w->n_rows);
-	run(w->source, "COMMIT");
+	link_must(w->source, "COMMIT");
 }
 
 static void truncate_in_one(struct world *w)
@@ -205,31 +197,32 @@ static void fill_later(struct world *w, bool is_killed)
 
 static void truncate_then_fill(struct world *w)
 {
-	run(w->source, "TRUNCATE cust");
+	link_must(w->source, "TRUNCATE cust");
 	fill_later(w, true);
 }
 
 static void delete_then_fill(struct world *w)
 {
-	run(w->source, "DELETE FROM cust");
+	link_must(w->source, "DELETE FROM cust");
 	fill_later(w, w->rig.a.kind == SIDE_SQLITE);
 }
 
 static void drop_then_fill(struct world *w)
 {
-	run(w->source, "DROP TABLE cust; CREATE TABLE cust" COLUMNS);
+	link_must(w->source, "DROP TABLE cust; CREATE TABLE cust" COLUMNS);
 	fill_later(w, false);
 }
 
 static void swap(struct world *w)
 {
-	run(w->source, "CREATE TABLE fresh" COLUMNS);
+	link_must(w->source, "CREATE TABLE fresh" COLUMNS);
 	fill(w, "fresh", 0, w->n_rows);
-	run(w->source, w->rig.a.kind == SIDE_MARIADB
-			       ? "RENAME TABLE cust TO old, fresh TO cust; "
-				 "DROP TABLE old"
-			       : "BEGIN; DROP TABLE cust; ALTER TABLE fresh "
-				 "RENAME TO cust; COMMIT");
+	link_must(w->source,
+		  w->rig.a.kind == SIDE_MARIADB
+			  ? "RENAME TABLE cust TO old, fresh TO cust; "
+			    "DROP TABLE old"
+			  : "BEGIN; DROP TABLE cust; ALTER TABLE fresh "
+			    "RENAME TO cust; COMMIT");
 }
 
 static void truncate_and_kill(struct world *w)
@@ -247,9 +240,9 @@ static void night(struct world *w, way_fn *way)
 	struct side_link *analyst = link_dial(&w->rig.b);
 
 	take_notes(w);
-	run(analyst, w->rig.b.kind == SIDE_POSTGRES
-			     ? "BEGIN ISOLATION LEVEL REPEATABLE READ"
-			     : "BEGIN");
+	link_must(analyst, w->rig.b.kind == SIDE_POSTGRES
+				   ? "BEGIN ISOLATION LEVEL REPEATABLE READ"
+				   : "BEGIN");
 	const int64_t before = link_number(analyst, sum);
 	const int64_t from_ms = stage_now_ms();
 	w->night++;
@@ -335,21 +328,23 @@ static void test_nightly_a_million_rows(void **state)
 static void rival_in_one(struct world *w)
 {
 	w->is_exact = true;
-	run(w->source, "BEGIN; TRUNCATE cust");
+	link_must(w->source, "BEGIN; TRUNCATE cust");
 	fill(w, "cust", 0, w->n_rows - 1);
-	run(w->source,
-	    "INSERT INTO cust SELECT %d, %d, mail FROM stock WHERE id = %d; "
-	    "COMMIT",
-	    w->night * GONE + w->n_rows, w->night, w->night * GONE);
+	link_mustf(w->source,
+		   "INSERT INTO cust SELECT %d, %d, mail FROM stock WHERE id = "
+		   "%d; "
+		   "COMMIT",
+		   w->night * GONE + w->n_rows, w->night, w->night * GONE);
 }
 
 /* One that must not go stays, and holds up no other. */
 static void pin_a_row(struct world *w, int n_fewer)
 {
-	run(w->copy,
-	    "CREATE TABLE pin(cust INTEGER, FOREIGN KEY (cust) REFERENCES "
-	    "cust(id) %s); INSERT INTO pin SELECT min(id) FROM cust",
-	    w->rig.b.kind == SIDE_POSTGRES ? "INITIALLY DEFERRED" : "");
+	link_mustf(
+		w->copy,
+		"CREATE TABLE pin(cust INTEGER, FOREIGN KEY (cust) REFERENCES "
+		"cust(id) %s); INSERT INTO pin SELECT min(id) FROM cust",
+		w->rig.b.kind == SIDE_POSTGRES ? "INITIALLY DEFERRED" : "");
 	take_notes(w);
 	w->night++;
 	w->n_rows -= n_fewer;
@@ -357,7 +352,7 @@ static void pin_a_row(struct world *w, int n_fewer)
 	acts_wait_letters(&w->rig.stage, 1);
 	acts_wait_number(&w->rig.stage, &w->rig.b, "SELECT count(*) FROM note",
 			 w->n_rows - (n_fewer ? 0 : GONE) + 1);
-	run(w->copy, "DROP TABLE pin");
+	link_must(w->copy, "DROP TABLE pin");
 	acts_on_letters(&w->rig.stage, "pair", true);
 	rig_wait_equal(&w->rig, ALL);
 	acts_wait_letters(&w->rig.stage, 0);
@@ -366,11 +361,12 @@ static void pin_a_row(struct world *w, int n_fewer)
 /* Each mail gets another key, in a transaction of its own. */
 static void number_anew(struct world *w)
 {
-	run(w->source, "TRUNCATE cust");
+	link_must(w->source, "TRUNCATE cust");
 	wait_held(w);
-	run(w->source,
-	    "INSERT INTO cust SELECT id + 7, 0, mail FROM stock WHERE id <= %d",
-	    w->n_rows);
+	link_mustf(w->source,
+		   "INSERT INTO cust SELECT id + 7, 0, mail FROM stock WHERE "
+		   "id <= %d",
+		   w->n_rows);
 	rig_wait_equal(&w->rig, ALL);
 }
 
@@ -384,7 +380,7 @@ static void mishaps(enum side_kind b, int n_rows)
 	pin_a_row(&w, n_rows / 3);
 	number_anew(&w);
 	define(&w, "wait: 1s");
-	run(w.source, "TRUNCATE cust");
+	link_must(w.source, "TRUNCATE cust");
 	acts_wait_number(&w.rig.stage, &w.rig.b, "SELECT count(*) FROM cust",
 			 0);
 	stage_wait_logged(&w.rig.stage, "refill_missed");
@@ -438,7 +434,7 @@ static void test_what_refers_to_others_is_rebuilt_with_them(void **state)
 /* The second comparison waits for the sweep of what the first did not find. */
 static void drop_twice(struct world *w)
 {
-	run(w->source, "DROP TABLE cust; CREATE TABLE cust" COLUMNS);
+	link_must(w->source, "DROP TABLE cust; CREATE TABLE cust" COLUMNS);
 	wait_held(w);
 	other_goes_on(w);
 	drop_then_fill(w);
@@ -452,7 +448,7 @@ static void test_a_second_gap_does_not_hold_up_the_sweep(void **state)
 /* It is another table for the log then. */
 static void truncate_and_define(struct world *w)
 {
-	run(w->source, "TRUNCATE cust");
+	link_must(w->source, "TRUNCATE cust");
 	wait_held(w);
 	rig_define(
 		&w->rig,

@@ -17,17 +17,14 @@ static const char lines[] = "    between: [a, b]\n"
 static void fill(struct rig *r)
 {
 	struct side_link *link;
-	char sql[96];
 
 	rig_run_both(r, "CREATE TABLE work (id BIGINT PRIMARY KEY, n BIGINT)");
 	link_once(&r->b, "ALTER TABLE work REPLICA IDENTITY FULL");
 	rig_sync(r, lines);
 	link = link_dial(&r->a);
 	link_must(link, "BEGIN");
-	for (int i = 1; i <= ROWS; i++) {
-		snprintf(sql, sizeof sql, "INSERT INTO work VALUES (%d, 0)", i);
-		link_must(link, sql);
-	}
+	for (int i = 1; i <= ROWS; i++)
+		link_mustf(link, "INSERT INTO work VALUES (%d, 0)", i);
 	link_must(link, "COMMIT");
 	side_hang_up(link);
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM work", ROWS);
@@ -37,13 +34,9 @@ static void fill(struct rig *r)
  * twice, or lost, the sum would tell. */
 static void disagree(struct rig *r, int by)
 {
-	char sql[96];
-
 	acts_pause(&r->stage, "pair", "", true);
-	snprintf(sql, sizeof sql, "UPDATE work SET n = %d", by);
-	link_once(&r->a, sql);
-	snprintf(sql, sizeof sql, "UPDATE work SET n = %d", 10 * by);
-	link_once(&r->b, sql);
+	link_oncef(&r->a, "UPDATE work SET n = %d", by);
+	link_oncef(&r->b, "UPDATE work SET n = %d", 10 * by);
 	acts_pause(&r->stage, "pair", "", false);
 }
 

@@ -64,38 +64,24 @@ static const char *const people[] = {
 			 "town",
 };
 
-__attribute__((format(printf, 2, 3))) static void run(const struct side *s,
-						      const char *fmt, ...)
-{
-	char sql[1024];
-	va_list args;
-
-	va_start(args, fmt);
-	(void)vsnprintf(sql, sizeof sql, fmt, args);
-	va_end(args);
-	link_once(s, sql);
-}
-
 /* A statement with the name of a table in it, for each of them. */
 static void run_all(const struct side *s, const char *before, const char *after)
 {
 	for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
-		run(s, "%s %s %s", before, tables[i], after);
+		link_oncef(s, "%s %s %s", before, tables[i], after);
 }
 
 static void fill(const struct side *s, const char *table, int n, bool has_key)
 {
 	struct side_link *l = link_dial(s);
-	char sql[128], key[16] = "NULL";
+	char key[16] = "NULL";
 
 	link_must(l, "BEGIN");
 	for (int i = 1; i <= n; i++) {
 		if (has_key)
 			(void)snprintf(key, sizeof key, "%d", i);
-		(void)snprintf(sql, sizeof sql,
-			       "INSERT INTO %s VALUES (%s, '2025-12-01', 'n')",
-			       table, key);
-		link_must(l, sql);
+		link_mustf(l, "INSERT INTO %s VALUES (%s, '2025-12-01', 'n')",
+			   table, key);
 	}
 	link_must(l, "COMMIT");
 	side_hang_up(l);
@@ -110,17 +96,18 @@ static void make_tables(struct rig *r)
 
 	run_all(&r->a, "CREATE TABLE",
 		"(id int PRIMARY KEY, day date NOT NULL, note varchar(20))");
-	run(&r->a, "CREATE TABLE people (id int PRIMARY KEY, mail "
-		   "varchar(50), phone bigint, born date, doc json)");
+	link_once(&r->a, "CREATE TABLE people (id int PRIMARY KEY, mail "
+			 "varchar(50), phone bigint, born date, doc json)");
 	link_once(&r->b, copies[r->b.kind]);
-	run(&r->b, "CREATE TABLE open (id int UNIQUE, day date, note "
-		   "varchar(20)); CREATE TABLE people (id int PRIMARY KEY, "
-		   "mail varchar(64), phone char(64), born int, town text)");
-	run(&r->a, seen, "id");
-	run(&r->b, seen, "source_id");
-	run(&r->a, "CREATE VIEW hidden AS SELECT id, %s FROM people",
-	    people[r->a.kind]);
-	run(&r->b, "CREATE VIEW hidden AS SELECT * FROM people");
+	link_once(&r->b,
+		  "CREATE TABLE open (id int UNIQUE, day date, note "
+		  "varchar(20)); CREATE TABLE people (id int PRIMARY KEY, "
+		  "mail varchar(64), phone char(64), born int, town text)");
+	link_oncef(&r->a, seen, "id");
+	link_oncef(&r->b, seen, "source_id");
+	link_oncef(&r->a, "CREATE VIEW hidden AS SELECT id, %s FROM people",
+		   people[r->a.kind]);
+	link_once(&r->b, "CREATE VIEW hidden AS SELECT * FROM people");
 	rig_run_both(r, "CREATE TABLE other (id int PRIMARY KEY)");
 }
 
@@ -183,11 +170,13 @@ static void must_plan(struct rig *r, const char *sync, int code,
 
 static void refuse_what_cannot_work(struct rig *r)
 {
-	run(&r->a, "CREATE TABLE days (id int PRIMARY KEY, day date NOT NULL); "
-		   "CREATE TABLE skus (sku int PRIMARY KEY, id int)");
-	run(&r->b, "CREATE TABLE days (id int, day date, PRIMARY KEY (id, "
-		   "day)); CREATE TABLE skus (id INTEGER PRIMARY KEY, sku int "
-		   "UNIQUE)");
+	link_once(&r->a,
+		  "CREATE TABLE days (id int PRIMARY KEY, day date NOT NULL); "
+		  "CREATE TABLE skus (sku int PRIMARY KEY, id int)");
+	link_once(&r->b,
+		  "CREATE TABLE days (id int, day date, PRIMARY KEY (id, "
+		  "day)); CREATE TABLE skus (id INTEGER PRIMARY KEY, sku int "
+		  "UNIQUE)");
 	must_plan(r, "from: a, to: b, tables: [days]", REFUSED, "UNIQUE");
 	must_plan(r, "from: a, to: b, tables: [skus]", REFUSED, "except: [id]");
 	must_plan(r, "from: a, to: b, tables: [{ table: days, key: day }]",
@@ -223,11 +212,13 @@ static void load(struct rig *r)
 	for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
 		fill(&r->a, tables[i], ROWS, true);
 	fill(&r->b, "open", NOBODYS, false);
-	run(&r->b, "INSERT INTO own (source_id) VALUES (7), (8); INSERT INTO "
-		   "parts VALUES (7, '2026-07-07', 'stale')");
-	run(&r->a, "INSERT INTO people VALUES (1, 'zoë@example.org', 4930123, "
-		   "'1990-12-31', '{\"at\": {\"town\": \"Köln\"}}'), (2, NULL, "
-		   "NULL, NULL, NULL)");
+	link_once(&r->b,
+		  "INSERT INTO own (source_id) VALUES (7), (8); INSERT INTO "
+		  "parts VALUES (7, '2026-07-07', 'stale')");
+	link_once(&r->a,
+		  "INSERT INTO people VALUES (1, 'zoë@example.org', 4930123, "
+		  "'1990-12-31', '{\"at\": {\"town\": \"Köln\"}}'), (2, NULL, "
+		  "NULL, NULL, NULL)");
 	rig_sync(r, LINES);
 	must_be_equal(r);
 }
@@ -245,8 +236,8 @@ static void change(struct rig *r)
 		"SET id = 1008, day = '2024-01-01' WHERE id = 8");
 	run_all(&r->a, "DELETE FROM", "WHERE id BETWEEN 90 AND 120");
 	run_all(&r->a, "INSERT INTO", "VALUES (401, '2026-02-02', 'new')");
-	run(&r->a, "UPDATE people SET mail = 'bob@example.org', born = "
-		   "'2001-01-01' WHERE id = 2");
+	link_once(&r->a, "UPDATE people SET mail = 'bob@example.org', born = "
+			 "'2001-01-01' WHERE id = 2");
 	must_be_equal(r);
 	/* Updates have drawn no numbers. */
 	assert_int_equal(link_number(b, "SELECT max(id) FROM own"), last + 1);
@@ -258,8 +249,8 @@ static void heal(struct rig *r)
 {
 	/* Else the copy may notice the damage, and mend it first. */
 	acts_pause(&r->stage, "pair", "", true);
-	run(&r->b, "UPDATE people SET mail = 'clear' WHERE id = 1");
-	run(&r->b, "UPDATE parts SET day = '2020-01-01' WHERE id = 9");
+	link_once(&r->b, "UPDATE people SET mail = 'clear' WHERE id = 1");
+	link_once(&r->b, "UPDATE parts SET day = '2020-01-01' WHERE id = 9");
 	must_say(r, "sync compare pair", DIFFERENT, "2 rows differ");
 	acts_pause(&r->stage, "pair", "", false);
 	acts_define_all(&r->stage,

@@ -23,18 +23,6 @@ struct shop {
 	char backup[FLEET_PATH_MAX + 16];
 };
 
-__attribute__((format(printf, 2, 3))) static void run(const struct side *at,
-						      const char *fmt, ...)
-{
-	char sql[SQL_MAX];
-	va_list args;
-
-	va_start(args, fmt);
-	(void)vsnprintf(sql, sizeof sql, fmt, args);
-	va_end(args);
-	link_once(at, sql);
-}
-
 static void open_shop(struct shop *s, const char *lines)
 {
 	rig_open(&s->rig, SIDE_POSTGRES, SIDE_SQLITE);
@@ -43,10 +31,10 @@ static void open_shop(struct shop *s, const char *lines)
 	s->hub = link_dial(&s->rig.a);
 	link_must(s->hub, "ALTER TABLE sale REPLICA IDENTITY FULL");
 	for (int at = UNNOTICED; at <= HEALING; at += UNNOTICED)
-		run(&s->rig.a,
-		    "INSERT INTO sale SELECT %d + i, 1, 0, 'old' FROM "
-		    "generate_series(%d, %d) i",
-		    at, PLAIN, DELETED);
+		link_oncef(&s->rig.a,
+			   "INSERT INTO sale SELECT %d + i, 1, 0, 'old' FROM "
+			   "generate_series(%d, %d) i",
+			   at, PLAIN, DELETED);
 	rig_sync(&s->rig, lines);
 	rig_wait_equal(&s->rig, ROWS);
 	(void)snprintf(s->backup, sizeof s->backup, "%s/backup", s->rig.dir);
@@ -54,25 +42,26 @@ static void open_shop(struct shop *s, const char *lines)
 
 static void write_behind_the_copy(struct shop *s, int at)
 {
-	run(&s->rig.a, "UPDATE sale SET n = 5 WHERE id IN (%d, %d)",
-	    at + OF_HUB, at + DELETED);
-	run(&s->rig.b,
-	    "UPDATE sale SET n = 7 WHERE id = %d;"
-	    "UPDATE sale SET n = n + 1 WHERE id = %d;"
-	    "INSERT INTO sale VALUES (%d, 1, 1, 'first')",
-	    at + OF_TILL, at + COUNTED, at + TWICE);
+	link_oncef(&s->rig.a, "UPDATE sale SET n = 5 WHERE id IN (%d, %d)",
+		   at + OF_HUB, at + DELETED);
+	link_oncef(&s->rig.b,
+		   "UPDATE sale SET n = 7 WHERE id = %d;"
+		   "UPDATE sale SET n = n + 1 WHERE id = %d;"
+		   "INSERT INTO sale VALUES (%d, 1, 1, 'first')",
+		   at + OF_TILL, at + COUNTED, at + TWICE);
 }
 
 static void write_behind_the_restore(struct shop *s, int at)
 {
-	run(&s->rig.b,
-	    "BEGIN IMMEDIATE;"
-	    "UPDATE sale SET note = 'new' WHERE id BETWEEN %d AND %d;"
-	    "DELETE FROM sale WHERE id = %d;"
-	    "INSERT INTO sale VALUES (%d, 1, 2, 'second'), (%d, 1, 0, 'new');"
-	    "UPDATE sale SET n = n + 1 WHERE id IN (%d, %d, %d); COMMIT",
-	    at + PLAIN, at + OF_TILL, at + DELETED, at + TWICE, at + FREE,
-	    at + PLAIN, at + COUNTED, at + FREE);
+	link_oncef(&s->rig.b,
+		   "BEGIN IMMEDIATE;"
+		   "UPDATE sale SET note = 'new' WHERE id BETWEEN %d AND %d;"
+		   "DELETE FROM sale WHERE id = %d;"
+		   "INSERT INTO sale VALUES (%d, 1, 2, 'second'), (%d, 1, 0, "
+		   "'new');"
+		   "UPDATE sale SET n = n + 1 WHERE id IN (%d, %d, %d); COMMIT",
+		   at + PLAIN, at + OF_TILL, at + DELETED, at + TWICE,
+		   at + FREE, at + PLAIN, at + COUNTED, at + FREE);
 }
 
 static void restore(struct shop *s)
@@ -126,7 +115,7 @@ static void play(const char *lines, int counted)
 	struct stage *stage = &s.rig.stage;
 
 	open_shop(&s, lines);
-	run(&s.rig.b, "VACUUM INTO '%s'", s.backup);
+	link_oncef(&s.rig.b, "VACUUM INTO '%s'", s.backup);
 	write_behind_the_copy(&s, UNNOTICED);
 	write_behind_the_copy(&s, HEALING);
 	rig_wait_equal(&s.rig, ROWS);

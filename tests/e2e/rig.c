@@ -215,17 +215,16 @@ static void wait_row(struct rig *r, struct side_link *link, const char *uid)
 void rig_settle(struct rig *r)
 {
 	struct side_link *links[] = {link_dial(&r->a), link_dial(&r->b)};
-	char sql[256], uid[32];
+	char uid[32];
 
 	for (int k = 0; k < SETTLE_ROUNDS; k++) {
 		int nth = r->n_settled++;
-		for (int i = 0; i < 2; i++) {
-			snprintf(sql, sizeof(sql),
-				 "INSERT INTO item VALUES (%d, 'settle%d-%d', "
-				 "NULL, 0, NULL)",
-				 SETTLE_KEY + 2 * nth + i, nth, i);
-			link_must(links[i], sql);
-		}
+		for (int i = 0; i < 2; i++)
+			link_mustf(
+				links[i],
+				"INSERT INTO item VALUES (%d, 'settle%d-%d', "
+				"NULL, 0, NULL)",
+				SETTLE_KEY + 2 * nth + i, nth, i);
 		for (int i = 0; i < 2; i++) {
 			snprintf(uid, sizeof(uid), "settle%d-%d", nth, i);
 			wait_row(r, links[1 - i], uid);

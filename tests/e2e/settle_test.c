@@ -34,8 +34,6 @@ static void make_tables(const struct side *s)
 
 static int open_four(void **state)
 {
-	char text[8192];
-
 	rig_open(&four.rig, SIDE_POSTGRES, SIDE_MARIADB);
 	side_sqlite(&four.c, "c", four.rig.dir);
 	side_sqlite(&four.d, "d", four.rig.dir);
@@ -44,13 +42,12 @@ static int open_four(void **state)
 	for (size_t i = 0; i < SIDES; i++)
 		make_tables(four.sides[i]);
 	link_once(a, "ALTER TABLE item REPLICA IDENTITY FULL");
-	snprintf(text, sizeof text,
-		 "synod: 1\nconnections:\n%s%s%s%ssyncs:\n  shop:\n"
-		 "    between: [a, b, c, d]\n    tables: [item, person]\n"
-		 "    conflicts:\n      default: queue\n"
-		 "      fields: { stock: { merge: add-deltas } }\n",
-		 a->yaml, b->yaml, c->yaml, d->yaml);
-	stage_define(stage, text);
+	stage_definef(stage,
+		      "synod: 1\nconnections:\n%s%s%s%ssyncs:\n  shop:\n"
+		      "    between: [a, b, c, d]\n    tables: [item, person]\n"
+		      "    conflicts:\n      default: queue\n"
+		      "      fields: { stock: { merge: add-deltas } }\n",
+		      a->yaml, b->yaml, c->yaml, d->yaml);
 	stage_wait_running(stage);
 	return 0;
 }

@@ -46,17 +46,14 @@ static void open_shops(void)
 
 static void define(const char *sites)
 {
-	char text[4096];
-
-	snprintf(
-		text, sizeof text,
+	stage_definef(
+		&rig.stage,
 		"synod: 1\nconnections:\n%s"
 		"  tills: { type: sqlite, path: %s/$site/till.db, sites: %s }\n"
 		"syncs:\n"
 		"  sales: { between: [a, tills], tables: [sale] }\n"
 		"  prices: { from: a, to: tills, tables: [price] }\n",
 		rig.a.yaml, rig.dir, sites);
-	stage_define(&rig.stage, text);
 }
 
 static void wait_equal(unsigned till)
@@ -146,15 +143,14 @@ static void test_a_site_comes_while_another_is_away(void **state)
 static void test_a_site_heals_while_another_is_away(void **state)
 {
 	char now[FLEET_PATH_MAX + 32], old[FLEET_PATH_MAX + 32];
-	char gone[FLEET_PATH_MAX + 32], sql[FLEET_PATH_MAX + 64];
+	char gone[FLEET_PATH_MAX + 32];
 
 	folder_of(2, "", now, sizeof now);
 	folder_of(2, ".old", old, sizeof old);
 	folder_of(2, ".gone", gone, sizeof gone);
 	wait_equal(2);
 	assert_int_equal(mkdir(old, 0700), 0);
-	snprintf(sql, sizeof sql, "VACUUM INTO '%s/till.db'", old);
-	link_once(&tills[2], sql);
+	link_oncef(&tills[2], "VACUUM INTO '%s/till.db'", old);
 	link_once(&tills[2], "INSERT INTO sale VALUES (20, 2)");
 	link_once(&rig.a, "INSERT INTO sale VALUES (2, 0)");
 	acts_wait_number(&rig.stage, &rig.a,

@@ -156,15 +156,22 @@ void stage_define(struct stage *s, const char *text)
 		stage_fail(s, "%s", e.text);
 }
 
+void stage_definef(struct stage *s, const char *fmt, ...)
+{
+	char text[8192];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	stage_define(s, text);
+}
+
 void stage_define_pair(struct stage *s, const struct side *a,
 		       const struct side *b, const char *lines)
 {
-	char text[8192];
-
-	snprintf(text, sizeof(text),
-		 "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n%s", a->yaml,
-		 b->yaml, lines);
-	stage_define(s, text);
+	stage_definef(s, "synod: 1\nconnections:\n%s%ssyncs:\n  pair:\n%s",
+		      a->yaml, b->yaml, lines);
 }
 
 void stage_wait_running(struct stage *s)

@@ -49,6 +49,8 @@ Synod__Admin__Response *stage_ask(struct stage *s,
 
 /* Declare `text` (connections and syncs). */
 void stage_define(struct stage *s, const char *text);
+__attribute__((format(printf, 2, 3))) void stage_definef(struct stage *s,
+							 const char *fmt, ...);
 /* "synod: 1", the sides' connections and one sync "pair" over `lines`. */
 void stage_define_pair(struct stage *s, const struct side *a,
 		       const struct side *b, const char *lines);

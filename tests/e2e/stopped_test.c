@@ -5,7 +5,6 @@
  *
  * SYNOD_STOPPED_S=120 makes the outage as long as that; it is short otherwise.
  */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "bench/pg_server.h"
@@ -181,12 +180,10 @@ static void fill(struct rig *r)
 	struct side_link *a = link_dial(&r->a);
 
 	for (int i = 0; i < BALLAST_ROWS; i += 60) {
-		char sql[160];
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item SELECT g, 'u' || g, NULL, 0, "
-			 "repeat('00', 25000) FROM generate_series(%d, %d) g",
-			 i + 1, i + 60);
-		link_must(a, sql);
+		link_mustf(a,
+			   "INSERT INTO item SELECT g, 'u' || g, NULL, 0, "
+			   "repeat('00', 25000) FROM generate_series(%d, %d) g",
+			   i + 1, i + 60);
 	}
 	side_hang_up(a);
 }

@@ -203,9 +203,8 @@ static void add_tally(struct campaign *c, unsigned nth)
 	char sql[96];
 
 	c->tally_id = SCRIBE_ROWS + nth;
-	(void)snprintf(sql, sizeof sql,
-		       "INSERT INTO book VALUES (%" PRId64 ", 0)", c->tally_id);
-	link_once(&c->rig.a, sql);
+	link_oncef(&c->rig.a, "INSERT INTO book VALUES (%" PRId64 ", 0)",
+		   c->tally_id);
 	(void)snprintf(sql, sizeof sql,
 		       "SELECT count(*) FROM book WHERE id = %" PRId64,
 		       c->tally_id);

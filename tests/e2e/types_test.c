@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/core/command.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
 static const char POSTGRES_TABLE[] =
@@ -51,12 +52,7 @@ static const char ALL[] = "SELECT * FROM t ORDER BY id";
 
 static void insert(const struct side *s, const char *row)
 {
-	struct side_link *link = link_dial(s);
-	char sql[4096];
-
-	snprintf(sql, sizeof(sql), "INSERT INTO t VALUES %s", row);
-	link_must(link, sql);
-	side_hang_up(link);
+	link_oncef(s, "INSERT INTO t VALUES %s", row);
 }
 
 /* Two rows by the load, one from each side by the stream, then an update. */
@@ -229,18 +225,6 @@ static void test_equal_tables_of_mariadb_hold_equal_values(void **state)
 	rig_finish(&r);
 }
 
-static void wait_number(struct stage *s, struct side_link *at, const char *sql,
-			int64_t wanted)
-{
-	int64_t end_ms = stage_now_ms() + STAGE_WAIT_MS;
-
-	while (link_number(at, sql) != wanted) {
-		if (stage_now_ms() > end_ms)
-			stage_fail(s, "not %" PRId64 ": %s", wanted, sql);
-		stage_nap_ms(20);
-	}
-}
-
 /* Whatever stands there; and prices, which SQLite keeps in its own way. */
 static void test_odd_values_cost_their_own_row(void **state)
 {
@@ -264,12 +248,13 @@ static void test_odd_values_cost_their_own_row(void **state)
 	link_must(b, "INSERT INTO t VALUES (3, '24.12.2026', 2, 'b'), (4, "
 		     "'2024-03-01', 0.1 + 0.2, 'c')");
 	link_must(a, "INSERT INTO t VALUES (5, '2024-03-02', 20.50, 'x')");
-	wait_number(&r.stage, a, "SELECT count(*) FROM t WHERE id IN (2, 4, 5)",
-		    3);
-	wait_number(&r.stage, b,
-		    "SELECT count(*) FROM t WHERE id = 5 AND price = 20.5 AND "
-		    "code = 'x'",
-		    1);
+	acts_wait_number(&r.stage, &r.a,
+			 "SELECT count(*) FROM t WHERE id IN (2, 4, 5)", 3);
+	acts_wait_number(
+		&r.stage, &r.b,
+		"SELECT count(*) FROM t WHERE id = 5 AND price = 20.5 AND "
+		"code = 'x'",
+		1);
 	assert_int_equal(link_number(a, "SELECT count(*) FROM t"), 3);
 	assert_int_equal(link_number(a, "SELECT count(*) FROM t WHERE price IN "
 					"(19.90, 0.30)"),
@@ -298,8 +283,8 @@ static void test_a_citext_key_is_one_in_any_spelling(void **state)
 	link_must(a, "COMMIT");
 	link_must(b, "COMMIT");
 
-	wait_number(&r.stage, a, "SELECT count(*) FROM t", 3);
-	wait_number(&r.stage, b, "SELECT count(*) FROM t", 3);
+	acts_wait_number(&r.stage, &r.a, "SELECT count(*) FROM t", 3);
+	acts_wait_number(&r.stage, &r.b, "SELECT count(*) FROM t", 3);
 	rig_wait_equal(&r, all);
 	side_hang_up(a);
 	side_hang_up(b);

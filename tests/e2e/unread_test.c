@@ -20,14 +20,12 @@ static void check_others(struct rig *r, int id)
 	char sql[128];
 
 	for (int i = 0; i < 2; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item (id,uid,n) VALUES (%d,'x',0)",
-			 id + i);
-		link_once(sides[i], sql);
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO calm (id,uid,n) VALUES (%d,'x',0)",
-			 id + i);
-		link_once(sides[i], sql);
+		link_oncef(sides[i],
+			   "INSERT INTO item (id,uid,n) VALUES (%d,'x',0)",
+			   id + i);
+		link_oncef(sides[i],
+			   "INSERT INTO calm (id,uid,n) VALUES (%d,'x',0)",
+			   id + i);
 		snprintf(sql, sizeof sql,
 			 "SELECT count(*) FROM item WHERE id = %d", id + i);
 		acts_wait_number(&r->stage, sides[!i], sql, 1);

@@ -13,15 +13,11 @@ void judge_settle(struct stage *stage, const struct side sides[2],
 		  int n_sources)
 {
 	enum { ROUNDS = 2 };
-	char sql[96];
 
 	for (int round = 0; round < ROUNDS; round++) {
-		for (int i = 0; i < n_sources; i++) {
-			snprintf(sql, sizeof sql,
-				 "INSERT INTO herald VALUES (%d)",
-				 2 * round + i);
-			link_once(&sides[i], sql);
-		}
+		for (int i = 0; i < n_sources; i++)
+			link_oncef(&sides[i], "INSERT INTO herald VALUES (%d)",
+				   2 * round + i);
 		for (int i = 0; i < 2; i++)
 			acts_wait_number(stage, &sides[i],
 					 "SELECT count(*) FROM herald",

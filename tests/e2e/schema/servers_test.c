@@ -51,9 +51,7 @@ static void try_seed(struct house *house, enum side_kind kind, uint64_t seed,
 	fclose(out);
 	house_add(house, 0, kind, seed, &side);
 	house_sweep(house);
-	struct side_link *link = link_dial(&side);
-	link_must(link, text);
-	side_hang_up(link);
+	link_once(&side, text);
 	check_rows(&side, &s, authors);
 	free(text);
 }
