@@ -7,9 +7,9 @@ target_link_libraries(e2e_rig
     synod_my_server synod_kinds
     PkgConfig::CMOCKA
   PRIVATE synod_strict)
-target_compile_definitions(e2e_rig PRIVATE
-  SYNODD_PATH="$<TARGET_FILE:synodd>")
-add_dependencies(e2e_rig synodd)
+target_compile_definitions(e2e_rig PUBLIC
+  SYNODD_PATH="$<TARGET_FILE:synodd>" SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
+add_dependencies(e2e_rig synodd synodctl)
 add_subdirectory(schema)
 
 foreach(test
@@ -73,8 +73,6 @@ add_test(NAME e2e.clocks_nightly COMMAND test_e2e_clocks)
 set_tests_properties(e2e.clocks_nightly PROPERTIES
   LABELS "it;nightly" TIMEOUT 1200 RUN_SERIAL ON
   ENVIRONMENT "SYNOD_TEST=test_conflicts_*;SYNOD_WRITES=100000")
-target_compile_definitions(test_e2e_leave PRIVATE
-  SYNODD_PATH="$<TARGET_FILE:synodd>")
 foreach(kind sqlite postgres mariadb)
   synod_test(e2e.gap_${kind} LABELS it TIMEOUT 900
     SOURCES gap_${kind}_test.c NEEDS e2e_rig PkgConfig::SQLITE3)
@@ -228,15 +226,9 @@ synod_runs(it synodd synodctl)
 
 synod_test(e2e.compare LABELS it TIMEOUT 300
   SOURCES compare_test.c NEEDS e2e_rig PkgConfig::JANSSON)
-target_compile_definitions(test_e2e_compare PRIVATE
-  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
-add_dependencies(test_e2e_compare synodctl)
 
 synod_test(e2e.reports LABELS it TIMEOUT 900
   SOURCES reports_test.c NEEDS e2e_rig)
-target_compile_definitions(test_e2e_reports PRIVATE
-  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
-add_dependencies(test_e2e_reports synodctl)
 set_tests_properties(e2e.reports PROPERTIES
   ENVIRONMENT "SYNOD_TEST=*_in_postgres")
 add_test(NAME e2e.reports_nightly COMMAND test_e2e_reports)
@@ -246,9 +238,6 @@ set_tests_properties(e2e.reports_nightly PROPERTIES
 # Several sources into one table, one source in several forms.
 synod_test(e2e.forms LABELS it TIMEOUT 900
   SOURCES forms_test.c NEEDS e2e_rig PkgConfig::JANSSON)
-target_compile_definitions(test_e2e_forms PRIVATE
-  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
-add_dependencies(test_e2e_forms synodctl)
 set_tests_properties(e2e.forms PROPERTIES
   ENVIRONMENT "SYNOD_TEST=test_*postgres*")
 add_test(NAME e2e.forms_nightly COMMAND test_e2e_forms)
@@ -259,10 +248,6 @@ set_tests_properties(e2e.forms_nightly PROPERTIES
 add_executable(test_e2e_released released_test.c)
 target_link_libraries(test_e2e_released
   PRIVATE e2e_rig PkgConfig::JANSSON synod_strict)
-target_compile_definitions(test_e2e_released PRIVATE
-  SYNODD_PATH="$<TARGET_FILE:synodd>"
-  SYNODCTL_PATH="$<TARGET_FILE:synodctl>")
-add_dependencies(test_e2e_released synodctl)
 add_test(NAME e2e.released COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/released.sh
   ${PROJECT_SOURCE_DIR} $<TARGET_FILE:test_e2e_released>)
 set_tests_properties(e2e.released PROPERTIES

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 /* protobuf-c declares its strings writable and never writes them. */
 static char *text_of(const char *s)
@@ -16,22 +17,29 @@ static void ask_and_drop(struct stage *s, const Synod__Admin__Request *question)
 }
 
 /* -- definitions, pauses --------------------------------------------------- */
+Synod__Admin__Response *acts_ask_define(struct stage *s,
+					Synod__Admin__DefineRequest *body)
+{
+	Synod__Admin__Request question;
+
+	synod__admin__request__init(&question);
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
+	question.define = body;
+	return stage_ask(s, &question);
+}
+
 static void define(struct stage *s, const char *text, bool creates)
 {
 	Synod__Admin__DefineRequest body;
-	Synod__Admin__Request question;
 
 	synod__admin__define_request__init(&body);
-	synod__admin__request__init(&question);
 	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__APPLY;
 	body.text = text_of(text);
 	body.file = text_of("test.yaml");
 	body.author = text_of("test");
 	body.prune = true;
 	body.create = creates;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
-	question.define = &body;
-	Synod__Admin__Response *answer = stage_ask(s, &question);
+	Synod__Admin__Response *answer = acts_ask_define(s, &body);
 	const Synod__Admin__DefineResponse *r = answer->define;
 	for (size_t i = 0; i < r->n_changes; i++)
 		if (r->changes[i]->mark[0] == '!' && r->n_failed)
@@ -162,7 +170,7 @@ void acts_try_approve(struct stage *s, uint32_t id)
 }
 
 /* -- the overview ---------------------------------------------------------- */
-static Synod__Admin__Response *overview(struct stage *s, const char *sync)
+Synod__Admin__Response *acts_overview(struct stage *s, const char *sync)
 {
 	Synod__Admin__OverviewRequest body;
 	Synod__Admin__Request question;
@@ -180,7 +188,7 @@ void acts_wait_view(struct stage *s, const struct acts_view *wanted)
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
 	for (;; stage_nap_ms(20)) {
-		Synod__Admin__Response *answer = overview(s, wanted->sync);
+		Synod__Admin__Response *answer = acts_overview(s, wanted->sync);
 		if (answer->overview->n_syncs != 1)
 			stage_fail(s, "no sync %s", wanted->sync);
 		const Synod__Admin__SyncInfo *is = answer->overview->syncs[0];
@@ -224,6 +232,52 @@ int64_t acts_metric(struct stage *s, const char *series)
 		answer_free(answer);
 	}
 	return sum;
+}
+
+void acts_wait_in_flight(struct stage *s, bool is_any)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+
+	while ((acts_metric(s, "synod_rows_in_flight") > 0) != is_any)
+		stage_nap_until(s, until, "%s rows are in flight",
+				is_any ? "no" : "still");
+}
+
+/* -- events ---------------------------------------------------------------- */
+Synod__Admin__Response *acts_events(struct stage *s)
+{
+	Synod__Admin__EventsRequest body;
+	Synod__Admin__Request question;
+
+	synod__admin__events_request__init(&body);
+	synod__admin__request__init(&question);
+	body.count = 1000;
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
+	question.events = &body;
+	return stage_ask(s, &question);
+}
+
+static bool was_told(struct stage *s, const char *type)
+{
+	bool was = false;
+
+	for (unsigned i = 0; i < STAGE_NODES && !was; i++) {
+		*fleet_asked(s->fleet) = i;
+		Synod__Admin__Response *answer = acts_events(s);
+		for (size_t k = 0; k < answer->events->n_events; k++)
+			was |= strcmp(answer->events->events[k]->type, type) ==
+			       0;
+		answer_free(answer);
+	}
+	return was;
+}
+
+void acts_wait_event(struct stage *s, const char *type)
+{
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
+
+	while (!was_told(s, type))
+		stage_nap_until(s, until, "no event %s", type);
 }
 
 /* -- dead letters ---------------------------------------------------------- */
@@ -272,19 +326,26 @@ void acts_on_letters(struct stage *s, const char *sync, bool is_replay)
 }
 
 /* -- conflicts ------------------------------------------------------------- */
+Synod__Admin__Response *acts_conflicts(struct stage *s,
+				       Synod__Admin__ConflictsRequest *body)
+{
+	Synod__Admin__Request question;
+
+	synod__admin__request__init(&question);
+	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
+	question.conflicts = body;
+	return stage_ask(s, &question);
+}
+
 Synod__Admin__Response *acts_open_conflicts(struct stage *s)
 {
 	Synod__Admin__ConflictsRequest body;
-	Synod__Admin__Request question;
 
 	synod__admin__conflicts_request__init(&body);
-	synod__admin__request__init(&question);
 	body.from_id = 1;
 	body.count = 100;
 	body.only_open = true;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	question.conflicts = &body;
-	return stage_ask(s, &question);
+	return acts_conflicts(s, &body);
 }
 
 Synod__Admin__Response *acts_wait_conflicts(struct stage *s, size_t n)
@@ -302,20 +363,35 @@ Synod__Admin__Response *acts_wait_conflicts(struct stage *s, size_t n)
 	}
 }
 
-void acts_resolve(struct stage *s, uint64_t id, const char *connection)
+void acts_resolve_by(struct stage *s, uint64_t id,
+		     Synod__Admin__ResolveRequest body)
 {
-	Synod__Admin__ResolveRequest body;
 	Synod__Admin__Request question;
 
-	synod__admin__resolve_request__init(&body);
 	synod__admin__request__init(&question);
 	body.n_ids = 1;
 	body.ids = &id;
-	body.connection = text_of(connection);
 	body.author = text_of("test");
 	question.body_case = SYNOD__ADMIN__REQUEST__BODY_RESOLVE;
 	question.resolve = &body;
 	ask_and_drop(s, &question);
+}
+
+void acts_resolve(struct stage *s, uint64_t id, const char *connection)
+{
+	Synod__Admin__ResolveRequest body;
+
+	synod__admin__resolve_request__init(&body);
+	body.connection = text_of(connection);
+	acts_resolve_by(s, id, body);
+}
+
+void acts_resolve_only(struct stage *s, const char *connection)
+{
+	Synod__Admin__Response *open = acts_wait_conflicts(s, 1);
+
+	acts_resolve(s, open->conflicts->conflicts[0]->id, connection);
+	answer_free(open);
 }
 
 void acts_wait_number(struct stage *s, const struct side *side, const char *sql,
@@ -329,4 +405,44 @@ void acts_wait_number(struct stage *s, const struct side *side, const char *sql,
 		stage_nap_until(s, until, "%s on %s gives %lld, not %lld", sql,
 				side->name, (long long)is, (long long)wanted);
 	side_hang_up(link);
+}
+
+/* -- synodctl -------------------------------------------------------------- */
+char *acts_read_file(const char *path)
+{
+	char *text = NULL;
+	size_t cap = 0;
+	FILE *f = fopen(path, "re");
+
+	assert_non_null(f);
+	ssize_t n = getdelim(&text, &cap, '\0', f);
+	(void)fclose(f);
+	if (n >= 0)
+		return text;
+	free(text);
+	return strdup("");
+}
+
+struct acts_said acts_synodctl(struct stage *s, const char *program,
+			       const char *words)
+{
+	char line[4096], out[FLEET_PATH_MAX + 16];
+	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
+	const struct process_spec spec = {.argv = argv,
+					  .log_path = "/dev/null"};
+	struct process p = {0};
+	struct err e = {0};
+	int status;
+
+	(void)snprintf(out, sizeof out, "%s/said", fleet_dir(s->fleet));
+	(void)snprintf(
+		line, sizeof line,
+		"cd %s && exec %s >said %s --timeout 60s --endpoint %s,%s,%s",
+		fleet_dir(s->fleet), program, words, fleet_url(s->fleet, 0),
+		fleet_url(s->fleet, 1), fleet_url(s->fleet, 2));
+	if (process_start(&p, &spec, &e) ||
+	    process_wait(&p, STAGE_WAIT_MS, &status))
+		stage_fail(s, "%s: %s", words, e.text);
+	return (struct acts_said){WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+				  acts_read_file(out)};
 }

@@ -153,9 +153,7 @@ static void test_two_new_rows_of_one_number_are_left_to_a_person(void **state)
 	rig_define(&r, with);
 
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 12);
-	Synod__Admin__Response *open = acts_wait_conflicts(&r.stage, 1);
-	acts_resolve(&r.stage, open->conflicts->conflicts[0]->id, "b");
-	answer_free(open);
+	acts_resolve_only(&r.stage, "b");
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM t", 22);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM t", 22);
 	rig_close(&r);

@@ -1,13 +1,11 @@
 /* synodctl sync compare over real databases: equal, then a row that one side
  * has otherwise while the sync is paused, then equal again. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
 #include <jansson.h>
 
-#include "bench/process.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
@@ -18,28 +16,15 @@ static const char ITEMS[] = "SELECT id,uid,n FROM item ORDER BY id";
 /* What it says, as JSON, when it ends with that code. */
 static json_t *compare(struct rig *r, int wanted)
 {
-	char line[4 * FLEET_PATH_MAX], out[FLEET_PATH_MAX + 16];
-	struct process p = {0};
-	struct err e = {0};
-	int status;
+	struct acts_said said = acts_synodctl(&r->stage, SYNODCTL_PATH,
+					      "sync compare pair -o json");
+	json_t *json = json_loads(said.text, 0, NULL);
 
-	(void)snprintf(out, sizeof out, "%s/said", r->dir);
-	(void)snprintf(line, sizeof line,
-		       "exec %s --endpoint %s --timeout 60s -o json "
-		       "sync compare pair >%s",
-		       SYNODCTL_PATH, fleet_url(r->stage.fleet, 0), out);
-	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_spec plan = {.argv = argv,
-					  .log_path = "/dev/null"};
-	if (process_start(&p, &plan, &e) ||
-	    process_wait(&p, STAGE_WAIT_MS, &status))
-		stage_fail(&r->stage, "sync compare: %s", e.text);
-	json_t *said = json_load_file(out, 0, NULL);
-	if (!said || WEXITSTATUS(status) != wanted)
+	if (!json || said.code != wanted)
 		stage_fail(&r->stage, "sync compare ended with %d: %s",
-			   WEXITSTATUS(status),
-			   said ? json_dumps(said, 0) : "no JSON");
-	return said;
+			   said.code, said.text);
+	free(said.text);
+	return json;
 }
 
 static void must_be_equal(struct rig *r, const char *rows)

@@ -222,15 +222,11 @@ static Synod__Admin__Response *ask_conflicts(struct rig *r, const char *table,
 					     const char *state)
 {
 	Synod__Admin__ConflictsRequest body;
-	Synod__Admin__Request question;
 
 	synod__admin__conflicts_request__init(&body);
-	synod__admin__request__init(&question);
 	body.table = (char *)(uintptr_t)table;
 	body.state = (char *)(uintptr_t)state;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	question.conflicts = &body;
-	return stage_ask(&r->stage, &question);
+	return acts_conflicts(&r->stage, &body);
 }
 
 /* The number of the conflict of a row; the table's name on side a. */
@@ -249,20 +245,6 @@ static uint64_t find_conflict(struct rig *r, const char *table, const char *key)
 }
 
 /* -- people ---------------------------------------------------------------- */
-static void decide(struct rig *r, Synod__Admin__ResolveRequest *body,
-		   uint64_t id)
-{
-	Synod__Admin__Request question;
-
-	synod__admin__request__init(&question);
-	body->n_ids = 1;
-	body->ids = &id;
-	body->author = (char *)(uintptr_t) "test";
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_RESOLVE;
-	question.resolve = body;
-	answer_free(stage_ask(&r->stage, &question));
-}
-
 /* Neither version: a value of its own. */
 static void decide_by_value(struct rig *r)
 {
@@ -276,7 +258,8 @@ static void decide_by_value(struct rig *r)
 	value.value = (char *)(uintptr_t) "C";
 	body.n_values = 1;
 	body.values = &list;
-	decide(r, &body, find_conflict(r, "public.c_queue", "id=1"));
+	acts_resolve_by(&r->stage, find_conflict(r, "public.c_queue", "id=1"),
+			body);
 	for (int i = 0; i < 2; i++)
 		acts_wait_number(&r->stage, i ? &r->a : &r->b,
 				 "SELECT count(*) FROM c_queue WHERE id = 1 "
@@ -293,7 +276,8 @@ static void take_back(struct rig *r)
 	settle(r);
 	synod__admin__resolve_request__init(&body);
 	body.is_undo = true;
-	decide(r, &body, find_conflict(r, "public.c_last", "id=1"));
+	acts_resolve_by(&r->stage, find_conflict(r, "public.c_last", "id=1"),
+			body);
 	for (int i = 0; i < 2; i++)
 		acts_wait_number(&r->stage, i ? &r->a : &r->b,
 				 "SELECT count(*) FROM c_last WHERE id = 1 "
@@ -307,18 +291,14 @@ static void try_other_rules(struct rig *r)
 {
 	static char lines[8192], text[16384];
 	Synod__Admin__DefineRequest body;
-	Synod__Admin__Request question;
 	unsigned n_last = 0;
 
 	write_lines(lines, sizeof lines, "default: { prefer: a }");
 	snprintf(text, sizeof text, "synod: 1\nsyncs:\n  pair:\n%s", lines);
 	synod__admin__define_request__init(&body);
-	synod__admin__request__init(&question);
 	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__TEST;
 	body.text = text;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
-	question.define = &body;
-	Synod__Admin__Response *answer = stage_ask(&r->stage, &question);
+	Synod__Admin__Response *answer = acts_ask_define(&r->stage, &body);
 	const Synod__Admin__DefineResponse *d = answer->define;
 	if (d->n_problems)
 		stage_fail(&r->stage, "%s", d->problems);

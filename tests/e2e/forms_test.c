@@ -7,7 +7,6 @@
 
 #include <jansson.h>
 
-#include "bench/process.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
@@ -85,43 +84,19 @@ static void wait_same(struct world *w, struct query from, struct query into)
 	side_rows_free(&a);
 }
 
-/* What it says for people stands in front of the JSON. */
-static json_t *read_said(const char *path)
-{
-	FILE *in = fopen(path, "r");
-	int c;
-
-	assert_non_null(in);
-	while ((c = fgetc(in)) != EOF && c != '{')
-		;
-	ungetc(c, in);
-	json_t *said = json_loadf(in, JSON_DISABLE_EOF_CHECK, NULL);
-	fclose(in);
-	return said;
-}
-
 /* `sync compare` finds the sides of its first table equal, with so many rows.
  */
 static void must_compare(struct world *w, const char *sync, int n_rows)
 {
-	char out[FLEET_PATH_MAX + 64], rows[32];
-	const char *const argv[] = {
-		SYNODCTL_PATH, "--endpoint", fleet_url(w->r.stage.fleet, 0),
-		"--timeout",   "60s",        "-o",
-		"json",        "sync",       "compare",
-		sync,          NULL};
-	const struct process_spec plan = {.argv = argv, .log_path = out};
-	struct process p = {0};
-	struct err e = {0};
-	int status;
+	char words[64], rows[32];
 
-	snprintf(out, sizeof out, "%s/said-%s", w->r.dir, sync);
+	snprintf(words, sizeof words, "sync compare %s -o json", sync);
 	snprintf(rows, sizeof rows, ": %d", n_rows);
-	if (process_start(&p, &plan, &e) ||
-	    process_wait(&p, STAGE_WAIT_MS, &status) || WEXITSTATUS(status))
-		stage_fail(&w->r.stage, "sync compare: %s; see %s", e.text,
-			   out);
-	json_t *said = read_said(out);
+	struct acts_said run = acts_synodctl(&w->r.stage, SYNODCTL_PATH, words);
+	if (run.code)
+		stage_fail(&w->r.stage, "sync compare: %s", run.text);
+	json_t *said = json_loads(run.text, 0, NULL);
+	free(run.text);
 	const json_t *tables =
 		json_object_get(json_object_get(said, "summary"), "tables");
 	const json_t *list = json_object_get(json_array_get(tables, 0), "rows");

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "tests/e2e/acts.h"
 
@@ -160,39 +159,6 @@ static int64_t metric(struct gap_round *r, const char *name)
 	return acts_metric(&r->rig.stage, series);
 }
 
-/* Was an event of this type told by any node? */
-static bool was_told(struct gap_round *r, const char *type)
-{
-	bool was = false;
-
-	for (unsigned i = 0; i < STAGE_NODES && !was; i++) {
-		Synod__Admin__EventsRequest body;
-		Synod__Admin__Request question;
-
-		synod__admin__events_request__init(&body);
-		synod__admin__request__init(&question);
-		body.count = 1000;
-		question.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
-		question.events = &body;
-		*fleet_asked(r->rig.stage.fleet) = i;
-		Synod__Admin__Response *answer =
-			stage_ask(&r->rig.stage, &question);
-		for (size_t k = 0; k < answer->events->n_events; k++)
-			was |= strcmp(answer->events->events[k]->type, type) ==
-			       0;
-		answer_free(answer);
-	}
-	return was;
-}
-
-static void wait_told(struct gap_round *r, const char *type)
-{
-	int64_t until = stage_now_ms() + HEAL_MS;
-
-	while (!was_told(r, type))
-		stage_nap_until(&r->rig.stage, until, "no event %s", type);
-}
-
 static void make_gap(struct gap_round *r)
 {
 	if (r->gap->before) {
@@ -216,7 +182,7 @@ static void wait_healed(struct gap_round *r)
 {
 	must_progress(r, false);
 	must_progress(r, true);
-	wait_told(r, "gap_healed");
+	acts_wait_event(&r->rig.stage, "gap_healed");
 	r->b_at_gap = load_confirmed(r->writers[1]);
 }
 
@@ -273,7 +239,7 @@ void gap_heals(const struct gap *gap)
 
 	setup(&r, gap);
 	make_gap(&r);
-	wait_told(&r, "gap_found");
+	acts_wait_event(&r.rig.stage, "gap_found");
 	wait_healed(&r);
 	assert_true(metric(&r, "synod_capture_gaps_total") >= 1);
 	assert_true(metric(&r, "synod_heal_last_success_timestamp_seconds") >
@@ -294,7 +260,7 @@ void gap_heals_behind_a_tail(const struct gap *gap)
 
 	setup(&r, gap);
 	make_gap(&r);
-	wait_told(&r, "source_promoted");
+	acts_wait_event(&r.rig.stage, "source_promoted");
 	wait_healed(&r);
 	check_rows(&r);
 	finish(&r);
@@ -306,7 +272,7 @@ void gap_heals_without_its_owner(const struct gap *gap)
 
 	setup(&r, gap);
 	make_gap(&r);
-	wait_told(&r, "gap_left");
+	acts_wait_event(&r.rig.stage, "gap_left");
 	unsigned owner = stage_owner(&r.rig.stage, "a/capture");
 	fleet_kill(r.rig.stage.fleet, owner);
 	*fleet_asked(r.rig.stage.fleet) = (owner + 1) % STAGE_NODES;

@@ -57,15 +57,6 @@ static void wait_part(unsigned till)
 			 "SELECT id, n FROM client ORDER BY id");
 }
 
-static void wait_in_flight(bool is_any)
-{
-	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-
-	while ((acts_metric(&rig.stage, "synod_rows_in_flight") > 0) != is_any)
-		stage_nap_until(&rig.stage, until, "%s rows are in flight",
-				is_any ? "no" : "still");
-}
-
 /* Of both syncs. */
 static int64_t count_at(const char *series, unsigned till)
 {
@@ -95,7 +86,7 @@ static void pass_through(unsigned n_tills)
 			  "UPDATE client SET n = n + 1 WHERE id = 1");
 	for (unsigned i = 1; i <= n_tills; i++)
 		wait_part(i);
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 }
 
 /* Until the hub has said of each table that its load is over, the next one is
@@ -162,7 +153,7 @@ static void test_sites_join_while_others_write_and_load(void **state)
 	link_once(&tills[1], "INSERT INTO sale VALUES (1001, 4, 0); "
 			     "UPDATE sale SET till = 5 WHERE id = 5; "
 			     "INSERT INTO client VALUES (1001, 0)");
-	wait_in_flight(true);
+	acts_wait_in_flight(&rig.stage, true);
 	define("1..4");
 	link_once(&tills[2], "UPDATE sale SET till = 4 WHERE id = 1");
 	stage_wait_equal(&rig.stage, &rig.a, &tills[4],
@@ -184,15 +175,12 @@ static void test_sites_join_while_others_write_and_load(void **state)
 static size_t count_conflicts(const char *key)
 {
 	Synod__Admin__ConflictsRequest body;
-	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
 
 	synod__admin__conflicts_request__init(&body);
 	body.from_id = 1;
 	body.count = 100;
 	body.key = (char *)(uintptr_t)key;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	question.conflicts = &body;
-	Synod__Admin__Response *answer = stage_ask(&rig.stage, &question);
+	Synod__Admin__Response *answer = acts_conflicts(&rig.stage, &body);
 	const size_t n = answer->conflicts->n_conflicts;
 	answer_free(answer);
 	return n;
@@ -241,7 +229,7 @@ static void test_a_site_that_returns_brings_nothing_back(void **state)
 	move_folder(2, "", ".away");
 	stage_wait_logged(&rig.stage, "task=tills-2/capture state=retrying");
 	link_once(&rig.a, "DELETE FROM sale WHERE id = 41");
-	wait_in_flight(true);
+	acts_wait_in_flight(&rig.stage, true);
 	define("[1, 3, 4, 5]");
 	link_once(&rig.a, "DELETE FROM sale WHERE id IN (11, 16); "
 			  "UPDATE sale SET till = 4 WHERE id = 21; "
@@ -249,7 +237,7 @@ static void test_a_site_that_returns_brings_nothing_back(void **state)
 			  "DELETE FROM client WHERE id = 2; DELETE FROM note; "
 			  "DELETE FROM price WHERE id = 2");
 	wait_part(4);
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 	move_folder(2, ".away", "");
 	link_once(&tills[2], "INSERT INTO sale VALUES (2001, 2, 0); "
 			     "UPDATE sale SET n = 7 WHERE id IN (16, 31); "

@@ -184,15 +184,7 @@ static int64_t limit_ms(const struct large *x)
 
 static bool is_being_written(struct large *x)
 {
-	Synod__Admin__OverviewRequest body;
-	Synod__Admin__Request question;
-
-	synod__admin__overview_request__init(&body);
-	synod__admin__request__init(&question);
-	body.sync = (char *)(uintptr_t) "pair";
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
-	question.overview = &body;
-	Synod__Admin__Response *answer = stage_ask(&x->rig.stage, &question);
+	Synod__Admin__Response *answer = acts_overview(&x->rig.stage, "pair");
 	bool is = answer->overview->n_syncs == 1 &&
 		  strstr(answer->overview->syncs[0]->hint,
 			 "large transaction") != NULL;

@@ -76,15 +76,9 @@ static struct found wait_line(const char *name, const char *text)
 static void wait_checkpoint(const char *connection, uint64_t index)
 {
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	Synod__Admin__OverviewRequest overview;
-	Synod__Admin__Request question;
 
-	synod__admin__overview_request__init(&overview);
-	synod__admin__request__init(&question);
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_OVERVIEW;
-	question.overview = &overview;
 	for (bool is_there = false; !is_there; stage_nap_ms(50)) {
-		Synod__Admin__Response *answer = stage_ask(&stage, &question);
+		Synod__Admin__Response *answer = acts_overview(&stage, "");
 
 		for (size_t i = 0; i < answer->overview->n_tasks; i++) {
 			const Synod__Admin__TaskInfo *t =

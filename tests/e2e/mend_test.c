@@ -2,7 +2,6 @@
  * and whatever the definition becomes. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "tests/e2e/acts.h"
@@ -33,30 +32,6 @@ static void begin(struct rig *r, enum side_kind a, enum side_kind b,
 	stage_wait_running(&r->stage);
 }
 
-static bool was_told(struct rig *r, const char *type)
-{
-	Synod__Admin__EventsRequest body = SYNOD__ADMIN__EVENTS_REQUEST__INIT;
-	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
-	bool was = false;
-
-	body.count = 1000;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
-	question.events = &body;
-	Synod__Admin__Response *answer = stage_ask(&r->stage, &question);
-	for (size_t i = 0; i < answer->events->n_events; i++)
-		was |= strcmp(answer->events->events[i]->type, type) == 0;
-	answer_free(answer);
-	return was;
-}
-
-static void wait_event(struct rig *r, const char *type)
-{
-	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-
-	while (!was_told(r, type))
-		stage_nap_until(&r->stage, until, "no event %s", type);
-}
-
 /* -- what its owner does --------------------------------------------------- */
 /* It is emptied, and a new row hides that; then an older table takes its place
  * while nothing is written. */
@@ -69,8 +44,8 @@ static void lose_rows(enum side_kind a, enum side_kind b)
 	link_once(&r.b, "DELETE FROM cust");
 	link_once(&r.a, "INSERT INTO cust VALUES (21, 21, 'new')");
 	rig_wait_equal(&r, ROWS);
-	wait_event(&r, "copy_lost");
-	wait_event(&r, "copy_mended");
+	acts_wait_event(&r.stage, "copy_lost");
+	acts_wait_event(&r.stage, "copy_mended");
 	assert_int_equal(stage_gap_rows(&r.stage, "a"), 20);
 
 	link_once(&r.b, b == SIDE_POSTGRES ? "CREATE TABLE public.older" COLUMNS
@@ -180,7 +155,7 @@ static void test_own_rows_outlive_a_vacuum(void **state)
 	link_once(&r.b, "BEGIN; DELETE FROM cust WHERE id = 5;"
 			"CLUSTER cust USING cust_pkey; COMMIT");
 
-	wait_event(&r, "copy_mended");
+	acts_wait_event(&r.stage, "copy_mended");
 	acts_wait_number(&r.stage, &r.b, COUNT, 3);
 	rig_finish(&r);
 }
@@ -206,7 +181,7 @@ static void test_anew_file_is_filled_while_nothing_is_written(void **state)
 	link_once(&r.b, CUST ";" CALM);
 
 	rig_wait_equal(&r, ROWS);
-	wait_event(&r, "copy_lost");
+	acts_wait_event(&r.stage, "copy_lost");
 	link_once(&r.a, "DELETE FROM cust WHERE id = 3");
 	rig_wait_equal(&r, ROWS);
 	rig_finish(&r);
@@ -339,9 +314,7 @@ static void keep_conflict(const char *settings)
 	define_both(&r, settings);
 	link_once(&r.b, "DELETE FROM cust WHERE id = 1");
 
-	Synod__Admin__Response *open = acts_wait_conflicts(&r.stage, 1);
-	acts_resolve(&r.stage, open->conflicts->conflicts[0]->id, "b");
-	answer_free(open);
+	acts_resolve_only(&r.stage, "b");
 	acts_wait_number(&r.stage, &r.a, "SELECT sum(n) FROM cust", 28 + 40);
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(n) FROM cust", 28 + 40);
 	rig_finish(&r);
@@ -430,7 +403,7 @@ static void test_deletes_stay_as_long_as_they_are_kept(void **state)
 			"INSERT INTO cust VALUES (200, 0, NULL)");
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
 	link_once(&r.b, "DELETE FROM cust WHERE id = 200; VACUUM");
-	wait_event(&r, "copy_mended");
+	acts_wait_event(&r.stage, "copy_mended");
 	acts_wait_number(&r.stage, &r.b, "SELECT sum(id) FROM cust", 510);
 
 	rig_define(&r, PLAIN);

@@ -102,16 +102,9 @@ static void must_not_hold(struct rig *r, const char *where, const char *text)
 
 static void check_events(struct rig *r)
 {
-	Synod__Admin__EventsRequest body;
-	Synod__Admin__Request question;
+	Synod__Admin__Response *answer = acts_events(&r->stage);
 	unsigned n_letters = 0;
 
-	synod__admin__events_request__init(&body);
-	synod__admin__request__init(&question);
-	body.count = 1000;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_EVENTS;
-	question.events = &body;
-	Synod__Admin__Response *answer = stage_ask(&r->stage, &question);
 	for (size_t i = 0; i < answer->events->n_events; i++) {
 		const Synod__Admin__Event *event = answer->events->events[i];
 		n_letters += strcmp(event->type, "dead_letter") == 0;
@@ -170,17 +163,8 @@ static uint64_t make_conflict(struct rig *r)
 	link_once(&r->a, "UPDATE item SET uid = 'of-a' WHERE id = 1");
 	link_once(&r->b, "UPDATE item SET uid = 'of-b' WHERE id = 1");
 	/* Captures go on while the sync is paused: both are in the log. */
-	Synod__Admin__Response *answer;
-	for (int i = 0;; i++) {
-		answer = acts_open_conflicts(&r->stage);
-		if (answer->conflicts->n_conflicts)
-			break;
-		answer_free(answer);
-		if (i > 2000)
-			stage_fail(&r->stage, "no conflict");
-	}
+	Synod__Admin__Response *answer = acts_wait_conflicts(&r->stage, 1);
 	uint64_t id = answer->conflicts->conflicts[0]->id;
-	assert_int_equal(answer->conflicts->n_conflicts, 1);
 	answer_free(answer);
 	acts_pause(&r->stage, "pair", "", false);
 	return id;

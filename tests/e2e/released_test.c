@@ -76,21 +76,6 @@ struct said {
 	char *text;
 };
 
-static char *read_all(const char *path)
-{
-	char *text = NULL;
-	size_t cap = 0;
-	FILE *f = fopen(path, "re");
-
-	assert_non_null(f);
-	ssize_t n = getdelim(&text, &cap, '\0', f);
-	(void)fclose(f);
-	if (n >= 0)
-		return text;
-	free(text);
-	return strdup("");
-}
-
 static void write_text(const char *path, const char *text, size_t len)
 {
 	FILE *f = fopen(path, "we");
@@ -98,37 +83,6 @@ static void write_text(const char *path, const char *text, size_t len)
 	assert_non_null(f);
 	assert_int_equal(fwrite(text, 1, len, f), len);
 	assert_int_equal(fclose(f), 0);
-}
-
-/* `command` in the folder of the fleet, asked of node 0 first. */
-static struct said run_once(struct world *w, const char *synodctl,
-			    const char *command)
-{
-	char line[4096], out[FLEET_PATH_MAX + 32];
-	struct process p = {0};
-	struct err e = {0};
-	int status;
-
-	(void)snprintf(out, sizeof out, "%s/out", w->rig.dir);
-	(void)snprintf(line, sizeof line,
-		       "cd %s && %s %s -o json --timeout 60s "
-		       "--endpoint %s,%s,%s 2>err >out",
-		       w->rig.dir, synodctl, command,
-		       fleet_url(w->rig.stage.fleet, 0),
-		       fleet_url(w->rig.stage.fleet, 1),
-		       fleet_url(w->rig.stage.fleet, 2));
-	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_spec plan = {.argv = argv,
-					  .log_path = "/dev/null"};
-	if (process_start(&p, &plan, &e) ||
-	    process_wait(&p, STAGE_WAIT_MS, &status))
-		stage_fail(&w->rig.stage, "%s: %s", command, e.text);
-	struct said said = {.code = WEXITSTATUS(status), .text = read_all(out)};
-	said.json = json_loads(said.text, JSON_DECODE_ANY, NULL);
-	if (!said.json)
-		stage_fail(&w->rig.stage, "%s is no JSON, exit %d: %s", command,
-			   said.code, said.text);
-	return said;
 }
 
 static void said_free(struct said *s)
@@ -144,13 +98,22 @@ static struct said run(struct world *w, const char *synodctl,
 {
 	enum { UNREACHABLE = 3 };
 	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-	struct said said = run_once(w, synodctl, command);
+	char words[128];
 
-	while (said.code == UNREACHABLE && stage_now_ms() < until) {
+	(void)snprintf(words, sizeof words, "%s -o json", command);
+	for (;;) {
+		struct acts_said is =
+			acts_synodctl(&w->rig.stage, synodctl, words);
+		struct said said = {is.code,
+				    json_loads(is.text, JSON_DECODE_ANY, NULL),
+				    is.text};
+		if (!said.json)
+			stage_fail(&w->rig.stage, "%s is no JSON, exit %d: %s",
+				   command, said.code, said.text);
+		if (said.code != UNREACHABLE || stage_now_ms() >= until)
+			return said;
 		said_free(&said);
-		said = run_once(w, synodctl, command);
 	}
-	return said;
 }
 
 static bool is_alike(const json_t *a, const json_t *b)
@@ -289,9 +252,7 @@ static void check_left(struct world *w)
 			 "label = 'DEAR' AND amount = 5000",
 			 1);
 	acts_wait_letters(s, 0);
-	Synod__Admin__Response *open = acts_wait_conflicts(s, 1);
-	acts_resolve(s, open->conflicts->conflicts[0]->id, "b");
-	answer_free(open);
+	acts_resolve_only(s, "b");
 	rig_wait_equal(&w->rig, "SELECT id, v FROM quarrel");
 	acts_wait_number(s, &w->rig.a,
 			 "SELECT count(*) FROM quarrel WHERE v = 'of b'", 1);
@@ -485,7 +446,7 @@ static void check_manual(struct world *w)
 	unsigned n = 0;
 
 	(void)snprintf(path, sizeof path, "%s/docs/DEFINITIONS.md", w->old.dir);
-	char *text = read_all(path);
+	char *text = acts_read_file(path);
 	for (char *at = text; (at = strstr(at, begin)) != NULL; n++) {
 		at += sizeof begin - 1;
 		char *end = strstr(at, "```");

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "bench/process.h"
 #include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
@@ -113,34 +112,17 @@ static void make_tables(struct rig *r)
 
 /* synodctl ends with that code, or is REFUSED, and says so much. */
 static void must_say(struct rig *r, const char *words, int code,
-		     const char *said)
+		     const char *part)
 {
-	char line[4 * FLEET_PATH_MAX], out[FLEET_PATH_MAX + 16], text[8192];
-	struct process p = {0};
-	struct err e = {0};
-	int status;
+	char line[128];
 
-	(void)snprintf(out, sizeof out, "%s/said", r->dir);
-	(void)snprintf(
-		line, sizeof line,
-		"cd %s && exec %s --endpoint %s --timeout 60s %s >%s 2>&1",
-		r->dir, SYNODCTL_PATH, fleet_url(r->stage.fleet, 0), words,
-		out);
-	const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-	const struct process_spec plan = {.argv = argv,
-					  .log_path = "/dev/null"};
-	if (process_start(&p, &plan, &e) ||
-	    process_wait(&p, STAGE_WAIT_MS, &status))
-		stage_fail(&r->stage, "%s: %s", words, e.text);
-	FILE *f = fopen(out, "r");
-	assert_non_null(f);
-	text[fread(text, 1, sizeof text - 1, f)] = '\0';
-	(void)fclose(f);
-	status = WEXITSTATUS(status);
-	if ((code == REFUSED ? status == 0 : status != code) ||
-	    !strstr(text, said))
-		stage_fail(&r->stage, "%s ended with %d: %s", words, status,
-			   text);
+	(void)snprintf(line, sizeof line, "%s 2>&1", words);
+	struct acts_said said = acts_synodctl(&r->stage, SYNODCTL_PATH, line);
+	if ((code == REFUSED ? said.code <= 0 : said.code != code) ||
+	    !strstr(said.text, part))
+		stage_fail(&r->stage, "%s ended with %d: %s", words, said.code,
+			   said.text);
+	free(said.text);
 }
 
 /* A text with this sync alone, as t.yaml. */

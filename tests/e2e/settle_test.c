@@ -88,24 +88,9 @@ static Synod__Admin__Response *show(uint64_t id)
 {
 	Synod__Admin__ConflictsRequest body =
 		SYNOD__ADMIN__CONFLICTS_REQUEST__INIT;
-	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
 
 	body.id = id;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_CONFLICTS;
-	question.conflicts = &body;
-	return stage_ask(stage, &question);
-}
-
-static void resolve(uint64_t id, Synod__Admin__ResolveRequest *body)
-{
-	Synod__Admin__Request question = SYNOD__ADMIN__REQUEST__INIT;
-
-	body->n_ids = 1;
-	body->ids = &id;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_RESOLVE;
-	question.resolve = body;
-	answer_free(stage_ask(stage, &question));
-	body->ids = NULL;
+	return acts_conflicts(stage, &body);
 }
 
 /* -- tests ----------------------------------------------------------------- */
@@ -151,7 +136,7 @@ static void test_values_leave_what_a_third_side_changed(void **state)
 	value.value = text;
 	set.values = values;
 	set.n_values = 1;
-	resolve(id, &set);
+	acts_resolve_by(stage, id, set);
 	wait_open(0);
 	wait_rows("item WHERE id = 2 AND name = 'mine' AND stock = 9", 1);
 }
@@ -189,7 +174,7 @@ static void test_a_row_that_went_on_is_kept(void **state)
 
 	wait_moved(id);
 	keep.is_kept = true;
-	resolve(id, &keep);
+	acts_resolve_by(stage, id, keep);
 	wait_open(0);
 	wait_rows("item WHERE name = 'later'", 1);
 }

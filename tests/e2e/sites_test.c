@@ -16,7 +16,6 @@ static const char HUB[] =
 static const char TILL[] =
 	"CREATE TABLE sale (id INTEGER PRIMARY KEY AUTOINCREMENT, n BIGINT); "
 	"CREATE TABLE price (id BIGINT PRIMARY KEY, n BIGINT)";
-static const char IN_FLIGHT[] = "synod_rows_in_flight";
 
 static struct rig rig;
 static struct side tills[TILLS + 1]; /* from 1 */
@@ -93,15 +92,6 @@ static int64_t captured(unsigned till)
 	return acts_metric(&rig.stage, series);
 }
 
-static void wait_in_flight(bool is_any)
-{
-	int64_t until = stage_now_ms() + STAGE_WAIT_MS;
-
-	while ((acts_metric(&rig.stage, IN_FLIGHT) > 0) != is_any)
-		stage_nap_until(&rig.stage, until, "%s rows are in flight",
-				is_any ? "no" : "still");
-}
-
 static void take_away(unsigned till)
 {
 	char from[FLEET_PATH_MAX + 32], to[FLEET_PATH_MAX + 32];
@@ -172,10 +162,10 @@ static void test_nothing_waits_for_a_site_that_is_gone(void **state)
 
 	link_once(&rig.a, "UPDATE sale SET n = 7 WHERE id = 1");
 	wait_equal(1);
-	wait_in_flight(true);
+	acts_wait_in_flight(&rig.stage, true);
 	define("[1, 2, 4]");
 
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 	link_once(&rig.a,
 		  "UPDATE price SET n = n + 1; DELETE FROM sale WHERE id = 1");
 	wait_equal(1);
@@ -204,10 +194,10 @@ static void test_sites_have_numbers_of_their_own_unasked(void **state)
 
 static void test_what_a_site_has_told_arrives_when_it_is_gone(void **state)
 {
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 	pause_sales();
 	link_once(&tills[2], "INSERT INTO sale VALUES (21, 2)");
-	wait_in_flight(true);
+	acts_wait_in_flight(&rig.stage, true);
 
 	define("[1, 4]");
 	acts_pause(&rig.stage, "sales", "", false);
@@ -216,7 +206,7 @@ static void test_what_a_site_has_told_arrives_when_it_is_gone(void **state)
 			 "SELECT count(*) FROM sale WHERE id = 21", 1);
 	wait_equal(1);
 	wait_equal(4);
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 	acts_wait_number(
 		&rig.stage, &tills[2],
 		"SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'", 0);
@@ -232,7 +222,7 @@ static int begin(void **state)
 	acts_wait_number(&rig.stage, &rig.a, "SELECT count(*) FROM sale", 2);
 	for (unsigned i = 1; i <= 3; i++)
 		wait_equal(i);
-	wait_in_flight(false);
+	acts_wait_in_flight(&rig.stage, false);
 	return 0;
 }
 

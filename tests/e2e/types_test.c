@@ -152,7 +152,6 @@ static void test_a_pair_that_loses_is_refused(void **state)
 {
 	char text[4096];
 	Synod__Admin__DefineRequest body;
-	Synod__Admin__Request question;
 	struct rig r;
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_SQLITE);
@@ -166,13 +165,10 @@ static void test_a_pair_that_loses_is_refused(void **state)
 		 "    between: [a, b]\n    tables: [t]\n",
 		 r.a.yaml, r.b.yaml);
 	synod__admin__define_request__init(&body);
-	synod__admin__request__init(&question);
 	body.action = SYNOD__ADMIN__DEFINE_REQUEST__ACTION__PLAN;
 	body.text = text;
 	body.file = command_text("t.yaml");
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_DEFINE;
-	question.define = &body;
-	Synod__Admin__Response *answer = stage_ask(&r.stage, &question);
+	Synod__Admin__Response *answer = acts_ask_define(&r.stage, &body);
 	assert_true(answer->define->n_problems + answer->define->n_failed > 0);
 	/* It names the column, and where in the definition it stands. */
 	assert_non_null(strstr(answer->define->problems, "t.yaml:"));
