@@ -2,8 +2,6 @@
 
 #include <stdio.h>
 
-#include "node/define/define.h"
-
 enum {
 	FIRST_B = 100000000,
 	PER_SECOND = 60,
@@ -14,14 +12,6 @@ static const char LINES[] = "    between: [a, b]\n    schema: evolve\n"
 			    "    tables: [item, calm]\n"
 			    "    initial: { authority: a }\n";
 static const char CALM[] = "SELECT id,uid FROM calm ORDER BY id";
-
-static bool can_evolve(enum side_kind kind)
-{
-	static const char *const types[] = {"sqlite", "postgresql", "mariadb"};
-	const struct connector *c = connectors_find(types[kind]);
-
-	return c && c->alter.column && c->alter.column_type;
-}
 
 bool altered_has_column(const struct side *s, const char *column)
 {
@@ -38,17 +28,10 @@ bool altered_has_column(const struct side *s, const char *column)
 
 void altered_open(struct altered *x, enum side_kind a, enum side_kind b)
 {
-	static const char *const tables[] = {"item", "calm"};
-
 	*x = (struct altered){0};
-	if (!can_evolve(a) || !can_evolve(b)) {
-		print_message("a connector cannot alter\n");
-		skip();
-	}
 	rig_open(&x->rig, a, b);
-	for (int i = 0; i < 2; i++) {
-		rig_create_table(&x->rig, tables[i]);
-	}
+	rig_create_table(&x->rig, "item");
+	rig_create_table(&x->rig, "calm");
 }
 
 void altered_define(struct altered *x)
@@ -83,7 +66,6 @@ void altered_rest(struct altered *x)
 void altered_close(struct altered *x)
 {
 	rig_wait_equal(&x->rig, CALM);
-	for (size_t i = 0; i < x->n; i++)
-		load_free(x->writers[i]);
+	load_free(x->writers, x->n);
 	rig_finish(&x->rig);
 }

@@ -15,8 +15,7 @@ struct altered {
 	size_t n;
 };
 
-/* The sides with their tables; skips the test when one cannot be altered by
- * us. */
+/* The sides with their tables. */
 void altered_open(struct altered *x, enum side_kind a, enum side_kind b);
 /* Declare the sync; waits for nothing. */
 void altered_define(struct altered *x);

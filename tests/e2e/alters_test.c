@@ -320,8 +320,7 @@ static void load_rows(const struct side *s)
 static void storm(enum side_kind a, enum side_kind b, enum storm_when when,
 		  enum storm_sides which)
 {
-	const char *text = getenv("SYNOD_STORM_S");
-	int64_t seconds = text ? strtol(text, NULL, 10) : STORM_S;
+	int64_t seconds = stage_setting("SYNOD_STORM_S", STORM_S);
 	struct storm *x = calloc(1, sizeof *x);
 	static char sql[SQL_MAX];
 

@@ -14,47 +14,29 @@
 #include "tests/e2e/rig.h"
 
 enum {
-	ROWS = 60,
-	BYTES = 50000,
 	/* More than half of the log: it forgets its beginning. */
 	ROUNDS_BEFORE = 6,
 	ROUNDS_DURING = 2,
 };
 /* Or a leader still has all entries in memory, and sends no image. */
-_Static_assert(LIMIT_RAFT_CACHE_BYTES / 2 / ROWS / BYTES < ROUNDS_BEFORE,
+_Static_assert(LIMIT_RAFT_CACHE_BYTES / 2 / LOAD_BALLAST_ROWS /
+			       LOAD_BALLAST_BYTES <
+		       ROUNDS_BEFORE,
 	       "Raft has let go of the first entries");
 
-static const char BALLAST[] = "SELECT id,length(body) FROM ballast ORDER BY id";
 static const char ITEMS[] = "SELECT id,uid FROM item ORDER BY id";
 
 static void create_tables(const struct side *s)
 {
-	struct side_link *link = link_dial(s);
-
 	load_create_table(s, "item");
 	audit_create(s, "item");
-	link_must(link, "CREATE TABLE ballast (id BIGINT PRIMARY KEY, "
-			"body TEXT)");
-	if (s->kind == SIDE_POSTGRES)
-		link_must(link, "ALTER TABLE ballast REPLICA IDENTITY FULL");
-	side_hang_up(link);
-}
-
-static void add_ballast(const struct side *s, int round)
-{
-	struct side_link *link = link_dial(s);
-
-	for (int i = 0; i < ROWS; i++)
-		link_mustf(link,
-			   "INSERT INTO ballast VALUES (%d, hex(zeroblob(%d)))",
-			   round * ROWS + i, BYTES / 2);
-	side_hang_up(link);
+	load_create_ballast(s);
 }
 
 static void wait_ballast(struct rig *r, int rounds)
 {
 	acts_wait_number(&r->stage, &r->b, "SELECT count(*) FROM ballast",
-			 (int64_t)rounds * ROWS);
+			 (int64_t)rounds * LOAD_BALLAST_ROWS);
 }
 
 /* -- nodes ----------------------------------------------------------------- */
@@ -134,21 +116,21 @@ static void test_the_log_outlives_every_disk(void **state)
 		.seed = rig_seed(),
 	});
 	for (int i = 0; i < ROUNDS_BEFORE; i++)
-		add_ballast(&r.a, i);
+		load_add_ballast(&r.a, i);
 	wait_ballast(&r, ROUNDS_BEFORE);
 	wait_forgotten(&r.stage);
 	rig_stop_postgres(&r, 1);
 	for (int i = 0; i < ROUNDS_DURING; i++)
-		add_ballast(&r.a, ROUNDS_BEFORE + i);
+		load_add_ballast(&r.a, ROUNDS_BEFORE + i);
 	for (unsigned i = 0; i < STAGE_NODES; i++)
 		lose_disk(&r.stage, i);
 	rig_start_postgres(&r, 1);
 	wait_ballast(&r, ROUNDS_BEFORE + ROUNDS_DURING);
 	load_stop(&writer, 1);
 	rig_wait_equal(&r, ITEMS);
-	rig_wait_equal(&r, BALLAST);
+	rig_wait_equal(&r, LOAD_BALLAST);
 	assert_true(audit_check(&r.stage, &r.b, &writer, 1) > 0);
-	load_free(writer);
+	load_free(&writer, 1);
 	rig_finish(&r);
 }
 

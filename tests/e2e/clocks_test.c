@@ -72,13 +72,6 @@ static void set_clock(struct pg_server *s, int ahead_s)
 }
 
 /* -- writers --------------------------------------------------------------- */
-static uint64_t writes_wanted(void)
-{
-	const char *text = getenv("SYNOD_WRITES");
-
-	return text ? strtoull(text, NULL, 10) : WRITES;
-}
-
 /* Few enough that many writes meet, and that the journal holds them all. */
 static unsigned keys_of(uint64_t n_writes)
 {
@@ -87,26 +80,20 @@ static unsigned keys_of(uint64_t n_writes)
 
 static void write_all(struct rig *r, struct load **list, uint64_t n_writes)
 {
-	static const char *const prefixes[WRITERS] = {"a0-", "a1-", "b0-",
-						      "b1-"};
+	const struct side *const sides[] = {&r->a, &r->b};
+	const struct load_spec spec = {.table = "item",
+				       .kind = LOAD_REGISTER,
+				       .n_keys = keys_of(n_writes),
+				       .per_second = PER_SECOND,
+				       .seed = rig_seed()};
 
-	for (unsigned i = 0; i < WRITERS; i++)
-		list[i] = load_start(&(struct load_spec){
-			.side = i < WRITERS / 2 ? &r->a : &r->b,
-			.table = "item",
-			.kind = LOAD_REGISTER,
-			.prefix = prefixes[i],
-			.n_keys = keys_of(n_writes),
-			.per_second = PER_SECOND,
-			.seed = rig_seed() + i,
-		});
-	load_await(list, WRITERS, n_writes / WRITERS);
-	load_stop(list, WRITERS);
+	load_run(sides, 2, spec, n_writes / WRITERS, list);
 }
 
 static void test_conflicts_are_found_without_clocks(void **state)
 {
-	const uint64_t n_writes = writes_wanted();
+	const uint64_t n_writes =
+		(uint64_t)stage_setting("SYNOD_WRITES", WRITES);
 	struct load *list[WRITERS];
 	struct rig r;
 
@@ -114,13 +101,8 @@ static void test_conflicts_are_found_without_clocks(void **state)
 	set_clock(r.servers[0], OFF_S);
 	set_clock(r.servers[1], -OFF_S);
 	rig_create_table(&r, "item");
-	for (unsigned i = 1; i <= keys_of(n_writes); i++) {
-		char sql[128];
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item VALUES (%u,'init%u',NULL,0,NULL)", i,
-			 i);
-		rig_run_both(&r, sql);
-	}
+	load_put_rows(&r.a, keys_of(n_writes));
+	load_put_rows(&r.b, keys_of(n_writes));
 	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n"
 		     "    conflicts: { default: { prefer: b }, merge: "
 		     "rows }\n");
@@ -134,8 +116,7 @@ static void test_conflicts_are_found_without_clocks(void **state)
 				      .prefer = "b",
 				      .has_no_clocks = true};
 	assert_true(oracle_check(&r.stage, &c) > 0);
-	for (unsigned i = 0; i < WRITERS; i++)
-		load_free(list[i]);
+	load_free(list, WRITERS);
 	rig_close(&r);
 }
 

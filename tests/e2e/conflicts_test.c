@@ -137,29 +137,6 @@ static void create_tables(const struct side *s)
 	link_once(s, "ALTER TABLE c_fields REPLICA IDENTITY FULL");
 }
 
-/* What was written before has come to rest: a row of each side arrives at the
- * other, twice, as by rig_settle. */
-static void settle(struct rig *r)
-{
-	const struct side *const sides[] = {&r->a, &r->b};
-	static int n;
-	char sql[128];
-
-	for (int round = 0; round < 2; round++, n += 2) {
-		for (int i = 0; i < 2; i++)
-			link_oncef(sides[i],
-				   "INSERT INTO item VALUES (%d, 'x', NULL, 0, "
-				   "NULL)",
-				   n + i);
-		for (int i = 0; i < 2; i++) {
-			snprintf(sql, sizeof sql,
-				 "SELECT count(*) FROM item WHERE id = %d",
-				 n + i);
-			acts_wait_number(&r->stage, sides[1 - i], sql, 1);
-		}
-	}
-}
-
 static void open_all(struct rig *r)
 {
 	static char lines[8192];
@@ -171,7 +148,7 @@ static void open_all(struct rig *r)
 	rig_sync(r, lines);
 	run(&r->a, first_rows);
 	link_once(&r->a, fields_row);
-	settle(r);
+	rig_settle(r);
 }
 
 /* -- what came of it ------------------------------------------------------- */
@@ -273,7 +250,7 @@ static void take_back(struct rig *r)
 	Synod__Admin__ResolveRequest body;
 
 	link_once(&r->b, "UPDATE c_last SET n = 11 WHERE id = 1");
-	settle(r);
+	rig_settle(r);
 	synod__admin__resolve_request__init(&body);
 	body.is_undo = true;
 	acts_resolve_by(&r->stage, find_conflict(r, "public.c_last", "id=1"),
@@ -324,7 +301,7 @@ static void test_every_kind_under_every_rule(void **state)
 		run(&r.b, kinds[i].b);
 	link_once(&r.b, fields_b);
 	acts_pause(&r.stage, "pair", "", false);
-	settle(&r);
+	rig_settle(&r);
 	check_rows(&r);
 	/* 10 + 1 + 5; the script was asked once, by who leads. */
 	for (int i = 0; i < 2; i++)

@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "base/thread.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
 enum { COUNTERS = 10, KILLS = 6, ADDITIONS = 400 };
@@ -100,31 +101,17 @@ static void kill_one(struct rig *r, unsigned i, struct adder *a,
 	stage_wait_ready(&r->stage);
 }
 
-static void wait_sum(struct rig *r, struct side_link *link, int k, int64_t sum)
-{
-	char sql[96];
-	int64_t is = 0;
-
-	snprintf(sql, sizeof sql, "SELECT points FROM counter WHERE id = %d",
-		 k);
-	for (int i = 0; i < STAGE_WAIT_MS / 5; i++) {
-		is = link_number(link, sql);
-		if (is == sum)
-			return;
-		stage_nap_ms(5);
-	}
-	stage_fail(&r->stage, "counter %d is %ld and should be %ld", k,
-		   (long)is, (long)sum);
-}
-
 static void check_sums(struct rig *r, const struct side *side,
 		       const struct adder *a, const struct adder *b)
 {
-	struct side_link *link = link_dial(side);
+	char sql[96];
 
-	for (int k = 0; k < COUNTERS; k++)
-		wait_sum(r, link, k, 1000 + a->sums[k] + b->sums[k]);
-	side_hang_up(link);
+	for (int k = 0; k < COUNTERS; k++) {
+		snprintf(sql, sizeof sql,
+			 "SELECT points FROM counter WHERE id = %d", k);
+		acts_wait_number(&r->stage, side, sql,
+				 1000 + a->sums[k] + b->sums[k]);
+	}
 }
 
 static void run(enum side_kind a_kind, enum side_kind b_kind)

@@ -19,9 +19,7 @@ struct documents {
 
 static unsigned largest(void)
 {
-	const char *text = getenv("SYNOD_MIB");
-
-	return text ? (unsigned)strtoul(text, NULL, 10) : MIB_MAX;
+	return (unsigned)stage_setting("SYNOD_MIB", MIB_MAX);
 }
 
 static void begin(struct documents *d)

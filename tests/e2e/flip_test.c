@@ -78,41 +78,28 @@ static int64_t count_flips(const struct side *s)
 
 static void write_both(struct rig *r)
 {
-	static const char *const prefixes[] = {"a0-", "a1-", "b0-", "b1-"};
+	const struct side *const sides[] = {&r->a, &r->b};
+	const struct load_spec spec = {.table = "item",
+				       .kind = LOAD_REGISTER,
+				       .n_keys = ROWS,
+				       .per_second = 200,
+				       .seed = rig_seed()};
 	struct load *list[2 * WRITERS];
 
-	for (size_t i = 0; i < 2 * WRITERS; i++) {
-		const struct load_spec plan = {
-			.side = i < WRITERS ? &r->a : &r->b,
-			.table = "item",
-			.kind = LOAD_REGISTER,
-			.prefix = prefixes[i],
-			.n_keys = ROWS,
-			.per_second = 200,
-			.seed = rig_seed() + i,
-		};
-		list[i] = load_start(&plan);
-	}
-	load_await(list, 2 * WRITERS, WRITES);
-	load_stop(list, 2 * WRITERS);
-	for (size_t i = 0; i < 2 * WRITERS; i++)
-		load_free(list[i]);
+	load_run(sides, 2, spec, WRITES, list);
+	load_free(list, 2 * WRITERS);
 }
 
 /* Both sides have these rows, and are kept in step. */
-static void open_rows(struct rig *r, enum side_kind kind, int n,
+static void open_rows(struct rig *r, enum side_kind kind, unsigned n,
 		      const char *conflicts)
 {
 	char sql[256];
 
 	rig_open(r, kind, kind);
 	rig_create_table(r, "item");
-	for (int i = 1; i <= n; i++) {
-		snprintf(sql, sizeof sql,
-			 "INSERT INTO item VALUES (%d,'init%d',NULL,0,NULL)", i,
-			 i);
-		rig_run_both(r, sql);
-	}
+	load_put_rows(&r->a, n);
+	load_put_rows(&r->b, n);
 	snprintf(sql, sizeof sql,
 		 "    between: [a, b]\n    tables: [item]\n"
 		 "    conflicts: { default: last-write-wins, %s }\n",

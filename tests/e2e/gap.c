@@ -228,8 +228,7 @@ static void finish(struct gap_round *r)
 {
 	side_hang_up(r->at_a);
 	side_hang_up(r->at_b);
-	load_free(r->writers[0]);
-	load_free(r->writers[1]);
+	load_free(r->writers, 2);
 	rig_close(&r->rig);
 }
 

@@ -2,7 +2,6 @@
  * written to: every row arrives exactly once, which a trigger of the
  * application counts. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/rng.h"
 #include "tests/e2e/audit.h"
@@ -15,7 +14,6 @@ enum {
 	KILLS = 52,
 	PROGRESS_ROWS = 20,
 	PROGRESS_MS = 120000,
-	FIRST_B = 100000000,
 };
 
 struct round {
@@ -30,7 +28,7 @@ static int64_t arrived(struct round *r, bool at_b)
 {
 	return link_numberf(at_b ? r->at_b : r->at_a,
 			    "SELECT count(*) FROM item WHERE id %s %d",
-			    at_b ? "<" : ">=", FIRST_B);
+			    at_b ? "<" : ">=", RIG_FIRST_B);
 }
 
 /* Both directions go on. */
@@ -91,29 +89,6 @@ static void freeze_owner(struct round *r)
 	stage_wait_ready(&r->rig.stage);
 }
 
-static void start_writers(struct round *r)
-{
-	const struct load_spec plans[] = {
-		{.side = &r->rig.a,
-		 .table = "item",
-		 .kind = LOAD_APPEND,
-		 .prefix = "a-",
-		 .first_key = 0,
-		 .per_second = 100,
-		 .seed = rig_seed()},
-		{.side = &r->rig.b,
-		 .table = "item",
-		 .kind = LOAD_APPEND,
-		 .prefix = "b-",
-		 .first_key = FIRST_B,
-		 .per_second = 100,
-		 .seed = rig_seed() + 1},
-	};
-
-	for (int i = 0; i < 2; i++)
-		r->writers[i] = load_start(&plans[i]);
-}
-
 static void setup(struct round *r, enum side_kind a, enum side_kind b)
 {
 	rig_open(&r->rig, a, b);
@@ -124,7 +99,7 @@ static void setup(struct round *r, enum side_kind a, enum side_kind b)
 	rig_sync(&r->rig, "    between: [a, b]\n    tables: [item]\n");
 	r->at_a = link_dial(&r->rig.a);
 	r->at_b = link_dial(&r->rig.b);
-	start_writers(r);
+	rig_start_appending(&r->rig, 100, r->writers);
 }
 
 static void finish(struct round *r)
@@ -138,15 +113,14 @@ static void finish(struct round *r)
 	rig_check(&r->rig);
 	side_hang_up(r->at_a);
 	side_hang_up(r->at_b);
-	load_free(r->writers[0]);
-	load_free(r->writers[1]);
+	load_free(r->writers, 2);
 	rig_close(&r->rig);
 }
 
 static void exactly_once(enum side_kind a, enum side_kind b)
 {
-	const char *wanted = getenv("SYNOD_KILLS");
-	unsigned long n = wanted ? strtoul(wanted, NULL, 10) : KILLS;
+	const unsigned long n =
+		(unsigned long)stage_setting("SYNOD_KILLS", KILLS);
 	struct round r = {0};
 
 	setup(&r, a, b);

@@ -43,13 +43,6 @@ struct large {
 	char whole_sql[256];
 };
 
-static int64_t from_env(const char *name, int64_t preset)
-{
-	const char *text = getenv(name);
-
-	return text ? strtoll(text, NULL, 10) : preset;
-}
-
 /* -- what is there --------------------------------------------------------- */
 static const char *const tables[] = {
 	[SIDE_SQLITE] = "PRAGMA journal_mode=WAL; CREATE TABLE big (id INTEGER "
@@ -106,8 +99,8 @@ static void define(struct large *x)
 
 static void open_all(struct large *x, enum side_kind kind)
 {
-	*x = (struct large){.n_rows = from_env("SYNOD_LARGE_ROWS", ROWS),
-			    .n_text = from_env("SYNOD_LARGE_TEXT", TEXT)};
+	*x = (struct large){.n_rows = stage_setting("SYNOD_LARGE_ROWS", ROWS),
+			    .n_text = stage_setting("SYNOD_LARGE_TEXT", TEXT)};
 	rig_open(&x->rig, kind, kind);
 	make_room(x);
 	side_sqlite(&x->c, "c", x->rig.dir);

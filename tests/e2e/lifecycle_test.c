@@ -11,37 +11,21 @@
 #include "tests/e2e/rig.h"
 
 enum {
-	FIRST_B = 100000000,
 	PER_SECOND = 50,
 	/* Ballast: more than the smallest log has room for. */
-	BALLAST_ROWS = 60,
 	BALLAST_ROUNDS = 8,
-	BALLAST_BYTES = 50000,
 };
 
 static const char SMALL_LOG[] = "limits: { log: 16MiB }";
 static const char BOTH_TABLES[] = "    between: [a, b]\n"
 				  "    tables: [item, ballast]\n";
 static const char ITEMS[] = "SELECT id,uid FROM item ORDER BY id";
-static const char BALLAST[] = "SELECT id,length(body) FROM ballast "
-			      "ORDER BY id";
 
 /* -- a pair that is written to --------------------------------------------- */
 struct life {
 	struct rig rig;
 	struct load *writers[2];
 };
-
-static void create_ballast(const struct side *s)
-{
-	struct side_link *link = link_dial(s);
-
-	link_must(link, "CREATE TABLE ballast (id BIGINT PRIMARY KEY, "
-			"body TEXT)");
-	if (s->kind == SIDE_POSTGRES)
-		link_must(link, "ALTER TABLE ballast REPLICA IDENTITY FULL");
-	side_hang_up(link);
-}
 
 static void life_begin(struct life *l, enum side_kind a, enum side_kind b,
 		       const char *node_lines)
@@ -50,26 +34,10 @@ static void life_begin(struct life *l, enum side_kind a, enum side_kind b,
 	rig_create_table(&l->rig, "item");
 	audit_create(&l->rig.a, "item");
 	audit_create(&l->rig.b, "item");
-	create_ballast(&l->rig.a);
-	create_ballast(&l->rig.b);
+	load_create_ballast(&l->rig.a);
+	load_create_ballast(&l->rig.b);
 	rig_sync(&l->rig, BOTH_TABLES);
-	const struct load_spec plans[] = {
-		{.side = &l->rig.a,
-		 .table = "item",
-		 .kind = LOAD_APPEND,
-		 .prefix = "a-",
-		 .per_second = PER_SECOND,
-		 .seed = rig_seed()},
-		{.side = &l->rig.b,
-		 .table = "item",
-		 .kind = LOAD_APPEND,
-		 .prefix = "b-",
-		 .first_key = FIRST_B,
-		 .per_second = PER_SECOND,
-		 .seed = rig_seed() + 1},
-	};
-	for (int i = 0; i < 2; i++)
-		l->writers[i] = load_start(&plans[i]);
+	rig_start_appending(&l->rig, PER_SECOND, l->writers);
 }
 
 /* Rows of the other side go on arriving, on both sides. */
@@ -96,34 +64,13 @@ static void life_end(struct life *l)
 
 	load_stop(l->writers, 2);
 	rig_wait_equal(&l->rig, ITEMS);
-	rig_wait_equal(&l->rig, BALLAST);
+	rig_wait_equal(&l->rig, LOAD_BALLAST);
 	size_t n = audit_check(s, &l->rig.a, l->writers, 2);
 	assert_int_equal(audit_check(s, &l->rig.b, l->writers, 2), n);
 	assert_true(n > 0);
 	rig_check(&l->rig);
-	load_free(l->writers[0]);
-	load_free(l->writers[1]);
+	load_free(l->writers, 2);
 	rig_close(&l->rig);
-}
-
-/* One round of ballast, of rows that no other round has. */
-static void add_ballast(const struct side *s, int round)
-{
-	struct side_link *link = link_dial(s);
-
-	for (int i = 0; i < BALLAST_ROWS; i++) {
-		int id = round * BALLAST_ROWS + i;
-		/* Hex of random bytes, or repeated text where there is no such
-		 * function: the log does not compress. */
-		link_mustf(link,
-			   s->kind == SIDE_SQLITE
-				   ? "INSERT INTO ballast VALUES (%d, "
-				     "hex(zeroblob(%d)))"
-				   : "INSERT INTO ballast VALUES (%d, "
-				     "repeat('00', %d))",
-			   id, BALLAST_BYTES / 2);
-	}
-	side_hang_up(link);
 }
 
 static Synod__Admin__NodeStatus status_of(struct stage *s, unsigned i)
@@ -149,7 +96,7 @@ static void test_a_full_log_waits_for_a_target(void **state)
 	must_progress(&l, "the start");
 	rig_stop_postgres(&l.rig, 1);
 	for (int i = 0; i < BALLAST_ROUNDS; i++)
-		add_ballast(&l.rig.a, i);
+		load_add_ballast(&l.rig.a, i);
 	acts_wait_view(&l.rig.stage,
 		       &(struct acts_view){.sync = "pair",
 					   .state = "degraded",
@@ -157,10 +104,10 @@ static void test_a_full_log_waits_for_a_target(void **state)
 					   .hint = "synodctl connection test "
 						   "b"});
 	/* The source goes on in any case. */
-	add_ballast(&l.rig.a, BALLAST_ROUNDS);
+	load_add_ballast(&l.rig.a, BALLAST_ROUNDS);
 	rig_start_postgres(&l.rig, 1);
 	acts_wait_number(&l.rig.stage, &l.rig.b, "SELECT count(*) FROM ballast",
-			 (int64_t)(BALLAST_ROUNDS + 1) * BALLAST_ROWS);
+			 (int64_t)(BALLAST_ROUNDS + 1) * LOAD_BALLAST_ROWS);
 	must_progress(&l, "the outage");
 	acts_wait_view(&l.rig.stage, &(struct acts_view){.sync = "pair",
 							 .state = "running",
@@ -199,7 +146,7 @@ static unsigned kill_until_image_needed(struct life *l, uint64_t *had)
 	for (int i = 0; status_of(s, other).first_index <= *had + 1; i++) {
 		if (stage_now_ms() > until)
 			stage_fail(s, "the log keeps everything");
-		add_ballast(&l->rig.a, i);
+		load_add_ballast(&l->rig.a, i);
 	}
 	return away;
 }
@@ -333,8 +280,7 @@ static void test_a_removed_sync_leaves_nothing(void **state)
 	acts_define_all(&l.rig.stage, "synod: 1\n");
 	must_be_clean_postgres(&l.rig.stage, &l.rig.b);
 	must_be_clean_sqlite(&l.rig.stage, &l.rig.a);
-	load_free(l.writers[0]);
-	load_free(l.writers[1]);
+	load_free(l.writers, 2);
 	rig_close(&l.rig);
 }
 

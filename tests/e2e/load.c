@@ -48,12 +48,9 @@ void load_create_table(const struct side *s, const char *table)
 	if (s->kind == SIDE_SQLITE)
 		link_must(link, "PRAGMA journal_mode=WAL");
 	link_must(link, sql);
-	if (s->kind == SIDE_POSTGRES) {
-		/* Texts may be stored apart, and a two-way sync wants rows
-		 * whole. */
-		link_mustf(link, "ALTER TABLE %s REPLICA IDENTITY FULL", table);
-	}
 	side_hang_up(link);
+	/* Texts may be stored apart, and a two-way sync wants rows whole. */
+	link_want_whole_rows(s, table);
 }
 
 void load_add_types(const struct side *s, const char *table)
@@ -75,6 +72,38 @@ void load_add_types(const struct side *s, const char *table)
 		link_mustf(link, "ALTER TABLE %s ADD COLUMN %s %s", table,
 			   names[i], type);
 	}
+	side_hang_up(link);
+}
+
+void load_put_rows(const struct side *s, unsigned n)
+{
+	struct side_link *link = link_dial(s);
+
+	for (unsigned i = 1; i <= n; i++)
+		link_mustf(link,
+			   "INSERT INTO item VALUES (%u,'init%u',NULL,0,NULL)",
+			   i, i);
+	side_hang_up(link);
+}
+
+void load_create_ballast(const struct side *s)
+{
+	link_once(s, "CREATE TABLE ballast (id BIGINT PRIMARY KEY, body TEXT)");
+	link_want_whole_rows(s, "ballast");
+}
+
+void load_add_ballast(const struct side *s, int round)
+{
+	struct side_link *link = link_dial(s);
+
+	for (int i = 0; i < LOAD_BALLAST_ROWS; i++)
+		link_mustf(
+			link,
+			s->kind == SIDE_SQLITE ? "INSERT INTO ballast VALUES "
+						 "(%d, hex(zeroblob(%d)))"
+					       : "INSERT INTO ballast VALUES "
+						 "(%d, repeat('00', %d))",
+			round * LOAD_BALLAST_ROWS + i, LOAD_BALLAST_BYTES / 2);
 	side_hang_up(link);
 }
 
@@ -427,11 +456,30 @@ void load_stop(struct load **list, size_t n)
 		assert_int_equal(pthread_join(list[i]->thread, NULL), 0);
 }
 
-void load_free(struct load *l)
+void load_run(const struct side *const *sides, size_t n_sides,
+	      struct load_spec spec, uint64_t wanted, struct load **list)
 {
-	free(l->writes);
-	free(l->sql);
-	free(l);
+	static const char *const prefixes[] = {"a0-", "a1-", "b0-",
+					       "b1-", "c0-", "c1-"};
+	const size_t n = 2 * n_sides;
+
+	assert_true(n <= sizeof prefixes / sizeof *prefixes);
+	for (size_t i = 0; i < n; i++, spec.seed++) {
+		spec.side = sides[i / 2];
+		spec.prefix = prefixes[i];
+		list[i] = load_start(&spec);
+	}
+	load_await(list, n, wanted);
+	load_stop(list, n);
+}
+
+void load_free(struct load **list, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		free(list[i]->writes);
+		free(list[i]->sql);
+		free(list[i]);
+	}
 }
 
 const struct load_write *load_writes(const struct load *l, size_t *n)

@@ -21,6 +21,16 @@ void load_add_types(const struct side *s, const char *table);
 	"id,uid,saw,n,note,amount,day,seen,CASE WHEN is_on THEN 1 ELSE 0 " \
 	"END,token"
 
+/* Rows 1 to n of "item", the same wherever they are put. */
+void load_put_rows(const struct side *s, unsigned n);
+
+/* A table "ballast", and one round of rows for it that no other round has: they
+ * fill a log, which does not compress. */
+enum { LOAD_BALLAST_ROWS = 60, LOAD_BALLAST_BYTES = 50000 };
+#define LOAD_BALLAST "SELECT id,length(body) FROM ballast ORDER BY id"
+void load_create_ballast(const struct side *s);
+void load_add_ballast(const struct side *s, int round);
+
 enum load_kind {
 	LOAD_CHURN,    /* insert, update, delete, change of key, 1-100 rows */
 	LOAD_REGISTER, /* updates of rows that exist: one a transaction */
@@ -48,7 +58,11 @@ uint64_t load_confirmed(struct load *l);
 void load_await(struct load *const *list, size_t n, uint64_t wanted);
 /* Ask all to stop, then wait. */
 void load_stop(struct load **list, size_t n);
-void load_free(struct load *l);
+/* Two writers on each of at most three sides, like this one but for prefix and
+ * seed, until each has confirmed so many. They are put into list, stopped. */
+void load_run(const struct side *const *sides, size_t n_sides,
+	      struct load_spec spec, uint64_t wanted, struct load **list);
+void load_free(struct load **list, size_t n);
 
 /* What a writer confirmed, in its order. */
 struct load_write {

@@ -2,11 +2,10 @@
  * other's way for ever. Nor do they when the other side's changes come in: no
  * transaction of theirs is ended by its server, and all of them count. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/rng.h"
 #include "base/thread.h"
+#include "tests/e2e/acts.h"
 #include "tests/e2e/rig.h"
 
 enum { ACCOUNTS = 20, WORKERS = 4, TXNS = 200, ROWS = 3 };
@@ -23,9 +22,7 @@ struct worker {
 /* SYNOD_TXNS: of each side. */
 static long txns(void)
 {
-	const char *text = getenv("SYNOD_TXNS");
-
-	return text ? strtol(text, NULL, 10) : TXNS;
+	return stage_setting("SYNOD_TXNS", TXNS);
 }
 
 static int run_rows(struct worker *w, struct side_link *link, struct err *e)
@@ -92,26 +89,6 @@ static void check(struct rig *r, struct worker *list)
 	}
 }
 
-static void wait_sums(struct rig *r, const struct side *side, const char *sql)
-{
-	struct side_link *link = link_dial(side);
-	struct side_rows rows = {0};
-	struct err e = {0};
-	bool is_done = false;
-
-	for (int i = 0; i < STAGE_WAIT_MS / 5 && !is_done; i++) {
-		side_rows_free(&rows);
-		assert_int_equal(side_query(link, sql, &rows, &e), 0);
-		is_done = rows.n == 1 && strcmp(rows.rows[0], "0|0") == 0;
-		stage_nap_ms(5);
-	}
-	if (!is_done)
-		stage_fail(&r->stage, "%s is off by %s", side->name,
-			   rows.rows[0]);
-	side_rows_free(&rows);
-	side_hang_up(link);
-}
-
 static void run(enum side_kind a_kind, enum side_kind b_kind)
 {
 	static struct worker list[2 * WORKERS];
@@ -138,11 +115,11 @@ static void run(enum side_kind a_kind, enum side_kind b_kind)
 	}
 	check(&r, list);
 	snprintf(sum, sizeof sum,
-		 "SELECT sum(a) - %ld, sum(b) - %ld FROM account", wanted,
-		 wanted);
+		 "SELECT abs(sum(a) - %ld) + abs(sum(b) - %ld) FROM account",
+		 wanted, wanted);
 	/* A change of one side may still be under way: both come to it. */
-	wait_sums(&r, &r.a, sum);
-	wait_sums(&r, &r.b, sum);
+	acts_wait_number(&r.stage, &r.a, sum, 0);
+	acts_wait_number(&r.stage, &r.b, sum, 0);
 	rig_finish(&r);
 }
 

@@ -1,12 +1,8 @@
 /* MariaDB with itself, with PostgreSQL and with SQLite, two and three at a
  * time, while all of them are written to: they end equal, and every conflict is
  * in the journal exactly once. */
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
-#include "base/clock.h"
 #include "base/rng.h"
 #include "tests/e2e/audit.h"
 #include "tests/e2e/load.h"
@@ -21,42 +17,23 @@ enum {
 	CHURN_KEYS = 60,
 	KILLS = 4,
 	KILL_WRITES = 40, /* of each writer, between two */
-	SETTLE_KEY = 1900000000,
-	SETTLE_ROUNDS = 2,
 };
 
 static const char ALL[] = "SELECT id,uid,saw,n,note FROM item ORDER BY id";
-static const struct timespec nap = {.tv_nsec = 20000000};
 
 /* Two writers a side, until each has confirmed so many transactions. */
 static size_t write_all(const struct side *const *sides, size_t n,
 			enum load_kind kind, struct load **list)
 {
-	static const char *const prefixes[] = {"a0-", "a1-", "b0-",
-					       "b1-", "c0-", "c1-"};
+	const struct load_spec spec = {.table = "item",
+				       .kind = kind,
+				       .n_keys = kind == LOAD_CHURN ? 200 : HOT,
+				       .per_second = 200,
+				       .seed = rig_seed()};
 
-	for (size_t i = 0; i < 2 * n; i++) {
-		struct load_spec plan = {
-			.side = sides[i / 2],
-			.table = "item",
-			.kind = kind,
-			.prefix = prefixes[i],
-			.n_keys = kind == LOAD_CHURN ? 200 : HOT,
-			.per_second = 200,
-			.seed = rig_seed() + i,
-		};
-		list[i] = load_start(&plan);
-	}
-	load_await(list, 2 * n,
-		   kind == LOAD_CHURN ? CHURN_TXNS : REGISTER_WRITES);
-	load_stop(list, 2 * n);
+	load_run(sides, n, spec,
+		 kind == LOAD_CHURN ? CHURN_TXNS : REGISTER_WRITES, list);
 	return 2 * n;
-}
-
-static void free_loads(struct load **list, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		load_free(list[i]);
 }
 
 /* -- two ------------------------------------------------------------------- */
@@ -87,20 +64,8 @@ static void churn(enum side_kind a, enum side_kind b)
 	rig_end_equal(&r, ALL);
 	rig_check(&r);
 	check_journal(&r, list, n);
-	free_loads(list, n);
+	load_free(list, n);
 	rig_close(&r);
-}
-
-static void put_first_rows(struct rig *r)
-{
-	char sql[128];
-
-	for (int i = 1; i <= HOT; i++) {
-		snprintf(sql, sizeof(sql),
-			 "INSERT INTO item VALUES (%d,'init%d',NULL,0,NULL)", i,
-			 i);
-		rig_run_both(r, sql);
-	}
 }
 
 static void registers(enum side_kind a, enum side_kind b)
@@ -110,7 +75,8 @@ static void registers(enum side_kind a, enum side_kind b)
 
 	open_pair(&r, a, b);
 	const struct side *sides[] = {&r.a, &r.b};
-	put_first_rows(&r);
+	load_put_rows(&r.a, HOT);
+	load_put_rows(&r.b, HOT);
 	rig_sync(&r, "    between: [a, b]\n    tables: [item]\n"
 		     "    conflicts: { default: last-write-wins, "
 		     "merge: rows }\n");
@@ -118,7 +84,7 @@ static void registers(enum side_kind a, enum side_kind b)
 	rig_end_equal(&r, ALL);
 	rig_check(&r);
 	check_journal(&r, list, n);
-	free_loads(list, n);
+	load_free(list, n);
 	rig_close(&r);
 }
 
@@ -138,46 +104,6 @@ static void test_mariadb_conflicts_are_exact(void **state)
 }
 
 /* -- three ----------------------------------------------------------------- */
-static void wait_row(struct stage *s, struct side_link *link, const char *uid)
-{
-	struct clock clock = clock_system();
-	int64_t until = clock_mono_us(&clock) + STAGE_WAIT_MS * 1000LL;
-	char sql[128];
-
-	snprintf(sql, sizeof(sql), "SELECT count(*) FROM item WHERE uid = '%s'",
-		 uid);
-	while (link_number(link, sql) == 0) {
-		if (clock_mono_us(&clock) > until)
-			stage_fail(s, "row %s does not arrive", uid);
-		nanosleep(&nap, NULL);
-	}
-}
-
-/* As rig_settle, for all three. */
-static void settle_three(struct stage *s, const struct side *const *sides)
-{
-	struct side_link *links[3];
-	char uid[32];
-
-	for (int i = 0; i < 3; i++)
-		links[i] = link_dial(sides[i]);
-	for (int round = 0; round < SETTLE_ROUNDS; round++) {
-		for (int i = 0; i < 3; i++)
-			link_mustf(links[i],
-				   "INSERT INTO item(id,uid,n) VALUES (%d, "
-				   "'calm%d%d', 0)",
-				   SETTLE_KEY + 3 * round + i, round, i);
-		for (int i = 0; i < 9; i++) {
-			if (i / 3 == i % 3)
-				continue;
-			snprintf(uid, sizeof(uid), "calm%d%d", round, i / 3);
-			wait_row(s, links[i % 3], uid);
-		}
-	}
-	for (int i = 0; i < 3; i++)
-		side_hang_up(links[i]);
-}
-
 struct three {
 	struct rig rig;
 	struct side lite;
@@ -208,7 +134,7 @@ static void define_three(struct three *t, const char *lines)
 
 static void settle_and_compare(struct three *t, const char *sql)
 {
-	settle_three(&t->rig.stage, t->sides);
+	rig_settle_sides(&t->rig, t->sides, 3);
 	rig_wait_equal(&t->rig, sql);
 	stage_wait_equal(&t->rig.stage, &t->rig.a, &t->lite, sql);
 	rig_check(&t->rig);
@@ -216,7 +142,7 @@ static void settle_and_compare(struct three *t, const char *sql)
 
 static void close_three(struct three *t)
 {
-	free_loads(t->writers, t->n);
+	load_free(t->writers, t->n);
 	rig_close(&t->rig);
 }
 
@@ -233,13 +159,6 @@ static void test_three_systems_end_equal(void **state)
 }
 
 /* -- and nodes die --------------------------------------------------------- */
-static unsigned n_kills(void)
-{
-	const char *text = getenv("SYNOD_KILLS");
-
-	return text ? (unsigned)strtoul(text, NULL, 10) : KILLS;
-}
-
 /* A writer a side; each has written more behind each kill. */
 static void write_and_kill(struct three *t, enum load_kind kind)
 {
@@ -262,7 +181,7 @@ static void write_and_kill(struct three *t, enum load_kind kind)
 		};
 		t->writers[t->n++] = load_start(&plan);
 	}
-	for (unsigned i = 1; i <= n_kills(); i++) {
+	for (unsigned i = 1; i <= stage_setting("SYNOD_KILLS", KILLS); i++) {
 		unsigned node = (unsigned)rng_below(&rng, STAGE_NODES);
 		load_await(t->writers, t->n, (uint64_t)i * KILL_WRITES);
 		fleet_kill(stage->fleet, node);
@@ -318,15 +237,8 @@ static void test_three_systems_have_an_exact_journal(void **state)
 	struct three t;
 
 	open_three(&t);
-	put_first_rows(&t.rig);
-	struct side_link *lite = link_dial(&t.lite);
-	for (int i = 1; i <= HOT; i++) {
-		link_mustf(lite,
-			   "INSERT INTO item VALUES "
-			   "(%d,'init%d',NULL,0,NULL)",
-			   i, i);
-	}
-	side_hang_up(lite);
+	for (int i = 0; i < 3; i++)
+		load_put_rows(t.sides[i], HOT);
 	define_three(&t, "    conflicts: { default: last-write-wins, "
 			 "merge: rows }\n");
 	write_and_kill(&t, LOAD_REGISTER);

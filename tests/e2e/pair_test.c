@@ -16,28 +16,14 @@ static const char ALL[] = "SELECT id,uid,saw,n,note FROM item ORDER BY id";
 static void write_both(struct rig *r, enum load_kind kind, struct load **list,
 		       uint64_t wanted)
 {
-	static const char *const prefixes[] = {"a0-", "a1-", "b0-", "b1-"};
+	const struct side *const sides[] = {&r->a, &r->b};
+	const struct load_spec spec = {.table = "item",
+				       .kind = kind,
+				       .n_keys = kind == LOAD_CHURN ? 200 : HOT,
+				       .per_second = 300,
+				       .seed = rig_seed()};
 
-	for (size_t i = 0; i < 2 * WRITERS; i++) {
-		struct load_spec plan = {
-			.side = i < WRITERS ? &r->a : &r->b,
-			.table = "item",
-			.kind = kind,
-			.prefix = prefixes[i],
-			.n_keys = kind == LOAD_CHURN ? 200 : HOT,
-			.per_second = 300,
-			.seed = rig_seed() + i,
-		};
-		list[i] = load_start(&plan);
-	}
-	load_await(list, 2 * WRITERS, wanted);
-	load_stop(list, 2 * WRITERS);
-}
-
-static void free_loads(struct load **list)
-{
-	for (size_t i = 0; i < 2 * WRITERS; i++)
-		load_free(list[i]);
+	load_run(sides, 2, spec, wanted, list);
 }
 
 static void check_journal(struct rig *r, struct load **list, const char *prefer)
@@ -79,7 +65,7 @@ static void churn(enum side_kind a, enum side_kind b, const char *prefer)
 	write_both(&r, LOAD_CHURN, list, CHURN_TXNS);
 	rig_end_equal(&r, ALL);
 	check_journal(&r, list, prefer);
-	free_loads(list);
+	load_free(list, 2 * WRITERS);
 	rig_close(&r);
 }
 
@@ -92,18 +78,13 @@ static void registers(enum side_kind a, enum side_kind b, const char *prefer)
 
 	rig_open(&r, a, b);
 	rig_create_table(&r, "item");
-	for (int i = 1; i <= HOT; i++) {
-		char sql[128];
-		snprintf(sql, sizeof(sql),
-			 "INSERT INTO item VALUES (%d,'init%d',NULL,0,NULL)", i,
-			 i);
-		rig_run_both(&r, sql);
-	}
+	load_put_rows(&r.a, HOT);
+	load_put_rows(&r.b, HOT);
 	define(&r, prefer);
 	write_both(&r, LOAD_REGISTER, list, REGISTER_WRITES);
 	rig_end_equal(&r, ALL);
 	check_journal(&r, list, prefer);
-	free_loads(list);
+	load_free(list, 2 * WRITERS);
 	rig_close(&r);
 }
 

@@ -433,8 +433,7 @@ static void open_world(struct world *w)
 
 static void close_world(struct world *w)
 {
-	for (int i = 0; i < WRITERS; i++)
-		load_free(w->writers[i]);
+	load_free(w->writers, WRITERS);
 	rig_close(&w->rig);
 }
 

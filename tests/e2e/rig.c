@@ -3,10 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/rng.h"
 #include "bench/pg_server.h"
 #include "tests/e2e/acts.h"
@@ -144,6 +142,21 @@ void rig_create_table(struct rig *r, const char *table)
 	load_create_table(&r->b, table);
 }
 
+void rig_start_appending(struct rig *r, unsigned per_second,
+			 struct load *writers[2])
+{
+	for (unsigned i = 0; i < 2; i++)
+		writers[i] = load_start(&(struct load_spec){
+			.side = i ? &r->b : &r->a,
+			.table = "item",
+			.kind = LOAD_APPEND,
+			.prefix = i ? "b-" : "a-",
+			.first_key = i ? RIG_FIRST_B : 0,
+			.per_second = per_second,
+			.seed = rig_seed() + i,
+		});
+}
+
 void rig_write_apart(struct rig *r, const char *at_a, const char *at_b)
 {
 	acts_pause(&r->stage, "pair", "", true);
@@ -194,44 +207,42 @@ void rig_wait_equal(struct rig *r, const char *sql)
 	stage_wait_equal(&r->stage, &r->a, &r->b, sql);
 }
 
-enum { SETTLE_KEY = 2000000000, SETTLE_ROUNDS = 2 };
+enum { SETTLE_KEY = 2000000000, SETTLE_ROUNDS = 2, SETTLE_SIDES_MAX = 3 };
 
-static void wait_row(struct rig *r, struct side_link *link, const char *uid)
+static void wait_row(struct rig *r, struct side_link *link, int id)
 {
-	struct clock clock = clock_system();
-	int64_t until = clock_mono_us(&clock) + STAGE_WAIT_MS * 1000LL;
-	const struct timespec nap = {.tv_nsec = 10000000};
-	char sql[128];
+	const int64_t until = stage_now_ms() + STAGE_WAIT_MS;
 
-	snprintf(sql, sizeof(sql), "SELECT count(*) FROM item WHERE uid = '%s'",
-		 uid);
-	while (link_number(link, sql) == 0) {
-		if (clock_mono_us(&clock) > until)
-			stage_fail(&r->stage, "row %s does not arrive", uid);
-		nanosleep(&nap, NULL);
+	while (!link_numberf(link, "SELECT count(*) FROM item WHERE id = %d",
+			     id))
+		stage_nap_until(&r->stage, until, "row %d does not arrive", id);
+}
+
+void rig_settle_sides(struct rig *r, const struct side *const *sides, int n)
+{
+	struct side_link *links[SETTLE_SIDES_MAX];
+
+	assert_in_range(n, 2, SETTLE_SIDES_MAX);
+	for (int i = 0; i < n; i++)
+		links[i] = link_dial(sides[i]);
+	for (int k = 0; k < SETTLE_ROUNDS; k++, r->n_settled += n) {
+		const int first = SETTLE_KEY + r->n_settled;
+
+		for (int i = 0; i < n; i++)
+			link_mustf(links[i],
+				   "INSERT INTO item (id,uid,n) VALUES "
+				   "(%d,'settle%d',0)",
+				   first + i, r->n_settled + i);
+		for (int i = 0; i < n * n; i++)
+			wait_row(r, links[i / n], first + i % n);
 	}
+	for (int i = 0; i < n; i++)
+		side_hang_up(links[i]);
 }
 
 void rig_settle(struct rig *r)
 {
-	struct side_link *links[] = {link_dial(&r->a), link_dial(&r->b)};
-	char uid[32];
-
-	for (int k = 0; k < SETTLE_ROUNDS; k++) {
-		int nth = r->n_settled++;
-		for (int i = 0; i < 2; i++)
-			link_mustf(
-				links[i],
-				"INSERT INTO item VALUES (%d, 'settle%d-%d', "
-				"NULL, 0, NULL)",
-				SETTLE_KEY + 2 * nth + i, nth, i);
-		for (int i = 0; i < 2; i++) {
-			snprintf(uid, sizeof(uid), "settle%d-%d", nth, i);
-			wait_row(r, links[1 - i], uid);
-		}
-	}
-	side_hang_up(links[0]);
-	side_hang_up(links[1]);
+	rig_settle_sides(r, (const struct side *[]){&r->a, &r->b}, 2);
 }
 
 /* More threads that want to run than four for each processor: the test has
@@ -246,36 +257,16 @@ static bool is_machine_busy(void)
 
 void rig_end_equal(struct rig *r, const char *sql)
 {
-	struct clock clock = clock_system();
-	int64_t begin = clock_mono_us(&clock);
+	int64_t begin_ms = stage_now_ms();
 
 	rig_settle(r);
-	stage_wait_equal(&r->stage, &r->a, &r->b, sql);
-	int64_t took_ms = (clock_mono_us(&clock) - begin) / 1000;
+	rig_wait_equal(r, sql);
+	int64_t took_ms = stage_now_ms() - begin_ms;
 	print_message("equal %lld ms after the last write\n",
 		      (long long)took_ms);
 	if (took_ms > RIG_EQUAL_MS && !is_machine_busy())
 		stage_fail(&r->stage, "equal only after %lld ms",
 			   (long long)took_ms);
-}
-
-static void check_letters(struct rig *r)
-{
-	Synod__Admin__LettersRequest body;
-	Synod__Admin__Request question;
-
-	synod__admin__letters_request__init(&body);
-	synod__admin__request__init(&question);
-	body.count = 1;
-	question.body_case = SYNOD__ADMIN__REQUEST__BODY_LETTERS;
-	question.letters = &body;
-	Synod__Admin__Response *answer = stage_ask(&r->stage, &question);
-	if (answer->letters->n_letters)
-		stage_fail(&r->stage, "dead letter: %s of %s: %s",
-			   answer->letters->letters[0]->key,
-			   answer->letters->letters[0]->connection,
-			   answer->letters->letters[0]->text);
-	answer_free(answer);
 }
 
 void rig_check(struct rig *r)
@@ -287,5 +278,11 @@ void rig_check(struct rig *r)
 	    fleet_wait_equal(r->stage.fleet, STAGE_WAIT_MS, &index, &digest,
 			     &e))
 		stage_fail(&r->stage, "%s", e.text);
-	check_letters(r);
+	Synod__Admin__Response *answer = acts_letters(&r->stage);
+	if (answer->letters->n_letters)
+		stage_fail(&r->stage, "dead letter: %s of %s: %s",
+			   answer->letters->letters[0]->key,
+			   answer->letters->letters[0]->connection,
+			   answer->letters->letters[0]->text);
+	answer_free(answer);
 }

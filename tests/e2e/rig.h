@@ -8,6 +8,7 @@
 #include "tests/e2e/links.h"
 #include "tests/e2e/stage.h"
 
+struct load;
 struct pg_server;
 struct my_server;
 
@@ -17,7 +18,7 @@ struct rig {
 	struct pg_server *servers[2];
 	struct my_server *my_servers[2];
 	char dir[FLEET_PATH_MAX];
-	int n_settled; /* pairs of rows of rig_settle */
+	int n_settled; /* rows of rig_settle */
 };
 
 void rig_open(struct rig *r, enum side_kind a, enum side_kind b);
@@ -35,6 +36,10 @@ void rig_finish(struct rig *r);
 void rig_run_both(struct rig *r, const char *sql);
 /* A table of load.h on both. */
 void rig_create_table(struct rig *r, const char *table);
+/* A writer on each side appends to "item", that of b from this key on. */
+enum { RIG_FIRST_B = 100000000 };
+void rig_start_appending(struct rig *r, unsigned per_second,
+			 struct load *writers[2]);
 /* Each side writes, and hears of the other only then. */
 void rig_write_apart(struct rig *r, const char *at_a, const char *at_b);
 /* As whoever looks after the server of a (0) or b (1). */
@@ -53,6 +58,8 @@ void rig_wait_equal(struct rig *r, const char *sql);
  * second one: what the changes before the first pair brought about is applied
  * before the second arrives. */
 void rig_settle(struct rig *r);
+/* Likewise of two or three sides. */
+void rig_settle_sides(struct rig *r, const struct side *const *sides, int n);
 /* The writers have just stopped: everything comes to rest, and both sides give
  * the same rows to the query, within RIG_EQUAL_MS from now. A machine that has
  * far more to do than this test may take the usual wait. */

@@ -205,18 +205,11 @@ static void try_seed(struct stage *stage, struct house *house, uint64_t seed)
 }
 
 /* -- all of them ----------------------------------------------------------- */
-static uint64_t number_of(const char *name)
-{
-	const char *text = getenv(name);
-
-	return text ? strtoull(text, NULL, 10) : 0;
-}
-
 static void test_ordinary_tables_end_equal(void **state)
 {
 	int64_t until = stage_now_ms() + limit_ms;
-	uint64_t only = number_of("SYNOD_SEED"),
-		 seed = number_of("SYNOD_FIRST");
+	uint64_t only = (uint64_t)stage_setting("SYNOD_SEED", 0),
+		 seed = (uint64_t)stage_setting("SYNOD_FIRST", 0);
 	struct house house;
 	struct stage stage;
 	struct err e = {0};

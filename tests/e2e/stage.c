@@ -8,6 +8,13 @@
 
 #include "base/clock.h"
 
+int64_t stage_setting(const char *name, int64_t preset)
+{
+	const char *text = getenv(name);
+
+	return text ? strtoll(text, NULL, 10) : preset;
+}
+
 int64_t stage_now_ms(void)
 {
 	struct clock clock = clock_system();

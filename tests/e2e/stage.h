@@ -26,6 +26,9 @@ void stage_close(struct stage *s);
 __attribute__((noreturn, format(printf, 2, 3))) void
 stage_fail(struct stage *s, const char *fmt, ...);
 
+/* The number that a variable of the environment has, or else the preset. */
+int64_t stage_setting(const char *name, int64_t preset);
+
 /* For whoever waits: the time, and a nap between two looks. */
 int64_t stage_now_ms(void);
 void stage_nap_ms(long ms);

@@ -108,8 +108,7 @@ static void wait_rows(struct rig *r, int64_t wanted)
 
 static void test_the_source_never_waits(void **state)
 {
-	const char *text = getenv("SYNOD_STOPPED_S");
-	int seconds = text ? (int)strtol(text, NULL, 10) : OUTAGE_S;
+	int seconds = (int)stage_setting("SYNOD_STOPPED_S", OUTAGE_S);
 	struct rig r;
 
 	rig_open(&r, SIDE_POSTGRES, SIDE_POSTGRES);
@@ -133,7 +132,7 @@ static void test_the_source_never_waits(void **state)
 		      (long long)(stage_now_ms() - begin));
 	rig_wait_equal(&r, "SELECT id,uid FROM item ORDER BY id");
 	rig_check(&r);
-	load_free(writer);
+	load_free(&writer, 1);
 	rig_close(&r);
 }
 

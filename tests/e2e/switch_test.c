@@ -268,8 +268,7 @@ static void switch_once(struct campaign *c, unsigned nth)
 
 static void campaign(enum switch_kind kind, enum side_kind a, enum side_kind b)
 {
-	const char *wanted = getenv("SYNOD_SWITCHES");
-	const unsigned n = wanted ? (unsigned)strtoul(wanted, NULL, 10) : 2;
+	const unsigned n = (unsigned)stage_setting("SYNOD_SWITCHES", 2);
 	struct campaign c = {.kind = kind};
 
 	begin(&c, a, b);
