@@ -177,11 +177,25 @@ static void delay_commits(struct rig *r, bool is_delayed)
 					"binlog_group_commit_sync_delay = 0");
 }
 
+static const struct rig_alteration alterations[] = {
+	{"alter table t rename column a to b, rename column b to a", RIG_HEALS},
+	{"alter table t change a b int, change b a int", RIG_HEALS},
+	{"set sql_mode = ''; alter table t modify e enum('x')", RIG_HEALS},
+	{"alter table t modify n decimal(12,0); alter table t modify n "
+	 "decimal(12,1)",
+	 RIG_HEALS},
+	{"alter table t add index (a)", RIG_CALM},
+	{"alter table t modify a int comment 'change a b'", RIG_CALM_IF_READ},
+	{"alter table t change column a a int default 3", RIG_CALM_IF_READ},
+	{"alter table t modify e enum('x','z')", RIG_CALM_IF_READ},
+	{0},
+};
+
 const struct rig_kind rig_kind = {
 	.connector = &connector_mariadb,
 	.traits = RIG_SERVER | RIG_TRUNCATE | RIG_INSERTS | RIG_TXNS |
 		  RIG_ROWS_AS_THEY_WERE | RIG_WIDTHS | RIG_REJECTS_IN_ORDER |
-		  RIG_PAST_WIDTHS,
+		  RIG_PAST_WIDTHS | RIG_ALTER_IS_GAP,
 	.open = open_database,
 	.end = mysql_rig_end,
 	.dial = dial,
@@ -197,6 +211,8 @@ const struct rig_kind rig_kind = {
 			 "insert into audit values (new.id); create trigger u "
 			 "after update on item for each row insert into audit "
 			 "values (new.id)"},
+	.alterations = alterations,
+	.altered_columns = ", e enum('x','y') default 'y'",
 	.says = {.table = "table t",
 		 .check = "constraint",
 		 .duplicate = "Duplicate entry",

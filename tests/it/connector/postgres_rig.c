@@ -1,7 +1,6 @@
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -108,6 +107,8 @@ static const struct rig_word *words(const struct rig *r)
 {
 	static const struct rig_word list[] = {{"analyze table ", "analyze "},
 					       {" modify a ", " alter a type "},
+					       {" modify n ", " alter n type "},
+					       {" modify v ", " alter v type "},
 
 					       {0}};
 
@@ -166,6 +167,15 @@ static void revive(struct rig *r)
 	rig_must(pg_server_start(r->server, &e), &e);
 }
 
+static const struct rig_alteration alterations[] = {
+	{"alter table t alter a type int using a * 100", RIG_HEALS},
+	{"alter table t alter a type bigint", RIG_HEALS}, /* or was computed */
+	{"alter table t alter v set default 'z'", RIG_CALM},
+	{"alter table t add check (id > 0)", RIG_CALM},
+	{"analyze t", RIG_CALM},
+	{0},
+};
+
 const struct rig_kind rig_kind = {
 	.connector = &connector_postgres,
 	.traits = RIG_SERVER | RIG_TRUNCATE | RIG_INSERTS | RIG_TXNS |
@@ -189,6 +199,8 @@ const struct rig_kind rig_kind = {
 			 "(new.id); return null; end $$; create trigger note "
 			 "after insert or update on item for each row execute "
 			 "function note()"},
+	.alterations = alterations,
+	.altered_columns = "",
 	.says = {.table = "public.t",
 		 .check = "check constraint",
 		 .duplicate = "duplicate key",

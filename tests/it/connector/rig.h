@@ -62,6 +62,9 @@ enum rig_trait {
 	RIG_HEALS_IN_LOAD = 1 << 10,
 	/* Rejects stand as their rows do in the group. */
 	RIG_REJECTS_IN_ORDER = 1 << 11,
+	/* An ALTER that gives rows other values is a gap in its stream; else
+	 * the capture sees it in the catalog, and begins anew. */
+	RIG_ALTER_IS_GAP = 1 << 12,
 };
 /* The last answer of a session: "1=a,2=b". */
 struct rig_answer {
@@ -73,6 +76,14 @@ void rig_answer_add(struct rig_answer *a, int column, const char *value);
 
 struct rig_word {
 	const char *from, *to;
+};
+
+/* A statement that alters a table; lists end with an empty one. */
+struct rig_alteration {
+	const char *sql;
+	/* Whether the table heals. RIG_CALM_IF_READ: no; but with
+	 * RIG_ALTER_IS_GAP only who has read the column before knows that. */
+	enum { RIG_CALM, RIG_CALM_IF_READ, RIG_HEALS } outcome;
 };
 
 struct rig_kind {
@@ -104,6 +115,10 @@ struct rig_kind {
 		const char *turn_log;   /* its log goes on in another file */
 		const char *audit; /* each write of item adds its id to audit */
 	} sql;
+	/* What only this kind can do to the table of alter.h, and the columns
+	 * that it needs for that. NULL: its ALTERs are not tried. */
+	const struct rig_alteration *alterations;
+	const char *altered_columns;
 	/* Parts of the texts of errors. */
 	struct {
 		const char *table; /* t */

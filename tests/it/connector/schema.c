@@ -1,5 +1,7 @@
 /* Schema changes: a capture stops in front of what nobody has told it of, with
- * everything before given, and goes on there with a new plan. */
+ * everything before given, and goes on there with a new plan. And a table heals
+ * whose rows an ALTER has changed (alter.h). */
+#include "tests/it/connector/alter.h"
 #include "tests/it/connector/suite.h"
 
 static void follow(bool stops_at_news)
@@ -113,6 +115,58 @@ test_schema_rows_of_the_past_say_nothing_of_new_columns(void **state)
 			"local put 1 2,\"z\",null put 1 3,\"z\",22\n");
 }
 
+/* -- values that no change tells ------------------------------------------- */
+static const struct rig_alteration alterations[] = {
+	{"alter table t modify n decimal(10,1)", RIG_HEALS},
+	{"alter table t rename column a to x; alter table t rename column b to "
+	 "a; alter table t rename column x to b",
+	 RIG_HEALS},
+	{"alter table t add column fresh text", RIG_CALM},
+	{"alter table t add column preset int default 7", RIG_CALM},
+	{"alter table t modify v varchar(40)", RIG_CALM_IF_READ},
+	{"alter table t modify n decimal(12,1)", RIG_CALM_IF_READ},
+	{0},
+};
+
+static void open_altered(void)
+{
+	if (!rig_kind.alterations)
+		skip();
+	alter_open(rig, NULL);
+}
+
+static void test_schema_other_values_are_noticed_at_once(void **state)
+{
+	open_altered();
+	alter_while_read(rig, alterations);
+	alter_while_read(rig, rig_kind.alterations);
+}
+
+static void test_schema_other_values_are_noticed_at_a_start(void **state)
+{
+	open_altered();
+	alter_while_stopped(rig, alterations);
+	alter_while_stopped(rig, rig_kind.alterations);
+}
+
+/* Every row is written anew, and says the same: whether it is read meanwhile or
+ * not, and when it is done again. */
+static void test_schema_a_column_that_we_widen_has_its_values(void **state)
+{
+	open_altered();
+	for (int i = 0; i < 2; i++) {
+		alter_widen(rig, "a");
+		assert_int_equal(alter_poll_past_row(rig), 0);
+		alter_start(rig);
+		assert_int_equal(rig_healing(rig), 0);
+	}
+	rig_stop(rig);
+	alter_widen(rig, "b");
+	alter_start(rig);
+	assert_int_equal(alter_poll_past_row(rig), 0);
+	assert_int_equal(rig_healing(rig), 0);
+}
+
 const struct CMUnitTest suite_schema[] = {
 	cmocka_unit_test(test_schema_a_new_column_stops_the_stream),
 	cmocka_unit_test(test_schema_who_does_not_ask_is_not_stopped),
@@ -120,5 +174,8 @@ const struct CMUnitTest suite_schema[] = {
 	cmocka_unit_test(test_schema_a_wider_column_stops_the_stream),
 	cmocka_unit_test(
 		test_schema_rows_of_the_past_say_nothing_of_new_columns),
+	cmocka_unit_test(test_schema_other_values_are_noticed_at_once),
+	cmocka_unit_test(test_schema_other_values_are_noticed_at_a_start),
+	cmocka_unit_test(test_schema_a_column_that_we_widen_has_its_values),
 	{0},
 };
