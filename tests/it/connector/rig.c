@@ -62,6 +62,12 @@ void rig_close(struct rig *r)
 	arena_free(&r->arena);
 }
 
+int rig_tear_down(void **state)
+{
+	rig_kind.end();
+	return 0;
+}
+
 /* -- statements ------------------------------------------------------------
  */
 void rig_answer_add(struct rig_answer *a, int column, const char *value)
@@ -205,6 +211,14 @@ struct connector_table *rig_plan(struct rig *r, uint32_t id, const char *name,
 	return out;
 }
 
+struct connector_table *rig_open_with(struct rig *r, const char *database,
+				      const char *sql)
+{
+	rig_open(r, database);
+	rig_run(r, sql);
+	return rig_plan(r, 1, "t", false);
+}
+
 Synod__Definition__Side *rig_side(const struct connector_table *t)
 {
 	return (Synod__Definition__Side *)(uintptr_t)t->side;
@@ -261,4 +275,40 @@ void rig_group(struct rig *r, struct bytes changes, bool is_authority,
 	*out = (struct rig_group){.rows = rows};
 	out->group.rows = rows;
 	out->group.n = n;
+}
+
+/* -- preflight ------------------------------------------------------------- */
+size_t rig_preflight(struct rig *r)
+{
+	struct err e;
+	size_t n = 0;
+
+	r->findings = (struct connector_findings){.arena = &r->arena};
+	rig_must(rig_kind.connector->check(&r->target, r->tables, r->n_tables,
+					   &r->findings, &e),
+		 &e);
+	for (size_t i = 0; i < r->findings.n; i++)
+		n += r->findings.list[i].is_fatal;
+	return n;
+}
+
+const struct connector_finding *rig_said(const struct rig *r, const char *part)
+{
+	for (size_t i = 0; i < r->findings.n; i++)
+		if (strstr(r->findings.list[i].text, part))
+			return &r->findings.list[i];
+	return NULL;
+}
+
+const struct connector_finding *rig_finding(const struct rig *r,
+					    const char *part)
+{
+	const struct connector_finding *f = rig_said(r, part);
+
+	if (f)
+		return f;
+	for (size_t i = 0; i < r->findings.n; i++)
+		print_message("said: %s\n", r->findings.list[i].text);
+	fail_msg("nobody says: %s", part);
+	abort();
 }

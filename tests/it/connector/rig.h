@@ -34,6 +34,8 @@ struct rig {
 	size_t n_paused;
 	uint32_t level; /* likewise; 0: the first */
 
+	struct connector_findings findings; /* of the last preflight */
+
 	/* The capture, and what it gave. */
 	struct capture_handle *capture;
 	struct value_buf position;
@@ -167,6 +169,22 @@ struct connector_table *rig_plan(struct rig *r, uint32_t id, const char *name,
 /* The tests own what the contract lends as const. */
 Synod__Definition__Side *rig_side(const struct connector_table *t);
 
+/* rig_open, rig_run, and t is planned as table 1, without a load. */
+struct connector_table *rig_open_with(struct rig *r, const char *database,
+				      const char *sql);
+/* For the end of the program. */
+int rig_tear_down(void **state);
+
+/* -- preflight --------------------------------------------------------------
+ */
+/* Check the connection with its tables. How many findings are fatal. */
+size_t rig_preflight(struct rig *r);
+/* The first finding of it that has this in its text, or NULL; one that there
+ * must be. */
+const struct connector_finding *rig_said(const struct rig *r, const char *part);
+const struct connector_finding *rig_finding(const struct rig *r,
+					    const char *part);
+
 /* -- capture ----------------------------------------------------------------
  */
 /* From the position that the rig holds (none: the first time). */
@@ -189,6 +207,8 @@ void rig_wait(struct rig *r, size_t n_lines);
 void rig_clear(struct rig *r);
 /* Poll until that fails: with this code, and this in its text. */
 void rig_await_error(struct rig *r, int code, const char *text);
+/* Likewise with ERR_SCHEMA, behind these lines, which are taken away. */
+void rig_expect_stop(struct rig *r, const char *lines, const char *text);
 struct capture_figures rig_figures(struct rig *r);
 /* Until every table that wants it is loaded, and the position says so. */
 void rig_await_loaded(struct rig *r);

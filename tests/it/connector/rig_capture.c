@@ -256,6 +256,13 @@ void rig_await_error(struct rig *r, int code, const char *text)
 	expect_error(n, &e, code, text);
 }
 
+void rig_expect_stop(struct rig *r, const char *lines, const char *text)
+{
+	rig_await_error(r, ERR_SCHEMA, text);
+	assert_string_equal(r->lines ? r->lines : "", lines);
+	rig_clear(r);
+}
+
 struct capture_figures rig_figures(struct rig *r)
 {
 	struct capture_figures f = {0};

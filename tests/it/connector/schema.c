@@ -13,13 +13,6 @@ static void follow(bool stops_at_news)
 	rig_expect(rig, "local put 1 0,null\n");
 }
 
-static void expect_stop(const char *lines, const char *text)
-{
-	rig_await_error(rig, ERR_SCHEMA, text);
-	assert_string_equal(rig->lines ? rig->lines : "", lines);
-	rig_clear(rig);
-}
-
 /* The same position, with the table as it is now. */
 static void plan_anew(void)
 {
@@ -39,9 +32,10 @@ static void test_schema_a_new_column_stops_the_stream(void **state)
 	rig_run(rig, "alter table t add column b bigint");
 	rig_run(rig, "insert into t values (2, 'y', 5)");
 	rig_run(rig, "insert into t values (3, 'z', 6)");
-	expect_stop(suite_has(RIG_ROWS_AS_THEY_WERE) ? "local put 1 1,\"x\"\n"
-						     : "",
-		    rig_kind.says.new_column);
+	rig_expect_stop(
+		rig,
+		suite_has(RIG_ROWS_AS_THEY_WERE) ? "local put 1 1,\"x\"\n" : "",
+		rig_kind.says.new_column);
 	plan_anew();
 	rig_expect(rig, "local put 1 2,\"y\",5\nlocal put 1 3,\"z\",6\n");
 }
@@ -84,7 +78,7 @@ static void test_schema_a_wider_column_stops_the_stream(void **state)
 	suite_start();
 	rig_run(rig, "alter table t modify a varchar(9)");
 	rig_run(rig, "insert into t values (1, 'too long', 1)");
-	expect_stop("", rig_kind.says.wider_column);
+	rig_expect_stop(rig, "", rig_kind.says.wider_column);
 	plan_anew();
 	rig_expect(rig, "local put 1 1,\"too long\",1\n");
 	/* While we are away, with rows before and behind. */
@@ -95,7 +89,7 @@ static void test_schema_a_wider_column_stops_the_stream(void **state)
 	rig_run(rig, "alter table t modify n bigint");
 	rig_run(rig, "insert into t values (3, 'c', 10000000000)");
 	suite_start();
-	expect_stop("local put 1 2,\"b\",2\n", "column n is wider");
+	rig_expect_stop(rig, "local put 1 2,\"b\",2\n", "column n is wider");
 	plan_anew();
 	rig_expect(rig, "local put 1 3,\"c\",10000000000\n");
 }

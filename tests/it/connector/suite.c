@@ -38,9 +38,7 @@ void suite_expect_in(const char *text, const char *part)
 
 struct connector_table *suite_open(const char *sql)
 {
-	rig_open(rig, NULL);
-	rig_run(rig, sql);
-	return rig_plan(rig, 1, "t", false);
+	return rig_open_with(rig, NULL, sql);
 }
 
 void suite_start(void)

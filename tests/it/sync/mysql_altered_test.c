@@ -65,12 +65,6 @@ static void test_a_table_that_was_made_anew_waits_for_a_person(void **state)
 	rig_close(&rig);
 }
 
-static int end(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -80,5 +74,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -306,11 +306,9 @@ static void test_apply_writes_enums_without_a_label(void **state)
 	struct apply_rejects rejects;
 	struct change_writer w;
 
-	rig_open(&sink.target, "labels");
-	rig_run(&sink.target,
-		"create table t(id bigint primary key, a enum('x','y') "
-		"not null, check (id <> 9 or a = 'x'))");
-	rig_plan(&sink.target, 1, "t", false);
+	rig_open_with(&sink.target, "labels",
+		      "create table t(id bigint primary key, a enum('x','y') "
+		      "not null, check (id <> 9 or a = 'x'))");
 	sink_must(sink_open_apply(10, &sink.apply));
 	sink_begin(&w);
 	sink_add(&w, CHANGE_PUT, 1, "x");
@@ -344,11 +342,10 @@ static void test_apply_writes_many_and_large_rows(void **state)
 	struct change_writer w;
 	uint8_t *text = mem_alloc(LARGE);
 
-	rig_open(&sink.target, "large");
-	rig_run(&sink.target, "create table t(id bigint primary key, a "
-			      "longtext character set utf8mb4); set global "
-			      "max_allowed_packet = 2 << 20");
-	rig_plan(&sink.target, 1, "t", false);
+	rig_open_with(&sink.target, "large",
+		      "create table t(id bigint primary key, a "
+		      "longtext character set utf8mb4); set global "
+		      "max_allowed_packet = 2 << 20");
 	sink_must(sink_open_apply(10, &sink.apply));
 	memset(text, 'x', LARGE);
 	sink_begin(&w);
@@ -437,10 +434,7 @@ static void test_apply_can_be_interrupted(void **state)
 	rig_run(&sink.target, "insert into t values (1, 'held')");
 	b.handle = sink.apply;
 	/* The administrator holds the row, and waits for it to be known. */
-	MYSQL *c = mysql_init(NULL);
-	assert_non_null(mysql_real_connect(
-		c, NULL, MY_SERVER_USER, "", sink.target.database, 0,
-		my_server_socket(sink.target.server), 0));
+	MYSQL *c = rig_kind.dial(&sink.target);
 	assert_int_equal(mysql_query(c, "begin"), 0);
 	assert_int_equal(mysql_query(c, "update t set a = 'mine'"), 0);
 	sink_must(thread_start(&b.thread, "blocked", blocked_run, &b, &e));
@@ -471,13 +465,10 @@ static void test_apply_ends_nobody_of_another_account(void **state)
 {
 	static const char let_go[] = "do sleep(2); commit";
 	struct apply_handle *newer = NULL;
-	MYSQL *other = mysql_init(NULL);
 
 	sink_open("stranger", "");
 	rig_run(&sink.target, "grant super, process on *.* to u_stranger");
-	assert_non_null(mysql_real_connect(
-		other, NULL, MY_SERVER_USER, "", "stranger", 0,
-		my_server_socket(sink.target.server), CLIENT_MULTI_STATEMENTS));
+	MYSQL *other = rig_kind.dial(&sink.target);
 	assert_int_equal(mysql_query(other, "update _synod_checkpoint set "
 					    "session = connection_id()"),
 			 0);

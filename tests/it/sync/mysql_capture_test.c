@@ -8,8 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-
 static struct rig rig;
 
 static int64_t next_stamp(void)
@@ -63,9 +61,7 @@ static void test_capture_loads_and_follows(void **state)
 	rig_plan(&rig, 7, "t", true)->load_chunk = 1;
 	rig_start(&rig, 10);
 	rig_await_loaded(&rig);
-	struct capture_figures f;
-	connector_mariadb.capture.figures(rig.capture, &f);
-	assert_int_equal(f.n_loaded, 3);
+	assert_int_equal(rig_figures(&rig).n_loaded, 3);
 	rig_run(&rig, "insert into t values ('z', 5, 4)");
 	rig_expect(&rig, "load read 7 \"b\",0.1,3\n"
 			 "load read 7 \"b\",0.3,2\n"
@@ -78,15 +74,11 @@ static void test_capture_loads_and_follows(void **state)
 static void expect_schema(const char *sql, const char *text)
 {
 	struct err e = {0};
-	int n = 0;
 
 	rig_run(&rig, sql);
-	for (int i = 0; n >= 0 && i < 100; i++)
-		n = rig_poll(&rig, RIG_BATCH, 50, &e);
-	if (n != ERR_SCHEMA || !strstr(e.text, text))
-		fail_msg("%s: %s instead of %s", err_name(n), e.text, text);
+	rig_await_error(&rig, ERR_SCHEMA, text);
 	/* Where it stands, it stands on; taken over, it says so again. */
-	n = rig_try_start(&rig, 20, &e);
+	int n = rig_try_start(&rig, 20, &e);
 	while (n >= 0)
 		n = rig_poll(&rig, RIG_BATCH, 50, &e);
 	assert_int_equal(n, ERR_SCHEMA);
@@ -197,9 +189,8 @@ static void test_capture_heals_behind_a_reset(void **state)
 	assert_true(was.len != rig.position.len ||
 		    memcmp(was.data, rig.position.data, was.len) != 0);
 	value_buf_free(&was);
-	rig_probe(&rig, 7, NULL, 0, true);
-	while (rig_healing(&rig))
-		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
+	rig_heal(&rig, 7);
+	assert_int_equal(rig_healing(&rig), 0);
 	rig_close(&rig);
 }
 
@@ -446,12 +437,6 @@ static int begin_server(void **state)
 	return 0;
 }
 
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -479,5 +464,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, begin_server, end_server);
+	return cmocka_run_group_tests(tests, begin_server, rig_tear_down);
 }

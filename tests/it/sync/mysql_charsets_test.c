@@ -101,17 +101,11 @@ static void test_charsets_are_what_the_server_has(void **state)
 	rig_close(&rig);
 }
 
-static int end(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_charsets_are_what_the_server_has),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, end);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -553,12 +553,6 @@ static void test_differential_rows_are_those_of_a_load(void **state)
 	rig_close(&rig);
 }
 
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -567,5 +561,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end_server);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

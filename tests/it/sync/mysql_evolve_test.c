@@ -226,19 +226,6 @@ static void begin(const char *database)
 	rig_expect(&rig, "local put 7 0,null,null\n");
 }
 
-static void expect_stop(const char *lines, const char *text)
-{
-	struct err e = {0};
-	int n = 0;
-
-	for (int i = 0; n >= 0 && i < 200; i++)
-		n = rig_poll(&rig, RIG_BATCH, 20, &e);
-	if (n != ERR_SCHEMA || !strstr(e.text, text))
-		fail_msg("%s: %s instead of %s", err_name(n), e.text, text);
-	assert_string_equal(rig.lines ? rig.lines : "", lines);
-	rig_clear(&rig);
-}
-
 /* It was wide for a while; the other sides are asked for what it is. */
 static void test_capture_passes_a_column_that_was_wider(void **state)
 {
@@ -258,14 +245,9 @@ static void test_a_column_that_was_made_anew_is_told(void **state)
 	begin("anew");
 	rig_run(&rig, "insert into t values (1, 'a', 1); alter table t "
 		      "drop column n, add column n int");
-	expect_stop("local put 7 1,\"a\",1\n", "table t: column n was dropped");
+	rig_expect_stop(&rig, "local put 7 1,\"a\",1\n",
+			"table t: column n was dropped");
 	rig_close(&rig);
-}
-
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
 }
 
 int main(void)
@@ -282,5 +264,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end_server);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

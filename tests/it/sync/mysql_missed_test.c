@@ -29,12 +29,6 @@ static void begin(const char *database)
 	rig_expect(&rig, "local put 7 1,1 put 7 2,2\n");
 }
 
-static void await_healed(void)
-{
-	while (rig_healing(&rig))
-		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
-}
-
 /* Every table heals, the source wins, and the stream is whole: what came before
  * the statement and behind it is given once. */
 static void heals(const char *database, const char *sql, const char *row)
@@ -53,11 +47,9 @@ static void heals(const char *database, const char *sql, const char *row)
 	rig_probe(&rig, 7, (int64_t[]){2}, 1, false);
 	snprintf(expect, sizeof expect, "heal read 7 %s\n", row);
 	rig_expect(&rig, expect);
-	rig_probe(&rig, 7, NULL, 0, true);
-	while (rig_healing(&rig) > 1)
-		assert_true(rig_poll(&rig, RIG_BATCH, 20, NULL) >= 0);
-	rig_probe(&rig, 8, NULL, 0, true);
-	await_healed();
+	rig_heal(&rig, 7);
+	rig_heal(&rig, 8);
+	assert_int_equal(rig_healing(&rig), 0);
 	rig_close(&rig);
 }
 
@@ -238,12 +230,6 @@ static void test_nothing_is_missed_under_another_server_id(void **state)
 	rig_close(&rig);
 }
 
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -259,5 +245,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end_server);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -28,18 +28,11 @@ static void test_own_writes_are_known_whatever_the_case(void **state)
 
 static void test_grants_are_known_whatever_the_case(void **state)
 {
-	struct err e = {0};
-
 	rig_open(&rig, "Depot");
 	rig_run(&rig, "create table Items(id int primary key)");
 	rig_plan(&rig, 7, "Items", false);
-	struct connector_findings findings = {.arena = &rig.arena};
-
-	assert_int_equal(connector_mariadb.check(&rig.target, rig.tables, 1,
-						 &findings, &e),
-			 0);
-
-	assert_int_equal(findings.n, 0);
+	rig_preflight(&rig);
+	assert_int_equal(rig.findings.n, 0);
 	rig_close(&rig);
 }
 
@@ -64,12 +57,6 @@ static void test_ddl_is_known_in_any_charset_and_case(void **state)
 	rig_close(&rig);
 }
 
-static int end(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -80,5 +67,5 @@ int main(void)
 
 	mysql_rig_server("lower-case-table-names=1\n");
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

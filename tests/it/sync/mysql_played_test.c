@@ -113,9 +113,7 @@ static int check_behind(const char *database, struct part played)
 	socklen_t len = sizeof at;
 	struct thread thread = {0};
 
-	rig_open(&rig, database);
-	rig_run(&rig, "create table t(id int primary key)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, database, "create table t(id int primary key)");
 	rig_option(&rig, "tls", "disable");
 	part = played;
 	listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -222,12 +220,6 @@ static void test_a_place_behind_4_gib_is_a_gap(void **state)
 	rig_close(&rig);
 }
 
-static int tear_down(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -240,5 +232,5 @@ int main(void)
 		cmocka_unit_test(test_a_place_behind_4_gib_is_a_gap),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -8,80 +8,47 @@
 #include <string.h>
 
 static struct rig rig;
-static struct arena arena;
-static struct connector_findings findings;
 static struct err why;
-
-static size_t check(void)
-{
-	size_t n = 0;
-
-	findings = (struct connector_findings){.arena = &arena};
-	if (connector_mariadb.check(&rig.target, rig.tables, rig.n_tables,
-				    &findings, &why))
-		fail_msg("%s", why.text);
-	for (size_t i = 0; i < findings.n; i++)
-		n += findings.list[i].is_fatal;
-	return n;
-}
-
-static const struct connector_finding *find(const char *part)
-{
-	for (size_t i = 0; i < findings.n; i++)
-		if (strstr(findings.list[i].text, part))
-			return &findings.list[i];
-	for (size_t i = 0; i < findings.n; i++)
-		print_message("said: %s\n", findings.list[i].text);
-	fail_msg("nobody says: %s", part);
-	return findings.list;
-}
 
 static void assert_clean(void)
 {
-	if (check() || findings.n)
-		fail_msg("still: %s", findings.list[0].text);
+	if (rig_preflight(&rig) || rig.findings.n)
+		fail_msg("still: %s", rig.findings.list[0].text);
 }
 
 static void assert_fatal(size_t n)
 {
-	if (check() == n)
+	if (rig_preflight(&rig) == n)
 		return;
-	for (size_t i = 0; i < findings.n; i++)
-		print_message("said: %s\n", findings.list[i].text);
+	for (size_t i = 0; i < rig.findings.n; i++)
+		print_message("said: %s\n", rig.findings.list[i].text);
 	fail_msg("these are not %zu", n);
 }
 
 static void check_server(void)
 {
-	findings = (struct connector_findings){.arena = &arena};
-	if (connector_mariadb.check(&rig.target, NULL, 0, &findings, &why))
+	rig.findings = (struct connector_findings){.arena = &rig.arena};
+	if (connector_mariadb.check(&rig.target, NULL, 0, &rig.findings, &why))
 		fail_msg("%s", why.text);
 }
 
 static void assert_clean_server(void)
 {
 	check_server();
-	if (findings.n)
-		fail_msg("still: %s", findings.list[0].text);
+	if (rig.findings.n)
+		fail_msg("still: %s", rig.findings.list[0].text);
 }
 
 /* It is named, its repair repairs it, and then nothing is left. */
 static void assert_repairs(const char *part, bool is_fatal)
 {
 	assert_fatal(is_fatal);
-	const struct connector_finding *f = find(part);
+	const struct connector_finding *f = rig_finding(&rig, part);
 	assert_int_equal(f->is_fatal, is_fatal);
-	assert_int_equal(findings.n, 1);
+	assert_int_equal(rig.findings.n, 1);
 	assert_non_null(f->repair);
 	rig_run(&rig, f->repair);
 	assert_clean();
-}
-
-static void open_with(const char *name, const char *tables)
-{
-	rig_open(&rig, name);
-	rig_run(&rig, tables);
-	rig_plan(&rig, 1, "t", false);
 }
 
 static void test_preflight_repairs_settings(void **state)
@@ -105,7 +72,8 @@ static void test_preflight_repairs_settings(void **state)
 		 "event scheduler", false},
 	};
 
-	open_with("settings", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "settings",
+		      "create table t(id int primary key, a int)");
 	assert_clean();
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		rig_run(&rig, cases[i].sql);
@@ -113,13 +81,13 @@ static void test_preflight_repairs_settings(void **state)
 	}
 	rig_run(&rig, "set global read_only = 1");
 	assert_fatal(1);
-	assert_false(find("log_slave_updates")->is_fatal);
-	rig_run(&rig, find("read only; name the primary")->repair);
+	assert_false(rig_finding(&rig, "log_slave_updates")->is_fatal);
+	rig_run(&rig, rig_finding(&rig, "read only; name the primary")->repair);
 	assert_clean();
 	rig_run(&rig, "set global binlog_format = 'STATEMENT'");
 	assert_fatal(2);
-	find("binlog_format is STATEMENT");
-	rig_run(&rig, find("binlog_format is not ROW")->repair);
+	rig_finding(&rig, "binlog_format is STATEMENT");
+	rig_run(&rig, rig_finding(&rig, "binlog_format is not ROW")->repair);
 	assert_clean();
 	rig_close(&rig);
 }
@@ -127,7 +95,8 @@ static void test_preflight_repairs_settings(void **state)
 /* As Amazon RDS has it: what the server's own setting says does not count. */
 static void test_preflight_sees_how_long_rds_keeps_the_binlog(void **state)
 {
-	open_with("managed", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "managed",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "create table mysql.rds_configuration(name varchar(60), "
 		      "value int); insert into mysql.rds_configuration values "
 		      "('binlog retention hours', null); grant select on "
@@ -136,9 +105,9 @@ static void test_preflight_sees_how_long_rds_keeps_the_binlog(void **state)
 		      "update mysql.rds_configuration set value = v");
 	assert_repairs("for no hours", false);
 	rig_run(&rig, "set global binlog_row_image = minimal");
-	check();
+	rig_preflight(&rig);
 	rig_run(&rig, "set global binlog_row_image = full");
-	assert_non_null(strstr(find("binlog_row_image")->repair,
+	assert_non_null(strstr(rig_finding(&rig, "binlog_row_image")->repair,
 			       "to FULL in the parameter group of the RDS"));
 	rig_run(&rig, "drop table mysql.rds_configuration; drop "
 		      "procedure mysql.rds_set_configuration");
@@ -172,7 +141,7 @@ static void test_preflight_repairs_tables(void **state)
 		    strstr(cases[i].table, "cascade"))
 			continue;
 		snprintf(name, sizeof name, "tables%zu", i);
-		open_with(name, cases[i].table);
+		rig_open_with(&rig, name, cases[i].table);
 		assert_repairs(cases[i].text, cases[i].is_fatal);
 		rig_close(&rig);
 	}
@@ -180,31 +149,34 @@ static void test_preflight_repairs_tables(void **state)
 
 static void test_preflight_names_what_nobody_can_repair(void **state)
 {
-	open_with("odd", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "odd", "create table t(id int primary key, a int)");
 	rig_run(&rig, "alter table t add b int not null, drop primary "
 		      "key, add primary key (a)");
-	check();
-	assert_true(find("column id: the key")->is_fatal);
-	assert_non_null(strstr(find("column b is not synced")->repair,
-			       "MODIFY `b` int"));
+	rig_preflight(&rig);
+	assert_true(rig_finding(&rig, "column id: the key")->is_fatal);
+	assert_non_null(
+		strstr(rig_finding(&rig, "column b is not synced")->repair,
+		       "MODIFY `b` int"));
 	rig_run(&rig, "drop table t");
 	assert_fatal(1);
-	find("there is no table t");
+	rig_finding(&rig, "there is no table t");
 	rig_close(&rig);
 }
 
 /* Both sides count, and no number is given twice. */
 static void test_preflight_parts_the_numbers_of_sides(void **state)
 {
-	open_with("numbers", "create table t(id int auto_increment primary "
-			     "key, a int)");
+	rig_open_with(&rig, "numbers",
+		      "create table t(id int auto_increment primary "
+		      "key, a int)");
 	rig.tables[0].is_two_way = true;
 	assert_repairs("numbers its rows for itself", false);
 	rig_close(&rig);
 	/* The application asks for them, 50 at a time. */
-	open_with("asked", "create table t(id bigint primary key, a int); "
-			   "create table t_seq(next_val bigint); insert into "
-			   "t_seq values (51)");
+	rig_open_with(&rig, "asked",
+		      "create table t(id bigint primary key, a int); "
+		      "create table t_seq(next_val bigint); insert into "
+		      "t_seq values (51)");
 	rig.tables[0].is_two_way = true;
 	assert_repairs("numbers its rows for itself", false);
 	if (!my_server_is_mysql()) {
@@ -228,15 +200,16 @@ static void test_preflight_guards_triggers_that_stamp(void **state)
 				    : "set skip_replication = 1";
 	char sql[128];
 
-	open_with("triggers", "create table t(id int primary key, a int); "
-			      "create table seen(id int)");
+	rig_open_with(&rig, "triggers",
+		      "create table t(id int primary key, a int); "
+		      "create table seen(id int)");
 	rig_run(&rig, "create trigger x before insert on t for each row "
 		      "begin if new.a = 0 then set new.a = 1; end if; "
 		      "end");
 	rig_run(&rig, "create trigger y after insert on t for each row "
 		      "insert into seen values (-new.id)");
-	check();
-	assert_int_equal(findings.n, 1);
+	rig_preflight(&rig);
+	assert_int_equal(rig.findings.n, 1);
 	assert_repairs("trigger x changes what is synced (a)", false);
 	snprintf(sql, sizeof sql,
 		 "insert into t values (1, 0); %s; insert into t values (2, 0)",
@@ -251,26 +224,30 @@ static void test_preflight_guards_triggers_that_stamp(void **state)
 
 static void test_preflight_leaves_what_a_person_has_to_part(void **state)
 {
-	open_with("parted", "create table t(id int primary key, a int); create "
-			    "table seen(id int)");
+	rig_open_with(&rig, "parted",
+		      "create table t(id int primary key, a int); create "
+		      "table seen(id int)");
 	rig_run(&rig, "create trigger x before insert on t for each row "
 		      "begin insert into seen values (new.id); set new.a "
 		      "= 1; end");
-	check();
-	assert_int_equal(findings.n, 1);
-	assert_null(find("changes what is synced (a) and fills what is not "
-			 "(seen): let it do the former only IF")
-			    ->repair);
+	rig_preflight(&rig);
+	assert_int_equal(rig.findings.n, 1);
+	assert_null(
+		rig_finding(&rig,
+			    "changes what is synced (a) and fills what is not "
+			    "(seen): let it do the former only IF")
+			->repair);
 	rig_close(&rig);
 }
 
 /* The server takes the row, for the trigger comes first. */
 static void test_preflight_sees_who_fills_a_column(void **state)
 {
-	open_with("filled", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "filled",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "alter table t add w varchar(9) not null");
-	check();
-	assert_true(find("column w is not synced")->is_fatal);
+	rig_preflight(&rig);
+	assert_true(rig_finding(&rig, "column w is not synced")->is_fatal);
 	rig_run(&rig, "create trigger x before insert on t for each row "
 		      "set new.w = 'x'");
 	assert_clean();
@@ -280,21 +257,14 @@ static void test_preflight_sees_who_fills_a_column(void **state)
 
 static void test_preflight_sees_who_has_our_id(void **state)
 {
-	char sql[64], id[16];
-	Synod__Definition__Option *option;
+	char other[] = "77";
 
-	open_with("ids", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "ids", "create table t(id int primary key, a int)");
 	assert_clean();
-	snprintf(id, sizeof id, "%s", rig_text(&rig, "select @@server_id"));
-	option = &rig.options[rig.connection.n_options];
-	synod__definition__option__init(option);
-	option->name = arena_strdup(&rig.arena, "server_id");
-	option->value = id;
-	rig.option_list[rig.connection.n_options++] = option;
+	rig_option(&rig, "server_id", rig_text(&rig, "select @@server_id"));
 	assert_fatal(1);
-	find("the server itself has server_id");
-	snprintf(sql, sizeof sql, "%u", 77u);
-	option->value = sql;
+	rig_finding(&rig, "the server itself has server_id");
+	rig.options[rig.connection.n_options - 1].value = other;
 	assert_clean();
 	rig_close(&rig);
 }
@@ -305,21 +275,21 @@ static void test_preflight_tells_mysql_from_mariadb(void **state)
 	bool is_mysql = my_server_is_mysql();
 	char text[64];
 
-	open_with("told", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "told",
+		      "create table t(id int primary key, a int)");
 	assert_clean();
 	rig.connection.type = types[!is_mysql];
 	assert_fatal(1);
 	snprintf(text, sizeof text, "give the connection type: %s",
 		 types[is_mysql]);
-	find(text);
+	rig_finding(&rig, text);
 	rig_close(&rig);
 }
 
 static void test_preflight_adds_a_key(void **state)
 {
-	rig_open(&rig, "nokey");
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, "nokey",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "alter table t drop primary key");
 	assert_repairs("no primary key", true);
 	rig_close(&rig);
@@ -327,14 +297,14 @@ static void test_preflight_adds_a_key(void **state)
 
 static void test_preflight_sees_prepared_transactions(void **state)
 {
-	open_with("xa", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "xa", "create table t(id int primary key, a int)");
 	if (my_server_is_mysql()) /* others are not told */
 		rig_run(&rig, "grant xa_recover_admin on *.* to u_xa");
 	rig_run(&rig, "xa start 'x'; insert into t values (1, 1); xa end "
 		      "'x'; xa prepare 'x'");
-	assert_int_equal(check(), 0);
-	assert_non_null(
-		strstr(find("1 XA transactions")->repair, "XA RECOVER"));
+	assert_int_equal(rig_preflight(&rig), 0);
+	assert_non_null(strstr(rig_finding(&rig, "1 XA transactions")->repair,
+			       "XA RECOVER"));
 	rig_run(&rig, "xa rollback 'x'");
 	assert_clean();
 	rig_close(&rig);
@@ -346,9 +316,10 @@ static void test_preflight_grants_are_enough(void **state)
 	struct apply_handle *apply;
 	uint64_t applied;
 
-	open_with("plain", "create table t(id int primary key, a int); insert "
-			   "into t values (1, 1); create table other(id int "
-			   "primary key)");
+	rig_open_with(&rig, "plain",
+		      "create table t(id int primary key, a int); insert "
+		      "into t values (1, 1); create table other(id int "
+		      "primary key)");
 	rig.tables[0].wants_load = true;
 	/* A test of the connection knows no tables. */
 	assert_clean_server();
@@ -361,11 +332,13 @@ static void test_preflight_grants_are_enough(void **state)
 			  "TO 'u_plain'@'%';"
 			: "GRANT REPLICATION SLAVE, BINLOG MONITOR ON *.* TO "
 			  "'u_plain'@'%';";
-	assert_non_null(strstr(find("REPLICATION SLAVE")->repair, grant));
-	check();
-	find("; CREATE, SELECT, INSERT, UPDATE, DELETE on _synod_checkpoint; "
-	     "SELECT, INSERT, UPDATE, DELETE on t;");
-	rig_run(&rig, find("lacks")->repair);
+	assert_non_null(
+		strstr(rig_finding(&rig, "REPLICATION SLAVE")->repair, grant));
+	rig_preflight(&rig);
+	rig_finding(&rig, "; CREATE, SELECT, INSERT, UPDATE, DELETE on "
+			  "_synod_checkpoint; "
+			  "SELECT, INSERT, UPDATE, DELETE on t;");
+	rig_run(&rig, rig_finding(&rig, "lacks")->repair);
 	assert_clean();
 
 	rig_start(&rig, 10);
@@ -409,7 +382,7 @@ static void test_preflight_opens_the_database(void **state)
 	/* Who makes the account as we say is spared that step. */
 	rig_run(&rig, "revoke all privileges, grant option from "
 		      "u_closed");
-	rig_run(&rig, connector_mariadb.account(&rig.target, &arena));
+	rig_run(&rig, connector_mariadb.account(&rig.target, &rig.arena));
 	if (connector_mariadb.test(&rig.target, line, sizeof line, &why))
 		fail_msg("%s", why.text);
 	rig_close(&rig);
@@ -450,36 +423,39 @@ static void test_preflight_sees_cascades_by_the_least_account(void **state)
 {
 	if (mysql_rig_mysql(mysql_rig_server(NULL)) >= MYSQL_RIG_TELLS_CASCADES)
 		skip();
-	open_with("leastc",
-		  "create table p(id int primary key); create table t(id int "
-		  "primary key, a int, constraint kin foreign key (a) "
-		  "references p (id) on delete cascade); revoke all "
-		  "privileges, grant option from u_leastc; grant select on "
-		  "leastc.t to u_leastc");
+	rig_open_with(
+		&rig, "leastc",
+		"create table p(id int primary key); create table t(id int "
+		"primary key, a int, constraint kin foreign key (a) "
+		"references p (id) on delete cascade); revoke all "
+		"privileges, grant option from u_leastc; grant select on "
+		"leastc.t to u_leastc");
 
-	check();
+	rig_preflight(&rig);
 
-	assert_true(find("foreign key kin cascades")->is_fatal);
+	assert_true(rig_finding(&rig, "foreign key kin cascades")->is_fatal);
 	rig_close(&rig);
 }
 
 static void test_preflight_names_a_charset_that_is_not_read(void **state)
 {
-	open_with("kamenicky", "create table t(id int primary key, a "
-			       "varchar(9) character set keybcs2)");
+	rig_open_with(&rig, "kamenicky",
+		      "create table t(id int primary key, a "
+		      "varchar(9) character set keybcs2)");
 
-	check();
+	rig_preflight(&rig);
 
-	assert_false(find("changes in charset keybcs2")->is_fatal);
+	assert_false(rig_finding(&rig, "changes in charset keybcs2")->is_fatal);
 	rig_close(&rig);
 }
 
 static void test_preflight_lets_our_former_table_be_dropped(void **state)
 {
-	open_with("former",
-		  "create table t(id int primary key, a int); create table "
-		  "_synod_checkpoint(task int); revoke drop on former.* from "
-		  "u_former; grant all on apart.* to u_former");
+	rig_open_with(
+		&rig, "former",
+		"create table t(id int primary key, a int); create table "
+		"_synod_checkpoint(task int); revoke drop on former.* from "
+		"u_former; grant all on apart.* to u_former");
 	assert_clean();
 	rig_option(&rig, "schema", "apart");
 	assert_repairs("may not drop the one that is left in former", false);
@@ -488,7 +464,8 @@ static void test_preflight_lets_our_former_table_be_dropped(void **state)
 
 static void test_preflight_counts_what_roles_may(void **state)
 {
-	open_with("roles", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "roles",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "revoke all privileges, grant option from u_roles; "
 		      "create role reader");
 	rig_run(&rig, my_server_is_mysql()
@@ -534,7 +511,8 @@ static void test_login_is_encrypted_where_that_is_asked_for(void **state)
 /* The closer host wins, whatever the name. */
 static void test_preflight_sees_an_anonymous_account(void **state)
 {
-	open_with("shadow", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "shadow",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "create user ''@'127.0.0.1' identified by "
 		      "'secret'; grant all on *.* to ''@'127.0.0.1'");
 	assert_repairs("the anonymous account", true);
@@ -543,12 +521,14 @@ static void test_preflight_sees_an_anonymous_account(void **state)
 
 static void test_preflight_wants_a_binlog(void **state)
 {
-	open_with("dark", "create table t(id int primary key, a int)");
+	rig_open_with(&rig, "dark",
+		      "create table t(id int primary key, a int)");
 	if (my_server_stop(rig.server, &why) ||
 	    my_server_start(rig.server, "skip-log-bin", &why))
 		fail_msg("%s", why.text);
 	assert_fatal(1);
-	assert_non_null(strstr(find("the binlog is off")->repair, "log_bin ="));
+	assert_non_null(strstr(rig_finding(&rig, "the binlog is off")->repair,
+			       "log_bin ="));
 	/* Of a target it is not asked. */
 	const Synod__Definition__Side *both = rig.tables[0].side;
 	Synod__Definition__Side target = *both;
@@ -560,7 +540,7 @@ static void test_preflight_wants_a_binlog(void **state)
 	    my_server_start(rig.server, "binlog-do-db=another", &why))
 		fail_msg("%s", why.text);
 	assert_fatal(1);
-	find("leaves database dark out");
+	rig_finding(&rig, "leaves database dark out");
 	rig_close(&rig);
 }
 
@@ -593,23 +573,15 @@ static void test_preflight_opens_no_other_table(void **state)
 	long before = opened();
 	rig_plan(&rig, 1, "t", false);
 	assert_true(opened() - before < OTHERS);
-	check();
+	rig_preflight(&rig);
 	assert_true(opened() - before < OTHERS);
 	rig_close(&rig);
 }
 
 static int set_up(void **state)
 {
-	arena_init(&arena, 65536);
 	mysql_rig_server("binlog-expire-logs-seconds=604800\n"
 			 "log-slave-updates=OFF");
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	arena_free(&arena);
-	mysql_rig_end();
 	return 0;
 }
 
@@ -649,5 +621,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return cmocka_run_group_tests(tests, set_up, rig_tear_down);
 }

@@ -359,12 +359,6 @@ static void test_roundtrip_keys(void **state)
 	}
 }
 
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -378,5 +372,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end_server);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -2,7 +2,6 @@
  * it, value for value, byte for byte. */
 #include "tests/it/connector/mysql_rig.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -281,12 +280,6 @@ static void test_values_tells_what_is_no_value(void **state)
 	rig_close(&rig);
 }
 
-static int end_server(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -299,5 +292,5 @@ int main(void)
 	};
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
-	return cmocka_run_group_tests(tests, NULL, end_server);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

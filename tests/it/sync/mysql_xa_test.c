@@ -184,12 +184,6 @@ static void test_a_large_one_is_cut_and_given_once(void **state)
 	rig_close(&rig);
 }
 
-static int tear_down(void **state)
-{
-	mysql_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -203,5 +197,5 @@ int main(void)
 
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
 	return cmocka_run_group_tests_name("sync.mysql_xa", tests, NULL,
-					   tear_down);
+					   rig_tear_down);
 }

@@ -1,6 +1,4 @@
 /* A table joins a capture while a transaction that has written it is open. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -20,10 +18,9 @@ static void test_changes_behind_an_open_transaction_are_told(void **state)
 	static struct rig rig;
 	struct err e = {0};
 
-	rig_open(&rig, "adding");
-	rig_run(&rig, "create table t(id int primary key); create "
+	rig_open_with(&rig, "adding",
+		      "create table t(id int primary key); create "
 		      "table late(id int primary key)");
-	rig_plan(&rig, 1, "t", false);
 	rig_start(&rig, 10);
 	rig_run(&rig, "insert into t values (1)");
 	rig_expect(&rig, "local put 1 1\n");

@@ -110,12 +110,6 @@ static void test_a_table_without_a_load_is_left_alone(void **state)
 	rig_close(&rig);
 }
 
-static int end(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -130,5 +124,5 @@ int main(void)
 		cmocka_unit_test(test_a_table_without_a_load_is_left_alone),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, end);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -4,7 +4,6 @@
 #include "tests/it/connector/sink.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -231,9 +230,8 @@ static void test_apply_ends_an_owner_that_stands_still(void **state)
 
 	sink_open("frozen", "");
 	sink_close();
-	rig_open(&sink.target, "frozen2");
-	rig_run(&sink.target, "create table t(id bigint primary key, a text)");
-	rig_plan(&sink.target, 1, "t", false);
+	rig_open_with(&sink.target, "frozen2",
+		      "create table t(id bigint primary key, a text)");
 	sink_must(sink_open_apply(10, &sink.apply));
 	connector_postgres.apply.close(sink.apply);
 	snprintf(info, sizeof info,
@@ -265,7 +263,6 @@ static void test_apply_gives_way_to_the_application(void **state)
 {
 	struct apply_rejects rejects;
 	struct change_writer w;
-	char info[256];
 
 	sink_open("way", "");
 	rig_run(&sink.target,
@@ -275,10 +272,7 @@ static void test_apply_gives_way_to_the_application(void **state)
 		"pg_sleep(0.6); return new; end $$; create trigger late before "
 		"insert on t for each row when (new.id = 2 and new.a = 'x') "
 		"execute function late()");
-	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
-		 pg_server_dir(sink.target.server), sink.target.port,
-		 sink.target.database, sink.target.user);
-	PGconn *c = PQconnectdb(info);
+	PGconn *c = rig_kind.dial(&sink.target);
 	PQclear(PQexec(c, "begin; update t set a = 'b' where id = 2"));
 	PQsendQuery(c, "do $$ begin while not exists (select from "
 		       "pg_stat_activity where wait_event = 'PgSleep') loop "

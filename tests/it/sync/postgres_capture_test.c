@@ -2,11 +2,9 @@
  * and what becomes of odd tables and of its slot. */
 #include "tests/it/connector/postgres_rig.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/thread.h"
 #include "proto/level.h"
 
@@ -14,12 +12,11 @@ static struct rig rig;
 
 static void test_capture_fills_large_values_or_says_unchanged(void **state)
 {
-	rig_open(&rig, "toast");
-	rig_run(&rig, "create table t(id int primary key, n int, big "
+	rig_open_with(&rig, "toast",
+		      "create table t(id int primary key, n int, big "
 		      "text); alter table t alter big set storage "
 		      "external; create table f(like t including all)"
 		      "; alter table f replica identity full");
-	rig_plan(&rig, 1, "t", false);
 	rig_plan(&rig, 2, "f", false);
 	rig_start(&rig, 10);
 	rig_run(&rig, "insert into t values (1, 1, repeat('q', 9000))"
@@ -175,12 +172,10 @@ static void test_capture_says_when_there_is_a_gap(void **state)
 static void test_capture_stops_at_a_table_that_changed(void **state)
 {
 	struct err e;
-	int n = 0;
 
-	rig_open(&rig, "alter");
-	rig_run(&rig, "create table t(id int primary key, a int); "
+	rig_open_with(&rig, "alter",
+		      "create table t(id int primary key, a int); "
 		      "create table u(id int primary key)");
-	rig_plan(&rig, 1, "t", false);
 	rig_plan(&rig, 2, "u", false);
 	rig_start(&rig, 10);
 	rig_run(&rig, "alter table t add column extra text");
@@ -190,10 +185,7 @@ static void test_capture_stops_at_a_table_that_changed(void **state)
 	rig_run(&rig, "alter table t drop column a");
 	rig_run(&rig, "insert into t values (2, 'x')");
 	rig_run(&rig, "insert into u values (5)");
-	while (n >= 0)
-		n = rig_poll(&rig, 1 << 18, 100, &e);
-	assert_int_equal(n, ERR_SCHEMA);
-	assert_non_null(strstr(e.text, "public.t"));
+	rig_await_error(&rig, ERR_SCHEMA, "public.t");
 	assert_int_equal(rig_try_start(&rig, 11, &e), ERR_SCHEMA);
 	/* Without it the others go on. */
 	rig.tables[0] = rig.tables[1];
@@ -274,12 +266,6 @@ static void test_before_is_untold_without_the_identity(void **state)
 	rig_close(&rig);
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -296,5 +282,5 @@ int main(void)
 		cmocka_unit_test(test_capture_lets_idle_databases_go),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -136,18 +136,13 @@ static void test_a_slot_that_was_idle_names_the_setting(void **state)
 /* While it is read: whoever drops it ends us first. */
 static void test_a_slot_dropped_between_polls_is_a_gap(void **state)
 {
-	struct err e;
-	int error = 0;
-
 	gap_open("polls");
 	postgres_rig_super(&gap_rig,
 			   "select pg_terminate_backend(active_pid) from "
 			   "pg_replication_slots where slot_name = "
 			   "'synod_01234567_polls'");
 	postgres_rig_drop_slot(&gap_rig);
-	while (error >= 0)
-		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
-	assert_int_equal(error, ERR_NETWORK);
+	rig_await_error(&gap_rig, ERR_NETWORK, "");
 	gap_expect("is gone");
 	rig_close(&gap_rig);
 }
@@ -276,19 +271,13 @@ static void test_a_table_paused_twice_is_no_other_table(void **state)
 /* While it is read, too: what is missing comes from nowhere else. */
 static void test_a_table_taken_out_between_polls_is_a_gap(void **state)
 {
-	struct err e;
-	int error = 0;
-
 	gap_open("slipped");
 	rig_run(&gap_rig, "alter publication synod_01234567_slipped drop "
 			  "table t");
 	rig_run(&gap_rig, "insert into t values (2, 'gap')");
 	rig_run(&gap_rig, "alter publication synod_01234567_slipped add "
 			  "table t");
-	for (int i = 0; i < 200 && error >= 0; i++)
-		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
-	assert_int_equal(error, ERR_GAP);
-	assert_non_null(strstr(e.text, "table public.t was taken out"));
+	rig_await_error(&gap_rig, ERR_GAP, "table public.t was taken out");
 	gap_leave(false);
 	gap_expect_healing(1, false);
 	rig_close(&gap_rig);
@@ -297,19 +286,13 @@ static void test_a_table_taken_out_between_polls_is_a_gap(void **state)
 /* Filled beside the old one, which stays: the publication still has that. */
 static void test_a_table_that_took_the_name_is_a_gap(void **state)
 {
-	struct err e;
-	int error = 0;
-
 	gap_open("swapped");
 	rig_run(&gap_rig,
 		"create table n(like t including all); "
 		"insert into n values (2, 'new'); "
 		"alter table t rename to o; alter table n rename to t");
 	rig_run(&gap_rig, "insert into o values (9, 'old')");
-	for (int i = 0; i < 200 && error >= 0; i++)
-		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
-	assert_int_equal(error, ERR_GAP);
-	assert_non_null(strstr(e.text, "is another one now"));
+	rig_await_error(&gap_rig, ERR_GAP, "is another one now");
 	gap_leave(false);
 	gap_expect_healing(1, false);
 	rig_probe(&gap_rig, 1, (const int64_t[]){1, 2}, 2, false);
@@ -340,17 +323,11 @@ static void test_a_publication_made_anew_heals(void **state)
 
 static void test_a_publication_that_tells_less_is_a_gap(void **state)
 {
-	struct err e;
-	int error = 0;
-
 	gap_open("less");
 	rig_run(&gap_rig, "alter publication synod_01234567_less set "
 			  "(publish = 'insert')");
 	rig_run(&gap_rig, "update t set a = 'gap'");
-	for (int i = 0; i < 200 && error >= 0; i++)
-		error = rig_poll(&gap_rig, 1 << 18, 100, &e);
-	assert_int_equal(error, ERR_GAP);
-	assert_non_null(strstr(e.text, "told not all that was done"));
+	rig_await_error(&gap_rig, ERR_GAP, "told not all that was done");
 	gap_leave(false);
 	gap_expect_healing(2, false);
 	rig_probe(&gap_rig, 1, (const int64_t[]){1}, 1, false);
@@ -458,12 +435,6 @@ static void test_a_crash_of_the_server_is_no_gap(void **state)
 	rig_close(&gap_rig);
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	cmocka_set_test_filter(getenv("SYNOD_TEST"));
@@ -491,5 +462,5 @@ int main(void)
 			test_a_promoted_server_without_the_last_changes),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

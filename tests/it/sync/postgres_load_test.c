@@ -2,8 +2,6 @@
  * readers do not see yet. */
 #include "tests/it/connector/postgres_rig.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -12,29 +10,17 @@
 
 static struct rig rig;
 
-static struct capture_figures figures(void)
-{
-	struct capture_figures f;
-
-	connector_postgres.capture.figures(rig.capture, &f);
-	return f;
-}
-
 /* A transaction that wrote before the table was published, and ends after: its
  * row is neither in the stream nor, too early, in the chunk. */
 static void test_load_waits_for_open_transactions(void **state)
 {
-	char info[256];
-
 	rig_open(&rig, "gate");
 	rig_run(&rig, "create table t(id int primary key); create "
 		      "table u(id int primary key)");
 	rig_plan(&rig, 1, "u", false);
 	rig_start(&rig, 10);
 	assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
-	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
-		 pg_server_dir(rig.server), rig.port, rig.database, rig.user);
-	PGconn *c = PQconnectdb(info);
+	PGconn *c = rig_kind.dial(&rig);
 	PQclear(PQexec(c, "begin"));
 	PQclear(PQexec(c, "insert into t values (1)"));
 
@@ -58,17 +44,14 @@ static void test_load_interrupted_loses_no_change(void **state)
 			      "pg_sleep(0.06)"; /* a chunk is due again, too */
 	char text[PG_SERVER_TEXT_MAX] = "";
 	struct err e;
-	char info[256];
 
 	rig_open(&rig, "halt");
 	rig_run(&rig, "create table t(id int primary key); create "
 		      "table u(id int primary key)");
-	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
-		 pg_server_dir(rig.server), rig.port, rig.database, rig.user);
 	rig_plan(&rig, 1, "u", false);
 	rig_start(&rig, 10);
 	assert_true(rig_poll(&rig, 1000, 100, NULL) >= 0);
-	PGconn *c = PQconnectdb(info); /* so that the load has to wait */
+	PGconn *c = rig_kind.dial(&rig); /* so that the load has to wait */
 	PQclear(PQexec(c, "begin"));
 	PQclear(PQexec(c, "insert into t values (1)"));
 	rig_plan(&rig, 2, "t", true);
@@ -95,11 +78,8 @@ static void test_load_interrupted_loses_no_change(void **state)
 static PGconn *commit_unseen(const char *sql)
 {
 	struct clock clock = clock_system();
-	char info[256];
 
-	snprintf(info, sizeof info, "host=%s port=%s dbname=%s user=%s",
-		 pg_server_dir(rig.server), rig.port, rig.database, rig.user);
-	PGconn *c = PQconnectdb(info);
+	PGconn *c = rig_kind.dial(&rig);
 	PQclear(PQexec(c, "set statement_timeout = 200"));
 	/* The servers' processes learn of the standby one by one. */
 	for (int64_t start_us = 0, i = 0;
@@ -137,7 +117,7 @@ static void test_load_leaves_out_what_the_stream_knows_better(void **state)
 
 	rig_expect(&rig, "local put 7 1,\"new\"\n"
 			 "load read 7 2,\"old\"\n");
-	assert_int_equal(figures().n_tables_loading, 0);
+	assert_int_equal(rig_figures(&rig).n_tables_loading, 0);
 
 	postgres_rig_super(&rig, "alter system reset "
 				 "synchronous_standby_names");
@@ -145,12 +125,6 @@ static void test_load_leaves_out_what_the_stream_knows_better(void **state)
 	PQclear(PQgetResult(c)); /* let go */
 	PQfinish(c);
 	rig_close(&rig);
-}
-
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
 }
 
 int main(void)
@@ -162,5 +136,5 @@ int main(void)
 			test_load_leaves_out_what_the_stream_knows_better),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

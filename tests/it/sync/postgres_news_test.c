@@ -3,7 +3,6 @@
 #include "tests/it/connector/postgres_rig.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static struct rig rig;
@@ -18,24 +17,8 @@ static void must(int error)
 
 static void open_rig(const char *name, const char *sql)
 {
-	rig_open(&rig, name);
-	rig_run(&rig, sql);
-	rig_plan(&rig, 1, "t", false)->stops_at_news = true;
+	rig_open_with(&rig, name, sql)->stops_at_news = true;
 	rig_start(&rig, ++epoch);
-}
-
-/* Polls until it is refused, with what was given before in the lines. */
-static void expect_stop(const char *lines, const char *text)
-{
-	int n = 0;
-
-	for (int i = 0; i < 100 && n >= 0; i++)
-		n = rig_poll(&rig, 1 << 18, 100, &why);
-	assert_int_equal(n, ERR_SCHEMA);
-	assert_string_equal(rig.lines ? rig.lines : "", lines);
-	if (!strstr(why.text, text))
-		fail_msg("%s is not in: %s", text, why.text);
-	rig_clear(&rig);
 }
 
 /* The same position, with the table as it is now. */
@@ -53,7 +36,7 @@ static void test_a_new_column_within_a_transaction_cuts_it(void **state)
 	rig_run(&rig, "insert into t values (1, 'x'); alter table t "
 		      "add column b int; insert into t values (2, "
 		      "'y', 5)");
-	expect_stop("part put 1 1,\"x\"\n", "column b is new");
+	rig_expect_stop(&rig, "part put 1 1,\"x\"\n", "column b is new");
 	go_on(true);
 	rig_expect(&rig, "local put 1 2,\"y\",5\n");
 	rig_close(&rig);
@@ -65,17 +48,18 @@ static void test_a_wider_column_stops_the_stream(void **state)
 			  "numeric(5,2), i int)");
 	rig_run(&rig, "alter table t alter column a type varchar(9)");
 	rig_run(&rig, "insert into t values (1, 'too long')");
-	expect_stop("", "column a is wider: it was character varying(4)");
+	rig_expect_stop(&rig, "",
+			"column a is wider: it was character varying(4)");
 	go_on(true);
 	rig_expect(&rig, "local put 1 1,\"too long\",null,null\n");
 	rig_run(&rig, "alter table t alter column n type numeric(6,2)");
 	rig_run(&rig, "insert into t values (2, '', 1000, 1)");
-	expect_stop("", "column n is wider");
+	rig_expect_stop(&rig, "", "column n is wider");
 	go_on(true);
 	rig_expect(&rig, "local put 1 2,\"\",1000.00,1\n");
 	rig_run(&rig, "alter table t alter column i type bigint");
 	rig_run(&rig, "insert into t values (3, '', 1, 10000000000)");
-	expect_stop("", "column i is wider");
+	rig_expect_stop(&rig, "", "column i is wider");
 	/* Who does not ask is not told. */
 	go_on(false);
 	rig_run(&rig, "alter table t alter column a type text");
@@ -129,7 +113,7 @@ static void test_a_column_made_anew_is_gone(void **state)
 	rig_run(&rig, "alter table t drop column a");
 	rig_run(&rig, "insert into t values (2)");
 	rig_run(&rig, "alter table t add column a text");
-	expect_stop("", "table public.t: column a is gone");
+	rig_expect_stop(&rig, "", "table public.t: column a is gone");
 	assert_int_equal(rig_try_start(&rig, ++epoch, &why), ERR_SCHEMA);
 	assert_non_null(strstr(why.text, "public.t"));
 	rig_close(&rig);
@@ -218,12 +202,6 @@ static void test_columns_are_added_and_widened_and_again(void **state)
 	rig_close(&rig);
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -238,5 +216,5 @@ int main(void)
 		cmocka_unit_test(test_columns_are_added_and_widened_and_again),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

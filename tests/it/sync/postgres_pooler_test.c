@@ -1,6 +1,5 @@
 /* A real PgBouncer in front of the server: it is refused, with the way out. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <libpq-fe.h>
@@ -65,12 +64,6 @@ static void test_one_that_passes_over_our_settings_is_refused(void **state)
 	refused_behind("lenient", "ignore_startup_parameters = options");
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -79,5 +72,5 @@ int main(void)
 			test_one_that_passes_over_our_settings_is_refused),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

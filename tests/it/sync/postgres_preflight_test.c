@@ -8,37 +8,13 @@
 #include <string.h>
 
 static struct rig rig;
-static struct arena arena;
-static struct connector_findings findings;
 static struct err why;
-
-static size_t check(void)
-{
-	size_t n = 0;
-
-	findings = (struct connector_findings){.arena = &arena};
-	if (connector_postgres.check(&rig.target, rig.tables, rig.n_tables,
-				     &findings, &why))
-		fail_msg("%s", why.text);
-	for (size_t i = 0; i < findings.n; i++)
-		n += findings.list[i].is_fatal;
-	return n;
-}
-
-static const struct connector_finding *find(const char *part)
-{
-	for (size_t i = 0; i < findings.n; i++)
-		if (strstr(findings.list[i].text, part))
-			return &findings.list[i];
-	fail_msg("nobody says: %s", part);
-	return findings.list;
-}
 
 static void repair_all(void)
 {
-	for (size_t i = 0; i < findings.n; i++) {
-		assert_non_null(findings.list[i].repair);
-		postgres_rig_super(&rig, findings.list[i].repair);
+	for (size_t i = 0; i < rig.findings.n; i++) {
+		assert_non_null(rig.findings.list[i].repair);
+		postgres_rig_super(&rig, rig.findings.list[i].repair);
 	}
 }
 
@@ -63,13 +39,13 @@ static void test_preflight_repairs_make_a_plain_role_work(void **state)
 	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	t->is_two_way = true;
 
-	assert_true(check() >= 4);
-	find("may not replicate");
-	find("may not make it");
-	find("may not write it");
-	find("a superuser has to publish");
+	assert_true(rig_preflight(&rig) >= 4);
+	rig_finding(&rig, "may not replicate");
+	rig_finding(&rig, "may not make it");
+	rig_finding(&rig, "may not write it");
+	rig_finding(&rig, "a superuser has to publish");
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 
 	rig_start(&rig, 10);
 	rig_expect(&rig, "load read 7 1,1\n");
@@ -112,14 +88,14 @@ static void test_preflight_names_rights_of_triggers_and_defaults(void **state)
 		"end $$; create trigger queue after insert on t for each row "
 		"execute function queue()");
 
-	(void)check();
-	find("a default needs a right");
-	find("trigger log needs a right");
-	find("SELECT, INSERT ON public.log");
-	find("SELECT, DELETE ON public.queue");
-	find("USAGE ON SEQUENCE public.log_id_seq");
+	rig_preflight(&rig);
+	rig_finding(&rig, "a default needs a right");
+	rig_finding(&rig, "trigger log needs a right");
+	rig_finding(&rig, "SELECT, INSERT ON public.log");
+	rig_finding(&rig, "SELECT, DELETE ON public.queue");
+	rig_finding(&rig, "USAGE ON SEQUENCE public.log_id_seq");
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_close(&rig);
 }
 
@@ -127,14 +103,14 @@ static unsigned count_numbers(bool is_repaired)
 {
 	unsigned n = 0;
 
-	(void)check();
-	for (size_t i = 0; i < findings.n; i++) {
-		if (!strstr(findings.list[i].text,
+	rig_preflight(&rig);
+	for (size_t i = 0; i < rig.findings.n; i++) {
+		if (!strstr(rig.findings.list[i].text,
 			    "numbers its rows for itself"))
 			continue;
-		assert_false(findings.list[i].is_fatal);
+		assert_false(rig.findings.list[i].is_fatal);
 		if (is_repaired)
-			rig_run(&rig, findings.list[i].repair);
+			rig_run(&rig, rig.findings.list[i].repair);
 		n++;
 	}
 	return n;
@@ -207,9 +183,9 @@ static void test_preflight_goes_on_where_a_range_is_free(void **state)
 	rig_plan(&rig, 1, "t", true);
 	rig_plan(&rig, 2, "full_", true);
 	rig.tables[0].is_two_way = rig.tables[1].is_two_way = true;
-	(void)check();
-	assert_null(find("too few numbers left")->repair);
-	rig_run(&rig, find("the repair gives this side")->repair);
+	rig_preflight(&rig);
+	assert_null(rig_finding(&rig, "too few numbers left")->repair);
+	rig_run(&rig, rig_finding(&rig, "the repair gives this side")->repair);
 	rig_run(&rig, "insert into t(a) values (1); do $$ begin assert "
 		      "(select id from t where a = 1) > 2500; end $$");
 	rig_close(&rig);
@@ -219,18 +195,18 @@ static void test_preflight_goes_on_where_a_range_is_free(void **state)
  * get into a publication, whatever we are told. */
 static void test_preflight_protects_tables_without_a_key(void **state)
 {
-	rig_open(&rig, "nokey");
-	rig_run(&rig, "create table t(id int primary key, a int); create "
+	rig_open_with(&rig, "nokey",
+		      "create table t(id int primary key, a int); create "
 		      "table n(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
 	rig_plan(&rig, 2, "n", false);
 	rig_run(&rig, "alter table t drop constraint t_pkey; alter "
 		      "table n replica identity nothing");
-	assert_true(check() >= 2);
-	assert_non_null(strstr(find("no primary key")->repair,
+	assert_true(rig_preflight(&rig) >= 2);
+	assert_non_null(strstr(rig_finding(&rig, "no primary key")->repair,
 			       "ADD PRIMARY KEY (\"id\")"));
-	assert_non_null(strstr(find("does not tell the key")->repair,
-			       "REPLICA IDENTITY FULL"));
+	assert_non_null(
+		strstr(rig_finding(&rig, "does not tell the key")->repair,
+		       "REPLICA IDENTITY FULL"));
 	struct err e;
 	assert_int_equal(rig_try_start(&rig, 10, &e), ERR_SCHEMA);
 	assert_string_equal(
@@ -238,7 +214,7 @@ static void test_preflight_protects_tables_without_a_key(void **state)
 	rig_run(&rig, "insert into t values (1); update t set a = 1; "
 		      "update n set a = 1");
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_start(&rig, 11);
 	rig_run(&rig, "update t set a = 2");
 	rig_expect(&rig, "local put 1 1,2\n");
@@ -252,17 +228,18 @@ static void test_preflight_wants_to_know_what_changed(void **state)
 		"ALTER TABLE \"public\".\"t\" REPLICA IDENTITY FULL;";
 	struct connector_schema schema;
 
-	rig_open(&rig, "before");
-	rig_run(&rig, "create table t(id int primary key, n int)");
-	struct connector_table *t = rig_plan(&rig, 1, "t", false);
+	struct connector_table *t = rig_open_with(
+		&rig, "before", "create table t(id int primary key, n int)");
 	t->is_two_way = true;
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	t->wants_before = true;
-	assert_int_equal(check(), 0);
-	assert_string_equal(find("decided as a whole")->repair, repair);
+	assert_int_equal(rig_preflight(&rig), 0);
+	assert_string_equal(rig_finding(&rig, "decided as a whole")->repair,
+			    repair);
 	t->needs_before = true;
-	assert_int_equal(check(), 1);
-	assert_string_equal(find("a rule that goes by")->repair, repair);
+	assert_int_equal(rig_preflight(&rig), 1);
+	assert_string_equal(rig_finding(&rig, "a rule that goes by")->repair,
+			    repair);
 
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(connector_postgres.describe(&rig.target, "t",
@@ -272,25 +249,25 @@ static void test_preflight_wants_to_know_what_changed(void **state)
 		assert_int_equal(schema.tells_before, i);
 		repair_all();
 	}
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_close(&rig);
 }
 
 static void test_preflight_wants_whole_rows_for_two_ways(void **state)
 {
-	rig_open(&rig, "whole");
-	rig_run(&rig, "create table t(id int primary key, n int, big "
-		      "text); alter table t alter big set storage "
-		      "external; create table s(id int primary key, a "
-		      "varchar(20))");
-	struct connector_table *t = rig_plan(&rig, 1, "t", false);
+	struct connector_table *t =
+		rig_open_with(&rig, "whole",
+			      "create table t(id int primary key, n int, big "
+			      "text); alter table t alter big set storage "
+			      "external; create table s(id int primary key, a "
+			      "varchar(20))");
 	/* Never kept outside of the row: there is no need. */
 	rig_plan(&rig, 2, "s", false)->is_two_way = true;
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	t->is_two_way = true;
-	assert_int_equal(check(), 1);
+	assert_int_equal(rig_preflight(&rig), 1);
 	assert_string_equal(
-		findings.list[0].repair,
+		rig.findings.list[0].repair,
 		"ALTER TABLE \"public\".\"t\" REPLICA IDENTITY FULL;");
 
 	/* Not repaired: an update that leaves the value out stops the table,
@@ -305,7 +282,7 @@ static void test_preflight_wants_whole_rows_for_two_ways(void **state)
 	assert_int_equal(n, ERR_SCHEMA);
 	assert_non_null(strstr(e.text, "REPLICA IDENTITY FULL"));
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_close(&rig);
 }
 
@@ -315,9 +292,9 @@ static void test_preflight_names_tables_that_inherit(void **state)
 	rig_run(&rig, "create table t(id int primary key); create "
 		      "table part() inherits (t)");
 	rig_plan(&rig, 7, "t", true);
-	check();
-	assert_non_null(strstr(find("inherit from it")->text, ": public.part"));
-	arena_clear(&arena);
+	rig_preflight(&rig);
+	assert_non_null(strstr(rig_finding(&rig, "inherit from it")->text,
+			       ": public.part"));
 	rig_close(&rig);
 }
 
@@ -330,19 +307,17 @@ static void test_preflight_names_times_that_are_not_of_utc(void **state)
 	struct connector_table *t = rig_plan(&rig, 7, "t", true);
 	rig_run(&rig, "alter database zone set timezone = 'UTC'");
 	t->table->fields[1]->type = VALUE_TIMESTAMP;
-	(void)check();
-	for (size_t i = 0; i < findings.n; i++)
-		assert_null(strstr(findings.list[i].text, "time zone"));
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "time zone"));
 	rig_run(&rig, "alter database zone set timezone = 'Europe/Berlin'");
-	(void)check();
-	const struct connector_finding *f = find("database is Europe/Berlin");
+	rig_preflight(&rig);
+	const struct connector_finding *f =
+		rig_finding(&rig, "database is Europe/Berlin");
 	assert_non_null(strstr(f->text, "column at "));
 	assert_false(f->is_fatal);
 	rig_run(&rig, f->repair);
-	(void)check();
-	for (size_t i = 0; i < findings.n; i++)
-		assert_null(strstr(findings.list[i].text, "time zone"));
-	arena_clear(&arena);
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "time zone"));
 	rig_close(&rig);
 }
 
@@ -356,35 +331,35 @@ static void test_preflight_sees_keys_to_tables_it_may_not_read(void **state)
 				 "cascade on delete set null)");
 	rig_plan(&rig, 7, "parent", true);
 	rig_plan(&rig, 8, "child", true);
-	(void)check();
-	find("may not write it");
-	find("has no index");
+	rig_preflight(&rig);
+	rig_finding(&rig, "may not write it");
+	rig_finding(&rig, "has no index");
 	size_t n_facts = 0;
-	for (size_t i = 0; i < findings.n; i++) {
+	for (size_t i = 0; i < rig.findings.n; i++) {
 		struct reference_fact fact;
-		if (!findings.list[i].fact)
+		if (!rig.findings.list[i].fact)
 			continue;
-		assert_true(reference_fact_read(findings.list[i].fact, &fact));
+		assert_true(
+			reference_fact_read(rig.findings.list[i].fact, &fact));
 		/* The column takes no NULL: the delete is refused. */
 		assert_int_equal(fact.on_delete, REFERENCE_NOTHING);
 		assert_int_equal(fact.on_update, REFERENCE_CASCADE);
 		n_facts++;
 	}
 	assert_int_equal(n_facts, 1);
-	arena_clear(&arena);
 	rig_close(&rig);
 }
 
 /* Nothing comes in, and what was written until then is still told. */
 static void test_preflight_sees_a_frozen_database(void **state)
 {
-	rig_open(&rig, "frozen");
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, "frozen",
+		      "create table t(id int primary key, a int)");
 	postgres_rig_super(&rig, "alter database frozen set "
 				 "default_transaction_read_only = on");
-	check();
-	assert_false(find("default_transaction_read_only is on")->is_fatal);
+	rig_preflight(&rig);
+	assert_false(rig_finding(&rig, "default_transaction_read_only is on")
+			     ->is_fatal);
 	postgres_rig_super(&rig, "set transaction_read_only = off; alter "
 				 "database frozen reset "
 				 "default_transaction_read_only");
@@ -394,18 +369,17 @@ static void test_preflight_sees_a_frozen_database(void **state)
 /* Of a managed server the administrator has no other right to it. */
 static void test_preflight_knows_the_role_of_a_managed_server(void **state)
 {
-	rig_open(&rig, "managed");
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, "managed",
+		      "create table t(id int primary key, a int)");
 	postgres_rig_super(&rig, "create role rds_replication; alter role "
 				 "role_managed noreplication");
-	check();
-	const struct connector_finding *f = find("may not replicate");
+	rig_preflight(&rig);
+	const struct connector_finding *f =
+		rig_finding(&rig, "may not replicate");
 	assert_non_null(strstr(f->repair, "GRANT rds_replication TO"));
 	postgres_rig_super(&rig, f->repair);
-	check();
-	for (size_t i = 0; i < findings.n; i++)
-		assert_null(strstr(findings.list[i].text, "may not replicate"));
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "may not replicate"));
 	postgres_rig_super(&rig, "alter system set max_slot_wal_keep_size = 1");
 	postgres_rig_super(&rig, "select pg_reload_conf()");
 	for (int i = 0;
@@ -414,8 +388,8 @@ static void test_preflight_knows_the_role_of_a_managed_server(void **state)
 				   "wal_keep_size'), pg_sleep(0.001)"),
 		    "1MB") != 0;)
 		i++;
-	check();
-	f = find("max_slot_wal_keep_size is");
+	rig_preflight(&rig);
+	f = rig_finding(&rig, "max_slot_wal_keep_size is");
 	assert_non_null(strstr(f->repair, "in the parameter group of the RDS"));
 	assert_true(f->marks & FINDING_BY_HAND);
 	postgres_rig_super(&rig, "alter system reset max_slot_wal_keep_size");
@@ -426,25 +400,24 @@ static void test_preflight_knows_the_role_of_a_managed_server(void **state)
 
 static void test_preflight_names_what_is_missing(void **state)
 {
-	rig_open(&rig, "missing");
-	rig_run(&rig, "create table t(id int primary key, a int, b "
+	rig_open_with(&rig, "missing",
+		      "create table t(id int primary key, a int, b "
 		      "int)");
-	rig_plan(&rig, 1, "t", false);
 	rig_run(&rig, "alter table t drop column b; alter table t "
 		      "alter a type text; alter table t add column b "
 		      "int generated always as (id) stored");
-	assert_int_equal(check(), 2);
-	find("column a is text now, planned as int64");
-	find("column b is generated");
+	assert_int_equal(rig_preflight(&rig), 2);
+	rig_finding(&rig, "column a is text now, planned as int64");
+	rig_finding(&rig, "column b is generated");
 	rig_run(&rig, "drop table t");
-	assert_int_equal(check(), 1);
-	find("there is no table public.t");
+	assert_int_equal(rig_preflight(&rig), 1);
+	rig_finding(&rig, "there is no table public.t");
 	rig_close(&rig);
 }
 
 static void test_preflight_says_who_is_not_let_in(void **state)
 {
-	struct connector_findings none = {.arena = &arena};
+	struct connector_findings none = {.arena = &rig.arena};
 	char text[128];
 
 	rig_open(&rig, "login");
@@ -480,25 +453,25 @@ static void test_tables_and_names_as_people_write_them(void **state)
 	rig_run(&rig, "create schema \"Sales\"; create table "
 		      "\"Sales\".\"Order \"\"x\"\".y\"(\"Id\" int "
 		      "primary key); create table plain(id int)");
-	assert_int_equal(
-		connector_postgres.tables(&rig.target, &arena, names, 8, &why),
-		2);
+	assert_int_equal(connector_postgres.tables(&rig.target, &rig.arena,
+						   names, 8, &why),
+			 2);
 	assert_string_equal(names[0], "\"Sales\".\"Order \"\"x\"\".y\"");
 	assert_string_equal(names[1], "public.plain");
 	for (int i = 0; i < 2; i++) {
-		assert_int_equal(connector_postgres.describe(&rig.target,
-							     names[i], &arena,
-							     &schema, &why),
-				 0);
+		assert_int_equal(
+			connector_postgres.describe(&rig.target, names[i],
+						    &rig.arena, &schema, &why),
+			0);
 		assert_string_equal(schema.table, names[i]);
 	}
 	assert_int_equal(connector_postgres.describe(&rig.target, "PLAIN",
-						     &arena, &schema, &why),
+						     &rig.arena, &schema, &why),
 			 0);
 	assert_string_equal(schema.table, "public.plain");
 	assert_int_equal(connector_postgres.describe(&rig.target,
 						     "public.plain; drop",
-						     &arena, &schema, &why),
+						     &rig.arena, &schema, &why),
 			 ERR_NOTFOUND);
 	rig_plan(&rig, 1, names[0], false);
 	rig_start(&rig, 10);
@@ -511,15 +484,16 @@ static void test_tables_and_names_as_people_write_them(void **state)
 /* Nobody would look there for what a deletion does, or for who stops it. */
 static void test_preflight_sees_who_refers_from_outside(void **state)
 {
-	rig_open(&rig, "outside");
-	rig_run(&rig, "create table t(id int primary key); create table "
+	rig_open_with(&rig, "outside",
+		      "create table t(id int primary key); create table "
 		      "kept(t int references t); create table lost(t int "
 		      "references t on delete cascade)");
-	rig_plan(&rig, 1, "t", false);
-	assert_int_equal(check(), 0);
-	find("public.kept is not synced and refers to it: a row that is "
-	     "deleted elsewhere stays");
-	find("public.lost is not synced and refers to it, ON DELETE CASCADE");
+	assert_int_equal(rig_preflight(&rig), 0);
+	rig_finding(&rig,
+		    "public.kept is not synced and refers to it: a row that is "
+		    "deleted elsewhere stays");
+	rig_finding(&rig, "public.lost is not synced and refers to it, ON "
+			  "DELETE CASCADE");
 	rig_close(&rig);
 }
 
@@ -527,30 +501,30 @@ static void test_preflight_sees_who_refers_from_outside(void **state)
  * table above. A new one has to be asked for again. */
 static void test_preflight_repairs_each_partition(void **state)
 {
-	rig_open(&rig, "partitions");
-	rig_run(&rig,
+	rig_open_with(
+		&rig, "partitions",
 		"create table t(id int primary key, n int, big text) partition "
 		"by range (id); create table p partition of t for values from "
 		"(0) to (100); create table \"P 1\" partition of t for values "
 		"from (100) to (200); alter table p alter big set storage "
-		"external");
-	rig_plan(&rig, 1, "t", false)->is_two_way = true;
-	assert_int_equal(check(), 1);
+		"external")
+		->is_two_way = true;
+	assert_int_equal(rig_preflight(&rig), 1);
 	rig_run(&rig, "alter table p replica identity full; alter "
 		      "table \"P 1\" replica identity full");
-	assert_int_equal(check(), 1);
+	assert_int_equal(rig_preflight(&rig), 1);
 	rig_run(&rig, "alter table p replica identity default");
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_start(&rig, 10);
 	rig_run(&rig, "insert into t values (1, 1, repeat('q', 9000))");
 	rig_run(&rig, "update t set n = 2");
 	rig_wait(&rig, 2);
 	rig_run(&rig, "create table p2 partition of t for values "
 		      "from (200) to (300)");
-	assert_int_equal(check(), 1);
+	assert_int_equal(rig_preflight(&rig), 1);
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_close(&rig);
 }
 
@@ -564,10 +538,11 @@ static void test_preflight_thinks_of_partitions_to_come(void **state)
 			   "(id)) partition by range (id); create table t1 "
 			   "partition of t for values from (0) to (100)");
 	rig_plan(&rig, 1, "t", false);
-	(void)check();
-	assert_true(find("refuse the application's UPDATE")->is_fatal);
+	rig_preflight(&rig);
+	assert_true(
+		rig_finding(&rig, "refuse the application's UPDATE")->is_fatal);
 	repair_all();
-	assert_int_equal(check(), 0);
+	assert_int_equal(rig_preflight(&rig), 0);
 	rig_start(&rig, 10);
 	postgres_rig_super(
 		&rig,
@@ -586,19 +561,6 @@ static void test_preflight_thinks_of_partitions_to_come(void **state)
 	assert_string_equal(
 		rig_text(&rig, "select count(*) from pg_event_trigger"), "0");
 	rig_close(&rig);
-}
-
-static int set_up(void **state)
-{
-	arena_init(&arena, 4096);
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	arena_free(&arena);
-	postgres_rig_end();
-	return 0;
 }
 
 /* Not where another publication would then refuse the application's UPDATE. */
@@ -620,8 +582,9 @@ static void test_own_tables_get_their_identity_from_us(void **state)
 		((Synod__Definition__Side *)(uintptr_t)t->side)->tells_before =
 			true;
 	}
-	assert_int_equal(check(), 1);
-	assert_string_equal(find("when the sync begins")->table, "public.t");
+	assert_int_equal(rig_preflight(&rig), 1);
+	assert_string_equal(rig_finding(&rig, "when the sync begins")->table,
+			    "public.t");
 	rig_start(&rig, 10);
 	assert_string_equal(
 		rig_text(&rig,
@@ -667,13 +630,13 @@ static void test_preflight_scans_no_catalog_for_each_table(void **state)
 	for (unsigned i = 0; i < N; i++) {
 		snprintf(name, sizeof name, "public.bin%u", i);
 		looks[i] = (struct connector_look){
-			.name = arena_strdup(&arena, name)};
+			.name = arena_strdup(&rig.arena, name)};
 	}
 	const struct connector_table *first = rig_plan(&rig, 1, "bin0", false);
 	for (unsigned i = 0; i < N; i++) {
 		Synod__Definition__Side *side =
-			arena_copy(&arena, first->side, sizeof *side);
-		side->table = arena_strdup(&arena, looks[i].name);
+			arena_copy(&rig.arena, first->side, sizeof *side);
+		side->table = arena_strdup(&rig.arena, looks[i].name);
 		tables[i] = (struct connector_table){.table = first->table,
 						     .side = side,
 						     .is_two_way = true};
@@ -681,11 +644,11 @@ static void test_preflight_scans_no_catalog_for_each_table(void **state)
 	long before = scanned();
 
 	assert_int_equal(connector_postgres.describe_all(&rig.target, looks, N,
-							 &arena, &why),
+							 &rig.arena, &why),
 			 0);
-	findings = (struct connector_findings){.arena = &arena};
+	rig.findings = (struct connector_findings){.arena = &rig.arena};
 	assert_int_equal(connector_postgres.check(&rig.target, tables, N,
-						  &findings, &why),
+						  &rig.findings, &why),
 			 0);
 
 	assert_in_range(scanned() - before, N, 300 * N);
@@ -703,11 +666,11 @@ static void test_a_sequence_is_found_by_its_name_in_any_case(void **state)
 		      "create sequence \"OrderLine_SEQ\"");
 
 	assert_int_equal(connector_postgres.describe(&rig.target, "orderline",
-						     &arena, &s, &why),
+						     &rig.arena, &s, &why),
 			 0);
 	assert_true(s.columns[0].is_counted);
 	assert_int_equal(connector_postgres.describe(&rig.target, "other",
-						     &arena, &s, &why),
+						     &rig.arena, &s, &why),
 			 0);
 	assert_false(s.columns[0].is_counted);
 	rig_close(&rig);
@@ -746,5 +709,5 @@ int main(void)
 			test_a_sequence_is_found_by_its_name_in_any_case),
 	};
 
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -51,10 +51,9 @@ static void test_a_long_part_that_is_not_ours_is_waited_for(void **state)
 
 	/* At the commit little is left to do before the first row is sent. */
 	postgres_rig_server("logical_decoding_work_mem = 1MB");
-	rig_open(&rig, "quiet");
-	rig_run(&rig, "create table t(id int primary key); create "
+	rig_open_with(&rig, "quiet",
+		      "create table t(id int primary key); create "
 		      "table beside(n int) with (autovacuum_enabled = off)");
-	rig_plan(&rig, 1, "t", false);
 	rig_start(&rig, 1);
 	rig_run(&rig, "insert into t values (0)");
 	rig_expect(&rig, "local put 1 0\n");
@@ -78,12 +77,6 @@ static void test_a_long_part_that_is_not_ours_is_waited_for(void **state)
 	rig_close(&rig);
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -91,5 +84,5 @@ int main(void)
 			test_a_long_part_that_is_not_ours_is_waited_for),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

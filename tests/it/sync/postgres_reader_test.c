@@ -56,9 +56,7 @@ static void forget(void)
 
 static void open_reader(const char *database, const char *sql)
 {
-	rig_open(&rig, database);
-	rig_run(&rig, sql);
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, database, sql);
 	must(connector_postgres.read.open(&rig.target, &rig.tables[0], &reader,
 					  &why));
 }
@@ -125,12 +123,6 @@ static void test_reader_finds_rows_by_their_keys(void **state)
 	close_reader();
 }
 
-static int tear_down(void **state)
-{
-	postgres_rig_end();
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,5 +130,5 @@ int main(void)
 		cmocka_unit_test(test_reader_finds_rows_by_their_keys),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

@@ -2,14 +2,10 @@
  * printed as its repair repairs it: it is run, and the finding is gone. */
 #include "tests/it/connector/postgres_rig.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 static struct rig rig;
-static struct arena arena;
-static struct connector_findings findings;
 static struct err why;
 
 static void must(int rc)
@@ -18,29 +14,13 @@ static void must(int rc)
 		fail_msg("%s", why.text);
 }
 
-static void check(void)
-{
-	findings = (struct connector_findings){.arena = &arena};
-	must(connector_postgres.check(&rig.target, rig.tables, rig.n_tables,
-				      &findings, &why));
-}
-
-static const struct connector_finding *find(const char *part)
-{
-	for (size_t i = 0; i < findings.n; i++)
-		if (strstr(findings.list[i].text, part))
-			return &findings.list[i];
-	return NULL;
-}
-
 /* A line is a statement, as a person would type them. */
 static void run_repair(const char *part)
 {
-	const struct connector_finding *f = find(part);
+	const char *repair = rig_finding(&rig, part)->repair;
 
-	if (!f || !f->repair)
-		fail_msg("nobody says, or repairs: %s", part);
-	char *text = arena_strdup(&arena, f ? f->repair : "");
+	assert_non_null(repair);
+	char *text = arena_strdup(&rig.arena, repair);
 	for (char *line = text, *end; *line; line = end) {
 		end = line + strcspn(line, "\n");
 		if (*end)
@@ -55,8 +35,8 @@ static void assert_gone(const char *part)
 
 	/* A setting that is loaded anew is so a moment later. */
 	for (int i = 0; i < RIG_WAIT_MS / 20; i++) {
-		check();
-		if (!find(part))
+		rig_preflight(&rig);
+		if (!rig_said(&rig, part))
 			return;
 		nanosleep(&pause, NULL);
 	}
@@ -65,10 +45,8 @@ static void assert_gone(const char *part)
 
 static void assert_repairs(const char *part, bool is_fatal)
 {
-	check();
-	const struct connector_finding *f = find(part);
-	assert_non_null(f);
-	assert_true(f && f->is_fatal == is_fatal);
+	rig_preflight(&rig);
+	assert_int_equal(rig_finding(&rig, part)->is_fatal, is_fatal);
 	run_repair(part);
 	assert_gone(part);
 }
@@ -93,29 +71,28 @@ static void test_repairs_of_settings_that_need_a_restart(void **state)
 	rig_open(&rig, "bare");
 	rig_run(&rig, "create table t(id int primary key, a int)");
 	/* It is said before a table is named, too. */
-	check();
-	assert_non_null(find("wal_level is not logical"));
+	rig_preflight(&rig);
+	rig_finding(&rig, "wal_level is not logical");
 	rig_plan(&rig, 1, "t", false);
-	check();
+	rig_preflight(&rig);
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		run_repair(parts[i]);
 	restart();
-	check();
+	rig_preflight(&rig);
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-		assert_null(find(parts[i]));
-	for (size_t i = 0; i < findings.n; i++)
-		assert_false(findings.list[i].is_fatal);
+		assert_null(rig_said(&rig, parts[i]));
+	for (size_t i = 0; i < rig.findings.n; i++)
+		assert_false(rig.findings.list[i].is_fatal);
 	rig_close(&rig);
 }
 
 static void test_repairs_of_settings_that_will_hurt(void **state)
 {
-	rig_open(&rig, "hurt");
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
-	check();
-	assert_null(find("max_slot_wal_keep_size"));
-	assert_null(find("synchronous_standby_names"));
+	rig_open_with(&rig, "hurt",
+		      "create table t(id int primary key, a int)");
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "max_slot_wal_keep_size"));
+	assert_null(rig_said(&rig, "synchronous_standby_names"));
 	postgres_rig_super(&rig,
 			   "alter system set max_slot_wal_keep_size = '64MB'");
 	restart();
@@ -123,8 +100,9 @@ static void test_repairs_of_settings_that_will_hurt(void **state)
 	postgres_rig_super(&rig,
 			   "alter system set synchronous_standby_names = '*'");
 	postgres_rig_super(&rig, "select pg_reload_conf()");
-	for (int i = 0; i < 100 && !find("synchronous_standby_names"); i++)
-		check();
+	for (int i = 0; i < 100 && !rig_said(&rig, "synchronous_standby_names");
+	     i++)
+		rig_preflight(&rig);
 	assert_repairs("synchronous_standby_names has a *", false);
 	rig_run(&rig, "insert into t values (1, 1)");
 	rig_close(&rig);
@@ -204,37 +182,23 @@ static void test_repairs_of_tables(void **state)
 		if (traps[i].later)
 			rig_run(&rig, traps[i].later);
 		assert_repairs(traps[i].part, traps[i].is_fatal);
-		for (size_t k = 0; k < findings.n; k++)
-			if (findings.list[k].is_fatal)
+		for (size_t k = 0; k < rig.findings.n; k++)
+			if (rig.findings.list[k].is_fatal)
 				fail_msg("%s: %s", traps[i].name,
-					 findings.list[k].text);
+					 rig.findings.list[k].text);
 		rig_close(&rig);
 	}
 }
 
 static void test_a_view_is_called_one(void **state)
 {
-	rig_open(&rig, "view");
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, "view",
+		      "create table t(id int primary key, a int)");
 	rig_run(&rig, "alter table t rename to u; create view t as "
 		      "select * from u");
-	check();
-	assert_non_null(find("it is a view"));
+	rig_preflight(&rig);
+	rig_finding(&rig, "it is a view");
 	rig_close(&rig);
-}
-
-static int set_up(void **state)
-{
-	arena_init(&arena, 4096);
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	arena_free(&arena);
-	postgres_rig_end();
-	return 0;
 }
 
 int main(void)
@@ -246,5 +210,5 @@ int main(void)
 		cmocka_unit_test(test_a_view_is_called_one),
 	};
 
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }

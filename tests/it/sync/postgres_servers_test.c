@@ -15,7 +15,6 @@
 #include "connectors/postgres/session.h"
 
 static struct rig *const rig = &sink.target;
-static struct connector_findings findings;
 
 static void needs_version(long major)
 {
@@ -25,13 +24,6 @@ static void needs_version(long major)
 				 "show server_version_num", text, &sink.why));
 	if (strtol(text, NULL, 10) / 10000 < major)
 		skip();
-}
-
-static void open_with(const char *name, const char *tables)
-{
-	rig_open(rig, name);
-	rig_run(rig, tables);
-	rig_plan(rig, 1, "t", false);
 }
 
 static void set_option(const char *name, const char *value)
@@ -45,24 +37,14 @@ static void set_option(const char *name, const char *value)
 /* By a check made just now; NULL: nobody says it. */
 static const struct connector_finding *said(const char *part)
 {
-	findings = (struct connector_findings){.arena = &rig->arena};
-	sink_must(connector_postgres.check(&rig->target, rig->tables,
-					   rig->n_tables, &findings,
-					   &sink.why));
-	for (size_t i = 0; i < findings.n; i++)
-		if (strstr(findings.list[i].text, part))
-			return &findings.list[i];
-	return NULL;
+	rig_preflight(rig);
+	return rig_said(rig, part);
 }
 
 static const struct connector_finding *find(const char *part)
 {
-	static const struct connector_finding none;
-	const struct connector_finding *f = said(part);
-
-	if (!f)
-		fail_msg("nobody says: %s", part);
-	return f ? f : &none;
+	rig_preflight(rig);
+	return rig_finding(rig, part);
 }
 
 static int log_in(void)
@@ -141,8 +123,9 @@ static void test_a_virtual_column_that_comes_later_pauses(void **state)
 	int n = 0;
 
 	needs_version(18);
-	open_with("later", "create table t(id int primary key, a int); alter "
-			   "table t replica identity full");
+	rig_open_with(rig, "later",
+		      "create table t(id int primary key, a int); alter "
+		      "table t replica identity full");
 	rig_start(rig, 1);
 	rig_run(rig, "alter table t add b int generated always as (a)");
 	for (int i = 0; n >= 0 && i < 1200; i++)
@@ -158,7 +141,7 @@ static void test_a_slot_says_what_it_waits_for(void **state)
 {
 	struct err e = {0};
 
-	open_with("waits", "create table t(id int primary key)");
+	rig_open_with(rig, "waits", "create table t(id int primary key)");
 	postgres_rig_super(rig,
 			   "alter system set max_prepared_transactions = 1");
 	restart();
@@ -174,7 +157,7 @@ static void test_a_slot_says_what_it_waits_for(void **state)
 
 static void test_a_slot_of_another_cluster_is_named(void **state)
 {
-	open_with("orphan", "create table t(id int primary key)");
+	rig_open_with(rig, "orphan", "create table t(id int primary key)");
 	rig_start(rig, 1);
 	rig_stop(rig);
 	assert_null(said("of another cluster"));
@@ -194,8 +177,9 @@ static void test_a_slot_of_another_cluster_is_named(void **state)
 static void test_a_temporal_key_is_none(void **state)
 {
 	needs_version(18);
-	open_with("temporal", "create table t(room int4range, stay daterange, "
-			      "primary key (room, stay without overlaps))");
+	rig_open_with(rig, "temporal",
+		      "create table t(room int4range, stay daterange, "
+		      "primary key (room, stay without overlaps))");
 	rig->tables[0].table->fields[0]->is_key = true;
 	rig->tables[0].table->fields[1]->is_key = true;
 
@@ -207,7 +191,8 @@ static void test_a_temporal_key_is_none(void **state)
 static void test_an_infinite_interval_stops_nothing(void **state)
 {
 	needs_version(17);
-	open_with("endless", "create table t(id int primary key, a interval)");
+	rig_open_with(rig, "endless",
+		      "create table t(id int primary key, a interval)");
 	rig_start(rig, 1);
 
 	rig_run(rig, "insert into t values (1, '-infinity')");
@@ -248,7 +233,7 @@ static void test_no_session_has_the_role_s_time_limit(void **state)
 static void test_a_slot_that_may_not_rest_is_warned_of(void **state)
 {
 	needs_version(18);
-	open_with("resting", "create table t(id int primary key)");
+	rig_open_with(rig, "resting", "create table t(id int primary key)");
 	assert_null(said("idle_replication_slot_timeout"));
 	postgres_rig_super(rig, "alter system set "
 				"idle_replication_slot_timeout = '2h'");
@@ -272,7 +257,7 @@ static void test_a_publication_that_leaves_out_is_made_whole(void **state)
 	char sql[160];
 
 	needs_version(15);
-	open_with("cut", "create table t(id int primary key, a int)");
+	rig_open_with(rig, "cut", "create table t(id int primary key, a int)");
 	rig_start(rig, 1);
 	rig_stop(rig);
 	postgres_rig_super(rig, "alter publication synod_01234567_cut owner to "
@@ -293,9 +278,9 @@ static void test_a_publication_that_leaves_out_is_made_whole(void **state)
 
 static void test_a_publication_of_partitions_is_repaired(void **state)
 {
-	open_with("leaves",
-		  "create table t(id int primary key) partition by "
-		  "range (id); create table p partition of t default");
+	rig_open_with(rig, "leaves",
+		      "create table t(id int primary key) partition by "
+		      "range (id); create table p partition of t default");
 	rig_start(rig, 1);
 	rig_stop(rig);
 	postgres_rig_super(rig, "alter publication synod_01234567_leaves owner "
@@ -314,7 +299,7 @@ static void test_a_publication_of_partitions_is_repaired(void **state)
 /* Nothing is asked of it that it does not know. */
 static void test_a_server_that_is_too_old_is_called_so(void **state)
 {
-	open_with("twelve", "create table t(id int primary key)");
+	rig_open_with(rig, "twelve", "create table t(id int primary key)");
 	postgres_rig_super(
 		rig,
 		"alter function current_setting(text) rename to true_setting; "
@@ -454,7 +439,8 @@ static void test_a_frozen_database_is_not_written(void **state)
 
 static void test_large_objects_are_said_to_stay(void **state)
 {
-	open_with("objects", "create table t(id int primary key, scan oid)");
+	rig_open_with(rig, "objects",
+		      "create table t(id int primary key, scan oid)");
 	assert_null(said("large objects"));
 
 	rig_run(rig, "insert into t values (1, lo_create(0))");
@@ -500,7 +486,7 @@ static void test_a_schema_that_is_shut_is_opened(void **state)
 /* The last one: the server stays a standby. */
 static void test_a_standby_is_no_target_and_no_choice(void **state)
 {
-	open_with("behind", "create table t(id int primary key)");
+	rig_open_with(rig, "behind", "create table t(id int primary key)");
 	Synod__Definition__Side target = *rig->tables[0].side;
 	target.is_source = false;
 	rig->tables[0].side = &target;

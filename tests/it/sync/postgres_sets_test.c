@@ -166,12 +166,11 @@ static void write_random(uint64_t seed, int n_rows, const char *name,
 
 	m = (struct model){.is_there = {{false}}};
 	rng_init(&m.rng, seed);
-	rig_open(&sink.target, name);
-	rig_run(&sink.target,
+	rig_open_with(
+		&sink.target, name,
 		"create table t(id bigint primary key, a text default 'd', n "
 		"int, b bytea, r int[]); create table v(id bigint primary key,"
 		" a varchar, n numeric(9,2), b bytea, r int[])");
-	rig_plan(&sink.target, 1, "t", false);
 	rig_plan(&sink.target, 2, "v", false);
 	/* A column that nobody tells. */
 	rig_run(&sink.target,
@@ -385,9 +384,8 @@ static void test_sets_do_not_part_keys_that_are_equal(void **state)
 	struct change_writer w;
 	char text[32];
 
-	rig_open(&sink.target, "equal");
-	rig_run(&sink.target, "create table t(id numeric primary key, n int)");
-	rig_plan(&sink.target, 1, "t", false);
+	rig_open_with(&sink.target, "equal",
+		      "create table t(id numeric primary key, n int)");
 	sink_must(sink_open_apply(10, &sink.apply));
 	/* Were the deletions behind the rows that come, nothing would be left.
 	 */

@@ -6,49 +6,11 @@
 #include <string.h>
 
 static struct rig rig;
-static struct arena arena;
-static struct connector_findings findings;
-
-static size_t place_of(const char *part)
-{
-	size_t i = 0;
-
-	while (i < findings.n && !strstr(findings.list[i].text, part))
-		i++;
-	return i;
-}
-
-/* What the finding has for a repair; there must be such a finding. */
-static const char *repair_of(const char *part)
-{
-	size_t i = place_of(part);
-
-	if (i == findings.n)
-		fail_msg("nobody says: %s", part);
-	return findings.list[i].repair;
-}
-
-static void assert_unsaid(const char *part)
-{
-	assert_int_equal(place_of(part), findings.n);
-}
-
-static void check(void)
-{
-	struct err why = {0};
-
-	findings = (struct connector_findings){.arena = &arena};
-	if (connector_postgres.check(&rig.target, rig.tables, rig.n_tables,
-				     &findings, &why))
-		fail_msg("%s", why.text);
-}
 
 /* Table 1: what is synced of t. */
 static void open_with(const char *name, const char *sql)
 {
-	rig_open(&rig, name);
-	rig_run(&rig, "create table t(id int primary key, a int)");
-	rig_plan(&rig, 1, "t", false);
+	rig_open_with(&rig, name, "create table t(id int primary key, a int)");
 	rig_run(&rig, sql);
 }
 
@@ -66,10 +28,10 @@ static void test_who_stamps_passes_over_rows_that_arrive(void **state)
 		"create function f() returns trigger language plpgsql as "
 		"'begin new.a := 7; return new; end'; create trigger x before "
 		"insert on t for each row execute function f()");
-	check();
-	rig_run(&rig, repair_of("changes what is synced (a)"));
-	check();
-	assert_unsaid("trigger x");
+	rig_preflight(&rig);
+	rig_run(&rig, rig_finding(&rig, "changes what is synced (a)")->repair);
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "trigger x"));
 	write_as_application_and_as_us();
 	assert_string_equal(rig_text(&rig,
 				     "select string_agg(a::text, ',' order "
@@ -92,9 +54,9 @@ static void test_who_fills_runs_for_rows_that_arrive(void **state)
 		"language plpgsql as 'begin insert into seen values (new.id); "
 		"return null; end'; create trigger y after insert on t for "
 		"each row execute function f()");
-	check();
-	assert_unsaid("trigger");
-	assert_unsaid("column w");
+	rig_preflight(&rig);
+	assert_null(rig_said(&rig, "trigger"));
+	assert_null(rig_said(&rig, "column w"));
 	write_as_application_and_as_us();
 	assert_string_equal(rig_text(&rig, "select count(*) from seen"), "2");
 	rig_close(&rig);
@@ -111,28 +73,20 @@ static void test_who_does_both_is_for_a_person(void **state)
 		"function g() returns trigger language plpgsql as 'begin "
 		"perform h(); return new; end'; create trigger y before "
 		"insert on t for each row execute function g()");
-	check();
-	assert_null(repair_of("trigger x changes what is synced (a) and fills "
-			      "what is not (seen)"));
+	rig_preflight(&rig);
+	assert_null(
+		rig_finding(&rig,
+			    "trigger x changes what is synced (a) and fills "
+			    "what is not (seen)")
+			->repair);
 	/* Ready to be taken, if it is the former. */
 	assert_non_null(strstr(
-		repair_of("trigger y does what its text does not tell (h)"),
+		rig_finding(&rig,
+			    "trigger y does what its text does not tell (h)")
+			->repair,
 		"WHEN (current_setting('application_name') NOT LIKE "
 		"'synod:%')"));
 	rig_close(&rig);
-}
-
-static int set_up(void **state)
-{
-	arena_init(&arena, 4096);
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	arena_free(&arena);
-	postgres_rig_end();
-	return 0;
 }
 
 int main(void)
@@ -143,5 +97,5 @@ int main(void)
 		cmocka_unit_test(test_who_does_both_is_for_a_person),
 	};
 
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return cmocka_run_group_tests(tests, NULL, rig_tear_down);
 }
